@@ -59,8 +59,8 @@ NW_STEP const struct nw_decision *nw_decision_of(const struct nw_config *config,
 
 // Walks the active policy with an outbound tuple. Fails closed: no generation, no node or no decision end as
 // dropped_no_policy. The generation is read once, so that no packet meets two policies.
-NW_ENV_CALL enum nw_verdict nw_walk_policy(struct nw_passage *passage, const struct nw_tuple *tuple,
-					   __u8 type, __u8 code)
+NW_STEP enum nw_verdict nw_walk_policy(struct nw_passage *passage, const struct nw_tuple *tuple, __u8 type,
+				       __u8 code)
 {
 	const struct nw_policy_active *active = nw_env_policy_active();
 	if (!active)
@@ -107,8 +107,8 @@ NW_STEP enum nw_verdict nw_ask_policy(struct nw_passage *passage, const struct n
 }
 
 // Adds a packet to the count of its key; a row without room adds it to the row's rest. No row: no count.
-NW_ENV_CALL void nw_count(const struct nw_passage *passage, const struct nw_denial_key *key,
-			  const struct nw_address *source, __u32 now_ticks)
+NW_STEP void nw_count(const struct nw_passage *passage, const struct nw_denial_key *key,
+		      const struct nw_address *source, __u32 now_ticks)
 {
 	struct nw_denial_set *set = nw_env_denial_set(nw_denial_set_of(key, passage->config->hash_seed));
 	if (!set)
@@ -280,7 +280,7 @@ NW_STEP void nw_stamp(const struct nw_packet *packet, const struct nw_flow_line 
 	__u8 seen = nw_seen_after(line->seen, packet->tcp_flags);
 	if (seen != line->seen)
 		nw_store(&shared->seen, seen);
-	__u16 tick = nw_tick_of(nw_env_now_coarse_ns());
+	__u16 tick = nw_env_tick();
 	if (tick != line->last_seen_ticks)
 		nw_store(&shared->last_seen_ticks, tick);
 	__u64 traffic = nw_load(&shared->traffic);

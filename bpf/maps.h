@@ -15,6 +15,7 @@
 #include "host_socket.h"
 #include "path/limit.h"
 #include "path/packet.h"
+#include "path/track.h"
 
 #include <linux/bpf.h>
 #include <bpf/bpf_helpers.h>
@@ -112,6 +113,19 @@ NW_ENV __u64 nw_env_now_ns(void)
 NW_ENV __u64 nw_env_now_coarse_ns(void)
 {
 	return bpf_ktime_get_coarse_ns();
+}
+
+// The jiffy in which the clock was last read, above the tick that it showed; one word, for all CPUs.
+static volatile __u64 nw_last_tick;
+
+// The verifier turns bpf_jiffies64 into a load, so the clock costs a call once in a jiffy, not for each
+// packet.
+NW_ENV __u16 nw_env_tick(void)
+{
+	__u64 jiffy = bpf_jiffies64() << 16, last = nw_last_tick;
+	if ((last ^ jiffy) >> 16)
+		nw_last_tick = last = jiffy | nw_tick_of(nw_env_now_coarse_ns());
+	return (__u16)last;
 }
 
 // A full ring loses the event; verdict counters do not depend on it.

@@ -23,8 +23,8 @@ NW_ENV_GLOBAL __u32 nw_search(const struct nw_tuple *tuple, __u32 hash, __u32 sk
 		return NW_LINE_BUSY;
 	struct nw_flow_line line = {};
 	__u32 outcome = NW_LINE_UNUSED;
-	for (__u32 i = 0; i < NW_FLOW_PROBE_LINES && i < NW_FLOW_PROBE_LINES - skipped; i++) {
-		__u32 index = (hash + skipped + i) & config->flow_line_mask;
+	for (__u32 i = skipped; i < NW_FLOW_PROBE_LINES; i++) {
+		__u32 index = (hash + i) & config->flow_line_mask;
 		int read = nw_read_line(index, &line);
 		if (read == NW_READ_unused)
 			return outcome;

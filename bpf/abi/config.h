@@ -69,7 +69,7 @@ struct nw_timeouts {
 };
 
 struct nw_config {
-	__u32 abi_version;
+	__u32 abi_version;    // first in every version: others read it
 	__u32 flow_line_mask; // lines in the table - 1; a power of two
 	__u64 hash_seed;      // random per table, so that nobody can aim at one probe sequence
 	// Token buckets of path/limit.h, per CPU. Time per token, and time that an idle bucket saves up.

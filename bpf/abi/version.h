@@ -3,7 +3,7 @@
 // path.
 //
 // Raise it with every change of a layout or a meaning. A loader that meets pinned maps of another version
-// drains and replaces them; it never reinterprets.
+// replaces them; it never reinterprets.
 #pragma once
 
 #define NW_ABI_VERSION 1

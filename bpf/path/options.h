@@ -27,6 +27,7 @@ NW_STEP bool nw_has_good_options(struct nw_cursor options)
 NW_STEP enum nw_verdict nw_look_at_options(const struct nw_packet *packet)
 {
 	const struct nw_wire_ipv4 *ip = packet->ip;
+	// NOLINTNEXTLINE(bugprone-implicit-widening-of-multiplication-result): 60 at most
 	struct nw_cursor options = {(__u8 *)(packet->ip + 1), (__u8 *)ip + (ip->version_and_words & 15) * 4u};
 	struct nw_cursor words = options;
 	__u64 sum = nw_sum_of_header(ip);

@@ -133,6 +133,7 @@ NW_STEP void nw_translate_error(struct nw_packet *packet, const struct nw_flow_l
 		quoted->checksum_be = nw_checksum_after(before_be, change);
 		total += nw_changed16(before_be, quoted->checksum_be);
 	}
+	// NOLINTNEXTLINE(bugprone-implicit-widening-of-multiplication-result): 60 at most
 	struct nw_cursor ports = {(__u8 *)quoted + (quoted->version_and_words & 15) * 4u, packet->end};
 	total += nw_translate_quoted_ports(ports, quoted->protocol, inbound, port_be, change);
 	packet->icmp->checksum_be = nw_checksum_after(packet->icmp->checksum_be, total);

@@ -18,3 +18,6 @@ nw_xdp_test(xdp_property_test nw_properties)
 nw_xdp_test(host_answers_test nw_packets)
 target_include_directories(host_answers_test PRIVATE ${CMAKE_SOURCE_DIR}/tests)
 nw_xdp_test(swap_test nw_properties nw_flows)
+
+add_test(NAME xdp_stack
+	COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/stack_test.py ${CMAKE_BINARY_DIR}/bpf/neuwerk.bpf.o)

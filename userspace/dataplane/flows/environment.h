@@ -8,6 +8,7 @@
 
 #include "host_socket.h"
 #include "path/limit.h"
+#include "path/track.h"
 #include "path/segment.h"
 
 #define NW_ENV static inline
@@ -102,6 +103,11 @@ NW_ENV __u64 nw_env_now_ns()
 NW_ENV __u64 nw_env_now_coarse_ns()
 {
 	return neuwerk::dataplane::environment->now_ns;
+}
+
+NW_ENV __u16 nw_env_tick()
+{
+	return nw_tick_of(nw_env_now_coarse_ns());
 }
 
 // What is for this host itself ends in XDP; a frame of it that came here all the same is dropped.
