@@ -14,6 +14,8 @@ set(NW_SANITIZE "" CACHE STRING "sanitizers for the whole build, for example add
 add_compile_options(-Wall -Wextra -Wno-missing-field-initializers)
 # Compiles in half the time of -O2 -g; a report still names file and line. What is measured is a release.
 string(REPLACE "-O2 -g" "-O1 -g1" CMAKE_CXX_FLAGS_RELWITHDEBINFO "${CMAKE_CXX_FLAGS_RELWITHDEBINFO}")
+# -O3 takes a fifth longer. The rooms that compute, dataplane and policy, ask for it themselves.
+string(REPLACE "-O3" "-O2" CMAKE_CXX_FLAGS_RELEASE "${CMAKE_CXX_FLAGS_RELEASE}")
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
 	# At -O1 GCC 12 warns of what cannot happen inside std::string and std::optional; a release has these warnings.
 	string(APPEND CMAKE_CXX_FLAGS_RELWITHDEBINFO " -Wno-array-bounds -Wno-maybe-uninitialized -Wno-stringop-overread")
@@ -44,7 +46,7 @@ include(cmake/rooms.cmake)
 enable_testing()
 
 add_subdirectory(bpf)
-foreach(room base records model policy storage crypto consensus state cluster identity observe api migration dataplane daemon)
+foreach(room base records model policy storage crypto consensus state cluster distribution identity observe api migration dataplane daemon)
 	if(EXISTS ${CMAKE_SOURCE_DIR}/userspace/${room}/CMakeLists.txt)
 		add_subdirectory(userspace/${room})
 	endif()

@@ -2,9 +2,9 @@
 #pragma once
 
 #include "base/text.h"
+#include "base/timestamps.h"
 
 #include <cstdint>
-#include <ctime>
 #include <string>
 #include <string_view>
 
@@ -14,12 +14,7 @@ namespace neuwerk::cli {
 [[nodiscard]] inline std::string archive_name(std::string_view prefix, std::int64_t now_s,
 					      std::string_view suffix)
 {
-	const std::time_t now = now_s;
-	std::tm utc{};
-	gmtime_r(&now, &utc);
-	char stamp[32];
-	std::strftime(stamp, sizeof stamp, "%Y%m%dT%H%M%SZ", &utc);
-	return text(prefix, stamp, suffix);
+	return text(prefix, format_basic_time(now_s), suffix);
 }
 
 } // namespace neuwerk::cli

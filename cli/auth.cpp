@@ -1,8 +1,8 @@
 // neuwerkctl auth: signing keys, and tokens for people, in the words of the reference (spec/http-api.md
 // §10.1).
 #include "base/node_endpoint.h"
+#include "base/spelling.h"
 #include "base/text.h"
-#include "meant.h"
 #include "nouns.h"
 
 #include <algorithm>
@@ -72,10 +72,8 @@ Result<> check_roles(const Words &words)
 {
 	const std::vector<std::string> known = {"admin", "readonly", "cluster.view"};
 	for (const std::string &role : trimmed_list(words.get("--roles"))) {
-		std::string lower = role;
-		std::ranges::transform(lower, lower.begin(), [](unsigned char c) { return std::tolower(c); });
 		const std::string near = nearest(role, known);
-		if (std::ranges::find(known, lower) == known.end())
+		if (std::ranges::find(known, lower(role)) == known.end())
 			return fail(ErrorKind::invalid_argument,
 				    text("--roles: '", role, "' is none of admin, readonly, cluster.view",
 					 near.empty() ? "" : text("; did you mean ", near, '?')));

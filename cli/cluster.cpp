@@ -144,7 +144,7 @@ Result<> check_target(const Words &words)
 		return {};
 	if (!words.has("--token"))
 		return fail(ErrorKind::invalid_argument, "missing --token");
-	if (const auto endpoint = parse_ip_endpoint(words.get("--http-addr")); !endpoint)
+	if (const auto endpoint = parse_endpoint(words.get("--http-addr")); !endpoint)
 		return fail(ErrorKind::invalid_argument,
 			    text("--http-addr must be a socket address in the form ip:port, got ",
 				 words.get("--http-addr")));

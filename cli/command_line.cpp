@@ -3,7 +3,9 @@
 #include "command_line.h"
 
 #include "base/address.h"
+#include "base/spelling.h"
 #include "base/text.h"
+#include "client/client.h"
 #include "meant.h"
 
 #include <CLI/CLI.hpp>
@@ -131,12 +133,9 @@ std::string fault_of_noun(const std::string &words, const std::string &extra)
 // A choice in another case is that choice.
 void settle_case(const Option &option, std::vector<std::string> &values)
 {
-	const auto is_same = [](unsigned char left, unsigned char right) {
-		return std::tolower(left) == std::tolower(right);
-	};
 	for (std::string &value : values)
 		for (const std::string &choice : option.choices)
-			if (std::ranges::equal(value, choice, is_same))
+			if (lower(value) == lower(choice))
 				value = choice;
 }
 
@@ -144,7 +143,7 @@ std::string fault_of_option(const Option &option, const std::vector<std::string>
 {
 	std::string name = option.long_name();
 	if (option.is_positional())
-		std::ranges::transform(name, name.begin(), [](unsigned char c) { return std::tolower(c); });
+		name = lower(name);
 	if (option.required && values.empty())
 		return option.missing.empty() ? text("missing ", name) : option.missing;
 	for (const std::string &value : values) {

@@ -18,6 +18,7 @@ const std::vector<Command> &all_commands()
 					  sso_commands,           cluster_commands,
 					  cluster_info_commands,  cluster_token_commands,
 					  backup_commands,        cluster_ca_commands,
+					  nodes_commands,         config_push_commands,
 					  neuwerkd_commands,      take_over_commands,
 					  sysdump_commands,       context_commands,
 					  completion_commands}) {
@@ -50,7 +51,8 @@ const std::vector<Noun> &all_nouns()
 		{"cluster voters", "the nodes that vote"},
 		{"cluster token", "the secrets that newcomers show"},
 		{"cluster cert", "the certificates of nodes"},
-		{"config", "the configuration of the neuwerkd of this host"},
+		{"nodes", "the data planes of a control plane"},
+		{"config", "the configuration of this host, and the policy of the data planes"},
 		{"node", "this host as a node"},
 		{"debug", "a look behind the scenes"},
 		{"context", "the appliances that you know"},

@@ -34,7 +34,7 @@ bool takes_file(const Command &command)
 				   [](const Option &option) { return option.name == "FILE"; });
 }
 
-std::string quoted(const std::string &words)
+std::string shell_quoted(const std::string &words)
 {
 	std::string out = "'";
 	for (const char c : words)
@@ -128,22 +128,23 @@ std::string lookup_function()
 	std::string at, values, offers;
 	for (const auto &[words, place] : places()) {
 		if (!words.empty())
-			at += text(at.empty() ? "" : "|", quoted(words));
-		offers += text("\t", quoted(words), ")\n\t\tfiles=", place.files ? 1 : 0,
+			at += text(at.empty() ? "" : "|", shell_quoted(words));
+		offers += text("\t", shell_quoted(words), ")\n\t\tfiles=", place.files ? 1 : 0,
 			       " contexts=", place.contexts ? 1 : 0, "\n\t\toffers=(");
 		for (const Offer &offer : place.offers)
-			offers += text("\n\t\t\t", quoted(text(offer.word, ':', offer.help)));
+			offers += text("\n\t\t\t", shell_quoted(text(offer.word, ':', offer.help)));
 		offers += ") ;;\n";
 	}
 	std::set<std::string> seen;
 	each_value([&](const std::string &where, const Option &option) {
 		if (!seen.insert(where).second)
 			return;
-		const std::string pattern = where[0] == '*' ? "*" + quoted(where.substr(1)) : quoted(where);
+		const std::string pattern =
+			where[0] == '*' ? "*" + shell_quoted(where.substr(1)) : shell_quoted(where);
 		values += text("\t", pattern, ")\n\t\tvalue=1 files=", option.is_file ? 1 : 0,
 			       " contexts=", option.is_context ? 1 : 0, "\n\t\toffers=(");
 		for (const std::string &choice : option.choices)
-			values += ' ' + quoted(choice + ":");
+			values += ' ' + shell_quoted(choice + ":");
 		values += ") ;;\n";
 	});
 	return text("_neuwerkctl_is_place() {\n\tcase $1 in\n\t", at,
@@ -229,7 +230,7 @@ std::string fish_line(const std::string &at, const Option &option)
 {
 	std::string line = "complete -c neuwerkctl";
 	if (!at.empty())
-		line += " -n " + quoted(text("__neuwerkctl_at '", at, '\''));
+		line += " -n " + shell_quoted(text("__neuwerkctl_at '", at, '\''));
 	for (const std::string &name : names_of(option))
 		line += name.starts_with("--") ? " -l " + name.substr(2) : " -s " + name.substr(1);
 	if (!option.is_flag())
@@ -240,9 +241,9 @@ std::string fish_line(const std::string &at, const Option &option)
 		std::string choices;
 		for (const std::string &choice : option.choices)
 			choices += (choices.empty() ? "" : " ") + choice;
-		line += " -a " + quoted(choices);
+		line += " -a " + shell_quoted(choices);
 	}
-	return line + " -d " + quoted(option.help) + '\n';
+	return line + " -d " + shell_quoted(option.help) + '\n';
 }
 
 constexpr const char *fish_walk = R"sh(# Is this the place at which the line stands?
@@ -283,13 +284,13 @@ std::string fish_script()
 	});
 	for (const auto &[words, place] : places()) {
 		if (!words.empty())
-			known += ' ' + quoted(words);
+			known += ' ' + shell_quoted(words);
 		const std::string start =
-			"complete -c neuwerkctl -n " + quoted(text("__neuwerkctl_at '", words, '\''));
+			"complete -c neuwerkctl -n " + shell_quoted(text("__neuwerkctl_at '", words, '\''));
 		for (const Offer &offer : place.offers)
 			if (offer.word[0] != '-')
-				lines += text(start, " -a ", quoted(offer.word), " -d ", quoted(offer.help),
-					      '\n');
+				lines += text(start, " -a ", shell_quoted(offer.word), " -d ",
+					      shell_quoted(offer.help), '\n');
 		if (place.files)
 			lines += start + " -F\n";
 		if (place.contexts)

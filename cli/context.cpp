@@ -1,7 +1,6 @@
 // neuwerkctl context: the appliances that you know, by name.
 #include "base/text.h"
 #include "client/client.h"
-#include "meant.h"
 #include "nouns.h"
 
 namespace neuwerk::cli {

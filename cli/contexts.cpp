@@ -3,7 +3,6 @@
 
 #include "base/text.h"
 #include "client/client.h"
-#include "meant.h"
 
 #include <yaml-cpp/yaml.h>
 

@@ -11,9 +11,6 @@
 
 namespace neuwerk::cli {
 
-// The one of `known` that differs by a typing error or continues `typed`; empty: none, or none alone.
-[[nodiscard]] std::string nearest(std::string_view typed, const std::vector<std::string> &known);
-
 struct Meant {
 	const Command *command;
 	std::string

@@ -11,9 +11,10 @@
 #include "policy_apply.h"
 
 #include "base/address.h"
+#include "base/spelling.h"
 #include "base/text.h"
 #include "client/client.h"
-#include "policy_difference.h"
+#include "client/policy_difference.h"
 #include "policy_document.h"
 #include "policy_outcome.h"
 
@@ -69,14 +70,13 @@ Look look(const Session &session, const Document &document, bool is_person)
 	return {answer->response.header("x-neuwerk-revision"), drastic_part_of(answer->json)};
 }
 
-bool is_yes(std::string answer)
+bool is_yes(std::string_view answer)
 {
-	for (char &c : answer)
-		c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-	return answer == "y" || answer == "yes";
+	return lower(answer) == "y" || lower(answer) == "yes";
 }
 
-// The revision that the write has to find; empty: any.
+} // namespace
+
 Result<std::string> settle(const Session &session, const Document &document, const Ask &ask)
 {
 	const bool is_person =
@@ -97,8 +97,6 @@ Result<std::string> settle(const Session &session, const Document &document, con
 			    text(document.name, ": not applied, nothing changed"));
 	return found.revision;
 }
-
-} // namespace
 
 std::optional<std::string> ask_terminal(std::string_view question)
 {

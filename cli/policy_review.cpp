@@ -1,7 +1,8 @@
 // neuwerkctl policy: read, compare and test what stands and what might.
 #include "nouns.h"
-#include "policy_difference.h"
+#include "client/policy_difference.h"
 #include "policy_document.h"
+#include "policy_schema.h"
 
 #include "base/text.h"
 
@@ -118,6 +119,16 @@ std::vector<Command> policy_review_commands()
 			      .help = "JSON or YAML; - is standard input; default: what stands",
 			      .is_file = true}},
 		 .run = [](Session &session) { return test(session); }},
+		{.words = "policy schema",
+		 .help = "the keys of a document as JSON Schema, for an editor",
+		 .run =
+			 [](Session &session) {
+				 const Format format =
+					 session.is_table() ? Format::json : session.style.format;
+				 return session.show("/api/v1/openapi.json", [&](const Json &openapi) {
+					 return structured(policy_schema(openapi), format);
+				 });
+			 }},
 		{.words = "policy history",
 		 .help = "the last 50 policies: who, when, why",
 		 .run =

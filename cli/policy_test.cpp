@@ -2,7 +2,7 @@
 #include "base/error_codes.h"
 #include "nouns.h"
 #include "policy_apply.h"
-#include "policy_difference.h"
+#include "client/policy_difference.h"
 #include "test_world.h"
 
 #include <doctest/doctest.h>

@@ -3,6 +3,10 @@
 
 #include "base/text.h"
 #include "client/client.h"
+#include "records/node_settings.h"
+
+#include <algorithm>
+#include <cctype>
 
 namespace neuwerk::cli {
 
@@ -29,53 +33,73 @@ Result<> set_threat_intel(const Session &session)
 	return session.send("PUT", path_of("threat-intel"), body, as_object(session.style));
 }
 
-Result<> set_log_level(const Session &session)
+Result<> choose(const records::NodeSetting &setting, const std::string &word, const Session &session)
 {
-	const std::string level = session.words.get("LEVEL");
-	if (level == "default")
-		return session.send("DELETE", path_of("log-level"), Json(), as_object(session.style));
-	Json body = Json::object({{"level", level}});
+	const std::string path = path_of(std::string(setting.name));
+	if (word == "default")
+		return session.send("DELETE", path, Json(), as_object(session.style));
+	Json body = Json::object({{std::string(setting.field), word}});
 	if (session.words.has("--for"))
 		body.set("ttl_secs", parse_duration_s(session.words.get("--for")).value_or(0));
-	return session.send("PUT", path_of("log-level"), body, as_object(session.style));
+	return session.send("PUT", path, body, as_object(session.style));
 }
 
-Result<> check_log_level(const Words &words)
+Result<> check_choice(const std::string &word, const Words &words)
 {
 	if (!words.has("--for"))
 		return {};
-	if (words.get("LEVEL") == "default")
+	if (word == "default")
 		return fail(ErrorKind::invalid_argument, "--for: default has no end");
 	const auto duration_s = parse_duration_s(words.get("--for"));
 	return duration_s ? Result<>() : tl::unexpected(duration_s.error());
+}
+
+Command command_for(const records::NodeSetting &setting)
+{
+	std::string argument(setting.field);
+	for (char &letter : argument)
+		letter = static_cast<char>(std::toupper(letter));
+	std::vector<std::string> choices(setting.choices.begin(), setting.choices.end());
+	choices.emplace_back("default");
+	return {.words = text("settings ", setting.name),
+		.help = text("change ", setting.what),
+		.options = {{.name = argument,
+			     .help = "default: what each member's configuration says",
+			     .required = true,
+			     .choices = std::move(choices)},
+			    {.name = "--for", .value = "DURATION", .help = "then it ends by itself"}},
+		.run =
+			[&setting, argument](Session &session) {
+				return choose(setting, session.words.get(argument), session);
+			},
+		.check = [argument](const Words &words) { return check_choice(words.get(argument), words); }};
+}
+
+std::vector<std::string> setting_names()
+{
+	std::vector<std::string> names{"performance-mode", "threat-intel", "tls-intercept-ca"};
+	for (const records::NodeSetting &setting : records::node_settings())
+		names.emplace_back(setting.name);
+	std::ranges::sort(names);
+	return names;
 }
 
 } // namespace
 
 std::vector<Command> settings_commands()
 {
-	return {
+	std::vector<Command> commands{
 		{.words = "settings get",
 		 .help = "read one setting",
 		 .options = {{.name = "SETTING",
 			      .help = "which one",
 			      .required = true,
-			      .choices = {"log-level", "performance-mode", "threat-intel",
-					  "tls-intercept-ca"}}},
+			      .choices = setting_names()}},
 		 .run =
 			 [](Session &session) {
 				 return session.show(path_of(session.words.get("SETTING")),
 						     as_object(session.style));
 			 }},
-		{.words = "settings log-level",
-		 .help = "write more into the log of every member, or less",
-		 .options = {{.name = "LEVEL",
-			      .help = "default: what each member's configuration says",
-			      .required = true,
-			      .choices = {"debug", "info", "warning", "error", "default"}},
-			     {.name = "--for", .value = "DURATION", .help = "then it ends by itself"}},
-		 .run = [](Session &session) { return set_log_level(session); },
-		 .check = check_log_level},
 		{.words = "settings set performance-mode",
 		 .help = "off: no wiretap and no audit findings",
 		 .options =
@@ -97,6 +121,9 @@ std::vector<Command> settings_commands()
 			 return {};
 		 }},
 	};
+	for (const records::NodeSetting &setting : records::node_settings())
+		commands.push_back(command_for(setting));
+	return commands;
 }
 
 } // namespace neuwerk::cli

@@ -10,6 +10,8 @@ namespace {
 std::string poller_line(const Json &status)
 {
 	const Json &poller = status["dataplane"];
+	if (poller.is_null() && status["ports"].is_array() && status["ports"].items().empty())
+		return "none: this node has no data ports";
 	if (poller.is_null())
 		return "does not answer: established flows go on, new ones are dropped";
 	std::string line =

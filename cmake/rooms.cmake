@@ -58,12 +58,9 @@ function(nw_paths file)
 	endforeach()
 endfunction()
 
-# nw_precompiled(TARGET FROM): the headers that nearly every file includes are parsed once, by FROM. Not for a release:
-# there a file that relies on what it does not include is found.
+# nw_precompiled(TARGET FROM): the headers that nearly every file includes are parsed once, by FROM.
 function(nw_precompiled target from)
-	if(NOT CMAKE_BUILD_TYPE STREQUAL Release)
-		target_precompile_headers(${target} REUSE_FROM ${from})
-	endif()
+	target_precompile_headers(${target} REUSE_FROM ${from})
 endfunction()
 
 # nw_live_programs(PREFIX TIMEOUT seconds): each test_NAME.py of this folder is the live test PREFIX_NAME.

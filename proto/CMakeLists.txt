@@ -1,4 +1,4 @@
-# The gRPC contracts as a library: generated into the build directory, compiled with one precompiled header.
+# The gRPC contracts as a library: generated into the build directory.
 find_package(Protobuf REQUIRED)
 find_package(Boost 1.81 REQUIRED COMPONENTS json)
 find_package(PkgConfig REQUIRED)
@@ -8,7 +8,7 @@ find_program(GRPC_CPP_PLUGIN grpc_cpp_plugin REQUIRED)
 set(generated_dir ${CMAKE_CURRENT_BINARY_DIR}/generated)
 file(MAKE_DIRECTORY ${generated_dir})
 set(generated)
-foreach(name dataplane control state raft join hop)
+foreach(name dataplane control state raft join hop distribution)
 	set(base ${generated_dir}/neuwerk/v1/${name})
 	add_custom_command(
 		OUTPUT ${base}.pb.cc ${base}.pb.h ${base}.grpc.pb.cc ${base}.grpc.pb.h
@@ -20,9 +20,11 @@ foreach(name dataplane control state raft join hop)
 	list(APPEND generated ${base}.pb.cc ${base}.grpc.pb.cc)
 endforeach()
 
+add_custom_target(nw_proto_sources DEPENDS ${generated})
 add_library(nw_proto STATIC ${generated} message_json.cpp)
+add_dependencies(nw_proto nw_proto_sources)
 # SYSTEM: warnings of generated code and of gRPC's own headers are not ours.
 target_include_directories(nw_proto SYSTEM PUBLIC ${generated_dir})
 target_include_directories(nw_proto PUBLIC ${CMAKE_SOURCE_DIR})
 target_link_libraries(nw_proto PUBLIC PkgConfig::GRPC protobuf::libprotobuf PRIVATE Boost::json)
-nw_precompile(nw_proto <grpcpp/grpcpp.h> <google/protobuf/message.h>)
+nw_precompiled(nw_proto nw_headers)

@@ -43,6 +43,8 @@ json::value list_of(const Message &message, const FieldDescriptor *field)
 	for (int i = 0; i < reflection->FieldSize(message, field); i++) {
 		if (field->cpp_type() == FieldDescriptor::CPPTYPE_MESSAGE)
 			list.push_back(tree_of(reflection->GetRepeatedMessage(message, field, i)));
+		else if (field->cpp_type() == FieldDescriptor::CPPTYPE_UINT32)
+			list.push_back(reflection->GetRepeatedUInt32(message, field, i));
 		else
 			list.push_back(json::string(reflection->GetRepeatedString(message, field, i)));
 	}

@@ -8,6 +8,7 @@
 #include "client/protocols.h"
 #include "client/questions.h"
 #include "client/saved_text.h"
+#include "client/similar_words.h"
 #include "client/times.h"
 #include "client/token_claims.h"
 #include "client/transport.h"

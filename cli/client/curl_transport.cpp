@@ -1,8 +1,10 @@
 // HTTP by libcurl; the only file of neuwerkctl that knows it.
 #include "base/files.h"
+#include "base/spelling.h"
 #include "base/text.h"
 #include "client/silent_socket.h"
 #include "client/transport.h"
+#include "base/address.h"
 
 #include <curl/curl.h>
 #include <unistd.h>
@@ -13,22 +15,6 @@
 namespace neuwerk::cli {
 
 namespace {
-
-std::string lower(std::string_view words)
-{
-	std::string out(words);
-	std::ranges::transform(out, out.begin(), [](unsigned char c) { return std::tolower(c); });
-	return out;
-}
-
-std::string_view trimmed(std::string_view words)
-{
-	constexpr std::string_view blanks = " \t\r\n";
-	const auto start = words.find_first_not_of(blanks);
-	if (start == std::string_view::npos)
-		return {};
-	return words.substr(start, words.find_last_not_of(blanks) - start + 1);
-}
 
 // Whoever reads over a shoulder, or pastes a debug log into a ticket, must not get in.
 std::string redacted(std::string_view line)
@@ -60,7 +46,8 @@ std::size_t on_header(char *bytes, std::size_t, std::size_t count, void *context
 		const auto blank = line.find(' ');
 		call.response.status = 0;
 		if (blank != std::string_view::npos)
-			call.response.status = std::atoi(std::string(line.substr(blank + 1, 3)).c_str());
+			call.response.status =
+				static_cast<int>(parse_number(line.substr(blank + 1, 3), 999).value_or(0));
 		return count;
 	}
 	const auto colon = line.find(':');

@@ -3,6 +3,8 @@
 
 #include "base/address.h"
 
+#include "base/spelling.h"
+
 #include <algorithm>
 #include <cctype>
 
@@ -20,7 +22,7 @@ constexpr struct {
 
 std::string protocol_name(const Json &protocol)
 {
-	const std::string words = protocol.text();
+	std::string words = protocol.text();
 	const auto number = parse_protocol(words);
 	if (!number)
 		return words;
@@ -32,10 +34,9 @@ std::string protocol_name(const Json &protocol)
 
 std::string protocol_for_api(const std::string &words)
 {
-	std::string lower = words;
-	std::ranges::transform(lower, lower.begin(), [](unsigned char c) { return std::tolower(c); });
+	const std::string name = lower(words);
 	for (const auto &other : others)
-		if (lower == other.name)
+		if (name == other.name)
 			return std::to_string(other.number);
 	return words;
 }

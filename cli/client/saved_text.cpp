@@ -2,6 +2,7 @@
 #include "client/saved_text.h"
 
 #include "base/saved_text.h"
+#include "base/spelling.h"
 #include "base/text.h"
 #include "client/json.h"
 
@@ -72,10 +73,10 @@ std::vector<std::string> words_of(std::string_view line)
 		if (const auto equals = rest.find('='); equals != rest.npos)
 			rest.remove_prefix(equals + 1); // NEUWERK_TOKEN=…
 		strip_ornaments(rest);
-		std::string lower(rest);
-		std::ranges::transform(lower, lower.begin(), [](unsigned char c) { return std::tolower(c); });
-		const bool is_introduction = rest.empty() || lower == "bearer" || lower == "export" ||
-					     lower == "authorization:" || lower == "token:";
+		const std::string word_of_token = lower(rest);
+		const bool is_introduction = rest.empty() || word_of_token == "bearer" ||
+					     word_of_token == "export" || word_of_token == "authorization:" ||
+					     word_of_token == "token:";
 		if (!is_introduction)
 			words.emplace_back(rest);
 	}
@@ -103,7 +104,7 @@ Result<std::string> token_in(std::string_view bytes, const std::string &origin)
 	const auto no_token = [&](std::string_view cause) {
 		return fail(ErrorKind::invalid_argument, text(origin, ": ", cause));
 	};
-	const auto content = decoded(bytes, origin);
+	auto content = decoded(bytes, origin);
 	if (!content)
 		return content;
 	if (content->find("-----BEGIN ") != std::string::npos)

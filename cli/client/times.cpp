@@ -2,6 +2,7 @@
 #include "client/times.h"
 
 #include "base/address.h"
+#include "base/spelling.h"
 #include "base/text.h"
 
 #include <algorithm>
@@ -33,16 +34,6 @@ constexpr Unit units[] = {
 bool is_digit(char c)
 {
 	return c >= '0' && c <= '9';
-}
-
-std::string tidy(std::string_view words)
-{
-	const auto start = words.find_first_not_of(" \t\r\n");
-	if (start == std::string_view::npos)
-		return {};
-	std::string out(words.substr(start, words.find_last_not_of(" \t\r\n") - start + 1));
-	std::ranges::transform(out, out.begin(), [](unsigned char c) { return std::tolower(c); });
-	return out;
 }
 
 // 0: there is no such unit.
@@ -115,9 +106,11 @@ bool read_clock(std::string_view words, std::tm &parts, std::string_view &rest)
 {
 	int count = 0;
 	const std::string copy(words);
+	// NOLINTNEXTLINE(bugprone-unchecked-string-to-number-conversion): so few digits cannot overflow
 	if (std::sscanf(copy.c_str(), "%2d:%2d%n", &parts.tm_hour, &parts.tm_min, &count) != 2)
 		return false;
 	rest = words.substr(static_cast<std::size_t>(count));
+	// NOLINTNEXTLINE(bugprone-unchecked-string-to-number-conversion): so few digits cannot overflow
 	if (int more = 0; std::sscanf(copy.c_str() + count, ":%2d%n", &parts.tm_sec, &more) == 1)
 		rest.remove_prefix(static_cast<std::size_t>(more));
 	if (rest.starts_with('.')) {
@@ -135,6 +128,7 @@ std::optional<std::int64_t> calendar_time(std::string_view words, std::int64_t n
 	bool is_of_today = true;
 	std::string_view clock = words, zone;
 	int year = 0, month = 0, day = 0, count = 0;
+	// NOLINTNEXTLINE(bugprone-unchecked-string-to-number-conversion): so few digits cannot overflow
 	if (std::sscanf(std::string(words).c_str(), "%4d-%2d-%2d%n", &year, &month, &day, &count) == 3) {
 		if (year < 1970)
 			return std::nullopt;
@@ -184,8 +178,8 @@ std::optional<std::int64_t> named_time(std::string_view words, std::int64_t now_
 
 Result<std::uint64_t> parse_duration_s(std::string_view words, std::uint64_t bare_unit_s)
 {
-	const std::string lower = tidy(words);
-	std::string_view rest = lower;
+	const std::string said = lower(trimmed(words));
+	std::string_view rest = said;
 	if (rest.empty())
 		return no_duration(words, "");
 	std::uint64_t total_s = 0;
@@ -197,7 +191,7 @@ Result<std::uint64_t> parse_duration_s(std::string_view words, std::uint64_t bar
 		(void)take(rest, [](char c) { return c == ' '; });
 		const std::string_view name = take(rest, [](char c) { return !is_digit(c) && c != ' '; });
 		(void)take(rest, [](char c) { return c == ' '; });
-		const bool is_bare = name.empty() && digits.size() == lower.size();
+		const bool is_bare = name.empty() && digits.size() == said.size();
 		if (is_bare && bare_unit_s == 0)
 			return fail(ErrorKind::invalid_argument, text('\'', words, "' has no unit: ", digits,
 								      "s, ", digits, "m or ", digits, "h?"));
@@ -213,23 +207,23 @@ Result<std::uint64_t> parse_duration_s(std::string_view words, std::uint64_t bar
 
 Result<std::int64_t> parse_time_s(std::string_view words, std::int64_t now_s)
 {
-	std::string lower = tidy(words);
-	if (const auto number = parse_number(lower.starts_with('@') ? lower.substr(1) : lower, year_9999_s)) {
+	std::string said = lower(trimmed(words));
+	if (const auto number = parse_number(said.starts_with('@') ? said.substr(1) : said, year_9999_s)) {
 		if (*number == 0 || *number >= first_plausible_s)
 			return static_cast<std::int64_t>(*number);
 		return fail(ErrorKind::invalid_argument,
 			    text('\'', words, "' would be Unix time, in ", 1970 + *number / (365 * day_s),
-				 ": ", lower, "m or ", lower, "h?"));
+				 ": ", said, "m or ", said, "h?"));
 	}
-	if (const auto time = named_time(lower, now_s))
+	if (const auto time = named_time(said, now_s))
 		return *time;
-	if (const auto time = calendar_time(lower, now_s))
+	if (const auto time = calendar_time(said, now_s))
 		return *time;
-	if (lower.ends_with(" ago"))
-		lower.resize(lower.size() - 4);
-	if (lower.starts_with('-'))
-		lower.erase(0, 1);
-	if (const auto duration_s = parse_duration_s(lower))
+	if (said.ends_with(" ago"))
+		said.resize(said.size() - 4);
+	if (said.starts_with('-'))
+		said.erase(0, 1);
+	if (const auto duration_s = parse_duration_s(said))
 		return now_s - static_cast<std::int64_t>(*duration_s);
 	return fail(ErrorKind::invalid_argument,
 		    text('\'', words, "' is no time such as 1h, 2026-12-20, '2026-12-20 14:30' or 14:30"));

@@ -20,11 +20,13 @@ struct Berlin {
 	}
 	~Berlin()
 	{
+		// NOLINTNEXTLINE(concurrency-mt-unsafe): one thread
 		unsetenv("TZ");
 		tzset();
 	}
 	static void set(const char *zone)
 	{
+		// NOLINTNEXTLINE(concurrency-mt-unsafe): one thread
 		setenv("TZ", zone, 1);
 		tzset();
 	}

@@ -29,6 +29,11 @@ class Demo:
         self.kept, self.broken = self.kept + bool(holds), self.broken + (not holds)
         print(f"  {'ok   ' if holds else 'WRONG'}   {what}", flush=True)
 
+    def summary(self, seconds: float) -> int:
+        """The exit code."""
+        print(f"\n{self.kept} promises kept, {self.broken} broken, in {seconds:.0f} s. Everything is removed again.")
+        return 1 if self.broken else 0
+
     def show(self, node, *words):
         print(f"    node{node.number}$ neuwerkctl {' '.join(words)}")
         done = node.ctl_run(*words)
@@ -113,9 +118,7 @@ def main():
                "founds the cluster, nodes 2 and 3 enrol with a bootstrap token.")
     with Cluster("demo") as cluster:
         play(demo, cluster)
-    print(f"\n{demo.kept} promises kept, {demo.broken} broken, in {time.monotonic() - started:.0f} s. "
-          "Everything is removed again.")
-    return 1 if demo.broken else 0
+    return demo.summary(time.monotonic() - started)
 
 
 if __name__ == "__main__":

@@ -25,7 +25,8 @@ def manual_name(page: Path) -> str | None:
 
 def without_links(text: str, page: Path) -> tuple[str, list[str]]:
     """The text, and what SEE ALSO names: manual pages first."""
-    manuals, others = set(), set()
+    manuals: set[str] = set()
+    others: set[str] = set()
     for target in LINK.findall(text):
         path = target[1].partition("#")[0]
         if "://" in path:

@@ -138,7 +138,7 @@ def unit(tally):
         return False
     counting = programs_of("dev", lambda labels: "counts" in labels)
     others = programs_of("dev", lambda labels: not {"live", "counts"} & set(labels))
-    return (build("dev", "nw_api_host", *counting)
+    return (build("dev", "nw_api_host", "neuwerk_bpf", *counting)
             and ctest(tally, "dev", "unit", "-LE", "live", "-E", f"^({'|'.join(others)})$"))
 
 
@@ -150,7 +150,7 @@ def live(tally):
     if not configured("dev"):
         return False
     programs = programs_of("dev", lambda labels: "live" in labels)
-    if not build("dev", "product", "nw_bench", *programs):
+    if not build("dev", "product", "nw_bench", "powerloss_writer", "nw_swarm", "nw_meddler", *programs):
         return False
     # Live tests wait more than they compute: what asan needs is compiled meanwhile, by time that nobody else wants.
     ahead = tally.is_whole_run and subprocess.Popen(

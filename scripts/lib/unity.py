@@ -42,8 +42,8 @@ def batches_of(sources: dict[str, Source]) -> list[list[str]]:
                 source.own & sources[other].words or source.words & sources[other].own for other in batch)
 
         # The order in which this file likes the batches does not depend on the other files.
-        order = sorted(range(len(batches)),
-                       key=lambda number, file=file: hashlib.sha256(f"{Path(file).name} {number}".encode()).digest())
+        ranks = [hashlib.sha256(f"{Path(file).name} {number}".encode()).digest() for number in range(len(batches))]
+        order = sorted(range(len(batches)), key=ranks.__getitem__)
         fitting = [batches[number] for number in order if fits(batches[number])]
         if not fitting:
             batches.append([])

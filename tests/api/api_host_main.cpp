@@ -67,13 +67,14 @@ int main(int count, char **words)
 	api::Services services{*store,
 			       *identity,
 			       appliance,
+			       appliance,
 			       sealing,
 			       now_ms,
 			       directory / "http-tls",
 			       "https://127.0.0.1",
 			       std::size_t{32} << 20};
 	api::ServerOptions server_options;
-	server_options.bind = {"127.0.0.1", 0};
+	server_options.bind = Endpoint{ipv4_loopback, 0};
 	server_options.certificate_path = tls.certificate_path;
 	server_options.key_path = tls.key_path;
 	server_options.unix_socket = directory / "api.sock";

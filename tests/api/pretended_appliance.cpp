@@ -84,9 +84,8 @@ Result<PolicyWritten> PretendedAppliance::append(PolicyRecord record, const std:
 	record.revision = records_.size() + 1;
 	if (record.created_at.empty())
 		record.created_at = record.time;
-	auto committed = store_.write({.operations = {state::put("policy/pretended", record.document)},
-				       .actor = author,
-				       .request_id = {}});
+	auto committed = store_.write(
+		{.operations = {state::put("policy/pretended", record.document)}, .actor = author});
 	if (!committed)
 		return tl::unexpected(committed.error());
 	records_.push_back(record);

@@ -14,7 +14,7 @@
 namespace neuwerk::api {
 
 // Safe from every thread.
-class PretendedAppliance final : public Appliance {
+class PretendedAppliance final : public Appliance, public PolicyControl {
 public:
 	PretendedAppliance(state::Store &store, std::function<std::int64_t()> now_ms)
 	    : store_(store), now_ms_(std::move(now_ms))

@@ -2,7 +2,6 @@
 other is left out, replaced or added to, and whether the schema allows the result is whether the server takes it."""
 import copy
 import json
-import unittest
 
 from api_target import ApiTest, main, target
 from json_schema import Document
@@ -58,7 +57,6 @@ BODIES = {
     ("POST", f"{V1}/service-accounts/{{id}}/tokens"): {"name": "t", "ttl": "1h", "eternal": False, "role": "readonly"},
     ("POST", f"{V1}/integrations"): {"name": "contract", "kind": "kubernetes", **INTEGRATION},
     ("PUT", f"{V1}/integrations/{{name}}"): INTEGRATION,
-    ("PUT", f"{V1}/settings/log-level"): {"level": "warning", "ttl_secs": 60},
     ("PUT", f"{V1}/settings/performance-mode"): {"enabled": True},
     ("PUT", f"{V1}/settings/threat-intel"): {"enabled": True, "alert_threshold": "high"},
     ("POST", f"{V1}/settings/sso/providers"): {"kind": "google", **PROVIDER},
@@ -67,6 +65,7 @@ BODIES = {
 }
 # Routes whose bodies are seen elsewhere, or not at all by a host that stands alone and has no dataplane.
 WITHOUT = {
+    ("POST", f"{V1}/config"),
     ("POST", f"{V1}/auth/token-login"), ("PUT", f"{V1}/service-accounts/"), ("PUT", f"{V1}/settings/tls-intercept-ca"),
     ("POST", f"{V1}/policy/test"), ("POST", f"{V1}/policy/diff"), ("POST", f"{V1}/policy/explain"),
     ("POST", f"{V1}/policy/rollback"), ("PUT", f"{V1}/cluster/members/voters"), ("POST", f"{V1}/cluster/members/{{node_id}}/remove")}
@@ -116,11 +115,25 @@ class Contract(ApiTest):
         client = target().client()
         cls.document = Document(client.get(f"{V1}/openapi.json").json())
         client.close()
+        for method, path, about in cls.document.operations():  # the settings that nodes obey have one shape
+            schema = Document.body_of(about) or {}
+            if path.startswith(f"{V1}/settings/") and "ttl_secs" in schema.get("properties", {}):
+                (field,) = schema["required"]
+                BODIES[method, path] = {field: schema["properties"][field]["enum"][-1], "ttl_secs": 60}
 
     def test_every_body_is_looked_at(self):
         described = {(method, path) for method, path, about in self.document.operations() if Document.body_of(about)}
         described = {each for each in described if "/cluster/administer/" not in each[1]}
         self.assertEqual(described, set(BODIES) | WITHOUT)
+
+    def test_the_limit_of_tests_is_the_one_that_the_schema_says(self) -> None:
+        schemas = self.document.tree["components"]["schemas"].values()
+        lists = [each.get("properties", {}).get("tests", {}) for each in schemas]
+        (limit,) = {each["maxItems"] for each in lists if each.get("items", {}).get("$ref", "").endswith("/PolicyTest")}
+        test = {"from": "10.0.0.1", "to": "192.0.2.1", "proto": "icmp", "expect": "deny"}
+        for count, status in ((limit, 200), (limit + 1, 400)):
+            reply = self.admin.post(f"{V1}/policy/validate", {"source_groups": [], "tests": [test] * count})
+            self.assertEqual(reply.status, status)
 
     def made(self, path, body):
         """The path of something that exists for the length of the test."""

@@ -19,3 +19,8 @@ target_link_libraries(store_bench PRIVATE nw_state)
 
 # For scripts/bench connections: a server and its clients.
 add_executable(nw_connections connections.cpp)
+
+# For scripts/bench distribution: streams to a control plane, or to etcd.
+add_executable(nw_watchers watchers.cpp)
+nw_precompiled(nw_watchers nw_headers)
+target_link_libraries(nw_watchers PRIVATE nw_stream)

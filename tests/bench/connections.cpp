@@ -20,6 +20,7 @@
 #include <cstring>
 #include <string_view>
 #include <vector>
+#include <string>
 
 namespace {
 
@@ -34,6 +35,7 @@ constexpr auto late_after = std::chrono::milliseconds(900); // it needed a secon
 [[noreturn]] void die(const char *what)
 {
 	std::perror(what);
+	// NOLINTNEXTLINE(concurrency-mt-unsafe): one thread
 	std::exit(1);
 }
 
@@ -44,6 +46,7 @@ sockaddr_in address_of(const char *text, int port)
 	address.sin_port = htons(static_cast<std::uint16_t>(port));
 	if (inet_pton(AF_INET, text, &address.sin_addr) != 1) {
 		std::fprintf(stderr, "nw_connections: '%s' is not an IPv4 address\n", text);
+		// NOLINTNEXTLINE(concurrency-mt-unsafe): one thread
 		std::exit(2);
 	}
 	return address;
@@ -189,7 +192,7 @@ int main(int count, char **words)
 {
 	const std::string_view what = count > 1 ? words[1] : "";
 	if (what == "serve" && count == 3)
-		serve(std::atoi(words[2]));
+		serve(std::stoi(words[2]));
 	if (what != "connect" || count < 7) {
 		std::fputs(
 			"usage: nw_connections serve PORT | connect ADDRESS PORT COUNT AT_ONCE SOURCE...\n",
@@ -199,7 +202,7 @@ int main(int count, char **words)
 	std::vector<sockaddr_in> sources;
 	for (int i = 6; i < count; i++)
 		sources.push_back(address_of(words[i], 0));
-	Clients clients(address_of(words[2], std::atoi(words[3])), std::move(sources),
-			static_cast<std::uint32_t>(std::atoi(words[4])));
-	clients.run(static_cast<std::uint32_t>(std::max(1, std::atoi(words[5]))));
+	Clients clients(address_of(words[2], std::stoi(words[3])), std::move(sources),
+			static_cast<std::uint32_t>(std::stoi(words[4])));
+	clients.run(static_cast<std::uint32_t>(std::max(1, std::stoi(words[5]))));
 }

@@ -63,9 +63,8 @@ double writes_per_second(state::Store &store, int writers)
 			for (; std::chrono::steady_clock::now() - start < round_duration; count++) {
 				const std::string key = "bench/" + std::to_string(writer) + "/" +
 							std::to_string(count % 1000);
-				const auto written = store.write({.operations = {state::put(key, value)},
-								  .actor = "bench",
-								  .request_id = {}});
+				const auto written = store.write(
+					{.operations = {state::put(key, value)}, .actor = "bench"});
 				if (!written) {
 					std::fprintf(stderr, "%s\n", written.error().what.c_str());
 					std::exit(1);

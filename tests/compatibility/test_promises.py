@@ -43,7 +43,7 @@ DOCTORED = [
      "'neuwerkctl policy apply --confirm' is required now"),
     ("userspace/daemon/neuwerkd_main.cpp", '"--join"', '"--seed"', "'neuwerkd --join'"),
     ("docs/reference/config.md", "| `paths.bpffs`", "| `paths.maps`", "'paths.bpffs'"),
-    ("userspace/daemon/config/config_cluster_keys.cpp", '"token_path"', '"tokens"', "'cluster.store.token_path'"),
+    ("userspace/daemon/config/config_cluster_keys.cpp", '"node_id_path"', '"id_path"', "'cluster.store.node_id_path'"),
     ("docs/reference/config.md", "| `log.level` | `info`", "| `log.level` | required", "'log.level' is required now"),
     ("docs/reference/config.md", "| `version` | required |", "| `site` | required |", "'site' is required now"),
     ("docs/reference/cli/cluster.md", "cluster plan clear\n\n    neuwerkctl cluster plan clear", "cluster plan clear\n\n"
@@ -68,6 +68,7 @@ FORMATS = {
     "store/state.db": ("userspace/state/", "schema_version = "), "store/raft.db": ("userspace/consensus/", "schema_version = "),
     "audit.db": ("userspace/observe/", "schema_version = "), "pinned BPF maps": ("bpf/abi/", "#define NW_ABI_VERSION "),
     "config.yaml": ("userspace/daemon/config/config", "' is not "), "[backups]": ("userspace/daemon/recovery/backup", "backup_format = "),
+    "bundles": ("userspace/distribution/", "bundle_format = "),
 }
 
 

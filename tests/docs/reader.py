@@ -66,8 +66,9 @@ class Reader:
         return self._elsewhere.pop(re.sub(r"\s+#.*", "", words), None) is not None
 
     def _save(self, file: File) -> None:
-        """On the machine whose address the file binds, else on the one that pages mean without a name."""
+        """On the machine that the file names or whose address it binds, else on the one that pages mean without a name."""
         named = [host for host in self._hosts.values() if host.address and f"bind: {host.address}:" in file.text]
+        named += [host for name, host in self._hosts.items() if name and file.text.startswith(f"# on {name}")]
         path = (named[0] if named else self._hosts[""]).path(file.name)
         path.parent.mkdir(parents=True, exist_ok=True)
         is_part = path.name == "config.yaml" and "version:" not in file.text

@@ -1,6 +1,7 @@
-"""The how-to pages about several machines: a cluster, its certificates, a backup, a migration."""
+"""The how-to pages about several machines: a cluster, its certificates, data planes, a backup, a migration."""
 import contextlib
 import json
+import shutil
 import unittest
 
 from machine import Machine
@@ -9,6 +10,7 @@ from neighbourhood import Neighbourhood, switch
 
 from appliance import eventually, main, policy_of, rule
 from earlier import EarlierNode
+from fleet import Fleet
 
 POLICY = policy_of(rule("web", "allow", proto="tcp", dst_ports=[80]))
 
@@ -58,6 +60,18 @@ class Several(unittest.TestCase):
         Reader("docs/how-to/cluster-certificates.md", hosts, before={
             "Replace the CA": lambda: self.run_on(fourth, "systemctl stop neuwerkd") and None,
             "neuwerkctl cluster ca rotate --without-missing": only_one_is_missing,
+        }).follow()
+
+    def test_a_control_plane_and_a_data_plane(self) -> None:
+        control, north = self.machines(2)
+        with Fleet("pages") as fleet:  # for its CA
+            for machine, name, node_id in ((control, "cp", ""), (north, "dp", "north")):
+                files = (*fleet.certify(machine.address, node_id), fleet.ca)
+                for source, file in zip(files, (f"{name}.crt", f"{name}.key", "ca.crt"), strict=True):
+                    shutil.copy(source, machine.path(f"/etc/neuwerk/{file}"))
+        control.path("next.yaml").write_text(json.dumps(POLICY))
+        Reader("docs/how-to/distribution.md", {"": control, "control": control, "north": north}, before={
+            "neuwerkctl nodes list": lambda: eventually(lambda: "north" in control.type("neuwerkctl nodes list").text, "north", 60),
         }).follow()
 
     def test_a_backup_comes_back_on_a_new_host_and_the_old_one_joins_it(self) -> None:

@@ -85,6 +85,10 @@ class Process:
     def is_running(self):
         return self._child.poll() is None
 
+    def exit_code(self):
+        """None while it runs; that of a signal is negative."""
+        return self._child.poll()
+
     def kill(self):
         self._child.kill()
         self._child.wait()

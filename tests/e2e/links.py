@@ -39,7 +39,7 @@ class Links:
         time.sleep(self.random.uniform(0, longest_s))
 
     def random_mac(self) -> str:
-        return "02:00:00:%02x:%02x:%02x" % tuple(self.random.randrange(256) for _ in range(3))
+        return "02:00:00:" + bytes(self.random.randrange(256) for _ in range(3)).hex(":")
 
     def route(self) -> None:
         """The kernel drops it with the last address or the link; who renews a lease sets it again."""

@@ -27,12 +27,14 @@ class Disk:
         subprocess.run(["mkfs.ext4", "-q", "-m", "0", self._image], check=True)
         subprocess.run(["mount", "-o", "loop", self._image, self.path], check=True)
 
-    def fill(self):
-        """To the last block."""
-        with open(self._filler, "ab", buffering=0) as file, contextlib.suppress(OSError):
-            os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(self.path).free - (1 << 20))
-            while True:
-                file.write(bytes(4096))
+    def fill(self, but_for=0):
+        """To the last block, but for so many bytes."""
+        with open(self._filler, "ab", buffering=0) as file:
+            with contextlib.suppress(OSError):
+                os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(self.path).free - (1 << 20))
+                while True:
+                    file.write(bytes(4096))
+            file.truncate(max(0, file.tell() - but_for))
 
     def make_room(self):
         self._filler.unlink(missing_ok=True)

@@ -86,7 +86,8 @@ class Closing(LiveTest):
             else:
                 send_stray_reset(self.appliance.internet, (FAR, PORT), self.server.peers[-1])
             port = connection.getsockname()[1]
-            eventually(lambda: self.state_of(port) == "closing", f"the reset that the {whose} seems to send is seen")
+            eventually(lambda port=port: self.state_of(port) == "closing",
+                       f"the reset that the {whose} seems to send is seen")
 
         # The same client, the same port, three times in a row.
         for port in REUSED_PORTS:

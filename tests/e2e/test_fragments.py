@@ -12,16 +12,19 @@ from hosts import APPLIANCE, CLIENT, FAR, SERVER, Host, UdpServer, ask_udp
 INSIDE = "10.0.0.1"
 OTHER_CLIENT = "10.0.0.3"
 LONG = 4000
+# Where a flood goes. A host that owned it would keep the halves that get through for 30 s, and at 4 MiB of them
+# put nothing else together.
+NOBODY = "198.51.100.99"
 POLICY = policy_of(rule("ping", "allow", proto="icmp", icmp_types=[8], icmp_codes=[0]),
                    rule("dns", "allow", proto="udp", dst_ports=[53]))
 ETHERTYPE_ARP, ETHERTYPE_IP = 0x0806, 0x0800
 
 
-def pieces_of(source: str, identification: int, payload: bytes) -> list[bytes]:
+def pieces_of(source: str, identification: int, payload: bytes, destination: str = FAR) -> list[bytes]:
     """A UDP datagram to port 53 in two fragments, as raw IPv4 packets; the kernel adds length and checksum."""
     datagram = struct.pack("!HHHH", 5353, 53, 8 + len(payload), 0) + payload
     header = (0x45, 0, 0, identification)
-    addresses = (64, socket.IPPROTO_UDP, 0, socket.inet_aton(source), socket.inet_aton(FAR))
+    addresses = (64, socket.IPPROTO_UDP, 0, socket.inet_aton(source), socket.inet_aton(destination))
     return [struct.pack("!BBHHHBBH4s4s", *header, place, *addresses) + part
             for place, part in ((0x2000, datagram[:1480]), (1480 // 8, datagram[1480:]))]
 
@@ -98,7 +101,7 @@ class Fragments(LiveTest):
         server = self.server()
         sent = {b"a" * 2000, b"b" * 2000}
         (first, second), (other_first, other_second) = (
-            pieces_of(source, 4711, payload) for source, payload in zip((CLIENT, OTHER_CLIENT), sorted(sent)))
+            pieces_of(source, 4711, payload) for source, payload in zip((CLIENT, OTHER_CLIENT), sorted(sent), strict=True))
         with self.raw() as raw:
             for piece in (second, other_second, other_first, first):
                 raw.sendto(piece, (FAR, 0))
@@ -114,8 +117,8 @@ class Fragments(LiveTest):
                 for number in itertools.cycle(range(1, 65536)):
                     if over.is_set():
                         return
-                    for piece in pieces_of(CLIENT, number, bytes(1500))[number % 2:]:  # half of them lack the first
-                        raw.sendto(piece, (FAR, 0))
+                    for piece in pieces_of(CLIENT, number, bytes(1500), NOBODY)[number % 2:]:  # half lack the first
+                        raw.sendto(piece, (NOBODY, 0))
 
         sender = threading.Thread(target=flood)
         sender.start()

@@ -1,6 +1,7 @@
 """Appliances beside each other and the end of one: a static SNAT address, uninstall, three on one machine."""
 import json
 import os
+import subprocess
 
 from appliance import ALLOW_ALL, Appliance, LiveTest, eventually, main, policy_of, rule
 from hosts import APPLIANCE, FAR, TcpServer, answer_lines, ask
@@ -49,6 +50,23 @@ class StaticAddress(LiveTest):
         server = TcpServer(self.appliance.internet, 7301, answer_lines)
         self.addCleanup(server.close)
         with self.appliance.client.connect((FAR, 7301)) as connection:
+            self.assertEqual(ask(connection, "hello")[0], STATIC)
+
+    def test_4_what_another_version_has_pinned_is_replaced(self):
+        poller = self.appliance.poller_pid()
+        self.appliance.stop()
+        config = ["pinned", self.appliance.bpffs / "config", "key", "hex", "00", "00", "00", "00"]
+        stored = json.loads(subprocess.run(["bpftool", "-j", "map", "lookup", *config], capture_output=True, check=True).stdout)
+        value = [each.removeprefix("0x") for each in stored["value"]]
+        value[0] = "ff"  # the first byte of abi_version
+        subprocess.run(["bpftool", "map", "update", *config, "value", "hex", *value], check=True)
+        (self.appliance.directory / "run" / "poller-for").unlink()  # that of another installation
+        self.appliance.start()
+        self.assertIn("is of ABI version 255", self.appliance.log())
+        self.assertNotIn(self.appliance.poller_pid(), (0, poller))
+        server = TcpServer(self.appliance.internet, 7302, answer_lines)
+        self.addCleanup(server.close)
+        with self.appliance.client.connect((FAR, 7302)) as connection:
             self.assertEqual(ask(connection, "hello")[0], STATIC)
 
 

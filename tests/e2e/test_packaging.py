@@ -12,7 +12,7 @@ BUILD = BINARIES.parent
 PROGRAMS = ["sbin/neuwerkd", "sbin/neuwerk-dataplane", "bin/neuwerkctl"]
 UNIT_DIRECTORY = "lib/systemd/system"
 # What exists only where an appliance runs, or where its administrator has written it.
-OF_A_RUNNING_HOST = re.compile(r"/(dev|proc|sys|run|etc/neuwerk|var/lib/neuwerk|tmp|api)(/|$)")
+OF_A_RUNNING_HOST = re.compile(r"/(dev|proc|sys|run|etc/neuwerk|var/lib/neuwerk|tmp|api|ready)(/|$)")
 A_PATH = re.compile(r"(?<![\w./:~$}@-])/(?:[\w.@+-]+/)+[\w.@+-]+")
 
 

@@ -73,7 +73,7 @@ class Queues:
 
         def is_everywhere():
             flows.append(begin_a_flow(len(flows)))
-            return len(flows) >= 16 and all(now > then for now, then in zip(self.received(), before))
+            return len(flows) >= 16 and all(now > then for now, then in zip(self.received(), before, strict=True))
         eventually(is_everywhere, "packets on every queue")
         self.assertEqual(self.appliance.count("dropped_no_poller"), lost)
         return flows

@@ -167,6 +167,14 @@ class Start(unittest.TestCase):
         self.assertTrue(self.appliance.daemon.is_running())
         return took
 
+    @contextlib.contextmanager
+    def log_on_failure(self, since: int) -> Iterator[None]:
+        try:
+            yield
+        except AssertionError:
+            print(f"--- log\n{self.appliance.log()[since:][-6000:]}---\n{self.appliance.daemon.exit_code()}", flush=True)
+            raise
+
     # What a night brings. Each is mended when its block ends.
 
     @contextlib.contextmanager
@@ -240,7 +248,7 @@ class Start(unittest.TestCase):
         self.power_off()
         seen = len(self.appliance.log())
         self.systemd.heard().clear()
-        with self.subTest(f"reboot {number}: {fault.name}"), fault.make():
+        with self.subTest(f"reboot {number}: {fault.name}"), self.log_on_failure(seen), fault.make():
             self.appliance.launch()
             took = self.expect_last_policy(f"with {fault.name}")
             eventually(lambda: self.says(fault.says, seen), f"it says {fault.says!r}")

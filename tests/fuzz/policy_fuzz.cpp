@@ -35,9 +35,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t *bytes, std::size_t cou
 		std::abort(); // the same document in another syntax; control characters have no YAML form
 	if (!policy::enforceable(*parsed))
 		return 0;
-	const auto compiled = policy::compile(*parsed, {{{0x0a000000, 8}}}, {1u << 10, 1u << 10});
+	const auto compiled = policy::compile(*parsed, {{{ipv4(0x0a000000), 8}}}, {1u << 10, 1u << 10});
 	if (compiled) {
-		(void)policy::walk(*compiled, {0x0a000001, 0xc6336401, 6, 40000, 443, 0, 0});
+		(void)policy::walk(*compiled, {ipv4(0x0a000001), ipv4(0xc6336401), 6, 40000, 443, 0, 0});
 		(void)policy::unreached(*parsed, *compiled);
 		(void)policy::run_tests(*parsed, *compiled);
 		if (!policy::disagree(*compiled, *compiled, 1).examples.empty())

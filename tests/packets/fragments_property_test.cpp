@@ -97,7 +97,7 @@ void cut(Random &random, const Datagram &datagram, std::vector<Bytes> &pieces)
 	       (bytes - begin > 8 && random.chance(50))) {
 		const std::size_t most = std::min(most_bytes, (bytes - begin - 1) / 8 * 8);
 		const std::size_t end =
-			begin + std::max<std::size_t>(begin ? 8 : 16, random.below(most / 8 + 1) * 8);
+			begin + std::max<std::size_t>(begin ? 8 : 16, random.below(most / 8 + 1) * 8UL);
 		pieces.push_back(piece_of(datagram, begin, end));
 		begin = end;
 	}
@@ -115,7 +115,8 @@ void add_garbage(Random &random, std::vector<Datagram> &datagrams, std::vector<B
 			packet.identification = std::to_string(30'000 + left);
 		victim.is_sound = victim.is_sound && is_stray;
 		packet.payload_bytes = 1400;
-		const std::size_t begin = 8 + random.below(100) * 8, end = begin + 8 + random.below(60) * 8;
+		const std::size_t begin = 8 + random.below(100) * 8UL,
+				  end = begin + 8 + random.below(60) * 8UL;
 		pieces.push_back(piece_of(datagram_of(garbage, packet, from), begin, end));
 	}
 }

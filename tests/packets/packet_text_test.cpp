@@ -39,6 +39,7 @@ TEST_CASE("a frame reads as the line that it was written from")
 	      "10.0.0.2:5001 198.51.100.10:53 udp id 7 more payload 1472",
 	      "10.0.0.2 198.51.100.10 udp id 7 offset 1480 payload 100",
 	      "10.0.0.2 198.51.100.10 icmp id 65535 offset 65528 more payload 8",
+	      // NOLINTNEXTLINE(bugprone-suspicious-missing-comma): one text
 	      "198.51.100.1 203.0.113.1 icmp 3/4 mtu 1400 about 203.0.113.1:40000 198.51.100.10:443 tcp "
 	      "PSH,ACK payload 1448",
 	      "198.51.100.1 203.0.113.1 icmp 11/0 about 203.0.113.1:77 198.51.100.10 icmp echo-request ttl 1",

@@ -15,8 +15,8 @@ namespace neuwerk::packets {
 
 namespace {
 
-constexpr std::uint32_t outside_address = 0xcb007101; // 203.0.113.1
-constexpr std::uint32_t inside_address = 0x0a000001;  // 10.0.0.1
+constexpr Address outside_address = ipv4(0xcb007101); // 203.0.113.1
+constexpr Address inside_address = ipv4(0x0a000001);  // 10.0.0.1
 
 const char *const verdict_names[] = {
 #define NAME(name, fate, why) #name,
@@ -91,7 +91,7 @@ public:
 		if (auto able = policy::enforceable(*parsed); !able)
 			return able;
 		auto compiled =
-			policy::compile(*parsed, {.internal = {{0x0a000000, 8}}}, {1u << 15, 1u << 15});
+			policy::compile(*parsed, {.internal = {{ipv4(0x0a000000), 8}}}, {1u << 15, 1u << 15});
 		if (!compiled)
 			return tl::unexpected(compiled.error());
 		if (auto published = sim_.publish(*compiled); !published)
@@ -177,7 +177,7 @@ Result<std::unique_ptr<Appliance>> pure_appliance(Form form, const Setting &sett
 					   port_of(outside_mac, NW_SIDE_OUTSIDE)}
 			     : std::vector{port_of(inside_mac, NW_SIDE_BOTH)};
 	for (const std::uint32_t inside : {0x0a000002u, 0x0a000003u, 0x0a000004u, 0x0a000005u, 0x0a0a0002u})
-		spec.hops[inside] = hop_to(client_mac, inside_mac, 0);
+		spec.hops[ipv4(inside)] = hop_to(client_mac, inside_mac, 0);
 	spec.default_hop = hop_to(server_mac, two_arm ? outside_mac : inside_mac, two_arm ? 1 : 0);
 	return std::make_unique<Pure>(form, spec);
 }

@@ -74,18 +74,17 @@ std::string Machine::settle()
 	std::size_t applied = 0;
 	std::string difference = from_acknowledged;
 	while (!difference.empty() && applied < books_.unanswered.size()) {
-		candidate.apply(books_.unanswered[applied++]);
+		const state::Write &write = books_.unanswered[applied++];
+		if (candidate.apply(write) && may_be_repeated(write))
+			books_.settled.push_back(write);
 		difference = candidate.difference(*records);
 	}
 	if (!difference.empty())
 		return from_acknowledged;
 	books_.acknowledged = std::move(candidate);
 	const auto lost = books_.unanswered.begin() + static_cast<std::ptrdiff_t>(applied);
-	books_.settled.insert(books_.settled.end(), books_.unanswered.begin(), lost);
 	books_.unanswered.erase(books_.unanswered.begin(), lost);
-	const auto has_no_id = [](const state::Write &write) { return write.request_id.empty(); };
-	std::erase_if(books_.settled, has_no_id);
-	std::erase_if(books_.unanswered, has_no_id);
+	std::erase_if(books_.unanswered, std::not_fn(may_be_repeated));
 	return "";
 }
 

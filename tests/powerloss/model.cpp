@@ -3,6 +3,13 @@
 
 namespace neuwerk::powerloss {
 
+constexpr std::string_view receipts = "receipt/";
+
+bool may_be_repeated(const state::Write &write)
+{
+	return write.operations.front().key.starts_with(receipts);
+}
+
 bool Model::apply(const state::Write &write)
 {
 	using Kind = state::Operation::Kind;
@@ -45,9 +52,12 @@ state::Write random_write(properties::Random &random, std::uint64_t number)
 {
 	const auto key = [&random] { return "item/" + std::to_string(random.below(24)); };
 	const std::string name = "write " + std::to_string(number) + " ";
-	state::Write write{.operations = {state::put("count", name)},
-			   .actor = "test",
-			   .request_id = random.chance(70) ? name : std::string()};
+	state::Write write{.operations = {state::put("count", name)}, .actor = "test"};
+	if (random.chance(70)) {
+		const std::string receipt = std::string(receipts) + std::to_string(number);
+		write.operations.insert(write.operations.begin(),
+					{state::require(receipt, 0), state::put(receipt, "")});
+	}
 	const std::uint32_t operations = random.below(4);
 	for (std::uint32_t i = 0; i < operations; i++) {
 		if (random.chance(15)) {

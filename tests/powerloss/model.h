@@ -31,5 +31,7 @@ private:
 // A write of one to four operations on a few keys; some are refused. Each changes the record "count", whose
 // revision so says how many writes there were; the value of every put is a new one.
 [[nodiscard]] state::Write random_write(properties::Random &random, std::uint64_t number);
+// Most leave a receipt and require that there is none, as writes under an Idempotency-Key do.
+[[nodiscard]] bool may_be_repeated(const state::Write &write);
 
 } // namespace neuwerk::powerloss

@@ -49,8 +49,7 @@ int main(int count, char **arguments)
 		(*store)->write(
 			{.operations = {state::put("count", name),
 					state::put("item/" + name, std::string(number % 9000, 'x') + name)},
-			 .actor = "test",
-			 .request_id = name},
+			 .actor = "test"},
 			[&slots, name](const Result<state::Index> &answer) {
 				if (!answer)
 					_exit(1);

@@ -13,7 +13,7 @@ namespace neuwerk::properties {
 
 namespace {
 
-using policy::Query;
+using model::Packet;
 
 constexpr int attempts_per_witness = 60;
 constexpr std::size_t attempts_per_packet = 30;
@@ -52,13 +52,13 @@ public:
 
 private:
 	// Mostly the first or last address of the prefix.
-	std::uint32_t edge_of(const model::Prefix &prefix)
+	Address edge_of(const Network &prefix)
 	{
 		const std::uint32_t hosts =
 			prefix.length == 0 ? 0xffffffff : ~(0xffffffffu << (32 - prefix.length));
 		const std::uint32_t free = prefix.length == 32 ? 0 : hosts;
-		return prefix.address +
-		       random_.pick({0u, free, static_cast<std::uint32_t>(random_.bits()) & free});
+		return ipv4(prefix.address.to_ipv4() +
+			    random_.pick({0u, free, static_cast<std::uint32_t>(random_.bits()) & free}));
 	}
 
 	std::uint16_t edge_of(const std::vector<model::PortRange> &ranges)
@@ -70,15 +70,15 @@ private:
 				     static_cast<std::uint16_t>(random_.between(range.first, range.last))});
 	}
 
-	Query anything(const model::Policy &policy)
+	Packet anything(const model::Policy &policy)
 	{
-		Query query{random_source(random_),
-			    random_destination(random_),
-			    random_protocol(random_, universe_),
-			    random_port(random_),
-			    random_port(random_),
-			    8,
-			    0};
+		Packet query{random_source(random_),
+			     random_destination(random_),
+			     random_protocol(random_, universe_),
+			     random_port(random_),
+			     random_port(random_),
+			     8,
+			     0};
 		if (!policy.source_groups.empty() && random_.chance(70))
 			query.source =
 				edge_of(random_.pick(random_.pick(policy.source_groups).sources.prefixes));
@@ -90,9 +90,9 @@ private:
 	}
 
 	// A packet that the decider would decide, were nobody before it.
-	Query aim(const model::Policy &policy, Decider decider)
+	Packet aim(const model::Policy &policy, Decider decider)
 	{
-		Query query = anything(policy);
+		Packet query = anything(policy);
 		if (decider.group == NW_NO_GROUP)
 			return query;
 		const model::SourceGroup &group = policy.source_groups[decider.group];
@@ -114,16 +114,16 @@ private:
 	}
 
 	// One step over an edge.
-	void nudge(Query &query)
+	void nudge(Packet &query)
 	{
 		const std::uint32_t step = random_.pick({1u, ~0u});
 		const auto port_step = static_cast<std::uint16_t>(step);
 		switch (random_.below(4)) {
 		case 0:
-			query.source += step;
+			query.source = ipv4(query.source.to_ipv4() + step);
 			break;
 		case 1:
-			query.destination += step;
+			query.destination = ipv4(query.destination.to_ipv4() + step);
 			break;
 		case 2:
 			query.source_port = static_cast<std::uint16_t>(query.source_port + port_step);
@@ -134,10 +134,10 @@ private:
 		}
 	}
 
-	[[nodiscard]] bool can_arrive(const Query &query) const
+	[[nodiscard]] bool can_arrive(const Packet &query) const
 	{
 		return universe_ == Universe::any ||
-		       (!is_martian(query.source) && !is_martian(query.destination));
+		       (!is_martian(query.source.to_ipv4()) && !is_martian(query.destination.to_ipv4()));
 	}
 
 	static std::vector<Decider> deciders_of(const model::Policy &policy)
@@ -158,10 +158,10 @@ private:
 		       decision.verdict != NW_VERDICT_dropped_east_west;
 	}
 
-	std::optional<Query> witness(const Scenario &scenario, const Oracle &oracle, Decider decider)
+	std::optional<Packet> witness(const Scenario &scenario, const Oracle &oracle, Decider decider)
 	{
 		for (int i = 0; i < attempts_per_witness; i++) {
-			const Query query = aim(scenario.policy, decider);
+			const Packet query = aim(scenario.policy, decider);
 			const nw_decision decision = oracle.judge(query);
 			if (can_arrive(query) && is_judged(decision) &&
 			    Decider{decision.group, decision.rule} == decider)
@@ -174,7 +174,7 @@ private:
 	// that the indices of the others stay; unless they are to be kept.
 	bool add_witnesses(Scenario &scenario)
 	{
-		std::vector<Query> packets;
+		std::vector<Packet> packets;
 		std::vector<Decider> dead;
 		const Oracle oracle(scenario.policy, scenario.surroundings);
 		for (const Decider decider : deciders_of(scenario.policy)) {
@@ -211,13 +211,13 @@ private:
 			const std::size_t most = &kind == &misdirected ? count_ / 10 : count_ * 3 / 4;
 			return kind < most && ++kind;
 		};
-		for (const Query &query : scenario.packets) {
+		for (const Packet &query : scenario.packets) {
 			scenario.decisions.push_back(oracle.judge(query));
 			keep(scenario.decisions.back());
 		}
 		for (std::size_t i = 0; i < count_ * attempts_per_packet && scenario.packets.size() < count_;
 		     i++) {
-			Query query = aim(scenario.policy, random_.pick(deciders));
+			Packet query = aim(scenario.policy, random_.pick(deciders));
 			if (random_.chance(40))
 				nudge(query);
 			const nw_decision decision = oracle.judge(query);

@@ -22,7 +22,7 @@ struct Scenario {
 	std::uint64_t seed; // makes this scenario again
 	model::Policy policy;
 	policy::Surroundings surroundings;
-	std::vector<policy::Query> packets;
+	std::vector<model::Packet> packets;
 	std::vector<nw_decision> decisions; // the oracle's, one per packet
 	bool keeps_dead_rules;              // false: every rule and every default decides at least one packet
 };

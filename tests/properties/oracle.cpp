@@ -7,23 +7,23 @@ namespace neuwerk::properties {
 
 namespace {
 
-using policy::Query;
+using model::Packet;
 
 constexpr std::uint8_t protocol_icmp = 1;
 constexpr std::uint8_t protocol_tcp = 6;
 constexpr std::uint8_t protocol_udp = 17;
 
-bool holds(const model::Prefix &prefix, std::uint32_t address)
+bool holds(const Network &prefix, Address address)
 {
 	for (unsigned bit = 0; bit < prefix.length; bit++)
-		if ((prefix.address ^ address) >> (31 - bit) & 1)
+		if ((prefix.address.to_ipv4() ^ address.to_ipv4()) >> (31 - bit) & 1)
 			return false;
 	return true;
 }
 
-bool any_holds(const std::vector<model::Prefix> &prefixes, std::uint32_t address)
+bool any_holds(const std::vector<Network> &prefixes, Address address)
 {
-	for (const model::Prefix &prefix : prefixes)
+	for (const Network &prefix : prefixes)
 		if (holds(prefix, address))
 			return true;
 	return false;
@@ -46,7 +46,7 @@ bool octets_match(const std::vector<std::uint8_t> &octets, std::uint8_t value)
 	return octets.empty();
 }
 
-bool matches(const model::Match &match, const Query &query)
+bool matches(const model::Match &match, const Packet &query)
 {
 	const bool nothing_but_a_hostname = match.dns_hostname && match.destinations.empty() &&
 					    !match.protocol && match.source_ports.empty() &&
@@ -114,12 +114,12 @@ Oracle::Oracle(const model::Policy &policy, const policy::Surroundings &surround
 		order_.push_back({group, ordered(policy.source_groups[group].rules)});
 }
 
-bool Oracle::is_internal(std::uint32_t address) const
+bool Oracle::is_internal(Address address) const
 {
 	return any_holds(surroundings_.internal, address);
 }
 
-bool Oracle::is_eligible(std::uint32_t address) const
+bool Oracle::is_eligible(Address address) const
 {
 	for (const model::SourceGroup &group : policy_.source_groups)
 		if (any_holds(group.sources.prefixes, address))
@@ -127,7 +127,7 @@ bool Oracle::is_eligible(std::uint32_t address) const
 	return is_internal(address);
 }
 
-void Oracle::find_audit_deny(const Query &query, nw_decision &decision) const
+void Oracle::find_audit_deny(const Packet &query, nw_decision &decision) const
 {
 	for (const Group &entry : order_) {
 		const model::SourceGroup &group = policy_.source_groups[entry.index];
@@ -147,7 +147,7 @@ void Oracle::find_audit_deny(const Query &query, nw_decision &decision) const
 	}
 }
 
-nw_decision Oracle::judge(const Query &query) const
+nw_decision Oracle::judge(const Packet &query) const
 {
 	if (!is_eligible(query.source))
 		return decision_of(NW_VERDICT_dropped_external_source);

@@ -17,7 +17,7 @@ public:
 	// Keeps references to both.
 	Oracle(const model::Policy &policy, const policy::Surroundings &surroundings);
 
-	[[nodiscard]] nw_decision judge(const policy::Query &query) const;
+	[[nodiscard]] nw_decision judge(const model::Packet &query) const;
 
 private:
 	struct Group {
@@ -25,9 +25,9 @@ private:
 		std::vector<std::size_t> rules; // by priority
 	};
 
-	[[nodiscard]] bool is_internal(std::uint32_t address) const;
-	[[nodiscard]] bool is_eligible(std::uint32_t address) const;
-	void find_audit_deny(const policy::Query &query, nw_decision &decision) const;
+	[[nodiscard]] bool is_internal(Address address) const;
+	[[nodiscard]] bool is_eligible(Address address) const;
+	void find_audit_deny(const model::Packet &query, nw_decision &decision) const;
 
 	const model::Policy &policy_;
 	const policy::Surroundings &surroundings_;

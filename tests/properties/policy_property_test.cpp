@@ -27,11 +27,11 @@ std::string words(const nw_decision &decision)
 		    " rule ", decision.rule, " audit ", decision.audit_group, "/", decision.audit_rule);
 }
 
-std::string words(const policy::Query &query)
+std::string words(const model::Packet &query)
 {
-	return text(format_ipv4(query.source), ":", query.source_port, " -> ", format_ipv4(query.destination),
-		    ":", query.destination_port, " protocol ", query.protocol, " icmp ", query.icmp_type, "/",
-		    query.icmp_code);
+	return text(format_address(query.source), ":", query.source_port, " -> ",
+		    format_address(query.destination), ":", query.destination_port, " protocol ",
+		    query.protocol, " icmp ", query.icmp_type, "/", query.icmp_code);
 }
 
 // The number of packets that the compiled policy decides otherwise than the oracle; complains about the

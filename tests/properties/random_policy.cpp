@@ -10,32 +10,32 @@ using model::Mode;
 
 // Of a few networks, any prefix that starts with theirs; none of it is martian, so that it passes real XDP
 // too.
-model::Prefix random_prefix(Random &random, std::initializer_list<model::Prefix> networks)
+Network random_prefix(Random &random, std::initializer_list<Network> networks)
 {
-	const model::Prefix network = random.pick(networks);
+	const Network network = random.pick(networks);
 	const auto length = static_cast<std::uint8_t>(random.between(network.length, 32));
 	const std::uint32_t host =
 		network.length == 32 ? 0 : static_cast<std::uint32_t>(random.bits()) >> network.length;
 	const std::uint32_t mask = length == 0 ? 0 : 0xffffffffu << (32 - length);
-	return {(network.address | host) & mask, length};
+	return {ipv4((network.address.to_ipv4() | host) & mask), length};
 }
 
-model::Prefix random_source_prefix(Random &random)
+Network random_source_prefix(Random &random)
 {
-	return random.chance(3)
-		       ? model::Prefix{0, 0}
-		       : random_prefix(
-				 random,
-				 {{0x0a000000, 24}, {0x0a000000, 28}, {0x0a010000, 16}, {0xac100000, 30}});
+	return random.chance(3) ? Network{ipv4(0), 0}
+				: random_prefix(random, {{ipv4(0x0a000000), 24},
+							 {ipv4(0x0a000000), 28},
+							 {ipv4(0x0a010000), 16},
+							 {ipv4(0xac100000), 30}});
 }
 
-model::Prefix random_destination_prefix(Random &random)
+Network random_destination_prefix(Random &random)
 {
-	return random.chance(4)
-		       ? model::Prefix{0, 0}
-		       : random_prefix(
-				 random,
-				 {{0xc6336400, 24}, {0xc6336400, 30}, {0xcb007100, 28}, {0x08000000, 5}});
+	return random.chance(4) ? Network{ipv4(0), 0}
+				: random_prefix(random, {{ipv4(0xc6336400), 24},
+							 {ipv4(0xc6336400), 30},
+							 {ipv4(0xcb007100), 28},
+							 {ipv4(0x08000000), 5}});
 }
 
 model::PortRange random_ports(Random &random)
@@ -127,14 +127,14 @@ model::SourceGroup random_group(Random &random, Universe universe, std::size_t i
 
 } // namespace
 
-std::uint32_t random_source(Random &random)
+Address random_source(Random &random)
 {
-	return random.pick({0x0a000000u, 0x0a010000u, 0xac100000u, 0xc0a80000u}) + random.below(300);
+	return ipv4(random.pick({0x0a000000u, 0x0a010000u, 0xac100000u, 0xc0a80000u}) + random.below(300));
 }
 
-std::uint32_t random_destination(Random &random)
+Address random_destination(Random &random)
 {
-	return random.pick({0xc6336400u, 0xcb007100u, 0x08000000u, 0x0a000000u}) + random.below(300);
+	return ipv4(random.pick({0xc6336400u, 0xcb007100u, 0x08000000u, 0x0a000000u}) + random.below(300));
 }
 
 std::uint16_t random_port(Random &random)
@@ -156,9 +156,9 @@ policy::Surroundings random_surroundings(Random &random)
 {
 	policy::Surroundings surroundings;
 	if (random.chance(80))
-		surroundings.internal.push_back({0x0a000000, random.pick<std::uint8_t>({8, 16, 24})});
+		surroundings.internal.push_back({ipv4(0x0a000000), random.pick<std::uint8_t>({8, 16, 24})});
 	if (random.chance(20))
-		surroundings.internal.push_back({0xac100000, 12});
+		surroundings.internal.push_back({ipv4(0xac100000), 12});
 	return surroundings;
 }
 

@@ -11,8 +11,8 @@ namespace {
 
 constexpr std::string_view document_prefix = "policy/document/";
 constexpr std::string_view mark_begin = R"("id":"mark-)";
-constexpr policy::Query question = {.source = 0x0a000005, // 10.0.0.5
-				    .destination = 0xc6336407,
+constexpr model::Packet question = {.source = ipv4(0x0a000005), // 10.0.0.5
+				    .destination = ipv4(0xc6336407),
 				    .protocol = 17,
 				    .source_port = 1,
 				    .destination_port = 53,

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <cstdlib>
 #include <utility>
+#include <algorithm>
 
 namespace neuwerk::simulator {
 
@@ -24,6 +25,52 @@ std::string register_key(std::string_view key)
 std::string held(std::string_view key, Value value)
 {
 	return text("holds/", key, '/', value);
+}
+
+std::string receipt_key(std::string_view id)
+{
+	return text("receipt/", id);
+}
+
+constexpr std::string_view refused = "refused";
+constexpr char client_mark = '?'; // no command of the Store begins so
+
+struct ClientCommand {
+	Request request;
+	std::int64_t time_ms;
+};
+
+// nullopt: the entry is the appliance's, or the engine's.
+std::optional<ClientCommand> client_command(const consensus::Entry &entry)
+{
+	if (!entry.command.starts_with(client_mark))
+		return std::nullopt;
+	const std::size_t space = entry.command.find(' ');
+	return ClientCommand{decode(entry.command.substr(space + 1)).value(),
+			     std::stoll(std::string(entry.command.substr(1, space)))};
+}
+
+bool is_swap(const consensus::Entry &entry)
+{
+	const auto command = client_command(entry);
+	return command && command->request.kind == Kind::compare_and_swap;
+}
+
+std::vector<state::Operation> operations_of(const Request &request)
+{
+	std::vector<state::Operation> operations;
+	if (request.kind == Kind::compare_and_swap)
+		operations.push_back(request.expected == absent
+					     ? state::require(register_key(request.key), 0)
+					     : state::require(held(request.key, request.expected), 1));
+	operations.push_back(state::collect(text("holds/", request.key, '/'), INT64_MAX));
+	if (request.kind == Kind::erase) {
+		operations.push_back(state::erase(register_key(request.key)));
+	} else {
+		operations.push_back(state::put(register_key(request.key), std::to_string(request.value)));
+		operations.push_back(state::put(held(request.key, request.value), ""));
+	}
+	return operations;
 }
 
 } // namespace
@@ -82,7 +129,6 @@ Result<std::unique_ptr<StoreMachine>> StoreMachine::open(powerloss::PowerDisk &d
 							 Surroundings surroundings)
 {
 	std::unique_ptr<StoreMachine> machine(new StoreMachine(std::move(surroundings)));
-	machine->vfs_ = disk.vfs();
 	state::Options options{.directory = "", .vfs = disk.vfs(), .now_ms = machine->surroundings_.now_ms};
 	options.limits.wal_pages_idle = wal_pages_idle;
 	options.limits.wal_pages_max = wal_pages_max;
@@ -101,22 +147,62 @@ Result<std::unique_ptr<StoreMachine>> StoreMachine::open(powerloss::PowerDisk &d
 
 std::string StoreMachine::command(const Request &request) const
 {
-	std::vector<state::Operation> operations;
-	if (request.kind == Kind::compare_and_swap)
-		operations.push_back(request.expected == absent
-					     ? state::require(register_key(request.key), 0)
-					     : state::require(held(request.key, request.expected), 1));
-	operations.push_back(state::collect(text("holds/", request.key, '/'), INT64_MAX));
-	if (request.kind == Kind::erase) {
-		operations.push_back(state::erase(register_key(request.key)));
-	} else {
-		operations.push_back(state::put(register_key(request.key), std::to_string(request.value)));
-		operations.push_back(state::put(held(request.key, request.value), ""));
+	return text(client_mark, surroundings_.now_ms(), ' ', encode(request));
+}
+
+// A swap that is refused leaves a receipt, too: a copy of it that comes late must not succeed.
+Result<std::string> StoreMachine::write_of(const Request &request, std::int64_t time_ms)
+{
+	const auto found = request.kind == Kind::compare_and_swap ? get(request.key) : request.expected;
+	if (!found)
+		return tl::unexpected(found.error());
+	const bool is_refused = *found != request.expected;
+	auto operations = is_refused ? std::vector<state::Operation>() : operations_of(request);
+	operations.push_back(state::require(receipt_key(request.id), 0));
+	operations.push_back(state::put(receipt_key(request.id), std::string(is_refused ? refused : "")));
+	return state::encode({std::move(operations), "client"}, time_ms, state::first_command_version);
+}
+
+// Only the first of them may be a swap.
+Result<std::vector<Result<consensus::Index>>>
+StoreMachine::apply_together(std::vector<consensus::Entry> entries)
+{
+	std::vector<std::string> writes(entries.size()), ids(entries.size());
+	for (std::size_t i = 0; i < entries.size(); i++)
+		if (const auto command = client_command(entries[i])) {
+			auto write = write_of(command->request, command->time_ms);
+			if (!write)
+				return tl::unexpected(write.error());
+			entries[i].command = writes[i] = std::move(*write);
+			ids[i] = command->request.id;
+		}
+	auto outcomes = records_->apply(entries);
+	for (std::size_t i = 0; outcomes && i < entries.size(); i++) {
+		if (ids[i].empty())
+			continue;
+		const auto receipt = store_->get(receipt_key(ids[i]));
+		if (!receipt)
+			return tl::unexpected(receipt.error());
+		if (*receipt && (*receipt)->value == refused)
+			(*outcomes)[i] = fail(ErrorKind::conflict, "the register holds something else");
+		else if (*receipt)
+			(*outcomes)[i] = (*receipt)->changed_index;
 	}
-	const auto encoded = state::encode(
-		{.operations = std::move(operations), .actor = "client", .request_id = request.id},
-		surroundings_.now_ms(), state::first_command_version);
-	return encoded.value_or("");
+	return outcomes;
+}
+
+Result<std::vector<Result<consensus::Index>>> StoreMachine::apply(std::span<const consensus::Entry> entries)
+{
+	std::vector<Result<consensus::Index>> outcomes;
+	for (auto first = entries.begin(); first != entries.end();) {
+		const auto end = std::find_if(first + 1, entries.end(), is_swap);
+		auto some = apply_together({first, end});
+		if (!some)
+			return some;
+		outcomes.insert(outcomes.end(), some->begin(), some->end());
+		first = end;
+	}
+	return outcomes;
 }
 
 Result<Value> StoreMachine::get(std::string_view key)
@@ -129,24 +215,10 @@ Result<Value> StoreMachine::get(std::string_view key)
 
 Result<std::optional<consensus::Index>> StoreMachine::find_request(std::string_view id)
 {
-	if (requests_.path().empty()) {
-		auto database =
-			storage::Database::open({.path = "/state.db", .vfs = vfs_, .read_only = true});
-		if (!database)
-			return tl::unexpected(database.error());
-		requests_ = std::move(*database);
-		if (auto prepared = requests_.prepare_all({{find_, "SELECT idx FROM request WHERE id = ?1"}});
-		    !prepared)
-			return tl::unexpected(prepared.error());
-	}
-	const auto row = find_.bind(1, id).step();
-	if (!row)
-		return tl::unexpected(row.error());
-	if (!*row)
-		return std::nullopt;
-	const auto index = static_cast<consensus::Index>(find_.integer(0));
-	find_.reset();
-	return index;
+	const auto receipt = store_->get(receipt_key(id));
+	if (!receipt)
+		return tl::unexpected(receipt.error());
+	return *receipt ? std::optional((*receipt)->changed_index) : std::nullopt;
 }
 
 Result<std::string> StoreMachine::contents()

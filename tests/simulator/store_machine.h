@@ -2,12 +2,12 @@
 //
 //   register/K    the value of register K, as decimal text; absent: no record
 //   holds/K/V     there while K holds V: what a swap requires (revisions begin anew with a key)
+//   receipt/ID    what became of a request: a repetition requires in vain that there is none
 #pragma once
 
 #include "powerloss/power_disk.h"
 #include "simulator/machine.h"
 #include "state/state.h"
-#include "storage/storage.h"
 
 #include <functional>
 #include <memory>
@@ -61,10 +61,7 @@ public:
 		return records_->configuration();
 	}
 	[[nodiscard]] Result<std::vector<Result<consensus::Index>>>
-	apply(std::span<const consensus::Entry> entries) override
-	{
-		return records_->apply(entries);
-	}
+	apply(std::span<const consensus::Entry> entries) override;
 	[[nodiscard]] Result<> make_durable() override
 	{
 		return records_->make_durable();
@@ -94,14 +91,15 @@ private:
 	class Engine;
 	explicit StoreMachine(Surroundings surroundings) : surroundings_(std::move(surroundings)) {}
 
+	[[nodiscard]] Result<std::string> write_of(const Request &request, std::int64_t time_ms);
+	[[nodiscard]] Result<std::vector<Result<consensus::Index>>>
+	apply_together(std::vector<consensus::Entry> entries);
+
 	Surroundings surroundings_;
-	std::string vfs_;
 	consensus::StateMachine *records_ = nullptr; // the store's
 	bool fresh_ = false;
 	std::optional<Error> failure_;
 	std::unique_ptr<state::Store> store_;
-	storage::Database requests_; // state.db, opened by the first find_request()
-	storage::Statement find_;
 };
 
 } // namespace neuwerk::simulator

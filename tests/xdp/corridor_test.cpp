@@ -1,6 +1,7 @@
 // The libbpf adapter against a real kernel: attach, publish, explain, restart, uninstall.
 #include "private_corridor.h"
 
+#include "abi/version.h"
 #include "dataplane/publish/frame.h"
 #include "model/policy.h"
 #include "path/packet.h"
@@ -19,13 +20,13 @@ using namespace neuwerk;
 using xdp_test::PrivateCorridor;
 
 constexpr dataplane::Sizes small{.flow_lines = 1024, .policy_nodes = 4096, .policy_decisions = 4096};
-constexpr std::uint32_t client = 0x0a000002, server = 0xc633640a;
+constexpr Address client = ipv4(0x0a000002), server = ipv4(0xc633640a);
 
 policy::CompiledPolicy compiled(const std::string &document)
 {
 	const auto parsed = policy::parse(document, policy::Syntax::yaml);
 	REQUIRE_MESSAGE(parsed, (parsed ? "" : parsed.error().what));
-	auto compiled = policy::compile(*parsed, {.internal = {{0x0a000000, 8}}}, {4096, 4096});
+	auto compiled = policy::compile(*parsed, {.internal = {{ipv4(0x0a000000), 8}}}, {4096, 4096});
 	REQUIRE(compiled);
 	return *compiled;
 }
@@ -41,7 +42,7 @@ TEST_CASE("a corridor without a policy drops, with one it decides, and explainin
 	auto made = PrivateCorridor::make(small);
 	REQUIRE_MESSAGE(made, (made ? "" : made.error().what));
 	auto &corridor = made->corridor();
-	const dataplane::Question question{client, server, 6, 40000, 443};
+	const model::Packet question{client, server, 6, 40000, 443};
 
 	auto before = corridor.explain(question);
 	REQUIRE(before);
@@ -136,6 +137,43 @@ TEST_CASE("a second open finds maps, link and policy as they were, and exchanges
 	CHECK(refused.error().what.find("uninstall") != std::string::npos);
 }
 
+TEST_CASE("maps of another ABI version are replaced, and no port is without a program meanwhile")
+{
+	auto made = PrivateCorridor::make(small);
+	REQUIRE_MESSAGE(made, (made ? "" : made.error().what));
+	REQUIRE(made->corridor().publish(compiled(allow_web), 1));
+	constexpr std::uint32_t key = 0, value_bytes = 4096;
+	for (const char *const name : {"config", "flow_table"}) {
+		const Fd other(
+			bpf_map_create(BPF_MAP_TYPE_ARRAY, name, sizeof(key), value_bytes, 1, nullptr));
+		const std::vector<std::uint32_t> value(value_bytes / sizeof(std::uint32_t),
+						       NW_ABI_VERSION + 1);
+		REQUIRE(bpf_map_update_elem(other.get(), &key, value.data(), 0) == 0);
+		std::filesystem::remove(made->pin(name));
+		REQUIRE(bpf_obj_pin(other.get(), made->pin(name).c_str()) == 0);
+	}
+	const auto link_of = [&] {
+		const Fd link(bpf_obj_get(made->pin("link_inside").c_str()));
+		bpf_link_info info{};
+		__u32 bytes = sizeof(info);
+		REQUIRE(bpf_obj_get_info_by_fd(link.get(), &info, &bytes) == 0);
+		return info;
+	};
+	const bpf_link_info before = link_of();
+
+	auto again =
+		dataplane::Corridor::open({.bpffs = std::filesystem::path(made->pin("config")).parent_path(),
+					   .ports = {{.interface = "inside", .side = NW_SIDE_INSIDE},
+						     {.interface = "outside", .side = NW_SIDE_OUTSIDE}},
+					   .sizes = small});
+	REQUIRE_MESSAGE(again, (again ? "" : again.error().what));
+	CHECK(again->generation() == 0);
+	REQUIRE(again->publish(compiled(allow_web), 1));
+	CHECK(again->explain({client, server, 6, 40000, 443})->verdict == NW_VERDICT_handed_to_poller);
+	CHECK(link_of().id == before.id);
+	CHECK(link_of().prog_id != before.prog_id);
+}
+
 TEST_CASE("uninstall leaves neither pins nor a program")
 {
 	auto made = PrivateCorridor::make(small);
@@ -156,7 +194,7 @@ TEST_CASE("every denied packet is counted by rule and destination, and read once
 	REQUIRE(corridor.publish(compiled(allow_web), 1));
 	const auto program = made->enforcing_program("inside");
 	REQUIRE_MESSAGE(program, (program ? "" : program.error().what));
-	const auto deny = [&](const dataplane::Question &question, int times) {
+	const auto deny = [&](const model::Packet &question, int times) {
 		const auto frame = dataplane::frame_of(question, xdp_test::inside_mac);
 		for (int i = 0; i < times; i++)
 			REQUIRE(PrivateCorridor::run(*program, frame) == 1); // XDP_DROP
@@ -169,8 +207,8 @@ TEST_CASE("every denied packet is counted by rule and destination, and read once
 			CHECK(line.key.generation == 1);
 			CHECK(line.key.group == NW_NO_GROUP);
 			CHECK(line.key.rule == NW_NO_RULE);
-			CHECK(line.key.destination.word_be[3] == NW_BE32(server));
-			CHECK(line.source.word_be[3] == NW_BE32(client));
+			CHECK(line.key.destination.word_be[3] == NW_BE32(server.to_ipv4()));
+			CHECK(line.source.word_be[3] == NW_BE32(client.to_ipv4()));
 			packets[{line.key.protocol, NW_HOST16(line.key.service_port_be)}] += count;
 		});
 		return packets;
@@ -191,4 +229,14 @@ TEST_CASE("every denied packet is counted by rule and destination, and read once
 	CHECK(packets.size() == 1);
 	CHECK(without_line == 0);
 	CHECK(corridor.xdp_verdicts()[NW_VERDICT_denied_by_default].packets == 1509);
+}
+
+TEST_CASE("IPv6 addresses are refused before they reach a map")
+{
+	auto made = PrivateCorridor::make(small);
+	REQUIRE(made);
+	const Address six(Address::Bytes{0x20, 0x01, 0x0d, 0xb8});
+	CHECK_FALSE(made->corridor().explain({client, six, 6, 40000, 443}));
+	CHECK_FALSE(made->corridor().configure({.own_addresses = {six}}));
+	CHECK_FALSE(made->corridor().configure({.external = {six}}));
 }

@@ -17,7 +17,7 @@ namespace neuwerk::xdp_test {
 inline constexpr std::array<std::uint8_t, 6> inside_mac = {0x02, 0, 0, 0, 0x01, 0x01};
 inline constexpr std::array<std::uint8_t, 6> outside_mac = {0x02, 0, 0, 0, 0x02, 0x01};
 
-inline constexpr std::uint32_t own_address = 0x6440fffe; // 100.64.255.254: no random packet goes there
+inline constexpr Address own_address = ipv4(0x6440fffe); // 100.64.255.254: no random packet goes there
 
 class PrivateCorridor {
 public:

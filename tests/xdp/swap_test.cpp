@@ -32,13 +32,13 @@ constexpr std::size_t packet_kinds = 2000;
 constexpr std::uint32_t flow_count = 10'000;
 constexpr std::uint32_t flow_client =
 	0x0ac80000; // 10.200.0.0/16: every policy allows it, before anything else
-constexpr std::uint32_t flow_server = 0xc633640a;
+constexpr Address flow_server = ipv4(0xc633640a);
 
 const dataplane::Sizes sizes{.flow_lines = 1u << 16};
 
 // Random policies over one set of packets, each with the oracle's answers.
 struct Play {
-	std::vector<policy::Query> packets;
+	std::vector<model::Packet> packets;
 	std::vector<std::vector<std::byte>> frames;
 	std::vector<policy::CompiledPolicy> policies;
 	std::vector<std::vector<nw_decision>> truth; // by policy, then by packet
@@ -49,7 +49,7 @@ model::Policy with_flows_allowed(model::Policy policy)
 	model::SourceGroup group{};
 	group.id = "established";
 	group.priority = 0;
-	group.sources.prefixes = {{flow_client, 16}};
+	group.sources.prefixes = {{ipv4(flow_client), 16}};
 	group.default_action = model::Action::allow;
 	policy.source_groups.insert(policy.source_groups.begin(), group);
 	return policy;
@@ -64,11 +64,8 @@ Play make_play()
 							  packet_kinds / policy_count);
 		play.packets.insert(play.packets.end(), scenario.packets.begin(), scenario.packets.end());
 	}
-	for (const policy::Query &query : play.packets)
-		play.frames.push_back(dataplane::frame_of({query.source, query.destination, query.protocol,
-							   query.source_port, query.destination_port,
-							   query.icmp_type, query.icmp_code},
-							  xdp_test::inside_mac));
+	for (const model::Packet &query : play.packets)
+		play.frames.push_back(dataplane::frame_of(query, xdp_test::inside_mac));
 	for (std::size_t i = 0; i < policy_count; i++) {
 		const auto scenario =
 			properties::make_scenario(seed + i, properties::Universe::corridor, 100);
@@ -79,7 +76,7 @@ Play make_play()
 		play.policies.push_back(*compiled);
 		const properties::Oracle oracle(policy, surroundings);
 		auto &truth = play.truth.emplace_back();
-		for (const policy::Query &query : play.packets)
+		for (const model::Packet &query : play.packets)
 			truth.push_back(oracle.judge(query));
 	}
 	return play;
@@ -135,14 +132,15 @@ std::vector<std::vector<std::byte>> establish_flows(const dataplane::PinnedMaps 
 		nw_flow_line line{};
 		line.protocol = NW_PROTOCOL_UDP;
 		line.inside = nw_mapped_ipv4(NW_BE32(flow_client + i));
-		line.remote = nw_mapped_ipv4(NW_BE32(flow_server));
+		line.remote = nw_mapped_ipv4(NW_BE32(flow_server.to_ipv4()));
 		line.inside_port_be = line.external_port_be = NW_BE16(5000);
 		line.remote_port_be = NW_BE16(9);
 		line.next_hop = 1;
 		line.last_seen_ticks = nw_tick_of(now_ns);
 		REQUIRE(table.publish(line, now_ns));
-		frames.push_back(dataplane::frame_of({flow_client + i, flow_server, NW_PROTOCOL_UDP, 5000, 9},
-						     xdp_test::inside_mac));
+		frames.push_back(
+			dataplane::frame_of({ipv4(flow_client + i), flow_server, NW_PROTOCOL_UDP, 5000, 9},
+					    xdp_test::inside_mac));
 	}
 	return frames;
 }

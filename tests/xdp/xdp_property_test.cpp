@@ -19,12 +19,6 @@ using namespace neuwerk;
 constexpr std::uint64_t policy_count = 1000; // without a dead rule; others come on top
 constexpr std::size_t packet_count = 1000;
 
-dataplane::Question question_of(const policy::Query &query)
-{
-	return {query.source,           query.destination, query.protocol, query.source_port,
-		query.destination_port, query.icmp_type,   query.icmp_code};
-}
-
 // What a first packet with this decision ends as.
 nw_verdict verdict_of(const nw_decision &decision)
 {
@@ -57,11 +51,11 @@ TEST_CASE("XDP decides every packet as the oracle and the compiled policy do")
 		REQUIRE(corridor.publish(*compiled, ++generation));
 		complete += !scenario.keeps_dead_rules;
 		for (std::size_t i = 0; i < scenario.packets.size(); i++) {
-			const policy::Query &packet = scenario.packets[i];
+			const model::Packet &packet = scenario.packets[i];
 			const nw_decision &truth = scenario.decisions[i];
 			CAPTURE(i);
 			REQUIRE(is_same(policy::walk(*compiled, packet), truth));
-			const auto explained = corridor.explain(question_of(packet));
+			const auto explained = corridor.explain(packet);
 			REQUIRE(explained);
 			const bool agrees = explained->decided && explained->generation == generation &&
 					    explained->verdict == verdict_of(truth) &&

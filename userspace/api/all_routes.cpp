@@ -18,8 +18,9 @@ Routes all_routes(Services &services)
 	add_settings_routes(routes, services);
 	add_intercept_ca_routes(routes, services);
 	add_threats_routes(routes, services);
-	add_log_level_routes(routes, services);
+	add_node_settings_routes(routes, services);
 	add_cluster_routes(routes, services);
+	add_distribution_routes(routes, services);
 	add_diagnostics_routes(routes, services);
 	add_limits_routes(routes, services);
 	remember_answers(routes, services);

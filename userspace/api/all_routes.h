@@ -13,8 +13,9 @@ void add_keys_routes(Routes &routes, Services &services);              // the si
 void add_policy_routes(Routes &routes, Services &services);            // the policy singleton and everything about it
 void add_legacy_policy_routes(Routes &routes, Services &services);     // the routes that the published Terraform provider calls
 void add_settings_routes(Routes &routes, Services &services);          // performance mode and threat-intel settings
-void add_log_level_routes(Routes &routes, Services &services);         // how much every member writes into its log
+void add_node_settings_routes(Routes &routes, Services &services);     // the settings that every node obeys
 void add_cluster_routes(Routes &routes, Services &services);           // membership: needs cluster mode
+void add_distribution_routes(Routes &routes, Services &services);      // data planes, and the policy that they are pushed
 void add_diagnostics_routes(Routes &routes, Services &services);       // health, readiness, stats, flows, events, audit, wiretap, sysdump
 void add_limits_routes(Routes &routes, Services &services);            // the bounds that a client may meet
 // clang-format on

@@ -16,5 +16,7 @@ namespace neuwerk::api {
 // The whole table: each noun adds its routes in a file of its own (routes_*.cpp).
 [[nodiscard]] Routes all_routes(Services &services);
 [[nodiscard]] std::vector<Schema> all_schemas();
+// For the admin listener on loopback: those routes about data planes that change nothing ask for no token.
+void open_distribution_reads(Routes &routes, const Services &services);
 
 } // namespace neuwerk::api

@@ -87,12 +87,7 @@ constexpr std::string_view stream = "/api/v1/wiretap/stream";
 
 WiretapFlow web_flow()
 {
-	return {.source = 0x0a000005,
-		.destination = 0xc6336407,
-		.source_port = 40000,
-		.destination_port = 443,
-		.protocol = 6,
-		.hostname = "www.Example.com"};
+	return {.packet = {ipv4(0x0a000005), ipv4(0xc6336407), 6, 40000, 443}, .hostname = "www.Example.com"};
 }
 
 } // namespace
@@ -299,7 +294,7 @@ TEST_CASE("flows are asked for by what they are; keys repeat")
 	CHECK(answer.status == 200);
 	CHECK(answer.header("x-neuwerk-filtered") == "true");
 	const FlowFilter &asked = bench.echo.flow_filter;
-	CHECK(asked.networks == std::vector<Ipv4Network>{{0x0a000005, 32}, {0xc6336400, 24}});
+	CHECK(asked.networks == std::vector<Network>{{ipv4(0x0a000005), 32}, {ipv4(0xc6336400), 24}});
 	CHECK(asked.ports == std::vector<std::pair<std::uint16_t, std::uint16_t>>{{443, 443}, {1, 9}});
 	CHECK(asked.protocols == std::vector<std::uint8_t>{6, 17});
 	CHECK(asked.states == std::vector<std::string>{"established"});

@@ -4,11 +4,13 @@
 
 #include "api/all_routes.h"
 #include "api/handling/fake_appliance.h"
+#include "api/remembered_answers.h"
 #include "state/temporary_store.h"
 
 #include <boost/json.hpp>
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -24,9 +26,12 @@ public:
 		auto opened = identity::Identity::open(*store, sealing, [this] { return now_ms; });
 		REQUIRE(opened);
 		identity = std::move(*opened);
-		services_ = std::unique_ptr<Services>(new Services{
-			*store, *identity, appliance_, sealing, [this] { return now_ms; }, "", "", 1 << 20});
+		services_ = std::unique_ptr<Services>(new Services{*store, *identity, appliance_, appliance_,
+								   sealing, [this] { return now_ms; }, "", "",
+								   1 << 20});
 		add_routes(routes, *services_);
+		if (std::ranges::any_of(routes, [](const Route &route) { return bool(route.change); }))
+			remember_answers(routes, *services_);
 	}
 
 	// `path` is the template, as the table has it.
@@ -75,7 +80,7 @@ private:
 // "404 token not found"; of a success the status alone.
 [[nodiscard]] inline std::string outcome_of(const Response &response)
 {
-	const std::string status = std::to_string(response.status);
+	std::string status = std::to_string(response.status);
 	if (response.status < 400)
 		return status;
 	return status + " " + std::string(object_of(response).at("error").as_string());

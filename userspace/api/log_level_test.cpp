@@ -10,7 +10,7 @@ namespace {
 constexpr std::string_view path = "/api/v1/settings/log-level";
 
 struct LogLevelRoutes : RouteFixture {
-	LogLevelRoutes() : RouteFixture(add_log_level_routes) {}
+	LogLevelRoutes() : RouteFixture(add_node_settings_routes) {}
 };
 
 const json::value none = json::parse(R"({"level":null,"expires_at":null})");

@@ -18,8 +18,8 @@ namespace json = boost::json;
 
 namespace {
 
-constexpr std::array<std::string_view, 7> tags{"Auth",     "Policies", "Integrations", "Service Accounts",
-					       "Settings", "Threats",  "Diagnostics"};
+constexpr std::array<std::string_view, 8> tags{"Auth",     "Policies", "Integrations", "Service Accounts",
+					       "Settings", "Threats",  "Diagnostics",  "Distribution"};
 
 std::string_view method_key(Method method)
 {

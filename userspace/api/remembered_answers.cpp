@@ -4,7 +4,7 @@
 #include "api/handling/handling.h"
 #include "base/text.h"
 #include "records/records.h"
-#include "state/held_writes.h"
+#include "state/session.h"
 
 #include <boost/json.hpp>
 
@@ -24,7 +24,7 @@ namespace {
 constexpr std::string_view key_header = "idempotency-key";
 constexpr std::string_view prefix = records::key::answers;
 
-using Handle = std::function<Response(const Call &)>;
+using Change = decltype(Route::change);
 
 struct Name {
 	std::string record; // the key of the record
@@ -85,7 +85,7 @@ std::int64_t forgotten_before_ms(std::vector<state::Record> records, std::int64_
 class Answers {
 public:
 	explicit Answers(Services &services) : services_(services) {}
-	[[nodiscard]] Response answer(const Handle &handle, const Call &call);
+	[[nodiscard]] Response answer(const Change &change, const Call &call);
 
 private:
 	struct Known {
@@ -94,7 +94,8 @@ private:
 	};
 	[[nodiscard]] Result<Known> look_up(const Name &name) const;
 	[[nodiscard]] Known known_of(const Name &name, const state::Record &record) const;
-	[[nodiscard]] Response answer_once(const Handle &handle, const Call &call, const Name &name);
+	[[nodiscard]] Result<std::optional<Response>> attempt(const Change &change, const Call &call,
+							      const Name &name);
 	[[nodiscard]] std::vector<state::Operation> remember(const Name &name, const Known &before,
 							     const std::string &answer);
 
@@ -155,45 +156,46 @@ std::vector<state::Operation> Answers::remember(const Name &name, const Known &b
 	return operations;
 }
 
-Response Answers::answer_once(const Handle &handle, const Call &call, const Name &name)
+// nullopt: others were faster, and nothing was written.
+Result<std::optional<Response>> Answers::attempt(const Change &change, const Call &call, const Name &name)
 {
-	for (int attempt = 0; attempt < rewrite_attempt_limit_count; attempt++) {
-		auto before = look_up(name);
-		if (!before)
-			return error_response(before.error());
-		if (before->answer)
-			return std::move(*before->answer);
-		state::HeldWrites held(services_.store, call.subject.sub);
-		Response response = handle(call);
-		if (response.status >= 400) {
-			// What is in the way may be what the same request did, on another connection.
-			auto now = look_up(name);
-			return now && now->answer ? std::move(*now->answer) : std::move(response);
-		}
-		const bool is_done = held.is_empty(); // nothing to do, or another thread did it
-		const bool is_kept = !is_done || response.body.size() <= late_answer_limit_bytes;
-		const auto written = held.commit(remember(name, *before, is_kept ? to_json(response) : ""));
-		if (written || is_done)
-			return response;
-		if (written.error().kind != ErrorKind::conflict)
-			return error_response(written.error());
+	auto before = look_up(name);
+	if (!before)
+		return tl::unexpected(before.error());
+	if (before->answer)
+		return std::move(before->answer);
+	state::Transaction transaction(services_.store, call.subject.sub);
+	Response response = change(call, transaction);
+	if (response.status >= 400) {
+		// What is in the way may be what the same request did, on another connection.
+		auto now = look_up(name);
+		return now && now->answer ? std::move(now->answer) : std::optional(std::move(response));
 	}
-	return error_response(409, text("changed by others ", rewrite_attempt_limit_count,
-					" times while it was being written: try again"));
+	const bool is_done = transaction.is_empty(); // nothing to do, or another thread did it
+	const bool is_kept = !is_done || response.body.size() <= late_answer_limit_bytes;
+	const auto written = transaction.commit(remember(name, *before, is_kept ? to_json(response) : ""));
+	if (is_done)
+		return response;
+	return state::unless_lost(written, std::move(response));
 }
 
-Response Answers::answer(const Handle &handle, const Call &call)
+Response Answers::answer(const Change &change, const Call &call)
 {
 	const auto key = call.request.header(key_header);
-	if (!key)
-		return handle(call);
+	if (!key) {
+		state::Session session(services_.store, call.subject.sub);
+		return change(call, session);
+	}
 	if (key->empty() || key->size() > idempotency_key_limit_bytes)
 		return error_response(400, text("Idempotency-Key: ", key->size(), " bytes, 1 to ",
 						idempotency_key_limit_bytes, " are allowed"));
 	// Whatever a leader before this one has done for the request is seen from here on.
 	if (services_.cluster && !services_.cluster->confirm_leadership())
 		return error_response(503, "leader unknown");
-	return answer_once(handle, call, name_of(call, *key));
+	const Name name = name_of(call, *key);
+	auto answered =
+		state::optimistically("what was asked for", [&] { return attempt(change, call, name); });
+	return answered ? std::move(*answered) : error_response(answered.error());
 }
 
 bool changes_records(const Route &route)
@@ -207,11 +209,16 @@ bool changes_records(const Route &route)
 void remember_answers(Routes &routes, Services &services)
 {
 	const auto answers = std::make_shared<Answers>(services);
-	for (Route &route : routes)
-		if (changes_records(route))
-			route.handle = [answers, handle = std::move(route.handle)](const Call &call) {
-				return answers->answer(handle, call);
-			};
+	for (Route &route : routes) {
+		if (!route.change && !changes_records(route))
+			continue;
+		if (!route.change) // what changes them itself, and asks for request_name()
+			route.change = [handle = std::move(route.handle)](
+					       const Call &call, state::Session &) { return handle(call); };
+		route.handle = [answers, change = std::exchange(route.change, nullptr)](const Call &call) {
+			return answers->answer(change, call);
+		};
+	}
 }
 
 std::string request_name(const Call &call)

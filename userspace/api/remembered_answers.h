@@ -18,8 +18,7 @@
 namespace neuwerk::api {
 
 inline constexpr std::size_t idempotency_key_limit_bytes = 255;
-// How long an answer is remembered; at most so many of them, the newest.
-inline constexpr std::int64_t answer_memory_ms = state::request_memory_ms;
+// So many answers are remembered at most, the newest, each for answer_memory_ms.
 inline constexpr std::size_t answer_memory_count = 16'384;
 inline constexpr std::size_t answer_memory_bytes = std::size_t{16} << 20; // sealed
 // Of one answer that was remembered after its write; a longer one is made anew.

@@ -4,11 +4,13 @@
 #include "api/all_routes.h"
 #include "api/handling/fake_appliance.h"
 #include "api/http/router.h"
+#include "api/remembered_answers.h"
 #include "state/temporary_store.h"
 
 #include <boost/json.hpp>
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -53,17 +55,20 @@ public:
 	    : RouteFixture(add_routes, std::make_shared<FakeAppliance>())
 	{
 	}
-	RouteFixture(void (*add_routes)(Routes &, Services &), std::shared_ptr<Appliance> appliance,
+	RouteFixture(void (*add_routes)(Routes &, Services &), std::shared_ptr<FakeAppliance> appliance,
 		     Cluster *cluster = nullptr)
 	    : appliance_(std::move(appliance))
 	{
 		auto opened = identity::Identity::open(store(), sealing, now());
 		REQUIRE(opened);
 		identity_ = std::move(*opened);
-		services_ = std::unique_ptr<Services>(new Services{store(), *identity_, *appliance_, sealing,
-								   now(), "", "", 1 << 20, cluster});
+		services_ =
+			std::unique_ptr<Services>(new Services{store(), *identity_, *appliance_, *appliance_,
+							       sealing, now(), "", "", 1 << 20, cluster});
 		Routes routes;
 		add_routes(routes, *services_);
+		if (std::ranges::any_of(routes, [](const Route &route) { return bool(route.change); }))
+			remember_answers(routes, *services_);
 		const auto admin = [](const identity::Credentials &) -> Result<identity::Subject> {
 			return identity::Subject{.sub = "tester", .roles = {"admin"}};
 		};
@@ -131,7 +136,7 @@ private:
 	}
 
 	state::TemporaryStore store_;
-	std::shared_ptr<Appliance> appliance_;
+	std::shared_ptr<FakeAppliance> appliance_;
 	std::unique_ptr<identity::Identity> identity_;
 	std::unique_ptr<Services> services_;
 	std::unique_ptr<Router> router_;

@@ -113,7 +113,7 @@ Response administer(Cluster &cluster, const std::string &verb, const Call &call)
 // Standalone, before the body and the node id are looked at, as a follower without a leader would refuse
 // (spec/http-api §2.1).
 template <typename Handle>
-void add(Routes &routes, Services &services, Route route, std::string_view refusal, Handle handle)
+void add(Routes &routes, Services &services, Route route, std::string_view refusal, const Handle &handle)
 {
 	route.documentation.tag = "Diagnostics";
 	if (Cluster *cluster = services.cluster)

@@ -156,6 +156,7 @@ Documentation about(std::string_view summary, std::string_view response,
 
 // A GET of the table: most routes here are one.
 template <typename Handle>
+// NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved
 Route get(std::string_view path, Access access, Documentation documentation, Handle handle)
 {
 	return {.method = Method::get,

@@ -50,15 +50,15 @@ Response list(const Identity &identity)
 	return {.body = json::serialize(all)};
 }
 
-Response rotate(Identity &identity, const Call &call)
+Response rotate(Identity &identity, state::Session &session)
 {
-	const auto key = identity.rotate_key(call.subject.sub);
+	const auto key = identity.rotate_key(session);
 	return key ? Response{.body = json::serialize(value_of(*key))} : error_response(key.error());
 }
 
-Response retire(Identity &identity, const Call &call)
+Response retire(Identity &identity, const Call &call, state::Session &session)
 {
-	const auto retired = identity.retire_key(call.parameters.at(0), call.subject.sub);
+	const auto retired = identity.retire_key(call.parameters.at(0), session);
 	return retired ? Response{.status = 204} : error_response(retired.error());
 }
 
@@ -130,15 +130,16 @@ void add_keys_routes(Routes &routes, Services &services)
 					    .summary = "The keys that verify tokens, oldest first",
 					    .response = keys_schema},
 			  .handle = [&](const Call &) { return list(identity); }});
-	routes.push_back({.method = Method::post,
-			  .path = "/api/v1/local/keys/rotate",
-			  .access = Access::local,
-			  .reads = Reads::no_body,
-			  .placement = Placement::leader,
-			  .documentation = {.tag = tag,
-					    .summary = "Sign with a new key; the old ones go on verifying",
-					    .response = key_schema},
-			  .handle = [&](const Call &call) { return rotate(identity, call); }});
+	routes.push_back(
+		{.method = Method::post,
+		 .path = "/api/v1/local/keys/rotate",
+		 .access = Access::local,
+		 .reads = Reads::no_body,
+		 .placement = Placement::leader,
+		 .documentation = {.tag = tag,
+				   .summary = "Sign with a new key; the old ones go on verifying",
+				   .response = key_schema},
+		 .change = [&](const Call &, state::Session &session) { return rotate(identity, session); }});
 	routes.push_back({.method = Method::post,
 			  .path = "/api/v1/local/keys/{kid}/retire",
 			  .access = Access::local,
@@ -147,7 +148,9 @@ void add_keys_routes(Routes &routes, Services &services)
 			  .documentation = {.tag = tag,
 					    .summary = "Refuse every token of a key from now on",
 					    .success = 204},
-			  .handle = [&](const Call &call) { return retire(identity, call); }});
+			  .change = [&](const Call &call, state::Session &session) {
+				  return retire(identity, call, session);
+			  }});
 	routes.push_back(
 		{.method = Method::post,
 		 .path = "/api/v1/local/tokens",

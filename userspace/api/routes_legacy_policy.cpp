@@ -54,7 +54,7 @@ Response get_by_name(Services &services, const Call &call)
 	const std::string &name = call.parameters.at(0);
 	if (is_blank(name))
 		return error_response(400, "policy name must not be empty");
-	const auto record = services.appliance.policy();
+	const auto record = services.policies.policy();
 	if (!record)
 		return error_response(record.error());
 	if (!record->name || !same_name(*record->name, name))
@@ -86,7 +86,7 @@ Response put_by_name(Services &services, const Call &call)
 	write.mode = mode->value_or("enforce");
 	write.request = request_name(call);
 	write.default_group_mode = "enforce"; // the provider sends no mode of a group
-	const auto written = services.appliance.write_policy(write);
+	const auto written = services.policies.write_policy(write);
 	if (!written)
 		return error_response(written.error());
 	Response response{.body = body_of(written->record)};
@@ -99,7 +99,7 @@ Response erase(Services &services, const Call &call)
 	const auto id = parse_uuid(call.parameters.at(0));
 	if (!id)
 		return error_response(400, "invalid policy id");
-	const auto reset = services.appliance.reset_policy(*id, call.subject.sub, request_name(call));
+	const auto reset = services.policies.reset_policy(*id, call.subject.sub, request_name(call));
 	return reset ? Response{.status = 204} : error_response(reset.error());
 }
 

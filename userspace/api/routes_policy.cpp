@@ -163,7 +163,7 @@ Result<PolicyWrite> write_of(const Call &call)
 
 Response get_policy(Services &services, const Call &call)
 {
-	auto record = services.appliance.policy();
+	auto record = services.policies.policy();
 	if (!record)
 		return error_response(record.error());
 	Response response = document_response(std::move(record->document), wants_yaml(call));
@@ -178,7 +178,7 @@ Response put_policy(Services &services, const Call &call)
 		return error_response(write.error());
 	if (const auto known = check_integrations(services.store, write->document, write->is_yaml); !known)
 		return error_response(known.error());
-	const auto written = services.appliance.write_policy(*write);
+	const auto written = services.policies.write_policy(*write);
 	Response response = answer(written);
 	if (written && services.cluster && call.query_value("wait") == everybody)
 		add_laggards(services.cluster->wait_for_policy(written->record.revision), response);
@@ -191,7 +191,7 @@ Response validate(Services &services, const Call &call)
 	if (!is_yaml && is_by_hand(call.request))
 		if (const auto checked = check_sent(call.request); !checked)
 			return error_response(checked.error());
-	const auto review = services.appliance.validate_policy(call.request.body, is_yaml);
+	const auto review = services.policies.validate_policy(call.request.body, is_yaml);
 	if (!review)
 		return error_response(review.error());
 	json::array warnings(review->warnings.begin(), review->warnings.end());
@@ -204,7 +204,7 @@ Response validate(Services &services, const Call &call)
 
 Result<std::string> document_at(Services &services, std::uint64_t revision)
 {
-	auto record = services.appliance.policy_at(revision);
+	auto record = services.policies.policy_at(revision);
 	if (!record)
 		return tl::unexpected(record.error());
 	return std::move(record->document);
@@ -212,7 +212,7 @@ Result<std::string> document_at(Services &services, std::uint64_t revision)
 
 Result<std::string> standing_document(Services &services)
 {
-	auto record = services.appliance.policy();
+	auto record = services.policies.policy();
 	if (!record)
 		return tl::unexpected(record.error());
 	return std::move(record->document);
@@ -256,7 +256,7 @@ Response diff(Services &services, const Call &call)
 	const auto revision = asked ? parse_number(*asked, any_revision) : Result<std::uint64_t>(0);
 	if (!revision)
 		return error_response(400, "invalid revision");
-	const auto from = asked ? services.appliance.policy_at(*revision) : services.appliance.policy();
+	const auto from = asked ? services.policies.policy_at(*revision) : services.policies.policy();
 	if (!from)
 		return error_response(from.error());
 	if (const auto checked = check_sent(call.request); !checked)
@@ -282,7 +282,7 @@ Response test(Services &services, const Call &call)
 
 Response history(Services &services)
 {
-	const auto records = services.appliance.policy_history();
+	const auto records = services.policies.policy_history();
 	if (!records)
 		return error_response(records.error());
 	json::array out;
@@ -296,7 +296,7 @@ Response history_entry(Services &services, const Call &call)
 	const auto revision = parse_number(call.parameters.at(0), any_revision);
 	if (!revision)
 		return error_response(400, "invalid revision");
-	const auto record = services.appliance.policy_at(*revision);
+	const auto record = services.policies.policy_at(*revision);
 	if (!record)
 		return error_response(record.error());
 	// The document goes in as it was stored: its numbers and their order stay.
@@ -321,17 +321,17 @@ Response roll_back(Services &services, const Call &call)
 	const auto message = body->text_or_none("message");
 	if (!message)
 		return error_response(message.error());
-	return answer(services.appliance.roll_back_policy(static_cast<std::uint64_t>(**revision),
-							  call.subject.sub, message->value_or(""),
-							  request_name(call)));
+	return answer(services.policies.roll_back_policy(static_cast<std::uint64_t>(**revision),
+							 call.subject.sub, message->value_or(""),
+							 request_name(call)));
 }
 
 Response confirm(Services &services, const Call &call)
 {
-	const auto confirmed = services.appliance.confirm_policy(call.subject.sub, request_name(call));
+	const auto confirmed = services.policies.confirm_policy(call.subject.sub, request_name(call));
 	if (!confirmed)
 		return error_response(confirmed.error());
-	return {.body = services.appliance.policy_status()};
+	return {.body = services.policies.policy_status()};
 }
 
 } // namespace
@@ -406,7 +406,7 @@ void add_policy_routes(Routes &routes, Services &services)
 	add(Method::get, "/api/v1/policy/status", Reads::no_body, Placement::here,
 	    {.summary = "Which revision this node enforces, since when, and what it waits for",
 	     .response = status_schema},
-	    [](Services &all, const Call &) { return Response{.body = all.appliance.policy_status()}; });
+	    [](Services &all, const Call &) { return Response{.body = all.policies.policy_status()}; });
 }
 
 } // namespace neuwerk::api

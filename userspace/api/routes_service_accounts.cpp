@@ -131,41 +131,41 @@ Response answer_named(const Identity &identity, const Result<Account> &written)
 	return response;
 }
 
-Result<Account> create(Identity &identity, const Call &call)
+Result<Account> create(Identity &identity, const Call &call, state::Session &session)
 {
 	const auto fields = read_fields(call);
 	if (!fields)
 		return tl::unexpected(fields.error());
-	return identity.create_account(*fields, call.subject.sub);
+	return identity.create_account(*fields, session);
 }
 
-Result<Account> update(Identity &identity, const Call &call)
+Result<Account> update(Identity &identity, const Call &call, state::Session &session)
 {
 	const auto id = account_id(call);
 	if (!id)
 		return tl::unexpected(id.error());
 	const auto fields = read_fields(call);
 	if (fields)
-		return identity.update_account(*id, *fields, call.subject.sub);
+		return identity.update_account(*id, *fields, session);
 	if (auto account = identity.account(*id); !account) // that there is none is said first
 		return account;
 	return tl::unexpected(fields.error());
 }
 
-Result<Account> update_by_name(Identity &identity, const Call &call)
+Result<Account> update_by_name(Identity &identity, const Call &call, state::Session &session)
 {
 	const auto fields = read_fields(call);
 	if (!fields)
 		return tl::unexpected(fields.error());
-	return identity.update_account_by_name(*fields, call.subject.sub);
+	return identity.update_account_by_name(*fields, session);
 }
 
-Result<> disable(Identity &identity, const Call &call)
+Result<> disable(Identity &identity, const Call &call, state::Session &session)
 {
 	const auto id = account_id(call);
 	if (!id)
 		return tl::unexpected(id.error());
-	return identity.disable_account(*id, call.subject.sub);
+	return identity.disable_account(*id, session);
 }
 
 Result<std::vector<TokenMeta>> list_tokens(const Identity &identity, const Call &call)
@@ -176,7 +176,7 @@ Result<std::vector<TokenMeta>> list_tokens(const Identity &identity, const Call 
 	return identity.tokens(*id);
 }
 
-Result<identity::MintedToken> mint(Identity &identity, const Call &call)
+Result<identity::MintedToken> mint(Identity &identity, const Call &call, state::Session &session)
 {
 	const auto account = account_of(identity, call);
 	if (!account)
@@ -193,10 +193,10 @@ Result<identity::MintedToken> mint(Identity &identity, const Call &call)
 	if (auto done = fields.result(); !done)
 		return tl::unexpected(std::move(done.error()));
 	request.role = identity::parse_role(role);
-	return identity.mint_token(account->id, request, call.subject.sub);
+	return identity.mint_token(account->id, request, session);
 }
 
-Result<> revoke(Identity &identity, const Call &call)
+Result<> revoke(Identity &identity, const Call &call, state::Session &session)
 {
 	const auto account = account_id(call);
 	if (!account)
@@ -204,7 +204,7 @@ Result<> revoke(Identity &identity, const Call &call)
 	const auto token = parse_uuid(call.parameters.at(1));
 	if (!token)
 		return fail(ErrorKind::invalid_argument, "invalid token id");
-	return identity.revoke_token(*account, *token, call.subject.sub);
+	return identity.revoke_token(*account, *token, session);
 }
 
 void add_account_routes(Routes &routes, Identity &identity)
@@ -219,17 +219,18 @@ void add_account_routes(Routes &routes, Identity &identity)
 				   .summary = "All service accounts, disabled ones too, oldest first",
 				   .response = "#ServiceAccounts"},
 		 .handle = [&](const Call &) { return answer(identity.accounts()); }});
-	routes.push_back(
-		{.method = Method::post,
-		 .path = collection,
-		 .access = Access::user,
-		 .reads = Reads::json_body,
-		 .placement = Placement::leader,
-		 .documentation = {.tag = tag,
-				   .summary = "Create a service account",
-				   .request = "#ServiceAccountFields",
-				   .response = "#ServiceAccount"},
-		 .handle = [&](const Call &call) { return answer_named(identity, create(identity, call)); }});
+	routes.push_back({.method = Method::post,
+			  .path = collection,
+			  .access = Access::user,
+			  .reads = Reads::json_body,
+			  .placement = Placement::leader,
+			  .documentation = {.tag = tag,
+					    .summary = "Create a service account",
+					    .request = "#ServiceAccountFields",
+					    .response = "#ServiceAccount"},
+			  .change = [&](const Call &call, state::Session &session) {
+				  return answer_named(identity, create(identity, call, session));
+			  }});
 	routes.push_back({.method = Method::put,
 			  .path = item,
 			  .access = Access::user,
@@ -239,24 +240,25 @@ void add_account_routes(Routes &routes, Identity &identity)
 					    .summary = "Replace name, description and role",
 					    .request = "#ServiceAccountFields",
 					    .response = "#ServiceAccount"},
-			  .handle = [&](const Call &call) {
+			  .change = [&](const Call &call, state::Session &session) {
 				  const auto before = account_of(identity, call);
-				  const auto written = update(identity, call);
+				  const auto written = update(identity, call, session);
 				  const bool is_renamed = before && written && before->name != written->name;
 				  return is_renamed ? answer_named(identity, written) : answer(written);
 			  }});
 	// The published Terraform provider updates with an empty id: it names the account by its name.
-	routes.push_back(
-		{.method = Method::put,
-		 .path = "/api/v1/service-accounts/",
-		 .access = Access::user,
-		 .reads = Reads::json_body,
-		 .placement = Placement::leader,
-		 .documentation = {.tag = tag,
-				   .summary = "Update the one active account of that name",
-				   .request = "#ServiceAccountFields",
-				   .response = "#ServiceAccount"},
-		 .handle = [&](const Call &call) { return answer(update_by_name(identity, call)); }});
+	routes.push_back({.method = Method::put,
+			  .path = "/api/v1/service-accounts/",
+			  .access = Access::user,
+			  .reads = Reads::json_body,
+			  .placement = Placement::leader,
+			  .documentation = {.tag = tag,
+					    .summary = "Update the one active account of that name",
+					    .request = "#ServiceAccountFields",
+					    .response = "#ServiceAccount"},
+			  .change = [&](const Call &call, state::Session &session) {
+				  return answer(update_by_name(identity, call, session));
+			  }});
 	routes.push_back(
 		{.method = Method::erase,
 		 .path = item,
@@ -266,7 +268,9 @@ void add_account_routes(Routes &routes, Identity &identity)
 		 .documentation = {.tag = tag,
 				   .summary = "Disable an account and revoke its tokens; it stays listed",
 				   .success = 204},
-		 .handle = [&](const Call &call) { return answer(disable(identity, call)); }});
+		 .change = [&](const Call &call, state::Session &session) {
+			 return answer(disable(identity, call, session));
+		 }});
 }
 
 void add_token_routes(Routes &routes, Identity &identity)
@@ -290,7 +294,9 @@ void add_token_routes(Routes &routes, Identity &identity)
 					    .summary = "Mint a token; its text is shown only here",
 					    .request = "#ServiceAccountTokenFields",
 					    .response = "#MintedServiceAccountToken"},
-			  .handle = [&](const Call &call) { return answer(mint(identity, call)); }});
+			  .change = [&](const Call &call, state::Session &session) {
+				  return answer(mint(identity, call, session));
+			  }});
 	routes.push_back({.method = Method::erase,
 			  .path = "/api/v1/service-accounts/{id}/tokens/{token_id}",
 			  .access = Access::user,
@@ -299,7 +305,9 @@ void add_token_routes(Routes &routes, Identity &identity)
 			  .documentation = {.tag = tag,
 					    .summary = "Revoke a token, at once; it stays listed",
 					    .success = 204},
-			  .handle = [&](const Call &call) { return answer(revoke(identity, call)); }});
+			  .change = [&](const Call &call, state::Session &session) {
+				  return answer(revoke(identity, call, session));
+			  }});
 }
 
 } // namespace

@@ -23,17 +23,15 @@ Response show(const PerformanceMode &mode)
 			json::object{{"enabled", mode.is_enabled}, {"source", source_of(mode.is_set)}})};
 }
 
-Response put_performance_mode(Services &services, const Call &call)
+Response put_performance_mode(const Call &call, state::Session &session)
 {
 	PerformanceMode mode{.is_set = true};
 	Fields fields(call.request.body);
 	fields.required("enabled", mode.is_enabled);
 	if (const auto read = fields.result(); !read)
 		return error_response(read.error());
-	const auto written =
-		services.store.write({.operations = {state::put(std::string(records::key::performance_mode),
-								mode.is_enabled ? "1" : "0")},
-				      .actor = call.subject.sub});
+	const auto written = session.write(
+		{state::put(std::string(records::key::performance_mode), mode.is_enabled ? "1" : "0")});
 	if (!written)
 		return error_response(written.error());
 	return show(mode);
@@ -52,7 +50,7 @@ Response show(const ThreatIntel &settings)
 }
 
 // Keys that are absent keep what stands; feeds and enrichment cannot be changed here.
-Result<ThreatIntel> change_threat_intel(Document &document, const Call &call)
+Result<ThreatIntel> change_threat_intel(Document &document, const Call &call, state::Session &session)
 {
 	ThreatIntel after;
 	const auto patch = [&](const std::optional<std::string> &current) -> Result<std::string> {
@@ -69,7 +67,7 @@ Result<ThreatIntel> change_threat_intel(Document &document, const Call &call)
 			return tl::unexpected(read.error());
 		return record_of(after);
 	};
-	if (const auto changed = document.change(call.subject.sub, patch); !changed)
+	if (const auto changed = document.change(session, patch); !changed)
 		return tl::unexpected(changed.error());
 	return after;
 }
@@ -95,17 +93,16 @@ void add_settings_routes(Routes &routes, Services &services)
 			  .handle = [&services](const Call &) {
 				  return answer(read_performance_mode(services.store));
 			  }});
-	routes.push_back(
-		{.method = Method::put,
-		 .path = "/api/v1/settings/performance-mode",
-		 .access = Access::user,
-		 .reads = Reads::json_body,
-		 .placement = Placement::leader,
-		 .documentation = {.tag = "Settings",
-				   .summary = "Serve wiretap and audit findings, or refuse them",
-				   .request = "#PerformanceModeUpdate",
-				   .response = "#PerformanceMode"},
-		 .handle = [&services](const Call &call) { return put_performance_mode(services, call); }});
+	routes.push_back({.method = Method::put,
+			  .path = "/api/v1/settings/performance-mode",
+			  .access = Access::user,
+			  .reads = Reads::json_body,
+			  .placement = Placement::leader,
+			  .documentation = {.tag = "Settings",
+					    .summary = "Serve wiretap and audit findings, or refuse them",
+					    .request = "#PerformanceModeUpdate",
+					    .response = "#PerformanceMode"},
+			  .change = put_performance_mode});
 	const auto document =
 		std::make_shared<Document>(services.store, std::string(records::key::threat_intel));
 	routes.push_back(
@@ -129,8 +126,8 @@ void add_settings_routes(Routes &routes, Services &services)
 					      "it alerts",
 				   .request = "#ThreatIntelSettingsUpdate",
 				   .response = "#ThreatIntelSettings"},
-		 .handle = [document](const Call &call) {
-			 return answer(change_threat_intel(*document, call));
+		 .change = [document](const Call &call, state::Session &session) {
+			 return answer(change_threat_intel(*document, call, session));
 		 }});
 }
 

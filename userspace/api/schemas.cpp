@@ -2,6 +2,7 @@
 //
 // A schema that one route alone needs may stand with that route. Grouped by noun.
 #include "api/schemas.h"
+#include "policy/schema.h"
 
 #include "api/api.h"
 
@@ -365,8 +366,9 @@ std::vector<Schema> all_schemas()
 "nodes_queried": {"type": "integer"}, "nodes_responded": {"type": "integer"}
 }, "required": ["items", "partial", "node_errors", "nodes_queried", "nodes_responded"]})"},
 	};
-	const std::vector<Schema> policy = policy_schemas();
-	schemas.insert(schemas.end(), policy.begin(), policy.end());
+	static const std::vector<policy::NamedSchema> policy = policy::schemas();
+	for (const policy::NamedSchema &schema : policy)
+		schemas.push_back({schema.name, schema.json});
 	return schemas;
 }
 

@@ -4,12 +4,8 @@
 #include "api/http/routes.h"
 
 #include <string_view>
-#include <vector>
 
 namespace neuwerk::api {
-
-// Of policy documents; all_schemas() has them, too.
-[[nodiscard]] std::vector<Schema> policy_schemas();
 
 // What is said of the values of parameters; a name means the same on every route. Members of a Parameter
 // Object beside its name and place, as JSON without braces. A name that is not known here is a text.

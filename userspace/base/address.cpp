@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <bit>
 
 namespace neuwerk {
 
@@ -26,6 +27,15 @@ bool same_word(std::string_view text, std::string_view lower)
 				  [](char a, char b) { return (a >= 'A' && a <= 'Z' ? a + 32 : a) == b; });
 }
 
+std::optional<Address> parse_ipv6(std::string_view text)
+{
+	Address::Bytes bytes{};
+	if (text.find('\0') != std::string_view::npos ||
+	    inet_pton(AF_INET6, std::string(text).c_str(), bytes.data()) != 1)
+		return std::nullopt;
+	return Address(bytes);
+}
+
 } // namespace
 
 Result<std::uint64_t> parse_number(std::string_view text, std::uint64_t max)
@@ -38,7 +48,7 @@ Result<std::uint64_t> parse_number(std::string_view text, std::uint64_t max)
 	return value;
 }
 
-Result<std::uint32_t> parse_ipv4(std::string_view text)
+Result<Address> parse_ipv4(std::string_view text)
 {
 	const auto error = fail(ErrorKind::invalid_argument,
 				neuwerk::text("'", text, "' is not an IPv4 address such as 192.0.2.1"));
@@ -55,15 +65,38 @@ Result<std::uint32_t> parse_ipv4(std::string_view text)
 		address = address << 8 | static_cast<std::uint32_t>(*octet);
 		rest = dot == std::string_view::npos ? std::string_view{} : rest.substr(dot + 1);
 	}
-	return address;
+	return ipv4(address);
 }
 
-std::string format_ipv4(std::uint32_t address)
+Result<Address> parse_address(std::string_view text)
 {
-	return text(address >> 24, '.', address >> 16 & 255, '.', address >> 8 & 255, '.', address & 255);
+	if (const auto address = parse_ipv6(text))
+		return *address;
+	if (auto address = parse_ipv4(text))
+		return address;
+	return fail(ErrorKind::invalid_argument,
+		    neuwerk::text("'", text, "' is not an address such as 192.0.2.1 or 2001:db8::1"));
 }
 
-Result<Ipv4Network> parse_ipv4_network(std::string_view text)
+std::string format_address(const Address &address)
+{
+	const Address::Bytes &bytes = address.bytes();
+	if (address.is_ipv4())
+		return text(bytes[12], '.', bytes[13], '.', bytes[14], '.', bytes[15]);
+	std::array<char, INET6_ADDRSTRLEN> written{};
+	return inet_ntop(AF_INET6, bytes.data(), written.data(), written.size());
+}
+
+std::optional<Address> address_of(const sockaddr *socket)
+{
+	if (socket && socket->sa_family == AF_INET)
+		return ipv4(ntohl(reinterpret_cast<const sockaddr_in *>(socket)->sin_addr.s_addr));
+	if (socket && socket->sa_family == AF_INET6)
+		return std::bit_cast<Address>(reinterpret_cast<const sockaddr_in6 *>(socket)->sin6_addr);
+	return std::nullopt;
+}
+
+Result<Network> parse_ipv4_network(std::string_view text)
 {
 	const std::size_t slash = text.find('/');
 	const auto address = parse_ipv4(text.substr(0, slash));
@@ -71,26 +104,25 @@ Result<Ipv4Network> parse_ipv4_network(std::string_view text)
 		return fail(ErrorKind::invalid_argument,
 			    neuwerk::text("'", text, "' is not an IPv4 network such as 10.0.0.0/8"));
 	if (slash == std::string_view::npos)
-		return Ipv4Network{*address, 32};
+		return Network{*address, 32};
 	const auto length = parse_number(text.substr(slash + 1), 32);
 	if (!length)
 		return fail(ErrorKind::invalid_argument,
 			    neuwerk::text("'", text, "': the prefix length is a number from 0 to 32"));
-	const Ipv4Network network{*address & ipv4_mask(static_cast<std::uint8_t>(*length)),
-				  static_cast<std::uint8_t>(*length)};
+	const auto network = Network::around(*address, static_cast<std::uint8_t>(*length));
 	if (network.address != *address)
 		return fail(ErrorKind::invalid_argument,
 			    neuwerk::text("'", text, "' has host bits set; the network is ",
-					  format_ipv4_network(network)));
+					  format_network(network)));
 	return network;
 }
 
-std::string format_ipv4_network(Ipv4Network network)
+std::string format_network(const Network &network)
 {
-	return text(format_ipv4(network.address), '/', network.length);
+	return text(format_address(network.address), '/', network.length);
 }
 
-Result<Endpoint> parse_endpoint(std::string_view text)
+Result<Endpoint> parse_ipv4_endpoint(std::string_view text)
 {
 	const std::size_t colon = text.rfind(':');
 	if (colon != std::string_view::npos) {
@@ -103,34 +135,27 @@ Result<Endpoint> parse_endpoint(std::string_view text)
 		    neuwerk::text("'", text, "' is not an address and port such as 127.0.0.1:8080"));
 }
 
-std::string format_endpoint(Endpoint endpoint)
+Result<Endpoint> parse_endpoint(std::string_view text)
 {
-	return text(format_ipv4(endpoint.address), ':', endpoint.port);
-}
-
-Result<IpEndpoint> parse_ip_endpoint(std::string_view text)
-{
-	if (const auto ipv4 = parse_endpoint(text))
-		return IpEndpoint{format_ipv4(ipv4->address), ipv4->port};
+	if (auto endpoint = parse_ipv4_endpoint(text))
+		return endpoint;
 	const std::size_t end = text.rfind("]:");
 	if (text.starts_with('[') && end != std::string_view::npos) {
 		const auto port = parse_number(text.substr(end + 2), 65535);
-		in6_addr address{};
-		std::array<char, INET6_ADDRSTRLEN> written{};
-		if (port && inet_pton(AF_INET6, std::string(text.substr(1, end - 1)).c_str(), &address) == 1)
-			return IpEndpoint{inet_ntop(AF_INET6, &address, written.data(), written.size()),
-					  static_cast<std::uint16_t>(*port)};
+		const auto address = parse_ipv6(text.substr(1, end - 1));
+		if (address && port)
+			return Endpoint{*address, static_cast<std::uint16_t>(*port)};
 	}
 	return fail(ErrorKind::invalid_argument,
 		    neuwerk::text("'", text,
 				  "' is not an address and port such as 127.0.0.1:8080 or [::1]:8080"));
 }
 
-std::string format_endpoint(const IpEndpoint &endpoint)
+std::string format_endpoint(const Endpoint &endpoint)
 {
-	const bool is_ipv6 = endpoint.address.find(':') != std::string::npos;
-	return is_ipv6 ? text('[', endpoint.address, "]:", endpoint.port)
-		       : text(endpoint.address, ':', endpoint.port);
+	const std::string address = format_address(endpoint.address);
+	return endpoint.address.is_ipv4() ? text(address, ':', endpoint.port)
+					  : text('[', address, "]:", endpoint.port);
 }
 
 Result<std::uint8_t> parse_protocol(std::string_view text)

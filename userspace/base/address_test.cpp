@@ -13,9 +13,9 @@ TEST_CASE("an IPv4 address is read and written back as it was")
 		CAPTURE(written);
 		const auto address = parse_ipv4(written);
 		REQUIRE(address);
-		CHECK(format_ipv4(*address) == written);
+		CHECK(format_address(*address) == written);
 	}
-	CHECK(*parse_ipv4("1.2.3.4") == 0x01020304);
+	CHECK(*parse_ipv4("1.2.3.4") == ipv4(0x01020304));
 }
 
 TEST_CASE("what only looks like an IPv4 address is refused")
@@ -29,9 +29,9 @@ TEST_CASE("what only looks like an IPv4 address is refused")
 
 TEST_CASE("a network has no host bits, and the message names the network that was meant")
 {
-	CHECK(*parse_ipv4_network("10.0.0.0/8") == Ipv4Network{0x0a000000, 8});
-	CHECK(*parse_ipv4_network("0.0.0.0/0") == Ipv4Network{0, 0});
-	CHECK(*parse_ipv4_network("192.0.2.1") == Ipv4Network{0xc0000201, 32});
+	CHECK(*parse_ipv4_network("10.0.0.0/8") == Network{ipv4(0x0a000000), 8});
+	CHECK(*parse_ipv4_network("0.0.0.0/0") == Network{ipv4(0), 0});
+	CHECK(*parse_ipv4_network("192.0.2.1") == Network{ipv4(0xc0000201), 32});
 	const auto wrong = parse_ipv4_network("10.1.2.3/16");
 	REQUIRE_FALSE(wrong);
 	CHECK(wrong.error().what == "'10.1.2.3/16' has host bits set; the network is 10.1.0.0/16");
@@ -43,14 +43,14 @@ TEST_CASE("a network has no host bits, and the message names the network that wa
 
 TEST_CASE("an endpoint is an address and a port")
 {
-	const auto endpoint = parse_endpoint("127.0.0.1:8080");
+	const auto endpoint = parse_ipv4_endpoint("127.0.0.1:8080");
 	REQUIRE(endpoint);
-	CHECK(endpoint->address == 0x7f000001);
+	CHECK(endpoint->address == ipv4(0x7f000001));
 	CHECK(endpoint->port == 8080);
 	CHECK(format_endpoint(*endpoint) == "127.0.0.1:8080");
 	for (const char *text : {"127.0.0.1", ":8080", "127.0.0.1:", "127.0.0.1:65536", "localhost:80"}) {
 		CAPTURE(text);
-		CHECK_FALSE(parse_endpoint(text));
+		CHECK_FALSE(parse_ipv4_endpoint(text));
 	}
 }
 
@@ -61,14 +61,14 @@ TEST_CASE("an endpoint of either version of IP is written back in the usual form
 					     {"[::]:1", "[::]:1"},
 					     {"[2001:DB8:0:0::7]:443", "[2001:db8::7]:443"}}) {
 		CAPTURE(written);
-		const auto endpoint = parse_ip_endpoint(written);
+		const auto endpoint = parse_endpoint(written);
 		REQUIRE(endpoint);
 		CHECK(format_endpoint(*endpoint) == usual);
 	}
 	for (const char *text : {"::1:80", "[::1]", "[::1]:", "[::1]:65536", "[::g]:80", "[127.0.0.1]:80",
 				 "[fe80::1%eth0]:80", "]:80", "localhost:80"}) {
 		CAPTURE(text);
-		CHECK_FALSE(parse_ip_endpoint(text));
+		CHECK_FALSE(parse_endpoint(text));
 	}
 }
 

@@ -21,7 +21,9 @@ std::atomic<int> calls_left = 0;
 // stay at 128 KiB then, and every small write shrink the heap and grow it again: 0.5 ms of 5.
 void prepare_heap()
 {
+	// NOLINTNEXTLINE(concurrency-mt-unsafe): a thread may see it late
 	mallopt(M_MMAP_THRESHOLD, large_text_bytes);
+	// NOLINTNEXTLINE(concurrency-mt-unsafe): a thread may see it late
 	mallopt(M_TRIM_THRESHOLD, small_write_bytes);
 }
 
@@ -32,6 +34,7 @@ void expect_free_memory()
 
 void give_back_free_memory()
 {
+	// NOLINTNEXTLINE(bugprone-inc-dec-in-conditions): && orders them
 	if (calls_left > 0 && --calls_left == 0)
 		malloc_trim(0);
 }

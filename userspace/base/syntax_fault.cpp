@@ -39,7 +39,7 @@ std::string_view foreign_line(std::string_view line)
 
 } // namespace
 
-std::string quoted(std::string_view value)
+std::string Quoted::operator()(std::string_view value) const
 {
 	constexpr std::size_t shown_bytes = 60;
 	std::string out = "'";

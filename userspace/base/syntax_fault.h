@@ -9,7 +9,10 @@
 namespace neuwerk {
 
 // Text for a message: quoted, shortened, without control characters.
-[[nodiscard]] std::string quoted(std::string_view text);
+// An object: beside a function, a std::string would find std::quoted, and prefer it.
+inline constexpr struct Quoted {
+	[[nodiscard]] std::string operator()(std::string_view value) const;
+} quoted;
 
 enum class Excerpt { shown, secret }; // whether the message may hold a part of the document
 

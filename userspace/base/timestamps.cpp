@@ -65,6 +65,13 @@ std::optional<int> take_offset_minutes(std::string_view &text)
 
 } // namespace
 
+std::string format_basic_time(std::int64_t unix_s)
+{
+	std::string stamp = format_time_s(unix_s);
+	std::erase_if(stamp, [](char each) { return each == '-' || each == ':'; });
+	return stamp;
+}
+
 std::optional<std::int64_t> parse_time_ms(std::string_view text)
 {
 	using namespace std::chrono;

@@ -144,8 +144,7 @@ Result<std::vector<std::string>> Administration::begin(const Judge &judge, bool 
 	const auto written = parts_.store.write(
 		{{state::require(std::string(key::plan), *before ? (*before)->record.revision : 0),
 		  state::put(std::string(key::plan), to_json(*plan))},
-		 actor,
-		 ""});
+		 actor});
 	if (!written && written.error().kind == ErrorKind::conflict)
 		return fail(ErrorKind::conflict, "membership_change_in_progress: somebody else was faster: "
 						 "look at the members, then try again");

@@ -32,7 +32,7 @@ void Administration::tell_margin(const Situation &now)
 	if (is_better && improved_ && instant - *improved_ < margin_period)
 		return;
 	if (!parts_.store.write(
-		    {{state::put(std::string(key::margin), to_json(next))}, std::string(own_actor), ""}))
+		    {{state::put(std::string(key::margin), to_json(next))}, std::string(own_actor)}))
 		return;
 	told_ = next;
 	if (is_better)
@@ -66,7 +66,7 @@ void Administration::follow(const consensus::Status &status, const std::vector<P
 // nullopt: that leader tells nothing.
 std::optional<Margin> Administration::told_margin(const consensus::Status &status) const
 {
-	const Margin unknown{0, "one more loss may stop writes: the leader has not told yet who keeps up"};
+	Margin unknown{0, "one more loss may stop writes: the leader has not told yet who keeps up"};
 	Followed followed;
 	{
 		const std::lock_guard lock(mutex_);
@@ -89,7 +89,7 @@ Margin Administration::margin() const
 	consensus::Status &status = now->status;
 	if (!leads(status) && !now->reachable.contains(status.leader))
 		status.leader = 0;
-	const Margin own = margin_of(*now);
+	Margin own = margin_of(*now);
 	if (leads(status) || status.leader == 0)
 		return own;
 	const Margin told = told_margin(status).value_or(own);

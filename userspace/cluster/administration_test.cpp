@@ -81,7 +81,7 @@ public:
 	}
 	void commit(std::vector<state::Operation> operations)
 	{
-		REQUIRE(store().write({std::move(operations), "test", ""}));
+		REQUIRE(store().write({std::move(operations), "test"}));
 	}
 	[[nodiscard]] bool has(const std::string &key)
 	{

@@ -84,8 +84,7 @@ void Administration::raise_feature_level(const Situation &now)
 	const auto raised =
 		parts_.store.write({{state::require(std::string(key::feature_level), (*record)->revision),
 				     state::put(std::string(key::feature_level), std::to_string(level))},
-				    std::string(own_actor),
-				    ""});
+				    std::string(own_actor)});
 	if (raised)
 		log::info(text("members: all of them understand feature level ", level));
 }
@@ -114,7 +113,7 @@ void Administration::activate(const PromotionStep &step, const Situation &now)
 		formers.evicted.push_back(std::move(**former));
 	}
 	auto activation = plan_activation(**record, node.raft_id, parts_.now_ms(), formers);
-	if (!activation || !parts_.store.write({std::move(*activation), std::string(own_actor), ""}))
+	if (!activation || !parts_.store.write({std::move(*activation), std::string(own_actor)}))
 		return;
 	log::info(text("members: node ", node.node_id,
 		       votes(now.status.configuration, node.raft_id) ? " votes now" : " stands by"));
@@ -154,7 +153,7 @@ void Administration::carry_out(const PlanStep &step, const Standing &standing)
 			 : tl::unexpected(nodes.error());
 	if (!end)
 		return say(end.error().what);
-	if (const auto written = parts_.store.write({std::move(*end), standing.plan.actor, ""}); !written)
+	if (const auto written = parts_.store.write({std::move(*end), standing.plan.actor}); !written)
 		return say(written.error().what);
 	log::info(text("members: done: ", in_words(standing.plan)));
 }
@@ -170,7 +169,7 @@ void Administration::prune()
 	std::vector<state::Operation> old = plan_prune(*revoked, now_ms / ms_per_s);
 	if (old.size() > state::operations_limit)
 		old.resize(state::operations_limit); // the rest in an hour
-	if (old.empty() || parts_.store.write({std::move(old), std::string(own_actor), ""}))
+	if (old.empty() || parts_.store.write({std::move(old), std::string(own_actor)}))
 		pruned_ms_ = now_ms;
 }
 

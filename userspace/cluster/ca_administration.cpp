@@ -27,7 +27,7 @@ json::value json_of(const CaStanding &standing)
 		return nullptr;
 	return json::object{{"phase", standing.phase == CaStanding::Phase::trust ? "trust" : "renew"},
 			    {"actor", standing.about.actor},
-			    {"started_at", format_time(standing.about.started_ms / 1000 * 1000)},
+			    {"started_at", format_time_s(standing.about.started_ms / 1000)},
 			    {"missing", array_of(standing.missing)},
 			    {"without", array_of(standing.about.without)}};
 }
@@ -59,7 +59,7 @@ Result<std::string> Administration::ca_show() const
 		if (!ends_s)
 			return tl::unexpected(ends_s.error());
 		authorities.push_back(json::object{{"fingerprint", fingerprint_of(certificate)},
-						   {"expires_at", format_time(*ends_s * 1000)},
+						   {"expires_at", format_time_s(*ends_s)},
 						   {"signs", authorities.empty()}});
 	}
 	return json::serialize(
@@ -88,7 +88,7 @@ Result<std::string> Administration::ca_rotate(const std::string &how, const std:
 			    : plan_without_missing(records, *standing, parts_.self.node_id, voters);
 	if (!operations)
 		return tl::unexpected(std::move(operations.error()));
-	if (const auto written = parts_.store.write({std::move(*operations), actor, ""}); !written)
+	if (const auto written = parts_.store.write({std::move(*operations), actor}); !written)
 		return tl::unexpected(written.error());
 	log::info(text("cluster CA: ",
 		       how.empty() ? "a rotation was begun by " : "who is missing is left out by ", actor));
@@ -114,7 +114,7 @@ std::vector<std::string> Administration::warnings() const
 	const std::int64_t now_s = parts_.now_ms() / 1000;
 	if (ends_s && *ends_s - now_s < ca_warning_s)
 		warnings.push_back(text("the cluster CA ", *ends_s < now_s ? "has ended " : "ends ",
-					format_time(*ends_s * 1000),
+					format_time_s(*ends_s),
 					", and every certificate with it: `neuwerkctl cluster ca rotate`"));
 	return warnings;
 }
@@ -137,7 +137,7 @@ void Administration::turn_ca()
 	auto operations = root ? plan_next_phase(records, *root, *standing) : tl::unexpected(root.error());
 	if (!operations)
 		return complain(operations.error().what);
-	if (!parts_.store.write({std::move(*operations), standing->about.actor, ""}))
+	if (!parts_.store.write({std::move(*operations), standing->about.actor}))
 		return; // again at the next look
 	log::info(standing->phase == CaStanding::Phase::trust
 			  ? "cluster CA: every member trusts the new one, which signs from now on"
@@ -161,8 +161,7 @@ Result<std::string> Administration::plan_clear(const std::string &actor)
 			     ": where it waits for a node that does not come, remove that one with force"));
 	if (const auto written = parts_.store.write(
 		    {{state::require((*record)->key, (*record)->revision), state::erase((*record)->key)},
-		     actor,
-		     ""});
+		     actor});
 	    !written)
 		return tl::unexpected(written.error());
 	log::warning(text("plan of voters: a record that could not be read was cleared by ", actor, ": ",

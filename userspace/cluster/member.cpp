@@ -52,7 +52,7 @@ Result<> Member::State::open_store()
 	records = leader_records_of(*store);
 	if (entry.founds) {
 		if (const auto written =
-			    store->write({std::exchange(entry.founding, {}), std::string(actor), ""});
+			    store->write({std::exchange(entry.founding, {}), std::string(actor)});
 		    !written)
 			return tl::unexpected(written.error());
 		log::info(text("founded cluster ", entry.identity.cluster_id));

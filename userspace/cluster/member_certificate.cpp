@@ -188,7 +188,7 @@ void Member::State::follow_records()
 	if (has_moved())
 		certificates->hasten();
 	if (const auto now = own_records(); now && !now->changes.empty())
-		(void)store->write({now->changes, std::string(actor), ""}); // again at the next look
+		(void)store->write({now->changes, std::string(actor)}); // again at the next look
 }
 
 // Once each: the same comes twice a second.

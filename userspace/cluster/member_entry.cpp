@@ -344,8 +344,8 @@ Result<bool> is_committed(const MemberOptions &options, std::string_view cluster
 std::string join_endpoint_of(const MemberOptions &options, std::uint16_t port)
 {
 	auto advertised = parse_node_endpoint(options.advertise);
-	const bool is_elsewhere =
-		options.join_bind.address != 0 && options.join_bind.address != options.bind.address;
+	const bool is_elsewhere = !options.join_bind.address.is_unspecified() &&
+				  options.join_bind.address != options.bind.address;
 	if (is_elsewhere || !advertised)
 		return format_endpoint({options.join_bind.address, port});
 	advertised->port = port;

@@ -43,9 +43,9 @@ public:
 		options.data_directory = home + "/cluster";
 		options.node_id_path = home + "/node_id";
 		options.token_path = tokens;
-		options.bind = {0x7f000001, ports.contains(number) ? ports[number] : free_port()};
+		options.bind = {ipv4(0x7f000001), ports.contains(number) ? ports[number] : free_port()};
 		ports[number] = options.bind.port;
-		options.join_bind = {0x7f000001,
+		options.join_bind = {ipv4(0x7f000001),
 				     join_ports.contains(number) ? join_ports[number] : free_port()};
 		join_ports[number] = options.join_bind.port;
 		options.advertise = host + ":" + std::to_string(options.bind.port);
@@ -115,9 +115,7 @@ public:
 	}
 	void must_write(int number, const std::string &key)
 	{
-		await([&] {
-			return bool(members[number]->store().write({{state::put(key, "v")}, "test", key}));
-		});
+		await([&] { return bool(members[number]->store().write({{state::put(key, "v")}, "test"})); });
 	}
 	bool has(int number, const std::string &key)
 	{

@@ -98,7 +98,7 @@ TEST_CASE(
 		auto options = lab.options(1, {}).store;
 		const auto standalone = state::Store::open(options);
 		REQUIRE(standalone);
-		REQUIRE((*standalone)->write({{state::put("of/old", "1")}, "test", ""}));
+		REQUIRE((*standalone)->write({{state::put("of/old", "1")}, "test"}));
 	}
 	lab.must_start(1);
 	CHECK(lab.has(1, "of/old"));
@@ -118,7 +118,7 @@ TEST_CASE(
 			for (const state::Record &record : *records)
 				operations.push_back(state::erase(record.key));
 		}
-		REQUIRE((*store)->write({operations, "test", ""}));
+		REQUIRE((*store)->write({operations, "test"}));
 	}
 	lab.must_start(1);
 	CHECK(lab.members[1]->identity().cluster_id != first.cluster_id);

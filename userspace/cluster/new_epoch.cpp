@@ -138,7 +138,7 @@ Result<NewEpoch> begin_epoch(state::Options options, const Founder &founder, con
 	auto plan = plan_epoch(**store, founder, tokens, now_ms);
 	if (!plan)
 		return tl::unexpected(plan.error());
-	if (const auto written = (*store)->write({std::move(plan->operations), "restore", ""}); !written)
+	if (const auto written = (*store)->write({std::move(plan->operations), "restore"}); !written)
 		return tl::unexpected(written.error());
 	store->reset();
 	options.node = plan->result.raft_id;

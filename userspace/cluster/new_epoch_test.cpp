@@ -38,12 +38,12 @@ struct Lost {
 		REQUIRE(founded);
 		founding.emplace(std::move(*founded));
 		const auto store = open(directory / "store");
-		REQUIRE(store->write({founding->operations, "test", ""}));
+		REQUIRE(store->write({founding->operations, "test"}));
 		REQUIRE(store->write(
-			{put_sealed(founding->root, "settings/secret", 0, "open sesame"), "test", ""}));
+			{put_sealed(founding->root, "settings/secret", 0, "open sesame"), "test"}));
 		second = add(*store, 22, Role::voter);
 		plane = add(*store, 33, Role::data_plane);
-		REQUIRE(store->write({{state::put(std::string(key::plan), "{}")}, "test", ""}));
+		REQUIRE(store->write({{state::put(std::string(key::plan), "{}")}, "test"}));
 		REQUIRE(make_private_directory(directory / "copy"));
 		REQUIRE(store->backup_to(directory / "copy/state.db"));
 	}
@@ -74,8 +74,7 @@ struct Lost {
 		node.serial = text(raft_id);
 		REQUIRE(store.write({{state::put(node_key(node.node_id), to_json(node)),
 				      state::put(text(key::node_root_keys, node.node_id), "{}")},
-				     "test",
-				     ""}));
+				     "test"}));
 		return node;
 	}
 	[[nodiscard]] Result<NewEpoch> begin(const Founder &founder) const

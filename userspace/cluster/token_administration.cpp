@@ -77,8 +77,7 @@ Result<std::string> Administration::token_reseal(const std::string &actor)
 		return tl::unexpected(copies.error());
 	Reseal plan = plan_reseal(*root, *tokens, *copies);
 	if (!plan.operations.empty()) {
-		if (const auto written = parts_.store.write({std::move(plan.operations), actor, ""});
-		    !written)
+		if (const auto written = parts_.store.write({std::move(plan.operations), actor}); !written)
 			return tl::unexpected(changed_meanwhile(written.error()));
 		log::info(text("bootstrap tokens: ", plan.sealed_kids.size(), " resealed by ", actor));
 	}
@@ -104,7 +103,7 @@ Result<std::string> Administration::token_drop(const std::string &kid, const std
 	auto plan = plan_drop(*tokens, kid, records, parts_.now_ms());
 	if (!plan)
 		return tl::unexpected(std::move(plan.error()));
-	if (const auto written = parts_.store.write({std::move(*plan), actor, ""}); !written)
+	if (const auto written = parts_.store.write({std::move(*plan), actor}); !written)
 		return tl::unexpected(changed_meanwhile(written.error()));
 	log::info(text("bootstrap tokens: kid '", kid, "' dropped by ", actor));
 	return Fields().set("dropped", kid).json();

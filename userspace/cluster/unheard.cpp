@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "cluster/forwarding/forwarding.h"
+#include "base/json_fields.h"
 
 #include <boost/json.hpp>
 #include <grpcpp/grpcpp.h>
@@ -19,12 +20,6 @@ using namespace std::chrono_literals;
 constexpr ForwardingTimes patience{.connect = 1000ms, .head = 2000ms, .silence = 1000ms};
 constexpr std::size_t asked_limit_count = 3;
 
-std::string text_at(const json::object &object, std::string_view key)
-{
-	const auto *value = object.if_contains(key);
-	return value && value->is_string() ? std::string(value->get_string()) : std::string();
-}
-
 // The line of `node_id` in a member's list; null: it has none.
 const json::object *find_node(const json::value &info, std::string_view node_id)
 {
@@ -33,7 +28,8 @@ const json::object *find_node(const json::value &info, std::string_view node_id)
 	if (!nodes || !nodes->is_array())
 		return nullptr;
 	for (const json::value &node : nodes->get_array())
-		if (node.is_object() && text_at(node.get_object(), "uuid") == node_id)
+		if (node.is_object() &&
+		    json_fields::text_member(node.get_object(), "uuid").value_or("") == node_id)
 			return &node.get_object();
 	return nullptr;
 }
@@ -81,9 +77,11 @@ std::string ask_why_unheard(const MemberOptions &options, Files &files)
 		const auto *connected = self->if_contains("connected");
 		if (connected && connected->is_bool() && connected->get_bool())
 			return {};
-		if (const std::string fault = text_at(*self, "last_error"); !fault.empty())
+		if (const std::string fault = json_fields::text_member(*self, "last_error").value_or("");
+		    !fault.empty())
 			why = text("node ", member.node_id, " at ", member.endpoint,
-				   " does not reach this one at ", text_at(*self, "endpoint"), ": ", fault);
+				   " does not reach this one at ",
+				   json_fields::text_member(*self, "endpoint").value_or(""), ": ", fault);
 	}
 	return why;
 }

@@ -151,7 +151,7 @@ std::string in_words(const VoterPlan &plan)
 		line += text(", removing ", listed(plan.evict));
 	if (plan.kind == VoterPlan::Kind::remove && !plan.voters.empty())
 		line += text(", replaced by ", listed(plan.voters));
-	return text(line, " (", plan.actor, ", since ", format_time(plan.started_ms / 1000 * 1000), ')');
+	return text(line, " (", plan.actor, ", since ", format_time_s(plan.started_ms / 1000), ')');
 }
 
 std::vector<NodeId> target_of(const Situation &now, const VoterPlan &plan)

@@ -202,7 +202,7 @@ public:
 	}
 	void put(const std::string &key, const std::string &value)
 	{
-		REQUIRE(records.write({{state::put(key, value)}, "test", ""}));
+		REQUIRE(records.write({{state::put(key, value)}, "test"}));
 	}
 
 	[[nodiscard]] bool has_plan() const
@@ -313,7 +313,7 @@ private:
 		}
 		const auto end = plan_completion(record, *records.list(key::nodes), 5);
 		REQUIRE(end);
-		return bool(records.write({*end, "test", ""}));
+		return bool(records.write({*end, "test"}));
 	}
 };
 

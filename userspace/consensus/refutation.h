@@ -14,7 +14,7 @@ namespace neuwerk::consensus {
 class Refutation {
 public:
 	static constexpr std::uint32_t message_count = 5;
-	static constexpr std::uint32_t election_timeouts = 3;
+	static constexpr std::uint64_t election_timeouts = 3;
 
 	explicit Refutation(std::uint32_t election_ticks) : ticks_needed_(election_timeouts * election_ticks)
 	{

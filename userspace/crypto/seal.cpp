@@ -3,6 +3,7 @@
 #include "crypto/crypto.h"
 
 #include "base/text.h"
+#include "base/json_fields.h"
 
 #include <boost/json.hpp>
 
@@ -23,14 +24,6 @@ struct Parts {
 	std::string kid, salt, nonce, ciphertext; // ciphertext ends with the tag
 };
 
-std::optional<std::string> member(const boost::json::object &object, std::string_view name)
-{
-	const auto *value = object.if_contains(name);
-	if (!value || !value->is_string())
-		return std::nullopt;
-	return std::string(value->get_string());
-}
-
 std::optional<Parts> parts_of(std::string_view envelope)
 {
 	boost::system::error_code error;
@@ -38,13 +31,13 @@ std::optional<Parts> parts_of(std::string_view envelope)
 	if (error || !parsed.is_object())
 		return std::nullopt;
 	Parts parts;
-	const auto kid = member(parsed.get_object(), "kid");
+	const auto kid = json_fields::text_member(parsed.get_object(), "kid");
 	if (!kid)
 		return std::nullopt;
 	parts.kid = *kid;
 	for (const auto &[name, into] : {std::pair{"salt", &parts.salt}, std::pair{"nonce", &parts.nonce},
 					 std::pair{"ciphertext", &parts.ciphertext}}) {
-		const auto encoded = member(parsed.get_object(), name);
+		const auto encoded = json_fields::text_member(parsed.get_object(), name);
 		auto decoded = encoded ? from_base64(*encoded) : fail(ErrorKind::corrupt, name);
 		if (!decoded)
 			return std::nullopt;

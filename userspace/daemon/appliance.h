@@ -1,11 +1,10 @@
-// The appliance as the API asks for it (api/handling/appliance.h): Node's values as JSON, records and
+// The appliance as the API asks for it (api/handling/appliance.h): Node's values as JSON, and
 // observations.
 #pragma once
 
 #include "api/handling/appliance.h"
 #include "api/handling/backup.h"
 #include "base/clock.h"
-#include "daemon/control/policy_controller.h"
 #include "daemon/node.h"
 #include "observe/observe.h"
 
@@ -23,7 +22,6 @@ public:
 
 	struct Parts {
 		Node &node;
-		PolicyRepository &repository;
 		observe::Observer &observer;
 		const Clock &clock;
 		std::function<Result<std::string>()> sysdump; // bytes of a tar.gz
@@ -31,18 +29,6 @@ public:
 	};
 	explicit NodeAppliance(Parts parts) : parts_(std::move(parts)) {}
 
-	Result<PolicyRecord> policy() override;
-	Result<PolicyWritten> write_policy(const PolicyWrite &write) override;
-	Result<PolicyReview> validate_policy(const std::string &document, bool is_yaml) override;
-	Result<std::vector<PolicyRecord>> policy_history() override;
-	Result<PolicyRecord> policy_at(std::uint64_t revision) override;
-	Result<PolicyWritten> roll_back_policy(std::uint64_t revision, const std::string &author,
-					       const std::string &message,
-					       const std::string &request) override;
-	Result<> confirm_policy(const std::string &author, const std::string &request) override;
-	Result<> reset_policy(const std::string &id, const std::string &author,
-			      const std::string &request) override;
-	std::string policy_status() override;
 	Result<std::string> explain(const std::string &question) override;
 	Result<std::string> diff_policies(const std::string &from, const std::string &to) override;
 	Result<std::string> test_policy(const std::string &document) override;

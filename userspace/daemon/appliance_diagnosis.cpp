@@ -124,8 +124,8 @@ Result<v1::ListFlowsRequest> question_of(const api::FlowFilter &filter, Node &no
 {
 	v1::ListFlowsRequest question;
 	question.set_limit(filter.limit);
-	for (const Ipv4Network &network : filter.networks)
-		question.add_networks(format_ipv4_network(network));
+	for (const Network &network : filter.networks)
+		question.add_networks(format_network(network));
 	for (const auto &[first, last] : filter.ports) {
 		v1::PortRange &range = *question.add_ports();
 		range.set_first(first);

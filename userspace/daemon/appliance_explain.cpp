@@ -25,7 +25,7 @@ bool looks_like_a_name(const std::string &words)
 	return words.find_first_not_of("0123456789./") != std::string::npos;
 }
 
-Result<dataplane::Question> question_of(const v1::ExplainRequest &request)
+Result<model::Packet> question_of(const v1::ExplainRequest &request)
 {
 	const auto source = parse_ipv4(request.source());
 	if (!source)
@@ -46,13 +46,13 @@ Result<dataplane::Question> question_of(const v1::ExplainRequest &request)
 				    check_number("icmp_code", request.icmp_code(), 255)})
 		if (!checked)
 			return tl::unexpected(checked.error());
-	return dataplane::Question{.source = *source,
-				   .destination = *destination,
-				   .protocol = *protocol,
-				   .source_port = static_cast<std::uint16_t>(request.source_port()),
-				   .destination_port = static_cast<std::uint16_t>(request.destination_port()),
-				   .icmp_type = static_cast<std::uint8_t>(request.icmp_type()),
-				   .icmp_code = static_cast<std::uint8_t>(request.icmp_code())};
+	return model::Packet{.source = *source,
+			     .destination = *destination,
+			     .protocol = *protocol,
+			     .source_port = static_cast<std::uint16_t>(request.source_port()),
+			     .destination_port = static_cast<std::uint16_t>(request.destination_port()),
+			     .icmp_type = static_cast<std::uint8_t>(request.icmp_type()),
+			     .icmp_code = static_cast<std::uint8_t>(request.icmp_code())};
 }
 
 // `policy_allows` is what the policy says; `allowed` is what happens.

@@ -59,10 +59,10 @@ json::object object_of(const policy::CompiledPolicy &policy, const nw_decision &
 		{"rule", policy.rule_name(decision.group, decision.rule)}};
 }
 
-json::object object_of(const policy::Query &query)
+json::object object_of(const model::Packet &query)
 {
-	return {{"source", format_ipv4(query.source)},
-		{"destination", format_ipv4(query.destination)},
+	return {{"source", format_address(query.source)},
+		{"destination", format_address(query.destination)},
 		{"protocol", format_protocol(query.protocol)},
 		{"source_port", query.source_port},
 		{"destination_port", query.destination_port},

@@ -6,6 +6,7 @@
 #include "daemon/diagnosis/event_streams.h"
 #include "daemon/host/fake_routes.h"
 #include "daemon/observation.h"
+#include "model/abi_address.h"
 
 #include <boost/json.hpp>
 
@@ -51,6 +52,7 @@ struct Bench : ControllerFixture {
 	EventHub events;
 	EventLoop loop;
 	std::unique_ptr<observe::Observer> observer;
+	std::optional<Policies> policies;
 	std::optional<Node> node;
 	std::optional<NodeAppliance> appliance;
 	std::thread thread;
@@ -67,6 +69,8 @@ struct Bench : ControllerFixture {
 					 return std::tuple(generations.origin(generation).revision,
 							   std::string(nil_uuid), std::string());
 				 }});
+		policies.emplace(loop, *control);
+		policies->open(repository);
 		node.emplace(Node::Parts{.loop = loop,
 					 .control = *control,
 					 .enforcer = enforcer,
@@ -75,13 +79,11 @@ struct Bench : ControllerFixture {
 					 .events = events,
 					 .read_facts = [this] { return Result<Facts>(facts); },
 					 .poller_restarts = [] { return std::uint64_t{2}; },
+					 .policy_counts = [this] { return policies->counts(); },
 					 .routes = routes});
-		wait_for = [this](const auto &answer) { return node->writer().wait_for(answer); };
-		appliance.emplace(NodeAppliance::Parts{.node = *node,
-						       .repository = repository,
-						       .observer = *observer,
-						       .clock = clock,
-						       .sysdump = {}});
+		wait_for = [this](const auto &answer) { return policies->writer().wait_for(answer); };
+		appliance.emplace(NodeAppliance::Parts{
+			.node = *node, .observer = *observer, .clock = clock, .sysdump = {}});
 		thread = std::thread([this] { loop.run(); });
 	}
 	~Bench()
@@ -93,7 +95,7 @@ struct Bench : ControllerFixture {
 	}
 	Result<PolicyWritten> put(std::string_view document)
 	{
-		return appliance->write_policy(
+		return policies->write_policy(
 			{.document = std::string(document), .author = "alice", .message = {}});
 	}
 	json::value ask(const std::string &protocol, int port)
@@ -138,9 +140,9 @@ TEST_CASE_FIXTURE(Bench, "a policy is written, explained with its names and its 
 	CHECK(dns.at("verdict") == "denied_by_default");
 	CHECK(dns.at("group") == "default");
 
-	CHECK(appliance->policy()->document == written->record.document);
-	CHECK(appliance->policy_history()->size() == 1);
-	CHECK(appliance->policy_at(1)->author == "alice");
+	CHECK(policies->policy()->document == written->record.document);
+	CHECK(policies->policy_history()->size() == 1);
+	CHECK(policies->policy_at(1)->author == "alice");
 }
 
 TEST_CASE_FIXTURE(Bench, "a question that is no packet is refused by name")
@@ -158,7 +160,7 @@ TEST_CASE_FIXTURE(Bench, "a question that is no packet is refused by name")
 
 TEST_CASE_FIXTURE(Bench, "the state of the policy says what is enforced, what is pending and what waits")
 {
-	const json::value fresh = json::parse(appliance->policy_status());
+	const json::value fresh = json::parse(policies->policy_status());
 	CHECK(fresh.at("revision") == 0);
 	CHECK(fresh.at("generation") == 1);
 	CHECK(fresh.at("pending").is_null());
@@ -170,10 +172,10 @@ TEST_CASE_FIXTURE(Bench, "the state of the policy says what is enforced, what is
 	enforcer.flip_fails = true;
 	PolicyWrite waiting{.document = with_rules, .author = "alice", .message = {}};
 	waiting.confirm_s = 60;
-	const auto written = appliance->write_policy(waiting);
+	const auto written = policies->write_policy(waiting);
 	REQUIRE(written);
 	CHECK(written->activation_pending);
-	const json::value status = json::parse(appliance->policy_status());
+	const json::value status = json::parse(policies->policy_status());
 	CHECK(status.at("revision") == 2);
 	CHECK(status.at("enforced_revision") == 1);
 	CHECK(status.at("pending").at("revision") == 2);
@@ -181,8 +183,8 @@ TEST_CASE_FIXTURE(Bench, "the state of the policy says what is enforced, what is
 	CHECK(status.at("confirm").at("previous_revision") == 1);
 	CHECK(status.at("confirm").at("deadline") == "2027-01-15T08:01:00Z");
 	CHECK(status.at("last_error") == "flip: broken");
-	CHECK(appliance->confirm_policy("bob", ""));
-	CHECK(json::parse(appliance->policy_status()).at("confirm").is_null());
+	CHECK(policies->confirm_policy("bob", ""));
+	CHECK(json::parse(policies->policy_status()).at("confirm").is_null());
 }
 
 TEST_CASE_FIXTURE(Bench, "two documents are compared by name and by packet")
@@ -381,8 +383,8 @@ TEST_CASE_FIXTURE(Bench, "counted denials become findings that name group, rule 
 	line.key.group = NW_NO_GROUP;
 	line.key.rule = NW_NO_RULE;
 	line.key.generation = 2;
-	line.key.destination.word_be[3] = htonl(outside);
-	line.source.word_be[3] = htonl(inside);
+	line.key.destination = model::to_abi(outside);
+	line.source = model::to_abi(inside);
 	enforcer.denials = {{line, 40}};
 	Observation observation(
 		{.observer = *observer, .enforcer = enforcer, .generations = generations, .poller = poller});

@@ -24,22 +24,23 @@ constexpr auto drain_pause = 250ms;
 
 } // namespace
 
-Daemon::Daemon(const std::string &config_path, const Config &config, dataplane::Corridor corridor,
+Daemon::Daemon(const std::string &config_path, const Config &config, std::unique_ptr<Enforcer> enforcer,
 	       StandingPoller &poller, Notify &notify)
-    : config_path_(config_path), config_(config), notify_(notify), enforcer_(std::move(corridor)),
+    : config_path_(config_path), config_(config), notify_(notify), enforcer_(std::move(enforcer)),
       copy_(files_, config.paths.state),
-      control_({.enforcer = enforcer_,
+      control_({.enforcer = *enforcer_,
 		.copy = copy_,
 		.files = files_,
 		.generations = generations_,
 		.clock = clock_,
 		.now_ms = [this] { return agreed_ms(); },
 		.leads = [this] { return !membership_ || membership_->standing().leads; },
-		.wait_for = [this](const auto &answer) { return node_.writer().wait_for(answer); }}),
-      standing_poller_(poller), supervisor_(poller.supervisor), poller_(config.paths.run + "/dataplane.sock"),
+		.wait_for = [this](const auto &answer) { return policies_.writer().wait_for(answer); }}),
+      policies_(loop_, control_), standing_poller_(poller), supervisor_(poller.supervisor),
+      poller_(config.paths.run + "/dataplane.sock"),
       node_({.loop = loop_,
 	     .control = control_,
-	     .enforcer = enforcer_,
+	     .enforcer = *enforcer_,
 	     .generations = generations_,
 	     .poller = poller_,
 	     .events = events_,
@@ -47,8 +48,12 @@ Daemon::Daemon(const std::string &config_path, const Config &config, dataplane::
 	     .poller_restarts = [this] { return supervisor_.restart_count(); },
 	     .add_numbers = [this](Numbers &numbers) { add_numbers(numbers); },
 	     .cluster = [this] { return standing_in_cluster(); },
+	     .policy_counts = [this] { return policies_.counts(); },
 	     .storage = [this] { return storage_facts(); },
-	     .routes = probed_routes()}),
+	     .routes = probed_routes(),
+	     .has_ports = has_ports(),
+	     .add_checks = [this](std::vector<Check> &checks) { add_distribution(checks); },
+	     .more_metrics = [this] { return distribution_metrics(); }}),
       backups_(config.paths.state, std::uint64_t{config.free_space_min_mib} << 20)
 {
 	compare_with_boot();
@@ -60,11 +65,12 @@ Daemon::~Daemon()
 	loop_.close(); // whoever waits for an answer gets one
 	if (closing_.joinable())
 		closing_.join();
+	stop_distribution();
 	if (membership_)
 		membership_->stop(); // its threads ask the listeners
 	if (catching_up_.joinable())
 		catching_up_.join(); // the engine has answered it
-	node_.writer().finish();     // a reload still asks the listeners
+	policies_.writer().finish(); // a reload still asks the listeners
 }
 
 void Daemon::serve()
@@ -76,7 +82,7 @@ void Daemon::serve()
 // First of all: a signal during the start waits for the loop instead of killing the process.
 void Daemon::connect_signals()
 {
-	loop_.on_signal(SIGHUP, [this] { node_.writer().post([this] { on_reload(); }); });
+	loop_.on_signal(SIGHUP, [this] { policies_.writer().post([this] { (void)reload(); }); });
 	loop_.on_signal(SIGTERM, [this] { on_stop(); });
 	loop_.on_signal(SIGINT, [this] { on_stop(); });
 }
@@ -84,11 +90,12 @@ void Daemon::connect_signals()
 void Daemon::connect_rest()
 {
 	loop_.every(control_period, [this] {
-		node_.tick();
+		policies_.tick();
 		compare_with_members();
 		settings_->look();
 	});
-	poller_.watch([this](v1::Event event) { on_event(std::move(event)); });
+	if (has_ports())
+		poller_.watch([this](v1::Event event) { on_event(std::move(event)); });
 	observation_->start();
 	remember_in_boot();
 }
@@ -102,17 +109,24 @@ void Daemon::on_event(v1::Event event)
 	events_.publish(event);
 }
 
-void Daemon::on_reload()
+Result<PolicyWritten> Daemon::reload_policy()
 {
+	if (config_.subscription)
+		return fail(ErrorKind::forbidden, api::ask_the_control_plane);
 	if (!is_serving_)
-		return log::error(text("reload refused, nothing changed: ",
-				       is_quarantined_ ? "the records are damaged" : "neuwerkd is starting"));
+		return fail(ErrorKind::unavailable,
+			    is_quarantined_ ? "the records are damaged" : "neuwerkd is starting");
 	const auto fresh = read_config(files_, config_path_, config_.flags);
-	if (!fresh)
-		return log::error(text("reload refused, nothing changed: ", fresh.error().what));
-	const auto applied = control_.reload(*fresh);
-	if (!applied)
-		return log::error(text("reload refused, nothing changed: ", applied.error().what));
+	return fresh ? control_.reload(*fresh) : tl::unexpected(fresh.error());
+}
+
+Result<PolicyWritten> Daemon::reload()
+{
+	auto applied = reload_policy();
+	if (!applied) {
+		log::error(text("reload refused, nothing changed: ", applied.error().what));
+		return applied;
+	}
 	for (const std::string &warning : applied->warnings)
 		log::warning(warning);
 	if (api_)
@@ -120,6 +134,7 @@ void Daemon::on_reload()
 			log::error(reloaded.error().what);
 	log::info(
 		"reloaded the policy section and the certificate; other sections take effect with a restart");
+	return applied;
 }
 
 // /ready says no; a moment later the listeners close. The poller stays: the next neuwerkd takes it over, and
@@ -142,9 +157,10 @@ void Daemon::on_stop()
 void Daemon::close_listeners()
 {
 	metrics_.reset();
-	for (const auto &server : {&api_, &local_api_})
+	for (const auto &server : {&api_, &local_api_, &admin_api_})
 		if (*server)
 			(*server)->stop();
+	stop_distribution();
 	if (observation_)
 		observation_->stop();
 	if (membership_)

@@ -11,6 +11,7 @@
 #include "daemon/control/corridor_enforcer.h"
 #include "daemon/control/policy_controller.h"
 #include "daemon/control/policy_records.h"
+#include "daemon/control/policies.h"
 #include "daemon/control/settings_follower.h"
 #include "daemon/diagnosis/event_hub.h"
 #include "daemon/diagnosis/tally.h"
@@ -38,9 +39,12 @@
 
 namespace neuwerk::daemon {
 
+class ControlPlane;
+class Subscription;
+
 class Daemon {
 public:
-	Daemon(const std::string &config_path, const Config &config, dataplane::Corridor corridor,
+	Daemon(const std::string &config_path, const Config &config, std::unique_ptr<Enforcer> enforcer,
 	       StandingPoller &poller, Notify &notify);
 	~Daemon();
 
@@ -129,6 +133,20 @@ private:
 	void look_for_mark();
 	[[nodiscard]] std::optional<ClusterFacts> standing_in_cluster() const;
 
+	// daemon_distribution.cpp
+	void subscribe();
+	[[nodiscard]] Result<> provide_token();
+	void open_control_plane();
+	void stop_distribution();
+	void add_distribution(api::Services &services);
+	void add_distribution(std::vector<Check> &checks) const; // on the loop
+	[[nodiscard]] std::string distribution_metrics() const;
+	void open_admin_listener();
+	[[nodiscard]] bool has_ports() const
+	{
+		return !config_.dataplane.ports.empty();
+	}
+
 	// daemon_quarantine.cpp
 	void serve_without_records(const std::string &why);
 
@@ -139,7 +157,8 @@ private:
 	[[nodiscard]] Result<std::string> sysdump();
 	[[nodiscard]] Result<api::Download> backup(bool as_it_is);
 	[[nodiscard]] Result<RootKeyCopies> root_key_copies(const cluster::RootKey &root);
-	void on_reload();
+	[[nodiscard]] Result<PolicyWritten> reload(); // says in the log how it went
+	[[nodiscard]] Result<PolicyWritten> reload_policy();
 	void on_stop();
 	void close_listeners();
 
@@ -154,7 +173,7 @@ private:
 	Generations generations_;
 	Unfinished unfinished_;
 	Notify &notify_;
-	CorridorEnforcer enforcer_;
+	const std::unique_ptr<Enforcer> enforcer_;
 	PolicyFileCache copy_;
 	crypto::SealingKey sealing_;
 	std::atomic<std::int64_t> clock_correction_ms_ = 0;
@@ -167,6 +186,7 @@ private:
 	std::unique_ptr<identity::Identity> identity_;
 	std::optional<PolicyRecords> records_;
 	PolicyController control_;
+	Policies policies_;
 	StandingPoller &standing_poller_;
 	Supervisor &supervisor_; // its
 	std::optional<AddressWatch> watch_;
@@ -177,10 +197,12 @@ private:
 	std::optional<Observation> observation_;
 	Backups backups_;
 	std::optional<NodeAppliance> appliance_;
+	std::shared_ptr<ControlPlane> control_plane_; // of a member
+	std::shared_ptr<Subscription> subscription_;  // of a data plane
 	std::optional<api::Services> services_, local_services_;
 	std::optional<HttpServer> metrics_;
 	Instant metrics_due_{};
-	std::unique_ptr<api::Server> api_;
+	std::unique_ptr<api::Server> api_, admin_api_;
 	std::unique_ptr<api::Server> local_api_;   // the Unix socket alone, where HTTPS came later than it
 	std::thread catching_up_;                  // asks the leader how far the records are
 	std::thread closing_;                      // of the listeners, at the end

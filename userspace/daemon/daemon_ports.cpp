@@ -42,7 +42,7 @@ Result<> Daemon::connect_corridor()
 		return tl::unexpected(watch.error());
 	watch_.emplace(std::move(*watch));
 	auto ports = std::make_shared<PortKeeper>(PortKeeper::Parts{
-		.enforcer = enforcer_,
+		.enforcer = *enforcer_,
 		.control = control_,
 		.read_facts = [this] { return facts_of(config_.dataplane); },
 		.prepare_host =
@@ -54,10 +54,8 @@ Result<> Daemon::connect_corridor()
 				if (config_.dataplane.run_poller)
 					supervisor_.renew();
 			},
-		.announce =
-			[](std::uint32_t interface_index, std::uint32_t address) {
-				kernel_arp_table().announce(interface_index, address);
-			}});
+		.announce = [](std::uint32_t interface_index,
+			       Address address) { kernel_arp_table().announce(interface_index, address); }});
 	const auto reconcile = [this, ports] {
 		watch_->drain();
 		ports->reconcile();

@@ -201,6 +201,8 @@ Result<> Daemon::open_store()
 		store_ = own_store_.get();
 		return {};
 	}
+	if (auto provided = provide_token(); !provided)
+		return provided;
 	auto membership = enter_cluster(std::move(options));
 	if (!membership)
 		return tl::unexpected(membership.error());
@@ -244,12 +246,15 @@ Result<> Daemon::open_records()
 				control_.repository_changed();
 				compare_with_members();
 				// Once an order has enforced what it committed.
-				node_.writer().post([this] { compare_with_members(); });
+				policies_.writer().post([this] { compare_with_members(); });
 			});
 		});
 	follow_settings();
+	if (config_.subscription)
+		return {}; // its records hold tokens and settings of its own, and no policy
 	if (auto opened = control_.open_repository(*records_); !opened)
 		return opened;
+	policies_.open(*records_);
 	compare_with_members(); // they see at once what this node enforces
 	return {};
 }
@@ -277,12 +282,11 @@ void Daemon::open_observer()
 					   origin.since_ms == 0 ? "" : format_time(origin.since_ms));
 		 }});
 	observation_.emplace(Observation::Parts{.observer = *observer_,
-						.enforcer = enforcer_,
+						.enforcer = *enforcer_,
 						.generations = generations_,
 						.poller = poller_});
 	appliance_.emplace(
 		NodeAppliance::Parts{.node = node_,
-				     .repository = *records_,
 				     .observer = *observer_,
 				     .clock = clock_,
 				     .sysdump = [this] { return sysdump(); },

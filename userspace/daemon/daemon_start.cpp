@@ -1,6 +1,6 @@
 // The order of a start: what packets need first, then all that may fail.
 //
-//   1. enforce    settings, the last policy (its copy on disk), the poller
+//   1. enforce    settings, the last policy (its copy on disk, or a data plane's cache), the poller
 //   2. metrics    /health, /ready: tried by the loop until it works
 //   3. records    damaged ones: daemon_quarantine.cpp; anything else that may pass: tried until it works
 //   4. audit      in memory while audit.db has no room (observe/)
@@ -32,7 +32,7 @@ constexpr auto tell_period = 1s;
 // A signal that comes while something is waited for is seen this soon.
 constexpr Duration wait_step = 100ms;
 
-Result<std::optional<std::uint32_t>> management_address(const std::string &interface)
+Result<std::optional<Address>> management_address(const std::string &interface)
 {
 	if (interface.empty())
 		return std::nullopt;
@@ -73,6 +73,7 @@ Result<> Daemon::start()
 	connect_signals();
 	loop_.every(tell_period, [this] {
 		open_metrics();
+		open_admin_listener();
 		tell_systemd();
 	});
 	loop_.after(ready_patience, [this] { notify_.ready(); });
@@ -94,6 +95,10 @@ bool Daemon::enforce()
 	};
 	if (!insist("data ports", put_in_force))
 		return false;
+	if (config_.subscription)
+		subscribe();
+	if (!has_ports())
+		return true;
 	if (config_.dataplane.run_poller)
 		standing_poller_.take_over([this](Duration time) { return wait(time); });
 	return insist("data ports", [this] { return connect_corridor(); });
@@ -103,7 +108,7 @@ bool Daemon::enforce()
 Result<> Daemon::open_parts()
 {
 	for (;;) {
-		const auto opened = open_records();
+		auto opened = open_records();
 		if (opened)
 			break;
 		const Error &error = opened.error();
@@ -125,6 +130,8 @@ Result<> Daemon::open_parts()
 	catch_up();
 	if (is_stopping_)
 		return stopped();
+	if (membership_)
+		open_control_plane();
 	const auto opened = open_api();
 	if (is_stopping_)
 		return stopped();
@@ -136,6 +143,7 @@ Result<> Daemon::open_parts()
 			membership_->tell_rift(rift.what, rift.is_fault);
 		});
 	is_serving_ = true;
+	open_admin_listener();
 	if (opened || insist("API", [this] { return open_api(); }))
 		(void)loop_.post([this] { tell_systemd(); });
 	return {};
@@ -204,15 +212,18 @@ Result<> Daemon::open_api()
 
 api::Services Daemon::services(const std::string &external_url)
 {
-	return {.store = *store_,
-		.identity = *identity_,
-		.appliance = *appliance_,
-		.sealing = sealing_,
-		.now_ms = [this] { return agreed_ms(); },
-		.tls_directory = config_.http.tls_directory,
-		.external_url = external_url,
-		.policy_body_bytes = std::size_t{config_.policy_body_max_mib} << 20,
-		.cluster = membership_.get()};
+	api::Services made{.store = *store_,
+			   .identity = *identity_,
+			   .appliance = *appliance_,
+			   .policies = policies_,
+			   .sealing = sealing_,
+			   .now_ms = [this] { return agreed_ms(); },
+			   .tls_directory = config_.http.tls_directory,
+			   .external_url = external_url,
+			   .policy_body_bytes = std::size_t{config_.policy_body_max_mib} << 20,
+			   .cluster = membership_.get()};
+	add_distribution(made);
+	return made;
 }
 
 api::ServerOptions Daemon::server_options()

@@ -40,7 +40,7 @@ Result<std::string> Daemon::sysdump()
 		{"system/http/flows.json",
 		 [this] { return appliance_->flows({.limit = dumped_flow_limit_count}); }},
 		{"system/http/policy-status.json",
-		 [this]() -> Result<std::string> { return appliance_->policy_status(); }},
+		 [this]() -> Result<std::string> { return policies_.policy_status(); }},
 	};
 	if (membership_)
 		parts.cluster = [this] {

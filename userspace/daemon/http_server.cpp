@@ -113,12 +113,13 @@ struct HttpServer::State {
 HttpServer::HttpServer(std::unique_ptr<State> state) : state_(std::move(state)) {}
 HttpServer::HttpServer(HttpServer &&) noexcept = default;
 
-Result<HttpServer> HttpServer::start(const IpEndpoint &endpoint, Handler handler)
+Result<HttpServer> HttpServer::start(const Endpoint &endpoint, Handler handler)
 {
 	auto state = std::make_unique<State>();
 	state->handler = std::move(handler);
 	beast::error_code error;
-	const tcp::endpoint local(asio::ip::make_address(endpoint.address, error), endpoint.port);
+	const tcp::endpoint local(asio::ip::make_address(format_address(endpoint.address), error),
+				  endpoint.port);
 	if (!error)
 		(void)state->acceptor.open(local.protocol(), error);
 	if (!error)

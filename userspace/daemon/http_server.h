@@ -23,7 +23,7 @@ public:
 	using Handler = std::function<HttpReply(const std::string &path)>;
 
 	// Fails with "metrics bind 127.0.0.1:8080: Address already in use". Port 0 takes any free port.
-	[[nodiscard]] static Result<HttpServer> start(const IpEndpoint &endpoint, Handler handler);
+	[[nodiscard]] static Result<HttpServer> start(const Endpoint &endpoint, Handler handler);
 
 	[[nodiscard]] std::uint16_t port() const;
 

@@ -19,7 +19,7 @@ using namespace neuwerk::daemon;
 
 namespace {
 
-constexpr std::uint32_t loopback = 0x7f000001;
+constexpr Address loopback = ipv4(0x7f000001);
 
 HttpReply echo(const std::string &path)
 {
@@ -34,7 +34,7 @@ Fd connected(std::uint16_t port)
 	sockaddr_in address{};
 	address.sin_family = AF_INET;
 	address.sin_port = htons(port);
-	address.sin_addr.s_addr = htonl(loopback);
+	address.sin_addr.s_addr = htonl(loopback.to_ipv4());
 	const timeval patience{.tv_sec = 5, .tv_usec = 0};
 	setsockopt(client.get(), SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
 	REQUIRE(connect(client.get(), reinterpret_cast<const sockaddr *>(&address), sizeof(address)) == 0);
@@ -66,7 +66,7 @@ std::string request(const std::string &method, const std::string &target)
 
 HttpServer started()
 {
-	auto server = HttpServer::start({"127.0.0.1", 0}, echo);
+	auto server = HttpServer::start({loopback, 0}, echo);
 	REQUIRE(server);
 	return std::move(*server);
 }
@@ -139,10 +139,10 @@ TEST_CASE("connections beyond the limit are closed at once")
 
 TEST_CASE("the unspecified address of IPv6 serves both versions of IP")
 {
-	const auto server = HttpServer::start({"::", 0}, echo);
+	const auto server = HttpServer::start(*parse_endpoint("[::]:0"), echo);
 	REQUIRE(server);
 	CHECK(ask(*server, request("GET", "/fine")).ends_with("fine\n"));
-	const auto second = HttpServer::start({"::", server->port()}, echo);
+	const auto second = HttpServer::start({Address(Address::Bytes{}), server->port()}, echo);
 	REQUIRE_FALSE(second);
 	CHECK(second.error().what == text("metrics bind [::]:", server->port(), ": Address already in use"));
 }
@@ -150,7 +150,7 @@ TEST_CASE("the unspecified address of IPv6 serves both versions of IP")
 TEST_CASE("a port that is taken is named")
 {
 	const HttpServer server = started();
-	const auto second = HttpServer::start({"127.0.0.1", server.port()}, echo);
+	const auto second = HttpServer::start({loopback, server.port()}, echo);
 	REQUIRE_FALSE(second);
 	CHECK(second.error().what ==
 	      text("metrics bind 127.0.0.1:", server.port(), ": Address already in use"));

@@ -14,11 +14,13 @@
 #include "daemon/daemon.h"
 #include "daemon/host/host.h"
 #include "daemon/host/lockout.h"
+#include "daemon/idle_enforcer.h"
 #include "daemon/notify.h"
 #include "daemon/start_failures.h"
 #include "daemon/supervision/standing_poller.h"
 
 #include <csignal>
+#include <filesystem>
 #include <thread>
 
 namespace neuwerk::daemon {
@@ -71,8 +73,8 @@ tl::expected<Opening, Failure> open_parts(const std::string &config_path, const 
 	return Opening{std::move(*config), std::move(*lock)};
 }
 
-// Before the configuration is read: what was a router must not forward past us because of a typing error.
-// Whoever lacks the privilege is told when XDP is to be attached.
+// Whatever is wrong with the configuration: what was a router must not forward past us because of a typing
+// error. Whoever lacks the privilege is told when XDP is to be attached.
 void stop_forwarding()
 {
 	log::open("neuwerkd", log::Level::info);
@@ -132,14 +134,37 @@ void give_up(Supervisor &supervisor, const std::string &bpffs)
 }
 
 // Lives until a signal ends it, or until what only a person can mend does.
-Result<> live(const std::string &config_path, const Config &config, dataplane::Corridor corridor,
+Result<> live(const std::string &config_path, const Config &config, std::unique_ptr<Enforcer> enforcer,
 	      StandingPoller &poller, Notify &notify)
 {
-	Daemon daemon(config_path, config, std::move(corridor), poller, notify);
+	Daemon daemon(config_path, config, std::move(enforcer), poller, notify);
 	if (auto started = daemon.start(); !started)
 		return daemon.was_asked_to_stop() ? Result<>() : started;
 	daemon.serve();
 	return {};
+}
+
+// Nothing of the host is touched.
+tl::expected<void, Failure> live_without_ports(const std::string &config_path, const Config &config,
+					       StandingPoller &poller, Notify &notify)
+{
+	std::error_code unused;
+	if (std::filesystem::exists(config.paths.bpffs + "/config", unused))
+		return failed(
+			StartStep::configuration,
+			{ErrorKind::invalid_argument,
+			 text("dataplane.ports: missing, and what is pinned in ", config.paths.bpffs,
+			      " would go on with an old policy: name the ports, or `neuwerkd uninstall`")});
+	const auto lived = live(config_path, config, std::make_unique<IdleEnforcer>(), poller, notify);
+	return lived ? tl::expected<void, Failure>() : failed(StartStep::records, lived.error());
+}
+
+// Whether the host is surely no appliance: not by this configuration, and not by an earlier one.
+bool leaves_host_alone(const std::string &config_path, const ClusterFlags &flags)
+{
+	SystemFiles files;
+	const auto config = read_config(files, config_path, flags);
+	return config && config->dataplane.ports.empty() && !files.read(config->paths.state + "/data-ports");
 }
 
 tl::expected<void, Failure> start_and_live(const std::string &config_path, const Config &config,
@@ -151,6 +176,8 @@ tl::expected<void, Failure> start_and_live(const std::string &config_path, const
 	if (!facts)
 		return failed(StartStep::host, facts.error());
 	StandingPoller poller(files, clock, config, *facts);
+	if (config.dataplane.ports.empty())
+		return live_without_ports(config_path, config, poller, notify);
 	if (config.dataplane.run_poller)
 		poller.begin();
 	const bool is_first = !has_served(config);
@@ -168,7 +195,8 @@ tl::expected<void, Failure> start_and_live(const std::string &config_path, const
 		return failed(StartStep::corridor, corridor.error());
 	guard.remember(config.dataplane);
 	const bool had_policy = !is_first || corridor->generation() != 0;
-	const auto lived = live(config_path, config, std::move(*corridor), poller, notify);
+	const auto lived = live(config_path, config, std::make_unique<CorridorEnforcer>(std::move(*corridor)),
+				poller, notify);
 	if (lived)
 		return {};
 	if (!had_policy)
@@ -181,7 +209,8 @@ tl::expected<void, Failure> start_and_live(const std::string &config_path, const
 int run(const std::string &config_path, const ClusterFlags &flags)
 {
 	Notify notify = Notify::from_environment();
-	stop_forwarding();
+	if (!leaves_host_alone(config_path, flags))
+		stop_forwarding();
 	const auto opening = open_parts(config_path, flags);
 	const auto lived = opening ? start_and_live(config_path, opening->config, notify)
 				   : tl::unexpected(opening.error());

@@ -65,7 +65,7 @@ bool allows(nw_verdict verdict)
 	return fate == "forward" || fate == "slow";
 }
 
-Node::Node(Parts parts) : parts_(std::move(parts)), writer_(parts_.loop) {}
+Node::Node(Parts parts) : parts_(std::move(parts)) {}
 
 // Before the records are open, the copy on disk may be in force: that is a policy which somebody wrote.
 bool Node::is_unwritten(bool records_are_open) const
@@ -79,7 +79,7 @@ Result<DataplaneConfig> Node::dataplane_config()
 {
 	return parts_.loop.call([&]() -> Result<DataplaneConfig> {
 		const DataplaneConfig &config = parts_.control.config().dataplane;
-		if (!config.ports.empty())
+		if (!config.ports.empty() || !parts_.has_ports)
 			return config;
 		return fail(ErrorKind::unavailable,
 			    text("neuwerkd is starting: what is pinned is in force; ", unfinished()));
@@ -107,7 +107,8 @@ Result<NodeStatus> Node::status()
 	const auto ports = dataplane_config();
 	if (!ports)
 		return tl::unexpected(ports.error());
-	auto way = way_out(*ports, *facts, parts_.routes, gateways_, parts_.now());
+	auto way =
+		parts_.has_ports ? way_out(*ports, *facts, parts_.routes, gateways_, parts_.now()) : WayOut();
 	if (!way)
 		return tl::unexpected(way.error());
 	auto cluster = parts_.cluster();
@@ -140,6 +141,9 @@ Result<NodeStatus> Node::status()
 			 .is_unwritten = is_unwritten(storage.is_open),
 			 .way_out = std::move(*way),
 			 .port_fault = parts_.enforcer.port_fault()});
+		if (!parts_.has_ports)
+			leave_out_ports(status.checks);
+		parts_.add_checks(status.checks);
 		for (std::size_t i = 0; i < facts->size(); i++)
 			status.ports.push_back({(*facts)[i].interface,
 						std::string(side_name(config.dataplane.ports[i].side)),
@@ -155,7 +159,7 @@ Result<Counts> Node::counts()
 	});
 }
 
-Result<NamedExplanation> Node::ask_policy(const dataplane::Question &question)
+Result<NamedExplanation> Node::ask_policy(const model::Packet &question)
 {
 	bool is_built_in = false;
 	const auto explanation = parts_.loop.call([&] {
@@ -183,7 +187,7 @@ Result<NamedExplanation> Node::ask_policy(const dataplane::Question &question)
 	return named;
 }
 
-Result<NamedExplanation> Node::explain(const dataplane::Question &question)
+Result<NamedExplanation> Node::explain(const model::Packet &question)
 {
 	auto named = ask_policy(question);
 	if (!named)
@@ -204,56 +208,6 @@ Result<NamedExplanation> Node::explain(const dataplane::Question &question)
 		return tl::unexpected(way.error());
 	named->way = std::move(*way);
 	return named;
-}
-
-Result<PolicyReview> Node::validate(const std::string &document, policy::Syntax syntax)
-{
-	return parts_.loop.call([&] { return parts_.control.validate(document, syntax); });
-}
-
-Result<PolicyWritten> Node::counted(Result<PolicyWritten> written)
-{
-	written ? applies_ok_++ : applies_failed_++;
-	return written;
-}
-
-Result<PolicyWritten> Node::write(const PolicyWrite &write)
-{
-	return counted(writer_.call([&] { return parts_.control.write(write); }));
-}
-
-Result<PolicyWritten> Node::roll_back(std::uint64_t revision, const std::string &author,
-				      const std::string &message, const std::string &request)
-{
-	return counted(
-		writer_.call([&] { return parts_.control.roll_back(revision, author, message, request); }));
-}
-
-Result<> Node::confirm(const std::string &author, const std::string &request)
-{
-	return writer_.call([&] { return parts_.control.confirm(author, request); });
-}
-
-Result<> Node::reset(const std::string &id, const std::string &author, const std::string &request)
-{
-	return writer_.call([&] { return parts_.control.reset(id, author, request); });
-}
-
-// What has to be enforced is not kept waiting by what has to be written.
-void Node::tick()
-{
-	parts_.control.retry();
-	if (std::exchange(is_tick_ordered_, true))
-		return;
-	writer_.post([this] {
-		is_tick_ordered_ = false;
-		parts_.control.tick();
-	});
-}
-
-Result<PolicyStatus> Node::policy_status()
-{
-	return parts_.loop.call([&]() -> Result<PolicyStatus> { return parts_.control.status(); });
 }
 
 Result<Node::Judged> Node::judge(const std::string &document)
@@ -299,6 +253,7 @@ HttpReply Node::metrics()
 	if (!now)
 		return error_reply(now.error());
 	auto numbers = parts_.loop.call([&]() -> Result<Numbers> {
+		const auto writes = parts_.policy_counts();
 		return Numbers{.xdp = parts_.enforcer.xdp_verdicts(),
 			       .poller = parts_.enforcer.poller_verdicts(),
 			       .generation = now->generation,
@@ -306,8 +261,8 @@ HttpReply Node::metrics()
 			       .flow_lines_used = parts_.enforcer.live_flow_lines(),
 			       .poller_numbers = std::nullopt,
 			       .poller_restarts = parts_.poller_restarts(),
-			       .policy_applies_ok = applies_ok_,
-			       .policy_applies_failed = applies_failed_,
+			       .policy_applies_ok = writes.accepted,
+			       .policy_applies_failed = writes.refused,
 			       .ready = is_ready(now->checks),
 			       .policy_committed = now->policy.revision,
 			       .policy_applied = now->policy.enforced_revision};
@@ -323,7 +278,8 @@ HttpReply Node::metrics()
 					   .nat_port_utilization = snat_use(*now->poller).utilization};
 	if (parts_.add_numbers)
 		parts_.add_numbers(*numbers);
-	return {200, metrics_content_type, metrics_text(*numbers) + to_metrics(now->checks)};
+	return {200, metrics_content_type,
+		metrics_text(*numbers) + to_metrics(now->checks) + parts_.more_metrics()};
 }
 
 SnatUse snat_use(const v1::StatusReply &poller)

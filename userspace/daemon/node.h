@@ -5,7 +5,7 @@
 #include "base/event_loop.h"
 #include "base/result.h"
 #include "daemon/control/policy_controller.h"
-#include "daemon/control/policy_writer.h"
+#include "daemon/control/policies.h"
 #include "daemon/diagnosis/event_hub.h"
 #include "daemon/host/packet_way.h"
 #include "daemon/http_server.h"
@@ -71,23 +71,20 @@ public:
 		std::function<void(Numbers &)> add_numbers;     // what Node does not know; on any thread
 		// nullopt: standalone; on any thread.
 		std::function<std::optional<ClusterFacts>()> cluster = [] { return std::nullopt; };
+		std::function<PolicyCounts()> policy_counts = [] { return PolicyCounts{}; };
 		std::function<StorageFacts()> storage = [] { return StorageFacts{}; };
 		Routes &routes = kernel_routes();
 		std::function<Instant()> now = std::chrono::steady_clock::now;
+		bool has_ports = true;
+		std::function<void(std::vector<Check> &)> add_checks = [](std::vector<Check> &) {
+		}; // on the loop
+		std::function<std::string()> more_metrics = [] { return std::string(); };
 	};
 	explicit Node(Parts parts);
 
 	[[nodiscard]] Result<NodeStatus> status();
 	[[nodiscard]] Result<Counts> counts();
-	[[nodiscard]] Result<NamedExplanation> explain(const dataplane::Question &question);
-	[[nodiscard]] Result<PolicyReview> validate(const std::string &document, policy::Syntax syntax);
-	[[nodiscard]] Result<PolicyWritten> write(const PolicyWrite &write);
-	[[nodiscard]] Result<PolicyWritten> roll_back(std::uint64_t revision, const std::string &author,
-						      const std::string &message, const std::string &request);
-	[[nodiscard]] Result<> confirm(const std::string &author, const std::string &request);
-	[[nodiscard]] Result<> reset(const std::string &id, const std::string &author,
-				     const std::string &request);
-	[[nodiscard]] Result<PolicyStatus> policy_status();
+	[[nodiscard]] Result<NamedExplanation> explain(const model::Packet &question);
 	// What the document would be here, with its model; changes nothing.
 	struct Judged {
 		model::Policy policy;
@@ -113,13 +110,6 @@ public:
 	{
 		return parts_.events;
 	}
-	[[nodiscard]] PolicyWriter &writer()
-	{
-		return writer_;
-	}
-
-	// What becomes due in the control loop; on the loop, several times a second.
-	void tick();
 
 	// /health, /ready, /metrics; 404 for the rest.
 	[[nodiscard]] HttpReply answer_http(const std::string &path);
@@ -146,20 +136,15 @@ private:
 	// Whether the deny of before the first policy is in force; on the loop.
 	[[nodiscard]] bool is_unwritten(bool records_are_open) const;
 	[[nodiscard]] std::uint64_t flow_lines_used(const Result<v1::StatusReply> &poller);
-	[[nodiscard]] Result<NamedExplanation> ask_policy(const dataplane::Question &question);
+	[[nodiscard]] Result<NamedExplanation> ask_policy(const model::Packet &question);
 	[[nodiscard]] Result<DataplaneConfig> dataplane_config();
-	[[nodiscard]] Result<PolicyWritten> counted(Result<PolicyWritten> written);
 
 	Parts parts_;
 	std::atomic<bool> draining_ = false;
-	std::atomic<std::uint64_t> applies_ok_ = 0;
-	std::atomic<std::uint64_t> applies_failed_ = 0;
 	std::atomic<std::uint64_t> flows_opened_ = 0; // since this neuwerkd started
 	std::atomic<std::uint64_t> flows_closed_ = 0;
 	GatewayWatch gateways_;
 	std::optional<std::uint64_t> flow_lines_used_; // when the poller last answered; on the loop
-	bool is_tick_ordered_ = false;                 // in the turn of the loop
-	PolicyWriter writer_;                          // last: its orders use the rest
 };
 
 struct SnatUse {

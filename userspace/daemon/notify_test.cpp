@@ -33,6 +33,7 @@ struct Told {
 
 } // namespace
 
+// NOLINTBEGIN(concurrency-mt-unsafe): no other thread reads the environment
 TEST_CASE("systemd hears once that we are ready, and of each new status")
 {
 	Told told;
@@ -90,3 +91,4 @@ TEST_CASE("without systemd nobody is told, and a socket that is gone harms nobod
 	setenv("NOTIFY_SOCKET", "vsock:2:1234", 1);
 	Notify::from_environment().ready();
 }
+// NOLINTEND(concurrency-mt-unsafe)

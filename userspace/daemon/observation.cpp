@@ -4,6 +4,7 @@
 #include "base/address.h"
 #include "base/log.h"
 #include "daemon/node.h"
+#include "model/abi_address.h"
 
 #include <netinet/in.h>
 
@@ -32,8 +33,8 @@ v1::Event event_of(const nw_denial &line, const Generations &generations)
 	event.set_group(key.group);
 	event.set_rule(key.rule);
 	event.set_protocol(format_protocol(key.protocol));
-	event.set_source_address(format_ipv4(ntohl(line.source.word_be[3])));
-	event.set_destination_address(format_ipv4(ntohl(key.destination.word_be[3])));
+	event.set_source_address(format_address(model::from_abi(line.source)));
+	event.set_destination_address(format_address(model::from_abi(key.destination)));
 	if (key.protocol == IPPROTO_ICMP) {
 		event.set_icmp_type(service >> 8);
 		event.set_icmp_code(service & 0xff);

@@ -68,7 +68,8 @@ int check_configuration(const std::string &config_path, const ClusterFlags &flag
 		return refuse_with(config.error(), exit_config);
 	const std::string where =
 		config->cluster ? text("is a member of a cluster, reached at ", config->cluster->advertise)
-				: "stands alone";
+		: config->subscription ? text("is a data plane of ", config->subscription->parents.front())
+				       : "stands alone";
 	std::string out = text(config_path, ": valid; this node ", where, '\n');
 	for (const std::string &warning : config->warnings)
 		out += text("warning: ", warning, '\n');

@@ -29,7 +29,7 @@ public:
 		std::function<Result<>(const Facts &)> prepare_host;
 		std::function<void()> renew_poller;
 		// ArpTable::announce
-		std::function<void(std::uint32_t interface_index, std::uint32_t own_address)> announce;
+		std::function<void(std::uint32_t interface_index, Address own_address)> announce;
 	};
 	explicit PortKeeper(Parts parts) : parts_(std::move(parts)) {}
 

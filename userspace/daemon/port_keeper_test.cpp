@@ -13,7 +13,7 @@ namespace {
 struct Fixture : ControllerFixture {
 	Facts kernel = two_ports();
 	int renewals = 0;
-	std::vector<std::uint32_t> announced;
+	std::vector<Address> announced;
 	std::optional<PortKeeper> ports;
 
 	void start_ports(const Config &config = two_arm())
@@ -26,7 +26,7 @@ struct Fixture : ControllerFixture {
 			.prepare_host = [](const Facts &) { return Result<>(); },
 			.renew_poller = [this] { renewals++; },
 			.announce = [this](std::uint32_t,
-					   std::uint32_t address) { announced.push_back(address); }});
+					   Address address) { announced.push_back(address); }});
 	}
 };
 
@@ -67,9 +67,9 @@ TEST_CASE_FIXTURE(Fixture,
 	kernel[1].addresses.clear();
 	ports->reconcile();
 	CHECK(enforcer.configured.back().external.empty());
-	kernel[1].addresses = {{0xcb00714d, 24, true}};
+	kernel[1].addresses = {{ipv4(0xcb00714d), 24, true}};
 	ports->reconcile();
-	CHECK(enforcer.configured.back().external == std::vector<std::uint32_t>{0xcb00714d});
+	CHECK(enforcer.configured.back().external == std::vector<Address>{ipv4(0xcb00714d)});
 }
 
 TEST_CASE_FIXTURE(Fixture, "an inside address that is away for a moment makes nothing internal the internet")
@@ -77,7 +77,7 @@ TEST_CASE_FIXTURE(Fixture, "an inside address that is away for a moment makes no
 	start_ports();
 	REQUIRE(write(allow_all));
 	const std::uint32_t generation = enforcer.current;
-	constexpr std::uint32_t neighbour = 0x0a000007;
+	constexpr Address neighbour = ipv4(0x0a000007);
 	CHECK(verdict_of(inside, neighbour) == NW_VERDICT_dropped_east_west);
 	for (int i = 0; i < 3; i++) { // also when it is looked at more than once
 		kernel[0].addresses.clear();
@@ -89,21 +89,21 @@ TEST_CASE_FIXTURE(Fixture, "an inside address that is away for a moment makes no
 	kernel = two_ports();
 	ports->reconcile();
 	CHECK(enforcer.current == generation); // no flow was judged anew
-	kernel[0].addresses = {{0x0a090001, 24, true}};
+	kernel[0].addresses = {{ipv4(0x0a090001), 24, true}};
 	ports->reconcile();
-	CHECK(verdict_of(0x0a090005, outside) == NW_VERDICT_handed_to_poller);
+	CHECK(verdict_of(ipv4(0x0a090005), outside) == NW_VERDICT_handed_to_poller);
 	CHECK(verdict_of(inside, outside) == NW_VERDICT_dropped_external_source);
 }
 
 TEST_CASE_FIXTURE(Fixture, "what could not be put in force is tried again")
 {
 	start_ports();
-	kernel[1].addresses = {{0xcb00714d, 24, true}};
+	kernel[1].addresses = {{ipv4(0xcb00714d), 24, true}};
 	enforcer.configure_fails = true;
 	ports->reconcile();
 	enforcer.configure_fails = false;
 	ports->reconcile();
-	CHECK(enforcer.configured.back().external == std::vector<std::uint32_t>{0xcb00714d});
+	CHECK(enforcer.configured.back().external == std::vector<Address>{ipv4(0xcb00714d)});
 }
 
 TEST_CASE_FIXTURE(Fixture, "neighbours hear of a changed MAC or address a few times, and of nothing else")
@@ -115,13 +115,13 @@ TEST_CASE_FIXTURE(Fixture, "neighbours hear of a changed MAC or address a few ti
 		return std::exchange(announced, {});
 	};
 	CHECK(reconcile().empty());
-	const std::vector<std::uint32_t> outside_address(PortKeeper::announcement_count, 0xcb007101);
+	const std::vector<Address> outside_address(PortKeeper::announcement_count, ipv4(0xcb007101));
 	kernel[1].mac = {2, 0, 0, 0, 9, 9};
 	CHECK(reconcile() == outside_address);
 	kernel[1].has_carrier = false;
 	CHECK(reconcile().empty());
 	kernel[1].has_carrier = true; // perhaps at another switch
 	CHECK(reconcile() == outside_address);
-	kernel[0].addresses = {{0x0a00004d, 24, true}};
-	CHECK(reconcile() == std::vector<std::uint32_t>(PortKeeper::announcement_count, 0x0a00004d));
+	kernel[0].addresses = {{ipv4(0x0a00004d), 24, true}};
+	CHECK(reconcile() == std::vector<Address>(PortKeeper::announcement_count, ipv4(0x0a00004d)));
 }

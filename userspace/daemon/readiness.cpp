@@ -169,12 +169,24 @@ bool is_ready(const std::vector<Check> &checks)
 	return std::ranges::all_of(checks, [](const Check &check) { return check.ok || !check.gating; });
 }
 
+void leave_out_ports(std::vector<Check> &checks)
+{
+	std::erase_if(checks, [](const Check &check) {
+		return check.name == "dataplane_config" || check.name == "xdp_attached" ||
+		       check.name == "next_hop" || check.name == "flow_table_headroom";
+	});
+	checks.front() = {.name = "dataplane_running",
+			  .ok = false,
+			  .detail = "this node has no data ports",
+			  .gating = false};
+}
+
 std::vector<Check> dataplane_checks(const std::vector<Check> &checks)
 {
 	std::vector<Check> chosen;
 	for (const Check &check : checks)
 		if (std::ranges::find(dataplane_check_names, check.name) != std::end(dataplane_check_names))
-			chosen.push_back(check);
+			chosen.emplace_back(check).gating = true;
 	return chosen;
 }
 

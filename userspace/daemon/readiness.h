@@ -71,6 +71,8 @@ struct Circumstances {
 
 [[nodiscard]] std::vector<Check> checks_of(const Circumstances &circumstances);
 [[nodiscard]] bool is_ready(const std::vector<Check> &checks);
+// A node without data ports may be ready, but never for packets.
+void leave_out_ports(std::vector<Check> &checks);
 
 // Of all checks, those that packets depend on (spec/cluster: /ready/dataplane).
 [[nodiscard]] std::vector<Check> dataplane_checks(const std::vector<Check> &checks);

@@ -41,7 +41,7 @@ inline constexpr std::array start_failures = {
 	StartFailure{StartStep::host,          std::nullopt,                exit_failed},
 	StartFailure{StartStep::lockout,       std::nullopt,                exit_config},
 	StartFailure{StartStep::corridor,      ErrorKind::forbidden,        exit_privilege},
-	// Pinned by another version or with other sizes: `neuwerkd uninstall`.
+	// Pinned with other sizes: `neuwerkd uninstall`.
 	StartFailure{StartStep::corridor,      ErrorKind::conflict,         exit_config},
 	// An MTU or an offload that something else of this boot may still set.
 	StartFailure{StartStep::corridor,      std::nullopt,                exit_failed},

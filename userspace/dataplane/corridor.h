@@ -13,6 +13,7 @@
 #include "abi/policy.h"
 #include "abi/verdict.h"
 #include "base/result.h"
+#include "model/packet.h"
 
 #include <array>
 #include <cstddef>
@@ -51,9 +52,8 @@ struct CorridorSpec {
 // What neuwerkd knows about the surroundings; the rest of nw_config follows from ports and sizes.
 struct Settings {
 	nw_snat_mode snat_mode = NW_SNAT_AUTO;
-	std::vector<std::uint32_t>
-		own_addresses;               // host byte order, on the data ports, SNAT addresses included
-	std::vector<std::uint32_t> external; // host byte order; empty with NW_SNAT_AUTO: nothing leaves
+	std::vector<Address> own_addresses; // on the data ports, SNAT addresses included
+	std::vector<Address> external;      // empty with NW_SNAT_AUTO: nothing leaves
 	std::vector<nw_host_service> host_services;
 	nw_timeouts timeouts{};
 	std::uint32_t misses_per_second = 100'000; // per CPU
@@ -62,17 +62,6 @@ struct Settings {
 };
 
 using VerdictCounts = std::array<nw_verdict_count, NW_VERDICT_COUNT>;
-
-// The packet of a question, as it would arrive on an inside port.
-struct Question {
-	std::uint32_t source;      // host byte order
-	std::uint32_t destination; // host byte order
-	std::uint8_t protocol;
-	std::uint16_t source_port;      // ICMP: identifier
-	std::uint16_t destination_port; // ICMP: ignored
-	std::uint8_t icmp_type = 8;
-	std::uint8_t icmp_code = 0;
-};
 
 struct Explanation {
 	nw_verdict verdict; // of a first packet; an existing flow is not looked at
@@ -91,8 +80,9 @@ class Corridor {
 public:
 	// Fails with a message that names the interface and the command that helps: LRO or VLAN offload on,
 	// MTU above what XDP serves, a foreign XDP program attached, privilege missing, pinned maps of
-	// another version or size. A first open that fails leaves nothing attached or pinned. An interface
-	// that is missing is no fault: reconcile_ports() takes it when it is there.
+	// another size. Those of another version are replaced. A first open that fails leaves nothing
+	// attached or pinned. An interface that is missing is no fault: reconcile_ports() takes it when it is
+	// there.
 	[[nodiscard]] static Result<Corridor> open(const CorridorSpec &spec);
 
 	// Compares every port with what it should be: program and its mode, index, MAC, MTU, redirect target.
@@ -114,7 +104,7 @@ public:
 	[[nodiscard]] std::uint32_t generation() const; // 0: none published
 
 	// By the dry-run load of the same program on the same policy maps; moves no counter.
-	[[nodiscard]] Result<Explanation> explain(const Question &question);
+	[[nodiscard]] Result<Explanation> explain(const model::Packet &question);
 	[[nodiscard]] Result<Explanation> explain_frame(std::span<const std::byte> frame);
 
 	[[nodiscard]] VerdictCounts xdp_verdicts() const;

@@ -62,9 +62,9 @@ std::int64_t AccountBook::next_sequence(const Room &room)
 	return last_sequence_;
 }
 
-Result<AccountBook::Room> AccountBook::room_for_account() const
+Result<AccountBook::Room> AccountBook::room_for_account(const state::Session &session)
 {
-	const auto all = accounts();
+	const auto all = list_sorted<AccountRecord>(session, records::key::accounts, account_of);
 	if (!all)
 		return tl::unexpected(all.error());
 	Room room{{}, all->empty() ? 0 : all->back().sequence};
@@ -79,34 +79,35 @@ Result<AccountBook::Room> AccountBook::room_for_account() const
 	return room;
 }
 
-Result<Account> AccountBook::create(const AccountFields &fields, const std::string &actor)
+Result<Account> AccountBook::create(const AccountFields &fields, state::Session &session)
 {
 	auto kept = normalised(fields);
 	if (!kept)
 		return tl::unexpected(std::move(kept.error()));
-	auto room = room_for_account();
+	auto room = room_for_account(session);
 	if (!room)
 		return tl::unexpected(std::move(room.error()));
 	const AccountRecord record{{crypto::random_uuid(), kept->name, kept->description,
-				    format_time(now_ms_()), actor, kept->role, true},
+				    format_time(now_ms_()), session.actor(), kept->role, true},
 				   next_sequence(*room)};
 	const std::string key = account_key(record.account.id);
 	room->operations.push_back(state::require(key, 0));
 	room->operations.push_back(state::put(key, to_json(record)));
-	if (auto written = store_.write({std::move(room->operations), actor, ""}); !written)
+	if (auto written = session.write(std::move(room->operations)); !written)
 		return tl::unexpected(std::move(written.error()));
 	return record.account;
 }
 
 Result<Account> AccountBook::update(const std::string &id, const AccountFields &fields,
-				    const std::string &actor)
+				    state::Session &session)
 {
 	auto kept = normalised(fields);
 	if (!kept)
 		return tl::unexpected(std::move(kept.error()));
 	const std::lock_guard turn(rewriting_.of(id));
-	for (int attempt = 0; attempt < rewrite_attempt_limit_count; attempt++) {
-		auto found = find_account(id);
+	const std::string key = account_key(id);
+	return state::optimistically(text("service account ", id), [&]() -> Result<std::optional<Account>> {
+		auto found = find<AccountRecord>(session, key, account_of);
 		if (!found)
 			return tl::unexpected(std::move(found.error()));
 		if (!*found)
@@ -115,25 +116,18 @@ Result<Account> AccountBook::update(const std::string &id, const AccountFields &
 		record.account.name = kept->name;
 		record.account.description = kept->description;
 		record.account.role = kept->role;
-		const std::string key = account_key(id);
-		const auto written = store_.write(
-			{{state::require(key, record.revision), state::put(key, to_json(record))},
-			 actor,
-			 ""});
-		if (written)
-			return record.account;
-		if (written.error().kind != ErrorKind::conflict)
-			return tl::unexpected(written.error());
-	}
-	return gives_up(text("service account ", id));
+		const auto written = session.write(
+			{state::require(key, record.revision), state::put(key, to_json(record))});
+		return state::unless_lost(written, std::move(record.account));
+	});
 }
 
-Result<Account> AccountBook::update_by_name(const AccountFields &fields, const std::string &actor)
+Result<Account> AccountBook::update_by_name(const AccountFields &fields, state::Session &session)
 {
 	const auto kept = normalised(fields);
 	if (!kept)
 		return tl::unexpected(kept.error());
-	const auto all = accounts();
+	const auto all = list_sorted<AccountRecord>(session, records::key::accounts, account_of);
 	if (!all)
 		return tl::unexpected(all.error());
 	const AccountRecord *only = nullptr;
@@ -146,22 +140,22 @@ Result<Account> AccountBook::update_by_name(const AccountFields &fields, const s
 					 "': several active accounts have it: name one by its id"));
 		only = &record;
 	}
-	return only ? update(only->account.id, *kept, actor) : no_account();
+	return only ? update(only->account.id, *kept, session) : no_account();
 }
 
 // Once the account is disabled no further token can be added: a pass that finds nothing to do is the last.
-Result<> AccountBook::disable(const std::string &id, const std::string &actor)
+Result<> AccountBook::disable(const std::string &id, state::Session &session)
 {
 	const std::lock_guard turn(rewriting_.of(id));
-	for (int attempt = 0; attempt < rewrite_attempt_limit_count; attempt++) {
-		auto found = find_account(id);
+	const auto pass = [&]() -> Result<std::optional<bool>> {
+		auto found = find<AccountRecord>(session, account_key(id), account_of);
 		if (!found)
 			return tl::unexpected(std::move(found.error()));
 		if (!*found)
 			return no_account();
-		auto records = all_tokens();
-		if (!records)
-			return tl::unexpected(std::move(records.error()));
+		auto tokens = list_sorted<TokenRecord>(session, records::key::tokens, token_of);
+		if (!tokens)
+			return tl::unexpected(std::move(tokens.error()));
 		std::vector<Operation> requirements, changes;
 		const auto change = [&](const std::string &key, const auto &record) {
 			requirements.push_back(state::require(key, record.revision));
@@ -170,20 +164,21 @@ Result<> AccountBook::disable(const std::string &id, const std::string &actor)
 		AccountRecord &account = **found;
 		if (std::exchange(account.account.enabled, false))
 			change(account_key(id), account);
-		for (auto &token : *records) {
+		for (auto &token : *tokens) {
 			if (token.meta.service_account_id != id || token.meta.revoked_at)
 				continue;
 			token.meta.revoked_at = format_time(now_ms_());
 			change(token_key(token.meta.id), token);
 		}
 		if (changes.empty())
-			return {};
+			return true;
 		std::ranges::move(changes, std::back_inserter(requirements));
-		const auto written = store_.write({std::move(requirements), actor, ""});
+		const auto written = session.write(std::move(requirements));
 		if (!written && written.error().kind != ErrorKind::conflict)
 			return tl::unexpected(written.error());
-	}
-	return gives_up(text("service account ", id));
+		return std::nullopt;
+	};
+	return state::until_done(text("service account ", id), pass);
 }
 
 } // namespace neuwerk::identity

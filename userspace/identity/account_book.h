@@ -3,14 +3,12 @@
 
 #include "identity/account_records.h"
 #include "identity/turns.h"
+#include "state/session.h"
 
 #include <mutex>
 #include <vector>
 
 namespace neuwerk::identity {
-
-// A writer that loses to others this many times in a row gives up with conflict.
-inline constexpr int rewrite_attempt_limit_count = 64;
 
 // Safe from every thread.
 class AccountBook {
@@ -24,29 +22,28 @@ public:
 	[[nodiscard]] Result<std::vector<TokenMeta>> tokens(std::string_view account) const;
 	[[nodiscard]] Result<std::optional<std::int64_t>> last_used_s(std::string_view token) const;
 
-	[[nodiscard]] Result<Account> create(const AccountFields &fields, const std::string &actor);
+	[[nodiscard]] Result<Account> create(const AccountFields &fields, state::Session &session);
 	[[nodiscard]] Result<Account> update(const std::string &id, const AccountFields &fields,
-					     const std::string &actor);
-	[[nodiscard]] Result<Account> update_by_name(const AccountFields &fields, const std::string &actor);
-	[[nodiscard]] Result<> disable(const std::string &id, const std::string &actor);
+					     state::Session &session);
+	[[nodiscard]] Result<Account> update_by_name(const AccountFields &fields, state::Session &session);
+	[[nodiscard]] Result<> disable(const std::string &id, state::Session &session);
 
 	// Keeps `token` unless `account` has changed since it was read: then conflict.
-	[[nodiscard]] Result<> add_token(const AccountRecord &account, TokenRecord token,
-					 const std::string &actor);
+	[[nodiscard]] Result<state::Index> add_token(const AccountRecord &account, TokenRecord token,
+						     state::Session &session);
 	[[nodiscard]] Result<> revoke(const std::string &account, const std::string &token,
-				      const std::string &actor);
+				      state::Session &session);
 	// In the background; a failure is ignored (spec/http-api §14.18).
 	void note_use(const std::string &token, std::int64_t at_s);
 
 private:
-	[[nodiscard]] Result<std::vector<TokenRecord>> all_tokens() const;
 	// What must go so that one more record has a place, and what the youngest record has as its sequence.
 	struct Room {
 		std::vector<state::Operation> operations;
 		std::int64_t last_sequence;
 	};
-	[[nodiscard]] Result<Room> room_for_account() const;
-	[[nodiscard]] Result<Room> room_for_token() const;
+	[[nodiscard]] static Result<Room> room_for_account(const state::Session &session);
+	[[nodiscard]] Result<Room> room_for_token(const state::Session &session) const;
 	[[nodiscard]] std::int64_t next_sequence(const Room &room);
 
 	state::Store &store_;

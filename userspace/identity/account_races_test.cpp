@@ -23,8 +23,10 @@ TEST_CASE("every account and token that was acknowledged is listed, however many
 		threads.emplace_back([&] {
 			for (int k = 0; k < each_count; k++) {
 				failures +=
-					bench->create_account({"x", std::nullopt, Role::admin}, "t") ? 0 : 1;
-				failures += bench->mint_token(account.id, {}, "t") ? 0 : 1;
+					bench->create_account({"x", std::nullopt, Role::admin}, bench.root)
+						? 0
+						: 1;
+				failures += bench->mint_token(account.id, {}, bench.root) ? 0 : 1;
 			}
 		});
 	for (auto &thread : threads)
@@ -43,7 +45,7 @@ TEST_CASE("no token outlives the disabling of its account, however both race")
 	std::vector<std::thread> threads;
 	for (int i = 0; i < 8; i++)
 		threads.emplace_back([&] {
-			while (const auto token = bench->mint_token(account.id, {}, "t")) {
+			while (const auto token = bench->mint_token(account.id, {}, bench.root)) {
 				const std::lock_guard lock(mutex);
 				minted.push_back(token->token);
 			}
@@ -52,7 +54,7 @@ TEST_CASE("no token outlives the disabling of its account, however both race")
 		const std::lock_guard lock(mutex);
 		count = minted.size();
 	}
-	CHECK(bench->disable_account(account.id, "root"));
+	CHECK(bench->disable_account(account.id, bench.root));
 	for (auto &thread : threads)
 		thread.join();
 	for (const auto &token : minted)
@@ -67,9 +69,9 @@ TEST_CASE("a token is not added to an account that changed since it was read")
 	AccountBook book(*bench.store, [&] { return bench.now_ms; });
 	const auto account = bench.account();
 	const auto read = book.find_account(account.id);
-	REQUIRE(bench->disable_account(account.id, "root"));
+	REQUIRE(bench->disable_account(account.id, bench.root));
 	TokenRecord token{.meta = {.id = crypto::random_uuid(), .service_account_id = account.id}};
-	const auto added = book.add_token(read->value(), token, "root");
+	const auto added = book.add_token(read->value(), token, bench.root);
 	REQUIRE_FALSE(added);
 	CHECK(added.error().kind == ErrorKind::conflict);
 	CHECK(book.tokens(account.id)->empty());
@@ -86,14 +88,14 @@ TEST_CASE("no update brings a disabled account back, however both race")
 		for (int i = 0; i < 4; i++)
 			threads.emplace_back([&] {
 				while (!is_over) {
-					(void)bench->update_account(account.id,
-								    {"x", std::nullopt, Role::admin}, "t");
+					(void)bench->update_account(
+						account.id, {"x", std::nullopt, Role::admin}, bench.root);
 					update_count++;
 				}
 			});
 		while (update_count < 8)
 			std::this_thread::yield();
-		CHECK(bench->disable_account(account.id, "root"));
+		CHECK(bench->disable_account(account.id, bench.root));
 		const int count = update_count;
 		while (update_count < count + 8) // whoever read before the disabling has written by now
 			std::this_thread::yield();
@@ -114,7 +116,8 @@ TEST_CASE("updates from several sides leave one of them whole")
 		threads.emplace_back([&, i] {
 			const std::string text = std::to_string(i);
 			for (int k = 0; k < 10; k++)
-				failures += bench->update_account(account.id, {text, text, Role::admin}, "t")
+				failures += bench->update_account(account.id, {text, text, Role::admin},
+								  bench.root)
 						    ? 0
 						    : 1;
 		});

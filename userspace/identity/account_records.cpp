@@ -2,10 +2,12 @@
 #include "identity/account_records.h"
 
 #include "base/text.h"
-#include "identity/json.h"
+#include "base/json_fields.h"
 #include "records/records.h"
 
 namespace neuwerk::identity {
+
+using namespace json_fields;
 
 namespace {
 

@@ -28,7 +28,7 @@ const std::string unknown = "67e55044-10b1-426f-9247-bb680e5fe0c8";
 TEST_CASE("an account is kept as it was written, blanks around its texts apart")
 {
 	Bench bench;
-	const auto made = bench->create_account({" ci ", " builds\n", Role::readonly}, "alice");
+	const auto made = bench->create_account({" ci ", " builds\n", Role::readonly}, bench.alice);
 	REQUIRE(made);
 	CHECK(crypto::canonical_uuid(made->id) == made->id);
 	CHECK(made->name == "ci");
@@ -37,11 +37,11 @@ TEST_CASE("an account is kept as it was written, blanks around its texts apart")
 	CHECK(made->created_by == "alice");
 	CHECK(made->role == Role::readonly);
 	CHECK(made->enabled);
-	CHECK_FALSE(bench->create_account({"ci", "  ", Role::admin}, "alice")->description);
-	CHECK(error_of(bench->create_account({" ", std::nullopt, Role::admin}, "alice")) ==
+	CHECK_FALSE(bench->create_account({"ci", "  ", Role::admin}, bench.alice)->description);
+	CHECK(error_of(bench->create_account({" ", std::nullopt, Role::admin}, bench.alice)) ==
 	      "name is required");
-	CHECK(error_of(bench->create_account({std::string(1025, 'x'), std::nullopt, Role::admin}, "alice")) ==
-	      "name is too long: 1025 bytes, at most 1024");
+	CHECK(error_of(bench->create_account({std::string(1025, 'x'), std::nullopt, Role::admin},
+					     bench.alice)) == "name is too long: 1025 bytes, at most 1024");
 	CHECK(bench->accounts()->size() == 2);
 }
 
@@ -53,8 +53,8 @@ TEST_CASE("accounts and tokens are listed in the order of their creation, the de
 		accounts.push_back(bench.account().id);
 	for (int i = 0; i < 20; i++)
 		tokens.push_back(bench.token(accounts[0]).meta.id);
-	REQUIRE(bench->disable_account(accounts[3], "root"));
-	REQUIRE(bench->revoke_token(accounts[0], tokens[3], "root"));
+	REQUIRE(bench->disable_account(accounts[3], bench.root));
+	REQUIRE(bench->revoke_token(accounts[0], tokens[3], bench.root));
 	bench.open();
 	accounts.push_back(bench.account().id);
 	std::vector<std::string> listed;
@@ -73,9 +73,10 @@ TEST_CASE("accounts and tokens are listed in the order of their creation, the de
 TEST_CASE("an update replaces everything but the status")
 {
 	Bench bench;
-	const auto account = bench->create_account({"ci", "builds", Role::admin}, "root");
-	REQUIRE(bench->disable_account(account->id, "root"));
-	const auto updated = bench->update_account(account->id, {"cd", std::nullopt, Role::readonly}, "root");
+	const auto account = bench->create_account({"ci", "builds", Role::admin}, bench.root);
+	REQUIRE(bench->disable_account(account->id, bench.root));
+	const auto updated =
+		bench->update_account(account->id, {"cd", std::nullopt, Role::readonly}, bench.root);
 	REQUIRE(updated);
 	CHECK(updated->name == "cd");
 	CHECK_FALSE(updated->description);
@@ -83,9 +84,9 @@ TEST_CASE("an update replaces everything but the status")
 	CHECK_FALSE(updated->enabled);
 	CHECK(updated->created_by == "root");
 	CHECK(bench->accounts()->at(0).name == "cd");
-	CHECK(error_of(bench->update_account(unknown, {"cd", std::nullopt, Role::admin}, "root")) ==
+	CHECK(error_of(bench->update_account(unknown, {"cd", std::nullopt, Role::admin}, bench.root)) ==
 	      "service account not found");
-	CHECK(error_of(bench->update_account(account->id, {"", std::nullopt, Role::admin}, "root")) ==
+	CHECK(error_of(bench->update_account(account->id, {"", std::nullopt, Role::admin}, bench.root)) ==
 	      "name is required");
 }
 
@@ -93,16 +94,16 @@ TEST_CASE("an update by name finds the one active account of that name")
 {
 	Bench bench;
 	const AccountFields fields{" ci ", "new", Role::readonly};
-	CHECK(bench->update_account_by_name(fields, "root").error().kind == ErrorKind::not_found);
+	CHECK(bench->update_account_by_name(fields, bench.root).error().kind == ErrorKind::not_found);
 	const auto first = bench.account();
-	const auto updated = bench->update_account_by_name(fields, "root");
+	const auto updated = bench->update_account_by_name(fields, bench.root);
 	REQUIRE(updated);
 	CHECK(updated->id == first.id);
 	CHECK(updated->description == "new");
 	const auto second = bench.account();
-	CHECK(bench->update_account_by_name(fields, "root").error().kind == ErrorKind::conflict);
-	REQUIRE(bench->disable_account(first.id, "root"));
-	CHECK(bench->update_account_by_name(fields, "root")->id == second.id);
+	CHECK(bench->update_account_by_name(fields, bench.root).error().kind == ErrorKind::conflict);
+	REQUIRE(bench->disable_account(first.id, bench.root));
+	CHECK(bench->update_account_by_name(fields, bench.root)->id == second.id);
 }
 
 TEST_CASE("disabling an account revokes its tokens, once, and leaves those of others alone")
@@ -111,18 +112,18 @@ TEST_CASE("disabling an account revokes its tokens, once, and leaves those of ot
 	const auto account = bench.account(), other = bench.account();
 	const auto first = bench.token(account.id), second = bench.token(account.id);
 	bench.token(other.id);
-	REQUIRE(bench->revoke_token(account.id, first.meta.id, "root"));
+	REQUIRE(bench->revoke_token(account.id, first.meta.id, bench.root));
 	bench.now_ms += 1500;
-	REQUIRE(bench->disable_account(account.id, "root"));
+	REQUIRE(bench->disable_account(account.id, bench.root));
 	CHECK_FALSE(bench->account(account.id)->enabled);
 	CHECK(bench->tokens(account.id)->at(0).revoked_at == "2027-01-15T08:00:00Z");
 	CHECK(bench->tokens(account.id)->at(1).revoked_at == "2027-01-15T08:00:01.5Z");
 	CHECK_FALSE(bench->tokens(other.id)->at(0).revoked_at);
 	const auto index = bench.store->applied_index();
-	CHECK(bench->disable_account(account.id, "root"));
+	CHECK(bench->disable_account(account.id, bench.root));
 	CHECK(bench.store->applied_index() == index);
-	CHECK(error_of(bench->disable_account(unknown, "root")) == "service account not found");
-	CHECK(error_of(bench->mint_token(account.id, {}, "root")) == "service account disabled");
+	CHECK(error_of(bench->disable_account(unknown, bench.root)) == "service account not found");
+	CHECK(error_of(bench->mint_token(account.id, {}, bench.root)) == "service account disabled");
 }
 
 TEST_CASE("a minted token says what was asked for, and works")
@@ -161,9 +162,9 @@ TEST_CASE("a token that cannot be minted is refused in the order of the specific
 	Bench bench;
 	const auto account = bench.account(Role::readonly);
 	const auto error = [&](const TokenRequest &request) {
-		return error_of(bench->mint_token(account.id, request, "root"));
+		return error_of(bench->mint_token(account.id, request, bench.root));
 	};
-	CHECK(error_of(bench->mint_token(unknown, {}, "root")) == "service account not found");
+	CHECK(error_of(bench->mint_token(unknown, {}, bench.root)) == "service account not found");
 	CHECK(error({.ttl = "soon", .eternal = true, .role = Role::admin}) == "invalid ttl duration: soon");
 	CHECK(error({.ttl = "1h", .eternal = true, .role = Role::admin}) ==
 	      "ttl and eternal are mutually exclusive");
@@ -178,7 +179,7 @@ TEST_CASE("a token is revoked through its own account only, and twice is once")
 	const auto account = bench.account(), other = bench.account();
 	const auto token = bench.token(account.id);
 	const auto error = [&](const std::string &of, const std::string &id) {
-		return error_of(bench->revoke_token(of, id, "root"));
+		return error_of(bench->revoke_token(of, id, bench.root));
 	};
 	CHECK(error(account.id, unknown) == "token not found");
 	CHECK(error(other.id, token.meta.id) == "token does not belong to account");
@@ -208,13 +209,13 @@ TEST_CASE("a full table of tokens gives up dead ones, and refuses when all are a
 			first = record.meta.id;
 		operations.push_back(state::put(token_key(record.meta.id), to_json(record)));
 		if (operations.size() == 1024)
-			REQUIRE(bench.store->write({std::exchange(operations, {}), "t", ""}));
+			REQUIRE(bench.store->write({std::exchange(operations, {}), "t"}));
 	}
-	const auto refused = bench->mint_token(account.id, {}, "root");
+	const auto refused = bench->mint_token(account.id, {}, bench.root);
 	REQUIRE_FALSE(refused);
 	CHECK(refused.error().kind == ErrorKind::resource_exhausted);
-	REQUIRE(bench->revoke_token(account.id, first, "root"));
-	CHECK(bench->mint_token(account.id, {}, "root"));
+	REQUIRE(bench->revoke_token(account.id, first, bench.root));
+	CHECK(bench->mint_token(account.id, {}, bench.root));
 	CHECK(bench->tokens(account.id)->size() == token_limit_count);
 }
 
@@ -222,7 +223,7 @@ TEST_CASE("a record that is not ours is reported by its key, never skipped")
 {
 	Bench bench;
 	const auto account = bench.account();
-	REQUIRE(bench.store->write({{state::put(account_key(account.id), "{}")}, "test", ""}));
+	REQUIRE(bench.store->write({{state::put(account_key(account.id), "{}")}, "test"}));
 	const auto listed = bench->accounts();
 	REQUIRE_FALSE(listed);
 	CHECK(listed.error().kind == ErrorKind::corrupt);

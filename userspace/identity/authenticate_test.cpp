@@ -168,10 +168,10 @@ TEST_CASE("a key that is gone or cannot be read refuses everybody, and says so")
 	Bench bench;
 	const std::string token = bench.sign(bench.claims());
 	REQUIRE(bench.refusal(token) == "");
-	REQUIRE(bench.store->write({{state::put("auth/api_keys", "{")}, "test", ""}));
+	REQUIRE(bench.store->write({{state::put("auth/api_keys", "{")}, "test"}));
 	CHECK(bench.refusal(token) == "api auth keyset: not a JSON object");
 	CHECK(bench->check_token(token).error().kind == ErrorKind::corrupt);
-	REQUIRE(bench.store->write({{state::erase("auth/api_keys")}, "test", ""}));
+	REQUIRE(bench.store->write({{state::erase("auth/api_keys")}, "test"}));
 	CHECK(bench.refusal(token) == "missing api auth keyset");
 	CHECK(bench->check_token(token).error().kind == ErrorKind::unavailable);
 }

@@ -71,7 +71,7 @@ Result<Draft> draft_of(const TokenRequest &request, const Account &account, cons
 	if (!token_name.empty())
 		draft.record.meta.name = token_name;
 	if (*expires_s)
-		draft.record.meta.expires_at = format_time(**expires_s * 1000);
+		draft.record.meta.expires_at = format_time_s(**expires_s);
 	draft.record.expires_s = *expires_s;
 	draft.claims.subject = account.id;
 	draft.claims.service_account = account.id;
@@ -145,14 +145,14 @@ Result<std::vector<KeyInfo>> Identity::keys() const
 	return state_->keys.keys();
 }
 
-Result<KeyInfo> Identity::rotate_key(const std::string &actor)
+Result<KeyInfo> Identity::rotate_key(state::Session &session)
 {
-	return state_->keys.rotate(actor);
+	return state_->keys.rotate(session);
 }
 
-Result<> Identity::retire_key(const std::string &kid, const std::string &actor)
+Result<> Identity::retire_key(const std::string &kid, state::Session &session)
 {
-	return state_->keys.retire(kid, actor);
+	return state_->keys.retire(kid, session);
 }
 
 Result<std::string> Identity::mint(const MintRequest &request)
@@ -199,25 +199,25 @@ Result<Account> Identity::account(const std::string &id) const
 	return (*found)->account;
 }
 
-Result<Account> Identity::create_account(const AccountFields &fields, const std::string &actor)
+Result<Account> Identity::create_account(const AccountFields &fields, state::Session &session)
 {
-	return state_->book.create(fields, actor);
+	return state_->book.create(fields, session);
 }
 
 Result<Account> Identity::update_account(const std::string &id, const AccountFields &fields,
-					 const std::string &actor)
+					 state::Session &session)
 {
-	return state_->book.update(id, fields, actor);
+	return state_->book.update(id, fields, session);
 }
 
-Result<Account> Identity::update_account_by_name(const AccountFields &fields, const std::string &actor)
+Result<Account> Identity::update_account_by_name(const AccountFields &fields, state::Session &session)
 {
-	return state_->book.update_by_name(fields, actor);
+	return state_->book.update_by_name(fields, session);
 }
 
-Result<> Identity::disable_account(const std::string &id, const std::string &actor)
+Result<> Identity::disable_account(const std::string &id, state::Session &session)
 {
-	return state_->book.disable(id, actor);
+	return state_->book.disable(id, session);
 }
 
 Result<std::vector<TokenMeta>> Identity::tokens(const std::string &account) const
@@ -226,35 +226,30 @@ Result<std::vector<TokenMeta>> Identity::tokens(const std::string &account) cons
 }
 
 Result<MintedToken> Identity::mint_token(const std::string &account, const TokenRequest &request,
-					 const std::string &actor)
+					 state::Session &session)
 {
-	for (int attempt = 0; attempt < rewrite_attempt_limit_count; attempt++) {
-		const auto found = state_->book.find_account(account);
-		if (!found)
-			return tl::unexpected(found.error());
-		if (!*found)
-			return fail(ErrorKind::not_found, "service account not found");
-		auto draft = draft_of(request, (*found)->account, actor, state_->now_ms());
-		if (!draft)
-			return tl::unexpected(std::move(draft.error()));
-		auto made = state_->keys.sign(draft->claims, std::nullopt);
-		if (!made)
-			return tl::unexpected(std::move(made.error()));
-		draft->record.meta.kid = made->kid;
-		const auto added = state_->book.add_token(**found, draft->record, actor);
-		if (added)
-			return MintedToken{std::move(made->text), draft->record.meta};
-		if (added.error().kind != ErrorKind::conflict)
-			return tl::unexpected(added.error());
-	}
-	return fail(ErrorKind::conflict,
-		    text("service account ", account, ": others keep changing it: try again"));
+	return state::optimistically(
+		text("service account ", account), [&]() -> Result<std::optional<MintedToken>> {
+			const auto found = state_->book.find_account(account);
+			if (!found)
+				return tl::unexpected(found.error());
+			if (!*found)
+				return fail(ErrorKind::not_found, "service account not found");
+			auto draft = draft_of(request, (*found)->account, session.actor(), state_->now_ms());
+			if (!draft)
+				return tl::unexpected(std::move(draft.error()));
+			auto made = state_->keys.sign(draft->claims, std::nullopt);
+			if (!made)
+				return tl::unexpected(std::move(made.error()));
+			draft->record.meta.kid = made->kid;
+			return state::unless_lost(state_->book.add_token(**found, draft->record, session),
+						  MintedToken{std::move(made->text), draft->record.meta});
+		});
 }
 
-Result<> Identity::revoke_token(const std::string &account, const std::string &token,
-				const std::string &actor)
+Result<> Identity::revoke_token(const std::string &account, const std::string &token, state::Session &session)
 {
-	return state_->book.revoke(account, token, actor);
+	return state_->book.revoke(account, token, session);
 }
 
 } // namespace neuwerk::identity

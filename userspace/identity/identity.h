@@ -5,7 +5,7 @@
 
 #include "base/result.h"
 #include "crypto/crypto.h"
-#include "state/state.h"
+#include "state/session.h"
 
 #include <cstdint>
 #include <functional>
@@ -90,6 +90,7 @@ struct MintedToken {
 inline constexpr std::int64_t default_ttl_s = 7'776'000; // 90 days
 [[nodiscard]] Result<std::int64_t> parse_ttl(std::string_view text, std::int64_t now_s);
 
+// Changes are made in the name of the session, and in its transaction.
 class Identity {
 public:
 	// Creates the key set where there is none.
@@ -105,24 +106,24 @@ public:
 	[[nodiscard]] Result<Subject> check_token(std::string_view token);
 
 	[[nodiscard]] Result<std::vector<KeyInfo>> keys() const;
-	[[nodiscard]] Result<KeyInfo> rotate_key(const std::string &actor);
-	[[nodiscard]] Result<> retire_key(const std::string &kid, const std::string &actor);
+	[[nodiscard]] Result<KeyInfo> rotate_key(state::Session &session);
+	[[nodiscard]] Result<> retire_key(const std::string &kid, state::Session &session);
 	[[nodiscard]] Result<std::string> mint(const MintRequest &request);
 
 	[[nodiscard]] Result<std::vector<Account>> accounts() const; // in creation order, disabled ones too
 	[[nodiscard]] Result<Account> account(const std::string &id) const;
-	[[nodiscard]] Result<Account> create_account(const AccountFields &fields, const std::string &actor);
+	[[nodiscard]] Result<Account> create_account(const AccountFields &fields, state::Session &session);
 	[[nodiscard]] Result<Account> update_account(const std::string &id, const AccountFields &fields,
-						     const std::string &actor);
+						     state::Session &session);
 	// PUT /service-accounts/ without an id, spec §12.2: the one active account of that name.
 	[[nodiscard]] Result<Account> update_account_by_name(const AccountFields &fields,
-							     const std::string &actor);
-	[[nodiscard]] Result<> disable_account(const std::string &id, const std::string &actor);
+							     state::Session &session);
+	[[nodiscard]] Result<> disable_account(const std::string &id, state::Session &session);
 	[[nodiscard]] Result<std::vector<TokenMeta>> tokens(const std::string &account) const;
 	[[nodiscard]] Result<MintedToken> mint_token(const std::string &account, const TokenRequest &request,
-						     const std::string &actor);
+						     state::Session &session);
 	[[nodiscard]] Result<> revoke_token(const std::string &account, const std::string &token,
-					    const std::string &actor);
+					    state::Session &session);
 
 private:
 	struct State;

@@ -36,9 +36,7 @@ public:
 		const auto imported = import_keyset(keyset, sealing);
 		REQUIRE_MESSAGE(imported, imported.error().what);
 		REQUIRE(store->write(
-			{{state::put(std::string(records::key::signing_keys), to_json(*imported))},
-			 "test",
-			 ""}));
+			{{state::put(std::string(records::key::signing_keys), to_json(*imported))}, "test"}));
 		open();
 	}
 	Identity *operator->()
@@ -89,13 +87,13 @@ public:
 	}
 	Account account(Role role = Role::admin)
 	{
-		const auto made = identity_->create_account({"ci", std::nullopt, role}, "root");
+		const auto made = identity_->create_account({"ci", std::nullopt, role}, root);
 		REQUIRE(made);
 		return *made;
 	}
 	MintedToken token(const std::string &account, const TokenRequest &request = {})
 	{
-		auto made = identity_->mint_token(account, request, "root");
+		auto made = identity_->mint_token(account, request, root);
 		REQUIRE_MESSAGE(made, made.error().what);
 		return std::move(*made);
 	}
@@ -107,12 +105,13 @@ public:
 		REQUIRE(*record);
 		json::object object = json::parse((*record)->value).as_object();
 		object[member] = value;
-		REQUIRE(store->write({{state::put(key, json::serialize(object))}, "test", ""}));
+		REQUIRE(store->write({{state::put(key, json::serialize(object))}, "test"}));
 	}
 
 	state::TemporaryStore store;
 	const crypto::SealingKey sealing{"local-v1", std::string(32, 'k')};
 	std::int64_t now_ms = 1'800'000'000'000;
+	state::Session root{*store, "root"}, alice{*store, "alice"};
 
 private:
 	std::unique_ptr<Identity> identity_;

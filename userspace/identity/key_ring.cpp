@@ -20,6 +20,18 @@ KeyInfo info_of(const Key &key, const KeySet &keys)
 	return {key.kid, key.public_key, key.created_at, !key.retired, key.kid == keys.active_kid};
 }
 
+Result<StoredKeySet> keyset_of(const Result<std::optional<state::Record>> &record)
+{
+	if (!record)
+		return fail(ErrorKind::unavailable, text("api auth keyset: ", record.error().what));
+	if (!*record)
+		return fail(ErrorKind::unavailable, "missing api auth keyset");
+	auto keys = parse_keyset((*record)->value);
+	if (!keys)
+		return tl::unexpected(std::move(keys.error()));
+	return StoredKeySet{std::move(*keys), (*record)->revision};
+}
+
 } // namespace
 
 KeyRing::KeyRing(state::Store &store, crypto::SealingKey sealing, WallClock now_ms)
@@ -29,15 +41,12 @@ KeyRing::KeyRing(state::Store &store, crypto::SealingKey sealing, WallClock now_
 
 Result<StoredKeySet> load_keyset(const state::Store &store)
 {
-	const auto record = store.get(records::key::signing_keys);
-	if (!record)
-		return fail(ErrorKind::unavailable, text("api auth keyset: ", record.error().what));
-	if (!*record)
-		return fail(ErrorKind::unavailable, "missing api auth keyset");
-	auto keys = parse_keyset((*record)->value);
-	if (!keys)
-		return tl::unexpected(std::move(keys.error()));
-	return StoredKeySet{std::move(*keys), (*record)->revision};
+	return keyset_of(store.get(records::key::signing_keys));
+}
+
+Result<StoredKeySet> load_keyset(const state::Session &session)
+{
+	return keyset_of(session.get(records::key::signing_keys));
 }
 
 Result<> KeyRing::prepare()
@@ -50,8 +59,8 @@ Result<> KeyRing::prepare()
 		if (auto added = rotate_to(keys, create_key(sealing_, format_time(now_ms_()))); !added)
 			return added;
 		const std::string key(records::key::signing_keys);
-		const auto written = store_.write(
-			{{state::require(key, 0), state::put(key, to_json(keys))}, own_actor, ""});
+		const auto written =
+			store_.write({{state::require(key, 0), state::put(key, to_json(keys))}, own_actor});
 		if (!written && written.error().kind != ErrorKind::conflict)
 			return tl::unexpected(written.error());
 	}
@@ -89,25 +98,20 @@ Result<SignedToken> KeyRing::sign(const Claims &claims, const std::optional<std:
 	return SignedToken{std::move(*printed), key->kid};
 }
 
-Result<> KeyRing::change_keyset(const std::string &actor, const KeyChange &change)
+Result<> KeyRing::change_keyset(state::Session &session, const KeyChange &change)
 {
 	const std::string key(records::key::signing_keys);
-	for (int attempt = 0; attempt < rewrite_attempt_limit_count; attempt++) {
-		auto stored = load_keyset(store_);
+	const auto attempt = [&]() -> Result<std::optional<bool>> {
+		auto stored = load_keyset(session);
 		if (!stored)
 			return tl::unexpected(std::move(stored.error()));
 		if (Result<> changed = change(stored->keys); !changed)
-			return changed;
-		const auto written = store_.write(
-			{{state::require(key, stored->revision), state::put(key, to_json(stored->keys))},
-			 actor,
-			 ""});
-		if (written)
-			return {};
-		if (written.error().kind != ErrorKind::conflict)
-			return tl::unexpected(written.error());
-	}
-	return fail(ErrorKind::conflict, "signing keys: others keep changing them: try again");
+			return tl::unexpected(std::move(changed.error()));
+		return state::unless_lost(session.write({state::require(key, stored->revision),
+							 state::put(key, to_json(stored->keys))}),
+					  true);
+	};
+	return state::until_done("signing keys", attempt);
 }
 
 Result<std::vector<KeyInfo>> KeyRing::keys() const
@@ -121,18 +125,18 @@ Result<std::vector<KeyInfo>> KeyRing::keys() const
 	return out;
 }
 
-Result<KeyInfo> KeyRing::rotate(const std::string &actor)
+Result<KeyInfo> KeyRing::rotate(state::Session &session)
 {
 	const Key key = create_key(sealing_, format_time(now_ms_()));
-	const auto rotated = change_keyset(actor, [&](KeySet &keys) { return rotate_to(keys, key); });
+	const auto rotated = change_keyset(session, [&](KeySet &keys) { return rotate_to(keys, key); });
 	if (!rotated)
 		return tl::unexpected(rotated.error());
 	return KeyInfo{key.kid, key.public_key, key.created_at, true, true};
 }
 
-Result<> KeyRing::retire(const std::string &kid, const std::string &actor)
+Result<> KeyRing::retire(const std::string &kid, state::Session &session)
 {
-	return change_keyset(actor, [&](KeySet &keys) { return identity::retire(keys, kid); });
+	return change_keyset(session, [&](KeySet &keys) { return identity::retire(keys, kid); });
 }
 
 } // namespace neuwerk::identity

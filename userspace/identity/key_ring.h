@@ -4,6 +4,7 @@
 #include "identity/identity.h"
 #include "identity/keyset.h"
 #include "identity/token.h"
+#include "state/session.h"
 
 #include <functional>
 #include <optional>
@@ -17,6 +18,7 @@ struct StoredKeySet {
 	KeySet keys;
 	std::uint64_t revision;
 };
+[[nodiscard]] Result<StoredKeySet> load_keyset(const state::Session &session);
 [[nodiscard]] Result<StoredKeySet> load_keyset(const state::Store &store);
 
 struct SignedToken {
@@ -33,8 +35,8 @@ public:
 	[[nodiscard]] Result<> prepare();
 
 	[[nodiscard]] Result<std::vector<KeyInfo>> keys() const;
-	[[nodiscard]] Result<KeyInfo> rotate(const std::string &actor);
-	[[nodiscard]] Result<> retire(const std::string &kid, const std::string &actor);
+	[[nodiscard]] Result<KeyInfo> rotate(state::Session &session);
+	[[nodiscard]] Result<> retire(const std::string &kid, state::Session &session);
 
 	// With the key `kid`, or else the one that signs. Errors are those of minting, spec/http-api §3.3.
 	[[nodiscard]] Result<SignedToken> sign(const Claims &claims,
@@ -44,7 +46,7 @@ private:
 	using KeyChange = std::function<Result<>(KeySet &)>;
 
 	// Reads, changes and writes the key set; once more when somebody else was faster.
-	[[nodiscard]] Result<> change_keyset(const std::string &actor, const KeyChange &change);
+	[[nodiscard]] Result<> change_keyset(state::Session &session, const KeyChange &change);
 
 	state::Store &store_;
 	crypto::SealingKey sealing_;

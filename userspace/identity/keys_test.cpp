@@ -113,7 +113,7 @@ TEST_CASE("an imported key without private half verifies, and another must sign"
 	Bench bench;
 	bench.take_over(reference_keyset(nullptr));
 	CHECK(error_of(bench->mint({.sub = "alice"})) == "signing key missing private material");
-	REQUIRE(bench->rotate_key("root"));
+	REQUIRE(bench->rotate_key(bench.root));
 	CHECK(bench->mint({.sub = "alice"}));
 }
 
@@ -122,7 +122,7 @@ TEST_CASE("after a rotation the new key signs and the old one still verifies, un
 	Bench bench;
 	const std::string old_kid = bench.active_kid();
 	const auto token = bench->mint({.sub = "alice"});
-	const auto rotated = bench->rotate_key("root");
+	const auto rotated = bench->rotate_key(bench.root);
 	REQUIRE(rotated);
 	CHECK(rotated->signing);
 	CHECK(rotated->kid != old_kid);
@@ -135,10 +135,10 @@ TEST_CASE("after a rotation the new key signs and the old one still verifies, un
 	CHECK(bench.refusal(*token) == "");
 	CHECK(bench.refusal(bench->mint({.sub = "bob", .kid = old_kid}).value()) == "");
 
-	CHECK(bench->retire_key(rotated->kid, "root").error().what == "cannot retire active signing key");
-	CHECK(bench->retire_key("nobody", "root").error().what == "unknown kid nobody");
-	REQUIRE(bench->retire_key(old_kid, "root"));
-	CHECK(bench->retire_key(old_kid, "root"));
+	CHECK(bench->retire_key(rotated->kid, bench.root).error().what == "cannot retire active signing key");
+	CHECK(bench->retire_key("nobody", bench.root).error().what == "unknown kid nobody");
+	REQUIRE(bench->retire_key(old_kid, bench.root));
+	CHECK(bench->retire_key(old_kid, bench.root));
 	CHECK(bench.refusal(*token) == "jwt key retired");
 	CHECK(error_of(bench->mint({.sub = "bob", .kid = old_kid})) == "signing key is retired");
 	CHECK(error_of(bench->mint({.sub = "bob", .kid = "nobody"})) == "signing key not found");
@@ -150,7 +150,7 @@ TEST_CASE("no rotation is lost when several ask at once")
 	std::vector<std::thread> threads;
 	std::atomic<int> failures = 0;
 	for (int i = 0; i < 8; i++)
-		threads.emplace_back([&] { failures += bench->rotate_key("root") ? 0 : 1; });
+		threads.emplace_back([&] { failures += bench->rotate_key(bench.root) ? 0 : 1; });
 	for (auto &thread : threads)
 		thread.join();
 	CHECK(failures == 0);
@@ -162,14 +162,14 @@ TEST_CASE("the table of keys is bounded: retired ones make room, keys in use do 
 	Bench bench;
 	const std::string first = bench.active_kid();
 	for (std::size_t i = 1; i < key_limit_count; i++)
-		REQUIRE(bench->rotate_key("root"));
-	const auto refused = bench->rotate_key("root");
+		REQUIRE(bench->rotate_key(bench.root));
+	const auto refused = bench->rotate_key(bench.root);
 	REQUIRE_FALSE(refused);
 	CHECK(refused.error().kind == ErrorKind::resource_exhausted);
-	REQUIRE(bench->retire_key(first, "root"));
-	REQUIRE(bench->rotate_key("root"));
+	REQUIRE(bench->retire_key(first, bench.root));
+	REQUIRE(bench->rotate_key(bench.root));
 	CHECK(bench->keys()->size() == key_limit_count);
-	CHECK(bench->retire_key(first, "root").error().what == "unknown kid " + first);
+	CHECK(bench->retire_key(first, bench.root).error().what == "unknown kid " + first);
 }
 
 TEST_CASE("with another secret.key tokens still verify, minting says why not, and a rotation mends it")
@@ -184,7 +184,7 @@ TEST_CASE("with another secret.key tokens still verify, minting says why not, an
 	REQUIRE_FALSE(refused);
 	CHECK(refused.error().kind == ErrorKind::corrupt);
 	CHECK(refused.error().what.find("another secret.key") != std::string::npos);
-	REQUIRE((*reopened)->rotate_key("root"));
+	REQUIRE((*reopened)->rotate_key(bench.root));
 	CHECK((*reopened)->mint({.sub = "alice"}));
 }
 

@@ -3,11 +3,13 @@
 
 #include "base/text.h"
 #include "identity/identity.h"
-#include "identity/json.h"
+#include "base/json_fields.h"
 
 #include <algorithm>
 
 namespace neuwerk::identity {
+
+using namespace json_fields;
 
 namespace {
 

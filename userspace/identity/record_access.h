@@ -1,7 +1,6 @@
-// Reading records of one kind from the Store; for the files of AccountBook.
+// Reading records of one kind, from the Store or in a Session; for the files of AccountBook.
 #pragma once
 
-#include "base/text.h"
 #include "identity/account_book.h"
 
 #include <algorithm>
@@ -16,18 +15,12 @@ namespace neuwerk::identity {
 // A full table gives up this many records at once, so that not every creation has to look for one.
 inline constexpr std::size_t pruned_limit_count = 64;
 
-[[nodiscard]] inline tl::unexpected<Error> gives_up(std::string_view what)
-{
-	return fail(ErrorKind::conflict, text(what, ": others changed it ", rewrite_attempt_limit_count,
-					      " times meanwhile: try again"));
-}
-
 // Every record under `prefix`, in creation order.
-template <typename Record, typename Read>
-[[nodiscard]] Result<std::vector<Record>> list_sorted(const state::Store &store, std::string_view prefix,
+template <typename Record, typename Source, typename Read>
+[[nodiscard]] Result<std::vector<Record>> list_sorted(const Source &source, std::string_view prefix,
 						      Read read)
 {
-	auto records = store.list(prefix);
+	auto records = source.list(prefix);
 	if (!records)
 		return tl::unexpected(std::move(records.error()));
 	std::vector<Record> out;
@@ -42,10 +35,10 @@ template <typename Record, typename Read>
 	return out;
 }
 
-template <typename Record, typename Read>
-[[nodiscard]] Result<std::optional<Record>> find(const state::Store &store, const std::string &key, Read read)
+template <typename Record, typename Source, typename Read>
+[[nodiscard]] Result<std::optional<Record>> find(const Source &source, const std::string &key, Read read)
 {
-	auto record = store.get(key);
+	auto record = source.get(key);
 	if (!record)
 		return tl::unexpected(std::move(record.error()));
 	if (!*record)

@@ -72,7 +72,7 @@ TEST_CASE("a record that changed since the token was minted counts from the next
 		 }},
 		{"token revoked",
 		 [](Holder &holder) {
-			 REQUIRE(holder->revoke_token(holder.account.id, holder.token.meta.id, "root"));
+			 REQUIRE(holder->revoke_token(holder.account.id, holder.token.meta.id, holder.root));
 		 }},
 		{"token revoked", [](Holder &holder) { holder.alter_token("status", "strange"); }},
 		{"token revoked",
@@ -80,14 +80,14 @@ TEST_CASE("a record that changed since the token was minted counts from the next
 		{"service account not found",
 		 [](Holder &holder) {
 			 REQUIRE(holder.store->write(
-				 {{state::erase(account_key(holder.account.id))}, "test", ""}));
+				 {{state::erase(account_key(holder.account.id))}, "test"}));
 		 }},
 		{"service account disabled",
 		 [](Holder &holder) { holder.alter(account_key(holder.account.id), "status", "disabled"); }},
 		{"token role exceeds current account role",
 		 [](Holder &holder) {
 			 REQUIRE(holder->update_account(holder.account.id,
-							{"ci", std::nullopt, Role::readonly}, "root"));
+							{"ci", std::nullopt, Role::readonly}, holder.root));
 		 }},
 		{"jwt role exceeds stored token role",
 		 [](Holder &holder) { holder.alter_token("role", "readonly"); }},
@@ -119,7 +119,7 @@ TEST_CASE("a stored end that passes refuses a remembered token, whatever its cla
 TEST_CASE("a record that cannot be read is no verdict about the token")
 {
 	Holder holder;
-	REQUIRE(holder.store->write({{state::put(token_key(holder.token.meta.id), "{}")}, "test", ""}));
+	REQUIRE(holder.store->write({{state::put(token_key(holder.token.meta.id), "{}")}, "test"}));
 	const auto subject = holder->authenticate({"Bearer " + holder.token.token, std::nullopt});
 	REQUIRE_FALSE(subject);
 	CHECK(subject.error().kind == ErrorKind::corrupt);
@@ -157,15 +157,15 @@ TEST_CASE("a retired key, a revoked token and a disabled account count at once f
 	for (const auto &token : {first.token, second.token, user})
 		REQUIRE(bench.refusal(token) == "");
 
-	REQUIRE(bench->revoke_token(account.id, first.meta.id, "root"));
+	REQUIRE(bench->revoke_token(account.id, first.meta.id, bench.root));
 	CHECK(bench.refusal(first.token) == "token revoked");
 	CHECK(bench.refusal(second.token) == "");
-	REQUIRE(bench->disable_account(account.id, "root"));
+	REQUIRE(bench->disable_account(account.id, bench.root));
 	CHECK(bench.refusal(second.token) == "token revoked");
 	CHECK(bench.refusal(user) == "");
-	REQUIRE(bench->rotate_key("root"));
+	REQUIRE(bench->rotate_key(bench.root));
 	CHECK(bench.refusal(user) == "");
-	REQUIRE(bench->retire_key(old_kid, "root"));
+	REQUIRE(bench->retire_key(old_kid, bench.root));
 	CHECK(bench.refusal(user) == "jwt key retired");
 }
 
@@ -176,7 +176,7 @@ TEST_CASE("last_used_at is refreshed when it is 60 s old, and using a token forg
 	const auto token = bench.token(account.id);
 	const auto last_used = [&] {
 		// Writes are in order: after this one the refresh before it is visible.
-		REQUIRE(bench.store->write({{state::put("test/fence", "")}, "test", ""}));
+		REQUIRE(bench.store->write({{state::put("test/fence", "")}, "test"}));
 		return bench->tokens(account.id)->at(0).last_used_at.value_or("never");
 	};
 	CHECK(last_used() == "never");
@@ -191,7 +191,7 @@ TEST_CASE("last_used_at is refreshed when it is 60 s old, and using a token forg
 	const auto index = bench.store->applied_index();
 	for (int i = 0; i < 100; i++)
 		REQUIRE(bench.refusal(token.token) == "");
-	REQUIRE(bench.store->write({{state::put("test/fence", "")}, "test", ""}));
+	REQUIRE(bench.store->write({{state::put("test/fence", "")}, "test"}));
 	CHECK(bench.store->applied_index() == index + 1);
 }
 
@@ -200,9 +200,7 @@ TEST_CASE("a token stays remembered while it is used, and until something under 
 	Holder holder;
 	AccountBook book(*holder.store, [&] { return holder.now_ms; });
 	Verifier verifier(*holder.store, book, [&] { return holder.now_ms; });
-	const auto fence = [&] {
-		REQUIRE(holder.store->write({{state::put("test/fence", "")}, "test", ""}));
-	};
+	const auto fence = [&] { REQUIRE(holder.store->write({{state::put("test/fence", "")}, "test"})); };
 	const auto first = verifier.verify(holder.token.token);
 	REQUIRE(first);
 	verifier.note_use(**first);

@@ -2,9 +2,11 @@
 #include "identity/token.h"
 
 #include "base/text.h"
-#include "identity/json.h"
+#include "base/json_fields.h"
 
 namespace neuwerk::identity {
+
+using namespace json_fields;
 
 namespace {
 

@@ -11,11 +11,6 @@
 
 namespace neuwerk::identity {
 
-Result<std::vector<TokenRecord>> AccountBook::all_tokens() const
-{
-	return list_sorted<TokenRecord>(store_, records::key::tokens, token_of);
-}
-
 Result<std::optional<TokenRecord>> AccountBook::find_token(std::string_view id) const
 {
 	return find<TokenRecord>(store_, token_key(id), token_of);
@@ -32,7 +27,7 @@ Result<std::optional<std::int64_t>> AccountBook::last_used_s(std::string_view to
 
 Result<std::vector<TokenMeta>> AccountBook::tokens(std::string_view account) const
 {
-	const auto records = all_tokens();
+	const auto records = list_sorted<TokenRecord>(store_, records::key::tokens, token_of);
 	if (!records)
 		return tl::unexpected(records.error());
 	std::vector<TokenMeta> out;
@@ -44,14 +39,14 @@ Result<std::vector<TokenMeta>> AccountBook::tokens(std::string_view account) con
 			return tl::unexpected(used_s.error());
 		out.push_back(record.meta);
 		if (*used_s)
-			out.back().last_used_at = format_time(**used_s * 1000);
+			out.back().last_used_at = format_time_s(**used_s);
 	}
 	return out;
 }
 
-Result<AccountBook::Room> AccountBook::room_for_token() const
+Result<AccountBook::Room> AccountBook::room_for_token(const state::Session &session) const
 {
-	const auto all = all_tokens();
+	const auto all = list_sorted<TokenRecord>(session, records::key::tokens, token_of);
 	if (!all)
 		return tl::unexpected(all.error());
 	Room room{{}, all->empty() ? 0 : all->back().sequence};
@@ -72,9 +67,10 @@ Result<AccountBook::Room> AccountBook::room_for_token() const
 	return room;
 }
 
-Result<> AccountBook::add_token(const AccountRecord &account, TokenRecord token, const std::string &actor)
+Result<state::Index> AccountBook::add_token(const AccountRecord &account, TokenRecord token,
+					    state::Session &session)
 {
-	auto room = room_for_token();
+	auto room = room_for_token(session);
 	if (!room)
 		return tl::unexpected(std::move(room.error()));
 	token.sequence = next_sequence(*room);
@@ -82,15 +78,14 @@ Result<> AccountBook::add_token(const AccountRecord &account, TokenRecord token,
 	room->operations.push_back(state::require(account_key(account.account.id), account.revision));
 	room->operations.push_back(state::require(key, 0));
 	room->operations.push_back(state::put(key, to_json(token)));
-	if (auto written = store_.write({std::move(room->operations), actor, ""}); !written)
-		return tl::unexpected(std::move(written.error()));
-	return {};
+	return session.write(std::move(room->operations));
 }
 
-Result<> AccountBook::revoke(const std::string &account, const std::string &token, const std::string &actor)
+Result<> AccountBook::revoke(const std::string &account, const std::string &token, state::Session &session)
 {
-	for (int attempt = 0; attempt < rewrite_attempt_limit_count; attempt++) {
-		auto found = find_token(token);
+	const std::string key = token_key(token);
+	const auto revoked = [&]() -> Result<std::optional<bool>> {
+		auto found = find<TokenRecord>(session, key, token_of);
 		if (!found)
 			return tl::unexpected(std::move(found.error()));
 		if (!*found)
@@ -99,24 +94,18 @@ Result<> AccountBook::revoke(const std::string &account, const std::string &toke
 		if (record.meta.service_account_id != account)
 			return fail(ErrorKind::invalid_argument, "token does not belong to account");
 		if (record.meta.revoked_at)
-			return {};
+			return true;
 		record.meta.revoked_at = format_time(now_ms_());
-		const std::string key = token_key(token);
-		const auto written = store_.write(
-			{{state::require(key, record.revision), state::put(key, to_json(record))},
-			 actor,
-			 ""});
-		if (written)
-			return {};
-		if (written.error().kind != ErrorKind::conflict)
-			return tl::unexpected(written.error());
-	}
-	return gives_up(text("token ", token));
+		return state::unless_lost(session.write({state::require(key, record.revision),
+							 state::put(key, to_json(record))}),
+					  true);
+	};
+	return state::until_done(text("token ", token), revoked);
 }
 
 void AccountBook::note_use(const std::string &token, std::int64_t at_s)
 {
-	store_.write({{state::put(use_key(token), to_json(Use{at_s}))}, "neuwerkd", ""},
+	store_.write({{state::put(use_key(token), to_json(Use{at_s}))}, "neuwerkd"},
 		     [](const Result<state::Index> &) {});
 }
 

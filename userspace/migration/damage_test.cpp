@@ -64,8 +64,7 @@ std::string drift(const std::string &key, const std::string &value)
 	node.order.verify = true;
 	node.must_take_over();
 	node.must_take_over(); // and nothing has changed since
-	REQUIRE(node.store->write(
-		{{value.empty() ? state::erase(key) : state::put(key, value)}, "test", ""}));
+	REQUIRE(node.store->write({{value.empty() ? state::erase(key) : state::put(key, value)}, "test"}));
 	return node.refusal();
 }
 

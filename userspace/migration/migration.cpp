@@ -185,11 +185,11 @@ Result<> TakeOver::write(const Plan &plan, const Marker &marker)
 		std::vector<state::Operation> part(records->begin(), end);
 		records->erase(records->begin(), end);
 		part.push_back(state::put(std::string(records::key::migration), begun));
-		if (const auto written = store_.write({std::move(part), actor, ""}); !written)
+		if (const auto written = store_.write({std::move(part), actor}); !written)
 			return tl::unexpected(written.error());
 	}
 	last.insert(last.end(), records->begin(), records->end());
-	const auto written = store_.write({std::move(last), actor, ""});
+	const auto written = store_.write({std::move(last), actor});
 	return written ? Result<>{} : tl::unexpected(written.error());
 }
 

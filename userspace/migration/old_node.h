@@ -220,7 +220,7 @@ public:
 	}
 	void put(const std::string &key, std::string value)
 	{
-		REQUIRE(store->write({{state::put(key, std::move(value))}, "test", ""}));
+		REQUIRE(store->write({{state::put(key, std::move(value))}, "test"}));
 	}
 	[[nodiscard]] std::string get(const std::string &key) const
 	{

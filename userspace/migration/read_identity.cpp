@@ -7,6 +7,7 @@
 #include "identity/account_records.h"
 #include "identity/keyset.h"
 #include "records/records.h"
+#include "base/json_fields.h"
 
 #include <algorithm>
 #include <tuple>
@@ -23,8 +24,8 @@ constexpr std::string_view tokens_directory = "service-accounts/tokens";
 // nullopt: absent or null.
 Result<std::optional<std::int64_t>> time_of(const JsonFile &file, std::string_view member)
 {
-	const json::value *value = file.content.if_contains(member);
-	if (!value || value->is_null())
+	const json::value *value = json_fields::member(file.content, member);
+	if (!value)
 		return std::nullopt;
 	const auto time_ms = value->is_string() ? parse_time_ms(value->get_string()) : std::nullopt;
 	if (!time_ms)

@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "base/timestamps.h"
 #include "identity/identity.h"
+#include "base/json_fields.h"
 
 #include <utility>
 
@@ -15,19 +16,13 @@ constexpr std::string_view policy_name = "local-policy-store/policy.json";
 constexpr const char *nil_uuid = "00000000-0000-0000-0000-000000000000";
 constexpr const char *own_name = "neuwerkd";
 
-std::string text_or(const json::object &object, std::string_view member, std::string otherwise)
-{
-	const json::value *value = object.if_contains(member);
-	return value && value->is_string() ? std::string(value->get_string()) : std::move(otherwise);
-}
-
 // An inactive policy was not enforced: neither is it here.
 std::string mode_of(const json::object &compat)
 {
 	const json::value *active = compat.if_contains("active");
 	if (active && active->is_bool() && !active->get_bool())
 		return "disabled";
-	return text_or(compat, "mode", "enforce");
+	return json_fields::text_member(compat, "mode").value_or("enforce");
 }
 
 // Directories of the earlier implementation's first versions have one file for each of several policies.
@@ -61,9 +56,9 @@ Result<> read_policy(Reading &reading)
 	const json::object compat =
 		compat_value && compat_value->is_object() ? compat_value->get_object() : json::object();
 	api::PolicyRecord record;
-	record.id = text_or(compat, "id", nil_uuid);
-	record.created_at = text_or(compat, "created_at", "1970-01-01T00:00:00Z");
-	if (std::string name = text_or(compat, "name", ""); !name.empty())
+	record.id = json_fields::text_member(compat, "id").value_or(nil_uuid);
+	record.created_at = json_fields::text_member(compat, "created_at").value_or("1970-01-01T00:00:00Z");
+	if (std::string name = json_fields::text_member(compat, "name").value_or(""); !name.empty())
 		record.name = std::move(name);
 	record.mode = mode_of(compat);
 	record.author = own_name;

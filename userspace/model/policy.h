@@ -3,6 +3,8 @@
 // Lists are in document order; an empty list constrains nothing. spec/dataplane §1 says what the fields mean.
 #pragma once
 
+#include "model/packet.h"
+
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -13,14 +15,6 @@ namespace neuwerk::model {
 
 enum class Action { allow, deny };
 enum class Mode { enforce, audit }; // audit softens a deny into an allow that is reported
-
-// Host byte order; host bits are zero.
-struct Prefix {
-	std::uint32_t address;
-	std::uint8_t length; // 0 to 32
-
-	bool operator==(const Prefix &) const = default;
-};
 
 struct PortRange {
 	std::uint16_t first;
@@ -129,7 +123,7 @@ struct Tls {
 
 // All present selectors must match.
 struct Match {
-	std::vector<Prefix> destinations;
+	std::vector<Network> destinations;
 	std::optional<std::string> dns_hostname;  // RE2, case-insensitive; selects names, not packets
 	std::optional<std::uint8_t> protocol;     // absent: any
 	std::vector<PortRange> source_ports;      // ICMP: the identifier
@@ -166,7 +160,7 @@ struct KubernetesSource {
 
 // The union of both lists; at least one is not empty.
 struct Sources {
-	std::vector<Prefix> prefixes;
+	std::vector<Network> prefixes;
 	std::vector<KubernetesSource> kubernetes;
 
 	bool operator==(const Sources &) const = default;
@@ -183,16 +177,10 @@ struct SourceGroup {
 	bool operator==(const SourceGroup &) const = default;
 };
 
-// What the author expects of one packet; it travels with the policy. Ports and ICMP as in policy::Query.
+// What the author expects of one packet; it travels with the policy.
 struct PolicyTest {
 	std::string name; // empty: the author gave none
-	std::uint32_t source;
-	std::uint32_t destination;
-	std::uint8_t protocol;
-	std::uint16_t source_port;
-	std::uint16_t destination_port;
-	std::uint8_t icmp_type;
-	std::uint8_t icmp_code;
+	Packet packet;
 	Action expect;
 	std::optional<std::string> rule; // that decides: its id, or "group/rule"
 

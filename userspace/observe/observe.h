@@ -9,6 +9,7 @@
 
 #include "base/result.h"
 #include "neuwerk/v1/dataplane.pb.h"
+#include "model/packet.h"
 
 #include <cstdint>
 #include <functional>
@@ -72,10 +73,7 @@ struct Options {
 struct FlowReport {
 	bool ended;
 	std::string json;
-	// For filters; host byte order.
-	std::uint32_t source, destination;
-	std::uint16_t source_port, destination_port;
-	std::uint8_t protocol;
+	model::Packet packet; // for filters
 	std::string hostname; // empty: unknown
 };
 

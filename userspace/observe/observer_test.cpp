@@ -446,9 +446,9 @@ TEST_CASE("a flow is reported at its start, at most once a second while it moves
 	      R"("last_seen":1700000000,"hostname":null,"node_id":")" +
 		      node + R"("})");
 	CHECK_FALSE(started->ended);
-	CHECK(started->source == 0x0a000005);
-	CHECK(started->destination_port == 443);
-	CHECK(started->protocol == 6);
+	CHECK(started->packet.source == ipv4(0x0a000005));
+	CHECK(started->packet.destination_port == 443);
+	CHECK(started->packet.protocol == 6);
 	REQUIRE(moved);
 	CHECK(moved->json.find(R"("packets_out":5)") != std::string::npos);
 	REQUIRE(ended);
@@ -468,7 +468,7 @@ TEST_CASE("a subscriber that does not keep up loses the oldest reports, and only
 		started.set_source_port(static_cast<std::uint32_t>(i));
 		observer->on_event(started);
 	}
-	CHECK(slow->next()->source_port == 10);
+	CHECK(slow->next()->packet.source_port == 10);
 	std::size_t left = 0;
 	while (slow->next())
 		left++;

@@ -75,11 +75,11 @@ FlowReport report_of(const Facts &facts, const std::string &node_id)
 		payload["reason"] = facts.reason;
 	return {.ended = !facts.reason.empty(),
 		.json = boost::json::serialize(payload),
-		.source = parse_ipv4(facts.source).value_or(0),
-		.destination = parse_ipv4(facts.destination).value_or(0),
-		.source_port = static_cast<std::uint16_t>(facts.source_port),
-		.destination_port = static_cast<std::uint16_t>(facts.destination_port),
-		.protocol = protocol,
+		.packet = {.source = parse_address(facts.source).value_or(Address()),
+			   .destination = parse_address(facts.destination).value_or(Address()),
+			   .protocol = protocol,
+			   .source_port = static_cast<std::uint16_t>(facts.source_port),
+			   .destination_port = static_cast<std::uint16_t>(facts.destination_port)},
 		.hostname = {}};
 }
 

@@ -1,4 +1,5 @@
 # Policy: documents in, judgements out. Each library below is seen by one source file only.
+add_compile_options($<$<CONFIG:Release>:-O3>)
 find_package(Boost 1.81 REQUIRED COMPONENTS json)
 find_package(yaml-cpp REQUIRED)
 find_package(OpenSSL REQUIRED)

@@ -217,9 +217,20 @@ std::uint16_t Builder::main_group(const List &list) const
 	return longest;
 }
 
-Result<> check_compilable(const model::Policy &policy)
+bool are_ipv4(const std::vector<Network> &networks)
 {
+	return std::ranges::all_of(networks, &Address::is_ipv4, &Network::address);
+}
+
+Result<> check_compilable(const model::Policy &policy, const Surroundings &surroundings)
+{
+	if (!are_ipv4(surroundings.internal))
+		return fail(ErrorKind::invalid_argument, "internal networks: IPv6 cannot be compiled");
+	const auto is_ipv4 = [](const model::Rule &rule) { return are_ipv4(rule.match.destinations); };
 	for (const model::SourceGroup &group : policy.source_groups) {
+		if (!are_ipv4(group.sources.prefixes) || !std::ranges::all_of(group.rules, is_ipv4))
+			return fail(ErrorKind::invalid_argument,
+				    text("group ", quoted(group.id), ": IPv6 cannot be compiled"));
 		if (!group.sources.kubernetes.empty())
 			return fail(
 				ErrorKind::invalid_argument,
@@ -233,6 +244,8 @@ Result<> check_compilable(const model::Policy &policy)
 	return {};
 }
 
+} // namespace
+
 std::shared_ptr<CompiledPolicy::Tables> named_tables(const model::Policy &policy)
 {
 	auto tables = std::make_shared<CompiledPolicy::Tables>();
@@ -245,11 +258,9 @@ std::shared_ptr<CompiledPolicy::Tables> named_tables(const model::Policy &policy
 	return tables;
 }
 
-} // namespace
-
 Result<CompiledPolicy> compile(const model::Policy &policy, const Surroundings &surroundings, Budget budget)
 {
-	if (const auto compilable = check_compilable(policy); !compilable)
+	if (const auto compilable = check_compilable(policy, surroundings); !compilable)
 		return tl::unexpected(compilable.error());
 	if (policy.source_groups.size() >= NW_NO_GROUP)
 		return fail(ErrorKind::resource_exhausted,

@@ -52,4 +52,7 @@ struct CompiledPolicy::Tables {
 	std::vector<Group> groups; // document order
 };
 
+// With the names of groups and rules, and nothing else.
+[[nodiscard]] std::shared_ptr<CompiledPolicy::Tables> named_tables(const model::Policy &policy);
+
 } // namespace neuwerk::policy

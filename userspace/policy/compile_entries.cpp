@@ -176,7 +176,7 @@ private:
 
 	void add_direction(const model::Policy &policy)
 	{
-		std::vector<model::Prefix> eligible = surroundings_.internal;
+		std::vector<Network> eligible = surroundings_.internal;
 		for (const model::SourceGroup &group : policy.source_groups)
 			eligible.insert(eligible.end(), group.sources.prefixes.begin(),
 					group.sources.prefixes.end());

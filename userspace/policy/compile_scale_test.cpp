@@ -12,10 +12,10 @@ using namespace neuwerk;
 
 namespace {
 
-constexpr std::uint32_t client = 0x0a000002;
+constexpr Address client = ipv4(0x0a000002);
 constexpr std::uint32_t servers = 0xc6336400; // 198.51.100.0
 
-const policy::Surroundings surroundings{{{0x0a000000, 8}}};
+const policy::Surroundings surroundings{{{ipv4(0x0a000000), 8}}};
 
 model::Rule allow_tcp(std::uint32_t index, model::Match match)
 {
@@ -23,7 +23,7 @@ model::Rule allow_tcp(std::uint32_t index, model::Match match)
 	return {text("rule-", index), index, model::Action::allow, model::Mode::enforce, std::move(match)};
 }
 
-model::SourceGroup group_of(std::string id, model::Prefix source, std::vector<model::Rule> rules)
+model::SourceGroup group_of(std::string id, Network source, std::vector<model::Rule> rules)
 {
 	return {std::move(id), 0, model::Mode::enforce, {{source}, {}}, std::move(rules), std::nullopt};
 }
@@ -31,15 +31,16 @@ model::SourceGroup group_of(std::string id, model::Prefix source, std::vector<mo
 model::Match to(std::uint32_t address, std::uint32_t port)
 {
 	model::Match match;
-	match.destinations = {{address, 32}};
+	match.destinations = {{ipv4(address), 32}};
 	match.destination_ports = {{static_cast<std::uint16_t>(port), static_cast<std::uint16_t>(port)}};
 	return match;
 }
 
-nw_decision ask(const policy::CompiledPolicy &compiled, std::uint32_t source, std::uint32_t address,
+nw_decision ask(const policy::CompiledPolicy &compiled, Address source, std::uint32_t address,
 		std::uint32_t port)
 {
-	return policy::walk(compiled, {source, address, 6, 40000, static_cast<std::uint16_t>(port), 0, 0});
+	return policy::walk(compiled,
+			    {source, ipv4(address), 6, 40000, static_cast<std::uint16_t>(port), 0, 0});
 }
 
 // Prints what it took; what it may take is bounded by the compiler's own count of work, not by a clock.
@@ -61,7 +62,7 @@ model::Policy different_addresses_and_ports(std::uint32_t count)
 	std::vector<model::Rule> rules;
 	for (std::uint32_t i = 0; i < count; i++)
 		rules.push_back(allow_tcp(i, to(servers + i * 7, 1 + i % 65000)));
-	return {model::Action::deny, {group_of("big", {0x0a000000, 24}, std::move(rules))}};
+	return {model::Action::deny, {group_of("big", {ipv4(0x0a000000), 24}, std::move(rules))}};
 }
 
 // Rules that each cover a random-looking box in three fields: a diagram needs a node per overlap.
@@ -76,7 +77,7 @@ std::vector<model::Rule> random_boxes(std::uint32_t count)
 	for (std::uint32_t i = 0; i < count; i++) {
 		model::Match match;
 		for (int k = 0; k < 8; k++)
-			match.destinations.push_back({0xc0000000 + (next(1u << 16) << 8),
+			match.destinations.push_back({ipv4(0xc0000000 + (next(1u << 16) << 8)),
 						      static_cast<std::uint8_t>(10 + next(15))});
 		for (auto *ports : {&match.source_ports, &match.destination_ports}) {
 			const std::uint32_t first = next(60000);
@@ -116,11 +117,12 @@ TEST_CASE("a thousand groups of five rules fit the default budget")
 		for (std::uint32_t i = 0; i < 5; i++)
 			rules.push_back(allow_tcp(i, to(servers + g * 5 + i, 1000 + i)));
 		policy.source_groups.push_back(
-			group_of(text("group-", g), {0x0a000000 + g * 256, 24}, rules));
+			group_of(text("group-", g), {ipv4(0x0a000000 + g * 256), 24}, rules));
 	}
 	const auto compiled = compile_timed(policy);
 	REQUIRE(compiled);
-	const nw_decision decision = ask(*compiled, 0x0a000000 + 999 * 256 + 1, servers + 999 * 5 + 4, 1004);
+	const nw_decision decision =
+		ask(*compiled, ipv4(0x0a000000 + 999 * 256 + 1), servers + 999 * 5 + 4, 1004);
 	CHECK(decision.verdict == NW_VERDICT_forwarded_in_xdp);
 	CHECK(compiled->group_name(decision.group) == "group-999");
 	CHECK(compiled->rule_name(decision.group, decision.rule) == "rule-4");
@@ -135,8 +137,8 @@ TEST_CASE("rules for any destination among rules for one share their nodes")
 			match.destinations.clear();
 		rules.push_back(allow_tcp(i, std::move(match)));
 	}
-	const auto compiled =
-		compile_timed({model::Action::deny, {group_of("mixed", {0x0a000000, 24}, std::move(rules))}});
+	const auto compiled = compile_timed(
+		{model::Action::deny, {group_of("mixed", {ipv4(0x0a000000), 24}, std::move(rules))}});
 	REQUIRE(compiled);
 	CHECK(ask(*compiled, client, servers + 7 * 4998, 4999).rule == 4998);
 	CHECK(ask(*compiled, client, servers + 7 * 4998, 5000).rule == 4999);
@@ -146,8 +148,8 @@ TEST_CASE("rules for any destination among rules for one share their nodes")
 TEST_CASE("rules that overlap in every field are refused by name, whatever the budget")
 {
 	const model::Policy policy{model::Action::deny,
-				   {group_of("small", {0x0a010000, 24}, {}),
-				    group_of("tangle", {0x0a000000, 24}, random_boxes(5000))}};
+				   {group_of("small", {ipv4(0x0a010000), 24}, {}),
+				    group_of("tangle", {ipv4(0x0a000000), 24}, random_boxes(5000))}};
 	const struct {
 		policy::Budget budget;
 		std::string_view reason;
@@ -186,7 +188,7 @@ TEST_CASE("no path through the diagram is longer than the corridor follows")
 TEST_CASE("more groups than an event can number are refused")
 {
 	model::Policy policy{model::Action::deny, {}};
-	policy.source_groups.resize(NW_NO_GROUP, group_of("g", {0x0a000000, 24}, {}));
+	policy.source_groups.resize(NW_NO_GROUP, group_of("g", {ipv4(0x0a000000), 24}, {}));
 	const auto compiled = policy::compile(policy, surroundings, {});
 	REQUIRE_FALSE(compiled);
 	CHECK(compiled.error().kind == ErrorKind::resource_exhausted);

@@ -18,7 +18,7 @@ constexpr std::uint8_t icmp = 1;
 // A compiled policy with questions in plain words. The internal network is 10.0.0.0/8.
 class Judge {
 public:
-	explicit Judge(std::string_view yaml, std::vector<model::Prefix> internal = {{0x0a000000, 8}})
+	explicit Judge(std::string_view yaml, std::vector<Network> internal = {{ipv4(0x0a000000), 8}})
 	    : compiled_(must(policy::compile(must(policy::parse(yaml, policy::Syntax::yaml)),
 					     {std::move(internal)}, {})))
 	{
@@ -379,7 +379,7 @@ TEST_CASE("ports of protocols without ports are 0, and src_ports is the identifi
 
 TEST_CASE("33: a source that is in no group and not internal is dropped, even when the default allows")
 {
-	const Judge judge("default_policy: allow", {{0x0a000000, 8}});
+	const Judge judge("default_policy: allow", {{ipv4(0x0a000000), 8}});
 	CHECK(judge.allows("10.1.2.3", "198.51.100.10", tcp, 443));
 	CHECK(judge.ask("192.0.2.1", "198.51.100.10", tcp, 443).verdict ==
 	      NW_VERDICT_dropped_external_source);
@@ -434,4 +434,23 @@ TEST_CASE("what cannot be compiled exactly is refused")
 	CHECK(refused("  - {id: a, action: allow, match: {tls: {sni: x}}}"));
 	CHECK(refused("  - {id: a, action: allow, match_dns_binding: strict, match: {dns_hostname: x, proto: "
 		      "tcp}}"));
+}
+
+TEST_CASE("an IPv6 address is never taken for the IPv4 address that it ends in")
+{
+	constexpr std::string_view all = "{default_policy: allow, source_groups: [{id: g, mode: enforce, "
+					 "sources: {cidrs: [10.0.0.0/8]}, "
+					 "rules: [{id: r, action: allow, match: {proto: tcp}}]}]}";
+	const Judge judge(all);
+	const Address six = parse_address("2001:db8::198.51.100.10").value();
+	REQUIRE(judge.allows(tcp, 443));
+	CHECK(policy::walk(judge.compiled(), {ipv4(0x0a000002), six, tcp, 1, 443}).verdict ==
+	      NW_VERDICT_dropped_ipv6);
+
+	model::Policy from = policy::parse(all, policy::Syntax::yaml).value(), to = from;
+	CHECK_FALSE(policy::compile(from, {{{six, 128}}}, {}));
+	from.source_groups[0].sources.prefixes =
+		to.source_groups[0].rules[0].match.destinations = {{six, 128}};
+	CHECK_FALSE(policy::compile(from, {}, {}));
+	CHECK_FALSE(policy::compile(to, {}, {}));
 }

@@ -21,7 +21,7 @@ model::Policy parsed(std::string_view yaml)
 
 policy::CompiledPolicy compiled(const model::Policy &policy)
 {
-	auto result = policy::compile(policy, {{{0x0a000000, 8}}}, {});
+	auto result = policy::compile(policy, {{{ipv4(0x0a000000), 8}}}, {});
 	REQUIRE(result);
 	return std::move(*result);
 }
@@ -40,7 +40,7 @@ model::Policy of_rules(std::string_view rules)
 			   rules, "]}]"));
 }
 
-bool allows(const policy::CompiledPolicy &policy, const policy::Query &query)
+bool allows(const policy::CompiledPolicy &policy, const model::Packet &query)
 {
 	return policy::walk(policy, query).verdict == NW_VERDICT_forwarded_in_xdp;
 }
@@ -66,12 +66,12 @@ model::Policy random_policy(std::mt19937 &random)
 	return of_rules(rules);
 }
 
-policy::Query random_query(std::mt19937 &random)
+model::Packet random_query(std::mt19937 &random)
 {
 	constexpr std::uint8_t protocols[] = {6, 17, 1, 47};
 	const std::uint8_t protocol = protocols[random() % 4];
-	return {.source = static_cast<std::uint32_t>(0x0a000000 + random() % 4),
-		.destination = static_cast<std::uint32_t>(0xc6336400 + random() % 256),
+	return {.source = ipv4(0x0a000000 + random() % 4),
+		.destination = ipv4(0xc6336400 + random() % 256),
 		.protocol = protocol,
 		.source_port = static_cast<std::uint16_t>(random() % 6),
 		.destination_port = static_cast<std::uint16_t>(random() % 8),
@@ -184,7 +184,7 @@ TEST_CASE("a reordering that changes no verdict is equivalent, one that does nam
 	const auto found = policy::disagree(ab, shut, 10);
 	CHECK(found.complete);
 	REQUIRE(found.examples.size() == 1);
-	const policy::Query &query = found.examples[0].query;
+	const model::Packet &query = found.examples[0].query;
 	CHECK(query.protocol == 6);
 	CHECK(query.destination_port == 443);
 	CHECK(ab.rule_name(found.examples[0].from.group, found.examples[0].from.rule) == "a");
@@ -232,7 +232,7 @@ TEST_CASE("for random policies every example differs, and without one no random 
 		}
 		equivalent_count += found.examples.empty();
 		for (int i = 0; i < 200 && found.examples.empty(); i++) {
-			const policy::Query query = random_query(random);
+			const model::Packet query = random_query(random);
 			CHECK(allows(from, query) == allows(to, query));
 		}
 	}

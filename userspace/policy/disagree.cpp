@@ -199,7 +199,7 @@ private:
 		examples_.push_back({example(), then, now});
 	}
 
-	[[nodiscard]] Query example() const
+	[[nodiscard]] model::Packet example() const
 	{
 		const Range service = path_[NW_FIELD_SERVICE];
 		const std::uint32_t chosen = service_in(service, Ports::own).value_or(service.first);
@@ -209,8 +209,8 @@ private:
 			has_own_ports(protocol)
 				? usual_value(NW_FIELD_SOURCE_PORT, path_[NW_FIELD_SOURCE_PORT])
 				: 0;
-		return {.source = usual_value(NW_FIELD_SOURCE, path_[NW_FIELD_SOURCE]),
-			.destination = usual_value(NW_FIELD_DESTINATION, path_[NW_FIELD_DESTINATION]),
+		return {.source = ipv4(usual_value(NW_FIELD_SOURCE, path_[NW_FIELD_SOURCE])),
+			.destination = ipv4(usual_value(NW_FIELD_DESTINATION, path_[NW_FIELD_DESTINATION])),
 			.protocol = protocol,
 			.source_port = static_cast<std::uint16_t>(source_port),
 			.destination_port = static_cast<std::uint16_t>(is_icmp ? 0 : chosen),

@@ -28,7 +28,7 @@ using Intervals = std::vector<Interval>;
 
 [[nodiscard]] Intervals merged(Intervals intervals);
 [[nodiscard]] Intervals complement(const Intervals &intervals, std::uint32_t max);
-[[nodiscard]] Intervals intervals_of(const std::vector<model::Prefix> &prefixes);
+[[nodiscard]] Intervals intervals_of(const std::vector<Network> &prefixes);
 
 inline constexpr std::uint32_t full_set = 0; // the index of the set that holds every value of its field
 

@@ -36,13 +36,14 @@ Intervals complement(const Intervals &intervals, std::uint32_t max)
 	return out;
 }
 
-Intervals intervals_of(const std::vector<model::Prefix> &prefixes)
+Intervals intervals_of(const std::vector<Network> &prefixes)
 {
 	Intervals out;
 	out.reserve(prefixes.size());
-	for (const model::Prefix &prefix : prefixes) {
-		const std::uint32_t mask = ipv4_mask(prefix.length);
-		out.push_back({prefix.address & mask, prefix.address | ~mask});
+	for (const Network &prefix : prefixes) {
+		const std::uint32_t address = prefix.address.to_ipv4();
+		const std::uint32_t mask = prefix.length == 0 ? 0 : ~std::uint32_t{0} << (32 - prefix.length);
+		out.push_back({address & mask, address | ~mask});
 	}
 	return merged(std::move(out));
 }

@@ -1,7 +1,7 @@
 // docs/reference/policy.md names every key of the language and no other, and each of its examples is a
 // policy.
 #include "base/text.h"
-#include "policy/materialise.h"
+#include "policy/language.h"
 #include "policy/policy.h"
 
 #include <doctest/doctest.h>
@@ -79,7 +79,7 @@ TEST_CASE("every example of the reference is valid, and does what it says where 
 		if (!policy::enforceable(accepted->policy))
 			continue;
 		enforced_count++;
-		const auto compiled = policy::compile(accepted->policy, {{{0x0a000000, 8}}}, {});
+		const auto compiled = policy::compile(accepted->policy, {{{ipv4(0x0a000000), 8}}}, {});
 		REQUIRE(compiled);
 		for (const policy::TestResult &result : policy::run_tests(accepted->policy, *compiled))
 			CHECK_MESSAGE(result.passed, result.what);

@@ -4,14 +4,9 @@
 #include "model/policy.h"
 #include "policy/document.h"
 
-#include <string>
 #include <string_view>
-#include <vector>
 
 namespace neuwerk::policy {
-
-// Every key that a document may have: "source_groups[].rules[].match.proto".
-[[nodiscard]] std::vector<std::string> known_keys();
 
 // Gives `mode` to each group that has none; whatever else is wrong with the tree stays wrong.
 void insert_group_mode(Node &document, std::string_view mode);

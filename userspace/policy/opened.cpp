@@ -49,11 +49,11 @@ std::string name_of(const CompiledPolicy &policy, const nw_decision &decision)
 	return rule.empty() ? text("the default_action of ", quoted(group)) : quoted(text(group, '/', rule));
 }
 
-std::string packet_words(const Query &packet)
+std::string packet_words(const model::Packet &packet)
 {
 	const std::string protocol = format_protocol(packet.protocol);
-	std::string out =
-		text(protocol, ' ', format_ipv4(packet.source), " -> ", format_ipv4(packet.destination));
+	std::string out = text(protocol, ' ', format_address(packet.source), " -> ",
+			       format_address(packet.destination));
 	if (packet.destination_port != 0)
 		out += text(':', packet.destination_port);
 	return out;
@@ -72,7 +72,7 @@ std::vector<Warning> opened_by_audit(const model::Policy &policy, const Compiled
 		return {};
 	struct Opened {
 		std::vector<std::string> names;
-		Query example;
+		model::Packet example;
 	};
 	std::map<std::string, Opened> opened; // by what opens
 	for (const auto &[query, from, to] : disagree(compiled, *without, pair_limit_count).examples) {

@@ -81,17 +81,7 @@ struct Budget {
 };
 
 struct Surroundings {
-	std::vector<model::Prefix> internal; // destinations that are not egress, sources that are eligible
-};
-
-struct Query { // what a walk asks about; host byte order
-	std::uint32_t source;
-	std::uint32_t destination;
-	std::uint8_t protocol;
-	std::uint16_t source_port;      // ICMP: identifier
-	std::uint16_t destination_port; // ICMP: ignored
-	std::uint8_t icmp_type;
-	std::uint8_t icmp_code;
+	std::vector<Network> internal; // destinations that are not egress, sources that are eligible
 };
 
 // The lookup tables that the maps hold, byte for byte, and the names behind their numbers.
@@ -116,7 +106,7 @@ private:
 [[nodiscard]] Result<CompiledPolicy> compile(const model::Policy &policy, const Surroundings &surroundings,
 					     Budget budget);
 
-[[nodiscard]] nw_decision walk(const CompiledPolicy &policy, const Query &query);
+[[nodiscard]] nw_decision walk(const CompiledPolicy &policy, const model::Packet &query);
 
 // Rules that no packet reaches, because what stands before them decides all of theirs. Exact.
 [[nodiscard]] std::vector<Warning> unreached(const model::Policy &policy, const CompiledPolicy &compiled);
@@ -157,7 +147,7 @@ struct Difference {
 // packet is treated differently. Not complete: gave up at disagreement_work_limit or at `example_limit`.
 struct Disagreement {
 	struct Example {
-		Query query;
+		model::Packet query;
 		nw_decision from, to;
 	};
 	std::vector<Example> examples;

@@ -23,7 +23,7 @@ void read_tests(Reading &reading, Object &document, std::vector<model::PolicyTes
 					const Path &path);
 [[nodiscard]] std::vector<std::string> read_texts(Reading &reading, Object &object, std::string_view key);
 // "a.b.c.d/n" or, where a length may stand, a bare address.
-void read_prefixes(Reading &reading, Object &object, std::string_view key, std::vector<model::Prefix> &out);
-void read_addresses(Reading &reading, Object &object, std::string_view key, std::vector<model::Prefix> &out);
+void read_prefixes(Reading &reading, Object &object, std::string_view key, std::vector<Network> &out);
+void read_addresses(Reading &reading, Object &object, std::string_view key, std::vector<Network> &out);
 
 } // namespace neuwerk::policy

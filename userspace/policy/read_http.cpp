@@ -7,6 +7,7 @@
 #include "policy/regex.h"
 
 #include <algorithm>
+#include <cctype>
 
 namespace neuwerk::policy {
 
@@ -20,7 +21,10 @@ std::string in_letters(std::string_view word, Letters letters)
 {
 	if (letters == Letters::as_written)
 		return std::string(word);
-	return letters == Letters::lower ? lower_case(word) : upper_case(word);
+	std::string out = lower(word);
+	if (letters == Letters::upper)
+		std::ranges::transform(out, out.begin(), [](unsigned char c) { return std::toupper(c); });
+	return out;
 }
 
 std::string read_regex(Reading &reading, std::string_view word, const Path &path, Case letters)
@@ -127,7 +131,7 @@ void require(Reading &reading, bool constrains, const Path &path)
 
 model::HttpHost read_host(Reading &reading, const Node &node, const Path &path)
 {
-	Object object(reading, node, path);
+	Object object(reading, node, path, Kind::http_host);
 	model::HttpHost host{read_values(reading, object, "exact", Letters::lower),
 			     read_optional_regex(reading, object, Case::insensitive)};
 	require(reading, !host.exact.empty() || host.regex, path);
@@ -136,7 +140,7 @@ model::HttpHost read_host(Reading &reading, const Node &node, const Path &path)
 
 model::HttpPath read_path(Reading &reading, const Node &node, const Path &path)
 {
-	Object object(reading, node, path);
+	Object object(reading, node, path, Kind::http_path);
 	model::HttpPath matcher{read_values(reading, object, "exact", Letters::as_written),
 				read_values(reading, object, "prefix", Letters::as_written),
 				read_optional_regex(reading, object, Case::sensitive)};
@@ -146,7 +150,7 @@ model::HttpPath read_path(Reading &reading, const Node &node, const Path &path)
 
 model::HttpQuery read_query(Reading &reading, const Node &node, const Path &path)
 {
-	Object object(reading, node, path);
+	Object object(reading, node, path, Kind::http_query);
 	model::HttpQuery query{read_names(reading, object, "keys_present", Letters::as_written),
 			       read_exact_map(reading, object, "key_values_exact", Letters::as_written),
 			       read_regex_map(reading, object, "key_values_regex", Letters::as_written)};
@@ -163,7 +167,7 @@ std::optional<model::HttpHeaders> read_headers(Reading &reading, Object &message
 	if (!node)
 		return std::nullopt;
 	const Path path = message.path("headers");
-	Object object(reading, *node, path);
+	Object object(reading, *node, path, Kind::http_headers);
 	model::HttpHeaders headers{read_names(reading, object, "require_present", Letters::lower),
 				   read_names(reading, object, "deny_present", Letters::lower),
 				   read_exact_map(reading, object, "exact", Letters::lower),
@@ -177,7 +181,7 @@ std::optional<model::HttpHeaders> read_headers(Reading &reading, Object &message
 
 model::HttpRequest read_request(Reading &reading, const Node &node, const Path &path)
 {
-	Object object(reading, node, path);
+	Object object(reading, node, path, Kind::http_request);
 	model::HttpRequest request;
 	if (const Node *host = object.find("host"))
 		request.host = read_host(reading, *host, object.path("host"));
@@ -192,7 +196,7 @@ model::HttpRequest read_request(Reading &reading, const Node &node, const Path &
 
 model::HttpResponse read_response(Reading &reading, const Node &node, const Path &path)
 {
-	Object object(reading, node, path);
+	Object object(reading, node, path, Kind::http_response);
 	return {read_headers(reading, object)};
 }
 
@@ -200,7 +204,7 @@ model::HttpResponse read_response(Reading &reading, const Node &node, const Path
 
 model::Http read_http(Reading &reading, const Node &node, const Path &path)
 {
-	Object object(reading, node, path);
+	Object object(reading, node, path, Kind::http);
 	model::Http http;
 	if (const Node *request = object.find("request"))
 		http.request = read_request(reading, *request, object.path("request"));

@@ -59,7 +59,7 @@ std::optional<std::uint8_t> read_protocol(Reading &reading, Object &object)
 		return std::nullopt;
 	if (node->kind == Node::Kind::integer)
 		return static_cast<std::uint8_t>(as_number(reading, *node, path, octet_max));
-	const std::string word = lower_case(as_text(reading, *node, path));
+	const std::string word = lower(as_text(reading, *node, path));
 	if (word == "any")
 		return std::nullopt;
 	const auto protocol = parse_protocol(word);
@@ -102,8 +102,6 @@ std::optional<std::string> read_hostname(Reading &reading, Object &object)
 	return pattern;
 }
 
-constexpr std::string_view selectors[] = {"dst_cidrs", "dst_ips",    "dns_hostname", "proto", "src_ports",
-					  "dst_ports", "icmp_types", "icmp_codes",   "tls"};
 constexpr std::string_view destinations[] = {"dst_cidrs", "dst_ips"};
 
 void check_combinations(Reading &reading, Object &object, const model::Match &match)
@@ -124,7 +122,7 @@ void check_combinations(Reading &reading, Object &object, const model::Match &ma
 			     "ICMP has no ports");
 }
 
-void read_prefix(Reading &reading, std::string_view word, const Path &path, std::vector<model::Prefix> &out)
+void read_prefix(Reading &reading, std::string_view word, const Path &path, std::vector<Network> &out)
 {
 	const std::size_t slash = word.find('/');
 	const auto address = parse_ipv4(word.substr(0, slash));
@@ -140,37 +138,37 @@ void read_prefix(Reading &reading, std::string_view word, const Path &path, std:
 		return;
 	}
 	const auto bits = static_cast<std::uint8_t>(*length);
-	const std::uint32_t network = *address & ipv4_mask(bits);
+	const Address network = Network::around(*address, bits).address;
 	if (network != *address)
-		reading.warn(path, text(quoted(word), " is the whole network ", format_ipv4(network), '/',
-					*length, ": write that, or ", format_ipv4(*address),
+		reading.warn(path, text(quoted(word), " is the whole network ", format_address(network), '/',
+					*length, ": write that, or ", format_address(*address),
 					" if this one address is meant"));
 	out.push_back({network, bits});
 }
 
 } // namespace
 
-void read_prefixes(Reading &reading, Object &object, std::string_view key, std::vector<model::Prefix> &out)
+void read_prefixes(Reading &reading, Object &object, std::string_view key, std::vector<Network> &out)
 {
 	object.each(key, [&](const Node &item, const Path &path) {
 		read_prefix(reading, trimmed(as_text(reading, item, path)), path, out);
 	});
 }
 
-void read_addresses(Reading &reading, Object &object, std::string_view key, std::vector<model::Prefix> &out)
+void read_addresses(Reading &reading, Object &object, std::string_view key, std::vector<Network> &out)
 {
 	object.each(key, [&](const Node &item, const Path &path) {
 		const std::string_view word = trimmed(as_text(reading, item, path));
 		const auto address = parse_ipv4(word);
 		if (!address)
 			reading.fail("E_IP", path, text(quoted(word), " is not a single IPv4 address"));
-		out.push_back({address.value_or(0), 32});
+		out.push_back({address.value_or(Address()), 32});
 	});
 }
 
 model::Match read_match(Reading &reading, const Node &node, const Path &path)
 {
-	Object object(reading, node, path);
+	Object object(reading, node, path, Kind::match);
 	model::Match match;
 	read_prefixes(reading, object, "dst_cidrs", match.destinations);
 	read_addresses(reading, object, "dst_ips", match.destinations);
@@ -183,8 +181,7 @@ model::Match read_match(Reading &reading, const Node &node, const Path &path)
 	if (const Node *tls = object.find("tls"))
 		match.tls = read_tls(reading, *tls, object.path("tls"));
 	const bool has_destinations = !match.destinations.empty();
-	object.check_empty(selectors,
-			   has_destinations ? std::span(destinations) : std::span<const std::string_view>());
+	object.check_empty(has_destinations ? std::span(destinations) : std::span<const std::string_view>());
 	check_combinations(reading, object, match);
 	if (match.protocol == protocol_icmp && match.icmp_types.empty() && match.icmp_codes.empty()) {
 		// Echo reply, unreachable (net, fragmentation needed) and time exceeded; not the echo

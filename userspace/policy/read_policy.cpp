@@ -59,7 +59,7 @@ struct Inherited {
 model::Rule read_rule(Reading &reading, const Node &node, const Path &path, std::size_t index,
 		      Inherited inherited)
 {
-	Object object(reading, node, path);
+	Object object(reading, node, path, Kind::rule);
 	model::Rule rule{};
 	rule.id = object.required_text("id");
 	if (rule.id == reserved_rule_id)
@@ -84,7 +84,7 @@ model::Rule read_rule(Reading &reading, const Node &node, const Path &path, std:
 model::SourceGroup read_group(Reading &reading, const Node &node, const Path &path, std::size_t index,
 			      bool strict)
 {
-	Object object(reading, node, path);
+	Object object(reading, node, path, Kind::group);
 	model::SourceGroup group{};
 	group.id = object.required_text("id");
 	if (trimmed(group.id).empty())
@@ -98,9 +98,8 @@ model::SourceGroup read_group(Reading &reading, const Node &node, const Path &pa
 	});
 	if (const auto word = object.optional_text("default_action"))
 		group.default_action = read_action(reading, "E_ACTION", *word, object.path("default_action"));
-	constexpr std::string_view keys[] = {"id", "priority", "mode", "sources", "rules", "default_action"};
 	constexpr std::string_view others[] = {"priority", "rules"}; // empty, they mean what they say
-	object.check_empty(keys, others);
+	object.check_empty(others);
 	return group;
 }
 
@@ -127,7 +126,7 @@ void check_is_policy(Reading &reading, const Node &document)
 model::Policy read_top(Reading &reading, const Node &document, model::Action default_if_absent)
 {
 	const Path top;
-	Object object(reading, document, top);
+	Object object(reading, document, top, Kind::document);
 	model::Policy policy{};
 	if (object.find("mode"))
 		reading.fail("E_TOPMODE", object.path("mode"),
@@ -153,10 +152,10 @@ model::Policy read_top(Reading &reading, const Node &document, model::Action def
 
 model::Action read_action(Reading &reading, std::string_view code, std::string_view word, const Path &path)
 {
-	const std::string lower = lower_case(word);
-	if (lower != "allow" && lower != "deny")
+	const std::string action = lower(word);
+	if (action != "allow" && action != "deny")
 		reading.fail(code, path, text(quoted(word), " is neither allow nor deny"));
-	return lower == "allow" ? model::Action::allow : model::Action::deny;
+	return action == "allow" ? model::Action::allow : model::Action::deny;
 }
 
 model::Policy read_policy(Reading &reading, const Node &document, model::Action default_if_absent)

@@ -28,7 +28,7 @@ void read_labels(Reading &reading, Object &selector, model::KubernetesSource &so
 
 model::KubernetesSource read_kubernetes(Reading &reading, const Node &node, const Path &path)
 {
-	Object object(reading, node, path);
+	Object object(reading, node, path, Kind::kubernetes);
 	model::KubernetesSource source{};
 	source.integration = trimmed(object.required_text("integration"));
 	if (source.integration.empty())
@@ -42,7 +42,7 @@ model::KubernetesSource read_kubernetes(Reading &reading, const Node &node, cons
 	}
 	source.kind = pods ? model::KubernetesKind::pods : model::KubernetesKind::nodes;
 	const Path selector_path = object.path(pods ? "pod_selector" : "node_selector");
-	Object selector(reading, pods ? *pods : *nodes, selector_path);
+	Object selector(reading, pods ? *pods : *nodes, selector_path, pods ? Kind::pods : Kind::nodes);
 	if (pods) {
 		source.pod_namespace = trimmed(selector.required_text("namespace"));
 		if (source.pod_namespace.empty())
@@ -57,7 +57,7 @@ model::KubernetesSource read_kubernetes(Reading &reading, const Node &node, cons
 
 model::Sources read_sources(Reading &reading, const Node &node, const Path &path)
 {
-	Object object(reading, node, path);
+	Object object(reading, node, path, Kind::sources);
 	model::Sources sources;
 	read_prefixes(reading, object, "cidrs", sources.prefixes);
 	read_addresses(reading, object, "ips", sources.prefixes);

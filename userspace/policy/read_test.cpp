@@ -129,7 +129,7 @@ TEST_CASE("a group and its sources are normalised")
 	CHECK(group.mode == model::Mode::audit);
 	CHECK(group.default_action == model::Action::deny);
 	CHECK(group.sources.prefixes ==
-	      std::vector<model::Prefix>{{0x0a010000, 16}, {0xc0a80001, 32}, {0x0a000001, 32}});
+	      std::vector<Network>{{ipv4(0x0a010000), 16}, {ipv4(0xc0a80001), 32}, {ipv4(0x0a000001), 32}});
 	REQUIRE(group.sources.kubernetes.size() == 2);
 	const model::KubernetesSource &pods = group.sources.kubernetes[0];
 	CHECK(pods.integration == "east");
@@ -146,7 +146,8 @@ TEST_CASE("rules inherit priority from their position, mode from their group, bi
 	CHECK(rules[0].mode == model::Mode::enforce);
 	CHECK(rules[0].match.destination_ports == std::vector<model::PortRange>{{443, 443}, {80, 81}});
 	CHECK(rules[0].match.source_ports == std::vector<model::PortRange>{{1024, 65535}});
-	CHECK(rules[0].match.destinations == std::vector<model::Prefix>{{0xc6336400, 24}, {0xcb007101, 32}});
+	CHECK(rules[0].match.destinations ==
+	      std::vector<Network>{{ipv4(0xc6336400), 24}, {ipv4(0xcb007101), 32}});
 	CHECK(rules[0].match.protocol == 6);
 	CHECK_FALSE(rules[0].strict_dns_binding);
 	CHECK(rules[1].priority == 1);

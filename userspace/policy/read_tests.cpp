@@ -11,13 +11,12 @@ namespace neuwerk::policy {
 namespace {
 
 constexpr std::string_view code = "E_TEST";
-constexpr std::size_t test_limit_count = 10'000;
 constexpr std::uint32_t port_max = 65535;
 constexpr std::uint32_t octet_max = 255;
 constexpr std::uint32_t echo_request = 8;
 constexpr std::uint32_t some_source_port = 49152; // the first of the dynamic ports, RFC 6335
 
-std::uint32_t read_address(Reading &reading, Object &object, std::string_view key)
+Address read_address(Reading &reading, Object &object, std::string_view key)
 {
 	const std::string_view word = trimmed(object.required_text(key));
 	const auto address = parse_ipv4(word);
@@ -26,7 +25,7 @@ std::uint32_t read_address(Reading &reading, Object &object, std::string_view ke
 			code, object.path(key),
 			text(quoted(word),
 			     " is not an IPv4 address; names cannot be tested: they are not enforced yet"));
-	return address.value_or(0);
+	return address.value_or(Address());
 }
 
 std::uint8_t read_protocol(Reading &reading, Object &object)
@@ -63,22 +62,23 @@ std::optional<std::uint32_t> read_number(Reading &reading, Object &object, std::
 
 model::PolicyTest read_test(Reading &reading, const Node &node, const Path &path)
 {
-	Object object(reading, node, path);
+	Object object(reading, node, path, Kind::test);
 	model::PolicyTest test{};
 	test.name = object.optional_text("name").value_or("");
-	test.source = read_address(reading, object, "from");
-	test.destination = read_address(reading, object, "to");
-	test.protocol = read_protocol(reading, object);
-	const bool has_ports = test.protocol == NW_PROTOCOL_TCP || test.protocol == NW_PROTOCOL_UDP;
+	test.packet.source = read_address(reading, object, "from");
+	test.packet.destination = read_address(reading, object, "to");
+	test.packet.protocol = read_protocol(reading, object);
+	const bool has_ports =
+		test.packet.protocol == NW_PROTOCOL_TCP || test.packet.protocol == NW_PROTOCOL_UDP;
 	const auto source_port = read_number(reading, object, "sport", port_max);
 	const auto destination_port = read_number(reading, object, "dport", port_max);
 	if (has_ports && !destination_port && !reading.failed())
 		reading.fail(code, path, "dport is missing: which port does the packet go to?");
-	test.source_port = static_cast<std::uint16_t>(source_port.value_or(some_source_port));
-	test.destination_port = static_cast<std::uint16_t>(destination_port.value_or(0));
-	test.icmp_type = static_cast<std::uint8_t>(
+	test.packet.source_port = static_cast<std::uint16_t>(source_port.value_or(some_source_port));
+	test.packet.destination_port = static_cast<std::uint16_t>(destination_port.value_or(0));
+	test.packet.icmp_type = static_cast<std::uint8_t>(
 		read_number(reading, object, "icmp_type", octet_max).value_or(echo_request));
-	test.icmp_code =
+	test.packet.icmp_code =
 		static_cast<std::uint8_t>(read_number(reading, object, "icmp_code", octet_max).value_or(0));
 	test.expect = read_action(reading, code, object.required_text("expect"), object.path("expect"));
 	if (const auto rule = object.optional_text("rule"))

@@ -28,7 +28,7 @@ void add_exact_name(std::string_view word, std::vector<std::string> &out)
 	while (name.ends_with('.'))
 		name = trimmed(name.substr(0, name.size() - 1));
 	if (!name.empty())
-		out.push_back(lower_case(name));
+		out.push_back(lower(name));
 }
 
 // A bare text is a regular expression, a list is exact, an object may hold both.
@@ -45,7 +45,7 @@ std::optional<model::NameMatch> read_name_match(Reading &reading, Object &tls, s
 		for (std::size_t i = 0; i < node->items.size(); i++)
 			add_exact_name(as_text(reading, node->items[i], {path, i}), match.exact);
 	} else {
-		Object object(reading, *node, path);
+		Object object(reading, *node, path, Kind::tls_names);
 		for (const std::string &name : read_texts(reading, object, "exact"))
 			add_exact_name(name, match.exact);
 		if (const auto word = object.optional_text("regex"))
@@ -89,7 +89,7 @@ std::optional<std::string> read_distinguished_name(Reading &reading, Object &tls
 std::string as_fingerprint(Reading &reading, std::string_view word, const Path &path)
 {
 	constexpr std::size_t sha256_digits = 64;
-	std::string digits = lower_case(word);
+	std::string digits = lower(word);
 	std::erase_if(digits, [](char c) { return c == ':' || trimmed({&c, 1}).empty(); });
 	if (digits.size() != sha256_digits ||
 	    digits.find_first_not_of("0123456789abcdef") != std::string::npos)
@@ -144,7 +144,7 @@ std::vector<std::string> read_texts(Reading &reading, Object &object, std::strin
 
 model::Tls read_tls(Reading &reading, const Node &node, const Path &path)
 {
-	Object object(reading, node, path);
+	Object object(reading, node, path, Kind::tls);
 	model::Tls tls;
 	tls.mode = read_mode(reading, object);
 	tls.sni = read_name_match(reading, object, "sni");
@@ -163,16 +163,7 @@ model::Tls read_tls(Reading &reading, const Node &node, const Path &path)
 	tls.tls13_uninspectable = read_uninspectable(reading, object);
 	if (const Node *http = object.find("http"))
 		tls.http = read_http(reading, *http, object.path("http"));
-	constexpr std::string_view selectors[] = {"mode",
-						  "sni",
-						  "server_dn",
-						  "server_san",
-						  "server_cn",
-						  "fingerprint_sha256",
-						  "trust_anchors_pem",
-						  "tls13_uninspectable",
-						  "http"};
-	object.check_empty(selectors);
+	object.check_empty();
 	check_mode(reading, tls, path);
 	return tls;
 }

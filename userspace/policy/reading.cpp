@@ -106,8 +106,8 @@ std::uint32_t as_number(Reading &reading, const Node &node, const Path &path, st
 	return 0;
 }
 
-Object::Object(Reading &reading, const Node &node, const Path &path)
-    : reading_(reading), node_(node), path_(path), has_failed_before_(reading.failed())
+Object::Object(Reading &reading, const Node &node, const Path &path, Kind kind)
+    : reading_(reading), node_(node), path_(path), known_(keys_of(kind)), has_failed_before_(reading.failed())
 {
 	if (node.kind != Node::Kind::object)
 		reading.fail("E_JSON", path, text("expected an object, found ", found(node)));
@@ -120,24 +120,27 @@ Object::~Object()
 	std::vector<std::string_view> unknown;
 	for (const std::string &key : node_.keys)
 		if (!key.starts_with(note_prefix) &&
-		    std::find(asked_.begin(), asked_.end(), key) == asked_.end())
+		    std::ranges::find(known_, key, &Key::name) == known_.end())
 			unknown.push_back(key);
-	if (!unknown.empty())
-		reading_.explain("E_KEY", {path_, unknown.front()}, words_of_unknown_keys(unknown, asked_));
+	if (unknown.empty())
+		return;
+	std::vector<std::string_view> known;
+	for (const Key &key : known_)
+		known.push_back(key.name);
+	reading_.explain("E_KEY", {path_, unknown.front()}, words_of_unknown_keys(unknown, known));
 }
 
-bool Object::check_empty(std::span<const std::string_view> selectors,
-			 std::span<const std::string_view> filled)
+bool Object::check_empty(std::span<const std::string_view> filled)
 {
-	const bool is_normal_form = std::ranges::all_of(
-		selectors, [&](std::string_view key) { return policy::member(node_, key) != nullptr; });
+	const bool is_normal_form =
+		std::ranges::all_of(known_, [&](const Key &key) { return member(key.name) != nullptr; });
 	bool has_empty = false;
 	for (std::size_t i = 0; i < node_.keys.size(); i++) {
 		const std::string_view key = node_.keys[i];
 		const Node &value = node_.items[i];
 		const bool is_empty = value.items.empty() &&
 				      (value.kind == Node::Kind::null || value.kind == Node::Kind::array);
-		if (!is_empty || std::ranges::find(selectors, key) == selectors.end() ||
+		if (!is_empty || std::ranges::find(known_, key, &Key::name) == known_.end() ||
 		    std::ranges::find(filled, key) != filled.end())
 			continue;
 		has_empty |= value.kind == Node::Kind::array;
@@ -148,9 +151,8 @@ bool Object::check_empty(std::span<const std::string_view> selectors,
 	return has_empty;
 }
 
-const Node *Object::member(std::string_view key)
+const Node *Object::member(std::string_view key) const
 {
-	asked_.push_back(key);
 	return policy::member(node_, key);
 }
 
@@ -208,33 +210,6 @@ void Object::each_entry(std::string_view key, const VisitEntry &visit)
 	}
 	for (std::size_t i = 0; i < map->items.size() && !reading_.failed(); i++)
 		visit(map->keys[i], map->items[i], {path, map->keys[i]});
-}
-
-std::string_view trimmed(std::string_view value)
-{
-	constexpr std::string_view blanks = " \t\r\n\v\f";
-	const std::size_t first = value.find_first_not_of(blanks);
-	if (first == std::string_view::npos)
-		return {};
-	return value.substr(first, value.find_last_not_of(blanks) - first + 1);
-}
-
-std::string lower_case(std::string_view value)
-{
-	std::string out(value);
-	for (char &c : out)
-		if (c >= 'A' && c <= 'Z')
-			c = static_cast<char>(c + ('a' - 'A'));
-	return out;
-}
-
-std::string upper_case(std::string_view value)
-{
-	std::string out(value);
-	for (char &c : out)
-		if (c >= 'a' && c <= 'z')
-			c = static_cast<char>(c - ('a' - 'A'));
-	return out;
 }
 
 } // namespace neuwerk::policy

@@ -4,7 +4,9 @@
 // their own; whoever started the reading looks at `failed()` once, at the end.
 #pragma once
 
+#include "base/spelling.h"
 #include "policy/document.h"
+#include "policy/language.h"
 #include "policy/policy.h"
 
 #include <cstdint>
@@ -89,12 +91,13 @@ private:
 [[nodiscard]] std::uint32_t as_number(Reading &reading, const Node &node, const Path &path,
 				      std::uint32_t max);
 
-// One object of the document. When it goes out of scope, keys that were never asked for are a problem
-// (E_KEY), unless they begin with x- or the document is a record: a newer member may have written that.
+// One object of the document. When it goes out of scope, keys that the language does not know there are a
+// problem (E_KEY), unless they begin with x- or the document is a record: a newer member may have written
+// that.
 class Object {
 public:
 	// `path` must outlive the object.
-	Object(Reading &reading, const Node &node, const Path &path);
+	Object(Reading &reading, const Node &node, const Path &path, Kind kind);
 	~Object();
 	Object(const Object &) = delete;
 	Object &operator=(const Object &) = delete;
@@ -116,24 +119,19 @@ public:
 	using VisitEntry = std::function<void(std::string_view name, const Node &item, const Path &path)>;
 	void each_entry(std::string_view key, const VisitEntry &visit);
 
-	// Selectors that are there and empty select everything, which nobody means who lists addresses.
-	// `filled`: those that another one makes up for. Where every selector is there the document is in its
-	// normal form, and empty means any. True when the object has such a selector all the same.
-	bool check_empty(std::span<const std::string_view> selectors,
-			 std::span<const std::string_view> filled = {});
+	// For objects whose keys are selectors: one that is there and empty selects everything, which nobody
+	// means who lists addresses. `filled`: those that may be empty. Where every selector is there the
+	// document is in its normal form, and empty means any. True when there is an empty one all the same.
+	bool check_empty(std::span<const std::string_view> filled = {});
 
 private:
-	[[nodiscard]] const Node *member(std::string_view key);
+	[[nodiscard]] const Node *member(std::string_view key) const;
 
 	Reading &reading_;
 	const Node &node_;
 	const Path &path_;
-	std::vector<std::string_view> asked_;
+	std::span<const Key> known_;
 	bool has_failed_before_;
 };
-
-[[nodiscard]] std::string_view trimmed(std::string_view text);
-[[nodiscard]] std::string lower_case(std::string_view text); // ASCII
-[[nodiscard]] std::string upper_case(std::string_view text); // ASCII
 
 } // namespace neuwerk::policy

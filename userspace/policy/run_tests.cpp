@@ -34,13 +34,7 @@ std::vector<TestResult> run_tests(const model::Policy &policy, const CompiledPol
 	std::vector<TestResult> results;
 	for (std::size_t i = 0; i < policy.tests.size(); i++) {
 		const model::PolicyTest &test = policy.tests[i];
-		const nw_decision decision = walk(compiled, {.source = test.source,
-							     .destination = test.destination,
-							     .protocol = test.protocol,
-							     .source_port = test.source_port,
-							     .destination_port = test.destination_port,
-							     .icmp_type = test.icmp_type,
-							     .icmp_code = test.icmp_code});
+		const nw_decision decision = walk(compiled, test.packet);
 		const bool allowed = decision.verdict == NW_VERDICT_forwarded_in_xdp;
 		const bool as_expected = allowed == (test.expect == model::Action::allow);
 		const bool right_rule = !test.rule || names_decider(compiled, decision, *test.rule);

@@ -9,7 +9,7 @@ using namespace neuwerk;
 
 namespace {
 
-const policy::Surroundings inside{{{0x0a000000, 8}}};
+const policy::Surroundings inside{{{ipv4(0x0a000000), 8}}};
 
 struct Checked {
 	model::Policy policy;
@@ -108,10 +108,10 @@ TEST_CASE("an audited policy lets through what it would deny, and marks it")
 	const Checked strict = checked(web);
 	const auto soft = policy::compile(policy::audited(strict.policy), inside, {});
 	REQUIRE(soft);
-	const policy::Query query{0x0a000001, 0xc6336401, 17, 1, 53, 0, 0};
+	const model::Packet query{ipv4(0x0a000001), ipv4(0xc6336401), 17, 1, 53, 0, 0};
 	CHECK(policy::walk(strict.compiled, query).verdict == NW_VERDICT_denied_by_default);
 	CHECK(policy::walk(*soft, query).verdict == NW_VERDICT_forwarded_in_xdp);
 	CHECK((policy::walk(*soft, query).flags & NW_DECISION_RAW_DENY) != 0);
-	const policy::Query foreign{0xc0000201, 0xc6336401, 17, 1, 53, 0, 0};
+	const model::Packet foreign{ipv4(0xc0000201), ipv4(0xc6336401), 17, 1, 53, 0, 0};
 	CHECK(policy::walk(*soft, foreign).verdict == NW_VERDICT_dropped_external_source);
 }

@@ -218,7 +218,7 @@ TEST_CASE("a group whose unmatched packets go on to another decision is reported
 TEST_CASE("every enforced deny that an audit-mode deny opens is named")
 {
 	const policy::Compile compile = [](const model::Policy &policy) {
-		return policy::compile(policy, {{{0x0a000000, 8}}}, {});
+		return policy::compile(policy, {{{ipv4(0x0a000000), 8}}}, {});
 	};
 	const auto opened = [&](std::string_view rules) {
 		const auto parsed = policy::parse(

@@ -38,9 +38,9 @@ Node node_of(model::Mode mode)
 	return node_of(std::string(mode == model::Mode::audit ? "audit" : "enforce"));
 }
 
-Node node_of(const model::Prefix &prefix)
+Node node_of(const Network &prefix)
 {
-	return node_of(format_ipv4_network({prefix.address, prefix.length}));
+	return node_of(format_network(prefix));
 }
 
 Node node_of(const model::PortRange &ports)
@@ -225,13 +225,13 @@ Node node_of(const model::PolicyTest &test)
 	Fields fields;
 	if (!test.name.empty())
 		fields.set("name", node_of(test.name));
-	return fields.set("from", node_of(format_ipv4(test.source)))
-		.set("to", node_of(format_ipv4(test.destination)))
-		.set("proto", node_of(format_protocol(test.protocol)))
-		.set("sport", node_of(test.source_port))
-		.set("dport", node_of(test.destination_port))
-		.set("icmp_type", node_of(test.icmp_type))
-		.set("icmp_code", node_of(test.icmp_code))
+	return fields.set("from", node_of(format_address(test.packet.source)))
+		.set("to", node_of(format_address(test.packet.destination)))
+		.set("proto", node_of(format_protocol(test.packet.protocol)))
+		.set("sport", node_of(test.packet.source_port))
+		.set("dport", node_of(test.packet.destination_port))
+		.set("icmp_type", node_of(test.packet.icmp_type))
+		.set("icmp_code", node_of(test.packet.icmp_code))
 		.set("expect", node_of(test.expect))
 		.set("rule", test.rule)
 		.node;

@@ -74,7 +74,7 @@ constexpr Synonym synonyms[] = {
 // Without case and without what joins words: dstPorts, dst-ports and dst_ports are one.
 std::string plain(std::string_view key)
 {
-	std::string out = lower_case(key);
+	std::string out = lower(key);
 	std::erase_if(out, [](char c) { return c == '_' || c == '-' || c == ' ' || c == '.'; });
 	return out;
 }

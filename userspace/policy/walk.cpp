@@ -2,6 +2,8 @@
 #include "policy/compile.h"
 
 #include "path/decide.h"
+#include "model/abi_address.h"
+#include "abi/verdict.h"
 
 namespace neuwerk::policy {
 
@@ -34,11 +36,17 @@ std::string_view CompiledPolicy::rule_name(std::uint16_t group, std::uint32_t ru
 	return tables_->groups[group].rules[rule];
 }
 
-nw_decision walk(const CompiledPolicy &policy, const Query &query)
+nw_decision walk(const CompiledPolicy &policy, const model::Packet &query)
 {
+	if (!query.is_ipv4())
+		return {.verdict = NW_VERDICT_dropped_ipv6,
+			.group = NW_NO_GROUP,
+			.rule = NW_NO_RULE,
+			.audit_group = NW_NO_GROUP,
+			.audit_rule = NW_NO_RULE};
 	nw_tuple tuple{};
-	tuple.source.word_be[3] = NW_BE32(query.source);
-	tuple.destination.word_be[3] = NW_BE32(query.destination);
+	tuple.source = model::to_abi(query.source);
+	tuple.destination = model::to_abi(query.destination);
 	tuple.protocol = query.protocol;
 	const bool has_ports = query.protocol == NW_PROTOCOL_TCP || query.protocol == NW_PROTOCOL_UDP;
 	if (has_ports || query.protocol == NW_PROTOCOL_ICMP)

@@ -34,6 +34,7 @@ inline constexpr std::string_view integration_names = "integrations/name/"; // +
 inline constexpr std::string_view performance_mode = "settings/performance_mode/enabled";
 inline constexpr std::string_view settings = "settings/"; // of every one of them
 inline constexpr std::string_view log_level = "settings/log_level";
+inline constexpr std::string_view node_settings = "settings/node/"; // + name: see node_settings.h
 inline constexpr std::string_view threat_intel = "settings/threat_intel/config";
 inline constexpr std::string_view threat_silences = "settings/threat_intel/silences";
 inline constexpr std::string_view intercept_ca = "settings/tls_intercept/"; // of both that follow
@@ -62,6 +63,14 @@ inline constexpr std::string_view ca_next_key = "ca/next_key"; // of a CA that d
 inline constexpr std::string_view ca_rotation = "ca/rotation";
 inline constexpr std::string_view ca_reports = "ca/reports/";    // + node UUID
 inline constexpr std::string_view ca_envelopes = "ca/envelope/"; // of a migrated reference
+
+inline constexpr std::string_view distribution = "distribution/"; // of everything about data planes
+inline constexpr std::string_view bundle_key = "distribution/key/envelope";
+inline constexpr std::string_view bundle_public_key = "distribution/key/public";
+inline constexpr std::string_view rollout_stage = "distribution/rollout";
+inline constexpr std::string_view rollback_mark = "distribution/rollback";
+inline constexpr std::string_view drained_nodes = "distribution/drained/"; // + node id
+inline constexpr std::string_view revoked_nodes = "distribution/revoked/"; // ditto: its certificate's serial
 
 inline constexpr std::string_view migration = "migration/local-seed-v1";
 inline constexpr std::string_view answers = "requests/"; // + digest of caller and Idempotency-Key
@@ -96,7 +105,8 @@ struct Kind {
 inline constexpr std::string_view policy_controller = "policy controller";
 inline constexpr std::string_view identity = "identity";
 inline constexpr std::string_view directory = "directory of the members";
-inline constexpr std::string_view process_log = "log";
+inline constexpr std::string_view settings_follower = "settings follower";
+inline constexpr std::string_view publisher = "publisher of bundles";
 
 // clang-format off
 inline constexpr std::array kinds = {
@@ -114,7 +124,8 @@ inline constexpr std::array kinds = {
 	Kind{key::integrations,             "integration",                           Form::edited,   Maker::person,   true,  true,  ""},
 	Kind{key::integration_names,        "name of an integration",                Form::text,     Maker::neuwerkd, true,  true,  ""},
 	Kind{key::performance_mode,         "setting",                               Form::number,   Maker::person,   true,  true,  ""},
-	Kind{key::log_level,                "setting",                               Form::edited,   Maker::person,   true,  false, process_log},
+	Kind{key::log_level,                "setting",                               Form::edited,   Maker::person,   true,  false, settings_follower},
+	Kind{key::node_settings,            "setting",                               Form::edited,   Maker::person,   true,  false, settings_follower},
 	Kind{key::threat_intel,             "setting",                               Form::edited,   Maker::person,   true,  true,  ""},
 	Kind{key::threat_silences,          "setting",                               Form::json,     Maker::person,   true,  true,  ""},
 	Kind{key::intercept_ca_certificate, "setting",                               Form::pem,      Maker::person,   true,  true,  ""},
@@ -139,6 +150,12 @@ inline constexpr std::array kinds = {
 	Kind{key::ca_rotation,              "who asked for another cluster CA",      Form::json,     Maker::neuwerkd, false, false, ""},
 	Kind{key::ca_reports,               "which CAs a node has in use",           Form::json,     Maker::neuwerkd, false, false, ""},
 	Kind{key::ca_envelopes,             "cluster CA of a migrated reference",    Form::envelope, Maker::neuwerkd, false, false, ""},
+	Kind{key::bundle_key,               "key that signs bundles",                Form::envelope, Maker::neuwerkd, false, false, publisher},
+	Kind{key::bundle_public_key,        "its public part",                       Form::text,     Maker::neuwerkd, true,  false, publisher},
+	Kind{key::rollout_stage,            "stage of a roll-out",                   Form::json,     Maker::neuwerkd, true,  false, publisher},
+	Kind{key::rollback_mark,            "mark that overrules data planes",       Form::json,     Maker::neuwerkd, true,  false, publisher},
+	Kind{key::drained_nodes,            "data plane that drains",                Form::text,     Maker::neuwerkd, true,  false, publisher},
+	Kind{key::revoked_nodes,            "revoked data plane",                    Form::text,     Maker::neuwerkd, true,  false, publisher},
 	Kind{key::migration,                "take-over from the earlier version",    Form::json,     Maker::neuwerkd, false, false, ""},
 	Kind{key::answers,                  "answer to a request that may repeat",   Form::sealed,   Maker::neuwerkd, false, false, ""},
 };

@@ -106,13 +106,8 @@ Result<std::string> encode(const Write &write, std::int64_t leader_time_ms, std:
 		return fail(ErrorKind::invalid_argument,
 			    text("write: ", write.operations.size(), " operations are too many, ",
 				 operations_limit, " are allowed"));
-	if (write.request_id.size() > request_id_limit_bytes)
-		return fail(ErrorKind::invalid_argument,
-			    text("write: the request id is too large: ", write.request_id.size(), " bytes, ",
-				 request_id_limit_bytes, " are allowed"));
 	v1::StateCommand command;
 	command.set_cmd_version(version);
-	command.set_request_id(write.request_id);
 	command.set_actor(write.actor);
 	command.set_leader_time_ms(leader_time_ms);
 	for (const Operation &operation : write.operations)

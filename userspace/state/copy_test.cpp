@@ -44,7 +44,7 @@ TEST_CASE("a copy tells its end, and one altered row refuses it")
 	const std::string path = directory / "copy.db";
 	{
 		const auto store = must_open(options_of(directory / "store"));
-		REQUIRE(store->write({{put("secret", std::string(100, 'a'))}, "", ""}));
+		REQUIRE(store->write({{put("secret", std::string(100, 'a'))}, ""}));
 		REQUIRE(store->backup_to(path));
 		const auto end = check_copy(path);
 		REQUIRE(end);
@@ -68,7 +68,7 @@ TEST_CASE("what a node holds becomes a copy that goes on alone, and stays where 
 	const std::string home = directory / "store", copy = directory / "salvaged";
 	{
 		const auto store = must_open(options_of(home));
-		REQUIRE(store->write({{put("key", "value")}, "", ""}));
+		REQUIRE(store->write({{put("key", "value")}, ""}));
 		REQUIRE(store->consensus().change_members(
 			{{consensus::MemberChange::Kind::add_learner, 99}}));
 	}
@@ -81,5 +81,5 @@ TEST_CASE("what a node holds becomes a copy that goes on alone, and stays where 
 	CHECK(value_of(*store, "key") == "value");
 	CHECK(store->status().configuration.learners.empty());
 	CHECK(store->applied_index() > end->index);
-	REQUIRE(store->write({{put("after", "yes")}, "", ""}));
+	REQUIRE(store->write({{put("after", "yes")}, ""}));
 }

@@ -63,13 +63,12 @@ public:
 
 } // namespace
 
-TEST_CASE("a machine becomes an image, with its configuration and its remembered requests, also after a "
-	  "restart")
+TEST_CASE("a machine becomes an image, with its configuration, also after a restart")
 {
 	Bench from, to;
 	from.begin();
-	from.apply({{put("a", "1"), put("b", std::string(100'000, 'x'))}, "anna", "request"});
-	from.apply({{put("a", "2")}, "anna", ""});
+	from.apply({{put("a", "1"), put("b", std::string(100'000, 'x'))}, "anna"});
+	from.apply({{put("a", "2")}, "anna"});
 	const consensus::Entry change{from.records->applied_index() + 1, 2, {}, nullptr};
 	consensus::Configuration members{.voters = {7, 8}};
 	consensus::Entry joined = change;
@@ -88,7 +87,7 @@ TEST_CASE("a machine becomes an image, with its configuration and its remembered
 	CHECK(examined->term == 2);
 	CHECK(examined->configuration == members);
 	CHECK(to.records->applied_index() == 0);
-	from.apply({{erase("a")}, "anna", ""}); // the image does not follow
+	from.apply({{erase("a")}, "anna"}); // the image does not follow
 
 	REQUIRE(to.records->install(path));
 	CHECK(to.records->applied_index() == 4);
@@ -98,23 +97,23 @@ TEST_CASE("a machine becomes an image, with its configuration and its remembered
 	CHECK(to.heard == std::vector<std::string>{"a=2", "b=" + std::string(100'000, 'x')});
 	to.open(true);
 	CHECK(to.records->configuration() == members);
-	to.apply({{erase("a")}, "anna", ""});
+	to.apply({{erase("a")}, "anna"});
 	CHECK(to.digest() == from.digest());
-	to.heard.clear();
-	to.apply({{put("a", "again")}, "anna", "request"}); // a retry of what the image has seen
-	CHECK(to.heard.empty());
+	// What the first release asks of an image.
+	CHECK(storage::Database::open({.path = path, .read_only = true})
+		      ->prepare("SELECT idx, id, time_ms, refusal, what, crc FROM request"));
 }
 
 TEST_CASE("what an image lacks is erased, and the watchers hear only of what differs")
 {
 	Bench from, to;
 	from.begin();
-	from.apply({{put("same", "1")}, "", ""});
+	from.apply({{put("same", "1")}, ""});
 	const std::string first = from.directory + "/first.db", second = from.directory + "/second.db";
 	REQUIRE(from.records->make_image(first));
 	REQUIRE(to.records->install(first));
-	to.apply({{put("only here", "1")}, "", ""});
-	from.apply({{put("new", "1")}, "", ""});
+	to.apply({{put("only here", "1")}, ""});
+	from.apply({{put("new", "1")}, ""});
 	REQUIRE(from.records->make_image(second));
 	to.heard.clear();
 	REQUIRE(to.records->install(second));
@@ -126,7 +125,7 @@ TEST_CASE("a damaged image is refused and nothing is changed")
 {
 	Bench from, to;
 	from.begin();
-	from.apply({{put("a", "1")}, "", ""});
+	from.apply({{put("a", "1")}, ""});
 	const std::string path = from.directory + "/image.db";
 	REQUIRE(from.records->make_image(path));
 	{
@@ -141,5 +140,5 @@ TEST_CASE("a damaged image is refused and nothing is changed")
 	CHECK(installed.error().kind == ErrorKind::corrupt);
 	CHECK(to.digest() == before);
 	CHECK(to.records->applied_index() == 1);
-	to.apply({{put("goes", "on")}, "", ""});
+	to.apply({{put("goes", "on")}, ""});
 }

@@ -95,21 +95,9 @@ Result<Result<Index>> Records::apply_entry(const consensus::Entry &entry, std::v
 			    text("apply: ", database_.path(), ": entry ", entry.index, " has version ",
 				 command.cmd_version(), ": it was written by a newer neuwerkd"));
 	time_ms_ = std::max(time_ms_, command.leader_time_ms());
-	if (command.request_id().empty()) {
-		auto outcome = perform(command, entry.index, changes);
-		if (!outcome)
-			return tl::unexpected(outcome.error());
-		return outcome->map([&entry] { return entry.index; });
-	}
-	if (auto forgotten = forget_requests(); !forgotten)
-		return tl::unexpected(forgotten.error());
-	if (const auto known = requests_.find(command.request_id()); known != requests_.end())
-		return known->second.outcome.map([&known] { return known->second.index; });
 	auto outcome = perform(command, entry.index, changes);
 	if (!outcome)
 		return tl::unexpected(outcome.error());
-	if (auto remembered = remember(command.request_id(), entry.index, *outcome); !remembered)
-		return tl::unexpected(remembered.error());
 	return outcome->map([&entry] { return entry.index; });
 }
 

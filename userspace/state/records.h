@@ -9,8 +9,6 @@
 #include "storage/storage.h"
 
 #include <atomic>
-#include <deque>
-#include <unordered_map>
 
 namespace neuwerk::v1 {
 class StateCommand;
@@ -74,11 +72,6 @@ public:
 									 const std::string &vfs);
 
 private:
-	struct Remembered {
-		Index index;
-		std::int64_t time_ms;
-		Result<> outcome;
-	};
 	// What a key holds before a change.
 	struct Old {
 		std::uint64_t revision = 0; // 0: nothing
@@ -90,7 +83,6 @@ private:
 	[[nodiscard]] Result<> load();
 	[[nodiscard]] Result<> load_applied();
 	[[nodiscard]] Result<> verify_records();
-	[[nodiscard]] Result<> load_requests();
 	[[nodiscard]] tl::unexpected<Error> corrupt(std::string_view why) const;
 
 	// The outer Result is storage's, the inner one the command's.
@@ -107,8 +99,6 @@ private:
 	[[nodiscard]] Result<> collect(std::string_view prefix, std::int64_t cutoff_ms, Index index,
 				       std::vector<Change> &changes);
 	[[nodiscard]] Result<Old> look_up(std::string_view key);
-	[[nodiscard]] Result<> forget_requests();
-	[[nodiscard]] Result<> remember(const std::string &id, Index index, const Result<> &outcome);
 	[[nodiscard]] Result<> write_applied();
 	[[nodiscard]] Result<> commit_durably(const std::function<Result<>()> &change);
 	void publish();
@@ -118,7 +108,7 @@ private:
 
 	std::string vfs_;
 	storage::Database database_;
-	storage::Statement look_up_, put_, erase_, stale_, remember_, forget_, applied_row_;
+	storage::Statement look_up_, put_, erase_, stale_, applied_row_;
 	Committed committed_;
 	bool synced_ = true;
 	consensus::Limits limits_;
@@ -134,8 +124,6 @@ private:
 	std::uint64_t durable_count_ = 0; // of make_durable()
 	bool driven_ = false;
 
-	std::unordered_map<std::string, Remembered> requests_; // by request id
-	std::deque<std::string> request_order_;                // oldest first
 	Totals totals_;
 };
 

@@ -21,9 +21,7 @@ constexpr std::string_view erased_rows =
 // The row `applied` keeps what is this node's own: durable_count and driven are written anew.
 constexpr std::string_view take_over = R"(
 	DELETE FROM main.kv;
-	DELETE FROM main.request;
 	INSERT INTO main.kv SELECT * FROM image.kv;
-	INSERT INTO main.request SELECT * FROM image.request;
 )";
 
 std::string quoted_for_sql(std::string_view path)
@@ -154,8 +152,6 @@ Result<> Records::install(const std::string &image_path)
 	time_ms_ = image.time_ms_;
 	record_count_ = image.record_count_;
 	digest_ = image.digest_;
-	requests_ = std::move(image.requests_);
-	request_order_ = std::move(image.request_order_);
 	durable_count_++;
 	driven_ = true;
 	auto done = commit_durably([this]() -> Result<> {

@@ -11,6 +11,7 @@ namespace {
 
 constexpr int schema_version = 2;
 // mod_ms and crc are ours beside the key space of the specification; unpacked_bytes 0: not compressed.
+// `request` stays empty: older members refuse an image without it.
 constexpr std::string_view schema = R"(
 	CREATE TABLE applied(k INTEGER PRIMARY KEY CHECK(k = 1), idx INTEGER NOT NULL, term INTEGER NOT NULL,
 		time_ms INTEGER NOT NULL, record_count INTEGER NOT NULL, digest INTEGER NOT NULL,
@@ -22,24 +23,6 @@ constexpr std::string_view schema = R"(
 		refusal INTEGER NOT NULL, what TEXT NOT NULL, crc INTEGER NOT NULL);
 	PRAGMA user_version = 2;
 )";
-
-// A refusal in the column of that name: 0 is success, otherwise ErrorKind + 1.
-std::int64_t refusal_of(const Result<> &outcome)
-{
-	return outcome ? 0 : static_cast<std::int64_t>(outcome.error().kind) + 1;
-}
-
-std::string_view what_of(const Result<> &outcome)
-{
-	return outcome ? std::string_view() : std::string_view(outcome.error().what);
-}
-
-std::uint32_t request_crc(Index index, std::string_view id, std::int64_t time_ms, std::int64_t refusal,
-			  std::string_view what)
-{
-	return crc32c_of_parts({id, what}, {index, static_cast<std::uint64_t>(time_ms),
-					    static_cast<std::uint64_t>(refusal)});
-}
 
 std::uint64_t column(const storage::Statement &row, int number)
 {
@@ -126,9 +109,6 @@ Result<> Records::prepare()
 		{erase_, "DELETE FROM kv WHERE key = ?1"},
 		{stale_, "SELECT key FROM kv WHERE key >= ?1 AND (?2 IS NULL OR key < ?2) AND mod_ms < ?3 "
 			 "ORDER BY key LIMIT ?4"},
-		{remember_, "INSERT INTO request(idx, id, time_ms, refusal, what, crc) "
-			    "VALUES(?1, ?2, ?3, ?4, ?5, ?6)"},
-		{forget_, "DELETE FROM request WHERE idx = ?1"},
 		{applied_row_,
 		 "UPDATE applied SET idx = ?1, term = ?2, time_ms = ?3, record_count = ?4, "
 		 "digest = ?5, durable_count = ?6, driven = ?7, conf = ?8, crc = ?9 WHERE k = 1"},
@@ -147,8 +127,6 @@ Result<> Records::load()
 	digest_ = 0;
 	if (done)
 		done = verify_records();
-	if (done)
-		done = load_requests();
 	if (done && digest_ != digest)
 		return corrupt("the sum of all checksums does not fit: a row is missing");
 	return done;
@@ -205,74 +183,6 @@ Result<> Records::verify_records()
 	}
 	if (count != record_count_)
 		return corrupt(text(count, " records are there instead of ", record_count_));
-	return {};
-}
-
-Result<> Records::load_requests()
-{
-	auto query =
-		database_.prepare("SELECT idx, id, time_ms, refusal, what, crc FROM request ORDER BY idx");
-	if (!query)
-		return corrupt(query.error().what);
-	for (;;) {
-		const auto row = query->step();
-		if (!row)
-			return tl::unexpected(row.error());
-		if (!*row)
-			return {};
-		const Index index = column(*query, 0);
-		const std::string id(query->bytes(1));
-		const std::int64_t time_ms = query->integer(2);
-		const std::int64_t refusal = query->integer(3);
-		const std::string what(query->bytes(4));
-		const std::uint32_t crc = request_crc(index, id, time_ms, refusal, what);
-		if (query->integer(5) != crc)
-			return corrupt(text("the checksum of request ", index, " does not fit"));
-		digest_ += crc;
-		Result<> outcome;
-		if (refusal != 0)
-			outcome = fail(static_cast<ErrorKind>(refusal - 1), what);
-		requests_.emplace(id, Remembered{index, time_ms, std::move(outcome)});
-		request_order_.push_back(id);
-	}
-}
-
-// Depends on the commands alone and not on how they were batched: every node forgets at the same entry.
-Result<> Records::forget_requests()
-{
-	while (!request_order_.empty()) {
-		const auto oldest = requests_.find(request_order_.front());
-		const Remembered &request = oldest->second;
-		const bool is_kept = request.time_ms >= time_ms_ - request_memory_ms ||
-				     requests_.size() <= request_memory_kept_count;
-		if (is_kept && requests_.size() < request_memory_count)
-			return {};
-		auto forgotten = forget_.bind(1, static_cast<std::int64_t>(request.index)).run();
-		if (!forgotten)
-			return forgotten;
-		digest_ -= request_crc(request.index, oldest->first, request.time_ms,
-				       refusal_of(request.outcome), what_of(request.outcome));
-		requests_.erase(oldest);
-		request_order_.pop_front();
-	}
-	return {};
-}
-
-Result<> Records::remember(const std::string &id, Index index, const Result<> &outcome)
-{
-	const std::uint32_t crc = request_crc(index, id, time_ms_, refusal_of(outcome), what_of(outcome));
-	auto written = remember_.bind(1, static_cast<std::int64_t>(index))
-			       .bind(2, id)
-			       .bind(3, time_ms_)
-			       .bind(4, refusal_of(outcome))
-			       .bind_text(5, what_of(outcome))
-			       .bind(6, std::int64_t{crc})
-			       .run();
-	if (!written)
-		return written;
-	digest_ += crc;
-	requests_.emplace(id, Remembered{index, time_ms_, outcome});
-	request_order_.push_back(id);
 	return {};
 }
 

@@ -2,7 +2,7 @@
 //
 //   write ──► Command ──► ConsensusEngine ──► apply: one transaction in state.db ──► watchers, writer
 //
-// apply uses no clock and no randomness: time, author and request id travel in the command.
+// apply uses no clock and no randomness: time and author travel in the command.
 #pragma once
 
 #include "base/result.h"
@@ -23,18 +23,12 @@ using consensus::Index;
 // Keys are paths, "auth/service-accounts/item/<id>"; values are bytes, JSON by convention.
 inline constexpr std::size_t key_limit_bytes = 512;
 inline constexpr std::size_t value_limit_bytes = std::size_t{64} << 20; // before compression
-inline constexpr std::size_t request_id_limit_bytes = 128;
-inline constexpr std::size_t operations_limit = 4096; // in one write
+inline constexpr std::size_t operations_limit = 4096;                   // in one write
 // The highest version of a command that this neuwerkd applies; raised when an older one would apply a command
 // differently, see proto/neuwerk/v1/state.proto. The record below holds the lowest of all members, decimal:
 // what needs more is refused until the last of them is upgraded. A node that never was in a cluster has no
 // such record.
 inline constexpr std::uint32_t command_version = 1;
-// How long a request id is remembered: this much leader time, at most so many of them. The last ones stay
-// whatever the time: a clock that is set forward must not turn a retry into a second write.
-inline constexpr std::int64_t request_memory_ms = 600'000;
-inline constexpr std::size_t request_memory_count = 65536;
-inline constexpr std::size_t request_memory_kept_count = 1024;
 
 struct Record {
 	std::string key;
@@ -62,8 +56,6 @@ struct Operation {
 struct Write {
 	std::vector<Operation> operations; // all or nothing, in order; requirements are checked first
 	std::string actor;                 // who: the subject of the token, "local:root", "neuwerkd"
-	// Same id, same outcome within request_memory_ms: a retry does not apply twice. Empty: never retried.
-	std::string request_id;
 };
 
 struct Change {
@@ -146,7 +138,7 @@ public:
 		std::uint64_t log_bytes, state_bytes, record_count;
 	};
 	[[nodiscard]] Size size() const;
-	// A hash over all records and the remembered requests: equal on all nodes at the same applied index.
+	// A hash over all records: equal on all nodes at the same applied index.
 	[[nodiscard]] std::uint64_t digest() const;
 	// A consistent copy of state.db in a new file, for backups.
 	[[nodiscard]] Result<> backup_to(const std::string &path);

@@ -7,7 +7,6 @@
 #include "base/text.h"
 #include "records/records.h"
 #include "state/command.h"
-#include "state/held_writes.h"
 #include "state/readers.h"
 #include "state/records.h"
 #include "state/watchers.h"
@@ -189,8 +188,6 @@ Result<std::unique_ptr<Store>> Store::open(const Options &options)
 
 Result<Index> Store::write(Write write)
 {
-	if (HeldWrites *held = HeldWrites::of(*this))
-		return held->add(std::move(write));
 	Answer answer;
 	this->write(std::move(write), [&answer](Result<Index> outcome) { answer.give(std::move(outcome)); });
 	return answer.await();
@@ -211,18 +208,12 @@ void Store::write(Write write, consensus::Done done)
 
 Result<std::optional<Record>> Store::get(std::string_view key) const
 {
-	auto record = state_->readers->get(key);
-	if (const HeldWrites *held = HeldWrites::of(*this); held && record)
-		held->show(key, *record);
-	return record;
+	return state_->readers->get(key);
 }
 
 Result<std::vector<Record>> Store::list(std::string_view prefix) const
 {
-	auto records = state_->readers->list(prefix);
-	if (const HeldWrites *held = HeldWrites::of(*this); held && records)
-		held->show(prefix, *records);
-	return records;
+	return state_->readers->list(prefix);
 }
 
 std::shared_ptr<Store::Watch> Store::watch(std::string prefix, Watcher watcher)

@@ -13,11 +13,9 @@ using namespace neuwerk::state;
 
 namespace {
 
-Result<Index> write(TemporaryStore &store, std::vector<Operation> operations, std::string request_id = {})
+Result<Index> write(TemporaryStore &store, std::vector<Operation> operations)
 {
-	return store->write({.operations = std::move(operations),
-			     .actor = "local:root",
-			     .request_id = std::move(request_id)});
+	return store->write({.operations = std::move(operations), .actor = "local:root"});
 }
 
 std::optional<std::string> value_of(TemporaryStore &store, std::string_view key)
@@ -144,58 +142,18 @@ TEST_CASE("what is too large is refused before it is proposed, with its name")
 	CHECK(key.error().kind == ErrorKind::invalid_argument);
 	CHECK(write(store, {put("", "v")}).error().kind == ErrorKind::invalid_argument);
 	CHECK(write(store, {}).error().kind == ErrorKind::invalid_argument);
-	CHECK(write(store, {put("k", "v")}, std::string(request_id_limit_bytes + 1, 'r')).error().kind ==
-	      ErrorKind::invalid_argument);
 	CHECK(write(store, {put(std::string(key_limit_bytes, 'k'), "v")}));
 }
 
-TEST_CASE("a retry with the same request id has the first outcome and applies nothing again")
-{
-	TemporaryStore store;
-	const auto first = write(store, {put("k", "one")}, "request 1");
-	REQUIRE(first);
-	const auto again = write(store, {put("k", "one")}, "request 1");
-	CHECK(*again == *first);
-	CHECK(revision_of(store, "k") == 1);
-
-	const auto refused = write(store, {require("k", 7)}, "request 2");
-	REQUIRE(write(store, {put("k", "two")}));
-	store.reopen();
-	CHECK(*write(store, {put("k", "one")}, "request 1") == *first);
-	const auto refused_again = write(store, {require("k", 2)}, "request 2"); // would succeed now
-	REQUIRE_FALSE(refused_again);
-	CHECK(refused_again.error().what == refused.error().what);
-	CHECK(refused_again.error().kind == ErrorKind::conflict);
-}
-
-TEST_CASE("a request id is forgotten after ten minutes of leader time, which never goes back")
+TEST_CASE("leader time never goes back")
 {
 	std::int64_t now_ms = 1'000'000;
 	TemporaryStore store({.now_ms = [&now_ms] { return now_ms; }});
-	REQUIRE(write(store, {put("k", "v")}, "id"));
-	for (std::size_t i = 0; i < request_memory_kept_count; i++)
-		REQUIRE(write(store, {put("other", "v")}, "id " + std::to_string(i)));
-	now_ms += request_memory_ms;
-	REQUIRE(write(store, {put("k", "v")}, "id"));
-	CHECK(revision_of(store, "k") == 1);
-	now_ms += 1;
-	REQUIRE(write(store, {put("k", "v")}, "id"));
-	CHECK(revision_of(store, "k") == 2);
-
+	REQUIRE(write(store, {put("k", "v")}));
 	const auto changed_ms = (*store->get("k"))->changed_ms;
 	now_ms = 5;
 	REQUIRE(write(store, {put("k", "v")}));
 	CHECK((*store->get("k"))->changed_ms == changed_ms);
-}
-
-TEST_CASE("a clock that is set forward turns no retry into a second write")
-{
-	std::int64_t now_ms = 1'000'000;
-	TemporaryStore store({.now_ms = [&now_ms] { return now_ms; }});
-	REQUIRE(write(store, {put("k", "v")}, "id"));
-	now_ms += 100 * request_memory_ms;
-	REQUIRE(write(store, {put("k", "v")}, "id"));
-	CHECK(revision_of(store, "k") == 1);
 }
 
 TEST_CASE("collect erases what was last changed before the cutoff, under its prefix only")
@@ -281,8 +239,7 @@ TEST_CASE("many writers and readers at once: every write happens once, and reade
 				const auto index = store->write(
 					{.operations = {put("pair/a", value), put("pair/b", value),
 							put("w/" + value, value)},
-					 .actor = "test",
-					 .request_id = {}});
+					 .actor = "test"});
 				failed += !index;
 			}
 		});
@@ -340,8 +297,7 @@ TEST_CASE("a backup is restored by putting it alone into a directory; the log go
 		REQUIRE(restored);
 		CHECK((*(*restored)->get("k"))->value == "saved");
 		CHECK((*restored)->applied_index() > saved);
-		CHECK((*restored)->write(
-			{.operations = {put("n", "new")}, .actor = "test", .request_id = {}}));
+		CHECK((*restored)->write({.operations = {put("n", "new")}, .actor = "test"}));
 	}
 	// Over a log that goes on elsewhere it is refused: two histories would be mixed.
 	REQUIRE(std::system(("rm " + options.directory + "/state.db* && cp " + copy + " " +
@@ -364,17 +320,15 @@ TEST_CASE("a changed or missing row of state.db is found at the start, and the e
 		 "the checksum of record k/1"},
 		{"a record is gone", "DELETE FROM kv WHERE key = CAST('k/1' AS BLOB)",
 		 "1 records are there instead of 2"},
-		{"a request is gone", "DELETE FROM request", "a row is missing"},
-		{"a request was changed", "UPDATE request SET time_ms = 1", "the checksum of request"},
 		{"the applied index was changed", "UPDATE applied SET idx = 1",
 		 "the checksum of the applied index"},
 		{"there is no applied index", "DELETE FROM applied", "applied index is missing"},
-		{"a table is gone", "DROP TABLE request", "no such table"},
+		{"a table is gone", "DROP TABLE kv", "no such table"},
 	};
 	for (const auto &damage : damages) {
 		CAPTURE(damage.what);
 		TemporaryStore store;
-		REQUIRE(write(store, {put("k/1", "v"), put("k/2", "v")}, "request"));
+		REQUIRE(write(store, {put("k/1", "v"), put("k/2", "v")}));
 		store.close();
 		const std::string path = store.directory() + "/state.db";
 		REQUIRE(storage::Database::open({.path = path})->execute(damage.sql));
@@ -384,6 +338,20 @@ TEST_CASE("a changed or missing row of state.db is found at the start, and the e
 		CHECK(opened.error().what.find(damage.error) != std::string::npos);
 		CHECK(opened.error().what.find(path) != std::string::npos);
 	}
+}
+
+TEST_CASE("a row that is whole but older than the others is found by the sum of all checksums")
+{
+	TemporaryStore store;
+	const storage::Options file{.path = store.directory() + "/state.db"};
+	REQUIRE(write(store, {put("k", "old")}));
+	REQUIRE(storage::Database::open(file)->execute("CREATE TABLE old AS SELECT * FROM kv"));
+	REQUIRE(write(store, {put("k", "new")}));
+	store.close();
+	REQUIRE(storage::Database::open(file)->execute("REPLACE INTO kv SELECT * FROM old"));
+	const auto opened = Store::open({.directory = store.directory()});
+	REQUIRE_FALSE(opened);
+	CHECK(opened.error().what.find("a row is missing") != std::string::npos);
 }
 
 TEST_CASE("a record that is damaged while the Store runs is refused by its reader")

@@ -115,8 +115,7 @@ Options next_release()
 
 Result<Index> write(TemporaryStore &store, std::string_view key, std::string value)
 {
-	return store->write(
-		{.operations = {put(std::string(key), std::move(value))}, .actor = "test", .request_id = {}});
+	return store->write({.operations = {put(std::string(key), std::move(value))}, .actor = "test"});
 }
 
 } // namespace

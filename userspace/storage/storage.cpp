@@ -8,6 +8,7 @@
 
 #include <fcntl.h>
 #include <sqlite3.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 
 #include <algorithm>
@@ -27,6 +28,8 @@ constexpr int exclusive_timeout_ms = 500;
 constexpr int journal_limit_bytes = 64 << 20;
 // The system's files, but the index of the WAL lies in memory, shared by the connections of this process.
 constexpr const char *vfs_without_index_file = "unix-excl";
+// The index grows by this much; as many of them belong to a WAL file of journal_limit_bytes.
+constexpr int index_region_bytes = 32 << 10, index_region_count = 5;
 
 ErrorKind kind_of(int code)
 {
@@ -114,6 +117,76 @@ int write_again(sqlite3_file &file)
 	}
 	return code == SQLITE_OK ? file.pMethods->xSync(&file, SQLITE_SYNC_NORMAL) : code;
 }
+
+bool is_in_wal_mode(sqlite3_file &file)
+{
+	constexpr int write_version_offset = 18, wal_version = 2; // in the header of a database
+	unsigned char version = 0;
+	return file.pMethods->xRead(&file, &version, 1, write_version_offset) == SQLITE_OK &&
+	       version == wal_version;
+}
+
+// SQLite writes into the index of the WAL through a mapping of its file, and gives each page of that one byte
+// on the disk before. Where blocks are smaller than pages, the first write on a full disk then ends the
+// process (SIGBUS). So the rest of each page is asked for here, where that is an error.
+//
+// By a connection of its own: SQLite unmaps only what it has mapped itself. The room stays as long as any
+// connection has the index, so this one lives until another has read.
+class IndexReservation {
+public:
+	IndexReservation() = default;
+	IndexReservation(const IndexReservation &) = delete;
+	IndexReservation &operator=(const IndexReservation &) = delete;
+	~IndexReservation()
+	{
+		if (mapped_)
+			mapped_->pMethods->xShmUnmap(mapped_, 0);
+		sqlite3_close_v2(database_);
+	}
+
+	[[nodiscard]] Result<> make(const Options &options, int flags)
+	{
+		sqlite3_file *file = nullptr;
+		int code = sqlite3_open_v2(options.path.c_str(), &database_, flags, nullptr);
+		if (code == SQLITE_OK)
+			code = sqlite3_file_control(database_, "main", SQLITE_FCNTL_FILE_POINTER, &file);
+		if (code != SQLITE_OK)
+			return tl::unexpected(error_of(database_, code, "open", options.path));
+		if (!file->pMethods || file->pMethods->iVersion < 2 ||
+		    (options.read_only && !is_in_wal_mode(*file)))
+			return {};
+		mapped_ = file;
+		for (int region = 0; region < index_region_count; region++) {
+			void volatile *memory = nullptr;
+			code = file->pMethods->xShmMap(file, region, index_region_bytes, !options.read_only,
+						       &memory);
+			if (code == SQLITE_OK && !memory)
+				return {}; // a reader that comes first
+			if (code != SQLITE_OK || !populate(memory))
+				return fail(
+					ErrorKind::resource_exhausted,
+					text("open: ", options.path, ": no room for the index of its WAL"));
+		}
+		return {};
+	}
+
+	// What keeps `database` from reading is said by its first query.
+	void hand_over(sqlite3 *database) const
+	{
+		if (mapped_)
+			sqlite3_exec(database, "PRAGMA schema_version", nullptr, nullptr, nullptr);
+	}
+
+private:
+	static bool populate(void volatile *region)
+	{
+		return madvise(const_cast<void *>(region), index_region_bytes, MADV_POPULATE_WRITE) == 0 ||
+		       errno != EFAULT; // older kernels do not know it
+	}
+
+	sqlite3 *database_ = nullptr;
+	sqlite3_file *mapped_ = nullptr;
+};
 
 } // namespace
 
@@ -269,6 +342,10 @@ Result<Database> Database::open_over(const Options &options, const std::string &
 	if (code != SQLITE_OK)
 		return tl::unexpected(error_of(raw, code, "open", options.path));
 	sqlite3_busy_timeout(raw, options.exclusive ? exclusive_timeout_ms : busy_timeout_ms);
+	IndexReservation index;
+	if (vfs.empty() && !options.exclusive)
+		if (auto made = index.make(options, flags); !made)
+			return tl::unexpected(made.error());
 	sqlite3_db_config(raw, SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr);
 	sqlite3_db_config(raw, SQLITE_DBCONFIG_TRUSTED_SCHEMA, 0, nullptr);
 	std::string settings = "PRAGMA cell_size_check = ON; PRAGMA temp_store = MEMORY;";
@@ -290,6 +367,7 @@ Result<Database> Database::open_over(const Options &options, const std::string &
 		if (mode->bytes(0) != "wal")
 			return fail(ErrorKind::internal, text("open: ", options.path, ": no WAL mode here"));
 	}
+	index.hand_over(raw);
 	if (options.auto_checkpoint_pages == 0) {
 		database.wal_pages_ = std::make_unique<int>(0);
 		sqlite3_wal_hook(raw, note_pages, database.wal_pages_.get());

@@ -273,3 +273,19 @@ TEST_CASE("what is set aside tells when, keeps its commits and gives way to a ne
 	}
 	CHECK(*set_aside(path, 1'700'000'000'000) == *aside + "-2");
 }
+
+TEST_CASE("whoever opens a file and closes it leaves no descriptor open, and no index beside a copy")
+{
+	const TemporaryDirectory directory;
+	const std::string live = directory.path() + "/live.db", copy = directory.path() + "/copy.db";
+	const auto descriptor_count = [] {
+		return std::distance(std::filesystem::directory_iterator("/proc/self/fd"), {});
+	};
+	const auto before = descriptor_count();
+	CHECK(Database::open({.path = live}));
+	REQUIRE(Database::open({.path = live})->backup_to(copy));
+	CHECK(Database::open({.path = live, .read_only = true}));
+	CHECK(Database::open({.path = copy, .read_only = true})->check());
+	CHECK(descriptor_count() == before);
+	CHECK_FALSE(std::filesystem::exists(copy + "-shm"));
+}

@@ -66,8 +66,7 @@ Result<std::string> HttpCa::redate(const state::Record &certificate)
 		return tl::unexpected(std::move(redated.error()));
 	const auto written = store_.write({{state::require(certificate.key, certificate.revision),
 					    state::put(certificate.key, redated->certificate_pem)},
-					   own_actor,
-					   ""});
+					   own_actor});
 	if (!written && written.error().kind == ErrorKind::conflict)
 		return certificate.value; // another member was faster: at the next look
 	if (!written)
@@ -86,7 +85,7 @@ Result<> HttpCa::store(const crypto::Issued &ca)
 		return tl::unexpected(operations.error());
 	for (const std::string_view key : {http_ca.certificate, http_ca.envelope})
 		operations->push_back(state::require(std::string(key), 0));
-	const auto written = store_.write({std::move(*operations), own_actor, ""});
+	const auto written = store_.write({std::move(*operations), own_actor});
 	if (!written)
 		return tl::unexpected(written.error());
 	return {};

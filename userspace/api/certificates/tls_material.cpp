@@ -14,8 +14,7 @@
 #include "base/text.h"
 #include "base/timestamps.h"
 #include "crypto/pki.h"
-
-#include <arpa/inet.h>
+#include "base/address.h"
 
 #include <algorithm>
 #include <array>
@@ -49,12 +48,8 @@ std::vector<std::string> distinct(const std::vector<std::string> &names)
 // As certificates spell it.
 std::string canonical(const std::string &name)
 {
-	std::array<unsigned char, 16> address{};
-	std::array<char, INET6_ADDRSTRLEN> written{};
-	for (const int family : {AF_INET, AF_INET6})
-		if (inet_pton(family, name.c_str(), address.data()) == 1)
-			return inet_ntop(family, address.data(), written.data(), written.size());
-	return lower(name);
+	const auto address = parse_address(name);
+	return address ? format_address(*address) : lower(name);
 }
 
 bool are_same(const std::vector<std::string> &names, const std::vector<std::string> &others)
@@ -186,7 +181,7 @@ Result<> TlsDirectory::keep_operators(const std::string &certificate)
 	const auto end_s = crypto::not_after(certificate);
 	if (end_s && *end_s < options_.now_s + expiry_warning_s)
 		log::warning(text("http tls: ", material_.certificate_path, ": expires ",
-				  format_time(*end_s * 1000),
+				  format_time_s(*end_s),
 				  ": install the next one, or remove it and its key for one of neuwerkd's"));
 	const auto ca = ca_.certificate();
 	if (!ca)

@@ -30,7 +30,7 @@ crypto::Issued install_earlier(Site &site, std::int64_t made_s)
 	site.write("ca.crt", ca->certificate_pem);
 	site.write("node.crt", leaf->certificate_pem);
 	site.write("node.key", leaf->key_pem);
-	REQUIRE(site.store->write({*ca_records(http_ca, *ca, sealing), "neuwerkd", ""}));
+	REQUIRE(site.store->write({*ca_records(http_ca, *ca, sealing), "neuwerkd"}));
 	return *ca;
 }
 
@@ -153,11 +153,11 @@ TEST_CASE("after a first boot in 2000 curl is answered, and again once the clock
 	site.options.names = {"127.0.0.1"};
 	site.options.now_s = now_s;
 	REQUIRE(site.prepare());
+	std::atomic<int> looks = 0; // outlives the server that counts
 	ServerFixture bench;
 	bench.options.certificate_path = site.path("node.crt");
 	bench.options.key_path = site.path("node.key");
 	bench.options.limits.certificate = std::chrono::milliseconds(5);
-	std::atomic<int> looks = 0;
 	bench.options.renew_certificate = [&] {
 		TlsOptions options = site.options;
 		options.now_s = now_s;

@@ -60,7 +60,7 @@ tl::unexpected<Error> refused(std::string_view key, std::string_view value, std:
 }
 
 // "10.0.0.7" or "10.0.0.7/24"; host bits are allowed, as everybody types them.
-Result<Ipv4Network> network_of(const std::string &value)
+Result<Network> network_of(const std::string &value)
 {
 	const auto slash = value.find('/');
 	const auto address = parse_ipv4(value.substr(0, slash));
@@ -69,7 +69,7 @@ Result<Ipv4Network> network_of(const std::string &value)
 	if (!address || !length)
 		return fail(ErrorKind::invalid_argument, value);
 	const auto bits = static_cast<std::uint8_t>(*length);
-	return Ipv4Network{*address & ipv4_mask(bits), bits};
+	return Network::around(*address, bits);
 }
 
 } // namespace

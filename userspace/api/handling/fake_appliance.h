@@ -5,7 +5,7 @@
 
 namespace neuwerk::api {
 
-class FakeAppliance : public Appliance {
+class FakeAppliance : public Appliance, public PolicyControl {
 public:
 	// clang-format off
 	Result<PolicyRecord> policy() override { return refuse(); }

@@ -94,7 +94,7 @@ bool is_safe_to_call(const Url &url)
 	if (url.scheme != "http")
 		return false;
 	const auto address = parse_ipv4(url.host);
-	return url.host == "localhost" || url.host == "::1" || (address && *address >> 24 == 127);
+	return url.host == "localhost" || url.host == "::1" || (address && address->is_loopback());
 }
 
 Result<int> status_of_get(const std::string &url, long limit_ms)

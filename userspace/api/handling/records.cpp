@@ -7,27 +7,21 @@
 
 namespace neuwerk::api {
 
-Result<> rewrite(state::Store &store, const std::string &key, const std::string &actor, const Change &change)
+Result<> rewrite(state::Session &session, const std::string &key, const Change &change)
 {
-	for (int attempt = 0; attempt < rewrite_attempt_limit_count; ++attempt) {
-		auto current = store.get(key);
+	const auto attempt = [&]() -> Result<std::optional<bool>> {
+		const auto current = session.get(key);
 		if (!current)
 			return tl::unexpected(current.error());
 		const std::uint64_t revision = *current ? (*current)->revision : 0;
 		auto next = change(*current ? std::optional((*current)->value) : std::nullopt);
 		if (!next)
 			return tl::unexpected(next.error());
-		const auto written = store.write(
-			{.operations = {state::require(key, revision), state::put(key, std::move(*next))},
-			 .actor = actor});
-		if (written)
-			return {};
-		if (written.error().kind != ErrorKind::conflict)
-			return tl::unexpected(written.error());
-	}
-	return fail(ErrorKind::conflict,
-		    text("record ", key, ": changed by others ", rewrite_attempt_limit_count,
-			 " times while it was being written: try again"));
+		return state::unless_lost(
+			session.write({state::require(key, revision), state::put(key, std::move(*next))}),
+			true);
+	};
+	return state::until_done(text("record ", key), attempt);
 }
 
 Document::Document(state::Store &store, std::string key) : store_(store), key_(std::move(key)) {}
@@ -42,10 +36,10 @@ Result<std::optional<std::string>> Document::read() const
 	return std::optional(std::move((*record)->value));
 }
 
-Result<> Document::change(const std::string &actor, const Change &change)
+Result<> Document::change(state::Session &session, const Change &change)
 {
 	const std::lock_guard turn(turn_);
-	return rewrite(store_, key_, actor, change);
+	return rewrite(session, key_, change);
 }
 
 Error damaged(std::string_view key, std::string_view why)

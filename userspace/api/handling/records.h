@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/result.h"
-#include "state/state.h"
+#include "state/session.h"
 
 #include <functional>
 #include <mutex>
@@ -12,22 +12,18 @@
 
 namespace neuwerk::api {
 
-// A writer that loses to others this many times in a row gives up with conflict.
-inline constexpr int rewrite_attempt_limit_count = 64;
-
 // From the value that stands (nullopt: no record) to the one that shall stand. An error ends the rewrite with
 // nothing written. Called again whenever somebody else was faster.
 using Change = std::function<Result<std::string>(const std::optional<std::string> &current)>;
 
-[[nodiscard]] Result<> rewrite(state::Store &store, const std::string &key, const std::string &actor,
-			       const Change &change);
+[[nodiscard]] Result<> rewrite(state::Session &session, const std::string &key, const Change &change);
 
 // A record under one fixed key that many writers change, such as a list.
 class Document {
 public:
 	Document(state::Store &store, std::string key);
 	[[nodiscard]] Result<std::optional<std::string>> read() const;
-	[[nodiscard]] Result<> change(const std::string &actor, const Change &change);
+	[[nodiscard]] Result<> change(state::Session &session, const Change &change);
 
 private:
 	state::Store &store_;

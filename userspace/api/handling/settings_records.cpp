@@ -24,25 +24,25 @@ Result<PerformanceMode> read_performance_mode(const state::Store &store)
 	return PerformanceMode{.is_enabled = value == "1", .is_set = true};
 }
 
-Result<LogLevel> log_level_of(std::string_view record)
+Result<Choice> choice_of(const records::NodeSetting &setting, std::string_view record)
 {
-	LogLevel setting;
+	Choice choice;
 	std::int64_t until_ms = 0;
 	Fields fields(record);
-	fields.required("level", setting.level, {"debug", "info", "warning", "error"});
+	fields.required(setting.field, choice.word, setting.choices);
 	fields.optional("until_ms", until_ms);
 	if (const auto read = fields.result(); !read)
-		return tl::unexpected(damaged(records::key::log_level, read.error().what));
+		return tl::unexpected(damaged(setting.key, read.error().what));
 	if (until_ms != 0)
-		setting.until_ms = until_ms;
-	return setting;
+		choice.until_ms = until_ms;
+	return choice;
 }
 
-std::string record_of(const LogLevel &setting)
+std::string record_of(const records::NodeSetting &setting, const Choice &choice)
 {
-	return json::serialize(json::object{
-		{"level", setting.level},
-		{"until_ms", setting.until_ms ? json::value(*setting.until_ms) : json::value()}});
+	return json::serialize(
+		json::object{{setting.field, choice.word},
+			     {"until_ms", choice.until_ms ? json::value(*choice.until_ms) : json::value()}});
 }
 
 Result<ThreatIntel> threat_intel_of(std::string_view record)

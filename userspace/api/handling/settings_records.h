@@ -3,6 +3,7 @@
 
 #include "base/result.h"
 #include "state/state.h"
+#include "records/node_settings.h"
 
 #include <cstdint>
 #include <optional>
@@ -27,19 +28,19 @@ struct ThreatIntel {
 };
 [[nodiscard]] Result<ThreatIntel> read_threat_intel(const state::Store &store);
 
-// How much every member writes into its log, whatever its configuration says.
-struct LogLevel {
-	std::string level = {};                    // debug, info, warning, error; empty: not set
+// What was chosen of a setting that every node obeys, whatever its configuration says.
+struct Choice {
+	std::string word = {};                     // empty: not set
 	std::optional<std::int64_t> until_ms = {}; // Unix time
 
 	[[nodiscard]] bool counts_at(std::int64_t now_ms) const
 	{
-		return !level.empty() && now_ms < until_ms.value_or(INT64_MAX);
+		return !word.empty() && now_ms < until_ms.value_or(INT64_MAX);
 	}
 };
-inline constexpr std::int64_t log_level_longest_s = 30 * 86'400;
-[[nodiscard]] Result<LogLevel> log_level_of(std::string_view record);
-[[nodiscard]] std::string record_of(const LogLevel &setting);
+inline constexpr std::int64_t choice_longest_s = 2'592'000; // 30 days
+[[nodiscard]] Result<Choice> choice_of(const records::NodeSetting &setting, std::string_view record);
+[[nodiscard]] std::string record_of(const records::NodeSetting &setting, const Choice &choice);
 
 // What the record says; for those who change it.
 [[nodiscard]] Result<ThreatIntel> threat_intel_of(std::string_view record);

@@ -22,7 +22,7 @@ struct PortRange {
 
 // OR within a list, AND across; an empty list: all.
 struct Wanted {
-	std::vector<Ipv4Network> sources, destinations;
+	std::vector<Network> sources, destinations;
 	std::vector<std::unique_ptr<RE2>> hostnames;
 	std::vector<std::uint8_t> protocols;
 	std::vector<PortRange> source_ports, destination_ports;
@@ -34,7 +34,7 @@ tl::unexpected<Error> refused(std::string_view key, std::string_view value, std:
 }
 
 // "10.0.0.0/8" or "10.0.0.7"; host bits are allowed, as everybody types them.
-Result<Ipv4Network> read_network(std::string_view key, std::string_view value)
+Result<Network> read_network(std::string_view key, std::string_view value)
 {
 	const auto slash = value.find('/');
 	const auto address = parse_ipv4(value.substr(0, slash));
@@ -47,7 +47,7 @@ Result<Ipv4Network> read_network(std::string_view key, std::string_view value)
 			return refused(key, value, "a prefix length is 0 to 32");
 		length = static_cast<std::uint8_t>(*number);
 	}
-	return Ipv4Network{*address & ipv4_mask(length), length};
+	return Network::around(*address, length);
 }
 
 // "443" or "1000-2000"
@@ -126,10 +126,10 @@ Result<> collect_protocols(const Call &call, Wanted &wanted)
 	return read;
 }
 
-bool has_address(const std::vector<Ipv4Network> &networks, std::uint32_t address)
+bool has_address(const std::vector<Network> &networks, Address address)
 {
-	return networks.empty() || std::ranges::any_of(networks, [&](const Ipv4Network &network) {
-		       return (address & ipv4_mask(network.length)) == network.address;
+	return networks.empty() || std::ranges::any_of(networks, [&](const Network &network) {
+		       return network.contains(address);
 	       });
 }
 
@@ -154,11 +154,11 @@ bool wants(const Wanted &wanted, const WiretapFlow &flow)
 {
 	const bool has_protocol =
 		wanted.protocols.empty() ||
-		std::ranges::find(wanted.protocols, flow.protocol) != wanted.protocols.end();
-	return has_protocol && has_address(wanted.sources, flow.source) &&
-	       has_address(wanted.destinations, flow.destination) &&
-	       has_port(wanted.source_ports, flow.source_port) &&
-	       has_port(wanted.destination_ports, flow.destination_port) &&
+		std::ranges::find(wanted.protocols, flow.packet.protocol) != wanted.protocols.end();
+	return has_protocol && has_address(wanted.sources, flow.packet.source) &&
+	       has_address(wanted.destinations, flow.packet.destination) &&
+	       has_port(wanted.source_ports, flow.packet.source_port) &&
+	       has_port(wanted.destination_ports, flow.packet.destination_port) &&
 	       has_hostname(wanted.hostnames, flow.hostname);
 }
 

@@ -41,14 +41,15 @@ Listeners::Listeners(Host &host, std::vector<std::unique_ptr<Loop>> &loops, std:
 {
 }
 
+// NOLINTNEXTLINE(bugprone-exception-escape): what cannot be closed ends the process
 Listeners::~Listeners()
 {
 	close();
 }
 
-Result<> Listeners::open(const IpEndpoint &bind, const std::string &unix_socket)
+Result<> Listeners::open(const std::optional<Endpoint> &bind, const std::string &unix_socket)
 {
-	Result<> opened = bind.address.empty() ? Result<>() : open_tcp(bind);
+	Result<> opened = bind ? open_tcp(*bind) : Result<>();
 	if (opened && !unix_socket.empty())
 		opened = open_unix(unix_socket);
 	if (!opened) {
@@ -62,10 +63,11 @@ Result<> Listeners::open(const IpEndpoint &bind, const std::string &unix_socket)
 	return {};
 }
 
-Result<> Listeners::open_tcp(const IpEndpoint &bind)
+Result<> Listeners::open_tcp(const Endpoint &bind)
 {
 	error_code error;
-	const asio::ip::tcp::endpoint local(asio::ip::make_address(bind.address, error), bind.port);
+	const asio::ip::tcp::endpoint local(asio::ip::make_address(format_address(bind.address), error),
+					    bind.port);
 	if (!error)
 		(void)tcp_.open(local.protocol(), error);
 	if (!error)
@@ -169,9 +171,10 @@ void Listeners::accept_tcp()
 			error_code ignored;
 			(void)socket.set_option(asio::ip::tcp::no_delay(true), ignored);
 			const auto peer = socket.remote_endpoint(ignored).address().to_string();
+			auto transport = tls_ ? tls_transport(std::move(socket), tls_())
+					      : plain_transport(std::move(socket));
 			begin(loop,
-			      std::make_shared<Session>(host_, loop, tls_transport(std::move(socket), tls_()),
-							false, peer));
+			      std::make_shared<Session>(host_, loop, std::move(transport), false, peer));
 		}
 		accept_tcp();
 	});

@@ -23,15 +23,16 @@ public:
 	static constexpr std::chrono::milliseconds retry{
 		100}; // after an accept that failed: no descriptor free
 
+	// `tls` empty: plain HTTP.
 	Listeners(Host &host, std::vector<std::unique_ptr<Loop>> &loops, std::function<TlsContext()> tls);
 	~Listeners();
 	// Before the loops run. Nothing stays open after an error.
-	[[nodiscard]] Result<> open(const IpEndpoint &bind, const std::string &unix_socket);
+	[[nodiscard]] Result<> open(const std::optional<Endpoint> &bind, const std::string &unix_socket);
 	[[nodiscard]] std::uint16_t port() const;
 	void close(); // on the first loop's thread; removes the socket's file
 
 private:
-	[[nodiscard]] Result<> open_tcp(const IpEndpoint &bind);
+	[[nodiscard]] Result<> open_tcp(const Endpoint &bind);
 	[[nodiscard]] Result<> open_unix(const std::string &path);
 	void accept_tcp();
 	void accept_unix();

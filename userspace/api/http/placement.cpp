@@ -58,7 +58,7 @@ std::vector<std::string> named_by_connection(const Headers &headers)
 	return names;
 }
 
-Response later(std::string what)
+Response later(const std::string &what)
 {
 	Response response = error_response(503, what);
 	response.headers.emplace_back(retry_after_header, retry_after_s);

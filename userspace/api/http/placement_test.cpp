@@ -4,6 +4,7 @@
 #include "api/http/fake_cluster.h"
 #include "api/route_fixture.h"
 #include "base/text.h"
+#include "records/node_settings.h"
 
 #include <doctest/doctest.h>
 
@@ -69,7 +70,7 @@ struct Node {
 		return told(placing.answer_passed(router.decide(router.match(asked), asked), asked));
 	}
 	// The leader answers with this.
-	void answer_as_leader(Response response)
+	void answer_as_leader(const Response &response)
 	{
 		cluster.peers[node_b] = [response](const PassedRequest &) { return response; };
 	}
@@ -500,12 +501,27 @@ TEST_CASE("a leader that does not answer holds a bounded number of workers")
 	CHECK(Placing::pass_limit_of(1) == 1);
 }
 
-TEST_CASE("every route says who answers it")
+static std::map<std::string, Placement> places_of_node_settings()
 {
 	using enum Placement;
-	const std::map<Placement, std::vector<std::string_view>> expected{
+	std::map<std::string, Placement> places;
+	for (const records::NodeSetting &setting : records::node_settings())
+		for (const std::string_view method : {"GET", "PUT", "DELETE"})
+			places.emplace(text(method, " /api/v1/settings/", setting.name),
+				       method == "GET" ? leader_or_stale : leader);
+	return places;
+}
+
+namespace {
+
+std::map<Placement, std::vector<std::string_view>> expected_places()
+{
+	using enum Placement;
+	return {
 		// clang-format off
 		{leader, {
+			"POST /api/v1/config", "POST /api/v1/config/rollback", "POST /api/v1/config/overrule", "PUT /api/v1/nodes/{name}/drained",
+			"DELETE /api/v1/nodes/{name}/drained", "PUT /api/v1/nodes/{name}/revoked", "DELETE /api/v1/nodes/{name}/revoked",
 			"GET /api/v1/audit/findings", "GET /api/v1/cluster/members", "GET /api/v1/policies/by-name/{name}",
 			"GET /api/v1/policy/telemetry", "GET /api/v1/stats", "GET /api/v1/threats/findings",
 			"POST /api/v1/cluster/administer/token-drop", "POST /api/v1/cluster/administer/token-list",
@@ -519,7 +535,6 @@ TEST_CASE("every route says who answers it")
 			"DELETE /api/v1/service-accounts/{id}", "POST /api/v1/service-accounts/{id}/tokens",
 			"DELETE /api/v1/service-accounts/{id}/tokens/{token_id}",
 			"POST /api/v1/local/keys/rotate", "POST /api/v1/local/keys/{kid}/retire",
-			"PUT /api/v1/settings/log-level", "DELETE /api/v1/settings/log-level",
 			"PUT /api/v1/settings/performance-mode", "PUT /api/v1/settings/threat-intel",
 			"PUT /api/v1/settings/tls-intercept-ca", "DELETE /api/v1/settings/tls-intercept-ca",
 			"POST /api/v1/settings/tls-intercept-ca/generate",
@@ -527,15 +542,16 @@ TEST_CASE("every route says who answers it")
 			"DELETE /api/v1/settings/sso/providers/{id}", "POST /api/v1/settings/sso/providers/{id}/test",
 			"POST /api/v1/threats/silences", "DELETE /api/v1/threats/silences/{id}"}},
 		{leader_or_stale, {
-			"GET /api/v1/dns-cache", "GET /api/v1/integrations", "GET /api/v1/integrations/{name}",
+			"GET /api/v1/config/progress", "GET /api/v1/dns-cache", "GET /api/v1/integrations", "GET /api/v1/integrations/{name}",
 			"GET /api/v1/local/keys", "GET /api/v1/policy", "GET /api/v1/policy/history", "GET /api/v1/policy/history/{revision}",
 			"GET /api/v1/service-accounts", "GET /api/v1/service-accounts/{id}/tokens",
-			"GET /api/v1/settings/log-level",
 			"GET /api/v1/settings/performance-mode", "GET /api/v1/settings/threat-intel",
 			"GET /api/v1/settings/tls-intercept-ca", "GET /api/v1/settings/tls-intercept-ca/cert",
 			"GET /api/v1/settings/sso/providers", "GET /api/v1/settings/sso/providers/{id}",
 			"GET /api/v1/threats/feeds/status", "GET /api/v1/threats/silences"}},
 		{here, {
+			"GET /cluster/nodes", "GET /cluster/status", "POST /reload", "GET /api/v1/config", "GET /api/v1/config/hash",
+			"GET /api/v1/cluster/fleet",
 			"GET /health", "GET /ready", "GET /ready/dataplane", "GET /api/v1/audit/findings/local",
 			"GET /api/v1/auth/sso/providers", "GET /api/v1/auth/sso/{id}/callback", "GET /api/v1/auth/sso/{id}/start",
 			"GET /api/v1/auth/whoami", "POST /api/v1/auth/logout", "POST /api/v1/auth/token-login",
@@ -554,8 +570,15 @@ TEST_CASE("every route says who answers it")
 			"PATCH /api/v1/policies/by-name/{name}", "DELETE /api/v1/policies/by-name/{name}"}},
 		// clang-format on
 	};
-	std::map<std::string, Placement> places;
-	for (const auto &[placement, names] : expected)
+}
+
+} // namespace
+
+TEST_CASE("every route says who answers it")
+{
+	using enum Placement;
+	auto places = places_of_node_settings();
+	for (const auto &[placement, names] : expected_places())
 		for (const std::string_view name : names)
 			places.emplace(name, placement);
 	static Routes routes; // RouteFixture takes a function, which captures nothing

@@ -7,6 +7,10 @@
 #include <string_view>
 #include <vector>
 
+namespace neuwerk::state {
+class Session;
+}
+
 namespace neuwerk::api {
 
 enum class Access {
@@ -57,6 +61,9 @@ struct Route {
 	// The answer that is at hand from a moment ago: asked first, on the I/O thread, in microseconds.
 	// nullopt: `handle` is called.
 	std::function<std::optional<Response>()> recall = nullptr;
+	// Instead of `handle`, where records are changed: all of it through the session
+	// (remembered_answers.h).
+	std::function<Response(const Call &, state::Session &)> change = nullptr;
 };
 
 using Routes = std::vector<Route>;

@@ -152,11 +152,13 @@ Result<std::unique_ptr<Server>> Server::start(const ServerOptions &options, Rout
 					      Authenticate authenticate)
 {
 	auto state = std::make_unique<State>(options, std::move(routes), std::move(authenticate));
-	const bool has_https = !options.bind.address.empty();
+	const bool has_https = options.bind && !options.is_plain;
 	if (auto read = has_https ? state->certificate.read() : Result<>(); !read)
 		return tl::unexpected(std::move(read.error()));
-	state->listeners = std::make_unique<Listeners>(
-		state->host, state->loops, [raw = state.get()] { return raw->certificate.current(); });
+	std::function<TlsContext()> tls;
+	if (has_https)
+		tls = [raw = state.get()] { return raw->certificate.current(); };
+	state->listeners = std::make_unique<Listeners>(state->host, state->loops, std::move(tls));
 	if (auto opened = state->listeners->open(options.bind, options.unix_socket); !opened)
 		return tl::unexpected(opened.error());
 	for (const auto &loop : state->loops) {
@@ -175,7 +177,7 @@ std::uint16_t Server::port() const
 
 Result<> Server::reload_certificate()
 {
-	return state_->options.bind.address.empty() ? Result<>() : state_->certificate.read();
+	return state_->options.bind ? state_->certificate.read() : Result<>();
 }
 
 Response Server::answer(PassedRequest passed)
@@ -226,6 +228,7 @@ void Server::stop()
 	state_->threads.clear();
 }
 
+// NOLINTNEXTLINE(bugprone-exception-escape): what cannot be closed ends the process
 Server::~Server()
 {
 	stop();

@@ -13,6 +13,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <optional>
 
 namespace neuwerk::api {
 
@@ -39,7 +40,7 @@ struct ServerLimits {
 using Authenticate = std::function<Result<identity::Subject>(const identity::Credentials &)>;
 
 struct ServerOptions {
-	IpEndpoint bind; // without an address: only the Unix socket is served, and no certificate is read
+	std::optional<Endpoint> bind; // none: only the Unix socket is served, and no certificate is read
 	std::string certificate_path, key_path; // PEM; read again when they change
 	std::string unix_socket; // mode 0600; its peer is subject "local:root" with role admin; empty: none
 	ServerLimits limits;
@@ -50,6 +51,7 @@ struct ServerOptions {
 	std::string closed = {};     // why every request to the API is a 503; empty: it is not
 	// Replaces the certificate's files where that is due (renew_tls()); called at each look, on a worker.
 	std::function<Result<>()> renew_certificate = {};
+	bool is_plain = false; // `bind` speaks HTTP without TLS
 };
 
 // Safe from every thread.

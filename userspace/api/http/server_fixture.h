@@ -117,7 +117,7 @@ struct ServerFixture {
 	ServerFixture()
 	{
 		issue("server");
-		options.bind = {"127.0.0.1", 0};
+		options.bind = Endpoint{ipv4_loopback, 0};
 		options.certificate_path = directory / "node.crt";
 		options.key_path = directory / "node.key";
 		options.unix_socket = directory / "api.sock";

@@ -197,7 +197,7 @@ TEST_CASE("a peer that does not read its stream is not read ahead for, and is dr
 TEST_CASE("without an address the local socket answers alone, and nobody misses a certificate")
 {
 	ServerFixture bench;
-	bench.options.bind.address.clear();
+	bench.options.bind.reset();
 	std::filesystem::remove(bench.options.certificate_path);
 	bench.start();
 	CHECK(bench.server->port() == 0);
@@ -252,12 +252,12 @@ TEST_CASE("an address that is taken is named, and can be bound again after stop"
 	ServerFixture bench;
 	bench.start();
 	ServerOptions options = bench.options;
-	options.bind.port = bench.server->port();
+	options.bind->port = bench.server->port();
 	options.unix_socket.clear();
 	const auto second = Server::start(options, bench.routes(), Authenticate{});
 	REQUIRE(!second);
 	CHECK(second.error().what ==
-	      text("http bind 127.0.0.1:", options.bind.port, ": Address already in use"));
+	      text("http bind 127.0.0.1:", options.bind->port, ": Address already in use"));
 	TestClient idle = bench.client();
 	bench.server->stop();
 	CHECK(idle.ends());
@@ -267,15 +267,15 @@ TEST_CASE("an address that is taken is named, and can be bound again after stop"
 TEST_CASE("the unspecified address of IPv6 serves both versions of IP")
 {
 	ServerFixture bench;
-	bench.options.bind = {"::", 0};
+	bench.options.bind = *parse_endpoint("[::]:0");
 	bench.start();
 	CHECK(bench.client().ask(get("/api/v1/quick")).status == 200);
 	ServerOptions options = bench.options;
-	options.bind.port = bench.server->port();
+	options.bind->port = bench.server->port();
 	options.unix_socket.clear();
 	const auto second = Server::start(options, bench.routes(), Authenticate{});
 	REQUIRE(!second);
-	CHECK(second.error().what == text("http bind [::]:", options.bind.port, ": Address already in use"));
+	CHECK(second.error().what == text("http bind [::]:", options.bind->port, ": Address already in use"));
 }
 
 TEST_CASE("stop lets an exchange finish, ends streams, and waits no longer than it must")

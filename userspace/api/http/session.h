@@ -102,7 +102,7 @@ private:
 
 	void start_stream();
 	void watch_peer();
-	void write_stream(std::string bytes, Step next);
+	void write_stream(const std::string &bytes, Step next);
 	void end_stream();
 
 	void arm(std::chrono::milliseconds after); // the phase's deadline

@@ -76,7 +76,7 @@ void Session::pump()
 	const bool is_last = response_.stream->ended() || loop_.is_draining;
 	std::string bytes = response_.stream->take();
 	if (!bytes.empty())
-		return write_stream(std::move(bytes), &Session::pump);
+		return write_stream(bytes, &Session::pump);
 	if (is_last)
 		return end_stream();
 	arm(host_.limits.stream_comment);
@@ -84,7 +84,7 @@ void Session::pump()
 
 // What is in output_ already goes first. One write at a time: a peer that does not read makes the source
 // drop.
-void Session::write_stream(std::string bytes, Step next)
+void Session::write_stream(const std::string &bytes, Step next)
 {
 	if (!bytes.empty())
 		output_ += write_chunk(bytes, framing_);

@@ -116,9 +116,9 @@ TEST_CASE("a success forgets the failures before it")
 TEST_CASE("without a readable key set a login is the server's fault")
 {
 	Session session;
-	REQUIRE(session.store->write({{state::put("auth/api_keys", "{")}, "test", ""}));
+	REQUIRE(session.store->write({{state::put("auth/api_keys", "{")}, "test"}));
 	CHECK(outcome_of(session.log_in("a.b.c")) == "500 api auth keyset: not a JSON object");
-	REQUIRE(session.store->write({{state::erase("auth/api_keys")}, "test", ""}));
+	REQUIRE(session.store->write({{state::erase("auth/api_keys")}, "test"}));
 	CHECK(outcome_of(session.log_in("a.b.c")) == "500 missing api auth keyset");
 }
 

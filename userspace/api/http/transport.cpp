@@ -63,9 +63,10 @@ private:
 	asio::ssl::stream<TcpSocket> stream_;
 };
 
-class LocalTransport final : public Transport {
+template <typename Socket>
+class PlainTransport final : public Transport {
 public:
-	explicit LocalTransport(LocalSocket socket) : socket_(std::move(socket)) {}
+	explicit PlainTransport(Socket socket) : socket_(std::move(socket)) {}
 	void handshake(Done done) override
 	{
 		asio::post(socket_.get_executor(), [done = std::move(done)] { done({}, 0); });
@@ -81,7 +82,7 @@ public:
 	void finish(Done done) override
 	{
 		error_code error;
-		(void)socket_.shutdown(LocalSocket::shutdown_send, error);
+		(void)socket_.shutdown(Socket::shutdown_send, error);
 		asio::post(socket_.get_executor(), [done = std::move(done), error] { done(error, 0); });
 	}
 	void discard_some(char *to, std::size_t limit_bytes, Done done) override
@@ -100,7 +101,7 @@ public:
 	}
 
 private:
-	LocalSocket socket_;
+	Socket socket_;
 };
 
 } // namespace
@@ -112,7 +113,12 @@ std::unique_ptr<Transport> tls_transport(TcpSocket socket, TlsContext context)
 
 std::unique_ptr<Transport> local_transport(LocalSocket socket)
 {
-	return std::make_unique<LocalTransport>(std::move(socket));
+	return std::make_unique<PlainTransport<LocalSocket>>(std::move(socket));
+}
+
+std::unique_ptr<Transport> plain_transport(TcpSocket socket)
+{
+	return std::make_unique<PlainTransport<TcpSocket>>(std::move(socket));
 }
 
 } // namespace neuwerk::api

@@ -1,4 +1,4 @@
-// A connection's bytes: TLS over TCP, or the local socket as it is. Asio and OpenSSL stay behind it.
+// A connection's bytes: TLS over TCP, or a socket as it is. Asio and OpenSSL stay behind it.
 #pragma once
 
 #include <boost/asio/io_context.hpp>
@@ -37,5 +37,6 @@ public:
 
 [[nodiscard]] std::unique_ptr<Transport> tls_transport(TcpSocket socket, TlsContext context);
 [[nodiscard]] std::unique_ptr<Transport> local_transport(LocalSocket socket);
+[[nodiscard]] std::unique_ptr<Transport> plain_transport(TcpSocket socket);
 
 } // namespace neuwerk::api

@@ -13,7 +13,7 @@ namespace {
 constexpr std::string_view all = "/api/v1/integrations";
 constexpr std::string_view prod = "/api/v1/integrations/prod-k8s";
 
-std::string body(json::object changes = {})
+std::string body(const json::object &changes = {})
 {
 	json::object object{{"name", "prod-k8s"},
 			    {"kind", "kubernetes"},

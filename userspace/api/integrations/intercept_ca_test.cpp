@@ -43,7 +43,7 @@ std::string_view without_line_end(std::string_view pem)
 	return pem.substr(0, pem.find_last_not_of('\n') + 1);
 }
 
-std::string body(json::object object)
+std::string body(const json::object &object)
 {
 	return json::serialize(object);
 }

@@ -53,9 +53,9 @@ void connect(Integration &integration, const Connection &connection, const crypt
 	integration.token_envelope = crypto::seal(sealing, trimmed(connection.service_account_token));
 }
 
-Result<> check_room(const state::Store &store)
+Result<> check_room(const state::Session &session)
 {
-	const auto names = store.list(records::key::integration_names);
+	const auto names = session.list(records::key::integration_names);
 	if (!names)
 		return tl::unexpected(names.error());
 	if (names->size() >= integration_limit_count)
@@ -65,7 +65,7 @@ Result<> check_room(const state::Store &store)
 	return {};
 }
 
-Result<Integration> create(Services &services, const Call &call)
+Result<Integration> create(Services &services, const Call &call, state::Session &session)
 {
 	std::string name, kind;
 	Connection connection;
@@ -84,7 +84,7 @@ Result<Integration> create(Services &services, const Call &call)
 			    text("name: longer than ", integration_name_limit_bytes, " bytes"));
 	if (const auto checked = check_connection(connection); !checked)
 		return tl::unexpected(checked.error());
-	if (const auto room = check_room(services.store); !room)
+	if (const auto room = check_room(session); !room)
 		return tl::unexpected(room.error());
 
 	const std::int64_t now_ms = services.now_ms();
@@ -94,10 +94,9 @@ Result<Integration> create(Services &services, const Call &call)
 				.name = std::string(trimmed(name))};
 	connect(integration, connection, services.sealing);
 	const std::string name_key = integration_name_key(name);
-	const auto written = services.store.write(
-		{.operations = {state::require(name_key, 0), state::put(name_key, integration.id),
-				state::put(integration_key(integration.id), record_of(integration))},
-		 .actor = call.subject.sub});
+	const auto written =
+		session.write({state::require(name_key, 0), state::put(name_key, integration.id),
+			       state::put(integration_key(integration.id), record_of(integration))});
 	if (!written && written.error().kind == ErrorKind::conflict)
 		return fail(ErrorKind::conflict, "integration already exists");
 	if (!written)
@@ -106,7 +105,7 @@ Result<Integration> create(Services &services, const Call &call)
 }
 
 // The body is judged before the name is looked up (spec/http-api §2.1).
-Result<Integration> update(Services &services, const Call &call)
+Result<Integration> update(Services &services, const Call &call, state::Session &session)
 {
 	Connection connection;
 	Fields fields(call.request.body);
@@ -131,30 +130,27 @@ Result<Integration> update(Services &services, const Call &call)
 		connect(after, connection, services.sealing);
 		return record_of(after);
 	};
-	if (const auto written = rewrite(services.store, key, call.subject.sub, reconnect); !written)
+	if (const auto written = rewrite(session, key, reconnect); !written)
 		return tl::unexpected(written.error());
 	return after;
 }
 
 // An update between look-up and deletion is no reason to keep the record: look again.
-Result<> remove(Services &services, const Call &call)
+Response remove(Services &services, const Call &call, state::Session &session)
 {
-	for (int attempt = 0; attempt < rewrite_attempt_limit_count; ++attempt) {
-		const auto found = find_integration(services.store, call.parameters.at(0));
+	const std::string &name = call.parameters.at(0);
+	const auto removed = [&]() -> Result<std::optional<bool>> {
+		const auto found = find_integration(services.store, name);
 		if (!found)
 			return tl::unexpected(found.error());
 		const std::string key = integration_key(found->integration.id);
-		const auto written = services.store.write(
-			{.operations = {state::require(key, found->revision), state::erase(key),
-					state::erase(integration_name_key(found->integration.name))},
-			 .actor = call.subject.sub});
-		if (written)
-			return {};
-		if (written.error().kind != ErrorKind::conflict)
-			return tl::unexpected(written.error());
-	}
-	return fail(ErrorKind::conflict, text("integration ", call.parameters.at(0),
-					      ": changed by others while it was being deleted: try again"));
+		return state::unless_lost(
+			session.write({state::require(key, found->revision), state::erase(key),
+				       state::erase(integration_name_key(found->integration.name))}),
+			true);
+	};
+	const auto done = state::optimistically(text("integration ", name), removed);
+	return done ? Response{.status = 204} : error_response(done.error());
 }
 
 Response show_all(Services &services)
@@ -209,7 +205,9 @@ void add_integrations_routes(Routes &routes, Services &services)
 					    .summary = "Add a Kubernetes cluster; 409 when the name is taken",
 					    .request = "#IntegrationCreate",
 					    .response = "#Integration"},
-			  .handle = [&services](const Call &call) { return show(create(services, call)); }});
+			  .change = [&services](const Call &call, state::Session &session) {
+				  return show(create(services, call, session));
+			  }});
 	routes.push_back({.method = Method::get,
 			  .path = one,
 			  .access = Access::user,
@@ -228,7 +226,9 @@ void add_integrations_routes(Routes &routes, Services &services)
 					    .summary = "Replace address, CA and token; name and id stay",
 					    .request = "#IntegrationUpdate",
 					    .response = "#Integration"},
-			  .handle = [&services](const Call &call) { return show(update(services, call)); }});
+			  .change = [&services](const Call &call, state::Session &session) {
+				  return show(update(services, call, session));
+			  }});
 	routes.push_back(
 		{.method = Method::erase,
 		 .path = one,
@@ -238,9 +238,8 @@ void add_integrations_routes(Routes &routes, Services &services)
 		 .documentation = {.tag = "Integrations",
 				   .summary = "Remove an integration, whether a policy names it or not",
 				   .success = 204},
-		 .handle = [&services](const Call &call) -> Response {
-			 const auto removed = remove(services, call);
-			 return removed ? Response{.status = 204} : error_response(removed.error());
+		 .change = [&services](const Call &call, state::Session &session) {
+			 return remove(services, call, session);
 		 }});
 }
 

@@ -97,17 +97,16 @@ Result<std::string> key_pem(const std::optional<std::string> &pem,
 	return converted;
 }
 
-Response store_pair(Services &services, const Call &call, const crypto::Issued &ca)
+Response store_pair(Services &services, const crypto::Issued &ca, state::Session &session)
 {
 	auto records = ca_records(intercept_ca, ca, services.sealing);
 	if (!records)
 		return error_response(bad_pair(records.error().what).value());
-	const auto written =
-		services.store.write({.operations = std::move(*records), .actor = call.subject.sub});
+	const auto written = session.write(std::move(*records));
 	return written ? status(ca.certificate_pem) : error_response(written.error());
 }
 
-Response upload(Services &services, const Call &call)
+Response upload(Services &services, const Call &call, state::Session &session)
 {
 	std::string sent;
 	std::optional<std::string> pem, der_base64;
@@ -125,10 +124,10 @@ Response upload(Services &services, const Call &call)
 		return error_response(private_key.error());
 	if (const auto checked = crypto::check_ca_pair(certificate_pem, *private_key); !checked)
 		return error_response(bad_pair(checked.error().what).value());
-	return store_pair(services, call, {certificate_pem, *private_key});
+	return store_pair(services, {certificate_pem, *private_key}, session);
 }
 
-Response generate(Services &services, const Call &call)
+Response generate(Services &services, state::Session &session)
 {
 	const std::int64_t now_s = services.now_ms() / 1000;
 	// From yesterday: a client whose clock is behind accepts it too.
@@ -136,15 +135,13 @@ Response generate(Services &services, const Call &call)
 					  {.from_s = now_s - day_s, .until_s = now_s + lifetime_s});
 	if (!ca)
 		return error_response(ca.error());
-	return store_pair(services, call, {std::string(trimmed(ca->certificate_pem)), ca->key_pem});
+	return store_pair(services, {std::string(trimmed(ca->certificate_pem)), ca->key_pem}, session);
 }
 
-Response remove(Services &services, const Call &call)
+Response remove(state::Session &session)
 {
-	const auto written =
-		services.store.write({.operations = {state::erase(std::string(intercept_ca.certificate)),
-						     state::erase(std::string(intercept_ca.envelope))},
-				      .actor = call.subject.sub});
+	const auto written = session.write({state::erase(std::string(intercept_ca.certificate)),
+					    state::erase(std::string(intercept_ca.envelope))});
 	return written ? status(std::nullopt) : error_response(written.error());
 }
 
@@ -172,7 +169,9 @@ void add_intercept_ca_routes(Routes &routes, Services &services)
 					    .summary = "Upload certificate and private key of a CA",
 					    .request = "#InterceptCaUpload",
 					    .response = "#InterceptCaStatus"},
-			  .handle = [&services](const Call &call) { return upload(services, call); }});
+			  .change = [&services](const Call &call, state::Session &session) {
+				  return upload(services, call, session);
+			  }});
 	routes.push_back({.method = Method::erase,
 			  .path = path,
 			  .access = Access::user,
@@ -181,7 +180,7 @@ void add_intercept_ca_routes(Routes &routes, Services &services)
 			  .documentation = {.tag = "Settings",
 					    .summary = "Forget the CA",
 					    .response = "#InterceptCaStatus"},
-			  .handle = [&services](const Call &call) { return remove(services, call); }});
+			  .change = [](const Call &, state::Session &session) { return remove(session); }});
 	routes.push_back({.method = Method::get,
 			  .path = "/api/v1/settings/tls-intercept-ca/cert",
 			  .access = Access::user,
@@ -200,7 +199,9 @@ void add_intercept_ca_routes(Routes &routes, Services &services)
 			  .documentation = {.tag = "Settings",
 					    .summary = "Make a new CA, in place of any other",
 					    .response = "#InterceptCaStatus"},
-			  .handle = [&services](const Call &call) { return generate(services, call); }});
+			  .change = [&services](const Call &, state::Session &session) {
+				  return generate(services, session);
+			  }});
 }
 
 } // namespace neuwerk::api

@@ -54,12 +54,12 @@ Response show_all(Services &services)
 	return {.body = body + "]"};
 }
 
-Result<SsoProvider> create(Services &services, const Call &call)
+Result<SsoProvider> create(Services &services, const Call &call, state::Session &session)
 {
 	auto provider = read_new_provider(call.request.body, services.sealing);
 	if (!provider)
 		return provider;
-	const auto there = services.store.list(records::key::sso_providers);
+	const auto there = session.list(records::key::sso_providers);
 	if (!there)
 		return tl::unexpected(there.error());
 	if (there->size() >= sso_provider_limit_count)
@@ -69,16 +69,14 @@ Result<SsoProvider> create(Services &services, const Call &call)
 	provider->id = crypto::random_uuid();
 	provider->created_at = provider->updated_at = format_time(services.now_ms());
 	const std::string key = sso_provider_key(provider->id);
-	const auto written = services.store.write(
-		{.operations = {state::require(key, 0), state::put(key, record_of(*provider))},
-		 .actor = call.subject.sub});
+	const auto written = session.write({state::require(key, 0), state::put(key, record_of(*provider))});
 	if (!written)
 		return tl::unexpected(written.error());
 	return provider;
 }
 
 // A provider that does not exist is told before the body is looked at (spec/http-api §2.1).
-Result<SsoProvider> update(Services &services, const Call &call)
+Result<SsoProvider> update(Services &services, const Call &call, state::Session &session)
 {
 	const auto id = id_of(call);
 	if (!id)
@@ -97,19 +95,18 @@ Result<SsoProvider> update(Services &services, const Call &call)
 		after->updated_at = format_time(services.now_ms());
 		return record_of(*after);
 	};
-	if (const auto written = rewrite(services.store, key, call.subject.sub, patch); !written)
+	if (const auto written = rewrite(session, key, patch); !written)
 		return tl::unexpected(written.error());
 	return after;
 }
 
 // 204 whether it existed or not.
-Response remove(Services &services, const Call &call)
+Response remove(const Call &call, state::Session &session)
 {
 	const auto id = id_of(call);
 	if (!id)
 		return error_response(id.error());
-	const auto written = services.store.write(
-		{.operations = {state::erase(sso_provider_key(*id))}, .actor = call.subject.sub});
+	const auto written = session.write({state::erase(sso_provider_key(*id))});
 	return written ? Response{.status = 204} : error_response(written.error());
 }
 
@@ -201,39 +198,43 @@ void add_sso_routes(Routes &routes, Services &services)
 	add_login_routes(routes, services);
 	constexpr std::string_view all = "/api/v1/settings/sso/providers";
 	constexpr std::string_view one = "/api/v1/settings/sso/providers/{id}";
-	const auto add = [&](Method method, std::string_view path, Reads reads, Documentation documentation,
-			     std::function<Response(const Call &)> handle) {
+	const auto add = [&](Method method, std::string_view path, Reads reads,
+			     Documentation documentation) -> Route & {
 		documentation.tag = "Settings";
-		routes.push_back(
-			{.method = method,
-			 .path = path,
-			 .access = Access::user,
-			 .reads = reads,
-			 .placement = method == Method::get ? Placement::leader_or_stale : Placement::leader,
-			 .documentation = std::move(documentation),
-			 .handle = std::move(handle)});
+		return routes.emplace_back(Route{
+			.method = method,
+			.path = path,
+			.access = Access::user,
+			.reads = reads,
+			.placement = method == Method::get ? Placement::leader_or_stale : Placement::leader,
+			.documentation = std::move(documentation),
+			.handle = nullptr});
 	};
 	add(Method::get, all, Reads::no_body,
 	    {.summary = "All SSO providers, disabled ones too; never their secrets",
-	     .response = R"({"type":"array","items":{"$ref":"#/components/schemas/SsoProvider"}})"},
-	    [&services](const Call &) { return show_all(services); });
+	     .response = R"({"type":"array","items":{"$ref":"#/components/schemas/SsoProvider"}})"})
+		.handle = [&services](const Call &) { return show_all(services); };
 	add(Method::post, all, Reads::json_body,
-	    {.summary = "Add an SSO provider", .request = "#SsoProviderCreate", .response = "#SsoProvider"},
-	    [&services](const Call &call) { return show(create(services, call)); });
+	    {.summary = "Add an SSO provider", .request = "#SsoProviderCreate", .response = "#SsoProvider"})
+		.change = [&services](const Call &call, state::Session &session) {
+		return show(create(services, call, session));
+	};
 	add(Method::get, one, Reads::no_body,
-	    {.summary = "One SSO provider; never its secret", .response = "#SsoProvider"},
-	    [&services](const Call &call) { return show(find(services, call)); });
+	    {.summary = "One SSO provider; never its secret", .response = "#SsoProvider"})
+		.handle = [&services](const Call &call) { return show(find(services, call)); };
 	add(Method::put, one, Reads::json_body,
 	    {.summary = "Change the keys that are sent; \"\" clears URLs and claims",
 	     .request = "#SsoProviderUpdate",
-	     .response = "#SsoProvider"},
-	    [&services](const Call &call) { return show(update(services, call)); });
-	add(Method::erase, one, Reads::no_body, {.summary = "Remove an SSO provider", .success = 204},
-	    [&services](const Call &call) { return remove(services, call); });
+	     .response = "#SsoProvider"})
+		.change = [&services](const Call &call, state::Session &session) {
+		return show(update(services, call, session));
+	};
+	add(Method::erase, one, Reads::no_body, {.summary = "Remove an SSO provider", .success = 204})
+		.change = remove;
 	add(Method::post, "/api/v1/settings/sso/providers/{id}/test", Reads::no_body,
 	    {.summary = "Ask the provider's authorization endpoint whether it is there",
-	     .response = "#SsoProviderTest"},
-	    [&services](const Call &call) { return test(services, call); });
+	     .response = "#SsoProviderTest"})
+		.handle = [&services](const Call &call) { return test(services, call); };
 }
 
 } // namespace neuwerk::api

@@ -118,7 +118,7 @@ Response show_silences(const Document &silences)
 	return {.body = *list ? std::move(**list) : std::string(no_silences)};
 }
 
-Response add_silence(Services &services, Document &silences, const Call &call)
+Response add_silence(Services &services, Document &silences, const Call &call, state::Session &session)
 {
 	auto silence = read_silence(call.request.body);
 	if (!silence)
@@ -127,17 +127,16 @@ Response add_silence(Services &services, Document &silences, const Call &call)
 	silence->created_at_s = services.now_ms() / 1000;
 	silence->created_by = call.subject.sub;
 	std::string entry = json_of(*silence);
-	const auto added = silences.change(call.subject.sub, [&](const std::optional<std::string> &list) {
-		return append_silence(list, entry);
-	});
+	const auto added = silences.change(
+		session, [&](const std::optional<std::string> &list) { return append_silence(list, entry); });
 	if (!added)
 		return error_response(added.error());
 	return {.body = std::move(entry)};
 }
 
-Response remove_silence(Document &silences, const Call &call)
+Response remove_silence(Document &silences, const Call &call, state::Session &session)
 {
-	const auto removed = silences.change(call.subject.sub, [&](const std::optional<std::string> &list) {
+	const auto removed = silences.change(session, [&](const std::optional<std::string> &list) {
 		return erase_silence(list, call.parameters.at(0));
 	});
 	return removed ? Response{.status = 204} : error_response(removed.error());
@@ -200,17 +199,18 @@ void add_threats_routes(Routes &routes, Services &services)
 					    .summary = "Silence an indicator, or hostnames by a pattern",
 					    .request = "#ThreatSilenceCreate",
 					    .response = "#ThreatSilence"},
-			  .handle = [&services, silences](const Call &call) {
-				  return add_silence(services, *silences, call);
+			  .change = [&services, silences](const Call &call, state::Session &session) {
+				  return add_silence(services, *silences, call, session);
 			  }});
-	routes.push_back(
-		{.method = Method::erase,
-		 .path = "/api/v1/threats/silences/{id}",
-		 .access = Access::user,
-		 .reads = Reads::no_body,
-		 .placement = Placement::leader,
-		 .documentation = {.tag = "Threats", .summary = "Lift a silence", .success = 204},
-		 .handle = [silences](const Call &call) { return remove_silence(*silences, call); }});
+	routes.push_back({.method = Method::erase,
+			  .path = "/api/v1/threats/silences/{id}",
+			  .access = Access::user,
+			  .reads = Reads::no_body,
+			  .placement = Placement::leader,
+			  .documentation = {.tag = "Threats", .summary = "Lift a silence", .success = 204},
+			  .change = [silences](const Call &call, state::Session &session) {
+				  return remove_silence(*silences, call, session);
+			  }});
 }
 
 } // namespace neuwerk::api

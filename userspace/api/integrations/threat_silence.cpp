@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "policy/regex.h"
 #include "records/records.h"
+#include "base/json_fields.h"
 
 #include <boost/json.hpp>
 
@@ -30,7 +31,7 @@ Result<> normalise_exact(Silence &silence)
 		const auto address = parse_ipv4(value);
 		if (!address)
 			return refuse(text("invalid ipv4 silence value: ", address.error().what));
-		silence.value = format_ipv4(*address);
+		silence.value = format_address(*address);
 		return {};
 	}
 	while (value.starts_with('.'))
@@ -131,8 +132,7 @@ Result<std::string> erase_silence(const std::optional<std::string> &list, std::s
 	json::array &items = tree->at("items").get_array();
 	for (auto item = items.begin(); item != items.end(); ++item) {
 		const json::object *entry = item->if_object();
-		const json::value *value = entry ? entry->if_contains("id") : nullptr;
-		if (value && value->is_string() && std::string_view(value->get_string()) == id) {
+		if (entry && json_fields::text_member(*entry, "id") == id) {
 			items.erase(item);
 			return json::serialize(*tree);
 		}

@@ -144,13 +144,14 @@ TEST_CASE("two lists of silences that do not know of each other lose nothing")
 {
 	Threats bench; // two nodes of a cluster: no lock of one process helps
 	Document one(bench.store(), "x"), other(bench.store(), "x");
+	state::Session session(bench.store(), "test");
 	std::vector<int> failures(8, 0);
 	std::vector<std::thread> clients;
 	for (int client = 0; client < 8; ++client)
 		clients.emplace_back([&, client] {
 			for (int number = 0; number < 10; ++number)
 				failures[client] +=
-					!(client % 2 ? one : other).change("test", [](const auto &list) {
+					!(client % 2 ? one : other).change(session, [](const auto &list) {
 						return append_silence(list, "{}");
 					});
 		});
@@ -164,13 +165,14 @@ TEST_CASE("a writer that always loses gives up with a conflict")
 {
 	Threats bench;
 	int attempts = 0;
-	const auto result = rewrite(bench.store(), "x", "test", [&](const auto &) -> Result<std::string> {
+	state::Session session(bench.store(), "test");
+	const auto result = rewrite(session, "x", [&](const auto &) -> Result<std::string> {
 		bench.put_record("x", text(++attempts)); // somebody else is faster
 		return "mine";
 	});
 	REQUIRE(!result);
 	CHECK(result.error().kind == ErrorKind::conflict);
-	CHECK(attempts == rewrite_attempt_limit_count);
+	CHECK(attempts == state::attempt_limit_count);
 	CHECK(bench.store().get("x").value()->value == text(attempts));
 }
 

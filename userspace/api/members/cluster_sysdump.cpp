@@ -11,7 +11,6 @@
 #include <boost/json.hpp>
 
 #include <algorithm>
-#include <ctime>
 #include <utility>
 #include <vector>
 
@@ -27,15 +26,6 @@ struct NodeDump {
 	std::string archive; // a tar.gz
 	std::string failure; // "": none
 };
-
-std::string time_stamp(std::int64_t unix_ms)
-{
-	const auto seconds = static_cast<std::time_t>(unix_ms / 1000);
-	std::tm utc{};
-	gmtime_r(&seconds, &utc);
-	char stamp[32];
-	return {stamp, std::strftime(stamp, sizeof(stamp), "%Y%m%dT%H%M%SZ", &utc)};
-}
 
 std::string role_of(const ClusterNode &node)
 {
@@ -167,7 +157,7 @@ Response archive_response(std::string archive, std::string_view name, std::int64
 	return {.body = std::move(archive),
 		.content_type = "application/gzip",
 		.headers = {{"content-disposition", text(R"(attachment; filename=")", name, '-',
-							 time_stamp(now_ms), R"(.tar.gz")")}}};
+							 format_basic_time(now_ms / 1000), R"(.tar.gz")")}}};
 }
 
 Response cluster_sysdump(Services &services, const Call &call)

@@ -105,7 +105,7 @@ json::object node_of(const ClusterNode &node, const ClusterState &state)
 			 {"dataplane_applied_rev", number_or_null(node.enforced_revision)},
 			 {"policy_fault", text_or_null(node.policy_fault)},
 			 {"certificate_expires_at",
-			  node.expires_s ? json::value(format_time(*node.expires_s * 1000)) : json::value()}};
+			  node.expires_s ? json::value(format_time_s(*node.expires_s)) : json::value()}};
 	add_progress(out, progress_of(node, state));
 	return out;
 }

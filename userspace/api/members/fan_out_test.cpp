@@ -64,7 +64,7 @@ struct Leader {
 		cluster.lead();
 		bench = std::make_unique<RouteFixture>(add_routes, own, &cluster);
 	}
-	void answer(const std::string &node_id, Response response)
+	void answer(const std::string &node_id, const Response &response)
 	{
 		cluster.peers[node_id] = [response](const PassedRequest &) { return response; };
 	}

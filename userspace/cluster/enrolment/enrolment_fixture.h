@@ -41,7 +41,7 @@ struct TestCluster {
 		REQUIRE(founded);
 		founding.emplace(std::move(*founded));
 		records->now_ms = start_ms;
-		REQUIRE(records->write({founding->operations, "test", ""}));
+		REQUIRE(records->write({founding->operations, "test"}));
 		records->write_count = 0;
 		restart();
 	}
@@ -117,7 +117,7 @@ struct TestCluster {
 		const auto plan = plan_activation(records->records.at(node_key(node_id)),
 						  node(node_id).raft_id, now.unix_ms);
 		REQUIRE(plan);
-		REQUIRE(records->write({*plan, "test", ""}));
+		REQUIRE(records->write({*plan, "test"}));
 	}
 };
 

@@ -147,7 +147,7 @@ TEST_CASE("with the newcomer's activation its former self is evicted; who moved 
 	SUBCASE("evicted")
 	{
 		REQUIRE(cluster.records->write(
-			{activation({.evicted = {records.at(node_key(ghost.node_id))}}), "test", ""}));
+			{activation({.evicted = {records.at(node_key(ghost.node_id))}}), "test"}));
 		CHECK(cluster.node(ghost.node_id).status == NodeStatus::removed);
 		CHECK(records.contains(retired_key(ghost.raft_id)));
 		CHECK_FALSE(records.contains(text(key::node_root_keys, ghost.node_id)));
@@ -167,7 +167,7 @@ TEST_CASE("with the newcomer's activation its former self is evicted; who moved 
 	}
 	SUBCASE("spared")
 	{
-		REQUIRE(cluster.records->write({activation({.spared = {ghost.raft_id}}), "test", ""}));
+		REQUIRE(cluster.records->write({activation({.spared = {ghost.raft_id}}), "test"}));
 		CHECK(cluster.node(ghost.node_id).status == NodeStatus::active);
 		CHECK_FALSE(records.contains(retired_key(ghost.raft_id)));
 	}

@@ -33,7 +33,7 @@ std::string with_port(const std::string &seed)
 
 Result<std::string> checked(const std::string &seed)
 {
-	const std::string address = with_port(seed);
+	std::string address = with_port(seed);
 	if (auto endpoint = parse_node_endpoint(address); !endpoint)
 		return fail(ErrorKind::invalid_argument,
 			    text("join seed '", seed, "': ", endpoint.error().what));

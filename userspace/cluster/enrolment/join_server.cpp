@@ -338,9 +338,8 @@ struct JoinServer::State {
 					payload_of(visit, *certificate, authority->ca.certificate_pem));
 		if (!reply)
 			return refuse(JoinStatus::invalid_argument, reply.error().what);
-		// No request id: a replay must meet the nonce in the Store, not a remembered success.
-		auto written = with.records->write(
-			{std::move(visit.operations), text("join:", applicant.node_id), ""});
+		auto written =
+			with.records->write({std::move(visit.operations), text("join:", applicant.node_id)});
 		if (!written)
 			return refuse_for(written.error());
 		return std::move(*reply);
@@ -394,7 +393,7 @@ JoinServer::JoinServer(JoinSurroundings surroundings)
 
 JoinServer::~JoinServer() = default;
 
-JoinAnswer JoinServer::answer(const JoinRequest &request, const std::string &source, JoinTime now)
+JoinAnswer JoinServer::answer(const JoinRequest &request, const std::string &source, const JoinTime &now)
 {
 	{
 		const std::scoped_lock lock(state_->mutex);
@@ -408,7 +407,8 @@ JoinAnswer JoinServer::answer(const JoinRequest &request, const std::string &sou
 	return answer_forwarded(request, source, now);
 }
 
-JoinAnswer JoinServer::answer_forwarded(const JoinRequest &request, const std::string &source, JoinTime now)
+JoinAnswer JoinServer::answer_forwarded(const JoinRequest &request, const std::string &source,
+					const JoinTime &now)
 {
 	if (!state_->with.is_leader())
 		return refuse(JoinStatus::unavailable,

@@ -96,11 +96,12 @@ public:
 	~JoinServer();
 
 	// For requests from the join listener. `source` without port.
-	[[nodiscard]] JoinAnswer answer(const JoinRequest &request, const std::string &source, JoinTime now);
+	[[nodiscard]] JoinAnswer answer(const JoinRequest &request, const std::string &source,
+					const JoinTime &now);
 	// For requests that another node forwarded over mTLS; that node has counted them. Fails with
 	// UNAVAILABLE on a node that does not lead: they are not passed on twice.
 	[[nodiscard]] JoinAnswer answer_forwarded(const JoinRequest &request, const std::string &source,
-						  JoinTime now);
+						  const JoinTime &now);
 
 private:
 	struct State;

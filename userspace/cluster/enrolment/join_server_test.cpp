@@ -238,7 +238,7 @@ TEST_CASE("a request of another version is a failed precondition that says which
 TEST_CASE("a node that knows less than the cluster's feature level may not join")
 {
 	TestCluster cluster;
-	REQUIRE(cluster.records->write({{state::put(std::string(key::feature_level), "3")}, "test", ""}));
+	REQUIRE(cluster.records->write({{state::put(std::string(key::feature_level), "3")}, "test"}));
 	const auto answer = cluster.join(cluster.joiner());
 	REQUIRE_FALSE(answer);
 	CHECK(answer.error().status == JoinStatus::failed_precondition);
@@ -475,7 +475,7 @@ TEST_CASE("a removed node does not come back under its old identity")
 	const auto plan = plan_eviction(cluster.records->records.at(node_key(joiner.node_id)),
 					"evicted by alice", cluster.now.unix_ms);
 	REQUIRE(plan);
-	REQUIRE(cluster.records->write({*plan, "test", ""}));
+	REQUIRE(cluster.records->write({*plan, "test"}));
 	CHECK(cluster.records->records.contains(text(key::revoked, serial)));
 	CHECK_FALSE(cluster.records->records.contains(text(key::node_root_keys, joiner.node_id)));
 

@@ -2,8 +2,8 @@
 #include "cluster/enrolment/join_seeds.h"
 
 #include "base/node_endpoint.h"
+#include "base/address.h"
 
-#include <arpa/inet.h>
 #include <ifaddrs.h>
 #include <netdb.h>
 
@@ -16,17 +16,10 @@ namespace neuwerk::cluster {
 namespace {
 
 // Empty for a family that is neither IPv4 nor IPv6.
-std::string text_of(const sockaddr *address)
+std::string text_of(const sockaddr *socket)
 {
-	std::array<char, INET6_ADDRSTRLEN> words{};
-	const void *bytes = nullptr;
-	if (address && address->sa_family == AF_INET)
-		bytes = &reinterpret_cast<const sockaddr_in *>(address)->sin_addr;
-	else if (address && address->sa_family == AF_INET6)
-		bytes = &reinterpret_cast<const sockaddr_in6 *>(address)->sin6_addr;
-	if (!bytes || !inet_ntop(address->sa_family, bytes, words.data(), words.size()))
-		return {};
-	return words.data();
+	const auto address = address_of(socket);
+	return address ? format_address(*address) : "";
 }
 
 std::string moved_by(const std::string &endpoint, int ports)

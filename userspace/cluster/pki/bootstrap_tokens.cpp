@@ -7,6 +7,7 @@
 #include "base/timestamps.h"
 #include "crypto/crypto.h"
 #include "crypto/seal.h"
+#include "base/json_fields.h"
 
 #include <boost/json.hpp>
 
@@ -66,8 +67,8 @@ Result<std::string> secret_of(std::string_view kid, std::string_view encoded)
 Result<std::optional<std::int64_t>> bound_of(const json::object &entry, std::string_view kid,
 					     std::string_view name)
 {
-	const auto *value = entry.if_contains(name);
-	if (!value || value->is_null())
+	const auto *value = json_fields::member(entry, name);
+	if (!value)
 		return std::nullopt;
 	const auto time_ms = value->is_string() ? parse_time_ms(value->get_string()) : std::nullopt;
 	if (!time_ms)
@@ -78,8 +79,8 @@ Result<std::optional<std::int64_t>> bound_of(const json::object &entry, std::str
 
 Result<std::vector<Role>> roles_of(const json::object &entry, std::string_view kid)
 {
-	const auto *value = entry.if_contains("roles");
-	if (!value || value->is_null())
+	const auto *value = json_fields::member(entry, "roles");
+	if (!value)
 		return std::vector<Role>{};
 	const auto refuse = [kid] {
 		return wrong(text("kid '", kid,
@@ -100,8 +101,8 @@ Result<std::vector<Role>> roles_of(const json::object &entry, std::string_view k
 
 Result<std::optional<std::uint64_t>> max_uses_of(const json::object &entry, std::string_view kid)
 {
-	const auto *value = entry.if_contains("max_uses");
-	if (!value || value->is_null())
+	const auto *value = json_fields::member(entry, "max_uses");
+	if (!value)
 		return std::nullopt;
 	boost::system::error_code error;
 	const auto count = value->to_number<std::uint64_t>(error);
@@ -110,25 +111,19 @@ Result<std::optional<std::uint64_t>> max_uses_of(const json::object &entry, std:
 	return count;
 }
 
-std::string_view string_of(const json::object &entry, std::string_view name)
-{
-	const auto *value = entry.if_contains(name);
-	return value && value->is_string() ? std::string_view(value->get_string()) : std::string_view{};
-}
-
 Result<BootstrapToken> token_of(const json::value &value, std::size_t position)
 {
 	const auto *entry = value.if_object();
 	if (!entry)
 		return wrong(text("bad JSON: tokens[", position, "] is not an object"));
 	BootstrapToken token;
-	token.kid = string_of(*entry, "kid");
+	token.kid = json_fields::text_member(*entry, "kid").value_or("");
 	if (token.kid.empty())
 		return wrong(text("tokens[", position, "]: empty kid"));
 	if (token.kid.size() > kid_limit_bytes)
 		return wrong(text("tokens[", position, "]: kid of ", token.kid.size(), " bytes, more than ",
 				  kid_limit_bytes));
-	const std::string_view encoded = string_of(*entry, "token");
+	const std::string encoded = json_fields::text_member(*entry, "token").value_or("");
 	if (encoded.empty())
 		return wrong(text("kid '", token.kid, "': empty token"));
 	auto secret = secret_of(token.kid, encoded);

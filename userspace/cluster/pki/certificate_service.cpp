@@ -85,7 +85,7 @@ Result<RenewedCertificate> renew_certificate(LeaderRecords &records,
 	if (!signed_now)
 		return tl::unexpected(std::move(signed_now.error()));
 	const std::string &node_id = signed_now->node_id;
-	auto written = records.write({std::move(signed_now->operations), "renewal:" + node_id, ""});
+	auto written = records.write({std::move(signed_now->operations), "renewal:" + node_id});
 	if (!written && written.error().kind == ErrorKind::conflict)
 		return fail(ErrorKind::unavailable, "certificate renewal: node " + node_id +
 							    " or the CA changed meanwhile: try again");

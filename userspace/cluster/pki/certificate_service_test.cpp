@@ -99,7 +99,7 @@ TEST_CASE("whoever was removed is refused, and a peer without a certificate does
 	Connected connected;
 	const auto eviction = plan_eviction(
 		connected.cluster.records->records.at(node_key(connected.joiner.node_id)), "test", 1);
-	REQUIRE(connected.cluster.records->write({*eviction, "test", ""}));
+	REQUIRE(connected.cluster.records->write({*eviction, "test"}));
 	const auto refused = call_renewal(connected.channel, connected.csr());
 	REQUIRE_FALSE(refused);
 	CHECK(refused.error().kind == ErrorKind::forbidden);
@@ -140,7 +140,7 @@ TEST_CASE("a voter whose certificate ended issues itself one from its own record
 	const auto eviction =
 		plan_eviction(cluster.records->records.at(node_key(cluster.seed_id)), "test", test_now_ms);
 	REQUIRE(eviction);
-	REQUIRE(cluster.records->write({*eviction, "test", ""}));
+	REQUIRE(cluster.records->write({*eviction, "test"}));
 	CHECK(issue_own_certificate(*cluster.records, root_key, tls.certificate_pem, csr, later_s)
 		      .error()
 		      .kind == ErrorKind::forbidden);

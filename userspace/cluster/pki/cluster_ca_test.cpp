@@ -75,7 +75,7 @@ TEST_CASE("a second cluster is not founded over the first")
 					  crypto::generate_private_key(crypto::KeyType::p256)},
 					 cluster.tokens, test_now_ms);
 	REQUIRE(again);
-	const auto written = cluster.records->write({again->operations, "test", ""});
+	const auto written = cluster.records->write({again->operations, "test"});
 	REQUIRE_FALSE(written);
 	CHECK(written.error().kind == ErrorKind::conflict);
 }
@@ -206,7 +206,7 @@ TEST_CASE("a member renews its certificate with its key, and the record follows"
 	EnrolledNode member;
 	const auto renewal = member.renew(member.joiner.key_pem, {"192.0.2.2"});
 	REQUIRE(renewal);
-	REQUIRE(member.cluster.records->write({renewal->operations, "test", ""}));
+	REQUIRE(member.cluster.records->write({renewal->operations, "test"}));
 	const auto facts = crypto::certificate_facts(renewal->certificate_pem).value();
 	CHECK(facts.serial != member.facts().serial);
 	CHECK(facts.leaf.names == member.facts().leaf.names);
@@ -246,7 +246,7 @@ TEST_CASE("no renewal for another key, the revoked or the removed")
 	const auto eviction = plan_eviction(
 		member.cluster.records->records.at(node_key(member.joiner.node_id)), "evicted", test_now_ms);
 	REQUIRE(eviction);
-	REQUIRE(member.cluster.records->write({*eviction, "test", ""}));
+	REQUIRE(member.cluster.records->write({*eviction, "test"}));
 	CHECK(member.renew(member.joiner.key_pem, {"192.0.2.2"}).error().kind == ErrorKind::forbidden);
 }
 

@@ -11,7 +11,7 @@ namespace {
 
 Result<> commit(LeaderRecords &records, std::vector<state::Operation> operations)
 {
-	return records.write({std::move(operations), "test", ""});
+	return records.write({std::move(operations), "test"});
 }
 
 std::unique_ptr<JoinServer> server_over(state::Store &store, const std::string &seed_id,

@@ -2,6 +2,7 @@
 #include "cluster/pki/node_identity.h"
 
 #include "base/address.h"
+#include "base/spelling.h"
 #include "base/text.h"
 #include "cluster/pki/certificate_names.h"
 #include "cluster/pki/framing.h"
@@ -17,15 +18,6 @@ namespace {
 
 constexpr mode_t private_mode = 0600;
 constexpr mode_t public_mode = 0644;
-constexpr std::string_view blanks = " \t\r\n";
-
-std::string_view trimmed(std::string_view text)
-{
-	const std::size_t first = text.find_first_not_of(blanks);
-	if (first == std::string_view::npos)
-		return {};
-	return text.substr(first, text.find_last_not_of(blanks) - first + 1);
-}
 
 // RFC 9562 §5.4: random, and of its variant.
 bool is_version_4(std::string_view canonical)

@@ -12,10 +12,12 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 
+#include <atomic>
 #include <cerrno>
 #include <chrono>
 #include <cstdlib>
 #include <cstring>
+#include <system_error>
 
 namespace neuwerk::cluster {
 
@@ -54,6 +56,9 @@ StreamEnd end_of(const grpc::Status &status)
 
 // The side that dials. Held (AddHold) while others may write: without a read under way gRPC would take the
 // stream for finished.
+//
+// gRPC ends no stream whose write is stuck in a full socket, not even a cancelled one, until TCP gives up. So
+// its user hears of the end without gRPC, and dials again.
 template <typename Out, typename In>
 class Dialled final : public grpc::ClientBidiReactor<Out, In>, public Stream<Out> {
 public:
@@ -78,8 +83,10 @@ public:
 	void write(const Out &frame) override
 	{
 		const std::scoped_lock lock(mutex_);
-		if (!is_drained_)
-			this->StartWrite(&frame);
+		if (is_drained_)
+			return;
+		is_writing_ = true;
+		this->StartWrite(&frame);
 	}
 	void read() override
 	{
@@ -93,6 +100,7 @@ public:
 	}
 	void abort() override
 	{
+		is_aborted_ = true;
 		context_.TryCancel();
 	}
 	[[nodiscard]] std::string peer_certificate() const override
@@ -110,16 +118,20 @@ public:
 			is_drained_ = true;
 		}
 		user_->drained();
+		if (is_aborted_ && is_writing_)
+			tell_end({stream_cancelled, "closed"});
 		this->RemoveHold();
 	}
 	void OnWriteDone(bool ok) override
 	{
-		if (ok)
+		is_writing_ = false;
+		const std::scoped_lock lock(telling_);
+		if (ok && !is_end_told_)
 			user_->written();
 	}
 	void OnDone(const grpc::Status &status) override
 	{
-		user_->ended(end_of(status));
+		tell_end(end_of(status));
 		LiveStreams &live = live_;
 		std::shared_ptr<void> connection = channel_;
 		delete this;
@@ -127,6 +139,13 @@ public:
 	}
 
 private:
+	void tell_end(const StreamEnd &end)
+	{
+		const std::scoped_lock lock(telling_);
+		if (!std::exchange(is_end_told_, true))
+			user_->ended(end);
+	}
+
 	grpc::ClientContext context_;
 	const std::shared_ptr<StreamUser<Out, In>> user_;
 	const std::shared_ptr<grpc::Channel> channel_;
@@ -135,6 +154,9 @@ private:
 	In frame_;
 	std::mutex mutex_;
 	bool is_drained_ = false; // nothing may be started any more
+	std::atomic<bool> is_writing_ = false, is_aborted_ = false;
+	std::mutex telling_; // no written() comes after ended()
+	bool is_end_told_ = false;
 };
 
 // The side that answers. Exactly one Finish ends it, whatever happens.
@@ -323,6 +345,8 @@ private:
 Result<> check_address_is_free(Endpoint bind_to)
 {
 	const std::string name = format_endpoint(bind_to);
+	if (!bind_to.address.is_ipv4())
+		return fail(ErrorKind::invalid_argument, text("cluster listener: ", name, ": not IPv4"));
 	const Fd probe(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
 	if (!probe)
 		return tl::unexpected(system_error("cluster listener: socket", name, errno));
@@ -331,10 +355,10 @@ Result<> check_address_is_free(Endpoint bind_to)
 	sockaddr_in address{};
 	address.sin_family = AF_INET;
 	address.sin_port = htons(bind_to.port);
-	address.sin_addr.s_addr = htonl(bind_to.address);
+	address.sin_addr.s_addr = htonl(bind_to.address.to_ipv4());
 	if (bind(probe.get(), reinterpret_cast<const sockaddr *>(&address), sizeof address) != 0)
 		return fail(ErrorKind::unavailable,
-			    text("cluster listener: ", name, ": ", std::strerror(errno)));
+			    text("cluster listener: ", name, ": ", std::generic_category().message(errno)));
 	return {};
 }
 
@@ -401,6 +425,7 @@ private:
 
 void allow_only_tls_1_3()
 {
+	// NOLINTNEXTLINE(concurrency-mt-unsafe): before gRPC starts
 	setenv(suites_variable, no_suite_below_1_3, 1);
 }
 

@@ -3,6 +3,8 @@
 
 #include "base/text.h"
 
+#include <algorithm>
+
 namespace neuwerk::cluster {
 
 Result<> check_hello(const Hello &theirs, const Hello &ours, consensus::NodeId certified)
@@ -11,7 +13,10 @@ Result<> check_hello(const Hello &theirs, const Hello &ours, consensus::NodeId c
 		return fail(ErrorKind::conflict,
 			    text("hello: ", what, " differs: ", their, " from the peer, ", our, " here"));
 	};
-	if (theirs.protocol_version != ours.protocol_version)
+	// A release speaks its own version and the one before.
+	if (std::max(theirs.protocol_version, ours.protocol_version) -
+		    std::min(theirs.protocol_version, ours.protocol_version) >
+	    1)
 		return differ("protocol version", theirs.protocol_version, ours.protocol_version);
 	if (theirs.cluster_id != ours.cluster_id)
 		return differ("cluster id", theirs.cluster_id, ours.cluster_id);

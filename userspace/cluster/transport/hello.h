@@ -18,7 +18,8 @@ struct Hello {
 };
 
 // Whether `theirs` answers to `ours`. `certified`: whom the peer's certificate names. Fails with conflict and
-// names the first thing that differs, with both values. Terms and feature levels may differ.
+// names the first thing that differs, with both values. Terms and feature levels may differ, and protocol
+// versions by one.
 [[nodiscard]] Result<> check_hello(const Hello &theirs, const Hello &ours, consensus::NodeId certified);
 
 } // namespace neuwerk::cluster

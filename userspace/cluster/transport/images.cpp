@@ -153,7 +153,7 @@ Result<std::string> ImageStore::finish(std::uint64_t ticket)
 	}
 	if (fsync(part.file.get()) != 0)
 		return tl::unexpected(system_error("fsync", part.path, errno));
-	const std::string path = part.path.substr(0, part.path.rfind('.')) + ".image";
+	std::string path = part.path.substr(0, part.path.rfind('.')) + ".image";
 	if (auto renamed = SystemFiles().rename(part.path, path); !renamed)
 		return tl::unexpected(std::move(renamed.error()));
 	parts_.erase(*found);

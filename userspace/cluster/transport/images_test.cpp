@@ -155,6 +155,7 @@ TEST_CASE("an image whose stream stalls is resumed on another one")
 	const std::string token = crypto::sha256(image);
 	offer(a, token, image);
 	Relay relay(b.link().endpoint().port);
+	relay.narrow();
 	a.link().set_peers({{2, "127.0.0.1:" + std::to_string(relay.port())}});
 	REQUIRE(a.eventually([&] { return a.status_of(2).connected; }));
 	a.link().send(snapshot(token));

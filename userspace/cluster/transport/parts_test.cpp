@@ -230,8 +230,9 @@ TEST_CASE("a hello that differs says in what, and levels may differ")
 		const auto checked = check_hello(changed, ours, 8);
 		return checked ? std::string("taken") : checked.error().what;
 	};
-	CHECK(refusal([](Hello &h) { h.protocol_version = 2; }) ==
-	      "hello: protocol version differs: 2 from the peer, 1 here");
+	CHECK(refusal([](Hello &h) { h.protocol_version = 3; }) ==
+	      "hello: protocol version differs: 3 from the peer, 1 here");
+	CHECK(refusal([](Hello &h) { h.protocol_version = 2; }) == "taken");
 	CHECK(refusal([](Hello &h) { h.cluster_id = "x"; }) ==
 	      "hello: cluster id differs: x from the peer, 11111111-1111-4111-8111-111111111111 here");
 	CHECK(refusal([](Hello &h) { h.from = 9; }) ==

@@ -25,6 +25,7 @@ TEST_CASE("members greet with what they remember, and tell with each ping how th
 	const Remembered remembered{{2, 22}, 3, 80};
 	std::atomic<int> greetings = 0, standings = 0;
 	const auto tells = [&](TransportEvents &events) {
+		// NOLINTNEXTLINE(performance-no-automatic-move): a capture, which stays
 		events.standing = [&] { return standing; };
 		events.remembered = [&](NodeId node) { return node == 2 ? remembered : Remembered{}; };
 	};

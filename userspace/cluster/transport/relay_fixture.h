@@ -61,6 +61,12 @@ public:
 			for (const Fd &side : pair)
 				shutdown(side.get(), SHUT_RDWR);
 	}
+	// From here on a stall soon leaves the sender in the middle of a write, as on a thin line.
+	void narrow()
+	{
+		is_narrow_ = true;
+		shrink(listening_.get(), SO_RCVBUF);
+	}
 	void cut_once_after(std::uint64_t bytes) // towards the target
 	{
 		cut_at_ = bytes;
@@ -88,12 +94,31 @@ private:
 		return address;
 	}
 
+	static void shrink(int socket, int buffer)
+	{
+		const int bytes = 64 << 10;
+		(void)setsockopt(socket, SOL_SOCKET, buffer, &bytes, sizeof bytes);
+	}
+	// The senders are in this process.
+	void shrink_senders() const
+	{
+		for (int socket = 0; socket < FD_SETSIZE; socket++) {
+			sockaddr_in peer{};
+			socklen_t length = sizeof peer;
+			if (getpeername(socket, reinterpret_cast<sockaddr *>(&peer), &length) == 0 &&
+			    ntohs(peer.sin_port) == port_)
+				shrink(socket, SO_SNDBUF);
+		}
+	}
+
 	void accept_all()
 	{
 		while (true) {
 			Fd near(accept4(listening_.get(), nullptr, nullptr, SOCK_CLOEXEC));
 			if (!near)
 				return;
+			if (is_narrow_)
+				shrink_senders();
 			Fd far = new_socket();
 			const sockaddr_in address = loopback(target_port_);
 			if (connect(far.get(), reinterpret_cast<const sockaddr *>(&address),
@@ -136,6 +161,7 @@ private:
 	std::uint16_t port_ = 0;
 	std::atomic<std::uint64_t> bytes_ = 0, cut_at_ = 0;
 	std::atomic<std::size_t> connections_ = 0;
+	std::atomic<bool> is_narrow_ = false;
 	std::mutex mutex_; // over what follows
 	std::condition_variable changed_;
 	bool stalled_ = false;

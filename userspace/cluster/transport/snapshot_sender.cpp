@@ -214,8 +214,8 @@ void SnapshotSender::pump()
 			  offset = next_offset_] { self->read(number, session, image, offset); });
 }
 
-void SnapshotSender::read(std::uint64_t number, std::uint64_t session, std::shared_ptr<ImageFile> image,
-			  std::uint64_t offset)
+void SnapshotSender::read(std::uint64_t number, std::uint64_t session,
+			  const std::shared_ptr<ImageFile> &image, std::uint64_t offset)
 {
 	const std::uint64_t count =
 		std::min<std::uint64_t>(hub_.options.limits.image_chunk_bytes, image->bytes - offset);

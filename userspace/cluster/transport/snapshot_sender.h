@@ -42,7 +42,7 @@ private:
 	};
 
 	void open(std::uint64_t number, const std::string &token); // the worker's; so is read()
-	void read(std::uint64_t number, std::uint64_t session, std::shared_ptr<ImageFile> image,
+	void read(std::uint64_t number, std::uint64_t session, const std::shared_ptr<ImageFile> &image,
 		  std::uint64_t offset);
 	void pump(); // mutex held
 	// Ends the job; the caller reports what it returns, without the mutex.

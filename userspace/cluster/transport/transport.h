@@ -58,7 +58,7 @@ struct TransportOptions {
 	std::string staging_directory;                   // 0700, emptied at the start
 	Duration election_timeout =
 		std::chrono::seconds(2);    // a peer that is silent for this long is dialled again
-	std::uint32_t protocol_version = 1; // both sides must have the same
+	std::uint32_t protocol_version = 1; // neighbours speak with each other
 	std::uint32_t feature_level = 1;    // told to the peers; may differ
 	// What else answers on the cluster listener (certificates, forwarded joins): synchronous or callback
 	// services, which check their callers themselves; they outlive the transport.

@@ -123,7 +123,7 @@ public:
 	[[nodiscard]] TransportOptions options()
 	{
 		TransportOptions options;
-		options.bind = {0x7f000001, setup_.port};
+		options.bind = {ipv4(0x7f000001), setup_.port};
 		options.self = setup_.self;
 		options.cluster_id = setup_.cluster;
 		options.certificate_path = path("node.crt");

@@ -131,7 +131,7 @@ TEST_CASE("who does not belong is refused with a reason, in either direction")
 		 "hello: raft id differs"},
 		{"the role of a data plane", {.self = 1, .role = "data_plane"}, "role data_plane"},
 		{"another protocol version",
-		 {.self = 1, .protocol_version = 2},
+		 {.self = 1, .protocol_version = 3},
 		 "hello: protocol version differs"},
 		{"the CA of strangers", {.self = 1, .ca = &stranger}, ""},
 	};
@@ -152,6 +152,14 @@ TEST_CASE("who does not belong is refused with a reason, in either direction")
 		CHECK(member.received().empty());
 		CHECK(caller.received().empty());
 	}
+}
+
+TEST_CASE("members of neighbouring protocol versions speak with each other")
+{
+	Node older{{.self = 1}};
+	Node newer{{.self = 2, .protocol_version = 2}};
+	connect(older, 1, newer, 2);
+	connect(newer, 2, older, 1);
 }
 
 TEST_CASE("a node that is no member is refused")

@@ -2,6 +2,7 @@
 #include "daemon/config/config.h"
 
 #include "base/text.h"
+#include "daemon/config/config_distribution.h"
 #include "daemon/config/config_sections.h"
 
 #include <sys/un.h>
@@ -72,6 +73,13 @@ void read_paths(ConfigReader &paths, PathsConfig &out)
 	read_path(paths, "bpffs", out.bpffs);
 }
 
+// Such a file may be in the Runway dialect, which has neither a version nor data ports.
+bool is_of_distribution(const ConfigReader &top)
+{
+	return top.is_section("cluster", "control_plane") || top.is_section("cluster", "data_plane") ||
+	       top.is_section("cluster", "distribution");
+}
+
 void check_version(ConfigReader &top)
 {
 	const bool has_version = top.scalar("version", [](const std::string &written) -> Result<> {
@@ -80,7 +88,7 @@ void check_version(ConfigReader &top)
 				text('\'', written, "' is not 1, the only version that this program reads"));
 		return {};
 	});
-	if (!has_version)
+	if (!has_version && !is_of_distribution(top) && !top.has("listeners"))
 		top.refuse("", "version is missing: the first line is version: 1");
 }
 
@@ -92,10 +100,11 @@ void check_together(ConfigReader &top, Config &config)
 			return port.side == side || port.side == NW_SIDE_BOTH;
 		});
 	};
-	if (config.dataplane.ports.empty())
+	const bool has_ports = !config.dataplane.ports.empty();
+	if (!has_ports && !is_of_distribution(top))
 		top.refuse("dataplane.ports", "missing: name the data interfaces here, or one in "
 					      "bootstrap.data_interface");
-	else if (!has_side(NW_SIDE_INSIDE) || !has_side(NW_SIDE_OUTSIDE))
+	else if (has_ports && (!has_side(NW_SIDE_INSIDE) || !has_side(NW_SIDE_OUTSIDE)))
 		top.refuse("dataplane.ports",
 			   text("no port is ", has_side(NW_SIDE_INSIDE) ? "outside" : "inside",
 				"; a single port has side both"));
@@ -128,6 +137,7 @@ Result<ReadConfig> read_all(std::string_view yaml, const ClusterFlags &flags)
 		read_dataplane(section, config.dataplane);
 	});
 	read_listeners(*top, config);
+	top->section("admin", [&](ConfigReader &section) { read_admin(section, config); });
 	top->section("paths", [&](ConfigReader &section) { read_paths(section, config.paths); });
 	const SettleCluster settle_cluster = read_cluster(*top);
 	read_idle_sections(*top);
@@ -143,7 +153,7 @@ Result<ReadConfig> read_all(std::string_view yaml, const ClusterFlags &flags)
 	// Faults of the file itself come before what is wrong with all of it together.
 	if (const auto read = top->finish(); !read)
 		return tl::unexpected(read.error());
-	config.warnings = idle_warnings(top->written());
+	std::ranges::move(idle_warnings(top->written()), std::back_inserter(config.warnings));
 	check_together(*top, config);
 	if (const auto together = top->finish(); !together)
 		return tl::unexpected(together.error());

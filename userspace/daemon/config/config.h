@@ -10,6 +10,7 @@
 #include "base/result.h"
 #include "consensus/consensus.h"
 #include "dataplane/corridor.h"
+#include "base/clock.h"
 
 #include <cstdint>
 #include <optional>
@@ -22,17 +23,19 @@ namespace neuwerk::daemon {
 inline constexpr const char *default_config_path = "/etc/neuwerk/config.yaml";
 
 struct PolicyConfig {
-	bool default_allow = false;        // what a document without default_policy means
-	std::vector<Ipv4Network> internal; // empty: the connected networks of the inside ports
-	std::string file;                  // empty: none
+	bool default_allow = false;    // what a document without default_policy means
+	std::vector<Network> internal; // empty: the connected networks of the inside ports
+	std::string file;              // empty: none
 
 	bool operator==(const PolicyConfig &) const = default;
 };
 
 struct DataplaneConfig {
-	std::vector<dataplane::PortSpec> ports; // at least one that is inside and one that is outside
+	// At least one that is inside and one that is outside; a node of the Distribution plane may have
+	// none.
+	std::vector<dataplane::PortSpec> ports;
 	nw_snat_mode snat_mode = NW_SNAT_AUTO;
-	std::uint32_t snat_address = 0; // host byte order; with NW_SNAT_STATIC only
+	Address snat_address; // with NW_SNAT_STATIC only
 	nw_timeouts timeouts = {
 		.tcp_established_s = 7440,
 		.tcp_half_open_s = 30,
@@ -54,10 +57,10 @@ struct DataplaneConfig {
 };
 
 struct HttpConfig {
-	std::optional<IpEndpoint> bind;      // nullopt: default_port on the management address
-	std::optional<IpEndpoint> advertise; // nullopt: bind
-	std::string external_url;            // without a trailing slash; empty: https://<advertise>
-	std::string tls_directory;           // filled: <state>/http-tls when the key is absent
+	std::optional<Endpoint> bind;      // nullopt: default_port on the management address
+	std::optional<Endpoint> advertise; // nullopt: bind
+	std::string external_url;          // without a trailing slash; empty: https://<advertise>
+	std::string tls_directory;         // filled: <state>/http-tls when the key is absent
 	std::string certificate_path, key_path, ca_path; // empty: in tls_directory
 	std::vector<std::string> tls_names;              // more SANs
 
@@ -65,7 +68,7 @@ struct HttpConfig {
 };
 
 struct MetricsConfig {
-	std::optional<IpEndpoint> bind; // nullopt: default_port on the management address
+	std::optional<Endpoint> bind; // nullopt: default_port on the management address
 	bool allow_public_bind = false;
 
 	static constexpr std::uint16_t default_port = 8080;
@@ -84,10 +87,10 @@ enum class ClusterProfile { lan, reference, wan };
 
 // This node as a member of a cluster (spec/cluster.md N-47…N-63).
 struct ClusterConfig {
-	Endpoint bind = {0x7f000001, default_port}; // the cluster listener
-	std::optional<Endpoint> join_bind;          // nullopt: see join_bind_of
-	std::string advertise;                      // "host:port" as the others reach `bind`; filled
-	bool allow_loopback = false;                // several nodes on one host
+	Endpoint bind = {ipv4_loopback, default_port}; // the cluster listener
+	std::optional<Endpoint> join_bind;             // nullopt: see join_bind_of
+	std::string advertise;                         // "host:port" as the others reach `bind`; filled
+	bool allow_loopback = false;                   // several nodes on one host
 	// Join listeners of others, as written: see cluster/enrolment/join_seeds.h. Empty: this node founds
 	// the cluster, unless it is enrolled.
 	std::vector<std::string> join_seeds;
@@ -105,6 +108,45 @@ struct ClusterConfig {
 [[nodiscard]] Endpoint join_bind_of(const ClusterConfig &cluster); // without one: the port after bind's
 [[nodiscard]] consensus::Timing timing_of(ClusterProfile profile);
 [[nodiscard]] std::string_view profile_name(ClusterProfile profile);
+
+// PEM files; all empty: what the cluster's CA has given this node.
+struct StreamTlsConfig {
+	std::string certificate, key, ca;
+};
+
+struct StreamListenerConfig {
+	Endpoint bind; // filled
+	bool serves_previous_minor = false;
+	bool requires_node_uri = false;
+};
+
+// This member serves data planes.
+struct PublicationConfig {
+	StreamListenerConfig listener;
+	StreamTlsConfig tls;
+};
+
+// This node is a data plane.
+struct SubscriptionConfig {
+	std::vector<std::string> parents, neighbours, join_seeds; // "host:port", or a name for SRV
+	StreamTlsConfig tls;
+	std::string cache_directory; // filled: <state>/cluster
+	std::string token_path;      // filled: <state>/bootstrap-token
+	std::string node_id;         // empty: the certificate's, else one that is drawn
+	std::string signing_key;     // 32 bytes; empty: the one that a control plane shows first
+	std::string boot_policy;     // a file; empty: everything is denied
+	Duration retry_interval = std::chrono::seconds(5);
+	Duration heartbeat_interval = std::chrono::seconds(10);
+	Duration max_offline{}; // 0: no limit
+	std::optional<StreamListenerConfig> relay;
+	std::string relay_advertise;
+};
+
+// A second listener of the API.
+struct AdminConfig {
+	Endpoint bind = {ipv4_loopback, 8081};
+	bool has_tls = false;
+};
 
 // The command line's part of the configuration (N-48…N-54), as written; each wins over its key.
 struct ClusterFlags {
@@ -124,8 +166,11 @@ struct Config {
 	bool passes_requests = true;            // api.routing.enabled: to the leader; false: 421
 	std::uint32_t free_space_min_mib = 256; // below: client writes are refused
 	PathsConfig paths;
-	std::optional<ClusterConfig> cluster; // nullopt: this appliance stands alone
-	ClusterFlags flags;                   // what was laid over the file, for the next reading of it
+	std::optional<ClusterConfig> cluster;           // nullopt: this appliance stands alone
+	std::optional<PublicationConfig> publication;   // only with `cluster`
+	std::optional<SubscriptionConfig> subscription; // only without
+	std::optional<AdminConfig> admin;
+	ClusterFlags flags; // what was laid over the file, for the next reading of it
 	log::Level log_level = log::Level::info;
 	std::vector<std::string> warnings; // about keys that have no effect, a line each
 };
@@ -146,17 +191,17 @@ struct Config {
 
 // Where the listeners are, once the management interface is known.
 struct Listeners {
-	IpEndpoint http;
-	IpEndpoint metrics;
-	IpEndpoint advertise;
+	Endpoint http;
+	Endpoint metrics;
+	Endpoint advertise;
 	std::string external_url;
 	std::vector<std::string> tls_names; // SANs in their order: management, advertise, http.tls_san
 };
-// `management`: the address of the management interface, host byte order; nullopt: none is configured. Fails
+// `management`: the address of the management interface; nullopt: none is configured. Fails
 // with invalid_argument when metrics would be public without leave.
-[[nodiscard]] Result<Listeners> listeners_of(const Config &config, std::optional<std::uint32_t> management);
+[[nodiscard]] Result<Listeners> listeners_of(const Config &config, std::optional<Address> management);
 
-// The port that flows leave on: the first one with an outside. Every parsed configuration has one.
+// The port that flows leave on: the first one with an outside. There is one unless there is no port.
 [[nodiscard]] const dataplane::PortSpec &outside_port(const DataplaneConfig &config);
 [[nodiscard]] std::string_view side_name(nw_side side);
 

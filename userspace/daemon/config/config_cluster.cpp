@@ -6,6 +6,7 @@
 #include "base/node_endpoint.h"
 #include "base/text.h"
 #include "daemon/config/config_cluster_keys.h"
+#include "daemon/config/config_distribution.h"
 #include "daemon/config/config_sections.h"
 
 #include <algorithm>
@@ -74,8 +75,8 @@ Result<> check_listeners(const ClusterConfig &cluster, const ClusterKeys &keys)
 		return refuse(text(keys.bind->name, ": port 65535 leaves no port after it for the join "
 						    "listener: set cluster.join_bind"));
 	const Endpoint join = join_bind_of(cluster);
-	const bool is_same_address =
-		join.address == cluster.bind.address || join.address == 0 || cluster.bind.address == 0;
+	const bool is_same_address = join.address == cluster.bind.address || join.address.is_unspecified() ||
+				     cluster.bind.address.is_unspecified();
 	if (is_same_address && join.port == cluster.bind.port)
 		return refuse(text(name_of(keys.join_bind, "cluster.join_bind"), ": ", format_endpoint(join),
 				   " is taken by the cluster listener: choose another port"));
@@ -85,7 +86,7 @@ Result<> check_listeners(const ClusterConfig &cluster, const ClusterKeys &keys)
 // NX-2: a node that tells the others an address of its own loopback is a member that nobody reaches.
 Result<> check_advertised(const ClusterConfig &cluster, const ClusterKeys &keys)
 {
-	if (!keys.advertise && cluster.bind.address == 0)
+	if (!keys.advertise && cluster.bind.address.is_unspecified())
 		return refuse(text("cluster.advertise: missing: ", keys.bind->name, ' ',
 				   format_endpoint(cluster.bind),
 				   " is every address of this host; say which one the others reach"));
@@ -96,7 +97,7 @@ Result<> check_advertised(const ClusterConfig &cluster, const ClusterKeys &keys)
 				       " is this host's loopback, which the others cannot reach");
 	constexpr const char *remedy = ": set an address of this node, or cluster.allow_loopback: true when "
 				       "all nodes run on one host";
-	if (!is_loopback(format_ipv4(cluster.bind.address)))
+	if (!cluster.bind.address.is_loopback())
 		return refuse(text(fault, " though ", keys.bind->name, " is open to them", remedy));
 	for (const std::string &seed : cluster.join_seeds)
 		if (is_elsewhere(seed))
@@ -130,8 +131,8 @@ Result<> check_voters(const ClusterKeys &keys)
 ClusterConfig cluster_of(const ClusterKeys &keys, const std::string &state)
 {
 	const ClusterConfig defaults;
-	const auto or_default = [](const auto &key, auto otherwise) {
-		return key ? key->value : std::move(otherwise);
+	const auto or_default = [](const auto &key, const auto &otherwise) {
+		return key ? key->value : otherwise;
 	};
 	ClusterConfig cluster;
 	cluster.bind = or_default(keys.bind, defaults.bind);
@@ -159,11 +160,13 @@ Result<> settle(ClusterKeys keys, Config &config)
 {
 	if (const auto laid = lay_over(config.flags, keys); !laid)
 		return laid;
+	settle_distribution(keys, config);
 	const std::string name = switch_of(keys);
 	if (name.empty())
 		return check_standalone(keys);
-	if (keys.role && keys.role->value == ClusterRole::standalone)
-		return refuse(text(keys.role->name, ": standalone stands beside ", name,
+	if (keys.role && keys.role->value != ClusterRole::control_plane)
+		return refuse(text(keys.role->name, keys.subscription ? ": data_plane" : ": standalone",
+				   " stands beside ", name,
 				   ", which makes this node a member: remove one of the two"));
 	const ClusterConfig cluster = cluster_of(keys, config.paths.state);
 	const auto checked = check_listeners(cluster, keys)

@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "cluster/enrolment/enrolment.h"
 #include "cluster/pki/pki.h"
+#include "daemon/config/config_distribution.h"
 #include "daemon/config/config_sections.h"
 
 #include <array>
@@ -18,7 +19,7 @@ constexpr std::uint32_t certificate_life_min_s = 60, certificate_life_max_s = 36
 
 Result<Endpoint> parse_bind(const std::string &written)
 {
-	auto endpoint = parse_endpoint(written);
+	auto endpoint = parse_ipv4_endpoint(written);
 	if (endpoint && endpoint->port == 0)
 		return refuse(text('\'', written, "': port 0 is a port that nobody could know"));
 	return endpoint;
@@ -66,8 +67,8 @@ Result<ClusterRole> parse_role(const std::string &written)
 	if (written == "control_plane")
 		return ClusterRole::control_plane;
 	if (written == "data_plane")
-		return refuse("data_plane: the Distribution plane is not in this build");
-	return refuse(text('\'', written, "' is not standalone or control_plane"));
+		return ClusterRole::data_plane;
+	return refuse(text('\'', written, "' is not standalone, control_plane or data_plane"));
 }
 
 template <typename Value>
@@ -181,6 +182,7 @@ void read_cluster_keys(ConfigReader &top, ClusterKeys &out)
 			       certificate_life_max_s);
 		cluster.section("store",
 				[&](ConfigReader &store) { read_store(store, "cluster.store", out); });
+		read_distribution(cluster, out);
 	});
 	top.section("integration", [&](ConfigReader &integration) { read_integration(integration, out); });
 }

@@ -22,7 +22,7 @@ struct Given {
 template <typename Value>
 using MaybeGiven = std::optional<Given<Value>>;
 
-enum class ClusterRole { standalone, control_plane };
+enum class ClusterRole { standalone, control_plane, data_plane };
 
 struct ClusterKeys {
 	MaybeGiven<ClusterRole> role;
@@ -36,6 +36,8 @@ struct ClusterKeys {
 	std::uint32_t min_voters = ClusterConfig{}.min_voters;
 	std::uint32_t desired_voters = 0; // 0: not given
 	std::uint32_t certificate_life_s = ClusterConfig{}.certificate_life_s;
+	std::optional<PublicationConfig> publication;
+	std::optional<SubscriptionConfig> subscription;
 };
 
 // The sections cluster and integration.

@@ -58,7 +58,7 @@ const Wrong wrong[] = {
 	 "cluster.bnid: unknown key; known here: role, bind, join_bind, advertise, allow_loopback, "
 	 "join_seed, "
 	 "data_dir, node_id_path, token_path, migrate_from_local, migrate_force, migrate_verify, profile, "
-	 "certificate_life_s, store (line 3)"},
+	 "certificate_life_s, store, control_plane, data_plane, distribution (line 3)"},
 	{"cluster: {store: {role: control_plane}}",
 	 "cluster.store.role: unknown key; known here: bind, join_bind, advertise, allow_loopback, "
 	 "join_seed, data_dir, node_id_path, token_path, migrate_from_local, migrate_force, migrate_verify, "
@@ -93,8 +93,9 @@ const Wrong wrong[] = {
 	{"cluster: {allow_loopback: 1}", "cluster.allow_loopback: '1' is not true or false (line 3)"},
 	{"cluster: {profile: fast}", "cluster.profile: 'fast' is not lan, reference or wan (line 3)"},
 	{"cluster: {role: data_plane}",
-	 "cluster.role: data_plane: the Distribution plane is not in this build (line 3)"},
-	{"cluster: {role: leader}", "cluster.role: 'leader' is not standalone or control_plane (line 3)"},
+	 "cluster.role: data_plane needs cluster.data_plane.address and cluster.data_plane.tls (line 3)"},
+	{"cluster: {role: leader}",
+	 "cluster.role: 'leader' is not standalone, control_plane or data_plane (line 3)"},
 	{"cluster: {role: standalone, node_id_path: /x}",
 	 "cluster.role: standalone stands beside cluster.node_id_path, which makes this node a member: "
 	 "remove one of the two"},

@@ -1,6 +1,7 @@
 // The dataplane section of config.yaml: ports, SNAT, timeouts, sizes and rates.
 #include "daemon/config/config_sections.h"
 
+#include "base/spelling.h"
 #include "base/text.h"
 
 #include <arpa/inet.h>
@@ -27,12 +28,13 @@ Result<> read_side(const std::string &written, nw_side &out)
 	return refuse(text('\'', written, "' is not inside, outside or both"));
 }
 
-Result<> read_address(const std::string &written, std::uint32_t &out)
+Result<> read_address(const std::string &written, Address &out)
 {
 	const auto address = parse_ipv4(written);
 	if (!address)
 		return tl::unexpected(address.error());
-	const bool unicast = *address >> 24 != 0 && *address >> 24 != 127 && *address >> 28 < 0xe;
+	const std::uint32_t first_octet = address->to_ipv4() >> 24;
+	const bool unicast = first_octet != 0 && first_octet < 224 && !address->is_loopback();
 	if (!unicast)
 		return refuse(text('\'', written, "' is not an address that a host can have"));
 	out = *address;
@@ -40,10 +42,9 @@ Result<> read_address(const std::string &written, std::uint32_t &out)
 }
 
 // "auto", "none" or an address, words in any case as in the reference.
-Result<> read_snat(std::string written, DataplaneConfig &out)
+Result<> read_snat(const std::string &written, DataplaneConfig &out)
 {
-	std::string word = written;
-	std::ranges::transform(word, word.begin(), [](unsigned char c) { return std::tolower(c); });
+	const std::string word = lower(written);
 	if (word == "auto" || word == "none") {
 		out.snat_mode = word == "auto" ? NW_SNAT_AUTO : NW_SNAT_NONE;
 		return {};
@@ -60,8 +61,7 @@ void read_snat_section(ConfigReader &snat, DataplaneConfig &out)
 {
 	std::string mode;
 	snat.scalar("mode", [&](const std::string &written) -> Result<> {
-		mode = written;
-		std::ranges::transform(mode, mode.begin(), [](unsigned char c) { return std::tolower(c); });
+		mode = lower(written);
 		if (mode == "static") {
 			out.snat_mode = NW_SNAT_STATIC;
 			return {};

@@ -1,7 +1,9 @@
 // config.yaml in its canonical form, with the origin of each value: file, flag or default.
+#include "daemon/config/config_distribution.h"
 #include "daemon/config/config_sections.h"
 
 #include "base/text.h"
+#include "crypto/crypto.h"
 
 #include <arpa/inet.h>
 
@@ -55,7 +57,7 @@ std::string or_null(const std::string &value)
 	return value.empty() ? "null" : scalar(value);
 }
 
-std::string or_null(const std::optional<IpEndpoint> &endpoint)
+std::string or_null(const std::optional<Endpoint> &endpoint)
 {
 	return endpoint ? scalar(format_endpoint(*endpoint)) : "null";
 }
@@ -132,8 +134,8 @@ void add_policy(Page &page, const Config &config)
 		  "none, the listeners are on 127.0.0.1");
 	page.line("policy.default", config.policy.default_allow ? "allow" : "deny");
 	std::vector<std::string> internal;
-	for (const Ipv4Network &network : config.policy.internal)
-		internal.push_back(format_ipv4_network(network));
+	for (const Network &network : config.policy.internal)
+		internal.push_back(format_network(network));
 	page.line("policy.internal_cidr", internal.empty() ? "null" : list_of_scalars(internal), {},
 		  "networks of the inside ports");
 	page.line("policy.file", or_null(config.policy.file), {}, "none");
@@ -157,7 +159,7 @@ std::string service_words(const nw_host_service &service)
 std::string snat_words(const DataplaneConfig &config)
 {
 	if (config.snat_mode == NW_SNAT_STATIC)
-		return format_ipv4(config.snat_address);
+		return format_address(config.snat_address);
 	return config.snat_mode == NW_SNAT_NONE ? "none" : "auto";
 }
 
@@ -212,6 +214,12 @@ void add_listeners(Page &page, const Config &config)
 	page.line("metrics.allow_public_bind", boolean(config.metrics.allow_public_bind));
 	page.line("api.policy_body_max_mib", text(config.policy_body_max_mib));
 	page.line("api.routing.enabled", boolean(config.passes_requests), {"http.routing.enabled"});
+	page.line("admin.enabled", boolean(config.admin.has_value()));
+	if (config.admin) {
+		page.line("admin.bind", scalar(format_address(config.admin->bind.address)));
+		page.line("admin.port", text(config.admin->bind.port));
+		page.line("admin.tls", boolean(config.admin->has_tls));
+	}
 	page.line("storage.free_space_min_mib", text(config.free_space_min_mib));
 	page.line("paths.state", scalar(config.paths.state));
 	page.line("paths.run", scalar(config.paths.run));
@@ -226,10 +234,55 @@ std::vector<std::string> names_of(const char *key, const char *flag, bool has_fl
 	return has_flag ? std::vector<std::string>{flag, short_name} : std::vector<std::string>{short_name};
 }
 
+void add_distribution(Page &page, const Config &config)
+{
+	const char *dialect = config.subscription ? "cluster.data_plane." : "cluster.control_plane.";
+	const auto line = [&](const std::string &key, const std::string &value, const char *otherwise = "") {
+		page.line("cluster.distribution." + key, value, {dialect + key}, otherwise);
+	};
+	const auto listener = [&](const std::string &at, const StreamListenerConfig &given) {
+		line(at + "address", scalar(format_endpoint(given.bind)));
+		line(at + "skew_policy", given.serves_previous_minor ? "n_minus_1" : "same_minor");
+		line(at + "require_node_uri", boolean(given.requires_node_uri));
+	};
+	const auto tls = [&](const char *ca_key, const StreamTlsConfig &given) {
+		line("tls.enabled", "true");
+		line("tls.cert_file", or_null(given.certificate), "from the cluster's CA");
+		line("tls.key_file", or_null(given.key));
+		line(ca_key, or_null(given.ca));
+	};
+	if (config.publication) {
+		listener("", config.publication->listener);
+		tls("tls.client_ca_file", config.publication->tls);
+	}
+	if (!config.subscription)
+		return;
+	const SubscriptionConfig &given = *config.subscription;
+	line("address", list_of_scalars(given.parents));
+	line("peers", list_of_scalars(given.neighbours));
+	tls("tls.ca_file", given.tls);
+	line("join_seed", list_of_scalars(given.join_seeds));
+	line("token_path", scalar(given.token_path));
+	line("cache_dir", scalar(given.cache_directory));
+	line("node_id", or_null(given.node_id), "the certificate's, else cache_dir/node_id");
+	line("signing_key", or_null(crypto::to_base64(given.signing_key)),
+	     "the first that a control plane shows");
+	line("boot_policy", or_null(given.boot_policy), "everything is denied");
+	line("retry_interval", format_interval(given.retry_interval));
+	line("heartbeat_interval", format_interval(given.heartbeat_interval));
+	line("max_offline", format_interval(given.max_offline), "no limit");
+	line("relay.enabled", boolean(given.relay.has_value()));
+	if (given.relay) {
+		listener("relay.", *given.relay);
+		line("relay.advertise", or_null(given.relay_advertise));
+	}
+}
+
 void add_cluster(Page &page, const Config &config)
 {
 	if (!config.cluster) {
-		page.line("cluster.role", "standalone");
+		page.line("cluster.role", config.subscription ? "data_plane" : "standalone");
+		add_distribution(page, config);
 		return;
 	}
 	const ClusterConfig &cluster = *config.cluster;
@@ -257,6 +310,7 @@ void add_cluster(Page &page, const Config &config)
 	line("migrate_verify", boolean(cluster.migrate_verify));
 	line("profile", std::string(profile_name(cluster.profile)));
 	page.line("cluster.certificate_life_s", text(cluster.certificate_life_s));
+	add_distribution(page, config);
 	page.line("integration.membership.min_voters", text(cluster.min_voters));
 	page.line("integration.membership.desired_voters", text(cluster.desired_voters), {},
 		  "3, or min_voters where that is more");

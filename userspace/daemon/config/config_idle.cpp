@@ -23,6 +23,7 @@ constexpr std::string_view no_names = "there is no DNS proxy in this build, noth
 constexpr std::string_view own_threads = "neuwerkd knows itself how many threads it needs";
 constexpr std::string_view no_kubernetes = "Kubernetes is not watched in this build";
 constexpr std::string_view no_cloud = "no cloud is asked in this build";
+constexpr std::string_view no_proxy = "Neuwerk proxies no HTTP: it filters by its policy on dataplane.ports";
 constexpr IdleKey idle_keys[] = {
 	{"dns.target_ips", no_names},
 	{"dns.upstreams", no_names},
@@ -36,6 +37,9 @@ constexpr IdleKey idle_keys[] = {
 	{"integration.reconcile_interval_secs", no_cloud},
 	{"integration.membership.auto_evict_terminating", no_cloud},
 	{"integration.membership.stale_after_secs", no_cloud},
+	{"listeners", no_proxy},
+	{"routes", no_proxy},
+	{"backends", no_proxy},
 };
 
 // `ours` is the one value that this build can do; of `others` it knows what they mean.
@@ -77,9 +81,11 @@ void read_idle_bootstrap(ConfigReader &bootstrap)
 
 void read_idle_sections(ConfigReader &top)
 {
+	for (const char *key : {"listeners", "routes", "backends"})
+		top.pass_over(key);
 	top.section("dns", [](ConfigReader &dns) {
 		read_list(dns, "target_ips", parse_ipv4);
-		read_list(dns, "upstreams", parse_endpoint);
+		read_list(dns, "upstreams", parse_ipv4_endpoint);
 	});
 	top.section("runtime", [](ConfigReader &runtime) {
 		read_number(runtime, "controlplane_worker_threads", 1, thread_limit_count);

@@ -3,8 +3,6 @@
 
 #include "base/text.h"
 
-#include <arpa/inet.h>
-
 #include <cctype>
 #include <optional>
 
@@ -13,15 +11,14 @@ namespace neuwerk::daemon {
 namespace {
 
 constexpr std::size_t tls_name_limit_count = 64;
-constexpr std::uint32_t loopback = 0x7f000001;
 
-void read_endpoint(ConfigReader &section, std::string_view key, std::optional<IpEndpoint> &out)
+void read_endpoint(ConfigReader &section, std::string_view key, std::optional<Endpoint> &out)
 {
 	section.scalar(key, [&](const std::string &written) -> Result<> {
-		auto endpoint = parse_ip_endpoint(written);
+		auto endpoint = parse_endpoint(written);
 		if (!endpoint)
 			return tl::unexpected(endpoint.error());
-		out = std::move(*endpoint);
+		out = *endpoint;
 		return {};
 	});
 }
@@ -76,32 +73,11 @@ void read_http(ConfigReader &http, HttpConfig &out)
 	});
 }
 
-// Loopback, link-local and the private networks of RFC 1918; 0.0.0.0 is public: it is every address.
-bool is_private(std::uint32_t address)
-{
-	return address >> 24 == 127 || address >> 24 == 10 || address >> 20 == 0xac1 ||
-	       address >> 16 == 0xc0a8 || address >> 16 == 0xa9fe;
-}
-
-// The same of IPv6, whose private networks are those of RFC 4193.
-bool is_private(const in6_addr &address)
-{
-	return IN6_IS_ADDR_LOOPBACK(&address) || IN6_IS_ADDR_LINKLOCAL(&address) ||
-	       (address.s6_addr[0] & 0xfe) == 0xfc;
-}
-
-bool is_private(const std::string &address)
-{
-	if (const auto ipv4 = parse_ipv4(address))
-		return is_private(*ipv4);
-	in6_addr ipv6{};
-	return inet_pton(AF_INET6, address.c_str(), &ipv6) == 1 && is_private(ipv6);
-}
-
 // Everybody who reaches /metrics may read it: it is not for the world, unless somebody says so.
-Result<> guard(const IpEndpoint &metrics, bool may_be_public)
+Result<> guard(const Endpoint &metrics, bool may_be_public)
 {
-	if (is_private(metrics.address) || may_be_public)
+	const Address &address = metrics.address; // 0.0.0.0 is public: it is every address
+	if (address.is_loopback() || address.is_link_local() || address.is_private() || may_be_public)
 		return {};
 	return refuse(text("metrics bind ", format_endpoint(metrics),
 			   " appears public; set metrics.allow_public_bind=true to override"));
@@ -134,12 +110,12 @@ void read_listeners(ConfigReader &top, Config &out)
 	});
 }
 
-Result<Listeners> listeners_of(const Config &config, std::optional<std::uint32_t> management)
+Result<Listeners> listeners_of(const Config &config, std::optional<Address> management)
 {
-	const std::string address = format_ipv4(management.value_or(loopback));
+	const Address address = management.value_or(ipv4_loopback);
 	Listeners listeners;
-	listeners.http = config.http.bind.value_or(IpEndpoint{address, HttpConfig::default_port});
-	listeners.metrics = config.metrics.bind.value_or(IpEndpoint{address, MetricsConfig::default_port});
+	listeners.http = config.http.bind.value_or(Endpoint{address, HttpConfig::default_port});
+	listeners.metrics = config.metrics.bind.value_or(Endpoint{address, MetricsConfig::default_port});
 	listeners.advertise = config.http.advertise.value_or(listeners.http);
 	listeners.external_url = config.http.external_url.empty()
 					 ? text("https://", format_endpoint(listeners.advertise))
@@ -147,9 +123,9 @@ Result<Listeners> listeners_of(const Config &config, std::optional<std::uint32_t
 	if (const auto guarded = guard(listeners.metrics, config.metrics.allow_public_bind); !guarded)
 		return tl::unexpected(guarded.error());
 	// Every address that the server answers on by name, then what the operator adds.
-	listeners.tls_names = {address, listeners.advertise.address};
-	if (listeners.http.address != "0.0.0.0" && listeners.http.address != "::")
-		listeners.tls_names.push_back(listeners.http.address);
+	listeners.tls_names = {format_address(address), format_address(listeners.advertise.address)};
+	if (!listeners.http.address.is_unspecified())
+		listeners.tls_names.push_back(format_address(listeners.http.address));
 	listeners.tls_names.insert(listeners.tls_names.end(), config.http.tls_names.begin(),
 				   config.http.tls_names.end());
 	return listeners;

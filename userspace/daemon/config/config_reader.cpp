@@ -54,7 +54,7 @@ struct ConfigReader::Node {
 	std::optional<YAML::Node> take(std::string_view key)
 	{
 		known.emplace_back(key);
-		const YAML::Node value = child(key);
+		YAML::Node value = child(key);
 		if (error || !value.IsDefined() || value.IsNull())
 			return std::nullopt;
 		written->emplace(path_of(key), value.Mark().line + 1);
@@ -249,6 +249,17 @@ bool ConfigReader::has(std::string_view key) const
 {
 	const YAML::Node value = node_->child(key);
 	return value.IsDefined() && !value.IsNull();
+}
+
+bool ConfigReader::is_section(std::string_view section, std::string_view key) const
+{
+	return is_section(section) && Node{node_->child(section)}.child(key).IsMap();
+}
+
+void ConfigReader::pass_over(std::string_view key)
+{
+	if (node_->child(key).IsDefined())
+		(void)node_->take(key);
 }
 
 void ConfigReader::refuse(std::string_view key, std::string_view what)

@@ -38,8 +38,12 @@ public:
 	// A list of at most `limit` mappings.
 	bool sections(std::string_view key, std::size_t limit, const ReadSection &read);
 
+	// Accepts whatever stands under `key`, without offering it as a known key.
+	void pass_over(std::string_view key);
+
 	[[nodiscard]] bool is_section(std::string_view key) const;
 	[[nodiscard]] bool has(std::string_view key) const;
+	[[nodiscard]] bool is_section(std::string_view section, std::string_view key) const;
 
 	// Reports a fault of `key` that involves more than its own text. An empty key: this section itself.
 	void refuse(std::string_view key, std::string_view what);

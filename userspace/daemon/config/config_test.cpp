@@ -50,7 +50,7 @@ const Wrong wrong[] = {
 	{"version: 1\nx: [\n", "not YAML: line 3, column 1: end of sequence flow not found at ''"},
 	{one_arm + "speed: 9",
 	 "speed: unknown key; known here: version, bootstrap, policy, dataplane, http, "
-	 "metrics, api, storage, paths, cluster, integration, dns, runtime, log (line 3)"},
+	 "metrics, api, storage, admin, paths, cluster, integration, dns, runtime, log (line 3)"},
 	{one_arm + "log: {level: info}\nlog: {level: info}", "log: stands here twice (line 4)"},
 	{one_arm + "log: {levle: info}", "log.levle: unknown key; known here: level (line 3)"},
 	{one_arm + "log: info", "log: must be a mapping of keys (line 3)"},
@@ -234,14 +234,14 @@ log: {level: debug}
 	CHECK(config.management_interface == "eth0");
 	CHECK(config.policy.default_allow);
 	REQUIRE(config.policy.internal.size() == 2);
-	CHECK(config.policy.internal[1] == Ipv4Network{0xc0a80000, 16});
+	CHECK(config.policy.internal[1] == Network{ipv4(0xc0a80000), 16});
 	CHECK(config.policy.file == "/etc/p.yaml");
 	REQUIRE(config.dataplane.ports.size() == 2);
 	CHECK(config.dataplane.ports[0].side == NW_SIDE_INSIDE);
 	CHECK(config.dataplane.ports[0].generic);
 	CHECK(outside_port(config.dataplane).interface == "out0");
 	CHECK(config.dataplane.snat_mode == NW_SNAT_STATIC);
-	CHECK(config.dataplane.snat_address == 0xcb007109);
+	CHECK(config.dataplane.snat_address == ipv4(0xcb007109));
 	const nw_timeouts &timeouts = config.dataplane.timeouts;
 	CHECK(timeouts.tcp_established_s == 8000);
 	CHECK(timeouts.tcp_half_open_s == 5);
@@ -310,7 +310,7 @@ TEST_CASE("without other words the listeners are on the management address, or o
 	CHECK(format_endpoint(loopback->metrics) == "127.0.0.1:8080");
 	CHECK(loopback->external_url == "https://127.0.0.1:8443");
 
-	const auto managed = listeners_of(parsed(one_arm + "http: {tls_san: [gate]}"), 0x0a090001);
+	const auto managed = listeners_of(parsed(one_arm + "http: {tls_san: [gate]}"), ipv4(0x0a090001));
 	REQUIRE(managed);
 	CHECK(format_endpoint(managed->http) == "10.9.0.1:8443");
 	CHECK(format_endpoint(managed->metrics) == "10.9.0.1:8080");
@@ -318,11 +318,11 @@ TEST_CASE("without other words the listeners are on the management address, or o
 	CHECK(managed->tls_names.back() == "gate");
 
 	// The management address may be public; metrics must not follow it there in silence.
-	const auto open = listeners_of(parsed(one_arm), 0xc0000201);
+	const auto open = listeners_of(parsed(one_arm), ipv4(0xc0000201));
 	REQUIRE_FALSE(open);
 	CHECK(open.error().what == "metrics bind 192.0.2.1:8080 appears public; set "
 				   "metrics.allow_public_bind=true to override");
-	CHECK(listeners_of(parsed(one_arm + "metrics: {bind: '10.0.0.1:1'}"), 0xc0000201));
+	CHECK(listeners_of(parsed(one_arm + "metrics: {bind: '10.0.0.1:1'}"), ipv4(0xc0000201)));
 	CHECK(listeners_of(parsed(one_arm + "http: {advertise: '192.0.2.9:443'}"), std::nullopt)
 		      ->external_url == "https://192.0.2.9:443");
 }
@@ -342,7 +342,7 @@ TEST_CASE("the listeners may be on IPv6 addresses")
 TEST_CASE("the reference's spellings are understood")
 {
 	CHECK(with_dataplane("snat: NONE").dataplane.snat_mode == NW_SNAT_NONE);
-	CHECK(with_dataplane("snat: 198.51.100.4").dataplane.snat_address == 0xc6336404);
+	CHECK(with_dataplane("snat: 198.51.100.4").dataplane.snat_address == ipv4(0xc6336404));
 	CHECK(with_dataplane("snat: {mode: none}").dataplane.snat_mode == NW_SNAT_NONE);
 	CHECK(parsed(one_arm + "policy: {internal_cidr: 10.0.0.0/8}").policy.internal.size() == 1);
 	CHECK(parsed(one_arm + "policy: null\nmetrics: {bind: ~}").policy.internal.empty());

@@ -37,7 +37,7 @@ public:
 	{
 		return corridor_.generation();
 	}
-	Result<dataplane::Explanation> explain(const dataplane::Question &question) override
+	Result<dataplane::Explanation> explain(const model::Packet &question) override
 	{
 		return corridor_.explain(question);
 	}

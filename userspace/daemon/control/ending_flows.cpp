@@ -14,14 +14,14 @@ namespace {
 
 constexpr std::uint8_t echo_request = 8; // what begins a flow of ICMP
 
-std::optional<policy::Query> query_of(const v1::Flow &flow)
+std::optional<model::Packet> query_of(const v1::Flow &flow)
 {
 	const auto inside = parse_ipv4(flow.inside_address());
 	const auto remote = parse_ipv4(flow.remote_address());
 	const auto protocol = parse_protocol(flow.protocol());
 	if (!inside || !remote || !protocol)
 		return std::nullopt;
-	return policy::Query{.source = *inside,
+	return model::Packet{.source = *inside,
 			     .destination = *remote,
 			     .protocol = *protocol,
 			     .source_port = static_cast<std::uint16_t>(flow.inside_port()),
@@ -30,7 +30,7 @@ std::optional<policy::Query> query_of(const v1::Flow &flow)
 			     .icmp_code = 0};
 }
 
-bool passes(const policy::CompiledPolicy &policy, const policy::Query &query)
+bool passes(const policy::CompiledPolicy &policy, const model::Packet &query)
 {
 	return policy::walk(policy, query).verdict == NW_VERDICT_forwarded_in_xdp;
 }

@@ -19,7 +19,7 @@ public:
 					       std::uint32_t generation) = 0;
 	[[nodiscard]] virtual Result<> flip(std::uint32_t generation) = 0;
 	[[nodiscard]] virtual std::uint32_t generation() const = 0;
-	[[nodiscard]] virtual Result<dataplane::Explanation> explain(const dataplane::Question &question) = 0;
+	[[nodiscard]] virtual Result<dataplane::Explanation> explain(const model::Packet &question) = 0;
 	[[nodiscard]] virtual dataplane::VerdictCounts xdp_verdicts() const = 0;
 	[[nodiscard]] virtual dataplane::VerdictCounts poller_verdicts() const = 0;
 	[[nodiscard]] virtual std::uint64_t live_flow_lines() const = 0;

@@ -69,7 +69,7 @@ public:
 		return current;
 	}
 	// With a policy in force, by walking it as XDP would; `answer` otherwise.
-	Result<dataplane::Explanation> explain(const dataplane::Question &question) override
+	Result<dataplane::Explanation> explain(const model::Packet &question) override
 	{
 		if (published.empty())
 			return answer;
@@ -274,13 +274,13 @@ inline Facts two_ports()
 		 .mtu = 1500,
 		 .up = true,
 		 .has_xdp = true,
-		 .addresses = {{0x0a000001, 24, true}}},
+		 .addresses = {{ipv4(0x0a000001), 24, true}}},
 		{.interface = "out0",
 		 .index = 3,
 		 .mtu = 1500,
 		 .up = true,
 		 .has_xdp = true,
-		 .addresses = {{0xcb007101, 24, true}}}};
+		 .addresses = {{ipv4(0xcb007101), 24, true}}}};
 }
 
 inline Config two_arm()

@@ -5,45 +5,48 @@
 #include "base/log_level.h"
 #include "base/text.h"
 #include "base/timestamps.h"
-#include "records/records.h"
+#include "records/node_settings.h"
+
+#include <algorithm>
+#include <utility>
 
 namespace neuwerk::daemon {
 
 namespace {
 
-// One that cannot be read is none: this node writes what its own configuration says.
-class LogLevel {
-public:
-	explicit LogLevel(std::function<std::int64_t()> now_ms) : now_ms_(std::move(now_ms)) {}
+// Called when another word counts than before; an empty one: that of this node's configuration.
+using Effect = void (*)(const api::Choice &choice);
 
-	void operator()(const std::optional<std::string> &value)
-	{
-		const auto setting = value ? api::log_level_of(*value) : api::LogLevel{};
-		std::optional<log::Level> now;
-		if (setting && setting->counts_at(now_ms_()))
-			now = *log::parse_level(setting->level); // log_level_of() takes no other word
-		if (now == level_)
-			return;
-		level_ = now;
-		// As an error, so that whoever reads this log sees why it has changed.
-		log::error(
-			now ? text("from now on this log has lines of level ", log::name(*now),
-				   setting->until_ms ? text(", until ", format_time(*setting->until_ms)) : "",
-				   ": neuwerkctl settings log-level")
-			    : "from now on this log has lines of the level that the configuration says");
-		log::use_level(now);
-	}
+// A record that cannot be read is none.
+void on_change(SettingsFollower &follower, const std::function<std::int64_t()> &now_ms, std::string_view name,
+	       Effect effect)
+{
+	const auto &setting = *std::ranges::find(records::node_settings(), name, &records::NodeSetting::name);
+	follower.follow(setting.key, [&setting, now_ms, effect,
+				      word = std::string()](const std::optional<std::string> &value) mutable {
+		const auto read = value ? api::choice_of(setting, *value) : api::Choice{};
+		const api::Choice choice = read && read->counts_at(now_ms()) ? *read : api::Choice{};
+		if (std::exchange(word, choice.word) != choice.word)
+			effect(choice);
+	});
+}
 
-private:
-	std::function<std::int64_t()> now_ms_;
-	std::optional<log::Level> level_;
-};
+void use_log_level(const api::Choice &choice)
+{
+	const auto level = log::parse_level(choice.word);
+	// As an error, so that whoever reads this log sees why it has changed.
+	log::error(level ? text("from now on this log has lines of level ", choice.word,
+				choice.until_ms ? text(", until ", format_time(*choice.until_ms)) : "",
+				": neuwerkctl settings log-level")
+			 : "from now on this log has lines of the level that the configuration says");
+	log::use_level(level ? std::optional(*level) : std::nullopt);
+}
 
 } // namespace
 
 void follow_settings(SettingsFollower &follower, const std::function<std::int64_t()> &now_ms)
 {
-	follower.follow(records::key::log_level, LogLevel(now_ms));
+	on_change(follower, now_ms, "log-level", use_log_level);
 }
 
 } // namespace neuwerk::daemon

@@ -19,11 +19,11 @@ policy::CompiledPolicy compiled(std::uint32_t rule_count)
 	policy.source_groups.push_back({.id = "clients",
 					.priority = 1,
 					.mode = model::Mode::enforce,
-					.sources = {.prefixes = {{0x0a000000, 8}}}});
+					.sources = {.prefixes = {{ipv4(0x0a000000), 8}}}});
 	for (std::uint32_t i = 0; i < rule_count; i++) {
 		model::Match match;
 		match.protocol = 6;
-		match.destinations = {{0xc6336400 + i, 32}};
+		match.destinations = {{ipv4(0xc6336400 + i), 32}};
 		match.destination_ports = {{static_cast<std::uint16_t>(i), static_cast<std::uint16_t>(i)}};
 		policy.source_groups[1].rules.push_back(
 			{text("rule-", i), i, model::Action::allow, model::Mode::enforce, std::move(match)});

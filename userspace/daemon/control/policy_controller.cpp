@@ -51,6 +51,8 @@ Result<> PolicyController::start(const Config &config, Facts facts)
 		return configured;
 	config_ = config;
 	facts_ = std::move(facts);
+	if (config.subscription)
+		return {}; // its cache is signed, the copy is not
 
 	const std::uint32_t pinned = parts_.enforcer.generation();
 	const auto pinned_origin = parts_.copy.take_mark(pinned);
@@ -355,6 +357,8 @@ Result<> PolicyController::put_in_force(model::Policy effective, const policy::C
 	if (auto flipped = parts_.enforcer.flip(generation); !flipped)
 		return flipped;
 	enforced_ = std::move(effective);
+	if (config_.publication)
+		enforced_tables_ = compiled;
 	enforced_revision_ = origin.revision;
 	enforced_since_ms_ = origin.since_ms;
 	if (enforced_revision_ == state_.record.revision)
@@ -397,6 +401,8 @@ PolicyStatus PolicyController::status() const
 
 std::string PolicyController::policy_source() const
 {
+	if (config_.subscription)
+		return state_.record.revision == 0 ? "the boot policy" : "the control plane";
 	const bool is_from_file = state_.record.source == "file" || state_.record.source == "init";
 	if (is_from_file && !config_.policy.file.empty())
 		return config_.policy.file;

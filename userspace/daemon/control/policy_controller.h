@@ -50,6 +50,8 @@ struct PolicyStatus {
 	std::string unread; // why the records cannot be read: they may say something newer; empty: they can
 };
 
+[[nodiscard]] std::string to_json(const PolicyStatus &status); // as the API shows it
+
 class PolicyController {
 public:
 	static constexpr Duration first_retry = std::chrono::seconds(1); // doubles up to the longest
@@ -96,6 +98,23 @@ public:
 	[[nodiscard]] Result<PolicyWritten> reload(const Config &fresh);
 
 	[[nodiscard]] Result<PolicyReview> validate(std::string_view document, policy::Syntax syntax) const;
+
+	// A compiled policy as it travels; empty: none.
+	struct Tables {
+		std::string format, bytes;
+	};
+	[[nodiscard]] std::string tables_format() const; // of those that mean the same here
+	[[nodiscard]] Tables tables_of(std::uint64_t revision);
+	// Of a data plane, which has no repository: all or nothing. Revision 0: the boot policy.
+	[[nodiscard]] Result<> adopt(PolicyRecord record, const Tables &tables);
+	// roll_back() to what stood before `revision`; conflict when that stands no longer.
+	[[nodiscard]] Result<PolicyWritten> take_back(std::uint64_t revision, const std::string &author,
+						      const std::string &message, const std::string &request);
+	[[nodiscard]] const PolicyRecord &standing() const
+	{
+		return state_.record;
+	}
+	[[nodiscard]] std::size_t rule_count() const; // in force
 
 	// The repository may say something else than a moment ago: another node wrote it.
 	void repository_changed();
@@ -191,7 +210,7 @@ private:
 						 const std::function<Result<PolicyWritten>()> &act);
 	[[nodiscard]] Result<PolicyWritten> go_back(std::uint64_t revision, const std::string &author,
 						    const std::string &message, const std::string &request);
-	// What a request of that name has done within state::request_memory_ms; nullopt: nothing yet.
+	// What a request of that name has done within api::answer_memory_ms; nullopt: nothing yet.
 	[[nodiscard]] Result<std::optional<PolicyWritten>> done_before(const std::string &request) const;
 	[[nodiscard]] Result<bool> confirmed_before(const std::string &request) const;
 	[[nodiscard]] std::string remembered_since() const; // RFC 3339
@@ -214,6 +233,7 @@ private:
 	const PolicyRecord *committing_ = nullptr; // what record() waits for
 	std::uint64_t fill_count_ = 0; // of the inactive half, and of what makes its content useless
 	std::optional<model::Policy> enforced_;
+	std::optional<policy::CompiledPolicy> enforced_tables_; // only where data planes are served
 	std::string enforced_copy_; // the document that start() enforced; empty: none
 	std::uint64_t enforced_revision_ = 0;
 	std::optional<std::int64_t> enforced_since_ms_;

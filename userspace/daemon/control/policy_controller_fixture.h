@@ -20,8 +20,8 @@ struct ControllerFixture {
 	static constexpr const char *allow_all = R"({"default_policy":"allow","source_groups":[]})";
 	static constexpr const char *deny_all = first_document;
 	static constexpr const char *copy_path = "/s/policy.json";
-	static constexpr std::uint32_t inside = 0x0a000005;  // 10.0.0.5
-	static constexpr std::uint32_t outside = 0xc6336407; // 198.51.100.7
+	static constexpr Address inside = ipv4(0x0a000005);  // 10.0.0.5
+	static constexpr Address outside = ipv4(0xc6336407); // 198.51.100.7
 
 	FakeEnforcer enforcer;
 	FakeFiles files;
@@ -91,7 +91,7 @@ struct ControllerFixture {
 		clock.advance(std::chrono::seconds(seconds));
 		control->tick();
 	}
-	nw_verdict verdict_of(std::uint32_t source, std::uint32_t destination)
+	nw_verdict verdict_of(Address source, Address destination)
 	{
 		return enforcer
 			.explain({.source = source,

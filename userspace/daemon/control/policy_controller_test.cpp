@@ -402,7 +402,7 @@ TEST_CASE_FIXTURE(ControllerFixture,
 	start();
 	Config fresh = two_arm();
 	fresh.policy.file = "/p.yaml";
-	fresh.policy.internal = {{0xac100000, 12}};
+	fresh.policy.internal = {{ipv4(0xac100000), 12}};
 	CHECK_FALSE(control->reload(fresh));
 	CHECK(control->config().policy.internal.empty());
 	CHECK(enforcer.current == 1);
@@ -412,10 +412,10 @@ TEST_CASE_FIXTURE(ControllerFixture,
 	CHECK(control->config().policy.internal.size() == 1);
 	CHECK(repository.state.record.source == "file");
 	CHECK(verdict_of(inside, outside) == NW_VERDICT_dropped_external_source);
-	CHECK(verdict_of(0xac100001, outside) == NW_VERDICT_handed_to_poller);
+	CHECK(verdict_of(ipv4(0xac100001), outside) == NW_VERDICT_handed_to_poller);
 
 	// The same file with other networks: no new revision, but a new generation.
-	fresh.policy.internal = {{0x0a000000, 8}};
+	fresh.policy.internal = {{ipv4(0x0a000000), 8}};
 	const auto again = control->reload(fresh);
 	REQUIRE(again);
 	CHECK(again->unchanged);
@@ -442,16 +442,16 @@ TEST_CASE_FIXTURE(ControllerFixture,
 	CHECK(control->surroundings_changed(facts));
 	CHECK(enforcer.configured.size() == 1);
 
-	facts[1].addresses[0].address = 0xcb007105; // the outside address
+	facts[1].addresses[0].address = ipv4(0xcb007105); // the outside address
 	CHECK(control->surroundings_changed(facts));
 	CHECK(enforcer.configured.size() == 2);
-	CHECK(enforcer.configured.back().external == std::vector<std::uint32_t>{0xcb007105});
+	CHECK(enforcer.configured.back().external == std::vector<Address>{ipv4(0xcb007105)});
 	CHECK(enforcer.current == 1);
 
-	facts[0].addresses.push_back({0xac100001, 16, true}); // a second inside network
+	facts[0].addresses.push_back({ipv4(0xac100001), 16, true}); // a second inside network
 	CHECK(control->surroundings_changed(facts));
 	CHECK(enforcer.current == 2);
-	CHECK(verdict_of(0xac100009, outside) == NW_VERDICT_denied_by_default);
+	CHECK(verdict_of(ipv4(0xac100009), outside) == NW_VERDICT_denied_by_default);
 }
 
 TEST_CASE_FIXTURE(ControllerFixture,
@@ -462,7 +462,7 @@ TEST_CASE_FIXTURE(ControllerFixture,
 	REQUIRE(write(allow_all));
 	enforcer.flip_fails = false;
 	Facts facts = two_ports();
-	facts[0].addresses.push_back({0xac100001, 16, true});
+	facts[0].addresses.push_back({ipv4(0xac100001), 16, true});
 	REQUIRE(control->surroundings_changed(facts));
 	CHECK(enforcer.current == 2);
 	CHECK(control->status().pending);

@@ -17,12 +17,12 @@ TEST_CASE_FIXTURE(ControllerFixture,
 		enforcer.flip_fails = false;
 	}
 	Facts facts = two_ports();
-	facts[0].addresses.push_back({0xac100001, 16, true}); // a second inside network
+	facts[0].addresses.push_back({ipv4(0xac100001), 16, true}); // a second inside network
 	repository.meanwhile = [&] { REQUIRE(control->surroundings_changed(facts)); };
 	const auto written = write(allow_all);
 	REQUIRE(written);
 	CHECK_FALSE(written->activation_pending);
-	CHECK(verdict_of(0xac100009, outside) == NW_VERDICT_handed_to_poller);
+	CHECK(verdict_of(ipv4(0xac100009), outside) == NW_VERDICT_handed_to_poller);
 }
 
 TEST_CASE_FIXTURE(ControllerFixture, "a write that hears of its commit before the answer is enforced once")

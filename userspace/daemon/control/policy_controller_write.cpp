@@ -5,6 +5,7 @@
 // ends the wait. Anything else would confirm by accident what nobody has confirmed.
 #include "base/heap.h"
 #include "base/log.h"
+#include "base/spelling.h"
 #include "base/text.h"
 #include "base/timestamps.h"
 #include "crypto/crypto.h"
@@ -13,8 +14,6 @@
 #include "daemon/control/policy_controller.h"
 #include "identity/identity.h"
 #include "state/state.h"
-
-#include <strings.h>
 
 #include <algorithm>
 #include <utility>
@@ -72,14 +71,7 @@ bool is_from_program(const PolicyWrite &write)
 // Without surrounding blanks, and without case.
 bool same_name(std::string_view a, std::string_view b)
 {
-	const auto trimmed = [](std::string_view name) {
-		const std::size_t first = name.find_first_not_of(" \t\r\n");
-		return first == std::string_view::npos
-			       ? std::string()
-			       : std::string(
-					 name.substr(first, name.find_last_not_of(" \t\r\n") - first + 1));
-	};
-	return strcasecmp(trimmed(a).c_str(), trimmed(b).c_str()) == 0;
+	return lower(trimmed(a)) == lower(trimmed(b));
 }
 
 bool takes_name(const PolicyWrite &write, const PolicyRecord &standing)
@@ -160,7 +152,7 @@ Result<bool> PolicyController::confirmed_before(const std::string &request) cons
 
 std::string PolicyController::remembered_since() const
 {
-	return format_time(parts_.now_ms() - state::request_memory_ms);
+	return format_time(parts_.now_ms() - api::answer_memory_ms);
 }
 
 Result<PolicyWritten> PolicyController::awaited(PolicyWritten written, bool is_required) const
@@ -264,6 +256,7 @@ PolicyRecord PolicyController::successor(const PolicyWrite &write, std::string s
 	next.source = write.source;
 	next.time = now;
 	next.request = write.request;
+	next.rollout = write.rollout;
 	next.confirm_request.clear();
 	next.confirm_time.clear();
 	if (before.revision == 0)
@@ -467,7 +460,7 @@ Result<> PolicyController::confirm(const std::string &author, const std::string 
 	PolicyRecord confirmed = before.record;
 	confirmed.confirm_request = request;
 	confirmed.confirm_time = format_time(parts_.now_ms());
-	const auto outcome = wait_for([&] { return repository_->confirm(before, confirmed, author); });
+	auto outcome = wait_for([&] { return repository_->confirm(before, confirmed, author); });
 	repository_changed(); // not only the confirmation: another node may have written a policy meanwhile
 	if (!outcome && !is_recorded(confirmed) && !confirmed_before(request).value_or(false))
 		return outcome;

@@ -30,7 +30,7 @@ Result<> PolicyFileCache::write(const std::string &path, std::string_view conten
 Result<> PolicyFileCache::replace(std::string_view document)
 {
 	const auto previous = load();
-	const auto written = write(path_, document);
+	auto written = write(path_, document);
 	if (written)
 		return {};
 	// A failed rename changed nothing, a failed directory sync may have: both end with the old document.

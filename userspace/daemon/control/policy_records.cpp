@@ -45,6 +45,7 @@ std::string to_json(const PolicyRecord &record)
 		{"request", record.request},
 		{"confirm_request", record.confirm_request},
 		{"confirm_time", record.confirm_time},
+		{"rollout", record.rollout},
 	});
 }
 
@@ -82,7 +83,8 @@ Result<PolicyRecord> record_of(const std::string &key, std::string_view value)
 				    .time = text_at(object, "time"),
 				    .request = text_or_none(object, "request"),
 				    .confirm_request = text_or_none(object, "confirm_request"),
-				    .confirm_time = text_or_none(object, "confirm_time")};
+				    .confirm_time = text_or_none(object, "confirm_time"),
+				    .rollout = text_or_none(object, "rollout")};
 		if (!object.at("name").is_null())
 			record.name = text_at(object, "name");
 		return record;
@@ -243,8 +245,7 @@ Result<> PolicyRecords::commit(const PolicyState &before, const PolicyRecord &ne
 	auto operations = changes(before, next, confirmation);
 	if (!operations)
 		return tl::unexpected(operations.error());
-	const auto written =
-		store_.write({.operations = std::move(*operations), .actor = next.author, .request_id = {}});
+	const auto written = store_.write({.operations = std::move(*operations), .actor = next.author});
 	return written ? Result<>{} : tl::unexpected(written.error());
 }
 
@@ -263,8 +264,7 @@ Result<> PolicyRecords::confirm(const PolicyState &before, const PolicyRecord &c
 				state::require(confirm_key, before.confirmation_key),
 				state::erase(confirm_key), state::put(state_key, record),
 				state::put(numbered(history_prefix, confirmed.revision), record)},
-		 .actor = actor,
-		 .request_id = {}});
+		 .actor = actor});
 	return written ? Result<>{} : tl::unexpected(written.error());
 }
 

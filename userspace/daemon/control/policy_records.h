@@ -7,6 +7,7 @@
 //   policy/confirm               the Confirmation that is waited for
 #pragma once
 
+#include "daemon/control/effective_policy.h"
 #include "daemon/control/policy_repository.h"
 #include "state/state.h"
 

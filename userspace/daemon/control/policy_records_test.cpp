@@ -129,8 +129,7 @@ TEST_CASE("a damaged record is named")
 	state::TemporaryStore store;
 	PolicyRecords records(*store);
 	commit(records, 1);
-	REQUIRE(store->write(
-		{.operations = {state::put("policy/state", "{}")}, .actor = "x", .request_id = {}}));
+	REQUIRE(store->write({.operations = {state::put("policy/state", "{}")}, .actor = "x"}));
 	const auto damaged = records.read();
 	REQUIRE_FALSE(damaged);
 	CHECK(damaged.error().kind == ErrorKind::corrupt);

@@ -28,7 +28,7 @@ struct Member {
 	}
 	void put(std::string_view key, std::string value)
 	{
-		REQUIRE(store->write({{state::put(std::string(key), std::move(value))}, "test", ""}));
+		REQUIRE(store->write({{state::put(std::string(key), std::move(value))}, "test"}));
 		follower.look();
 	}
 };
@@ -48,7 +48,7 @@ TEST_CASE("a log level counts from the look after its commit until its end, or u
 
 	member.put(records::key::log_level, R"({"level":"warning","until_ms":null})");
 	CHECK(log::is_written(log::Level::warning)); // that of tests is error
-	REQUIRE(member.store->write({{state::erase(std::string(records::key::log_level))}, "test", ""}));
+	REQUIRE(member.store->write({{state::erase(std::string(records::key::log_level))}, "test"}));
 	member.follower.look();
 	CHECK_FALSE(log::is_written(log::Level::warning));
 }

@@ -57,12 +57,7 @@ public:
 			const auto report = feed_->next();
 			if (!report)
 				break;
-			const api::WiretapFlow flow{.source = report->source,
-						    .destination = report->destination,
-						    .source_port = report->source_port,
-						    .destination_port = report->destination_port,
-						    .protocol = report->protocol,
-						    .hostname = report->hostname};
+			const api::WiretapFlow flow{.packet = report->packet, .hostname = report->hostname};
 			if (!wanted_ || wanted_(flow))
 				out += text("event: ", report->ended ? "flow_end" : "flow",
 					    "\ndata: ", report->json, "\n\n");

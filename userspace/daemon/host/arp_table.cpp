@@ -36,7 +36,7 @@ int on_arp_entry(const nlmsghdr *message, void *data)
 
 class KernelArpTable final : public ArpTable {
 public:
-	Result<ArpEntry> look(std::uint32_t interface_index, std::uint32_t address) override
+	Result<ArpEntry> look(std::uint32_t interface_index, Address address) override
 	{
 		netlink::Request request(RTM_GETNEIGH, NLM_F_ACK);
 		name(request, interface_index, address, NUD_NONE);
@@ -47,7 +47,7 @@ public:
 
 	// The kernel asks at once when an entry enters one of these states, and only then: every second
 	// otherwise.
-	void ask(std::uint32_t interface_index, std::uint32_t address, bool by_broadcast) override
+	void ask(std::uint32_t interface_index, Address address, bool by_broadcast) override
 	{
 		const auto entry = look(interface_index, address);
 		if (!entry || entry->is_fixed)
@@ -69,7 +69,7 @@ public:
 	}
 
 	// The kernel asks for its own address, from that address: that is an announcement.
-	void announce(std::uint32_t interface_index, std::uint32_t own_address) override
+	void announce(std::uint32_t interface_index, Address own_address) override
 	{
 		netlink::Request request(RTM_NEWNEIGH, NLM_F_ACK | NLM_F_CREATE | NLM_F_EXCL);
 		name(request, interface_index, own_address, NUD_NONE, NTF_USE);
@@ -82,7 +82,7 @@ public:
 	}
 
 private:
-	static void name(netlink::Request &request, std::uint32_t interface_index, std::uint32_t address,
+	static void name(netlink::Request &request, std::uint32_t interface_index, Address address,
 			 std::uint16_t state, std::uint8_t flags = 0)
 	{
 		auto &body = request.body<ndmsg>();
@@ -90,9 +90,9 @@ private:
 		body.ndm_family = AF_INET;
 		body.ndm_ifindex = static_cast<int>(interface_index);
 		body.ndm_state = state;
-		mnl_attr_put_u32(request.header(), NDA_DST, htonl(address));
+		request.put(NDA_DST, address);
 	}
-	static void change(std::uint32_t interface_index, std::uint32_t address, std::uint16_t state)
+	static void change(std::uint32_t interface_index, Address address, std::uint16_t state)
 	{
 		netlink::Request request(RTM_NEWNEIGH, NLM_F_ACK | NLM_F_REPLACE);
 		name(request, interface_index, address, state);

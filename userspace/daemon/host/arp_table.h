@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/result.h"
+#include "base/ip.h"
 
 #include <cstdint>
 
@@ -20,16 +21,16 @@ struct ArpEntry {
 class ArpTable {
 public:
 	virtual ~ArpTable() = default;
-	[[nodiscard]] virtual Result<ArpEntry> look(std::uint32_t interface_index, std::uint32_t address) = 0;
+	[[nodiscard]] virtual Result<ArpEntry> look(std::uint32_t interface_index, Address address) = 0;
 
 	// Now, whatever was asked before; the kernel keeps the neighbour resolved from then on. Without
 	// `by_broadcast` only who has the known MAC hears it, and that stays in use meanwhile. An entry that
 	// was set by hand stays as it is.
-	virtual void ask(std::uint32_t interface_index, std::uint32_t address, bool by_broadcast) = 0;
+	virtual void ask(std::uint32_t interface_index, Address address, bool by_broadcast) = 0;
 
 	// Tells everybody on the link which MAC an address of this host has now (RFC 5227 §2.3): who
 	// remembers another one would go on sending there for up to a minute.
-	virtual void announce(std::uint32_t interface_index, std::uint32_t own_address) = 0;
+	virtual void announce(std::uint32_t interface_index, Address own_address) = 0;
 };
 
 // Of this network namespace.

@@ -12,21 +12,20 @@ namespace neuwerk::daemon {
 // As two_ports() of fake_test_parts.h is connected: 10.0.0.0/24 by in0, the rest by out0 to 203.0.113.9.
 class FakeRoutes final : public Routes {
 public:
-	static constexpr std::uint32_t gateway_address = 0xcb007109;
+	static constexpr Address gateway_address = ipv4(0xcb007109);
 
-	std::optional<Route> to_inside = Route{"in0", 2, 0};
+	std::optional<Route> to_inside = Route{"in0", 2, {}};
 	std::optional<Route> elsewhere = Route{"out0", 3, gateway_address};
-	std::map<std::uint32_t, std::uint32_t> gateways; // ifindex → of a route to some network there
-	std::map<std::uint32_t, std::uint32_t> defaults; // the same of default routes, in force or not
+	std::map<std::uint32_t, Address> gateways; // ifindex → of a route to some network there
+	std::map<std::uint32_t, Address> defaults; // the same of default routes, in force or not
 	NeighbourState gateway = NeighbourState::usable;
-	std::set<std::uint32_t> kept; // neighbours that the kernel was asked for
+	std::set<Address> kept; // neighbours that the kernel was asked for
 
-	Result<std::optional<Route>> to(std::uint32_t destination) override
+	Result<std::optional<Route>> to(Address destination) override
 	{
-		return destination >> 8 == 0x0a0000 ? to_inside : elsewhere;
+		return destination.to_ipv4() >> 8 == 0x0a0000 ? to_inside : elsewhere;
 	}
-	Result<std::optional<std::uint32_t>> gateway_on(std::uint32_t interface_index,
-							bool with_default) override
+	Result<std::optional<Address>> gateway_on(std::uint32_t interface_index, bool with_default) override
 	{
 		if (const auto entry = gateways.find(interface_index); entry != gateways.end())
 			return entry->second;
@@ -35,11 +34,11 @@ public:
 			return entry->second;
 		return std::nullopt;
 	}
-	Result<NeighbourState> neighbour(std::uint32_t, std::uint32_t) override
+	Result<NeighbourState> neighbour(std::uint32_t, Address) override
 	{
 		return gateway;
 	}
-	void keep_resolved(std::uint32_t, std::uint32_t address) override
+	void keep_resolved(std::uint32_t, Address address) override
 	{
 		kept.insert(address);
 	}

@@ -5,7 +5,7 @@
 
 namespace neuwerk::daemon {
 
-GatewayProbe::Gateway &GatewayProbe::find(std::uint32_t interface_index, std::uint32_t address)
+GatewayProbe::Gateway &GatewayProbe::find(std::uint32_t interface_index, Address address)
 {
 	const auto known = std::ranges::find_if(gateways_, [&](const Gateway &gateway) {
 		return gateway.interface_index == interface_index && gateway.address == address;
@@ -17,7 +17,7 @@ GatewayProbe::Gateway &GatewayProbe::find(std::uint32_t interface_index, std::ui
 	return place;
 }
 
-Result<NeighbourState> GatewayProbe::neighbour(std::uint32_t interface_index, std::uint32_t address)
+Result<NeighbourState> GatewayProbe::neighbour(std::uint32_t interface_index, Address address)
 {
 	const auto entry = arp_.look(interface_index, address);
 	if (!entry)

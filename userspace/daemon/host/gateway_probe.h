@@ -27,25 +27,25 @@ public:
 	{
 	}
 
-	Result<std::optional<Route>> to(std::uint32_t destination) override
+	Result<std::optional<Route>> to(Address destination) override
 	{
 		return routes_.to(destination);
 	}
-	Result<std::optional<std::uint32_t>> gateway_on(std::uint32_t interface_index,
-							bool with_default) override
+	Result<std::optional<Address>> gateway_on(std::uint32_t interface_index, bool with_default) override
 	{
 		return routes_.gateway_on(interface_index, with_default);
 	}
-	Result<NeighbourState> neighbour(std::uint32_t interface_index, std::uint32_t address) override;
-	void keep_resolved(std::uint32_t, std::uint32_t) override {} // neighbour() does
+	Result<NeighbourState> neighbour(std::uint32_t interface_index, Address address) override;
+	void keep_resolved(std::uint32_t, Address) override {} // neighbour() does
 
 private:
 	struct Gateway {
-		std::uint32_t interface_index = 0, address = 0;
+		std::uint32_t interface_index = 0;
+		Address address;
 		Instant asked{}; // the first question that is not answered; zero: none
 		Instant next{};  // question
 	};
-	[[nodiscard]] Gateway &find(std::uint32_t interface_index, std::uint32_t address);
+	[[nodiscard]] Gateway &find(std::uint32_t interface_index, Address address);
 
 	Routes &routes_;
 	ArpTable &arp_;

@@ -14,19 +14,20 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr std::uint32_t port = 3, gateway = FakeRoutes::gateway_address;
+constexpr std::uint32_t port = 3;
+constexpr Address gateway = FakeRoutes::gateway_address;
 
 // Who is there answers at once.
 struct FakeArpTable final : ArpTable {
 	explicit FakeArpTable(const ManualClock &clock) : clock_(clock) {}
-	Result<ArpEntry> look(std::uint32_t, std::uint32_t) override
+	Result<ArpEntry> look(std::uint32_t, Address) override
 	{
 		ArpEntry now = entry;
 		if (confirmed != Instant{})
 			now.confirmed_ago = clock_.now() - confirmed;
 		return now;
 	}
-	void ask(std::uint32_t, std::uint32_t, bool by_broadcast) override
+	void ask(std::uint32_t, Address, bool by_broadcast) override
 	{
 		questions++;
 		broadcasts += by_broadcast || !entry.has_mac;
@@ -38,7 +39,7 @@ struct FakeArpTable final : ArpTable {
 			confirmed = clock_.now();
 		}
 	}
-	void announce(std::uint32_t, std::uint32_t) override {}
+	void announce(std::uint32_t, Address) override {}
 
 	ArpEntry entry;
 	bool is_there = true;
@@ -135,6 +136,6 @@ TEST_CASE_FIXTURE(Fixture, "gateways do not disturb each other, and the oldest o
 {
 	pass(1s);
 	for (std::uint32_t other = 1; other <= 100; other++)
-		(void)probe.neighbour(port, gateway + other);
+		(void)probe.neighbour(port, ipv4(gateway.to_ipv4() + other));
 	CHECK(state() == NeighbourState::usable);
 }

@@ -23,15 +23,9 @@ constexpr const char *own_ports = "/proc/sys/net/ipv4/ip_local_port_range";
 // See dataplane/publish/corridor.cpp.
 constexpr const char *hurried_grace_periods = "/sys/kernel/rcu_expedited";
 
-const PortFacts &outside_facts(const DataplaneConfig &config, const Facts &facts)
-{
-	const std::string &name = outside_port(config).interface;
-	return *std::ranges::find_if(facts, [&](const PortFacts &port) { return port.interface == name; });
-}
-
 std::string key_of_snat_address(const DataplaneConfig &config)
 {
-	return "address:" + format_ipv4(config.snat_address);
+	return "address:" + format_address(config.snat_address);
 }
 
 } // namespace
@@ -119,13 +113,13 @@ Result<Facts> facts_of(const DataplaneConfig &config)
 
 Result<> ensure_snat_address(const DataplaneConfig &config, const Facts &facts)
 {
-	const PortFacts &outside = outside_facts(config, facts);
+	const PortFacts &outside = facts_of_outside(config, facts);
 	if (config.snat_mode != NW_SNAT_STATIC || outside.index == 0)
 		return {};
 	for (const PortAddress &address : outside.addresses)
 		if (address.address == config.snat_address)
 			return {};
-	log::info(text("adding the SNAT address ", format_ipv4(config.snat_address), "/32 to ",
+	log::info(text("adding the SNAT address ", format_address(config.snat_address), "/32 to ",
 		       outside.interface));
 	return add_host_address(outside.index, config.snat_address);
 }
@@ -135,8 +129,8 @@ void remember_snat_address(const DataplaneConfig &config, const Facts &facts, bo
 {
 	if (config.snat_mode != NW_SNAT_STATIC)
 		return;
-	const bool is_there =
-		std::ranges::any_of(outside_facts(config, facts).addresses, [&](const PortAddress &address) {
+	const bool is_there = std::ranges::any_of(
+		facts_of_outside(config, facts).addresses, [&](const PortAddress &address) {
 			return address.address == config.snat_address && address.length == 32;
 		});
 	before.remember(key_of_snat_address(config), is_there && !has_served ? "own" : "added");
@@ -144,7 +138,9 @@ void remember_snat_address(const DataplaneConfig &config, const Facts &facts, bo
 
 Result<> remove_snat_address(const DataplaneConfig &config, const Facts &facts, const HostBefore &before)
 {
-	const PortFacts &outside = outside_facts(config, facts);
+	if (config.ports.empty())
+		return {};
+	const PortFacts &outside = facts_of_outside(config, facts);
 	if (config.snat_mode != NW_SNAT_STATIC || outside.index == 0 ||
 	    before.recall(key_of_snat_address(config)) == "own")
 		return {};

@@ -2,6 +2,7 @@
 #include "daemon/host/host_sockets.h"
 
 #include "base/text.h"
+#include "base/address.h"
 
 #include <arpa/inet.h>
 #include <ifaddrs.h>
@@ -15,6 +16,7 @@
 #include <filesystem>
 #include <optional>
 #include <sstream>
+#include <bit>
 
 namespace neuwerk::daemon {
 
@@ -30,16 +32,6 @@ std::optional<Number> read_number(std::string_view word, int base)
 	const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), number, base);
 	return error == std::errc() && end == word.data() + word.size() ? std::optional(number)
 									: std::nullopt;
-}
-
-std::string format_address(int family, const void *address)
-{
-	std::array<char, INET6_ADDRSTRLEN> room{};
-	if (family == AF_INET6 && IN6_IS_ADDR_V4MAPPED(static_cast<const in6_addr *>(address))) {
-		family = AF_INET;
-		address = static_cast<const in6_addr *>(address)->s6_addr + 12;
-	}
-	return inet_ntop(family, address, room.data(), room.size()) ? room.data() : "";
 }
 
 struct Place {
@@ -63,14 +55,8 @@ std::optional<Place> read_place(std::string_view word)
 	const auto port = read_number<std::uint16_t>(word.substr(colon + 1), 16);
 	if (!port)
 		return {};
-	return Place{format_address(colon == 8 ? AF_INET : AF_INET6, words.data()), *port};
-}
-
-bool is_link_local(const sockaddr *address)
-{
-	if (address->sa_family == AF_INET6)
-		return IN6_IS_ADDR_LINKLOCAL(&reinterpret_cast<const sockaddr_in6 *>(address)->sin6_addr);
-	return ntohl(reinterpret_cast<const sockaddr_in *>(address)->sin_addr.s_addr) >> 16 == 0xa9fe;
+	return Place{format_address(colon == 8 ? ipv4(ntohl(words[0])) : std::bit_cast<Address>(words)),
+		     *port};
 }
 
 Result<std::vector<HostAddress>> read_addresses()
@@ -80,16 +66,10 @@ Result<std::vector<HostAddress>> read_addresses()
 		return tl::unexpected(system_error("getifaddrs", "addresses of this host", errno));
 	std::vector<HostAddress> addresses;
 	for (const ifaddrs *entry = list; entry; entry = entry->ifa_next) {
-		const sockaddr *address = entry->ifa_addr;
+		const auto address = address_of(entry->ifa_addr);
 		const bool is_up = (entry->ifa_flags & IFF_UP) && (entry->ifa_flags & IFF_RUNNING);
-		if (!address || !is_up || (entry->ifa_flags & IFF_LOOPBACK) ||
-		    (address->sa_family != AF_INET && address->sa_family != AF_INET6) ||
-		    is_link_local(address))
-			continue;
-		const void *bytes = &reinterpret_cast<const sockaddr_in *>(address)->sin_addr;
-		if (address->sa_family == AF_INET6)
-			bytes = &reinterpret_cast<const sockaddr_in6 *>(address)->sin6_addr;
-		addresses.push_back({entry->ifa_name, format_address(address->sa_family, bytes)});
+		if (address && is_up && !(entry->ifa_flags & IFF_LOOPBACK) && !address->is_link_local())
+			addresses.push_back({entry->ifa_name, format_address(*address)});
 	}
 	freeifaddrs(list);
 	return addresses;

@@ -63,7 +63,7 @@ int on_address(const nlmsghdr *message, void *data)
 		// IFA_LOCAL is ours; IFA_ADDRESS is the peer's on a point-to-point link.
 		if (mnl_attr_get_type(attribute) == IFA_LOCAL && entry->ifa_family == AF_INET &&
 		    entry->ifa_index == port.index)
-			port.addresses.push_back({ntohl(mnl_attr_get_u32(attribute)), entry->ifa_prefixlen,
+			port.addresses.push_back({netlink::address_in(attribute), entry->ifa_prefixlen,
 						  entry->ifa_scope == RT_SCOPE_UNIVERSE});
 	});
 	return MNL_CB_OK;
@@ -104,14 +104,14 @@ Result<> read_addresses(PortFacts &port)
 }
 
 // Stands for the internet, as in way_out.cpp.
-constexpr std::uint32_t somewhere = 0xc0000201;
+constexpr Address somewhere = ipv4(0xc0000201);
 
 int on_route(const nlmsghdr *message, void *data)
 {
 	const auto *route = static_cast<const rtmsg *>(mnl_nlmsg_get_payload(message));
 	for_each_attribute(message, sizeof(*route), [&](const nlattr *attribute) {
 		if (mnl_attr_get_type(attribute) == RTA_GATEWAY && route->rtm_type == RTN_UNICAST)
-			static_cast<PortFacts *>(data)->gateway = ntohl(mnl_attr_get_u32(attribute));
+			static_cast<PortFacts *>(data)->gateway = netlink::address_in(attribute);
 	});
 	return MNL_CB_OK;
 }
@@ -123,14 +123,14 @@ Result<> read_gateway(PortFacts &port)
 	auto &body = request.body<rtmsg>();
 	body.rtm_family = AF_INET;
 	body.rtm_dst_len = 32;
-	mnl_attr_put_u32(request.header(), RTA_DST, htonl(somewhere));
+	request.put(RTA_DST, somewhere);
 	mnl_attr_put_u32(request.header(), RTA_OIF, port.index);
 	const auto error = netlink::ask(request, on_route, &port);
 	return error ? Result<>{} : tl::unexpected(error.error());
 }
 
 Result<int> change_host_address(std::uint16_t type, std::uint16_t flags, std::uint32_t interface_index,
-				std::uint32_t address)
+				Address address)
 {
 	netlink::Request request(type, static_cast<std::uint16_t>(NLM_F_ACK | flags));
 	auto &entry = request.body<ifaddrmsg>();
@@ -138,8 +138,8 @@ Result<int> change_host_address(std::uint16_t type, std::uint16_t flags, std::ui
 	entry.ifa_prefixlen = 32;
 	entry.ifa_scope = RT_SCOPE_UNIVERSE;
 	entry.ifa_index = interface_index;
-	mnl_attr_put_u32(request.header(), IFA_LOCAL, htonl(address));
-	mnl_attr_put_u32(request.header(), IFA_ADDRESS, htonl(address));
+	request.put(IFA_LOCAL, address);
+	request.put(IFA_ADDRESS, address);
 	return netlink::ask(request, nullptr, nullptr);
 }
 
@@ -168,24 +168,24 @@ Result<Facts> read_facts(const std::vector<std::string> &interfaces)
 	return facts;
 }
 
-Result<> add_host_address(std::uint32_t interface_index, std::uint32_t address)
+Result<> add_host_address(std::uint32_t interface_index, Address address)
 {
 	const auto error =
 		change_host_address(RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, interface_index, address);
 	if (!error)
 		return tl::unexpected(error.error());
 	if (*error != 0 && *error != EEXIST)
-		return tl::unexpected(system_error("add address", format_ipv4(address), *error));
+		return tl::unexpected(system_error("add address", format_address(address), *error));
 	return {};
 }
 
-Result<> remove_host_address(std::uint32_t interface_index, std::uint32_t address)
+Result<> remove_host_address(std::uint32_t interface_index, Address address)
 {
 	const auto error = change_host_address(RTM_DELADDR, 0, interface_index, address);
 	if (!error)
 		return tl::unexpected(error.error());
 	if (*error != 0 && *error != EADDRNOTAVAIL && *error != ENODEV)
-		return tl::unexpected(system_error("remove address", format_ipv4(address), *error));
+		return tl::unexpected(system_error("remove address", format_address(address), *error));
 	return {};
 }
 

@@ -16,9 +16,9 @@ namespace neuwerk::daemon {
 
 // `address` (host byte order) as /32 on the interface. Fails with forbidden without CAP_NET_ADMIN.
 [[nodiscard]] Result<> add_host_address(std::uint32_t interface_index,
-					std::uint32_t address); // there already: fine
+					Address address); // there already: fine
 [[nodiscard]] Result<> remove_host_address(std::uint32_t interface_index,
-					   std::uint32_t address); // absent: fine
+					   Address address); // absent: fine
 
 // Readable whenever a link or an address of this network namespace changed.
 class AddressWatch {

@@ -1,6 +1,9 @@
 // One question to the kernel's route socket over libmnl.
 #include "daemon/host/netlink_request.h"
 
+#include <span>
+#include <cstring>
+
 namespace neuwerk::daemon::netlink {
 
 namespace {
@@ -17,6 +20,20 @@ using Socket = std::unique_ptr<mnl_socket, CloseSocket>;
 constexpr std::size_t answer_bytes = 32768;
 
 } // namespace
+
+void Request::put(std::uint16_t type, const Address &address)
+{
+	const auto bytes = std::span(address.bytes()).last(address.bit_count() / 8);
+	mnl_attr_put(header_, type, bytes.size(), bytes.data());
+}
+
+Address address_in(const nlattr *attribute)
+{
+	Address::Bytes bytes = Address().bytes();
+	const std::size_t size = mnl_attr_get_payload_len(attribute) == bytes.size() ? bytes.size() : 4;
+	std::memcpy(&bytes[bytes.size() - size], mnl_attr_get_payload(attribute), size);
+	return Address(bytes);
+}
 
 Result<int> ask(Request &request, mnl_cb_t read, void *data, bool is_strict)
 {

@@ -3,6 +3,7 @@
 
 #include "base/files.h"
 #include "base/result.h"
+#include "base/ip.h"
 
 #include <libmnl/libmnl.h>
 
@@ -43,6 +44,7 @@ public:
 	{
 		return header_;
 	}
+	void put(std::uint16_t type, const Address &address);
 
 private:
 	alignas(nlmsghdr) std::array<char, 256> room_{};
@@ -53,6 +55,9 @@ private:
 // number. Fails only when nobody could be asked. `is_strict`: the kernel sends what the body and the
 // attributes of a dump name, and nothing else; an old one sends all.
 [[nodiscard]] Result<int> ask(Request &request, mnl_cb_t read, void *data, bool is_strict = false);
+
+// Of the version that its length tells.
+[[nodiscard]] Address address_in(const nlattr *attribute);
 
 // libmnl's own macro for this is C only.
 template <typename Visit>

@@ -19,19 +19,20 @@ nw_side side_of(const Grounds &grounds, const PortFacts &port)
 }
 
 // Both the gateway of a route and, without one, the destination itself.
-Result<bool> is_silent(const Route &way, std::uint32_t destination, const Grounds &grounds)
+Result<bool> is_silent(const Route &way, Address destination, const Grounds &grounds)
 {
-	const auto state = grounds.routes.neighbour(way.index, way.gateway ? way.gateway : destination);
+	const auto state =
+		grounds.routes.neighbour(way.index, way.gateway.is_unspecified() ? destination : way.gateway);
 	if (!state)
 		return tl::unexpected(state.error());
 	return *state == NeighbourState::failed ||
 	       (*state != NeighbourState::usable && grounds.gateways.was_silent(way));
 }
 
-Result<std::optional<Stop>> stop_outbound(const dataplane::Question &question, const Grounds &grounds,
+Result<std::optional<Stop>> stop_outbound(const model::Packet &question, const Grounds &grounds,
 					  PacketWay &way)
 {
-	const std::string destination = format_ipv4(question.destination);
+	const std::string destination = format_address(question.destination);
 	const auto route = grounds.routes.to(question.destination);
 	if (!route)
 		return tl::unexpected(route.error());
@@ -43,7 +44,7 @@ Result<std::optional<Stop>> stop_outbound(const dataplane::Question &question, c
 			    text("the route to ", destination, " leaves by ", (*route)->interface,
 				 ", which is no data port")};
 	way.egress = port->interface;
-	way.gateway = (*route)->gateway ? format_ipv4((*route)->gateway) : "";
+	way.gateway = (*route)->gateway.is_unspecified() ? "" : format_address((*route)->gateway);
 	if (side_of(grounds, *port) == NW_SIDE_INSIDE)
 		return Stop{NW_VERDICT_dropped_east_west,
 			    text("the route to ", destination, " leads back inside, by ", port->interface)};
@@ -61,7 +62,7 @@ Result<std::optional<Stop>> stop_outbound(const dataplane::Question &question, c
 
 } // namespace
 
-Result<PacketWay> way_in(const dataplane::Question &question, const Grounds &grounds)
+Result<PacketWay> way_in(const model::Packet &question, const Grounds &grounds)
 {
 	const auto back = grounds.routes.to(question.source);
 	if (!back)
@@ -78,7 +79,7 @@ Result<PacketWay> way_in(const dataplane::Question &question, const Grounds &gro
 	return way;
 }
 
-Result<PacketWay> way_through(const dataplane::Question &question, const Grounds &grounds, PacketWay way)
+Result<PacketWay> way_through(const model::Packet &question, const Grounds &grounds, PacketWay way)
 {
 	auto stop = stop_outbound(question, grounds, way);
 	if (!stop)
@@ -88,7 +89,7 @@ Result<PacketWay> way_through(const dataplane::Question &question, const Grounds
 		return way;
 	if (way.ingress.empty()) {
 		way.stop = Stop{NW_VERDICT_dropped_wrong_side,
-				text("no inside port reaches ", format_ipv4(question.source),
+				text("no inside port reaches ", format_address(question.source),
 				     ": an answer would have no way back")};
 		return way;
 	}
@@ -106,7 +107,7 @@ Result<PacketWay> way_through(const dataplane::Question &question, const Grounds
 		way.stop = Stop{NW_VERDICT_dropped_no_snat_address,
 				text("no address to translate to on ", way.egress, " yet")};
 	else
-		way.external_address = format_ipv4(settings->external.front());
+		way.external_address = format_address(settings->external.front());
 	return way;
 }
 

@@ -30,11 +30,11 @@ struct Grounds {
 };
 
 // Where it comes in. Stops it where no program of ours would see it, whatever the policy says.
-[[nodiscard]] Result<PacketWay> way_in(const dataplane::Question &question, const Grounds &grounds);
+[[nodiscard]] Result<PacketWay> way_in(const model::Packet &question, const Grounds &grounds);
 
 // Where it goes on from there; in the order in which the poller asks (dataplane/flows/tracker.cpp), so that
 // the verdict is the one that is counted.
-[[nodiscard]] Result<PacketWay> way_through(const dataplane::Question &question, const Grounds &grounds,
+[[nodiscard]] Result<PacketWay> way_through(const model::Packet &question, const Grounds &grounds,
 					    PacketWay way);
 
 } // namespace neuwerk::daemon

@@ -16,11 +16,11 @@ struct Bench {
 	Facts facts = two_ports();
 	FakeRoutes routes;
 	GatewayWatch watch;
-	dataplane::Question question{.source = 0x0a000005,
-				     .destination = 0xc6336407, // 198.51.100.7
-				     .protocol = 6,
-				     .source_port = 0,
-				     .destination_port = 443};
+	model::Packet question{.source = ipv4(0x0a000005),
+			       .destination = ipv4(0xc6336407), // 198.51.100.7
+			       .protocol = 6,
+			       .source_port = 0,
+			       .destination_port = 443};
 
 	PacketWay walk()
 	{
@@ -52,7 +52,7 @@ TEST_CASE_FIXTURE(Bench, "a packet that passes is told with its ports, its gatew
 	CHECK(way.gateway == "203.0.113.9");
 	CHECK(way.external_address == "203.0.113.1");
 	config.dataplane.snat_mode = NW_SNAT_NONE;
-	routes.elsewhere->gateway = 0;
+	routes.elsewhere->gateway = {};
 	CHECK(walk().external_address.empty());
 	CHECK(walk().gateway.empty());
 }
@@ -68,9 +68,9 @@ TEST_CASE_FIXTURE(Bench, "a packet without a next hop is dropped, and why is sai
 {
 	routes.gateway = NeighbourState::failed;
 	CHECK(stopped(NW_VERDICT_dropped_no_next_hop) == "gateway 203.0.113.9 does not answer ARP on out0");
-	routes.elsewhere->gateway = 0;
+	routes.elsewhere->gateway = {};
 	CHECK(stopped(NW_VERDICT_dropped_no_next_hop) == "198.51.100.7 does not answer ARP on out0");
-	routes.elsewhere = Route{"eth0", 9, 0x0a090001};
+	routes.elsewhere = Route{"eth0", 9, ipv4(0x0a090001)};
 	CHECK(stopped(NW_VERDICT_dropped_no_next_hop) ==
 	      "the route to 198.51.100.7 leaves by eth0, which is no data port");
 	routes.elsewhere.reset();
@@ -90,10 +90,10 @@ TEST_CASE_FIXTURE(Bench,
 TEST_CASE_FIXTURE(Bench,
 		  "a packet that would turn back inside, or whose answer would not find back, is dropped")
 {
-	routes.elsewhere = Route{"in0", 2, 0x0a000009};
+	routes.elsewhere = Route{"in0", 2, ipv4(0x0a000009)};
 	CHECK(stopped(NW_VERDICT_dropped_east_west) == "the route to 198.51.100.7 leads back inside, by in0");
 	routes.elsewhere = Route{"out0", 3, FakeRoutes::gateway_address};
-	question.source = 0x0a090909;
+	question.source = ipv4(0x0a090909);
 	CHECK(stopped(NW_VERDICT_dropped_wrong_side) ==
 	      "no inside port reaches 10.9.9.9: an answer would have no way back");
 }

@@ -18,7 +18,7 @@ namespace {
 // An entry of the routing table that leads to somebody else.
 struct Entry {
 	std::uint32_t interface_index = 0; // 0: none, or several share the way
-	std::uint32_t gateway = 0;
+	Address gateway;
 	bool is_shared = false;
 };
 
@@ -34,7 +34,7 @@ std::optional<Entry> read_entry(const nlmsghdr *message)
 		if (type == RTA_OIF)
 			entry.interface_index = mnl_attr_get_u32(attribute);
 		if (type == RTA_GATEWAY)
-			entry.gateway = ntohl(mnl_attr_get_u32(attribute));
+			entry.gateway = netlink::address_in(attribute);
 		entry.is_shared |= type == RTA_MULTIPATH;
 	});
 	return entry;
@@ -48,7 +48,7 @@ int on_route(const nlmsghdr *message, void *data)
 
 struct Search {
 	bool with_default;
-	std::optional<std::uint32_t> gateway;
+	std::optional<Address> gateway;
 };
 
 // The kernel lists those of one interface. Single hosts behind a gateway do not count: DHCP leaves them there
@@ -59,7 +59,7 @@ int on_listed_route(const nlmsghdr *message, void *data)
 	const auto &route = *static_cast<const rtmsg *>(mnl_nlmsg_get_payload(message));
 	const bool is_wanted = route.rtm_dst_len == 0 ? search.with_default : route.rtm_dst_len < 32;
 	const auto entry = read_entry(message);
-	if (!is_wanted || !entry || (entry->gateway == 0 && !entry->is_shared))
+	if (!is_wanted || !entry || (entry->gateway.is_unspecified() && !entry->is_shared))
 		return MNL_CB_OK;
 	search.gateway = entry->gateway;
 	return MNL_CB_STOP;
@@ -80,23 +80,23 @@ int on_neighbour(const nlmsghdr *message, void *data)
 	return MNL_CB_OK;
 }
 
-void name_neighbour(netlink::Request &request, std::uint32_t interface_index, std::uint32_t address)
+void name_neighbour(netlink::Request &request, std::uint32_t interface_index, Address address)
 {
 	auto &body = request.body<ndmsg>();
 	body.ndm_family = AF_INET;
 	body.ndm_ifindex = static_cast<int>(interface_index);
-	mnl_attr_put_u32(request.header(), NDA_DST, htonl(address));
+	request.put(NDA_DST, address);
 }
 
 class KernelRoutes final : public Routes {
 public:
-	Result<std::optional<Route>> to(std::uint32_t destination) override
+	Result<std::optional<Route>> to(Address destination) override
 	{
 		netlink::Request request(RTM_GETROUTE, NLM_F_ACK);
 		auto &body = request.body<rtmsg>();
 		body.rtm_family = AF_INET;
 		body.rtm_dst_len = 32;
-		mnl_attr_put_u32(request.header(), RTA_DST, htonl(destination));
+		request.put(RTA_DST, destination);
 		std::optional<Entry> entry;
 		const auto error = netlink::ask(request, on_route, &entry);
 		if (!error)
@@ -109,8 +109,7 @@ public:
 		return Route{name.data(), entry->interface_index, entry->gateway};
 	}
 
-	Result<std::optional<std::uint32_t>> gateway_on(std::uint32_t interface_index,
-							bool with_default) override
+	Result<std::optional<Address>> gateway_on(std::uint32_t interface_index, bool with_default) override
 	{
 		netlink::Request request(RTM_GETROUTE, NLM_F_DUMP);
 		auto &body = request.body<rtmsg>();
@@ -124,7 +123,7 @@ public:
 		return search.gateway;
 	}
 
-	Result<NeighbourState> neighbour(std::uint32_t interface_index, std::uint32_t address) override
+	Result<NeighbourState> neighbour(std::uint32_t interface_index, Address address) override
 	{
 		netlink::Request request(RTM_GETNEIGH, NLM_F_ACK);
 		name_neighbour(request, interface_index, address);
@@ -135,7 +134,7 @@ public:
 		return state;
 	}
 
-	void keep_resolved(std::uint32_t interface_index, std::uint32_t address) override
+	void keep_resolved(std::uint32_t interface_index, Address address) override
 	{
 		netlink::Request request(RTM_NEWNEIGH, NLM_F_ACK | NLM_F_CREATE | NLM_F_REPLACE);
 		name_neighbour(request, interface_index, address);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "base/ip.h"
 
 #include <cstdint>
 #include <optional>
@@ -13,7 +14,7 @@ namespace neuwerk::daemon {
 struct Route {
 	std::string interface; // that packets leave by
 	std::uint32_t index;   // of that interface
-	std::uint32_t gateway; // 0: the destination itself is the neighbour
+	Address gateway;       // unspecified: the destination itself is the neighbour
 
 	bool operator==(const Route &) const = default;
 };
@@ -30,20 +31,20 @@ public:
 	virtual ~Routes() = default;
 
 	// nullopt: nowhere, or to this host itself.
-	[[nodiscard]] virtual Result<std::optional<Route>> to(std::uint32_t destination) = 0;
+	[[nodiscard]] virtual Result<std::optional<Route>> to(Address destination) = 0;
 
 	// The gateway of the first route on this interface that leads further than the networks it is
 	// connected to; 0: several share the way. nullopt: there is no such route. `with_default`: the
 	// default route counts.
-	[[nodiscard]] virtual Result<std::optional<std::uint32_t>> gateway_on(std::uint32_t interface_index,
-									      bool with_default) = 0;
+	[[nodiscard]] virtual Result<std::optional<Address>> gateway_on(std::uint32_t interface_index,
+									bool with_default) = 0;
 
 	[[nodiscard]] virtual Result<NeighbourState> neighbour(std::uint32_t interface_index,
-							       std::uint32_t address) = 0;
+							       Address address) = 0;
 
 	// Has the kernel resolve a neighbour that it does not know, and keep it so; in the words of the
 	// poller (dataplane/poller/neighbour_helper.cpp), so that neither takes back what the other wants.
-	virtual void keep_resolved(std::uint32_t interface_index, std::uint32_t address) = 0;
+	virtual void keep_resolved(std::uint32_t interface_index, Address address) = 0;
 };
 
 // Of this network namespace.

@@ -16,7 +16,7 @@ const PortFacts &facts_of_outside(const DataplaneConfig &config, const Facts &fa
 
 namespace {
 
-std::optional<std::uint32_t> snat_address(const DataplaneConfig &config, const Facts &facts)
+std::optional<Address> snat_address(const DataplaneConfig &config, const Facts &facts)
 {
 	if (config.snat_mode == NW_SNAT_STATIC)
 		return config.snat_address;
@@ -25,8 +25,8 @@ std::optional<std::uint32_t> snat_address(const DataplaneConfig &config, const F
 	// outside one is in the network of the gateway.
 	const bool is_one_arm = outside_port(config).side == NW_SIDE_BOTH;
 	for (const PortAddress &address : port.addresses)
-		if (address.global && (!is_one_arm || port.gateway == 0 || address.length == 32 ||
-				       ((address.address ^ port.gateway) & ipv4_mask(address.length)) == 0))
+		if (address.global && (!is_one_arm || port.gateway.is_unspecified() || address.length == 32 ||
+				       address.network().contains(port.gateway)))
 			return address.address;
 	return std::nullopt;
 }
@@ -48,7 +48,7 @@ Result<dataplane::Settings> settings_of(const DataplaneConfig &config, const Fac
 	settings.miss_burst = config.miss_burst;
 	settings.events_per_second = config.events_per_second;
 
-	const auto own = [&](std::uint32_t address) {
+	const auto own = [&](Address address) {
 		if (std::ranges::find(settings.own_addresses, address) == settings.own_addresses.end())
 			settings.own_addresses.push_back(address);
 	};
@@ -79,9 +79,7 @@ void remember_networks(Facts &now, const Facts &before)
 
 policy::Surroundings surroundings_of(const Config &config, const Facts &facts)
 {
-	policy::Surroundings surroundings;
-	for (const Ipv4Network &network : config.policy.internal)
-		surroundings.internal.push_back({network.address, network.length});
+	policy::Surroundings surroundings{config.policy.internal};
 	if (!config.policy.internal.empty())
 		return surroundings;
 	for (std::size_t i = 0; i < facts.size(); i++) {
@@ -91,8 +89,7 @@ policy::Surroundings surroundings_of(const Config &config, const Facts &facts)
 		for (const PortAddress &address :
 		     is_connected ? facts[i].addresses : facts[i].former_addresses)
 			if (connects(address))
-				surroundings.internal.push_back(
-					{address.address & ipv4_mask(address.length), address.length});
+				surroundings.internal.push_back(address.network());
 	}
 	return surroundings;
 }
@@ -145,7 +142,7 @@ std::string describe_snat(const DataplaneConfig &config, const Facts &facts)
 		return "none";
 	const std::string mode = config.snat_mode == NW_SNAT_AUTO ? "auto " : "static ";
 	const auto address = snat_address(config, facts);
-	return mode + (address ? format_ipv4(*address) : "(no address yet)");
+	return mode + (address ? format_address(*address) : "(no address yet)");
 }
 
 } // namespace neuwerk::daemon

@@ -13,10 +13,14 @@
 namespace neuwerk::daemon {
 
 struct PortAddress {
-	std::uint32_t address; // host byte order
-	std::uint8_t length;   // of the connected network
-	bool global;           // not link-local, not host-local
+	Address address;
+	std::uint8_t length; // of the connected network
+	bool global;         // not link-local, not host-local
 
+	[[nodiscard]] Network network() const
+	{
+		return Network::around(address, length);
+	}
 	bool operator==(const PortAddress &) const = default;
 };
 
@@ -29,7 +33,7 @@ struct PortFacts {
 	std::vector<PortAddress> addresses; // in the kernel's order: the first is the primary one
 	bool has_carrier = true;            // somebody is at the other end of the cable
 	std::array<std::uint8_t, 6> mac = {};
-	std::uint32_t gateway = 0; // of the route into the world by this port; 0: none
+	Address gateway; // of the route into the world by this port; unspecified: none
 	// That it had before they all went away: see remember_networks().
 	std::vector<PortAddress> former_addresses = {};
 

@@ -12,13 +12,13 @@ using namespace neuwerk::daemon;
 TEST_CASE("snat auto translates to the first global address of the outside port")
 {
 	Facts facts = two_ports();
-	facts[1].addresses.insert(facts[1].addresses.begin(), {0xa9fe0001, 16, false}); // link-local
-	facts[1].addresses.push_back({0xcb007102, 24, true});
+	facts[1].addresses.insert(facts[1].addresses.begin(), {ipv4(0xa9fe0001), 16, false}); // link-local
+	facts[1].addresses.push_back({ipv4(0xcb007102), 24, true});
 	const auto settings = settings_of(two_arm().dataplane, facts);
 	REQUIRE(settings);
-	CHECK(settings->external == std::vector<std::uint32_t>{0xcb007101});
+	CHECK(settings->external == std::vector<Address>{ipv4(0xcb007101)});
 	CHECK(settings->own_addresses ==
-	      std::vector<std::uint32_t>{0x0a000001, 0xa9fe0001, 0xcb007101, 0xcb007102});
+	      std::vector<Address>{ipv4(0x0a000001), ipv4(0xa9fe0001), ipv4(0xcb007101), ipv4(0xcb007102)});
 	CHECK(describe_snat(two_arm().dataplane, facts) == "auto 203.0.113.1");
 }
 
@@ -35,10 +35,10 @@ TEST_CASE("a static snat address is our own even before the kernel has it")
 {
 	Config config = two_arm();
 	config.dataplane.snat_mode = NW_SNAT_STATIC;
-	config.dataplane.snat_address = 0xc6336409;
+	config.dataplane.snat_address = ipv4(0xc6336409);
 	const auto settings = settings_of(config.dataplane, two_ports());
-	CHECK(settings->external == std::vector<std::uint32_t>{0xc6336409});
-	CHECK(settings->own_addresses.back() == 0xc6336409);
+	CHECK(settings->external == std::vector<Address>{ipv4(0xc6336409)});
+	CHECK(settings->own_addresses.back() == ipv4(0xc6336409));
 	CHECK(describe_snat(config.dataplane, two_ports()) == "static 198.51.100.9");
 	config.dataplane.snat_mode = NW_SNAT_NONE;
 	CHECK(settings_of(config.dataplane, two_ports())->external.empty());
@@ -48,29 +48,30 @@ TEST_CASE("a one-arm port translates to its address in the gateway's network, in
 {
 	Config config;
 	config.dataplane.ports = {{.interface = "data", .side = NW_SIDE_BOTH}};
-	const PortAddress inside{0x0a000001, 24, true}, outside{0xcb007101, 24, true};
+	const PortAddress inside{ipv4(0x0a000001), 24, true}, outside{ipv4(0xcb007101), 24, true};
 	Facts facts = two_ports();
 	facts.pop_back();
 	facts[0].interface = "data";
-	facts[0].gateway = 0xcb00710a;
+	facts[0].gateway = ipv4(0xcb00710a);
 	const auto external = [&] { return settings_of(config.dataplane, facts)->external; };
 	facts[0].addresses = {inside, outside}; // the lease was renewed
-	CHECK(external() == std::vector<std::uint32_t>{outside.address});
+	CHECK(external() == std::vector<Address>{outside.address});
 	facts[0].addresses = {inside}; // it is away
 	CHECK(external().empty());
 	CHECK(missing_of(config.dataplane, facts) == "interface data has no address to translate to yet");
-	facts[0].addresses = {{0x0a000001, 32, true}}; // a cloud's: one address, the gateway is on the link
-	CHECK(external() == std::vector<std::uint32_t>{0x0a000001});
+	facts[0].addresses = {
+		{ipv4(0x0a000001), 32, true}}; // a cloud's: one address, the gateway is on the link
+	CHECK(external() == std::vector<Address>{ipv4(0x0a000001)});
 	facts[0].addresses = {inside, outside};
-	facts[0].gateway = 0; // no way into the world: the first one, as ever
-	CHECK(external() == std::vector<std::uint32_t>{inside.address});
+	facts[0].gateway = {}; // no way into the world: the first one, as ever
+	CHECK(external() == std::vector<Address>{inside.address});
 }
 
 TEST_CASE("more addresses than the program can hold are an error, not a cut")
 {
 	Facts facts = two_ports();
 	for (std::uint32_t i = 0; i < NW_OWN_ADDRESS_LIMIT; i++)
-		facts[0].addresses.push_back({0x0a000100 + i, 24, true});
+		facts[0].addresses.push_back({ipv4(0x0a000100 + i), 24, true});
 	const auto settings = settings_of(two_arm().dataplane, facts);
 	REQUIRE_FALSE(settings);
 	CHECK(settings.error().what == "the data ports carry 18 IPv4 addresses; the limit is 16");
@@ -79,11 +80,11 @@ TEST_CASE("more addresses than the program can hold are an error, not a cut")
 TEST_CASE("without internal_cidr the networks of the inside ports are internal, a /32 is none")
 {
 	Facts facts = two_ports();
-	facts[0].addresses.push_back({0x0a090001, 32, true});
-	CHECK(surroundings_of(two_arm(), facts).internal == std::vector<model::Prefix>{{0x0a000000, 24}});
+	facts[0].addresses.push_back({ipv4(0x0a090001), 32, true});
+	CHECK(surroundings_of(two_arm(), facts).internal == std::vector<Network>{{ipv4(0x0a000000), 24}});
 	Config configured = two_arm();
-	configured.policy.internal = {{0xac100000, 12}};
-	CHECK(surroundings_of(configured, facts).internal == std::vector<model::Prefix>{{0xac100000, 12}});
+	configured.policy.internal = {{ipv4(0xac100000), 12}};
+	CHECK(surroundings_of(configured, facts).internal == std::vector<Network>{{ipv4(0xac100000), 12}});
 }
 
 TEST_CASE("what the dataplane misses is named")
@@ -117,7 +118,7 @@ TEST_CASE("the kernel is asked for real: loopback has 127.0.0.1, and a missing i
 	CHECK_FALSE((*facts)[0].has_xdp);
 	if ((*facts)[0].up) {
 		REQUIRE_FALSE((*facts)[0].addresses.empty());
-		CHECK((*facts)[0].addresses[0].address == 0x7f000001);
+		CHECK((*facts)[0].addresses[0].address == ipv4(0x7f000001));
 		CHECK((*facts)[0].addresses[0].length == 8);
 		CHECK_FALSE((*facts)[0].addresses[0].global); // scope host
 	}

@@ -12,7 +12,7 @@ namespace {
 
 // Stands for the internet in questions to the routing table: 192.0.2.1, which RFC 5737 keeps for
 // documentation, so that no route leads to it alone.
-constexpr std::uint32_t somewhere = 0xc0000201;
+constexpr Address somewhere = ipv4(0xc0000201);
 
 struct Search {
 	std::optional<Route> way;
@@ -29,7 +29,7 @@ Result<Search> search(const DataplaneConfig &config, const Facts &facts, Routes 
 		return Search{std::move(*route), {}};
 	// Documentation addresses may be a black hole, or the network of another interface: then the default
 	// route counts as it stands.
-	const bool is_unknown = !*route || (*route)->gateway == 0;
+	const bool is_unknown = !*route || (*route)->gateway.is_unspecified();
 	for (const PortFacts &port : facts) {
 		if (!may_leave_by(config, facts, port.index))
 			continue;
@@ -85,7 +85,7 @@ Result<WayOut> way_out(const DataplaneConfig &config, const Facts &facts, Routes
 	if (!found->way)
 		return WayOut{fault_without_way(outside_port(config).interface, found->winner), {}};
 	const Route &way = *found->way;
-	if (way.gateway == 0)
+	if (way.gateway.is_unspecified())
 		return WayOut{{}, text("by ", way.interface)};
 
 	const auto state = routes.neighbour(way.index, way.gateway);
@@ -93,7 +93,7 @@ Result<WayOut> way_out(const DataplaneConfig &config, const Facts &facts, Routes
 		return tl::unexpected(state.error());
 	if (*state == NeighbourState::unknown || *state == NeighbourState::failed)
 		routes.keep_resolved(way.index, way.gateway);
-	const std::string gateway = format_ipv4(way.gateway);
+	const std::string gateway = format_address(way.gateway);
 	if (watch.is_silent(way, *state, now))
 		return WayOut{text("gateway ", gateway, " does not answer ARP on ", way.interface,
 				   ": is it on, and is this its network?"),

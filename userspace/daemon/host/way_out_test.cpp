@@ -37,7 +37,7 @@ struct Bench {
 TEST_CASE_FIXTURE(Bench, "packets leave by the outside port to a gateway, or to neighbours of their own")
 {
 	CHECK(look().detail == "by out0 to gateway 203.0.113.9");
-	routes.elsewhere->gateway = 0;
+	routes.elsewhere->gateway = {};
 	routes.gateway = NeighbourState::failed; // of whom? there is none
 	CHECK(look().detail == "by out0");
 }
@@ -52,7 +52,7 @@ TEST_CASE_FIXTURE(Bench, "without a route out there is no next hop, and the advi
 
 TEST_CASE_FIXTURE(Bench, "a default route by another interface wins over ours, and is named")
 {
-	routes.elsewhere = Route{"eth0", 9, 0x0a090001};
+	routes.elsewhere = Route{"eth0", 9, ipv4(0x0a090001)};
 	routes.defaults = {{3, FakeRoutes::gateway_address}}; // with a higher metric
 	CHECK(fault() ==
 	      "packets would leave by eth0, not by out0: give the default route by out0 the lowest metric");
@@ -66,9 +66,9 @@ TEST_CASE_FIXTURE(Bench, "a black hole or a network of documentation addresses h
 	routes.elsewhere.reset();
 	routes.defaults = {{3, FakeRoutes::gateway_address}};
 	CHECK(look().detail == "by out0 to gateway 203.0.113.9");
-	routes.elsewhere = Route{"mgmt", 9, 0};
+	routes.elsewhere = Route{"mgmt", 9, {}};
 	CHECK(look().detail == "by out0 to gateway 203.0.113.9");
-	routes.defaults = {{2, 0x0a000009}};
+	routes.defaults = {{2, ipv4(0x0a000009)}};
 	CHECK(fault().starts_with("no route leaves by out0")); // inside is no way out
 }
 
@@ -104,7 +104,7 @@ TEST_CASE_FIXTURE(Bench, "who looks only while a gateway is being asked sees its
 	CHECK(fault().empty());
 	clock.advance(1s);
 	CHECK_FALSE(fault().empty());
-	routes.elsewhere->gateway++; // another one is met without prejudice
+	routes.elsewhere->gateway = ipv4(0xcb00710a); // another one is met without prejudice
 	CHECK(fault().empty());
 }
 
@@ -124,11 +124,11 @@ TEST_CASE_FIXTURE(Bench, "the kernel is asked for a gateway that it does not kno
 TEST_CASE("the kernel's own tables can be asked: nothing leaves by loopback, and nobody is asked for there")
 {
 	Routes &routes = kernel_routes();
-	const auto here = routes.to(0x7f000001);
+	const auto here = routes.to(ipv4(0x7f000001));
 	REQUIRE(here);
 	CHECK_FALSE(*here);
 	const auto gateway = routes.gateway_on(1, true);
 	REQUIRE(gateway);
 	CHECK_FALSE(*gateway);
-	CHECK(routes.neighbour(1, 0xc0000201) == NeighbourState::unknown);
+	CHECK(routes.neighbour(1, ipv4(0xc0000201)) == NeighbourState::unknown);
 }

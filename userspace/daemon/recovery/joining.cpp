@@ -20,14 +20,6 @@ namespace {
 
 constexpr std::string_view aside_infix = ".before-join-";
 
-// "20260701T120000Z": for people, in the name of a directory.
-std::string stamp_of(std::int64_t now_ms)
-{
-	std::string stamp = format_time(now_ms / 1000 * 1000);
-	std::erase_if(stamp, [](char each) { return each == '-' || each == ':'; });
-	return stamp;
-}
-
 tl::unexpected<Error> ask_for_choice(const std::string &store, const std::string &made)
 {
 	return fail(ErrorKind::invalid_argument,
@@ -124,10 +116,11 @@ Result<ClusterConfig> Joining::settle()
 	}
 	if ((*own)->cluster_id.empty())
 		return settle_standalone(std::move(cluster), (*own)->made);
+	const bool stays_apart = is_there(stays_apart_path_of(cluster));
 	return settle_alone(std::move(cluster), {.cluster_id = (*own)->cluster_id,
 						 .epoch = (*own)->epoch,
 						 .is_alone = true,
-						 .stays_apart = is_there(stays_apart_path_of(cluster)),
+						 .stays_apart = stays_apart,
 						 .made = (*own)->made});
 }
 
@@ -172,7 +165,7 @@ Result<ClusterConfig> Joining::join_instead(ClusterConfig cluster)
 	const auto entry = cluster::enter(joining, parts_.files);
 	if (!entry)
 		return tl::unexpected(entry.error());
-	const Replacement replacement{.aside = text(aside_infix, stamp_of(parts_.now_ms())),
+	const Replacement replacement{.aside = text(aside_infix, format_basic_time(parts_.now_ms() / 1000)),
 				      .replaced = {cluster.data_directory},
 				      .dropped = {parts_.store.directory}};
 	const std::string marker = marker_path_of(parts_.config);

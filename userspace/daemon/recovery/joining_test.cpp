@@ -53,8 +53,8 @@ struct Machine {
 	{
 		config.paths.state = directory.path();
 		ClusterConfig cluster;
-		cluster.bind = {0x7f000001, free_port()};
-		cluster.join_bind = Endpoint{0x7f000001, free_port()};
+		cluster.bind = {ipv4(0x7f000001), free_port()};
+		cluster.join_bind = Endpoint{ipv4(0x7f000001), free_port()};
 		cluster.advertise = format_endpoint(cluster.bind);
 		cluster.join_seeds = std::move(seeds);
 		cluster.data_directory = directory / "cluster";
@@ -77,7 +77,7 @@ struct Machine {
 		const auto own = state::Store::open(store());
 		REQUIRE(own);
 		for (const std::string &key : keys)
-			REQUIRE((*own)->write({{state::put(key, "12")}, "somebody", ""}));
+			REQUIRE((*own)->write({{state::put(key, "12")}, "somebody"}));
 	}
 	[[nodiscard]] cluster::MemberOptions options(const ClusterConfig &cluster) const
 	{
@@ -249,7 +249,7 @@ TEST_CASE("a seed that was forgotten and added later: an untouched founder joins
 		REQUIRE(founded);
 		if (machine == &used)
 			REQUIRE((*founded)->store().write(
-				{{state::put("policy/version", "12")}, "somebody", ""}));
+				{{state::put("policy/version", "12")}, "somebody"}));
 		while (!machine->files.read(machine->directory / "cluster/members")) // it knows itself by now
 			std::this_thread::yield();
 		machine->config.cluster->join_seeds = {seed.address()};

@@ -89,6 +89,12 @@ cluster::IdentityPaths identity_paths_of(const Config &config)
 Result<std::string> forget_identity(Files &files, const Config &config)
 {
 	cluster::IdentityPaths paths = identity_paths_of(config);
+	if (config.subscription) { // its cached policy stays
+		const std::string &cache = config.subscription->cache_directory;
+		paths.tls_directory = cache + "/tls";
+		paths.other_files.insert(paths.other_files.end(),
+					 {cache + "/node_id", cache + "/directives"});
+	}
 	const api::TlsMaterial https = api::tls_material_of({.directory = config.http.tls_directory,
 							     .certificate_path = config.http.certificate_path,
 							     .key_path = config.http.key_path,

@@ -23,7 +23,7 @@ std::string made_in(const state::TemporaryStore &store)
 
 void put(state::TemporaryStore &store, std::string key, std::string value = "{}")
 {
-	REQUIRE(store->write({{state::put(std::move(key), std::move(value))}, "test", ""}));
+	REQUIRE(store->write({{state::put(std::move(key), std::move(value))}, "test"}));
 }
 
 } // namespace

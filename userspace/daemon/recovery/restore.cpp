@@ -20,13 +20,6 @@ namespace neuwerk::daemon {
 
 namespace {
 
-std::string stamp_of(std::int64_t now_ms)
-{
-	std::string stamp = format_time(now_ms / 1000 * 1000);
-	std::erase_if(stamp, [](char each) { return each == '-' || each == ':'; });
-	return stamp;
-}
-
 // One run; its steps in their order.
 class Restorer {
 public:
@@ -122,7 +115,7 @@ private:
 	{
 		if (auto synced = files_.sync_directory(staging_); !synced)
 			return synced;
-		Replacement replacement{.aside = text(".before-restore-", stamp_of(now_ms_)),
+		Replacement replacement{.aside = text(".before-restore-", format_basic_time(now_ms_ / 1000)),
 					.replaced = std::move(replaced),
 					.dropped = {}};
 		std::vector<std::string> others = paths_.other_files;
@@ -145,7 +138,7 @@ private:
 	Result<std::string> as_cluster(const cluster::BootstrapTokens &tokens,
 				       std::optional<cluster::RootKey> root, std::string key_pem)
 	{
-		const auto node_id = cluster::load_or_create_node_id(files_, paths_.node_id);
+		auto node_id = cluster::load_or_create_node_id(files_, paths_.node_id);
 		if (!node_id)
 			return node_id;
 		const auto incarnation = cluster::begin_incarnation(files_, successor_of(paths_.incarnation));

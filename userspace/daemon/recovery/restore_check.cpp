@@ -190,7 +190,7 @@ Result<std::string> check_own_records(Files &files, const Config &config)
 	if (const auto key = key_of_own_records(files, config); !key)
 		return key;
 	const std::string store = identity_paths_of(config).store_directory;
-	const auto path = place_for(bytes_in(store), config);
+	auto path = place_for(bytes_in(store), config);
 	if (!path)
 		return path;
 	const auto place = CopyPlace::take(*path);

@@ -40,7 +40,7 @@ struct World {
 	World()
 	{
 		REQUIRE(add_bootstrap_token(files, host + "/bootstrap-token", "k1", now_ms));
-		REQUIRE(store->write({cluster::put_sealed(root, "secret", 0, "open sesame"), "test", ""}));
+		REQUIRE(store->write({cluster::put_sealed(root, "secret", 0, "open sesame"), "test"}));
 	}
 	[[nodiscard]] cluster::BootstrapTokens tokens()
 	{
@@ -56,7 +56,7 @@ struct World {
 							      .root_key = root},
 							     tokens(), now_ms);
 		REQUIRE(founding);
-		REQUIRE(store->write({founding->operations, "test", ""}));
+		REQUIRE(store->write({founding->operations, "test"}));
 		cluster_id = founding->cluster_id;
 	}
 	[[nodiscard]] Result<api::Download> take()
@@ -183,7 +183,7 @@ TEST_CASE("wherever a restoration is cut off, the next start has whole records a
 	World old, fresh;
 	old.back_up();
 	REQUIRE(old.restore(false));
-	REQUIRE(fresh.store->write({{state::put("mark", "new")}, "test", ""}));
+	REQUIRE(fresh.store->write({{state::put("mark", "new")}, "test"}));
 	fresh.back_up();
 	const std::string before = old.directory / "before";
 	std::filesystem::copy(old.host, before, std::filesystem::copy_options::recursive);
@@ -240,7 +240,7 @@ TEST_CASE("the last node of a lost cluster goes on alone from its own records, w
 	world.back_up();
 	REQUIRE(world.restore(true)); // now it is a member with records
 	std::int64_t at_ms = now_ms;
-	const auto from_state = [&](Restoration wanted) {
+	const auto from_state = [&](const Restoration &wanted) {
 		at_ms += 60'000;
 		return daemon::restore(world.files, world.config(true), wanted, at_ms);
 	};
@@ -278,8 +278,7 @@ TEST_CASE("how far a node is, and whether a backup opens, is told while its neuw
 		std::atomic<bool> is_enough = false;
 		std::thread writer([&] {
 			for (int i = 0; !is_enough; i++)
-				REQUIRE((*live)->write(
-					{{state::put("mark", std::to_string(i))}, "test", ""}));
+				REQUIRE((*live)->write({{state::put("mark", std::to_string(i))}, "test"}));
 		});
 		for (int i = 0; i < 10; i++) {
 			const consensus::Index first = (*live)->applied_index();
@@ -295,7 +294,7 @@ TEST_CASE("how far a node is, and whether a backup opens, is told while its neuw
 		}
 		is_enough = true;
 		writer.join();
-		CHECK((*live)->write({{state::put("mark", "last")}, "test", ""}));
+		CHECK((*live)->write({{state::put("mark", "last")}, "test"}));
 	}
 	CHECK(world.names() == before);
 }

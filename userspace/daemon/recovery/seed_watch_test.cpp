@@ -18,7 +18,7 @@ cluster::NodeSubject member_of(std::string cluster_id, std::uint64_t epoch = 1)
 
 const OwnCluster alone{.cluster_id = "mine", .epoch = 5, .is_alone = true, .made = "3 accounts"};
 
-Rift judged(OwnCluster own, cluster::NodeSubject member)
+Rift judged(const OwnCluster &own, cluster::NodeSubject member)
 {
 	return judge_seed(own, {.seed = "10.0.0.1:9601", .member = std::move(member)});
 }

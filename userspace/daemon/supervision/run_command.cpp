@@ -14,6 +14,7 @@
 #include <cerrno>
 #include <csignal>
 #include <cstring>
+#include <system_error>
 
 extern char **environ;
 
@@ -81,14 +82,14 @@ CommandOutput run_command(const std::vector<std::string> &words, const CommandLi
 	CommandOutput result;
 	int ends[2];
 	if (pipe2(ends, O_CLOEXEC) != 0) {
-		result.error = std::strerror(errno);
+		result.error = std::generic_category().message(errno);
 		return result;
 	}
 	const Fd reading(ends[0]);
 	Fd writing(ends[1]);
 	pid_t pid = -1;
 	if (const int code = spawn(words, writing.get(), pid); code != 0) {
-		result.error = std::strerror(code);
+		result.error = std::generic_category().message(code);
 		return result;
 	}
 	writing.reset();

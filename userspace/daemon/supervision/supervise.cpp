@@ -32,12 +32,10 @@ void Supervisor::tick()
 		}
 		return;
 	case State::stopping:
-		if (is_gone())
+		if (is_gone() || pid_ == 0) // one that never answered: nobody knows whom to stop
 			state_ = State::stopped;
-		else if (pid_ != 0 && clock_.now() >= until_)
+		else if (clock_.now() >= until_)
 			launcher_.signal(pid_, SIGKILL);
-		else if (pid_ == 0)
-			state_ = State::stopped; // it never answered, so nobody knows whom to stop
 		return;
 	case State::stopped:
 		return;

@@ -159,7 +159,7 @@ TEST_CASE("on a port that has both sides, policy knows who is inside")
 	const Frame probe{.destination = external, .destination_port = 33434};
 	Bytes frame = bytes_of(probe);
 	CHECK(gate.world.arrive(frame, inside_port).answer.type == 3);
-	gate.world.decisions[(gate.world.active.generation & 1) * 2].verdict =
+	gate.world.decisions[(gate.world.active.generation & 1) * 2UL].verdict =
 		NW_VERDICT_dropped_external_source;
 	CHECK(gate.world.arrive(frame, inside_port).answer.type == 0);
 }

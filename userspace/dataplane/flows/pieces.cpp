@@ -24,7 +24,7 @@ Pieces::Pieces(std::span<const std::uint8_t> whole, std::uint16_t piece_bytes) :
 {
 	std::memcpy(&ip_, whole.data() + NW_ETHERNET_BYTES, sizeof(ip_));
 	data_bytes_ = NW_HOST16(ip_.total_bytes_be) - std::size_t{NW_IPV4_MIN_BYTES};
-	piece_bytes_ = std::max(piece_bytes - NW_IPV4_MIN_BYTES, 8) / 8 * 8u; // offsets count in 8 bytes
+	piece_bytes_ = std::max(piece_bytes - NW_IPV4_MIN_BYTES, 8) / 8 * 8UL; // offsets count in 8 bytes
 }
 
 std::size_t Pieces::count() const

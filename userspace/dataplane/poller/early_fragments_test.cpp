@@ -22,6 +22,7 @@ Frame frame_of(std::uint16_t identification, std::uint16_t place)
 
 Packet packet(std::uintptr_t number)
 {
+	// NOLINTNEXTLINE(performance-no-int-to-ptr): a name, never followed
 	return {reinterpret_cast<rte_mbuf *>(number)};
 }
 

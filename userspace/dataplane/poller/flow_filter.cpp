@@ -4,6 +4,7 @@
 #include "base/text.h"
 
 #include "path/flow.h"
+#include "model/abi_address.h"
 
 #include <algorithm>
 
@@ -36,10 +37,8 @@ Result<FlowFilter> FlowFilter::read(const v1::ListFlowsRequest &request, std::sp
 
 bool FlowFilter::has_network(const nw_address &address) const
 {
-	const std::uint32_t host = NW_HOST32(address.word_be[3]);
-	return std::ranges::any_of(networks_, [&](const Ipv4Network &network) {
-		return (host & ipv4_mask(network.length)) == network.address;
-	});
+	const Address host = model::from_abi(address);
+	return std::ranges::any_of(networks_, [&](const Network &network) { return network.contains(host); });
 }
 
 bool FlowFilter::has_port(__be16 port_be) const

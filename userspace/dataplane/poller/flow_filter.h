@@ -33,7 +33,7 @@ private:
 	[[nodiscard]] bool has_network(const nw_address &address) const;
 	[[nodiscard]] bool has_port(__be16 port_be) const;
 
-	std::vector<Ipv4Network> networks_;
+	std::vector<Network> networks_;
 	std::vector<v1::PortRange> ports_;
 	std::vector<std::uint32_t> protocols_;
 	std::uint32_t states_ = 0; // a bit each; 0: all

@@ -13,6 +13,7 @@
 #include <cstring>
 #include <memory>
 #include <thread>
+#include <system_error>
 
 namespace neuwerk::dataplane {
 
@@ -49,8 +50,8 @@ Result<> watch_ports(std::vector<WatchedPort> ports)
 	auto watched = std::make_unique<std::vector<WatchedPort>>(std::move(ports));
 	pthread_t thread;
 	if (const int error = pthread_create(&thread, nullptr, watch, watched.get()); error != 0)
-		return fail(ErrorKind::resource_exhausted,
-			    text("cannot start a thread to watch the ports: ", std::strerror(error)));
+		return fail(ErrorKind::resource_exhausted, text("cannot start a thread to watch the ports: ",
+								std::generic_category().message(error)));
 	(void)watched.release(); // the thread's
 	pthread_detach(thread);
 	return {};

@@ -12,6 +12,7 @@
 #include "path/track.h"
 
 #include "neuwerk/v1/dataplane.grpc.pb.h"
+#include "model/abi_address.h"
 
 #include <grpcpp/grpcpp.h>
 #include <sys/stat.h>
@@ -61,7 +62,7 @@ const char *name_of(const char *const (&names)[N], std::size_t index)
 
 std::string address_text(const nw_address &address)
 {
-	return format_ipv4(NW_HOST32(address.word_be[3]));
+	return format_address(model::from_abi(address));
 }
 
 std::string state_text(nw_flow_state state)

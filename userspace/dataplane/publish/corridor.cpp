@@ -11,6 +11,7 @@
 #include "dataplane/publish/port.h"
 #include "dataplane/publish/program.h"
 #include "policy/policy.h"
+#include "model/abi_address.h"
 
 #include <bpf/bpf.h>
 #include <bpf/libbpf.h>
@@ -52,20 +53,25 @@ Result<> check_spec(const CorridorSpec &spec)
 	return {};
 }
 
-// A fresh config map gets its identity once; one of another version is left alone.
-Result<> claim(nw_config *config, const std::string &directory)
+// A fresh config map gets its identity once.
+Result<> claim(nw_config *config)
 {
 	if (config->abi_version == NW_ABI_VERSION)
 		return {};
-	if (config->abi_version != 0)
-		return fail(ErrorKind::conflict,
-			    directory + " holds maps of ABI version " + std::to_string(config->abi_version) +
-				    ", this is version " + std::to_string(NW_ABI_VERSION) +
-				    ": drain, then `neuwerkd uninstall`");
 	if (getrandom(&config->hash_seed, sizeof(config->hash_seed), 0) != sizeof(config->hash_seed))
 		return fail(ErrorKind::internal, "no randomness for the hash seed: " + bpf_error(errno));
 	config->abi_version = NW_ABI_VERSION;
 	return {};
+}
+
+// Whether an earlier start has left something that packets depend on.
+bool is_installed(const std::string &bpffs)
+{
+	std::error_code code;
+	return std::ranges::any_of(std::filesystem::directory_iterator(bpffs, code), [](const auto &entry) {
+		const std::string name = entry.path().filename().string();
+		return name == "config" || name.starts_with("link_");
+	});
 }
 
 std::uint32_t question_port(const CorridorSpec &spec)
@@ -98,7 +104,7 @@ Result<Corridor> Corridor::open(const CorridorSpec &spec)
 {
 	libbpf_set_print(
 		[](libbpf_print_level, const char *, va_list) { return 0; }); // we say it in our words
-	const bool is_first = !std::filesystem::exists(spec.bpffs + "/config");
+	const bool is_first = !is_installed(spec.bpffs);
 	auto corridor = open_all(with_shared_mode(spec));
 	if (!corridor && is_first) // half a corridor is of no use to anybody
 		(void)uninstall(spec.bpffs);
@@ -118,11 +124,13 @@ Result<Corridor> Corridor::open_all(const CorridorSpec &spec)
 		if (auto free = check_unoccupied(spec.bpffs, port, *interface); !free)
 			return tl::unexpected(free.error());
 	}
+	if (auto dropped = drop_other_version(spec.bpffs); !dropped)
+		return tl::unexpected(dropped.error());
 	auto maps = open_pinned_maps(spec.bpffs, spec.sizes);
 	if (!maps)
 		return tl::unexpected(maps.error());
 	auto *config = maps->config.as<nw_config>();
-	if (auto claimed = claim(config, spec.bpffs); !claimed)
+	if (auto claimed = claim(config); !claimed)
 		return tl::unexpected(claimed.error());
 	config->flow_line_mask = spec.sizes.flow_lines - 1;
 	config->policy_node_limit = spec.sizes.policy_nodes;
@@ -165,6 +173,10 @@ PortsState Corridor::reconcile_ports()
 
 Result<> Corridor::configure(const Settings &settings)
 {
+	if (!std::ranges::all_of(settings.own_addresses, &Address::is_ipv4) ||
+	    !std::ranges::all_of(settings.external, &Address::is_ipv4))
+		return fail(ErrorKind::invalid_argument,
+			    "addresses of the data ports: IPv6 is not forwarded");
 	if (settings.own_addresses.size() > NW_OWN_ADDRESS_LIMIT ||
 	    settings.external.size() > NW_EXTERNAL_LIMIT ||
 	    settings.host_services.size() > NW_HOST_SERVICE_LIMIT)
@@ -188,10 +200,10 @@ Result<> Corridor::configure(const Settings &settings)
 			i < settings.host_services.size() ? settings.host_services[i] : nw_host_service{};
 	for (std::size_t i = 0; i < NW_OWN_ADDRESS_LIMIT; i++)
 		config->own_address_be[i] =
-			i < settings.own_addresses.size() ? NW_BE32(settings.own_addresses[i]) : 0;
+			i < settings.own_addresses.size() ? NW_BE32(settings.own_addresses[i].to_ipv4()) : 0;
 	config->own_address_count = static_cast<__u8>(settings.own_addresses.size());
 	for (std::size_t i = 0; i < settings.external.size(); i++)
-		config->external[i] = nw_mapped_ipv4(NW_BE32(settings.external[i]));
+		config->external[i] = model::to_abi(settings.external[i]);
 	config->external_count = static_cast<__u8>(settings.external.size());
 	config->snat_mode = static_cast<__u8>(settings.snat_mode);
 	return {};
@@ -252,8 +264,10 @@ std::uint32_t Corridor::generation() const
 	return std::atomic_ref(active->generation).load(std::memory_order_acquire);
 }
 
-Result<Explanation> Corridor::explain(const Question &question)
+Result<Explanation> Corridor::explain(const model::Packet &question)
 {
+	if (!question.is_ipv4())
+		return fail(ErrorKind::invalid_argument, "explain: IPv6 is not forwarded");
 	std::array<std::uint8_t, 6> mac;
 	std::copy_n(state_->maps.config.as<nw_config>()->port[state_->question_port].mac, mac.size(),
 		    mac.begin());

@@ -31,7 +31,7 @@ __be16 checksum_of(const std::vector<std::byte> &frame, std::size_t start, std::
 	return static_cast<__be16>(~sum);
 }
 
-void append_layer4(std::vector<std::byte> &frame, const Question &question)
+void append_layer4(std::vector<std::byte> &frame, const model::Packet &question)
 {
 	if (question.protocol == NW_PROTOCOL_TCP) {
 		nw_wire_tcp tcp{};
@@ -57,7 +57,7 @@ void append_layer4(std::vector<std::byte> &frame, const Question &question)
 
 } // namespace
 
-std::vector<std::byte> frame_of(const Question &question, const std::array<std::uint8_t, 6> &mac)
+std::vector<std::byte> frame_of(const model::Packet &question, const std::array<std::uint8_t, 6> &mac)
 {
 	std::vector<std::byte> frame;
 	nw_wire_ethernet ethernet{};
@@ -71,8 +71,8 @@ std::vector<std::byte> frame_of(const Question &question, const std::array<std::
 	ip.version_and_words = 0x45;
 	ip.ttl = 64;
 	ip.protocol = question.protocol;
-	ip.source_be = NW_BE32(question.source);
-	ip.destination_be = NW_BE32(question.destination);
+	ip.source_be = NW_BE32(question.source.to_ipv4());
+	ip.destination_be = NW_BE32(question.destination.to_ipv4());
 	append(frame, ip);
 	append_layer4(frame, question);
 

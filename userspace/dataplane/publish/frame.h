@@ -11,7 +11,7 @@
 namespace neuwerk::dataplane {
 
 // `mac` is the receiving port's. TCP frames carry a SYN alone. No payload.
-[[nodiscard]] std::vector<std::byte> frame_of(const Question &question,
+[[nodiscard]] std::vector<std::byte> frame_of(const model::Packet &question,
 					      const std::array<std::uint8_t, 6> &mac);
 
 } // namespace neuwerk::dataplane

@@ -1,7 +1,10 @@
 // The shared maps over libbpf: create or reuse, pin, and map into memory.
 #include "dataplane/publish/pinned_maps.h"
 
+#include "abi/version.h"
 #include "base/fd.h"
+#include "base/log.h"
+#include "base/text.h"
 #include "dataplane/publish/bpf_error.h"
 
 #include "neuwerk.skel.h"
@@ -13,6 +16,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
@@ -68,8 +72,8 @@ Result<> check_shape(int fd, const bpf_map *definition, const std::string &path)
 						 " bytes, wanted " +
 						 std::to_string(bpf_map__max_entries(definition)) + " of " +
 						 std::to_string(bpf_map__value_size(definition)) +
-						 ": the configuration has other sizes, or it is another "
-						 "version's; `neuwerkd uninstall` drops it");
+						 ": the configuration has other sizes; `neuwerkd "
+						 "uninstall` drops it");
 }
 
 // Puts a map of the defined size in the place of a smaller one, with its elements. Programs that still use
@@ -117,6 +121,22 @@ Result<bool> reuse_pinned(const std::string &directory, bpf_map *definition)
 	if (bpf_map__reuse_fd(definition, fd.get()) != 0)
 		return fail(ErrorKind::internal, "cannot reuse " + path + ": " + bpf_error(errno));
 	return true;
+}
+
+// 0: nothing is pinned, or a start has not come so far. The version stands first, whatever follows it.
+std::uint32_t pinned_version(const std::string &directory)
+{
+	const Fd config(bpf_obj_get((directory + "/config").c_str()));
+	bpf_map_info info{};
+	__u32 bytes = sizeof(info);
+	if (!config || bpf_obj_get_info_by_fd(config.get(), &info, &bytes) != 0)
+		return 0;
+	const std::uint32_t key = 0;
+	std::vector<std::byte> value(std::max<std::size_t>(info.value_size, sizeof(std::uint32_t)));
+	std::uint32_t version = 0;
+	if (bpf_map_lookup_elem(config.get(), &key, value.data()) == 0)
+		std::memcpy(&version, value.data(), sizeof(version));
+	return version;
 }
 
 Result<Map> take_map(bpf_map *definition)
@@ -183,6 +203,27 @@ bool is_pin_of_ours(std::string_view name)
 		return true;
 	const Object object(neuwerk_bpf__open(), neuwerk_bpf__destroy);
 	return object && bpf_object__find_map_by_name(object->obj, std::string(name).c_str());
+}
+
+Result<> drop_other_version(const std::string &directory)
+{
+	const std::uint32_t version = pinned_version(directory);
+	if (version == 0 || version == NW_ABI_VERSION)
+		return {};
+	log::warning(text("what is pinned in ", directory, " is of ABI version ", version,
+			  ", this is version ", NW_ABI_VERSION,
+			  ": it is replaced, and connections through this node begin anew"));
+	std::vector<std::filesystem::path> pins;
+	for (const auto &entry : std::filesystem::directory_iterator(directory))
+		if (const std::string name = entry.path().filename().string();
+		    name != "config" && !name.starts_with("link_") && is_pin_of_ours(name))
+			pins.push_back(entry.path());
+	pins.emplace_back(directory + "/config"); // last: a start that is cut off here is made up for
+	for (const auto &pin : pins)
+		if (unlink(pin.c_str()) != 0)
+			return fail(bpf_error_kind(errno),
+				    "cannot remove " + pin.string() + ": " + bpf_error(errno));
+	return {};
 }
 
 Result<PinnedMaps> open_pinned_maps(const std::string &directory, const Sizes &sizes)

@@ -65,9 +65,12 @@ struct PinnedMaps {
 // Whether a pin of this name is of our making: a map, a port's sockets or a link.
 [[nodiscard]] bool is_pin_of_ours(std::string_view name);
 
-// Creates what is missing under `directory` and opens the rest. Fails when a pinned map has another shape
-// (written by another version, or with other sizes): nothing is changed then, and the message says what
-// helps.
+// Unpins the maps of another ABI version. The programs that use them go on with them, and so enforce the last
+// policy, until they are exchanged; flows end with them.
+[[nodiscard]] Result<> drop_other_version(const std::string &directory);
+
+// Creates what is missing under `directory` and opens the rest. Fails when a pinned map has another shape,
+// since the configuration has other sizes: nothing is changed then, and the message says what helps.
 [[nodiscard]] Result<PinnedMaps> open_pinned_maps(const std::string &directory, const Sizes &sizes);
 
 } // namespace neuwerk::dataplane

@@ -7,6 +7,7 @@
 #include "policy/policy.h"
 
 #include "corridor.h"
+#include "model/abi_address.h"
 
 #include <algorithm>
 #include <array>
@@ -33,7 +34,7 @@ public:
 		const std::uint32_t address = NW_HOST32(address_be);
 		if (const auto known = index_.find(address); known != index_.end())
 			return known->second;
-		const auto listed = spec_.hops.find(address);
+		const auto listed = spec_.hops.find(ipv4(address));
 		if ((listed == spec_.hops.end() && !spec_.default_hop) || next_ == hop_limit)
 			return 0;
 		nw_next_hop hop = listed == spec_.hops.end() ? *spec_.default_hop : listed->second;
@@ -53,9 +54,9 @@ public:
 	{
 		const std::uint32_t address = NW_HOST32(address_be);
 		const auto &own = spec_.settings.own_addresses;
-		const auto nearest =
-			std::ranges::min_element(own, {}, [&](std::uint32_t each) { return each ^ address; });
-		return nearest == own.end() ? 0 : NW_BE32(*nearest);
+		const auto nearest = std::ranges::min_element(
+			own, {}, [&](Address each) { return each.to_ipv4() ^ address; });
+		return nearest == own.end() ? 0 : NW_BE32(nearest->to_ipv4());
 	}
 
 private:
@@ -87,9 +88,9 @@ nw_config config_of(const SimSpec &spec)
 	config.event_interval_ns = 1; // every event is reported
 	config.event_burst_ns = UINT32_MAX;
 	for (std::size_t i = 0; i < spec.settings.own_addresses.size(); i++)
-		config.own_address_be[i] = NW_BE32(spec.settings.own_addresses[i]);
+		config.own_address_be[i] = NW_BE32(spec.settings.own_addresses[i].to_ipv4());
 	for (std::size_t i = 0; i < spec.settings.external.size(); i++)
-		config.external[i] = nw_mapped_ipv4(NW_BE32(spec.settings.external[i]));
+		config.external[i] = model::to_abi(spec.settings.external[i]);
 	config.own_address_count = static_cast<__u8>(spec.settings.own_addresses.size());
 	config.external_count = static_cast<__u8>(spec.settings.external.size());
 	std::copy(spec.settings.host_services.begin(), spec.settings.host_services.end(),

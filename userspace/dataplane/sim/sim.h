@@ -28,8 +28,8 @@ struct SimSpec {
 	Settings settings;
 	std::uint32_t flow_lines = 1u << 12;
 	// Longest prefix first is not needed: addresses are asked one by one. Empty answer: no route.
-	std::map<std::uint32_t, nw_next_hop> hops; // by address, host byte order
-	std::optional<nw_next_hop> default_hop;    // for every address that is not listed
+	std::map<Address, nw_next_hop> hops;
+	std::optional<nw_next_hop> default_hop; // for every address that is not listed
 };
 
 struct Made {

@@ -1,0 +1,212 @@
+// A comparison of two policies in words.
+#include "client/policy_difference.h"
+
+#include "base/text.h"
+
+#include <algorithm>
+#include <array>
+
+namespace neuwerk::cli {
+
+namespace {
+
+constexpr std::size_t list_limit_count = 6; // of a list of values on one line
+
+bool contains(const Json &list, const Json &value)
+{
+	return std::ranges::any_of(list.items(),
+				   [&](const Json &each) { return each.text() == value.text(); });
+}
+
+// "80, 443, 8000-8080 and 12 more"
+std::string enumeration(const Json::Array &values)
+{
+	std::string out;
+	for (std::size_t i = 0; i < std::min(values.size(), list_limit_count); i++)
+		out += (i == 0 ? "" : ", ") + values[i].text();
+	if (values.size() > list_limit_count)
+		out += text(" and ", values.size() - list_limit_count, " more");
+	return out;
+}
+
+std::string value_words(const Json &value)
+{
+	if (value.is_null())
+		return "(not there)";
+	if (value.is_array())
+		return enumeration(value.items());
+	return value.is_object() ? value.compact() : value.text();
+}
+
+// A long list that changed a little is told by what came and went.
+std::string change_words(const Json &from, const Json &to)
+{
+	const bool are_lists = from.is_array() && to.is_array();
+	if (!are_lists || std::max(from.items().size(), to.items().size()) <= list_limit_count)
+		return text(value_words(from), " => ", value_words(to));
+	const auto missing_in = [](const Json &other, const Json &list) {
+		Json::Array missing;
+		for (const Json &value : list.items())
+			if (!contains(other, value))
+				missing.push_back(value);
+		return enumeration(missing);
+	};
+	const std::string gone = missing_in(to, from), added = missing_in(from, to);
+	if (gone.empty() && added.empty())
+		return "the same in another order";
+	return text(gone.empty() ? "" : "without " + gone, gone.empty() || added.empty() ? "" : ", ",
+		    added.empty() ? "" : "with " + added);
+}
+
+std::string field_lines(const Json &diff, const std::string &path)
+{
+	std::string out;
+	for (const Json &change : diff["fields"].items())
+		if (change["path"].text() == path)
+			out += text("  ", change["field"].text(), ": ",
+				    change_words(change["from"], change["to"]), '\n');
+	return out;
+}
+
+std::string change_lines(const char *what, const Json &changes, const Json &diff)
+{
+	std::string out;
+	for (const auto &[kind, names] : changes.members())
+		for (const Json &name : names.items()) {
+			out += text(what, ' ', kind, ": ", name.text(), '\n');
+			if (kind == "changed")
+				out += field_lines(diff, name.text());
+		}
+	return out;
+}
+
+std::string packet_words(const Json &packet)
+{
+	const std::string protocol = packet["protocol"].text();
+	const bool has_ports = protocol == "tcp" || protocol == "udp";
+	const auto end = [&](const char *address, const char *port) {
+		return packet[address].text() + (has_ports ? ':' + packet[port].text() : std::string());
+	};
+	std::string words = text(protocol, ' ', end("source", "source_port"), " -> ",
+				 end("destination", "destination_port"));
+	if (protocol == "icmp")
+		words += text(" type ", packet["icmp_type"].text(), " code ", packet["icmp_code"].text());
+	return words;
+}
+
+std::string decider_words(const Json &fate)
+{
+	const std::string rule = fate["rule"].text();
+	return fate["group"].text() + (rule.empty() ? std::string(" (default)") : '/' + rule);
+}
+
+// "tcp, to 203.0.113.0/24, port 80, 443"
+std::string match_words(const Json &match)
+{
+	struct Selector {
+		std::string_view key, words;
+	};
+	constexpr std::array<Selector, 7> selectors{{{"proto", ""},
+						     {"dst_cidrs", "to "},
+						     {"src_ports", "from port "},
+						     {"dst_ports", "port "},
+						     {"icmp_types", "type "},
+						     {"icmp_codes", "code "},
+						     {"dns_hostname", "to names like "}}};
+	std::string out;
+	for (const Selector &selector : selectors)
+		if (const Json &value = match[selector.key]; !value.is_null())
+			out += text(out.empty() ? "" : ", ", selector.words, value_words(value));
+	if (!match["tls"].is_null())
+		out += out.empty() ? "tls" : ", tls";
+	return out.empty() ? "everything" : out;
+}
+
+// The rule that lets the packet pass, before or after, is what a person knows it by.
+std::string preview_line(const Json &example)
+{
+	const bool opens = example["to"]["allowed"].truth();
+	const Json &fate = example[opens ? "to" : "from"];
+	const bool has_match = !fate["match"].is_null();
+	return text(opens ? "+ opens   " : "- closes  ", decider_words(fate),
+		    has_match ? text(" (", match_words(fate["match"]), ')') : "", ", such as ",
+		    packet_words(example["packet"]), '\n');
+}
+
+std::string flow_words(const Json &flows)
+{
+	const std::uint64_t judged = flows["judged"].number(), active = flows["active"].number();
+	std::uint64_t ending = flows["ending"].number();
+	const bool is_estimate = judged < active && judged > 0;
+	if (is_estimate)
+		ending =
+			static_cast<std::uint64_t>(static_cast<double>(ending) / static_cast<double>(judged) *
+						   static_cast<double>(active));
+	return text(is_estimate ? "about " : "", ending, " of ", active,
+		    active == 1 ? " flow ends" : " flows end");
+}
+
+} // namespace
+
+std::string render_difference(const Json &diff, const Style &style)
+{
+	if (style.format != Format::table)
+		return structured(diff, style.format);
+	std::string out =
+		change_lines("group", diff["groups"], diff) + change_lines("rule", diff["rules"], diff);
+	if (diff["default_policy_changed"].truth())
+		out += "default_policy changed\n" + field_lines(diff, "");
+	if (diff["equivalent"].truth())
+		return out + "no packet is treated differently\n";
+	for (const Json &example : diff["examples"].items())
+		out += text("packet ", packet_words(example["packet"]), ": ",
+			    example["from"]["verdict"].text(), " by ", decider_words(example["from"]), " => ",
+			    example["to"]["verdict"].text(), " by ", decider_words(example["to"]), '\n');
+	if (!diff["complete"].truth())
+		out += "there may be more packets that are treated differently\n";
+	if (diff["flows"]["ending"].number() > 0)
+		out += flow_words(diff["flows"]) + '\n';
+	return out;
+}
+
+bool is_different(const Json &diff)
+{
+	const auto has_names = [](const Json &changes) {
+		return std::ranges::any_of(changes.members(),
+					   [](const auto &member) { return !member.second.items().empty(); });
+	};
+	return !diff["equivalent"].truth() || diff["default_policy_changed"].truth() ||
+	       has_names(diff["groups"]) || has_names(diff["rules"]);
+}
+
+std::string preview_of(const Json &diff)
+{
+	if (diff["equivalent"].truth())
+		return "no packet is treated differently\n";
+	constexpr std::size_t example_limit_count = preview_line_limit - 2;
+	const Json::Array &examples = diff["examples"].items();
+	const std::size_t shown = std::min(examples.size(), example_limit_count);
+	std::string out;
+	for (std::size_t i = 0; i < shown; i++)
+		out += preview_line(examples[i]);
+	const std::uint64_t opens = diff["opens"].number(), closes = diff["closes"].number();
+	if (opens + closes > shown || !diff["complete"].truth())
+		out += "and more: `neuwerkctl policy diff` shows by which rules\n";
+	if (diff["opens"].is_null()) // an appliance that does not count
+		return out;
+	return out + text("opens ", opens, ", closes ", closes,
+			  diff["flows"].is_null() ? "" : "; " + flow_words(diff["flows"]), '\n');
+}
+
+std::string drastic_part_of(const Json &diff)
+{
+	const Json &flows = diff["flows"];
+	std::string out;
+	if (diff["closes_everything"].truth())
+		out = "everything that is open is closed";
+	if (flows["ending"].number() * 2 > flows["judged"].number())
+		out += (out.empty() ? "" : "; ") + flow_words(flows);
+	return out;
+}
+
+} // namespace neuwerk::cli

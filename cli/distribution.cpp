@@ -1,0 +1,266 @@
+// neuwerkctl nodes, config push: the data planes of a control plane, and the policy on its way to them.
+#include "base/text.h"
+#include "nouns.h"
+#include "policy_apply.h"
+#include "policy_outcome.h"
+
+#include <utility>
+
+namespace neuwerk::cli {
+
+namespace {
+
+constexpr int push_patience_s = 30; // without any news, and outside a roll-out
+const std::string config_route = "/api/v1/config";
+
+std::string render_nodes(const Json &nodes, const Style &style)
+{
+	return listed(nodes,
+		      {{"NODE", "node_id"},
+		       {"HOST", "hostname"},
+		       {"STATUS", "status"},
+		       {"RELEASE", "version"},
+		       {"POLICY", "config_version"},
+		       {"DRAINING", "draining"},
+		       {"VIA", "via"},
+		       {"BEHIND BECAUSE", "why"}},
+		      "no data plane has connected", style);
+}
+
+Result<> watch_nodes(const Session &session)
+{
+	do {
+		const auto answer = session.client().get("/cluster/nodes");
+		if (!answer)
+			return tl::unexpected(answer.error());
+		session.redraw(render_nodes(answer->json, session.style));
+	} while (session.world.pause(Session::watch_pause));
+	return {};
+}
+
+Result<> direct_node(const Session &session, const std::string &state)
+{
+	const std::string node = session.words.get("NODE");
+	const bool holds = !session.words.has("--undo");
+	return session.client()
+		.send({holds ? "PUT" : "DELETE", text("/api/v1/nodes/", escaped(node), '/', state)})
+		.map([&](const Answer &) {
+			session.done(text(node, holds ? " is " : " is not ", state),
+				     Json::object({{"node_id", node}, {state, holds}}));
+		});
+}
+
+std::string progress_line(const Json &progress)
+{
+	const Json &nodes = progress["nodes"], &rollout = progress["rollout"];
+	std::string line = text("revision ", progress["version"].text(), ": ", nodes["applied"].text(),
+				" of ", nodes["total"].text(), " data planes");
+	if (!rollout.is_null())
+		line += text("; stage ", rollout["stage"].text(), " of ", rollout["stages"].text());
+	for (const std::string &more : {rollout["waiting"].text(), progress["incomplete"].text()})
+		line += more.empty() ? "" : "; " + more;
+	return line + '\n';
+}
+
+std::string render_missing(const Json &progress, const Style &style)
+{
+	if (style.format != Format::table)
+		return structured(progress, style.format);
+	return progress["missing"].items().empty() ? ""
+						   : listed(progress["missing"],
+							    {{"NOT ON", "node_id"},
+							     {"HOST", "hostname"},
+							     {"STATE", "delivery"},
+							     {"WHY", "why"}},
+							    "", style);
+}
+
+// Until nothing is on its way any more. A control plane that is away for a moment does not end it.
+Result<Json> await_push(const Session &session, std::uint64_t version)
+{
+	std::string shown;
+	for (int quiet_s = 0;; quiet_s++) {
+		auto progress = session.client().get(config_route + "/progress").map([](Answer &&answer) {
+			return std::move(answer.json);
+		});
+		if (progress && (*progress)["version"].number() > version)
+			return fail(ErrorKind::conflict,
+				    text("revision ", (*progress)["version"].text(), " (",
+					 (*progress)["source"].text(),
+					 ") has replaced it: ", (*progress)["message"].text()));
+		if (progress && (*progress)["version"].number() == version) {
+			const std::string line = progress_line(*progress);
+			const bool is_news = std::exchange(shown, line) != line,
+				   is_staged = !(*progress)["rollout"].is_null();
+			if (is_news && session.is_table())
+				session.print(line);
+			if (!is_staged && (*progress)["nodes"]["pending"].number() == 0 &&
+			    (*progress)["incomplete"].is_null())
+				return progress;
+			quiet_s = is_news || is_staged ? 0 : quiet_s;
+		} else if (progress) {
+			progress = fail(ErrorKind::unavailable,
+					text("this member has not heard of revision ", version, " yet"));
+		}
+		if (quiet_s >= push_patience_s || !session.world.pause(std::chrono::seconds(1)))
+			return progress;
+	}
+}
+
+Result<> follow_push(const Session &session, const Answer &written)
+{
+	const std::uint64_t version = written.json["Version"].number();
+	if (session.is_table()) {
+		for (const Json &change : written.json["Changes"].items())
+			session.print(change.text() + '\n');
+		print_warnings(session, outcome_of(written.response)["warnings"]);
+	}
+	if (session.words.has("--no-wait") || session.words.has("--confirm")) {
+		session.done(text("revision ", version, " is written: see `neuwerkctl config progress`",
+				  session.words.has("--confirm") ? ", then `neuwerkctl policy confirm`" : ""),
+			     written.json);
+		return {};
+	}
+	const auto progress = await_push(session, version);
+	if (!progress)
+		return tl::unexpected(progress.error());
+	session.print(render_missing(*progress, session.style));
+	const Json &nodes = (*progress)["nodes"];
+	if (nodes["applied"].number() + nodes["stale"].number() == nodes["total"].number() &&
+	    (*progress)["incomplete"].is_null())
+		return {};
+	return fail(ErrorKind::conflict,
+		    text("revision ", version, " stands, but not every connected data plane has it"));
+}
+
+Result<std::string> push_path(const Words &words)
+{
+	Query query(config_route);
+	// An empty variable of a script must not turn a roll-out into a push to all.
+	for (const std::string key : {"canary", "waves"})
+		for (const std::string &value : words.all("--" + key)) {
+			if (value.empty())
+				return fail(ErrorKind::invalid_argument, text("--", key, ": empty"));
+			query.add(key, value);
+		}
+	for (const std::string key : {"soak", "timeout", "confirm"})
+		for (const std::string &value : words.all("--" + key)) {
+			const auto duration_s = parse_duration_s(value);
+			if (!duration_s)
+				return fail(ErrorKind::invalid_argument,
+					    text("--", key, ": ", duration_s.error().what));
+			query.add(key, text(*duration_s));
+		}
+	query.add("max_failures", words.get("--max-failures")).add("max_denied", words.get("--max-denied"));
+	return query.add("message", words.get("--message")).path();
+}
+
+Result<> push_document(const Session &session)
+{
+	return read_document(session).and_then([&](const Document &document) {
+		return settle(session, document, ask_terminal)
+			.and_then([&](const std::string &) {
+				return send_document(session, document, "POST", *push_path(session.words));
+			})
+			.and_then([&](const Answer &written) { return follow_push(session, written); });
+	});
+}
+
+Result<> push_back(const Session &session)
+{
+	if (session.words.has("--overrule"))
+		return session.client().send({"POST", config_route + "/overrule"}).map([&](const Answer &) {
+			session.done("data planes that are ahead take the policy that stands",
+				     Json::object({{"overruled", true}}));
+		});
+	const std::string path =
+		Query(config_route + "/rollback").add("revision", session.words.get("REVISION")).path();
+	return session.client()
+		.send({.method = "POST", .path = path, .patience = policy_patience})
+		.and_then([&](const Answer &written) { return follow_push(session, written); });
+}
+
+} // namespace
+
+std::vector<Command> nodes_commands()
+{
+	const std::vector<Option> of_node = {
+		{.name = "--undo", .help = "take it back"},
+		{.name = "NODE", .help = "its id, as in `nodes list`", .required = true}};
+	return {
+		{"nodes list",
+		 "the data planes, and why one lacks the newest policy",
+		 {},
+		 [](Session &session) {
+			 return session.show("/cluster/nodes", [&](const Json &nodes) {
+				 return render_nodes(nodes, session.style);
+			 });
+		 }},
+		{"nodes watch", "the same every 2 seconds", {}, watch_nodes},
+		{"nodes drain", "let a data plane say that it is not ready; packets pass on", of_node,
+		 [](Session &session) { return direct_node(session, "drained"); }},
+		{"nodes revoke", "refuse a data plane and its certificate", of_node,
+		 [](Session &session) { return direct_node(session, "revoked"); }},
+	};
+}
+
+std::vector<Command> config_push_commands()
+{
+	const Option no_wait{.name = "--no-wait", .help = "return when it is written"};
+	const auto show_progress = [](Session &session) {
+		return session.show_watched(config_route + "/progress", [&](const Json &progress) {
+			return (session.is_table() ? progress_line(progress) : "") +
+			       render_missing(progress, session.style);
+		});
+	};
+	const auto check_rollback = [](const Words &words) {
+		return words.has("--overrule") && words.has("REVISION")
+			       ? fail(ErrorKind::invalid_argument, "--overrule takes no REVISION")
+			       : Result<>();
+	};
+	return {
+		{"config push",
+		 "apply a policy and follow it to the data planes",
+		 {{.name = "--canary", .value = "NODE", .help = "gets it first", .repeated = true},
+		  {"--waves", "PERCENTS", "of the data planes, stage by stage: 10,50,100"},
+		  {"--soak", "DURATION", "watch each stage for so long (1m)"},
+		  {"--timeout", "DURATION", "beyond the soak, for data planes to confirm (2m)"},
+		  {.name = "--max-failures",
+		   .value = "COUNT",
+		   .help = "that are borne (0)",
+		   .max = INT32_MAX},
+		  {.name = "--max-denied",
+		   .value = "PERCENT",
+		   .help = "of the denied packets of the hour before (200); 0: any",
+		   .max = INT32_MAX},
+		  {"--confirm", "DURATION", "go back unless `policy confirm` comes in time"},
+		  {"--message", "TEXT", "why, for the history"},
+		  {"--yes", "", "do not ask, whatever it closes"},
+		  no_wait,
+		  policy_file_argument()},
+		 push_document,
+		 [](const Words &words) { return push_path(words).map([](const std::string &) {}); }},
+		{"config progress",
+		 "which data planes lack the policy, and why",
+		 {watch_option()},
+		 show_progress},
+		{"config hash",
+		 "version, hash and signing key of the policy that data planes get",
+		 {},
+		 [](Session &session) {
+			 return session.show(config_route + "/hash", as_object(session.style));
+		 }},
+		{"config rollback",
+		 "push the revision before to all data planes at once",
+		 {{"--overrule", "", "instead: push what stands to data planes that are ahead of it"},
+		  no_wait,
+		  {.name = "REVISION",
+		   .help = "another one, see `policy history`",
+		   .max = INT64_MAX,
+		   .min = 1}},
+		 push_back,
+		 check_rollback},
+	};
+}
+
+} // namespace neuwerk::cli

@@ -1,0 +1,13 @@
+# The Distribution plane: a simulator, and the programs that live tests set against neuwerkd.
+if(NW_FUZZ)
+	return()
+endif()
+nw_test(fleet_simulator_test
+	SOURCES world.cpp network.cpp admission_test.cpp cache_test.cpp faults_test.cpp push_test.cpp relay_test.cpp
+		rollout_test.cpp
+	LINK nw_distribution)
+foreach(program swarm meddler)
+	add_executable(nw_${program} ${program}.cpp)
+	nw_precompiled(nw_${program} nw_headers)
+	target_link_libraries(nw_${program} PRIVATE nw_stream)
+endforeach()

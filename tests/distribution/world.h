@@ -1,0 +1,140 @@
+// Control planes, relays and data planes in one thread under a virtual clock, with the real protocol code,
+// signatures and caches. Only network, disks and enforcement are made up.
+//
+// Whatever a test does, it fails when a node enforces what nobody published or goes back to an older release,
+// and when a parent sends a second bundle before the answer, or a document to a node that has it.
+#pragma once
+
+#include "base/text.h"
+#include "crypto/crypto.h"
+#include "distribution/distribution.h"
+#include "memory_disk.h"
+
+#include <doctest/doctest.h>
+
+#include <random>
+
+namespace neuwerk::distribution {
+
+using namespace std::chrono_literals;
+
+class World;
+struct Connection;
+
+struct Setup {
+	std::vector<std::string> parents; // none: a control plane
+	std::vector<std::string> neighbours = {};
+	bool is_relay = false;
+	bool knows_key = false;
+	std::string version = "1.4.0";
+	SkewPolicy skew = SkewPolicy::same_minor;
+	std::string node_id = {};                     // empty: its name
+	std::optional<std::string> certified_as = {}; // nullopt: its node id
+	std::string compiled_for = {};
+};
+
+class Machine final : public Uplink {
+public:
+	Machine(World &around, std::string called, Setup how)
+	    : world(around), name(std::move(called)), setup(std::move(how))
+	{
+	}
+
+	void start();
+	void kill();   // its peers hear of it at once
+	void unplug(); // they notice by their keepalives
+	void restart()
+	{
+		kill();
+		start();
+	}
+	[[nodiscard]] const SubscriberStatus &status() const
+	{
+		return subscriber->status();
+	}
+	[[nodiscard]] std::string refusal() const
+	{
+		return status().report.refusal().code();
+	}
+
+	World &world;
+	const std::string name; // also its address, and the serial of its certificate
+	Setup setup;
+	MemoryDisk disk;
+	std::optional<Distributor> distributor;
+	std::optional<Subscriber> subscriber;
+	std::set<std::shared_ptr<Connection>,
+		 bool (*)(const std::shared_ptr<Connection> &, const std::shared_ptr<Connection> &)>
+		served{is_older};
+	std::shared_ptr<Connection> dialled;
+
+	// Faults.
+	bool is_plugged = true;
+	std::uint64_t unloadable_version = 0;
+	std::int64_t clock_error_ms = 0;
+	std::uint64_t denied_total = 0;
+	std::function<void(v1::ControlMessage &)> meddle; // with what comes in
+
+	// What it did.
+	v1::Release enforced;
+	int enforce_count = 0;
+	bool got_tables = false;
+	std::vector<Instant> dials;
+
+private:
+	static bool is_older(const std::shared_ptr<Connection> &a, const std::shared_ptr<Connection> &b);
+	[[nodiscard]] Result<> enforce(const v1::Manifest &manifest, const Content &content);
+	void cut(Duration client_notices, Duration server_notices);
+	void dial(const std::string &address) override;
+	void send(v1::NodeMessage message) override;
+	void hang_up() override;
+	[[nodiscard]] bool is_congested() const override
+	{
+		return false;
+	}
+};
+
+class World {
+public:
+	static constexpr Duration tick_period = 100ms;
+
+	explicit World(std::uint32_t seed = 1) : random(seed) {}
+
+	Machine &add(const std::string &name, Setup setup = {}); // and starts it
+	void add_many(int count, const Setup &setup);            // "dp0", "dp1", …
+	Machine &operator[](const std::string &name)
+	{
+		return machines.at(name);
+	}
+
+	// The next version, from every control plane. `document` empty: a new one.
+	Bundle publish(const Audience &audience = {}, std::string document = {});
+	void tell_control_planes(); // of `offer` and `welcome`
+
+	void after(Duration delay, std::function<void()> event);
+	void run(Duration time);
+	// False: not within `limit`.
+	[[nodiscard]] bool within(Duration limit, const std::function<bool()> &holds);
+	[[nodiscard]] bool converges(Duration limit); // every data plane that runs enforces `release`
+
+	[[nodiscard]] v1::Fleet fleet() const; // as the control planes see it together
+	[[nodiscard]] v1::FleetNode listed(const std::string &node_id) const;
+	[[nodiscard]] std::int64_t now_ms() const;
+
+	std::mt19937 random;
+	ManualClock clock;
+	crypto::SigningKey key = crypto::generate_signing_key();
+	DistributorLimits limits;
+	v1::Release release;
+	Offer offer;
+	v1::Welcome welcome;
+	std::map<std::uint64_t, std::string> documents; // by hash
+	std::map<std::string, Machine> machines;
+	std::uint64_t connection_count = 0;
+
+private:
+	std::multimap<Instant, std::function<void()>> events_;
+	Instant tick_due_;
+};
+
+} // namespace neuwerk::distribution

@@ -1,0 +1,71 @@
+"""Roll-outs in stages with real processes and real denials."""
+import socket
+
+from appliance import eventually, main, policy_of, rule
+from cluster import PATIENCE_S
+from fleet import OTHER, WEB, FleetTest, Machine, leader_of, opening, policy_of_size
+from hosts import FAR
+
+
+class Rollout(FleetTest):
+    def begin(self, control: Machine, canary: Machine) -> Machine:
+        """Revision 1 is in force on the canary and on one more node."""
+        other = self.fleet.data_plane(control, name="other").up()
+        for node in (canary.up(), other):
+            node.await_version(control.push(opening(WEB)))
+        return other
+
+    def test_it_goes_back_by_itself_and_nobody_but_the_canary_has_seen_the_revision(self) -> None:
+        control = self.fleet.control_plane().up()
+        canary = self.fleet.data_plane(control, name="canary", ports=True)
+        canary.config["dataplane"]["policy_nodes"] = 1024
+        other = self.begin(control, canary)
+
+        done = self.push_by_command(control, policy_of_size(1_000_000), "--canary", "canary")
+        self.assertEqual(done.returncode, 5, done.stderr)
+        self.assertIn("refused by canary: not_loadable: the policy does not fit", done.stderr)
+        self.assertIn("is a rollback already", control.ctl_run("config", "rollback").stderr)
+
+        canary.await_version(control.push(policy_of(rule("slip", "deny", proto="udp")), "canary=canary"))
+        self.assertEqual(control.api("POST", "/api/v1/config?waves=50", opening())[0], 409)
+        with canary.client.socket(socket.SOCK_DGRAM) as client:
+            def is_stopped() -> bool:
+                for _ in range(20):
+                    client.sendto(b"question", (FAR, 53))
+                return "packets were denied" in control.progress()["message"]
+            eventually(is_stopped, "the rise is noticed")
+        canary.await_version(5)
+        self.assertTrue(canary.lets_only(WEB))
+
+        control.push(opening(OTHER), "canary=canary&soak=0&confirm=2")
+        canary.await_version(7)
+        self.assertEqual(control.progress()["source"], "confirm-timeout")
+
+        canary.await_version(control.push(opening(OTHER), "canary=canary&soak=3&timeout=1"))
+        canary.daemon.kill()
+        other.await_version(9)
+        self.assertIn("not confirmed by canary", control.progress()["message"])
+        self.assertNotRegex(other.log(), "policy revision [2468] ")
+
+    def test_the_next_leader_goes_on_and_an_operator_can_go_back(self) -> None:
+        members = self.fleet.three_members()
+        leader = leader_of(members)
+        control = next(each for each in members if each is not leader)
+        canary = self.fleet.data_plane(*members, name="canary")
+        other = self.begin(control, canary)
+        canary.await_version(control.push(opening(OTHER), "canary=canary&soak=1&confirm=300"))
+        leader.daemon.kill()
+        leader_of(members)
+        eventually(lambda: "policy confirm" in control.progress()["rollout"]["waiting"], "the first stage is passed", PATIENCE_S)
+        self.assertEqual((other.status()["config_version"], control.listed("other")["delivery"]), (1, "held"))
+        control.ctl("policy", "confirm")
+        other.await_version(2)
+        eventually(lambda: control.progress()["rollout"] is None, "it is over", PATIENCE_S)
+        done = control.ctl_run("config", "rollback")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn("rule:clients/tcp-80 added", done.stdout)
+        self.assertIn("revision 3: 2 of 2 data planes", done.stdout)
+
+
+if __name__ == "__main__":
+    main()

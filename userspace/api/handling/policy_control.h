@@ -1,0 +1,86 @@
+// The policy as the API asks for it; daemon/control/ answers. Every call is safe from every thread and may
+// block.
+#pragma once
+
+#include "base/result.h"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace neuwerk::api {
+
+struct PolicyRecord {
+	std::uint64_t revision = 0; // 0: nothing was ever written
+	std::string id;             // UUID; nil by default
+	std::string created_at;     // RFC 3339
+	std::optional<std::string> name;
+	std::string mode = "enforce";        // disabled, audit, enforce: of the legacy shim (§5.4)
+	std::string document;                // JSON, every optional key materialised, spelling kept
+	std::string author, message, source; // source: admin-api, file, init, rollback, confirm-timeout
+	std::string time;                    // RFC 3339, of this revision
+	std::string request = {};            // PolicyWrite::request
+	std::string confirm_request = {};    // the same of its confirmation
+	std::string confirm_time = {};       // RFC 3339; empty: nobody had to confirm it, or has
+	std::string rollout = {};            // PolicyWrite::rollout
+
+	bool operator==(const PolicyRecord &) const = default;
+};
+
+struct PolicyWrite {
+	std::string document;
+	bool is_yaml = false;
+	bool is_by_hand = false; // JSON of a person or a generator, see policy::Writer; YAML always is
+	std::string author;
+	std::string message;
+	std::string source = "admin-api";
+	std::optional<std::int64_t> confirm_s;          // 1 to 86400
+	std::optional<std::uint64_t> expected_revision; // conflict when another one stands
+	bool wait_required = false;
+	// The name of the client's request, see remembered_answers.h: a write of the same name that was done
+	// within answer_memory_ms is answered, and not done again. Empty: it has none.
+	std::string request = {};
+	std::string rollout = {}; // in which stages data planes get it, JSON; empty: all at once
+	// The legacy shim only.
+	std::optional<std::string> name;
+	std::string mode = "enforce";
+	std::optional<std::string> default_group_mode; // a group without mode gets it
+};
+
+struct PolicyWritten {
+	PolicyRecord record;
+	bool activation_pending = false; // committed, but not enforced within 2 s
+	bool unchanged = false;          // the document stood already: no new revision
+	std::uint32_t generation = 0;    // enforced, unless pending
+	std::vector<std::string> warnings;
+};
+
+struct PolicyReview {
+	std::vector<std::string> warnings;
+	std::vector<std::string> not_enforceable; // what a write would refuse
+};
+
+class PolicyControl {
+public:
+	virtual ~PolicyControl() = default;
+
+	[[nodiscard]] virtual Result<PolicyRecord> policy() = 0;
+	[[nodiscard]] virtual Result<PolicyWritten> write_policy(const PolicyWrite &write) = 0;
+	[[nodiscard]] virtual Result<PolicyReview> validate_policy(const std::string &document,
+								   bool is_yaml) = 0;
+	[[nodiscard]] virtual Result<std::vector<PolicyRecord>>
+	policy_history() = 0; // newest first, no documents
+	[[nodiscard]] virtual Result<PolicyRecord> policy_at(std::uint64_t revision) = 0;
+	[[nodiscard]] virtual Result<PolicyWritten>
+	roll_back_policy(std::uint64_t revision, const std::string &author, const std::string &message,
+			 const std::string &request) = 0; // PolicyWrite::request
+	[[nodiscard]] virtual Result<> confirm_policy(const std::string &author,
+						      const std::string &request) = 0;
+	// Named singleton → default document, name cleared. not_found: the id is another one.
+	[[nodiscard]] virtual Result<> reset_policy(const std::string &id, const std::string &author,
+						    const std::string &request) = 0;
+	[[nodiscard]] virtual std::string policy_status() = 0; // JSON
+};
+
+} // namespace neuwerk::api

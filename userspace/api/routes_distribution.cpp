@@ -1,0 +1,190 @@
+// Routes: control planes and their data planes. On a node of another role they answer 404.
+#include "api/all_routes.h"
+#include "api/config_push.h"
+#include "api/handling/handling.h"
+#include "api/remembered_answers.h"
+
+namespace neuwerk::api {
+
+namespace {
+
+constexpr std::string_view distribution_tag = "Distribution";
+
+// clang-format off
+constexpr std::string_view fleet_schema = R"({"type": "array", "items": {"type": "object", "properties": {
+"node_id": {"type": "string"}, "hostname": {"type": "string"}, "version": {"type": "string"},
+"config_version": {"type": "integer"}, "config_hash": {"type": "integer"}, "config_hash_hex": {"type": "string"},
+"last_heartbeat": {"type": "string", "format": "date-time"}, "status": {"type": "string", "enum": ["connected", "stale"]},
+"connection": {"type": "string", "enum": ["open", "closed"]}, "last_error": {"type": ["string", "null"]},
+"delivery": {"type": "string", "enum": ["applied", "pending", "held", "refused", "stale", "ahead"]}, "why": {"type": ["string", "null"]},
+"via": {"type": ["string", "null"], "description": "its topmost relay"}, "draining": {"type": "boolean"},
+"node_status": {"type": "object"}}}})";
+constexpr std::string_view data_plane_schema = R"({"type": "object", "properties": {"role": {"type": "string"},
+"node_id": {"type": "string"}, "cp_address": {"type": "string"}, "connected": {"type": "boolean"},
+"cut_off": {"type": "boolean", "description": "no newer policy would come"}, "has_config": {"type": "boolean"},
+"config_version": {"type": "integer"}, "config_hash": {"type": "integer"}, "config_hash_hex": {"type": "string"},
+"last_error": {"type": ["string", "null"]}, "last_reload_error": {"type": ["string", "null"]}}})";
+constexpr std::string_view hash_schema = R"({"type": "object", "properties": {"version": {"type": "integer"},
+"hash": {"type": "integer"}, "hash_hex": {"type": "string"}, "timestamp": {"type": ["string", "null"]},
+"source": {"type": "string"}, "epoch": {"type": "integer"}, "signing_key": {"type": ["string", "null"]}}})";
+constexpr std::string_view progress_schema = R"({"type": "object", "properties": {"version": {"type": "integer"},
+"source": {"type": "string"}, "message": {"type": "string"}, "rollout": {"type": ["object", "null"]},
+"nodes": {"type": "object", "description": "counts by delivery, and total"},
+"missing": {"type": "array", "items": {"type": "object"}, "description": "at most 100, the gravest first"},
+"incomplete": {"type": ["string", "null"], "description": "a member that did not answer"}}})";
+constexpr std::string_view change_schema = R"({"type": "object", "properties": {"Success": {"type": "boolean"},
+"Timestamp": {"type": "string", "format": "date-time"}, "Version": {"type": "integer"},
+"Changes": {"type": "array", "items": {"type": "string"}}}})";
+// clang-format on
+
+Response no_control_plane()
+{
+	return error_response(404, "not found: this node is no control plane");
+}
+
+Response nothing_or(const Result<> &outcome)
+{
+	return outcome ? Response{.status = 204} : error_response(outcome.error());
+}
+
+Response take_config_back(Services &services, const Call &call)
+{
+	const auto written = call.query_value("revision");
+	if (!written)
+		return change_response(
+			services, services.control_plane->take_back(call.subject.sub, request_name(call)));
+	const auto revision = parse_number(*written, INT64_MAX);
+	if (!revision)
+		return error_response(400,
+				      text("revision: '", *written, "' is not a revision of the policy"));
+	return change_response(services, services.policies.roll_back_policy(*revision, call.subject.sub, "",
+									    request_name(call)));
+}
+
+void add_fleet_reads(Routes &routes, Services &services)
+{
+	const auto add = [&](std::string_view path, Access access, Documentation about, auto ask) {
+		about.tag = distribution_tag;
+		const auto handle = [&services, ask, type = std::string(about.response_type)](const Call &) {
+			if (!services.control_plane)
+				return no_control_plane();
+			Result<std::string> body = (services.control_plane->*ask)();
+			return body ? Response{.body = std::move(*body), .content_type = type}
+				    : error_response(body.error());
+		};
+		routes.push_back({Method::get, path, access, Reads::no_body, Placement::here,
+				  std::move(about), handle});
+	};
+	add("/cluster/nodes", Access::view,
+	    {.summary = "The data planes of all control planes", .response = fleet_schema},
+	    &ControlPlane::nodes);
+	add("/api/v1/config", Access::user,
+	    {.summary = "The policy as data planes get it", .response_type = "application/x-yaml"},
+	    &ControlPlane::document);
+	add("/api/v1/config/hash", Access::user,
+	    {.summary = "Version, hash and signing key of that document", .response = hash_schema},
+	    &ControlPlane::hash);
+	add(own_fleet_path, Access::local,
+	    {.summary = "For other members: the data planes of this one",
+	     .response_type = "application/x-protobuf"},
+	    &ControlPlane::own_fleet);
+	add("/api/v1/config/progress", Access::view,
+	    {.summary = "Which data planes lack the policy, and why", .response = progress_schema},
+	    &ControlPlane::progress);
+	routes.back().placement = Placement::leader_or_stale;
+}
+
+void add_fleet_changes(Routes &routes, Services &services)
+{
+	const auto add = [&](Method method, std::string_view path, Documentation about,
+			     auto change) -> Route & {
+		about.tag = distribution_tag;
+		about.success = about.response.empty() ? 204 : 200;
+		Route route{method, path, Access::user, Reads::no_body, Placement::leader, std::move(about)};
+		route.change = [&services, change](const Call &call, state::Session &session) {
+			return services.control_plane ? change(call, session) : no_control_plane();
+		};
+		return routes.emplace_back(std::move(route));
+	};
+	const auto directing = [&services](Directive directive) {
+		return [&services, directive](const Call &call, state::Session &session) {
+			return nothing_or(services.control_plane->direct(
+				session, directive, call.parameters[0], call.request.method == Method::put));
+		};
+	};
+	add(Method::post, "/api/v1/config",
+	    {.summary = "Apply a policy and push it to the data planes, at once or in stages",
+	     .request = "#Policy",
+	     .response = change_schema,
+	     .query = {push_parameters.begin(), push_parameters.end()}},
+	    [&services](const Call &call, state::Session &) {
+		    return push_config(services, call);
+	    }).reads = Reads::policy_body;
+	add(Method::post, "/api/v1/config/rollback",
+	    {.summary = "Push the revision before, or another one, to all at once",
+	     .response = change_schema,
+	     .query = {"revision"}},
+	    [&services](const Call &call, state::Session &) { return take_config_back(services, call); });
+	add(Method::post, "/api/v1/config/overrule",
+	    {.summary = "Make data planes that are ahead take the policy that stands"},
+	    [&services](const Call &, state::Session &session) {
+		    return nothing_or(services.control_plane->overrule(session));
+	    });
+	constexpr std::string_view drained = "/api/v1/nodes/{name}/drained",
+				   revoked = "/api/v1/nodes/{name}/revoked";
+	add(Method::put, drained, {.summary = "Let a data plane say that it is not ready"},
+	    directing(Directive::drain));
+	add(Method::erase, drained, {.summary = "End the draining of a data plane"},
+	    directing(Directive::drain));
+	add(Method::put, revoked, {.summary = "Refuse a data plane and its certificate"},
+	    directing(Directive::revoke));
+	add(Method::erase, revoked, {.summary = "Admit a revoked data plane again"},
+	    directing(Directive::revoke));
+}
+
+} // namespace
+
+void add_distribution_routes(Routes &routes, Services &services)
+{
+	add_fleet_reads(routes, services);
+	add_fleet_changes(routes, services);
+	const auto status = [&services](const Call &) {
+		return services.data_plane_status
+			       ? Response{.body = services.data_plane_status()}
+			       : error_response(404, "not found: this node is no data plane");
+	};
+	const auto reload = [&services](const Call &) {
+		return services.reload
+			       ? change_response(services, services.reload())
+			       : error_response(404, "not found: this appliance has no configuration file");
+	};
+	routes.push_back(
+		{Method::get,
+		 "/cluster/status",
+		 Access::user,
+		 Reads::no_body,
+		 Placement::here,
+		 {distribution_tag, "This data plane, its stream and its policy", "", data_plane_schema},
+		 status});
+	routes.push_back({Method::post,
+			  "/reload",
+			  Access::user,
+			  Reads::no_body,
+			  Placement::here,
+			  {distribution_tag, "As SIGHUP: read policy.file again; 403 on a data plane", "",
+			   change_schema},
+			  reload});
+}
+
+void open_distribution_reads(Routes &routes, const Services &services)
+{
+	for (Route &route : routes) {
+		const bool only_reads = route.method == Method::get && route.placement == Placement::here;
+		const bool only_refuses = services.data_plane_status && route.method == Method::post;
+		if (route.documentation.tag == distribution_tag && route.access != Access::local &&
+		    (only_reads || only_refuses))
+			route.access = Access::open;
+	}
+}
+
+} // namespace neuwerk::api

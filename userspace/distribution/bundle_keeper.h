@@ -1,0 +1,62 @@
+// The bundle that a data plane has in force: whatever comes from the network or the cache passes here.
+//
+//   signature ─► not older ─► not expired ─► digests ─► enforce ─► cache
+#pragma once
+
+#include "distribution/bundle_cache.h"
+
+#include <functional>
+#include <memory>
+#include <string>
+
+namespace neuwerk::distribution {
+
+// All or nothing: after an error the policy of before is in force.
+using Enforce = std::function<Result<>(const v1::Manifest &, const Content &)>;
+
+class BundleKeeper {
+public:
+	// `signing_key` empty: the one that is pinned in the cache, or will be.
+	BundleKeeper(BundleCache cache, std::string signing_key)
+	    : cache_(std::move(cache)), key_(std::move(signing_key))
+	{
+	}
+
+	// Enforces the newest generation of the cache that is sound, however old it is.
+	void restore(const Enforce &enforce);
+	// `introduced_key`: what a control plane says that it signs with; it counts while there is no other.
+	[[nodiscard]] Checked<> adopt(v1::SignedBundle wire, const std::string &introduced_key,
+				      std::int64_t now_ms, const Enforce &enforce);
+	void direct(const v1::Directives &directives);
+	// Writes what the cache lacks. A full disk keeps no policy from being enforced.
+	void save(std::int64_t now_ms);
+
+	[[nodiscard]] const Bundle *in_force() const
+	{
+		return in_force_.get();
+	}
+	[[nodiscard]] const v1::Directives &directives() const
+	{
+		return directives_;
+	}
+	// What is wrong with the cache; empty: nothing.
+	[[nodiscard]] const std::string &cache_error() const
+	{
+		return write_error_.empty() ? read_error_ : write_error_;
+	}
+
+private:
+	[[nodiscard]] Checked<> restore_one(v1::SignedBundle wire, const Enforce &enforce);
+	[[nodiscard]] Checked<> check_age(const v1::Manifest &manifest, std::int64_t now_ms) const;
+	[[nodiscard]] Checked<> put_in_force(Bundle bundle, const Enforce &enforce);
+
+	BundleCache cache_;
+	std::string key_;
+	v1::Release floor_; // the newest that was ever in force, as far as the cache shows
+	std::shared_ptr<const Bundle> in_force_, saved_;
+	v1::Directives directives_;
+	bool are_directives_saved_ = true;
+	std::string read_error_, write_error_;
+};
+
+} // namespace neuwerk::distribution

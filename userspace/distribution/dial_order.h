@@ -1,0 +1,63 @@
+// Whom a data plane dials next, and when. A round asks every parent in rendezvous order without a pause;
+// between rounds it waits for a random part of a ceiling that doubles (full jitter).
+#pragma once
+
+#include "base/clock.h"
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <random>
+#include <string>
+#include <vector>
+
+namespace neuwerk::distribution {
+
+// Highest random weight: nodes spread evenly, and only those of a lost address move.
+[[nodiscard]] std::vector<std::string> in_rendezvous_order(std::vector<std::string> addresses,
+							   const std::string &node_id);
+
+struct DialOptions {
+	std::function<std::vector<std::string>()> parents; // asked for each round: DNS may have changed
+	std::vector<std::string> neighbours = {};
+	Duration retry_interval = std::chrono::seconds(5);
+	std::uint32_t seed = 1;
+};
+
+class DialOrder {
+public:
+	static constexpr Duration longest_pause = std::chrono::seconds(60);
+	static constexpr Duration stable_stream = std::chrono::seconds(60); // then the ceiling begins anew
+	static constexpr Duration failover_spread = std::chrono::milliseconds(1500); // to another parent
+
+	struct Target {
+		std::string address;
+		bool is_neighbour = false;
+	};
+
+	DialOrder(std::string node_id, DialOptions options);
+
+	// While there is no stream; nullopt: not yet. Neighbours are asked only by a node without a bundle.
+	[[nodiscard]] std::optional<Target> next(Instant now, bool has_bundle);
+	void failed(Instant now);
+	void lost(const std::string &address, Duration lasted, Instant now);
+	[[nodiscard]] bool has_choice() const
+	{
+		return parent_count_ > 1;
+	}
+
+private:
+	void begin_round(bool has_bundle);
+	void pause(Instant now, Duration at_most);
+
+	std::string node_id_;
+	DialOptions options_;
+	std::minstd_rand random_;
+	std::vector<Target> round_; // those that are left
+	std::size_t parent_count_ = 0;
+	std::string lost_; // the next round begins behind it
+	Duration ceiling_;
+	Instant due_ = Instant::min();
+};
+
+} // namespace neuwerk::distribution

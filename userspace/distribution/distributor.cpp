@@ -1,0 +1,219 @@
+// The life of a stream at its parent: Connect, reports, its end.
+#include "distribution/distributor.h"
+
+#include "base/text.h"
+
+#include <utility>
+
+namespace neuwerk::distribution {
+
+namespace {
+
+constexpr Duration sweep_period = std::chrono::seconds(1);
+constexpr std::size_t said_limit_bytes = fleet_node_limit_bytes * 3 / 4; // the rest is its parent's
+
+} // namespace
+
+Distributor::Distributor(const Clock &clock, AdmissionRules rules, DistributorLimits limits)
+    : clock_(clock), rules_(std::move(rules)), limits_(limits)
+{
+}
+
+Distributor::StreamId Distributor::opened(Downlink &link, PeerCertificate peer)
+{
+	const std::scoped_lock lock(mutex_);
+	const StreamId id = ++last_id_;
+	Stream &stream =
+		streams_[id] = {.id = id, .link = &link, .peer = std::move(peer), .since = clock_.now()};
+	if (streams_.size() > limits_.stream_count)
+		end(stream, {StatusCode::resource_exhausted, text("this node serves ", limits_.stream_count,
+								  " streams, which is its limit")});
+	return id;
+}
+
+void Distributor::received(StreamId id, v1::NodeMessage message)
+{
+	const std::scoped_lock lock(mutex_);
+	const auto found = streams_.find(id);
+	if (found == streams_.end())
+		return;
+	Stream &stream = found->second;
+	const bool is_first = stream.node_id.empty();
+	if (is_first != message.has_connect())
+		end(stream,
+		    {StatusCode::invalid_argument, is_first ? "first message must be ConnectRequest"
+							    : "only the first message is a ConnectRequest"});
+	else if (!message.has_behind() && message.ByteSizeLong() > said_limit_bytes)
+		end(stream, {StatusCode::invalid_argument,
+			     text("a report has at most ", said_limit_bytes, " bytes")});
+	else if (message.has_connect())
+		connect(stream, *message.mutable_connect());
+	else if (message.has_heartbeat())
+		take_report(stream, *message.mutable_heartbeat(), false);
+	else if (message.has_answer())
+		take_report(stream, *message.mutable_answer(), true);
+	else if (message.has_behind() && fleet_.at(stream.node_id).node().is_relay())
+		for (v1::FleetNode &node : *message.mutable_behind()->mutable_nodes())
+			fleet_.relayed(std::move(node), stream.node_id, clock_.now());
+	pump();
+}
+
+void Distributor::connect(Stream &stream, v1::Connect &connect)
+{
+	const std::string node_id = connect.node().node_id();
+	auto refused = check_revocation(welcome_.directives(), stream.peer, node_id);
+	if (!refused)
+		refused = check_identity(rules_, stream.peer, connect.node(),
+					 fleet_.find(node_id, clock_.now()));
+	if (refused)
+		return end(stream, *refused); // whoever that is, it changes nothing about the node
+	if (const auto old = by_node_.find(node_id); old != by_node_.end())
+		end(streams_.at(old->second), {StatusCode::aborted, "this node has opened another stream"});
+	v1::FleetNode *node = fleet_.heard(node_id, clock_.now());
+	if (!node)
+		return end(stream, {StatusCode::resource_exhausted, "the table of nodes is full"});
+	node->mutable_node()->Swap(connect.mutable_node());
+	node->mutable_report()->Swap(connect.mutable_report());
+	node->set_serial(stream.peer.serial);
+	node->set_is_bound(!stream.peer.node_id.empty());
+	node->set_is_open(true);
+	node->clear_has_left();
+	node->clear_rejection();
+	node->clear_via();
+	stream.node_id = node_id;
+	by_node_[node_id] = stream.id;
+
+	refused = check_version(rules_, node->node().version());
+	if (!refused)
+		refused = check_depth(welcome_.depth(), node->node().is_relay());
+	if (refused)
+		return end(stream, *refused);
+	send_welcome(stream);
+	enqueue(stream, newcomers_);
+}
+
+void Distributor::take_report(Stream &stream, v1::Report &report, bool is_answer)
+{
+	v1::FleetNode &node = *fleet_.heard(stream.node_id, clock_.now());
+	// The node cannot know which release a forged or replaced bundle stood for.
+	if (report.has_refusal())
+		*report.mutable_refusal()->mutable_release() =
+			is_answer ? node.sent() : node.report().refusal().release();
+	node.mutable_report()->Swap(&report);
+	if (is_answer && stream.push == Stream::Push::unanswered)
+		answered(stream);
+}
+
+void Distributor::send_welcome(Stream &stream)
+{
+	v1::ControlMessage message;
+	v1::Welcome &welcome = *message.mutable_welcome();
+	welcome.set_depth(welcome_.depth());
+	welcome.set_is_cut_off(welcome_.is_cut_off());
+	welcome.set_signing_key(welcome_.signing_key());
+	welcome.set_has_bundle(offer_.newest != nullptr);
+	if (fleet_.at(stream.node_id).node().is_relay())
+		*welcome.mutable_directives() = welcome_.directives();
+	else if (std::ranges::binary_search(welcome_.directives().drained(), stream.node_id))
+		welcome.mutable_directives()->add_drained(stream.node_id);
+	auto frame = std::make_shared<const std::string>(message.SerializeAsString());
+	if (const std::uint64_t hash = hash_of(*frame); std::exchange(stream.welcome_hash, hash) != hash)
+		stream.link->send(std::move(frame));
+}
+
+void Distributor::welcome_with(v1::Welcome welcome)
+{
+	const std::scoped_lock lock(mutex_);
+	if (welcome.SerializeAsString() == welcome_.SerializeAsString())
+		return;
+	welcome_ = std::move(welcome);
+	for (auto next = streams_.begin(); next != streams_.end();) {
+		Stream &stream = next++->second;
+		if (const auto revoked = check_revocation(welcome_.directives(), stream.peer, stream.node_id))
+			end(stream, *revoked);
+		else if (!stream.node_id.empty())
+			send_welcome(stream);
+	}
+}
+
+void Distributor::end(Stream &stream, const Status &status)
+{
+	numbers_.rejections[name_of(status.code)]++;
+	if (!stream.node_id.empty())
+		fleet_.edit(stream.node_id).set_rejection(status.what);
+	stream.link->close(status);
+	forget(stream);
+}
+
+void Distributor::forget(Stream &stream)
+{
+	settle(stream);
+	if (by_node_.erase(stream.node_id) != 0)
+		fleet_.closed(stream.node_id, clock_.now());
+	streams_.erase(StreamId{stream.id});
+}
+
+void Distributor::closed(StreamId id)
+{
+	const std::scoped_lock lock(mutex_);
+	if (const auto found = streams_.find(id); found != streams_.end())
+		forget(found->second);
+}
+
+void Distributor::tick()
+{
+	const std::scoped_lock lock(mutex_);
+	activate_offer();
+	if (const Instant now = clock_.now(); now >= sweep_due_)
+		sweep(now);
+	pump();
+}
+
+void Distributor::sweep(Instant now)
+{
+	sweep_due_ = now + sweep_period;
+	for (auto next = streams_.begin(); next != streams_.end();) {
+		Stream &stream = next++->second;
+		const Duration waited = now - stream.since;
+		if (waited >= limits_.window_patience)
+			window_bytes_ -= std::exchange(stream.window_bytes, 0);
+		if (stream.node_id.empty() && waited >= limits_.connect_patience)
+			end(stream, {StatusCode::deadline_exceeded, "no ConnectRequest came"});
+		else if (stream.push == Stream::Push::unanswered && waited >= limits_.answer_patience)
+			end(stream, {StatusCode::deadline_exceeded, "the last bundle was never answered"});
+		else if (stream.retry_at && now >= *stream.retry_at)
+			enqueue(stream, newcomers_);
+	}
+	for (auto *queue : {&queue_, &newcomers_})
+		std::erase_if(*queue, [&](StreamId id) { return !streams_.contains(id); });
+	fleet_.forget_old(now);
+}
+
+v1::Fleet Distributor::fleet() const
+{
+	const std::scoped_lock lock(mutex_);
+	return fleet_.all(clock_.now());
+}
+
+DistributorNumbers Distributor::numbers() const
+{
+	const std::scoped_lock lock(mutex_);
+	DistributorNumbers numbers = numbers_;
+	numbers.streams = by_node_.size();
+	numbers.stale_nodes = fleet_.stale_count(clock_.now());
+	return numbers;
+}
+
+v1::Fleet Distributor::take_news()
+{
+	const std::scoped_lock lock(mutex_);
+	return fleet_.take_news(clock_.now());
+}
+
+void Distributor::make_all_news()
+{
+	const std::scoped_lock lock(mutex_);
+	fleet_.make_all_news();
+}
+
+} // namespace neuwerk::distribution

@@ -1,0 +1,27 @@
+// The packet that somebody asks about: explain, a policy's tests, a diff's examples, a filter.
+#pragma once
+
+#include "base/ip.h"
+
+#include <cstdint>
+
+namespace neuwerk::model {
+
+// The first of a flow, as it arrives on an inside port.
+struct Packet {
+	Address source;
+	Address destination;
+	std::uint8_t protocol = 0;
+	std::uint16_t source_port = 0;      // ICMP: identifier
+	std::uint16_t destination_port = 0; // ICMP: ignored
+	std::uint8_t icmp_type = 8;         // echo request
+	std::uint8_t icmp_code = 0;
+
+	[[nodiscard]] bool is_ipv4() const
+	{
+		return source.is_ipv4() && destination.is_ipv4();
+	}
+	bool operator==(const Packet &) const = default;
+};
+
+} // namespace neuwerk::model

@@ -1,0 +1,108 @@
+// The policy language: every object of a document with its keys, in one table (language.cpp).
+//
+// What readers take, what the normal form has, what the JSON schemas allow (schema.cpp) and what
+// docs/reference/policy.md says come from it. A new key is a row there, a line in a reader (read_*.cpp) and
+// one in to_json.cpp.
+#pragma once
+
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace neuwerk::policy {
+
+inline constexpr std::size_t test_limit_count = 10'000; // in one document
+
+enum class Kind {
+	none,
+	document,
+	group,
+	sources,
+	kubernetes,
+	pods,
+	nodes,
+	rule,
+	match,
+	tls,
+	tls_names,
+	http,
+	http_request,
+	http_response,
+	http_host,
+	http_path,
+	http_query,
+	http_headers,
+	test,
+};
+
+// What a key may hold.
+enum class Value {
+	object,  // of the kind `inside`
+	objects, // a list of them
+	action,
+	lower_action, // in lower case only
+	mode,
+	tls_mode,
+	binding,
+	priority,
+	label, // text that is not blank
+	words,
+	address,
+	addresses,
+	prefixes,
+	protocol,
+	one_protocol, // not `any`
+	ports,
+	one_port,
+	octets,
+	one_octet,
+	regex,
+	tls_name,
+	names, // texts that are not blank
+	texts,
+	labels,
+	values,
+	regexes,
+	fingerprints,
+	certificates,
+	rule_name,
+	nothing,
+};
+
+// What the normal form has where the author wrote nothing.
+enum class Absent {
+	null,
+	list,
+	object,
+	stays, // the key is left out there, too
+	gone,  // it has no meaning any more: null is taken, and dropped
+};
+
+struct Key {
+	Kind object;
+	std::string_view name;
+	Absent absent;
+	bool is_required;
+	Value value;
+	Kind inside; // of `object`, `objects` and of texts that may be an object instead
+	// For people, in Markdown.
+	std::string_view fallback, meaning;
+};
+
+struct ObjectKind {
+	Kind kind;
+	std::string_view
+		shown; // what stands before its keys in the manual; several places: blanks between them
+	std::string_view schema;      // name of its JSON schema
+	std::string_view description; // of that
+	bool may_be_empty;
+};
+
+[[nodiscard]] std::span<const Key> keys_of(Kind object); // in the order of the normal form
+[[nodiscard]] std::span<const ObjectKind> object_kinds();
+
+// Every key that a document may have: "source_groups[].rules[].match.proto".
+[[nodiscard]] std::vector<std::string> known_keys();
+
+} // namespace neuwerk::policy

@@ -1,0 +1,91 @@
+// Compiled tables as bytes: a head, the nodes, the decisions. Names come from the document.
+#include "policy/transfer.h"
+
+#include "abi/version.h"
+#include "base/address.h"
+#include "base/text.h"
+#include "policy/compile.h"
+#include "policy/document.h"
+
+#include <algorithm>
+#include <bit>
+#include <cstring>
+#include <set>
+
+namespace neuwerk::policy {
+
+namespace {
+
+struct TablesHead {
+	std::uint32_t root, node_count, decision_count;
+};
+
+template <typename Item>
+std::string_view bytes_of(std::span<const Item> items)
+{
+	return {reinterpret_cast<const char *>(items.data()), items.size_bytes()};
+}
+
+template <typename Item>
+std::vector<Item> take_items(std::string_view &bytes, std::size_t count)
+{
+	std::vector<Item> items(count);
+	bytes.remove_prefix(bytes.copy(reinterpret_cast<char *>(items.data()), count * sizeof(Item)));
+	return items;
+}
+
+} // namespace
+
+std::string tables_format(const Surroundings &surroundings)
+{
+	std::set<std::string> networks;
+	for (const Network &network : surroundings.internal)
+		networks.insert(format_network(network));
+	std::string format = text(NW_ABI_VERSION, std::endian::native == std::endian::little ? "le" : "be");
+	for (const std::string &network : networks)
+		format += ' ' + network;
+	return format;
+}
+
+std::string export_tables(const CompiledPolicy &compiled)
+{
+	const TablesHead head{compiled.root(), static_cast<std::uint32_t>(compiled.nodes().size()),
+			      static_cast<std::uint32_t>(compiled.decisions().size())};
+	return text(bytes_of(std::span(&head, 1)), bytes_of(compiled.nodes()),
+		    bytes_of(compiled.decisions()));
+}
+
+Result<CompiledPolicy> import_tables(const model::Policy &policy, std::string_view tables, Budget budget)
+{
+	const std::size_t bytes = tables.size();
+	const TablesHead head = take_items<TablesHead>(tables, 1).front();
+	if (bytes != sizeof head + head.node_count * sizeof(nw_policy_node) +
+			     head.decision_count * sizeof(nw_decision))
+		return fail(ErrorKind::corrupt, "compiled policy: its size is not what its head says");
+	if (head.node_count > budget.nodes || head.decision_count > budget.decisions)
+		return fail(ErrorKind::resource_exhausted, "compiled policy: larger than the maps");
+	auto imported = named_tables(policy);
+	imported->root = head.root;
+	imported->nodes = take_items<nw_policy_node>(tables, head.node_count);
+	imported->decisions = take_items<nw_decision>(tables, head.decision_count);
+	return CompiledPolicy(std::move(imported));
+}
+
+Stripped strip(std::string_view document, Syntax syntax, std::span<const std::string_view> keys)
+{
+	Stripped stripped;
+	auto tree = syntax == Syntax::json ? read_json(document) : read_yaml(document);
+	if (!tree)
+		return stripped;
+	for (const std::string_view key : keys)
+		if (const auto found = std::ranges::find(tree->keys, key); found != tree->keys.end()) {
+			tree->items.erase(tree->items.begin() + (found - tree->keys.begin()));
+			tree->keys.erase(found);
+			stripped.keys.emplace_back(key);
+		}
+	if (!stripped.keys.empty())
+		stripped.json = write_json(*tree, Layout::compact);
+	return stripped;
+}
+
+} // namespace neuwerk::policy
