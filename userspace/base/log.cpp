@@ -169,6 +169,12 @@ void use_level(std::optional<Level> level)
 	set_level(*spdlog::default_logger_raw());
 }
 
+void use_format(std::string_view format)
+{
+	spdlog::default_logger_raw()->set_formatter(
+		line_format((format.empty() ? variable("NEUWERK_LOG_FORMAT") : format) == "json"));
+}
+
 bool is_written(Level level)
 {
 	return spdlog::default_logger_raw()->should_log(library_level(level));

@@ -24,6 +24,7 @@ struct NodeSetting {
 	// clang-format off
 	static const std::vector<NodeSetting> all{
 		{"log-level", key::log_level, "level", {"debug", "info", "warning", "error"}, "how much every member writes into its log"},
+		{"log-format", "settings/node/log_format", "format", {"plain", "json"}, "how every member writes the lines of its log"},
 	};
 	// clang-format on
 	return all;

@@ -47,6 +47,10 @@ void use_log_level(const api::Choice &choice)
 void follow_settings(SettingsFollower &follower, const std::function<std::int64_t()> &now_ms)
 {
 	on_change(follower, now_ms, "log-level", use_log_level);
+	on_change(follower, now_ms, "log-format", [](const api::Choice &choice) {
+		log::use_format(choice.word);
+		log::info("the format of this log was changed: neuwerkctl settings log-format");
+	});
 }
 
 } // namespace neuwerk::daemon
