@@ -1,0 +1,116 @@
+"""Runs clang-tidy over the files that it has not found clean as they are now, with all that they include.
+
+Most of what a file costs is its headers, so files are read in batches, as a release compiles them. What was clean is
+remembered outside the checkout, as ccache does: a clone or a worktree has nothing to do.
+"""
+import functools
+import hashlib
+import json
+import os
+import re
+import shlex
+import subprocess
+import tempfile
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import NamedTuple
+
+import unity
+
+PROGRAM = "clang-tidy-22"  # older ones look through the headers of the system, too
+CONFIG = Path(".clang-tidy")
+REMEMBERED_LIMIT = 20_000  # versions of files, the newest
+INCLUDE_FOLDERS = [Path(name) for name in ("userspace", "bpf", "cli", "tests", ".")]
+INCLUDE = re.compile(r'#include "(.+?)"')
+DIAGNOSTIC = re.compile(r"^(/.+?):(\d+):\d+: (warning|error): (.*)$", re.MULTILINE)
+
+
+class Finding(NamedTuple):
+    path: str
+    line: int
+    what: str
+
+
+class Sources:
+    """The files of the tree, and which of them each includes."""
+
+    def __init__(self, texts: dict[Path, list[str]]) -> None:
+        self.texts = {path: "\n".join(lines) for path, lines in texts.items()}
+        self._includes = functools.cache(self._read_includes)
+
+    def _read_includes(self, path: Path) -> set[Path]:
+        return {folder / name for name in INCLUDE.findall(self.texts[path])
+                for folder in (path.parent, *INCLUDE_FOLDERS) if folder / name in self.texts}
+
+    def closure(self, *paths: Path) -> set[Path]:
+        found, waiting = set(paths), list(paths)
+        while waiting:
+            more = self._includes(waiting.pop()) - found
+            found |= more
+            waiting += more
+        return found
+
+    def digest(self, path: Path) -> str:
+        parts = [PROGRAM, str(path), *(self.texts[each] for each in sorted(self.closure(path, CONFIG)))]
+        return hashlib.sha256("\0".join(parts).encode()).hexdigest()
+
+
+def flags_of(root: Path) -> list[str]:
+    """The include paths and our own definitions of every file of the preset dev, whose headers are generated first."""
+    flags = {"std": "-std=gnu++20", "quiet": "-w"} | {f"-I{root / each}": f"-I{root / each}" for each in INCLUDE_FOLDERS}
+    if (root / "CMakePresets.json").exists():
+        subprocess.run(["bash", "-c", ". scripts/lib/build.sh; nw_build dev nw_proto_sources neuwerk_skeleton"],
+                       cwd=root, stdout=subprocess.DEVNULL, check=True)
+        for entry in json.loads((root / "build/dev/compile_commands.json").read_text()):
+            for word in shlex.split(entry["command"].replace("-isystem ", "-isystem")):
+                if word.startswith(("-I", "-isystem", "-D")):
+                    flags.setdefault(word.partition("=")[0], word)
+    return list(flags.values())
+
+
+def batches_of(sources: Sources, paths: list[Path]) -> Iterator[list[Path]]:
+    """A header that one of the other files includes is read with that."""
+    included = sources.closure(*(path for path in paths if path.suffix == ".cpp"))
+    groups: dict[str, dict[str, unity.Source]] = {}
+    for path in paths:
+        if path.suffix == ".cpp" or path not in included:
+            group = f"tests of {path.parent}" if path.stem.endswith("_test") else "/".join(path.parent.parts[:2])
+            groups.setdefault(group, {})[str(path)] = unity.read(sources.texts[path])
+    for files in groups.values():
+        yield from ([Path(name) for name in batch] for batch in unity.batches_of(files))
+
+
+def check(root: Path, flags: list[str], linted: set[Path], batch: list[Path]) -> set[Finding]:
+    with tempfile.NamedTemporaryFile("w", suffix=".cpp") as file:
+        file.writelines(f'#include "{root / path}"\n' for path in batch)
+        file.flush()
+        done = subprocess.run([PROGRAM, "--quiet", f"--config-file={root / CONFIG}", "--header-filter=.*", file.name,
+                               "--", *flags], capture_output=True, text=True, check=False)
+    said = [(Path(os.path.relpath(name, root)), int(line), level, what)
+            for name, line, level, what in DIAGNOSTIC.findall(done.stdout)]
+    if done.returncode == 0:
+        return {Finding(str(path), line, what) for path, line, _, what in said if path in linted}
+    if half := len(batch) // 2:  # their names may clash
+        return check(root, flags, linted, batch[:half]) | check(root, flags, linted, batch[half:])
+    errors = (f"{path}:{line}: {what}" for path, line, level, what in said if level == "error")
+    return {Finding(str(batch[0]), 0, f"clang-tidy cannot read it: {next(errors, done.stderr.strip())}")}
+
+
+def findings(root: Path, texts: dict[Path, list[str]], paths: list[Path]) -> set[Finding]:
+    sources = Sources(texts)
+    memory = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "neuwerk" / "clang-tidy"
+    remembered = dict.fromkeys(memory.read_text().split() if memory.exists() else [])
+    unknown = [path for path in paths if sources.digest(path) not in remembered]
+    if not unknown:
+        return set()
+    print(f"tidy: clang-tidy reads {len(unknown)} files", flush=True)
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        checked = pool.map(functools.partial(check, root, flags_of(root), set(paths)), batches_of(sources, unknown))
+        found = {finding for each in checked for finding in each}
+    unread = sources.closure(*(Path(finding.path) for finding in found if not finding.line))
+    wrong = unread | {Path(finding.path) for finding in found}
+    memory.parent.mkdir(parents=True, exist_ok=True)
+    clean = [*remembered, *(sources.digest(path) for path in unknown if path not in wrong)]
+    memory.write_text("\n".join(clean[-REMEMBERED_LIMIT:]))
+    return found

@@ -1,0 +1,65 @@
+"""Gives each linter something to find, in a small tree of its own."""
+import contextlib
+import io
+import os
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "scripts" / "lib"))
+import lint  # noqa: E402
+
+HALF = "inline double half(int count) { return 1.0 * (count / 2); }\n"
+FAULTS = {"userspace/a.cpp": (HALF, "bugprone-integer-division"),
+          "cli/alone.h": (HALF, "bugprone-integer-division"),
+          "tests/broken_test.cpp": ("int broken(\n", "clang-tidy cannot read it"),
+          "scripts/remove": ("#!/bin/bash\nrm $1\n", "SC2086"),
+          "tests/test_a.py": ("import os\n", "F401"),
+          "scripts/lib/a.py": ("count: int = ''\n", "[assignment]")}
+
+
+class Lint(unittest.TestCase):
+    def setUp(self) -> None:
+        self.tree = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        os.environ["XDG_CACHE_HOME"] = str(self.tree / "cache")
+        (self.tree / "build").mkdir()
+        (self.tree / "build/ruff").symlink_to(ROOT / "build/ruff")
+        self.files = {name: (ROOT / name).read_text() for name in (".clang-tidy", "ruff.toml")}
+
+    def lint(self, changes: dict[str, str]) -> dict[str, str]:
+        self.files |= changes
+        for name, text in self.files.items():
+            (self.tree / name).parent.mkdir(parents=True, exist_ok=True)
+            (self.tree / name).write_text(text)
+        texts = {Path(name): text.splitlines() for name, text in self.files.items()}
+        with contextlib.redirect_stdout(io.StringIO()) as self.said:
+            return {path: what for path, _, what in lint.findings(self.tree, texts)}
+
+    def test_a_fault_is_found_every_time_unless_its_file_is_an_older_one(self) -> None:
+        for _ in range(2):
+            found = self.lint({name: text for name, (text, _) in FAULTS.items()})
+            for name, (_, what) in FAULTS.items():
+                self.assertIn(what, found.get(name, ""), found)
+        self.assertEqual(self.lint({".lintignore": "\n".join(FAULTS)}), {})
+
+    def test_a_clean_file_is_read_again_only_when_something_that_it_includes_changes(self) -> None:
+        self.assertEqual(self.lint({"userspace/a.h": '#include "b.h"\n', "userspace/b.h": "using Count = double;\n",
+                                    "userspace/a.cpp": '#include "a.h"\n' + HALF.replace("int ", "Count ")}), {})
+        self.assertEqual((self.lint({}), self.said.getvalue()), ({}, ""))
+        self.assertEqual(list(self.lint({"userspace/b.h": "using Count = int;\n"})), ["userspace/a.cpp"])
+
+    def test_files_whose_names_clash_are_read_apart(self) -> None:
+        self.assertEqual(self.lint({"cli/a.cpp": "int main() {}\n", "cli/b.cpp": "int main() {}\n"}), {})
+
+    def test_an_older_file_that_is_gone_leaves_the_list(self) -> None:
+        self.assertEqual(self.lint({".lintignore": "cli/a.cpp"}), {".lintignore": "cli/a.cpp is gone: remove this line"})
+
+    def test_a_linter_that_is_missing_is_a_finding(self) -> None:
+        (self.tree / "build/ruff").unlink()
+        self.assertEqual(list(self.lint({"a.py": "pass\n"}).values()), ["is missing: scripts/install-deps test"])
+
+
+if __name__ == "__main__":
+    unittest.main()
