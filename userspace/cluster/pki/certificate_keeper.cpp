@@ -139,23 +139,41 @@ bool CertificateKeeper::is_due() const
 	return now_s < validity_.from_s || now_s >= due_s_;
 }
 
+bool CertificateKeeper::is_hastened() const
+{
+	const std::scoped_lock lock(mutex_);
+	return due_s_ == 0;
+}
+
+// No pause outlasts a certificate that still counts.
+Duration CertificateKeeper::within_life(Duration pause) const
+{
+	const std::int64_t left_s = ends_s() - means_.now_s();
+	if (left_s <= 0 || left_s / 2 >= std::chrono::ceil<std::chrono::seconds>(pause).count())
+		return pause;
+	return std::max<Duration>(renewal_first_pause, std::chrono::seconds(left_s / 2));
+}
+
 void CertificateKeeper::look(Instant now)
 {
-	if (!is_due() || (next_ && now < *next_))
+	const std::optional<Instant> &next = is_hastened() ? next_if_hastened_ : next_;
+	if (!is_due() || (next && now < *next))
 		return;
 	const auto renewed = renew();
-	const bool has_helped = renewed && !is_due(); // otherwise this clock is wrong: no haste
-	next_ = now + (has_helped ? renewal_first_pause : pause_);
+	// Otherwise this clock is wrong, or the life so short that each one is due at once: no haste.
+	const bool has_helped = renewed && !is_due();
+	next_ = now + (has_helped ? renewal_first_pause : within_life(pause_));
+	next_if_hastened_ = renewed ? now + renewal_first_pause : next_;
 	pause_ = has_helped ? renewal_first_pause : std::min(2 * pause_, renewal_longest_pause);
 	if (renewed) {
 		logged_.reset();
-		log::info(text("node certificate: renewed until ", format_time(ends_s() * 1000)));
+		log::info(text("node certificate: renewed until ", format_time_s(ends_s())));
 		return;
 	}
 	if (logged_ && now - *logged_ < renewal_log_period)
 		return;
 	logged_ = now;
-	log::warning(text("node certificate: it ends at ", format_time(ends_s() * 1000),
+	log::warning(text("node certificate: it ends at ", format_time_s(ends_s()),
 			  " and cannot be renewed yet: ", renewed.error().what));
 }
 

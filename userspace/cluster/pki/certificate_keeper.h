@@ -46,7 +46,7 @@ public:
 	}
 	[[nodiscard]] Result<> renew(const AskForCertificate &ask);
 	// Renews when two thirds of the life are over (renewal_due_s) or when it is yet to begin: a clock was
-	// wrong. Again after a pause where that failed or did not help.
+	// wrong. Again after a pause where that failed or did not help; after hasten() only where it failed.
 	void look(Instant now);
 	// What the cluster's records say: which CAs count, the one that signs first, and the serial of this
 	// node's certificate. The CAs are put to use at once; a certificate that is not of the one that
@@ -63,6 +63,8 @@ private:
 	[[nodiscard]] Result<crypto::CertificateFacts> check(const RenewedCertificate &renewed) const;
 	[[nodiscard]] bool is_signed_by(std::string_view ca_pem) const;
 	[[nodiscard]] bool is_due() const;
+	[[nodiscard]] bool is_hastened() const;
+	[[nodiscard]] Duration within_life(Duration pause) const;
 	[[nodiscard]] bool is_current(std::string_view ca_pem, std::string_view serial) const;
 
 	const CertificateMeans means_;
@@ -75,7 +77,7 @@ private:
 	crypto::Validity validity_;
 
 	// Of look().
-	std::optional<Instant> next_, logged_;
+	std::optional<Instant> next_, next_if_hastened_, logged_;
 	Duration pause_ = renewal_first_pause;
 };
 

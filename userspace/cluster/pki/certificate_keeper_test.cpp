@@ -14,6 +14,7 @@ struct Seed {
 	TestCluster cluster;
 	std::int64_t now_s = test_now_ms / 1000;
 	Instant now = Instant{} + std::chrono::hours(1);
+	std::int64_t life_s = node_certificate_life_s;
 	int asked = 0;
 	std::optional<Error> failing;
 	std::optional<RenewedCertificate> instead;
@@ -42,7 +43,13 @@ struct Seed {
 			return *instead;
 		return renew_certificate(
 			*cluster.records, [this] { return Result<RootKey>(cluster.founding->root); },
-			tls.certificate_pem, csr, now_s);
+			tls.certificate_pem, csr, now_s, life_s);
+	}
+	void look_after(std::int64_t seconds)
+	{
+		now_s += seconds;
+		now += std::chrono::seconds(seconds);
+		keeper->look(now);
 	}
 	[[nodiscard]] std::int64_t due_s() const
 	{
@@ -111,6 +118,35 @@ TEST_CASE("a certificate that is yet to begin is renewed, in no haste where that
 	for (int second = 1; second <= 600; second++)
 		seed.keeper->look(seed.now + std::chrono::hours(2) + std::chrono::seconds(second));
 	CHECK(seed.asked < 2 + 20);
+}
+
+TEST_CASE("a certificate of the shortest life is renewed long before it ends, and at once for another CA")
+{
+	Seed seed;
+	seed.life_s = 60; // each is due at once: it begins five minutes before it is issued
+	REQUIRE(seed.keeper->renew());
+	for (int second = 0; second < 600; second++) {
+		seed.look_after(1);
+		REQUIRE(seed.keeper->ends_s() - seed.now_s >= seed.life_s / 2);
+	}
+	CHECK(seed.asked < 30);
+	for (const int asked = seed.asked; seed.asked == asked;)
+		seed.look_after(1);
+	const int asked = seed.asked;
+	seed.keeper->hasten();
+	seed.look_after(1);
+	CHECK(seed.asked == asked + 1);
+}
+
+TEST_CASE("haste does not shorten the pauses after failures")
+{
+	Seed seed;
+	seed.failing = Error{ErrorKind::unavailable, "no leader"};
+	for (int second = 0; second < 60; second++) {
+		seed.keeper->hasten();
+		seed.look_after(1);
+	}
+	CHECK(seed.asked == 6); // after 1, 2, 4, 8, 16 and 32 s
 }
 
 TEST_CASE("an operator may renew at any time")
