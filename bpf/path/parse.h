@@ -155,6 +155,16 @@ NW_STEP bool nw_is_judged(__u8 protocol)
 	return protocol == NW_PROTOCOL_TCP || protocol == NW_PROTOCOL_UDP || protocol == NW_PROTOCOL_ICMP;
 }
 
+// A length that is below 64 anyway, said so that the verifier knows it: Linux 6.1 forgets the bounds of a
+// 32-bit value that the compiler has put on the stack.
+NW_STEP __u64 nw_below_64(__u64 bytes)
+{
+#ifdef __bpf__
+	__asm__ __volatile__("" : "+r"(bytes));
+#endif
+	return bytes & 63;
+}
+
 // RFC 791 §3.1: a header of 5 to 15 words, inside a datagram that the frame holds completely.
 NW_STEP enum nw_verdict nw_parse_ipv4(struct nw_cursor *cursor, struct nw_packet *packet)
 {
@@ -167,7 +177,7 @@ NW_STEP enum nw_verdict nw_parse_ipv4(struct nw_cursor *cursor, struct nw_packet
 	if (has_options) {
 		header_bytes = (ip->version_and_words & 15) * 4u;
 		if (ip->version_and_words >> 4 != 4 || header_bytes < NW_IPV4_MIN_BYTES ||
-		    !nw_take(cursor, header_bytes - NW_IPV4_MIN_BYTES))
+		    !nw_take(cursor, nw_below_64(header_bytes - NW_IPV4_MIN_BYTES)))
 			return NW_VERDICT_dropped_malformed;
 	}
 	__u32 total_bytes = NW_HOST16(ip->total_bytes_be);
