@@ -47,10 +47,14 @@ bool is_wildcard(const std::string &address)
 }
 
 // UDP that is no service: the kernel chose the port, or it is for DHCP, whose answers pass, or for multicast,
-// which passes no data port whatever the configuration says.
+// which passes no data port whatever the configuration says. Nor is the TCP of LLMNR, on which
+// systemd-resolved listens: who comes there has asked by multicast before.
 bool is_no_service(const HostView &host, const HostSocket &socket)
 {
-	constexpr std::array<std::uint16_t, 4> ports = {68, 546, 5353, 5355};
+	constexpr std::uint16_t llmnr = 5355;
+	if (socket.port == llmnr)
+		return true;
+	constexpr std::array<std::uint16_t, 3> ports = {68, 546, 5353};
 	return socket.protocol == IPPROTO_UDP &&
 	       (std::ranges::find(ports, socket.port) != ports.end() ||
 		(socket.port >= host.first_own_port && socket.port <= host.last_own_port) ||

@@ -116,6 +116,12 @@ TEST_CASE("of UDP only services count: no client, no DHCP, no multicast")
 	      Ports{161});
 }
 
+TEST_CASE("systemd-resolved keeps no host from starting")
+{
+	CHECK(lost_ports(host_with({listener(5355), listener(5355, "::", IPPROTO_UDP), listener(5353)},
+				   false)) == Ports{5353});
+}
+
 TEST_CASE("a bridge of containers is no way in, unless the configuration says that it is")
 {
 	HostView host = host_with({listener(22)}, false);
