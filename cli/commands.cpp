@@ -19,9 +19,9 @@ const std::vector<Command> &all_commands()
 					  cluster_info_commands,  cluster_token_commands,
 					  backup_commands,        cluster_ca_commands,
 					  nodes_commands,         config_push_commands,
-					  neuwerkd_commands,      take_over_commands,
-					  sysdump_commands,       context_commands,
-					  completion_commands}) {
+					  setup_commands,         neuwerkd_commands,
+					  take_over_commands,     sysdump_commands,
+					  context_commands,       completion_commands}) {
 			auto commands = commands_of();
 			std::ranges::move(commands, std::back_inserter(all));
 		}

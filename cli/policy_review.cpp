@@ -2,7 +2,6 @@
 #include "nouns.h"
 #include "client/policy_difference.h"
 #include "policy_document.h"
-#include "policy_schema.h"
 
 #include "base/text.h"
 

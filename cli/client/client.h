@@ -5,6 +5,7 @@
 
 #include "client/json.h"
 #include "client/output.h"
+#include "client/policy_schema.h"
 #include "client/protocols.h"
 #include "client/questions.h"
 #include "client/saved_text.h"

@@ -122,7 +122,7 @@ class Neighbourhood:
                 path = self.machine.path(step.name)
                 path.parent.mkdir(parents=True, exist_ok=True)
                 path.write_text(step.text)
-        answer = self.machine.type("ifup eth1")
+        answer = self.machine.type("ifup eth1 && neuwerkctl setup --inside eth1 --outside eth0 --yes")
         assert answer.code == 0, answer.text
 
 

@@ -3,6 +3,7 @@
 
 #include "daemon/config/config.h"
 #include "daemon/recovery/restore.h"
+#include "daemon/setup/setup.h"
 
 #include <string>
 
@@ -19,6 +20,9 @@ namespace neuwerk::daemon {
 // with the origin of each value, on standard output.
 [[nodiscard]] int check_configuration(const std::string &config_path, const ClusterFlags &flags);
 [[nodiscard]] int explain_configuration(const std::string &config_path, const ClusterFlags &flags);
+
+// See setup.h. Asks when standard input is a terminal.
+[[nodiscard]] int set_up_host(const std::string &config_path, const SetupWish &wish);
 
 // Adds a bootstrap token to the file of this node, see offline.h. Needs no neuwerkd; one that runs sees it.
 [[nodiscard]] int create_token(const std::string &config_path, const ClusterFlags &flags,

@@ -30,6 +30,12 @@ void add_cluster_flags(CLI::App &app, neuwerk::daemon::ClusterFlags &flags)
 		->option_text("FILE");
 }
 
+int wrong_usage(const char *what)
+{
+	std::fprintf(stderr, "neuwerkd: %s\n", what);
+	return neuwerk::exit_usage;
+}
+
 struct RestoreWords {
 	neuwerk::daemon::Restoration wanted;
 	bool from_state = false;
@@ -45,6 +51,19 @@ CLI::App *add_restore(CLI::App &app, RestoreWords &words)
 	restore->add_flag("--check", words.wanted.only_check, "look at it and change nothing");
 	archive->excludes(own);
 	return restore;
+}
+
+CLI::App *add_setup(CLI::App &app, neuwerk::daemon::SetupWish &wish)
+{
+	CLI::App *setup =
+		app.add_subcommand("setup", "ask which interface is which, write the configuration");
+	setup->add_option("--inside", wish.inside, "leads to the clients")->option_text("INTERFACE");
+	setup->add_option("--outside", wish.outside, "leads to the internet")->option_text("INTERFACE");
+	setup->add_option("--management", wish.management, "for SSH, API and metrics")
+		->option_text("INTERFACE");
+	setup->add_flag("--replace", wish.may_replace, "a configuration that is there");
+	setup->add_flag("--yes", wish.is_confirmed, "write without asking");
+	return setup->fallthrough();
 }
 
 // Of the program itself and of `node take-over`.
@@ -91,6 +110,8 @@ int main(int argc, char **argv)
 	std::string choice;
 	add_choice(*take_over, "CHOICE", choice)->required();
 	node->require_subcommand(1);
+	daemon::SetupWish wish;
+	const CLI::App *setup = add_setup(app, wish);
 	RestoreWords restoration;
 	CLI::App *restore = add_restore(app, restoration);
 	for (CLI::App *verb :
@@ -101,23 +122,22 @@ int main(int argc, char **argv)
 	} catch (const CLI::Success &answer) {
 		return app.exit(answer);
 	} catch (const CLI::ParseError &error) {
-		std::fprintf(stderr, "neuwerkd: %s\n", error.what());
-		return exit_usage;
+		return wrong_usage(error.what());
 	}
 	if (*check)
 		return daemon::check_configuration(config_path, flags);
 	if (*explain)
 		return daemon::explain_configuration(config_path, flags);
+	if (*setup)
+		return daemon::set_up_host(config_path, wish);
 	if (*create)
 		return daemon::create_token(config_path, flags, kid);
 	if (*reset)
 		return daemon::reset_identity(config_path, flags);
 	if (*take_over)
 		return daemon::take_over(config_path, flags, choice);
-	if (*restore && restoration.wanted.archive.empty() && !restoration.from_state) {
-		std::fprintf(stderr, "neuwerkd: restore: FILE or --from-state\n");
-		return exit_usage;
-	}
+	if (*restore && restoration.wanted.archive.empty() && !restoration.from_state)
+		return wrong_usage("restore: FILE or --from-state");
 	if (*restore)
 		return daemon::restore_records(config_path, flags, restoration.wanted);
 	if (*uninstall)

@@ -7,9 +7,12 @@
 #include "daemon/recovery/joining.h"
 #include "daemon/recovery/offline.h"
 
+#include <unistd.h>
+
 #include <chrono>
 #include <cstdio>
 #include <functional>
+#include <iostream>
 
 namespace neuwerk::daemon {
 
@@ -81,6 +84,20 @@ int explain_configuration(const std::string &config_path, const ClusterFlags &fl
 	SystemFiles files;
 	const auto page = read_explanation(files, config_path, flags);
 	return page ? print(*page) : refuse_with(page.error(), exit_config);
+}
+
+int set_up_host(const std::string &config_path, const SetupWish &wish)
+{
+	SystemFiles files;
+	const auto done = read_setup_host(files).and_then([&](const SetupHost &host) {
+		return set_up(files, config_path, wish, host, isatty(STDIN_FILENO) ? &std::cin : nullptr,
+			      std::cout);
+	});
+	std::cout.flush();
+	if (done)
+		return exit_ok;
+	return refuse_with(done.error(),
+			   done.error().kind == ErrorKind::invalid_argument ? exit_usage : exit_failed);
 }
 
 int create_token(const std::string &config_path, const ClusterFlags &flags, const std::string &kid)

@@ -1,5 +1,5 @@
 // Schemas of an OpenAPI document lie elsewhere than those of a schema that stands alone.
-#include "policy_schema.h"
+#include "client/policy_schema.h"
 
 #include "base/text.h"
 

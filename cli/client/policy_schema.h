@@ -1,7 +1,7 @@
 // The policy language as one JSON Schema, for editors.
 #pragma once
 
-#include "client/client.h"
+#include "client/json.h"
 
 namespace neuwerk::cli {
 

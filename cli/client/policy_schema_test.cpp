@@ -1,5 +1,5 @@
 // The schema of the policy language, taken out of the description of the API.
-#include "policy_schema.h"
+#include "client/policy_schema.h"
 
 #include <doctest/doctest.h>
 

@@ -1,0 +1,46 @@
+// neuwerkctl setup: the first configuration of this host, which its neuwerkd writes.
+#include "neuwerkd.h"
+
+#include "nouns.h"
+
+namespace neuwerk::cli {
+
+namespace {
+
+// As in userspace/daemon/neuwerkd_main.cpp.
+std::vector<Option> own_options()
+{
+	return {{.name = "--inside", .value = "INTERFACE", .help = "leads to the clients"},
+		{.name = "--outside", .value = "INTERFACE", .help = "leads to the internet"},
+		{.name = "--management",
+		 .value = "INTERFACE",
+		 .help = "a third one, for SSH, API and metrics"},
+		{.name = "--replace", .help = "replace a configuration that is there, and keep a copy"},
+		{.name = "--yes", .help = "write without asking"}};
+}
+
+Result<> set_up(const Session &session)
+{
+	std::vector<std::string> words{"setup"};
+	for (const Option &option : own_options())
+		if (session.words.has(option.name))
+			words.push_back(option.is_flag()
+						? option.name
+						: option.name + '=' + session.words.get(option.name));
+	return become_neuwerkd(session, std::move(words));
+}
+
+} // namespace
+
+std::vector<Command> setup_commands()
+{
+	std::vector<Option> options = own_options();
+	options.push_back(neuwerkd_options({"--config"}).front());
+	return {{.words = "setup",
+		 .help = "ask which interface is which, and write the configuration of this host",
+		 .options = std::move(options),
+		 .run = set_up,
+		 .offline = true}};
+}
+
+} // namespace neuwerk::cli

@@ -1,0 +1,137 @@
+// The dialogue of a setup: questions, the plan, a yes, the file.
+#include "daemon/setup/setup.h"
+
+#include "base/spelling.h"
+#include "base/text.h"
+#include "daemon/setup/setup_plan.h"
+
+#include <algorithm>
+#include <iomanip>
+#include <istream>
+#include <optional>
+#include <ostream>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+constexpr int name_columns = 16;
+constexpr mode_t config_mode = 0644;
+
+tl::unexpected<Error> unchanged(ErrorKind kind, std::string_view why)
+{
+	return fail(kind, text("nothing was changed: ", why));
+}
+
+// nullopt: the terminal has ended.
+std::optional<std::string> ask(std::istream &answers, std::ostream &out, const std::string &question)
+{
+	out << question << std::flush;
+	std::string line;
+	return std::getline(answers, line) ? std::optional(std::string(trimmed(line))) : std::nullopt;
+}
+
+void list_interfaces(const SetupHost &host, std::ostream &out)
+{
+	for (const SetupInterface &each : host.interfaces) {
+		out << std::left << std::setw(name_columns) << each.name;
+		for (const std::string &address : each.addresses)
+			out << ' ' << address;
+		out << (each.addresses.empty() ? " no address" : "")
+		    << (each.has_default_route ? ", default route" : "")
+		    << (each.master.empty() ? "" : ", belongs to " + each.master) << '\n';
+	}
+}
+
+// Empty unless exactly one fits.
+std::string suggestion(const SetupHost &host, const SetupWish &wish, bool has_default_route)
+{
+	std::vector<std::string> fitting;
+	for (const SetupInterface &each : host.interfaces)
+		if (each.has_default_route == has_default_route && each.master.empty() &&
+		    each.name != wish.inside && each.name != wish.outside && each.name != wish.management)
+			fitting.push_back(each.name);
+	return fitting.size() == 1 ? fitting.front() : "";
+}
+
+Result<> ask_for_interfaces(SetupWish &wish, const SetupHost &host, std::istream *answers, std::ostream &out)
+{
+	if (!wish.inside.empty() && !wish.outside.empty())
+		return {};
+	list_interfaces(host, out);
+	if (!answers)
+		return unchanged(ErrorKind::invalid_argument,
+				 "without a terminal, say --inside and --outside");
+	for (const bool is_outside : {true, false}) {
+		const char *role = is_outside ? "outside" : "inside";
+		const std::string suggested = suggestion(host, wish, is_outside);
+		for (std::string &name = is_outside ? wish.outside : wish.inside; name.empty();) {
+			const auto answer =
+				ask(*answers, out,
+				    text("Which one leads to the ", is_outside ? "internet" : "clients", " (",
+					 role, ")? ", suggested.empty() ? "" : text('[', suggested, "] ")));
+			if (!answer)
+				return unchanged(ErrorKind::unavailable, "no answer");
+			const auto found = find_interface(host, role, answer->empty() ? suggested : *answer);
+			if (found)
+				name = found->name;
+			else
+				out << found.error().what << '\n';
+		}
+	}
+	return {};
+}
+
+void show(const SetupPlan &plan, const SetupWish &wish, const std::string &path, std::ostream &out)
+{
+	out << path << " will be:\n\n"
+	    << plan.config << "\nOnce neuwerkd runs, nothing passes from " << wish.inside << " to "
+	    << wish.outside
+	    << " until a policy allows it,\nand the kernel forwards between no interfaces of this host.\n";
+	for (const std::string &warning : plan.warnings)
+		out << "warning: " << warning << '\n';
+}
+
+Result<> confirm(std::istream *answers, std::ostream &out)
+{
+	if (!answers)
+		return unchanged(ErrorKind::invalid_argument, "without a terminal, say --yes");
+	const std::string answer = lower(ask(*answers, out, "Write it? [y/N] ").value_or(""));
+	return answer == "y" || answer == "yes" ? Result<>() : unchanged(ErrorKind::unavailable, "no yes");
+}
+
+} // namespace
+
+Result<> set_up(Files &files, const std::string &config_path, SetupWish wish, const SetupHost &host,
+		std::istream *answers, std::ostream &out)
+{
+	const auto before = files.read(config_path);
+	if (!before && before.error().kind != ErrorKind::not_found)
+		return tl::unexpected(before.error());
+	const auto plan =
+		ask_for_interfaces(wish, host, answers, out).and_then([&] { return plan_setup(wish, host); });
+	if (!plan)
+		return tl::unexpected(plan.error());
+	if (before == plan->config) {
+		out << config_path << " says this already\n";
+		return {};
+	}
+	show(*plan, wish, config_path, out);
+	const std::string aside = config_path + ".before-setup";
+	if (before && !wish.may_replace)
+		return unchanged(ErrorKind::conflict,
+				 text(config_path, " exists: --replace keeps it as ", aside));
+	Result<> done = wish.is_confirmed ? Result<>() : confirm(answers, out);
+	if (done)
+		done = before ? write_whole(files, aside, *before)
+			      : make_directories(directory_of(config_path));
+	if (done)
+		done = write_whole(files, config_path, plan->config, config_mode);
+	if (done)
+		out << "written. Next: "
+		    << (before ? "systemctl restart neuwerkd" : "systemctl enable --now neuwerk.target")
+		    << '\n';
+	return done;
+}
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,59 @@
+// The interfaces and sockets of this host, as a setup needs them.
+#include "base/address.h"
+#include "base/text.h"
+#include "daemon/host/netlink.h"
+#include "daemon/setup/setup.h"
+
+#include <net/if.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <memory>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+namespace fs = std::filesystem;
+
+SetupInterface interface_of(const PortFacts &facts)
+{
+	SetupInterface made{.name = facts.interface, .has_default_route = facts.gateway != Address()};
+	for (const PortAddress &each : facts.addresses)
+		if (each.global)
+			made.addresses.push_back(text(format_address(each.address), '/', int{each.length}));
+	std::error_code unknown;
+	const fs::path folder = fs::path("/sys/class/net") / facts.interface;
+	made.master = fs::read_symlink(folder / "master", unknown).filename();
+	made.is_stacked = std::ranges::any_of(fs::directory_iterator(folder, unknown), [](const auto &entry) {
+		const std::string name = entry.path().filename();
+		return name.starts_with("lower_") || name == "bridge" || name == "bonding";
+	});
+	return made;
+}
+
+} // namespace
+
+Result<SetupHost> read_setup_host(Files &files)
+{
+	const std::unique_ptr<struct if_nameindex, void (*)(struct if_nameindex *)> all(if_nameindex(),
+											if_freenameindex);
+	if (!all)
+		return tl::unexpected(system_error("list", "interfaces", errno));
+	std::vector<std::string> names;
+	for (const auto *each = all.get(); each->if_name; each++)
+		if (std::string_view(each->if_name) != "lo")
+			names.emplace_back(each->if_name);
+	const auto facts = read_facts(names);
+	if (!facts)
+		return tl::unexpected(facts.error());
+	auto view = view_host(files, "");
+	if (!view)
+		return tl::unexpected(view.error());
+	SetupHost host{{}, std::move(*view), program_of};
+	std::ranges::transform(*facts, std::back_inserter(host.interfaces), interface_of);
+	return host;
+}
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,140 @@
+// From interfaces and sockets to the text of a configuration.
+#include "daemon/setup/setup_plan.h"
+
+#include "base/address.h"
+#include "base/text.h"
+
+#include <boost/json.hpp>
+#include <netinet/in.h>
+
+#include <algorithm>
+#include <map>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+constexpr std::uint16_t ssh_port = 22;
+
+// Protocol and port, with the name of who listens there.
+using Services = std::map<std::pair<std::uint8_t, std::uint16_t>, std::string>;
+
+// A name may hold any character but blanks, slashes and colons.
+std::string yaml_word(const std::string &name)
+{
+	const bool is_plain = std::ranges::all_of(name, [](unsigned char c) {
+		return std::isalnum(c) != 0 || c == '.' || c == '_' || c == '-';
+	});
+	return is_plain && std::isalpha(static_cast<unsigned char>(name.front())) != 0
+		       ? name
+		       : boost::json::serialize(boost::json::string(name));
+}
+
+// Any program can choose its name.
+std::string printable(std::string name)
+{
+	std::ranges::replace_if(
+		name, [](char c) { return c < ' ' || c > '~'; }, '?');
+	return name;
+}
+
+Services services_to_keep(const SetupWish &wish, const SetupHost &host, const std::vector<Loss> &losses)
+{
+	Services kept;
+	if (wish.management.empty()) {
+		kept[{IPPROTO_TCP, ssh_port}] = "SSH";
+		for (const HostSocket &socket : host.view.sockets)
+			if (socket.protocol == IPPROTO_TCP && socket.peer.empty() &&
+			    (socket.address == "0.0.0.0" || socket.address == "::") &&
+			    host.program_of(socket.inode) == "sshd")
+				kept[{IPPROTO_TCP, socket.port}] = "SSH";
+	}
+	for (const Loss &loss : losses)
+		if (!loss.is_ipv6)
+			kept.try_emplace({loss.protocol, loss.port}, printable(host.program_of(loss.inode)));
+	return kept;
+}
+
+std::string config_of(const SetupWish &wish, bool is_generic, const Services &services)
+{
+	std::string config = "# Every key: man neuwerk-config\nversion: 1\n";
+	if (!wish.management.empty())
+		config += text("bootstrap: {management_interface: ", yaml_word(wish.management), "}\n");
+	config += "dataplane:\n  ports:\n";
+	for (const auto &[name, side] : {std::pair(wish.inside, "inside"), {wish.outside, "outside"}})
+		config += text("    - {interface: ", yaml_word(name), ", side: ", side,
+			       is_generic ? ", mode: generic" : "", "}\n");
+	config += "  # All that reaches this host itself on these ports.\n  host_services:\n";
+	for (const auto &[service, program] : services)
+		config += text("    - {proto: ", format_protocol(service.first), ", port: ", service.second,
+			       '}', program.empty() ? "" : "  # ", program, '\n');
+	return config + "    - {proto: icmp}\n";
+}
+
+std::vector<std::string> warnings_about(const SetupInterface &inside, const SetupInterface &outside,
+					const std::vector<Loss> &losses)
+{
+	std::vector<std::string> warnings;
+	for (const SetupInterface &each : {inside, outside})
+		if (each.addresses.empty())
+			warnings.push_back(
+				text(each.name, " has no IPv4 address: nothing passes until it has"));
+	if (!outside.has_default_route)
+		warnings.push_back(inside.has_default_route
+					   ? text("the default route leaves by ", inside.name,
+						  ": are inside and outside swapped?")
+					   : text("no default route leaves by ", outside.name));
+	for (const Loss &loss : losses)
+		if (loss.is_ipv6)
+			warnings.push_back(text(format_protocol(loss.protocol), ' ', loss.port,
+						" is in use over IPv6, which passes no data port: connect by "
+						"IPv4 before you start"));
+	return warnings;
+}
+
+} // namespace
+
+Result<SetupInterface> find_interface(const SetupHost &host, std::string_view role, const std::string &name)
+{
+	const auto found = std::ranges::find(host.interfaces, name, &SetupInterface::name);
+	if (found == host.interfaces.end()) {
+		std::string names;
+		for (const SetupInterface &each : host.interfaces)
+			names += text(names.empty() ? "" : ", ", each.name);
+		return fail(ErrorKind::invalid_argument,
+			    text(role, ": there is no interface '", name, "': this host has ",
+				 names.empty() ? "none" : names));
+	}
+	if (!found->master.empty())
+		return fail(ErrorKind::invalid_argument,
+			    text(role, ": ", name, " belongs to ", found->master, ": name that"));
+	return *found;
+}
+
+Result<SetupPlan> plan_setup(const SetupWish &wish, const SetupHost &host)
+{
+	const auto inside = find_interface(host, "inside", wish.inside),
+		   outside = find_interface(host, "outside", wish.outside);
+	if (!inside || !outside)
+		return tl::unexpected(inside ? outside.error() : inside.error());
+	if (wish.inside == wish.outside)
+		return fail(ErrorKind::invalid_argument,
+			    text(wish.inside, " is named as inside and as outside: for one port, write "
+					      "bootstrap.data_interface by hand: man neuwerk-config"));
+	if (wish.management == wish.inside || wish.management == wish.outside)
+		return fail(ErrorKind::invalid_argument, text("management: ", wish.management,
+							      " is a data port: name a third one, or none"));
+	if (!wish.management.empty())
+		if (const auto found = find_interface(host, "management", wish.management); !found)
+			return tl::unexpected(found.error());
+	const auto losses = losses_of(host.view, {{wish.inside, wish.outside}, {}}, wish.management);
+	SetupPlan plan{config_of(wish, inside->is_stacked || outside->is_stacked,
+				 services_to_keep(wish, host, losses)),
+		       warnings_about(*inside, *outside, losses)};
+	if (const auto valid = parse_config(plan.config); !valid)
+		return fail(ErrorKind::conflict,
+			    text("this host needs a configuration by hand: ", valid.error().what));
+	return plan;
+}
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,185 @@
+// A setup on hosts that the test makes up, with real files.
+#include "daemon/setup/setup.h"
+
+#include "base/text.h"
+
+#include <doctest/doctest.h>
+#include <netinet/in.h>
+
+#include <cstdlib>
+#include <filesystem>
+#include <sstream>
+
+using namespace neuwerk;
+using namespace neuwerk::daemon;
+
+namespace {
+
+struct Setting {
+	SystemFiles files;
+	std::string folder = (std::filesystem::temp_directory_path() / "nw-setup-XXXXXX").string();
+	std::string path = text(mkdtemp(folder.data()), "/etc/config.yaml");
+	std::map<std::uint64_t, std::string> programs;
+	SetupHost host{{{"eth0", {"203.0.113.1/24"}, true}, {"eth1", {"10.0.0.1/24"}}},
+		       {.sockets = {}, .addresses = {{"eth0", "203.0.113.1"}, {"eth1", "10.0.0.1"}}},
+		       [this](std::uint64_t inode) { return programs[inode]; }};
+	SetupWish wish{.inside = "eth1", .outside = "eth0", .is_confirmed = true};
+	std::string shown;
+
+	~Setting()
+	{
+		std::error_code unused;
+		std::filesystem::remove_all(folder, unused);
+	}
+	// Without `typed` there is no terminal.
+	Result<> run(const char *typed = nullptr)
+	{
+		std::istringstream answers(typed ? typed : "");
+		std::ostringstream out;
+		auto done = set_up(files, path, wish, host, typed ? &answers : nullptr, out);
+		shown = out.str();
+		return done;
+	}
+	std::string refusal(const char *typed = nullptr)
+	{
+		const auto done = run(typed);
+		REQUIRE_FALSE(done);
+		CHECK_FALSE(files.read(path));
+		return done.error().what;
+	}
+	Config written()
+	{
+		return read_config(files, path, {}).value();
+	}
+	void add_socket(const std::string &program, const std::string &address, std::uint16_t port,
+			const std::string &peer = "")
+	{
+		const std::uint64_t inode = programs.size() + 1;
+		programs[inode] = program;
+		host.view.sockets.push_back({IPPROTO_TCP, address, port, peer, inode});
+	}
+	void add_third_card()
+	{
+		host.interfaces.push_back({"eth2", {"192.0.2.10/24"}});
+		host.view.addresses.push_back({"eth2", "192.0.2.10"});
+	}
+	std::vector<std::string> services()
+	{
+		return data_ports_of(written().dataplane).services;
+	}
+};
+
+using Words = std::vector<std::string>;
+
+} // namespace
+
+TEST_CASE_FIXTURE(Setting, "on a host with two cards, Enter twice and a yes make an appliance")
+{
+	wish = {};
+	REQUIRE(run("\n\n Y\n"));
+	const auto ports = written().dataplane.ports;
+	REQUIRE(ports.size() == 2);
+	CHECK((ports[0].interface == "eth1" && ports[0].side == NW_SIDE_INSIDE));
+	CHECK((ports[1].interface == "eth0" && ports[1].side == NW_SIDE_OUTSIDE));
+	CHECK(services() == Words{"tcp 22", "icmp"});
+	CHECK(shown.find(files.read(path).value()) < shown.find("Write it?"));
+	CHECK(shown.find("warning") == std::string::npos);
+}
+
+TEST_CASE_FIXTURE(Setting, "a slip is asked again, and nothing is guessed among several cards")
+{
+	wish = {};
+	add_third_card();
+	REQUIRE(run("eht0\neth0\n\neth2\ny\n"));
+	CHECK(shown.find("outside: there is no interface 'eht0': this host has eth0, eth1, eth2") !=
+	      std::string::npos);
+	CHECK(written().dataplane.ports[0].interface == "eth2");
+}
+
+TEST_CASE_FIXTURE(Setting, "nothing is written without a yes")
+{
+	wish.is_confirmed = false;
+	CHECK(refusal("\n") == "nothing was changed: no yes");
+	CHECK(refusal("") == "nothing was changed: no yes");
+	CHECK(refusal() == "nothing was changed: without a terminal, say --yes");
+	wish = {.is_confirmed = true};
+	CHECK(refusal("eth0\n") == "nothing was changed: no answer");
+	CHECK(refusal() == "nothing was changed: without a terminal, say --inside and --outside");
+}
+
+TEST_CASE_FIXTURE(Setting, "nobody is cut off, so the first start does not refuse")
+{
+	add_socket("sshd", "0.0.0.0", 2222);
+	add_socket("web\nversion: 2", "10.0.0.1", 80);
+	add_socket("postgres", "127.0.0.1", 5432);
+	SUBCASE("with two cards") {}
+	SUBCASE("with a third one")
+	{
+		add_third_card();
+	}
+	REQUIRE(run());
+	CHECK(services() == Words{"tcp 22", "tcp 80", "tcp 2222", "icmp"});
+	CHECK(LockoutGuard(files, folder, false).ask(written(), host.view, host.program_of));
+}
+
+TEST_CASE_FIXTURE(Setting, "with a management interface SSH stays on a data port only for who is there now")
+{
+	add_third_card();
+	add_socket("sshd", "0.0.0.0", 22);
+	wish.management = "eth2";
+	wish.may_replace = true;
+	REQUIRE(run());
+	CHECK(written().management_interface == "eth2");
+	CHECK(services() == Words{"icmp"});
+	add_socket("sshd", "203.0.113.1", 22, "198.51.100.7");
+	REQUIRE(run());
+	CHECK(services() == Words{"tcp 22", "icmp"});
+}
+
+TEST_CASE_FIXTURE(Setting, "what will not work is said before the question")
+{
+	std::swap(wish.inside, wish.outside);
+	host.interfaces[1].addresses.clear();
+	host.view.addresses.push_back({"eth0", "2001:db8::1"});
+	add_socket("sshd", "::", 22);
+	add_socket("sshd", "2001:db8::1", 22, "2001:db8::7");
+	REQUIRE(run());
+	for (const char *warning : {"eth1 has no IPv4 address", "swapped?", "tcp 22 is in use over IPv6"})
+		CHECK_MESSAGE(shown.find(warning) != std::string::npos, warning);
+}
+
+TEST_CASE_FIXTURE(Setting, "a bond is generic, its member is refused, and an odd name stays a name")
+{
+	host.interfaces[1].master = "a,side#{";
+	host.interfaces.push_back({.name = "a,side#{", .is_stacked = true});
+	CHECK(refusal() == "inside: eth1 belongs to a,side#{: name that");
+	wish.inside = "a,side#{";
+	REQUIRE(run());
+	CHECK(written().dataplane.ports[0].interface == "a,side#{");
+	CHECK(files.read(path)->find("side: outside, mode: generic") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(Setting, "one card has one role, and more services than fit are refused")
+{
+	wish.management = "eth0";
+	CHECK(refusal().starts_with("management: eth0 is a data port"));
+	wish.management = "";
+	for (std::uint16_t port = 100; port < 100 + NW_HOST_SERVICE_LIMIT; port++)
+		add_socket("many", "0.0.0.0", port);
+	CHECK(refusal().starts_with("this host needs a configuration by hand: dataplane.host_services"));
+	wish.inside = "eth0";
+	CHECK(refusal().starts_with("eth0 is named as inside and as outside"));
+}
+
+TEST_CASE_FIXTURE(Setting, "a configuration that is there is replaced on request only, and kept")
+{
+	REQUIRE(run());
+	CHECK(run()); // the same again
+	REQUIRE(write_whole(files, path, "mine"));
+	CHECK(run().error().kind == ErrorKind::conflict);
+	CHECK(files.read(path) == "mine");
+	wish.may_replace = true;
+	REQUIRE(run());
+	CHECK(files.read(path + ".before-setup") == "mine");
+	CHECK(written().dataplane.ports.size() == 2);
+}
