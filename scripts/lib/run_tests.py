@@ -133,13 +133,13 @@ def tidy(tally):
 def unit(tally):
     """In a whole run asan has the programs that do the same there; here are those that count more without it."""
     if not tally.is_whole_run:
-        return build("dev") and ctest(tally, "dev", "unit", "-LE", "live")
+        return build("dev") and ctest(tally, "dev", "unit", "-LE", "live|images")
     if not configured("dev"):
         return False
     counting = programs_of("dev", lambda labels: "counts" in labels)
-    others = programs_of("dev", lambda labels: not {"live", "counts"} & set(labels))
+    others = programs_of("dev", lambda labels: not {"live", "images", "counts"} & set(labels))
     return (build("dev", "nw_api_host", "neuwerk_bpf", *counting)
-            and ctest(tally, "dev", "unit", "-LE", "live", "-E", f"^({'|'.join(others)})$"))
+            and ctest(tally, "dev", "unit", "-LE", "live|images", "-E", f"^({'|'.join(others)})$"))
 
 
 def live(tally):
@@ -153,14 +153,23 @@ def live(tally):
     if not build("dev", "product", "nw_bench", "powerloss_writer", "nw_swarm", "nw_meddler", *programs):
         return False
     # Live tests wait more than they compute: what asan needs is compiled meanwhile, by time that nobody else wants.
+    # Not in a session of its own: the scheduler would give that half of the machine (autogroup).
     ahead = tally.is_whole_run and subprocess.Popen(
-        ["chrt", "-i", "0", sys.executable, __file__, "--build-asan"], stdout=subprocess.DEVNULL, start_new_session=True)
+        ["chrt", "-i", "0", sys.executable, __file__, "--build-asan"], stdout=subprocess.DEVNULL, process_group=0)
     try:
         return ctest(tally, "dev", "live", "-L", "live", cores=1)
     finally:
         if ahead and ahead.poll() is None:  # the stage goes on with it at full speed
             os.killpg(ahead.pid, signal.SIGTERM)
             ahead.wait()
+
+
+def images(tally: Tally) -> bool:
+    """What users get, a release, as packages and images in QEMU. Half an hour: by its name, or with --soak."""
+    if tally.is_whole_run and not os.environ.get("NW_SOAK"):
+        print("not run: scripts/test images")
+        return True
+    return build("release", "product") and ctest(tally, "release", "images", "-L", "images", cores=1)
 
 
 def configured(preset):
@@ -231,7 +240,7 @@ def fuzz(tally):
     return all(results)
 
 
-STAGES = [tidy, unit, live, mutants, asan, tsan, fuzz]
+STAGES = [tidy, unit, live, mutants, asan, tsan, fuzz, images]
 
 
 def kill(pids):
