@@ -63,16 +63,20 @@ function(nw_precompiled target from)
 	target_precompile_headers(${target} REUSE_FROM ${from})
 endfunction()
 
-# nw_live_programs(PREFIX TIMEOUT seconds): each test_NAME.py of this folder is the live test PREFIX_NAME.
+# nw_live_programs(PREFIX TIMEOUT seconds [LABELS label…]): each test_NAME.py of this folder is the test PREFIX_NAME,
+# which needs root and runs alone; its label is `live` unless others are given.
 function(nw_live_programs prefix)
-	cmake_parse_arguments(live "" TIMEOUT "" ${ARGN})
+	cmake_parse_arguments(live "" TIMEOUT LABELS ${ARGN})
+	if(NOT live_LABELS)
+		set(live_LABELS live)
+	endif()
 	file(GLOB programs CONFIGURE_DEPENDS test_*.py)
 	foreach(program ${programs})
 		get_filename_component(name ${program} NAME_WE)
 		string(REPLACE "test_" "${prefix}_" name ${name})
 		add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} -B ${program})
 		set_tests_properties(${name} PROPERTIES
-			LABELS live RUN_SERIAL ON TIMEOUT ${live_TIMEOUT} SKIP_RETURN_CODE 77
+			LABELS "${live_LABELS}" RUN_SERIAL ON TIMEOUT ${live_TIMEOUT} SKIP_RETURN_CODE 77
 			ENVIRONMENT NW_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 	endforeach()
 endfunction()

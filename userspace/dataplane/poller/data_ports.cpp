@@ -242,6 +242,15 @@ std::vector<int> find_sockets()
 	return found;
 }
 
+// The kernel has chosen: zero copy where the driver can, else a copy of each packet.
+bool is_zero_copy(int socket)
+{
+	xdp_options options{};
+	socklen_t bytes = sizeof(options);
+	return getsockopt(socket, SOL_XDP, XDP_OPTIONS, &options, &bytes) == 0 &&
+	       (options.flags & XDP_OPTIONS_ZEROCOPY) != 0;
+}
+
 void close_all_but(std::span<const int> ours)
 {
 	for (const int each : find_sockets())
@@ -327,6 +336,8 @@ Result<DataPorts> DataPorts::start(std::span<const std::string> interfaces, int 
 	for (const Device &device : *devices)
 		if (auto served = ports.serve(device); !served)
 			return tl::unexpected(served.error());
+	log::info(text(ports.sockets_.size(), " AF_XDP sockets, ",
+		       std::ranges::count_if(ports.sockets_, is_zero_copy), " of them with zero copy"));
 	std::vector<WatchedPort> watched;
 	for (std::size_t i = 0; i < interfaces.size(); i++) {
 		ports.ports_[i].queued.reserve(burst);

@@ -1,0 +1,28 @@
+#!/usr/bin/env bash
+# Unpacks the kernels of the QEMU tests into ~/.cache/neuwerk/kernels; none is installed on this machine.
+#
+# `stock` is Debian 12's cloud kernel, `newer` its backport, which a mirror may lack. Remove a folder for a fresh one.
+set -euo pipefail
+kernels=${XDG_CACHE_HOME:-$HOME/.cache}/neuwerk/kernels
+mkdir -p "$kernels"
+
+# fetch NAME META-PACKAGE
+fetch() {
+	local folder=$kernels/$1 package
+	[ ! -d "$folder" ] || return 0
+	package=$(apt-cache depends "$2" 2>/dev/null | sed -n 's/^ *Depends: \(linux-image-[0-9].*\)/\1/p') || true
+	[ -n "$package" ] || return 1
+	echo "install-deps: fetching $package"
+	rm -rf "$folder.new"
+	mkdir "$folder.new" &&
+		(cd "$folder.new" && apt-get -qq -o APT::Sandbox::User="$(id -un)" download "$package" &&
+			dpkg -x ./*.deb . && rm ./*.deb && { [ -d lib ] || ln -s usr/lib lib; } &&
+			/sbin/depmod -b . "${package#linux-image-}") &&
+		mv "$folder.new" "$folder"
+}
+
+fetch stock linux-image-cloud-amd64 || { apt-get -qq update && fetch stock linux-image-cloud-amd64; } || {
+	echo "install-deps: apt did not get linux-image-cloud-amd64: is there a network, does it need a proxy (http_proxy)?" >&2
+	exit 1
+}
+fetch newer linux-image-6.12-cloud-amd64 || echo "install-deps: no newer kernel: its tests are skipped"

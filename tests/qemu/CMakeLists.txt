@@ -1,0 +1,7 @@
+# Our programs on Debian's own kernels and virtio cards, under QEMU without KVM. Root; labels `live` and `qemu`.
+if(NW_FUZZ)
+	return()
+endif()
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+
+nw_live_programs(qemu TIMEOUT 600 LABELS live qemu)

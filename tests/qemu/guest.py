@@ -1,0 +1,102 @@
+"""A guest that boots in seconds, from a kernel and an initramfs, and the appliance in it."""
+import base64
+import contextlib
+import json
+import socket
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+from initramfs import initramfs_for, kernel_of
+from qemu import Cable, Qemu, Tap
+
+from appliance import eventually
+
+PATIENCE_S = 180  # an emulated processor on a busy machine
+PINS = "/sys/fs/bpf/neuwerk"
+
+
+class Guest:
+    def __init__(self, folder: Path, number: int, cards: Sequence[Tap | Cable] = (), kernel: str = "stock", cpus: int = 1):
+        """Does not wait for the boot, so that several boot at once."""
+        image = kernel_of(kernel)
+        assert image, f"no {kernel} kernel: scripts/install-deps test"
+        folder.mkdir(parents=True)
+        self._listener = socket.socket(socket.AF_UNIX)
+        self._listener.bind(str(folder / "shell"))
+        self._listener.listen()
+        self._listener.settimeout(PATIENCE_S)
+        self._shell: Any = None
+        self.qemu = Qemu(folder, number, [
+            "-smp", cpus, "-no-reboot", "-kernel", image, "-initrd", initramfs_for(image),
+            "-append", "console=ttyS0 quiet panic=-1 mitigations=off no_timer_check ipv6.disable_ipv6=1",
+            "-serial", f"unix:{folder / 'shell'}"], cards, 768)
+
+    def close(self) -> None:
+        self.qemu.cut_power()
+        self._listener.close()
+        if self._shell:
+            self._shell.close()
+
+    def _read_line(self) -> bytes:
+        with contextlib.suppress(TimeoutError):
+            if line := self._shell.readline():
+                return line
+        self.qemu.check_running()
+        raise AssertionError(f"the guest does not answer:\n{self.qemu.console()[-3000:]}")
+
+    def attempt(self, script: str) -> tuple[int, str]:
+        """Exit code and output of a shell that ends at the first command that fails."""
+        if not self._shell:
+            with self._listener.accept()[0] as connection:
+                connection.settimeout(PATIENCE_S)
+                self._shell = connection.makefile("rwb")
+            self._read_line()
+        self._shell.write(base64.b64encode(script.encode()) + b"\n")
+        self._shell.flush()
+        code, _, output = self._read_line().partition(b" ")
+        return int(code), base64.b64decode(output).decode(errors="replace")
+
+    def run(self, script: str) -> str:
+        code, output = self.attempt(script)
+        if code:
+            raise AssertionError(f"{script}\nexit {code}: {output[-3000:]}")
+        return output
+
+    def json(self, script: str) -> Any:
+        return json.loads(self.run(script))
+
+    def write(self, path: str, content: bytes) -> None:
+        self.run(f"echo {base64.b64encode(content).decode()} | base64 -d >{path}")
+
+    # The appliance
+
+    def start_appliance(self, inside: str, outside: str, policy: object) -> None:
+        """As an administrator would, with a flow table that fits the guest."""
+        self.run(f"""neuwerkctl setup --inside {inside} --outside {outside} --yes --replace
+                     echo '  flow_lines: 4096' >>/etc/neuwerk/config.yaml
+                     neuwerkd >>/tmp/log 2>&1 & echo $! >/tmp/pid""")
+        self.write("/tmp/policy.json", json.dumps(policy).encode())
+        self.await_success("! kill -0 $(cat /tmp/pid) || neuwerkctl policy apply /tmp/policy.json")
+        self.run("kill -0 $(cat /tmp/pid) || { cat /tmp/log; exit 1; }")
+        self.await_success("neuwerkctl ready")
+
+    def stop_appliance(self) -> None:
+        self.run("kill $(cat /tmp/pid)")
+        self.await_success("neuwerkd uninstall")
+
+    def await_success(self, script: str) -> None:
+        try:
+            eventually(lambda: self.attempt(script)[0] == 0, script, PATIENCE_S)
+        except AssertionError as failure:
+            raise AssertionError(f"{failure}\n{self.attempt(script)[1]}\n{self.attempt('tail /tmp/log')[1]}") from None
+
+    def count(self, verdict: str, stage: str = "xdp") -> int:
+        counters = self.json("neuwerkctl -o json counters --all")["counters"]
+        return next(each["packets"] for each in counters if (each["stage"], each["verdict"]) == (stage, verdict))
+
+    def await_count(self, verdict: str, least: int) -> None:
+        eventually(lambda: self.count(verdict) >= least, f"{least} packets {verdict}", PATIENCE_S)
+
+    def dump(self, name: str) -> list[Any]:
+        return [element["formatted"] for element in self.json(f"bpftool -j map dump pinned {PINS}/{name}")]

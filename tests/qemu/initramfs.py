@@ -1,0 +1,67 @@
+"""The whole file system of a test guest: busybox, a few tools, our programs, their libraries, and modules of its kernel."""
+import atexit
+import functools
+import os
+import re
+import shutil
+import subprocess
+import tempfile
+from pathlib import Path
+
+import qemu  # noqa: F401  finds the helpers of the live tests
+from appliance import BINARIES
+
+KERNELS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "neuwerk" / "kernels"
+MODULES = ["virtio_pci", "virtio_net", "virtio-rng", "8021q", "bonding"]
+TOOLS = ["dash", "ip", "ethtool", "bpftool", "xdp-filter", "xdp-loader"]
+OURS = ["neuwerkd", "neuwerk-dataplane", "neuwerkctl"]
+XDP_OBJECTS = Path("/usr/lib/x86_64-linux-gnu/bpf")  # of libxdp and xdp-filter
+
+
+def output_of(*words: object) -> str:
+    return subprocess.run([*map(str, words)], capture_output=True, text=True, check=True).stdout
+
+
+def kernel_of(name: str) -> Path | None:
+    """`stock` or `newer`, as scripts/install-deps has unpacked them."""
+    return next((KERNELS / name / "boot").glob("vmlinuz-*"), None)
+
+
+def put(root: Path, source: Path | str, target: Path | str) -> Path:
+    path = root / str(target).lstrip("/")
+    path.parent.mkdir(parents=True, exist_ok=True)
+    return Path(shutil.copy(source, path))
+
+
+def put_modules(root: Path, kernel: Path) -> None:
+    """Numbered in the order in which they load."""
+    listing = output_of("modprobe", "--dirname", kernel.parents[1], "--set-version", kernel.name.removeprefix("vmlinuz-"),
+                        "--show-depends", "--all", *MODULES)
+    for number, module in enumerate(dict.fromkeys(re.findall(r"^insmod (\S+)", listing, re.MULTILINE))):
+        copy = put(root, module, f"modules/{number:02}-{Path(module).name}")
+        if copy.suffix == ".xz":
+            output_of("unxz", copy)
+
+
+@functools.cache
+def initramfs_for(kernel: Path) -> Path:
+    folder = Path(tempfile.mkdtemp(prefix="nw-initramfs-"))
+    atexit.register(shutil.rmtree, folder)
+    root = folder / "root"
+    for name in ("dev", "proc", "sys", "run", "tmp", "var/lib", "etc/neuwerk"):
+        (root / name).mkdir(parents=True)
+    (root / "var/run").symlink_to("../run")
+    put(root, Path(__file__).with_name("guest_init.sh"), "init").chmod(0o755)
+    put(root, "/bin/busybox", "bin/busybox")
+    programs = [put(root, shutil.which(name) or name, f"usr/bin/{name}") for name in TOOLS]
+    (root / "usr/sbin").mkdir()
+    for name in OURS:
+        programs.append(root / "usr/sbin" / name)
+        output_of("strip", "-o", programs[-1], BINARIES / name)
+    for library in set(re.findall(r"(/\S+) \(0x", output_of("ldd", *programs))):
+        put(root, library, library)
+    shutil.copytree(XDP_OBJECTS, root / XDP_OBJECTS.relative_to("/"))
+    put(root, BINARIES.parent / "bpf" / "neuwerk.bpf.o", "neuwerk.bpf.o")
+    put_modules(root, kernel)
+    subprocess.run("find . | cpio --quiet -o -H newc >../initramfs", shell=True, cwd=root, check=True)
+    return folder / "initramfs"

@@ -1,0 +1,87 @@
+"""A QEMU process and its network cards. Its only ways out are taps in the test's namespaces, and cables to other guests."""
+import fcntl
+import os
+import struct
+import subprocess
+import sys
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "e2e"))
+
+from hosts import Host  # noqa: E402
+
+TUNSETIFF, IFF_TAP, IFF_MULTI_QUEUE, IFF_NO_PI, IFF_VNET_HDR = 0x400454CA, 0x2, 0x100, 0x1000, 0x4000
+
+
+@dataclass
+class Tap:
+    """The far end is the interface `name` of `host`, for as long as the guest runs. It offers offloads, as hypervisors do."""
+    host: Host
+    name: str
+    queues: int = 1
+
+    def open(self) -> list[int]:
+        flags = IFF_TAP | IFF_NO_PI | IFF_VNET_HDR | (IFF_MULTI_QUEUE if self.queues > 1 else 0)
+        with self.host.entered():
+            fds = [os.open("/dev/net/tun", os.O_RDWR) for _ in range(self.queues)]
+            for fd in fds:
+                fcntl.ioctl(fd, TUNSETIFF, struct.pack("16sH22x", self.name.encode(), flags))
+        self.host.run("ip", "link", "set", self.name, "up", check=True)
+        return fds
+
+
+@dataclass
+class Cable:
+    """One end of a cable between two guests: datagrams between two Unix sockets."""
+    here: Path
+    there: Path
+
+
+def cable(folder: Path, name: str) -> tuple[Cable, Cable]:
+    one, other = folder / f"{name}-a", folder / f"{name}-b"
+    return Cable(one, other), Cable(other, one)
+
+
+def mac_of(machine: int, card: int) -> str:
+    return f"52:54:00:00:{machine:02x}:{card:02x}"
+
+
+class Qemu:
+    """`cards` become eth0, eth1, …; `number` tells the MACs of machines apart."""
+
+    def __init__(self, folder: Path, number: int, words: Sequence[object], cards: Sequence[Tap | Cable], memory_mib: int):
+        folder.mkdir(parents=True, exist_ok=True)
+        self._console = folder / "console"
+        command = ["qemu-system-x86_64", "-accel", "tcg,thread=multi", "-cpu", "max", "-M", "q35", "-m", memory_mib,
+                   "-nodefaults", "-no-user-config", "-display", "none", "-device", "virtio-rng-pci",
+                   "-serial", f"file:{self._console}", *words]
+        fds: list[int] = []
+        for index, card in enumerate(cards):
+            device = f"virtio-net-pci,netdev=n{index},mac={mac_of(number, index)},disable-legacy=on,romfile="
+            if isinstance(card, Tap):
+                own = card.open()
+                fds += own
+                backend = f"tap,fds={':'.join(map(str, own))}"
+                device += f",mq=on,vectors={2 * card.queues + 2}" * (card.queues > 1)
+            else:
+                backend = f"dgram,local.type=unix,local.path={card.here},remote.type=unix,remote.path={card.there}"
+            command += ["-netdev", f"{backend},id=n{index}", "-device", device]
+        with open(folder / "qemu.log", "wb") as log:
+            self._process = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *map(str, command)], pass_fds=fds,
+                                             stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        for fd in fds:
+            os.close(fd)
+
+    def console(self) -> str:
+        return self._console.read_text(errors="replace") if self._console.exists() else ""
+
+    def check_running(self) -> None:
+        if self._process.poll() is not None:
+            said = self._console.with_name("qemu.log").read_text()
+            raise AssertionError(f"QEMU has ended: {said}\n{self.console()[-3000:]}")
+
+    def cut_power(self) -> None:
+        self._process.kill()
+        self._process.wait()

@@ -1,0 +1,57 @@
+"""The XDP program passes the verifiers of Debian's kernels with room to spare, and a broken one does not."""
+import re
+import unittest
+
+from guest import Guest
+from initramfs import kernel_of
+from site_of_guest import scratch
+
+from appliance import BINARIES, main, measured
+
+KERNEL_LIMIT = 1_000_000  # instructions that a verifier walks
+# The first `if rX > rY goto` after `rX += 14` compares the end of the Ethernet header with that of the packet.
+JUMP_IF_LESS = 0xAD
+FIRST_BOUNDS_CHECK = re.compile(rb"\x07.\0\0\x0e\0\0\0(?:.{8}){0,8}?(\x2d)", re.DOTALL)
+
+
+class StockKernel(unittest.TestCase):
+    kernel = "stock"
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.guest = Guest(cls.enterClassContext(scratch()) / "guest", 1, kernel=cls.kernel)
+        cls.addClassCleanup(cls.guest.close)
+
+    def verified_instructions(self, path: str) -> int:
+        """With metadata and sockets, as neuwerkd loads it, it is run by test_virtio.py."""
+        code, said = self.guest.attempt(f"bpftool prog load {path} /sys/fs/bpf/loaded >/tmp/said 2>&1 || "
+                                        "{ tail -n 12 /tmp/said; exit 1; }")
+        self.assertEqual(code, 0, said)
+        # The kernel tells it of a descriptor; bpftool holds one while it waits for its input.
+        info = self.guest.run("""mkfifo /tmp/never
+            bpftool prog run pinned /sys/fs/bpf/loaded data_in /tmp/never &
+            until grep -hs verified_insns /proc/$!/fdinfo/*; do sleep 0.1; done
+            kill $!; rm /tmp/never /sys/fs/bpf/loaded""")
+        return int(info.split()[1])
+
+    def test_the_program_needs_half_of_what_the_verifier_allows_at_most(self) -> None:
+        count = self.verified_instructions("/neuwerk.bpf.o")
+        measured(f"Linux {self.guest.run('uname -r').strip()} verified {count} instructions")
+        self.assertLess(count, KERNEL_LIMIT / 2)
+
+    def test_the_program_with_one_bounds_check_turned_round_is_refused(self) -> None:
+        check = FIRST_BOUNDS_CHECK.search((BINARIES.parent / "bpf" / "neuwerk.bpf.o").read_bytes())
+        assert check
+        self.guest.run(f"""cp /neuwerk.bpf.o /tmp/broken.o
+            printf '\\{JUMP_IF_LESS:o}' | dd of=/tmp/broken.o bs=1 seek={check.start(1)} conv=notrunc""")
+        with self.assertRaisesRegex(AssertionError, "invalid access to packet"):
+            self.verified_instructions("/tmp/broken.o")
+
+
+@unittest.skipUnless(kernel_of("newer"), "no newer kernel was fetched")
+class NewerKernel(StockKernel):
+    kernel = "newer"
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,92 @@
+"""The appliance on virtio cards with four queues and offloads, between a client and an internet on taps."""
+import contextlib
+import re
+import unittest
+
+from guest import PINS, Guest
+from initramfs import kernel_of
+from site_of_guest import ALLOWED, PATIENCE_S, POLICY, Download, Site, scratch
+
+from appliance import VERDICTS, eventually, main
+from hosts import APPLIANCE, FAR, ask
+
+QUEUES = 4
+ADDRESSES = """ip address add 203.0.113.1/24 dev eth0; ip address add 10.0.0.1/24 dev eth1
+               ip link set eth0 up; ip link set eth1 up; ip route add default via 203.0.113.10"""
+
+
+class StockKernel(unittest.TestCase):
+    kernel = "stock"
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.site = cls.enterClassContext(Site("virtio", QUEUES))
+        cards = [cls.site.outside, cls.site.inside, cls.site.spare_card()]
+        cls.guest = Guest(cls.enterClassContext(scratch()) / "guest", 1, cards, cls.kernel, cpus=2)
+        cls.addClassCleanup(cls.guest.close)
+        cls.site.plug_in()
+        # Before ours, so that the libxdp inside DPDK meets a dispatcher.
+        cls.guest.run(f"""{ADDRESSES}; ip address add 192.0.2.11/24 dev eth2; ip link set eth2 up
+                          xdp-filter load --mode native --features ipv4 eth2""")
+        cls.guest.start_appliance("eth1", "eth0", POLICY)
+        cls.site.check_policy()
+
+    def attached(self) -> dict[str, tuple[str, str]]:
+        """Interface -> mode and name of its program."""
+        names = {each["id"]: each["name"] for each in self.guest.json("bpftool -j prog")}
+        return {each["devname"]: (each["mode"], names[each["id"]]) for each in self.guest.json("bpftool -j net")[0]["xdp"]}
+
+    def test_the_program_runs_in_the_driver_and_forwards_a_download_there(self) -> None:
+        self.assertEqual([self.attached()[port] for port in ("eth0", "eth1")], [("driver", "xsk_def_prog")] * 2)
+        before = self.guest.count("forwarded_in_xdp")
+        with contextlib.closing(Download(self.site.client)) as download:
+            download.fetch(50)
+        self.assertGreater(self.guest.count("forwarded_in_xdp") - before, 2000)
+
+    def test_every_queue_has_a_socket_in_copy_mode_and_begins_flows(self) -> None:
+        # The poller leaves the choice to the kernel, which tries zero copy first; this driver has none.
+        self.assertIn(f"{2 * QUEUES} AF_XDP sockets, 0 of them with zero copy", self.guest.run("cat /tmp/log"))
+
+        def redirects() -> list[int]:
+            return [*map(int, re.findall(r"rx(?:_queue_)?\d_xdp_redirects: (\d+)", self.guest.run("ethtool -S eth1")))]
+        before = redirects()
+        for _ in range(64):  # the tap chooses the queue by a hash of the flow
+            self.assertEqual(self.site.seen_as(ALLOWED, PATIENCE_S), APPLIANCE)
+        self.assertEqual([now > then for now, then in zip(redirects(), before, strict=True)], [True] * QUEUES)
+
+    def test_bpftool_shows_policy_verdicts_and_flows_by_name(self) -> None:
+        self.assertEqual(self.guest.dump("policy_active")[0]["value"]["generation"],
+                         self.guest.json("neuwerkctl -o json status")["generation"])
+        denied = self.guest.dump("verdicts")[VERDICTS.index("denied_by_rule")]["values"]
+        self.assertGreater(sum(cpu["value"]["packets"] for cpu in denied), 0)
+        self.assertEqual(self.guest.json(f"bpftool -j link show pinned {PINS}/link_eth1")["type"], "xdp")
+        table = self.guest.json(f"bpftool -j map show pinned {PINS}/flow_table")
+        self.assertEqual((table["type"], table["bytes_value"], table["max_entries"]), ("array", 64, 4096))
+
+    def test_xdp_filter_works_on_another_card_and_cannot_take_a_data_port(self) -> None:
+        def answers() -> bool:
+            return self.site.spare.run("ping", "-c", "1", "-W", "2", "192.0.2.11").returncode == 0
+        self.assertEqual(self.attached()["eth2"], ("driver", "xdp_dispatcher"))
+        eventually(answers, "a ping through xdp-filter", PATIENCE_S)
+        self.guest.run("xdp-filter ip --mode src 192.0.2.1")
+        self.assertFalse(answers())
+        for attempt in ("xdp-filter load --mode native --features ipv4 eth1", "xdp-loader unload --all eth1"):
+            self.assertNotEqual(self.guest.attempt(attempt)[0], 0, attempt)
+        self.assertEqual(self.attached()["eth1"], ("driver", "xsk_def_prog"))
+        self.site.check_policy()
+
+    def test_a_connection_outlives_the_poller_and_the_next_one_serves(self) -> None:
+        with self.site.client.connect((FAR, ALLOWED), timeout_s=PATIENCE_S) as connection:
+            seen = ask(connection, "before")
+            self.guest.run("kill -9 $(pidof neuwerk-dataplane)")
+            self.site.check_policy()
+            self.assertEqual(ask(connection, "after"), seen)
+
+
+@unittest.skipUnless(kernel_of("newer"), "no newer kernel was fetched")
+class NewerKernel(StockKernel):
+    kernel = "newer"
+
+
+if __name__ == "__main__":
+    main()
