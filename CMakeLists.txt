@@ -20,6 +20,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
 	# At -O1 GCC 12 warns of what cannot happen inside std::string and std::optional; a release has these warnings.
 	string(APPEND CMAKE_CXX_FLAGS_RELWITHDEBINFO " -Wno-array-bounds -Wno-maybe-uninitialized -Wno-stringop-overread")
 endif()
+add_link_options(-Wl,-z,relro,-z,now)
 if(NW_SANITIZE)
 	add_compile_options(-fsanitize=${NW_SANITIZE} -fno-sanitize-recover=undefined -fno-omit-frame-pointer)
 	add_link_options(-fsanitize=${NW_SANITIZE})

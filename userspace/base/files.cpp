@@ -23,7 +23,11 @@ Error system_error(std::string_view what, std::string_view object, int error_num
 		kind = ErrorKind::forbidden;
 	if (error_number == ENOSPC || error_number == EDQUOT)
 		kind = ErrorKind::resource_exhausted;
-	return {kind, text(what, ": ", object, ": ", std::generic_category().message(error_number))};
+	const char *cause = error_number == EROFS
+				    ? " (a disk that failed, or a path that the sandbox of the service "
+				      "does not list: ReadWritePaths= in `systemctl edit neuwerkd`)"
+				    : "";
+	return {kind, text(what, ": ", object, ": ", std::generic_category().message(error_number), cause)};
 }
 
 Result<std::string> SystemFiles::read(const std::string &path)
