@@ -104,48 +104,53 @@ class Machine:
         command = ["nsenter", f"--target={self._holder.pid}", "--mount", "--net", "--root", "--wd",
                    "env", "-i", "HOME=/root", "USER=root", "TERM=xterm", "NO_COLOR=1", "LANG=C.UTF-8",
                    "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "bash", "-c", keep]
-        pid, terminal = pty.fork()
-        if pid == 0:
-            os.execvp(command[0], command)
-        fcntl.ioctl(terminal, termios.TIOCSWINSZ, struct.pack("HHHH", 50, 200, 0, 0))
-        try:
-            text, is_ended = self._read(terminal, enough, patience_s)
-            if not is_ended:
-                os.write(terminal, b"\x03")
-                more, is_ended = self._read(terminal, None, 5)
-                text += more
-                if not is_ended or enough is None:
-                    os.kill(pid, 9)
-                    os.waitpid(pid, 0)
-                    raise TimeoutError(f"still at work after {patience_s} s: {words}\n{as_shown(text)}")
-            _, status = os.waitpid(pid, 0)
-        finally:
-            os.close(terminal)
+        answer = in_terminal(command, enough, patience_s)
         if (self.root / "run/where").exists():
             self._where = (self.root / "run/where").read_text().strip()
-        return Answer(as_shown(text), None if enough else os.waitstatus_to_exitcode(status))
+        return answer
 
-    @staticmethod
-    def _read(terminal: int, enough: re.Pattern[str] | None, patience_s: float) -> tuple[bytes, bool]:
-        """What came, and whether it has ended."""
-        text, give_up = b"", time.monotonic() + patience_s
-        while time.monotonic() < give_up:
-            if enough and enough.search(as_shown(text)):
-                return text, False
-            if not select.select([terminal], [], [], 0.2)[0]:
-                continue
-            try:
-                chunk = os.read(terminal, 65536)
-            except OSError as error:
-                if error.errno != errno.EIO:
-                    raise
-                return text, True
-            if not chunk:
-                return text, True
-            text += chunk
-            if text.endswith(b"[y/N] "):
-                os.write(terminal, b"y\n")
-        return text, False
+
+def in_terminal(command: list[str], enough: re.Pattern[str] | None, patience_s: float) -> Answer:
+    pid, terminal = pty.fork()
+    if pid == 0:
+        os.execvp(command[0], command)
+    fcntl.ioctl(terminal, termios.TIOCSWINSZ, struct.pack("HHHH", 50, 200, 0, 0))
+    try:
+        text, is_ended = read_terminal(terminal, enough, patience_s)
+        if not is_ended:
+            os.write(terminal, b"\x03")
+            more, is_ended = read_terminal(terminal, None, 5)
+            text += more
+            if not is_ended or enough is None:
+                os.kill(pid, 9)
+                os.waitpid(pid, 0)
+                raise TimeoutError(f"still at work after {patience_s} s: {command[-1]}\n{as_shown(text)}")
+        _, status = os.waitpid(pid, 0)
+    finally:
+        os.close(terminal)
+    return Answer(as_shown(text), None if enough else os.waitstatus_to_exitcode(status))
+
+
+def read_terminal(terminal: int, enough: re.Pattern[str] | None, patience_s: float) -> tuple[bytes, bool]:
+    """What came, and whether it has ended."""
+    text, give_up = b"", time.monotonic() + patience_s
+    while time.monotonic() < give_up:
+        if enough and enough.search(as_shown(text)):
+            return text, False
+        if not select.select([terminal], [], [], 0.2)[0]:
+            continue
+        try:
+            chunk = os.read(terminal, 65536)
+        except OSError as error:
+            if error.errno != errno.EIO:
+                raise
+            return text, True
+        if not chunk:
+            return text, True
+        text += chunk
+        if text.endswith((b"[y/N] ", b"[Y/n] ")):
+            os.write(terminal, b"y\n")
+    return text, False
 
 
 def as_shown(output: bytes) -> str:

@@ -9,7 +9,8 @@ from neighbourhood import Neighbourhood
 from appliance import eventually, main
 
 ELSEWHERE = {"docs/tutorial/first-policy.md", "docs/how-to/backup.md", "docs/how-to/cluster.md",
-             "docs/how-to/cluster-certificates.md", "docs/how-to/migrate.md", "docs/how-to/distribution.md"}
+             "docs/how-to/cluster-certificates.md", "docs/how-to/migrate.md", "docs/how-to/distribution.md",
+             "docs/how-to/packages.md", "docs/how-to/image.md"}
 
 
 class Alone(unittest.TestCase):

@@ -1,0 +1,44 @@
+"""Packages and images of the programs under test, each built when a test first asks for it and kept beside them."""
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+sys.path[:0] = [str(Path(__file__).resolve().parents[1] / name) for name in ("e2e", "qemu", "docs")]
+
+from appliance import BINARIES, ROOT, measured  # noqa: E402
+
+os.environ.setdefault("SOURCE_DATE_EPOCH", "1790000000")  # a commit between two builds is no other input
+KEPT = BINARIES.parent / "images-under-test"
+INPUTS = ["vm-images", "userspace/packaging", "scripts/package"]
+
+
+def run(*words: object) -> str:
+    done = subprocess.run([*map(str, words)], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    assert done.returncode == 0, f"{words}: exit {done.returncode}: {done.stdout[-3000:]}"
+    return done.stdout
+
+
+def made(name: str, *command: object) -> Path:
+    """The folder that `command` fills; made anew when a program or what packs it is newer."""
+    folder = KEPT / name
+    inputs = [*BINARIES.glob("neuwerk*"), *(path for each in INPUTS for path in [ROOT / each, *(ROOT / each).rglob("*")])]
+    done = folder / "done"
+    if not done.exists() or done.stat().st_mtime < max(path.stat().st_mtime for path in inputs):
+        shutil.rmtree(folder, ignore_errors=True)
+        measured(f"{name}: {' '.join(run(*command, '--out', folder).replace(f'{folder}/', '').splitlines()[-3:])}")
+        done.touch()
+    return folder
+
+
+def packages(revision: int = 1) -> Path:
+    return made(f"packages-{revision}", ROOT / "scripts/package", "--build", BINARIES.parent, "--revision", revision)
+
+
+def appliance_image() -> Path:
+    return next(made("appliance", ROOT / "vm-images/build", "--packages", packages()).glob("*.qcow2"))
+
+
+def debian_image() -> Path:
+    return next(made("debian", ROOT / "vm-images/build", "--packages", "none").glob("*.qcow2"))

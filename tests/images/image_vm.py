@@ -1,0 +1,131 @@
+"""A machine that boots a disk image with a seed of cloud-init, and is reached by SSH as its administrator would."""
+import json
+import re
+import shlex
+import subprocess
+import time
+from collections.abc import Sequence
+from pathlib import Path
+
+from built import run
+from machine import Answer, in_terminal
+from qemu import Qemu, Tap
+
+from appliance import ROOT, eventually
+from hosts import Host
+
+EXAMPLES = ROOT / "vm-images" / "examples"
+UEFI = "/usr/share/OVMF/OVMF_CODE.fd"
+PATIENCE_S = 900  # several emulated machines share two cores
+TWO_CARDS = """version: 2
+ethernets:
+  eth0: {addresses: [203.0.113.1/24], routes: [{to: 0.0.0.0/0, via: 203.0.113.10}]}
+  eth1: {addresses: [10.0.0.1/24]}
+"""
+
+
+class Seed:
+    """What cloud-init is given. The administrator's key comes with the meta-data, so that user-data stays as it is."""
+
+    def __init__(self, folder: Path):
+        folder.mkdir(parents=True)
+        self.folder, self.key, self.disk = folder, folder / "key", folder / "seed.iso"
+        run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", self.key)
+        self._public = self.key.with_suffix(".pub").read_text().strip()
+
+    def _write(self, label: str, files: dict[str, str]) -> "Seed":
+        for name, content in files.items():
+            path = self.folder / "seed" / name
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_text(content)
+        run("genisoimage", "-quiet", "-volid", label, "-joliet", "-rock", "-output", self.disk, self.folder / "seed")
+        return self
+
+    def no_cloud(self, user_data: str, network_config: str) -> "Seed":
+        meta = {"instance-id": self.folder.name, "local-hostname": self.folder.name, "public-keys": [self._public]}
+        return self._write("cidata", {"user-data": user_data, "network-config": network_config, "meta-data": json.dumps(meta)})
+
+    def config_drive(self, user_data: str, network_data: object) -> "Seed":
+        meta = {"uuid": self.folder.name, "hostname": self.folder.name, "public_keys": {"key": self._public}}
+        return self._write("config-2", {"openstack/latest/user_data": user_data,
+                                        "openstack/latest/meta_data.json": json.dumps(meta),
+                                        "openstack/latest/network_data.json": json.dumps(network_data)})
+
+
+class ImageVm:
+    """The administrator sits on `host` and reaches it at `address`. To a Reader of pages it is a Machine."""
+
+    def __init__(self, image: Path, seed: Seed, number: int, cards: Sequence[Tap], host: Host, address: str,
+                 is_uefi: bool = False):
+        self.folder, self.address = seed.folder, address
+        self._seed, self._number, self._cards, self._host = seed, number, cards, host
+        self._firmware = ["-drive", f"if=pflash,format=raw,readonly=on,file={UEFI}"] * is_uefi
+        run("qemu-img", "create", "-f", "qcow2", "-F", "qcow2", "-b", image, self.folder / "disk.qcow2", "4G")
+        self.switch_on()
+
+    def switch_on(self) -> None:
+        self.began = time.monotonic()
+        self.qemu = Qemu(self.folder, self._number, [
+            "-smp", 2, *self._firmware, "-drive", f"file={self.folder / 'disk.qcow2'},if=virtio",
+            "-drive", f"file={self._seed.disk},if=virtio,format=raw,readonly=on"], self._cards, 1024)
+
+    def cut_power(self) -> None:
+        self.hang_up()
+        self.qemu.cut_power()
+
+    def await_console(self, pattern: str) -> float:
+        """Seconds since it was switched on."""
+        def is_shown() -> bool:
+            self.qemu.check_running()
+            time.sleep(0.5)
+            return bool(re.search(pattern, self.qemu.console()))
+        try:
+            eventually(is_shown, pattern, PATIENCE_S)
+        except AssertionError as failure:
+            raise AssertionError(f"{failure}\n{self.qemu.console()[-3000:]}") from None
+        return time.monotonic() - self.began
+
+    def _ssh(self, *words: str) -> list[str]:
+        options = [f"IdentityFile={self._seed.key}", f"UserKnownHostsFile={self.folder}/known", "BatchMode=yes",
+                   "StrictHostKeyChecking=accept-new", "LogLevel=error", "ConnectTimeout=60", "ServerAliveInterval=30",
+                   f"ControlPath={self.folder}/ssh", "ControlMaster=auto", "ControlPersist=600"]
+        return self._host.command("ssh", "-F", "none", *(f"-o{each}" for each in options), f"debian@{self.address}", *words)
+
+    def hang_up(self) -> None:
+        """The next command logs in anew."""
+        subprocess.run(self._ssh("-O", "exit"), capture_output=True)
+
+    @staticmethod
+    def _as_root(script: str) -> str:
+        return f"sudo env NO_COLOR=1 bash -o pipefail -ec {shlex.quote(script)}"
+
+    def attempt(self, script: str, given: bytes = b"") -> subprocess.CompletedProcess[bytes]:
+        return subprocess.run(self._ssh(self._as_root(script)), input=given, capture_output=True, timeout=PATIENCE_S)
+
+    def run(self, script: str, given: bytes = b"") -> str:
+        done = self.attempt(script, given)
+        assert done.returncode == 0, f"{script}\nexit {done.returncode}: {(done.stdout + done.stderr)[-3000:].decode()}"
+        return done.stdout.decode()
+
+    def await_success(self, script: str) -> None:
+        try:
+            eventually(lambda: self.attempt(script).returncode == 0 or time.sleep(1), script, PATIENCE_S)
+        except AssertionError:
+            self.run(f"{script} || {{ journalctl -n 30 -u neuwerkd; exit 1; }}")
+
+    def upload(self, folder: Path, target: str) -> None:
+        archive = subprocess.run(["tar", "-C", folder, "--mode=a+rX", "-ch", "."], capture_output=True, check=True).stdout
+        self.run(f"mkdir -p {target}; tar -C {target} --no-overwrite-dir --no-same-owner -x", archive)
+
+    # For a Reader
+
+    def path(self, name: str) -> Path:
+        """What is saved there is on the machine when the next line is typed."""
+        return self.folder / "saved" / str(Path("/srv") / name).lstrip("/")
+
+    def type(self, words: str, enough: re.Pattern[str] | None = None) -> Answer:
+        if (saved := self.folder / "saved").exists():
+            self.upload(saved, "/")
+            run("rm", "-r", saved)
+        script = f"set +e +o pipefail; stty cols 200; export PAGER=cat; cd /srv; {words}"
+        return in_terminal(self._ssh("-tt", self._as_root(script)), enough, PATIENCE_S)

@@ -1,0 +1,24 @@
+# The files of the image: Debian, our packages, overlay/. For vm-images/build, whose variables it reads.
+# shellcheck disable=SC2154
+
+# make_root_tree DIRECTORY
+make_root_tree() {
+	local root=$1 wanted deb given=$scratch/given
+	wanted=$(grep -v '^#' "$here/packages.txt" | tr '\n' ' ')
+	mkdir "$given"
+	cp "$here/lib/finish_system.sh" "$given/"
+	# Whatever modes the checkout has.
+	tar -C "$here/overlay" --owner=0 --group=0 --mode=u=rwX,go=rX -cf "$given/overlay.tar" .
+	for deb in "${debs[@]}"; do
+		cp "$deb" "$given/"
+		wanted+=" $(dpkg-deb --field "$deb" Depends | sed -E 's/\([^)]*\)|\|[^,]*|neuwerkctl//g; s/,/ /g')"
+	done
+	# Through an archive: there mmdebstrap clamps the times.
+	# shellcheck disable=SC2016 # $1 is the hook's
+	mmdebstrap --mode=root --variant=minbase --architectures=amd64 --format=tar --include="$wanted" \
+		--dpkgopt='path-exclude=/usr/share/locale/*' \
+		--customize-hook='mkdir "$1/tmp/given"' --customize-hook="sync-in $given /tmp/given" \
+		--customize-hook='chroot "$1" sh /tmp/given/finish_system.sh' \
+		bookworm "$root.tar" "${mirrors[@]}" &&
+		mkdir "$root" && tar -C "$root" --numeric-owner --xattrs --xattrs-include='*' -xf "$root.tar" && rm "$root.tar"
+}
