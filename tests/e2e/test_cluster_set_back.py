@@ -137,6 +137,11 @@ class SetBack(ClusterTest):
         self.await_writes_of(self.write_through(self.nodes))
 
     def test_4_a_founder_that_was_set_back_to_when_it_was_alone_joins_those_who_joined_it(self):
+        self.set_founder_back_to_when_it_was_alone()
+        self.cluster.await_voters(3)
+        self.set_founder_back_to_when_it_was_alone()  # by now the others call it by another raft id
+
+    def set_founder_back_to_when_it_was_alone(self) -> None:
         founder, *others = self.nodes
         old = founder.identity("raft_id")
         writer = self.write_through(others)

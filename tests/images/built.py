@@ -20,10 +20,10 @@ def run(*words: object) -> str:
     return done.stdout
 
 
-def made(name: str, *command: object) -> Path:
+def made(name: str, *command: object, programs: str = "neuwerk*") -> Path:
     """The folder that `command` fills; made anew when a program or what packs it is newer."""
     folder = KEPT / name
-    inputs = [*BINARIES.glob("neuwerk*"), *(path for each in INPUTS for path in [ROOT / each, *(ROOT / each).rglob("*")])]
+    inputs = [*BINARIES.glob(programs), *(path for each in INPUTS for path in [ROOT / each, *(ROOT / each).rglob("*")])]
     done = folder / "done"
     if not done.exists() or done.stat().st_mtime < max(path.stat().st_mtime for path in inputs):
         shutil.rmtree(folder, ignore_errors=True)
@@ -41,4 +41,4 @@ def appliance_image() -> Path:
 
 
 def debian_image() -> Path:
-    return next(made("debian", ROOT / "vm-images/build", "--packages", "none").glob("*.qcow2"))
+    return next(made("debian", ROOT / "vm-images/build", "--packages", "none", programs="none").glob("*.qcow2"))

@@ -100,7 +100,7 @@ TransportEvents Member::State::transport_events()
 		.on_greeting =
 			[this](consensus::NodeId peer, const consensus::Remembered &of_us) {
 				if (of_us.life.number == 0 && of_us.life.mark != 0) {
-					lives->called_otherwise(peer, std::chrono::steady_clock::now());
+					called_otherwise(peer);
 					return Result<>();
 				}
 				auto sound = lives->judge(peer, of_us);

@@ -81,7 +81,19 @@ void Member::State::look_at_past()
 	keep_memories(false);
 }
 
-// A leader said so, by its records.
+// A peer that lags behind is among these records. One that the only voter has no record of is from later, and
+// so is the name by which it calls.
+void Member::State::called_otherwise(consensus::NodeId peer)
+{
+	const auto node_id = directory->node_id_of(peer);
+	if (node_id && peer != entry.identity.raft_id && is_only_voter())
+		if (const auto record = store->get(node_key(*node_id)); record && !*record)
+			return forget_retired(
+				text("it has joined anew since it was alone, as member ", peer, " knows"));
+	lives->called_otherwise(peer, steady_clock::now());
+}
+
+// A leader said so, by its records, or a member that is newer than these.
 void Member::State::forget_retired(const std::string &why)
 {
 	is_retired = true;

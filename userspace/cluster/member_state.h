@@ -36,6 +36,7 @@ struct Member::State {
 	// member_return.cpp
 	bool is_silenced() const; // it has found out since it started: only a new beginning helps
 	void raise_voice();
+	void called_otherwise(consensus::NodeId peer);
 	void forget_retired(const std::string &why);
 	void speak(consensus::Voice next);
 	Result<consensus::NodeId> introduce(const std::string &certificate_pem,
