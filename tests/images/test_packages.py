@@ -16,7 +16,6 @@ from site_of_guest import Download, Site, scratch
 from appliance import main, measured
 from hosts import APPLIANCE, FAR
 
-LONGEST_GAP_S = 2
 OURS = "find / /run /sys/fs/bpf -xdev -iname '*neuwerk*' -not -path '/srv/*' -not -path '/var/lib/apt/*'"
 HOST = "ip rule; ip -6 rule; sysctl net.ipv4.ip_local_port_range net.ipv4.conf.eth1.arp_ignore; ip link | grep -c xdp || true"
 
@@ -66,7 +65,6 @@ class Packages(unittest.TestCase):
         self.site.plug_in()
         self.vm.await_console("login:")
         self.vm.await_success("cloud-init status --wait; ! command -v cc")
-        self.gaps_s: list[float] = []
         self.bring_repository()
         self.plain_host = self.vm.run(HOST)
 
@@ -117,7 +115,8 @@ class Packages(unittest.TestCase):
         self.assertEqual(kept, self.before[0])
         self.assertNotEqual(poller, self.before[1])
         self.assertRegex(self.vm.run("dpkg-query --show neuwerk"), f"-{revision}$")
-        self.gaps_s.append(self.traffic.longest_gap_s)
+        # How soon says more about the emulator: tests/e2e/test_start.py holds it to a second on a real processor.
+        Download(self.site.client).close()
 
     def check_removal_and_install_again(self) -> None:
         self.assertEqual(self.vm.run(HOST), self.plain_host)
@@ -134,7 +133,6 @@ class Packages(unittest.TestCase):
             "Remove": lambda: self.end_traffic("downgrade", 1), "Purge": self.check_removal_and_install_again}).follow()
         self.assertEqual(self.vm.run(f"{OURS}; getent group neuwerk || true; pidof neuwerkd neuwerk-dataplane || true"), "")
         self.assertEqual(self.vm.run(HOST), self.plain_host)
-        self.assertLess(max(self.gaps_s), LONGEST_GAP_S)
 
 
 if __name__ == "__main__":

@@ -98,7 +98,8 @@ class Single(unittest.TestCase):
         mounts = dict(line.split()[:2] for line in vm.run("findmnt -rnN $(pidof neuwerkd) -o TARGET,VFS-OPTIONS").splitlines())
         self.assertEqual([mounts[path][:2] for path in ("/", "/var/lib/neuwerk", "/sys/fs/bpf")], ["ro", "rw", "rw"])
         # What is used rarely works in it, too.
-        vm.run("""cd /srv; systemctl reload neuwerkd; neuwerkctl cluster backup --output backup; neuwerkctl sysdump --output dump.tar.gz
+        vm.run("""cd /srv; systemctl reload neuwerkd; neuwerkctl cluster token create --kid backup
+                  neuwerkctl cluster backup --output backup; neuwerkctl sysdump --output dump.tar.gz
                   tar -xOf dump.tar.gz --wildcards '*ip-addr.txt' | grep 10.0.0.1
                   tar -xOf dump.tar.gz --wildcards '*neuwerk-service.log' | grep 'is in force'""")
         self.assertNotRegex(vm.run("journalctl -u neuwerkd"), "not permitted|Read-only|Permission denied")
