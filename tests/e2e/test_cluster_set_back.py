@@ -180,6 +180,22 @@ class SetBack(ClusterTest):
             self.await_ready(follower)
             self.await_writes_of(writer)
 
+    def test_6_one_that_has_forgotten_counts_for_no_loss_although_its_log_is_whole(self) -> None:
+        leader, follower = self.cluster.leader(), self.cluster.followers()[0]
+        old = follower.identity("raft_id")
+        follower.stop()
+        snapshot(follower)
+        follower.start()
+        follower.daemon.kill()
+        self.set_back(follower, reboots=False)
+        begin = len(follower.log())
+        follower.launch()
+        seen = eventually(lambda: [each for each in leader.info()["warnings"] if "votes and was set back" in each] or
+                          "joins anew" in follower.log()[begin:], "the leader says why one more loss stops writes")
+        self.assertIsInstance(seen, list, "it was counted until it left")
+        eventually(lambda: (info := follower.info()) and info["voter_count"] == 3 and
+                   follower.identity("raft_id") != old, "it votes under another raft id", 40)
+
 
 if __name__ == "__main__":
     main()

@@ -18,6 +18,7 @@ from appliance import ROOT, eventually, main, measured, shell
 from hosts import APPLIANCE, CLIENT, SERVER, Host
 
 USER_DATA = (EXAMPLES / "single" / "user-data").read_text()
+DAEMON = "$(systemctl show --value --property MainPID neuwerkd)"
 CAPABILITIES = {"dac_read_search", "net_bind_service", "net_admin", "net_raw", "ipc_lock", "sys_admin", "perfmon", "bpf"}
 NETWORK_DATA = {
     "links": [{"id": f"card{card}", "type": "phy", "ethernet_mac_address": mac_of(1, card)} for card in (0, 1)],
@@ -92,10 +93,10 @@ class Single(unittest.TestCase):
         self.site.check_policy()
 
     def check_sandbox(self, vm: ImageVm) -> None:
-        held = vm.run("awk '/^CapEff:/ { print $2 }' /proc/$(pidof neuwerkd)/status")
-        names = built.run("capsh", f"--decode={held.strip()}").strip().partition("=")[2]
+        held = vm.run(f"grep ^CapEff: /proc/{DAEMON}/status")
+        names = built.run("capsh", f"--decode={held.split()[1]}").strip().partition("=")[2]
         self.assertEqual({name.removeprefix("cap_") for name in names.split(",")}, CAPABILITIES)
-        mounts = dict(line.split()[:2] for line in vm.run("findmnt -rnN $(pidof neuwerkd) -o TARGET,VFS-OPTIONS").splitlines())
+        mounts = dict(line.split()[:2] for line in vm.run(f"findmnt -rnN {DAEMON} -o TARGET,VFS-OPTIONS").splitlines())
         self.assertEqual([mounts[path][:2] for path in ("/", "/var/lib/neuwerk", "/sys/fs/bpf")], ["ro", "rw", "rw"])
         # What is used rarely works in it, too.
         vm.run("""cd /srv; systemctl reload neuwerkd; neuwerkctl cluster token create --kid backup

@@ -19,6 +19,10 @@ Result<Situation> Administration::situation() const
 	for (const PeerStatus &peer : parts_.peers())
 		if (peer.connected)
 			now.reachable.insert(peer.node);
+	if (parts_.present)
+		for (const consensus::Present &other : parts_.present())
+			if (other.standing.has_forgotten)
+				now.set_back.insert(other.node);
 	attendance_.add_to(now);
 	return now;
 }

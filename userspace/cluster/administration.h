@@ -14,6 +14,7 @@
 #include "cluster/transport/transport.h"
 #include "cluster/voter_plan.h"
 #include "cluster/voter_requests.h"
+#include "consensus/way_back.h"
 #include "state/state.h"
 
 #include <cstdint>
@@ -68,6 +69,8 @@ public:
 		std::size_t min_voters = 3, desired_voters = 3;       // as MemberOptions
 		std::uint32_t feature_level = cluster::feature_level; // of this process
 		std::function<Instant()> clock = [] { return std::chrono::steady_clock::now(); };
+		std::function<std::vector<consensus::Present>()> present =
+			{}; // how the others say they stand
 	};
 	explicit Administration(Parts parts) : parts_(std::move(parts)) {}
 

@@ -29,6 +29,7 @@ struct Situation {
 	// lost: voters that were not reached for long. due: what the log of whoever keeps up has.
 	std::set<consensus::NodeId> heard = {}, lost = {};
 	consensus::Index due = 0;
+	std::set<consensus::NodeId> set_back = {}; // say that they have forgotten: they vote for nobody
 
 	[[nodiscard]] const NodeRecord *find(std::string_view node_id) const; // null: none
 	[[nodiscard]] const NodeRecord *find(consensus::NodeId raft_id) const;

@@ -21,6 +21,8 @@ std::string absence_of(const Situation &now, NodeId voter)
 								   : text("takes no writes: ", status.detail);
 	if (!now.reachable.contains(voter))
 		return "is gone";
+	if (now.set_back.contains(voter))
+		return "was set back to an older state of its disk";
 	if (status.role != consensus::Role::leader)
 		return "";
 	const auto member = std::ranges::find(status.members, voter, &consensus::Status::Member::node);

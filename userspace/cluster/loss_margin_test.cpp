@@ -138,3 +138,11 @@ TEST_CASE("what a leader has told is read as it was written, and rubbish is refu
 	CHECK(read->margin == told.margin);
 	CHECK_FALSE(told_margin_of({.key = std::string(key::margin), .value = "{}"}));
 }
+
+TEST_CASE("a voter that was set back does not count, although it answers and its log was whole")
+{
+	Situation now = voters(3);
+	now.set_back = {3};
+	CHECK(margin_of(now).losses == 0);
+	CHECK(margin_of(now).warning.ends_with("votes and was set back to an older state of its disk"));
+}

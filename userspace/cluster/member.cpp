@@ -169,7 +169,8 @@ void Member::State::open_administration()
 		.tokens = [this] { return load_bootstrap_tokens(files, options.token_path); },
 		.now_ms = options.now_ms,
 		.min_voters = options.min_voters,
-		.desired_voters = options.desired_voters});
+		.desired_voters = options.desired_voters,
+		.present = [this] { return lives->present(std::chrono::steady_clock::now()); }});
 }
 
 // In an order in which each finds what it calls: peers may call as soon as the transport listens.
