@@ -79,7 +79,8 @@ class Single(unittest.TestCase):
         vm = self.launch(Seed(self.folder / "gate").config_drive(USER_DATA, NETWORK_DATA), is_uefi=True)
         measured(f"UEFI, ConfigDrive: ready after {vm.await_console(r'Neuwerk .*: ready'):.0f} s")
         self.site.check_policy()
-        vm.run("test -d /sys/firmware/efi; curl --fail --silent http://127.0.0.1:8080/ready; cloud-init status --wait")
+        vm.await_success("curl --fail --silent http://127.0.0.1:8080/ready")
+        vm.run("test -d /sys/firmware/efi; cloud-init status --wait")
         self.assertEqual(vm.run("systemctl --failed --no-legend; cloud-id").split(), ["configdrive"])
         self.assertGreater(int(vm.run("df --output=size -m / | tail -n 1")), 3500, "grown to its disk")
         for folder in ("/usr", "/boot"):
