@@ -154,8 +154,10 @@ TEST_CASE("a fourth member stands by with all the records, and votes once anothe
 	CHECK(lab.members[leader]->store().status().configuration.voters.size() == 3);
 	Lab::await([&] { return lab.has(4, "before"); });
 	const std::string evicted_id = lab.id(leader == 3 ? 2 : 3);
-	Lab::await([&] {
-		return bool(lab.members[leader]->administration().remove(evicted_id, false, "test"));
+	Lab::await([&] { // on a busy machine another one leads by now, or an answer was lost
+		const auto removed =
+			lab.members[lab.leader()]->administration().remove(evicted_id, false, "test");
+		return removed || removed.error().kind == ErrorKind::not_found;
 	});
 	lab.await_return(4, leader);
 }
