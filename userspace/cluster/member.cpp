@@ -268,6 +268,10 @@ Result<std::unique_ptr<Member>> Member::start(MemberOptions options, Files &file
 		if (parts.directory && !parts.directory->members().empty())
 			entry->told = parts.directory->members(); // also whom it met only now
 		member.reset();
+		// Without them on its disk it would found another cluster.
+		if (!entry->told.empty())
+			if (const auto saved = remember_members(options, files, entry->told); !saved)
+				log::warning(saved.error().what);
 		if (options.on_damage)
 			options.on_damage(sound.error());
 		entry = enter_again(options, files, *entry, sound.error());
