@@ -46,6 +46,16 @@ class Trust(FleetTest):
             eventually(lambda: "the port is taken" in str(control.check("distribution")), "the cause")
         node.await_status(connected=True)
 
+    def test_mended_files_end_the_pause_between_attempts(self) -> None:
+        control = self.fleet.control_plane().up()
+        node = self.fleet.data_plane(control, retry_interval="60s")
+        for _ in range(2):  # by chance one pause in twelve is over so soon
+            Path(node.keys["tls"]["key_file"]).write_text("")
+            node.up().await_status(last_error="not a private key")
+            self.fleet.certify(node.address)
+            eventually(lambda: node.status()["connected"], "the stream", 5)
+            node.stop()
+
     def test_a_man_in_the_middle_changes_nothing(self) -> None:
         control, orders = self.fleet.control_plane().up(), self.fleet.directory / "orders"
         self.fleet.program("nw_meddler", "192.168.100.1:9443", control.endpoint, *self.fleet.certify("192.168.100.1"),

@@ -55,7 +55,13 @@ std::optional<DialOrder::Target> DialOrder::next(Instant now, bool has_bundle)
 void DialOrder::pause(Instant now, Duration at_most)
 {
 	due_ = now + Duration(std::uniform_int_distribution<Duration::rep>(0, at_most.count())(random_));
-	ceiling_ = std::min(ceiling_ * 2, longest_pause);
+	ceiling_ = std::min({ceiling_ * 2, longest_pause, longest_pause_intervals * options_.retry_interval});
+}
+
+void DialOrder::reset_backoff()
+{
+	ceiling_ = options_.retry_interval;
+	due_ = Instant::min();
 }
 
 void DialOrder::failed(Instant now)

@@ -27,6 +27,7 @@ struct DialOptions {
 class DialOrder {
 public:
 	static constexpr Duration longest_pause = std::chrono::seconds(60);
+	static constexpr int longest_pause_intervals = 12; // and no more than so many of retry_interval
 	static constexpr Duration stable_stream = std::chrono::seconds(60); // then the ceiling begins anew
 	static constexpr Duration failover_spread = std::chrono::milliseconds(1500); // to another parent
 
@@ -41,6 +42,7 @@ public:
 	[[nodiscard]] std::optional<Target> next(Instant now, bool has_bundle);
 	void failed(Instant now);
 	void lost(const std::string &address, Duration lasted, Instant now);
+	void reset_backoff(); // the cause of the failures may be gone: the next attempt is due
 	[[nodiscard]] bool has_choice() const
 	{
 		return parent_count_ > 1;

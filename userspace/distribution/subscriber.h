@@ -72,6 +72,10 @@ public:
 	void received(v1::ControlMessage message) override;
 	void ended(const Status &status) override;
 	void tick(); // several times a second
+	void reset_backoff()
+	{
+		order_.reset_backoff();
+	}
 
 	[[nodiscard]] const SubscriberStatus &status() const
 	{

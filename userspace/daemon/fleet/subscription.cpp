@@ -124,8 +124,22 @@ void Subscription::enforce_boot_policy() const
 		log::error("boot policy: " + denied.error().what);
 }
 
+// Attempts that failed with other files say nothing about the next one.
+void Subscription::notice_new_certificates()
+{
+	if (subscriber_->status().is_connected)
+		return tls_files_.reset();
+	std::string content;
+	for (const std::string *path : {&tls_.certificate, &tls_.key, &tls_.ca})
+		content += parts_.files.read(*path).value_or("");
+	if (tls_files_ && *tls_files_ != content)
+		subscriber_->reset_backoff();
+	tls_files_ = std::move(content);
+}
+
 void Subscription::tick()
 {
+	notice_new_certificates();
 	subscriber_->tick();
 	if (relay_)
 		relay_->tick();

@@ -45,6 +45,7 @@ private:
 	[[nodiscard]] Result<> enforce(const v1::Manifest &manifest,
 				       const distribution::Content &content) const;
 	void enforce_boot_policy() const;
+	void notice_new_certificates();
 	void tick();
 	[[nodiscard]] distribution::SubscriberStatus status() const;
 
@@ -58,6 +59,7 @@ private:
 	std::optional<distribution::Subscriber> subscriber_;
 	std::optional<EnrolledCertificate> certificate_;
 	std::vector<std::string> parents_; // as DNS last had them
+	std::optional<std::string> tls_files_; // their content at the last tick, while there is no stream
 	Fault name_fault_, stream_fault_, reload_fault_;
 	mutable std::mutex mutex_;
 	distribution::SubscriberStatus status_; // under mutex_
