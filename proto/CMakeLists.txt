@@ -1,6 +1,7 @@
 # The gRPC contracts as a library: generated into the build directory.
 find_package(Protobuf REQUIRED)
 find_package(Boost 1.81 REQUIRED COMPONENTS json)
+find_package(OpenSSL REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(GRPC REQUIRED IMPORTED_TARGET grpc++)
 find_program(GRPC_CPP_PLUGIN grpc_cpp_plugin REQUIRED)
@@ -21,10 +22,10 @@ foreach(name dataplane control state raft join hop distribution)
 endforeach()
 
 add_custom_target(nw_proto_sources DEPENDS ${generated})
-add_library(nw_proto STATIC ${generated} message_json.cpp)
+add_library(nw_proto STATIC ${generated} grpc_tuning.cpp message_json.cpp)
 add_dependencies(nw_proto nw_proto_sources)
 # SYSTEM: warnings of generated code and of gRPC's own headers are not ours.
 target_include_directories(nw_proto SYSTEM PUBLIC ${generated_dir})
 target_include_directories(nw_proto PUBLIC ${CMAKE_SOURCE_DIR})
-target_link_libraries(nw_proto PUBLIC PkgConfig::GRPC protobuf::libprotobuf PRIVATE Boost::json)
+target_link_libraries(nw_proto PUBLIC PkgConfig::GRPC protobuf::libprotobuf PRIVATE Boost::json OpenSSL::SSL)
 nw_precompiled(nw_proto nw_headers)

@@ -6,6 +6,7 @@
 // Prints "connected" whenever all are, and "pushed BYTES" whenever all have got one more value.
 #include "base/text.h"
 #include "distribution/stream/stream.h"
+#include "proto/grpc_tuning.h"
 
 #include "neuwerk/v1/distribution.grpc.pb.h"
 
@@ -139,6 +140,7 @@ struct Watcher {
 // NOLINTNEXTLINE(bugprone-exception-escape): wrong words end it
 int main(int count, char **given)
 {
+	tune_grpc();
 	const std::vector<std::string> words(given + 1, given + count);
 	const TlsIdentity tls = read_identity({words.at(3), words.at(4), words.at(5)}).value();
 	Crowd crowd{words[0] == "etcd", std::stoul(words[1]), words[2], words.at(6),

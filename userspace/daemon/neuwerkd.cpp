@@ -18,6 +18,7 @@
 #include "daemon/notify.h"
 #include "daemon/start_failures.h"
 #include "daemon/supervision/standing_poller.h"
+#include "proto/grpc_tuning.h"
 
 #include <csignal>
 #include <filesystem>
@@ -57,6 +58,7 @@ struct Opening {
 tl::expected<Opening, Failure> open_parts(const std::string &config_path, const ClusterFlags &flags)
 {
 	log::open("neuwerkd", log::Level::info);
+	tune_grpc();
 	SystemFiles files;
 	auto config = read_config(files, config_path, flags);
 	if (!config)

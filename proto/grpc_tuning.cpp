@@ -1,0 +1,26 @@
+// What thousands of connections need from Abseil and OpenSSL, for which gRPC has no argument.
+#include "proto/grpc_tuning.h"
+
+#include <absl/synchronization/mutex.h>
+#include <openssl/ssl.h>
+
+namespace neuwerk {
+
+namespace {
+
+void release_idle_buffers(void *connection, void *, CRYPTO_EX_DATA *, int, long, void *)
+{
+	SSL_set_mode(static_cast<SSL *>(connection), SSL_MODE_RELEASE_BUFFERS);
+}
+
+} // namespace
+
+void tune_grpc()
+{
+	// Debian builds Abseil with its search for deadlocks: each lock then looks through all mutexes.
+	absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
+	// OpenSSL calls it for each new connection, which otherwise keeps two buffers of 16 KiB.
+	(void)SSL_get_ex_new_index(0, nullptr, release_idle_buffers, nullptr, nullptr);
+}
+
+} // namespace neuwerk
