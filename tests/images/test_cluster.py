@@ -20,7 +20,7 @@ class Cluster(unittest.TestCase):
     def setUp(self) -> None:
         self.image, self.folder = built.appliance_image(), self.enterContext(scratch())
         self.admin = self.enterContext(namespace("nw-vm-admin"))
-        shell("""ip -n nw-vm-admin link add switch up type bridge; ip -n nw-vm-admin address add 192.0.2.1/24 dev switch""")
+        shell("""ip -n nw-vm-admin link add switch up type bridge; ip -n nw-vm-admin address add 192.168.100.1/24 dev switch""")
         self.secrets = {name: secrets.token_hex(32) for name in ("MEMBER_SECRET", "DATA_PLANE_SECRET")}
         self.sites: list[Site] = []
         self.machines = [self.launch(number, role) for number, role in enumerate(ROLES)]
@@ -32,7 +32,7 @@ class Cluster(unittest.TestCase):
         seed = Seed(self.folder / role).no_cloud(user_data, (EXAMPLES / role / "network-config").read_text())
         site = self.enterContext(Site(role))
         vm = ImageVm(self.image, seed, number, [site.outside, site.inside, Tap(self.admin, role)], self.admin,
-                     f"192.0.2.{11 + number}")
+                     f"192.168.100.{11 + number}")
         self.addCleanup(vm.cut_power)
         site.plug_in(f"10.0.{number}")
         shell(f"ip -n nw-vm-admin link set {role} master switch")
@@ -55,7 +55,7 @@ class Cluster(unittest.TestCase):
         token = seed.run("neuwerkctl auth token mint --sub test --roles admin").strip()
 
         def ask_joiner(*words: str, given: str = "") -> str:
-            done = self.admin.run(BINARIES / "neuwerkctl", "--server", "https://192.0.2.12:8443", "--ca", self.folder / "ca.crt",
+            done = self.admin.run(BINARIES / "neuwerkctl", "--server", "https://192.168.100.12:8443", "--ca", self.folder / "ca.crt",
                                   "--token", token, "-o", "json", *words, input=given)
             return done.stdout if done.returncode == 0 else print(done.stderr) or ""
         eventually(lambda: ask_joiner("policy", "apply", "-", given=json.dumps(MAIL_ONLY)), "the policy is written", 120)
