@@ -168,8 +168,8 @@ TEST_CASE("pauses between attempts grow from 5 s to 60 s with full jitter, and b
 
 TEST_CASE("a short retry interval keeps the pauses short")
 {
-	DialOrder order("node", {.parents = [] { return std::vector<std::string>{"cp"}; },
-				 .retry_interval = 200ms});
+	DialOrder order("node",
+			{.parents = [] { return std::vector<std::string>{"cp"}; }, .retry_interval = 200ms});
 	Instant now{};
 	for (int attempt = 0; attempt < 100; attempt++, now += 2400ms) {
 		REQUIRE(order.next(now, true));

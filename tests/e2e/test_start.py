@@ -287,6 +287,7 @@ class Start(unittest.TestCase):
         self.addCleanup(self.appliance.config.pop, "log")
         self.appliance.start()
         self.assertNotIn(self.appliance.poller_pid(), (0, poller))
+        self.assertRegex(self.appliance.log(), "(?s)EAL: .*it is replaced", "the next was ready before that")
         flows.goes_on()
         gap = flows.longest_gap_s()
         measured(f"longest time without a new flow while the poller is replaced: {gap * 1000:.0f} ms")

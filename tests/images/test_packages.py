@@ -16,6 +16,7 @@ from site_of_guest import Download, Site, scratch
 from appliance import main, measured
 from hosts import APPLIANCE, FAR
 
+GAP_LIMIT_S = 2  # for the emulator too, on a host that does nothing else
 OURS = "find / /run /sys/fs/bpf -xdev -iname '*neuwerk*' -not -path '/srv/*' -not -path '/var/lib/apt/*'"
 HOST = "ip rule; ip -6 rule; sysctl net.ipv4.ip_local_port_range net.ipv4.conf.eth1.arp_ignore; ip link | grep -c xdp || true"
 
@@ -115,7 +116,7 @@ class Packages(unittest.TestCase):
         self.assertEqual(kept, self.before[0])
         self.assertNotEqual(poller, self.before[1])
         self.assertRegex(self.vm.run("dpkg-query --show neuwerk"), f"-{revision}$")
-        # How soon says more about the emulator: tests/e2e/test_start.py holds it to a second on a real processor.
+        self.assertLess(self.traffic.longest_gap_s, GAP_LIMIT_S)
         Download(self.site.client).close()
 
     def check_removal_and_install_again(self) -> None:

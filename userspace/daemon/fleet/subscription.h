@@ -58,7 +58,7 @@ private:
 	std::optional<StreamListener> relay_;
 	std::optional<distribution::Subscriber> subscriber_;
 	std::optional<EnrolledCertificate> certificate_;
-	std::vector<std::string> parents_; // as DNS last had them
+	std::vector<std::string> parents_;     // as DNS last had them
 	std::optional<std::string> tls_files_; // their content at the last tick, while there is no stream
 	Fault name_fault_, stream_fault_, reload_fault_;
 	mutable std::mutex mutex_;

@@ -48,10 +48,12 @@ PollerProcess::PollerProcess(std::vector<std::string> command, std::string lock,
 {
 }
 
-Result<pid_t> PollerProcess::launch()
+namespace {
+
+Result<pid_t> spawn(std::vector<std::string> command)
 {
 	std::vector<char *> arguments;
-	for (std::string &argument : command_)
+	for (std::string &argument : command)
 		arguments.push_back(argument.data());
 	arguments.push_back(nullptr);
 
@@ -78,8 +80,43 @@ Result<pid_t> PollerProcess::launch()
 	posix_spawn_file_actions_destroy(&actions);
 	posix_spawnattr_destroy(&attributes);
 	if (error != 0)
-		return tl::unexpected(system_error("start", command_[0], error));
+		return tl::unexpected(system_error("start", command[0], error));
 	return pid;
+}
+
+} // namespace
+
+void PollerProcess::launch_standby()
+{
+	std::vector<std::string> command = command_;
+	command.emplace_back("--standby");
+	standby_ = spawn(std::move(command)).value_or(0);
+}
+
+int PollerProcess::standby_state() const
+{
+	siginfo_t state{};
+	if (waitid(P_PID, static_cast<id_t>(standby_), &state, WEXITED | WSTOPPED | WNOHANG | WNOWAIT) != 0)
+		return CLD_EXITED;
+	return state.si_code;
+}
+
+bool PollerProcess::is_standby_starting() const
+{
+	return standby_ != 0 && standby_state() == 0;
+}
+
+Result<pid_t> PollerProcess::launch()
+{
+	if (standby_ == 0)
+		return spawn(command_);
+	const bool is_ready = standby_state() == CLD_STOPPED;
+	const pid_t pid = std::exchange(standby_, 0);
+	kill(pid, is_ready ? SIGCONT : SIGKILL);
+	if (is_ready)
+		return pid;
+	waitpid(pid, nullptr, 0);
+	return spawn(command_);
 }
 
 std::optional<std::string> PollerProcess::reap(pid_t pid)

@@ -21,7 +21,15 @@ public:
 	[[nodiscard]] bool lock_is_held() override;
 	[[nodiscard]] std::optional<pid_t> holder() override;
 
+	// A standby gets ready while another poller serves, and then stops itself. The next launch()
+	// continues it if it has come so far; otherwise it is killed, and a poller is started as ever.
+	void launch_standby();
+	[[nodiscard]] bool is_standby_starting() const;
+
 private:
+	[[nodiscard]] int standby_state() const; // si_code of waitid(2); 0: it runs
+
+	pid_t standby_ = 0;
 	std::vector<std::string> command_;
 	std::string lock_;
 	std::string socket_;

@@ -57,6 +57,23 @@ TEST_CASE("the end of the process is told in words")
 	CHECK(end_of_shell("kill -9 $$") == "signal 9");
 }
 
+TEST_CASE("a standby that has stopped itself is continued; one that failed or is late is not waited for")
+{
+	const auto end_after = [](const std::string &as_standby, int event) {
+		PollerProcess process({"/bin/sh", "-c", "[ \"$0\" = --standby ] || exit 1; " + as_standby},
+				      "/nowhere/lock", "/nowhere/sock");
+		process.launch_standby();
+		siginfo_t ignored;
+		if (event != 0)
+			REQUIRE(waitid(P_ALL, 0, &ignored, event | WNOWAIT) == 0);
+		CHECK(process.is_standby_starting() == (event == 0));
+		return end_of(process, process.launch().value());
+	};
+	CHECK(end_after("kill -STOP $$; exit 2", WSTOPPED) == "exit code 2");
+	CHECK(end_after("exit 64", WEXITED) == "exit code 1");
+	CHECK(end_after("exec sleep 600", 0) == "exit code 1");
+}
+
 TEST_CASE("the process inherits none of our descriptors and leads its own process group")
 {
 	const Fd inherited(open("/dev/null", O_RDONLY)); // no O_CLOEXEC, as some libraries do

@@ -73,6 +73,13 @@ void StandingPoller::take_over(const std::function<bool(Duration)> &wait)
 	care_ = {}; // joined
 	if (fits_)
 		return;
+	const bool has_standby = process.holder().has_value();
+	if (has_standby)
+		process.launch_standby();
+	for (const Instant end = clock_.now() + Supervisor::patience;
+	     process.is_standby_starting() && clock_.now() < end;)
+		if (!wait(end_period))
+			return;
 	const Instant patience_end = clock_.now() + Supervisor::patience;
 	for (bool is_told = false; process.lock_is_held();) {
 		const auto pid = process.holder(); // none while it starts
@@ -85,6 +92,8 @@ void StandingPoller::take_over(const std::function<bool(Duration)> &wait)
 		if ((is_late && !pid) || !wait(end_period))
 			return;
 	}
+	if (has_standby)
+		supervisor.tick(); // from here on it is renewed if its ports change
 	if (const auto written = write_whole(files_, note_path_, note_, note_mode); !written)
 		log::warning(text("the next start will replace the poller: ", written.error().what));
 	fits_ = true;

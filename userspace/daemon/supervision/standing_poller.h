@@ -3,8 +3,8 @@
 //
 //   1. what is pinned is what this start would pin   begin(): it is adopted, or started at once, before
 //                                                    anything is loaded or verified
-//   2. other ports, another version, nothing pinned  it serves until the new programs are attached;
-//                                                    then it ends, and another starts
+//   2. other ports, another version, nothing pinned  it serves until the new programs are attached and
+//                                                    a standby is ready; then it ends
 //
 // <run>/poller-for says what the poller was started for. It goes with a reboot, as the pins do.
 #pragma once

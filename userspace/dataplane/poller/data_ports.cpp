@@ -74,13 +74,13 @@ constexpr std::size_t send_memory_mib = send_buffers * buffer_bytes >> 20;
 constexpr auto bind_patience = std::chrono::seconds(3);
 constexpr auto bind_pause = std::chrono::milliseconds(20);
 
-// 2 MiB pages that are free, as the kernel counts them.
-std::uint64_t free_huge_pages()
+// In pages of 2 MiB, as the kernel counts them: "free" ones, or all ("nr").
+std::uint64_t huge_page_mib(std::string_view kind)
 {
-	std::ifstream file("/sys/kernel/mm/hugepages/hugepages-2048kB/free_hugepages");
+	std::ifstream file(text("/sys/kernel/mm/hugepages/hugepages-2048kB/", kind, "_hugepages"));
 	std::uint64_t pages = 0;
 	file >> pages;
-	return pages;
+	return 2 * pages;
 }
 
 // "(0,1,5)": where this process may run.
@@ -135,7 +135,7 @@ std::vector<std::string> library_arguments(std::span<const Device> devices, int 
 	std::vector<std::string> arguments = {"neuwerk-dataplane", "--no-pci", "--iova-mode=va",
 					      "--no-telemetry",    "-m",       text(mib),
 					      "--log-level=*:info"};
-	if (free_huge_pages() * 2 >= mib)
+	if (huge_page_mib("free") >= mib)
 		arguments.push_back("--in-memory");
 	else
 		for (const char *each : {"--no-huge", "--no-shconf"})
@@ -225,6 +225,27 @@ Result<rte_mempool *> make_pool(const std::string &interface, std::uint32_t queu
 			    text("interface ", interface, ": packet buffers lie in ", pool->nb_mem_chunks,
 				 " pieces of memory, must be one: more free memory helps"));
 	return pool;
+}
+
+// Most of a pool's cost is the first touch of its pages, which stay with the library.
+void touch_pools(std::span<const Device> devices)
+{
+	std::vector<rte_mempool *> pools;
+	for (const Device &device : devices)
+		for (std::uint32_t index = 0; index < device.queue_count; index++)
+			pools.push_back(
+				make_pool(device.interface, device.first_queue + index).value_or(nullptr));
+	std::ranges::for_each(pools, rte_mempool_free);
+}
+
+Result<> start_in_turn(std::span<const Device> devices, int core, const std::string &run,
+		       const std::function<Result<>()> &await_turn)
+{
+	const auto start = [&] { return start_library(devices, core, run); };
+	const std::size_t mib = memory_mib(devices);
+	if (huge_page_mib("free") < mib && huge_page_mib("nr") >= mib) // the other poller may have them
+		return await_turn().and_then(start);
+	return start().map([&] { touch_pools(devices); }).and_then(await_turn);
 }
 
 // The driver does not give its sockets away.
@@ -324,12 +345,15 @@ void Packet::drop() const
 	rte_pktmbuf_free(buffer);
 }
 
-Result<DataPorts> DataPorts::start(std::span<const std::string> interfaces, int core, const std::string &run)
+Result<DataPorts> DataPorts::start(std::span<const std::string> interfaces, int core, const std::string &run,
+				   const std::function<Result<>()> &await_turn)
 {
 	const auto devices = plan_devices(interfaces);
 	if (!devices)
 		return tl::unexpected(devices.error());
-	if (auto started = start_library(*devices, core, run); !started)
+	const auto started = await_turn ? start_in_turn(*devices, core, run, await_turn)
+					: start_library(*devices, core, run);
+	if (!started)
 		return tl::unexpected(started.error());
 	DataPorts ports;
 	ports.ports_.resize(interfaces.size());

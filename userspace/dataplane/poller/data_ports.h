@@ -5,6 +5,7 @@
 #include "base/result.h"
 
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <string>
 #include <vector>
@@ -48,8 +49,10 @@ public:
 	// kernel puts it. `run` is a directory for DPDK's own files. Once per process: DPDK has no second
 	// start. The process ends when an interface gets more queues later: see port_watch.h. An empty name
 	// is a port that is missing: nothing arrives there, and what should leave there is refused.
+	// What comes before `await_turn` can be done while another poller has the queues.
 	[[nodiscard]] static Result<DataPorts> start(std::span<const std::string> interfaces, int core,
-						     const std::string &run);
+						     const std::string &run,
+						     const std::function<Result<>()> &await_turn = {});
 
 	// Fills `packets` with what has arrived on any queue; how many.
 	[[nodiscard]] std::size_t receive(std::uint8_t port, std::span<Packet, burst> packets);

@@ -19,6 +19,8 @@ std::optional<Options> parse_options(int argc, char **argv, int &exit_code)
 	app.add_option("--core", options.core, "pin the packet thread to this core")
 		->check(CLI::Range(0, 1023));
 	app.add_option("--log-level", level, "debug, info, warning or error")->capture_default_str();
+	app.add_flag("--standby", options.is_standby,
+		     "get ready while another poller serves, then stop until SIGCONT");
 	try {
 		app.parse(argc, argv);
 	} catch (const CLI::ParseError &error) {

@@ -13,6 +13,7 @@ struct Options {
 	std::string run = "/run/neuwerk";          // lock, socket, DPDK's own files
 	int core = -1;                             // the packet thread's; -1: wherever the kernel puts it
 	log::Level log_level = log::Level::info;
+	bool is_standby = false; // it gets ready while another poller serves, and stops until SIGCONT
 };
 
 // Empty: the process shall end with `exit_code`; help or a complaint is printed.

@@ -20,6 +20,7 @@
 #include <fcntl.h>
 #include <net/if.h>
 #include <sys/file.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -163,7 +164,17 @@ Result<> run(const Options &options)
 {
 	if (auto allowed = check_privileges(); !allowed)
 		return allowed;
-	const auto lock = take_lock(options.run);
+	Result<Fd> lock = options.is_standby ? Result<Fd>() : take_lock(options.run);
+	std::function<Result<>()> await_turn;
+	if (options.is_standby) {
+		prctl(PR_SET_PDEATHSIG, SIGKILL); // nobody else would continue it
+		await_turn = [&] {
+			(void)std::raise(SIGSTOP);
+			prctl(PR_SET_PDEATHSIG, 0);
+			lock = take_lock(options.run);
+			return lock.map([](const Fd &) {});
+		};
+	}
 	if (!lock)
 		return tl::unexpected(lock.error());
 	raise_memory_lock_limit();
@@ -176,7 +187,7 @@ Result<> run(const Options &options)
 	auto helper = start_neighbour_helper(interfaces->indices); // before any thread exists
 	if (!helper)
 		return tl::unexpected(helper.error());
-	auto ports = DataPorts::start(interfaces->names, options.core, options.run);
+	auto ports = DataPorts::start(interfaces->names, options.core, options.run, await_turn);
 	if (!ports)
 		return tl::unexpected(ports.error());
 	auto netlink = Netlink::open(std::move(*helper));
