@@ -2,7 +2,9 @@
 import base64
 import contextlib
 import json
+import select
 import socket
+import sys
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
@@ -13,6 +15,7 @@ from qemu import Cable, Qemu, Tap
 from appliance import eventually
 
 PATIENCE_S = 180  # an emulated processor on a busy machine
+SILENT_BOOT_S, BOOTS_MAX = 40, 3
 PINS = "/sys/fs/bpf/neuwerk"
 
 
@@ -29,7 +32,7 @@ class Guest:
         self._shell: Any = None
         self.qemu = Qemu(folder, number, [
             "-smp", cpus, "-no-reboot", "-kernel", image, "-initrd", initramfs_for(image),
-            "-append", "console=ttyS0 quiet panic=-1 mitigations=off no_timer_check ipv6.disable_ipv6=1",
+            "-append", "console=ttyS0 earlyprintk=serial panic=-1 mitigations=off no_timer_check ipv6.disable_ipv6=1",
             "-serial", f"unix:{folder / 'shell'}"], cards, 768)
 
     def close(self) -> None:
@@ -45,13 +48,30 @@ class Guest:
         self.qemu.check_running()
         raise AssertionError(f"the guest does not answer:\n{self.qemu.console()[-3000:]}")
 
+    def _has_booted(self, connection: socket.socket) -> bool:
+        said = None
+        while said != (said := self.qemu.console()):
+            if select.select([connection], [], [], SILENT_BOOT_S)[0]:
+                return True
+        return False
+
+    def _await_shell(self) -> None:
+        """A boot that stands still is repeated: it is rare, and none of our programs has run by then."""
+        for _ in range(BOOTS_MAX):
+            with self._listener.accept()[0] as connection:
+                if self._has_booted(connection):
+                    connection.settimeout(PATIENCE_S)
+                    self._shell = connection.makefile("rwb")
+                    self._read_line()
+                    return
+            print(f"the guest's boot stands still:\n{self.qemu.console()[-3000:]}", file=sys.stderr)
+            self.qemu.restart()
+        raise AssertionError(f"the guest did not boot in {BOOTS_MAX} attempts")
+
     def attempt(self, script: str) -> tuple[int, str]:
         """Exit code and output of a shell that ends at the first command that fails."""
         if not self._shell:
-            with self._listener.accept()[0] as connection:
-                connection.settimeout(PATIENCE_S)
-                self._shell = connection.makefile("rwb")
-            self._read_line()
+            self._await_shell()
         self._shell.write(base64.b64encode(script.encode()) + b"\n")
         self._shell.flush()
         code, _, output = self._read_line().partition(b" ")

@@ -1,4 +1,5 @@
 """A QEMU process and its network cards. Its only ways out are taps in the test's namespaces, and cables to other guests."""
+import contextlib
 import fcntl
 import os
 import struct
@@ -13,6 +14,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "e2e"))
 from hosts import Host  # noqa: E402
 
 TUNSETIFF, IFF_TAP, IFF_MULTI_QUEUE, IFF_NO_PI, IFF_VNET_HDR = 0x400454CA, 0x2, 0x100, 0x1000, 0x4000
+TUNSETQUEUE, IFF_ATTACH_QUEUE = 0x400454D9, 0x200
 
 
 @dataclass
@@ -57,22 +59,35 @@ class Qemu:
         command = ["qemu-system-x86_64", "-accel", "tcg,thread=multi", "-cpu", "max", "-M", "q35", "-m", memory_mib,
                    "-nodefaults", "-no-user-config", "-display", "none", "-device", "virtio-rng-pci",
                    "-serial", f"file:{self._console}", *words]
-        fds: list[int] = []
+        self._fds: list[int] = []  # of the taps
         for index, card in enumerate(cards):
             device = f"virtio-net-pci,netdev=n{index},mac={mac_of(number, index)},disable-legacy=on,romfile="
             if isinstance(card, Tap):
                 own = card.open()
-                fds += own
+                self._fds += own
                 backend = f"tap,fds={':'.join(map(str, own))}"
                 device += f",mq=on,vectors={2 * card.queues + 2}" * (card.queues > 1)
             else:
                 backend = f"dgram,local.type=unix,local.path={card.here},remote.type=unix,remote.path={card.there}"
             command += ["-netdev", f"{backend},id=n{index}", "-device", device]
-        with open(folder / "qemu.log", "wb") as log:
-            self._process = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *map(str, command)], pass_fds=fds,
-                                             stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        for fd in fds:
-            os.close(fd)
+        self._command = ["setpriv", "--pdeathsig", "KILL", *map(str, command)]
+        self._start()
+
+    def _start(self) -> None:
+        with open(self._console.with_name("qemu.log"), "wb") as log:
+            self._process = subprocess.Popen(self._command, pass_fds=self._fds, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def _stop(self) -> None:
+        self._process.kill()
+        self._process.wait()
+
+    def restart(self) -> None:
+        """The taps stay as they are."""
+        self._stop()
+        for fd in self._fds:  # QEMU detaches the queues that its guest does not use yet, and takes no detached one
+            with contextlib.suppress(OSError):
+                fcntl.ioctl(fd, TUNSETQUEUE, struct.pack("16xH22x", IFF_ATTACH_QUEUE))
+        self._start()
 
     def console(self) -> str:
         return self._console.read_text(errors="replace") if self._console.exists() else ""
@@ -83,5 +98,6 @@ class Qemu:
             raise AssertionError(f"QEMU has ended: {said}\n{self.console()[-3000:]}")
 
     def cut_power(self) -> None:
-        self._process.kill()
-        self._process.wait()
+        self._stop()
+        while self._fds:
+            os.close(self._fds.pop())
