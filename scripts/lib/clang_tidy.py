@@ -60,7 +60,7 @@ def flags_of(root: Path) -> list[str]:
     """The include paths and our own definitions of every file of the preset dev, whose headers are generated first."""
     flags = {"std": "-std=gnu++20", "quiet": "-w"} | {f"-I{root / each}": f"-I{root / each}" for each in INCLUDE_FOLDERS}
     if (root / "CMakePresets.json").exists():
-        subprocess.run(["bash", "-c", ". scripts/lib/build.sh; nw_build dev nw_proto_sources neuwerk_skeleton"],
+        subprocess.run(["bash", "-c", ". scripts/lib/build.sh; nw_build dev nw_proto_sources nw_fabric_proto neuwerk_skeleton"],
                        cwd=root, stdout=subprocess.DEVNULL, check=True)
         for entry in json.loads((root / "build/dev/compile_commands.json").read_text()):
             for word in shlex.split(entry["command"].replace("-isystem ", "-isystem")):

@@ -4,7 +4,7 @@
 scripts/lib/fetch_crates.py            fetches what is missing into build/crates; without a network when nothing is
 scripts/lib/fetch_crates.py --verify   fetches nothing; fails, naming what is missing
 
-Debian 12's cargo 1.63 knows only the git index of crates.io, which many networks do not reach; so the lock file is
+Many networks do not reach the index of crates.io; so the lock files are
 read here and each crate comes from static.crates.io under the SHA-256 that the lock states. build/crates is a cargo
 "directory source", shared by all presets. Safe to abort and to run twice at once: a crate appears there by a rename.
 """
@@ -22,7 +22,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-LOCK_FILE = ROOT / "userspace" / "consensus" / "raft_core" / "Cargo.lock"
+LOCK_FILES = "userspace/*/*/Cargo.lock"
 CRATES = ROOT / "build" / "crates"
 ADDRESS = "https://static.crates.io/crates/{name}/{name}-{version}.crate"
 ATTEMPTS = 5  # per crate, 1, 2, 4 and 8 seconds apart
@@ -37,10 +37,12 @@ class Unusable(Exception):
     """A crate that cannot be had; the text says which and why."""
 
 
-def locked_crates(lock_file=LOCK_FILE):
-    """The crates of the registry that a lock file pins: name, version and checksum of each. Ours have no source."""
-    packages = tomllib.loads(lock_file.read_text())["package"]
-    return [package for package in packages if package.get("source", "").startswith("registry+")]
+def locked_crates(root=ROOT):
+    """The crates of the registry that the lock files pin: name, version and checksum of each. Ours have no source."""
+    packages = {(package["name"], package["version"]): package
+                for lock_file in root.glob(LOCK_FILES) for package in tomllib.loads(lock_file.read_text())["package"]
+                if package.get("source", "").startswith("registry+")}
+    return [packages[key] for key in sorted(packages)]
 
 
 def directory_of(crate):
@@ -72,7 +74,7 @@ def download(crate):
         found = hashlib.sha256(content).hexdigest()
         if found == crate["checksum"]:
             return content
-        trouble = f"its SHA-256 is {found} and not {crate['checksum']}, which {LOCK_FILE.name} states"
+        trouble = f"its SHA-256 is {found} and not {crate['checksum']}, which Cargo.lock states"
     raise Unusable(f"{address}: {trouble}; {ATTEMPTS} attempts")
 
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes docs/reference/third-party.md from the crates of the Raft core; scripts/tidy checks it with findings().
+"""Writes docs/reference/third-party.md from the pinned crates; scripts/tidy checks it with findings().
 
 scripts/lib/third_party.py    needs cargo and the crates (scripts/install-deps)
 """
@@ -14,29 +14,32 @@ sys.path.insert(0, str(Path(__file__).resolve().parent))
 import fetch_crates  # noqa: E402
 
 PAGE = "docs/reference/third-party.md"
-LOCK_FILE = "userspace/consensus/raft_core/Cargo.lock"
+PRODUCT = "userspace/consensus/raft_core"  # the crate that neuwerkd links
 # Licences under which a crate may become a part of an Apache-2.0 product without more than its notice.
 ALLOWED = {"Apache-2.0", "MIT", "BSD-2-Clause", "BSD-3-Clause", "ISC", "Zlib", "Unicode-3.0"}
+ALLOWED_FOR = {"foca": "MPL-2.0"}  # it asks that changes to the crate's own files be published, and we make none
 TARGETS = ["x86_64-unknown-linux-gnu", "aarch64-unknown-linux-gnu"]
 ROW = re.compile(r"\| `([\w-]+)` \| ([\w.+-]+) \| (\S.*?) \| (\w+) \|")
 HEAD = """\
 # Third-party code
 
-<!-- Generated from the crates by scripts/lib/third_party.py; change `userspace/consensus/raft_core/Cargo.lock`. -->
+<!-- Generated from the crates by scripts/lib/third_party.py; change a `Cargo.lock`. -->
 
-Libraries come from Debian 12, which patches them; their licences lie in `/usr/share/doc/PACKAGE/copyright`. The one
-exception is the Raft core: raft-rs and what it needs come from crates.io, in the versions and with the SHA-256 that
-`userspace/consensus/raft_core/Cargo.lock` pins. Nobody patches these for us: a new version is a change of that file.
+Libraries come from Debian 12, which patches them; their licences lie in `/usr/share/doc/PACKAGE/copyright`. The
+exceptions are raft-rs and foca. They and what they need come from crates.io, unchanged, in the versions and with the
+SHA-256 that `userspace/consensus/raft_core/Cargo.lock` and `userspace/fabric/swim_core/Cargo.lock` pin. Nobody patches
+these for us: a new version is a change of those files.
 
 | Part | Meaning |
 |---|---|
 | linked | its code is in `neuwerkd` |
+| fabric | its code is in the library of the [fabric](../internals/fabric.md) |
 | build | runs while building, or generates code |
 | unused | pinned, but neither compiled nor run here: for another operating system, or for an option that is off |
 
-`scripts/tidy` checks that this page lists what the lock file pins, and that each crate may be used under licences of
-this list alone: {allowed}. Their texts lie in
-the crates.
+`scripts/tidy` checks that this page lists what the lock files pin, and that each crate may be used under licences of
+this list alone: {allowed}; foca under MPL-2.0.
+Their texts lie in the crates.
 
 Known advisories: RUSTSEC-2024-0437 (a deeply nested message exhausts the stack of `protobuf` before 3.7.2) does not
 reach us. raft-rs names an error type of that crate; messages are decoded by `prost`, and a peer's arrive as our own.
@@ -83,16 +86,17 @@ def is_allowed(expression):
 def findings(root):
     """Yields (path, line, what): rows that the lock file does not pin, crates without a row, licences that are not
     allowed or not the crate's own (where the crates are there)."""
-    pinned = {(crate["name"], crate["version"]) for crate in fetch_crates.locked_crates(root / LOCK_FILE)}
+    pinned = {(crate["name"], crate["version"]) for crate in fetch_crates.locked_crates(root)}
+    lock_files = " or ".join(sorted(str(file.relative_to(root)) for file in root.glob(fetch_crates.LOCK_FILES)))
     page = root / PAGE
     for number, line in enumerate(page.read_text().splitlines() if page.exists() else [], 1):
         if not (row := ROW.fullmatch(line)):
             continue
         name, version, licence, _ = row.groups()
         if (name, version) not in pinned:
-            yield PAGE, number, f"{name} {version} is not in {LOCK_FILE}: scripts/lib/third_party.py"
+            yield PAGE, number, f"{name} {version} is not in {lock_files}: scripts/lib/third_party.py"
         pinned.discard((name, version))
-        if not is_allowed(licence):
+        if not is_allowed(licence) and ALLOWED_FOR.get(name) != licence:
             yield PAGE, number, f"{name}: the licence {licence} is not in the list of those that are allowed"
         manifest = root / "build" / "crates" / f"{name}-{version}" / "Cargo.toml"
         if manifest.exists() and licence_of(manifest) != licence:
@@ -106,23 +110,24 @@ def licence_of(manifest):
     return package.get("license", f"see {package.get('license-file', 'nothing')}")
 
 
-def tree(*options):
+def tree(folder, *options):
     """Name and version of every crate that cargo's dependency tree has with these options."""
     source = ['source.crates-io.replace-with="fetched"', f'source.fetched.directory="{fetch_crates.CRATES}"']
     configs = [word for setting in source for word in ("--config", setting)]
     listing = subprocess.run(["cargo", *configs, "tree", "--locked", "--offline", "--prefix", "none", *options],
-                             cwd=fetch_crates.LOCK_FILE.parent, capture_output=True, text=True, check=True).stdout
+                             cwd=fetch_crates.ROOT / folder, capture_output=True, text=True, check=True).stdout
     return {tuple(line.split()[:2]) for line in listing.splitlines() if line}
 
 
 def render():
     targets = [word for target in TARGETS for word in ("--target", target)]
-    linked = tree("--edges", "normal,no-proc-macro", *targets)
-    used = tree("--edges", "normal,build", *targets)
+    linked = tree(PRODUCT, "--edges", "normal,no-proc-macro", *targets)
+    fabric = tree("userspace/fabric/swim_core", "--edges", "normal", *targets)
+    used = tree(PRODUCT, "--edges", "normal,build", *targets)
     page = HEAD.replace("{allowed}", ", ".join(sorted(ALLOWED)))
     for crate in fetch_crates.locked_crates():
         key = (crate["name"], f"v{crate['version']}")
-        part = "linked" if key in linked else "build" if key in used else "unused"
+        part = "linked" if key in linked else "fabric" if key in fabric else "build" if key in used else "unused"
         licence = licence_of(fetch_crates.directory_of(crate) / "Cargo.toml")
         page += f"| `{crate['name']}` | {crate['version']} | {licence} | {part} |\n"
     return page

@@ -21,8 +21,10 @@ function(nw_fuzz name)
 	add_dependencies(fuzzers ${name}_fuzz)
 endfunction()
 
+find_package(OpenSSL REQUIRED)
 nw_fuzz(path)
 nw_fuzz(policy LINK nw_policy)
+nw_fuzz(fabric SOURCES ../fabric/world.cpp LINK nw_fabric OpenSSL::Crypto)
 # The files that read the configuration, not the whole daemon: gRPC and Beast would be built for nothing.
 file(GLOB config_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/userspace/daemon/config/*.cpp)
 list(FILTER config_sources EXCLUDE REGEX "_test\\.cpp$")

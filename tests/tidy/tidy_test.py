@@ -17,7 +17,8 @@ class Tidy(unittest.TestCase):
         self.folder = tempfile.TemporaryDirectory()
         self.addCleanup(self.folder.cleanup)
         self.tree = Path(self.folder.name)
-        for name in ("scripts/tidy", "scripts/lib", "LAYERS", ".clang-format", "bpf/abi/verdict.h", LOCK_FILE, LICENCES):
+        for name in ("scripts/tidy", "scripts/lib", "LAYERS", ".clang-format", "bpf/abi/verdict.h", LOCK_FILE, LICENCES,
+                     "userspace/fabric/swim_core/Cargo.lock"):
             target = self.tree / name
             target.parent.mkdir(parents=True, exist_ok=True)
             copy = shutil.copytree if (ROOT / name).is_dir() else shutil.copy

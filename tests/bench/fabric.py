@@ -1,0 +1,114 @@
+"""Members of our fabric and Debian's serf, one after the other in the same namespaces: scripts/bench fabric."""
+import argparse
+import base64
+import os
+import signal
+import statistics
+import sys
+import time
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(ROOT / "tests" / "fabric"))
+parser = argparse.ArgumentParser(description=__doc__)
+parser.add_argument("--build", type=Path, default=ROOT / "build" / "release")
+parser.add_argument("--members", default="10,30")
+parser.add_argument("--events", type=int, default=100)
+parser.add_argument("--kills", type=int, default=3)
+OPTIONS = parser.parse_args()
+os.environ["NW_BIN_DIR"] = str(OPTIONS.build.resolve() / "bin")
+
+from members import PORT, SEED_COUNT, Agent, Lan, Member, address_of  # noqa: E402
+
+from appliance import eventually  # noqa: E402
+
+SETTLING_S, IDLE_S, EVENT_PAUSE_S, EVENT_PATIENCE_S = 15, 20, 0.2, 5
+
+
+class Ours(Member):
+    UP, DOWN, EVENT = "up ", "down ", "event "
+
+    def emit(self, name: str) -> None:
+        self.ask(f"emit token.revoked {name}")
+
+
+class Serf(Agent):
+    """With encryption and its settings for a LAN."""
+    UP, DOWN, EVENT = "serf: EventMemberJoin", "serf: EventMemberFailed", "agent: Received event: user-event: "
+
+    def __init__(self, lan: Lan, index: int):
+        self._host = lan.hosts[index]
+        seeds = [f"-retry-join={address_of(seed)}:{PORT}" for seed in range(SEED_COUNT) if seed != index]
+        super().__init__(lan, index, ["serf", "agent", f"-node={index}", f"-bind={address_of(index)}:{PORT}", *seeds,
+                                      "-retry-interval=1s", f"-encrypt={base64.b64encode(bytes.fromhex(Member.KEY)).decode()}"])
+
+    def emit(self, name: str) -> None:
+        self._host.run("serf", "event", "-coalesce=false", name, check=True)
+
+
+def last_time(agents: list[Agent], words: str, count: int) -> float:
+    """When the last of them had printed the words that often."""
+    eventually(lambda: all(len(each.times_of(words)) >= count for each in agents), f"{count} times {words}", 120)
+    return max(each.times_of(words)[count - 1] for each in agents)
+
+
+def sent_bytes(lan: Lan) -> int:
+    ports = [line.split() for line in lan.switch.run("cat", "/proc/net/dev").stdout.splitlines()]
+    return sum(int(port[1]) - 14 * int(port[2]) for port in ports if port[0].startswith("p"))  # without Ethernet
+
+
+def cpu_ms(agents: list[Agent]) -> float:
+    return sum(int(task.read_text().split()[0]) for each in agents
+               for task in Path(f"/proc/{each.process.pid}/task").glob("*/schedstat")) / 1e6
+
+
+def spread_ms(agents: list[Agent], kind: type) -> list[float]:
+    """From the first member that has an event to each of the others; one that never has it counts as five seconds."""
+    names = [f"e{number}." for number in range(OPTIONS.events)]
+    for number, name in enumerate(names):
+        agents[number % len(agents)].emit(name)
+        time.sleep(EVENT_PAUSE_S)
+    time.sleep(EVENT_PATIENCE_S)
+    delays = []
+    for name in names:
+        first, *others = sorted(moment for each in agents for moment in each.times_of(kind.EVENT + name)[:1])
+        delays += [moment - first for moment in others] + [EVENT_PATIENCE_S] * (len(agents) - 1 - len(others))
+    return [1000 * delay for delay in delays]
+
+
+def measure(kind: type, count: int) -> dict[str, float]:
+    with Lan("bench-fabric", count) as lan:
+        agents = [kind(lan, index) for index in range(count)]
+        started = time.monotonic()
+        figures = {"whole after the last start, s": last_time(agents, kind.UP, count - 1 + (kind is Serf)) - started}
+        time.sleep(SETTLING_S)
+        sent, used = sent_bytes(lan), cpu_ms(agents)
+        time.sleep(IDLE_S)
+        figures["idle, B/s a member"] = (sent_bytes(lan) - sent) / IDLE_S / count
+        figures["idle, ms of CPU/s a member"] = (cpu_ms(agents) - used) / IDLE_S / count
+        percentiles = statistics.quantiles(spread_ms(agents, kind), n=100)
+        figures["event, p50 ms"], figures["event, p99 ms"] = percentiles[49], percentiles[98]
+        figures["falsely declared down"] = sum(len(each.times_of(kind.DOWN)) for each in agents)
+        deaths = []
+        for _ in range(OPTIONS.kills):
+            for each in agents:
+                each.lines.clear()
+            agents.pop().kill()
+            killed = time.monotonic()
+            deaths.append(last_time(agents, kind.DOWN, 1) - killed)
+        figures["killed: down everywhere, s"] = statistics.median(deaths)
+        return figures
+
+
+def main() -> None:
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    for count in map(int, OPTIONS.members.split(",")):
+        ours, serf = measure(Ours, count), measure(Serf, count)
+        print(f"\n{f'{count} members':32}{'ours':>10}{'serf':>10}{'ratio':>8}")
+        for name, figure in ours.items():
+            print(f"{name:32}{figure:10.2f}{serf[name]:10.2f}{f'{figure / serf[name]:.2f}' if serf[name] else '-':>8}", flush=True)
+
+
+if __name__ == "__main__":
+    main()

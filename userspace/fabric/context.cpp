@@ -1,0 +1,42 @@
+// Signatures that hold for one purpose in one fabric.
+#include "fabric/context.h"
+#include "fabric/keys.h"
+
+#include "base/text.h"
+#include "crypto/crypto.h"
+
+namespace neuwerk::fabric {
+
+namespace {
+
+std::string signed_bytes(std::string_view label, std::string_view fabric, std::string_view body)
+{
+	return text("neuwerk fabric 1 ", label, '\0', big_endian(fabric.size(), 1), fabric, body);
+}
+
+} // namespace
+
+Context::Context(Settings given, Host &its_host, Listener &its_listener)
+    : settings(std::move(given)), host(its_host), listener(its_listener),
+      node(node_of(settings.node_key.public_key)), random(number_of(host.random_bytes(8)))
+{
+}
+
+wire::Signed Context::sign(std::string_view label, std::string body) const
+{
+	wire::Signed message;
+	const std::string bytes = signed_bytes(label, settings.fabric, body);
+	// Fabric::start() has tried the key.
+	message.set_signature(crypto::sign(settings.node_key.private_pkcs8, bytes).value());
+	message.set_public_key(settings.node_key.public_key);
+	message.set_body(std::move(body));
+	return message;
+}
+
+bool Context::is_genuine(std::string_view label, const wire::Signed &message) const
+{
+	return crypto::verify(message.public_key(), signed_bytes(label, settings.fabric, message.body()),
+			      message.signature());
+}
+
+} // namespace neuwerk::fabric

@@ -1,0 +1,23 @@
+// Keys as an operator has them: the shared key as text, the node's key as a file.
+#pragma once
+
+#include "fabric/types.h"
+
+#include "base/files.h"
+#include "base/result.h"
+
+namespace neuwerk::fabric {
+
+inline constexpr std::size_t shared_key_bytes = 32;
+
+// 64 hexadecimal digits, 44 characters of base64, or 32 characters as they are; blanks around it do not
+// count. The error never quotes it.
+[[nodiscard]] Result<std::string> parse_shared_key(std::string_view text);
+
+// Makes the file (mode 0600) where there is none, and raises its generation on the disk before it returns.
+// A disk that takes no write does not keep a known node from starting: others tell it its last generation.
+[[nodiscard]] Result<NodeKey> start_node_key(Files &files, const std::string &path);
+
+[[nodiscard]] NodeId node_of(std::string_view public_key);
+
+} // namespace neuwerk::fabric

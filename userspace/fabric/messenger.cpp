@@ -1,0 +1,123 @@
+// The first byte of what a frame holds says what follows; zstd packs large messages.
+#include "fabric/messenger.h"
+
+#include "base/text.h"
+
+#include <zstd.h>
+
+namespace neuwerk::fabric {
+
+namespace {
+
+constexpr char packet_mark = 0, message_mark = 1, compressed_mark = 2;
+constexpr std::size_t compressed_from_bytes = 256;
+constexpr int compression_level = 1;
+// Loss alone seldom makes as many.
+constexpr unsigned late_acks_of_one = 2, late_acks_of_all = 4;
+
+std::string pack(const wire::Message &message, bool compresses)
+{
+	const std::string bytes = message.SerializeAsString();
+	if (compresses && bytes.size() >= compressed_from_bytes) {
+		std::string packed(bytes.size(), compressed_mark); // zstd fails where it saves nothing
+		const std::size_t count = ZSTD_compress(&packed[1], packed.size() - 1, bytes.data(),
+							bytes.size(), compression_level);
+		if (!ZSTD_isError(count))
+			return packed.erase(1 + count);
+	}
+	return message_mark + bytes;
+}
+
+std::optional<std::string> inflate(std::string_view packed)
+{
+	const auto count = ZSTD_getFrameContentSize(packed.data(), packed.size());
+	if (count > frame_limit_bytes) // its errors too
+		return std::nullopt;
+	std::string bytes(count, '\0');
+	if (ZSTD_decompress(bytes.data(), bytes.size(), packed.data(), packed.size()) != count)
+		return std::nullopt;
+	return bytes;
+}
+
+} // namespace
+
+Messenger::Content Messenger::unpack(std::string_view plain)
+{
+	if (plain.empty())
+		return {};
+	std::string_view rest = plain.substr(1);
+	if (plain[0] == packet_mark)
+		return rest;
+	const auto inflated = plain[0] == compressed_mark ? inflate(rest) : std::nullopt;
+	if (inflated)
+		rest = *inflated;
+	wire::Message message;
+	if ((inflated || plain[0] == message_mark) &&
+	    message.ParseFromArray(rest.data(), static_cast<int>(rest.size())))
+		return message;
+	return {};
+}
+
+Route Messenger::route_to(const Recipient &to, std::size_t plain_bytes) const
+{
+	if (question_ && question_->from == to.node && question_->route.way == Way::stream)
+		return question_->route;
+	const auto late = late_acks_.find(to.node);
+	const bool is_datagram = context_.settings.uses_datagrams &&
+				 plain_bytes + frame_overhead_bytes <= datagram_limit_bytes &&
+				 late_ack_count_ < late_acks_of_all &&
+				 (late == late_acks_.end() || late->second < late_acks_of_one);
+	return {to.endpoint, is_datagram ? Way::datagram : Way::stream};
+}
+
+void Messenger::send_packet(const Recipient &to, std::string_view packet, std::optional<Way> way)
+{
+	const std::string plain = text(packet_mark, packet);
+	const bool is_chosen = way && context_.settings.uses_datagrams;
+	sessions_.send(to.node, is_chosen ? Route{to.endpoint, *way} : route_to(to, plain.size()), plain);
+}
+
+void Messenger::send(const Recipient &to, wire::Message message, bool is_compressible)
+{
+	message.set_wall_ms(context_.host.wall_ms());
+	const std::string plain = pack(message, is_compressible && context_.settings.compresses);
+	sessions_.send(to.node, route_to(to, plain.size()), plain);
+}
+
+void Messenger::answer(wire::Message message, bool is_compressible)
+{
+	send({question_->from, question_->route.endpoint}, std::move(message), is_compressible);
+}
+
+void Messenger::greet(const Recipient &to)
+{
+	sessions_.greet(to.node, route_to(to, 0));
+}
+
+void Messenger::begin_question(NodeId from, const Route &route)
+{
+	question_ = {from, route};
+}
+
+void Messenger::end_question()
+{
+	question_.reset();
+}
+
+void Messenger::note_ack()
+{
+	if (question_->route.way == Way::stream) {
+		++late_acks_[question_->from];
+		++late_ack_count_;
+	} else {
+		forget(question_->from);
+		late_ack_count_ = 0;
+	}
+}
+
+void Messenger::forget(NodeId node)
+{
+	late_acks_.erase(node);
+}
+
+} // namespace neuwerk::fabric

@@ -1,0 +1,2 @@
+# foca with its C ABI.
+nw_cargo(swim_core)

@@ -1,0 +1,164 @@
+// The words of a fabric: members, routes, settings, events, and the host that gives it time and sockets.
+#pragma once
+
+#include "base/clock.h"
+#include "base/ip.h"
+
+#include <bitset>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace neuwerk::fabric {
+
+using NodeId = std::uint64_t; // the first 8 bytes of the SHA-256 of its public key
+using KeyId = std::uint32_t;  // 24 bits; names a shared key within one fabric
+
+inline constexpr std::size_t member_limit_count = 4096; // with those that are down
+inline constexpr std::size_t shared_key_limit_count = 4;
+inline constexpr std::size_t label_limit_bytes = 64; // names, zones, releases, topics
+inline constexpr std::size_t datagram_limit_bytes = 1400;
+inline constexpr std::size_t frame_limit_bytes = 2 << 20;
+inline constexpr std::size_t key_limit_bytes = 512;
+inline constexpr std::size_t value_limit_bytes = 16 << 10;
+inline constexpr std::size_t event_limit_bytes = 768; // subject and payload: it fits a broadcast
+inline constexpr std::int64_t clock_lead_limit_ms = 60'000;
+
+enum class Way { datagram, stream };
+
+struct Route {
+	Endpoint endpoint;
+	Way way = Way::datagram;
+	std::uint64_t connection = 0; // the host's name for a stream that is open; 0: any to the endpoint
+};
+
+// What makes SWIM fit for real networks. Each has a test that fails without it.
+enum class Duty {
+	refutations,      // F1
+	second_ping,      // F2
+	standstill,       // F3
+	seeds,            // F4
+	state_exchange,   // F5
+	rejoin,           // F6
+	generation,       // F7
+	twins,            // F8
+	broadcast_push,   // F9
+	broadcast_repair, // F10
+	renames,          // F11
+	member_limit,     // F12
+	count
+};
+
+struct MapSettings {
+	std::string name;
+	// No entry lives longer, and a deletion is remembered as long: nothing deleted comes back, however
+	// long a member was away. The same on every member.
+	std::chrono::milliseconds longest_life = std::chrono::hours(24);
+	// Beyond either, what was written longest ago goes, on every member.
+	std::size_t limit_count = 100'000;
+	std::size_t limit_bytes = 64 << 20;
+	bool is_secret = false; // never compressed: the size of a frame would tell of its content
+};
+
+struct NodeKey {
+	std::string public_key; // Ed25519
+	std::string private_pkcs8;
+	std::uint32_t generation = 0; // higher at every start
+};
+
+struct Settings {
+	std::string fabric;
+	std::vector<std::string> shared_keys; // 32 bytes each; the first is the primary
+	NodeKey node_key;
+	Endpoint endpoint; // as others reach it
+	std::string name, zone, release;
+	bool requires_same_release = true; // major and minor
+	std::vector<Endpoint> seeds;
+	bool uses_datagrams = true;
+	bool compresses = true;
+	std::vector<MapSettings> maps;
+	std::bitset<static_cast<std::size_t>(Duty::count)> neglected; // by the simulator only
+
+	[[nodiscard]] bool does(Duty duty) const
+	{
+		return !neglected[static_cast<std::size_t>(duty)];
+	}
+};
+
+enum class MemberState { alive, suspect, down };
+
+struct Member {
+	NodeId node = 0;
+	std::uint32_t generation = 0;
+	Endpoint endpoint;
+	MemberState state = MemberState::alive;
+	// From its signed record; empty until it has said hello.
+	std::string public_key, name, zone, release;
+	std::vector<KeyId> key_ids;
+};
+
+struct Event {
+	std::string topic, subject, payload;
+	// Filled in by the fabric:
+	std::string signer; // public key
+	std::int64_t emitted_ms = 0;
+};
+
+struct Notice {
+	enum class Kind {
+		up,
+		down,
+		renamed,   // restarted, or back after it was declared down
+		rejoined,  // this member was declared down, and goes on
+		refused,   // a member by us, or we by it
+		duplicate, // another process has our node key; see Status::has_stopped
+	};
+	Kind kind;
+	NodeId node;
+	std::string reason;
+};
+
+struct Counters {
+	std::uint64_t malformed = 0;
+	std::uint64_t foreign = 0;        // of another fabric, or under a key that is not in the ring
+	std::uint64_t unknown_sender = 0; // it has not said hello to this process
+	std::uint64_t unauthentic = 0;
+	std::uint64_t replayed = 0;
+	std::uint64_t refused_records = 0;
+	std::uint64_t refused_entries = 0;
+	std::uint64_t ahead_of_clock = 0; // messages and entries
+	std::uint64_t unsent = 0;         // waited for a hello in vain
+};
+
+struct Status {
+	NodeId node = 0;
+	std::uint32_t generation = 0;
+	std::size_t up_count = 0;  // others
+	bool is_caught_up = false; // it has the entries and events of the time before its start
+	bool is_clock_off = false; // by the word of most others; it writes nothing then
+	bool has_stopped = false;  // it left, or gave way to an older process with its node key
+	Counters counters;
+};
+
+// Is called in the middle of the fabric's work, and must not call it.
+class Listener {
+public:
+	virtual ~Listener() = default;
+	virtual void on_notice(const Notice &) {}
+	// Ours too. In the order of their origin, unless one is missing for seconds.
+	virtual void on_event(const Event &) {}
+	// Whoever has the shared key may emit `custom.*`; this is asked of every other topic.
+	[[nodiscard]] virtual bool may_emit(std::string_view topic, std::string_view public_key) const = 0;
+};
+
+// Time, chance and the network.
+class Host : public Clock {
+public:
+	[[nodiscard]] virtual std::int64_t wall_ms() const = 0;
+	[[nodiscard]] virtual std::string random_bytes(std::size_t count) = 0; // fit for keys; 32 at most
+	// It may be lost, on a stream too.
+	virtual void send(const Route &route, std::string frame) = 0;
+};
+
+} // namespace neuwerk::fabric
