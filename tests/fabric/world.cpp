@@ -41,7 +41,11 @@ NodeKey node_key_of(const std::string &secret)
 
 bool is_soak()
 {
+#ifdef __SANITIZE_ADDRESS__
+	return false; // it would take hours
+#else
 	return std::getenv("NW_SOAK") != nullptr;
+#endif
 }
 
 void Machine::start()
@@ -211,6 +215,8 @@ bool World::is_lost()
 
 void World::transmit(std::size_t from, const Route &route, std::string frame)
 {
+	if (!route.endpoint.address.is_ipv4())
+		return;
 	const std::size_t to =
 		route.connection ? route.connection - 1 : route.endpoint.address.to_ipv4() - first_address;
 	sent_bytes += frame.size() + ip_and_udp_bytes;
