@@ -33,7 +33,7 @@ these for us: a new version is a change of those files.
 | Part | Meaning |
 |---|---|
 | linked | its code is in `neuwerkd` |
-| fabric | its code is in the library of the [fabric](../internals/fabric.md) |
+| fabric | its code is in the library of `userspace/fabric/` |
 | build | runs while building, or generates code |
 | unused | pinned, but neither compiled nor run here: for another operating system, or for an option that is off |
 
