@@ -46,8 +46,10 @@ mount -t overlay tree -o "lowerdir=$3,upperdir=$1/tree,workdir=$1/tree-work" ".$
 mount --rbind "$6" machines
 cp "$4"/* usr/local/bin/
 [ -z "$2" ] || cp -a "$2/." .
-[ -e ".$3/build/release" ] && rm -r ".$3/build/release"
-ln -s "$5" ".$3/build/release"
+if [ ! "$5" -ef "$3/build/release" ]; then
+    rm -rf ".$3/build/release"
+    ln -s "$5" ".$3/build/release"
+fi
 exec chroot . sh -c 'echo made; exec sleep infinity'
 """
 
