@@ -4,7 +4,7 @@
 scripts/lib/fetch_crates.py            fetches what is missing into build/crates; without a network when nothing is
 scripts/lib/fetch_crates.py --verify   fetches nothing; fails, naming what is missing
 
-Many networks do not reach the index of crates.io; so the lock files are
+Many networks do not reach the index of crates.io; so the lock file is
 read here and each crate comes from static.crates.io under the SHA-256 that the lock states. build/crates is a cargo
 "directory source", shared by all presets. Safe to abort and to run twice at once: a crate appears there by a rename.
 """
@@ -22,7 +22,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-LOCK_FILES = "userspace/*/*/Cargo.lock"
+LOCK_FILE = "cmake/rust/Cargo.lock"
 CRATES = ROOT / "build" / "crates"
 ADDRESS = "https://static.crates.io/crates/{name}/{name}-{version}.crate"
 ATTEMPTS = 5  # per crate, 1, 2, 4 and 8 seconds apart
@@ -38,11 +38,9 @@ class Unusable(Exception):
 
 
 def locked_crates(root=ROOT):
-    """The crates of the registry that the lock files pin: name, version and checksum of each. Ours have no source."""
-    packages = {(package["name"], package["version"]): package
-                for lock_file in root.glob(LOCK_FILES) for package in tomllib.loads(lock_file.read_text())["package"]
-                if package.get("source", "").startswith("registry+")}
-    return [packages[key] for key in sorted(packages)]
+    """The crates of the registry that the lock file pins: name, version and checksum of each. Ours have no source."""
+    packages = tomllib.loads((root / LOCK_FILE).read_text())["package"]
+    return [package for package in packages if package.get("source", "").startswith("registry+")]
 
 
 def directory_of(crate):

@@ -14,7 +14,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parent))
 import fetch_crates  # noqa: E402
 
 PAGE = "docs/reference/third-party.md"
-PRODUCT = "userspace/consensus/raft_core"  # the crate that neuwerkd links
+PRODUCT = "cmake/rust"  # the crate that neuwerkd links
 # Licences under which a crate may become a part of an Apache-2.0 product without more than its notice.
 ALLOWED = {"Apache-2.0", "MIT", "BSD-2-Clause", "BSD-3-Clause", "ISC", "Zlib", "Unicode-3.0"}
 ALLOWED_FOR = {"foca": "MPL-2.0"}  # it asks that changes to the crate's own files be published, and we make none
@@ -23,21 +23,19 @@ ROW = re.compile(r"\| `([\w-]+)` \| ([\w.+-]+) \| (\S.*?) \| (\w+) \|")
 HEAD = """\
 # Third-party code
 
-<!-- Generated from the crates by scripts/lib/third_party.py; change a `Cargo.lock`. -->
+<!-- Generated from the crates by scripts/lib/third_party.py; change `Cargo.lock`. -->
 
 Libraries come from Debian 12, which patches them; their licences lie in `/usr/share/doc/PACKAGE/copyright`. The
 exceptions are raft-rs and foca. They and what they need come from crates.io, unchanged, in the versions and with the
-SHA-256 that `userspace/consensus/raft_core/Cargo.lock` and `userspace/fabric/swim_core/Cargo.lock` pin. Nobody patches
-these for us: a new version is a change of those files.
+SHA-256 that `cmake/rust/Cargo.lock` pins. Nobody patches these for us: a new version is a change of that file.
 
 | Part | Meaning |
 |---|---|
 | linked | its code is in `neuwerkd` |
-| fabric | its code is in the library of `userspace/fabric/` |
 | build | runs while building, or generates code |
 | unused | pinned, but neither compiled nor run here: for another operating system, or for an option that is off |
 
-`scripts/tidy` checks that this page lists what the lock files pin, and that each crate may be used under licences of
+`scripts/tidy` checks that this page lists what the lock file pins, and that each crate may be used under licences of
 this list alone: {allowed}; foca under MPL-2.0.
 Their texts lie in the crates.
 
@@ -87,14 +85,13 @@ def findings(root):
     """Yields (path, line, what): rows that the lock file does not pin, crates without a row, licences that are not
     allowed or not the crate's own (where the crates are there)."""
     pinned = {(crate["name"], crate["version"]) for crate in fetch_crates.locked_crates(root)}
-    lock_files = " or ".join(sorted(str(file.relative_to(root)) for file in root.glob(fetch_crates.LOCK_FILES)))
     page = root / PAGE
     for number, line in enumerate(page.read_text().splitlines() if page.exists() else [], 1):
         if not (row := ROW.fullmatch(line)):
             continue
         name, version, licence, _ = row.groups()
         if (name, version) not in pinned:
-            yield PAGE, number, f"{name} {version} is not in {lock_files}: scripts/lib/third_party.py"
+            yield PAGE, number, f"{name} {version} is not in {fetch_crates.LOCK_FILE}: scripts/lib/third_party.py"
         pinned.discard((name, version))
         if not is_allowed(licence) and ALLOWED_FOR.get(name) != licence:
             yield PAGE, number, f"{name}: the licence {licence} is not in the list of those that are allowed"
@@ -122,12 +119,11 @@ def tree(folder, *options):
 def render():
     targets = [word for target in TARGETS for word in ("--target", target)]
     linked = tree(PRODUCT, "--edges", "normal,no-proc-macro", *targets)
-    fabric = tree("userspace/fabric/swim_core", "--edges", "normal", *targets)
     used = tree(PRODUCT, "--edges", "normal,build", *targets)
     page = HEAD.replace("{allowed}", ", ".join(sorted(ALLOWED)))
     for crate in fetch_crates.locked_crates():
         key = (crate["name"], f"v{crate['version']}")
-        part = "linked" if key in linked else "fabric" if key in fabric else "build" if key in used else "unused"
+        part = "linked" if key in linked else "build" if key in used else "unused"
         licence = licence_of(fetch_crates.directory_of(crate) / "Cargo.toml")
         page += f"| `{crate['name']}` | {crate['version']} | {licence} | {part} |\n"
     return page

@@ -7,7 +7,7 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent.parent
-LOCK_FILE = "userspace/consensus/raft_core/Cargo.lock"
+LOCK_FILE = "cmake/rust/Cargo.lock"
 LICENCES = "docs/reference/third-party.md"
 HEADER = "// What this file is for.\n#pragma once\n"
 
@@ -17,8 +17,7 @@ class Tidy(unittest.TestCase):
         self.folder = tempfile.TemporaryDirectory()
         self.addCleanup(self.folder.cleanup)
         self.tree = Path(self.folder.name)
-        for name in ("scripts/tidy", "scripts/lib", "LAYERS", ".clang-format", "bpf/abi/verdict.h", LOCK_FILE, LICENCES,
-                     "userspace/fabric/swim_core/Cargo.lock"):
+        for name in ("scripts/tidy", "scripts/lib", "LAYERS", ".clang-format", "bpf/abi/verdict.h", LOCK_FILE, LICENCES):
             target = self.tree / name
             target.parent.mkdir(parents=True, exist_ok=True)
             copy = shutil.copytree if (ROOT / name).is_dir() else shutil.copy

@@ -1,6 +1,5 @@
 # Consensus: the engine that decides the order of commands.
-add_subdirectory(raft_core)
-nw_room(consensus BY_FILE LINK nw_storage nw_raft_core)
+nw_room(consensus BY_FILE LINK nw_storage nw_rust)
 if(TARGET consensus_test)
 	set_tests_properties(consensus_test PROPERTIES LABELS threads)
 endif()

@@ -15,6 +15,5 @@ target_include_directories(nw_fabric_proto SYSTEM PUBLIC ${CMAKE_CURRENT_BINARY_
 target_link_libraries(nw_fabric_proto PUBLIC protobuf::libprotobuf)
 nw_precompiled(nw_fabric_proto nw_headers)
 
-add_subdirectory(swim_core)
-nw_room(fabric LINK nw_base nw_crypto nw_fabric_proto nw_swim_core PkgConfig::zstd PkgConfig::xxhash)
+nw_room(fabric LINK nw_base nw_crypto nw_fabric_proto nw_rust PkgConfig::zstd PkgConfig::xxhash)
 add_subdirectory(sockets)

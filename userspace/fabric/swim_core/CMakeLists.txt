@@ -1,2 +1,0 @@
-# foca with its C ABI.
-nw_cargo(swim_core)
