@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
 // The whole path of a packet on one screen: what arrives becomes a verdict, and maybe a rewritten frame.
 //
-//	parse ─► find the flow ─┬─ hit ──► follow: judge again if policy is newer, rewrite, stamp
-//	                        └─ miss ─► meet:   own address? which side? ask policy, rate limit, hand over
+//	parse ─► blocked? ─► flow ─┬─ hit ──► follow: judge again if policy is newer, rewrite, stamp
+//	                           └─ miss ─► meet: own address? side? ask policy, rate limit, hand over
 //	what the poller can do more about than XDP (errors, answers, pieces) ─► set aside for it
 //
 // XDP and the simulator compile this same file. What differs between them (where memory lies, clocks, rings)
@@ -500,6 +500,14 @@ NW_STEP bool nw_is_answered(const struct nw_passage *passage, enum nw_verdict ve
 		passage->port->side != NW_SIDE_OUTSIDE);
 }
 
+// Before flows and policy: it holds for connections that stand, too.
+NW_STEP bool nw_meets_block(const struct nw_passage *passage)
+{
+	const struct nw_tuple *tuple = &passage->packet.tuple;
+	return passage->config->has_blocks && (nw_env_is_blocked(tuple->destination.word_be[3]) ||
+					       nw_env_is_blocked(tuple->source.word_be[3]));
+}
+
 // One frame that came in on port `ingress`. `passage` tells the caller where and why.
 NW_STEP enum nw_verdict nw_corridor(struct nw_cursor frame, __u32 ingress, bool is_dry_run,
 				    struct nw_passage *passage)
@@ -517,9 +525,12 @@ NW_STEP enum nw_verdict nw_corridor(struct nw_cursor frame, __u32 ingress, bool 
 	passage->port = &config->port[ingress];
 	enum nw_verdict verdict = nw_parse(frame, passage->port->mac, passage->port->zone, &passage->packet);
 	if (verdict == NW_VERDICT_dropped_fragment || verdict == NW_VERDICT_dropped_ip_options)
-		return nw_meet_unusual(passage, verdict);
+		return nw_meets_block(passage) ? NW_VERDICT_dropped_blocked
+					       : nw_meet_unusual(passage, verdict);
 	if (verdict != NW_UNDECIDED)
 		return verdict;
+	if (nw_meets_block(passage))
+		return NW_VERDICT_dropped_blocked;
 	passage->flow_hash = nw_flow_hash(&passage->packet.tuple, config->hash_seed);
 	if (is_dry_run)
 		return nw_meet(passage);

@@ -6,6 +6,7 @@
 // name.
 #pragma once
 
+#include "abi/block.h"
 #include "abi/config.h"
 #include "abi/denial.h"
 #include "abi/event.h"
@@ -43,6 +44,8 @@ struct { __uint(type, BPF_MAP_TYPE_PERCPU_ARRAY); __uint(max_entries, NW_BUCKET_
 	 __type(key, __u32); __type(value, __u64); } buckets SEC(".maps");
 struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __uint(max_entries, NW_DENIAL_SETS);
 	 __type(key, __u32); __type(value, struct nw_denial_set); } denials SEC(".maps");
+struct { __uint(type, BPF_MAP_TYPE_LPM_TRIE); __uint(map_flags, BPF_F_NO_PREALLOC); __uint(max_entries, NW_BLOCK_ROOM);
+	 __type(key, struct nw_block_key); __type(value, __u64); } blocks SEC(".maps");
 struct { __uint(type, BPF_MAP_TYPE_RINGBUF); __uint(max_entries, 1 << 20); } events SEC(".maps");
 // One per port: its key is the queue alone. The name is libxdp's convention.
 struct { __uint(type, BPF_MAP_TYPE_XSKMAP); __uint(max_entries, NW_QUEUE_LIMIT);
@@ -113,6 +116,13 @@ NW_ENV __u64 nw_env_now_ns(void)
 NW_ENV __u64 nw_env_now_coarse_ns(void)
 {
 	return bpf_ktime_get_coarse_ns();
+}
+
+NW_ENV_GLOBAL int nw_env_is_blocked(__be32 address_be)
+{
+	struct nw_block_key key = {32, address_be};
+	const __u64 *until_ns = bpf_map_lookup_elem(&blocks, &key);
+	return until_ns && *until_ns > nw_env_now_coarse_ns();
 }
 
 // The jiffy in which the clock was last read, above the tick that it showed; one word, for all CPUs.

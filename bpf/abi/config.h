@@ -83,7 +83,8 @@ struct nw_config {
 	__u8 own_address_count;
 	__u8 external_count;
 	__u8 port_count;
-	__u8 zero[4];
+	__u8 has_blocks; // 0: nobody looks into the map `blocks`
+	__u8 zero[3];
 	struct nw_timeouts timeouts;
 	__be32 own_address_be[NW_OWN_ADDRESS_LIMIT];
 	struct nw_address external[NW_EXTERNAL_LIMIT];

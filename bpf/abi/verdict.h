@@ -45,7 +45,8 @@
 	X(dropped_no_poller,       drop,     "no poller serves this queue: new flows fail closed")               \
 	X(dropped_fragment_overlap, drop,    "an IPv4 fragment that overlaps another one of its datagram")       \
 	X(dropped_checksum,        drop,     "the checksum of its IPv4 header is wrong")                         \
-	X(dropped_ip_options,      drop,     "it wants to choose its own way (source routing), or its options are broken")
+	X(dropped_ip_options,      drop,     "it wants to choose its own way (source routing), or its options are broken") \
+	X(dropped_blocked,         drop,     "its source or destination is under a temporary block")
 // clang-format on
 
 // Elements of the maps that count by verdict: room for more verdicts without maps of another shape.

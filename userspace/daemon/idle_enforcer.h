@@ -34,6 +34,10 @@ public:
 	{
 		return generation_;
 	}
+	Result<> set_blocks(std::span<const dataplane::Block>) override
+	{
+		return {};
+	}
 	Result<dataplane::Explanation> explain(const model::Packet &) override
 	{
 		return fail(ErrorKind::not_found, "this node has no data ports: ask a data plane");

@@ -76,6 +76,12 @@ struct PortsState {
 	std::string fault;   // what is not as it should be and cannot be mended; empty: nothing
 };
 
+// Of an address, the longest network that holds it decides.
+struct Block {
+	Network network;           // IPv4
+	std::int64_t remaining_ms; // 0: exempt from the blocks around it
+};
+
 class Corridor {
 public:
 	// Fails with a message that names the interface and the command that helps: LRO or VLAN offload on,
@@ -102,6 +108,10 @@ public:
 	// Both, one after the other.
 	[[nodiscard]] Result<> publish(const policy::CompiledPolicy &policy, std::uint32_t generation);
 	[[nodiscard]] std::uint32_t generation() const; // 0: none published
+
+	// In place of those before; what is in both never lapses. From one thread, which need not be the one
+	// that publishes.
+	[[nodiscard]] Result<> set_blocks(std::span<const Block> blocks);
 
 	// By the dry-run load of the same program on the same policy maps; moves no counter.
 	[[nodiscard]] Result<Explanation> explain(const model::Packet &question);

@@ -37,6 +37,10 @@ public:
 	{
 		return corridor_.generation();
 	}
+	Result<> set_blocks(std::span<const dataplane::Block> blocks) override
+	{
+		return corridor_.set_blocks(blocks);
+	}
 	Result<dataplane::Explanation> explain(const model::Packet &question) override
 	{
 		return corridor_.explain(question);

@@ -69,6 +69,10 @@ public:
 		return current;
 	}
 	// With a policy in force, by walking it as XDP would; `answer` otherwise.
+	Result<> set_blocks(std::span<const dataplane::Block>) override
+	{
+		return {};
+	}
 	Result<dataplane::Explanation> explain(const model::Packet &question) override
 	{
 		if (published.empty())

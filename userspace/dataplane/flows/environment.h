@@ -116,6 +116,12 @@ NW_ENV enum nw_host_socket nw_env_host_socket(void *, const struct nw_tuple *)
 	return NW_HOST_SOCKET_NONE;
 }
 
+// XDP has dropped what is.
+NW_ENV int nw_env_is_blocked(__be32)
+{
+	return 0;
+}
+
 NW_ENV void nw_env_emit(const struct nw_event *event)
 {
 	neuwerk::dataplane::environment->sink->event(*event, {});

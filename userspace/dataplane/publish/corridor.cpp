@@ -4,6 +4,7 @@
 #include "abi/version.h"
 #include "path/line.h"
 #include "path/parse.h"
+#include "dataplane/publish/blocks.h"
 #include "dataplane/publish/bpf_error.h"
 #include "dataplane/publish/denials.h"
 #include "dataplane/publish/frame.h"
@@ -262,6 +263,11 @@ std::uint32_t Corridor::generation() const
 {
 	auto *active = state_->maps.policy_active.as<nw_policy_active>();
 	return std::atomic_ref(active->generation).load(std::memory_order_acquire);
+}
+
+Result<> Corridor::set_blocks(std::span<const Block> blocks)
+{
+	return write_blocks(state_->maps, blocks);
 }
 
 Result<Explanation> Corridor::explain(const model::Packet &question)

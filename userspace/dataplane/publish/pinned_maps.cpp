@@ -253,6 +253,7 @@ Result<PinnedMaps> open_pinned_maps(const std::string &directory, const Sizes &s
 		{&maps.buckets, defined.buckets, 0, true},
 		{&maps.events, defined.events, 0},
 		{&maps.denials, defined.denials, denial_set_count()},
+		{&maps.blocks, defined.blocks, 0},
 	};
 	std::vector<bpf_map *> missing;
 	for (const Wanted &each : wanted) {

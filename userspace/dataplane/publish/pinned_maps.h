@@ -57,6 +57,7 @@ struct PinnedMaps {
 	Map buckets;
 	Map events;
 	Map denials;
+	Map blocks;
 };
 
 // Fails when `directory` is not there or lies on another file system; changes nothing.

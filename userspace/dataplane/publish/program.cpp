@@ -80,7 +80,8 @@ Result<Object> open_object(const PinnedMaps &maps, std::uint32_t port_index, boo
 	bool ok = bpf_map__reuse_fd(defined.config, maps.config.fd()) == 0 &&
 		  bpf_map__reuse_fd(defined.policy_active, maps.policy_active.fd()) == 0 &&
 		  bpf_map__reuse_fd(defined.policy_nodes, maps.policy_nodes.fd()) == 0 &&
-		  bpf_map__reuse_fd(defined.policy_decisions, maps.policy_decisions.fd()) == 0;
+		  bpf_map__reuse_fd(defined.policy_decisions, maps.policy_decisions.fd()) == 0 &&
+		  bpf_map__reuse_fd(defined.blocks, maps.blocks.fd()) == 0;
 	// What a packet leaves behind is not shared with a dry run.
 	if (!is_dry_run)
 		ok = ok && bpf_map__reuse_fd(defined.flow_table, maps.flow_table.fd()) == 0 &&
