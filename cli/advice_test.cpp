@@ -1,7 +1,5 @@
 // What stands behind an error when somebody could do something about it.
-#include "advice.h"
 #include "client/token_claims.h"
-#include "contexts.h"
 #include "test_world.h"
 
 #include <doctest/doctest.h>

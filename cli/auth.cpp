@@ -73,9 +73,11 @@ Result<> check_roles(const Words &words)
 	const std::vector<std::string> known = {"admin", "readonly", "cluster.view"};
 	for (const std::string &role : trimmed_list(words.get("--roles"))) {
 		const std::string near = nearest(role, known);
-		if (std::ranges::find(known, lower(role)) == known.end())
+		if (std::ranges::find(known, lower(role)) == known.end() &&
+		    !lower(role).starts_with("cache."))
 			return fail(ErrorKind::invalid_argument,
-				    text("--roles: '", role, "' is none of admin, readonly, cluster.view",
+				    text("--roles: '", role,
+					 "' is none of admin, readonly, cluster.view, cache.NAME",
 					 near.empty() ? "" : text("; did you mean ", near, '?')));
 	}
 	return {};
@@ -188,7 +190,7 @@ std::vector<Command> auth_commands()
 			  {.name = "--kid", .value = "KID", .help = "sign with this key"},
 			  {.name = "--roles",
 			   .value = "ROLES",
-			   .help = "separated by commas: admin, readonly, cluster.view"}}),
+			   .help = "separated by commas: admin, readonly, cluster.view, cache.NAME"}}),
 		 .run = [](Session &session) { return mint(session); },
 		 .check =
 			 [](const Words &words) {

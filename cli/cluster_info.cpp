@@ -87,6 +87,9 @@ std::string render_info(const Json &info, const Style &style)
 	std::string faults;
 	for (const Json &warning : info["warnings"].items())
 		faults += text("warning    ", warning.text(), '\n');
+	const std::string fabrics = info["fabrics"].is_null() ? "" : render_fabric_members(info["fabrics"]);
+	if (info["cluster_id"].is_null())
+		return faults + fabrics;
 	for (const Json &node : info["nodes"].items()) {
 		table.add({node["uuid"].text(), node["role"].text(), node["is_voter"].truth() ? "yes" : "no",
 			   node["status"].text(), node["endpoint"].text(),
@@ -102,7 +105,7 @@ std::string render_info(const Json &info, const Style &style)
 	}
 	for (const Json &node : info["removed"].items())
 		faults += text("removed    ", node.text(), '\n');
-	return text(heading(info, style), faults, '\n', table.text());
+	return text(heading(info, style), faults, '\n', table.text(), fabrics.empty() ? "" : "\n", fabrics);
 }
 
 // By the stream of pictures; where there is none (an older node, --cluster-addr) or it ends, by asking.

@@ -85,7 +85,8 @@ TEST_CASE("a value that is none of those that exist names its neighbour")
 		const char *what;
 	} rows[] = {
 		{{"auth", "token", "mint", "--sub", "a", "--roles", "admin,amdin"},
-		 "--roles: 'amdin' is none of admin, readonly, cluster.view; did you mean admin?"},
+		 "--roles: 'amdin' is none of admin, readonly, cluster.view, cache.NAME; did you mean "
+		 "admin?"},
 		{{"service-account", "create", "ci", "--role", "amdin"},
 		 "--role: 'amdin' is none of readonly, admin; did you mean admin?"},
 		{{"audit", "list", "--since", "60"},

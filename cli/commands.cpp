@@ -21,6 +21,8 @@ const std::vector<Command> &all_commands()
 					  nodes_commands,         config_push_commands,
 					  setup_commands,         neuwerkd_commands,
 					  take_over_commands,     sysdump_commands,
+					  fabric_commands,        block_commands,
+					  cache_commands,         secret_commands,
 					  context_commands,       completion_commands}) {
 			auto commands = commands_of();
 			std::ranges::move(commands, std::back_inserter(all));
@@ -52,6 +54,10 @@ const std::vector<Noun> &all_nouns()
 		{"cluster token", "the secrets that newcomers show"},
 		{"cluster cert", "the certificates of nodes"},
 		{"nodes", "the data planes of a control plane"},
+		{"fabric", "the gossip between nodes"},
+		{"fabric key", "the keys that its members share"},
+		{"cache", "values that all members of a fabric have"},
+		{"secret", "what a configuration refers to as <secrets.NAME>"},
 		{"config", "the configuration of this host, and the policy of the data planes"},
 		{"node", "this host as a node"},
 		{"debug", "a look behind the scenes"},

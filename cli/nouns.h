@@ -31,6 +31,10 @@ namespace neuwerk::cli {
 [[nodiscard]] std::vector<Command> cluster_ca_commands();      // cluster ca …, plan clear
 [[nodiscard]] std::vector<Command> nodes_commands();           // nodes …
 [[nodiscard]] std::vector<Command> config_push_commands();     // config push, progress, hash, rollback
+[[nodiscard]] std::vector<Command> fabric_commands();          // fabric …, genkey
+[[nodiscard]] std::vector<Command> block_commands();           // block, unblock, blocks
+[[nodiscard]] std::vector<Command> cache_commands();           // cache …
+[[nodiscard]] std::vector<Command> secret_commands();          // secret …
 [[nodiscard]] std::vector<Command> neuwerkd_commands();        // config …, node …
 [[nodiscard]] std::vector<Command> setup_commands();           // setup
 [[nodiscard]] std::vector<Command> take_over_commands();       // node take-over
@@ -42,6 +46,14 @@ namespace neuwerk::cli {
 // Whether --ttl is a duration, and how neuwerkd is told of it.
 [[nodiscard]] Result<> check_ttl(const Words &words);
 [[nodiscard]] std::string ttl_of(const Words &words);
+
+// Of `fabric emit`, `block` and `unblock`.
+[[nodiscard]] Result<> emit_event(const Session &session, const std::string &topic,
+				  const std::string &subject, const std::string &payload);
+[[nodiscard]] Result<std::string> read_secret(const Session &session); // of FILE, however that was saved
+[[nodiscard]] Option fabric_option(const char *help);
+[[nodiscard]] Result<> check_for(const Words &words);
+[[nodiscard]] std::string render_fabric_members(const Json &fabrics);
 
 // What the tests look at: answers in, text out. The shapes are those of proto/neuwerk/v1/.
 [[nodiscard]] std::string render_status(const Json &status, const Style &style);

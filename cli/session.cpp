@@ -1,7 +1,6 @@
 // One run of neuwerkctl, from its words to its exit code.
 #include "session.h"
 
-#include "advice.h"
 #include "base/error_codes.h"
 #include "base/text.h"
 #include "client/client.h"

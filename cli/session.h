@@ -4,7 +4,6 @@
 #include "base/files.h"
 #include "client/client.h"
 #include "command_line.h"
-#include "contexts.h"
 
 #include <chrono>
 #include <functional>

@@ -3,6 +3,8 @@
 //   questions ─► transport: curl (HTTPS, local socket) or the cluster listener ─► json ─► output
 #pragma once
 
+#include "client/advice.h"
+#include "client/contexts.h"
 #include "client/json.h"
 #include "client/output.h"
 #include "client/policy_schema.h"

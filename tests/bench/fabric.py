@@ -1,10 +1,11 @@
-"""Members of our fabric and Debian's serf, one after the other in the same namespaces: scripts/bench fabric."""
+"""Our fabric beside Debian's serf in the same namespaces; then revocations, and the traffic of many: scripts/bench fabric."""
 import argparse
 import base64
 import os
 import signal
 import statistics
 import sys
+import threading
 import time
 from pathlib import Path
 
@@ -16,14 +17,18 @@ parser.add_argument("--build", type=Path, default=ROOT / "build" / "release")
 parser.add_argument("--members", default="10,30")
 parser.add_argument("--events", type=int, default=100)
 parser.add_argument("--kills", type=int, default=3)
+parser.add_argument("--nodes", type=int, default=20, help="daemons that hear a revocation; 0: none")
+parser.add_argument("--crowds", default="10,100,500", help="members whose idle traffic is counted")
 OPTIONS = parser.parse_args()
 os.environ["NW_BIN_DIR"] = str(OPTIONS.build.resolve() / "bin")
 
+from daemons import Daemon, await_whole, browser_at, mint, seeded  # noqa: E402
 from members import PORT, SEED_COUNT, Agent, Lan, Member, address_of  # noqa: E402
 
-from appliance import eventually  # noqa: E402
+from appliance import BINARIES, eventually  # noqa: E402
 
 SETTLING_S, IDLE_S, EVENT_PAUSE_S, EVENT_PATIENCE_S = 15, 20, 0.2, 5
+CROWD_SETTLING_S = 110  # all have greeted each other, and their streams have ended
 
 
 class Ours(Member):
@@ -101,13 +106,66 @@ def measure(kind: type, count: int) -> dict[str, float]:
         return figures
 
 
+def revocation_ms(count: int) -> tuple[list[float], list[float]]:
+    """From before the request on one node to the first 401: of each node, and of the last one of each round."""
+    with Lan("bench-fabric", count) as lan:
+        nodes = [Daemon(lan, index, clusters=[seeded()]) for index in range(count)]
+        first = nodes[0].up()
+        tokens = [mint(first) for _ in range(OPTIONS.events)]
+        first.stop()
+        for node in nodes[1:]:
+            node.take_records_of(first)
+        await_whole([node.up() for node in nodes])
+        browsers = [lan.enter_context(browser_at(node)) for node in nodes]
+        each_ms, last_ms = [], []
+        for number, token in enumerate(tokens):
+            assert all(browser.status(token) == 200 for browser in browsers)
+            time.sleep(EVENT_PAUSE_S)
+            emitter = threading.Thread(target=nodes[number % count].api, args=("POST", "/api/v1/events", {"topic": "token.revoked", "subject": token}))
+            begin, waiting = time.monotonic(), list(browsers)
+            emitter.start()
+            while waiting:
+                assert time.monotonic() - begin < EVENT_PATIENCE_S, "a node still takes the token"
+                if (browser := waiting.pop(0)).status(token) == 401:
+                    each_ms.append(1000 * (time.monotonic() - begin))
+                else:
+                    waiting.append(browser)
+            last_ms.append(each_ms[-1])
+            emitter.join()
+        return each_ms, last_ms
+
+
+def idle_bytes(count: int) -> float:
+    """A second and member. They share one namespace and its loopback, and start ten at a time."""
+    def received() -> int:
+        return next(int(line.split()[1]) for line in lan.hosts[0].run("cat", "/proc/net/dev").stdout.splitlines() if "lo:" in line)
+    with Lan("bench-fabric", 1) as lan:
+        endpoints = [f"127.1.{index // 250}.{index % 250 + 1}:{PORT}" for index in range(count)]
+        agents: list[Agent] = []
+        for index, endpoint in enumerate(endpoints):
+            agents.append(Agent(lan, 0, [BINARIES / "nw_fabric_member", lan.folder / f"{index}.key", Member.KEY, "udp", endpoint, *endpoints[:SEED_COUNT]]))
+            if index % 10 == 9:
+                last_time(agents[-10:], "up ", index)
+        last_time(agents, "up ", count - 1)
+        time.sleep(CROWD_SETTLING_S)
+        before = received()
+        time.sleep(IDLE_S)
+        return (received() - before) / IDLE_S / count
+
+
 def main() -> None:
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    for count in map(int, OPTIONS.members.split(",")):
+    for count in map(int, filter(None, OPTIONS.members.split(","))):
         ours, serf = measure(Ours, count), measure(Serf, count)
         print(f"\n{f'{count} members':32}{'ours':>10}{'serf':>10}{'ratio':>8}")
         for name, figure in ours.items():
             print(f"{name:32}{figure:10.2f}{serf[name]:10.2f}{f'{figure / serf[name]:.2f}' if serf[name] else '-':>8}", flush=True)
+    if OPTIONS.nodes:
+        for name, times in zip(("a node", "the last node"), revocation_ms(OPTIONS.nodes), strict=True):
+            cuts = statistics.quantiles(times, n=100, method="inclusive")
+            print(f"{OPTIONS.nodes} daemons, revocation to refusal by {name}: p50 {cuts[49]:.1f} ms, p99 {cuts[98]:.1f} ms", flush=True)
+    for count in map(int, filter(None, OPTIONS.crowds.split(","))):
+        print(f"{count} members, idle: {idle_bytes(count):.0f} B/s a member", flush=True)
 
 
 if __name__ == "__main__":

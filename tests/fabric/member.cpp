@@ -79,7 +79,7 @@ try {
 	for (std::size_t index = 4; index < words.size(); index++)
 		settings.seeds.push_back(or_throw(parse_endpoint(words[index])));
 	Teller teller;
-	const auto service = or_throw(Service::start(settings, settings.endpoint, teller));
+	const auto service = or_throw(Service::start(settings, {settings.endpoint}, teller));
 	std::cin.tie(nullptr); // only the service's thread prints
 	for (std::string line; std::getline(std::cin, line);)
 		service->call([&](Fabric &fabric) {

@@ -21,6 +21,8 @@ Routes all_routes(Services &services)
 	add_node_settings_routes(routes, services);
 	add_cluster_routes(routes, services);
 	add_distribution_routes(routes, services);
+	add_fabric_routes(routes, services);
+	add_secrets_routes(routes, services);
 	add_diagnostics_routes(routes, services);
 	add_limits_routes(routes, services);
 	remember_answers(routes, services);

@@ -16,6 +16,8 @@ void add_settings_routes(Routes &routes, Services &services);          // perfor
 void add_node_settings_routes(Routes &routes, Services &services);     // the settings that every node obeys
 void add_cluster_routes(Routes &routes, Services &services);           // membership: needs cluster mode
 void add_distribution_routes(Routes &routes, Services &services);      // data planes, and the policy that they are pushed
+void add_fabric_routes(Routes &routes, Services &services);            // fabrics, their events, blocks and caches
+void add_secrets_routes(Routes &routes, Services &services);           // secrets that a configuration refers to
 void add_diagnostics_routes(Routes &routes, Services &services);       // health, readiness, stats, flows, events, audit, wiretap, sysdump
 void add_limits_routes(Routes &routes, Services &services);            // the bounds that a client may meet
 // clang-format on

@@ -18,8 +18,9 @@ namespace json = boost::json;
 
 namespace {
 
-constexpr std::array<std::string_view, 8> tags{"Auth",     "Policies", "Integrations", "Service Accounts",
-					       "Settings", "Threats",  "Diagnostics",  "Distribution"};
+constexpr std::array<std::string_view, 9> tags{"Auth",     "Policies", "Integrations", "Service Accounts",
+					       "Settings", "Threats",  "Diagnostics",  "Distribution",
+					       "Fabric"};
 
 std::string_view method_key(Method method)
 {

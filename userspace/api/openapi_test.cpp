@@ -52,7 +52,8 @@ void collect_with(std::string_view key, const json::value &value, std::vector<js
 }
 
 const std::set<std::string_view> known_tags{"Auth",     "Policies", "Integrations", "Service Accounts",
-					    "Settings", "Threats",  "Diagnostics",  "Distribution"};
+					    "Settings", "Threats",  "Diagnostics",  "Distribution",
+					    "Fabric"};
 
 } // namespace
 

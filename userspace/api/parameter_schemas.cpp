@@ -38,6 +38,7 @@ constexpr Parameter query[] = {
 	{"proto", R"("schema": {"type": "array", "items": {"type": "string", "examples": ["tcp", "6"]}})"},
 	{"revision", R"("schema": {"type": "integer", "minimum": 0})"},
 	{"severity", R"("schema": {"type": "array", "items": {"type": "string", "enum": ["low", "medium", "high", "critical"]}})"},
+	{"ttl", R"("schema": {"type": "string"}, "description": "as 30s or 2h; at most 24h, by default 1h")"},
 	{"since", R"("schema": {"type": "integer"}, "description": "Unix time in seconds")"},
 	{"soak", R"("schema": {"type": "integer", "minimum": 0, "maximum": 604800}, "description": "seconds for which each stage is watched")"},
 	{"source_group", R"("schema": {"type": "array", "items": {"type": "string"}})"},

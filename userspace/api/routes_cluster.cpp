@@ -7,6 +7,7 @@
 #include "api/members/picture_feed.h"
 #include "api/routes_backup.h"
 #include "base/text.h"
+#include "base/timestamps.h"
 
 #include <boost/json.hpp>
 
@@ -23,9 +24,11 @@ namespace {
 constexpr std::string_view no_membership = "cluster membership requires cluster mode";
 constexpr std::string_view no_administration = "cluster administration requires cluster mode";
 constexpr std::string_view info_schema =
-	R"({"allOf": [{"$ref": "#/components/schemas/ClusterInfo"}, {"type": "object", "properties": {
+	R"({"anyOf": [{"allOf": [{"$ref": "#/components/schemas/ClusterInfo"}, {"type": "object", "properties": {
 "losses_survived": {"type": "integer", "description": "further voters that may be lost, whichever they are, and writes go on"}
-}, "required": ["losses_survived"]}]})";
+}, "required": ["losses_survived"]}]},
+{"type": "object", "description": "with fabrics, as GET /api/v1/fabrics has them; without a Store in common `nodes` is empty",
+"properties": {"fabrics": {"type": "array", "items": {"type": "object"}}}, "required": ["fabrics"]}]})";
 
 Response members(Cluster &cluster)
 {
@@ -35,13 +38,29 @@ Response members(Cluster &cluster)
 	return {.body = json::serialize(json::object{{"members", members_of(*state)}})};
 }
 
+bool has_fabrics(const Services &services)
+{
+	return services.fabrics && services.fabrics->has_any();
+}
+
 Result<std::string> info(Services &services)
 {
-	const auto state = services.cluster->state();
-	if (!state)
-		return tl::unexpected(state.error());
-	json::object info = info_of(*state, services.now_ms());
+	json::object info{{"generated_at", format_time(services.now_ms())},
+			  {"nodes", json::array()},
+			  {"warnings", json::array()}};
+	if (services.cluster) {
+		const auto state = services.cluster->state();
+		if (!state)
+			return tl::unexpected(state.error());
+		info = info_of(*state, services.now_ms());
+	}
 	info["external_url"] = services.external_url;
+	if (has_fabrics(services)) {
+		const json::value plane = json::parse(services.fabrics->describe());
+		info["fabrics"] = plane.at("fabrics");
+		for (const json::value &warning : plane.at("warnings").as_array())
+			info["warnings"].as_array().push_back(warning);
+	}
 	return json::serialize(info);
 }
 
@@ -53,7 +72,7 @@ Response show_info(Services &services)
 
 std::shared_ptr<PictureFeed> info_feed(Services &services)
 {
-	if (!services.cluster)
+	if (!services.cluster && !has_fabrics(services))
 		return nullptr;
 	return std::make_shared<PictureFeed>([&services] {
 		auto shown = info(services);
@@ -124,6 +143,31 @@ void add(Routes &routes, Services &services, Route route, std::string_view refus
 	routes.push_back(std::move(route));
 }
 
+void add_info(Routes &routes, Services &services)
+{
+	const auto add_view = [&](std::string_view path, Documentation about,
+				  std::function<Response(const Call &)> handle) {
+		about.tag = "Diagnostics";
+		if (!services.cluster && !has_fabrics(services))
+			handle = [](const Call &) { return error_response(503, no_membership); };
+		routes.push_back({Method::get, path, Access::view, Reads::no_body, Placement::here,
+				  std::move(about), std::move(handle)});
+	};
+	add_view("/api/v1/cluster/info",
+		 {.summary = "The cluster as this node sees it, with or without a leader; a standalone "
+			     "appliance answers 503",
+		  .response = info_schema},
+		 [&services](const Call &) { return show_info(services); });
+	add_view("/api/v1/cluster/info/stream",
+		 {.summary = "The same as server-sent events, one a second, whatever becomes of the leader",
+		  .response_type = "text/event-stream"},
+		 [feed = info_feed(services)](const Call &) {
+			 return Response{.content_type = "text/event-stream",
+					 .headers = {{"cache-control", "no-cache"}},
+					 .stream = feed->watch()};
+		 });
+}
+
 void add_membership(Routes &routes, Services &services)
 {
 	add(routes, services,
@@ -135,28 +179,6 @@ void add_membership(Routes &routes, Services &services)
 	     .documentation = {.summary = "Members of the cluster; a standalone appliance answers 503",
 			       .response = "#ClusterMembers"}},
 	    no_membership, [](Cluster &cluster, const Call &) { return members(cluster); });
-	add(routes, services,
-	    {.method = Method::get,
-	     .path = "/api/v1/cluster/info",
-	     .access = Access::view,
-	     .reads = Reads::no_body,
-	     .documentation = {.summary = "The cluster as this node sees it, with or without a leader; a "
-					  "standalone appliance answers 503",
-			       .response = info_schema}},
-	    no_membership, [&services](Cluster &, const Call &) { return show_info(services); });
-	add(routes, services,
-	    {.method = Method::get,
-	     .path = "/api/v1/cluster/info/stream",
-	     .access = Access::view,
-	     .reads = Reads::no_body,
-	     .documentation = {.summary = "The same as server-sent events, one a second, whatever becomes of "
-					  "the leader",
-			       .response_type = "text/event-stream"}},
-	    no_membership, [feed = info_feed(services)](Cluster &, const Call &) {
-		    return Response{.content_type = "text/event-stream",
-				    .headers = {{"cache-control", "no-cache"}},
-				    .stream = feed->watch()};
-	    });
 	add(routes, services,
 	    {.method = Method::put,
 	     .path = "/api/v1/cluster/members/voters",
@@ -223,6 +245,7 @@ void add_administration(Routes &routes, Services &services)
 void add_cluster_routes(Routes &routes, Services &services)
 {
 	add_membership(routes, services);
+	add_info(routes, services);
 	add_administration(routes, services);
 	add_backup_route(routes, services);
 }

@@ -67,10 +67,11 @@ Result<> check_roles(const std::vector<std::string> &roles)
 {
 	for (const std::string &role : roles) {
 		const std::string name = lower(trimmed(role));
-		if (!name.empty() && name != cluster_view && !identity::parse_role(name))
+		if (!name.empty() && name != cluster_view && !name.starts_with(cache_role) &&
+		    !identity::parse_role(name))
 			return fail(ErrorKind::invalid_argument,
-				    text("unknown role '", role, "': there are admin, readonly and ",
-					 cluster_view));
+				    text("unknown role '", role, "': there are admin, readonly, ",
+					 cluster_view, " and ", cache_role, "NAME"));
 	}
 	return {};
 }

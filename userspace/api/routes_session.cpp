@@ -52,14 +52,16 @@ Result<std::string> presented_token(const Request &request)
 	return std::string(token);
 }
 
-Response log_in(identity::Identity &identity, identity::LoginLimiter &limiter, const Call &call)
+Response log_in(Services &services, identity::LoginLimiter &limiter, const Call &call)
 {
 	const auto token = presented_token(call.request);
 	if (!token)
 		return error_response(token.error());
 	if (!limiter.allows(call.request.peer, *token))
 		return error_response(429, "too many login attempts");
-	const auto subject = identity.check_token(*token);
+	auto subject = services.identity.check_token(*token);
+	if (subject && services.fabrics)
+		subject = services.fabrics->admit(*subject).map([&] { return *subject; });
 	if (!subject && subject.error().kind != ErrorKind::unauthenticated)
 		return error_response(500, subject.error().what);
 	if (!subject) {
@@ -67,13 +69,19 @@ Response log_in(identity::Identity &identity, identity::LoginLimiter &limiter, c
 		return error_response(subject.error());
 	}
 	limiter.succeeded(call.request.peer, *token);
+	const auto cookie = services.fabrics ? services.fabrics->begin_session(*token, *subject) : *token;
+	if (!cookie)
+		return error_response(cookie.error());
 	// A genuine token is base64url and dots: it needs no quoting.
 	return {.body = auth_user(*subject),
-		.headers = {{"set-cookie", text("neuwerk_auth=", *token, "; ", cookie_attributes)}}};
+		.headers = {{"set-cookie", text("neuwerk_auth=", *cookie, "; ", cookie_attributes)}}};
 }
 
-Response log_out()
+Response log_out(Services &services, const Call &call)
 {
+	if (const auto ended = services.fabrics ? services.fabrics->end_session(call.request) : Result<>();
+	    !ended)
+		return error_response(ended.error());
 	return {.status = 204,
 		.headers = {{"set-cookie", text("neuwerk_auth=; Max-Age=0; ", cookie_attributes)}}};
 }
@@ -91,18 +99,19 @@ void add_session_routes(Routes &routes, Services &services)
 					    .summary = "Put a token into a cookie",
 					    .request = "#TokenLogin",
 					    .response = user_schema},
-			  .handle = [&identity = services.identity, limiter](const Call &call) {
-				  return log_in(identity, *limiter, call);
+			  .handle = [&services, limiter](const Call &call) {
+				  return log_in(services, *limiter, call);
 			  }});
-	routes.push_back({.method = Method::post,
-			  .path = "/api/v1/auth/logout",
-			  .access = Access::open,
-			  .reads = Reads::no_body,
-			  .documentation = {.tag = "Auth",
-					    .summary = "Clear the cookie; the token itself stays valid",
-					    .success = 204},
-			  .handle = [](const Call &) { return log_out(); },
-			  .quick = true});
+	routes.push_back(
+		{.method = Method::post,
+		 .path = "/api/v1/auth/logout",
+		 .access = Access::open,
+		 .reads = Reads::no_body,
+		 .documentation =
+			 {.tag = "Auth",
+			  .summary = "Clear the cookie and end its session; the token itself stays valid",
+			  .success = 204},
+		 .handle = [&services](const Call &call) { return log_out(services, call); }});
 	routes.push_back(
 		{.method = Method::get,
 		 .path = "/api/v1/auth/whoami",

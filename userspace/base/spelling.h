@@ -43,4 +43,14 @@ std::string_view trimmed(Optional &&) = delete; // the view would outlive its te
 	return out;
 }
 
+// Of what becomes the name of a file, a role or a part of a URL.
+inline constexpr std::string_view plain_name_rule = "1 to 48 letters, digits, '-' and '_'";
+[[nodiscard]] constexpr bool is_plain_name(std::string_view name)
+{
+	constexpr std::string_view allowed =
+		"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_";
+	return !name.empty() && name.size() <= 48 &&
+	       name.find_first_not_of(allowed) == std::string_view::npos;
+}
+
 } // namespace neuwerk

@@ -2,7 +2,7 @@
 // of.
 #pragma once
 
-#include "base/result.h"
+#include "crypto/crypto.h"
 
 #include <cstddef>
 #include <optional>
@@ -17,6 +17,9 @@ namespace neuwerk::crypto {
 // Its second half alone (§2.3): `pseudorandom_key` is already uniform.
 [[nodiscard]] std::string hkdf_expand_sha256(std::string_view pseudorandom_key, std::string_view context,
 					     std::size_t count);
+
+// Ed25519 from 32 secret bytes (RFC 8032 §5.1.5): whoever has them has the same key.
+[[nodiscard]] SigningKey derive_signing_key(std::string_view seed);
 
 enum class Cipher {
 	chacha20_poly1305, // RFC 8439 §2.8 (was 7539)

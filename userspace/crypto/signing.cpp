@@ -1,6 +1,7 @@
 // Ed25519 (RFC 8032) over OpenSSL.
 #include "crypto/crypto.h"
 #include "crypto/openssl.h"
+#include "crypto/seal.h"
 
 #include "base/text.h"
 
@@ -11,18 +12,28 @@ namespace {
 constexpr std::size_t public_key_bytes = 32;
 constexpr std::size_t signature_bytes = 64;
 
-} // namespace
-
-SigningKey generate_signing_key()
+SigningKey halves_of(const PkeyPtr &key)
 {
-	const PkeyPtr key(EVP_PKEY_Q_keygen(nullptr, nullptr, "ED25519"));
 	SigningKey made;
 	made.public_key.resize(public_key_bytes);
 	std::size_t count = public_key_bytes;
 	if (!key || !EVP_PKEY_get_raw_public_key(key.get(), bytes_of(made.public_key), &count))
-		stop_without("EVP_PKEY_Q_keygen ED25519");
+		stop_without("a key for ED25519");
 	made.private_pkcs8 = pkcs8_der(key.get());
 	return made;
+}
+
+} // namespace
+
+SigningKey generate_signing_key()
+{
+	return halves_of(PkeyPtr(EVP_PKEY_Q_keygen(nullptr, nullptr, "ED25519")));
+}
+
+SigningKey derive_signing_key(std::string_view seed)
+{
+	return halves_of(PkeyPtr(
+		EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, nullptr, bytes_of(seed), seed.size())));
 }
 
 Result<std::string> sign(std::string_view private_pkcs8, std::string_view message)

@@ -52,8 +52,12 @@ Daemon::Daemon(const std::string &config_path, const Config &config, std::unique
 	     .storage = [this] { return storage_facts(); },
 	     .routes = probed_routes(),
 	     .has_ports = has_ports(),
-	     .add_checks = [this](std::vector<Check> &checks) { add_distribution(checks); },
-	     .more_metrics = [this] { return distribution_metrics(); }}),
+	     .add_checks =
+		     [this](std::vector<Check> &checks) {
+			     add_distribution(checks);
+			     add_gossip(checks);
+		     },
+	     .more_metrics = [this] { return distribution_metrics() + gossip_metrics(); }}),
       backups_(config.paths.state, std::uint64_t{config.free_space_min_mib} << 20)
 {
 	compare_with_boot();
@@ -65,6 +69,7 @@ Daemon::~Daemon()
 	loop_.close(); // whoever waits for an answer gets one
 	if (closing_.joinable())
 		closing_.join();
+	stop_gossip();
 	stop_distribution();
 	if (membership_)
 		membership_->stop(); // its threads ask the listeners
@@ -157,9 +162,11 @@ void Daemon::on_stop()
 void Daemon::close_listeners()
 {
 	metrics_.reset();
+	drain_gossip();
 	for (const auto &server : {&api_, &local_api_, &admin_api_})
 		if (*server)
 			(*server)->stop();
+	stop_gossip();
 	stop_distribution();
 	if (observation_)
 		observation_->stop();

@@ -40,6 +40,7 @@
 namespace neuwerk::daemon {
 
 class ControlPlane;
+class Gossip;
 class Subscription;
 
 class Daemon {
@@ -147,6 +148,18 @@ private:
 		return !config_.dataplane.ports.empty();
 	}
 
+	// daemon_gossip.cpp
+	void restore_blocks();
+	void join_fabrics();
+	[[nodiscard]] Result<std::unique_ptr<api::Server>> start_server(api::ServerOptions options,
+									api::Routes routes);
+	void serve_other_nodes(api::Server &server);
+	void add_gossip(api::Services &services);
+	void add_gossip(std::vector<Check> &checks) const; // on the loop
+	[[nodiscard]] std::string gossip_metrics() const;
+	void drain_gossip();
+	void stop_gossip();
+
 	// daemon_quarantine.cpp
 	void serve_without_records(const std::string &why);
 
@@ -199,6 +212,7 @@ private:
 	std::optional<NodeAppliance> appliance_;
 	std::shared_ptr<ControlPlane> control_plane_; // of a member
 	std::shared_ptr<Subscription> subscription_;  // of a data plane
+	std::shared_ptr<Gossip> gossip_;
 	std::optional<api::Services> services_, local_services_;
 	std::optional<HttpServer> metrics_;
 	Instant metrics_due_{};

@@ -151,7 +151,7 @@ void Daemon::open_admin_listener()
 	api::Routes routes = api::all_routes(*services_);
 	if (admin.bind.address.is_loopback())
 		api::open_distribution_reads(routes, *services_);
-	auto server = api::Server::start(options, std::move(routes), *identity_);
+	auto server = start_server(options, std::move(routes));
 	if (!server)
 		return (void)unfinished_.failed("admin listener", server.error().what);
 	unfinished_.done("admin listener");

@@ -1,6 +1,6 @@
 // The order of a start: what packets need first, then all that may fail.
 //
-//   1. enforce    settings, the last policy (its copy on disk, or a data plane's cache), the poller
+//   1. enforce    blocks, settings, the last policy (its copy on disk, or a data plane's cache), the poller
 //   2. metrics    /health, /ready: tried by the loop until it works
 //   3. records    damaged ones: daemon_quarantine.cpp; anything else that may pass: tried until it works
 //   4. audit      in memory while audit.db has no room (observe/)
@@ -93,6 +93,7 @@ bool Daemon::enforce()
 		auto facts = facts_of(config_.dataplane);
 		return facts ? control_.start(config_, std::move(*facts)) : tl::unexpected(facts.error());
 	};
+	restore_blocks();
 	if (!insist("data ports", put_in_force))
 		return false;
 	if (config_.subscription)
@@ -126,6 +127,7 @@ Result<> Daemon::open_parts()
 	open_observer();
 	for (auto *listener : {&api_, &local_api_}) // that said why there were none
 		close_listener(loop_, std::move(*listener));
+	join_fabrics();
 	wait_for_witnesses();
 	catch_up();
 	if (is_stopping_)
@@ -223,6 +225,7 @@ api::Services Daemon::services(const std::string &external_url)
 			   .policy_body_bytes = std::size_t{config_.policy_body_max_mib} << 20,
 			   .cluster = membership_.get()};
 	add_distribution(made);
+	add_gossip(made);
 	return made;
 }
 
@@ -259,13 +262,12 @@ Result<> Daemon::start_api(const Listeners &listeners)
 	};
 	if (local_api_)
 		options.unix_socket.clear();
-	auto server = api::Server::start(options, api::all_routes(*services_), *identity_);
+	auto server = start_server(options, api::all_routes(*services_));
 	if (!server)
 		return tl::unexpected(server.error());
 	api_ = std::move(*server);
 	unfinished_.done("local socket");
-	if (membership_)
-		membership_->serve_forwarded(api_.get());
+	serve_other_nodes(*api_);
 	log::info(text("serving ", listeners.external_url, ", ", config_.paths.socket, " and http://",
 		       format_endpoint(listeners.metrics), "/metrics"));
 	return {};
@@ -277,15 +279,14 @@ void Daemon::open_local_listener()
 	if (local_api_)
 		return;
 	local_services_.emplace(services(""));
-	auto server = api::Server::start(server_options(), api::all_routes(*local_services_), *identity_);
+	auto server = start_server(server_options(), api::all_routes(*local_services_));
 	if (!server) {
 		(void)unfinished_.failed("local socket", server.error().what);
 		return;
 	}
 	unfinished_.done("local socket");
 	local_api_ = std::move(*server);
-	if (membership_)
-		membership_->serve_forwarded(local_api_.get());
+	serve_other_nodes(*local_api_);
 }
 
 } // namespace neuwerk::daemon

@@ -4,6 +4,7 @@
 #include "api/members/cluster_sysdump.h"
 #include "daemon/daemon_clock.h"
 #include "daemon/diagnosis/sysdump.h"
+#include "daemon/gossip/gossip.h"
 
 namespace neuwerk::daemon {
 
@@ -42,6 +43,17 @@ Result<std::string> Daemon::sysdump()
 		{"system/http/policy-status.json",
 		 [this]() -> Result<std::string> { return policies_.policy_status(); }},
 	};
+	// A shared key may stand in it in more spellings than a look at its lines finds.
+	if (const auto now = read_config(files_, config_path_, config_.flags);
+	    std::ranges::any_of((now ? *now : config_).gossip.fabrics, has_literal_key)) {
+		parts.config_path.clear();
+		parts.answers.push_back({"system/config-explained.yaml", [this] {
+						 return read_explanation(files_, config_path_, config_.flags);
+					 }});
+	}
+	if (gossip_->has_any())
+		parts.answers.push_back({"system/http/fabrics.json",
+					 [this]() -> Result<std::string> { return gossip_->describe(); }});
 	if (membership_)
 		parts.cluster = [this] {
 			return membership_->state().map([](const api::ClusterState &state) {

@@ -4,7 +4,6 @@
 
 #include "base/address.h"
 #include "base/text.h"
-#include "crypto/crypto.h"
 
 #include <algorithm>
 #include <set>
@@ -57,10 +56,12 @@ std::string fault_of(const Settings &settings)
 	if (settings.endpoint.address.is_unspecified() || settings.endpoint.port == 0)
 		return text("others cannot reach it at ", format_endpoint(settings.endpoint),
 			    ": name an address and a port");
-	const NodeKey &key = settings.node_key;
-	if (!crypto::verify(key.public_key, settings.fabric,
-			    crypto::sign(key.private_pkcs8, settings.fabric).value_or("")))
+	if (!is_pair(settings.node_key))
 		return "the node key is no Ed25519 pair";
+	if (!settings.event_key.public_key.empty() && !is_pair(settings.event_key))
+		return "the key for events is no Ed25519 pair";
+	if (settings.about.size() > about_limit_bytes)
+		return text("the node says more than ", about_limit_bytes, " bytes about itself");
 	return fault_of_maps(settings.maps);
 }
 

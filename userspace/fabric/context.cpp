@@ -22,13 +22,13 @@ Context::Context(Settings given, Host &its_host, Listener &its_listener)
 {
 }
 
-wire::Signed Context::sign(std::string_view label, std::string body) const
+wire::Signed Context::sign(std::string_view label, std::string body, const NodeKey &key) const
 {
 	wire::Signed message;
 	const std::string bytes = signed_bytes(label, settings.fabric, body);
 	// Fabric::start() has tried the key.
-	message.set_signature(crypto::sign(settings.node_key.private_pkcs8, bytes).value());
-	message.set_public_key(settings.node_key.public_key);
+	message.set_signature(crypto::sign(key.private_pkcs8, bytes).value());
+	message.set_public_key(key.public_key);
 	message.set_body(std::move(body));
 	return message;
 }

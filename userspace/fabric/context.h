@@ -14,8 +14,17 @@ struct Context {
 	Context(Settings given, Host &its_host, Listener &its_listener);
 
 	// `label` keeps what is signed as one thing from passing for another.
-	[[nodiscard]] wire::Signed sign(std::string_view label, std::string body) const;
+	[[nodiscard]] wire::Signed sign(std::string_view label, std::string body, const NodeKey &key) const;
+	[[nodiscard]] wire::Signed sign(std::string_view label, std::string body) const
+	{
+		return sign(label, std::move(body), settings.node_key);
+	}
 	[[nodiscard]] bool is_genuine(std::string_view label, const wire::Signed &message) const;
+
+	[[nodiscard]] const NodeKey &event_key() const
+	{
+		return settings.event_key.public_key.empty() ? settings.node_key : settings.event_key;
+	}
 
 	const Settings settings;
 	Host &host;

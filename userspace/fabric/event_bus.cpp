@@ -9,15 +9,10 @@ namespace neuwerk::fabric {
 namespace {
 
 constexpr std::string_view event_label = "event";
-constexpr std::chrono::milliseconds retention = std::chrono::hours(24);
+constexpr std::chrono::milliseconds retention = event_retention;
 constexpr std::size_t retained_count = 10'000; // of each log; also how many wait for others
 constexpr std::size_t stream_limit_count = 4 * member_limit_count;
 constexpr Duration gap_patience = std::chrono::seconds(2);
-
-bool is_custom(std::string_view topic)
-{
-	return topic.starts_with("custom.");
-}
 
 // All of it follows from what is signed: nobody else can delete an event, or make it young again.
 wire::Entry entry_of(const wire::Event &event, const wire::Signed &message)
@@ -48,7 +43,7 @@ EventBus::EventBus(Context &context, Replication &replication) : context_(contex
 
 EventBus::Log &EventBus::log_of(std::string_view topic)
 {
-	return is_custom(topic) ? custom_ : guarded_;
+	return is_guarded(topic) ? guarded_ : custom_;
 }
 
 Result<> EventBus::check(const Event &event) const
@@ -62,7 +57,7 @@ Result<> EventBus::check(const Event &event) const
 		return fail(ErrorKind::invalid_argument,
 			    text("event ", topic, ": subject and payload have ", bytes,
 				 " bytes, the limit is ", event_limit_bytes));
-	if (!is_custom(topic) && !context_.listener.may_emit(topic, event.signer))
+	if (is_guarded(topic) && !context_.listener.may_emit(topic, event.signer))
 		return fail(ErrorKind::forbidden,
 			    text("event ", topic, ": this node may emit only custom.*"));
 	return {};
@@ -70,7 +65,8 @@ Result<> EventBus::check(const Event &event) const
 
 Result<> EventBus::emit(const Event &event)
 {
-	Event ours{event.topic, event.subject, event.payload, context_.settings.node_key.public_key};
+	const NodeKey &key = is_guarded(event.topic) ? context_.event_key() : context_.settings.node_key;
+	Event ours{event.topic, event.subject, event.payload, key.public_key};
 	const auto stamp = check(ours).and_then([&] { return replication_.next_stamp(); });
 	if (!stamp)
 		return tl::unexpected(stamp.error());
@@ -82,13 +78,26 @@ Result<> EventBus::emit(const Event &event)
 	fields.set_stream(log.stream);
 	fields.set_sequence(++log.sequence);
 	fields.set_stamp(*stamp);
-	const wire::Signed message = context_.sign(event_label, fields.SerializeAsString());
+	const wire::Signed message = context_.sign(event_label, fields.SerializeAsString(), key);
 	wire::Entry entry = entry_of(fields, message);
 	entry.set_value(message.SerializeAsString());
 	replication_.write(*log.replica, entry);
+	ours.stamp = *stamp;
+	ours.record = entry.value();
 	ours.emitted_ms = wall_ms_of(*stamp);
 	context_.listener.on_event(ours);
 	return {};
+}
+
+void EventBus::restore(std::string_view record)
+{
+	wire::Signed message;
+	wire::Event fields;
+	if (!message.ParseFromString(std::string(record)) || !fields.ParseFromString(message.body()))
+		return;
+	wire::Entry entry = entry_of(fields, message);
+	entry.set_value(std::string(record));
+	replication_.take(*log_of(fields.topic()).replica, entry);
 }
 
 bool EventBus::admit(const Log &log, const wire::Entry &entry)
@@ -98,8 +107,9 @@ bool EventBus::admit(const Log &log, const wire::Entry &entry)
 	if (!message.ParseFromString(entry.value()) || !fields.ParseFromString(message.body()))
 		return false;
 	const wire::Entry due = entry_of(fields, message);
-	Event event{fields.topic(), fields.subject(), fields.payload(), message.public_key(),
-		    wall_ms_of(fields.stamp())};
+	Event event{fields.topic(),       fields.subject(),           fields.payload(),
+		    message.public_key(), wall_ms_of(fields.stamp()), fields.stamp(),
+		    entry.value()};
 	if (entry.key() != due.key() || entry.stamp() != due.stamp() || entry.origin() != due.origin() ||
 	    entry.expires_ms() != due.expires_ms() || &log_of(event.topic) != &log || !check(event) ||
 	    !context_.is_genuine(event_label, message))

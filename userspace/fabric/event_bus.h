@@ -1,4 +1,4 @@
-// Events: signed entries of two logs, one for `custom.*` and one for all else, so that no flood of the first
+// Events: signed entries of two logs, one for guarded topics and one for the rest, so that no flood of these
 // pushes a revocation out. Each is delivered at least once.
 #pragma once
 
@@ -11,6 +11,7 @@ public:
 	EventBus(Context &context, Replication &replication);
 
 	[[nodiscard]] Result<> emit(const Event &event);
+	void restore(std::string_view record);
 
 	// Events wait for those before them until then.
 	[[nodiscard]] Instant deadline() const

@@ -7,7 +7,6 @@
 
 #include "base/address.h"
 #include "base/text.h"
-#include "crypto/crypto.h"
 
 #include <unordered_set>
 
@@ -16,11 +15,6 @@ namespace neuwerk::fabric {
 namespace {
 
 constexpr Duration sweep_period = std::chrono::minutes(1);
-
-std::string name_of_key(KeyId id)
-{
-	return text("key ", crypto::to_hex(big_endian(id, 3)));
-}
 
 } // namespace
 
@@ -65,6 +59,8 @@ void Fabric::Parts::receive(NodeId from, std::string_view plain)
 		++context.counters.malformed;
 	else if (message->has_member_list())
 		membership.receive(from, message->member_list());
+	else if (message->has_direct())
+		context.listener.on_direct(from, message->direct());
 	else
 		replication.receive(from, *message);
 }
@@ -241,6 +237,31 @@ Result<> Fabric::emit(const Event &event)
 	return parts_->events.emit(event);
 }
 
+void Fabric::restore(std::string_view record)
+{
+	parts_->events.restore(record);
+}
+
+Result<> Fabric::send_direct(NodeId to, std::string message)
+{
+	const auto &up = parts_->membership.up();
+	const auto member = std::ranges::find(up, to, &Recipient::node);
+	if (member == up.end() || parts_->has_stopped)
+		return parts_->refuse(ErrorKind::unavailable,
+				      text("member ", name_of_node(to), " is not up"));
+	if (message.size() > direct_limit_bytes)
+		return parts_->refuse(
+			ErrorKind::resource_exhausted,
+			text("a message has ", message.size(), " bytes, the limit is ", direct_limit_bytes));
+	parts_->messenger.send_direct(*member, std::move(message));
+	return {};
+}
+
+void Fabric::set_seeds(std::vector<Endpoint> seeds)
+{
+	parts_->membership.set_seeds(std::move(seeds));
+}
+
 Result<KeyId> Fabric::add_key(std::string_view shared_key)
 {
 	if (shared_key.size() != shared_key_bytes)
@@ -251,7 +272,7 @@ Result<KeyId> Fabric::add_key(std::string_view shared_key)
 		if (held->secret != key.secret)
 			return parts_->refuse(
 				ErrorKind::conflict,
-				text(name_of_key(key.id), " names another one: draw a new key"));
+				text("key ", name_of_key(key.id), " names another one: draw a new key"));
 		return key.id;
 	}
 	auto keys = parts_->sessions.keys();
@@ -269,12 +290,13 @@ Result<> Fabric::use_key(KeyId id)
 	auto keys = parts_->sessions.keys();
 	const auto key = std::ranges::find(keys, id, &FabricKey::id);
 	if (key == keys.end())
-		return parts_->refuse(ErrorKind::not_found, text(name_of_key(id), " is not in its ring"));
+		return parts_->refuse(ErrorKind::not_found,
+				      text("key ", name_of_key(id), " is not in its ring"));
 	for (const Member &member : members())
 		if (member.state != MemberState::down && std::ranges::count(member.key_ids, id) == 0)
 			return parts_->refuse(ErrorKind::conflict,
 					      text("the member at ", format_endpoint(member.endpoint),
-						   " lacks ", name_of_key(id), ": add it there first"));
+						   " lacks key ", name_of_key(id), ": add it there first"));
 	std::rotate(keys.begin(), key, key + 1);
 	parts_->sessions.set_keys(std::move(keys));
 	parts_->greet_all();
@@ -286,9 +308,10 @@ Result<> Fabric::remove_key(KeyId id)
 	auto keys = parts_->sessions.keys();
 	if (keys.front().id == id)
 		return parts_->refuse(ErrorKind::conflict,
-				      text(name_of_key(id), " is the primary: use another first"));
+				      text("key ", name_of_key(id), " is the primary: use another first"));
 	if (std::erase_if(keys, [&](const FabricKey &key) { return key.id == id; }) == 0)
-		return parts_->refuse(ErrorKind::not_found, text(name_of_key(id), " is not in its ring"));
+		return parts_->refuse(ErrorKind::not_found,
+				      text("key ", name_of_key(id), " is not in its ring"));
 	parts_->sessions.set_keys(std::move(keys));
 	parts_->greet_all();
 	return {};

@@ -33,6 +33,13 @@ public:
 	// Fails with not_found: no such map, or no such key.
 	[[nodiscard]] Result<std::string> get(std::string_view map, const std::string &key) const;
 	[[nodiscard]] Result<> emit(const Event &event);
+	// An event of an earlier life of this member, as if another member had brought it.
+	void restore(std::string_view record);
+	// To one member that is up, by stream; it is lost if that breaks. Fails with unavailable otherwise.
+	[[nodiscard]] Result<> send_direct(NodeId to, std::string message);
+
+	// In place of those of the settings; new ones are asked at once.
+	void set_seeds(std::vector<Endpoint> seeds);
 
 	// This member's ring. A rotation is: add on all, use on all, remove on all.
 	[[nodiscard]] Result<KeyId> add_key(std::string_view shared_key);

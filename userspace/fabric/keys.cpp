@@ -1,5 +1,6 @@
 // Reads shared keys, and keeps the node's key file: public key, private key and generation, a line each.
 #include "fabric/keys.h"
+#include "fabric/frame.h"
 #include "fabric/numbers.h"
 
 #include "base/address.h"
@@ -25,8 +26,7 @@ Result<NodeKey> read_node_key(const std::string &content, const std::string &pat
 	const auto public_key = crypto::from_base64(public_text);
 	const auto private_key = crypto::from_base64(private_text);
 	const auto generation = parse_number(generation_text, UINT32_MAX - generations_per_start);
-	if (!public_key || !private_key || !generation ||
-	    !crypto::verify(*public_key, path, crypto::sign(*private_key, path).value_or("")))
+	if (!public_key || !private_key || !generation || !is_pair({*public_key, *private_key}))
 		return fail(
 			ErrorKind::corrupt,
 			text("node key: ", path,
@@ -61,7 +61,7 @@ Result<std::string> parse_shared_key(std::string_view written)
 	return fail(ErrorKind::invalid_argument,
 		    text("shared key: it has ", written.size(),
 			 is_hex ? " hexadecimal digits" : " characters",
-			 ": 32 bytes are needed, as `openssl rand -hex 32` prints them"));
+			 ": 32 bytes are needed, as `neuwerkctl genkey` prints them"));
 }
 
 Result<NodeKey> start_node_key(Files &files, const std::string &path)
@@ -80,9 +80,29 @@ Result<NodeKey> start_node_key(Files &files, const std::string &path)
 	return key;
 }
 
+bool is_pair(const NodeKey &key)
+{
+	return crypto::verify(key.public_key, "pair", crypto::sign(key.private_pkcs8, "pair").value_or(""));
+}
+
 NodeId node_of(std::string_view public_key)
 {
 	return number_of(crypto::sha256(public_key));
+}
+
+KeyId id_of_key(std::string_view shared_key, std::string_view fabric)
+{
+	return FabricKey(shared_key, fabric).id;
+}
+
+std::string name_of_node(NodeId node)
+{
+	return crypto::to_hex(big_endian(node));
+}
+
+std::string name_of_key(KeyId id)
+{
+	return crypto::to_hex(big_endian(id, 3));
 }
 
 } // namespace neuwerk::fabric

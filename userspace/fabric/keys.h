@@ -18,6 +18,11 @@ inline constexpr std::size_t shared_key_bytes = 32;
 // A disk that takes no write does not keep a known node from starting: others tell it its last generation.
 [[nodiscard]] Result<NodeKey> start_node_key(Files &files, const std::string &path);
 
+[[nodiscard]] bool is_pair(const NodeKey &key);
 [[nodiscard]] NodeId node_of(std::string_view public_key);
+[[nodiscard]] KeyId id_of_key(std::string_view shared_key, std::string_view fabric);
+// In hexadecimal digits.
+[[nodiscard]] std::string name_of_node(NodeId node);
+[[nodiscard]] std::string name_of_key(KeyId id);
 
 } // namespace neuwerk::fabric

@@ -108,6 +108,21 @@ void Membership::meet_seed(const Recipient &seed)
 	drain();
 }
 
+void Membership::set_seeds(std::vector<Endpoint> seeds)
+{
+	std::erase(seeds, context_.settings.endpoint);
+	const auto is_unknown = [this](const Endpoint &seed) {
+		return std::ranges::count(seeds_, seed) == 0 &&
+		       std::ranges::count(up_, seed, &Recipient::endpoint) == 0;
+	};
+	const bool has_news = std::ranges::partition(seeds, is_unknown).begin() != seeds.begin();
+	seeds_ = std::move(seeds);
+	if (!has_news)
+		return;
+	next_seed_ = 0;
+	look_again(1ms, joining_exchange_count);
+}
+
 void Membership::look_again(Duration within, unsigned exchange_count)
 {
 	exchanges_due_ = std::max(exchanges_due_, exchange_count);

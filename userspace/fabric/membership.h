@@ -21,6 +21,7 @@ public:
 	void receive(NodeId from, std::string_view packet);
 	void receive(NodeId from, const wire::MemberList &list);
 	void meet_seed(const Recipient &seed);
+	void set_seeds(std::vector<Endpoint> seeds);
 	void tick();
 	[[nodiscard]] Instant deadline() const;
 

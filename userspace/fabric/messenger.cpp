@@ -84,6 +84,13 @@ void Messenger::send(const Recipient &to, wire::Message message, bool is_compres
 	sessions_.send(to.node, route_to(to, plain.size()), plain);
 }
 
+void Messenger::send_direct(const Recipient &to, std::string bytes)
+{
+	wire::Message message;
+	message.set_direct(std::move(bytes));
+	sessions_.send(to.node, {to.endpoint, Way::stream}, pack(message, false));
+}
+
 void Messenger::answer(wire::Message message, bool is_compressible)
 {
 	send({question_->from, question_->route.endpoint}, std::move(message), is_compressible);

@@ -26,6 +26,7 @@ public:
 
 	void send_packet(const Recipient &to, std::string_view packet, std::optional<Way> way = {});
 	void send(const Recipient &to, wire::Message message, bool is_compressible = false);
+	void send_direct(const Recipient &to, std::string bytes); // by stream, never compressed
 	void answer(wire::Message message, bool is_compressible = false);
 	void greet(const Recipient &to);
 

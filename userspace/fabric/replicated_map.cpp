@@ -84,14 +84,26 @@ void ReplicatedMap::raise_horizon(Stamp horizon)
 	erase_until(horizon_);
 }
 
+// A clock that was ahead has dropped values that the others still have: they bring what we lack altogether.
+void ReplicatedMap::take_back_expiries(std::int64_t wall_ms)
+{
+	last_expired_ms_ = wall_ms;
+	for (auto next = by_stamp_.begin(); next != by_stamp_.end();)
+		if (Slot &slot = *(next++)->second; slot.second.expired_ms > wall_ms)
+			erase(slot);
+}
+
 void ReplicatedMap::expire(std::int64_t wall_ms)
 {
+	if (wall_ms < last_expired_ms_)
+		take_back_expiries(wall_ms);
 	erase_until(end_of_life(wall_ms));
 	while (!by_expiry_.empty() && by_expiry_.begin()->first <= wall_ms) {
 		Slot &slot = *by_expiry_.extract(by_expiry_.begin()).value().second;
 		bytes_ -= slot.second.value.size();
 		std::string().swap(slot.second.value);
-		slot.second.expires_ms = 0;
+		slot.second.expired_ms = std::exchange(slot.second.expires_ms, 0);
+		last_expired_ms_ = std::max(last_expired_ms_, slot.second.expired_ms);
 	}
 }
 

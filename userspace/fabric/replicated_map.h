@@ -34,8 +34,9 @@ public:
 		std::string value;
 		Stamp stamp;
 		NodeId origin;
-		std::int64_t expires_ms; // 0: it has no value
-		std::uint64_t version;   // a hash of key, stamp and origin
+		std::int64_t expires_ms;     // 0: it has no value
+		std::uint64_t version;       // a hash of key, stamp and origin
+		std::int64_t expired_ms = 0; // the end that it had, once that has come
 	};
 	using Bucket = std::unordered_map<std::string, Entry>;
 	using Slot = Bucket::value_type;
@@ -77,6 +78,7 @@ public:
 
 private:
 	void erase(Slot &slot);
+	void take_back_expiries(std::int64_t wall_ms);
 	void erase_until(Stamp stamp);
 	[[nodiscard]] Stamp end_of_life(std::int64_t wall_ms) const;
 
@@ -88,6 +90,7 @@ private:
 	std::set<std::pair<std::int64_t, Slot *>> by_expiry_; // those with a value
 	std::size_t bytes_ = 0;                               // of keys and values
 	Stamp horizon_ = 0;
+	std::int64_t last_expired_ms_ = 0;
 };
 
 } // namespace neuwerk::fabric

@@ -1,5 +1,6 @@
 // Writes, the guard against wrong clocks, and the push of what is new.
 #include "fabric/replication.h"
+#include "fabric/keys.h"
 
 #include "base/text.h"
 
@@ -71,7 +72,8 @@ void Replication::notice_clock_set_back()
 		return;
 	last_stamp_ = latest_believable();
 	for (auto &[name, replica] : replicas_)
-		replica->map.take_back(context_.node, last_stamp_);
+		for (const NodeId origin : {context_.node, node_of(context_.event_key().public_key)})
+			replica->map.take_back(origin, last_stamp_);
 }
 
 Result<Stamp> Replication::next_stamp()
@@ -116,7 +118,9 @@ void Replication::spread(Replica &replica, const wire::Entry &entry)
 	if (replica.gate) {
 		wire::Message message = entries_of(replica.map);
 		*message.mutable_entries()->add_entries() = entry;
-		if (membership_.broadcast(message.entries().SerializeAsString()))
+		// Pushed as well: whom the first wave of a broadcast misses waits 200 ms for the next.
+		if (membership_.broadcast(message.entries().SerializeAsString()) &&
+		    !context_.settings.does(Duty::broadcast_push))
 			return;
 	}
 	if (replica.unpushed.size() < unpushed_limit_count)

@@ -30,6 +30,7 @@ public:
 	// Above all that was seen. Fails with unavailable while the others say that our clock is off.
 	[[nodiscard]] Result<Stamp> next_stamp();
 	void write(Replica &replica, const wire::Entry &entry);
+	bool take(Replica &replica, const wire::Entry &entry); // of somebody else; false: no news, or refused
 
 	void receive(NodeId from, const wire::Message &message);
 	void push(); // what is new, now
@@ -49,7 +50,6 @@ private:
 	// replication.cpp
 	[[nodiscard]] Stamp latest_believable() const;
 	void notice_clock_set_back();
-	[[nodiscard]] bool take(Replica &replica, const wire::Entry &entry);
 	void spread(Replica &replica, const wire::Entry &entry);
 	void receive_broadcast(std::string_view data);
 	void receive(Replica &replica, const wire::Entries &entries);

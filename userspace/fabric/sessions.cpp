@@ -28,6 +28,7 @@ Sessions::Sessions(Context &context) : context_(context)
 	own_.fields.set_name(settings.name);
 	own_.fields.set_zone(settings.zone);
 	own_.fields.set_release(settings.release);
+	own_.fields.set_about(settings.about);
 	begin_session();
 }
 
@@ -81,7 +82,7 @@ Sessions::Arrival Sessions::receive_pair(const Header &header, const FabricKey &
 		++context_.counters.replayed;
 		return {};
 	}
-	found->second.last_use = context_.host.now();
+	found->second.last_heard = found->second.last_use = context_.host.now();
 	return {Arrival::Kind::message, header.sender, std::move(*plain)};
 }
 
@@ -183,6 +184,9 @@ void Sessions::describe(Member &member) const
 	member.name = record.fields.name();
 	member.zone = record.fields.zone();
 	member.release = record.fields.release();
+	member.about = record.fields.about();
+	if (found != peers_.end() && found->second.last_heard)
+		member.silence = context_.host.now() - *found->second.last_heard;
 	member.key_ids.assign(record.fields.key_ids().begin(), record.fields.key_ids().end());
 }
 

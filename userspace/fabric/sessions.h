@@ -87,6 +87,7 @@ private:
 		std::vector<Waiting> waiting;
 		std::array<Instant, 2> next_hello{}; // by way
 		Instant last_use;
+		std::optional<Instant> last_heard;
 	};
 
 	// sessions.cpp

@@ -6,6 +6,7 @@
 
 #include <bitset>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,6 +24,9 @@ inline constexpr std::size_t frame_limit_bytes = 2 << 20;
 inline constexpr std::size_t key_limit_bytes = 512;
 inline constexpr std::size_t value_limit_bytes = 16 << 10;
 inline constexpr std::size_t event_limit_bytes = 768; // subject and payload: it fits a broadcast
+inline constexpr std::size_t about_limit_bytes = 256;
+inline constexpr std::size_t direct_limit_bytes = frame_limit_bytes - 1024;
+inline constexpr std::chrono::hours event_retention{24};
 inline constexpr std::int64_t clock_lead_limit_ms = 60'000;
 
 enum class Way { datagram, stream };
@@ -71,8 +75,10 @@ struct Settings {
 	std::string fabric;
 	std::vector<std::string> shared_keys; // 32 bytes each; the first is the primary
 	NodeKey node_key;
+	NodeKey event_key; // signs guarded events, and may be that of several nodes; empty: the node key
 	Endpoint endpoint; // as others reach it
 	std::string name, zone, release;
+	std::string about;                 // others read it in this member's record
 	bool requires_same_release = true; // major and minor
 	std::vector<Endpoint> seeds;
 	bool uses_datagrams = true;
@@ -94,8 +100,9 @@ struct Member {
 	Endpoint endpoint;
 	MemberState state = MemberState::alive;
 	// From its signed record; empty until it has said hello.
-	std::string public_key, name, zone, release;
-	std::vector<KeyId> key_ids;
+	std::string public_key, name, zone, release, about;
+	std::vector<KeyId> key_ids;      // the primary first
+	std::optional<Duration> silence; // since its last frame
 };
 
 struct Event {
@@ -103,7 +110,15 @@ struct Event {
 	// Filled in by the fabric:
 	std::string signer; // public key
 	std::int64_t emitted_ms = 0;
+	std::uint64_t stamp = 0; // above that of every event that its emitter had seen
+	std::string record;      // as it was signed, for Fabric::restore()
 };
+
+// Whoever has the shared key may emit the others.
+[[nodiscard]] inline bool is_guarded(std::string_view topic)
+{
+	return !topic.starts_with("custom.") && topic != "session.revoked";
+}
 
 struct Notice {
 	enum class Kind {
@@ -148,7 +163,8 @@ public:
 	virtual void on_notice(const Notice &) {}
 	// Ours too. In the order of their origin, unless one is missing for seconds.
 	virtual void on_event(const Event &) {}
-	// Whoever has the shared key may emit `custom.*`; this is asked of every other topic.
+	virtual void on_direct(NodeId /*from*/, std::string_view /*message*/) {}
+	// Of guarded topics.
 	[[nodiscard]] virtual bool may_emit(std::string_view topic, std::string_view public_key) const = 0;
 };
 

@@ -5,9 +5,6 @@
 
 namespace neuwerk::identity {
 
-// The bearer token, or else that of the cookie; a view into `credentials`. Fails with unauthenticated.
-[[nodiscard]] Result<std::string_view> presented_token(const Credentials &credentials);
-
 // An error of load_keyset(): the key set is missing or does not parse.
 [[nodiscard]] bool is_about_keyset(const Error &error);
 

@@ -126,8 +126,9 @@ Result<Subject> Identity::authenticate(const Credentials &credentials)
 		return tl::unexpected(verified.error());
 	state_->verifier.note_use(**verified);
 	const Claims &claims = (*verified)->claims;
-	return Subject{claims.subject, claims.service_account, claims.expires_s,
-		       (*verified)->effective_roles};
+	return Subject{claims.subject,   claims.service_account,
+		       claims.expires_s, (*verified)->effective_roles,
+		       claims.token_id,  claims.issued_s};
 }
 
 Result<Subject> Identity::check_token(std::string_view token)
@@ -137,7 +138,8 @@ Result<Subject> Identity::check_token(std::string_view token)
 		return tl::unexpected(verified.error());
 	state_->verifier.note_use(**verified);
 	const Claims &claims = (*verified)->claims;
-	return Subject{claims.subject, claims.service_account, claims.expires_s, claims.roles};
+	return Subject{claims.subject, claims.service_account, claims.expires_s,
+		       claims.roles,   claims.token_id,        claims.issued_s};
 }
 
 Result<std::vector<KeyInfo>> Identity::keys() const

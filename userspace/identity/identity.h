@@ -24,7 +24,9 @@ struct Subject {
 	std::string sub;
 	std::optional<std::string> service_account; // sa_id
 	std::optional<std::int64_t> expires_s;
-	std::vector<std::string> roles;                           // effective
+	std::vector<std::string> roles; // effective
+	std::string token_id = {};      // jti
+	std::int64_t issued_s = 0;
 	[[nodiscard]] bool has_role(std::string_view role) const; // lower case
 	[[nodiscard]] bool is_admin() const;
 };
@@ -130,6 +132,9 @@ private:
 	explicit Identity(std::unique_ptr<State> state);
 	std::unique_ptr<State> state_;
 };
+
+// The bearer token, or else that of the cookie; a view into `credentials`. Fails with unauthenticated.
+[[nodiscard]] Result<std::string_view> presented_token(const Credentials &credentials);
 
 // The label of http_auth_total (spec §3.5) for an error of authenticate(): missing_token, invalid_scheme,
 // keyset_error or invalid_token.

@@ -26,10 +26,13 @@ inline constexpr std::string_view service_accounts = "auth/service-accounts/"; /
 inline constexpr std::string_view accounts = "auth/service-accounts/item/";    // + UUID
 inline constexpr std::string_view tokens = "auth/service-accounts/tokens/item/";
 inline constexpr std::string_view token_uses = "auth/service-accounts/tokens/used/";
+inline constexpr std::string_view revocations = "auth/revoked/"; // + "token/" and a jti, "user/" and a sub
 inline constexpr std::string_view sso_providers = "auth/sso/providers/item/";
 
 inline constexpr std::string_view integrations = "integrations/item/";
 inline constexpr std::string_view integration_names = "integrations/name/"; // + name: the UUID
+
+inline constexpr std::string_view secrets = "secrets/"; // + name
 
 inline constexpr std::string_view performance_mode = "settings/performance_mode/enabled";
 inline constexpr std::string_view settings = "settings/"; // of every one of them
@@ -107,6 +110,7 @@ inline constexpr std::string_view identity = "identity";
 inline constexpr std::string_view directory = "directory of the members";
 inline constexpr std::string_view settings_follower = "settings follower";
 inline constexpr std::string_view publisher = "publisher of bundles";
+inline constexpr std::string_view gossip = "gossip";
 
 // clang-format off
 inline constexpr std::array kinds = {
@@ -120,6 +124,8 @@ inline constexpr std::array kinds = {
 	Kind{key::accounts,                 "account",                               Form::edited,   Maker::person,   true,  true,  identity},
 	Kind{key::tokens,                   "token",                                 Form::edited,   Maker::person,   true,  true,  identity},
 	Kind{key::token_uses,               "last use of a token",                   Form::number,   Maker::neuwerkd, true,  true,  ""},
+	Kind{key::revocations,              "revocation by an event",                Form::json,     Maker::person,   true,  false, gossip},
+	Kind{key::secrets,                  "secret that config.yaml may refer to",  Form::envelope, Maker::person,   false, false, ""},
 	Kind{key::sso_providers,            "single sign-on provider",               Form::edited,   Maker::person,   true,  true,  ""},
 	Kind{key::integrations,             "integration",                           Form::edited,   Maker::person,   true,  true,  ""},
 	Kind{key::integration_names,        "name of an integration",                Form::text,     Maker::neuwerkd, true,  true,  ""},

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "api/handling/appliance.h"
+#include "api/handling/fabrics.h"
 #include "api/http/cluster.h"
 #include "api/http/routes.h"
 #include "crypto/crypto.h"
@@ -28,6 +29,7 @@ struct Services {
 	ControlPlane *control_plane = nullptr;               // of a member
 	std::function<std::string()> data_plane_status = {}; // JSON; empty: this node is none
 	std::function<Result<PolicyWritten>()> reload = {};  // of the configuration file
+	Fabrics *fabrics = nullptr;
 };
 
 } // namespace neuwerk::api

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/error_codes.h"
+#include "base/fd.h"
 #include "base/result.h"
 #include "identity/identity.h"
 
@@ -37,6 +38,7 @@ struct Response {
 	std::string content_type = "application/json"; // ignored without a body
 	Headers headers;                               // more of them; win over the house's own
 	std::shared_ptr<StreamSource> stream;          // instead of a body
+	std::shared_ptr<Fd> tunnel = {};               // instead of all else: its bytes go on by WebSocket
 };
 
 struct Request {

@@ -1,6 +1,7 @@
 // The router: a table of path templates, and the order in which a request is refused.
 #include "api/http/router.h"
 
+#include "api/http/placement.h"
 #include "api/http/uri.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -92,8 +93,15 @@ struct Router::Path {
 };
 
 Router::Router(Routes routes, RouterOptions options)
-    : routes_(std::move(routes)), options_(std::move(options))
+    : routes_(std::move(routes)), options_(std::move(options)),
+      elsewhere_{.access = Access::open, .reads = Reads::json_body}
 {
+	elsewhere_.handle = [this](const Call &call) {
+		const Method method = call.request.method;
+		return options_.routing.route(
+			passed_request({call.request, method,
+					std::string(method_names.at(static_cast<std::size_t>(method)))}));
+	};
 	for (const Route &route : routes_) {
 		Path path;
 		path.name = route.path;
@@ -124,6 +132,19 @@ Router::Router(Routes routes, RouterOptions options)
 Router::~Router() = default;
 
 Router::Match Router::match(const Head &head) const
+{
+	Match match = match_here(head);
+	if (!match.route || !options_.routing.locate)
+		return match;
+	const Whereabouts state = options_.routing.locate(head.request);
+	match.may_wait =
+		state == Whereabouts::soon_here && match.route->access != Access::open && !head.is_local;
+	if (state == Whereabouts::elsewhere)
+		match.route = &elsewhere_;
+	return match;
+}
+
+Router::Match Router::match_here(const Head &head) const
 {
 	const std::vector<std::string_view> parts = split(head.request.path);
 	if (parts.size() >= paths_.size())
@@ -253,7 +274,7 @@ bool Router::is_quick(const Match &match)
 
 bool Router::decides_at_once(const Match &match)
 {
-	return is_quick(match) || (match.route && match.route->recall);
+	return !match.may_wait && (is_quick(match) || (match.route && match.route->recall));
 }
 
 } // namespace neuwerk::api

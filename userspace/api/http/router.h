@@ -31,6 +31,7 @@ struct RouterOptions {
 	std::size_t policy_body_limit_bytes = ServerLimits{}.policy_body_bytes;
 	std::function<void(const AuthOutcome &)> on_auth;
 	std::string closed = {}; // ServerOptions
+	StateRouting routing = {};
 };
 
 // Safe from every thread: nothing changes after construction.
@@ -43,8 +44,11 @@ public:
 		const Path *path = nullptr;               // nullptr: none has this path
 		const Route *route = nullptr;             // nullptr: none has this method
 		std::vector<std::string_view> parameters; // raw
+		bool may_wait = false;                    // for the caller's session
 	};
 	// Costs under a microsecond and asks nobody.
+	[[nodiscard]] Match match_here(const Head &head) const;
+	// That, or a route to the node that has the request's state.
 	[[nodiscard]] Match match(const Head &head) const;
 
 	struct Decision {
@@ -79,6 +83,7 @@ private:
 
 	Routes routes_;
 	RouterOptions options_;
+	Route elsewhere_;
 	std::vector<std::vector<Path>> paths_; // by number of segments; literals before parameters
 };
 

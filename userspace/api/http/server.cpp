@@ -41,6 +41,7 @@ RouterOptions router_options(const ServerOptions &options, Authenticate authenti
 	router.policy_body_limit_bytes = options.limits.policy_body_bytes;
 	router.on_auth = options.on_auth;
 	router.closed = options.closed;
+	router.routing = options.routing;
 	return router;
 }
 
@@ -182,8 +183,18 @@ Result<> Server::reload_certificate()
 
 Response Server::answer(PassedRequest passed)
 {
+	return answer(std::move(passed), false);
+}
+
+Response Server::answer_routed(PassedRequest passed)
+{
+	return answer(std::move(passed), true);
+}
+
+Response Server::answer(PassedRequest passed, bool may_go_on)
+{
 	const Head head = head_of(std::move(passed));
-	Router::Decision decision = state_->router.decide(state_->router.match(head), head);
+	Router::Decision decision = state_->router.decide(state_->router.match_here(head), head);
 	Response response;
 	if (decision.refusal)
 		response = std::move(*decision.refusal);
@@ -191,7 +202,8 @@ Response Server::answer(PassedRequest passed)
 		response = error_response(413, text("request body too large: the limit is ",
 						    decision.body_limit_bytes, " bytes"));
 	else
-		response = state_->placing.answer_passed(decision, head);
+		response = may_go_on ? state_->placing.answer(decision, head)
+				     : state_->placing.answer_passed(decision, head);
 	state_->placing.stamp(response);
 	return response;
 }

@@ -39,6 +39,14 @@ struct ServerLimits {
 // Who is asking; Identity::authenticate.
 using Authenticate = std::function<Result<identity::Subject>(const identity::Credentials &)>;
 
+// Of the state that a request needs.
+enum class Whereabouts { here, soon_here, elsewhere };
+
+struct StateRouting {
+	std::function<Whereabouts(const Request &)> locate; // on the I/O thread; empty: all is here
+	std::function<Response(PassedRequest)> route;       // what is elsewhere; on a worker
+};
+
 struct ServerOptions {
 	std::optional<Endpoint> bind; // none: only the Unix socket is served, and no certificate is read
 	std::string certificate_path, key_path; // PEM; read again when they change
@@ -52,6 +60,7 @@ struct ServerOptions {
 	// Replaces the certificate's files where that is due (renew_tls()); called at each look, on a worker.
 	std::function<Result<>()> renew_certificate = {};
 	bool is_plain = false; // `bind` speaks HTTP without TLS
+	StateRouting routing = {};
 };
 
 // Safe from every thread.
@@ -69,6 +78,8 @@ public:
 	// A request that another member passed on: decided and handled here, on the caller's thread, and
 	// never passed on again (508).
 	[[nodiscard]] Response answer(PassedRequest passed);
+	// The same of one that was routed here for its state: it may go on to the leader.
+	[[nodiscard]] Response answer_routed(PassedRequest passed);
 	// Closes the listeners, lets exchanges finish for at most 1 s, joins the threads.
 	void stop();
 	~Server();
@@ -76,6 +87,7 @@ public:
 private:
 	struct State;
 	explicit Server(std::unique_ptr<State> state);
+	[[nodiscard]] Response answer(PassedRequest passed, bool may_go_on);
 	std::unique_ptr<State> state_;
 };
 

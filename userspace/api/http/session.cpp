@@ -52,7 +52,7 @@ void Session::start()
 void Session::drain()
 {
 	if (phase_ == Phase::handshake || phase_ == Phase::idle || phase_ == Phase::head ||
-	    phase_ == Phase::lingering)
+	    phase_ == Phase::lingering || phase_ == Phase::tunnelling)
 		close();
 	else if (phase_ == Phase::streaming)
 		pump();
@@ -243,6 +243,8 @@ void Session::respond(Response response, bool unread)
 	if (is_closed_)
 		return;
 	response_ = std::move(response);
+	if (response_.tunnel)
+		return start_tunnel();
 	host_.placing.stamp(response_);
 	const bool has_head = !reader_->head().request.path.empty();
 	framing_.is_head = reader_->head().method_name == "HEAD";

@@ -1,7 +1,7 @@
 // One connection: it reads a request, has it decided and handled, writes the answer, and again.
 //
 //   handshake ─► idle ─► head ─► decide ─► body ─► handle ─► write ─► idle
-//                                   │ refused, body unread       └─► stream
+//                                   │ refused, body unread       └─► stream, or tunnel
 //                                   └─► write ─► linger
 #pragma once
 
@@ -76,7 +76,7 @@ public:
 	void pump(); // the stream may have something
 
 private:
-	enum class Phase { handshake, idle, head, body, handling, writing, streaming, lingering };
+	enum class Phase { handshake, idle, head, body, handling, writing, streaming, tunnelling, lingering };
 	using Step = void (Session::*)();
 
 	void begin(); // the next request
@@ -99,6 +99,9 @@ private:
 	void finish();
 	void linger();
 	void report(int status);
+
+	class Carrier;
+	void start_tunnel();
 
 	void start_stream();
 	void watch_peer();

@@ -84,6 +84,7 @@ void Session::on_deadline()
 	case Phase::handshake:
 	case Phase::handling:
 	case Phase::writing:
+	case Phase::tunnelling:
 	case Phase::lingering:
 		close();
 	}

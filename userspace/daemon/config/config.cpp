@@ -3,7 +3,7 @@
 
 #include "base/text.h"
 #include "daemon/config/config_distribution.h"
-#include "daemon/config/config_sections.h"
+#include "daemon/config/config_gossip.h"
 
 #include <sys/un.h>
 
@@ -88,7 +88,7 @@ void check_version(ConfigReader &top)
 				text('\'', written, "' is not 1, the only version that this program reads"));
 		return {};
 	});
-	if (!has_version && !is_of_distribution(top) && !top.has("listeners"))
+	if (!has_version && !is_of_distribution(top) && !is_of_fabric(top) && !top.has("listeners"))
 		top.refuse("", "version is missing: the first line is version: 1");
 }
 
@@ -101,7 +101,7 @@ void check_together(ConfigReader &top, Config &config)
 		});
 	};
 	const bool has_ports = !config.dataplane.ports.empty();
-	if (!has_ports && !is_of_distribution(top))
+	if (!has_ports && !is_of_distribution(top) && !is_of_fabric(top))
 		top.refuse("dataplane.ports", "missing: name the data interfaces here, or one in "
 					      "bootstrap.data_interface");
 	else if (has_ports && (!has_side(NW_SIDE_INSIDE) || !has_side(NW_SIDE_OUTSIDE)))
@@ -139,7 +139,8 @@ Result<ReadConfig> read_all(std::string_view yaml, const ClusterFlags &flags)
 	read_listeners(*top, config);
 	top->section("admin", [&](ConfigReader &section) { read_admin(section, config); });
 	top->section("paths", [&](ConfigReader &section) { read_paths(section, config.paths); });
-	const SettleCluster settle_cluster = read_cluster(*top);
+	const SettleCluster settle_cluster = read_cluster(*top, config.gossip.zone);
+	read_gossip(*top, config);
 	read_idle_sections(*top);
 	top->section("log", [&](ConfigReader &section) {
 		section.scalar("level", [&](const std::string &written) -> Result<> {

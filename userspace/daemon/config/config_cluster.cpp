@@ -180,10 +180,11 @@ Result<> settle(ClusterKeys keys, Config &config)
 
 } // namespace
 
-SettleCluster read_cluster(ConfigReader &top)
+SettleCluster read_cluster(ConfigReader &top, std::string &zone)
 {
 	ClusterKeys keys;
 	read_cluster_keys(top, keys);
+	zone = keys.zone;
 	return [keys](Config &config) { return settle(keys, config); };
 }
 

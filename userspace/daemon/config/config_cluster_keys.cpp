@@ -6,6 +6,7 @@
 #include "cluster/enrolment/enrolment.h"
 #include "cluster/pki/pki.h"
 #include "daemon/config/config_distribution.h"
+#include "daemon/config/config_gossip.h"
 #include "daemon/config/config_sections.h"
 
 #include <array>
@@ -182,6 +183,7 @@ void read_cluster_keys(ConfigReader &top, ClusterKeys &out)
 			       certificate_life_max_s);
 		cluster.section("store",
 				[&](ConfigReader &store) { read_store(store, "cluster.store", out); });
+		read_label(cluster, "zone", out.zone);
 		read_distribution(cluster, out);
 	});
 	top.section("integration", [&](ConfigReader &integration) { read_integration(integration, out); });

@@ -36,6 +36,7 @@ struct ClusterKeys {
 	std::uint32_t min_voters = ClusterConfig{}.min_voters;
 	std::uint32_t desired_voters = 0; // 0: not given
 	std::uint32_t certificate_life_s = ClusterConfig{}.certificate_life_s;
+	std::string zone;
 	std::optional<PublicationConfig> publication;
 	std::optional<SubscriptionConfig> subscription;
 };

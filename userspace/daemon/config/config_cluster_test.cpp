@@ -58,7 +58,7 @@ const Wrong wrong[] = {
 	 "cluster.bnid: unknown key; known here: role, bind, join_bind, advertise, allow_loopback, "
 	 "join_seed, "
 	 "data_dir, node_id_path, token_path, migrate_from_local, migrate_force, migrate_verify, profile, "
-	 "certificate_life_s, store, control_plane, data_plane, distribution (line 3)"},
+	 "certificate_life_s, store, zone, control_plane, data_plane, distribution (line 3)"},
 	{"cluster: {store: {role: control_plane}}",
 	 "cluster.store.role: unknown key; known here: bind, join_bind, advertise, allow_loopback, "
 	 "join_seed, data_dir, node_id_path, token_path, migrate_from_local, migrate_force, migrate_verify, "

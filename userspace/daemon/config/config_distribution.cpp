@@ -45,18 +45,6 @@ std::optional<Duration> parse_interval(std::string_view written)
 	return sum;
 }
 
-void read_interval(ConfigReader &section, std::string_view key, Duration &out, Duration min, Duration max)
-{
-	section.scalar(key, [&](const std::string &written) -> Result<> {
-		const auto interval = parse_interval(written);
-		if (!interval || *interval < min || *interval > max)
-			return refuse(text('\'', written, "' is not a duration from ", format_interval(min),
-					   " to ", format_interval(max), ", such as 10s"));
-		out = *interval;
-		return {};
-	});
-}
-
 // Each with its port, or a name for SRV.
 void read_addresses(ConfigReader &section, std::string_view key, std::uint16_t port,
 		    std::vector<std::string> &out)
@@ -231,9 +219,24 @@ void settle_distribution(const ClusterKeys &keys, Config &config)
 	if (config.policy.internal.empty()) // documents are checked as an ordinary site would compile them
 		for (const char *network : {"10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16"})
 			config.policy.internal.push_back(*parse_ipv4_network(network));
+	if (!config.subscription && !config.publication)
+		config.warnings.emplace_back(
+			"this node filters no packet: name its interfaces in dataplane.ports");
 	if (config.subscription && !config.subscription->relay)
 		config.warnings.emplace_back(
 			"this data plane filters no packet: name its interfaces in dataplane.ports");
+}
+
+void read_interval(ConfigReader &section, std::string_view key, Duration &out, Duration min, Duration max)
+{
+	section.scalar(key, [&](const std::string &written) -> Result<> {
+		const auto interval = parse_interval(written);
+		if (!interval || *interval < min || *interval > max)
+			return refuse(text('\'', written, "' is not a duration from ", format_interval(min),
+					   " to ", format_interval(max), ", such as 10s"));
+		out = *interval;
+		return {};
+	});
 }
 
 void read_admin(ConfigReader &admin, Config &out)

@@ -12,6 +12,7 @@ void settle_distribution(const ClusterKeys &keys, Config &config);
 
 void read_admin(ConfigReader &admin, Config &out);
 
+void read_interval(ConfigReader &section, std::string_view key, Duration &out, Duration min, Duration max);
 [[nodiscard]] std::string format_interval(Duration interval); // as the keys take it
 
 } // namespace neuwerk::daemon

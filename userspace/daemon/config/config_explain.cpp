@@ -214,6 +214,10 @@ void add_listeners(Page &page, const Config &config)
 	page.line("metrics.allow_public_bind", boolean(config.metrics.allow_public_bind));
 	page.line("api.policy_body_max_mib", text(config.policy_body_max_mib));
 	page.line("api.routing.enabled", boolean(config.passes_requests), {"http.routing.enabled"});
+	if (const std::string &fabric = config.gossip.routing_fabric; !fabric.empty()) {
+		page.line("api.routing.type", "cluster", {"http.routing.type"});
+		page.line("api.routing.cluster.name", scalar(fabric), {"http.routing.cluster.name"});
+	}
 	page.line("admin.enabled", boolean(config.admin.has_value()));
 	if (config.admin) {
 		page.line("admin.bind", scalar(format_address(config.admin->bind.address)));
@@ -316,6 +320,71 @@ void add_cluster(Page &page, const Config &config)
 		  "3, or min_voters where that is more");
 }
 
+std::string address_words(const FabricConfig &fabric)
+{
+	const auto word = [](const char *key, const std::optional<FabricAddress> &address) {
+		return address ? text(", ", key, ": ", scalar(format_fabric_address(*address))) : "";
+	};
+	if (!fabric.bind)
+		return '{' + word("membership", fabric.websocket).substr(2) + '}';
+	return text("{membership: ", or_null(fabric.bind), ", data: ", or_null(fabric.data_bind),
+		    word("advertise", fabric.advertise), word("websocket", fabric.websocket), '}');
+}
+
+std::string discovery_words(const FabricConfig &fabric)
+{
+	if (!fabric.service_names.empty())
+		return text("{method: srvdns, srvDNS: {dnsAddress: ", or_null(fabric.dns_server),
+			    ", pollInterval: ", format_interval(fabric.poll_interval),
+			    ", names: ", list_of_scalars(fabric.service_names), "}}");
+	std::vector<std::string> nodes;
+	for (const FabricAddress &peer : fabric.peers)
+		nodes.push_back(text("{endpoints: {membership: ", scalar(format_fabric_address(peer)), "}}"));
+	return text("{method: static, static: {nodes: ", list(nodes), "}}");
+}
+
+// Without the keys that stand in the file.
+std::string fabric_words(const FabricConfig &fabric)
+{
+	std::vector<std::string> keys, signers(fabric.accepts_all_signers ? 1 : 0, "members");
+	for (const std::string &key : fabric.keys)
+		keys.push_back(secret_name_of(key) ? key : "(hidden)");
+	std::ranges::transform(fabric.signers, std::back_inserter(signers), crypto::to_base64);
+	constexpr const char *next = ",\n   ";
+	return text("\n  {name: ", scalar(fabric.name), next, "addresses: ", address_words(fabric), next,
+		    "discovery: ", discovery_words(fabric), next, "encryption: {psk: ", list_of_scalars(keys),
+		    ", nodeKey: {file: ", scalar(fabric.node_key_path), "}}", next,
+		    "compression: ", boolean(fabric.compresses), ", tcp_only: ", boolean(fabric.is_tcp_only),
+		    ", strict_transport: ", boolean(fabric.is_strict), next,
+		    "same_release: ", boolean(fabric.requires_same_release),
+		    ", required: ", boolean(fabric.is_required), ", event_acl: ", list_of_scalars(signers),
+		    '}');
+}
+
+void add_gossip(Page &page, const GossipConfig &config)
+{
+	std::vector<std::string> fabrics, caches, never;
+	std::ranges::transform(config.fabrics, std::back_inserter(fabrics), fabric_words);
+	std::ranges::transform(config.never_blocked, std::back_inserter(never), format_network);
+	for (const CacheConfig &cache : config.caches)
+		caches.push_back(
+			text("{name: ", scalar(cache.name),
+			     cache.fabric.empty()
+				     ? ""
+				     : text(", type: cluster, cluster: {name: ", scalar(cache.fabric), '}'),
+			     '}'));
+	page.line("server.name", or_null(config.node_name), {}, "the host's");
+	page.line("server.zone", or_null(config.zone), {"cluster.zone"}, "none");
+	page.line("fabrics", fabrics.empty() ? "null" : list(fabrics), {"clusters", "server.cluster"},
+		  "none");
+	page.line("caches", list(caches));
+	page.line("session.store.type", config.session_fabric.empty() ? "local" : "cluster");
+	if (!config.session_fabric.empty())
+		page.line("session.store.cluster.name", scalar(config.session_fabric));
+	page.line("secrets.directory", scalar(config.secrets_directory));
+	page.line("blocks.never", list_of_scalars(never));
+}
+
 } // namespace
 
 Result<std::string> explain_config(std::string_view yaml, const ClusterFlags &flags)
@@ -328,6 +397,7 @@ Result<std::string> explain_config(std::string_view yaml, const ClusterFlags &fl
 	add_dataplane(page, read->config.dataplane);
 	add_listeners(page, read->config);
 	add_cluster(page, read->config);
+	add_gossip(page, read->config.gossip);
 	page.line("log.level", std::string(log::name(read->config.log_level)));
 	return page.text_of();
 }

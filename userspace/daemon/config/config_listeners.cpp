@@ -1,5 +1,5 @@
 // The sections http, metrics, api and storage of config.yaml, and where the listeners are in the end.
-#include "daemon/config/config_sections.h"
+#include "daemon/config/config_gossip.h"
 
 #include "base/text.h"
 
@@ -44,11 +44,15 @@ Result<> read_url(const std::string &written, std::string &out)
 }
 
 // `api.routing`, the canonical section, or `http.routing`.
-void read_routing(ConfigReader &section, std::string_view other, std::optional<bool> &out)
+void read_routing(ConfigReader &section, std::string_view other, std::optional<bool> &out,
+		  std::string &fabric)
 {
 	section.section("routing", [&](ConfigReader &routing) {
 		bool is_enabled = true;
-		if (!routing.boolean("enabled", is_enabled))
+		const bool is_said = routing.boolean("enabled", is_enabled);
+		if (std::string named = read_place(routing); is_enabled && !named.empty())
+			fabric = std::move(named);
+		if (!is_said)
 			return;
 		if (out)
 			routing.refuse("enabled", text("stands beside ", other, ": use one of the two"));
@@ -90,7 +94,7 @@ void read_listeners(ConfigReader &top, Config &out)
 	std::optional<bool> passes_requests;
 	top.section("http", [&](ConfigReader &http) {
 		read_http(http, out.http);
-		read_routing(http, "api.routing.enabled", passes_requests);
+		read_routing(http, "api.routing.enabled", passes_requests, out.gossip.routing_fabric);
 	});
 	top.section("metrics", [&](ConfigReader &metrics) {
 		read_endpoint(metrics, "bind", out.metrics.bind);
@@ -102,7 +106,7 @@ void read_listeners(ConfigReader &top, Config &out)
 	});
 	top.section("api", [&](ConfigReader &api) {
 		api.number("policy_body_max_mib", out.policy_body_max_mib, 1, 32);
-		read_routing(api, "http.routing.enabled", passes_requests);
+		read_routing(api, "http.routing.enabled", passes_requests, out.gossip.routing_fabric);
 	});
 	out.passes_requests = passes_requests.value_or(true);
 	top.section("storage", [&](ConfigReader &storage) {

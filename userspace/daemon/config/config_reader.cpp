@@ -1,10 +1,11 @@
-// One mapping of a YAML file over yaml-cpp; the only file of this room that knows it.
+// One mapping of a YAML file over yaml-cpp.
 #include "daemon/config/config_reader.h"
 
 #include "base/address.h"
 #include "base/saved_text.h"
 #include "base/syntax_fault.h"
 #include "base/text.h"
+#include "daemon/config/config_toml.h"
 
 #include <yaml-cpp/eventhandler.h>
 #include <yaml-cpp/yaml.h>
@@ -20,8 +21,15 @@ struct ConfigReader::Node {
 	std::string path; // "dataplane.ports[1]"; empty at the top
 	std::vector<std::string> known;
 	std::optional<Error> error;
-	std::shared_ptr<Written> written = std::make_shared<Written>(); // one for the whole file
-	std::shared_ptr<const std::string> text_of_file;                // this, too
+	std::shared_ptr<Written> written = std::make_shared<Written>();    // one for the whole file
+	std::shared_ptr<const std::string> text_of_file;                   // this, too
+	std::shared_ptr<Written> toml_lines = std::make_shared<Written>(); // and this
+
+	[[nodiscard]] int line_of(const std::string &where, const YAML::Node &at) const
+	{
+		const auto found = toml_lines->find(where);
+		return found != toml_lines->end() ? found->second : at.IsDefined() ? at.Mark().line + 1 : 0;
+	}
 
 	[[nodiscard]] std::string path_of(std::string_view key) const
 	{
@@ -42,7 +50,7 @@ struct ConfigReader::Node {
 	{
 		if (error)
 			return;
-		const int line = at.IsDefined() ? at.Mark().line + 1 : 0;
+		const int line = line_of(where, at);
 		error = Error{ErrorKind::invalid_argument, text(where, ": ", what)};
 		if (line <= 0)
 			return;
@@ -57,7 +65,7 @@ struct ConfigReader::Node {
 		YAML::Node value = child(key);
 		if (error || !value.IsDefined() || value.IsNull())
 			return std::nullopt;
-		written->emplace(path_of(key), value.Mark().line + 1);
+		written->emplace(path_of(key), line_of(path_of(key), value));
 		return value;
 	}
 	void read_scalar(const std::string &where, const YAML::Node &value, const Read &read)
@@ -76,6 +84,7 @@ struct ConfigReader::Node {
 		node->path = where;
 		node->written = written;
 		node->text_of_file = text_of_file;
+		node->toml_lines = toml_lines;
 		ConfigReader section(std::move(node));
 		read(section);
 		if (const auto outcome = section.finish(); !outcome && !error)
@@ -143,6 +152,11 @@ Result<ConfigReader> ConfigReader::parse(std::string_view bytes)
 	const std::string_view yaml = *decoded;
 	auto node = std::make_unique<Node>();
 	node->text_of_file = std::make_shared<const std::string>(yaml);
+	if (is_toml(yaml))
+		return tree_of_toml(yaml, *node->toml_lines).map([&](const YAML::Node &tree) {
+			node->yaml = tree;
+			return ConfigReader(std::move(node));
+		});
 	try {
 		if (holds_several_documents(yaml))
 			return fail(ErrorKind::invalid_argument,

@@ -18,8 +18,8 @@ namespace neuwerk::daemon {
 
 class ConfigReader {
 public:
-	// Fails with invalid_argument when the text is not one YAML mapping; an empty file is an empty
-	// mapping.
+	// Fails with invalid_argument when the text is neither TOML nor one YAML mapping; an empty file is an
+	// empty mapping.
 	[[nodiscard]] static Result<ConfigReader> parse(std::string_view yaml);
 
 	// Each returns whether the key is there; `out` keeps its default when it is not, or when it is null.

@@ -26,7 +26,7 @@ void read_listeners(ConfigReader &top, Config &out);
 // cluster and integration. Whether this node is a member, and of what, is settled when everything else is
 // read: it takes the flags and the paths of `out`. Fails with the name of the key or flag at fault.
 using SettleCluster = std::function<Result<>(Config &out)>;
-[[nodiscard]] SettleCluster read_cluster(ConfigReader &top);
+[[nodiscard]] SettleCluster read_cluster(ConfigReader &top, std::string &zone);
 
 // Keys that this build reads and has nothing to do with, of sections that also have others, and whole
 // sections.

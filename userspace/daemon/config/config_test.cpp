@@ -50,7 +50,8 @@ const Wrong wrong[] = {
 	{"version: 1\nx: [\n", "not YAML: line 3, column 1: end of sequence flow not found at ''"},
 	{one_arm + "speed: 9",
 	 "speed: unknown key; known here: version, bootstrap, policy, dataplane, http, "
-	 "metrics, api, storage, admin, paths, cluster, integration, dns, runtime, log (line 3)"},
+	 "metrics, api, storage, admin, paths, cluster, integration, fabrics, clusters, server, features, "
+	 "caches, session, secrets, blocks, dns, runtime, log (line 3)"},
 	{one_arm + "log: {level: info}\nlog: {level: info}", "log: stands here twice (line 4)"},
 	{one_arm + "log: {levle: info}", "log.levle: unknown key; known here: level (line 3)"},
 	{one_arm + "log: info", "log: must be a mapping of keys (line 3)"},

@@ -18,7 +18,7 @@ namespace {
 // Part of a member's name.
 constexpr std::string_view secret_words[] = {
 	"secret", "token",      "password",   "passphrase", "private",       "envelope", "nonce",
-	"salt",   "ciphertext", "credential", "cookie",     "authorization", "sealed"};
+	"salt",   "ciphertext", "credential", "cookie",     "authorization", "sealed",   "psk"};
 
 constexpr std::string_view secret_endings[] = {".key", ".db",  ".db-wal", ".db-shm", ".db-journal",
 					       ".p12", ".pfx", ".jwt",    ".token"};

@@ -86,7 +86,8 @@ Result<std::string> sysdump(const SysdumpParts &parts)
 	SysdumpCollector collector(parts);
 	for (const std::string &directory : parts.directories)
 		collector.tree(directory);
-	collector.file(parts.config_path);
+	if (!parts.config_path.empty())
+		collector.file(parts.config_path);
 	for (const char *path : host_files)
 		collector.file(path);
 	collect_interfaces(parts, collector);

@@ -24,7 +24,7 @@ inline constexpr std::size_t dump_interface_limit_count = 64;
 struct SysdumpParts {
 	std::string root = "";                // in front of every path that is read; tests have their own
 	std::vector<std::string> directories; // whole trees: state, http-tls where it lies elsewhere
-	std::string config_path;
+	std::string config_path;              // empty: it stays out
 	const state::Store &store;
 	std::int64_t now_ms; // Unix time
 	std::string node_id;

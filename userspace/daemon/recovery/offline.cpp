@@ -89,6 +89,8 @@ cluster::IdentityPaths identity_paths_of(const Config &config)
 Result<std::string> forget_identity(Files &files, const Config &config)
 {
 	cluster::IdentityPaths paths = identity_paths_of(config);
+	for (const FabricConfig &fabric : config.gossip.fabrics)
+		paths.other_files.push_back(fabric.node_key_path);
 	if (config.subscription) { // its cached policy stays
 		const std::string &cache = config.subscription->cache_directory;
 		paths.tls_directory = cache + "/tls";

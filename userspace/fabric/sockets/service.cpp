@@ -1,10 +1,11 @@
 // The host of a real member: system clocks, a UDP socket, a timer and the thread that waits for them.
 #include "fabric/sockets/asio_endpoints.h"
-#include "fabric/sockets/sockets.h"
+#include "fabric/sockets/gates.h"
 #include "fabric/sockets/streams.h"
 
 #include "base/address.h"
 #include "base/text.h"
+#include "tunnel/tunnel.h"
 
 #include <boost/asio/ip/udp.hpp>
 #include <boost/asio/post.hpp>
@@ -21,6 +22,7 @@ namespace {
 
 constexpr std::size_t datagram_batch_count = 256; // then timers and streams have their turn
 constexpr Duration farewell_limit = 500ms;
+constexpr Duration publishing_period = 10s;
 constexpr int port_attempt_count = 16; // a port that is free for TCP may be taken for UDP
 
 } // namespace
@@ -51,8 +53,11 @@ public:
 
 	void send(const Route &route, std::string frame) override
 	{
-		if (route.way == Way::stream)
-			return streams_.send(route, key_id_of(frame), frame);
+		if (route.way == Way::stream || !gates_->of(*fabric_, route.endpoint).takes_datagrams) {
+			const bool is_bulk = frame.size() > datagram_limit_bytes &&
+					     gates_->of(*fabric_, route.endpoint).data_port != 0;
+			return streams_.send(route, {key_id_of(frame), is_bulk}, frame);
+		}
 		boost::system::error_code lost; // as any datagram may be
 		udp_.send_to(asio::buffer(frame), {to_asio(route.endpoint.address), route.endpoint.port}, 0,
 			     lost);
@@ -62,11 +67,13 @@ public:
 	{
 		for (int attempt = 1;; attempt++) {
 			try {
-				const std::uint16_t port = streams_.listen(bind);
+				asio::ip::tcp::acceptor acceptor(io_, {to_asio(bind.address), bind.port});
+				const std::uint16_t port = acceptor.local_endpoint().port();
 				if (uses_datagrams) {
 					udp_ = Udp::socket(io_, {to_asio(bind.address), port});
 					udp_.non_blocking(true);
 				}
+				streams_.accept_from(std::move(acceptor));
 				return port;
 			} catch (const boost::system::system_error &error) {
 				if (bind.port != 0 || attempt == port_attempt_count)
@@ -77,9 +84,13 @@ public:
 		}
 	}
 
-	void start(Fabric fabric)
+	explicit Loop(std::string_view fabric) : streams_(io_, fabric, stream_parts()) {}
+
+	void start(Fabric fabric, Gates gates)
 	{
 		fabric_.emplace(std::move(fabric));
+		gates_.emplace(std::move(gates));
+		publish_gates();
 		streams_.serve();
 		if (udp_.is_open())
 			await_datagrams();
@@ -95,6 +106,19 @@ public:
 		});
 	}
 
+	void set_seeds(std::vector<Gate> seeds)
+	{
+		std::vector<Endpoint> endpoints;
+		std::ranges::transform(seeds, std::back_inserter(endpoints), &Gate::endpoint);
+		gates_->set_seeds(std::move(seeds));
+		fabric_->set_seeds(std::move(endpoints));
+	}
+
+	void adopt(Fd stream)
+	{
+		streams_.adopt(std::move(stream));
+	}
+
 	void stop()
 	{
 		io_.stop();
@@ -107,6 +131,31 @@ public:
 	}
 
 private:
+	Streams::Parts stream_parts()
+	{
+		return {.find_key = [this](KeyId id) { return fabric_->stream_key(id); },
+			.find_gates =
+				[this](const Endpoint &member, bool is_bulk) {
+					return gates_->to_dial(*fabric_, member, is_bulk);
+				},
+			.receive =
+				[this](const Route &from, std::string_view frame) {
+					fabric_->receive(from, frame);
+					set_timer();
+				}};
+	}
+
+	void publish_gates()
+	{
+		gates_->publish(*fabric_, now());
+		set_timer();
+		publisher_.expires_after(publishing_period);
+		publisher_.async_wait([this](boost::system::error_code failure) {
+			if (!failure)
+				publish_gates();
+		});
+	}
+
 	void read_datagrams()
 	{
 		std::array<char, datagram_limit_bytes + 1> frame; // a longer one is cut, and fails its tag
@@ -150,29 +199,37 @@ private:
 
 	asio::io_context io_{1};
 	Udp::socket udp_{io_};
-	asio::steady_timer timer_{io_};
+	asio::steady_timer timer_{io_}, publisher_{io_};
 	Instant timer_due_ = Instant::max();
-	Streams streams_{io_, [this](KeyId id) { return fabric_->stream_key(id); },
-			 [this](const Route &from, std::string_view frame) {
-				 fabric_->receive(from, frame);
-				 set_timer();
-			 }};
+	Streams streams_;
+	std::optional<Gates> gates_;
 	std::optional<Fabric> fabric_;
 	std::thread thread_;
 };
 
-Result<std::unique_ptr<Service>> Service::start(Settings settings, Endpoint bind, Listener &listener)
+Result<std::unique_ptr<Service>> Service::start(Settings settings, const Sockets &sockets, Listener &listener)
 {
-	auto loop = std::make_unique<Loop>();
-	const auto port = loop->listen(bind, settings.uses_datagrams);
-	if (!port)
-		return fail(port.error().kind, text("fabric ", settings.fabric, ": ", port.error().what));
-	if (bind.port == 0)
-		settings.endpoint.port = *port;
+	auto loop = std::make_unique<Loop>(settings.fabric);
+	settings.uses_datagrams &= sockets.bind.has_value();
+	for (const auto *bind : {&sockets.bind, &sockets.data_bind}) {
+		const bool is_main = bind == &sockets.bind;
+		if (!*bind)
+			continue;
+		const auto port = loop->listen(**bind, is_main && settings.uses_datagrams);
+		if (!port)
+			return fail(port.error().kind,
+				    text("fabric ", settings.fabric, ": ", port.error().what));
+		if (is_main && (*bind)->port == 0)
+			settings.endpoint.port = *port;
+	}
+	settings.maps.push_back({.name = std::string(Gates::map_name),
+				 .limit_count = 2 * member_limit_count,
+				 .limit_bytes = 1 << 20});
+	Gates gates(sockets, settings);
 	auto fabric = Fabric::start(std::move(settings), *loop, listener);
 	if (!fabric)
 		return tl::unexpected(fabric.error());
-	loop->start(std::move(*fabric));
+	loop->start(std::move(*fabric), std::move(gates));
 	return std::unique_ptr<Service>(new Service(std::move(loop)));
 }
 
@@ -186,6 +243,21 @@ Service::~Service() // NOLINT(bugprone-exception-escape): only out of memory, or
 void Service::post(std::function<void(Fabric &)> task)
 {
 	loop_->post(std::move(task));
+}
+
+void Service::set_seeds(std::vector<Gate> seeds)
+{
+	post([loop = loop_.get(), seeds = std::move(seeds)](Fabric &) { loop->set_seeds(seeds); });
+}
+
+Result<Fd> Service::open_stream()
+{
+	return tunnel::socket_pair().map([this](std::pair<Fd, Fd> &&ends) {
+		post([loop = loop_.get(), end = std::make_shared<Fd>(std::move(ends.first))](Fabric &) {
+			loop->adopt(std::move(*end));
+		});
+		return std::move(ends.second);
+	});
 }
 
 } // namespace neuwerk::fabric

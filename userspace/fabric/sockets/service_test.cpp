@@ -35,7 +35,7 @@ public:
 
 	Result<std::unique_ptr<Service>> start(const Endpoint &bind)
 	{
-		return Service::start(settings, bind, *this);
+		return Service::start(settings, {bind}, *this);
 	}
 
 	bool hears(const std::string &word)

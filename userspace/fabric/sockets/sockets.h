@@ -1,18 +1,38 @@
-// Front door of fabric/sockets/: a member of a fabric with a thread of its own, on one port for UDP and TCP.
+// Front door of fabric/sockets/: a member of a fabric with a thread of its own, over UDP, TCP and WebSocket.
 #pragma once
 
 #include "fabric/fabric.h"
+
+#include "base/fd.h"
 
 #include <functional>
 #include <future>
 
 namespace neuwerk::fabric {
 
+// Where a member takes streams.
+struct Gate {
+	Endpoint endpoint;
+	std::string host = {}; // for SNI and Host: it is an HTTPS server that takes WebSockets; empty: TCP
+
+	bool operator==(const Gate &) const = default;
+};
+
+inline constexpr std::string_view websocket_path = "/cluster"; // with ?fabric=NAME
+
+struct Sockets {
+	// For UDP and TCP; port 0 takes any that is free, for the endpoint of the settings too.
+	std::optional<Endpoint> bind;
+	std::optional<Endpoint> data_bind = {}; // TCP, for what would hold up pings
+	std::optional<Gate> websocket = {};     // as others reach whoever calls open_stream()
+	bool is_strict = false;                 // dials only ways of a kind that it has itself
+};
+
 class Service {
 public:
-	// Port 0 takes any that is free, for the endpoint of the settings too. The listener is called on the
-	// service's thread. Fails as Fabric::start() does, or with unavailable if it cannot listen.
-	[[nodiscard]] static Result<std::unique_ptr<Service>> start(Settings settings, Endpoint bind,
+	// The listener is called on the service's thread. Fails as Fabric::start() does, or with unavailable
+	// if it cannot listen.
+	[[nodiscard]] static Result<std::unique_ptr<Service>> start(Settings settings, const Sockets &sockets,
 								    Listener &listener);
 	~Service(); // leaves the fabric
 
@@ -27,10 +47,15 @@ public:
 		return answer.get();
 	}
 
+	// From any thread, and none waits.
+	void post(std::function<void(Fabric &)> task);
+	void set_seeds(std::vector<Gate> seeds);
+	// One end of a stream that is taken as if it had come by TCP.
+	[[nodiscard]] Result<Fd> open_stream();
+
 private:
 	class Loop;
 	explicit Service(std::unique_ptr<Loop> loop);
-	void post(std::function<void(Fabric &)> task);
 
 	std::unique_ptr<Loop> loop_;
 };

@@ -3,6 +3,8 @@
 #include "fabric/sockets/asio_endpoints.h"
 
 #include "base/address.h"
+#include "base/text.h"
+#include "tunnel/tunnel.h"
 
 #include <boost/asio/read.hpp>
 #include <boost/asio/ssl/stream.hpp>
@@ -30,13 +32,16 @@ constexpr Duration dialled_idle_limit = 40s, accepted_idle_limit = 60s;
 constexpr Duration sweep_period = 500ms;
 // After a split, a new stream is there sooner than TCP's next attempt on the old one.
 constexpr int unacknowledged_limit_ms = 5000;
+constexpr int unacknowledged_beside_websocket_ms = 2000; // within a suspicion: the other way may be open
+constexpr Duration next_gate_pause = 150ms, detour_life = 10min;
 
 } // namespace
 
 class Streams::Stream : public std::enable_shared_from_this<Stream> {
 public:
-	Stream(Streams &owner, Tcp::socket socket, const Route &its_route, std::optional<KeyId> key)
-	    : route(its_route), dialled_with(key), owner_(owner), tls_(std::move(socket), owner.tls_)
+	Stream(Streams &owner, Tcp::socket socket, const Route &its_route, std::optional<Lane> its_lane)
+	    : route(its_route), lane(its_lane), owner_(owner), tls_(std::move(socket), owner.tls_),
+	      pause_(owner.io_)
 	{
 		SSL_set_ex_data(tls_.native_handle(), own_index(), this);
 	}
@@ -53,12 +58,24 @@ public:
 
 	void open()
 	{
-		if (dialled_with)
+		if (!further_gates.empty()) {
+			pause_.expires_after(next_gate_pause);
+			pause_.async_wait([self = shared_from_this()](Failure failure) {
+				if (!failure)
+					self->dial_next();
+			});
+		}
+		if (lane && gate.host.empty())
 			tls_.lowest_layer().async_connect(
-				{to_asio(route.endpoint.address), route.endpoint.port},
+				{to_asio(gate.endpoint.address), gate.endpoint.port},
 				then(&Stream::shake_hands));
 		else
 			shake_hands();
+	}
+
+	void take_queue_of(Stream &other)
+	{
+		queued_ += std::exchange(other.queued_, {});
 	}
 
 	void send(std::string_view frame)
@@ -76,7 +93,11 @@ public:
 		const auto self = shared_from_this();
 		Failure ignored;
 		tls_.lowest_layer().close(ignored); // NOLINT(bugprone-unused-return-value): it is `ignored`
-		owner_.streams_.erase(route.connection);
+		if (owner_.streams_.erase(route.connection) == 0 || is_open || !lane)
+			return;
+		dial_next();
+		if (const auto rivals = owner_.dialled(route.endpoint, *lane); !rivals.empty())
+			rivals.front()->take_queue_of(*this);
 	}
 
 	[[nodiscard]] bool is_writing() const
@@ -87,14 +108,15 @@ public:
 	static unsigned offer_key(SSL *ssl, const char *, char *name, unsigned name_room, unsigned char *key,
 				  unsigned room)
 	{
-		(void)std::snprintf(name, name_room, "%u", of(ssl).dialled_with.value_or(0));
+		(void)std::snprintf(name, name_room, "%u", of(ssl).lane.value_or(Lane{}).key);
 		return find_key(ssl, name, key, room);
 	}
 
 	static unsigned find_key(SSL *ssl, const char *name, unsigned char *key, unsigned room)
 	{
 		const auto id = parse_number(name, UINT32_MAX);
-		const auto found = id ? of(ssl).owner_.find_key_(static_cast<KeyId>(*id)) : std::nullopt;
+		const auto found =
+			id ? of(ssl).owner_.parts_.find_key(static_cast<KeyId>(*id)) : std::nullopt;
 		if (!found || found->size() > room)
 			return 0;
 		std::ranges::copy(*found, key);
@@ -102,7 +124,9 @@ public:
 	}
 
 	const Route route;
-	const std::optional<KeyId> dialled_with;
+	const std::optional<Lane> lane; // nullopt: it was accepted
+	Gate gate;
+	std::vector<Gate> further_gates;
 	bool is_open = false;
 	Instant last_use = std::chrono::steady_clock::now();
 
@@ -118,21 +142,31 @@ private:
 		return *static_cast<Stream *>(SSL_get_ex_data(ssl, own_index()));
 	}
 
+	void dial_next()
+	{
+		if (lane)
+			owner_.dial(route.endpoint, *lane, std::exchange(further_gates, {}));
+	}
+
 	void shake_hands()
 	{
+		const bool has_websocket = !further_gates.empty() && !further_gates.back().host.empty();
+		const int patience_ms =
+			has_websocket ? unacknowledged_beside_websocket_ms : unacknowledged_limit_ms;
 		const int fd = tls_.lowest_layer().native_handle(), yes = 1;
 		setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
-		setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &unacknowledged_limit_ms, sizeof(int));
-		if (dialled_with) // no certificate is trusted: a server without the key fails here
+		setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &patience_ms, sizeof patience_ms);
+		if (lane) // no certificate is trusted: a server without the key fails here
 			SSL_set_verify(tls_.native_handle(), SSL_VERIFY_PEER, nullptr);
-		tls_.async_handshake(dialled_with ? asio::ssl::stream_base::client
-						  : asio::ssl::stream_base::server,
+		tls_.async_handshake(lane ? asio::ssl::stream_base::client : asio::ssl::stream_base::server,
 				     then(&Stream::begin));
 	}
 
 	void begin()
 	{
 		is_open = true;
+		further_gates.clear();
+		owner_.prefer(*this);
 		read_length();
 		write();
 	}
@@ -162,19 +196,20 @@ private:
 	void hand_over()
 	{
 		last_use = std::chrono::steady_clock::now();
-		owner_.receive_(route, std::exchange(reading_, {}));
+		owner_.parts_.receive(route, std::exchange(reading_, {}));
 		read_length();
 	}
 
 	Streams &owner_;
 	asio::ssl::stream<Tcp::socket> tls_;
+	asio::steady_timer pause_;
 	std::uint32_t length_be_ = 0;
 	std::string reading_, writing_, queued_;
 };
 
-Streams::Streams(asio::io_context &io, KeyFinder find_key, Receiver receive)
-    : find_key_(std::move(find_key)), receive_(std::move(receive)), tls_(asio::ssl::context::tlsv13),
-      acceptor_(io), sweeper_(io)
+Streams::Streams(asio::io_context &io, std::string_view fabric, Parts parts)
+    : io_(io), websocket_target_(text(websocket_path, "?fabric=", fabric)), parts_(std::move(parts)),
+      tls_(asio::ssl::context::tlsv13), sweeper_(io)
 {
 	SSL_CTX *context = tls_.native_handle();
 	SSL_CTX_set_ciphersuites(context,
@@ -184,24 +219,31 @@ Streams::Streams(asio::io_context &io, KeyFinder find_key, Receiver receive)
 	SSL_CTX_set_num_tickets(context, 0);
 }
 
-std::uint16_t Streams::listen(const Endpoint &bind)
+void Streams::accept_from(Tcp::acceptor acceptor)
 {
-	own_address_ = bind.address;
-	acceptor_ = Tcp::acceptor(acceptor_.get_executor(), {to_asio(bind.address), bind.port});
-	return acceptor_.local_endpoint().port();
+	if (acceptors_.empty())
+		own_address_ = from_asio(acceptor.local_endpoint()).address;
+	acceptors_.push_back({std::move(acceptor)});
+}
+
+void Streams::adopt(Fd socket)
+{
+	add({io_, Tcp::v4(), socket.release()}, {}, std::nullopt)
+		.open(); // only read and written: any family will do
 }
 
 void Streams::serve()
 {
 	const Instant now = std::chrono::steady_clock::now();
-	for (auto next = streams_.begin(); next != streams_.end();) {
-		Stream &stream = *(next++)->second;
-		const Duration idle_limit = stream.dialled_with ? dialled_idle_limit : accepted_idle_limit;
-		if (now - stream.last_use > (stream.is_open ? idle_limit : handshake_limit))
-			stream.close();
+	for (const auto &[connection, stream] : std::map(streams_)) { // closing one changes them
+		const Duration idle_limit = stream->lane ? dialled_idle_limit : accepted_idle_limit;
+		if (now - stream->last_use > (stream->is_open ? idle_limit : handshake_limit))
+			stream->close();
 	}
-	if (!is_accepting_)
-		accept();
+	std::erase_if(detours_, [&](const Detour &detour) { return detour.until < now; });
+	for (Acceptor &acceptor : acceptors_)
+		if (!acceptor.is_accepting)
+			accept(acceptor);
 	sweeper_.expires_after(sweep_period);
 	sweeper_.async_wait([this](Failure failure) {
 		if (!failure)
@@ -209,60 +251,117 @@ void Streams::serve()
 	});
 }
 
-void Streams::accept()
+void Streams::accept(Acceptor &acceptor)
 {
-	is_accepting_ = true;
-	acceptor_.async_accept([this](Failure failure, Tcp::socket socket) {
-		is_accepting_ = false;
+	acceptor.is_accepting = true;
+	acceptor.socket.async_accept([this, &acceptor](Failure failure, Tcp::socket socket) {
+		acceptor.is_accepting = false;
 		if (failure) // out of descriptors: the next sweep tries again
 			return;
 		const Tcp::endpoint remote = socket.remote_endpoint(failure);
 		if (!failure)
 			add(std::move(socket), from_asio(remote), std::nullopt).open();
-		accept();
+		accept(acceptor);
 	});
 }
 
-Streams::Stream &Streams::add(Tcp::socket socket, const Endpoint &endpoint, std::optional<KeyId> dialled_with)
+Streams::Stream &Streams::add(Tcp::socket socket, const Endpoint &endpoint, std::optional<Lane> lane)
 {
 	const auto make_room = [&](std::size_t limit_count, auto is_of_kind) {
 		std::vector<Stream *> kind;
 		for (const auto &[connection, stream] : streams_)
 			if (is_of_kind(*stream))
 				kind.push_back(stream.get());
-		if (kind.size() >= limit_count)
-			std::ranges::min(kind, {}, &Stream::last_use)->close();
+		if (kind.size() < limit_count)
+			return;
+		Stream &oldest = *std::ranges::min(kind, {}, &Stream::last_use);
+		oldest.further_gates.clear();
+		oldest.close();
 	};
 	make_room(open_limit_count, [](const Stream &stream) { return stream.is_open; });
 	make_room(opening_limit_count, [&](const Stream &stream) {
-		return !stream.is_open && stream.dialled_with.has_value() == dialled_with.has_value();
+		return !stream.is_open && stream.lane.has_value() == lane.has_value();
 	});
 	const Route route{endpoint, Way::stream, ++last_connection_};
 	return *(streams_[route.connection] =
-			 std::make_shared<Stream>(*this, std::move(socket), route, dialled_with));
+			 std::make_shared<Stream>(*this, std::move(socket), route, lane));
 }
 
-void Streams::send(const Route &route, KeyId key, std::string_view frame)
+std::vector<std::shared_ptr<Streams::Stream>> Streams::dialled(const Endpoint &member, Lane lane) const
 {
-	const auto found = route.connection ? streams_.find(route.connection)
-					    : std::ranges::find_if(streams_, [&](const auto &pair) {
-						      return pair.second->dialled_with == key &&
-							     pair.second->route.endpoint == route.endpoint;
-					      });
-	if (found != streams_.end())
-		return found->second->send(frame);
-	if (route.connection)
-		return;
+	std::vector<std::shared_ptr<Stream>> found;
+	for (const auto &[connection, stream] : streams_)
+		if (stream->lane == lane && stream->route.endpoint == member)
+			found.push_back(stream);
+	return found;
+}
+
+std::optional<Tcp::socket> Streams::socket_for(const Gate &gate)
+{
+	if (!gate.host.empty()) {
+		auto inner = tunnel::dial(io_, {to_asio(gate.endpoint.address), gate.endpoint.port},
+					  gate.host, websocket_target_);
+		return inner ? std::optional(Tcp::socket(io_, Tcp::v4(), inner->release())) : std::nullopt;
+	}
 	// From the address that others know, where a firewall between us looks at it.
-	Tcp::socket socket(acceptor_.get_executor());
+	Tcp::socket socket(io_);
 	const Tcp::endpoint own(to_asio(own_address_), 0);
 	Failure failure;
 	if (!own_address_.is_unspecified() &&
 	    (socket.open(own.protocol(), failure) || socket.bind(own, failure)))
+		return std::nullopt;
+	return socket;
+}
+
+Streams::Stream *Streams::dial(const Endpoint &member, Lane lane, std::vector<Gate> gates)
+{
+	for (auto gate = gates.begin(); gate != gates.end(); ++gate) {
+		auto socket = socket_for(*gate);
+		if (!socket)
+			continue;
+		Stream &stream = add(std::move(*socket), member, lane);
+		stream.gate = *gate;
+		stream.further_gates.assign(gate + 1, gates.end());
+		stream.open();
+		return &stream;
+	}
+	return nullptr;
+}
+
+void Streams::prefer(Stream &opened)
+{
+	if (!opened.lane)
 		return;
-	Stream &stream = add(std::move(socket), route.endpoint, key);
-	stream.send(frame);
-	stream.open();
+	const Endpoint &member = opened.route.endpoint;
+	for (const auto &rival : dialled(member, *opened.lane)) {
+		if (rival->is_open)
+			continue;
+		opened.take_queue_of(*rival);
+		rival->further_gates.clear();
+		rival->close();
+	}
+	const auto known = std::ranges::find(detours_, member, &Detour::member);
+	if (known != detours_.end() && opened.gate.host.empty())
+		detours_.erase(known);
+	else if (known == detours_.end() && !opened.gate.host.empty() && detours_.size() < member_limit_count)
+		detours_.push_back({member, opened.gate, std::chrono::steady_clock::now() + detour_life});
+}
+
+void Streams::send(const Route &route, Lane lane, std::string_view frame)
+{
+	if (route.connection) {
+		if (const auto found = streams_.find(route.connection); found != streams_.end())
+			found->second->send(frame);
+		return;
+	}
+	if (const auto found = dialled(route.endpoint, lane); !found.empty())
+		return found.front()->send(frame);
+	std::vector<Gate> gates = parts_.find_gates(route.endpoint, lane.is_bulk);
+	if (const auto detour = std::ranges::find(detours_, route.endpoint, &Detour::member);
+	    detour != detours_.end())
+		std::ranges::stable_partition(gates, [&](const Gate &gate) { return gate == detour->gate; });
+	if (Stream *stream = dial(route.endpoint, lane, std::move(gates)))
+		stream->send(frame);
 }
 
 bool Streams::is_writing() const

@@ -1,7 +1,7 @@
 // What to do next when an appliance did not answer, or would not.
 #pragma once
 
-#include "client/client.h"
+#include "client/transport.h"
 
 #include <cstdint>
 #include <string>

@@ -1,9 +1,9 @@
 // What to do next when an appliance did not answer, or would not.
-#include "advice.h"
+#include "client/advice.h"
 
 #include "base/text.h"
 #include "client/client.h"
-#include "contexts.h"
+#include "client/contexts.h"
 
 namespace neuwerk::cli {
 

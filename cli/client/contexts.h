@@ -2,7 +2,8 @@
 #pragma once
 
 #include "base/files.h"
-#include "client/client.h"
+#include "client/json.h"
+#include "client/transport.h"
 
 #include <functional>
 #include <map>

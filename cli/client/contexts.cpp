@@ -1,5 +1,5 @@
 // The appliances that this person knows; the only file of neuwerkctl that knows yaml-cpp.
-#include "contexts.h"
+#include "client/contexts.h"
 
 #include "base/text.h"
 #include "client/client.h"

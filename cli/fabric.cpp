@@ -1,0 +1,225 @@
+// neuwerkctl fabric, genkey: the fabrics of a node, their members, keys and events.
+#include "nouns.h"
+
+#include "base/text.h"
+
+#include <unistd.h>
+
+#include <array>
+
+namespace neuwerk::cli {
+
+namespace {
+
+constexpr const char *fabrics_path = "/api/v1/fabrics";
+
+Result<> generate_key(const Session &session)
+{
+	std::array<unsigned char, 32> key{};
+	if (getentropy(key.data(), key.size()) != 0)
+		return tl::unexpected(system_error("genkey", "getentropy", errno));
+	constexpr std::string_view digits = "0123456789abcdef";
+	std::string written;
+	for (const unsigned char byte : key)
+		written += text(digits[byte >> 4], digits[byte & 15]);
+	session.print(session.is_table()
+			      ? written + '\n'
+			      : structured(Json::object({{"key", written}}), session.style.format));
+	return {};
+}
+
+std::string render_fabrics(const Json &plane, const Style &style)
+{
+	if (style.format != Format::table)
+		return structured(plane, style.format);
+	std::string head = text("signer   ", plane["signer"].text(), '\n');
+	for (const Json &warning : plane["warnings"].items())
+		head += text("warning  ", warning.text(), '\n');
+	Table table({"FABRIC", "STATE", "UP", "TRANSPORTS", "KEY", "HELD BY", "PRIMARY OF"});
+	for (const Json &fabric : plane["fabrics"].items())
+		for (const Json &key :
+		     fabric["keys"].items().empty() ? Json::Array(1) : fabric["keys"].items())
+			table.add({fabric["name"].text(), fabric["state"].text(), fabric["members_up"].text(),
+				   fabric["transports"].text(), key["id"].text(), key["members"].text(),
+				   key["primary_of"].text()});
+	return head + (plane["fabrics"].items().empty() ? "no fabric is configured\n" : '\n' + table.text());
+}
+
+Result<std::string> chosen_fabric(const Session &session)
+{
+	if (session.words.has("--fabric"))
+		return session.words.get("--fabric");
+	return session.client().get(fabrics_path).and_then([](const Answer &answer) -> Result<std::string> {
+		const Json::Array &fabrics = answer.json["fabrics"].items();
+		if (fabrics.size() != 1)
+			return fail(ErrorKind::invalid_argument, text("this node is in ", fabrics.size(),
+								      " fabrics: name one with --fabric"));
+		return fabrics.front()["name"].text();
+	});
+}
+
+void tell_warnings(const Session &session, const Json &answer)
+{
+	for (const Json &warning : answer["warnings"].items())
+		session.warn(warning.text());
+}
+
+Result<> change_ring(Session &session, const std::string &verb)
+{
+	const auto key = verb == "add" ? read_secret(session) : session.words.get("ID");
+	const auto fabric = key.and_then([&](const std::string &) { return chosen_fabric(session); });
+	if (!fabric)
+		return tl::unexpected(fabric.error());
+	return session.client()
+		.send_json("POST", text(fabrics_path, '/', escaped(*fabric), "/keys/", verb),
+			   Json::object({{"key", *key}}))
+		.map([&](const Answer &answer) {
+			tell_warnings(session, answer.json);
+			session.done(text("key ", answer.json["key_id"].text(),
+					  verb == "add"   ? " is added"
+					  : verb == "use" ? " is the primary"
+							  : " is removed",
+					  " on ", answer.json["members"].text(), " members"),
+				     answer.json);
+		});
+}
+
+Command ring_command(const std::string &verb, const char *help)
+{
+	const Option key =
+		verb == "add" ? Option{.name = "FILE",
+				       .help = "holds the key, as genkey prints it",
+				       .required = true,
+				       .is_file = true}
+			      : Option{.name = "ID", .help = "as `fabric list` shows it", .required = true};
+	return {.words = "fabric key " + verb,
+		.help = help,
+		.options = {fabric_option("which one, if the node is in several"), key},
+		.run = [verb](Session &session) { return change_ring(session, verb); }};
+}
+
+Result<> follow_events(Session &session)
+{
+	return session.follow("/api/v1/events/stream", [&](const StreamEvent &event) {
+		if (event.name == "lost")
+			session.warn(event.data + " events were lost");
+		const Json json = Json::parse(event.data).value_or(Json());
+		if (!json.is_object() || !session.is_table())
+			return json.is_object() ? render_event(json, session.style) : std::string();
+		return text(json["time"].text(), "  ", json["topic"].text(), "  ", json["subject"].text(),
+			    "  by ", json["by"].text(), "  ", json["payload"].text(), '\n');
+	});
+}
+
+} // namespace
+
+Option fabric_option(const char *help)
+{
+	return {.name = "--fabric", .value = "NAME", .help = help};
+}
+
+Result<> check_for(const Words &words)
+{
+	return words.has("--for") ? parse_duration_s(words.get("--for")).map([](std::uint64_t) {})
+				  : Result<>();
+}
+
+Result<> emit_event(const Session &session, const std::string &topic, const std::string &subject,
+		    const std::string &payload)
+{
+	Json body = Json::object({{"topic", topic},
+				  {"subject", subject},
+				  {"payload", payload},
+				  {"fabric", session.words.get("--fabric")}});
+	if (session.words.has("--for"))
+		body.set("ttl", text(parse_duration_s(session.words.get("--for")).value_or(0)));
+	return session.client().send_json("POST", "/api/v1/events", body).map([&](const Answer &answer) {
+		const Json &event = answer.json;
+		const std::string what = topic == "block.ip"     ? " is blocked"
+					 : topic == "unblock.ip" ? " is no longer blocked"
+								 : ": " + topic;
+		tell_warnings(session, event);
+		session.done(text(event["subject"].text(), what,
+				  event["until"].is_null() ? "" : " until " + event["until"].text(),
+				  event["fabrics"].items().empty() ? " on this node"
+								   : " in fabric " + event["fabrics"].text()),
+			     event);
+	});
+}
+
+std::string render_fabric_members(const Json &fabrics)
+{
+	Table table({"FABRIC", "MEMBER", "NAME", "STATE", "ZONE", "VERSION", "ENDPOINT", "HEARD", "TRUSTED"});
+	for (const Json &fabric : fabrics.items())
+		for (const Json &member : fabric["members"].items()) {
+			const Json &heard_ms = member["heard_ms_ago"];
+			table.add({fabric["name"].text(), member["id"].text(), member["name"].text(),
+				   member["state"].text(), member["zone"].text(), member["version"].text(),
+				   member["endpoint"].text(),
+				   member["is_self"].truth() ? "this node"
+				   : heard_ms.is_null()      ? "never"
+							     : text(heard_ms.number() / 1000, " s ago"),
+				   member["trusted"].truth() ? "yes" : "no"});
+		}
+	return table.text();
+}
+
+std::vector<Command> fabric_commands()
+{
+	const auto show_members = [](Session &session) {
+		return session.show_watched(fabrics_path, [&](const Json &plane) {
+			return session.is_table() ? render_fabric_members(plane["fabrics"])
+						  : structured(plane["fabrics"], session.style.format);
+		});
+	};
+	const auto emit = [](Session &session) {
+		const std::string subject = session.words.get("SUBJECT");
+		return (subject == "-" ? read_token(session.world, subject) : subject)
+			.and_then([&](const std::string &read) {
+				return emit_event(session, session.words.get("TOPIC"), read,
+						  session.words.get("--payload"));
+			});
+	};
+	return {
+		{.words = "genkey",
+		 .help = "print a new key for a fabric",
+		 .run = generate_key,
+		 .offline = true},
+		{.words = "fabric list",
+		 .help = "the fabrics of this node, their keys and warnings",
+		 .run =
+			 [](Session &session) {
+				 return session.show(fabrics_path, [&](const Json &plane) {
+					 return render_fabrics(plane, session.style);
+				 });
+			 }},
+		{.words = "fabric members",
+		 .help = "who is alive, as this node sees it",
+		 .options = {watch_option()},
+		 .run = show_members},
+		ring_command("add", "give every member one more key"),
+		ring_command("use", "make it the one that they seal with"),
+		ring_command("remove", "take a key from every member"),
+		{.words = "fabric emit",
+		 .help = "revoke a token or a user's tokens, or tell the members something",
+		 .options = {{.name = "TOPIC",
+			      .help = "token.revoked, user.disabled or custom.NAME",
+			      .required = true},
+			     {.name = "SUBJECT",
+			      .help = "a token or its id, a user, any words; - is standard input",
+			      .required = true},
+			     {.name = "--payload",
+			      .value = "TEXT",
+			      .help = "why, or whatever the readers want"},
+			     {.name = "--for", .value = "DURATION", .help = "then a revocation ends"},
+			     fabric_option("only in this one")},
+		 .run = emit,
+		 .check = check_for},
+		{.words = "fabric events",
+		 .help = "events of the fabrics, as they come",
+		 .options = {count_option()},
+		 .run = follow_events},
+	};
+}
+
+} // namespace neuwerk::cli

@@ -1,0 +1,59 @@
+// neuwerkctl secret: secrets in the Store, for all its members.
+#include "nouns.h"
+
+#include "base/spelling.h"
+
+namespace neuwerk::cli {
+
+namespace {
+
+Result<> change_secret(const Session &session, const char *method, const Json &body, const char *done)
+{
+	const std::string name = session.words.get("NAME");
+	return session.client()
+		.send_json(method, "/api/v1/secrets/" + escaped(name), body)
+		.map([&](const Answer &) {
+			session.done("secret " + name + done, Json::object({{"name", name}}));
+		});
+}
+
+} // namespace
+
+Result<std::string> read_secret(const Session &session)
+{
+	const std::string path = session.words.get("FILE");
+	return read_file(session.world, path)
+		.and_then([&](const std::string &bytes) { return decoded(bytes, path); })
+		.map([](const std::string &saved) { return std::string(trimmed(saved)); });
+}
+
+std::vector<Command> secret_commands()
+{
+	const Option name{.name = "NAME", .help = "as in <secrets.NAME>", .required = true};
+	const auto set = [](Session &session) {
+		return read_secret(session).and_then([&](const std::string &value) {
+			return change_secret(session, "PUT", Json::object({{"value", value}}), " is set");
+		});
+	};
+	const auto list = [](Session &session) {
+		return session.show(
+			"/api/v1/secrets",
+			as_list(session.style, {{"NAME", "name"}, {"UPDATED", "updated_at"}}, "no secrets"));
+	};
+	return {
+		{.words = "secret list", .help = "the names of the secrets", .run = list},
+		{.words = "secret set",
+		 .help = "keep a secret in the Store, sealed",
+		 .options = {name, {.name = "FILE", .help = "holds it", .required = true, .is_file = true}},
+		 .run = set},
+		{.words = "secret delete",
+		 .help = "delete it",
+		 .options = {name},
+		 .run =
+			 [](Session &session) {
+				 return change_secret(session, "DELETE", Json(), " is deleted");
+			 }},
+	};
+}
+
+} // namespace neuwerk::cli

@@ -1,0 +1,115 @@
+// What was heard is in XDP, outlives the process, and reaches the Store.
+#include "daemon/gossip/keeper.h"
+
+#include "base/files.h"
+#include "base/temporary_directory.h"
+#include "state/temporary_store.h"
+
+#include <doctest/doctest.h>
+
+#include <atomic>
+
+using namespace neuwerk;
+using namespace neuwerk::daemon;
+
+namespace {
+
+struct KeeperBench {
+	std::unique_ptr<Keeper> start()
+	{
+		const auto set_blocks = [this](std::span<const dataplane::Block> blocks) -> Result<> {
+			if (is_xdp_broken)
+				return fail(ErrorKind::internal, "no memory");
+			block_count = blocks.size();
+			return {};
+		};
+		return std::make_unique<Keeper>(Keeper::Parts{folder.path(), [this] { return now_ms.load(); },
+							      set_blocks,
+							      [] { return std::vector<Exemption>(); }});
+	}
+	fabric::Event event(std::string_view name, const std::string &subject, std::int64_t life_ms)
+	{
+		const std::int64_t at_ms = ++now_ms;
+		return {std::string(name),  subject, to_payload({.until_ms = at_ms + life_ms}),
+			"signer",           at_ms,   static_cast<std::uint64_t>(at_ms) << 16,
+			"record " + subject};
+	}
+	[[nodiscard]] bool refuses(const Keeper &keeper, const std::string &token) const
+	{
+		return keeper.ask([&](const Restrictions &all) {
+			return all.in_force(topic::token, token, now_ms) != nullptr;
+		});
+	}
+
+	TemporaryDirectory folder;
+	std::atomic<std::int64_t> now_ms = 1'800'000'000'000;
+	std::atomic<std::size_t> block_count = 0;
+	std::atomic<bool> is_xdp_broken = false;
+};
+
+} // namespace
+
+TEST_CASE_FIXTURE(KeeperBench,
+		  "blocks are in force again before the start goes on, but not those that have ended")
+{
+	auto keeper = start();
+	CHECK_FALSE(Journal(folder.path()).exists());
+	keeper->hear("f", event(topic::block, "192.0.2.1", 1000));
+	keeper->hear("", event(topic::block, "192.0.2.2", 9000));
+	CHECK(keeper->settle().empty());
+	CHECK(block_count == 2);
+	keeper.reset();
+	now_ms += 2000;
+	keeper = start();
+	CHECK(block_count == 1);
+	CHECK(keeper->records("f") == std::vector<std::string>{"record 192.0.2.1"});
+}
+
+TEST_CASE_FIXTURE(KeeperBench, "a block that XDP does not take is told, and tried again")
+{
+	const auto keeper = start();
+	is_xdp_broken = true;
+	keeper->hear("f", event(topic::block, "192.0.2.1", 9000));
+	CHECK(keeper->settle() == std::vector<std::string>{"blocks are not in force: no memory"});
+	is_xdp_broken = false;
+	keeper->hear("f", event("custom.x", "wakes it", 0));
+	CHECK(keeper->settle().empty());
+	CHECK(block_count == 1);
+}
+
+TEST_CASE_FIXTURE(KeeperBench, "a flood of custom events pushes no revocation out of the journal")
+{
+	auto keeper = start();
+	keeper->hear("f", event(topic::token, "t", 90 * retention_ms));
+	for (int number = 0; number < Journal::event_limit_count + 50; number++)
+		keeper->hear("f", event("custom.x", std::to_string(number), 0));
+	CHECK(keeper->settle().empty());
+	const auto records = keeper->records("f");
+	REQUIRE(records.size() == Journal::event_limit_count + 1);
+	CHECK(records[0] == "record t");
+	CHECK(records[1] == "record 50");
+	now_ms += 2 * retention_ms;
+	keeper->hear("f", event("custom.x", "last", 0));
+	CHECK(keeper->settle().empty());
+	keeper.reset();
+	keeper = start();
+	CHECK(keeper->records("f").size() == 1);
+	CHECK(refuses(*keeper, "t"));
+}
+
+TEST_CASE_FIXTURE(KeeperBench, "a revocation comes back from the Store when the journal is damaged")
+{
+	state::TemporaryStore store;
+	auto keeper = start();
+	keeper->follow(*store);
+	keeper->hear("f", event(topic::token, "t", 90 * retention_ms));
+	CHECK(keeper->settle().empty());
+	REQUIRE(store->write({{state::put("after", "it")}, "test"}));
+	keeper.reset();
+	REQUIRE(SystemFiles().write_synced(folder.path() + "/events.db", std::string(8192, 'x')));
+	keeper = start();
+	CHECK_FALSE(refuses(*keeper, "t"));
+	CHECK(keeper->faults().empty());
+	keeper->follow(*store);
+	CHECK(refuses(*keeper, "t"));
+}

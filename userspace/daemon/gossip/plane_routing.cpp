@@ -1,0 +1,176 @@
+// Requests that another node has the state for, in this order:
+//
+// 1. X-Neuwerk-Node names it. Credentials go along, so it must be a member that this one trusts.
+// 2. The session is not here. A member of the sessions' fabric is asked for it, and the request stays.
+// 3. Its owner is in the routing fabric only: the request goes there, and the session stays in its region.
+//
+// The node that answers checks the credentials itself, and routes no request on.
+#include "daemon/gossip/plane.h"
+
+#include "base/spelling.h"
+#include "base/text.h"
+#include "fabric/keys.h"
+
+namespace neuwerk::daemon {
+
+namespace {
+
+constexpr Duration routing_limit = std::chrono::seconds(15);
+constexpr std::size_t routing_limit_count = 16; // they hold workers of the API
+constexpr std::array<std::string_view, 10> relayed_headers{
+	"allow",           "cache-control",     "content-disposition", "etag",
+	"retry-after",     "set-cookie",        "www-authenticate",    "x-cluster-leader",
+	"x-cluster-stale", "x-neuwerk-repeated"};
+constexpr std::size_t routed_body_limit_bytes = fabric::direct_limit_bytes - (64 << 10);
+
+template <typename Message>
+void copy_headers(const api::Headers &from, Message &to)
+{
+	for (const auto &[name, value] : from) {
+		v1::gossip::Header &header = *to.add_headers();
+		header.set_name(name);
+		header.set_value(value);
+	}
+}
+
+// Without what would break the header that they are written into.
+template <typename Message>
+api::Headers headers_of(const Message &from)
+{
+	api::Headers headers;
+	for (const v1::gossip::Header &header : from.headers())
+		if (is_plain_name(header.name()) && harmless(header.value()) == header.value())
+			headers.emplace_back(header.name(), header.value());
+	return headers;
+}
+
+Result<std::optional<fabric::NodeId>> member_named(const Link &link, std::string_view name)
+{
+	const std::vector<fabric::Member> members = link.members();
+	std::vector<fabric::NodeId> found;
+	for (const fabric::Member &member : members)
+		if (is_up(member) &&
+		    (member.name == name || fabric::name_of_node(member.node) == name ||
+		     about_of(member).node_id() == name) &&
+		    link.trust().trusts(member))
+			found.push_back(member.node);
+	if (found.size() != 1)
+		return fail(found.empty() ? ErrorKind::not_found : ErrorKind::conflict,
+			    text("X-Neuwerk-Node: ", found.size(), " members of fabric ", link.config().name,
+				 " that are up and trusted are called '", harmless(name),
+				 "': see `neuwerkctl fabric members`"));
+	return found.front() == members.front().node ? std::nullopt : std::optional(found.front());
+}
+
+} // namespace
+
+Result<std::optional<fabric::NodeId>> Plane::destination_of(const api::Request &request) const
+{
+	const auto link = link_named(config_.routing_fabric);
+	if (const auto name = request.header(api::node_header)) {
+		if (!link)
+			return fail(ErrorKind::invalid_argument,
+				    "X-Neuwerk-Node: this node routes over no fabric: see http.routing");
+		return member_named(**link, *name);
+	}
+	const auto owner = link ? owner_of_missing_session(request) : std::nullopt;
+	const auto has_owner = [&](Link *in) {
+		return std::ranges::any_of(in->members(), [&](const fabric::Member &member) {
+			return member.node == owner && is_up(member);
+		});
+	};
+	if (!owner || link_named(config_.session_fabric).map(has_owner).value_or(false) || !has_owner(*link))
+		return std::nullopt;
+	return (*link)->members().at(0).node == owner ? std::nullopt : owner;
+}
+
+api::StateRouting Plane::routing()
+{
+	if (links_.empty())
+		return {};
+	const auto locate = [this](const api::Request &request) {
+		const auto destination = destination_of(request);
+		if (!destination || *destination)
+			return api::Whereabouts::elsewhere;
+		return is_catching_up() || owner_of_missing_session(request) ? api::Whereabouts::soon_here
+									     : api::Whereabouts::here;
+	};
+	return {locate, [this](const api::PassedRequest &passed) { return route(passed); }};
+}
+
+api::Response Plane::route(const api::PassedRequest &passed)
+{
+	if (passed.request.header(api::node_header))
+		if (const auto caller = identity::presented_token(
+			    {passed.request.header("authorization"), passed.request.header("cookie")});
+		    !caller)
+			return api::error_response(caller.error());
+	const auto destination = destination_of(passed.request);
+	if (!destination)
+		return api::error_response(destination.error());
+	if (!*destination)
+		return api::error_response(503, "the node that has the session has just left: try again");
+	v1::gossip::Direct question;
+	v1::gossip::Request &request = *question.mutable_request();
+	request.set_method(passed.method);
+	request.set_path(passed.request.path);
+	request.set_query(passed.request.query);
+	request.set_body(passed.request.body);
+	copy_headers(passed.request.headers, request);
+	const bool has_room = routing_count_++ < routing_limit_count;
+	const auto answer = has_room ? questions_
+					       .ask(*link_named(config_.routing_fabric).value(),
+						    {**destination}, std::move(question), routing_limit)
+					       .front()
+				     : std::nullopt;
+	routing_count_--;
+	if (!answer)
+		return has_room ? api::error_response(
+					  504, text("member ", fabric::name_of_node(**destination),
+						    " has not answered: the request may have taken effect"))
+				: api::error_response(
+					  503, text("too many requests wait for other members: at most ",
+						    routing_limit_count, " at a time"));
+	if (answer->content_type().empty() || answer->status() < 200 || answer->status() > 599)
+		return api::error_response(answer->status() == 413 ? 413 : 502, harmless(answer->body()));
+	api::Response response{answer->status(), answer->body(), harmless(answer->content_type()),
+			       headers_of(*answer)};
+	// A member that nobody vouches for may own a session, but serves no page under this node's name.
+	std::erase_if(response.headers, [](const auto &header) {
+		return std::ranges::count(relayed_headers, lower(header.first)) == 0;
+	});
+	response.headers.insert(response.headers.end(),
+				{{std::string(api::node_header), fabric::name_of_node(**destination)},
+				 {"content-security-policy", "sandbox"}});
+	return response;
+}
+
+void Plane::serve_routed(api::Server &server)
+{
+	server_ = &server;
+}
+
+Plane::Answer Plane::answer_routed(const Link &link, fabric::NodeId from, const v1::gossip::Request &request)
+{
+	api::Server *server = server_;
+	if (!server || link.config().name != config_.routing_fabric)
+		return Questions::answer_of(
+			fail(ErrorKind::unavailable,
+			     "that node is starting, or takes no request over this fabric"));
+	const api::Response response = server->answer_routed(
+		{request.method(),
+		 {api::Method::get, request.path(), request.query(), headers_of(request), request.body(),
+		  "member " + fabric::name_of_node(from)}});
+	if (response.stream || response.tunnel || response.body.size() > routed_body_limit_bytes)
+		return Questions::answer_of(
+			fail(ErrorKind::unavailable,
+			     "a stream or an answer of that size is not routed: ask that node itself"));
+	Answer answer;
+	answer.set_status(response.status);
+	answer.set_content_type(response.content_type);
+	answer.set_body(response.body);
+	copy_headers(response.headers, answer);
+	return answer;
+}
+
+} // namespace neuwerk::daemon
