@@ -40,6 +40,7 @@ def play(demo: Demo, cluster: Cluster) -> None:
     demo.expect("the block ends by itself", all(passes(node, FAR) for node in nodes))
 
     demo.scene("Node 3 gets kill -9. The session's token is revoked while it is away.")
+    assert third.daemon
     third.daemon.kill()
     first.ctl("fabric", "emit", "token.revoked", "-", input=token)
     demo.expect("node 2 refuses the session within a second", eventually(lambda: status_at(second, cookie=cookie) == 401, "401", 1))

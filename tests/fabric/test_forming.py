@@ -149,6 +149,16 @@ class Forming(LanTest):
             dumped = subprocess.run(["tar", "-xzOf", archive], capture_output=True, check=True).stdout
             self.assertNotIn(keys[0].strip().encode(), dumped + str(plane_of(node)).encode() + node.log().encode())
 
+    def test_members_meet_by_ipv6(self) -> None:
+        seeds = {"method": "static", "static": {"nodes": [{"endpoints": {"membership": "/ip6/fd00::1/tcp/9450"}}]}}
+        addresses = {"membership": "/ip6/::/tcp/9450", "data": "/ip6/::/tcp/9451"}
+        nodes = self.prepare(*[{"clusters": [fabric([], addresses=addresses, discovery=seeds)], **CACHE}] * 2)
+        for number, node in enumerate(nodes, 1):
+            node.gate.run("sh", "-ec", f"sysctl -w net.ipv6.conf.eth0.disable_ipv6=0; ip address add fd00::{number}/64 dev eth0 nodad", check=True)
+        await_whole([node.up() for node in nodes])
+        self.assert_large_values_spread(nodes)
+        self.assertEqual([each["endpoint"] for each in view_of(nodes[0])["members"]], ["[fd00::1]:9450", "[fd00::2]:9450"])
+
     def test_a_new_lease_moves_the_member(self) -> None:
         nodes = self.start(*[{"clusters": [fabric([address_of(0)])], "http": {"bind": "127.0.0.1:8443"}}] * 2)
         await_whole(nodes)

@@ -4,7 +4,7 @@
 #include "base/address.h"
 
 #include <algorithm>
-#include <set>
+#include <unordered_map>
 
 namespace neuwerk::daemon {
 
@@ -12,44 +12,57 @@ namespace {
 
 constexpr std::size_t exemption_limit_count = 8192;
 
-using Prefix = std::pair<Address, std::uint8_t>;
-using Lives = std::map<Prefix, std::int64_t>;
+// IPv4 networks by their length, each with a number above 0.
+class Prefixes {
+public:
+	void set(const Network &network, std::int64_t value)
+	{
+		levels_[network.length][network.address.to_ipv4()] = value;
+	}
+	// Of those that cover it; 0: none does.
+	[[nodiscard]] std::int64_t highest_around(const Network &network) const
+	{
+		std::int64_t highest = 0;
+		for (auto level = levels_.begin(); level != levels_.end() && level->first <= network.length;
+		     ++level)
+			if (const auto found = level->second.find(
+				    Network::around(network.address, level->first).address.to_ipv4());
+			    found != level->second.end())
+				highest = std::max(highest, found->second);
+		return highest;
+	}
 
-// Of those that cover it; 0: none does.
-std::int64_t longest_around(const Lives &lives, const Network &network)
-{
-	std::int64_t longest = 0;
-	for (std::uint8_t length = 0; length <= network.length; length++)
-		if (const auto found = lives.find({Network::around(network.address, length).address, length});
-		    found != lives.end())
-			longest = std::max(longest, found->second);
-	return longest;
-}
+private:
+	std::map<std::uint8_t, std::unordered_map<std::uint32_t, std::int64_t>> levels_;
+};
 
 } // namespace
 
 std::vector<dataplane::Block> block_table(std::vector<Restriction> blocks,
 					  const std::vector<Exemption> &exemptions, std::int64_t now_ms)
 {
-	std::ranges::sort(blocks, std::greater{}, &Restriction::stamp);
-	blocks.resize(std::min(blocks.size(), 2 * block_limit_count));
-	Lives blocked, exempt;
+	if (blocks.size() > 2 * block_limit_count) {
+		std::ranges::sort(blocks, std::greater{}, &Restriction::stamp);
+		blocks.resize(2 * block_limit_count);
+	}
+	Prefixes blocked, exempt;
+	std::vector<dataplane::Block> table, holes;
 	for (const Exemption &exemption : exemptions)
-		if (exemption.network.address.is_ipv4() && exempt.size() < exemption_limit_count)
-			exempt[{exemption.network.address, exemption.network.length}] = 1;
+		if (exemption.network.address.is_ipv4() && holes.size() < exemption_limit_count) {
+			exempt.set(exemption.network, 1);
+			holes.push_back({exemption.network, 0});
+		}
 	for (const Restriction &block : blocks)
 		if (const auto network = parse_ipv4_network(block.subject);
-		    network && network->length >= widest_block_bits && longest_around(exempt, *network) == 0)
-			blocked[{network->address, network->length}] =
-				std::min(block.until_ms - now_ms, retention_ms);
-	std::vector<dataplane::Block> table;
-	table.reserve(blocked.size());
-	for (const auto &[prefix, life] : blocked)
-		table.push_back({{prefix.first, prefix.second},
-				 longest_around(blocked, {prefix.first, prefix.second})});
-	for (const auto &[prefix, mark] : exempt)
-		if (longest_around(blocked, {prefix.first, prefix.second}) != 0)
-			table.push_back({{prefix.first, prefix.second}, 0});
+		    network && network->length >= widest_block_bits && exempt.highest_around(*network) == 0) {
+			blocked.set(*network, std::min(block.until_ms - now_ms, retention_ms));
+			table.push_back({*network, 0});
+		}
+	for (dataplane::Block &block : table)
+		block.remaining_ms = blocked.highest_around(block.network);
+	std::ranges::copy_if(holes, std::back_inserter(table), [&](const dataplane::Block &hole) {
+		return blocked.highest_around(hole.network) != 0;
+	});
 	return table;
 }
 

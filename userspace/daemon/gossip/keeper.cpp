@@ -66,6 +66,7 @@ Keeper::Keeper(Parts parts) : parts_(std::move(parts)), journal_(parts_.director
 	for (Restriction &restriction : saved.value_or(std::vector<Restriction>()))
 		take(std::move(restriction));
 	unsaved_ = {};
+	are_blocks_new_ = saved.has_value(); // also none: what only XDP knows of, nobody could lift
 	enforce();
 	thread_ = std::jthread([this](const std::stop_token &stop) { run(stop); });
 }

@@ -8,6 +8,7 @@
 #include <doctest/doctest.h>
 
 #include <atomic>
+#include <filesystem>
 
 using namespace neuwerk;
 using namespace neuwerk::daemon;
@@ -63,6 +64,10 @@ TEST_CASE_FIXTURE(KeeperBench,
 	keeper = start();
 	CHECK(block_count == 1);
 	CHECK(keeper->records("f") == std::vector<std::string>{"record 192.0.2.1"});
+	keeper.reset();
+	std::filesystem::remove_all(folder.path());
+	keeper = start();
+	CHECK(block_count == 0);
 }
 
 TEST_CASE_FIXTURE(KeeperBench, "a block that XDP does not take is told, and tried again")

@@ -26,6 +26,26 @@ Result<fabric::NodeKey> start_node_key(Files &files, const std::string &path)
 	return fabric::start_node_key(files, path);
 }
 
+// To the member and, if that takes it, to our copy of its ring.
+Result<> apply_to(Fabric &member, const std::string &name, const v1::gossip::RingChange &change,
+		  std::vector<std::string> &ring)
+{
+	const fabric::KeyId id =
+		change.verb() == "add" ? fabric::id_of_key(change.shared_key(), name) : change.key_id();
+	const auto key = std::ranges::find(
+		ring, id, [&](const std::string &each) { return fabric::id_of_key(each, name); });
+	if (change.verb() == "add")
+		return member.add_key(change.shared_key()).map([&](fabric::KeyId) {
+			if (key == ring.end())
+				ring.push_back(change.shared_key());
+		});
+	if (change.verb() == "use")
+		return member.use_key(id).map([&] { std::rotate(ring.begin(), key, key + 1); });
+	if (change.verb() != "remove")
+		return fail(ErrorKind::invalid_argument, "this release knows no such change of keys");
+	return key == ring.end() ? Result<>() : member.remove_key(id).map([&] { ring.erase(key); });
+}
+
 } // namespace
 
 Link::Link(Parts parts) : parts_(std::move(parts)), trust_(signer_of(parts_.secrets.sealing), parts_.config)
@@ -256,28 +276,10 @@ bool Link::may_emit(std::string_view, std::string_view public_key) const
 Result<> Link::change_ring(const v1::gossip::RingChange &change)
 {
 	const std::lock_guard ring_lock(ring_mutex_);
-	return call([&](Fabric &member) -> Result<SharedKeys> {
-		       SharedKeys keys = keys_.value();
-		       const fabric::KeyId id =
-			       change.verb() == "add" ? fabric::id_of_key(change.shared_key(), config().name)
-						      : change.key_id();
-		       const auto key = std::ranges::find(keys.ring, id, [&](const std::string &each) {
-			       return fabric::id_of_key(each, config().name);
-		       });
-		       const bool is_held = key != keys.ring.end();
-		       Result<> done;
-		       if (change.verb() == "add" &&
-			   (done = member.add_key(change.shared_key()).map([](fabric::KeyId) {})) && !is_held)
-			       keys.ring.push_back(change.shared_key());
-		       else if (change.verb() == "use" && (done = member.use_key(id)))
-			       std::rotate(keys.ring.begin(), key, key + 1);
-		       else if (change.verb() == "remove" && is_held && (done = member.remove_key(id)))
-			       keys.ring.erase(key);
-		       return done.map([&] { return keys; });
-	       })
-		.and_then([&](SharedKeys &&keys) {
-			return keys_.emplace(std::move(keys)).save(parts_.secrets, ring_path());
-		});
+	const auto apply = [&](Fabric &member) {
+		return apply_to(member, config().name, change, keys_.value().ring);
+	};
+	return call(apply).and_then([&] { return keys_.value().save(parts_.secrets, ring_path()); });
 }
 
 void Link::look_for_old_keys()

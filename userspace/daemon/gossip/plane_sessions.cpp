@@ -111,7 +111,7 @@ Result<> Plane::end_session(const api::Request &request)
 		return token.error().kind == ErrorKind::unauthenticated ? Result<>()
 									: tl::unexpected(token.error());
 	const std::string key = key_in_map(cookie);
-	const auto erased = link_named(config_.session_fabric).value()->call([&](fabric::Fabric &own) {
+	auto erased = link_named(config_.session_fabric).value()->call([&](fabric::Fabric &own) {
 		return own.erase(session_map, key);
 	});
 	std::vector<std::string> unheard;

@@ -51,7 +51,8 @@ TEST_CASE("in whichever order events come, the last word on a block counts and a
 		CHECK(user->since_ms == start_ms + 5);
 		for (const Restriction &event : events)
 			CHECK_FALSE(all.merge(event, start_ms + 100));
-	} while (std::ranges::next_permutation(events, {}, &Restriction::stamp).found);
+	} while (std::next_permutation(events.begin(), events.end(),
+				       [](const auto &a, const auto &b) { return a.stamp < b.stamp; }));
 }
 
 TEST_CASE("the Store has a revocation only if it has all of it")

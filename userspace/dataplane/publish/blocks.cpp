@@ -7,42 +7,58 @@
 #include <arpa/inet.h>
 #include <bpf/bpf.h>
 
-#include <algorithm>
 #include <atomic>
 #include <chrono>
-#include <set>
 
 namespace neuwerk::dataplane {
 
-Result<> write_blocks(const PinnedMaps &maps, std::span<const Block> blocks)
+namespace {
+
+// An end is worked out anew each time, from two clocks.
+constexpr std::int64_t same_end_ns = 100'000'000;
+
+tl::unexpected<Error> unwritten()
 {
-	const int fd = maps.blocks.fd();
-	std::set<std::pair<__u32, __be32>> outdated;
+	return fail(bpf_error_kind(errno), "cannot write the map blocks: " + bpf_error(errno));
+}
+
+} // namespace
+
+BlockWriter::Entries BlockWriter::read(int fd)
+{
+	Entries entries;
 	for (nw_block_key key{}, *before = nullptr; bpf_map_get_next_key(fd, before, &key) == 0;
 	     before = &key)
-		outdated.emplace(key.prefix_bits, key.address_be);
-	// The narrow ones first: no exempt address meets the block around it meanwhile.
-	std::vector<Block> ordered(blocks.begin(), blocks.end());
-	std::ranges::sort(ordered, std::greater{}, [](const Block &block) { return block.network.length; });
+		bpf_map_lookup_elem(fd, &key, &entries[{key.prefix_bits, key.address_be}]);
+	return entries;
+}
+
+Result<> BlockWriter::write(const PinnedMaps &maps, std::span<const Block> blocks)
+{
+	const int fd = maps.blocks.fd();
+	Entries outdated = written_ ? std::move(*written_) : read(fd), wanted;
+	written_.reset();
+	const std::chrono::nanoseconds now = std::chrono::steady_clock::now().time_since_epoch();
+	for (const Block &block : blocks)
+		wanted[{block.network.length, htonl(block.network.address.to_ipv4())}] =
+			block.remaining_ms > 0 ? (now + std::chrono::milliseconds(block.remaining_ms)).count()
+					       : 0;
 	std::atomic_ref has_blocks(maps.config.as<nw_config>()->has_blocks);
-	has_blocks = !ordered.empty() || !outdated.empty();
-	const auto now = std::chrono::steady_clock::now().time_since_epoch();
-	for (const Block &block : ordered) {
-		const nw_block_key key{block.network.length, htonl(block.network.address.to_ipv4())};
-		const std::chrono::nanoseconds until = now + std::chrono::milliseconds(block.remaining_ms);
-		const std::int64_t until_ns = block.remaining_ms > 0 ? until.count() : 0;
-		if (bpf_map_update_elem(fd, &key, &until_ns, BPF_ANY) != 0)
-			return fail(bpf_error_kind(errno),
-				    "cannot write the map blocks: " + bpf_error(errno));
-		outdated.erase({key.prefix_bits, key.address_be});
+	has_blocks = !wanted.empty() || !outdated.empty();
+	// The narrow ones first: no exempt address meets the block around it meanwhile.
+	for (auto entry = wanted.rbegin(); entry != wanted.rend(); ++entry) {
+		const nw_block_key key{entry->first.first, entry->first.second};
+		if (const auto held = outdated.extract(entry->first);
+		    held && std::abs(held.mapped() - entry->second) < same_end_ns)
+			entry->second = held.mapped();
+		else if (bpf_map_update_elem(fd, &key, &entry->second, BPF_ANY) != 0)
+			return unwritten();
 	}
-	for (const auto &[prefix_bits, address_be] : outdated) { // the wide ones first
-		const nw_block_key key{prefix_bits, address_be};
-		if (bpf_map_delete_elem(fd, &key) != 0)
-			return fail(bpf_error_kind(errno),
-				    "cannot write the map blocks: " + bpf_error(errno));
-	}
-	has_blocks = !ordered.empty();
+	for (const auto &[prefix, until_ns] : outdated) // the wide ones first
+		if (const nw_block_key key{prefix.first, prefix.second}; bpf_map_delete_elem(fd, &key) != 0)
+			return unwritten();
+	has_blocks = !wanted.empty();
+	written_ = std::move(wanted);
 	return {};
 }
 

@@ -33,6 +33,7 @@ struct Corridor::State {
 	PinnedMaps maps;
 	std::vector<Port> ports;
 	Fd dry_program;
+	BlockWriter blocks;
 	std::uint32_t question_port = 0; // where questions arrive
 	std::uint32_t prepared = 0;      // the generation that flip() may make active; 0: none
 };
@@ -267,7 +268,7 @@ std::uint32_t Corridor::generation() const
 
 Result<> Corridor::set_blocks(std::span<const Block> blocks)
 {
-	return write_blocks(state_->maps, blocks);
+	return state_->blocks.write(state_->maps, blocks);
 }
 
 Result<Explanation> Corridor::explain(const model::Packet &question)
