@@ -70,7 +70,7 @@ class Appliances(ClusterTest):
     def test_a_session_holds_everywhere_at_once_and_ends_everywhere(self) -> None:
         with contextlib.ExitStack() as stack:
             a, b, c = (stack.enter_context(browser_at(node)) for node in self.nodes)
-            for _ in range(30):  # faster than pushes go
+            for _ in range(30):
                 cookie = a.log_in(self.token)
                 self.assertEqual([b.status(cookie=cookie), c.status(cookie=cookie)], [200, 200])
             self.assertNotIn(self.token, cookie)
@@ -81,6 +81,12 @@ class Appliances(ClusterTest):
         self.nodes[0].daemon.kill()
         self.assertEqual(self.first_answer(self.nodes[0], cookie=cookie), 401)
         self.assertEqual(status_at(self.nodes[0], cookie=other), 200)
+
+    def test_a_session_that_no_push_has_brought_is_asked_for(self) -> None:
+        """Pushes are datagrams, and questions go by stream."""
+        self.cluster._nft(self.nodes[1], "table inet fault { chain incoming { type filter hook input priority 0; udp length > 300 drop; }; }")
+        with browser_at(self.nodes[0]) as a, browser_at(self.nodes[1]) as b:
+            self.assertEqual({b.status(cookie=a.log_in(self.token)) for _ in range(10)}, {200})
 
     def test_a_balancer_needs_no_stickiness(self) -> None:
         host = self.nodes[2].gate

@@ -218,6 +218,11 @@ Result<> Fabric::erase(std::string_view map, std::string key)
 	return parts_->write(map, std::move(key), "", std::nullopt);
 }
 
+void Fabric::push()
+{
+	parts_->replication.push();
+}
+
 Result<std::string> Fabric::get(std::string_view map, const std::string &key) const
 {
 	return parts_->replica_of(map).and_then(

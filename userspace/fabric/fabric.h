@@ -30,6 +30,7 @@ public:
 	[[nodiscard]] Result<> put(std::string_view map, std::string key, std::string value,
 				   std::chrono::milliseconds life);
 	[[nodiscard]] Result<> erase(std::string_view map, std::string key);
+	void push(); // what was written, now instead of within 50 ms
 	// Fails with not_found: no such map, or no such key.
 	[[nodiscard]] Result<std::string> get(std::string_view map, const std::string &key) const;
 	[[nodiscard]] Result<> emit(const Event &event);

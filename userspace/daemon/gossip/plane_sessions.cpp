@@ -92,12 +92,15 @@ Result<std::string> Plane::begin_session(const std::string &token, const identit
 	const std::int64_t left_ms =
 		subject.expires_s ? *subject.expires_s * 1000 - parts_.now_ms() : retention_ms;
 	const std::chrono::milliseconds life(std::clamp<std::int64_t>(left_ms, 1, retention_ms));
-	return (*service)->call([&](fabric::Fabric &own) {
+	return (*service)->call([&](fabric::Fabric &own) -> std::string {
 		std::string cookie = text(session_mark, fabric::name_of_node(own.status().node), '.',
 					  crypto::to_base64url(crypto::random_bytes(secret_bytes)));
 		const std::string sealed =
 			crypto::aead_seal(sealing_key_of(cookie), std::string(nonce_bytes, '\0'), "", token);
-		return own.put(session_map, key_in_map(cookie), sealed, life) ? cookie : token;
+		if (!own.put(session_map, key_in_map(cookie), sealed, life))
+			return token;
+		own.push(); // this node may die as soon as it has answered
+		return cookie;
 	});
 }
 
