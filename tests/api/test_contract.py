@@ -65,6 +65,8 @@ BODIES = {
 }
 # Routes whose bodies are seen elsewhere, or not at all by a host that stands alone and has no dataplane.
 WITHOUT = {
+    ("POST", f"{V1}/events"), ("POST", f"{V1}/fabrics/{{name}}/keys/{{verb}}"), ("PUT", f"{V1}/caches/{{name}}/{{key}}"),
+    ("PUT", f"{V1}/secrets/{{name}}"),
     ("POST", f"{V1}/config"),
     ("POST", f"{V1}/auth/token-login"), ("PUT", f"{V1}/service-accounts/"), ("PUT", f"{V1}/settings/tls-intercept-ca"),
     ("POST", f"{V1}/policy/test"), ("POST", f"{V1}/policy/diff"), ("POST", f"{V1}/policy/explain"),

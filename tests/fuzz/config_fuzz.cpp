@@ -14,9 +14,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t *bytes, std::size_t cou
 			std::abort(); // an operator must learn why
 		return 0;
 	}
-	if (config->dataplane.ports.empty() || config->dataplane.ports.size() > NW_PORT_LIMIT)
+	if (config->dataplane.ports.size() > NW_PORT_LIMIT)
 		std::abort();
-	(void)daemon::outside_port(config->dataplane); // every parsed configuration has one
+	if (!config->dataplane.ports.empty()) // a control plane or a member of a fabric needs none
+		(void)daemon::outside_port(config->dataplane);
 	if (config->dataplane.sizes.flow_lines & (config->dataplane.sizes.flow_lines - 1))
 		std::abort(); // the table is indexed by a mask
 	return 0;

@@ -51,6 +51,7 @@ add_library(nw_appliance_simulator STATIC
 	${control}/policy_records.cpp
 	${daemon}/config/config_dataplane.cpp
 	${daemon}/config/config_reader.cpp
+	${daemon}/config/config_toml.cpp
 	${daemon}/host/surroundings.cpp
 	appliance.cpp
 	appliances.cpp
