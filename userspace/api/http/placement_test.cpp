@@ -520,7 +520,8 @@ std::map<Placement, std::vector<std::string_view>> expected_places()
 	return {
 		// clang-format off
 		{leader, {
-			"POST /api/v1/config", "POST /api/v1/config/rollback", "POST /api/v1/config/overrule", "PUT /api/v1/nodes/{name}/drained",
+			"PUT /api/v1/secrets/{name}", "DELETE /api/v1/secrets/{name}", "POST /api/v1/config",
+			"POST /api/v1/config/rollback", "POST /api/v1/config/overrule", "PUT /api/v1/nodes/{name}/drained",
 			"DELETE /api/v1/nodes/{name}/drained", "PUT /api/v1/nodes/{name}/revoked", "DELETE /api/v1/nodes/{name}/revoked",
 			"GET /api/v1/audit/findings", "GET /api/v1/cluster/members", "GET /api/v1/policies/by-name/{name}",
 			"GET /api/v1/policy/telemetry", "GET /api/v1/stats", "GET /api/v1/threats/findings",
@@ -548,10 +549,12 @@ std::map<Placement, std::vector<std::string_view>> expected_places()
 			"GET /api/v1/settings/performance-mode", "GET /api/v1/settings/threat-intel",
 			"GET /api/v1/settings/tls-intercept-ca", "GET /api/v1/settings/tls-intercept-ca/cert",
 			"GET /api/v1/settings/sso/providers", "GET /api/v1/settings/sso/providers/{id}",
-			"GET /api/v1/threats/feeds/status", "GET /api/v1/threats/silences"}},
+			"GET /api/v1/threats/feeds/status", "GET /api/v1/threats/silences", "GET /api/v1/secrets"}},
 		{here, {
+			"GET /api/v1/fabrics", "POST /api/v1/fabrics/{name}/keys/{verb}", "POST /api/v1/events", "GET /api/v1/events/stream",
+			"GET /api/v1/blocks", "GET /api/v1/caches/{name}/{key}", "PUT /api/v1/caches/{name}/{key}",
+			"DELETE /api/v1/caches/{name}/{key}", "GET /cluster", "GET /api/v1/cluster/fleet",
 			"GET /cluster/nodes", "GET /cluster/status", "POST /reload", "GET /api/v1/config", "GET /api/v1/config/hash",
-			"GET /api/v1/cluster/fleet",
 			"GET /health", "GET /ready", "GET /ready/dataplane", "GET /api/v1/audit/findings/local",
 			"GET /api/v1/auth/sso/providers", "GET /api/v1/auth/sso/{id}/callback", "GET /api/v1/auth/sso/{id}/start",
 			"GET /api/v1/auth/whoami", "POST /api/v1/auth/logout", "POST /api/v1/auth/token-login",

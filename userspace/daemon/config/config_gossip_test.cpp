@@ -129,7 +129,8 @@ TEST_CASE("the knot dialect is one fabric, and its explanation hides the key")
 
 TEST_CASE("a mistake is named with its path and line, and no key is quoted")
 {
-	const std::array<std::array<const char *, 4>, 14> cases{{
+	const std::array<std::array<const char *, 4>, 15> cases{{
+		{knot_file, "server.cluster", "server\xe2\xb9\xb2", "not TOML"},
 		{knot_file, "peers", "pears", "server.cluster.pears: unknown key"},
 		{knot_file, "K1Cl", "K1C",
 		 "server.cluster.key: shared key: it has 31 characters: 32 bytes are needed, as `neuwerkctl "
