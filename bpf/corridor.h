@@ -13,6 +13,7 @@
 #include "abi/event.h"
 #include "abi/handoff.h"
 #include "abi/policy.h"
+#include "grants.h"
 #include "host_socket.h"
 #include "path/decide.h"
 #include "path/denial.h"
@@ -88,6 +89,10 @@ NW_STEP enum nw_verdict nw_walk_policy(struct nw_passage *passage, const struct 
 		return NW_VERDICT_dropped_no_policy;
 	passage->decision = NW_REF_INDEX(reference);
 	const struct nw_decision *decision = nw_decision_of(passage->config, generation, passage->decision);
+	if (decision && decision->flags & NW_DECISION_HAS_GRANTS) {
+		passage->decision = nw_granted(passage->decision, half, values[NW_FIELD_DESTINATION]);
+		decision = nw_decision_of(passage->config, generation, passage->decision);
+	}
 	return decision ? (enum nw_verdict)decision->verdict : NW_VERDICT_dropped_no_policy;
 }
 
@@ -448,16 +453,24 @@ NW_STEP enum nw_verdict nw_may_begin(const struct nw_packet *packet)
 	return packet->ip->ttl <= 1 ? NW_VERDICT_dropped_ttl : NW_VERDICT_handed_to_poller;
 }
 
-// The packet belongs to no flow.
+// The packet belongs to no flow. Policy knows who may ask the DNS proxy, and at which addresses.
 NW_STEP enum nw_verdict nw_meet(struct nw_passage *passage)
 {
 	const struct nw_packet *packet = &passage->packet;
 	enum nw_verdict verdict = nw_own_address(passage);
-	if (verdict != NW_UNDECIDED)
+	bool is_own = verdict != NW_UNDECIDED;
+	if (is_own && (verdict == NW_VERDICT_passed_to_kernel ||
+		       packet->tuple.destination_port_be != NW_BE16(NW_PORT_DNS)))
 		return verdict;
 	if (passage->port->side == NW_SIDE_OUTSIDE)
-		return NW_VERDICT_dropped_no_flow;
+		return is_own ? verdict : NW_VERDICT_dropped_no_flow;
 	verdict = nw_ask_policy(passage, &packet->tuple, packet->icmp_type, packet->icmp_code);
+	if (verdict == NW_VERDICT_passed_to_kernel)
+		return verdict;
+	if (is_own) {
+		passage->decision = NW_NO_DECISION;
+		return NW_VERDICT_dropped_own_address;
+	}
 	if (verdict != NW_VERDICT_forwarded_in_xdp) {
 		if (verdict != NW_VERDICT_dropped_no_policy)
 			nw_report(passage, &packet->tuple, NW_EVENT_denied, verdict, 0);
@@ -542,6 +555,8 @@ NW_STEP enum nw_verdict nw_corridor(struct nw_cursor frame, __u32 ingress, bool 
 		if (passage->port->meets_partial && nw_may_be_partial(&passage->packet) &&
 		    nw_set_aside(passage, NW_UNDECIDED) == NW_VERDICT_handed_to_poller)
 			return NW_VERDICT_handed_to_poller;
+		if (line.kind & NW_LINE_BY_NAME && nw_may_greet(&passage->packet, &line))
+			return nw_set_aside(passage, NW_VERDICT_dropped_poller_busy);
 		verdict = nw_follow(passage, &line, shared, index);
 		if (verdict == NW_VERDICT_forwarded_in_xdp)
 			return verdict;

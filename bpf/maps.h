@@ -11,6 +11,7 @@
 #include "abi/denial.h"
 #include "abi/event.h"
 #include "abi/flow.h"
+#include "abi/grant.h"
 #include "abi/policy.h"
 #include "abi/verdict.h"
 #include "host_socket.h"
@@ -46,6 +47,8 @@ struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __
 	 __type(key, __u32); __type(value, struct nw_denial_set); } denials SEC(".maps");
 struct { __uint(type, BPF_MAP_TYPE_LPM_TRIE); __uint(map_flags, BPF_F_NO_PREALLOC); __uint(max_entries, NW_BLOCK_ROOM);
 	 __type(key, struct nw_block_key); __type(value, __u64); } blocks SEC(".maps");
+struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __uint(max_entries, 2 * NW_GRANT_SLOTS);
+	 __type(key, __u32); __type(value, __u64); } grants SEC(".maps");
 struct { __uint(type, BPF_MAP_TYPE_RINGBUF); __uint(max_entries, 1 << 20); } events SEC(".maps");
 // One per port: its key is the queue alone. The name is libxdp's convention.
 struct { __uint(type, BPF_MAP_TYPE_XSKMAP); __uint(max_entries, NW_QUEUE_LIMIT);
@@ -84,6 +87,17 @@ NW_ENV const struct nw_policy_node *nw_env_policy_node(__u32 index)
 NW_ENV const struct nw_decision *nw_env_decision(__u32 index)
 {
 	return nw_env_element(&policy_decisions, index);
+}
+
+NW_ENV const __u64 *nw_env_grant(__u32 index)
+{
+	return nw_env_element(&grants, index);
+}
+
+// XDP knows no names.
+NW_ENV bool nw_env_takes_grant(__u64 word, __u32 first_slot)
+{
+	return true;
 }
 
 NW_ENV struct nw_flow_line *nw_env_flow_line(__u32 index)

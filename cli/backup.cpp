@@ -1,5 +1,4 @@
 // neuwerkctl cluster backup, restore: the records as a file, and back.
-#include "archive_name.h"
 #include "neuwerkd.h"
 #include "nouns.h"
 

@@ -61,6 +61,8 @@ std::string render_event(const Json &event, const Style &style)
 	if (event["external_port"].number() != 0)
 		line += text("  as port ", event["external_port"].number());
 	line += decided_by(event);
+	if (kind == "name_mismatch")
+		line += text("  '", event["server_name"].text(), "'  ", event["verdict"].text());
 	if (is_denial && !event["verdict"].text().empty())
 		line += "  " + event["verdict"].text();
 	if (const std::string reason = event["reason"].text(); !reason.empty() && reason != "none")

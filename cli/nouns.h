@@ -15,6 +15,7 @@ namespace neuwerk::cli {
 [[nodiscard]] std::vector<Command> policy_commands();          // policy …: what changes it
 [[nodiscard]] std::vector<Command> policy_review_commands();   // policy …: what does not
 [[nodiscard]] std::vector<Command> explain_commands();         // explain, policy explain
+[[nodiscard]] std::vector<Command> dns_commands();             // dns …
 [[nodiscard]] std::vector<Command> flow_commands();            // flow …, nat show
 [[nodiscard]] std::vector<Command> counters_commands();        // counters
 [[nodiscard]] std::vector<Command> events_commands();          // events
@@ -63,7 +64,6 @@ namespace neuwerk::cli {
 // nullopt: not JSON. For people, an event without a time of day has that of its arrival.
 [[nodiscard]] std::optional<Json> read_event(const StreamEvent &event, const Session &session);
 [[nodiscard]] std::string render_event(const Json &event, const Style &style);
-[[nodiscard]] std::string render_explanation(const Json &question, const Json &answer, const Style &style);
 
 // The completion script of a shell (bash, zsh, fish), made from the table of commands.
 [[nodiscard]] std::string completion_of(const std::string &shell);

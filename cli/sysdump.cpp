@@ -1,5 +1,4 @@
 // neuwerkctl sysdump, debug: what support asks for.
-#include "archive_name.h"
 #include "nouns.h"
 
 #include "base/text.h"

@@ -15,7 +15,8 @@
 	X(flow_started, "the poller published both lines of a flow")                                      \
 	X(flow_ended,   "the poller removed a flow; see reason")                                          \
 	X(no_port,      "every SNAT port towards this remote is in use")                                  \
-	X(table_full,   "no free flow line near its hash")
+	X(table_full,   "no free flow line near its hash")                                                \
+	X(name_mismatch, "the TLS server name of a flow was not answered with its address")
 // clang-format on
 
 enum nw_event_kind {

@@ -33,9 +33,11 @@ struct nw_tuple {
 static_assert(sizeof(struct nw_tuple) == 40, "five 64-bit words for the hash");
 
 enum {
-	NW_LINE_INBOUND = 1 << 0,    // bit of `kind`; clear: outbound
-	NW_LINE_OWNER_SHIFT = 4,     // upper nibble of `kind`: index of the owning poller worker
-	NW_LINE_PROTOCOL_DEAD = 255, // `protocol` of a line that was in use: probing goes on past it
+	NW_LINE_INBOUND = 1 << 0,      // bit of `kind`; clear: outbound
+	NW_LINE_BY_NAME = 1 << 1,      // outbound: a grant let it in, and the poller reads its server name
+	NW_LINE_AWAITS_HELLO = 1 << 2, // TCP: it has not yet
+	NW_LINE_OWNER_SHIFT = 4,       // upper nibble of `kind`: index of the owning poller worker
+	NW_LINE_PROTOCOL_DEAD = 255,   // `protocol` of a line that was in use: probing goes on past it
 };
 #define NW_NOT_TRANSLATED ((__u8)255) // `external` of a flow that keeps its addresses and ports
 

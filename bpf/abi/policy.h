@@ -5,6 +5,9 @@
 // The diagram asks one field of the packet after the other (source, destination, service, source port).
 // A node splits the 32-bit range of one field at up to 16 points; the slice that the packet's value falls
 // into names the next node or the decision. A field with more than 16 slices takes several levels of nodes.
+// A decision with NW_DECISION_HAS_GRANTS holds unless the destination was granted (abi/grant.h). The element
+// behind it is a link: from its `rule` up to its `audit_rule` lie the decisions that come first, each if its
+// `grant_set` of its `group` holds the destination. They are ordered by evaluation, a group's by set.
 // Two halves exist; generation N lies in half N & 1, and the map `policy_active` holds N. Generation 0: none.
 #pragma once
 
@@ -41,8 +44,12 @@ static_assert(sizeof(struct nw_policy_node) == 128, "two cache lines");
 enum {
 	NW_DECISION_RAW_DENY = 1 << 0, // the matching rule or default says deny (an audit mode may soften it)
 	NW_DECISION_AUDIT_DENY = 1 << 1, // the audit-only pass over audit-mode rules denies
+	NW_DECISION_HAS_GRANTS = 1 << 2,
+	NW_DECISION_CHECKS_NAME = 1 << 3, // of a grant: the poller reads the server name of its flows
 };
-#define NW_NO_GROUP ((__u16)0xffff) // no group decided: default_policy, or a direction check
+#define NW_TARGET_GROUP ((__u16)0xfffe)   // DNS to one of dns.target_ips
+#define NW_GRANT_RULE ((__u32)0xfffffffe) // a group's loose grant set
+#define NW_NO_GROUP ((__u16)0xffff)       // no group decided: default_policy, or a direction check
 #define NW_NO_RULE ((__u32)0xffffffff)
 
 struct nw_decision {
@@ -51,7 +58,7 @@ struct nw_decision {
 	__u16 group;       // index in document order, or NW_NO_GROUP
 	__u32 rule;        // index in document order within the group, or NW_NO_RULE (a default decided)
 	__u16 audit_group; // who denied in the audit-only pass, or NW_NO_GROUP
-	__u16 zero;
+	__u16 grant_set;   // 0: it needs no grant
 	__u32 audit_rule;
 };
 static_assert(sizeof(struct nw_decision) == 16, "pinned layout");

@@ -46,7 +46,9 @@
 	X(dropped_fragment_overlap, drop,    "an IPv4 fragment that overlaps another one of its datagram")       \
 	X(dropped_checksum,        drop,     "the checksum of its IPv4 header is wrong")                         \
 	X(dropped_ip_options,      drop,     "it wants to choose its own way (source routing), or its options are broken") \
-	X(dropped_blocked,         drop,     "its source or destination is under a temporary block")
+	X(dropped_blocked,         drop,     "its source or destination is under a temporary block")          \
+	X(dropped_other_resolver,  drop,     "DNS past the proxy, which dns.close forbids")                      \
+	X(denied_by_server_name,   drop,     "its TLS server name was not answered with this address, and the rule is strict")
 // clang-format on
 
 // Elements of the maps that count by verdict: room for more verdicts without maps of another shape.

@@ -4,7 +4,9 @@
 #pragma once
 
 #include "client/advice.h"
+#include "client/archive_name.h"
 #include "client/contexts.h"
+#include "client/explanation.h"
 #include "client/json.h"
 #include "client/output.h"
 #include "client/policy_schema.h"

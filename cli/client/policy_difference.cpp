@@ -1,6 +1,7 @@
 // A comparison of two policies in words.
 #include "client/policy_difference.h"
 
+#include "client/explanation.h"
 #include "base/text.h"
 
 #include <algorithm>
@@ -83,9 +84,9 @@ std::string change_lines(const char *what, const Json &changes, const Json &diff
 std::string packet_words(const Json &packet)
 {
 	const std::string protocol = packet["protocol"].text();
-	const bool has_ports = protocol == "tcp" || protocol == "udp";
 	const auto end = [&](const char *address, const char *port) {
-		return packet[address].text() + (has_ports ? ':' + packet[port].text() : std::string());
+		return packet[address].text() +
+		       (has_ports(protocol) ? ':' + packet[port].text() : std::string());
 	};
 	std::string words = text(protocol, ' ', end("source", "source_port"), " -> ",
 				 end("destination", "destination_port"));

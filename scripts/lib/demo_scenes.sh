@@ -55,6 +55,7 @@ demo_policy() {
 		      - {id: speed-test, action: ${1:-allow}, match: {proto: tcp, dst_ports: [5201, 5202]}}
 		      - {id: ping, action: allow, match: {dst_ips: [198.51.100.10], proto: icmp, icmp_types: [8], icmp_codes: [0]}}
 		      - {id: old-service, mode: audit, action: deny, match: {proto: tcp, dst_ports: [8000]}}
+		      - {id: shop, action: allow, match_dns_binding: strict, match: {dns_hostname: '^shop\.example$', proto: tcp, dst_ports: [80]}}
 	YAML
 }
 
@@ -74,6 +75,9 @@ demo_hosts() {
 	done
 	demo_policy >"$demo_directory/policy.yaml"
 	nw_appliance_configure "$demo_directory" "$1" 'flow_lines: 4096' # few, so that a dump is short
+	echo "dns: {upstreams: [$nw_far_address]}" >>"$demo_directory/config.yaml"
+	internet dnsmasq --keep-in-foreground --conf-file=/dev/null --pid-file= --no-resolv --no-hosts --bind-interfaces \
+		--listen-address=$nw_far_address --address=/example/$nw_server_address --local-ttl=60 &
 	nw_appliance_start "$demo_directory" nw-demo-appliance "$demo_binaries"
 	echo "   Its policy:"
 	sed 's/^/      /' "$demo_directory/policy.yaml"
@@ -177,6 +181,20 @@ demo_live_change() {
 	show neuwerkctl policy apply "$demo_directory/policy.yaml"
 	expect "with the old policy back, data flows again" \
 		client timeout 5 iperf3 --client $nw_far_address --bytes 1M --logfile /dev/null
+}
+
+demo_names() {
+	say "9. A rule by name: $nw_server_address was closed. The client asks the appliance for shop.example, and the" \
+		"address is open before the answer leaves. Other names are denied, with the reason."
+	expect "before the answer it is closed" fails answers_http http://$nw_server_address/
+	show client dig +noall +answer @$nw_inside_address shop.example
+	show client curl -s --max-time 3 http://$nw_server_address/
+	expect "the answer has opened it" answers_http http://$nw_server_address/
+	show neuwerkctl explain --from $nw_client_address --to $nw_server_address --proto tcp --dport 80
+	show client dig +noall +comments @$nw_inside_address ads.example
+	expect "the other name does not exist" grep -q NXDOMAIN <(client dig @$nw_inside_address ads.example)
+	show neuwerkctl dns explain ads.example --from $nw_client_address
+	show neuwerkctl dns grants
 }
 
 # demo_summary SECONDS

@@ -151,7 +151,7 @@ def live(tally):
         return False
     programs = programs_of("dev", lambda labels: "live" in labels)
     if not build("dev", "product", "nw_bench", "powerloss_writer", "nw_swarm", "nw_meddler",
-                 "nw_fabric_member", *programs):
+                 "nw_fabric_member", "nw_resolver", *programs):
         return False
     # Live tests wait more than they compute: what asan needs is compiled meanwhile, by time that nobody else wants.
     # Not in a session of its own: the scheduler would give that half of the machine (autogroup).

@@ -255,6 +255,17 @@ Result<std::string> PretendedAppliance::dns_cache()
 	return R"({"entries":[]})";
 }
 
+Result<std::string> PretendedAppliance::dns_grants(const NameFilter &)
+{
+	return R"({"grants":[],"total":0})";
+}
+
+Result<std::string> PretendedAppliance::explain_name(const std::string &, const Address &)
+{
+	return R"({"hostname":"a","allowed":false,"audited":false,"why":"","source_group":"default","rule":"",)"
+	       R"("generation":1,"served":false,"grants":[],"total":0})";
+}
+
 Result<std::shared_ptr<StreamSource>> PretendedAppliance::events()
 {
 	return std::make_shared<OneEvent>();

@@ -45,6 +45,8 @@ public:
 	Result<std::string> stats() override;
 	std::optional<std::string> recent_stats() override;
 	Result<std::string> dns_cache() override;
+	Result<std::string> dns_grants(const NameFilter &filter) override;
+	Result<std::string> explain_name(const std::string &name, const Address &client) override;
 	Result<std::shared_ptr<StreamSource>> events() override;
 	Result<std::shared_ptr<StreamSource>> wiretap(const WiretapFilter &wanted) override;
 	Result<std::string> audit_findings(const FindingFilter &filter) override;

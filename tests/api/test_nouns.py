@@ -187,6 +187,8 @@ class Nouns(ApiTest):
 
     def test_dns_cache(self):
         self.assertEqual(self.ok("GET", f"{V1}/dns-cache"), {"entries": []})
+        self.assertEqual(self.ok("GET", f"{V1}/dns/grants?name=a.example&ip=192.0.2.1"), {"grants": [], "total": 0})
+        self.assertFalse(self.ok("GET", f"{V1}/dns/explain?name=a.example&client=192.0.2.1")["served"])
 
     def test_findings_and_telemetry(self):
         for path in ("audit/findings", "audit/findings/local", "policy/telemetry", "policy/telemetry/local"):

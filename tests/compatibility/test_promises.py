@@ -69,7 +69,7 @@ FORMATS = {
     "audit.db": ("userspace/observe/", "schema_version = "), "pinned BPF maps": ("bpf/abi/", "#define NW_ABI_VERSION "),
     "config.yaml": ("userspace/daemon/config/config", "' is not "), "[backups]": ("userspace/daemon/recovery/backup", "backup_format = "),
     "bundles": ("userspace/distribution/", "bundle_format = "),
-    "events.db": ("userspace/daemon/gossip/journal", "int format = "), "frames": ("userspace/fabric/", '"neuwerk fabric '),
+    "events.db": ("userspace/daemon/gossip/journal", "int format = "), "`grants`": ("userspace/names/journal", "int format = "), "frames": ("userspace/fabric/", '"neuwerk fabric '),
 }
 
 

@@ -235,3 +235,26 @@ TEST_CASE("a write that cannot be kept is refused with its reason")
 	alone->leave();
 	CHECK(alone->put("cache", "key", "", 1s).error().kind == ErrorKind::unavailable);
 }
+
+TEST_CASE("a zonal map reaches the two members of its zone among many, by push and after a loss")
+{
+	World world(30);
+	for (const std::size_t index : {7U, 21U}) {
+		world[index].settings.zone = "small";
+		world[index].settings.maps.push_back({.name = "near", .is_zonal = true});
+	}
+	REQUIRE(world.form());
+	world.run(10s);
+	for (int number = 0; number < 6; number++) {
+		const std::string key = text(number);
+		const bool is_lost = number % 2 != 0;
+		world.filter = [&](std::size_t from, std::size_t, Way, const std::string &) {
+			return is_lost && from == 7;
+		};
+		REQUIRE(world[7]->put("near", key, "value", 1h));
+		world.run(60ms);
+		world.filter = {};
+		CHECK(world.run_until([&] { return world[21]->get("near", key).has_value(); }) <=
+		      (is_lost ? 2s : 20ms));
+	}
+}

@@ -147,7 +147,39 @@ void Oracle::find_audit_deny(const Packet &query, nw_decision &decision) const
 	}
 }
 
-nw_decision Oracle::judge(const Packet &query) const
+// Its rules, then those that have nothing but a strict name, then its other names, then its default.
+std::optional<nw_decision> Oracle::judge_in(const Group &entry, const Packet &query,
+					    const IsGranted &is_granted) const
+{
+	const model::SourceGroup &group = policy_.source_groups[entry.index];
+	if (!any_holds(group.sources.prefixes, query.source))
+		return std::nullopt;
+	const auto granted = [&](std::uint32_t rule) { return is_granted && is_granted(entry.index, rule); };
+	const auto by = [&](std::uint32_t rule, model::Action action, model::Mode mode, nw_verdict deny) {
+		nw_decision decision = effective(action, mode == model::Mode::audit, deny);
+		decision.group = static_cast<std::uint16_t>(entry.index);
+		decision.rule = rule;
+		return decision;
+	};
+	bool has_names = false;
+	for (const bool is_bare : {false, true})
+		for (const std::size_t index : entry.rules) {
+			const model::Rule &rule = group.rules[index];
+			const auto number = static_cast<std::uint32_t>(index);
+			has_names |= rule.match.dns_hostname.has_value();
+			const bool fits = is_bare ? rule.strict_dns_binding && !selects_packets(rule.match)
+						  : matches(rule.match, query);
+			if (fits && (!rule.strict_dns_binding || granted(number)))
+				return by(number, rule.action, rule.mode, NW_VERDICT_denied_by_rule);
+		}
+	if (has_names && granted(NW_GRANT_RULE))
+		return by(NW_GRANT_RULE, model::Action::allow, model::Mode::enforce, {});
+	if (group.default_action)
+		return by(NW_NO_RULE, *group.default_action, group.mode, NW_VERDICT_denied_by_group);
+	return std::nullopt;
+}
+
+nw_decision Oracle::judge(const Packet &query, const IsGranted &is_granted) const
 {
 	if (!is_eligible(query.source))
 		return decision_of(NW_VERDICT_dropped_external_source);
@@ -155,30 +187,11 @@ nw_decision Oracle::judge(const Packet &query) const
 		return decision_of(NW_VERDICT_dropped_east_west);
 
 	nw_decision decision = effective(policy_.default_policy, false, NW_VERDICT_denied_by_default);
-	const auto decide = [&]() {
-		for (const Group &entry : order_) {
-			const model::SourceGroup &group = policy_.source_groups[entry.index];
-			if (!any_holds(group.sources.prefixes, query.source))
-				continue;
-			for (const std::size_t index : entry.rules) {
-				const model::Rule &rule = group.rules[index];
-				if (!matches(rule.match, query))
-					continue;
-				decision = effective(rule.action, rule.mode == model::Mode::audit,
-						     NW_VERDICT_denied_by_rule);
-				decision.group = static_cast<std::uint16_t>(entry.index);
-				decision.rule = static_cast<std::uint32_t>(index);
-				return;
-			}
-			if (!group.default_action)
-				continue;
-			decision = effective(*group.default_action, group.mode == model::Mode::audit,
-					     NW_VERDICT_denied_by_group);
-			decision.group = static_cast<std::uint16_t>(entry.index);
-			return;
+	for (const Group &entry : order_)
+		if (const auto decided = judge_in(entry, query, is_granted)) {
+			decision = *decided;
+			break;
 		}
-	};
-	decide();
 	find_audit_deny(query, decision);
 	return decision;
 }

@@ -17,7 +17,9 @@ public:
 	// Keeps references to both.
 	Oracle(const model::Policy &policy, const policy::Surroundings &surroundings);
 
-	[[nodiscard]] nw_decision judge(const model::Packet &query) const;
+	// Whether names have opened the destination by this rule of this group, or by NW_GRANT_RULE.
+	using IsGranted = std::function<bool(std::size_t group, std::uint32_t rule)>;
+	[[nodiscard]] nw_decision judge(const model::Packet &query, const IsGranted &is_granted = {}) const;
 
 private:
 	struct Group {
@@ -27,6 +29,8 @@ private:
 
 	[[nodiscard]] bool is_internal(Address address) const;
 	[[nodiscard]] bool is_eligible(Address address) const;
+	[[nodiscard]] std::optional<nw_decision> judge_in(const Group &entry, const model::Packet &query,
+							  const IsGranted &is_granted) const;
 	void find_audit_deny(const model::Packet &query, nw_decision &decision) const;
 
 	const model::Policy &policy_;

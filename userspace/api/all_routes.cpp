@@ -24,6 +24,7 @@ Routes all_routes(Services &services)
 	add_fabric_routes(routes, services);
 	add_secrets_routes(routes, services);
 	add_diagnostics_routes(routes, services);
+	add_dns_routes(routes, services);
 	add_limits_routes(routes, services);
 	remember_answers(routes, services);
 	add_openapi_route(routes); // last: it describes the others

@@ -19,6 +19,7 @@ void add_distribution_routes(Routes &routes, Services &services);      // data p
 void add_fabric_routes(Routes &routes, Services &services);            // fabrics, their events, blocks and caches
 void add_secrets_routes(Routes &routes, Services &services);           // secrets that a configuration refers to
 void add_diagnostics_routes(Routes &routes, Services &services);       // health, readiness, stats, flows, events, audit, wiretap, sysdump
+void add_dns_routes(Routes &routes, Services &services);               // names, and what they have opened
 void add_limits_routes(Routes &routes, Services &services);            // the bounds that a client may meet
 // clang-format on
 

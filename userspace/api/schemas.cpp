@@ -312,9 +312,24 @@ std::vector<Schema> all_schemas()
 		{"DnsCache", R"({"type": "object", "properties": {
 "entries": {"type": "array", "items": {"type": "object", "properties": {
 "hostname": {"type": "string"}, "ips": {"type": "array", "items": {"type": "string"}},
-"last_seen": {"type": "integer", "description": "Unix time"}
+"last_seen": {"type": "integer", "description": "Unix time"},
+"ttl": {"type": "integer", "description": "seconds that are left"}, "groups": {"type": "array", "items": {"type": "string"}}
 }, "required": ["hostname", "ips", "last_seen"]}}
 }, "required": ["entries"]})"},
+		{"DnsGrant", R"({"type": "object", "properties": {
+"hostname": {"type": "string"}, "address": {"type": "string"}, "source_group": {"type": "string"},
+"answered_at": {"type": "string", "format": "date-time"}, "until": {"type": "string", "format": "date-time"},
+"in_use": {"type": "boolean", "description": "a flow holds it, so until moves on"}
+}, "required": ["hostname", "address", "source_group", "answered_at", "until", "in_use"]})"},
+		{"DnsGrants", R"({"type": "object", "properties": {
+"grants": {"type": "array", "items": {"$ref": "#/components/schemas/DnsGrant"}}, "total": {"type": "integer"}
+}, "required": ["grants", "total"]})"},
+		{"DnsExplanation", R"({"type": "object", "properties": {
+"hostname": {"type": "string"}, "allowed": {"type": "boolean"}, "audited": {"type": "boolean"}, "why": {"type": "string"},
+"source_group": {"type": "string"}, "rule": {"type": "string"}, "generation": {"type": "integer"},
+"served": {"type": "boolean", "description": "this node has a DNS proxy"},
+"grants": {"type": "array", "items": {"$ref": "#/components/schemas/DnsGrant"}}, "total": {"type": "integer"}
+}, "required": ["hostname", "allowed", "audited", "why", "source_group", "rule", "generation", "served", "grants", "total"]})"},
 		{"NodeStatus", R"({"type": "object", "description": "NodeStatusReply of control.proto"})"},
 		{"Counters", R"({"type": "object", "properties": {
 "counters": {"type": "array", "items": {"type": "object", "properties": {

@@ -14,6 +14,8 @@
 
 namespace neuwerk::daemon {
 
+class Dns;
+
 // Safe from every thread but the control loop's.
 class NodeAppliance final : public api::Appliance, public api::BackupSource {
 public:
@@ -26,6 +28,7 @@ public:
 		const Clock &clock;
 		std::function<Result<std::string>()> sysdump; // bytes of a tar.gz
 		std::function<Result<api::Download>(bool as_it_is)> backup;
+		const Dns *dns = nullptr;
 	};
 	explicit NodeAppliance(Parts parts) : parts_(std::move(parts)) {}
 
@@ -41,6 +44,8 @@ public:
 	Result<std::string> stats() override;
 	std::optional<std::string> recent_stats() override;
 	Result<std::string> dns_cache() override;
+	Result<std::string> dns_grants(const api::NameFilter &filter) override;
+	Result<std::string> explain_name(const std::string &name, const Address &client) override;
 	Result<std::shared_ptr<api::StreamSource>> events() override;
 	Result<std::shared_ptr<api::StreamSource>> wiretap(const api::WiretapFilter &wanted) override;
 	Result<std::string> audit_findings(const api::FindingFilter &filter) override;

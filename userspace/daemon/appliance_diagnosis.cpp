@@ -1,6 +1,7 @@
 // What the API asks about the node: its state, its numbers, its flows and what was observed.
 #include "daemon/appliance.h"
 
+#include "daemon/dns/dns.h"
 #include "base/address.h"
 #include "base/text.h"
 #include "daemon/diagnosis/event_streams.h"
@@ -9,6 +10,8 @@
 #include "neuwerk/v1/control.pb.h"
 
 #include <boost/json.hpp>
+
+#include <numeric>
 
 #include <unistd.h>
 
@@ -147,6 +150,19 @@ Result<v1::ListFlowsRequest> question_of(const api::FlowFilter &filter, Node &no
 	return question;
 }
 
+json::object dns_stats(const names::Counts &counts)
+{
+	std::uint64_t allowed = 0, all = 0;
+	for (const auto &[name, group] : counts.groups) {
+		allowed += group.queries.front();
+		all = std::accumulate(group.queries.begin(), group.queries.end(), all);
+	}
+	return {{"queries_allow", allowed},
+		{"queries_deny", all - allowed},
+		{"nxdomain_policy", counts.nxdomain_policy},
+		{"nxdomain_upstream", counts.nxdomain_upstream}};
+}
+
 } // namespace
 
 std::string NodeAppliance::readiness(bool dataplane_only, bool &is_ready)
@@ -232,8 +248,6 @@ Result<std::string> NodeAppliance::stats()
 	const SnatUse snat = poller ? snat_use(*poller) : SnatUse{};
 	const std::uint64_t active = poller ? poller->active_flows() : 0;
 	const std::uint64_t opened = parts_.node.flows_opened(), closed = parts_.node.flows_closed();
-	const json::object none{
-		{"queries_allow", 0}, {"queries_deny", 0}, {"nxdomain_policy", 0}, {"nxdomain_upstream", 0}};
 	std::string fresh = json::serialize(json::object{
 		{"dataplane",
 		 {{"active_flows", active},
@@ -247,7 +261,7 @@ Result<std::string> NodeAppliance::stats()
 		  {"ipv4_fragments_dropped", both(*counts, NW_VERDICT_dropped_fragment) +
 						     both(*counts, NW_VERDICT_dropped_fragment_overlap)},
 		  {"ipv4_ttl_exceeded", both(*counts, NW_VERDICT_dropped_ttl)}}},
-		{"dns", none},
+		{"dns", dns_stats(parts_.dns ? parts_.dns->counts() : names::Counts())},
 		{"tls", {{"allow", 0}, {"deny", 0}}},
 		{"dhcp", {{"lease_active", false}, {"lease_expiry_epoch", 0}}},
 		{"cluster",
@@ -272,12 +286,6 @@ std::optional<std::string> NodeAppliance::recent_stats()
 	if (stats_.empty() || parts_.clock.now() - stats_time_ >= stats_age_max)
 		return std::nullopt;
 	return stats_;
-}
-
-// Names are not enforced yet, so nobody has resolved any.
-Result<std::string> NodeAppliance::dns_cache()
-{
-	return R"({"entries":[]})";
 }
 
 Result<std::shared_ptr<api::StreamSource>> NodeAppliance::events()

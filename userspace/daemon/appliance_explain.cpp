@@ -13,6 +13,8 @@ namespace neuwerk::daemon {
 
 namespace {
 
+constexpr std::size_t explained_grant_limit_count = 20;
+
 Result<> check_number(const char *what, std::uint32_t value, std::uint32_t max)
 {
 	if (value > max)
@@ -31,9 +33,10 @@ Result<model::Packet> question_of(const v1::ExplainRequest &request)
 	if (!source)
 		return fail(ErrorKind::invalid_argument, "source: " + source.error().what);
 	if (looks_like_a_name(request.destination()))
-		return fail(ErrorKind::invalid_argument,
-			    text("destination: '", request.destination(),
-				 "' is a name: names are not enforced yet, ask about one of its addresses"));
+		return fail(
+			ErrorKind::invalid_argument,
+			text("destination: '", request.destination(),
+			     "' is a name: ask about one of its addresses, or see `neuwerkctl dns explain`"));
 	const auto destination = parse_ipv4(request.destination());
 	if (!destination)
 		return fail(ErrorKind::invalid_argument, "destination: " + destination.error().what);
@@ -56,11 +59,12 @@ Result<model::Packet> question_of(const v1::ExplainRequest &request)
 }
 
 // `policy_allows` is what the policy says; `allowed` is what happens.
-std::string answer_of(const NamedExplanation &named)
+std::string answer_of(const NamedExplanation &named, boost::json::value grants)
 {
 	const auto &stop = named.way.stop;
 	const nw_verdict judged = named.explanation.verdict, verdict = stop ? stop->verdict : judged;
-	const bool policy_allows = allows(judged);
+	const bool policy_allows =
+		allows(judged) || (judged == NW_VERDICT_passed_to_kernel && named.explanation.decided);
 	v1::ExplainReply reply;
 	reply.set_verdict(std::string(verdict_name(verdict)));
 	if (stop)
@@ -84,6 +88,7 @@ std::string answer_of(const NamedExplanation &named)
 	answer["egress"] = named.way.egress;
 	answer["gateway"] = named.way.gateway;
 	answer["external_address"] = named.way.external_address;
+	answer["grants"] = std::move(grants);
 	return boost::json::serialize(answer);
 }
 
@@ -101,7 +106,8 @@ Result<std::string> NodeAppliance::explain(const std::string &question)
 	const auto named = parts_.node.explain(*asked);
 	if (!named)
 		return tl::unexpected(named.error());
-	return answer_of(*named);
+	const auto grants = dns_grants({{}, asked->destination, asked->source, explained_grant_limit_count});
+	return answer_of(*named, grants ? boost::json::parse(*grants).at("grants") : boost::json::array());
 }
 
 } // namespace neuwerk::daemon

@@ -3,6 +3,7 @@
 
 #include "base/address.h"
 #include "daemon/control/ending_flows.h"
+#include "daemon/dns/dns.h"
 
 #include <boost/json.hpp>
 
@@ -146,11 +147,20 @@ Result<std::string> NodeAppliance::diff_policies(const std::string &from, const 
 	const auto shown = shown_of(found.examples, diff_example_limit_count);
 	const auto opening = std::ranges::count_if(
 		found.examples, [](const auto &example) { return is_allowed(example.to); });
+	const names::NameRules old_names(then->policy), new_names(now->policy);
+	const bool is_exact = found.complete && old_names.is_like(new_names);
+	const auto walk = [&](const policy::CompiledPolicy &compiled, const model::Packet &packet) {
+		const std::string name = parts_.dns ? parts_.dns->name_of(packet.destination) : "";
+		return name.empty()
+			       ? policy::walk(compiled, packet)
+			       : names::walk(compiled, &compiled == &now->compiled ? new_names : old_names,
+					     packet, name);
+	};
 	const auto flows =
-		count_ending_flows(parts_.node.poller(), parts_.clock, then->compiled, now->compiled);
+		count_ending_flows(parts_.node.poller(), parts_.clock, then->compiled, now->compiled, walk);
 	return json::serialize(json::object{
-		{"equivalent", found.complete && found.examples.empty()},
-		{"complete", found.complete && shown.size() == found.examples.size()},
+		{"equivalent", is_exact && found.examples.empty()},
+		{"complete", is_exact && shown.size() == found.examples.size()},
 		{"default_policy_changed", difference.default_changed},
 		{"groups", object_of(difference.groups)},
 		{"rules", object_of(difference.rules)},

@@ -35,7 +35,8 @@ Daemon::Daemon(const std::string &config_path, const Config &config, std::unique
 		.clock = clock_,
 		.now_ms = [this] { return agreed_ms(); },
 		.leads = [this] { return !membership_ || membership_->standing().leads; },
-		.wait_for = [this](const auto &answer) { return policies_.writer().wait_for(answer); }}),
+		.wait_for = [this](const auto &answer) { return policies_.writer().wait_for(answer); },
+		.flip = std::bind_front(&Daemon::carry_grants_over, this)}),
       policies_(loop_, control_), standing_poller_(poller), supervisor_(poller.supervisor),
       poller_(config.paths.run + "/dataplane.sock"),
       node_({.loop = loop_,
@@ -56,8 +57,9 @@ Daemon::Daemon(const std::string &config_path, const Config &config, std::unique
 		     [this](std::vector<Check> &checks) {
 			     add_distribution(checks);
 			     add_gossip(checks);
+			     add_dns(checks);
 		     },
-	     .more_metrics = [this] { return distribution_metrics() + gossip_metrics(); }}),
+	     .more_metrics = [this] { return distribution_metrics() + gossip_metrics() + dns_metrics(); }}),
       backups_(config.paths.state, std::uint64_t{config.free_space_min_mib} << 20)
 {
 	compare_with_boot();
@@ -69,6 +71,7 @@ Daemon::~Daemon()
 	loop_.close(); // whoever waits for an answer gets one
 	if (closing_.joinable())
 		closing_.join();
+	stop_dns();
 	stop_gossip();
 	stop_distribution();
 	if (membership_)
@@ -166,6 +169,7 @@ void Daemon::close_listeners()
 	for (const auto &server : {&api_, &local_api_, &admin_api_})
 		if (*server)
 			(*server)->stop();
+	stop_dns();
 	stop_gossip();
 	stop_distribution();
 	if (observation_)

@@ -20,7 +20,7 @@
 #include "daemon/leader_log.h"
 #include "daemon/membership.h"
 #include "daemon/node.h"
-#include "daemon/notify.h"
+#include "daemon/supervision/notify.h"
 #include "daemon/observation.h"
 #include "daemon/recovery/backup.h"
 #include "daemon/supervision/poller_client.h"
@@ -40,6 +40,7 @@
 namespace neuwerk::daemon {
 
 class ControlPlane;
+class Dns;
 class Gossip;
 class Subscription;
 
@@ -160,6 +161,18 @@ private:
 	void drain_gossip();
 	void stop_gossip();
 
+	// daemon_dns.cpp
+	void restore_grants();
+	[[nodiscard]] Result<> carry_grants_over(const model::Policy &policy,
+						 const policy::Surroundings &surroundings,
+						 std::uint32_t generation);
+	void serve_names();
+	void share_grants();
+	void add_dns(std::vector<Check> &checks) const; // on the loop
+	[[nodiscard]] std::string dns_metrics() const;
+	[[nodiscard]] std::string name_of(const Address &address) const;
+	void stop_dns();
+
 	// daemon_quarantine.cpp
 	void serve_without_records(const std::string &why);
 
@@ -187,6 +200,7 @@ private:
 	Unfinished unfinished_;
 	Notify &notify_;
 	const std::unique_ptr<Enforcer> enforcer_;
+	std::shared_ptr<Dns> dns_; // from the first step of start()
 	PolicyFileCache copy_;
 	crypto::SealingKey sealing_;
 	std::atomic<std::int64_t> clock_correction_ms_ = 0;

@@ -276,21 +276,23 @@ void Daemon::open_observer()
 		{.directory = config_.paths.state,
 		 .node_id = node_id_,
 		 .now_ms = unix_ms,
-		 .policy_of = [this](std::uint32_t generation) {
-			 PolicyOrigin origin = generations_.origin(generation);
-			 return std::tuple(origin.revision, std::move(origin.policy_id),
-					   origin.since_ms == 0 ? "" : format_time(origin.since_ms));
-		 }});
+		 .policy_of =
+			 [this](std::uint32_t generation) {
+				 PolicyOrigin origin = generations_.origin(generation);
+				 return std::tuple(origin.revision, std::move(origin.policy_id),
+						   origin.since_ms == 0 ? "" : format_time(origin.since_ms));
+			 },
+		 .name_of = [this](const Address &address) { return name_of(address); }});
 	observation_.emplace(Observation::Parts{.observer = *observer_,
 						.enforcer = *enforcer_,
 						.generations = generations_,
 						.poller = poller_});
-	appliance_.emplace(
-		NodeAppliance::Parts{.node = node_,
-				     .observer = *observer_,
-				     .clock = clock_,
-				     .sysdump = [this] { return sysdump(); },
-				     .backup = [this](bool as_it_is) { return backup(as_it_is); }});
+	appliance_.emplace(NodeAppliance::Parts{.node = node_,
+						.observer = *observer_,
+						.clock = clock_,
+						.sysdump = [this] { return sysdump(); },
+						.backup = [this](bool as_it_is) { return backup(as_it_is); },
+						.dns = dns_.get()});
 }
 
 } // namespace neuwerk::daemon

@@ -1,6 +1,7 @@
 // The order of a start: what packets need first, then all that may fail.
 //
-//   1. enforce    blocks, settings, the last policy (its copy on disk, or a data plane's cache), the poller
+//   1. enforce    blocks, settings, the last policy (its copy on disk, or a data plane's cache), DNS, the
+//   poller
 //   2. metrics    /health, /ready: tried by the loop until it works
 //   3. records    damaged ones: daemon_quarantine.cpp; anything else that may pass: tried until it works
 //   4. audit      in memory while audit.db has no room (observe/)
@@ -71,6 +72,7 @@ bool Daemon::wait(Duration time)
 Result<> Daemon::start()
 {
 	connect_signals();
+	restore_grants();
 	loop_.every(tell_period, [this] {
 		open_metrics();
 		open_admin_listener();
@@ -98,6 +100,7 @@ bool Daemon::enforce()
 		return false;
 	if (config_.subscription)
 		subscribe();
+	serve_names();
 	if (!has_ports())
 		return true;
 	if (config_.dataplane.run_poller)
@@ -128,6 +131,7 @@ Result<> Daemon::open_parts()
 	for (auto *listener : {&api_, &local_api_}) // that said why there were none
 		close_listener(loop_, std::move(*listener));
 	join_fabrics();
+	share_grants();
 	wait_for_witnesses();
 	catch_up();
 	if (is_stopping_)

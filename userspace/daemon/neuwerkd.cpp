@@ -15,7 +15,7 @@
 #include "daemon/host/host.h"
 #include "daemon/host/lockout.h"
 #include "daemon/idle_enforcer.h"
-#include "daemon/notify.h"
+#include "daemon/supervision/notify.h"
 #include "daemon/start_failures.h"
 #include "daemon/supervision/standing_poller.h"
 #include "proto/grpc_tuning.h"

@@ -145,7 +145,7 @@ std::vector<Check> checks_of(const Circumstances &circumstances)
 		 missing.empty() ? "every data port is up and has an address"
 				 : text("missing dataplane config: ", missing)},
 		policy_check(circumstances),
-		{"dns_allowlist", true, "no DNS proxy in this build"},
+		{"dns_allowlist", true, "no DNS proxy"},
 		{"service_plane", true, "no service plane in this build"},
 		{"draining", !circumstances.draining, circumstances.draining ? "instance is draining" : "no"},
 		cluster_check(circumstances.cluster),

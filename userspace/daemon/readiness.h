@@ -51,7 +51,7 @@ struct Replication {
 	std::string unread;               // why `want` may be out of date; empty: it is not
 };
 
-// What this build has no engine for (DNS proxy, service plane) is never a reason not to be ready.
+// What this build has no engine for (the service plane) is never a reason not to be ready.
 struct Circumstances {
 	std::string poller_error; // empty: the poller answers
 	std::string missing;      // empty: the data ports have what they need

@@ -13,6 +13,7 @@
 #include "abi/policy.h"
 #include "abi/verdict.h"
 #include "base/result.h"
+#include "dataplane/shared_memory.h"
 #include "model/packet.h"
 
 #include <array>
@@ -112,6 +113,8 @@ public:
 	// In place of those before; what is in both never lapses. From one thread, which need not be the one
 	// that publishes.
 	[[nodiscard]] Result<> set_blocks(std::span<const Block> blocks);
+
+	[[nodiscard]] SharedMemory shared_memory() const; // as long as this lives
 
 	// By the dry-run load of the same program on the same policy maps; moves no counter.
 	[[nodiscard]] Result<Explanation> explain(const model::Packet &question);

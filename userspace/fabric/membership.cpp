@@ -245,6 +245,13 @@ void Membership::note(const nw_swim_output &output, const Recipient &who)
 	}
 }
 
+std::vector<Recipient> Membership::up_in_zone() const
+{
+	std::vector<Recipient> found = up_;
+	std::erase_if(found, [this](const Recipient &member) { return !sessions_.shares_zone(member.node); });
+	return found;
+}
+
 std::uint32_t Membership::generation() const
 {
 	return nw_swim_self(core_.get()).generation;

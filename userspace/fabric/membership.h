@@ -36,6 +36,7 @@ public:
 	{
 		return up_;
 	}
+	[[nodiscard]] std::vector<Recipient> up_in_zone() const;
 
 private:
 	[[nodiscard]] std::uint64_t now_us() const;

@@ -43,7 +43,7 @@ Replication::Replication(Context &context, Messenger &messenger, Membership &mem
 Replication::Replica &Replication::add(const MapSettings &settings, Gate gate)
 {
 	auto &replica = replicas_[settings.name];
-	replica.reset(new Replica{ReplicatedMap(settings), std::move(gate), false, {}, {}});
+	replica.reset(new Replica{ReplicatedMap(settings), std::move(gate), settings.is_zonal, {}, {}});
 	renew_patience(*replica);
 	return *replica;
 }
@@ -110,6 +110,8 @@ bool Replication::take(Replica &replica, const wire::Entry &entry)
 	}
 	last_stamp_ = std::max(last_stamp_, entry.stamp());
 	replica.map.store(entry);
+	if (!replica.gate)
+		context_.listener.on_entry(replica.map.settings().name, entry.value());
 	return true;
 }
 
@@ -184,16 +186,21 @@ void Replication::receive(Replica &replica, const wire::Entries &entries)
 	}
 }
 
-void Replication::push()
+std::vector<Recipient> Replication::some_of(std::vector<Recipient> chosen)
 {
-	last_push_ = context_.host.now();
-	push_due_ = Instant::max();
-	std::vector<Recipient> chosen = membership_.up();
 	const auto count =
 		std::min(chosen.size(), std::clamp<std::size_t>(std::bit_width(chosen.size()), 3, 10));
 	for (std::size_t index = 0; index < count; index++)
 		std::swap(chosen[index], chosen[index + context_.random.below(chosen.size() - index)]);
 	chosen.resize(count);
+	return chosen;
+}
+
+void Replication::push()
+{
+	last_push_ = context_.host.now();
+	push_due_ = Instant::max();
+	const std::vector<Recipient> chosen = some_of(membership_.up());
 	for (auto &[name, replica] : replicas_) {
 		wire::Message message = entries_of(replica->map);
 		for (std::size_t bytes = 0; !replica->unpushed.empty() && bytes < entries_limit_bytes;) {
@@ -207,7 +214,8 @@ void Replication::push()
 			push_due_ = last_push_ + push_pause;
 		if (message.entries().entries().empty())
 			continue;
-		for (const Recipient &member : chosen)
+		for (const Recipient &member :
+		     replica->map.settings().is_zonal ? some_of(membership_.up_in_zone()) : chosen)
 			messenger_.send(member, message, !replica->map.settings().is_secret);
 	}
 }
@@ -221,6 +229,10 @@ void Replication::run_round()
 		replica->map.expire(context_.host.wall_ms());
 		if (!replica->is_caught_up && now >= replica->patience_ends && !witnesses_.all_disagree())
 			replica->is_caught_up = true;
+		if (const auto near = replica->map.settings().is_zonal ? membership_.up_in_zone()
+								       : std::vector<Recipient>();
+		    !near.empty() && near.size() < membership_.up().size())
+			messenger_.send(near[context_.random.below(near.size())], summary(replica.get()));
 	}
 	if (const auto &up = membership_.up(); !up.empty())
 		messenger_.send(up[context_.random.below(up.size())], summary());

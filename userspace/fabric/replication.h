@@ -53,6 +53,7 @@ private:
 	void spread(Replica &replica, const wire::Entry &entry);
 	void receive_broadcast(std::string_view data);
 	void receive(Replica &replica, const wire::Entries &entries);
+	[[nodiscard]] std::vector<Recipient> some_of(std::vector<Recipient> chosen);
 	void run_round();
 
 	// anti_entropy.cpp

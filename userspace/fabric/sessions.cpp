@@ -174,6 +174,12 @@ void Sessions::forget_strangers(const std::function<bool(NodeId)> &is_member)
 	});
 }
 
+bool Sessions::shares_zone(NodeId node) const
+{
+	const auto found = peers_.find(node);
+	return found != peers_.end() && found->second.record.fields.zone() == own_.fields.zone();
+}
+
 void Sessions::describe(Member &member) const
 {
 	const auto found = peers_.find(member.node);

@@ -63,6 +63,7 @@ public:
 		return own_.fields;
 	}
 	void describe(Member &member) const; // by its record
+	[[nodiscard]] bool shares_zone(NodeId node) const;
 
 private:
 	struct Record {

@@ -63,6 +63,8 @@ struct MapSettings {
 	std::size_t limit_count = 100'000;
 	std::size_t limit_bytes = 64 << 20;
 	bool is_secret = false; // never compressed: the size of a frame would tell of its content
+	// Only members of this one's zone have it: they alone are told, and a start does not wait for it.
+	bool is_zonal = false;
 };
 
 struct NodeKey {
@@ -164,6 +166,8 @@ public:
 	// Ours too. In the order of their origin, unless one is missing for seconds.
 	virtual void on_event(const Event &) {}
 	virtual void on_direct(NodeId /*from*/, std::string_view /*message*/) {}
+	// What another member has written; an empty value: deleted.
+	virtual void on_entry(std::string_view /*map*/, const std::string & /*value*/) {}
 	// Of guarded topics.
 	[[nodiscard]] virtual bool may_emit(std::string_view topic, std::string_view public_key) const = 0;
 };

@@ -135,6 +135,9 @@ struct Match {
 	bool operator==(const Match &) const = default;
 };
 
+// The grants that a group learns from DNS are compiled into a rule of this name.
+inline constexpr const char *grant_rule_id = "__dns_allowlist";
+
 struct Rule {
 	std::string id;
 	std::uint32_t priority; // lower is evaluated first; ties keep document order

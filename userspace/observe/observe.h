@@ -67,6 +67,8 @@ struct Options {
 	// Which revision and policy id a generation belongs to, and since when it is enforced.
 	std::function<std::tuple<std::uint64_t, std::string, std::string>(std::uint32_t generation)>
 		policy_of;
+	std::function<std::string(const Address &)> name_of =
+		{}; // that was answered with it last; empty: none
 };
 
 // One record of the wiretap (spec §7).
@@ -99,6 +101,15 @@ public:
 	// `packet_count` packets like `last` since the call before; last.kind says which (denied, audited,
 	// flow_denied, no_port, table_full).
 	void on_denied(const v1::Event &last, std::uint64_t packet_count);
+
+	struct NameDenial {
+		std::string_view name, group, rule;
+		Address client;
+		std::uint16_t query_type;
+		std::uint32_t generation;
+		bool is_audited;
+	};
+	void on_name_denied(const NameDenial &denial);
 
 	// A flow as it stands now; reported when it moved and its last report is a second old. Only of use
 	// while somebody listens.

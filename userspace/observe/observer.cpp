@@ -35,6 +35,8 @@ std::string type_of(const v1::Event &event)
 {
 	if (event.kind() == "no_port")
 		return "nat_exhausted";
+	if (event.kind() == "name_mismatch")
+		return "tls_deny";
 	if (event.kind() == "table_full")
 		return "admission_deny";
 	return event.protocol() == "icmp" ? "icmp_deny" : "l4_deny";
@@ -44,7 +46,7 @@ std::string type_of(const v1::Event &event)
 
 struct Observer::State {
 	explicit State(const Options &given)
-	    : options(given), path(given.directory + "/audit.db"), wiretap(given.node_id)
+	    : options(given), path(given.directory + "/audit.db"), wiretap(given.node_id, given.name_of)
 	{
 	}
 
@@ -139,7 +141,12 @@ Finding Observer::State::finding_of(const v1::Event &event, std::uint64_t count,
 	finding.node_ids = {options.node_id};
 	finding.rule = event.rule_name();
 	finding.sample_src_ips = {event.source_address()};
-	finding.audited = event.kind() == "audited";
+	finding.audited = event.kind() == "audited" || event.verdict() == "forwarded_by_poller";
+	if (!event.server_name().empty())
+		finding.sni = event.server_name();
+	if (const auto address = parse_address(event.destination_address()); address && options.name_of)
+		if (std::string name = options.name_of(*address); !name.empty())
+			finding.fqdn = std::move(name);
 	return finding;
 }
 
@@ -190,6 +197,8 @@ void Observer::on_event(const v1::Event &event)
 		state_->wiretap.flow_started(event, now_ms);
 	} else if (event.kind() == "flow_ended") {
 		state_->wiretap.flow_ended(event, now_ms);
+	} else if (event.kind() == "name_mismatch") {
+		state_->add(state_->finding_of(event, 1, now_ms / 1000));
 	} else if (is_denial(event.kind())) {
 		// Only adds a source to a finding that on_denied counts, within the same second or so.
 		state_->add(state_->finding_of(event, 0, now_ms / 1000));
@@ -203,6 +212,25 @@ void Observer::on_denied(const v1::Event &last, std::uint64_t packet_count)
 	if (last.kind() == "denied" ||
 	    last.kind() == "flow_denied") // an audited packet began a flow: its hit
 		state_->hit(last.group_name(), packet_count, now_ms);
+}
+
+void Observer::on_name_denied(const NameDenial &denial)
+{
+	const Options &options = state_->options;
+	Finding finding{.type = "dns_deny",
+			.source_group = std::string(denial.group),
+			.hostname = std::string(denial.name),
+			.query_type = denial.query_type,
+			.count = 1,
+			.node_ids = {options.node_id},
+			.rule = std::string(denial.rule),
+			.sample_src_ips = {format_address(denial.client)},
+			.audited = denial.is_audited};
+	finding.first_seen_s = finding.last_seen_s = options.now_ms() / 1000;
+	if (options.policy_of)
+		std::tie(finding.revision, finding.policy_id, finding.enforced_since) =
+			options.policy_of(denial.generation);
+	state_->add(finding);
 }
 
 void Observer::on_flow(const v1::Flow &flow)

@@ -57,30 +57,33 @@ std::uint8_t protocol_of(const Facts &facts)
 	return parse_protocol(facts.protocol).value_or(0);
 }
 
-FlowReport report_of(const Facts &facts, const std::string &node_id)
+FlowReport report_of(const Facts &facts, const std::string &node_id, const Wiretap::NameOf &name_of)
 {
+	const Address destination = parse_address(facts.destination).value_or(Address());
+	const std::string name = name_of ? name_of(destination) : "";
 	const std::uint8_t protocol = protocol_of(facts);
-	boost::json::object payload{{"flow_id", flow_id(facts, protocol)},
-				    {"src_ip", facts.source},
-				    {"dst_ip", facts.destination},
-				    {"src_port", facts.source_port},
-				    {"dst_port", facts.destination_port},
-				    {"proto", protocol},
-				    {"packets_in", facts.packets_in},
-				    {"packets_out", facts.packets_out},
-				    {"last_seen", facts.last_seen_s},
-				    {"hostname", nullptr}, // until names land
-				    {"node_id", node_id}};
+	boost::json::object payload{
+		{"flow_id", flow_id(facts, protocol)},
+		{"src_ip", facts.source},
+		{"dst_ip", facts.destination},
+		{"src_port", facts.source_port},
+		{"dst_port", facts.destination_port},
+		{"proto", protocol},
+		{"packets_in", facts.packets_in},
+		{"packets_out", facts.packets_out},
+		{"last_seen", facts.last_seen_s},
+		{"hostname", name.empty() ? boost::json::value() : boost::json::value(name)},
+		{"node_id", node_id}};
 	if (!facts.reason.empty())
 		payload["reason"] = facts.reason;
 	return {.ended = !facts.reason.empty(),
 		.json = boost::json::serialize(payload),
 		.packet = {.source = parse_address(facts.source).value_or(Address()),
-			   .destination = parse_address(facts.destination).value_or(Address()),
+			   .destination = destination,
 			   .protocol = protocol,
 			   .source_port = static_cast<std::uint16_t>(facts.source_port),
 			   .destination_port = static_cast<std::uint16_t>(facts.destination_port)},
-		.hostname = {}};
+		.hostname = name};
 }
 
 } // namespace
@@ -146,7 +149,7 @@ void Wiretap::flow_started(const v1::Event &event, std::int64_t now_ms)
 	const std::string id = flow_id(facts, protocol_of(facts));
 	if (known_.size() < Observer::tapped_limit_count)
 		known_.insert_or_assign(id, Known{.packets = 1, .reported_ms = now_ms});
-	publish(report_of(facts, node_id_));
+	publish(report_of(facts, node_id_, name_of_));
 }
 
 void Wiretap::flow_ended(const v1::Event &event, std::int64_t now_ms)
@@ -158,7 +161,7 @@ void Wiretap::flow_ended(const v1::Event &event, std::int64_t now_ms)
 		facts.reason = "none";
 	const std::scoped_lock lock(mutex_);
 	known_.erase(flow_id(facts, protocol_of(facts)));
-	publish(report_of(facts, node_id_));
+	publish(report_of(facts, node_id_, name_of_));
 }
 
 void Wiretap::flow_stands(const v1::Flow &flow, std::int64_t now_ms)
@@ -178,7 +181,7 @@ void Wiretap::flow_stands(const v1::Flow &flow, std::int64_t now_ms)
 	} else {
 		known->second = {.packets = packets, .reported_ms = now_ms};
 	}
-	publish(report_of(facts, node_id_));
+	publish(report_of(facts, node_id_, name_of_));
 }
 
 void Wiretap::publish(const FlowReport &report)

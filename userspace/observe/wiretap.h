@@ -16,7 +16,11 @@ namespace neuwerk::observe {
 // Safe from every thread.
 class Wiretap {
 public:
-	explicit Wiretap(std::string node_id) : node_id_(std::move(node_id)) {}
+	using NameOf = decltype(Options::name_of);
+	explicit Wiretap(std::string node_id, NameOf name_of = {})
+	    : node_id_(std::move(node_id)), name_of_(std::move(name_of))
+	{
+	}
 
 	[[nodiscard]] std::shared_ptr<Observer::WiretapFeed> tap();
 	[[nodiscard]] bool is_tapped() const;
@@ -34,6 +38,7 @@ private:
 	void publish(const FlowReport &report);
 
 	const std::string node_id_;
+	const NameOf name_of_;
 	mutable std::mutex mutex_;
 	std::vector<std::weak_ptr<Feed>> feeds_;       // under mutex_
 	std::unordered_map<std::string, Known> known_; // by flow id; under mutex_

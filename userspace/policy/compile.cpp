@@ -6,6 +6,7 @@
 // decides, is exactly what evaluation in order would decide.
 #include "policy/compile.h"
 
+#include "abi/grant.h"
 #include "base/text.h"
 #include "policy/bitmap.h"
 #include "policy/diagram.h"
@@ -71,6 +72,7 @@ private:
 	[[nodiscard]] std::vector<Event> events_of(std::size_t field, const List &list, Bitmap &held) const;
 	void narrow(std::size_t next_field, const List &list, const Bitmap &held, List &out) const;
 	[[nodiscard]] nw_decision decide(const List &list) const;
+	[[nodiscard]] std::uint32_t conclude(const List &list);
 	[[nodiscard]] std::uint32_t outcome_of(std::uint32_t index);
 	[[nodiscard]] std::uint16_t main_group(const List &list) const;
 
@@ -91,7 +93,7 @@ std::uint32_t Builder::build(std::size_t field, const List &list)
 	if (list.size() == 1) // it matches for certain, whatever is left to ask
 		return outcome_of(list.front());
 	if (field == NW_FIELD_COUNT)
-		return diagram_.add_decision(decide(list));
+		return conclude(list);
 	const auto known = done_[field].find(list);
 	if (known != done_[field].end())
 		return known->second;
@@ -192,6 +194,20 @@ nw_decision Builder::decide(const List &list) const
 	return decision;
 }
 
+// Entries that need a grant stand first. Where one in audit mode decides, the second pass would stop at it.
+std::uint32_t Builder::conclude(const List &list)
+{
+	const auto certain = std::ranges::find_if(
+		list, [&](std::uint32_t index) { return all_.entries[index].decision.grant_set == 0; });
+	if (certain == list.begin())
+		return diagram_.add_decision(decide(list));
+	work_.charge(main_group(list), list.size() * units_per_stored_index);
+	std::vector<nw_decision> granted;
+	for (const std::uint32_t index : std::span(list.begin(), certain))
+		granted.push_back(decide({index, all_.entries[index].is_audited ? index : list.back()}));
+	return diagram_.add_decision(decide(List(certain, list.end())), granted);
+}
+
 std::uint32_t Builder::outcome_of(std::uint32_t index)
 {
 	if (alone_[index] == 0)
@@ -236,10 +252,15 @@ Result<> check_compilable(const model::Policy &policy, const Surroundings &surro
 				ErrorKind::invalid_argument,
 				text("group ", quoted(group.id), ": kubernetes sources cannot be compiled"));
 		for (const model::Rule &rule : group.rules)
-			if (rule.match.tls || (rule.strict_dns_binding && selects_packets(rule.match)))
+			if (rule.match.tls)
 				return fail(ErrorKind::invalid_argument,
 					    text("group ", quoted(group.id), ", rule ", quoted(rule.id),
-						 ": tls and strict dns_hostname cannot be compiled"));
+						 ": tls cannot be compiled"));
+		if (std::ranges::count_if(group.rules, &model::Rule::strict_dns_binding) >=
+		    NW_GRANT_SET_LOOSE)
+			return fail(ErrorKind::invalid_argument,
+				    text("group ", quoted(group.id), ": it has more than ",
+					 NW_GRANT_SET_LOOSE - 1, " rules with a strict dns_hostname"));
 	}
 	return {};
 }

@@ -52,6 +52,9 @@ struct CompiledPolicy::Tables {
 	std::vector<Group> groups; // document order
 };
 
+// The decisions that a grant puts before that of this reference.
+[[nodiscard]] std::span<const nw_decision> granted_before(const CompiledPolicy &policy, std::uint32_t ref);
+
 // With the names of groups and rules, and nothing else.
 [[nodiscard]] std::shared_ptr<CompiledPolicy::Tables> named_tables(const model::Policy &policy);
 

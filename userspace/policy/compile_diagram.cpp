@@ -5,9 +5,12 @@
 // among many rules with one would otherwise copy their whole search for each destination.
 #include "policy/diagram.h"
 
+#include "abi/grant.h"
+#include "abi/verdict.h"
 #include "base/text.h"
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 
 namespace neuwerk::policy {
@@ -103,6 +106,35 @@ std::uint32_t Diagram::add_decision(const nw_decision &decision)
 	if (decisions_.size() > budget_.decisions)
 		problem_ = text("more than ", budget_.decisions, " decisions");
 	return NW_REF(NW_FIELD_DECISION, index);
+}
+
+std::uint32_t Diagram::add_run(std::span<const nw_decision> run)
+{
+	const auto [at, is_new] = run_index_.try_emplace(
+		std::string(reinterpret_cast<const char *>(run.data()), run.size_bytes()), decisions_.size());
+	if (is_new)
+		decisions_.insert(decisions_.end(), run.begin(), run.end());
+	if (decisions_.size() > budget_.decisions)
+		problem_ = text("more than ", budget_.decisions, " decisions");
+	return at->second;
+}
+
+std::uint32_t Diagram::add_decision(nw_decision head, const std::vector<nw_decision> &granted)
+{
+	std::size_t group_count = 1;
+	for (std::size_t i = 1; i < granted.size(); i++)
+		group_count += granted[i].group != granted[i - 1].group;
+	if (group_count > NW_GRANT_GROUPS_MAX)
+		problem_ = text("the names of more than ", static_cast<int>(NW_GRANT_GROUPS_MAX),
+				" groups for one source");
+	head.flags |= NW_DECISION_HAS_GRANTS;
+	const std::uint32_t first = add_run(granted);
+	const nw_decision link{.verdict = NW_VERDICT_dropped_no_policy,
+			       .group = NW_NO_GROUP,
+			       .rule = first,
+			       .audit_group = NW_NO_GROUP,
+			       .audit_rule = static_cast<std::uint32_t>(first + granted.size())};
+	return NW_REF(NW_FIELD_DECISION, add_run(std::array{head, link}));
 }
 
 std::uint8_t Diagram::depth_of(std::uint32_t ref) const

@@ -2,17 +2,19 @@
 //
 // Order (spec/dataplane §2.2, §2.4):
 //   1. a source that is neither in a group nor internal: dropped_external_source
-//   2. a destination that is internal: dropped_east_west
-//   3. each group by priority: its rules by priority, then its default_action if it has one
-//   4. default_policy
+//   2. DNS to the proxy: passed_to_kernel
+//   3. a destination that is internal: dropped_east_west
+//   4. DNS to a target elsewhere passes; to other resolvers: dropped_other_resolver, where they are closed
+//   5. each group by priority: its rules by priority, its grants, then its default_action if it has one
+//   6. default_policy
 #include "policy/entries.h"
 
 #include "abi/verdict.h"
-#include "path/packet.h"
+#include "path/grant.h"
+#include "policy/grant_sets.h"
 
 #include <algorithm>
 #include <map>
-#include <numeric>
 
 namespace neuwerk::policy {
 
@@ -20,6 +22,7 @@ namespace {
 
 constexpr std::uint32_t protocol_count = 256;
 constexpr std::uint64_t units_per_interval = 16;
+constexpr std::uint16_t port_of_dot = 853; // and of DNS over QUIC
 
 // Numbers the different sets of one field.
 class Numbering {
@@ -107,14 +110,12 @@ Intervals services_of(const model::Match &match)
 	return merged(std::move(out));
 }
 
-template <typename T>
-std::vector<std::size_t> by_priority(const std::vector<T> &items)
+std::vector<Network> hosts_of(const std::vector<Address> &addresses)
 {
-	std::vector<std::size_t> order(items.size());
-	std::iota(order.begin(), order.end(), std::size_t{0});
-	std::stable_sort(order.begin(), order.end(),
-			 [&](std::size_t a, std::size_t b) { return items[a].priority < items[b].priority; });
-	return order;
+	std::vector<Network> hosts;
+	for (const Address &address : addresses)
+		hosts.push_back({address, address.bit_count()});
+	return hosts;
 }
 
 nw_decision decide(model::Action action, model::Mode mode, nw_verdict deny, std::uint16_t group,
@@ -139,6 +140,7 @@ public:
 	Entries run(const model::Policy &policy)
 	{
 		add_direction(policy);
+		add_other_resolvers();
 		for (const std::size_t group : by_priority(policy.source_groups))
 			add_group(policy.source_groups[group], static_cast<std::uint16_t>(group));
 		add(full_set, full_set, full_set, full_set,
@@ -174,6 +176,30 @@ private:
 		add(source, destination, full_set, full_set, decision).in_audit_pass = true;
 	}
 
+	// TCP and UDP to one port, before any group.
+	void add_resolvers(const std::vector<Network> &addresses, std::uint32_t port, nw_verdict verdict)
+	{
+		if (addresses.empty())
+			return;
+		const std::uint32_t tcp = NW_PROTOCOL_TCP << 16 | port, udp = NW_PROTOCOL_UDP << 16 | port;
+		add_drop(full_set, number(destinations_, policy::intervals_of(addresses), NW_NO_GROUP),
+			 verdict);
+		out_.entries.back().set[NW_FIELD_SERVICE] = services_.number_of({{tcp, tcp}, {udp, udp}});
+		if (verdict != NW_VERDICT_dropped_other_resolver)
+			out_.entries.back().decision.group = NW_TARGET_GROUP;
+	}
+
+	void add_other_resolvers()
+	{
+		const Resolvers &resolvers = surroundings_.resolvers;
+		add_resolvers(hosts_of(resolvers.forwarded), NW_PORT_DNS, NW_VERDICT_forwarded_in_xdp);
+		if (resolvers.closes_dns)
+			add_resolvers({Network()}, NW_PORT_DNS, NW_VERDICT_dropped_other_resolver);
+		if (resolvers.closes_dot)
+			add_resolvers({Network()}, port_of_dot, NW_VERDICT_dropped_other_resolver);
+		add_resolvers(resolvers.closed_doh, NW_PORT_HTTPS, NW_VERDICT_dropped_other_resolver);
+	}
+
 	void add_direction(const model::Policy &policy)
 	{
 		std::vector<Network> eligible = surroundings_.internal;
@@ -185,6 +211,8 @@ private:
 		if (!external.empty())
 			add_drop(number(sources_, external, NW_NO_GROUP), full_set,
 				 NW_VERDICT_dropped_external_source);
+		add_resolvers(hosts_of(surroundings_.resolvers.own), NW_PORT_DNS,
+			      NW_VERDICT_passed_to_kernel);
 		const Intervals internal = policy::intervals_of(surroundings_.internal);
 		if (!internal.empty())
 			add_drop(full_set, number(destinations_, internal, NW_NO_GROUP),
@@ -197,19 +225,41 @@ private:
 		if (members.empty()) // only Kubernetes members, and none is known
 			return;
 		const std::uint32_t source = number(sources_, members, index);
+		std::uint16_t set = 0; // counts as strict_rules_of() orders
+		const auto add_numbered = [&](std::size_t rule) {
+			const model::Rule &each = group.rules[rule];
+			add_rule(each, source, index, static_cast<std::uint32_t>(rule),
+				 each.strict_dns_binding ? ++set : 0);
+		};
 		for (const std::size_t rule : by_priority(group.rules)) {
 			if (work_.is_spent())
 				return;
 			if (selects_packets(group.rules[rule].match))
-				add_rule(group.rules[rule], source, index, static_cast<std::uint32_t>(rule));
+				add_numbered(rule);
 		}
+		for (const std::uint32_t rule : strict_rules_of(group))
+			if (!selects_packets(group.rules[rule].match))
+				add_numbered(rule);
+		if (has_name_rules(group))
+			need_grant(add(source, full_set, full_set, full_set,
+				       decide(model::Action::allow, model::Mode::enforce, {}, index,
+					      NW_GRANT_RULE)),
+				   NW_GRANT_SET_LOOSE);
 		if (group.default_action)
 			add(source, full_set, full_set, full_set,
 			    decide(*group.default_action, group.mode, NW_VERDICT_denied_by_group, index,
 				   NW_NO_RULE));
 	}
 
-	void add_rule(const model::Rule &rule, std::uint32_t source, std::uint16_t group, std::uint32_t index)
+	void need_grant(Entry &entry, std::uint16_t set) const
+	{
+		entry.decision.grant_set = set;
+		if (surroundings_.resolvers.checks_server_names)
+			entry.decision.flags |= NW_DECISION_CHECKS_NAME;
+	}
+
+	void add_rule(const model::Rule &rule, std::uint32_t source, std::uint16_t group, std::uint32_t index,
+		      std::uint16_t grant_set)
 	{
 		const Intervals services = services_of(rule.match);
 		if (services.empty()) // contradicts itself, such as ICMP types with a port: matches nothing
@@ -222,7 +272,10 @@ private:
 			add(source, destinations_.number_of_selector(destinations),
 			    services_.number_of(services), source_ports_.number_of_selector(source_ports),
 			    decide(rule.action, rule.mode, NW_VERDICT_denied_by_rule, group, index));
-		entry.in_audit_pass = rule.mode == model::Mode::audit;
+		entry.is_audited = rule.mode == model::Mode::audit;
+		if (grant_set != 0) // the second pass asks for no grant
+			return need_grant(entry, grant_set);
+		entry.in_audit_pass = entry.is_audited;
 		entry.audit_denies = entry.in_audit_pass && rule.action == model::Action::deny;
 		out_.has_audit_rules |= entry.in_audit_pass;
 	}

@@ -432,8 +432,6 @@ TEST_CASE("what cannot be compiled exactly is refused")
 		return !policy::compile(*policy, {}, {}).has_value();
 	};
 	CHECK(refused("  - {id: a, action: allow, match: {tls: {sni: x}}}"));
-	CHECK(refused("  - {id: a, action: allow, match_dns_binding: strict, match: {dns_hostname: x, proto: "
-		      "tcp}}"));
 }
 
 TEST_CASE("an IPv6 address is never taken for the IPv4 address that it ends in")

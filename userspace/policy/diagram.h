@@ -26,6 +26,8 @@ public:
 	// node.
 	[[nodiscard]] std::uint32_t add_field(nw_field field, std::vector<Slice> slices);
 	[[nodiscard]] std::uint32_t add_decision(const nw_decision &decision);
+	// One that holds unless one of `granted` does.
+	[[nodiscard]] std::uint32_t add_decision(nw_decision head, const std::vector<nw_decision> &granted);
 
 	// Why the diagram cannot be used, or "". References made after that mean nothing.
 	[[nodiscard]] const std::string &problem() const
@@ -43,6 +45,7 @@ public:
 
 private:
 	[[nodiscard]] std::uint32_t add_node(nw_field field, const Slice *slices, std::size_t count);
+	[[nodiscard]] std::uint32_t add_run(std::span<const nw_decision> run);
 	[[nodiscard]] std::uint8_t depth_of(std::uint32_t ref) const;
 
 	Budget budget_;
@@ -53,6 +56,8 @@ private:
 	// By hash of the bytes, to the index of the element.
 	std::unordered_multimap<std::size_t, std::uint32_t> node_index_;
 	std::unordered_multimap<std::size_t, std::uint32_t> decision_index_;
+	// By their bytes: runs of decisions that need grants, and heads with their links.
+	std::unordered_map<std::string, std::uint32_t> run_index_;
 };
 
 } // namespace neuwerk::policy

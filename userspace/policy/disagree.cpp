@@ -6,6 +6,7 @@
 
 #include "abi/verdict.h"
 #include "path/packet.h"
+#include "policy/compile.h"
 #include "policy/entries.h"
 
 #include <algorithm>
@@ -107,6 +108,11 @@ std::uint32_t usual_value(nw_field field, Range range)
 	return usual >= range.first && usual <= range.last ? usual : range.first;
 }
 
+bool passes(const nw_decision &decision)
+{
+	return decision.verdict == NW_VERDICT_forwarded_in_xdp;
+}
+
 class Walk {
 public:
 	Walk(const CompiledPolicy &from, const CompiledPolicy &to, std::size_t limit)
@@ -119,7 +125,7 @@ public:
 	Disagreement run()
 	{
 		visit(from_.root(), to_.root(), Ports::own, false);
-		const bool complete = !is_stopped();
+		const bool complete = !is_stopped() && !is_in_doubt_;
 		return {std::move(examples_), complete};
 	}
 
@@ -190,13 +196,22 @@ private:
 
 	void compare(std::uint32_t from, std::uint32_t to)
 	{
-		const nw_decision &then = from_.decisions()[NW_REF_INDEX(from)];
-		const nw_decision &now = to_.decisions()[NW_REF_INDEX(to)];
-		const bool was_allowed = then.verdict == NW_VERDICT_forwarded_in_xdp;
-		const bool is_allowed = now.verdict == NW_VERDICT_forwarded_in_xdp;
-		if (was_allowed == is_allowed || !reported_.emplace(from, to).second)
-			return;
-		examples_.push_back({example(), then, now});
+		nw_decision then = from_.decisions()[NW_REF_INDEX(from)],
+			    now = to_.decisions()[NW_REF_INDEX(to)];
+		if (passes(then) == passes(now)) { // and with a destination that every name has opened?
+			const auto before = granted_before(from_, from), after = granted_before(to_, to);
+			then = before.empty() ? then : before.front();
+			now = after.empty() ? now : after.front();
+			work_ += before.size();
+			is_in_doubt_ |= passes(then) == passes(now) &&
+					!std::ranges::equal(before, after,
+							    [](const nw_decision &a, const nw_decision &b) {
+								    return passes(a) == passes(b) &&
+									   a.grant_set == b.grant_set;
+							    });
+		}
+		if (passes(then) != passes(now) && reported_.emplace(from, to).second)
+			examples_.push_back({example(), then, now});
 	}
 
 	[[nodiscard]] model::Packet example() const
@@ -221,6 +236,7 @@ private:
 	const CompiledPolicy &from_, &to_;
 	std::size_t limit_;
 	std::uint64_t work_ = 0;
+	bool is_in_doubt_ = false;               // some grants may be treated differently
 	std::array<Range, NW_FIELD_COUNT> path_; // what the packet has in each field so far
 	std::array<std::unordered_set<std::uint64_t>, 4> seen_;
 	std::set<std::pair<std::uint32_t, std::uint32_t>> reported_;

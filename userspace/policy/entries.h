@@ -3,6 +3,7 @@
 #pragma once
 
 #include "abi/policy.h"
+#include "policy/order.h"
 #include "policy/policy.h"
 
 #include <array>
@@ -16,20 +17,6 @@ namespace neuwerk::policy {
 inline constexpr std::array<std::uint32_t, NW_FIELD_COUNT> field_max = {0xffffffff, 0xffffffff, 0x00ffffff,
 									0xffff};
 
-struct Interval {
-	std::uint32_t first;
-	std::uint32_t last; // inclusive
-
-	auto operator<=>(const Interval &) const = default;
-};
-
-// Ascending, disjoint, not adjacent.
-using Intervals = std::vector<Interval>;
-
-[[nodiscard]] Intervals merged(Intervals intervals);
-[[nodiscard]] Intervals complement(const Intervals &intervals, std::uint32_t max);
-[[nodiscard]] Intervals intervals_of(const std::vector<Network> &prefixes);
-
 inline constexpr std::uint32_t full_set = 0; // the index of the set that holds every value of its field
 
 struct Entry {
@@ -39,10 +26,13 @@ struct Entry {
 	bool in_audit_pass;
 	bool audit_denies;
 	std::uint16_t group; // document order; NW_NO_GROUP for what stands around the groups
+	bool is_audited = false;
 
 	// Whether nothing from this field on can keep a packet from matching.
 	[[nodiscard]] bool is_free_from(std::size_t field) const
 	{
+		if (decision.grant_set != 0)
+			return false;
 		while (field < set.size())
 			if (set[field++] != full_set)
 				return false;

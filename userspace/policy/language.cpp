@@ -71,7 +71,7 @@ constexpr Key keys[] = {
 
 	{match, "dst_cidrs", Absent::list, may, prefixes, none, "any", "destination, together with `dst_ips`"},
 	{match, "dst_ips", Absent::list, may, addresses, none, "any", "destination, together with `dst_cidrs`"},
-	{match, "dns_hostname", Absent::null, may, regex, none, "any", "name that a client asks for; [not enforced yet](#not-enforced-yet)"},
+	{match, "dns_hostname", Absent::null, may, regex, none, "any", "name that a client asks the [DNS proxy](dns.md) for"},
 	{match, "proto", Absent::null, may, protocol, none, "`any`", "protocol. `icmp` without types and codes is the types 0, 3 and 11 with the codes 0 and 4: no ping"},
 	{match, "src_ports", Absent::list, may, ports, none, "any", "source port"},
 	{match, "dst_ports", Absent::list, may, ports, none, "any", "destination port of TCP and UDP: `443`, `8000-8099` in quotes"},

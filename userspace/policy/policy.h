@@ -8,6 +8,7 @@
 #include "abi/policy.h"
 #include "base/result.h"
 #include "model/policy.h"
+#include "policy/resolvers.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -71,7 +72,7 @@ struct Accepted {
 // The same policy with every deny softened into an allow that is reported, default_policy included.
 [[nodiscard]] model::Policy audited(model::Policy policy);
 
-// Fails when the policy holds a selector that the dataplane does not enforce yet (tls, dns_hostname,
+// Fails when the policy holds a selector that the dataplane does not enforce yet (tls,
 // kubernetes); `what` names group, rule and selector. A valid document that fails here is refused by apply.
 [[nodiscard]] Result<> enforceable(const model::Policy &policy);
 
@@ -82,6 +83,7 @@ struct Budget {
 
 struct Surroundings {
 	std::vector<Network> internal; // destinations that are not egress, sources that are eligible
+	Resolvers resolvers = {};
 };
 
 // The lookup tables that the maps hold, byte for byte, and the names behind their numbers.
@@ -106,6 +108,7 @@ private:
 [[nodiscard]] Result<CompiledPolicy> compile(const model::Policy &policy, const Surroundings &surroundings,
 					     Budget budget);
 
+// While nothing is granted; grant_sets.h has the others.
 [[nodiscard]] nw_decision walk(const CompiledPolicy &policy, const model::Packet &query);
 
 // Rules that no packet reaches, because what stands before them decides all of theirs. Exact.

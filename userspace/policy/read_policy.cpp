@@ -11,8 +11,6 @@ namespace neuwerk::policy {
 namespace {
 
 constexpr std::uint32_t priority_max = 0xffffffff;
-// The grants that a group learns from DNS are compiled into a rule of this name.
-constexpr std::string_view reserved_rule_id = "__dns_allowlist";
 
 model::Mode as_mode(Reading &reading, std::string_view word, const Path &path)
 {
@@ -62,9 +60,9 @@ model::Rule read_rule(Reading &reading, const Node &node, const Path &path, std:
 	Object object(reading, node, path, Kind::rule);
 	model::Rule rule{};
 	rule.id = object.required_text("id");
-	if (rule.id == reserved_rule_id)
+	if (rule.id == model::grant_rule_id)
 		reading.fail("E_RULE_ID", object.path("id"),
-			     text(reserved_rule_id, " is reserved: take another name"));
+			     text(model::grant_rule_id, " is reserved: take another name"));
 	rule.priority = read_priority(reading, object, index);
 	rule.action = read_action(reading, "E_ACTION", object.required_text("action"), object.path("action"));
 	const auto mode = object.optional_text("mode");

@@ -259,7 +259,7 @@ TEST_CASE("a selector that is not enforced yet is named with its group and rule"
 	};
 	CHECK(problem("proto: tcp, dst_ports: [443]") == "");
 	CHECK(problem("tls: {}") == "group 'g', rule 'r': match.tls is not enforced yet");
-	CHECK(problem("dns_hostname: x") == "group 'g', rule 'r': match.dns_hostname is not enforced yet");
+	CHECK(problem("dns_hostname: x").empty());
 	const auto kubernetes =
 		policy::enforceable(parsed("source_groups: [{id: g, mode: audit, sources: {kubernetes: "
 					   "[{integration: k, node_selector: {}}]}}]"));

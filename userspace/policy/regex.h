@@ -1,8 +1,11 @@
 // Patterns of the policy language: RE2's dialect, searched, not anchored.
 #pragma once
 
+#include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace neuwerk::policy {
 
@@ -13,5 +16,16 @@ enum class Case { sensitive, insensitive };
 
 // "" when the pattern compiles, else why not.
 [[nodiscard]] std::string problem_of_regex(std::string_view pattern, Case letters);
+
+// Many patterns that compile, asked at once about a name in lower case. Safe from every thread.
+class NamePatterns {
+public:
+	explicit NamePatterns(const std::vector<std::string> &patterns);
+	[[nodiscard]] std::vector<std::uint32_t> matches(std::string_view name) const; // ascending
+
+private:
+	struct Tables;
+	std::shared_ptr<const Tables> tables_; // null: there is no pattern
+};
 
 } // namespace neuwerk::policy

@@ -44,6 +44,17 @@ std::string tables_format(const Surroundings &surroundings)
 	std::string format = text(NW_ABI_VERSION, std::endian::native == std::endian::little ? "le" : "be");
 	for (const std::string &network : networks)
 		format += ' ' + network;
+	const Resolvers &resolvers = surroundings.resolvers;
+	if (resolvers == Resolvers())
+		return format;
+	format += text(" dns ", int{resolvers.closes_dns}, int{resolvers.closes_dot},
+		       int{resolvers.checks_server_names});
+	for (const Address &address : resolvers.own)
+		format += " own " + format_address(address);
+	for (const Address &address : resolvers.forwarded)
+		format += " forwarded " + format_address(address);
+	for (const Network &network : resolvers.closed_doh)
+		format += " closed " + format_network(network);
 	return format;
 }
 

@@ -1,5 +1,6 @@
 // One packet through a compiled policy, step by step as the corridor does it.
 #include "policy/compile.h"
+#include "policy/grant_sets.h"
 
 #include "path/decide.h"
 #include "model/abi_address.h"
@@ -26,17 +27,35 @@ std::uint32_t CompiledPolicy::root() const
 
 std::string_view CompiledPolicy::group_name(std::uint16_t group) const
 {
+	if (group == NW_TARGET_GROUP)
+		return "dns-intercept";
 	return group < tables_->groups.size() ? std::string_view(tables_->groups[group].name) : "default";
 }
 
 std::string_view CompiledPolicy::rule_name(std::uint16_t group, std::uint32_t rule) const
 {
+	if (rule == NW_GRANT_RULE)
+		return model::grant_rule_id;
 	if (group >= tables_->groups.size() || rule >= tables_->groups[group].rules.size())
 		return {};
 	return tables_->groups[group].rules[rule];
 }
 
+std::span<const nw_decision> granted_before(const CompiledPolicy &policy, std::uint32_t ref)
+{
+	const std::span<const nw_decision> decisions = policy.decisions();
+	if (!(decisions[NW_REF_INDEX(ref)].flags & NW_DECISION_HAS_GRANTS))
+		return {};
+	const nw_decision &link = decisions[NW_REF_INDEX(ref) + 1];
+	return decisions.subspan(link.rule, link.audit_rule - link.rule);
+}
+
 nw_decision walk(const CompiledPolicy &policy, const model::Packet &query)
+{
+	return walk(policy, query, {});
+}
+
+nw_decision walk(const CompiledPolicy &policy, const model::Packet &query, const IsGranted &is_granted)
 {
 	if (!query.is_ipv4())
 		return {.verdict = NW_VERDICT_dropped_ipv6,
@@ -59,7 +78,12 @@ nw_decision walk(const CompiledPolicy &policy, const model::Packet &query)
 	std::uint32_t ref = policy.root();
 	while (NW_REF_FIELD(ref) != NW_FIELD_DECISION)
 		ref = nw_decide_step(&policy.nodes()[NW_REF_INDEX(ref)], NW_REF_FIELD(ref), values);
-	return policy.decisions()[NW_REF_INDEX(ref)];
+	for (const nw_decision &each : granted_before(policy, ref))
+		if (is_granted && is_granted(each.group, each.grant_set))
+			return each;
+	nw_decision decision = policy.decisions()[NW_REF_INDEX(ref)];
+	decision.flags &= ~NW_DECISION_HAS_GRANTS;
+	return decision;
 }
 
 } // namespace neuwerk::policy

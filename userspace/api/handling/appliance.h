@@ -36,6 +36,13 @@ struct FlowFilter {
 	std::vector<std::string> rules = {}; // "group/rule" that lets them pass, or "group"
 };
 
+// Grants that have all that is given.
+struct NameFilter {
+	std::string name = {};
+	std::optional<Address> address = {}, client = {};
+	std::size_t limit;
+};
+
 // How long the answer to a write under an Idempotency-Key is remembered.
 inline constexpr std::int64_t answer_memory_ms = 600'000;
 
@@ -68,6 +75,9 @@ public:
 	// That snapshot, where one is at hand; never waits.
 	[[nodiscard]] virtual std::optional<std::string> recent_stats() = 0;
 	[[nodiscard]] virtual Result<std::string> dns_cache() = 0;
+	[[nodiscard]] virtual Result<std::string> dns_grants(const NameFilter &filter) = 0;
+	[[nodiscard]] virtual Result<std::string> explain_name(const std::string &name,
+							       const Address &client) = 0;
 	[[nodiscard]] virtual Result<std::shared_ptr<StreamSource>> events() = 0; // every event, as SSE
 	[[nodiscard]] virtual Result<std::shared_ptr<StreamSource>> wiretap(const WiretapFilter &wanted) = 0;
 	// Both answer the items of this node, a JSON array; the envelope of §4.2 is the route's.

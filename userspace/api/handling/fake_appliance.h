@@ -29,6 +29,8 @@ public:
 	Result<std::string> stats() override { return refuse(); }
 	std::optional<std::string> recent_stats() override { return std::nullopt; }
 	Result<std::string> dns_cache() override { return refuse(); }
+	Result<std::string> dns_grants(const NameFilter &) override { return refuse(); }
+	Result<std::string> explain_name(const std::string &, const Address &) override { return refuse(); }
 	Result<std::shared_ptr<StreamSource>> events() override { return refuse(); }
 	Result<std::shared_ptr<StreamSource>> wiretap(const WiretapFilter &) override { return refuse(); }
 	Result<std::string> audit_findings(const FindingFilter &) override { return refuse(); }

@@ -560,7 +560,7 @@ std::map<Placement, std::vector<std::string_view>> expected_places()
 			"GET /api/v1/auth/whoami", "POST /api/v1/auth/logout", "POST /api/v1/auth/token-login",
 			"GET /api/v1/cluster/info", "GET /api/v1/cluster/info/stream", "POST /api/v1/cluster/backup",
 			"POST /api/v1/cluster/administer/cert-renew", "POST /api/v1/cluster/administer/ca-show",
-			"GET /api/v1/counters", "GET /api/v1/events",
+			"GET /api/v1/counters", "GET /api/v1/events", "GET /api/v1/dns/grants", "GET /api/v1/dns/explain",
 			"GET /api/v1/flows", "GET /api/v1/limits", "GET /api/v1/nat", "GET /api/v1/openapi.json",
 			"GET /api/v1/status", "GET /api/v1/wiretap/stream", "POST /api/v1/local/tokens",
 			"GET /api/v1/policy/status", "GET /api/v1/policy/telemetry/local", "POST /api/v1/policy/diff",

@@ -141,6 +141,7 @@ Result<ReadConfig> read_all(std::string_view yaml, const ClusterFlags &flags)
 	top->section("paths", [&](ConfigReader &section) { read_paths(section, config.paths); });
 	const SettleCluster settle_cluster = read_cluster(*top, config.gossip.zone);
 	read_gossip(*top, config);
+	read_dns(*top, config);
 	read_idle_sections(*top);
 	top->section("log", [&](ConfigReader &section) {
 		section.scalar("level", [&](const std::string &written) -> Result<> {

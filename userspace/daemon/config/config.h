@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "consensus/consensus.h"
+#include "daemon/config/dns_config.h"
 #include "daemon/config/gossip_config.h"
 #include "dataplane/corridor.h"
 #include "base/clock.h"
@@ -172,6 +173,7 @@ struct Config {
 	std::optional<SubscriptionConfig> subscription; // only without
 	std::optional<AdminConfig> admin;
 	GossipConfig gossip;
+	DnsConfig dns;
 	ClusterFlags flags; // what was laid over the file, for the next reading of it
 	log::Level log_level = log::Level::info;
 	std::vector<std::string> warnings; // about keys that have no effect, a line each

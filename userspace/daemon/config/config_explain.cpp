@@ -385,6 +385,54 @@ void add_gossip(Page &page, const GossipConfig &config)
 	page.line("blocks.never", list_of_scalars(never));
 }
 
+template <typename Item, typename Format>
+std::string list_of(const std::vector<Item> &items, const Format &format)
+{
+	std::vector<std::string> words;
+	std::ranges::transform(items, std::back_inserter(words), format);
+	return list_of_scalars(words);
+}
+
+void add_dns(Page &page, const DnsConfig &dns)
+{
+	const names::Settings &proxy = dns.proxy;
+	page.line("dns.upstreams",
+		  list_of(proxy.upstreams,
+			  [](const names::Upstream &each) {
+				  const std::string endpoint = format_endpoint(each.endpoint);
+				  const bool is_named =
+					  each.tls_name != format_address(each.endpoint.address);
+				  return each.tls_name.empty() ? endpoint
+							       : text("tls://", endpoint,
+								      is_named ? '#' + each.tls_name : "");
+			  }),
+		  {}, "no DNS proxy");
+	if (proxy.upstreams.empty())
+		return;
+	page.line("dns.upstream_timeout_ms", text(proxy.upstream_timeout_ms));
+	page.line("dns.upstream_ca", or_null(proxy.upstream_ca), {}, "the system's");
+	page.line("dns.randomize_case", boolean(proxy.randomizes_case));
+	page.line("dns.bind", list_of(dns.bind, format_endpoint), {},
+		  "inside ports and management interface");
+	page.line("dns.target_ips", list_of(dns.targets, format_address));
+	page.line("dns.deny_answer", names::deny_answer_names[static_cast<int>(proxy.deny_answer)]);
+	page.line("dns.client_queries_per_second", text(proxy.client_queries_per_second));
+	page.line("dns.cache_mib", text(proxy.cache_mib));
+	page.line("dns.serve_stale_secs", text(proxy.serve_stale_s));
+	page.line("dns.grant_idle_secs", text(dns.idle_s));
+	page.line("dns.grant_sweep_secs", text(dns.sweep_period_s));
+	page.line("dns.allow_private_answers", boolean(dns.allows_private_answers));
+	page.line("dns.protected_networks", list_of(dns.protected_networks, format_network));
+	page.line("dns.check_server_names", boolean(dns.resolvers.checks_server_names));
+	page.line("dns.fabric", dns.fabric.empty() ? "none" : scalar(dns.fabric));
+	page.line("dns.close.dns", boolean(dns.resolvers.closes_dns));
+	page.line("dns.close.dot", boolean(dns.resolvers.closes_dot));
+	page.line("dns.close.doh_names", list_of_scalars(proxy.closed_names), {"dns.close.doh"});
+	page.line("dns.close.doh_networks", list_of(dns.resolvers.closed_doh, format_network),
+		  {"dns.close.doh"});
+	page.line("dns.close.ech", boolean(proxy.strips_ech));
+}
+
 } // namespace
 
 Result<std::string> explain_config(std::string_view yaml, const ClusterFlags &flags)
@@ -398,6 +446,7 @@ Result<std::string> explain_config(std::string_view yaml, const ClusterFlags &fl
 	add_listeners(page, read->config);
 	add_cluster(page, read->config);
 	add_gossip(page, read->config.gossip);
+	add_dns(page, read->config.dns);
 	page.line("log.level", std::string(log::name(read->config.log_level)));
 	return page.text_of();
 }

@@ -2,7 +2,6 @@
 // valid here, and each such key is checked and warned about.
 #include "daemon/config/config_sections.h"
 
-#include "base/address.h"
 #include "base/text.h"
 
 #include <algorithm>
@@ -12,21 +11,17 @@ namespace neuwerk::daemon {
 
 namespace {
 
-constexpr std::size_t resolver_limit_count = 16;
 constexpr std::uint32_t thread_limit_count = 1024;
 constexpr std::uint32_t period_limit_s = 86'400;
 
 struct IdleKey {
 	std::string_view path, why;
 };
-constexpr std::string_view no_names = "there is no DNS proxy in this build, nothing answers there";
 constexpr std::string_view own_threads = "neuwerkd knows itself how many threads it needs";
 constexpr std::string_view no_kubernetes = "Kubernetes is not watched in this build";
 constexpr std::string_view no_cloud = "no cloud is asked in this build";
 constexpr std::string_view no_proxy = "Neuwerk proxies no HTTP: it filters by its policy on dataplane.ports";
 constexpr IdleKey idle_keys[] = {
-	{"dns.target_ips", no_names},
-	{"dns.upstreams", no_names},
 	{"runtime.controlplane_worker_threads", own_threads},
 	{"runtime.http_worker_threads", own_threads},
 	{"runtime.kubernetes.reconcile_interval_secs", no_kubernetes},
@@ -61,15 +56,6 @@ void read_number(ConfigReader &section, std::string_view key, std::uint32_t min,
 	section.number(key, unused, min, max);
 }
 
-template <typename Parse>
-void read_list(ConfigReader &section, std::string_view key, const Parse &parse)
-{
-	section.scalars(key, resolver_limit_count, [&](const std::string &written) -> Result<> {
-		const auto read = parse(written);
-		return read ? Result<>{} : tl::unexpected(read.error());
-	});
-}
-
 } // namespace
 
 void read_idle_bootstrap(ConfigReader &bootstrap)
@@ -83,10 +69,6 @@ void read_idle_sections(ConfigReader &top)
 {
 	for (const char *key : {"listeners", "routes", "backends"})
 		top.pass_over(key);
-	top.section("dns", [](ConfigReader &dns) {
-		read_list(dns, "target_ips", parse_ipv4);
-		read_list(dns, "upstreams", parse_ipv4_endpoint);
-	});
 	top.section("runtime", [](ConfigReader &runtime) {
 		read_number(runtime, "controlplane_worker_threads", 1, thread_limit_count);
 		read_number(runtime, "http_worker_threads", 1, thread_limit_count);

@@ -23,6 +23,8 @@ void read_dataplane(ConfigReader &dataplane, DataplaneConfig &out);
 // http, metrics, api, storage: everything about who may talk to us and how much.
 void read_listeners(ConfigReader &top, Config &out);
 
+void read_dns(ConfigReader &top, Config &config); // after its fabrics
+
 // cluster and integration. Whether this node is a member, and of what, is settled when everything else is
 // read: it takes the flags and the paths of `out`. Fails with the name of the key or flag at fault.
 using SettleCluster = std::function<Result<>(Config &out)>;

@@ -377,11 +377,9 @@ integration:
 )");
 	REQUIRE(config.cluster);
 	CHECK(config.cluster->advertise == "10.0.0.10:9600");
-	REQUIRE(config.warnings.size() == 9);
-	CHECK(config.warnings[0] ==
-	      "dns.target_ips has no effect (line 4): there is no DNS proxy in this build, "
-	      "nothing answers there");
-	CHECK(config.warnings[8] ==
+	CHECK(config.dns.proxy.upstreams.size() == 1);
+	REQUIRE(config.warnings.size() == 7);
+	CHECK(config.warnings[6] ==
 	      "integration.membership.stale_after_secs has no effect (line 12): no cloud "
 	      "is asked in this build");
 	CHECK(parsed(one_arm).warnings.empty());

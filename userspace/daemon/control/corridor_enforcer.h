@@ -41,6 +41,10 @@ public:
 	{
 		return corridor_.set_blocks(blocks);
 	}
+	dataplane::SharedMemory shared_memory() const override
+	{
+		return corridor_.shared_memory();
+	}
 	Result<dataplane::Explanation> explain(const model::Packet &question) override
 	{
 		return corridor_.explain(question);

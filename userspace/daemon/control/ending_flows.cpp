@@ -30,16 +30,16 @@ std::optional<model::Packet> query_of(const v1::Flow &flow)
 			     .icmp_code = 0};
 }
 
-bool passes(const policy::CompiledPolicy &policy, const model::Packet &query)
-{
-	return policy::walk(policy, query).verdict == NW_VERDICT_forwarded_in_xdp;
-}
-
 } // namespace
 
 Result<EndingFlows> count_ending_flows(PollerLink &poller, const Clock &clock,
-				       const policy::CompiledPolicy &from, const policy::CompiledPolicy &to)
+				       const policy::CompiledPolicy &from, const policy::CompiledPolicy &to,
+				       const WalkFlow &walk)
 {
+	const auto passes = [&](const policy::CompiledPolicy &policy, const model::Packet &query) {
+		return (walk ? walk(policy, query) : policy::walk(policy, query)).verdict ==
+		       NW_VERDICT_forwarded_in_xdp;
+	};
 	const auto status = poller.status(); // it has a deadline: who answers here is not stuck
 	if (!status)
 		return tl::unexpected(status.error());

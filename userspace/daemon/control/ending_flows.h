@@ -14,6 +14,9 @@ inline constexpr Duration judging_patience = std::chrono::seconds(1);
 
 // `judged` are fewer than `active` when there are too many for the limits above; the table is in the order of
 // a hash, so they stand for all.
+// Empty: nothing is granted.
+using WalkFlow = std::function<nw_decision(const policy::CompiledPolicy &, const model::Packet &)>;
+
 struct EndingFlows {
 	std::uint64_t active = 0;
 	std::uint64_t judged = 0;
@@ -22,6 +25,7 @@ struct EndingFlows {
 // Fails with unavailable when no poller answers.
 [[nodiscard]] Result<EndingFlows> count_ending_flows(PollerLink &poller, const Clock &clock,
 						     const policy::CompiledPolicy &from,
-						     const policy::CompiledPolicy &to);
+						     const policy::CompiledPolicy &to,
+						     const WalkFlow &walk = {});
 
 } // namespace neuwerk::daemon

@@ -20,6 +20,10 @@ public:
 	[[nodiscard]] virtual Result<> flip(std::uint32_t generation) = 0;
 	[[nodiscard]] virtual std::uint32_t generation() const = 0;
 	[[nodiscard]] virtual Result<> set_blocks(std::span<const dataplane::Block> blocks) = 0;
+	[[nodiscard]] virtual dataplane::SharedMemory shared_memory() const
+	{
+		return {};
+	}
 	[[nodiscard]] virtual Result<dataplane::Explanation> explain(const model::Packet &question) = 0;
 	[[nodiscard]] virtual dataplane::VerdictCounts xdp_verdicts() const = 0;
 	[[nodiscard]] virtual dataplane::VerdictCounts poller_verdicts() const = 0;

@@ -17,11 +17,11 @@ std::vector<std::uint32_t> rule_counts_of(const policy::CompiledPolicy &policy)
 {
 	std::vector<std::uint32_t> counts;
 	const auto count = [&](std::uint16_t group, std::uint32_t rule) {
-		if (group == NW_NO_GROUP)
+		if (group == NW_NO_GROUP || group == NW_TARGET_GROUP)
 			return;
 		if (group >= counts.size())
 			counts.resize(group + 1u);
-		if (rule != NW_NO_RULE)
+		if (rule != NW_NO_RULE && rule != NW_GRANT_RULE)
 			counts[group] = std::max(counts[group], rule + 1);
 	};
 	for (const nw_decision &decision : policy.decisions()) {

@@ -184,6 +184,20 @@ Result<> PolicyController::surroundings_changed(Facts facts)
 	return {};
 }
 
+Result<> PolicyController::resolvers_changed(policy::Resolvers resolvers)
+{
+	if (resolvers == resolvers_)
+		return {};
+	fill_count_++;
+	std::swap(resolvers, resolvers_);
+	auto published = enforced_ ? publish(*enforced_, config_.policy, facts_,
+					     parts_.generations.origin(parts_.enforcer.generation()))
+				   : Result<>();
+	if (!published)
+		resolvers_ = std::move(resolvers);
+	return published;
+}
+
 void PolicyController::retry()
 {
 	if (!repository_)
@@ -337,13 +351,15 @@ Result<> PolicyController::publish(const model::Policy &effective, const PolicyC
 	if (!compiled)
 		return tl::unexpected(compiled.error());
 	const std::uint32_t generation = parts_.enforcer.generation() + 1;
-	if (auto filled = fill(*compiled, generation); !filled)
+	if (auto filled = fill(*compiled, generation, surroundings(config, facts)); !filled)
 		return filled;
 	return put_in_force(effective, *compiled, generation, std::move(origin));
 }
 
-Result<> PolicyController::fill(const policy::CompiledPolicy &compiled, std::uint32_t generation)
+Result<> PolicyController::fill(const policy::CompiledPolicy &compiled, std::uint32_t generation,
+				policy::Surroundings compiled_for)
 {
+	filled_for_ = std::move(compiled_for);
 	fill_count_++;
 	return parts_.enforcer.prepare(compiled, generation);
 }
@@ -354,7 +370,9 @@ Result<> PolicyController::put_in_force(model::Policy effective, const policy::C
 {
 	origin.since_ms = parts_.now_ms();
 	parts_.generations.add(generation, compiled, origin); // before the flip: its first event may come
-	if (auto flipped = parts_.enforcer.flip(generation); !flipped)
+	if (auto flipped = parts_.flip ? parts_.flip(effective, filled_for_, generation)
+				       : parts_.enforcer.flip(generation);
+	    !flipped)
 		return flipped;
 	enforced_ = std::move(effective);
 	if (config_.publication)
@@ -366,14 +384,19 @@ Result<> PolicyController::put_in_force(model::Policy effective, const policy::C
 	return {};
 }
 
-Result<policy::CompiledPolicy> PolicyController::compile(const model::Policy &policy,
-							 const PolicyConfig &config, const Facts &facts) const
+policy::Surroundings PolicyController::surroundings(const PolicyConfig &config, const Facts &facts) const
 {
 	Config with;
 	with.dataplane = config_.dataplane;
 	with.policy = config;
+	return {surroundings_of(with, facts).internal, resolvers_};
+}
+
+Result<policy::CompiledPolicy> PolicyController::compile(const model::Policy &policy,
+							 const PolicyConfig &config, const Facts &facts) const
+{
 	const dataplane::Sizes &sizes = config_.dataplane.sizes;
-	auto compiled = policy::compile(policy, surroundings_of(with, facts),
+	auto compiled = policy::compile(policy, surroundings(config, facts),
 					{.nodes = sizes.policy_nodes, .decisions = sizes.policy_decisions});
 	// Too much of a document is a fault of the document: resource_exhausted is for the disk.
 	if (!compiled && compiled.error().kind == ErrorKind::resource_exhausted)

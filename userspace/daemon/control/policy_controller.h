@@ -71,6 +71,10 @@ public:
 		// Asks what may take long. Meanwhile everything below may be called that does not wait for
 		// the records itself. Empty: nobody calls.
 		std::function<Result<>(const std::function<Result<>()> &answer)> wait_for = {};
+		// Enforcer::flip, together with the grants that the policy keeps. Empty: there are none.
+		std::function<Result<>(const model::Policy &, const policy::Surroundings &,
+				       std::uint32_t generation)>
+			flip = {};
 	};
 	explicit PolicyController(Parts parts);
 
@@ -121,6 +125,8 @@ public:
 
 	// Addresses or MTUs of the data ports changed.
 	[[nodiscard]] Result<> surroundings_changed(Facts facts);
+	// The addresses of the DNS proxy did; also before start().
+	[[nodiscard]] Result<> resolvers_changed(policy::Resolvers resolvers);
 
 	// Call both several times a second. retry() reads and enforces what could not be; tick() does that,
 	// too, ends what was not confirmed and writes the copy.
@@ -165,6 +171,7 @@ private:
 	[[nodiscard]] policy::Terms terms(const PolicyWrite &write, const PolicyConfig &config) const;
 	[[nodiscard]] Result<policy::CompiledPolicy>
 	compile(const model::Policy &policy, const PolicyConfig &config, const Facts &facts) const;
+	[[nodiscard]] policy::Surroundings surroundings(const PolicyConfig &config, const Facts &facts) const;
 	[[nodiscard]] Result<Prepared> prepare(const PolicyWrite &write, const PolicyConfig &config) const;
 	[[nodiscard]] Result<> check_standing(const PolicyWrite &write) const;
 	[[nodiscard]] PolicyRecord successor(const PolicyWrite &write, std::string stored) const;
@@ -185,7 +192,8 @@ private:
 				       const Facts &facts, PolicyOrigin origin);
 	[[nodiscard]] Result<> put_in_force(model::Policy effective, const policy::CompiledPolicy &compiled,
 					    std::uint32_t generation, PolicyOrigin origin);
-	[[nodiscard]] Result<> fill(const policy::CompiledPolicy &compiled, std::uint32_t generation);
+	[[nodiscard]] Result<> fill(const policy::CompiledPolicy &compiled, std::uint32_t generation,
+				    policy::Surroundings compiled_for);
 	void flip(model::Policy effective, const policy::CompiledPolicy &compiled, std::uint32_t generation,
 		  PolicyOrigin origin);
 	[[nodiscard]] Result<> activate();
@@ -228,6 +236,8 @@ private:
 	Parts parts_;
 	Config config_;
 	Facts facts_;
+	policy::Resolvers resolvers_;
+	policy::Surroundings filled_for_;          // those of the inactive half
 	PolicyRepository *repository_ = nullptr;   // until open_repository
 	PolicyState state_;                        // what the repository says
 	const PolicyRecord *committing_ = nullptr; // what record() waits for

@@ -12,7 +12,7 @@ namespace neuwerk::daemon {
 
 std::string PolicyController::tables_format() const
 {
-	return crypto::to_base64(crypto::sha256(policy::tables_format(surroundings_of(config_, facts_))));
+	return crypto::to_base64(crypto::sha256(policy::tables_format(surroundings(config_.policy, facts_))));
 }
 
 Result<> PolicyController::adopt(PolicyRecord record, const Tables &tables)
@@ -36,7 +36,7 @@ Result<> PolicyController::adopt(PolicyRecord record, const Tables &tables)
 	if (!compiled)
 		return tl::unexpected(compiled.error());
 	const std::uint32_t generation = parts_.enforcer.generation() + 1;
-	if (auto filled = fill(*compiled, generation); !filled)
+	if (auto filled = fill(*compiled, generation, surroundings(config_.policy, facts_)); !filled)
 		return filled;
 	if (auto flipped = put_in_force(std::move(accepted->policy), *compiled, generation,
 					{record.revision, record.id});

@@ -201,7 +201,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "a write that fails before the commit chang
 	{
 		CHECK_FALSE(write(
 			R"({"source_groups":[{"id":"a","mode":"enforce","sources":{"cidrs":["10.0.0.0/24"]},
-			   "rules":[{"id":"r","action":"allow","match":{"dns_hostname":"^x$"}}]}]})"));
+			   "rules":[{"id":"r","action":"allow","match":{"tls":{"sni":"x"}}}]}]})"));
 	}
 	SUBCASE("one of its own tests fails")
 	{
@@ -361,10 +361,10 @@ TEST_CASE_FIXTURE(ControllerFixture, "validate accepts what is valid and says wh
 	};
 	const auto unenforced = review(
 		R"({"source_groups":[{"id":"a","mode":"enforce","sources":{"cidrs":["10.0.0.0/24"]},
-		   "rules":[{"id":"r","action":"allow","match":{"dns_hostname":"^x\\.example$"}}]}]})");
+		   "rules":[{"id":"r","action":"allow","match":{"tls":{"sni":"x"}}}]}]})");
 	REQUIRE(unenforced);
 	REQUIRE(unenforced->not_enforceable.size() == 1);
-	CHECK(unenforced->not_enforceable[0].find("dns_hostname") != std::string::npos);
+	CHECK(unenforced->not_enforceable[0].find("tls") != std::string::npos);
 	CHECK_FALSE(review("{"));
 	CHECK(review(allow_all)->not_enforceable.empty());
 	const auto failing =

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/spelling.h"
 #include "base/text.h"
+#include "policy/grant_sets.h"
 #include "base/timestamps.h"
 #include "crypto/crypto.h"
 #include "daemon/control/completed_document.h"
@@ -204,6 +205,10 @@ Result<PolicyController::Prepared> PolicyController::prepare(const PolicyWrite &
 			  texts_of(accepted->warnings)};
 	add_findings(prepared.warnings, prepared.effective, *compiled,
 		     [&](const model::Policy &other) { return compile(other, config, facts_); });
+	if (config_.dns.proxy.upstreams.empty() && !config_.dataplane.ports.empty() &&
+	    std::ranges::any_of(prepared.effective.source_groups, policy::has_name_rules))
+		prepared.warnings.emplace_back("dns_hostname opens nothing on this node: without "
+					       "dns.upstreams there is no DNS proxy");
 	if (write.mode == "enforce")
 		return prepared;
 	prepared.effective = effective_policy(std::move(prepared.effective), write.mode, config);
@@ -323,7 +328,7 @@ Result<PolicyWritten> PolicyController::commit(const PolicyRecord &next, Prepare
 					       const std::optional<Confirmation> &confirmation)
 {
 	const std::uint32_t generation = parts_.enforcer.generation() + 1;
-	if (auto filled = fill(prepared.compiled, generation); !filled)
+	if (auto filled = fill(prepared.compiled, generation, surroundings(config, facts_)); !filled)
 		return tl::unexpected(filled.error());
 	const std::uint64_t filled_by_us = fill_count_;
 	if (auto recorded = record(next, confirmation); !recorded)

@@ -18,14 +18,6 @@ std::vector<Absent> absent_families()
 	constexpr auto gauge = MetricType::gauge;
 	constexpr auto histogram = MetricType::histogram;
 	return {
-		{"dns_queries_total",
-		 counter,
-		 "DNS queries; no DNS proxy yet.",
-		 {{{"result", "allow"}}, {{"result", "deny"}}}},
-		{"dns_nxdomain_total",
-		 counter,
-		 "Names that do not exist; no DNS proxy yet.",
-		 {{{"source", "policy"}}, {{"source", "upstream"}}}},
 		{"dp_tls_decisions_total",
 		 counter,
 		 "TLS decisions; TLS is not looked into yet.",

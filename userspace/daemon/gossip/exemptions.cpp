@@ -62,6 +62,9 @@ std::vector<Exemption> exemptions_of_host(const Config &config, Files &files)
 		add_exemption(found, address, "an address of this node");
 	add_interfaces(found, config);
 	add_name_servers(found, files);
+	for (const names::Upstream &upstream : config.dns.proxy.upstreams)
+		add_exemption(found, format_address(upstream.endpoint.address),
+			      "an upstream of the DNS proxy");
 	if (config.subscription)
 		for (const std::string &parent : config.subscription->parents)
 			add_exemption(found, parent, "a control plane");

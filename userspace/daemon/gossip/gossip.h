@@ -43,6 +43,10 @@ public:
 	// It answers what others route here, and outlives stop().
 	virtual void serve_routed(api::Server &server) = 0;
 
+	// DNS grants to and from the members of this zone, in the fabric of dns.fabric; 15 KiB at most.
+	[[nodiscard]] virtual Result<> tell_grants(const std::string &grants, Duration life) = 0;
+	[[nodiscard]] virtual std::vector<std::string> hear_grants() = 0;
+
 	[[nodiscard]] virtual std::vector<Health> health() const = 0;
 	virtual void add_metrics(MetricsPage &page) const = 0;
 

@@ -64,7 +64,7 @@ Keeper::Keeper(Parts parts) : parts_(std::move(parts)), journal_(parts_.director
 	note(disk_fault_, saved.map([](const auto &) {}),
 	     "blocks and revocations of before this start are unknown");
 	for (Restriction &restriction : saved.value_or(std::vector<Restriction>()))
-		take(std::move(restriction));
+		take_of_before(std::move(restriction));
 	unsaved_ = {};
 	are_blocks_new_ = saved.has_value(); // also none: what only XDP knows of, nobody could lift
 	enforce();
@@ -80,7 +80,10 @@ void Keeper::follow(state::Store &store)
 			     });
 	for (const state::Record &record :
 	     store.list(records::key::revocations).value_or(std::vector<state::Record>()))
-		take_record(record.key, record.value);
+		if (auto revocation = revocation_of(record.key, record.value)) {
+			const std::lock_guard lock(mutex_);
+			take_of_before(std::move(*revocation));
+		}
 	const std::lock_guard lock(mutex_);
 	store_ = &store;
 }
@@ -91,9 +94,31 @@ void Keeper::stop()
 	thread_ = {};
 }
 
+// A clock that was set ahead must not end a revocation for good: what is forgotten goes by a time that runs
+// no faster than this process, from the last thing that it knows to have happened.
+std::int64_t Keeper::surely_passed_ms() const
+{
+	return std::min(parts_.now_ms(), start_ms_.value_or(clock_at_start_ms_) + uptime_ms());
+}
+
+std::int64_t Keeper::uptime_ms() const
+{
+	return (std::chrono::steady_clock::now() - started_) / 1ms;
+}
+
+void Keeper::take_of_before(Restriction saved)
+{
+	start_ms_ = std::max(start_ms_.value_or(0), saved.since_ms);
+	take(std::move(saved));
+}
+
 bool Keeper::take(Restriction heard)
 {
-	const Restriction *held = restrictions_.merge(std::move(heard), parts_.now_ms());
+	if (restrictions_.is_full(heard.topic) && surely_passed_ms() + retention_ms < parts_.now_ms()) {
+		start_ms_ = parts_.now_ms() - uptime_ms(); // there is no room for doubt
+		restrictions_.forget_old(surely_passed_ms());
+	}
+	const Restriction *held = restrictions_.merge(std::move(heard), surely_passed_ms());
 	if (!held)
 		return false;
 	const std::pair key(held->topic, held->subject);
@@ -203,11 +228,12 @@ void Keeper::save()
 {
 	std::unique_lock lock(mutex_);
 	Journal::Batch batch = std::exchange(unsaved_, {});
+	const std::int64_t passed_ms = surely_passed_ms();
 	lock.unlock();
 	if (batch.is_empty())
 		return;
 	const std::lock_guard journal_lock(journal_mutex_);
-	const auto written = journal_.write(batch, parts_.now_ms());
+	const auto written = journal_.write(batch, passed_ms);
 	note(disk_fault_, written,
 	     "blocks and revocations are in force, but this node forgets them when it restarts");
 	if (written)
@@ -222,10 +248,10 @@ void Keeper::save()
 void Keeper::tell_store()
 {
 	const Instant now = std::chrono::steady_clock::now();
-	const std::int64_t now_ms = parts_.now_ms();
 	const bool sweeps = now >= sweep_due_;
 	std::vector<state::Operation> puts;
 	std::unique_lock lock(mutex_);
+	const std::int64_t now_ms = surely_passed_ms();
 	if (sweeps) {
 		sweep_due_ = now + sweep_period;
 		restrictions_.forget_old(now_ms);

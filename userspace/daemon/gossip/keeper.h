@@ -46,7 +46,12 @@ public:
 	}
 
 private:
-	bool take(Restriction heard); // under the mutex
+	// Under the mutex:
+	bool take(Restriction heard);
+	void take_of_before(Restriction saved);
+	[[nodiscard]] std::int64_t surely_passed_ms() const;
+
+	[[nodiscard]] std::int64_t uptime_ms() const;
 	void take_record(const std::string &key, const std::string &value);
 	void run(const std::stop_token &stop);
 	void enforce();
@@ -55,12 +60,15 @@ private:
 	void note(std::string &fault, const Result<> &outcome, std::string_view consequence);
 
 	const Parts parts_;
+	const Instant started_ = std::chrono::steady_clock::now();
+	const std::int64_t clock_at_start_ms_ = parts_.now_ms();
 	std::mutex journal_mutex_;
 	Journal journal_;
 
 	mutable std::mutex mutex_;
 	std::condition_variable_any changed_;
 	Restrictions restrictions_;
+	std::optional<std::int64_t> start_ms_; // that had surely passed at the start
 	Journal::Batch unsaved_;
 	std::set<std::pair<std::string, std::string>> unstored_; // topic and subject
 	std::uint64_t heard_count_ = 0, settled_count_ = 0;

@@ -118,3 +118,21 @@ TEST_CASE_FIXTURE(KeeperBench, "a revocation comes back from the Store when the 
 	keeper->follow(*store);
 	CHECK(refuses(*keeper, "t"));
 }
+
+TEST_CASE_FIXTURE(KeeperBench,
+		  "a clock that is a year ahead for a while, also at a start, ends no revocation for good")
+{
+	constexpr std::int64_t year_ms = 365 * retention_ms;
+	auto keeper = start();
+	keeper->hear("f", event(topic::token, "leaked", 60'000));
+	fabric::Event late = event(topic::session, "ended", 2 * year_ms); // makes it write
+	now_ms += year_ms;
+	for (int restart = 0; restart < 2; restart++, late.stamp++) {
+		keeper->hear("f", late);
+		CHECK(keeper->settle().empty());
+		keeper.reset();
+		keeper = start();
+	}
+	now_ms -= year_ms;
+	CHECK(refuses(*keeper, "leaked"));
+}

@@ -26,6 +26,7 @@ public:
 		std::function<void(Link &, fabric::NodeId from, std::string_view message)> on_direct;
 		// On the link's thread: that member lacks the primary which a rotation has brought.
 		std::function<void(Link &, fabric::NodeId, const std::string &primary)> on_behind;
+		std::function<void(std::string_view map, const std::string &value)> on_entry;
 	};
 	struct View {
 		std::string fault; // why this node is no member; empty: it is one
@@ -67,6 +68,10 @@ private:
 	void on_notice(const fabric::Notice &notice) override;
 	void on_event(const fabric::Event &event) override;
 	void on_direct(fabric::NodeId from, std::string_view message) override;
+	void on_entry(std::string_view map, const std::string &value) override
+	{
+		parts_.on_entry(map, value);
+	}
 	[[nodiscard]] bool may_emit(std::string_view, std::string_view public_key) const override;
 
 	void run(const std::stop_token &stop);

@@ -55,6 +55,8 @@ fabric::Settings Plane::settings_for(const std::string &fabric) const
 			settings.maps.push_back({.name = "cache." + cache.name});
 	if (!fabric.empty() && config_.session_fabric == fabric)
 		settings.maps.push_back({.name = std::string(session_map), .is_secret = true});
+	if (!fabric.empty() && parts_.config.dns.fabric == fabric)
+		settings.maps.push_back({.name = grant_map(), .is_zonal = true});
 	return settings;
 }
 
@@ -77,7 +79,8 @@ void Plane::join(Records records)
 			},
 			[this](Link &link, fabric::NodeId member, const std::string &primary) {
 				hand_key(link, member, primary);
-			}});
+			},
+			[this](std::string_view map, const std::string &value) { on_entry(map, value); }});
 	if (fabric::Settings alone = settings_for("");
 	    !alone.maps.empty()) { // a fabric of one, without a socket
 		const crypto::SigningKey key = crypto::generate_signing_key();
@@ -166,7 +169,7 @@ std::vector<Exemption> Plane::exemptions() const
 			add_exemption(found, node.endpoint, "a member of the cluster");
 	for (const Link &link : links_)
 		for (const fabric::Member &member : link.members())
-			if (is_up(member))
+			if (is_up(member) && link.trust().trusts(member))
 				add_exemption(found, format_address(member.endpoint.address),
 					      "a member of fabric " + link.config().name);
 	return found;

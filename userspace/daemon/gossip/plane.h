@@ -51,6 +51,10 @@ public:
 						std::optional<std::string> value,
 						std::int64_t ttl_s) override;
 
+	// plane_grants.cpp
+	[[nodiscard]] Result<> tell_grants(const std::string &grants, Duration life) override;
+	[[nodiscard]] std::vector<std::string> hear_grants() override;
+
 	// plane_routing.cpp
 	[[nodiscard]] api::StateRouting routing() override;
 	void serve_routed(api::Server &server) override;
@@ -102,6 +106,10 @@ private:
 	// plane_caches.cpp
 	[[nodiscard]] Result<std::shared_ptr<fabric::Service>> home_of(const std::string &cache) const;
 
+	// plane_grants.cpp
+	[[nodiscard]] std::string grant_map() const;
+	void on_entry(std::string_view map, const std::string &value) override;
+
 	// plane_routing.cpp
 	[[nodiscard]] Result<std::optional<fabric::NodeId>> destination_of(const api::Request &request) const;
 	[[nodiscard]] api::Response route(const api::PassedRequest &passed);
@@ -126,6 +134,9 @@ private:
 	mutable std::mutex mutex_;
 	std::map<std::string, std::uint64_t> event_counts_; // by topic
 	std::array<Instant, 2> rate_marks_{};               // guarded topics and others
+	std::vector<std::string> unread_grants_;
+	std::size_t unread_bytes_ = 0;
+	std::atomic<std::uint64_t> unbelieved_count_ = 0; // batches of grants
 
 	EventFeed feed_;
 	Questions questions_;

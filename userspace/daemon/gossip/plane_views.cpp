@@ -151,6 +151,8 @@ void Plane::add_metrics(MetricsPage &page) const
 		   "Temporary blocks that are in force");
 	if (links_.empty())
 		return;
+	page.counter("dns_shared_grants_refused_total", unbelieved_count_,
+		     "Batches of grants without an accepted signer");
 	std::vector<std::pair<std::string, Link::View>> views;
 	for (const Link &link : links_)
 		views.emplace_back(link.config().name, link.view());

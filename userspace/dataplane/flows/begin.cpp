@@ -20,6 +20,15 @@ Outcome Tracker::begin(Visit &visit)
 	line.last_seen_ticks = nw_tick_of(visit.now_ns);
 	line.judged_generation = passage.generation;
 
+	const nw_decision *decision = nw_decision_of(memory_.config, passage.generation, passage.decision);
+	if (decision && decision->flags & NW_DECISION_CHECKS_NAME) {
+		if (tuple.protocol == NW_PROTOCOL_TCP)
+			line.kind = NW_LINE_BY_NAME | NW_LINE_AWAITS_HELLO;
+		else if (tuple.protocol == NW_PROTOCOL_UDP &&
+			 tuple.destination_port_be == NW_BE16(NW_PORT_HTTPS))
+			line.kind = NW_LINE_BY_NAME;
+	}
+
 	Route route;
 	if (const Outcome failure = choose_route(visit, route); failure.verdict != NW_UNDECIDED)
 		return failure;
@@ -31,7 +40,6 @@ Outcome Tracker::begin(Visit &visit)
 		return {NW_VERDICT_dropped_table_full};
 	}
 
-	const nw_decision *decision = nw_decision_of(memory_.config, passage.generation, passage.decision);
 	nw_event event = flow_event(NW_EVENT_flow_started, line, pair->outbound, visit.now_ns);
 	if (decision) {
 		event.group = decision->group;
@@ -86,12 +94,9 @@ nw_verdict Tracker::choose_external(Visit &visit, nw_flow_line &line)
 	line.external = 0;
 	auto port_be = ports_.choose(line, random_());
 	if (port_be != line.inside_port_be && ports_.is_scarce(line)) {
-		const Environment *const ours =
-			environment; // the end of a flow asks policy in a scope of its own
 		if (const auto closed = ports_.giving_way(line, !port_be, nw_tick_of(visit.now_ns)))
 			if (const auto given_be = take_over(*closed, visit.now_ns))
 				port_be = given_be;
-		environment = ours;
 	}
 	if (!port_be) {
 		nw_report(&visit.passage, &visit.passage.packet.tuple, NW_EVENT_no_port,
@@ -114,7 +119,7 @@ std::optional<Tracker::Pair> Tracker::publish(const nw_flow_line &flow, const Ro
 	const auto inbound = table_.publish(line, now_ns);
 	if (!inbound)
 		return {};
-	line.kind = 0;
+	line.kind = flow.kind;
 	line.next_hop = route.outbound;
 	const auto outbound = table_.publish(line, now_ns);
 	if (!outbound) {

@@ -1,12 +1,13 @@
 // The environment of the corridor in the poller: the nw_env_* functions over the memory that XDP uses too.
 //
-// Only tracker.cpp and poller/flow_judge.cpp include this. The corridor's functions take no environment as a
+// Only those who walk the corridor include this. The corridor's functions take no environment as a
 // parameter (the kernel's has none), so it stands in a variable of the thread while one frame is handled.
 #pragma once
 
 #include "dataplane/flows/tracker.h"
 
 #include "host_socket.h"
+#include "path/grant.h"
 #include "path/limit.h"
 #include "path/track.h"
 #include "path/segment.h"
@@ -18,11 +19,18 @@
 
 namespace neuwerk::dataplane {
 
+// A grant counts only if it was answered for this name.
+struct NameCondition {
+	std::uint64_t hash;
+	bool binds_loose_set;
+};
+
 struct Environment {
 	const DataplaneMemory *memory;
 	EventSink *sink;
 	__u64 *event_bucket;
 	std::uint64_t now_ns;
+	const NameCondition *name = nullptr;
 };
 
 inline thread_local const Environment *environment = nullptr;
@@ -30,16 +38,19 @@ inline thread_local const Environment *environment = nullptr;
 // Sets the environment for one scope.
 class EnvironmentScope {
 public:
-	explicit EnvironmentScope(const Environment &now)
+	explicit EnvironmentScope(const Environment &now) : outer_(environment)
 	{
 		environment = &now;
 	}
 	~EnvironmentScope()
 	{
-		environment = nullptr;
+		environment = outer_;
 	}
 	EnvironmentScope(const EnvironmentScope &) = delete;
 	EnvironmentScope &operator=(const EnvironmentScope &) = delete;
+
+private:
+	const Environment *outer_;
 };
 
 template <typename T>
@@ -70,6 +81,25 @@ NW_ENV const struct nw_policy_node *nw_env_policy_node(__u32 index)
 NW_ENV const struct nw_decision *nw_env_decision(__u32 index)
 {
 	return neuwerk::dataplane::element(neuwerk::dataplane::environment->memory->decisions, index);
+}
+
+NW_ENV const __u64 *nw_env_grant(__u32 index)
+{
+	return neuwerk::dataplane::element(neuwerk::dataplane::environment->memory->grants, index);
+}
+
+NW_ENV bool nw_env_takes_grant(__u64 word, __u32 first_slot)
+{
+	const neuwerk::dataplane::NameCondition *name = neuwerk::dataplane::environment->name;
+	if (!name || (!name->binds_loose_set && static_cast<__u16>(word) == NW_GRANT_SET_LOOSE))
+		return true;
+	const __u64 named = nw_named_word(word, name->hash);
+	const __u32 home = nw_grant_home(named, nw_env_config()->hash_seed);
+	for (__u32 i = 0; i < NW_GRANT_PROBE_SLOTS; i++)
+		if (const __u64 found = nw_load(nw_env_grant(first_slot + (home + i) % NW_GRANT_SLOTS));
+		    found == named || found == NW_GRANT_UNUSED)
+			return found == named;
+	return false;
 }
 
 NW_ENV struct nw_flow_line *nw_env_flow_line(__u32 index)

@@ -181,6 +181,12 @@ void FlowTable::set_next_hop(std::uint32_t index, std::uint16_t next_hop)
 }
 static_assert(offsetof(nw_flow_line, next_hop) == offsetof(nw_flow_line, external_port_be) + 2);
 
+void FlowTable::set_kind(std::uint32_t index, unsigned kind)
+{
+	auto word = word_at<std::uint32_t>(lines_[index], identity_offset_bytes);
+	word.store((word.load(std::memory_order_relaxed) & 0xffffff) | kind << 24, std::memory_order_release);
+}
+
 bool FlowTable::is_dead(std::uint32_t index) const
 {
 	nw_flow_line line{};

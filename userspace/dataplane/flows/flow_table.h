@@ -84,6 +84,7 @@ public:
 
 	// Sends what the live line forwards elsewhere from now on.
 	void set_next_hop(std::uint32_t index, std::uint16_t next_hop);
+	void set_kind(std::uint32_t index, unsigned kind); // likewise
 
 	[[nodiscard]] bool is_dead(std::uint32_t index) const;
 	[[nodiscard]] bool is_half_written(std::uint32_t index) const;

@@ -162,6 +162,8 @@ void Tracker::end(Pair pair, const nw_flow_line &out, nw_end_reason reason, std:
 	next_hops_.release(out.next_hop);
 	if (in)
 		next_hops_.release(in->next_hop);
+	if (out.kind & NW_LINE_BY_NAME)
+		greetings_.forget(pair.outbound);
 	bury(pair.outbound, now_ns);
 	bury(pair.inbound, now_ns);
 	active_flows_.fetch_sub(1, std::memory_order_relaxed);

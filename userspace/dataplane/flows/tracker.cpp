@@ -77,6 +77,9 @@ Outcome Tracker::follow(Visit &visit, const nw_flow_line &line, std::uint32_t in
 		end_if_denied(index, visit.now_ns);
 		return {verdict};
 	}
+	if (line.kind & NW_LINE_BY_NAME)
+		if (const nw_verdict refusal = check_server_name(visit, line, index); refusal != NW_UNDECIDED)
+			return {refusal};
 	const std::uint16_t fits_bytes = bytes_towards(line.next_hop);
 	const nw_wire_ipv4 &ip = *visit.passage.packet.ip;
 	const bool is_whole = NW_HOST16(ip.total_bytes_be) <= fits_bytes;

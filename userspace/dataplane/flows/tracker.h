@@ -18,6 +18,7 @@
 #include "abi/verdict.h"
 #include "dataplane/flows/flow_table.h"
 #include "dataplane/flows/fragments.h"
+#include "dataplane/flows/greetings.h"
 #include "dataplane/flows/icmp_answer.h"
 #include "dataplane/flows/notes.h"
 #include "dataplane/flows/ports.h"
@@ -42,6 +43,7 @@ struct DataplaneMemory {
 	std::span<nw_flow_line> lines;          // config->flow_line_mask + 1
 	std::span<const nw_next_hop> hops;
 	std::span<nw_denial_set> denials = {}; // the poller's own row; empty: nothing is counted per key
+	std::span<const __u64> grants = {};    // both halves; empty: nothing is granted
 };
 
 class NextHops {
@@ -81,6 +83,11 @@ class EventSink {
 public:
 	virtual ~EventSink() = default;
 	virtual void event(const nw_event &event, const FlowTraffic &traffic) = 0;
+	// `server_name` is empty where it could not be read.
+	virtual void mismatch(const nw_event &of_flow, const std::string & /*server_name*/)
+	{
+		event(of_flow, {});
+	}
 };
 
 struct Outcome {
@@ -142,6 +149,10 @@ private:
 	[[nodiscard]] Outcome begin(Visit &visit);
 	[[nodiscard]] Outcome follow(Visit &visit, const nw_flow_line &line, std::uint32_t index);
 	[[nodiscard]] std::optional<Outcome> carry_error(Visit &visit);
+	[[nodiscard]] nw_verdict check_server_name(Visit &visit, const nw_flow_line &line,
+						   std::uint32_t index);
+	[[nodiscard]] bool may_name(const Visit &visit, const nw_flow_line &line, std::uint32_t index,
+				    const std::string &name);
 	void end_if_denied(std::uint32_t index, std::uint64_t now_ns);
 	[[nodiscard]] std::uint16_t bytes_towards(std::uint16_t next_hop) const;
 	[[nodiscard]] IcmpError answer_to(Visit &visit, nw_verdict verdict);
@@ -173,6 +184,7 @@ private:
 	ExternalPorts ports_;
 	Wheel wheel_;
 	Fragments fragments_;
+	Greetings greetings_;
 	Sweep sweep_{*memory_.config, table_.size()};
 	__u64 event_bucket_ = 0; // path/limit.h, as each CPU has one
 	__u64 answer_bucket_ = 0;

@@ -16,6 +16,7 @@ namespace neuwerk::dataplane {
 struct QueuedEvent {
 	nw_event event;
 	FlowTraffic traffic;
+	std::string server_name = {};
 };
 
 class EventRing {

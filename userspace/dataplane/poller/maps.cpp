@@ -144,6 +144,7 @@ Result<Maps> Maps::open(const std::string &directory)
 	state->hops = opening.take<nw_next_hop>("next_hops");
 	state->verdicts = opening.take<nw_verdict_count>("poller_verdicts");
 	const auto denials = opening.take<nw_denial_set>("denials");
+	const auto grants = opening.take<const __u64>("grants");
 	if (!opening.result())
 		return tl::unexpected(opening.result().error());
 	if (denials.size() < NW_DENIAL_SETS)
@@ -154,7 +155,8 @@ Result<Maps> Maps::open(const std::string &directory)
 			 decisions,
 			 lines,
 			 state->hops,
-			 denials.last(NW_DENIAL_SETS)};
+			 denials.last(NW_DENIAL_SETS),
+			 grants};
 	if (auto sound = check_version(config[0], state->memory); !sound)
 		return tl::unexpected(sound.error());
 	auto events = open_map(directory, "events");

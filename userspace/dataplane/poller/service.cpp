@@ -138,6 +138,7 @@ v1::Event event_message(const Subscribers::Received &received)
 	message.set_time_ns(event.time_ns);
 	message.set_time(time_of_day(event.time_ns));
 	message.set_lost(received.lost);
+	message.set_server_name(received.server_name);
 	return message;
 }
 

@@ -15,7 +15,7 @@ std::optional<Subscribers::Received> Subscribers::Subscription::next(std::chrono
 	std::unique_lock lock(mutex_);
 	if (!arrived_.wait_for(lock, patience, [this] { return !queue_.empty(); }))
 		return {};
-	Received received{queue_.front().event, queue_.front().traffic, lost_};
+	Received received{queue_.front().event, queue_.front().traffic, lost_, queue_.front().server_name};
 	queue_.pop_front();
 	lost_ = 0;
 	return received;
@@ -46,11 +46,21 @@ Subscribers::~Subscribers()
 	stop();
 }
 
-// The reader raises its flag before it looks a last time, so either it sees the event or this side sees the
-// flag.
 void Subscribers::event(const nw_event &event, const FlowTraffic &traffic)
 {
-	ring_.push({event, traffic});
+	push({event, traffic});
+}
+
+void Subscribers::mismatch(const nw_event &event, const std::string &server_name)
+{
+	push({event, {}, server_name});
+}
+
+// The reader raises its flag before it looks a last time, so either it sees the event or this side sees the
+// flag.
+void Subscribers::push(const QueuedEvent &event)
+{
+	ring_.push(event);
 	std::atomic_thread_fence(std::memory_order_seq_cst);
 	if (!reader_sleeps_.load(std::memory_order_relaxed) || !reader_sleeps_.exchange(false))
 		return;

@@ -24,6 +24,7 @@ public:
 		nw_event event;
 		FlowTraffic traffic;
 		std::uint64_t lost;
+		std::string server_name = {};
 	};
 
 	class Subscription {
@@ -46,6 +47,7 @@ public:
 
 	// Packet thread: never waits.
 	void event(const nw_event &event, const FlowTraffic &traffic) override;
+	void mismatch(const nw_event &event, const std::string &server_name) override;
 
 	[[nodiscard]] std::list<Subscription>::iterator subscribe();
 	void unsubscribe(std::list<Subscription>::iterator subscription);
@@ -53,6 +55,7 @@ public:
 	[[nodiscard]] std::uint64_t lost() const; // before any subscriber could see them
 
 private:
+	void push(const QueuedEvent &event);
 	void distribute();
 	void deliver(const QueuedEvent &event);
 

@@ -271,6 +271,13 @@ Result<> Corridor::set_blocks(std::span<const Block> blocks)
 	return state_->blocks.write(state_->maps, blocks);
 }
 
+SharedMemory Corridor::shared_memory() const
+{
+	const PinnedMaps &maps = state_->maps;
+	return {maps.grants.elements<__u64>(), maps.config.as<nw_config>()->hash_seed,
+		maps.flow_table.elements<nw_flow_line>()};
+}
+
 Result<Explanation> Corridor::explain(const model::Packet &question)
 {
 	if (!question.is_ipv4())
@@ -295,6 +302,7 @@ Result<Explanation> Corridor::explain_frame(std::span<const std::byte> frame)
 			const std::size_t half = report->generation & 1;
 			explanation.decision = state_->maps.policy_decisions.as<
 				nw_decision>()[half * state_->spec.sizes.policy_decisions + report->decision];
+			explanation.decision.flags &= ~NW_DECISION_HAS_GRANTS;
 		}
 		if (!explanation.decided || generation() == report->generation)
 			return explanation;

@@ -254,6 +254,7 @@ Result<PinnedMaps> open_pinned_maps(const std::string &directory, const Sizes &s
 		{&maps.events, defined.events, 0},
 		{&maps.denials, defined.denials, denial_set_count()},
 		{&maps.blocks, defined.blocks, 0},
+		{&maps.grants, defined.grants, 0},
 	};
 	std::vector<bpf_map *> missing;
 	for (const Wanted &each : wanted) {

@@ -58,6 +58,7 @@ struct PinnedMaps {
 	Map events;
 	Map denials;
 	Map blocks;
+	Map grants;
 };
 
 // Fails when `directory` is not there or lies on another file system; changes nothing.

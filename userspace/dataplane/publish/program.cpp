@@ -81,6 +81,7 @@ Result<Object> open_object(const PinnedMaps &maps, std::uint32_t port_index, boo
 		  bpf_map__reuse_fd(defined.policy_active, maps.policy_active.fd()) == 0 &&
 		  bpf_map__reuse_fd(defined.policy_nodes, maps.policy_nodes.fd()) == 0 &&
 		  bpf_map__reuse_fd(defined.policy_decisions, maps.policy_decisions.fd()) == 0 &&
+		  bpf_map__reuse_fd(defined.grants, maps.grants.fd()) == 0 &&
 		  bpf_map__reuse_fd(defined.blocks, maps.blocks.fd()) == 0;
 	// What a packet leaves behind is not shared with a dry run.
 	if (!is_dry_run)

@@ -1,9 +1,10 @@
 // Datagrams to the socket that systemd gave us.
-#include "daemon/notify.h"
+#include "daemon/supervision/notify.h"
 
 #include "base/address.h"
 #include "base/text.h"
 
+#include <fcntl.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -28,21 +29,42 @@ std::string take_variable(const char *name)
 }
 
 // A path, or with '@' first a name in the abstract namespace. Nothing is sent to any other kind.
-std::function<void(std::string_view)> sender_to(const std::string &name)
+std::function<void(std::string_view, const std::vector<int> &)> sender_to(const std::string &name)
 {
 	sockaddr_un address{};
 	address.sun_family = AF_UNIX;
 	if (name.size() < 2 || (name[0] != '/' && name[0] != '@') || name.size() >= sizeof(address.sun_path))
-		return [](std::string_view) {};
+		return [](std::string_view, const std::vector<int> &) {};
 	std::memcpy(address.sun_path, name.data(), name.size());
 	if (name[0] == '@')
 		address.sun_path[0] = '\0';
 	const auto bytes = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + name.size());
 	const auto socket_fd = std::make_shared<Fd>(socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0));
-	return [=](std::string_view datagram) {
-		(void)sendto(socket_fd->get(), datagram.data(), datagram.size(), MSG_NOSIGNAL | MSG_DONTWAIT,
-			     reinterpret_cast<const sockaddr *>(&address), bytes);
+	return [=](std::string_view datagram, const std::vector<int> &descriptors) mutable {
+		const std::size_t size = descriptors.size() * sizeof(int);
+		std::vector<char> control(descriptors.empty() ? 0 : CMSG_SPACE(size));
+		iovec part{const_cast<char *>(datagram.data()), datagram.size()};
+		const msghdr message{&address, bytes, &part, 1, control.data(), control.size(), 0};
+		if (cmsghdr *rights = CMSG_FIRSTHDR(&message)) {
+			*rights = {CMSG_LEN(size), SOL_SOCKET, SCM_RIGHTS};
+			std::memcpy(CMSG_DATA(rights), descriptors.data(), size);
+		}
+		(void)sendmsg(socket_fd->get(), &message, MSG_NOSIGNAL | MSG_DONTWAIT);
 	};
+}
+
+// sd_listen_fds(3)
+std::vector<Fd> inherited_sockets()
+{
+	constexpr int first = 3, limit_count = 1024;
+	const bool is_ours = take_variable("LISTEN_PID") == std::to_string(getpid());
+	const auto count = parse_number(take_variable("LISTEN_FDS"), limit_count).value_or(0);
+	take_variable("LISTEN_FDNAMES");
+	std::vector<Fd> sockets;
+	for (int fd = first;
+	     is_ours && std::cmp_less(fd - first, count) && fcntl(fd, F_SETFD, FD_CLOEXEC) == 0; fd++)
+		sockets.emplace_back(fd);
+	return sockets;
 }
 
 } // namespace
@@ -53,9 +75,17 @@ Notify Notify::from_environment()
 	const std::string pid = take_variable("WATCHDOG_PID");
 	const auto period_us = parse_number(take_variable("WATCHDOG_USEC"), UINT32_MAX);
 	const bool is_ours = pid.empty() || pid == std::to_string(getpid());
-	if (!period_us || *period_us == 0 || !is_ours)
-		return Notify(sender_to(name));
-	return Notify(sender_to(name), std::chrono::microseconds(*period_us));
+	std::optional<Duration> watchdog;
+	if (period_us && *period_us != 0 && is_ours)
+		watchdog = std::chrono::microseconds(*period_us);
+	std::vector<Fd> sockets = inherited_sockets();
+	return Notify(sender_to(name), watchdog, std::move(sockets));
+}
+
+Notify::Notify(const SendWith &send, std::optional<Duration> watchdog, std::vector<Fd> sockets)
+    : send_([send](std::string_view datagram) { send(datagram, {}); }), send_with_(send),
+      sockets_(std::move(sockets)), watchdog_(watchdog)
+{
 }
 
 Notify::Notify(std::function<void(std::string_view)> send, std::optional<Duration> watchdog)
@@ -85,6 +115,20 @@ void Notify::stopping()
 {
 	const std::lock_guard lock(mutex_);
 	send_("STOPPING=1");
+}
+
+std::vector<Fd> Notify::take_sockets()
+{
+	const std::lock_guard lock(mutex_);
+	return std::exchange(sockets_, {});
+}
+
+void Notify::keep_sockets(const std::vector<int> &sockets)
+{
+	const std::lock_guard lock(mutex_);
+	send_("FDSTOREREMOVE=1\nFDNAME=dns");
+	if (send_with_ && !sockets.empty())
+		send_with_("FDSTORE=1\nFDNAME=dns\nFDPOLL=0", sockets);
 }
 
 void Notify::alive(Instant now)

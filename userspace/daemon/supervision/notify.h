@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace neuwerk::daemon {
 
@@ -31,8 +32,18 @@ public:
 	// Call it often: at most every third of the watchdog's time goes out.
 	void alive(Instant now);
 
+	// systemd's file descriptor store: what the process before had it keep, once, and what it keeps from
+	// now on.
+	[[nodiscard]] std::vector<Fd> take_sockets();
+	void keep_sockets(const std::vector<int> &sockets);
+
 private:
+	using SendWith = std::function<void(std::string_view, const std::vector<int> &descriptors)>;
+	Notify(const SendWith &send, std::optional<Duration> watchdog, std::vector<Fd> sockets);
+
 	std::function<void(std::string_view)> send_;
+	SendWith send_with_;
+	std::vector<Fd> sockets_;
 	std::optional<Duration> watchdog_; // after so long a silence systemd ends this process
 	std::mutex mutex_;
 	std::string status_;

@@ -1,5 +1,5 @@
 // What systemd is told, when, and that nobody else is.
-#include "daemon/notify.h"
+#include "daemon/supervision/notify.h"
 
 #include "base/temporary_directory.h"
 

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
+// Addresses that DNS answers have opened, the map `grants`: a hash table of words, probed linearly.
+//
+// Each half belongs to that half of the policy, so both change with one flip. neuwerkd alone writes, a whole
+// word at a time, and moves none. A word is one of
+//
+//	address << 32 | group << 16 | set     the sources of the group may reach the address by this grant set
+//	0xf << 60 | hash of that and a name   and it was answered for this name
+//
+// No address from 240.0.0.0 up is granted, so the two kinds differ.
+#pragma once
+
+#include <linux/types.h>
+
+enum {
+	NW_GRANT_SLOTS = 1 << 20,    // of one half
+	NW_GRANT_PROBE_SLOTS = 256,  // that a lookup or an insertion visits at most
+	NW_GRANT_UNUSED = 0,         // ends a probe
+	NW_GRANT_ERASED = 1,         // a probe goes on
+	NW_GRANT_GROUPS_MAX = 32,    // whose grants one packet may meet; the compiler refuses more
+	NW_GRANT_SET_LOOSE = 0xffff, // a group's last set. The others count from 1, one for each strict rule
+};

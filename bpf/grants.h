@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
+// The search for a decision that a grant puts in the place of another (abi/policy.h). It goes from the few
+// sets that hold an address to their decisions, so its cost does not grow with the number of rules.
+#pragma once
+
+#include "abi/policy.h"
+#include "path/grant.h"
+
+enum { NW_GRANT_SEARCH_STEPS = 24 }; // halvings: more decisions than a half holds
+
+// The first decision from `first` on that is of another group, or of this set or a later one; `end`: none.
+// `wanted` is the lower half of a word. Twice the index, and one more where it is of exactly this set.
+NW_ENV_GLOBAL __u32 nw_seek_set(__u32 first, __u32 end, __u32 wanted)
+{
+	for (int i = 0; i < NW_GRANT_SEARCH_STEPS && first < end; i++) {
+		__u32 middle = first + (end - first) / 2;
+		const struct nw_decision *decision = nw_env_decision(middle);
+		__u32 found = decision ? (__u32)decision->group << 16 | decision->grant_set : 0;
+		if (found == wanted)
+			return 2 * middle + 1;
+		if (found < wanted && !((found ^ wanted) >> 16))
+			first = middle + 1;
+		else
+			end = middle;
+	}
+	return 2 * first;
+}
+
+// The first of one group's decisions whose set holds the address; `end`: none. `key` is a word of any set.
+NW_ENV_GLOBAL __u32 nw_seek_grant(__u32 first, __u32 end, __u64 key, __u32 home)
+{
+	for (__u32 i = 0; i < NW_GRANT_PROBE_SLOTS; i++) {
+		const __u64 *slot = nw_env_grant(home);
+		home = (home & NW_GRANT_SLOTS) | ((home + 1) & (NW_GRANT_SLOTS - 1));
+		__u64 word = slot ? nw_load(slot) : (__u64)NW_GRANT_UNUSED;
+		if (word == NW_GRANT_UNUSED)
+			break;
+		if ((word ^ key) >> 16 || !nw_env_takes_grant(word, home & NW_GRANT_SLOTS))
+			continue;
+		__u32 found = nw_seek_set(first, end, (__u32)word);
+		if (found & 1)
+			end = found / 2;
+	}
+	return end;
+}
+
+// What decides in the place of `head`, which has NW_DECISION_HAS_GRANTS: perhaps itself. Both count from the
+// beginning of their half.
+NW_ENV_GLOBAL __u32 nw_granted(__u32 head, __u32 half, __u32 address)
+{
+	const struct nw_config *config = nw_env_config();
+	if (!config)
+		return head;
+	__u32 base = half ? config->policy_decision_limit : 0;
+	const struct nw_decision *link = nw_env_decision(base + head + 1);
+	if (!link)
+		return head;
+	__u32 first = base + link->rule;
+	for (int i = 0; i < NW_GRANT_GROUPS_MAX && first < base + link->audit_rule; i++) {
+		const struct nw_decision *decision = nw_env_decision(first);
+		if (!decision)
+			break;
+		__u64 key = nw_grant_word(address, decision->group, NW_GRANT_SET_LOOSE);
+		__u32 end =
+			(nw_seek_set(first, base + link->audit_rule, (__u32)key) + 1) / 2; // of this group
+		__u32 found = nw_seek_grant(
+			first, end, key, nw_grant_home(key, config->hash_seed) | (half ? NW_GRANT_SLOTS : 0));
+		if (found < end)
+			return found - base;
+		first = end;
+	}
+	return head;
+}

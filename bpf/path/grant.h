@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
+// The words of abi/grant.h, where each one lies, and which packets may name their server.
+#pragma once
+
+#include "abi/grant.h"
+#include "path/parse.h"
+
+enum {
+	NW_PORT_HTTPS = 443,
+	NW_QUIC_LONG_HEADER = 0x80,
+	NW_QUIC_VERSION_1 = 1,
+	NW_QUIC_VERSION_2 = 0x6b3343cf
+};
+
+NW_STEP __u64 nw_grant_word(__u32 address, __u16 group, __u16 set)
+{
+	return (__u64)address << 32 | (__u64)group << 16 | set;
+}
+
+NW_STEP __u64 nw_grant_mix(__u64 hash, __u64 value)
+{
+	hash = (hash ^ value) * 0x9e3779b97f4a7c15ull;
+	hash = (hash ^ hash >> 32) * 0xd6e8feb86659fd93ull;
+	return hash ^ hash >> 32;
+}
+
+// Where a probe begins: the same slot for all sets of an address and a group.
+NW_STEP __u32 nw_grant_home(__u64 word, __u64 seed)
+{
+	return (__u32)nw_grant_mix(seed, word >> 16) & (NW_GRANT_SLOTS - 1);
+}
+
+// `name` is in lower case, without a last dot.
+NW_STEP __u64 nw_name_hash(const char *name, __u64 bytes, __u64 seed)
+{
+	for (__u64 i = 0; i < bytes; i++)
+		seed = nw_grant_mix(seed, (__u8)name[i]);
+	return seed;
+}
+
+NW_STEP __u64 nw_named_word(__u64 word, __u64 name_hash)
+{
+	return nw_grant_mix(name_hash, word) | 0xfull << 60;
+}
+
+// Of a line with NW_LINE_BY_NAME: whether the packet begins a connection, or may carry its ClientHello.
+NW_STEP bool nw_may_greet(const struct nw_packet *packet, const struct nw_flow_line *line)
+{
+	if (packet->tcp)
+		return packet->tcp_flags & NW_SEEN_SYN ||
+		       (line->kind & NW_LINE_AWAITS_HELLO &&
+			packet->ip_bytes > NW_IPV4_MIN_BYTES + (packet->tcp->words_and_reserved >> 4) * 4);
+	if (!packet->udp)
+		return false;
+	struct nw_cursor payload = {(__u8 *)(packet->udp + 1), packet->end};
+	const __u8 *head = (const __u8 *)nw_take(&payload, 5);
+	if (!head || !(*head & NW_QUIC_LONG_HEADER))
+		return false;
+	__be32 version_be = ((const struct nw_wire_word *)(head + 1))->be;
+	return version_be == NW_BE32(NW_QUIC_VERSION_1) || version_be == NW_BE32(NW_QUIC_VERSION_2);
+}

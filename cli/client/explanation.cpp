@@ -1,0 +1,114 @@
+// Why a packet or a name is allowed or denied, for people.
+#include "client/explanation.h"
+
+#include "base/address.h"
+#include "base/text.h"
+
+#include <netinet/in.h>
+
+namespace neuwerk::cli {
+
+bool has_ports(const std::string &protocol)
+{
+	const auto number = parse_protocol(protocol);
+	return number && (*number == IPPROTO_TCP || *number == IPPROTO_UDP);
+}
+
+namespace {
+
+std::string question_words(const Json &question)
+{
+	const std::string protocol = question["protocol"].text();
+	std::string out = text(protocol, ' ', question["source"].text());
+	if (has_ports(protocol) && question["source_port"].number() != 0)
+		out += text(':', question["source_port"].number());
+	out += " -> " + question["destination"].text();
+	if (has_ports(protocol))
+		out += text(':', question["destination_port"].number());
+	return out;
+}
+
+std::string decided_by(const Json &answer)
+{
+	const std::string group = answer["group"].text();
+	if (group.empty())
+		return "before policy was asked";
+	const bool is_default_policy = group == "default";
+	if (is_default_policy && answer["verdict"].text().starts_with("dropped_"))
+		return "by its direction, before any rule";
+	if (group == "dns-intercept")
+		return "by the section dns of the configuration";
+	if (const std::string rule = answer["rule"].text(); !rule.empty())
+		return text("by rule '", rule, "' of group '", group, '\'');
+	return is_default_policy ? "by default_policy"
+				 : text("by the default_action of group '", group, '\'');
+}
+
+// "  way         eth1 -> eth0, gateway 203.0.113.1, as 203.0.113.9"; "" when nothing of it is known.
+std::string way_of(const Json &answer)
+{
+	if (answer["egress"].text().empty())
+		return {};
+	std::string out = text("  way         ", answer["ingress"].text(), " -> ", answer["egress"].text());
+	if (const std::string gateway = answer["gateway"].text(); !gateway.empty())
+		out += text(", gateway ", gateway);
+	if (const std::string address = answer["external_address"].text(); !address.empty())
+		out += text(", as ", address);
+	return out + '\n';
+}
+
+} // namespace
+
+std::string render_explanation(const Json &question, const Json &answer, const Style &style)
+{
+	if (style.format != Format::table)
+		return structured(answer, style.format);
+	std::string out = question_words(question) + '\n';
+	if (!answer["allowed"].truth() && answer["policy_allows"].truth())
+		out += text(red("DROPPED", style), ": ", answer["why"].text(), "\n  the policy allows it, ",
+			    decided_by(answer), '\n');
+	else
+		out += text(answer["allowed"].truth() ? green("ALLOWED", style) : red("DENIED", style), ' ',
+			    decided_by(answer), '\n');
+	if (answer["mode"].text() == "audited")
+		out += "  audit mode: the policy says deny, but this part of it only reports\n";
+	if (!answer["audit"].text().empty())
+		out += text("  an audit-mode rule would deny it: ", answer["audit"].text(), '\n');
+	out += text("  verdict     ", answer["verdict"].text(), " (", answer["why"].text(), ")\n");
+	out += answer["generation"].number() == 0
+		       ? "  generation  none\n"
+		       : text("  generation  ", answer["generation"].number(), '\n');
+	if (answer["revision"].number() != 0)
+		out += text("  revision    ", answer["revision"].number(), '\n');
+	for (const Json &grant : answer["grants"].items())
+		out += text("  name        ", grant["hostname"].text(), ", answered ",
+			    grant["answered_at"].text(), ", until ", grant["until"].text(),
+			    grant["in_use"].truth() ? " or its last flow\n" : "\n");
+	return out + way_of(answer);
+}
+
+std::string render_grants(const Json &grants, std::string_view none, const Style &style)
+{
+	const std::vector<Column> columns = {{"NAME", "hostname"},      {"ADDRESS", "address"},
+					     {"GROUP", "source_group"}, {"ANSWERED", "answered_at"},
+					     {"UNTIL", "until"},        {"IN USE", "in_use"}};
+	return listed(grants, columns, none, style);
+}
+
+std::string render_name(const Json &answer, const Style &style)
+{
+	if (style.format != Format::table)
+		return structured(answer, style.format);
+	std::string out = text(answer["hostname"].text(), '\n',
+			       answer["allowed"].truth() ? green("ALLOWED", style) : red("DENIED", style),
+			       "\n  ", answer["why"].text(), '\n');
+	if (answer["audited"].truth())
+		out += "  audit mode: the policy says deny, but this part of it only reports\n";
+	if (!answer["served"].truth())
+		out += "  this node answers no queries: dns.upstreams is not set\n";
+	return out + (answer["allowed"].truth()
+			      ? render_grants(answer["grants"], "  nobody has asked for it lately", style)
+			      : "");
+}
+
+} // namespace neuwerk::cli

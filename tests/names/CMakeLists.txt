@@ -1,0 +1,10 @@
+# The DNS proxy between real sockets and real XDP, and a fast resolver and client for it and the benchmark.
+if(NW_FUZZ)
+	return()
+endif()
+find_package(Threads REQUIRED)
+add_executable(nw_resolver resolver.cpp)
+nw_precompiled(nw_resolver nw_headers)
+target_link_libraries(nw_resolver PRIVATE nw_names Threads::Threads)
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+nw_live_programs(names TIMEOUT 600)

@@ -1,0 +1,118 @@
+"""Ways around names: other resolvers, encrypted hellos, and another server name at an address that is open."""
+import contextlib
+import hmac
+import socket
+import ssl
+import struct
+
+import names
+from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+from names import NamesTest, by_name, group, with_proxy
+
+from appliance import Appliance, eventually, main
+from hosts import SERVER, TcpServer, answer_lines, ask, echo
+
+TLS = 443
+
+
+def hello_of(name: str) -> bytes:
+    """Of OpenSSL, in its record; too long for one packet."""
+    context, out = ssl.create_default_context(), ssl.MemoryBIO()
+    context.set_alpn_protocols([letter * 250 for letter in "abcdefg"])
+    with contextlib.suppress(ssl.SSLWantReadError):
+        context.wrap_bio(ssl.MemoryBIO(), out, server_hostname=name).do_handshake()
+    return out.read()
+
+
+def initial_of(offset: int, data: bytes, connection_id: bytes) -> bytes:
+    """RFC 9001 §5"""
+    def expand(secret: bytes, label: bytes, size: int) -> bytes:
+        return hmac.digest(secret, struct.pack("!HB", size, 6 + len(label)) + b"tls13 " + label + b"\0\1", "sha256")[:size]
+    secret = expand(hmac.digest(bytes.fromhex("38762cf7f55934b34d179ae6a4c80cadccbb7f0a"), connection_id, "sha256"), b"client in", 32)
+    frame = (struct.pack("!BHH", 6, 0x4000 | offset, 0x4000 | len(data)) + data).ljust(1200, b"\0")
+    header = b"\xc0\0\0\0\1\x08" + connection_id + struct.pack("!HHB", 0, 0x4000 | len(frame) + 17, 0)
+    sealed = AESGCM(expand(secret, b"quic key", 16)).encrypt(expand(secret, b"quic iv", 12), frame, header)
+    mask = Cipher(algorithms.AES(expand(secret, b"quic hp", 16)), modes.ECB()).encryptor().update(sealed[3:19])
+    return bytes([header[0] ^ mask[0] & 15]) + header[1:-1] + mask[1:2] + sealed
+
+
+class Bypass(NamesTest):
+    @classmethod
+    def make(cls) -> Appliance:
+        return with_proxy("bypass", close={"dns": True, "dot": True, "doh": True, "doh_networks": [SERVER], "ech": True})
+
+    def greet(self, address: str, name: str, patience_s: float = 15, source: tuple[str, int] | None = None) -> bool:
+        """Whether all of the hello came back."""
+        hello, back = hello_of(name), b""
+        with self.appliance.client.connect((address, TLS), source) as connection, contextlib.suppress(TimeoutError):
+            connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            connection.sendall(hello)
+            connection.settimeout(patience_s)
+            while len(back) < len(hello):
+                back += connection.recv(4096)
+        return back == hello
+
+    def serve_tls(self) -> None:
+        self.addCleanup(TcpServer(self.appliance.internet, TLS, echo).close)
+
+    def test_other_resolvers_are_closed_whatever_the_policy_allows(self) -> None:
+        self.appliance.apply({"default_policy": "allow", "source_groups": [group(by_name("."))]})
+        for port in (53, 853, TLS):
+            self.assert_shut(SERVER, port, verdict="dropped_other_resolver")
+        self.assert_open(SERVER)
+        for name in ("use-application-dns.net", "mozilla.cloudflare-dns.com"):
+            self.assertEqual(self.resolve(name).why, "denied: dns.close forbids other resolvers")
+
+    def test_https_records_lose_ech(self) -> None:
+        kept = b"\0\1\0" + struct.pack("!HH", 1, 3) + b"\2h2"
+        self.upstream.zone["ech.allowed"] = [names.record("ech.allowed", names.HTTPS, kept + struct.pack("!HH", 5, 3) + b"key")]
+        self.assertEqual(self.resolve("ech.allowed", names.HTTPS).records[0], (names.HTTPS, kept))
+
+    def test_another_server_name_is_a_finding(self) -> None:
+        self.serve_tls()
+        address = self.learn("shop.allowed")
+        self.assertTrue(self.greet(address, "shop.allowed") and self.greet(address, "fronted.net"))
+        found = self.finding(finding_type="tls_deny", dst_ip=address)
+        self.assertEqual((found["sni"], found["fqdn"], found["audited"], found["count"]), ("fronted.net", "shop.allowed", True, 1))
+
+    def test_and_a_deny_where_the_rule_is_strict(self) -> None:
+        self.serve_tls()
+        self.enforce(group(*(by_name(pattern, proto="tcp", dst_ports=[TLS]) for pattern in ("^one", "^two", "^three"))))
+        address = self.learn("two.net", self.learn("one.net"))
+        self.learn("three.net")
+        self.assertTrue(self.greet(address, "one.net") and self.greet(address, "two.net", source=("0.0.0.0", 40404)))
+        self.assertFalse(self.greet(address, "three.net", names.SHUT_S))
+        self.assertFalse(self.greet(address, "again.net", names.SHUT_S, ("0.0.0.0", 40404)))  # the flow is an old one
+        self.assertFalse(self.finding(sni="three.net")["audited"])
+        self.assertGreaterEqual(self.appliance.count("denied_by_server_name", "poller"), 2)
+
+    def test_after_the_hello_and_without_one_packets_stay_in_xdp(self) -> None:
+        self.addCleanup(TcpServer(self.appliance.internet, TLS, answer_lines).close)
+        self.enforce(group(by_name("plain", proto="tcp")))
+        with self.appliance.client.connect((self.learn("plain.net"), TLS)) as connection:
+            ask(connection, "first")
+            before = self.appliance.count("handed_to_poller")
+            for _ in range(100):
+                ask(connection, "more")
+            self.assertEqual(self.appliance.count("handed_to_poller"), before)
+
+    def test_quic_names_its_server_too(self) -> None:
+        self.enforce(group(by_name("^h3", proto="udp", dst_ports=[TLS])))
+        address = self.learn("h3.net")
+        with self.appliance.internet.socket(socket.SOCK_DGRAM, (address, TLS)) as server, self.appliance.client.socket(socket.SOCK_DGRAM) as client:
+            for name, connection_id, arriving in (("h3.net", b"first id", 2), ("other.net", b"later id", 1)):
+                hello = hello_of(name)[5:]
+                packets = [initial_of(1100, hello[1100:], connection_id), initial_of(0, hello[:1100], connection_id)]
+                for packet in packets:
+                    client.sendto(packet, (address, TLS))
+                self.assertEqual([server.recv(2048) for _ in range(arriving)], packets[:arriving])
+            client.sendto(packets[1], (address, TLS))
+            eventually(lambda: self.appliance.count("denied_by_server_name", "poller") >= 2, "also when it comes again")
+            server.settimeout(names.SHUT_S)
+            self.assertRaises(TimeoutError, server.recv, 2048)
+        self.assertEqual(self.finding(sni="other.net")["proto"], socket.IPPROTO_UDP)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,149 @@
+// The section dns, key by key.
+#include "daemon/config/config_sections.h"
+
+#include "base/host_name.h"
+#include "base/text.h"
+
+#include <algorithm>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+constexpr std::size_t address_limit_count = 16, list_limit_count = 4096;
+constexpr std::uint16_t tls_port = 853;
+constexpr std::uint32_t day_s = 86'400;
+
+// Public resolvers that clients turn to by themselves. The first name is the one by which Firefox asks
+// whether it may.
+constexpr const char *doh_names[] = {"use-application-dns.net", "dns.google",      "cloudflare-dns.com",
+				     "one.one.one.one",         "dns.quad9.net",   "doh.opendns.com",
+				     "dns.nextdns.io",          "adguard-dns.com", "doh.cleanbrowsing.org"};
+constexpr const char *doh_networks[] = {"8.8.8.8",      "8.8.4.4",         "1.1.1.0/30",     "1.0.0.0/30",
+					"9.9.9.8/30",   "149.112.112.112", "208.67.222.222", "208.67.220.220",
+					"94.140.14.14", "94.140.15.15"};
+
+// With or without its port.
+Result<Endpoint> parse_server(const std::string &written, std::uint16_t port)
+{
+	const auto address = parse_address(written);
+	const auto endpoint = address ? Endpoint{*address, port} : parse_endpoint(written);
+	if (endpoint && endpoint->address.is_unspecified())
+		return refuse(text('\'', written, "' is every address: name one"));
+	return endpoint;
+}
+
+// 192.0.2.1:53, or tls://192.0.2.1:853#dns.example.net
+Result<names::Upstream> parse_upstream(const std::string &written)
+{
+	constexpr std::string_view scheme = "tls://";
+	const auto plain = [](const Endpoint &endpoint) { return names::Upstream{endpoint}; };
+	if (!written.starts_with(scheme) && written.find("://") != std::string::npos)
+		return refuse(text('\'', written, "' is not ADDRESS:PORT or tls://ADDRESS:PORT#NAME"));
+	if (!written.starts_with(scheme))
+		return parse_server(written, DnsConfig::port).map(plain);
+	const std::size_t mark = std::min(written.find('#'), written.size());
+	auto upstream =
+		parse_server(written.substr(scheme.size(), mark - scheme.size()), tls_port).map(plain);
+	if (!upstream)
+		return upstream;
+	const auto name = mark == written.size() ? format_address(upstream->endpoint.address)
+						 : parse_host_name(written.substr(mark + 1));
+	return name.map([&](const std::string &read) { return names::Upstream{upstream->endpoint, read}; });
+}
+
+template <typename Item, typename Parse>
+void read_items(ConfigReader &section, std::string_view key, std::size_t limit, std::vector<Item> &out,
+		const Parse &parse)
+{
+	section.scalars(key, limit, [&](const std::string &written) {
+		return parse(written).map([&](const Item &item) { out.push_back(item); });
+	});
+}
+
+void read_close(ConfigReader &close, DnsConfig &out)
+{
+	close.boolean("dns", out.resolvers.closes_dns);
+	close.boolean("dot", out.resolvers.closes_dot);
+	bool closes_doh = false;
+	close.boolean("doh", closes_doh);
+	if (closes_doh) {
+		out.proxy.closed_names.assign(std::begin(doh_names), std::end(doh_names));
+		for (const char *network : doh_networks)
+			out.resolvers.closed_doh.push_back(parse_ipv4_network(network).value());
+	}
+	read_items(close, "doh_names", list_limit_count, out.proxy.closed_names, parse_host_name);
+	read_items(close, "doh_networks", list_limit_count, out.resolvers.closed_doh, parse_ipv4_network);
+	close.boolean("ech", out.proxy.strips_ech);
+}
+
+void read_proxy(ConfigReader &dns, names::Settings &out)
+{
+	read_items(dns, "upstreams", names::upstream_limit_count, out.upstreams, parse_upstream);
+	dns.number("upstream_timeout_ms", out.upstream_timeout_ms, 1, 30'000);
+	read_path(dns, "upstream_ca", out.upstream_ca);
+	dns.boolean("randomize_case", out.randomizes_case);
+	dns.scalar("deny_answer", [&](const std::string &written) -> Result<> {
+		const auto *found = std::ranges::find(names::deny_answer_names, written);
+		out.deny_answer =
+			static_cast<names::DenyAnswer>(found - std::begin(names::deny_answer_names));
+		return found != std::end(names::deny_answer_names)
+			       ? Result<>()
+			       : refuse(text('\'', written, "' is not nxdomain, refused or nodata"));
+	});
+	dns.number("client_queries_per_second", out.client_queries_per_second, 0, 1'000'000);
+	dns.number("cache_mib", out.cache_mib, 0, 4096);
+	dns.number("serve_stale_secs", out.serve_stale_s, 0, day_s);
+}
+
+void read_fabric(ConfigReader &dns, Config &config)
+{
+	const std::vector<FabricConfig> &fabrics = config.gossip.fabrics;
+	config.dns.fabric = fabrics.empty() ? "" : fabrics.front().name;
+	dns.scalar("fabric", [&](const std::string &written) -> Result<> {
+		config.dns.fabric = written == "none" ? "" : written;
+		return written == "none" || std::ranges::count(fabrics, written, &FabricConfig::name) != 0
+			       ? Result<>()
+			       : refuse(text("this node is in no fabric named '", written,
+					     "': name one, or none"));
+	});
+}
+
+} // namespace
+
+void read_dns(ConfigReader &top, Config &config)
+{
+	DnsConfig &out = config.dns;
+	top.section("dns", [&](ConfigReader &dns) {
+		read_proxy(dns, out.proxy);
+		read_items(dns, "bind", address_limit_count, out.bind,
+			   [](const std::string &written) { return parse_server(written, DnsConfig::port); });
+		read_items(dns, "target_ips", address_limit_count, out.targets, parse_ipv4);
+		dns.number("grant_idle_secs", out.idle_s, 1, day_s);
+		dns.number("grant_sweep_secs", out.sweep_period_s, 1, 3600);
+		dns.boolean("allow_private_answers", out.allows_private_answers);
+		read_items(dns, "protected_networks", list_limit_count, out.protected_networks,
+			   parse_ipv4_network);
+		dns.boolean("check_server_names", out.resolvers.checks_server_names);
+		dns.section("close", [&](ConfigReader &close) { read_close(close, out); });
+		read_fabric(dns, config);
+		if (out.sweep_period_s >= out.idle_s)
+			dns.refuse("grant_sweep_secs",
+				   text(out.sweep_period_s, " is not below grant_idle_secs, ", out.idle_s,
+					": a grant could end between two looks at its flows"));
+		if (out.proxy.upstreams.empty() && (dns.has("close") || !out.bind.empty()))
+			dns.refuse("upstreams", "missing: without one there is no DNS proxy");
+		if (out.proxy.upstreams.empty() && !out.targets.empty())
+			config.warnings.emplace_back(
+				"dns.target_ips has no effect: without dns.upstreams there is no DNS proxy");
+		for (const names::Upstream &upstream : out.proxy.upstreams)
+			if (std::ranges::count(out.bind, upstream.endpoint) != 0)
+				dns.refuse("upstreams",
+					   format_endpoint(upstream.endpoint) +
+						   " is in dns.bind: the proxy would ask itself");
+	});
+	if (out.proxy.upstreams.empty())
+		out.fabric.clear();
+}
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,24 @@
+// The section dns of config.yaml.
+#pragma once
+
+#include "names/settings.h"
+#include "policy/resolvers.h"
+
+#include <optional>
+
+namespace neuwerk::daemon {
+
+struct DnsConfig {
+	static constexpr std::uint16_t port = 53;
+
+	names::Settings proxy;      // no upstreams: there is none
+	std::vector<Endpoint> bind; // empty: the addresses of the inside ports and the management interface
+	std::vector<Address> targets;
+	policy::Resolvers resolvers{.checks_server_names = true}; // without the addresses of this host
+	std::uint32_t idle_s = 420, sweep_period_s = 30;
+	bool allows_private_answers = false;
+	std::vector<Network> protected_networks;
+	std::string fabric; // filled; empty: grants stay here
+};
+
+} // namespace neuwerk::daemon

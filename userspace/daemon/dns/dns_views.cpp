@@ -1,0 +1,193 @@
+// What the API, /ready and /metrics say about names.
+#include "daemon/dns/dns.h"
+
+#include "base/text.h"
+#include "base/timestamps.h"
+#include "names/sockets/sockets.h"
+
+#include <boost/json.hpp>
+
+#include <algorithm>
+#include <numeric>
+#include <set>
+
+namespace neuwerk::daemon {
+
+namespace json = boost::json;
+
+namespace {
+
+constexpr const char *reason_names[] = {
+#define NW_DNS_REASON_NAME(name) #name,
+	NW_DNS_REASONS(NW_DNS_REASON_NAME)
+#undef NW_DNS_REASON_NAME
+};
+constexpr const char *mismatch_names[] = {"txid", "question", "parse"};
+constexpr std::size_t explained_limit_count = 100;
+
+void add_times(MetricsPage &page, const std::string &group, const names::Counts::Group &counts)
+{
+	std::vector<MetricsPage::Bucket> buckets;
+	std::uint64_t count = 0;
+	for (const double bound : names::Counts::time_bounds_s)
+		buckets.push_back({bound, count += counts.times.at(buckets.size())});
+	page.add_histogram(buckets, count + counts.times.back(), counts.time_sum_s,
+			   {{"source_group", group}});
+}
+
+// Those that the reference has twice, under either prefix.
+void add_queries(MetricsPage &page, std::string_view prefix, const names::Counts &counts)
+{
+	page.family(text(prefix, "queries_total"), MetricType::counter, "DNS queries, by how they ended.");
+	for (const auto &[group, each] : counts.groups)
+		for (std::size_t reason = 0; reason < each.queries.size(); reason++)
+			if (reason <= static_cast<std::size_t>(names::Reason::policy_deny) ||
+			    each.queries.at(reason) != 0)
+				page.add(static_cast<double>(each.queries.at(reason)),
+					 {{"result", reason == 0 ? "allow" : "deny"},
+					  {"reason", reason_names[reason]},
+					  {"source_group", group}});
+	page.family(text(prefix, "nxdomain_total"), MetricType::counter,
+		    "Answers that a name does not exist.");
+	page.add(static_cast<double>(counts.nxdomain_policy), {{"source", "policy"}});
+	page.add(static_cast<double>(counts.nxdomain_upstream), {{"source", "upstream"}});
+	page.add(static_cast<double>(counts.nxdomain_mismatch), {{"source", "upstream_mismatch"}});
+	page.family(text(prefix, "upstream_rtt_seconds"), MetricType::histogram,
+		    "Until an upstream has answered.");
+	for (const auto &[group, each] : counts.groups)
+		add_times(page, group, each);
+}
+
+} // namespace
+
+Dns::Health Dns::health() const
+{
+	if (!is_on())
+		return {true, false, "no DNS proxy: dns.upstreams is not set"};
+	const std::lock_guard service_lock(service_mutex_);
+	if (!service_ || !listener_fault_.empty())
+		return {false, false,
+			"dns proxy not ready: " + (has_stopped_ ? "it has stopped" : listener_fault_)};
+	const names::Service::Status status = service_->status();
+	std::string warnings;
+	for (std::size_t i = 0; i < status.counts.silent.size(); i++)
+		if (const std::string &fault = status.upstream_faults[i]; status.counts.silent[i])
+			warnings += text("; upstream ", format_endpoint(config_.proxy.upstreams[i].endpoint),
+					 " does not answer", fault.empty() ? "" : ": ", fault);
+	const std::lock_guard lock(mutex_);
+	if (!file_fault_.empty())
+		warnings += "; " + file_fault_;
+	return {true, !warnings.empty(), text("serving ", listeners_, warnings)};
+}
+
+names::Counts Dns::counts() const
+{
+	const std::lock_guard lock(service_mutex_);
+	return service_ ? service_->status().counts : names::Counts();
+}
+
+void Dns::add_metrics(MetricsPage &page) const
+{
+	names::Counts now = counts();
+	now.groups.try_emplace("default");
+	add_queries(page, "dns_", now);
+	add_queries(page, "svc_dns_", now);
+	page.family("dns_upstream_mismatch_total", MetricType::counter,
+		    "Messages of upstreams that fit no question.");
+	for (const auto &[group, each] : now.groups)
+		for (std::size_t kind = 0; kind < each.mismatches.size(); kind++)
+			page.add(static_cast<double>(each.mismatches.at(kind)),
+				 {{"reason", mismatch_names[kind]}, {"source_group", group}});
+	page.counter("dns_cache_hits_total", now.cache_hits, "Queries that the cache answered.");
+	page.counter("dns_stale_answers_total", now.stale_answers,
+		     "Answers past their TTL, since no upstream gave one.");
+	page.gauge("dns_cache_entries", static_cast<double>(now.cached), "Answers in the cache.");
+	page.gauge("dns_queries_waiting", static_cast<double>(now.waiting),
+		   "Queries that wait for an upstream.");
+	page.gauge("dns_upstreams_silent", static_cast<double>(std::ranges::count(now.silent, true)),
+		   "Upstreams that do not answer.");
+	names::Grants::Counts granted = grants_.counts();
+	if (granted.by_group.empty())
+		granted.by_group.emplace_back("default", 0);
+	page.family("dp_dns_grants", MetricType::gauge, "Addresses that names have opened.");
+	for (const auto &[group, count] : granted.by_group)
+		page.add(static_cast<double>(count), {{"source_group", group}});
+	page.counter("dp_dns_grants_carried_total", granted.carried, "Grants that a new policy has kept.");
+}
+
+std::string Dns::cache() const
+{
+	struct Entry {
+		std::set<Address> addresses;
+		std::set<std::string> groups;
+		std::int64_t answered_s = INT64_MIN, ttl_end_s = INT64_MIN;
+	};
+	std::map<std::string, Entry> by_name;
+	for (names::Grant &grant : grants_.list()) {
+		Entry &entry = by_name[std::move(grant.name)];
+		entry.addresses.insert(grant.address);
+		entry.groups.insert(std::move(grant.group));
+		entry.answered_s = std::max(entry.answered_s, grant.answered_s);
+		entry.ttl_end_s = std::max(entry.ttl_end_s, grant.ttl_end_s);
+	}
+	const std::int64_t lead_s = wall_lead_s(), now_s = grants_.now_s();
+	std::string entries;
+	for (const auto &[name, entry] : by_name) {
+		json::array addresses;
+		for (const Address &address : entry.addresses)
+			addresses.emplace_back(format_address(address));
+		entries += text(entries.empty() ? "" : ",",
+				json::serialize(json::object{
+					{"hostname", name},
+					{"ips", std::move(addresses)},
+					{"last_seen", entry.answered_s + lead_s},
+					{"ttl", std::max<std::int64_t>(entry.ttl_end_s - now_s, 0)},
+					{"groups", json::array(entry.groups.begin(), entry.groups.end())}}));
+	}
+	return text(R"({"entries":[)", entries, "]}");
+}
+
+std::string Dns::grants(const GrantFilter &filter) const
+{
+	std::vector<names::Grant> found = grants_.list(filter.address, filter.name);
+	if (const auto terms = grants_.terms(); terms && filter.client)
+		std::erase_if(found, [&](const names::Grant &grant) {
+			return !terms->rules.holds(terms->rules.group_named(grant.group), *filter.client);
+		});
+	std::ranges::sort(found, {}, [](const names::Grant &each) {
+		return std::tie(each.name, each.group, each.address);
+	});
+	json::array items;
+	const std::int64_t lead_s = wall_lead_s();
+	for (const names::Grant &grant : std::span(found).first(std::min(found.size(), filter.limit)))
+		items.push_back(json::object{{"hostname", grant.name},
+					     {"address", format_address(grant.address)},
+					     {"source_group", grant.group},
+					     {"answered_at", format_time_s(grant.answered_s + lead_s)},
+					     {"until", format_time_s(grant.until_s + lead_s)},
+					     {"in_use", grant.is_in_use}});
+	return json::serialize(json::object{{"grants", std::move(items)}, {"total", found.size()}});
+}
+
+Result<std::string> Dns::explain(const std::string &name, const Address &client) const
+{
+	const auto terms = grants_.terms();
+	if (!terms)
+		return fail(ErrorKind::unavailable, "no policy is in force yet");
+	const names::NameRules &rules = terms->rules;
+	const names::NameVerdict verdict = rules.judge(rules.group_of(client), name);
+	const bool is_closed = names::is_closed(config_.proxy, name);
+	const auto audit = rules.audit(client, name);
+	json::object answer = json::parse(grants({name, {}, client, explained_limit_count})).as_object();
+	answer["hostname"] = name;
+	answer["allowed"] = verdict.is_allowed && !is_closed;
+	answer["audited"] = verdict.is_allowed && !is_closed && (verdict.denies || audit);
+	answer["why"] = is_closed ? names::closed_words : names::words_of(rules, verdict);
+	answer["source_group"] = rules.group_name(verdict.group);
+	answer["rule"] = rules.rule_name(verdict.group, verdict.rule);
+	answer["generation"] = terms->generation;
+	answer["served"] = is_on();
+	return json::serialize(answer);
+}
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,44 @@
+// An upstream's answer, reduced to what a client may get. Every address in it is one that will be granted:
+//
+//  1. of the answers, only records on the CNAME chain of the question stay
+//  2. AAAA, A records in a protected network, and the address hints of SVCB and HTTPS go
+//  3. the authority section keeps its SOA and what DNSSEC needs, the additional section goes whole
+#pragma once
+
+#include "base/ip.h"
+#include "names/message.h"
+
+#include <span>
+#include <vector>
+
+namespace neuwerk::names {
+
+inline constexpr std::uint32_t ttl_limit_s = 3600;
+
+struct Answer {
+	std::string message; // its question in lower case; no OPT
+	std::vector<std::uint16_t> ttl_offsets;
+	Rcode rcode = Rcode::ok;
+	std::uint32_t life_s = 0; // in a cache
+	std::vector<Address> addresses;
+	std::uint32_t address_ttl_s = 0;          // the longest
+	std::optional<Address> protected_address; // one that was taken out
+	std::optional<ExtendedError> error;       // the upstream's
+};
+
+struct Filter {
+	std::span<const Network> protected_networks;
+	bool strips_ech = false;
+};
+
+// `message` has a question. nullopt: it is malformed.
+[[nodiscard]] std::optional<Answer> read_answer(std::string_view message, const Filter &filter);
+
+struct Delivery {
+	std::uint32_t age_s = 0;
+	bool is_stale = false, is_stream = false;
+};
+// What does not fit into a datagram is marked as truncated.
+void write_answer(std::string &out, const Query &query, const Answer &answer, const Delivery &delivery);
+
+} // namespace neuwerk::names

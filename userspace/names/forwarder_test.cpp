@@ -1,0 +1,146 @@
+// Upstreams that lie, delay, truncate, flood and die.
+#include "names/forwarder.h"
+
+#include "names/test_world.h"
+
+#include <doctest/doctest.h>
+
+namespace neuwerk::names::test {
+
+TEST_CASE("equal questions are asked once; ids, case and sockets differ from one to the next")
+{
+	World world;
+	for (const char *name : {"a.example", "A.EXAMPLE", "a.example"})
+		world.ask(query(name));
+	REQUIRE(world.sent.size() == 1);
+	world.answer(world.sent[0], {address_record("a.example", web)});
+	CHECK(world.replies.size() == 3);
+	std::set<std::string> ids, spellings;
+	std::set<ChannelId> sockets;
+	for (int i = 0; i < 20; i++) {
+		world.resolve("a-rather-long-name.example", web, 0);
+		ids.insert(world.sent.at(0).message.substr(0, 2));
+		spellings.emplace(question_of(world.sent[0].message));
+		sockets.insert(world.sent[0].channel);
+	}
+	CHECK(std::min({ids.size(), spellings.size(), sockets.size()}) == 20);
+	CHECK(world.channels.empty());
+}
+
+TEST_CASE("a flood of forgeries grants nothing, and the true answer behind it is taken")
+{
+	World world;
+	world.ask(query("a.example"));
+	const World::Sent sent = world.sent.at(0);
+	const std::string forged = response(sent.message, {address_record("a.example", other_web)});
+	for (std::uint32_t step = 1; step <= UINT16_MAX; step++) {
+		std::string guess = forged;
+		set_number(guess, 0, number_at(forged, 0) + step);
+		world.proxy->receive(sent.channel, guess);
+	}
+	world.proxy->receive(sent.channel, forged.substr(0, 2) + response(query("b.example"), {}).substr(2));
+	world.proxy->receive(sent.channel, forged.substr(0, forged.size() - 1));
+	world.proxy->receive(sent.channel, sent.message);
+	CHECK(world.replies.empty());
+	world.answer(sent, {address_record("a.example", web)});
+	CHECK(world.is_granted(web));
+	CHECK_FALSE(world.is_granted(other_web));
+	CHECK(world.proxy->counts().groups.at("apps").mismatches ==
+	      std::array<std::uint64_t, 3>{UINT16_MAX, 1, 2});
+}
+
+TEST_CASE("nothing but mismatches is NXDOMAIN, silence is SERVFAIL, both after the timeout")
+{
+	for (const bool lies : {true, false}) {
+		World world({}, 2);
+		world.ask(query("a.example"));
+		if (lies)
+			world.proxy->receive(world.sent.at(0).channel, response(query("a.example"), {}));
+		world.wait(2s);
+		CHECK(world.replies.empty());
+		world.wait(100ms);
+		CHECK(rcode_of(world.replies.at(0)) == (lies ? Rcode::nxdomain : Rcode::servfail));
+		CHECK(world.channels.empty());
+	}
+}
+
+TEST_CASE("a truncated answer, and one in another case, are asked for again by stream")
+{
+	for (const bool is_truncated : {true, false}) {
+		World world;
+		world.ask(query("some-name.example"));
+		World::Sent sent = world.sent.at(0);
+		if (!is_truncated)
+			sent.message.replace(header_bytes, 19, wire_name("some-name.example"));
+		world.answer(sent, {address_record("some-name.example", other_web)},
+			     is_truncated ? flag::truncated : 0);
+		REQUIRE(world.sent.at(1).is_stream);
+		world.answer(world.sent[1], {address_record("some-name.example", web)});
+		CHECK(world.is_granted(web));
+		CHECK_FALSE(world.is_granted(other_web));
+	}
+}
+
+TEST_CASE("a dead upstream delays one query; it is probed, and is first again when it answers")
+{
+	World world({}, 2);
+	world.ask(query("first.example"));
+	world.wait(45ms);
+	REQUIRE(world.sent.size() == 2);
+	world.answer(world.sent[1], {});
+	std::size_t probe_count = 0;
+	for (int i = 0; i < 30; i++, world.wait(100ms)) {
+		world.resolve(text('h', i, ".example"), web);
+		REQUIRE(world.sent.back().upstream == 1);
+		probe_count += world.sent.size() - 1;
+	}
+	CHECK(probe_count == 3);
+	CHECK(world.proxy->counts().silent == std::vector{true, false});
+	world.resolve("probed.example", web);
+	world.answer(world.sent.at(0), {});
+	world.resolve("back.example", web);
+	CHECK(world.sent.at(0).upstream == 0);
+}
+
+TEST_CASE("a refusal or a broken socket moves on at once; the last refusal is the client's")
+{
+	World world({}, 3);
+	world.ask(query("a.example"));
+	world.proxy->on_broken(world.sent.at(0).channel);
+	world.answer(World::Sent(world.sent.at(1)), {}, static_cast<unsigned>(Rcode::servfail));
+	CHECK(world.sent.at(2).upstream == 2);
+	world.answer(world.sent[2], {}, static_cast<unsigned>(Rcode::refused));
+	CHECK(rcode_of(world.replies.at(0)) == Rcode::refused);
+}
+
+TEST_CASE("a lost datagram is sent again; a stream that is silent for a whole timeout is given up")
+{
+	World plain;
+	plain.ask(query("a.example"));
+	plain.wait(500ms);
+	plain.answer(plain.sent.at(1), {address_record("a.example", web)});
+	CHECK(plain.is_granted(web));
+	World secured({.upstreams = {{{}, "dns.example"}}});
+	for (const char *name : {"a.example", "b.example"}) {
+		secured.ask(query(name));
+		secured.wait(2s);
+	}
+	REQUIRE(secured.sent.size() == 2);
+	CHECK(secured.sent[0].is_stream);
+	CHECK(secured.sent[0].channel != secured.sent[1].channel);
+}
+
+TEST_CASE("131,072 queries wait at once on few sockets, and each gets its own answer")
+{
+	World world({.client_queries_per_second = 0}, 1, false);
+	for (std::size_t i = 0; i <= Forwarder::exchange_limit_count; i++)
+		world.ask(query(text('h', i, ".example"), txt));
+	CHECK(world.replies.at(0).ends_with("too many queries wait"));
+	CHECK(world.channels.size() <= Forwarder::socket_limit_count);
+	for (const World::Sent &sent : world.sent)
+		world.answer(sent, {});
+	CHECK(std::ranges::count(world.replies, Rcode::ok, rcode_of) == Forwarder::exchange_limit_count);
+	CHECK(world.proxy->is_idle());
+}
+
+} // namespace neuwerk::names::test

@@ -1,0 +1,155 @@
+// One lock around the ledger in force; a new policy brings a new one.
+#include "names/grants.h"
+
+#include "model/abi_address.h"
+#include "names/ledger.h"
+#include "path/flow.h"
+
+#include <algorithm>
+
+namespace neuwerk::names {
+
+Grant Grant::shifted(std::int64_t by_s) const
+{
+	Grant moved = *this;
+	for (std::int64_t *time : {&moved.answered_s, &moved.ttl_end_s, &moved.until_s})
+		*time += by_s;
+	return moved;
+}
+
+std::vector<Network> protected_networks(std::vector<Network> own, bool allows_private)
+{
+	own.insert(own.end(), {{ipv4(0x7f000000), 8}, {ipv4(0xa9fe0000), 16}});
+	if (allows_private)
+		own.clear();
+	own.insert(own.end(), {{ipv4(0), 8}, {ipv4(0xe0000000), 3}});
+	return own;
+}
+
+std::vector<Contact> contacts_in(std::span<const nw_flow_line> lines)
+{
+	std::vector<Contact> found;
+	for (const nw_flow_line &shared : lines)
+		if (nw_flow_line line; nw_read_sequenced(&shared, &line, NW_LINE_WORDS) == NW_READ_stable &&
+				       line.protocol != NW_LINE_PROTOCOL_DEAD && !nw_is_inbound(&line))
+			found.push_back({model::from_abi(line.remote), model::from_abi(line.inside)});
+	std::ranges::sort(found);
+	found.erase(std::ranges::unique(found).begin(), found.end());
+	return found;
+}
+
+Grants::Grants(Parts parts) : parts_(parts) {}
+Grants::~Grants() = default;
+
+std::int64_t Grants::now_s() const
+{
+	return parts_.clock.now().time_since_epoch() / std::chrono::seconds(1);
+}
+
+Result<> Grants::carry_over(Terms terms, const std::function<Result<>()> &flip)
+{
+	const auto shared = std::make_shared<const Terms>(std::move(terms));
+	auto ledger =
+		std::make_unique<Ledger>(shared, parts_, news_); // the old one is freed without the lock
+	const std::lock_guard lock(mutex_);
+	if (ledger_)
+		ledger->take_over(*ledger_);
+	const std::size_t carried = ledger->size();
+	auto waiting = waiting_;
+	ledger_.swap(ledger);
+	adopt_waiting();
+	auto flipped = flip();
+	if (!flipped) {
+		ledger_.swap(ledger);
+		waiting_ = std::move(waiting);
+		return flipped;
+	}
+	carried_count_ += carried;
+	const std::lock_guard terms_lock(terms_mutex_);
+	terms_ = shared;
+	return {};
+}
+
+std::shared_ptr<const Terms> Grants::terms() const
+{
+	const std::lock_guard lock(terms_mutex_);
+	return terms_;
+}
+
+// Whoever has waited in vain spares those behind it the same.
+Result<> Grants::bind(const Answered &answered)
+{
+	std::unique_lock lock(mutex_, std::try_to_lock);
+	if (!lock && !is_stalled_) // by the wall clock: ThreadSanitizer does not know the other wait
+		(void)lock.try_lock_until(std::chrono::system_clock::now() + bind_patience);
+	is_stalled_.store(!lock, std::memory_order_relaxed);
+	if (!lock)
+		return fail(ErrorKind::unavailable, "its addresses could not be granted in time");
+	if (!ledger_ || &answered.terms != &ledger_->terms())
+		return fail(ErrorKind::conflict, "another policy is in force");
+	auto bound = ledger_->bind(answered, now_s());
+	if (!news_.empty())
+		has_news_ = true;
+	return bound;
+}
+
+void Grants::adopt(std::vector<Grant> grants, Duration patience)
+{
+	const Instant until = parts_.clock.now() + patience;
+	const std::int64_t now = now_s();
+	const std::lock_guard lock(mutex_);
+	for (Grant &grant : grants)
+		if (!(ledger_ && ledger_->adopt(grant, now)) && waiting_.size() < limit_count)
+			waiting_.emplace_back(until, std::move(grant));
+	has_news_ = !news_.empty();
+}
+
+void Grants::adopt_waiting()
+{
+	const Instant now = parts_.clock.now();
+	const std::int64_t seconds = now_s();
+	const bool is_first = !terms(); // those of before the start wait for it however long it takes
+	std::erase_if(waiting_, [&](const auto &each) {
+		return (!is_first && each.first < now) || ledger_->adopt(each.second, seconds);
+	});
+	has_news_ = !news_.empty();
+}
+
+void Grants::sweep(const std::vector<Contact> &contacts)
+{
+	const std::lock_guard lock(mutex_);
+	if (!ledger_)
+		return;
+	ledger_->sweep(contacts, now_s());
+	adopt_waiting();
+	waiting_.shrink_to_fit();
+}
+
+std::vector<Grant> Grants::take_news()
+{
+	if (!has_news_)
+		return {};
+	const std::lock_guard lock(mutex_);
+	has_news_ = false;
+	return std::exchange(news_, {});
+}
+
+std::vector<Grant> Grants::list(const std::optional<Address> &address, std::string_view name) const
+{
+	const std::lock_guard lock(mutex_);
+	return ledger_ ? ledger_->list(address, name) : std::vector<Grant>();
+}
+
+std::string Grants::name_of(const Address &address) const
+{
+	const std::lock_guard lock(mutex_);
+	return ledger_ ? ledger_->name_of(address) : std::string();
+}
+
+Grants::Counts Grants::counts() const
+{
+	const std::lock_guard lock(mutex_);
+	return ledger_ ? Counts{ledger_->counts(), carried_count_} : Counts();
+}
+
+} // namespace neuwerk::names

@@ -1,0 +1,117 @@
+// Which addresses were answered for which name to which group, until when, and that XDP knows it.
+//
+//   an answer ─► bind ─┐                     a policy ─► carry_over: all are judged again, and flipped with
+//   it a file, a member ─► adopt ─┴─► the map   flows ─► sweep: what is in use stays, what is over goes
+#pragma once
+
+#include "abi/flow.h"
+#include "base/clock.h"
+#include "names/rules.h"
+
+#include <atomic>
+#include <mutex>
+
+namespace neuwerk::names {
+
+// Times are seconds of the Clock.
+struct Grant {
+	std::string group, name;
+	Address address;
+	std::int64_t answered_s = 0, ttl_end_s = 0, until_s = 0;
+	bool is_in_use = false; // at the last sweep
+	bool is_own = false;    // news of this node, for the others
+
+	[[nodiscard]] Grant shifted(std::int64_t by_s) const; // to another clock
+};
+
+// What grants are judged by.
+struct Terms {
+	NameRules rules;
+	std::vector<Network> protected_networks;
+	std::uint32_t generation = 0;
+	bool needs_server_names = false; // an encrypted hello would name another server, and be denied
+
+	[[nodiscard]] bool filters_like(const Terms &other) const
+	{
+		return protected_networks == other.protected_networks &&
+		       needs_server_names == other.needs_server_names;
+	}
+};
+// Addresses that no name opens: loopback and link-local ones and `own`, unless `allows_private`; always those
+// that are no destination.
+[[nodiscard]] std::vector<Network> protected_networks(std::vector<Network> own, bool allows_private);
+
+struct Contact { // of a flow
+	Address remote, inside;
+	auto operator<=>(const Contact &) const = default;
+};
+[[nodiscard]] std::vector<Contact> contacts_in(std::span<const nw_flow_line> lines); // ascending
+
+class Ledger;
+
+// Safe from every thread.
+class Grants {
+public:
+	static constexpr std::size_t limit_count = 1 << 18;
+	static constexpr std::size_t addresses_per_name = 512; // and group
+	static constexpr std::size_t held_names_per_address = 64;
+	static constexpr std::uint32_t ttl_floor_s = 60;
+	static constexpr Duration bind_patience = std::chrono::seconds(1);
+
+	struct Parts {
+		const Clock &clock;
+		std::span<__u64> table; // both halves; empty: this node has no data ports
+		std::uint64_t hash_seed = 0;
+		std::uint32_t idle_s = 420; // that a grant outlives its TTL, and its last flow
+	};
+	explicit Grants(Parts parts);
+	~Grants();
+
+	// Fills the half of the new generation, which no packet reads, and calls `flip`. If that fails all
+	// stays as it was.
+	[[nodiscard]] Result<> carry_over(Terms terms, const std::function<Result<>()> &flip);
+	[[nodiscard]] std::shared_ptr<const Terms> terms() const; // null: no policy yet
+
+	struct Answered {
+		const Terms &terms; // of the verdict
+		const NameVerdict &verdict;
+		std::string_view name;
+		std::span<const Address> addresses;
+		std::uint32_t ttl_s;
+	};
+	// They pass when it returns. Fails with conflict when other terms are in force by now, with
+	// resource_exhausted, or with unavailable after bind_patience.
+	[[nodiscard]] Result<> bind(const Answered &answered);
+	// What the terms refuse waits for others, for `patience`.
+	void adopt(std::vector<Grant> grants, Duration patience);
+	void sweep(const std::vector<Contact> &contacts);
+
+	// Those that are new, or end much later than was last said.
+	[[nodiscard]] std::vector<Grant> take_news();
+	[[nodiscard]] std::vector<Grant> list(const std::optional<Address> &address = {},
+					      std::string_view name = {}) const;
+	[[nodiscard]] std::string
+	name_of(const Address &address) const; // that was answered last; empty: none
+	struct Counts {
+		std::vector<std::pair<std::string, std::size_t>> by_group;
+		std::uint64_t carried = 0; // since the start
+	};
+	[[nodiscard]] Counts counts() const;
+	[[nodiscard]] std::int64_t now_s() const;
+
+private:
+	void adopt_waiting();
+
+	const Parts parts_;
+	mutable std::mutex terms_mutex_; // never held long
+	std::shared_ptr<const Terms> terms_;
+	std::atomic<bool> has_news_ = false, is_stalled_ = false;
+
+	mutable std::timed_mutex mutex_;
+	std::unique_ptr<Ledger> ledger_;
+	std::vector<std::pair<Instant, Grant>> waiting_; // until
+	std::vector<Grant> news_;
+	std::uint64_t carried_count_ = 0;
+};
+
+} // namespace neuwerk::names

@@ -1,0 +1,178 @@
+// How long an address stays open, and what a new policy leaves of it.
+#include "names/answer.h"
+#include "names/test_world.h"
+
+#include <doctest/doctest.h>
+
+#include <deque>
+
+namespace neuwerk::names::test {
+
+namespace {
+
+void pass(World &world, Duration time, const std::vector<Contact> &contacts = {})
+{
+	for (; time > 0s; time -= 30s) {
+		world.wait(30s);
+		world.grants.sweep(contacts);
+	}
+}
+
+Result<> grant(World &world, const std::string &name, Address address, std::uint32_t ttl_s,
+	       std::uint16_t number = 0)
+{
+	const auto terms = world.grants.terms();
+	return world.grants.bind({*terms, terms->rules.judge(number, name), name, {&address, 1}, ttl_s});
+}
+
+} // namespace
+
+TEST_CASE("a grant lives for its TTL, at least 60 s, and 420 s more; a flow of its group holds it")
+{
+	World world;
+	world.resolve("idle.example", web, 5);
+	world.resolve("used.example", other_web, 5);
+	const std::vector<Contact> flows{{web, ipv4(0x0a090909)}, {other_web, app}};
+	pass(world, 480s, flows);
+	CHECK(world.is_granted(web));
+	pass(world, 30s, flows);
+	CHECK_FALSE(world.is_granted(web));
+	pass(world, 24h, flows);
+	pass(world, 420s);
+	CHECK(world.is_granted(other_web));
+	pass(world, 30s);
+	CHECK(std::ranges::count(world.table, NW_GRANT_UNUSED) == std::ssize(world.table));
+}
+
+TEST_CASE("a new policy takes the addresses of a name away, but not those that another name has too")
+{
+	World world;
+	world.resolve("a.example", web);
+	world.resolve("b.example", web);
+	world.resolve("c.example", other_web);
+	world.enforce(group(allow("^a")));
+	CHECK(world.is_granted(web));
+	CHECK_FALSE(world.is_granted(other_web));
+	CHECK(world.grants.name_of(web) == "a.example");
+	CHECK(world.grants.counts().carried == 1);
+}
+
+TEST_CASE("grants follow their clients when groups are renamed, split and reordered")
+{
+	World world;
+	world.resolve("a.example", web);
+	world.enforce(group(allow("example"), "strangers", "10.9.0.0/24") +
+		      group(allow("example"), "low", "10.0.0.0/25") +
+		      group(allow("other"), "high", "10.0.0.128/25"));
+	CHECK(std::vector{world.is_granted(web, 0), world.is_granted(web, 1), world.is_granted(web, 2)} ==
+	      std::vector{false, true, false});
+}
+
+TEST_CASE("what others say is judged here, waits for a policy that comes soon, and lives no longer than an "
+	  "answer")
+{
+	World world;
+	const std::int64_t now_s = world.grants.now_s();
+	const auto said = [&](const char *name, Address address) {
+		return Grant{"apps", name, address, now_s, now_s, now_s * 1000};
+	};
+	world.grants.adopt({said("a.example", web), said("b.example", app), said("soon.net", other_web),
+			    said("late.net", web)},
+			   5s);
+	CHECK(world.grants.list().size() == 1);
+	CHECK(world.grants.list().at(0).until_s == now_s + ttl_limit_s + 420);
+	world.enforce(group(allow("example|soon")));
+	CHECK(world.is_granted(other_web));
+	world.wait(6s);
+	world.enforce(group(allow(".")));
+	CHECK(world.grants.list().size() == 2);
+	CHECK(std::ranges::none_of(world.grants.take_news(), &Grant::is_own));
+}
+
+TEST_CASE("news are told once, and again when they last a quarter of the idle time longer")
+{
+	World world;
+	std::size_t count = 0;
+	for (int second = 0; second < 300; second++, world.wait(1s)) {
+		REQUIRE(grant(world, "a.example", web, 0));
+		count += world.grants.take_news().size();
+	}
+	CHECK(count == 3);
+}
+
+TEST_CASE("a name keeps 512 addresses: none gives way within its TTL or while in use")
+{
+	World world;
+	for (std::uint32_t i = 0; i < Grants::addresses_per_name; i++)
+		REQUIRE(grant(world, "s3.example", ipv4(0x64400000 + i), i < 2 ? 1 + i : 100));
+	CHECK_FALSE(grant(world, "s3.example", web, 5));
+	pass(world, 30s, {{ipv4(0x64400000), app}});
+	CHECK(grant(world, "s3.example", web, 5));
+	CHECK(world.is_granted(ipv4(0x64400000)));
+	CHECK_FALSE(world.is_granted(ipv4(0x64400001)));
+	CHECK_FALSE(grant(world, "s3.example", other_web, 5));
+}
+
+TEST_CASE("a group that fills the table leaves room for the others, and loses nothing to a new policy")
+{
+	World world;
+	const std::string groups = group(allow("example")) + group(allow("example"), "small", "10.1.0.0/24");
+	world.enforce(groups);
+	std::uint32_t count = 0;
+	while (grant(world, text('h', count, ".example"), ipv4(0x64400000 + count), 0))
+		count++;
+	CHECK(count == Grants::limit_count / 8 * 7);
+	CHECK(rcode_of(world.resolve("more.example", web)) == Rcode::servfail);
+	CHECK(grant(world, "more.example", web, 0, 1));
+	world.enforce(groups);
+	CHECK(world.grants.counts().carried == count + 1);
+	pass(world, 90s);
+	CHECK(rcode_of(world.resolve("more.example", web)) == Rcode::ok);
+}
+
+// Half of the names share 50 addresses that are always in use; the others never have the same one twice.
+TEST_CASE("30 days of rotating addresses: tables stay bounded, and nothing in its TTL or in use is denied")
+{
+	const std::uint32_t name_count = secure_getenv("NW_SOAK") ? 1'000'000 : 20'000;
+	const Duration step = Duration(30 * 24h) / name_count;
+	World world;
+	std::multimap<Instant, Address> in_ttl, in_use;
+	std::size_t most = 0;
+	Instant sweep_due = world.time;
+	for (std::uint32_t i = 0; i < name_count; i++, world.wait(step)) {
+		const Address address = ipv4(0x64400000 + (i % 2 ? i : i % 100));
+		const auto ttl_s = static_cast<std::uint32_t>(world.chance() % 3 ? world.chance() % 60
+										 : world.chance() % 3600);
+		REQUIRE(rcode_of(world.resolve(text('h', i, ".example"), address, ttl_s)) == Rcode::ok);
+		in_ttl.emplace(world.time + std::chrono::seconds(ttl_s), address);
+		if (i < 100 || i % 50 == 1)
+			in_use.emplace(i < 100 ? Instant::max()
+					       : world.time + std::chrono::seconds(world.chance() % 86'400),
+				       address);
+		if (world.time < sweep_due)
+			continue;
+		sweep_due = world.time + 2min;
+		std::set<Contact> flows;
+		for (auto *needed : {&in_ttl, &in_use})
+			needed->erase(needed->begin(), needed->lower_bound(world.time));
+		for (const auto &[until, remote] : in_use)
+			flows.insert({remote, app});
+		world.grants.sweep({flows.begin(), flows.end()});
+		if (i % 997 == 0)
+			world.enforce(group(allow("example")));
+		for (auto *needed : {&in_ttl, &in_use})
+			REQUIRE(std::ranges::all_of(
+				*needed, [&](const auto &each) { return world.is_granted(each.second); }));
+		most = std::max(most, world.grants.counts().by_group.at(0).second);
+		(void)world.grants.take_news();
+	}
+	const auto half =
+		std::span(world.table)
+			.subspan((world.generation & 1) * std::size_t{NW_GRANT_SLOTS}, NW_GRANT_SLOTS);
+	const auto taken = NW_GRANT_SLOTS - std::ranges::count(half, NW_GRANT_UNUSED);
+	MESSAGE(name_count, " names: at most ", most, " grants, ", taken, " slots taken at the end");
+	CHECK(most < 50 * Grants::held_names_per_address + 1200);
+	CHECK(taken < 2 * std::int64_t(most));
+}
+
+} // namespace neuwerk::names::test

@@ -1,0 +1,79 @@
+// The grants under one generation of the policy, and their half of the map. One thread at a time.
+#pragma once
+
+#include "names/grant_table.h"
+#include "names/grants.h"
+
+namespace neuwerk::names {
+
+class Ledger {
+public:
+	Ledger(std::shared_ptr<const Terms> terms, const Grants::Parts &parts, std::vector<Grant> &news);
+
+	[[nodiscard]] const Terms &terms() const
+	{
+		return *terms_;
+	}
+	[[nodiscard]] Result<> bind(const Grants::Answered &answered, std::int64_t now_s);
+	[[nodiscard]] bool adopt(const Grant &grant, std::int64_t now_s); // false: the terms refuse it
+	void take_over(const Ledger &before);
+	void sweep(const std::vector<Contact> &contacts, std::int64_t now_s);
+
+	[[nodiscard]] std::vector<Grant> list(const std::optional<Address> &address,
+					      std::string_view name) const;
+	[[nodiscard]] std::string name_of(const Address &address) const;
+	[[nodiscard]] std::vector<std::pair<std::string, std::size_t>> counts() const;
+	[[nodiscard]] std::size_t size() const
+	{
+		return size_;
+	}
+
+private:
+	struct Edge {
+		std::uint32_t address;
+		bool is_in_use = false;
+		std::int64_t answered_s, ttl_end_s, until_s;
+		std::int64_t told_s = 0; // until_s of the last news; 0: there was none
+	};
+	struct Host {
+		std::uint16_t group;
+		std::uint64_t name_hash;
+		GrantSets sets;
+		std::vector<Edge> edges;
+	};
+	using Hosts = std::unordered_map<std::string, Host>; // by name and two bytes of group
+	using Slot = Hosts::value_type;
+
+	// ledger.cpp
+	[[nodiscard]] static std::string_view name_in(const Slot &slot);
+	[[nodiscard]] Slot &host_for(const NameVerdict &verdict, std::string_view name);
+	[[nodiscard]] Result<Edge *> merge(Slot &slot, const Edge &edge);
+	[[nodiscard]] Result<> make_room(Slot &slot);
+	[[nodiscard]] bool add_words(const Host &host, std::uint32_t address);
+	void remove(Slot &slot, std::size_t edge);
+	void drop_if_empty(Slot &slot);
+	void tell(const Slot &slot, Edge &edge, bool is_own);
+	[[nodiscard]] Grant grant_of(const Slot &slot, const Edge &edge) const;
+	[[nodiscard]] bool is_protected(std::uint32_t address) const;
+	void carry(const Slot &old, std::uint16_t group, bool is_news);
+
+	// ledger_sweep.cpp
+	void hold(const std::vector<Contact> &contacts, std::int64_t now_s);
+
+	const std::shared_ptr<const Terms> terms_;
+	const Grants::Parts parts_;
+	std::vector<Grant> &news_;
+	GrantTable table_;
+	Hosts hosts_;
+	std::string key_; // of the last lookup: its memory is used again
+	struct Names {
+		const Slot *last = nullptr;
+		std::int64_t answered_s = 0;
+	};
+	std::unordered_map<std::uint32_t, Names> names_; // by address
+	std::unordered_map<std::uint16_t, std::size_t> group_sizes_;
+	std::size_t size_ = 0;
+	std::int64_t swept_s_ = 0;
+};
+
+} // namespace neuwerk::names

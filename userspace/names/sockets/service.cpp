@@ -1,0 +1,301 @@
+// The proxy's Wire: listeners, connections and channels on one thread. Replies leave after each batch.
+#include "names/sockets/sockets.h"
+
+#include "names/sockets/outlet.h"
+
+#include <boost/asio/executor_work_guard.hpp>
+#include <boost/asio/posix/stream_descriptor.hpp>
+#include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include <openssl/rand.h>
+#include <sys/resource.h>
+
+#include <future>
+#include <set>
+#include <thread>
+
+namespace neuwerk::names {
+
+namespace asio = boost::asio;
+
+class Service::Loop final : public Wire {
+public:
+	Loop(Parts parts, Trust trust);
+	~Loop() override;
+
+	template <typename Task>
+	auto call(Task task)
+	{
+		std::packaged_task<std::invoke_result_t<Task>()> job(std::move(task));
+		auto answer = job.get_future();
+		asio::post(io_, std::move(job));
+		return answer.get();
+	}
+	[[nodiscard]] Result<> listen(const std::vector<Endpoint> &endpoints);
+	[[nodiscard]] Status status() const
+	{
+		return {proxy_.counts(), faults_};
+	}
+
+	[[nodiscard]] Instant now() const override
+	{
+		return std::chrono::steady_clock::now();
+	}
+	void reply(const Client &client, std::string_view message) override
+	{
+		put(ways_, client.way, &client, message);
+	}
+	void send(ChannelId channel, std::string_view message) override
+	{
+		put(channels_, channel, nullptr, message);
+	}
+	void open(ChannelId channel, std::size_t upstream, bool is_stream) override;
+	void close(ChannelId channel) override
+	{
+		drop(channels_, channel);
+	}
+	[[nodiscard]] std::uint64_t random() override;
+
+private:
+	using Outlets = std::unordered_map<std::uint64_t, std::shared_ptr<Outlet>>;
+	struct Listener {
+		Endpoint endpoint;
+		std::uint64_t way;
+		int datagram_socket;
+		std::shared_ptr<asio::posix::stream_descriptor> acceptor;
+	};
+	static constexpr Duration accept_pause = std::chrono::milliseconds(100); // without descriptors
+
+	[[nodiscard]] Result<> add_listener(const Endpoint &endpoint);
+	[[nodiscard]] Result<Fd> socket_for(const Endpoint &endpoint, int type);
+	void accept(const std::shared_ptr<asio::posix::stream_descriptor> &acceptor);
+	void serve(Fd socket, Client client);
+	void put(const Outlets &outlets, std::uint64_t name, const Client *to, std::string_view message);
+	static void drop(Outlets &outlets, std::uint64_t name);
+	void settle();
+
+	Parts parts_;
+	const Trust trust_;
+	std::array<std::uint64_t, 512> randoms_{};
+	std::size_t random_count_ = 0;
+	asio::io_context io_{1};
+	asio::steady_timer timer_{io_};
+	Instant timer_due_ = Instant::max();
+	Proxy proxy_;
+	std::vector<Listener> listeners_;
+	Outlets ways_, channels_;
+	std::vector<std::shared_ptr<Outlet>> unflushed_;
+	std::multiset<Address> connected_;
+	std::uint64_t last_way_ = 0;
+	std::vector<std::string> faults_;
+	bool is_draining_ = false;
+	std::thread thread_;
+};
+
+Service::Loop::Loop(Parts parts, Trust trust)
+    : parts_(std::move(parts)), trust_(std::move(trust)),
+      proxy_({parts_.settings, parts_.grants, *this, parts_.on_denial}),
+      faults_(parts_.settings.upstreams.size()), thread_([this] {
+	      pthread_setname_np(pthread_self(), "nw-dns");
+	      const auto work = asio::make_work_guard(io_);
+	      io_.run();
+      })
+{
+}
+
+// Every exchange ends by its timeout at the latest.
+Service::Loop::~Loop()
+{
+	asio::post(io_, [this] {
+		is_draining_ = true;
+		for (const auto &[name, way] : ways_)
+			way->stop_reading();
+		settle();
+	});
+	thread_.join();
+}
+
+std::uint64_t Service::Loop::random()
+{
+	if (random_count_ == 0) {
+		if (RAND_bytes(reinterpret_cast<unsigned char *>(randoms_.data()), sizeof randoms_) != 1)
+			std::abort();
+		random_count_ = randoms_.size();
+	}
+	return randoms_.at(--random_count_);
+}
+
+void Service::Loop::put(const Outlets &outlets, std::uint64_t name, const Client *to,
+			std::string_view message)
+{
+	if (const auto found = outlets.find(name); found != outlets.end() && found->second->send(to, message))
+		unflushed_.push_back(found->second);
+}
+
+void Service::Loop::drop(Outlets &outlets, std::uint64_t name)
+{
+	if (const auto taken = outlets.extract(name))
+		taken.mapped()->close();
+}
+
+void Service::Loop::settle()
+{
+	parts_.before_replies();
+	for (const auto &outlet : unflushed_)
+		outlet->flush();
+	unflushed_.clear();
+	if (is_draining_ && proxy_.is_idle())
+		io_.stop();
+	if (proxy_.deadline() >= timer_due_)
+		return;
+	timer_.expires_at(timer_due_ = proxy_.deadline());
+	timer_.async_wait([this](const auto &moved) {
+		if (moved)
+			return;
+		timer_due_ = Instant::max();
+		proxy_.tick();
+		settle();
+	});
+}
+
+void Service::Loop::open(ChannelId channel, std::size_t upstream, bool is_stream)
+{
+	const Upstream &to = parts_.settings.upstreams.at(upstream);
+	Outlet::Events events{[this, channel, upstream](const Client &, std::string_view message) {
+				      faults_[upstream].clear();
+				      proxy_.receive(channel, message);
+				      return false;
+			      },
+			      [this] { settle(); },
+			      [this, channel, upstream](const std::string &why) {
+				      faults_[upstream] = why;
+				      proxy_.on_broken(channel);
+				      settle();
+			      }};
+	if (is_stream)
+		channels_[channel] = dial_stream(io_, to, trust_, std::move(events));
+	else if (auto socket = connected_socket(to.endpoint))
+		channels_[channel] = read_datagrams(io_, std::move(*socket), std::move(events));
+	else
+		asio::post(io_,
+			   [on_broken = events.on_broken, why = socket.error().what] { on_broken(why); });
+}
+
+Result<> Service::Loop::listen(const std::vector<Endpoint> &endpoints)
+{
+	bool is_changed = 0 != std::erase_if(listeners_, [&](const Listener &listener) {
+				  if (std::ranges::count(endpoints, listener.endpoint) != 0)
+					  return false;
+				  drop(ways_, listener.way);
+				  listener.acceptor->close();
+				  return true;
+			  });
+	Result<> outcome;
+	for (const Endpoint &endpoint : endpoints)
+		if (std::ranges::count(listeners_, endpoint, &Listener::endpoint) == 0) {
+			auto added = add_listener(endpoint);
+			is_changed |= added.has_value();
+			if (outcome)
+				outcome = std::move(added);
+		}
+	is_changed |= !std::exchange(parts_.inherited, {}).empty();
+	std::vector<int> sockets;
+	for (const Listener &listener : listeners_)
+		sockets.insert(sockets.end(), {listener.datagram_socket, listener.acceptor->native_handle()});
+	if (is_changed && parts_.on_listeners)
+		parts_.on_listeners(sockets);
+	return outcome;
+}
+
+Result<Fd> Service::Loop::socket_for(const Endpoint &endpoint, int type)
+{
+	for (Fd &socket : parts_.inherited)
+		if (is_bound_to(socket, endpoint, type))
+			return std::move(socket);
+	return bound_socket(endpoint, type);
+}
+
+Result<> Service::Loop::add_listener(const Endpoint &endpoint)
+{
+	auto datagrams = socket_for(endpoint, SOCK_DGRAM), streams = socket_for(endpoint, SOCK_STREAM);
+	if (!datagrams || !streams)
+		return tl::unexpected(datagrams ? streams.error() : datagrams.error());
+	const std::uint64_t way = ++last_way_;
+	listeners_.push_back({endpoint, way, datagrams->get(),
+			      std::make_shared<asio::posix::stream_descriptor>(io_, streams->release())});
+	ways_[way] = read_datagrams(io_, std::move(*datagrams),
+				    {[this, way](Client client, std::string_view message) {
+					     client.way = way;
+					     return proxy_.receive(client, message);
+				     },
+				     [this] { settle(); },
+				     {}});
+	accept(listeners_.back().acceptor);
+	return {};
+}
+
+void Service::Loop::accept(const std::shared_ptr<asio::posix::stream_descriptor> &acceptor)
+{
+	acceptor->async_wait(asio::posix::descriptor_base::wait_read, [this, acceptor](const auto &closed) {
+		if (closed || is_draining_)
+			return;
+		SocketAddress peer;
+		Fd socket(accept4(acceptor->native_handle(), peer.get(), &peer.bytes,
+				  SOCK_NONBLOCK | SOCK_CLOEXEC));
+		const bool is_starved = !socket && errno != EAGAIN && errno != ECONNABORTED;
+		if (socket)
+			serve(std::move(socket), peer.client());
+		const auto pause =
+			std::make_shared<asio::steady_timer>(io_, is_starved ? accept_pause : Duration());
+		pause->async_wait([this, acceptor, pause](const auto &) { accept(acceptor); });
+	});
+}
+
+void Service::Loop::serve(Fd socket, Client client)
+{
+	if (connected_.size() >= connection_limit_count ||
+	    connected_.count(client.endpoint.address) >= connections_per_client)
+		return;
+	client.way = ++last_way_;
+	client.is_stream = true;
+	const auto place = connected_.insert(client.endpoint.address);
+	ways_[client.way] = serve_stream(io_, std::move(socket), client,
+					 {[this](const Client &from, std::string_view message) {
+						  return !is_draining_ && proxy_.receive(from, message);
+					  },
+					  [this] { settle(); },
+					  [this, place, way = client.way](const std::string &) {
+						  connected_.erase(place);
+						  drop(ways_, way);
+					  }});
+}
+
+Result<std::unique_ptr<Service>> Service::start(Parts parts)
+{
+	if (rlimit files{}; getrlimit(RLIMIT_NOFILE, &files) == 0) {
+		files.rlim_cur = std::min(files.rlim_max,
+					  files.rlim_cur + 2 * connection_limit_count); // and the upstreams
+		setrlimit(RLIMIT_NOFILE, &files);
+	}
+	const bool has_tls = std::ranges::any_of(parts.settings.upstreams,
+						 [](const Upstream &each) { return !each.tls_name.empty(); });
+	return (has_tls ? trust_in(parts.settings.upstream_ca) : Trust()).map([&](const Trust &trust) {
+		return std::unique_ptr<Service>(new Service(std::make_unique<Loop>(std::move(parts), trust)));
+	});
+}
+
+Service::Service(std::unique_ptr<Loop> loop) : loop_(std::move(loop)) {}
+Service::~Service() = default;
+
+Result<> Service::listen(const std::vector<Endpoint> &endpoints)
+{
+	return loop_->call([&] { return loop_->listen(endpoints); });
+}
+
+Service::Status Service::status() const
+{
+	return loop_->call([this] { return loop_->status(); });
+}
+
+} // namespace neuwerk::names

@@ -1,0 +1,46 @@
+// Front door of names/sockets/: the proxy with a thread of its own. Safe from every other thread.
+#pragma once
+
+#include "base/fd.h"
+#include "names/names.h"
+
+namespace neuwerk::names {
+
+class Service {
+public:
+	static constexpr std::size_t connection_limit_count = 1024, connections_per_client = 64;
+
+	struct Parts {
+		Settings settings;
+		Grants &grants;
+		// On the service's thread, as the next.
+		std::function<void(const Denial &)> on_denial;
+		std::function<void()> before_replies;
+		// Listeners of an earlier process, with the queries that wait in them.
+		std::vector<Fd> inherited = {};
+		// The listeners are these now.
+		std::function<void(const std::vector<int> &)> on_listeners = {};
+	};
+	// Fails with invalid_argument when settings.upstream_ca cannot be read.
+	[[nodiscard]] static Result<std::unique_ptr<Service>> start(Parts parts);
+	// Takes no more queries, and answers those that it has taken.
+	~Service();
+
+	// UDP and TCP on these and no others. An error names the first that cannot be had; the rest is
+	// served.
+	[[nodiscard]] Result<> listen(const std::vector<Endpoint> &endpoints);
+
+	struct Status {
+		Counts counts;
+		std::vector<std::string> upstream_faults; // why the last socket to each one broke
+	};
+	[[nodiscard]] Status status() const;
+
+private:
+	class Loop;
+	explicit Service(std::unique_ptr<Loop> loop);
+
+	std::unique_ptr<Loop> loop_;
+};
+
+} // namespace neuwerk::names

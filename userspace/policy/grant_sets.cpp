@@ -1,0 +1,26 @@
+// The compiler and the DNS proxy number sets alike.
+#include "policy/grant_sets.h"
+
+namespace neuwerk::policy {
+
+// A rule without other selectors stands behind those that have some, as the loose set does.
+std::vector<std::uint32_t> strict_rules_of(const model::SourceGroup &group)
+{
+	std::vector<std::uint32_t> found;
+	if (std::ranges::none_of(group.rules, &model::Rule::strict_dns_binding))
+		return found;
+	for (const std::size_t index : by_priority(group.rules))
+		if (group.rules[index].strict_dns_binding)
+			found.push_back(static_cast<std::uint32_t>(index));
+	std::ranges::stable_partition(
+		found, [&](std::uint32_t rule) { return selects_packets(group.rules[rule].match); });
+	return found;
+}
+
+bool has_name_rules(const model::SourceGroup &group)
+{
+	return std::ranges::any_of(
+		group.rules, [](const model::Rule &rule) { return rule.match.dns_hostname.has_value(); });
+}
+
+} // namespace neuwerk::policy

@@ -1,0 +1,18 @@
+// The grant sets of a group (abi/grant.h): which rules have one, and a packet whose destination is in some.
+#pragma once
+
+#include "policy/order.h"
+#include "policy/policy.h"
+
+namespace neuwerk::policy {
+
+// The rules of a group that have a grant set of their own, as indices in document order. Set 1 is the first.
+[[nodiscard]] std::vector<std::uint32_t> strict_rules_of(const model::SourceGroup &group);
+[[nodiscard]] bool has_name_rules(const model::SourceGroup &group);
+
+// As walk() of policy.h, when `is_granted` says which sets hold the destination.
+using IsGranted = std::function<bool(std::uint16_t group, std::uint16_t set)>;
+[[nodiscard]] nw_decision walk(const CompiledPolicy &policy, const model::Packet &query,
+			       const IsGranted &is_granted);
+
+} // namespace neuwerk::policy

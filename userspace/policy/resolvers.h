@@ -1,0 +1,19 @@
+// What becomes of DNS before any group of a policy is asked.
+#pragma once
+
+#include "base/ip.h"
+
+#include <vector>
+
+namespace neuwerk::policy {
+
+struct Resolvers {
+	std::vector<Address> own = {}, forwarded = {}; // port 53 is the proxy's; it passes
+	bool closes_dns = false, closes_dot = false;
+	std::vector<Network> closed_doh = {};
+	bool checks_server_names = false;
+
+	bool operator==(const Resolvers &) const = default;
+};
+
+} // namespace neuwerk::policy

@@ -1,0 +1,103 @@
+// RFC 8446 §5.1 (records), §4.1.2 (ClientHello), RFC 6066 §3 (server_name).
+#include "tls/tls.h"
+
+#include "base/host_name.h"
+#include "tls/reader.h"
+
+#include <algorithm>
+
+namespace neuwerk::tls {
+
+namespace {
+
+using Kind = Greeting::Kind;
+
+constexpr unsigned first_record_type = 20, handshake_record = 22, last_record_type = 24, major_version = 3;
+constexpr unsigned client_hello = 1, server_name_extension = 0, host_name = 0;
+constexpr std::size_t version_and_random_bytes = 34;
+
+Greeting name_in(std::string_view extension)
+{
+	Reader list{Reader{extension}.vector(2)};
+	const bool is_host = list.number(1) == host_name;
+	const auto name = parse_host_name(list.vector(2));
+	return is_host && list.rest.empty() && name ? Greeting{Kind::named, *name}
+						    : Greeting{Kind::unreadable};
+}
+
+Greeting greeting_of(std::string_view handshake)
+{
+	Reader message{handshake};
+	const auto type = message.number(1);
+	if (!message.is_cut && type != client_hello)
+		return {Kind::unreadable};
+	Reader body{message.vector(3)};
+	if (message.is_cut)
+		return {Kind::incomplete};
+	body.bytes(version_and_random_bytes);
+	body.vector(1); // session
+	body.vector(2); // cipher suites
+	body.vector(1); // compression
+	Reader extensions{body.rest.empty() ? std::string_view() : body.vector(2)};
+	Greeting found{Kind::nameless};
+	while (!extensions.rest.empty()) {
+		const auto kind = extensions.number(2);
+		const std::string_view content = extensions.vector(2);
+		if (kind == server_name_extension)
+			found = found.kind == Kind::nameless ? name_in(content) : Greeting{Kind::unreadable};
+	}
+	return body.is_cut || extensions.is_cut ? Greeting{Kind::unreadable} : found;
+}
+
+} // namespace
+
+void Hello::add(std::uint64_t offset, std::string_view bytes)
+{
+	if (offset >= limit_bytes)
+		return;
+	bytes = bytes.substr(0, limit_bytes - offset);
+	bytes_.resize(std::max(bytes_.size(), offset + bytes.size()));
+	has_.resize(bytes_.size());
+	for (std::size_t at = offset; const char byte : bytes) {
+		is_contradicted_ |= has_[at] && bytes_[at] != byte;
+		has_[at] = true;
+		bytes_[at++] = byte;
+	}
+	while (whole_bytes_ < has_.size() && has_[whole_bytes_])
+		whole_bytes_++;
+}
+
+Greeting Hello::concluded(Greeting read) const
+{
+	if (is_contradicted_ || (read.kind == Kind::incomplete && whole_bytes_ == limit_bytes))
+		return {Kind::unreadable};
+	return read;
+}
+
+Greeting Hello::read_handshake() const
+{
+	return concluded(greeting_of(std::string_view(bytes_).substr(0, whole_bytes_)));
+}
+
+Greeting Hello::read_records() const
+{
+	Reader records{std::string_view(bytes_).substr(0, whole_bytes_)}, first = records;
+	if (const auto type = first.number(1);
+	    !first.is_cut && (type < first_record_type || type > last_record_type))
+		return concluded({Kind::nameless});
+	if (const auto version = first.number(1); !first.is_cut && version != major_version)
+		return concluded({Kind::nameless});
+	std::string handshake;
+	bool is_interrupted = false;
+	while (!records.rest.empty() && !is_interrupted) {
+		is_interrupted = records.number(1) != handshake_record;
+		records.bytes(2);
+		if (!is_interrupted)
+			handshake += records.vector(2);
+	}
+	const Greeting read = greeting_of(handshake);
+	const bool is_hidden = is_interrupted && read.kind == Kind::incomplete && whole_bytes_ > 1;
+	return concluded(is_hidden ? Greeting{Kind::unreadable} : read);
+}
+
+} // namespace neuwerk::tls
