@@ -5,6 +5,8 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
+
 using namespace neuwerk;
 using namespace neuwerk::fabric;
 

@@ -4,6 +4,7 @@ import contextlib
 import os
 import signal
 import socket
+import subprocess
 import time
 
 import names
@@ -22,17 +23,21 @@ class FirstPackets(NamesTest):
         return with_proxy("rounds", dataplane=BRIEF_FLOWS, upstreams=[f"{FAR}:5300"], client_queries_per_second=0)
 
     def test_89_no_first_packet_is_lost(self) -> None:
-        """Every round has an address that was shut. Each tenth has a policy of its own, which ends the grants before."""
+        """Every round has an address that was shut. A tenth ends the grants before; in every second one, policies keep coming."""
         self.addCleanup(Process(self.appliance.internet, [BINARIES / "nw_resolver", "serve", FAR, 5300], self.appliance.log_file).kill)
         eventually(lambda: self.resolve("0.allowed").addresses, "the upstream answers")
-        count, begin = 100_000 if SOAK else 1000, time.monotonic()
+        count, swaps, begin = 100_000 if SOAK else 1000, 0, time.monotonic()
         for part in range(10):
             self.enforce(group(by_name(rf"\.part{part}$")))
             self.assertFalse(self.appliance.explain(socket.inet_ntoa((0x64400001 + part * count).to_bytes(4)), port=9)["allowed"])
-            said = self.appliance.client.run(BINARIES / "nw_resolver", "rounds", PROXY, 1 + part * count, count, f"part{part}", check=True)
-            self.assertEqual(said.stdout.split(), [str(count), "0", "0"], self.appliance.ctl("counters"))
+            words = self.appliance.client.command(BINARIES / "nw_resolver", "rounds", PROXY, 1 + part * count, count, f"part{part}")
+            with subprocess.Popen(words, stdout=subprocess.PIPE, text=True) as clients:
+                while part % 2 and clients.poll() is None:
+                    swaps += 1
+                    self.enforce(group(by_name(rf"\.part{part}$"), name=f"renamed-{swaps}"))
+                self.assertEqual(clients.communicate()[0].split(), [str(count), "0", "0"], self.appliance.ctl("counters"))
         self.assertEqual(self.appliance.count("denied_by_default"), 0)
-        measured(f"{10 * count} rounds in {time.monotonic() - begin:.0f} s, no first packet lost")
+        measured(f"{10 * count} rounds in {time.monotonic() - begin:.0f} s and under {swaps} further policies, no first packet lost")
 
 
 class Restarts(NamesTest):

@@ -3,6 +3,7 @@
 #include "names/forwarder.h"
 
 #include <algorithm>
+#include <bit>
 
 namespace neuwerk::names {
 

@@ -1,4 +1,4 @@
-// One lock around the ledger in force; a new policy brings a new one.
+// One lock around the ledger in force. A new policy brings a new one, which is filled without that lock.
 #include "names/grants.h"
 
 #include "model/abi_address.h"
@@ -49,11 +49,19 @@ std::int64_t Grants::now_s() const
 Result<> Grants::carry_over(Terms terms, const std::function<Result<>()> &flip)
 {
 	const auto shared = std::make_shared<const Terms>(std::move(terms));
-	auto ledger =
-		std::make_unique<Ledger>(shared, parts_, news_); // the old one is freed without the lock
-	const std::lock_guard lock(mutex_);
-	if (ledger_)
-		ledger->take_over(*ledger_);
+	auto ledger = std::make_unique<Ledger>(shared, parts_); // the old one is freed without the lock
+	const std::lock_guard handover_lock(handover_mutex_);
+	std::unique_lock lock(mutex_);
+	if (ledger_) {
+		{
+			const Ledger::Handover all = ledger_->begin_handover();
+			lock.unlock();
+			ledger->take_over(all);
+		}
+		lock.lock();
+		ledger->take_over(ledger_->end_handover());
+		std::ranges::copy(ledger_->news(), std::back_inserter(ledger->news()));
+	}
 	const std::size_t carried = ledger->size();
 	auto waiting = waiting_;
 	ledger_.swap(ledger);
@@ -88,7 +96,7 @@ Result<> Grants::bind(const Answered &answered)
 	if (!ledger_ || &answered.terms != &ledger_->terms())
 		return fail(ErrorKind::conflict, "another policy is in force");
 	auto bound = ledger_->bind(answered, now_s());
-	if (!news_.empty())
+	if (!ledger_->news().empty())
 		has_news_ = true;
 	return bound;
 }
@@ -101,7 +109,7 @@ void Grants::adopt(std::vector<Grant> grants, Duration patience)
 	for (Grant &grant : grants)
 		if (!(ledger_ && ledger_->adopt(grant, now)) && waiting_.size() < limit_count)
 			waiting_.emplace_back(until, std::move(grant));
-	has_news_ = !news_.empty();
+	has_news_ = ledger_ && !ledger_->news().empty();
 }
 
 void Grants::adopt_waiting()
@@ -112,11 +120,12 @@ void Grants::adopt_waiting()
 	std::erase_if(waiting_, [&](const auto &each) {
 		return (!is_first && each.first < now) || ledger_->adopt(each.second, seconds);
 	});
-	has_news_ = !news_.empty();
+	has_news_ = has_news_ || !ledger_->news().empty();
 }
 
 void Grants::sweep(const std::vector<Contact> &contacts)
 {
+	const std::lock_guard handover_lock(handover_mutex_);
 	const std::lock_guard lock(mutex_);
 	if (!ledger_)
 		return;
@@ -131,7 +140,7 @@ std::vector<Grant> Grants::take_news()
 		return {};
 	const std::lock_guard lock(mutex_);
 	has_news_ = false;
-	return std::exchange(news_, {});
+	return ledger_ ? std::exchange(ledger_->news(), {}) : std::vector<Grant>();
 }
 
 std::vector<Grant> Grants::list(const std::optional<Address> &address, std::string_view name) const

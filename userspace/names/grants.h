@@ -107,10 +107,10 @@ private:
 	std::shared_ptr<const Terms> terms_;
 	std::atomic<bool> has_news_ = false, is_stalled_ = false;
 
+	std::mutex handover_mutex_; // before the next: no sweep while a new ledger is filled
 	mutable std::timed_mutex mutex_;
 	std::unique_ptr<Ledger> ledger_;
 	std::vector<std::pair<Instant, Grant>> waiting_; // until
-	std::vector<Grant> news_;
 	std::uint64_t carried_count_ = 0;
 };
 

@@ -4,7 +4,7 @@
 
 #include <doctest/doctest.h>
 
-#include <deque>
+#include <thread>
 
 namespace neuwerk::names::test {
 
@@ -55,6 +55,25 @@ TEST_CASE("a new policy takes the addresses of a name away, but not those that a
 	CHECK_FALSE(world.is_granted(other_web));
 	CHECK(world.grants.name_of(web) == "a.example");
 	CHECK(world.grants.counts().carried == 1);
+}
+
+TEST_CASE("what is answered while policies come and go is in the last one")
+{
+	World world;
+	std::atomic<std::uint32_t> count = 0;
+	std::jthread client([&](const std::stop_token &stop) {
+		while (!stop.stop_requested() && count < 50'000)
+			count +=
+				grant(world, text('h', count.load(), ".example"), ipv4(0x64400000 + count), 0)
+					.has_value();
+	});
+	while (count < 10'000 || world.generation < 6)
+		world.enforce(group(allow("example")));
+	client = {};
+	std::uint32_t granted = 0;
+	for (std::uint32_t i = 0; i < count; i++)
+		granted += world.is_granted(ipv4(0x64400000 + i));
+	CHECK(granted == count);
 }
 
 TEST_CASE("grants follow their clients when groups are renamed, split and reordered")

@@ -14,7 +14,8 @@ namespace neuwerk::names {
 
 namespace {
 
-constexpr std::size_t fixed_bytes = 26, checksum_bytes = 4, small_log_bytes = 1 << 20;
+constexpr std::size_t fixed_bytes = 26, checksum_bytes = 4, small_log_bytes = 1 << 20,
+		      log_limit_bytes = 64 << 20;
 constexpr std::int64_t copy_period_s = 60;                  // and as much again for each MiB
 constexpr std::int64_t time_bias_s = std::int64_t{1} << 47; // times before a boot are negative
 constexpr const char *previous = ".previous";
@@ -112,7 +113,8 @@ Result<> Journal::append(const std::vector<Grant> &news)
 	is_copy_behind_ = true;
 	const std::lock_guard lock(mutex_);
 	log_bytes_ += bytes.size();
-	if (!log_ || write(log_.get(), bytes.data(), bytes.size()) == std::ssize(bytes))
+	if (!log_ || (log_bytes_ <= log_limit_bytes &&
+		      write(log_.get(), bytes.data(), bytes.size()) == std::ssize(bytes)))
 		return {};
 	log_.reset();
 	return tl::unexpected(system_error("write", log_path(), ENOSPC));

@@ -30,8 +30,8 @@ tl::unexpected<Error> full()
 
 } // namespace
 
-Ledger::Ledger(std::shared_ptr<const Terms> terms, const Grants::Parts &parts, std::vector<Grant> &news)
-    : terms_(std::move(terms)), parts_(parts), news_(news), table_(half_of(parts, *terms_), parts.hash_seed)
+Ledger::Ledger(std::shared_ptr<const Terms> terms, const Grants::Parts &parts)
+    : terms_(std::move(terms)), parts_(parts), table_(half_of(parts, *terms_), parts.hash_seed)
 {
 }
 
@@ -44,6 +44,8 @@ Ledger::Slot &Ledger::host_for(const NameVerdict &verdict, std::string_view name
 {
 	key_ = name;
 	add_numbers(key_, {verdict.group});
+	if (asked_)
+		asked_->insert(key_);
 	const auto [slot, is_new] = hosts_.try_emplace(key_);
 	if (is_new)
 		slot->second = {verdict.group,
@@ -96,19 +98,36 @@ bool Ledger::adopt(const Grant &grant, std::int64_t now_s)
 	return true;
 }
 
+Ledger::Handover Ledger::begin_handover()
+{
+	asked_.emplace();
+	return {terms_, {hosts_.begin(), hosts_.end()}, swept_s_};
+}
+
+Ledger::Handover Ledger::end_handover()
+{
+	Handover rest{terms_, {}, swept_s_};
+	for (const std::string &key : std::exchange(asked_, {}).value_or(std::unordered_set<std::string>()))
+		if (const auto found = hosts_.find(key); found != hosts_.end())
+			rest.hosts.push_back(*found);
+	return rest;
+}
+
 // Clients keep what they were answered when their group is renamed, split or merged: as far as the rules of
 // their new group allow it.
-void Ledger::take_over(const Ledger &before)
+void Ledger::take_over(const Handover &before)
 {
-	swept_s_ = before.swept_s_;
-	if (before.hosts_.empty())
+	swept_s_ = before.swept_s;
+	if (before.hosts.empty())
 		return;
-	hosts_.reserve(before.hosts_.size());
-	names_.reserve(before.names_.size());
-	const NameRules &then = before.terms_->rules, &now = terms_->rules;
+	if (hosts_.empty()) {
+		hosts_.reserve(before.hosts.size());
+		names_.reserve(before.hosts.size());
+	}
+	const NameRules &then = before.terms->rules, &now = terms_->rules;
 	const auto successors = now.successors(then);
 	for (const bool is_moved : {false, true})
-		for (const Slot &old : before.hosts_) {
+		for (const Slot &old : before.hosts) {
 			const std::uint16_t was = old.second.group;
 			const std::uint16_t same =
 				was == NW_NO_GROUP ? was : now.group_named(then.group_name(was));

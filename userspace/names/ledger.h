@@ -4,31 +4,11 @@
 #include "names/grant_table.h"
 #include "names/grants.h"
 
+#include <unordered_set>
+
 namespace neuwerk::names {
 
 class Ledger {
-public:
-	Ledger(std::shared_ptr<const Terms> terms, const Grants::Parts &parts, std::vector<Grant> &news);
-
-	[[nodiscard]] const Terms &terms() const
-	{
-		return *terms_;
-	}
-	[[nodiscard]] Result<> bind(const Grants::Answered &answered, std::int64_t now_s);
-	[[nodiscard]] bool adopt(const Grant &grant, std::int64_t now_s); // false: the terms refuse it
-	void take_over(const Ledger &before);
-	void sweep(const std::vector<Contact> &contacts, std::int64_t now_s);
-
-	[[nodiscard]] std::vector<Grant> list(const std::optional<Address> &address,
-					      std::string_view name) const;
-	[[nodiscard]] std::string name_of(const Address &address) const;
-	[[nodiscard]] std::vector<std::pair<std::string, std::size_t>> counts() const;
-	[[nodiscard]] std::size_t size() const
-	{
-		return size_;
-	}
-
-private:
 	struct Edge {
 		std::uint32_t address;
 		bool is_in_use = false;
@@ -44,6 +24,41 @@ private:
 	using Hosts = std::unordered_map<std::string, Host>; // by name and two bytes of group
 	using Slot = Hosts::value_type;
 
+public:
+	Ledger(std::shared_ptr<const Terms> terms, const Grants::Parts &parts);
+
+	[[nodiscard]] const Terms &terms() const
+	{
+		return *terms_;
+	}
+	[[nodiscard]] Result<> bind(const Grants::Answered &answered, std::int64_t now_s);
+	[[nodiscard]] bool adopt(const Grant &grant, std::int64_t now_s); // false: the terms refuse it
+	// For the next ledger, which is filled while this one goes on: all hosts, and then those that were
+	// asked for since.
+	struct Handover {
+		std::shared_ptr<const Terms> terms;
+		std::vector<Slot> hosts;
+		std::int64_t swept_s;
+	};
+	[[nodiscard]] Handover begin_handover();
+	[[nodiscard]] Handover end_handover();
+	void take_over(const Handover &before);
+	void sweep(const std::vector<Contact> &contacts, std::int64_t now_s);
+
+	[[nodiscard]] std::vector<Grant> list(const std::optional<Address> &address,
+					      std::string_view name) const;
+	[[nodiscard]] std::string name_of(const Address &address) const;
+	[[nodiscard]] std::vector<std::pair<std::string, std::size_t>> counts() const;
+	[[nodiscard]] std::size_t size() const
+	{
+		return size_;
+	}
+	[[nodiscard]] std::vector<Grant> &news()
+	{
+		return news_;
+	}
+
+private:
 	// ledger.cpp
 	[[nodiscard]] static std::string_view name_in(const Slot &slot);
 	[[nodiscard]] Slot &host_for(const NameVerdict &verdict, std::string_view name);
@@ -62,7 +77,8 @@ private:
 
 	const std::shared_ptr<const Terms> terms_;
 	const Grants::Parts parts_;
-	std::vector<Grant> &news_;
+	std::vector<Grant> news_;
+	std::optional<std::unordered_set<std::string>> asked_; // keys, during a handover
 	GrantTable table_;
 	Hosts hosts_;
 	std::string key_; // of the last lookup: its memory is used again

@@ -16,8 +16,8 @@ constexpr char key_dnssec = 1, key_unchecked = 2;
 void spell(std::string_view question, std::string &name)
 {
 	name.clear();
-	for (std::size_t at = 0; const auto length = static_cast<std::uint8_t>(question[at]);
-	     at += length + 1U) {
+	for (std::size_t at = 0, length = 0; question[at] != 0; at += length + 1) {
+		length = static_cast<std::uint8_t>(question[at]);
 		if (at != 0)
 			name += '.';
 		for (const char each : question.substr(at + 1, length))

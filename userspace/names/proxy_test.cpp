@@ -4,6 +4,7 @@
 #include <doctest/doctest.h>
 
 #include <future>
+#include <thread>
 
 namespace neuwerk::names::test {
 

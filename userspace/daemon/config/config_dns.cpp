@@ -27,7 +27,7 @@ constexpr const char *doh_networks[] = {"8.8.8.8",      "8.8.4.4",         "1.1.
 Result<Endpoint> parse_server(const std::string &written, std::uint16_t port)
 {
 	const auto address = parse_address(written);
-	const auto endpoint = address ? Endpoint{*address, port} : parse_endpoint(written);
+	auto endpoint = address ? Endpoint{*address, port} : parse_endpoint(written);
 	if (endpoint && endpoint->address.is_unspecified())
 		return refuse(text('\'', written, "' is every address: name one"));
 	return endpoint;

@@ -22,7 +22,7 @@ namespace asio = boost::asio;
 class Service::Loop final : public Wire {
 public:
 	Loop(Parts parts, Trust trust);
-	~Loop() override;
+	void drain();
 
 	template <typename Task>
 	auto call(Task task)
@@ -105,7 +105,7 @@ Service::Loop::Loop(Parts parts, Trust trust)
 }
 
 // Every exchange ends by its timeout at the latest.
-Service::Loop::~Loop()
+void Service::Loop::drain()
 {
 	asio::post(io_, [this] {
 		is_draining_ = true;
@@ -286,7 +286,11 @@ Result<std::unique_ptr<Service>> Service::start(Parts parts)
 }
 
 Service::Service(std::unique_ptr<Loop> loop) : loop_(std::move(loop)) {}
-Service::~Service() = default;
+
+Service::~Service() // NOLINT(bugprone-exception-escape): without memory or threads nothing ends in order
+{
+	loop_->drain();
+}
 
 Result<> Service::listen(const std::vector<Endpoint> &endpoints)
 {

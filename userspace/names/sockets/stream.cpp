@@ -216,7 +216,7 @@ std::shared_ptr<Outlet> dial_stream(asio::io_context &io, const Upstream &upstre
 
 Result<Trust> trust_in(const std::string &ca_file)
 {
-	const Trust trust(SSL_CTX_new(TLS_client_method()), SSL_CTX_free);
+	Trust trust(SSL_CTX_new(TLS_client_method()), SSL_CTX_free);
 	SSL_CTX_set_min_proto_version(trust.get(), TLS1_2_VERSION);
 	SSL_CTX_set_verify(trust.get(), SSL_VERIFY_PEER, nullptr);
 	if (ca_file.empty())
