@@ -11,25 +11,28 @@
 #include "path/flow.h"
 #include "path/parse.h"
 
+// What the checksum has to follow. Both ports are read and written: of a choice between them the compiler may
+// make an offset, and Linux 6.1 forgets the bounds of a packet behind one.
+NW_STEP __u32 nw_replace_port(void *header, bool outbound, __be16 port_be)
+{
+	struct nw_wire_half *port = (struct nw_wire_half *)header;
+	__be16 source_be = port[0].be, destination_be = port[1].be;
+	port[0].be = outbound ? port_be : source_be;
+	port[1].be = outbound ? destination_be : port_be;
+	return nw_changed16(outbound ? source_be : destination_be, port_be);
+}
+
 // The checksum of layer 4 covers the pseudo header for TCP and UDP (RFC 9293 §3.1, RFC 768), not for ICMP.
 NW_STEP void nw_rewrite_tcp(struct nw_wire_tcp *tcp, bool outbound, __be16 port_be, __u32 change)
 {
-	change += nw_changed16(outbound ? tcp->source_be : tcp->destination_be, port_be);
+	change += nw_replace_port(tcp, outbound, port_be);
 	tcp->checksum_be = nw_checksum_after(tcp->checksum_be, change);
-	if (outbound)
-		tcp->source_be = port_be;
-	else
-		tcp->destination_be = port_be;
 }
 
 NW_STEP void nw_rewrite_udp(struct nw_wire_udp *udp, bool outbound, __be16 port_be, __u32 change)
 {
-	change += nw_changed16(outbound ? udp->source_be : udp->destination_be, port_be);
+	change += nw_replace_port(udp, outbound, port_be);
 	udp->checksum_be = nw_udp_checksum_after(udp->checksum_be, change);
-	if (outbound)
-		udp->source_be = port_be;
-	else
-		udp->destination_be = port_be;
 }
 
 NW_STEP void nw_rewrite_icmp(struct nw_wire_icmp *icmp, __be16 identifier_be)
