@@ -7,10 +7,10 @@
 
 #include "base/text.h"
 #include "policy/changed_fields.h"
+#include "policy/order.h"
 
 #include <algorithm>
 #include <map>
-#include <numeric>
 #include <utility>
 
 namespace neuwerk::policy {
@@ -18,16 +18,6 @@ namespace neuwerk::policy {
 namespace {
 
 constexpr std::size_t none = ~std::size_t{0};
-
-template <typename T>
-std::vector<std::size_t> by_priority(const std::vector<T> &items)
-{
-	std::vector<std::size_t> order(items.size());
-	std::iota(order.begin(), order.end(), std::size_t{0});
-	std::stable_sort(order.begin(), order.end(),
-			 [&](std::size_t a, std::size_t b) { return items[a].priority < items[b].priority; });
-	return order;
-}
 
 // For each item of `to`, in order of evaluation, its partner's place in `from`'s order of evaluation, or
 // none.
