@@ -1,13 +1,13 @@
 # The corridor: one BPF object (clang-16), and the same headers for the host.
 find_program(CLANG_BPF NAMES clang-16 REQUIRED)
-if(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
-	set(bpf_target_arch arm64)
-else()
-	set(bpf_target_arch x86)
-endif()
 
 # nw_bpf_object(NAME SOURCE): NAME.bpf.o, from C23 with warnings as errors, BTF included.
 function(nw_bpf_object name source)
+	if(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
+		set(bpf_target_arch arm64)
+	else()
+		set(bpf_target_arch x86)
+	endif()
 	set(object ${CMAKE_BINARY_DIR}/bpf/${name}.bpf.o)
 	add_custom_command(
 		OUTPUT ${object}

@@ -13,7 +13,6 @@
 #include "abi/event.h"
 #include "abi/handoff.h"
 #include "abi/policy.h"
-#include "grants.h"
 #include "host_socket.h"
 #include "path/decide.h"
 #include "path/denial.h"
@@ -26,6 +25,7 @@
 #include "path/segment.h"
 #include "path/track.h"
 #include "search.h"
+#include "tables.h"
 
 enum {
 	NW_WALK_TRIES = 16, // a publication takes milliseconds, a walk less than a microsecond
@@ -44,6 +44,7 @@ struct nw_passage {
 	// The answer of policy, when it was asked.
 	__u32 generation;
 	__u32 decision;       // index, or NW_NO_DECISION
+	__u32 audit;          // as in nw_question
 	__be16 asked_port_be; // the service that policy was asked about, as in nw_denial_key
 	// Where it leaves, when it was forwarded.
 	__u8 egress_port;
@@ -70,29 +71,17 @@ NW_STEP enum nw_verdict nw_walk_policy(struct nw_passage *passage, const struct 
 	passage->generation = generation;
 	if (!generation)
 		return NW_VERDICT_dropped_no_policy;
-	__u32 values[NW_FIELD_COUNT];
-	nw_decide_fields(tuple, type, code, values);
-	passage->asked_port_be = NW_BE16((__u16)values[NW_FIELD_SERVICE]);
 	__u32 half = generation & 1;
-	__u32 reference = half ? nw_load(&active->root[1]) : nw_load(&active->root[0]);
-	__u32 first_node = half ? passage->config->policy_node_limit : 0;
-	for (int step = 0; step < NW_DECIDE_STEPS_MAX; step++) {
-		__u32 field = NW_REF_FIELD(reference);
-		if (field == NW_FIELD_DECISION)
-			break;
-		const struct nw_policy_node *node = nw_env_policy_node(first_node + NW_REF_INDEX(reference));
-		if (!node)
-			return NW_VERDICT_dropped_no_policy;
-		reference = nw_decide_step(node, field, values);
-	}
-	if (NW_REF_FIELD(reference) != NW_FIELD_DECISION)
-		return NW_VERDICT_dropped_no_policy;
-	passage->decision = NW_REF_INDEX(reference);
+	struct nw_question question = {
+		.first_node = half ? passage->config->policy_node_limit : 0,
+		.first_decision = half ? passage->config->policy_decision_limit : 0,
+	};
+	nw_decide_fields(tuple, type, code, question.value);
+	passage->asked_port_be = NW_BE16((__u16)question.value[NW_FIELD_SERVICE]);
+	passage->decision =
+		nw_classify(&question, half ? nw_load(&active->root[1]) : nw_load(&active->root[0]));
+	passage->audit = question.audit;
 	const struct nw_decision *decision = nw_decision_of(passage->config, generation, passage->decision);
-	if (decision && decision->flags & NW_DECISION_HAS_GRANTS) {
-		passage->decision = nw_granted(passage->decision, half, values[NW_FIELD_DESTINATION]);
-		decision = nw_decision_of(passage->config, generation, passage->decision);
-	}
 	return decision ? (enum nw_verdict)decision->verdict : NW_VERDICT_dropped_no_policy;
 }
 
@@ -147,6 +136,15 @@ NW_ENV_CALL void nw_tell(const struct nw_denial_key *key, const struct nw_tuple 
 	nw_env_emit(&event);
 }
 
+// The decision whose audit fields count for a packet that `decided` has decided.
+NW_STEP const struct nw_decision *nw_audit_decision(const struct nw_passage *passage,
+						    const struct nw_decision *decided)
+{
+	if (!(decided->flags & NW_DECISION_ASKS_AUDIT))
+		return decided;
+	return nw_decision_of(passage->config, passage->generation, passage->audit);
+}
+
 // A denied or audited packet: counted always, told to the event stream if the limit leaves room for it.
 NW_STEP void nw_report(struct nw_passage *passage, const struct nw_tuple *tuple, enum nw_event_kind kind,
 		       enum nw_verdict verdict, __u32 line)
@@ -156,6 +154,8 @@ NW_STEP void nw_report(struct nw_passage *passage, const struct nw_tuple *tuple,
 	const struct nw_decision *decided =
 		nw_decision_of(passage->config, passage->generation, passage->decision);
 	bool by_audit = decided && kind == NW_EVENT_audited && !(decided->flags & NW_DECISION_RAW_DENY);
+	if (by_audit)
+		decided = nw_audit_decision(passage, decided);
 	struct nw_denial_key key = {
 		.destination = tuple->destination,
 		.rule = !decided   ? NW_NO_RULE
@@ -187,6 +187,8 @@ NW_STEP void nw_report_audit(struct nw_passage *passage, const struct nw_tuple *
 {
 	const struct nw_decision *decision =
 		nw_decision_of(passage->config, passage->generation, passage->decision);
+	if (decision && !(decision->flags & NW_DECISION_RAW_DENY))
+		decision = nw_audit_decision(passage, decision);
 	if (decision && decision->flags & (NW_DECISION_RAW_DENY | NW_DECISION_AUDIT_DENY))
 		nw_report(passage, tuple, NW_EVENT_audited, verdict, 0);
 }
@@ -529,6 +531,7 @@ NW_STEP enum nw_verdict nw_corridor(struct nw_cursor frame, __u32 ingress, bool 
 	passage->is_dry_run = is_dry_run;
 	passage->generation = 0;
 	passage->decision = NW_NO_DECISION;
+	passage->audit = 0;
 	passage->asked_port_be = 0;
 	passage->flow_hash = 0;
 	passage->egress_port = 0;

@@ -59,7 +59,7 @@ static __always_inline int nw_report_dry_run(struct xdp_md *ctx, const struct nw
 		.magic = NW_HANDOFF_REPORT,
 		.generation = passage->generation,
 		.decision = passage->decision,
-		.flow_hash = verdict,
+		.flow_hash = NW_REPORT(verdict, passage->audit),
 	};
 	if (bpf_xdp_adjust_head(ctx, -(int)sizeof(report)))
 		return XDP_ABORTED;

@@ -19,6 +19,10 @@ struct nw_handoff {
 	__u32 magic;
 	__u32 generation; // of the policy that decided; 0 before any
 	__u32 decision;   // index into `policy_decisions` within its half, or NW_NO_DECISION
-	__u32 flow_hash;  // nw_flow_hash of the packet's tuple; in a report: enum nw_verdict
+	__u32 flow_hash;  // nw_flow_hash of the packet's tuple; in a report: NW_REPORT
 };
+// enum nw_verdict, and above it nw_question.audit.
+#define NW_REPORT(verdict, audit) ((__u32)(verdict) | (audit) << 8)
+#define NW_REPORT_VERDICT(word) ((enum nw_verdict)((word)&0xff))
+#define NW_REPORT_AUDIT(word) ((word) >> 8)
 static_assert(sizeof(struct nw_handoff) == 16, "metadata is a multiple of 4 and at most 32 bytes");

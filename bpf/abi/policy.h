@@ -8,6 +8,7 @@
 // A decision with NW_DECISION_HAS_GRANTS holds unless the destination was granted (abi/grant.h). The element
 // behind it is a link: from its `rule` up to its `audit_rule` lie the decisions that come first, each if its
 // `grant_set` of its `group` holds the destination. They are ordered by evaluation, a group's by set.
+// A large policy is a forest instead (abi/forest.h).
 // Two halves exist; generation N lies in half N & 1, and the map `policy_active` holds N. Generation 0: none.
 #pragma once
 
@@ -46,6 +47,7 @@ enum {
 	NW_DECISION_AUDIT_DENY = 1 << 1, // the audit-only pass over audit-mode rules denies
 	NW_DECISION_HAS_GRANTS = 1 << 2,
 	NW_DECISION_CHECKS_NAME = 1 << 3, // of a grant: the poller reads the server name of its flows
+	NW_DECISION_ASKS_AUDIT = 1 << 4,  // in a forest: the audit-only pass is a search of its own
 };
 #define NW_TARGET_GROUP ((__u16)0xfffe)   // DNS to one of dns.target_ips
 #define NW_GRANT_RULE ((__u32)0xfffffffe) // a group's loose grant set

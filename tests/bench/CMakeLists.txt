@@ -2,7 +2,7 @@
 if(NW_FUZZ)
 	return()
 endif()
-foreach(program generator sink replay)
+foreach(program generator sink replay lookup)
 	nw_bpf_object(bench_${program} ${program}.bpf.c)
 endforeach()
 
@@ -24,3 +24,9 @@ add_executable(nw_connections connections.cpp)
 add_executable(nw_watchers watchers.cpp)
 nw_precompiled(nw_watchers nw_headers)
 target_link_libraries(nw_watchers PRIVATE nw_stream)
+
+# For scripts/bench classifier: one list of filters, compiled, checked and timed.
+add_executable(nw_lookups lookups.cpp)
+nw_precompiled(nw_lookups nw_headers)
+target_link_libraries(nw_lookups PRIVATE nw_properties nw_private_corridor)
+add_dependencies(nw_lookups bench_lookup_bpf)

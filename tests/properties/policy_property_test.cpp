@@ -3,6 +3,7 @@
 //
 // A failure prints the seed of its scenario; NW_SEED=<that seed> starts with it.
 #include "properties/generate.h"
+#include "properties/shapes.h"
 
 #include "abi/verdict.h"
 #include "base/address.h"
@@ -38,7 +39,8 @@ std::string words(const model::Packet &query)
 // first.
 std::size_t mismatches(const properties::Scenario &scenario)
 {
-	const auto compiled = policy::compile(scenario.policy, scenario.surroundings, {});
+	const auto compiled =
+		policy::compile(scenario.policy, scenario.surroundings, properties::shape_for(scenario.seed));
 	if (!compiled)
 		FAIL(compiled.error().what);
 	std::size_t count = 0;

@@ -22,11 +22,11 @@ using xdp_test::PrivateCorridor;
 constexpr dataplane::Sizes small{.flow_lines = 1024, .policy_nodes = 4096, .policy_decisions = 4096};
 constexpr Address client = ipv4(0x0a000002), server = ipv4(0xc633640a);
 
-policy::CompiledPolicy compiled(const std::string &document)
+policy::CompiledPolicy compiled(const std::string &document, policy::Shape shape = {})
 {
 	const auto parsed = policy::parse(document, policy::Syntax::yaml);
 	REQUIRE_MESSAGE(parsed, (parsed ? "" : parsed.error().what));
-	auto compiled = policy::compile(*parsed, {.internal = {{ipv4(0x0a000000), 8}}}, {4096, 4096});
+	auto compiled = policy::compile(*parsed, {.internal = {{ipv4(0x0a000000), 8}}}, {4096, 4096, shape});
 	REQUIRE(compiled);
 	return *compiled;
 }
@@ -229,6 +229,32 @@ TEST_CASE("every denied packet is counted by rule and destination, and read once
 	CHECK(packets.size() == 1);
 	CHECK(without_line == 0);
 	CHECK(corridor.xdp_verdicts()[NW_VERDICT_denied_by_default].packets == 1509);
+}
+
+TEST_CASE("an audited deny behind an allow is counted under its own name, by a diagram and by a forest")
+{
+	auto made = PrivateCorridor::make(small);
+	REQUIRE_MESSAGE(made, (made ? "" : made.error().what));
+	const auto program = made->enforcing_program("inside");
+	const std::string document =
+		"source_groups: [{id: a, mode: enforce, sources: {cidrs: [10.0.0.0/24]}, rules: ["
+		"{id: all, action: allow, match: {}},"
+		"{id: smtp, action: allow, mode: audit, match: {proto: tcp, dst_ports: [25]}},"
+		"{id: low, action: deny, mode: audit, match: {proto: tcp, dst_ports: [1-1023]}}]}]";
+	std::uint32_t generation = 0;
+	for (const std::uint32_t diagram_nodes : {512, 0}) {
+		REQUIRE(made->corridor().publish(compiled(document, {.diagram_nodes = diagram_nodes}),
+						 ++generation));
+		for (const std::uint16_t port : {25, 80, 8080})
+			(void)PrivateCorridor::run(
+				program.value(),
+				dataplane::frame_of({client, server, 6, 40000, port}, xdp_test::inside_mac));
+		std::vector<std::array<std::uint32_t, 3>> found;
+		(void)made->corridor().drain_denials([&](const nw_denial &line, std::uint32_t) {
+			found.push_back({line.key.kind, line.key.rule, NW_HOST16(line.key.service_port_be)});
+		});
+		CHECK(found == decltype(found){{NW_EVENT_audited, 2, 80}});
+	}
 }
 
 TEST_CASE("IPv6 addresses are refused before they reach a map")

@@ -6,6 +6,7 @@
 #include "path/grant.h"
 #include "policy/grant_sets.h"
 #include "properties/generate.h"
+#include "properties/shapes.h"
 #include "properties/oracle.h"
 #include "properties/random.h"
 
@@ -60,13 +61,18 @@ TEST_CASE("XDP finds the first decision that a grant opens")
 	auto &corridor = made->corridor();
 	const dataplane::SharedMemory memory = corridor.shared_memory();
 	std::size_t strict_count = 0, loose_count = 0;
-	for (std::uint32_t generation = 1; generation <= 200; generation++) {
+	for (std::uint32_t generation = 1; generation <= 400; generation++) {
 		const std::uint64_t seed = properties::seed_of_the_run() + generation;
 		CAPTURE(seed);
 		properties::Random random(seed);
 		auto scenario = properties::make_scenario(seed, properties::Universe::corridor, 500);
 		give_names(scenario.policy, random);
-		const auto compiled = policy::compile(scenario.policy, scenario.surroundings, {}).value();
+		const auto compiled =
+			policy::compile(scenario.policy, scenario.surroundings, properties::shape_for(seed))
+				.value();
+		const auto diagram =
+			policy::compile(scenario.policy, scenario.surroundings, properties::shapes[0])
+				.value();
 		names::GrantTable table(
 			memory.grants.subspan((generation & 1) * std::size_t{NW_GRANT_SLOTS}, NW_GRANT_SLOTS),
 			memory.hash_seed);
@@ -79,13 +85,15 @@ TEST_CASE("XDP finds the first decision that a grant opens")
 				oracle.judge(packet, [&](std::size_t group, std::uint32_t rule) {
 					return granted.contains({packet.destination, group, rule});
 				});
-			const nw_decision walked =
-				policy::walk(compiled, packet, [&](std::uint16_t group, std::uint16_t set) {
-					return words.contains(
-						nw_grant_word(packet.destination.to_ipv4(), group, set));
-				});
+			const auto is_granted = [&](std::uint16_t group, std::uint16_t set) {
+				return words.contains(
+					nw_grant_word(packet.destination.to_ipv4(), group, set));
+			};
+			const nw_decision walked = policy::walk(compiled, packet, is_granted);
 			const nw_decision judged = corridor.explain(packet).value().decision;
 			REQUIRE(std::memcmp(&judged, &walked, sizeof judged) == 0);
+			const nw_decision by_diagram = policy::walk(diagram, packet, is_granted);
+			REQUIRE(std::memcmp(&judged, &by_diagram, sizeof judged) == 0);
 			REQUIRE(std::tie(judged.verdict, judged.group, judged.rule) ==
 				std::tie(truth.verdict, truth.group, truth.rule));
 			(judged.grant_set == NW_GRANT_SET_LOOSE ? loose_count : strict_count) +=

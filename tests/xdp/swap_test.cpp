@@ -10,6 +10,7 @@
 #include "policy/policy.h"
 #include "properties/generate.h"
 #include "properties/oracle.h"
+#include "properties/shapes.h"
 
 #include <doctest/doctest.h>
 #include <linux/bpf.h>
@@ -71,7 +72,7 @@ Play make_play()
 			properties::make_scenario(seed + i, properties::Universe::corridor, 100);
 		const model::Policy policy = with_flows_allowed(scenario.policy);
 		policy::Surroundings surroundings = scenario.surroundings;
-		const auto compiled = policy::compile(policy, surroundings, {});
+		const auto compiled = policy::compile(policy, surroundings, properties::shape_for(i));
 		REQUIRE(compiled);
 		play.policies.push_back(*compiled);
 		const properties::Oracle oracle(policy, surroundings);
@@ -87,14 +88,16 @@ bool is_right(const nw_handoff &report, const Play &play, std::size_t packet)
 {
 	const std::size_t policy = report.generation % policy_count;
 	const auto decisions = play.policies[policy].decisions();
-	if (report.decision >= decisions.size()) // NW_NO_DECISION too
+	const std::uint32_t audit = NW_REPORT_AUDIT(report.flow_hash);
+	if (std::max(report.decision, audit) >= decisions.size()) // NW_NO_DECISION too
 		return false;
+	const nw_decision decision = policy::decision_at(decisions, {report.decision, audit});
 	const nw_decision &truth = play.truth[policy][packet];
 	const nw_verdict verdict = truth.verdict == NW_VERDICT_forwarded_in_xdp
 					   ? NW_VERDICT_handed_to_poller
 					   : static_cast<nw_verdict>(truth.verdict);
-	return static_cast<nw_verdict>(report.flow_hash) == verdict &&
-	       std::memcmp(&decisions[report.decision], &truth, sizeof(truth)) == 0;
+	return NW_REPORT_VERDICT(report.flow_hash) == verdict &&
+	       std::memcmp(&decision, &truth, sizeof(truth)) == 0;
 }
 
 // Asks the dry program about packet after packet until told to stop. Not through Corridor::explain_frame:

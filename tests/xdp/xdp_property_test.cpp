@@ -6,7 +6,9 @@
 
 #include "dataplane/publish/frame.h"
 #include "policy/policy.h"
+#include "properties/filters.h"
 #include "properties/generate.h"
+#include "properties/shapes.h"
 
 #include <doctest/doctest.h>
 
@@ -46,7 +48,8 @@ TEST_CASE("XDP decides every packet as the oracle and the compiled policy do")
 		CAPTURE(seed);
 		const auto scenario =
 			properties::make_scenario(seed, properties::Universe::corridor, packet_count);
-		const auto compiled = policy::compile(scenario.policy, scenario.surroundings, {});
+		const auto compiled =
+			policy::compile(scenario.policy, scenario.surroundings, properties::shape_for(seed));
 		REQUIRE(compiled);
 		REQUIRE(corridor.publish(*compiled, ++generation));
 		complete += !scenario.keeps_dead_rules;
@@ -67,4 +70,22 @@ TEST_CASE("XDP decides every packet as the oracle and the compiled policy do")
 	}
 	MESSAGE(generation, " policies, ", complete, " without a dead rule: ", allowed, " packets allowed, ",
 		denied, " denied, 0 mismatches");
+}
+
+TEST_CASE("XDP decides as a list of 20,000 overlapping filters does")
+{
+	auto made = xdp_test::PrivateCorridor::make({.flow_lines = 1024});
+	REQUIRE_MESSAGE(made, (made ? "" : made.error().what));
+	properties::Random random(properties::seed_of_the_run());
+	const properties::FilterPolicy filters(properties::random_filters(random, 20'000));
+	REQUIRE(made->corridor().publish(policy::compile(filters.policy(), {}, {}).value(), 1));
+	std::size_t decided = 0, wrong = 0;
+	for (int i = 0; i < 100'000; i++) {
+		const model::Packet packet = filters.packet_on_edges(random);
+		const dataplane::Explanation explained = made->corridor().explain(packet).value();
+		decided += explained.decided; // martians end before policy
+		wrong += explained.decided && !filters.is_right(packet, explained.decision);
+	}
+	CHECK(decided > 40'000);
+	CHECK(wrong == 0);
 }

@@ -46,16 +46,14 @@ struct CompiledPolicy::Tables {
 		Names rules;
 	};
 
-	std::vector<nw_policy_node> nodes;
-	std::vector<nw_decision> decisions;
-	std::uint32_t root = 0;
+	Classifier classifier;
 	std::vector<Group> groups; // document order
 };
 
-// The decisions that a grant puts before that of this reference.
-[[nodiscard]] std::span<const nw_decision> granted_before(const CompiledPolicy &policy, std::uint32_t ref);
+// Flattens groups and rules into evaluation order. Stops early when the work is spent.
+[[nodiscard]] Entries flatten(const model::Policy &policy, const Surroundings &surroundings, Work &work);
 
-// With the names of groups and rules, and nothing else.
-[[nodiscard]] std::shared_ptr<CompiledPolicy::Tables> named_tables(const model::Policy &policy);
+// With the names of groups and rules.
+[[nodiscard]] CompiledPolicy named(Classifier classifier, const model::Policy &policy);
 
 } // namespace neuwerk::policy

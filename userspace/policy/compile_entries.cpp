@@ -7,7 +7,7 @@
 //   4. DNS to a target elsewhere passes; to other resolvers: dropped_other_resolver, where they are closed
 //   5. each group by priority: its rules by priority, its grants, then its default_action if it has one
 //   6. default_policy
-#include "policy/entries.h"
+#include "policy/compile.h"
 
 #include "abi/verdict.h"
 #include "path/grant.h"
@@ -290,23 +290,6 @@ private:
 };
 
 } // namespace
-
-void Work::charge(std::uint16_t group, std::uint64_t units)
-{
-	spent_ += units;
-	if (group == NW_NO_GROUP)
-		return;
-	if (group >= by_group_.size())
-		by_group_.resize(group + 1u);
-	by_group_[group] += units;
-}
-
-std::uint16_t Work::busiest_group() const
-{
-	const auto busiest = std::max_element(by_group_.begin(), by_group_.end());
-	return busiest == by_group_.end() ? NW_NO_GROUP
-					  : static_cast<std::uint16_t>(busiest - by_group_.begin());
-}
 
 Entries flatten(const model::Policy &policy, const Surroundings &surroundings, Work &work)
 {

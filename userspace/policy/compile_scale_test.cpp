@@ -1,6 +1,7 @@
 // How the compiler bears large policies, and how it refuses policies that explode.
-#include "policy/policy.h"
+#include "policy/compile.h"
 
+#include "abi/forest.h"
 #include "abi/verdict.h"
 #include "base/text.h"
 
@@ -145,7 +146,66 @@ TEST_CASE("rules for any destination among rules for one share their nodes")
 	CHECK(ask(*compiled, client, servers + 7 * 4998, 4997).verdict == NW_VERDICT_denied_by_default);
 }
 
-TEST_CASE("rules that overlap in every field are refused by name, whatever the budget")
+TEST_CASE("long lists of networks do not multiply with the rules that use them")
+{
+	model::Policy policy{model::Action::deny, {}};
+	constexpr std::uint32_t group_count = 20, list_count = 500;
+	for (std::uint32_t g = 0; g < group_count; g++) {
+		std::vector<model::Rule> rules;
+		for (std::uint32_t i = 0; i < 500; i++) {
+			model::Match match = to(servers + i * 7, 1 + i);
+			if (i % 2)
+				match.destinations.clear();
+			rules.push_back(allow_tcp(i, std::move(match)));
+		}
+		policy.source_groups.push_back(group_of(text("group-", g), {}, std::move(rules)));
+		auto &prefixes = policy.source_groups.back().sources.prefixes = {};
+		for (std::uint32_t i = 0; i < list_count; i++)
+			prefixes.push_back({ipv4(0x0a000000 + (i * group_count + g) * 256), 24});
+	}
+	const auto compiled = compile_timed(policy);
+	REQUIRE(compiled);
+	CHECK(compiled->root() == NW_REF_FOREST);
+	CHECK(compiled->nodes().size_bytes() < 150 * group_count * 500);
+	const nw_decision decision =
+		ask(*compiled, ipv4(0x0a000000 + (499 * group_count + 7) * 256), servers, 500);
+	CHECK(decision.group == 7);
+	CHECK(decision.rule == 499);
+}
+
+TEST_CASE("a forest that ends too soon drops, whatever it would have said")
+{
+	const model::Policy policy = different_addresses_and_ports(5000);
+	const auto whole = policy::compile(policy, surroundings, {}).value();
+	REQUIRE(whole.root() == NW_REF_FOREST);
+	policy::Classifier tables = whole.classifier();
+	tables.nodes.resize(tables.nodes.size() / 2);
+	const policy::CompiledPolicy cut = policy::named(std::move(tables), policy);
+	std::size_t dropped = 0;
+	for (std::uint32_t i = 0; i < 5000; i++) {
+		const nw_decision decision = ask(cut, client, servers + i * 7, 1 + i);
+		dropped += decision.verdict == NW_VERDICT_dropped_no_policy;
+		REQUIRE((decision.verdict == NW_VERDICT_dropped_no_policy || decision.rule == i));
+	}
+	CHECK(dropped > 0);
+}
+
+TEST_CASE("5,000 rules that overlap in every field fit the default budget")
+{
+	const auto rules = random_boxes(5000);
+	const auto compiled =
+		compile_timed({model::Action::deny, {group_of("tangle", {ipv4(0x0a000000), 24}, rules)}});
+	REQUIRE(compiled);
+	for (std::uint32_t i = 0; i < rules.size(); i++) {
+		const model::Match &match = rules[i].match;
+		REQUIRE(policy::walk(*compiled,
+				     {client, match.destinations[7].address, 6, match.source_ports[0].last,
+				      match.destination_ports[0].first})
+				.rule <= i);
+	}
+}
+
+TEST_CASE("what neither trees nor a diagram hold is refused by name")
 {
 	const model::Policy policy{model::Action::deny,
 				   {group_of("small", {ipv4(0x0a010000), 24}, {}),
@@ -153,8 +213,8 @@ TEST_CASE("rules that overlap in every field are refused by name, whatever the b
 	const struct {
 		policy::Budget budget;
 		std::string_view reason;
-	} rows[] = {{{}, "more than 131072 nodes"},
-		    {{1u << 27, 1u << 27}, "more work than the compiler may do"}};
+	} rows[] = {{{.nodes = 8192}, "more than 8192 nodes"},
+		    {{1u << 27, 1u << 27, {.trees = 0}}, "more work than the compiler may do"}};
 	for (const auto &row : rows) {
 		const auto compiled = compile_timed(policy, row.budget);
 		REQUIRE_FALSE(compiled);

@@ -11,7 +11,6 @@ namespace neuwerk::policy {
 [[nodiscard]] bool has_name_rules(const model::SourceGroup &group);
 
 // As walk() of policy.h, when `is_granted` says which sets hold the destination.
-using IsGranted = std::function<bool(std::uint16_t group, std::uint16_t set)>;
 [[nodiscard]] nw_decision walk(const CompiledPolicy &policy, const model::Packet &query,
 			       const IsGranted &is_granted);
 

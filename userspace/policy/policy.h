@@ -2,12 +2,13 @@
 //
 //   accept ──► enforceable ──► compile ──► unreached, run_tests ──► CompiledPolicy ──► walk, diff
 //
-// `walk` and the XDP program step through the same nodes with the same bpf/path/decide.h.
+// `walk` and the XDP program step through the same nodes with the same bpf/classify.h.
 #pragma once
 
 #include "abi/policy.h"
 #include "base/result.h"
 #include "model/policy.h"
+#include "policy/classifier/classifier.h"
 #include "policy/resolvers.h"
 
 #include <cstddef>
@@ -76,11 +77,6 @@ struct Accepted {
 // kubernetes); `what` names group, rule and selector. A valid document that fails here is refused by apply.
 [[nodiscard]] Result<> enforceable(const model::Policy &policy);
 
-struct Budget {
-	std::uint32_t nodes = 1u << 17;
-	std::uint32_t decisions = 1u << 17;
-};
-
 struct Surroundings {
 	std::vector<Network> internal; // destinations that are not egress, sources that are eligible
 	Resolvers resolvers = {};
@@ -93,6 +89,7 @@ public:
 	[[nodiscard]] std::span<const nw_policy_node> nodes() const;
 	[[nodiscard]] std::span<const nw_decision> decisions() const;
 	[[nodiscard]] std::uint32_t root() const; // an NW_REF
+	[[nodiscard]] const Classifier &classifier() const;
 	// "default" for NW_NO_GROUP; "" for NW_NO_RULE; views live as long as a copy of this object
 	[[nodiscard]] std::string_view group_name(std::uint16_t group) const;
 	[[nodiscard]] std::string_view rule_name(std::uint16_t group, std::uint32_t rule) const;
@@ -111,7 +108,8 @@ private:
 // While nothing is granted; grant_sets.h has the others.
 [[nodiscard]] nw_decision walk(const CompiledPolicy &policy, const model::Packet &query);
 
-// Rules that no packet reaches, because what stands before them decides all of theirs. Exact.
+// Rules that no packet reaches, because what stands before them decides all of theirs. In a large policy,
+// one that only hundreds of others hide together may be missing.
 [[nodiscard]] std::vector<Warning> unreached(const model::Policy &policy, const CompiledPolicy &compiled);
 
 // A deny in audit mode ends the evaluation with an allow, whatever stands behind it: names every enforced
@@ -146,17 +144,6 @@ struct Difference {
 };
 [[nodiscard]] Difference compare(const model::Policy &from, const model::Policy &to);
 
-// Packets whose fate differs, one for each pair of decisions. Exact: `complete` and no example means that no
-// packet is treated differently. Not complete: gave up at disagreement_work_limit or at `example_limit`.
-struct Disagreement {
-	struct Example {
-		model::Packet query;
-		nw_decision from, to;
-	};
-	std::vector<Example> examples;
-	bool complete;
-};
-inline constexpr std::uint32_t disagreement_work_limit = 1u << 24; // slices looked at, about 20 ns each
 [[nodiscard]] Disagreement disagree(const CompiledPolicy &from, const CompiledPolicy &to,
 				    std::size_t example_limit);
 

@@ -2,7 +2,8 @@
 #include "policy/review.h"
 
 #include "base/text.h"
-#include "policy/entries.h"
+#include "policy/classifier/entries.h"
+#include "policy/order.h"
 
 #include <algorithm>
 #include <numeric>

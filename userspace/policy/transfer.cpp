@@ -41,7 +41,8 @@ std::string tables_format(const Surroundings &surroundings)
 	std::set<std::string> networks;
 	for (const Network &network : surroundings.internal)
 		networks.insert(format_network(network));
-	std::string format = text(NW_ABI_VERSION, std::endian::native == std::endian::little ? "le" : "be");
+	std::string format =
+		text(NW_ABI_VERSION, std::endian::native == std::endian::little ? "le" : "be", " forests");
 	for (const std::string &network : networks)
 		format += ' ' + network;
 	const Resolvers &resolvers = surroundings.resolvers;
@@ -75,11 +76,11 @@ Result<CompiledPolicy> import_tables(const model::Policy &policy, std::string_vi
 		return fail(ErrorKind::corrupt, "compiled policy: its size is not what its head says");
 	if (head.node_count > budget.nodes || head.decision_count > budget.decisions)
 		return fail(ErrorKind::resource_exhausted, "compiled policy: larger than the maps");
-	auto imported = named_tables(policy);
-	imported->root = head.root;
-	imported->nodes = take_items<nw_policy_node>(tables, head.node_count);
-	imported->decisions = take_items<nw_decision>(tables, head.decision_count);
-	return CompiledPolicy(std::move(imported));
+	Classifier imported;
+	imported.root = head.root;
+	imported.nodes = take_items<nw_policy_node>(tables, head.node_count);
+	imported.decisions = take_items<nw_decision>(tables, head.decision_count);
+	return named(std::move(imported), policy);
 }
 
 Stripped strip(std::string_view document, Syntax syntax, std::span<const std::string_view> keys)

@@ -9,11 +9,10 @@
 
 namespace neuwerk::policy {
 
-// The diagram holds a decision of each rule that decides anything.
 std::vector<Warning> unreached(const model::Policy &policy, const CompiledPolicy &compiled)
 {
 	std::set<std::pair<std::uint16_t, std::uint32_t>> deciding;
-	for (const nw_decision &decision : compiled.decisions()) {
+	for (const nw_decision &decision : decisions_in_use(compiled.classifier())) {
 		deciding.emplace(decision.group, decision.rule);
 		if (decision.flags & NW_DECISION_AUDIT_DENY)
 			deciding.emplace(decision.audit_group, decision.audit_rule);

@@ -10,19 +10,24 @@ namespace neuwerk::policy {
 
 CompiledPolicy::CompiledPolicy(std::shared_ptr<const Tables> tables) : tables_(std::move(tables)) {}
 
+const Classifier &CompiledPolicy::classifier() const
+{
+	return tables_->classifier;
+}
+
 std::span<const nw_policy_node> CompiledPolicy::nodes() const
 {
-	return tables_->nodes;
+	return tables_->classifier.nodes;
 }
 
 std::span<const nw_decision> CompiledPolicy::decisions() const
 {
-	return tables_->decisions;
+	return tables_->classifier.decisions;
 }
 
 std::uint32_t CompiledPolicy::root() const
 {
-	return tables_->root;
+	return tables_->classifier.root;
 }
 
 std::string_view CompiledPolicy::group_name(std::uint16_t group) const
@@ -39,15 +44,6 @@ std::string_view CompiledPolicy::rule_name(std::uint16_t group, std::uint32_t ru
 	if (group >= tables_->groups.size() || rule >= tables_->groups[group].rules.size())
 		return {};
 	return tables_->groups[group].rules[rule];
-}
-
-std::span<const nw_decision> granted_before(const CompiledPolicy &policy, std::uint32_t ref)
-{
-	const std::span<const nw_decision> decisions = policy.decisions();
-	if (!(decisions[NW_REF_INDEX(ref)].flags & NW_DECISION_HAS_GRANTS))
-		return {};
-	const nw_decision &link = decisions[NW_REF_INDEX(ref) + 1];
-	return decisions.subspan(link.rule, link.audit_rule - link.rule);
 }
 
 nw_decision walk(const CompiledPolicy &policy, const model::Packet &query)
@@ -72,18 +68,14 @@ nw_decision walk(const CompiledPolicy &policy, const model::Packet &query, const
 		tuple.source_port_be = NW_BE16(query.source_port);
 	if (has_ports)
 		tuple.destination_port_be = NW_BE16(query.destination_port);
-	std::uint32_t values[NW_FIELD_COUNT];
-	nw_decide_fields(&tuple, query.icmp_type, query.icmp_code, values);
+	Values values;
+	nw_decide_fields(&tuple, query.icmp_type, query.icmp_code, values.data());
+	return decision_at(policy.decisions(), classify(policy.classifier(), values, is_granted));
+}
 
-	std::uint32_t ref = policy.root();
-	while (NW_REF_FIELD(ref) != NW_FIELD_DECISION)
-		ref = nw_decide_step(&policy.nodes()[NW_REF_INDEX(ref)], NW_REF_FIELD(ref), values);
-	for (const nw_decision &each : granted_before(policy, ref))
-		if (is_granted && is_granted(each.group, each.grant_set))
-			return each;
-	nw_decision decision = policy.decisions()[NW_REF_INDEX(ref)];
-	decision.flags &= ~NW_DECISION_HAS_GRANTS;
-	return decision;
+Disagreement disagree(const CompiledPolicy &from, const CompiledPolicy &to, std::size_t example_limit)
+{
+	return disagree(from.classifier(), to.classifier(), example_limit);
 }
 
 } // namespace neuwerk::policy

@@ -1,2 +1,2 @@
-# compile.cpp: audit rules behind the deciding entry are forgotten
+# classifier/diagram_slices.cpp: audit rules behind the deciding entry are forgotten
 s/const bool is_wanted = !decided || .*/const bool is_wanted = !decided;/

@@ -12,6 +12,17 @@ namespace {
 
 constexpr std::size_t small_table_bytes = 256 << 10;
 
+// Entries count, too: a policy whose first rule hides all others has small tables.
+std::size_t bytes_of(const policy::CompiledPolicy &policy)
+{
+	const policy::Entries &all = policy.classifier().entries;
+	std::size_t bytes = policy.nodes().size_bytes() + policy.decisions().size_bytes() + std::span(all.entries).size_bytes();
+	for (const auto &sets : all.sets)
+		for (const policy::Intervals &set : sets)
+			bytes += sizeof set + std::span(set).size_bytes();
+	return bytes;
+}
+
 // How many rules of each group the decisions can point at.
 std::vector<std::uint32_t> rule_counts_of(const policy::CompiledPolicy &policy)
 {
@@ -50,8 +61,7 @@ policy::CompiledPolicy names_of(const policy::CompiledPolicy &policy)
 
 void Generations::note_size(policy::CompiledPolicy &policy)
 {
-	const bool is_large =
-		policy.nodes().size_bytes() + policy.decisions().size_bytes() > small_table_bytes;
+	const bool is_large = bytes_of(policy) > small_table_bytes;
 	if (is_large)
 		policy = names_of(policy);
 	if (is_large_.exchange(is_large) || is_large)

@@ -295,14 +295,15 @@ Result<Explanation> Corridor::explain_frame(std::span<const std::byte> frame)
 		if (!report)
 			return tl::unexpected(report.error());
 		Explanation explanation{};
-		explanation.verdict = static_cast<nw_verdict>(report->flow_hash);
+		explanation.verdict = NW_REPORT_VERDICT(report->flow_hash);
 		explanation.generation = report->generation;
 		explanation.decided = report->decision != NW_NO_DECISION;
 		if (explanation.decided) {
 			const std::size_t half = report->generation & 1;
-			explanation.decision = state_->maps.policy_decisions.as<
-				nw_decision>()[half * state_->spec.sizes.policy_decisions + report->decision];
-			explanation.decision.flags &= ~NW_DECISION_HAS_GRANTS;
+			explanation.decision = policy::decision_at(
+				state_->maps.policy_decisions.elements<nw_decision>().subspan(
+					half * state_->spec.sizes.policy_decisions),
+				{report->decision, NW_REPORT_AUDIT(report->flow_hash)});
 		}
 		if (!explanation.decided || generation() == report->generation)
 			return explanation;

@@ -3,7 +3,7 @@
 // Where a search is cut depends on the keys near the cut, not on how many slices stand before it: two
 // searches that differ in one slice then share all nodes but those around it. Rules without a destination
 // among many rules with one would otherwise copy their whole search for each destination.
-#include "policy/diagram.h"
+#include "policy/classifier/diagram.h"
 
 #include "abi/grant.h"
 #include "abi/verdict.h"

@@ -3,8 +3,7 @@
 #pragma once
 
 #include "abi/policy.h"
-#include "policy/order.h"
-#include "policy/policy.h"
+#include "policy/classifier/intervals.h"
 
 #include <array>
 #include <cstdint>
@@ -50,21 +49,20 @@ struct Entries {
 // against documents that are made to explode. Charged to groups, so that the error can name one.
 class Work {
 public:
-	static constexpr std::uint64_t limit = 1u << 29;
+	static constexpr std::uint64_t whole_limit = 1u << 29;
+
+	explicit Work(std::uint64_t limit = whole_limit) : limit_(limit) {}
 
 	void charge(std::uint16_t group, std::uint64_t units);
 	[[nodiscard]] bool is_spent() const
 	{
-		return spent_ > limit;
+		return spent_ > limit_;
 	}
 	[[nodiscard]] std::uint16_t busiest_group() const;
 
 private:
-	std::uint64_t spent_ = 0;
+	std::uint64_t limit_, spent_ = 0;
 	std::vector<std::uint64_t> by_group_;
 };
-
-// Flattens groups and rules into evaluation order. Stops early when the work is spent.
-[[nodiscard]] Entries flatten(const model::Policy &policy, const Surroundings &surroundings, Work &work);
 
 } // namespace neuwerk::policy

@@ -1,5 +1,5 @@
 // Sets of field values as sorted intervals.
-#include "policy/entries.h"
+#include "policy/classifier/intervals.h"
 
 #include "base/address.h"
 
@@ -19,6 +19,18 @@ Intervals merged(Intervals intervals)
 		else
 			out.push_back(next);
 	}
+	return out;
+}
+
+Intervals intersection(const Intervals &a, const Intervals &b)
+{
+	if (a.size() > b.size())
+		return intersection(b, a);
+	Intervals out;
+	for (const Interval &one : a)
+		for (auto other = std::ranges::lower_bound(b, one.first, {}, &Interval::last);
+		     other != b.end() && other->first <= one.last; ++other)
+			out.push_back({std::max(one.first, other->first), std::min(one.last, other->last)});
 	return out;
 }
 

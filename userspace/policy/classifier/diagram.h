@@ -2,7 +2,7 @@
 #pragma once
 
 #include "abi/policy.h"
-#include "policy/policy.h"
+#include "policy/classifier/classifier.h"
 
 #include <cstdint>
 #include <string>
@@ -20,7 +20,13 @@ struct Slice {
 
 class Diagram {
 public:
-	explicit Diagram(Budget budget) : budget_(budget) {}
+	// Behind what the tables hold already.
+	explicit Diagram(Budget budget, std::vector<nw_policy_node> nodes = {},
+			 std::vector<nw_decision> decisions = {})
+	    : budget_(budget), nodes_(std::move(nodes)), depths_(nodes_.size()),
+	      decisions_(std::move(decisions))
+	{
+	}
 
 	// The reference of a search over ascending slices, the first of which starts at 0. One slice needs no
 	// node.

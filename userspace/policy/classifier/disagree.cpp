@@ -2,12 +2,10 @@
 //
 // A pair of references is visited once per field and class of protocol: what lies below it does not depend on
 // the way to it, because each step takes a whole field at a time. So a walk without an example is a proof.
-#include "policy/policy.h"
+#include "policy/classifier/compile.h"
 
 #include "abi/verdict.h"
 #include "path/packet.h"
-#include "policy/compile.h"
-#include "policy/entries.h"
 
 #include <algorithm>
 #include <array>
@@ -21,12 +19,6 @@ namespace neuwerk::policy {
 
 namespace {
 
-// A field's search, flattened: from `key` on the search continues at `ref`.
-struct Slice {
-	std::uint32_t key;
-	std::uint32_t ref;
-};
-
 // Whether a packet's source port is its own (TCP, UDP, ICMP identifier) or always 0.
 enum class Ports { own, zero };
 
@@ -37,7 +29,7 @@ struct Range {
 // The whole range of `field` below `ref`, in ascending order.
 class Flattening {
 public:
-	Flattening(const CompiledPolicy &policy, std::uint32_t field) : policy_(policy), field_(field) {}
+	Flattening(const Classifier &policy, std::uint32_t field) : policy_(policy), field_(field) {}
 
 	std::vector<Slice> run(std::uint32_t ref)
 	{
@@ -53,7 +45,7 @@ private:
 				out_.push_back({first, ref});
 			return;
 		}
-		const nw_policy_node &node = policy_.nodes()[NW_REF_INDEX(ref)];
+		const nw_policy_node &node = policy_.nodes[NW_REF_INDEX(ref)];
 		for (std::size_t i = 0; i < NW_NODE_SLICES; i++) {
 			const bool is_last = i + 1 == NW_NODE_SLICES || node.key[i + 1] <= node.key[i];
 			const std::uint32_t begin = i == 0 ? first : std::max(first, node.key[i]);
@@ -65,7 +57,7 @@ private:
 		}
 	}
 
-	const CompiledPolicy &policy_;
+	const Classifier &policy_;
 	std::uint32_t field_;
 	std::vector<Slice> out_;
 };
@@ -115,7 +107,7 @@ bool passes(const nw_decision &decision)
 
 class Walk {
 public:
-	Walk(const CompiledPolicy &from, const CompiledPolicy &to, std::size_t limit)
+	Walk(const Classifier &from, const Classifier &to, std::size_t limit)
 	    : from_(from), to_(to), limit_(limit)
 	{
 		for (std::size_t field = 0; field < NW_FIELD_COUNT; field++)
@@ -124,7 +116,7 @@ public:
 
 	Disagreement run()
 	{
-		visit(from_.root(), to_.root(), Ports::own, false);
+		visit(from_.root, to_.root, Ports::own, false);
 		const bool complete = !is_stopped() && !is_in_doubt_;
 		return {std::move(examples_), complete};
 	}
@@ -187,7 +179,7 @@ private:
 		visit(from, to, ports, field > NW_FIELD_SERVICE);
 	}
 
-	std::vector<Slice> slices_of(const CompiledPolicy &policy, std::uint32_t ref, nw_field field)
+	std::vector<Slice> slices_of(const Classifier &policy, std::uint32_t ref, nw_field field)
 	{
 		std::vector<Slice> slices = Flattening(policy, field).run(ref);
 		work_ += slices.size();
@@ -196,8 +188,7 @@ private:
 
 	void compare(std::uint32_t from, std::uint32_t to)
 	{
-		nw_decision then = from_.decisions()[NW_REF_INDEX(from)],
-			    now = to_.decisions()[NW_REF_INDEX(to)];
+		nw_decision then = from_.decisions[NW_REF_INDEX(from)], now = to_.decisions[NW_REF_INDEX(to)];
 		if (passes(then) == passes(now)) { // and with a destination that every name has opened?
 			const auto before = granted_before(from_, from), after = granted_before(to_, to);
 			then = before.empty() ? then : before.front();
@@ -233,7 +224,7 @@ private:
 			.icmp_code = static_cast<std::uint8_t>(is_icmp ? chosen : 0)};
 	}
 
-	const CompiledPolicy &from_, &to_;
+	const Classifier &from_, &to_;
 	std::size_t limit_;
 	std::uint64_t work_ = 0;
 	bool is_in_doubt_ = false;               // some grants may be treated differently
@@ -245,7 +236,7 @@ private:
 
 } // namespace
 
-Disagreement disagree(const CompiledPolicy &from, const CompiledPolicy &to, std::size_t example_limit)
+Disagreement disagree_by_nodes(const Classifier &from, const Classifier &to, std::size_t example_limit)
 {
 	return Walk(from, to, example_limit).run();
 }

@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
+// From the fields of a packet to the index of its decision, through a diagram or a forest. XDP, the poller
+// and policy/ compile this same file. Who includes it says before it where the tables lie: nw_asked_node,
+// nw_asked_decision and nw_asked_grants.
+#pragma once
+
+#include "abi/forest.h"
+#include "abi/handoff.h"
+#include "path/decide.h"
+#include "path/question.h"
+
+// The index of the decision below `reference`, or NW_NO_DECISION.
+NW_ENV_GLOBAL __u32 nw_descend(const struct nw_question *question, __u32 reference)
+{
+	for (int step = 0; question && step < NW_DECIDE_STEPS_MAX; step++) {
+		__u32 field = NW_REF_FIELD(reference);
+		if (field == NW_FIELD_DECISION)
+			break;
+		const struct nw_policy_node *node = nw_asked_node(question, NW_REF_INDEX(reference));
+		if (!node)
+			break;
+		reference = nw_decide_step(node, field, question->value);
+	}
+	return NW_REF_FIELD(reference) == NW_FIELD_DECISION ? NW_REF_INDEX(reference) : NW_NO_DECISION;
+}
+
+// The node in which a word lies.
+NW_STEP const struct nw_node_words *nw_words_at(const struct nw_question *question, __u32 word)
+{
+	return (const struct nw_node_words *)nw_asked_node(question, word / NW_NODE_WORDS);
+}
+
+// One branch for all eight bounds: which of them fails is as good as random.
+NW_STEP bool nw_box_holds(const struct nw_box *box, const struct nw_question *question, __u64 lanes)
+{
+	__u64 source = (__u64)box->source_span - (question->value[NW_FIELD_SOURCE] - box->source);
+	__u64 destination =
+		(__u64)box->destination_span - (question->value[NW_FIELD_DESTINATION] - box->destination);
+	__u64 inside = ((lanes | NW_LANE_GUARDS) - box->low) & (box->high - lanes);
+	return !((source | destination) >> 63 | (~inside & NW_LANE_GUARDS));
+}
+
+// The order of the first box that holds the packet, if it is less than `best`, and above it the trees that
+// are still to be asked.
+NW_ENV_GLOBAL __u64 nw_search_tree(const struct nw_question *question, __u64 cut, __u32 best)
+{
+	const __u64 nothing = 0xffffffffull << 32 | best;
+	if (!question)
+		return 0;
+	for (int level = 0; NW_CUT_WIDTH(cut); level++) {
+		__u32 bits = question->value[NW_CUT_FIELD(cut)] >> NW_CUT_SHIFT(cut);
+		__u32 word = NW_CUT_FIRST(cut) + (bits & ((1u << NW_CUT_WIDTH(cut)) - 1));
+		const struct nw_node_words *node = nw_words_at(question, word);
+		if (!node || level == NW_TREE_LEVELS)
+			return 0;
+		cut = node->word[word % NW_NODE_WORDS];
+		if (NW_CUT_LEAST(cut) >= best)
+			return nothing;
+	}
+	__u64 lanes = NW_LANES(question->value[NW_FIELD_SERVICE], question->value[NW_FIELD_SOURCE_PORT]);
+	for (__u32 i = 0; i < NW_LEAF_BOXES && i < NW_CUT_SHIFT(cut); i++) {
+		__u32 word = NW_CUT_FIRST(cut) + i * NW_BOX_WORDS;
+		const struct nw_node_words *node = nw_words_at(question, word);
+		if (!node)
+			return 0;
+		const struct nw_box *box =
+			(const struct nw_box *)&node->word[word & (NW_NODE_WORDS - NW_BOX_WORDS)];
+		if (!nw_box_holds(box, question, lanes))
+			continue;
+		__u64 order = box->high >> NW_LANE_BITS;
+		return order < best ? box->low >> NW_LANE_BITS << 32 | order : nothing;
+	}
+	return nothing;
+}
+
+// The least order among the boxes of one pass that hold the packet.
+NW_STEP __u32 nw_search_trees(const struct nw_question *question, const struct nw_forest *forest,
+			      enum nw_pass pass)
+{
+	const struct nw_node_words *roots = nw_words_at(question, (1 + pass) * NW_NODE_WORDS);
+	if (!roots)
+		return 0;
+	__u32 best = NW_ORDER_NONE, trees = forest->pass[pass].trees;
+	for (__u32 tree = 0; tree < NW_FOREST_TREES && trees >> tree; tree++) {
+		if (!(trees >> tree & 1) || NW_CUT_LEAST(roots->word[tree]) >= best)
+			continue;
+		__u64 found = nw_search_tree(question, roots->word[tree], best);
+		best = (__u32)found;
+		trees &= (__u32)(found >> 32);
+	}
+	return best;
+}
+
+// The order of a decision of the diagram beside the trees, unless `best` is less.
+NW_STEP __u32 nw_earlier(const struct nw_question *question, __u32 index, __u32 best)
+{
+	const struct nw_decision *decision = nw_asked_decision(question, index);
+	if (!decision)
+		return 0;
+	return decision->audit_rule < best ? decision->audit_rule : best;
+}
+
+// The first pass up to where grants are asked: what the diagram beside the trees decides. `order` is that of
+// the trees. Decision 0 has no order: it stands for a diagram that need not be asked.
+NW_ENV_GLOBAL __u32 nw_enter_forest(struct nw_question *question)
+{
+	const struct nw_forest *forest = question ? (const struct nw_forest *)nw_asked_node(question, 0) : 0;
+	if (!forest)
+		return NW_NO_DECISION;
+	for (int field = 0; field < NW_FIELD_COUNT; field++) {
+		if (!forest->classes[field])
+			continue;
+		question->value[field] = nw_descend(question, forest->classes[field]);
+		if (question->value[field] == NW_NO_DECISION)
+			return NW_NO_DECISION;
+	}
+	question->order = nw_search_trees(question, forest, NW_PASS_FIRST);
+	if (forest->pass[NW_PASS_FIRST].rest_least >= question->order)
+		return 0;
+	return nw_descend(question, forest->pass[NW_PASS_FIRST].rest);
+}
+
+NW_ENV_GLOBAL __u32 nw_audit_pass(const struct nw_question *question)
+{
+	const struct nw_forest *forest = question ? (const struct nw_forest *)nw_asked_node(question, 0) : 0;
+	if (!forest)
+		return 0;
+	__u32 best = nw_search_trees(question, forest, NW_PASS_AUDIT);
+	if (forest->pass[NW_PASS_AUDIT].rest_least < best)
+		best = nw_earlier(question, nw_descend(question, forest->pass[NW_PASS_AUDIT].rest), best);
+	return best == NW_ORDER_NONE ? 0 : best;
+}
+
+// The index of the decision, or NW_NO_DECISION. Grants are asked from here and not from the calls above: on
+// Linux 6.1 the stack has no room for that.
+NW_STEP __u32 nw_classify(struct nw_question *question, __u32 root)
+{
+	__u32 destination = question->value[NW_FIELD_DESTINATION];
+	__u32 index = root == NW_REF_FOREST ? nw_enter_forest(question) : nw_descend(question, root);
+	const struct nw_decision *decision = nw_asked_decision(question, index);
+	if (decision && decision->flags & NW_DECISION_HAS_GRANTS)
+		index = nw_asked_grants(question, index, destination);
+	if (root != NW_REF_FOREST)
+		return index;
+	index = nw_earlier(question, index, question->order);
+	decision = index == NW_ORDER_NONE ? 0 : nw_asked_decision(question, index);
+	if (!decision)
+		return NW_NO_DECISION;
+	if (decision->flags & NW_DECISION_ASKS_AUDIT)
+		question->audit = nw_audit_pass(question);
+	return index;
+}

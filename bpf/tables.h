@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
+// Where classify.h finds its tables in the corridor: in one half of the maps.
+#pragma once
+
+#include "abi/handoff.h"
+#include "grants.h"
+#include "path/question.h"
+
+NW_STEP const struct nw_policy_node *nw_asked_node(const struct nw_question *question, __u32 index)
+{
+	return nw_env_policy_node(question->first_node + index);
+}
+
+NW_STEP const struct nw_decision *nw_asked_decision(const struct nw_question *question, __u32 index)
+{
+	return index == NW_NO_DECISION ? 0 : nw_env_decision(question->first_decision + index);
+}
+
+NW_STEP __u32 nw_asked_grants(const struct nw_question *question, __u32 head, __u32 destination)
+{
+	return nw_granted(head, question->first_decision != 0, destination);
+}
+
+#include "classify.h"

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
+// The classifier alone, on the maps of a corridor: each run asks about the next of a list of packets.
+#include "maps.h"
+#include "tables.h"
+
+// clang-format off
+struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __uint(max_entries, 1 << 17);
+	 __type(key, __u32); __type(value, struct nw_question); } questions SEC(".maps");
+// clang-format on
+
+// The frame: which question is next, a mask for that, the root, and room for the answer.
+SEC("xdp")
+int lookup(struct xdp_md *ctx)
+{
+	__u32 *word = (void *)(long)ctx->data;
+	if ((void *)(word + 4) > (void *)(long)ctx->data_end)
+		return XDP_ABORTED;
+	const struct nw_question *next = nw_env_element(&questions, word[0]++ & word[1]);
+	if (!next)
+		return XDP_ABORTED;
+	struct nw_question question = *next;
+	word[3] = word[2] ? nw_classify(&question, word[2]) : question.value[0];
+	return XDP_DROP;
+}
+
+char _license[] SEC("license") = "Dual BSD/GPL";

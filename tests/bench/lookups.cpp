@@ -1,0 +1,202 @@
+// For scripts/bench classifier: compiles one list of filters, holds XDP against the list, times lookups.
+//
+//   nw_lookups LOOKUP.bpf.o PACKETS [RULES] < FILTERS     with RULES: random filters; prints one line of
+//   JSON
+#include "abi/forest.h"
+#include "model/abi_address.h"
+#include "path/decide.h"
+#include "path/question.h"
+#include "properties/filters.h"
+#include "xdp/private_corridor.h"
+
+#include <bpf/bpf.h>
+#include <bpf/libbpf.h>
+#include <malloc.h>
+
+#include <ctime>
+#include <fstream>
+#include <iostream>
+#include <sstream>
+
+namespace {
+
+using namespace neuwerk;
+using properties::FilterPolicy;
+
+constexpr int round_count = 9;
+constexpr std::uint32_t usual_key_count = 4096;
+constexpr std::uint32_t run_count = 1u << 17; // and as many questions
+constexpr dataplane::Sizes sizes{.flow_lines = 1024};
+
+std::ostringstream figures; // said at the end: the corridor logs in between
+
+template <typename T>
+T must(Result<T> result)
+{
+	if (!result)
+		throw std::runtime_error(result.error().what);
+	if constexpr (!std::is_void_v<T>)
+		return std::move(*result);
+}
+
+double cpu_s()
+{
+	return static_cast<double>(std::clock()) / CLOCKS_PER_SEC;
+}
+
+long status_mib(std::string_view key)
+{
+	std::ifstream status("/proc/self/status");
+	long kib = 0;
+	for (std::string word; status >> word;)
+		if (word == key)
+			status >> kib;
+	return kib / 1024;
+}
+
+policy::CompiledPolicy timed_compile(const model::Policy &policy)
+{
+	malloc_trim(0);
+	std::ofstream("/proc/self/clear_refs") << "5"; // the peak begins anew
+	const long before_mib = status_mib("VmRSS:");
+	const double start_s = cpu_s();
+	const policy::CompiledPolicy compiled = must(policy::compile(policy, {}, {}));
+	const double compiled_s = cpu_s();
+	const std::size_t unreached = policy::unreached(policy, compiled).size();
+	figures << R"("compile_s": )" << compiled_s - start_s << R"(, "unreached_s": )"
+		<< cpu_s() - compiled_s << R"(, "unreached": )" << unreached << R"(, "peak_mib": )"
+		<< status_mib("VmHWM:") - before_mib << R"(, "bytes": )"
+		<< compiled.nodes().size_bytes() + compiled.decisions().size_bytes();
+	return compiled;
+}
+
+// Packets that end before policy is asked, such as those from martians, are asked in user space alone.
+void check(const FilterPolicy &filters, const policy::CompiledPolicy &compiled, dataplane::Corridor &corridor,
+	   std::size_t packet_count)
+{
+	properties::Random random(2);
+	std::size_t wrong = 0;
+	for (std::size_t asked = 0; asked < packet_count;) {
+		const model::Packet packet = filters.packet_on_edges(random);
+		const nw_decision walked = policy::walk(compiled, packet);
+		const dataplane::Explanation in_xdp = must(corridor.explain(packet));
+		wrong += !filters.is_right(packet, walked) ||
+			 (in_xdp.decided && std::memcmp(&in_xdp.decision, &walked, sizeof walked) != 0);
+		asked += in_xdp.decided;
+	}
+	figures << R"(, "packets": )" << packet_count << R"(, "mismatches": )" << wrong;
+}
+
+class Lookup {
+public:
+	Lookup(const char *path, const xdp_test::PrivateCorridor &made)
+	    : object_(bpf_object__open(path), bpf_object__close)
+	{
+		if (!object_)
+			throw std::runtime_error(std::string("cannot open ") + path);
+		for (const char *name : {"policy_nodes", "policy_decisions"})
+			bpf_map__reuse_fd(bpf_object__find_map_by_name(object_.get(), name),
+					  Fd(bpf_obj_get(made.pin(name).c_str())).get());
+		if (bpf_object__load(object_.get()) != 0)
+			throw std::runtime_error(std::string("cannot load ") + path);
+	}
+
+	// In the half of the odd generations.
+	void ask_about(const FilterPolicy &filters)
+	{
+		properties::Random random(3);
+		const int map = bpf_object__find_map_fd_by_name(object_.get(), "questions");
+		for (std::uint32_t i = 0; i < run_count; i++) {
+			const model::Packet packet = filters.packet_inside(random);
+			nw_tuple tuple{};
+			tuple.source = model::to_abi(packet.source);
+			tuple.destination = model::to_abi(packet.destination);
+			tuple.protocol = packet.protocol;
+			tuple.source_port_be = NW_BE16(packet.source_port);
+			tuple.destination_port_be = NW_BE16(packet.destination_port);
+			nw_question question{.first_node = sizes.policy_nodes,
+					     .first_decision = sizes.policy_decisions};
+			nw_decide_fields(&tuple, packet.icmp_type, packet.icmp_code, question.value);
+			bpf_map_update_elem(map, &i, &question, BPF_ANY);
+		}
+	}
+
+	// Of the best round, less the same run without a lookup.
+	[[nodiscard]] long net_ns(std::uint32_t root, std::uint32_t key_count) const
+	{
+		long with = LONG_MAX, without = LONG_MAX;
+		for (int round = 0; round < round_count; round++) {
+			with = std::min(with, run_ns(root, key_count));
+			without = std::min(without, run_ns(0, key_count));
+		}
+		return with - without;
+	}
+
+private:
+	[[nodiscard]] long run_ns(std::uint32_t root, std::uint32_t key_count) const
+	{
+		const std::array<std::uint32_t, 16> frame{0, key_count - 1, root};
+		bpf_test_run_opts run{.sz = sizeof run,
+				      .data_in = frame.data(),
+				      .data_size_in = sizeof frame,
+				      .repeat = run_count};
+		const int program =
+			bpf_program__fd(bpf_object__find_program_by_name(object_.get(), "lookup"));
+		if (bpf_prog_test_run_opts(program, &run) != 0 || run.retval != XDP_DROP)
+			throw std::runtime_error("the test run failed");
+		return run.duration;
+	}
+
+	std::unique_ptr<bpf_object, decltype(&bpf_object__close)> object_;
+};
+
+// The peer: the same policy as a decision diagram, where that fits the same maps.
+void time_diagram(const FilterPolicy &filters, dataplane::Corridor &corridor, const Lookup &lookup)
+{
+	const auto diagram =
+		policy::compile(filters.policy(), {}, {.shape = {.diagram_nodes = sizes.policy_nodes}});
+	if (!diagram || diagram->root() == NW_REF_FOREST)
+		return;
+	for (const std::uint32_t generation : {2, 3})
+		must(corridor.publish(*diagram, generation));
+	figures << R"(, "diagram_ns": )" << lookup.net_ns(diagram->root(), usual_key_count)
+		<< R"(, "diagram_bytes": )"
+		<< diagram->nodes().size_bytes() + diagram->decisions().size_bytes();
+}
+
+void run(std::span<char *> words)
+{
+	if (words.size() < 3)
+		throw std::runtime_error("usage: nw_lookups LOOKUP.bpf.o PACKETS [RULES] < FILTERS");
+	properties::Random random(1);
+	auto given = words.size() > 3 ? properties::random_filters(random, std::stoul(words[3]))
+				      : must(properties::read_filters(std::cin));
+	figures << R"({"given": )" << given.size();
+	const FilterPolicy filters(std::move(given));
+	figures << R"(, "rules": )" << filters.size() << R"(, "groups": )"
+		<< filters.policy().source_groups.size() << ", ";
+	const policy::CompiledPolicy compiled = timed_compile(filters.policy());
+	auto made = must(xdp_test::PrivateCorridor::make(sizes));
+	must(made.corridor().publish(compiled, 1));
+	check(filters, compiled, made.corridor(), std::stoul(words[2]));
+	Lookup lookup(words[1], made);
+	lookup.ask_about(filters);
+	for (const std::uint32_t key_count : {64u, usual_key_count, run_count})
+		figures << R"(, "ns_)" << key_count << R"(": )" << lookup.net_ns(compiled.root(), key_count);
+	time_diagram(filters, made.corridor(), lookup);
+	figures << "}\n";
+	std::cout << figures.str();
+}
+
+} // namespace
+
+int main(int count, char **words)
+{
+	try {
+		run({words, static_cast<std::size_t>(count)});
+		return 0;
+	} catch (const std::exception &error) {
+		std::cerr << "nw_lookups: " << error.what() << '\n';
+		return 1;
+	}
+}

@@ -1,0 +1,64 @@
+// The front door of policy/classifier/: ordered entries in, the tables of the maps out. It knows no
+// documents.
+#pragma once
+
+#include "base/result.h"
+#include "model/packet.h"
+#include "policy/classifier/entries.h"
+
+#include <functional>
+#include <span>
+
+namespace neuwerk::policy {
+
+// What a policy becomes; with other values, tests make forests of small policies.
+struct Shape {
+	std::uint32_t diagram_nodes = 512; // a policy that needs more is a forest, if it can be
+	std::uint32_t trees = 16;
+	std::uint32_t free_boxes = 4096; // beyond those that the number of rules allows
+};
+
+struct Budget {
+	std::uint32_t nodes = 1u << 17;
+	std::uint32_t decisions = 1u << 17;
+	Shape shape = {};
+};
+
+// A diagram (abi/policy.h) where that is small, otherwise a forest (abi/forest.h).
+struct Classifier {
+	std::vector<nw_policy_node> nodes;
+	std::vector<nw_decision> decisions;
+	std::uint32_t root = 0;
+	Entries entries; // what it was compiled from; none where another node did that
+};
+
+// Fails with what it would need, as words: "more than 1024 nodes".
+[[nodiscard]] Result<Classifier> classifier_of(Entries entries, Budget budget, Work &work);
+
+// Indices of decisions, as bpf/classify.h answers.
+struct Ruling {
+	std::uint32_t decision, audit;
+};
+using Values = std::array<std::uint32_t, NW_FIELD_COUNT>;
+using IsGranted = std::function<bool(std::uint16_t group, std::uint16_t set)>;
+[[nodiscard]] Ruling classify(const Classifier &classifier, const Values &values,
+			      const IsGranted &is_granted);
+[[nodiscard]] nw_decision decision_at(std::span<const nw_decision> decisions, Ruling ruling);
+
+// Those of the entries that decide some packet, and perhaps of one that hundreds of others hide together.
+[[nodiscard]] std::vector<nw_decision> decisions_in_use(const Classifier &classifier);
+
+// Packets whose fate differs, one for each pair of decisions. Exact: `complete` and no example means that no
+// packet is treated differently. Not complete: gave up at a limit of work or at `example_limit`.
+struct Disagreement {
+	struct Example {
+		model::Packet query;
+		nw_decision from, to;
+	};
+	std::vector<Example> examples;
+	bool complete;
+};
+inline constexpr std::uint32_t disagreement_work_limit = 1u << 24; // slices looked at, about 20 ns each
+[[nodiscard]] Disagreement disagree(const Classifier &from, const Classifier &to, std::size_t example_limit);
+
+} // namespace neuwerk::policy

@@ -1,0 +1,203 @@
+// Finds packets that two large policies treat differently, where their diagrams would be too large.
+//
+// Entries that both lists have in the same order treat a packet alike, so only the packets of the others can
+// differ. For each of those, both lists are cut down to its packets and compiled into diagrams.
+#include "policy/classifier/compile.h"
+
+#include "abi/forest.h"
+#include "abi/verdict.h"
+
+#include <map>
+#include <set>
+
+namespace neuwerk::policy {
+
+namespace {
+
+constexpr std::uint64_t units_per_entry = 2;
+constexpr std::uint64_t units_per_set = 8;
+constexpr std::uint64_t attempt_units = Work::whole_limit / 4;
+constexpr Budget any_size{.nodes = 1u << 20, .decisions = 1u << 22};
+
+using Region = std::array<Intervals, NW_FIELD_COUNT>;
+using Fate = std::array<std::uint32_t, NW_FIELD_COUNT + 2>; // the sets, whether it passes, its grant set
+
+// Sets are numbered alike for both policies.
+std::vector<Fate> fates_of(const Entries &all, std::map<Intervals, std::uint32_t> &numbers)
+{
+	std::array<std::vector<std::uint32_t>, NW_FIELD_COUNT> common;
+	for (std::size_t field = 0; field < NW_FIELD_COUNT; field++)
+		for (const Intervals &set : all.sets[field])
+			common[field].push_back(numbers.try_emplace(set, numbers.size()).first->second);
+	std::vector<Fate> fates;
+	for (const auto &[set, decision, in_audit_pass, audit_denies, group, is_audited] : all.entries)
+		fates.push_back({common[0][set[0]], common[1][set[1]], common[2][set[2]], common[3][set[3]],
+				 decision.verdict == NW_VERDICT_forwarded_in_xdp, decision.grant_set});
+	return fates;
+}
+
+// Pairs equal fates in their order, and keeps the longest run of pairs that ascends in both lists.
+std::array<std::vector<bool>, 2> shared_of(const std::vector<Fate> &from, const std::vector<Fate> &to)
+{
+	std::multimap<Fate, std::size_t> unpaired;
+	for (std::size_t i = 0; i < from.size(); i++)
+		unpaired.emplace(from[i], i);
+	std::vector<std::size_t> partner(to.size()), before(to.size()),
+		ends; // of the best run of each length
+	for (std::size_t i = 0; i < to.size(); i++) {
+		const auto found = unpaired.lower_bound(to[i]);
+		if (found == unpaired.end() || found->first != to[i])
+			continue;
+		partner[i] = unpaired.extract(found).mapped();
+		const auto at = std::ranges::lower_bound(ends, partner[i], {},
+							 [&](std::size_t end) { return partner[end]; });
+		before[i] = at == ends.begin() ? to.size() : at[-1];
+		if (at == ends.end())
+			ends.push_back(i);
+		else
+			*at = i;
+	}
+	std::array shared{std::vector<bool>(from.size()), std::vector<bool>(to.size())};
+	for (std::size_t i = ends.empty() ? to.size() : ends.back(); i != to.size(); i = before[i])
+		shared[0][partner[i]] = shared[1][i] = true;
+	return shared;
+}
+
+double volume_of(const Region &region)
+{
+	double volume = 1;
+	for (const Intervals &set : region) {
+		double count = 0;
+		for (const Interval &interval : set)
+			count += 1.0 + (interval.last - interval.first);
+		volume *= count;
+	}
+	return volume;
+}
+
+Region region_of(const Entries &all, const Entry &entry)
+{
+	Region region;
+	for (std::size_t field = 0; field < NW_FIELD_COUNT; field++)
+		region[field] = all.sets[field][entry.set[field]];
+	return region;
+}
+
+// The narrowest first: they are the cheapest.
+std::vector<Region> changed_regions(const Entries &from, const Entries &to)
+{
+	std::map<Intervals, std::uint32_t> numbers;
+	const std::array fates{fates_of(from, numbers), fates_of(to, numbers)};
+	const auto shared = shared_of(fates[0], fates[1]);
+	std::set<std::array<std::uint32_t, NW_FIELD_COUNT>> seen;
+	std::vector<Region> regions;
+	for (std::size_t side = 0; side < fates.size(); side++)
+		for (std::size_t i = 0; i < fates[side].size(); i++) {
+			const Fate &fate = fates[side][i];
+			const Entries &all = side == 0 ? from : to;
+			if (!shared[side][i] && seen.insert({fate[0], fate[1], fate[2], fate[3]}).second)
+				regions.push_back(region_of(all, all.entries[i]));
+		}
+	std::ranges::stable_sort(regions, {}, volume_of);
+	return regions;
+}
+
+// Decides as `all` inside the region, and drops what is outside.
+Entries within(const Entries &all, const Region &region, Work &work)
+{
+	constexpr std::uint32_t unknown = ~0u, apart = ~1u;
+	Entries part{.entries = {}, .sets = {}, .has_audit_rules = all.has_audit_rules};
+	std::array<std::vector<std::uint32_t>, NW_FIELD_COUNT> cut; // what each set has become
+	for (std::size_t field = 0; field < NW_FIELD_COUNT; field++) {
+		cut[field].assign(all.sets[field].size(), unknown);
+		part.sets[field] = {all.sets[field][full_set], complement(region[field], field_max[field])};
+		Entry outside{{}, {.verdict = NW_VERDICT_dropped_no_policy}, true, false, NW_NO_GROUP};
+		outside.set[field] = 1;
+		if (!part.sets[field][1].empty())
+			part.entries.push_back(outside);
+	}
+	const auto cut_set = [&](std::size_t field, std::uint32_t set) {
+		Intervals common = intersection(all.sets[field][set], region[field]);
+		work.charge(NW_NO_GROUP,
+			    units_per_set * std::min(all.sets[field][set].size(), region[field].size()) +
+				    units_per_set * common.size());
+		if (common.empty() || common == region[field])
+			return common.empty() ? apart : full_set;
+		part.sets[field].push_back(std::move(common));
+		return static_cast<std::uint32_t>(part.sets[field].size() - 1);
+	};
+	work.charge(NW_NO_GROUP, all.entries.size() * units_per_entry);
+	for (Entry entry : all.entries) {
+		bool is_inside = true;
+		for (std::size_t field = 0; field < NW_FIELD_COUNT && is_inside && !work.is_spent();
+		     field++) {
+			std::uint32_t &set = cut[field][entry.set[field]];
+			if (set == unknown)
+				set = cut_set(field, entry.set[field]);
+			entry.set[field] = set;
+			is_inside = set != apart;
+		}
+		if (is_inside)
+			part.entries.push_back(entry);
+	}
+	return part;
+}
+
+class Comparison {
+public:
+	Comparison(const Entries &from, const Entries &to, std::size_t limit)
+	    : from_(from), to_(to), limit_(limit)
+	{
+	}
+
+	// Whether all of the regions were seen to their end.
+	bool look_at(std::span<const Region> regions)
+	{
+		Work work(attempt_units);
+		bool is_complete = true;
+		for (const Region &region : regions) {
+			if (work.is_spent() || examples.size() >= limit_)
+				return false;
+			const auto from = compile_diagram(within(from_, region, work), any_size, work);
+			const auto to = compile_diagram(within(to_, region, work), any_size, work);
+			if (!from || !to)
+				return false;
+			const Disagreement found = disagree_by_nodes(*from, *to, limit_);
+			is_complete &= found.complete;
+			for (const Disagreement::Example &each : found.examples)
+				if (examples.size() < limit_ &&
+				    reported_
+					    .insert({each.from.verdict, each.from.group, each.from.rule,
+						     each.to.verdict, each.to.group, each.to.rule})
+					    .second)
+					examples.push_back(each);
+		}
+		return is_complete && examples.size() < limit_;
+	}
+
+	std::vector<Disagreement::Example> examples;
+
+private:
+	const Entries &from_, &to_;
+	std::size_t limit_;
+	std::set<std::array<std::uint32_t, 6>> reported_;
+};
+
+} // namespace
+
+Disagreement disagree(const Classifier &from, const Classifier &to, std::size_t example_limit)
+{
+	if (from.root != NW_REF_FOREST && to.root != NW_REF_FOREST)
+		return disagree_by_nodes(from, to, example_limit);
+	const Entries &then = from.entries, &now = to.entries;
+	if (then.entries.empty() || now.entries.empty())
+		return {{}, false};
+	const std::vector<Region> regions = changed_regions(then, now);
+	const std::array<Region, 1> whole{region_of(now, now.entries.back())};
+	Comparison comparison(then, now, example_limit);
+	// A simple policy of which much has moved is cheaper as a whole.
+	const bool is_complete = comparison.look_at(regions) || comparison.look_at(whole);
+	return {std::move(comparison.examples), is_complete};
+}
+
+} // namespace neuwerk::policy

@@ -1,0 +1,213 @@
+// Compiles entries into a forest (abi/forest.h): long lists become classes, entries become boxes, boxes
+// become trees. Entries that need a grant, are too many boxes, or fit no tree go to a diagram beside them.
+#include "policy/classifier/compile.h"
+
+#include "abi/verdict.h"
+#include "base/text.h"
+#include "policy/classifier/forest.h"
+
+#include <cstring>
+#include <numeric>
+
+namespace neuwerk::policy {
+
+namespace {
+
+constexpr std::size_t boxes_per_entry = 4; // on average; with more, lists become classes
+constexpr std::size_t copies_per_box = 3;
+constexpr std::size_t lists_per_free_box = 64; // boxes that lists may be where classes do not help
+constexpr std::size_t words_per_box = 6;       // with its share of the cuts
+constexpr std::size_t head_node_count = 1 + NW_PASS_COUNT;
+
+using Sets = std::array<std::span<const Intervals>, NW_FIELD_COUNT>;
+
+double box_count_of(const Entry &entry, const Sets &sets)
+{
+	double count = 1;
+	for (std::size_t field = 0; field < NW_FIELD_COUNT; field++)
+		count *= static_cast<double>(sets[field][entry.set[field]].size());
+	return count;
+}
+
+// Orders count from 1. Where an entry is itself what the second pass would find, its decision says so.
+std::vector<nw_decision> decisions_of(const std::vector<Entry> &entries)
+{
+	std::vector<nw_decision> decisions(entries.size() + 1);
+	decisions[0] = {.verdict = NW_VERDICT_dropped_no_policy,
+			.group = NW_NO_GROUP,
+			.rule = NW_NO_RULE,
+			.audit_group = NW_NO_GROUP,
+			.audit_rule = NW_NO_RULE};
+	bool is_before_audit_deny = false;
+	for (std::size_t order = entries.size(); order > 0; order--) {
+		const Entry &entry = entries[order - 1];
+		decisions[order] = entry.decision;
+		if (entry.audit_denies)
+			decisions[order] = with_audit_deny(entry.decision, entry.decision);
+		else if (is_before_audit_deny && !entry.in_audit_pass && !entry.is_audited)
+			decisions[order].flags |= NW_DECISION_ASKS_AUDIT;
+		is_before_audit_deny |= entry.audit_denies;
+	}
+	return decisions;
+}
+
+class Planter {
+public:
+	Planter(const Entries &all, Budget budget, Work &work) : all_(all), budget_(budget), work_(work)
+	{
+		std::ranges::copy(all.sets, sets_.begin());
+	}
+
+	Result<Classifier> run()
+	{
+		if (all_.entries.size() >= std::min<std::size_t>(budget_.decisions, NW_ORDER_NONE))
+			return fail(ErrorKind::resource_exhausted,
+				    text("more than ", budget_.decisions, " decisions"));
+		make_classes();
+		for (const nw_pass pass : {NW_PASS_FIRST, NW_PASS_AUDIT})
+			if (!grow(pass))
+				return fail(ErrorKind::resource_exhausted,
+					    text("more than ", budget_.nodes, " nodes"));
+		std::vector<nw_policy_node> nodes((words_.size() + NW_NODE_WORDS - 1) / NW_NODE_WORDS);
+		std::memcpy(nodes.data(), words_.data(), words_.size() * sizeof words_[0]);
+		words_ = {};
+		Diagram diagram(budget_, std::move(nodes), decisions_of(all_.entries));
+		for (std::size_t field = 0; field < NW_FIELD_COUNT; field++)
+			if (classes_[field])
+				head_.classes[field] = diagram.add_field(static_cast<nw_field>(field),
+									 classes_[field]->slices);
+		for (const nw_pass pass : {NW_PASS_FIRST, NW_PASS_AUDIT})
+			add_rest(pass, diagram);
+		auto tables = tables_of(diagram, NW_REF_FOREST, work_);
+		if (tables)
+			std::memcpy(tables->nodes.data(), &head_, sizeof head_);
+		return tables;
+	}
+
+private:
+	[[nodiscard]] double box_count(const Sets &sets) const
+	{
+		double count = 0;
+		for (const Entry &entry : all_.entries)
+			count += box_count_of(entry, sets);
+		return count;
+	}
+
+	[[nodiscard]] double usual_box_count() const
+	{
+		return static_cast<double>(all_.entries.size() * boxes_per_entry + budget_.shape.free_boxes);
+	}
+
+	// What the nodes that are left can hold.
+	[[nodiscard]] std::size_t box_room() const
+	{
+		const std::size_t words = std::size_t{budget_.nodes} * NW_NODE_WORDS;
+		return (words - std::min(words, words_.size())) / words_per_box;
+	}
+
+	// Each field with classes costs every packet a search: it has to be worth a third of the boxes.
+	void make_classes()
+	{
+		for (std::size_t field = 0; field < NW_FIELD_COUNT && box_count(sets_) > usual_box_count();
+		     field++) {
+			std::optional<Classes> classes = classes_of(all_.sets[field], field_max[field]);
+			if (!classes)
+				continue;
+			Sets numbered = sets_;
+			numbered[field] = classes->sets;
+			if (3 * box_count(numbered) > 2 * box_count(sets_))
+				continue;
+			classes_[field] = std::move(classes);
+			sets_[field] = classes_[field]->sets;
+		}
+	}
+
+	// The most boxes that one entry may be, so that all of them together keep the limit.
+	[[nodiscard]] double largest_product() const
+	{
+		std::vector<double> counts;
+		for (const Entry &entry : all_.entries)
+			counts.push_back(box_count_of(entry, sets_));
+		std::ranges::sort(counts);
+		const double limit = usual_box_count() +
+				     static_cast<double>(std::min(
+					     box_room() / 2, budget_.shape.free_boxes * lists_per_free_box));
+		double sum = 0;
+		for (const double count : counts)
+			if ((sum += count) > limit)
+				return count - 1;
+		return counts.back();
+	}
+
+	bool grow(nw_pass pass)
+	{
+		if (pass == NW_PASS_AUDIT && !all_.has_audit_rules)
+			return true;
+		Boxes boxes;
+		std::vector<std::uint32_t> &rest = rest_[pass];
+		const double largest = largest_product();
+		for (std::uint32_t order = 1; order <= all_.entries.size(); order++) {
+			const Entry &entry = all_.entries[order - 1];
+			if (pass == NW_PASS_AUDIT && !entry.in_audit_pass)
+				continue;
+			if (entry.decision.grant_set != 0 || box_count_of(entry, sets_) > largest)
+				rest.push_back(order);
+			else
+				each_box(entry, sets_, [&](const Ranges &range) {
+					boxes.push_back({range, order});
+					return true;
+				});
+		}
+		const std::size_t copy_limit =
+			std::min(boxes.size() * copies_per_box + budget_.shape.free_boxes,
+				 box_room() - std::min(box_room(), boxes.size()));
+		const auto trees = grow_trees(std::move(boxes), budget_.shape.trees, copy_limit,
+					      std::size_t{budget_.nodes} * NW_NODE_WORDS, words_);
+		if (!trees)
+			return false;
+		std::ranges::copy(trees->roots, words_.begin() + (1 + pass) * NW_NODE_WORDS);
+		head_.pass[pass].trees = (1u << trees->roots.size()) - 1;
+		for (const Box &box : trees->left)
+			rest.push_back(box.order);
+		std::ranges::sort(rest);
+		rest.erase(std::ranges::unique(rest).begin(), rest.end());
+		return true;
+	}
+
+	void add_rest(nw_pass pass, Diagram &diagram)
+	{
+		head_.pass[pass].rest_least =
+			rest_[pass].empty() ? std::uint32_t{NW_ORDER_NONE} : rest_[pass].front();
+		if (rest_[pass].empty())
+			return;
+		Entries rest;
+		for (std::size_t field = 0; field < NW_FIELD_COUNT; field++)
+			rest.sets[field].assign(sets_[field].begin(), sets_[field].end());
+		const auto add = [&](const Entry &entry, std::uint32_t order) {
+			rest.entries.push_back({entry.set, entry.decision, false, false, entry.group});
+			rest.entries.back().decision.audit_rule = order;
+		};
+		for (const std::uint32_t order : rest_[pass])
+			add(all_.entries[order - 1], order);
+		add(all_.entries.back(), NW_ORDER_NONE); // it holds every packet
+		head_.pass[pass].rest = add_entries(rest, diagram, work_);
+	}
+
+	const Entries &all_;
+	Budget budget_;
+	Work &work_;
+	std::array<std::optional<Classes>, NW_FIELD_COUNT> classes_;
+	Sets sets_; // of the entries, or of their classes
+	Words words_ = Words(head_node_count * NW_NODE_WORDS);
+	nw_forest head_ = {};
+	std::array<std::vector<std::uint32_t>, NW_PASS_COUNT> rest_; // orders
+};
+
+} // namespace
+
+Result<Classifier> compile_forest(const Entries &entries, Budget budget, Work &work)
+{
+	return Planter(entries, budget, work).run();
+}
+
+} // namespace neuwerk::policy

@@ -1,0 +1,191 @@
+// Grows cut trees. A box that a window would copy too often is left to the next tree, so the number of copies
+// is bounded before the first one is made. Below a cut, boxes shrink to what the way there has left of them.
+#include "policy/classifier/forest.h"
+
+#include <bit>
+#include <cmath>
+#include <cstring>
+
+namespace neuwerk::policy {
+
+namespace {
+
+constexpr double share_of_a_tree = 0.5;        // of the copies that are left
+constexpr double share_of_a_node = 0.3;        // of the doublings that are left below it
+constexpr std::size_t hiding_limit_count = 32; // of boxes that are compared with each other
+constexpr std::size_t crowded_leaf_count = 4;  // what a leaf keeps of a list that is too long for it
+constexpr __u64 empty_leaf = NW_CUT(0, NW_ORDER_NONE, 0, 0, 0);
+
+// The bits that all packets have which come to a node.
+struct Region {
+	FieldBits known = {}, value = {};
+	unsigned level = 0;
+};
+
+// The least number from `from` on whose `known` bits are `value`; beyond 32 bits where there is none.
+std::uint64_t first_in(std::uint64_t from, std::uint64_t known, std::uint64_t value)
+{
+	const std::uint64_t differing = (from ^ value) & known;
+	if (differing == 0)
+		return from;
+	const std::uint64_t top = std::bit_floor(differing), below = 2 * top - 1;
+	if (value & top)
+		return (from & ~below) | (value & below);
+	return (((from | below | known) + 1) & ~known) | value;
+}
+
+// False: nothing is left of it.
+bool shrink(Interval &range, std::uint32_t known, std::uint32_t value)
+{
+	const std::uint64_t first = first_in(range.first, known, value);
+	if (first > range.last)
+		return false;
+	range = {static_cast<std::uint32_t>(first),
+		 ~static_cast<std::uint32_t>(first_in(~range.last, known, ~value & known))};
+	return true;
+}
+
+std::span<Box> without_hidden(std::span<Box> boxes)
+{
+	if (boxes.size() > hiding_limit_count)
+		return boxes;
+	std::size_t count = 0;
+	for (const Box &box : boxes)
+		if (std::ranges::none_of(boxes.first(count), [&](const Box &earlier) {
+			    return covers(earlier.range, box.range);
+		    }))
+			boxes[count++] = box;
+	return boxes.first(count);
+}
+
+class Tree {
+public:
+	Tree(std::size_t box_count, std::size_t word_limit, Words &words)
+	    : is_left(box_count), word_limit_(word_limit), words_(words)
+	{
+	}
+
+	// `allowance`: boxes that its leaves may hold together.
+	__u64 grow(std::span<Box> boxes, const Region &region, double allowance)
+	{
+		if (boxes.empty() || words_.size() > word_limit_)
+			return empty_leaf;
+		boxes = without_hidden(boxes);
+		const auto count = static_cast<double>(boxes.size());
+		const double here = std::min(
+			allowance, count * std::max(1.5, std::pow(allowance / count, share_of_a_node)));
+		const Window window =
+			region.level < NW_TREE_LEVELS ? choose_window(boxes, region.known, here) : Window();
+		return window.width == 0 ? add_leaf(boxes) : add_cut(boxes, window, region, allowance);
+	}
+
+	std::vector<bool> is_left; // by place
+	std::size_t stored_count = 0;
+
+private:
+	__u64 add_leaf(std::span<const Box> boxes)
+	{
+		const std::size_t count = boxes.size() <= NW_LEAF_BOXES ? boxes.size() : crowded_leaf_count;
+		const std::size_t first = words_.size();
+		words_.resize(first + count * NW_BOX_WORDS);
+		for (std::size_t i = 0; i < count; i++) {
+			const nw_box stored = stored_form(boxes[i]);
+			std::memcpy(&words_[first + i * NW_BOX_WORDS], &stored, sizeof stored);
+		}
+		stored_count += count;
+		for (const Box &box : boxes.subspan(count))
+			is_left[box.place] = true;
+		return NW_CUT(first, boxes.front().order, count, 0, 0);
+	}
+
+	// The boxes of all children, one child after the other; `ends` says where each child's end.
+	Boxes spread(std::span<const Box> boxes, const Window &window, std::vector<std::uint32_t> &ends)
+	{
+		const auto each_copy = [&](auto &&visit) {
+			for (const Box &box : boxes) {
+				const Interval range = box.range[window.field];
+				const std::uint32_t reach = window.reach(range),
+						    first = window.child_of(range.first);
+				if (reach > window.copy_limit)
+					is_left[box.place] = true;
+				else
+					for (std::uint32_t i = 0; i < reach; i++)
+						visit((first + i) & (window.child_count() - 1), box);
+			}
+		};
+		ends.assign(window.child_count(), 0);
+		each_copy([&](std::uint32_t child, const Box &) { ends[child]++; });
+		std::uint32_t count = 0;
+		for (std::uint32_t &end : ends)
+			count += std::exchange(end, count);
+		Boxes copies(count);
+		each_copy([&](std::uint32_t child, const Box &box) { copies[ends[child]++] = box; });
+		return copies;
+	}
+
+	__u64 add_cut(std::span<const Box> boxes, const Window &window, const Region &region,
+		      double allowance)
+	{
+		std::vector<std::uint32_t> ends;
+		Boxes copies = spread(boxes, window, ends);
+		const std::size_t first = words_.size();
+		words_.resize(first + std::max<std::size_t>(window.child_count(), NW_BOX_WORDS));
+		Region below = region;
+		below.level++;
+		const std::uint32_t field = window.field;
+		below.known[field] |= (window.child_count() - 1) << window.shift;
+		std::uint32_t least = NW_ORDER_NONE;
+		for (std::uint32_t child = 0, begin = 0; child < ends.size(); begin = ends[child++]) {
+			below.value[field] = region.value[field] | child << window.shift;
+			std::size_t count = 0;
+			for (std::uint32_t i = begin; i < ends[child]; i++)
+				if (shrink(copies[i].range[field], below.known[field], below.value[field]))
+					copies[begin + count++] = copies[i];
+			const double share = static_cast<double>(count) / static_cast<double>(copies.size());
+			const __u64 cut =
+				grow(std::span(copies).subspan(begin, count), below, allowance * share);
+			words_[first + child] = cut;
+			least = std::min(least, NW_CUT_LEAST(cut));
+		}
+		return NW_CUT(first, least, window.shift, window.width, field);
+	}
+
+	std::size_t word_limit_;
+	Words &words_;
+};
+
+// Of equal boxes the first one decides.
+void drop_equal(Boxes &boxes)
+{
+	std::ranges::stable_sort(boxes, {}, &Box::range);
+	boxes.erase(std::ranges::unique(boxes, {}, &Box::range).begin(), boxes.end());
+	std::ranges::stable_sort(boxes, {}, &Box::order);
+}
+
+} // namespace
+
+std::optional<Trees> grow_trees(Boxes boxes, std::size_t tree_limit, std::size_t copy_limit,
+				std::size_t word_limit, Words &words)
+{
+	drop_equal(boxes);
+	Trees trees;
+	auto spare = static_cast<double>(copy_limit);
+	while (!boxes.empty() && trees.roots.size() < tree_limit) {
+		for (std::uint32_t place = 0; place < boxes.size(); place++)
+			boxes[place].place = place;
+		Tree tree(boxes.size(), word_limit, words);
+		Boxes shrinking = boxes;
+		const auto count = static_cast<double>(boxes.size());
+		trees.roots.push_back(
+			tree.grow(shrinking, {}, count + std::max(0.0, spare) * share_of_a_tree));
+		if (words.size() > word_limit)
+			return std::nullopt;
+		std::erase_if(boxes, [&](const Box &box) { return !tree.is_left[box.place]; });
+		spare -= static_cast<double>(tree.stored_count + boxes.size()) - count;
+	}
+	mark_needed_trees(trees.roots, words);
+	trees.left = std::move(boxes);
+	return trees;
+}
+
+} // namespace neuwerk::policy
