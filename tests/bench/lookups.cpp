@@ -13,6 +13,7 @@
 #include <bpf/libbpf.h>
 #include <malloc.h>
 
+#include <cstring>
 #include <ctime>
 #include <fstream>
 #include <iostream>

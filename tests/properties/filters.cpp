@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "path/packet.h"
 
+#include <algorithm>
 #include <map>
 #include <sstream>
 

@@ -2,6 +2,7 @@
 #include "daemon/appliance.h"
 
 #include "base/address.h"
+#include "base/heap.h"
 #include "daemon/control/ending_flows.h"
 #include "daemon/dns/dns.h"
 
@@ -129,6 +130,7 @@ json::value value_of(const Result<EndingFlows> &flows)
 
 Result<std::string> NodeAppliance::diff_policies(const std::string &from, const std::string &to)
 {
+	const LargeWork work(from.size() + to.size());
 	const auto then = parts_.node.judge(from);
 	if (!then)
 		return fail(then.error().kind, "from: " + then.error().what);

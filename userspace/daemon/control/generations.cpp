@@ -16,10 +16,11 @@ constexpr std::size_t small_table_bytes = 256 << 10;
 std::size_t bytes_of(const policy::CompiledPolicy &policy)
 {
 	const policy::Entries &all = policy.classifier().entries;
-	std::size_t bytes = policy.nodes().size_bytes() + policy.decisions().size_bytes() + std::span(all.entries).size_bytes();
+	std::size_t bytes = policy.nodes().size_bytes() + policy.decisions().size_bytes() +
+			    std::span(all.entries).size_bytes();
 	for (const auto &sets : all.sets)
 		for (const policy::Intervals &set : sets)
-			bytes += sizeof set + std::span(set).size_bytes();
+			bytes += sizeof(policy::Intervals) + std::span(set).size_bytes();
 	return bytes;
 }
 

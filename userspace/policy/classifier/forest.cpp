@@ -133,9 +133,11 @@ private:
 				     static_cast<double>(std::min(
 					     box_room() / 2, budget_.shape.free_boxes * lists_per_free_box));
 		double sum = 0;
-		for (const double count : counts)
-			if ((sum += count) > limit)
+		for (const double count : counts) {
+			sum += count;
+			if (sum > limit)
 				return count - 1;
+		}
 		return counts.back();
 	}
 
@@ -165,7 +167,7 @@ private:
 					      std::size_t{budget_.nodes} * NW_NODE_WORDS, words_);
 		if (!trees)
 			return false;
-		std::ranges::copy(trees->roots, words_.begin() + (1 + pass) * NW_NODE_WORDS);
+		std::ranges::copy(trees->roots, &words_[std::size_t{NW_NODE_WORDS} * (1 + pass)]);
 		head_.pass[pass].trees = (1u << trees->roots.size()) - 1;
 		for (const Box &box : trees->left)
 			rest.push_back(box.order);
