@@ -154,7 +154,7 @@ class Nights(ClusterTest):
                 measured(f"{number + 1} rounds, {time.monotonic() - begin:.0f} s, {self.acknowledged} writes")
         measured(f"seed {SEED}: {len(rounds)} rounds, {self.acknowledged} acknowledged writes, none lost; {self.promised} times one "
                  f"more loss was to be survived, and was {self.promised - len(self.faults)} times")
-        self.assertEqual(self.faults, [])
+        self.assertFalse(self.faults)
 
 
 if __name__ == "__main__":

@@ -16,9 +16,12 @@ Result<Situation> Administration::situation() const
 	if (!nodes)
 		return tl::unexpected(std::move(nodes.error()));
 	now.nodes = std::move(*nodes);
-	for (const PeerStatus &peer : parts_.peers())
+	for (const PeerStatus &peer : parts_.peers()) {
 		if (peer.connected)
 			now.reachable.insert(peer.node);
+		if (peer.is_unheard)
+			now.unheard.insert(peer.node);
+	}
 	if (parts_.present)
 		for (const consensus::Present &other : parts_.present())
 			if (other.standing.has_forgotten)

@@ -30,6 +30,7 @@ struct Situation {
 	std::set<consensus::NodeId> heard = {}, lost = {};
 	consensus::Index due = 0;
 	std::set<consensus::NodeId> set_back = {}; // say that they have forgotten: they vote for nobody
+	std::set<consensus::NodeId> unheard = {};  // just started: they may yet say so
 
 	[[nodiscard]] const NodeRecord *find(std::string_view node_id) const; // null: none
 	[[nodiscard]] const NodeRecord *find(consensus::NodeId raft_id) const;

@@ -23,6 +23,8 @@ std::string absence_of(const Situation &now, NodeId voter)
 		return "is gone";
 	if (now.set_back.contains(voter))
 		return "was set back to an older state of its disk";
+	if (now.unheard.contains(voter)) // what the leader knows of its log is from before its start
+		return "has just started";
 	if (status.role != consensus::Role::leader)
 		return "";
 	const auto member = std::ranges::find(status.members, voter, &consensus::Status::Member::node);

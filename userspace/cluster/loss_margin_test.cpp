@@ -146,3 +146,11 @@ TEST_CASE("a voter that was set back does not count, although it answers and its
 	CHECK(margin_of(now).losses == 0);
 	CHECK(margin_of(now).warning.ends_with("votes and was set back to an older state of its disk"));
 }
+
+TEST_CASE("a voter that has just started does not count by what it had before")
+{
+	Situation now = voters(3);
+	now.unheard = {3};
+	CHECK(margin_of(now).warning ==
+	      "one more loss stops writes: node n3 (h3:9600) votes and has just started");
+}

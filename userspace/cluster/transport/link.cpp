@@ -198,6 +198,7 @@ void Link::fill(PeerStatus &status) const
 	status.policy = policy_;
 	status.backlog_bytes = backlog_.bytes();
 	status.last_error = last_error_;
+	status.is_unheard = greeted_instance_ != answered_instance_;
 }
 
 void Link::opened(Stream<v1::RaftFrame> &stream)
@@ -263,6 +264,7 @@ void Link::greet(const Result<consensus::NodeId> &greeted, const v1::RaftHello &
 	inbound_peer.feature_level = hello.feature_level();
 	inbound_peer.term = hello.term();
 	hub_.set_resident(node_, hello.instance());
+	greeted_instance_ = hello.instance();
 	greeted_ = true;
 	timer_.came_up(hub_.now());
 	last_error_.clear();
@@ -276,6 +278,7 @@ std::optional<Duration> Link::take_pong(const v1::RaftFrame &frame)
 	if (frame.pong() == 0 || frame.pong() != ping_)
 		return std::nullopt;
 	const Instant now = hub_.now();
+	answered_instance_ = greeted_instance_;
 	round_trip_ = now - pinged_at_;
 	round_trips_.add(*round_trip_);
 	if (frame.clock_ms() != 0)

@@ -60,7 +60,8 @@ private:
 
 	// The stream, and what belongs to it.
 	Stream<v1::RaftFrame> *stream_ = nullptr;
-	bool dialling_ = false; // dial_ is called, opened() not yet
+	bool dialling_ = false;                            // dial_ is called, opened() not yet
+	std::string greeted_instance_, answered_instance_; // of the last hello, and at the last pong
 	bool greeted_ = false, writing_ = false, leaving_ = false, closing_ = false, gave_up_ = false;
 	std::string refusal_;             // why we ended it
 	std::optional<Instant> leave_by_; // leaving_: then it is cut

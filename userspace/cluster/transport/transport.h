@@ -123,7 +123,8 @@ struct PeerStatus {
 	std::optional<std::chrono::milliseconds> clock_ahead;
 	std::optional<PolicyReport> policy; // the newest; nullopt: never told
 	std::size_t backlog_bytes;
-	std::string last_error; // empty since the stream came up
+	std::string last_error;  // empty since the stream came up
+	bool is_unheard = false; // it has started anew and has not said yet how it stands
 };
 
 // Makes gRPC in this process speak TLS 1.3 only, by the environment (GRPC_SSL_CIPHER_SUITES;

@@ -240,8 +240,10 @@ TEST_CASE(
 	Relay relay(b.link().endpoint().port);
 	a.link().set_peers({{2, relayed(relay)}});
 	REQUIRE(a.eventually([&] { return a.status_of(2).connected; }));
+	CHECK(a.status_of(2).is_unheard);
 	a.clock->advance(8s); // a ping is due, its pong keeps the stream
 	REQUIRE(a.eventually([&] { return a.round_trips > 0; }));
+	CHECK_FALSE(a.status_of(2).is_unheard);
 	CHECK(a.unreachable == 0);
 	CHECK(a.status_of(2).round_trip);
 	CHECK(a.status_of(2).round_trips.count > 0);
@@ -255,6 +257,7 @@ TEST_CASE(
 	relay.stall(false);
 	REQUIRE(a.eventually([&] { return a.status_of(2).connected; }));
 	CHECK(relay.connections() >= 2);
+	CHECK_FALSE(a.status_of(2).is_unheard); // the same process
 	a.link().send(heartbeat(1, 2, 6));
 	CHECK(b.eventually([&] { return b.received_from(1) == numbers(6, 6); }));
 }
