@@ -63,7 +63,7 @@ class Changes(ClusterTest):
         self.let_another_lead(small)
         before = small.ctl("policy", "status")["revision"]
         large = policy_of(*(rule(f"r{n}", "allow", proto="udp", dst_ports=[n], dst_ips=[f"198.51.{n % 250}.{n // 250}"])
-                            for n in range(1, 3000)))
+                            for n in range(1, 9000)))
         status, _, headers = able[0].api("PUT", "/api/v1/policy?wait=all", large)
         self.assertEqual(status, 200)
         self.assertIn(f"{small.identity('uuid')}: have {before}: ", headers["X-Neuwerk-Not-Enforced-By"])

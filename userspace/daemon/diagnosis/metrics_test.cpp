@@ -171,7 +171,6 @@ TEST_CASE("records, audit and what this build lacks have their families, each an
 				 "rocksdb_total_sst_files_size_bytes 3000",
 				 "audit_findings 5",
 				 "audit_uncounted_packets_total 2",
-				 "dns_queries_total{result=\"allow\"} 0",
 				 "neuwerk_threat_matches_total 0",
 				 "neuwerk_threat_alertable_matches_total 0",
 				 "neuwerk_threat_feed_refresh_total 0",

@@ -35,10 +35,14 @@ void add_times(MetricsPage &page, const std::string &group, const names::Counts:
 			   {{"source_group", group}});
 }
 
-// Those that the reference has twice, under either prefix.
-void add_queries(MetricsPage &page, std::string_view prefix, const names::Counts &counts)
+// The families that the reference has under two names.
+struct QueryFamilies {
+	std::string_view queries, nxdomain, upstream_time;
+};
+
+void add_queries(MetricsPage &page, const QueryFamilies &called, const names::Counts &counts)
 {
-	page.family(text(prefix, "queries_total"), MetricType::counter, "DNS queries, by how they ended.");
+	page.family(called.queries, MetricType::counter, "DNS queries, by how they ended.");
 	for (const auto &[group, each] : counts.groups)
 		for (std::size_t reason = 0; reason < each.queries.size(); reason++)
 			if (reason <= static_cast<std::size_t>(names::Reason::policy_deny) ||
@@ -47,13 +51,11 @@ void add_queries(MetricsPage &page, std::string_view prefix, const names::Counts
 					 {{"result", reason == 0 ? "allow" : "deny"},
 					  {"reason", reason_names[reason]},
 					  {"source_group", group}});
-	page.family(text(prefix, "nxdomain_total"), MetricType::counter,
-		    "Answers that a name does not exist.");
+	page.family(called.nxdomain, MetricType::counter, "Answers that a name does not exist.");
 	page.add(static_cast<double>(counts.nxdomain_policy), {{"source", "policy"}});
 	page.add(static_cast<double>(counts.nxdomain_upstream), {{"source", "upstream"}});
 	page.add(static_cast<double>(counts.nxdomain_mismatch), {{"source", "upstream_mismatch"}});
-	page.family(text(prefix, "upstream_rtt_seconds"), MetricType::histogram,
-		    "Until an upstream has answered.");
+	page.family(called.upstream_time, MetricType::histogram, "Until an upstream has answered.");
 	for (const auto &[group, each] : counts.groups)
 		add_times(page, group, each);
 }
@@ -90,8 +92,9 @@ void Dns::add_metrics(MetricsPage &page) const
 {
 	names::Counts now = counts();
 	now.groups.try_emplace("default");
-	add_queries(page, "dns_", now);
-	add_queries(page, "svc_dns_", now);
+	add_queries(page, {"dns_queries_total", "dns_nxdomain_total", "dns_upstream_rtt_seconds"}, now);
+	add_queries(page, {"svc_dns_queries_total", "svc_dns_nxdomain_total", "svc_dns_upstream_rtt_seconds"},
+		    now);
 	page.family("dns_upstream_mismatch_total", MetricType::counter,
 		    "Messages of upstreams that fit no question.");
 	for (const auto &[group, each] : now.groups)

@@ -103,7 +103,7 @@ std::int64_t Keeper::surely_passed_ms() const
 
 std::int64_t Keeper::uptime_ms() const
 {
-	return (std::chrono::steady_clock::now() - started_) / 1ms;
+	return (parts_.steady_now() - started_) / 1ms;
 }
 
 void Keeper::take_of_before(Restriction saved)

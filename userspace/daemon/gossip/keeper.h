@@ -24,6 +24,7 @@ public:
 		std::function<std::int64_t()> now_ms;
 		std::function<Result<>(std::span<const dataplane::Block>)> set_blocks;
 		std::function<std::vector<Exemption>()> exemptions;
+		std::function<Instant()> steady_now = std::chrono::steady_clock::now;
 	};
 
 	// What the disk holds is in force when it returns.
@@ -60,7 +61,7 @@ private:
 	void note(std::string &fault, const Result<> &outcome, std::string_view consequence);
 
 	const Parts parts_;
-	const Instant started_ = std::chrono::steady_clock::now();
+	const Instant started_ = parts_.steady_now();
 	const std::int64_t clock_at_start_ms_ = parts_.now_ms();
 	std::mutex journal_mutex_;
 	Journal journal_;

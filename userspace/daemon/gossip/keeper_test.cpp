@@ -24,9 +24,10 @@ struct KeeperBench {
 			block_count = blocks.size();
 			return {};
 		};
-		return std::make_unique<Keeper>(Keeper::Parts{folder.path(), [this] { return now_ms.load(); },
-							      set_blocks,
-							      [] { return std::vector<Exemption>(); }});
+		return std::make_unique<Keeper>(
+			Keeper::Parts{folder.path(), [this] { return now_ms.load(); }, set_blocks,
+				      [] { return std::vector<Exemption>(); },
+				      [this] { return Instant(std::chrono::milliseconds(steady_ms)); }});
 	}
 	fabric::Event event(std::string_view name, const std::string &subject, std::int64_t life_ms)
 	{
@@ -44,6 +45,7 @@ struct KeeperBench {
 
 	TemporaryDirectory folder;
 	std::atomic<std::int64_t> now_ms = 1'800'000'000'000;
+	std::atomic<std::int64_t> steady_ms = 0;
 	std::atomic<std::size_t> block_count = 0;
 	std::atomic<bool> is_xdp_broken = false;
 };
@@ -94,6 +96,7 @@ TEST_CASE_FIXTURE(KeeperBench, "a flood of custom events pushes no revocation ou
 	CHECK(records[0] == "record t");
 	CHECK(records[1] == "record 50");
 	now_ms += 2 * retention_ms;
+	steady_ms += 2 * retention_ms;
 	keeper->hear("f", event("custom.x", "last", 0));
 	CHECK(keeper->settle().empty());
 	keeper.reset();
