@@ -30,3 +30,6 @@ add_executable(nw_lookups lookups.cpp)
 nw_precompiled(nw_lookups nw_headers)
 target_link_libraries(nw_lookups PRIVATE nw_properties nw_private_corridor)
 add_dependencies(nw_lookups bench_lookup_bpf)
+
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+add_test(NAME chart_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/chart_test.py)

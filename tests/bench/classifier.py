@@ -7,6 +7,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import chart
+
 ROOT = Path(__file__).resolve().parents[2]
 INVENTED = (1000, 10_000, 50_000)
 GOALS = {1000: (0.1, 100), 10_000: (0.5, 120), 100_000: (3.0, 200)}  # up to so many rules: seconds to compile, ns of a lookup
@@ -40,11 +42,21 @@ def say_goal(what: str, values: list[float], goal: float) -> None:
           f"{'PASS' if within == len(values) else f'MISS in {len(values) - within} of {len(values)}'}")
 
 
+def by_size(results: list[Figures]) -> dict[int, list[Figures]]:
+    return {size: those for size in GOALS if (those := [each for each in results if size / 10 < each["given"] <= size])}
+
+
+def charts(results: list[Figures]) -> list[chart.Chart]:
+    """A sample is one set of rules."""
+    return [chart.Chart(title, unit, {f"neuwerk, {size:,} rules": [each[figure] for each in those] for size, those in by_size(results).items()})
+            for title, unit, figure in (("A lookup in XDP, 4,096 keys", "ns", "ns_4096"), ("Compiling", "seconds", "compile_s"))]
+
+
 def report(results: list[Figures]) -> None:
-    for size, (seconds, ns) in GOALS.items():
-        if those := [each for each in results if size / 10 < each["given"] <= size]:
-            say_goal(f"{size:,} rules, seconds to compile", [each["compile_s"] for each in those], seconds)
-            say_goal(f"{size:,} rules, ns of a lookup with 4,096 keys", [each["ns_4096"] for each in those], ns)
+    for size, those in by_size(results).items():
+        seconds, ns = GOALS[size]
+        say_goal(f"{size:,} rules, seconds to compile", [each["compile_s"] for each in those], seconds)
+        say_goal(f"{size:,} rules, ns of a lookup with 4,096 keys", [each["ns_4096"] for each in those], ns)
     say_goal("bytes a rule and half", [each["bytes"] / each["rules"] for each in results], BYTES_GOAL)
     say_goal("MiB while compiling", [each["peak_mib"] for each in results], PEAK_GOAL_MIB)
     print(f"{sum(each['packets'] for each in results):,} packets in XDP, {sum(each['mismatches'] for each in results)} decided otherwise than by the list")
@@ -55,7 +67,7 @@ def main() -> int:
     parser.add_argument("files", nargs="*", type=Path, help="filter sets of ClassBench, plain or .xz; without any, random ones")
     parser.add_argument("--build", type=Path, default=ROOT / "build" / "release")
     parser.add_argument("--packets", type=int, default=100_000, help="of each set that XDP is checked with")
-    parser.add_argument("--json", type=Path)
+    chart.add_options(parser)
     options = parser.parse_args()
     print(f"{'':47}{'ns a lookup, by keys':>23}{'a diagram takes':>18}\n"
           f"{'':14}{'rules':>7}{'compile':>10}{'peak':>9}{'B/rule':>7}{64:8}{4096:7}{131072:8}{'time':>10}{'bytes':>8}{'wrong':>7}")
@@ -65,8 +77,7 @@ def main() -> int:
         results[str(source)] = measure(options, source)
         print(row(name, results[str(source)]), flush=True)
     report(list(results.values()))
-    if options.json:
-        options.json.write_text(json.dumps(results, indent=1))
+    chart.write(options, charts(list(results.values())), {"sets": results})
     return int(any(each["mismatches"] for each in results.values()))
 
 

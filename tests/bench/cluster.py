@@ -21,12 +21,14 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "tests" / "e2e")]
+import chart  # noqa: E402
 from wrk import goal, wrk  # noqa: E402
 
 CLIENT_COUNTS = (1, 16, 64)
 ACCOUNT_COUNT = 4 * max(CLIENT_COUNTS)  # no client writes to the account of another
 VALUE_BYTES = 256
-WRITES_GOAL, FAILOVER_GOAL_S, ENFORCED_GOAL_MS = 1.5, 1.0, 50.0
+WRITES_GOALS = {1: 1.0, 64: 3.0}  # clients: times the writes of etcd
+FAILOVER_GOAL_S, ENFORCED_GOAL_MS = 0.5, 50.0
 API_PORT, ETCD_CLIENT_PORT, ETCD_PEER_PORT, PROBE_PORT = 8443, 2379, 2380, 7500
 BENCH_ADDRESS = "192.168.100.1"  # of the client, on the management network
 STRESS_PROCESSES, STRESS_CLIENTS = 4, 16
@@ -124,7 +126,7 @@ class Etcd:
 
 
 def writes(cluster, directory, rounds, seconds):
-    numbers = {}
+    numbers, charts = {}, []
     ours = Ours(cluster, directory)
     with Etcd(cluster, directory) as etcd:
         for clients in CLIENT_COUNTS:
@@ -139,10 +141,11 @@ def writes(cluster, directory, rounds, seconds):
                       f"   p99 {middle['p99_us'] / 1000:7.2f} ms", flush=True)
             ratio = statistics.median(a["per_s"] / b["per_s"] for a, b in zip(results["neuwerk"], results["etcd"]))
             numbers[f"ratio_{clients}"] = ratio
-            met = "" if clients != max(CLIENT_COUNTS) else (
-                f"   {goal(ratio >= WRITES_GOAL)}: at least {WRITES_GOAL} x")
+            charts.append(chart.Chart(f"Durable writes on three nodes, {clients} at a time", "a second",
+                                      {name: [one["per_s"] for one in each] for name, each in results.items()}, is_less_better=False))
+            met = f"   {goal(ratio >= WRITES_GOALS[clients])}: at least {WRITES_GOALS[clients]} x" if clients in WRITES_GOALS else ""
             print(f"neuwerk / etcd, {clients:3} clients {ratio:6.2f} x{met}", flush=True)
-    return numbers
+    return numbers, charts
 
 
 def stress(cluster, directory, minutes):
@@ -260,7 +263,7 @@ def main():
     parser.add_argument("--kills", type=int, default=100)
     parser.add_argument("--policies", type=int, default=50)
     parser.add_argument("--stress-minutes", type=float, default=0, help="writes beside stress-ng; the goal is for 10")
-    parser.add_argument("--json", type=Path, help="the numbers, for a machine")
+    chart.add_options(parser)
     parser.add_argument("--build", type=Path, default=ROOT / "build" / "release", help="the build folder")
     options = parser.parse_args()
     os.environ["NW_BIN_DIR"] = str(options.build.resolve() / "bin")
@@ -270,15 +273,14 @@ def main():
         directory = cluster.nodes[0].directory / "bench"
         directory.mkdir()
         subprocess.run(["ip", "-n", cluster.switch, "address", "add", f"{BENCH_ADDRESS}/24", "dev", "bridge"], check=True)
-        numbers = writes(cluster, directory, options.rounds, options.seconds) if options.rounds else {}
+        numbers, charts = writes(cluster, directory, options.rounds, options.seconds) if options.rounds else ({}, [])
         if options.stress_minutes:
             numbers |= stress(cluster, directory, options.stress_minutes)
         if options.kills:
             numbers |= failovers(cluster, options.kills)
         if options.policies:
             numbers |= enforcement(cluster, options.policies)
-    if options.json:
-        options.json.write_text(json.dumps(numbers, indent=1))
+    chart.write(options, charts, numbers)
 
 
 if __name__ == "__main__":

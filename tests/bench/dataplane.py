@@ -7,6 +7,7 @@ arrived, because packets per second depend on whatever else runs on the machine.
 as it takes, and no more.
 """
 import argparse
+import contextlib
 import json
 import os
 import random
@@ -17,6 +18,7 @@ import time
 from pathlib import Path
 
 sys.dont_write_bytecode = True
+import chart  # noqa: E402
 import report  # noqa: E402
 from commands import ROOT, inside, run, shell  # noqa: E402
 from modes import ALLOWED, DENIED, MODES, POLICY  # noqa: E402
@@ -117,6 +119,12 @@ class KernelLab(Lab):
             run(*inside(self.appliance, "nft", "-f", "-"), input=mode.ruleset)
         if mode.drop_at_once:
             self.attach("drop_all", self.appliance, "inside")
+        if mode.is_xdp_filter:
+            # Its maps are pinned below LIBXDP_BPFFS. One program on the port needs no dispatcher.
+            shutil.rmtree(self.pins.parent / "xdp-filter", ignore_errors=True)
+            tool = inside(self.appliance, "env", f"LIBXDP_BPFFS={self.pins.parent}", "LIBXDP_SKIP_DISPATCHER=1", "xdp-filter")
+            run(*tool, "load", "--mode", "native", "--features", "ipv4", "inside")
+            run(*tool, "ip", "--mode", "dst", DENIED)
 
 
 class NeuwerkLab(Lab):
@@ -191,13 +199,27 @@ def clean(folder):
     shutil.rmtree(folder, ignore_errors=True)
 
 
+@contextlib.contextmanager
+def scratch():
+    """The folder of a run, with a BPF file system. Labs end with it."""
+    if os.geteuid() or (os.cpu_count() or 1) < 2:
+        sys.exit("bench: needs root (network namespaces, BPF) and two cores")
+    folder = Path("/run/neuwerk-bench")
+    clean(folder)  # of a run that was interrupted
+    folder.mkdir()
+    try:
+        shell(f"nw_bpffs_up {folder}/bpffs")
+        yield folder
+    finally:
+        clean(folder)
+
+
 def progress(line):
     if sys.stderr.isatty():
         print(f"\r\033[K{line}", end="", file=sys.stderr, flush=True)
 
 
 def measure_all(arguments, folder):
-    shell(f"nw_bpffs_up {folder}/bpffs")
     binaries = Path(arguments.build).resolve() / "bin"
     chosen = [mode for mode in MODES if not arguments.only or arguments.only in mode.name]
     labs = {}
@@ -223,25 +245,16 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--build", default=str(ROOT / "build/release"), help="the build folder")
     parser.add_argument("--rounds", type=int, default=7)
-    parser.add_argument("--flows", type=int, default=1024)
+    parser.add_argument("--flows", type=int, default=4096)
     parser.add_argument("--only", help="only the modes whose name holds this word")
-    parser.add_argument("--json", help="also write every sample to this file")
+    chart.add_options(parser)
     arguments = parser.parse_args()
-    if os.geteuid() or (os.cpu_count() or 1) < 2:
-        sys.exit("bench: needs root (network namespaces, BPF) and two cores")
-
-    folder = Path("/run/neuwerk-bench")
-    clean(folder)  # of a run that was interrupted
-    folder.mkdir()
-    try:
+    with scratch() as folder:
         samples, times = measure_all(arguments, folder)
-    finally:
-        clean(folder)
     held = report.goals(report.table(samples))
     if times:
         report.replays(times)
-    if arguments.json:
-        Path(arguments.json).write_text(json.dumps({"samples": samples, "replays": times}))
+    chart.write(arguments, report.charts(samples), {"samples": samples, "replays": times})
     return 0 if held else 1
 
 

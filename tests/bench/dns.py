@@ -10,6 +10,8 @@ from collections import defaultdict
 from collections.abc import Iterator
 from pathlib import Path
 
+import chart
+
 ROOT = Path(__file__).resolve().parents[2]
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(ROOT / "tests" / "names"))
@@ -17,6 +19,7 @@ parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument("--build", type=Path, default=ROOT / "build" / "release")
 parser.add_argument("--rounds", type=int, default=3)
 parser.add_argument("--seconds", type=int, default=3)
+chart.add_options(parser)
 OPTIONS = parser.parse_args()
 os.environ["NW_BIN_DIR"] = str(OPTIONS.build.resolve() / "bin")
 
@@ -26,6 +29,8 @@ from appliance import BINARIES, Appliance, Process, eventually  # noqa: E402
 
 LIVE, DEAD, PACE = 5300, 5301, 5000  # two ports; queries a second while times are taken
 NAMES = {"cached": 1000, "uncached": 200_000, "first upstream dead": 200_000}
+SERVERS = ("neuwerkd", "dnsmasq", "unbound")
+CHARTS = [("cached", "per core", "queries a CPU-second"), ("uncached", "per core", "queries a CPU-second"), ("first upstream dead", "p99", "p99 in ms")]
 GOALS = [("cached", "unbound", 1.0), ("cached", "dnsmasq", 2.0), ("uncached", "dnsmasq", 1.5)]
 
 
@@ -107,9 +112,11 @@ def main() -> None:
             (appliance.directory / mode).write_text("".join(f"{number}.bench.example A\n" for number in range(count)))
         for _ in range(OPTIONS.rounds):
             for mode in NAMES:
-                for server in ("neuwerkd", "dnsmasq", "unbound"):
+                for server in SERVERS:
                     samples[mode, server].append(measure(appliance, server, mode))
     report(samples)
+    chart.write(OPTIONS, [chart.Chart(f"DNS, {mode}", unit, {server: [each[figure] for each in samples[mode, server]] for server in SERVERS}, figure == "p99")
+                          for mode, figure, unit in CHARTS])
 
 
 if __name__ == "__main__":

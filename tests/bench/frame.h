@@ -17,6 +17,7 @@ enum {
 	NW_BENCH_BACKLOG = 128,      // frames that wait at the device at most; a veth ring holds 256
 	NW_BENCH_PATIENCE = 1 << 20, // frames that pass the full device by before it is taken for stuck
 	NW_BENCH_GENTLE_PAUSE_NS = 100000,
+	NW_BENCH_TARGETS = 4096,
 };
 
 enum nw_bench_way { // the last one of a broadcast takes the frame itself, the others copies
@@ -24,13 +25,21 @@ enum nw_bench_way { // the last one of a broadcast takes the frame itself, the o
 	NW_BENCH_WAY_RIM,
 };
 
+// Where a flow goes, with the checksums of flow 0 if it went there.
+struct nw_bench_target {
+	__be32 address_be;
+	__be16 port_be, ip_checksum_be, udp_checksum_be;
+};
+
 // The only element of the map `settings`, shared with user space.
 struct nw_bench_settings {
 	struct nw_bench_frame frame; // of flow 0, checksums filled
 	__u32 flows;                 // 1 to 50000
-	__u32 device_task; // id of the thread that polls the device's receiving interface; 0: be gentle
-	__u64 sent;        // written by the generator
-	__u64 taken;       // frames that the device polled, written when it did
+	__u32 device_task;  // id of the thread that polls the device's receiving interface; 0: be gentle
+	__u64 sent;         // written by the generator
+	__u64 taken;        // frames that the device polled, written when it did
+	__u32 target_count; // 0: every flow goes where `frame` does
+	struct nw_bench_target targets[NW_BENCH_TARGETS]; // of the flows, in turn
 };
 
 #ifdef __bpf__

@@ -94,8 +94,24 @@ void start_turning(const nw_bench_frame &frame)
 			give_up("packet socket");
 }
 
+// The file has lines "ADDRESS PORT".
+void read_targets(nw_bench_settings &settings, const char *path, const char *mac)
+{
+	std::ifstream file(path);
+	std::string address;
+	for (__u16 port = 0; settings.target_count < NW_BENCH_TARGETS && file >> address >> port;) {
+		const nw_bench_frame frame = settings.frame = make_frame(address.c_str(), mac, port);
+		settings.targets[settings.target_count++] = {frame.ip.destination_be,
+							     frame.udp.destination_be, frame.ip.checksum_be,
+							     frame.udp.checksum_be};
+	}
+	if (!settings.target_count)
+		give_up(std::string("no target in ") + path);
+}
+
 } // namespace
 
+// DESTINATION: an address, or @FILE with one for each flow.
 // TASK: the thread that polls the device's interface; 0 sends slowly, without looking at the device.
 int generate(std::span<char *> words)
 {
@@ -105,7 +121,10 @@ int generate(std::span<char *> words)
 		     bpf_object__find_map_fd_by_name(object, "settings"), 0));
 	if (settings == MAP_FAILED)
 		give_up("map settings");
-	settings->frame = make_frame(words[4], words[5]);
+	if (words[4][0] == '@')
+		read_targets(*settings, words[4] + 1, words[5]);
+	else
+		settings->frame = make_frame(words[4], words[5]);
 	settings->flows = static_cast<__u32>(std::strtoul(words[2], nullptr, 10));
 	settings->device_task = static_cast<__u32>(std::strtoul(words[6], nullptr, 10));
 	if (!settings->flows)

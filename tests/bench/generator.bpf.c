@@ -88,10 +88,18 @@ int generate(struct xdp_md *context)
 	static __u32 turn;
 	__u32 flow = turn;
 	turn = flow + 1 >= set->flows ? 0 : flow + 1;
+	if (set->target_count) {
+		const struct nw_bench_target *target =
+			&set->targets[flow % set->target_count & (NW_BENCH_TARGETS - 1)];
+		frame->ip.destination_be = target->address_be;
+		frame->ip.checksum_be = target->ip_checksum_be;
+		frame->udp.destination_be = target->port_be;
+		frame->udp.checksum_be = target->udp_checksum_be;
+	}
 	frame->udp.source_be = NW_BE16(NW_HOST16(set->frame.udp.source_be) + flow);
 	// The sum grows by what the port grew (RFC 1624, eqn. 3); 0 stands for "no checksum" and is sent as
 	// ffff.
-	__u32 sum = (__u16)~NW_HOST16(set->frame.udp.checksum_be) + flow;
+	__u32 sum = (__u16)~NW_HOST16(frame->udp.checksum_be) + flow;
 	sum = (sum & 0xffff) + (sum >> 16);
 	__u16 checksum = ~sum;
 	frame->udp.checksum_be = NW_BE16(checksum ? checksum : 0xffff);

@@ -16,7 +16,6 @@
 namespace {
 
 constexpr __u16 first_source_port = 10'000;
-constexpr __u16 destination_port = 9; // discard
 constexpr const char *client_address = "10.0.0.2";
 constexpr const char *client_mac = "02:00:00:00:01:02";
 
@@ -45,7 +44,7 @@ __be16 checksum_of(__u32 sum)
 	return NW_BE16(static_cast<__u16>(~sum));
 }
 
-nw_bench_frame make_frame(const char *destination, const char *mac)
+nw_bench_frame make_frame(const char *destination, const char *mac, __u16 port)
 {
 	nw_bench_frame frame{};
 	const ether_addr *to = ether_aton(mac);
@@ -69,7 +68,7 @@ nw_bench_frame make_frame(const char *destination, const char *mac)
 	frame.ip.checksum_be = checksum_of(sum_of(&frame.ip, sizeof(frame.ip)));
 
 	frame.udp.source_be = NW_BE16(first_source_port);
-	frame.udp.destination_be = NW_BE16(destination_port);
+	frame.udp.destination_be = NW_BE16(port);
 	frame.udp.bytes_be = NW_BE16(udp_bytes);
 	const __u32 pseudo_header = sum_of(&frame.ip.source_be, 8) + NW_PROTOCOL_UDP + udp_bytes;
 	frame.udp.checksum_be = checksum_of(pseudo_header + sum_of(&frame.udp, udp_bytes));

@@ -16,7 +16,7 @@
 __be16 checksum_of(__u32 sum);
 // From the client of scripts/lib/topology.sh to an IPv4 address, by way of this MAC address; checksums
 // filled.
-nw_bench_frame make_frame(const char *destination, const char *mac);
+nw_bench_frame make_frame(const char *destination, const char *mac, __u16 port = 9 /* discard */);
 
 // bench_NAME.bpf.o of a folder. Never closed: the process ends with its work.
 bpf_object *load(const std::string &folder, const char *name);

@@ -24,6 +24,7 @@ class Mode:
     destination: str = ALLOWED
     ruleset: str = ""
     drop_at_once: bool = False  # bare XDP_DROP on the inside port
+    is_xdp_filter: bool = False  # with the one address that is denied: it knows no prefixes
 
     @property
     def forwards(self):
@@ -41,10 +42,11 @@ INGRESS_DROP = Mode("nft netdev-ingress drop", "kernel", DENIED, ruleset=f"""
     table netdev nw {{ {DENIED_SET}
       chain early {{ type filter hook ingress device inside priority 0; ip daddr @denied counter drop; }}; }}""")
 OUR_DENY = Mode("neuwerk deny", "neuwerk", DENIED)
+XDP_FILTER = Mode("xdp-filter", "kernel", DENIED, is_xdp_filter=True)
 BARE_DROP = Mode("bare XDP_DROP", "kernel", drop_at_once=True)
 
-MODES = [FORWARDING, MASQUERADE, OUR_NAT, RAW_DROP, INGRESS_DROP, OUR_DENY, BARE_DROP]
+MODES = [FORWARDING, MASQUERADE, OUR_NAT, RAW_DROP, INGRESS_DROP, XDP_FILTER, OUR_DENY, BARE_DROP]
 BASES = {"forwarding": FORWARDING, "masquerade": MASQUERADE, "raw drop": RAW_DROP, "ingress drop": INGRESS_DROP}
 
 # What must hold: our mode, its base, the highest ratio of their medians.
-GOALS = [(OUR_NAT, MASQUERADE, 0.45), (OUR_DENY, INGRESS_DROP, 0.30)]
+GOALS = [(OUR_NAT, MASQUERADE, 0.12), (OUR_DENY, INGRESS_DROP, 0.30)]

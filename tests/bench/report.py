@@ -1,7 +1,10 @@
 """Prints what scripts/bench dataplane measured: medians, spread, ratios, and whether the goals hold."""
 import statistics
 
+from chart import Chart
 from modes import BASES, GOALS, MODES
+
+OVER_BARE_GOALS_NS = {"established NAT (hit)": 80, "deny": 90}
 
 
 def spread(values):
@@ -50,3 +53,13 @@ def replays(times):
     for name, values in times.items():
         print(f"{name:36} {spread(values):26} {statistics.median(values) / bare:15.1f}")
     print("(each run restores the frame and jumps to the program, the bare drop too)")
+    for name, goal in OVER_BARE_GOALS_NS.items():
+        over = statistics.median(times[name]) - bare
+        print(f"goal: {name} over a bare drop: {over:.0f} ns, wanted at most {goal}: {'PASS' if over <= goal else 'MISS'}")
+
+
+def charts(samples):
+    """Ours first."""
+    modes = sorted((mode for mode in MODES if samples.get(mode.name)), key=lambda mode: mode.lab != "neuwerk")
+    return [Chart(title, "ns of CPU", {mode.name: [row["ns"] for row in samples[mode.name]] for mode in modes if mode.forwards == forwards})
+            for title, forwards in (("A packet of an established flow", True), ("A denied packet", False))]
