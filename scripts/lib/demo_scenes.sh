@@ -137,7 +137,7 @@ demo_count() {
 }
 
 demo_speed() {
-	say "6. Speed: iperf3 through NAT. Only a connection's first packet visits the poller; XDP forwards the rest."
+	say "6. Speed: iperf3 through NAT. A connection's first packet visits the poller; XDP forwards the rest."
 	local xdp_before poller_before xdp poller
 	xdp_before=$(demo_count xdp forwarded_in_xdp)
 	poller_before=$(demo_count poller forwarded_by_poller)
@@ -145,7 +145,8 @@ demo_speed() {
 	xdp=$(($(demo_count xdp forwarded_in_xdp) - xdp_before))
 	poller=$(($(demo_count poller forwarded_by_poller) - poller_before))
 	printf '    packets forwarded by XDP: %d, by the poller: %d\n' $xdp $poller
-	expect "XDP forwarded all but the first packets" test $xdp -gt 1000 -a $poller -le 4
+	# On veth the poller also gets the one packet in 65,536 whose checksum looks as if it was left undone.
+	expect "XDP forwarded nearly all" test $xdp -gt 1000 -a $poller -le $((8 + xdp / 10000))
 }
 
 demo_look_inside() {
