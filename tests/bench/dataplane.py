@@ -89,8 +89,8 @@ class Lab:
         return subprocess.Popen(["chrt", "-f", str(GENERATOR_PRIORITY), "taskset", "-c", str(GENERATOR_CORE), *words],
                                 stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 
-    def measure(self, mode, flows):
-        generator = self.generate(flows, 1.8, mode.destination, self.receiving_task())
+    def measure(self, destination, flows):
+        generator = self.generate(flows, 1.8, destination, self.receiving_task())
         time.sleep(0.7)
         meters = json.loads(run(*inside(self.appliance, self.binaries / "nw_bench", "measure", 0.9,
                                         self.pins / "arrived", "inside", *self.device_tasks())))
@@ -232,7 +232,7 @@ def measure_all(arguments, folder):
         for mode in random.sample(chosen, len(chosen)):
             progress(f"round {number} of {arguments.rounds}: {mode.name}")
             labs[mode.lab].prepare(mode, arguments.flows)
-            samples[mode.name].append(labs[mode.lab].measure(mode, arguments.flows))
+            samples[mode.name].append(labs[mode.lab].measure(mode.destination, arguments.flows))
         if "neuwerk" in labs:
             rows = labs["neuwerk"].replays()
             for name in random.sample(list(rows), len(rows)):

@@ -13,7 +13,7 @@ sys.dont_write_bytecode = True
 import chart  # noqa: E402
 from commands import ROOT, inside, run  # noqa: E402
 from dataplane import KernelLab, NeuwerkLab, progress, scratch  # noqa: E402
-from modes import Mode  # noqa: E402
+from modes import FORWARDING  # noqa: E402
 
 GOALS = {10_000: 10, 100_000: 20}  # rules: times the packets of the best set of nftables
 NETWORK = ipaddress.IPv4Network("100.64.0.0/10")
@@ -71,7 +71,7 @@ def measure(kernel: KernelLab, ours: NeuwerkLab, count: int, rounds: int) -> dic
     targets.write_text("".join(f"{dice.choice(list(rule.network))} {dice.choice(rule.ports)}\n" for rule in dice.choices(rules, k=KEY_COUNT)))
     (ours.folder / "rules.json").write_text(policy_of(rules))
     run(ours.binaries / "neuwerkctl", "--socket", ours.folder / "run/neuwerkd.sock", "policy", "apply", ours.folder / "rules.json")
-    kernel.prepare(Mode("no rules", "kernel"), KEY_COUNT)
+    kernel.prepare(FORWARDING, KEY_COUNT)
     tables = {}
     for table, (name, body) in enumerate(rulesets_of(rules).items()):
         progress(f"{count:,} rules: loading {name}")
@@ -82,7 +82,7 @@ def measure(kernel: KernelLab, ours: NeuwerkLab, count: int, rounds: int) -> dic
             progress(f"{count:,} rules: round {number} of {rounds}: {name}")
             if name != OURS:
                 set_hook(kernel, tables[name], is_on=True)
-            meters = (ours if name == OURS else kernel).measure(Mode(name, "", f"@{targets}"), KEY_COUNT)
+            meters = (ours if name == OURS else kernel).measure(f"@{targets}", KEY_COUNT)
             if name != OURS:
                 set_hook(kernel, tables[name], is_on=False)
             if meters["arrived"] or not meters["received"]:
