@@ -3,6 +3,7 @@ import contextlib
 import json
 import socket
 import struct
+import unittest
 
 import names
 from names import NEIGHBOUR, NXDOMAIN, OK, PROXY, WEB, NamesTest, Reply, by_name, exchange, framed, group, query, read_framed, with_proxy
@@ -190,6 +191,14 @@ class OneArm(NamesTest):
             said = gate.run("dig", way, f"@{SIX}", "six.allowed").stdout
             self.assertRegex(said, r"(?s)status: NXDOMAIN.*EDE: 15 \(Blocked\): \(denied: the client is in no group\)")
         self.assertEqual(self.metric("dns_queries_total", reason="unsupported_src_ip"), 2)
+
+
+class WithoutProxy(unittest.TestCase):
+    def test_the_families_of_dns_are_there_and_count_nothing(self) -> None:
+        with Appliance("names-none") as appliance:
+            lines = appliance.http("/metrics")[1].splitlines()
+        self.assertIn('dns_queries_total{result="allow",reason="policy_allow",source_group="default"} 0', lines)
+        self.assertIn('dns_nxdomain_total{source="policy"} 0', lines)
 
 
 if __name__ == "__main__":
