@@ -133,6 +133,37 @@ TEST_CASE("a joiner that cannot fetch what others have never says that it is cau
 	CHECK(!world[3].status().is_caught_up);
 }
 
+TEST_CASE("a write in a quiet fabric reaches a member that missed its push, whenever it hears again")
+{
+	for (const Duration deafness : {1s, 4s, 8s, 45s}) {
+		CAPTURE(deafness.count());
+		World world(10);
+		REQUIRE(world.form());
+		world.run(10min);
+		world.filter = [](auto, auto to, Way, const std::string &) { return to == 9; };
+		REQUIRE(world[0]->put("cache", "key", "value", 1h));
+		world.run(deafness);
+		world.filter = {};
+		REQUIRE(world.run_until([&] { return world.is_whole(); }) <= 30s);
+		CHECK(world.run_until([&] { return all_read(world, "key", "value"); }) <= 4s);
+	}
+}
+
+TEST_CASE("a clock that jumps in a quiet fabric is found out at once")
+{
+	World world(3);
+	REQUIRE(world.form());
+	world.run(1h);
+	world[2].clock_error_ms = 2h / 1ms;
+	CHECK(world[2].status().is_clock_off);
+	world.run(1min);
+	CHECK(world[2].status().is_clock_off);
+	world[0].clock_error_ms = world[1].clock_error_ms = world[2].clock_error_ms; // it was the right one
+	CHECK(world.run_until([&] {
+		return world.all([](const Machine &each) { return !each.status().is_clock_off; });
+	}) <= 10s);
+}
+
 TEST_CASE("a clock that is two hours ahead overrules nobody, then or later")
 {
 	World world(3);

@@ -52,8 +52,10 @@ Result<std::string> obey(Fabric &fabric, const std::string &line)
 	if (verb == "get")
 		return fabric.get("cache", first);
 	const Status status = fabric.status();
-	return text("up=", status.up_count, " caught_up=", int{status.is_caught_up},
-		    " replayed=", status.counters.replayed, " foreign=", status.counters.foreign);
+	return text("up=", status.up_count,
+		    " suspect=", std::ranges::count(fabric.members(), MemberState::suspect, &Member::state),
+		    " caught_up=", int{status.is_caught_up}, " replayed=", status.counters.replayed,
+		    " foreign=", status.counters.foreign);
 }
 
 template <typename T>

@@ -29,7 +29,7 @@ TEST_CASE("members start, idle, are told, join, leave, die and split within thei
 		world.run(90s);
 		world.add().start();
 		const double join_s = seconds_until_whole(world);
-		world.run(30s);
+		world.run(60s);
 		world.sent_bytes = 0;
 		world.run(60s);
 		const std::uint64_t idle_bytes = world.sent_bytes / 60 / count;
@@ -50,7 +50,7 @@ TEST_CASE("members start, idle, are told, join, leave, die and split within thei
 			" s, split healed ", heal_s, " s");
 		CHECK(start_s <= 10);
 		CHECK(join_s <= 1.5);
-		CHECK(idle_bytes <= 600);
+		CHECK(idle_bytes <= (count <= 10 ? 235 : 309));
 		CHECK(event <= 1s);
 		CHECK(leave_s <= 1.5);
 		CHECK(death_s <= (count <= 30 ? 12 : 21));

@@ -45,7 +45,8 @@ wire::Message Replication::summary(const Replica *only) const
 		map.set_name(name);
 		map.set_sum(replica->map.sum());
 		map.set_horizon(replica->map.horizon());
-		map.set_is_caught_up(replica->is_caught_up);
+		// Who is not is answered, and answers say the time: perhaps this machine has only slept.
+		map.set_is_caught_up(replica->is_caught_up && !is_clock_off());
 	}
 	return message;
 }
@@ -63,6 +64,7 @@ void Replication::receive(Replica &replica, const wire::Summary::Map &theirs)
 			messenger_.answer(answer_of(replica));
 		return;
 	}
+	stir();
 	if (theirs.is_caught_up())
 		renew_patience(replica);
 	wire::Message message;
@@ -78,6 +80,7 @@ void Replication::receive(const Replica &replica, const wire::Digests &theirs)
 		++context_.counters.malformed;
 		return;
 	}
+	stir();
 	// From anywhere: entries that one side refuses must not keep the same others out of every answer.
 	const std::size_t first = context_.random.below(ReplicatedMap::bucket_count);
 	std::vector<std::uint32_t> differing;

@@ -15,9 +15,22 @@ public:
 	void hear(NodeId node, std::int64_t wall_ms)
 	{
 		std::erase_if(heard_, [&](const Word &word) { return word.node == node; });
-		heard_.push_back({node, std::clamp<std::int64_t>(wall_ms, 0, INT64_MAX / 2), host_.now()});
+		heard_.push_back(
+			{node, std::clamp<std::int64_t>(wall_ms, 0, INT64_MAX / 2), host_.now(), round_});
 		if (heard_.size() > limit_count)
 			heard_.pop_front();
+	}
+
+	// Words come with comparisons of maps, so they are forgotten at the pace of those.
+	void age()
+	{
+		++round_;
+		std::erase_if(heard_, [&](const Word &word) { return round_ - word.round > memory_rounds; });
+	}
+
+	[[nodiscard]] bool any_disagrees() const
+	{
+		return count().against > 0;
 	}
 
 	// Of two that disagree, neither knows who is wrong.
@@ -35,11 +48,12 @@ public:
 
 private:
 	static constexpr std::size_t limit_count = 15;
-	static constexpr Duration memory = std::chrono::seconds(15);
+	static constexpr std::uint64_t memory_rounds = 15;
 	struct Word {
 		NodeId node;
 		std::int64_t wall_ms;
 		Instant at;
+		std::uint64_t round;
 	};
 	struct Votes {
 		std::size_t in_favour = 0, against = 0;
@@ -52,14 +66,14 @@ private:
 			const Duration age = host_.now() - word.at;
 			const std::int64_t lead_ms =
 				word.wall_ms + age / std::chrono::milliseconds(1) - host_.wall_ms();
-			if (age < memory)
-				++(std::abs(lead_ms) > clock_lead_limit_ms ? votes.against : votes.in_favour);
+			++(std::abs(lead_ms) > clock_lead_limit_ms ? votes.against : votes.in_favour);
 		}
 		return votes;
 	}
 
 	const Host &host_;
 	std::deque<Word> heard_;
+	std::uint64_t round_ = 0;
 };
 
 } // namespace neuwerk::fabric

@@ -137,6 +137,14 @@ void Membership::look_for_seeds()
 	seed_pause_ = std::min(2 * seed_pause_, longest_seed_pause);
 	if (!context_.settings.does(Duty::seeds) && exchanges_due_ == 0)
 		return;
+	// A seed that is up lives on our island: it can show us no other.
+	const auto is_up = [this](const Endpoint &seed) {
+		return std::ranges::count(up_, seed, &Recipient::endpoint) > 0;
+	};
+	if (!is_behind && std::ranges::all_of(seeds_, is_up))
+		return;
+	while (!is_behind && is_up(seeds_[next_seed_ % seeds_.size()]))
+		next_seed_++;
 	// Where the seeds are gone, any member will do.
 	if (!has_seed_answered_ && exchanges_due_ > 0 && !up_.empty() &&
 	    context_.settings.does(Duty::state_exchange)) {
@@ -207,7 +215,10 @@ void Membership::drain()
 void Membership::note(const nw_swim_output &output, const Recipient &who)
 {
 	const std::string_view data(reinterpret_cast<const char *>(output.data), output.bytes);
-	const auto tell = [&](Notice::Kind kind) { context_.listener.on_notice({kind, who.node, {}}); };
+	const auto tell = [&](Notice::Kind kind) {
+		on_change();
+		context_.listener.on_notice({kind, who.node, {}});
+	};
 	switch (output.kind) {
 	case NW_SWIM_PACKET:
 		return messenger_.send_packet(who, data);

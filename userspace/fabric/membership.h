@@ -17,6 +17,7 @@ public:
 	// Called while the core is at rest: they may broadcast.
 	std::function<void(std::string_view data)> on_broadcast;
 	std::function<void(const Recipient &member)> on_up;
+	std::function<void()> on_change; // of any member, ourselves included
 
 	void receive(NodeId from, std::string_view packet);
 	void receive(NodeId from, const wire::MemberList &list);

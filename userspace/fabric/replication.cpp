@@ -14,6 +14,9 @@ namespace {
 
 constexpr Duration round_period = 1s;
 constexpr Duration round_pause_after_news = 100ms;
+// Longer than a member can be out of reach without being declared down: its return stirs everybody.
+constexpr Duration unrest = 30s;
+constexpr Duration quiet_comparison_period = 30s;
 constexpr Duration push_pause = 50ms;
 constexpr std::size_t unpushed_limit_count = 10'000; // of one map; anti-entropy takes the rest
 constexpr std::size_t rushing_count = 4;             // of all members, to one that comes up
@@ -32,6 +35,7 @@ Replication::Replication(Context &context, Messenger &messenger, Membership &mem
       round_due_(context.host.now() + context.random.up_to(round_period))
 {
 	membership.on_broadcast = [this](std::string_view data) { receive_broadcast(data); };
+	membership.on_change = [this] { stir(); };
 	membership.on_up = [this](const Recipient &member) {
 		if (context_.random.below(membership_.up().size()) < rushing_count)
 			messenger_.send(member, summary());
@@ -220,6 +224,23 @@ void Replication::push()
 	}
 }
 
+void Replication::stir()
+{
+	quiet_from_ = context_.host.now() + unrest;
+}
+
+bool Replication::is_comparison_due()
+{
+	std::uint64_t state = 0;
+	for (const auto &[name, replica] : replicas_)
+		state = std::rotl(state, 1) + replica->map.sum() + replica->map.horizon();
+	if (std::exchange(state_of_last_round_, state) != state || !is_caught_up() ||
+	    witnesses_.any_disagrees())
+		stir();
+	const Instant now = context_.host.now();
+	return now < quiet_from_ || now >= last_comparison_ + quiet_comparison_period;
+}
+
 void Replication::run_round()
 {
 	const Instant now = context_.host.now();
@@ -229,6 +250,12 @@ void Replication::run_round()
 		replica->map.expire(context_.host.wall_ms());
 		if (!replica->is_caught_up && now >= replica->patience_ends && !witnesses_.all_disagree())
 			replica->is_caught_up = true;
+	}
+	if (!is_comparison_due())
+		return;
+	last_comparison_ = now;
+	witnesses_.age();
+	for (const auto &[name, replica] : replicas_) {
 		if (const auto near = replica->map.settings().is_zonal ? membership_.up_in_zone()
 								       : std::vector<Recipient>();
 		    !near.empty() && near.size() < membership_.up().size())

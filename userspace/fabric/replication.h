@@ -1,5 +1,5 @@
 // Keeps maps alike on all members. What is new is pushed to a few, who pass it on once; anti-entropy with one
-// member a second repairs what that missed.
+// member a second repairs what that missed. While nothing happens, the comparisons are rare.
 #pragma once
 
 #include "fabric/clock_witnesses.h"
@@ -55,6 +55,8 @@ private:
 	void receive(Replica &replica, const wire::Entries &entries);
 	[[nodiscard]] std::vector<Recipient> some_of(std::vector<Recipient> chosen);
 	void run_round();
+	void stir(); // copies may differ
+	[[nodiscard]] bool is_comparison_due();
 
 	// anti_entropy.cpp
 	[[nodiscard]] wire::Message summary(const Replica *only = nullptr) const;
@@ -73,6 +75,8 @@ private:
 	std::map<std::string, std::unique_ptr<Replica>, std::less<>> replicas_;
 	ClockWitnesses witnesses_;
 	Stamp last_stamp_ = 0;
+	std::uint64_t state_of_last_round_ = 0;
+	Instant quiet_from_, last_comparison_;
 	Instant round_due_, push_due_ = Instant::max(), last_push_ = Instant::min();
 };
 
