@@ -554,6 +554,8 @@ NW_STEP enum nw_verdict nw_corridor(struct nw_cursor frame, __u32 ingress, bool 
 	__u32 index = 0;
 	switch (nw_find_line(passage, &line, &shared, &index)) {
 	case NW_READ_stable:
+		if (config->has_blocks && nw_is_inbound(&line) && nw_env_is_blocked(line.inside.word_be[3]))
+			return NW_VERDICT_dropped_blocked; // the packet itself names the SNAT address
 		// XDP cannot tell a checksum that was left undone from the one in 65,536 that looks so.
 		if (passage->port->meets_partial && nw_may_be_partial(&passage->packet) &&
 		    nw_set_aside(passage, NW_UNDECIDED) == NW_VERDICT_handed_to_poller)

@@ -145,6 +145,20 @@ class Appliances(ClusterTest):
             eventually(lambda node=node: passes(node, FAR, 0.3), "it has ended")
         self.assertEqual(self.nodes[1].ctl("blocks"), [])
 
+    def test_answers_do_not_reach_a_blocked_client(self) -> None:
+        node = self.nodes[0]
+        with node.internet.socket(socket.SOCK_DGRAM, (FAR, WEB)) as server, node.client.socket(socket.SOCK_DGRAM) as client:
+            client.sendto(b"question", (FAR, WEB))
+            _, translated = server.recvfrom(64)
+            node.ctl("block", CLIENT, "--for", "1m")
+            before = node.count("dropped_blocked")
+            server.sendto(b"blocked", translated)
+            eventually(lambda: node.count("dropped_blocked") > before, "it is dropped", 5)
+            node.ctl("unblock", CLIENT)
+            server.sendto(b"lifted", translated)
+            self.assertEqual(client.recv(64), b"lifted")
+        eventually(lambda: all(passes(each, SERVER, 0.3) for each in self.nodes), "it is lifted")
+
     def test_a_block_survives_a_reboot_alone_and_is_lifted(self) -> None:
         node = self.nodes[2]
         self.nodes[0].ctl("block", "198.51.100.0/24", "--for", "1h", "--reason", "a test")
