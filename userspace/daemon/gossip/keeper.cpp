@@ -247,7 +247,7 @@ void Keeper::save()
 // Every member remembers what the Store lacks, so whoever leads next writes it.
 void Keeper::tell_store()
 {
-	const Instant now = std::chrono::steady_clock::now();
+	const Instant now = parts_.steady_now();
 	const bool sweeps = now >= sweep_due_;
 	std::vector<state::Operation> puts;
 	std::unique_lock lock(mutex_);
