@@ -57,7 +57,7 @@ enum {
 struct nw_decision {
 	__u8 verdict;      // NW_VERDICT_forwarded_in_xdp: allowed. Otherwise the drop verdict.
 	__u8 flags;        // NW_DECISION_*
-	__u16 group;       // index in document order, or NW_NO_GROUP
+	__u16 group;       // index in document order (beyond 65,533: model/decider.h), or NW_NO_GROUP
 	__u32 rule;        // index in document order within the group, or NW_NO_RULE (a default decided)
 	__u16 audit_group; // who denied in the audit-only pass, or NW_NO_GROUP
 	__u16 grant_set;   // 0: it needs no grant

@@ -31,9 +31,8 @@ def measure(options: argparse.Namespace, source: Path | int) -> Figures:
 
 def row(name: str, of: Figures) -> str:
     peer = f"{of['diagram_ns'] / of['ns_4096']:9.1f}x{of['diagram_bytes'] / of['bytes']:7.1f}x" if "diagram_ns" in of else f"{'too large':>18}"
-    cut = f"  the first of {of['given']}: no more groups" if of["given"] != of["rules"] else ""
     return (f"{name:14}{of['rules']:7}{of['compile_s']:8.2f} s{of['peak_mib']:5} MiB{of['bytes'] / of['rules']:7.0f}"
-            f"{of['ns_64']:8}{of['ns_4096']:7}{of['ns_131072']:8}{peer}{of['mismatches']:7}{cut}")
+            f"{of['ns_64']:8}{of['ns_4096']:7}{of['ns_131072']:8}{peer}{of['mismatches']:7}")
 
 
 def say_goal(what: str, values: list[float], goal: float) -> None:
@@ -43,7 +42,7 @@ def say_goal(what: str, values: list[float], goal: float) -> None:
 
 
 def by_size(results: list[Figures]) -> dict[int, list[Figures]]:
-    return {size: those for size in GOALS if (those := [each for each in results if size / 10 < each["given"] <= size])}
+    return {size: those for size in GOALS if (those := [each for each in results if size / 10 < each["rules"] <= size])}
 
 
 def charts(results: list[Figures]) -> list[chart.Chart]:

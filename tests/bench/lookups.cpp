@@ -172,9 +172,8 @@ void run(std::span<char *> words)
 	properties::Random random(1);
 	auto given = words.size() > 3 ? properties::random_filters(random, std::stoul(words[3]))
 				      : must(properties::read_filters(std::cin));
-	figures << R"({"given": )" << given.size();
 	const FilterPolicy filters(std::move(given));
-	figures << R"(, "rules": )" << filters.size() << R"(, "groups": )"
+	figures << R"({"rules": )" << filters.size() << R"(, "groups": )"
 		<< filters.policy().source_groups.size() << ", ";
 	const policy::CompiledPolicy compiled = timed_compile(filters.policy());
 	auto made = must(xdp_test::PrivateCorridor::make(sizes));

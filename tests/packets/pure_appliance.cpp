@@ -150,9 +150,11 @@ private:
 	{
 		for (const nw_event &event : sim_.take_events()) {
 			const auto &names = generations_.at(event.generation);
-			const std::string rule(names.rule_name(event.group, event.rule));
+			const std::string rule(
+				names.rule_name(model::Decider::of_words(event.group, event.rule)));
 			events_.push_back({event_names[event.kind],
-					   std::string(names.group_name(event.group)),
+					   std::string(names.group_name(
+						   model::Decider::of_words(event.group, event.rule))),
 					   rule.empty() ? "-" : rule});
 		}
 	}

@@ -175,10 +175,6 @@ FilterPolicy::FilterPolicy(std::vector<Filter> filters) : filters_(std::move(fil
 				group = sources.size();
 				break;
 			}
-		if (group == NW_NO_GROUP - 1) {
-			filters_.resize(number);
-			break;
-		}
 		if (group == sources.size()) {
 			sources.push_back(source);
 			members_.emplace_back();
@@ -204,10 +200,12 @@ bool FilterPolicy::is_right(const model::Packet &packet, const nw_decision &deci
 			if (holds(filters_[*at], packet))
 				first = *at;
 	const bool passes = decision.verdict == NW_VERDICT_forwarded_in_xdp;
-	if (decision.group >= members_.size())
+	const auto [number, rule] = model::Decider::of(decision);
+	const std::size_t group = model::index_of_group(number);
+	if (group >= members_.size())
 		return first == filters_.size() && !passes &&
 		       decision.verdict != NW_VERDICT_dropped_no_policy;
-	return members_[decision.group].at(decision.rule) == first && passes == (first % 2 == 0);
+	return members_[group].at(rule) == first && passes == (first % 2 == 0);
 }
 
 model::Packet FilterPolicy::packet_inside(Random &random) const

@@ -25,7 +25,7 @@ struct Filter {
 [[nodiscard]] std::vector<Filter> random_filters(Random &random, std::size_t count);
 
 // Even filters allow, odd ones deny. A filter joins the last group of its source unless a later group holds
-// an overlapping one. The list ends where a policy may have no more groups.
+// an overlapping one.
 class FilterPolicy {
 public:
 	explicit FilterPolicy(std::vector<Filter> filters);

@@ -174,5 +174,5 @@ TEST_CASE("one rule that changes among 10,000 overlapping ones is found, and non
 	const auto found = policy::disagree(from, compiled_as(edited, {}, {}), 10);
 	CHECK(found.complete);
 	REQUIRE(found.examples.size() == 1);
-	CHECK(from.rule_name(found.examples[0].from.group, found.examples[0].from.rule) == "f0");
+	CHECK(from.rule_name(model::Decider::of(found.examples[0].from)) == "f0");
 }

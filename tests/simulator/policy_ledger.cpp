@@ -30,7 +30,7 @@ std::string marked_document(std::uint64_t number)
 
 std::string mark_of(const policy::CompiledPolicy &policy)
 {
-	return std::string(policy.group_name(policy::walk(policy, question).group));
+	return std::string(policy.group_name(model::Decider::of(policy::walk(policy, question))));
 }
 
 std::string mark_of(std::string_view document)

@@ -95,28 +95,27 @@ std::uint64_t both(const Counts &counts, nw_verdict verdict)
 Result<> add_decider(const std::string &words, const policy::CompiledPolicy &policy,
 		     v1::ListFlowsRequest &question)
 {
-	const auto add = [&](std::uint16_t group, std::uint32_t rule, bool is_whole_group) {
+	const auto add = [&](model::GroupNumber group, std::uint32_t rule, bool is_whole_group) {
 		v1::Decider &decider = *question.add_deciders();
 		decider.set_group(group);
 		decider.set_rule(rule);
 		decider.set_is_whole_group(is_whole_group);
 		return Result<>{};
 	};
-	for (std::uint16_t group = 0; group < NW_NO_GROUP; group++) {
-		const std::string name(policy.group_name(group));
-		if (name == policy.group_name(NW_NO_GROUP) && policy.rule_name(group, 0).empty())
-			break; // behind the last one
+	for (std::size_t index = 0; index < policy.group_count(); index++) {
+		const model::GroupNumber group = model::group_number_at(index);
+		const std::string name(policy.group_name({group, NW_NO_RULE}));
 		if (name == words)
 			return add(group, NW_NO_RULE, true);
 		for (std::uint32_t rule = 0; words.starts_with(name + '/'); rule++) {
-			const std::string_view each = policy.rule_name(group, rule);
+			const std::string_view each = policy.rule_name({group, rule});
 			if (each.empty())
 				break;
 			if (words.substr(name.size() + 1) == each)
 				return add(group, rule, false);
 		}
 	}
-	if (words == policy.group_name(NW_NO_GROUP))
+	if (words == policy.group_name({NW_NO_GROUP, NW_NO_RULE}))
 		return add(NW_NO_GROUP, NW_NO_RULE, true);
 	return fail(
 		ErrorKind::invalid_argument,

@@ -57,8 +57,8 @@ json::object object_of(const policy::CompiledPolicy &policy, const nw_decision &
 	return {{"allowed", is_allowed(decision)},
 		{"verdict", is_allowed(decision) ? std::string_view("allowed")
 						 : verdict_name(static_cast<nw_verdict>(decision.verdict))},
-		{"group", policy.group_name(decision.group)},
-		{"rule", policy.rule_name(decision.group, decision.rule)}};
+		{"group", policy.group_name(model::Decider::of(decision))},
+		{"rule", policy.rule_name(model::Decider::of(decision))}};
 }
 
 json::object object_of(const model::Packet &query)
@@ -75,15 +75,16 @@ json::object object_of(const model::Packet &query)
 // What the rule that decides asks of a packet, in the words of a document; null: a default decides.
 json::value match_of(const model::Policy &policy, const nw_decision &decision)
 {
-	if (decision.group >= policy.source_groups.size() ||
-	    decision.rule >= policy.source_groups[decision.group].rules.size())
+	const auto [number, rule] = model::Decider::of(decision);
+	const std::size_t group = model::index_of_group(number);
+	if (group >= policy.source_groups.size() || rule >= policy.source_groups[group].rules.size())
 		return nullptr;
 	model::Policy only{.default_policy = policy.default_policy, .source_groups = {}, .tests = {}};
 	only.source_groups.push_back({.id = {},
 				      .priority = 0,
 				      .mode = {},
 				      .sources = {},
-				      .rules = {policy.source_groups[decision.group].rules[decision.rule]},
+				      .rules = {policy.source_groups[group].rules[rule]},
 				      .default_action = {}});
 	return json::parse(policy::to_json(only)).at("source_groups").at(0).at("rules").at(0).at("match");
 }
@@ -169,7 +170,7 @@ Result<std::string> NodeAppliance::diff_policies(const std::string &from, const 
 		{"fields", array_of(difference.fields)},
 		{"opens", opening},
 		{"closes", static_cast<std::ptrdiff_t>(found.examples.size()) - opening},
-		{"closes_everything", !lets_nothing_pass(*then) && lets_nothing_pass(*now)},
+		{"closes_everything", lets_nothing_pass(*now) && !lets_nothing_pass(*then)},
 		{"flows", value_of(flows)},
 		{"examples", examples_of(*then, *now, shown)},
 	});

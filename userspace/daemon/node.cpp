@@ -179,11 +179,11 @@ Result<NamedExplanation> Node::ask_policy(const model::Packet &question)
 		named.group = forgotten;
 		return named;
 	}
-	named.group = policy->group_name(decision.group);
-	named.rule = policy->rule_name(decision.group, decision.rule);
+	named.group = policy->group_name(model::Decider::of(decision));
+	named.rule = policy->rule_name(model::Decider::of(decision));
 	if (decision.flags & NW_DECISION_AUDIT_DENY)
-		named.audit = text(policy->group_name(decision.audit_group), '/',
-				   policy->rule_name(decision.audit_group, decision.audit_rule));
+		named.audit = text(policy->group_name(model::Decider::of_audit(decision)), '/',
+				   policy->rule_name(model::Decider::of_audit(decision)));
 	return named;
 }
 
@@ -297,14 +297,15 @@ SnatUse snat_use(const v1::StatusReply &poller)
 
 void name_event(v1::Event &event, const Generations &generations)
 {
-	const auto group = static_cast<std::uint16_t>(event.group());
+	const auto decider =
+		model::Decider::of_words(static_cast<std::uint16_t>(event.group()), event.rule());
 	const auto policy = generations.find(event.generation());
 	if (!policy) {
 		event.set_group_name(event.generation() == 0 ? std::string() : std::string(forgotten));
 		return;
 	}
-	event.set_group_name(std::string(policy->group_name(group)));
-	event.set_rule_name(std::string(policy->rule_name(group, event.rule())));
+	event.set_group_name(std::string(policy->group_name(decider)));
+	event.set_rule_name(std::string(policy->rule_name(decider)));
 }
 
 } // namespace neuwerk::daemon

@@ -37,13 +37,14 @@ Ledger::Ledger(std::shared_ptr<const Terms> terms, const Grants::Parts &parts)
 
 std::string_view Ledger::name_in(const Slot &slot)
 {
-	return std::string_view(slot.first).substr(0, slot.first.size() - 2);
+	return std::string_view(slot.first).substr(0, slot.first.size() - sizeof(model::GroupNumber));
 }
 
 Ledger::Slot &Ledger::host_for(const NameVerdict &verdict, std::string_view name)
 {
 	key_ = name;
-	add_numbers(key_, {verdict.group});
+	add_numbers(key_, {static_cast<std::uint16_t>(verdict.group >> 16),
+			   static_cast<std::uint16_t>(verdict.group)});
 	if (asked_)
 		asked_->insert(key_);
 	const auto [slot, is_new] = hosts_.try_emplace(key_);
@@ -84,7 +85,7 @@ Result<> Ledger::bind(const Grants::Answered &answered, std::int64_t now_s)
 // Another clock may have said these times: none is believed beyond what an answer could give.
 bool Ledger::adopt(const Grant &grant, std::int64_t now_s)
 {
-	const std::uint16_t group = terms_->rules.group_named(grant.group);
+	const model::GroupNumber group = terms_->rules.group_named(grant.group);
 	const NameVerdict verdict = terms_->rules.judge(group, grant.name);
 	if (group == NW_NO_GROUP || !verdict.is_allowed || is_protected(grant.address.to_ipv4()))
 		return false;
@@ -128,19 +129,19 @@ void Ledger::take_over(const Handover &before)
 	const auto successors = now.successors(then);
 	for (const bool is_moved : {false, true})
 		for (const Slot &old : before.hosts) {
-			const std::uint16_t was = old.second.group;
-			const std::uint16_t same =
+			const model::GroupNumber was = old.second.group;
+			const model::GroupNumber same =
 				was == NW_NO_GROUP ? was : now.group_named(then.group_name(was));
 			if (!is_moved && (same != NW_NO_GROUP || was == NW_NO_GROUP))
 				carry(old, same, false);
 			if (is_moved && was != NW_NO_GROUP)
-				for (const std::uint16_t group : successors[was])
+				for (const model::GroupNumber group : successors[model::index_of_group(was)])
 					if (group != same && size_ < shared_count)
 						carry(old, group, true);
 		}
 }
 
-void Ledger::carry(const Slot &old, std::uint16_t group, bool is_news)
+void Ledger::carry(const Slot &old, model::GroupNumber group, bool is_news)
 {
 	const NameVerdict verdict = terms_->rules.judge(group, name_in(old));
 	if (!verdict.is_allowed)
@@ -202,9 +203,12 @@ Result<> Ledger::make_room(Slot &slot)
 bool Ledger::add_words(const Host &host, std::uint32_t address)
 {
 	for (auto set = host.sets.begin(); set != host.sets.end(); ++set)
-		if (!table_.add(nw_grant_word(address, host.group, *set), host.name_hash)) {
+		if (!table_.add(nw_grant_word(address, static_cast<std::uint16_t>(host.group), *set),
+				host.name_hash)) {
 			while (set != host.sets.begin())
-				table_.remove(nw_grant_word(address, host.group, *--set), host.name_hash);
+				table_.remove(nw_grant_word(address, static_cast<std::uint16_t>(host.group),
+							    *--set),
+					      host.name_hash);
 			return false;
 		}
 	return true;
@@ -215,7 +219,8 @@ void Ledger::remove(Slot &slot, std::size_t edge)
 	Host &host = slot.second;
 	const std::uint32_t address = host.edges[edge].address;
 	for (const std::uint16_t set : host.sets)
-		table_.remove(nw_grant_word(address, host.group, set), host.name_hash);
+		table_.remove(nw_grant_word(address, static_cast<std::uint16_t>(host.group), set),
+			      host.name_hash);
 	if (const auto names = names_.find(address); names != names_.end() && names->second.last == &slot)
 		names_.erase(names);
 	host.edges[edge] = host.edges.back();

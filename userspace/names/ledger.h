@@ -16,12 +16,12 @@ class Ledger {
 		std::int64_t told_s = 0; // until_s of the last news; 0: there was none
 	};
 	struct Host {
-		std::uint16_t group;
+		model::GroupNumber group;
 		std::uint64_t name_hash;
 		GrantSets sets;
 		std::vector<Edge> edges;
 	};
-	using Hosts = std::unordered_map<std::string, Host>; // by name and two bytes of group
+	using Hosts = std::unordered_map<std::string, Host>; // by name and four bytes of group
 	using Slot = Hosts::value_type;
 
 public:
@@ -70,7 +70,7 @@ private:
 	void tell(const Slot &slot, Edge &edge, bool is_own);
 	[[nodiscard]] Grant grant_of(const Slot &slot, const Edge &edge) const;
 	[[nodiscard]] bool is_protected(std::uint32_t address) const;
-	void carry(const Slot &old, std::uint16_t group, bool is_news);
+	void carry(const Slot &old, model::GroupNumber group, bool is_news);
 
 	// ledger_sweep.cpp
 	void hold(const std::vector<Contact> &contacts, std::int64_t now_s);
@@ -87,7 +87,7 @@ private:
 		std::int64_t answered_s = 0;
 	};
 	std::unordered_map<std::uint32_t, Names> names_; // by address
-	std::unordered_map<std::uint16_t, std::size_t> group_sizes_;
+	std::unordered_map<model::GroupNumber, std::size_t> group_sizes_;
 	std::size_t size_ = 0;
 	std::int64_t swept_s_ = 0;
 };

@@ -9,7 +9,7 @@ namespace neuwerk::names {
 // An address that is always in use would keep every name that it ever had: flows hold the latest ones only.
 void Ledger::hold(const std::vector<Contact> &contacts, std::int64_t now_s)
 {
-	std::map<std::pair<std::uint32_t, std::uint16_t>, bool> uses; // by address and group
+	std::map<std::pair<std::uint32_t, model::GroupNumber>, bool> uses; // by address and group
 	std::vector<std::pair<Slot *, Edge *>> held;
 	for (Slot &slot : hosts_)
 		for (Edge &edge : slot.second.edges) {

@@ -54,7 +54,7 @@ private:
 	void deny(const Case &asked, Reason reason, std::string why);
 	void refuse(const Case &asked, Reason reason, Rcode rcode, const std::optional<ExtendedError> &error);
 	void send(const Case &asked, Reason reason);
-	[[nodiscard]] Counts::Group &counts_of(std::uint16_t group);
+	[[nodiscard]] Counts::Group &counts_of(model::GroupNumber group);
 	[[nodiscard]] Counts::Group &counts_of(const Forwarder::Waiter *waiter);
 
 	std::shared_ptr<const Terms> terms_;
@@ -243,7 +243,7 @@ void Proxy::Core::send(const Case &asked, Reason reason)
 	parts.wire.reply(asked.client, reply_);
 }
 
-Counts::Group &Proxy::Core::counts_of(std::uint16_t group)
+Counts::Group &Proxy::Core::counts_of(model::GroupNumber group)
 {
 	const std::string_view name = terms_ ? terms_->rules.group_name(group) : "default";
 	if (const auto found = counts_.groups.find(name); found != counts_.groups.end())

@@ -11,6 +11,7 @@ namespace neuwerk::names {
 
 namespace {
 
+using model::GroupNumber;
 using policy::by_priority;
 using policy::Interval;
 using policy::Intervals;
@@ -30,7 +31,7 @@ struct NameGroup {
 	NamePatterns patterns;       // theirs
 };
 
-using Owners = std::map<std::uint64_t, std::uint16_t>; // from this address on: the first group that holds it
+using Owners = std::map<std::uint64_t, GroupNumber>; // from this address on: the first group that holds it
 
 NameGroup name_group_of(const model::SourceGroup &group)
 {
@@ -60,10 +61,10 @@ auto owner_at(Map &owners, std::uint64_t address)
 	return std::prev(owners.upper_bound(address))->second;
 }
 
-void paint(Owners &owners, const Interval &range, std::uint16_t group)
+void paint(Owners &owners, const Interval &range, GroupNumber group)
 {
 	const std::uint64_t end = std::uint64_t{range.last} + 1;
-	const std::uint16_t behind = owner_at(owners, end);
+	const GroupNumber behind = owner_at(owners, end);
 	owners.erase(owners.lower_bound(range.first), owners.upper_bound(end));
 	owners.insert({{range.first, group}, {end, behind}});
 }
@@ -72,10 +73,16 @@ void paint(Owners &owners, const Interval &range, std::uint16_t group)
 
 struct NameRules::Tables {
 	std::vector<NameGroup> groups; // document order
-	std::map<std::string, std::uint16_t, std::less<>> by_id;
-	std::vector<std::uint16_t> auditing; // those with rules in audit mode, in the order of evaluation
+	std::map<std::string, GroupNumber, std::less<>> by_id;
+	std::vector<GroupNumber> auditing; // those with rules in audit mode, in the order of evaluation
 	Owners owners{{0, NW_NO_GROUP}};
 	bool is_audited = false; // as a whole
+
+	[[nodiscard]] const NameGroup *find(GroupNumber group) const
+	{
+		const std::size_t index = model::index_of_group(group);
+		return index < groups.size() ? &groups[index] : nullptr;
+	}
 };
 
 NameRules::NameRules(const model::Policy &policy)
@@ -83,7 +90,7 @@ NameRules::NameRules(const model::Policy &policy)
 	auto tables = std::make_shared<Tables>();
 	tables->is_audited = policy.default_mode == model::Mode::audit;
 	for (const model::SourceGroup &group : policy.source_groups) {
-		tables->by_id.emplace(group.id, tables->groups.size());
+		tables->by_id.emplace(group.id, model::group_number_at(tables->groups.size()));
 		tables->groups.push_back(name_group_of(group));
 	}
 	const std::vector<std::size_t> order = by_priority(policy.source_groups);
@@ -91,25 +98,25 @@ NameRules::NameRules(const model::Policy &policy)
 		if (std::ranges::any_of(tables->groups[group].rules, [](const NameRule &each) {
 			    return each.rule.mode == model::Mode::audit;
 		    }))
-			tables->auditing.push_back(static_cast<std::uint16_t>(group));
+			tables->auditing.push_back(model::group_number_at(group));
 	for (auto group = order.rbegin(); group != order.rend(); ++group)
 		for (const Interval &range : tables->groups[*group].sources)
-			paint(tables->owners, range, static_cast<std::uint16_t>(*group));
+			paint(tables->owners, range, model::group_number_at(*group));
 	tables_ = std::move(tables);
 }
 
-std::uint16_t NameRules::group_of(const Address &client) const
+GroupNumber NameRules::group_of(const Address &client) const
 {
 	return client.is_ipv4() ? owner_at(tables_->owners, client.to_ipv4()) : NW_NO_GROUP;
 }
 
 // Every rule that knows the name opens its set, up to the first that forbids it: one host may have a rule for
 // each port.
-NameVerdict NameRules::judge(std::uint16_t group, std::string_view name) const
+NameVerdict NameRules::judge(GroupNumber group, std::string_view name) const
 {
-	if (group >= tables_->groups.size())
+	if (!tables_->find(group))
 		return {.is_allowed = tables_->is_audited, .denies = true};
-	const NameGroup &own = tables_->groups[group];
+	const NameGroup &own = *tables_->find(group);
 	NameVerdict verdict{.is_allowed = own.mode == model::Mode::audit, .group = group, .denies = true};
 	for (const std::uint32_t match : own.patterns.matches(name)) {
 		const auto &[rule, index, set] = own.rules[match];
@@ -131,10 +138,10 @@ NameVerdict NameRules::judge(std::uint16_t group, std::string_view name) const
 
 std::optional<NameVerdict> NameRules::audit(const Address &client, std::string_view name) const
 {
-	for (const std::uint16_t group : tables_->auditing) {
+	for (const GroupNumber group : tables_->auditing) {
 		if (!holds(group, client))
 			continue;
-		const NameGroup &own = tables_->groups[group];
+		const NameGroup &own = *tables_->find(group);
 		for (const std::uint32_t match : own.patterns.matches(name))
 			if (const NameRule &found = own.rules[match]; found.rule.mode == model::Mode::audit)
 				return found.rule.action == model::Action::deny
@@ -144,45 +151,45 @@ std::optional<NameVerdict> NameRules::audit(const Address &client, std::string_v
 	return std::nullopt;
 }
 
-std::string_view NameRules::group_name(std::uint16_t group) const
+std::string_view NameRules::group_name(GroupNumber group) const
 {
-	return group < tables_->groups.size() ? std::string_view(tables_->groups[group].id) : "default";
+	return tables_->find(group) ? std::string_view(tables_->find(group)->id) : "default";
 }
 
-std::string_view NameRules::rule_name(std::uint16_t group, std::uint32_t rule) const
+std::string_view NameRules::rule_name(GroupNumber group, std::uint32_t rule) const
 {
-	if (group >= tables_->groups.size() || rule == NW_NO_RULE)
+	if (!tables_->find(group) || rule == NW_NO_RULE)
 		return {};
-	const std::vector<NameRule> &rules = tables_->groups[group].rules;
+	const std::vector<NameRule> &rules = tables_->find(group)->rules;
 	const auto found = std::ranges::find(rules, rule, &NameRule::index);
 	return found == rules.end() ? std::string_view() : found->rule.id;
 }
 
-std::uint16_t NameRules::group_named(std::string_view name) const
+GroupNumber NameRules::group_named(std::string_view name) const
 {
 	const auto found = tables_->by_id.find(name);
 	return found == tables_->by_id.end() ? NW_NO_GROUP : found->second;
 }
 
-bool NameRules::holds(std::uint16_t group, const Address &client) const
+bool NameRules::holds(GroupNumber group, const Address &client) const
 {
-	if (group >= tables_->groups.size() || !client.is_ipv4())
+	if (!tables_->find(group) || !client.is_ipv4())
 		return false;
-	const Intervals &sources = tables_->groups[group].sources;
+	const Intervals &sources = tables_->find(group)->sources;
 	const auto range = std::ranges::lower_bound(sources, client.to_ipv4(), {}, &Interval::last);
 	return range != sources.end() && range->first <= client.to_ipv4();
 }
 
-std::vector<std::vector<std::uint16_t>> NameRules::successors(const NameRules &before) const
+std::vector<std::vector<GroupNumber>> NameRules::successors(const NameRules &before) const
 {
-	std::vector<std::vector<std::uint16_t>> found(before.tables_->groups.size());
+	std::vector<std::vector<GroupNumber>> found(before.tables_->groups.size());
 	for (const Owners *owners : {&tables_->owners, &before.tables_->owners})
 		for (const auto &[address, unused] : *owners)
-			if (const std::uint16_t then = owner_at(before.tables_->owners, address),
+			if (const GroupNumber then = owner_at(before.tables_->owners, address),
 			    now = owner_at(tables_->owners, address);
 			    then != NW_NO_GROUP && now != NW_NO_GROUP)
-				found[then].push_back(now);
-	for (std::vector<std::uint16_t> &groups : found) {
+				found[model::index_of_group(then)].push_back(now);
+	for (std::vector<GroupNumber> &groups : found) {
 		std::ranges::sort(groups);
 		groups.erase(std::ranges::unique(groups).begin(), groups.end());
 	}

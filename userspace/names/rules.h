@@ -14,9 +14,9 @@ using GrantSets = std::vector<std::uint16_t>; // of one group (abi/grant.h), asc
 
 struct NameVerdict {
 	bool is_allowed = false;
-	std::uint16_t group = NW_NO_GROUP; // in document order, as the rule
-	std::uint32_t rule = NW_NO_RULE;   // none: no rule of the group knows the name
-	bool denies = false;               // audit mode may allow it all the same
+	model::GroupNumber group = NW_NO_GROUP;
+	std::uint32_t rule = NW_NO_RULE; // none: no rule of the group knows the name
+	bool denies = false;             // audit mode may allow it all the same
 	GrantSets sets = {};
 };
 
@@ -25,17 +25,18 @@ class NameRules {
 public:
 	explicit NameRules(const model::Policy &policy = {model::Action::deny, {}, {}});
 
-	[[nodiscard]] std::uint16_t group_of(const Address &client) const;
-	[[nodiscard]] NameVerdict judge(std::uint16_t group, std::string_view name) const;
+	[[nodiscard]] model::GroupNumber group_of(const Address &client) const;
+	[[nodiscard]] NameVerdict judge(model::GroupNumber group, std::string_view name) const;
 	// Who denies when only the rules in audit mode are asked, of all groups that hold the client.
 	[[nodiscard]] std::optional<NameVerdict> audit(const Address &client, std::string_view name) const;
 
-	[[nodiscard]] std::string_view group_name(std::uint16_t group) const; // "default" for NW_NO_GROUP
-	[[nodiscard]] std::string_view rule_name(std::uint16_t group, std::uint32_t rule) const;
-	[[nodiscard]] std::uint16_t group_named(std::string_view name) const;
-	[[nodiscard]] bool holds(std::uint16_t group, const Address &client) const;
-	// For each group of `before`: those that its clients have now.
-	[[nodiscard]] std::vector<std::vector<std::uint16_t>> successors(const NameRules &before) const;
+	[[nodiscard]] std::string_view
+	group_name(model::GroupNumber group) const; // "default" for NW_NO_GROUP
+	[[nodiscard]] std::string_view rule_name(model::GroupNumber group, std::uint32_t rule) const;
+	[[nodiscard]] model::GroupNumber group_named(std::string_view name) const;
+	[[nodiscard]] bool holds(model::GroupNumber group, const Address &client) const;
+	// For each group of `before`, in its order: those that its clients have now.
+	[[nodiscard]] std::vector<std::vector<model::GroupNumber>> successors(const NameRules &before) const;
 	// Whether both say the same to every client about every name, as far as their rules show.
 	[[nodiscard]] bool is_like(const NameRules &other) const;
 

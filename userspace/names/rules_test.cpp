@@ -47,6 +47,19 @@ TEST_CASE("audit mode lets a denied name through, and its pass looks behind an a
 	CHECK(NameRules(policy::audited(policy)).judge(NW_NO_GROUP, "anything").is_allowed);
 }
 
+TEST_CASE("a client of a group beyond the first page gets no name of the group with the same 16 bits")
+{
+	model::Policy policy = policy_of(group(allow("example"), "first", "10.0.0.0/30"));
+	policy.source_groups.resize(model::groups_per_page, {"filler", 0, model::Mode::enforce, {}, {}, {}});
+	policy.source_groups.push_back(
+		{"far", 0, model::Mode::enforce, {{{ipv4(0x0a000100), 24}}, {}}, {}, {}});
+	const NameRules rules(policy);
+	const NameVerdict verdict = rules.judge(rules.group_of(ipv4(0x0a000101)), "example");
+	CHECK(words_of(rules, verdict) == "denied: no rule of group 'far' has this name");
+	CHECK(rules.judge(rules.group_of(ipv4(0x0a000001)), "example").is_allowed);
+	CHECK(rules.successors(rules).back() == std::vector{rules.group_named("far")});
+}
+
 TEST_CASE("strict rules open their own ports only, and one host may have several")
 {
 	const model::Policy policy = policy_of(group(
@@ -58,7 +71,7 @@ TEST_CASE("strict rules open their own ports only, and one host may have several
 		const nw_decision decision =
 			walk(compiled, NameRules(policy), {app, web, NW_PROTOCOL_TCP, 4000, port}, name);
 		return text(decision.verdict == NW_VERDICT_forwarded_in_xdp ? "" : "denied ",
-			    compiled.rule_name(decision.group, decision.rule));
+			    compiled.rule_name(model::Decider::of(decision)));
 	};
 	CHECK(decider("api", 443) == "web");
 	CHECK(decider("api", 5432) == "db");

@@ -4,6 +4,7 @@
 #include "abi/grant.h"
 #include "base/text.h"
 #include "policy/document.h"
+#include "policy/grant_sets.h"
 
 #include <algorithm>
 
@@ -40,6 +41,14 @@ Result<> check_compilable(const model::Policy &policy, const Surroundings &surro
 				    text("group ", quoted(group.id), ": it has more than ",
 					 NW_GRANT_SET_LOOSE - 1, " rules with a strict dns_hostname"));
 	}
+	// A grant has no room for the page of its group.
+	for (std::size_t index = model::groups_per_page; index < policy.source_groups.size(); index++)
+		if (const model::SourceGroup &group = policy.source_groups[index]; has_name_rules(group))
+			return fail(ErrorKind::invalid_argument,
+				    text("group ", quoted(group.id), ": only the first ",
+					 model::groups_per_page,
+					 " groups of a document may have a dns_hostname: move it up, and let "
+					 "its priority keep the order"));
 	return {};
 }
 
@@ -61,17 +70,18 @@ Result<CompiledPolicy> compile(const model::Policy &policy, const Surroundings &
 {
 	if (const auto compilable = check_compilable(policy, surroundings); !compilable)
 		return tl::unexpected(compilable.error());
-	if (policy.source_groups.size() >= NW_NO_GROUP)
+	if (policy.source_groups.size() > model::group_limit_count)
 		return fail(ErrorKind::resource_exhausted,
 			    text("the policy has ", policy.source_groups.size(), " groups: the limit is ",
-				 NW_NO_GROUP - 1));
+				 model::group_limit_count));
 	Work work;
 	auto tables = classifier_of(flatten(policy, surroundings, work), budget, work);
 	if (!tables) {
-		const std::uint16_t group = work.busiest_group();
+		const std::size_t group = model::index_of_group(work.busiest_group());
 		return fail(ErrorKind::resource_exhausted,
 			    text("the policy does not fit: group ",
-				 quoted(group == NW_NO_GROUP ? "" : policy.source_groups[group].id),
+				 quoted(group < policy.source_groups.size() ? policy.source_groups[group].id
+									    : ""),
 				 ": it needs ", tables.error().what, ": its rules overlap in too many ways"));
 	}
 	return named(std::move(*tables), policy);

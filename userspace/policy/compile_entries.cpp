@@ -90,9 +90,8 @@ Intervals services_of(const model::Match &match)
 	const bool holds_port_0 = ports.empty() || ports[0].first == 0;
 	const bool is_icmp_only = !match.icmp_types.empty() || !match.icmp_codes.empty();
 	Intervals out;
-	for (std::uint32_t protocol = 0; protocol < protocol_count; protocol++) {
-		if (match.protocol && *match.protocol != protocol)
-			continue;
+	const std::uint32_t end = match.protocol ? *match.protocol + 1u : protocol_count;
+	for (std::uint32_t protocol = match.protocol.value_or(0); protocol < end; protocol++) {
 		if (protocol == NW_PROTOCOL_ICMP) {
 			add_icmp_services(match, holds_port_0, out);
 			continue;
@@ -118,16 +117,15 @@ std::vector<Network> hosts_of(const std::vector<Address> &addresses)
 	return hosts;
 }
 
-nw_decision decide(model::Action action, model::Mode mode, nw_verdict deny, std::uint16_t group,
-		   std::uint32_t rule)
+nw_decision decide(model::Action action, model::Mode mode, nw_verdict deny, model::Decider decider)
 {
 	nw_decision decision{};
 	const bool denies = action == model::Action::deny;
 	const bool drops = denies && mode == model::Mode::enforce;
 	decision.verdict = static_cast<std::uint8_t>(drops ? deny : NW_VERDICT_forwarded_in_xdp);
 	decision.flags = denies ? NW_DECISION_RAW_DENY : 0;
-	decision.group = group;
-	decision.rule = rule;
+	decision.group = decider.group_word();
+	decision.rule = decider.rule_word();
 	decision.audit_group = NW_NO_GROUP;
 	decision.audit_rule = NW_NO_RULE;
 	return decision;
@@ -142,10 +140,10 @@ public:
 		add_direction(policy);
 		add_other_resolvers();
 		for (const std::size_t group : by_priority(policy.source_groups))
-			add_group(policy.source_groups[group], static_cast<std::uint16_t>(group));
+			add_group(policy.source_groups[group], model::group_number_at(group));
 		add(full_set, full_set, full_set, full_set,
 		    decide(policy.default_policy, policy.default_mode, NW_VERDICT_denied_by_default,
-			   NW_NO_GROUP, NW_NO_RULE));
+			   {NW_NO_GROUP, NW_NO_RULE}));
 		return std::move(out_);
 	}
 
@@ -157,11 +155,11 @@ private:
 					decision,
 					false,
 					false,
-					decision.group});
+					model::Decider::of(decision).group});
 		return out_.entries.back();
 	}
 
-	std::uint32_t number(Numbering &field, const Intervals &set, std::uint16_t group)
+	std::uint32_t number(Numbering &field, const Intervals &set, model::GroupNumber group)
 	{
 		work_.charge(group, set.size() * units_per_interval);
 		return field.number_of(set);
@@ -171,7 +169,7 @@ private:
 	void add_drop(std::uint32_t source, std::uint32_t destination, nw_verdict verdict)
 	{
 		nw_decision decision =
-			decide(model::Action::deny, model::Mode::enforce, verdict, NW_NO_GROUP, NW_NO_RULE);
+			decide(model::Action::deny, model::Mode::enforce, verdict, {NW_NO_GROUP, NW_NO_RULE});
 		decision.flags = 0;
 		add(source, destination, full_set, full_set, decision).in_audit_pass = true;
 	}
@@ -219,7 +217,7 @@ private:
 				 NW_VERDICT_dropped_east_west);
 	}
 
-	void add_group(const model::SourceGroup &group, std::uint16_t index)
+	void add_group(const model::SourceGroup &group, model::GroupNumber index)
 	{
 		const Intervals members = policy::intervals_of(group.sources.prefixes);
 		if (members.empty()) // only Kubernetes members, and none is known
@@ -242,13 +240,13 @@ private:
 				add_numbered(rule);
 		if (has_name_rules(group))
 			need_grant(add(source, full_set, full_set, full_set,
-				       decide(model::Action::allow, model::Mode::enforce, {}, index,
-					      NW_GRANT_RULE)),
+				       decide(model::Action::allow, model::Mode::enforce, {},
+					      {index, NW_GRANT_RULE})),
 				   NW_GRANT_SET_LOOSE);
 		if (group.default_action)
 			add(source, full_set, full_set, full_set,
-			    decide(*group.default_action, group.mode, NW_VERDICT_denied_by_group, index,
-				   NW_NO_RULE));
+			    decide(*group.default_action, group.mode, NW_VERDICT_denied_by_group,
+				   {index, NW_NO_RULE}));
 	}
 
 	void need_grant(Entry &entry, std::uint16_t set) const
@@ -258,8 +256,8 @@ private:
 			entry.decision.flags |= NW_DECISION_CHECKS_NAME;
 	}
 
-	void add_rule(const model::Rule &rule, std::uint32_t source, std::uint16_t group, std::uint32_t index,
-		      std::uint16_t grant_set)
+	void add_rule(const model::Rule &rule, std::uint32_t source, model::GroupNumber group,
+		      std::uint32_t index, std::uint16_t grant_set)
 	{
 		const Intervals services = services_of(rule.match);
 		if (services.empty()) // contradicts itself, such as ICMP types with a port: matches nothing
@@ -271,7 +269,7 @@ private:
 		Entry &entry =
 			add(source, destinations_.number_of_selector(destinations),
 			    services_.number_of(services), source_ports_.number_of_selector(source_ports),
-			    decide(rule.action, rule.mode, NW_VERDICT_denied_by_rule, group, index));
+			    decide(rule.action, rule.mode, NW_VERDICT_denied_by_rule, {group, index}));
 		entry.is_audited = rule.mode == model::Mode::audit;
 		if (grant_set != 0) // the second pass asks for no grant
 			return need_grant(entry, grant_set);

@@ -4,6 +4,7 @@
 #include "abi/forest.h"
 #include "abi/verdict.h"
 #include "base/text.h"
+#include "policy/transfer.h"
 
 #include <doctest/doctest.h>
 
@@ -125,8 +126,8 @@ TEST_CASE("a thousand groups of five rules fit the default budget")
 	const nw_decision decision =
 		ask(*compiled, ipv4(0x0a000000 + 999 * 256 + 1), servers + 999 * 5 + 4, 1004);
 	CHECK(decision.verdict == NW_VERDICT_forwarded_in_xdp);
-	CHECK(compiled->group_name(decision.group) == "group-999");
-	CHECK(compiled->rule_name(decision.group, decision.rule) == "rule-4");
+	CHECK(compiled->group_name(model::Decider::of(decision)) == "group-999");
+	CHECK(compiled->rule_name(model::Decider::of(decision)) == "rule-4");
 }
 
 TEST_CASE("rules for any destination among rules for one share their nodes")
@@ -245,11 +246,53 @@ TEST_CASE("no path through the diagram is longer than the corridor follows")
 	CHECK(compiled->root() != 0);
 }
 
-TEST_CASE("more groups than an event can number are refused")
+TEST_CASE("more groups than the limit are refused")
 {
 	model::Policy policy{model::Action::deny, {}};
-	policy.source_groups.resize(NW_NO_GROUP, group_of("g", {ipv4(0x0a000000), 24}, {}));
+	policy.source_groups.resize(model::group_limit_count + 1, group_of("g", {ipv4(0x0a000000), 24}, {}));
 	const auto compiled = policy::compile(policy, surroundings, {});
 	REQUIRE_FALSE(compiled);
 	CHECK(compiled.error().kind == ErrorKind::resource_exhausted);
+}
+
+TEST_CASE("groups beyond the 16 bits of the maps decide, audit and are named like the others")
+{
+	model::Policy policy{model::Action::deny, {}};
+	const auto source_of = [](std::size_t index) {
+		return ipv4(0x0a000000 + static_cast<std::uint32_t>(index));
+	};
+	for (std::size_t index = 0; index < model::groups_per_page + 3; index++)
+		policy.source_groups.push_back(group_of(text('g', index), {source_of(index), 32}, {}));
+	const auto chosen = {std::size_t{1}, model::groups_per_page - 1, model::groups_per_page,
+			     model::groups_per_page + 2};
+	for (const std::size_t index : chosen) {
+		model::SourceGroup &group = policy.source_groups[index];
+		group.rules = {allow_tcp(0, to(servers, 80)), allow_tcp(1, to(servers, 443)),
+			       allow_tcp(2, to(servers, 80))};
+		group.rules[2].action = model::Action::deny;
+		group.rules[2].mode = model::Mode::audit;
+		group.default_action = model::Action::deny;
+	}
+	const auto compiled = compile_timed(policy);
+	REQUIRE(compiled);
+	const auto named = [&](model::Decider decider) {
+		return text(compiled->group_name(decider), '/', compiled->rule_name(decider));
+	};
+	for (const std::size_t index : chosen) {
+		const auto decision = [&](std::uint32_t port) {
+			return ask(*compiled, source_of(index), servers, port);
+		};
+		CHECK(named(model::Decider::of(decision(443))) == text('g', index, "/rule-1"));
+		CHECK(named(model::Decider::of(decision(22))) == text('g', index, '/'));
+		CHECK(named(model::Decider::of_audit(decision(80))) == text('g', index, "/rule-2"));
+	}
+	CHECK(policy::unreached(policy, *compiled).empty());
+	const std::string tables = policy::export_tables(*compiled);
+	CHECK(policy::import_tables(policy, tables, {}));
+	model::Policy one_page = policy;
+	one_page.source_groups.resize(model::groups_per_page);
+	CHECK_FALSE(policy::import_tables(one_page, tables, {})); // as a release that knows no more
+
+	policy.source_groups.back().rules[0].match.dns_hostname = "example.com";
+	CHECK(compile_timed(policy).error().what.starts_with("group 'g65536': only the first 65534 groups"));
 }

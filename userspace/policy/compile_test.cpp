@@ -177,7 +177,7 @@ source_groups:
 )");
 	const nw_decision decision = judge.ask("10.0.0.2", "198.51.100.10", tcp, 443);
 	CHECK(decision.verdict == NW_VERDICT_forwarded_in_xdp);
-	CHECK(judge.compiled().group_name(decision.group) == "early");
+	CHECK(judge.compiled().group_name(model::Decider::of(decision)) == "early");
 	CHECK(decision.group == 1);
 	CHECK(decision.rule == NW_NO_RULE);
 	CHECK(judge.ask("10.0.1.2", "198.51.100.10", tcp, 443).verdict == NW_VERDICT_denied_by_group);
@@ -208,12 +208,12 @@ source_groups:
 	CHECK_FALSE(judge.allows("10.10.3.4", "203.0.113.11", tcp, 443));
 	CHECK_FALSE(judge.allows("10.10.3.4", "203.0.113.10", udp, 443));
 	const nw_decision decision = judge.ask("10.10.3.4", "203.0.113.10", tcp, 443);
-	CHECK(judge.compiled().group_name(decision.group) == "apps");
-	CHECK(judge.compiled().rule_name(decision.group, decision.rule) == "api");
+	CHECK(judge.compiled().group_name(model::Decider::of(decision)) == "apps");
+	CHECK(judge.compiled().rule_name(model::Decider::of(decision)) == "api");
 	const nw_decision other = judge.ask("10.10.3.4", "203.0.113.10", tcp, 80);
 	CHECK(other.verdict == NW_VERDICT_denied_by_default);
-	CHECK(judge.compiled().group_name(other.group) == "default");
-	CHECK(judge.compiled().rule_name(other.group, other.rule) == "");
+	CHECK(judge.compiled().group_name(model::Decider::of(other)) == "default");
+	CHECK(judge.compiled().rule_name(model::Decider::of(other)) == "");
 }
 
 TEST_CASE("20: default_action beats default_policy; a source in no group meets default_policy")

@@ -187,8 +187,8 @@ TEST_CASE("a reordering that changes no verdict is equivalent, one that does nam
 	const model::Packet &query = found.examples[0].query;
 	CHECK(query.protocol == 6);
 	CHECK(query.destination_port == 443);
-	CHECK(ab.rule_name(found.examples[0].from.group, found.examples[0].from.rule) == "a");
-	CHECK(shut.rule_name(found.examples[0].to.group, found.examples[0].to.rule) == "c");
+	CHECK(ab.rule_name(model::Decider::of(found.examples[0].from)) == "a");
+	CHECK(shut.rule_name(model::Decider::of(found.examples[0].to)) == "c");
 }
 
 TEST_CASE("a difference that no packet can show is none: other protocols have no ports")

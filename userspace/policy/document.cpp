@@ -8,6 +8,19 @@
 
 namespace neuwerk::policy {
 
+namespace {
+
+// Moves the items to memory of exactly their size. That in which they grew serves the next node.
+template <typename Item>
+void fit(std::vector<Item> &items, std::vector<Item> &spare)
+{
+	spare = std::exchange(items, std::vector<Item>(std::make_move_iterator(items.begin()),
+						       std::make_move_iterator(items.end())));
+	spare.clear();
+}
+
+} // namespace
+
 const Node *member(const Node &object, std::string_view key)
 {
 	const auto at = std::ranges::find(object.keys, key);
@@ -48,6 +61,10 @@ std::string TreeBuilder::open(Node::Kind kind, std::uint32_t line)
 	Node node;
 	node.kind = kind;
 	node.line = line;
+	if (open_.size() < spare_.size()) {
+		node.items = std::move(spare_[open_.size()].items);
+		node.keys = std::move(spare_[open_.size()].keys);
+	}
 	open_.push_back(std::move(node));
 	keys_.emplace_back();
 	return {};
@@ -82,6 +99,10 @@ std::string TreeBuilder::close()
 	const auto twice = std::adjacent_find(keys.begin(), keys.end());
 	if (twice != keys.end())
 		return text("key ", quoted(*twice), " occurs twice in one object");
+
+	spare_.resize(std::max(spare_.size(), open_.size() + 1));
+	fit(node.items, spare_[open_.size()].items);
+	fit(node.keys, spare_[open_.size()].keys);
 
 	// The children were counted when they were added.
 	if (++nodes_ > node_limit)

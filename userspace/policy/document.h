@@ -58,7 +58,8 @@ private:
 
 	bool merges_;
 	Node root_;
-	std::vector<Node> open_; // from the outermost inwards
+	std::vector<Node> open_;  // from the outermost inwards
+	std::vector<Node> spare_; // memory for the items and keys of the next one, by depth
 	struct Key {
 		std::string text;
 		std::uint32_t line = 0;
@@ -78,6 +79,8 @@ private:
 // Indented, with a final line break, or compact: without any blank.
 enum class Layout { indented, compact };
 [[nodiscard]] std::string write_json(const Node &node, Layout layout = Layout::indented);
+void append_json(const Node &node, std::string &out); // compact
+void append_json(std::string_view text, std::string &out);
 // Block style; read_yaml gives the same tree back.
 [[nodiscard]] std::string write_yaml(const Node &node);
 

@@ -178,7 +178,7 @@ void write(const Node &node, std::string &out, std::size_t depth, Layout layout)
 		out += node.text;
 		return;
 	case Node::Kind::text:
-		out += json::serialize(json::string_view(node.text));
+		append_json(node.text, out);
 		return;
 	case Node::Kind::array:
 	case Node::Kind::object:
@@ -189,9 +189,10 @@ void write(const Node &node, std::string &out, std::size_t depth, Layout layout)
 	for (std::size_t i = 0; i < node.items.size(); i++) {
 		out += i ? "," : "";
 		line(depth + 1);
-		if (is_object)
-			out.append(json::serialize(json::string_view(node.keys[i])))
-				.append(is_compact ? ":" : ": ");
+		if (is_object) {
+			append_json(node.keys[i], out);
+			out += is_compact ? ":" : ": ";
+		}
 		write(node.items[i], out, depth + 1, layout);
 	}
 	if (!node.items.empty())
@@ -226,6 +227,20 @@ Result<Node> read_json(std::string_view bytes)
 	return fail(ErrorKind::invalid_argument, problem.empty()
 							 ? json_fault(document, consumed, error.message())
 							 : text(place_of(document, consumed), ": ", problem));
+}
+
+void append_json(std::string_view text, std::string &out)
+{
+	const auto needs_escape = [](unsigned char c) { return c < ' ' || c == '"' || c == '\\'; };
+	if (std::ranges::any_of(text, needs_escape))
+		out += json::serialize(json::string_view(text.data(), text.size()));
+	else
+		out.append(1, '"').append(text).append(1, '"');
+}
+
+void append_json(const Node &node, std::string &out)
+{
+	write(node, out, 0, Layout::compact);
 }
 
 std::string write_json(const Node &node, Layout layout)

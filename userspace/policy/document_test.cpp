@@ -2,6 +2,7 @@
 #include "policy/document.h"
 
 #include "base/text.h"
+#include "policy/materialise.h"
 #include "policy/policy.h"
 
 #include <doctest/doctest.h>
@@ -162,10 +163,43 @@ TEST_CASE("a document larger than the limit is refused before it is read")
 {
 	const std::string large(document_limit_bytes + 1, ' ');
 	for (const auto syntax : {Syntax::json, Syntax::yaml}) {
-		const auto policy = parse(large, syntax);
+		const auto policy = parse(large, syntax, model::Action::deny, Writer::person);
 		REQUIRE_FALSE(policy);
 		CHECK(contains(policy.error().what, "the limit is 33554432"));
 	}
+}
+
+TEST_CASE("what is accepted can be read again as it is stored")
+{
+	// Optional keys take this one beyond what a request may be.
+	const auto with_note = [](std::size_t bytes) {
+		std::string document = R"({"source_groups": [], "x-note": ")";
+		return document.append(bytes - document.size() - 2, 'x') + "\"}";
+	};
+	const auto accepted = accept(with_note(document_limit_bytes), Syntax::json, {});
+	REQUIRE(accepted);
+	CHECK(accepted->stored.size() > document_limit_bytes);
+	CHECK(parse(accepted->stored, Syntax::json));
+
+	const auto refused = accept(with_note(stored_limit_bytes), Syntax::json, {.writer = Writer::client});
+	REQUIRE_FALSE(refused);
+	CHECK(contains(refused.error().what, "as it is stored"));
+}
+
+TEST_CASE("the values of a stored document are counted as its reader counts them")
+{
+	const std::string document =
+		R"({"x-a": {"b": [1, [2]]}, "source_groups": [{"id": "g", "mode": "enforce",
+		"sources": {"cidrs": ["10.0.0.0/8"]}, "rules": [{"id": "r", "action": "allow", "match": {"dst_ports": [1, 2]}}]}]})";
+	const Materialised stored =
+		materialised(read_json(document).value(), parse(document, Syntax::json).value());
+	const std::function<std::size_t(const Node &)> count_of = [&](const Node &node) {
+		std::size_t count = 1;
+		for (const Node &item : node.items)
+			count += count_of(item);
+		return count;
+	};
+	CHECK(stored.value_count == count_of(read_json(stored.json).value()));
 }
 
 TEST_CASE("a document that starts with a brace is JSON")

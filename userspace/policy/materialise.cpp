@@ -12,49 +12,69 @@ namespace neuwerk::policy {
 
 namespace {
 
-Node empty(Absent absent)
+std::size_t count_of(const Node &node)
 {
-	Node node;
-	if (absent == Absent::list)
-		node.kind = Node::Kind::array;
-	if (absent == Absent::object)
-		node.kind = Node::Kind::object;
-	return node;
+	std::size_t count = 1;
+	for (const Node &item : node.items)
+		count += count_of(item);
+	return count;
 }
 
-Node complete(Node node, Kind kind);
+void copy(const Node &node, Materialised &out)
+{
+	out.value_count += count_of(node);
+	append_json(node, out.json);
+}
+
+void complete(const Node &node, Kind kind, Materialised &out);
 
 // An alternative spelling (a bare text, a list of texts) stays what it is.
-Node complete_value(Node value, Kind inside)
+void complete_value(const Node &value, Kind inside, Materialised &out)
 {
-	if (inside == Kind::none)
-		return value;
-	if (value.kind == Node::Kind::object)
-		return complete(std::move(value), inside);
-	for (Node &item : value.items)
-		item = complete_value(std::move(item), inside);
-	return value;
+	if (inside != Kind::none && value.kind == Node::Kind::object)
+		return complete(value, inside, out);
+	if (inside == Kind::none || value.kind != Node::Kind::array)
+		return copy(value, out);
+	out.value_count++;
+	out.json += '[';
+	for (const Node &item : value.items) {
+		out.json += &item == value.items.data() ? "" : ",";
+		complete_value(item, inside, out);
+	}
+	out.json += ']';
 }
 
-Node complete(Node node, Kind kind)
+// As text at once: a tree with every optional key would be three times that of the document.
+void complete(const Node &node, Kind kind, Materialised &out)
 {
-	Node out;
-	out.kind = Node::Kind::object;
+	out.value_count++;
+	out.json += '{';
+	bool is_first = true;
+	const auto add_key = [&](std::string_view name) {
+		out.json += std::exchange(is_first, false) ? "" : ",";
+		append_json(name, out.json);
+		out.json += ':';
+	};
 	for (const Key &key : keys_of(kind)) {
-		Node *written = member(node, key.name);
+		const Node *written = member(node, key.name);
 		const bool is_absent = !written || written->kind == Node::Kind::null;
 		if (is_absent && (key.absent == Absent::stays || key.absent == Absent::gone))
 			continue;
-		out.keys.emplace_back(key.name);
-		out.items.push_back(is_absent ? empty(key.absent)
-					      : complete_value(std::move(*written), key.inside));
+		add_key(key.name);
+		out.value_count += is_absent;
+		if (is_absent)
+			out.json += key.absent == Absent::list     ? "[]"
+				    : key.absent == Absent::object ? "{}"
+								   : "null";
+		else
+			complete_value(*written, key.inside, out);
 	}
 	for (std::size_t i = 0; i < node.keys.size(); i++)
 		if (node.keys[i].starts_with(note_prefix)) {
-			out.keys.push_back(std::move(node.keys[i]));
-			out.items.push_back(std::move(node.items[i]));
+			add_key(node.keys[i]);
+			copy(node.items[i], out);
 		}
-	return out;
+	out.json += '}';
 }
 
 Node text_node(std::string_view text)
@@ -65,6 +85,17 @@ Node text_node(std::string_view text)
 	return node;
 }
 
+void set_if_absent(Node &object, std::string_view key, std::string_view text)
+{
+	Node *written = member(object, key);
+	if (written && written->kind == Node::Kind::null) {
+		*written = text_node(text);
+	} else if (!written) {
+		object.keys.emplace_back(key);
+		object.items.push_back(text_node(text));
+	}
+}
+
 } // namespace
 
 void insert_group_mode(Node &tree, std::string_view mode)
@@ -72,25 +103,18 @@ void insert_group_mode(Node &tree, std::string_view mode)
 	Node *groups = member(tree, "source_groups");
 	if (!groups || groups->kind != Node::Kind::array)
 		return;
-	for (Node &item : groups->items) {
-		if (item.kind != Node::Kind::object)
-			continue;
-		Node *written = member(item, "mode");
-		if (written && written->kind == Node::Kind::null) {
-			*written = text_node(mode);
-		} else if (!written) {
-			item.keys.emplace_back("mode");
-			item.items.push_back(text_node(mode));
-		}
-	}
+	for (Node &item : groups->items)
+		if (item.kind == Node::Kind::object)
+			set_if_absent(item, "mode", mode);
 }
 
-Node materialised(Node tree, const model::Policy &policy)
+Materialised materialised(Node tree, const model::Policy &policy)
 {
-	Node out = complete(std::move(tree), Kind::document);
-	Node &default_policy = out.items.front(); // the first key of the table
-	if (default_policy.kind == Node::Kind::null)
-		default_policy = text_node(policy.default_policy == model::Action::allow ? "allow" : "deny");
+	set_if_absent(tree, "default_policy",
+		      policy.default_policy == model::Action::allow ? "allow" : "deny");
+	Materialised out;
+	complete(tree, Kind::document, out);
+	out.json.shrink_to_fit();
 	return out;
 }
 

@@ -44,8 +44,8 @@ std::string name_of(const CompiledPolicy &policy, const nw_decision &decision)
 {
 	if (decision.group == NW_NO_GROUP)
 		return "default_policy";
-	const std::string_view group = policy.group_name(decision.group);
-	const std::string_view rule = policy.rule_name(decision.group, decision.rule);
+	const std::string_view group = policy.group_name(model::Decider::of(decision));
+	const std::string_view rule = policy.rule_name(model::Decider::of(decision));
 	return rule.empty() ? text("the default_action of ", quoted(group)) : quoted(text(group, '/', rule));
 }
 

@@ -14,11 +14,12 @@ namespace neuwerk::policy {
 
 namespace {
 
-Result<Node> read_document(std::string_view document, Syntax syntax)
+Result<Node> read_document(std::string_view document, Syntax syntax, Writer writer)
 {
-	if (document.size() > document_limit_bytes)
+	const std::size_t limit_bytes = writer == Writer::person ? document_limit_bytes : stored_limit_bytes;
+	if (document.size() > limit_bytes)
 		return fail(ErrorKind::invalid_argument, text("E_JSON: the document has ", document.size(),
-							      " bytes; the limit is ", document_limit_bytes));
+							      " bytes; the limit is ", limit_bytes));
 	Result<Node> tree = syntax == Syntax::json ? read_json(document) : read_yaml(document);
 	if (!tree)
 		return fail(tree.error().kind, text("E_JSON: ", tree.error().what));
@@ -41,7 +42,7 @@ Error with_lookalike(Error error, std::string_view bytes, std::uint32_t line)
 Result<model::Policy> parse(std::string_view document, Syntax syntax, model::Action default_if_absent,
 			    Writer writer)
 {
-	const auto tree = read_document(document, syntax);
+	const auto tree = read_document(document, syntax, writer);
 	if (!tree)
 		return tl::unexpected(tree.error());
 	Reading reading(*tree, writer);
@@ -53,7 +54,7 @@ Result<model::Policy> parse(std::string_view document, Syntax syntax, model::Act
 
 Result<Accepted> accept(std::string_view document, Syntax syntax, const Terms &terms)
 {
-	auto tree = read_document(document, syntax);
+	auto tree = read_document(document, syntax, terms.writer);
 	if (!tree)
 		return tl::unexpected(tree.error());
 	if (!terms.group_mode.empty())
@@ -65,7 +66,14 @@ Result<Accepted> accept(std::string_view document, Syntax syntax, const Terms &t
 		return tl::unexpected(with_lookalike(reading.error(), document, reading.line()));
 	review_policy(accepted.policy, reading);
 	accepted.warnings = reading.take_warnings();
-	accepted.stored = write_json(materialised(std::move(*tree), accepted.policy), Layout::compact);
+	auto [stored, value_count] = materialised(std::move(*tree), accepted.policy);
+	if (stored.size() > stored_limit_bytes || value_count > node_limit) // nobody could read it again
+		return fail(ErrorKind::invalid_argument,
+			    text("E_JSON: with every optional key, as it is stored, the document has ",
+				 stored.size(), " bytes and ", value_count, " values; the limits are ",
+				 stored_limit_bytes, " and ", node_limit,
+				 ": merge groups or rules that differ in one list only"));
+	accepted.stored = std::move(stored);
 	return accepted;
 }
 

@@ -7,6 +7,7 @@
 
 #include "abi/policy.h"
 #include "base/result.h"
+#include "model/decider.h"
 #include "model/policy.h"
 #include "policy/classifier/classifier.h"
 #include "policy/resolvers.h"
@@ -23,6 +24,7 @@
 namespace neuwerk::policy {
 
 inline constexpr std::size_t document_limit_bytes = 32u << 20; // a larger one is refused before it is read
+inline constexpr std::size_t stored_limit_bytes = 64u << 20;   // the same with every optional key
 
 enum class Syntax { json, yaml };
 
@@ -91,8 +93,9 @@ public:
 	[[nodiscard]] std::uint32_t root() const; // an NW_REF
 	[[nodiscard]] const Classifier &classifier() const;
 	// "default" for NW_NO_GROUP; "" for NW_NO_RULE; views live as long as a copy of this object
-	[[nodiscard]] std::string_view group_name(std::uint16_t group) const;
-	[[nodiscard]] std::string_view rule_name(std::uint16_t group, std::uint32_t rule) const;
+	[[nodiscard]] std::string_view group_name(model::Decider decider) const;
+	[[nodiscard]] std::string_view rule_name(model::Decider decider) const;
+	[[nodiscard]] std::size_t group_count() const;
 
 	struct Tables;
 	explicit CompiledPolicy(std::shared_ptr<const Tables> tables);

@@ -16,14 +16,14 @@ constexpr std::string_view verdict_names[] = {
 
 std::string decided_by(const CompiledPolicy &compiled, const nw_decision &decision)
 {
-	const std::string_view group = compiled.group_name(decision.group);
-	const std::string_view rule = compiled.rule_name(decision.group, decision.rule);
+	const std::string_view group = compiled.group_name(model::Decider::of(decision));
+	const std::string_view rule = compiled.rule_name(model::Decider::of(decision));
 	return rule.empty() ? std::string(group) : text(group, '/', rule);
 }
 
 bool names_decider(const CompiledPolicy &compiled, const nw_decision &decision, const std::string &wanted)
 {
-	return wanted == compiled.rule_name(decision.group, decision.rule) ||
+	return wanted == compiled.rule_name(model::Decider::of(decision)) ||
 	       wanted == decided_by(compiled, decision);
 }
 

@@ -34,6 +34,12 @@ std::vector<Item> take_items(std::string_view &bytes, std::size_t count)
 	return items;
 }
 
+// Releases that know one page of groups must not take the tables: they would judge names by a wrong group.
+std::string_view tail_for(std::size_t group_count)
+{
+	return group_count > model::groups_per_page ? "pages" : "";
+}
+
 } // namespace
 
 std::string tables_format(const Surroundings &surroundings)
@@ -63,8 +69,8 @@ std::string export_tables(const CompiledPolicy &compiled)
 {
 	const TablesHead head{compiled.root(), static_cast<std::uint32_t>(compiled.nodes().size()),
 			      static_cast<std::uint32_t>(compiled.decisions().size())};
-	return text(bytes_of(std::span(&head, 1)), bytes_of(compiled.nodes()),
-		    bytes_of(compiled.decisions()));
+	return text(bytes_of(std::span(&head, 1)), bytes_of(compiled.nodes()), bytes_of(compiled.decisions()),
+		    tail_for(compiled.group_count()));
 }
 
 Result<CompiledPolicy> import_tables(const model::Policy &policy, std::string_view tables, Budget budget)
@@ -72,7 +78,8 @@ Result<CompiledPolicy> import_tables(const model::Policy &policy, std::string_vi
 	const std::size_t bytes = tables.size();
 	const TablesHead head = take_items<TablesHead>(tables, 1).front();
 	if (bytes != sizeof head + head.node_count * sizeof(nw_policy_node) +
-			     head.decision_count * sizeof(nw_decision))
+			     head.decision_count * sizeof(nw_decision) +
+			     tail_for(policy.source_groups.size()).size())
 		return fail(ErrorKind::corrupt, "compiled policy: its size is not what its head says");
 	if (head.node_count > budget.nodes || head.decision_count > budget.decisions)
 		return fail(ErrorKind::resource_exhausted, "compiled policy: larger than the maps");

@@ -5,24 +5,23 @@
 #include "policy/document.h"
 
 #include <set>
-#include <utility>
 
 namespace neuwerk::policy {
 
 std::vector<Warning> unreached(const model::Policy &policy, const CompiledPolicy &compiled)
 {
-	std::set<std::pair<std::uint16_t, std::uint32_t>> deciding;
+	std::set<model::Decider> deciding;
 	for (const nw_decision &decision : decisions_in_use(compiled.classifier())) {
-		deciding.emplace(decision.group, decision.rule);
+		deciding.insert(model::Decider::of(decision));
 		if (decision.flags & NW_DECISION_AUDIT_DENY)
-			deciding.emplace(decision.audit_group, decision.audit_rule);
+			deciding.insert(model::Decider::of_audit(decision));
 	}
 	std::vector<Warning> warnings;
 	for (std::size_t g = 0; g < policy.source_groups.size(); g++) {
 		const model::SourceGroup &group = policy.source_groups[g];
 		for (std::size_t r = 0; r < group.rules.size(); r++) {
-			const bool decides = deciding.contains(
-				{static_cast<std::uint16_t>(g), static_cast<std::uint32_t>(r)});
+			const bool decides =
+				deciding.contains({model::group_number_at(g), static_cast<std::uint32_t>(r)});
 			if (decides || !selects_packets(group.rules[r].match))
 				continue;
 			warnings.push_back(

@@ -30,20 +30,27 @@ std::uint32_t CompiledPolicy::root() const
 	return tables_->classifier.root;
 }
 
-std::string_view CompiledPolicy::group_name(std::uint16_t group) const
+std::string_view CompiledPolicy::group_name(model::Decider decider) const
 {
-	if (group == NW_TARGET_GROUP)
+	if (decider.group == NW_TARGET_GROUP)
 		return "dns-intercept";
-	return group < tables_->groups.size() ? std::string_view(tables_->groups[group].name) : "default";
+	const std::size_t group = model::index_of_group(decider.group);
+	return group < group_count() ? std::string_view(tables_->groups[group].name) : "default";
 }
 
-std::string_view CompiledPolicy::rule_name(std::uint16_t group, std::uint32_t rule) const
+std::string_view CompiledPolicy::rule_name(model::Decider decider) const
 {
-	if (rule == NW_GRANT_RULE)
+	if (decider.rule == NW_GRANT_RULE)
 		return model::grant_rule_id;
-	if (group >= tables_->groups.size() || rule >= tables_->groups[group].rules.size())
+	const std::size_t group = model::index_of_group(decider.group);
+	if (group >= group_count() || decider.rule >= tables_->groups[group].rules.size())
 		return {};
-	return tables_->groups[group].rules[rule];
+	return tables_->groups[group].rules[decider.rule];
+}
+
+std::size_t CompiledPolicy::group_count() const
+{
+	return tables_->groups.size();
 }
 
 nw_decision walk(const CompiledPolicy &policy, const model::Packet &query)

@@ -28,17 +28,19 @@ std::size_t bytes_of(const policy::CompiledPolicy &policy)
 std::vector<std::uint32_t> rule_counts_of(const policy::CompiledPolicy &policy)
 {
 	std::vector<std::uint32_t> counts;
-	const auto count = [&](std::uint16_t group, std::uint32_t rule) {
-		if (group == NW_NO_GROUP || group == NW_TARGET_GROUP)
+	const auto count = [&](model::Decider decider) {
+		const std::size_t group = model::index_of_group(decider.group);
+		const std::uint32_t rule = decider.rule;
+		if (group >= policy.group_count())
 			return;
 		if (group >= counts.size())
 			counts.resize(group + 1u);
-		if (rule != NW_NO_RULE && rule != NW_GRANT_RULE)
+		if (rule != NW_GRANT_RULE && !policy.rule_name(decider).empty())
 			counts[group] = std::max(counts[group], rule + 1);
 	};
 	for (const nw_decision &decision : policy.decisions()) {
-		count(decision.group, decision.rule);
-		count(decision.audit_group, decision.audit_rule);
+		count(model::Decider::of(decision));
+		count(model::Decider::of_audit(decision));
 	}
 	return counts;
 }
@@ -48,12 +50,12 @@ policy::CompiledPolicy names_of(const policy::CompiledPolicy &policy)
 {
 	model::Policy names{};
 	for (const std::uint32_t rule_count : rule_counts_of(policy)) {
-		const auto number = static_cast<std::uint16_t>(names.source_groups.size());
+		const auto number = model::group_number_at(names.source_groups.size());
 		model::SourceGroup &group = names.source_groups.emplace_back();
-		group.id = policy.group_name(number);
+		group.id = policy.group_name({number, NW_NO_RULE});
 		group.rules.resize(rule_count);
 		for (std::uint32_t rule = 0; rule < rule_count; rule++)
-			group.rules[rule].id = policy.rule_name(number, rule);
+			group.rules[rule].id = policy.rule_name({number, rule});
 	}
 	return policy::compile(names, {}, {}).value_or(policy);
 }

@@ -47,13 +47,14 @@ TEST_CASE("a large policy is remembered by its names alone")
 	REQUIRE(kept);
 	CHECK(kept->nodes().size_bytes() < large.nodes().size_bytes() / 100);
 	for (const nw_decision &decision : large.decisions()) {
-		CHECK(kept->group_name(decision.group) == large.group_name(decision.group));
-		CHECK(kept->rule_name(decision.group, decision.rule) ==
-		      large.rule_name(decision.group, decision.rule));
-		CHECK(kept->rule_name(decision.audit_group, decision.audit_rule) ==
-		      large.rule_name(decision.audit_group, decision.audit_rule));
+		CHECK(kept->group_name(model::Decider::of(decision)) ==
+		      large.group_name(model::Decider::of(decision)));
+		CHECK(kept->rule_name(model::Decider::of(decision)) ==
+		      large.rule_name(model::Decider::of(decision)));
+		CHECK(kept->rule_name(model::Decider::of_audit(decision)) ==
+		      large.rule_name(model::Decider::of_audit(decision)));
 	}
-	CHECK(kept->rule_name(1, rule_count - 1) == "rule-4999");
+	CHECK(kept->rule_name({1, rule_count - 1}) == "rule-4999");
 	CHECK(generations.origin(1).revision == 7);
 }
 

@@ -75,8 +75,8 @@ TEST_CASE_FIXTURE(ControllerFixture,
 		REQUIRE(control->start(two_arm(), two_ports()));
 		const auto pinned = generations.find(2);
 		REQUIRE(pinned);
-		CHECK(pinned->group_name(0) == "clients");
-		CHECK(pinned->rule_name(0, 0) == "no-mail");
+		CHECK(pinned->group_name({0, 0}) == "clients");
+		CHECK(pinned->rule_name({0, 0}) == "no-mail");
 		CHECK(generations.origin(2).revision == 1);
 		CHECK(generations.origin(2).since_ms == since_ms);
 		CHECK(generations.origin(3).revision == 1); // before the records say so

@@ -16,8 +16,7 @@ FlowJudge::FlowJudge(const DataplaneMemory &memory, const v1::ListFlowsRequest &
     : memory_(memory), generation_(request.generation())
 {
 	for (const v1::Decider &decider : request.deciders())
-		deciders_.push_back({static_cast<std::uint16_t>(decider.group()), decider.rule(),
-				     decider.is_whole_group()});
+		deciders_.push_back({decider.group(), decider.rule(), decider.is_whole_group()});
 }
 
 bool FlowJudge::takes(const nw_flow_line &out)
@@ -39,8 +38,8 @@ bool FlowJudge::takes(const nw_flow_line &out)
 	}
 	const nw_decision *decision = nw_decision_of(memory_.config, passage.generation, passage.decision);
 	return decision && std::ranges::any_of(deciders_, [&](const Decider &decider) {
-		       return decider.group == decision->group &&
-			      (decider.is_whole_group || decider.rule == decision->rule);
+		       const auto [group, rule] = model::Decider::of(*decision);
+		       return decider.group == group && (decider.is_whole_group || decider.rule == rule);
 	       });
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "dataplane/flows/tracker.h"
+#include "model/decider.h"
 #include "neuwerk/v1/dataplane.pb.h"
 
 #include <cstdint>
@@ -24,7 +25,7 @@ public:
 
 private:
 	struct Decider {
-		std::uint16_t group;
+		model::GroupNumber group;
 		std::uint32_t rule;
 		bool is_whole_group;
 	};

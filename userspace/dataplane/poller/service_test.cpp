@@ -2,6 +2,7 @@
 #include "dataplane/poller/service.h"
 
 #include "dataplane/flows/test_world.h"
+#include "model/decider.h"
 #include "neuwerk/v1/dataplane.grpc.pb.h"
 
 #include <doctest/doctest.h>
@@ -101,6 +102,9 @@ TEST_CASE("one flow of many is found by its port, its address or its rule, whate
 	v1::Decider &decider = *question.add_deciders();
 	decider.set_rule(7); // lets everything pass in this world
 	CHECK(ask(*stub, question).flows.size() == flow_count);
+	decider.set_group(model::group_number_at(model::groups_per_page)); // the same 16 bits
+	CHECK(ask(*stub, question).flows.empty());
+	decider.set_group(0);
 	decider.set_rule(8);
 	CHECK(ask(*stub, question).flows.empty());
 	question.set_generation(world.active.generation + 1);

@@ -30,7 +30,7 @@ Result<Classifier> compile_either(const Entries &entries, Budget budget, Work &w
 
 } // namespace
 
-void Work::charge(std::uint16_t group, std::uint64_t units)
+void Work::charge(model::GroupNumber group, std::uint64_t units)
 {
 	spent_ += units;
 	if (group == NW_NO_GROUP)
@@ -40,11 +40,11 @@ void Work::charge(std::uint16_t group, std::uint64_t units)
 	by_group_[group] += units;
 }
 
-std::uint16_t Work::busiest_group() const
+model::GroupNumber Work::busiest_group() const
 {
 	const auto busiest = std::max_element(by_group_.begin(), by_group_.end());
 	return busiest == by_group_.end() ? NW_NO_GROUP
-					  : static_cast<std::uint16_t>(busiest - by_group_.begin());
+					  : static_cast<model::GroupNumber>(busiest - by_group_.begin());
 }
 
 Result<Classifier> classifier_of(Entries entries, Budget budget, Work &work)

@@ -65,13 +65,13 @@ private:
 	}
 
 	std::uint32_t build(std::size_t field, const List &list);
-	std::uint32_t build_slices(std::size_t field, const List &list, std::uint16_t group);
+	std::uint32_t build_slices(std::size_t field, const List &list, model::GroupNumber group);
 	[[nodiscard]] std::vector<Event> events_of(std::size_t field, const List &list, Bitmap &held) const;
 	void narrow(std::size_t next_field, const List &list, const Bitmap &held, List &out) const;
 	[[nodiscard]] nw_decision decide(const List &list) const;
 	[[nodiscard]] std::uint32_t conclude(const List &list);
 	[[nodiscard]] std::uint32_t outcome_of(std::uint32_t index);
-	[[nodiscard]] std::uint16_t main_group(const List &list) const;
+	[[nodiscard]] model::GroupNumber main_group(const List &list) const;
 
 	const Entries &all_;
 	Diagram &diagram_;
@@ -94,7 +94,7 @@ std::uint32_t Builder::build(std::size_t field, const List &list)
 	const auto known = done_[field].find(list);
 	if (known != done_[field].end())
 		return known->second;
-	const std::uint16_t group = main_group(list);
+	const model::GroupNumber group = main_group(list);
 	work_.charge(group, list.size() * units_per_stored_index);
 	const bool asks = std::any_of(list.begin(), list.end(), [&](std::uint32_t index) {
 		return all_.entries[index].set[field] != full_set;
@@ -104,7 +104,7 @@ std::uint32_t Builder::build(std::size_t field, const List &list)
 	return ref;
 }
 
-std::uint32_t Builder::build_slices(std::size_t field, const List &list, std::uint16_t group)
+std::uint32_t Builder::build_slices(std::size_t field, const List &list, model::GroupNumber group)
 {
 	Bitmap held(list.size());
 	const std::vector<Event> events = events_of(field, list, held);
@@ -208,12 +208,12 @@ std::uint32_t Builder::outcome_of(std::uint32_t index)
 }
 
 // The group with the longest run of entries: the one to name when this list is too much.
-std::uint16_t Builder::main_group(const List &list) const
+model::GroupNumber Builder::main_group(const List &list) const
 {
-	std::uint16_t longest = NW_NO_GROUP;
+	model::GroupNumber longest = NW_NO_GROUP;
 	std::size_t longest_run = 0;
 	for (std::size_t start = 0, end; start < list.size(); start = end) {
-		const std::uint16_t group = all_.entries[list[start]].group;
+		const model::GroupNumber group = all_.entries[list[start]].group;
 		end = start + 1;
 		while (end < list.size() && all_.entries[list[end]].group == group)
 			end++;

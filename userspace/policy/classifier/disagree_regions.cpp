@@ -143,6 +143,28 @@ Entries within(const Entries &all, const Region &region, Work &work)
 	return part;
 }
 
+// One packet that only one of the two lets pass, if the first corner of an entry is one.
+std::vector<Region> differing_corner(const Classifier &from, const Classifier &to)
+{
+	const auto passes = [](const Classifier &tables, const Values &values) {
+		return decision_at(tables.decisions, classify(tables, values, {})).verdict ==
+		       NW_VERDICT_forwarded_in_xdp;
+	};
+	for (const Entry &entry : to.entries.entries) {
+		Values corner;
+		for (std::size_t field = 0; field < NW_FIELD_COUNT; field++)
+			corner[field] = to.entries.sets[field][entry.set[field]].front().first;
+		if (passes(from, corner) == passes(to, corner))
+			continue;
+		Region point;
+		std::ranges::transform(corner, point.begin(), [](std::uint32_t value) {
+			return Intervals{{value, value}};
+		});
+		return {point};
+	}
+	return {};
+}
+
 class Comparison {
 public:
 	Comparison(const Entries &from, const Entries &to, std::size_t limit)
@@ -192,9 +214,12 @@ Disagreement disagree(const Classifier &from, const Classifier &to, std::size_t 
 	const Entries &then = from.entries, &now = to.entries;
 	if (then.entries.empty() || now.entries.empty())
 		return {{}, false};
+	Comparison comparison(then, now, example_limit);
+	if (example_limit == 1 && !comparison.look_at(differing_corner(from, to)) &&
+	    !comparison.examples.empty())
+		return {std::move(comparison.examples), false};
 	const std::vector<Region> regions = changed_regions(then, now);
 	const std::array<Region, 1> whole{region_of(now, now.entries.back())};
-	Comparison comparison(then, now, example_limit);
 	// A simple policy of which much has moved is cheaper as a whole.
 	const bool is_complete = comparison.look_at(regions) || comparison.look_at(whole);
 	return {std::move(comparison.examples), is_complete};

@@ -2,7 +2,7 @@
 // §2.4).
 #pragma once
 
-#include "abi/policy.h"
+#include "model/decider.h"
 #include "policy/classifier/intervals.h"
 
 #include <array>
@@ -24,7 +24,7 @@ struct Entry {
 	// Whether the audit-only second pass stops here, and what it then finds.
 	bool in_audit_pass;
 	bool audit_denies;
-	std::uint16_t group; // document order; NW_NO_GROUP for what stands around the groups
+	model::GroupNumber group; // NW_NO_GROUP for what stands around the groups
 	bool is_audited = false;
 
 	// Whether nothing from this field on can keep a packet from matching.
@@ -53,12 +53,12 @@ public:
 
 	explicit Work(std::uint64_t limit = whole_limit) : limit_(limit) {}
 
-	void charge(std::uint16_t group, std::uint64_t units);
+	void charge(model::GroupNumber group, std::uint64_t units);
 	[[nodiscard]] bool is_spent() const
 	{
 		return spent_ > limit_;
 	}
-	[[nodiscard]] std::uint16_t busiest_group() const;
+	[[nodiscard]] model::GroupNumber busiest_group() const;
 
 private:
 	std::uint64_t limit_, spent_ = 0;
