@@ -103,17 +103,23 @@ void Daemon::connect_rest()
 		settings_->look();
 	});
 	if (has_ports())
-		poller_.watch([this](v1::Event event) { on_event(std::move(event)); });
+		poller_.watch(
+			[this] {
+				return events_.is_read() || observer_->is_tapped()
+					       ? dataplane::FlowEvents::each
+					       : dataplane::FlowEvents::counted;
+			},
+			std::bind_front(&Daemon::on_event, this));
 	observation_->start();
 	remember_in_boot();
 }
 
-void Daemon::on_event(v1::Event event)
+void Daemon::on_event(v1::Event event, std::uint64_t count)
 {
 	name_event(event, generations_);
-	node_.on_event(event);
-	tally_.on_event(event);
-	observer_->on_event(event);
+	node_.on_event(event, count);
+	tally_.on_event(event, count);
+	observer_->on_event(event, count);
 	events_.publish(event);
 }
 

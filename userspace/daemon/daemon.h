@@ -179,7 +179,7 @@ private:
 	[[nodiscard]] api::TlsOptions tls_options(const Listeners &listeners) const;
 	void connect_signals();
 	void connect_rest();
-	void on_event(v1::Event event);
+	void on_event(v1::Event event, std::uint64_t count);
 	[[nodiscard]] Result<std::string> sysdump();
 	[[nodiscard]] Result<api::Download> backup(bool as_it_is);
 	[[nodiscard]] Result<RootKeyCopies> root_key_copies(const cluster::RootKey &root);

@@ -223,12 +223,12 @@ Result<Node::Judged> Node::judge(const std::string &document)
 	return Judged{std::move(*policy), std::move(*compiled)};
 }
 
-void Node::on_event(const v1::Event &event)
+void Node::on_event(const v1::Event &event, std::uint64_t count)
 {
 	if (event.kind() == "flow_started")
-		flows_opened_++;
+		flows_opened_ += count;
 	else if (event.kind() == "flow_ended")
-		flows_closed_++;
+		flows_closed_ += count;
 }
 
 HttpReply Node::answer_http(const std::string &path)

@@ -115,7 +115,7 @@ public:
 	[[nodiscard]] HttpReply answer_http(const std::string &path);
 
 	// Counts flows as they come and go; from any thread.
-	void on_event(const v1::Event &event);
+	void on_event(const v1::Event &event, std::uint64_t count = 1);
 	[[nodiscard]] std::uint64_t flows_opened() const
 	{
 		return flows_opened_;

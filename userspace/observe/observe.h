@@ -95,8 +95,8 @@ public:
 
 	// From the poller's stream; group_name and rule_name are filled. Denials on the stream are samples:
 	// they name more sources, on_denied counts. Never waits for a disk: what does not fit is lost and
-	// counted.
-	void on_event(const v1::Event &event);
+	// counted. `count`: so many flows like this one started or ended.
+	void on_event(const v1::Event &event, std::uint64_t count = 1);
 
 	// `packet_count` packets like `last` since the call before; last.kind says which (denied, audited,
 	// flow_denied, no_port, table_full).

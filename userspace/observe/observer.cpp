@@ -189,11 +189,11 @@ Observer::~Observer()
 	(void)flush(); // nobody is left to hear that it failed
 }
 
-void Observer::on_event(const v1::Event &event)
+void Observer::on_event(const v1::Event &event, std::uint64_t count)
 {
 	const std::int64_t now_ms = state_->options.now_ms();
 	if (event.kind() == "flow_started") {
-		state_->hit(event.group_name(), 1, now_ms);
+		state_->hit(event.group_name(), count, now_ms);
 		state_->wiretap.flow_started(event, now_ms);
 	} else if (event.kind() == "flow_ended") {
 		state_->wiretap.flow_ended(event, now_ms);

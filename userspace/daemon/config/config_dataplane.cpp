@@ -170,7 +170,7 @@ void read_dataplane(ConfigReader &dataplane, DataplaneConfig &out)
 	dataplane.sections("host_services", NW_HOST_SERVICE_LIMIT,
 			   [&](ConfigReader &service) { read_host_service(service, out.host_services); });
 	dataplane.boolean("allow_lockout", out.allow_lockout);
-	dataplane.number("flow_lines", out.sizes.flow_lines, 1u << 10, 1u << 25);
+	dataplane.number("flow_lines", out.sizes.flow_lines, 1u << 10, 1u << 26);
 	if (!std::has_single_bit(out.sizes.flow_lines))
 		dataplane.refuse("flow_lines", text(out.sizes.flow_lines, " is not a power of two"));
 	dataplane.number("policy_nodes", out.sizes.policy_nodes, 1u << 10, 1u << 22);

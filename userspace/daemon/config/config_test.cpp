@@ -128,7 +128,7 @@ const Wrong wrong[] = {
 	{one_arm + "dataplane: {flow_lines: 3000}",
 	 "dataplane.flow_lines: 3000 is not a power of two (line 3)"},
 	{one_arm + "dataplane: {flow_lines: 512}",
-	 "dataplane.flow_lines: '512' is not a number from 1024 to 33554432 (line 3)"},
+	 "dataplane.flow_lines: '512' is not a number from 1024 to 67108864 (line 3)"},
 	{one_arm + "dataplane: {policy_nodes: 1}",
 	 "dataplane.policy_nodes: '1' is not a number from 1024 to 4194304 (line 3)"},
 	{one_arm + "dataplane: {policy_decisions: -1}",

@@ -67,6 +67,12 @@ void EventHub::publish(const v1::Event &event)
 		wake();
 }
 
+bool EventHub::is_read() const
+{
+	const std::scoped_lock lock(mutex_);
+	return !subscribers_.empty();
+}
+
 void EventHub::close()
 {
 	std::vector<std::function<void()>> ready;

@@ -42,7 +42,8 @@ public:
 	};
 
 	void publish(const v1::Event &event);
-	void close(); // every subscription ends
+	[[nodiscard]] bool is_read() const; // by any subscriber
+	void close();                       // every subscription ends
 	[[nodiscard]] bool closed() const;
 
 private:

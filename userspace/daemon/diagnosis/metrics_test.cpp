@@ -103,6 +103,9 @@ TEST_CASE("flows count as they end, and those that a newer policy ended also as 
 		event.set_reason(reason);
 		tally.on_event(event);
 	}
+	event.set_reason("idle_timeout");
+	tally.on_event(event, 40);
+	CHECK(tally.snapshot().flow_closes.at("idle_timeout") == 40);
 	Numbers numbers{};
 	CHECK(has(metrics_text(numbers), "dp_policy_reeval_total{result=\"deny\"} 0\n"));
 	numbers.tally = tally.snapshot();

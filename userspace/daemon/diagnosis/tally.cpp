@@ -43,17 +43,17 @@ void Tally::on_auth(const api::AuthOutcome &outcome)
 	now_.auths[{std::string(outcome.outcome), std::string(outcome.reason)}]++;
 }
 
-void Tally::on_event(const v1::Event &event)
+void Tally::on_event(const v1::Event &event, std::uint64_t count)
 {
 	if (event.kind() == "flow_started") {
 		Pair labels{known_or_other(known_protocols, event.protocol()), event.group_name()};
 		const std::scoped_lock lock(mutex_);
 		if (now_.flow_opens.size() >= flow_series_limit_count && !now_.flow_opens.contains(labels))
 			labels.second = other;
-		now_.flow_opens[labels]++;
+		now_.flow_opens[labels] += count;
 	} else if (event.kind() == "flow_ended") {
 		const std::scoped_lock lock(mutex_);
-		now_.flow_closes[event.reason()]++;
+		now_.flow_closes[event.reason()] += count;
 	}
 }
 

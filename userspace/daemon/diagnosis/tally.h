@@ -26,7 +26,7 @@ public:
 
 	void on_exchange(const api::Exchange &exchange);
 	void on_auth(const api::AuthOutcome &outcome);
-	void on_event(const v1::Event &event); // flow_started, flow_ended
+	void on_event(const v1::Event &event, std::uint64_t count = 1); // flow_started, flow_ended
 
 	struct Durations {
 		std::array<std::uint64_t, duration_bounds_s.size()> at_most{}; // cumulative

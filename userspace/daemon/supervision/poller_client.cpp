@@ -44,7 +44,8 @@ struct PollerClient::State {
 	bool stopping = false;                   // under mutex
 	grpc::ClientContext *watching = nullptr; // under mutex
 
-	void watch_once(const std::function<void(v1::Event)> &take)
+	template <typename Message>
+	grpc::Status watch_once(auto call, const std::function<void(Message &)> &take)
 	{
 		grpc::ClientContext context;
 		// Queued until the poller is there, so that it watches no later than status() gets an answer:
@@ -53,16 +54,16 @@ struct PollerClient::State {
 		{
 			const std::scoped_lock lock(mutex);
 			if (stopping)
-				return;
+				return grpc::Status::CANCELLED;
 			watching = &context;
 		}
-		const auto stream = stub->Watch(&context, v1::WatchRequest{});
-		v1::Event event;
-		while (stream->Read(&event))
-			take(std::move(event));
-		(void)stream->Finish(); // ended: the poller did, or we do
+		const auto stream = ((*stub).*call)(&context, v1::WatchRequest{});
+		for (Message message; stream->Read(&message);)
+			take(message);
+		grpc::Status status = stream->Finish(); // ended: the poller did, or we do
 		const std::scoped_lock lock(mutex);
 		watching = nullptr;
+		return status;
 	}
 	bool pause()
 	{
@@ -120,12 +121,21 @@ Result<> PollerClient::list_flows(const v1::ListFlowsRequest &question,
 	return {};
 }
 
-void PollerClient::watch(std::function<void(v1::Event)> take)
+void PollerClient::watch(std::function<dataplane::FlowEvents()> wanted, dataplane::TakeEvent take)
 {
-	state_->watcher = std::thread([state = state_.get(), take = std::move(take)] {
-		do
-			state->watch_once(take);
-		while (state->pause());
+	state_->watcher = std::thread([state = state_.get(), wanted = std::move(wanted),
+				       take = std::move(take)] {
+		using Stub = v1::Dataplane::Stub;
+		do {
+			const grpc::Status status = state->watch_once<v1::EventBatch>(
+				&Stub::WatchBatches, [&](const v1::EventBatch &batch) {
+					dataplane::unpack(batch, wanted(), take);
+				});
+			if (status.error_code() ==
+			    grpc::StatusCode::UNIMPLEMENTED) // a poller of an earlier release
+				(void)state->watch_once<v1::Event>(
+					&Stub::Watch, [&](v1::Event &event) { take(std::move(event), 1); });
+		} while (state->pause());
 	});
 }
 

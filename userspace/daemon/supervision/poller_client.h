@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "dataplane/events/events.h"
 #include "neuwerk/v1/dataplane.pb.h"
 
 #include <functional>
@@ -31,8 +32,8 @@ public:
 					  const std::function<bool(const v1::Flow &)> &take) override;
 
 	// Starts a thread that hands over every event, reconnecting when the poller restarts, until
-	// destruction.
-	void watch(std::function<void(v1::Event)> take);
+	// destruction. `wanted` is asked for each batch.
+	void watch(std::function<dataplane::FlowEvents()> wanted, dataplane::TakeEvent take);
 
 private:
 	struct State;

@@ -6,17 +6,45 @@
 
 namespace neuwerk::dataplane {
 
-Outcome Tracker::begin(Visit &visit)
+namespace {
+
+// As most flows will have it: with its own port, at the first external address.
+nw_flow_line likely_line(const nw_tuple &tuple, const nw_config &config)
 {
-	nw_passage &passage = visit.passage;
-	const nw_tuple &tuple = passage.packet.tuple;
 	nw_flow_line line{};
 	line.zone = tuple.zone;
 	line.protocol = tuple.protocol;
 	line.inside = tuple.source;
 	line.remote = tuple.destination;
-	line.inside_port_be = tuple.source_port_be;
+	line.inside_port_be = line.external_port_be = tuple.source_port_be;
 	line.remote_port_be = tuple.destination_port_be;
+	line.external = config.snat_mode == NW_SNAT_NONE ? NW_NOT_TRANSLATED : 0;
+	return line;
+}
+
+} // namespace
+
+void Tracker::expect(std::span<std::uint8_t> frame, std::uint8_t ingress_port) const
+{
+	const nw_port &port = memory_.config->port[ingress_port % NW_PORT_LIMIT];
+	nw_packet packet;
+	if (nw_parse({frame.data(), frame.data() + frame.size()}, port.mac, port.zone, &packet) !=
+	    NW_UNDECIDED)
+		return;
+	const nw_flow_line line = likely_line(packet.tuple, *memory_.config);
+	for (const nw_tuple &tuple : {packet.tuple, nw_inbound_tuple(&line, memory_.config)}) {
+		const std::uint32_t home = table_.home_of(tuple);
+		prefetch(home);
+		table_.prefetch(home + 1);
+	}
+	ports_.prefetch(line);
+}
+
+Outcome Tracker::begin(Visit &visit)
+{
+	nw_passage &passage = visit.passage;
+	const nw_tuple &tuple = passage.packet.tuple;
+	nw_flow_line line = likely_line(tuple, *memory_.config);
 	line.last_seen_ticks = nw_tick_of(visit.now_ns);
 	line.judged_generation = passage.generation;
 
@@ -83,15 +111,12 @@ Outcome Tracker::usable_hop(std::uint16_t index, nw_side wrong_side, std::uint16
 
 nw_verdict Tracker::choose_external(Visit &visit, nw_flow_line &line)
 {
-	line.external = NW_NOT_TRANSLATED;
-	line.external_port_be = line.inside_port_be;
 	if (memory_.config->snat_mode == NW_SNAT_NONE) {
 		const nw_tuple reply = nw_inbound_tuple(&line, memory_.config);
 		return table_.find(reply) ? NW_VERDICT_dropped_no_port : NW_UNDECIDED;
 	}
 	if (memory_.config->external_count == 0)
 		return NW_VERDICT_dropped_no_snat_address;
-	line.external = 0;
 	auto port_be = ports_.choose(line, random_());
 	if (port_be != line.inside_port_be && ports_.is_scarce(line)) {
 		if (const auto closed = ports_.giving_way(line, !port_be, nw_tick_of(visit.now_ns)))
@@ -134,7 +159,7 @@ std::optional<Tracker::Pair> Tracker::publish(const nw_flow_line &flow, const Ro
 	next_hops_.hold(route.outbound);
 	active_flows_.fetch_add(1, std::memory_order_relaxed);
 	wheel_.cancel(*inbound);
-	wheel_.schedule(*outbound, now_ns); // look_at finds the deadline
+	wheel_.schedule(*outbound, first_look_ns(line, now_ns));
 	return Pair{*outbound, *inbound};
 }
 

@@ -116,6 +116,11 @@ std::optional<nw_flow_line> FlowTable::read(std::uint32_t index) const
 	return line;
 }
 
+std::uint32_t FlowTable::home_of(const nw_tuple &tuple) const
+{
+	return nw_flow_hash(&tuple, config_.hash_seed) & mask_;
+}
+
 nw_tuple FlowTable::tuple_of(const nw_flow_line &line) const
 {
 	return nw_is_inbound(&line) ? nw_inbound_tuple(&line, &config_) : nw_outbound_tuple(&line);

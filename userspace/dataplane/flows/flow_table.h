@@ -86,6 +86,13 @@ public:
 	void set_next_hop(std::uint32_t index, std::uint16_t next_hop);
 	void set_kind(std::uint32_t index, unsigned kind); // likewise
 
+	// The first line that a search for this tuple reads.
+	[[nodiscard]] std::uint32_t home_of(const nw_tuple &tuple) const;
+	void prefetch(std::uint32_t index) const
+	{
+		__builtin_prefetch(&lines_[index & mask_], 1);
+	}
+
 	[[nodiscard]] bool is_dead(std::uint32_t index) const;
 	[[nodiscard]] bool is_half_written(std::uint32_t index) const;
 

@@ -22,6 +22,8 @@ constexpr std::uint64_t route_doubt_ns = 3 * longest_look_ns + tick_ns;
 // A dead line may be reclaimed when it is older than dead_rest_ticks.
 constexpr std::uint64_t rest_ns = (dead_rest_ticks + 1) * tick_ns;
 
+constexpr std::size_t look_burst_count = 16;
+
 // With more flows than this part of what the table holds, closed ones make room before their time.
 constexpr std::uint64_t crowded_percent = 75;
 
@@ -54,12 +56,42 @@ void Tracker::advance(std::uint64_t now_ns, int budget)
 	for (std::uint32_t index = swept.begin; index < swept.end; index++)
 		if (const auto line = table_.read(index); line && !nw_is_inbound(&*line))
 			look_at(index, now_ns);
-	for (int i = 0; i < budget; i++) {
-		const auto index = wheel_.take(now_ns);
-		if (!index)
-			return;
-		look_at(*index, now_ns);
+	// By bursts, so that the waits for memory overlap: first for the lines, then for their partners.
+	std::array<std::uint32_t, look_burst_count> due;
+	for (auto left = static_cast<std::size_t>(budget); left > 0;) {
+		std::size_t count = 0;
+		for (; count < std::min(left, due.size()); count++) {
+			const auto index = wheel_.take(now_ns);
+			if (!index)
+				break;
+			prefetch(due[count] = *index);
+		}
+		for (const std::uint32_t index : std::span(due).first(count))
+			if (notes_.has_begun(index))
+				prefetch(notes_.partner(index));
+		for (const std::uint32_t index : std::span(due).first(count))
+			look_at(index, now_ns);
+		left = count < due.size() ? 0 : left - count;
 	}
+}
+
+void Tracker::prefetch(std::uint32_t index) const
+{
+	table_.prefetch(index);
+	notes_.prefetch(index);
+	wheel_.prefetch(index);
+}
+
+// No sooner can it have been idle for too long, whatever state it comes into.
+std::uint64_t Tracker::first_look_ns(const nw_flow_line &out, std::uint64_t now_ns) const
+{
+	const nw_timeouts &all = memory_.config->timeouts;
+	const std::uint32_t limit_s =
+		out.protocol == NW_PROTOCOL_TCP
+			? std::min({all.tcp_half_open_s, all.tcp_transitory_s, all.tcp_established_s,
+				    all.tcp_closing_s})
+			: nw_idle_limit_s(&all, out.protocol, out.remote_port_be, NW_STATE_new_flow);
+	return now_ns + std::min(std::uint64_t{limit_s} * 1'000'000'000, longest_look_ns);
 }
 
 std::optional<std::uint64_t> Tracker::next_due_ns() const

@@ -3,8 +3,6 @@
 
 #include "path/line.h"
 
-#include <new>
-
 namespace neuwerk::dataplane {
 
 namespace {
@@ -20,12 +18,7 @@ void release(Word &word, Word value)
 
 } // namespace
 
-FlowNotes::FlowNotes(std::uint32_t line_count)
-    : notes_(static_cast<Note *>(std::calloc(line_count, sizeof(Note))))
-{
-	if (!notes_)
-		throw std::bad_alloc(); // at start only
-}
+FlowNotes::FlowNotes(std::uint32_t line_count) : notes_(make_zeroed<Note>(line_count)) {}
 
 void FlowNotes::write(std::uint32_t index, const Note &note)
 {

@@ -4,10 +4,9 @@
 #pragma once
 
 #include "abi/flow.h"
+#include "dataplane/flows/zeroed_array.h"
 
 #include <cstdint>
-#include <cstdlib>
-#include <memory>
 
 namespace neuwerk::dataplane {
 
@@ -25,6 +24,10 @@ public:
 	void end(std::uint32_t index);
 	[[nodiscard]] bool has_begun(std::uint32_t index) const;
 	[[nodiscard]] std::uint32_t partner(std::uint32_t index) const;
+	void prefetch(std::uint32_t index) const
+	{
+		__builtin_prefetch(&notes_[index], 1);
+	}
 
 	// Adds what `traffic` gained since the last harvest: right as long as it gained less than 2^28
 	// packets and 2^36 bytes, which NW_TRAFFIC_BYTES_BITS explains.
@@ -39,15 +42,9 @@ private:
 		std::uint64_t bytes;
 		std::uint64_t harvested; // `traffic` at the last harvest
 	};
-	struct Free {
-		void operator()(Note *notes) const
-		{
-			std::free(notes);
-		}
-	};
 	void write(std::uint32_t index, const Note &note);
 
-	std::unique_ptr<Note[], Free> notes_;
+	ZeroedArray<Note> notes_;
 };
 
 } // namespace neuwerk::dataplane

@@ -2,7 +2,6 @@
 #include "dataplane/flows/port_maps.h"
 
 #include <bit>
-#include <new>
 
 namespace neuwerk::dataplane {
 
@@ -26,11 +25,8 @@ std::optional<std::uint32_t> PortMap::next(std::uint32_t from, bool is_taken) co
 	return {};
 }
 
-PortMaps::PortMaps(std::uint32_t count)
-    : maps_(static_cast<PortMap *>(std::calloc(count + std::size_t{1}, sizeof(PortMap))))
+PortMaps::PortMaps(std::uint32_t count) : maps_(make_zeroed<PortMap>(count))
 {
-	if (!maps_)
-		throw std::bad_alloc(); // at start only
 	unused_.reserve(count);
 	for (std::uint32_t number = count; number > 0; number--)
 		unused_.push_back(number);

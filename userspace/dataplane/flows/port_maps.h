@@ -5,11 +5,10 @@
 #pragma once
 
 #include "abi/config.h"
+#include "dataplane/flows/zeroed_array.h"
 
 #include <array>
 #include <cstdint>
-#include <cstdlib>
-#include <memory>
 #include <optional>
 #include <vector>
 
@@ -72,13 +71,7 @@ public:
 	}
 
 private:
-	struct Free {
-		void operator()(PortMap *maps) const
-		{
-			std::free(maps);
-		}
-	};
-	std::unique_ptr<PortMap[], Free> maps_;
+	ZeroedArray<PortMap> maps_;
 	std::vector<std::uint32_t> unused_;
 };
 

@@ -6,8 +6,7 @@
 #include "path/track.h"
 
 #include <algorithm>
-#include <cstdlib>
-#include <new>
+#include <bit>
 
 namespace neuwerk::dataplane {
 
@@ -44,17 +43,9 @@ bool gives_way(const nw_flow_line &out, const nw_flow_line &in, std::uint16_t no
 }
 
 ExternalPorts::ExternalPorts(const FlowTable &table, const nw_config &config)
-    : table_(table), config_(config), mask_(table.size() - 1),
-      slots_(static_cast<Slot *>(std::calloc(table.size(), sizeof(Slot)))),
+    : table_(table), config_(config), mask_(table.size() - 1), slots_(make_zeroed<Slot>(table.size())),
       maps_(table.size() / mapped_flow_count)
 {
-	if (!slots_)
-		throw std::bad_alloc(); // at start only
-}
-
-void ExternalPorts::Free::operator()(Slot *slots) const
-{
-	std::free(slots);
 }
 
 std::optional<std::uint16_t> ExternalPorts::choose(const nw_flow_line &flow, std::uint32_t random)
@@ -180,12 +171,15 @@ std::uint32_t ExternalPorts::available(std::uint8_t protocol) const
 // The external address stands as its index, because a changed address must not orphan a count.
 std::uint64_t ExternalPorts::fingerprint_of(const nw_flow_line &flow) const
 {
-	nw_tuple tuple = nw_outbound_tuple(&flow);
-	tuple.source = {};
-	tuple.source.word_be[0] = flow.external;
-	tuple.source_port_be = 0;
-	const std::uint64_t high = nw_flow_hash(&tuple, ~config_.hash_seed);
-	const std::uint64_t fingerprint = high << 32 | nw_flow_hash(&tuple, config_.hash_seed);
+	const auto remote = std::bit_cast<std::array<std::uint64_t, 2>>(flow.remote);
+	const std::uint64_t rest = std::uint64_t{flow.zone} << 32 | std::uint64_t{flow.remote_port_be} << 16 |
+				   std::uint64_t{flow.protocol} << 8 | flow.external;
+	std::uint64_t fingerprint = ~config_.hash_seed;
+	for (const std::uint64_t word : {remote[0], remote[1], rest, std::uint64_t{config_.hash_seed}}) {
+		fingerprint =
+			(fingerprint ^ word) * 0x9e3779b97f4a7c15ull; // as nw_flow_hash, but all 64 bits
+		fingerprint ^= fingerprint >> 32;
+	}
 	return fingerprint == 0 ? 1 : fingerprint;
 }
 
@@ -200,6 +194,11 @@ std::uint32_t ExternalPorts::slot_of(std::uint64_t fingerprint) const
 std::uint32_t ExternalPorts::count_towards(const nw_flow_line &flow) const
 {
 	return slots_[slot_of(fingerprint_of(flow))].flows;
+}
+
+void ExternalPorts::prefetch(const nw_flow_line &flow) const
+{
+	__builtin_prefetch(&slots_[static_cast<std::uint32_t>(fingerprint_of(flow)) & mask_], 1);
 }
 
 std::uint64_t ExternalPorts::flows_of(std::uint8_t external) const

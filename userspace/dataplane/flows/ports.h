@@ -8,11 +8,11 @@
 #include "abi/config.h"
 #include "dataplane/flows/flow_table.h"
 #include "dataplane/flows/port_maps.h"
+#include "dataplane/flows/zeroed_array.h"
 
 #include <array>
 #include <atomic>
 #include <cstdint>
-#include <memory>
 #include <optional>
 
 namespace neuwerk::dataplane {
@@ -43,6 +43,8 @@ public:
 	// was in vain, none looks again before the next tick.
 	[[nodiscard]] std::optional<std::uint32_t> giving_way(const nw_flow_line &flow, bool any,
 							      std::uint16_t now_ticks);
+
+	void prefetch(const nw_flow_line &flow) const; // the count of its remote
 
 	// A translated flow began or ended.
 	void taken(const nw_flow_line &flow);
@@ -75,10 +77,7 @@ private:
 	const FlowTable &table_;
 	const nw_config &config_;
 	std::uint32_t mask_;
-	struct Free {
-		void operator()(Slot *slots) const;
-	};
-	std::unique_ptr<Slot[], Free> slots_;
+	ZeroedArray<Slot> slots_;
 	PortMaps maps_;
 	std::array<std::atomic<std::uint64_t>, NW_EXTERNAL_LIMIT> flows_{};
 };

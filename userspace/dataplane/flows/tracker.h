@@ -116,6 +116,10 @@ public:
 	[[nodiscard]] Outcome handle(std::span<std::uint8_t> frame, std::uint8_t ingress_port,
 				     const nw_handoff *handoff, std::uint64_t now_ns);
 
+	// Starts to fetch what handle() will read if the frame begins a flow. Called for a whole burst first,
+	// the waits for memory overlap.
+	void expect(std::span<std::uint8_t> frame, std::uint8_t ingress_port) const;
+
 	// An event that XDP emitted; passed on to the sink too.
 	void on_event(const nw_event &event, std::uint64_t now_ns);
 
@@ -165,6 +169,8 @@ private:
 	[[nodiscard]] std::optional<Pair> publish(const nw_flow_line &flow, const Route &route,
 						  std::uint64_t now_ns);
 
+	void prefetch(std::uint32_t index) const;
+	[[nodiscard]] std::uint64_t first_look_ns(const nw_flow_line &out, std::uint64_t now_ns) const;
 	void look_at(std::uint32_t index, std::uint64_t now_ns);
 	void look_at_flow(Pair pair, const nw_flow_line &out, std::uint64_t now_ns);
 	[[nodiscard]] bool routes_are_in_doubt(std::uint64_t now_ns);

@@ -2,18 +2,13 @@
 #include "dataplane/flows/wheel.h"
 
 #include <algorithm>
-#include <new>
 
 namespace neuwerk::dataplane {
 
-// calloc, not a vector: the kernel hands out zeroed pages when they are first used, and zero means "not
-// linked".
+// Zero means "not linked".
 Wheel::Wheel(std::uint32_t entry_count, std::uint64_t now_ns)
-    : links_(static_cast<Link *>(std::calloc(std::size_t{entry_count} + slot_count + 1, sizeof(Link)))),
-      slot_(now_ns >> slot_shift)
+    : links_(make_zeroed<Link>(std::size_t{entry_count} + slot_count + 1)), slot_(now_ns >> slot_shift)
 {
-	if (!links_)
-		throw std::bad_alloc(); // at start only
 	for (std::uint32_t head = 1; head <= slot_count; head++)
 		links_[head] = {head, head};
 }

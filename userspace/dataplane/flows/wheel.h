@@ -5,9 +5,9 @@
 // may fire early (a due time beyond the horizon is cut to it), never before its due time otherwise.
 #pragma once
 
+#include "dataplane/flows/zeroed_array.h"
+
 #include <cstdint>
-#include <cstdlib>
-#include <memory>
 #include <optional>
 
 namespace neuwerk::dataplane {
@@ -24,6 +24,10 @@ public:
 	// Replaces an earlier due time of the entry.
 	void schedule(std::uint32_t entry, std::uint64_t due_ns);
 	void cancel(std::uint32_t entry);
+	void prefetch(std::uint32_t entry) const
+	{
+		__builtin_prefetch(&links_[slot_count + 1 + entry], 1);
+	}
 
 	// Takes one entry that is due off the wheel.
 	[[nodiscard]] std::optional<std::uint32_t> take(std::uint64_t now_ns);
@@ -36,12 +40,6 @@ private:
 		std::uint32_t next; // node numbers; 0: not on the wheel
 		std::uint32_t previous;
 	};
-	struct Free {
-		void operator()(Link *links) const
-		{
-			std::free(links);
-		}
-	};
 	// Nodes: 1 to slot_count are the list heads, entry e is node slot_count + 1 + e.
 	[[nodiscard]] static std::uint32_t head_of(std::uint64_t slot)
 	{
@@ -49,7 +47,7 @@ private:
 	}
 	void unlink(std::uint32_t node);
 
-	std::unique_ptr<Link[], Free> links_;
+	ZeroedArray<Link> links_;
 	std::uint64_t slot_; // the slot that take() looks at; everything before it is empty
 };
 

@@ -326,6 +326,13 @@ nw_handoff Packet::handoff() const
 	return record;
 }
 
+void Packet::prefetch() const
+{
+	const std::uint8_t *first = frame().data();
+	__builtin_prefetch(first, 1);
+	__builtin_prefetch(first - sizeof(nw_handoff));
+}
+
 bool Packet::resize(std::size_t bytes) const
 {
 	const std::size_t now = rte_pktmbuf_data_len(buffer);

@@ -22,6 +22,7 @@ struct Packet {
 	[[nodiscard]] std::span<std::uint8_t> frame() const;
 	// What stands in front of the frame: XDP's record, or what the buffer held before.
 	[[nodiscard]] nw_handoff handoff() const;
+	void prefetch() const; // of both
 	// Makes the frame this long: cut off or grown at its end, where new bytes hold anything. False: no
 	// room.
 	[[nodiscard]] bool resize(std::size_t bytes) const;

@@ -1,8 +1,7 @@
 // A bounded ring of events from the packet thread to one reader. Neither side ever waits for the other.
 #pragma once
 
-#include "abi/event.h"
-#include "dataplane/flows/tracker.h"
+#include "dataplane/events/events.h"
 
 #include <array>
 #include <atomic>
@@ -14,24 +13,23 @@ namespace neuwerk::dataplane {
 
 // An event on its way to subscribers.
 struct QueuedEvent {
-	nw_event event;
-	FlowTraffic traffic;
+	EventRecord record;
 	std::string server_name = {};
 };
 
 class EventRing {
 public:
-	static constexpr std::uint64_t capacity = 8192;
+	static constexpr std::uint64_t capacity = 16384;
 
 	// Packet thread. False: the ring is full and the event is lost (counted).
-	bool push(const QueuedEvent &event)
+	bool push(QueuedEvent event)
 	{
 		const std::uint64_t head = head_.load(std::memory_order_relaxed);
 		if (head - tail_.load(std::memory_order_acquire) == capacity) {
 			lost_.fetch_add(1, std::memory_order_relaxed);
 			return false;
 		}
-		(*events_)[head % capacity] = event;
+		(*events_)[head % capacity] = std::move(event);
 		head_.store(head + 1, std::memory_order_release);
 		return true;
 	}
@@ -42,12 +40,16 @@ public:
 		const std::uint64_t tail = tail_.load(std::memory_order_relaxed);
 		if (tail == head_.load(std::memory_order_acquire))
 			return {};
-		const QueuedEvent event = (*events_)[tail % capacity];
+		QueuedEvent event = std::move((*events_)[tail % capacity]);
 		tail_.store(tail + 1, std::memory_order_release);
 		return event;
 	}
 
 	// From any thread.
+	[[nodiscard]] bool is_empty() const
+	{
+		return head_.load(std::memory_order_relaxed) == tail_.load(std::memory_order_relaxed);
+	}
 	[[nodiscard]] std::uint64_t lost() const
 	{
 		return lost_.load(std::memory_order_relaxed);

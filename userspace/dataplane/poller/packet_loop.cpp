@@ -42,6 +42,7 @@ void PacketLoop::run(const std::atomic<bool> &stop)
 			serve_rarely(now_ns);
 		for (std::uint8_t port = 0; port < parts_.port_count; port++)
 			flush(port);
+		parts_.subscribers.flush();
 		empty_rounds = received ? 0 : empty_rounds + 1;
 		if (empty_rounds > empty_rounds_before_sleep) {
 			sleep_until_needed(now_ns);
@@ -55,6 +56,10 @@ std::size_t PacketLoop::serve(std::uint8_t port, std::uint64_t now_ns)
 {
 	std::array<Packet, DataPorts::burst> packets;
 	const std::size_t count = parts_.ports.receive(port, packets);
+	for (std::size_t i = 0; i < count; i++)
+		packets[i].prefetch();
+	for (std::size_t i = 0; i < count; i++)
+		parts_.tracker.expect(packets[i].frame(), port);
 	for (std::size_t i = 0; i < count; i++)
 		handle(port, packets[i], now_ns, now_ns);
 	return count;

@@ -11,6 +11,7 @@
 #include "dataplane/poller/netlink.h"
 #include "dataplane/poller/next_hops.h"
 #include "dataplane/poller/sleep.h"
+#include "dataplane/poller/subscribers.h"
 
 #include <atomic>
 #include <cstdint>
@@ -24,6 +25,7 @@ struct LoopParts {
 	Tracker &tracker;
 	NextHopTable &next_hops;
 	Netlink &netlink;
+	Subscribers &subscribers;
 	Sleep &sleep;
 	std::uint8_t port_count;
 };

@@ -150,7 +150,7 @@ Result<> poll_until_stopped(const Options &options, Maps &maps, DataPorts &ports
 		if (!stop_requested.exchange(true))
 			log::info("a data port was made anew: another poller has to take over");
 	});
-	PacketLoop loop({maps, ports, tracker, next_hops, netlink, *sleep, config.port_count});
+	PacketLoop loop({maps, ports, tracker, next_hops, netlink, subscribers, *sleep, config.port_count});
 	loop.run(stop_requested);
 
 	sleep_to_wake = nullptr;

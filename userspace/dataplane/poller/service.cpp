@@ -33,32 +33,11 @@ constexpr auto stream_patience = std::chrono::milliseconds(200);
 constexpr auto stop_patience = std::chrono::milliseconds(500);
 constexpr std::uint32_t cancel_check_lines = 1u << 16;
 
-constexpr const char *event_names[] = {
-#define NW_EVENT_NAME(name, why) #name,
-	NW_EVENTS(NW_EVENT_NAME)
-#undef NW_EVENT_NAME
-};
-constexpr const char *reason_names[] = {
-#define NW_REASON_NAME(name) #name,
-	NW_END_REASONS(NW_REASON_NAME)
-#undef NW_REASON_NAME
-};
-constexpr const char *verdict_names[] = {
-#define NW_VERDICT_NAME(name, fate, why) #name,
-	NW_VERDICTS(NW_VERDICT_NAME)
-#undef NW_VERDICT_NAME
-};
 constexpr const char *state_names[] = {
 #define NW_STATE_NAME(name) #name,
 	NW_FLOW_STATES(NW_STATE_NAME)
 #undef NW_STATE_NAME
 };
-
-template <std::size_t N>
-const char *name_of(const char *const (&names)[N], std::size_t index)
-{
-	return index < N ? names[index] : "unknown";
-}
 
 std::string address_text(const nw_address &address)
 {
@@ -69,7 +48,7 @@ std::string state_text(nw_flow_state state)
 {
 	if (state == NW_STATE_new_flow)
 		return "new";
-	return state == NW_STATE_assured ? "established" : name_of(state_names, state);
+	return state == NW_STATE_assured ? "established" : state_names[state];
 }
 
 std::vector<std::string> state_texts()
@@ -80,66 +59,11 @@ std::vector<std::string> state_texts()
 	return texts;
 }
 
-// For events, whose time is that of a clock that nobody reads: RFC 3339 with milliseconds.
-std::string time_of_day(std::uint64_t monotonic_ns)
-{
-	timespec monotonic{}, wall{};
-	clock_gettime(CLOCK_MONOTONIC, &monotonic);
-	clock_gettime(CLOCK_REALTIME, &wall);
-	const auto ns_of = [](const timespec &time) {
-		return std::int64_t{time.tv_sec} * 1'000'000'000 + time.tv_nsec;
-	};
-	const std::int64_t then_ns = ns_of(wall) - ns_of(monotonic) + static_cast<std::int64_t>(monotonic_ns);
-	const std::time_t then_s = then_ns / 1'000'000'000;
-	std::tm parts{};
-	gmtime_r(&then_s, &parts);
-	char words[64];
-	const std::size_t length = std::strftime(words, sizeof words, "%Y-%m-%dT%H:%M:%S", &parts);
-	std::snprintf(words + length, sizeof words - length, ".%03dZ",
-		      static_cast<int>(then_ns / 1'000'000 % 1000));
-	return words;
-}
-
 std::uint16_t tick_now()
 {
 	timespec now{};
 	clock_gettime(CLOCK_MONOTONIC, &now);
 	return nw_tick_of(static_cast<__u64>(now.tv_sec) * 1'000'000'000 + static_cast<__u64>(now.tv_nsec));
-}
-
-v1::Event event_message(const Subscribers::Received &received)
-{
-	const nw_event &event = received.event;
-	v1::Event message;
-	message.set_kind(name_of(event_names, event.kind));
-	message.set_verdict(name_of(verdict_names, event.verdict));
-	message.set_generation(event.generation);
-	message.set_group(event.group);
-	message.set_rule(event.rule);
-	message.set_protocol(format_protocol(event.protocol));
-	message.set_source_address(address_text(event.source));
-	message.set_source_port(NW_HOST16(event.source_port_be));
-	message.set_destination_address(address_text(event.destination));
-	if (event.protocol == NW_PROTOCOL_ICMP && event.kind != NW_EVENT_flow_started &&
-	    event.kind != NW_EVENT_flow_ended) {
-		message.set_icmp_type(NW_HOST16(event.destination_port_be) >> 8);
-		message.set_icmp_code(NW_HOST16(event.destination_port_be) & 0xff);
-	} else {
-		message.set_destination_port(NW_HOST16(event.destination_port_be));
-	}
-	message.set_external_port(NW_HOST16(event.external_port_be));
-	if (event.kind == NW_EVENT_flow_ended) {
-		message.set_reason(name_of(reason_names, event.reason));
-		message.set_packets_out(received.traffic.out.packets);
-		message.set_packets_in(received.traffic.in.packets);
-		message.set_bytes_out(received.traffic.out.bytes);
-		message.set_bytes_in(received.traffic.in.bytes);
-	}
-	message.set_time_ns(event.time_ns);
-	message.set_time(time_of_day(event.time_ns));
-	message.set_lost(received.lost);
-	message.set_server_name(received.server_name);
-	return message;
 }
 
 class Door final : public v1::Dataplane::Service {
@@ -201,15 +125,20 @@ public:
 	grpc::Status Watch(grpc::ServerContext *context, const v1::WatchRequest *,
 			   grpc::ServerWriter<v1::Event> *writer) override
 	{
-		writer->SendInitialMetadata(); // the client knows from when on it sees everything
-		const auto subscription = sources_.subscribers->subscribe();
-		while (!stopping_ && !context->IsCancelled()) {
-			const auto received = subscription->next(stream_patience);
-			if (received && !writer->Write(event_message(*received)))
-				break;
-		}
-		sources_.subscribers->unsubscribe(subscription);
-		return grpc::Status::OK;
+		return stream_events(*context, *writer, [&](const v1::EventBatch &batch) {
+			bool is_open = true;
+			unpack(batch, FlowEvents::each, [&](const v1::Event &event, std::uint64_t) {
+				is_open = is_open && writer->Write(event);
+			});
+			return is_open;
+		});
+	}
+
+	grpc::Status WatchBatches(grpc::ServerContext *context, const v1::WatchRequest *,
+				  grpc::ServerWriter<v1::EventBatch> *writer) override
+	{
+		return stream_events(*context, *writer,
+				     [&](const v1::EventBatch &batch) { return writer->Write(batch); });
 	}
 
 	void stop()
@@ -218,6 +147,18 @@ public:
 	}
 
 private:
+	grpc::Status stream_events(grpc::ServerContext &context, auto &writer, const auto &send)
+	{
+		const auto subscription = sources_.subscribers->subscribe();
+		writer.SendInitialMetadata(); // the client knows from when on it sees everything
+		v1::EventBatch batch;
+		while (!stopping_ && !context.IsCancelled())
+			if (subscription->next(batch, stream_patience) && !send(batch))
+				break;
+		sources_.subscribers->unsubscribe(subscription);
+		return grpc::Status::OK;
+	}
+
 	[[nodiscard]] nw_flow_state state_of(std::uint32_t index, const nw_flow_line &out) const
 	{
 		const std::uint32_t inbound = sources_.tracker->notes().partner(index);

@@ -10,15 +10,28 @@
 
 namespace neuwerk::dataplane {
 
-std::optional<Subscribers::Received> Subscribers::Subscription::next(std::chrono::milliseconds patience)
+namespace {
+
+// After a delivery the reader lets events gather: woken for each, it would cost more than their flows.
+constexpr auto gathering_time = std::chrono::milliseconds(2);
+
+std::size_t count_of(const v1::EventBatch &batch)
+{
+	return batch.records().size() / sizeof(EventRecord);
+}
+
+} // namespace
+
+bool Subscribers::Subscription::next(v1::EventBatch &batch, std::chrono::milliseconds patience)
 {
 	std::unique_lock lock(mutex_);
 	if (!arrived_.wait_for(lock, patience, [this] { return !queue_.empty(); }))
-		return {};
-	Received received{queue_.front().event, queue_.front().traffic, lost_, queue_.front().server_name};
+		return false;
+	batch = std::move(queue_.front());
 	queue_.pop_front();
-	lost_ = 0;
-	return received;
+	queued_count_ -= count_of(batch);
+	batch.set_lost(std::exchange(lost_, 0));
+	return true;
 }
 
 Result<> Subscribers::start()
@@ -48,19 +61,20 @@ Subscribers::~Subscribers()
 
 void Subscribers::event(const nw_event &event, const FlowTraffic &traffic)
 {
-	push({event, traffic});
+	ring_.push({{event, traffic.out.packets, traffic.out.bytes, traffic.in.packets, traffic.in.bytes}});
 }
 
 void Subscribers::mismatch(const nw_event &event, const std::string &server_name)
 {
-	push({event, {}, server_name});
+	ring_.push({{event}, server_name});
 }
 
 // The reader raises its flag before it looks a last time, so either it sees the event or this side sees the
 // flag.
-void Subscribers::push(const QueuedEvent &event)
+void Subscribers::flush()
 {
-	ring_.push(event);
+	if (ring_.is_empty())
+		return;
 	std::atomic_thread_fence(std::memory_order_seq_cst);
 	if (!reader_sleeps_.load(std::memory_order_relaxed) || !reader_sleeps_.exchange(false))
 		return;
@@ -71,13 +85,15 @@ void Subscribers::push(const QueuedEvent &event)
 void Subscribers::distribute()
 {
 	while (!stopping_) {
-		while (const auto event = ring_.pop())
-			deliver(*event);
+		if (const std::size_t count = deliver(); count > 0) {
+			if (count < batch_limit_count)
+				std::this_thread::sleep_for(gathering_time);
+			continue;
+		}
 		reader_sleeps_ = true;
 		std::atomic_thread_fence(std::memory_order_seq_cst);
-		if (const auto event = ring_.pop()) {
+		if (deliver() > 0) {
 			reader_sleeps_ = false;
-			deliver(*event);
 			continue;
 		}
 		std::uint64_t count = 0;
@@ -85,18 +101,35 @@ void Subscribers::distribute()
 	}
 }
 
-void Subscribers::deliver(const QueuedEvent &event)
+// One batch off the ring; says how many events it has.
+std::size_t Subscribers::deliver()
 {
+	v1::EventBatch batch;
+	std::size_t count = 0;
+	for (; count < batch_limit_count; count++) {
+		const auto event = ring_.pop();
+		if (!event)
+			break;
+		append(batch, event->record, event->server_name);
+	}
+	if (count == 0)
+		return 0;
 	const std::lock_guard list_lock(mutex_);
 	for (Subscription &subscription : subscriptions_) {
 		const std::lock_guard lock(subscription.mutex_);
-		if (subscription.queue_.size() == Subscription::queue_limit) {
-			subscription.queue_.pop_front(); // the newest tell more than the oldest
-			subscription.lost_++;
+		subscription.queue_.push_back(batch);
+		subscription.queued_count_ += count;
+		while (subscription.queued_count_ >
+		       queue_limit_count) { // the newest tell more than the oldest
+			const std::size_t oldest_count = count_of(subscription.queue_.front());
+			subscription.queue_.pop_front();
+			subscription.queued_count_ -= oldest_count;
+			subscription.lost_ += oldest_count;
+			overtaken_count_ += oldest_count;
 		}
-		subscription.queue_.push_back(event);
 		subscription.arrived_.notify_one();
 	}
+	return count;
 }
 
 std::list<Subscribers::Subscription>::iterator Subscribers::subscribe()
@@ -113,7 +146,7 @@ void Subscribers::unsubscribe(std::list<Subscription>::iterator subscription)
 
 std::uint64_t Subscribers::lost() const
 {
-	return ring_.lost();
+	return ring_.lost() + overtaken_count_;
 }
 
 } // namespace neuwerk::dataplane

@@ -12,32 +12,27 @@
 #include <deque>
 #include <list>
 #include <mutex>
-#include <optional>
 #include <thread>
 
 namespace neuwerk::dataplane {
 
 class Subscribers final : public EventSink {
 public:
-	// An event, and how many the subscriber lost since the one before.
-	struct Received {
-		nw_event event;
-		FlowTraffic traffic;
-		std::uint64_t lost;
-		std::string server_name = {};
-	};
+	static constexpr std::size_t batch_limit_count = 1024;
+	static constexpr std::size_t queue_limit_count = 32768; // events, of one subscriber
 
 	class Subscription {
 	public:
-		// Empty: nothing came within `patience`, or the poller stops.
-		[[nodiscard]] std::optional<Received> next(std::chrono::milliseconds patience);
+		// Puts the oldest of what waits in the place of `batch`. False: nothing came within
+		// `patience`.
+		[[nodiscard]] bool next(v1::EventBatch &batch, std::chrono::milliseconds patience);
 
 	private:
 		friend class Subscribers;
-		static constexpr std::size_t queue_limit = 4096;
 		std::mutex mutex_;
 		std::condition_variable arrived_;
-		std::deque<QueuedEvent> queue_;
+		std::deque<v1::EventBatch> queue_;
+		std::size_t queued_count_ = 0; // events
 		std::uint64_t lost_ = 0;
 	};
 
@@ -45,24 +40,25 @@ public:
 	void stop();
 	~Subscribers() override;
 
-	// Packet thread: never waits.
+	// Packet thread: never waits. Events may lie in the ring until flush().
+	void flush();
 	void event(const nw_event &event, const FlowTraffic &traffic) override;
 	void mismatch(const nw_event &event, const std::string &server_name) override;
 
 	[[nodiscard]] std::list<Subscription>::iterator subscribe();
 	void unsubscribe(std::list<Subscription>::iterator subscription);
 
-	[[nodiscard]] std::uint64_t lost() const; // before any subscriber could see them
+	[[nodiscard]] std::uint64_t lost() const; // for all subscribers or for one
 
 private:
-	void push(const QueuedEvent &event);
 	void distribute();
-	void deliver(const QueuedEvent &event);
+	[[nodiscard]] std::size_t deliver();
 
 	EventRing ring_;
 	Fd arrived_; // eventfd
 	std::atomic<bool> reader_sleeps_ = false;
 	std::atomic<bool> stopping_ = false;
+	std::atomic<std::uint64_t> overtaken_count_ = 0; // in queues
 	std::thread thread_;
 	std::mutex mutex_; // of the list
 	std::list<Subscription> subscriptions_;

@@ -10,28 +10,46 @@ TEST_CASE("a full ring loses events and says how many; the packet thread never w
 {
 	EventRing ring;
 	for (std::uint64_t i = 0; i < EventRing::capacity + 5; i++)
-		ring.push({.event = {.time_ns = i}, .traffic = {}});
+		ring.push({{{.time_ns = i}}});
 	CHECK(ring.lost() == 5);
 	for (std::uint64_t i = 0; i < EventRing::capacity; i++)
-		REQUIRE(ring.pop()->event.time_ns == i);
+		REQUIRE(ring.pop()->record.event.time_ns == i);
 	CHECK_FALSE(ring.pop());
 }
+
+namespace {
+
+// Up to the event of this time: the times of those that came, and how many were said to be lost.
+std::pair<std::vector<std::uint64_t>, std::uint64_t> read_until(Subscribers::Subscription &subscription,
+								std::uint64_t last_ns)
+{
+	std::vector<std::uint64_t> times;
+	std::uint64_t lost = 0;
+	for (neuwerk::v1::EventBatch batch; times.empty() || times.back() < last_ns;) {
+		REQUIRE(subscription.next(batch, 10s));
+		unpack(batch, FlowEvents::each, [&](const neuwerk::v1::Event &event, std::uint64_t) {
+			times.push_back(event.time_ns());
+			lost += event.lost();
+		});
+	}
+	return {times, lost};
+}
+
+} // namespace
 
 TEST_CASE("every subscriber gets every event, in order")
 {
 	Subscribers subscribers;
 	REQUIRE(subscribers.start());
 	const auto first = subscribers.subscribe(), second = subscribers.subscribe();
-	for (std::uint64_t i = 0; i < 1000; i++)
-		subscribers.event({.time_ns = i}, {});
+	std::vector<std::uint64_t> sent;
+	for (std::uint64_t i = 0; i < 3000; i++)
+		subscribers.event({.time_ns = sent.emplace_back(i)}, {});
+	subscribers.flush();
 	for (const auto &subscription : {first, second})
-		for (std::uint64_t i = 0; i < 1000; i++) {
-			const auto received = subscription->next(10s);
-			REQUIRE(received);
-			REQUIRE(received->event.time_ns == i);
-			REQUIRE(received->lost == 0);
-		}
-	CHECK_FALSE(first->next(0ms));
+		CHECK(read_until(*subscription, sent.back()) == std::pair{sent, std::uint64_t{0}});
+	neuwerk::v1::EventBatch batch;
+	CHECK_FALSE(first->next(batch, 0ms));
 }
 
 TEST_CASE("who does not keep up loses the oldest events and is told how many")
@@ -39,20 +57,17 @@ TEST_CASE("who does not keep up loses the oldest events and is told how many")
 	Subscribers subscribers;
 	REQUIRE(subscribers.start());
 	const auto slow = subscribers.subscribe(), fast = subscribers.subscribe();
-	constexpr std::uint64_t count = 5000; // a queue holds 4096
-	for (std::uint64_t i = 0; i < count; i++)
+	constexpr std::uint64_t step = 5000, count = 8 * step;
+	for (std::uint64_t i = 0; i < count; i++) {
 		subscribers.event({.time_ns = i}, {});
-	std::uint64_t seen = 0, lost = 0;
-	while (seen + lost < count) {
-		const auto received = fast->next(10s);
-		REQUIRE(received);
-		seen++;
-		lost += received->lost;
+		subscribers.flush();
+		if (i % step == step - 1)
+			REQUIRE(read_until(*fast, i).first.size() == step);
 	}
-	subscribers.unsubscribe(fast);
-	subscribers.stop(); // everything is delivered now
-	const auto received = slow->next(0ms);
-	REQUIRE(received);
-	CHECK(received->lost == count - 4096);
-	CHECK(received->event.time_ns == count - 4096);
+	const auto [times, lost] = read_until(*slow, count - 1);
+	CHECK(times.front() == lost);
+	CHECK(times.size() == count - lost);
+	CHECK(times.size() <= Subscribers::queue_limit_count);
+	CHECK(times.size() > Subscribers::queue_limit_count - Subscribers::batch_limit_count);
+	CHECK(subscribers.lost() == lost);
 }

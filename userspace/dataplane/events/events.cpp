@@ -1,0 +1,135 @@
+// Records into a batch, and out of it as messages.
+#include "dataplane/events/events.h"
+
+#include "abi/verdict.h"
+#include "base/address.h"
+#include "model/abi_address.h"
+#include "path/packet.h"
+
+#include <cstring>
+#include <ctime>
+#include <map>
+#include <tuple>
+#include <utility>
+
+namespace neuwerk::dataplane {
+
+namespace {
+
+constexpr const char *event_names[] = {
+#define NW_EVENT_NAME(name, why) #name,
+	NW_EVENTS(NW_EVENT_NAME)
+#undef NW_EVENT_NAME
+};
+constexpr const char *reason_names[] = {
+#define NW_REASON_NAME(name) #name,
+	NW_END_REASONS(NW_REASON_NAME)
+#undef NW_REASON_NAME
+};
+constexpr const char *verdict_names[] = {
+#define NW_VERDICT_NAME(name, fate, why) #name,
+	NW_VERDICTS(NW_VERDICT_NAME)
+#undef NW_VERDICT_NAME
+};
+
+template <std::size_t N>
+const char *name_of(const char *const (&names)[N], std::size_t index)
+{
+	return index < N ? names[index] : "unknown";
+}
+
+// For events, whose time is that of a clock that nobody reads: RFC 3339 with milliseconds.
+std::string time_of_day(std::uint64_t monotonic_ns)
+{
+	timespec monotonic{}, wall{};
+	clock_gettime(CLOCK_MONOTONIC, &monotonic);
+	clock_gettime(CLOCK_REALTIME, &wall);
+	const auto ns_of = [](const timespec &time) {
+		return std::int64_t{time.tv_sec} * 1'000'000'000 + time.tv_nsec;
+	};
+	const std::int64_t then_ns = ns_of(wall) - ns_of(monotonic) + static_cast<std::int64_t>(monotonic_ns);
+	const std::time_t then_s = then_ns / 1'000'000'000;
+	std::tm parts{};
+	gmtime_r(&then_s, &parts);
+	char words[64];
+	const std::size_t length = std::strftime(words, sizeof words, "%Y-%m-%dT%H:%M:%S", &parts);
+	std::snprintf(words + length, sizeof words - length, ".%03dZ",
+		      static_cast<int>(then_ns / 1'000'000 % 1000));
+	return words;
+}
+
+v1::Event message_of(const EventRecord &record)
+{
+	const nw_event &event = record.event;
+	v1::Event message;
+	message.set_kind(name_of(event_names, event.kind));
+	message.set_verdict(name_of(verdict_names, event.verdict));
+	message.set_generation(event.generation);
+	message.set_group(event.group);
+	message.set_rule(event.rule);
+	message.set_protocol(format_protocol(event.protocol));
+	message.set_source_address(format_address(model::from_abi(event.source)));
+	message.set_source_port(NW_HOST16(event.source_port_be));
+	message.set_destination_address(format_address(model::from_abi(event.destination)));
+	if (event.protocol == NW_PROTOCOL_ICMP && event.kind != NW_EVENT_flow_started &&
+	    event.kind != NW_EVENT_flow_ended) {
+		message.set_icmp_type(NW_HOST16(event.destination_port_be) >> 8);
+		message.set_icmp_code(NW_HOST16(event.destination_port_be) & 0xff);
+	} else {
+		message.set_destination_port(NW_HOST16(event.destination_port_be));
+	}
+	message.set_external_port(NW_HOST16(event.external_port_be));
+	if (event.kind == NW_EVENT_flow_ended) {
+		message.set_reason(name_of(reason_names, event.reason));
+		message.set_packets_out(record.packets_out);
+		message.set_packets_in(record.packets_in);
+		message.set_bytes_out(record.bytes_out);
+		message.set_bytes_in(record.bytes_in);
+	}
+	message.set_time_ns(event.time_ns);
+	message.set_time(time_of_day(event.time_ns));
+	return message;
+}
+
+} // namespace
+
+void append(v1::EventBatch &batch, const EventRecord &record, const std::string &server_name)
+{
+	batch.mutable_records()->append(reinterpret_cast<const char *>(&record), sizeof record);
+	if (record.event.kind == NW_EVENT_name_mismatch)
+		batch.add_server_names(server_name);
+}
+
+void unpack(const v1::EventBatch &batch, FlowEvents flow_events, const TakeEvent &take)
+{
+	std::uint64_t lost = batch.lost();
+	int name_count = 0;
+	const auto tell = [&](const EventRecord &record, std::uint64_t count) {
+		v1::Event message = message_of(record);
+		message.set_lost(std::exchange(lost, 0));
+		if (record.event.kind == NW_EVENT_name_mismatch && name_count < batch.server_names_size())
+			message.set_server_name(batch.server_names(name_count++));
+		take(std::move(message), count);
+	};
+	using Likeness = std::tuple<std::uint32_t, std::uint32_t, std::uint16_t, std::uint8_t, std::uint8_t,
+				    std::uint8_t>;
+	std::map<Likeness, std::pair<EventRecord, std::uint64_t>> counted;
+	EventRecord record{};
+	for (std::string_view rest = batch.records(); rest.size() >= sizeof record;
+	     rest.remove_prefix(sizeof record)) {
+		std::memcpy(&record, rest.data(), sizeof record);
+		const nw_event &event = record.event;
+		if (flow_events == FlowEvents::each ||
+		    (event.kind != NW_EVENT_flow_started && event.kind != NW_EVENT_flow_ended))
+			tell(record, 1);
+		else
+			counted.try_emplace({event.rule, event.generation, event.group, event.kind,
+					     event.protocol, event.reason},
+					    record, 0)
+				.first->second.second++;
+	}
+	for (const auto &[likeness, first_and_count] : counted)
+		tell(first_and_count.first, first_and_count.second);
+}
+
+} // namespace neuwerk::dataplane

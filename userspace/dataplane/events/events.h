@@ -1,0 +1,32 @@
+// The front door of dataplane/events/: an event as bytes among many, and as a message of its own.
+//
+// A message costs more than the flow that it tells of. So the poller sends batches of bytes, and neuwerkd
+// spells out only what somebody reads.
+#pragma once
+
+#include "abi/event.h"
+#include "neuwerk/v1/dataplane.pb.h"
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+namespace neuwerk::dataplane {
+
+// As it lies in EventBatch.records.
+struct EventRecord {
+	nw_event event;
+	std::uint64_t packets_out = 0, bytes_out = 0, packets_in = 0, bytes_in = 0; // with flow_ended
+};
+static_assert(sizeof(EventRecord) == 96, "another release may read it");
+
+void append(v1::EventBatch &batch, const EventRecord &record, const std::string &server_name = {});
+
+enum class FlowEvents {
+	each,
+	counted, // one stands for all of its kind, protocol, rule and reason in the batch
+};
+using TakeEvent = std::function<void(v1::Event event, std::uint64_t count)>;
+void unpack(const v1::EventBatch &batch, FlowEvents flow_events, const TakeEvent &take);
+
+} // namespace neuwerk::dataplane

@@ -1,0 +1,58 @@
+// What comes out of a batch.
+#include "dataplane/events/events.h"
+
+#include "base/text.h"
+
+#include <doctest/doctest.h>
+
+#include <netinet/in.h>
+
+using namespace neuwerk;
+using namespace neuwerk::dataplane;
+
+namespace {
+
+std::vector<std::string> lines_of(const v1::EventBatch &batch, FlowEvents flow_events)
+{
+	std::vector<std::string> lines;
+	unpack(batch, flow_events, [&](const v1::Event &event, std::uint64_t count) {
+		lines.push_back(text(count, ' ', event.kind(), ' ', event.protocol(), " rule ", event.rule(),
+				     ' ', event.reason(), event.server_name(), " bytes ", event.bytes_in(),
+				     " lost ", event.lost()));
+	});
+	return lines;
+}
+
+} // namespace
+
+TEST_CASE("flows are told one by one or counted; other events always stand alone")
+{
+	v1::EventBatch batch;
+	batch.set_lost(7);
+	const nw_event started{.rule = 1, .kind = NW_EVENT_flow_started, .protocol = IPPROTO_TCP};
+	append(batch, {started});
+	append(batch, {{.rule = 1, .kind = NW_EVENT_name_mismatch, .protocol = IPPROTO_TCP}}, "a.example");
+	append(batch, {started});
+	append(batch, {{.rule = 2, .kind = NW_EVENT_flow_started, .protocol = IPPROTO_TCP}});
+	append(batch, {{.rule = 1, .kind = NW_EVENT_flow_started, .protocol = IPPROTO_UDP}});
+	append(batch, {{.rule = 1, .kind = NW_EVENT_name_mismatch, .protocol = IPPROTO_TCP}}, "b.example");
+	append(batch, {.event = {.rule = 1,
+				 .kind = NW_EVENT_flow_ended,
+				 .protocol = IPPROTO_TCP,
+				 .reason = NW_END_tcp_fin},
+		       .bytes_in = 9});
+	batch.mutable_records()->append("cut short");
+
+	const auto each = lines_of(batch, FlowEvents::each);
+	REQUIRE(each.size() == 7);
+	CHECK(each[0] == "1 flow_started tcp rule 1  bytes 0 lost 7");
+	CHECK(lines_of(batch, FlowEvents::counted) ==
+	      std::vector<std::string>{
+		      "1 name_mismatch tcp rule 1 a.example bytes 0 lost 7",
+		      "1 name_mismatch tcp rule 1 b.example bytes 0 lost 0",
+		      "2 flow_started tcp rule 1  bytes 0 lost 0",
+		      "1 flow_started udp rule 1  bytes 0 lost 0",
+		      "1 flow_ended tcp rule 1 tcp_fin bytes 9 lost 0",
+		      "1 flow_started tcp rule 2  bytes 0 lost 0",
+	      });
+}
