@@ -19,6 +19,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "tests" / "api"), str(ROOT / "tests" / "e2e")]
 import api_target  # noqa: E402
+import chart  # noqa: E402
 from wrk import goal, wrk  # noqa: E402
 
 RULE_COUNT, WRITER_COUNT, READER_COUNT = 100, 64, 16
@@ -158,7 +159,10 @@ def measure(bench, rounds, seconds):
         puts.append(bench.put_policy(seconds))
         ones.append(bench.put_records(seconds, 1))
         many.append(bench.put_records(seconds, WRITER_COUNT))
-    return report(stats, nginx, syncs, puts, ones, many)
+    charts = [chart.Chart(title, "a second", {name: [each["per_s"] for each in results] for name, results in rows.items()}, is_less_better=False)
+              for title, rows in (("Authenticated GETs over TLS", {"neuwerk": stats, "nginx, a file of that size": nginx}),
+                                  ("Durable writes of one node", {"neuwerk, 1 writer": ones, f"neuwerk, {WRITER_COUNT} writers": many}))]
+    return charts, report(stats, nginx, syncs, puts, ones, many)
 
 
 def main():
@@ -166,7 +170,7 @@ def main():
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--seconds", type=int, default=3, help="of each measurement")
     parser.add_argument("--host", action="store_true", help="no dataplane: needs neither root nor BPF")
-    parser.add_argument("--json", type=Path, help="the numbers, for a machine")
+    chart.add_options(parser)
     parser.add_argument("--build", type=Path, default=ROOT / "build" / "release", help="the build folder")
     options = parser.parse_args()
     binaries = options.build.resolve() / "bin"
@@ -180,9 +184,8 @@ def main():
             import live_target
             target = stack.enter_context(live_target.LiveTarget("bench-api"))
             bench = Bench(target, target.command_prefix(), target.directory)
-        numbers = measure(bench, options.rounds, options.seconds)
-    if options.json:
-        options.json.write_text(json.dumps(numbers, indent=1))
+        charts, numbers = measure(bench, options.rounds, options.seconds)
+    chart.write(options, charts, numbers)
 
 
 if __name__ == "__main__":

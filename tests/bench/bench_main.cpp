@@ -2,7 +2,7 @@
 //
 //   nw_bench generate FOLDER INTERFACE FLOWS SECONDS DESTINATION MAC TASK   prints the frames taken
 //   nw_bench measure SECONDS SINK_PIN|- INTERFACE PID…                         prints JSON, differences
-//   nw_bench replay FOLDER TARGET INTERFACE REPEAT DESTINATION MAC PORT        prints ns per run and the XDP
+//   nw_bench replay FOLDER TARGET INTERFACE REPEAT DESTINATION MAC FLOWS       prints ns per run and the XDP
 //   action
 //
 // FOLDER holds the BPF objects. TARGET is the pin of a link or of a program. MAC is the appliance's.
@@ -123,12 +123,7 @@ int replay(std::span<char *> words)
 	bpf_object *object = load_replay(words[0]);
 	nw_bench_settings settings{};
 	settings.frame = make_frame(words[4], words[5]);
-	const auto port = static_cast<__u16>(std::strtoul(words[6], nullptr, 10));
-	const __u16 port_before = NW_HOST16(settings.frame.udp.source_be);
-	settings.frame.udp.source_be = NW_BE16(port);
-	const __u32 sum = static_cast<__u16>(~NW_HOST16(settings.frame.udp.checksum_be)) + port +
-			  (0xffff - port_before);
-	settings.frame.udp.checksum_be = checksum_of(sum);
+	read_flows(settings, words[6]);
 	set_only_element(object, "settings", &settings);
 	const int target = program_behind(words[1]);
 	set_only_element(object, "under_test", &target);

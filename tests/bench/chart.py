@@ -33,6 +33,13 @@ def figure(value: float) -> str:
     return f"{value:,.0f}" if value >= 100 else f"{value:.3g}"
 
 
+def say_goal(what: str, value: float, at_least: float | None = None, at_most: float | None = None) -> bool:
+    is_met = (at_least is None or value >= at_least) and (at_most is None or value <= at_most)
+    wanted = f"at most {at_most}" if at_least is None else f"at least {at_least}"
+    print(f"goal: {what}: {figure(value)}, wanted {wanted}: {'PASS' if is_met else 'MISS'}", flush=True)
+    return is_met
+
+
 def bars(chart: Chart, top: int) -> Iterator[str]:
     """The axis is linear and begins at 0. A bar ten times as long as ours is cut, so that the others can be told apart."""
     medians = {label: statistics.median(values) for label, values in chart.samples.items()}

@@ -13,6 +13,7 @@ import sys
 from pathlib import Path
 
 sys.dont_write_bytecode = True
+import chart  # noqa: E402
 from commands import ROOT, inside, run, shell  # noqa: E402
 
 FOLDER = Path("/run/neuwerk-bench-connections")
@@ -66,14 +67,16 @@ def measure_all(arguments):
     ways = [Way(name, binaries, arguments.clients) for name in ("neuwerk", "masquerade")]
     print(f"{arguments.count} connections of {arguments.clients} clients to one server, {arguments.at_once} at once\n"
           f"{'':14}{'completed':>10}{'failed':>8}{'late':>7}{'seconds':>9}{'per second':>12}")
-    incomplete = 0
+    incomplete, rates = 0, {way.name: [] for way in ways}
     for number in range(arguments.rounds):
         for way in random.sample(ways, len(ways)):
             seen = way.measure(8000 + number, arguments.count, arguments.at_once)
             print(f"{way.name:14}{seen['completed']:10}{seen['failed']:8}{seen['late']:7}{seen['seconds']:9.1f}"
                   f"{seen['completed'] / seen['seconds']:12.0f}", flush=True)
+            rates[way.name].append(seen["completed"] / seen["seconds"])
             incomplete += way.name == "neuwerk" and seen["completed"] != arguments.count
     print("late: took longer than 0.9 s, as after a lost or refused SYN")
+    chart.write(arguments, [chart.Chart("Short TCP connections to one server", "a second", rates, is_less_better=False)])
     return incomplete
 
 
@@ -84,6 +87,7 @@ def main():
     parser.add_argument("--clients", type=int, default=5)
     parser.add_argument("--at-once", type=int, default=50)
     parser.add_argument("--rounds", type=int, default=3)
+    chart.add_options(parser)
     arguments = parser.parse_args()
     if os.geteuid():
         sys.exit("bench: needs root: network namespaces, BPF")

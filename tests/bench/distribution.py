@@ -13,11 +13,14 @@ import sys
 import time
 from pathlib import Path
 
+import chart
+
 ROOT = Path(__file__).resolve().parents[2]
 parser = argparse.ArgumentParser(prog="scripts/bench distribution", description=__doc__)
 parser.add_argument("--streams", default="500,2000,5000")
 parser.add_argument("--rounds", type=int, default=5)
 parser.add_argument("--build", type=Path, default=ROOT / "build" / "release")
+chart.add_options(parser)
 options = parser.parse_args()
 os.environ["NW_BIN_DIR"] = str(options.build.resolve() / "bin")
 sys.dont_write_bytecode = True
@@ -117,6 +120,7 @@ def show(count: int, name: str, values: list[float]) -> None:
 def main() -> None:
     print(f"{'streams':16}" + "".join(f"{column:>14}" for column in COLUMNS))
     goals: list[tuple[str, float, float]] = []
+    charts = []
     for count in map(int, options.streams.split(",")):
         rows, documents = [], []
         for kind in (Neuwerk, Etcd):
@@ -124,13 +128,16 @@ def main() -> None:
                 rows.append(measure(fleet, kind(fleet, documents), count))
             show(count, kind.name, [rows[-1][column] for column in COLUMNS])
         ours, theirs = rows
+        charts += [chart.Chart(f"{title}, {count:,} streams", unit, {Neuwerk.name: [ours[column]], Etcd.name: [theirs[column]]})
+                   for title, unit, column in (("A push to all", "seconds", "push s"), ("Memory of one", "KiB", "KiB/stream"))]
         show(count, "ratio", [ours[column] / theirs[column] for column in COLUMNS])
         goals += [(f"KiB per stream at {count}", ours["KiB/stream"], GOAL_KIB),
                   (f"bundles sent in the storm of {count}", ours["resent"], 0)]
         goals += [(f"seconds of a push to {count}", ours["push s"], GOAL_S)] * (count == GOAL_STREAMS)
     print("push: from the request until the last stream has it, median. storm: from kill -9 until all are back.")
     for what, value, limit in goals:
-        print(f"goal: {what}: {value:.2f}, wanted at most {limit}: {'PASS' if value <= limit else 'MISS'}")
+        chart.say_goal(what, value, at_most=limit)
+    chart.write(options, charts)
 
 
 if __name__ == "__main__":

@@ -11,14 +11,17 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.dont_write_bytecode = True
+import chart  # noqa: E402
+
 sys.path.insert(0, str(ROOT / "tests" / "fabric"))
 parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument("--build", type=Path, default=ROOT / "build" / "release")
 parser.add_argument("--members", default="10,30")
 parser.add_argument("--events", type=int, default=100)
-parser.add_argument("--kills", type=int, default=3)
+parser.add_argument("--kills", type=int, default=5, help="members that join, and then are killed")
 parser.add_argument("--nodes", type=int, default=20, help="daemons that hear a revocation; 0: none")
 parser.add_argument("--crowds", default="10,100,500", help="members whose idle traffic is counted")
+chart.add_options(parser)
 OPTIONS = parser.parse_args()
 os.environ["NW_BIN_DIR"] = str(OPTIONS.build.resolve() / "bin")
 
@@ -27,8 +30,10 @@ from members import PORT, SEED_COUNT, Agent, Lan, Member, address_of  # noqa: E4
 
 from appliance import BINARIES, eventually  # noqa: E402
 
-SETTLING_S, IDLE_S, EVENT_PAUSE_S, EVENT_PATIENCE_S = 15, 20, 0.2, 5
-CROWD_SETTLING_S = 110  # all have greeted each other, and their streams have ended
+EVENT_PAUSE_S, EVENT_PATIENCE_S = 0.2, 5
+SETTLING_S = 110  # all have greeted each other, and their streams have ended
+IDLE_S = SPLIT_S = 60
+DRAWN = ("idle, B/s a member", "event, p99 ms", "killed: down everywhere, p50 s", "whole after a split, s")
 
 
 class Ours(Member):
@@ -36,6 +41,9 @@ class Ours(Member):
 
     def emit(self, name: str) -> None:
         self.ask(f"emit token.revoked {name}")
+
+    def suspects(self) -> bool:
+        return self.status()["suspect"] > 0
 
 
 class Serf(Agent):
@@ -50,6 +58,9 @@ class Serf(Agent):
 
     def emit(self, name: str) -> None:
         self._host.run("serf", "event", "-coalesce=false", name, check=True)
+
+    def suspects(self) -> bool:
+        return bool(self.times_of("memberlist: Suspect"))
 
 
 def last_time(agents: list[Agent], words: str, count: int) -> float:
@@ -82,8 +93,45 @@ def spread_ms(agents: list[Agent], kind: type) -> list[float]:
     return [1000 * delay for delay in delays]
 
 
+def join_s(lan: Lan, agents: list[Agent], kind: type) -> float:
+    """From the start of a process until the last of the others knows it."""
+    forget(agents)
+    started = time.monotonic()
+    agents.append(kind(lan, len(agents)))
+    return last_time(agents[:-1], kind.UP, 1) - started
+
+
+def kill_s(agents: list[Agent], kind: type) -> tuple[float, float]:
+    """Until the first suspects it, and until the last has declared it down."""
+    forget(agents)
+    agents.pop().kill()
+    killed = time.monotonic()
+    while not any(each.suspects() for each in agents):
+        time.sleep(0.02)
+    return time.monotonic() - killed, last_time(agents, kind.DOWN, 1) - killed
+
+
+def heal_s(lan: Lan, agents: list[Agent], kind: type) -> float:
+    """From the end of a split into halves until each has the other half back."""
+    half = len(agents) // 2
+    for index in range(len(agents)):
+        first, last = (half, len(agents) - 1) if index < half else (0, half - 1)
+        lan.drop(index, f"ip saddr {address_of(first)}-{address_of(last)}")
+    time.sleep(SPLIT_S)
+    forget(agents)
+    for index in range(len(agents)):
+        lan.drop(index)
+    healed = time.monotonic()
+    return max(last_time(agents[:half], kind.UP, len(agents) - half), last_time(agents[half:], kind.UP, half)) - healed
+
+
+def forget(agents: list[Agent]) -> None:
+    for each in agents:
+        each.lines.clear()
+
+
 def measure(kind: type, count: int) -> dict[str, float]:
-    with Lan("bench-fabric", count) as lan:
+    with Lan("bench-fabric", count + OPTIONS.kills) as lan:
         agents = [kind(lan, index) for index in range(count)]
         started = time.monotonic()
         figures = {"whole after the last start, s": last_time(agents, kind.UP, count - 1 + (kind is Serf)) - started}
@@ -95,14 +143,13 @@ def measure(kind: type, count: int) -> dict[str, float]:
         percentiles = statistics.quantiles(spread_ms(agents, kind), n=100)
         figures["event, p50 ms"], figures["event, p99 ms"] = percentiles[49], percentiles[98]
         figures["falsely declared down"] = sum(len(each.times_of(kind.DOWN)) for each in agents)
-        deaths = []
-        for _ in range(OPTIONS.kills):
-            for each in agents:
-                each.lines.clear()
-            agents.pop().kill()
-            killed = time.monotonic()
-            deaths.append(last_time(agents, kind.DOWN, 1) - killed)
-        figures["killed: down everywhere, s"] = statistics.median(deaths)
+        figures["whole after a split, s"] = heal_s(lan, agents, kind)
+        time.sleep(EVENT_PATIENCE_S)
+        figures["a joiner known to all, max s"] = max(join_s(lan, agents, kind) for _ in range(OPTIONS.kills))
+        time.sleep(EVENT_PATIENCE_S)
+        suspicions, deaths = zip(*(kill_s(agents, kind) for _ in range(OPTIONS.kills)), strict=True)
+        for name, times in (("suspected", suspicions), ("down everywhere", deaths)):
+            figures[f"killed: {name}, p50 s"], figures[f"killed: {name}, max s"] = statistics.median(times), max(times)
         return figures
 
 
@@ -147,7 +194,7 @@ def idle_bytes(count: int) -> float:
             if index % 10 == 9:
                 last_time(agents[-10:], "up ", index)
         last_time(agents, "up ", count - 1)
-        time.sleep(CROWD_SETTLING_S)
+        time.sleep(SETTLING_S)
         before = received()
         time.sleep(IDLE_S)
         return (received() - before) / IDLE_S / count
@@ -155,8 +202,10 @@ def idle_bytes(count: int) -> float:
 
 def main() -> None:
     signal.signal(signal.SIGTERM, signal.default_int_handler)
+    charts = []
     for count in map(int, filter(None, OPTIONS.members.split(","))):
         ours, serf = measure(Ours, count), measure(Serf, count)
+        charts += [chart.Chart(*f"{count} members, {name}".rsplit(", ", 1), {"neuwerk": [ours[name]], "serf": [serf[name]]}) for name in DRAWN]
         print(f"\n{f'{count} members':32}{'ours':>10}{'serf':>10}{'ratio':>8}")
         for name, figure in ours.items():
             print(f"{name:32}{figure:10.2f}{serf[name]:10.2f}{f'{figure / serf[name]:.2f}' if serf[name] else '-':>8}", flush=True)
@@ -166,6 +215,7 @@ def main() -> None:
             print(f"{OPTIONS.nodes} daemons, revocation to refusal by {name}: p50 {cuts[49]:.1f} ms, p99 {cuts[98]:.1f} ms", flush=True)
     for count in map(int, filter(None, OPTIONS.crowds.split(","))):
         print(f"{count} members, idle: {idle_bytes(count):.0f} B/s a member", flush=True)
+    chart.write(OPTIONS, charts)
 
 
 if __name__ == "__main__":

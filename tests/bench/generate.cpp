@@ -112,7 +112,8 @@ void read_targets(nw_bench_settings &settings, const char *path, const char *mac
 } // namespace
 
 // DESTINATION: an address, or @FILE with one for each flow.
-// TASK: the thread that polls the device's interface; 0 sends slowly, without looking at the device.
+// TASK: the thread that polls the device's interface, or the sink's if none is to be lost; 0 sends slowly,
+// without looking at the device.
 int generate(std::span<char *> words)
 {
 	bpf_object *object = load(words[0], "generator");
@@ -125,10 +126,8 @@ int generate(std::span<char *> words)
 		read_targets(*settings, words[4] + 1, words[5]);
 	else
 		settings->frame = make_frame(words[4], words[5]);
-	settings->flows = static_cast<__u32>(std::strtoul(words[2], nullptr, 10));
+	read_flows(*settings, words[2]);
 	settings->device_task = static_cast<__u32>(std::strtoul(words[6], nullptr, 10));
-	if (!settings->flows)
-		give_up(std::string("flows ") + words[2]);
 
 	const Wheel turns;
 	set_way(object, NW_BENCH_WAY_DEVICE, words[1]);
@@ -141,7 +140,11 @@ int generate(std::span<char *> words)
 	poll_in_thread();
 	const __u64 before = counters_of(words[1])[9];
 	start_turning(settings->frame);
-	std::this_thread::sleep_for(std::chrono::duration<double>(std::strtod(words[3], nullptr)));
+	const auto end = std::chrono::steady_clock::now() +
+			 std::chrono::duration<double>(std::strtod(words[3], nullptr));
+	while (std::chrono::steady_clock::now() < end &&
+	       __atomic_load_n(&settings->turn, __ATOMIC_RELAXED) < settings->flows)
+		std::this_thread::sleep_for(std::chrono::milliseconds(20));
 	std::printf("%llu\n", counters_of(words[1])[9] - before);
 	return 0;
 }

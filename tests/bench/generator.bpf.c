@@ -64,7 +64,7 @@ static bool is_time_to_send(struct nw_bench_settings *set)
 		refused = 0;
 		return true;
 	}
-	if (++refused == NW_BENCH_PATIENCE) {
+	if (!set->is_once && ++refused == NW_BENCH_PATIENCE) {
 		set->sent = *taken; // some got lost on the way, or the device stands still
 		refused = 0;
 	}
@@ -80,29 +80,10 @@ int generate(struct xdp_md *context)
 	struct nw_bench_settings *set = nw_settings();
 	if (!set)
 		return XDP_DROP;
-	if (!is_time_to_send(set))
+	if (set->turn == set->flows || !is_time_to_send(set))
 		return bpf_redirect_map(&ways, NW_BENCH_WAY_RIM, 0);
 	set->sent++;
-
-	nw_bench_copy(frame, &set->frame);
-	static __u32 turn;
-	__u32 flow = turn;
-	turn = flow + 1 >= set->flows ? 0 : flow + 1;
-	if (set->target_count) {
-		const struct nw_bench_target *target =
-			&set->targets[flow % set->target_count & (NW_BENCH_TARGETS - 1)];
-		frame->ip.destination_be = target->address_be;
-		frame->ip.checksum_be = target->ip_checksum_be;
-		frame->udp.destination_be = target->port_be;
-		frame->udp.checksum_be = target->udp_checksum_be;
-	}
-	frame->udp.source_be = NW_BE16(NW_HOST16(set->frame.udp.source_be) + flow);
-	// The sum grows by what the port grew (RFC 1624, eqn. 3); 0 stands for "no checksum" and is sent as
-	// ffff.
-	__u32 sum = (__u16)~NW_HOST16(frame->udp.checksum_be) + flow;
-	sum = (sum & 0xffff) + (sum >> 16);
-	__u16 checksum = ~sum;
-	frame->udp.checksum_be = NW_BE16(checksum ? checksum : 0xffff);
+	nw_bench_next(frame, set);
 	return bpf_redirect_map(&ways, 0, BPF_F_BROADCAST);
 }
 

@@ -112,3 +112,13 @@ std::vector<__u64> counters_of(const std::string &interface)
 	}
 	give_up("interface " + interface);
 }
+
+void read_flows(nw_bench_settings &settings, const std::string &words)
+{
+	const std::size_t plus = words.find('+');
+	settings.is_once = plus != std::string::npos;
+	settings.first_flow = settings.is_once ? static_cast<__u32>(std::stoul(words)) : 0;
+	settings.flows = static_cast<__u32>(std::stoul(words.substr(plus + 1)));
+	if (!settings.flows)
+		give_up("flows " + words);
+}

@@ -16,7 +16,9 @@
 __be16 checksum_of(__u32 sum);
 // From the client of scripts/lib/topology.sh to an IPv4 address, by way of this MAC address; checksums
 // filled.
-nw_bench_frame make_frame(const char *destination, const char *mac, __u16 port = 9 /* discard */);
+nw_bench_frame make_frame(const char *destination, const char *mac, __u16 port = 5000);
+// "COUNT" from flow 0 on, round and round; or "FIRST+COUNT", each once.
+void read_flows(nw_bench_settings &settings, const std::string &words);
 
 // bench_NAME.bpf.o of a folder. Never closed: the process ends with its work.
 bpf_object *load(const std::string &folder, const char *name);

@@ -1,7 +1,7 @@
 """What scripts/bench dataplane compares: each mode is a way for the middle host to treat the same packets."""
 from dataclasses import dataclass
 
-ALLOWED, DENIED = "198.51.100.10", "198.51.100.200"
+ALLOWED, DENIED, UNMET = "198.51.100.10", "198.51.100.200", "198.51.100.11"  # the last is allowed, and no flow goes there
 DENIED_SET = "set denied { type ipv4_addr; flags interval; elements = { 198.51.100.128/25 }; }"
 
 # For the appliance; DENIED_SET says the same to nftables.
@@ -23,12 +23,12 @@ class Mode:
     lab: str
     destination: str = ALLOWED
     ruleset: str = ""
-    drop_at_once: bool = False  # bare XDP_DROP on the inside port
+    bare_program: str = ""  # of sink.bpf.c, on the inside port
     is_xdp_filter: bool = False  # with the one address that is denied: it knows no prefixes
 
     @property
     def forwards(self):
-        return self.destination == ALLOWED and not self.drop_at_once
+        return self.destination == ALLOWED
 
 
 FORWARDING = Mode("kernel forwarding", "kernel")
@@ -43,9 +43,10 @@ INGRESS_DROP = Mode("nft netdev-ingress drop", "kernel", DENIED, ruleset=f"""
       chain early {{ type filter hook ingress device inside priority 0; ip daddr @denied counter drop; }}; }}""")
 OUR_DENY = Mode("neuwerk deny", "neuwerk", DENIED)
 XDP_FILTER = Mode("xdp-filter", "kernel", DENIED, is_xdp_filter=True)
-BARE_DROP = Mode("bare XDP_DROP", "kernel", drop_at_once=True)
+BARE_DROP = Mode("bare XDP_DROP", "kernel", DENIED, bare_program="drop_all")
+BARE_REDIRECT = Mode("bare XDP_REDIRECT", "kernel", bare_program="forward_all")
 
-MODES = [FORWARDING, MASQUERADE, OUR_NAT, RAW_DROP, INGRESS_DROP, XDP_FILTER, OUR_DENY, BARE_DROP]
+MODES = [FORWARDING, MASQUERADE, OUR_NAT, BARE_REDIRECT, RAW_DROP, INGRESS_DROP, XDP_FILTER, OUR_DENY, BARE_DROP]
 BASES = {"forwarding": FORWARDING, "masquerade": MASQUERADE, "raw drop": RAW_DROP, "ingress drop": INGRESS_DROP}
 
 # What must hold: our mode, its base, the highest ratio of their medians.

@@ -33,10 +33,10 @@ int replay(struct xdp_md *context)
 	if ((void *)(frame + 1) > (void *)(long)context->data_end)
 		return XDP_ABORTED;
 	__u32 zero = 0;
-	const struct nw_bench_settings *set = bpf_map_lookup_elem(&settings, &zero);
+	struct nw_bench_settings *set = bpf_map_lookup_elem(&settings, &zero);
 	if (!set)
 		return XDP_ABORTED;
-	nw_bench_copy(frame, &set->frame);
+	nw_bench_next(frame, set);
 	bpf_tail_call(context, &under_test, 0);
 	return XDP_ABORTED;
 }

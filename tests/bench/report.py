@@ -1,7 +1,7 @@
 """Prints what scripts/bench dataplane measured: medians, spread, ratios, and whether the goals hold."""
 import statistics
 
-from chart import Chart
+from chart import Chart, say_goal
 from modes import BASES, GOALS, MODES
 
 OVER_BARE_GOALS_NS = {"established NAT (hit)": 80, "deny": 90}
@@ -39,10 +39,7 @@ def goals(median):
     held = True
     for ours, base, goal in GOALS:
         if ours.name in median and base.name in median:
-            ratio = median[ours.name] / median[base.name]
-            held = held and ratio <= goal
-            print(f"goal: {ours.name} / {base.name}: {ratio:.2f}, wanted at most {goal:.2f}: "
-                  f"{'PASS' if ratio <= goal else 'MISS'}")
+            held &= say_goal(f"{ours.name} / {base.name}", median[ours.name] / median[base.name], at_most=goal)
     return held
 
 
@@ -54,8 +51,7 @@ def replays(times):
         print(f"{name:36} {spread(values):26} {statistics.median(values) / bare:15.1f}")
     print("(each run restores the frame and jumps to the program, the bare drop too)")
     for name, goal in OVER_BARE_GOALS_NS.items():
-        over = statistics.median(times[name]) - bare
-        print(f"goal: {name} over a bare drop: {over:.0f} ns, wanted at most {goal}: {'PASS' if over <= goal else 'MISS'}")
+        say_goal(f"{name}, ns over a bare drop", statistics.median(times[name]) - bare, at_most=goal)
 
 
 def charts(samples):

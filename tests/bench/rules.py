@@ -12,7 +12,7 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 import chart  # noqa: E402
 from commands import ROOT, inside, run  # noqa: E402
-from dataplane import KernelLab, NeuwerkLab, progress, scratch  # noqa: E402
+from labs import KernelLab, NeuwerkLab, progress, scratch  # noqa: E402
 from modes import FORWARDING  # noqa: E402
 
 GOALS = {10_000: 10, 100_000: 20}  # rules: times the packets of the best set of nftables
@@ -98,8 +98,7 @@ def report(count: int, samples: dict[str, list[float]]) -> None:
     for name, values in samples.items():
         print(f"{name:30}{median[name]:14,.0f}{f'{min(values):,.0f} to {max(values):,.0f}':>26}{median[name] / median[OURS]:12.1f}")
     if count in GOALS:
-        ratio = min(median[SET], median[MAP]) / median[OURS]
-        print(f"goal: packets, neuwerk / the best of nft: {ratio:.1f}, wanted at least {GOALS[count]}: {'PASS' if ratio >= GOALS[count] else 'MISS'}", flush=True)
+        chart.say_goal("packets, neuwerk / the best of nft", min(median[SET], median[MAP]) / median[OURS], at_least=GOALS[count])
 
 
 def main() -> None:

@@ -36,4 +36,18 @@ int drop_all(struct xdp_md *context)
 	return XDP_DROP;
 }
 
+struct {
+	__uint(type, BPF_MAP_TYPE_DEVMAP);
+	__uint(max_entries, 1);
+	__type(key, __u32);
+	__type(value, __u32);
+} way_out SEC(".maps");
+
+// The cheapest possible forwarding: it looks at nothing.
+SEC("xdp")
+int forward_all(struct xdp_md *context)
+{
+	return (int)bpf_redirect_map(&way_out, 0, XDP_DROP);
+}
+
 char _license[] SEC("license") = "Dual BSD/GPL";

@@ -9,7 +9,7 @@ from pathlib import Path
 from appliance import BINARIES, Appliance, LiveTest, eventually, main, measured, policy_of, rule
 from hosts import FAR, TcpServer, answer_lines
 
-DENIED, DENIED_PORT = "198.51.100.200", 9  # the generator's port: discard
+DENIED, DENIED_PORT = "198.51.100.200", 5000  # the generator's port
 SILENT = "198.51.100.201"  # allowed, but nobody answers there
 FLOOD_SECONDS = 3
 GATEWAY_MAC = "02:00:00:00:01:01"
@@ -120,6 +120,20 @@ class Flood(LiveTest):
         eventually(lambda: self.counted() == packets, f"{packets} denied packets in the findings")
         finding, = self.findings()  # those that nobody read at once have the same names
         self.assertEqual((finding["source_group"], finding["rule"]), ("clients", "blocked"))
+
+    def test_every_flow_of_a_burst_is_counted(self):
+        def opened():
+            page = self.appliance.http("/metrics")[1]
+            return sum(map(float, re.findall(r'^dp_flow_opens_total{.*"udp".*} (\S+)$', page, re.MULTILINE)))
+
+        opened_before, forwarded_before = opened(), self.appliance.counters().get(("poller", "forwarded_by_poller"), 0)
+        with self.appliance.client.socket(socket.SOCK_DGRAM) as mine:
+            for port in range(1000, 9000):
+                mine.sendto(b"first", (SILENT, port))
+
+        def begun():
+            return self.appliance.counters().get(("poller", "forwarded_by_poller"), 0) - forwarded_before
+        eventually(lambda: 1000 < begun() == opened() - opened_before, "each flow is counted")
 
     def test_every_first_packet_is_judged_by_the_poller_or_counted_as_dropped_before_it(self):
         def balance():

@@ -1,0 +1,91 @@
+"""New flows for each second of CPU beside nftables masquerade, then millions of them held at once: scripts/bench flows."""
+import argparse
+import random
+import re
+import statistics
+import sys
+import time
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+import chart  # noqa: E402
+from commands import ROOT, inside, run  # noqa: E402
+from labs import KernelLab, NeuwerkLab, progress, scratch  # noqa: E402
+from modes import ALLOWED, MASQUERADE  # noqa: E402
+
+OURS = "neuwerk"
+BATCH_FLOWS = 200_000  # conntrack holds 262,144 by default
+WARMING_FLOWS = 4096
+BRIEF_S, RECLAIMED_S = 2, 7  # of idleness that ends a flow; from then on until its lines are free
+MANY_FLOWS = 1_000_000
+RATE_GOAL, OVER_BARE_GOAL_NS = 1.5, 120
+
+
+def lines_for(flow_count: int) -> int:
+    """At most half are in use."""
+    return 1 << (4 * flow_count - 1).bit_length()
+
+
+def new_flows(kernel: KernelLab, ours: NeuwerkLab, rounds: int) -> dict[str, list[float]]:
+    """Both begin each round empty, and the end of their flows is not counted."""
+    samples: dict[str, list[float]] = {OURS: [], MASQUERADE.name: []}
+    for number in range(rounds):
+        for name, lab in random.sample([(OURS, ours), (MASQUERADE.name, kernel)], 2):
+            progress(f"round {number + 1} of {rounds}: {name}")
+            run(*inside(kernel.appliance, "conntrack", "--flush"))
+            time.sleep(BRIEF_S + RECLAIMED_S if name == OURS else 0)
+            samples[name].append(1e9 / lab.begin_flows(WARMING_FLOWS + number * BATCH_FLOWS, BATCH_FLOWS))
+    progress("")
+    median = {name: statistics.median(values) for name, values in samples.items()}
+    for name, values in samples.items():
+        print(f"{name:20}{median[name]:12,.0f} new flows a CPU-second, {min(values):,.0f} to {max(values):,.0f}")
+    chart.say_goal("new flows, neuwerk / masquerade", median[OURS] / median[MASQUERADE.name], at_least=RATE_GOAL)
+    return samples
+
+
+def hold(ours: NeuwerkLab, count: int) -> None:
+    print(f"up to {count:,} flows: {1e9 / ours.begin_flows(0, count):,.0f} new ones a CPU-second")
+    before = ours.counters()["handed_to_poller"]
+    again_ns = ours.begin_flows(0, count)
+    lost = ours.counters()["handed_to_poller"] - before
+    resident = re.search(r"^RssAnon:\s*(\d+)", Path(f"/proc/{ours.poller[0]}/status").read_text(), re.MULTILINE)
+    assert resident
+    print(f"a second packet of each: all arrived, {again_ns:.0f} ns each, {lost} met the poller; "
+          f"{(64 * lines_for(count) + 1024 * int(resident[1])) / count:.0f} bytes a flow", flush=True)
+
+
+def over_bare(ours: NeuwerkLab, count: int, rounds: int) -> list[float]:
+    replays = ours.replays(count)
+    samples = [ours.replay(*replays["established NAT (hit)"]) - ours.replay(*replays["bare XDP_DROP"]) for _ in range(rounds)]
+    chart.say_goal(f"ns over a bare drop, {count:,} flows in turn", statistics.median(samples), at_most=OVER_BARE_GOAL_NS)
+    return samples
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--build", type=Path, default=ROOT / "build" / "release")
+    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--flows", type=int, default=4_000_000, help="held at once")
+    chart.add_options(parser)
+    options = parser.parse_args()
+    count, binaries = options.flows, options.build.resolve() / "bin"
+    with scratch() as folder:
+        kernel, ours = KernelLab(binaries, folder), NeuwerkLab(binaries, folder, lines_for(BATCH_FLOWS), BRIEF_S)
+        kernel.prepare(MASQUERADE, WARMING_FLOWS)
+        for lab in (kernel, ours):
+            lab.generate(WARMING_FLOWS, 0.3, ALLOWED, 0).communicate()  # neighbours are asked for
+        rates = new_flows(kernel, ours, options.rounds)
+    with scratch() as folder:
+        ours = NeuwerkLab(binaries, folder, lines_for(count))
+        ours.prepare(MASQUERADE, WARMING_FLOWS)
+        hold(ours, count)
+    with scratch() as folder:
+        ours = NeuwerkLab(binaries, folder, lines_for(MANY_FLOWS))
+        ours.prepare(MASQUERADE, WARMING_FLOWS)
+        ours.begin_flows(0, MANY_FLOWS)
+        times = over_bare(ours, MANY_FLOWS, options.rounds)
+    chart.write(options, [chart.Chart("New flows", "a second of CPU", rates, is_less_better=False)], {"over_bare_ns": times})
+
+
+if __name__ == "__main__":
+    main()
