@@ -16,6 +16,7 @@ from modes import ALLOWED, DENIED, POLICY, UNMET, Mode
 GENERATOR_CORE, DEVICE_CORE = 0, 1
 SINK_PRIORITY, DEVICE_PRIORITY, GENERATOR_PRIORITY = 50, 40, 10  # real-time
 GENTLE_FLOWS_PER_S = 10_000  # NW_BENCH_GENTLE_PAUSE_NS
+STRAGGLER_POLLS = 100
 GATEWAY_MAC = "02:00:00:00:01:01"
 
 
@@ -83,6 +84,10 @@ class Lab:
         sink = next(thread for thread, name in self.threads.items() if name.startswith("napi/eth0"))
         before = meters()
         _, trouble = self.generate(f"{first}+{count}", 10 + count / 20_000, ALLOWED, sink).communicate()
+        for _ in range(STRAGGLER_POLLS):
+            if meters()[1] - before[1] >= count:
+                break
+            time.sleep(0.02)
         cpu_ns, arrived = (now - then for now, then in zip(meters(), before, strict=True))
         if arrived != count:
             sys.exit(f"bench: {self.prefix}: {arrived} of {count} packets reached the server {trouble.strip()}")

@@ -121,7 +121,7 @@ class Flood(LiveTest):
         finding, = self.findings()  # those that nobody read at once have the same names
         self.assertEqual((finding["source_group"], finding["rule"]), ("clients", "blocked"))
 
-    def test_every_flow_of_a_burst_is_counted(self):
+    def test_each_flow_of_a_burst_is_counted(self):
         def opened():
             page = self.appliance.http("/metrics")[1]
             return sum(map(float, re.findall(r'^dp_flow_opens_total{.*"udp".*} (\S+)$', page, re.MULTILINE)))

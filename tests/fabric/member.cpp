@@ -9,6 +9,7 @@
 #include "base/address.h"
 #include "base/text.h"
 
+#include <algorithm>
 #include <iostream>
 #include <sstream>
 
