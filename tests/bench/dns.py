@@ -97,8 +97,7 @@ def report(samples: dict[tuple[str, str], list[dict[str, float]]]) -> None:
         print(f"{mode:20}{server:10}{figures['per core']:22,.0f}{f'{min(cores):,.0f} to {max(cores):,.0f}':>20}"
               f"{figures['per second']:10,.0f}{figures['p99']:13.2f} ms")
     for mode, peer, goal in GOALS:
-        ratio = median[mode, "neuwerkd"]["per core"] / median[mode, peer]["per core"]
-        print(f"goal: {mode}, neuwerkd / {peer}: {ratio:.2f}, wanted at least {goal}: {'PASS' if ratio >= goal else 'MISS'}")
+        chart.say_goal(f"{mode}, neuwerkd / {peer}", median[mode, "neuwerkd"]["per core"] / median[mode, peer]["per core"], at_least=goal)
     p99 = median["first upstream dead", "neuwerkd"]["p99"]
     print(f"goal: first upstream dead, p99: {p99:.2f} ms, wanted below 5: {'PASS' if p99 < 5 else 'MISS'}")
 
