@@ -117,6 +117,8 @@ std::string Stage::play_line(Words words)
 			it.tick();
 	else if (verb == "transfer" && it.is_up())
 		(void)it.transfer_to(number(words.at(1)));
+	else if (verb == "broken")
+		it.report_unreachable(number(words.at(1)));
 	else if (verb == "crash")
 		it.crash(words.at(1) == "power" ? Node::Loss::power : Node::Loss::process);
 	else if (verb == "strike")

@@ -20,6 +20,7 @@
 //   read 1 x [as a]
 //   change 1 voter 4 remove 2 learner 3
 //   transfer 1 2
+//   broken 1 2                 1 is told that its stream to 2 broke
 //   crash 1 process|power      loses its memory; what was not fsynced, too
 //   strike 1 7 process|power   the same within the 7th write to its disk from now
 //   start 1, stop 1            stop: in order

@@ -447,3 +447,14 @@ TEST_CASE("and when it comes in the middle of writes, anywhere in them")
 	)",
 			50) == "");
 }
+
+TEST_CASE("a leader whose streams break is replaced within one election timeout, unless it is still there")
+{
+	const auto story = [](const std::string &event, const std::string &leader) {
+		return play("cluster 1 2 3\nelect 1\nrun 10\n" + event + "\nrun 19\nexpect leader " + leader);
+	};
+	CHECK(story("crash 1 process", "none") == "");
+	CHECK(story("crash 1 process\nbroken 2 1\nbroken 3 1", "somebody") == "");
+	CHECK(story("broken 2 1\nbroken 3 1", "1") == "");
+	CHECK(story("cut 1 2\nbroken 2 1", "1") == "");
+}

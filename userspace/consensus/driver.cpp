@@ -102,6 +102,8 @@ struct Driver::State final : CoreStorage {
 	HardState hard; // the core's, mirrored; on disk with the next write
 	SplitVote split_vote;
 	Refutation refutation;
+	NodeId doubted = 0; // a leader whose stream has broken
+	std::uint32_t doubt_ticks = 0;
 	std::optional<Image> image;
 	std::map<std::string, std::string> arriving; // images that messages brought, token → path
 	bool wants_image = false;
@@ -386,9 +388,18 @@ Result<std::unique_ptr<Driver>> Driver::open(const DriverOptions &options, State
 	return driver;
 }
 
+// A process that dies closes its streams. For two election timeouts after that, time passes twice as fast
+// until another one leads: a leader that is still there has time for a heartbeat, and the others do not let
+// it go.
 void Driver::tick()
 {
 	state_->core->tick();
+	if (state_->doubt_ticks != 0) {
+		state_->doubt_ticks--;
+		if (const NodeId leader = state_->core->status().leader;
+		    leader == state_->doubted || leader == 0)
+			state_->core->tick();
+	}
 	state_->refutation.tick();
 	if (state_->split_vote.tick(state_->core->status()))
 		campaign();
@@ -459,6 +470,10 @@ Result<> Driver::transfer_to(NodeId node)
 void Driver::report_unreachable(NodeId node)
 {
 	state_->core->report_unreachable(node);
+	if (node != self() && node == state_->core->status().leader) {
+		state_->doubted = node;
+		state_->doubt_ticks = 2 * state_->options.election_ticks;
+	}
 }
 
 void Driver::report_snapshot(NodeId node, bool arrived)
