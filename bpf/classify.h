@@ -73,14 +73,14 @@ NW_ENV_GLOBAL __u64 nw_search_tree(const struct nw_question *question, __u64 cut
 	return nothing;
 }
 
-// The least order among the boxes of one pass that hold the packet.
+// The least order among the boxes of one pass that hold the packet, and `edited` unless that is 0.
 NW_STEP __u32 nw_search_trees(const struct nw_question *question, const struct nw_forest *forest,
-			      enum nw_pass pass)
+			      enum nw_pass pass, __u32 edited)
 {
 	const struct nw_node_words *roots = nw_words_at(question, (1 + pass) * NW_NODE_WORDS);
 	if (!roots)
 		return 0;
-	__u32 best = NW_ORDER_NONE, trees = forest->pass[pass].trees;
+	__u32 best = edited ? edited : (__u32)NW_ORDER_NONE, trees = forest->pass[pass].trees;
 	for (__u32 tree = 0; tree < NW_FOREST_TREES && trees >> tree; tree++) {
 		if (!(trees >> tree & 1) || NW_CUT_LEAST(roots->word[tree]) >= best)
 			continue;
@@ -107,6 +107,12 @@ NW_ENV_GLOBAL __u32 nw_enter_forest(struct nw_question *question)
 	const struct nw_forest *forest = question ? (const struct nw_forest *)nw_asked_node(question, 0) : 0;
 	if (!forest)
 		return NW_NO_DECISION;
+	if (forest->pass[NW_PASS_FIRST].edits) {
+		question->order = nw_descend(question, forest->pass[NW_PASS_FIRST].edits);
+		question->audit = nw_descend(question, forest->pass[NW_PASS_AUDIT].edits);
+		if (question->order == NW_NO_DECISION || question->audit == NW_NO_DECISION)
+			return NW_NO_DECISION;
+	}
 	for (int field = 0; field < NW_FIELD_COUNT; field++) {
 		if (!forest->classes[field])
 			continue;
@@ -114,7 +120,7 @@ NW_ENV_GLOBAL __u32 nw_enter_forest(struct nw_question *question)
 		if (question->value[field] == NW_NO_DECISION)
 			return NW_NO_DECISION;
 	}
-	question->order = nw_search_trees(question, forest, NW_PASS_FIRST);
+	question->order = nw_search_trees(question, forest, NW_PASS_FIRST, question->order);
 	if (forest->pass[NW_PASS_FIRST].rest_least >= question->order)
 		return 0;
 	return nw_descend(question, forest->pass[NW_PASS_FIRST].rest);
@@ -125,7 +131,7 @@ NW_ENV_GLOBAL __u32 nw_audit_pass(const struct nw_question *question)
 	const struct nw_forest *forest = question ? (const struct nw_forest *)nw_asked_node(question, 0) : 0;
 	if (!forest)
 		return 0;
-	__u32 best = nw_search_trees(question, forest, NW_PASS_AUDIT);
+	__u32 best = nw_search_trees(question, forest, NW_PASS_AUDIT, question->audit);
 	if (forest->pass[NW_PASS_AUDIT].rest_least < best)
 		best = nw_earlier(question, nw_descend(question, forest->pass[NW_PASS_AUDIT].rest), best);
 	return best == NW_ORDER_NONE ? 0 : best;

@@ -231,22 +231,27 @@ NW_STEP enum nw_read nw_find_line(struct nw_passage *passage, struct nw_flow_lin
 		enum nw_read read = nw_take_line(passage, *index, line, found);
 		if (read == NW_READ_stable)
 			return read;
-		if (read == NW_READ_unused)
-			return outcome;
+		if (read == NW_READ_unused) {
+			if (!nw_load(&passage->config->flows_move))
+				return outcome;
+			break;
+		}
 		if (read == NW_READ_busy)
 			outcome = NW_READ_busy;
 	}
-	*index = nw_search(&passage->packet.tuple, passage->flow_hash, NW_NEAR_LINES);
+	*index = nw_search(passage->config, &passage->packet.tuple, passage->flow_hash);
 	if (*index >= NW_LINE_BUSY)
 		return *index == NW_LINE_BUSY ? NW_READ_busy : outcome;
 	enum nw_read read = nw_take_line(passage, *index, line, found);
-	return read == NW_READ_other ? outcome : read;
+	if (read != NW_READ_other)
+		return read;
+	return nw_load(&passage->config->flows_move) ? NW_READ_busy : outcome; // it may have moved just now
 }
 
 // Whether a flow has a line for this tuple, or may have.
 NW_STEP bool nw_has_line(const struct nw_config *config, const struct nw_tuple *tuple)
 {
-	return nw_search(tuple, nw_flow_hash(tuple, config->hash_seed), 0) != NW_LINE_UNUSED;
+	return nw_search(config, tuple, nw_flow_hash(tuple, config->hash_seed)) != NW_LINE_UNUSED;
 }
 
 // Whether an ICMP error is about a packet of a flow: then it belongs to that flow.

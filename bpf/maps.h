@@ -33,6 +33,8 @@ struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __
 	 __type(key, __u32); __type(value, struct nw_decision); } policy_decisions SEC(".maps");
 struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __uint(max_entries, 2);
 	 __type(key, __u32); __type(value, struct nw_flow_line); } flow_table SEC(".maps");
+struct { __uint(type, BPF_MAP_TYPE_ARRAY_OF_MAPS); __uint(max_entries, NW_FLOW_SEGMENTS);
+	 __type(key, __u32); __array(values, __typeof__(flow_table)); } flow_segments SEC(".maps");
 struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __uint(max_entries, NW_NEXT_HOP_LIMIT);
 	 __type(key, __u32); __type(value, struct nw_next_hop); } next_hops SEC(".maps");
 struct { __uint(type, BPF_MAP_TYPE_DEVMAP); __uint(max_entries, NW_PORT_LIMIT);
@@ -100,9 +102,14 @@ NW_ENV bool nw_env_takes_grant(__u64 word, __u32 first_slot)
 	return true;
 }
 
+const volatile __u32 nw_segment_bits; // a segment of the flow table has 2^n lines
+
 NW_ENV struct nw_flow_line *nw_env_flow_line(__u32 index)
 {
-	return nw_env_element(&flow_table, index);
+	__u32 key = index >> nw_segment_bits;
+	void *segment = bpf_map_lookup_elem(&flow_segments, &key);
+	key = index & ((1u << nw_segment_bits) - 1);
+	return segment ? bpf_map_lookup_elem(segment, &key) : 0;
 }
 
 NW_ENV const struct nw_next_hop *nw_env_next_hop(__u32 index)

@@ -15,16 +15,16 @@ NW_ENV_GLOBAL int nw_read_line(__u32 index, struct nw_flow_line *line)
 #define NW_LINE_UNUSED 0xffffffffu
 #define NW_LINE_BUSY 0xfffffffeu // one that may be it is being written at this moment
 
-// Looks at the lines that a lookup visits behind the first `skipped` ones.
-NW_ENV_GLOBAL __u32 nw_search(const struct nw_tuple *tuple, __u32 hash, __u32 skipped)
+// Looks at the lines that a lookup visits; `index` is its hash.
+NW_ENV_GLOBAL __u32 nw_probe(const struct nw_tuple *tuple, __u32 index, __u32 mask)
 {
 	const struct nw_config *config = nw_env_config();
 	if (!config || !tuple)
 		return NW_LINE_BUSY;
 	struct nw_flow_line line = {};
 	__u32 outcome = NW_LINE_UNUSED;
-	for (__u32 i = skipped; i < NW_FLOW_PROBE_LINES; i++) {
-		__u32 index = (hash + i) & config->flow_line_mask;
+	for (__u32 i = 0; i < NW_FLOW_PROBE_LINES; i++, index++) {
+		index &= mask;
 		int read = nw_read_line(index, &line);
 		if (read == NW_READ_unused)
 			return outcome;
@@ -34,4 +34,17 @@ NW_ENV_GLOBAL __u32 nw_search(const struct nw_tuple *tuple, __u32 hash, __u32 sk
 			return index;
 	}
 	return outcome;
+}
+
+// A line that moves is at its new place before it leaves the old one, so the old one is asked first.
+NW_STEP __u32 nw_search(const struct nw_config *config, const struct nw_tuple *tuple, __u32 hash)
+{
+	__u32 mask = nw_load(&config->flow_line_mask); // first: the poller doubles it last
+	nw_rmb();
+	if (nw_load(&config->flows_move)) {
+		__u32 index = nw_probe(tuple, hash, mask >> 1);
+		if (index != NW_LINE_UNUSED)
+			return index;
+	}
+	return nw_probe(tuple, hash, mask);
 }

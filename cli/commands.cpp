@@ -9,37 +9,18 @@ const std::vector<Command> &all_commands()
 {
 	static const std::vector<Command> table = [] {
 		std::vector<Command> all;
-		for (auto *commands_of : {status_commands,
-					  policy_commands,
-					  policy_review_commands,
-					  explain_commands,
-					  dns_commands,
-					  flow_commands,
-					  counters_commands,
-					  events_commands,
-					  audit_commands,
-					  auth_commands,
-					  service_account_commands,
-					  settings_commands,
-					  integration_commands,
-					  sso_commands,
-					  cluster_commands,
-					  cluster_info_commands,
-					  cluster_token_commands,
-					  backup_commands,
-					  cluster_ca_commands,
-					  nodes_commands,
-					  config_push_commands,
-					  setup_commands,
-					  neuwerkd_commands,
-					  take_over_commands,
-					  sysdump_commands,
-					  fabric_commands,
-					  block_commands,
-					  cache_commands,
-					  secret_commands,
-					  context_commands,
-					  completion_commands}) {
+		for (auto *commands_of :
+		     {status_commands,        policy_commands,       policy_rule_commands,
+		      policy_review_commands, explain_commands,      dns_commands,
+		      flow_commands,          counters_commands,     events_commands,
+		      audit_commands,         auth_commands,         service_account_commands,
+		      settings_commands,      integration_commands,  sso_commands,
+		      cluster_commands,       cluster_info_commands, cluster_token_commands,
+		      backup_commands,        cluster_ca_commands,   nodes_commands,
+		      config_push_commands,   setup_commands,        neuwerkd_commands,
+		      take_over_commands,     sysdump_commands,      fabric_commands,
+		      block_commands,         cache_commands,        secret_commands,
+		      context_commands,       completion_commands}) {
 			auto commands = commands_of();
 			std::ranges::move(commands, std::back_inserter(all));
 		}
@@ -52,6 +33,7 @@ const std::vector<Noun> &all_nouns()
 {
 	static const std::vector<Noun> nouns = {
 		{"policy", "check, apply, compare and read the policy"},
+		{"policy rule", "one rule of the policy"},
 		{"dns", "names, and the addresses that they have opened"},
 		{"flow", "the flows in the table"},
 		{"nat", "address translation"},

@@ -2,7 +2,7 @@
 #include "base/text.h"
 #include "nouns.h"
 #include "policy_apply.h"
-#include "policy_outcome.h"
+#include "policy_document.h"
 
 #include <utility>
 
@@ -113,7 +113,7 @@ Result<> follow_push(const Session &session, const Answer &written)
 	if (session.is_table()) {
 		for (const Json &change : written.json["Changes"].items())
 			session.print(change.text() + '\n');
-		print_warnings(session, outcome_of(written.response)["warnings"]);
+		session.print(warnings_text(outcome_of(written.response)["warnings"]));
 	}
 	if (session.words.has("--no-wait") || session.words.has("--confirm")) {
 		session.done(text("revision ", version, " is written: see `neuwerkctl config progress`",

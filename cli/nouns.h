@@ -13,6 +13,7 @@ namespace neuwerk::cli {
 // clang-format off
 [[nodiscard]] std::vector<Command> status_commands();          // status, ready
 [[nodiscard]] std::vector<Command> policy_commands();          // policy …: what changes it
+[[nodiscard]] std::vector<Command> policy_rule_commands();     // policy rule …
 [[nodiscard]] std::vector<Command> policy_review_commands();   // policy …: what does not
 [[nodiscard]] std::vector<Command> explain_commands();         // explain, policy explain
 [[nodiscard]] std::vector<Command> dns_commands();             // dns …

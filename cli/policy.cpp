@@ -2,7 +2,6 @@
 #include "nouns.h"
 #include "policy_apply.h"
 #include "policy_document.h"
-#include "policy_outcome.h"
 
 #include "base/text.h"
 
@@ -37,7 +36,7 @@ Result<> validate(const Session &session)
 	else if (reasons.empty())
 		session.print(text(session.words.get("FILE"), ": valid\n"));
 	if (session.is_table())
-		print_warnings(session, answer->json["warnings"]);
+		session.print(warnings_text(answer->json["warnings"]));
 	return reasons.empty() ? Result<>{} : refuse(session, document->name, reasons);
 }
 
@@ -68,27 +67,93 @@ Result<> confirm(const Session &session)
 
 const Option message_option{.name = "--message", .value = "TEXT", .help = "why, for the history"};
 
+constexpr std::uint64_t any_revision = ~std::uint64_t{0};
+
+std::vector<Option> write_options(std::initializer_list<Option> more)
+{
+	std::vector<Option> options = {
+		{.name = "--confirm",
+		 .value = "DURATION",
+		 .help = "return to the previous policy unless `policy confirm` comes in time: "
+			 "90s, 5m, 1h"},
+		message_option,
+		{.name = "--if-revision",
+		 .value = "REVISION",
+		 .help = "fail when another revision stands by now",
+		 .max = any_revision},
+		{.name = "--wait", .help = "fail when this node does not enforce it within 2 seconds"}};
+	options.insert(options.end(), more);
+	return options;
+}
+
+const Option group_argument{.name = "GROUP", .help = "its id", .required = true};
+const Option rule_argument{.name = "RULE", .help = "its id", .required = true};
+
+Query rule_query(const Session &session)
+{
+	return Query(text(policy_path, "/groups/", escaped(session.words.get("GROUP")), "/rules/",
+			  escaped(session.words.get("RULE"))));
+}
+
+Result<> get_rule(const Session &session)
+{
+	Query query = rule_query(session);
+	query.add("format", session.is_table() ? "yaml" : "");
+	const auto answer =
+		session.client().send({.method = "GET", .path = query.path(), .patience = policy_patience});
+	if (!answer)
+		return tl::unexpected(answer.error());
+	session.print(session.is_table() ? answer->response.body
+					 : structured(answer->json, session.style.format));
+	return {};
+}
+
+Result<> set_rule(const Session &session)
+{
+	Query query = rule_query(session);
+	query.add("before", session.words.get("--before"));
+	return read_document(session).and_then(
+		[&](const Document &rule) { return write_policy(session, rule, "PUT", query); });
+}
+
 } // namespace
+
+std::vector<Command> policy_rule_commands()
+{
+	return {
+		{.words = "policy rule get",
+		 .help = "one rule, as `policy rule set` takes it",
+		 .options = {group_argument, rule_argument},
+		 .run = [](Session &session) { return get_rule(session); }},
+		{.words = "policy rule set",
+		 .help = "add, change or move one rule",
+		 .options =
+			 write_options({{.name = "--before",
+					 .value = "RULE",
+					 .help = "where it will stand; by default where it stood, or last"},
+					group_argument,
+					rule_argument,
+					policy_file_argument()}),
+		 .run = [](Session &session) { return set_rule(session); },
+		 .check = check_confirm},
+		{.words = "policy rule delete",
+		 .help = "take one rule out",
+		 .options = write_options({group_argument, rule_argument}),
+		 .run =
+			 [](Session &session) {
+				 return write_policy(session, {}, "DELETE", rule_query(session));
+			 },
+		 .check = check_confirm},
+	};
+}
 
 std::vector<Command> policy_commands()
 {
-	constexpr std::uint64_t any_revision = ~std::uint64_t{0};
 	return {
 		{.words = "policy apply",
 		 .help = "put this document in force",
-		 .options = {{.name = "--confirm",
-			      .value = "DURATION",
-			      .help = "return to the previous policy unless `policy confirm` comes in time: "
-				      "90s, 5m, 1h"},
-			     message_option,
-			     {.name = "--if-revision",
-			      .value = "REVISION",
-			      .help = "fail when another revision stands by now",
-			      .max = any_revision},
-			     {.name = "--wait",
-			      .help = "fail when this node does not enforce it within 2 seconds"},
-			     {.name = "--yes", .help = "do not ask, whatever it closes"},
-			     policy_file_argument()},
+		 .options = write_options({{.name = "--yes", .help = "do not ask, whatever it closes"},
+					   policy_file_argument()}),
 		 .run = [](Session &session) { return apply_policy(session, ask_terminal); },
 		 .check = check_confirm},
 		{.words = "policy validate",

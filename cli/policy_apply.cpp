@@ -16,7 +16,6 @@
 #include "client/client.h"
 #include "client/policy_difference.h"
 #include "policy_document.h"
-#include "policy_outcome.h"
 
 #include <cctype>
 #include <fstream>
@@ -120,17 +119,21 @@ Result<> check_confirm(const Words &words)
 
 Result<> apply_policy(const Session &session, const Ask &ask)
 {
-	const Words &words = session.words;
 	const auto document = read_document(session);
 	if (!document)
 		return tl::unexpected(document.error());
-	auto revision = settle(session, *document, ask);
+	const auto revision = settle(session, *document, ask);
 	if (!revision)
 		return tl::unexpected(revision.error());
+	return write_policy(session, *document, "PUT", Query(policy_path), *revision);
+}
+
+Result<> write_policy(const Session &session, const Document &document, const char *method, Query query,
+		      std::string revision)
+{
+	const Words &words = session.words;
 	if (words.has("--if-revision"))
 		revision = words.get("--if-revision");
-
-	Query query(policy_path);
 	std::string until;
 	if (words.has("--confirm")) {
 		const auto confirm = parse_confirm(words.get("--confirm"));
@@ -142,9 +145,9 @@ Result<> apply_policy(const Session &session, const Ask &ask)
 	query.add("message", words.get("--message"));
 	query.add("wait", words.has("--wait") ? "required" : "all");
 	Headers headers;
-	if (!revision->empty())
-		headers.emplace_back("If-Match", text('"', *revision, '"'));
-	const auto answer = send_document(session, *document, "PUT", query.path(), std::move(headers));
+	if (!revision.empty())
+		headers.emplace_back("If-Match", text('"', revision, '"'));
+	const auto answer = send_document(session, document, method, query.path(), std::move(headers));
 	if (!answer)
 		return tl::unexpected(answer.error());
 	print_outcome(session, outcome_of(answer->response));

@@ -22,4 +22,8 @@ using Ask = std::function<std::optional<std::string>(std::string_view question)>
 // Whether --confirm is a duration that leaves time to confirm.
 [[nodiscard]] Result<> check_confirm(const Words &words);
 
+// With the options of write_options(). `revision`: only on top of that one, unless it is empty.
+[[nodiscard]] Result<> write_policy(const Session &session, const Document &document, const char *method,
+				    Query query, std::string revision = {});
+
 } // namespace neuwerk::cli

@@ -66,6 +66,11 @@ Result<Answer> send_document(const Session &session, const Document &document, c
 		.map_error([&](Error error) { return named(document, std::move(error)); });
 }
 
+void print_outcome(const Session &session, const Json &outcome)
+{
+	session.print(session.is_table() ? outcome_text(outcome) : structured(outcome, session.style.format));
+}
+
 Option policy_file_argument()
 {
 	return {.name = "FILE",

@@ -28,4 +28,6 @@ inline constexpr std::string_view other_side = "the policy that it is compared w
 [[nodiscard]] Result<Answer> send_document(const Session &session, const Document &document,
 					   const char *method, const std::string &path, Headers headers = {});
 
+void print_outcome(const Session &session, const Json &outcome); // of outcome_of()
+
 } // namespace neuwerk::cli

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
 // What the appliance is told about itself: ports, own addresses, SNAT, limits; and where packets leave.
 //
-// neuwerkd alone writes `config`; the poller alone writes `next_hops`. Both maps are pinned and mmapable.
+// neuwerkd writes `config`, but for the words by which the poller lets the flow table grow; the poller alone
+// writes `next_hops`. Both maps are pinned and mmapable.
 #pragma once
 
 #include "flow.h"
@@ -70,7 +71,7 @@ struct nw_timeouts {
 
 struct nw_config {
 	__u32 abi_version;    // first in every version: others read it
-	__u32 flow_line_mask; // lines in the table - 1; a power of two
+	__u32 flow_line_mask; // lines in the table - 1; a power of two, which the poller doubles
 	__u64 hash_seed;      // random per table, so that nobody can aim at one probe sequence
 	// Token buckets of path/limit.h, per CPU. Time per token, and time that an idle bucket saves up.
 	__u32 miss_interval_ns; // first packets handed to the poller
@@ -84,7 +85,10 @@ struct nw_config {
 	__u8 external_count;
 	__u8 port_count;
 	__u8 has_blocks; // 0: nobody looks into the map `blocks`
-	__u8 zero[3];
+	// The poller wants 2^n lines, neuwerkd has made 2^n (abi/flow.h). 0: nobody has said.
+	__u8 flow_bits_wanted;
+	__u8 flow_bits_made;
+	__u8 flows_move; // 1: a line may still lie where half the mask put it
 	struct nw_timeouts timeouts;
 	__be32 own_address_be[NW_OWN_ADDRESS_LIMIT];
 	struct nw_address external[NW_EXTERNAL_LIMIT];

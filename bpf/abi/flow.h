@@ -7,6 +7,8 @@
 // so one layout serves IPv4 and IPv6, NAT and plain routing. The table is a pinned, mmapable array: it is
 // the poller's crash-recovery log too.
 //
+// It grows by segments of its first size, in the map `flow_segments`; `flow_table` is the first of them.
+//
 // Every word has one writer. The poller owns everything up to `external`, under `sequence`; XDP owns the rest
 // (the poller sets those words only while it holds the line, that is while `sequence` is odd).
 #pragma once
@@ -79,7 +81,9 @@ static_assert(__builtin_offsetof(struct nw_flow_line, traffic) == 56, "pinned la
 
 enum {
 	NW_FLOW_PROBE_LINES = 64, // lines that a lookup or an insertion visits at most
-	NW_TICK_SHIFT = 30,       // one tick is 2^30 ns of CLOCK_MONOTONIC, about 1.07 s
+	NW_FLOW_SEGMENTS = 256,
+	NW_FLOW_LINES_MAX = 1 << 26,
+	NW_TICK_SHIFT = 30, // one tick is 2^30 ns of CLOCK_MONOTONIC, about 1.07 s
 	NW_TRAFFIC_BYTES_BITS =
-		36, // the poller harvests at least every 10 s: 64 GiB per direction and harvest
+		36, // the poller harvests at least every 10 s: 60 GiB per direction and harvest
 };

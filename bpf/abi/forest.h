@@ -34,7 +34,9 @@ struct nw_forest {
 		__u32 trees;      // a bit for each one
 		__u32 rest;       // a reference
 		__u32 rest_least; // the least order in it, or NW_ORDER_NONE
-		__u32 zero;
+		// A diagram over the values themselves, of rules that changed since the trees were grown: the
+		// index of its "decision" is an order, or 0. 0: there is none.
+		__u32 edits;
 	} pass[NW_PASS_COUNT];
 } __attribute__((may_alias));
 

@@ -7,6 +7,6 @@
 struct nw_question {
 	__u32 value[NW_FIELD_COUNT];      // of nw_decide_fields; a forest puts classes in their place
 	__u32 first_node, first_decision; // of the half
-	__u32 order;                      // the least that the trees have found
-	__u32 audit; // the decision that the audit-only pass found, where it was asked; otherwise 0
+	__u32 order;                      // the least that was found so far; 0 at first
+	__u32 audit;                      // the decision that the audit-only pass found, where it was asked
 };

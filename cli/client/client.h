@@ -9,6 +9,7 @@
 #include "client/explanation.h"
 #include "client/json.h"
 #include "client/output.h"
+#include "client/policy_outcome.h"
 #include "client/policy_schema.h"
 #include "client/protocols.h"
 #include "client/questions.h"

@@ -65,6 +65,7 @@ BODIES = {
 }
 # Routes whose bodies are seen elsewhere, or not at all by a host that stands alone and has no dataplane.
 WITHOUT = {
+    ("PUT", f"{V1}/policy/groups/{{group}}/rules/{{rule}}"),  # the rules of POLICY
     ("POST", f"{V1}/events"), ("POST", f"{V1}/fabrics/{{name}}/keys/{{verb}}"), ("PUT", f"{V1}/caches/{{name}}/{{key}}"),
     ("PUT", f"{V1}/secrets/{{name}}"),
     ("POST", f"{V1}/config"),

@@ -18,6 +18,8 @@ BATCH_FLOWS = 200_000  # conntrack holds 262,144 by default
 WARMING_FLOWS = 4096
 BRIEF_S, RECLAIMED_S = 2, 7  # of idleness that ends a flow; from then on until its lines are free
 MANY_FLOWS = 1_000_000
+FIRST_LINES = 1 << 20  # the default
+GROWING_FLOWS_PER_S = 100_000  # what `dataplane.miss_rate` lets one core begin by default
 RATE_GOAL, OVER_BARE_GOAL_NS = 1.5, 120
 
 
@@ -44,14 +46,21 @@ def new_flows(kernel: KernelLab, ours: NeuwerkLab, rounds: int) -> dict[str, lis
 
 
 def hold(ours: NeuwerkLab, count: int) -> None:
-    print(f"up to {count:,} flows: {1e9 / ours.begin_flows(0, count):,.0f} new ones a CPU-second")
+    """The table grows meanwhile; a first packet that is lost ends the run."""
+    begin, step = time.monotonic(), GROWING_FLOWS_PER_S // 4
+    for first in range(0, count, step):
+        time.sleep(max(0.0, begin + first / GROWING_FLOWS_PER_S - time.monotonic()))
+        ours.begin_flows(first, min(step, count - first))
+    seconds = time.monotonic() - begin
+    lines = sum(1 for _ in (ours.folder / "bpffs/neuwerk").glob("flow_table*")) * FIRST_LINES
+    print(f"{count:,} flows began in {seconds:.0f} s, none lost; the table grew from {FIRST_LINES:,} to {lines:,} lines")
     before = ours.counters()["handed_to_poller"]
     again_ns = ours.begin_flows(0, count)
     lost = ours.counters()["handed_to_poller"] - before
     resident = re.search(r"^RssAnon:\s*(\d+)", Path(f"/proc/{ours.poller[0]}/status").read_text(), re.MULTILINE)
     assert resident
     print(f"a second packet of each: all arrived, {again_ns:.0f} ns each, {lost} met the poller; "
-          f"{(64 * lines_for(count) + 1024 * int(resident[1])) / count:.0f} bytes a flow", flush=True)
+          f"{64 * lines / count:.0f} bytes a flow in the table, {1024 * int(resident[1]) / count:.0f} in the poller", flush=True)
 
 
 def over_bare(ours: NeuwerkLab, count: int, rounds: int) -> list[float]:
@@ -76,7 +85,7 @@ def main() -> None:
             lab.generate(WARMING_FLOWS, 0.3, ALLOWED, 0).communicate()  # neighbours are asked for
         rates = new_flows(kernel, ours, options.rounds)
     with scratch() as folder:
-        ours = NeuwerkLab(binaries, folder, lines_for(count))
+        ours = NeuwerkLab(binaries, folder, FIRST_LINES)
         ours.prepare(MASQUERADE, WARMING_FLOWS)
         hold(ours, count)
     with scratch() as folder:

@@ -143,8 +143,11 @@ int generate(std::span<char *> words)
 	const auto end = std::chrono::steady_clock::now() +
 			 std::chrono::duration<double>(std::strtod(words[3], nullptr));
 	while (std::chrono::steady_clock::now() < end &&
-	       __atomic_load_n(&settings->turn, __ATOMIC_RELAXED) < settings->flows)
+	       __atomic_load_n(&settings->turn, __ATOMIC_RELAXED) < settings->flows) {
 		std::this_thread::sleep_for(std::chrono::milliseconds(20));
+		if (__atomic_load_n(&settings->sent, __ATOMIC_RELAXED) == 0) // the wheel was not up yet
+			start_turning(settings->frame);
+	}
 	std::printf("%llu\n", counters_of(words[1])[9] - before);
 	return 0;
 }

@@ -148,7 +148,7 @@ class NeuwerkLab(Lab):
         self.folder = folder / "appliance"
         self.folder.mkdir()
         (self.folder / "policy.yaml").write_text(POLICY)
-        shell(f"nw_appliance_configure {self.folder} two-arm 'flow_lines: {flow_lines}' 'timeouts: {{udp_secs: {idle_s}}}' "
+        shell(f"nw_appliance_configure {self.folder} two-arm 'flow_lines: {flow_lines}' 'flow_lines_max: {min(256 * flow_lines, 1 << 26)}' 'timeouts: {{udp_secs: {idle_s}}}' "
               f"'miss_rate: {{per_second: 10000000, burst: 1000000}}'; "
               f"nw_appliance_start {self.folder} {self.appliance} {binaries}")
         self.poll_in_threads()

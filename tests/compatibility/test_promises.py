@@ -68,7 +68,7 @@ FORMATS = {
     "store/state.db": ("userspace/state/", "schema_version = "), "store/raft.db": ("userspace/consensus/", "schema_version = "),
     "audit.db": ("userspace/observe/", "schema_version = "), "pinned BPF maps": ("bpf/abi/", "#define NW_ABI_VERSION "),
     "config.yaml": ("userspace/daemon/config/config", "' is not "), "[backups]": ("userspace/daemon/recovery/backup", "backup_format = "),
-    "bundles": ("userspace/distribution/", "bundle_format = "),
+    "bundles": ("userspace/distribution/", "bundle_format = "), "feature level": ("userspace/state/state.h", " command_version = "),
     "events.db": ("userspace/daemon/gossip/journal", "int format = "), "`grants`": ("userspace/names/journal", "int format = "), "frames": ("userspace/fabric/", '"neuwerk fabric '),
 }
 

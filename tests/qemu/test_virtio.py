@@ -1,6 +1,8 @@
 """The appliance on virtio cards with four queues and offloads, between a client and an internet on taps."""
 import contextlib
+import itertools
 import re
+import socket
 import unittest
 
 from guest import PINS, Guest
@@ -62,6 +64,23 @@ class StockKernel(unittest.TestCase):
         self.assertEqual(self.guest.json(f"bpftool -j link show pinned {PINS}/link_eth1")["type"], "xdp")
         table = self.guest.json(f"bpftool -j map show pinned {PINS}/flow_table")
         self.assertEqual((table["type"], table["bytes_value"], table["max_entries"]), ("array", 64, 4096))
+
+    def test_the_flow_table_grows_although_the_poller_has_no_privilege(self) -> None:
+        self.guest.run("echo 1 >/proc/sys/kernel/unprivileged_bpf_disabled")
+        ports = itertools.cycle(range(20_000, 22_000))
+
+        def has_grown() -> bool:
+            for port in itertools.islice(ports, 100):
+                with self.site.client.socket(socket.SOCK_STREAM, ("", port)) as client:
+                    client.setblocking(False)
+                    client.connect_ex((FAR, ALLOWED))
+            config = self.guest.dump("config")[0]["value"]
+            return bool(config["flow_line_mask"] == 8191 and not config["flows_move"])
+        with self.site.client.connect((FAR, ALLOWED), timeout_s=PATIENCE_S) as connection:
+            seen = ask(connection, "before")
+            eventually(has_grown, "the table has doubled", PATIENCE_S)
+            self.assertEqual(ask(connection, "after"), seen)
+        self.site.check_policy()
 
     def test_xdp_filter_works_on_another_card_and_cannot_take_a_data_port(self) -> None:
         def answers() -> bool:

@@ -46,6 +46,7 @@ add_library(nw_appliance_simulator STATIC
 	${control}/effective_policy.cpp
 	${control}/generations.cpp
 	${control}/policy_controller.cpp
+	${control}/policy_controller_edit.cpp
 	${control}/policy_controller_write.cpp
 	${control}/policy_file_cache.cpp
 	${control}/policy_records.cpp

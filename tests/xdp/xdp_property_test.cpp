@@ -6,8 +6,10 @@
 
 #include "dataplane/publish/frame.h"
 #include "policy/policy.h"
+#include "properties/edits.h"
 #include "properties/filters.h"
 #include "properties/generate.h"
+#include "properties/oracle.h"
 #include "properties/shapes.h"
 
 #include <doctest/doctest.h>
@@ -88,4 +90,27 @@ TEST_CASE("XDP decides as a list of 20,000 overlapping filters does")
 	}
 	CHECK(decided > 40'000);
 	CHECK(wrong == 0);
+}
+
+TEST_CASE("XDP decides as the oracle does after edits of single rules")
+{
+	auto made = xdp_test::PrivateCorridor::make({.flow_lines = 1024});
+	REQUIRE_MESSAGE(made, (made ? "" : made.error().what));
+	std::uint32_t generation = 0;
+	for (std::uint64_t seed = properties::seed_of_the_run(); generation < 400; seed++) {
+		CAPTURE(seed);
+		properties::RandomEdits edits(seed, properties::Universe::corridor);
+		for (int i = 0; i < 10; i++) {
+			const auto step = edits.step();
+			if (!step)
+				continue;
+			REQUIRE(made->corridor().publish(step->editor.compiled(), ++generation));
+			const properties::Oracle oracle(edits.policy, edits.scenario.surroundings);
+			std::size_t wrong = 0;
+			for (const model::Packet &packet : edits.scenario.packets)
+				wrong += !is_same(made->corridor().explain(packet).value().decision,
+						  oracle.judge(packet));
+			REQUIRE(wrong == 0);
+		}
+	}
 }

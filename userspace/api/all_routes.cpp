@@ -13,6 +13,7 @@ Routes all_routes(Services &services)
 	add_keys_routes(routes, services);
 	add_sso_routes(routes, services);
 	add_policy_routes(routes, services);
+	add_policy_rule_routes(routes, services);
 	add_legacy_policy_routes(routes, services);
 	add_integrations_routes(routes, services);
 	add_settings_routes(routes, services);

@@ -11,6 +11,7 @@ void add_session_routes(Routes &routes, Services &services);           // login,
 void add_service_accounts_routes(Routes &routes, Services &services);  // service accounts and their tokens
 void add_keys_routes(Routes &routes, Services &services);              // the signing keys (local socket)
 void add_policy_routes(Routes &routes, Services &services);            // the policy singleton and everything about it
+void add_policy_rule_routes(Routes &routes, Services &services);       // one rule of it
 void add_legacy_policy_routes(Routes &routes, Services &services);     // the routes that the published Terraform provider calls
 void add_settings_routes(Routes &routes, Services &services);          // performance mode and threat-intel settings
 void add_node_settings_routes(Routes &routes, Services &services);     // the settings that every node obeys

@@ -3,6 +3,8 @@
 
 #include "api/handling/handling.h"
 #include "api/integrations/integration_record.h"
+#include "api/remembered_answers.h"
+#include "base/address.h"
 #include "base/text.h"
 #include "policy/policy.h"
 
@@ -13,6 +15,8 @@ namespace neuwerk::api {
 
 namespace {
 
+constexpr std::string_view everybody = "all"; // ?wait=
+
 // A header holds visible ASCII only, and not too much of it.
 std::string header_text(std::string_view words)
 {
@@ -22,7 +26,60 @@ std::string header_text(std::string_view words)
 	return out + (words.size() > warning_header_limit_bytes ? "..." : "");
 }
 
+tl::unexpected<Error> refuse(std::string what)
+{
+	return fail(ErrorKind::invalid_argument, std::move(what));
+}
+
+// `"7"`, `W/"7"` or `7`; `*` is any.
+Result<std::optional<std::uint64_t>> expected_revision(const Request &request)
+{
+	const auto header = request.header("if-match");
+	if (!header || *header == "*")
+		return std::nullopt;
+	std::string_view digits = *header;
+	if (digits.starts_with("W/"))
+		digits.remove_prefix(2);
+	if (digits.size() >= 2 && digits.front() == '"' && digits.back() == '"')
+		digits = digits.substr(1, digits.size() - 2);
+	const auto revision = parse_number(digits, any_revision);
+	if (!revision)
+		return refuse(text("If-Match: '", *header, "' is not a revision of the policy"));
+	return *revision;
+}
+
 } // namespace
+
+bool is_by_hand(const Request &request)
+{
+	return lower(request.header("prefer").value_or("")).find("handling=strict") != std::string::npos;
+}
+
+Result<PolicyWrite> write_of(const Call &call)
+{
+	PolicyWrite write{.document = call.request.body,
+			  .is_yaml = sends_yaml(call.request),
+			  .is_by_hand = is_by_hand(call.request),
+			  .author = call.subject.sub,
+			  .message = call.query_value("message").value_or(""),
+			  .request = request_name(call)};
+	auto expected = expected_revision(call.request);
+	if (!expected)
+		return tl::unexpected(expected.error());
+	write.expected_revision = *expected;
+	if (const auto confirm = call.query_value("confirm")) {
+		const auto seconds = parse_number(*confirm, any_revision);
+		if (!seconds)
+			return refuse(text("confirm: '", *confirm, "' is not a number of seconds"));
+		write.confirm_s = static_cast<std::int64_t>(*seconds);
+	}
+	if (const auto wait = call.query_value("wait")) {
+		if (*wait != "required" && *wait != everybody)
+			return refuse(text("wait: '", *wait, "' is not required or all"));
+		write.wait_required = *wait == "required";
+	}
+	return write;
+}
 
 bool sends_yaml(const Request &request)
 {
@@ -71,9 +128,11 @@ void add_revision(const PolicyRecord &record, Response &response)
 	response.headers.emplace_back("ETag", text('"', record.revision, '"'));
 }
 
-void add_laggards(const std::vector<std::string> &members, Response &response)
+void add_laggards(Services &services, const Call &call, const PolicyWritten &written, Response &response)
 {
-	for (const std::string &member : members)
+	if (!services.cluster || call.query_value("wait") != everybody)
+		return;
+	for (const std::string &member : services.cluster->wait_for_policy(written.record.revision))
 		response.headers.emplace_back("X-Neuwerk-Not-Enforced-By", header_text(member));
 }
 

@@ -1,7 +1,7 @@
 // What the routes of the policy share: documents in, written revisions out.
 #pragma once
 
-#include "api/handling/appliance.h"
+#include "api/handling/services.h"
 #include "api/http/http.h"
 #include "state/state.h"
 
@@ -13,6 +13,13 @@ namespace neuwerk::api {
 // Warnings travel in one header each, X-Neuwerk-Warning; validate returns all of them, whole.
 inline constexpr std::size_t warning_header_limit_count = 32;
 inline constexpr std::size_t warning_header_limit_bytes = 400;
+
+inline constexpr std::uint64_t any_revision = INT64_MAX;
+
+// Of JSON: a person or a generator wrote it, not a program that always sends every key. RFC 7240.
+[[nodiscard]] bool is_by_hand(const Request &request);
+// The body with If-Match, ?message=, ?confirm= and ?wait=.
+[[nodiscard]] Result<PolicyWrite> write_of(const Call &call);
 
 // A document with the media type of YAML, instead of JSON.
 [[nodiscard]] bool sends_yaml(const Request &request);
@@ -28,8 +35,9 @@ inline constexpr std::size_t warning_header_limit_bytes = 400;
 
 // X-Neuwerk-Revision and ETag of a record.
 void add_revision(const PolicyRecord &record, Response &response);
-// The members of the cluster that do not enforce a write, a header each.
-void add_laggards(const std::vector<std::string> &members, Response &response);
+// With ?wait=all: waits for the members of the cluster, and names those that do not enforce it, a header
+// each.
+void add_laggards(Services &services, const Call &call, const PolicyWritten &written, Response &response);
 // The headers of a write: revision, generation, activation, whether anything changed, warnings.
 void add_outcome(const PolicyWritten &written, Response &response);
 

@@ -18,8 +18,6 @@ namespace json = boost::json;
 namespace {
 
 constexpr std::string_view tag = "Policies";
-constexpr std::uint64_t any_revision = INT64_MAX;
-constexpr std::string_view everybody = "all"; // ?wait=
 
 // clang-format off
 constexpr std::string_view written_schema = "#Policy";
@@ -96,12 +94,6 @@ Response answer(const Result<PolicyWritten> &written)
 	return response;
 }
 
-// Of JSON: a person or a generator wrote it, not a program that always sends every key. RFC 7240.
-bool is_by_hand(const Request &request)
-{
-	return lower(request.header("prefer").value_or("")).find("handling=strict") != std::string::npos;
-}
-
 // Whether a write would read the document of a question, too: comparisons and tests take it as a record.
 Result<> check_sent(const Request &request)
 {
@@ -111,54 +103,6 @@ Result<> check_sent(const Request &request)
 	const auto read = policy::parse(request.body, syntax, model::Action::deny,
 					is_person ? policy::Writer::person : policy::Writer::client);
 	return read ? Result<>{} : tl::unexpected(read.error());
-}
-
-tl::unexpected<Error> refuse(std::string what)
-{
-	return fail(ErrorKind::invalid_argument, std::move(what));
-}
-
-// `"7"`, `W/"7"` or `7`; `*` is any.
-Result<std::optional<std::uint64_t>> expected_revision(const Request &request)
-{
-	const auto header = request.header("if-match");
-	if (!header || *header == "*")
-		return std::nullopt;
-	std::string_view digits = *header;
-	if (digits.starts_with("W/"))
-		digits.remove_prefix(2);
-	if (digits.size() >= 2 && digits.front() == '"' && digits.back() == '"')
-		digits = digits.substr(1, digits.size() - 2);
-	const auto revision = parse_number(digits, any_revision);
-	if (!revision)
-		return refuse(text("If-Match: '", *header, "' is not a revision of the policy"));
-	return *revision;
-}
-
-Result<PolicyWrite> write_of(const Call &call)
-{
-	PolicyWrite write{.document = call.request.body,
-			  .is_yaml = sends_yaml(call.request),
-			  .is_by_hand = is_by_hand(call.request),
-			  .author = call.subject.sub,
-			  .message = call.query_value("message").value_or(""),
-			  .request = request_name(call)};
-	auto expected = expected_revision(call.request);
-	if (!expected)
-		return tl::unexpected(expected.error());
-	write.expected_revision = *expected;
-	if (const auto confirm = call.query_value("confirm")) {
-		const auto seconds = parse_number(*confirm, any_revision);
-		if (!seconds)
-			return refuse(text("confirm: '", *confirm, "' is not a number of seconds"));
-		write.confirm_s = static_cast<std::int64_t>(*seconds);
-	}
-	if (const auto wait = call.query_value("wait")) {
-		if (*wait != "required" && *wait != everybody)
-			return refuse(text("wait: '", *wait, "' is not required or all"));
-		write.wait_required = *wait == "required";
-	}
-	return write;
 }
 
 Response get_policy(Services &services, const Call &call)
@@ -180,8 +124,8 @@ Response put_policy(Services &services, const Call &call)
 		return error_response(known.error());
 	const auto written = services.policies.write_policy(*write);
 	Response response = answer(written);
-	if (written && services.cluster && call.query_value("wait") == everybody)
-		add_laggards(services.cluster->wait_for_policy(written->record.revision), response);
+	if (written)
+		add_laggards(services, call, *written, response);
 	return response;
 }
 

@@ -2,7 +2,7 @@
 //
 // A schema that one route alone needs may stand with that route. Grouped by noun.
 #include "api/schemas.h"
-#include "policy/schema.h"
+#include "policy/policy.h"
 
 #include "api/api.h"
 

@@ -250,17 +250,17 @@ TEST_CASE("the feature level rises once every member understands it, and never f
 	Office office;
 	const auto level_of = [&] { return office.store().get(key::feature_level).value()->value; };
 	office.let_guest_learn();
-	office.level = 3;
+	office.level = feature_level + 2;
 	office.restart();
 	office->tick();
-	CHECK(level_of() == "1"); // nobody has heard the guest
+	CHECK(level_of() == std::to_string(feature_level)); // nobody has heard the guest
 	office.peers = {link_to(Office::guest_raft_id)};
-	office.peers[0].feature_level = 2;
+	office.peers[0].feature_level = feature_level + 1;
 	office->tick();
-	CHECK(level_of() == "2");
-	office.peers[0].feature_level = 1;
+	CHECK(level_of() == std::to_string(feature_level + 1));
+	office.peers[0].feature_level = feature_level;
 	office->tick();
-	CHECK(level_of() == "2");
+	CHECK(level_of() == std::to_string(feature_level + 1));
 }
 
 TEST_CASE("a plan that waits for a node that never comes is seen, and ends when that node is removed")

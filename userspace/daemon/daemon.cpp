@@ -36,7 +36,8 @@ Daemon::Daemon(const std::string &config_path, const Config &config, std::unique
 		.now_ms = [this] { return agreed_ms(); },
 		.leads = [this] { return !membership_ || membership_->standing().leads; },
 		.wait_for = [this](const auto &answer) { return policies_.writer().wait_for(answer); },
-		.flip = std::bind_front(&Daemon::carry_grants_over, this)}),
+		.flip = std::bind_front(&Daemon::carry_grants_over, this),
+		.aside = [this](auto work) { policies_.writer().aside(std::move(work)); }}),
       policies_(loop_, control_), standing_poller_(poller), supervisor_(poller.supervisor),
       poller_(config.paths.run + "/dataplane.sock"),
       node_({.loop = loop_,
@@ -79,6 +80,7 @@ Daemon::~Daemon()
 	if (catching_up_.joinable())
 		catching_up_.join(); // the engine has answered it
 	policies_.writer().finish(); // a reload still asks the listeners
+	control_.finish_copy();
 }
 
 void Daemon::serve()

@@ -163,7 +163,7 @@ private:
 
 	// daemon_dns.cpp
 	void restore_grants();
-	[[nodiscard]] Result<> carry_grants_over(const model::Policy &policy,
+	[[nodiscard]] Result<> carry_grants_over(const model::Policy *policy,
 						 const policy::Surroundings &surroundings,
 						 std::uint32_t generation);
 	void serve_names();

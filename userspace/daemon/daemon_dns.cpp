@@ -27,7 +27,7 @@ void Daemon::restore_grants()
 	(void)control_.resolvers_changed(dns_places_of(config_).resolvers); // nothing is published yet
 }
 
-Result<> Daemon::carry_grants_over(const model::Policy &policy, const policy::Surroundings &surroundings,
+Result<> Daemon::carry_grants_over(const model::Policy *policy, const policy::Surroundings &surroundings,
 				   std::uint32_t generation)
 {
 	return dns_->carry_over(policy, surroundings, generation,

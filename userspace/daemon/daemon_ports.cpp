@@ -18,6 +18,7 @@ using namespace std::chrono_literals;
 
 // How often the gateway is thought of, whoever asks for /ready.
 constexpr auto gateway_period = 150ms;
+constexpr auto flow_table_period = 100ms;
 
 // What the host has for the ports beside XDP: settings of each new device, and the static SNAT address.
 Result<> prepare_host(const Config &config, Files &files, const Facts &now, const Facts &before)
@@ -63,6 +64,7 @@ Result<> Daemon::connect_corridor()
 	loop_.on_readable(watch_->fd(), reconcile);
 	loop_.every(PortKeeper::period, reconcile);
 	reconcile(); // what changed since the start read it
+	loop_.every(flow_table_period, [this] { enforcer_->tend_flow_table(); });
 	auto gateways = std::make_shared<GatewayWatch>();
 	loop_.every(gateway_period, [this, gateways] {
 		(void)way_out(config_.dataplane, control_.facts(), probed_routes(), *gateways, clock_.now());

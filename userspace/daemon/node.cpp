@@ -86,7 +86,13 @@ Result<DataplaneConfig> Node::dataplane_config()
 	});
 }
 
-// The table has up to 2 GiB, and load balancers ask every second: it is read only while no poller has ever
+std::uint64_t Node::flow_lines() const
+{
+	return std::max<std::uint64_t>(parts_.control.config().dataplane.sizes.flow_lines,
+				       parts_.enforcer.shared_memory().flow_lines().size());
+}
+
+// The table has up to 4 GiB, and load balancers ask every second: it is read only while no poller has ever
 // told.
 std::uint64_t Node::flow_lines_used(const Result<v1::StatusReply> &poller)
 {
@@ -130,7 +136,7 @@ Result<NodeStatus> Node::status()
 			 .draining = draining_,
 			 .detached = without_xdp(*facts),
 			 .flow_lines_used = flow_lines_used(status.poller),
-			 .flow_lines = config.dataplane.sizes.flow_lines,
+			 .flow_lines = flow_lines(),
 			 .cluster = std::move(cluster),
 			 .replication = {.have = status.policy.enforced_revision,
 					 .want = status.policy.revision,
@@ -257,8 +263,8 @@ HttpReply Node::metrics()
 		return Numbers{.xdp = parts_.enforcer.xdp_verdicts(),
 			       .poller = parts_.enforcer.poller_verdicts(),
 			       .generation = now->generation,
-			       .flow_lines = parts_.control.config().dataplane.sizes.flow_lines,
-			       .flow_lines_used = parts_.enforcer.live_flow_lines(),
+			       .flow_lines = flow_lines(),
+			       .flow_lines_used = flow_lines_used(now->poller),
 			       .poller_numbers = std::nullopt,
 			       .poller_restarts = parts_.poller_restarts(),
 			       .policy_applies_ok = writes.accepted,

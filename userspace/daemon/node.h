@@ -135,6 +135,7 @@ private:
 	[[nodiscard]] HttpReply metrics();
 	// Whether the deny of before the first policy is in force; on the loop.
 	[[nodiscard]] bool is_unwritten(bool records_are_open) const;
+	[[nodiscard]] std::uint64_t flow_lines() const;
 	[[nodiscard]] std::uint64_t flow_lines_used(const Result<v1::StatusReply> &poller);
 	[[nodiscard]] Result<NamedExplanation> ask_policy(const model::Packet &question);
 	[[nodiscard]] Result<DataplaneConfig> dataplane_config();

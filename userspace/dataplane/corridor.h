@@ -42,6 +42,7 @@ struct Sizes {
 	std::uint32_t flow_lines = 1u << 20;       // power of two; 64 bytes each, two per flow
 	std::uint32_t policy_nodes = 1u << 17;     // per half, 128 bytes each
 	std::uint32_t policy_decisions = 1u << 17; // per half, 16 bytes each
+	std::uint32_t flow_lines_max = 0;          // that the table may grow to; this one may change
 };
 
 struct CorridorSpec {
@@ -113,6 +114,9 @@ public:
 	// In place of those before; what is in both never lapses. From one thread, which need not be the one
 	// that publishes.
 	[[nodiscard]] Result<> set_blocks(std::span<const Block> blocks);
+
+	// Call it several times a second: the flow table gets the room that the poller asks for.
+	void tend_flow_table();
 
 	[[nodiscard]] SharedMemory shared_memory() const; // as long as this lives
 

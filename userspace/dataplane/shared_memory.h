@@ -4,6 +4,7 @@
 #include "abi/flow.h"
 
 #include <cstdint>
+#include <functional>
 #include <span>
 
 namespace neuwerk::dataplane {
@@ -11,7 +12,8 @@ namespace neuwerk::dataplane {
 struct SharedMemory {
 	std::span<__u64> grants; // both halves of abi/grant.h
 	std::uint64_t hash_seed = 0;
-	std::span<const nw_flow_line> flow_lines;
+	using Lines = std::span<const nw_flow_line>;
+	std::function<Lines()> flow_lines = [] { return Lines(); }; // the table grows
 };
 
 } // namespace neuwerk::dataplane

@@ -3,6 +3,7 @@
 // Lists are in document order; an empty list constrains nothing. spec/dataplane §1 says what the fields mean.
 #pragma once
 
+#include "base/indirect.h"
 #include "model/packet.h"
 
 #include <cstdint>
@@ -15,6 +16,16 @@ namespace neuwerk::model {
 
 enum class Action { allow, deny };
 enum class Mode { enforce, audit }; // audit softens a deny into an allow that is reported
+
+// How a document has said something. An edit needs it; two policies do not differ by it.
+struct Wording {
+	bool is_so = false;
+
+	bool operator==(const Wording &) const
+	{
+		return true;
+	}
+};
 
 struct PortRange {
 	std::uint16_t first;
@@ -130,7 +141,7 @@ struct Match {
 	std::vector<PortRange> destination_ports; // ICMP: always 0
 	std::vector<std::uint8_t> icmp_types;
 	std::vector<std::uint8_t> icmp_codes;
-	std::optional<Tls> tls;
+	Indirect<Tls> tls;
 
 	bool operator==(const Match &) const = default;
 };
@@ -146,6 +157,7 @@ struct Rule {
 	Match match;
 	bool strict_dns_binding =
 		false; // packets must go to addresses learned through this rule's dns_hostname
+	Wording priority_is_place = {};
 
 	bool operator==(const Rule &) const = default;
 };
@@ -195,6 +207,7 @@ struct Policy {
 	std::vector<SourceGroup> source_groups;
 	std::vector<PolicyTest> tests;
 	Mode default_mode = Mode::enforce; // of default_policy; no document says audit, policy::audited does
+	Wording binds_strictly = {};       // what its rules inherit
 
 	bool operator==(const Policy &) const = default;
 };

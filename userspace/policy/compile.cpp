@@ -17,6 +17,25 @@ bool are_ipv4(const std::vector<Network> &networks)
 	return std::ranges::all_of(networks, &Address::is_ipv4, &Network::address);
 }
 
+// Those of the busiest group that no tree could hold.
+std::string examples_of(std::span<const model::Decider> left_over, std::size_t group,
+			const model::Policy &policy)
+{
+	constexpr std::size_t shown_count = 3;
+	std::string names;
+	std::size_t count = 0;
+	for (const auto &[number, rule] : left_over)
+		if (group < policy.source_groups.size() && model::index_of_group(number) == group &&
+		    rule < policy.source_groups[group].rules.size() && count++ < shown_count)
+			names += text(count == 1 ? " (" : ", ",
+				      quoted(policy.source_groups[group].rules[rule].id));
+	return count == 0 ? ""
+			  : text(names,
+				 count > shown_count ? text(" and ", count - shown_count, " more)") : ")");
+}
+
+} // namespace
+
 Result<> check_compilable(const model::Policy &policy, const Surroundings &surroundings)
 {
 	if (!are_ipv4(surroundings.internal))
@@ -52,18 +71,17 @@ Result<> check_compilable(const model::Policy &policy, const Surroundings &surro
 	return {};
 }
 
-} // namespace
-
 CompiledPolicy named(Classifier classifier, const model::Policy &policy)
 {
-	CompiledPolicy::Tables tables{std::move(classifier), {}};
+	auto groups = std::make_shared<std::vector<CompiledPolicy::Tables::Group>>();
 	for (const model::SourceGroup &group : policy.source_groups) {
-		tables.groups.push_back({group.id, {}});
+		groups->push_back({group.id, {}});
 		for (const model::Rule &rule : group.rules)
-			tables.groups.back().rules.add(rule.id);
-		tables.groups.back().rules.shrink();
+			groups->back().rules.add(rule.id);
+		groups->back().rules.shrink();
 	}
-	return CompiledPolicy(std::make_shared<CompiledPolicy::Tables>(std::move(tables)));
+	return CompiledPolicy(std::make_shared<CompiledPolicy::Tables>(
+		CompiledPolicy::Tables{std::move(classifier), groups}));
 }
 
 Result<CompiledPolicy> compile(const model::Policy &policy, const Surroundings &surroundings, Budget budget)
@@ -82,7 +100,8 @@ Result<CompiledPolicy> compile(const model::Policy &policy, const Surroundings &
 			    text("the policy does not fit: group ",
 				 quoted(group < policy.source_groups.size() ? policy.source_groups[group].id
 									    : ""),
-				 ": it needs ", tables.error().what, ": its rules overlap in too many ways"));
+				 ": it needs ", tables.error().what, ": its rules overlap in too many ways",
+				 examples_of(work.left_over, group, policy)));
 	}
 	return named(std::move(*tables), policy);
 }

@@ -1,7 +1,7 @@
 // What a compiled policy consists of.
 #pragma once
 
-#include "policy/policy.h"
+#include "policy/edit.h"
 
 #include <cstdint>
 #include <string>
@@ -46,9 +46,18 @@ struct CompiledPolicy::Tables {
 		Names rules;
 	};
 
+	struct Edited {
+		RulePlaces places;
+		std::string id;
+	};
+
 	Classifier classifier;
-	std::vector<Group> groups; // document order
+	std::shared_ptr<const std::vector<Group>> groups; // document order
+	std::vector<Edited> edits = {};                   // since then
 };
+
+// Fails for what no table can say.
+[[nodiscard]] Result<> check_compilable(const model::Policy &policy, const Surroundings &surroundings);
 
 // Flattens groups and rules into evaluation order. Stops early when the work is spent.
 [[nodiscard]] Entries flatten(const model::Policy &policy, const Surroundings &surroundings, Work &work);

@@ -222,6 +222,7 @@ TEST_CASE("what neither trees nor a diagram hold is refused by name")
 		CHECK(compiled.error().kind == ErrorKind::resource_exhausted);
 		CHECK(compiled.error().what.find("tangle") != std::string::npos);
 		CHECK(compiled.error().what.find(row.reason) != std::string::npos);
+		CHECK_MESSAGE(compiled.error().what.ends_with(" more)"), compiled.error().what); // the rules
 	}
 }
 

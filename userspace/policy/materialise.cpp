@@ -108,6 +108,13 @@ void insert_group_mode(Node &tree, std::string_view mode)
 			set_if_absent(item, "mode", mode);
 }
 
+std::string materialised_rule(const Node &rule)
+{
+	Materialised out;
+	complete(rule, Kind::rule, out);
+	return out.json;
+}
+
 Materialised materialised(Node tree, const model::Policy &policy)
 {
 	set_if_absent(tree, "default_policy",

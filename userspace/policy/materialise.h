@@ -20,5 +20,6 @@ struct Materialised {
 // [], an absent value null; keys that mean nothing are dropped, notes (x-…) stay. Keys that only we have
 // (tests, match_dns_binding) appear where the author wrote them.
 [[nodiscard]] Materialised materialised(Node document, const model::Policy &policy);
+[[nodiscard]] std::string materialised_rule(const Node &rule);
 
 } // namespace neuwerk::policy

@@ -96,9 +96,14 @@ public:
 	[[nodiscard]] std::string_view group_name(model::Decider decider) const;
 	[[nodiscard]] std::string_view rule_name(model::Decider decider) const;
 	[[nodiscard]] std::size_t group_count() const;
+	[[nodiscard]] CompiledPolicy names_alone() const; // nothing but its names may be asked
 
 	struct Tables;
 	explicit CompiledPolicy(std::shared_ptr<const Tables> tables);
+	[[nodiscard]] const Tables &tables() const
+	{
+		return *tables_;
+	}
 
 private:
 	std::shared_ptr<const Tables> tables_;
@@ -149,5 +154,15 @@ struct Difference {
 
 [[nodiscard]] Disagreement disagree(const CompiledPolicy &from, const CompiledPolicy &to,
 				    std::size_t example_limit);
+
+// The language as JSON Schema, for the API's description and for editors.
+struct NamedSchema {
+	std::string name; // "PolicyMatch"
+	std::string json;
+};
+
+// One for each kind of object and of value; "Policy" is the document. They refer to each other as
+// "#/components/schemas/NAME". NamedPolicy is what the legacy routes take: groups may do without a mode.
+[[nodiscard]] std::vector<NamedSchema> schemas();
 
 } // namespace neuwerk::policy

@@ -12,6 +12,12 @@ namespace neuwerk::policy {
 
 [[nodiscard]] model::Policy read_policy(Reading &reading, const Node &document,
 					model::Action default_if_absent);
+struct Inherited {
+	model::Mode mode;
+	bool strict_dns_binding;
+};
+[[nodiscard]] model::Rule read_rule(Reading &reading, const Node &node, const Path &path, std::size_t index,
+				    Inherited inherited);
 void read_tests(Reading &reading, Object &document, std::vector<model::PolicyTest> &out);
 [[nodiscard]] model::Sources read_sources(Reading &reading, const Node &node, const Path &path);
 [[nodiscard]] model::Match read_match(Reading &reading, const Node &node, const Path &path);

@@ -179,7 +179,7 @@ model::Match read_match(Reading &reading, const Node &node, const Path &path)
 	match.icmp_types = read_octets(reading, object, "icmp_types");
 	match.icmp_codes = read_octets(reading, object, "icmp_codes");
 	if (const Node *tls = object.find("tls"))
-		match.tls = read_tls(reading, *tls, object.path("tls"));
+		match.tls = Indirect(read_tls(reading, *tls, object.path("tls")));
 	const bool has_destinations = !match.destinations.empty();
 	object.check_empty(has_destinations ? std::span(destinations) : std::span<const std::string_view>());
 	check_combinations(reading, object, match);

@@ -49,36 +49,6 @@ bool has_empty_destinations(const Node &match)
 	return false;
 }
 
-struct Inherited {
-	model::Mode mode;
-	bool strict_dns_binding;
-};
-
-model::Rule read_rule(Reading &reading, const Node &node, const Path &path, std::size_t index,
-		      Inherited inherited)
-{
-	Object object(reading, node, path, Kind::rule);
-	model::Rule rule{};
-	rule.id = object.required_text("id");
-	if (rule.id == model::grant_rule_id)
-		reading.fail("E_RULE_ID", object.path("id"),
-			     text(model::grant_rule_id, " is reserved: take another name"));
-	rule.priority = read_priority(reading, object, index);
-	rule.action = read_action(reading, "E_ACTION", object.required_text("action"), object.path("action"));
-	const auto mode = object.optional_text("mode");
-	rule.mode = mode ? as_mode(reading, *mode, object.path("mode")) : inherited.mode;
-	if (const Node *match = object.find_required("match")) {
-		rule.match = read_match(reading, *match, object.path("match"));
-		if (rule.action == model::Action::allow && rule.match.destinations.empty() &&
-		    has_empty_destinations(*match))
-			reading.note_any_destination(rule.id);
-	}
-	// Without a hostname there is nothing to bind to; normalised away, so that equal policies are equal.
-	rule.strict_dns_binding = read_binding(reading, object, inherited.strict_dns_binding) &&
-				  rule.match.dns_hostname.has_value();
-	return rule;
-}
-
 model::SourceGroup read_group(Reading &reading, const Node &node, const Path &path, std::size_t index,
 			      bool strict)
 {
@@ -133,6 +103,7 @@ model::Policy read_top(Reading &reading, const Node &document, model::Action def
 	policy.default_policy = word ? read_action(reading, "E_DEFAULT", *word, object.path("default_policy"))
 				     : default_if_absent;
 	const bool strict = read_binding(reading, object, false);
+	policy.binds_strictly = {strict};
 	std::unordered_set<std::string> ids;
 	object.each("source_groups", [&](const Node &item, const Path &at) {
 		policy.source_groups.push_back(
@@ -147,6 +118,32 @@ model::Policy read_top(Reading &reading, const Node &document, model::Action def
 }
 
 } // namespace
+
+model::Rule read_rule(Reading &reading, const Node &node, const Path &path, std::size_t index,
+		      Inherited inherited)
+{
+	Object object(reading, node, path, Kind::rule);
+	model::Rule rule{};
+	rule.id = object.required_text("id");
+	if (rule.id == model::grant_rule_id)
+		reading.fail("E_RULE_ID", object.path("id"),
+			     text(model::grant_rule_id, " is reserved: take another name"));
+	rule.priority = read_priority(reading, object, index);
+	rule.priority_is_place = {!object.find("priority")};
+	rule.action = read_action(reading, "E_ACTION", object.required_text("action"), object.path("action"));
+	const auto mode = object.optional_text("mode");
+	rule.mode = mode ? as_mode(reading, *mode, object.path("mode")) : inherited.mode;
+	if (const Node *match = object.find_required("match")) {
+		rule.match = read_match(reading, *match, object.path("match"));
+		if (rule.action == model::Action::allow && rule.match.destinations.empty() &&
+		    has_empty_destinations(*match))
+			reading.note_any_destination(rule.id);
+	}
+	// Without a hostname there is nothing to bind to; normalised away, so that equal policies are equal.
+	rule.strict_dns_binding = read_binding(reading, object, inherited.strict_dns_binding) &&
+				  rule.match.dns_hostname.has_value();
+	return rule;
+}
 
 model::Action read_action(Reading &reading, std::string_view code, std::string_view word, const Path &path)
 {

@@ -102,17 +102,8 @@ void review_group(Reading &reading, const Path &path, const model::SourceGroup &
 						"take another name"));
 	const Path rules(path, "rules");
 	review_rule_ids(reading, rules, group);
-	for (std::size_t i = 0; i < group.rules.size(); i++) {
-		const model::Rule &rule = group.rules[i];
-		const Path at(rules, i);
-		const Path match(at, "match");
-		review_match(reading, match, rule.match);
-		if (rule.match.dns_hostname && selects_packets(rule.match) && !rule.strict_dns_binding)
-			reading.warn(
-				match,
-				"dns_hostname does not limit the packets of this rule: they may go to any "
-				"address that its other selectors allow; see match_dns_binding: strict");
-	}
+	for (std::size_t i = 0; i < group.rules.size(); i++)
+		review_rule(reading, {rules, i}, group.rules[i]);
 }
 
 bool overlap(const Intervals &a, const Intervals &b, std::size_t &work)
@@ -162,6 +153,16 @@ void review_falling_through(Reading &reading, const Path &groups, const model::P
 }
 
 } // namespace
+
+void review_rule(Reading &reading, const Path &path, const model::Rule &rule)
+{
+	const Path match(path, "match");
+	review_match(reading, match, rule.match);
+	if (rule.match.dns_hostname && selects_packets(rule.match) && !rule.strict_dns_binding)
+		reading.warn(match,
+			     "dns_hostname does not limit the packets of this rule: they may go to any "
+			     "address that its other selectors allow; see match_dns_binding: strict");
+}
 
 void review_policy(const model::Policy &policy, Reading &reading)
 {

@@ -7,5 +7,6 @@
 namespace neuwerk::policy {
 
 void review_policy(const model::Policy &policy, Reading &reading);
+void review_rule(Reading &reading, const Path &path, const model::Rule &rule);
 
 } // namespace neuwerk::policy

@@ -1,6 +1,6 @@
 // JSON Schema from the table of the language: what it forbids is refused, and what it allows is read
 // (tests/api/test_contract.py holds it against the server). Rules between several keys are in descriptions.
-#include "policy/schema.h"
+#include "policy/policy.h"
 
 #include "base/text.h"
 #include "policy/language.h"

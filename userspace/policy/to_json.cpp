@@ -170,7 +170,7 @@ Node node_of(const model::Match &match)
 		.list("dst_ports", match.destination_ports)
 		.list("icmp_types", match.icmp_types)
 		.list("icmp_codes", match.icmp_codes)
-		.set("tls", match.tls)
+		.set("tls", match.tls ? std::optional(*match.tls) : std::nullopt)
 		.node;
 }
 

@@ -1,5 +1,5 @@
 // Finds the rules that decide nothing, from what the compiler kept.
-#include "policy/policy.h"
+#include "policy/edit.h"
 
 #include "base/text.h"
 #include "policy/document.h"
@@ -7,6 +7,14 @@
 #include <set>
 
 namespace neuwerk::policy {
+
+Warning unreached_warning(std::size_t group, std::size_t rule, std::string_view id)
+{
+	return {text("source_groups[", group, "].rules[", rule, ']'),
+		text("no packet reaches rule ", quoted(id),
+		     ": its selectors contradict each other, or what is evaluated before it decides all of "
+		     "its packets")};
+}
 
 std::vector<Warning> unreached(const model::Policy &policy, const CompiledPolicy &compiled)
 {
@@ -24,11 +32,7 @@ std::vector<Warning> unreached(const model::Policy &policy, const CompiledPolicy
 				deciding.contains({model::group_number_at(g), static_cast<std::uint32_t>(r)});
 			if (decides || !selects_packets(group.rules[r].match))
 				continue;
-			warnings.push_back(
-				{text("source_groups[", g, "].rules[", r, ']'),
-				 text("no packet reaches rule ", quoted(group.rules[r].id),
-				      ": its selectors contradict each other, or what is evaluated before it "
-				      "decides all of its packets")});
+			warnings.push_back(unreached_warning(g, r, group.rules[r].id));
 		}
 	}
 	return warnings;

@@ -35,7 +35,7 @@ std::string_view CompiledPolicy::group_name(model::Decider decider) const
 	if (decider.group == NW_TARGET_GROUP)
 		return "dns-intercept";
 	const std::size_t group = model::index_of_group(decider.group);
-	return group < group_count() ? std::string_view(tables_->groups[group].name) : "default";
+	return group < group_count() ? std::string_view((*tables_->groups)[group].name) : "default";
 }
 
 std::string_view CompiledPolicy::rule_name(model::Decider decider) const
@@ -43,14 +43,28 @@ std::string_view CompiledPolicy::rule_name(model::Decider decider) const
 	if (decider.rule == NW_GRANT_RULE)
 		return model::grant_rule_id;
 	const std::size_t group = model::index_of_group(decider.group);
-	if (group >= group_count() || decider.rule >= tables_->groups[group].rules.size())
+	if (group >= group_count() || decider.rule == NW_NO_RULE)
 		return {};
-	return tables_->groups[group].rules[decider.rule];
+	std::uint32_t rule = decider.rule;
+	for (auto edit = tables_->edits.rbegin(); edit != tables_->edits.rend(); ++edit) {
+		if (edit->places.group != group)
+			continue;
+		if (edit->places.to == rule)
+			return edit->id;
+		rule = edit->places.inverse().after(rule);
+	}
+	const Names &rules = (*tables_->groups)[group].rules;
+	return rule < rules.size() ? rules[rule] : std::string_view();
 }
 
 std::size_t CompiledPolicy::group_count() const
 {
-	return tables_->groups.size();
+	return tables_->groups->size();
+}
+
+CompiledPolicy CompiledPolicy::names_alone() const
+{
+	return CompiledPolicy(std::make_shared<Tables>(Tables{{}, tables_->groups, tables_->edits}));
 }
 
 nw_decision walk(const CompiledPolicy &policy, const model::Packet &query)

@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "neuwerk/v1/state.pb.h"
+#include "records/records.h"
 #include "state/compress.h"
 
 #include <utility>
@@ -93,9 +94,13 @@ Operation collect(std::string prefix, std::int64_t cutoff_ms)
 		.cutoff_ms = cutoff_ms};
 }
 
-std::uint32_t version_of(const Write & /*write*/)
+std::uint32_t version_of(const Write &write)
 {
-	return first_command_version; // no operation has come or changed since
+	for (const Operation &operation : write.operations)
+		if (operation.kind == Operation::Kind::put &&
+		    operation.key.starts_with(records::key::policy_edits))
+			return policy_edits_version;
+	return first_command_version;
 }
 
 Result<std::string> encode(const Write &write, std::int64_t leader_time_ms, std::uint32_t version)

@@ -28,7 +28,8 @@ inline constexpr std::size_t operations_limit = 4096;                   // in on
 // differently, see proto/neuwerk/v1/state.proto. The record below holds the lowest of all members, decimal:
 // what needs more is refused until the last of them is upgraded. A node that never was in a cluster has no
 // such record.
-inline constexpr std::uint32_t command_version = 1;
+inline constexpr std::uint32_t command_version = 2;
+inline constexpr std::uint32_t policy_edits_version = 2; // an older member would miss their documents
 
 struct Record {
 	std::string key;
@@ -115,6 +116,8 @@ public:
 	// The same without waiting; `done` runs on the engine's thread (at once, where the write is refused
 	// without it) and must not block.
 	void write(Write write, consensus::Done done);
+
+	[[nodiscard]] bool permits(std::uint32_t version) const; // every member applies such commands
 
 	[[nodiscard]] Result<std::optional<Record>> get(std::string_view key) const;
 	// By key, ascending.

@@ -186,6 +186,11 @@ Result<std::unique_ptr<Store>> Store::open(const Options &options)
 	return std::unique_ptr<Store>(new Store(std::move(state)));
 }
 
+bool Store::permits(std::uint32_t version) const
+{
+	return state_->permits(version).has_value();
+}
+
 Result<Index> Store::write(Write write)
 {
 	Answer answer;

@@ -11,6 +11,15 @@
 
 namespace neuwerk::api {
 
+// Of a revision that is stored as the change of one rule to the revision before.
+struct PolicyDelta {
+	std::uint64_t base = 0;              // the last revision whose document is stored; 0: this one's is
+	std::uint64_t bytes = 0, values = 0; // policy::StoredSize of that document and all edits since
+	std::string edit;                    // policy::RuleEdit as JSON; not in the history
+
+	bool operator==(const PolicyDelta &) const = default;
+};
+
 struct PolicyRecord {
 	std::uint64_t revision = 0; // 0: nothing was ever written
 	std::string id;             // UUID; nil by default
@@ -24,8 +33,15 @@ struct PolicyRecord {
 	std::string confirm_request = {};    // the same of its confirmation
 	std::string confirm_time = {};       // RFC 3339; empty: nobody had to confirm it, or has
 	std::string rollout = {};            // PolicyWrite::rollout
+	PolicyDelta delta = {};
 
 	bool operator==(const PolicyRecord &) const = default;
+};
+
+struct RuleTarget {
+	std::string group, rule;
+	std::optional<std::string> before; // a rule of the group
+	bool is_removed = false;
 };
 
 struct PolicyWrite {
@@ -41,7 +57,8 @@ struct PolicyWrite {
 	// The name of the client's request, see remembered_answers.h: a write of the same name that was done
 	// within answer_memory_ms is answered, and not done again. Empty: it has none.
 	std::string request = {};
-	std::string rollout = {}; // in which stages data planes get it, JSON; empty: all at once
+	std::string rollout = {};              // in which stages data planes get it, JSON; empty: all at once
+	std::optional<RuleTarget> target = {}; // `document` is this one rule; all else stays
 	// The legacy shim only.
 	std::optional<std::string> name;
 	std::string mode = "enforce";
@@ -49,7 +66,7 @@ struct PolicyWrite {
 };
 
 struct PolicyWritten {
-	PolicyRecord record;
+	PolicyRecord record;             // after the change of one rule perhaps without its document
 	bool activation_pending = false; // committed, but not enforced within 2 s
 	bool unchanged = false;          // the document stood already: no new revision
 	std::uint32_t generation = 0;    // enforced, unless pending

@@ -529,7 +529,9 @@ std::map<Placement, std::vector<std::string_view>> expected_places()
 			"POST /api/v1/cluster/administer/token-reseal", "POST /api/v1/cluster/members/{node_id}/remove",
 			"POST /api/v1/cluster/administer/ca-rotate", "POST /api/v1/cluster/administer/plan-clear",
 			"PUT /api/v1/cluster/members/voters", "POST /api/v1/support/sysdump/cluster",
-			"PUT /api/v1/policy", "POST /api/v1/policy/confirm", "POST /api/v1/policy/rollback",
+			"PUT /api/v1/policy",
+			"PUT /api/v1/policy/groups/{group}/rules/{rule}", "DELETE /api/v1/policy/groups/{group}/rules/{rule}",
+			"POST /api/v1/policy/confirm", "POST /api/v1/policy/rollback",
 			"PUT /api/v1/policies/by-name/{name}", "DELETE /api/v1/policies/{id}",
 			"POST /api/v1/integrations", "PUT /api/v1/integrations/{name}", "DELETE /api/v1/integrations/{name}",
 			"POST /api/v1/service-accounts", "PUT /api/v1/service-accounts/", "PUT /api/v1/service-accounts/{id}",
@@ -545,6 +547,7 @@ std::map<Placement, std::vector<std::string_view>> expected_places()
 		{leader_or_stale, {
 			"GET /api/v1/config/progress", "GET /api/v1/dns-cache", "GET /api/v1/integrations", "GET /api/v1/integrations/{name}",
 			"GET /api/v1/local/keys", "GET /api/v1/policy", "GET /api/v1/policy/history", "GET /api/v1/policy/history/{revision}",
+			"GET /api/v1/policy/groups/{group}/rules/{rule}",
 			"GET /api/v1/service-accounts", "GET /api/v1/service-accounts/{id}/tokens",
 			"GET /api/v1/settings/performance-mode", "GET /api/v1/settings/threat-intel",
 			"GET /api/v1/settings/tls-intercept-ca", "GET /api/v1/settings/tls-intercept-ca/cert",

@@ -131,6 +131,7 @@ Result<ReadConfig> read_all(std::string_view yaml, const ClusterFlags &flags)
 	top->section("bootstrap", [&](ConfigReader &section) { read_bootstrap(section, config); });
 	const bool one_interface = !config.dataplane.ports.empty();
 	top->section("policy", [&](ConfigReader &section) { read_policy(section, config.policy); });
+	config.dataplane.sizes.flow_lines_max = NW_FLOW_LINES_MAX; // also without the section
 	top->section("dataplane", [&](ConfigReader &section) {
 		if (one_interface && section.has("ports"))
 			section.refuse("ports", "stands beside bootstrap.data_interface: use one of the two");

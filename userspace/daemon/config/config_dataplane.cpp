@@ -3,6 +3,7 @@
 
 #include "base/spelling.h"
 #include "base/text.h"
+#include "dataplane/flow_lines.h"
 
 #include <arpa/inet.h>
 #include <net/if.h>
@@ -127,6 +128,22 @@ void read_host_service(ConfigReader &service, std::vector<nw_host_service> &out)
 	out.push_back(slot);
 }
 
+// Who names a size and no limit means that size.
+void read_flow_lines(ConfigReader &dataplane, dataplane::Sizes &sizes)
+{
+	const auto read = [&](const char *key, std::uint32_t &lines, std::uint32_t least,
+			      std::uint32_t most) {
+		const bool is_given = dataplane.number(key, lines, least, most);
+		if (!std::has_single_bit(lines))
+			dataplane.refuse(key, text(lines, " is not a power of two"));
+		return is_given;
+	};
+	const bool has_size = read("flow_lines", sizes.flow_lines, 1u << 10, NW_FLOW_LINES_MAX);
+	const std::uint32_t most = dataplane::most_flow_lines(sizes.flow_lines);
+	sizes.flow_lines_max = has_size ? sizes.flow_lines : most;
+	read("flow_lines_max", sizes.flow_lines_max, sizes.flow_lines, most);
+}
+
 void read_timeouts(ConfigReader &timeouts, nw_timeouts &out)
 {
 	timeouts.number("tcp_established_secs", out.tcp_established_s, 1, timeout_max_s);
@@ -170,9 +187,7 @@ void read_dataplane(ConfigReader &dataplane, DataplaneConfig &out)
 	dataplane.sections("host_services", NW_HOST_SERVICE_LIMIT,
 			   [&](ConfigReader &service) { read_host_service(service, out.host_services); });
 	dataplane.boolean("allow_lockout", out.allow_lockout);
-	dataplane.number("flow_lines", out.sizes.flow_lines, 1u << 10, 1u << 26);
-	if (!std::has_single_bit(out.sizes.flow_lines))
-		dataplane.refuse("flow_lines", text(out.sizes.flow_lines, " is not a power of two"));
+	read_flow_lines(dataplane, out.sizes);
 	dataplane.number("policy_nodes", out.sizes.policy_nodes, 1u << 10, 1u << 22);
 	dataplane.number("policy_decisions", out.sizes.policy_decisions, 1u << 10, 1u << 22);
 	dataplane.section("miss_rate", [&](ConfigReader &rate) {

@@ -191,6 +191,7 @@ void add_dataplane(Page &page, const DataplaneConfig &config)
 	page.line("dataplane.host_services", list(services));
 	page.line("dataplane.allow_lockout", boolean(config.allow_lockout));
 	page.line("dataplane.flow_lines", text(config.sizes.flow_lines));
+	page.line("dataplane.flow_lines_max", text(config.sizes.flow_lines_max));
 	page.line("dataplane.policy_nodes", text(config.sizes.policy_nodes));
 	page.line("dataplane.policy_decisions", text(config.sizes.policy_decisions));
 	page.line("dataplane.miss_rate.per_second", text(config.misses_per_second));

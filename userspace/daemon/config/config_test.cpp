@@ -127,6 +127,8 @@ const Wrong wrong[] = {
 	 "dataplane.host_services[0].from_port: port and from_port are two services (line 3)"},
 	{one_arm + "dataplane: {flow_lines: 3000}",
 	 "dataplane.flow_lines: 3000 is not a power of two (line 3)"},
+	{one_arm + "dataplane: {flow_lines: 4096, flow_lines_max: 2048}",
+	 "dataplane.flow_lines_max: '2048' is not a number from 4096 to 1048576 (line 3)"},
 	{one_arm + "dataplane: {flow_lines: 512}",
 	 "dataplane.flow_lines: '512' is not a number from 1024 to 67108864 (line 3)"},
 	{one_arm + "dataplane: {policy_nodes: 1}",
@@ -187,6 +189,7 @@ TEST_CASE("two lines are a whole configuration, and the rest has the documented 
 	CHECK(config.dataplane.ports[0].side == NW_SIDE_BOTH);
 	CHECK_FALSE(config.dataplane.ports[0].generic);
 	CHECK(config.dataplane.snat_mode == NW_SNAT_AUTO);
+	CHECK(config.dataplane.sizes.flow_lines_max == 67'108'864);
 	CHECK(config.dataplane.timeouts.tcp_established_s == 7440);
 	CHECK(config.dataplane.timeouts.tcp_half_open_s == 30);
 	CHECK(config.dataplane.timeouts.tcp_transitory_s == 240);
@@ -259,6 +262,7 @@ log: {level: debug}
 	CHECK(ntohs(config.dataplane.host_services[0].port_be) == 22);
 	CHECK(config.dataplane.host_services[1].protocol == 1);
 	CHECK(config.dataplane.sizes.flow_lines == 4096);
+	CHECK(config.dataplane.sizes.flow_lines_max == 4096);
 	CHECK(config.dataplane.sizes.policy_nodes == 2048);
 	CHECK(config.dataplane.sizes.policy_decisions == 1024);
 	CHECK(config.dataplane.misses_per_second == 5000);

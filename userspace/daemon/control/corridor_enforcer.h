@@ -41,6 +41,10 @@ public:
 	{
 		return corridor_.set_blocks(blocks);
 	}
+	void tend_flow_table() override
+	{
+		corridor_.tend_flow_table();
+	}
 	dataplane::SharedMemory shared_memory() const override
 	{
 		return corridor_.shared_memory();

@@ -20,6 +20,7 @@ public:
 	[[nodiscard]] virtual Result<> flip(std::uint32_t generation) = 0;
 	[[nodiscard]] virtual std::uint32_t generation() const = 0;
 	[[nodiscard]] virtual Result<> set_blocks(std::span<const dataplane::Block> blocks) = 0;
+	virtual void tend_flow_table() {}
 	[[nodiscard]] virtual dataplane::SharedMemory shared_memory() const
 	{
 		return {};

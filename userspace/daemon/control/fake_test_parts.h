@@ -138,6 +138,18 @@ public:
 			return fail(ErrorKind::corrupt, "read: the checksum does not fit");
 		return state;
 	}
+	Result<PolicyState> head() const override
+	{
+		return read();
+	}
+	Result<std::vector<policy::RuleEdit>> edits(const PolicyRecord &, std::uint64_t) const override
+	{
+		return fail(ErrorKind::not_found, "no edits");
+	}
+	bool takes_edits() const override
+	{
+		return false;
+	}
 	Result<std::vector<PolicyRecord>> history() const override
 	{
 		std::vector<PolicyRecord> all;

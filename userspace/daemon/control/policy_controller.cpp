@@ -150,7 +150,8 @@ Result<PolicyWritten> PolicyController::reload(const Config &fresh)
 		auto written = apply(write, fresh.policy);
 		return written ? written : in_context(fresh.policy.file, written.error());
 	}
-	const auto effective = effective_policy(state_.record, fresh.policy);
+	const auto effective =
+		load_document().and_then([&] { return effective_policy(state_.record, fresh.policy); });
 	if (!effective)
 		return tl::unexpected(effective.error());
 	if (const auto published = publish(*effective, fresh.policy, facts_, origin()); !published)
@@ -220,10 +221,11 @@ void PolicyController::tick()
 	if (state_.confirmation && parts_.now_ms() >= state_.confirmation->deadline_ms &&
 	    now >= confirmation_retry_.due && leads())
 		end_unconfirmed();
-	const bool is_copied =
-		state_.record.revision == 0 || copied_generation_ == parts_.enforcer.generation();
-	if (!is_copied && !pending_ && now >= copy_retry_.due)
+	if (is_copy_due() && now >= copy_retry_.due)
 		write_copy();
+	if (enforced_tables_ && enforced_tables_->is_edited() && is_in_force() && !is_compiling_ &&
+	    now >= compile_due_)
+		compile_anew();
 }
 
 // What this node wrote itself is in state_ already. Before the record is enforced it stands: readiness says
@@ -232,7 +234,13 @@ void PolicyController::repository_changed()
 {
 	if (!repository_)
 		return;
-	auto now = repository_->read();
+	auto now = repository_->head();
+	const auto is_known = [&] {
+		return now->version_key == state_.version_key &&
+		       now->confirmation_key == state_.confirmation_key;
+	};
+	if (now && !is_known() && now->record.delta.base == 0)
+		now = repository_->read();
 	if (!now) {
 		unread_ = text("policy records: ", now.error().what);
 		pause(reading_retry_);
@@ -240,7 +248,7 @@ void PolicyController::repository_changed()
 	}
 	unread_.clear();
 	reading_retry_ = {};
-	if (now->version_key == state_.version_key && now->confirmation_key == state_.confirmation_key)
+	if (is_known())
 		return;
 	if (committing_ && now->record == *committing_)
 		return; // record() is about to hear of it, too
@@ -281,20 +289,57 @@ void PolicyController::end_unconfirmed()
 	log::warning(returned->record.message);
 }
 
+bool PolicyController::is_copy_due() const
+{
+	return state_.record.revision != 0 && copied_generation_ != parts_.enforcer.generation() &&
+	       !pending_ && !is_copying_;
+}
+
 // Never ahead of the records: a start after a power loss would enforce the copy, and then go back to an older
-// policy until the log is applied again.
+// policy until the log is applied again. What is returned may run on any thread.
+std::function<Result<>()> PolicyController::copying() const
+{
+	const std::uint32_t generation = parts_.enforcer.generation();
+	return [&parts = parts_, repository = repository_, record = state_.record, config = config_.policy,
+		generation]() -> Result<> {
+		const auto effect = [&](const PolicyRecord &whole) {
+			return document_of_effect(whole, config);
+		};
+		const auto copy = record.document.empty() ? repository->at(record.revision).and_then(effect)
+							  : effect(record);
+		auto done = copy ? repository->make_durable() : tl::unexpected(copy.error());
+		if (done)
+			done = parts.copy.replace(*copy);
+		if (done)
+			done = parts.copy.mark(generation, parts.generations.origin(generation));
+		return done;
+	};
+}
+
+// The next edit does not wait for the copy of the one before.
 void PolicyController::write_copy()
 {
 	const std::uint32_t generation = parts_.enforcer.generation();
-	const auto copy = document_of_effect(state_.record, config_.policy);
-	const auto written = wait_for([&] {
-		auto done = copy ? repository_->make_durable() : tl::unexpected(copy.error());
-		if (done)
-			done = parts_.copy.replace(*copy);
-		if (done)
-			done = parts_.copy.mark(generation, parts_.generations.origin(generation));
-		return done;
+	if (state_.record.delta.base == 0)
+		return note_copy(generation, wait_for(copying()));
+	is_copying_ = true;
+	aside([this, generation, write = copying()]() -> std::function<void()> {
+		return [this, generation, written = write()] {
+			is_copying_ = false;
+			note_copy(generation, written);
+		};
 	});
+}
+
+void PolicyController::finish_copy()
+{
+	is_copying_ = false;
+	if (repository_ && state_.record.delta.base != 0 && is_copy_due())
+		note_copy(parts_.enforcer.generation(), copying()());
+}
+
+void PolicyController::note_copy(std::uint32_t generation, const Result<> &written)
+{
 	if (written) {
 		copied_generation_ = generation;
 		copy_retry_ = {};
@@ -308,7 +353,10 @@ void PolicyController::write_copy()
 // Enforces the record that stands, from the beginning: the inactive half may hold something else by now.
 Result<> PolicyController::activate()
 {
-	auto effective = effective_policy(state_.record, config_.policy);
+	if (follow_edits())
+		return {};
+	auto effective =
+		load_document().and_then([&] { return effective_policy(state_.record, config_.policy); });
 	if (!effective)
 		return in_context(text("policy revision ", state_.record.revision), effective.error());
 	if (auto sound = policy::enforceable(*effective); !sound)
@@ -364,9 +412,19 @@ Result<> PolicyController::fill(const policy::CompiledPolicy &compiled, std::uin
 	return parts_.enforcer.prepare(compiled, generation);
 }
 
-// What waits for its activation goes on waiting when it is an older record that is in force anew.
 Result<> PolicyController::put_in_force(model::Policy effective, const policy::CompiledPolicy &compiled,
 					std::uint32_t generation, PolicyOrigin origin)
+{
+	if (auto switched = switch_to(&effective, compiled, generation, std::move(origin)); !switched)
+		return switched;
+	enforced_ = std::move(effective);
+	enforced_tables_.emplace(compiled);
+	return {};
+}
+
+// What waits for its activation goes on waiting when it is an older record that is in force anew.
+Result<> PolicyController::switch_to(const model::Policy *effective, const policy::CompiledPolicy &compiled,
+				     std::uint32_t generation, PolicyOrigin origin)
 {
 	origin.since_ms = parts_.now_ms();
 	parts_.generations.add(generation, compiled, origin); // before the flip: its first event may come
@@ -374,14 +432,17 @@ Result<> PolicyController::put_in_force(model::Policy effective, const policy::C
 				       : parts_.enforcer.flip(generation);
 	    !flipped)
 		return flipped;
-	enforced_ = std::move(effective);
-	if (config_.publication)
-		enforced_tables_ = compiled;
 	enforced_revision_ = origin.revision;
 	enforced_since_ms_ = origin.since_ms;
 	if (enforced_revision_ == state_.record.revision)
 		pending_.reset();
 	return {};
+}
+
+policy::Budget PolicyController::budget() const
+{
+	return {.nodes = config_.dataplane.sizes.policy_nodes,
+		.decisions = config_.dataplane.sizes.policy_decisions};
 }
 
 policy::Surroundings PolicyController::surroundings(const PolicyConfig &config, const Facts &facts) const
@@ -396,8 +457,7 @@ Result<policy::CompiledPolicy> PolicyController::compile(const model::Policy &po
 							 const PolicyConfig &config, const Facts &facts) const
 {
 	const dataplane::Sizes &sizes = config_.dataplane.sizes;
-	auto compiled = policy::compile(policy, surroundings(config, facts),
-					{.nodes = sizes.policy_nodes, .decisions = sizes.policy_decisions});
+	auto compiled = policy::compile(policy, surroundings(config, facts), budget());
 	// Too much of a document is a fault of the document: resource_exhausted is for the disk.
 	if (!compiled && compiled.error().kind == ErrorKind::resource_exhausted)
 		return fail(ErrorKind::invalid_argument,

@@ -15,7 +15,7 @@
 #include "daemon/control/policy_file_cache.h"
 #include "daemon/control/policy_repository.h"
 #include "daemon/host/surroundings.h"
-#include "policy/policy.h"
+#include "policy/edit.h"
 
 #include <cstdint>
 #include <functional>
@@ -57,6 +57,8 @@ public:
 	static constexpr Duration first_retry = std::chrono::seconds(1); // doubles up to the longest
 	static constexpr Duration longest_retry = std::chrono::seconds(60);
 	static constexpr std::int64_t confirm_max_s = 86'400;
+	static constexpr Duration edits_rest = std::chrono::seconds(10); // then the policy is compiled anew
+	static constexpr std::uint64_t followed_edit_limit_count = 64;   // at once; beyond it the same
 
 	struct Parts {
 		Enforcer &enforcer;
@@ -72,9 +74,13 @@ public:
 		// the records itself. Empty: nobody calls.
 		std::function<Result<>(const std::function<Result<>()> &answer)> wait_for = {};
 		// Enforcer::flip, together with the grants that the policy keeps. Empty: there are none.
-		std::function<Result<>(const model::Policy &, const policy::Surroundings &,
+		// No policy: it says the same about names as the one before.
+		std::function<Result<>(const model::Policy *, const policy::Surroundings &,
 				       std::uint32_t generation)>
 			flip = {};
+		// Does `work` on another thread, and later what that returns as a write is done. Empty: at
+		// once.
+		std::function<void(std::function<std::function<void()>()> work)> aside = {};
 	};
 	explicit PolicyController(Parts parts);
 
@@ -132,6 +138,7 @@ public:
 	// too, ends what was not confirmed and writes the copy.
 	void retry();
 	void tick();
+	void finish_copy(); // at the end, when nothing else runs
 
 	// What would be kept of a document. Fails as write() does for what is wrong with it.
 	[[nodiscard]] Result<std::string> accept(const PolicyWrite &write) const;
@@ -182,12 +189,41 @@ private:
 	[[nodiscard]] Result<> renew(const model::Policy &effective, const PolicyConfig &config);
 	[[nodiscard]] Result<> record(const PolicyRecord &next,
 				      const std::optional<Confirmation> &confirmation);
+	[[nodiscard]] Result<> record_asked(const PolicyRecord &next,
+					    const std::optional<Confirmation> &confirmation);
 	[[nodiscard]] PolicyRecord returning(const PolicyRecord &old, std::string author, std::string message,
 					     std::string source) const;
 	[[nodiscard]] std::optional<Confirmation> asked_confirmation(const PolicyWrite &write) const;
 	[[nodiscard]] Result<PolicyRecord> record_at(std::uint64_t revision) const;
 	[[nodiscard]] Result<PolicyWritten> write_back(const PolicyRecord &next);
 
+	// policy_controller_edit.cpp
+	struct PreparedEdit;
+	[[nodiscard]] Result<PolicyWritten> edit(const PolicyWrite &write, const api::RuleTarget &target);
+	[[nodiscard]] Result<PolicyWritten> edit_document(const PolicyWrite &write,
+							  const policy::RuleEdit &edit);
+	[[nodiscard]] Result<PolicyWritten> commit_edit(const PolicyWrite &write, api::PolicyDelta delta,
+							PreparedEdit prepared);
+	[[nodiscard]] std::optional<api::PolicyDelta> delta_of(const policy::RuleEdit &edit);
+	[[nodiscard]] Result<PreparedEdit> prepare_edit(const policy::RuleEdit &edit) const;
+	[[nodiscard]] Result<> put_in_force(PreparedEdit prepared, std::uint32_t generation,
+					    PolicyOrigin origin);
+	[[nodiscard]] bool follow_edits();
+	void compile_anew();
+	[[nodiscard]] Result<> load_document();
+	[[nodiscard]] bool is_in_force() const // the record that stands
+	{
+		return !pending_ && enforced_revision_ == state_.record.revision;
+	}
+	void aside(std::function<std::function<void()>()> work) const
+	{
+		parts_.aside ? parts_.aside(std::move(work)) : work()();
+	}
+
+	[[nodiscard]] Result<> switch_to(const model::Policy *effective,
+					 const policy::CompiledPolicy &compiled, std::uint32_t generation,
+					 PolicyOrigin origin);
+	[[nodiscard]] policy::Budget budget() const;
 	[[nodiscard]] Result<> publish(const model::Policy &effective, const PolicyConfig &config,
 				       const Facts &facts, PolicyOrigin origin);
 	[[nodiscard]] Result<> put_in_force(model::Policy effective, const policy::CompiledPolicy &compiled,
@@ -225,7 +261,10 @@ private:
 	[[nodiscard]] bool is_recorded(const PolicyRecord &record) const;
 	[[nodiscard]] Result<PolicyWritten> awaited(PolicyWritten written, bool is_required) const;
 	void end_unconfirmed();
+	[[nodiscard]] bool is_copy_due() const;
+	[[nodiscard]] std::function<Result<>()> copying() const;
 	void write_copy();
+	void note_copy(std::uint32_t generation, const Result<> &written);
 	[[nodiscard]] Result<> take_over();
 	[[nodiscard]] PolicyOrigin origin() const // of the record that stands
 	{
@@ -237,14 +276,16 @@ private:
 	Config config_;
 	Facts facts_;
 	policy::Resolvers resolvers_;
-	policy::Surroundings filled_for_;          // those of the inactive half
-	PolicyRepository *repository_ = nullptr;   // until open_repository
-	PolicyState state_;                        // what the repository says
+	policy::Surroundings filled_for_;        // those of the inactive half
+	PolicyRepository *repository_ = nullptr; // until open_repository
+	PolicyState state_; // what the repository says; for its document see load_document()
 	const PolicyRecord *committing_ = nullptr; // what record() waits for
 	std::uint64_t fill_count_ = 0; // of the inactive half, and of what makes its content useless
 	std::optional<model::Policy> enforced_;
-	std::optional<policy::CompiledPolicy> enforced_tables_; // only where data planes are served
-	std::string enforced_copy_; // the document that start() enforced; empty: none
+	std::optional<policy::Editor> enforced_tables_;
+	Instant compile_due_{};
+	bool is_compiling_ = false, is_copying_ = false; // aside
+	std::string enforced_copy_;                      // the document that start() enforced; empty: none
 	std::uint64_t enforced_revision_ = 0;
 	std::optional<std::int64_t> enforced_since_ms_;
 	std::optional<Activation> pending_;

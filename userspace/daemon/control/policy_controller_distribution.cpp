@@ -26,10 +26,9 @@ Result<> PolicyController::adopt(PolicyRecord record, const Tables &tables)
 		return tl::unexpected(accepted.error());
 	if (auto sound = policy::enforceable(accepted->policy); !sound)
 		return sound;
-	const dataplane::Sizes &sizes = config_.dataplane.sizes;
 	auto compiled = policy::import_tables(
 		accepted->policy, tables.format == tables_format() ? std::string_view(tables.bytes) : "",
-		{.nodes = sizes.policy_nodes, .decisions = sizes.policy_decisions});
+		budget());
 	const bool is_imported = compiled.has_value();
 	if (!is_imported)
 		compiled = compile(accepted->policy);
@@ -53,10 +52,10 @@ Result<> PolicyController::adopt(PolicyRecord record, const Tables &tables)
 PolicyController::Tables PolicyController::tables_of(std::uint64_t revision)
 {
 	catch_up();
-	if (!enforced_tables_ || enforced_revision_ != revision || state_.record.revision != revision ||
-	    state_.record.mode != "enforce")
+	if (!enforced_tables_ || enforced_tables_->is_edited() || enforced_revision_ != revision ||
+	    state_.record.revision != revision || state_.record.mode != "enforce")
 		return {};
-	return {tables_format(), policy::export_tables(*enforced_tables_)};
+	return {tables_format(), policy::export_tables(enforced_tables_->compiled())};
 }
 
 Result<PolicyWritten> PolicyController::take_back(std::uint64_t revision, const std::string &author,

@@ -85,7 +85,10 @@ bool takes_name(const PolicyWrite &write, const PolicyRecord &standing)
 Result<PolicyWritten> PolicyController::write(const PolicyWrite &write)
 {
 	const LargeWork work(write.document.size());
-	auto written = once(write.request, [&] {
+	auto written = once(write.request, [&]() -> Result<PolicyWritten> {
+		if (write.target)
+			return edit(write, *write.target);
+		(void)load_document(); // a new one must get in, whatever became of the old one
 		const auto completed = is_from_program(write)
 					       ? completed_document(write.document, state_.record.document)
 					       : std::nullopt;
@@ -262,6 +265,7 @@ PolicyRecord PolicyController::successor(const PolicyWrite &write, std::string s
 	next.time = now;
 	next.request = write.request;
 	next.rollout = write.rollout;
+	next.delta = {};
 	next.confirm_request.clear();
 	next.confirm_time.clear();
 	if (before.revision == 0)
@@ -292,6 +296,7 @@ Result<PolicyWritten> PolicyController::apply(const PolicyWrite &write, const Po
 	auto prepared = prepare(write, config);
 	if (!prepared)
 		return tl::unexpected(prepared.error());
+	(void)load_document(); // as in write()
 	const PolicyRecord next = successor(write, std::move(prepared->stored));
 	const bool means_the_same = state_.record.revision != 0 && next.document == state_.record.document &&
 				    next.mode == state_.record.mode;
@@ -312,8 +317,7 @@ Result<PolicyWritten> PolicyController::apply(const PolicyWrite &write, const Po
 // The record stands already; what it is enforced with may be new.
 Result<> PolicyController::renew(const model::Policy &effective, const PolicyConfig &config)
 {
-	const bool is_in_force = !pending_ && enforced_revision_ == state_.record.revision;
-	if (is_in_force && config == config_.policy)
+	if (is_in_force() && config == config_.policy)
 		return {};
 	if (auto published = publish(effective, config, facts_, origin()); !published)
 		return published;
@@ -331,10 +335,8 @@ Result<PolicyWritten> PolicyController::commit(const PolicyRecord &next, Prepare
 	if (auto filled = fill(prepared.compiled, generation, surroundings(config, facts_)); !filled)
 		return tl::unexpected(filled.error());
 	const std::uint64_t filled_by_us = fill_count_;
-	if (auto recorded = record(next, confirmation); !recorded)
-		return in_context(recorded.error().kind == ErrorKind::unavailable ? perhaps_stored
-										  : not_stored,
-				  recorded.error());
+	if (auto recorded = record_asked(next, confirmation); !recorded)
+		return tl::unexpected(recorded.error());
 	const bool is_reconfigured = config != config_.policy;
 	config_.policy = config;
 	if (fill_count_ == filled_by_us)
@@ -367,9 +369,22 @@ Result<> PolicyController::record(const PolicyRecord &next, const std::optional<
 	return {};
 }
 
+// record(), with an error that tells who asked what became of the policy.
+Result<> PolicyController::record_asked(const PolicyRecord &next,
+					const std::optional<Confirmation> &confirmation)
+{
+	const auto recorded = record(next, confirmation);
+	if (recorded)
+		return {};
+	return in_context(recorded.error().kind == ErrorKind::unavailable ? perhaps_stored : not_stored,
+			  recorded.error());
+}
+
 bool PolicyController::is_recorded(const PolicyRecord &record) const
 {
-	const auto found = repository_->at(record.revision);
+	auto found = repository_->at(record.revision);
+	if (found && record.document.empty())
+		found->document.clear();
 	return found && *found == record;
 }
 

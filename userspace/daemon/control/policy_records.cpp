@@ -8,6 +8,7 @@
 #include <boost/json.hpp>
 
 #include <cstdio>
+#include <set>
 #include <utility>
 
 namespace neuwerk::daemon {
@@ -30,9 +31,19 @@ std::string numbered(std::string_view prefix, std::uint64_t revision)
 	return text(prefix, digits);
 }
 
+std::string edits_prefix(std::uint64_t base)
+{
+	return numbered(records::key::policy_edits, base) + '/';
+}
+
+std::uint64_t base_of(const PolicyRecord &record)
+{
+	return record.delta.base != 0 ? record.delta.base : record.revision;
+}
+
 std::string to_json(const PolicyRecord &record)
 {
-	return json::serialize(json::object{
+	json::object object{
 		{"revision", record.revision},
 		{"id", record.id},
 		{"created_at", record.created_at},
@@ -46,7 +57,10 @@ std::string to_json(const PolicyRecord &record)
 		{"confirm_request", record.confirm_request},
 		{"confirm_time", record.confirm_time},
 		{"rollout", record.rollout},
-	});
+	};
+	if (const api::PolicyDelta &delta = record.delta; delta.base != 0)
+		object["delta"] = {{"base", delta.base}, {"bytes", delta.bytes}, {"values", delta.values}};
+	return json::serialize(object);
 }
 
 tl::unexpected<Error> damaged(const std::string &key, std::string_view why)
@@ -87,6 +101,11 @@ Result<PolicyRecord> record_of(const std::string &key, std::string_view value)
 				    .rollout = text_or_none(object, "rollout")};
 		if (!object.at("name").is_null())
 			record.name = text_at(object, "name");
+		if (const json::value *delta = object.if_contains("delta"))
+			record.delta = {delta->at("base").to_number<std::uint64_t>(),
+					delta->at("bytes").to_number<std::uint64_t>(),
+					delta->at("values").to_number<std::uint64_t>(),
+					{}};
 		return record;
 	} catch (const std::exception &error) {
 		return damaged(key, error.what());
@@ -117,6 +136,15 @@ std::string to_json(const Confirmation &confirmation)
 
 Result<PolicyState> PolicyRecords::read() const
 {
+	auto state = head();
+	if (state && state->record.revision != 0)
+		if (auto added = add_document(state->record); !added)
+			return tl::unexpected(added.error());
+	return state;
+}
+
+Result<PolicyState> PolicyRecords::head() const
+{
 	PolicyState state;
 	const auto version = store_.get(version_key);
 	if (!version)
@@ -135,11 +163,9 @@ Result<PolicyState> PolicyRecords::read() const
 	auto record = record_of(state_key, (*stored)->value);
 	if (!record)
 		return tl::unexpected(record.error());
-	auto document = document_of(record->revision);
-	if (!document)
-		return tl::unexpected(document.error());
 	state.record = std::move(*record);
-	state.record.document = std::move(*document);
+	if (auto added = add_edit(state.record); !added)
+		return tl::unexpected(added.error());
 	const auto confirmation = store_.get(confirm_key);
 	if (!confirmation)
 		return tl::unexpected(confirmation.error());
@@ -153,15 +179,59 @@ Result<PolicyState> PolicyRecords::read() const
 	return state;
 }
 
-Result<std::string> PolicyRecords::document_of(std::uint64_t revision) const
+Result<std::string> PolicyRecords::value_at(const std::string &key) const
 {
-	const std::string key = numbered(document_prefix, revision);
 	auto stored = store_.get(key);
 	if (!stored)
 		return tl::unexpected(stored.error());
 	if (!*stored)
 		return damaged(key, "it is missing");
 	return std::move((*stored)->value);
+}
+
+Result<> PolicyRecords::add_edit(PolicyRecord &record) const
+{
+	if (record.delta.base == 0)
+		return {};
+	return value_at(numbered(edits_prefix(record.delta.base), record.revision))
+		.map([&](std::string &&edit) { record.delta.edit = std::move(edit); });
+}
+
+Result<> PolicyRecords::add_document(PolicyRecord &record) const
+{
+	const std::string key = numbered(document_prefix, base_of(record));
+	auto document = value_at(key);
+	if (document && record.delta.base != 0) {
+		const auto since = edits(record, record.delta.base);
+		if (!since)
+			return tl::unexpected(since.error());
+		document = policy::edited(*document, *since);
+		if (!document)
+			return damaged(key, document.error().what);
+	}
+	return std::move(document).map([&](std::string &&whole) { record.document = std::move(whole); });
+}
+
+Result<std::vector<policy::RuleEdit>> PolicyRecords::edits(const PolicyRecord &record,
+							   std::uint64_t after) const
+{
+	std::vector<policy::RuleEdit> found;
+	for (std::uint64_t revision = after + 1; revision <= record.revision; revision++) {
+		const std::string key = numbered(edits_prefix(record.delta.base), revision);
+		const auto stored = value_at(key);
+		if (!stored)
+			return tl::unexpected(stored.error());
+		auto edit = policy::edit_of(*stored);
+		if (!edit)
+			return damaged(key, edit.error().what);
+		found.push_back(std::move(*edit));
+	}
+	return found;
+}
+
+bool PolicyRecords::takes_edits() const
+{
+	return store_.permits(state::policy_edits_version);
 }
 
 Result<std::vector<PolicyRecord>> PolicyRecords::history() const
@@ -192,27 +262,36 @@ Result<PolicyRecord> PolicyRecords::at(std::uint64_t revision) const
 	auto record = record_of(key, (*stored)->value);
 	if (!record)
 		return record;
-	auto document = document_of(revision);
-	if (!document)
-		return tl::unexpected(document.error());
-	record->document = std::move(*document);
+	if (auto added = add_edit(*record).and_then([&] { return add_document(*record); }); !added)
+		return tl::unexpected(added.error());
 	return record;
 }
 
-// `needed` stays, however old: a missing confirmation brings it back.
-Result<> PolicyRecords::forget_old(std::uint64_t next, std::uint64_t needed,
+// `needed` stays, however old: a missing confirmation brings it back. A document and the edits on top of it
+// go with the last revision that is made of them.
+Result<> PolicyRecords::forget_old(const PolicyRecord &next, std::uint64_t needed,
 				   std::vector<state::Operation> &operations) const
 {
 	const auto stored = store_.list(history_prefix);
 	if (!stored)
 		return tl::unexpected(stored.error());
+	std::set<std::uint64_t> unneeded, bases = {base_of(next)};
 	for (const state::Record &entry : *stored) {
 		const auto revision = parse_number(entry.key.substr(history_prefix.size()), INT64_MAX);
-		if (!revision || *revision == needed || *revision + history_limit_count > next)
+		if (!revision)
 			continue;
-		operations.push_back(state::erase(entry.key));
-		operations.push_back(state::erase(numbered(document_prefix, *revision)));
+		// A damaged one must not keep a new policy out.
+		const std::uint64_t base = record_of(entry.key, entry.value).map(base_of).value_or(*revision);
+		const bool stays = *revision == needed || *revision + history_limit_count > next.revision;
+		(stays ? bases : unneeded).insert(base);
+		if (!stays)
+			operations.push_back(state::erase(entry.key));
 	}
+	for (const std::uint64_t base : unneeded)
+		if (!bases.contains(base)) {
+			operations.push_back(state::erase(numbered(document_prefix, base)));
+			operations.push_back(state::collect(edits_prefix(base), INT64_MAX));
+		}
 	return {};
 }
 
@@ -227,14 +306,16 @@ PolicyRecords::changes(const PolicyState &before, const PolicyRecord &next,
 		state::put(version_key, std::to_string(next.revision)),
 		state::put(state_key, record),
 		state::put(numbered(history_prefix, next.revision), record),
-		state::put(numbered(document_prefix, next.revision), next.document),
+		next.delta.base == 0
+			? state::put(numbered(document_prefix, next.revision), next.document)
+			: state::put(numbered(edits_prefix(next.delta.base), next.revision), next.delta.edit),
 	};
 	if (confirmation)
 		operations.push_back(state::put(confirm_key, to_json(*confirmation)));
 	else if (before.confirmation)
 		operations.push_back(state::erase(confirm_key));
 	const std::uint64_t needed = confirmation ? confirmation->previous_revision : 0;
-	if (auto chosen = forget_old(next.revision, needed, operations); !chosen)
+	if (auto chosen = forget_old(next, needed, operations); !chosen)
 		return tl::unexpected(chosen.error());
 	return operations;
 }

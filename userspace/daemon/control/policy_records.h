@@ -3,7 +3,8 @@
 //   policy/version               the revision that stands, as decimal text: every change moves it
 //   policy/state                 its record without the document
 //   policy/history/<20 digits>   the record of each of the last revisions, without the document
-//   policy/document/<20 digits>  the document of each
+//   policy/document/<20 digits>  the document of each, or
+//   policy/edit/<base>/<the same> what it changes in the one before; `base` is the last with a document
 //   policy/confirm               the Confirmation that is waited for
 #pragma once
 
@@ -19,6 +20,10 @@ public:
 	explicit PolicyRecords(state::Store &store) : store_(store) {}
 
 	[[nodiscard]] Result<PolicyState> read() const override;
+	[[nodiscard]] Result<PolicyState> head() const override;
+	[[nodiscard]] Result<std::vector<policy::RuleEdit>> edits(const PolicyRecord &record,
+								  std::uint64_t after) const override;
+	[[nodiscard]] bool takes_edits() const override;
 	[[nodiscard]] Result<std::vector<PolicyRecord>> history() const override;
 	[[nodiscard]] Result<PolicyRecord> at(std::uint64_t revision) const override;
 	[[nodiscard]] Result<> commit(const PolicyState &before, const PolicyRecord &next,
@@ -32,8 +37,10 @@ public:
 		const std::optional<Confirmation> &confirmation) const;
 
 private:
-	[[nodiscard]] Result<std::string> document_of(std::uint64_t revision) const;
-	[[nodiscard]] Result<> forget_old(std::uint64_t next, std::uint64_t needed,
+	[[nodiscard]] Result<std::string> value_at(const std::string &key) const;
+	[[nodiscard]] Result<> add_edit(PolicyRecord &record) const;
+	[[nodiscard]] Result<> add_document(PolicyRecord &record) const;
+	[[nodiscard]] Result<> forget_old(const PolicyRecord &next, std::uint64_t needed,
 					  std::vector<state::Operation> &operations) const;
 
 	state::Store &store_;

@@ -3,6 +3,7 @@
 
 #include "api/handling/appliance.h"
 #include "base/result.h"
+#include "policy/edit.h"
 
 #include <cstdint>
 #include <optional>
@@ -33,10 +34,17 @@ struct PolicyState {
 class PolicyRepository {
 public:
 	static constexpr std::uint64_t history_limit_count = 50;
+	static constexpr std::uint64_t edit_limit_count = 1000; // on top of one document
 
 	virtual ~PolicyRepository() = default;
 
 	[[nodiscard]] virtual Result<PolicyState> read() const = 0;
+	// The same, but without a document that would have to be read: all but the first one.
+	[[nodiscard]] virtual Result<PolicyState> head() const = 0;
+	// Those that lead from revision `after` to this one, all of its base.
+	[[nodiscard]] virtual Result<std::vector<policy::RuleEdit>> edits(const PolicyRecord &record,
+									  std::uint64_t after) const = 0;
+	[[nodiscard]] virtual bool takes_edits() const = 0; // commit() may be given a delta
 	// Newest first, without documents.
 	[[nodiscard]] virtual Result<std::vector<PolicyRecord>> history() const = 0;
 	// not_found: never written, or longer ago than history_limit_count revisions.

@@ -3,6 +3,9 @@
 
 #include "base/heap.h"
 
+#include <sys/resource.h>
+#include <unistd.h>
+
 namespace neuwerk::daemon {
 
 PolicyWriter::PolicyWriter(EventLoop &control)
@@ -32,12 +35,25 @@ Result<> PolicyWriter::wait_for(const std::function<Result<>()> &answer)
 	return answered;
 }
 
+void PolicyWriter::aside(std::function<std::function<void()>()> work)
+{
+	constexpr int niceness = 10;
+	std::erase_if(asides_, [](const std::future<void> &each) {
+		return each.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
+	});
+	asides_.push_back(std::async(std::launch::async, [this, work = std::move(work)] {
+		(void)setpriority(PRIO_PROCESS, static_cast<id_t>(gettid()), niceness);
+		post(work());
+	}));
+}
+
 void PolicyWriter::finish()
 {
 	if (!thread_.joinable())
 		return;
 	(void)orders_.post([this] { orders_.stop(); });
 	thread_.join();
+	asides_.clear(); // waits for them
 	orders_.close(); // what came after the last order
 }
 

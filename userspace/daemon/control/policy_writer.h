@@ -8,10 +8,12 @@
 #include "base/event_loop.h"
 
 #include <functional>
+#include <future>
 #include <mutex>
 #include <thread>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
 namespace neuwerk::daemon {
 
@@ -41,12 +43,17 @@ public:
 	// then. On other threads it only asks: a start has no control thread yet.
 	[[nodiscard]] Result<> wait_for(const std::function<Result<>()> &answer);
 
+	// For an order: `work` gets a thread of its own, which yields to all others; what it returns is
+	// posted.
+	void aside(std::function<std::function<void()>()> work);
+
 	// Runs what was ordered, refuses everything later.
 	void finish();
 
 private:
 	std::unique_lock<std::mutex> turn_; // of the control thread; locked while an order runs
 	EventLoop orders_;
+	std::vector<std::future<void>> asides_;
 	std::thread thread_;
 };
 

@@ -75,17 +75,22 @@ Dns::~Dns()
 	stop();
 }
 
-Result<> Dns::carry_over(const model::Policy &policy, const policy::Surroundings &surroundings,
+Result<> Dns::carry_over(const model::Policy *policy, const policy::Surroundings &surroundings,
 			 std::uint32_t generation, const std::function<Result<>()> &flip)
 {
+	if (!policy) {
+		names::Terms terms = *grants_.terms();
+		terms.generation = generation;
+		return grants_.carry_over(std::move(terms), flip);
+	}
 	std::vector<Network> closed =
 		names::protected_networks(surroundings.internal, config_.allows_private_answers);
 	closed.insert(closed.end(), config_.protected_networks.begin(), config_.protected_networks.end());
 	const bool has_strict_rules =
-		std::ranges::any_of(policy.source_groups, [](const model::SourceGroup &group) {
+		std::ranges::any_of(policy->source_groups, [](const model::SourceGroup &group) {
 			return std::ranges::any_of(group.rules, &model::Rule::strict_dns_binding);
 		});
-	return grants_.carry_over({names::NameRules(policy), std::move(closed), generation,
+	return grants_.carry_over({names::NameRules(*policy), std::move(closed), generation,
 				   has_strict_rules && config_.resolvers.checks_server_names},
 				  flip);
 }

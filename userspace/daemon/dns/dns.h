@@ -49,8 +49,8 @@ public:
 	{
 		return !config_.proxy.upstreams.empty();
 	}
-	// As Grants::carry_over.
-	[[nodiscard]] Result<> carry_over(const model::Policy &policy,
+	// As Grants::carry_over. No policy: the terms stay.
+	[[nodiscard]] Result<> carry_over(const model::Policy *policy,
 					  const policy::Surroundings &surroundings, std::uint32_t generation,
 					  const std::function<Result<>()> &flip);
 	void listen(const std::vector<Endpoint> &endpoints); // again and again; health() says what is missing

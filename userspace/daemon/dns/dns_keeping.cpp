@@ -30,7 +30,7 @@ void Dns::restore()
 	std::vector<names::Grant> saved = journal_.load();
 	if (saved.empty())
 		return;
-	const auto contacts = names::contacts_in(parts_.memory.flow_lines);
+	const auto contacts = names::contacts_in(parts_.memory.flow_lines());
 	std::erase_if(saved, [&, now_s = grants_.now_s()](const names::Grant &grant) {
 		return grant.until_s < now_s &&
 		       !std::ranges::binary_search(contacts, grant.address, {}, &names::Contact::remote);
@@ -78,7 +78,7 @@ void Dns::keep(const std::stop_token &stop)
 		sweep_due = parts_.clock.now() + sweep_period;
 		grants_.sweep(grants_.counts().by_group.empty()
 				      ? std::vector<names::Contact>()
-				      : names::contacts_in(parts_.memory.flow_lines));
+				      : names::contacts_in(parts_.memory.flow_lines()));
 		take_news();
 		note(journal_.save(grants_, is_last));
 	}

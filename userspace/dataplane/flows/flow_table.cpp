@@ -19,6 +19,8 @@ using Words = std::array<std::uint64_t, sizeof(nw_flow_line) / sizeof(std::uint6
 constexpr std::uint8_t identity_offset_bytes = offsetof(nw_flow_line, zone); // zone, protocol, kind
 constexpr std::uint8_t judged_word = offsetof(nw_flow_line, external) / sizeof(std::uint64_t);
 
+constexpr __u8 seen_moved = 0x40; // on a dead line; XDP never sets it
+
 // Rule 3 resets at most this many lines per call.
 constexpr int reclaim_limit_lines = 256;
 
@@ -87,16 +89,29 @@ void apply(nw_flow_line &line, const LineStore &store)
 }
 
 FlowTable::FlowTable(std::span<nw_flow_line> lines, const nw_config &config, std::uint32_t random)
-    : lines_(lines), config_(config), mask_(static_cast<std::uint32_t>(lines.size()) - 1),
-      fresh_sequence_(random | 1)
+    : lines_(lines), config_(config), fresh_sequence_(random | 1)
 {
 }
 
 std::optional<FlowTable::Found> FlowTable::find(const nw_tuple &tuple) const
 {
-	const std::uint32_t hash = nw_flow_hash(&tuple, config_.hash_seed);
+	const std::uint32_t home = home_of(tuple);
+	const auto found = find(tuple, home, mask());
+	return found || !config_.flows_move ? found : find(tuple, home, mask() >> 1);
+}
+
+bool FlowTable::is_in_place(std::uint32_t index, const nw_tuple &tuple, std::uint32_t home) const
+{
+	if (((index - home) & mask()) >= NW_FLOW_PROBE_LINES)
+		return false;
+	return home <= index || find(tuple, home, mask()); // around the end, the half and the whole differ
+}
+
+std::optional<FlowTable::Found> FlowTable::find(const nw_tuple &tuple, std::uint32_t home,
+						std::uint32_t mask) const
+{
 	for (std::uint32_t i = 0; i < NW_FLOW_PROBE_LINES; i++) {
-		const std::uint32_t index = (hash + i) & mask_;
+		const std::uint32_t index = (home + i) & mask;
 		Found found{.index = index, .line = {}};
 		const nw_read outcome = nw_read_sequenced(&lines_[index], &found.line, NW_LINE_WORDS);
 		if (outcome == NW_READ_unused)
@@ -118,7 +133,7 @@ std::optional<nw_flow_line> FlowTable::read(std::uint32_t index) const
 
 std::uint32_t FlowTable::home_of(const nw_tuple &tuple) const
 {
-	return nw_flow_hash(&tuple, config_.hash_seed) & mask_;
+	return nw_flow_hash(&tuple, config_.hash_seed) & mask();
 }
 
 nw_tuple FlowTable::tuple_of(const nw_flow_line &line) const
@@ -128,10 +143,9 @@ nw_tuple FlowTable::tuple_of(const nw_flow_line &line) const
 
 std::optional<std::uint32_t> FlowTable::publish(const nw_flow_line &line, std::uint64_t now_ns)
 {
-	const nw_tuple tuple = tuple_of(line);
-	const std::uint32_t hash = nw_flow_hash(&tuple, config_.hash_seed);
+	const std::uint32_t home = home_of(tuple_of(line));
 	for (std::uint32_t i = 0; i < NW_FLOW_PROBE_LINES; i++) {
-		const std::uint32_t index = (hash + i) & mask_;
+		const std::uint32_t index = (home + i) & mask();
 		auto sequence = word_at<std::uint32_t>(lines_[index], 0);
 		std::uint32_t before = sequence.load(std::memory_order_acquire);
 		if (!is_reusable(index, before, now_ns))
@@ -154,7 +168,8 @@ bool FlowTable::is_reusable(std::uint32_t index, std::uint32_t sequence, std::ui
 	nw_flow_line line{};
 	return nw_read_sequenced(&lines_[index], &line, NW_LINE_WORDS) == NW_READ_stable &&
 	       line.protocol == NW_LINE_PROTOCOL_DEAD &&
-	       ticks_between(line.last_seen_ticks, nw_tick_of(now_ns)) > dead_rest_ticks;
+	       (ticks_between(line.last_seen_ticks, nw_tick_of(now_ns)) > dead_rest_ticks ||
+		(line.seen == seen_moved && !config_.flows_move));
 }
 
 void FlowTable::write(std::uint32_t index, const LineStores &stores)
@@ -174,6 +189,11 @@ void FlowTable::bury(std::uint32_t index, std::uint64_t now_ns)
 		words[i] = word_at<std::uint64_t>(line, i * sizeof(std::uint64_t))
 				   .load(std::memory_order_relaxed);
 	write(index, stores_to_bury(std::bit_cast<nw_flow_line>(words), odd, now_ns));
+}
+
+void FlowTable::mark_moved(std::uint32_t index)
+{
+	nw_store(&lines_[index].seen, seen_moved);
 }
 
 // One 32-bit store, so no reader sees half of it, and either next hop is a right one: no sequence is needed.
@@ -206,7 +226,7 @@ bool FlowTable::is_half_written(std::uint32_t index) const
 
 std::optional<std::uint32_t> FlowTable::reclaim(std::uint32_t index, std::uint64_t now_ns)
 {
-	if (word_at<std::uint32_t>(lines_[(index + 1) & mask_], 0).load(std::memory_order_acquire) != 0)
+	if (word_at<std::uint32_t>(lines_[(index + 1) & mask()], 0).load(std::memory_order_acquire) != 0)
 		return {}; // the line behind it will take this one along
 	for (int i = 0; i < reclaim_limit_lines; i++) {
 		auto sequence = word_at<std::uint32_t>(lines_[index], 0);
@@ -214,7 +234,7 @@ std::optional<std::uint32_t> FlowTable::reclaim(std::uint32_t index, std::uint64
 		if (before == 0 || !is_reusable(index, before, now_ns))
 			return {};
 		sequence.store(0, std::memory_order_release);
-		index = (index - 1) & mask_;
+		index = (index - 1) & mask();
 	}
 	return index;
 }

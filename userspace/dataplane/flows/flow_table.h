@@ -17,11 +17,14 @@
 //     becomes unreachable. Doing this backwards from the end of a run shortens the run.
 //  4. A never-used slot starts at a sequence that this process has not used before, so a reader that slept
 //     through death, rule 3 and reuse does not meet the number that it remembers.
+//  5. While lines move after the table has doubled, rule 3 rests: two masks have their runs in it.
+//     Afterwards the places that they left are reused without the wait of rule 2: new flows need them now.
 // Rule 3 and publish() assume one thread that inserts; readers may be anywhere.
 #pragma once
 
 #include "abi/config.h"
 #include "abi/flow.h"
+#include "path/line.h"
 
 #include <array>
 #include <cstdint>
@@ -60,7 +63,7 @@ void apply(nw_flow_line &line, const LineStore &store);
 
 class FlowTable {
 public:
-	// `lines` is config.flow_line_mask + 1 long and shared with XDP. `random` seeds rule 4.
+	// The first config.flow_line_mask + 1 of `lines` are shared with XDP. `random` seeds rule 4.
 	FlowTable(std::span<nw_flow_line> lines, const nw_config &config, std::uint32_t random);
 
 	struct Found {
@@ -81,6 +84,7 @@ public:
 
 	// Makes a live or half-written line dead. `now_ns` is CLOCK_MONOTONIC.
 	void bury(std::uint32_t index, std::uint64_t now_ns);
+	void mark_moved(std::uint32_t index); // a dead one, for rule 5
 
 	// Sends what the live line forwards elsewhere from now on.
 	void set_next_hop(std::uint32_t index, std::uint16_t next_hop);
@@ -90,7 +94,7 @@ public:
 	[[nodiscard]] std::uint32_t home_of(const nw_tuple &tuple) const;
 	void prefetch(std::uint32_t index) const
 	{
-		__builtin_prefetch(&lines_[index & mask_], 1);
+		__builtin_prefetch(&lines_[index & mask()], 1);
 	}
 
 	[[nodiscard]] bool is_dead(std::uint32_t index) const;
@@ -102,17 +106,28 @@ public:
 
 	[[nodiscard]] std::uint32_t size() const
 	{
-		return mask_ + 1;
+		return mask() + 1;
 	}
+	[[nodiscard]] std::uint32_t most_size() const
+	{
+		return static_cast<std::uint32_t>(lines_.size());
+	}
+	// Whether a search by the whole mask ends at this live line.
+	[[nodiscard]] bool is_in_place(std::uint32_t index, const nw_tuple &tuple, std::uint32_t home) const;
 
 private:
+	[[nodiscard]] std::uint32_t mask() const
+	{
+		return nw_load(&config_.flow_line_mask);
+	}
+	[[nodiscard]] std::optional<Found> find(const nw_tuple &tuple, std::uint32_t home,
+						std::uint32_t mask) const;
 	[[nodiscard]] bool is_reusable(std::uint32_t index, std::uint32_t sequence,
 				       std::uint64_t now_ns) const;
 	void write(std::uint32_t index, const LineStores &stores);
 
 	std::span<nw_flow_line> lines_;
 	const nw_config &config_;
-	std::uint32_t mask_;
 	std::uint32_t fresh_sequence_; // odd; rule 4
 };
 

@@ -121,6 +121,17 @@ void Greetings::refuse(std::uint32_t line)
 		end_partial(flow.partials.back());
 }
 
+void Greetings::move(std::uint32_t from, std::uint32_t to)
+{
+	auto flow = flows_.extract(from);
+	if (!flow)
+		return;
+	flow.key() = to;
+	for (const Partials::iterator partial : flow.mapped().partials)
+		partial->line = to;
+	flows_.insert(std::move(flow));
+}
+
 void Greetings::forget(std::uint32_t line)
 {
 	if (!flows_.contains(line))

@@ -23,6 +23,7 @@ public:
 	[[nodiscard]] std::optional<tls::Greeting> read(std::uint32_t line, const nw_packet &packet);
 	void refuse(std::uint32_t line); // from now on it is unreadable
 	void forget(std::uint32_t line);
+	void move(std::uint32_t from, std::uint32_t to);
 
 private:
 	struct Partial {

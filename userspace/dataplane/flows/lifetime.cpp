@@ -52,6 +52,7 @@ nw_end_reason reason_of(const nw_flow_line &out, std::uint8_t in_seen)
 
 void Tracker::advance(std::uint64_t now_ns, int budget)
 {
+	grow(now_ns);
 	const Sweep::Lines swept = sweep_.step(next_hops_.route_epoch(), now_ns);
 	for (std::uint32_t index = swept.begin; index < swept.end; index++)
 		if (const auto line = table_.read(index); line && !nw_is_inbound(&*line))
@@ -98,7 +99,8 @@ std::optional<std::uint64_t> Tracker::next_due_ns() const
 {
 	if (sweep_.is_running())
 		return 0;
-	return wheel_.next_due_ns();
+	const auto due_ns = wheel_.next_due_ns();
+	return memory_.config->flows_move ? std::min(growth_.due_ns, due_ns.value_or(UINT64_MAX)) : due_ns;
 }
 
 void Tracker::on_event(const nw_event &event, std::uint64_t now_ns)
@@ -111,7 +113,9 @@ void Tracker::on_event(const nw_event &event, std::uint64_t now_ns)
 void Tracker::look_at(std::uint32_t index, std::uint64_t now_ns)
 {
 	if (table_.is_dead(index)) {
-		if (const auto rest = table_.reclaim(index, now_ns))
+		if (memory_.config->flows_move)
+			wheel_.schedule(index, now_ns + rest_ns);
+		else if (const auto rest = table_.reclaim(index, now_ns))
 			wheel_.schedule(*rest, now_ns);
 		return;
 	}

@@ -1,4 +1,4 @@
-// Notes in one zeroed array, so that memory is used only where lines are.
+// Notes in zeroed arrays, so that memory is used only where lines are.
 #include "dataplane/flows/notes.h"
 
 #include "path/line.h"
@@ -7,70 +7,83 @@ namespace neuwerk::dataplane {
 
 namespace {
 
+constexpr std::uint32_t begun_bit = 1u << 31, harvested_bit = 1u << 30, partner_mask = harvested_bit - 1;
 constexpr std::uint32_t no_partner = 0xffffffff;
 constexpr std::uint64_t bytes_mask = (std::uint64_t{1} << NW_TRAFFIC_BYTES_BITS) - 1;
-
-template <typename Word>
-void release(Word &word, Word value)
-{
-	__atomic_store_n(&word, value, __ATOMIC_RELEASE);
-}
+// The upper four bits of both counts: while they are 0, neither wraps before the next harvest.
+constexpr std::uint64_t near_wrap_mask = std::uint64_t{15} << 60 | std::uint64_t{15}
+									   << (NW_TRAFFIC_BYTES_BITS - 4);
 
 } // namespace
 
-FlowNotes::FlowNotes(std::uint32_t line_count) : notes_(make_zeroed<Note>(line_count)) {}
-
-void FlowNotes::write(std::uint32_t index, const Note &note)
+FlowNotes::FlowNotes(std::uint32_t line_count, std::uint32_t most_count)
+    : words_(line_count, most_count), harvests_(line_count, most_count)
 {
-	Note &place = notes_[index];
+}
+
+bool FlowNotes::grow(std::uint32_t line_count)
+{
+	return words_.grow(line_count) && harvests_.grow(line_count);
+}
+
+void FlowNotes::write(std::uint32_t index, const FlowTotals &totals)
+{
+	Harvest &place = harvests_[index];
 	const std::uint32_t odd = place.sequence | 1;
-	__atomic_store_n(&place.sequence, odd, __ATOMIC_RELAXED);
-	release(place.partner, note.partner);
-	release(place.packets, note.packets);
-	release(place.bytes, note.bytes);
-	release(place.harvested, note.harvested);
-	release(place.sequence, odd + 1 == 0 ? 2 : odd + 1);
+	nw_store(&place.sequence, odd);
+	nw_publish(&place.totals.packets, totals.packets);
+	nw_publish(&place.totals.bytes, totals.bytes);
+	nw_publish(&place.sequence, odd + 1 == 0 ? 2 : odd + 1);
+	nw_publish(&words_[index], words_[index] | harvested_bit);
 }
 
 void FlowNotes::begin(std::uint32_t index, std::uint32_t partner)
 {
-	write(index, {.sequence = 0, .partner = partner, .packets = 0, .bytes = 0, .harvested = 0});
+	nw_publish(&words_[index], begun_bit | partner);
 }
 
 void FlowNotes::end(std::uint32_t index)
 {
-	begin(index, no_partner);
+	nw_publish(&words_[index], 0u);
+}
+
+void FlowNotes::move(std::uint32_t from, std::uint32_t to)
+{
+	const std::uint32_t other = partner(from);
+	begin(to, other);
+	if (words_[from] & harvested_bit)
+		write(to, harvests_[from].totals);
+	nw_publish(&words_[other], (words_[other] & ~partner_mask) | to);
+	end(from);
 }
 
 bool FlowNotes::has_begun(std::uint32_t index) const
 {
-	return nw_load(&notes_[index].sequence) != 0 && partner(index) != no_partner;
+	return nw_load(&words_[index]) != 0;
 }
 
 std::uint32_t FlowNotes::partner(std::uint32_t index) const
 {
-	return nw_load(&notes_[index].partner);
+	const std::uint32_t word = nw_load(&words_[index]);
+	return word == 0 ? no_partner : word & partner_mask;
 }
 
 void FlowNotes::harvest(std::uint32_t index, std::uint64_t traffic)
 {
-	Note note = notes_[index];
-	if (note.harvested == traffic)
-		return;
-	const std::uint64_t gained = traffic - note.harvested;
-	note.packets += gained >> NW_TRAFFIC_BYTES_BITS;
-	note.bytes += gained & bytes_mask;
-	note.harvested = traffic;
-	write(index, note);
+	if (words_[index] & harvested_bit || traffic & near_wrap_mask)
+		write(index, totals(index, traffic));
 }
 
+// Totals say what `traffic` was when they were harvested.
 FlowTotals FlowNotes::totals(std::uint32_t index, std::uint64_t traffic) const
 {
-	Note note{};
-	if (nw_read_sequenced(&notes_[index], &note, sizeof(Note) / sizeof(nw_word)) != NW_READ_stable)
-		note = {};
-	const std::uint64_t gained = traffic - note.harvested;
-	return {note.packets + (gained >> NW_TRAFFIC_BYTES_BITS), note.bytes + (gained & bytes_mask)};
+	Harvest last{};
+	if (nw_load(&words_[index]) & harvested_bit &&
+	    nw_read_sequenced(&harvests_[index], &last, sizeof last / sizeof(nw_word)) != NW_READ_stable)
+		last = {};
+	const auto [packets, bytes] = last.totals;
+	const std::uint64_t gained = traffic - (packets << NW_TRAFFIC_BYTES_BITS) - bytes;
+	return {packets + (gained >> NW_TRAFFIC_BYTES_BITS), bytes + (gained & bytes_mask)};
 }
 
 } // namespace neuwerk::dataplane

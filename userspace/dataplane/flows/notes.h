@@ -1,6 +1,7 @@
 // What the poller remembers of a line beside the table: its partner, and totals that do not wrap.
 //
-// Written by the packet thread; readable from any thread, under a sequence as flow lines are.
+// Four bytes a line; only one that has carried gigabytes has totals of its own.
+// Written by the packet thread; readable from any thread.
 #pragma once
 
 #include "abi/flow.h"
@@ -17,34 +18,34 @@ struct FlowTotals {
 
 class FlowNotes {
 public:
-	explicit FlowNotes(std::uint32_t line_count);
+	FlowNotes(std::uint32_t line_count, std::uint32_t most_count);
+	[[nodiscard]] bool grow(std::uint32_t line_count); // false: no memory
 
 	// A new life of the line: totals start at what its `traffic` says now.
 	void begin(std::uint32_t index, std::uint32_t partner);
 	void end(std::uint32_t index);
+	void move(std::uint32_t from, std::uint32_t to); // its partner is told
 	[[nodiscard]] bool has_begun(std::uint32_t index) const;
 	[[nodiscard]] std::uint32_t partner(std::uint32_t index) const;
 	void prefetch(std::uint32_t index) const
 	{
-		__builtin_prefetch(&notes_[index], 1);
+		__builtin_prefetch(&words_[index], 1);
 	}
 
-	// Adds what `traffic` gained since the last harvest: right as long as it gained less than 2^28
-	// packets and 2^36 bytes, which NW_TRAFFIC_BYTES_BITS explains.
+	// Adds what `traffic` gained since the last harvest: right as long as it gained less than 15 * 2^24
+	// packets and 15 * 2^32 bytes, which NW_TRAFFIC_BYTES_BITS explains.
 	void harvest(std::uint32_t index, std::uint64_t traffic);
 	[[nodiscard]] FlowTotals totals(std::uint32_t index, std::uint64_t traffic) const;
 
 private:
-	struct alignas(8) Note {
-		std::uint32_t sequence; // 0: never used
-		std::uint32_t partner;  // or no_partner
-		std::uint64_t packets;
-		std::uint64_t bytes;
-		std::uint64_t harvested; // `traffic` at the last harvest
+	struct Harvest {
+		alignas(8) std::uint32_t sequence; // as that of a flow line
+		FlowTotals totals;
 	};
-	void write(std::uint32_t index, const Note &note);
+	void write(std::uint32_t index, const FlowTotals &totals);
 
-	ZeroedArray<Note> notes_;
+	ZeroedArray<std::uint32_t> words_; // the partner and two bits; 0: no flow has this line
+	ZeroedArray<Harvest> harvests_;
 };
 
 } // namespace neuwerk::dataplane

@@ -25,7 +25,7 @@ std::optional<std::uint32_t> PortMap::next(std::uint32_t from, bool is_taken) co
 	return {};
 }
 
-PortMaps::PortMaps(std::uint32_t count) : maps_(make_zeroed<PortMap>(count))
+PortMaps::PortMaps(std::uint32_t count) : maps_(count, count)
 {
 	unused_.reserve(count);
 	for (std::uint32_t number = count; number > 0; number--)

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <utility>
 
 namespace neuwerk::dataplane {
 
@@ -43,14 +44,13 @@ bool gives_way(const nw_flow_line &out, const nw_flow_line &in, std::uint16_t no
 }
 
 ExternalPorts::ExternalPorts(const FlowTable &table, const nw_config &config)
-    : table_(table), config_(config), mask_(table.size() - 1), slots_(make_zeroed<Slot>(table.size())),
-      maps_(table.size() / mapped_flow_count)
+    : table_(table), config_(config), maps_(table.most_size() / mapped_flow_count)
 {
 }
 
 std::optional<std::uint16_t> ExternalPorts::choose(const nw_flow_line &flow, std::uint32_t random)
 {
-	const Slot &remote = slots_[slot_of(fingerprint_of(flow))];
+	const Remote &remote = remotes_.find(fingerprint_of(flow));
 	if (remote.flows >= available(flow.protocol))
 		return {};
 	const std::uint16_t inside_port = NW_HOST16(flow.inside_port_be);
@@ -92,7 +92,7 @@ bool ExternalPorts::is_scarce(const nw_flow_line &flow) const
 std::optional<std::uint32_t> ExternalPorts::giving_way(const nw_flow_line &flow, bool any,
 						       std::uint16_t now_ticks)
 {
-	const Slot &remote = slots_[slot_of(fingerprint_of(flow))];
+	const Remote &remote = remotes_.find(fingerprint_of(flow));
 	if (!remote.map || flow.protocol != NW_PROTOCOL_TCP)
 		return {};
 	PortMap &map = maps_[remote.map];
@@ -183,22 +183,14 @@ std::uint64_t ExternalPorts::fingerprint_of(const nw_flow_line &flow) const
 	return fingerprint == 0 ? 1 : fingerprint;
 }
 
-std::uint32_t ExternalPorts::slot_of(std::uint64_t fingerprint) const
-{
-	auto slot = static_cast<std::uint32_t>(fingerprint) & mask_;
-	while (slots_[slot].fingerprint != 0 && slots_[slot].fingerprint != fingerprint)
-		slot = (slot + 1) & mask_;
-	return slot;
-}
-
 std::uint32_t ExternalPorts::count_towards(const nw_flow_line &flow) const
 {
-	return slots_[slot_of(fingerprint_of(flow))].flows;
+	return remotes_.find(fingerprint_of(flow)).flows;
 }
 
 void ExternalPorts::prefetch(const nw_flow_line &flow) const
 {
-	__builtin_prefetch(&slots_[static_cast<std::uint32_t>(fingerprint_of(flow)) & mask_], 1);
+	remotes_.prefetch(fingerprint_of(flow));
 }
 
 std::uint64_t ExternalPorts::flows_of(std::uint8_t external) const
@@ -208,49 +200,30 @@ std::uint64_t ExternalPorts::flows_of(std::uint8_t external) const
 
 void ExternalPorts::taken(const nw_flow_line &flow)
 {
-	const std::uint64_t fingerprint = fingerprint_of(flow);
-	Slot &slot = slots_[slot_of(fingerprint)];
-	slot.fingerprint = fingerprint;
-	slot.flows++;
-	if (slot.flows >= mapped_flow_count && !slot.map)
-		slot.map = maps_.open();
-	if (const auto index = index_of(NW_HOST16(flow.external_port_be)); index && slot.map)
-		maps_[slot.map].set(*index, true);
+	Remote &remote = remotes_.add(fingerprint_of(flow));
+	if (++remote.flows >= mapped_flow_count && !remote.map)
+		remote.map = maps_.open();
+	if (const auto index = index_of(NW_HOST16(flow.external_port_be)); index && remote.map)
+		maps_[remote.map].set(*index, true);
 	if (flow.external < NW_EXTERNAL_LIMIT)
 		flows_[flow.external].fetch_add(1, std::memory_order_relaxed);
 }
 
 void ExternalPorts::freed(const nw_flow_line &flow)
 {
-	const std::uint32_t slot = slot_of(fingerprint_of(flow));
-	if (slots_[slot].flows > 0 && flow.external < NW_EXTERNAL_LIMIT)
+	Remote &remote = remotes_.add(fingerprint_of(flow));
+	if (remote.flows > 0 && flow.external < NW_EXTERNAL_LIMIT)
 		flows_[flow.external].fetch_sub(1, std::memory_order_relaxed);
-	if (std::uint32_t &map = slots_[slot].map; map != 0) {
+	if (remote.map != 0) {
 		if (const auto index = index_of(NW_HOST16(flow.external_port_be)))
-			maps_[map].set(*index, false);
-		if (slots_[slot].flows <= mapped_flow_count / 2) {
-			maps_.close(map);
-			map = 0;
-		}
+			maps_[remote.map].set(*index, false);
+		if (remote.flows <= mapped_flow_count / 2)
+			maps_.close(std::exchange(remote.map, 0));
 	}
-	if (slots_[slot].flows > 1)
-		slots_[slot].flows--;
-	else if (slots_[slot].flows == 1)
-		erase(slot);
-}
-
-// Knuth 6.4, algorithm R: entries behind the hole move up when the hole lies between their home and them.
-void ExternalPorts::erase(std::uint32_t hole)
-{
-	for (std::uint32_t slot = (hole + 1) & mask_; slots_[slot].fingerprint != 0;
-	     slot = (slot + 1) & mask_) {
-		const auto home = static_cast<std::uint32_t>(slots_[slot].fingerprint) & mask_;
-		if (((slot - home) & mask_) >= ((slot - hole) & mask_)) {
-			slots_[hole] = slots_[slot];
-			hole = slot;
-		}
-	}
-	slots_[hole] = {};
+	if (remote.flows > 1)
+		remote.flows--;
+	else
+		remotes_.erase(remote.fingerprint);
 }
 
 } // namespace neuwerk::dataplane

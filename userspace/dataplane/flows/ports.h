@@ -8,7 +8,7 @@
 #include "abi/config.h"
 #include "dataplane/flows/flow_table.h"
 #include "dataplane/flows/port_maps.h"
-#include "dataplane/flows/zeroed_array.h"
+#include "dataplane/flows/remotes.h"
 
 #include <array>
 #include <atomic>
@@ -63,21 +63,11 @@ private:
 	[[nodiscard]] std::optional<FlowTable::Found> holder(const nw_flow_line &flow,
 							     std::uint16_t port) const;
 
-	// How many flows one remote has: linear probing over fingerprints. Holds at most one entry per two
-	// lines in as many slots as there are lines, so it is never more than half full.
-	struct Slot {
-		std::uint64_t fingerprint; // of the remote; 0: empty
-		std::uint32_t flows;
-		std::uint32_t map; // number in maps_; 0: none
-	};
-	[[nodiscard]] std::uint64_t fingerprint_of(const nw_flow_line &flow) const;
-	[[nodiscard]] std::uint32_t slot_of(std::uint64_t fingerprint) const;
-	void erase(std::uint32_t slot);
+	[[nodiscard]] std::uint64_t fingerprint_of(const nw_flow_line &flow) const; // of its remote
 
 	const FlowTable &table_;
 	const nw_config &config_;
-	std::uint32_t mask_;
-	ZeroedArray<Slot> slots_;
+	Remotes remotes_;
 	PortMaps maps_;
 	std::array<std::atomic<std::uint64_t>, NW_EXTERNAL_LIMIT> flows_{};
 };

@@ -24,6 +24,11 @@ public:
 	};
 	// Those to look at in this round; none while nothing has changed.
 	[[nodiscard]] Lines step(std::uint32_t route_epoch, std::uint64_t now_ns);
+	void grow(std::uint32_t line_count)
+	{
+		next_ = is_running() ? next_ : line_count;
+		line_count_ = line_count;
+	}
 	[[nodiscard]] bool is_running() const
 	{
 		return next_ != line_count_;

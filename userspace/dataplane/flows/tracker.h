@@ -4,7 +4,8 @@
 //   handle ─► the corridor of XDP, over the same memory ─┬─ a flow that began meanwhile: follow it
 //                                                        └─ a first packet: address, port, next hops,
 //                                                           both lines published, then the frame rewritten
-//   advance ─► each flow is looked at every 10 s or at its deadline, whichever is first
+//   advance ─► each flow is looked at every 10 s or at its deadline, whichever is first;
+//              a table that fills up doubles (growth.cpp)
 //
 // Pure: time, randomness, next hops and the reader of events are given. One thread.
 #pragma once
@@ -40,10 +41,13 @@ struct DataplaneMemory {
 	const nw_policy_active *active;
 	std::span<const nw_policy_node> nodes;  // both halves
 	std::span<const nw_decision> decisions; // both halves
-	std::span<nw_flow_line> lines;          // config->flow_line_mask + 1
+	std::span<nw_flow_line> lines;          // config->flow_line_mask + 1, and what they may grow to
 	std::span<const nw_next_hop> hops;
 	std::span<nw_denial_set> denials = {}; // the poller's own row; empty: nothing is counted per key
 	std::span<const __u64> grants = {};    // both halves; empty: nothing is granted
+	nw_config *growing = nullptr;          // `config`, to write; null: the table keeps its size
+	std::function<bool(std::uint32_t line_count)> map_lines =
+		{}; // that neuwerkd has made; false: it failed
 };
 
 class NextHops {
@@ -169,6 +173,11 @@ private:
 	[[nodiscard]] std::optional<Pair> publish(const nw_flow_line &flow, const Route &route,
 						  std::uint64_t now_ns);
 
+	void grow(std::uint64_t now_ns);
+	void double_table(std::uint64_t now_ns);
+	void move_lines(std::uint64_t now_ns);
+	[[nodiscard]] bool move(std::uint32_t index, std::uint64_t now_ns);
+
 	void prefetch(std::uint32_t index) const;
 	[[nodiscard]] std::uint64_t first_look_ns(const nw_flow_line &out, std::uint64_t now_ns) const;
 	void look_at(std::uint32_t index, std::uint64_t now_ns);
@@ -192,6 +201,11 @@ private:
 	Fragments fragments_;
 	Greetings greetings_;
 	Sweep sweep_{*memory_.config, table_.size()};
+	struct {
+		std::uint64_t due_ns = 0;
+		std::uint32_t next = 0;   // while lines move: the first one that was not looked at
+		bool is_one_left = false; // before it: there was no place for it
+	} growth_;
 	__u64 event_bucket_ = 0; // path/limit.h, as each CPU has one
 	__u64 answer_bucket_ = 0;
 	std::uint32_t route_epoch_ = 0;

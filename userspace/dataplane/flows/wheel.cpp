@@ -2,15 +2,31 @@
 #include "dataplane/flows/wheel.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace neuwerk::dataplane {
 
 // Zero means "not linked".
-Wheel::Wheel(std::uint32_t entry_count, std::uint64_t now_ns)
-    : links_(make_zeroed<Link>(std::size_t{entry_count} + slot_count + 1)), slot_(now_ns >> slot_shift)
+Wheel::Wheel(std::uint32_t entry_count, std::uint64_t now_ns, std::uint32_t most_count)
+    : links_(entry_count + slot_count + 1, std::max(entry_count, most_count) + slot_count + 1),
+      slot_(now_ns >> slot_shift)
 {
 	for (std::uint32_t head = 1; head <= slot_count; head++)
 		links_[head] = {head, head};
+}
+
+bool Wheel::grow(std::uint32_t entry_count)
+{
+	return links_.grow(entry_count + slot_count + 1);
+}
+
+void Wheel::move(std::uint32_t from, std::uint32_t to)
+{
+	cancel(to);
+	const std::uint32_t node = slot_count + 1 + to;
+	const Link link = links_[node] = std::exchange(links_[slot_count + 1 + from], {0, 0});
+	if (link.next != 0)
+		links_[link.previous].next = links_[link.next].previous = node;
 }
 
 void Wheel::unlink(std::uint32_t node)

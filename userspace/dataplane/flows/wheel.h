@@ -19,11 +19,13 @@ public:
 	static constexpr std::uint64_t horizon_ns = std::uint64_t{slot_count - 1} << slot_shift;
 
 	// For entries 0 to entry_count - 1; none is scheduled. Memory is touched only where entries are used.
-	Wheel(std::uint32_t entry_count, std::uint64_t now_ns);
+	Wheel(std::uint32_t entry_count, std::uint64_t now_ns, std::uint32_t most_count = 0);
+	[[nodiscard]] bool grow(std::uint32_t entry_count); // up to most_count; false: no memory
 
 	// Replaces an earlier due time of the entry.
 	void schedule(std::uint32_t entry, std::uint64_t due_ns);
 	void cancel(std::uint32_t entry);
+	void move(std::uint32_t from, std::uint32_t to); // `to` is due when `from` was
 	void prefetch(std::uint32_t entry) const
 	{
 		__builtin_prefetch(&links_[slot_count + 1 + entry], 1);

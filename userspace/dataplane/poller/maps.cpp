@@ -3,7 +3,9 @@
 
 #include "abi/version.h"
 #include "base/fd.h"
+#include "base/log.h"
 #include "base/text.h"
+#include "dataplane/flow_lines.h"
 
 #include <bpf/bpf.h>
 #include <bpf/libbpf.h>
@@ -80,7 +82,22 @@ private:
 	Result<> result_;
 };
 
-Result<> check_version(const nw_config &config, const DataplaneMemory &memory)
+Result<> map_lines(const std::string &directory, FlowLines &lines, std::uint64_t count)
+{
+	while (lines.lines().size() < count) {
+		const std::string name = segment_name(lines.next_segment());
+		const auto segment = open_map(directory, name.c_str());
+		if (!segment)
+			return tl::unexpected(segment.error());
+		if (!lines.append(segment->get()))
+			return fail(ErrorKind::resource_exhausted,
+				    text("cannot map ", directory, "/", name,
+					 " into memory: ", std::strerror(errno)));
+	}
+	return {};
+}
+
+Result<> check_version(const nw_config &config, std::size_t first_line_count)
 {
 	if (config.abi_version == 0)
 		return fail(ErrorKind::unavailable,
@@ -89,7 +106,7 @@ Result<> check_version(const nw_config &config, const DataplaneMemory &memory)
 		return fail(ErrorKind::corrupt,
 			    text("the pinned maps are version ", config.abi_version, ", this poller speaks ",
 				 NW_ABI_VERSION, ": upgrade both programs"));
-	if (config.flow_line_mask + std::uint64_t{1} != memory.lines.size() || config.port_count == 0 ||
+	if ((config.flow_line_mask + std::uint64_t{1}) % first_line_count != 0 || config.port_count == 0 ||
 	    config.port_count > NW_PORT_LIMIT)
 		return fail(ErrorKind::corrupt, "the config map contradicts the flow table or names no port");
 	return {};
@@ -119,6 +136,7 @@ struct FreeRing {
 } // namespace
 
 struct Maps::State {
+	std::optional<FlowLines> lines;
 	DataplaneMemory memory;
 	std::span<nw_next_hop> hops;
 	std::span<nw_verdict_count> verdicts;
@@ -135,11 +153,11 @@ Result<Maps> Maps::open(const std::string &directory)
 {
 	libbpf_set_print(silence);
 	Opening opening(directory);
-	const auto config = opening.take<const nw_config>("config");
+	const auto config = opening.take<nw_config>("config");
 	const auto active = opening.take<const nw_policy_active>("policy_active");
 	const auto nodes = opening.take<const nw_policy_node>("policy_nodes");
 	const auto decisions = opening.take<const nw_decision>("policy_decisions");
-	const auto lines = opening.take<nw_flow_line>("flow_table");
+	const auto first_lines = opening.take<nw_flow_line>("flow_table");
 	auto state = std::make_unique<State>();
 	state->hops = opening.take<nw_next_hop>("next_hops");
 	state->verdicts = opening.take<nw_verdict_count>("poller_verdicts");
@@ -149,16 +167,28 @@ Result<Maps> Maps::open(const std::string &directory)
 		return tl::unexpected(opening.result().error());
 	if (denials.size() < NW_DENIAL_SETS)
 		return fail(ErrorKind::corrupt, text(directory, "/denials: no row for the poller"));
+	if (auto sound = check_version(config[0], first_lines.size()); !sound)
+		return tl::unexpected(sound.error());
+	munmap(first_lines.data(), first_lines.size_bytes());
+	FlowLines &lines = state->lines.emplace(first_lines.size());
+	const auto map_more = [directory, &lines](std::uint32_t count) {
+		const auto mapped = map_lines(directory, lines, count);
+		if (!mapped)
+			log::error("flow table: " + mapped.error().what);
+		return mapped.has_value();
+	};
+	if (auto mapped = map_lines(directory, lines, config[0].flow_line_mask + std::uint64_t{1}); !mapped)
+		return tl::unexpected(mapped.error());
 	state->memory = {config.data(),
 			 active.data(),
 			 nodes,
 			 decisions,
-			 lines,
+			 lines.room(),
 			 state->hops,
 			 denials.last(NW_DENIAL_SETS),
-			 grants};
-	if (auto sound = check_version(config[0], state->memory); !sound)
-		return tl::unexpected(sound.error());
+			 grants,
+			 config.data(),
+			 map_more};
 	auto events = open_map(directory, "events");
 	if (!events)
 		return tl::unexpected(events.error());

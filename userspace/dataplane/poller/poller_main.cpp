@@ -116,6 +116,9 @@ Result<> poll_until_stopped(const Options &options, Maps &maps, DataPorts &ports
 			    const Interfaces &interfaces)
 {
 	const nw_config &config = *maps.memory().config;
+	// A standby has opened the maps while another poller let the table grow.
+	if (!maps.memory().map_lines(config.flow_line_mask + 1))
+		return fail(ErrorKind::unavailable, "a part of the flow table is missing");
 	NextHopTable next_hops(maps.hops(), config, netlink);
 	Subscribers subscribers;
 	Tracker tracker(maps.memory(), next_hops, subscribers, RandomSource(), now_monotonic_ns());

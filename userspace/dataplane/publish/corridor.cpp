@@ -7,6 +7,7 @@
 #include "dataplane/publish/blocks.h"
 #include "dataplane/publish/bpf_error.h"
 #include "dataplane/publish/denials.h"
+#include "dataplane/publish/flow_segments.h"
 #include "dataplane/publish/frame.h"
 #include "dataplane/publish/grace_period.h"
 #include "dataplane/publish/port.h"
@@ -31,6 +32,7 @@ namespace neuwerk::dataplane {
 struct Corridor::State {
 	CorridorSpec spec;
 	PinnedMaps maps;
+	std::optional<FlowSegments> segments;
 	std::vector<Port> ports;
 	Fd dry_program;
 	BlockWriter blocks;
@@ -131,31 +133,31 @@ Result<Corridor> Corridor::open_all(const CorridorSpec &spec)
 	auto maps = open_pinned_maps(spec.bpffs, spec.sizes);
 	if (!maps)
 		return tl::unexpected(maps.error());
-	auto *config = maps->config.as<nw_config>();
+	auto state = std::make_unique<State>();
+	state->spec = spec;
+	state->maps = std::move(*maps);
+	auto *config = state->maps.config.as<nw_config>();
 	if (auto claimed = claim(config); !claimed)
 		return tl::unexpected(claimed.error());
-	config->flow_line_mask = spec.sizes.flow_lines - 1;
+	if (auto opened = state->segments.emplace(spec.bpffs, state->maps, spec.sizes).open(); !opened)
+		return tl::unexpected(opened.error());
 	config->policy_node_limit = spec.sizes.policy_nodes;
 	config->policy_decision_limit = spec.sizes.policy_decisions;
-	std::vector<Port> ports;
+	std::vector<Port> &ports = state->ports;
 	for (std::uint32_t index = 0; index < spec.ports.size(); index++) {
 		ports.emplace_back(index);
 		if (!exists(spec.ports[index].interface))
 			continue;
-		if (auto opened = ports[index].reconcile(spec, *maps); !opened)
+		if (auto opened = ports[index].reconcile(spec, state->maps); !opened)
 			return tl::unexpected(opened.error());
 	}
 	config->port_count = static_cast<std::uint8_t>(spec.ports.size());
 
 	const std::uint32_t port = question_port(spec);
-	auto dry_program = load_dry_program(*maps, port);
+	auto dry_program = load_dry_program(state->maps, port);
 	if (!dry_program)
 		return tl::unexpected(dry_program.error());
-	auto state = std::make_unique<State>();
 	state->question_port = port;
-	state->ports = std::move(ports);
-	state->spec = spec;
-	state->maps = std::move(*maps);
 	state->dry_program = std::move(*dry_program);
 	return Corridor(std::move(state));
 }
@@ -275,7 +277,12 @@ SharedMemory Corridor::shared_memory() const
 {
 	const PinnedMaps &maps = state_->maps;
 	return {maps.grants.elements<__u64>(), maps.config.as<nw_config>()->hash_seed,
-		maps.flow_table.elements<nw_flow_line>()};
+		[state = state_.get()] { return state->segments->lines(); }};
+}
+
+void Corridor::tend_flow_table()
+{
+	state_->segments->tend();
 }
 
 Result<Explanation> Corridor::explain(const model::Packet &question)
@@ -332,11 +339,9 @@ std::uint64_t Corridor::drain_denials(const TakeDenial &take) const
 
 std::uint64_t Corridor::live_flow_lines() const
 {
-	auto *lines = state_->maps.flow_table.as<nw_flow_line>();
 	std::uint64_t live = 0;
-	for (std::size_t i = 0; i < state_->spec.sizes.flow_lines; i++)
-		live += nw_load(&lines[i].sequence) != 0 &&
-			nw_load(&lines[i].protocol) != NW_LINE_PROTOCOL_DEAD;
+	for (const nw_flow_line &line : state_->segments->lines())
+		live += nw_load(&line.sequence) != 0 && nw_load(&line.protocol) != NW_LINE_PROTOCOL_DEAD;
 	return live;
 }
 

@@ -156,6 +156,25 @@ Result<Map> take_map(bpf_map *definition)
 	return Map(fd.release(), memory, bytes);
 }
 
+// By hand: libbpf 1.1 cannot change the size of the maps within a map.
+Result<PinnedMaps> with_flow_segments(const std::string &directory, PinnedMaps maps)
+{
+	const std::string path = directory + "/flow_segments";
+	Fd segments(bpf_obj_get(path.c_str()));
+	if (!segments && errno == ENOENT) {
+		LIBBPF_OPTS(bpf_map_create_opts, options,
+			    .inner_map_fd = static_cast<__u32>(maps.flow_table.fd()));
+		segments = Fd(bpf_map_create(BPF_MAP_TYPE_ARRAY_OF_MAPS, "flow_segments", sizeof(__u32),
+					     sizeof(__u32), NW_FLOW_SEGMENTS, &options));
+		if (segments && bpf_obj_pin(segments.get(), path.c_str()) != 0)
+			return fail(bpf_error_kind(errno), "cannot pin " + path + ": " + bpf_error(errno));
+	}
+	if (!segments)
+		return fail(bpf_error_kind(errno), "cannot open " + path + ": " + bpf_error(errno));
+	maps.flow_segments = Map(segments.release(), nullptr, 0);
+	return maps;
+}
+
 } // namespace
 
 Map::Map(int fd, void *memory, std::size_t memory_bytes)
@@ -199,7 +218,7 @@ Result<> check_bpf_file_system(const std::string &directory)
 
 bool is_pin_of_ours(std::string_view name)
 {
-	if (name.starts_with("link_") || name.starts_with("xsks_"))
+	if (name.starts_with("link_") || name.starts_with("xsks_") || name.starts_with("flow_table_"))
 		return true;
 	const Object object(neuwerk_bpf__open(), neuwerk_bpf__destroy);
 	return object && bpf_object__find_map_by_name(object->obj, std::string(name).c_str());
@@ -226,6 +245,23 @@ Result<> drop_other_version(const std::string &directory)
 	return {};
 }
 
+// Through the object file, for the types that bpftool shows.
+Result<Fd> create_flow_segment(const std::string &path, std::uint32_t line_count)
+{
+	const Object object(neuwerk_bpf__open(), neuwerk_bpf__destroy);
+	if (!object)
+		return fail(ErrorKind::internal, "cannot open the XDP object: " + bpf_error(errno));
+	bpf_program__set_autoload(object->progs.xsk_def_prog, false);
+	bpf_map *segment = object->maps.flow_table, *map = nullptr;
+	bpf_object__for_each_map(map, object->obj)
+		bpf_map__set_autocreate(map, map == segment || bpf_map__is_internal(map));
+	bpf_map__set_max_entries(segment, line_count);
+	unlink(path.c_str());
+	if (neuwerk_bpf__load(object.get()) != 0 || bpf_obj_pin(bpf_map__fd(segment), path.c_str()) != 0)
+		return fail(bpf_error_kind(errno), "cannot create " + path + ": " + bpf_error(errno));
+	return Fd(dup(bpf_map__fd(segment)));
+}
+
 Result<PinnedMaps> open_pinned_maps(const std::string &directory, const Sizes &sizes)
 {
 	if (auto made = make_directory(directory); !made)
@@ -240,6 +276,7 @@ Result<PinnedMaps> open_pinned_maps(const std::string &directory, const Sizes &s
 
 	PinnedMaps maps;
 	auto &defined = object->maps;
+	bpf_map__set_autocreate(defined.flow_segments, false);
 	const Wanted wanted[] = {
 		{&maps.config, defined.config, 0},
 		{&maps.policy_active, defined.policy_active, 0},
@@ -284,7 +321,7 @@ Result<PinnedMaps> open_pinned_maps(const std::string &directory, const Sizes &s
 			return tl::unexpected(taken.error());
 		*each.map = std::move(*taken);
 	}
-	return maps;
+	return with_flow_segments(directory, std::move(maps));
 }
 
 } // namespace neuwerk::dataplane

@@ -2,6 +2,7 @@
 // after.
 #pragma once
 
+#include "base/fd.h"
 #include "base/result.h"
 #include "dataplane/corridor.h"
 
@@ -50,6 +51,7 @@ struct PinnedMaps {
 	Map policy_nodes;
 	Map policy_decisions;
 	Map flow_table;
+	Map flow_segments;
 	Map next_hops;
 	Map tx_ports;
 	Map verdicts;
@@ -70,6 +72,9 @@ struct PinnedMaps {
 // Unpins the maps of another ABI version. The programs that use them go on with them, and so enforce the last
 // policy, until they are exchanged; flows end with them.
 [[nodiscard]] Result<> drop_other_version(const std::string &directory);
+
+// Another map like `flow_table`, in the place of whatever is pinned under this path.
+[[nodiscard]] Result<Fd> create_flow_segment(const std::string &path, std::uint32_t line_count);
 
 // Creates what is missing under `directory` and opens the rest. Fails when a pinned map has another shape,
 // since the configuration has other sizes: nothing is changed then, and the message says what helps.

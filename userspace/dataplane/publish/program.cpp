@@ -14,6 +14,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cerrno>
 #include <cstring>
 #include <memory>
@@ -73,6 +74,8 @@ Result<Object> open_object(const PinnedMaps &maps, std::uint32_t port_index, boo
 	if (!object)
 		return fail(ErrorKind::internal, "cannot open the XDP object: " + bpf_error(errno));
 	object->rodata->nw_port_index = port_index;
+	object->rodata->nw_segment_bits =
+		static_cast<__u32>(std::countr_zero(maps.flow_table.elements<nw_flow_line>().size()));
 	object->rodata->nw_is_dry_run = is_dry_run;
 	object->rodata->nw_has_metadata = !is_dry_run && has_metadata();
 	object->rodata->nw_has_sockets = !is_dry_run && has_sockets();
@@ -85,7 +88,7 @@ Result<Object> open_object(const PinnedMaps &maps, std::uint32_t port_index, boo
 		  bpf_map__reuse_fd(defined.blocks, maps.blocks.fd()) == 0;
 	// What a packet leaves behind is not shared with a dry run.
 	if (!is_dry_run)
-		ok = ok && bpf_map__reuse_fd(defined.flow_table, maps.flow_table.fd()) == 0 &&
+		ok = ok && bpf_map__reuse_fd(defined.flow_segments, maps.flow_segments.fd()) == 0 &&
 		     bpf_map__reuse_fd(defined.next_hops, maps.next_hops.fd()) == 0 &&
 		     bpf_map__reuse_fd(defined.tx_ports, maps.tx_ports.fd()) == 0 &&
 		     bpf_map__reuse_fd(defined.verdicts, maps.verdicts.fd()) == 0 &&

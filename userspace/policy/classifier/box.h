@@ -40,9 +40,8 @@ using Boxes = std::vector<Box>; // by order
 }
 
 // Visits the boxes of an entry while `visit` says true. False: it was stopped.
-bool each_box(const Entry &entry, const auto &sets, auto &&visit)
+bool each_box(const auto &set, auto &&visit)
 {
-	const auto set = [&](nw_field field) -> const Intervals & { return sets[field][entry.set[field]]; };
 	for (const Interval source : set(NW_FIELD_SOURCE))
 		for (const Interval destination : set(NW_FIELD_DESTINATION))
 			for (const Interval service : set(NW_FIELD_SERVICE))
@@ -50,6 +49,12 @@ bool each_box(const Entry &entry, const auto &sets, auto &&visit)
 					if (!visit(Ranges{source, destination, service, source_port}))
 						return false;
 	return true;
+}
+
+bool each_box(const Entry &entry, const auto &sets, auto &&visit)
+{
+	return each_box([&](nw_field field) -> const Intervals & { return sets[field][entry.set[field]]; },
+			visit);
 }
 
 // Some bits of one field. Width 0: none.

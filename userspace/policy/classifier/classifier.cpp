@@ -23,6 +23,7 @@ Result<Classifier> compile_either(const Entries &entries, Budget budget, Work &w
 	auto forest = compile_forest(entries, budget, beside_trees);
 	if (forest)
 		return forest;
+	work.left_over = std::move(beside_trees.left_over);
 	auto diagram = compile_diagram(entries, budget, work);
 	const bool more_room_helps = work.is_spent() && !beside_trees.is_spent();
 	return diagram || !more_room_helps ? diagram : forest;

@@ -24,12 +24,28 @@ struct Budget {
 	Shape shape = {};
 };
 
+// Orders of two entries: trees lack the second one somewhere, because the first one covers it there.
+struct Hiding {
+	std::uint32_t by, hidden;
+
+	auto operator<=>(const Hiding &) const = default;
+};
+
+// What a forest does not show, and draft.h needs.
+struct ForestNotes {
+	std::vector<Hiding> hidings;     // ascending
+	std::vector<std::uint32_t> rest; // orders in the diagrams beside the trees
+	std::size_t first_rest_node = 0;
+	bool is_tight = false; // near a limit: the entries of a draft might not compile
+};
+
 // A diagram (abi/policy.h) where that is small, otherwise a forest (abi/forest.h).
 struct Classifier {
 	std::vector<nw_policy_node> nodes;
 	std::vector<nw_decision> decisions;
 	std::uint32_t root = 0;
-	Entries entries; // what it was compiled from; none where another node did that
+	Entries entries; // what it was compiled from; none where another node did that, or a draft
+	ForestNotes notes;
 };
 
 // Fails with what it would need, as words: "more than 1024 nodes".

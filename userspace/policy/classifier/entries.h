@@ -58,7 +58,13 @@ public:
 	{
 		return spent_ > limit_;
 	}
+	[[nodiscard]] bool is_half_spent() const
+	{
+		return spent_ > limit_ / 2;
+	}
 	[[nodiscard]] model::GroupNumber busiest_group() const;
+
+	std::vector<model::Decider> left_over; // rules that no tree could hold, in the order of evaluation
 
 private:
 	std::uint64_t limit_, spent_ = 0;

@@ -2,7 +2,6 @@
 // become trees. Entries that need a grant, are too many boxes, or fit no tree go to a diagram beside them.
 #include "policy/classifier/compile.h"
 
-#include "abi/verdict.h"
 #include "base/text.h"
 #include "policy/classifier/forest.h"
 
@@ -29,28 +28,6 @@ double box_count_of(const Entry &entry, const Sets &sets)
 	return count;
 }
 
-// Orders count from 1. Where an entry is itself what the second pass would find, its decision says so.
-std::vector<nw_decision> decisions_of(const std::vector<Entry> &entries)
-{
-	std::vector<nw_decision> decisions(entries.size() + 1);
-	decisions[0] = {.verdict = NW_VERDICT_dropped_no_policy,
-			.group = NW_NO_GROUP,
-			.rule = NW_NO_RULE,
-			.audit_group = NW_NO_GROUP,
-			.audit_rule = NW_NO_RULE};
-	bool is_before_audit_deny = false;
-	for (std::size_t order = entries.size(); order > 0; order--) {
-		const Entry &entry = entries[order - 1];
-		decisions[order] = entry.decision;
-		if (entry.audit_denies)
-			decisions[order] = with_audit_deny(entry.decision, entry.decision);
-		else if (is_before_audit_deny && !entry.in_audit_pass && !entry.is_audited)
-			decisions[order].flags |= NW_DECISION_ASKS_AUDIT;
-		is_before_audit_deny |= entry.audit_denies;
-	}
-	return decisions;
-}
-
 class Planter {
 public:
 	Planter(const Entries &all, Budget budget, Work &work) : all_(all), budget_(budget), work_(work)
@@ -71,16 +48,27 @@ public:
 		std::vector<nw_policy_node> nodes((words_.size() + NW_NODE_WORDS - 1) / NW_NODE_WORDS);
 		std::memcpy(nodes.data(), words_.data(), words_.size() * sizeof words_[0]);
 		words_ = {};
-		Diagram diagram(budget_, std::move(nodes), decisions_of(all_.entries));
+		// A diagram of their own: no node of theirs may stand for one of the rest.
+		Diagram of_classes(budget_, std::move(nodes));
 		for (std::size_t field = 0; field < NW_FIELD_COUNT; field++)
 			if (classes_[field])
-				head_.classes[field] = diagram.add_field(static_cast<nw_field>(field),
-									 classes_[field]->slices);
+				head_.classes[field] = of_classes.add_field(static_cast<nw_field>(field),
+									    classes_[field]->slices);
+		if (!of_classes.problem().empty())
+			return fail(ErrorKind::resource_exhausted, of_classes.problem());
+		nodes = of_classes.take_nodes();
+		notes_.first_rest_node = nodes.size();
+		Diagram diagram(budget_, std::move(nodes), decisions_of(all_.entries));
 		for (const nw_pass pass : {NW_PASS_FIRST, NW_PASS_AUDIT})
 			add_rest(pass, diagram);
 		auto tables = tables_of(diagram, NW_REF_FOREST, work_);
-		if (tables)
-			std::memcpy(tables->nodes.data(), &head_, sizeof head_);
+		if (!tables)
+			return tables;
+		std::memcpy(tables->nodes.data(), &head_, sizeof head_);
+		std::ranges::sort(notes_.hidings);
+		notes_.is_tight =
+			work_.is_half_spent() || tables->nodes.size() > std::size_t{budget_.nodes} / 16 * 15;
+		tables->notes = notes_;
 		return tables;
 	}
 
@@ -165,14 +153,19 @@ private:
 				 box_room() - std::min(box_room(), boxes.size()));
 		const auto trees = grow_trees(std::move(boxes), budget_.shape.trees, copy_limit,
 					      std::size_t{budget_.nodes} * NW_NODE_WORDS, words_);
-		if (!trees)
-			return false;
-		std::ranges::copy(trees->roots, &words_[std::size_t{NW_NODE_WORDS} * (1 + pass)]);
-		head_.pass[pass].trees = (1u << trees->roots.size()) - 1;
-		for (const Box &box : trees->left)
+		for (const Box &box : trees.left)
 			rest.push_back(box.order);
 		std::ranges::sort(rest);
 		rest.erase(std::ranges::unique(rest).begin(), rest.end());
+		for (const std::uint32_t order : rest)
+			if (const nw_decision &decision = all_.entries[order - 1].decision;
+			    pass == NW_PASS_FIRST && decision.grant_set == 0)
+				work_.left_over.push_back(model::Decider::of(decision));
+		if (!trees.fit)
+			return false;
+		std::ranges::copy(trees.roots, &words_[std::size_t{NW_NODE_WORDS} * (1 + pass)]);
+		head_.pass[pass].trees = (1u << trees.roots.size()) - 1;
+		notes_.hidings.insert(notes_.hidings.end(), trees.hidings.begin(), trees.hidings.end());
 		return true;
 	}
 
@@ -182,6 +175,7 @@ private:
 			rest_[pass].empty() ? std::uint32_t{NW_ORDER_NONE} : rest_[pass].front();
 		if (rest_[pass].empty())
 			return;
+		notes_.rest.insert(notes_.rest.end(), rest_[pass].begin(), rest_[pass].end());
 		Entries rest;
 		for (std::size_t field = 0; field < NW_FIELD_COUNT; field++)
 			rest.sets[field].assign(sets_[field].begin(), sets_[field].end());
@@ -202,6 +196,7 @@ private:
 	Sets sets_; // of the entries, or of their classes
 	Words words_ = Words(head_node_count * NW_NODE_WORDS);
 	nw_forest head_ = {};
+	ForestNotes notes_;
 	std::array<std::vector<std::uint32_t>, NW_PASS_COUNT> rest_; // orders
 };
 

@@ -45,23 +45,27 @@ bool shrink(Interval &range, std::uint32_t known, std::uint32_t value)
 	return true;
 }
 
-std::span<Box> without_hidden(std::span<Box> boxes)
+std::span<Box> without_hidden(std::span<Box> boxes, std::vector<Hiding> &hidings)
 {
 	if (boxes.size() > hiding_limit_count)
 		return boxes;
 	std::size_t count = 0;
-	for (const Box &box : boxes)
-		if (std::ranges::none_of(boxes.first(count), [&](const Box &earlier) {
-			    return covers(earlier.range, box.range);
-		    }))
+	for (const Box &box : boxes) {
+		const std::span<Box> kept = boxes.first(count);
+		const auto hider = std::ranges::find_if(
+			kept, [&](const Box &earlier) { return covers(earlier.range, box.range); });
+		if (hider == kept.end())
 			boxes[count++] = box;
+		else
+			hidings.push_back({hider->order, box.order});
+	}
 	return boxes.first(count);
 }
 
 class Tree {
 public:
-	Tree(std::size_t box_count, std::size_t word_limit, Words &words)
-	    : is_left(box_count), word_limit_(word_limit), words_(words)
+	Tree(std::size_t box_count, std::size_t word_limit, Words &words, std::vector<Hiding> &hidings)
+	    : is_left(box_count), word_limit_(word_limit), words_(words), hidings_(hidings)
 	{
 	}
 
@@ -70,7 +74,7 @@ public:
 	{
 		if (boxes.empty() || words_.size() > word_limit_)
 			return empty_leaf;
-		boxes = without_hidden(boxes);
+		boxes = without_hidden(boxes, hidings_);
 		const auto count = static_cast<double>(boxes.size());
 		const double here = std::min(
 			allowance, count * std::max(1.5, std::pow(allowance / count, share_of_a_node)));
@@ -152,38 +156,44 @@ private:
 
 	std::size_t word_limit_;
 	Words &words_;
+	std::vector<Hiding> &hidings_;
 };
 
 // Of equal boxes the first one decides.
-void drop_equal(Boxes &boxes)
+void drop_equal(Boxes &boxes, std::vector<Hiding> &hidings)
 {
 	std::ranges::stable_sort(boxes, {}, &Box::range);
+	for (std::size_t i = 1; i < boxes.size(); i++)
+		if (boxes[i].range == boxes[i - 1].range)
+			hidings.push_back({boxes[i - 1].order, boxes[i].order});
 	boxes.erase(std::ranges::unique(boxes, {}, &Box::range).begin(), boxes.end());
 	std::ranges::stable_sort(boxes, {}, &Box::order);
 }
 
 } // namespace
 
-std::optional<Trees> grow_trees(Boxes boxes, std::size_t tree_limit, std::size_t copy_limit,
-				std::size_t word_limit, Words &words)
+Trees grow_trees(Boxes boxes, std::size_t tree_limit, std::size_t copy_limit, std::size_t word_limit,
+		 Words &words)
 {
-	drop_equal(boxes);
 	Trees trees;
+	drop_equal(boxes, trees.hidings);
 	auto spare = static_cast<double>(copy_limit);
 	while (!boxes.empty() && trees.roots.size() < tree_limit) {
 		for (std::uint32_t place = 0; place < boxes.size(); place++)
 			boxes[place].place = place;
-		Tree tree(boxes.size(), word_limit, words);
+		Tree tree(boxes.size(), word_limit, words, trees.hidings);
 		Boxes shrinking = boxes;
 		const auto count = static_cast<double>(boxes.size());
 		trees.roots.push_back(
 			tree.grow(shrinking, {}, count + std::max(0.0, spare) * share_of_a_tree));
 		if (words.size() > word_limit)
-			return std::nullopt;
+			return {.left = std::move(boxes), .fit = false};
 		std::erase_if(boxes, [&](const Box &box) { return !tree.is_left[box.place]; });
 		spare -= static_cast<double>(tree.stored_count + boxes.size()) - count;
 	}
 	mark_needed_trees(trees.roots, words);
+	std::ranges::sort(trees.hidings);
+	trees.hidings.erase(std::ranges::unique(trees.hidings).begin(), trees.hidings.end());
 	trees.left = std::move(boxes);
 	return trees;
 }

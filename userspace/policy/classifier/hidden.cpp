@@ -1,6 +1,6 @@
 // Finds the entries of a forest that earlier ones hide.
 #include "policy/classifier/box.h"
-#include "policy/classifier/classifier.h"
+#include "policy/classifier/draft.h"
 
 namespace neuwerk::policy {
 
@@ -14,20 +14,22 @@ constexpr std::size_t spare_probe_count = 256 * probe_limit_count;
 // done with the pieces that are left.
 class Probe {
 public:
-	explicit Probe(const Classifier &compiled)
-	    : compiled_(compiled), all_(compiled.entries),
-	      spare_(spare_probe_count + all_.entries.size() * probes_per_entry_count)
+	Probe(const Classifier &compiled, const Draft &entries)
+	    : compiled_(compiled), all_(entries),
+	      spare_(spare_probe_count + all_.size() * probes_per_entry_count)
 	{
 	}
 
 	// True is certain.
 	bool is_hidden(std::uint32_t order)
 	{
-		const Entry &entry = all_.entries[order - 1];
+		const Entry entry = all_[order - 1];
+		const auto set = [&](nw_field field) -> const Intervals & {
+			return all_.set(field, entry.set[field]);
+		};
 		left_ = std::min(spare_, probe_limit_count);
 		const std::size_t before = left_;
-		const bool hidden =
-			each_box(entry, all_.sets, [&](const Ranges &box) { return is_hidden(box, order); });
+		const bool hidden = each_box(set, [&](const Ranges &box) { return is_hidden(box, order); });
 		spare_ -= before - left_;
 		return hidden;
 	}
@@ -42,13 +44,13 @@ private:
 		std::ranges::transform(box, corner.begin(), &Interval::first);
 		const Ruling ruling = classify(compiled_, corner, {});
 		const bool is_second_pass =
-			all_.entries[order - 1].audit_denies &&
+			all_[order - 1].audit_denies &&
 			compiled_.decisions[ruling.decision].flags & NW_DECISION_ASKS_AUDIT;
 		const std::uint32_t winner = is_second_pass ? ruling.audit : ruling.decision;
 		if (winner >= order)
 			return false;
 		for (std::size_t field = 0; field < NW_FIELD_COUNT; field++) {
-			const Intervals &set = all_.sets[field][all_.entries[winner - 1].set[field]];
+			const Intervals &set = all_.set(field, all_[winner - 1].set[field]);
 			const std::uint32_t last =
 				std::ranges::lower_bound(set, corner[field], {}, &Interval::last)->last;
 			if (last >= box[field].last)
@@ -63,11 +65,16 @@ private:
 	}
 
 	const Classifier &compiled_;
-	const Entries &all_;
+	const Draft &all_;
 	std::size_t spare_, left_ = 0;
 };
 
 } // namespace
+
+bool Draft::is_hidden(std::size_t index, const Classifier &compiled) const
+{
+	return Probe(compiled, *this).is_hidden(static_cast<std::uint32_t>(index + 1));
+}
 
 // A diagram holds a decision of each rule that decides anything; a forest holds those of all.
 std::vector<nw_decision> decisions_in_use(const Classifier &compiled)
@@ -76,7 +83,8 @@ std::vector<nw_decision> decisions_in_use(const Classifier &compiled)
 	if (compiled.root != NW_REF_FOREST || entries.empty())
 		return compiled.decisions;
 	std::vector<nw_decision> decisions;
-	Probe probe(compiled);
+	const Draft unchanged(compiled);
+	Probe probe(compiled, unchanged);
 	for (std::uint32_t order = 1; order <= entries.size(); order++)
 		if (!probe.is_hidden(order))
 			decisions.push_back(entries[order - 1].decision);

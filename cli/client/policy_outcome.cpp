@@ -1,5 +1,5 @@
 // What a write of the policy answers, for people and for programs.
-#include "policy_outcome.h"
+#include "client/policy_outcome.h"
 
 #include "base/address.h"
 #include "base/text.h"
@@ -38,8 +38,9 @@ Json outcome_of(const Response &response)
 			     {"warnings", list_of(response, "x-neuwerk-warning")}});
 }
 
-void print_warnings(const Session &session, const Json &warnings)
+std::string warnings_text(const Json &warnings)
 {
+	std::string out;
 	constexpr std::string_view route = "POST /api/v1/policy/validate"; // as a client of the API knows it
 	std::set<std::string> known;
 	for (const Json &warning : warnings.items()) {
@@ -47,28 +48,23 @@ void print_warnings(const Session &session, const Json &warnings)
 		if (const auto at = words.find(route); at != std::string::npos)
 			words.replace(at, route.size(), "`neuwerkctl policy validate`");
 		if (known.insert(words).second)
-			session.print(text("warning: ", words, '\n'));
+			out += text("warning: ", words, '\n');
 	}
+	return out;
 }
 
-void print_outcome(const Session &session, const Json &outcome)
+std::string outcome_text(const Json &outcome)
 {
-	if (!session.is_table()) {
-		session.print(structured(outcome, session.style.format));
-		return;
-	}
-	const std::uint64_t revision = outcome["revision"].number();
+	std::string out = text("policy revision ", outcome["revision"].number());
 	if (outcome["activation"].text() == "pending")
-		session.print(text("policy revision ", revision,
-				   " is committed, but not enforced yet: `neuwerkctl policy status`\n"));
+		out += " is committed, but not enforced yet: `neuwerkctl policy status`\n";
 	else
-		session.print(text("policy revision ", revision,
-				   outcome["unchanged"].truth() ? " was in force already, generation "
-								: " is in force, generation ",
-				   outcome["generation"].number(), '\n'));
+		out += text(outcome["unchanged"].truth() ? " was in force already, generation "
+							 : " is in force, generation ",
+			    outcome["generation"].number(), '\n');
 	for (const Json &member : outcome["not_enforced_by"].items())
-		session.print(text("not in force on node ", member.text(), '\n'));
-	print_warnings(session, outcome["warnings"]);
+		out += text("not in force on node ", member.text(), '\n');
+	return out + warnings_text(outcome["warnings"]);
 }
 
 } // namespace neuwerk::cli

@@ -1,0 +1,36 @@
+// A policy whose rules change one by one, at random: as text, as a model and as tables.
+#pragma once
+
+#include "policy/edit.h"
+#include "properties/generate.h"
+#include "properties/random.h"
+
+namespace neuwerk::properties {
+
+class RandomEdits {
+public:
+	RandomEdits(std::uint64_t seed, Universe universe);
+
+	// Adds, changes, moves or deletes a rule. Nothing: it took a whole compilation, or there is no group.
+	std::optional<policy::Editor::Step> step();
+
+	Scenario scenario;    // for its surroundings and packets; those of the new rules are among them
+	std::string stored;   // changed as text
+	model::Policy policy; // changed as a model
+	std::optional<policy::Editor> editor;
+	policy::RulePlaces last;
+
+private:
+	[[nodiscard]] std::string with_priorities(std::string json);
+	[[nodiscard]] std::string rule_named(const std::string &id, const model::SourceGroup &group,
+					     const std::string &of);
+	void compile();
+
+	Random random_;
+	policy::Budget budget_;
+	std::uint32_t placed_percent_; // of the rules: their place is their priority
+	std::vector<std::string> spare_rules_;
+	int added_count_ = 0;
+};
+
+} // namespace neuwerk::properties

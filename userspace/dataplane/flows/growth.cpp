@@ -1,0 +1,111 @@
+// The table doubles under traffic.
+//
+//  1. flow_bits_wanted   the poller asks, when the table begins to fill
+//  2. flow_bits_made     neuwerkd has added the segments
+//  3. flows_move, then the doubled mask: searches ask both places, new lines go to the new one
+//  4. half of the lines move, some in each round: published there, then buried here
+//  5. flows_move ends
+//
+// A poller that takes over in between goes on at 3 or 4; of a line that stands twice it keeps the new one.
+// What XDP notes in a line between its copy and its burial is lost: the count and the flags of a packet.
+#include "dataplane/flows/tracker.h"
+
+#include "path/flow.h"
+
+#include <bit>
+
+namespace neuwerk::dataplane {
+
+namespace {
+
+constexpr std::uint64_t growing_percent = 50; // of the lines; from 60 on a new one may find no place
+constexpr std::uint32_t lines_per_round = 2048, lines_per_burst = 64;
+// Before the first line moves and behind the last: for searches that are under way.
+constexpr std::uint64_t pause_ns = 20'000'000;
+constexpr std::uint64_t retry_ns = 10'000'000'000;
+
+} // namespace
+
+void Tracker::grow(std::uint64_t now_ns)
+{
+	nw_config *config = memory_.growing;
+	if (!config || now_ns < growth_.due_ns)
+		return;
+	if (config->flows_move)
+		return move_lines(now_ns);
+	const std::uint32_t size = table_.size();
+	if (size == table_.most_size() ||
+	    2 * active_flows_.load(std::memory_order_relaxed) * 100 < size * growing_percent)
+		return;
+	const auto bits = static_cast<__u8>(std::bit_width(size));
+	if (nw_load(&config->flow_bits_made) >= bits)
+		double_table(now_ns);
+	else if (config->flow_bits_wanted != bits) // XDP reads this cache line for each packet
+		nw_store(&config->flow_bits_wanted, bits);
+}
+
+void Tracker::double_table(std::uint64_t now_ns)
+{
+	const std::uint32_t size = 2 * table_.size();
+	if (!memory_.map_lines(size) || !notes_.grow(size) || !wheel_.grow(size)) {
+		growth_.due_ns = now_ns + retry_ns;
+		return;
+	}
+	sweep_.grow(size);
+	growth_ = {.due_ns = now_ns + pause_ns};
+	nw_publish(&memory_.growing->flows_move, __u8{1});
+	nw_publish(&memory_.growing->flow_line_mask, size - 1);
+}
+
+void Tracker::move_lines(std::uint64_t now_ns)
+{
+	const std::uint32_t end = table_.size() / 2;
+	if (growth_.next == end) {
+		if (!growth_.is_one_left)
+			nw_publish(&memory_.growing->flows_move, __u8{0});
+		growth_ = {};
+		return;
+	}
+	for (const std::uint32_t stop = std::min(end, growth_.next + lines_per_round); growth_.next < stop;) {
+		std::array<std::uint32_t, lines_per_burst> moving;
+		std::size_t count = 0;
+		for (; growth_.next < stop && count < moving.size(); growth_.next++) {
+			const auto line = table_.read(growth_.next);
+			if (!line)
+				continue;
+			const nw_tuple tuple = table_.tuple_of(*line);
+			const std::uint32_t home = table_.home_of(tuple);
+			if (table_.is_in_place(growth_.next, tuple, home))
+				continue;
+			prefetch(home);
+			notes_.prefetch(notes_.partner(growth_.next));
+			moving[count++] = growth_.next;
+		}
+		for (const std::uint32_t index : std::span(moving).first(count))
+			growth_.is_one_left |= !move(index, now_ns);
+	}
+	if (growth_.next == end)
+		growth_.due_ns = now_ns + pause_ns;
+}
+
+// A line that nobody finds where it is stays there, until its flow is ended: the SNAT address has changed.
+bool Tracker::move(std::uint32_t index, std::uint64_t now_ns)
+{
+	auto line = table_.read(index);
+	const auto found = line ? table_.find(table_.tuple_of(*line)) : std::nullopt;
+	if (!found || found->index != index)
+		return true;
+	line = table_.read(index); // as late as can be
+	const auto place = line ? table_.publish(*line, now_ns) : std::nullopt;
+	if (!place)
+		return false;
+	notes_.move(index, *place);
+	wheel_.move(index, *place);
+	bury(index, now_ns);
+	table_.mark_moved(index);
+	if (line->kind & NW_LINE_BY_NAME)
+		greetings_.move(index, *place);
+	return true;
+}
+
+} // namespace neuwerk::dataplane

@@ -1,0 +1,38 @@
+// The memory of the flow table: neuwerkd makes as many segments as the poller asks for (flows/growth.cpp).
+#pragma once
+
+#include "dataplane/flow_lines.h"
+#include "dataplane/publish/pinned_maps.h"
+
+#include <future>
+
+namespace neuwerk::dataplane {
+
+class FlowSegments {
+public:
+	static constexpr int calls_between_tries = 100; // after a failure
+
+	// `maps` outlive it.
+	FlowSegments(std::string directory, const PinnedMaps &maps, const Sizes &sizes);
+	[[nodiscard]] Result<> open(); // what is there; before a program meets packets
+
+	// Returns at once: clearing the memory takes a thread a second for each GiB.
+	void tend();
+
+	[[nodiscard]] std::span<const nw_flow_line> lines() const; // those in use; from any thread
+
+private:
+	[[nodiscard]] Result<> double_table();
+	[[nodiscard]] Result<> add(int segment);
+
+	std::string directory_;
+	const PinnedMaps &maps_;
+	nw_config &config_;
+	Sizes sizes_;
+	FlowLines lines_;
+	int calls_left_ = 0;
+	bool has_failed_ = false;
+	std::future<Result<>> doubling_; // last: it uses the rest
+};
+
+} // namespace neuwerk::dataplane

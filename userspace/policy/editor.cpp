@@ -1,0 +1,182 @@
+// A change of one rule becomes a change of the entries that compile_entries.cpp has put in order.
+#include "policy/edit.h"
+
+#include "abi/forest.h"
+#include "policy/classifier/draft.h"
+#include "policy/compile.h"
+
+#include <algorithm>
+
+namespace neuwerk::policy {
+
+namespace {
+
+using Rank = std::pair<std::uint32_t, std::size_t>; // priority and place: the less is evaluated first
+
+tl::unexpected<Error> needs_compiler(const char *why)
+{
+	return fail(ErrorKind::resource_exhausted, why);
+}
+
+Rank rank_after(const model::SourceGroup &group, std::uint32_t rule, const RulePlaces &places)
+{
+	const std::uint32_t place = places.after(rule);
+	return {group.rules[rule].priority_is_place.is_so ? place : group.rules[rule].priority, place};
+}
+
+// Rules that have their place for a priority may overtake those that have a number.
+bool others_keep_order(const model::SourceGroup &group, const RulePlaces &places)
+{
+	const auto differ = [](const model::Rule &a, const model::Rule &b) {
+		return a.priority_is_place.is_so != b.priority_is_place.is_so;
+	};
+	if (places.from == places.to || std::ranges::adjacent_find(group.rules, differ) == group.rules.end())
+		return true;
+	std::vector<std::pair<Rank, Rank>> ranks; // before, after
+	for (std::uint32_t rule = 0; rule < group.rules.size(); rule++)
+		if (rule != places.from)
+			ranks.emplace_back(Rank(group.rules[rule].priority, rule),
+					   rank_after(group, rule, places));
+	std::ranges::stable_sort(ranks);
+	return std::ranges::is_sorted(ranks, {}, &std::pair<Rank, Rank>::second);
+}
+
+// Whether the entries that need a grant stay what they are.
+bool keeps_grants(const model::SourceGroup &group, const model::Rule *old, const model::Rule *rule)
+{
+	if ((old && old->strict_dns_binding) || (rule && rule->strict_dns_binding))
+		return false;
+	const auto is_named = [](const model::Rule *one) { return one && one->match.dns_hostname; };
+	return is_named(old) == is_named(rule) ||
+	       std::ranges::any_of(group.rules, [&](const model::Rule &other) {
+		       return &other != old && is_named(&other);
+	       });
+}
+
+// One entry, or none where the rule selects no packet.
+Result<Entries> entries_of(const model::SourceGroup &group, const RuleChange &change)
+{
+	if (!change.places.to)
+		return Entries();
+	model::Policy alone{};
+	alone.source_groups.push_back({group.id, 0, group.mode, group.sources, {change.rule}, {}});
+	if (const auto compilable = check_compilable(alone, {}); !compilable)
+		return tl::unexpected(compilable.error());
+	Work work;
+	Entries all = flatten(alone, {}, work);
+	std::erase_if(all.entries, [](const Entry &entry) { return entry.decision.rule != 0; });
+	const model::Decider decider{model::group_number_at(change.places.group), *change.places.to};
+	for (Entry &entry : all.entries) {
+		entry.group = decider.group;
+		entry.decision.group = decider.group_word();
+		entry.decision.rule = decider.rule_word();
+	}
+	return all;
+}
+
+// The first index at which it does not hold any more.
+std::size_t first_not(std::size_t begin, std::size_t end, const auto &holds)
+{
+	while (begin < end)
+		if (const std::size_t middle = (begin + end) / 2; holds(middle))
+			begin = middle + 1;
+		else
+			end = middle;
+	return begin;
+}
+
+// Among the entries: of the rule that goes, and of the first one behind the rule that comes.
+struct Indices {
+	std::optional<std::size_t> old;
+	std::size_t next = 0;
+};
+
+// Also gives the other rules of the group their new places.
+Indices make_way(Draft &draft, const model::Policy &policy, const RuleChange &change)
+{
+	const RulePlaces &places = change.places;
+	const model::SourceGroup &group = policy.source_groups[places.group];
+	const model::GroupNumber number = model::group_number_at(places.group);
+	const std::size_t first = first_not(0, draft.size() - 1, [&](std::size_t index) {
+		const std::size_t other = model::index_of_group(draft[index].group);
+		return other >= policy.source_groups.size() ||
+		       Rank(policy.source_groups[other].priority, other) < Rank(group.priority, places.group);
+	});
+	std::size_t end = first; // of its rules
+	Indices found;
+	for (; draft[end].group == number; end++) {
+		const std::uint32_t rule = model::Decider::of(draft[end].decision).rule;
+		if (rule >= group.rules.size())
+			break;
+		if (rule == places.from)
+			found.old = end;
+	}
+	const Rank rank(change.rule.priority, places.to.value_or(0));
+	found.next = first_not(first, end, [&](std::size_t index) {
+		if (index == found.old && index == first)
+			return true;
+		index -= index == found.old ? 1 : 0; // it counts as the one before it
+		const std::uint32_t rule = model::Decider::of(draft[index].decision).rule;
+		return selects_packets(group.rules[rule].match) && rank_after(group, rule, places) < rank;
+	});
+	for (std::size_t index = first; index < end && places.from != places.to; index++)
+		draft.set_rule_word(
+			index,
+			model::Decider{number, places.after(model::Decider::of(draft[index].decision).rule)}
+				.rule_word());
+	return found;
+}
+
+} // namespace
+
+bool Editor::takes_edits() const
+{
+	const Classifier &base = base_.classifier();
+	return base.root == NW_REF_FOREST && !base.entries.entries.empty() && !base.notes.is_tight;
+}
+
+Result<Editor::Step> Editor::after(const model::Policy &policy, const RuleChange &change, Budget budget) const
+{
+	const model::SourceGroup &group = policy.source_groups[change.places.group];
+	const model::Rule *old = change.places.from ? &group.rules[*change.places.from] : nullptr;
+	const model::Rule *rule = change.places.to ? &change.rule : nullptr;
+	if (!takes_edits())
+		return needs_compiler("no forest");
+	if (!keeps_grants(group, old, rule))
+		return needs_compiler("other grants");
+	if (!others_keep_order(group, change.places))
+		return needs_compiler("another order");
+	const auto coming = entries_of(group, change);
+	if (!coming)
+		return tl::unexpected(coming.error());
+
+	const auto draft =
+		draft_ ? std::make_shared<Draft>(*draft_) : std::make_shared<Draft>(base_.classifier());
+	auto [gone, index] = make_way(*draft, policy, change);
+	index -= gone && *gone < index ? 1 : 0;
+	if (gone == index && !coming->entries.empty()) {
+		draft->replace(index, coming->entries.front(), *coming);
+	} else {
+		if (gone)
+			draft->erase(*gone);
+		for (const Entry &entry : coming->entries)
+			draft->insert(index, entry, *coming);
+	}
+	auto classifier = draft->compile(budget);
+	if (!classifier)
+		return tl::unexpected(classifier.error());
+
+	const auto tables = std::make_shared<CompiledPolicy::Tables>(CompiledPolicy::Tables{
+		std::move(*classifier), base_.tables().groups, compiled_.tables().edits});
+	if (!old || change.places.from != change.places.to || old->id != change.rule.id)
+		tables->edits.push_back({change.places, change.rule.id});
+	Step step{.editor = *this,
+		  .keeps_names = !(old && old->match.dns_hostname) && !(rule && rule->match.dns_hostname),
+		  .is_unreached = rule && selects_packets(rule->match) &&
+				  (coming->entries.empty() || draft->is_hidden(index, tables->classifier))};
+	step.editor.compiled_ = CompiledPolicy(tables);
+	step.editor.draft_ = draft;
+	return step;
+}
+
+} // namespace neuwerk::policy
