@@ -4,9 +4,11 @@
 // nw_asked_decision and nw_asked_grants.
 #pragma once
 
+#include "abi/families.h"
 #include "abi/forest.h"
 #include "abi/handoff.h"
 #include "path/decide.h"
+#include "path/parse.h"
 #include "path/question.h"
 
 // The index of the decision below `reference`, or NW_NO_DECISION.
@@ -28,6 +30,65 @@ NW_ENV_GLOBAL __u32 nw_descend(const struct nw_question *question, __u32 referen
 NW_STEP const struct nw_node_words *nw_words_at(const struct nw_question *question, __u32 word)
 {
 	return (const struct nw_node_words *)nw_asked_node(question, word / NW_NODE_WORDS);
+}
+
+// 1 where the address is less than the key, else 0: the borrow of a subtraction, without a branch.
+NW_STEP __u64 nw_is_below(__u64 high, __u64 low, const __u64 *key)
+{
+	__u64 borrow = ((~low & key[1]) | (~(low ^ key[1]) & (low - key[1]))) >> 63;
+	return ((~high & key[0]) | (~(high ^ key[0]) & (high - key[0] - borrow))) >> 63;
+}
+
+// The number of an IPv6 address among nw_ranges; 0 where the table ends too soon.
+NW_ENV_GLOBAL __u32 nw_number_of(const struct nw_question *question, __u64 high, __u64 low, __u32 first_node,
+				 __u32 last)
+{
+	__u32 index = 0;
+	for (int shift = NW_RANGE_BITS * (NW_RANGE_LEVELS - 1); shift >= 0; shift -= NW_RANGE_BITS) {
+		__u32 last_here = last >> shift;
+		if (!last_here)
+			continue;
+		const struct nw_node_words *node =
+			question ? nw_words_at(question, (first_node + index) * NW_NODE_WORDS) : 0;
+		if (!node)
+			return 0;
+		__u64 word = 0;
+		for (__u64 step = NW_NODE_WORDS / 2; step >= 2; step /= 2) {
+			__u64 middle = word + step;
+			__asm__("" : "+r"(middle)); // keeps the mask, which the verifier of Linux 6.1 needs
+			__u64 below = nw_is_below(high, low, &node->word[middle & (NW_NODE_WORDS - 2)]);
+			__asm__("" : "+r"(below)); // or the compiler makes a branch of it
+			word += step & (below - 1);
+		}
+		index = index << NW_RANGE_BITS | (__u32)word / 2;
+		index = index < last_here ? index : last_here;
+		first_node += (last_here >> NW_RANGE_BITS) + 1;
+	}
+	return NW_IPV6_FIRST + index;
+}
+
+NW_STEP __u32 nw_number_in(const struct nw_question *question, const struct nw_ranges *ranges,
+			   const struct nw_address *address)
+{
+	const nw_word *word = (const nw_word *)address->word_be;
+	return nw_number_of(question, __builtin_bswap64(word[0]), __builtin_bswap64(word[1]),
+			    ranges->first_node, ranges->last);
+}
+
+// Puts numbers in the place of IPv6 addresses. The answer is the root for nw_classify, or `root` itself where
+// the table ends too soon.
+NW_ENV_GLOBAL __u32 nw_enter_families(struct nw_question *question, const struct nw_tuple *tuple, __u32 root)
+{
+	const struct nw_families *families =
+		question ? (const struct nw_families *)nw_asked_node(question, NW_REF_INDEX(root)) : 0;
+	if (!families || !tuple)
+		return root;
+	if (!nw_is_ipv6_address(&tuple->source))
+		return families->root;
+	__u32 *value = question->value;
+	value[NW_FIELD_SOURCE] = nw_number_in(question, &families->source, &tuple->source);
+	value[NW_FIELD_DESTINATION] = nw_number_in(question, &families->destination, &tuple->destination);
+	return value[NW_FIELD_SOURCE] && value[NW_FIELD_DESTINATION] ? families->root : root;
 }
 
 // One branch for all eight bounds: which of them fails is as good as random.

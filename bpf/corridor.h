@@ -12,11 +12,13 @@
 
 #include "abi/event.h"
 #include "abi/handoff.h"
+#include "abi/ipv6.h"
 #include "abi/policy.h"
 #include "host_socket.h"
 #include "path/decide.h"
 #include "path/denial.h"
 #include "path/flow.h"
+#include "path/ipv6.h"
 #include "path/limit.h"
 #include "path/parse.h"
 #include "path/partial.h"
@@ -78,8 +80,15 @@ NW_STEP enum nw_verdict nw_walk_policy(struct nw_passage *passage, const struct 
 	};
 	nw_decide_fields(tuple, type, code, question.value);
 	passage->asked_port_be = NW_BE16((__u16)question.value[NW_FIELD_SERVICE]);
-	passage->decision =
-		nw_classify(&question, half ? nw_load(&active->root[1]) : nw_load(&active->root[0]));
+	__u32 root = half ? nw_load(&active->root[1]) : nw_load(&active->root[0]);
+	if (NW_REF_FIELD(root) == NW_FIELD_FAMILIES) {
+		root = nw_enter_families(&question, tuple, root);
+		if (NW_REF_FIELD(root) == NW_FIELD_FAMILIES)
+			return NW_VERDICT_dropped_no_policy;
+	} else if (nw_is_ipv6_address(&tuple->source)) { // the policy knows no such source
+		return NW_VERDICT_dropped_external_source;
+	}
+	passage->decision = nw_classify(&question, root);
 	passage->audit = question.audit;
 	const struct nw_decision *decision = nw_decision_of(passage->config, generation, passage->decision);
 	return decision ? (enum nw_verdict)decision->verdict : NW_VERDICT_dropped_no_policy;
@@ -101,17 +110,16 @@ NW_STEP enum nw_verdict nw_ask_policy(struct nw_passage *passage, const struct n
 }
 
 // Adds a packet to the count of its key; a row without room adds it to the row's rest. No row: no count.
-NW_STEP void nw_count(const struct nw_passage *passage, const struct nw_denial_key *key,
-		      const struct nw_address *source, __u32 now_ticks)
+NW_ENV_GLOBAL int nw_count(const struct nw_denial_key *key, const struct nw_address *source, __u64 seed,
+			   __u32 now_ticks)
 {
-	struct nw_denial_set *set = nw_env_denial_set(nw_denial_set_of(key, passage->config->hash_seed));
-	if (!set)
-		return;
-	if (nw_count_denial(set, key, source, now_ticks))
-		return;
+	struct nw_denial_set *set = key && source ? nw_env_denial_set(nw_denial_set_of(key, seed)) : 0;
+	if (!set || nw_count_denial(set, key, source, now_ticks))
+		return 0;
 	struct nw_denial_set *rest = nw_env_denial_set(0);
 	if (rest)
 		nw_store(&rest->way[0].count, rest->way[0].count + 1);
+	return 0;
 }
 
 // The event that says what `key` counts.
@@ -164,8 +172,8 @@ NW_STEP void nw_report(struct nw_passage *passage, const struct nw_tuple *tuple,
 		.group = !decided   ? NW_NO_GROUP
 			 : by_audit ? decided->audit_group
 				    : decided->group,
-		.service_port_be = tuple->protocol == NW_PROTOCOL_ICMP ? passage->asked_port_be
-								       : tuple->destination_port_be,
+		.service_port_be =
+			nw_is_icmp(tuple->protocol) ? passage->asked_port_be : tuple->destination_port_be,
 		.generation = passage->generation,
 		.kind = (__u8)kind,
 		.verdict = (__u8)verdict,
@@ -173,7 +181,7 @@ NW_STEP void nw_report(struct nw_passage *passage, const struct nw_tuple *tuple,
 		.zero = 0,
 	};
 	__u64 now_ns = nw_env_now_coarse_ns(); // the cheap clock, once: under a flood it shows
-	nw_count(passage, &key, &tuple->source, (__u32)(now_ns >> NW_TICK_SHIFT));
+	nw_count(&key, &tuple->source, passage->config->hash_seed, (__u32)(now_ns >> NW_TICK_SHIFT));
 	__u64 *bucket = nw_env_bucket(NW_BUCKET_EVENTS);
 	if (!bucket || !nw_take_token(bucket, now_ns, passage->config->event_interval_ns,
 				      passage->config->event_burst_ns))
@@ -196,9 +204,10 @@ NW_STEP void nw_report_audit(struct nw_passage *passage, const struct nw_tuple *
 // An ICMP flow is echo requests going out and echo replies coming in; its tuple says nothing of the type.
 NW_STEP bool nw_echo_fits(const struct nw_packet *packet, const struct nw_flow_line *line)
 {
-	if (packet->tuple.protocol != NW_PROTOCOL_ICMP)
+	__u8 protocol = packet->tuple.protocol;
+	if (!nw_is_icmp(protocol))
 		return true;
-	__u8 type = nw_is_inbound(line) ? NW_ICMP_ECHO_REPLY : NW_ICMP_ECHO_REQUEST;
+	__u8 type = nw_is_inbound(line) ? nw_echo_reply(protocol) : nw_echo_request(protocol);
 	return packet->icmp_type == type && packet->icmp_code == 0;
 }
 
@@ -267,7 +276,7 @@ NW_STEP enum nw_verdict nw_judge_again(struct nw_passage *passage, const struct 
 				       struct nw_flow_line *shared, __u32 index)
 {
 	struct nw_tuple tuple = nw_outbound_tuple(line);
-	enum nw_verdict verdict = nw_ask_policy(passage, &tuple, NW_ICMP_ECHO_REQUEST, 0);
+	enum nw_verdict verdict = nw_ask_policy(passage, &tuple, nw_echo_request(tuple.protocol), 0);
 	if (verdict == NW_VERDICT_forwarded_in_xdp) {
 		nw_report_audit(passage, &tuple, verdict);
 		nw_store(&shared->judged_generation, passage->generation);
@@ -317,7 +326,7 @@ NW_STEP enum nw_verdict nw_find_way(struct nw_passage *passage, const struct nw_
 		if (verdict != NW_VERDICT_forwarded_in_xdp)
 			return verdict;
 	}
-	if (passage->packet.ip->ttl <= 1)
+	if (nw_is_spent(&passage->packet))
 		return NW_VERDICT_dropped_ttl;
 
 	const struct nw_next_hop *shared_hop = nw_env_next_hop(line->next_hop);
@@ -369,8 +378,11 @@ NW_STEP enum nw_verdict nw_follow(struct nw_passage *passage, const struct nw_fl
 
 // Whether UDP from this remote port is let in to sockets that name no remote: only to a port that the kernel
 // chose for them, which no service has.
-NW_STEP bool nw_is_awaited(const struct nw_config *config, const struct nw_tuple *tuple)
+NW_ENV_GLOBAL int nw_is_awaited(const struct nw_tuple *tuple)
 {
+	const struct nw_config *config = nw_env_config();
+	if (!config || !tuple)
+		return false;
 	__u32 port = NW_HOST16(tuple->destination_port_be);
 	if (tuple->protocol != NW_PROTOCOL_UDP || port < NW_HOST_PORT_FIRST ||
 	    port >= NW_HOST_PORT_FIRST + NW_HOST_PORT_COUNT)
@@ -383,12 +395,23 @@ NW_STEP bool nw_is_awaited(const struct nw_config *config, const struct nw_tuple
 	return false;
 }
 
-NW_STEP bool nw_is_external(const struct nw_config *config, const struct nw_address *address)
+NW_ENV_GLOBAL int nw_is_for_external(const struct nw_tuple *tuple)
 {
-	bool is_external = false;
-	for (int i = 0; i < NW_EXTERNAL_LIMIT && i < config->external_count; i++)
-		is_external |= nw_same_address(&config->external[i], address);
-	return is_external;
+	const struct nw_config *config = nw_env_config();
+	for (int i = 0; config && tuple && i < NW_EXTERNAL_LIMIT && i < config->external_count; i++)
+		if (nw_same_address(&config->external[i], &tuple->destination))
+			return true;
+	return false;
+}
+
+NW_ENV_GLOBAL int nw_is_host_service(__u32 protocol, __u32 port_be)
+{
+	const struct nw_config *config = nw_env_config();
+	for (int i = 0; config && i < NW_HOST_SERVICE_LIMIT; i++)
+		if (config->host_service[i].protocol == protocol &&
+		    config->host_service[i].port_be == port_be && !config->host_service[i].is_remote)
+			return true;
+	return false;
 }
 
 // Whether a packet for an own address answers what this host itself sent. Nothing that waits for strangers
@@ -400,17 +423,16 @@ NW_STEP bool nw_is_external(const struct nw_config *config, const struct nw_addr
 //  5. UDP: there is a socket that is connected to exactly this remote, or the configuration awaits the answer
 NW_ENV_CALL bool nw_answers_host(const struct nw_passage *passage)
 {
-	const struct nw_config *config = passage->config;
 	const struct nw_packet *packet = &passage->packet;
 	struct nw_tuple answer = packet->tuple;
-	if (passage->port->side == NW_SIDE_INSIDE && nw_is_external(config, &answer.destination))
+	if (passage->port->side == NW_SIDE_INSIDE && nw_is_for_external(&answer))
 		return false;
-	if (answer.protocol == NW_PROTOCOL_ICMP) {
-		if (packet->icmp_type == NW_ICMP_ECHO_REPLY)
+	if (nw_is_icmp(answer.protocol)) {
+		if (packet->icmp_type == nw_echo_reply(answer.protocol))
 			return true;
 		if (!nw_quoted_answer(packet, &answer))
 			return false;
-		if (answer.protocol == NW_PROTOCOL_ICMP)
+		if (nw_is_icmp(answer.protocol))
 			return true;
 	} else if (answer.protocol == NW_PROTOCOL_TCP &&
 		   (packet->tcp_flags & (NW_SEEN_SYN | NW_SEEN_ACK)) == NW_SEEN_SYN) {
@@ -418,7 +440,16 @@ NW_ENV_CALL bool nw_answers_host(const struct nw_passage *passage)
 	}
 	enum nw_host_socket socket = nw_env_host_socket(passage->context, &answer);
 	return socket == NW_HOST_SOCKET_CONNECTED ||
-	       (socket == NW_HOST_SOCKET_OPEN && nw_is_awaited(config, &answer));
+	       (socket == NW_HOST_SOCKET_OPEN && nw_is_awaited(&answer));
+}
+
+NW_ENV_GLOBAL int nw_is_own_ipv6(const struct nw_tuple *tuple)
+{
+	const struct nw_ipv6_config *ipv6 = nw_env_ipv6();
+	for (__u32 i = 0; ipv6 && tuple && i < NW_OWN_IPV6_LIMIT && i < ipv6->own_address_count; i++)
+		if (nw_same_address(&ipv6->own_address[i], &tuple->destination))
+			return true;
+	return false;
 }
 
 // A packet for this host itself: a configured service, an answer, or nothing. NW_UNDECIDED: not for this
@@ -429,17 +460,22 @@ NW_STEP enum nw_verdict nw_own_address(const struct nw_passage *passage)
 	const struct nw_packet *packet = &passage->packet;
 	__be32 destination_be = packet->tuple.destination.word_be[3];
 	bool own = false;
-	for (int i = 0; i < NW_OWN_ADDRESS_LIMIT && i < config->own_address_count; i++)
-		own |= config->own_address_be[i] == destination_be;
+	if (packet->is_ipv6) {
+		own = nw_is_own_ipv6(&packet->tuple);
+		if (!own && nw_stays_on_link(&packet->tuple))
+			return NW_VERDICT_dropped_martian;
+	} else {
+		for (int i = 0; i < NW_OWN_ADDRESS_LIMIT && i < config->own_address_count; i++)
+			own |= config->own_address_be[i] == destination_be;
+	}
 	if (!own)
 		return NW_UNDECIDED;
-	bool is_icmp = packet->tuple.protocol == NW_PROTOCOL_ICMP;
+	bool is_icmp = nw_is_icmp(packet->tuple.protocol);
+	__u8 protocol = is_icmp ? (__u8)NW_PROTOCOL_ICMP : packet->tuple.protocol;
 	__be16 port_be = is_icmp ? 0 : packet->tuple.destination_port_be;
-	if (!is_icmp || packet->icmp_type == NW_ICMP_ECHO_REQUEST)
-		for (int i = 0; i < NW_HOST_SERVICE_LIMIT; i++)
-			if (config->host_service[i].protocol == packet->tuple.protocol &&
-			    config->host_service[i].port_be == port_be && !config->host_service[i].is_remote)
-				return NW_VERDICT_passed_to_kernel;
+	if ((!is_icmp || packet->icmp_type == nw_echo_request(packet->tuple.protocol)) &&
+	    nw_is_host_service(protocol, port_be))
+		return NW_VERDICT_passed_to_kernel;
 	return nw_answers_host(passage) ? NW_VERDICT_passed_to_kernel : NW_VERDICT_dropped_own_address;
 }
 
@@ -451,13 +487,13 @@ NW_STEP enum nw_verdict nw_may_begin(const struct nw_packet *packet)
 		if (flags != NW_SEEN_SYN)
 			return NW_VERDICT_dropped_no_flow;
 	}
-	if (packet->tuple.protocol == NW_PROTOCOL_ICMP) {
-		if (packet->icmp_type == NW_ICMP_ECHO_REPLY)
+	if (nw_is_icmp(packet->tuple.protocol)) {
+		if (packet->icmp_type == nw_echo_reply(packet->tuple.protocol))
 			return NW_VERDICT_dropped_no_flow;
-		if (packet->icmp_type != NW_ICMP_ECHO_REQUEST || packet->icmp_code)
+		if (packet->icmp_type != nw_echo_request(packet->tuple.protocol) || packet->icmp_code)
 			return NW_VERDICT_dropped_icmp_type;
 	}
-	return packet->ip->ttl <= 1 ? NW_VERDICT_dropped_ttl : NW_VERDICT_handed_to_poller;
+	return nw_is_spent(packet) ? NW_VERDICT_dropped_ttl : NW_VERDICT_handed_to_poller;
 }
 
 // The packet belongs to no flow. Policy knows who may ask the DNS proxy, and at which addresses.
@@ -496,14 +532,14 @@ NW_STEP enum nw_verdict nw_meet(struct nw_passage *passage)
 	return NW_VERDICT_handed_to_poller;
 }
 
-// A fragment or a packet with IPv4 options, as `verdict` says: the poller remembers first fragments, which
+// A fragment or a packet with options, as `verdict` says: the poller remembers first fragments, which
 // alone have ports, and walks options. What is for this host and no SNAT address goes to its own stack: that
 // puts nothing together without a first fragment, and the first one is judged here as if it were whole.
 NW_STEP enum nw_verdict nw_meet_unusual(struct nw_passage *passage, enum nw_verdict verdict_without_poller)
 {
 	const struct nw_packet *packet = &passage->packet;
-	bool is_first = !(packet->ip->fragment_be & NW_BE16(NW_FRAGMENT_OFFSET));
-	bool is_external = nw_is_external(passage->config, &packet->tuple.destination);
+	bool is_first = !nw_is_later_fragment(packet);
+	bool is_external = nw_is_for_external(&packet->tuple);
 	enum nw_verdict verdict = NW_UNDECIDED;
 	if (!is_external || (is_first && !nw_has_line(passage->config, &packet->tuple)))
 		verdict = nw_own_address(passage);
@@ -524,8 +560,9 @@ NW_STEP bool nw_is_answered(const struct nw_passage *passage, enum nw_verdict ve
 NW_STEP bool nw_meets_block(const struct nw_passage *passage)
 {
 	const struct nw_tuple *tuple = &passage->packet.tuple;
-	return passage->config->has_blocks && (nw_env_is_blocked(tuple->destination.word_be[3]) ||
-					       nw_env_is_blocked(tuple->source.word_be[3]));
+	return passage->config->has_blocks && !passage->packet.is_ipv6 &&
+	       (nw_env_is_blocked(tuple->destination.word_be[3]) ||
+		nw_env_is_blocked(tuple->source.word_be[3]));
 }
 
 // One frame that came in on port `ingress`. `passage` tells the caller where and why.
@@ -545,6 +582,8 @@ NW_STEP enum nw_verdict nw_corridor(struct nw_cursor frame, __u32 ingress, bool 
 	passage->config = config;
 	passage->port = &config->port[ingress];
 	enum nw_verdict verdict = nw_parse(frame, passage->port->mac, passage->port->zone, &passage->packet);
+	if (verdict == NW_VERDICT_dropped_ipv6 && nw_env_ipv6())
+		verdict = nw_read_ipv6(frame, passage->port->mac, &passage->packet);
 	if (verdict == NW_VERDICT_dropped_fragment || verdict == NW_VERDICT_dropped_ip_options)
 		return nw_meets_block(passage) ? NW_VERDICT_dropped_blocked
 					       : nw_meet_unusual(passage, verdict);
@@ -559,7 +598,8 @@ NW_STEP enum nw_verdict nw_corridor(struct nw_cursor frame, __u32 ingress, bool 
 	__u32 index = 0;
 	switch (nw_find_line(passage, &line, &shared, &index)) {
 	case NW_READ_stable:
-		if (config->has_blocks && nw_is_inbound(&line) && nw_env_is_blocked(line.inside.word_be[3]))
+		if (config->has_blocks && line.external != NW_NOT_TRANSLATED && nw_is_inbound(&line) &&
+		    nw_env_is_blocked(line.inside.word_be[3]))
 			return NW_VERDICT_dropped_blocked; // the packet itself names the SNAT address
 		// XDP cannot tell a checksum that was left undone from the one in 65,536 that looks so.
 		if (passage->port->meets_partial && nw_may_be_partial(&passage->packet) &&

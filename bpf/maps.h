@@ -12,11 +12,12 @@
 #include "abi/event.h"
 #include "abi/flow.h"
 #include "abi/grant.h"
+#include "abi/ipv6.h"
 #include "abi/policy.h"
 #include "abi/verdict.h"
 #include "host_socket.h"
 #include "path/limit.h"
-#include "path/packet.h"
+#include "path/parse.h"
 #include "path/track.h"
 
 #include <linux/bpf.h>
@@ -51,6 +52,10 @@ struct { __uint(type, BPF_MAP_TYPE_LPM_TRIE); __uint(map_flags, BPF_F_NO_PREALLO
 	 __type(key, struct nw_block_key); __type(value, __u64); } blocks SEC(".maps");
 struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __uint(max_entries, 2 * NW_GRANT_SLOTS);
 	 __type(key, __u32); __type(value, __u64); } grants SEC(".maps");
+struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __uint(max_entries, 1);
+	 __type(key, __u32); __type(value, struct nw_ipv6_config); } ipv6_config SEC(".maps");
+struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __uint(max_entries, NW_NEXT_HOP_LIMIT);
+	 __type(key, __u32); __type(value, struct nw_address); } ipv6_neighbours SEC(".maps");
 struct { __uint(type, BPF_MAP_TYPE_RINGBUF); __uint(max_entries, 1 << 20); } events SEC(".maps");
 // One per port: its key is the queue alone. The name is libxdp's convention.
 struct { __uint(type, BPF_MAP_TYPE_XSKMAP); __uint(max_entries, NW_QUEUE_LIMIT);
@@ -74,6 +79,14 @@ NW_ENV void *nw_env_element(void *map, __u32 index)
 NW_ENV const struct nw_config *nw_env_config(void)
 {
 	return nw_env_element(&config, 0);
+}
+
+const volatile bool nw_has_ipv6 = true; // where this is false, the verifier never meets that path
+
+// None: IPv6 is not forwarded.
+NW_ENV const struct nw_ipv6_config *nw_env_ipv6(void)
+{
+	return nw_has_ipv6 ? nw_env_element(&ipv6_config, 0) : 0;
 }
 
 NW_ENV const struct nw_policy_active *nw_env_policy_active(void)
@@ -169,10 +182,9 @@ NW_ENV void nw_env_emit(const struct nw_event *event)
 // calls.
 const volatile bool nw_has_sockets;
 
-NW_ENV enum nw_host_socket nw_tcp_socket(void *context, struct bpf_sock_tuple *wanted)
+NW_ENV enum nw_host_socket nw_tcp_socket(void *context, struct bpf_sock_tuple *wanted, __u32 bytes)
 {
-	struct bpf_sock *socket =
-		bpf_skc_lookup_tcp(context, wanted, sizeof(wanted->ipv4), BPF_F_CURRENT_NETNS, 0);
+	struct bpf_sock *socket = bpf_skc_lookup_tcp(context, wanted, bytes, BPF_F_CURRENT_NETNS, 0);
 	if (!socket)
 		return NW_HOST_SOCKET_NONE;
 	bool listens = socket->state == BPF_TCP_LISTEN;
@@ -180,10 +192,9 @@ NW_ENV enum nw_host_socket nw_tcp_socket(void *context, struct bpf_sock_tuple *w
 	return listens ? NW_HOST_SOCKET_OPEN : NW_HOST_SOCKET_CONNECTED;
 }
 
-NW_ENV enum nw_host_socket nw_udp_socket(void *context, struct bpf_sock_tuple *wanted)
+NW_ENV enum nw_host_socket nw_udp_socket(void *context, struct bpf_sock_tuple *wanted, __u32 bytes)
 {
-	struct bpf_sock *socket =
-		bpf_sk_lookup_udp(context, wanted, sizeof(wanted->ipv4), BPF_F_CURRENT_NETNS, 0);
+	struct bpf_sock *socket = bpf_sk_lookup_udp(context, wanted, bytes, BPF_F_CURRENT_NETNS, 0);
 	if (!socket)
 		return NW_HOST_SOCKET_NONE;
 	bool has_remote = socket->dst_port != 0; // then it is this one: the kernel compared it
@@ -200,9 +211,15 @@ NW_ENV enum nw_host_socket nw_env_host_socket(void *context, const struct nw_tup
 						 .daddr = tuple->destination.word_be[3],
 						 .sport = tuple->source_port_be,
 						 .dport = tuple->destination_port_be}};
+	__u32 bytes = sizeof(wanted.ipv4);
+	if (nw_has_ipv6 && nw_is_ipv6_address(&tuple->destination)) {
+		bytes = sizeof(wanted.ipv6);
+		__builtin_memcpy(&wanted.ipv6, tuple, sizeof(wanted.ipv6)); // it begins as a tuple does
+	}
 	if (tuple->protocol == NW_PROTOCOL_TCP)
-		return nw_tcp_socket(context, &wanted);
-	return tuple->protocol == NW_PROTOCOL_UDP ? nw_udp_socket(context, &wanted) : NW_HOST_SOCKET_NONE;
+		return nw_tcp_socket(context, &wanted, bytes);
+	return tuple->protocol == NW_PROTOCOL_UDP ? nw_udp_socket(context, &wanted, bytes)
+						  : NW_HOST_SOCKET_NONE;
 }
 
 NW_ENV void nw_env_count(enum nw_verdict verdict, __u64 bytes)

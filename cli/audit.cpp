@@ -1,4 +1,5 @@
 // neuwerkctl audit, wiretap: what was denied, and what flows.
+#include "base/address.h"
 #include "base/text.h"
 #include "client/client.h"
 #include "nouns.h"
@@ -17,7 +18,7 @@ std::string subject_of(const Json &finding)
 			return name;
 	std::string words = finding["dst_ip"].text();
 	if (!finding["dst_port"].is_null())
-		words += ':' + finding["dst_port"].text();
+		words = with_port(words, finding["dst_port"].number());
 	if (!finding["icmp_type"].is_null())
 		words += text(" type ", finding["icmp_type"].text(), " code ", finding["icmp_code"].text());
 	return words;
@@ -115,8 +116,8 @@ std::string render_report(const StreamEvent &event, const Style &style)
 	}
 	const Json &flow = *report;
 	std::string line = text(event.name == "flow_end" ? "end   " : "flow  ", protocol_name(flow["proto"]),
-				' ', flow["src_ip"].text(), ':', flow["src_port"].number(), " -> ",
-				flow["dst_ip"].text(), ':', flow["dst_port"].number());
+				' ', with_port(flow["src_ip"].text(), flow["src_port"].number()), " -> ",
+				with_port(flow["dst_ip"].text(), flow["dst_port"].number()));
 	if (const std::string name = flow["hostname"].text(); !name.empty())
 		line += " (" + name + ')';
 	return line + text("  packets ", flow["packets_out"].number(), " out, ", flow["packets_in"].number(),

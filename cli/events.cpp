@@ -1,4 +1,5 @@
 // neuwerkctl events: what happens, as it happens.
+#include "base/address.h"
 #include "base/text.h"
 #include "client/client.h"
 #include "nouns.h"
@@ -24,7 +25,7 @@ std::string decided_by(const Json &event)
 // ICMP has no ports.
 std::string endpoint(const Json &address, const Json &port)
 {
-	return port.number() == 0 ? address.text() : text(address.text(), ':', port.number());
+	return port.number() == 0 ? address.text() : with_port(address.text(), port.number());
 }
 
 } // namespace
@@ -56,7 +57,7 @@ std::string render_event(const Json &event, const Style &style)
 	const std::string protocol = protocol_name(event["protocol"]);
 	line += text("  ", protocol, ' ', endpoint(event["source_address"], event["source_port"]), " -> ",
 		     endpoint(event["destination_address"], event["destination_port"]));
-	if (protocol == "icmp" && event["icmp_type"].number() != 0)
+	if (protocol.starts_with("icmp") && event["icmp_type"].number() != 0)
 		line += text(" type ", event["icmp_type"].number(), " code ", event["icmp_code"].number());
 	if (event["external_port"].number() != 0)
 		line += text("  as port ", event["external_port"].number());

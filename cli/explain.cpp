@@ -11,7 +11,7 @@ namespace {
 Result<> check(const Words &words)
 {
 	for (const char *name : {"--from", "--to"})
-		if (const auto address = parse_ipv4(words.get(name)); !address)
+		if (const auto address = parse_address(words.get(name)); !address)
 			return fail(ErrorKind::invalid_argument, text(name, ": ", address.error().what));
 	const std::string protocol = words.get("--proto");
 	if (const auto number = parse_protocol(protocol); !number)
@@ -29,7 +29,7 @@ Result<> explain(const Session &session)
 		return words.has(name) ? std::stoull(words.get(name)) : otherwise;
 	};
 	const std::string protocol = format_protocol(*parse_protocol(words.get("--proto")));
-	constexpr std::uint64_t echo_request = 8;
+	const std::uint64_t echo_request = protocol == "icmpv6" ? 128 : 8;
 	const Json question = Json::object({
 		{"source", words.get("--from")},
 		{"destination", words.get("--to")},
@@ -64,7 +64,7 @@ std::vector<Command> explain_commands()
 				   .required = true},
 				  {.name = "--proto",
 				   .value = "PROTOCOL",
-				   .help = "tcp, udp, icmp or a number",
+				   .help = "tcp, udp, icmp, icmpv6 or a number",
 				   .required = true},
 				  {.name = "--sport",
 				   .value = "PORT",
@@ -76,7 +76,7 @@ std::vector<Command> explain_commands()
 				   .max = 65535},
 				  {.name = "--icmp-type",
 				   .value = "TYPE",
-				   .help = "default 8, echo request",
+				   .help = "default 8, or 128 for icmpv6: echo request",
 				   .max = 255},
 				  {.name = "--icmp-code", .value = "CODE", .help = "default 0", .max = 255}},
 			 .run = [](Session &session) { return explain(session); },

@@ -1,4 +1,5 @@
 // neuwerkctl flow, nat: who talks to whom, and as whom.
+#include "base/address.h"
 #include "base/text.h"
 #include "client/client.h"
 #include "nouns.h"
@@ -9,7 +10,7 @@ namespace {
 
 std::string endpoint(const Json &address, const Json &port)
 {
-	return text(address.text(), ':', port.number());
+	return with_port(address.text(), port.number());
 }
 
 Option filter(const char *name, const char *value, const char *help)

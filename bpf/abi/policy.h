@@ -14,7 +14,7 @@
 
 #include <linux/types.h>
 
-// What a node asks for. Host byte order; IPv4 packets only as yet.
+// What a node asks for. Host byte order; an IPv6 address by its number (abi/families.h).
 enum nw_field {
 	NW_FIELD_SOURCE,      // source address
 	NW_FIELD_DESTINATION, // destination address

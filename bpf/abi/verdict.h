@@ -29,10 +29,10 @@
 	X(dropped_martian,         drop,     "an address that no router forwards (RFC 1812 5.3.7), or multicast") \
 	X(dropped_malformed,       drop,     "a header is truncated or contradicts itself")                     \
 	X(dropped_not_ip,          drop,     "an ethertype other than IPv4, IPv6, ARP and VLAN")                \
-	X(dropped_ipv6,            drop,     "IPv6 is not enforced yet, so it is not forwarded")                \
+	X(dropped_ipv6,            drop,     "IPv6, while dataplane.ipv6 is off")                               \
 	X(dropped_vlan,            drop,     "VLAN-tagged frames are not enforced yet")                         \
-	X(dropped_fragment,        drop,     "an IPv4 fragment of a datagram whose first one did not pass")     \
-	X(dropped_protocol,        drop,     "not TCP, UDP or ICMP")                                            \
+	X(dropped_fragment,        drop,     "a fragment of a datagram whose first one did not pass")           \
+	X(dropped_protocol,        drop,     "not TCP, UDP or the ICMP of its family")                          \
 	X(dropped_icmp_type,       drop,     "ICMP other than echo, echo reply and errors about a flow")                             \
 	X(dropped_ttl,             drop,     "its time to live ends here")                                      \
 	X(dropped_too_big,         drop,     "larger than the MTU of the port it would leave on")               \
@@ -43,9 +43,9 @@
 	X(dropped_table_full,      drop,     "no free flow line near its hash")                                 \
 	X(dropped_poller_busy,     drop,     "the rate limit for first packets was reached")                    \
 	X(dropped_no_poller,       drop,     "no poller serves this queue: new flows fail closed")               \
-	X(dropped_fragment_overlap, drop,    "an IPv4 fragment that overlaps another one of its datagram")       \
+	X(dropped_fragment_overlap, drop,    "a fragment that overlaps another one of its datagram")             \
 	X(dropped_checksum,        drop,     "the checksum of its IPv4 header is wrong")                         \
-	X(dropped_ip_options,      drop,     "it wants to choose its own way (source routing), or its options are broken") \
+	X(dropped_ip_options,      drop,     "it wants to choose its own way (source routing), or its options or extension headers are broken") \
 	X(dropped_blocked,         drop,     "its source or destination is under a temporary block")          \
 	X(dropped_other_resolver,  drop,     "DNS past the proxy, which dns.close forbids")                      \
 	X(denied_by_server_name,   drop,     "its TLS server name was not answered with this address, and the rule is strict")

@@ -13,7 +13,7 @@
 // `type` and `code` are looked at for ICMP only; ICMP has no destination port (spec/dataplane §2.4).
 NW_STEP void nw_decide_fields(const struct nw_tuple *tuple, __u8 type, __u8 code, __u32 *field)
 {
-	bool is_icmp = tuple->protocol == NW_PROTOCOL_ICMP;
+	bool is_icmp = nw_is_icmp(tuple->protocol);
 	__u32 low = is_icmp ? (__u32)type << 8 | code : NW_HOST16(tuple->destination_port_be);
 	field[NW_FIELD_SOURCE] = NW_HOST32(tuple->source.word_be[3]);
 	field[NW_FIELD_DESTINATION] = NW_HOST32(tuple->destination.word_be[3]);

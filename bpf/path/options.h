@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
-// IPv4 options, which hardly any packet has: XDP leaves them to the poller.
+// IPv4 options and the extension headers of IPv6, which hardly any packet has: XDP leaves them to the poller.
 #pragma once
 
-#include "path/parse.h"
+#include "path/ipv6.h"
+
+enum { NW_EXTENSION_HEADERS_MAX = 8 };
 
 // Whether a router may carry them (RFC 791 §3.1). A packet that chooses its own way would leave the one that
 // policy was asked about (RFC 7126 §4.3, §4.4); broken options mean something else to everybody.
@@ -22,10 +24,45 @@ NW_STEP bool nw_has_good_options(struct nw_cursor options)
 	return true;
 }
 
+// Steps over the options for each hop and for the destination. False: they are cut short, or too many.
+NW_STEP bool nw_skip_options(struct nw_chain *chain, int *count)
+{
+	while (chain->next == NW_HEADER_DESTINATION || (chain->next == NW_HEADER_HOP_BY_HOP && *count == 0)) {
+		const __u8 *header = (const __u8 *)nw_take(&chain->cursor, NW_HEADER_UNIT_BYTES);
+		if (!header || ++*count > NW_EXTENSION_HEADERS_MAX ||
+		    !nw_take(&chain->cursor, header[1] * NW_HEADER_UNIT_BYTES))
+			return false;
+		chain->next = header[0];
+		chain->bytes = (__u32)(chain->cursor.end - chain->cursor.position);
+	}
+	return true;
+}
+
+// A routing header stays dropped_ip_options, and so does a second fragment header.
+NW_STEP enum nw_verdict nw_look_at_headers(struct nw_packet *packet)
+{
+	__u8 *first = (__u8 *)(packet->ip6 + 1);
+	__u32 bytes = packet->ip_bytes - NW_IPV6_BYTES;
+	struct nw_chain chain = {{first, first + bytes}, bytes, packet->ip6->next_header};
+	int count = 0;
+	if (!nw_skip_options(&chain, &count))
+		return NW_VERDICT_dropped_ip_options;
+	if (chain.next == NW_HEADER_FRAGMENT) {
+		count++;
+		if (!nw_take_fragment_header(&chain, packet))
+			return NW_VERDICT_dropped_malformed;
+		if (!packet->is_later_ipv6_fragment && !nw_skip_options(&chain, &count))
+			return NW_VERDICT_dropped_ip_options;
+	}
+	return nw_take_last_header(&chain, packet);
+}
+
 // For a packet that nw_parse called dropped_ip_options: what it would have called it without them, or why it
 // ends here.
-NW_STEP enum nw_verdict nw_look_at_options(const struct nw_packet *packet)
+NW_STEP enum nw_verdict nw_look_at_options(struct nw_packet *packet)
 {
+	if (packet->is_ipv6)
+		return nw_look_at_headers(packet);
 	const struct nw_wire_ipv4 *ip = packet->ip;
 	// NOLINTNEXTLINE(bugprone-implicit-widening-of-multiplication-result): 60 at most
 	struct nw_cursor options = {(__u8 *)(packet->ip + 1), (__u8 *)ip + (ip->version_and_words & 15) * 4u};

@@ -53,10 +53,27 @@ enum {
 	NW_PROTOCOL_ICMPV6 = 58,
 	NW_ICMP_ECHO_REPLY = 0,
 	NW_ICMP_ECHO_REQUEST = 8,
+	NW_ICMPV6_ECHO_REQUEST = 128,
+	NW_ICMPV6_ECHO_REPLY = 129,
 	NW_PORT_DNS = 53,
 	NW_PORT_DHCP_SERVER = 67,
 	NW_PORT_DHCP_CLIENT = 68,
 };
+
+NW_STEP bool nw_is_icmp(__u8 protocol) // of either family
+{
+	return protocol == NW_PROTOCOL_ICMP || protocol == NW_PROTOCOL_ICMPV6;
+}
+
+NW_STEP __u8 nw_echo_request(__u8 protocol)
+{
+	return protocol == NW_PROTOCOL_ICMPV6 ? NW_ICMPV6_ECHO_REQUEST : NW_ICMP_ECHO_REQUEST;
+}
+
+NW_STEP __u8 nw_echo_reply(__u8 protocol)
+{
+	return protocol == NW_PROTOCOL_ICMPV6 ? NW_ICMPV6_ECHO_REPLY : NW_ICMP_ECHO_REPLY;
+}
 
 struct nw_wire_ethernet {
 	__u8 destination[6];

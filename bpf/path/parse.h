@@ -4,7 +4,7 @@
 // A frame that no policy is asked about ends here with its verdict:
 //  1. truncated or self-contradicting at any header           dropped_malformed
 //  2. ARP, IPv6 neighbour discovery, DHCP towards a client    passed_to_kernel
-//  3. VLAN tag / other IPv6 / other ethertype                 dropped_vlan / _ipv6 / _not_ip
+//  3. VLAN tag / other IPv6 / other ethertype                 dropped_vlan / _ipv6 (path/ipv6.h) / _not_ip
 //  4. not addressed to this port's MAC                        dropped_not_for_us
 //  5. a wrong checksum of the IPv4 header                     dropped_checksum
 //  6. neither TCP nor UDP nor ICMP                            dropped_protocol
@@ -25,7 +25,10 @@
 struct nw_packet {
 	struct nw_tuple tuple;
 	struct nw_wire_ethernet *ethernet;
-	struct nw_wire_ipv4 *ip;
+	union {
+		struct nw_wire_ipv4 *ip;
+		struct nw_wire_ipv6 *ip6; // with is_ipv6
+	};
 	// Layer 4: exactly one is set, and lies wholly inside the frame. Typed pointers rather than one and
 	// the protocol number, because the verifier follows pointers through the stack, not numbers.
 	struct nw_wire_tcp *tcp;
@@ -37,6 +40,8 @@ struct nw_packet {
 	__u8 tcp_flags;
 	__u8 icmp_type;
 	__u8 icmp_code;
+	bool is_ipv6;
+	bool is_ipv6_fragment, is_later_ipv6_fragment;
 };
 
 NW_STEP struct nw_address nw_mapped_ipv4(__be32 address_be)
@@ -52,6 +57,11 @@ NW_STEP void nw_map_ipv4(struct nw_address *to, __be32 address_be)
 	nw_word *word = (nw_word *)to->word_be;
 	word[0] = 0;
 	word[1] = (__u64)address_be << 32 | NW_BE32(0xffff);
+}
+
+NW_STEP bool nw_is_ipv6_address(const struct nw_address *address)
+{
+	return address->word_be[0] | address->word_be[1] | (address->word_be[2] ^ NW_BE32(0xffff));
 }
 
 // RFC 1812 §5.3.7 and RFC 1122 §3.2.1.3: this-network, loopback, multicast, reserved, broadcast.
@@ -121,7 +131,7 @@ NW_STEP bool nw_parse_icmp(struct nw_cursor *cursor, __u32 bytes, struct nw_pack
 	packet->icmp = icmp;
 	packet->icmp_type = icmp->type;
 	packet->icmp_code = icmp->code;
-	if (icmp->type == NW_ICMP_ECHO_REPLY)
+	if (icmp->type == nw_echo_reply(packet->tuple.protocol))
 		packet->tuple.destination_port_be = icmp->identifier_be;
 	else
 		packet->tuple.source_port_be = icmp->identifier_be;
@@ -148,6 +158,19 @@ NW_STEP __u64 nw_sum_of_header(const struct nw_wire_ipv4 *ip)
 NW_STEP bool nw_is_fragment(const struct nw_wire_ipv4 *ip)
 {
 	return ip->fragment_be & NW_BE16(NW_FRAGMENT_MORE | NW_FRAGMENT_OFFSET);
+}
+
+// It has no ports.
+NW_STEP bool nw_is_later_fragment(const struct nw_packet *packet)
+{
+	return packet->is_ipv6 ? packet->is_later_ipv6_fragment
+			       : packet->ip->fragment_be & NW_BE16(NW_FRAGMENT_OFFSET);
+}
+
+// Its time to live, or its hop limit, ends here.
+NW_STEP bool nw_is_spent(const struct nw_packet *packet)
+{
+	return packet->is_ipv6 ? packet->ip6->hop_limit <= 1 : packet->ip->ttl <= 1;
 }
 
 NW_STEP bool nw_is_judged(__u8 protocol)

@@ -17,20 +17,28 @@ NW_STEP __u16 nw_fold(__u32 sum)
 	return (__u16)((sum & 0xffff) + (sum >> 16));
 }
 
-// RFC 9293 §3.1, RFC 768: addresses, protocol, bytes of layer 4. In wire order, as every sum here.
+// RFC 9293 §3.1, RFC 768, RFC 8200 §8.1: addresses, protocol, bytes of layer 4. In wire order, as every sum
+// here.
 NW_STEP __u16 nw_pseudo_sum(const struct nw_packet *packet, __u32 bytes)
 {
+	if (packet->is_ipv6) {
+		__u64 wide = NW_BE16(packet->tuple.protocol) + NW_BE16(bytes);
+		for (int i = 0; i < 4; i++)
+			wide += (__u64)packet->tuple.source.word_be[i] + packet->tuple.destination.word_be[i];
+		return nw_fold((__u32)(wide & 0xffff) + (__u32)(wide >> 16));
+	}
 	const struct nw_wire_ipv4 *ip = packet->ip;
 	__u32 sum = (ip->source_be & 0xffff) + (ip->source_be >> 16) + (ip->destination_be & 0xffff) +
 		    (ip->destination_be >> 16);
 	return nw_fold(sum + NW_BE16(ip->protocol) + NW_BE16(bytes));
 }
 
-// What a checksum covers beside the pseudo header.
+// What the checksum of TCP or UDP covers beside the pseudo header.
 NW_STEP __u32 nw_segment_bytes(const struct nw_packet *packet)
 {
-	return packet->udp ? NW_HOST16(packet->udp->bytes_be)
-			   : packet->ip_bytes - (packet->ip->version_and_words & 15) * 4u;
+	if (packet->udp)
+		return NW_HOST16(packet->udp->bytes_be);
+	return packet->ip_bytes - (__u32)((const __u8 *)packet->tcp - (const __u8 *)packet->ip);
 }
 
 // Whether the checksum of a TCP or UDP packet may have been left undone.

@@ -5,12 +5,16 @@
 #include "abi/config.h"
 #include "path/checksum.h"
 #include "path/flow.h"
-#include "path/parse.h"
+#include "path/ipv6.h"
 
 enum {
 	NW_ICMP_UNREACHABLE = 3, // "fragmentation needed" among them
 	NW_ICMP_TIME_EXCEEDED = 11,
 	NW_ICMP_PARAMETER_PROBLEM = 12,
+	NW_ICMPV6_UNREACHABLE = 1, // RFC 4443 §3
+	NW_ICMPV6_TOO_BIG = 2,
+	NW_ICMPV6_TIME_EXCEEDED = 3,
+	NW_ICMPV6_PARAMETER_PROBLEM = 4,
 	NW_QUOTED_PING_BYTES = 6, // up to and including the identifier
 };
 
@@ -18,6 +22,9 @@ enum {
 // no business of a remote (redirect). The type of what is no ICMP is 0.
 NW_STEP bool nw_is_icmp_error(const struct nw_packet *packet)
 {
+	if (packet->is_ipv6)
+		return packet->icmp_type >= NW_ICMPV6_UNREACHABLE &&
+		       packet->icmp_type <= NW_ICMPV6_PARAMETER_PROBLEM;
 	return packet->icmp_type == NW_ICMP_UNREACHABLE || packet->icmp_type == NW_ICMP_TIME_EXCEEDED ||
 	       packet->icmp_type == NW_ICMP_PARAMETER_PROBLEM;
 }
@@ -25,10 +32,43 @@ NW_STEP bool nw_is_icmp_error(const struct nw_packet *packet)
 // A ping's answer has the identifier on the other side.
 NW_STEP void nw_answer_ping(const struct nw_wire_icmp *quoted, struct nw_tuple *answer)
 {
-	if (quoted->type == NW_ICMP_ECHO_REQUEST)
+	if (quoted->type == nw_echo_request(answer->protocol))
 		answer->destination_port_be = quoted->identifier_be;
-	else if (quoted->type == NW_ICMP_ECHO_REPLY)
+	else if (quoted->type == nw_echo_reply(answer->protocol))
 		answer->source_port_be = quoted->identifier_be;
+}
+
+// The addresses and the protocol of an answer to a quoted header, which the cursor steps over.
+NW_STEP bool nw_take_quoted_ipv4(struct nw_cursor *cursor, struct nw_tuple *answer)
+{
+	const struct nw_wire_ipv4 *ip = nw_take_as(nw_wire_ipv4, cursor);
+	if (!ip || ip->version_and_words >> 4 != 4 || ip->protocol == NW_PROTOCOL_ICMPV6)
+		return false;
+	__u32 header_bytes = (ip->version_and_words & 15) * 4u;
+	if (header_bytes < NW_IPV4_MIN_BYTES || !nw_take(cursor, header_bytes - NW_IPV4_MIN_BYTES))
+		return false;
+	answer->source = nw_mapped_ipv4(ip->destination_be);
+	answer->destination = nw_mapped_ipv4(ip->source_be);
+	answer->protocol = ip->protocol;
+	return true;
+}
+
+// Of extension headers only that of a first fragment: it is what a narrow link complains about.
+NW_STEP bool nw_take_quoted_ipv6(struct nw_cursor *cursor, struct nw_tuple *answer)
+{
+	const struct nw_wire_ipv6 *ip = nw_take_as(nw_wire_ipv6, cursor);
+	if (!ip || NW_HOST32(ip->version_class_label_be) >> 28 != 6)
+		return false;
+	nw_copy_address(&answer->source, ip->destination);
+	nw_copy_address(&answer->destination, ip->source);
+	answer->protocol = ip->next_header;
+	if (ip->next_header == NW_HEADER_FRAGMENT) {
+		const struct nw_wire_fragment *header = nw_take_as(nw_wire_fragment, cursor);
+		if (!header || header->place_be & NW_BE16(NW_IPV6_FRAGMENT_OFFSET))
+			return false;
+		answer->protocol = header->next_header;
+	}
+	return answer->protocol != NW_PROTOCOL_ICMP;
 }
 
 // Fills `answer` with the tuple that an answer to the quoted packet would have. False: no error, truncated,
@@ -38,18 +78,13 @@ NW_STEP bool nw_quoted_answer(const struct nw_packet *packet, struct nw_tuple *a
 	if (!packet->icmp || !nw_is_icmp_error(packet))
 		return false;
 	struct nw_cursor cursor = {(__u8 *)packet->icmp + NW_ICMP_BYTES, packet->end};
-	const struct nw_wire_ipv4 *ip = nw_take_as(nw_wire_ipv4, &cursor);
-	if (!ip || ip->version_and_words >> 4 != 4 || ip->source_be != packet->ip->destination_be)
+	if (!(packet->is_ipv6 ? nw_take_quoted_ipv6(&cursor, answer)
+			      : nw_take_quoted_ipv4(&cursor, answer)) ||
+	    !nw_same_address(&answer->destination, &packet->tuple.destination))
 		return false;
-	__u32 header_bytes = (ip->version_and_words & 15) * 4u;
-	if (header_bytes < NW_IPV4_MIN_BYTES || !nw_take(&cursor, header_bytes - NW_IPV4_MIN_BYTES))
-		return false;
-	answer->source = nw_mapped_ipv4(ip->destination_be);
-	answer->destination = nw_mapped_ipv4(ip->source_be);
 	answer->source_port_be = 0;
 	answer->destination_port_be = 0;
-	answer->protocol = ip->protocol;
-	if (ip->protocol == NW_PROTOCOL_ICMP) {
+	if (nw_is_icmp(answer->protocol)) {
 		const struct nw_wire_icmp *icmp =
 			(const struct nw_wire_icmp *)nw_take(&cursor, NW_QUOTED_PING_BYTES);
 		if (icmp)
@@ -57,7 +92,7 @@ NW_STEP bool nw_quoted_answer(const struct nw_packet *packet, struct nw_tuple *a
 		return icmp;
 	}
 	const struct nw_wire_ports *ports = nw_take_as(nw_wire_ports, &cursor);
-	if (ports && (ip->protocol == NW_PROTOCOL_TCP || ip->protocol == NW_PROTOCOL_UDP)) {
+	if (ports && (answer->protocol == NW_PROTOCOL_TCP || answer->protocol == NW_PROTOCOL_UDP)) {
 		answer->source_port_be = ports->destination_be;
 		answer->destination_port_be = ports->source_be;
 	}

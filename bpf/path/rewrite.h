@@ -2,7 +2,7 @@
 // Step 4 of the corridor: a packet of a known flow becomes the packet that leaves.
 //
 // Changed: both MACs, TTL, and with SNAT one address and one port (or ICMP identifier); every checksum
-// follows.
+// follows. IPv6 is never translated.
 #pragma once
 
 #include "abi/config.h"
@@ -86,8 +86,13 @@ static_assert(__builtin_offsetof(struct nw_next_hop, source_mac) == 10, "behind 
 NW_STEP void nw_readdress(struct nw_packet *packet, const struct nw_next_hop *hop, __u32 change)
 {
 	struct nw_wire_ipv4 *ip = packet->ip;
-	ip->ttl--;
-	ip->checksum_be = nw_checksum_after(ip->checksum_be, change + nw_changed16(NW_BE16(0x0100), 0));
+	if (packet->is_ipv6) {
+		packet->ip6->hop_limit--;
+	} else {
+		ip->ttl--;
+		ip->checksum_be =
+			nw_checksum_after(ip->checksum_be, change + nw_changed16(NW_BE16(0x0100), 0));
+	}
 	nw_copy_macs(packet->ethernet, hop);
 }
 

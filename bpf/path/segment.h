@@ -41,6 +41,7 @@ NW_STEP bool nw_clamp_mss(struct nw_packet *packet, __u32 way_bytes, int steps)
 	if (!tcp || way_bytes < NW_WAY_MIN_BYTES)
 		return true;
 	__u32 header_bytes = (tcp->words_and_reserved >> 4) * 4u;
+	__u32 ip_header_bytes = packet->is_ipv6 ? NW_IPV6_BYTES : NW_IPV4_MIN_BYTES;
 	__u32 at = NW_TCP_MIN_BYTES;
 	for (int i = 0; at + NW_TCP_OPTION_MSS_BYTES <= header_bytes; i++) {
 		__u8 *option = (__u8 *)tcp + at;
@@ -50,7 +51,7 @@ NW_STEP bool nw_clamp_mss(struct nw_packet *packet, __u32 way_bytes, int steps)
 			return true;
 		if (option[0] == NW_TCP_OPTION_MSS && option[1] == NW_TCP_OPTION_MSS_BYTES) {
 			nw_lower_mss(tcp, option, at,
-				     (__u16)(way_bytes - NW_IPV4_MIN_BYTES - NW_TCP_MIN_BYTES));
+				     (__u16)(way_bytes - ip_header_bytes - NW_TCP_MIN_BYTES));
 			return true;
 		}
 		if (option[0] == NW_TCP_OPTION_NOTHING)

@@ -98,7 +98,7 @@ NW_STEP __u32 nw_idle_limit_s(const struct nw_timeouts *timeouts, __u8 protocol,
 	case NW_STATE_closing:
 		return timeouts->tcp_closing_s;
 	default:
-		if (protocol == NW_PROTOCOL_ICMP)
+		if (nw_is_icmp(protocol))
 			return timeouts->icmp_s;
 		return remote_port_be == NW_BE16(NW_PORT_DNS) ? timeouts->udp_dns_s : timeouts->udp_s;
 	}

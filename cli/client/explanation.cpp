@@ -19,13 +19,12 @@ namespace {
 std::string question_words(const Json &question)
 {
 	const std::string protocol = question["protocol"].text();
-	std::string out = text(protocol, ' ', question["source"].text());
+	std::string from = question["source"].text(), to = question["destination"].text();
 	if (has_ports(protocol) && question["source_port"].number() != 0)
-		out += text(':', question["source_port"].number());
-	out += " -> " + question["destination"].text();
+		from = with_port(from, question["source_port"].number());
 	if (has_ports(protocol))
-		out += text(':', question["destination_port"].number());
-	return out;
+		to = with_port(to, question["destination_port"].number());
+	return text(protocol, ' ', from, " -> ", to);
 }
 
 std::string decided_by(const Json &answer)

@@ -2,6 +2,7 @@
 #include "client/policy_difference.h"
 
 #include "client/explanation.h"
+#include "base/address.h"
 #include "base/text.h"
 
 #include <algorithm>
@@ -85,12 +86,12 @@ std::string packet_words(const Json &packet)
 {
 	const std::string protocol = packet["protocol"].text();
 	const auto end = [&](const char *address, const char *port) {
-		return packet[address].text() +
-		       (has_ports(protocol) ? ':' + packet[port].text() : std::string());
+		return has_ports(protocol) ? with_port(packet[address].text(), packet[port].number())
+					   : packet[address].text();
 	};
 	std::string words = text(protocol, ' ', end("source", "source_port"), " -> ",
 				 end("destination", "destination_port"));
-	if (protocol == "icmp")
+	if (protocol.starts_with("icmp"))
 		words += text(" type ", packet["icmp_type"].text(), " code ", packet["icmp_code"].text());
 	return words;
 }

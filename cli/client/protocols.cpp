@@ -16,7 +16,7 @@ namespace {
 constexpr struct {
 	const char *name;
 	std::uint8_t number;
-} others[] = {{"igmp", 2}, {"gre", 47}, {"esp", 50}, {"ah", 51}, {"icmpv6", 58}, {"ospf", 89}, {"sctp", 132}};
+} others[] = {{"igmp", 2}, {"gre", 47}, {"esp", 50}, {"ah", 51}, {"ospf", 89}, {"sctp", 132}};
 
 } // namespace
 

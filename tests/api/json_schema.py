@@ -1,10 +1,10 @@
 """JSON Schema, as far as our OpenAPI document uses it: whether a value fits, and values that might."""
 import re
-from ipaddress import IPv4Address
+from ipaddress import IPv4Address, IPv6Address
 from uuid import UUID
 
 PYTHON_TYPES = {"object": dict, "array": list, "string": str, "boolean": bool, "null": type(None)}
-FORMATS = {"ipv4": IPv4Address, "uuid": UUID, "regex": re.compile}  # raise ValueError; others are for the reader only
+FORMATS = {"ipv4": IPv4Address, "ipv6": IPv6Address, "uuid": UUID, "regex": re.compile}  # raise ValueError; others are for the reader only
 
 
 def is_of(value, name):

@@ -29,10 +29,15 @@ def measure(options: argparse.Namespace, source: Path | int) -> Figures:
     return json.loads(done.stdout.splitlines()[-1])
 
 
+def wrong(of: Figures) -> int:
+    return int(of["mismatches"] + of["ipv6_mismatches"])
+
+
 def row(name: str, of: Figures) -> str:
     peer = f"{of['diagram_ns'] / of['ns_4096']:9.1f}x{of['diagram_bytes'] / of['bytes']:7.1f}x" if "diagram_ns" in of else f"{'too large':>18}"
     return (f"{name:14}{of['rules']:7}{of['compile_s']:8.2f} s{of['peak_mib']:5} MiB{of['bytes'] / of['rules']:7.0f}"
-            f"{of['ns_64']:8}{of['ns_4096']:7}{of['ns_131072']:8}{peer}{of['mismatches']:7}")
+            f"{of['ns_64']:8}{of['ns_4096']:7}{of['ns_131072']:8}{peer}"
+            f"{of['ipv6_compile_s']:8.2f} s{of['ipv6_bytes'] / of['rules']:7.0f}{of['ipv6_ns']:6}{wrong(of):7}")
 
 
 def say_goal(what: str, values: list[float], goal: float) -> None:
@@ -47,8 +52,10 @@ def by_size(results: list[Figures]) -> dict[int, list[Figures]]:
 
 def charts(results: list[Figures]) -> list[chart.Chart]:
     """A sample is one set of rules."""
-    return [chart.Chart(title, unit, {f"neuwerk, {size:,} rules": [each[figure] for each in those] for size, those in by_size(results).items()})
-            for title, unit, figure in (("A lookup in XDP, 4,096 keys", "ns", "ns_4096"), ("Compiling", "seconds", "compile_s"))]
+    return [chart.Chart(title, unit, {f"neuwerk, {size:,} rules, {family}": [each[figure] for each in those]
+                                      for size, those in by_size(results).items() for family, figure in zip(("IPv4", "IPv6"), figures, strict=True)})
+            for title, unit, *figures in (("A lookup in XDP, 4,096 keys", "ns", "ns_4096", "ipv6_ns"),
+                                          ("Compiling", "seconds", "compile_s", "ipv6_compile_s"))]
 
 
 def report(results: list[Figures]) -> None:
@@ -58,7 +65,8 @@ def report(results: list[Figures]) -> None:
         say_goal(f"{size:,} rules, ns of a lookup with 4,096 keys", [each["ns_4096"] for each in those], ns)
     say_goal("bytes a rule and half", [each["bytes"] / each["rules"] for each in results], BYTES_GOAL)
     say_goal("MiB while compiling", [each["peak_mib"] for each in results], PEAK_GOAL_MIB)
-    print(f"{sum(each['packets'] for each in results):,} packets in XDP, {sum(each['mismatches'] for each in results)} decided otherwise than by the list")
+    print(f"{sum(each['packets'] for each in results):,} packets of IPv4 and {sum(each['ipv6_packets'] for each in results):,} of IPv6 in XDP, "
+          f"{sum(map(wrong, results))} decided otherwise than by the list")
 
 
 def main() -> int:
@@ -68,8 +76,8 @@ def main() -> int:
     parser.add_argument("--packets", type=int, default=100_000, help="of each set that XDP is checked with")
     chart.add_options(parser)
     options = parser.parse_args()
-    print(f"{'':47}{'ns a lookup, by keys':>23}{'a diagram takes':>18}\n"
-          f"{'':14}{'rules':>7}{'compile':>10}{'peak':>9}{'B/rule':>7}{64:8}{4096:7}{131072:8}{'time':>10}{'bytes':>8}{'wrong':>7}")
+    print(f"{'':47}{'ns a lookup, by keys':>23}{'a diagram takes':>18}{'the same as IPv6':>23}\n"
+          f"{'':14}{'rules':>7}{'compile':>10}{'peak':>9}{'B/rule':>7}{64:8}{4096:7}{131072:8}{'time':>10}{'bytes':>8}{'compile':>10}{'B/rule':>7}{'ns':>6}{'wrong':>7}")
     results = {}
     for source in options.files or INVENTED:
         name = "random" if isinstance(source, int) else source.stem
@@ -77,7 +85,7 @@ def main() -> int:
         print(row(name, results[str(source)]), flush=True)
     report(list(results.values()))
     chart.write(options, charts(list(results.values())), {"sets": results})
-    return int(any(each["mismatches"] for each in results.values()))
+    return int(any(map(wrong, results.values())))
 
 
 if __name__ == "__main__":

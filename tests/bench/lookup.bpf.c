@@ -6,6 +6,8 @@
 // clang-format off
 struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __uint(max_entries, 1 << 17);
 	 __type(key, __u32); __type(value, struct nw_question); } questions SEC(".maps");
+struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(max_entries, 1 << 17);
+	 __type(key, __u32); __type(value, struct nw_tuple); } tuples SEC(".maps");
 // clang-format on
 
 // The frame: which question is next, a mask for that, the root, and room for the answer.
@@ -19,7 +21,10 @@ int lookup(struct xdp_md *ctx)
 	if (!next)
 		return XDP_ABORTED;
 	struct nw_question question = *next;
-	word[3] = word[2] ? nw_classify(&question, word[2]) : question.value[0];
+	__u32 root = word[2];
+	if (NW_REF_FIELD(root) == NW_FIELD_FAMILIES)
+		root = nw_enter_families(&question, nw_env_element(&tuples, (word[0] - 1) & word[1]), root);
+	word[3] = root ? nw_classify(&question, root) : question.value[0];
 	return XDP_DROP;
 }
 

@@ -6,6 +6,7 @@
 #include "model/abi_address.h"
 #include "path/decide.h"
 #include "path/question.h"
+#include "properties/embedding.h"
 #include "properties/filters.h"
 #include "xdp/private_corridor.h"
 
@@ -30,6 +31,20 @@ constexpr std::uint32_t run_count = 1u << 17; // and as many questions
 constexpr dataplane::Sizes sizes{.flow_lines = 1024};
 
 std::ostringstream figures; // said at the end: the corridor logs in between
+
+// The filters as they are, or with their bits in the third and fourth group of IPv6 addresses.
+struct Family {
+	std::optional<properties::Embedding> embedding;
+
+	[[nodiscard]] model::Packet of(const model::Packet &packet, properties::Random &random) const
+	{
+		return embedding ? embedding->of(packet, random) : packet;
+	}
+	[[nodiscard]] std::string key(const char *name) const
+	{
+		return std::string(embedding ? R"(, "ipv6_)" : R"(, ")") + name + R"(": )";
+	}
+};
 
 template <typename T>
 T must(Result<T> result)
@@ -73,19 +88,20 @@ policy::CompiledPolicy timed_compile(const model::Policy &policy)
 
 // Packets that end before policy is asked, such as those from martians, are asked in user space alone.
 void check(const FilterPolicy &filters, const policy::CompiledPolicy &compiled, dataplane::Corridor &corridor,
-	   std::size_t packet_count)
+	   std::size_t packet_count, const Family &family)
 {
 	properties::Random random(2);
 	std::size_t wrong = 0;
 	for (std::size_t asked = 0; asked < packet_count;) {
-		const model::Packet packet = filters.packet_on_edges(random);
-		const nw_decision walked = policy::walk(compiled, packet);
-		const dataplane::Explanation in_xdp = must(corridor.explain(packet));
+		const model::Packet packet = filters.packet_on_edges(random),
+				    sent = family.of(packet, random);
+		const nw_decision walked = policy::walk(compiled, sent);
+		const dataplane::Explanation in_xdp = must(corridor.explain(sent));
 		wrong += !filters.is_right(packet, walked) ||
 			 (in_xdp.decided && std::memcmp(&in_xdp.decision, &walked, sizeof walked) != 0);
 		asked += in_xdp.decided;
 	}
-	figures << R"(, "packets": )" << packet_count << R"(, "mismatches": )" << wrong;
+	figures << family.key("packets") << packet_count << family.key("mismatches") << wrong;
 }
 
 class Lookup {
@@ -103,12 +119,13 @@ public:
 	}
 
 	// In the half of the odd generations.
-	void ask_about(const FilterPolicy &filters)
+	void ask_about(const FilterPolicy &filters, const Family &family)
 	{
 		properties::Random random(3);
 		const int map = bpf_object__find_map_fd_by_name(object_.get(), "questions");
+		const int tuples = bpf_object__find_map_fd_by_name(object_.get(), "tuples");
 		for (std::uint32_t i = 0; i < run_count; i++) {
-			const model::Packet packet = filters.packet_inside(random);
+			const model::Packet packet = family.of(filters.packet_inside(random), random);
 			nw_tuple tuple{};
 			tuple.source = model::to_abi(packet.source);
 			tuple.destination = model::to_abi(packet.destination);
@@ -119,6 +136,7 @@ public:
 					     .first_decision = sizes.policy_decisions};
 			nw_decide_fields(&tuple, packet.icmp_type, packet.icmp_code, question.value);
 			bpf_map_update_elem(map, &i, &question, BPF_ANY);
+			bpf_map_update_elem(tuples, &i, &tuple, BPF_ANY);
 		}
 	}
 
@@ -151,6 +169,12 @@ private:
 	std::unique_ptr<bpf_object, decltype(&bpf_object__close)> object_;
 };
 
+void publish_in_odd_half(const policy::CompiledPolicy &compiled, dataplane::Corridor &corridor)
+{
+	for (int half = 0; half < 2; half++)
+		must(corridor.publish(compiled, corridor.generation() + 1));
+}
+
 // The peer: the same policy as a decision diagram, where that fits the same maps.
 void time_diagram(const FilterPolicy &filters, dataplane::Corridor &corridor, const Lookup &lookup)
 {
@@ -158,11 +182,25 @@ void time_diagram(const FilterPolicy &filters, dataplane::Corridor &corridor, co
 		policy::compile(filters.policy(), {}, {.shape = {.diagram_nodes = sizes.policy_nodes}});
 	if (!diagram || diagram->root() == NW_REF_FOREST)
 		return;
-	for (const std::uint32_t generation : {2, 3})
-		must(corridor.publish(*diagram, generation));
+	publish_in_odd_half(*diagram, corridor);
 	figures << R"(, "diagram_ns": )" << lookup.net_ns(diagram->root(), usual_key_count)
 		<< R"(, "diagram_bytes": )"
 		<< diagram->nodes().size_bytes() + diagram->decisions().size_bytes();
+}
+
+void time_ipv6(const FilterPolicy &filters, dataplane::Corridor &corridor, Lookup &lookup,
+	       std::size_t packet_count)
+{
+	const Family family{{{32}}};
+	const model::Policy policy = family.embedding->of(filters.policy());
+	const double start_s = cpu_s();
+	const policy::CompiledPolicy compiled = must(policy::compile(policy, {}, {}));
+	figures << family.key("compile_s") << cpu_s() - start_s << family.key("bytes")
+		<< compiled.nodes().size_bytes() + compiled.decisions().size_bytes();
+	publish_in_odd_half(compiled, corridor);
+	check(filters, compiled, corridor, packet_count, family);
+	lookup.ask_about(filters, family);
+	figures << family.key("ns") << lookup.net_ns(compiled.root(), usual_key_count);
 }
 
 void run(std::span<char *> words)
@@ -176,14 +214,15 @@ void run(std::span<char *> words)
 	figures << R"({"rules": )" << filters.size() << R"(, "groups": )"
 		<< filters.policy().source_groups.size() << ", ";
 	const policy::CompiledPolicy compiled = timed_compile(filters.policy());
-	auto made = must(xdp_test::PrivateCorridor::make(sizes));
+	auto made = must(xdp_test::PrivateCorridor::make(sizes, true));
 	must(made.corridor().publish(compiled, 1));
-	check(filters, compiled, made.corridor(), std::stoul(words[2]));
+	check(filters, compiled, made.corridor(), std::stoul(words[2]), {});
 	Lookup lookup(words[1], made);
-	lookup.ask_about(filters);
+	lookup.ask_about(filters, {});
 	for (const std::uint32_t key_count : {64u, usual_key_count, run_count})
 		figures << R"(, "ns_)" << key_count << R"(": )" << lookup.net_ns(compiled.root(), key_count);
 	time_diagram(filters, made.corridor(), lookup);
+	time_ipv6(filters, made.corridor(), lookup, std::stoul(words[2]) / 4);
 	figures << "}\n";
 	std::cout << figures.str();
 }

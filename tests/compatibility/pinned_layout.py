@@ -6,7 +6,7 @@ SIZES = {"__u8": 1, "__u16": 2, "__be16": 2, "__u32": 4, "__be32": 4, "__u64": 8
 # type, attributes that do not matter here, key, value, name
 MAP = re.compile(r"struct \{ __uint\(type, BPF_MAP_TYPE_(\w+)\);(?:(?!SEC).)*?"
                  r"(?:__type\(key, (?:struct )?(\w+)\); __type\(value, (?:struct )?(\w+)\); )?\} (\w+) SEC", re.DOTALL)
-STRUCT = re.compile(r"^struct (nw_\w+) \{\n(.*?)^\}(?: __attribute__\(\(aligned\((\d+)\)\)\))?;", re.DOTALL | re.MULTILINE)
+STRUCT = re.compile(r"^struct (nw_\w+) \{\n(.*?)^\}(?: __attribute__\(\((?:aligned\((\d+)\)|may_alias)\)\))?;", re.DOTALL | re.MULTILINE)
 MEMBER = re.compile(r"^\t(?:struct )?(\w+) (\w+)(?:\[(\w+)\])?;", re.MULTILINE)
 
 

@@ -5,7 +5,10 @@
 #include "path/flow.h"
 #include "path/options.h"
 #include "path/parse.h"
+#include "path/partial.h"
+#include "path/quote.h"
 #include "path/rewrite.h"
+#include "path/segment.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -71,6 +74,18 @@ void check_steps(nw_packet &packet, const nw_flow_line &line, const nw_config &c
 	require(!before.has_transport || before.transport == after.transport);
 }
 
+// It is never translated, and never looks like IPv4.
+void check_ipv6(nw_packet &packet)
+{
+	require(nw_is_ipv6_address(&packet.tuple.source) && nw_is_ipv6_address(&packet.tuple.destination));
+	require(packet.tuple.protocol != NW_PROTOCOL_ICMP);
+	nw_tuple answer = packet.tuple;
+	if (nw_quoted_answer(&packet, &answer))
+		require(nw_same_address(&answer.destination, &packet.tuple.destination));
+	(void)nw_complete_checksum(&packet);
+	(void)nw_clamp_mss(&packet, 1280, NW_TCP_OPTIONS_MAX_BYTES);
+}
+
 // Without it hardly any input comes past the header.
 void correct_checksum(__u8 *frame, std::size_t frame_bytes)
 {
@@ -104,12 +119,18 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t *data, std::size_t size
 
 	nw_packet packet;
 	nw_verdict verdict = nw_parse({frame.get(), frame.get() + frame_bytes}, port_mac, 0, &packet);
+	if (verdict == NW_VERDICT_dropped_ipv6)
+		verdict = nw_read_ipv6({frame.get(), frame.get() + frame_bytes}, port_mac, &packet);
 	if (verdict == NW_VERDICT_dropped_ip_options)
 		verdict = nw_look_at_options(&packet);
 	if (verdict != NW_UNDECIDED)
 		return 0;
 	require(packet.ip_bytes <= frame_bytes);
 	require(!!packet.tcp + !!packet.udp + !!packet.icmp == 1);
+	if (packet.is_ipv6) {
+		check_ipv6(packet);
+		return 0;
+	}
 
 	nw_config config{};
 	config.external[0] = nw_mapped_ipv4(0);

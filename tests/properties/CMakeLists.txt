@@ -1,9 +1,9 @@
 # Properties: what must hold for every policy and every packet; drawn at random, by seed.
-add_library(nw_properties STATIC edits.cpp filters.cpp oracle.cpp random_policy.cpp generate.cpp)
+add_library(nw_properties STATIC edits.cpp embedding.cpp filters.cpp oracle.cpp random_policy.cpp generate.cpp)
 nw_precompiled(nw_properties nw_headers)
 target_include_directories(nw_properties PUBLIC ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(nw_properties PUBLIC nw_policy)
 
 if(NOT NW_FUZZ)
-	nw_test(policy_property_test SOURCES edit_property_test.cpp forest_property_test.cpp policy_property_test.cpp slips_property_test.cpp LINK nw_properties)
+	nw_test(policy_property_test SOURCES edit_property_test.cpp families_property_test.cpp forest_property_test.cpp policy_property_test.cpp slips_property_test.cpp LINK nw_properties)
 endif()

@@ -2,6 +2,7 @@
 #include "properties/edits.h"
 
 #include "base/text.h"
+#include "properties/embedding.h"
 #include "properties/shapes.h"
 
 namespace neuwerk::properties {
@@ -36,11 +37,16 @@ RandomEdits::RandomEdits(std::uint64_t seed, Universe universe)
     : scenario(make_scenario(seed, universe, 150)), random_(seed), budget_(shapes.at(1 + seed % 3)),
       placed_percent_(random_.pick({0u, 50u, 100u, 100u}))
 {
-	stored = with_priorities(stored_form(scenario.policy));
-	policy = policy::parse(stored, policy::Syntax::json).value();
 	const Scenario other = make_scenario(seed + (1ull << 32), universe, 150);
 	scenario.packets.insert(scenario.packets.end(), other.packets.begin(), other.packets.end());
-	const std::string spare = with_priorities(stored_form(other.policy));
+	scenario.decisions.resize(scenario.packets.size());
+	if (seed % 4 == 0)
+		scenario = in_both_families(std::move(scenario));
+	stored = with_priorities(stored_form(scenario.policy));
+	policy = policy::parse(stored, policy::Syntax::json).value();
+	const Scenario alike{seed, other.policy}; // by the same embedding
+	const std::string spare =
+		with_priorities(stored_form(seed % 4 == 0 ? in_both_families(alike).policy : other.policy));
 	for (const model::SourceGroup &group : policy::outline_of(spare).source_groups)
 		for (const model::Rule &rule : group.rules)
 			if (spare_rules_.size() < 40)

@@ -9,7 +9,7 @@ namespace neuwerk::properties {
 
 class RandomEdits {
 public:
-	RandomEdits(std::uint64_t seed, Universe universe);
+	RandomEdits(std::uint64_t seed, Universe universe); // one seed in four: of both families
 
 	// Adds, changes, moves or deletes a rule. Nothing: it took a whole compilation, or there is no group.
 	std::optional<policy::Editor::Step> step();

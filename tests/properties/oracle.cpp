@@ -12,13 +12,15 @@ using model::Packet;
 constexpr std::uint8_t protocol_icmp = 1;
 constexpr std::uint8_t protocol_tcp = 6;
 constexpr std::uint8_t protocol_udp = 17;
+constexpr std::uint8_t protocol_icmpv6 = 58;
 
 bool holds(const Network &prefix, Address address)
 {
-	for (unsigned bit = 0; bit < prefix.length; bit++)
-		if ((prefix.address.to_ipv4() ^ address.to_ipv4()) >> (31 - bit) & 1)
+	const unsigned first = 128 - address.bit_count();
+	for (unsigned bit = first; bit < first + prefix.length && bit < 128; bit++)
+		if ((prefix.address.bytes()[bit / 8] ^ address.bytes()[bit / 8]) >> (7 - bit % 8) & 1)
 			return false;
-	return true;
+	return prefix.address.is_ipv4() == address.is_ipv4();
 }
 
 bool any_holds(const std::vector<Network> &prefixes, Address address)
@@ -59,7 +61,7 @@ bool matches(const model::Match &match, const Packet &query)
 	if (match.protocol && *match.protocol != query.protocol)
 		return false;
 	const bool has_ports = query.protocol == protocol_tcp || query.protocol == protocol_udp;
-	const bool is_icmp = query.protocol == protocol_icmp;
+	const bool is_icmp = query.protocol == protocol_icmp || query.protocol == protocol_icmpv6;
 	// ICMP: source port = identifier, destination port = 0. Other protocols have neither.
 	if (!ports_match(match.source_ports, has_ports || is_icmp ? query.source_port : 0))
 		return false;
@@ -67,7 +69,8 @@ bool matches(const model::Match &match, const Packet &query)
 		return false;
 	if (match.icmp_types.empty() && match.icmp_codes.empty())
 		return true;
-	return is_icmp && octets_match(match.icmp_types, query.icmp_type) &&
+	return query.protocol == match.protocol.value_or(protocol_icmp) && is_icmp &&
+	       octets_match(match.icmp_types, query.icmp_type) &&
 	       octets_match(match.icmp_codes, query.icmp_code);
 }
 
@@ -154,7 +157,9 @@ std::optional<nw_decision> Oracle::judge_in(const Group &entry, const Packet &qu
 	const model::SourceGroup &group = policy_.source_groups[entry.index];
 	if (!any_holds(group.sources.prefixes, query.source))
 		return std::nullopt;
-	const auto granted = [&](std::uint32_t rule) { return is_granted && is_granted(entry.index, rule); };
+	const auto granted = [&](std::uint32_t rule) {
+		return query.source.is_ipv4() && is_granted && is_granted(entry.index, rule);
+	};
 	const auto by = [&](std::uint32_t rule, model::Action action, model::Mode mode, nw_verdict deny) {
 		nw_decision decision = effective(action, mode == model::Mode::audit, deny);
 		decision.group = static_cast<std::uint16_t>(entry.index);

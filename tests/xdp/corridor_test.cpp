@@ -257,12 +257,14 @@ TEST_CASE("an audited deny behind an allow is counted under its own name, by a d
 	}
 }
 
-TEST_CASE("IPv6 addresses are refused before they reach a map")
+TEST_CASE("IPv6 is dropped unless it is asked for, and never translated")
 {
 	auto made = PrivateCorridor::make(small);
 	REQUIRE(made);
 	const Address six(Address::Bytes{0x20, 0x01, 0x0d, 0xb8});
 	CHECK_FALSE(made->corridor().explain({client, six, 6, 40000, 443}));
-	CHECK_FALSE(made->corridor().configure({.own_addresses = {six}}));
+	CHECK(made->corridor().explain({six, six, 6, 40000, 443}).value().verdict == NW_VERDICT_dropped_ipv6);
+	CHECK(made->corridor().configure({.own_addresses = std::vector(NW_OWN_IPV6_LIMIT, six)}));
+	CHECK_FALSE(made->corridor().configure({.own_addresses = std::vector(NW_OWN_IPV6_LIMIT + 1, six)}));
 	CHECK_FALSE(made->corridor().configure({.external = {six}}));
 }

@@ -22,7 +22,7 @@ Error broken(const std::string &what)
 
 } // namespace
 
-Result<PrivateCorridor> PrivateCorridor::make(const dataplane::Sizes &sizes)
+Result<PrivateCorridor> PrivateCorridor::make(const dataplane::Sizes &sizes, bool forwards_ipv6)
 {
 	if (unshare(CLONE_NEWNET) != 0)
 		return tl::unexpected(broken("a network namespace"));
@@ -49,7 +49,8 @@ Result<PrivateCorridor> PrivateCorridor::make(const dataplane::Sizes &sizes)
 		dataplane::Corridor::open({.bpffs = made.directory_ + "/nw",
 					   .ports = {{.interface = "inside", .side = NW_SIDE_INSIDE},
 						     {.interface = "outside", .side = NW_SIDE_OUTSIDE}},
-					   .sizes = sizes});
+					   .sizes = sizes,
+					   .forwards_ipv6 = forwards_ipv6});
 	if (!corridor)
 		return tl::unexpected(corridor.error());
 	made.corridor_.push_back(std::move(*corridor));

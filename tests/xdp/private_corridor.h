@@ -22,7 +22,8 @@ inline constexpr Address own_address = ipv4(0x6440fffe); // 100.64.255.254: no r
 class PrivateCorridor {
 public:
 	// Moves the calling thread into a new network namespace. Fails without the privileges that XDP needs.
-	[[nodiscard]] static Result<PrivateCorridor> make(const dataplane::Sizes &sizes);
+	[[nodiscard]] static Result<PrivateCorridor> make(const dataplane::Sizes &sizes,
+							  bool forwards_ipv6 = false);
 	PrivateCorridor(PrivateCorridor &&) noexcept = default;
 	PrivateCorridor &operator=(PrivateCorridor &&) = delete;
 	~PrivateCorridor();

@@ -7,6 +7,7 @@
 #include "dataplane/publish/frame.h"
 #include "policy/policy.h"
 #include "properties/edits.h"
+#include "properties/embedding.h"
 #include "properties/filters.h"
 #include "properties/generate.h"
 #include "properties/oracle.h"
@@ -33,6 +34,13 @@ nw_verdict verdict_of(const nw_decision &decision)
 bool is_same(const nw_decision &a, const nw_decision &b)
 {
 	return std::memcmp(&a, &b, sizeof(a)) == 0;
+}
+
+// A policy without a source of IPv6 is not even asked about one.
+bool agrees(const dataplane::Explanation &explained, const nw_decision &truth)
+{
+	return explained.verdict == verdict_of(truth) &&
+	       (is_same(explained.decision, truth) || truth.verdict == NW_VERDICT_dropped_external_source);
 }
 
 } // namespace
@@ -62,11 +70,11 @@ TEST_CASE("XDP decides every packet as the oracle and the compiled policy do")
 			REQUIRE(is_same(policy::walk(*compiled, packet), truth));
 			const auto explained = corridor.explain(packet);
 			REQUIRE(explained);
-			const bool agrees = explained->decided && explained->generation == generation &&
-					    explained->verdict == verdict_of(truth) &&
-					    is_same(explained->decision, truth);
+			const bool is_right = explained->decided && explained->generation == generation &&
+					      explained->verdict == verdict_of(truth) &&
+					      is_same(explained->decision, truth);
 			CAPTURE(static_cast<int>(explained->verdict));
-			REQUIRE(agrees);
+			REQUIRE(is_right);
 			(truth.verdict == NW_VERDICT_forwarded_in_xdp ? allowed : denied)++;
 		}
 	}
@@ -94,7 +102,7 @@ TEST_CASE("XDP decides as a list of 20,000 overlapping filters does")
 
 TEST_CASE("XDP decides as the oracle does after edits of single rules")
 {
-	auto made = xdp_test::PrivateCorridor::make({.flow_lines = 1024});
+	auto made = xdp_test::PrivateCorridor::make({.flow_lines = 1024}, true);
 	REQUIRE_MESSAGE(made, (made ? "" : made.error().what));
 	std::uint32_t generation = 0;
 	for (std::uint64_t seed = properties::seed_of_the_run(); generation < 400; seed++) {
@@ -108,9 +116,29 @@ TEST_CASE("XDP decides as the oracle does after edits of single rules")
 			const properties::Oracle oracle(edits.policy, edits.scenario.surroundings);
 			std::size_t wrong = 0;
 			for (const model::Packet &packet : edits.scenario.packets)
-				wrong += !is_same(made->corridor().explain(packet).value().decision,
-						  oracle.judge(packet));
+				wrong += !agrees(made->corridor().explain(packet).value(),
+						 oracle.judge(packet));
 			REQUIRE(wrong == 0);
 		}
+	}
+}
+
+TEST_CASE("XDP decides packets of both families as the oracle does")
+{
+	auto made = xdp_test::PrivateCorridor::make({.flow_lines = 1024}, true);
+	REQUIRE_MESSAGE(made, (made ? "" : made.error().what));
+	std::uint32_t generation = 0;
+	for (std::uint64_t seed = properties::seed_of_the_run(); generation < 200; seed++) {
+		CAPTURE(seed);
+		const auto scenario =
+			in_both_families(make_scenario(seed, properties::Universe::corridor, packet_count));
+		const auto compiled =
+			policy::compile(scenario.policy, scenario.surroundings, properties::shape_for(seed));
+		REQUIRE(made->corridor().publish(compiled.value(), ++generation));
+		std::size_t wrong = 0;
+		for (std::size_t i = 0; i < scenario.packets.size(); i++)
+			wrong += !agrees(made->corridor().explain(scenario.packets[i]).value(),
+					 scenario.decisions[i]);
+		REQUIRE(wrong == 0);
 	}
 }

@@ -254,8 +254,8 @@ TEST_CASE("a wiretap filter that makes no sense is refused with the key and the 
 	Diagnostics bench;
 	const std::pair<std::string, std::string> refusals[] = {
 		{"src_cidr=10.0.0.0/33", "invalid src_cidr value: 10.0.0.0/33: a prefix length is 0 to 32"},
-		{"dst_cidr=2001:db8::1",
-		 "invalid dst_cidr value: 2001:db8::1: neither an IPv4 address nor a CIDR"},
+		{"dst_cidr=2001:db8:::1",
+		 "invalid dst_cidr value: 2001:db8:::1: neither an IP address nor a CIDR"},
 		{"src_port=70000",
 		 "invalid src_port value: 70000: neither a port (0 to 65535) nor a range of ports"},
 		{"dst_port=9-1", "invalid dst_port value: 9-1: the range ends before it starts"},
@@ -300,9 +300,9 @@ TEST_CASE("flows are asked for by what they are; keys repeat")
 	CHECK(asked.states == std::vector<std::string>{"established"});
 	CHECK(asked.rules == std::vector<std::string>{"clients/web"});
 	const std::pair<std::string, std::string> refusals[] = {
-		{"address=ten", "invalid address value: ten: neither an IPv4 address nor a CIDR"},
+		{"address=ten", "invalid address value: ten: neither an IP address nor a CIDR"},
 		{"address=10.0.0.0/33",
-		 "invalid address value: 10.0.0.0/33: neither an IPv4 address nor a CIDR"},
+		 "invalid address value: 10.0.0.0/33: neither an IP address nor a CIDR"},
 		{"port=9-1",
 		 "invalid port value: 9-1: neither a port (0 to 65535) nor a range such as 1000-2000"},
 		{"proto=sctp", "invalid proto value: sctp: neither tcp, udp, icmp nor 0 to 255"},

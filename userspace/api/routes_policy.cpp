@@ -26,7 +26,7 @@ constexpr std::string_view review_schema = R"({"type": "object", "properties": {
 "not_enforceable": {"type": "array", "items": {"type": "string"}, "description": "what a write would refuse"}
 }, "required": ["warnings", "not_enforceable"]})";
 constexpr std::string_view question_schema = R"({"type": "object", "properties": {
-"source": {"type": "string", "format": "ipv4"}, "destination": {"type": "string", "format": "ipv4"},
+"source": {"type": "string"}, "destination": {"type": "string"},
 "protocol": {"type": "string", "description": "tcp, udp, icmp or a number"},
 "source_port": {"type": "integer"}, "destination_port": {"type": "integer"},
 "icmp_type": {"type": "integer"}, "icmp_code": {"type": "integer"}

@@ -19,7 +19,7 @@ struct NamedProtocol {
 	std::uint8_t number;
 };
 constexpr std::array named_protocols = {NamedProtocol{"icmp", 1}, NamedProtocol{"tcp", 6},
-					NamedProtocol{"udp", 17}};
+					NamedProtocol{"udp", 17}, NamedProtocol{"icmpv6", 58}};
 
 bool same_word(std::string_view text, std::string_view lower)
 {
@@ -96,30 +96,55 @@ std::optional<Address> address_of(const sockaddr *socket)
 	return std::nullopt;
 }
 
-Result<Network> parse_ipv4_network(std::string_view text)
+Result<Network> parse_address_and_length(std::string_view text)
 {
 	const std::size_t slash = text.find('/');
-	const auto address = parse_ipv4(text.substr(0, slash));
-	if (!address)
-		return fail(ErrorKind::invalid_argument,
-			    neuwerk::text("'", text, "' is not an IPv4 network such as 10.0.0.0/8"));
+	const std::string_view written = text.substr(0, slash);
+	const bool is_ipv6 = written.find(':') != std::string_view::npos;
+	const auto address = is_ipv6 ? parse_address(written) : parse_ipv4(written);
+	if (!address || address->is_ipv4() == is_ipv6) // ::ffff:10.0.0.0/104 is nobody's way to write it
+		return fail(
+			ErrorKind::invalid_argument,
+			neuwerk::text("'", text, "' is not a network such as 10.0.0.0/8 or 2001:db8::/32"));
 	if (slash == std::string_view::npos)
-		return Network{*address, 32};
-	const auto length = parse_number(text.substr(slash + 1), 32);
+		return Network{*address, address->bit_count()};
+	const auto length = parse_number(text.substr(slash + 1), address->bit_count());
 	if (!length)
 		return fail(ErrorKind::invalid_argument,
-			    neuwerk::text("'", text, "': the prefix length is a number from 0 to 32"));
-	const auto network = Network::around(*address, static_cast<std::uint8_t>(*length));
-	if (network.address != *address)
+			    neuwerk::text("'", text, "': the prefix length is a number from 0 to ",
+					  address->bit_count()));
+	return Network{*address, static_cast<std::uint8_t>(*length)};
+}
+
+Result<Network> parse_network(std::string_view text)
+{
+	auto written = parse_address_and_length(text);
+	if (!written)
+		return written;
+	const auto network = Network::around(written->address, written->length);
+	if (network != *written)
 		return fail(ErrorKind::invalid_argument,
 			    neuwerk::text("'", text, "' has host bits set; the network is ",
 					  format_network(network)));
 	return network;
 }
 
+Result<Network> parse_ipv4_network(std::string_view text)
+{
+	if (!parse_ipv4(text.substr(0, text.find('/'))))
+		return fail(ErrorKind::invalid_argument,
+			    neuwerk::text("'", text, "' is not an IPv4 network such as 10.0.0.0/8"));
+	return parse_network(text);
+}
+
 std::string format_network(const Network &network)
 {
 	return text(format_address(network.address), '/', network.length);
+}
+
+bool are_ipv4(std::span<const Network> networks)
+{
+	return std::ranges::all_of(networks, &Address::is_ipv4, &Network::address);
 }
 
 Result<Endpoint> parse_ipv4_endpoint(std::string_view text)
@@ -153,9 +178,13 @@ Result<Endpoint> parse_endpoint(std::string_view text)
 
 std::string format_endpoint(const Endpoint &endpoint)
 {
-	const std::string address = format_address(endpoint.address);
-	return endpoint.address.is_ipv4() ? text(address, ':', endpoint.port)
-					  : text('[', address, "]:", endpoint.port);
+	return with_port(format_address(endpoint.address), endpoint.port);
+}
+
+std::string with_port(std::string_view address, std::uint64_t port)
+{
+	return address.find(':') == std::string_view::npos ? text(address, ':', port)
+							   : text('[', address, "]:", port);
 }
 
 Result<std::uint8_t> parse_protocol(std::string_view text)
@@ -165,9 +194,9 @@ Result<std::uint8_t> parse_protocol(std::string_view text)
 			return protocol.number;
 	if (const auto number = parse_number(text, 255))
 		return static_cast<std::uint8_t>(*number);
-	return fail(
-		ErrorKind::invalid_argument,
-		neuwerk::text("'", text, "' is not a protocol: tcp, udp, icmp or a number from 0 to 255"));
+	return fail(ErrorKind::invalid_argument,
+		    neuwerk::text("'", text,
+				  "' is not a protocol: tcp, udp, icmp, icmpv6 or a number from 0 to 255"));
 }
 
 std::string format_protocol(std::uint8_t protocol)

@@ -24,12 +24,13 @@ Result<> check_number(const char *what, std::uint32_t value, std::uint32_t max)
 
 bool looks_like_a_name(const std::string &words)
 {
-	return words.find_first_not_of("0123456789./") != std::string::npos;
+	return words.find_first_not_of("0123456789./") != std::string::npos &&
+	       words.find(':') == std::string::npos;
 }
 
 Result<model::Packet> question_of(const v1::ExplainRequest &request)
 {
-	const auto source = parse_ipv4(request.source());
+	const auto source = parse_address(request.source());
 	if (!source)
 		return fail(ErrorKind::invalid_argument, "source: " + source.error().what);
 	if (looks_like_a_name(request.destination()))
@@ -37,7 +38,7 @@ Result<model::Packet> question_of(const v1::ExplainRequest &request)
 			ErrorKind::invalid_argument,
 			text("destination: '", request.destination(),
 			     "' is a name: ask about one of its addresses, or see `neuwerkctl dns explain`"));
-	const auto destination = parse_ipv4(request.destination());
+	const auto destination = parse_address(request.destination());
 	if (!destination)
 		return fail(ErrorKind::invalid_argument, "destination: " + destination.error().what);
 	const auto protocol = parse_protocol(request.protocol());

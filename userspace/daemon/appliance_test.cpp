@@ -151,7 +151,7 @@ TEST_CASE_FIXTURE(Bench, "a question that is no packet is refused by name")
 	CHECK(refusal(R"({"source":"10.0.0.5","destination":"1.2.3.4","protocol":"tcp","destination_port":70000})") ==
 	      "destination_port: 70000 is above 65535");
 	CHECK(refusal(R"({"source":"ten","destination":"1.2.3.4","protocol":"tcp"})") ==
-	      "source: 'ten' is not an IPv4 address such as 192.0.2.1");
+	      "source: 'ten' is not an address such as 192.0.2.1 or 2001:db8::1");
 	CHECK(refusal(R"({"source":"10.0.0.5","destination":"example.com","protocol":"tcp"})") ==
 	      "destination: 'example.com' is a name: ask about one of its addresses, or see `neuwerkctl dns "
 	      "explain`");

@@ -192,7 +192,8 @@ tl::expected<void, Failure> start_and_live(const std::string &config_path, const
 	prepare_ports(config, *facts, before);
 	auto corridor = dataplane::Corridor::open({.bpffs = config.paths.bpffs,
 						   .ports = config.dataplane.ports,
-						   .sizes = config.dataplane.sizes});
+						   .sizes = config.dataplane.sizes,
+						   .forwards_ipv6 = config.dataplane.ipv6});
 	if (!corridor)
 		return failed(StartStep::corridor, corridor.error());
 	guard.remember(config.dataplane);

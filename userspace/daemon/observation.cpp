@@ -35,7 +35,7 @@ v1::Event event_of(const nw_denial &line, const Generations &generations)
 	event.set_protocol(format_protocol(key.protocol));
 	event.set_source_address(format_address(model::from_abi(line.source)));
 	event.set_destination_address(format_address(model::from_abi(key.destination)));
-	if (key.protocol == IPPROTO_ICMP) {
+	if (key.protocol == IPPROTO_ICMP || key.protocol == IPPROTO_ICMPV6) {
 		event.set_icmp_type(service >> 8);
 		event.set_icmp_code(service & 0xff);
 	} else {

@@ -10,6 +10,7 @@
 #include "abi/denial.h"
 #include "abi/event.h"
 #include "abi/flow.h"
+#include "abi/ipv6.h"
 #include "abi/policy.h"
 #include "abi/verdict.h"
 #include "base/result.h"
@@ -49,12 +50,13 @@ struct CorridorSpec {
 	std::string bpffs;           // directory on a bpf file system, for example /sys/fs/bpf/neuwerk
 	std::vector<PortSpec> ports; // 1 to NW_PORT_LIMIT
 	Sizes sizes;
+	bool forwards_ipv6 = false;
 };
 
 // What neuwerkd knows about the surroundings; the rest of nw_config follows from ports and sizes.
 struct Settings {
 	nw_snat_mode snat_mode = NW_SNAT_AUTO;
-	std::vector<Address> own_addresses; // on the data ports, SNAT addresses included
+	std::vector<Address> own_addresses; // on the data ports, of both families, SNAT addresses included
 	std::vector<Address> external;      // empty with NW_SNAT_AUTO: nothing leaves
 	std::vector<nw_host_service> host_services;
 	nw_timeouts timeouts{};

@@ -17,9 +17,9 @@ struct Packet {
 	std::uint8_t icmp_type = 8;         // echo request
 	std::uint8_t icmp_code = 0;
 
-	[[nodiscard]] bool is_ipv4() const
+	[[nodiscard]] bool is_of_one_family() const
 	{
-		return source.is_ipv4() && destination.is_ipv4();
+		return source.is_ipv4() == destination.is_ipv4();
 	}
 	bool operator==(const Packet &) const = default;
 };

@@ -112,7 +112,7 @@ bool Proxy::Core::receive(const Client &client, std::string_view message)
 					       ? asked.verdict
 					       : terms_->rules.audit(client.endpoint.address, query_.name))
 			report(asked, *audit);
-		if (query_.type == type::aaaa && query_.klass == class_internet) { // no IPv6 is forwarded
+		if (query_.type == type::aaaa && query_.klass == class_internet) { // grants are IPv4
 			refuse(asked, Reason::policy_allow, Rcode::ok, {});
 		} else if (const Cache::Found found = cache_.find(query_.key, now);
 			   found.answer && !found.is_stale) {

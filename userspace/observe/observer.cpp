@@ -39,7 +39,7 @@ std::string type_of(const v1::Event &event)
 		return "tls_deny";
 	if (event.kind() == "table_full")
 		return "admission_deny";
-	return event.protocol() == "icmp" ? "icmp_deny" : "l4_deny";
+	return event.protocol().starts_with("icmp") ? "icmp_deny" : "l4_deny";
 }
 
 } // namespace

@@ -45,7 +45,7 @@ Facts facts_of(const v1::Flow &flow, std::int64_t now_ms)
 		.destination = flow.remote_address(),
 		.protocol = flow.protocol(),
 		.source_port = flow.inside_port(),
-		.destination_port = flow.protocol() == "icmp" ? 0 : flow.remote_port(),
+		.destination_port = flow.protocol().starts_with("icmp") ? 0 : flow.remote_port(),
 		.packets_out = flow.packets_out(),
 		.packets_in = flow.packets_in(),
 		.last_seen_s = now_ms / 1000 - flow.idle_seconds(),

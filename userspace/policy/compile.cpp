@@ -12,11 +12,6 @@ namespace neuwerk::policy {
 
 namespace {
 
-bool are_ipv4(const std::vector<Network> &networks)
-{
-	return std::ranges::all_of(networks, &Address::is_ipv4, &Network::address);
-}
-
 // Those of the busiest group that no tree could hold.
 std::string examples_of(std::span<const model::Decider> left_over, std::size_t group,
 			const model::Policy &policy)
@@ -36,15 +31,9 @@ std::string examples_of(std::span<const model::Decider> left_over, std::size_t g
 
 } // namespace
 
-Result<> check_compilable(const model::Policy &policy, const Surroundings &surroundings)
+Result<> check_compilable(const model::Policy &policy)
 {
-	if (!are_ipv4(surroundings.internal))
-		return fail(ErrorKind::invalid_argument, "internal networks: IPv6 cannot be compiled");
-	const auto is_ipv4 = [](const model::Rule &rule) { return are_ipv4(rule.match.destinations); };
 	for (const model::SourceGroup &group : policy.source_groups) {
-		if (!are_ipv4(group.sources.prefixes) || !std::ranges::all_of(group.rules, is_ipv4))
-			return fail(ErrorKind::invalid_argument,
-				    text("group ", quoted(group.id), ": IPv6 cannot be compiled"));
 		if (!group.sources.kubernetes.empty())
 			return fail(
 				ErrorKind::invalid_argument,
@@ -86,14 +75,17 @@ CompiledPolicy named(Classifier classifier, const model::Policy &policy)
 
 Result<CompiledPolicy> compile(const model::Policy &policy, const Surroundings &surroundings, Budget budget)
 {
-	if (const auto compilable = check_compilable(policy, surroundings); !compilable)
+	if (const auto compilable = check_compilable(policy); !compilable)
 		return tl::unexpected(compilable.error());
 	if (policy.source_groups.size() > model::group_limit_count)
 		return fail(ErrorKind::resource_exhausted,
 			    text("the policy has ", policy.source_groups.size(), " groups: the limit is ",
 				 model::group_limit_count));
 	Work work;
-	auto tables = classifier_of(flatten(policy, surroundings, work), budget, work);
+	Families families = families_of(policy, surroundings);
+	Entries entries = flatten(policy, surroundings, families, work);
+	entries.families = std::move(families);
+	auto tables = classifier_of(std::move(entries), budget, work);
 	if (!tables) {
 		const std::size_t group = model::index_of_group(work.busiest_group());
 		return fail(ErrorKind::resource_exhausted,

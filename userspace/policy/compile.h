@@ -57,10 +57,15 @@ struct CompiledPolicy::Tables {
 };
 
 // Fails for what no table can say.
-[[nodiscard]] Result<> check_compilable(const model::Policy &policy, const Surroundings &surroundings);
+[[nodiscard]] Result<> check_compilable(const model::Policy &policy);
 
-// Flattens groups and rules into evaluation order. Stops early when the work is spent.
-[[nodiscard]] Entries flatten(const model::Policy &policy, const Surroundings &surroundings, Work &work);
+// Flattens groups and rules into evaluation order. Stops early when the work is spent. The entries are
+// numbered by `families`, and do not hold them.
+[[nodiscard]] Entries flatten(const model::Policy &policy, const Surroundings &surroundings,
+			      const Families &families, Work &work);
+
+// Empty without a source of IPv6: then no such packet passes, whatever the rules name.
+[[nodiscard]] Families families_of(const model::Policy &policy, const Surroundings &surroundings);
 
 // With the names of groups and rules.
 [[nodiscard]] CompiledPolicy named(Classifier classifier, const model::Policy &policy);

@@ -1,6 +1,7 @@
 // From groups and rules to one ordered list of entries.
 //
 // Order (spec/dataplane §2.2, §2.4):
+//   0. with IPv6, what no packet is: addresses of two families, ICMP of the other one
 //   1. a source that is neither in a group nor internal: dropped_external_source
 //   2. DNS to the proxy: passed_to_kernel
 //   3. a destination that is internal: dropped_east_west
@@ -10,6 +11,7 @@
 #include "policy/compile.h"
 
 #include "abi/verdict.h"
+#include "base/address.h"
 #include "path/grant.h"
 #include "policy/grant_sets.h"
 
@@ -72,11 +74,11 @@ Intervals octets_of(const std::vector<std::uint8_t> &octets)
 }
 
 // ICMP as the service field shows it: protocol << 16 | type << 8 | code. It has no ports (§2.4: port 0).
-void add_icmp_services(const model::Match &match, bool holds_port_0, Intervals &out)
+void add_icmp_services(std::uint32_t protocol, const model::Match &match, bool holds_port_0, Intervals &out)
 {
 	if (!holds_port_0)
 		return;
-	const std::uint32_t base = NW_PROTOCOL_ICMP << 16;
+	const std::uint32_t base = protocol << 16;
 	const Intervals codes = octets_of(match.icmp_codes);
 	for (const Interval &types : octets_of(match.icmp_types))
 		for (std::uint32_t type = types.first; type <= types.last; type++)
@@ -92,8 +94,9 @@ Intervals services_of(const model::Match &match)
 	Intervals out;
 	const std::uint32_t end = match.protocol ? *match.protocol + 1u : protocol_count;
 	for (std::uint32_t protocol = match.protocol.value_or(0); protocol < end; protocol++) {
-		if (protocol == NW_PROTOCOL_ICMP) {
-			add_icmp_services(match, holds_port_0, out);
+		// Types mean other things in ICMPv6: they are its own only where the rule says so.
+		if (protocol == NW_PROTOCOL_ICMP || match.protocol == NW_PROTOCOL_ICMPV6) {
+			add_icmp_services(protocol, match, holds_port_0, out);
 			continue;
 		}
 		const std::uint32_t base = protocol << 16;
@@ -117,6 +120,15 @@ std::vector<Network> hosts_of(const std::vector<Address> &addresses)
 	return hosts;
 }
 
+// Those that may send.
+std::vector<Network> sources_of(const model::Policy &policy, const Surroundings &surroundings)
+{
+	std::vector<Network> all = surroundings.internal;
+	for (const model::SourceGroup &group : policy.source_groups)
+		all.insert(all.end(), group.sources.prefixes.begin(), group.sources.prefixes.end());
+	return all;
+}
+
 nw_decision decide(model::Action action, model::Mode mode, nw_verdict deny, model::Decider decider)
 {
 	nw_decision decision{};
@@ -133,10 +145,15 @@ nw_decision decide(model::Action action, model::Mode mode, nw_verdict deny, mode
 
 class Flattener {
 public:
-	Flattener(const Surroundings &surroundings, Work &work) : surroundings_(surroundings), work_(work) {}
+	Flattener(const Surroundings &surroundings, const Families &families, Work &work)
+	    : surroundings_(surroundings), families_(families), work_(work)
+	{
+	}
 
 	Entries run(const model::Policy &policy)
 	{
+		if (!families_.source.empty())
+			add_impossible();
 		add_direction(policy);
 		add_other_resolvers();
 		for (const std::size_t group : by_priority(policy.source_groups))
@@ -174,14 +191,26 @@ private:
 		add(source, destination, full_set, full_set, decision).in_audit_pass = true;
 	}
 
+	// So that no comparison finds such a packet, and no rule counts as reached by one.
+	void add_impossible()
+	{
+		const std::uint32_t from_ipv6 = sources_.number_of(ipv6_numbers),
+				    icmp = NW_PROTOCOL_ICMP << 16;
+		add_drop(sources_.number_of(ipv4_numbers), destinations_.number_of(ipv6_numbers),
+			 NW_VERDICT_dropped_martian);
+		add_drop(from_ipv6, destinations_.number_of(ipv4_numbers), NW_VERDICT_dropped_martian);
+		add_drop(from_ipv6, full_set, NW_VERDICT_dropped_protocol);
+		out_.entries.back().set[NW_FIELD_SERVICE] = services_.number_of({{icmp, icmp | 0xffff}});
+	}
+
 	// TCP and UDP to one port, before any group.
 	void add_resolvers(const std::vector<Network> &addresses, std::uint32_t port, nw_verdict verdict)
 	{
-		if (addresses.empty())
+		const Intervals servers = families_.destination.intervals_of(addresses);
+		if (servers.empty())
 			return;
 		const std::uint32_t tcp = NW_PROTOCOL_TCP << 16 | port, udp = NW_PROTOCOL_UDP << 16 | port;
-		add_drop(full_set, number(destinations_, policy::intervals_of(addresses), NW_NO_GROUP),
-			 verdict);
+		add_drop(full_set, number(destinations_, servers, NW_NO_GROUP), verdict);
 		out_.entries.back().set[NW_FIELD_SERVICE] = services_.number_of({{tcp, tcp}, {udp, udp}});
 		if (verdict != NW_VERDICT_dropped_other_resolver)
 			out_.entries.back().decision.group = NW_TARGET_GROUP;
@@ -191,27 +220,25 @@ private:
 	{
 		const Resolvers &resolvers = surroundings_.resolvers;
 		add_resolvers(hosts_of(resolvers.forwarded), NW_PORT_DNS, NW_VERDICT_forwarded_in_xdp);
+		const std::vector<Network> all = {Network(), {Address(Address::Bytes{}), 0}};
 		if (resolvers.closes_dns)
-			add_resolvers({Network()}, NW_PORT_DNS, NW_VERDICT_dropped_other_resolver);
+			add_resolvers(all, NW_PORT_DNS, NW_VERDICT_dropped_other_resolver);
 		if (resolvers.closes_dot)
-			add_resolvers({Network()}, port_of_dot, NW_VERDICT_dropped_other_resolver);
+			add_resolvers(all, port_of_dot, NW_VERDICT_dropped_other_resolver);
 		add_resolvers(resolvers.closed_doh, NW_PORT_HTTPS, NW_VERDICT_dropped_other_resolver);
 	}
 
 	void add_direction(const model::Policy &policy)
 	{
-		std::vector<Network> eligible = surroundings_.internal;
-		for (const model::SourceGroup &group : policy.source_groups)
-			eligible.insert(eligible.end(), group.sources.prefixes.begin(),
-					group.sources.prefixes.end());
 		const Intervals external =
-			complement(policy::intervals_of(eligible), field_max[NW_FIELD_SOURCE]);
+			complement(families_.source.intervals_of(sources_of(policy, surroundings_)),
+				   field_max[NW_FIELD_SOURCE]);
 		if (!external.empty())
 			add_drop(number(sources_, external, NW_NO_GROUP), full_set,
 				 NW_VERDICT_dropped_external_source);
 		add_resolvers(hosts_of(surroundings_.resolvers.own), NW_PORT_DNS,
 			      NW_VERDICT_passed_to_kernel);
-		const Intervals internal = policy::intervals_of(surroundings_.internal);
+		const Intervals internal = families_.destination.intervals_of(surroundings_.internal);
 		if (!internal.empty())
 			add_drop(full_set, number(destinations_, internal, NW_NO_GROUP),
 				 NW_VERDICT_dropped_east_west);
@@ -219,15 +246,23 @@ private:
 
 	void add_group(const model::SourceGroup &group, model::GroupNumber index)
 	{
-		const Intervals members = policy::intervals_of(group.sources.prefixes);
+		const Intervals members = families_.source.intervals_of(group.sources.prefixes);
 		if (members.empty()) // only Kubernetes members, and none is known
 			return;
 		const std::uint32_t source = number(sources_, members, index);
+		// Names open IPv4 addresses alone.
+		const std::uint32_t asking =
+			families_.source.empty() || !has_name_rules(group)
+				? source
+				: sources_.number_of_selector(intersection(members, ipv4_numbers));
+		const bool has_asking = families_.source.empty() || members.front().first < NW_IPV6_FIRST;
 		std::uint16_t set = 0; // counts as strict_rules_of() orders
 		const auto add_numbered = [&](std::size_t rule) {
 			const model::Rule &each = group.rules[rule];
-			add_rule(each, source, index, static_cast<std::uint32_t>(rule),
-				 each.strict_dns_binding ? ++set : 0);
+			if (!each.strict_dns_binding)
+				add_rule(each, source, index, static_cast<std::uint32_t>(rule), 0);
+			else if (has_asking)
+				add_rule(each, asking, index, static_cast<std::uint32_t>(rule), ++set);
 		};
 		for (const std::size_t rule : by_priority(group.rules)) {
 			if (work_.is_spent())
@@ -238,8 +273,8 @@ private:
 		for (const std::uint32_t rule : strict_rules_of(group))
 			if (!selects_packets(group.rules[rule].match))
 				add_numbered(rule);
-		if (has_name_rules(group))
-			need_grant(add(source, full_set, full_set, full_set,
+		if (has_asking && has_name_rules(group))
+			need_grant(add(asking, full_set, full_set, full_set,
 				       decide(model::Action::allow, model::Mode::enforce, {},
 					      {index, NW_GRANT_RULE})),
 				   NW_GRANT_SET_LOOSE);
@@ -262,7 +297,10 @@ private:
 		const Intervals services = services_of(rule.match);
 		if (services.empty()) // contradicts itself, such as ICMP types with a port: matches nothing
 			return;
-		const Intervals destinations = policy::intervals_of(rule.match.destinations);
+		const Intervals destinations = families_.destination.intervals_of(rule.match.destinations);
+		if (destinations.empty() &&
+		    !rule.match.destinations.empty()) // none that a packet here can have
+			return;
 		const Intervals source_ports = intervals_of(rule.match.source_ports);
 		work_.charge(group, (services.size() + destinations.size() + source_ports.size()) *
 					    units_per_interval);
@@ -279,6 +317,7 @@ private:
 	}
 
 	const Surroundings &surroundings_;
+	const Families &families_;
 	Work &work_;
 	Entries out_;
 	Numbering sources_{out_.sets[NW_FIELD_SOURCE], field_max[NW_FIELD_SOURCE]};
@@ -289,9 +328,23 @@ private:
 
 } // namespace
 
-Entries flatten(const model::Policy &policy, const Surroundings &surroundings, Work &work)
+Entries flatten(const model::Policy &policy, const Surroundings &surroundings, const Families &families,
+		Work &work)
 {
-	return Flattener(surroundings, work).run(policy);
+	return Flattener(surroundings, families, work).run(policy);
+}
+
+Families families_of(const model::Policy &policy, const Surroundings &surroundings)
+{
+	const std::vector<Network> sources = sources_of(policy, surroundings);
+	if (are_ipv4(sources))
+		return {};
+	std::vector<Network> destinations = surroundings.internal;
+	std::ranges::copy(surroundings.resolvers.closed_doh, std::back_inserter(destinations));
+	for (const model::SourceGroup &group : policy.source_groups)
+		for (const model::Rule &rule : group.rules)
+			std::ranges::copy(rule.match.destinations, std::back_inserter(destinations));
+	return {Ipv6Ranges(sources), Ipv6Ranges(destinations)};
 }
 
 } // namespace neuwerk::policy

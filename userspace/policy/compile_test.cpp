@@ -433,22 +433,3 @@ TEST_CASE("what cannot be compiled exactly is refused")
 	};
 	CHECK(refused("  - {id: a, action: allow, match: {tls: {sni: x}}}"));
 }
-
-TEST_CASE("an IPv6 address is never taken for the IPv4 address that it ends in")
-{
-	constexpr std::string_view all = "{default_policy: allow, source_groups: [{id: g, mode: enforce, "
-					 "sources: {cidrs: [10.0.0.0/8]}, "
-					 "rules: [{id: r, action: allow, match: {proto: tcp}}]}]}";
-	const Judge judge(all);
-	const Address six = parse_address("2001:db8::198.51.100.10").value();
-	REQUIRE(judge.allows(tcp, 443));
-	CHECK(policy::walk(judge.compiled(), {ipv4(0x0a000002), six, tcp, 1, 443}).verdict ==
-	      NW_VERDICT_dropped_ipv6);
-
-	model::Policy from = policy::parse(all, policy::Syntax::yaml).value(), to = from;
-	CHECK_FALSE(policy::compile(from, {{{six, 128}}}, {}));
-	from.source_groups[0].sources.prefixes =
-		to.source_groups[0].rules[0].match.destinations = {{six, 128}};
-	CHECK_FALSE(policy::compile(from, {}, {}));
-	CHECK_FALSE(policy::compile(to, {}, {}));
-}

@@ -54,16 +54,19 @@ bool keeps_grants(const model::SourceGroup &group, const model::Rule *old, const
 }
 
 // One entry, or none where the rule selects no packet.
-Result<Entries> entries_of(const model::SourceGroup &group, const RuleChange &change)
+Result<Entries> entries_of(const model::SourceGroup &group, const RuleChange &change,
+			   const Families &families)
 {
 	if (!change.places.to)
 		return Entries();
 	model::Policy alone{};
 	alone.source_groups.push_back({group.id, 0, group.mode, group.sources, {change.rule}, {}});
-	if (const auto compilable = check_compilable(alone, {}); !compilable)
+	if (const auto compilable = check_compilable(alone); !compilable)
 		return tl::unexpected(compilable.error());
+	if (!families.destination.fits(change.rule.match.destinations))
+		return needs_compiler("other ranges of IPv6");
 	Work work;
-	Entries all = flatten(alone, {}, work);
+	Entries all = flatten(alone, {}, families, work);
 	std::erase_if(all.entries, [](const Entry &entry) { return entry.decision.rule != 0; });
 	const model::Decider decider{model::group_number_at(change.places.group), *change.places.to};
 	for (Entry &entry : all.entries) {
@@ -146,7 +149,7 @@ Result<Editor::Step> Editor::after(const model::Policy &policy, const RuleChange
 		return needs_compiler("other grants");
 	if (!others_keep_order(group, change.places))
 		return needs_compiler("another order");
-	const auto coming = entries_of(group, change);
+	const auto coming = entries_of(group, change, base_.classifier().entries.families);
 	if (!coming)
 		return tl::unexpected(coming.error());
 

@@ -50,7 +50,7 @@ constexpr Key keys[] = {
 	{group, "rules", Absent::list, may, objects, rule, "`[]`", "the first that matches decides"},
 	{group, "default_action", Absent::null, may, action, none, "none: the next group goes on", "what none of its rules matches"},
 
-	{sources, "cidrs", Absent::list, may, prefixes, none, "`[]`", "networks; `0.0.0.0/0` is every source on the inside"},
+	{sources, "cidrs", Absent::list, may, prefixes, none, "`[]`", "networks; `0.0.0.0/0` is every IPv4 source on the inside, `::/0` every one of IPv6"},
 	{sources, "ips", Absent::list, may, addresses, none, "`[]`", "single addresses"},
 	{sources, "kubernetes", Absent::list, may, objects, kubernetes, "`[]`", "members of a Kubernetes cluster; [not enforced yet](#not-enforced-yet)"},
 
@@ -72,10 +72,10 @@ constexpr Key keys[] = {
 	{match, "dst_cidrs", Absent::list, may, prefixes, none, "any", "destination, together with `dst_ips`"},
 	{match, "dst_ips", Absent::list, may, addresses, none, "any", "destination, together with `dst_cidrs`"},
 	{match, "dns_hostname", Absent::null, may, regex, none, "any", "name that a client asks the [DNS proxy](dns.md) for"},
-	{match, "proto", Absent::null, may, protocol, none, "`any`", "protocol. `icmp` without types and codes is the types 0, 3 and 11 with the codes 0 and 4: no ping"},
+	{match, "proto", Absent::null, may, protocol, none, "`any`", "protocol. `icmp` without types and codes is the types 0, 3 and 11 with the codes 0 and 4: no ping. `icmpv6` without them is all of it"},
 	{match, "src_ports", Absent::list, may, ports, none, "any", "source port"},
 	{match, "dst_ports", Absent::list, may, ports, none, "any", "destination port of TCP and UDP: `443`, `8000-8099` in quotes"},
-	{match, "icmp_types", Absent::list, may, octets, none, "any, see `proto`", "`8` is the request of a ping. Errors about a packet of an allowed flow pass with it; no rule is asked"},
+	{match, "icmp_types", Absent::list, may, octets, none, "any, see `proto`", "`8` is the request of a ping, `128` with `proto: icmpv6`; under `any` they are the types of IPv4. Errors about a packet of an allowed flow pass with it; no rule is asked"},
 	{match, "icmp_codes", Absent::list, may, octets, none, "any, see `proto`", "what the type is about: `0` for a ping"},
 	{match, "tls", Absent::null, may, object, tls, "any", "what a TLS connection shows; [not enforced yet](#not-enforced-yet)"},
 
@@ -124,7 +124,7 @@ constexpr Key keys[] = {
 	{test, "proto", Absent::stays, must, one_protocol, none, "", "protocol"},
 	{test, "sport", Absent::stays, may, one_port, none, "49152", "source port"},
 	{test, "dport", Absent::stays, may, one_port, none, "required for TCP and UDP", "destination port"},
-	{test, "icmp_type", Absent::stays, may, one_octet, none, "8", "type of an ICMP message"},
+	{test, "icmp_type", Absent::stays, may, one_octet, none, "8, or 128 for `icmpv6`", "type of an ICMP message"},
 	{test, "icmp_code", Absent::stays, may, one_octet, none, "0", "its code"},
 	{test, "expect", Absent::stays, must, action, none, "", "what must become of it"},
 	{test, "rule", Absent::stays, may, rule_name, none, "any", "which one must have decided"},

@@ -52,11 +52,9 @@ std::string name_of(const CompiledPolicy &policy, const nw_decision &decision)
 std::string packet_words(const model::Packet &packet)
 {
 	const std::string protocol = format_protocol(packet.protocol);
-	std::string out = text(protocol, ' ', format_address(packet.source), " -> ",
-			       format_address(packet.destination));
-	if (packet.destination_port != 0)
-		out += text(':', packet.destination_port);
-	return out;
+	const std::string to = format_address(packet.destination);
+	return text(protocol, ' ', format_address(packet.source), " -> ",
+		    packet.destination_port != 0 ? with_port(to, packet.destination_port) : to);
 }
 
 } // namespace

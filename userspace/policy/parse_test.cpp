@@ -186,7 +186,7 @@ TEST_CASE("E_GROUP_ID and E_RULE_ID: names that would collide")
 
 TEST_CASE("E_IP, E_PREFIX and E_SRC_EMPTY (2, 12)")
 {
-	for (const char *bad : {"10.0.0", "10.0.0.256", "10.0.0.1.2", "", "a.b.c.d", "::1/8", "010.0.0.1"})
+	for (const char *bad : {"10.0.0", "10.0.0.256", "10.0.0.1.2", "", "a.b.c.d", ":::1/8", "010.0.0.1"})
 		check({"E_IP", at_group + ".sources.cidrs[0]",
 		       sources(text(R"({"cidrs": [")", bad, R"("]})"))});
 	for (const char *bad : {"10.0.0.0/33", "10.0.0.0/", "10.0.0.0/-1", "10.0.0.0/8/8", "10.0.0.0/ 8"})

@@ -13,6 +13,7 @@ namespace neuwerk::policy {
 namespace {
 
 constexpr std::uint8_t protocol_icmp = 1;
+constexpr std::uint8_t protocol_icmpv6 = 58;
 constexpr std::uint8_t protocol_tcp = 6;
 constexpr std::uint32_t port_max = 65535;
 constexpr std::uint32_t octet_max = 255;
@@ -64,8 +65,9 @@ std::optional<std::uint8_t> read_protocol(Reading &reading, Object &object)
 		return std::nullopt;
 	const auto protocol = parse_protocol(word);
 	if (!protocol)
-		reading.fail("E_PROTO", path,
-			     text(quoted(word), " is not any, tcp, udp, icmp or a number from 0 to 255"));
+		reading.fail(
+			"E_PROTO", path,
+			text(quoted(word), " is not any, tcp, udp, icmp, icmpv6 or a number from 0 to 255"));
 	return protocol.value_or(0);
 }
 
@@ -112,10 +114,10 @@ void check_combinations(Reading &reading, Object &object, const model::Match &ma
 	if (match.tls && !any && *match.protocol != protocol_tcp)
 		reading.fail("E_TLS_PROTO", object.path("tls"),
 			     "TLS runs over TCP: proto must be tcp or any");
-	if (has_icmp && !any && *match.protocol != protocol_icmp)
+	if (has_icmp && !any && *match.protocol != protocol_icmp && *match.protocol != protocol_icmpv6)
 		reading.fail("E_ICMP_PROTO",
 			     object.path(match.icmp_types.empty() ? "icmp_codes" : "icmp_types"),
-			     "proto must be icmp or any");
+			     "proto must be icmp, icmpv6 or any");
 	if (has_ports && match.protocol == protocol_icmp)
 		reading.fail("E_ICMP_PORTS",
 			     object.path(match.destination_ports.empty() ? "src_ports" : "dst_ports"),
@@ -124,26 +126,22 @@ void check_combinations(Reading &reading, Object &object, const model::Match &ma
 
 void read_prefix(Reading &reading, std::string_view word, const Path &path, std::vector<Network> &out)
 {
-	const std::size_t slash = word.find('/');
-	const auto address = parse_ipv4(word.substr(0, slash));
-	if (!address) {
-		reading.fail("E_IP", path, text(quoted(word), " is not an IPv4 address or prefix"));
+	const auto written = parse_address_and_length(word);
+	if (!written) {
+		if (const auto host = parse_address_and_length(word.substr(0, word.find('/'))))
+			reading.fail(
+				"E_PREFIX", path,
+				text(quoted(word), ": a prefix length is a number from 0 to ", host->length));
+		else
+			reading.fail("E_IP", path, text(quoted(word), " is not an IP address or prefix"));
 		return;
 	}
-	const auto length = slash == std::string_view::npos ? Result<std::uint64_t>(32)
-							    : parse_number(word.substr(slash + 1), 32);
-	if (!length) {
-		reading.fail("E_PREFIX", path,
-			     text(quoted(word), ": a prefix length is a number from 0 to 32"));
-		return;
-	}
-	const auto bits = static_cast<std::uint8_t>(*length);
-	const Address network = Network::around(*address, bits).address;
-	if (network != *address)
-		reading.warn(path, text(quoted(word), " is the whole network ", format_address(network), '/',
-					*length, ": write that, or ", format_address(*address),
+	const Network network = Network::around(written->address, written->length);
+	if (network != *written)
+		reading.warn(path, text(quoted(word), " is the whole network ", format_network(network),
+					": write that, or ", format_address(written->address),
 					" if this one address is meant"));
-	out.push_back({network, bits});
+	out.push_back(network);
 }
 
 } // namespace
@@ -159,10 +157,10 @@ void read_addresses(Reading &reading, Object &object, std::string_view key, std:
 {
 	object.each(key, [&](const Node &item, const Path &path) {
 		const std::string_view word = trimmed(as_text(reading, item, path));
-		const auto address = parse_ipv4(word);
-		if (!address)
-			reading.fail("E_IP", path, text(quoted(word), " is not a single IPv4 address"));
-		out.push_back({address.value_or(Address()), 32});
+		const auto host = parse_address_and_length(word);
+		if (!host || word.find('/') != std::string_view::npos)
+			reading.fail("E_IP", path, text(quoted(word), " is not a single IP address"));
+		out.push_back(host.value_or(Network()));
 	});
 }
 

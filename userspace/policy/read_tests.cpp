@@ -13,18 +13,17 @@ namespace {
 constexpr std::string_view code = "E_TEST";
 constexpr std::uint32_t port_max = 65535;
 constexpr std::uint32_t octet_max = 255;
-constexpr std::uint32_t echo_request = 8;
 constexpr std::uint32_t some_source_port = 49152; // the first of the dynamic ports, RFC 6335
 
 Address read_address(Reading &reading, Object &object, std::string_view key)
 {
 	const std::string_view word = trimmed(object.required_text(key));
-	const auto address = parse_ipv4(word);
+	const auto address = parse_address(word);
 	if (!address)
 		reading.fail(
 			code, object.path(key),
 			text(quoted(word),
-			     " is not an IPv4 address; names cannot be tested: they are not enforced yet"));
+			     " is not an IP address; names cannot be tested: they are not enforced yet"));
 	return address.value_or(Address());
 }
 
@@ -40,7 +39,7 @@ std::uint8_t read_protocol(Reading &reading, Object &object)
 	const auto protocol = parse_protocol(trimmed(word));
 	if (!protocol)
 		reading.fail(code, path,
-			     text(quoted(word), " is not tcp, udp, icmp or a number from 0 to 255"));
+			     text(quoted(word), " is not tcp, udp, icmp, icmpv6 or a number from 0 to 255"));
 	return protocol.value_or(0);
 }
 
@@ -67,6 +66,8 @@ model::PolicyTest read_test(Reading &reading, const Node &node, const Path &path
 	test.name = object.optional_text("name").value_or("");
 	test.packet.source = read_address(reading, object, "from");
 	test.packet.destination = read_address(reading, object, "to");
+	if (!test.packet.is_of_one_family())
+		reading.fail(code, path, "from and to are of two families: a packet is IPv4 or IPv6");
 	test.packet.protocol = read_protocol(reading, object);
 	const bool has_ports =
 		test.packet.protocol == NW_PROTOCOL_TCP || test.packet.protocol == NW_PROTOCOL_UDP;
@@ -76,8 +77,9 @@ model::PolicyTest read_test(Reading &reading, const Node &node, const Path &path
 		reading.fail(code, path, "dport is missing: which port does the packet go to?");
 	test.packet.source_port = static_cast<std::uint16_t>(source_port.value_or(some_source_port));
 	test.packet.destination_port = static_cast<std::uint16_t>(destination_port.value_or(0));
-	test.packet.icmp_type = static_cast<std::uint8_t>(
-		read_number(reading, object, "icmp_type", octet_max).value_or(echo_request));
+	test.packet.icmp_type =
+		static_cast<std::uint8_t>(read_number(reading, object, "icmp_type", octet_max)
+						  .value_or(nw_echo_request(test.packet.protocol)));
 	test.packet.icmp_code =
 		static_cast<std::uint8_t>(read_number(reading, object, "icmp_code", octet_max).value_or(0));
 	test.expect = read_action(reading, code, object.required_text("expect"), object.path("expect"));

@@ -1,8 +1,9 @@
 // Looks for names and patterns that do something else than their author thinks.
 #include "policy/review.h"
 
+#include "base/address.h"
 #include "base/text.h"
-#include "policy/classifier/entries.h"
+#include "policy/compile.h"
 #include "policy/order.h"
 
 #include <algorithm>
@@ -94,6 +95,15 @@ void review_rule_ids(Reading &reading, const Path &rules, const model::SourceGro
 	}
 }
 
+void review_half_closed(Reading &reading, const Path &path, const model::Rule &rule)
+{
+	const std::vector<Network> &to = rule.match.destinations;
+	if (rule.action == model::Action::deny && std::ranges::find(to, Network()) != to.end() &&
+	    are_ipv4(to))
+		reading.warn({path, "match"}, "0.0.0.0/0 is IPv4 alone, and this group has sources of IPv6: "
+					      "add ::/0, or name no destination");
+}
+
 void review_group(Reading &reading, const Path &path, const model::SourceGroup &group)
 {
 	if (group.id == "internal" || group.id == "default" || group.id == "dns-intercept")
@@ -102,8 +112,12 @@ void review_group(Reading &reading, const Path &path, const model::SourceGroup &
 						"take another name"));
 	const Path rules(path, "rules");
 	review_rule_ids(reading, rules, group);
-	for (std::size_t i = 0; i < group.rules.size(); i++)
+	const bool has_ipv6 = !are_ipv4(group.sources.prefixes);
+	for (std::size_t i = 0; i < group.rules.size(); i++) {
 		review_rule(reading, {rules, i}, group.rules[i]);
+		if (has_ipv6)
+			review_half_closed(reading, {rules, i}, group.rules[i]);
+	}
 }
 
 bool overlap(const Intervals &a, const Intervals &b, std::size_t &work)
@@ -127,9 +141,10 @@ void review_falling_through(Reading &reading, const Path &groups, const model::P
 	std::vector<std::size_t> order(policy.source_groups.size());
 	std::iota(order.begin(), order.end(), std::size_t{0});
 	std::ranges::stable_sort(order, {}, [&](std::size_t i) { return policy.source_groups[i].priority; });
+	const Ipv6Ranges ranges = families_of(policy, {}).source;
 	std::vector<Intervals> sources;
 	for (const std::size_t i : order)
-		sources.push_back(intervals_of(policy.source_groups[i].sources.prefixes));
+		sources.push_back(ranges.intervals_of(policy.source_groups[i].sources.prefixes));
 	std::size_t work = 0;
 	for (std::size_t i = 0; i < order.size() && work < work_limit; i++) {
 		const model::SourceGroup &group = policy.source_groups[order[i]];

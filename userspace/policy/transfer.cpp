@@ -48,7 +48,7 @@ std::string tables_format(const Surroundings &surroundings)
 	for (const Network &network : surroundings.internal)
 		networks.insert(format_network(network));
 	std::string format =
-		text(NW_ABI_VERSION, std::endian::native == std::endian::little ? "le" : "be", " forests");
+		text(NW_ABI_VERSION, std::endian::native == std::endian::little ? "le" : "be", " families");
 	for (const std::string &network : networks)
 		format += ' ' + network;
 	const Resolvers &resolvers = surroundings.resolvers;
@@ -87,6 +87,12 @@ Result<CompiledPolicy> import_tables(const model::Policy &policy, std::string_vi
 	imported.root = head.root;
 	imported.nodes = take_items<nw_policy_node>(tables, head.node_count);
 	imported.decisions = take_items<nw_decision>(tables, head.decision_count);
+	if (NW_REF_FIELD(head.root) == NW_FIELD_FAMILIES) {
+		if (NW_REF_INDEX(head.root) >= head.node_count)
+			return fail(ErrorKind::corrupt, "compiled policy: its root is no node");
+		imported.families = head.root;
+		imported.root = std::bit_cast<nw_families>(imported.nodes[NW_REF_INDEX(head.root)]).root;
+	}
 	return named(std::move(imported), policy);
 }
 

@@ -2,8 +2,6 @@
 #include "policy/compile.h"
 #include "policy/grant_sets.h"
 
-#include "path/decide.h"
-#include "model/abi_address.h"
 #include "abi/verdict.h"
 
 namespace neuwerk::policy {
@@ -27,7 +25,7 @@ std::span<const nw_decision> CompiledPolicy::decisions() const
 
 std::uint32_t CompiledPolicy::root() const
 {
-	return tables_->classifier.root;
+	return classifier().families != 0 ? classifier().families : classifier().root;
 }
 
 std::string_view CompiledPolicy::group_name(model::Decider decider) const
@@ -74,24 +72,18 @@ nw_decision walk(const CompiledPolicy &policy, const model::Packet &query)
 
 nw_decision walk(const CompiledPolicy &policy, const model::Packet &query, const IsGranted &is_granted)
 {
-	if (!query.is_ipv4())
-		return {.verdict = NW_VERDICT_dropped_ipv6,
-			.group = NW_NO_GROUP,
-			.rule = NW_NO_RULE,
-			.audit_group = NW_NO_GROUP,
-			.audit_rule = NW_NO_RULE};
-	nw_tuple tuple{};
-	tuple.source = model::to_abi(query.source);
-	tuple.destination = model::to_abi(query.destination);
-	tuple.protocol = query.protocol;
-	const bool has_ports = query.protocol == NW_PROTOCOL_TCP || query.protocol == NW_PROTOCOL_UDP;
-	if (has_ports || query.protocol == NW_PROTOCOL_ICMP)
-		tuple.source_port_be = NW_BE16(query.source_port);
-	if (has_ports)
-		tuple.destination_port_be = NW_BE16(query.destination_port);
-	Values values;
-	nw_decide_fields(&tuple, query.icmp_type, query.icmp_code, values.data());
-	return decision_at(policy.decisions(), classify(policy.classifier(), values, is_granted));
+	const Classifier &tables = policy.classifier();
+	const auto dropped = [](std::uint8_t verdict) {
+		return nw_decision{verdict, 0, NW_NO_GROUP, NW_NO_RULE, NW_NO_GROUP, 0, NW_NO_RULE};
+	};
+	const auto is_taken = [&](const Address &address) { // by the numbers of IPv6
+		return tables.families != 0 && address.is_ipv4() && address.to_ipv4() >= NW_IPV6_FIRST;
+	};
+	if (!query.is_of_one_family() || is_taken(query.source) || is_taken(query.destination))
+		return dropped(NW_VERDICT_dropped_martian);
+	if (!query.source.is_ipv4() && tables.families == 0)
+		return dropped(NW_VERDICT_dropped_external_source);
+	return decision_at(policy.decisions(), classify(tables, values_of(tables, query), is_granted));
 }
 
 Disagreement disagree(const CompiledPolicy &from, const CompiledPolicy &to, std::size_t example_limit)

@@ -62,14 +62,8 @@ tl::unexpected<Error> refused(std::string_view key, std::string_view value, std:
 // "10.0.0.7" or "10.0.0.7/24"; host bits are allowed, as everybody types them.
 Result<Network> network_of(const std::string &value)
 {
-	const auto slash = value.find('/');
-	const auto address = parse_ipv4(value.substr(0, slash));
-	const auto length = slash == std::string::npos ? Result<std::uint64_t>(32)
-						       : parse_number(value.substr(slash + 1), 32);
-	if (!address || !length)
-		return fail(ErrorKind::invalid_argument, value);
-	const auto bits = static_cast<std::uint8_t>(*length);
-	return Network::around(*address, bits);
+	return parse_address_and_length(value).map(
+		[](const Network &written) { return Network::around(written.address, written.length); });
 }
 
 } // namespace
@@ -120,7 +114,7 @@ Result<FlowFilter> flow_filter(const Call &call)
 	for (const std::string &value : filled_values(call, "address")) {
 		const auto network = network_of(value);
 		if (!network)
-			return refused("address", value, "neither an IPv4 address nor a CIDR");
+			return refused("address", value, "neither an IP address nor a CIDR");
 		filter.networks.push_back(*network);
 	}
 	for (const std::string &value : filled_values(call, "port")) {

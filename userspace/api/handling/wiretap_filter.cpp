@@ -36,18 +36,13 @@ tl::unexpected<Error> refused(std::string_view key, std::string_view value, std:
 // "10.0.0.0/8" or "10.0.0.7"; host bits are allowed, as everybody types them.
 Result<Network> read_network(std::string_view key, std::string_view value)
 {
-	const auto slash = value.find('/');
-	const auto address = parse_ipv4(value.substr(0, slash));
-	if (!address)
-		return refused(key, value, "neither an IPv4 address nor a CIDR");
-	std::uint8_t length = 32;
-	if (slash != std::string_view::npos) {
-		const auto number = parse_number(value.substr(slash + 1), 32);
-		if (!number)
-			return refused(key, value, "a prefix length is 0 to 32");
-		length = static_cast<std::uint8_t>(*number);
-	}
-	return Network::around(*address, length);
+	const auto host = parse_address_and_length(value.substr(0, value.find('/')));
+	if (!host)
+		return refused(key, value, "neither an IP address nor a CIDR");
+	const auto written = parse_address_and_length(value);
+	if (!written)
+		return refused(key, value, text("a prefix length is 0 to ", host->length));
+	return Network::around(written->address, written->length);
 }
 
 // "443" or "1000-2000"

@@ -34,7 +34,7 @@ void read_policy(ConfigReader &policy, PolicyConfig &out)
 		return {};
 	});
 	policy.scalars("internal_cidr", 64, [&](const std::string &written) -> Result<> {
-		const auto network = parse_ipv4_network(written);
+		const auto network = parse_network(written);
 		if (!network)
 			return tl::unexpected(network.error());
 		out.internal.push_back(*network);

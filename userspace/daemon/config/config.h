@@ -49,6 +49,7 @@ struct DataplaneConfig {
 		.zero = 0,
 	};
 	std::vector<nw_host_service> host_services;
+	bool ipv6 = false;          // judged and routed; otherwise dropped
 	bool allow_lockout = false; // who uses the host through the data ports may lose it
 	dataplane::Sizes sizes;
 	std::uint32_t misses_per_second = 100'000; // per CPU

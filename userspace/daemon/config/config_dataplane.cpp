@@ -186,6 +186,7 @@ void read_dataplane(ConfigReader &dataplane, DataplaneConfig &out)
 
 	dataplane.sections("host_services", NW_HOST_SERVICE_LIMIT,
 			   [&](ConfigReader &service) { read_host_service(service, out.host_services); });
+	dataplane.boolean("ipv6", out.ipv6);
 	dataplane.boolean("allow_lockout", out.allow_lockout);
 	read_flow_lines(dataplane, out.sizes);
 	dataplane.number("policy_nodes", out.sizes.policy_nodes, 1u << 10, 1u << 22);

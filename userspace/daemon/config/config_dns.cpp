@@ -19,9 +19,25 @@ constexpr std::uint32_t day_s = 86'400;
 constexpr const char *doh_names[] = {"use-application-dns.net", "dns.google",      "cloudflare-dns.com",
 				     "one.one.one.one",         "dns.quad9.net",   "doh.opendns.com",
 				     "dns.nextdns.io",          "adguard-dns.com", "doh.cleanbrowsing.org"};
-constexpr const char *doh_networks[] = {"8.8.8.8",      "8.8.4.4",         "1.1.1.0/30",     "1.0.0.0/30",
-					"9.9.9.8/30",   "149.112.112.112", "208.67.222.222", "208.67.220.220",
-					"94.140.14.14", "94.140.15.15"};
+constexpr const char *doh_networks[] = {"8.8.8.8",
+					"8.8.4.4",
+					"1.1.1.0/30",
+					"1.0.0.0/30",
+					"9.9.9.8/30",
+					"149.112.112.112",
+					"208.67.222.222",
+					"208.67.220.220",
+					"94.140.14.14",
+					"94.140.15.15",
+					"2001:4860:4860::8888",
+					"2001:4860:4860::8844",
+					"2606:4700:4700::1110/126",
+					"2606:4700:4700::1000/126",
+					"2620:fe::/120",
+					"2620:119:35::35",
+					"2620:119:53::53",
+					"2a10:50c0::ad1:ff",
+					"2a10:50c0::ad2:ff"};
 
 // With or without its port.
 Result<Endpoint> parse_server(const std::string &written, std::uint16_t port)
@@ -70,10 +86,10 @@ void read_close(ConfigReader &close, DnsConfig &out)
 	if (closes_doh) {
 		out.proxy.closed_names.assign(std::begin(doh_names), std::end(doh_names));
 		for (const char *network : doh_networks)
-			out.resolvers.closed_doh.push_back(parse_ipv4_network(network).value());
+			out.resolvers.closed_doh.push_back(parse_network(network).value());
 	}
 	read_items(close, "doh_names", list_limit_count, out.proxy.closed_names, parse_host_name);
-	read_items(close, "doh_networks", list_limit_count, out.resolvers.closed_doh, parse_ipv4_network);
+	read_items(close, "doh_networks", list_limit_count, out.resolvers.closed_doh, parse_network);
 	close.boolean("ech", out.proxy.strips_ech);
 }
 

@@ -189,6 +189,7 @@ void add_dataplane(Page &page, const DataplaneConfig &config)
 	page.line("dataplane.snat", snat_words(config));
 	add_timeouts(page, config.timeouts);
 	page.line("dataplane.host_services", list(services));
+	page.line("dataplane.ipv6", boolean(config.ipv6));
 	page.line("dataplane.allow_lockout", boolean(config.allow_lockout));
 	page.line("dataplane.flow_lines", text(config.sizes.flow_lines));
 	page.line("dataplane.flow_lines_max", text(config.sizes.flow_lines_max));

@@ -4,6 +4,7 @@
 
 #include "abi/verdict.h"
 #include "base/address.h"
+#include "path/packet.h"
 
 #include <algorithm>
 #include <optional>
@@ -12,12 +13,10 @@ namespace neuwerk::daemon {
 
 namespace {
 
-constexpr std::uint8_t echo_request = 8; // what begins a flow of ICMP
-
 std::optional<model::Packet> query_of(const v1::Flow &flow)
 {
-	const auto inside = parse_ipv4(flow.inside_address());
-	const auto remote = parse_ipv4(flow.remote_address());
+	const auto inside = parse_address(flow.inside_address());
+	const auto remote = parse_address(flow.remote_address());
 	const auto protocol = parse_protocol(flow.protocol());
 	if (!inside || !remote || !protocol)
 		return std::nullopt;
@@ -26,7 +25,7 @@ std::optional<model::Packet> query_of(const v1::Flow &flow)
 			     .protocol = *protocol,
 			     .source_port = static_cast<std::uint16_t>(flow.inside_port()),
 			     .destination_port = static_cast<std::uint16_t>(flow.remote_port()),
-			     .icmp_type = echo_request,
+			     .icmp_type = nw_echo_request(*protocol), // what begins a flow of ICMP
 			     .icmp_code = 0};
 }
 

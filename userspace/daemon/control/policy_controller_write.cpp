@@ -212,6 +212,12 @@ Result<PolicyController::Prepared> PolicyController::prepare(const PolicyWrite &
 	    std::ranges::any_of(prepared.effective.source_groups, policy::has_name_rules))
 		prepared.warnings.emplace_back("dns_hostname opens nothing on this node: without "
 					       "dns.upstreams there is no DNS proxy");
+	if (!config_.dataplane.ipv6 && !config_.dataplane.ports.empty() &&
+	    !std::ranges::all_of(prepared.effective.source_groups, [](const model::SourceGroup &group) {
+		    return are_ipv4(group.sources.prefixes);
+	    }))
+		prepared.warnings.emplace_back(
+			"sources of IPv6 reach nothing through this node: dataplane.ipv6 is off");
 	if (write.mode == "enforce")
 		return prepared;
 	prepared.effective = effective_policy(std::move(prepared.effective), write.mode, config);

@@ -132,7 +132,7 @@ void add_dataplane_metrics(MetricsPage &page, const Numbers &numbers)
 	page.counter("dp_ipv4_fragments_dropped_total",
 		     both(numbers, NW_VERDICT_dropped_fragment) +
 			     both(numbers, NW_VERDICT_dropped_fragment_overlap),
-		     "IPv4 fragments that were dropped.");
+		     "Fragments that were dropped, of IPv6 too.");
 	page.counter("dp_ipv4_ttl_exceeded_total", both(numbers, NW_VERDICT_dropped_ttl),
 		     "Packets whose time to live ended here.");
 	page.counter("dp_flow_cap_rejections_total", both(numbers, NW_VERDICT_dropped_table_full),

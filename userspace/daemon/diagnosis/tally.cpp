@@ -13,7 +13,7 @@ constexpr const char *other = "other";
 // A client may invent methods.
 constexpr std::string_view known_methods[] = {"GET", "HEAD", "PUT", "POST", "PATCH", "DELETE", "OPTIONS"};
 
-constexpr std::string_view known_protocols[] = {"tcp", "udp", "icmp"};
+constexpr std::string_view known_protocols[] = {"tcp", "udp", "icmp", "icmpv6"};
 
 template <std::size_t N>
 std::string known_or_other(const std::string_view (&known)[N], std::string_view word)

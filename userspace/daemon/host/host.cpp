@@ -108,7 +108,7 @@ Result<Facts> facts_of(const DataplaneConfig &config)
 	std::vector<std::string> interfaces;
 	for (const dataplane::PortSpec &port : config.ports)
 		interfaces.push_back(port.interface);
-	return read_facts(interfaces);
+	return read_facts(interfaces, config.ipv6);
 }
 
 Result<> ensure_snat_address(const DataplaneConfig &config, const Facts &facts)

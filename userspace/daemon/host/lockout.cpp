@@ -133,7 +133,7 @@ std::string words_of(const Loss &loss, const std::string &program)
 {
 	std::string words = service_of(loss.protocol, loss.port);
 	if (loss.is_ipv6)
-		words += " over IPv6, which passes no data port,";
+		words += " over IPv6, which needs dataplane.ipv6, too,";
 	if (!program.empty())
 		words += text(" (", program, ')');
 	for (const std::string &peer : loss.peers)

@@ -27,7 +27,7 @@ struct DataPorts {
 struct Loss {
 	std::uint8_t protocol;
 	std::uint16_t port;
-	bool is_ipv6; // a host service keeps it for IPv4 alone
+	bool is_ipv6; // a host service keeps it only where IPv6 is forwarded
 	std::uint64_t inode;
 	std::vector<std::string> peers; // who is connected at this moment
 

@@ -55,17 +55,26 @@ int on_link(const nlmsghdr *message, void *data)
 	return MNL_CB_OK;
 }
 
+struct AddressList {
+	std::uint8_t family;
+	std::uint32_t index;
+	std::vector<PortAddress> &addresses;
+};
+
 int on_address(const nlmsghdr *message, void *data)
 {
-	auto &port = *static_cast<PortFacts *>(data);
+	auto &list = *static_cast<AddressList *>(data);
+	std::optional<Address> own;
 	const auto *entry = static_cast<const ifaddrmsg *>(mnl_nlmsg_get_payload(message));
 	for_each_attribute(message, sizeof(*entry), [&](const nlattr *attribute) {
-		// IFA_LOCAL is ours; IFA_ADDRESS is the peer's on a point-to-point link.
-		if (mnl_attr_get_type(attribute) == IFA_LOCAL && entry->ifa_family == AF_INET &&
-		    entry->ifa_index == port.index)
-			port.addresses.push_back({netlink::address_in(attribute), entry->ifa_prefixlen,
-						  entry->ifa_scope == RT_SCOPE_UNIVERSE});
+		// IFA_LOCAL is ours; IFA_ADDRESS is the peer's on a point-to-point link. Elsewhere IPv6 has
+		// only that.
+		if (mnl_attr_get_type(attribute) == IFA_LOCAL ||
+		    (mnl_attr_get_type(attribute) == IFA_ADDRESS && !own))
+			own = netlink::address_in(attribute);
 	});
+	if (own && entry->ifa_family == list.family && entry->ifa_index == list.index)
+		list.addresses.push_back({*own, entry->ifa_prefixlen, entry->ifa_scope == RT_SCOPE_UNIVERSE});
 	return MNL_CB_OK;
 }
 
@@ -85,15 +94,16 @@ Result<> read_link(PortFacts &port)
 }
 
 // A list that changed while the kernel wrote it (EINTR) is asked for again.
-Result<> read_addresses(PortFacts &port)
+Result<> read_addresses(PortFacts &port, std::uint8_t family)
 {
+	AddressList list{family, port.index, family == AF_INET ? port.addresses : port.ipv6_addresses};
 	for (int left = list_attempts;; left--) {
-		port.addresses.clear();
+		list.addresses.clear();
 		netlink::Request request(RTM_GETADDR, NLM_F_DUMP);
 		auto &body = request.body<ifaddrmsg>();
-		body.ifa_family = AF_INET;
+		body.ifa_family = family;
 		body.ifa_index = port.index;
-		const auto error = netlink::ask(request, on_address, &port, true);
+		const auto error = netlink::ask(request, on_address, &list, true);
 		if (!error)
 			return tl::unexpected(error.error());
 		if (*error == 0 || *error == ENODEV)
@@ -145,7 +155,7 @@ Result<int> change_host_address(std::uint16_t type, std::uint16_t flags, std::ui
 
 } // namespace
 
-Result<Facts> read_facts(const std::vector<std::string> &interfaces)
+Result<Facts> read_facts(const std::vector<std::string> &interfaces, bool with_ipv6)
 {
 	Facts facts;
 	for (const std::string &name : interfaces) {
@@ -158,7 +168,10 @@ Result<Facts> read_facts(const std::vector<std::string> &interfaces)
 		if (auto link = read_link(port); !link)
 			return tl::unexpected(link.error());
 		if (port.index != 0) {
-			if (auto addresses = read_addresses(port); !addresses)
+			if (auto addresses = read_addresses(port, AF_INET); !addresses)
+				return tl::unexpected(addresses.error());
+			if (auto addresses = with_ipv6 ? read_addresses(port, AF_INET6) : Result<>();
+			    !addresses)
 				return tl::unexpected(addresses.error());
 			if (auto gateway = read_gateway(port); !gateway)
 				return tl::unexpected(gateway.error());
@@ -194,7 +207,7 @@ Result<AddressWatch> AddressWatch::open()
 	Fd watch(socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_ROUTE));
 	sockaddr_nl local{};
 	local.nl_family = AF_NETLINK;
-	local.nl_groups = RTMGRP_LINK | RTMGRP_IPV4_IFADDR;
+	local.nl_groups = RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR;
 	if (!watch || bind(watch.get(), reinterpret_cast<const sockaddr *>(&local), sizeof(local)) != 0)
 		return tl::unexpected(system_error("netlink", "watch addresses", errno));
 	return AddressWatch(std::move(watch));

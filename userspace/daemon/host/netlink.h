@@ -1,4 +1,4 @@
-// The kernel's view of network interfaces: read, watched, and the SNAT address added. IPv4 only.
+// The kernel's view of network interfaces: read, watched, and the SNAT address added.
 #pragma once
 
 #include "base/fd.h"
@@ -12,7 +12,7 @@
 namespace neuwerk::daemon {
 
 // One entry per name, in that order; an interface that does not exist has index 0.
-[[nodiscard]] Result<Facts> read_facts(const std::vector<std::string> &interfaces);
+[[nodiscard]] Result<Facts> read_facts(const std::vector<std::string> &interfaces, bool with_ipv6 = false);
 
 // `address` (host byte order) as /32 on the interface. Fails with forbidden without CAP_NET_ADMIN.
 [[nodiscard]] Result<> add_host_address(std::uint32_t interface_index,

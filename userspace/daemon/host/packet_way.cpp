@@ -56,7 +56,9 @@ Result<std::optional<Stop>> stop_outbound(const model::Packet &question, const G
 	if (*silent)
 		return Stop{NW_VERDICT_dropped_no_next_hop,
 			    text(way.gateway.empty() ? destination : "gateway " + way.gateway,
-				 " does not answer ARP on ", port->interface)};
+				 " does not answer ",
+				 question.destination.is_ipv4() ? "ARP" : "neighbour discovery", " on ",
+				 port->interface)};
 	return std::nullopt;
 }
 
@@ -98,7 +100,7 @@ Result<PacketWay> way_through(const model::Packet &question, const Grounds &grou
 		way.stop = Stop{NW_VERDICT_dropped_no_next_hop, fault};
 		return way;
 	}
-	if (grounds.config.snat_mode == NW_SNAT_NONE)
+	if (grounds.config.snat_mode == NW_SNAT_NONE || !question.source.is_ipv4())
 		return way;
 	const auto settings = settings_of(grounds.config, grounds.facts);
 	if (!settings)

@@ -83,7 +83,7 @@ int on_neighbour(const nlmsghdr *message, void *data)
 void name_neighbour(netlink::Request &request, std::uint32_t interface_index, Address address)
 {
 	auto &body = request.body<ndmsg>();
-	body.ndm_family = AF_INET;
+	body.ndm_family = address.is_ipv4() ? AF_INET : AF_INET6;
 	body.ndm_ifindex = static_cast<int>(interface_index);
 	request.put(NDA_DST, address);
 }
@@ -94,8 +94,8 @@ public:
 	{
 		netlink::Request request(RTM_GETROUTE, NLM_F_ACK);
 		auto &body = request.body<rtmsg>();
-		body.rtm_family = AF_INET;
-		body.rtm_dst_len = 32;
+		body.rtm_family = destination.is_ipv4() ? AF_INET : AF_INET6;
+		body.rtm_dst_len = destination.bit_count();
 		request.put(RTA_DST, destination);
 		std::optional<Entry> entry;
 		const auto error = netlink::ask(request, on_route, &entry);

@@ -1,5 +1,5 @@
 // What the kernel knows of the way to an address: its routes and neighbours. Questions about its tables send
-// no packet. Addresses are IPv4, in host byte order.
+// no packet.
 #pragma once
 
 #include "base/result.h"

@@ -33,8 +33,15 @@ std::optional<Address> snat_address(const DataplaneConfig &config, const Facts &
 
 bool connects(const PortAddress &address) // a /32 (SNAT, loopback style) connects nobody
 {
-	return address.global && address.length < 32;
+	return address.global && address.length < address.address.bit_count();
 }
+
+using Addresses = std::vector<PortAddress> PortFacts::*;
+constexpr struct {
+	bool is_ipv4;
+	Addresses present, former;
+} families[] = {{true, &PortFacts::addresses, &PortFacts::former_addresses},
+		{false, &PortFacts::ipv6_addresses, &PortFacts::former_ipv6_addresses}};
 
 } // namespace
 
@@ -65,31 +72,42 @@ Result<dataplane::Settings> settings_of(const DataplaneConfig &config, const Fac
 		return fail(ErrorKind::resource_exhausted,
 			    text("the data ports carry ", settings.own_addresses.size(),
 				 " IPv4 addresses; the limit is ", static_cast<int>(NW_OWN_ADDRESS_LIMIT)));
+	const std::size_t ipv4_count = settings.own_addresses.size();
+	for (const PortFacts &port : facts)
+		for (const PortAddress &address : port.ipv6_addresses)
+			own(address.address);
+	if (const std::size_t count = settings.own_addresses.size() - ipv4_count; count > NW_OWN_IPV6_LIMIT)
+		return fail(ErrorKind::resource_exhausted,
+			    text("the data ports carry ", count, " IPv6 addresses; the limit is ",
+				 static_cast<int>(NW_OWN_IPV6_LIMIT)));
 	return settings;
 }
 
 void remember_networks(Facts &now, const Facts &before)
 {
-	for (std::size_t i = 0; i < now.size() && i < before.size(); i++)
-		if (std::ranges::none_of(now[i].addresses, connects))
-			now[i].former_addresses = std::ranges::any_of(before[i].addresses, connects)
-							  ? before[i].addresses
-							  : before[i].former_addresses;
+	for (const auto &[is_ipv4, present, former] : families)
+		for (std::size_t i = 0; i < now.size() && i < before.size(); i++)
+			if (std::ranges::none_of(now[i].*present, connects))
+				now[i].*former = before[i].*(std::ranges::any_of(before[i].*present, connects)
+								     ? present
+								     : former);
 }
 
 policy::Surroundings surroundings_of(const Config &config, const Facts &facts)
 {
 	policy::Surroundings surroundings{config.policy.internal};
-	if (!config.policy.internal.empty())
-		return surroundings;
-	for (std::size_t i = 0; i < facts.size(); i++) {
-		if (config.dataplane.ports[i].side == NW_SIDE_OUTSIDE)
+	for (const auto &[is_ipv4, present, former] : families) {
+		if (std::ranges::count(config.policy.internal, is_ipv4,
+				       [](const Network &each) { return each.address.is_ipv4(); }) != 0)
 			continue;
-		const bool is_connected = std::ranges::any_of(facts[i].addresses, connects);
-		for (const PortAddress &address :
-		     is_connected ? facts[i].addresses : facts[i].former_addresses)
-			if (connects(address))
-				surroundings.internal.push_back(address.network());
+		for (std::size_t i = 0; i < facts.size(); i++) {
+			if (config.dataplane.ports[i].side == NW_SIDE_OUTSIDE)
+				continue;
+			const bool is_connected = std::ranges::any_of(facts[i].*present, connects);
+			for (const PortAddress &address : facts[i].*(is_connected ? present : former))
+				if (connects(address))
+					surroundings.internal.push_back(address.network());
+		}
 	}
 	return surroundings;
 }

@@ -36,6 +36,8 @@ struct PortFacts {
 	Address gateway; // of the route into the world by this port; unspecified: none
 	// That it had before they all went away: see remember_networks().
 	std::vector<PortAddress> former_addresses = {};
+	// The same two of IPv6, where that is forwarded.
+	std::vector<PortAddress> ipv6_addresses = {}, former_ipv6_addresses = {};
 
 	bool operator==(const PortFacts &) const = default;
 };
@@ -43,14 +45,15 @@ struct PortFacts {
 // One entry per configured port, in that order.
 using Facts = std::vector<PortFacts>;
 
-// Fails with resource_exhausted when the ports carry more addresses than NW_OWN_ADDRESS_LIMIT.
+// Fails with resource_exhausted when the ports carry more addresses than the maps hold.
 [[nodiscard]] Result<dataplane::Settings> settings_of(const DataplaneConfig &config, const Facts &facts);
 
 // A port whose addresses are away for a moment (a lease that is renewed, a driver that is loaded again) stays
 // connected to the networks that it had: what is internal does not become the internet meanwhile.
 void remember_networks(Facts &now, const Facts &before);
 
-// The configured internal networks; without any, the networks that the inside ports are connected to.
+// The configured internal networks; for a family without any, the networks that the inside ports are
+// connected to.
 [[nodiscard]] policy::Surroundings surroundings_of(const Config &config, const Facts &facts);
 
 // The port that outside_port(config) names.

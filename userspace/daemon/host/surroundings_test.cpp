@@ -125,3 +125,25 @@ TEST_CASE("the kernel is asked for real: loopback has 127.0.0.1, and a missing i
 	CHECK((*facts)[1].index == 0);
 	CHECK(AddressWatch::open());
 }
+
+TEST_CASE("each family has its own internal networks, and keeps them while its addresses are away")
+{
+	Config config;
+	config.dataplane.ports = {{"in", NW_SIDE_INSIDE}, {"out", NW_SIDE_OUTSIDE}};
+	config.policy.internal = {parse_network("10.0.0.0/8").value()};
+	const auto port = [](const char *name, const char *address) {
+		return PortFacts{.interface = name,
+				 .ipv6_addresses = {{parse_address(address).value(), 64, true},
+						    {parse_address("fe80::1").value(), 64, false}}};
+	};
+	const Facts before = {port("in", "fd00::1"), port("out", "2001:db8::1")};
+	const std::vector<Network> both = {config.policy.internal[0], parse_network("fd00::/64").value()};
+	CHECK(surroundings_of(config, before).internal == both);
+	CHECK(settings_of(config.dataplane, before).value().own_addresses.size() == 3);
+	Facts now = before;
+	now[0].ipv6_addresses.clear();
+	remember_networks(now, before);
+	CHECK(surroundings_of(config, now).internal == both);
+	config.policy.internal.push_back(parse_network("fd00::/48").value());
+	CHECK(surroundings_of(config, before).internal == config.policy.internal);
+}

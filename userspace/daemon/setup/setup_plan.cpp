@@ -87,7 +87,7 @@ std::vector<std::string> warnings_about(const SetupInterface &inside, const Setu
 	for (const Loss &loss : losses)
 		if (loss.is_ipv6)
 			warnings.push_back(text(format_protocol(loss.protocol), ' ', loss.port,
-						" is in use over IPv6, which passes no data port: connect by "
+						" is in use over IPv6, which is off at first: connect by "
 						"IPv4 before you start"));
 	return warnings;
 }

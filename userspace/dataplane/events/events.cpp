@@ -71,7 +71,7 @@ v1::Event message_of(const EventRecord &record)
 	message.set_source_address(format_address(model::from_abi(event.source)));
 	message.set_source_port(NW_HOST16(event.source_port_be));
 	message.set_destination_address(format_address(model::from_abi(event.destination)));
-	if (event.protocol == NW_PROTOCOL_ICMP && event.kind != NW_EVENT_flow_started &&
+	if (nw_is_icmp(event.protocol) && event.kind != NW_EVENT_flow_started &&
 	    event.kind != NW_EVENT_flow_ended) {
 		message.set_icmp_type(NW_HOST16(event.destination_port_be) >> 8);
 		message.set_icmp_code(NW_HOST16(event.destination_port_be) & 0xff);

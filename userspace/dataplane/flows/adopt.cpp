@@ -54,7 +54,7 @@ void Tracker::adopt(std::uint64_t now_ns)
 bool Tracker::is_sound(std::uint32_t index, const nw_flow_line &line) const
 {
 	if (line.protocol != NW_PROTOCOL_TCP && line.protocol != NW_PROTOCOL_UDP &&
-	    line.protocol != NW_PROTOCOL_ICMP)
+	    !nw_is_icmp(line.protocol))
 		return false;
 	// Not external_count: while the outside port has no address, its flows wait for it.
 	if (line.external != NW_NOT_TRANSLATED && line.external >= NW_EXTERNAL_LIMIT)

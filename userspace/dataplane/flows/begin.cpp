@@ -18,7 +18,8 @@ nw_flow_line likely_line(const nw_tuple &tuple, const nw_config &config)
 	line.remote = tuple.destination;
 	line.inside_port_be = line.external_port_be = tuple.source_port_be;
 	line.remote_port_be = tuple.destination_port_be;
-	line.external = config.snat_mode == NW_SNAT_NONE ? NW_NOT_TRANSLATED : 0;
+	line.external =
+		config.snat_mode == NW_SNAT_NONE || nw_is_ipv6_address(&tuple.source) ? NW_NOT_TRANSLATED : 0;
 	return line;
 }
 
@@ -82,8 +83,8 @@ Outcome Tracker::begin(Visit &visit)
 Outcome Tracker::choose_route(const Visit &visit, Route &route)
 {
 	const nw_tuple &tuple = visit.passage.packet.tuple;
-	route.outbound = next_hops_.resolve(tuple.destination.word_be[3]);
-	route.inbound = next_hops_.resolve(tuple.source.word_be[3]);
+	route.outbound = next_hops_.resolve(model::from_abi(tuple.destination));
+	route.inbound = next_hops_.resolve(model::from_abi(tuple.source));
 	const Outcome outbound = usable_hop(route.outbound, NW_SIDE_INSIDE, visit.passage.packet.ip_bytes);
 	if (outbound.verdict != NW_UNDECIDED)
 		return outbound;
@@ -111,7 +112,7 @@ Outcome Tracker::usable_hop(std::uint16_t index, nw_side wrong_side, std::uint16
 
 nw_verdict Tracker::choose_external(Visit &visit, nw_flow_line &line)
 {
-	if (memory_.config->snat_mode == NW_SNAT_NONE) {
+	if (line.external == NW_NOT_TRANSLATED) {
 		const nw_tuple reply = nw_inbound_tuple(&line, memory_.config);
 		return table_.find(reply) ? NW_VERDICT_dropped_no_port : NW_UNDECIDED;
 	}

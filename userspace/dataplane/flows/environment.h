@@ -68,6 +68,12 @@ NW_ENV const struct nw_config *nw_env_config()
 	return neuwerk::dataplane::environment->memory->config;
 }
 
+NW_ENV const struct nw_ipv6_config *nw_env_ipv6()
+{
+	const nw_ipv6_config *ipv6 = neuwerk::dataplane::environment->memory->ipv6;
+	return ipv6 && ipv6->is_enabled ? ipv6 : nullptr;
+}
+
 NW_ENV const struct nw_policy_active *nw_env_policy_active()
 {
 	return neuwerk::dataplane::environment->memory->active;

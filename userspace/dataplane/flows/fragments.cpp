@@ -9,44 +9,41 @@ namespace neuwerk::dataplane {
 
 namespace {
 
-constexpr __be16 more_be = NW_BE16(NW_FRAGMENT_MORE), offset_be = NW_BE16(NW_FRAGMENT_OFFSET);
-
-std::uint32_t bytes_of(const nw_packet &packet)
-{
-	return packet.ip_bytes - (packet.ip->version_and_words & 15) * 4u;
-}
-
 // RFC 791 §3.2: whole units of 8 bytes unless it is the last, and none beyond the largest datagram.
-bool is_sound(const nw_packet &packet)
+bool is_sound(const Fragment &fragment, const nw_packet &packet)
 {
-	const std::uint32_t bytes = bytes_of(packet);
-	const std::uint32_t offset_bytes = NW_HOST16(packet.ip->fragment_be & offset_be) * 8u;
-	return bytes != 0 && (!(packet.ip->fragment_be & more_be) || bytes % 8 == 0) &&
-	       offset_bytes + bytes <= 65535 - NW_IPV4_MIN_BYTES;
+	return fragment.bytes != 0 && (fragment.is_last || fragment.bytes % 8 == 0) &&
+	       fragment.offset_bytes + fragment.bytes <= 65535u - (packet.is_ipv6 ? 0 : NW_IPV4_MIN_BYTES);
 }
 
 } // namespace
 
 Fragments::Fragments(std::uint64_t seed) : seed_(seed), datagrams_(sender_groups * datagrams_per_group) {}
 
-std::uint32_t Fragments::mixed(__be32 address_be) const
+std::uint32_t Fragments::mixed(const nw_address &address) const
 {
-	std::uint64_t value = (address_be ^ seed_) * 0x9e3779b97f4a7c15ull;
+	const auto &word = address.word_be;
+	const std::uint64_t sender = nw_is_ipv6_address(&address)
+					     ? std::uint64_t{word[0] ^ word[2]} << 32 | (word[1] ^ word[3])
+					     : word[3];
+	std::uint64_t value = (sender ^ seed_) * 0x9e3779b97f4a7c15ull;
 	value = (value ^ value >> 32) * 0x9e3779b97f4a7c15ull;
 	return static_cast<std::uint32_t>(value >> 32);
 }
 
 nw_verdict Fragments::complete(nw_packet &packet, std::uint64_t now_ns)
 {
-	if (!is_sound(packet))
+	const auto fragment =
+		fragment_in({reinterpret_cast<const std::uint8_t *>(packet.ethernet), packet.end});
+	if (!fragment || !is_sound(*fragment, packet))
 		return NW_VERDICT_dropped_malformed;
-	Datagram &datagram = place_of(packet, now_ns);
-	if (datagram.is_over(now_ns) || !datagram.is_of(packet)) {
-		if (packet.ip->fragment_be & offset_be)
+	Datagram &datagram = place_of(*fragment, packet, now_ns);
+	if (datagram.is_over(now_ns) || !datagram.is_of(*fragment, packet)) {
+		if (fragment->offset_bytes != 0)
 			return NW_VERDICT_dropped_fragment;
-		datagram.begin(packet);
+		datagram.begin(*fragment, packet);
 	}
-	const nw_verdict verdict = datagram.add(packet, now_ns);
+	const nw_verdict verdict = datagram.add(*fragment, packet, now_ns);
 	if (verdict == NW_UNDECIDED)
 		datagram.name(packet);
 	if (datagram.end != 0 && datagram.units == datagram.end)
@@ -54,12 +51,13 @@ nw_verdict Fragments::complete(nw_packet &packet, std::uint64_t now_ns)
 	return verdict;
 }
 
-Fragments::Datagram &Fragments::place_of(const nw_packet &packet, std::uint64_t now_ns)
+Fragments::Datagram &Fragments::place_of(const Fragment &fragment, const nw_packet &packet,
+					 std::uint64_t now_ns)
 {
-	const std::size_t group = mixed(packet.ip->source_be) % sender_groups;
+	const std::size_t group = mixed(packet.tuple.source) % sender_groups;
 	const std::span places(&datagrams_[group * datagrams_per_group], datagrams_per_group);
 	for (Datagram &datagram : places)
-		if (datagram.is_of(packet) && !datagram.is_over(now_ns))
+		if (datagram.is_of(fragment, packet) && !datagram.is_over(now_ns))
 			return datagram;
 	return *std::ranges::min_element(places, {}, [&](const Datagram &datagram) {
 		return datagram.is_over(now_ns) ? 0 : datagram.last_ns;
@@ -71,23 +69,18 @@ bool Fragments::Datagram::is_over(std::uint64_t now_ns) const
 	return protocol == 0 || now_ns - last_ns > (is_spoilt ? spoilt_ns : patience_ns);
 }
 
-bool Fragments::Datagram::is_of(const nw_packet &packet) const
+bool Fragments::Datagram::is_of(const Fragment &fragment, const nw_packet &packet) const
 {
-	const nw_wire_ipv4 &ip = *packet.ip;
-	return identification_be == ip.identification_be && source_be == ip.source_be &&
-	       destination_be == ip.destination_be && protocol == ip.protocol && zone == packet.tuple.zone;
+	return id == fragment.datagram && zone == packet.tuple.zone;
 }
 
-void Fragments::Datagram::begin(const nw_packet &packet)
+void Fragments::Datagram::begin(const Fragment &fragment, const nw_packet &packet)
 {
-	const nw_wire_ipv4 &ip = *packet.ip;
-	source_be = ip.source_be;
-	destination_be = ip.destination_be;
-	identification_be = ip.identification_be;
+	id = fragment.datagram;
 	zone = packet.tuple.zone;
 	source_port_be = packet.tuple.source_port_be;
 	destination_port_be = packet.tuple.destination_port_be;
-	protocol = ip.protocol;
+	protocol = packet.tuple.protocol;
 	icmp_type = packet.icmp_type;
 	icmp_code = packet.icmp_code;
 	is_spoilt = false;
@@ -96,13 +89,14 @@ void Fragments::Datagram::begin(const nw_packet &packet)
 
 bool Fragments::Datagram::begins_like(const nw_packet &packet) const
 {
-	return source_port_be == packet.tuple.source_port_be &&
+	return protocol == packet.tuple.protocol && source_port_be == packet.tuple.source_port_be &&
 	       destination_port_be == packet.tuple.destination_port_be && icmp_type == packet.icmp_type &&
 	       icmp_code == packet.icmp_code;
 }
 
 void Fragments::Datagram::name(nw_packet &packet) const
 {
+	packet.tuple.protocol = protocol;
 	packet.icmp_type = icmp_type;
 	packet.icmp_code = icmp_code;
 	packet.tuple.source_port_be = source_port_be;
@@ -120,12 +114,11 @@ bool Fragments::Datagram::has_room_for(Piece piece, bool is_last) const
 	});
 }
 
-nw_verdict Fragments::Datagram::add(const nw_packet &packet, std::uint64_t now_ns)
+nw_verdict Fragments::Datagram::add(const Fragment &fragment, const nw_packet &packet, std::uint64_t now_ns)
 {
-	const nw_wire_ipv4 &ip = *packet.ip;
-	const std::uint16_t first = NW_HOST16(ip.fragment_be & offset_be);
-	const Piece piece{first, static_cast<std::uint16_t>(first + (bytes_of(packet) + 7) / 8)};
-	const bool is_last = !(ip.fragment_be & more_be);
+	const auto first = static_cast<std::uint16_t>(fragment.offset_bytes / 8);
+	const Piece piece{first, static_cast<std::uint16_t>(first + (fragment.bytes + 7) / 8)};
+	const bool is_last = fragment.is_last;
 	if (is_spoilt)
 		return NW_VERDICT_dropped_fragment_overlap;
 	if (!has_room_for(piece, is_last) || (first == 0 && !begins_like(packet))) {
@@ -151,7 +144,7 @@ void Fragments::keep_apart(nw_packet &packet) const
 	const __be32 client_be = packet.tuple.source.word_be[3];
 	if (ip.source_be == client_be)
 		return;
-	const auto apart_be = static_cast<__be16>(ip.identification_be ^ mixed(client_be));
+	const auto apart_be = static_cast<__be16>(ip.identification_be ^ mixed(packet.tuple.source));
 	ip.checksum_be = nw_checksum_after(ip.checksum_be, nw_changed16(ip.identification_be, apart_be));
 	ip.identification_be = apart_be;
 }

@@ -1,5 +1,5 @@
-// Datagrams in pieces (RFC 791 §3.2). A later fragment has no ports, so it gets those of its first one and
-// goes the way that this one went: what policy denies to one it denies to all.
+// Datagrams in pieces (RFC 791 §3.2, RFC 8200 §4.5). A later fragment has no ports, so it gets those of its
+// first one and goes the way that this one went: what policy denies to one it denies to all.
 //
 //  1. nobody knows its first one (yet)                  dropped_fragment; poller/early_fragments.h may hold
 //  it
@@ -7,10 +7,12 @@
 //     it of the datagram                                 dropped_fragment_overlap
 //  3. the same place once more: a duplicate, and passes as one of a whole packet would
 //
-// RFC 5722 is about IPv6, but its reason holds here: nobody sends overlapping fragments for a good purpose.
+// RFC 5722 asks that for IPv6, and its reason holds for IPv4: nobody sends overlapping fragments for a good
+// purpose.
 #pragma once
 
 #include "abi/verdict.h"
+#include "dataplane/flows/fragment.h"
 #include "path/parse.h"
 
 #include <array>
@@ -53,9 +55,7 @@ private:
 		bool operator==(const Piece &) const = default;
 	};
 	struct Datagram {
-		std::uint32_t source_be;
-		std::uint32_t destination_be;
-		std::uint16_t identification_be;
+		DatagramId id;
 		std::uint16_t zone;
 		std::uint16_t source_port_be;
 		std::uint16_t destination_port_be;
@@ -70,18 +70,20 @@ private:
 		std::array<Piece, piece_limit> pieces;
 
 		[[nodiscard]] bool is_over(std::uint64_t now_ns) const;
-		[[nodiscard]] bool is_of(const nw_packet &packet) const;
-		void begin(const nw_packet &packet);
+		[[nodiscard]] bool is_of(const Fragment &fragment, const nw_packet &packet) const;
+		void begin(const Fragment &fragment, const nw_packet &packet);
 		[[nodiscard]] bool begins_like(const nw_packet &packet) const;
 		// Whether a piece may stand beside those that have come.
 		[[nodiscard]] bool has_room_for(Piece piece, bool is_last) const;
-		[[nodiscard]] nw_verdict add(const nw_packet &packet, std::uint64_t now_ns);
+		[[nodiscard]] nw_verdict add(const Fragment &fragment, const nw_packet &packet,
+					     std::uint64_t now_ns);
 		void name(nw_packet &packet) const;
 	};
 
 	// Where this fragment's datagram stands, or where it can begin.
-	[[nodiscard]] Datagram &place_of(const nw_packet &packet, std::uint64_t now_ns);
-	[[nodiscard]] std::uint32_t mixed(__be32 address_be) const;
+	[[nodiscard]] Datagram &place_of(const Fragment &fragment, const nw_packet &packet,
+					 std::uint64_t now_ns);
+	[[nodiscard]] std::uint32_t mixed(const nw_address &address) const;
 
 	std::uint64_t seed_;
 	std::vector<Datagram> datagrams_;

@@ -20,18 +20,66 @@ constexpr std::size_t header_bytes = NW_IPV4_MIN_BYTES + NW_ICMP_BYTES;
 constexpr std::size_t datagram_limit_bytes = 576; // RFC 1812 §4.3.2.3
 constexpr std::uint8_t traffic_class = 0xc0;      // internetwork control: RFC 1812 §4.3.2.5
 
-IcmpError error_of(nw_verdict verdict)
+constexpr std::uint8_t ipv6_port_unreachable = 4;
+constexpr std::size_t ipv6_header_bytes = NW_IPV6_BYTES + NW_ICMP_BYTES;
+constexpr std::size_t ipv6_limit_bytes = 1280; // RFC 4443 §2.4
+
+IcmpError error_of(nw_verdict verdict, bool is_ipv6)
 {
 	switch (verdict) {
 	case NW_VERDICT_dropped_ttl:
-		return {.type = NW_ICMP_TIME_EXCEEDED};
+		return {is_ipv6 ? NW_ICMPV6_TIME_EXCEEDED : NW_ICMP_TIME_EXCEEDED};
 	case NW_VERDICT_dropped_too_big:
-		return {.type = NW_ICMP_UNREACHABLE, .code = fragmentation_needed};
+		return is_ipv6 ? IcmpError{NW_ICMPV6_TOO_BIG}
+			       : IcmpError{NW_ICMP_UNREACHABLE, fragmentation_needed};
 	case NW_VERDICT_dropped_own_address:
-		return {.type = NW_ICMP_UNREACHABLE, .code = port_unreachable};
+		return is_ipv6 ? IcmpError{NW_ICMPV6_UNREACHABLE, ipv6_port_unreachable}
+			       : IcmpError{NW_ICMP_UNREACHABLE, port_unreachable};
 	default:
 		return {};
 	}
+}
+
+void write_ipv4_answer(std::span<std::uint8_t> datagram, nw_wire_icmp icmp, const Address &source)
+{
+	std::memmove(&datagram[header_bytes], datagram.data(), datagram.size() - header_bytes);
+	nw_wire_ipv4 quoted;
+	std::memcpy(&quoted, &datagram[header_bytes], sizeof(quoted));
+	const std::span message = datagram.subspan(NW_IPV4_MIN_BYTES);
+	std::memcpy(message.data(), &icmp, sizeof(icmp));
+	icmp.checksum_be = nw_checksum_of(message.data(), static_cast<__u32>(message.size()));
+	std::memcpy(message.data(), &icmp, sizeof(icmp));
+
+	nw_wire_ipv4 ip{.version_and_words = 0x45,
+			.traffic_class = traffic_class,
+			.total_bytes_be = NW_BE16(static_cast<std::uint16_t>(datagram.size())),
+			.ttl = 64,
+			.protocol = NW_PROTOCOL_ICMP,
+			.source_be = NW_BE32(source.to_ipv4()),
+			.destination_be = quoted.source_be};
+	ip.checksum_be = nw_checksum_of(reinterpret_cast<const __u8 *>(&ip), sizeof(ip));
+	std::memcpy(datagram.data(), &ip, sizeof(ip));
+}
+
+void write_ipv6_answer(std::span<std::uint8_t> datagram, nw_wire_icmp icmp, const Address &source)
+{
+	std::memmove(&datagram[ipv6_header_bytes], datagram.data(), datagram.size() - ipv6_header_bytes);
+	nw_wire_ipv6 ip{.version_class_label_be = NW_BE32(6u << 28),
+			.payload_bytes_be =
+				NW_BE16(static_cast<std::uint16_t>(datagram.size() - NW_IPV6_BYTES)),
+			.next_header = NW_PROTOCOL_ICMPV6,
+			.hop_limit = 64};
+	std::ranges::copy(source.bytes(), ip.source);
+	std::memcpy(ip.destination, &datagram[ipv6_header_bytes + offsetof(nw_wire_ipv6, source)],
+		    sizeof(ip.destination));
+	std::memcpy(datagram.data(), &ip, sizeof(ip));
+	// The pseudo header: its addresses stand right before the message, and the field holds the rest for
+	// now.
+	icmp.checksum_be = nw_fold(ip.payload_bytes_be + NW_BE16(NW_PROTOCOL_ICMPV6));
+	std::memcpy(&datagram[NW_IPV6_BYTES], &icmp, sizeof(icmp));
+	const std::span covered = datagram.subspan(offsetof(nw_wire_ipv6, source));
+	icmp.checksum_be = nw_checksum_of(covered.data(), static_cast<__u32>(covered.size()));
+	std::memcpy(&datagram[NW_IPV6_BYTES], &icmp, sizeof(icmp));
 }
 
 } // namespace
@@ -41,22 +89,23 @@ IcmpError error_of(nw_verdict verdict)
 IcmpError Tracker::answer_to(Visit &visit, nw_verdict verdict)
 {
 	const nw_packet &packet = visit.passage.packet;
-	IcmpError error = error_of(verdict);
-	if (error.type == 0 || nw_is_icmp_error(&packet) ||
-	    packet.ip->fragment_be & NW_BE16(NW_FRAGMENT_OFFSET))
+	IcmpError error = error_of(verdict, packet.is_ipv6);
+	if (error.type == 0 || nw_is_icmp_error(&packet) || nw_is_later_fragment(&packet) ||
+	    nw_stays_on_link(&packet.tuple))
 		return {};
 	if (verdict == NW_VERDICT_dropped_own_address && (!packet.udp || !comes_from_inside(visit)))
 		return {};
 	if (!nw_take_token(&answer_bucket_, visit.now_ns, answer_interval_ns, answer_burst_ns))
 		return {};
-	error.source_be = next_hops_.source_towards(packet.ip->source_be);
-	if (verdict == NW_VERDICT_dropped_own_address && error.source_be != 0)
-		error.source_be = packet.ip->destination_be; // who was asked answers, as any host does
+	const Address destination = model::from_abi(packet.tuple.destination);
+	error.source = next_hops_.source_towards(model::from_abi(packet.tuple.source));
+	if (verdict == NW_VERDICT_dropped_own_address && !error.source.is_unspecified())
+		error.source = destination; // who was asked answers, as any host does
 	if (verdict == NW_VERDICT_dropped_too_big)
-		error.mtu_bytes = bytes_towards(
-			visit.next_hop ? visit.next_hop : next_hops_.resolve(packet.ip->destination_be));
-	const bool is_complete =
-		error.source_be != 0 && (verdict != NW_VERDICT_dropped_too_big || error.mtu_bytes != 0);
+		error.mtu_bytes =
+			bytes_towards(visit.next_hop ? visit.next_hop : next_hops_.resolve(destination));
+	const bool is_complete = !error.source.is_unspecified() &&
+				 (verdict != NW_VERDICT_dropped_too_big || error.mtu_bytes != 0);
 	return is_complete ? error : IcmpError{};
 }
 
@@ -72,6 +121,13 @@ bool Tracker::comes_from_inside(Visit &visit)
 
 std::size_t answer_bytes(std::span<const std::uint8_t> frame)
 {
+	if (frame[NW_ETHERNET_BYTES] >> 4 == 6) {
+		nw_wire_ipv6 ip;
+		std::memcpy(&ip, frame.data() + NW_ETHERNET_BYTES, sizeof(ip));
+		return NW_ETHERNET_BYTES +
+		       std::min(ipv6_header_bytes + sizeof(ip) + NW_HOST16(ip.payload_bytes_be),
+				ipv6_limit_bytes);
+	}
 	nw_wire_ipv4 ip;
 	std::memcpy(&ip, frame.data() + NW_ETHERNET_BYTES, sizeof(ip));
 	return NW_ETHERNET_BYTES +
@@ -80,27 +136,10 @@ std::size_t answer_bytes(std::span<const std::uint8_t> frame)
 
 void write_answer(std::span<std::uint8_t> frame, const IcmpError &error)
 {
-	std::uint8_t *datagram = frame.data() + NW_ETHERNET_BYTES;
-	const std::size_t bytes = frame.size() - NW_ETHERNET_BYTES;
-	std::memmove(datagram + header_bytes, datagram, bytes - header_bytes);
-	nw_wire_ipv4 quoted;
-	std::memcpy(&quoted, datagram + header_bytes, sizeof(quoted));
-
-	nw_wire_icmp icmp{.type = error.type, .code = error.code, .sequence_be = NW_BE16(error.mtu_bytes)};
-	std::memcpy(datagram + NW_IPV4_MIN_BYTES, &icmp, sizeof(icmp));
-	icmp.checksum_be =
-		nw_checksum_of(datagram + NW_IPV4_MIN_BYTES, static_cast<__u32>(bytes - NW_IPV4_MIN_BYTES));
-	std::memcpy(datagram + NW_IPV4_MIN_BYTES, &icmp, sizeof(icmp));
-
-	nw_wire_ipv4 ip{.version_and_words = 0x45,
-			.traffic_class = traffic_class,
-			.total_bytes_be = NW_BE16(static_cast<std::uint16_t>(bytes)),
-			.ttl = 64,
-			.protocol = NW_PROTOCOL_ICMP,
-			.source_be = error.source_be,
-			.destination_be = quoted.source_be};
-	ip.checksum_be = nw_checksum_of(reinterpret_cast<const __u8 *>(&ip), sizeof(ip));
-	std::memcpy(datagram, &ip, sizeof(ip));
+	const nw_wire_icmp icmp{
+		.type = error.type, .code = error.code, .sequence_be = NW_BE16(error.mtu_bytes)};
+	(error.source.is_ipv4() ? write_ipv4_answer : write_ipv6_answer)(frame.subspan(NW_ETHERNET_BYTES),
+									 icmp, error.source);
 	std::swap_ranges(frame.begin(), frame.begin() + 6, frame.begin() + 6);
 }
 

@@ -1,7 +1,8 @@
-// ICMP errors of our own: what the sender of a packet is told that ends here (RFC 792, RFC 1812 §4.3).
+// ICMP errors of our own: what the sender of a packet is told that ends here (RFC 792, RFC 1812 §4.3, RFC
+// 4443).
 #pragma once
 
-#include <linux/types.h>
+#include "base/ip.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -13,10 +14,10 @@ struct IcmpError {
 	std::uint8_t type = 0; // 0: the sender is told nothing
 	std::uint8_t code = 0;
 	std::uint16_t mtu_bytes = 0; // with "fragmentation needed"
-	__be32 source_be = 0;        // who says it
+	Address source = {};         // who says it
 };
 
-// How long the frame becomes that answers `frame`, an IPv4 one.
+// How long the frame becomes that answers `frame`.
 [[nodiscard]] std::size_t answer_bytes(std::span<const std::uint8_t> frame);
 
 // Turns a frame, made answer_bytes() long, into the error about itself, back to the neighbour that sent it.

@@ -5,6 +5,7 @@
 
 #include <doctest/doctest.h>
 
+using namespace neuwerk;
 using namespace neuwerk::dataplane;
 using namespace neuwerk::dataplane::test;
 
@@ -13,18 +14,18 @@ namespace {
 constexpr std::uint32_t gateway = 0x0a000001; // the appliance's inside address
 
 struct SpeakingHops : NextHops {
-	std::uint16_t resolve(__be32 address_be) override
+	std::uint16_t resolve(const Address &address) override
 	{
-		return NW_HOST32(address_be) >> 24 == 10 ? inside_hop : outside_hop;
+		return address.to_ipv4() >> 24 == 10 ? inside_hop : outside_hop;
 	}
 	bool hold(std::uint16_t) override
 	{
 		return true;
 	}
 	void release(std::uint16_t) override {}
-	__be32 source_towards(__be32 address_be) override
+	Address source_towards(const Address &address) override
 	{
-		return NW_BE32(NW_HOST32(address_be) >> 24 == 10 ? gateway : external);
+		return ipv4(address.to_ipv4() >> 24 == 10 ? gateway : external);
 	}
 };
 
@@ -56,19 +57,19 @@ TEST_CASE("a sender learns where its packet ended, from the address that it know
 		{"a time to live that ends here",
 		 {.ttl = 1},
 		 NW_VERDICT_dropped_ttl,
-		 {.type = 11, .source_be = NW_BE32(gateway)}},
+		 {.type = 11, .source = ipv4(gateway)}},
 		{"larger than the way out",
 		 {.payload_bytes = 1472},
 		 NW_VERDICT_dropped_too_big,
-		 {.type = 3, .code = 4, .mtu_bytes = 1492, .source_be = NW_BE32(gateway)}},
+		 {.type = 3, .code = 4, .mtu_bytes = 1492, .source = ipv4(gateway)}},
 		{"a port of ours that nobody serves",
 		 {.destination = gateway, .destination_port = 33434},
 		 NW_VERDICT_dropped_own_address,
-		 {.type = 3, .code = 3, .source_be = NW_BE32(gateway)}},
+		 {.type = 3, .code = 3, .source = ipv4(gateway)}},
 		{"the same, of the outside address",
 		 {.destination = external, .destination_port = 33434},
 		 NW_VERDICT_dropped_own_address,
-		 {.type = 3, .code = 3, .source_be = NW_BE32(external)}},
+		 {.type = 3, .code = 3, .source = ipv4(external)}},
 	};
 	for (const auto &row : rows) {
 		CAPTURE(row.what);
@@ -80,7 +81,7 @@ TEST_CASE("a sender learns where its packet ended, from the address that it know
 		CHECK(outcome.answer.type == row.answer.type);
 		CHECK(outcome.answer.code == row.answer.code);
 		CHECK(outcome.answer.mtu_bytes == row.answer.mtu_bytes);
-		CHECK(outcome.answer.source_be == row.answer.source_be);
+		CHECK(outcome.answer.source == row.answer.source);
 		CHECK(frame == sent); // the answer quotes it as it came
 		CHECK(gate.world.used_lines() == 0);
 
@@ -92,7 +93,7 @@ TEST_CASE("a sender learns where its packet ended, from the address that it know
 		const Seen seen = look(frame);
 		CHECK(seen.checksums_hold);
 		CHECK(seen.packet.tuple.destination.word_be[3] == NW_BE32(client));
-		CHECK(seen.packet.tuple.source.word_be[3] == row.answer.source_be);
+		CHECK(seen.packet.tuple.source.word_be[3] == NW_BE32(row.answer.source.to_ipv4()));
 		CHECK(NW_HOST16(seen.packet.icmp->sequence_be) == row.answer.mtu_bytes);
 		const Bytes quote = quote_of(frame);
 		CHECK(quote.size() >= 28);
@@ -120,7 +121,7 @@ TEST_CASE("a packet of a known flow is answered like a first one, in both direct
 	outcome = gate.world.arrive(frame, outside_port);
 	CHECK(outcome.verdict == NW_VERDICT_dropped_too_big);
 	CHECK(outcome.answer.mtu_bytes == 1400);
-	CHECK(outcome.answer.source_be == NW_BE32(external));
+	CHECK(outcome.answer.source == ipv4(external));
 }
 
 TEST_CASE("nobody is told about an error, a later fragment, a stranger's probe or what policy denied")

@@ -14,6 +14,9 @@ namespace {
 bool checksums_hold(const nw_packet &packet)
 {
 	const auto *icmp = reinterpret_cast<const __u8 *>(packet.icmp);
+	if (const auto bytes = static_cast<__u32>(packet.end - icmp); packet.is_ipv6)
+		return nw_fold(__u32{static_cast<__u16>(~nw_checksum_of(icmp, bytes))} +
+			       nw_pseudo_sum(&packet, bytes)) == 0xffff;
 	const auto *quoted = reinterpret_cast<const nw_wire_ipv4 *>(icmp + NW_ICMP_BYTES);
 	const __u32 quoted_header_bytes = (quoted->version_and_words & 15) * 4u;
 	return nw_checksum_of(icmp, static_cast<__u32>(packet.end - icmp)) == 0 &&
@@ -28,7 +31,7 @@ std::optional<Outcome> Tracker::carry_error(Visit &visit)
 	nw_packet &packet = visit.passage.packet;
 	nw_tuple answer = packet.tuple;
 	packet.end = reinterpret_cast<__u8 *>(packet.ip) + packet.ip_bytes; // a short frame is padded
-	if (!nw_quoted_answer(&packet, &answer))
+	if (!nw_quoted_answer(&packet, &answer) || nw_stays_on_link(&packet.tuple))
 		return {};
 	const auto found = table_.find(answer);
 	if (!found)

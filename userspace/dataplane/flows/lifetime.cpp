@@ -3,6 +3,7 @@
 
 #include "dataplane/flows/flow_event.h"
 
+#include "model/abi_address.h"
 #include "path/flow.h"
 #include "path/parse.h"
 #include "path/track.h"
@@ -147,8 +148,8 @@ void Tracker::look_at_flow(Pair pair, const nw_flow_line &out, std::uint64_t now
 		return end(pair, out, NW_END_address_changed, now_ns);
 
 	if (routes_are_in_doubt(now_ns)) {
-		follow_route(pair.outbound, out, out.remote.word_be[3], NW_SIDE_INSIDE);
-		follow_route(pair.inbound, in, out.inside.word_be[3], NW_SIDE_OUTSIDE);
+		follow_route(pair.outbound, out, out.remote, NW_SIDE_INSIDE);
+		follow_route(pair.inbound, in, out.inside, NW_SIDE_OUTSIDE);
 	}
 
 	const std::uint16_t now_ticks = nw_tick_of(now_ns);
@@ -175,10 +176,10 @@ bool Tracker::routes_are_in_doubt(std::uint64_t now_ns)
 }
 
 // A new next hop counts once it is resolved and on the right side; until then the old one is no worse.
-void Tracker::follow_route(std::uint32_t index, const nw_flow_line &line, __be32 towards_be,
+void Tracker::follow_route(std::uint32_t index, const nw_flow_line &line, const nw_address &towards,
 			   nw_side wrong_side)
 {
-	const std::uint16_t next_hop = next_hops_.resolve(towards_be);
+	const std::uint16_t next_hop = next_hops_.resolve(model::from_abi(towards));
 	if (next_hop == line.next_hop || usable_hop(next_hop, wrong_side, 0).verdict != NW_UNDECIDED)
 		return;
 	if (!next_hops_.hold(next_hop))

@@ -24,11 +24,11 @@ constexpr std::uint32_t client = 0x0a000005;   // 10.0.0.5
 constexpr std::uint32_t server = 0xc6336407;   // 198.51.100.7
 constexpr std::uint32_t external = 0xcb007109; // 203.0.113.9
 
-// 10.0.0.0/8 lies inside, everything else outside.
-struct FixedHops final : NextHops {
-	std::uint16_t resolve(__be32 address_be) override
+// Private addresses lie inside, everything else outside.
+struct FixedHops : NextHops {
+	std::uint16_t resolve(const Address &address) override
 	{
-		return NW_HOST32(address_be) >> 24 == 10 ? inside_hop : towards_outside;
+		return address.is_private() ? inside_hop : towards_outside;
 	}
 	bool hold(std::uint16_t index) override
 	{

@@ -34,6 +34,9 @@ Outcome Tracker::handle(std::span<std::uint8_t> frame, std::uint8_t ingress_port
 	passage.decision = NW_NO_DECISION;
 	nw_verdict parsed = nw_parse({frame.data(), frame.data() + frame.size()}, passage.port->mac,
 				     passage.port->zone, &passage.packet);
+	if (parsed == NW_VERDICT_dropped_ipv6 && nw_env_ipv6())
+		parsed = nw_read_ipv6({frame.data(), frame.data() + frame.size()}, passage.port->mac,
+				      &passage.packet);
 	if (parsed == NW_UNDECIDED)
 		nw_complete_checksum(&passage.packet);
 	if (parsed == NW_VERDICT_dropped_ip_options)
@@ -55,7 +58,7 @@ Outcome Tracker::handle(std::span<std::uint8_t> frame, std::uint8_t ingress_port
 Outcome Tracker::pass(Visit &visit, const nw_handoff *handoff)
 {
 	nw_passage &passage = visit.passage;
-	if (may_be_split(*passage.packet.ip))
+	if (!passage.packet.is_ipv6 && may_be_split(*passage.packet.ip))
 		passage.packet.ip_bytes = 0; // fits everywhere: see piece_bytes
 	nw_flow_line line{}, *shared = nullptr;
 	std::uint32_t index = 0;
@@ -81,6 +84,8 @@ Outcome Tracker::follow(Visit &visit, const nw_flow_line &line, std::uint32_t in
 	if (line.kind & NW_LINE_BY_NAME)
 		if (const nw_verdict refusal = check_server_name(visit, line, index); refusal != NW_UNDECIDED)
 			return {refusal};
+	if (visit.passage.packet.is_ipv6) // only its sender splits it
+		return {NW_VERDICT_forwarded_by_poller, visit.passage.egress_port};
 	const std::uint16_t fits_bytes = bytes_towards(line.next_hop);
 	const nw_wire_ipv4 &ip = *visit.passage.packet.ip;
 	const bool is_whole = NW_HOST16(ip.total_bytes_be) <= fits_bytes;
@@ -150,7 +155,7 @@ void Tracker::name_decision(const nw_flow_line &out, nw_event &event)
 	passage.config = memory_.config;
 	passage.decision = NW_NO_DECISION;
 	const nw_tuple tuple = nw_outbound_tuple(&out);
-	(void)nw_ask_policy(&passage, &tuple, NW_ICMP_ECHO_REQUEST, 0);
+	(void)nw_ask_policy(&passage, &tuple, nw_echo_request(tuple.protocol), 0);
 	const nw_decision *decision = nw_decision_of(memory_.config, passage.generation, passage.decision);
 	if (!decision)
 		return;

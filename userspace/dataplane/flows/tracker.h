@@ -15,6 +15,7 @@
 #include "abi/event.h"
 #include "abi/flow.h"
 #include "abi/handoff.h"
+#include "abi/ipv6.h"
 #include "abi/policy.h"
 #include "abi/verdict.h"
 #include "dataplane/flows/flow_table.h"
@@ -47,27 +48,28 @@ struct DataplaneMemory {
 	std::span<const __u64> grants = {};    // both halves; empty: nothing is granted
 	nw_config *growing = nullptr;          // `config`, to write; null: the table keeps its size
 	std::function<bool(std::uint32_t line_count)> map_lines =
-		{}; // that neuwerkd has made; false: it failed
+		{};                           // that neuwerkd has made; false: it failed
+	const nw_ipv6_config *ipv6 = nullptr; // null: IPv6 is not forwarded
 };
 
 class NextHops {
 public:
 	virtual ~NextHops() = default;
 
-	// Index of the next hop towards an IPv4 address; its resolution is started if need be (until it is
+	// Index of the next hop towards an address; its resolution is started if need be (until it is
 	// done, its mtu_bytes is 0). 0: there is no route, or no room.
-	virtual std::uint16_t resolve(__be32 address_be) = 0;
+	virtual std::uint16_t resolve(const Address &address) = 0;
 
 	// A flow line begins or ceases to use an index, which stays what it is meanwhile. False: the index
 	// means nothing (a line from a former life).
 	virtual bool hold(std::uint16_t index) = 0;
 	virtual void release(std::uint16_t index) = 0;
 
-	// The address that this host would speak from towards another; 0: none.
-	virtual __be32 source_towards(__be32 address_be)
+	// The address that this host would speak from towards another; unspecified: none.
+	virtual Address source_towards(const Address &address)
 	{
-		(void)address_be;
-		return 0;
+		(void)address;
+		return {};
 	}
 
 	// Changes when routes did: every flow then asks again within 10 s.
@@ -183,7 +185,7 @@ private:
 	void look_at(std::uint32_t index, std::uint64_t now_ns);
 	void look_at_flow(Pair pair, const nw_flow_line &out, std::uint64_t now_ns);
 	[[nodiscard]] bool routes_are_in_doubt(std::uint64_t now_ns);
-	void follow_route(std::uint32_t index, const nw_flow_line &line, __be32 towards_be,
+	void follow_route(std::uint32_t index, const nw_flow_line &line, const nw_address &towards,
 			  nw_side wrong_side);
 	void end(Pair pair, const nw_flow_line &out, nw_end_reason reason, std::uint64_t now_ns);
 	std::optional<__be16> take_over(std::uint32_t inbound, std::uint64_t now_ns);

@@ -5,6 +5,7 @@
 #include "dataplane/flows/tracker.h"
 
 #include "corridor.h"
+#include "model/abi_address.h"
 
 namespace neuwerk::dataplane {
 

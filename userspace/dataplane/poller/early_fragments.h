@@ -2,6 +2,7 @@
 // packets change places on any network (RFC 4787 REQ-14).
 #pragma once
 
+#include "dataplane/flows/fragment.h"
 #include "dataplane/poller/data_ports.h"
 #include "path/parse.h"
 
@@ -19,14 +20,7 @@ public:
 	static constexpr std::size_t limit = 64; // 65,535 bytes over Ethernet are 45
 	static constexpr std::uint64_t patience_ns = 500'000'000;
 
-	// What the fragments of one datagram have in common, as it stands in the header.
-	struct Datagram {
-		__be32 source_be;
-		__be32 destination_be;
-		__be16 identification_be;
-		std::uint8_t protocol;
-		bool operator==(const Datagram &) const = default;
-	};
+	using Datagram = DatagramId;
 	struct Held {
 		Packet packet;
 		std::uint64_t since_ns;
@@ -43,10 +37,10 @@ public:
 	// rewritten.
 	[[nodiscard]] std::optional<Datagram> awaited(std::span<const std::uint8_t> frame) const
 	{
-		const nw_wire_ipv4 *ip = held_.empty() ? nullptr : fragment_in(frame);
-		if (!ip || ip->fragment_be & NW_BE16(NW_FRAGMENT_OFFSET))
+		const auto fragment = held_.empty() ? std::nullopt : fragment_in(frame);
+		if (!fragment || fragment->offset_bytes != 0)
 			return {};
-		const Datagram datagram = datagram_of(*ip);
+		const Datagram &datagram = fragment->datagram;
 		const bool is_awaited = std::ranges::find(held_, datagram, &Held::datagram) != held_.end();
 		return is_awaited ? std::optional(datagram) : std::nullopt;
 	}
@@ -55,10 +49,10 @@ public:
 	[[nodiscard]] bool hold(Packet packet, std::span<const std::uint8_t> frame, std::uint8_t port,
 				std::uint64_t since_ns)
 	{
-		const nw_wire_ipv4 *ip = fragment_in(frame);
-		if (!ip || held_.size() == limit)
+		const auto fragment = fragment_in(frame);
+		if (!fragment || held_.size() == limit)
 			return false;
-		held_.push_back({packet, since_ns, port, datagram_of(*ip)});
+		held_.push_back({packet, since_ns, port, fragment->datagram});
 		return true;
 	}
 
@@ -79,19 +73,6 @@ public:
 	}
 
 private:
-	static const nw_wire_ipv4 *fragment_in(std::span<const std::uint8_t> frame)
-	{
-		if (frame.size() < NW_ETHERNET_BYTES + NW_IPV4_MIN_BYTES)
-			return nullptr;
-		const auto *ip = reinterpret_cast<const nw_wire_ipv4 *>(&frame[NW_ETHERNET_BYTES]);
-		return nw_is_fragment(ip) ? ip : nullptr;
-	}
-
-	static Datagram datagram_of(const nw_wire_ipv4 &ip)
-	{
-		return {ip.source_be, ip.destination_be, ip.identification_be, ip.protocol};
-	}
-
 	std::optional<Held> take_at(std::vector<Held>::iterator place)
 	{
 		if (place == held_.end())

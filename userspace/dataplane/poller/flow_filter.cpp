@@ -14,7 +14,7 @@ Result<FlowFilter> FlowFilter::read(const v1::ListFlowsRequest &request, std::sp
 {
 	FlowFilter filter;
 	for (const std::string &words : request.networks()) {
-		const auto network = parse_ipv4_network(words);
+		const auto network = parse_network(words);
 		if (!network)
 			return tl::unexpected(network.error());
 		filter.networks_.push_back(*network);

@@ -31,7 +31,7 @@ bool FlowJudge::takes(const nw_flow_line &out)
 	passage.config = memory_.config;
 	passage.decision = NW_NO_DECISION;
 	const nw_tuple tuple = nw_outbound_tuple(&out);
-	(void)nw_ask_policy(&passage, &tuple, NW_ICMP_ECHO_REQUEST, 0);
+	(void)nw_ask_policy(&passage, &tuple, nw_echo_request(tuple.protocol), 0);
 	if (passage.generation != generation_) {
 		is_outdated_ = true;
 		return false;

@@ -139,6 +139,7 @@ struct Maps::State {
 	std::optional<FlowLines> lines;
 	DataplaneMemory memory;
 	std::span<nw_next_hop> hops;
+	std::span<nw_address> ipv6_neighbours;
 	std::span<nw_verdict_count> verdicts;
 	Fd events;
 	std::function<void(const nw_event &)> on_event;
@@ -163,6 +164,8 @@ Result<Maps> Maps::open(const std::string &directory)
 	state->verdicts = opening.take<nw_verdict_count>("poller_verdicts");
 	const auto denials = opening.take<nw_denial_set>("denials");
 	const auto grants = opening.take<const __u64>("grants");
+	const auto ipv6 = opening.take<const nw_ipv6_config>("ipv6_config");
+	state->ipv6_neighbours = opening.take<nw_address>("ipv6_neighbours");
 	if (!opening.result())
 		return tl::unexpected(opening.result().error());
 	if (denials.size() < NW_DENIAL_SETS)
@@ -188,7 +191,8 @@ Result<Maps> Maps::open(const std::string &directory)
 			 denials.last(NW_DENIAL_SETS),
 			 grants,
 			 config.data(),
-			 map_more};
+			 map_more,
+			 ipv6.data()};
 	auto events = open_map(directory, "events");
 	if (!events)
 		return tl::unexpected(events.error());
@@ -204,6 +208,11 @@ const DataplaneMemory &Maps::memory() const
 std::span<nw_next_hop> Maps::hops() const
 {
 	return state_->hops;
+}
+
+std::span<nw_address> Maps::ipv6_neighbours() const
+{
+	return state_->ipv6_neighbours;
 }
 
 std::span<nw_verdict_count> Maps::verdicts() const

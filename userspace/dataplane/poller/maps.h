@@ -22,6 +22,7 @@ public:
 
 	[[nodiscard]] const DataplaneMemory &memory() const;
 	[[nodiscard]] std::span<nw_next_hop> hops() const; // memory().hops, to write
+	[[nodiscard]] std::span<nw_address> ipv6_neighbours() const;
 	[[nodiscard]] std::span<nw_verdict_count> verdicts() const;
 
 	// Events that XDP emitted, oldest first. The ring has this one reader.

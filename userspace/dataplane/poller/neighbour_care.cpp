@@ -105,7 +105,7 @@ void NextHopTable::read_link(PortState &port)
 
 void NextHopTable::read(std::uint16_t index)
 {
-	const Neighbour neighbour{hops_[index].ifindex, hops_[index].address_be};
+	const Neighbour neighbour = neighbour_of(index);
 	const bool is_up = ports_[hops_[index].port].link.is_up;
 	const auto known = is_up ? kernel_.neighbour(neighbour) : std::nullopt;
 	if (!known)
@@ -178,7 +178,7 @@ bool NextHopTable::care_for(std::uint16_t index, std::uint64_t now_ns, std::uint
 		// In a crowd everybody has a turn.
 		use.next_ask_ns =
 			now_ns + std::max(use.pause_ns, use.is_gateway ? 0 : missed_.size() * price_ns);
-		kernel_.manage({hop.ifindex, hop.address_be});
+		kernel_.manage(neighbour_of(index));
 	}
 	next_ns = std::min(next_ns, std::max(use.next_ask_ns, now_ns + price_ns));
 	return true;

@@ -1,6 +1,7 @@
 // The neighbour helper: requests from a socket pair, RTM_NEWNEIGH and RTM_DELNEIGH over libmnl to the kernel.
 #include "dataplane/poller/neighbour_helper.h"
 
+#include "dataplane/poller/netlink_address.h"
 #include "dataplane/poller/privileges.h"
 
 #include <libmnl/libmnl.h>
@@ -87,10 +88,10 @@ private:
 		header->nlmsg_flags = static_cast<std::uint16_t>(NLM_F_REQUEST | flags);
 		header->nlmsg_seq = ++sequence_;
 		auto *message = static_cast<ndmsg *>(mnl_nlmsg_put_extra_header(header, sizeof(ndmsg)));
-		message->ndm_family = AF_INET;
+		message->ndm_family = family_of(request.address);
 		message->ndm_ifindex = static_cast<int>(request.ifindex);
 		message->ndm_state = state;
-		mnl_attr_put_u32(header, NDA_DST, request.address_be);
+		put_address(header, NDA_DST, request.address);
 		return header;
 	}
 

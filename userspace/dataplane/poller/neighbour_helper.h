@@ -5,6 +5,7 @@
 #pragma once
 
 #include "base/fd.h"
+#include "base/ip.h"
 #include "base/result.h"
 
 #include <cstdint>
@@ -15,7 +16,7 @@ namespace neuwerk::dataplane {
 
 struct NeighbourRequest {
 	std::uint32_t ifindex;
-	std::uint32_t address_be;
+	Address address;
 	// 1: ask for it now and keep it resolved (`ip neigh replace … managed`); 0: delete it. An entry that
 	// was set by hand stays.
 	std::uint8_t is_wanted;

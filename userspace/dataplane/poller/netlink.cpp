@@ -2,6 +2,7 @@
 #include "dataplane/poller/netlink.h"
 
 #include "dataplane/poller/neighbour_helper.h"
+#include "dataplane/poller/netlink_address.h"
 
 #include <libmnl/libmnl.h>
 #include <linux/if_link.h>
@@ -108,15 +109,17 @@ struct News {
 int on_message(const nlmsghdr *header, void *data)
 {
 	auto &news = *static_cast<News *>(data);
+	const auto family = static_cast<const rtgenmsg *>(mnl_nlmsg_get_payload(header))->rtgen_family;
+	if (family == AF_INET6 && !news.table.has_met_ipv6())
+		return MNL_CB_OK;
 	switch (header->nlmsg_type) {
 	case RTM_NEWNEIGH:
 	case RTM_DELNEIGH: {
 		const auto *message = static_cast<const ndmsg *>(mnl_nlmsg_get_payload(header));
 		const Attributes<NDA_MAX> attributes(header, sizeof(*message));
-		const nlattr *address = attributes.of[NDA_DST];
-		if (message->ndm_family == AF_INET && address && mnl_attr_get_payload_len(address) == 4)
+		if (message->ndm_family == AF_INET || message->ndm_family == AF_INET6)
 			news.table.doubt(Neighbour{static_cast<std::uint32_t>(message->ndm_ifindex),
-						   mnl_attr_get_u32(address)});
+						   address_in(attributes.of[NDA_DST])});
 		break;
 	}
 	case RTM_NEWLINK:
@@ -138,9 +141,9 @@ int on_message(const nlmsghdr *header, void *data)
 }
 
 struct Route {
-	__be32 destination_be;
+	Address destination;
 	std::optional<Neighbour> neighbour;
-	__be32 source_be = 0;
+	Address source = {};
 };
 
 int on_route(const nlmsghdr *header, void *data)
@@ -153,9 +156,8 @@ int on_route(const nlmsghdr *header, void *data)
 	if (header->nlmsg_type != RTM_NEWROUTE || message->rtm_type != RTN_UNICAST || !interface)
 		return MNL_CB_OK; // our own address, broadcast, unreachable, prohibited
 	answer->neighbour = {mnl_attr_get_u32(interface),
-			     gateway ? mnl_attr_get_u32(gateway) : answer->destination_be};
-	if (const nlattr *source = attributes.of[RTA_PREFSRC])
-		answer->source_be = mnl_attr_get_u32(source);
+			     gateway ? address_in(gateway) : answer->destination};
+	answer->source = address_in(attributes.of[RTA_PREFSRC]);
 	return MNL_CB_OK;
 }
 
@@ -173,9 +175,10 @@ constexpr unsigned group_bit(unsigned group)
 	return 1u << (group - 1);
 }
 
-constexpr unsigned watched_groups = group_bit(RTNLGRP_NEIGH) | group_bit(RTNLGRP_LINK) |
-				    group_bit(RTNLGRP_IPV4_IFADDR) | group_bit(RTNLGRP_IPV4_ROUTE) |
-				    group_bit(RTNLGRP_IPV4_RULE) | group_bit(RTNLGRP_NEXTHOP);
+constexpr unsigned watched_groups =
+	group_bit(RTNLGRP_NEIGH) | group_bit(RTNLGRP_LINK) | group_bit(RTNLGRP_IPV4_IFADDR) |
+	group_bit(RTNLGRP_IPV4_ROUTE) | group_bit(RTNLGRP_IPV4_RULE) | group_bit(RTNLGRP_NEXTHOP) |
+	group_bit(RTNLGRP_IPV6_IFADDR) | group_bit(RTNLGRP_IPV6_ROUTE) | group_bit(RTNLGRP_IPV6_RULE);
 
 } // namespace
 
@@ -239,28 +242,28 @@ bool Netlink::ask(nlmsghdr *question, int (*read)(const nlmsghdr *, void *), voi
 
 struct Netlink::RouteAnswer : Route {};
 
-Netlink::RouteAnswer Netlink::ask_route(__be32 destination_be)
+Netlink::RouteAnswer Netlink::ask_route(const Address &destination)
 {
 	nlmsghdr *header = mnl_nlmsg_put_header(sockets_->buffer.data());
 	header->nlmsg_type = RTM_GETROUTE;
 	auto *message = static_cast<rtmsg *>(mnl_nlmsg_put_extra_header(header, sizeof(rtmsg)));
-	message->rtm_family = AF_INET;
-	message->rtm_dst_len = 32;
-	mnl_attr_put_u32(header, RTA_DST, destination_be);
-	RouteAnswer answer{{destination_be, {}, 0}};
+	message->rtm_family = family_of(destination);
+	message->rtm_dst_len = destination.bit_count();
+	put_address(header, RTA_DST, destination);
+	RouteAnswer answer{{destination, {}}};
 	if (!ask(header, on_route, static_cast<Route *>(&answer)))
-		return {{destination_be, {}, 0}}; // no route: the kernel says ENETUNREACH
+		return {{destination, {}}}; // no route: the kernel says ENETUNREACH
 	return answer;
 }
 
-std::optional<Neighbour> Netlink::route(__be32 destination_be)
+std::optional<Neighbour> Netlink::route(const Address &destination)
 {
-	return ask_route(destination_be).neighbour;
+	return ask_route(destination).neighbour;
 }
 
-__be32 Netlink::source_towards(__be32 destination_be)
+Address Netlink::source_towards(const Address &destination)
 {
-	return ask_route(destination_be).source_be;
+	return ask_route(destination).source;
 }
 
 std::optional<KnownNeighbour> Netlink::neighbour(Neighbour neighbour)
@@ -268,9 +271,9 @@ std::optional<KnownNeighbour> Netlink::neighbour(Neighbour neighbour)
 	nlmsghdr *header = mnl_nlmsg_put_header(sockets_->buffer.data());
 	header->nlmsg_type = RTM_GETNEIGH;
 	auto *message = static_cast<ndmsg *>(mnl_nlmsg_put_extra_header(header, sizeof(ndmsg)));
-	message->ndm_family = AF_INET;
+	message->ndm_family = family_of(neighbour.address);
 	message->ndm_ifindex = static_cast<int>(neighbour.ifindex);
-	mnl_attr_put_u32(header, NDA_DST, neighbour.address_be);
+	put_address(header, NDA_DST, neighbour.address);
 	std::optional<KnownNeighbour> known;
 	(void)ask(header, on_known_neighbour, &known); // the kernel has never heard of it: ENOENT
 	return known;
@@ -291,13 +294,13 @@ std::optional<Link> Netlink::link(std::uint32_t ifindex)
 // A full socket loses the request; the table asks again.
 void Netlink::manage(Neighbour neighbour)
 {
-	const NeighbourRequest request{neighbour.ifindex, neighbour.address_be, 1, {}};
+	const NeighbourRequest request{neighbour.ifindex, neighbour.address, 1, {}};
 	send(sockets_->helper.get(), &request, sizeof(request), MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
 void Netlink::forget(Neighbour neighbour)
 {
-	const NeighbourRequest request{neighbour.ifindex, neighbour.address_be, 0, {}};
+	const NeighbourRequest request{neighbour.ifindex, neighbour.address, 0, {}};
 	send(sockets_->helper.get(), &request, sizeof(request), MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 

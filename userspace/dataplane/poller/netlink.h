@@ -21,8 +21,8 @@ public:
 	[[nodiscard]] static Result<std::unique_ptr<Netlink>> open(Fd helper);
 	~Netlink() override;
 
-	std::optional<Neighbour> route(__be32 destination_be) override;
-	__be32 source_towards(__be32 destination_be) override;
+	std::optional<Neighbour> route(const Address &destination) override;
+	Address source_towards(const Address &destination) override;
 	std::optional<KnownNeighbour> neighbour(Neighbour neighbour) override;
 	std::optional<Link> link(std::uint32_t ifindex) override;
 	void manage(Neighbour neighbour) override;
@@ -41,7 +41,7 @@ private:
 	struct Sockets;
 	struct RouteAnswer;
 	explicit Netlink(std::unique_ptr<Sockets> sockets);
-	[[nodiscard]] RouteAnswer ask_route(__be32 destination_be);
+	[[nodiscard]] RouteAnswer ask_route(const Address &destination);
 	[[nodiscard]] bool ask(nlmsghdr *question, int (*read)(const nlmsghdr *, void *), void *data);
 	std::unique_ptr<Sockets> sockets_;
 };

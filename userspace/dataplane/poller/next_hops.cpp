@@ -1,9 +1,11 @@
 // The next-hop array over a span of entries: pure bookkeeping; the kernel is behind an interface.
 #include "dataplane/poller/next_hops.h"
 
+#include "model/abi_address.h"
 #include "path/line.h"
 
 #include <algorithm>
+#include <bit>
 #include <cstring>
 
 namespace neuwerk::dataplane {
@@ -13,21 +15,20 @@ namespace {
 constexpr std::uint64_t idle_limit_ns = 300'000'000'000;
 constexpr int tidy_entries = 256; // per call
 
-Neighbour neighbour_of(const nw_next_hop &hop)
-{
-	return {hop.ifindex, hop.address_be};
-}
-
 std::uint32_t hash_of(Neighbour neighbour)
 {
-	const std::uint64_t key = std::uint64_t{neighbour.ifindex} << 32 | neighbour.address_be;
+	std::uint64_t key = neighbour.ifindex;
+	for (const __be32 word_be : model::to_abi(neighbour.address).word_be)
+		key = std::rotl(key * 0x9e3779b97f4a7c15ull, 32) ^ word_be;
 	return static_cast<std::uint32_t>(key * 0x9e3779b97f4a7c15ull >> 40); // multiplicative, Knuth 6.4
 }
 
 } // namespace
 
-NextHopTable::NextHopTable(std::span<nw_next_hop> hops, const nw_config &config, Kernel &kernel)
-    : hops_(hops), config_(config), kernel_(kernel), uses_(hops.size()), slots_(slot_count)
+NextHopTable::NextHopTable(std::span<nw_next_hop> hops, std::span<nw_address> ipv6_neighbours,
+			   const nw_config &config, Kernel &kernel)
+    : hops_(hops), ipv6_neighbours_(ipv6_neighbours), config_(config), kernel_(kernel), uses_(hops.size()),
+      slots_(slot_count)
 {
 	free_.reserve(hops.size());
 	for (std::uint8_t port = 0; port < config.port_count; port++) {
@@ -50,12 +51,14 @@ void NextHopTable::adopt()
 		if (hop.port < config_.port_count && !port_of(hop.ifindex))
 			hop.ifindex = ports_[hop.port].ifindex;
 		const auto port = port_of(hop.ifindex);
-		const bool is_known = hop.sequence != 0 && hop.address_be != 0 && port == hop.port &&
-				      slots_[slot_of(neighbour_of(hop))] == 0;
+		const Address address = neighbour_of(index).address;
+		const bool is_known = hop.sequence != 0 && !address.is_unspecified() && port == hop.port &&
+				      slots_[slot_of({hop.ifindex, address})] == 0;
 		if (!is_known) {
 			free_.push_back(index);
 			continue;
 		}
+		has_met_ipv6_ |= !address.is_ipv4();
 		const Link &link = ports_[hop.port].link;
 		hop.mtu_bytes = hop.sequence & 1 || hop.mtu_bytes == 0 ? 0 : link.mtu_bytes;
 		std::memcpy(hop.source_mac, link.mac.data(), link.mac.size());
@@ -81,16 +84,17 @@ std::optional<std::uint8_t> NextHopTable::port_of(std::uint32_t ifindex) const
 	return {};
 }
 
-std::uint16_t NextHopTable::resolve(__be32 address_be)
+std::uint16_t NextHopTable::resolve(const Address &address)
 {
-	Cached &cached = cache_[hash_of({0, address_be}) % cache_lines];
-	if (cached.address_be != address_be || address_be == 0) {
-		const auto neighbour = kernel_.route(address_be);
+	Cached &cached = cache_[hash_of({0, address}) % cache_lines];
+	if (cached.index == 0 || cached.address != address) {
+		has_met_ipv6_ |= !address.is_ipv4();
+		const auto neighbour = kernel_.route(address);
 		const std::uint16_t index = neighbour ? index_of(*neighbour) : 0;
 		if (index == 0)
 			return 0;
-		uses_[index].is_gateway |= neighbour->address_be != address_be;
-		cached = {address_be, index};
+		uses_[index].is_gateway |= neighbour->address != address;
+		cached = {address, index};
 	}
 	if (hops_[cached.index].mtu_bytes == 0)
 		want(cached.index);
@@ -100,7 +104,7 @@ std::uint16_t NextHopTable::resolve(__be32 address_be)
 std::uint16_t NextHopTable::index_of(Neighbour neighbour)
 {
 	const auto port = port_of(neighbour.ifindex);
-	if (!port || neighbour.address_be == 0)
+	if (!port || neighbour.address.is_unspecified())
 		return 0;
 	if (const std::uint16_t known = slots_[slot_of(neighbour)])
 		return known;
@@ -110,7 +114,10 @@ std::uint16_t NextHopTable::index_of(Neighbour neighbour)
 	free_.pop_back();
 	nw_next_hop hop{};
 	hop.port = *port;
-	hop.address_be = neighbour.address_be;
+	if (neighbour.address.is_ipv4())
+		hop.address_be = NW_BE32(neighbour.address.to_ipv4());
+	else
+		ipv6_neighbours_[index] = model::to_abi(neighbour.address);
 	hop.ifindex = neighbour.ifindex;
 	std::memcpy(hop.source_mac, ports_[*port].link.mac.data(), sizeof(hop.source_mac));
 	set(index, hop);
@@ -119,17 +126,24 @@ std::uint16_t NextHopTable::index_of(Neighbour neighbour)
 	return index;
 }
 
+Neighbour NextHopTable::neighbour_of(std::uint16_t index) const
+{
+	const nw_next_hop &hop = hops_[index];
+	return {hop.ifindex, hop.address_be != 0 ? ipv4(NW_HOST32(hop.address_be))
+						 : model::from_abi(ipv6_neighbours_[index])};
+}
+
 std::uint32_t NextHopTable::slot_of(Neighbour neighbour) const
 {
 	std::uint32_t slot = hash_of(neighbour) % slot_count;
-	while (slots_[slot] != 0 && neighbour_of(hops_[slots_[slot]]) != neighbour)
+	while (slots_[slot] != 0 && neighbour_of(slots_[slot]) != neighbour)
 		slot = (slot + 1) % slot_count;
 	return slot;
 }
 
 void NextHopTable::name(std::uint16_t index)
 {
-	slots_[slot_of(neighbour_of(hops_[index]))] = index;
+	slots_[slot_of(neighbour_of(index))] = index;
 	uses_[index].is_named = true;
 	unresolved_ += hops_[index].mtu_bytes == 0;
 }
@@ -137,10 +151,10 @@ void NextHopTable::name(std::uint16_t index)
 // Knuth 6.4, algorithm R: entries behind the hole move up when the hole lies between their home and them.
 void NextHopTable::unname(std::uint16_t index)
 {
-	std::uint32_t hole = slot_of(neighbour_of(hops_[index]));
+	std::uint32_t hole = slot_of(neighbour_of(index));
 	for (std::uint32_t slot = (hole + 1) % slot_count; slots_[slot] != 0;
 	     slot = (slot + 1) % slot_count) {
-		const std::uint32_t home = hash_of(neighbour_of(hops_[slots_[slot]])) % slot_count;
+		const std::uint32_t home = hash_of(neighbour_of(slots_[slot])) % slot_count;
 		if ((slot + slot_count - home) % slot_count >= (slot + slot_count - hole) % slot_count) {
 			slots_[hole] = slots_[slot];
 			hole = slot;
@@ -212,8 +226,9 @@ void NextHopTable::tidy(std::uint64_t now_ns)
 		if (now_ns - use.idle_since_ns < idle_limit_ns)
 			continue;
 		const auto index = static_cast<std::uint16_t>(hand_);
-		kernel_.forget(neighbour_of(hops_[index]));
+		kernel_.forget(neighbour_of(index));
 		unname(index);
+		ipv6_neighbours_[index] = {};
 		set(index, {});
 		free_.insert(free_.begin(), index); // the longest unused index is used last
 		on_routes_changed();                // the cache may name it

@@ -23,7 +23,7 @@ namespace neuwerk::dataplane {
 
 struct Neighbour {
 	std::uint32_t ifindex;
-	__be32 address_be;
+	Address address;
 
 	bool operator==(const Neighbour &) const = default;
 };
@@ -48,12 +48,12 @@ class Kernel {
 public:
 	virtual ~Kernel() = default;
 	// Who gets a packet for this address; empty: nobody, or the kernel refuses it.
-	virtual std::optional<Neighbour> route(__be32 destination_be) = 0;
-	// What this host would send to that address from; 0: nothing goes there.
-	virtual __be32 source_towards(__be32 destination_be)
+	virtual std::optional<Neighbour> route(const Address &destination) = 0;
+	// What this host would send to that address from; unspecified: nothing goes there.
+	virtual Address source_towards(const Address &destination)
 	{
-		(void)destination_be;
-		return 0;
+		(void)destination;
+		return {};
 	}
 	// Empty: it has no MAC by which the neighbour may be reached.
 	virtual std::optional<KnownNeighbour> neighbour(Neighbour neighbour) = 0;
@@ -81,15 +81,16 @@ public:
 	static constexpr std::uint64_t trust_ns = 3'000'000'000;
 
 	// Takes over the entries that name a neighbour on a port of `config`, and doubts them. `hops[0]`
-	// stays unused.
-	NextHopTable(std::span<nw_next_hop> hops, const nw_config &config, Kernel &kernel);
+	// stays unused. `ipv6_neighbours` is as long as `hops` (abi/ipv6.h).
+	NextHopTable(std::span<nw_next_hop> hops, std::span<nw_address> ipv6_neighbours,
+		     const nw_config &config, Kernel &kernel);
 
-	std::uint16_t resolve(__be32 address_be) override;
+	std::uint16_t resolve(const Address &address) override;
 	bool hold(std::uint16_t index) override;
 	void release(std::uint16_t index) override;
-	__be32 source_towards(__be32 address_be) override
+	Address source_towards(const Address &address) override
 	{
-		return kernel_.source_towards(address_be);
+		return kernel_.source_towards(address);
 	}
 	[[nodiscard]] std::uint32_t route_epoch() const override
 	{
@@ -111,6 +112,12 @@ public:
 
 	// A port is another device than when this table was made: its sockets are gone.
 	[[nodiscard]] bool has_lost_port() const;
+
+	// Until it does, routes and addresses of IPv6 change nothing here.
+	[[nodiscard]] bool has_met_ipv6() const
+	{
+		return has_met_ipv6_;
+	}
 
 	// Grows whenever an entry became usable.
 	[[nodiscard]] std::uint64_t resolved_count() const
@@ -139,8 +146,8 @@ private:
 		std::uint64_t next_ask_ns = 0;
 	};
 	struct Cached {
-		__be32 address_be = 0; // 0: empty
-		std::uint16_t index = 0;
+		Address address;
+		std::uint16_t index = 0; // 0: empty
 	};
 	struct PortState {
 		std::uint32_t ifindex = 0;
@@ -151,6 +158,7 @@ private:
 	void adopt();
 	[[nodiscard]] std::optional<std::uint8_t> port_of(std::uint32_t ifindex) const;
 	[[nodiscard]] std::uint16_t index_of(Neighbour neighbour);
+	[[nodiscard]] Neighbour neighbour_of(std::uint16_t index) const;
 	[[nodiscard]] std::uint32_t slot_of(Neighbour neighbour) const;
 	void name(std::uint16_t index);
 	void unname(std::uint16_t index);
@@ -167,6 +175,8 @@ private:
 	[[nodiscard]] bool may_ask(const Use &use, std::uint64_t now_ns);
 
 	std::span<nw_next_hop> hops_;
+	std::span<nw_address> ipv6_neighbours_;
+	bool has_met_ipv6_ = false;
 	const nw_config &config_;
 	Kernel &kernel_;
 	std::vector<Use> uses_;

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+using namespace neuwerk;
 using namespace neuwerk::dataplane;
 
 namespace {
@@ -20,23 +21,23 @@ constexpr std::uint32_t inside_ifindex = 11, outside_ifindex = 12, management_if
 constexpr Mac some_mac = {2, 0, 0, 0, 7, 7}, other_mac = {2, 0, 0, 0, 8, 8};
 constexpr std::uint64_t ms = 1'000'000, second = 1'000 * ms;
 
-constexpr __be32 address(std::uint8_t last)
+constexpr Address address(std::uint8_t last)
 {
-	return NW_BE32(0xcb007100u | last); // 203.0.113.0/24
+	return ipv4(0xcb007100u | last); // 203.0.113.0/24
 }
 
 constexpr Neighbour gateway{outside_ifindex, address(1)};
 
 struct FakeKernel final : Kernel {
-	std::optional<Neighbour> route(__be32 destination_be) override
+	std::optional<Neighbour> route(const Address &destination) override
 	{
 		questions++;
-		const auto found = routes.find(destination_be);
+		const auto found = routes.find(destination);
 		return found == routes.end() ? std::nullopt : std::optional(found->second);
 	}
 	std::optional<KnownNeighbour> neighbour(Neighbour neighbour) override
 	{
-		const auto found = neighbours.find(neighbour.address_be);
+		const auto found = neighbours.find(neighbour.address);
 		return found == neighbours.end() ? std::nullopt : std::optional(found->second);
 	}
 	std::optional<Link> link(std::uint32_t ifindex) override
@@ -48,8 +49,8 @@ struct FakeKernel final : Kernel {
 	void manage(Neighbour neighbour) override
 	{
 		managed.push_back(neighbour);
-		if (const auto found = answering.find(neighbour.address_be); found != answering.end())
-			neighbours[neighbour.address_be] = {found->second, true};
+		if (const auto found = answering.find(neighbour.address); found != answering.end())
+			neighbours[neighbour.address] = {found->second, true};
 	}
 	void forget(Neighbour neighbour) override
 	{
@@ -64,10 +65,10 @@ struct FakeKernel final : Kernel {
 		alarm = std::min(alarm, time_ns);
 	}
 
-	std::map<__be32, KnownNeighbour> neighbours;
-	std::map<__be32, Mac> answering; // to ARP
+	std::map<Address, KnownNeighbour> neighbours;
+	std::map<Address, Mac> answering; // to ARP
 	std::map<std::uint32_t, Link> links;
-	std::map<__be32, Neighbour> routes;
+	std::map<Address, Neighbour> routes;
 	std::vector<Neighbour> managed, forgotten;
 	int questions = 0;
 	std::uint64_t now = 100 * second;
@@ -111,7 +112,7 @@ struct World {
 		REQUIRE(kernel.alarm > end); // or it would look for ever
 		kernel.now = end;
 	}
-	void answers(__be32 who, const Mac &mac = some_mac)
+	void answers(Address who, const Mac &mac = some_mac)
 	{
 		kernel.answering[who] = mac;
 		kernel.neighbours[who] = {mac, true};
@@ -124,7 +125,7 @@ struct World {
 			table.doubt(Neighbour{outside_ifindex, who});
 		kernel.managed.clear();
 	}
-	std::uint16_t in_use(NextHopTable &table, __be32 who)
+	std::uint16_t in_use(NextHopTable &table, Address who)
 	{
 		const std::uint16_t index = table.resolve(who);
 		REQUIRE(table.hold(index));
@@ -133,6 +134,7 @@ struct World {
 	}
 	nw_config config{};
 	std::vector<nw_next_hop> hops{8};
+	std::vector<nw_address> ipv6_neighbours{3000};
 	FakeKernel kernel;
 };
 
@@ -142,7 +144,7 @@ TEST_CASE("a neighbour that the kernel has resolved already is usable at once, a
 {
 	World world;
 	world.kernel.neighbours[address(1)] = {some_mac, false};
-	NextHopTable table(world.hops, world.config, world.kernel);
+	NextHopTable table(world.hops, world.ipv6_neighbours, world.config, world.kernel);
 	const std::uint16_t index = table.resolve(address(1));
 	REQUIRE(index != 0);
 	const nw_next_hop hop = world.read(index);
@@ -158,7 +160,7 @@ TEST_CASE("a neighbour that somebody has set by hand, or that is kept already, i
 {
 	World world;
 	world.kernel.neighbours[address(1)] = {some_mac, true};
-	NextHopTable table(world.hops, world.config, world.kernel);
+	NextHopTable table(world.hops, world.ipv6_neighbours, world.config, world.kernel);
 	CHECK(world.is_usable(world.in_use(table, address(1))));
 	world.pass(table, 60 * second);
 	CHECK(world.kernel.managed.empty());
@@ -167,7 +169,7 @@ TEST_CASE("a neighbour that somebody has set by hand, or that is kept already, i
 TEST_CASE("a new neighbour gets an index and is asked for at once; its MAC counts when the kernel has it")
 {
 	World world;
-	NextHopTable table(world.hops, world.config, world.kernel);
+	NextHopTable table(world.hops, world.ipv6_neighbours, world.config, world.kernel);
 	const std::uint16_t index = table.resolve(address(1));
 	REQUIRE(index != 0);
 	CHECK_FALSE(world.is_usable(index));
@@ -186,7 +188,7 @@ TEST_CASE("destinations behind one gateway share its index, and the kernel is as
 {
 	World world;
 	world.answers(address(1));
-	NextHopTable table(world.hops, world.config, world.kernel);
+	NextHopTable table(world.hops, world.ipv6_neighbours, world.config, world.kernel);
 	const std::uint16_t index = table.resolve(address(1));
 	CHECK(table.resolve(address(200)) == index);
 	CHECK(table.resolve(address(200)) == index);
@@ -196,7 +198,7 @@ TEST_CASE("destinations behind one gateway share its index, and the kernel is as
 TEST_CASE("a destination without a route, or by an interface that is no data port, has no next hop")
 {
 	World world;
-	NextHopTable table(world.hops, world.config, world.kernel);
+	NextHopTable table(world.hops, world.ipv6_neighbours, world.config, world.kernel);
 	CHECK(table.resolve(address(250)) == 0);
 	CHECK(table.resolve(address(201)) == 0);
 	CHECK(world.kernel.managed.empty());
@@ -206,7 +208,7 @@ TEST_CASE("a changed MAC is one write, and the index stays")
 {
 	World world;
 	world.answers(address(1));
-	NextHopTable table(world.hops, world.config, world.kernel);
+	NextHopTable table(world.hops, world.ipv6_neighbours, world.config, world.kernel);
 	const std::uint16_t index = world.in_use(table, address(1));
 	const std::uint32_t sequence = world.hops[index].sequence;
 	table.doubt(gateway);
@@ -224,7 +226,7 @@ TEST_CASE("after a flush nothing stops: the MAC stays in use until the neighbour
 {
 	World world;
 	world.answers(address(1));
-	NextHopTable table(world.hops, world.config, world.kernel);
+	NextHopTable table(world.hops, world.ipv6_neighbours, world.config, world.kernel);
 	const std::uint16_t index = world.in_use(table, address(1));
 	world.forget_all(table);
 	world.kernel.answering[address(1)] = other_mac;
@@ -241,7 +243,7 @@ TEST_CASE("a gateway that is silent for minutes is asked for every 400 ms, and u
 {
 	World world;
 	world.answers(address(1));
-	NextHopTable table(world.hops, world.config, world.kernel);
+	NextHopTable table(world.hops, world.ipv6_neighbours, world.config, world.kernel);
 	const std::uint16_t index = world.in_use(table, address(200));
 	world.kernel.answering.clear();
 	world.forget_all(table);
@@ -265,7 +267,7 @@ TEST_CASE("a gateway that is silent for minutes is asked for every 400 ms, and u
 TEST_CASE("whom no flow uses is asked for a few times for each packet, not for ever")
 {
 	World world;
-	NextHopTable table(world.hops, world.config, world.kernel);
+	NextHopTable table(world.hops, world.ipv6_neighbours, world.config, world.kernel);
 	const std::uint16_t index = table.resolve(address(5));
 	world.pass(table, 100 * second);
 	CHECK(world.kernel.managed.size() == NextHopTable::asks_without_flow);
@@ -277,9 +279,9 @@ TEST_CASE("a thousand silent hosts cost no more questions than the limit, and no
 {
 	World world;
 	world.hops.resize(3000);
-	NextHopTable table(world.hops, world.config, world.kernel);
+	NextHopTable table(world.hops, world.ipv6_neighbours, world.config, world.kernel);
 	for (std::uint32_t host = 0; host < 2000; host++) {
-		const __be32 who = NW_BE32(0x0a000100 + host);
+		const Address who = ipv4(0x0a000100 + host);
 		world.kernel.routes[who] = {inside_ifindex, who};
 		world.kernel.neighbours[who] = {some_mac, true};
 		world.in_use(table, who);
@@ -297,9 +299,9 @@ TEST_CASE("a thousand silent hosts cost no more questions than the limit, and no
 	const auto to_hosts = static_cast<std::uint64_t>(std::ssize(world.kernel.managed) - to_gateway);
 	CHECK(to_hosts <= 10 * NextHopTable::asks_per_second + 1);
 	CHECK(to_hosts >= 9 * NextHopTable::asks_per_second);
-	std::set<__be32> hosts;
+	std::set<Address> hosts;
 	for (const Neighbour &asked : world.kernel.managed)
-		hosts.insert(asked.address_be);
+		hosts.insert(asked.address);
 	CHECK(hosts.size() > 1900); // everybody has a turn
 }
 
@@ -307,7 +309,7 @@ TEST_CASE("a route that changes is asked for again, and flows are told when its 
 {
 	World world;
 	world.answers(address(1));
-	NextHopTable table(world.hops, world.config, world.kernel);
+	NextHopTable table(world.hops, world.ipv6_neighbours, world.config, world.kernel);
 	const std::uint16_t before = table.resolve(address(200));
 	world.kernel.routes[address(200)] = {outside_ifindex, address(2)};
 	CHECK(table.resolve(address(200)) == before);
@@ -329,7 +331,7 @@ TEST_CASE("a link that changes its MAC or MTU changes every next hop on it")
 {
 	World world;
 	world.answers(address(1));
-	NextHopTable table(world.hops, world.config, world.kernel);
+	NextHopTable table(world.hops, world.ipv6_neighbours, world.config, world.kernel);
 	const std::uint16_t index = world.in_use(table, address(1));
 	const std::uint32_t epoch = table.route_epoch();
 	world.kernel.links[outside_ifindex] = {other_mac, 9000, true};
@@ -345,7 +347,7 @@ TEST_CASE("a link without carrier has no next hops after a while, asks for nobod
 {
 	World world;
 	world.answers(address(1));
-	NextHopTable table(world.hops, world.config, world.kernel);
+	NextHopTable table(world.hops, world.ipv6_neighbours, world.config, world.kernel);
 	const std::uint16_t index = world.in_use(table, address(1));
 	world.kernel.links[outside_ifindex].is_up = false;
 	table.doubt_link(outside_ifindex);
@@ -369,7 +371,7 @@ TEST_CASE("lost reports are made up for: links, neighbours and routes are read a
 	World world;
 	world.answers(address(1));
 	world.answers(address(2));
-	NextHopTable table(world.hops, world.config, world.kernel);
+	NextHopTable table(world.hops, world.ipv6_neighbours, world.config, world.kernel);
 	const std::uint16_t first = world.in_use(table, address(1)),
 			    second_hop = world.in_use(table, address(2));
 	const std::uint32_t epoch = table.route_epoch();
@@ -390,7 +392,7 @@ TEST_CASE("what was never reported at all is found by itself")
 {
 	World world;
 	world.answers(address(1));
-	NextHopTable table(world.hops, world.config, world.kernel);
+	NextHopTable table(world.hops, world.ipv6_neighbours, world.config, world.kernel);
 	const std::uint16_t index = world.in_use(table, address(1));
 	world.answers(address(1), other_mac);
 	table.tidy(world.kernel.now);
@@ -405,12 +407,12 @@ TEST_CASE("a restarted poller finds its indices as they were, and half-written o
 	world.answers(address(2));
 	std::uint16_t first = 0, second_hop = 0;
 	{
-		NextHopTable table(world.hops, world.config, world.kernel);
+		NextHopTable table(world.hops, world.ipv6_neighbours, world.config, world.kernel);
 		first = table.resolve(address(1));
 		second_hop = table.resolve(address(2));
 	}
 	world.hops[second_hop].sequence++;
-	NextHopTable table(world.hops, world.config, world.kernel);
+	NextHopTable table(world.hops, world.ipv6_neighbours, world.config, world.kernel);
 	CHECK(table.hold(first));
 	CHECK(table.hold(second_hop));
 	CHECK_FALSE(table.hold(0));
@@ -428,7 +430,7 @@ TEST_CASE("a port that was made anew has the neighbours of the old one, and the 
 {
 	World world;
 	world.answers(address(1));
-	NextHopTable table(world.hops, world.config, world.kernel);
+	NextHopTable table(world.hops, world.ipv6_neighbours, world.config, world.kernel);
 	const std::uint16_t index = world.in_use(table, address(200));
 	CHECK_FALSE(table.has_lost_port());
 
@@ -439,7 +441,7 @@ TEST_CASE("a port that was made anew has the neighbours of the old one, and the 
 	world.config.port[1].mtu_bytes = 1280;
 	CHECK(table.has_lost_port());
 
-	NextHopTable next(world.hops, world.config, world.kernel);
+	NextHopTable next(world.hops, world.ipv6_neighbours, world.config, world.kernel);
 	CHECK(next.hold(index));
 	CHECK(world.is_usable(index));
 	CHECK(world.read(index).ifindex == new_ifindex);
@@ -451,7 +453,7 @@ TEST_CASE("an index that nobody held for five minutes is given back, a held one 
 {
 	constexpr std::uint64_t minute_ns = 60 * second;
 	World world;
-	NextHopTable table(world.hops, world.config, world.kernel);
+	NextHopTable table(world.hops, world.ipv6_neighbours, world.config, world.kernel);
 	const std::uint16_t held = table.resolve(address(1));
 	REQUIRE(table.hold(held));
 	for (std::uint8_t last = 2; last <= 7; last++)
@@ -469,4 +471,24 @@ TEST_CASE("an index that nobody held for five minutes is given back, a held one 
 	for (std::uint64_t minute = 10; minute <= 17; minute++)
 		table.tidy(minute * minute_ns);
 	CHECK_FALSE(table.hold(held));
+}
+
+TEST_CASE("a neighbour of IPv6 is another one than the IPv4 address that it ends in, and is taken over too")
+{
+	World world;
+	const Address six(Address::Bytes{0xfe, 0x80, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 203, 0, 113, 1});
+	world.kernel.routes[six] = {outside_ifindex, six};
+	world.answers(six, other_mac);
+	world.answers(address(1));
+	NextHopTable table(world.hops, world.ipv6_neighbours, world.config, world.kernel);
+	const std::uint16_t four = table.resolve(address(1));
+	CHECK_FALSE(table.has_met_ipv6());
+	const std::uint16_t index = table.resolve(six);
+	CHECK(index != four);
+	CHECK(world.read(index).destination_mac[5] == other_mac[5]);
+
+	NextHopTable next(world.hops, world.ipv6_neighbours, world.config, world.kernel);
+	CHECK(next.has_met_ipv6());
+	CHECK(next.hold(index));
+	CHECK(next.resolve(six) == index);
 }

@@ -119,7 +119,7 @@ Result<> poll_until_stopped(const Options &options, Maps &maps, DataPorts &ports
 	// A standby has opened the maps while another poller let the table grow.
 	if (!maps.memory().map_lines(config.flow_line_mask + 1))
 		return fail(ErrorKind::unavailable, "a part of the flow table is missing");
-	NextHopTable next_hops(maps.hops(), config, netlink);
+	NextHopTable next_hops(maps.hops(), maps.ipv6_neighbours(), config, netlink);
 	Subscribers subscribers;
 	Tracker tracker(maps.memory(), next_hops, subscribers, RandomSource(), now_monotonic_ns());
 	if (auto watched = maps.watch_events(

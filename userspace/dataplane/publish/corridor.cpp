@@ -4,6 +4,7 @@
 #include "abi/version.h"
 #include "path/line.h"
 #include "path/parse.h"
+#include "dataplane/own_addresses.h"
 #include "dataplane/publish/blocks.h"
 #include "dataplane/publish/bpf_error.h"
 #include "dataplane/publish/denials.h"
@@ -143,6 +144,7 @@ Result<Corridor> Corridor::open_all(const CorridorSpec &spec)
 		return tl::unexpected(opened.error());
 	config->policy_node_limit = spec.sizes.policy_nodes;
 	config->policy_decision_limit = spec.sizes.policy_decisions;
+	state->maps.ipv6_config.as<nw_ipv6_config>()->is_enabled = spec.forwards_ipv6;
 	std::vector<Port> &ports = state->ports;
 	for (std::uint32_t index = 0; index < spec.ports.size(); index++) {
 		ports.emplace_back(index);
@@ -177,22 +179,21 @@ PortsState Corridor::reconcile_ports()
 
 Result<> Corridor::configure(const Settings &settings)
 {
-	if (!std::ranges::all_of(settings.own_addresses, &Address::is_ipv4) ||
-	    !std::ranges::all_of(settings.external, &Address::is_ipv4))
+	if (!std::ranges::all_of(settings.external, &Address::is_ipv4))
+		return fail(ErrorKind::invalid_argument, "SNAT address: IPv6 is not translated");
+	if (!settings.misses_per_second || !settings.events_per_second)
 		return fail(ErrorKind::invalid_argument,
-			    "addresses of the data ports: IPv6 is not forwarded");
-	if (settings.own_addresses.size() > NW_OWN_ADDRESS_LIMIT ||
-	    settings.external.size() > NW_EXTERNAL_LIMIT ||
-	    settings.host_services.size() > NW_HOST_SERVICE_LIMIT)
+			    "a rate of 0 per second would drop every first packet");
+	auto *config = state_->maps.config.as<nw_config>();
+	if (settings.external.size() > NW_EXTERNAL_LIMIT ||
+	    settings.host_services.size() > NW_HOST_SERVICE_LIMIT ||
+	    !set_own_addresses(settings.own_addresses, *config,
+			       *state_->maps.ipv6_config.as<nw_ipv6_config>()))
 		return fail(ErrorKind::resource_exhausted,
 			    "the data ports have more addresses, SNAT addresses or host services than fit (" +
 				    std::to_string(NW_OWN_ADDRESS_LIMIT) + ", " +
 				    std::to_string(NW_EXTERNAL_LIMIT) + ", " +
 				    std::to_string(NW_HOST_SERVICE_LIMIT) + ")");
-	if (!settings.misses_per_second || !settings.events_per_second)
-		return fail(ErrorKind::invalid_argument,
-			    "a rate of 0 per second would drop every first packet");
-	auto *config = state_->maps.config.as<nw_config>();
 	config->miss_interval_ns = static_cast<__u32>(ns_per_s / settings.misses_per_second);
 	config->miss_burst_ns = static_cast<__u32>(std::min<std::uint64_t>(
 		std::uint64_t{config->miss_interval_ns} * settings.miss_burst, UINT32_MAX));
@@ -202,10 +203,6 @@ Result<> Corridor::configure(const Settings &settings)
 	for (std::size_t i = 0; i < NW_HOST_SERVICE_LIMIT; i++)
 		config->host_service[i] =
 			i < settings.host_services.size() ? settings.host_services[i] : nw_host_service{};
-	for (std::size_t i = 0; i < NW_OWN_ADDRESS_LIMIT; i++)
-		config->own_address_be[i] =
-			i < settings.own_addresses.size() ? NW_BE32(settings.own_addresses[i].to_ipv4()) : 0;
-	config->own_address_count = static_cast<__u8>(settings.own_addresses.size());
 	for (std::size_t i = 0; i < settings.external.size(); i++)
 		config->external[i] = model::to_abi(settings.external[i]);
 	config->external_count = static_cast<__u8>(settings.external.size());
@@ -287,8 +284,9 @@ void Corridor::tend_flow_table()
 
 Result<Explanation> Corridor::explain(const model::Packet &question)
 {
-	if (!question.is_ipv4())
-		return fail(ErrorKind::invalid_argument, "explain: IPv6 is not forwarded");
+	if (!question.is_of_one_family())
+		return fail(ErrorKind::invalid_argument,
+			    "source and destination are of two families: a packet is IPv4 or IPv6");
 	std::array<std::uint8_t, 6> mac;
 	std::copy_n(state_->maps.config.as<nw_config>()->port[state_->question_port].mac, mac.size(),
 		    mac.begin());

@@ -46,13 +46,27 @@ void append_layer4(std::vector<std::byte> &frame, const model::Packet &question)
 		udp.destination_be = NW_BE16(question.destination_port);
 		udp.bytes_be = NW_BE16(NW_UDP_BYTES);
 		append(frame, udp);
-	} else if (question.protocol == NW_PROTOCOL_ICMP) {
+	} else if (nw_is_icmp(question.protocol)) {
 		nw_wire_icmp icmp{};
 		icmp.type = question.icmp_type;
 		icmp.code = question.icmp_code;
 		icmp.identifier_be = NW_BE16(question.source_port);
 		append(frame, icmp);
 	}
+}
+
+void append_ipv6(std::vector<std::byte> &frame, const model::Packet &question)
+{
+	std::vector<std::byte> payload;
+	append_layer4(payload, question);
+	nw_wire_ipv6 ip{.version_class_label_be = NW_BE32(6u << 28),
+			.payload_bytes_be = NW_BE16(payload.size()),
+			.next_header = question.protocol,
+			.hop_limit = 64};
+	std::ranges::copy(question.source.bytes(), ip.source);
+	std::ranges::copy(question.destination.bytes(), ip.destination);
+	append(frame, ip);
+	frame.insert(frame.end(), payload.begin(), payload.end());
 }
 
 } // namespace
@@ -63,8 +77,12 @@ std::vector<std::byte> frame_of(const model::Packet &question, const std::array<
 	nw_wire_ethernet ethernet{};
 	std::copy(mac.begin(), mac.end(), ethernet.destination);
 	ethernet.source[0] = 0x02; // locally administered
-	ethernet.ethertype_be = NW_BE16(NW_ETHERTYPE_IPV4);
+	ethernet.ethertype_be = NW_BE16(question.source.is_ipv4() ? NW_ETHERTYPE_IPV4 : NW_ETHERTYPE_IPV6);
 	append(frame, ethernet);
+	if (!question.source.is_ipv4()) {
+		append_ipv6(frame, question);
+		return frame;
+	}
 
 	const std::size_t ip_start = frame.size();
 	nw_wire_ipv4 ip{};

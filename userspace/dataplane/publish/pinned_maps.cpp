@@ -292,6 +292,8 @@ Result<PinnedMaps> open_pinned_maps(const std::string &directory, const Sizes &s
 		{&maps.denials, defined.denials, denial_set_count()},
 		{&maps.blocks, defined.blocks, 0},
 		{&maps.grants, defined.grants, 0},
+		{&maps.ipv6_config, defined.ipv6_config, 0},
+		{&maps.ipv6_neighbours, defined.ipv6_neighbours, 0},
 	};
 	std::vector<bpf_map *> missing;
 	for (const Wanted &each : wanted) {

@@ -61,6 +61,8 @@ struct PinnedMaps {
 	Map denials;
 	Map blocks;
 	Map grants;
+	Map ipv6_config;
+	Map ipv6_neighbours;
 };
 
 // Fails when `directory` is not there or lies on another file system; changes nothing.

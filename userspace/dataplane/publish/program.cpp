@@ -79,11 +79,14 @@ Result<Object> open_object(const PinnedMaps &maps, std::uint32_t port_index, boo
 	object->rodata->nw_is_dry_run = is_dry_run;
 	object->rodata->nw_has_metadata = !is_dry_run && has_metadata();
 	object->rodata->nw_has_sockets = !is_dry_run && has_sockets();
+	object->rodata->nw_has_ipv6 = maps.ipv6_config.as<nw_ipv6_config>()->is_enabled != 0;
 	auto &defined = object->maps;
+	bpf_map__set_autocreate(defined.ipv6_neighbours, false); // the poller's
 	bool ok = bpf_map__reuse_fd(defined.config, maps.config.fd()) == 0 &&
 		  bpf_map__reuse_fd(defined.policy_active, maps.policy_active.fd()) == 0 &&
 		  bpf_map__reuse_fd(defined.policy_nodes, maps.policy_nodes.fd()) == 0 &&
 		  bpf_map__reuse_fd(defined.policy_decisions, maps.policy_decisions.fd()) == 0 &&
+		  bpf_map__reuse_fd(defined.ipv6_config, maps.ipv6_config.fd()) == 0 &&
 		  bpf_map__reuse_fd(defined.grants, maps.grants.fd()) == 0 &&
 		  bpf_map__reuse_fd(defined.blocks, maps.blocks.fd()) == 0;
 	// What a packet leaves behind is not shared with a dry run.

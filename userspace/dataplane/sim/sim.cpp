@@ -4,6 +4,7 @@
 #include "dataplane/flows/environment.h"
 #include "dataplane/flows/pieces.h"
 #include "dataplane/flows/tracker.h"
+#include "dataplane/own_addresses.h"
 #include "policy/policy.h"
 
 #include "corridor.h"
@@ -29,12 +30,11 @@ class ListedHops : public NextHops {
 public:
 	ListedHops(const SimSpec &spec, std::span<nw_next_hop> hops) : spec_(spec), hops_(hops) {}
 
-	std::uint16_t resolve(__be32 address_be) override
+	std::uint16_t resolve(const Address &address) override
 	{
-		const std::uint32_t address = NW_HOST32(address_be);
 		if (const auto known = index_.find(address); known != index_.end())
 			return known->second;
-		const auto listed = spec_.hops.find(ipv4(address));
+		const auto listed = spec_.hops.find(address);
 		if ((listed == spec_.hops.end() && !spec_.default_hop) || next_ == hop_limit)
 			return 0;
 		nw_next_hop hop = listed == spec_.hops.end() ? *spec_.default_hop : listed->second;
@@ -50,19 +50,22 @@ public:
 	void release(std::uint16_t) override {}
 
 	// The own address that lies nearest: it has most leading bits in common.
-	__be32 source_towards(__be32 address_be) override
+	Address source_towards(const Address &address) override
 	{
-		const std::uint32_t address = NW_HOST32(address_be);
 		const auto &own = spec_.settings.own_addresses;
-		const auto nearest = std::ranges::min_element(
-			own, {}, [&](Address each) { return each.to_ipv4() ^ address; });
-		return nearest == own.end() ? 0 : NW_BE32(nearest->to_ipv4());
+		const auto nearest = std::ranges::min_element(own, {}, [&](const Address &each) {
+			Address::Bytes distance;
+			std::ranges::transform(each.bytes(), address.bytes(), distance.begin(),
+					       std::bit_xor());
+			return distance;
+		});
+		return nearest == own.end() || nearest->is_ipv4() != address.is_ipv4() ? Address() : *nearest;
 	}
 
 private:
 	const SimSpec &spec_;
 	std::span<nw_next_hop> hops_;
-	std::map<std::uint32_t, std::uint16_t> index_;
+	std::map<Address, std::uint16_t> index_;
 	std::uint16_t next_ = 1;
 };
 
@@ -87,11 +90,8 @@ nw_config config_of(const SimSpec &spec)
 	config.timeouts = spec.settings.timeouts;
 	config.event_interval_ns = 1; // every event is reported
 	config.event_burst_ns = UINT32_MAX;
-	for (std::size_t i = 0; i < spec.settings.own_addresses.size(); i++)
-		config.own_address_be[i] = NW_BE32(spec.settings.own_addresses[i].to_ipv4());
 	for (std::size_t i = 0; i < spec.settings.external.size(); i++)
 		config.external[i] = model::to_abi(spec.settings.external[i]);
-	config.own_address_count = static_cast<__u8>(spec.settings.own_addresses.size());
 	config.external_count = static_cast<__u8>(spec.settings.external.size());
 	std::copy(spec.settings.host_services.begin(), spec.settings.host_services.end(),
 		  config.host_service);
@@ -123,6 +123,7 @@ std::vector<std::uint8_t> answer_of(std::span<const std::uint8_t> frame, const I
 struct Sim::State {
 	SimSpec spec;
 	nw_config config;
+	nw_ipv6_config ipv6{.is_enabled = spec.forwards_ipv6};
 	nw_policy_active active{};
 	std::vector<nw_policy_node> nodes;
 	std::vector<nw_decision> decisions;
@@ -141,11 +142,14 @@ struct Sim::State {
 	State(const SimSpec &given, std::uint64_t start_ns)
 	    : spec(given), config(config_of(given)), nodes(2 * node_limit), decisions(2 * decision_limit),
 	      lines(given.flow_lines), hops(hop_limit),
-	      memory{&config, &active, nodes, decisions, lines, hops}, listed(spec, hops), now_ns(start_ns),
+	      memory{&config, &active, nodes, decisions, lines, hops, {}, {}, nullptr, {}, &ipv6},
+	      listed(spec, hops), now_ns(start_ns),
 	      tracker(
 		      memory, listed, recorder, [this] { return static_cast<std::uint32_t>(random()); },
 		      start_ns)
 	{
+		if (!set_own_addresses(spec.settings.own_addresses, config, ipv6))
+			std::abort();
 	}
 };
 

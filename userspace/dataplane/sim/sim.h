@@ -30,6 +30,7 @@ struct SimSpec {
 	// Longest prefix first is not needed: addresses are asked one by one. Empty answer: no route.
 	std::map<Address, nw_next_hop> hops;
 	std::optional<nw_next_hop> default_hop; // for every address that is not listed
+	bool forwards_ipv6 = false;
 };
 
 struct Made {

@@ -1,7 +1,10 @@
 // Chooses between a diagram and a forest.
 #include "policy/classifier/compile.h"
 
+#include "base/text.h"
+
 #include <algorithm>
+#include <bit>
 
 namespace neuwerk::policy {
 
@@ -29,6 +32,23 @@ Result<Classifier> compile_either(const Entries &entries, Budget budget, Work &w
 	return diagram || !more_room_helps ? diagram : forest;
 }
 
+std::size_t node_count_of(const Families &families)
+{
+	return families.source.empty() ? 0
+				       : families.source.node_count() + families.destination.node_count() + 1;
+}
+
+void add_families(const Families &families, Classifier &tables)
+{
+	tables.nodes.reserve(tables.nodes.size() + node_count_of(families));
+	nw_families head{.source = families.source.append_to(tables.nodes),
+			 .destination = families.destination.append_to(tables.nodes),
+			 .root = tables.root};
+	std::ranges::fill(head.ref, ~0u);
+	tables.families = NW_REF(NW_FIELD_FAMILIES, tables.nodes.size());
+	tables.nodes.push_back(std::bit_cast<nw_policy_node>(head));
+}
+
 } // namespace
 
 void Work::charge(model::GroupNumber group, std::uint64_t units)
@@ -50,9 +70,17 @@ model::GroupNumber Work::busiest_group() const
 
 Result<Classifier> classifier_of(Entries entries, Budget budget, Work &work)
 {
+	const std::size_t range_nodes = node_count_of(entries.families);
+	const auto too_many = fail(ErrorKind::resource_exhausted, text("more than ", budget.nodes, " nodes"));
+	if (range_nodes > budget.nodes)
+		return too_many;
+	budget.nodes -= static_cast<std::uint32_t>(range_nodes);
 	auto classifier = compile_either(entries, budget, work);
-	if (classifier)
-		classifier->entries = std::move(entries);
+	if (!classifier) // it has named what the ranges left of the nodes
+		return classifier.error().what.ends_with(" nodes") ? too_many : classifier;
+	if (range_nodes != 0)
+		add_families(entries.families, *classifier);
+	classifier->entries = std::move(entries);
 	return classifier;
 }
 

@@ -35,7 +35,7 @@ struct Hiding {
 struct ForestNotes {
 	std::vector<Hiding> hidings;     // ascending
 	std::vector<std::uint32_t> rest; // orders in the diagrams beside the trees
-	std::size_t first_rest_node = 0;
+	std::size_t first_rest_node = 0, end_of_rest = 0;
 	bool is_tight = false; // near a limit: the entries of a draft might not compile
 };
 
@@ -44,7 +44,8 @@ struct Classifier {
 	std::vector<nw_policy_node> nodes;
 	std::vector<nw_decision> decisions;
 	std::uint32_t root = 0;
-	Entries entries; // what it was compiled from; none where another node did that, or a draft
+	std::uint32_t families = 0; // the reference of a nw_families before that root; 0: IPv4 alone
+	Entries entries;            // what it was compiled from; none where another node did that, or a draft
 	ForestNotes notes;
 };
 
@@ -59,6 +60,8 @@ using Values = std::array<std::uint32_t, NW_FIELD_COUNT>;
 using IsGranted = std::function<bool(std::uint16_t group, std::uint16_t set)>;
 [[nodiscard]] Ruling classify(const Classifier &classifier, const Values &values,
 			      const IsGranted &is_granted);
+// Of a packet whose addresses are of one family, and of one that the classifier knows.
+[[nodiscard]] Values values_of(const Classifier &classifier, const model::Packet &packet);
 [[nodiscard]] nw_decision decision_at(std::span<const nw_decision> decisions, Ruling ruling);
 
 // Those of the entries that decide some packet, and perhaps of one that hundreds of others hide together.

@@ -1,6 +1,7 @@
 // bpf/classify.h, over tables that lie in no map.
 #include "policy/classifier/compile.h"
 
+#include "model/abi_address.h"
 #include "path/question.h"
 
 #include <algorithm>
@@ -55,6 +56,25 @@ Ruling classify(const Classifier &classifier, const Values &values, const IsGran
 	std::ranges::copy(values, question.value);
 	const std::uint32_t decision = nw_classify(&question, classifier.root);
 	return {decision, question.audit};
+}
+
+Values values_of(const Classifier &classifier, const model::Packet &packet)
+{
+	nw_tuple tuple{};
+	tuple.source = model::to_abi(packet.source);
+	tuple.destination = model::to_abi(packet.destination);
+	tuple.protocol = packet.protocol;
+	const bool has_ports = packet.protocol == NW_PROTOCOL_TCP || packet.protocol == NW_PROTOCOL_UDP;
+	if (has_ports || nw_is_icmp(packet.protocol))
+		tuple.source_port_be = NW_BE16(packet.source_port);
+	if (has_ports)
+		tuple.destination_port_be = NW_BE16(packet.destination_port);
+	const IsGranted nothing;
+	Question question{{}, classifier, nothing};
+	nw_decide_fields(&tuple, packet.icmp_type, packet.icmp_code, question.value);
+	if (classifier.families != 0)
+		(void)nw_enter_families(&question, &tuple, classifier.families);
+	return std::to_array(question.value);
 }
 
 nw_decision decision_at(std::span<const nw_decision> decisions, Ruling ruling)

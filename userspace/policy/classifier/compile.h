@@ -19,7 +19,7 @@ namespace neuwerk::policy {
 // The decisions that a grant puts before that of this reference.
 [[nodiscard]] std::span<const nw_decision> granted_before(const Classifier &classifier, std::uint32_t ref);
 
-// Of two diagrams.
+// Of two diagrams. Its examples have the numbers of their addresses, as IPv4.
 [[nodiscard]] Disagreement disagree_by_nodes(const Classifier &from, const Classifier &to,
 					     std::size_t example_limit);
 

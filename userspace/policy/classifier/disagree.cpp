@@ -64,17 +64,19 @@ private:
 
 bool has_own_ports(std::uint32_t protocol)
 {
-	return protocol == NW_PROTOCOL_TCP || protocol == NW_PROTOCOL_UDP || protocol == NW_PROTOCOL_ICMP;
+	return protocol == NW_PROTOCOL_TCP || protocol == NW_PROTOCOL_UDP ||
+	       nw_is_icmp(static_cast<__u8>(protocol));
 }
 
 // The first service in the range that a packet of this class can have.
 std::optional<std::uint32_t> service_in(Range range, Ports ports)
 {
 	if (ports == Ports::own) {
-		for (const std::uint32_t protocol : {NW_PROTOCOL_TCP, NW_PROTOCOL_UDP, NW_PROTOCOL_ICMP}) {
-			const Range all{protocol << 16, protocol << 16 | 0xffff};
+		for (const std::uint8_t protocol :
+		     {NW_PROTOCOL_TCP, NW_PROTOCOL_UDP, NW_PROTOCOL_ICMP, NW_PROTOCOL_ICMPV6}) {
+			const Range all{protocol * 0x10000u, protocol * 0x10000u | 0xffff};
 			const std::uint32_t usual =
-				protocol == NW_PROTOCOL_ICMP ? all.first | 8 << 8 : all.first | 443;
+				all.first | (nw_is_icmp(protocol) ? nw_echo_request(protocol) << 8 : 443);
 			if (range.first <= usual && usual <= range.last)
 				return usual;
 			if (range.first <= all.last && range.last >= all.first)
@@ -210,7 +212,7 @@ private:
 		const Range service = path_[NW_FIELD_SERVICE];
 		const std::uint32_t chosen = service_in(service, Ports::own).value_or(service.first);
 		const auto protocol = static_cast<std::uint8_t>(chosen >> 16);
-		const bool is_icmp = protocol == NW_PROTOCOL_ICMP;
+		const bool is_icmp = nw_is_icmp(protocol);
 		const std::uint32_t source_port =
 			has_own_ports(protocol)
 				? usual_value(NW_FIELD_SOURCE_PORT, path_[NW_FIELD_SOURCE_PORT])

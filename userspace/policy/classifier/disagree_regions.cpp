@@ -205,24 +205,69 @@ private:
 	std::set<std::array<std::uint32_t, 6>> reported_;
 };
 
-} // namespace
-
-Disagreement disagree(const Classifier &from, const Classifier &to, std::size_t example_limit)
+// `corner` is looked at first; an example there is enough.
+Disagreement disagree_by_regions(const Entries &then, const Entries &now, std::span<const Region> corner,
+				 std::size_t example_limit)
 {
-	if (from.root != NW_REF_FOREST && to.root != NW_REF_FOREST)
-		return disagree_by_nodes(from, to, example_limit);
-	const Entries &then = from.entries, &now = to.entries;
-	if (then.entries.empty() || now.entries.empty())
-		return {{}, false};
 	Comparison comparison(then, now, example_limit);
-	if (example_limit == 1 && !comparison.look_at(differing_corner(from, to)) &&
-	    !comparison.examples.empty())
+	if (!comparison.look_at(corner) && !comparison.examples.empty())
 		return {std::move(comparison.examples), false};
 	const std::vector<Region> regions = changed_regions(then, now);
 	const std::array<Region, 1> whole{region_of(now, now.entries.back())};
 	// A simple policy of which much has moved is cheaper as a whole.
 	const bool is_complete = comparison.look_at(regions) || comparison.look_at(whole);
 	return {std::move(comparison.examples), is_complete};
+}
+
+// The same decisions, by the numbers of finer ranges.
+Entries renumbered(Entries all, const Families &finer)
+{
+	for (Intervals &set : all.sets[NW_FIELD_SOURCE])
+		set = all.families.source.renumbered(std::move(set), finer.source);
+	for (Intervals &set : all.sets[NW_FIELD_DESTINATION])
+		set = all.families.destination.renumbered(std::move(set), finer.destination);
+	if (!all.families.source.empty())
+		return all;
+	for (const nw_field field : {NW_FIELD_DESTINATION, NW_FIELD_SOURCE}) { // it lets no IPv6 pass
+		const nw_decision dropped{.verdict = NW_VERDICT_dropped_external_source,
+					  .group = NW_NO_GROUP,
+					  .rule = NW_NO_RULE,
+					  .audit_group = NW_NO_GROUP,
+					  .audit_rule = NW_NO_RULE};
+		Entry entry{{}, dropped, true, false, NW_NO_GROUP};
+		entry.set[field] = static_cast<std::uint32_t>(all.sets[field].size());
+		all.sets[field].push_back(ipv6_numbers);
+		all.entries.insert(all.entries.begin(), entry);
+	}
+	return all;
+}
+
+} // namespace
+
+Disagreement disagree(const Classifier &from, const Classifier &to, std::size_t example_limit)
+{
+	const Entries &then = from.entries, &now = to.entries;
+	const bool are_diagrams = from.root != NW_REF_FOREST && to.root != NW_REF_FOREST;
+	if ((!are_diagrams || from.families != 0 || to.families != 0) &&
+	    (then.entries.empty() || now.entries.empty()))
+		return {{}, false};
+	const Families common{{then.families.source, now.families.source},
+			      {then.families.destination, now.families.destination}};
+	Disagreement found{};
+	if (then.families != now.families)
+		found = disagree_by_regions(renumbered(then, common), renumbered(now, common), {},
+					    example_limit);
+	else if (are_diagrams)
+		found = disagree_by_nodes(from, to, example_limit);
+	else
+		found = disagree_by_regions(
+			then, now, example_limit == 1 ? differing_corner(from, to) : std::vector<Region>(),
+			example_limit);
+	for (Disagreement::Example &each : found.examples) {
+		each.query.source = common.source.example_of(each.query.source.to_ipv4());
+		each.query.destination = common.destination.example_of(each.query.destination.to_ipv4());
+	}
+	return found;
 }
 
 } // namespace neuwerk::policy

@@ -46,6 +46,7 @@ public:
 			return fail(ErrorKind::resource_exhausted, "more room in the maps");
 
 		out_.root = NW_REF_FOREST;
+		out_.families = base_.families;
 		out_.decisions = decisions_of(draft_, rest_count);
 		out_.nodes.reserve(node_count);
 		out_.nodes.assign(base_.nodes.begin(), base_.nodes.end());
@@ -148,7 +149,9 @@ private:
 		const auto moved = [&](std::uint32_t ref) {
 			return NW_REF_FIELD(ref) == NW_FIELD_DECISION ? ref + shift : ref;
 		};
-		for (nw_policy_node &node : std::span(out_.nodes).subspan(base_.notes.first_rest_node))
+		for (nw_policy_node &node : std::span(out_.nodes)
+						    .first(base_.notes.end_of_rest)
+						    .subspan(base_.notes.first_rest_node))
 			std::ranges::transform(node.ref, node.ref, moved);
 		for (auto &pass : head_.pass)
 			if (pass.rest_least != NW_ORDER_NONE) {

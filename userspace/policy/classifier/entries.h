@@ -3,7 +3,7 @@
 #pragma once
 
 #include "model/decider.h"
-#include "policy/classifier/intervals.h"
+#include "policy/classifier/ipv6_ranges.h"
 
 #include <array>
 #include <cstdint>
@@ -39,10 +39,18 @@ struct Entry {
 	}
 };
 
+// What the numbers of the two address fields mean. Both are empty, or neither.
+struct Families {
+	Ipv6Ranges source, destination;
+
+	bool operator==(const Families &) const = default;
+};
+
 struct Entries {
 	std::vector<Entry> entries;
 	std::array<std::vector<Intervals>, NW_FIELD_COUNT> sets;
 	bool has_audit_rules = false;
+	Families families = {};
 };
 
 // Work that the compiler may do, in units of about 5 ns; a stored 8 bytes costs 16. Bounds time and memory

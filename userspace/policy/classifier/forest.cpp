@@ -65,6 +65,7 @@ public:
 		if (!tables)
 			return tables;
 		std::memcpy(tables->nodes.data(), &head_, sizeof head_);
+		notes_.end_of_rest = tables->nodes.size();
 		std::ranges::sort(notes_.hidings);
 		notes_.is_tight =
 			work_.is_half_spent() || tables->nodes.size() > std::size_t{budget_.nodes} / 16 * 15;

@@ -53,6 +53,8 @@ Intervals intervals_of(const std::vector<Network> &prefixes)
 	Intervals out;
 	out.reserve(prefixes.size());
 	for (const Network &prefix : prefixes) {
+		if (!prefix.address.is_ipv4())
+			continue;
 		const std::uint32_t address = prefix.address.to_ipv4();
 		const std::uint32_t mask = prefix.length == 0 ? 0 : ~std::uint32_t{0} << (32 - prefix.length);
 		out.push_back({address & mask, address | ~mask});

@@ -20,6 +20,6 @@ using Intervals = std::vector<Interval>;
 [[nodiscard]] Intervals merged(Intervals intervals);
 [[nodiscard]] Intervals intersection(const Intervals &a, const Intervals &b);
 [[nodiscard]] Intervals complement(const Intervals &intervals, std::uint32_t max);
-[[nodiscard]] Intervals intervals_of(const std::vector<Network> &prefixes);
+[[nodiscard]] Intervals intervals_of(const std::vector<Network> &prefixes); // of those of IPv4
 
 } // namespace neuwerk::policy

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
+// A policy of both families as it lies in `policy_nodes`: a search gives each IPv6 address a number, and one
+// diagram or forest judges those numbers and IPv4 addresses alike.
+//
+// The prefixes of a policy cut the addresses of IPv6 into ranges. Range i has the number NW_IPV6_FIRST + i,
+// which no IPv4 packet has that is judged: 240.0.0.0/4 is martian.
+#pragma once
+
+#include "policy.h"
+
+#define NW_IPV6_FIRST 0xf0000000u
+
+enum {
+	NW_FIELD_FAMILIES = 14, // not a field: a root that names a nw_families
+	NW_RANGE_BITS = 3,      // a node holds the first addresses of eight ranges, upper half first
+	NW_RANGE_LEVELS = 8,
+};
+
+// A B-tree without references: its levels lie one behind the other, the top one first. Each holds every
+// eighth address of the one below it, and ends with addresses of all ones. A single range needs no node.
+struct nw_ranges {
+	__u32 first_node;
+	__u32 last; // the index of the last range
+};
+
+struct nw_families {
+	struct nw_ranges source, destination;
+	__u32 root; // of the diagram or the forest
+	__u32 zero[NW_NODE_SLICES - 5];
+	__u32 ref[NW_NODE_SLICES]; // all ones: whoever takes this for a node of a diagram drops
+} __attribute__((may_alias));
+static_assert(sizeof(struct nw_families) == sizeof(struct nw_policy_node), "it takes the place of one");
