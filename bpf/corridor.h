@@ -12,9 +12,9 @@
 
 #include "abi/event.h"
 #include "abi/handoff.h"
-#include "abi/ipv6.h"
 #include "abi/policy.h"
 #include "host_socket.h"
+#include "own.h"
 #include "path/decide.h"
 #include "path/denial.h"
 #include "path/flow.h"
@@ -376,44 +376,6 @@ NW_STEP enum nw_verdict nw_follow(struct nw_passage *passage, const struct nw_fl
 	return NW_VERDICT_forwarded_in_xdp;
 }
 
-// Whether UDP from this remote port is let in to sockets that name no remote: only to a port that the kernel
-// chose for them, which no service has.
-NW_ENV_GLOBAL int nw_is_awaited(const struct nw_tuple *tuple)
-{
-	const struct nw_config *config = nw_env_config();
-	if (!config || !tuple)
-		return false;
-	__u32 port = NW_HOST16(tuple->destination_port_be);
-	if (tuple->protocol != NW_PROTOCOL_UDP || port < NW_HOST_PORT_FIRST ||
-	    port >= NW_HOST_PORT_FIRST + NW_HOST_PORT_COUNT)
-		return false;
-	for (int i = 0; i < NW_HOST_SERVICE_LIMIT; i++)
-		if (config->host_service[i].is_remote &&
-		    config->host_service[i].protocol == NW_PROTOCOL_UDP &&
-		    config->host_service[i].port_be == tuple->source_port_be)
-			return true;
-	return false;
-}
-
-NW_ENV_GLOBAL int nw_is_for_external(const struct nw_tuple *tuple)
-{
-	const struct nw_config *config = nw_env_config();
-	for (int i = 0; config && tuple && i < NW_EXTERNAL_LIMIT && i < config->external_count; i++)
-		if (nw_same_address(&config->external[i], &tuple->destination))
-			return true;
-	return false;
-}
-
-NW_ENV_GLOBAL int nw_is_host_service(__u32 protocol, __u32 port_be)
-{
-	const struct nw_config *config = nw_env_config();
-	for (int i = 0; config && i < NW_HOST_SERVICE_LIMIT; i++)
-		if (config->host_service[i].protocol == protocol &&
-		    config->host_service[i].port_be == port_be && !config->host_service[i].is_remote)
-			return true;
-	return false;
-}
-
 // Whether a packet for an own address answers what this host itself sent. Nothing that waits for strangers
 // becomes reachable by it:
 //  1. who is inside does not answer for the outside: not to an SNAT address
@@ -441,15 +403,6 @@ NW_ENV_CALL bool nw_answers_host(const struct nw_passage *passage)
 	enum nw_host_socket socket = nw_env_host_socket(passage->context, &answer);
 	return socket == NW_HOST_SOCKET_CONNECTED ||
 	       (socket == NW_HOST_SOCKET_OPEN && nw_is_awaited(&answer));
-}
-
-NW_ENV_GLOBAL int nw_is_own_ipv6(const struct nw_tuple *tuple)
-{
-	const struct nw_ipv6_config *ipv6 = nw_env_ipv6();
-	for (__u32 i = 0; ipv6 && tuple && i < NW_OWN_IPV6_LIMIT && i < ipv6->own_address_count; i++)
-		if (nw_same_address(&ipv6->own_address[i], &tuple->destination))
-			return true;
-	return false;
 }
 
 // A packet for this host itself: a configured service, an answer, or nothing. NW_UNDECIDED: not for this

@@ -28,7 +28,7 @@ IcmpError error_of(nw_verdict verdict, bool is_ipv6)
 {
 	switch (verdict) {
 	case NW_VERDICT_dropped_ttl:
-		return {is_ipv6 ? NW_ICMPV6_TIME_EXCEEDED : NW_ICMP_TIME_EXCEEDED};
+		return is_ipv6 ? IcmpError{NW_ICMPV6_TIME_EXCEEDED} : IcmpError{NW_ICMP_TIME_EXCEEDED};
 	case NW_VERDICT_dropped_too_big:
 		return is_ipv6 ? IcmpError{NW_ICMPV6_TOO_BIG}
 			       : IcmpError{NW_ICMP_UNREACHABLE, fragmentation_needed};
