@@ -153,10 +153,10 @@ def live(tally):
     if not build("dev", "product", "nw_bench", "powerloss_writer", "nw_swarm", "nw_meddler",
                  "nw_fabric_member", "nw_resolver", *programs):
         return False
-    # Live tests wait more than they compute: what asan needs is compiled meanwhile, by time that nobody else wants.
+    # Live tests wait more than they compute: what the sanitizers need is compiled meanwhile, by time that nobody else wants.
     # Not in a session of its own: the scheduler would give that half of the machine (autogroup).
     ahead = tally.is_whole_run and subprocess.Popen(
-        ["chrt", "-i", "0", sys.executable, __file__, "--build-asan"], stdout=subprocess.DEVNULL, process_group=0)
+        ["chrt", "-i", "0", sys.executable, __file__, "--build-ahead"], stdout=subprocess.DEVNULL, process_group=0)
     try:
         return ctest(tally, "dev", "live", "-L", "live", cores=1)
     finally:
@@ -190,11 +190,12 @@ def asan(tally):
     return bool(offline) and ctest(tally, "asan", "asan", "-R", f"^({'|'.join(offline)})$")
 
 
+def build_tsan() -> bool:
+    return bool(configured("tsan") and build("tsan", *programs_of("tsan", lambda labels: "threads" in labels)))
+
+
 def tsan(tally):
-    if not configured("tsan"):
-        return False
-    threaded = programs_of("tsan", lambda labels: "threads" in labels)
-    return build("tsan", *threaded) and ctest(tally, "tsan", "tsan", "-L", "threads")
+    return build_tsan() and ctest(tally, "tsan", "tsan", "-L", "threads")
 
 
 def mutants(tally):
@@ -307,8 +308,8 @@ def clock(seconds):
 
 def main():
     words = sys.argv[1:]
-    if words == ["--build-asan"]:
-        return 0 if build_asan() else 1
+    if words == ["--build-ahead"]:
+        return 0 if build_asan() and build_tsan() and build("fuzz", "fuzzers") else 1
     names = [word for word in words if word != "--soak"]
     known = {stage.__name__: stage for stage in STAGES}
     if any(name not in known for name in names):
