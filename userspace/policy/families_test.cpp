@@ -101,6 +101,15 @@ TEST_CASE("names open no IPv6 address, and resolvers are closed in both families
 	      NW_VERDICT_forwarded_in_xdp);
 }
 
+TEST_CASE("a difference in IPv6 is shown by a packet that a reader takes for a real one")
+{
+	const Judge from("'fd00::/64'", ""),
+		to("'fd00::/64'", "{id: r, action: allow, match: {dst_cidrs: ['2001:db8:4::/48']}}");
+	const model::Packet shown = policy::disagree(from.compiled, to.compiled, 10).examples.at(0).query;
+	CHECK(text(format_address(shown.source), ' ', format_address(shown.destination), ' ',
+		   shown.protocol) == "fd00::1 2001:db8:4::1 6");
+}
+
 TEST_CASE("slips with IPv6 are named")
 {
 	const auto refusal = [](std::string_view sources, std::string_view more = "") {

@@ -9,8 +9,8 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <optional>
-#include <set>
 #include <unordered_set>
 #include <utility>
 #include <vector>
@@ -203,8 +203,13 @@ private:
 									   a.grant_set == b.grant_set;
 							    });
 		}
-		if (passes(then) != passes(now) && reported_.emplace(from, to).second)
+		if (passes(then) == passes(now))
+			return;
+		const auto [known, is_new] = reported_.try_emplace({from, to}, examples_.size());
+		if (is_new)
 			examples_.push_back({example(), then, now});
+		else if (examples_[known->second].query.protocol == 0) // it comes first, and nobody sends it
+			examples_[known->second].query = example();
 	}
 
 	[[nodiscard]] model::Packet example() const
@@ -232,7 +237,7 @@ private:
 	bool is_in_doubt_ = false;               // some grants may be treated differently
 	std::array<Range, NW_FIELD_COUNT> path_; // what the packet has in each field so far
 	std::array<std::unordered_set<std::uint64_t>, 4> seen_;
-	std::set<std::pair<std::uint32_t, std::uint32_t>> reported_;
+	std::map<std::pair<std::uint32_t, std::uint32_t>, std::size_t> reported_; // places in examples_
 	std::vector<Disagreement::Example> examples_;
 };
 
