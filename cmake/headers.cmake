@@ -13,9 +13,7 @@ file(WRITE ${CMAKE_BINARY_DIR}/headers.cpp "// Has headers only.\n")
 add_library(nw_headers STATIC ${CMAKE_BINARY_DIR}/headers.cpp)
 add_library(nw_doctest STATIC ${CMAKE_BINARY_DIR}/headers.cpp ${CMAKE_SOURCE_DIR}/tests/doctest_main.cpp)
 target_link_libraries(nw_doctest PUBLIC doctest::doctest)
-if(NW_SANITIZE)
-	target_compile_options(nw_doctest PUBLIC -O0) # of what a test is only CHECKs are many: half the time again
-endif()
+target_compile_options(nw_doctest PUBLIC -O0) # Optimising the many CHECKs of a test costs more time than it saves.
 nw_precompile(nw_headers ${headers})
 nw_precompile(nw_doctest ${headers} <doctest/doctest.h>)
 set_source_files_properties(${CMAKE_SOURCE_DIR}/tests/doctest_main.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
