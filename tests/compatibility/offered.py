@@ -10,33 +10,17 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
+from config_keys import config_keys, required_keys
 from pinned_layout import pinned_maps
+from proto_names import messages
+from reference_pages import REFERENCE, Texts, codes, rows, spelled, table
 
-Texts = dict[str, str]  # by path
-REFERENCE = "docs/reference"
 SOURCES = ("docs/reference/**/*.md", "userspace/**/*.cpp", "userspace/**/*.h", "bpf/**/*.h", "proto/**/*.proto")
 
 
 def texts_of(root: Path) -> Texts:
     return {str(path.relative_to(root)): path.read_text() for pattern in SOURCES for path in sorted(root.glob(pattern))
             if not path.stem.endswith("_test")}
-
-
-def rows(page: str) -> Iterator[list[str]]:
-    """The cells of every table."""
-    for line in page.splitlines():
-        if line.startswith("| "):
-            yield [cell.strip() for cell in re.split(r"(?<!\\)\|", line)[1:-1]]
-
-
-def codes(cell: str) -> list[str]:
-    return re.findall(r"`([^`\n]+)`", cell)
-
-
-def spelled(texts: Texts, mark: str) -> set[str]:
-    """The words in quotes of every source file that has `mark`."""
-    return {word for path, text in texts.items() if path.endswith(".cpp") and mark in text
-            for word in re.findall(r'"([\w.]+)"', text)}
 
 
 def routes(texts: Texts) -> Iterator[str]:
@@ -131,24 +115,6 @@ def daemon_commands(source: str) -> Iterator[str]:
         yield f"{names[variable]} {option}"
 
 
-def config_keys(texts: Texts) -> Iterator[str]:
-    """`dataplane.snat`, and `dataplane.snat.mode` where its row shows `{mode: …}`."""
-    page, read = texts[f"{REFERENCE}/config.md"], spelled(texts, "ConfigReader &")
-    keys: set[str] = set()
-    for cells in rows(page):
-        own = {key for key in codes(cells[0]) if re.fullmatch(r"[a-z_.\[\]]+", key)}
-        inner = {each for braces in re.findall(r"`\{([^}`]+)\}`", cells[-1]) for each in re.findall(r"(\w+): ", braces)}
-        keys |= own | {f"{key}.{each}" for key in own for each in inner}
-    # Those of the reference product stand in two paragraphs, or are only read.
-    keys |= {key for line in re.findall(r"^[A-Z].*reference product.*$", page, re.MULTILINE) for key in codes(line)
-             if "." in key}
-    keys |= {word for word in read if "." in word}
-    if "cluster.bind" in keys:  # both places of the same keys
-        keys |= {key.replace("cluster.store.", "cluster.") for key in keys}
-    yield from (key for key in keys if re.fullmatch(r"[a-z_]+(\[\])?(\.[a-z_]+)*", key)
-                and read.issuperset(re.findall(r"\w+", key)))
-
-
 def policy_keys(texts: Texts) -> Iterator[str]:
     for cells in rows(texts[f"{REFERENCE}/policy.md"]):
         yield from codes(cells[0])
@@ -162,7 +128,9 @@ def metrics(texts: Texts) -> Iterator[str]:
     for cells in rows(page):
         if kind := re.match("counter|gauge|histogram", cells[1]):
             kinds |= dict.fromkeys(codes(cells[0]), kind[0])
-            yield from (f"{name}{{{label}}}" for name in codes(cells[0]) for label in codes(cells[1]))
+            names, types_and_labels = codes(cells[0]), re.split(r", (?=counter|gauge|histogram)", cells[1])
+            for place, name in enumerate(names):  # one type for the whole row, or one for each name
+                yield from (f"{name}{{{label}}}" for label in codes(types_and_labels[place % len(types_and_labels)]))
     kinds |= {name: kind for kind, name in re.findall(r'\b(counter|gauge)\(\s*"(\w+)"', source)}
     kinds |= dict(re.findall(r'"(\w+)",\s*(?:MetricType::)?(counter|gauge|histogram)\b', source))
     yield from (f"{name} {kinds[name]}" for name in codes(page) if name in kinds and name in written)
@@ -185,24 +153,18 @@ def variables(texts: Texts) -> Iterator[str]:
     for page in ("cli.md", "config.md"):
         for cells in rows(texts[f"{REFERENCE}/{page}"]):
             yield from (name for name in codes(cells[0]) if re.fullmatch("[A-Z_]{6,}", name))
+    yield from re.findall(r"`\$([A-Z_]{6,})`", texts[f"{REFERENCE}/fabric.md"])
 
 
-def messages(texts: Texts) -> Iterator[str]:
-    """`Flow.state 3 string`: what members say to each other, what the records hold, and JSON of the API."""
-    for path, text in texts.items():
-        if path.endswith(".proto"):
-            for name, body in re.findall(r"^message (\w+) \{(.*?)^\}", text, re.DOTALL | re.MULTILINE):
-                for kind, field, number in re.findall(r"^\s+((?:repeated |optional )?[\w.]+) (\w+) = (\d+)", body,
-                                                      re.MULTILINE):
-                    yield f"{name}.{field} {number} {kind}"
-            for service, body in re.findall(r"^service (\w+) \{(.*?)^\}", text, re.DOTALL | re.MULTILINE):
-                yield from (f"{service}.{call}" for call in re.findall(r"^\s+rpc (.*?);", body, re.MULTILINE))
+def topics(texts: Texts) -> Iterator[str]:
+    """Of the events of a fabric."""
+    yield from (name for cells in table(texts[f"{REFERENCE}/fabric.md"], "Topic") for name in codes(cells[0]))
 
 
 OFFERED: dict[str, Callable[[Texts], Iterator[str]]] = {
     "checks": checks, "commands": commands, "config-keys": config_keys, "exit-codes": exit_codes, "fields": fields,
     "messages": messages, "metrics": metrics, "pinned-maps": pinned_maps, "policy-keys": policy_keys, "routes": routes,
-    "variables": variables, "verdicts": verdicts}
+    "topics": topics, "variables": variables, "verdicts": verdicts}
 
 
 def needed(texts: Texts) -> Iterator[str]:
@@ -216,11 +178,16 @@ def needed(texts: Texts) -> Iterator[str]:
     for name in re.findall(r'\.request = "#(\w+)"', "\n".join(texts.values())):
         for path, place in places(known.get(name, {}), name):
             yield from (f"{path}.{key}" for key in place.get("required", []))
-    for page in ("config.md", "policy.md"):
-        yield from (codes(cells[0])[0] for cells in rows(texts[f"{REFERENCE}/{page}"]) if "required" in cells[1:3])
+    yield from required_keys(texts)
+    yield from (codes(cells[0])[0] for cells in rows(texts[f"{REFERENCE}/policy.md"]) if "required" in cells[1:3])
+
+
+def write(folder: Path) -> None:
+    """Writes one list for each kind of name in this tree."""
+    texts = texts_of(Path(__file__).resolve().parents[2])
+    for kind, offered in {**OFFERED, "needed": needed}.items():
+        (folder / f"{kind}.txt").write_text("".join(f"{name}\n" for name in sorted(set(offered(texts)))))
 
 
 if __name__ == "__main__":
-    for kind, offered in {**OFFERED, "needed": needed}.items():
-        names = sorted(set(offered(texts_of(Path(__file__).resolve().parent.parent.parent))))
-        (Path(sys.argv[1]) / f"{kind}.txt").write_text("".join(f"{name}\n" for name in names))
+    write(Path(sys.argv[1]))

@@ -44,7 +44,7 @@ class Layouts:
 
 
 def pinned_maps(texts: dict[str, str]) -> Iterator[str]:
-    """`flow_table ARRAY key 4 value 64`, and each member of the values."""
+    """`flow_table ARRAY key 4 value 64`, and each member of the keys and values."""
     layouts = Layouts("\n".join(text for path, text in texts.items() if path.startswith("bpf/")))
     page = texts["docs/reference/pinned-maps.md"]
     yield from re.findall(r"`(\w+_<interface>)`", page)  # one for each port
@@ -52,4 +52,5 @@ def pinned_maps(texts: dict[str, str]) -> Iterator[str]:
         if f"`{name}`" not in page and name != "xsks_map":
             continue
         yield f"{name} {kind}" + (f" key {layouts.size(key)[0]} value {layouts.size(value)[0]}" if key else "")
+        yield from layouts.lines(key)
         yield from layouts.lines(value)

@@ -6,8 +6,9 @@ import re
 import unittest
 from pathlib import Path
 
-from offered import OFFERED, Texts, needed, rows, texts_of
+from offered import OFFERED, needed, texts_of
 from pinned_layout import Layouts
+from reference_pages import Texts, rows
 
 HERE = Path(__file__).resolve().parent
 RELEASES = sorted(path for path in HERE.iterdir() if re.fullmatch("[0-9a-f]{7}", path.name))
@@ -63,6 +64,25 @@ DOCTORED = [
     ("docs/reference/verdicts.md", "| `denied_by_rule` | 4 |", "| `denied_by_rule` | 40 |", "'denied_by_rule 4'"),
 ]
 
+# The same for names that 069d3c9 added.
+DOCTORED_LATER = [
+    ("docs/reference/config.md", "| `dataplane.ipv6`", "| `dataplane.v6`", "'dataplane.ipv6'"),
+    ("docs/reference/dns.md", "`dns.close.ech`", "`dns.close.hello`", "'dns.close.ech'"),
+    ("userspace/daemon/config/config_dns.cpp", '"cache_mib"', '"cache_size"', "'dns.cache_mib'"),
+    ("userspace/daemon/config/config_fabric.cpp", '"pollInterval"', '"poll"', "'clusters[].discovery.srvDNS.pollInterval'"),
+    ("userspace/daemon/config/config_fabric.cpp", '"bind_addr"', '"listen"', "'server.cluster.bind_addr'"),
+    ("userspace/daemon/config/config_distribution.cpp", '"max_offline"', '"offline"', "'cluster.data_plane.max_offline'"),
+    ("docs/reference/fabric.md", "| `addresses.data` | none", "| `addresses.data` | required",
+     "'fabrics[].addresses.data' is required now"),
+    ("docs/reference/fabric.md", "| `user.disabled`", "| `user.locked`", "'user.disabled' (topics.txt)"),
+    ("docs/reference/fabric.md", "$NEUWERK_SECRET_NAME", "$NEUWERK_KEY_NAME", "'NEUWERK_SECRET_NAME'"),
+    ("docs/reference/api.md", "| GET | `/cluster/nodes`", "| GET | `/cluster/planes`", "'GET /cluster/nodes'"),
+    ("docs/reference/metrics.md", "| `fabric_members`", "| `fabric_nodes`", "'fabric_members gauge'"),
+    ("proto/neuwerk/v1/fabric.proto", "REST = 2", "REST = 3", "'fabric.Entries.Reason.REST 2'"),
+    ("proto/neuwerk/v1/distribution.proto", "compiled_for = 7", "compiled_for = 17", "'Manifest.compiled_for 7 string'"),
+    ("bpf/abi/block.h", "__be32 address_be;", "__be32 address_be[4];", "'nw_block_key.address_be at 4, 4 bytes'"),
+]
+
 # Of docs/reference/compatibility.md: where the program says which format it writes.
 FORMATS = {
     "store/state.db": ("userspace/state/", "schema_version = "), "store/raft.db": ("userspace/consensus/", "schema_version = "),
@@ -80,14 +100,15 @@ class Promises(unittest.TestCase):
             self.assertEqual(broken(release, TEXTS), [])
 
     def test_every_kind_of_name_is_missed(self) -> None:
-        first = HERE / "1fcb565"
-        for path, old, new, promise in DOCTORED:
+        examples = [(HERE / release, *example) for release, doctored in (("1fcb565", DOCTORED), ("069d3c9", DOCTORED_LATER))
+                    for example in doctored]
+        for release, path, old, new, promise in examples:
             with self.subTest(path=path, old=old):
                 self.assertIn(old, TEXTS[path], "the example is gone: choose another")
-                faults = broken(first, {**TEXTS, path: TEXTS[path].replace(old, new)})
+                faults = broken(release, {**TEXTS, path: TEXTS[path].replace(old, new)})
                 self.assertTrue(any(promise in fault for fault in faults) if promise else not faults, faults)
-        seen = {kind for kind in OFFERED for _, _, _, promise in DOCTORED if promise
-                for name in lines(first / f"{kind}.txt") if promise in f"'{name}' ({kind}.txt)"}
+        seen = {kind for kind in OFFERED for release, *_, promise in examples if promise
+                for name in lines(release / f"{kind}.txt") if promise in f"'{name}' ({kind}.txt)"}
         self.assertEqual(seen, set(OFFERED))
 
     def test_the_table_of_formats_says_what_the_program_writes(self) -> None:
