@@ -1,33 +1,32 @@
-"""What a release has stored: one record of every kind, written through its API by an appliance that is a cluster of one.
+"""Records the store of a release: one record of every kind, written through the API of a cluster of one.
 
-    NW_BIN_DIR=<its programs> python3 tests/e2e/released_data.py tests/compatibility/<its commit>
-
-writes into that folder data.tar.xz (the state directory), backup.tar.xz and answers.json (what its API said of them).
+`write` leaves data.tar.xz (the state directory), backup.tar.xz and answers.json.xz (what the API answered about them).
 """
-import json
-import os
-import signal
+import contextlib
+import sqlite3
 import subprocess
-import sys
-import tarfile
 from pathlib import Path
-from typing import Any
 
 from appliance import eventually
 from cluster import Cluster, Node
 from hosts import FAR, TcpServer, answer_lines, ask
+from released_files import Json, pack, state_of, write_json
 
-Json = Any
 API = "/api/v1"
-AUDITED_PORT = 7700
+AUDITED_PORT, EDITED_PORT = 7700, 7701
+EDITED_RULE, EDITED_REVISION = "edited", 3  # the next revision deletes the rule "web"
 URL = "https://idp.example/x"
+# Only a policy that compiles to a forest is stored as changes of one rule. These rules multiply into too large a diagram.
+FILLER = [{"id": f"{field}-{number}", "action": "allow", "match": {"proto": "udp", field: [value]}} for number in range(1, 41)
+          for field, value in (("dst_ips", f"192.0.2.{2 * number}"), ("dst_ports", 2 * number), ("src_ports", 2 * number))]
 # One group lets everything pass that it would deny, so that findings are written.
 POLICY = {"default_policy": "allow", "source_groups": [
     {"id": "clients", "mode": "audit", "sources": {"cidrs": ["10.0.0.0/24"]}, "rules": [
         {"id": "web", "action": "allow", "match": {"proto": "tcp", "dst_ports": [443], "dst_cidrs": ["198.51.100.0/24"]}},
-        {"id": "no-audited", "action": "deny", "match": {"proto": "tcp", "dst_ports": [AUDITED_PORT]}}]}]}
-READ = ["/policy", "/policy/history", "/policy/history/1", "/service-accounts", "/integrations", "/settings/performance-mode",
-        "/settings/threat-intel", "/settings/tls-intercept-ca", "/settings/sso/providers", "/threats/silences", "/local/keys"]
+        {"id": "no-audited", "action": "deny", "match": {"proto": "tcp", "dst_ports": [AUDITED_PORT]}}, *FILLER]}]}
+READ = ["/policy", "/policy/history", "/service-accounts", "/integrations", "/settings/performance-mode",
+        "/settings/threat-intel", "/settings/tls-intercept-ca", "/settings/sso/providers", "/threats/silences", "/local/keys",
+        "/secrets"]
 
 
 def ask_api(node: Node, method: str, path: str, body: Json = None) -> Json:
@@ -39,6 +38,9 @@ def ask_api(node: Node, method: str, path: str, body: Json = None) -> Json:
 def answers_of(node: Node) -> dict[str, Json]:
     """What its API says of all that is stored."""
     answers = {path: ask_api(node, "GET", path) for path in READ}
+    for entry in answers["/policy/history"]:
+        path = f"/policy/history/{entry['revision']}"
+        answers[path] = ask_api(node, "GET", path)
     for account in answers["/service-accounts"]:
         path = f"/service-accounts/{account['id']}/tokens"
         answers[path] = ask_api(node, "GET", path)
@@ -49,24 +51,14 @@ def findings_of(node: Node) -> list[Json]:
     return ask_api(node, "GET", "/audit/findings/local")["items"]
 
 
-def lost(before: Json, now: Json, where: str = "") -> list[str]:
-    """Where `now` says something else than `before`; what it says beside that is new."""
-    if isinstance(before, dict) and isinstance(now, dict):
-        return [each for key, value in before.items() for each in lost(value, now.get(key), f"{where}.{key}")]
-    if isinstance(before, list) and isinstance(now, list) and len(before) == len(now):
-        return [each for i, value in enumerate(before) for each in lost(value, now[i], f"{where}[{i}]")]
-    return [] if before == now else [f"{where}: {before!r} became {now!r}"]
-
-
-def unpack(file: Path, directory: Path) -> None:
-    with tarfile.open(file) as archive:
-        archive.extractall(directory, filter="fully_trusted")
-
-
 def _fill(node: Node) -> dict[str, str]:
     """Writes one of each; the texts of two tokens, a good one and a revoked one."""
     ask_api(node, "PUT", "/policy", {"default_policy": "deny", "source_groups": []})
     ask_api(node, "PUT", "/policy", POLICY)
+    ask_api(node, "PUT", f"/policy/groups/clients/rules/{EDITED_RULE}",
+            {"action": "deny", "match": {"proto": "tcp", "dst_ports": [EDITED_PORT]}})
+    ask_api(node, "DELETE", "/policy/groups/clients/rules/web")
+    node.ctl_run("secret", "set", "released", "-", input="a secret", check=True)
     tokens = {}
     for name, role in (("terraform", "admin"), ("watcher", "readonly")):
         account = ask_api(node, "POST", "/service-accounts", {"name": name, "description": "of a release", "role": role})["id"]
@@ -96,11 +88,9 @@ def _make_finding(node: Node) -> None:
     eventually(lambda: findings_of(node), "a finding")
 
 
-def _pack(file: Path, content: Path) -> None:
-    entries = sorted(content.iterdir()) if content.is_dir() else [content]
-    with tarfile.open(file, "w:xz") as archive:
-        for entry in entries:
-            archive.add(entry, entry.name)
+def _count_rule_changes(state: Path) -> int:
+    with contextlib.closing(sqlite3.connect(f"file:{state}/store/state.db?mode=ro", uri=True)) as database:
+        return sum(key.startswith(b"policy/edit/") for key, in database.execute("SELECT CAST(key AS BLOB) FROM kv"))
 
 
 def write(folder: Path) -> None:
@@ -112,13 +102,7 @@ def write(folder: Path) -> None:
         subprocess.run(node.ctl_words("cluster", "backup", "--output", backup), check=True)
         stored = {"answers": answers_of(node), "findings": findings_of(node), "tokens": tokens}
         assert node.stop() == 0
-        _pack(folder / "backup.tar.xz", backup)
-        _pack(folder / "data.tar.xz", Path(node.config["paths"]["state"]))
-        (folder / "answers.json").write_text(json.dumps(stored, indent=1) + "\n")
-
-
-if __name__ == "__main__":
-    if os.geteuid():
-        sys.exit("needs root: network namespaces, BPF")
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
-    write(Path(sys.argv[1]))
+        pack(folder / "backup.tar.xz", backup)
+        pack(folder / "data.tar.xz", *state_of(node).iterdir())
+        assert _count_rule_changes(state_of(node)) == 2, "the changes of one rule were stored as whole documents"
+        write_json(folder / "answers.json.xz", stored)

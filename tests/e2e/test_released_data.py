@@ -1,46 +1,39 @@
 """What an earlier release has stored opens whole: its state directory, and its backup on new hardware."""
 import datetime
-import json
 import shutil
 import tempfile
-import time
 from pathlib import Path
 
-from appliance import BINARIES, ROOT, main
-from cluster import Cluster, ClusterTest, Node
-from released_data import answers_of, findings_of, lost, unpack
-from surroundings import Surroundings
-
-RELEASES = sorted(file.parent for file in (ROOT / "tests" / "compatibility").glob("*/data.tar.xz"))
+from appliance import BINARIES, main
+from cluster import Cluster, ClusterTest
+from hosts import FAR
+from released_data import EDITED_PORT, EDITED_REVISION, EDITED_RULE, answers_of, ask_api, findings_of
+from released_files import LATER_RELEASES, RELEASES, lost, read_json, set_clock, state_of, unpack
 
 
 def stored_by(release: Path) -> dict:
-    return json.loads((release / "answers.json").read_text())
-
-
-def be_its_time(node: Node) -> None:
-    """A day after the newest release has written: certificates run out, and findings are forgotten."""
-    written = stored_by(RELEASES[-1])["answers"]["/policy/history"][0]["time"]
-    node.gate = Surroundings(node.gate.namespace)
-    node.gate.turn_clock(int(datetime.datetime.fromisoformat(written).timestamp() + 86_400 - time.time()))
+    return read_json(release / ("answers.json.xz" if release in LATER_RELEASES else "answers.json"))
 
 
 class ReleasedData(ClusterTest):
     @classmethod
     def make(cls) -> Cluster:
-        return Cluster("released", 1, prepare=be_its_time)
+        return Cluster("released", 1)
 
     def setUp(self) -> None:
         self.assertTrue(RELEASES)
         self.node, = self.nodes
-        self.state = Path(self.node.config["paths"]["state"])
+        self.state = state_of(self.node)
 
-    def become_another_machine(self) -> None:
+    def become_another_machine(self, release: Path) -> None:
+        """Leaves the node stopped, with an empty disk, one day after `release` wrote its data."""
         self.node.stop()
         self.node.uninstall()
         shutil.rmtree(self.state)
         shutil.rmtree(self.node.directory / "run")
         self.state.mkdir()
+        written = stored_by(release)["answers"]["/policy/history"][0]["time"]
+        set_clock(self.node, datetime.datetime.fromisoformat(written).timestamp() + 86_400)
 
     def expect_all_of(self, stored: dict) -> None:
         self.assertEqual(lost(stored["answers"], answers_of(self.node)), [])
@@ -51,7 +44,7 @@ class ReleasedData(ClusterTest):
     def test_a_state_directory_opens_whole(self) -> None:
         for release in RELEASES:
             with self.subTest(release.name):
-                self.become_another_machine()
+                self.become_another_machine(release)
                 unpack(release / "data.tar.xz", self.state)
                 self.node.start()
                 stored = stored_by(release)
@@ -61,7 +54,7 @@ class ReleasedData(ClusterTest):
     def test_a_backup_comes_back_whole(self) -> None:
         for release in RELEASES:
             with self.subTest(release.name), tempfile.TemporaryDirectory() as scratch:
-                self.become_another_machine()
+                self.become_another_machine(release)
                 unpack(release / "backup.tar.xz", Path(scratch))
                 unpack(release / "data.tar.xz", Path(scratch))
                 shutil.copy(Path(scratch) / "bootstrap-token", self.state)
@@ -70,6 +63,23 @@ class ReleasedData(ClusterTest):
                 self.assertEqual(done.returncode, 0, done.stderr)
                 self.node.start()
                 self.expect_all_of(stored_by(release))
+
+    def test_a_revision_stored_as_one_rule_change_is_enforced_and_rolled_back_to(self) -> None:
+        self.assertTrue(LATER_RELEASES)
+        for release in LATER_RELEASES:
+            with self.subTest(release.name):
+                self.become_another_machine(release)
+                unpack(release / "data.tar.xz", self.state)
+                (self.state / "policy.json").unlink()  # the copy of the whole document
+                self.node.start()
+                self.assertEqual(self.deciding_rules(), [EDITED_RULE, ""])
+                self.node.ctl("policy", "rollback", EDITED_REVISION)
+                self.assertEqual(self.deciding_rules(), [EDITED_RULE, "web"])
+                recorded = stored_by(release)["answers"][f"/policy/history/{EDITED_REVISION}"]
+                self.assertEqual(lost(recorded["document"], ask_api(self.node, "GET", "/policy")), [])
+
+    def deciding_rules(self) -> list[str]:
+        return [self.node.explain(FAR, port=port)["rule"] for port in (EDITED_PORT, 443)]
 
 
 if __name__ == "__main__":
