@@ -1,0 +1,20 @@
+"""A configuration file that an earlier release accepted means the same to this tree, in every dialect."""
+import unittest
+
+from appliance import main
+from released_configs import settings_of
+from released_files import LATER_RELEASES, lost, read_json
+
+
+class ReleasedConfigs(unittest.TestCase):
+    def test_every_sample_makes_the_same_settings(self) -> None:
+        samples = [(release.name, name, sample) for release in LATER_RELEASES
+                   for name, sample in read_json(release / "configurations.json").items()]
+        self.assertTrue(samples)
+        for release, name, sample in samples:
+            with self.subTest(release=release, sample=name):
+                self.assertEqual(lost(sample["settings"], settings_of(name, sample["text"])), [])
+
+
+if __name__ == "__main__":
+    main()
