@@ -10,6 +10,7 @@
 #include <array>
 #include <cstdlib>
 #include <cstring>
+#include <filesystem>
 #include <string>
 #include <vector>
 
@@ -29,6 +30,34 @@ struct Told {
 	    : notify([this](std::string_view datagram) { sent.emplace_back(datagram); }, watchdog)
 	{
 	}
+};
+
+// A datagram socket in the place of systemd's.
+class Receiver {
+public:
+	explicit Receiver(const std::string &path) : socket_(socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0))
+	{
+		sockaddr_un address{};
+		address.sun_family = AF_UNIX;
+		REQUIRE(path.size() < sizeof(address.sun_path));
+		std::memcpy(address.sun_path, path.c_str(), path.size() + 1);
+		REQUIRE(bind(socket_.get(), reinterpret_cast<const sockaddr *>(&address), sizeof(address)) ==
+			0);
+	}
+
+	// Returns the datagrams that have arrived since the last call.
+	Sent take()
+	{
+		Sent received;
+		std::array<char, 64> datagram{};
+		ssize_t bytes = 0;
+		while ((bytes = recv(socket_.get(), datagram.data(), datagram.size(), MSG_DONTWAIT)) >= 0)
+			received.emplace_back(datagram.data(), static_cast<std::size_t>(bytes));
+		return received;
+	}
+
+private:
+	Fd socket_;
 };
 
 } // namespace
@@ -61,12 +90,8 @@ TEST_CASE("the watchdog is fed three times within its period, and not without on
 TEST_CASE("the socket of the environment gets it, and no child inherits the variables")
 {
 	const TemporaryDirectory place;
-	sockaddr_un address{};
-	address.sun_family = AF_UNIX;
 	const std::string path = place / "notify";
-	std::memcpy(address.sun_path, path.c_str(), path.size() + 1);
-	const Fd listener(socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0));
-	REQUIRE(bind(listener.get(), reinterpret_cast<const sockaddr *>(&address), sizeof(address)) == 0);
+	Receiver systemd(path);
 	setenv("NOTIFY_SOCKET", path.c_str(), 1);
 	setenv("WATCHDOG_USEC", "3000000", 1);
 	setenv("WATCHDOG_PID", "1", 1); // somebody else's
@@ -75,20 +100,32 @@ TEST_CASE("the socket of the environment gets it, and no child inherits the vari
 	notify.alive(Instant(1h));
 	notify.ready();
 
-	std::array<char, 64> datagram{};
-	const ssize_t bytes = recv(listener.get(), datagram.data(), datagram.size(), MSG_DONTWAIT);
-	REQUIRE(bytes > 0);
-	CHECK(std::string(datagram.data(), static_cast<std::size_t>(bytes)) == "READY=1");
+	CHECK(systemd.take() == Sent{"READY=1"});
 	for (const char *name : {"NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID"})
 		CHECK(std::getenv(name) == nullptr);
 }
 
 TEST_CASE("without systemd nobody is told, and a socket that is gone harms nobody")
 {
-	Notify::from_environment().ready();
-	setenv("NOTIFY_SOCKET", "/nowhere/notify", 1);
-	Notify::from_environment().ready();
+	const TemporaryDirectory place;
+	const std::string path = place / "notify";
+	setenv("NOTIFY_SOCKET", path.c_str(), 1);
+	Notify notify = Notify::from_environment();
+	notify.status("lost");
+	Receiver systemd(path);
+	notify.ready();
+	CHECK(systemd.take() == Sent{"READY=1"});
+
+	Notify::from_environment().ready(); // the first call has removed the variable
+	CHECK(systemd.take().empty());
+
+	// An address of another kind is not taken for a relative path.
+	const std::filesystem::path before = std::filesystem::current_path();
+	Receiver namesake(place / "vsock:2:1234");
+	std::filesystem::current_path(place / ".");
 	setenv("NOTIFY_SOCKET", "vsock:2:1234", 1);
 	Notify::from_environment().ready();
+	std::filesystem::current_path(before);
+	CHECK(namesake.take().empty());
 }
 // NOLINTEND(concurrency-mt-unsafe)
