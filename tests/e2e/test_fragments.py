@@ -17,6 +17,7 @@ LONG = 4000
 NOBODY = "198.51.100.99"
 POLICY = policy_of(rule("ping", "allow", proto="icmp", icmp_types=[8], icmp_codes=[0]),
                    rule("dns", "allow", proto="udp", dst_ports=[53]))
+REMEMBERED_DATAGRAMS = 1024  # by the poller: docs/reference/limits.md
 ETHERTYPE_ARP, ETHERTYPE_IP = 0x0806, 0x0800
 
 
@@ -110,7 +111,10 @@ class Fragments(LiveTest):
     def test_a_flood_of_pieces_keeps_no_new_flow_out(self) -> None:
         server, over = UdpServer(self.appliance.internet, 53), threading.Event()
         self.addCleanup(server.close)
-        before = self.appliance.count("handed_to_poller")
+
+        def orphans() -> int:
+            """Counts the fragments that the poller dropped for lack of a first one. Only the flood has such."""
+            return int(self.appliance.count("dropped_fragment", "poller"))
 
         def flood() -> None:
             with self.raw() as raw:
@@ -120,19 +124,23 @@ class Fragments(LiveTest):
                     for piece in pieces_of(CLIENT, number, bytes(1500), NOBODY)[number % 2:]:  # half lack the first
                         raw.sendto(piece, (NOBODY, 0))
 
+        full = orphans() + REMEMBERED_DATAGRAMS
         sender = threading.Thread(target=flood)
         sender.start()
         try:
+            eventually(lambda: orphans() > full, "the flood reaches the poller and fills its tables")
+            before = orphans()
             begin = time.monotonic()
             for number in range(50):
                 with self.appliance.client.socket(socket.SOCK_DGRAM) as client:
                     ask_udp(client, (FAR, 53), f"question {number}")
             seconds = time.monotonic() - begin
+            dropped = orphans() - before
         finally:
             over.set()
             sender.join()
-        measured(f"50 new flows in {seconds:.2f} s beside "
-                 f"{(self.appliance.count('handed_to_poller') - before) / seconds:.0f} packets a second for the poller")
+        self.assertGreater(dropped, 0, "the flood stopped before the new flows began")
+        measured(f"50 new flows in {seconds:.2f} s beside {dropped} dropped fragments")
 
     def test_arp_for_an_inside_address_is_not_answered_outside(self) -> None:
         internet = self.appliance.internet
