@@ -221,6 +221,8 @@ TEST_CASE("wiretap filters are OR within a key and AND across keys")
 		{"src_cidr=10.1.0.0/16", false},
 		{"src_cidr=10.1.0.0/16&src_cidr=10.0.0.5", true},
 		{"src_cidr=0.0.0.0/0&dst_cidr=192.0.2.0/24", false},
+		{"src_cidr=2001:db8::/32&src_cidr=10.0.0.5", true},
+		{"dst_cidr=::/0", false},
 		{"dst_port=443", true},
 		{"dst_port=80&dst_port=400-500", true},
 		{"dst_port=80", false},
