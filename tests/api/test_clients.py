@@ -49,10 +49,34 @@ class Clients(ApiTest):
     def test_tests_that_then_fail_refuse_the_write(self):
         self.whole()
         self.put(document(tests=[DNS]))
-        reply = self.saved_by_the_ui(lambda rule: rule.update(action="deny"))
+        read = self.admin.get(POLICY).json()
+        read["source_groups"][0]["rules"][0]["action"] = "deny"
+        reply = self.admin.put(POLICY, read)
         self.assertEqual(reply.status, 400)
         self.assertIn("policy test 'dns' fails: ", reply.error)
         self.assertEqual(self.admin.get(POLICY).json()["source_groups"][0]["rules"][0]["action"], "allow")
+
+    def assert_warned(self, reply, status=200):
+        self.assertEqual(reply.status, status, reply)
+        self.assertIn("inherited policy test 'dns' fails: expected allow", reply.headers["X-Neuwerk-Warning"])
+        self.assertFalse(self.admin.post(f"{POLICY}/test").json()["passed"])
+
+    def test_inherited_tests_do_not_keep_a_program_from_closing_the_firewall(self):
+        self.whole()
+        self.put(document(tests=[DNS]))
+        self.assert_warned(self.admin.put(POLICY, {"default_policy": "deny", "source_groups": []}))
+        read = self.admin.get(POLICY).json()
+        self.assertEqual((read["source_groups"], read["tests"]), ([], [DNS]))
+        self.assert_warned(self.admin.put(POLICY, read))
+
+    def test_inherited_tests_only_warn_on_the_routes_for_terraform_rules_and_rollback(self):
+        self.whole()
+        self.put(document(tests=[DNS]))
+        deleted = self.admin.delete(f"{POLICY}/groups/clients/rules/dns")
+        self.assert_warned(deleted, 204)
+        self.put(document())
+        self.assert_warned(self.admin.put(f"{LEGACY}/by-name/edge", {"policy": {"default_policy": "deny", "source_groups": []}}))
+        self.assert_warned(self.admin.post(f"{POLICY}/rollback", {"revision": int(deleted.headers["X-Neuwerk-Revision"])}))
 
     def named(self, name, status=200, **change):
         """As the published Terraform provider writes its policy."""

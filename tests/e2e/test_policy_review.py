@@ -97,6 +97,21 @@ class PolicyReview(LiveTest):
         self.appliance.apply(policy_for(CLOSED))
         self.assertEqual(self.appliance.ctl_run("policy", "diff", "--exit-code", self.file).returncode, 0)
 
+    def test_neuwerkctl_prints_the_inherited_tests_that_an_edit_or_a_rollback_breaks(self) -> None:
+        self.appliance.apply(policy_for(KEPT, CLOSED) | {"tests": [
+            {"name": "app", "from": "10.0.0.2", "to": FAR, "proto": "tcp", "dport": CLOSED, "expect": "allow"}]})
+
+        def expect_warning(*words: object) -> None:
+            done = self.appliance.ctl_run("policy", *words)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertIn("warning: inherited policy test 'app' fails: expected allow", done.stdout)
+            self.assertFalse(self.appliance.explain(FAR, "tcp", CLOSED)["allowed"])
+
+        expect_warning("rule", "delete", "clients", f"port-{CLOSED}")
+        closed = self.appliance.ctl("policy", "status")["revision"]
+        self.appliance.apply(policy_for(KEPT, CLOSED))
+        expect_warning("rollback", closed)
+
 
 if __name__ == "__main__":
     main()

@@ -40,7 +40,7 @@ constexpr Key keys[] = {
 	{document, "default_policy", Absent::null, may, action, none, "`policy.default` of [config.yaml](config.md), which is `deny`", "what no group has decided; stored as it is resolved"},
 	{document, "match_dns_binding", Absent::stays, may, binding, none, "`loose`", "of rules without one of their own"},
 	{document, "source_groups", Absent::list, may, objects, group, "`[]`", "who is judged, and how"},
-	{document, "tests", Absent::stays, may, objects, test, "none", "packets and what must become of them, at most 10,000; a write whose tests fail is refused, one without this key keeps those that stand"},
+	{document, "tests", Absent::stays, may, objects, test, "none", "packets and what must become of them, at most 10,000; a write is refused if a test that it sends fails; a program that omits this key inherits the current tests, which only warn"},
 	{document, "mode", Absent::gone, may, nothing, none, "", "groups and rules have a mode"},
 
 	{group, "id", Absent::null, must, label, none, "", "its name in events, metrics and `explain`; unique. `internal`, `default` and `dns-intercept` are used for something else"},

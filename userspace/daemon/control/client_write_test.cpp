@@ -33,14 +33,12 @@ TEST_CASE_FIXTURE(ControllerFixture,
 	CHECK(again->unchanged);
 	CHECK(again->record.document == with_tests);
 
-	const auto refused = write(deny_all);
-	REQUIRE_FALSE(refused);
-	CHECK(refused.error().kind == ErrorKind::invalid_argument);
-	CHECK(refused.error().what.starts_with("policy test 'dns' fails: "));
-	CHECK(refused.error().what.ends_with(
-		"; the document has no key tests, so those of revision 1 stay: write "
-		"\"tests\": [] to end them"));
-	CHECK(is_open());
+	const auto closed = write(deny_all);
+	REQUIRE(closed);
+	CHECK(closed->record.document.find(R"("name":"dns")") != std::string::npos);
+	REQUIRE(closed->warnings.size() == 1);
+	CHECK(closed->warnings[0].starts_with("inherited policy test 'dns' fails: expected allow, but "));
+	CHECK_FALSE(is_open());
 
 	REQUIRE(write(R"({"default_policy":"deny","source_groups":[],"tests":[]})"));
 	REQUIRE(write(allow_all));

@@ -9,9 +9,11 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "daemon/control/effective_policy.h"
+#include "daemon/control/failing_tests.h"
 #include "daemon/control/policy_controller.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 namespace neuwerk::daemon {
@@ -75,20 +77,15 @@ Result<PolicyWritten> PolicyController::edit(const PolicyWrite &asked, const api
 		policy::unreached_warning(change.places.group, change.places.to.value_or(0), target.rule);
 
 	auto prepared = known ? prepare_edit(change) : fail(ErrorKind::unavailable, "not in force");
-	const auto passes = [&] {
-		return std::ranges::all_of(policy::run_tests(*known, prepared->step.editor.compiled()),
-					   &policy::TestResult::passed);
-	};
-	auto delta = prepared && !means_the_same(*known, prepared->change) && passes() ? delta_of(change)
-										       : std::nullopt;
+	auto delta = prepared && !means_the_same(*known, prepared->change) ? delta_of(change) : std::nullopt;
 	bool is_hidden = delta && prepared->step.is_unreached;
 	auto written = delta ? commit_edit(write, std::move(*delta), std::move(*prepared))
 			     : edit_document(write, change);
 	if (!written)
 		return written;
-	// Those about this rule alone, whichever way it took.
-	is_hidden |= std::ranges::count(std::exchange(written->warnings, {}),
-					text(hidden.path, ": ", hidden.what)) != 0;
+	// Only the warnings about failing tests and about this rule remain, whichever way it took.
+	is_hidden |= std::ranges::count(written->warnings, text(hidden.path, ": ", hidden.what)) != 0;
+	std::erase_if(written->warnings, std::not_fn(is_test_warning));
 	for (const policy::Warning &warning : accepted->warnings)
 		written->warnings.push_back(warning.path.starts_with("match")
 						    ? text(warning.path, ": ", warning.what)
@@ -155,6 +152,8 @@ Result<PolicyWritten> PolicyController::commit_edit(const PolicyWrite &write, ap
 	std::string().swap(state_.record.document); // each copy of the record would take longer than the edit
 	PolicyRecord next = successor(write, {});
 	next.delta = std::move(delta);
+	// NOLINTNEXTLINE(bugprone-unchecked-optional-access): see prepare_edit()
+	auto warnings = inherited_test_warnings(*enforced_, prepared.step.editor.compiled());
 	const std::uint32_t generation = parts_.enforcer.generation() + 1;
 	if (auto filled =
 		    fill(prepared.step.editor.compiled(), generation, surroundings(config_.policy, facts_));
@@ -163,6 +162,7 @@ Result<PolicyWritten> PolicyController::commit_edit(const PolicyWrite &write, ap
 	const std::uint64_t filled_by_us = fill_count_;
 	if (auto recorded = record_asked(next, asked_confirmation(write)); !recorded)
 		return tl::unexpected(recorded.error());
+	log_test_warnings(next.revision, warnings);
 	const bool is_flipped = fill_count_ == filled_by_us &&
 				put_in_force(std::move(prepared), generation, {next.revision, next.id});
 	if (!is_flipped && is_pending(next.revision))
@@ -170,7 +170,7 @@ Result<PolicyWritten> PolicyController::commit_edit(const PolicyWrite &write, ap
 	return PolicyWritten{.record = next,
 			     .activation_pending = is_pending(next.revision),
 			     .generation = parts_.enforcer.generation(),
-			     .warnings = {}};
+			     .warnings = std::move(warnings)};
 }
 
 // The tables are in the inactive half, and `enforced_` is what they were changed from.

@@ -131,7 +131,7 @@ TEST_CASE_FIXTURE(Edits, "an edit that is refused changes nothing")
 {
 	REQUIRE(write(large_policy(
 		R"("tests":[{"from":"10.0.0.5","to":"198.51.100.7","proto":"udp","dport":53,"expect":"deny"}],)")));
-	CHECK(set("x", allowing).error().what.starts_with("policy test 'tests[0]' fails"));
+	CHECK(set("x", R"({"action": "perhaps"})").error().kind == ErrorKind::invalid_argument);
 	CHECK(set("x", R"({"action": "deny", "match": {"tls": {}}})")
 		      .error()
 		      .what.ends_with("match.tls is not enforced yet"));
@@ -141,6 +141,35 @@ TEST_CASE_FIXTURE(Edits, "an edit that is refused changes nothing")
 	enforcer.prepare_fails = false;
 	CHECK(records.head().value().record.revision == 2);
 	CHECK(set("x", denying).value().record.delta.base == 2);
+}
+
+TEST_CASE_FIXTURE(Edits,
+		  "an edit that breaks a test is enforced with a warning, as a delta and as a document")
+{
+	REQUIRE(write(large_policy(
+		R"("tests":[{"from":"10.0.0.5","to":"198.51.100.7","proto":"udp","dport":53,"expect":"deny"}],)")));
+	Member follower;
+	follower.leads = false;
+	follower.open(records);
+	const std::vector<std::string> warned{
+		"inherited policy test 'tests[0]' fails: expected deny, but it is allowed by g/x"};
+
+	const PolicyWritten as_delta = set("x", allowing).value();
+	CHECK(as_delta.record.delta.base == 2);
+	CHECK(as_delta.warnings == warned);
+	CHECK(is_open());
+	follower.control->repository_changed();
+	CHECK(follower.is_open());
+
+	// A rule that is only spelt differently is stored with the whole document.
+	const PolicyWritten as_document =
+		set("x", R"({"action": "allow", "x-why": "ticket", "match": {"dst_ips": ["198.51.100.7"]}})")
+			.value();
+	CHECK(as_document.record.delta.base == 0);
+	CHECK(as_document.warnings == warned);
+
+	CHECK(set("x", "").value().warnings.empty());
+	CHECK_FALSE(is_open());
 }
 
 TEST_CASE_FIXTURE(Edits, "an edit whose flip fails stands, and is enforced once when it can be")

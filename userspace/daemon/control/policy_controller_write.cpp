@@ -12,11 +12,13 @@
 #include "crypto/crypto.h"
 #include "daemon/control/completed_document.h"
 #include "daemon/control/effective_policy.h"
+#include "daemon/control/failing_tests.h"
 #include "daemon/control/policy_controller.h"
 #include "identity/identity.h"
 #include "state/state.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace neuwerk::daemon {
@@ -52,21 +54,34 @@ void add_findings(std::vector<std::string> &warnings, const model::Policy &polic
 			warnings.push_back(std::move(warning));
 }
 
-constexpr std::string_view failed_test = "policy test '";
-
-Result<> check_tests(const model::Policy &policy, const policy::CompiledPolicy &compiled)
-{
-	for (const policy::TestResult &result : policy::run_tests(policy, compiled))
-		if (!result.passed)
-			return fail(ErrorKind::invalid_argument,
-				    text(failed_test, result.name, "' fails: ", result.what));
-	return {};
-}
-
 // A program sends the keys that it knows; what a person has written says all of a policy.
 bool is_from_program(const PolicyWrite &write)
 {
 	return write.source == "admin-api" && !write.is_yaml && !write.is_by_hand;
+}
+
+// The document comes from an earlier revision or installation, not from the client.
+bool is_record(const PolicyWrite &write)
+{
+	return write.source == "rollback" || write.source == "import";
+}
+
+bool inherits_tests(const PolicyWrite &write, const std::optional<CompletedDocument> &completed)
+{
+	return write.target || is_record(write) ||
+	       (completed && std::ranges::find(completed->kept, "tests") != completed->kept.end());
+}
+
+// Empty if the record cannot be read or compiled.
+PolicyTests failing_tests_of(const PolicyRecord &record, const policy::Compile &compile)
+{
+	return policy::parse(record.document, policy::Syntax::json)
+		.and_then([&](const model::Policy &written) {
+			return compile(written).map([&](const policy::CompiledPolicy &compiled) {
+				return failing_tests(written, compiled);
+			});
+		})
+		.value_or(PolicyTests());
 }
 
 // Without surrounding blanks, and without case.
@@ -89,20 +104,7 @@ Result<PolicyWritten> PolicyController::write(const PolicyWrite &write)
 		if (write.target)
 			return edit(write, *write.target);
 		(void)load_document(); // a new one must get in, whatever became of the old one
-		const auto completed = is_from_program(write)
-					       ? completed_document(write.document, state_.record.document)
-					       : std::nullopt;
-		if (!completed)
-			return apply(write, config_.policy);
-		const std::uint64_t revision = state_.record.revision;
-		PolicyWrite whole = write;
-		whole.document = completed->json;
-		auto applied = apply(whole, config_.policy);
-		if (!applied && applied.error().what.starts_with(failed_test) &&
-		    std::ranges::find(completed->kept, "tests") != completed->kept.end())
-			applied.error().what += text("; the document has no key tests, so those of revision ",
-						     revision, " stay: write \"tests\": [] to end them");
-		return applied;
+		return apply(write, config_.policy);
 	});
 	return written ? awaited(std::move(*written), write.wait_required) : written;
 }
@@ -178,10 +180,9 @@ void PolicyController::catch_up()
 
 policy::Terms PolicyController::terms(const PolicyWrite &write, const PolicyConfig &config) const
 {
-	const bool is_record = write.source == "rollback" || write.source == "import";
 	return {.default_if_absent = config.default_allow ? model::Action::allow : model::Action::deny,
 		.group_mode = write.default_group_mode.value_or(""),
-		.writer = is_record                ? policy::Writer::record
+		.writer = is_record(write)         ? policy::Writer::record
 			  : is_from_program(write) ? policy::Writer::client
 						   : policy::Writer::person};
 }
@@ -192,9 +193,12 @@ Result<PolicyController::Prepared> PolicyController::prepare(const PolicyWrite &
 {
 	if (const auto mode = read_record_mode(write.mode); !mode)
 		return tl::unexpected(mode.error());
-	auto accepted =
-		policy::accept(write.document, write.is_yaml ? policy::Syntax::yaml : policy::Syntax::json,
-			       terms(write, config));
+	const auto completed = is_from_program(write) && !write.target
+				       ? completed_document(write.document, state_.record.document)
+				       : std::nullopt;
+	auto accepted = policy::accept(completed ? completed->json : write.document,
+				       write.is_yaml ? policy::Syntax::yaml : policy::Syntax::json,
+				       terms(write, config));
 	if (!accepted)
 		return tl::unexpected(accepted.error());
 	if (const auto enforceable = policy::enforceable(accepted->policy); !enforceable)
@@ -202,12 +206,23 @@ Result<PolicyController::Prepared> PolicyController::prepare(const PolicyWrite &
 	auto compiled = compile(accepted->policy, config, facts_);
 	if (!compiled)
 		return tl::unexpected(compiled.error());
-	if (const auto passed = check_tests(accepted->policy, *compiled); !passed)
-		return tl::unexpected(passed.error());
+	const policy::Compile compile_other = [&](const model::Policy &other) {
+		return compile(other, config, facts_);
+	};
+	const auto tolerated = [&] {
+		return is_from_program(write) ? failing_tests_of(state_.record, compile_other)
+					      : PolicyTests();
+	};
+	// Failing tests come first, because an answer carries only the first warnings.
+	auto warnings = inherits_tests(write, completed)
+				? inherited_test_warnings(accepted->policy, *compiled)
+				: check_sent_tests(accepted->policy, *compiled, tolerated);
+	if (!warnings)
+		return tl::unexpected(warnings.error());
+	std::ranges::move(texts_of(accepted->warnings), std::back_inserter(*warnings));
 	Prepared prepared{std::move(accepted->policy), *compiled, std::move(accepted->stored),
-			  texts_of(accepted->warnings)};
-	add_findings(prepared.warnings, prepared.effective, *compiled,
-		     [&](const model::Policy &other) { return compile(other, config, facts_); });
+			  std::move(*warnings)};
+	add_findings(prepared.warnings, prepared.effective, *compiled, compile_other);
 	if (config_.dns.proxy.upstreams.empty() && !config_.dataplane.ports.empty() &&
 	    std::ranges::any_of(prepared.effective.source_groups, policy::has_name_rules))
 		prepared.warnings.emplace_back("dns_hostname opens nothing on this node: without "
@@ -343,6 +358,7 @@ Result<PolicyWritten> PolicyController::commit(const PolicyRecord &next, Prepare
 	const std::uint64_t filled_by_us = fill_count_;
 	if (auto recorded = record_asked(next, confirmation); !recorded)
 		return tl::unexpected(recorded.error());
+	log_test_warnings(next.revision, prepared.warnings);
 	const bool is_reconfigured = config != config_.policy;
 	config_.policy = config;
 	if (fill_count_ == filled_by_us)
@@ -500,6 +516,7 @@ Result<> PolicyController::reset(const std::string &id, const std::string &autho
 		if (!state_.record.name || state_.record.id != id)
 			return fail(ErrorKind::not_found, "policy not found");
 		PolicyWrite write{.document = first_document, .author = author, .message = {}};
+		write.is_by_hand = true; // the whole policy: tests and notes are deleted too
 		write.request = request;
 		write.message = text("deleted policy ", *state_.record.name);
 		return apply(write, config_.policy);
