@@ -21,6 +21,8 @@ TEST_CASE("endpoints are an address or a name and a port, in one spelling")
 		REQUIRE(parsed);
 		CHECK(parsed->host == host);
 	}
+	CHECK(format_node_endpoint({"2001:db8::7", 9600}) == "[2001:db8::7]:9600");
+	CHECK(format_node_endpoint({"192.0.2.7", 9600}) == "192.0.2.7:9600");
 	for (const char *wrong : {"", "192.0.2.7", ":9600", "192.0.2.7:0", "192.0.2.7:65536", "192.0.2.7:",
 				  "192.0.2:9600", "192.0.2.07:9600", "2001:db8::7:9600", "[192.0.2.7]:9600",
 				  "0.0.0.0:9600", "[::]:9600", "fw 1:9600", "fw..net:9600", "-fw:9600"}) {

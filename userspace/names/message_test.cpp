@@ -100,6 +100,9 @@ TEST_CASE("HTTPS records lose their address hints, and ech where that is closed"
 					 head + numbers({0, 2, 5}) + alpn + numbers({4, 4}) + "hint" + ech);
 	CHECK(filtered({whole}, https).message.ends_with(head + numbers({0, 2, 5}) + alpn + ech));
 	CHECK(filtered({whole}, https, true).message.ends_with(numbers({10}) + head + alpn));
+	const std::string with_ipv6 =
+		record("www.example", https, head + alpn + numbers({6, 16}) + "sixteen byte hnt");
+	CHECK(filtered({with_ipv6}, https).message.ends_with(numbers({10}) + head + alpn));
 }
 
 TEST_CASE("an answer that is cut, or whose names point in a circle, is malformed")

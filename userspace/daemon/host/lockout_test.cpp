@@ -109,6 +109,17 @@ TEST_CASE("what this host began itself goes on, and what never came through a da
 	CHECK(lost_ports(host_with({listener(631, "127.0.0.1"), listener(631, "::1")}, false)).empty());
 }
 
+TEST_CASE("a service that is in use over both families is a loss in each of them")
+{
+	const HostView host = host_with(
+		{listener(22, "::"), session(22, outside, person), session(22, "2001:db8::1", "2001:db8::7")},
+		true);
+	const std::vector<Loss> losses = losses_of(host, {{"in0", "out0"}, {}}, "");
+	REQUIRE(losses.size() == 2);
+	for (const Loss &loss : losses)
+		CHECK(loss.peers == std::vector<std::string>{loss.is_ipv6 ? "2001:db8::7" : person});
+}
+
 TEST_CASE("of UDP only services count: no client, no DHCP, no multicast")
 {
 	const auto udp = [](std::uint16_t port) { return listener(port, "0.0.0.0", IPPROTO_UDP); };
