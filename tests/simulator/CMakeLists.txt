@@ -44,6 +44,7 @@ set(control ${daemon}/control)
 add_library(nw_appliance_simulator STATIC
 	${control}/completed_document.cpp
 	${control}/effective_policy.cpp
+	${control}/failing_tests.cpp
 	${control}/generations.cpp
 	${control}/policy_controller.cpp
 	${control}/policy_controller_edit.cpp
