@@ -204,8 +204,8 @@ TEST_CASE("a name cannot steer the terminal of whoever reads a table")
 	const Json::Array list = {
 		Json::object({{"name", "evil\x1b[2J\nna\xc2\x9bme\xc3\x9c"}, {"role", ""}})};
 	CHECK(listed(list, {{"NAME", "name"}, {"ROLE", "role"}}, "none", table) ==
-	      "NAME              ROLE\n"
-	      "evil [2J na  me\xc3\x9c  -\n");
+	      "NAME                        ROLE\n"
+	      "evil\\u001b[2J\\nna\\u009bme\xc3\x9c  -\n");
 }
 
 TEST_CASE("counters show what happened, and everything on demand")

@@ -244,6 +244,24 @@ TEST_CASE("an object within an object is shown under both names")
 			 "source           -\n");
 }
 
+TEST_CASE("an answer cannot control the terminal, and a pipe gets its bytes unchanged")
+{
+	TestWorld ctl;
+	const std::string answer = "{\"x-note\":\"a\xc2\x9b\u202e\u202c\"}";
+	ctl.answer(200, answer);
+	CHECK(ctl({"-o", "json", "status"}) == 0);
+	CHECK(ctl.out.find("a\xc2\x9b\u202e\u202c") != std::string::npos);
+	ctl.world.is_out_terminal = true;
+	ctl.answer(200, answer);
+	CHECK(ctl({"-o", "json", "status"}) == 0);
+	CHECK(ctl.out.find("a\\u009b\\u202e\\u202c") != std::string::npos);
+	ctl.answer(400, R"({"error":"a\u001b[2J\u009b"})");
+	CHECK(ctl({"status"}) != 0);
+	CHECK(ctl.error.find("a\\u001b[2J\\u009b") != std::string::npos);
+	CHECK(ctl({"--no\x1b[2J"}) != 0);
+	CHECK(ctl.error.find('\x1b') == std::string::npos);
+}
+
 TEST_CASE("--watch asks again, and redraws only on a terminal")
 {
 	TestWorld ctl;

@@ -10,6 +10,7 @@
 //  4. The write. After a question only on top of the revision that the answer was about.
 #include "policy_apply.h"
 
+#include "base/printable.h"
 #include "base/address.h"
 #include "base/spelling.h"
 #include "base/text.h"
@@ -65,7 +66,7 @@ Look look(const Session &session, const Document &document, bool is_person)
 		return {};
 	}
 	if (is_person)
-		session.world.error(preview_of(answer->json));
+		session.world.error(printable(preview_of(answer->json), Escape::controls_but_layout));
 	return {answer->response.header("x-neuwerk-revision"), drastic_part_of(answer->json)};
 }
 

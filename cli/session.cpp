@@ -1,6 +1,7 @@
 // One run of neuwerkctl, from its words to its exit code.
 #include "session.h"
 
+#include "base/printable.h"
 #include "base/error_codes.h"
 #include "base/text.h"
 #include "client/client.h"
@@ -55,11 +56,34 @@ Result<Target> target_of(const Command &command, const Words &words, World &worl
 	return target;
 }
 
+// A message may quote a file or an answer, and may have several lines.
+std::string message_line(std::string_view message)
+{
+	return printable(message, Escape::controls_but_layout) + '\n';
+}
+
+// Escapes everything but the colours of our own tables: ESC [, one or two digits, m.
+std::string for_terminal(std::string_view output, bool has_color)
+{
+	std::string shown;
+	std::size_t done = 0;
+	for (std::size_t at = output.find("\x1b["); has_color && at != output.npos;
+	     at = output.find("\x1b[", at + 1)) {
+		const std::size_t end = output.find_first_not_of("0123456789", at + 2);
+		if (end == output.npos || end > at + 4 || output[end] != 'm')
+			continue;
+		shown += printable(output.substr(done, at - done), Escape::controls_but_layout);
+		shown += output.substr(at, end + 1 - at);
+		done = end + 1;
+	}
+	return shown + printable(output.substr(done), Escape::controls_but_layout);
+}
+
 TransportOptions options_of(Target target, const Words &words, const World &world, const Style &style)
 {
 	TransportOptions options{.target = std::move(target)};
 	if (words.has("--debug"))
-		options.debug = [&world](std::string_view line) { world.error(text(line, '\n')); };
+		options.debug = [&world](std::string_view line) { world.error(message_line(line)); };
 	const bool is_watched = world.is_error_terminal && style.format == Format::table && !options.debug;
 	if (is_watched)
 		options.progress = [&world](std::chrono::seconds waited) {
@@ -84,7 +108,7 @@ Result<> run_order(const Order &order, World &world, Target &asked)
 			world.connect(options_of(std::move(*target), order.words, world, style)),
 			world.pause);
 		transport = old_answers_transport(std::move(transport), [&world](std::string_view line) {
-			world.error(text("neuwerkctl: warning: ", line, '\n'));
+			world.error(message_line(text("neuwerkctl: warning: ", line)));
 		});
 	}
 	Session session(world, order.words, style, transport.get());
@@ -97,7 +121,7 @@ int run(const std::vector<std::string> &arguments, World &world)
 {
 	const Parsed parsed = parse_command_line(arguments);
 	if (!parsed.usage_error.empty()) {
-		world.error(text("neuwerkctl: ", parsed.usage_error, '\n'));
+		world.error(message_line(text("neuwerkctl: ", parsed.usage_error)));
 		return exit_usage;
 	}
 	if (!parsed.order) {
@@ -110,7 +134,8 @@ int run(const std::vector<std::string> &arguments, World &world)
 		return exit_ok;
 	const std::string advice =
 		advice_on(outcome.error(), asked, world.now_s(), !world.has_neuwerkd || world.has_neuwerkd());
-	world.error(text("neuwerkctl: ", outcome.error().what, advice.empty() ? "" : "; ", advice, '\n'));
+	world.error(
+		message_line(text("neuwerkctl: ", outcome.error().what, advice.empty() ? "" : "; ", advice)));
 	return codes_of(outcome.error().kind).exit_code;
 }
 
@@ -146,15 +171,20 @@ Result<Json> read_object(World &world, const std::string &path)
 	return json;
 }
 
+void Session::print(std::string_view text) const
+{
+	world.out(world.is_out_terminal ? std::string_view(for_terminal(text, style.color)) : text);
+}
+
 void Session::note(std::string_view line) const
 {
 	if (is_table() && world.is_error_terminal)
-		world.error(text(line, '\n'));
+		world.error(message_line(line));
 }
 
 void Session::warn(std::string_view line) const
 {
-	world.error(text("neuwerkctl: warning: ", line, '\n'));
+	world.error(message_line(text("neuwerkctl: warning: ", line)));
 }
 
 Result<> Session::show(const std::string &path, const Render &render) const
@@ -184,7 +214,10 @@ Result<> Session::show_watched(const std::string &path, const Render &render, co
 void Session::redraw(std::string_view picture) const
 {
 	constexpr std::string_view home_and_clear = "\x1b[H\x1b[2J";
-	print(text(is_table() && world.is_out_terminal ? home_and_clear : "", picture));
+	if (is_table() && world.is_out_terminal)
+		world.out(text(home_and_clear, for_terminal(picture, style.color)));
+	else
+		print(picture);
 }
 
 Result<> Session::send(const char *method, const std::string &path, const Json &body,

@@ -19,7 +19,7 @@ struct World {
 	Variable variable;
 	std::function<void(std::string_view)> out, error;
 	bool is_out_terminal = false, is_error_terminal = false, is_input_terminal = false;
-	std::function<std::string()> standard_input;
+	std::function<Result<std::string>()> standard_input;
 	std::function<std::int64_t()> now_s;             // Unix time
 	std::function<bool(std::chrono::seconds)> pause; // false: end
 	std::function<std::unique_ptr<Transport>(TransportOptions)> connect;
@@ -65,10 +65,9 @@ public:
 	{
 		return style.format == Format::table;
 	}
-	void print(std::string_view text) const
-	{
-		world.out(text);
-	}
+	// Escapes control characters if the output is a terminal. A pipe or a file gets the bytes as they
+	// are.
+	void print(std::string_view text) const;
 	// One line on standard error: for a person at a terminal, never for a program …
 	void note(std::string_view line) const;
 	// … and for both.

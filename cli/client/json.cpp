@@ -1,6 +1,8 @@
 // JSON text to trees and back; the only file of neuwerkctl that knows Boost.JSON.
 #include "client/json.h"
 
+#include "base/printable.h"
+
 #include <boost/json.hpp>
 
 #include <algorithm>
@@ -49,20 +51,6 @@ std::string digits(double value)
 	char buffer[32];
 	const auto end = std::to_chars(buffer, buffer + sizeof buffer, value);
 	return std::string(buffer, end.ptr);
-}
-
-// Control characters of ASCII and of Unicode's C1 block (U+0080 to U+009F, in UTF-8 C2 80 to C2 9F).
-std::string printable(std::string words)
-{
-	for (std::size_t i = 0; i < words.size(); i++) {
-		const auto byte = static_cast<unsigned char>(words[i]);
-		const bool is_c1 = byte >= 0x80 && byte <= 0x9f && i > 0 && words[i - 1] == '\xc2';
-		if (is_c1)
-			words[i - 1] = ' ';
-		if (is_c1 || byte < 0x20 || byte == 0x7f)
-			words[i] = ' ';
-	}
-	return words;
 }
 
 // "line 3: not JSON: …"; people forget to take the last comma away.

@@ -1,6 +1,7 @@
 // The log over spdlog; the only file that knows it.
 #include "base/log.h"
 
+#include "base/printable.h"
 #include "base/log_grpc.h"
 #include "base/log_level.h"
 #include "base/text.h"
@@ -83,18 +84,13 @@ void add_priority(const Line &line, spdlog::memory_buf_t &out)
 	fmt::format_to(std::back_inserter(out), "<{}>", priorities[line.level]);
 }
 
-// The line as a JSON string holds it (RFC 8259 §7).
-void add_json(const Line &line, spdlog::memory_buf_t &out)
+// Messages quote what clients and peers have sent. No message may start a line of its own or control a
+// terminal.
+template <Escape escape>
+void add_message(const Line &line, spdlog::memory_buf_t &out)
 {
-	for (const char c : line.payload) {
-		if (static_cast<unsigned char>(c) < 0x20) {
-			fmt::format_to(std::back_inserter(out), "\\u{:04x}", static_cast<int>(c));
-			continue;
-		}
-		if (c == '"' || c == '\\')
-			out.push_back('\\');
-		out.push_back(c);
-	}
+	const std::string shown = printable({line.payload.data(), line.payload.size()}, escape);
+	out.append(shown.data(), shown.data() + shown.size());
 }
 
 // Empty: it is not set, or set to nothing.
@@ -115,11 +111,13 @@ bool is_journal()
 std::unique_ptr<spdlog::formatter> line_format(bool is_json)
 {
 	auto format = std::make_unique<spdlog::pattern_formatter>(spdlog::pattern_time_type::utc);
-	format->add_flag<Flag<add_priority>>('<').add_flag<Flag<add_json>>('J');
+	format->add_flag<Flag<add_priority>>('<');
+	format->add_flag<Flag<add_message<Escape::controls>>>('M');
+	format->add_flag<Flag<add_message<Escape::controls_and_quotes>>>('J');
 	format->set_pattern(text(
 		is_journal() ? "%<" : "",
 		is_json ? R"({"time":"%Y-%m-%dT%H:%M:%S.%eZ","level":"%l","program":"%n","message":"%J"})"
-			: "%n: %l: %v"));
+			: "%n: %l: %M"));
 	return format;
 }
 

@@ -100,7 +100,18 @@ TEST_CASE("NEUWERK_LOG_FORMAT=json makes each line one JSON object")
 	});
 	CHECK(line.starts_with(R"({"time":"2)"));
 	CHECK(line.ends_with("Z\",\"level\":\"error\",\"program\":\"json\","
-			     "\"message\":\"a \\\"b\\\" \\\\ c\\u000ad\"}\n"));
+			     "\"message\":\"a \\\"b\\\" \\\\ c\\nd\"}\n"));
+}
+
+TEST_CASE("a message cannot forge a line of the log or control a terminal, in either format")
+{
+	const auto forge = [] {
+		log::open("forged", log::Level::info);
+		log::info("a\nforged: error: \x1b[2J\xc2\x9b\u202e\u202c\xff");
+	};
+	const std::string escaped = "a\\nforged: error: \\u001b[2J\\u009b\\u202e\\u202c\\ufffd";
+	CHECK(logged({}, forge) == "forged: info: " + escaped + '\n');
+	CHECK(logged({{"NEUWERK_LOG_FORMAT", "json"}}, forge).ends_with('"' + escaped + "\"}\n"));
 }
 
 TEST_CASE("a variable with an unknown value is told of once, and the log goes on without it")

@@ -2,6 +2,7 @@
 #include "base/saved_text.h"
 
 #include "base/text.h"
+#include "base/utf8.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -88,24 +89,6 @@ std::string from_units(std::string_view bytes, Units units)
 	return out;
 }
 
-// How many bytes the character at `at` has; 0 when they are no UTF-8.
-std::size_t rune_bytes(std::string_view text, std::size_t at)
-{
-	const auto lead = static_cast<unsigned char>(text[at]);
-	const std::size_t bytes = lead >= 0xf0 ? 4 : lead >= 0xe0 ? 3 : 2;
-	if (lead < 0xc2 || lead > 0xf4 || at + bytes > text.size())
-		return 0;
-	std::uint32_t rune = lead & (0xffu >> (bytes + 1));
-	for (std::size_t k = 1; k < bytes; k++) {
-		const auto next = static_cast<unsigned char>(text[at + k]);
-		if ((next & 0xc0) != 0x80)
-			return 0;
-		rune = rune << 6 | (next & 0x3f);
-	}
-	constexpr std::uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
-	return rune < least[bytes] || rune > rune_max || is_surrogate(rune) ? 0 : bytes;
-}
-
 bool is_text(unsigned char ascii)
 {
 	return ascii >= 0x20 || ascii == '\t' || ascii == '\n' || ascii == '\r';
@@ -116,7 +99,9 @@ std::size_t first_non_text(std::string_view text)
 {
 	for (std::size_t i = 0; i < text.size();) {
 		const auto lead = static_cast<unsigned char>(text[i]);
-		const std::size_t bytes = lead >= 0x80 ? rune_bytes(text, i) : is_text(lead) ? 1 : 0;
+		const std::size_t bytes = lead >= 0x80    ? first_character(text.substr(i)).bytes
+					  : is_text(lead) ? 1
+							  : 0;
 		if (bytes == 0)
 			return i;
 		i += bytes;

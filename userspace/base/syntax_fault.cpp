@@ -1,6 +1,7 @@
 // Finds what a person sees at the place where a parser gave up.
 #include "base/syntax_fault.h"
 
+#include "base/printable.h"
 #include "base/saved_text.h"
 #include "base/text.h"
 
@@ -42,12 +43,10 @@ std::string_view foreign_line(std::string_view line)
 std::string Quoted::operator()(std::string_view value) const
 {
 	constexpr std::size_t shown_bytes = 60;
-	std::string out = "'";
-	for (const char c : value.substr(0, shown_bytes)) {
-		const auto byte = static_cast<unsigned char>(c);
-		out += byte < 0x20 || byte == 0x7f ? '?' : c;
-	}
-	return out + (value.size() > shown_bytes ? "…'" : "'");
+	std::size_t end = std::min(value.size(), shown_bytes);
+	while (end > 0 && end < value.size() && (static_cast<unsigned char>(value[end]) & 0xc0) == 0x80)
+		end--; // do not cut a character in two
+	return text('\'', printable(value.substr(0, end)), end < value.size() ? "…'" : "'");
 }
 
 std::string yaml_fault(std::string_view document, std::size_t line, std::size_t column,

@@ -1,6 +1,7 @@
 // The verbs of neuwerkd that serve nobody: each reads the configuration, does one thing and ends.
 #include "daemon/neuwerkd.h"
 
+#include "base/printable.h"
 #include "base/error_codes.h"
 #include "base/text.h"
 #include "daemon/host/host.h"
@@ -20,7 +21,7 @@ namespace {
 
 int refuse_with(const Error &error, int exit_code)
 {
-	std::fprintf(stderr, "neuwerkd: %s\n", error.what.c_str());
+	std::fprintf(stderr, "neuwerkd: %s\n", printable(error.what, Escape::controls_but_layout).c_str());
 	return error.kind == ErrorKind::forbidden ? exit_privilege : exit_code;
 }
 

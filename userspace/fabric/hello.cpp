@@ -2,6 +2,7 @@
 //
 // Whoever has the shared key can forge a hello but not the record in it, so nothing else in it is relied on.
 #include "fabric/keys.h"
+#include "base/printable.h"
 #include "fabric/sessions.h"
 
 #include "base/text.h"
@@ -33,12 +34,9 @@ std::string_view major_and_minor(std::string_view release)
 }
 
 // For the log of a member that has no reason to trust it.
-std::string printable(std::string_view said)
+std::string shown_refusal(std::string_view said)
 {
-	std::string shown(said.substr(0, refusal_limit_bytes));
-	std::ranges::replace_if(
-		shown, [](char c) { return c < ' ' || c > '~'; }, '?');
-	return shown;
+	return printable(said.substr(0, refusal_limit_bytes));
 }
 
 } // namespace
@@ -131,7 +129,7 @@ bool Sessions::adopt(Peer &peer, const wire::Hello &hello, wire::Hello &answer)
 	if (settings.requires_same_release && major_and_minor(release) != major_and_minor(settings.release)) {
 		++context_.counters.refused_records;
 		answer.set_refusal(
-			printable(text("release ", release, " does not go with ", settings.release)));
+			shown_refusal(text("release ", release, " does not go with ", settings.release)));
 		context_.listener.on_notice({Notice::Kind::refused, hello.from(), answer.refusal()});
 		return false;
 	}
@@ -149,7 +147,7 @@ Sessions::Arrival Sessions::receive_hello(const Route &route, const FabricKey &k
 		return outranked_by(hello.later_record());
 	if (!hello.refusal().empty()) {
 		context_.listener.on_notice(
-			{Notice::Kind::refused, hello.from(), printable(hello.refusal())});
+			{Notice::Kind::refused, hello.from(), shown_refusal(hello.refusal())});
 		return {};
 	}
 	if (hello.from() == context_.node) // our own address among the seeds, or a twin

@@ -1,6 +1,7 @@
 // The links of a node, and what they share.
 #include "daemon/gossip/plane.h"
 
+#include "base/printable.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "daemon/gossip/exemptions.h"
@@ -29,7 +30,7 @@ std::unique_ptr<Gossip> Gossip::restore(Parts parts)
 
 std::string name_of(const fabric::Member &member)
 {
-	return member.name.empty() ? fabric::name_of_node(member.node) : harmless(member.name);
+	return member.name.empty() ? fabric::name_of_node(member.node) : printable(member.name);
 }
 
 Plane::Plane(Parts parts)
@@ -145,7 +146,7 @@ Result<Link *> Plane::link_named(const std::string &fabric) const
 			return &link;
 		known += text(known.empty() ? "" : ", ", link.config().name);
 	}
-	return fail(ErrorKind::not_found, text("this node is in no fabric '", harmless(fabric), "': it has ",
+	return fail(ErrorKind::not_found, text("this node is in no fabric '", printable(fabric), "': it has ",
 					       known.empty() ? "none" : known));
 }
 

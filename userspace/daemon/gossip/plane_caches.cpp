@@ -1,6 +1,7 @@
 // Named caches: each is a map of its fabric, or of one that this node has to itself.
 #include "daemon/gossip/plane.h"
 
+#include "base/printable.h"
 #include "base/text.h"
 #include "fabric/keys.h"
 
@@ -11,7 +12,7 @@ Result<std::shared_ptr<fabric::Service>> Plane::home_of(const std::string &cache
 	const auto found = std::ranges::find(config_.caches, cache, &CacheConfig::name);
 	if (found == config_.caches.end())
 		return fail(ErrorKind::not_found,
-			    text("there is no cache '", harmless(cache), "' in this node's configuration"));
+			    text("there is no cache '", printable(cache), "' in this node's configuration"));
 	return found->fabric.empty() ? local_caches_ : link_named(found->fabric).and_then(&Link::service);
 }
 

@@ -1,6 +1,7 @@
 // Events: which may be emitted, where they go, and what one does when it arrives.
 #include "daemon/gossip/plane.h"
 
+#include "base/printable.h"
 #include "base/json_fields.h"
 #include "base/log.h"
 #include "base/spelling.h"
@@ -39,7 +40,7 @@ Result<Restriction> draft_of(const api::Emission &emission, std::int64_t now_ms)
 			  0,
 			  now_ms,
 			  emission.ttl_s ? now_ms + *emission.ttl_s * 1000 : never_ms,
-			  harmless(emission.actor.substr(0, actor_limit_bytes)),
+			  printable(emission.actor.substr(0, actor_limit_bytes)),
 			  emission.payload};
 	const bool is_custom =
 		draft.topic.starts_with("custom.") && draft.topic.size() <= fabric::label_limit_bytes &&
@@ -48,7 +49,7 @@ Result<Restriction> draft_of(const api::Emission &emission, std::int64_t now_ms)
 		return refuse("topic: it is block.ip, unblock.ip, token.revoked, user.disabled, or custom. "
 			      "and a name in lower case");
 	if (draft.subject.empty() || draft.subject.size() > subject_limit_bytes ||
-	    harmless(draft.subject) != draft.subject)
+	    printable(draft.subject) != draft.subject)
 		return refuse(text("subject: it has 1 to ", subject_limit_bytes, " bytes on one line"));
 	if (const std::size_t bytes = draft.subject.size() + to_payload(draft).size();
 	    bytes > fabric::event_limit_bytes)

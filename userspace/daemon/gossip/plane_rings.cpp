@@ -1,6 +1,7 @@
 // The rotation of a shared key: each step goes to every member that is up, and may be repeated.
 #include "daemon/gossip/plane.h"
 
+#include "base/printable.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "fabric/keys.h"
@@ -89,7 +90,7 @@ Result<std::string> Plane::change_ring(const std::string &fabric, const std::str
 		if (const auto &answer = answers[i]; !answer || answer->status() != 200)
 			return fail(ErrorKind::unavailable,
 				    text("fabric ", fabric, ": member ", name_of(members[i + 1]), ": ",
-					 answer ? harmless(answer->body()) : "no answer",
+					 answer ? printable(answer->body()) : "no answer",
 					 "; the fabric goes on: repeat this step"));
 	return boost::json::serialize(boost::json::object{{"key_id", fabric::name_of_key(change->key_id())},
 							  {"members", members.size()},
@@ -105,7 +106,7 @@ Plane::Answer Plane::answer_ring_change(Link &link, fabric::NodeId from, const v
 			fail(ErrorKind::forbidden, "the sender's signer is not in its event_acl"));
 	return Questions::answer_of(link.change_ring(change).map([&] {
 		log::info(text("fabric ", link.config().name, ": key ", fabric::name_of_key(change.key_id()),
-			       ": ", harmless(change.verb()), ", by member ", name_of(*sender)));
+			       ": ", printable(change.verb()), ", by member ", name_of(*sender)));
 		return std::string();
 	}));
 }

@@ -7,6 +7,7 @@
 // The node that answers checks the credentials itself, and routes no request on.
 #include "daemon/gossip/plane.h"
 
+#include "base/printable.h"
 #include "base/spelling.h"
 #include "base/text.h"
 #include "fabric/keys.h"
@@ -39,7 +40,7 @@ api::Headers headers_of(const Message &from)
 {
 	api::Headers headers;
 	for (const v1::gossip::Header &header : from.headers())
-		if (is_plain_name(header.name()) && harmless(header.value()) == header.value())
+		if (is_plain_name(header.name()) && printable(header.value()) == header.value())
 			headers.emplace_back(header.name(), header.value());
 	return headers;
 }
@@ -57,7 +58,7 @@ Result<std::optional<fabric::NodeId>> member_named(const Link &link, std::string
 	if (found.size() != 1)
 		return fail(found.empty() ? ErrorKind::not_found : ErrorKind::conflict,
 			    text("X-Neuwerk-Node: ", found.size(), " members of fabric ", link.config().name,
-				 " that are up and trusted are called '", harmless(name),
+				 " that are up and trusted are called '", printable(name),
 				 "': see `neuwerkctl fabric members`"));
 	return found.front() == members.front().node ? std::nullopt : std::optional(found.front());
 }
@@ -132,8 +133,8 @@ api::Response Plane::route(const api::PassedRequest &passed)
 					  503, text("too many requests wait for other members: at most ",
 						    routing_limit_count, " at a time"));
 	if (answer->content_type().empty() || answer->status() < 200 || answer->status() > 599)
-		return api::error_response(answer->status() == 413 ? 413 : 502, harmless(answer->body()));
-	api::Response response{answer->status(), answer->body(), harmless(answer->content_type()),
+		return api::error_response(answer->status() == 413 ? 413 : 502, printable(answer->body()));
+	api::Response response{answer->status(), answer->body(), printable(answer->content_type()),
 			       headers_of(*answer)};
 	// A member that nobody vouches for may own a session, but serves no page under this node's name.
 	std::erase_if(response.headers, [](const auto &header) {

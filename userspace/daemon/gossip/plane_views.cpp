@@ -1,6 +1,7 @@
 // The fabrics for Cluster Info, readiness and metrics.
 #include "daemon/gossip/plane.h"
 
+#include "base/printable.h"
 #include "base/text.h"
 #include "fabric/keys.h"
 
@@ -32,12 +33,12 @@ json::object member_json(const Link &link, const fabric::Member &member, bool is
 	const json::value silence =
 		member.silence ? json::value(*member.silence / std::chrono::milliseconds(1)) : json::value();
 	return {{"id", fabric::name_of_node(member.node)},
-		{"name", harmless(member.name)},
-		{"uuid", harmless(about.node_id())},
+		{"name", printable(member.name)},
+		{"uuid", printable(about.node_id())},
 		{"is_self", is_self},
 		{"state", state_names.at(static_cast<std::size_t>(member.state))},
-		{"zone", harmless(member.zone)},
-		{"version", harmless(member.release)},
+		{"zone", printable(member.zone)},
+		{"version", printable(member.release)},
 		{"endpoint", format_endpoint(member.endpoint)},
 		{"heard_ms_ago", silence},
 		{"signer", crypto::to_base64(about.signer())},
@@ -117,7 +118,7 @@ std::string Plane::describe() const
 				   {"refused", std::move(refused)},
 				   {"members", std::move(members)}});
 		for (const std::string &warning : warnings_of(link, view))
-			warnings.emplace_back(harmless(text("fabric ", config.name, ": ", warning)));
+			warnings.emplace_back(printable(text("fabric ", config.name, ": ", warning)));
 	}
 	return json::serialize(
 		json::object{{"signer", crypto::to_base64(signer_of(records_.value().sealing).public_key)},

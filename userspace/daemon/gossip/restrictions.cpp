@@ -1,6 +1,7 @@
 // Of blocks the last word counts; revocations only ever grow.
 #include "daemon/gossip/restrictions.h"
 
+#include "base/printable.h"
 #include "base/address.h"
 #include "base/json_fields.h"
 
@@ -23,26 +24,16 @@ Restriction read_event(const fabric::Event &event)
 	const auto fields =
 		json_fields::object_of(event.payload).value_or(boost::json::object{{"text", event.payload}});
 	Restriction read{event.topic,
-			 harmless(event.subject),
+			 printable(event.subject),
 			 event.stamp,
 			 event.emitted_ms,
 			 json_fields::integer_member(fields, "until_ms").value_or(never_ms),
-			 harmless(json_fields::text_member(fields, "by").value_or("")),
-			 harmless(json_fields::text_member(fields, "text").value_or("")),
+			 printable(json_fields::text_member(fields, "by").value_or("")),
+			 printable(json_fields::text_member(fields, "text").value_or("")),
 			 fields.contains("stored")};
 	if (read.topic == topic::block || read.topic == topic::session)
 		read.until_ms = std::min(read.until_ms, read.since_ms + retention_ms);
 	return read;
-}
-
-std::string harmless(std::string_view said)
-{
-	const bool is_utf8 =
-		json_fields::object_of(boost::json::serialize(boost::json::object{{"", said}})).has_value();
-	std::string shown(said);
-	std::ranges::replace_if(
-		shown, [&](unsigned char c) { return c < ' ' || c == 0x7f || (c > 0x7f && !is_utf8); }, '?');
-	return shown;
 }
 
 const Restriction *Restrictions::merge(Restriction heard, std::int64_t now_ms)

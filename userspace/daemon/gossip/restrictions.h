@@ -39,8 +39,6 @@ struct Restriction {
 [[nodiscard]] std::string to_payload(const Restriction &restriction);
 // Of any event; what its payload does not say has its default.
 [[nodiscard]] Restriction read_event(const fabric::Event &event);
-// Text of another machine, for JSON and the log: valid UTF-8 without control characters.
-[[nodiscard]] std::string harmless(std::string_view said);
 
 class Restrictions {
 public:

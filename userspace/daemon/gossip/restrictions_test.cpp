@@ -73,9 +73,7 @@ TEST_CASE("what another member writes into an event is bounded and harmless")
 		read_event({"block.ip", "192.0.2.1", R"({"until_ms": 9000000000000000000, "by": "a\nb"})", "",
 			    start_ms});
 	CHECK(block.until_ms == start_ms + retention_ms);
-	CHECK(block.by == "a?b");
-	CHECK(harmless("caf\xc3\xa9") == "caf\xc3\xa9");
-	CHECK(harmless("caf\xe9") == "caf?");
+	CHECK(block.by == "a\\nb");
 	Restrictions all;
 	CHECK_FALSE(all.merge(restriction(topic::block, "no address", 0, 1000), start_ms));
 	for (std::size_t number = 0; number <= Restrictions::limit_count; number++)

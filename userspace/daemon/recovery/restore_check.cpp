@@ -4,6 +4,7 @@
 // meanwhile: whatever a checkpoint moves during the copy stands in the WAL, too.
 #include "daemon/recovery/restore_check.h"
 
+#include "base/printable.h"
 #include "base/disk_space.h"
 #include "base/error_codes.h"
 #include "base/fd.h"
@@ -124,7 +125,7 @@ Result<state::CopyEnd> end_of(const std::string &store, const CopyPlace &place)
 
 int refuse(const Error &error, int exit_code)
 {
-	std::fprintf(stderr, "neuwerkd: %s\n", error.what.c_str());
+	std::fprintf(stderr, "neuwerkd: %s\n", printable(error.what, Escape::controls_but_layout).c_str());
 	return error.kind == ErrorKind::forbidden ? exit_privilege : exit_code;
 }
 

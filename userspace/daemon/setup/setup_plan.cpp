@@ -1,6 +1,7 @@
 // From interfaces and sockets to the text of a configuration.
 #include "daemon/setup/setup_plan.h"
 
+#include "base/printable.h"
 #include "base/address.h"
 #include "base/text.h"
 
@@ -28,14 +29,6 @@ std::string yaml_word(const std::string &name)
 	return is_plain && std::isalpha(static_cast<unsigned char>(name.front())) != 0
 		       ? name
 		       : boost::json::serialize(boost::json::string(name));
-}
-
-// Any program can choose its name.
-std::string printable(std::string name)
-{
-	std::ranges::replace_if(
-		name, [](char c) { return c < ' ' || c > '~'; }, '?');
-	return name;
 }
 
 Services services_to_keep(const SetupWish &wish, const SetupHost &host, const std::vector<Loss> &losses)
