@@ -1,5 +1,6 @@
 // The program neuwerkctl: gives the real world to run().
 #include "base/error_codes.h"
+#include "base/read_limit.h"
 #include "base/text.h"
 #include "client/hop_transport.h"
 #include "client/listener_at.h"
@@ -12,8 +13,6 @@
 #include <cstdlib>
 #include <cstring>
 #include <ctime>
-#include <iostream>
-#include <iterator>
 #include <sstream>
 #include <thread>
 
@@ -95,7 +94,7 @@ int main(int argc, char **argv)
 		.is_out_terminal = isatty(STDOUT_FILENO) != 0,
 		.is_error_terminal = isatty(STDERR_FILENO) != 0,
 		.is_input_terminal = isatty(STDIN_FILENO) != 0,
-		.standard_input = [] { return std::string(std::istreambuf_iterator<char>(std::cin), {}); },
+		.standard_input = [] { return neuwerk::read_to_end(STDIN_FILENO, "standard input"); },
 		.now_s = [] { return static_cast<std::int64_t>(std::time(nullptr)); },
 		.pause =
 			[](std::chrono::seconds time) {

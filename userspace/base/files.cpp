@@ -2,12 +2,12 @@
 #include "base/files.h"
 
 #include "base/fd.h"
+#include "base/read_limit.h"
 #include "base/text.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
 
-#include <array>
 #include <cerrno>
 #include <cstdio>
 #include <system_error>
@@ -35,18 +35,7 @@ Result<std::string> SystemFiles::read(const std::string &path)
 	const Fd file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
 	if (!file)
 		return tl::unexpected(system_error("open", path, errno));
-	std::string content;
-	std::array<char, 65536> chunk;
-	for (;;) {
-		const ssize_t count = ::read(file.get(), chunk.data(), chunk.size());
-		if (count == 0)
-			return content;
-		if (count < 0 && errno == EINTR)
-			continue;
-		if (count < 0)
-			return tl::unexpected(system_error("read", path, errno));
-		content.append(chunk.data(), static_cast<std::size_t>(count));
-	}
+	return read_to_end(file.get(), path);
 }
 
 Result<> SystemFiles::write_synced(const std::string &path, std::string_view content)
