@@ -1,16 +1,19 @@
-// The appliances that this person knows; the only file of neuwerkctl that knows yaml-cpp.
+// The appliances that this person knows.
 #include "client/contexts.h"
 
 #include "base/text.h"
 #include "client/client.h"
-
-#include <yaml-cpp/yaml.h>
+#include "yaml/parser.h"
+#include "yaml/quoting.h"
+#include "yaml/tree.h"
 
 #include <filesystem>
 
 namespace neuwerk::cli {
 
 namespace {
+
+using ValueKind = yaml::Value::Kind;
 
 struct Field {
 	const char *key;
@@ -23,22 +26,34 @@ constexpr Field fields[] = {
 	{"token", &Target::token},
 };
 
-Result<Target> read_target(const std::string &path, const std::string &name, const YAML::Node &node)
+std::string name_of(const yaml::Value &key)
+{
+	return key.kind == ValueKind::scalar ? key.scalar
+	       : key.kind == ValueKind::null ? "null"
+					     : "(not a name)";
+}
+
+std::string scalar_of(const std::string &value)
+{
+	return yaml::is_plain_word(value) && !yaml::is_null(value) ? value : yaml::double_quoted(value);
+}
+
+Result<Target> read_target(const std::string &path, const std::string &name, const yaml::Value &node)
 {
 	Target target;
-	if (!node.IsMap())
+	if (node.kind != ValueKind::mapping)
 		return fail(ErrorKind::invalid_argument, text(path, ": contexts.", name, ": not a map"));
-	for (const auto &entry : node) {
-		const auto key = entry.first.as<std::string>();
+	for (std::size_t i = 0; i < node.keys.size(); i++) {
+		const std::string key = name_of(*node.keys[i]);
 		const Field *found = nullptr;
 		for (const Field &field : fields)
 			if (key == field.key)
 				found = &field;
-		if (!found || !entry.second.IsScalar())
+		if (!found || node.items[i]->kind != ValueKind::scalar)
 			return fail(ErrorKind::invalid_argument,
 				    text(path, ": contexts.", name, '.', key,
 					 ": not one of socket, server, ca, token with a string"));
-		target.*found->value = entry.second.as<std::string>();
+		target.*found->value = node.items[i]->scalar;
 	}
 	if (target.socket.empty() == target.server.empty())
 		return fail(ErrorKind::invalid_argument,
@@ -46,21 +61,23 @@ Result<Target> read_target(const std::string &path, const std::string &name, con
 	return target;
 }
 
-Result<Contexts> read_document(const std::string &path, const YAML::Node &document)
+Result<Contexts> read_document(const std::string &path, const yaml::Value &document)
 {
 	Contexts contexts;
-	if (document.IsNull())
+	if (document.kind == ValueKind::null)
 		return contexts;
-	if (!document.IsMap())
+	if (document.kind != ValueKind::mapping)
 		return fail(ErrorKind::invalid_argument, text(path, ": not a map"));
-	for (const auto &entry : document) {
-		const auto key = entry.first.as<std::string>();
-		if (key == "current" && entry.second.IsScalar()) {
-			contexts.current = entry.second.as<std::string>();
-		} else if (key == "contexts" && (entry.second.IsMap() || entry.second.IsNull())) {
-			for (const auto &each : entry.second) {
-				const auto name = each.first.as<std::string>();
-				auto target = read_target(path, name, each.second);
+	for (std::size_t i = 0; i < document.keys.size(); i++) {
+		const std::string key = name_of(*document.keys[i]);
+		const yaml::Value &value = *document.items[i];
+		if (key == "current" && value.kind == ValueKind::scalar) {
+			contexts.current = value.scalar;
+		} else if (key == "contexts" &&
+			   (value.kind == ValueKind::mapping || value.kind == ValueKind::null)) {
+			for (std::size_t k = 0; k < value.keys.size(); k++) {
+				const std::string name = name_of(*value.keys[k]);
+				auto target = read_target(path, name, *value.items[k]);
 				if (!target)
 					return tl::unexpected(target.error());
 				contexts.targets[name] = std::move(*target);
@@ -94,12 +111,10 @@ Result<Contexts> read_contexts(Files &files, const std::string &path)
 	const auto words = decoded(*content, path);
 	if (!words)
 		return tl::unexpected(words.error());
-	try {
-		return read_document(path, YAML::Load(*words));
-	} catch (const YAML::Exception &exception) {
-		return fail(ErrorKind::invalid_argument,
-			    text(path, ":", exception.mark.line + 1, ": ", exception.msg));
-	}
+	const auto tree = yaml::read_tree(*words);
+	if (!tree)
+		return fail(ErrorKind::invalid_argument, text(path, ": ", tree.error().what));
+	return read_document(path, *tree->root);
 }
 
 Result<> write_contexts(Files &files, const std::string &path, const Contexts &contexts)
@@ -107,22 +122,18 @@ Result<> write_contexts(Files &files, const std::string &path, const Contexts &c
 	if (contexts.targets.size() > Contexts::count_limit)
 		return fail(ErrorKind::resource_exhausted,
 			    text(path, ": more than ", Contexts::count_limit, " contexts"));
-	YAML::Emitter out;
-	out << YAML::BeginMap;
-	if (!contexts.current.empty())
-		out << YAML::Key << "current" << YAML::Value << contexts.current;
-	out << YAML::Key << "contexts" << YAML::Value << YAML::BeginMap;
+	std::string out =
+		contexts.current.empty() ? "" : text("current: ", scalar_of(contexts.current), '\n');
+	out += contexts.targets.empty() ? "contexts: {}\n" : "contexts:\n";
 	for (const auto &[name, target] : contexts.targets) {
-		out << YAML::Key << name << YAML::Value << YAML::BeginMap;
+		out += text("  ", scalar_of(name), ":\n");
 		for (const Field &field : fields)
 			if (!(target.*field.value).empty())
-				out << YAML::Key << field.key << YAML::Value << target.*field.value;
-		out << YAML::EndMap;
+				out += text("    ", field.key, ": ", scalar_of(target.*field.value), '\n');
 	}
-	out << YAML::EndMap << YAML::EndMap;
 	if (const auto made = make_directories(directory_of(path)); !made)
 		return made;
-	return write_whole(files, path, text(out.c_str(), '\n'));
+	return write_whole(files, path, out);
 }
 
 std::string absolute_path(std::string_view path, const Variable &variable)

@@ -22,18 +22,19 @@ public:
 
 	void run(const Node &from, const Node &to, const std::string &prefix)
 	{
-		for (std::size_t i = 0; i < from.keys.size(); i++)
-			compare(&from.items[i], member(to, from.keys[i]), prefix + from.keys[i]);
-		for (std::size_t i = 0; i < to.keys.size(); i++)
-			if (!member(from, to.keys[i]))
-				compare(nullptr, &to.items[i], prefix + to.keys[i]);
+		for (std::size_t i = 0; i < from.keys().size(); i++)
+			compare(&from.items()[i], member(to, from.keys()[i].text()),
+				text(prefix, from.keys()[i].text()));
+		for (std::size_t i = 0; i < to.keys().size(); i++)
+			if (!member(from, to.keys()[i].text()))
+				compare(nullptr, &to.items()[i], text(prefix, to.keys()[i].text()));
 	}
 
 private:
 	void compare(const Node *from, const Node *to, const std::string &field)
 	{
 		const bool are_objects =
-			from && to && from->kind == Node::Kind::object && to->kind == Node::Kind::object;
+			from && to && from->kind() == Node::Kind::object && to->kind() == Node::Kind::object;
 		if (are_objects)
 			return run(*from, *to, field + '.');
 		FieldChange change{path_, field, written(from), written(to)};
@@ -51,7 +52,7 @@ Node tree_of(model::SourceGroup group)
 	const model::Policy document{
 		.default_policy = model::Action::deny, .source_groups = {std::move(group)}, .tests = {}};
 	const auto tree = read_json(to_json(document));
-	return tree ? member(*tree, "source_groups")->items.at(0) : Node{};
+	return tree ? member(*tree, "source_groups")->items().front() : Node{};
 }
 
 Node tree_of(const model::Rule &rule)
@@ -59,7 +60,7 @@ Node tree_of(const model::Rule &rule)
 	const Node group = tree_of(model::SourceGroup{
 		.id = {}, .priority = 0, .mode = {}, .sources = {}, .rules = {rule}, .default_action = {}});
 	const Node *rules = member(group, "rules");
-	return rules ? rules->items.at(0) : Node{};
+	return rules ? rules->items().front() : Node{};
 }
 
 } // namespace

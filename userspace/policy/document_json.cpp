@@ -4,6 +4,7 @@
 #include "base/saved_text.h"
 #include "base/syntax_fault.h"
 #include "base/text.h"
+#include "policy/tree_builder.h"
 
 #include <boost/json/basic_parser_impl.hpp>
 #include <boost/json/serialize.hpp>
@@ -33,7 +34,6 @@ struct Handler {
 	std::string_view rest;  // of the document, behind the last token whose place is known
 	std::uint32_t line = 0; // where `rest` begins; 0: the document has one line
 	std::string parts;      // of a string that arrives in pieces
-	std::string problem;
 
 	// Pieces without an escape lie in the document itself.
 	void reach(Piece piece)
@@ -47,31 +47,25 @@ struct Handler {
 		rest.remove_prefix(count);
 	}
 
-	bool tell(std::string what, Code &code)
+	static bool tell(bool is_accepted, Code &code)
 	{
-		if (what.empty())
-			return true;
-		problem = std::move(what);
-		code = json::error::extra_data; // any error stops the parser
-		return false;
+		if (!is_accepted)
+			code = json::error::extra_data; // any error stops the parser
+		return is_accepted;
 	}
 
-	bool add(Node::Kind kind, std::int64_t integer, std::string text, Code &code)
+	bool add(Node node, Code &code)
 	{
-		Node node;
-		node.kind = kind;
-		node.line = line;
-		node.integer = integer;
-		node.text = std::move(text);
-		return tell(tree.add(std::move(node)), code);
+		parts.clear();
+		return tell(tree.add(std::move(node), line), code);
 	}
 
-	std::string whole(Piece tail)
+	// Valid until `parts` changes.
+	std::string_view whole(Piece tail)
 	{
 		reach(tail);
-		std::string text = std::exchange(parts, {});
-		text.append(tail.data(), tail.size());
-		return text;
+		return parts.empty() ? std::string_view(tail.data(), tail.size())
+				     : parts.append(tail.data(), tail.size());
 	}
 
 	bool part(Piece piece)
@@ -108,10 +102,12 @@ struct Handler {
 	{
 		return part(piece);
 	}
-	bool on_key(Piece tail, std::size_t, Code &code)
+	bool on_key(Piece tail, std::size_t, Code &)
 	{
-		std::string name = whole(tail);
-		return tell(tree.key(std::move(name), line), code);
+		const std::string_view name = whole(tail);
+		tree.key(name, line);
+		parts.clear();
+		return true;
 	}
 	bool on_string_part(Piece piece, std::size_t, Code &)
 	{
@@ -119,8 +115,7 @@ struct Handler {
 	}
 	bool on_string(Piece tail, std::size_t, Code &code)
 	{
-		std::string value = whole(tail);
-		return add(Node::Kind::text, 0, std::move(value), code);
+		return add(Node::of_text(whole(tail)), code);
 	}
 	bool on_number_part(Piece piece, Code &)
 	{
@@ -128,24 +123,24 @@ struct Handler {
 	}
 	bool on_int64(std::int64_t value, Piece tail, Code &code)
 	{
-		whole(tail); // forget the digits
-		return add(Node::Kind::integer, value, {}, code);
+		reach(tail);
+		return add(Node::of_integer(value), code);
 	}
 	bool on_uint64(std::uint64_t, Piece tail, Code &code)
 	{
-		return add(Node::Kind::real, 0, whole(tail), code);
+		return add(Node::of_real(whole(tail)), code);
 	}
 	bool on_double(double, Piece tail, Code &code)
 	{
-		return add(Node::Kind::real, 0, whole(tail), code);
+		return add(Node::of_real(whole(tail)), code);
 	}
 	bool on_bool(bool value, Code &code)
 	{
-		return add(Node::Kind::boolean, value, {}, code);
+		return add(Node::of_boolean(value), code);
 	}
 	bool on_null(Code &code)
 	{
-		return add(Node::Kind::null, 0, {}, code);
+		return add(Node(), code);
 	}
 	bool on_comment_part(Piece, Code &)
 	{
@@ -164,38 +159,38 @@ void write(const Node &node, std::string &out, std::size_t depth, Layout layout)
 		if (!is_compact)
 			out.append("\n").append(levels * 2, ' ');
 	};
-	switch (node.kind) {
+	switch (node.kind()) {
 	case Node::Kind::null:
 		out += "null";
 		return;
 	case Node::Kind::boolean:
-		out += node.integer ? "true" : "false";
+		out += node.integer() ? "true" : "false";
 		return;
 	case Node::Kind::integer:
-		out += std::to_string(node.integer);
+		out += std::to_string(node.integer());
 		return;
 	case Node::Kind::real:
-		out += node.text;
+		out += node.text();
 		return;
 	case Node::Kind::text:
-		append_json(node.text, out);
+		append_json(node.text(), out);
 		return;
 	case Node::Kind::array:
 	case Node::Kind::object:
 		break;
 	}
-	const bool is_object = node.kind == Node::Kind::object;
+	const bool is_object = node.kind() == Node::Kind::object;
 	out += is_object ? '{' : '[';
-	for (std::size_t i = 0; i < node.items.size(); i++) {
+	for (std::size_t i = 0; i < node.items().size(); i++) {
 		out += i ? "," : "";
 		line(depth + 1);
 		if (is_object) {
-			append_json(node.keys[i], out);
+			append_json(node.keys()[i].text(), out);
 			out += is_compact ? ":" : ": ";
 		}
-		write(node.items[i], out, depth + 1, layout);
+		write(node.items()[i], out, depth + 1, layout);
 	}
-	if (!node.items.empty())
+	if (!node.items().empty())
 		line(depth);
 	out += is_object ? '}' : ']';
 }
@@ -222,8 +217,8 @@ Result<Node> read_json(std::string_view bytes)
 	if (!error && consumed < document.size())
 		error = json::error::extra_data;
 	if (!error)
-		return parser.handler().tree.take();
-	const std::string &problem = parser.handler().problem;
+		return parser.handler().tree.last();
+	const std::string &problem = parser.handler().tree.problem();
 	return fail(ErrorKind::invalid_argument, problem.empty()
 							 ? json_fault(document, consumed, error.message())
 							 : text(place_of(document, consumed), ": ", problem));

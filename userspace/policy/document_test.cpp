@@ -76,20 +76,20 @@ TEST_CASE("plain scalars of YAML have the type that the core schema gives them")
 	};
 	for (const auto &row : rows) {
 		CAPTURE(row.written);
-		CHECK(yaml(text("a: ", row.written)).items[0].kind == row.kind);
+		CHECK(yaml(text("a: ", row.written)).items()[0].kind() == row.kind);
 	}
-	CHECK(yaml("a: 0755").items[0].integer == 755);
-	CHECK(yaml("a: 0o17").items[0].integer == 15);
-	CHECK(yaml("a: 0x1f").items[0].integer == 31);
-	CHECK(yaml("a:").items[0].kind == Node::Kind::null);
+	CHECK(yaml("a: 0755").items()[0].integer() == 755);
+	CHECK(yaml("a: 0o17").items()[0].integer() == 15);
+	CHECK(yaml("a: 0x1f").items()[0].integer() == 31);
+	CHECK(yaml("a:").items()[0].kind() == Node::Kind::null);
 }
 
 TEST_CASE("keys of YAML are text as written, anchors copy values")
 {
 	const Node node = yaml("443: a\nweb: &ports [80, 443]\nmore: *ports\n");
-	CHECK(node.keys == std::vector<std::string>{"443", "web", "more"});
-	REQUIRE(node.items[2].items.size() == 2);
-	CHECK(node.items[2].items[1].integer == 443);
+	CHECK(write_json(node, Layout::compact) == R"({"443":"a","web":[80,443],"more":[80,443]})");
+	REQUIRE(node.items()[2].items().size() == 2);
+	CHECK(node.items()[2].items()[1].integer() == 443);
 }
 
 TEST_CASE("YAML that could be misread is refused with its line")
@@ -113,12 +113,12 @@ TEST_CASE("bytes that are not text are named with their place")
 	using namespace std::string_view_literals;
 	CHECK(yaml_error("a: 1\n\0b: 2"sv) ==
 	      "line 2, column 1: byte 0x00 is not text: is this the right file?");
-	CHECK(contains(yaml_error("a: 1\n\x04\nb: 2"), "byte 0x04 is not text")); // yaml-cpp would end there
+	CHECK(contains(yaml_error("a: 1\n\x04\nb: 2"), "byte 0x04 is not text"));
 	CHECK(contains(yaml_error("a: \xff\xfe"), "byte 0xff is not UTF-8"));
 	CHECK(contains(yaml_error("a: \xc0\x80"), "byte 0xc0 is not UTF-8"));
 	CHECK(contains(yaml_error("a: \xed\xa0\x80"), "byte 0xed is not UTF-8")); // a surrogate
 	CHECK(contains(yaml_error("a: \xe2\x82"), "byte 0xe2 is not UTF-8"));     // cut off
-	CHECK(yaml("a: \xf0\x9f\x90\xa7").items[0].text == "\xf0\x9f\x90\xa7");
+	CHECK(yaml("a: \xf0\x9f\x90\xa7").items()[0].text() == "\xf0\x9f\x90\xa7");
 	CHECK(contains(json_error("{\"a\": \"\xff\"}"), "line 1, column"));
 	CHECK(contains(json_error("{\"a\"\0: 1}"sv), "line 1, column"));
 	CHECK(contains(json_error("\x7f\x45\x4c\x46"), "line 1, column 1"));
@@ -195,7 +195,7 @@ TEST_CASE("the values of a stored document are counted as its reader counts them
 		materialised(read_json(document).value(), parse(document, Syntax::json).value());
 	const std::function<std::size_t(const Node &)> count_of = [&](const Node &node) {
 		std::size_t count = 1;
-		for (const Node &item : node.items)
+		for (const Node &item : node.items())
 			count += count_of(item);
 		return count;
 	};
@@ -219,5 +219,5 @@ TEST_CASE("written JSON is read back to the same tree, whatever the text holds")
 	const auto again = read_json(written);
 	REQUIRE(again);
 	CHECK(write_json(*again) == written);
-	CHECK(again->items[0].items[0].text == node->items[0].items[0].text);
+	CHECK(again->items()[0].items()[0].text() == node->items()[0].items()[0].text());
 }

@@ -1,33 +1,23 @@
-// YAML text into the neutral tree and back: the only file that sees yaml-cpp.
+// Reads YAML into the tree of a document, and writes a tree as YAML.
 //
-// Events, not yaml-cpp's own nodes: so duplicate keys are seen, aliases are counted, and plain scalars are
-// typed by the core schema of YAML 1.2 (`no` is text, `443` is a number, `"443"` is text).
+// Plain scalars are typed by the core schema of YAML 1.2: `no` is text, `443` is a number, `"443"` is text.
 #include "policy/document.h"
 
 #include "base/saved_text.h"
-#include "base/syntax_fault.h"
 #include "base/text.h"
-
-#include <yaml-cpp/emitter.h>
-#include <yaml-cpp/eventhandler.h>
-#include <yaml-cpp/exceptions.h>
-#include <yaml-cpp/mark.h>
-#include <yaml-cpp/parser.h>
+#include "policy/tree_builder.h"
+#include "yaml/parser.h"
+#include "yaml/quoting.h"
 
 #include <algorithm>
 #include <charconv>
 #include <map>
-#include <sstream>
+#include <optional>
 #include <utility>
 
 namespace neuwerk::policy {
 
 namespace {
-
-// Ends yaml-cpp's parse; never leaves this file.
-struct Refusal {
-	std::string what;
-};
 
 bool is_one_of(std::string_view value, std::initializer_list<std::string_view> words)
 {
@@ -35,7 +25,7 @@ bool is_one_of(std::string_view value, std::initializer_list<std::string_view> w
 }
 
 // [-+]?[0-9]+, 0x[0-9a-fA-F]+ or 0o[0-7]+; a number that does not fit 64 bits becomes a real, as in JSON.
-bool read_integer(std::string_view value, Node &node)
+std::optional<Node> read_integer(std::string_view value)
 {
 	int base = 10;
 	std::string_view digits = value;
@@ -46,13 +36,13 @@ bool read_integer(std::string_view value, Node &node)
 		digits.remove_prefix(1);
 	}
 	if (digits.starts_with('-') && digits.data() != value.data())
-		return false;
+		return std::nullopt;
 	const auto end = digits.data() + digits.size();
-	const auto [stop, error] = std::from_chars(digits.data(), end, node.integer, base);
+	std::int64_t integer = 0;
+	const auto [stop, error] = std::from_chars(digits.data(), end, integer, base);
 	if (digits.empty() || stop != end)
-		return false;
-	node.kind = error == std::errc{} ? Node::Kind::integer : Node::Kind::real;
-	return true;
+		return std::nullopt;
+	return error == std::errc{} ? Node::of_integer(integer) : Node::of_real(value);
 }
 
 bool is_real(std::string_view value)
@@ -67,235 +57,198 @@ bool is_real(std::string_view value)
 	return error != std::errc::invalid_argument && stop == digits.data() + digits.size();
 }
 
-Node plain_scalar(const std::string &value)
+Node plain_scalar(std::string_view value)
 {
-	Node node;
-	if (is_one_of(value, {"", "~", "null", "Null", "NULL"}))
-		return node;
-	if (is_one_of(value, {"true", "True", "TRUE", "false", "False", "FALSE"})) {
-		node.kind = Node::Kind::boolean;
-		node.integer = value[0] == 't' || value[0] == 'T';
-		return node;
+	if (yaml::is_null(value))
+		return {};
+	const char first = value[0];
+	if ((first >= '0' && first <= '9') || first == '+' || first == '-' || first == '.') {
+		if (auto integer = read_integer(value))
+			return std::move(*integer);
+		return is_real(value) ? Node::of_real(value) : Node::of_text(value);
 	}
-	if (read_integer(value, node) && node.kind == Node::Kind::integer)
-		return node;
-	node.kind = node.kind == Node::Kind::real || is_real(value) ? Node::Kind::real : Node::Kind::text;
-	node.text = value;
-	return node;
+	if (is_one_of(value, {"true", "True", "TRUE", "false", "False", "FALSE"}))
+		return Node::of_boolean(first == 't' || first == 'T');
+	return Node::of_text(value);
 }
 
-class Handler : public YAML::EventHandler {
+// Reads one document. A function that returns false has set `problem_`.
+class YamlReader {
 public:
-	explicit Handler(bool has_lines) : has_lines_(has_lines) {}
-	TreeBuilder tree{true};
+	explicit YamlReader(std::string_view document) : parser_(document), has_lines_(has_lines(document)) {}
 
-	void OnDocumentStart(const YAML::Mark &) override {}
-	void OnDocumentEnd() override {}
-
-	void OnNull(const YAML::Mark &mark, YAML::anchor_t anchor) override
+	Result<Node> read()
 	{
-		on_scalar(mark, anchor, Node{}, "null");
-	}
-
-	void OnScalar(const YAML::Mark &mark, const std::string &tag, YAML::anchor_t anchor,
-		      const std::string &value) override
-	{
-		Node text;
-		text.kind = Node::Kind::text;
-		text.text = value;
-		if (tag == "!" || tag == "tag:yaml.org,2002:str")
-			on_scalar(mark, anchor, std::move(text), value);
-		else if (tag.empty() || tag == "?")
-			on_scalar(mark, anchor, plain_scalar(value), value);
-		else
-			refuse(mark, "the tag " + quoted(tag) + " has no meaning here");
-	}
-
-	void OnAlias(const YAML::Mark &mark, YAML::anchor_t anchor) override
-	{
-		const auto known = anchors_.find(anchor);
-		if (known == anchors_.end())
-			refuse(mark, "an alias refers to the value that it is part of");
-		if (tree.expects_key())
-			refuse(mark, "a key must be text, not an alias");
-		check(mark, tree.add(known->second));
-	}
-
-	void OnSequenceStart(const YAML::Mark &mark, const std::string &tag, YAML::anchor_t anchor,
-			     YAML::EmitterStyle::value) override
-	{
-		open(mark, tag, anchor, Node::Kind::array);
-	}
-
-	void OnMapStart(const YAML::Mark &mark, const std::string &tag, YAML::anchor_t anchor,
-			YAML::EmitterStyle::value) override
-	{
-		open(mark, tag, anchor, Node::Kind::object);
-	}
-
-	void OnSequenceEnd() override
-	{
-		close();
-	}
-	void OnMapEnd() override
-	{
-		close();
+		for (bool has_document = false;;) {
+			const auto event = parser_.next();
+			if (!event)
+				return tl::unexpected(event.error());
+			if (event->type == Type::stream_end && has_document)
+				return tree_.last();
+			if (event->type == Type::stream_end)
+				return fail(ErrorKind::invalid_argument,
+					    "line 1, column 1: the document is empty");
+			if (event->type == Type::document && std::exchange(has_document, true))
+				return fail(ErrorKind::invalid_argument,
+					    "more than one YAML document in one file");
+			if (event->type != Type::document && !take(*event))
+				return fail(ErrorKind::invalid_argument, problem_);
+		}
 	}
 
 private:
+	using Type = yaml::Event::Type;
+	using Anchored = std::optional<Node>; // empty while the node is being read
 	struct Open {
-		YAML::Mark mark;
-		YAML::anchor_t anchor;
+		yaml::Mark mark;
+		Anchored *anchored;
 	};
 
-	[[noreturn]] void refuse(const YAML::Mark &mark, const std::string &what)
+	bool take(const yaml::Event &event)
 	{
-		throw Refusal{text("line ", mark.line + 1, ", column ", mark.column + 1, ": ", what)};
-	}
-
-	[[nodiscard]] std::uint32_t line_of(const YAML::Mark &mark) const
-	{
-		return has_lines_ ? static_cast<std::uint32_t>(mark.line) + 1 : 0;
-	}
-
-	void check(const YAML::Mark &mark, const std::string &problem)
-	{
-		if (!problem.empty())
-			refuse(mark, problem);
-	}
-
-	// A copy per anchor, counted like the original: an anchored tree is charged twice.
-	void remember(const YAML::Mark &mark, YAML::anchor_t anchor)
-	{
-		if (!anchor)
-			return;
-		check(mark, tree.charge(tree.last()));
-		anchors_[anchor] = tree.last();
-	}
-
-	void on_scalar(const YAML::Mark &mark, YAML::anchor_t anchor, Node node, const std::string &written)
-	{
-		if (tree.expects_key()) {
-			check(mark, tree.key(written, line_of(mark)));
-			return;
+		if (event.type == Type::collection_end)
+			return close();
+		if (event.type == Type::alias)
+			return alias(event);
+		Anchored *anchored = nullptr;
+		if (!event.anchor.empty()) {
+			anchored = &anchors_[std::string(event.anchor)];
+			anchored->reset();
+			if (anchors_.size() > yaml::anchor_limit_count)
+				return refuse(event.mark,
+					      text("more than ", yaml::anchor_limit_count, " anchors"));
 		}
-		node.line = line_of(mark);
-		check(mark, tree.add(std::move(node)));
-		remember(mark, anchor);
+		return event.type == Type::scalar ? scalar(event, anchored) : open(event, anchored);
 	}
 
-	void open(const YAML::Mark &mark, const std::string &tag, YAML::anchor_t anchor, Node::Kind kind)
+	bool scalar(const yaml::Event &event, Anchored *anchored)
 	{
-		if (!is_one_of(tag, {"", "?", "!", "tag:yaml.org,2002:seq", "tag:yaml.org,2002:map"}))
-			refuse(mark, "the tag " + quoted(tag) + " has no meaning here");
-		if (tree.expects_key())
-			refuse(mark, "a key must be text, not a list or an object");
-		check(mark, tree.open(kind, line_of(mark)));
-		open_.push_back({mark, anchor});
+		if (!is_one_of(event.tag, {"", "!", "tag:yaml.org,2002:str"}))
+			return refuse_tag(event);
+		const auto typed = [&] {
+			return event.is_plain ? plain_scalar(event.value) : Node::of_text(event.value);
+		};
+		if (anchored)
+			*anchored = typed();
+		if (!tree_.expects_key())
+			return tree_.add(typed(), line_of(event.mark)) || refuse(event.mark, tree_.problem());
+		tree_.key(event.is_plain && yaml::is_null(event.value) ? "null" : event.value,
+			  line_of(event.mark));
+		return true;
 	}
 
-	void close()
+	bool alias(const yaml::Event &event)
 	{
-		const Open opened = open_.back();
+		const auto known = anchors_.find(event.anchor);
+		if (known == anchors_.end())
+			return refuse(event.mark, "an alias refers to an anchor that is not defined");
+		const Anchored &anchored = known->second;
+		if (!anchored)
+			return refuse(event.mark, "an alias refers to the value that it is part of");
+		if (tree_.expects_key())
+			return refuse(event.mark, "a key must be text, not an alias");
+		return tree_.add(*anchored, line_of(event.mark)) || refuse(event.mark, tree_.problem());
+	}
+
+	bool open(const yaml::Event &event, Anchored *anchored)
+	{
+		if (!is_one_of(event.tag, {"", "!", "tag:yaml.org,2002:seq", "tag:yaml.org,2002:map"}))
+			return refuse_tag(event);
+		if (tree_.expects_key())
+			return refuse(event.mark, "a key must be text, not a list or an object");
+		open_.push_back({event.mark, anchored});
+		const Node::Kind kind = event.type == Type::mapping ? Node::Kind::object : Node::Kind::array;
+		return tree_.open(kind, line_of(event.mark)) || refuse(event.mark, tree_.problem());
+	}
+
+	bool close()
+	{
+		const Open closed = open_.back();
 		open_.pop_back();
-		check(opened.mark, tree.close());
-		remember(opened.mark, opened.anchor);
+		if (!tree_.close())
+			return refuse(closed.mark, tree_.problem());
+		if (closed.anchored && !*closed.anchored) // else a node inside has taken the name
+			*closed.anchored = tree_.last();
+		return true;
 	}
 
+	[[nodiscard]] std::uint32_t line_of(yaml::Mark mark) const
+	{
+		return has_lines_ ? mark.line + 1 : 0;
+	}
+
+	bool refuse_tag(const yaml::Event &event)
+	{
+		return refuse(event.mark, "the tag " + quoted(event.tag) + " has no meaning here");
+	}
+
+	bool refuse(yaml::Mark mark, std::string_view what)
+	{
+		problem_ = text(parser_.place(mark), ": ", what);
+		return false;
+	}
+
+	yaml::Parser parser_;
+	TreeBuilder tree_{true};
 	bool has_lines_;
 	std::vector<Open> open_;
-	std::map<YAML::anchor_t, Node> anchors_;
+	std::map<std::string, Anchored, std::less<>> anchors_;
+	std::string problem_;
 };
 
 // Text that is not read back as text, or that the syntax of YAML could take for its own, is quoted.
-void write_text(YAML::Emitter &out, const std::string &value)
+std::string yaml_text(std::string_view value)
 {
-	constexpr std::string_view plain =
-		"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./";
-	const bool is_plain = value.find_first_not_of(plain) == std::string::npos &&
-			      !value.starts_with('-') && plain_scalar(value).kind == Node::Kind::text;
-	if (!is_plain)
-		out << YAML::DoubleQuoted;
-	out << value;
+	const bool is_plain = yaml::is_plain_word(value) && plain_scalar(value).kind() == Node::Kind::text;
+	return is_plain ? std::string(value) : yaml::double_quoted(value);
 }
 
-void write(YAML::Emitter &out, const Node &node)
+// Writes the node and a line break. The caller has indented its first line.
+void append_yaml(const Node &node, std::size_t indent, std::string &out)
 {
-	switch (node.kind) {
-	case Node::Kind::null:
-		out << YAML::Null;
+	constexpr std::size_t implicit_key_limit_bytes = 1024; // of YAML; a longer key needs "? "
+	if (node.items().empty()) {
+		if (node.kind() == Node::Kind::text)
+			out += yaml_text(node.text());
+		else
+			out += node.kind() == Node::Kind::null ? "~" : write_json(node, Layout::compact);
+		out += '\n';
 		return;
-	case Node::Kind::boolean:
-		out << (node.integer != 0);
-		return;
-	case Node::Kind::integer:
-		out << node.integer;
-		return;
-	case Node::Kind::real:
-		out << node.text;
-		return;
-	case Node::Kind::text:
-		write_text(out, node.text);
-		return;
-	case Node::Kind::array:
-		if (node.items.empty())
-			out << YAML::Flow;
-		out << YAML::BeginSeq;
-		for (const Node &item : node.items)
-			write(out, item);
-		out << YAML::EndSeq;
-		return;
-	case Node::Kind::object:
-		break;
 	}
-	if (node.items.empty())
-		out << YAML::Flow;
-	out << YAML::BeginMap;
-	for (std::size_t i = 0; i < node.items.size(); i++) {
-		out << YAML::Key;
-		write_text(out, node.keys[i]);
-		out << YAML::Value;
-		write(out, node.items[i]);
+	const bool is_object = node.kind() == Node::Kind::object;
+	for (std::size_t i = 0; i < node.items().size(); i++) {
+		const Node &item = node.items()[i];
+		out.append(i == 0 ? 0 : indent, ' ');
+		if (!is_object)
+			out += '-';
+		else if (const std::string key = yaml_text(node.keys()[i].text());
+			 key.size() < implicit_key_limit_bytes)
+			out.append(key).append(":");
+		else
+			out.append("? ").append(key).append("\n").append(indent, ' ').append(":");
+		if (item.items().empty() || (!is_object && item.kind() == Node::Kind::object))
+			out += ' ';
+		else
+			out.append("\n").append(indent + 2, ' ');
+		append_yaml(item, indent + 2, out);
 	}
-	out << YAML::EndMap;
 }
 
 } // namespace
 
 std::string write_yaml(const Node &node)
 {
-	YAML::Emitter out;
-	write(out, node);
-	return std::string(out.c_str(), out.size()) + '\n';
+	std::string out;
+	append_yaml(node, 0, out);
+	return out;
 }
 
 Result<Node> read_yaml(std::string_view bytes)
 {
-	// yaml-cpp takes byte 4 for the end of the document and passes invalid UTF-8 on.
 	std::string converted;
-	const auto decoded = utf8_of(bytes, converted);
-	if (!decoded)
-		return tl::unexpected(decoded.error());
-	const std::string_view document = *decoded;
-	try {
-		std::istringstream stream{std::string(document)};
-		YAML::Parser parser(stream);
-		Handler handler(has_lines(document));
-		if (!parser.HandleNextDocument(handler))
-			return fail(ErrorKind::invalid_argument, "line 1, column 1: the document is empty");
-		Node root = handler.tree.take();
-		Handler second(false);
-		if (parser.HandleNextDocument(second))
-			return fail(ErrorKind::invalid_argument, "more than one YAML document in one file");
-		return root;
-	} catch (const Refusal &refusal) {
-		return fail(ErrorKind::invalid_argument, refusal.what);
-	} catch (const YAML::Exception &error) {
-		return fail(ErrorKind::invalid_argument,
-			    yaml_fault(document, static_cast<std::size_t>(std::max(error.mark.line, 0)) + 1,
-				       static_cast<std::size_t>(std::max(error.mark.column, 0)) + 1,
-				       error.msg));
-	}
+	return utf8_of(bytes, converted).and_then([](std::string_view document) {
+		return YamlReader(document).read();
+	});
 }
 
 } // namespace neuwerk::policy

@@ -54,14 +54,12 @@ Result<Node> tree_of(std::string_view written, const RuleRequest &request)
 	auto tree = request.syntax == Syntax::json ? read_json(written) : read_yaml(written);
 	if (!tree)
 		return fail(tree.error().kind, text("E_JSON: ", tree.error().what));
-	if (tree->kind == Node::Kind::array && tree->items.size() == 1) // cut out of a list of rules
-		*tree = Node(std::move(tree->items.front()));
+	if (tree->kind() == Node::Kind::array && tree->items().size() == 1) // cut out of a list of rules
+		*tree = tree->items().front();
 	if (member(*tree, "source_groups"))
 		return fail(ErrorKind::invalid_argument, "E_KEY: this is a whole policy, not one rule");
-	if (tree->kind == Node::Kind::object && !member(*tree, "id")) {
-		tree->keys.emplace_back("id");
-		tree->items.push_back({.kind = Node::Kind::text, .text = std::string(request.rule)});
-	}
+	if (tree->kind() == Node::Kind::object && !member(*tree, "id"))
+		return with_member(*tree, "id", Node::of_text(request.rule));
 	return tree;
 }
 

@@ -52,7 +52,7 @@ std::string id_of(std::string_view object)
 	const std::string_view id = value_at(object, R"("id")");
 	if (id.size() >= 2 && id.find('\\') == std::string_view::npos)
 		return std::string(id.substr(1, id.size() - 2));
-	return read_json(id).value_or(Node()).text;
+	return std::string(read_json(id).value_or(Node()).text());
 }
 
 tl::unexpected<Error> misfit()

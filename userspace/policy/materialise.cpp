@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace neuwerk::policy {
 
@@ -15,7 +16,7 @@ namespace {
 std::size_t count_of(const Node &node)
 {
 	std::size_t count = 1;
-	for (const Node &item : node.items)
+	for (const Node &item : node.items())
 		count += count_of(item);
 	return count;
 }
@@ -31,14 +32,14 @@ void complete(const Node &node, Kind kind, Materialised &out);
 // An alternative spelling (a bare text, a list of texts) stays what it is.
 void complete_value(const Node &value, Kind inside, Materialised &out)
 {
-	if (inside != Kind::none && value.kind == Node::Kind::object)
+	if (inside != Kind::none && value.kind() == Node::Kind::object)
 		return complete(value, inside, out);
-	if (inside == Kind::none || value.kind != Node::Kind::array)
+	if (inside == Kind::none || value.kind() != Node::Kind::array)
 		return copy(value, out);
 	out.value_count++;
 	out.json += '[';
-	for (const Node &item : value.items) {
-		out.json += &item == value.items.data() ? "" : ",";
+	for (const Node &item : value.items()) {
+		out.json += &item == value.items().data() ? "" : ",";
 		complete_value(item, inside, out);
 	}
 	out.json += ']';
@@ -57,7 +58,7 @@ void complete(const Node &node, Kind kind, Materialised &out)
 	};
 	for (const Key &key : keys_of(kind)) {
 		const Node *written = member(node, key.name);
-		const bool is_absent = !written || written->kind == Node::Kind::null;
+		const bool is_absent = !written || written->kind() == Node::Kind::null;
 		if (is_absent && (key.absent == Absent::stays || key.absent == Absent::gone))
 			continue;
 		add_key(key.name);
@@ -69,43 +70,57 @@ void complete(const Node &node, Kind kind, Materialised &out)
 		else
 			complete_value(*written, key.inside, out);
 	}
-	for (std::size_t i = 0; i < node.keys.size(); i++)
-		if (node.keys[i].starts_with(note_prefix)) {
-			add_key(node.keys[i]);
-			copy(node.items[i], out);
+	for (std::size_t i = 0; i < node.keys().size(); i++)
+		if (node.keys()[i].text().starts_with(note_prefix)) {
+			add_key(node.keys()[i].text());
+			copy(node.items()[i], out);
 		}
 	out.json += '}';
 }
 
-Node text_node(std::string_view text)
-{
-	Node node;
-	node.kind = Node::Kind::text;
-	node.text = text;
-	return node;
-}
-
 void set_if_absent(Node &object, std::string_view key, std::string_view text)
 {
-	Node *written = member(object, key);
-	if (written && written->kind == Node::Kind::null) {
-		*written = text_node(text);
-	} else if (!written) {
-		object.keys.emplace_back(key);
-		object.items.push_back(text_node(text));
-	}
+	const Node *written = member(object, key);
+	if (!written || written->kind() == Node::Kind::null)
+		object = with_member(object, key, Node::of_text(text));
 }
 
 } // namespace
 
 void insert_group_mode(Node &tree, std::string_view mode)
 {
-	Node *groups = member(tree, "source_groups");
-	if (!groups || groups->kind != Node::Kind::array)
+	const Node *written = member(tree, "source_groups");
+	if (!written || written->kind() != Node::Kind::array)
 		return;
-	for (Node &item : groups->items)
-		if (item.kind == Node::Kind::object)
-			set_if_absent(item, "mode", mode);
+	std::vector<Node> groups(written->items().begin(), written->items().end());
+	// Reading ends at the first group without an id, so the groups after it need no mode.
+	for (Node &group : groups)
+		if (group.kind() == Node::Kind::object) {
+			set_if_absent(group, "mode", mode);
+			if (!member(group, "id"))
+				break;
+		}
+	tree = with_member(tree, "source_groups", Node::of_items(groups));
+}
+
+std::size_t stored_value_count(const Node &node, Kind kind)
+{
+	if (kind == Kind::none || (node.kind() != Node::Kind::object && node.kind() != Node::Kind::array))
+		return count_of(node);
+	std::size_t count = 1;
+	if (node.kind() == Node::Kind::array) {
+		for (const Node &item : node.items())
+			count += stored_value_count(item, kind);
+		return count;
+	}
+	for (const Key &key : keys_of(kind)) {
+		const Node *written = member(node, key.name);
+		if (written && written->kind() != Node::Kind::null)
+			count += stored_value_count(*written, key.inside);
+		else
+			count += key.absent != Absent::stays && key.absent != Absent::gone;
+	}
+	return count;
 }
 
 std::string materialised_rule(const Node &rule)

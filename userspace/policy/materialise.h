@@ -3,6 +3,7 @@
 
 #include "model/policy.h"
 #include "policy/document.h"
+#include "policy/language.h"
 
 #include <string_view>
 
@@ -10,6 +11,10 @@ namespace neuwerk::policy {
 
 // Gives `mode` to each group that has none; whatever else is wrong with the tree stays wrong.
 void insert_group_mode(Node &document, std::string_view mode);
+
+// How many values the node has once every optional key is added, without the notes. The node need not be
+// valid.
+[[nodiscard]] std::size_t stored_value_count(const Node &node, Kind kind);
 
 struct Materialised {
 	std::string json;

@@ -7,6 +7,7 @@
 #include "policy/materialise.h"
 #include "policy/read.h"
 #include "policy/review.h"
+#include "policy/transfer.h"
 
 #include <algorithm>
 
@@ -23,6 +24,14 @@ Result<Node> read_document(std::string_view document, Syntax syntax, Writer writ
 	Result<Node> tree = syntax == Syntax::json ? read_json(document) : read_yaml(document);
 	if (!tree)
 		return fail(tree.error().kind, text("E_JSON: ", tree.error().what));
+	// A short rule takes far more memory as a model than as a tree, so this limit is checked in between.
+	// A record gets twice the limit, because the release that stored it may have had fewer optional keys.
+	const std::size_t value_count = stored_value_count(*tree, Kind::document);
+	if (value_count > (writer == Writer::record ? 2 * node_limit : node_limit))
+		return fail(ErrorKind::invalid_argument,
+			    text("E_JSON: with every optional key, as it is stored, the document has ",
+				 value_count, " values; the limit is ", node_limit,
+				 ": merge groups or rules that differ in one list only"));
 	return tree;
 }
 
@@ -75,6 +84,28 @@ Result<Accepted> accept(std::string_view document, Syntax syntax, const Terms &t
 				 ": merge groups or rules that differ in one list only"));
 	accepted.stored = std::move(stored);
 	return accepted;
+}
+
+Stripped strip(std::string_view document, Syntax syntax, std::span<const std::string_view> keys)
+{
+	Stripped stripped;
+	auto tree = read_document(document, syntax, Writer::person);
+	if (!tree) {
+		stripped.problem = tree.error().what;
+		return stripped;
+	}
+	for (const std::string_view key : keys)
+		if (member(*tree, key)) {
+			*tree = without_member(*tree, key);
+			stripped.keys.emplace_back(key);
+		}
+	if (!stripped.keys.empty())
+		stripped.json = write_json(*tree, Layout::compact);
+	Reading reading(*tree, Writer::person);
+	(void)read_policy(reading, *tree, model::Action::deny);
+	if (reading.failed())
+		stripped.problem = with_lookalike(reading.error(), document, reading.line()).what;
+	return stripped;
 }
 
 Result<std::string> to_yaml(std::string_view json)

@@ -96,10 +96,10 @@ std::vector<model::NamedValues> read_exact_map(Reading &reading, Object &object,
 	std::vector<model::NamedValues> entries;
 	object.each_entry(key, [&](std::string_view name, const Node &item, const Path &path) {
 		model::NamedValues entry{as_entry_name(reading, name, letters, path), {}};
-		if (item.kind != Node::Kind::array)
-			reading.fail("E_JSON", path, text("expected a list, found ", kind_name(item.kind)));
-		for (std::size_t i = 0; i < item.items.size(); i++) {
-			const std::string_view value = as_text(reading, item.items[i], {path, i});
+		if (item.kind() != Node::Kind::array)
+			reading.fail("E_JSON", path, text("expected a list, found ", kind_name(item.kind())));
+		for (std::size_t i = 0; i < item.items().size(); i++) {
+			const std::string_view value = as_text(reading, item.items()[i], {path, i});
 			if (!trimmed(value).empty())
 				entry.values.emplace_back(value);
 		}

@@ -41,8 +41,8 @@ std::vector<model::PortRange> read_ports(Reading &reading, Object &object, std::
 {
 	std::vector<model::PortRange> ports;
 	object.each(key, [&](const Node &item, const Path &path) {
-		if (item.kind == Node::Kind::text) {
-			ports.push_back(as_port_range(reading, item.text, path));
+		if (item.kind() == Node::Kind::text) {
+			ports.push_back(as_port_range(reading, item.text(), path));
 			return;
 		}
 		const auto port = static_cast<std::uint16_t>(as_number(reading, item, path, port_max));
@@ -58,7 +58,7 @@ std::optional<std::uint8_t> read_protocol(Reading &reading, Object &object)
 	const Path path = object.path("proto");
 	if (!node)
 		return std::nullopt;
-	if (node->kind == Node::Kind::integer)
+	if (node->kind() == Node::Kind::integer)
 		return static_cast<std::uint8_t>(as_number(reading, *node, path, octet_max));
 	const std::string word = lower(as_text(reading, *node, path));
 	if (word == "any")

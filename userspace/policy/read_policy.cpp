@@ -42,9 +42,9 @@ bool read_binding(Reading &reading, Object &object, bool inherited)
 // As programs write it that always send every key, and as a list ends that was generated from nothing.
 bool has_empty_destinations(const Node &match)
 {
-	for (std::size_t i = 0; i < match.keys.size(); i++)
-		if ((match.keys[i] == "dst_cidrs" || match.keys[i] == "dst_ips") &&
-		    match.items[i].items.empty())
+	for (std::size_t i = 0; i < match.keys().size(); i++)
+		if ((match.keys()[i].text() == "dst_cidrs" || match.keys()[i].text() == "dst_ips") &&
+		    match.items()[i].items().empty())
 			return true;
 	return false;
 }
@@ -75,8 +75,8 @@ model::SourceGroup read_group(Reading &reading, const Node &node, const Path &pa
 void check_is_policy(Reading &reading, const Node &document)
 {
 	const auto has = [&](std::string_view key) { return member(document, key) != nullptr; };
-	const bool is_empty = document.keys.empty();
-	if (document.kind != Node::Kind::object || reading.writer() == Writer::record ||
+	const bool is_empty = document.keys().empty();
+	if (document.kind() != Node::Kind::object || reading.writer() == Writer::record ||
 	    (reading.writer() == Writer::client && (is_empty || has("tests"))))
 		return;
 	for (const char *key : {"default_policy", "source_groups", "mode"})

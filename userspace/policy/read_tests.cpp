@@ -33,7 +33,7 @@ std::uint8_t read_protocol(Reading &reading, Object &object)
 	if (!node)
 		return 0;
 	const Path path = object.path("proto");
-	if (node->kind == Node::Kind::integer)
+	if (node->kind() == Node::Kind::integer)
 		return static_cast<std::uint8_t>(as_number(reading, *node, path, octet_max));
 	const std::string_view word = as_text(reading, *node, path);
 	const auto protocol = parse_protocol(trimmed(word));
@@ -51,11 +51,11 @@ std::optional<std::uint32_t> read_number(Reading &reading, Object &object, std::
 	if (!node)
 		return std::nullopt;
 	const Path path = object.path(key);
-	if (node->kind != Node::Kind::text)
+	if (node->kind() != Node::Kind::text)
 		return as_number(reading, *node, path, max);
-	const auto number = parse_number(trimmed(node->text), max);
+	const auto number = parse_number(trimmed(node->text()), max);
 	if (!number)
-		reading.fail(code, path, text(quoted(node->text), " is not a number from 0 to ", max));
+		reading.fail(code, path, text(quoted(node->text()), " is not a number from 0 to ", max));
 	return static_cast<std::uint32_t>(number.value_or(0));
 }
 

@@ -39,11 +39,11 @@ std::optional<model::NameMatch> read_name_match(Reading &reading, Object &tls, s
 		return std::nullopt;
 	const Path path = tls.path(key);
 	model::NameMatch match;
-	if (node->kind == Node::Kind::text) {
-		match.regex = read_name_regex(reading, node->text, path);
-	} else if (node->kind == Node::Kind::array) {
-		for (std::size_t i = 0; i < node->items.size(); i++)
-			add_exact_name(as_text(reading, node->items[i], {path, i}), match.exact);
+	if (node->kind() == Node::Kind::text) {
+		match.regex = read_name_regex(reading, node->text(), path);
+	} else if (node->kind() == Node::Kind::array) {
+		for (std::size_t i = 0; i < node->items().size(); i++)
+			add_exact_name(as_text(reading, node->items()[i], {path, i}), match.exact);
 	} else {
 		Object object(reading, *node, path, Kind::tls_names);
 		for (const std::string &name : read_texts(reading, object, "exact"))

@@ -16,11 +16,11 @@ constexpr std::string_view plain_key_letters =
 
 std::string found(const Node &node)
 {
-	if (node.kind == Node::Kind::integer)
-		return text("the number ", node.integer);
-	if (node.kind == Node::Kind::text)
-		return quoted(node.text);
-	return std::string(kind_name(node.kind));
+	if (node.kind() == Node::Kind::integer)
+		return text("the number ", node.integer());
+	if (node.kind() == Node::Kind::text)
+		return quoted(node.text());
+	return std::string(kind_name(node.kind()));
 }
 
 } // namespace
@@ -42,7 +42,7 @@ const Node &Path::find(const Node &root) const
 		return root;
 	const Node &around = parent_->find(root);
 	if (key_.data() == nullptr)
-		return index_ < around.items.size() ? around.items[index_] : around;
+		return index_ < around.items().size() ? around.items()[index_] : around;
 	const Node *found = member(around, key_);
 	return found ? *found : around;
 }
@@ -82,25 +82,26 @@ std::vector<Warning> Reading::take_warnings()
 
 std::string Reading::place_words(const Path &path)
 {
-	line_ = path.find(document_).line;
+	line_ = path.find(document_).line();
 	return line_ == 0 ? std::string() : text(" (line ", line_, ')');
 }
 
 std::string_view as_text(Reading &reading, const Node &node, const Path &path)
 {
-	if (node.kind == Node::Kind::text)
-		return node.text;
-	reading.fail(
-		"E_JSON", path,
-		text("expected text, found ", found(node),
-		     node.kind == Node::Kind::object || node.kind == Node::Kind::array ? "" : ": quote it"));
+	if (node.kind() == Node::Kind::text)
+		return node.text();
+	reading.fail("E_JSON", path,
+		     text("expected text, found ", found(node),
+			  node.kind() == Node::Kind::object || node.kind() == Node::Kind::array
+				  ? ""
+				  : ": quote it"));
 	return {};
 }
 
 std::uint32_t as_number(Reading &reading, const Node &node, const Path &path, std::uint32_t max)
 {
-	if (node.kind == Node::Kind::integer && node.integer >= 0 && node.integer <= max)
-		return static_cast<std::uint32_t>(node.integer);
+	if (node.kind() == Node::Kind::integer && node.integer() >= 0 && node.integer() <= max)
+		return static_cast<std::uint32_t>(node.integer());
 	reading.fail("E_JSON", path,
 		     text("expected a whole number from 0 to ", max, ", found ", found(node)));
 	return 0;
@@ -109,7 +110,7 @@ std::uint32_t as_number(Reading &reading, const Node &node, const Path &path, st
 Object::Object(Reading &reading, const Node &node, const Path &path, Kind kind)
     : reading_(reading), node_(node), path_(path), known_(keys_of(kind)), has_failed_before_(reading.failed())
 {
-	if (node.kind != Node::Kind::object)
+	if (node.kind() != Node::Kind::object)
 		reading.fail("E_JSON", path, text("expected an object, found ", found(node)));
 }
 
@@ -118,10 +119,10 @@ Object::~Object()
 	if (reading_.writer() == Writer::record || has_failed_before_)
 		return;
 	std::vector<std::string_view> unknown;
-	for (const std::string &key : node_.keys)
-		if (!key.starts_with(note_prefix) &&
-		    std::ranges::find(known_, key, &Key::name) == known_.end())
-			unknown.push_back(key);
+	for (const Node &key : node_.keys())
+		if (!key.text().starts_with(note_prefix) &&
+		    std::ranges::find(known_, key.text(), &Key::name) == known_.end())
+			unknown.push_back(key.text());
 	if (unknown.empty())
 		return;
 	std::vector<std::string_view> known;
@@ -135,15 +136,15 @@ bool Object::check_empty(std::span<const std::string_view> filled)
 	const bool is_normal_form =
 		std::ranges::all_of(known_, [&](const Key &key) { return member(key.name) != nullptr; });
 	bool has_empty = false;
-	for (std::size_t i = 0; i < node_.keys.size(); i++) {
-		const std::string_view key = node_.keys[i];
-		const Node &value = node_.items[i];
-		const bool is_empty = value.items.empty() &&
-				      (value.kind == Node::Kind::null || value.kind == Node::Kind::array);
+	for (std::size_t i = 0; i < node_.keys().size(); i++) {
+		const std::string_view key = node_.keys()[i].text();
+		const Node &value = node_.items()[i];
+		const bool is_empty = value.items().empty() &&
+				      (value.kind() == Node::Kind::null || value.kind() == Node::Kind::array);
 		if (!is_empty || std::ranges::find(known_, key, &Key::name) == known_.end() ||
 		    std::ranges::find(filled, key) != filled.end())
 			continue;
-		has_empty |= value.kind == Node::Kind::array;
+		has_empty |= value.kind() == Node::Kind::array;
 		if (reading_.writer() == Writer::person && !is_normal_form)
 			reading_.fail("E_EMPTY", {path_, key},
 				      "empty, which matches everything: leave the key out if that is meant");
@@ -159,7 +160,7 @@ const Node *Object::member(std::string_view key) const
 const Node *Object::find(std::string_view key)
 {
 	const Node *node = member(key);
-	return node && node->kind != Node::Kind::null ? node : nullptr;
+	return node && node->kind() != Node::Kind::null ? node : nullptr;
 }
 
 const Node *Object::find_required(std::string_view key)
@@ -190,12 +191,12 @@ void Object::each(std::string_view key, const Visit &visit)
 	const Path path(path_, key);
 	if (!list)
 		return;
-	if (list->kind != Node::Kind::array) {
+	if (list->kind() != Node::Kind::array) {
 		reading_.fail("E_JSON", path, neuwerk::text("expected a list, found ", found(*list)));
 		return;
 	}
-	for (std::size_t i = 0; i < list->items.size() && !reading_.failed(); i++)
-		visit(list->items[i], {path, i});
+	for (std::size_t i = 0; i < list->items().size() && !reading_.failed(); i++)
+		visit(list->items()[i], {path, i});
 }
 
 void Object::each_entry(std::string_view key, const VisitEntry &visit)
@@ -204,12 +205,12 @@ void Object::each_entry(std::string_view key, const VisitEntry &visit)
 	const Path path(path_, key);
 	if (!map)
 		return;
-	if (map->kind != Node::Kind::object) {
+	if (map->kind() != Node::Kind::object) {
 		reading_.fail("E_JSON", path, neuwerk::text("expected an object, found ", found(*map)));
 		return;
 	}
-	for (std::size_t i = 0; i < map->items.size() && !reading_.failed(); i++)
-		visit(map->keys[i], map->items[i], {path, map->keys[i]});
+	for (std::size_t i = 0; i < map->items().size() && !reading_.failed(); i++)
+		visit(map->keys()[i].text(), map->items()[i], {path, map->keys()[i].text()});
 }
 
 } // namespace neuwerk::policy

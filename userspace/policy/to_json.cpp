@@ -13,19 +13,13 @@ namespace {
 
 Node node_of(const std::string &value)
 {
-	Node node;
-	node.kind = Node::Kind::text;
-	node.text = value;
-	return node;
+	return Node::of_text(value);
 }
 
 template <std::integral Number>
 Node node_of(Number value)
 {
-	Node node;
-	node.kind = Node::Kind::integer;
-	node.integer = static_cast<std::int64_t>(value);
-	return node;
+	return Node::of_integer(static_cast<std::int64_t>(value));
 }
 
 Node node_of(model::Action action)
@@ -52,17 +46,17 @@ Node node_of(const model::PortRange &ports)
 
 // An object under construction; what is empty is left out.
 struct Fields {
-	Node node;
+	std::vector<Node> members; // keys and values alternate
 
-	Fields()
+	[[nodiscard]] Node node() const
 	{
-		node.kind = Node::Kind::object;
+		return Node::of_members(members);
 	}
 
 	Fields &set(std::string_view key, Node value)
 	{
-		node.keys.emplace_back(key);
-		node.items.push_back(std::move(value));
+		members.push_back(Node::of_text(key));
+		members.push_back(std::move(value));
 		return *this;
 	}
 
@@ -75,7 +69,7 @@ struct Fields {
 
 Node node_of(const model::NameMatch &match)
 {
-	return Fields().list("exact", match.exact).set("regex", match.regex).node;
+	return Fields().list("exact", match.exact).set("regex", match.regex).node();
 }
 
 Node node_of(const std::vector<model::NamedValues> &entries)
@@ -83,7 +77,7 @@ Node node_of(const std::vector<model::NamedValues> &entries)
 	Fields fields;
 	for (const auto &entry : entries)
 		fields.list(entry.name, entry.values);
-	return fields.node;
+	return fields.node();
 }
 
 Node node_of(const std::vector<model::NamedRegex> &entries)
@@ -91,17 +85,17 @@ Node node_of(const std::vector<model::NamedRegex> &entries)
 	Fields fields;
 	for (const auto &entry : entries)
 		fields.set(entry.name, node_of(entry.regex));
-	return fields.node;
+	return fields.node();
 }
 
 Node node_of(const model::HttpHost &host)
 {
-	return Fields().list("exact", host.exact).set("regex", host.regex).node;
+	return Fields().list("exact", host.exact).set("regex", host.regex).node();
 }
 
 Node node_of(const model::HttpPath &path)
 {
-	return Fields().list("exact", path.exact).list("prefix", path.prefix).set("regex", path.regex).node;
+	return Fields().list("exact", path.exact).list("prefix", path.prefix).set("regex", path.regex).node();
 }
 
 Node node_of(const model::HttpQuery &query)
@@ -110,7 +104,7 @@ Node node_of(const model::HttpQuery &query)
 		.list("keys_present", query.keys_present)
 		.set("key_values_exact", node_of(query.key_values_exact))
 		.set("key_values_regex", node_of(query.key_values_regex))
-		.node;
+		.node();
 }
 
 Node node_of(const model::HttpHeaders &headers)
@@ -120,7 +114,7 @@ Node node_of(const model::HttpHeaders &headers)
 		.list("deny_present", headers.deny_present)
 		.set("exact", node_of(headers.exact))
 		.set("regex", node_of(headers.regex))
-		.node;
+		.node();
 }
 
 Node node_of(const model::HttpRequest &request)
@@ -131,17 +125,17 @@ Node node_of(const model::HttpRequest &request)
 		.set("path", request.path)
 		.set("query", request.query)
 		.set("headers", request.headers)
-		.node;
+		.node();
 }
 
 Node node_of(const model::HttpResponse &response)
 {
-	return Fields().set("headers", response.headers).node;
+	return Fields().set("headers", response.headers).node();
 }
 
 Node node_of(const model::Http &http)
 {
-	return Fields().set("request", http.request).set("response", http.response).node;
+	return Fields().set("request", http.request).set("response", http.response).node();
 }
 
 Node node_of(const model::Tls &tls)
@@ -157,7 +151,7 @@ Node node_of(const model::Tls &tls)
 		.list("trust_anchors_pem", tls.trust_anchors_pem)
 		.set("tls13_uninspectable", node_of(tls.tls13_uninspectable))
 		.set("http", tls.http)
-		.node;
+		.node();
 }
 
 Node node_of(const model::Match &match)
@@ -171,7 +165,7 @@ Node node_of(const model::Match &match)
 		.list("icmp_types", match.icmp_types)
 		.list("icmp_codes", match.icmp_codes)
 		.set("tls", match.tls ? std::optional(*match.tls) : std::nullopt)
-		.node;
+		.node();
 }
 
 Node node_of(const model::Rule &rule)
@@ -184,7 +178,7 @@ Node node_of(const model::Rule &rule)
 		.set("match", node_of(rule.match));
 	if (rule.strict_dns_binding)
 		fields.set("match_dns_binding", node_of(std::string("strict")));
-	return fields.node;
+	return fields.node();
 }
 
 Node node_of(const model::KubernetesSource &source)
@@ -196,16 +190,16 @@ Node node_of(const model::KubernetesSource &source)
 	const bool pods = source.kind == model::KubernetesKind::pods;
 	if (pods)
 		selector.set("namespace", node_of(source.pod_namespace));
-	selector.set("match_labels", labels.node);
+	selector.set("match_labels", labels.node());
 	return Fields()
 		.set("integration", node_of(source.integration))
-		.set(pods ? "pod_selector" : "node_selector", selector.node)
-		.node;
+		.set(pods ? "pod_selector" : "node_selector", selector.node())
+		.node();
 }
 
 Node node_of(const model::Sources &sources)
 {
-	return Fields().list("cidrs", sources.prefixes).list("kubernetes", sources.kubernetes).node;
+	return Fields().list("cidrs", sources.prefixes).list("kubernetes", sources.kubernetes).node();
 }
 
 Node node_of(const model::SourceGroup &group)
@@ -217,7 +211,7 @@ Node node_of(const model::SourceGroup &group)
 		.set("sources", node_of(group.sources))
 		.list("rules", group.rules)
 		.set("default_action", group.default_action)
-		.node;
+		.node();
 }
 
 Node node_of(const model::PolicyTest &test)
@@ -234,7 +228,7 @@ Node node_of(const model::PolicyTest &test)
 		.set("icmp_code", node_of(test.packet.icmp_code))
 		.set("expect", node_of(test.expect))
 		.set("rule", test.rule)
-		.node;
+		.node();
 }
 
 template <typename T>
@@ -248,11 +242,11 @@ Fields &Fields::list(std::string_view key, const std::vector<T> &values)
 {
 	if (values.empty())
 		return *this;
-	Node array;
-	array.kind = Node::Kind::array;
+	std::vector<Node> items;
+	items.reserve(values.size());
 	for (const T &value : values)
-		array.items.push_back(node_of(value));
-	return set(key, std::move(array));
+		items.push_back(node_of(value));
+	return set(key, Node::of_items(items));
 }
 
 } // namespace
@@ -262,13 +256,10 @@ std::string to_json(const model::Policy &policy)
 	Fields document;
 	document.set("default_policy", node_of(policy.default_policy));
 	document.list("source_groups", policy.source_groups);
-	if (policy.source_groups.empty()) {
-		Node none;
-		none.kind = Node::Kind::array;
-		document.set("source_groups", std::move(none));
-	}
+	if (policy.source_groups.empty())
+		document.set("source_groups", Node::of_items({}));
 	document.list("tests", policy.tests);
-	return write_json(document.node);
+	return write_json(document.node());
 }
 
 } // namespace neuwerk::policy

@@ -5,7 +5,6 @@
 #include "base/address.h"
 #include "base/text.h"
 #include "policy/compile.h"
-#include "policy/document.h"
 
 #include <algorithm>
 #include <bit>
@@ -94,23 +93,6 @@ Result<CompiledPolicy> import_tables(const model::Policy &policy, std::string_vi
 		imported.root = std::bit_cast<nw_families>(imported.nodes[NW_REF_INDEX(head.root)]).root;
 	}
 	return named(std::move(imported), policy);
-}
-
-Stripped strip(std::string_view document, Syntax syntax, std::span<const std::string_view> keys)
-{
-	Stripped stripped;
-	auto tree = syntax == Syntax::json ? read_json(document) : read_yaml(document);
-	if (!tree)
-		return stripped;
-	for (const std::string_view key : keys)
-		if (const auto found = std::ranges::find(tree->keys, key); found != tree->keys.end()) {
-			tree->items.erase(tree->items.begin() + (found - tree->keys.begin()));
-			tree->keys.erase(found);
-			stripped.keys.emplace_back(key);
-		}
-	if (!stripped.keys.empty())
-		stripped.json = write_json(*tree, Layout::compact);
-	return stripped;
 }
 
 } // namespace neuwerk::policy

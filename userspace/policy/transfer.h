@@ -18,6 +18,7 @@ namespace neuwerk::policy {
 						   Budget budget);
 
 struct Stripped {
+	std::string problem;           // why the rest is no valid policy from a person; empty if it is one
 	std::vector<std::string> keys; // that were there
 	std::string json;              // the rest; empty without `keys`
 };

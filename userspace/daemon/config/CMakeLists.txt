@@ -1,4 +1,3 @@
 # config.yaml, as neuwerkd reads and explains it.
-find_package(yaml-cpp REQUIRED)
 nw_paths(config_test.cpp NW_PACKAGED_CONFIG=userspace/packaging/config.yaml)
-nw_room(config LINK nw_policy nw_enrolment nw_fabric yaml-cpp TEST_LINK nw_cluster)
+nw_room(config LINK nw_policy nw_enrolment nw_fabric nw_yaml TEST_LINK nw_cluster)

@@ -1,35 +1,51 @@
-// One mapping of a YAML file over yaml-cpp.
+// Reads one mapping of the tree of a YAML or TOML file.
 #include "daemon/config/config_reader.h"
 
 #include "base/address.h"
 #include "base/saved_text.h"
-#include "base/syntax_fault.h"
 #include "base/text.h"
 #include "daemon/config/config_toml.h"
-
-#include <yaml-cpp/eventhandler.h>
-#include <yaml-cpp/yaml.h>
+#include "yaml/tree.h"
 
 #include <algorithm>
 #include <optional>
-#include <sstream>
 
 namespace neuwerk::daemon {
 
+namespace {
+
+using ValueKind = yaml::Value::Kind;
+
+bool is_mapping(const yaml::Value *value)
+{
+	return value && value->kind == ValueKind::mapping;
+}
+
+Result<yaml::ValuePointer> tree_of_yaml(std::string_view written)
+{
+	const auto tree = yaml::read_tree(written);
+	if (!tree)
+		return fail(ErrorKind::invalid_argument, "not YAML: " + tree.error().what);
+	if (tree->has_more_documents)
+		return fail(ErrorKind::invalid_argument, "the file holds more than one YAML document");
+	if (tree->root->kind == ValueKind::null)
+		return std::make_shared<const yaml::Value>(); // without a line
+	if (tree->root->kind != ValueKind::mapping)
+		return fail(ErrorKind::invalid_argument,
+			    "the file must be a YAML mapping that starts with version: 1");
+	return tree->root;
+}
+
+} // namespace
+
 struct ConfigReader::Node {
-	YAML::Node yaml;
+	yaml::ValuePointer root; // of the file; it owns `mapping`
+	const yaml::Value *mapping = nullptr;
 	std::string path; // "dataplane.ports[1]"; empty at the top
 	std::vector<std::string> known;
 	std::optional<Error> error;
-	std::shared_ptr<Written> written = std::make_shared<Written>();    // one for the whole file
-	std::shared_ptr<const std::string> text_of_file;                   // this, too
-	std::shared_ptr<Written> toml_lines = std::make_shared<Written>(); // and this
-
-	[[nodiscard]] int line_of(const std::string &where, const YAML::Node &at) const
-	{
-		const auto found = toml_lines->find(where);
-		return found != toml_lines->end() ? found->second : at.IsDefined() ? at.Mark().line + 1 : 0;
-	}
+	std::shared_ptr<Written> written = std::make_shared<Written>(); // one for the whole file
+	std::shared_ptr<const std::string> text_of_file;                // this, too
 
 	[[nodiscard]] std::string path_of(std::string_view key) const
 	{
@@ -37,20 +53,15 @@ struct ConfigReader::Node {
 			return path.empty() ? "the file" : path;
 		return path.empty() ? std::string(key) : text(path, '.', key);
 	}
-	[[nodiscard]] YAML::Node child(std::string_view key) const
+	[[nodiscard]] const yaml::Value *child(std::string_view key) const
 	{
-		// Looked up by hand: yaml-cpp's operator[] throws on what is not a mapping and creates on
-		// non-const.
-		for (const auto &entry : yaml)
-			if (entry.first.IsScalar() && entry.first.Scalar() == key)
-				return entry.second;
-		return YAML::Node(YAML::NodeType::Undefined);
+		return yaml::find(*mapping, key);
 	}
-	void fault(const std::string &where, std::string_view what, const YAML::Node &at)
+	void fault(const std::string &where, std::string_view what, const yaml::Value *at)
 	{
 		if (error)
 			return;
-		const int line = line_of(where, at);
+		const int line = at ? at->line : 0;
 		error = Error{ErrorKind::invalid_argument, text(where, ": ", what)};
 		if (line <= 0)
 			return;
@@ -59,85 +70,51 @@ struct ConfigReader::Node {
 		error->what += lookalike.empty() ? lookalike : "; " + lookalike;
 	}
 	// The value of a key that is there and not null; remembers that the key is known.
-	std::optional<YAML::Node> take(std::string_view key)
+	const yaml::Value *take(std::string_view key)
 	{
 		known.emplace_back(key);
-		YAML::Node value = child(key);
-		if (error || !value.IsDefined() || value.IsNull())
-			return std::nullopt;
-		written->emplace(path_of(key), line_of(path_of(key), value));
+		const yaml::Value *value = child(key);
+		if (error || !value || value->kind == ValueKind::null)
+			return nullptr;
+		written->emplace(path_of(key), value->line);
 		return value;
 	}
-	void read_scalar(const std::string &where, const YAML::Node &value, const Read &read)
+	void read_scalar(const std::string &where, const yaml::Value &value, const Read &read)
 	{
-		if (!value.IsScalar())
-			return fault(where, "must be a single value", value);
-		if (const auto outcome = read(value.Scalar()); !outcome)
-			fault(where, outcome.error().what, value);
+		if (value.kind != ValueKind::scalar)
+			return fault(where, "must be a single value", &value);
+		if (const auto outcome = read(value.scalar); !outcome)
+			fault(where, outcome.error().what, &value);
 	}
-	void read_section(const std::string &where, const YAML::Node &value, const ReadSection &read)
+	void read_section(const std::string &where, const yaml::Value &value, const ReadSection &read)
 	{
-		if (!value.IsMap())
-			return fault(where, "must be a mapping of keys", value);
+		if (!is_mapping(&value))
+			return fault(where, "must be a mapping of keys", &value);
 		auto node = std::make_unique<Node>();
-		node->yaml = value;
+		node->root = root;
+		node->mapping = &value;
 		node->path = where;
 		node->written = written;
 		node->text_of_file = text_of_file;
-		node->toml_lines = toml_lines;
 		ConfigReader section(std::move(node));
 		read(section);
 		if (const auto outcome = section.finish(); !outcome && !error)
 			error = outcome.error();
 	}
-	bool read_list(std::string_view key, const YAML::Node &value, std::size_t limit,
-		       const std::function<void(const std::string &, const YAML::Node &)> &read)
+	bool read_list(std::string_view key, const yaml::Value &value, std::size_t limit,
+		       const std::function<void(const std::string &, const yaml::Value &)> &read)
 	{
-		if (value.size() > limit) {
-			fault(path_of(key), text("holds ", value.size(), " entries; the limit is ", limit),
-			      value);
+		if (value.items.size() > limit) {
+			fault(path_of(key),
+			      text("holds ", value.items.size(), " entries; the limit is ", limit), &value);
 			return true;
 		}
 		std::size_t index = 0;
-		for (const auto &entry : value)
-			read(text(path_of(key), '[', index++, ']'), entry);
+		for (const auto &entry : value.items)
+			read(text(path_of(key), '[', index++, ']'), *entry);
 		return true;
 	}
 };
-
-namespace {
-
-// Hears a document and remembers nothing.
-struct Deaf final : YAML::EventHandler {
-	void OnDocumentStart(const YAML::Mark &) override {}
-	void OnDocumentEnd() override {}
-	void OnNull(const YAML::Mark &, YAML::anchor_t) override {}
-	void OnAlias(const YAML::Mark &, YAML::anchor_t) override {}
-	void OnScalar(const YAML::Mark &, const std::string &, YAML::anchor_t, const std::string &) override
-	{
-	}
-	void OnSequenceStart(const YAML::Mark &, const std::string &, YAML::anchor_t,
-			     YAML::EmitterStyle::value) override
-	{
-	}
-	void OnSequenceEnd() override {}
-	void OnMapStart(const YAML::Mark &, const std::string &, YAML::anchor_t,
-			YAML::EmitterStyle::value) override
-	{
-	}
-	void OnMapEnd() override {}
-};
-
-// YAML::LoadAll would ask for one more until there is none; after ",'" yaml-cpp 0.7 always has one more.
-bool holds_several_documents(std::string_view yaml)
-{
-	std::istringstream stream{std::string(yaml)};
-	YAML::Parser parser(stream);
-	Deaf handler;
-	return parser.HandleNextDocument(handler) && parser.HandleNextDocument(handler);
-}
-
-} // namespace
 
 ConfigReader::ConfigReader(std::unique_ptr<Node> node) : node_(std::move(node)) {}
 ConfigReader::ConfigReader(ConfigReader &&) noexcept = default;
@@ -145,44 +122,28 @@ ConfigReader::~ConfigReader() = default;
 
 Result<ConfigReader> ConfigReader::parse(std::string_view bytes)
 {
+	if (const auto fits = yaml::check_file_size(bytes.size()); !fits)
+		return tl::unexpected(fits.error());
 	std::string converted;
 	const auto decoded = utf8_of(bytes, converted);
 	if (!decoded)
 		return tl::unexpected(decoded.error());
-	const std::string_view yaml = *decoded;
+	const auto root = is_toml(*decoded) ? tree_of_toml(*decoded) : tree_of_yaml(*decoded);
+	if (!root)
+		return tl::unexpected(root.error());
 	auto node = std::make_unique<Node>();
-	node->text_of_file = std::make_shared<const std::string>(yaml);
-	if (is_toml(yaml))
-		return tree_of_toml(yaml, *node->toml_lines).map([&](const YAML::Node &tree) {
-			node->yaml = tree;
-			return ConfigReader(std::move(node));
-		});
-	try {
-		if (holds_several_documents(yaml))
-			return fail(ErrorKind::invalid_argument,
-				    "the file holds more than one YAML document");
-		if (const YAML::Node document = YAML::Load(std::string(yaml)); !document.IsNull())
-			node->yaml = document;
-	} catch (const YAML::Exception &error) {
-		const auto from_1 = [](int place) {
-			return static_cast<std::size_t>(std::max(place, 0)) + 1;
-		};
-		return fail(ErrorKind::invalid_argument,
-			    text("not YAML: ", yaml_fault(yaml, from_1(error.mark.line),
-							  from_1(error.mark.column), error.msg)));
-	}
-	if (node->yaml.IsDefined() && !node->yaml.IsNull() && !node->yaml.IsMap())
-		return fail(ErrorKind::invalid_argument,
-			    "the file must be a YAML mapping that starts with version: 1");
+	node->text_of_file = std::make_shared<const std::string>(*decoded);
+	node->root = *root;
+	node->mapping = root->get();
 	return ConfigReader(std::move(node));
 }
 
 bool ConfigReader::scalar(std::string_view key, const Read &read)
 {
-	const auto value = node_->take(key);
+	const yaml::Value *value = node_->take(key);
 	if (value)
 		node_->read_scalar(node_->path_of(key), *value, read);
-	return value.has_value();
+	return value != nullptr;
 }
 
 bool ConfigReader::number(std::string_view key, std::uint32_t &out, std::uint32_t min, std::uint32_t max)
@@ -220,65 +181,65 @@ bool ConfigReader::string(std::string_view key, std::string &out)
 
 bool ConfigReader::scalars(std::string_view key, std::size_t limit, const Read &read)
 {
-	const auto value = node_->take(key);
+	const yaml::Value *value = node_->take(key);
 	if (!value)
 		return false;
-	if (!value->IsSequence()) {
+	if (value->kind != ValueKind::sequence) {
 		node_->read_scalar(node_->path_of(key), *value, read);
 		return true;
 	}
-	return node_->read_list(key, *value, limit, [&](const std::string &where, const YAML::Node &entry) {
+	return node_->read_list(key, *value, limit, [&](const std::string &where, const yaml::Value &entry) {
 		node_->read_scalar(where, entry, read);
 	});
 }
 
 bool ConfigReader::section(std::string_view key, const ReadSection &read)
 {
-	const auto value = node_->take(key);
+	const yaml::Value *value = node_->take(key);
 	if (value)
 		node_->read_section(node_->path_of(key), *value, read);
-	return value.has_value();
+	return value != nullptr;
 }
 
 bool ConfigReader::sections(std::string_view key, std::size_t limit, const ReadSection &read)
 {
-	const auto value = node_->take(key);
+	const yaml::Value *value = node_->take(key);
 	if (!value)
 		return false;
-	if (!value->IsSequence()) {
-		node_->fault(node_->path_of(key), "must be a list", *value);
+	if (value->kind != ValueKind::sequence) {
+		node_->fault(node_->path_of(key), "must be a list", value);
 		return true;
 	}
-	return node_->read_list(key, *value, limit, [&](const std::string &where, const YAML::Node &entry) {
+	return node_->read_list(key, *value, limit, [&](const std::string &where, const yaml::Value &entry) {
 		node_->read_section(where, entry, read);
 	});
 }
 
 bool ConfigReader::is_section(std::string_view key) const
 {
-	return node_->child(key).IsMap();
+	return is_mapping(node_->child(key));
 }
 
 bool ConfigReader::has(std::string_view key) const
 {
-	const YAML::Node value = node_->child(key);
-	return value.IsDefined() && !value.IsNull();
+	const yaml::Value *value = node_->child(key);
+	return value && value->kind != ValueKind::null;
 }
 
 bool ConfigReader::is_section(std::string_view section, std::string_view key) const
 {
-	return is_section(section) && Node{node_->child(section)}.child(key).IsMap();
+	return is_section(section) && is_mapping(yaml::find(*node_->child(section), key));
 }
 
 void ConfigReader::pass_over(std::string_view key)
 {
-	if (node_->child(key).IsDefined())
+	if (node_->child(key))
 		(void)node_->take(key);
 }
 
 void ConfigReader::refuse(std::string_view key, std::string_view what)
 {
-	node_->fault(node_->path_of(key), what, key.empty() ? node_->yaml : node_->child(key));
+	node_->fault(node_->path_of(key), what, key.empty() ? node_->mapping : node_->child(key));
 }
 
 const ConfigReader::Written &ConfigReader::written() const
@@ -289,16 +250,18 @@ const ConfigReader::Written &ConfigReader::written() const
 Result<> ConfigReader::finish()
 {
 	std::vector<std::string> seen;
-	for (const auto &entry : node_->yaml) {
-		const std::string key = entry.first.IsScalar() ? entry.first.Scalar() : "(not a name)";
+	for (const yaml::ValuePointer &entry : node_->mapping->keys) {
+		if (node_->error) // only the first fault counts, and `seen` stays as short as `known`
+			break;
+		const std::string key = entry->kind == ValueKind::scalar ? entry->scalar : "(not a name)";
 		if (std::ranges::find(seen, key) != seen.end())
-			node_->fault(node_->path_of(key), "stands here twice", entry.first);
+			node_->fault(node_->path_of(key), "stands here twice", entry.get());
 		if (std::ranges::find(node_->known, key) == node_->known.end()) {
 			std::string known;
 			for (const std::string &name : node_->known)
 				known += known.empty() ? name : text(", ", name);
 			node_->fault(node_->path_of(key), text("unknown key; known here: ", known),
-				     entry.first);
+				     entry.get());
 		}
 		seen.push_back(key);
 	}

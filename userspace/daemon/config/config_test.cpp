@@ -47,7 +47,7 @@ const Wrong wrong[] = {
 	{"version: 2\n", "version: '2' is not 1, the only version that this program reads (line 1)"},
 	{"[1]", "the file must be a YAML mapping that starts with version: 1"},
 	{"version: 1\n---\nversion: 1\n", "the file holds more than one YAML document"},
-	{"version: 1\nx: [\n", "not YAML: line 3, column 1: end of sequence flow not found at ''"},
+	{"version: 1\nx: [\n", "not YAML: line 3, column 1: did not find expected node content at ''"},
 	{one_arm + "speed: 9",
 	 "speed: unknown key; known here: version, bootstrap, policy, dataplane, http, "
 	 "metrics, api, storage, admin, paths, cluster, integration, fabrics, clusters, server, features, "

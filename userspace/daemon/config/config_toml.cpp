@@ -18,6 +18,9 @@
 #pragma pop_macro("TOML_UNREACHABLE")
 #include <toml++/toml.h>
 
+#include <algorithm>
+#include <utility>
+
 namespace neuwerk::daemon {
 
 namespace {
@@ -25,29 +28,29 @@ namespace {
 // toml++ refuses values that are nested deeply, but not tables.
 constexpr std::size_t dot_limit_count = 4096;
 
-YAML::Node converted(const toml::node &node, const std::string &path, ConfigReader::Written &lines)
+yaml::ValuePointer converted(const toml::node &node)
 {
-	lines.emplace(path, static_cast<int>(node.source().begin.line));
+	using Kind = yaml::Value::Kind;
+	yaml::Value value{Kind::scalar, static_cast<int>(node.source().begin.line)};
 	if (const toml::table *table = node.as_table()) {
-		YAML::Node map(YAML::NodeType::Map);
-		for (const auto &[key, value] : *table)
-			map.force_insert(
-				std::string(key.str()),
-				converted(value, text(path, path.empty() ? "" : ".", key.str()), lines));
-		return map;
+		value.kind = Kind::mapping;
+		for (const auto &[key, item] : *table) {
+			value.items.push_back(converted(item));
+			value.keys.push_back(std::make_shared<yaml::Value>(
+				yaml::Value{Kind::scalar, value.items.back()->line, std::string(key.str())}));
+		}
+	} else if (const toml::array *array = node.as_array()) {
+		value.kind = Kind::sequence;
+		for (const toml::node &item : *array)
+			value.items.push_back(converted(item));
+	} else if (const auto *flag = node.as_boolean()) {
+		value.scalar = flag->get() ? "true" : "false";
+	} else if (const auto *number = node.as_integer()) {
+		value.scalar = std::to_string(number->get());
+	} else { // No key takes a fraction or a date: each says itself what it wants.
+		value.scalar = node.value_or(std::string("(a fraction, date or time)"));
 	}
-	if (const toml::array *array = node.as_array()) {
-		YAML::Node list(YAML::NodeType::Sequence);
-		for (const toml::node &value : *array)
-			list.push_back(converted(value, text(path, '[', list.size(), ']'), lines));
-		return list;
-	}
-	if (const auto *flag = node.as_boolean())
-		return YAML::Node(flag->get());
-	if (const auto *number = node.as_integer())
-		return YAML::Node(number->get());
-	// No key takes a fraction or a date: each says itself what it wants.
-	return YAML::Node(node.value_or(std::string("(a fraction, date or time)")));
+	return std::make_shared<yaml::Value>(std::move(value));
 }
 
 } // namespace
@@ -62,13 +65,13 @@ bool is_toml(std::string_view written)
 	return end != std::string_view::npos && end > begin && written[end] == (is_table ? ']' : '=');
 }
 
-Result<YAML::Node> tree_of_toml(std::string_view written, ConfigReader::Written &lines)
+Result<yaml::ValuePointer> tree_of_toml(std::string_view written)
 {
 	if (std::cmp_greater(std::ranges::count(written, '.'), dot_limit_count))
 		return fail(ErrorKind::invalid_argument, text("TOML with more than ", dot_limit_count,
 							      " dots is not read: write it as YAML"));
 	try {
-		return converted(toml::parse(written), "", lines);
+		return converted(toml::parse(written));
 	} catch (const toml::parse_error &error) {
 		return fail(ErrorKind::invalid_argument, text("not TOML: ", error.description(), " (line ",
 							      error.source().begin.line, ')'));

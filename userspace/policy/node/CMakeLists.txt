@@ -1,0 +1,2 @@
+# The values of a policy document.
+nw_room(node)

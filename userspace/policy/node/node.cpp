@@ -1,0 +1,193 @@
+// Stores the content of a node: in the node itself if it fits 8 bytes, else in one reference-counted block.
+#include "policy/node/node.h"
+
+#include <algorithm>
+#include <limits>
+#include <memory>
+#include <new>
+#include <vector>
+
+namespace neuwerk::policy {
+
+static_assert(sizeof(Node) == 16);
+
+namespace {
+
+// Keys and values alternate in the result. A `value` of nullptr removes the key.
+Node with_changed_member(const Node &object, std::string_view key, const Node *value)
+{
+	std::vector<Node> members;
+	members.reserve(2 * object.keys().size() + 2);
+	for (std::size_t i = 0; i < object.keys().size(); i++) {
+		const bool is_changed = object.keys()[i].text() == key;
+		if (!is_changed || value)
+			members.insert(members.end(),
+				       {object.keys()[i],
+					is_changed ? *std::exchange(value, nullptr) : object.items()[i]});
+	}
+	if (value)
+		members.insert(members.end(), {Node::of_text(key), *value});
+	Node changed = Node::of_members(members);
+	changed.set_line(object.line());
+	return changed;
+}
+
+} // namespace
+
+Node Node::of_boolean(bool value)
+{
+	Node node = of_integer(value);
+	node.head_.kind = Kind::boolean;
+	return node;
+}
+
+Node Node::of_integer(std::int64_t value)
+{
+	Node node;
+	node.head_.kind = Kind::integer;
+	node.content_.integer = value;
+	return node;
+}
+
+Node Node::of_real(std::string_view written)
+{
+	Node node = of_text(written);
+	node.head_.kind = Kind::real;
+	return node;
+}
+
+Node Node::of_text(std::string_view value)
+{
+	Node node;
+	node.head_.kind = Kind::text;
+	if (value.size() > sizeof node.content_.short_text) {
+		value.copy(static_cast<char *>(node.allocate(value.size(), 1)), value.size());
+		return node;
+	}
+	node.content_ = {.short_text = {}};
+	node.head_.short_text_bytes =
+		static_cast<std::uint8_t>(value.copy(node.content_.short_text, value.size()));
+	return node;
+}
+
+Node Node::of_items(std::span<const Node> items)
+{
+	return collection(Kind::array, items);
+}
+
+Node Node::of_members(std::span<const Node> members)
+{
+	return collection(Kind::object, members);
+}
+
+Node Node::collection(Kind kind, std::span<const Node> children)
+{
+	Node node;
+	node.head_.kind = kind;
+	std::size_t height = 0;
+	if (!children.empty()) {
+		auto *const slots = static_cast<Node *>(node.allocate(children.size(), sizeof(Node)));
+		for (std::size_t i = 0; i < children.size(); i++) {
+			const std::size_t slot =
+				kind == Kind::array ? i : i / 2 + i % 2 * (children.size() / 2);
+			std::construct_at(slots + slot, children[i]);
+			height = std::max(height, children[i].height());
+		}
+	}
+	node.head_.height = static_cast<std::uint8_t>(
+		std::min<std::size_t>(height + 1, std::numeric_limits<std::uint8_t>::max()));
+	return node;
+}
+
+void *Node::allocate(std::size_t count, std::size_t element_bytes)
+{
+	void *memory = ::operator new(sizeof(Block) + count * element_bytes);
+	content_.block = new (memory) Block{1, static_cast<std::uint32_t>(count)};
+	head_.has_block = true;
+	return content_.block + 1;
+}
+
+void Node::release() noexcept
+{
+	if (--content_.block->reference_count > 0)
+		return;
+	std::ranges::destroy(children());
+	::operator delete(content_.block);
+}
+
+std::span<const Node> Node::children() const
+{
+	if (!head_.has_block || (head_.kind != Kind::array && head_.kind != Kind::object))
+		return {};
+	return {reinterpret_cast<const Node *>(content_.block + 1), content_.block->size};
+}
+
+std::int64_t Node::integer() const
+{
+	return head_.kind == Kind::integer || head_.kind == Kind::boolean ? content_.integer : 0;
+}
+
+std::string_view Node::text() const
+{
+	if (head_.kind != Kind::text && head_.kind != Kind::real)
+		return "";
+	if (!head_.has_block)
+		return {content_.short_text, head_.short_text_bytes};
+	return {reinterpret_cast<const char *>(content_.block + 1), content_.block->size};
+}
+
+std::span<const Node> Node::items() const
+{
+	const std::span<const Node> all = children();
+	return head_.kind == Kind::object ? all.last(all.size() / 2) : all;
+}
+
+std::span<const Node> Node::keys() const
+{
+	const std::span<const Node> all = children();
+	return all.first(head_.kind == Kind::object ? all.size() / 2 : 0);
+}
+
+const Node *member(const Node &object, std::string_view key)
+{
+	const std::span<const Node> keys = object.keys();
+	for (std::size_t i = 0; i < keys.size(); i++)
+		if (keys[i].text() == key)
+			return &object.items()[i];
+	return nullptr;
+}
+
+Node with_member(const Node &object, std::string_view key, Node value)
+{
+	if (const Node *old = member(object, key))
+		value.set_line(old->line());
+	return with_changed_member(object, key, &value);
+}
+
+Node without_member(const Node &object, std::string_view key)
+{
+	return with_changed_member(object, key, nullptr);
+}
+
+std::string_view kind_name(Node::Kind kind)
+{
+	switch (kind) {
+	case Node::Kind::null:
+		return "null";
+	case Node::Kind::boolean:
+		return "true or false";
+	case Node::Kind::integer:
+		return "a number";
+	case Node::Kind::real:
+		return "a fraction or a very large number";
+	case Node::Kind::text:
+		return "text";
+	case Node::Kind::array:
+		return "a list";
+	case Node::Kind::object:
+		return "an object";
+	}
+	return "nothing";
+}
+
+} // namespace neuwerk::policy
