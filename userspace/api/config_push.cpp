@@ -152,6 +152,8 @@ Response push_config(Services &services, const Call &call)
 			  .request = request_name(call)};
 	if (stripped.json == "{}")
 		return push_failure(services, 400, "this is the configuration of a node: it holds no policy");
+	if (!stripped.problem.empty()) // the steps below would read the document three more times
+		return push_failure(services, 400, stripped.problem);
 	auto written = check_integrations(services.store, write.document, write.is_yaml)
 			       .and_then([&] { return read_terms(*services.control_plane, call, write); })
 			       .map([] { return PolicyWritten(); });

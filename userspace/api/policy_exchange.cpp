@@ -16,6 +16,7 @@ namespace neuwerk::api {
 namespace {
 
 constexpr std::string_view everybody = "all"; // ?wait=
+constexpr std::size_t read_twice_limit_bytes = 1 << 20;
 
 // A header holds visible ASCII only, and not too much of it.
 std::string header_text(std::string_view words)
@@ -102,12 +103,18 @@ Response document_response(std::string json, bool as_yaml)
 	return {.body = std::move(*yaml), .content_type = "application/yaml"};
 }
 
-Result<> check_integrations(const state::Store &store, const std::string &document, bool is_yaml)
+Result<> check_integrations(const state::Store &store, const std::string &document, bool is_yaml,
+			    IfInvalid if_invalid)
 {
 	// Most documents have no Kubernetes source; those are read once, by whoever enforces them.
 	if (document.find("integration") == std::string::npos)
 		return {};
-	const auto policy = policy::parse(document, is_yaml ? policy::Syntax::yaml : policy::Syntax::json);
+	const auto policy = is_yaml ? policy::parse(document, policy::Syntax::yaml, model::Action::deny,
+						    policy::Writer::person)
+				    : policy::parse(document, policy::Syntax::json, model::Action::deny,
+						    policy::Writer::client);
+	if (!policy && if_invalid == IfInvalid::refuse_large && document.size() > read_twice_limit_bytes)
+		return tl::unexpected(policy.error());
 	if (!policy)
 		return {};
 	for (const model::SourceGroup &group : policy->source_groups)

@@ -29,9 +29,11 @@ inline constexpr std::uint64_t any_revision = INT64_MAX;
 [[nodiscard]] Response document_response(std::string json, bool as_yaml);
 
 // Fails with "unknown kubernetes integration: <name>" (spec/http-api §5.3). A document that is not valid
-// passes: whoever reads it says why.
+// passes: whoever reads it says why. With `refuse_large`, a large one is refused here, so that it is not read
+// twice.
+enum class IfInvalid { pass, refuse_large };
 [[nodiscard]] Result<> check_integrations(const state::Store &store, const std::string &document,
-					  bool is_yaml);
+					  bool is_yaml, IfInvalid if_invalid = IfInvalid::refuse_large);
 
 // X-Neuwerk-Revision and ETag of a record.
 void add_revision(const PolicyRecord &record, Response &response);

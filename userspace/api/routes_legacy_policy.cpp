@@ -78,7 +78,8 @@ Response put_by_name(Services &services, const Call &call)
 		return error_response(document.error());
 	if (!*document)
 		return error_response(400, "invalid json: missing field `policy`");
-	if (const auto known = check_integrations(services.store, **document, false); !known)
+	// The document may lack the modes of its groups, which the write adds.
+	if (const auto known = check_integrations(services.store, **document, false, IfInvalid::pass); !known)
 		return error_response(known.error());
 	PolicyWrite write{.document = **document, .author = call.subject.sub, .message = {}};
 	write.message = "written as " + name;

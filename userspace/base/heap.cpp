@@ -13,6 +13,9 @@ constexpr int large_text_bytes = 1 << 20;
 constexpr int small_write_bytes = 32 << 20; // more than one needs
 constexpr int calls_until_freed = 5;        // the answer of the write is on its way as well
 
+// Above the size of an ordinary body, so that a client without a token cannot make the daemon trim.
+constexpr std::size_t large_refusal_bytes = 4 << 20;
+
 std::atomic<int> calls_left = 0;
 
 } // namespace
@@ -30,6 +33,12 @@ void prepare_heap()
 void expect_free_memory()
 {
 	calls_left = calls_until_freed;
+}
+
+void give_back_after_refusal(std::size_t text_bytes)
+{
+	if (text_bytes >= large_refusal_bytes)
+		malloc_trim(0);
 }
 
 void give_back_free_memory()

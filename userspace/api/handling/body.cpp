@@ -27,6 +27,7 @@ struct Body::Tree {
 namespace {
 
 constexpr std::size_t depth_limit_count = 128;
+constexpr std::size_t member_limit_count = 65'536; // of the root object
 
 tl::unexpected<Error> invalid(const std::string &detail)
 {
@@ -72,6 +73,14 @@ json::value small_value(std::string_view raw)
 	options.max_depth = depth_limit_count;
 	json::value value = json::parse(raw, error, {}, options);
 	return error ? json::value() : value;
+}
+
+// An array or an object comes back empty: the caller only names its kind, and it may have millions of items.
+json::value scalar_value(std::string_view raw)
+{
+	if (raw.starts_with('['))
+		return json::array();
+	return raw.starts_with('{') ? json::object() : small_value(raw);
 }
 
 std::string_view kind_name(const json::value &value)
@@ -167,6 +176,9 @@ Result<Body> Body::parse(std::string_view json_text)
 	// An empty object has no member; after each one stands ',' or the end.
 	if (JsonScan ahead = scan; ahead.next() != '}') {
 		do {
+			if (tree->members.size() == member_limit_count)
+				return invalid(neuwerk::text("more than ", member_limit_count,
+							     " keys in the root object"));
 			const json::value key = small_value(scan.value());
 			(void)scan.next(); // ':'
 			tree->members.push_back({std::string(key.as_string()), scan.value()});
@@ -185,7 +197,7 @@ Result<std::string> Body::text(std::string_view key) const
 Result<std::optional<std::string>> Body::text_or_none(std::string_view key) const
 {
 	return with_value(*tree_, key, [&](std::string_view raw) -> Result<std::optional<std::string>> {
-		const json::value value = small_value(raw);
+		const json::value value = scalar_value(raw);
 		if (!value.is_string())
 			return ill_typed(key, "a string", value);
 		return std::string(value.get_string());
@@ -200,7 +212,7 @@ Result<bool> Body::flag(std::string_view key) const
 Result<std::optional<bool>> Body::flag_or_none(std::string_view key) const
 {
 	return with_value(*tree_, key, [&](std::string_view raw) -> Result<std::optional<bool>> {
-		const json::value value = small_value(raw);
+		const json::value value = scalar_value(raw);
 		if (!value.is_bool())
 			return ill_typed(key, "a boolean", value);
 		return value.get_bool();
@@ -210,7 +222,7 @@ Result<std::optional<bool>> Body::flag_or_none(std::string_view key) const
 Result<std::optional<std::int64_t>> Body::integer_or_none(std::string_view key) const
 {
 	return with_value(*tree_, key, [&](std::string_view raw) -> Result<std::optional<std::int64_t>> {
-		const json::value value = small_value(raw);
+		const json::value value = scalar_value(raw);
 		if (!value.is_int64())
 			return value.is_number() ? invalid(neuwerk::text(key, ": ", raw,
 									 " is not a whole number of 64 bits"))

@@ -125,3 +125,13 @@ TEST_CASE("escapes and empty things are read as they are written")
 	CHECK(error_of("{}").empty());
 	CHECK(error_of(" { } ").empty());
 }
+
+TEST_CASE("the keys of the root object are limited")
+{
+	std::string members = "{";
+	for (int i = 1; i < 65'536; i++)
+		members += R"("a":0,)";
+	CHECK(error_of(members + R"("a":0})").empty());
+	CHECK(error_of(members + R"("a":0,"a":0})") ==
+	      "invalid json: more than 65536 keys in the root object");
+}

@@ -1,6 +1,7 @@
 // The router: a table of path templates, and the order in which a request is refused.
 #include "api/http/router.h"
 
+#include "base/heap.h"
 #include "api/http/placement.h"
 #include "api/http/uri.h"
 #include "base/log.h"
@@ -259,8 +260,11 @@ void Router::report(std::string_view outcome, std::string_view reason) const
 Response Router::handle(const Decision &decision, const Request &request)
 {
 	try {
-		return decision.route->handle(
+		Response response = decision.route->handle(
 			Call{request, decision.subject, decision.parameters, decision.is_local});
+		if (response.status >= 400)
+			give_back_after_refusal(request.body.size());
+		return response;
 	} catch (const std::exception &error) {
 		log::error(text("api: ", decision.name, ": a handler threw: ", error.what()));
 		return error_response(500, text("internal error: ", decision.name, ": see the log"));

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <functional>
 #include <ranges>
+#include <set>
 #include <utility>
 
 namespace neuwerk::daemon {
@@ -19,15 +20,18 @@ struct Member {
 
 struct Top {
 	std::vector<Member> members;
-	std::size_t end = 0; // where the closing brace stands
+	bool is_empty = true; // also of members that were not wanted
+	std::size_t end = 0;  // where the closing brace stands
 };
 
-std::optional<Top> top_of(std::string_view document)
+// Keeps only the wanted members: a document may have millions. Fails if a wanted key occurs twice.
+std::optional<Top> top_of(std::string_view document, const std::function<bool(const Member &)> &is_wanted)
 {
 	JsonScan scan(document);
 	if (scan.next() != '{')
 		return std::nullopt;
 	Top top;
+	std::set<std::string_view> keys;
 	char after = '}';
 	if (JsonScan ahead = scan; ahead.next() == '}') {
 		scan = ahead;
@@ -36,7 +40,12 @@ std::optional<Top> top_of(std::string_view document)
 			const std::string_view key = scan.value();
 			if (!key.starts_with('"') || scan.next() != ':')
 				return std::nullopt;
-			top.members.push_back({key, scan.value()});
+			top.is_empty = false;
+			if (const Member member{key, scan.value()}; is_wanted(member)) {
+				if (!keys.insert(key).second)
+					return std::nullopt;
+				top.members.push_back(member);
+			}
 			after = scan.next();
 		} while (after == ',');
 	}
@@ -61,11 +70,13 @@ bool is_ours(const Member &member)
 
 std::optional<CompletedDocument> completed_document(const std::string &sent, std::string_view standing)
 {
-	auto ours = top_of(standing);
-	if (!ours)
+	const auto ours = top_of(standing, is_ours);
+	if (!ours || ours->members.empty())
 		return std::nullopt;
-	std::erase_if(ours->members, std::not_fn(is_ours));
-	const auto top = ours->members.empty() ? std::nullopt : top_of(sent);
+	std::set<std::string_view> our_keys;
+	for (const Member &member : ours->members)
+		our_keys.insert(member.key);
+	const auto top = top_of(sent, [&](const Member &member) { return our_keys.contains(member.key); });
 	if (!top)
 		return std::nullopt; // what is wrong with it, its reader says
 	CompletedDocument completed{sent, {}};
@@ -76,7 +87,7 @@ std::optional<CompletedDocument> completed_document(const std::string &sent, std
 	for (const Member &member : ours->members) {
 		if (find(top->members, member.key))
 			continue;
-		added += top->members.empty() && added.empty() ? "" : ",";
+		added += top->is_empty && added.empty() ? "" : ",";
 		added.append(member.key).append(":").append(member.value);
 		keep(member);
 	}
