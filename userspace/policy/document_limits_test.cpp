@@ -80,7 +80,7 @@ TEST_CASE("a document that would be too large to store is refused before its rul
 	std::string document = R"({"source_groups": [{"rules": [)";
 	for (int i = 0; i < 400'000; i++)
 		document += R"({"match":{}},)";
-	const auto refused = parse(document + "{}]}]}", Syntax::json);
+	const auto refused = parse(document + "{}]}]}", Syntax::json, model::Action::deny, Writer::client);
 	REQUIRE_FALSE(refused);
 	CHECK(refused.error().what.find("values; the limit is 4194304") != std::string::npos);
 }

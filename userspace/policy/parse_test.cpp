@@ -339,5 +339,5 @@ TEST_CASE("only the first problem is reported, and none of its bytes reach a ter
 	CHECK(policy.error().what.starts_with("E_TOPMODE"));
 	const auto escape = policy::parse(R"({"default_policy": "\u001b[31m\n"})", Syntax::json);
 	REQUIRE_FALSE(escape);
-	CHECK(escape.error().what == "E_DEFAULT: default_policy: '?[31m?' is neither allow nor deny");
+	CHECK(escape.error().what == "E_DEFAULT: default_policy: '\\u001b[31m\\n' is neither allow nor deny");
 }
