@@ -27,6 +27,7 @@
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
+#include <mutex>
 
 namespace neuwerk::dataplane {
 
@@ -35,7 +36,9 @@ struct Corridor::State {
 	PinnedMaps maps;
 	std::optional<FlowSegments> segments;
 	std::vector<Port> ports;
+	// The first explain loads it, so that a start does not wait for one more run of the verifier.
 	Fd dry_program;
+	std::mutex dry_program_loading;
 	BlockWriter blocks;
 	std::uint32_t question_port = 0; // where questions arrive
 	std::uint32_t prepared = 0;      // the generation that flip() may make active; 0: none
@@ -154,13 +157,7 @@ Result<Corridor> Corridor::open_all(const CorridorSpec &spec)
 			return tl::unexpected(opened.error());
 	}
 	config->port_count = static_cast<std::uint8_t>(spec.ports.size());
-
-	const std::uint32_t port = question_port(spec);
-	auto dry_program = load_dry_program(state->maps, port);
-	if (!dry_program)
-		return tl::unexpected(dry_program.error());
-	state->question_port = port;
-	state->dry_program = std::move(*dry_program);
+	state->question_port = question_port(spec);
 	return Corridor(std::move(state));
 }
 
@@ -295,6 +292,12 @@ Result<Explanation> Corridor::explain(const model::Packet &question)
 
 Result<Explanation> Corridor::explain_frame(std::span<const std::byte> frame)
 {
+	if (const std::lock_guard lock(state_->dry_program_loading); !state_->dry_program) {
+		auto loaded = load_dry_program(state_->maps, state_->question_port);
+		if (!loaded)
+			return tl::unexpected(loaded.error());
+		state_->dry_program = std::move(*loaded);
+	}
 	for (;;) { // again when a publish reused the half that decided, before its decision was read
 		auto report = ask(state_->dry_program, frame);
 		if (!report)
