@@ -110,6 +110,7 @@ void Copies::take_over(Slot &its)
 		std::swap(original->node, its.node);
 		original->copies.clear();
 	}
+	cloned_from_.reset();
 }
 
 void Copies::set_back(Slot &slot, Index lacks_until)
@@ -151,12 +152,25 @@ void Copies::clone()
 	cluster_.totals.cloned++;
 	cluster_.trace.say("a second machine runs from a copy of the disk of node ", slot.node->id());
 	double_until_ms_ = cluster_.now_ms + 200 + cluster_.random.below(3000);
+	cloned_from_ = copy;
 	cluster_.clone(static_cast<std::size_t>(&slot - cluster_.slots.data()), *copy);
 }
 
-// An operator reads the log of whoever is refused, and takes that machine away.
+// An operator reads the log of whoever is refused, and takes that machine away. A clone that the others
+// have allowed to vote is not refused: it is the member now, and its original is taken away. The original
+// lacks that vote, and together with a voter that has no record of it, it would elect a second leader.
 void Copies::end_double()
 {
+	Slot &clone = cluster_.slots.back();
+	Slot *member = cluster_.slot_of(clone.node->id());
+	if (const auto copy = cloned_from_;
+	    copy && member && clone.was_found_out &&
+	    cluster_.witness.member(clone.node->body()).votes != copy->witnessed.votes) {
+		take_over(clone);
+		member->was_found_out = true;
+		member->set_back_to = copy->marks;
+		member->lacks_until = never;
+	}
 	cluster_.trace.say("the second machine with id ", cluster_.slots.back().node->id(), " is taken away");
 	cluster_.slots.pop_back();
 }

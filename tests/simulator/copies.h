@@ -42,6 +42,7 @@ private:
 	std::shared_ptr<const DiskCopy> copy_;
 	std::uint64_t patience_until_ms_ = 0;
 	std::uint64_t double_until_ms_ = 0;
+	std::shared_ptr<const DiskCopy> cloned_from_; // until the clone has replaced its original
 };
 
 } // namespace neuwerk::simulator
