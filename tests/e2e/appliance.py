@@ -31,6 +31,7 @@ TOPOLOGY = ROOT / "scripts" / "lib" / "topology.sh"
 VERDICT_LIST = (ROOT / "bpf" / "abi" / "verdict.h").read_text()
 VERDICTS = re.findall(r"^\tX\((\w+),", VERDICT_LIST, re.MULTILINE)  # in the order of their numbers
 START_PATIENCE_S = 30
+POLL_PAUSE_MIN_S, POLL_BACKOFF_MAX_S, POLL_ATTEMPTS_MIN = 0.02, 0.2, 80
 
 ALLOW_ALL = {"default_policy": "allow", "source_groups": []}
 PORTS = {
@@ -47,12 +48,18 @@ def measured(text):
 
 
 def eventually(attempt, what, patience_s=20):
-    """The first truthy answer; fails with `what` and the last answer."""
-    give_up = time.monotonic() + patience_s
+    """The first truthy answer; fails with `what` and the last answer.
+
+    Polling takes CPU from the daemons under test, so the pause grows with the cost of an attempt and with the wait.
+    """
+    begin = attempted = time.monotonic()
     while not (answer := attempt()):
-        if time.monotonic() > give_up:
+        now = time.monotonic()
+        if now > begin + patience_s:
             raise AssertionError(f"not within {patience_s} s: {what}; last: {answer!r}")
-        time.sleep(0.02)
+        pause_s = max(2 * (now - attempted), min((now - begin) / 10, POLL_BACKOFF_MAX_S))
+        time.sleep(max(POLL_PAUSE_MIN_S, min(pause_s, patience_s / POLL_ATTEMPTS_MIN)))
+        attempted = time.monotonic()
     return answer
 
 

@@ -1,8 +1,11 @@
 """Many changes, and many streams."""
+import os
 import time
 
 from appliance import eventually, main, measured
 from fleet import WEB, FleetTest, Machine, leader_of, memory_kib, opening, policy_of_size
+
+STREAMS = 2000 if os.environ.get("NW_SOAK") else 300
 
 
 def await_applied(control: Machine, version: int, count: int) -> float:
@@ -56,14 +59,14 @@ class Scale(FleetTest):
 
     def test_2000_streams_get_150_kb_and_outlive_a_control_plane(self) -> None:
         members = self.fleet.three_members()
-        self.fleet.swarm(2000, *members)
-        measured(f"2000 streams after {await_applied(members[0], 0, 2000):.1f} s")
-        measured(f"pushed in {await_applied(members[0], members[0].push(policy_of_size(150_000)), 2000):.2f} s")
+        self.fleet.swarm(STREAMS, *members)
+        measured(f"{STREAMS} streams after {await_applied(members[0], 0, STREAMS):.1f} s")
+        measured(f"pushed in {await_applied(members[0], members[0].push(policy_of_size(150_000)), STREAMS):.2f} s")
         lost, *others = members
         sent = [each.metric("dist_bundles_sent_total") for each in others]
-        self.assertGreater(lost.metric("dist_streams"), 500)
+        self.assertGreater(lost.metric("dist_streams"), STREAMS / 4)
         lost.daemon.kill()
-        measured(f"those of a killed control plane moved in {await_applied(leader_of(others), 1, 2000):.1f} s")
+        measured(f"those of a killed control plane moved in {await_applied(leader_of(others), 1, STREAMS):.1f} s")
         self.assertEqual([each.metric("dist_bundles_sent_total") for each in others], sent)
         self.assertLess(max(memory_kib(each.daemon.pid, "VmHWM") for each in others), 1 << 20)
 

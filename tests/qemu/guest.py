@@ -16,6 +16,8 @@ from appliance import eventually
 
 PATIENCE_S = 180  # an emulated processor on a busy machine
 SILENT_BOOT_S, BOOTS_MAX = 40, 3
+KERNEL_OPTIONS = ("console=ttyS0 earlyprintk=serial panic=-1 no_timer_check ipv6.disable_ipv6=1 "
+                  "mitigations=off init_on_alloc=0 cryptomgr.notests")  # The last three save emulated work.
 PINS = "/sys/fs/bpf/neuwerk"
 
 
@@ -32,7 +34,7 @@ class Guest:
         self._shell: Any = None
         self.qemu = Qemu(folder, number, [
             "-smp", cpus, "-no-reboot", "-kernel", image, "-initrd", initramfs_for(image),
-            "-append", "console=ttyS0 earlyprintk=serial panic=-1 mitigations=off no_timer_check ipv6.disable_ipv6=1",
+            "-append", KERNEL_OPTIONS,
             "-serial", f"unix:{folder / 'shell'}"], cards, 768)
 
     def close(self) -> None:

@@ -13,6 +13,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "e2e"))
 
 from hosts import Host  # noqa: E402
 
+CPU = "Westmere"  # It has the SSE 4.2 that DPDK needs, and is emulated faster than a CPU with AVX.
 TUNSETIFF, IFF_TAP, IFF_MULTI_QUEUE, IFF_NO_PI, IFF_VNET_HDR = 0x400454CA, 0x2, 0x100, 0x1000, 0x4000
 TUNSETQUEUE, IFF_ATTACH_QUEUE = 0x400454D9, 0x200
 
@@ -56,7 +57,7 @@ class Qemu:
     def __init__(self, folder: Path, number: int, words: Sequence[object], cards: Sequence[Tap | Cable], memory_mib: int):
         folder.mkdir(parents=True, exist_ok=True)
         self._console = folder / "console"
-        command = ["qemu-system-x86_64", "-accel", "tcg,thread=multi", "-cpu", "max", "-M", "q35", "-m", memory_mib,
+        command = ["qemu-system-x86_64", "-accel", "tcg,thread=multi", "-cpu", CPU, "-M", "q35", "-m", memory_mib,
                    "-nodefaults", "-no-user-config", "-display", "none", "-device", "virtio-rng-pci",
                    "-serial", f"file:{self._console}", *words]
         self._fds: list[int] = []  # of the taps

@@ -1,6 +1,7 @@
 """The appliance on virtio cards with four queues and offloads, between a client and an internet on taps."""
 import contextlib
 import itertools
+import os
 import re
 import socket
 import unittest
@@ -103,6 +104,7 @@ class StockKernel(unittest.TestCase):
 
 
 @unittest.skipUnless(kernel_of("newer"), "no newer kernel was fetched")
+@unittest.skipUnless(os.environ.get("NW_SOAK"), "repeats the cases on a newer kernel: scripts/test soak-kernel")
 class NewerKernel(StockKernel):
     kernel = "newer"
 

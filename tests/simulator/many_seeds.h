@@ -24,7 +24,7 @@ struct Harvest {
 [[nodiscard]] inline Harvest run_seeds(const Simulator &simulator, std::uint64_t seeds, std::uint32_t steps)
 {
 #ifdef __SANITIZE_ADDRESS__
-	constexpr std::uint64_t slowness = 8; // so many times fewer seeds take about as long
+	constexpr std::uint64_t slowness = 2; // a sanitized build runs so many times fewer seeds
 #else
 	constexpr std::uint64_t slowness = 1;
 #endif

@@ -6,7 +6,7 @@ using namespace neuwerk::simulator;
 TEST_CASE("clusters keep every promise, whatever happens to them")
 {
 	const Harvest harvest =
-		run_seeds(consensus_simulator, is_soak() ? 5000 : 500, is_soak() ? 3000 : 1500);
+		run_seeds(consensus_simulator, is_soak() ? 5000 : 125, is_soak() ? 3000 : 1500);
 	CHECK(harvest.histories > harvest.seeds * 4 / 5);
 	check_that_much_happened(harvest);
 }

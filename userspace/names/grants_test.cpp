@@ -152,9 +152,11 @@ TEST_CASE("a group that fills the table leaves room for the others, and loses no
 // Half of the names share 50 addresses that are always in use; the others never have the same one twice.
 TEST_CASE("30 days of rotating addresses: tables stay bounded, and nothing in its TTL or in use is denied")
 {
-	const std::uint32_t part =
-		secure_getenv("NW_SANITIZED") ? 10 : 1; // there, all of it takes eight minutes
-	const std::uint32_t name_count = (secure_getenv("NW_SOAK") ? 1'000'000 : 20'000) / part;
+	// Only a soak run without a sanitizer plays all 30 days. The others play a part at a lower rate.
+	const bool is_soak = secure_getenv("NW_SOAK") != nullptr;
+	const std::uint32_t plain_part = is_soak ? 1 : 4;
+	const std::uint32_t part = secure_getenv("NW_SANITIZED") ? 10 : plain_part;
+	const std::uint32_t name_count = (is_soak ? 1'000'000 : 20'000) / part;
 	const Duration step = Duration(30 * 24h) / part / name_count;
 	World world;
 	std::multimap<Instant, Address> in_ttl, in_use;

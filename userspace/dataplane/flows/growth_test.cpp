@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+#include <utility>
+
 using namespace neuwerk::dataplane;
 using namespace neuwerk::dataplane::test;
 
@@ -115,12 +117,13 @@ TEST_CASE("a poller that takes over while lines move keeps every flow once")
 	world.config->flow_line_mask = most_lines / 2 - 1;
 	world.restart();
 	world.begin_flows(2100);
-	while (world.used_lines() == 2 * world.flow_count)
+	while (std::cmp_equal(world.used_lines(), 2 * world.flow_count))
 		world.turn();
 	REQUIRE(world.config->flows_move == 1);
 	// Its predecessor died between the publication and the burial of one.
 	FlowTable table(world.lines, *world.config, 1);
-	for (std::uint32_t index = most_lines / 4; world.live_lines() == 2 * world.flow_count; index++)
+	for (std::uint32_t index = most_lines / 4; std::cmp_equal(world.live_lines(), 2 * world.flow_count);
+	     index++)
 		if (const auto line = table.read(index);
 		    line && table.home_of(table.tuple_of(*line)) >= most_lines / 2)
 			REQUIRE(table.publish(*line, world.now_ns));
