@@ -26,8 +26,8 @@ def run(root: Path, linter: list[str], paths: list[Path]) -> list[Finding]:
     return found or [Finding(name, 0, f"failed: {(done.stderr or done.stdout).strip()}")]
 
 
-def findings(root: Path, texts: dict[Path, list[str]]) -> Iterator[Finding]:
-    """`texts`: the lines of every file of the tree."""
+def findings(root: Path, texts: dict[Path, list[str]], changed: set[Path] | None = None) -> Iterator[Finding]:
+    """`texts`: the lines of every file of the tree. With `changed`, clang-tidy reads only those files."""
     older = {Path(line): number for number, line in enumerate(texts.get(Path(OLDER_FILES), []), 1)
              if line and not line.startswith("#")}
     for path in older.keys() - texts.keys():
@@ -42,6 +42,7 @@ def findings(root: Path, texts: dict[Path, list[str]]) -> Iterator[Finding]:
         yield from run(root, SHELLCHECK, scripts(".sh", "(ba)?sh"))
         yield from run(root, RUFF, python)
         yield from run(root, MYPY, [path for path in python if path.parts[0] == "scripts"])
-        yield from clang_tidy.findings(root, texts, [path for path in new if path.suffix in {".cpp", ".h"}])
+        yield from clang_tidy.findings(root, texts, [path for path in new if path.suffix in {".cpp", ".h"}
+                                                     and (changed is None or path in changed)])
     except FileNotFoundError as missing:
         yield Finding(missing.filename, 0, "is missing: scripts/install-deps test")

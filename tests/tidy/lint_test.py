@@ -28,14 +28,14 @@ class Lint(unittest.TestCase):
         (self.tree / "build/ruff").symlink_to(ROOT / "build/ruff")
         self.files = {name: (ROOT / name).read_text() for name in (".clang-tidy", "ruff.toml")}
 
-    def lint(self, changes: dict[str, str]) -> dict[str, str]:
+    def lint(self, changes: dict[str, str], only: set[Path] | None = None) -> dict[str, str]:
         self.files |= changes
         for name, text in self.files.items():
             (self.tree / name).parent.mkdir(parents=True, exist_ok=True)
             (self.tree / name).write_text(text)
         texts = {Path(name): text.splitlines() for name, text in self.files.items()}
         with contextlib.redirect_stdout(io.StringIO()) as self.said:
-            return {path: what for path, _, what in lint.findings(self.tree, texts)}
+            return {path: what for path, _, what in lint.findings(self.tree, texts, only)}
 
     def test_a_fault_is_found_every_time_unless_its_file_is_an_older_one(self) -> None:
         for _ in range(2):
@@ -49,6 +49,10 @@ class Lint(unittest.TestCase):
                                     "userspace/a.cpp": '#include "a.h"\n' + HALF.replace("int ", "Count ")}), {})
         self.assertEqual((self.lint({}), self.said.getvalue()), ({}, ""))
         self.assertEqual(list(self.lint({"userspace/b.h": "using Count = int;\n"})), ["userspace/a.cpp"])
+
+    def test_clang_tidy_can_be_limited_to_the_changed_files_and_the_other_linters_still_read_all(self) -> None:
+        found = self.lint({name: text for name, (text, _) in FAULTS.items()}, only={Path("cli/alone.h")})
+        self.assertEqual(sorted(found), ["cli/alone.h", "scripts/lib/a.py", "scripts/remove", "tests/test_a.py"])
 
     def test_files_whose_names_clash_are_read_apart(self) -> None:
         self.assertEqual(self.lint({"cli/a.cpp": "int main() {}\n", "cli/b.cpp": "int main() {}\n"}), {})
