@@ -44,6 +44,7 @@ include(cmake/precompiled.cmake)
 include(cmake/headers.cmake)
 include(cmake/unity.cmake)
 include(cmake/rooms.cmake)
+include(cmake/live_tests.cmake)
 include(cmake/cargo.cmake)
 enable_testing()
 

@@ -9,7 +9,7 @@ set(headers <algorithm> <array> <atomic> <charconv> <chrono> <condition_variable
 add_compile_options(-pthread)
 add_compile_definitions(NOMINMAX BOOST_JSON_DYN_LINK BOOST_JSON_NO_LIB BOOST_CONTAINER_DYN_LINK BOOST_CONTAINER_NO_LIB)
 
-file(WRITE ${CMAKE_BINARY_DIR}/headers.cpp "// Has headers only.\n")
+file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/headers.cpp CONTENT "// Has headers only.\n")
 add_library(nw_headers STATIC ${CMAKE_BINARY_DIR}/headers.cpp)
 add_library(nw_doctest STATIC ${CMAKE_BINARY_DIR}/headers.cpp ${CMAKE_SOURCE_DIR}/tests/doctest_main.cpp)
 target_link_libraries(nw_doctest PUBLIC doctest::doctest)

@@ -21,19 +21,25 @@ function(nw_room name)
 	target_include_directories(nw_${name} ${scope} ${CMAKE_SOURCE_DIR}/userspace ${CMAKE_SOURCE_DIR}/bpf)
 	target_link_libraries(nw_${name} ${scope} ${room_LINK})
 	if(tests AND NOT NW_FUZZ)
-		nw_unity(tests ${name}_test)
 		nw_test(${name}_test SOURCES ${tests} LINK nw_${name} ${room_TEST_LINK})
 	endif()
 endfunction()
 
-# nw_test(NAME SOURCES file… [LINK lib…]): a doctest program that ctest runs.
-function(nw_test name)
+# nw_doctest_program(NAME SOURCES file… [LINK lib…]): a doctest program.
+function(nw_doctest_program name)
 	cmake_parse_arguments(test "" "" "SOURCES;LINK" ${ARGN})
+	nw_unity(test_SOURCES ${name})
 	add_executable(${name} ${test_SOURCES})
 	nw_precompiled(${name} nw_doctest)
 	target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR}/userspace ${CMAKE_SOURCE_DIR}/bpf)
 	target_link_libraries(${name} PRIVATE nw_doctest ${test_LINK})
+endfunction()
+
+# nw_test(NAME SOURCES file… [LINK lib…]): a doctest program that ctest runs.
+function(nw_test name)
+	nw_doctest_program(${name} ${ARGN})
 	add_test(NAME ${name} COMMAND ${name})
+	set_tests_properties(${name} PROPERTIES LABELS doctest)
 endfunction()
 
 # nw_threads(TEST…): they run under ThreadSanitizer, too. Libraries are not built with it: what it sees inside gRPC,
@@ -41,8 +47,8 @@ endfunction()
 function(nw_threads)
 	foreach(test ${ARGN})
 		if(TARGET ${test})
-			set_tests_properties(${test} PROPERTIES
-				LABELS threads ENVIRONMENT TSAN_OPTIONS=ignore_noninstrumented_modules=1)
+			set_property(TEST ${test} APPEND PROPERTY LABELS threads)
+			set_property(TEST ${test} APPEND PROPERTY ENVIRONMENT TSAN_OPTIONS=ignore_noninstrumented_modules=1)
 		endif()
 	endforeach()
 endfunction()
@@ -61,22 +67,4 @@ endfunction()
 # nw_precompiled(TARGET FROM): the headers that nearly every file includes are parsed once, by FROM.
 function(nw_precompiled target from)
 	target_precompile_headers(${target} REUSE_FROM ${from})
-endfunction()
-
-# nw_live_programs(PREFIX TIMEOUT seconds [LABELS label…]): each test_NAME.py of this folder is the test PREFIX_NAME,
-# which needs root and runs alone; its label is `live` unless others are given.
-function(nw_live_programs prefix)
-	cmake_parse_arguments(live "" TIMEOUT LABELS ${ARGN})
-	if(NOT live_LABELS)
-		set(live_LABELS live)
-	endif()
-	file(GLOB programs CONFIGURE_DEPENDS test_*.py)
-	foreach(program ${programs})
-		get_filename_component(name ${program} NAME_WE)
-		string(REPLACE "test_" "${prefix}_" name ${name})
-		add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} -B ${program})
-		set_tests_properties(${name} PROPERTIES
-			LABELS "${live_LABELS}" RUN_SERIAL ON TIMEOUT ${live_TIMEOUT} SKIP_RETURN_CODE 77
-			ENVIRONMENT NW_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-	endforeach()
 endfunction()

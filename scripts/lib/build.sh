@@ -22,7 +22,7 @@ nw_build_progress() {
 }
 
 # nw_build PRESET [TARGET…]: one at a time per preset, because two ninjas in one folder spoil each other. The log is
-# build/PRESET.log; its end is shown on failure.
+# build/PRESET.log; its end is shown on failure. NW_IS_CONFIGURED=1 saves a second run of cmake.
 nw_build() {
 	local preset=$1 log
 	shift
@@ -31,8 +31,8 @@ nw_build() {
 	local lock
 	exec {lock}>"build/$preset.lock"
 	flock "$lock"
-	echo "build: preset $preset: configuring"
-	if ! cmake --preset "$preset" >"$log" 2>&1; then
+	[ -n "${NW_IS_CONFIGURED:-}" ] || echo "build: preset $preset: configuring"
+	if [ -z "${NW_IS_CONFIGURED:-}" ] && ! cmake --preset "$preset" >"$log" 2>&1; then
 		tail -n 30 "$log" >&2
 		exec {lock}>&-
 		return 1

@@ -21,8 +21,6 @@ fetch() {
 		mv "$folder.new" "$folder"
 }
 
-fetch stock linux-image-cloud-amd64 || { apt-get -qq update && fetch stock linux-image-cloud-amd64; } || {
-	echo "install-deps: apt did not get linux-image-cloud-amd64: is there a network, does it need a proxy (http_proxy)?" >&2
-	exit 1
-}
+fetch stock linux-image-cloud-amd64 || { apt-get -qq update && fetch stock linux-image-cloud-amd64; } ||
+	echo "install-deps: apt did not get linux-image-cloud-amd64: the tests in QEMU are skipped" >&2
 fetch newer linux-image-6.12-cloud-amd64 || echo "install-deps: no newer kernel: its tests are skipped"

@@ -7,6 +7,7 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 find_package(Boost 1.81 REQUIRED COMPONENTS json)
 
 add_executable(nw_api_host api_host_main.cpp pretended_appliance.cpp)
+nw_precompiled(nw_api_host nw_headers)
 target_link_libraries(nw_api_host PRIVATE nw_api nw_policy nw_identity nw_state nw_crypto Boost::json)
 
 foreach(name http auth nouns schemas settings terraform clients contract)

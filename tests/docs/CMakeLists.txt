@@ -5,4 +5,4 @@ endif()
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 add_test(NAME pages_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/pages_test.py)
-nw_live_programs(docs TIMEOUT 300)
+nw_live_programs(docs)

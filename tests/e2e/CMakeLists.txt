@@ -1,7 +1,10 @@
-# Whole appliances between real sockets, told by Python's unittest. Need root and BPF; label `live`, one at a time.
+# Whole appliances between real sockets, told by Python's unittest. Need root and BPF; label `live`.
 if(NW_FUZZ)
 	return()
 endif()
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
-nw_live_programs(e2e TIMEOUT 600)
+nw_live_programs(e2e)
+nw_timing(e2e_closing e2e_cluster_faults e2e_cluster_silence e2e_flood e2e_idle e2e_links e2e_ready e2e_start e2e_streams)
+# Its packet generator finds and schedules the kernel threads that poll the interfaces.
+set_property(TEST e2e_flood APPEND PROPERTY ENVIRONMENT NW_SEES_KERNEL_THREADS=1)

@@ -61,7 +61,7 @@ class Outage(FleetTest):
         self.assertGreater(silent_s, 3 * interval_s - 0.1)
         eventually(lambda: control.listed("a")["status"] == "connected", "connected", 15)
 
-    @unittest.skipUnless(os.environ.get("NW_SOAK"), "takes two minutes of real keepalives")
+    @unittest.skipUnless(os.environ.get("NW_SOAK"), "takes two minutes of real keepalives: scripts/test soak-distribution")
     def test_keepalives_end_neither_a_quiet_stream_nor_a_slow_one(self) -> None:
         control = self.fleet.control_plane().up()
         nodes = [self.fleet.data_plane(control, heartbeat_interval=interval).up() for interval in ("10s", "1h")]

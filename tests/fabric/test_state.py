@@ -183,7 +183,7 @@ class Routing(LanTest):
 
 
 class Loss(LanTest):
-    @unittest.skipUnless(SOAK, "an hour")
+    @unittest.skipUnless(SOAK, "takes an hour: scripts/test soak-fabric")
     def test_thirty_lose_a_fifth_of_their_datagrams_and_nobody(self) -> None:
         nodes = self.start(*[OPEN] * 30)
         await_whole(nodes)

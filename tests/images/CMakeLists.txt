@@ -4,4 +4,4 @@ if(NW_FUZZ)
 endif()
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
-nw_live_programs(images TIMEOUT 3600 LABELS images)
+nw_live_programs(images LABELS images)

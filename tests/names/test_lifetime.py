@@ -51,7 +51,7 @@ class Restarts(NamesTest):
     def test_96_a_flow_holds_its_grant_and_nothing_else_does(self) -> None:
         """The floor of 60 s has to pass."""
         if not SOAK:
-            self.skipTest("takes more than a minute: --soak")
+            self.skipTest("takes more than a minute: scripts/test soak-dns")
         idle, used = self.learn("idle.allowed"), self.learn("used.allowed")
         with self.appliance.client.connect((used, WEB)) as connection:
             eventually(lambda: idle not in self.granted(), "the idle one ends", 90)

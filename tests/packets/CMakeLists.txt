@@ -13,10 +13,10 @@ target_compile_definitions(packets_test PRIVATE NW_TRANSCRIPTS="${CMAKE_CURRENT_
 add_executable(neuwerk-sim sim_main.cpp)
 target_link_libraries(neuwerk-sim PRIVATE nw_packets)
 
-# Needs root, BPF and network namespaces; label `live`, one at a time.
+# Needs root, BPF and network namespaces; label `live`.
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(LIBBPF REQUIRED IMPORTED_TARGET libbpf)
-nw_test(live_test SOURCES live_test.cpp live_appliance.cpp live_hosts.cpp local_api.cpp
+nw_live_doctest(live_test SOURCES live_test.cpp live_appliance.cpp live_hosts.cpp local_api.cpp
 	LINK nw_packets nw_proto PkgConfig::LIBBPF)
 target_compile_definitions(live_test PRIVATE
 	NW_TRANSCRIPTS="${CMAKE_CURRENT_SOURCE_DIR}/transcripts"
@@ -25,4 +25,3 @@ target_compile_definitions(live_test PRIVATE
 if(TARGET neuwerk-dataplane)
 	add_dependencies(live_test neuwerkd neuwerk-dataplane)
 endif()
-set_tests_properties(live_test PROPERTIES LABELS live RUN_SERIAL ON TIMEOUT 900)

@@ -4,4 +4,5 @@ if(NW_FUZZ)
 endif()
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
-nw_live_programs(qemu TIMEOUT 600 LABELS live qemu)
+nw_live_programs(qemu LABELS live qemu)
+nw_start_first(qemu_three_machines qemu_verifier qemu_virtio)

@@ -9,8 +9,8 @@ from pathlib import Path
 
 SCRIPTS = Path(__file__).resolve().parent.parent.parent / "scripts"
 sys.path.insert(0, str(SCRIPTS / "lib"))
-import run_tests  # noqa: E402
 import unity  # noqa: E402
+from suite.report import findings_in  # noqa: E402
 
 
 class Pretence(unittest.TestCase):
@@ -147,7 +147,7 @@ class Report(Pretence):
             '<testsuite><testcase name="base_test" status="run" time="1.0"><system-out>ERROR: not mine</system-out></testcase>'
             '<testcase name="e2e_links" status="fail" time="600.4"><system-out>setting up\n'
             "FAIL: test_a_cable (links.Links)\nAssertionError: 3 != 4\n</system-out></testcase></testsuite>")
-        self.assertEqual(list(run_tests.findings_in(report)), [
+        self.assertEqual(list(findings_in(report)), [
             "unit: e2e_links failed after 600 s", "    FAIL: test_a_cable (links.Links)", "    AssertionError: 3 != 4"])
 
 

@@ -65,5 +65,4 @@ target_link_libraries(nw_appliance_simulator PUBLIC nw_simulator nw_policy nw_id
 add_executable(cluster_simulator cluster_simulator_main.cpp)
 target_link_libraries(cluster_simulator PRIVATE nw_appliance_simulator)
 nw_test(cluster_simulator_test SOURCES cluster_simulator_test.cpp LINK nw_appliance_simulator)
-set_tests_properties(simulator_test cluster_simulator_test PROPERTIES LABELS counts)
 include(mutants.cmake)

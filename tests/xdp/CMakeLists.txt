@@ -5,12 +5,12 @@ endif()
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(LIBBPF REQUIRED IMPORTED_TARGET libbpf)
 add_library(nw_private_corridor STATIC private_corridor.cpp)
+nw_precompiled(nw_private_corridor nw_headers)
 target_link_libraries(nw_private_corridor PUBLIC nw_dataplane PkgConfig::LIBBPF)
 
-# nw_xdp_test(NAME [LINK lib…]): NAME.cpp, run alone and with the label `live`.
+# nw_xdp_test(NAME [LINK lib…]): NAME.cpp, a live test.
 function(nw_xdp_test name)
-	nw_test(${name} SOURCES ${name}.cpp LINK nw_private_corridor ${ARGN})
-	set_tests_properties(${name} PROPERTIES LABELS live RUN_SERIAL ON)
+	nw_live_doctest(${name} SOURCES ${name}.cpp LINK nw_private_corridor ${ARGN})
 endfunction()
 
 nw_xdp_test(corridor_test)

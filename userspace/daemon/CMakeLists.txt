@@ -3,11 +3,11 @@ find_package(Boost 1.81 REQUIRED COMPONENTS json)
 foreach(room config host setup supervision control recovery diagnosis fleet gossip dns)
 	add_subdirectory(${room})
 endforeach()
-nw_room(daemon LINK nw_fleet nw_gossip nw_dns nw_setup nw_control nw_recovery nw_diagnosis nw_migration Boost::json)
+nw_room(daemon LINK nw_fleet nw_gossip nw_dns nw_setup nw_control nw_recovery nw_diagnosis nw_migration nw_dataplane
+	Boost::json)
 target_compile_definitions(nw_daemon PRIVATE NW_VERSION="${PROJECT_VERSION}")
 nw_threads(daemon_test)
 
-# Only the program needs the real corridor; the library and its tests see dataplane/corridor.h alone.
 add_executable(neuwerkd neuwerkd_main.cpp)
 target_compile_definitions(neuwerkd PRIVATE NW_VERSION="${PROJECT_VERSION}")
-target_link_libraries(neuwerkd PRIVATE nw_daemon nw_dataplane)
+target_link_libraries(neuwerkd PRIVATE nw_daemon)

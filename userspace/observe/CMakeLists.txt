@@ -3,8 +3,4 @@ find_package(Boost 1.81 REQUIRED COMPONENTS json)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(libarchive REQUIRED IMPORTED_TARGET libarchive)
 nw_room(observe LINK nw_storage nw_proto Boost::json PkgConfig::libarchive)
-if(TARGET observe_test)
-	# protobuf is not built with TSan: what it sees inside it is not ours.
-	set_tests_properties(observe_test PROPERTIES
-		LABELS threads ENVIRONMENT TSAN_OPTIONS=ignore_noninstrumented_modules=1)
-endif()
+nw_threads(observe_test)

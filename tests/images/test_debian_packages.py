@@ -1,9 +1,11 @@
-"""What can be seen of the Debian packages without a machine to install them on; tests/images/ has that."""
+"""Checks the Debian packages without installing them; test_packages.py installs them in a guest."""
 import os
 import subprocess
 import tempfile
 import unittest
 from pathlib import Path
+
+import built  # noqa: F401  It makes the helpers of the live tests importable.
 
 from appliance import BINARIES, ROOT, main, measured
 

@@ -1,0 +1,41 @@
+# Registers the tests that need root. Each runs through tests/isolated, so that many can run at the same time.
+add_custom_target(live_programs) # everything that these tests start
+
+# nw_live_test(NAME COMMAND word… [LABELS label…]): the label is `live` unless others are given.
+function(nw_live_test name)
+	cmake_parse_arguments(live "" "" "COMMAND;LABELS" ${ARGN})
+	if(NOT live_LABELS)
+		set(live_LABELS live)
+	endif()
+	add_test(NAME ${name} COMMAND ${CMAKE_SOURCE_DIR}/tests/isolated ${live_COMMAND})
+	set_tests_properties(${name} PROPERTIES
+		LABELS "${live_LABELS}" SKIP_RETURN_CODE 77 ENVIRONMENT NW_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+endfunction()
+
+# nw_live_doctest(NAME SOURCES file… [LINK lib…]): a live test in C++.
+function(nw_live_doctest name)
+	nw_doctest_program(${name} ${ARGN})
+	nw_live_test(${name} COMMAND $<TARGET_FILE:${name}>)
+	add_dependencies(live_programs ${name})
+endfunction()
+
+# nw_timing(TEST…): these tests assert on wall-clock time, so no other live test runs beside them.
+function(nw_timing)
+	set_property(TEST ${ARGN} APPEND PROPERTY LABELS timing)
+	set_tests_properties(${ARGN} PROPERTIES RUN_SERIAL ON)
+endfunction()
+
+# nw_start_first(TEST…): these tests take long, so ctest starts them before the others.
+function(nw_start_first)
+	set_tests_properties(${ARGN} PROPERTIES COST 1000)
+endfunction()
+
+# nw_live_programs(PREFIX [LABELS label…]): each test_NAME.py of this folder is the live test PREFIX_NAME.
+function(nw_live_programs prefix)
+	file(GLOB programs CONFIGURE_DEPENDS test_*.py)
+	foreach(program ${programs})
+		get_filename_component(name ${program} NAME_WE)
+		string(REPLACE "test_" "${prefix}_" name ${name})
+		nw_live_test(${name} COMMAND ${Python3_EXECUTABLE} -B ${program} ${ARGN})
+	endforeach()
+endfunction()

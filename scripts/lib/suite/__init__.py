@@ -1,0 +1,1 @@
+"""Implements scripts/test; docs/internals/testing.md describes it."""

@@ -1,0 +1,82 @@
+"""Lists the shards of the second tier, and puts them in the order in which CI runs them."""
+from collections.abc import Callable, Collection, Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+from . import first_tier, fuzzing, sanitizers
+from .runner import Batch, Runner
+
+Action = Callable[[Runner], None]
+
+
+class Stage(NamedTuple):
+    name: str
+    action: Action
+    minutes: int  # on two cores, when ccache has the build
+    paths: Sequence[str] = ()  # A change below one of these prefixes moves the shard to the front in CI.
+
+
+def command(*words: str) -> Action:
+    def action(runner: Runner) -> None:
+        runner.install("offline")
+        runner.check(*words)
+    return action
+
+
+def soak(*tests: str) -> Action:
+    """The tests run with their long counts."""
+    def action(runner: Runner) -> None:
+        first_tier.install(runner)
+        if programs := runner.named("dev", tests):
+            runner.build("dev")
+            runner.test(Batch("soak", "dev", programs, environment={"NW_SOAK": "1"}))
+    return action
+
+
+def images(*tests: str) -> Action:
+    """The tests boot the packages and images of a release in QEMU. They share the images, so they run in turn."""
+    def action(runner: Runner) -> None:
+        first_tier.install(runner)
+        if programs := runner.named("release", tests):
+            runner.install("image-test")
+            runner.build("release", "product")
+            runner.test(Batch("images", "release", programs, jobs=1))
+    return action
+
+
+CODE = ("bpf/", "userspace/", "cli/", "proto/", "cmake/")
+RAFT = ("userspace/consensus/", "userspace/state/", "userspace/cluster/", "userspace/storage/")
+PACKAGING = ("userspace/packaging/", "vm-images/", "scripts/package", "cmake/install", "tests/images/")
+PARSERS = ("tests/fuzz/", "bpf/path/", *(f"userspace/{module}/" for module in (
+    "base", "yaml", "policy", "names", "tls", "fabric", "identity", "cluster", "api/http", "api/handling", "daemon/config")))
+
+TIDY = Stage("tidy", command("scripts/tidy"), 1)
+SHARDS = [
+    Stage("asan-unit", sanitizers.asan_unit, 8, CODE),
+    Stage("asan-live", sanitizers.asan_live, 3, CODE),
+    Stage("tsan", sanitizers.tsan, 3, ("userspace/",)),
+    Stage("fuzz", fuzzing.fuzz, 4, PARSERS),
+    Stage("soak-kernel", soak("qemu_virtio"), 2, ("bpf/", "userspace/dataplane/", "tests/qemu/")),
+    Stage("mutants-policy", command("tests/properties/run-mutants"), 4, ("userspace/policy/", "tests/properties/")),
+    Stage("mutants-raft", command("tests/simulator/run-mutants"), 15, (*RAFT, "tests/simulator/")),
+    Stage("soak-raft", soak("simulator_test", "cluster_simulator_test", "powerloss_test"), 20,
+          (*RAFT, "tests/simulator/", "tests/powerloss/")),
+    Stage("soak-cluster", soak("e2e_cluster_nights", "e2e_cluster_changes"), 30, RAFT),
+    Stage("soak-appliance", soak("e2e_links", "e2e_start"), 10, ("userspace/daemon/host/", "userspace/daemon/supervision/")),
+    Stage("soak-bodies", soak("e2e_hostile_bodies"), 5, ("userspace/api/", "userspace/yaml/", "userspace/policy/node/")),
+    Stage("soak-dns", soak("names_test", "names_lifetime"), 10, ("userspace/names/", "userspace/daemon/dns/")),
+    Stage("soak-distribution", soak("fleet_simulator_test", "e2e_distribution_outage", "e2e_distribution_scale"), 5,
+          ("userspace/distribution/", "userspace/daemon/fleet/")),
+    Stage("soak-gossip", soak("fabric_simulator_test"), 20, ("userspace/fabric/",)),
+    Stage("soak-fabric", soak("fabric_state"), 75, ("userspace/fabric/", "userspace/daemon/gossip/")),
+    Stage("images-packages", images("images_debian_packages", "images_packages"), 10, PACKAGING),
+    Stage("images-appliance", images("images_single", "images_same_bytes", "images_cluster"), 20, PACKAGING),
+]
+
+
+def in_rotation(shards: Sequence[Stage], changed: Collection[Path], turn: int) -> list[Stage]:
+    """The shards whose paths changed come first, in their order. The others start at another one in every turn."""
+    touched = [shard for shard in shards if any(str(path).startswith(tuple(shard.paths)) for path in changed)]
+    others = [shard for shard in shards if shard not in touched]
+    first = turn % len(others) if others else 0
+    return touched + others[first:] + others[:first]
