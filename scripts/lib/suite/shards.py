@@ -23,13 +23,13 @@ def command(*words: str) -> Action:
     return action
 
 
-def soak(*tests: str) -> Action:
+def soak(*tests: str, preset: str = "dev", target: str = "all") -> Action:
     """The tests run with their long counts."""
     def action(runner: Runner) -> None:
         first_tier.install(runner)
-        if programs := runner.named("dev", tests):
-            runner.build("dev")
-            runner.test(Batch("soak", "dev", programs, environment={"NW_SOAK": "1"}))
+        if programs := runner.named(preset, tests):
+            runner.build(preset, target)
+            runner.test(Batch("soak", preset, programs, environment={"NW_SOAK": "1"}))
     return action
 
 
@@ -63,7 +63,9 @@ SHARDS = [
           (*RAFT, "tests/simulator/", "tests/powerloss/")),
     Stage("soak-cluster", soak("e2e_cluster_nights", "e2e_cluster_changes"), 30, RAFT),
     Stage("soak-appliance", soak("e2e_links", "e2e_start"), 10, ("userspace/daemon/host/", "userspace/daemon/supervision/")),
-    Stage("soak-bodies", soak("e2e_hostile_bodies"), 5, ("userspace/api/", "userspace/yaml/", "userspace/policy/node/")),
+    # Its limit on CPU time is a promise about the release.
+    Stage("soak-bodies", soak("e2e_hostile_bodies", preset="release", target="product"), 5,
+          ("userspace/api/", "userspace/yaml/", "userspace/policy/node/")),
     Stage("soak-dns", soak("names_test", "names_lifetime"), 10, ("userspace/names/", "userspace/daemon/dns/")),
     Stage("soak-distribution", soak("fleet_simulator_test", "e2e_distribution_outage", "e2e_distribution_scale"), 5,
           ("userspace/distribution/", "userspace/daemon/fleet/")),
