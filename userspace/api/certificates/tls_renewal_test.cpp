@@ -6,6 +6,8 @@
 #include "api/certificates/tls_dates.h"
 #include "api/http/server_fixture.h"
 
+#include <mutex>
+
 using namespace neuwerk;
 using namespace neuwerk::api;
 
@@ -154,6 +156,8 @@ TEST_CASE("after a first boot in 2000 curl is answered, and again once the clock
 	site.options.now_s = now_s;
 	REQUIRE(site.prepare());
 	std::atomic<int> looks = 0; // outlives the server that counts
+	// A renewal between the two files of an installation would issue a certificate for the new key.
+	std::mutex installing;
 	ServerFixture bench;
 	bench.options.certificate_path = site.path("node.crt");
 	bench.options.key_path = site.path("node.key");
@@ -162,6 +166,7 @@ TEST_CASE("after a first boot in 2000 curl is answered, and again once the clock
 		TlsOptions options = site.options;
 		options.now_s = now_s;
 		looks++;
+		const std::lock_guard lock(installing);
 		return renew_tls(options, *site.store, sealing);
 	};
 	bench.start();
@@ -191,10 +196,12 @@ TEST_CASE("after a first boot in 2000 curl is answered, and again once the clock
 
 	// What somebody installs is taken, too, and what is no certificate is not.
 	bench.issue("installed");
+	std::unique_lock installation(installing);
 	std::filesystem::copy_file(bench.directory / "node.key", site.path("node.key"),
 				   std::filesystem::copy_options::overwrite_existing);
 	std::filesystem::copy_file(bench.directory / "node.crt", site.path("node.crt"),
 				   std::filesystem::copy_options::overwrite_existing);
+	installation.unlock();
 	const auto subject = [&] {
 		TestClient client = bench.client();
 		X509 *certificate = SSL_get1_peer_certificate(client.tls());
