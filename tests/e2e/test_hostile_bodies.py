@@ -16,10 +16,10 @@ import socket
 import time
 from pathlib import Path
 
-from appliance import Appliance, LiveTest, eventually, main, measured, policy_of, rule
+from appliance import BINARIES, Appliance, LiveTest, eventually, main, measured, policy_of, rule
 from hostile_bodies import COSTLY, COSTLY_POLICIES, JSON, NESTED, list_in_field
 
-CPU_LIMIT_S = 2
+CPU_LIMIT_S = 2 if BINARIES.parent.name == "release" else 3  # The other presets optimise less.
 MEMORY_LIMIT_MIB = 512
 KEPT_LIMIT_MIB = 64
 POLICY = ("PUT", "/api/v1/policy")

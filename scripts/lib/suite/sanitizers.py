@@ -37,6 +37,7 @@ def asan_live(runner: Runner) -> None:
     reports = BUILD / "asan-reports"
     shutil.rmtree(reports, ignore_errors=True)
     reports.mkdir()
+    reports.chmod(0o1777)  # The poller writes its report after it has dropped its privileges.
     options = f"log_path={reports}/report:log_exe_name=1:print_stacktrace=1"
     try:
         runner.test(Batch("asan-live", "asan", programs, environment={"ASAN_OPTIONS": options, "UBSAN_OPTIONS": options}))
