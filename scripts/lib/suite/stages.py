@@ -10,8 +10,8 @@ from .report import clock
 from .runner import Runner, StageFailed
 from .shards import SHARDS, TIDY, Stage, in_rotation
 
-FIRST_TIER = Stage("functional", first_tier.functional, 10)
-STAGES = [FIRST_TIER, Stage("unit", first_tier.unit, 4), Stage("live", first_tier.live, 8), TIDY, *SHARDS]
+FIRST_TIER = Stage("functional", first_tier.functional, 12)
+STAGES = [FIRST_TIER, Stage("unit", first_tier.unit, 4), Stage("live", first_tier.live, 10), TIDY, *SHARDS]
 
 
 def selected_by(word: str) -> list[Stage]:
