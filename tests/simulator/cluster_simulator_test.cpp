@@ -6,8 +6,7 @@ using namespace neuwerk::simulator;
 
 TEST_CASE("appliances lose no record and enforce what is committed, whatever happens to them")
 {
-	const Harvest harvest =
-		run_seeds(cluster_simulator, is_soak() ? 5000 : 270, is_soak() ? 3000 : 1000);
+	const Harvest harvest = run_seeds(cluster_simulator, is_soak() ? 5000 : 270, is_soak() ? 3000 : 1000);
 	CHECK(harvest.histories > harvest.seeds * 3 / 5);
 	check_that_much_happened(harvest);
 }

@@ -2,6 +2,7 @@
 // no others. Most boxes need none, and end the search.
 #include "policy/classifier/forest.h"
 
+#include <bit>
 #include <cstring>
 
 namespace neuwerk::policy {
