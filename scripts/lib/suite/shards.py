@@ -52,12 +52,12 @@ PARSERS = ("tests/fuzz/", "bpf/path/", *(f"userspace/{module}/" for module in (
 
 TIDY = Stage("tidy", command("scripts/tidy"), 1)
 SHARDS = [
-    Stage("asan-unit", sanitizers.asan_unit, 8, CODE),
+    Stage("asan-unit", sanitizers.asan_unit, 9, CODE),
     Stage("asan-live", sanitizers.asan_live, 3, CODE),
     Stage("tsan", sanitizers.tsan, 3, ("userspace/",)),
     Stage("fuzz", fuzzing.fuzz, 4, PARSERS),
     Stage("soak-kernel", soak("qemu_virtio"), 2, ("bpf/", "userspace/dataplane/", "tests/qemu/")),
-    Stage("mutants-policy", command("tests/properties/run-mutants"), 4, ("userspace/policy/", "tests/properties/")),
+    Stage("mutants-policy", command("tests/properties/run-mutants"), 6, ("userspace/policy/", "tests/properties/")),
     Stage("mutants-raft", command("tests/simulator/run-mutants"), 15, (*RAFT, "tests/simulator/")),
     Stage("soak-raft", soak("simulator_test", "cluster_simulator_test", "powerloss_test"), 20,
           (*RAFT, "tests/simulator/", "tests/powerloss/")),
