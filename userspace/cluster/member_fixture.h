@@ -21,6 +21,13 @@
 
 namespace neuwerk::cluster {
 
+// A seed limits the rate of join requests by the real clock, so retries without a delay would be refused.
+inline bool wait_between_joins(std::chrono::milliseconds delay)
+{
+	std::this_thread::sleep_for(delay);
+	return true;
+}
+
 class Lab {
 public:
 	Lab() = default;
@@ -58,7 +65,7 @@ public:
 			return (std::time(nullptr) + ahead_s - (number == late ? day_s : 0)) * 1000;
 		};
 		options.clock_correction_ms = clock_correction_ms;
-		options.wait = [](std::chrono::milliseconds) { return true; };
+		options.wait = wait_between_joins;
 		options.on_forwarded = [number](const ForwardedRequest &request) {
 			return ForwardedReply{.status = 200,
 					      .content_type = "text/plain",
