@@ -29,8 +29,9 @@ if(path_tests AND NOT NW_FUZZ)
 endif()
 
 # The object's bytes and its typed read-only data, for the one adapter that loads it.
+find_program(NW_BPFTOOL bpftool REQUIRED) # It is in /usr/sbin, which only root has in PATH.
 add_custom_command(
 	OUTPUT ${CMAKE_BINARY_DIR}/bpf/neuwerk.skel.h
-	COMMAND bpftool gen skeleton ${CMAKE_BINARY_DIR}/bpf/neuwerk.bpf.o > ${CMAKE_BINARY_DIR}/bpf/neuwerk.skel.h 2> ${CMAKE_BINARY_DIR}/bpf/skeleton.log
+	COMMAND ${NW_BPFTOOL} gen skeleton ${CMAKE_BINARY_DIR}/bpf/neuwerk.bpf.o > ${CMAKE_BINARY_DIR}/bpf/neuwerk.skel.h 2> ${CMAKE_BINARY_DIR}/bpf/skeleton.log
 	DEPENDS ${CMAKE_BINARY_DIR}/bpf/neuwerk.bpf.o neuwerk_bpf)
 add_custom_target(neuwerk_skeleton DEPENDS ${CMAKE_BINARY_DIR}/bpf/neuwerk.skel.h)
