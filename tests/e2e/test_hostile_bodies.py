@@ -19,7 +19,8 @@ from pathlib import Path
 from appliance import BINARIES, Appliance, LiveTest, eventually, main, measured, policy_of, rule
 from hostile_bodies import COSTLY, COSTLY_POLICIES, JSON, NESTED, list_in_field
 
-CPU_LIMIT_S = 2 if BINARIES.parent.name == "release" else 3  # The other presets optimise less.
+# The budget is for the release. The other presets optimise less, and run beside other tests on machines of any speed.
+CPU_LIMIT_S = 2 if BINARIES.parent.name == "release" else 5
 MEMORY_LIMIT_MIB = 512
 KEPT_LIMIT_MIB = 64
 POLICY = ("PUT", "/api/v1/policy")

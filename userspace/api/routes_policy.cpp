@@ -165,14 +165,14 @@ Result<std::string> standing_document(Services &services)
 // One side of a comparison: a revision, a document, a document as text; absent: what stands.
 Result<std::string> side_of(Services &services, const Body &body, std::string_view key)
 {
-	const auto written = body.json_or_none(key);
+	auto written = body.json_or_none(key);
 	if (!written)
 		return tl::unexpected(written.error());
 	if (!*written)
 		return standing_document(services);
 	if (const auto revision = parse_number(**written, any_revision))
 		return document_at(services, *revision);
-	return (*written)->starts_with('"') ? body.text(key) : **written;
+	return (*written)->starts_with('"') ? body.text(key) : std::move(**written);
 }
 
 Response diff(Services &services, const Call &call)
@@ -181,13 +181,7 @@ Response diff(Services &services, const Call &call)
 	const Result<Body> body = sends_yaml(call.request)
 					  ? Result<Body>(fail(ErrorKind::invalid_argument, "a YAML document"))
 					  : Body::parse(sent);
-	const auto has = [&](std::string_view key) {
-		if (!body)
-			return false;
-		const auto value = body->json_or_none(key);
-		return value && *value;
-	};
-	if (has("from") || has("to")) {
+	if (body && (body->has("from") || body->has("to"))) {
 		const auto from = side_of(services, *body, "from");
 		if (!from)
 			return error_response(from.error());

@@ -64,18 +64,18 @@ void JsonScan::skip_nested()
 
 std::string without_spaces(std::string_view value)
 {
-	std::string out;
-	out.reserve(value.size());
-	bool in_text = false;
-	for (std::size_t i = 0; i < value.size(); i++) {
-		if (!in_text && is_space(value[i]))
+	std::string out(value.size(), '\0');
+	char *end = out.data(); // Appending each of 64 MiB to the string takes several times as long.
+	bool in_text = false, is_escaped = false;
+	for (const char c : value) {
+		if (!in_text && is_space(c))
 			continue;
-		out += value[i];
-		if (value[i] == '"')
+		*end++ = c;
+		if (c == '"' && !is_escaped)
 			in_text = !in_text;
-		else if (in_text && value[i] == '\\')
-			out += value[++i];
+		is_escaped = in_text && c == '\\' && !is_escaped;
 	}
+	out.resize(static_cast<std::size_t>(end - out.data()));
 	return out;
 }
 

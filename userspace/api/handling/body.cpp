@@ -189,6 +189,12 @@ Result<Body> Body::parse(std::string_view json_text)
 	return body;
 }
 
+bool Body::has(std::string_view key) const
+{
+	const auto raw = find(*tree_, key);
+	return raw && *raw;
+}
+
 Result<std::string> Body::text(std::string_view key) const
 {
 	return required(key, text_or_none(key));

@@ -80,6 +80,7 @@ TEST_CASE("absent and null are the same")
 		CHECK(body.integer_or_none(key) == std::nullopt);
 		CHECK(body.texts_or_none(key) == std::nullopt);
 		CHECK(body.json_or_none(key) == std::nullopt);
+		CHECK(!body.has(key));
 		CHECK(body.text(key).error().what.ends_with(": required, but missing or null"));
 		CHECK(!body.flag(key));
 	}
@@ -112,6 +113,7 @@ TEST_CASE("a document inside a body keeps its spelling and loses its spaces")
 		       "\"twice\":2 } , \"n\": 1.50, \"t\" : \" \" }");
 	CHECK(body.json_or_none("policy") == R"({"a b":[1.0,"x \" y"],"a\\":1E2,"twice":1,"twice":2})");
 	CHECK(body.json_or_none("n") == "1.50");
+	CHECK(body.has("n"));
 	CHECK(body.json_or_none("t") == "\" \"");
 }
 
