@@ -113,6 +113,16 @@ class Running(InFolder):
         self.assertRegex(self.summary(), "first .*FAILED\nsecond .*ok")
         self.assertEqual(self.runner.report.failed, 1)
 
+    def test_an_idle_shard_runs_beside_the_others_and_has_its_own_outcome(self):
+        done = self.folder / "done"
+        self.batch(waits=f"timeout 10 sh -c 'until [ -e {done} ]; do sleep 0.01; done'", broken="false")
+        self.enterContext(mock.patch.multiple(self.runner, install=mock.DEFAULT, build=mock.DEFAULT))
+        idle = [Stage(f"idle-{name}", shards.Soak([name]), 60, is_idle=True) for name in ("waits", "broken")]
+        both = stages.overlapped("both", [*idle, Stage("busy", lambda each: each.check("touch", str(done)), 2)])
+        stages.run(self.runner, [both])
+        self.assertRegex(self.summary(), "busy .*ok\nidle-broken .*FAILED\nidle-waits .*ok\nboth .*FAILED")
+        self.assertEqual((both.minutes, self.summary().splitlines()[-1]), (2, "2 passed, 1 failed"))
+
     def test_a_sanitizer_report_is_a_failure(self):
         (self.folder / "report.neuwerkd.7").write_text("==7==ERROR\nSUMMARY: AddressSanitizer: 8 byte(s) leaked\n")
         sanitizers.add_reports(self.runner, self.folder)

@@ -1,5 +1,6 @@
 """Lists the shards of the second tier, and puts them in the order in which CI runs them."""
 from collections.abc import Callable, Collection, Sequence
+from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import NamedTuple
 
@@ -14,6 +15,7 @@ class Stage(NamedTuple):
     action: Action
     minutes: int  # on two cores, when ccache has the build
     paths: Sequence[str] = ()  # A change below one of these prefixes moves the shard to the front in CI.
+    is_idle: bool = False  # It mostly waits, so `full` runs it beside the other shards. Its action is a Soak.
 
 
 def command(*words: str) -> Action:
@@ -23,14 +25,22 @@ def command(*words: str) -> Action:
     return action
 
 
-def soak(*tests: str, preset: str = "dev", target: str = "all") -> Action:
-    """The tests run with their long counts."""
-    def action(runner: Runner) -> None:
+class Soak(NamedTuple):
+    """An action that runs the tests with their long counts."""
+    tests: Sequence[str]
+    preset: str = "dev"
+    target: str = "all"
+
+    def running(self, runner: Runner) -> AbstractContextManager[None]:
+        """Installs and builds what the tests need. They run in the background of a `with` block."""
         first_tier.install(runner)
-        if programs := runner.named(preset, tests):
-            runner.build(preset, target)
-            runner.test(Batch("soak", preset, programs, environment={"NW_SOAK": "1"}))
-    return action
+        if programs := runner.named(self.preset, self.tests):
+            runner.build(self.preset, self.target)
+        return runner.testing(Batch(f"soak-{self.tests[0]}", self.preset, programs, environment={"NW_SOAK": "1"}))
+
+    def __call__(self, runner: Runner) -> None:
+        with self.running(runner):
+            pass
 
 
 def images(*tests: str) -> Action:
@@ -56,21 +66,21 @@ SHARDS = [
     Stage("asan-live", sanitizers.asan_live, 3, CODE),
     Stage("tsan", sanitizers.tsan, 3, ("userspace/",)),
     Stage("fuzz", fuzzing.fuzz, 4, PARSERS),
-    Stage("soak-kernel", soak("qemu_virtio"), 2, ("bpf/", "userspace/dataplane/", "tests/qemu/")),
+    Stage("soak-kernel", Soak(["qemu_virtio"]), 2, ("bpf/", "userspace/dataplane/", "tests/qemu/")),
     Stage("mutants-policy", command("tests/properties/run-mutants"), 6, ("userspace/policy/", "tests/properties/")),
     Stage("mutants-raft", command("tests/simulator/run-mutants"), 15, (*RAFT, "tests/simulator/")),
-    Stage("soak-raft", soak("simulator_test", "cluster_simulator_test", "powerloss_test"), 20,
+    Stage("soak-raft", Soak(["simulator_test", "cluster_simulator_test", "powerloss_test"]), 20,
           (*RAFT, "tests/simulator/", "tests/powerloss/")),
-    Stage("soak-cluster", soak("e2e_cluster_nights", "e2e_cluster_changes"), 30, RAFT),
-    Stage("soak-appliance", soak("e2e_links", "e2e_start"), 10, ("userspace/daemon/host/", "userspace/daemon/supervision/")),
+    Stage("soak-cluster", Soak(["e2e_cluster_nights", "e2e_cluster_changes"]), 30, RAFT, is_idle=True),
+    Stage("soak-appliance", Soak(["e2e_links", "e2e_start"]), 10, ("userspace/daemon/host/", "userspace/daemon/supervision/")),
     # Its limit on CPU time is a promise about the release.
-    Stage("soak-bodies", soak("e2e_hostile_bodies", preset="release", target="product"), 5,
+    Stage("soak-bodies", Soak(["e2e_hostile_bodies"], "release", "product"), 5,
           ("userspace/api/", "userspace/yaml/", "userspace/policy/node/")),
-    Stage("soak-dns", soak("names_test", "names_lifetime"), 10, ("userspace/names/", "userspace/daemon/dns/")),
-    Stage("soak-distribution", soak("fleet_simulator_test", "e2e_distribution_outage", "e2e_distribution_scale"), 5,
+    Stage("soak-dns", Soak(["names_test", "names_lifetime"]), 10, ("userspace/names/", "userspace/daemon/dns/")),
+    Stage("soak-distribution", Soak(["fleet_simulator_test", "e2e_distribution_outage", "e2e_distribution_scale"]), 5,
           ("userspace/distribution/", "userspace/daemon/fleet/")),
-    Stage("soak-gossip", soak("fabric_simulator_test"), 20, ("userspace/fabric/",)),
-    Stage("soak-fabric", soak("fabric_state"), 75, ("userspace/fabric/", "userspace/daemon/gossip/")),
+    Stage("soak-gossip", Soak(["fabric_simulator_test"]), 20, ("userspace/fabric/",)),
+    Stage("soak-fabric", Soak(["fabric_state"]), 75, ("userspace/fabric/", "userspace/daemon/gossip/"), is_idle=True),
     Stage("images-packages", images("images_debian_packages", "images_packages"), 10, PACKAGING),
     Stage("images-appliance", images("images_single", "images_same_bytes", "images_cluster"), 20, PACKAGING),
 ]

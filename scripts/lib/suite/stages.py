@@ -1,6 +1,7 @@
 """Turns the words of the command line into stages, and runs them until a deadline."""
+import contextlib
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 import changes
 
@@ -8,7 +9,7 @@ from . import first_tier
 from .commands import ROOT, DeadlineReached
 from .report import clock
 from .runner import Runner, StageFailed
-from .shards import SHARDS, TIDY, Stage, in_rotation
+from .shards import SHARDS, TIDY, Soak, Stage, in_rotation
 
 FIRST_TIER = Stage("functional", first_tier.functional, 12)
 STAGES = [FIRST_TIER, Stage("unit", first_tier.unit, 4), Stage("live", first_tier.live, 10), TIDY, *SHARDS]
@@ -17,7 +18,7 @@ STAGES = [FIRST_TIER, Stage("unit", first_tier.unit, 4), Stage("live", first_tie
 def selected_by(word: str) -> list[Stage]:
     """`asan` selects asan-unit and asan-live. An unknown word selects nothing."""
     if word == "full":
-        return [TIDY, *SHARDS]
+        return [overlapped("full", [TIDY, *SHARDS])]
     if word == "rotation":
         return in_rotation(SHARDS, changes.recent(ROOT), changes.commit_count(ROOT))
     return [stage for stage in STAGES if word in (stage.name, stage.name.partition("-")[0])]
@@ -44,3 +45,25 @@ def run(runner: Runner, stages: Sequence[Stage]) -> None:
         outcome = outcome_of(runner, stage)
         runner.report.stages.append(f"{stage.name:18} {clock(time.monotonic() - start):>8}  {outcome}")
         print("==", runner.report.stages[-1])
+
+
+@contextlib.contextmanager
+def in_background(runner: Runner, stage: Stage) -> Iterator[None]:
+    """The stage's line in the summary gives the time for which the run waited for it after the `with` block."""
+    assert isinstance(stage.action, Soak)
+    with contextlib.ExitStack() as running:
+        running.enter_context(stage.action.running(runner))
+        yield
+        run(runner, [Stage(stage.name, lambda _: running.close(), 0)])
+
+
+def overlapped(name: str, stages: Sequence[Stage]) -> Stage:
+    """Returns one stage in which the idle stages run beside the others."""
+    idle, busy = [stage for stage in stages if stage.is_idle], [stage for stage in stages if not stage.is_idle]
+
+    def action(runner: Runner) -> None:
+        with contextlib.ExitStack() as background:
+            for stage in idle:
+                background.enter_context(in_background(runner, stage))
+            run(runner, busy)
+    return Stage(name, action, sum(stage.minutes for stage in busy))
