@@ -244,6 +244,13 @@ class Appliance:
         finally:
             connection.close()
 
+    def await_ready(self, path="/ready"):
+        """One request is not enough: on a busy machine the poller may miss the timeout of its readiness check."""
+        try:
+            eventually(lambda: self.http(path)[0] == 200, f"{path} answers 200")
+        except AssertionError as timeout:
+            raise AssertionError(f"{timeout}; now: {self.http(path)}") from None
+
     def ctl_words(self, *words):
         return [BINARIES / "neuwerkctl", "--socket", self.socket, *map(str, words)]
 

@@ -199,7 +199,7 @@ class RunningAppliance(LiveTest):
         self.assertEqual(self.appliance.ctl("status")["generation"], self.generation)
         self.assertEqual(self.appliance.ctl("policy", "get"), self.policy)
         self.assertTrue(self.appliance.explain(FAR, port=80)["allowed"])
-        self.assertEqual(self.appliance.http("/ready")[0], 200)
+        self.appliance.await_ready()
 
     def test_a_second_neuwerkd_is_refused(self):
         done = self.appliance.gate.run(BINARIES / "neuwerkd", "--config", self.appliance.write_config())

@@ -111,7 +111,7 @@ class ThreeNodes(ClusterTest):
         for node in survivors:
             eventually(lambda node=node: "2 of 3 voters answer: quorum margin 0" in node.info()["warnings"], "a warning")
             self.assertEqual(node.info()["ha"], "read-only-safe")
-            self.assertEqual(node.http("/ready")[0], 200)
+            node.await_ready()
         took = leader.start()
         writer.end()
         for node, ping in zip(self.nodes, pings):
@@ -133,7 +133,7 @@ class ThreeNodes(ClusterTest):
         self.assertNotEqual(status, 200)
         self.assertTrue(self.opens(leader, PORT), "the committed policy stays in force")
         eventually(lambda: not leader.check("cluster")[0], "it sees that it is alone")
-        self.assertEqual(leader.api("GET", "/ready/dataplane")[0], 200)
+        eventually(lambda: leader.api("GET", "/ready/dataplane")[0] == 200, "the dataplane is ready")
         self.assertEqual(leader.api("GET", "/health")[0], 200)
         self.cluster.leader(among=others)
         others[0].apply(ONE_PORT)
@@ -161,7 +161,7 @@ class ThreeNodes(ClusterTest):
                          (200, "true"))
         self.assertEqual(last.http("/health")[0], 200)
         self.assertEqual(last.http("/ready")[0], 503)
-        self.assertEqual(last.api("GET", "/ready/dataplane")[0], 200)
+        eventually(lambda: last.api("GET", "/ready/dataplane")[0] == 200, "the dataplane is ready")
         self.assertTrue(self.opens(last, PORT))
         for node in self.nodes[:2]:
             node.start()

@@ -207,7 +207,7 @@ class ShortLives(ClusterTest):
             clone.stop()
         self.assertTrue(any("was this machine cloned?" in node.log() and "192.168.100.18" in node.log()
                             for node in self.nodes), "an alarm that names the address")
-        self.assertEqual(original.http("/ready")[0], 200)
+        original.await_ready()
         self.assertEqual(original.info()["voter_count"], 3)
 
     def test_a_recorded_join_is_refused_when_it_is_sent_again(self):

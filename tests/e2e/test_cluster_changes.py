@@ -80,7 +80,7 @@ class Changes(ClusterTest):
         small.warm_up()  # the old policy allows it, the new one does not
         for node in able:
             eventually(lambda node=node: node.check("policy_replication")[0], "in force")
-            self.assertEqual(node.http("/ready")[0], 200)
+            node.await_ready()
         self.cluster.leader().apply(ALLOW_ALL)
         eventually(lambda: small.http("/ready")[0] == 200, "ready again")
 

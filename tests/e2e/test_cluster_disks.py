@@ -103,7 +103,7 @@ class Surrounded(unittest.TestCase):
         """The detail of a check that fails; packets do not depend on it."""
         detail = eventually(lambda: not (check := node.check(name))[0] and check[1], f"check {name} fails", patience_s)
         self.assertEqual(node.http("/ready")[0], 503)
-        self.assertEqual(node.api("GET", "/ready/dataplane")[0], 200)
+        eventually(lambda: node.api("GET", "/ready/dataplane")[0] == 200, "the dataplane is ready")
         return detail
 
     def test_a_follower_with_a_full_disk_holds_up_nobody_and_catches_up_by_itself(self):

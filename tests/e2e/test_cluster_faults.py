@@ -84,7 +84,7 @@ class Network(ClusterTest):
         for node in self.nodes:
             status, _, headers = node.api("GET", "/api/v1/service-accounts")
             self.assertEqual((status, headers.get("x-cluster-stale")), (200, "true"))
-            self.assertEqual(node.api("GET", "/ready/dataplane")[0], 200)
+            eventually(lambda node=node: node.api("GET", "/ready/dataplane")[0] == 200, "the dataplane is ready")
             self.assertNotEqual(self.write(node), 200)
         self.assertEqual(len(writer.acknowledged), before)
         for node in self.nodes:

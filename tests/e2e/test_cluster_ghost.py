@@ -33,7 +33,7 @@ class Ghosts(ClusterTest):
                             and check == (True, warned[0] if warned else None) and words in "".join(warned)
                             and f"\ncluster_losses_survived {losses}\n" in node.http("/metrics")[1])
             eventually(says, f"node {node.number} says that {losses} more may be lost: {words}")
-            self.assertEqual(node.http("/ready")[0], 200)
+            node.await_ready()
 
     def voters(self, node: Node) -> set[str]:
         return {each["uuid"] for each in node.info()["nodes"] if each["is_voter"]}

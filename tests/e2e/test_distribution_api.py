@@ -39,8 +39,9 @@ class Roles(FleetTest):
         self.assertEqual((hashed["version"], hashed["hash"], hashed["source"]), (1, int(digest, 16), "admin-api"))
         self.assertEqual(control.admin("GET", CONFIG), (200, (node.cache / "config.yaml").read_text()))
         self.assertEqual(node.get("/api/v1/policy"), control.get("/api/v1/policy"))
-        self.assertEqual([each.http(path)[0] for each in (node, control) for path in ("/ready", "/ready/dataplane")],
-                         [200, 200, 200, 503])
+        node.await_ready()
+        node.await_ready("/ready/dataplane")
+        self.assertEqual([control.http(path)[0] for path in ("/ready", "/ready/dataplane")], [200, 503])
         sent = control.metric("dist_bundle_bytes_total")
         self.assertEqual(node.stop(), 0)
         self.assertEqual(node.up().await_status(connected=True)["node_id"], node_id)

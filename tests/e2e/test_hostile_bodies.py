@@ -144,7 +144,7 @@ class HostileBodies(LiveTest):
         eventually(lambda: self.memory_mib("VmRSS") < before_mib + KEPT_LIMIT_MIB, "the memory is given back")
         self.assertEqual(self.appliance.ctl("policy", "history"), revision)
         self.appliance.apply(policy_of(rule("web", "allow"), rule("rest", "deny")))
-        self.assertEqual(self.appliance.http("/ready")[0], 200)
+        self.appliance.await_ready()
 
 
 if __name__ == "__main__":

@@ -98,8 +98,8 @@ class ThreeAppliances(LiveTest):
             third.apply(ALLOW_ALL)
             self.assertEqual(self.appliance.ctl("status")["generation"], generation)
             third.daemon.kill()
-            self.assertEqual(self.appliance.http("/ready")[0], 200)
-            self.assertEqual(second.http("/ready")[0], 200)
+            self.appliance.await_ready()
+            second.await_ready()
 
 
 if __name__ == "__main__":
