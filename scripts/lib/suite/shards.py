@@ -1,6 +1,7 @@
 """Lists the shards of the second tier, and puts them in the order in which CI runs them."""
 from collections.abc import Callable, Collection, Sequence
 from contextlib import AbstractContextManager
+from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
@@ -25,7 +26,8 @@ def command(*words: str) -> Action:
     return action
 
 
-class Soak(NamedTuple):
+@dataclass(frozen=True)
+class Soak:
     """An action that runs the tests with their long counts."""
     tests: Sequence[str]
     preset: str = "dev"
