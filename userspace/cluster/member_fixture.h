@@ -12,11 +12,13 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <atomic>
 #include <ctime>
 #include <filesystem>
 #include <fstream>
 #include <map>
+#include <source_location>
 #include <thread>
 
 namespace neuwerk::cluster {
@@ -30,6 +32,8 @@ inline bool wait_between_joins(std::chrono::milliseconds delay)
 
 class Lab {
 public:
+	using Location = std::source_location;
+
 	Lab() = default;
 	~Lab()
 	{
@@ -97,32 +101,43 @@ public:
 	{
 		return "127.0.0.1:" + std::to_string(members[number]->join_port());
 	}
+	// A timeout fails the test case at the caller's line.
 	template <typename Condition>
-	static void await(const Condition &holds)
+	static void await(const Condition &holds, Location caller = Location::current())
 	{
-		while (!holds())
-			std::this_thread::yield();
+		constexpr auto timeout = std::chrono::seconds(60);
+		constexpr auto poll_interval = std::chrono::milliseconds(1);
+		const auto deadline = std::chrono::steady_clock::now() + timeout;
+		while (!holds()) {
+			if (std::chrono::steady_clock::now() > deadline)
+				ADD_FAIL_AT(caller.file_name(), int(caller.line()), "the wait timed out");
+			std::this_thread::sleep_for(poll_interval);
+		}
 	}
-	void await_voters(std::size_t count)
+	void await_voters(std::size_t count, Location caller = Location::current())
 	{
-		await([&] {
-			for (auto &[_, member] : members)
-				if (member->store().status().configuration.voters.size() != count)
-					return false;
-			return true;
-		});
+		const auto agrees = [&](const auto &entry) {
+			return entry.second->store().status().configuration.voters.size() == count;
+		};
+		await([&] { return std::ranges::all_of(members, agrees); }, caller);
 	}
-	int leader(int except = 0)
+	int leader(int except = 0, Location caller = Location::current())
 	{
-		for (;;)
-			for (auto &[number, member] : members)
-				if (number != except &&
-				    member->store().status().role == consensus::Role::leader)
-					return number;
+		const auto leads = [&](const auto &entry) {
+			return entry.first != except &&
+			       entry.second->store().status().role == consensus::Role::leader;
+		};
+		auto found = members.end();
+		await([&] { return (found = std::ranges::find_if(members, leads)) != members.end(); },
+		      caller);
+		return found->first;
 	}
-	void must_write(int number, const std::string &key)
+	void must_write(int number, const std::string &key, Location caller = Location::current())
 	{
-		await([&] { return bool(members[number]->store().write({{state::put(key, "v")}, "test"})); });
+		const auto write = [&] {
+			return bool(members[number]->store().write({{state::put(key, "v")}, "test"}));
+		};
+		await(write, caller);
 	}
 	bool has(int number, const std::string &key)
 	{
