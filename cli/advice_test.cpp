@@ -41,12 +41,12 @@ TEST_CASE("a refusal over HTTPS says what is the matter with the token")
 	const auto refused = [&](const std::string &token) {
 		return advice(ErrorKind::unauthenticated, "jwt expired", {.server = server, .token = token});
 	};
-	CHECK(refused("").starts_with("no token was sent: --token, $NEUWERK_TOKEN, or "));
-	CHECK(refused(old_token).starts_with("the token of alice ended at 2023-11-14T22:13:20Z; "));
+	CHECK(refused("").starts_with("no token was sent: use --token, $NEUWERK_TOKEN, or "));
+	CHECK(refused(old_token).starts_with("the token of alice expired at 2023-11-14T22:13:20Z; "));
 	CHECK(refused(good_token).starts_with("the token of bob is for another appliance, or was revoked; "));
-	CHECK(refused("opaque").starts_with("the token is not whole, or none; "));
+	CHECK(refused("opaque").starts_with("the token is truncated or malformed; "));
 	CHECK(advice(ErrorKind::forbidden, "admin role required", {.server = server, .token = old_token}) ==
-	      "the token of alice may only read");
+	      "the token of alice is read-only");
 	CHECK(advice(ErrorKind::forbidden, "no", {.server = server, .token = good_token}).empty());
 	CHECK(advice(ErrorKind::unauthenticated, "its certificate is not trusted", {.server = server})
 		      .empty());
@@ -56,21 +56,22 @@ TEST_CASE("who is not reached gets the next thing to try, and nobody else does")
 {
 	const std::string silent = "cannot connect to https://fw: Connection refused";
 	CHECK(advice(ErrorKind::unavailable, silent, {.server = "https://fw"}) ==
-	      "without a port 443 is asked, neuwerkd listens on 8443: --server fw:8443");
+	      "port 443 was used, but neuwerkd listens on 8443 by default: try --server fw:8443");
 	CHECK(advice(ErrorKind::unavailable, silent, {.server = "https://[::1]"}).ends_with(" [::1]:8443"));
 	CHECK(advice(ErrorKind::unavailable, silent, {.server = "https://[::1]:1"}).empty());
 	CHECK(advice(ErrorKind::unavailable, silent, {.server = "https://fw:8443"}).empty());
 	const Target local{.socket = default_socket};
 	CHECK(advice(ErrorKind::unavailable, "neuwerkd is not running: there is no socket", local)
-		      .starts_with("`systemctl status neuwerkd` says more"));
+		      .starts_with("check `systemctl status neuwerkd`"));
 	CHECK(advice(ErrorKind::unavailable, "neuwerkd runs (pid 7) and does not answer", local)
-		      .starts_with("`systemctl status neuwerkd` says more"));
+		      .starts_with("check `systemctl status neuwerkd`"));
 	const Error absent{ErrorKind::unavailable, "neuwerkd is not running: there is no socket"};
 	CHECK(advice_on(absent, local, now_s, false).starts_with("it is not installed on this host; "));
 	for (const Target &asked : {local, Target{.server = "https://fw:8443"}})
 		CHECK(advice(ErrorKind::unavailable, "cluster api status 503: leader unknown", asked)
 			      .find("`neuwerkctl cluster info`") != std::string::npos);
-	CHECK(advice(ErrorKind::forbidden, "may not open /x: only root may", local).starts_with("sudo, or "));
+	CHECK(advice(ErrorKind::forbidden, "may not open /x: permission denied", local)
+		      .starts_with("use sudo, or "));
 	CHECK(advice(ErrorKind::unavailable, "performance mode is disabled", local).empty());
 	CHECK(advice(ErrorKind::conflict, "no", local).empty());
 }

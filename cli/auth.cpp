@@ -77,7 +77,7 @@ Result<> check_roles(const Words &words)
 		    !lower(role).starts_with("cache."))
 			return fail(ErrorKind::invalid_argument,
 				    text("--roles: '", role,
-					 "' is none of admin, readonly, cluster.view, cache.NAME",
+					 "' is not one of admin, readonly, cluster.view, cache.NAME",
 					 near.empty() ? "" : text("; did you mean ", near, '?')));
 	}
 	return {};
@@ -103,7 +103,7 @@ Result<> mint(const Session &session)
 		body.set("roles", roles);
 	}
 	if (!words.has("--roles"))
-		session.note("without --roles admin this token may only read");
+		session.note("this token is read-only; use --roles admin for write access");
 	return session.send("POST", "/api/v1/local/tokens", body, [&](const Json &answer) {
 		return session.is_table() ? answer["token"].text() + '\n'
 					  : structured(answer, session.style.format);
@@ -118,7 +118,7 @@ Result<> check_target(const Words &words)
 	const std::string cluster = words.get("--cluster-addr");
 	if (cluster.empty())
 		return words.has("--cluster-tls-dir")
-			       ? fail(ErrorKind::invalid_argument, "--cluster-tls-dir is for --cluster-addr")
+			       ? fail(ErrorKind::invalid_argument, "--cluster-tls-dir needs --cluster-addr")
 			       : Result<>{};
 	if (words.has("--http-tls-dir"))
 		return fail(ErrorKind::invalid_argument, "choose either cluster auth (--cluster-addr) or "
@@ -134,14 +134,14 @@ std::vector<Option> with_target(std::vector<Option> options)
 {
 	options.push_back({.name = "--http-tls-dir",
 			   .value = "DIRECTORY",
-			   .help = "this host, as without a target: over the local socket",
+			   .help = "Use the local socket (the default); DIRECTORY is ignored",
 			   .is_file = true});
 	options.push_back({.name = "--cluster-addr",
 			   .value = "HOST:PORT",
-			   .help = "any node of the cluster, by its cluster listener as it advertises it"});
+			   .help = "Connect to the advertised cluster listener of any member"});
 	options.push_back({.name = "--cluster-tls-dir",
 			   .value = "DIRECTORY",
-			   .help = "the certificate to show there; default /var/lib/neuwerk/cluster/tls",
+			   .help = "Certificates for --cluster-addr (default /var/lib/neuwerk/cluster/tls)",
 			   .is_file = true});
 	return options;
 }
@@ -152,7 +152,7 @@ std::vector<Command> auth_commands()
 {
 	return {
 		{.words = "auth key list",
-		 .help = "all keys; `signing` stands at the one that signs new tokens",
+		 .help = "List the signing keys",
 		 .options = with_target({}),
 		 .run =
 			 [](Session &session) {
@@ -163,7 +163,7 @@ std::vector<Command> auth_commands()
 		 .check = check_target,
 		 .local = true},
 		{.words = "auth key rotate",
-		 .help = "a new key signs from now on; older ones go on verifying",
+		 .help = "Create a new signing key; existing tokens stay valid",
 		 .options = with_target({}),
 		 .run =
 			 [](Session &session) {
@@ -174,23 +174,23 @@ std::vector<Command> auth_commands()
 		 .check = check_target,
 		 .local = true},
 		{.words = "auth key retire",
-		 .help = "every token of this key is invalid at once",
+		 .help = "Retire a key and invalidate every token that it signed",
 		 .options = with_target(
-			 {{.name = "KID", .help = "as `auth key list` shows it", .required = true}}),
+			 {{.name = "KID", .help = "Key ID from `auth key list`", .required = true}}),
 		 .run = [](Session &session) { return retire(session); },
 		 .check = check_target,
 		 .local = true},
 		{.words = "auth token mint",
-		 .help = "a token, printed alone on one line; without --roles it may only read",
+		 .help = "Create and print a user token (read-only by default)",
 		 .options = with_target(
-			 {{.name = "--sub", .value = "ID", .help = "who it is for", .required = true},
+			 {{.name = "--sub", .value = "ID", .help = "User name (subject)", .required = true},
 			  {.name = "--ttl",
 			   .value = "DURATION",
-			   .help = "how long it is good: 12h, 30d, 1y; default 90d, with --cluster-addr 1h"},
-			  {.name = "--kid", .value = "KID", .help = "sign with this key"},
+			   .help = "Lifetime, such as 12h or 30d (default 90d; 1h with --cluster-addr)"},
+			  {.name = "--kid", .value = "KID", .help = "ID of the key to sign with"},
 			  {.name = "--roles",
 			   .value = "ROLES",
-			   .help = "separated by commas: admin, readonly, cluster.view, cache.NAME"}}),
+			   .help = "Comma-separated roles: admin, readonly, cluster.view, cache.NAME"}}),
 		 .run = [](Session &session) { return mint(session); },
 		 .check =
 			 [](const Words &words) {

@@ -50,8 +50,9 @@ public:
 	Result<> close(const std::string &expected_bytes)
 	{
 		if (!fault_ && text(bytes_) != expected_bytes)
-			fault_ = {ErrorKind::unavailable, text("backup: ", bytes_, " bytes came and not ",
-							       expected_bytes, ": try again")};
+			fault_ = {ErrorKind::unavailable,
+				  text("backup: ", bytes_, " bytes received, expected ", expected_bytes,
+				       ": try again")};
 		if (!fault_ && !is_output() && fsync(file_.get()) != 0)
 			fault_ = system_error("fsync", part(), errno);
 		if (fault_) {
@@ -136,7 +137,7 @@ Result<> check_restore(const Words &words)
 {
 	if (words.has("FILE") != words.has("--from-state"))
 		return {};
-	return fail(ErrorKind::invalid_argument, "either FILE or --from-state");
+	return fail(ErrorKind::invalid_argument, "specify either FILE or --from-state");
 }
 
 } // namespace
@@ -144,29 +145,27 @@ Result<> check_restore(const Words &words)
 std::vector<Command> backup_commands()
 {
 	std::vector<Option> options = neuwerkd_options();
-	for (const Option &own : std::vector<Option>{
-		     {.name = "--from-state",
- .help = "instead of FILE: from what this node, the last of its cluster, still holds"},
-		     {.name = "--set-aside",
-		     .help = "rename what this node has, and go on; nothing is deleted"},
-		     {.name = "--check",
-		     .help = "say what it is and whether it would open, beside a neuwerkd that runs, too; "
-			     "change nothing"},
-		     {.name = "FILE", .help = "a backup", .is_file = true}})
+	for (const Option &own :
+	     std::vector<Option>{{.name = "--from-state",
+	     .help = "Restore from the data on this node, the last survivor of its cluster"},
+				 {.name = "--set-aside",
+				 .help = "Rename existing data before restoring; nothing is deleted"},
+				 {.name = "--check",
+				 .help = "Only verify and describe the backup; neuwerkd may be running"},
+				 {.name = "FILE", .help = "Backup file", .is_file = true}})
 		options.push_back(own);
 	return {
 		{.words = "cluster backup",
-		 .help = "the records of the cluster, or of this appliance alone, as one file; stops nothing",
+		 .help = "Back up a running cluster or standalone node to a file",
 		 .options = {{.name = "--output",
 			      .value = "PATH",
-			      .help = "default neuwerk-backup-<time>.tar here; - is standard output",
+			      .help = "Output file, or - for stdout (default neuwerk-backup-<time>.tar)",
 			      .is_file = true},
 			     {.name = "--local",
-			      .help = "as the node that is asked has them, without asking a majority"}},
+			      .help = "Back up this node's copy, which needs no quorum but may be stale"}},
 		 .run = [](Session &session) { return take(session); }},
 		{.words = "cluster restore",
-		 .help = "begin anew from a backup on this host, as a cluster of one; neuwerkd must not run, "
-			 "but for --check",
+		 .help = "Restore a backup on this host as a single node; stop neuwerkd first",
 		 .options = options,
 		 .run = [](Session &session) { return restore(session); },
 		 .check = check_restore,

@@ -16,7 +16,7 @@ TEST_CASE("a backup gets its name when every byte is there, and nobody else may 
 	TestWorld ctl;
 	const Headers seven{{"x-neuwerk-archive-bytes", "7"}}, eight{{"x-neuwerk-archive-bytes", "8"}};
 	CHECK(ctl.answer(200, "archive", eight)({"cluster", "backup", "--output", path}) == 8);
-	CHECK(ctl.error.find("7 bytes came and not 8") != std::string::npos);
+	CHECK(ctl.error.find("7 bytes received, expected 8") != std::string::npos);
 	CHECK(std::filesystem::is_empty(directory.path()));
 
 	CHECK(ctl.answer(200, "archive", seven)({"cluster", "backup", "--output", path}) == 0);

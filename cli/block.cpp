@@ -5,7 +5,7 @@ namespace neuwerk::cli {
 
 std::vector<Command> block_commands()
 {
-	const Option address{.name = "ADDRESS", .help = "an IPv4 address or network", .required = true};
+	const Option address{.name = "ADDRESS", .help = "IPv4 address or network", .required = true};
 	const auto list = [](Session &session) {
 		return session.show("/api/v1/blocks", as_list(session.style,
 							      {{"NETWORK", "network"},
@@ -17,14 +17,14 @@ std::vector<Command> block_commands()
 	};
 	return {
 		{.words = "block",
-		 .help = "drop all packets from and to an address for a time, on every node",
+		 .help = "Temporarily block all traffic to and from an address",
 		 .options = {address,
 			     {.name = "--for",
 			      .value = "DURATION",
-			      .help = "then it ends by itself; at most 24h",
+			      .help = "Duration of the block, at most 24h",
 			      .required = true},
-			     {.name = "--reason", .value = "TEXT", .help = "for who finds it later"},
-			     fabric_option("only in this one")},
+			     {.name = "--reason", .value = "TEXT", .help = "Reason, shown by `blocks`"},
+			     fabric_option("Send to this fabric only (default all)")},
 		 .run =
 			 [](Session &session) {
 				 return emit_event(session, "block.ip", session.words.get("ADDRESS"),
@@ -32,13 +32,13 @@ std::vector<Command> block_commands()
 			 },
 		 .check = check_for},
 		{.words = "unblock",
-		 .help = "end a block now",
-		 .options = {address, fabric_option("only in this one")},
+		 .help = "Remove a block",
+		 .options = {address, fabric_option("Send to this fabric only (default all)")},
 		 .run =
 			 [](Session &session) {
 				 return emit_event(session, "unblock.ip", session.words.get("ADDRESS"), "");
 			 }},
-		{.words = "blocks", .help = "the blocks that are in force", .run = list},
+		{.words = "blocks", .help = "List the active blocks", .run = list},
 	};
 }
 

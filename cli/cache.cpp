@@ -31,8 +31,8 @@ Result<> put_entry(Session &session)
 
 std::vector<Command> cache_commands()
 {
-	const Option cache{.name = "CACHE", .help = "its name in the configuration", .required = true};
-	const Option key{.name = "KEY", .help = "of the entry", .required = true};
+	const Option cache{.name = "CACHE", .help = "Cache name from config.yaml", .required = true};
+	const Option key{.name = "KEY", .help = "Key of the entry", .required = true};
 	const auto get = [](Session &session) {
 		return session.client().get(entry_path(session.words)).map([&](const Answer &answer) {
 			session.print(answer.response.body);
@@ -45,20 +45,20 @@ std::vector<Command> cache_commands()
 	};
 	return {
 		{.words = "cache get",
-		 .help = "print the value of an entry",
+		 .help = "Print the value of a cache entry",
 		 .options = {cache, key},
 		 .run = get},
 		{.words = "cache put",
-		 .help = "write an entry",
+		 .help = "Write a cache entry",
 		 .options = {cache,
 			     key,
-			     {.name = "FILE", .help = "its value", .required = true, .is_file = true},
+			     {.name = "FILE", .help = "Value file", .required = true, .is_file = true},
 			     {.name = "--for",
 			      .value = "DURATION",
-			      .help = "how long it lives; 1h, at most 24h"}},
+			      .help = "Lifetime of the entry (default 1h, at most 24h)"}},
 		 .run = put_entry,
 		 .check = check_for},
-		{.words = "cache delete", .help = "delete an entry", .options = {cache, key}, .run = erase},
+		{.words = "cache delete", .help = "Delete an entry", .options = {cache, key}, .run = erase},
 	};
 }
 

@@ -105,16 +105,15 @@ Json question()
 
 TEST_CASE("status of a healthy node")
 {
-	CHECK(render_status(json_of(healthy()), table) ==
-	      "neuwerkd 0.1.0 (pid 12): ready\n"
-	      "policy  generation 3 (admin-api by local:root)\n"
-	      "snat    auto 203.0.113.1\n"
-	      "ports   eth-inside inside, mtu 1500\n"
-	      "        eth-outside outside, mtu 1500\n"
-	      "poller  pid 13, 2 flows (1 taken over at its start)\n"
-	      "\n"
-	      "CHECK         STATE  DETAIL\n"
-	      "policy_ready  ok     generation 3\n");
+	CHECK(render_status(json_of(healthy()), table) == "neuwerkd 0.1.0 (pid 12): ready\n"
+							  "policy  generation 3 (admin-api by local:root)\n"
+							  "snat    auto 203.0.113.1\n"
+							  "ports   eth-inside inside, mtu 1500\n"
+							  "        eth-outside outside, mtu 1500\n"
+							  "poller  pid 13, 2 flows (1 adopted at startup)\n"
+							  "\n"
+							  "CHECK         STATE  DETAIL\n"
+							  "policy_ready  ok     generation 3\n");
 }
 
 TEST_CASE("status of a node without poller and policy says what that means")
@@ -126,7 +125,7 @@ TEST_CASE("status of a node without poller and policy says what that means")
 	status.mutable_checks(0)->set_ok(false);
 	const std::string text = render_status(json_of(status), table);
 	CHECK(text.starts_with("neuwerkd 0.1.0 (pid 12): NOT READY\npolicy  none: everything is dropped\n"));
-	CHECK(text.find("poller  does not answer: established flows go on, new ones are dropped\n") !=
+	CHECK(text.find("poller  does not answer: established flows continue, new ones are dropped\n") !=
 	      text.npos);
 	CHECK(text.find("policy_ready  FAILS  ") != text.npos);
 }
@@ -271,7 +270,7 @@ TEST_CASE("an explanation names what drops a packet that the policy allows, and 
 			R"({"allowed":true,"policy_allows":true,"group":"g","rule":"web","ingress":"eth1",)"
 			R"("egress":"eth0","gateway":"203.0.113.1","external_address":"203.0.113.9"})"),
 		table);
-	CHECK(passed.ends_with("  way         eth1 -> eth0, gateway 203.0.113.1, as 203.0.113.9\n"));
+	CHECK(passed.ends_with("  route       eth1 -> eth0, gateway 203.0.113.1, SNAT to 203.0.113.9\n"));
 }
 
 TEST_CASE("an explanation says what would happen and which words of the policy decide it")
@@ -292,8 +291,7 @@ TEST_CASE("an explanation says what would happen and which words of the policy d
 	answer.set_audit("clients/no-mail");
 	CHECK(render_explanation(question(), json_of(answer), table)
 		      .find("ALLOWED by rule 'no-mail' of group 'clients'\n"
-			    "  audit mode: the policy says deny, but this part of "
-			    "it only reports\n"
+			    "  audit mode: the policy would deny this, but the denial is only reported\n"
 			    "  an audit-mode rule would deny it: clients/no-mail\n") != std::string::npos);
 	answer.clear_rule();
 	CHECK(render_explanation(question(), json_of(answer), table)
@@ -305,6 +303,6 @@ TEST_CASE("an explanation says what would happen and which words of the policy d
 	CHECK(render_explanation(question(), json_of(answer), table)
 		      .find("by its direction, before any rule") != std::string::npos);
 	answer.clear_group();
-	CHECK(render_explanation(question(), json_of(answer), table).find("before policy was asked") !=
+	CHECK(render_explanation(question(), json_of(answer), table).find("before policy evaluation") !=
 	      std::string::npos);
 }

@@ -170,8 +170,8 @@ Result<> check_voters(const Words &words)
 }
 
 const Option http_option{
-	.name = "--http-addr", .value = "IP:PORT", .help = "ask this node over HTTPS, with --token and --ca"};
-const Option force_option{.name = "--force", .help = "even if the node asks to remove itself"};
+	.name = "--http-addr", .value = "IP:PORT", .help = "Connect to this node over HTTPS; needs --token"};
+const Option force_option{.name = "--force", .help = "Allow removing the leader"};
 
 } // namespace
 
@@ -179,8 +179,8 @@ std::vector<Command> cluster_commands()
 {
 	return {
 		{.words = "cluster members list",
-		 .help = "one line per node",
-		 .options = {http_option, {.name = "--force", .help = "refused here, as by the reference"}},
+		 .help = "List the cluster members",
+		 .options = {http_option, {.name = "--force", .help = "Not valid for this command"}},
 		 .run = [](Session &session) { return list_members(session); },
 		 .check = [](const Words &words) -> Result<> {
 			 if (words.has("--force"))
@@ -189,22 +189,22 @@ std::vector<Command> cluster_commands()
 			 return check_target(words);
 		 }},
 		{.words = "cluster members remove",
-		 .help = "take a node out of the cluster",
+		 .help = "Remove a node from the cluster",
 		 .options = {http_option,
 			     force_option,
 			     {.name = "NODE_ID",
-			      .help = "as `cluster members list` or `cluster info` shows it",
+			      .help = "Node ID from `cluster members list` or `cluster info`",
 			      .required = true,
 			      .missing = "members remove requires <node-id>"}},
 		 .run = [](Session &session) { return remove_member(session); },
 		 .check = check_removal},
 		{.words = "cluster voters set",
-		 .help = "which nodes vote",
+		 .help = "Replace the set of voting members",
 		 .options = {http_option,
 			     force_option,
 			     {.name = "--ids",
 			      .value = "ID,ID",
-			      .help = "ids, separated by commas",
+			      .help = "Comma-separated node IDs",
 			      .required = true}},
 		 .run = [](Session &session) { return set_voters(session); },
 		 .check = check_voters},

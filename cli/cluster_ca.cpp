@@ -30,7 +30,7 @@ std::string render_rotation(const Json &rotation)
 	for (const Json &node : rotation["missing"].items())
 		out += text("waits for  ", node.text(), '\n');
 	for (const Json &node : rotation["without"].items())
-		out += text("without    ", node.text(), ", which comes back by its bootstrap token\n");
+		out += text("without    ", node.text(), ", which rejoins with its bootstrap token\n");
 	return out;
 }
 
@@ -59,19 +59,18 @@ std::vector<Command> cluster_ca_commands()
 {
 	return {
 		{.words = "cluster ca show",
-		 .help = "who signs the nodes' certificates, and how far its replacement is",
+		 .help = "Show the cluster CA and the progress of a rotation",
 		 .run =
 			 [](Session &session) {
 				 return administer(session, "ca-show", "", render_ca(session.style));
 			 }},
 		{.words = "cluster ca rotate",
-		 .help = "replace the cluster CA: trusted by every node first, then every certificate is "
-			 "renewed",
+		 .help = "Replace the cluster CA and renew all node certificates",
 		 .options = {{.name = "--without-missing",
-			      .help = "go on without the nodes that a rotation under way waits for"}},
+			      .help = "Continue a rotation without the nodes that it is waiting for"}},
 		 .run = [](Session &session) { return rotate(session); }},
 		{.words = "cluster plan clear",
-		 .help = "take away a change of the voters whose record cannot be read",
+		 .help = "Delete an unreadable membership change plan",
 		 .run =
 			 [](Session &session) {
 				 return administer(session, "plan-clear", "", [&](const Json &answer) {

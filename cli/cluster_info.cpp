@@ -27,7 +27,7 @@ std::string uuid_of(const Json &info, const std::string &node_id)
 std::string availability(const Json &info, const Style &style)
 {
 	if (info["ha"].text() == "read-only-safe")
-		return "no: several voters have every record, but all of these are needed to write";
+		return "no: the data is replicated, but writes need every connected voter";
 	return info["ha"].truth() ? green("yes", style) : red("no", style);
 }
 
@@ -219,16 +219,15 @@ Result<> preflight(const Session &session)
 			     "no members", session.style));
 	if (failed_count == 0)
 		return {};
-	return fail(ErrorKind::unavailable,
-		    text("preflight: ", failed_count, " of ", listeners->size(),
-			 " listeners cannot be reached from here: a stopped node, a bind address or a packet "
-			 "filter"));
+	return fail(ErrorKind::unavailable, text("preflight: ", failed_count, " of ", listeners->size(),
+						 " listeners cannot be reached from here: check for a "
+						 "stopped node, a wrong bind address or a packet filter"));
 }
 
 Result<> check_preflight(const Words &words)
 {
 	if (words.has("--seed") && words.has("--join-port"))
-		return fail(ErrorKind::invalid_argument, "--join-port stands beside --seed, which names it");
+		return fail(ErrorKind::invalid_argument, "--join-port and --seed are mutually exclusive");
 	if (!words.has("--seed") && words.has("--cluster-port"))
 		return fail(ErrorKind::invalid_argument, "--cluster-port is for --seed only");
 	if (!words.has("--seed"))
@@ -250,8 +249,8 @@ std::vector<Command> cluster_info_commands()
 {
 	return {
 		{.words = "cluster info",
-		 .help = "leader, quorum and every node, as the node that is asked sees them",
-		 .options = {{.name = "--watch", .help = "again every second, until Ctrl-C"}},
+		 .help = "Show the leader, the quorum and the state of each node",
+		 .options = {{.name = "--watch", .help = "Refresh every second until Ctrl-C"}},
 		 .run =
 			 [](Session &session) {
 				 return watch_info(session, [&](const Json &info) {
@@ -259,15 +258,13 @@ std::vector<Command> cluster_info_commands()
 				 });
 			 }},
 		{.words = "cluster preflight",
-		 .help = "whether the listeners of all members, or of a seed, can be reached from here",
+		 .help = "Check that this host can reach the cluster and join listeners",
 		 .options = {{.name = "--seed",
 			      .value = "HOST:PORT",
-			      .help = "join listener of a member, before there is a cluster"},
+			      .help = "Check only the node with this join listener, before joining"},
 			     port_option("--cluster-port",
-					 "its cluster listener, by default the port before --seed's"),
-			     port_option(
-				     "--join-port",
-				     "join listener of the members, by default where each says that it is")},
+					 "Cluster port of the seed (default: the --seed port minus 1)"),
+			     port_option("--join-port", "Join port of the members (default: as advertised)")},
 		 .run = [](Session &session) { return preflight(session); },
 		 .check = check_preflight},
 	};

@@ -63,7 +63,7 @@ TEST_CASE("a cluster without a leader or without a third voter says so")
 	CHECK(ctl({"cluster", "info"}) == 0);
 	CHECK(ctl.out.find("survives   no further loss\n") != std::string::npos);
 	CHECK(ctl.out.find("leader     none known\n") != std::string::npos);
-	CHECK(ctl.out.find("ha         no: several voters have every record") != std::string::npos);
+	CHECK(ctl.out.find("ha         no: the data is replicated") != std::string::npos);
 	ctl.answer(200, R"({"cluster_id":"c","epoch":1,"self":"1","leader":null,"ha":false,"nodes":[]})");
 	CHECK(ctl({"cluster", "info"}) == 0); // of an older neuwerkd
 	CHECK(ctl.out.find("survives") == std::string::npos);
@@ -187,7 +187,7 @@ TEST_CASE("a rotation of the CA is begun, seen with whom it waits for, and goes 
 		"rotation   since 2027-01-01T00:00:00Z by alice: 1 of 2, every node has to trust the "
 		"new CA\n"
 		"waits for  u3\n"
-		"without    u4, which comes back by its bootstrap token\n"));
+		"without    u4, which rejoins with its bootstrap token\n"));
 	CHECK(ctl.answer(200, "{}")({"cluster", "ca", "rotate", "--without-missing"}) == 0);
 	CHECK(line_of(ctl.requests.back()) ==
 	      R"(POST /api/v1/cluster/administer/ca-rotate {"argument":"without-missing"})");

@@ -71,11 +71,11 @@ Result<> drop(const Session &session)
 std::vector<Command> cluster_token_commands()
 {
 	std::vector<Option> create = neuwerkd_options({"--bootstrap-token-path"});
-	create.push_back({.name = "--kid", .value = "KID", .help = "its name, as 2026-q3", .required = true});
-	const Option kid{.name = "KID", .help = "as `cluster token list` shows it", .required = true};
+	create.push_back({.name = "--kid", .value = "KID", .help = "ID of the new token", .required = true});
+	const Option kid{.name = "KID", .help = "Token ID from `cluster token list`", .required = true};
 	return {
 		{.words = "cluster token create",
-		 .help = "add a random token to the file of this host, which may run or not",
+		 .help = "Add a random token to this host's bootstrap token file",
 		 .options = create,
 		 .run =
 			 [](Session &session) {
@@ -84,17 +84,17 @@ std::vector<Command> cluster_token_commands()
 			 },
 		 .offline = true},
 		{.words = "cluster token list",
-		 .help = "the tokens of the leader's file, and which of them open the cluster root key",
+		 .help = "List the leader's bootstrap tokens",
 		 .run = [](Session &session) { return list(session); }},
 		{.words = "cluster token reseal",
-		 .help = "seal the cluster root key under every token of the leader's file",
+		 .help = "Encrypt the cluster root key with each of the leader's tokens",
 		 .run = [](Session &session) { return reseal(session); }},
 		{.words = "cluster token drop",
-		 .help = "nothing is sealed under this token any more; refused while something must be",
+		 .help = "Delete the copy of the cluster root key that a token decrypts",
 		 .options = {kid},
 		 .run = [](Session &session) { return drop(session); }},
 		{.words = "cluster cert renew",
-		 .help = "let the node that is asked fetch its next certificate now",
+		 .help = "Renew the node's certificate now",
 		 .run =
 			 [](Session &session) {
 				 return administer(session, "cert-renew", "", as_object(session.style));

@@ -30,7 +30,7 @@ const std::string file_argument = "FILE";
 const Option file_option{.name = "-f,--file,--filename", .value = "FILE", .help = ""};
 
 struct Tree {
-	CLI::App root{"Asks a Neuwerk appliance, and tells it what to enforce.", "neuwerkctl"};
+	CLI::App root{"Manage and inspect a Neuwerk egress firewall.", "neuwerkctl"};
 	std::map<std::string, CLI::App *> apps; // by their words; "" is the root
 	std::map<std::string, std::deque<Slot>> slots;
 };
@@ -71,7 +71,7 @@ CLI::App &app_of(Tree &tree, const std::string &words)
 		if (noun.words == words)
 			help = noun.help;
 	CLI::App *app = parent.add_subcommand(words.substr(blank + 1), help)->fallthrough();
-	app->footer("Options of every command: neuwerkctl --help");
+	app->footer("For global options, run: neuwerkctl --help");
 	app->require_subcommand(0, 1);
 	tree.apps[words] = app;
 	return *app;
@@ -158,7 +158,7 @@ std::string fault_of_option(const Option &option, const std::vector<std::string>
 			for (const std::string &choice : option.choices)
 				list += (list.empty() ? "" : ", ") + choice;
 			const std::string near = nearest(value, option.choices);
-			return text(name, ": '", value, "' is none of ", list,
+			return text(name, ": '", value, "' is not one of ", list,
 				    near.empty() ? "" : text("; did you mean ", near, '?'));
 		}
 	}
@@ -177,7 +177,7 @@ std::string settle_file(std::deque<Slot> &slots)
 			continue;
 		if (!argument->values.empty())
 			return text("-f ", slot.values[0], " and ", argument->values[0],
-				    ": one file is enough");
+				    ": specify only one file");
 		argument->values.swap(slot.values);
 	}
 	return {};
@@ -213,7 +213,7 @@ std::string usage_of_noun(const Tree &tree, const std::string &words)
 			out += text("  ", name, std::string(17 - name.size(), ' '), app->get_description(),
 				    '\n');
 		}
-		return out + "\nMore about one of them: neuwerkctl help COMMAND";
+		return out + "\nFor details, run: neuwerkctl help COMMAND";
 	}
 	std::string verbs;
 	for (const CLI::App *app : apps)

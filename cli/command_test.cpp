@@ -45,11 +45,11 @@ TEST_CASE("a wrong command line exits 2, says what is wrong in the words of the 
 		{{"cluster", "voters", "set", "--ids", ","}, "--ids must not be empty"},
 		{{"sysdump", "--bogus"}, "unknown sysdump flag: --bogus"},
 		{{"status", "now"}, "status: 'now' was not expected"},
-		{{"-o", "xml", "status"}, "--output: 'xml' is none of table, json, yaml, jsonl"},
+		{{"-o", "xml", "status"}, "--output: 'xml' is not one of table, json, yaml, jsonl"},
 		{{"flow", "list", "-n", "many"}, "--limit: 'many' is not a number from 1 to 100000"},
 		{{"policy", "apply"}, "missing file"},
 		{{"policy", "apply", "--confirm", "25h", "p"},
-		 "--confirm: '25h' is no duration from 1s to 24h"},
+		 "--confirm: '25h' is not a duration from 1s to 24h"},
 		{{"policy", "rollback", "0"}, "revision: '0' is not a number from 1 to"},
 		{{"token", "mint", "a", "--ttl", "1d", "--eternal"},
 		 "--ttl and --eternal are mutually exclusive"},
@@ -85,13 +85,14 @@ TEST_CASE("a value that is none of those that exist names its neighbour")
 		const char *what;
 	} rows[] = {
 		{{"auth", "token", "mint", "--sub", "a", "--roles", "admin,amdin"},
-		 "--roles: 'amdin' is none of admin, readonly, cluster.view, cache.NAME; did you mean "
+		 "--roles: 'amdin' is not one of admin, readonly, cluster.view, cache.NAME; did you mean "
 		 "admin?"},
 		{{"service-account", "create", "ci", "--role", "amdin"},
-		 "--role: 'amdin' is none of readonly, admin; did you mean admin?"},
+		 "--role: 'amdin' is not one of readonly, admin; did you mean admin?"},
 		{{"audit", "list", "--since", "60"},
 		 "--since: '60' would be Unix time, in 1970: 60m or 60h?"},
-		{{"audit", "list", "--until", "soon"}, "--until: 'soon' is no time such as 1h, 2026-12-20"},
+		{{"audit", "list", "--until", "soon"},
+		 "--until: 'soon' is not a time such as 1h, 2026-12-20"},
 		{{"audit", "list", "--days", "0"}, "--days: '0' is not a number from 1 to 3650"},
 	};
 	for (const auto &row : rows) {
@@ -192,7 +193,7 @@ TEST_CASE("the nearest word decides who is asked")
 	CHECK(ctl({"--context", "none", "status"}) == 4);
 	CHECK(ctl({"--server", "http://c:2", "status"}) == 3);
 	CHECK(ctl.error ==
-	      "neuwerkctl: server: 'http://c:2' would show the token to the network: write https://c:2\n");
+	      "neuwerkctl: server: 'http://c:2' would send the token unencrypted: use https://c:2\n");
 	CHECK(ctl({"--server", "https://c:2/policies", "status"}) == 3);
 	CHECK(ctl.error == "neuwerkctl: server: 'https://c:2/policies' has a path: https://c:2 is enough\n");
 }
@@ -203,7 +204,7 @@ TEST_CASE("contexts are kept in a file that only its owner reads, and tokens are
 	const TemporaryDirectory home;
 	ctl.variables["XDG_CONFIG_HOME"] = home.path();
 	CHECK(ctl({"context", "list"}) == 0);
-	CHECK(ctl.out == "no contexts: the socket of this host is asked\n");
+	CHECK(ctl.out == "no contexts: using the local socket\n");
 	write_file(home / "token", "secret-jwt\n");
 	CHECK(ctl({"context", "set", "far", "--server", "10.0.0.1:8443", "--token-file", home / "token"}) ==
 	      0);

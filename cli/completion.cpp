@@ -26,7 +26,7 @@ struct Place {
 };
 
 // `policy apply -f FILE`, see command_line.cpp.
-const Option file_option{.name = "-f", .value = "FILE", .help = "the file", .is_file = true};
+const Option file_option{.name = "-f", .value = "FILE", .help = "Input file", .is_file = true};
 
 bool takes_file(const Command &command)
 {
@@ -86,12 +86,12 @@ std::map<std::string, Place> places()
 			place.contexts |= option.is_positional() && option.is_context;
 		}
 	}
-	all[""].offers.push_back({"help", "more about a command"});
-	all[""].offers.push_back({"version", "of neuwerkctl"});
+	all[""].offers.push_back({"help", "Show help for a command"});
+	all[""].offers.push_back({"version", "Print the version of neuwerkctl"});
 	for (auto &[words, place] : all) {
 		for (const Option &option : global_options())
 			place.offers.push_back({option.long_name(), option.help});
-		place.offers.push_back({"--help", "print help and exit"});
+		place.offers.push_back({"--help", "Print help and exit"});
 	}
 	return all;
 }
@@ -320,9 +320,9 @@ std::vector<Command> completion_commands()
 {
 	return {
 		{.words = "completion",
-		 .help = "the completion script of a shell",
+		 .help = "Print a shell completion script",
 		 .options = {{.name = "SHELL",
-			      .help = "which one",
+			      .help = "Shell name",
 			      .required = true,
 			      .choices = {"bash", "zsh", "fish"}}},
 		 .run = [](Session &session) -> Result<> {

@@ -39,7 +39,7 @@ tl::unexpected<Error> no_context(const Book &book, const std::string &name)
 	for (const auto &[each, target] : book.contexts.targets)
 		known.push_back(each);
 	const std::string near = nearest(name, known);
-	return fail(ErrorKind::not_found, text("context '", name, "': there is none in ", book.path,
+	return fail(ErrorKind::not_found, text("context '", name, "': not found in ", book.path,
 					       near.empty() ? "" : text("; did you mean ", near, '?')));
 }
 
@@ -69,7 +69,7 @@ Result<> list(const Session &session)
 			      {"APPLIANCE", "appliance"},
 			      {"CA", "ca"},
 			      {"TOKEN", "token"}},
-			     "no contexts: the socket of this host is asked", session.style));
+			     "no contexts: using the local socket", session.style));
 	return {};
 }
 
@@ -82,7 +82,7 @@ Result<> use(const Session &session)
 	if (!book->contexts.targets.contains(name))
 		return no_context(*book, name);
 	book->contexts.current = name;
-	return close_book(session, *book, text("context ", name, " is used from now on"), name);
+	return close_book(session, *book, text("context ", name, " is now the current context"), name);
 }
 
 // Says what would fail later: a certificate file that is not there, a token that is over.
@@ -97,7 +97,7 @@ void warn_about(const Session &session, const Target &target)
 	}
 	const auto claims = read_claims(target.token);
 	if (claims && claims->end_s != 0 && claims->end_s < session.world.now_s())
-		session.warn(text("the token of ", claims->sub, " ended at ", format_time(claims->end_s)));
+		session.warn(text("the token of ", claims->sub, " expired at ", format_time(claims->end_s)));
 }
 
 // What the line says of the target, on top of what it was.
@@ -143,7 +143,7 @@ Result<> set(const Session &session)
 	std::string &current = book->contexts.current;
 	if (current.empty())
 		current = name;
-	const std::string other = current == name ? "" : text("; in use is ", current);
+	const std::string other = current == name ? "" : text("; the current context is ", current);
 	return close_book(session, *book, text("context ", name, " is stored in ", book->path, other), name);
 }
 
@@ -160,11 +160,11 @@ Result<> erase(const Session &session)
 		book->contexts.current.clear();
 	return close_book(session, *book,
 			  text("context ", name, " is removed",
-			       was_in_use ? "; the neuwerkd of this host is asked from now on" : ""),
+			       was_in_use ? "; commands now use the local socket" : ""),
 			  name);
 }
 
-const Option name_argument{.name = "NAME", .help = "of the context", .required = true, .is_context = true};
+const Option name_argument{.name = "NAME", .help = "Context name", .required = true, .is_context = true};
 
 } // namespace
 
@@ -172,19 +172,19 @@ std::vector<Command> context_commands()
 {
 	return {
 		{.words = "context list",
-		 .help = "all of them; tokens are not shown",
+		 .help = "List the contexts, without their tokens",
 		 .run = [](Session &session) { return list(session); },
 		 .offline = true},
 		{.words = "context use",
-		 .help = "ask this one from now on",
+		 .help = "Set the current context",
 		 .options = {name_argument},
 		 .run = [](Session &session) { return use(session); },
 		 .offline = true},
 		{.words = "context set",
-		 .help = "store --server, --token, --ca or --socket under a name",
+		 .help = "Save --server, --token, --ca or --socket in a context",
 		 .options = {{.name = "--token-file",
 			      .value = "FILE",
-			      .help = "read the token from here; - is standard input",
+			      .help = "Read the token from a file, or - for stdin",
 			      .is_file = true},
 			     name_argument},
 		 .run = [](Session &session) { return set(session); },
@@ -196,7 +196,7 @@ std::vector<Command> context_commands()
 		 },
 		 .offline = true},
 		{.words = "context remove",
-		 .help = "forget it",
+		 .help = "Remove a context",
 		 .options = {name_argument},
 		 .run = [](Session &session) { return erase(session); },
 		 .offline = true},

@@ -81,7 +81,7 @@ TEST_CASE("a token that is none is refused before it is sent, with the place whe
 	CHECK(home.asked().token == "eyJh.eyJi.c2ln");
 	home.ctl.variables["NEUWERK_TOKEN"] = "-----BEGIN CERTIFICATE-----";
 	CHECK(home.ctl({"status"}) == 3);
-	CHECK(home.ctl.error.starts_with("neuwerkctl: $NEUWERK_TOKEN: a certificate or key in PEM form"));
+	CHECK(home.ctl.error.starts_with("neuwerkctl: $NEUWERK_TOKEN: this is a PEM certificate or key"));
 	write_file(home.directory / "token", "");
 	CHECK(home.ctl({"context", "set", "prod", "--server", "fw:8443", "--token-file",
 			home.directory / "token"}) == 3);
@@ -95,11 +95,12 @@ TEST_CASE("a misspelt context names its neighbour, and another one in use is sai
 	Home home;
 	CHECK(home.ctl({"context", "set", "prod", "--server", "a:1"}) == 0);
 	CHECK(home.ctl({"context", "set", "staging", "--server", "b:1"}) == 0);
-	CHECK(home.ctl.out == "context staging is stored in " + home.file + "; in use is prod\n");
+	CHECK(home.ctl.out ==
+	      "context staging is stored in " + home.file + "; the current context is prod\n");
 	CHECK(home.ctl({"context", "use", "stagin"}) == 4);
 	CHECK(home.ctl.error.ends_with("; did you mean staging?\n"));
 	CHECK(home.ctl({"--context", "prdo", "status"}) == 4);
-	CHECK(home.ctl.error == "neuwerkctl: context 'prdo': there is none; did you mean prod?\n");
+	CHECK(home.ctl.error == "neuwerkctl: context 'prdo': not found; did you mean prod?\n");
 	CHECK(home.ctl({"context", "remove", "prod"}) == 0);
-	CHECK(home.ctl.out == "context prod is removed; the neuwerkd of this host is asked from now on\n");
+	CHECK(home.ctl.out == "context prod is removed; commands now use the local socket\n");
 }

@@ -26,8 +26,8 @@ std::vector<Command> counters_commands()
 {
 	return {
 		{.words = "counters",
-		 .help = "what became of every packet",
-		 .options = {{.name = "--all", .help = "also what never happened"}, watch_option()},
+		 .help = "Show packet and byte counters by verdict",
+		 .options = {{.name = "--all", .help = "Include zero counters"}, watch_option()},
 		 .run =
 			 [](Session &session) {
 				 return session.show_watched("/api/v1/counters", [&](const Json &counters) {

@@ -100,7 +100,7 @@ Result<Json> await_push(const Session &session, std::uint64_t version)
 			quiet_s = is_news || is_staged ? 0 : quiet_s;
 		} else if (progress) {
 			progress = fail(ErrorKind::unavailable,
-					text("this member has not heard of revision ", version, " yet"));
+					text("this member has not received revision ", version, " yet"));
 		}
 		if (quiet_s >= push_patience_s || !session.world.pause(std::chrono::seconds(1)))
 			return progress;
@@ -130,7 +130,7 @@ Result<> follow_push(const Session &session, const Answer &written)
 	    (*progress)["incomplete"].is_null())
 		return {};
 	return fail(ErrorKind::conflict,
-		    text("revision ", version, " stands, but not every connected data plane has it"));
+		    text("revision ", version, " is committed, but not every connected data plane has it"));
 }
 
 Result<std::string> push_path(const Words &words)
@@ -170,7 +170,7 @@ Result<> push_back(const Session &session)
 {
 	if (session.words.has("--overrule"))
 		return session.client().send({"POST", config_route + "/overrule"}).map([&](const Answer &) {
-			session.done("data planes that are ahead take the policy that stands",
+			session.done("data planes with a newer revision will accept the current policy",
 				     Json::object({{"overruled", true}}));
 		});
 	const std::string path =
@@ -185,28 +185,28 @@ Result<> push_back(const Session &session)
 std::vector<Command> nodes_commands()
 {
 	const std::vector<Option> of_node = {
-		{.name = "--undo", .help = "take it back"},
-		{.name = "NODE", .help = "its id, as in `nodes list`", .required = true}};
+		{.name = "--undo", .help = "Reverse the effect of this command"},
+		{.name = "NODE", .help = "Node ID from `nodes list`", .required = true}};
 	return {
 		{"nodes list",
-		 "the data planes, and why one lacks the newest policy",
+		 "List the data planes and their policy revisions",
 		 {},
 		 [](Session &session) {
 			 return session.show("/cluster/nodes", [&](const Json &nodes) {
 				 return render_nodes(nodes, session.style);
 			 });
 		 }},
-		{"nodes watch", "the same every 2 seconds", {}, watch_nodes},
-		{"nodes drain", "let a data plane say that it is not ready; packets pass on", of_node,
+		{"nodes watch", "List the data planes every 2 seconds", {}, watch_nodes},
+		{"nodes drain", "Mark a data plane as not ready; it keeps forwarding", of_node,
 		 [](Session &session) { return direct_node(session, "drained"); }},
-		{"nodes revoke", "refuse a data plane and its certificate", of_node,
+		{"nodes revoke", "Revoke a data plane's ID and certificate", of_node,
 		 [](Session &session) { return direct_node(session, "revoked"); }},
 	};
 }
 
 std::vector<Command> config_push_commands()
 {
-	const Option no_wait{.name = "--no-wait", .help = "return when it is written"};
+	const Option no_wait{.name = "--no-wait", .help = "Do not wait for the data planes"};
 	const auto show_progress = [](Session &session) {
 		return session.show_watched(config_route + "/progress", [&](const Json &progress) {
 			return (session.is_table() ? progress_line(progress) : "") +
@@ -220,42 +220,42 @@ std::vector<Command> config_push_commands()
 	};
 	return {
 		{"config push",
-		 "apply a policy and follow it to the data planes",
-		 {{.name = "--canary", .value = "NODE", .help = "gets it first", .repeated = true},
-		  {"--waves", "PERCENTS", "of the data planes, stage by stage: 10,50,100"},
-		  {"--soak", "DURATION", "watch each stage for so long (1m)"},
-		  {"--timeout", "DURATION", "beyond the soak, for data planes to confirm (2m)"},
+		 "Apply a policy and wait until the data planes enforce it",
+		 {{.name = "--canary", .value = "NODE", .help = "Node to update first", .repeated = true},
+		  {"--waves", "PERCENTS", "Cumulative percentage of nodes per stage, such as 10,50,100"},
+		  {"--soak", "DURATION", "Time to observe each stage (default 1m)"},
+		  {"--timeout", "DURATION", "Time after the soak for nodes to confirm (default 2m)"},
 		  {.name = "--max-failures",
 		   .value = "COUNT",
-		   .help = "that are borne (0)",
+		   .help = "Number of nodes that may fail (default 0)",
 		   .max = INT32_MAX},
 		  {.name = "--max-denied",
 		   .value = "PERCENT",
-		   .help = "of the denied packets of the hour before (200); 0: any",
+		   .help = "Limit on denials, in percent of the previous hour (default 200; 0: no limit)",
 		   .max = INT32_MAX},
-		  {"--confirm", "DURATION", "go back unless `policy confirm` comes in time"},
-		  {"--message", "TEXT", "why, for the history"},
-		  {"--yes", "", "do not ask, whatever it closes"},
+		  {"--confirm", "DURATION", "Roll back unless `policy confirm` runs within this time"},
+		  {"--message", "TEXT", "Comment for the policy history"},
+		  {"--yes", "", "Skip the confirmation prompt"},
 		  no_wait,
 		  policy_file_argument()},
 		 push_document,
 		 [](const Words &words) { return push_path(words).map([](const std::string &) {}); }},
 		{"config progress",
-		 "which data planes lack the policy, and why",
+		 "Show which data planes lack the current policy, and why",
 		 {watch_option()},
 		 show_progress},
 		{"config hash",
-		 "version, hash and signing key of the policy that data planes get",
+		 "Show the version, hash and signing key of the distributed policy",
 		 {},
 		 [](Session &session) {
 			 return session.show(config_route + "/hash", as_object(session.style));
 		 }},
 		{"config rollback",
-		 "push the revision before to all data planes at once",
-		 {{"--overrule", "", "instead: push what stands to data planes that are ahead of it"},
+		 "Roll all data planes back to an earlier revision",
+		 {{"--overrule", "", "Force the current policy onto data planes that have a newer revision"},
 		  no_wait,
 		  {.name = "REVISION",
-		   .help = "another one, see `policy history`",
+		   .help = "Revision from `policy history` (default: the previous one)",
 		   .max = INT64_MAX,
 		   .min = 1}},
 		 push_back,

@@ -23,7 +23,7 @@ Result<> list_grants(Session &session)
 		if (const std::uint64_t total = answer["total"].number();
 		    total > answer["grants"].items().size())
 			session.warn(text("there are ", total, " grants: see --limit"));
-		return render_grants(answer["grants"], "no name has opened an address", session.style);
+		return render_grants(answer["grants"], "no active grants", session.style);
 	});
 }
 
@@ -37,31 +37,29 @@ std::vector<Command> dns_commands()
 								  {"ADDRESSES", "ips"},
 								  {"TTL", "ttl"},
 								  {"GROUPS", "groups"}},
-								 "no name was answered lately", "entries"));
+								 "no recently resolved names", "entries"));
 	};
 	const auto explain = [](Session &session) {
 		return session.show(dns_path("/api/v1/dns/explain", session.words),
 				    [&](const Json &answer) { return render_name(answer, session.style); });
 	};
 	return {
-		{.words = "dns cache", .help = "names that were answered, and their addresses", .run = cache},
+		{.words = "dns cache", .help = "List recently resolved hostnames", .run = cache},
 		{.words = "dns grants",
-		 .help = "the addresses that names have opened, to whom and until when",
-		 .options = {{.name = "NAME", .help = "only of this name"},
-			     {.name = "--address", .value = "ADDRESS", .help = "only of this address"},
-			     {.name = "--from",
-			      .value = "CLIENT",
-			      .help = "only those that this address may use"},
+		 .help = "List the addresses that DNS answers have allowed",
+		 .options = {{.name = "NAME", .help = "Filter by hostname"},
+			     {.name = "--address", .value = "ADDRESS", .help = "Filter by resolved address"},
+			     {.name = "--from", .value = "CLIENT", .help = "Filter by client address"},
 			     {.name = "--limit",
 			      .value = "COUNT",
-			      .help = "default 10000",
+			      .help = "Maximum number of grants (default 10000)",
 			      .max = 1'000'000,
 			      .min = 1}},
 		 .run = list_grants},
 		{.words = "dns explain",
-		 .help = "what would a client be told about this name, and why?",
-		 .options = {{.name = "NAME", .help = "the host name", .required = true},
-			     {.name = "--from", .value = "CLIENT", .help = "its address", .required = true}},
+		 .help = "Show whether a client may resolve a hostname, and why",
+		 .options = {{.name = "NAME", .help = "Hostname (FQDN)", .required = true},
+			     {.name = "--from", .value = "CLIENT", .help = "Client IP", .required = true}},
 		 .run = explain},
 	};
 }

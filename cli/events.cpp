@@ -75,7 +75,7 @@ std::vector<Command> events_commands()
 {
 	return {
 		{.words = "events",
-		 .help = "what happens, as it happens",
+		 .help = "Stream denials and flow events",
 		 .options = {count_option()},
 		 .run =
 			 [](Session &session) {

@@ -88,13 +88,13 @@ Command ring_command(const std::string &verb, const char *help)
 {
 	const Option key =
 		verb == "add" ? Option{.name = "FILE",
-				       .help = "holds the key, as genkey prints it",
+				       .help = "File with a key from `genkey`, or - for stdin",
 				       .required = true,
 				       .is_file = true}
-			      : Option{.name = "ID", .help = "as `fabric list` shows it", .required = true};
+			      : Option{.name = "ID", .help = "Key ID from `fabric list`", .required = true};
 	return {.words = "fabric key " + verb,
 		.help = help,
-		.options = {fabric_option("which one, if the node is in several"), key},
+		.options = {fabric_option("Fabric name, if the node is in several"), key},
 		.run = [verb](Session &session) { return change_ring(session, verb); }};
 }
 
@@ -182,11 +182,11 @@ std::vector<Command> fabric_commands()
 	};
 	return {
 		{.words = "genkey",
-		 .help = "print a new key for a fabric",
+		 .help = "Generate a shared key for a fabric",
 		 .run = generate_key,
 		 .offline = true},
 		{.words = "fabric list",
-		 .help = "the fabrics of this node, their keys and warnings",
+		 .help = "List this node's fabrics, keys and warnings",
 		 .run =
 			 [](Session &session) {
 				 return session.show(fabrics_path, [&](const Json &plane) {
@@ -194,29 +194,27 @@ std::vector<Command> fabric_commands()
 				 });
 			 }},
 		{.words = "fabric members",
-		 .help = "who is alive, as this node sees it",
+		 .help = "List the fabric members and their state",
 		 .options = {watch_option()},
 		 .run = show_members},
-		ring_command("add", "give every member one more key"),
-		ring_command("use", "make it the one that they seal with"),
-		ring_command("remove", "take a key from every member"),
+		ring_command("add", "Add a key on every member"),
+		ring_command("use", "Make a key the primary encryption key"),
+		ring_command("remove", "Remove a key from every member"),
 		{.words = "fabric emit",
-		 .help = "revoke a token or a user's tokens, or tell the members something",
+		 .help = "Revoke a token or a user's tokens, or send a custom event",
 		 .options = {{.name = "TOPIC",
-			      .help = "token.revoked, user.disabled or custom.NAME",
+			      .help = "Event topic: token.revoked, user.disabled or custom.NAME",
 			      .required = true},
 			     {.name = "SUBJECT",
-			      .help = "a token or its id, a user, any words; - is standard input",
+			      .help = "Token, token ID, user name or custom text, or - for stdin",
 			      .required = true},
-			     {.name = "--payload",
-			      .value = "TEXT",
-			      .help = "why, or whatever the readers want"},
-			     {.name = "--for", .value = "DURATION", .help = "then a revocation ends"},
-			     fabric_option("only in this one")},
+			     {.name = "--payload", .value = "TEXT", .help = "Reason or custom data"},
+			     {.name = "--for", .value = "DURATION", .help = "Duration of a revocation"},
+			     fabric_option("Send to this fabric only (default all)")},
 		 .run = emit,
 		 .check = check_for},
 		{.words = "fabric events",
-		 .help = "events of the fabrics, as they come",
+		 .help = "Stream fabric events",
 		 .options = {count_option()},
 		 .run = follow_events},
 	};

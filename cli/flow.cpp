@@ -36,7 +36,7 @@ Result<> list_flows(const Session &session)
 		if (!is_filtered || answer.header("x-neuwerk-filtered") == "true")
 			return {};
 		return fail(ErrorKind::invalid_argument,
-			    "this neuwerkd is older and would list every flow: leave the filters away");
+			    "this version of neuwerkd cannot filter flows: omit the filters");
 	};
 	return session.show_watched(
 		query.path(), [&](const Json &flows) { return render_flows(flows, session.style); }, check);
@@ -93,33 +93,32 @@ std::vector<Command> flow_commands()
 {
 	return {
 		{.words = "flow list",
-		 .help = "who talks to whom, and as whom",
+		 .help = "List the active flows",
 		 .options = {filter("--address", "ADDRESS",
-				    "only with this address or network at either end, or as seen outside"),
-			     filter("--port", "PORT",
-				    "only with this port, or one of 1000-2000, at either end"),
-			     filter("--proto", "PROTOCOL", "only tcp, udp, icmp or a number"),
+				    "Filter by inside, remote or SNAT address or network"),
+			     filter("--port", "PORT", "Filter by port or range (1000-2000) at either end"),
+			     filter("--proto", "PROTOCOL", "Filter by protocol name or number"),
 			     {.name = "--state",
 			      .value = "STATE",
-			      .help = "only in this state",
+			      .help = "Filter by state",
 			      .choices = {"new", "syn_sent", "syn_received", "established", "half_closed",
 					  "closing"},
 			      .repeated = true},
 			     filter("--rule", "GROUP/RULE",
-				    "only what this rule of the policy lets pass; GROUP: any of its rules"),
+				    "Filter by the rule or group that allows the flow"),
 			     {.name = "-n,--limit",
 			      .value = "LIMIT",
-			      .help = "at most so many; default 10000",
+			      .help = "Maximum number of flows (default 10000)",
 			      .max = 100'000,
 			      .min = 1},
 			     watch_option()},
 		 .run = [](Session &session) { return list_flows(session); }},
 		{.words = "flow watch",
-		 .help = "flows that start, end or are denied, as it happens",
+		 .help = "Stream flow start, end and denial events",
 		 .options = {count_option()},
 		 .run = [](Session &session) { return watch_flows(session); }},
 		{.words = "nat show",
-		 .help = "what the outside sees, and how many ports are in use",
+		 .help = "Show the SNAT mode, external addresses and port usage",
 		 .options = {watch_option()},
 		 .run =
 			 [](Session &session) {

@@ -63,22 +63,22 @@ Result<> erase(const Session &session)
 	return {};
 }
 
-const Option name_argument{.name = "NAME", .help = "of the integration", .required = true};
+const Option name_argument{.name = "NAME", .help = "Integration name", .required = true};
 
 std::vector<Option> field_options()
 {
 	return {{.name = "--api-server-url",
 		 .value = "URL",
-		 .help = "https address of the API server",
+		 .help = "HTTPS URL of the Kubernetes API server",
 		 .required = true},
 		{.name = "--ca-file",
 		 .value = "FILE",
-		 .help = "PEM certificate that it is checked against",
+		 .help = "CA certificate of the API server, in PEM format",
 		 .required = true,
 		 .is_file = true},
 		{.name = "--token-file",
 		 .value = "FILE",
-		 .help = "token of a Kubernetes service account; - is standard input",
+		 .help = "File with a Kubernetes service account token, or - for stdin",
 		 .required = true,
 		 .is_file = true},
 		name_argument};
@@ -90,7 +90,7 @@ std::vector<Command> integration_commands()
 {
 	return {
 		{.words = "integration list",
-		 .help = "all of them",
+		 .help = "List the integrations",
 		 .run =
 			 [](Session &session) {
 				 return session.show(integrations_path,
@@ -104,22 +104,22 @@ std::vector<Command> integration_commands()
 							     "no integrations"));
 			 }},
 		{.words = "integration get",
-		 .help = "one of them; its token is never shown",
+		 .help = "Show an integration, without its token",
 		 .options = {name_argument},
 		 .run =
 			 [](Session &session) {
 				 return session.show(path_of(session), as_object(session.style));
 			 }},
 		{.words = "integration create",
-		 .help = "name a Kubernetes cluster",
+		 .help = "Store the connection settings of a Kubernetes cluster",
 		 .options = field_options(),
 		 .run = [](Session &session) { return create(session); }},
 		{.words = "integration update",
-		 .help = "replace address, certificate and token",
+		 .help = "Replace the URL, CA certificate and token of an integration",
 		 .options = field_options(),
 		 .run = [](Session &session) { return update(session); }},
 		{.words = "integration delete",
-		 .help = "forget it",
+		 .help = "Delete an integration",
 		 .options = {name_argument},
 		 .run = [](Session &session) { return erase(session); }},
 	};

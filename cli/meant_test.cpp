@@ -149,5 +149,5 @@ TEST_CASE("-f FILE is FILE, once")
 		      R"(PUT /api/v1/settings/sso/providers/p1 {"name":"corp"})");
 	}
 	CHECK(ctl({"sso", "provider", "create", "a", "-f", "b"}) == exit_usage);
-	CHECK(ctl.error.starts_with("neuwerkctl: -f b and a: one file is enough\n"));
+	CHECK(ctl.error.starts_with("neuwerkctl: -f b and a: specify only one file\n"));
 }

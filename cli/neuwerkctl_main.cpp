@@ -70,7 +70,7 @@ neuwerk::Result<> become_neuwerkd(const std::vector<std::string> &words)
 		execv(beside.c_str(), arguments.data());
 	execvp(name.c_str(), arguments.data());
 	neuwerk::Error error = neuwerk::system_error("run", name, errno);
-	error.what += ": it lies neither beside neuwerkctl nor in PATH";
+	error.what += ": searched the directory of neuwerkctl and PATH";
 	return tl::unexpected(std::move(error));
 }
 

@@ -15,27 +15,29 @@ const std::vector<Option> &all_options()
 	static const std::vector<Option> options = {
 		{.name = "--config",
 		 .value = "FILE",
-		 .help = "default /etc/neuwerk/config.yaml",
+		 .help = "Configuration file (default /etc/neuwerk/config.yaml)",
 		 .is_file = true},
-		{.name = "--cluster-bind", .value = "IP:PORT", .help = "cluster listener (127.0.0.1:9600)"},
+		{.name = "--cluster-bind",
+		 .value = "IP:PORT",
+		 .help = "Cluster listener address (default 127.0.0.1:9600)"},
 		{.name = "--cluster-join-bind",
 		 .value = "IP:PORT",
-		 .help = "join listener (the port after it)"},
+		 .help = "Join listener address (default: the cluster port plus 1)"},
 		{.name = "--cluster-advertise",
 		 .value = "HOST:PORT",
-		 .help = "cluster listener as the others reach it"},
+		 .help = "Address that other nodes use to reach the cluster listener"},
 		{.name = "--join",
 		 .value = "HOST:PORT",
-		 .help = "join listener of a member; may stand several times",
+		 .help = "Join listener of an existing member (repeatable)",
 		 .repeated = true},
 		{.name = "--cluster-data-dir",
 		 .value = "DIRECTORY",
-		 .help = "keys and certificates of this member",
+		 .help = "Directory for this member's keys and certificates",
 		 .is_file = true},
-		{.name = "--node-id-path", .value = "FILE", .help = "UUID of this node", .is_file = true},
+		{.name = "--node-id-path", .value = "FILE", .help = "Node UUID file", .is_file = true},
 		{.name = "--bootstrap-token-path",
 		 .value = "FILE",
-		 .help = "tokens of newcomers, mode 0600",
+		 .help = "Bootstrap token file (mode 0600)",
 		 .is_file = true},
 	};
 	return options;
@@ -67,7 +69,7 @@ std::vector<Command> neuwerkd_commands()
 {
 	return {
 		{.words = "config check",
-		 .help = "whether neuwerkd would start with its configuration; exit code 78 if not",
+		 .help = "Validate the local configuration; exit code 78 if it is invalid",
 		 .options = neuwerkd_options(),
 		 .run =
 			 [](Session &session) {
@@ -75,7 +77,7 @@ std::vector<Command> neuwerkd_commands()
 			 },
 		 .offline = true},
 		{.words = "config explain",
-		 .help = "every key in its canonical form, with its value and where that comes from",
+		 .help = "Print the effective configuration and the source of each value",
 		 .options = neuwerkd_options(),
 		 .run =
 			 [](Session &session) {
@@ -83,7 +85,7 @@ std::vector<Command> neuwerkd_commands()
 			 },
 		 .offline = true},
 		{.words = "node reset-identity",
-		 .help = "make a cloned machine a new node; neuwerkd must not run",
+		 .help = "Give a cloned machine a new identity; stop neuwerkd first",
 		 .options = neuwerkd_options({"--cluster-data-dir", "--node-id-path"}),
 		 .run =
 			 [](Session &session) {

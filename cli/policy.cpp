@@ -61,11 +61,11 @@ Result<> confirm(const Session &session)
 	const auto answer = session.client().send_json("POST", policy_path + "/confirm", {});
 	if (!answer)
 		return tl::unexpected(answer.error());
-	session.done("confirmed: the policy stays", Json::object({{"confirmed", true}}));
+	session.done("confirmed: the policy stays active", Json::object({{"confirmed", true}}));
 	return {};
 }
 
-const Option message_option{.name = "--message", .value = "TEXT", .help = "why, for the history"};
+const Option message_option{.name = "--message", .value = "TEXT", .help = "Comment for the policy history"};
 
 constexpr std::uint64_t any_revision = ~std::uint64_t{0};
 
@@ -74,20 +74,19 @@ std::vector<Option> write_options(std::initializer_list<Option> more)
 	std::vector<Option> options = {
 		{.name = "--confirm",
 		 .value = "DURATION",
-		 .help = "return to the previous policy unless `policy confirm` comes in time: "
-			 "90s, 5m, 1h"},
+		 .help = "Roll back unless `policy confirm` runs within this time, such as 5m"},
 		message_option,
 		{.name = "--if-revision",
 		 .value = "REVISION",
-		 .help = "fail when another revision stands by now",
+		 .help = "Fail unless this is the current revision",
 		 .max = any_revision},
-		{.name = "--wait", .help = "fail when this node does not enforce it within 2 seconds"}};
+		{.name = "--wait", .help = "Fail if the node does not enforce the policy within 2 seconds"}};
 	options.insert(options.end(), more);
 	return options;
 }
 
-const Option group_argument{.name = "GROUP", .help = "its id", .required = true};
-const Option rule_argument{.name = "RULE", .help = "its id", .required = true};
+const Option group_argument{.name = "GROUP", .help = "Source group ID", .required = true};
+const Option rule_argument{.name = "RULE", .help = "Rule ID", .required = true};
 
 Query rule_query(const Session &session)
 {
@@ -122,22 +121,22 @@ std::vector<Command> policy_rule_commands()
 {
 	return {
 		{.words = "policy rule get",
-		 .help = "one rule, as `policy rule set` takes it",
+		 .help = "Print a rule in the format that `policy rule set` accepts",
 		 .options = {group_argument, rule_argument},
 		 .run = [](Session &session) { return get_rule(session); }},
 		{.words = "policy rule set",
-		 .help = "add, change or move one rule",
-		 .options =
-			 write_options({{.name = "--before",
-					 .value = "RULE",
-					 .help = "where it will stand; by default where it stood, or last"},
-					group_argument,
-					rule_argument,
-					policy_file_argument()}),
+		 .help = "Add, replace or move a rule",
+		 .options = write_options(
+			 {{.name = "--before",
+			   .value = "RULE",
+			   .help = "Place it before this rule (default: same position, or last)"},
+			  group_argument,
+			  rule_argument,
+			  policy_file_argument()}),
 		 .run = [](Session &session) { return set_rule(session); },
 		 .check = check_confirm},
 		{.words = "policy rule delete",
-		 .help = "take one rule out",
+		 .help = "Delete a rule",
 		 .options = write_options({group_argument, rule_argument}),
 		 .run =
 			 [](Session &session) {
@@ -151,26 +150,26 @@ std::vector<Command> policy_commands()
 {
 	return {
 		{.words = "policy apply",
-		 .help = "put this document in force",
-		 .options = write_options({{.name = "--yes", .help = "do not ask, whatever it closes"},
-					   policy_file_argument()}),
+		 .help = "Apply a policy file",
+		 .options = write_options(
+			 {{.name = "--yes", .help = "Skip the confirmation prompt"}, policy_file_argument()}),
 		 .run = [](Session &session) { return apply_policy(session, ask_terminal); },
 		 .check = check_confirm},
 		{.words = "policy validate",
-		 .help = "is this document valid, and would apply take it?",
+		 .help = "Check a policy file without applying it",
 		 .options = {policy_file_argument()},
 		 .run = [](Session &session) { return validate(session); }},
 		{.words = "policy rollback",
-		 .help = "put a document of the history in force again",
+		 .help = "Apply an earlier revision again",
 		 .options = {message_option,
 			     {.name = "REVISION",
-			      .help = "as `policy history` shows it",
+			      .help = "Revision from `policy history`",
 			      .required = true,
 			      .max = any_revision,
 			      .min = 1}},
 		 .run = [](Session &session) { return roll_back(session); }},
 		{.words = "policy confirm",
-		 .help = "keep the policy that was applied with --confirm",
+		 .help = "Keep a policy that was applied with --confirm",
 		 .run = [](Session &session) { return confirm(session); }},
 	};
 }

@@ -40,7 +40,7 @@ Result<Confirm> parse_confirm(const std::string &words)
 	if (!duration_s || *duration_s < 1 || *duration_s > confirm_limit_s)
 		return fail(
 			ErrorKind::invalid_argument,
-			text("--confirm: '", words, "' is no duration from 1s to 24h such as 90s, 5m or 1h"));
+			text("--confirm: '", words, "' is not a duration from 1s to 24h, such as 90s or 5m"));
 	const bool is_bare = parse_number(words, confirm_limit_s).has_value();
 	if (!is_bare)
 		return Confirm{*duration_s, words};
@@ -62,7 +62,7 @@ Look look(const Session &session, const Document &document, bool is_person)
 	const auto answer = send_document(session, document, "POST", policy_path + "/diff");
 	if (!answer) {
 		if (is_person && answer.error().what.starts_with(other_side))
-			session.note(text("what changes is unknown: ", answer.error().what));
+			session.note(text("cannot preview the changes: ", answer.error().what));
 		return {};
 	}
 	if (is_person)
@@ -89,7 +89,7 @@ Result<std::string> settle(const Session &session, const Document &document, con
 		return std::string();
 	const auto answer = is_person ? ask(text(found.drastic, ". Apply it? [y/N] ")) : std::nullopt;
 	if (!answer) {
-		session.warn(text(found.drastic, "; --yes says that this is meant"));
+		session.warn(text(found.drastic, "; use --yes to suppress this warning"));
 		return std::string();
 	}
 	if (!is_yes(*answer))
@@ -153,8 +153,8 @@ Result<> write_policy(const Session &session, const Document &document, const ch
 		return tl::unexpected(answer.error());
 	print_outcome(session, outcome_of(answer->response));
 	if (!until.empty() && session.is_table())
-		session.print(text("without `neuwerkctl policy confirm` within ", until,
-				   " the previous policy returns\n"));
+		session.print(text("run `neuwerkctl policy confirm` within ", until,
+				   ", or the previous policy is restored\n"));
 	return {};
 }
 

@@ -30,7 +30,7 @@ Error named(const Document &document, Error error)
 	if (error.what.starts_with(second))
 		error.what.erase(0, second.size());
 	return {error.kind, text(document.name, ": ", error.what,
-				 is_too_large ? "; api.policy_body_max_mib gives more room" : "")};
+				 is_too_large ? "; increase api.policy_body_max_mib" : "")};
 }
 
 } // namespace
@@ -74,7 +74,7 @@ void print_outcome(const Session &session, const Json &outcome)
 Option policy_file_argument()
 {
 	return {.name = "FILE",
-		.help = "JSON or YAML; - is standard input",
+		.help = "JSON or YAML file, or - for stdin",
 		.required = true,
 		.is_file = true};
 }

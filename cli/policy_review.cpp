@@ -83,8 +83,8 @@ std::string render_policy_status(const Json &status, const Style &style)
 			    " attempts: ", pending["last_error"].text(), '\n');
 	if (const Json &confirm = status["confirm"]; !confirm.is_null())
 		out += text("unconfirmed revision ", confirm["revision"].number(), ": revision ",
-			    confirm["previous_revision"].number(), " returns at ", confirm["deadline"].text(),
-			    " unless `neuwerkctl policy confirm` comes before\n");
+			    confirm["previous_revision"].number(), " is restored at ",
+			    confirm["deadline"].text(), " unless you run `neuwerkctl policy confirm`\n");
 	return out;
 }
 
@@ -95,31 +95,31 @@ std::vector<Command> policy_review_commands()
 	constexpr std::uint64_t any_revision = ~std::uint64_t{0};
 	return {
 		{.words = "policy get",
-		 .help = "the document in force, or one of the history",
+		 .help = "Print the current policy or an earlier revision",
 		 .options = {{.name = "--revision",
 			      .value = "REVISION",
-			      .help = "as `policy history` shows it",
+			      .help = "Revision from `policy history`",
 			      .max = any_revision,
 			      .min = 1}},
 		 .run = [](Session &session) { return get(session); }},
 		{.words = "policy diff",
-		 .help = "what would this document change, and for which packets?",
+		 .help = "Show which rules and packets a policy file would affect",
 		 .options = {{.name = "--revision",
 			      .value = "REVISION",
-			      .help = "compare with this one of the history; default: what stands",
+			      .help = "Revision to compare with (default: the current one)",
 			      .max = any_revision,
 			      .min = 1},
-			     {.name = "--exit-code", .help = "5 when anything differs; default: 0"},
+			     {.name = "--exit-code", .help = "Exit with code 5 if the policies differ"},
 			     policy_file_argument()},
 		 .run = [](Session &session) { return diff(session); }},
 		{.words = "policy test",
-		 .help = "run the `tests` that a document holds; exit 0 or 3",
+		 .help = "Run the tests in a policy; exit code 3 if one fails",
 		 .options = {{.name = "FILE",
-			      .help = "JSON or YAML; - is standard input; default: what stands",
+			      .help = "JSON or YAML file, or - for stdin (default: the current policy)",
 			      .is_file = true}},
 		 .run = [](Session &session) { return test(session); }},
 		{.words = "policy schema",
-		 .help = "the keys of a document as JSON Schema, for an editor",
+		 .help = "Print the JSON Schema of the policy format",
 		 .run =
 			 [](Session &session) {
 				 const Format format =
@@ -129,7 +129,7 @@ std::vector<Command> policy_review_commands()
 				 });
 			 }},
 		{.words = "policy history",
-		 .help = "the last 50 policies: who, when, why",
+		 .help = "List the last 50 policy revisions",
 		 .run =
 			 [](Session &session) {
 				 return session.show(policy_path + "/history",
@@ -142,7 +142,7 @@ std::vector<Command> policy_review_commands()
 							     "no policy was ever applied"));
 			 }},
 		{.words = "policy status",
-		 .help = "which revision this node enforces, and since when",
+		 .help = "Show which revision this node enforces",
 		 .options = {watch_option()},
 		 .run =
 			 [](Session &session) {

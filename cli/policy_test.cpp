@@ -72,10 +72,10 @@ TEST_CASE("a policy is sent as it stands, with the type that its name or its fir
 	CHECK(line_of(ctl.requests.back()) ==
 	      "PUT /api/v1/policy?confirm=300&message=why%20%26%20how&wait=required default_policy: deny\n");
 	CHECK(ctl.requests.back().content_type == "application/yaml");
-	CHECK(ctl.out == "policy revision 7 is in force, generation 4\n"
+	CHECK(ctl.out == "policy revision 7 is active, generation 4\n"
 			 "warning: source_groups[0].colour: unknown key\n"
 			 "warning: second\n"
-			 "without `neuwerkctl policy confirm` within 5m the previous policy returns\n");
+			 "run `neuwerkctl policy confirm` within 5m, or the previous policy is restored\n");
 
 	ctl.answer(200, no_difference)
 		.answer(200, "{}",
@@ -86,8 +86,9 @@ TEST_CASE("a policy is sent as it stands, with the type that its name or its fir
 	CHECK(line_of(ctl.requests.back()) == "PUT /api/v1/policy?wait=all {}");
 	CHECK(ctl.requests.back().content_type == "application/json");
 	CHECK(ctl.requests.back().headers.at(0) == std::pair<std::string, std::string>{"If-Match", "\"7\""});
-	CHECK(ctl.out == "policy revision 8 is committed, but not enforced yet: `neuwerkctl policy status`\n"
-			 "not in force on node u3: have 7: too large\n");
+	CHECK(ctl.out ==
+	      "policy revision 8 is committed, but not enforced yet: see `neuwerkctl policy status`\n"
+	      "not enforced on node u3: have 7: too large\n");
 
 	ctl.standard_input = " {\"default_policy\":\"deny\"}";
 	ctl.answer(200, R"({"warnings":["w","w"],"not_enforceable":[]})");
@@ -105,7 +106,7 @@ TEST_CASE("a policy is sent as it stands, with the type that its name or its fir
 	ctl.answer(200, no_difference)
 		.answer(200, "{}", {{"x-neuwerk-revision", "7"}, {"x-neuwerk-unchanged", "true"}});
 	CHECK(ctl({"policy", "apply", directory / "p.json"}) == 0);
-	CHECK(ctl.out == "policy revision 7 was in force already, generation 0\n");
+	CHECK(ctl.out == "policy revision 7 was already active, generation 0\n");
 	CHECK(ctl({"policy", "apply", "/nowhere/p.yaml"}) == 4);
 	CHECK(ctl.error == "neuwerkctl: open: /nowhere/p.yaml: No such file or directory\n");
 }
@@ -142,7 +143,7 @@ TEST_CASE("validate fails where apply would refuse, and names the file")
 	CHECK(ctl.error == "neuwerkctl: the policy that it is compared with: E_PORT: x\n");
 	ctl.answer(413, R"({"error":"request body too large: the limit is 9 bytes"})");
 	CHECK(ctl({"policy", "validate", file}) == 9);
-	CHECK(ctl.error.ends_with("the limit is 9 bytes; api.policy_body_max_mib gives more room\n"));
+	CHECK(ctl.error.ends_with("the limit is 9 bytes; increase api.policy_body_max_mib\n"));
 	ctl.answer(403, R"({"error":"admin role required"})");
 	CHECK(ctl({"policy", "validate", file}) == 7);
 	CHECK(ctl.error == "neuwerkctl: admin role required\n");
@@ -172,7 +173,7 @@ TEST_CASE_FIXTURE(Person, "closing everything, or ending most flows, takes a yes
 	ctl.requests.clear();
 	ctl.answer(200, difference(true, 0, 0));
 	const auto declined = apply();
-	CHECK(question == "everything that is open is closed. Apply it? [y/N] ");
+	CHECK(question == "this policy denies all traffic that is allowed now. Apply it? [y/N] ");
 	REQUIRE_FALSE(declined);
 	CHECK(declined.error().what.ends_with("p.json: not applied, nothing changed"));
 	CHECK(ctl.requests.size() == 1);
@@ -192,8 +193,8 @@ TEST_CASE_FIXTURE(Person, "a script is not asked, but told")
 	ctl.answer(200, difference(true, 200, 200)).answer(200, "{}");
 	REQUIRE(apply());
 	CHECK(question.empty());
-	CHECK(ctl.error == "neuwerkctl: warning: everything that is open is closed; 200 of 200 flows end; "
-			   "--yes says that this is meant\n");
+	CHECK(ctl.error == "neuwerkctl: warning: this policy denies all traffic that is allowed now; 200 of "
+			   "200 flows end; use --yes to suppress this warning\n");
 	ctl.requests.clear();
 	Words agreed;
 	agreed.add("--yes", "yes");
@@ -206,7 +207,7 @@ TEST_CASE_FIXTURE(Person, "what a comparison cannot say does not keep anybody fr
 {
 	ctl.answer(400, R"({"error":"from: too old"})").answer(200, "{}");
 	REQUIRE(apply());
-	CHECK(ctl.error == "what changes is unknown: the policy that it is compared with: too old\n");
+	CHECK(ctl.error == "cannot preview the changes: the policy that it is compared with: too old\n");
 	ctl.error.clear();
 	ctl.answer(400, R"({"error":"to: E_PORT: x"})").answer(400, R"({"error":"E_PORT: x"})");
 	CHECK(apply().error().what.ends_with("p.json: E_PORT: x"));
@@ -224,8 +225,7 @@ TEST_CASE("a preview has 20 lines at most, and says that there is more")
 	REQUIRE(diff);
 	const std::string preview = preview_of(*diff);
 	CHECK(std::ranges::count(preview, '\n') == 20);
-	CHECK(preview.ends_with(
-		"and more: `neuwerkctl policy diff` shows by which rules\nopens 0, closes 40\n"));
+	CHECK(preview.ends_with("and more: run `neuwerkctl policy diff` for details\nopens 0, closes 40\n"));
 }
 
 TEST_CASE("an appliance that does not count what changes is not said to count nothing")
@@ -245,7 +245,7 @@ TEST_CASE("a number alone is seconds, unless nobody could confirm in them")
 	CHECK(ctl({"policy", "apply", "--confirm", "300", directory / "p.json"}) == 0);
 	CHECK(ctl.requests.back().path == "/api/v1/policy?confirm=300&wait=all");
 	CHECK(ctl.out.ends_with(
-		"without `neuwerkctl policy confirm` within 300 seconds the previous policy returns\n"));
+		"run `neuwerkctl policy confirm` within 300 seconds, or the previous policy is restored\n"));
 	CHECK(ctl({"policy", "apply", "--confirm", "5", "p"}) == exit_usage);
 	CHECK(ctl.error.starts_with(
 		"neuwerkctl: --confirm: 5 is 5 seconds, too short to confirm: did you mean 5m? "
@@ -298,7 +298,7 @@ TEST_CASE("a comparison tells what changed inside a rule, and scripts may ask fo
 			 "  sources.cidrs: without a, with h\n"
 			 "rule changed: g/web\n"
 			 "  match.dst_ports: 443 => 443, 8000-8080\n"
-			 "  match.proto: tcp => (not there)\n"
+			 "  match.proto: tcp => (not set)\n"
 			 "no packet is treated differently\n");
 	ctl.answer(200, changed);
 	CHECK(ctl({"policy", "diff", "--exit-code", file}) == 5);
@@ -329,12 +329,11 @@ TEST_CASE("the state of a policy says what is not enforced, and what waits for a
 		   R"("pending":{"revision":8,"since":"T2","attempts":3,"last_error":"no memory"},)"
 		   R"("confirm":{"revision":8,"previous_revision":7,"deadline":"T3"},"last_error":null})");
 	CHECK(ctl({"policy", "status"}) == 0);
-	CHECK(ctl.out ==
-	      "revision   8\n"
-	      "enforced   revision 7 as generation 4 since T1\n"
-	      "pending    revision 8 since T2, 3 attempts: no memory\n"
-	      "unconfirmed revision 8: revision 7 returns at T3 unless `neuwerkctl policy confirm` comes "
-	      "before\n");
+	CHECK(ctl.out == "revision   8\n"
+			 "enforced   revision 7 as generation 4 since T1\n"
+			 "pending    revision 8 since T2, 3 attempts: no memory\n"
+			 "unconfirmed revision 8: revision 7 is restored at T3 unless you run `neuwerkctl "
+			 "policy confirm`\n");
 }
 
 TEST_CASE("an explanation asks for the packet that was meant")

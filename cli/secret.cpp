@@ -29,7 +29,7 @@ Result<std::string> read_secret(const Session &session)
 
 std::vector<Command> secret_commands()
 {
-	const Option name{.name = "NAME", .help = "as in <secrets.NAME>", .required = true};
+	const Option name{.name = "NAME", .help = "Secret name, as in <secrets.NAME>", .required = true};
 	const auto set = [](Session &session) {
 		return read_secret(session).and_then([&](const std::string &value) {
 			return change_secret(session, "PUT", Json::object({{"value", value}}), " is set");
@@ -41,13 +41,13 @@ std::vector<Command> secret_commands()
 			as_list(session.style, {{"NAME", "name"}, {"UPDATED", "updated_at"}}, "no secrets"));
 	};
 	return {
-		{.words = "secret list", .help = "the names of the secrets", .run = list},
+		{.words = "secret list", .help = "List the secret names", .run = list},
 		{.words = "secret set",
-		 .help = "keep a secret in the Store, sealed",
-		 .options = {name, {.name = "FILE", .help = "holds it", .required = true, .is_file = true}},
+		 .help = "Store a secret in encrypted form",
+		 .options = {name, {.name = "FILE", .help = "Value file", .required = true, .is_file = true}},
 		 .run = set},
 		{.words = "secret delete",
-		 .help = "delete it",
+		 .help = "Delete a secret",
 		 .options = {name},
 		 .run =
 			 [](Session &session) {

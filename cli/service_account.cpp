@@ -28,7 +28,7 @@ Result<Json> find_account(const Session &session, const std::string &words)
 		found = &account;
 	}
 	if (!found)
-		return fail(ErrorKind::not_found, text("service account '", words, "': there is none"));
+		return fail(ErrorKind::not_found, text("service account '", words, "': not found"));
 	return *found;
 }
 
@@ -106,7 +106,8 @@ Result<> mint_token(const Session &session)
 		const Json &meta = answer["token_meta"];
 		const std::string end = meta["expires_at"].text();
 		session.note(text("token ", meta["id"].text(), ", role ", meta["role"].text(), ", ",
-				  end.empty() ? "never expires" : "until " + end, "; it is shown only now"));
+				  end.empty() ? "never expires" : "expires " + end,
+				  "; it is shown only once"));
 		return answer["token"].text() + '\n';
 	});
 }
@@ -143,7 +144,7 @@ Result<> revoke_token(const Session &session)
 }
 
 const Option account_argument{
-	.name = "ACCOUNT", .help = "id, or the name of an active account", .required = true};
+	.name = "ACCOUNT", .help = "Account ID, or the name of an active account", .required = true};
 
 Option role_option(const char *help, bool required)
 {
@@ -190,41 +191,39 @@ std::vector<Command> service_account_commands()
 					     {"DESCRIPTION", "description"}};
 	return {
 		{.words = "service-account list",
-		 .help = "all accounts, disabled ones too",
+		 .help = "List the service accounts, including disabled ones",
 		 .run =
 			 [columns](Session &session) {
 				 return session.show(accounts_path,
 						     as_list(session.style, columns, "no service accounts"));
 			 }},
 		{.words = "service-account create",
-		 .help = "a new account",
-		 .options = {role_option("what its tokens may do at most", true),
-			     {.name = "--description", .value = "TEXT", .help = "what it is for"},
-			     {.name = "NAME",
-			      .help = "should be unique: other commands find the account by it",
-			      .required = true}},
+		 .help = "Create a service account",
+		 .options = {role_option("Highest role of the account's tokens", true),
+			     {.name = "--description", .value = "TEXT", .help = "Account description"},
+			     {.name = "NAME", .help = "Account name, preferably unique", .required = true}},
 		 .run = [](Session &session) { return create_account(session); }},
 		{.words = "service-account update",
-		 .help = "rename it, describe it, change its role; what is not given stays",
-		 .options = {{.name = "--name", .value = "NAME", .help = "its new name"},
-			     role_option("what its tokens may do at most", false),
+		 .help = "Change the name, role or description of an account",
+		 .options = {{.name = "--name", .value = "NAME", .help = "New account name"},
+			     role_option("Highest role of the account's tokens", false),
 			     {.name = "--description",
 			      .value = "TEXT",
-			      .help = "what it is for; \"\" removes it"},
+			      .help = "New description; \"\" removes it"},
 			     account_argument},
 		 .run = [](Session &session) { return update_account(session); }},
 		{.words = "service-account disable",
-		 .help = "disable it for ever and revoke its tokens",
+		 .help = "Permanently disable an account and revoke its tokens",
 		 .options = {account_argument},
 		 .run = [](Session &session) { return disable_account(session); }},
 		{.words = "token mint",
-		 .help = "a new token of a service account, printed alone on one line",
-		 .options = {{.name = "--name", .value = "NAME", .help = "to know it again in a list"},
+		 .help = "Create and print a service account token",
+		 .options = {{.name = "--name", .value = "NAME", .help = "Label shown by `token list`"},
 			     {.name = "--ttl",
 			      .value = "DURATION",
-			      .help = "how long it is good: 12h, 30d, 1y; default 90d"},
-			     {.name = "--eternal", .help = "never expires"},
-			     role_option("default: the role of the account", false),
+			      .help = "Lifetime, such as 12h, 30d or 1y (default 90d)"},
+			     {.name = "--eternal", .help = "Create a token that never expires"},
+			     role_option("Token role, by default that of the account", false),
 			     account_argument},
 		 .run = [](Session &session) { return mint_token(session); },
 		 .check = [](const Words &words) -> Result<> {
@@ -234,13 +233,13 @@ std::vector<Command> service_account_commands()
 			 return check_ttl(words);
 		 }},
 		{.words = "token list",
-		 .help = "the tokens of a service account, revoked ones too",
+		 .help = "List an account's tokens, including revoked ones",
 		 .options = {account_argument},
 		 .run = [](Session &session) { return list_tokens(session); }},
 		{.words = "token revoke",
-		 .help = "end a token at once",
+		 .help = "Revoke a token immediately",
 		 .options = {account_argument,
-			     {.name = "TOKEN_ID", .help = "as `token list` shows it", .required = true}},
+			     {.name = "TOKEN_ID", .help = "Token ID from `token list`", .required = true}},
 		 .run = [](Session &session) { return revoke_token(session); }},
 	};
 }

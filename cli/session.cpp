@@ -144,7 +144,7 @@ Result<std::string> read_file(World &world, const std::string &path)
 	if (path != "-")
 		return world.files->read(path);
 	if (world.is_input_terminal)
-		world.error("reading from here; Ctrl-D on an empty line ends it\n");
+		world.error("reading standard input; press Ctrl-D on an empty line to finish\n");
 	return world.standard_input();
 }
 
@@ -241,7 +241,7 @@ Result<> Session::follow(const std::string &path, const RenderEvent &render) con
 	const std::uint64_t limit = wanted.empty() ? 0 : std::stoull(wanted);
 	std::uint64_t count = 0;
 	return client().stream(
-		path, [&] { note("watching; Ctrl-C ends it"); },
+		path, [&] { note("watching; press Ctrl-C to stop"); },
 		[&](const StreamEvent &event) {
 			const std::string line = render(event);
 			if (line.empty())
@@ -253,14 +253,14 @@ Result<> Session::follow(const std::string &path, const RenderEvent &render) con
 
 Option watch_option()
 {
-	return {.name = "--watch", .help = "again every 2 seconds, until Ctrl-C"};
+	return {.name = "--watch", .help = "Refresh every 2 seconds until Ctrl-C"};
 }
 
 Option count_option()
 {
 	return {.name = "-n,--count",
 		.value = "COUNT",
-		.help = "end after so many",
+		.help = "Exit after this many events",
 		.max = 1'000'000'000,
 		.min = 1};
 }

@@ -49,7 +49,7 @@ Result<> check_choice(const std::string &word, const Words &words)
 	if (!words.has("--for"))
 		return {};
 	if (word == "default")
-		return fail(ErrorKind::invalid_argument, "--for: default has no end");
+		return fail(ErrorKind::invalid_argument, "--for cannot be used with default");
 	const auto duration_s = parse_duration_s(words.get("--for"));
 	return duration_s ? Result<>() : tl::unexpected(duration_s.error());
 }
@@ -62,12 +62,12 @@ Command command_for(const records::NodeSetting &setting)
 	std::vector<std::string> choices(setting.choices.begin(), setting.choices.end());
 	choices.emplace_back("default");
 	return {.words = text("settings ", setting.name),
-		.help = text("change ", setting.what),
+		.help = text("Change ", setting.what),
 		.options = {{.name = argument,
-			     .help = "default: what each member's configuration says",
+			     .help = "New value (`default` removes the override)",
 			     .required = true,
 			     .choices = std::move(choices)},
-			    {.name = "--for", .value = "DURATION", .help = "then it ends by itself"}},
+			    {.name = "--for", .value = "DURATION", .help = "Revert after this time"}},
 		.run =
 			[&setting, argument](Session &session) {
 				return choose(setting, session.words.get(argument), session);
@@ -90,9 +90,9 @@ std::vector<Command> settings_commands()
 {
 	std::vector<Command> commands{
 		{.words = "settings get",
-		 .help = "read one setting",
+		 .help = "Show a setting",
 		 .options = {{.name = "SETTING",
-			      .help = "which one",
+			      .help = "Setting name",
 			      .required = true,
 			      .choices = setting_names()}},
 		 .run =
@@ -101,17 +101,17 @@ std::vector<Command> settings_commands()
 						     as_object(session.style));
 			 }},
 		{.words = "settings set performance-mode",
-		 .help = "off: no wiretap and no audit findings",
+		 .help = "Enable or disable access to wiretap and audit findings",
 		 .options =
-			 {{.name = "STATE", .help = "on or off", .required = true, .choices = {"on", "off"}}},
+			 {{.name = "STATE", .help = "New state", .required = true, .choices = {"on", "off"}}},
 		 .run = [](Session &session) { return set_performance_mode(session); }},
 		{.words = "settings set threat-intel",
-		 .help = "what is not given stays",
+		 .help = "Store threat intelligence settings (feeds are not implemented)",
 		 .options =
-			 {{.name = "--enabled", .value = "STATE", .help = "use it", .choices = {"on", "off"}},
+			 {{.name = "--enabled", .value = "STATE", .help = "State", .choices = {"on", "off"}},
 			  {.name = "--alert-threshold",
 			   .value = "SEVERITY",
-			   .help = "findings from here up alert",
+			   .help = "Lowest severity for alerts",
 			   .choices = {"low", "medium", "high", "critical"}}},
 		 .run = [](Session &session) { return set_threat_intel(session); },
 		 .check = [](const Words &words) -> Result<> {

@@ -10,13 +10,13 @@ namespace {
 // As in userspace/daemon/neuwerkd_main.cpp.
 std::vector<Option> own_options()
 {
-	return {{.name = "--inside", .value = "INTERFACE", .help = "leads to the clients"},
-		{.name = "--outside", .value = "INTERFACE", .help = "leads to the internet"},
+	return {{.name = "--inside", .value = "INTERFACE", .help = "Interface that faces the clients"},
+		{.name = "--outside", .value = "INTERFACE", .help = "Interface that faces the internet"},
 		{.name = "--management",
 		 .value = "INTERFACE",
-		 .help = "a third one, for SSH, API and metrics"},
-		{.name = "--replace", .help = "replace a configuration that is there, and keep a copy"},
-		{.name = "--yes", .help = "write without asking"}};
+		 .help = "Separate interface for SSH, the API and metrics"},
+		{.name = "--replace", .help = "Replace an existing configuration and keep a copy"},
+		{.name = "--yes", .help = "Skip the confirmation prompt"}};
 }
 
 Result<> set_up(const Session &session)
@@ -37,7 +37,7 @@ std::vector<Command> setup_commands()
 	std::vector<Option> options = own_options();
 	options.push_back(neuwerkd_options({"--config"}).front());
 	return {{.words = "setup",
-		 .help = "ask which interface is which, and write the configuration of this host",
+		 .help = "Choose the interfaces and write this host's configuration",
 		 .options = std::move(options),
 		 .run = set_up,
 		 .offline = true}};

@@ -45,13 +45,13 @@ Result<> test(const Session &session)
 		return tl::unexpected(answer.error());
 	session.print(described(answer->json, session.style));
 	if (!answer->json["ok"].truth())
-		return fail(ErrorKind::unavailable, "the provider does not answer as it should");
+		return fail(ErrorKind::unavailable, "the provider's authorization endpoint failed the test");
 	return {};
 }
 
-const Option id_argument{.name = "ID", .help = "as `sso provider list` shows it", .required = true};
+const Option id_argument{.name = "ID", .help = "Provider ID from `sso provider list`", .required = true};
 const Option file_argument{.name = "FILE",
-			   .help = "JSON object with its fields; - is standard input",
+			   .help = "JSON file with the provider's fields, or - for stdin",
 			   .required = true,
 			   .is_file = true};
 
@@ -61,7 +61,7 @@ std::vector<Command> sso_commands()
 {
 	return {
 		{.words = "sso provider list",
-		 .help = "all of them, disabled ones too",
+		 .help = "List the providers, including disabled ones",
 		 .run =
 			 [](Session &session) {
 				 return session.show(providers_path,
@@ -76,26 +76,26 @@ std::vector<Command> sso_commands()
 							     "no SSO providers"));
 			 }},
 		{.words = "sso provider get",
-		 .help = "one of them; its secret is never shown",
+		 .help = "Show a provider, without its secret",
 		 .options = {id_argument},
 		 .run =
 			 [](Session &session) {
 				 return session.show(path_of(session), as_object(session.style));
 			 }},
 		{.words = "sso provider create",
-		 .help = "a new one",
+		 .help = "Create a provider",
 		 .options = {file_argument},
 		 .run = [](Session &session) { return send_file(session, "POST", providers_path); }},
 		{.words = "sso provider update",
-		 .help = "change the fields that the file holds; the others stay",
+		 .help = "Update the provider fields that a file contains",
 		 .options = {id_argument, file_argument},
 		 .run = [](Session &session) { return send_file(session, "PUT", path_of(session)); }},
 		{.words = "sso provider test",
-		 .help = "does its authorization endpoint answer? Exit 0 or 8",
+		 .help = "Test the authorization endpoint; exit code 8 if it fails",
 		 .options = {id_argument},
 		 .run = [](Session &session) { return test(session); }},
 		{.words = "sso provider delete",
-		 .help = "forget it",
+		 .help = "Delete a provider",
 		 .options = {id_argument},
 		 .run = [](Session &session) { return erase(session); }},
 	};

@@ -13,11 +13,11 @@ std::string poller_line(const Json &status)
 	if (poller.is_null() && status["ports"].is_array() && status["ports"].items().empty())
 		return "none: this node has no data ports";
 	if (poller.is_null())
-		return "does not answer: established flows go on, new ones are dropped";
+		return "does not answer: established flows continue, new ones are dropped";
 	std::string line =
 		text("pid ", poller["pid"].number(), ", ", poller["active_flows"].number(), " flows");
 	if (poller["adopted_flows"].number() > 0)
-		line += text(" (", poller["adopted_flows"].number(), " taken over at its start)");
+		line += text(" (", poller["adopted_flows"].number(), " adopted at startup)");
 	if (poller["unresolved_next_hops"].number() > 0)
 		line += text(", ", poller["unresolved_next_hops"].number(), " unresolved next hops");
 	return line;
@@ -126,12 +126,12 @@ std::vector<Command> status_commands()
 {
 	return {
 		{.words = "status",
-		 .help = "is this node well, and what does it enforce?",
+		 .help = "Show the node's health and active policy",
 		 .options = {watch_option()},
 		 .run = [](Session &session) { return show_status(session); }},
 		{.words = "ready",
-		 .help = "may traffic be sent to this node? Exit 0 or 8",
-		 .options = {{.name = "--dataplane", .help = "only what packets need"}},
+		 .help = "Check readiness; exit code 8 if the node is not ready",
+		 .options = {{.name = "--dataplane", .help = "Check only packet forwarding"}},
 		 .run = [](Session &session) { return show_ready(session); }},
 	};
 }

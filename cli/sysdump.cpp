@@ -25,7 +25,7 @@ Result<> write_archive(Files &files, const std::string &path, std::string_view a
 
 Result<> dump(const Session &session)
 {
-	session.note("collecting; this takes some seconds");
+	session.note("collecting diagnostics; this takes a few seconds");
 	const auto answer = session.client().send({.method = "POST",
 						   .path = "/api/v1/support/sysdump/node",
 						   .headers = {{"x-neuwerk-cluster-sysdump-fanout", "1"}},
@@ -34,7 +34,7 @@ Result<> dump(const Session &session)
 		return tl::unexpected(answer.error());
 	const std::string &archive = answer->response.body;
 	if (!archive.starts_with("\x1f\x8b")) // RFC 1952 §2.3.1
-		return fail(ErrorKind::internal, "sysdump: the answer is no gzip archive");
+		return fail(ErrorKind::internal, "sysdump: the response is not a gzip archive");
 	std::string path = session.words.get("--output");
 	if (path.empty())
 		path = default_path(session.world.now_s());
@@ -50,14 +50,14 @@ std::vector<Command> sysdump_commands()
 {
 	return {
 		{.words = "sysdump",
-		 .help = "an archive for support, secrets redacted; prints its path",
+		 .help = "Write a diagnostic archive with secrets redacted",
 		 .options = {{.name = "--output",
 			      .value = "PATH",
-			      .help = "default /tmp/neuwerk-sysdump-<time>.tar.gz",
+			      .help = "Output file (default /tmp/neuwerk-sysdump-<time>.tar.gz)",
 			      .is_file = true}},
 		 .run = [](Session &session) { return dump(session); }},
 		{.words = "debug limits",
-		 .help = "the bounds of the API, of records and of identities",
+		 .help = "List the limits on API requests, records and identities",
 		 .run =
 			 [](Session &session) {
 				 return session.show("/api/v1/limits", as_list(session.style,

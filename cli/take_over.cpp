@@ -11,11 +11,11 @@ std::vector<Command> take_over_commands()
 	std::vector<Option> options = neuwerkd_options({"--cluster-data-dir"});
 	options.push_back(
 		{.name = "CHOICE",
-		 .help = "`cluster`: join, what this host has is set aside; `mine`: keep it, join nobody",
+		 .help = "Whose data to use (`cluster` joins and renames local data; `mine` does not join)",
 		 .required = true,
 		 .choices = {"cluster", "mine"}});
 	return {{.words = "node take-over",
-		 .help = "choose, for the next start, whose records count where this host is to join",
+		 .help = "Choose between local and cluster data before this node joins",
 		 .options = std::move(options),
 		 .run =
 			 [](Session &session) {

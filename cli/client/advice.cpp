@@ -9,18 +9,18 @@ namespace neuwerk::cli {
 
 namespace {
 
-constexpr const char *new_token = "`neuwerkctl auth token mint` on the appliance makes a new one";
+constexpr const char *new_token = "create a new one with `neuwerkctl auth token mint` on the appliance";
 
 std::string on_token(const std::string &token, std::int64_t now_s)
 {
 	if (token.empty())
-		return "no token was sent: --token, $NEUWERK_TOKEN, or `neuwerkctl context set` with "
+		return "no token was sent: use --token, $NEUWERK_TOKEN, or `neuwerkctl context set` with "
 		       "--token-file";
 	const auto claims = read_claims(token);
 	if (!claims)
-		return text("the token is not whole, or none; ", new_token);
+		return text("the token is truncated or malformed; ", new_token);
 	if (claims->end_s != 0 && claims->end_s < now_s)
-		return text("the token of ", claims->sub, " ended at ", format_time(claims->end_s), "; ",
+		return text("the token of ", claims->sub, " expired at ", format_time(claims->end_s), "; ",
 			    new_token);
 	return text("the token of ", claims->sub, " is for another appliance, or was revoked; ", new_token);
 }
@@ -28,14 +28,14 @@ std::string on_token(const std::string &token, std::int64_t now_s)
 std::string on_socket(const Error &error, const std::string &socket, bool has_neuwerkd)
 {
 	if (error.kind == ErrorKind::forbidden && error.what.starts_with("may not open "))
-		return "sudo, or --server ADDRESS:8443 with a token";
+		return "use sudo, or --server ADDRESS:8443 with a token";
 	const bool is_silent = error.what.starts_with("neuwerkd is not running") ||
 			       error.what.starts_with("neuwerkd runs ") ||
 			       error.what.starts_with("neuwerkd does not answer on ");
 	if (!is_silent || socket != default_socket)
 		return {};
-	constexpr std::string_view elsewhere = "another host's is asked with --server ADDRESS:8443";
-	return has_neuwerkd ? text("`systemctl status neuwerkd` says more; ", elsewhere)
+	constexpr std::string_view elsewhere = "to reach another host, use --server ADDRESS:8443";
+	return has_neuwerkd ? text("check `systemctl status neuwerkd`; ", elsewhere)
 			    : text("it is not installed on this host; ", elsewhere);
 }
 
@@ -44,8 +44,7 @@ std::string on_socket(const Error &error, const std::string &socket, bool has_ne
 std::string advice_on(const Error &error, const Target &asked, std::int64_t now_s, bool has_neuwerkd)
 {
 	if (error.kind == ErrorKind::unavailable && error.what.ends_with("leader unknown"))
-		return "no majority of the voters agrees on one: `neuwerkctl cluster info` says which nodes "
-		       "are "
+		return "the cluster has no quorum: run `neuwerkctl cluster info` to see which nodes are "
 		       "missing";
 	if (!asked.socket.empty())
 		return on_socket(error, asked.socket, has_neuwerkd);
@@ -55,11 +54,11 @@ std::string advice_on(const Error &error, const Target &asked, std::int64_t now_
 		return on_token(asked.token, now_s);
 	if (error.kind == ErrorKind::forbidden)
 		if (const auto claims = read_claims(asked.token); claims && !claims->is_of_admin)
-			return text("the token of ", claims->sub, " may only read");
+			return text("the token of ", claims->sub, " is read-only");
 	const std::string host = asked.server.substr(asked.server.rfind('/') + 1);
 	const bool has_port = host.find(':', host.find(']') + 1) != std::string::npos; // npos + 1 is 0
 	if (error.what.starts_with("cannot connect to ") && !has_port)
-		return text("without a port 443 is asked, neuwerkd listens on 8443: --server ", host,
+		return text("port 443 was used, but neuwerkd listens on 8443 by default: try --server ", host,
 			    ":8443");
 	return {};
 }

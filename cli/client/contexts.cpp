@@ -84,7 +84,7 @@ Result<Contexts> read_document(const std::string &path, const yaml::Value &docum
 			}
 		} else {
 			return fail(ErrorKind::invalid_argument,
-				    text(path, ": ", key, ": unknown key, or not what belongs there"));
+				    text(path, ": ", key, ": unknown key, or a value of the wrong type"));
 		}
 	}
 	return contexts;
@@ -151,7 +151,7 @@ Result<std::string> parse_server(std::string_view words)
 	std::string server(words);
 	if (server.starts_with("http://"))
 		return fail(ErrorKind::invalid_argument,
-			    text("server: '", words, "' would show the token to the network: write https://",
+			    text("server: '", words, "' would send the token unencrypted: use https://",
 				 server.substr(7)));
 	if (server.find("://") == std::string::npos)
 		server = "https://" + server;
@@ -165,7 +165,7 @@ Result<std::string> parse_server(std::string_view words)
 	if (!server.starts_with("https://") || rest.empty() ||
 	    rest.find_first_of("/?#@ ") != std::string_view::npos)
 		return fail(ErrorKind::invalid_argument,
-			    text("server: '", words, "' is not like https://10.0.0.1:8443"));
+			    text("server: '", words, "' is not a URL such as https://10.0.0.1:8443"));
 	return server;
 }
 
@@ -181,8 +181,8 @@ Result<Target> choose_target(const Wanted &wanted, const Contexts &contexts, con
 		const auto found = contexts.targets.find(name);
 		if (const std::string near = nearest(name, known); found == contexts.targets.end())
 			return fail(ErrorKind::not_found,
-				    text("context '", name, "': there is none; ",
-					 near.empty() ? "`neuwerkctl context list`"
+				    text("context '", name, "': not found; ",
+					 near.empty() ? "see `neuwerkctl context list`"
 						      : text("did you mean ", near, '?')));
 		target = found->second;
 		context_name = name;

@@ -148,7 +148,7 @@ Result<> CurlTransport::look_at_socket() const
 	if (socket.empty() || access(socket.c_str(), R_OK | W_OK) == 0)
 		return {};
 	if (errno == EACCES)
-		return fail(ErrorKind::forbidden, text("may not open ", socket, ": only root may"));
+		return fail(ErrorKind::forbidden, text("may not open ", socket, ": permission denied"));
 	SystemFiles files;
 	return tl::unexpected(why_silent(files, socket, false));
 }
@@ -216,7 +216,7 @@ tl::unexpected<Error> CurlTransport::error_of(CURLcode code, const Call &call) c
 		return fail(ErrorKind::unavailable, text("cannot connect to ", peer, ": ", words));
 	case CURLE_OPERATION_TIMEDOUT:
 		if (call.take)
-			return fail(ErrorKind::unavailable, text("the stream of ", peer, " fell silent"));
+			return fail(ErrorKind::unavailable, text("the stream from ", peer, " timed out"));
 		return fail(ErrorKind::unavailable, text("neuwerkd did not answer in time on ", peer));
 	case CURLE_GOT_NOTHING:
 	case CURLE_RECV_ERROR:
@@ -224,16 +224,17 @@ tl::unexpected<Error> CurlTransport::error_of(CURLcode code, const Call &call) c
 	case CURLE_PARTIAL_FILE:
 		return fail(ErrorKind::unavailable, text("neuwerkd closed the connection on ", peer));
 	case CURLE_PEER_FAILED_VERIFICATION:
-		return fail(ErrorKind::unauthenticated, text(peer, ": its certificate is not trusted: ",
-							     words, "; --ca names the appliance's ca.crt"));
+		return fail(ErrorKind::unauthenticated,
+			    text(peer, ": its certificate is not trusted: ", words,
+				 "; pass the appliance's ca.crt with --ca"));
 	case CURLE_SSL_CACERT_BADFILE:
 		if (access(options_.target.ca.c_str(), R_OK) != 0)
 			return tl::unexpected(system_error("--ca", options_.target.ca, errno));
 		return fail(ErrorKind::invalid_argument,
 			    text("--ca ", options_.target.ca, ": cannot be read as PEM certificates"));
 	case CURLE_SSL_CONNECT_ERROR:
-		return fail(ErrorKind::unavailable,
-			    text(peer, ": nobody speaks HTTPS there (", words, "); the API listens on 8443"));
+		return fail(ErrorKind::unavailable, text(peer, ": TLS handshake failed (", words,
+							 "); the API listens on 8443 by default"));
 	default:
 		return fail(ErrorKind::unavailable, text(peer, ": ", words));
 	}
@@ -243,7 +244,7 @@ Result<Response> CurlTransport::run(const Request &request, Call &call)
 {
 	was_cut_off_ = false;
 	if (!curl_)
-		return fail(ErrorKind::internal, "libcurl does not start");
+		return fail(ErrorKind::internal, "cannot initialize libcurl");
 	if (const auto looked = look_at_socket(); !looked)
 		return tl::unexpected(looked.error());
 	prepare(request, call);
@@ -287,7 +288,7 @@ Result<std::chrono::microseconds> reach_by_tcp(const std::string &endpoint)
 	curl_global_init(CURL_GLOBAL_DEFAULT);
 	const std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> curl(curl_easy_init(), curl_easy_cleanup);
 	if (!curl)
-		return fail(ErrorKind::internal, "libcurl does not start");
+		return fail(ErrorKind::internal, "cannot initialize libcurl");
 	char fault[CURL_ERROR_SIZE] = {};
 	curl_easy_setopt(curl.get(), CURLOPT_URL, ("http://" + endpoint).c_str());
 	curl_easy_setopt(curl.get(), CURLOPT_CONNECT_ONLY, 1L);

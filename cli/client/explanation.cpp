@@ -31,12 +31,12 @@ std::string decided_by(const Json &answer)
 {
 	const std::string group = answer["group"].text();
 	if (group.empty())
-		return "before policy was asked";
+		return "before policy evaluation";
 	const bool is_default_policy = group == "default";
 	if (is_default_policy && answer["verdict"].text().starts_with("dropped_"))
 		return "by its direction, before any rule";
 	if (group == "dns-intercept")
-		return "by the section dns of the configuration";
+		return "by the dns section of the configuration";
 	if (const std::string rule = answer["rule"].text(); !rule.empty())
 		return text("by rule '", rule, "' of group '", group, '\'');
 	return is_default_policy ? "by default_policy"
@@ -48,11 +48,11 @@ std::string way_of(const Json &answer)
 {
 	if (answer["egress"].text().empty())
 		return {};
-	std::string out = text("  way         ", answer["ingress"].text(), " -> ", answer["egress"].text());
+	std::string out = text("  route       ", answer["ingress"].text(), " -> ", answer["egress"].text());
 	if (const std::string gateway = answer["gateway"].text(); !gateway.empty())
 		out += text(", gateway ", gateway);
 	if (const std::string address = answer["external_address"].text(); !address.empty())
-		out += text(", as ", address);
+		out += text(", SNAT to ", address);
 	return out + '\n';
 }
 
@@ -70,7 +70,7 @@ std::string render_explanation(const Json &question, const Json &answer, const S
 		out += text(answer["allowed"].truth() ? green("ALLOWED", style) : red("DENIED", style), ' ',
 			    decided_by(answer), '\n');
 	if (answer["mode"].text() == "audited")
-		out += "  audit mode: the policy says deny, but this part of it only reports\n";
+		out += "  audit mode: the policy would deny this, but the denial is only reported\n";
 	if (!answer["audit"].text().empty())
 		out += text("  an audit-mode rule would deny it: ", answer["audit"].text(), '\n');
 	out += text("  verdict     ", answer["verdict"].text(), " (", answer["why"].text(), ")\n");
@@ -80,9 +80,9 @@ std::string render_explanation(const Json &question, const Json &answer, const S
 	if (answer["revision"].number() != 0)
 		out += text("  revision    ", answer["revision"].number(), '\n');
 	for (const Json &grant : answer["grants"].items())
-		out += text("  name        ", grant["hostname"].text(), ", answered ",
+		out += text("  name        ", grant["hostname"].text(), ", resolved ",
 			    grant["answered_at"].text(), ", until ", grant["until"].text(),
-			    grant["in_use"].truth() ? " or its last flow\n" : "\n");
+			    grant["in_use"].truth() ? " or until its last flow ends\n" : "\n");
 	return out + way_of(answer);
 }
 
@@ -102,11 +102,11 @@ std::string render_name(const Json &answer, const Style &style)
 			       answer["allowed"].truth() ? green("ALLOWED", style) : red("DENIED", style),
 			       "\n  ", answer["why"].text(), '\n');
 	if (answer["audited"].truth())
-		out += "  audit mode: the policy says deny, but this part of it only reports\n";
+		out += "  audit mode: the policy would deny this, but the denial is only reported\n";
 	if (!answer["served"].truth())
-		out += "  this node answers no queries: dns.upstreams is not set\n";
+		out += "  the DNS proxy is disabled on this node: dns.upstreams is not set\n";
 	return out + (answer["allowed"].truth()
-			      ? render_grants(answer["grants"], "  nobody has asked for it lately", style)
+			      ? render_grants(answer["grants"], "  no active grants for this name", style)
 			      : "");
 }
 

@@ -78,7 +78,7 @@ public:
 				const std::function<bool(std::string_view)> &) override
 	{
 		return fail(ErrorKind::invalid_argument,
-			    "--cluster-addr: streams do not come by the cluster listener");
+			    "--cluster-addr: the cluster listener does not support streams");
 	}
 
 private:
@@ -110,7 +110,7 @@ private:
 			return refusal(endpoint, status);
 		if (is_wrong || !is_answered || response.body.size() != head.body_bytes())
 			return fail(ErrorKind::internal,
-				    text("cluster listener ", endpoint, ": its reply is not whole"));
+				    text("cluster listener ", endpoint, ": incomplete reply"));
 		response.status = static_cast<int>(head.status());
 		response.headers.emplace_back("content-type", head.content_type());
 		for (const auto &header : head.headers())
@@ -124,12 +124,12 @@ private:
 		std::string cause;
 		if (status.error_code() == grpc::StatusCode::UNIMPLEMENTED) {
 			kind = ErrorKind::unavailable;
-			cause = ": it is no cluster listener of this version";
+			cause = ": not a cluster listener of a compatible version";
 		}
 		if (status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED)
 			kind = ErrorKind::unavailable;
 		if (status.error_code() == grpc::StatusCode::UNAVAILABLE)
-			cause = ": no node is there, it is a node of another cluster, or it advertises "
+			cause = ": the node is unreachable, belongs to another cluster, or advertises "
 				"another address";
 		return fail(kind, text("cluster listener ", endpoint, ": ", status.error_message(), cause));
 	}
@@ -168,7 +168,7 @@ Dial dial_by_tls(Files &files, std::string directory)
 			if (!content)
 				return fail(content.error().kind,
 					    text(content.error().what,
-						 ": --cluster-addr takes root on a node "
+						 ": --cluster-addr requires root on a node "
 						 "of the cluster, or --cluster-tls-dir"));
 			*pem = std::move(*content);
 		}

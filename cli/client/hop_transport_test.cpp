@@ -151,7 +151,7 @@ TEST_CASE("the certificate of this host is shown, and a node of another cluster 
 	const auto refused = ask("others");
 	REQUIRE_FALSE(refused);
 	CHECK(refused.error().kind == ErrorKind::unavailable);
-	CHECK(refused.error().what.find("it is a node of another cluster") != std::string::npos);
+	CHECK(refused.error().what.find("belongs to another cluster") != std::string::npos);
 	CHECK(member.heads.size() == 1);
 }
 
@@ -177,7 +177,7 @@ TEST_CASE("a member is reached by the name or the address that its certificate h
 	}
 	const auto refused = ask("127.0.0.1");
 	REQUIRE_FALSE(refused);
-	CHECK(refused.error().what.find("it advertises another address") != std::string::npos);
+	CHECK(refused.error().what.find("or advertises another address") != std::string::npos);
 	CHECK(member.heads.size() == 2);
 }
 

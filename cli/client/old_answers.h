@@ -10,7 +10,7 @@
 namespace neuwerk::cli {
 
 inline constexpr std::string_view old_answer_notice =
-	"no leader answers: this is what the node that was asked has, and may be old";
+	"no leader is reachable: showing this node's local data, which may be stale";
 
 // `warn` gets the notice once, before the first answer that may be old. A question that only a leader answers
 // is asked again as ?consistency=local where there is none; what changes something is not.

@@ -34,7 +34,7 @@ std::string enumeration(const Json::Array &values)
 std::string value_words(const Json &value)
 {
 	if (value.is_null())
-		return "(not there)";
+		return "(not set)";
 	if (value.is_array())
 		return enumeration(value.items());
 	return value.is_object() ? value.compact() : value.text();
@@ -55,7 +55,7 @@ std::string change_words(const Json &from, const Json &to)
 	};
 	const std::string gone = missing_in(to, from), added = missing_in(from, to);
 	if (gone.empty() && added.empty())
-		return "the same in another order";
+		return "reordered";
 	return text(gone.empty() ? "" : "without " + gone, gone.empty() || added.empty() ? "" : ", ",
 		    added.empty() ? "" : "with " + added);
 }
@@ -193,7 +193,7 @@ std::string preview_of(const Json &diff)
 		out += preview_line(examples[i]);
 	const std::uint64_t opens = diff["opens"].number(), closes = diff["closes"].number();
 	if (opens + closes > shown || !diff["complete"].truth())
-		out += "and more: `neuwerkctl policy diff` shows by which rules\n";
+		out += "and more: run `neuwerkctl policy diff` for details\n";
 	if (diff["opens"].is_null()) // an appliance that does not count
 		return out;
 	return out + text("opens ", opens, ", closes ", closes,
@@ -205,7 +205,7 @@ std::string drastic_part_of(const Json &diff)
 	const Json &flows = diff["flows"];
 	std::string out;
 	if (diff["closes_everything"].truth())
-		out = "everything that is open is closed";
+		out = "this policy denies all traffic that is allowed now";
 	if (flows["ending"].number() * 2 > flows["judged"].number())
 		out += (out.empty() ? "" : "; ") + flow_words(flows);
 	return out;

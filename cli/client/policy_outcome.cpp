@@ -57,13 +57,13 @@ std::string outcome_text(const Json &outcome)
 {
 	std::string out = text("policy revision ", outcome["revision"].number());
 	if (outcome["activation"].text() == "pending")
-		out += " is committed, but not enforced yet: `neuwerkctl policy status`\n";
+		out += " is committed, but not enforced yet: see `neuwerkctl policy status`\n";
 	else
-		out += text(outcome["unchanged"].truth() ? " was in force already, generation "
-							 : " is in force, generation ",
+		out += text(outcome["unchanged"].truth() ? " was already active, generation "
+							 : " is active, generation ",
 			    outcome["generation"].number(), '\n');
 	for (const Json &member : outcome["not_enforced_by"].items())
-		out += text("not in force on node ", member.text(), '\n');
+		out += text("not enforced on node ", member.text(), '\n');
 	return out + warnings_text(outcome["warnings"]);
 }
 

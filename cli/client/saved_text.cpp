@@ -108,7 +108,7 @@ Result<std::string> token_in(std::string_view bytes, const std::string &origin)
 	if (!content)
 		return content;
 	if (content->find("-----BEGIN ") != std::string::npos)
-		return no_token("a certificate or key in PEM form, and no token: --ca takes certificates");
+		return no_token("this is a PEM certificate or key, not a token: pass certificates with --ca");
 	if (const auto json = Json::parse(*content); json && json->is_object()) {
 		const std::string token = (*json)["token"].text();
 		return token.empty() ? no_token("JSON without a member \"token\"")

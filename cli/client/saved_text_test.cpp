@@ -48,7 +48,8 @@ TEST_CASE("a token is the same token however its file was saved")
 		token + "   # alice\n",
 		token.substr(0, 30) + "\r\n" + token.substr(30) + "\r\n",
 		"{\n  \"token\": \"" + token + "\"\n}\n",
-		"token 67e5, role admin, until 2027-01-01T00:00:00Z; it is shown only now\n" + token + "\n",
+		"token 67e5, role admin, expires 2027-01-01T00:00:00Z; it is shown only once\n" + token +
+			"\n",
 	};
 	for (const std::string &form : forms) {
 		CAPTURE(form);
@@ -62,7 +63,7 @@ TEST_CASE("what holds no token says why")
 	CHECK(read("") == "token.txt: empty: there is no token in it");
 	CHECK(read("\xef\xbb\xbf\r\n") == "token.txt: empty: there is no token in it");
 	CHECK(read("-----BEGIN CERTIFICATE-----\nMII\n") ==
-	      "token.txt: a certificate or key in PEM form, and no token: --ca takes certificates");
+	      "token.txt: this is a PEM certificate or key, not a token: pass certificates with --ca");
 	CHECK(read(token + "\n" + token + "\n") == "token.txt: 2 tokens in it: keep one");
 	CHECK(read("{\"error\":\"jwt expired\"}") == "token.txt: JSON without a member \"token\"");
 	CHECK(read("neuwerkctl: nobody answers\n") ==

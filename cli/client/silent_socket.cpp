@@ -32,12 +32,11 @@ Error why_silent(Files &files, const std::string &socket, bool is_there, const s
 	std::string what;
 	if (!pid.empty() && is_neuwerkd(files, processes, pid))
 		what = text("neuwerkd runs (pid ", pid, ") and does not answer on ", socket,
-			    ": it has just begun to start, or is ending");
+			    ": it is starting or shutting down");
 	else if (!is_there)
 		what = text("neuwerkd is not running: there is no socket ", socket);
 	else if (!pid.empty())
-		what = text("neuwerkd is not running: the socket ", socket,
-			    " is left from one that was killed");
+		what = text("neuwerkd is not running: the socket ", socket, " was left by a killed process");
 	else
 		what = text("neuwerkd does not answer on ", socket, ": is it running?");
 	return {ErrorKind::unavailable, std::move(what)};

@@ -41,7 +41,7 @@ TEST_CASE("whoever finds no socket learns whether neuwerkd runs, and never by a 
 
 	write_file(host.directory / "neuwerkd.lock", "77");
 	const std::string killed =
-		"neuwerkd is not running: the socket " + host.socket + " is left from one that was killed";
+		"neuwerkd is not running: the socket " + host.socket + " was left by a killed process";
 	CHECK(host.why(true) == killed);
 	host.process("77", "bash");
 	CHECK(host.why(true) == killed);
@@ -50,7 +50,7 @@ TEST_CASE("whoever finds no socket learns whether neuwerkd runs, and never by a 
 	host.process("77", "neuwerkd");
 	for (const bool is_there : {true, false})
 		CHECK(host.why(is_there) == "neuwerkd runs (pid 77) and does not answer on " + host.socket +
-						    ": it has just begun to start, or is ending");
+						    ": it is starting or shutting down");
 }
 
 TEST_CASE("a lock file without a pid leads nowhere")

@@ -57,7 +57,7 @@ std::string_view take(std::string_view &rest, bool (*belongs)(char))
 tl::unexpected<Error> no_duration(std::string_view words, std::string_view cause)
 {
 	return fail(ErrorKind::invalid_argument,
-		    text('\'', words, "' is no duration such as 90s, 5m, 12h or 7d", cause));
+		    text('\'', words, "' is not a duration such as 90s, 5m, 12h or 7d", cause));
 }
 
 // The civil fields of a zone-less time, in the zone of this host; nullopt: there is no such moment.
@@ -197,7 +197,7 @@ Result<std::uint64_t> parse_duration_s(std::string_view words, std::uint64_t bar
 								      "s, ", digits, "m or ", digits, "h?"));
 		const std::uint64_t unit_s = is_bare ? bare_unit_s : unit_of(name);
 		if (unit_s == 0)
-			return no_duration(words, name.empty() ? "" : text(": '", name, "' is no unit"));
+			return no_duration(words, name.empty() ? "" : text(": '", name, "' is not a unit"));
 		if (*count > duration_limit_s / unit_s || total_s + *count * unit_s > duration_limit_s)
 			return no_duration(words, ": it is too long");
 		total_s += *count * unit_s;
@@ -226,7 +226,7 @@ Result<std::int64_t> parse_time_s(std::string_view words, std::int64_t now_s)
 	if (const auto duration_s = parse_duration_s(said))
 		return now_s - static_cast<std::int64_t>(*duration_s);
 	return fail(ErrorKind::invalid_argument,
-		    text('\'', words, "' is no time such as 1h, 2026-12-20, '2026-12-20 14:30' or 14:30"));
+		    text('\'', words, "' is not a time such as 1h, 2026-12-20, '2026-12-20 14:30' or 14:30"));
 }
 
 std::string format_time(std::int64_t unix_s)

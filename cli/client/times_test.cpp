@@ -63,14 +63,16 @@ TEST_CASE("what is no duration is refused with the cause")
 		const char *what;
 	} rows[] = {
 		{"5", "'5' has no unit: 5s, 5m or 5h?"},
-		{"", "'' is no duration such as 90s, 5m, 12h or 7d"},
-		{"+5", "'+5' is no duration such as 90s, 5m, 12h or 7d"},
-		{"soon", "'soon' is no duration such as 90s, 5m, 12h or 7d"},
-		{"3 months", "'3 months' is no duration such as 90s, 5m, 12h or 7d: 'months' is no unit"},
-		{"1h30", "'1h30' is no duration such as 90s, 5m, 12h or 7d"},
+		{"", "'' is not a duration such as 90s, 5m, 12h or 7d"},
+		{"+5", "'+5' is not a duration such as 90s, 5m, 12h or 7d"},
+		{"soon", "'soon' is not a duration such as 90s, 5m, 12h or 7d"},
+		{"3 months",
+		 "'3 months' is not a duration such as 90s, 5m, 12h or 7d: 'months' is not a unit"},
+		{"1h30", "'1h30' is not a duration such as 90s, 5m, 12h or 7d"},
 		{"99999999999999999999d",
-		 "'99999999999999999999d' is no duration such as 90s, 5m, 12h or 7d: it is too long"},
-		{"99999999999w", "'99999999999w' is no duration such as 90s, 5m, 12h or 7d: it is too long"},
+		 "'99999999999999999999d' is not a duration such as 90s, 5m, 12h or 7d: it is too long"},
+		{"99999999999w",
+		 "'99999999999w' is not a duration such as 90s, 5m, 12h or 7d: it is too long"},
 	};
 	for (const auto &row : rows) {
 		CAPTURE(row.words);
@@ -122,6 +124,6 @@ TEST_CASE("what is no moment is refused, also a day that the calendar does not h
 		CAPTURE(words);
 		CHECK(moment(words) ==
 		      std::string("'") + words +
-			      "' is no time such as 1h, 2026-12-20, '2026-12-20 14:30' or 14:30");
+			      "' is not a time such as 1h, 2026-12-20, '2026-12-20 14:30' or 14:30");
 	}
 }
