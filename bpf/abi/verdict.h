@@ -11,44 +11,44 @@
 
 // clang-format off
 //        name                     fate      why
-#define NW_VERDICTS(X)                                                                                          \
-	X(forwarded_in_xdp,        forward,  "established flow, rewritten and sent in the driver")              \
-	X(forwarded_by_poller,     forward,  "first packet of a flow, translated and sent by the poller")       \
-	X(handed_to_poller,        slow,     "allowed, but no flow line yet: first packet of a flow")           \
-	X(passed_to_kernel,        kernel,   "ARP, ND, DHCP, a configured host service, or an answer to this host") \
-	X(denied_by_rule,          drop,     "a deny rule matched first")                                       \
-	X(denied_by_group,         drop,     "no rule of the group matched and its default_action is deny")     \
-	X(denied_by_default,       drop,     "no group decided and default_policy is deny")                     \
-	X(dropped_external_source, drop,     "arrived inside, but its source is in no group and not internal")  \
-	X(dropped_east_west,       drop,     "from internal to internal: not egress traffic")                   \
-	X(dropped_no_flow,         drop,     "only a known flow may do this: inbound, or TCP without SYN")      \
-	X(dropped_wrong_side,      drop,     "inside and outside disagree: a flow's packet came in on the wrong port") \
-	X(dropped_flow_denied,     drop,     "its flow was denied by a newer policy and is being removed")      \
-	X(dropped_not_for_us,      drop,     "the frame is addressed to another MAC, or to a group")            \
-	X(dropped_own_address,     drop,     "for this host, but neither a configured host service nor an answer") \
-	X(dropped_martian,         drop,     "an address that no router forwards (RFC 1812 5.3.7), or multicast") \
-	X(dropped_malformed,       drop,     "a header is truncated or contradicts itself")                     \
-	X(dropped_not_ip,          drop,     "an ethertype other than IPv4, IPv6, ARP and VLAN")                \
-	X(dropped_ipv6,            drop,     "IPv6, while dataplane.ipv6 is off")                               \
-	X(dropped_vlan,            drop,     "VLAN-tagged frames are not enforced yet")                         \
-	X(dropped_fragment,        drop,     "a fragment of a datagram whose first one did not pass")           \
-	X(dropped_protocol,        drop,     "not TCP, UDP or the ICMP of its family")                          \
-	X(dropped_icmp_type,       drop,     "ICMP other than echo, echo reply and errors about a flow")                             \
-	X(dropped_ttl,             drop,     "its time to live ends here")                                      \
-	X(dropped_too_big,         drop,     "larger than the MTU of the port it would leave on")               \
-	X(dropped_no_policy,       drop,     "no policy generation is published: fail closed")                  \
-	X(dropped_no_snat_address, drop,     "SNAT is on and no address to translate to is known")              \
-	X(dropped_no_port,         drop,     "every SNAT port towards this remote is in use")                   \
-	X(dropped_no_next_hop,     drop,     "no route, or the neighbour does not answer")                      \
-	X(dropped_table_full,      drop,     "no free flow line near its hash")                                 \
-	X(dropped_poller_busy,     drop,     "the rate limit for first packets was reached")                    \
-	X(dropped_no_poller,       drop,     "no poller serves this queue: new flows fail closed")               \
-	X(dropped_fragment_overlap, drop,    "a fragment that overlaps another one of its datagram")             \
-	X(dropped_checksum,        drop,     "the checksum of its IPv4 header is wrong")                         \
-	X(dropped_ip_options,      drop,     "it wants to choose its own way (source routing), or its options or extension headers are broken") \
-	X(dropped_blocked,         drop,     "its source or destination is under a temporary block")          \
-	X(dropped_other_resolver,  drop,     "DNS past the proxy, which dns.close forbids")                      \
-	X(denied_by_server_name,   drop,     "its TLS server name was not answered with this address, and the rule is strict")
+#define NW_VERDICTS(X)                                                                                                          \
+	X(forwarded_in_xdp,        forward,  "the packet belongs to an established flow, and XDP forwards it")                  \
+	X(forwarded_by_poller,     forward,  "the poller forwards the packet, usually the first of a flow")                     \
+	X(handed_to_poller,        slow,     "XDP passes the packet to the poller, usually to create a flow")                   \
+	X(passed_to_kernel,        kernel,   "for this host: ARP, ND, a DHCP reply, the DNS proxy, a host service or a reply")  \
+	X(denied_by_rule,          drop,     "a deny rule matched first")                                                       \
+	X(denied_by_group,         drop,     "no rule of the group matched and its default_action is deny")                     \
+	X(denied_by_default,       drop,     "no group decided and default_policy is deny")                                     \
+	X(dropped_external_source, drop,     "the source address is in no source group and no internal network")                \
+	X(dropped_east_west,       drop,     "source and destination are both internal, so this is not egress traffic")         \
+	X(dropped_no_flow,         drop,     "the packet has no flow and cannot start one: inbound, or TCP without SYN")        \
+	X(dropped_wrong_side,      drop,     "the packet's interface or route is on the wrong side (inside or outside)")        \
+	X(dropped_flow_denied,     drop,     "a newer policy denies this packet's flow, which is being removed")                \
+	X(dropped_not_for_us,      drop,     "the destination MAC address is another host's, broadcast or multicast")           \
+	X(dropped_own_address,     drop,     "addressed to this host, but neither a configured host service nor a reply")       \
+	X(dropped_martian,         drop,     "the source or destination is not routable (RFC 1812 5.3.7) or is multicast")      \
+	X(dropped_malformed,       drop,     "a header is truncated or inconsistent")                                           \
+	X(dropped_not_ip,          drop,     "the EtherType is not IPv4, IPv6, ARP or VLAN")                                    \
+	X(dropped_ipv6,            drop,     "the packet is IPv6, and dataplane.ipv6 is off")                                   \
+	X(dropped_vlan,            drop,     "VLAN-tagged frames are not supported")                                            \
+	X(dropped_fragment,        drop,     "the first fragment of this datagram was not forwarded")                           \
+	X(dropped_protocol,        drop,     "the protocol is not TCP, UDP, ICMP over IPv4 or ICMPv6 over IPv6")                \
+	X(dropped_icmp_type,       drop,     "the ICMP message is not an echo request, a reply or an error about a flow")       \
+	X(dropped_ttl,             drop,     "the TTL or hop limit expired")                                                    \
+	X(dropped_too_big,         drop,     "the packet exceeds the MTU of the egress interface")                              \
+	X(dropped_no_policy,       drop,     "no policy is loaded, so the firewall fails closed")                               \
+	X(dropped_no_snat_address, drop,     "SNAT is enabled, but no SNAT address is available")                               \
+	X(dropped_no_port,         drop,     "all SNAT ports for this destination are in use")                                  \
+	X(dropped_no_next_hop,     drop,     "there is no route, or the next hop does not answer ARP or ND")                    \
+	X(dropped_table_full,      drop,     "the flow table has no free entry for this flow")                                  \
+	X(dropped_poller_busy,     drop,     "the slow path reached its rate limit, or its transmit queue is full")             \
+	X(dropped_no_poller,       drop,     "no poller serves this receive queue, so new flows are dropped")                   \
+	X(dropped_fragment_overlap, drop,    "the fragment overlaps another fragment of the same datagram")                     \
+	X(dropped_checksum,        drop,     "the IPv4 header checksum is wrong")                                               \
+	X(dropped_ip_options,      drop,     "the packet uses source routing, or has invalid options or extension headers")     \
+	X(dropped_blocked,         drop,     "a temporary block covers the source or destination")                              \
+	X(dropped_other_resolver,  drop,     "the packet bypasses the DNS proxy, which dns.close forbids")                      \
+	X(denied_by_server_name,   drop,     "the rule is strict, and the TLS server name did not resolve to this address")
 // clang-format on
 
 // Elements of the maps that count by verdict: room for more verdicts without maps of another shape.

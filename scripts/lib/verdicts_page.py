@@ -4,10 +4,12 @@ import re
 PAGE = "docs/reference/verdicts.md"
 ENTRY = re.compile(r'X\((\w+),\s*(\w+),\s*"([^"]*)"\)')
 FATES = [
-    ("forward", "The packet left on a port."),
-    ("slow", "The packet went on to the poller, which gives it a verdict of its own."),
-    ("kernel", "The packet went to this host's own stack."),
-    ("drop", "The packet ended here."),
+    ("forward", "The packet is sent out through a data port."),
+    ("slow", "XDP passes the packet to the poller, the user-space slow path. The poller then assigns its own verdict."),
+    ("kernel", "The packet is delivered to the network stack of the appliance itself.\n\n"
+               "DHCP replies (UDP port 67 to 68, or 547 to 546 for DHCPv6) reach the host, so a data port can obtain a lease.\n"
+               "Neuwerk does not relay DHCP. It drops the broadcast requests of clients as `dropped_not_for_us`."),
+    ("drop", "The packet is dropped."),
 ]
 
 
@@ -18,11 +20,12 @@ def render(root):
         "",
         "<!-- Generated from bpf/abi/verdict.h by scripts/tidy --fix; edit that file instead. -->",
         "",
-        "Every packet ends in exactly one verdict. The name is the counter in `neuwerkctl counters`, the label in",
-        "the Prometheus metrics, the field in an event and the answer of `neuwerkctl explain`.",
+        "A verdict records what happened to a packet. Every packet has exactly one final verdict. The same names appear in",
+        "`neuwerkctl counters`, `neuwerkctl explain`, events and Prometheus labels. The number is the index in the pinned",
+        "BPF maps `verdicts` and `poller_verdicts`.",
     ]
     for fate, meaning in FATES:
-        lines += ["", f"## {fate}", "", meaning, "", "| Verdict | Number | Why |", "|---|---|---|"]
+        lines += ["", f"## {fate}", "", meaning, "", "| Verdict | Number | Meaning |", "|---|---|---|"]
         lines += [f"| `{name}` | {number} | {why} |"
                   for number, (name, its_fate, why) in enumerate(entries) if its_fate == fate]
     return "\n".join(lines) + "\n"

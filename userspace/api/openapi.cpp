@@ -219,7 +219,7 @@ void add_openapi_route(Routes &routes)
 			  .access = Access::open,
 			  .reads = Reads::no_body,
 			  .documentation = {.tag = "Diagnostics",
-					    .summary = "This document",
+					    .summary = "Get the OpenAPI document",
 					    .response = R"({"type":"object"})"},
 			  .handle = [document](const Call &) { return Response{.body = *document}; },
 			  .quick = true});

@@ -34,17 +34,17 @@ Response backup(const Services &services, const Call &call)
 
 void add_backup_route(Routes &routes, Services &services)
 {
-	routes.push_back({.method = Method::post,
-			  .path = "/api/v1/cluster/backup",
-			  .access = Access::admin,
-			  .reads = Reads::no_body,
-			  .documentation = {.tag = "Diagnostics",
-					    .summary = "The records as a tar archive, in a cluster or alone, "
-						       "while everything goes on; consistency=local: as this "
-						       "node has them, without a majority",
-					    .response_type = "application/x-tar",
-					    .query = {"consistency"}},
-			  .handle = [&services](const Call &call) { return backup(services, call); }});
+	routes.push_back(
+		{.method = Method::post,
+		 .path = "/api/v1/cluster/backup",
+		 .access = Access::admin,
+		 .reads = Reads::no_body,
+		 .documentation = {.tag = "Diagnostics",
+				   .summary = "Download an online backup of the store as a tar archive; "
+					      "consistency=local uses this node's copy and needs no quorum",
+				   .response_type = "application/x-tar",
+				   .query = {"consistency"}},
+		 .handle = [&services](const Call &call) { return backup(services, call); }});
 }
 
 } // namespace neuwerk::api

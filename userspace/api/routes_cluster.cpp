@@ -154,12 +154,12 @@ void add_info(Routes &routes, Services &services)
 				  std::move(about), std::move(handle)});
 	};
 	add_view("/api/v1/cluster/info",
-		 {.summary = "The cluster as this node sees it, with or without a leader; a standalone "
-			     "appliance answers 503",
+		 {.summary = "Get this node's view of the cluster, even without a leader; 503 on a "
+			     "standalone node",
 		  .response = info_schema},
 		 [&services](const Call &) { return show_info(services); });
 	add_view("/api/v1/cluster/info/stream",
-		 {.summary = "The same as server-sent events, one a second, whatever becomes of the leader",
+		 {.summary = "Stream this node's view of the cluster as server-sent events, one per second",
 		  .response_type = "text/event-stream"},
 		 [feed = info_feed(services)](const Call &) {
 			 return Response{.content_type = "text/event-stream",
@@ -176,7 +176,7 @@ void add_membership(Routes &routes, Services &services)
 	     .access = Access::user,
 	     .reads = Reads::no_body,
 	     .placement = Placement::leader,
-	     .documentation = {.summary = "Members of the cluster; a standalone appliance answers 503",
+	     .documentation = {.summary = "List cluster members; 503 on a standalone node",
 			       .response = "#ClusterMembers"}},
 	    no_membership, [](Cluster &cluster, const Call &) { return members(cluster); });
 	add(routes, services,
@@ -185,7 +185,7 @@ void add_membership(Routes &routes, Services &services)
 	     .access = Access::user,
 	     .reads = Reads::json_body,
 	     .placement = Placement::leader,
-	     .documentation = {.summary = "Replace the voters; a standalone appliance answers 503",
+	     .documentation = {.summary = "Replace the set of voters; 503 on a standalone node",
 			       .request = "#VotersReplace",
 			       .response = "#Voters"}},
 	    no_membership, replace_voters);
@@ -195,7 +195,7 @@ void add_membership(Routes &routes, Services &services)
 	     .access = Access::user,
 	     .reads = Reads::json_body,
 	     .placement = Placement::leader,
-	     .documentation = {.summary = "Remove a member; a standalone appliance answers 503",
+	     .documentation = {.summary = "Remove a member; 503 on a standalone node",
 			       .request = "#MemberRemove",
 			       .response = "#Voters"}},
 	    no_membership, remove_member);
@@ -208,19 +208,17 @@ struct Verb {
 };
 constexpr std::array<Verb, 7> verbs{{
 	{"/api/v1/cluster/administer/token-list", Placement::leader,
-	 "The keys under which nodes may join, and how often each was used"},
+	 "List bootstrap tokens and how often each was used"},
 	{"/api/v1/cluster/administer/token-reseal", Placement::leader,
-	 "Seal the cluster CA again under the current bootstrap token"},
+	 "Re-encrypt the cluster CA with the current bootstrap token"},
 	{"/api/v1/cluster/administer/token-drop", Placement::leader,
-	 "Nobody joins any more with the bootstrap token whose kid is the argument"},
+	 "Revoke the bootstrap token whose kid is the argument"},
 	{"/api/v1/cluster/administer/ca-show", Placement::here,
-	 "Who signs the certificates of the nodes, and how far a rotation is"},
+	 "Show the cluster CA and the progress of a rotation"},
 	{"/api/v1/cluster/administer/ca-rotate", Placement::leader,
-	 "Begin to replace the cluster CA; with argument without-missing: go on without the nodes that are "
-	 "missing"},
-	{"/api/v1/cluster/administer/plan-clear", Placement::leader,
-	 "Take away a plan of voters that cannot be read"},
-	{"/api/v1/cluster/administer/cert-renew", Placement::here, "Fetch this node's next certificate now"},
+	 "Start a cluster CA rotation; the argument without-missing continues it without unreachable nodes"},
+	{"/api/v1/cluster/administer/plan-clear", Placement::leader, "Delete an unreadable voter plan"},
+	{"/api/v1/cluster/administer/cert-renew", Placement::here, "Renew this node's certificate now"},
 }};
 
 void add_administration(Routes &routes, Services &services)

@@ -169,14 +169,14 @@ Route get(std::string_view path, Access access, Documentation documentation, Han
 
 void add_health(Routes &routes, Services &services)
 {
-	routes.push_back(get("/health", Access::open, about("Whether the process serves", "#Health"),
+	routes.push_back(get("/health", Access::open, about("Check that the process is running", "#Health"),
 			     [](const Call &) { return Response{.body = R"({"status":"ok"})"}; }));
 	routes.back().quick = true;
 	routes.push_back(get("/ready", Access::open,
-			     about("Whether this node does its work; 503 when not", "#Readiness"),
+			     about("Check readiness; 503 if the node is not ready", "#Readiness"),
 			     [&services](const Call &) { return readiness(services, false); }));
 	routes.push_back(get("/ready/dataplane", Access::open,
-			     about("The checks that packets depend on; 503 when one fails", "#Readiness"),
+			     about("Check that the node can forward packets; 503 if not", "#Readiness"),
 			     [&services](const Call &) { return readiness(services, true); }));
 }
 
@@ -184,7 +184,7 @@ void add_numbers(Routes &routes, Services &services)
 {
 	Appliance &appliance = services.appliance;
 	routes.push_back(get("/api/v1/stats", Access::user,
-			     about("Counters of the node, at most 1 s old", "#Stats"),
+			     about("Get node statistics, cached for up to 1 s", "#Stats"),
 			     [&services](const Call &) { return stats(services); }));
 	routes.back().placement = Placement::leader;
 	routes.back().recall = [&]() -> std::optional<Response> {
@@ -194,24 +194,24 @@ void add_numbers(Routes &routes, Services &services)
 		return as_json(std::move(*recent));
 	};
 	routes.push_back(get("/api/v1/dns-cache", Access::user,
-			     about("Names that were resolved, and their addresses", "#DnsCache"),
+			     about("List resolved hostnames and their addresses", "#DnsCache"),
 			     [&](const Call &) { return as_json(appliance.dns_cache()); }));
 	routes.back().placement = Placement::leader_or_stale;
 	routes.push_back(get("/api/v1/status", Access::user,
-			     about("Version, policy, ports, checks and the poller", "#NodeStatus"),
+			     about("Get version, policy, port, check and poller status", "#NodeStatus"),
 			     [&](const Call &) { return as_json(appliance.node_status()); }));
 	routes.push_back(get("/api/v1/counters", Access::user,
-			     about("Packets and bytes by stage and verdict", "#Counters"),
+			     about("Get packet and byte counters by stage and verdict", "#Counters"),
 			     [&](const Call &) { return as_json(appliance.counters()); }));
 	routes.push_back(get("/api/v1/nat", Access::user,
-			     about("SNAT: the addresses and how many flows each carries", "#Nat"),
+			     about("List SNAT addresses and their flow counts", "#Nat"),
 			     [&](const Call &) { return as_json(appliance.nat()); }));
-	routes.push_back(get("/api/v1/flows", Access::user,
-			     about("Flows as they stand, 10000 without a limit, at most 100000; address, "
-				   "port and proto are of "
-				   "either end, repeated keys are OR, rule is group or group/rule",
-				   "#Flows", {"address", "port", "proto", "state", "rule", "limit"}),
-			     [&services](const Call &call) { return flows(services, call); }));
+	routes.push_back(
+		get("/api/v1/flows", Access::user,
+		    about("List active flows; limit defaults to 10000, maximum 100000; address and port "
+			  "match either end; repeated parameters are ORed; rule is group or group/rule",
+			  "#Flows", {"address", "port", "proto", "state", "rule", "limit"}),
+		    [&services](const Call &call) { return flows(services, call); }));
 }
 
 void add_observations(Routes &routes, Services &services)
@@ -227,12 +227,12 @@ void add_observations(Routes &routes, Services &services)
 		routes.back().placement = is_of_all ? Placement::leader : Placement::here;
 	};
 	const Documentation findings =
-		about("What policy denied or would deny, by destination; repeated keys are OR",
+		about("List denied and audited traffic by destination; repeated parameters are ORed",
 		      "#AuditFindings", finding_keys);
 	add("/api/v1/audit/findings", true, findings, audit_findings);
 	add("/api/v1/audit/findings/local", false, findings, audit_findings);
-	const Documentation telemetry =
-		about("Hits per source group, of this day and the one before", "#PolicyTelemetry");
+	const Documentation telemetry = about(
+		"Get hits per source group for the last 24 hours and the 24 before", "#PolicyTelemetry");
 	add("/api/v1/policy/telemetry", true, telemetry, policy_telemetry);
 	add("/api/v1/policy/telemetry/local", false, telemetry, policy_telemetry);
 }
@@ -240,7 +240,7 @@ void add_observations(Routes &routes, Services &services)
 void add_streams(Routes &routes, Services &services)
 {
 	Documentation flows =
-		about("Flows as server-sent events `flow` and `flow_end`; repeated keys are OR", "",
+		about("Stream `flow` and `flow_end` server-sent events; repeated parameters are ORed", "",
 		      {"src_cidr", "dst_cidr", "hostname", "proto", "src_port", "dst_port"});
 	flows.response_type = "text/event-stream";
 	const auto merger = services.cluster ? std::make_shared<StreamMerger>([&cluster = *services.cluster] {
@@ -251,7 +251,7 @@ void add_streams(Routes &routes, Services &services)
 	routes.push_back(
 		get("/api/v1/wiretap/stream", Access::user, std::move(flows),
 		    [&services, merger](const Call &call) { return wiretap(services, call, merger.get()); }));
-	Documentation events = about("Every event of the dataplane as server-sent events", "");
+	Documentation events = about("Stream all dataplane events as server-sent events", "");
 	events.response_type = "text/event-stream";
 	routes.push_back(get("/api/v1/events", Access::user, std::move(events),
 			     [&services](const Call &) { return as_stream(services.appliance.events()); }));
@@ -272,11 +272,11 @@ void add_sysdump(Routes &routes, Services &services)
 				  .handle = std::move(handle)});
 	};
 	post("/api/v1/support/sysdump/node", Placement::here,
-	     "An archive of this node for support, secrets redacted; needs the header "
+	     "Download a support archive of this node with secrets redacted; needs the header "
 	     "x-neuwerk-cluster-sysdump-fanout: 1",
 	     [&services](const Call &call) { return node_sysdump(services, call); });
 	post("/api/v1/support/sysdump/cluster", Placement::leader,
-	     "An archive of every node; needs cluster mode", [&services](const Call &call) {
+	     "Download a support archive of all nodes; needs cluster mode", [&services](const Call &call) {
 		     return services.cluster ? cluster_sysdump(services, call)
 					     : error_response(503, "cluster sysdump requires cluster mode");
 	     });

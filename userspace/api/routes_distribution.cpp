@@ -76,20 +76,21 @@ void add_fleet_reads(Routes &routes, Services &services)
 				  std::move(about), handle});
 	};
 	add("/cluster/nodes", Access::view,
-	    {.summary = "The data planes of all control planes", .response = fleet_schema},
+	    {.summary = "List the data planes of all control planes", .response = fleet_schema},
 	    &ControlPlane::nodes);
 	add("/api/v1/config", Access::user,
-	    {.summary = "The policy as data planes get it", .response_type = "application/x-yaml"},
+	    {.summary = "Get the policy as data planes receive it", .response_type = "application/x-yaml"},
 	    &ControlPlane::document);
 	add("/api/v1/config/hash", Access::user,
-	    {.summary = "Version, hash and signing key of that document", .response = hash_schema},
+	    {.summary = "Get the version, hash and signing key of that policy", .response = hash_schema},
 	    &ControlPlane::hash);
 	add(own_fleet_path, Access::local,
-	    {.summary = "For other members: the data planes of this one",
+	    {.summary = "Internal: list the data planes of this member",
 	     .response_type = "application/x-protobuf"},
 	    &ControlPlane::own_fleet);
 	add("/api/v1/config/progress", Access::view,
-	    {.summary = "Which data planes lack the policy, and why", .response = progress_schema},
+	    {.summary = "List data planes that lack the current policy, with reasons",
+	     .response = progress_schema},
 	    &ControlPlane::progress);
 	routes.back().placement = Placement::leader_or_stale;
 }
@@ -121,24 +122,23 @@ void add_fleet_changes(Routes &routes, Services &services)
 		    return push_config(services, call);
 	    }).reads = Reads::policy_body;
 	add(Method::post, "/api/v1/config/rollback",
-	    {.summary = "Push the revision before, or another one, to all at once",
+	    {.summary = "Push the previous or a given revision to all data planes",
 	     .response = change_schema,
 	     .query = {"revision"}},
 	    [&services](const Call &call, state::Session &) { return take_config_back(services, call); });
 	add(Method::post, "/api/v1/config/overrule",
-	    {.summary = "Make data planes that are ahead take the policy that stands"},
+	    {.summary = "Force the current policy on data planes with a newer version"},
 	    [&services](const Call &, state::Session &session) {
 		    return nothing_or(services.control_plane->overrule(session));
 	    });
 	constexpr std::string_view drained = "/api/v1/nodes/{name}/drained",
 				   revoked = "/api/v1/nodes/{name}/revoked";
-	add(Method::put, drained, {.summary = "Let a data plane say that it is not ready"},
+	add(Method::put, drained, {.summary = "Drain a data plane, so that it reports not ready"},
 	    directing(Directive::drain));
-	add(Method::erase, drained, {.summary = "End the draining of a data plane"},
-	    directing(Directive::drain));
-	add(Method::put, revoked, {.summary = "Refuse a data plane and its certificate"},
+	add(Method::erase, drained, {.summary = "Stop draining a data plane"}, directing(Directive::drain));
+	add(Method::put, revoked, {.summary = "Revoke a data plane and its certificate"},
 	    directing(Directive::revoke));
-	add(Method::erase, revoked, {.summary = "Admit a revoked data plane again"},
+	add(Method::erase, revoked, {.summary = "Readmit a revoked data plane"},
 	    directing(Directive::revoke));
 }
 
@@ -158,20 +158,20 @@ void add_distribution_routes(Routes &routes, Services &services)
 			       ? change_response(services, services.reload())
 			       : error_response(404, "not found: this appliance has no configuration file");
 	};
-	routes.push_back(
-		{Method::get,
-		 "/cluster/status",
-		 Access::user,
-		 Reads::no_body,
-		 Placement::here,
-		 {distribution_tag, "This data plane, its stream and its policy", "", data_plane_schema},
-		 status});
+	routes.push_back({Method::get,
+			  "/cluster/status",
+			  Access::user,
+			  Reads::no_body,
+			  Placement::here,
+			  {distribution_tag, "Get this data plane's connection and policy status", "",
+			   data_plane_schema},
+			  status});
 	routes.push_back({Method::post,
 			  "/reload",
 			  Access::user,
 			  Reads::no_body,
 			  Placement::here,
-			  {distribution_tag, "As SIGHUP: read policy.file again; 403 on a data plane", "",
+			  {distribution_tag, "Reload policy.file, like SIGHUP; 403 on a data plane", "",
 			   change_schema},
 			  reload});
 }

@@ -62,12 +62,12 @@ void add_dns_routes(Routes &routes, Services &services)
 				  }});
 	};
 	add("/api/v1/dns/grants",
-	    {.summary = "Addresses that names have opened on this node, 10000 without a limit",
+	    {.summary = "List the DNS grants of this node; limit defaults to 10000",
 	     .response = "#DnsGrants",
 	     .query = {"name", "ip", "client", "limit"}},
 	    [&](const NameFilter &filter) { return appliance.dns_grants(filter); });
 	add("/api/v1/dns/explain",
-	    {.summary = "What this node would tell a client that asks for a name",
+	    {.summary = "Explain how this node would answer a client's DNS query",
 	     .response = "#DnsExplanation",
 	     .query = {"name", "client"}},
 	    [&](const NameFilter &filter) { return explain_name(appliance, filter); });

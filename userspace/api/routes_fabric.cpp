@@ -131,7 +131,7 @@ void add_fabric_routes(Routes &routes, Services &services)
 			}});
 	};
 	add(Method::get, "/api/v1/fabrics", Access::view,
-	    {.summary = "The fabrics of this node, their members and keys", .response = plane_schema},
+	    {.summary = "List this node's fabrics with their members and keys", .response = plane_schema},
 	    [](Services &own, const Call &) { return Response{.body = own.fabrics->describe()}; });
 	add(Method::post, "/api/v1/fabrics/{name}/keys/{verb}", Access::admin,
 	    {.summary = "Add, use or remove a shared key on every member that is up",
@@ -144,28 +144,29 @@ void add_fabric_routes(Routes &routes, Services &services)
 	     .response = emitted_schema},
 	    [](Services &own, const Call &call) { return json_or_error(emit(own, call)); });
 	add(Method::get, "/api/v1/events/stream", Access::view,
-	    {.summary = "Those events from now on, whoever emits them", .response_type = "text/event-stream"},
+	    {.summary = "Stream new fabric events from all nodes", .response_type = "text/event-stream"},
 	    [](Services &own, const Call &) {
 		    return Response{.content_type = "text/event-stream",
 				    .headers = {{"cache-control", "no-cache"}},
 				    .stream = own.fabrics->watch_events()};
 	    });
 	add(Method::get, "/api/v1/blocks", Access::user,
-	    {.summary = "The temporary blocks that are in force on this node", .response = blocks_schema},
+	    {.summary = "List the active temporary blocks on this node", .response = blocks_schema},
 	    [](Services &own, const Call &) { return Response{.body = own.fabrics->blocks()}; });
 	constexpr std::string_view entry = "/api/v1/caches/{name}/{key}";
 	add(Method::get, entry, Access::token,
-	    {.summary = "Read an entry of a cache; role admin or cache.NAME", .response_type = octets},
+	    {.summary = "Read a cache entry; needs the role admin or cache.NAME", .response_type = octets},
 	    use_cache);
 	add(Method::put, entry, Access::token,
-	    {.summary = "Write it: the body, whatever it is",
+	    {.summary = "Store the request body as a cache entry",
 	     .request = R"({"type": "string"})",
 	     .query = {"ttl"},
 	     .success = 204},
 	    use_cache);
-	add(Method::erase, entry, Access::token, {.summary = "Delete it", .success = 204}, use_cache);
+	add(Method::erase, entry, Access::token, {.summary = "Delete a cache entry", .success = 204},
+	    use_cache);
 	add(Method::get, "/cluster", Access::open,
-	    {.summary = "For members of a fabric: a WebSocket, inside which they prove their key",
+	    {.summary = "Internal: WebSocket for fabric members, authenticated by the fabric key",
 	     .query = {"fabric"},
 	     .success = 101},
 	    open_tunnel)

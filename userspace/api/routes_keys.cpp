@@ -128,7 +128,7 @@ void add_keys_routes(Routes &routes, Services &services)
 			  .reads = Reads::no_body,
 			  .placement = Placement::leader_or_stale,
 			  .documentation = {.tag = tag,
-					    .summary = "The keys that verify tokens, oldest first",
+					    .summary = "List token signing keys, oldest first",
 					    .response = keys_schema},
 			  .handle = [&](const Call &) { return list(identity); }});
 	routes.push_back(
@@ -138,7 +138,7 @@ void add_keys_routes(Routes &routes, Services &services)
 		 .reads = Reads::no_body,
 		 .placement = Placement::leader,
 		 .documentation = {.tag = tag,
-				   .summary = "Sign with a new key; the old ones go on verifying",
+				   .summary = "Create a new signing key; existing tokens stay valid",
 				   .response = key_schema},
 		 .change = [&](const Call &, state::Session &session) { return rotate(identity, session); }});
 	routes.push_back({.method = Method::post,
@@ -147,7 +147,7 @@ void add_keys_routes(Routes &routes, Services &services)
 			  .reads = Reads::no_body,
 			  .placement = Placement::leader,
 			  .documentation = {.tag = tag,
-					    .summary = "Refuse every token of a key from now on",
+					    .summary = "Retire a signing key and invalidate its tokens",
 					    .success = 204},
 			  .change = [&](const Call &call, state::Session &session) {
 				  return retire(identity, call, session);
@@ -159,7 +159,7 @@ void add_keys_routes(Routes &routes, Services &services)
 		 .reads = Reads::json_body,
 		 .placement = Placement::here, // it signs with what every node has, and writes nothing
 		 .documentation = {.tag = tag,
-				   .summary = "Mint a token; without roles it may only read",
+				   .summary = "Mint a token; without roles it is read-only",
 				   .request = request_schema,
 				   .response = token_schema},
 		 .handle = [&](const Call &call) { return mint(services, call); }});

@@ -130,7 +130,7 @@ void add_legacy_policy_routes(Routes &routes, Services &services)
 	constexpr std::string_view all = "/api/v1/policies", by_id = "/api/v1/policies/{id}",
 				   by_name = "/api/v1/policies/by-name/{name}";
 	add(Method::get, by_name, Reads::no_body, Placement::leader,
-	    {.summary = "Legacy: the policy, if it carries this name",
+	    {.summary = "Legacy: get the policy if it has this name",
 	     .response = record_schema,
 	     .query = {"format"}},
 	    get_by_name);
@@ -140,7 +140,7 @@ void add_legacy_policy_routes(Routes &routes, Services &services)
 	     .response = record_schema},
 	    put_by_name);
 	add(Method::erase, by_id, Reads::no_body, Placement::leader,
-	    {.summary = "Legacy: reset the policy to deny all, if it carries a name and this id",
+	    {.summary = "Legacy: reset the policy to deny all if it is named and has this id",
 	     .success = 204},
 	    erase);
 	const Documentation gone{.summary = "Legacy: always 404, there is one policy", .success = 404};

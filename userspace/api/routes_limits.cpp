@@ -72,7 +72,7 @@ void add_limits_routes(Routes &routes, Services &services)
 			  .access = Access::user,
 			  .reads = Reads::no_body,
 			  .documentation = {.tag = "Diagnostics",
-					    .summary = "The bounds that a client may meet",
+					    .summary = "List the limits that apply to API clients",
 					    .response = schema},
 			  .handle =
 				  [&services](const Call &) {

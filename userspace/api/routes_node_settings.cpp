@@ -19,7 +19,7 @@ using records::NodeSetting;
 struct SettingTexts {
 	explicit SettingTexts(const NodeSetting &of)
 	    : setting(of), path(text("/api/v1/settings/", of.name)), show(text("Show ", of.what)),
-	      change(text("Change ", of.what, ", for good or for a while"))
+	      change(text("Change ", of.what, ", permanently or temporarily"))
 	{
 		const std::string word =
 			text(R"({"type": "string", "enum": )",
@@ -102,7 +102,7 @@ void add_setting(Routes &routes, Services &services, const SettingTexts &texts)
 		return put_choice(setting, services.now_ms(), call, session);
 	};
 	add(Method::erase, Reads::no_body, Placement::leader,
-	    {.summary = "Leave it to each member's configuration"})
+	    {.summary = "Revert to each member's config.yaml"})
 		.change = [&setting](const Call &, state::Session &session) {
 		const auto written = session.write({state::erase(std::string(setting.key))});
 		return written ? show_choice(setting, {}, 0) : error_response(written.error());

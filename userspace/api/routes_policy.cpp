@@ -293,56 +293,54 @@ void add_policy_routes(Routes &routes, Services &services)
 				  }});
 	};
 	add(Method::get, "/api/v1/policy", Reads::no_body, Placement::leader_or_stale,
-	    {.summary = "The policy that stands, as it was written",
+	    {.summary = "Get the current policy as it was written",
 	     .response = written_schema,
 	     .query = {"format"}},
 	    get_policy);
 	add(Method::put, "/api/v1/policy", Reads::policy_body, Placement::leader,
-	    {.summary = "Put a policy in force: the answer comes after it is stored and, unless "
-			"X-Neuwerk-Activation says pending, enforced",
+	    {.summary = "Replace the policy; returns once it is stored and enforced, unless "
+			"X-Neuwerk-Activation is pending",
 	     .request = "#Policy",
 	     .response = written_schema,
 	     .query = {"wait", "confirm", "message"}},
 	    put_policy);
 	add(Method::post, "/api/v1/policy/validate", Reads::policy_body, Placement::here,
-	    {.summary = "What a write would warn about and refuse; changes nothing",
+	    {.summary = "Validate a document without applying it",
 	     .request = "#Policy",
 	     .response = review_schema},
 	    validate);
 	add(Method::post, "/api/v1/policy/explain", Reads::json_body, Placement::here,
-	    {.summary =
-		     "What would happen to a first packet, and which rule says so; answered by the enforcing "
-		     "program",
+	    {.summary = "Explain the verdict and the deciding rule for the first packet of a flow",
 	     .request = question_schema,
 	     .response = explanation_schema},
 	    [](Services &all, const Call &call) { return answer(all.appliance.explain(call.request.body)); });
 	add(Method::post, "/api/v1/policy/diff", Reads::policy_body, Placement::here,
-	    {.summary = "What changed between two policies, and packets that they treat differently",
+	    {.summary = "Compare two policies and list packets that they treat differently",
 	     .request = pair_schema,
 	     .response = difference_schema,
 	     .query = {"revision"}},
 	    diff);
 	add(Method::post, "/api/v1/policy/test", Reads::policy_body, Placement::here,
-	    {.summary = "Run the tests of a document; without a body those of the policy that stands",
+	    {.summary = "Run the tests of a document, or of the current policy if there is no body",
 	     .request = "#Policy",
 	     .response = tests_schema},
 	    test);
 	add(Method::get, "/api/v1/policy/history", Reads::no_body, Placement::leader_or_stale,
-	    {.summary = "The last 50 revisions, newest first", .response = history_schema},
+	    {.summary = "List the last 50 revisions, newest first", .response = history_schema},
 	    [](Services &all, const Call &) { return history(all); });
 	add(Method::get, "/api/v1/policy/history/{revision}", Reads::no_body, Placement::leader_or_stale,
-	    {.summary = "One revision with its document", .response = record_schema, .query = {"format"}},
+	    {.summary = "Get one revision with its document", .response = record_schema, .query = {"format"}},
 	    history_entry);
 	add(Method::post, "/api/v1/policy/rollback", Reads::json_body, Placement::leader,
-	    {.summary = "Write the document of a revision again, as a new revision",
+	    {.summary = "Restore an earlier revision as a new revision",
 	     .request = rollback_schema,
 	     .response = written_schema},
 	    roll_back);
 	add(Method::post, "/api/v1/policy/confirm", Reads::no_body, Placement::leader,
-	    {.summary = "Keep the policy that was written with ?confirm=", .response = status_schema},
+	    {.summary = "Confirm a policy that was written with ?confirm=", .response = status_schema},
 	    confirm);
 	add(Method::get, "/api/v1/policy/status", Reads::no_body, Placement::here,
-	    {.summary = "Which revision this node enforces, since when, and what it waits for",
+	    {.summary = "Get the revision that this node enforces and any pending change",
 	     .response = status_schema},
 	    [](Services &all, const Call &) { return Response{.body = all.policies.policy_status()}; });
 }

@@ -49,7 +49,7 @@ void add_policy_rule_routes(Routes &routes, Services &services)
 			  .reads = Reads::no_body,
 			  .placement = Placement::leader_or_stale,
 			  .documentation = {.tag = "Policies",
-					    .summary = "One rule of the policy that stands",
+					    .summary = "Get one rule of the current policy",
 					    .response = "#PolicyRule",
 					    .query = {"format"}},
 			  .handle = [&services](const Call &call) { return get_rule(services, call); }});
@@ -59,13 +59,12 @@ void add_policy_rule_routes(Routes &routes, Services &services)
 		 .access = Access::user,
 		 .reads = Reads::policy_body,
 		 .placement = Placement::leader,
-		 .documentation =
-			 {.tag = "Policies",
-			  .summary =
-				  "Add, change or move one rule, as a new revision; its id may be left out",
-			  .request = "#PolicyRule",
-			  .query = {"before", "wait", "confirm", "message"},
-			  .success = no_content},
+		 .documentation = {.tag = "Policies",
+				   .summary =
+					   "Add, change or move one rule, as a new revision; id is optional",
+				   .request = "#PolicyRule",
+				   .query = {"before", "wait", "confirm", "message"},
+				   .success = no_content},
 		 .handle = [&services](const Call &call) { return write_rule(services, call, false); }});
 	routes.push_back(
 		{.method = Method::erase,

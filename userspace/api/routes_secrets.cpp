@@ -66,7 +66,7 @@ void add_secrets_routes(Routes &routes, Services &services)
 			  Access::admin,
 			  Reads::no_body,
 			  Placement::leader_or_stale,
-			  {"Fabric", "The names of the secrets in the Store", "", secrets_schema},
+			  {"Fabric", "List the names of stored secrets", "", secrets_schema},
 			  [&services](const Call &) { return list_secrets(services); }});
 	const auto change = [&services](const Call &call, state::Session &session) {
 		const auto written =

@@ -216,7 +216,7 @@ void add_account_routes(Routes &routes, Identity &identity)
 		 .reads = Reads::no_body,
 		 .placement = Placement::leader_or_stale,
 		 .documentation = {.tag = tag,
-				   .summary = "All service accounts, disabled ones too, oldest first",
+				   .summary = "List service accounts, including disabled ones, oldest first",
 				   .response = "#ServiceAccounts"},
 		 .handle = [&](const Call &) { return answer(identity.accounts()); }});
 	routes.push_back({.method = Method::post,
@@ -253,7 +253,7 @@ void add_account_routes(Routes &routes, Identity &identity)
 			  .reads = Reads::json_body,
 			  .placement = Placement::leader,
 			  .documentation = {.tag = tag,
-					    .summary = "Update the one active account of that name",
+					    .summary = "Update the active account named in the body",
 					    .request = "#ServiceAccountFields",
 					    .response = "#ServiceAccount"},
 			  .change = [&](const Call &call, state::Session &session) {
@@ -282,7 +282,8 @@ void add_token_routes(Routes &routes, Identity &identity)
 		 .reads = Reads::no_body,
 		 .placement = Placement::leader_or_stale,
 		 .documentation = {.tag = tag,
-				   .summary = "The tokens of an account, revoked ones too, oldest first",
+				   .summary =
+					   "List an account's tokens, including revoked ones, oldest first",
 				   .response = "#ServiceAccountTokens"},
 		 .handle = [&](const Call &call) { return answer(list_tokens(identity, call)); }});
 	routes.push_back({.method = Method::post,
@@ -291,7 +292,7 @@ void add_token_routes(Routes &routes, Identity &identity)
 			  .reads = Reads::json_body,
 			  .placement = Placement::leader,
 			  .documentation = {.tag = tag,
-					    .summary = "Mint a token; its text is shown only here",
+					    .summary = "Mint a token; only this response contains it",
 					    .request = "#ServiceAccountTokenFields",
 					    .response = "#MintedServiceAccountToken"},
 			  .change = [&](const Call &call, state::Session &session) {
@@ -303,7 +304,7 @@ void add_token_routes(Routes &routes, Identity &identity)
 			  .reads = Reads::no_body,
 			  .placement = Placement::leader,
 			  .documentation = {.tag = tag,
-					    .summary = "Revoke a token, at once; it stays listed",
+					    .summary = "Revoke a token immediately; it stays listed",
 					    .success = 204},
 			  .change = [&](const Call &call, state::Session &session) {
 				  return answer(revoke(identity, call, session));

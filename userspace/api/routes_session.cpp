@@ -96,7 +96,7 @@ void add_session_routes(Routes &routes, Services &services)
 			  .access = Access::open,
 			  .reads = Reads::json_body,
 			  .documentation = {.tag = "Auth",
-					    .summary = "Put a token into a cookie",
+					    .summary = "Exchange a token for a session cookie",
 					    .request = "#TokenLogin",
 					    .response = user_schema},
 			  .handle = [&services, limiter](const Call &call) {
@@ -118,7 +118,7 @@ void add_session_routes(Routes &routes, Services &services)
 		 .access = Access::user,
 		 .reads = Reads::no_body,
 		 .documentation = {.tag = "Auth",
-				   .summary = "Who the caller is, and which roles count",
+				   .summary = "Get the caller's identity and roles",
 				   .response = user_schema},
 		 .handle = [](const Call &call) { return Response{.body = auth_user(call.subject)}; },
 		 .quick = true});

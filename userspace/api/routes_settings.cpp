@@ -88,21 +88,22 @@ void add_settings_routes(Routes &routes, Services &services)
 			  .reads = Reads::no_body,
 			  .placement = Placement::leader_or_stale,
 			  .documentation = {.tag = "Settings",
-					    .summary = "Whether wiretap and audit findings are served",
+					    .summary = "Get whether wiretap and audit findings are served",
 					    .response = "#PerformanceMode"},
 			  .handle = [&services](const Call &) {
 				  return answer(read_performance_mode(services.store));
 			  }});
-	routes.push_back({.method = Method::put,
-			  .path = "/api/v1/settings/performance-mode",
-			  .access = Access::user,
-			  .reads = Reads::json_body,
-			  .placement = Placement::leader,
-			  .documentation = {.tag = "Settings",
-					    .summary = "Serve wiretap and audit findings, or refuse them",
-					    .request = "#PerformanceModeUpdate",
-					    .response = "#PerformanceMode"},
-			  .change = put_performance_mode});
+	routes.push_back(
+		{.method = Method::put,
+		 .path = "/api/v1/settings/performance-mode",
+		 .access = Access::user,
+		 .reads = Reads::json_body,
+		 .placement = Placement::leader,
+		 .documentation = {.tag = "Settings",
+				   .summary = "Enable or disable access to wiretap and audit findings",
+				   .request = "#PerformanceModeUpdate",
+				   .response = "#PerformanceMode"},
+		 .change = put_performance_mode});
 	const auto document =
 		std::make_shared<Document>(services.store, std::string(records::key::threat_intel));
 	routes.push_back(
@@ -112,7 +113,7 @@ void add_settings_routes(Routes &routes, Services &services)
 		 .reads = Reads::no_body,
 		 .placement = Placement::leader_or_stale,
 		 .documentation = {.tag = "Settings",
-				   .summary = "Settings of threat intelligence",
+				   .summary = "Get the threat intelligence settings",
 				   .response = "#ThreatIntelSettings"},
 		 .handle = [&services](const Call &) { return answer(read_threat_intel(services.store)); }});
 	routes.push_back(
@@ -122,8 +123,7 @@ void add_settings_routes(Routes &routes, Services &services)
 		 .reads = Reads::json_body,
 		 .placement = Placement::leader,
 		 .documentation = {.tag = "Settings",
-				   .summary = "Switch threat intelligence, choose from which severity on "
-					      "it alerts",
+				   .summary = "Store the threat intelligence settings; no effect on traffic",
 				   .request = "#ThreatIntelSettingsUpdate",
 				   .response = "#ThreatIntelSettings"},
 		 .change = [document](const Call &call, state::Session &session) {

@@ -28,7 +28,7 @@ Check flow_table_headroom(const Circumstances &circumstances)
 	return {.name = "flow_table_headroom",
 		.ok = percent < crowded_percent,
 		.detail = text(circumstances.flow_lines_used, " of ", circumstances.flow_lines,
-			       " lines in use (", percent, " %)"),
+			       " entries in use (", percent, " %)"),
 		.gating = false};
 }
 
@@ -39,8 +39,8 @@ Check xdp_attached(const Circumstances &circumstances)
 		names += names.empty() ? interface : ", " + interface;
 	std::string fault = circumstances.port_fault;
 	if (!names.empty())
-		fault = text("no XDP program on ", names, ": nothing passes there",
-			     fault.empty() ? ", it is attached again in a moment" : ": ", fault);
+		fault = text("no XDP program on ", names, ": no traffic is forwarded there",
+			     fault.empty() ? ", reattaching shortly" : ": ", fault);
 	return {"xdp_attached", fault.empty(), fault.empty() ? "on every data port" : fault};
 }
 
@@ -57,12 +57,12 @@ Check policy_check(const Circumstances &circumstances)
 		return {"policy_ready", true, text("generation ", circumstances.generation)};
 	std::string why = "everything is dropped";
 	if (circumstances.is_unwritten && replication.want != 0)
-		why = text("revision ", replication.want, " is not in force yet",
+		why = text("revision ", replication.want, " is not active yet",
 			   replication.reason.empty() ? "" : ": ", replication.reason);
 	else if (circumstances.is_unwritten)
 		why += " until a first policy is written: neuwerkctl policy apply FILE";
 	else if (circumstances.generation != 0)
-		why = "the policy of an earlier start stays in force until the records are read";
+		why = "the previous policy stays active until the records are read";
 	return {"policy_ready", false, "policy store not initialized: " + why};
 }
 
@@ -213,7 +213,7 @@ std::string to_metrics(const std::vector<Check> &checks)
 	for (const Check &check : checks)
 		if (check.losses_survived)
 			page.gauge("cluster_losses_survived", static_cast<double>(*check.losses_survived),
-				   "Further voters that may be lost, whichever they are, and writes go on.");
+				   "Additional voters that can fail without loss of quorum.");
 	return page.text();
 }
 

@@ -192,29 +192,30 @@ void add_integrations_routes(Routes &routes, Services &services)
 		 .placement = Placement::leader_or_stale,
 		 .documentation =
 			 {.tag = "Integrations",
-			  .summary = "All integrations, by creation",
+			  .summary = "List integrations, oldest first",
 			  .response =
 				  R"({"type":"array","items":{"$ref":"#/components/schemas/Integration"}})"},
 		 .handle = [&services](const Call &) { return show_all(services); }});
-	routes.push_back({.method = Method::post,
-			  .path = all,
-			  .access = Access::user,
-			  .reads = Reads::json_body,
-			  .placement = Placement::leader,
-			  .documentation = {.tag = "Integrations",
-					    .summary = "Add a Kubernetes cluster; 409 when the name is taken",
-					    .request = "#IntegrationCreate",
-					    .response = "#Integration"},
-			  .change = [&services](const Call &call, state::Session &session) {
-				  return show(create(services, call, session));
-			  }});
+	routes.push_back(
+		{.method = Method::post,
+		 .path = all,
+		 .access = Access::user,
+		 .reads = Reads::json_body,
+		 .placement = Placement::leader,
+		 .documentation = {.tag = "Integrations",
+				   .summary = "Store a Kubernetes integration; 409 if the name is taken",
+				   .request = "#IntegrationCreate",
+				   .response = "#Integration"},
+		 .change = [&services](const Call &call, state::Session &session) {
+			 return show(create(services, call, session));
+		 }});
 	routes.push_back({.method = Method::get,
 			  .path = one,
 			  .access = Access::user,
 			  .reads = Reads::no_body,
 			  .placement = Placement::leader_or_stale,
 			  .documentation = {.tag = "Integrations",
-					    .summary = "One integration, by name in any case",
+					    .summary = "Get an integration by case-insensitive name",
 					    .response = "#Integration"},
 			  .handle = [&services](const Call &call) { return show_one(services, call); }});
 	routes.push_back({.method = Method::put,
@@ -223,24 +224,23 @@ void add_integrations_routes(Routes &routes, Services &services)
 			  .reads = Reads::json_body,
 			  .placement = Placement::leader,
 			  .documentation = {.tag = "Integrations",
-					    .summary = "Replace address, CA and token; name and id stay",
+					    .summary = "Replace an integration's address, CA and token",
 					    .request = "#IntegrationUpdate",
 					    .response = "#Integration"},
 			  .change = [&services](const Call &call, state::Session &session) {
 				  return show(update(services, call, session));
 			  }});
-	routes.push_back(
-		{.method = Method::erase,
-		 .path = one,
-		 .access = Access::user,
-		 .reads = Reads::no_body,
-		 .placement = Placement::leader,
-		 .documentation = {.tag = "Integrations",
-				   .summary = "Remove an integration, whether a policy names it or not",
-				   .success = 204},
-		 .change = [&services](const Call &call, state::Session &session) {
-			 return remove(services, call, session);
-		 }});
+	routes.push_back({.method = Method::erase,
+			  .path = one,
+			  .access = Access::user,
+			  .reads = Reads::no_body,
+			  .placement = Placement::leader,
+			  .documentation = {.tag = "Integrations",
+					    .summary = "Delete an integration, even if a policy refers to it",
+					    .success = 204},
+			  .change = [&services](const Call &call, state::Session &session) {
+				  return remove(services, call, session);
+			  }});
 }
 
 } // namespace neuwerk::api

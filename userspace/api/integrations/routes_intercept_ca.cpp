@@ -150,23 +150,22 @@ Response remove(state::Session &session)
 void add_intercept_ca_routes(Routes &routes, Services &services)
 {
 	constexpr std::string_view path = "/api/v1/settings/tls-intercept-ca";
-	routes.push_back(
-		{.method = Method::get,
-		 .path = path,
-		 .access = Access::user,
-		 .reads = Reads::no_body,
-		 .placement = Placement::leader_or_stale,
-		 .documentation = {.tag = "Settings",
-				   .summary = "Whether a CA for TLS interception is there, and which",
-				   .response = "#InterceptCaStatus"},
-		 .handle = [&services](const Call &) { return show(services); }});
+	routes.push_back({.method = Method::get,
+			  .path = path,
+			  .access = Access::user,
+			  .reads = Reads::no_body,
+			  .placement = Placement::leader_or_stale,
+			  .documentation = {.tag = "Settings",
+					    .summary = "Get the status of the TLS interception CA",
+					    .response = "#InterceptCaStatus"},
+			  .handle = [&services](const Call &) { return show(services); }});
 	routes.push_back({.method = Method::put,
 			  .path = path,
 			  .access = Access::user,
 			  .reads = Reads::json_body,
 			  .placement = Placement::leader,
 			  .documentation = {.tag = "Settings",
-					    .summary = "Upload certificate and private key of a CA",
+					    .summary = "Upload a CA certificate and its private key",
 					    .request = "#InterceptCaUpload",
 					    .response = "#InterceptCaStatus"},
 			  .change = [&services](const Call &call, state::Session &session) {
@@ -178,7 +177,7 @@ void add_intercept_ca_routes(Routes &routes, Services &services)
 			  .reads = Reads::no_body,
 			  .placement = Placement::leader,
 			  .documentation = {.tag = "Settings",
-					    .summary = "Forget the CA",
+					    .summary = "Delete the CA",
 					    .response = "#InterceptCaStatus"},
 			  .change = [](const Call &, state::Session &session) { return remove(session); }});
 	routes.push_back({.method = Method::get,
@@ -187,7 +186,7 @@ void add_intercept_ca_routes(Routes &routes, Services &services)
 			  .reads = Reads::no_body,
 			  .placement = Placement::leader_or_stale,
 			  .documentation = {.tag = "Settings",
-					    .summary = "The CA certificate, for the trust stores of clients",
+					    .summary = "Download the CA certificate",
 					    .response = R"({"type":"string"})",
 					    .response_type = "application/x-pem-file"},
 			  .handle = [&services](const Call &) { return download(services); }});
@@ -197,7 +196,7 @@ void add_intercept_ca_routes(Routes &routes, Services &services)
 			  .reads = Reads::no_body,
 			  .placement = Placement::leader,
 			  .documentation = {.tag = "Settings",
-					    .summary = "Make a new CA, in place of any other",
+					    .summary = "Generate a CA, replacing the current one",
 					    .response = "#InterceptCaStatus"},
 			  .change = [&services](const Call &, state::Session &session) {
 				  return generate(services, session);

@@ -165,8 +165,7 @@ void add_login_routes(Routes &routes, Services &services)
 		 .access = Access::open,
 		 .reads = Reads::no_body,
 		 .documentation = {.tag = "Auth",
-				   .summary = "Providers that a login page offers; this version has none: "
-					      "log in with a token",
+				   .summary = "List SSO login providers; always empty, log in with a token",
 				   .response = R"({"type":"array","items":)"
 					       R"({"$ref":"#/components/schemas/SsoChoice"}})"},
 		 // A button that ends in a 503 helps nobody.
@@ -176,7 +175,7 @@ void add_login_routes(Routes &routes, Services &services)
 			  .access = Access::open,
 			  .reads = Reads::no_body,
 			  .documentation = {.tag = "Auth",
-					    .summary = "Begin an SSO login; this version answers 503",
+					    .summary = "Start an SSO login; not implemented, returns 503",
 					    .query = {"next"},
 					    .success = 302},
 			  .handle = [&services](const Call &call) { return start_login(services, call); }});
@@ -185,7 +184,7 @@ void add_login_routes(Routes &routes, Services &services)
 			  .access = Access::open,
 			  .reads = Reads::no_body,
 			  .documentation = {.tag = "Auth",
-					    .summary = "End an SSO login; this version answers 503",
+					    .summary = "Complete an SSO login; not implemented, returns 503",
 					    .query = {"code", "state", "error", "error_description"},
 					    .success = 302},
 			  .handle = finish_login});
@@ -211,7 +210,7 @@ void add_sso_routes(Routes &routes, Services &services)
 			.handle = nullptr});
 	};
 	add(Method::get, all, Reads::no_body,
-	    {.summary = "All SSO providers, disabled ones too; never their secrets",
+	    {.summary = "List SSO providers, including disabled ones, without secrets",
 	     .response = R"({"type":"array","items":{"$ref":"#/components/schemas/SsoProvider"}})"})
 		.handle = [&services](const Call &) { return show_all(services); };
 	add(Method::post, all, Reads::json_body,
@@ -220,10 +219,10 @@ void add_sso_routes(Routes &routes, Services &services)
 		return show(create(services, call, session));
 	};
 	add(Method::get, one, Reads::no_body,
-	    {.summary = "One SSO provider; never its secret", .response = "#SsoProvider"})
+	    {.summary = "Get an SSO provider without its secret", .response = "#SsoProvider"})
 		.handle = [&services](const Call &call) { return show(find(services, call)); };
 	add(Method::put, one, Reads::json_body,
-	    {.summary = "Change the keys that are sent; \"\" clears URLs and claims",
+	    {.summary = "Update the given fields; \"\" clears URLs and claims",
 	     .request = "#SsoProviderUpdate",
 	     .response = "#SsoProvider"})
 		.change = [&services](const Call &call, state::Session &session) {
@@ -232,7 +231,7 @@ void add_sso_routes(Routes &routes, Services &services)
 	add(Method::erase, one, Reads::no_body, {.summary = "Remove an SSO provider", .success = 204})
 		.change = remove;
 	add(Method::post, "/api/v1/settings/sso/providers/{id}/test", Reads::no_body,
-	    {.summary = "Ask the provider's authorization endpoint whether it is there",
+	    {.summary = "Check that the provider's authorization endpoint is reachable",
 	     .response = "#SsoProviderTest"})
 		.handle = [&services](const Call &call) { return test(services, call); };
 }

@@ -152,8 +152,8 @@ void add_findings_routes(Routes &routes, Services &services)
 			 .reads = Reads::no_body,
 			 .placement = is_of_all ? Placement::leader : Placement::here,
 			 .documentation = {.tag = "Threats",
-					   .summary = "Traffic that threat feeds name; this version has no "
-						      "engine and says so in node_errors",
+					   .summary = "List threat findings; always empty, threat matching "
+						      "is not implemented",
 					   .response = "#ThreatFindings",
 					   .query = {"indicator_type", "severity", "source_group",
 						     "observation_layer", "feed", "match_source",
@@ -162,16 +162,15 @@ void add_findings_routes(Routes &routes, Services &services)
 			 .handle = [&services, is_of_all](const Call &call) {
 				 return findings(services, call, is_of_all);
 			 }});
-	routes.push_back(
-		{.method = Method::get,
-		 .path = "/api/v1/threats/feeds/status",
-		 .access = Access::user,
-		 .reads = Reads::no_body,
-		 .placement = Placement::leader_or_stale,
-		 .documentation = {.tag = "Threats",
-				   .summary = "How fresh the threat feeds are; version 0: never read",
-				   .response = "#ThreatFeedStatus"},
-		 .handle = [&services](const Call &) { return feeds_status(services); }});
+	routes.push_back({.method = Method::get,
+			  .path = "/api/v1/threats/feeds/status",
+			  .access = Access::user,
+			  .reads = Reads::no_body,
+			  .placement = Placement::leader_or_stale,
+			  .documentation = {.tag = "Threats",
+					    .summary = "Get the threat feed status; feeds are never fetched",
+					    .response = "#ThreatFeedStatus"},
+			  .handle = [&services](const Call &) { return feeds_status(services); }});
 }
 
 } // namespace
@@ -187,27 +186,28 @@ void add_threats_routes(Routes &routes, Services &services)
 			  .reads = Reads::no_body,
 			  .placement = Placement::leader_or_stale,
 			  .documentation = {.tag = "Threats",
-					    .summary = "Silenced indicators, the oldest first",
+					    .summary = "List silences, oldest first",
 					    .response = "#ThreatSilences"},
 			  .handle = [silences](const Call &) { return show_silences(*silences); }});
-	routes.push_back({.method = Method::post,
-			  .path = "/api/v1/threats/silences",
-			  .access = Access::user,
-			  .reads = Reads::json_body,
-			  .placement = Placement::leader,
-			  .documentation = {.tag = "Threats",
-					    .summary = "Silence an indicator, or hostnames by a pattern",
-					    .request = "#ThreatSilenceCreate",
-					    .response = "#ThreatSilence"},
-			  .change = [&services, silences](const Call &call, state::Session &session) {
-				  return add_silence(services, *silences, call, session);
-			  }});
+	routes.push_back(
+		{.method = Method::post,
+		 .path = "/api/v1/threats/silences",
+		 .access = Access::user,
+		 .reads = Reads::json_body,
+		 .placement = Placement::leader,
+		 .documentation = {.tag = "Threats",
+				   .summary = "Store a silence for an indicator or a hostname pattern",
+				   .request = "#ThreatSilenceCreate",
+				   .response = "#ThreatSilence"},
+		 .change = [&services, silences](const Call &call, state::Session &session) {
+			 return add_silence(services, *silences, call, session);
+		 }});
 	routes.push_back({.method = Method::erase,
 			  .path = "/api/v1/threats/silences/{id}",
 			  .access = Access::user,
 			  .reads = Reads::no_body,
 			  .placement = Placement::leader,
-			  .documentation = {.tag = "Threats", .summary = "Lift a silence", .success = 204},
+			  .documentation = {.tag = "Threats", .summary = "Delete a silence", .success = 204},
 			  .change = [silences](const Call &call, state::Session &session) {
 				  return remove_silence(*silences, call, session);
 			  }});

@@ -19,7 +19,7 @@ std::string metrics_text(const Numbers &numbers)
 	page.gauge("policy_committed_version", static_cast<double>(numbers.policy_committed),
 		   "Newest revision of the policy that this node knows.");
 	page.gauge("policy_applied_version", static_cast<double>(numbers.policy_applied),
-		   "Revision of the policy that packets meet here.");
+		   "Policy revision that this node enforces.");
 	if (numbers.store) {
 		add_consensus_metrics(page, *numbers.store);
 		add_store_metrics(page, *numbers.store);

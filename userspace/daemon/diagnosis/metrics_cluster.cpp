@@ -19,8 +19,7 @@ void add_times(MetricsPage &page, const consensus::WriteTimes &times, const Labe
 void add_consensus_metrics(MetricsPage &page, const StoreNumbers &store)
 {
 	page.gauge("raft_is_leader", store.is_leader ? 1 : 0, "1 while this node leads; standalone: always.");
-	page.counter("raft_leader_changes_total", store.leader_changes,
-		     "Times that another node came to lead, as seen from here.");
+	page.counter("raft_leader_changes_total", store.leader_changes, "Leader changes seen by this node.");
 	page.gauge("raft_current_term", static_cast<double>(store.term), "Term of the log.");
 	page.gauge("raft_last_log_index", static_cast<double>(store.last_log_index),
 		   "Last entry of the log.");
@@ -30,7 +29,7 @@ void add_consensus_metrics(MetricsPage &page, const StoreNumbers &store)
 		    "How long writes of the log took until they were durable and applied.");
 	add_times(page, store.writes, {});
 	page.counter("store_stalls_total", store.stalls,
-		     "Turns of the consensus thread that took more than 200 ms: heartbeats came late.");
+		     "Consensus loop iterations longer than 200 ms, which delay heartbeats.");
 }
 
 // Label rpc: one stream carries all that members say to each other.
@@ -41,15 +40,15 @@ void add_cluster_metrics(MetricsPage &page, const ClusterNumbers &cluster)
 	for (const PeerNumbers &peer : cluster.peers)
 		add_times(page, peer.round_trips, {{"peer", peer.node_id}, {"rpc", "exchange"}});
 	page.family("raft_peer_errors_total", MetricType::counter,
-		    "Streams to each other member that broke or did not come up.");
+		    "Streams to each peer that broke or failed to connect.");
 	for (const PeerNumbers &peer : cluster.peers)
 		for (std::size_t i = 0; i < peer.errors.size(); i++)
 			page.add(static_cast<double>(peer.errors[i]),
 				 {{"peer", peer.node_id}, {"rpc", "exchange"}, {"kind", kinds[i]}});
 	page.gauge("cert_expiry_seconds", cluster.certificate_left_s,
-		   "Until this node's cluster certificate ends; negative: it has.");
+		   "Seconds until this node's cluster certificate expires.");
 	page.gauge("clock_offset_seconds", cluster.clock_offset_s,
-		   "This node's wall clock minus the middle one of all members.");
+		   "This node's wall clock minus the median of all members.");
 }
 
 } // namespace neuwerk::daemon

@@ -20,10 +20,10 @@ std::vector<Absent> absent_families()
 	return {
 		{"dp_tls_decisions_total",
 		 counter,
-		 "TLS decisions; TLS is not looked into yet.",
+		 "Always 0: TLS rules are not implemented.",
 		 {{{"outcome", "allow"}}, {{"outcome", "deny"}}}},
-		{"dhcp_lease_active", gauge, "DHCP is the host's; no lease of ours.", {{}}},
-		{"dhcp_lease_expiry_epoch", gauge, "DHCP is the host's; no lease of ours.", {{}}},
+		{"dhcp_lease_active", gauge, "Always 0: the host manages DHCP.", {{}}},
+		{"dhcp_lease_expiry_epoch", gauge, "Always 0: the host manages DHCP.", {{}}},
 		{"http_auth_sso_total",
 		 counter,
 		 "Logins by SSO; no engine yet.",
@@ -63,7 +63,7 @@ void add_request_metrics(MetricsPage &page, const Tally::Snapshot &tally)
 			buckets.push_back({Tally::duration_bounds_s[i], durations.at_most[i]});
 		page.add_histogram(buckets, durations.count, durations.sum_s, labels_of(key));
 	}
-	page.family("http_auth_total", MetricType::counter, "Requests to protected routes, by who asked.");
+	page.family("http_auth_total", MetricType::counter, "Authentication results of API requests.");
 	for (const auto &[key, count] : tally.auths)
 		page.add(static_cast<double>(count), {{"outcome", key.first}, {"reason", key.second}});
 }
@@ -91,8 +91,7 @@ void add_audit_metrics(MetricsPage &page, const AuditNumbers &audit)
 	page.counter("audit_lost_total", audit.lost,
 		     "Denials and hits that did not fit into memory between two writes.");
 	page.counter("audit_uncounted_packets_total", audit.uncounted,
-		     "Denied packets that are in no finding's count: more destinations at once than XDP has "
-		     "lines for.");
+		     "Denied packets missing from findings because the denial table was full.");
 	page.counter("audit_transactions_total", audit.transactions, "Transactions of audit.db.");
 }
 

@@ -27,8 +27,7 @@ void add_verdicts(MetricsPage &page, const char *name, const char *help,
 
 void add_drops(MetricsPage &page, const Numbers &numbers)
 {
-	page.family("dp_drops_total", MetricType::counter,
-		    "Packets that were dropped, by where and why; the only place for every drop.");
+	page.family("dp_drops_total", MetricType::counter, "All dropped packets, by stage and reason.");
 	for (const auto &[stage, counts] :
 	     {std::pair{"xdp", &numbers.xdp}, std::pair{"poller", &numbers.poller}})
 		for (std::size_t i = 0; i < counts->size(); i++)
@@ -70,26 +69,26 @@ void add_flow_table(MetricsPage &page, const Numbers &numbers)
 	page.gauge("dp_active_flows",
 		   numbers.poller_numbers ? static_cast<double>(numbers.poller_numbers->active_flows)
 					  : used / 2,
-		   "Flows in the table; half of the lines in use while the poller does not answer.");
-	page.gauge("dp_flow_table_capacity", capacity, "Lines of the flow table; a flow takes two.", worker);
+		   "Active flows; estimated from flow entries while the poller is down.");
+	page.gauge("dp_flow_table_capacity", capacity, "Flow table entries; each flow uses two.", worker);
 	page.gauge("dp_flow_table_used_slots_ratio", capacity == 0 ? 0 : used / capacity,
-		   "Share of the flow table's lines in use.", worker);
+		   "Fraction of flow entries in use.", worker);
 	page.gauge("dp_flow_table_utilization_ratio", capacity == 0 ? 0 : used / capacity,
-		   "Share of the flow table's lines in use.");
+		   "Fraction of flow entries in use.");
 }
 
 void add_flows(MetricsPage &page, const Tally::Snapshot &tally)
 {
-	page.family("dp_flow_opens_total", MetricType::counter, "Flows that began.");
+	page.family("dp_flow_opens_total", MetricType::counter, "Flows created.");
 	for (const auto &[labels, count] : tally.flow_opens)
 		page.add(static_cast<double>(count),
 			 {{"proto", labels.first}, {"source_group", labels.second}});
-	page.family("dp_flow_closes_total", MetricType::counter, "Flows that ended, by why.");
+	page.family("dp_flow_closes_total", MetricType::counter, "Flows closed, by reason.");
 	for (const auto &[reason, count] : tally.flow_closes)
 		page.add(static_cast<double>(count), {{"reason", reason}});
 	const auto denied = tally.flow_closes.find("policy_deny");
 	page.family("dp_policy_reeval_total", MetricType::counter,
-		    "Flows that a newer policy judged again and ended; those that it left are not counted.");
+		    "Flows closed because a new policy denies them.");
 	page.add(denied == tally.flow_closes.end() ? 0 : static_cast<double>(denied->second),
 		 {{"result", "deny"}});
 }
@@ -134,14 +133,14 @@ void add_dataplane_metrics(MetricsPage &page, const Numbers &numbers)
 			     both(numbers, NW_VERDICT_dropped_fragment_overlap),
 		     "Fragments that were dropped, of IPv6 too.");
 	page.counter("dp_ipv4_ttl_exceeded_total", both(numbers, NW_VERDICT_dropped_ttl),
-		     "Packets whose time to live ended here.");
+		     "Packets whose TTL or hop limit expired.");
 	page.counter("dp_flow_cap_rejections_total", both(numbers, NW_VERDICT_dropped_table_full),
-		     "First packets that found no line in the flow table.");
+		     "New flows dropped because the flow table was full.");
 	page.counter("dp_nat_cap_rejections_total", both(numbers, NW_VERDICT_dropped_no_port),
 		     "First packets that found no free SNAT port towards their remote.");
 	page.counter("nat_port_exhausted_total", both(numbers, NW_VERDICT_dropped_no_port),
 		     "Packets that found no free SNAT port towards their remote.");
-	page.gauge("dp_policy_generation", numbers.generation, "Generation of the policy in force; 0: none.");
+	page.gauge("dp_policy_generation", numbers.generation, "Generation of the active policy; 0: none.");
 	add_flow_table(page, numbers);
 	add_flows(page, numbers.tally);
 	add_poller(page, numbers);

@@ -55,7 +55,7 @@ void add_queries(MetricsPage &page, const QueryFamilies &called, const names::Co
 	page.add(static_cast<double>(counts.nxdomain_policy), {{"source", "policy"}});
 	page.add(static_cast<double>(counts.nxdomain_upstream), {{"source", "upstream"}});
 	page.add(static_cast<double>(counts.nxdomain_mismatch), {{"source", "upstream_mismatch"}});
-	page.family(called.upstream_time, MetricType::histogram, "Until an upstream has answered.");
+	page.family(called.upstream_time, MetricType::histogram, "Upstream response time.");
 	for (const auto &[group, each] : counts.groups)
 		add_times(page, group, each);
 }
@@ -96,7 +96,7 @@ void Dns::add_metrics(MetricsPage &page) const
 	add_queries(page, {"svc_dns_queries_total", "svc_dns_nxdomain_total", "svc_dns_upstream_rtt_seconds"},
 		    now);
 	page.family("dns_upstream_mismatch_total", MetricType::counter,
-		    "Messages of upstreams that fit no question.");
+		    "Upstream responses that match no query.");
 	for (const auto &[group, each] : now.groups)
 		for (std::size_t kind = 0; kind < each.mismatches.size(); kind++)
 			page.add(static_cast<double>(each.mismatches.at(kind)),
@@ -112,7 +112,7 @@ void Dns::add_metrics(MetricsPage &page) const
 	names::Grants::Counts granted = grants_.counts();
 	if (granted.by_group.empty())
 		granted.by_group.emplace_back("default", 0);
-	page.family("dp_dns_grants", MetricType::gauge, "Addresses that names have opened.");
+	page.family("dp_dns_grants", MetricType::gauge, "Active DNS grants.");
 	for (const auto &[group, count] : granted.by_group)
 		page.add(static_cast<double>(count), {{"source_group", group}});
 	page.counter("dp_dns_grants_carried_total", granted.carried, "Grants that a new policy has kept.");
@@ -176,7 +176,7 @@ Result<std::string> Dns::explain(const std::string &name, const Address &client)
 {
 	const auto terms = grants_.terms();
 	if (!terms)
-		return fail(ErrorKind::unavailable, "no policy is in force yet");
+		return fail(ErrorKind::unavailable, "no policy is active yet");
 	const names::NameRules &rules = terms->rules;
 	const names::NameVerdict verdict = rules.judge(rules.group_of(client), name);
 	const bool is_closed = names::is_closed(config_.proxy, name);

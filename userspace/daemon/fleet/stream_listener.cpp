@@ -61,7 +61,7 @@ void StreamListener::add_metrics(MetricsPage &page) const
 	page.gauge("dist_streams", static_cast<double>(numbers.streams),
 		   "Data planes with a stream to this node.");
 	page.gauge("dist_stale_nodes", static_cast<double>(numbers.stale_nodes),
-		   "Data planes that this node has heard within a day, and hears no longer.");
+		   "Data planes seen within the last day that no longer report.");
 	page.gauge("dist_push_seconds", std::chrono::duration<double>(numbers.last_push).count(),
 		   "From the last change until every stream had answered.");
 	page.counter("dist_bundles_sent_total", numbers.bundles_sent, "Bundles sent to data planes.");

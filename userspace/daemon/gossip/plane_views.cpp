@@ -135,7 +135,7 @@ std::vector<Gossip::Health> Plane::health() const
 		const std::string name = "fabric:" + link.config().name;
 		if (is_catching_up() && link.is_catching_up())
 			found.push_back(
-				{name, false, "it asks the others what was revoked or blocked meanwhile"});
+				{name, false, "fetching recent revocations and blocks from the other members"});
 		else
 			found.push_back({name,
 					 !link.config().is_required || (view.fault.empty() && !view.is_alone),
@@ -148,8 +148,7 @@ void Plane::add_metrics(MetricsPage &page) const
 {
 	const auto blocks = keeper_.ask(
 		[&](const Restrictions &all) { return all.all_in_force(topic::block, parts_.now_ms()); });
-	page.gauge("neuwerk_blocks", static_cast<double>(blocks.size()),
-		   "Temporary blocks that are in force");
+	page.gauge("neuwerk_blocks", static_cast<double>(blocks.size()), "Active temporary blocks");
 	if (links_.empty())
 		return;
 	page.counter("dns_shared_grants_refused_total", unbelieved_count_,
@@ -170,7 +169,7 @@ void Plane::add_metrics(MetricsPage &page) const
 	for (const auto &[name, view] : views)
 		for (const auto &[reason, count] : refusals_of(view.status.counters))
 			page.add(static_cast<double>(count), {{"fabric", name}, {"reason", reason}});
-	page.family("fabric_events_total", MetricType::counter, "Events that were emitted or heard");
+	page.family("fabric_events_total", MetricType::counter, "Events emitted or received");
 	const std::lock_guard lock(mutex_);
 	for (const auto &[name, count] : event_counts_)
 		page.add(static_cast<double>(count), {{"topic", name}});
