@@ -1,8 +1,9 @@
 """README and the how-to pages that need one running appliance: whatever no other test here follows."""
 import re
+import shutil
 import unittest
 
-from machine import ROOT
+from machine import BUILD, ROOT
 from reader import Reader, pages
 from neighbourhood import Neighbourhood
 
@@ -10,16 +11,16 @@ from appliance import eventually, main
 
 ELSEWHERE = {"docs/tutorial/first-policy.md", "docs/how-to/backup.md", "docs/how-to/cluster.md",
              "docs/how-to/cluster-certificates.md", "docs/how-to/migrate.md", "docs/how-to/distribution.md",
-             "docs/how-to/packages.md", "docs/how-to/image.md"}
+             "docs/how-to/packages.md", "docs/how-to/image.md", "docs/how-to/troubleshooting.md",
+             "docs/how-to/hostnames.md", "docs/how-to/policy-examples.md", "docs/how-to/monitoring.md",
+             "docs/how-to/terraform.md"}
 
 
 class Alone(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
         around = cls.enterClassContext(Neighbourhood("alone"))
-        cls.machine, cls.hosts = around.machine, {"": around.machine, "client": around.client}
-        with cls.machine.path("/etc/neuwerk/config.yaml").open("a") as config:
-            config.write("http: {bind: '10.0.0.1:8443'}\n")
+        cls.machine, cls.hosts = around.machine, {"": around.machine, "client": around.client, "workstation": around.client}
         cls.run_all("systemctl start neuwerkd", "neuwerkctl policy apply policy.yaml")
 
     @classmethod
@@ -28,9 +29,18 @@ class Alone(unittest.TestCase):
             answer = cls.machine.type(words)
             assert answer.code == 0, answer.text
 
-    def before_tokens(self) -> None:
-        """A reader copies the token from the screen, and the certificate from the appliance."""
-        self.run_all("neuwerkctl auth token mint --sub bob --roles admin >token", "cp /var/lib/neuwerk/http-tls/ca.crt .")
+    def prepare_workstation(self) -> None:
+        """The reader installs neuwerkctl on a client, and copies the token and the CA certificate to it."""
+        workstation = self.hosts["workstation"]
+        self.assertEqual(workstation.type(f"ln -sf {BUILD}/bin/neuwerkctl /usr/local/bin/").code, 0)
+        for name in ("token", "/var/lib/neuwerk/http-tls/ca.crt"):
+            shutil.copy(self.machine.path(name), workstation.path("."))
+
+    def check_readme_policy(self) -> None:
+        """A loose binding would open the port to every address, and a careless pattern would allow similar names."""
+        names = ("api.example.com.example.net", "myapi.example.com", "api-example.com")
+        for question in ("explain --to 198.51.100.10 --proto tcp --dport 443", *(f"dns explain {name}" for name in names)):
+            self.assertIn("DENIED", self.machine.type(f"neuwerkctl {question} --from 10.0.0.2").text)
 
     def somebody_uses_the_old_service(self) -> None:
         self.hosts["client"].type("curl --silent --max-time 3 http://198.51.100.10:8000/")
@@ -41,12 +51,12 @@ class Alone(unittest.TestCase):
             "README.md": {"elsewhere": {
                 "./scripts/demo": "it builds a release, and shows namespaces of its own",
                 "./scripts/test": "it runs this test",
-            }},
+            }, "before": {"neuwerkctl dns explain --from 10.0.0.2 api.example.com": self.check_readme_policy}},
             "docs/how-to/audit-mode-rollout.md": {
-                "before": {"2. Watch who would be hit": self.somebody_uses_the_old_service},
+                "before": {"2. Review the findings": self.somebody_uses_the_old_service},
             },
             "docs/how-to/tokens.md": {
-                "before": {"The first admin": self.before_tokens},
+                "before": {"Connect from your workstation": self.prepare_workstation},
                 "instead": {"TOKEN_ID": "neuwerkctl -o json token list terraform | jq -r '.[0].id'",
                             "OLD_KID": "neuwerkctl -o json auth key list | jq -r '.[0].kid'"},
             },

@@ -35,12 +35,15 @@ class Several(unittest.TestCase):
 
     def test_a_cluster_and_its_certificates(self) -> None:
         first, second, third, fourth = machines = self.machines(4)
-        for machine in machines:
-            self.run_on(machine, "mkdir -p -m 700 /var/lib/neuwerk")
+        for machine in machines[:3]:  # as the tutorial leaves them
+            self.run_on(machine, "systemctl enable --now neuwerk.target")
+        self.run_on(first, "neuwerkctl policy apply policy.yaml")
+        self.run_on(fourth, "mkdir -p -m 700 /var/lib/neuwerk")
 
         def replace_the_third() -> None:
             """It is lost, and another one joins, as the page says."""
             self.await_voters(first, 3)
+            self.assertIn("web", self.run_on(third, "neuwerkctl policy get"))
             self.run_on(third, "systemctl stop neuwerkd")
             config = third.path("/etc/neuwerk/config.yaml").read_text()
             fourth.path("/etc/neuwerk/config.yaml").write_text(config.replace(third.address, fourth.address))
@@ -88,7 +91,8 @@ class Several(unittest.TestCase):
             self.run_on(old, "systemctl stop neuwerkd")
             with new.path("/etc/neuwerk/config.yaml").open("a") as config:
                 config.write(f"cluster: {{bind: '{new.address}:9600'}}\n")
-            self.run_on(old, f"scp neuwerk.tar {new.address}:$PWD/")
+            self.run_on(new, "rm -r /var/lib/neuwerk")
+            self.run_on(old, f"scp neuwerk.tar /var/lib/neuwerk/bootstrap-token {new.address}:$PWD/")
             hosts[""] = new
 
         def go_back_to_the_old_host() -> None:
@@ -102,8 +106,8 @@ class Several(unittest.TestCase):
         Reader("docs/how-to/backup.md", hosts, before={
             "neuwerkctl cluster restore --check /tmp/neuwerk.tar": give_the_tokens,
             "Restore a backup": lose_everything,
-            "The others join anew": go_back_to_the_old_host,
-            "Go on from the last node": be_the_last,
+            "Rejoin the other nodes": go_back_to_the_old_host,
+            "Recover from a surviving node": be_the_last,
         }).follow()
         self.assertIn("web", self.run_on(new, "neuwerkctl policy get"))
 
