@@ -86,7 +86,8 @@ TEST_CASE("what resembles several commands, or none, gets the list and no guess"
 	}
 	TestWorld ctl;
 	CHECK(ctl(std::vector<std::string>{}) == exit_usage);
-	CHECK(ctl.error.find("\n  status           is this node well") != std::string::npos);
+	CHECK(ctl.error.find("\n  status           Show the node's health and active policy") !=
+	      std::string::npos);
 }
 
 TEST_CASE("an option that does not exist names the nearest, or what it is called here")

@@ -43,7 +43,7 @@ std::string decided_by(const Json &answer)
 				 : text("by the default_action of group '", group, '\'');
 }
 
-// "  way         eth1 -> eth0, gateway 203.0.113.1, as 203.0.113.9"; "" when nothing of it is known.
+// "  route       eth1 -> eth0, gateway 203.0.113.1, SNAT to 203.0.113.9"; "" when nothing of it is known.
 std::string way_of(const Json &answer)
 {
 	if (answer["egress"].text().empty())
