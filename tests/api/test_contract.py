@@ -10,7 +10,7 @@ V1 = "/api/v1"
 ODD = [None, True, 0, -1, 1.5, 256, 70000, 2**31, 2**32, 2**63, "", " ", "odd", "443", [], {}, ["odd"], [None], {"odd": 1}]
 # Rules between several keys are in descriptions: no generator of clients knows what to do with them as schemas.
 BETWEEN_KEYS = ("E_SRC_EMPTY", "E_K8S_SELECTOR", "E_TLS_PROTO", "E_ICMP_PROTO", "E_ICMP_PORTS", "E_INTERCEPT_MIX",
-                "E_INTERCEPT_HTTP", "E_HTTP_MODE", "E_HTTP_EMPTY", "E_NAME_EMPTY", "E_KEY: no policy", "E_TEST: tests[0]: dport",
+                "E_INTERCEPT_HTTP", "E_HTTP_MODE", "E_HTTP_EMPTY", "E_NAME_EMPTY", "E_KEY: not a policy", "E_TEST: tests[0]: dport",
                 "ttl and eternal are mutually exclusive", "exact threat silence requires indicator_type",
                 "hostname_regex threat silence cannot target ip", "ca_key_pem or ca_key_der_b64 is required",
                 "token role exceeds account role")

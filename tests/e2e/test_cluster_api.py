@@ -182,7 +182,7 @@ class AnyNode(ClusterTest):
                 done = survivor.ctl_run(*words.split())
                 self.assertEqual(done.returncode, 0, done.stderr)
                 self.assertTrue(done.stdout)
-                self.assertIn("no leader answers", done.stderr)
+                self.assertIn("no leader is reachable", done.stderr)
         for words in ("status", "policy status", "cluster info", "auth token mint --sub me",
                       "explain --from 10.0.0.2 --to 198.51.100.10 --proto tcp --dport 80"):
             with self.subTest(words=words):
@@ -205,7 +205,7 @@ class AnyNode(ClusterTest):
                         ["--bootstrap-token-path", node.directory / "state" / "bootstrap-token"]):
             told = node.gate.run(BINARIES / "neuwerkctl", "cluster", "restore", "--check", backup, *told_by)
             self.assertEqual(told.returncode, 0, told.stderr)
-            self.assertIn("whole, and the token file opens it", told.stdout)
+            self.assertIn("intact, and the token file decrypts it", told.stdout)
 
     def test_a_joiner_says_which_seed_it_waits_for(self) -> None:
         with self.cluster.stranger(4) as joiner:

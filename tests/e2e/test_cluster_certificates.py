@@ -299,7 +299,7 @@ class LongAway(ClusterTest):
         for node in nodes:
             eventually(lambda node=node: node.http("/ready")[0] == 200, "ready")
         self.await_writes_of(writer)
-        self.assertTrue(any("issued by this node itself" in node.log() for node in nodes))
+        self.assertTrue(any("this node issued its own" in node.log() for node in nodes))
         status, body, _ = nodes[2].api("POST", "/api/v1/service-accounts", {"name": "late", "role": "readonly"})
         self.assertEqual(status, 200, body)
 

@@ -191,7 +191,7 @@ class SetBack(ClusterTest):
         begin = len(follower.log())
         follower.launch()
         seen = eventually(lambda: [each for each in leader.info()["warnings"] if "votes and was set back" in each] or
-                          "joins anew" in follower.log()[begin:], "the leader says why one more loss stops writes")
+                          "this node rejoins" in follower.log()[begin:], "the leader says why one more loss stops writes")
         self.assertIsInstance(seen, list, "it was counted until it left")
         eventually(lambda: (info := follower.info()) and info["voter_count"] == 3 and
                    follower.identity("raft_id") != old, "it votes under another raft id", 40)

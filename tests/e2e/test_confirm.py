@@ -78,7 +78,7 @@ class Confirm(LiveTest):
         self.lock_out()
         refused = self.appliance.ctl_run("policy", "apply", "-", input=json.dumps(ALLOW_ALL))
         self.assertEqual(refused.returncode, 5, refused.stderr)
-        self.assertIn("waits for its confirmation", refused.stderr)
+        self.assertIn("is awaiting confirmation", refused.stderr)
         self.appliance.ctl("policy", "rollback", self.before)
         self.assertTrue(self.tester_is_in())
         self.assertIsNone(self.status()["confirm"])

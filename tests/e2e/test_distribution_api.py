@@ -136,7 +136,7 @@ class Roles(FleetTest):
         del node.config["dataplane"]
         done = node.gate.run(BINARIES / "neuwerkd", "--config", node.write_config(), timeout=30)
         self.assertEqual(done.returncode, 78)
-        self.assertIn("would go on with an old policy", done.stderr)
+        self.assertIn("would keep enforcing an old policy", done.stderr)
         self.assertEqual((node.uninstall().returncode, node.attached()), (0, []))
 
 

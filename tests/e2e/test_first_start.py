@@ -39,7 +39,7 @@ class FirstStart(LiveTest):
               f"ip -n {gate} address add 192.0.2.2/24 dev mgmt")
         refused = self.start_once()
         self.assertEqual(refused.returncode, EXIT_CONFIG, refused.stderr)
-        self.assertRegex(refused.stderr, rf"tcp {SSH} \(python[.0-9]*\) with a session of {SERVER}\.")
+        self.assertRegex(refused.stderr, rf"tcp {SSH} \(python[.0-9]*\) with a session from {SERVER}\.")
         self.assertIn("`host_services: [{proto: tcp, port: 22}]`", refused.stderr)
         self.assertEqual((self.appliance.attached(), self.appliance.pins()), ([], []))
         ask(person, "still there")

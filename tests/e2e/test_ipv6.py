@@ -111,7 +111,7 @@ class TwoArms(LiveTest):
     def test_explain_knows_rule_and_way(self) -> None:
         answer = self.appliance.explain(FAR, "icmpv6", source=CLIENT)
         self.assertEqual([answer[key] for key in ("allowed", "rule", "gateway", "external_address")], [True, "ping", "fe80::10", ""])
-        self.assertIn("two families", self.appliance.ctl_run("explain", "--from", "10.0.0.2", "--to", FAR, "--proto", "icmp").stderr)
+        self.assertIn("both be IPv4 or both be IPv6", self.appliance.ctl_run("explain", "--from", "10.0.0.2", "--to", FAR, "--proto", "icmp").stderr)
 
     def test_datagrams_in_fragments_arrive_both_ways(self) -> None:
         server = self.open(self.appliance.internet, socket.SOCK_DGRAM, (FAR, ALLOWED))

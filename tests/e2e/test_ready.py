@@ -76,7 +76,7 @@ class Ready(LiveTest):
         why = "everything is dropped until a first policy is written"
         self.assertEqual(list(self.faults()), ["policy_ready"])
         self.expect_no("policy_ready", why)
-        self.assertIn("no policy was ever written", self.appliance.explain(FAR, port=80)["why"])
+        self.assertIn("no policy has been applied yet", self.appliance.explain(FAR, port=80)["why"])
         self.appliance.apply(DENY_ALL)
         self.assertEqual(self.faults(), {}, "somebody wants it so, and no packet has passed yet")
         self.appliance.apply(ALLOW_ALL)
@@ -107,11 +107,11 @@ class Ready(LiveTest):
             pass
 
     def test_5_the_route_goes_away(self) -> None:
-        with self.without("next_hop", "no route leaves by outside",
+        with self.without("next_hop", "no default route on outside",
                           lambda: self.gate("ip", "route", "delete", "default"), lambda: self.gate(*DEFAULT_ROUTE)):
             answer = self.appliance.explain(FAR, port=80)
             self.assertEqual((answer["verdict"], answer["why"], answer["policy_allows"]),
-                             ("dropped_no_next_hop", f"no route leads to {FAR}", True))
+                             ("dropped_no_next_hop", f"no route to {FAR}", True))
 
     def test_6_the_gateway_goes_away(self) -> None:
         def take() -> None:

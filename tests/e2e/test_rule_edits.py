@@ -69,7 +69,7 @@ class RuleEdits(ClusterTest):
                 (["get", "client", "r1"], None, "no group 'client'"),
                 (["delete", "clients", "r"], None, "has no rule 'r'"),
                 (["set", "clients", "r1", "-"], "action: deny\nmatch: {dst_port: [1]}", "dst_ports"),
-                (["set", "--if-revision", "999", "clients", "r1", "-"], ALLOWING, "somebody else wrote it")):
+                (["set", "--if-revision", "999", "clients", "r1", "-"], ALLOWING, "expected revision 999, but the current revision is")):
             done = self.nodes[0].ctl_run("policy", "rule", *words, input=text)
             self.assertNotEqual(done.returncode, 0)
             self.assertIn(expected, done.stderr)

@@ -236,7 +236,7 @@ class Start(unittest.TestCase):
                 Fault("taken port", f"http bind 127.0.0.1:{API_PORT}: Address already in use", self.taken_port, closes_https=True),
                 Fault("bad page", "set aside as", self.bad_page),
                 Fault("full disk", "storage full", self.full_disk),
-                Fault("full disk, empty logs", "make room on this disk", self.full_disk_without_logs),
+                Fault("full disk, empty logs", "free up space on this disk", self.full_disk_without_logs),
                 Fault("unreadable certificate", "node.crt", self.unreadable_certificate, closes_https=True)]
 
     def says(self, words: str, since: int) -> bool:

@@ -101,10 +101,10 @@ class Trust(LanTest):
         (node.directory / "state" / "fabric").symlink_to(disk.path)
         await_whole([node.up()])
         disk.fill()
-        self.assertIn("forgets them when it restarts", node.ctl_run("block", "203.0.113.9", "--for", "1h").stderr)
+        self.assertIn("loses them when it restarts", node.ctl_run("block", "203.0.113.9", "--for", "1h").stderr)
         self.assertEqual(blocks_of(node), ["203.0.113.9/32"])
         disk.make_room()
-        eventually(lambda: "forgets" not in str(node.ctl("fabric", "list")), "it is saved")
+        eventually(lambda: "loses them" not in str(node.ctl("fabric", "list")), "it is saved")
         node.kill()
         self.assertEqual(blocks_of(node.up()), ["203.0.113.9/32"])
 

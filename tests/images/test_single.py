@@ -103,7 +103,7 @@ class Single(unittest.TestCase):
         vm.run("""cd /srv; systemctl reload neuwerkd; neuwerkctl cluster token create --kid backup
                   neuwerkctl cluster backup --output backup; neuwerkctl sysdump --output dump.tar.gz
                   tar -xOf dump.tar.gz --wildcards '*ip-addr.txt' | grep 10.0.0.1
-                  tar -xOf dump.tar.gz --wildcards '*neuwerk-service.log' | grep 'is in force'""")
+                  tar -xOf dump.tar.gz --wildcards '*neuwerk-service.log' | grep 'is active as generation'""")
         self.assertNotRegex(vm.run("journalctl -u neuwerkd"), "not permitted|Read-only|Permission denied")
 
     def test_a_slip_in_the_user_data_passes_nothing_is_on_the_console_and_can_be_mended(self) -> None:

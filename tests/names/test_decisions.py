@@ -38,7 +38,7 @@ class Decisions(NamesTest):
         explained = self.appliance.explain(FAR, port=WEB)
         self.assertEqual((explained["rule"], [each["hostname"] for each in explained["grants"]]), ("__dns_allowlist", ["far.allowed"]))
         self.assertRegex(self.appliance.ctl_run("explain", "--from", CLIENT, "--to", FAR, "--proto", "icmp").stdout,
-                         r"name +far.allowed, answered 20.*, until 20")
+                         r"name +far.allowed, resolved 20.*, until 20")
         self.enforce()
 
     def test_82_a_name_without_a_rule_does_not_exist(self) -> None:

@@ -72,7 +72,8 @@ Result<NodeEndpoint> parse_node_endpoint(std::string_view endpoint)
 		return refuse("its host is neither an IPv4 address, an IPv6 address in brackets nor a host "
 			      "name");
 	if (canonical == "0.0.0.0" || canonical == "::")
-		return refuse("nobody can connect to the unspecified address: advertise a real one");
+		return refuse("other nodes cannot connect to the unspecified address: advertise an address "
+			      "of this host");
 	return NodeEndpoint{std::move(canonical), static_cast<std::uint16_t>(*port)};
 }
 

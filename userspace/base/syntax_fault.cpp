@@ -63,7 +63,7 @@ std::string yaml_fault(std::string_view document, std::size_t line, std::size_t 
 			document.substr(at, document.find_first_not_of(" \t", at) - at);
 		if (indent.find('\t') != std::string_view::npos)
 			return text(place, "a tab indents ", quoted(line_at(document, at)),
-				    ": YAML takes blanks only");
+				    ": YAML allows only spaces");
 	}
 	const std::string_view words = line_at(document, start), foreign = foreign_line(words);
 	return text(place, foreign.empty() ? message : foreign, " at ", quoted(words),

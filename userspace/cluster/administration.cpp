@@ -153,8 +153,8 @@ Result<std::vector<std::string>> Administration::begin(const Judge &judge, bool 
 		  state::put(std::string(key::plan), to_json(*plan))},
 		 actor});
 	if (!written && written.error().kind == ErrorKind::conflict)
-		return fail(ErrorKind::conflict, "membership_change_in_progress: somebody else was faster: "
-						 "look at the members, then try again");
+		return fail(ErrorKind::conflict, "membership_change_in_progress: another request changed the "
+						 "members first; check the members and retry");
 	if (!written)
 		return tl::unexpected(written.error());
 	if (old)

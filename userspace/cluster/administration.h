@@ -50,7 +50,7 @@ inline constexpr Duration margin_patience = std::chrono::seconds(5);
 inline constexpr std::string_view without_missing = "without-missing";
 // Follows what is wrong with a plan that cannot be read.
 inline constexpr std::string_view plan_remedy =
-	": until it is gone nobody becomes a voter or leaves: `neuwerkctl cluster plan clear`";
+	": voters cannot be added or removed until you run `neuwerkctl cluster plan clear`";
 // A removed node's streams are ended at so many looks one after the other: whoever judges its certificate
 // may learn of the removal a moment later than the records show it.
 inline constexpr int closing_count = 5;

@@ -185,7 +185,8 @@ TEST_CASE("of two who ask at the same time one is told that the other was faster
 	const auto late = office->remove(office.guest, false, "alice");
 	REQUIRE_FALSE(late);
 	CHECK(late.error().kind == ErrorKind::conflict);
-	CHECK(late.error().what.starts_with("membership_change_in_progress: somebody else was faster"));
+	CHECK(late.error().what.starts_with(
+		"membership_change_in_progress: another request changed the members first"));
 	CHECK(plan_of(office).find("(bob") != std::string::npos);
 }
 

@@ -116,7 +116,7 @@ void Administration::activate(const PromotionStep &step, const Situation &now)
 	if (!activation || !parts_.store.write({std::move(*activation), std::string(own_actor)}))
 		return;
 	log::info(text("members: node ", node.node_id,
-		       votes(now.status.configuration, node.raft_id) ? " votes now" : " stands by"));
+		       votes(now.status.configuration, node.raft_id) ? " votes now" : " is a standby"));
 	for (const std::size_t place : step.evict)
 		log::warning(text("members: node ", now.nodes[place].node_id, " is removed: node ",
 				  node.node_id, " has its address ", node.endpoint));

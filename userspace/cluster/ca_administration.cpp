@@ -153,11 +153,12 @@ Result<std::string> Administration::plan_clear(const std::string &actor)
 	if (!record)
 		return tl::unexpected(record.error());
 	if (!*record)
-		return fail(ErrorKind::not_found, "plan of voters: none stands");
+		return fail(ErrorKind::not_found, "plan of voters: no plan exists");
 	if (const auto plan = voter_plan_of(**record))
 		return fail(
 			ErrorKind::conflict,
-			text("plan of voters: it can be read, and ends by itself: ", in_words(*plan),
+			text("plan of voters: the plan is readable and finishes automatically: ",
+			     in_words(*plan),
 			     ": where it waits for a node that does not come, remove that one with force"));
 	if (const auto written = parts_.store.write(
 		    {{state::require((*record)->key, (*record)->revision), state::erase((*record)->key)},

@@ -141,7 +141,7 @@ PromotionStep relieve(const Situation &now)
 		.activate = {},
 		.words = text(name_of_member(now, heir->raft_id), " votes instead of ",
 			      name_of_member(now, *lost),
-			      ", which was not reached for long and stands by from now on")};
+			      ", which was unreachable for too long and is now a standby")};
 }
 
 bool is_idle(const PromotionStep &step)

@@ -44,7 +44,7 @@ void LifeKeeper::begin_life()
 {
 	auto lives = load_lives(parts_.files, parts_.directory);
 	if (!lives)
-		log::warning(text(lives.error().what, ": this member's starts are counted anew"));
+		log::warning(text(lives.error().what, ": the start history of this member is reset"));
 	lives_ = lives.value_or(consensus::Lives());
 	consensus::Lives next = lives_;
 	next.begin(random_mark());

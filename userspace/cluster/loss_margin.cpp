@@ -54,7 +54,7 @@ Margin margin_of(const Situation &now)
 		losses = std::min(losses.value_or(SIZE_MAX), present - std::min(present, needed));
 	}
 	if (now.status.leader == 0)
-		return {0, text("nobody leads, and nothing can be written", missing.empty() ? "" : ": ",
+		return {0, text("there is no leader, so writes are refused", missing.empty() ? "" : ": ",
 				missing)};
 	if (losses.value_or(0) != 0)
 		return {*losses, ""};

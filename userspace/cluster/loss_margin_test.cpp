@@ -121,11 +121,10 @@ TEST_CASE("without a leader nothing is survived, whoever is there")
 	now.status.role = consensus::Role::follower;
 	CHECK(margin_of(now).losses == 1); // by the links alone
 	now.status.leader = 0;
-	CHECK(margin_of(now) == Margin{0, "nobody leads, and nothing can be written"});
+	CHECK(margin_of(now) == Margin{0, "there is no leader, so writes are refused"});
 	CHECK(margin_of(without(now, {2, 3})).warning ==
-	      "nobody leads, and nothing can be written: node n2 (h2:9600) votes and is gone; node n3 "
-	      "(h3:9600) votes "
-	      "and is gone");
+	      "there is no leader, so writes are refused: node n2 (h2:9600) votes and is gone; node n3 "
+	      "(h3:9600) votes and is gone");
 }
 
 TEST_CASE("what a leader has told is read as it was written, and rubbish is refused")

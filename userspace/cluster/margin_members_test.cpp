@@ -30,7 +30,7 @@ TEST_CASE("leader and followers agree on what is survived, and on who is missing
 	Lab::await([&] { return all_say(0, text("one more loss stops writes: node ", gone, " (")); });
 	const int leader = lab.leader();
 	lab.members.erase(leader);
-	Lab::await([&] { return all_say(0, "nobody leads, and nothing can be written"); });
+	Lab::await([&] { return all_say(0, "there is no leader, so writes are refused"); });
 }
 
 TEST_SUITE_END();

@@ -87,9 +87,8 @@ Result<RenewedCertificate> Member::State::ask_for_certificate(const TlsFiles &tl
 	if (!own)
 		return fail(own.error().kind,
 			    text(refusals, "; and by this node's own records: ", own.error().what));
-	log::warning(
-		text("node certificate: it has ended and nobody leads: issued by this node itself, from the "
-		     "root key in its records, until a leader signs another"));
+	log::warning(text("node certificate: it has expired and there is no leader; this node issued its own "
+			  "from the root key in its records, for use until a leader signs a new one"));
 	return own;
 }
 

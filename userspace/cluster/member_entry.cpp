@@ -24,10 +24,11 @@ constexpr std::int64_t ms_per_s = 1000;
 // Who founds where every node has the same list is for a person to say: none can tell a first start from one
 // on a new disk, while the cluster lives.
 constexpr std::string_view no_other_seed =
-	" is this node itself, and cluster.join_seed names no other: to found the cluster here, and on no "
-	"other node, `neuwerkctl node take-over mine`, then start neuwerkd; to join one, name a member of it";
-constexpr std::string_view one_founds = "; where all nodes of the list are new, one founds the cluster: "
-					"there `neuwerkctl node take-over mine`, then restart neuwerkd";
+	" is this node itself, and cluster.join_seed lists no other node. To create a cluster, run "
+	"`neuwerkctl node take-over mine` on this node only, then start neuwerkd. To join a cluster, list "
+	"one of its members";
+constexpr std::string_view one_founds = "; if all listed nodes are new, create the cluster on one of them: "
+					"run `neuwerkctl node take-over mine` there, then restart neuwerkd";
 
 struct Paths {
 	explicit Paths(const MemberOptions &options)
@@ -207,11 +208,10 @@ Result<> check_brings_nothing(const MemberOptions &options)
 		return tl::unexpected(cluster.error());
 	if (*cluster != "")
 		return {};
-	return fail(ErrorKind::conflict,
-		    text("join: ", options.store.directory,
-			 " holds records of this node, which the cluster does not take: move the directory "
-			 "away to "
-			 "join without them, or start without a seed to found a cluster with them"));
+	return fail(ErrorKind::conflict, text("join: ", options.store.directory,
+					      " holds records of this node, which cannot be merged into the "
+					      "cluster: move the directory away to join without them, or "
+					      "start without a seed to create a cluster from them"));
 }
 
 // The Store of a cluster is never founded over: without its certificate the node has to be told what to do.
@@ -223,8 +223,8 @@ Result<> check_founds_nothing_over(const MemberOptions &options)
 	if (cluster->value_or("").empty())
 		return {};
 	return fail(ErrorKind::conflict,
-		    text("founding: the Store in ", options.store.directory, " is of cluster ", **cluster,
-			 ", and this node's certificate is not: restore ", options.data_directory,
+		    text("founding: the Store in ", options.store.directory, " belongs to cluster ",
+			 **cluster, ", and this node's certificate is not: restore ", options.data_directory,
 			 "/tls, or give a seed of that cluster"));
 }
 
@@ -505,9 +505,9 @@ Result<Entry> enter_again(const MemberOptions &options, Files &files, const Entr
 	const std::string aside = text(store, ".corrupt-", *old);
 	std::error_code unused;
 	const bool is_store_there = std::filesystem::exists(store, unused);
-	log::error(
-		text(damage.what, is_store_there ? text("; set aside as ", aside) : "",
-		     "; this node joins anew under another raft id and gets every record from the others"));
+	log::error(text(
+		damage.what, is_store_there ? text("; set aside as ", aside) : "",
+		"; this node rejoins under a new raft id and copies all records from the other members"));
 	// The Store first: a start after a crash in between finds a member without its log, and comes here.
 	Result<> done;
 	if (is_store_there)

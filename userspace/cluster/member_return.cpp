@@ -121,14 +121,15 @@ std::string Member::State::describe(const consensus::WayBack::Advice &advice) co
 			    advice.leader == entry.identity.raft_id ? "this node" : name(advice.leader),
 			    " has the newest records of all: it shall lead");
 	if (advice.leader != 0)
-		return text("the others are led by ", name(advice.leader), ": it is about to join them anew");
+		return text("the others are led by ", name(advice.leader),
+			    ": this node is about to rejoin them");
 	if (advice.missing.empty())
-		return "every voter is here, and nobody leads yet";
+		return "every voter is reachable, but no leader is elected yet";
 	std::string names;
 	for (const consensus::NodeId node : advice.missing)
 		names += text(names.empty() ? "" : ", ", name(node));
-	return text("nobody leads, and who is missing may know more: it waits for ", names, ": ",
-		    last_resort);
+	return text("there is no leader, and a missing voter may have newer records: this node waits for ",
+		    names, ": ", last_resort);
 }
 
 // Corrupt: the others are led without this node, which joins them anew. Until then its records stay in their

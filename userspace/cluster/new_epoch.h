@@ -15,9 +15,9 @@
 namespace neuwerk::cluster {
 
 // What helps where a Store is damaged and nobody else has its records (F11).
-inline constexpr std::string_view way_out = "no empty store is begun in its place: `neuwerkctl cluster "
-					    "restore --set-aside FILE` brings a backup back, once "
-					    "neuwerkd is stopped";
+inline constexpr std::string_view way_out =
+	"neuwerkd does not replace it with an empty store: stop neuwerkd and restore a backup with "
+	"`neuwerkctl cluster restore --set-aside FILE`";
 
 struct NewEpoch {
 	std::string cluster_id;

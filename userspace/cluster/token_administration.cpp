@@ -35,7 +35,7 @@ Error changed_meanwhile(Error error)
 {
 	if (error.kind == ErrorKind::conflict)
 		error.what =
-			text("bootstrap tokens: ", error.what, ": somebody else changed them: try again");
+			text("bootstrap tokens: ", error.what, ": another request changed them: try again");
 	return error;
 }
 

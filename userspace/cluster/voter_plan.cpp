@@ -175,7 +175,7 @@ PlanStep next_step(const Situation &now, const VoterPlan &plan)
 {
 	const Configuration &members = now.status.configuration;
 	if (now.status.role != consensus::Role::leader)
-		return wait("whoever leads goes on with it");
+		return wait("the leader continues the plan");
 	if (!members.outgoing.empty())
 		return wait("waits for both the old and the new voters to agree");
 	const auto target = target_of(now, plan);

@@ -70,8 +70,7 @@ Result<> validate_entries(const Message &message)
 		if (!is_append)
 			continue;
 		if (entry.index != ++index)
-			return refuse(message,
-				      text("entry ", entry.index, " stands in the place of ", index));
+			return refuse(message, text("entry ", entry.index, " was found in place of ", index));
 		if (entry.term < term || entry.term > message.term)
 			return refuse(message, text("entry ", entry.index, " has the term ", entry.term));
 		term = entry.term;

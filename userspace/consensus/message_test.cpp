@@ -66,7 +66,7 @@ TEST_CASE("every field that could harm the core is refused by name")
 		{MessageKind::append, [](Message &m) { m.term = 0; }, "its term is 0"},
 		{MessageKind::append, [](Message &m) { m.context.assign(65, 'c'); }, "a context of 65 bytes"},
 		{MessageKind::append, [](Message &m) { m.entries[1].index = 23; },
-		 "entry 23 stands in the place of 22"},
+		 "entry 23 was found in place of 22"},
 		{MessageKind::append, [](Message &m) { m.entries[1].term = 4; }, "entry 22 has the term 4"},
 		{MessageKind::append, [](Message &m) { m.entries[0].term = 1; }, "entry 21 has the term 1"},
 		{MessageKind::append, [](Message &m) { m.entries[0].kind = EntryKind{1}; }, "unknown kind"},

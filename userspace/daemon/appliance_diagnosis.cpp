@@ -117,9 +117,8 @@ Result<> add_decider(const std::string &words, const policy::CompiledPolicy &pol
 	}
 	if (words == policy.group_name({NW_NO_GROUP, NW_NO_RULE}))
 		return add(NW_NO_GROUP, NW_NO_RULE, true);
-	return fail(
-		ErrorKind::invalid_argument,
-		text("invalid rule value: ", words, ": the policy in force has no such group or group/rule"));
+	return fail(ErrorKind::invalid_argument, text("invalid rule value: ", words,
+						      ": the active policy has no such group or group/rule"));
 }
 
 Result<v1::ListFlowsRequest> question_of(const api::FlowFilter &filter, Node &node)
@@ -141,7 +140,8 @@ Result<v1::ListFlowsRequest> question_of(const api::FlowFilter &filter, Node &no
 		return question;
 	const auto [generation, policy] = node.policy_in_force();
 	if (!policy)
-		return fail(ErrorKind::unavailable, "rule: the names of the policy in force are not known");
+		return fail(ErrorKind::unavailable,
+			    "rule: the group and rule names of the active policy are not available");
 	question.set_generation(generation);
 	for (const std::string &rule : filter.rules)
 		if (const auto added = add_decider(rule, *policy, question); !added)

@@ -34,10 +34,9 @@ Result<model::Packet> question_of(const v1::ExplainRequest &request)
 	if (!source)
 		return fail(ErrorKind::invalid_argument, "source: " + source.error().what);
 	if (looks_like_a_name(request.destination()))
-		return fail(
-			ErrorKind::invalid_argument,
-			text("destination: '", request.destination(),
-			     "' is a name: ask about one of its addresses, or see `neuwerkctl dns explain`"));
+		return fail(ErrorKind::invalid_argument, text("destination: '", request.destination(),
+							      "' is a hostname: specify one of its "
+							      "addresses, or use `neuwerkctl dns explain`"));
 	const auto destination = parse_address(request.destination());
 	if (!destination)
 		return fail(ErrorKind::invalid_argument, "destination: " + destination.error().what);
@@ -71,7 +70,7 @@ std::string answer_of(const NamedExplanation &named, boost::json::value grants)
 	if (stop)
 		reply.set_why(stop->why);
 	else if (named.is_unwritten && judged == NW_VERDICT_denied_by_default)
-		reply.set_why("no policy was ever written: everything is denied");
+		reply.set_why("no policy has been applied yet: all traffic is denied");
 	else
 		reply.set_why(std::string(verdict_why(verdict)));
 	reply.set_allowed(policy_allows && !stop);
@@ -99,8 +98,8 @@ Result<std::string> NodeAppliance::explain(const std::string &question)
 {
 	v1::ExplainRequest request;
 	if (!v1::from_json(question, request))
-		return fail(ErrorKind::invalid_argument, "invalid json: not a question: source, destination, "
-							 "protocol and ports of a packet");
+		return fail(ErrorKind::invalid_argument,
+			    "invalid json: expected the source, destination, protocol and ports of a packet");
 	const auto asked = question_of(request);
 	if (!asked)
 		return tl::unexpected(asked.error());

@@ -153,8 +153,8 @@ TEST_CASE_FIXTURE(Bench, "a question that is no packet is refused by name")
 	CHECK(refusal(R"({"source":"ten","destination":"1.2.3.4","protocol":"tcp"})") ==
 	      "source: 'ten' is not an address such as 192.0.2.1 or 2001:db8::1");
 	CHECK(refusal(R"({"source":"10.0.0.5","destination":"example.com","protocol":"tcp"})") ==
-	      "destination: 'example.com' is a name: ask about one of its addresses, or see `neuwerkctl dns "
-	      "explain`");
+	      "destination: 'example.com' is a hostname: specify one of its addresses, or use `neuwerkctl "
+	      "dns explain`");
 	CHECK(refusal("[").starts_with("invalid json: "));
 }
 
@@ -426,7 +426,7 @@ TEST_CASE_FIXTURE(Bench,
 	CHECK(fresh.status == 503);
 	CHECK(fresh.body.find("everything is dropped until a first policy is written") != std::string::npos);
 	CHECK(node->answer_http("/ready").status == 503);
-	CHECK(ask("tcp", 80).at("why") == "no policy was ever written: everything is denied");
+	CHECK(ask("tcp", 80).at("why") == "no policy has been applied yet: all traffic is denied");
 	REQUIRE(put(first_document));
 	CHECK(node->answer_http("/ready").status == 200);
 	CHECK(ask("tcp", 80).at("why") == "no group decided and default_policy is deny");

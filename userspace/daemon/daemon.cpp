@@ -86,7 +86,7 @@ Daemon::~Daemon()
 void Daemon::serve()
 {
 	loop_.run();
-	log::info("stopped; packets flow on under the last published policy");
+	log::info("stopped; forwarding continues under the last published policy");
 }
 
 // First of all: a signal during the start waits for the loop instead of killing the process.

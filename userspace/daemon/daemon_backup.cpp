@@ -30,8 +30,8 @@ Result<RootKeyCopies> Daemon::root_key_copies(const cluster::RootKey &root)
 	if (!copies.empty())
 		return copies;
 	return fail(ErrorKind::conflict,
-		    text("backup: nothing would open it: there is no token in ", token_path_of(config_),
-			 ": `neuwerkctl cluster token create --kid backup`, ",
+		    text("backup: a restore needs a bootstrap token, but there is no token in ",
+			 token_path_of(config_), ": run `neuwerkctl cluster token create --kid backup`, ",
 			 membership_ ? "`neuwerkctl cluster token reseal`, " : "",
 			 "keep a copy of that file in another place, then try again"));
 }
@@ -42,8 +42,8 @@ Result<api::Download> Daemon::backup(bool as_it_is)
 	if (!as_it_is)
 		if (const auto current = store_->read_barrier(); !current)
 			return fail(current.error().kind,
-				    text(current.error().what, ": `neuwerkctl cluster backup --local` takes "
-							       "what this node has"));
+				    text(current.error().what, ": `neuwerkctl cluster backup --local` backs "
+							       "up this node's copy of the records"));
 	const auto root = cluster::RootKey::of(sealing_.secret);
 	if (!root)
 		return tl::unexpected(root.error());

@@ -118,7 +118,7 @@ void Daemon::add_distribution(std::vector<Check> &checks) const
 				 "instance is draining: until `neuwerkctl nodes drain --undo`"};
 		if (check.name == "policy_ready" && !health.has_config)
 			check = {check.name, false,
-				 "policy store not initialized: the boot policy is in force"};
+				 "policy store not initialized: the boot policy is active"};
 		if (check.detail == "standalone")
 			check.detail = "data plane";
 	}

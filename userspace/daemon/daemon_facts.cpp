@@ -14,7 +14,7 @@ std::optional<ClusterFacts> Daemon::cluster_facts() const
 	if (!config_.cluster)
 		return std::nullopt;
 	if (!is_serving_)
-		return ClusterFacts{.fault = "the records of the cluster are not here yet"};
+		return ClusterFacts{.fault = "the records of the cluster have not been received yet"};
 	return membership_->facts();
 }
 

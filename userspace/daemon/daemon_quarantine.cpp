@@ -37,8 +37,7 @@ void Daemon::serve_without_records(const std::string &why)
 	const std::string closed =
 		text("the records of this node are ", is_quarantined_ ? "damaged: " : "not open yet: ", why);
 	if (is_quarantined_) {
-		log::error(
-			text(why, "; until then the last policy stays in force and nothing can be written"));
+		log::error(text(why, "; until then the last policy stays active and writes are refused"));
 		const std::lock_guard lock(damage_mutex_);
 		damage_ = why;
 	}

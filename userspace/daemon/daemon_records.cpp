@@ -43,8 +43,8 @@ Result<> check_key(const state::Store &store, const crypto::SealingKey &sealing)
 	if (!*cluster_id || !*sealed || (root && cluster::open_record(*root, **sealed)))
 		return {};
 	return fail(ErrorKind::invalid_argument,
-		    text("records: they are those of cluster ", (*cluster_id)->value,
-			 ", and secret.key does not open their secrets: put the section `cluster` back into "
+		    text("records: they belong to cluster ", (*cluster_id)->value,
+			 ", and secret.key cannot decrypt their secrets: put the section `cluster` back into "
 			 "the configuration"));
 }
 
@@ -63,7 +63,7 @@ Result<> check_room(const std::string &directory)
 	if (!free_bytes || *free_bytes >= start_room_bytes || has_reserve)
 		return {};
 	return fail(ErrorKind::resource_exhausted,
-		    text(directory, ": ", *free_bytes, " bytes are free: make room on this disk"));
+		    text(directory, ": ", *free_bytes, " bytes are free: free up space on this disk"));
 }
 
 // Files that a power cut left without a byte hold nothing that a backup could bring back together: the node
@@ -81,7 +81,8 @@ Result<> set_hollow_aside(const std::string &directory)
 		const auto aside = storage::set_aside(path, unix_ms());
 		if (!aside)
 			return tl::unexpected(aside.error());
-		log::warning(text(path, " is empty: set aside as ", *aside, "; the records begin anew"));
+		log::warning(
+			text(path, " is empty: set aside as ", *aside, "; starting with an empty store"));
 	}
 	return {};
 }
@@ -156,7 +157,8 @@ Result<std::unique_ptr<Membership>> Daemon::enter_cluster(state::Options options
 			 .on_damage =
 				 [this](const Error &error) {
 					 const std::lock_guard lock(damage_mutex_);
-					 damage_ = text(error.what, "; set aside, this node joins anew");
+					 damage_ = text(error.what,
+							"; set aside, this node rejoins the cluster");
 				 },
 			 .on_waiting = on_waiting});
 		if (membership)

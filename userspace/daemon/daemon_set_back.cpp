@@ -69,9 +69,8 @@ void Daemon::look_for_mark()
 	const auto found = cluster::load_set_back(files_, config_.cluster->data_directory);
 	if (std::exchange(set_back_, found) == found || !found || is_stopping_)
 		return;
-	log::warning("the records of this node are older than what it once agreed on: neuwerkd begins anew; "
-		     "packets go on "
-		     "by the last policy");
+	log::warning("the records of this node are older than entries it has acknowledged: neuwerkd "
+		     "restarts; forwarding continues under the last policy");
 	log::error(begin_anew().what);
 }
 

@@ -43,8 +43,9 @@ Result<std::optional<Address>> management_address(const std::string &interface)
 	if (facts->front().addresses.empty())
 		return fail(ErrorKind::unavailable,
 			    text("bootstrap.management_interface: ", interface,
-				 facts->front().index == 0 ? " does not exist: see `ip link`"
-							   : " has no IPv4 address yet: is there a lease?"));
+				 facts->front().index == 0
+					 ? " does not exist: see `ip link`"
+					 : " has no IPv4 address yet: check its DHCP lease"));
 	return facts->front().addresses.front().address;
 }
 
@@ -161,13 +162,13 @@ void Daemon::tell_systemd()
 	const std::string unfinished = unfinished_.summary();
 	const std::string missing = missing_of(config_.dataplane, control_.facts());
 	if (is_quarantined_)
-		notify_.status("the records are damaged; the last policy is in force");
+		notify_.status("the records are damaged; the last policy is active");
 	else if (!unfinished.empty())
-		notify_.status(text("the last policy is in force; ", unfinished));
+		notify_.status(text("the last policy is active; ", unfinished));
 	else if (!missing.empty())
 		notify_.status("waiting: " + missing);
 	else
-		notify_.status(is_serving_ ? "serving" : "the last policy is in force; opening the records");
+		notify_.status(is_serving_ ? "serving" : "the last policy is active; opening the records");
 	if (api_ || !unfinished.empty())
 		notify_.ready();
 }

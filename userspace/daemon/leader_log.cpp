@@ -22,10 +22,10 @@ std::optional<LeaderLog::News> LeaderLog::look(const std::string &leader, bool i
 	if (now - *lost_since_ < patience || said_ == leader)
 		return std::nullopt;
 	said_ = leader;
-	return News{log::Level::warning, text("cluster: no leader in term ", term,
-					      ": writes are refused, packets go on under the last policy; "
-					      "`neuwerkctl cluster info` says "
-					      "which nodes are missing")};
+	return News{log::Level::warning,
+		    text("cluster: no leader in term ", term,
+			 ": writes are refused, forwarding continues under the last policy; `neuwerkctl "
+			 "cluster info` shows which nodes are missing")};
 }
 
 } // namespace neuwerk::daemon

@@ -23,7 +23,7 @@ ClockFacts judge_clocks(const std::vector<std::int64_t> &ahead_ms)
 	ClockFacts facts{.offset_ms = -middle_ms, .correction_ms = 0, .detail = {}, .fault = {}};
 	if (has_majority(0)) {
 		facts.detail =
-			text(describe_offset(facts.offset_ms), " the middle one of ", all.size(), " clocks");
+			text(describe_offset(facts.offset_ms), " the median of ", all.size(), " clocks");
 	} else if (has_majority(middle_ms)) {
 		facts.correction_ms = middle_ms;
 		facts.fault = text("this node's clock is ", describe_offset(facts.offset_ms),
@@ -32,7 +32,7 @@ ClockFacts judge_clocks(const std::vector<std::int64_t> &ahead_ms)
 		const auto distance = [](std::int64_t each) { return std::abs(each); };
 		facts.fault =
 			text("this node's clock is ", describe_offset(-std::ranges::max(all, {}, distance)),
-			     " another member's, and no majority tells whose is right");
+			     " another member's, and there is no majority to decide which is correct");
 	}
 	return facts;
 }

@@ -22,7 +22,7 @@ TEST_CASE("the clock that differs from the majority is the wrong one")
 	CHECK(right.fault.empty());
 	CHECK(right.offset_ms == -12);
 	CHECK(right.correction_ms == 0);
-	CHECK(right.detail == "0.0 s behind the middle one of 3 clocks");
+	CHECK(right.detail == "0.0 s behind the median of 3 clocks");
 }
 
 TEST_CASE("half a minute is still one time, a little more is not")
@@ -34,8 +34,8 @@ TEST_CASE("half a minute is still one time, a little more is not")
 
 TEST_CASE("two clocks that differ are both in doubt, and a clock alone is not")
 {
-	CHECK(judge_clocks({hour_ms}).fault ==
-	      "this node's clock is 3600.0 s behind another member's, and no majority tells whose is right");
+	CHECK(judge_clocks({hour_ms}).fault == "this node's clock is 3600.0 s behind another member's, and "
+					       "there is no majority to decide which is correct");
 	CHECK(judge_clocks({-hour_ms}).fault.starts_with("this node's clock is 3600.0 s ahead of another"));
 	CHECK(judge_clocks({-hour_ms}).correction_ms == 0);
 	CHECK(judge_clocks({}).fault.empty());

@@ -53,8 +53,9 @@ std::vector<std::string> warnings_of(const api::ClusterState &state, std::int64_
 	if (state.voter_count == 1)
 		warnings.emplace_back("one voter: not highly available");
 	else if (state.voter_count % 2 == 0)
-		warnings.push_back(text(state.voter_count, " voters: an even number survives no more losses "
-							   "than one less"));
+		warnings.push_back(
+			text(state.voter_count,
+			     " voters: an even number tolerates no more failures than one voter fewer"));
 	const std::size_t present = state.connected_voter_count();
 	if (present < state.voter_count && present >= state.quorum)
 		warnings.push_back(text(present, " of ", state.voter_count, " voters answer: quorum margin ",

@@ -91,7 +91,7 @@ Result<> ask_about_lockout(const LockoutGuard &guard, const Config &config, cons
 	const auto host = view_host(files, own_ports_of(before));
 	if (host)
 		return guard.ask(config, *host, program_of);
-	log::warning(text("whether this start cuts somebody off is not known: ", host.error().what));
+	log::warning(text("cannot check whether starting cuts off access to this host: ", host.error().what));
 	return {};
 }
 
@@ -155,8 +155,9 @@ tl::expected<void, Failure> live_without_ports(const std::string &config_path, c
 		return failed(
 			StartStep::configuration,
 			{ErrorKind::invalid_argument,
-			 text("dataplane.ports: missing, and what is pinned in ", config.paths.bpffs,
-			      " would go on with an old policy: name the ports, or `neuwerkd uninstall`")});
+			 text("dataplane.ports: missing, but the program pinned in ", config.paths.bpffs,
+			      " would keep enforcing an old policy: list the ports, or run `neuwerkd "
+			      "uninstall`")});
 	const auto lived = live(config_path, config, std::make_unique<IdleEnforcer>(), poller, notify);
 	return lived ? tl::expected<void, Failure>() : failed(StartStep::records, lived.error());
 }
@@ -240,8 +241,8 @@ int uninstall(const std::string &config_path, const ClusterFlags &flags)
 			std::this_thread::sleep_for(stop_step);
 	}
 	if (process.lock_is_held())
-		return refuse(
-			{ErrorKind::unavailable, "the poller still runs: stop neuwerk-dataplane first"});
+		return refuse({ErrorKind::unavailable,
+			       "the poller is still running: stop neuwerk-dataplane first"});
 	const auto removed = dataplane::Corridor::uninstall(config.paths.bpffs);
 	if (!removed && removed.error().kind != ErrorKind::not_found)
 		return refuse(removed.error());

@@ -12,21 +12,24 @@ namespace {
 
 void add_cluster_flags(CLI::App &app, neuwerk::daemon::ClusterFlags &flags)
 {
-	app.add_option("--cluster-bind", flags.bind, "cluster listener (127.0.0.1:9600)")
+	app.add_option("--cluster-bind", flags.bind, "cluster listener address (default: 127.0.0.1:9600)")
 		->option_text("IP:PORT");
-	app.add_option("--cluster-join-bind", flags.join_bind, "join listener (the port after it)")
+	app.add_option("--cluster-join-bind", flags.join_bind,
+		       "join listener address (default: cluster port + 1)")
 		->option_text("IP:PORT");
-	app.add_option("--cluster-advertise", flags.advertise, "cluster listener as the others reach it")
+	app.add_option("--cluster-advertise", flags.advertise, "cluster address that other nodes connect to")
 		->option_text("HOST:PORT");
-	app.add_option("--join", flags.join_seeds, "join listener of a member; may stand several times")
+	app.add_option("--join", flags.join_seeds, "join listener of an existing member; repeatable")
 		->option_text("HOST:PORT")
 		->expected(1)
 		->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)
 		->allow_extra_args(false);
-	app.add_option("--cluster-data-dir", flags.data_directory, "keys and certificates of this member")
+	app.add_option("--cluster-data-dir", flags.data_directory,
+		       "directory for this member's keys and certificates")
 		->option_text("DIRECTORY");
-	app.add_option("--node-id-path", flags.node_id_path, "UUID of this node")->option_text("FILE");
-	app.add_option("--bootstrap-token-path", flags.token_path, "tokens of newcomers, mode 0600")
+	app.add_option("--node-id-path", flags.node_id_path, "file with this node's UUID")
+		->option_text("FILE");
+	app.add_option("--bootstrap-token-path", flags.token_path, "bootstrap token file (mode 0600)")
 		->option_text("FILE");
 }
 
@@ -43,12 +46,12 @@ struct RestoreWords {
 
 CLI::App *add_restore(CLI::App &app, RestoreWords &words)
 {
-	CLI::App *restore = app.add_subcommand("restore", "begin anew from a backup, after a disaster");
+	CLI::App *restore = app.add_subcommand("restore", "restore this node from a backup");
 	CLI::Option *archive = restore->add_option("FILE", words.wanted.archive, "a backup");
 	CLI::Option *own =
-		restore->add_flag("--from-state", words.from_state, "from what this node itself still holds");
-	restore->add_flag("--set-aside", words.wanted.set_aside, "rename what this node has, then go on");
-	restore->add_flag("--check", words.wanted.only_check, "look at it and change nothing");
+		restore->add_flag("--from-state", words.from_state, "restore from this node's own records");
+	restore->add_flag("--set-aside", words.wanted.set_aside, "rename the existing state, then restore");
+	restore->add_flag("--check", words.wanted.only_check, "check the source without restoring it");
 	archive->excludes(own);
 	return restore;
 }
@@ -56,20 +59,21 @@ CLI::App *add_restore(CLI::App &app, RestoreWords &words)
 CLI::App *add_setup(CLI::App &app, neuwerk::daemon::SetupWish &wish)
 {
 	CLI::App *setup =
-		app.add_subcommand("setup", "ask which interface is which, write the configuration");
-	setup->add_option("--inside", wish.inside, "leads to the clients")->option_text("INTERFACE");
-	setup->add_option("--outside", wish.outside, "leads to the internet")->option_text("INTERFACE");
-	setup->add_option("--management", wish.management, "for SSH, API and metrics")
+		app.add_subcommand("setup", "select the interfaces and write the configuration file");
+	setup->add_option("--inside", wish.inside, "interface facing the clients")->option_text("INTERFACE");
+	setup->add_option("--outside", wish.outside, "interface facing the internet")
 		->option_text("INTERFACE");
-	setup->add_flag("--replace", wish.may_replace, "a configuration that is there");
-	setup->add_flag("--yes", wish.is_confirmed, "write without asking");
+	setup->add_option("--management", wish.management, "interface for SSH, API and metrics")
+		->option_text("INTERFACE");
+	setup->add_flag("--replace", wish.may_replace, "replace an existing configuration file");
+	setup->add_flag("--yes", wish.is_confirmed, "do not ask for confirmation");
 	return setup->fallthrough();
 }
 
 // Of the program itself and of `node take-over`.
 CLI::Option *add_choice(CLI::App &app, const char *name, std::string &choice)
 {
-	return app.add_option(name, choice, "the records that count where this node has some and is to join")
+	return app.add_option(name, choice, "which records to keep if a joining node has its own")
 		->option_text("cluster|mine")
 		->check(CLI::IsMember({"cluster", "mine"}));
 }
@@ -83,30 +87,31 @@ int main(int argc, char **argv)
 	cluster::allow_only_tls_1_3(); // while there is one thread
 	std::string config_path = daemon::default_config_path;
 	daemon::ClusterFlags flags;
-	CLI::App app("Neuwerk: egress firewall and NAT controller. Configured by its configuration file; the "
-		     "flags below win over its section cluster, and any of them makes this node a member.");
+	CLI::App app(
+		"Neuwerk: egress firewall and NAT controller. Settings come from the configuration file. The "
+		"cluster flags override its cluster section and make this node a cluster member.");
 	app.add_option("--config", config_path, "configuration file")->capture_default_str();
 	add_cluster_flags(app, flags);
 	std::string take_over_flag;
 	add_choice(app, "--take-over", take_over_flag);
 	app.set_version_flag("--version", "neuwerkd " NW_VERSION);
 	CLI::App *uninstall =
-		app.add_subcommand("uninstall", "detach the programs and remove every pinned map");
-	CLI::App *configuration = app.add_subcommand("config", "look at the configuration, change nothing");
-	CLI::App *check = configuration->add_subcommand("check", "whether neuwerkd would start with it");
-	CLI::App *explain =
-		configuration->add_subcommand("explain", "its canonical form, and where each value is from");
+		app.add_subcommand("uninstall", "detach the XDP programs and remove all pinned maps");
+	CLI::App *configuration = app.add_subcommand("config", "inspect the configuration");
+	CLI::App *check = configuration->add_subcommand("check", "validate the configuration file");
+	CLI::App *explain = configuration->add_subcommand(
+		"explain", "show the effective settings and the origin of each");
 	configuration->require_subcommand(1);
-	CLI::App *token = app.add_subcommand("token", "the secrets that newcomers to a cluster show");
-	CLI::App *create = token->add_subcommand("create", "add a random one to the file of this node");
+	CLI::App *token = app.add_subcommand("token", "manage bootstrap tokens for joining a cluster");
+	CLI::App *create = token->add_subcommand("create", "add a random token to this node's token file");
 	token->require_subcommand(1);
 	std::string kid;
-	create->add_option("--kid", kid, "its name, as 2026-q3")->option_text("KID")->required();
-	CLI::App *node = app.add_subcommand("node", "this machine as a node");
+	create->add_option("--kid", kid, "token name, for example 2026-q3")->option_text("KID")->required();
+	CLI::App *node = app.add_subcommand("node", "manage this node's identity");
 	CLI::App *reset =
-		node->add_subcommand("reset-identity", "become a new node, after cloning a machine");
+		node->add_subcommand("reset-identity", "reset the node identity, for example after cloning");
 	CLI::App *take_over = node->add_subcommand(
-		"take-over", "choose, for the next start, whose records count where this node is to join");
+		"take-over", "choose whether the next start keeps this node's records or the cluster's");
 	std::string choice;
 	add_choice(*take_over, "CHOICE", choice)->required();
 	node->require_subcommand(1);
@@ -137,7 +142,7 @@ int main(int argc, char **argv)
 	if (*take_over)
 		return daemon::take_over(config_path, flags, choice);
 	if (*restore && restoration.wanted.archive.empty() && !restoration.from_state)
-		return wrong_usage("restore: FILE or --from-state");
+		return wrong_usage("restore: specify FILE or --from-state");
 	if (*restore)
 		return daemon::restore_records(config_path, flags, restoration.wanted);
 	if (*uninstall)

@@ -82,7 +82,7 @@ Result<DataplaneConfig> Node::dataplane_config()
 		if (!config.ports.empty() || !parts_.has_ports)
 			return config;
 		return fail(ErrorKind::unavailable,
-			    text("neuwerkd is starting: what is pinned is in force; ", unfinished()));
+			    text("neuwerkd is starting: the pinned policy is active; ", unfinished()));
 	});
 }
 

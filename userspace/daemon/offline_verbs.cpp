@@ -73,7 +73,7 @@ int check_configuration(const std::string &config_path, const ClusterFlags &flag
 	const std::string where =
 		config->cluster ? text("is a member of a cluster, reached at ", config->cluster->advertise)
 		: config->subscription ? text("is a data plane of ", config->subscription->parents.front())
-				       : "stands alone";
+				       : "is standalone";
 	std::string out = text(config_path, ": valid; this node ", where, '\n');
 	for (const std::string &warning : config->warnings)
 		out += text("warning: ", warning, '\n');
@@ -111,7 +111,7 @@ int create_token(const std::string &config_path, const ClusterFlags &flags, cons
 	if (const auto added = add_bootstrap_token(files, path, kid, now_ms()); !added)
 		return refuse_with(added.error(), exit_failed);
 	return print(text("created bootstrap token ", kid, " in ", path,
-			  "\ncopy the file to every node, mode 0600; in a running cluster go on with "
+			  "\ncopy the file to every node with mode 0600; in a running cluster, then run "
 			  "`neuwerkctl cluster token reseal`\n"));
 }
 
@@ -126,7 +126,7 @@ int reset_identity(const std::string &config_path, const ClusterFlags &flags)
 				set_aside->empty() ? "there were no records\n"
 						   : text("its records are kept in ", *set_aside, '\n');
 			const bool joins = config.cluster && !config.cluster->join_seeds.empty();
-			return text("this machine is no node any more; ", records, "the next start ",
+			return text("the node identity was reset; ", records, "the next start ",
 				    joins ? "joins the cluster of its seeds as a new node\n"
 					  : "begins with empty records as a new node\n");
 		});
@@ -144,16 +144,15 @@ int take_over(const std::string &config_path, const ClusterFlags &flags, const s
 				    text("take-over: '", choice, "' is neither cluster nor mine")},
 				   exit_usage);
 	if (!config->cluster || config->cluster->join_seeds.empty())
-		return print(text("nothing to choose: ", config_path, " names no cluster.join_seed\n"));
+		return print(text("nothing to choose: ", config_path, " does not set cluster.join_seed\n"));
 	if (const auto written = choose_take_over(files, *config, *chosen); !written)
 		return refuse_with(written.error(), exit_failed);
 	return print(*chosen == TakeOver::cluster
-			     ? "the next start of neuwerkd joins the cluster of its seeds, and sets aside "
-			       "what this "
-			       "node has of its own: systemctl restart neuwerkd\n"
-			     : text("the next start of neuwerkd keeps what this node has and joins nobody: "
-				    "systemctl "
-				    "restart neuwerkd\nthe other nodes join it with cluster.join_seed ",
+			     ? "the next start of neuwerkd joins the cluster of its seeds and sets aside "
+			       "this node's own records: systemctl restart neuwerkd\n"
+			     : text("the next start of neuwerkd keeps this node's records and does not join "
+				    "another cluster: systemctl restart neuwerkd\nthe other nodes join it "
+				    "with cluster.join_seed ",
 				    own_seed_of(*config->cluster),
 				    "; those that have records need `neuwerkctl node take-over cluster`\n"));
 }

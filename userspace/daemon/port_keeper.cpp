@@ -40,7 +40,7 @@ Result<> PortKeeper::follow_addresses()
 	remember_networks(*facts, parts_.control.facts());
 	if (auto changed = parts_.control.surroundings_changed(std::move(*facts)); !changed)
 		return fail(changed.error().kind,
-			    text("an address change is not in force: ", changed.error().what));
+			    text("an address change was not applied: ", changed.error().what));
 	return {};
 }
 

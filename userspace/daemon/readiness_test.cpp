@@ -47,7 +47,8 @@ TEST_CASE("each gating check alone makes a node not ready, the others only show"
 		{"draining", [](Circumstances &now) { now.draining = true; }, true},
 		{"policy_ready", [](Circumstances &now) { now.is_unwritten = true; }, true},
 		{"xdp_attached", [](Circumstances &now) { now.detached = {"in0"}; }, true},
-		{"next_hop", [](Circumstances &now) { now.way_out.fault = "no route leaves by out0"; }, true},
+		{"next_hop", [](Circumstances &now) { now.way_out.fault = "no default route on out0"; },
+		 true},
 		{"xdp_attached",
 		 [](Circumstances &now) { now.port_fault = "interface in0: cannot attach XDP"; }, true},
 		{"start", [](Circumstances &now) { now.storage.unfinished = "port 8443 is taken"; }, true},
@@ -91,12 +92,11 @@ TEST_CASE("without a policy of somebody's the check says what is in force, and w
 	      "policy store not initialized: everything is dropped until a first policy is written: "
 	      "neuwerkctl policy apply FILE");
 	now.replication = {.have = 0, .want = 1, .reason = "flip: broken"};
-	CHECK(detail() == "policy store not initialized: revision 1 is not in force yet: flip: broken");
+	CHECK(detail() == "policy store not initialized: revision 1 is not active yet: flip: broken");
 	now.is_unwritten = false;
 	now.policy_ready = false;
 	CHECK(detail() ==
-	      "policy store not initialized: the policy of an earlier start stays in force until the "
-	      "records are read");
+	      "policy store not initialized: the previous policy stays active until the records are read");
 	now.generation = 0;
 	CHECK(detail() == "policy store not initialized: everything is dropped");
 }
@@ -106,11 +106,10 @@ TEST_CASE("a port without our program is named, with what helps")
 	Circumstances now = all_well();
 	now.detached = {"in0", "out0"};
 	CHECK(checks_of(now)[10].detail ==
-	      "no XDP program on in0, out0: nothing passes there, it is attached again in a moment");
+	      "no XDP program on in0, out0: no traffic is forwarded there, reattaching shortly");
 	now.port_fault = "interface in0: MTU 9000 is above 1900";
-	CHECK(checks_of(now)[10].detail ==
-	      "no XDP program on in0, out0: nothing passes there: interface in0: MTU "
-	      "9000 is above 1900");
+	CHECK(checks_of(now)[10].detail == "no XDP program on in0, out0: no traffic is forwarded there: "
+					   "interface in0: MTU 9000 is above 1900");
 	now.detached.clear();
 	CHECK(checks_of(now)[10].detail == "interface in0: MTU 9000 is above 1900");
 }

@@ -76,9 +76,8 @@ std::optional<Status> check_depth(std::uint32_t parent_depth, bool is_relay)
 {
 	if (!is_relay || parent_depth < relay_depth_limit)
 		return std::nullopt;
-	return Status{
-		StatusCode::failed_precondition,
-		text("at most ", relay_depth_limit, " relays may stand in a row: choose another parent")};
+	return Status{StatusCode::failed_precondition,
+		      text("at most ", relay_depth_limit, " relays may be chained: choose another parent")};
 }
 
 } // namespace neuwerk::distribution

@@ -75,7 +75,7 @@ Result<AccountBook::Room> AccountBook::room_for_account(const state::Session &se
 			room.operations.push_back(state::erase(account_key(record.account.id)));
 	if (room.operations.empty())
 		return fail(ErrorKind::resource_exhausted, text("service accounts: ", account_limit_count,
-								" are active, the most there may be"));
+								" are active, which is the limit"));
 	return room;
 }
 

@@ -86,7 +86,7 @@ Result<KeySet> read_keyset(std::string_view text_of_set, ReadPrivate read_privat
 		if (!key)
 			return tl::unexpected(std::move(key.error()));
 		if (keys.find(key->kid))
-			return damaged(text("key ", key->kid, " stands twice"));
+			return damaged(text("key ", key->kid, " appears twice"));
 		keys.keys.push_back(std::move(*key));
 	}
 	const Key *active = keys.find(keys.active_kid);
@@ -147,7 +147,7 @@ Result<> rotate_to(KeySet &keys, Key key)
 		if (oldest == keys.keys.end())
 			return fail(ErrorKind::resource_exhausted,
 				    text("signing keys: ", key_limit_count,
-					 " are in use, the most there may be: retire one first"));
+					 " are in use, which is the limit: retire one first"));
 		keys.keys.erase(oldest);
 	}
 	keys.active_kid = key.kid;

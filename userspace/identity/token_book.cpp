@@ -63,7 +63,7 @@ Result<AccountBook::Room> AccountBook::room_for_token(const state::Session &sess
 	if (room.operations.empty())
 		return fail(ErrorKind::resource_exhausted,
 			    text("service account tokens: ", token_limit_count,
-				 " are in use, the most there may be: revoke some first"));
+				 " are in use, which is the limit: revoke some first"));
 	return room;
 }
 

@@ -94,7 +94,7 @@ Result<> Grants::bind(const Answered &answered)
 	if (!lock)
 		return fail(ErrorKind::unavailable, "its addresses could not be granted in time");
 	if (!ledger_ || &answered.terms != &ledger_->terms())
-		return fail(ErrorKind::conflict, "another policy is in force");
+		return fail(ErrorKind::conflict, "another policy is active");
 	auto bound = ledger_->bind(answered, now_s());
 	if (!ledger_->news().empty())
 		has_news_ = true;

@@ -106,7 +106,7 @@ bool Proxy::Core::receive(const Client &client, std::string_view message)
 		refuse(asked, Reason::parse_error, query_.fault, {});
 	} else if (!terms_) {
 		refuse(asked, Reason::policy_unavailable, Rcode::servfail,
-		       {{ExtendedError::not_ready, "no policy is in force"}});
+		       {{ExtendedError::not_ready, "no policy is active"}});
 	} else if (judge(asked)) {
 		if (const auto audit = asked.verdict.denies
 					       ? asked.verdict

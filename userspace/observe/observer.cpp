@@ -96,7 +96,7 @@ Result<> Observer::State::set_aside(const Error &damage)
 	const auto aside = storage::set_aside(path, options.now_ms());
 	if (!aside)
 		return tl::unexpected(aside.error());
-	log::warning(text(damage.what, ": set aside as ", *aside, "; findings and telemetry begin anew"));
+	log::warning(text(damage.what, ": set aside as ", *aside, "; findings and telemetry start empty"));
 	return {};
 }
 

@@ -1,19 +1,19 @@
-# /etc/neuwerk/config.yaml: what this appliance is. What it allows is the policy: `neuwerkctl policy apply`.
-# Every key, its range and its default: docs/reference/config.md. Unknown keys are errors.
+# /etc/neuwerk/config.yaml: settings of this node. Firewall rules go in the policy: `neuwerkctl policy apply`.
+# `man neuwerk-config` lists every key with its range and default. Unknown keys are errors.
 version: 1
 
-# One data interface for both directions ("one-arm"). For two interfaces remove this section and
+# One data interface carries both directions ("one-arm"). For two interfaces, remove this section and
 # list them in dataplane.ports.
 bootstrap:
   # management_interface: eth0
   data_interface: eth1
 
 policy:
-  # What a policy document without default_policy means: deny or allow.
+  # The default action for a policy that does not set default_policy: deny or allow.
   default: deny
-  # Networks that this appliance protects; without it the networks of the inside ports.
+  # The internal networks that this appliance protects. Default: the networks of the inside ports.
   # internal_cidr: [10.0.0.0/8]
-  # Read at the first start, while no policy was written yet, and on reload (SIGHUP).
+  # neuwerkd loads this file at startup if no policy has been applied yet, and on reload (SIGHUP).
   # file: /etc/neuwerk/policy.yaml
 
 dataplane:
@@ -21,23 +21,23 @@ dataplane:
   #   - {interface: eth1, side: inside}
   #   - {interface: eth2, side: outside}
 
-  # auto: translate to the address of the outside port; none: route only; or an IPv4 address.
+  # Source NAT: auto (use the address of the outside port), none (route without NAT), or an IPv4 address.
   snat: auto
-  # Services of this host that stay reachable on the data ports; everything else is dropped.
+  # Services of this host that stay reachable on the data ports. Other inbound connections are dropped.
   host_services: []
   #   - {proto: tcp, port: 22}
   #   - {proto: icmp}
 
-# The API (HTTPS) and the metrics listen on the management interface, or on loopback without one.
+# The API (HTTPS) and the metrics listen on the management interface, or on loopback if none is set.
 # http:
 #   bind: 192.0.2.10:8443
 #   tls_san: [gate.example.com]
 
 metrics:
-  # /metrics, /health and /ready have no authentication: a public address needs allow_public_bind: true.
+  # /metrics, /health and /ready have no authentication. A public address requires allow_public_bind: true.
   bind: 127.0.0.1:8080
 
-# Several appliances with one policy: any key here makes this one a member, see docs/reference/config.md.
+# A cluster shares one policy between several nodes. Setting a key below makes this node a cluster member.
 # cluster:
 #   store:
 #     bind: 192.0.2.10:9600

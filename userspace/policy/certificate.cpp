@@ -44,7 +44,8 @@ struct Block {
 std::string problem_of_block(const Block &block)
 {
 	if (std::string_view(block.label) != PEM_STRING_X509)
-		return text("holds a PEM block ", quoted(block.label), ": only CERTIFICATE may stand here");
+		return text("holds a PEM block ", quoted(block.label),
+			    ": only CERTIFICATE blocks are allowed");
 	const unsigned char *position = block.bytes;
 	const std::unique_ptr<X509, Free<X509_free>> certificate(
 		d2i_X509(nullptr, &position, block.byte_count));

@@ -55,8 +55,8 @@ Result<> check_compilable(const model::Policy &policy)
 			return fail(ErrorKind::invalid_argument,
 				    text("group ", quoted(group.id), ": only the first ",
 					 model::groups_per_page,
-					 " groups of a document may have a dns_hostname: move it up, and let "
-					 "its priority keep the order"));
+					 " groups of a document may have a dns_hostname: move this group up, "
+					 "and use priority to keep the evaluation order"));
 	return {};
 }
 

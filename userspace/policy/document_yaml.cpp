@@ -179,7 +179,7 @@ private:
 
 	bool refuse_tag(const yaml::Event &event)
 	{
-		return refuse(event.mark, "the tag " + quoted(event.tag) + " has no meaning here");
+		return refuse(event.mark, "the tag " + quoted(event.tag) + " is not supported");
 	}
 
 	bool refuse(yaml::Mark mark, std::string_view what)

@@ -101,7 +101,7 @@ Result<RuleChange> read_change(const model::Policy &policy, const RuleEdit &edit
 		index < policy.source_groups.size() ? &policy.source_groups[index] : nullptr;
 	if (!group || (from && *from >= group->rules.size()) ||
 	    (to && *to + (from ? 1 : 0) > group->rules.size()))
-		return fail(ErrorKind::corrupt, "an edit names a place that the policy has not");
+		return fail(ErrorKind::corrupt, "the edit refers to a position that is not in the policy");
 	if (!to)
 		return RuleChange{edit.places, {}};
 	const auto tree = read_json(edit.rule);

@@ -57,7 +57,7 @@ std::string id_of(std::string_view object)
 
 tl::unexpected<Error> misfit()
 {
-	return fail(ErrorKind::corrupt, "an edit names a place that the document has not");
+	return fail(ErrorKind::corrupt, "the edit refers to a position that is not in the document");
 }
 
 } // namespace

@@ -91,8 +91,8 @@ std::vector<Warning> opened_by_audit(const model::Policy &policy, const Compiled
 		if (found.names.size() > shown_count)
 			names += text(" and ", found.names.size() - shown_count, " more");
 		warnings.push_back(
-			{"source_groups", text("audit mode: ", opener, " lets pass what is denied by ", names,
-					       ", such as ", packet_words(found.example))});
+			{"source_groups", text("audit mode: ", opener, " allows traffic that is denied by ",
+					       names, ", such as ", packet_words(found.example))});
 	}
 	return warnings;
 }

@@ -31,7 +31,7 @@ std::string read_regex(Reading &reading, std::string_view word, const Path &path
 {
 	std::string pattern(trimmed(word));
 	const std::string problem =
-		pattern.empty() ? "blank: a pattern must say something" : problem_of_regex(pattern, letters);
+		pattern.empty() ? "the pattern must not be blank" : problem_of_regex(pattern, letters);
 	if (!problem.empty())
 		reading.fail(code, path, text(quoted(pattern), " is not a regular expression: ", problem));
 	return pattern;
@@ -63,7 +63,7 @@ std::vector<std::string> read_names(Reading &reading, Object &object, std::strin
 	object.each(key, [&](const Node &item, const Path &path) {
 		const std::string_view name = trimmed(as_text(reading, item, path));
 		if (name.empty())
-			reading.fail(code, path, "blank: a name must say something");
+			reading.fail(code, path, "the name must not be blank");
 		names.push_back(in_letters(name, letters));
 	});
 	return names;
@@ -104,7 +104,7 @@ std::vector<model::NamedValues> read_exact_map(Reading &reading, Object &object,
 				entry.values.emplace_back(value);
 		}
 		if (entry.values.empty())
-			reading.fail(code, path, "no value is left: nothing could match");
+			reading.fail(code, path, "needs at least one non-blank value");
 		entries.push_back(std::move(entry));
 	});
 	sort_entries(reading, entries, object.path(key));
@@ -126,7 +126,7 @@ std::vector<model::NamedRegex> read_regex_map(Reading &reading, Object &object, 
 void require(Reading &reading, bool constrains, const Path &path)
 {
 	if (!constrains)
-		reading.fail(code, path, "present, but empty: it would constrain nothing");
+		reading.fail(code, path, "must not be empty: add a condition or omit the key");
 }
 
 model::HttpHost read_host(Reading &reading, const Node &node, const Path &path)

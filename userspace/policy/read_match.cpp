@@ -88,7 +88,7 @@ std::optional<std::string> read_hostname(Reading &reading, Object &object)
 	const Path path = object.path("dns_hostname");
 	const std::string pattern(trimmed(*word));
 	if (pattern.empty()) {
-		reading.fail("E_DNS_EMPTY", path, "blank: a pattern must say something");
+		reading.fail("E_DNS_EMPTY", path, "the pattern must not be blank");
 		return pattern;
 	}
 	std::string problem = problem_of_regex(pattern, Case::insensitive);
@@ -98,7 +98,7 @@ std::optional<std::string> read_hostname(Reading &reading, Object &object)
 		std::string name = pattern.substr(2);
 		for (std::size_t dot = 0; (dot = name.find('.', dot)) != std::string::npos; dot += 2)
 			name.insert(dot, 1, '\\');
-		problem += ": for a domain and everything below it write (^|.*\\.)" + name + "$";
+		problem += ": to match a domain and all its subdomains, write (^|.*\\.)" + name + "$";
 	}
 	reading.fail("E_DNS_REGEX", path, text(quoted(pattern), " is not a regular expression: ", problem));
 	return pattern;
@@ -140,7 +140,7 @@ void read_prefix(Reading &reading, std::string_view word, const Path &path, std:
 	if (network != *written)
 		reading.warn(path, text(quoted(word), " is the whole network ", format_network(network),
 					": write that, or ", format_address(written->address),
-					" if this one address is meant"));
+					" for the single address"));
 	out.push_back(network);
 }
 
@@ -186,10 +186,9 @@ model::Match read_match(Reading &reading, const Node &node, const Path &path)
 		// request.
 		match.icmp_types = {0, 3, 11};
 		match.icmp_codes = {0, 4};
-		reading.warn(
-			object.path("proto"),
-			"icmp alone selects the types 0, 3 and 11 with the codes 0 and 4, so no ping: that "
-			"is icmp_types [8]");
+		reading.warn(object.path("proto"),
+			     "icmp without icmp_types matches types 0, 3 and 11 with codes 0 and 4, which "
+			     "excludes ping: for ping, set icmp_types [8]");
 	}
 	return match;
 }

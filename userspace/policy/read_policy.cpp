@@ -84,11 +84,12 @@ void check_is_policy(Reading &reading, const Node &document)
 			return;
 	std::string_view guess;
 	if (has("apiVersion") && has("kind"))
-		guess = ": it looks like an object of Kubernetes";
+		guess = ": it looks like a Kubernetes object";
 	else if (has("dataplane") || has("bootstrap") || has("paths"))
 		guess = ": it looks like the configuration of neuwerkd (config.yaml)";
-	reading.explain("E_KEY", {},
-			text("no policy: neither source_groups nor default_policy is in it", guess));
+	reading.explain(
+		"E_KEY", {},
+		text("not a policy: the document has neither source_groups nor default_policy", guess));
 }
 
 model::Policy read_top(Reading &reading, const Node &document, model::Action default_if_absent)
@@ -98,7 +99,7 @@ model::Policy read_top(Reading &reading, const Node &document, model::Action def
 	model::Policy policy{};
 	if (object.find("mode"))
 		reading.fail("E_TOPMODE", object.path("mode"),
-			     "top-level policy mode is no longer supported: groups and rules have one");
+			     "top-level policy mode is no longer supported: set mode on groups or rules");
 	const auto word = object.optional_text("default_policy");
 	policy.default_policy = word ? read_action(reading, "E_DEFAULT", *word, object.path("default_policy"))
 				     : default_if_absent;
@@ -127,7 +128,7 @@ model::Rule read_rule(Reading &reading, const Node &node, const Path &path, std:
 	rule.id = object.required_text("id");
 	if (rule.id == model::grant_rule_id)
 		reading.fail("E_RULE_ID", object.path("id"),
-			     text(model::grant_rule_id, " is reserved: take another name"));
+			     text(model::grant_rule_id, " is reserved: choose another name"));
 	rule.priority = read_priority(reading, object, index);
 	rule.priority_is_place = {!object.find("priority")};
 	rule.action = read_action(reading, "E_ACTION", object.required_text("action"), object.path("action"));

@@ -23,7 +23,7 @@ void read_labels(Reading &reading, Object &selector, model::KubernetesSource &so
 	const auto same_key = [](const auto &a, const auto &b) { return a.first == b.first; };
 	if (std::adjacent_find(labels.begin(), labels.end(), same_key) != labels.end())
 		reading.fail("E_K8S_LABEL", selector.path("match_labels"),
-			     "a key occurs twice once blanks are cut off");
+			     "a key occurs twice after trimming whitespace");
 }
 
 model::KubernetesSource read_kubernetes(Reading &reading, const Node &node, const Path &path)
@@ -32,7 +32,8 @@ model::KubernetesSource read_kubernetes(Reading &reading, const Node &node, cons
 	model::KubernetesSource source{};
 	source.integration = trimmed(object.required_text("integration"));
 	if (source.integration.empty())
-		reading.fail("E_K8S_INTEGRATION", object.path("integration"), "blank: which cluster?");
+		reading.fail("E_K8S_INTEGRATION", object.path("integration"),
+			     "the integration name must not be blank");
 	const Node *pods = object.find("pod_selector");
 	const Node *nodes = object.find("node_selector");
 	if (!pods == !nodes) {
@@ -47,7 +48,7 @@ model::KubernetesSource read_kubernetes(Reading &reading, const Node &node, cons
 		source.pod_namespace = trimmed(selector.required_text("namespace"));
 		if (source.pod_namespace.empty())
 			reading.fail("E_K8S_NAMESPACE", selector.path("namespace"),
-				     "blank: which namespace?");
+				     "the namespace must not be blank");
 	}
 	read_labels(reading, selector, source);
 	return source;
@@ -66,7 +67,7 @@ model::Sources read_sources(Reading &reading, const Node &node, const Path &path
 	});
 	if (sources.prefixes.empty() && sources.kubernetes.empty())
 		reading.fail("E_SRC_EMPTY", path,
-			     "no cidrs, no ips and no kubernetes: the group would match nobody");
+			     "the group needs at least one source in cidrs, ips or kubernetes");
 	return sources;
 }
 

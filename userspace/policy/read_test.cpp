@@ -243,7 +243,7 @@ TEST_CASE("a hostname that does not limit the packets of its rule is reported, u
 
 TEST_CASE("icmp without types, which selects no ping, is reported")
 {
-	CHECK(rule_warnings("match: {proto: icmp}")[0].what.find("no ping") != std::string::npos);
+	CHECK(rule_warnings("match: {proto: icmp}")[0].what.find("excludes ping") != std::string::npos);
 	CHECK(rule_warnings("match: {proto: icmp, icmp_types: [0, 8]}").empty());
 	CHECK(rule_warnings("match: {proto: any}").empty());
 }

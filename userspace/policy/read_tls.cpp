@@ -15,7 +15,7 @@ std::string read_name_regex(Reading &reading, std::string_view word, const Path 
 {
 	std::string pattern(trimmed(word));
 	if (pattern.empty())
-		reading.fail("E_NAME_EMPTY", path, "blank: a pattern must say something");
+		reading.fail("E_NAME_EMPTY", path, "the pattern must not be blank");
 	else if (const std::string problem = problem_of_regex(pattern, Case::insensitive); !problem.empty())
 		reading.fail("E_NAME_REGEX", path,
 			     text(quoted(pattern), " is not a regular expression: ", problem));
@@ -52,8 +52,7 @@ std::optional<model::NameMatch> read_name_match(Reading &reading, Object &tls, s
 			match.regex = read_name_regex(reading, *word, object.path("regex"));
 	}
 	if (match.exact.empty() && !match.regex)
-		reading.fail("E_NAME_EMPTY", path,
-			     "neither a name nor a pattern is left: nothing could match");
+		reading.fail("E_NAME_EMPTY", path, "needs at least one non-blank name or a pattern");
 	return match;
 }
 
@@ -82,7 +81,7 @@ std::optional<std::string> read_distinguished_name(Reading &reading, Object &tls
 		return std::nullopt;
 	const std::string name = without_blanks_between(std::string(trimmed(*word)));
 	if (name.empty())
-		reading.fail("E_DN_EMPTY", tls.path("server_dn"), "blank: a name must say something");
+		reading.fail("E_DN_EMPTY", tls.path("server_dn"), "the name must not be blank");
 	return name;
 }
 

@@ -147,7 +147,7 @@ bool Object::check_empty(std::span<const std::string_view> filled)
 		has_empty |= value.kind() == Node::Kind::array;
 		if (reading_.writer() == Writer::person && !is_normal_form)
 			reading_.fail("E_EMPTY", {path_, key},
-				      "empty, which matches everything: leave the key out if that is meant");
+				      "an empty value matches everything: omit the key if that is intended");
 	}
 	return has_empty;
 }

@@ -44,17 +44,17 @@ void review_pattern(Reading &reading, const Path &path, const std::string &patte
 	if (pattern == ".*" || pattern == ".+") // everything, and visibly so
 		return;
 	if (!is_anchored(pattern))
-		reading.warn(path, text(quoted(pattern),
-					" is searched anywhere in the name, so longer names match too: "
-					"anchor it with ^ and $"));
+		reading.warn(
+			path,
+			text(quoted(pattern),
+			     " is not anchored, so it also matches longer names: anchor it with ^ and $"));
 	if (has_bare_dot(pattern))
-		reading.warn(path,
-			     text(quoted(pattern), " has a dot that stands for any character: write \\."));
+		reading.warn(path, text(quoted(pattern),
+					" has an unescaped dot, which matches any character: write \\."));
 	if (std::any_of(pattern.begin(), pattern.end(),
 			[](char c) { return static_cast<unsigned char>(c) >= 0x80; }))
-		reading.warn(path, text(quoted(pattern),
-					" has letters outside ASCII, which no name on the wire has: "
-					"write the xn-- form"));
+		reading.warn(path, text(quoted(pattern), " has non-ASCII characters, which DNS queries do "
+							 "not use: write the Punycode (xn--) form"));
 }
 
 void review_name(Reading &reading, const Path &tls, std::string_view key,
@@ -100,16 +100,15 @@ void review_half_closed(Reading &reading, const Path &path, const model::Rule &r
 	const std::vector<Network> &to = rule.match.destinations;
 	if (rule.action == model::Action::deny && std::ranges::find(to, Network()) != to.end() &&
 	    are_ipv4(to))
-		reading.warn({path, "match"}, "0.0.0.0/0 is IPv4 alone, and this group has sources of IPv6: "
-					      "add ::/0, or name no destination");
+		reading.warn({path, "match"}, "0.0.0.0/0 matches only IPv4, but this group has IPv6 sources: "
+					      "add ::/0, or omit the destination");
 }
 
 void review_group(Reading &reading, const Path &path, const model::SourceGroup &group)
 {
 	if (group.id == "internal" || group.id == "default" || group.id == "dns-intercept")
 		reading.warn({path, "id"}, text("metrics and events use ", quoted(group.id),
-						" for something else: "
-						"take another name"));
+						" as a built-in name: choose another name"));
 	const Path rules(path, "rules");
 	review_rule_ids(reading, rules, group);
 	const bool has_ipv6 = !are_ipv4(group.sources.prefixes);
@@ -159,11 +158,11 @@ void review_falling_through(Reading &reading, const Path &groups, const model::P
 		const Path at(groups, order[i]);
 		reading.warn(at,
 			     text("group ", quoted(group.id),
-				  " has no default_action: what none of its rules matches ",
+				  " has no default_action: traffic that matches none of its rules ",
 				  next == order.size() ? std::string("is allowed by default_policy")
-						       : text("goes on to group ",
+						       : text("falls through to group ",
 							      quoted(policy.source_groups[order[next]].id)),
-				  "; if it should end here, write default_action: deny"));
+				  "; to deny it, set default_action: deny"));
 	}
 }
 

@@ -52,8 +52,8 @@ std::string with_match(std::string_view match)
 TEST_CASE("an unknown key is refused with its path, its line and the key that was probably meant")
 {
 	CHECK(refusal(with_match("protocol: tcp, ports: [443]")) ==
-	      "E_KEY: source_groups[0].rules[0].match.protocol: unknown key: did you mean proto?; "
-	      "unknown too: 'ports': did you mean dst_ports? (line 8)");
+	      "E_KEY: source_groups[0].rules[0].match.protocol: unknown key: did you mean proto?; also "
+	      "unknown: 'ports': did you mean dst_ports? (line 8)");
 	const struct {
 		std::string_view written, meant;
 	} rows[] = {
@@ -110,7 +110,8 @@ TEST_CASE("keys that begin with x- are free for notes and anchors, and are kept"
 	CHECK(contains(accepted->stored, R"("x-ticket":4711)"));
 	CHECK(contains(accepted->stored, R"("x-web":{"proto":"tcp","dst_ports":[443]})"));
 	CHECK(accepted->policy.source_groups[0].rules[0].match.protocol == 6);
-	CHECK(contains(refusal("web: &web {proto: tcp}\n" + with_rule("match: *web")), "call it 'x-web'"));
+	CHECK(contains(refusal("web: &web {proto: tcp}\n" + with_rule("match: *web")),
+		       "name the key 'x-web'"));
 }
 
 TEST_CASE("merge keys merge; what is written beside them wins")
@@ -173,7 +174,7 @@ TEST_CASE("what the appliance gives out can be written again, by hand too")
 
 TEST_CASE("a document of somebody else is no policy")
 {
-	CHECK(contains(refusal("apiVersion: v1\nkind: NetworkPolicy\nspec: {}"), "an object of Kubernetes"));
+	CHECK(contains(refusal("apiVersion: v1\nkind: NetworkPolicy\nspec: {}"), "a Kubernetes object"));
 	CHECK(contains(refusal("version: 1\ndataplane: {snat: none}"), "the configuration of neuwerkd"));
 	CHECK(contains(refusal("colour: blue"), "neither source_groups nor default_policy"));
 	CHECK(contains(refusal("{}"), "neither source_groups nor default_policy"));
@@ -187,7 +188,7 @@ TEST_CASE("a network with host bits is reported with both things that may be mea
 	REQUIRE(found.size() == 1);
 	CHECK(found[0] ==
 	      "source_groups[0].rules[0].match.dst_cidrs[0]: '203.0.113.77/24' is the whole network "
-	      "203.0.113.0/24: write that, or 203.0.113.77 if this one address is meant (line 8)");
+	      "203.0.113.0/24: write that, or 203.0.113.77 for the single address (line 8)");
 	CHECK(warnings(with_match("dst_cidrs: [203.0.113.0/24, 203.0.113.77]")).empty());
 }
 
@@ -210,7 +211,7 @@ TEST_CASE("a group whose unmatched packets go on to another decision is reported
 			    second_sources, "]}, default_action: allow}\n");
 	};
 	REQUIRE(warnings(document("deny", "10.0.0.0/8")).size() == 1);
-	CHECK(contains(warnings(document("deny", "10.0.0.0/8"))[0], "goes on to group 'office'"));
+	CHECK(contains(warnings(document("deny", "10.0.0.0/8"))[0], "falls through to group 'office'"));
 	CHECK(warnings(document("deny", "10.1.0.0/16")).empty());
 	CHECK(contains(warnings(document("allow", "10.1.0.0/16"))[0], "is allowed by default_policy"));
 }
@@ -236,9 +237,8 @@ TEST_CASE("every enforced deny that an audit-mode deny opens is named")
 	};
 	const std::string watch =
 		"{id: watch, mode: audit, action: deny, match: {proto: tcp, dst_ports: [25]}}";
-	CHECK(opened(watch) ==
-	      "audit mode: 'g/watch' lets pass what is denied by default_policy, such as tcp 10.0.0.1 -> "
-	      "0.0.0.0:25\n");
+	CHECK(opened(watch) == "audit mode: 'g/watch' allows traffic that is denied by default_policy, such "
+			       "as tcp 10.0.0.1 -> 0.0.0.0:25\n");
 	CHECK(contains(
 		opened(watch + ", {id: strict, action: deny, match: {proto: tcp, dst_ports: [20-30]}}"),
 		"denied by 'g/strict'"));

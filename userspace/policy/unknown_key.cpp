@@ -105,14 +105,14 @@ std::string advice(std::string_view key, const std::vector<std::string_view> &kn
 		return std::ranges::find(known, candidate) != known.end();
 	};
 	if (word == "enabled" || word == "disabled" || word == "active")
-		return "what stands in the document is in force: to switch it off, delete it or comment it "
+		return "everything in the document is active: to disable an entry, delete it or comment it "
 		       "out";
 	if (const std::string_view near = nearest(word, known); !near.empty())
 		return text("did you mean ", near, '?');
 	for (const Synonym &synonym : synonyms)
 		if (synonym.word == word && is_known(synonym.key))
 			return text("did you mean ", synonym.key, '?');
-	return text("for a note or an anchor call it ", quoted(text(note_prefix, key)));
+	return text("for a note or a YAML anchor, name the key ", quoted(text(note_prefix, key)));
 }
 
 } // namespace
@@ -123,7 +123,7 @@ std::string words_of_unknown_keys(const std::vector<std::string_view> &unknown,
 	constexpr std::size_t shown_count = 5;
 	std::string out = text("unknown key: ", advice(unknown.front(), known));
 	for (std::size_t i = 1; i < std::min(unknown.size(), shown_count); i++)
-		out += text("; unknown too: ", quoted(unknown[i]), ": ", advice(unknown[i], known));
+		out += text("; also unknown: ", quoted(unknown[i]), ": ", advice(unknown[i], known));
 	if (unknown.size() > shown_count)
 		out += text("; and ", unknown.size() - shown_count, " more");
 	return out;

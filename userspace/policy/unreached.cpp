@@ -12,8 +12,8 @@ Warning unreached_warning(std::size_t group, std::size_t rule, std::string_view 
 {
 	return {text("source_groups[", group, "].rules[", rule, ']'),
 		text("no packet reaches rule ", quoted(id),
-		     ": its selectors contradict each other, or what is evaluated before it decides all of "
-		     "its packets")};
+		     ": its selectors contradict each other, or earlier rules or groups match all of its "
+		     "packets")};
 }
 
 std::vector<Warning> unreached(const model::Policy &policy, const CompiledPolicy &compiled)

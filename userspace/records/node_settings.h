@@ -23,8 +23,8 @@ struct NodeSetting {
 {
 	// clang-format off
 	static const std::vector<NodeSetting> all{
-		{"log-level", key::log_level, "level", {"debug", "info", "warning", "error"}, "how much every member writes into its log"},
-		{"log-format", "settings/node/log_format", "format", {"plain", "json"}, "how every member writes the lines of its log"},
+		{"log-level", key::log_level, "level", {"debug", "info", "warning", "error"}, "the log level of every member"},
+		{"log-format", "settings/node/log_format", "format", {"plain", "json"}, "the log format of every member"},
 	};
 	// clang-format on
 	return all;

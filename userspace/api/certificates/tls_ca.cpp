@@ -71,10 +71,9 @@ Result<std::string> HttpCa::redate(const state::Record &certificate)
 		return certificate.value; // another member was faster: at the next look
 	if (!written)
 		return tl::unexpected(written.error());
-	log::warning(
-		text("http tls: the CA was dated by a wrong clock, or ends soon: ", material_.ca_path,
-		     " has the same name and key and no end now; clients that judge the dates of what they "
-		     "trust need the new file"));
+	log::warning(text("http tls: the CA was dated by a wrong clock, or ends soon: ", material_.ca_path,
+			  " now has the same name and key and no expiry; clients that check the validity "
+			  "dates of a CA need the new file"));
 	return std::move(redated->certificate_pem);
 }
 

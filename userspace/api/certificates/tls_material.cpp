@@ -93,7 +93,7 @@ private:
 
 Result<> TlsDirectory::set_aside(const std::string &path, const char *suffix, std::string_view why)
 {
-	log::warning(text("http tls: ", path, ": ", why, ": set aside as ", suffix, ", and made anew"));
+	log::warning(text("http tls: ", path, ": ", why, ": set aside as ", suffix, ", and created again"));
 	return files_.rename(path, path + suffix).and_then([&] {
 		return files_.sync_directory(directory_of(path));
 	});

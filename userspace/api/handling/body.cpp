@@ -117,7 +117,7 @@ Result<std::optional<std::string_view>> find(const Body::Tree &tree, std::string
 		if (member.key != key)
 			continue;
 		if (found)
-			return invalid(text(key, ": stands twice"));
+			return invalid(text(key, ": duplicate key"));
 		found = &member;
 	}
 	if (!found || found->raw == "null")

@@ -65,7 +65,7 @@ TEST_CASE("unknown keys may nest to depth 128 and no deeper")
 TEST_CASE("a key that is asked for must not stand twice; others may")
 {
 	const Body body = parsed(R"({"name":"a","n\u0061me":"b","other":1,"other":2,"role":"admin"})");
-	CHECK(body.text("name").error().what == "invalid json: name: stands twice");
+	CHECK(body.text("name").error().what == "invalid json: name: duplicate key");
 	CHECK(body.text("role") == "admin");
 	CHECK(!parsed(R"({"a":null,"a":1})").integer_or_none("a"));
 }

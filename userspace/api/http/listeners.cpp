@@ -94,7 +94,7 @@ Result<> Listeners::open_unix(const std::string &path)
 	struct stat found {};
 	if (lstat(path.c_str(), &found) == 0) {
 		if (!S_ISSOCK(found.st_mode))
-			return refused("a file that is no socket stands there");
+			return refused("the path exists and is not a socket");
 		if (is_served(path))
 			return refused("another process serves it");
 		(void)unlink(path.c_str()); // left by a process that is gone

@@ -241,7 +241,7 @@ TEST_CASE("a socket file that somebody left is replaced; one that is served, or 
 	other.unix_socket = bench.options.key_path;
 	const auto third = Server::start(other, bench.routes(), Authenticate{});
 	REQUIRE(!third);
-	CHECK(third.error().what.ends_with(": a file that is no socket stands there"));
+	CHECK(third.error().what.ends_with(": the path exists and is not a socket"));
 	CHECK(std::filesystem::exists(bench.options.key_path));
 	other.unix_socket = std::string(200, 'x');
 	CHECK(!Server::start(other, bench.routes(), Authenticate{}));

@@ -104,9 +104,10 @@ tl::expected<Admission, JoinRefusal> admit(const Applicant &applicant, const std
 {
 	for (const auto &node : nodes)
 		if (node.raft_id == applicant.raft_id && node.node_id != applicant.node_id)
-			return refuse(JoinStatus::failed_precondition,
-				      text("raft id ", applicant.raft_id, " belongs to node ", node.node_id,
-					   ": remove the incarnation file here, so that another is drawn"));
+			return refuse(
+				JoinStatus::failed_precondition,
+				text("raft id ", applicant.raft_id, " belongs to node ", node.node_id,
+				     ": remove the incarnation file on this node to generate a new id"));
 	const auto known = std::ranges::find(nodes, applicant.node_id, &NodeRecord::node_id);
 	Admission admission{NodeStatus::pending, {}, false, std::nullopt};
 	if (known != nodes.end()) {

@@ -11,7 +11,7 @@ namespace {
 
 std::string explain(const std::string &seed)
 {
-	return text(seed, " is a cluster listener, which newcomers cannot ask; the join listener is ",
+	return text(seed, " is a cluster listener and does not accept join requests; the join listener is ",
 		    join_listener_of(seed), " unless that node's join_bind says otherwise");
 }
 

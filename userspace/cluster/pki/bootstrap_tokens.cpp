@@ -173,7 +173,7 @@ void review(const json::object &entry, const BootstrapToken &token, std::vector<
 		if (std::ranges::find(known_fields, std::string_view(field.key())) == std::end(known_fields))
 			warnings.push_back(text("bootstrap token: kid '", token.kid, "': field '",
 						std::string_view(field.key()),
-						"' is not known and means nothing"));
+						"' is unknown and is ignored"));
 	if (token.secret.size() < token_advised_bytes)
 		warnings.push_back(text("bootstrap token: kid '", token.kid, "': ", token.secret.size(),
 					" bytes: below ", token_advised_bytes, " it can be guessed"));

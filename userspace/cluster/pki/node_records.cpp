@@ -159,7 +159,7 @@ Result<std::vector<state::Operation>> plan_activation(const state::Record &recor
 		return fail(ErrorKind::conflict,
 			    text("node ", node->node_id, ": raft id ", raft_id, " is not the one of its ",
 				 name_of(node->status), " record, ", node->raft_id,
-				 ": it joined anew or was removed meanwhile"));
+				 ": it has since rejoined or been removed"));
 	std::vector<state::Operation> operations{state::require(record.key, record.revision)};
 	retire_lives_before(*node, formers.spared, now_ms, operations);
 	for (const state::Record &former : formers.evicted) {

@@ -89,7 +89,7 @@ void check_version(ConfigReader &top)
 		return {};
 	});
 	if (!has_version && !is_of_distribution(top) && !is_of_fabric(top) && !top.has("listeners"))
-		top.refuse("", "version is missing: the first line is version: 1");
+		top.refuse("", "version is missing: start the file with version: 1");
 }
 
 // What no single key shows.
@@ -102,12 +102,12 @@ void check_together(ConfigReader &top, Config &config)
 	};
 	const bool has_ports = !config.dataplane.ports.empty();
 	if (!has_ports && !is_of_distribution(top) && !is_of_fabric(top))
-		top.refuse("dataplane.ports", "missing: name the data interfaces here, or one in "
-					      "bootstrap.data_interface");
+		top.refuse("dataplane.ports",
+			   "missing: list the data interfaces here, or set bootstrap.data_interface");
 	else if (has_ports && (!has_side(NW_SIDE_INSIDE) || !has_side(NW_SIDE_OUTSIDE)))
 		top.refuse("dataplane.ports",
 			   text("no port is ", has_side(NW_SIDE_INSIDE) ? "outside" : "inside",
-				"; a single port has side both"));
+				"; for a single port, use side: both"));
 	if (config.http.tls_directory.empty())
 		config.http.tls_directory = config.paths.state + "/http-tls";
 	if (config.paths.socket.empty())
@@ -115,7 +115,7 @@ void check_together(ConfigReader &top, Config &config)
 	if (config.paths.socket.size() >= sizeof(sockaddr_un::sun_path))
 		top.refuse("paths.socket",
 			   text(config.paths.socket, " is longer than the ",
-				sizeof(sockaddr_un::sun_path) - 1, " bytes that a socket path has"));
+				sizeof(sockaddr_un::sun_path) - 1, " bytes allowed for a socket path"));
 }
 
 } // namespace
@@ -134,7 +134,8 @@ Result<ReadConfig> read_all(std::string_view yaml, const ClusterFlags &flags)
 	config.dataplane.sizes.flow_lines_max = NW_FLOW_LINES_MAX; // also without the section
 	top->section("dataplane", [&](ConfigReader &section) {
 		if (one_interface && section.has("ports"))
-			section.refuse("ports", "stands beside bootstrap.data_interface: use one of the two");
+			section.refuse("ports",
+				       "conflicts with bootstrap.data_interface: use one of the two");
 		read_dataplane(section, config.dataplane);
 	});
 	read_listeners(*top, config);

@@ -89,12 +89,12 @@ Result<> check_advertised(const ClusterConfig &cluster, const ClusterKeys &keys)
 	if (!keys.advertise && cluster.bind.address.is_unspecified())
 		return refuse(text("cluster.advertise: missing: ", keys.bind->name, ' ',
 				   format_endpoint(cluster.bind),
-				   " is every address of this host; say which one the others reach"));
+				   " is a wildcard address; set the address that other nodes connect to"));
 	const auto advertised = parse_node_endpoint(cluster.advertise);
 	if (!advertised || !is_loopback(advertised->host) || cluster.allow_loopback)
 		return {};
 	const std::string fault = text(name_of(keys.advertise, "cluster.advertise"), ": ", cluster.advertise,
-				       " is this host's loopback, which the others cannot reach");
+				       " is a loopback address, which other nodes cannot reach");
 	constexpr const char *remedy = ": set an address of this node, or cluster.allow_loopback: true when "
 				       "all nodes run on one host";
 	if (!cluster.bind.address.is_loopback())
@@ -109,8 +109,8 @@ Result<> check_advertised(const ClusterConfig &cluster, const ClusterKeys &keys)
 Result<> check_migration(const ClusterConfig &cluster, const ClusterKeys &keys)
 {
 	if (cluster.migrate_from_local && !cluster.join_seeds.empty())
-		return refuse(text(keys.migrate_from_local->name, ": stands beside ", keys.join_seeds->name,
-				   ": only the node that founds the cluster brings its records"));
+		return refuse(text(keys.migrate_from_local->name, ": conflicts with ", keys.join_seeds->name,
+				   ": only the node that creates the cluster can migrate its records"));
 	for (const auto *key : {&keys.migrate_force, &keys.migrate_verify})
 		if (*key && (*key)->value && !cluster.migrate_from_local)
 			return refuse(text((*key)->name, ": has no effect without "
@@ -166,7 +166,7 @@ Result<> settle(ClusterKeys keys, Config &config)
 		return check_standalone(keys);
 	if (keys.role && keys.role->value != ClusterRole::control_plane)
 		return refuse(text(keys.role->name, keys.subscription ? ": data_plane" : ": standalone",
-				   " stands beside ", name,
+				   " conflicts with ", name,
 				   ", which makes this node a member: remove one of the two"));
 	const ClusterConfig cluster = cluster_of(keys, config.paths.state);
 	const auto checked = check_listeners(cluster, keys)

@@ -22,7 +22,7 @@ Result<Endpoint> parse_bind(const std::string &written)
 {
 	auto endpoint = parse_ipv4_endpoint(written);
 	if (endpoint && endpoint->port == 0)
-		return refuse(text('\'', written, "': port 0 is a port that nobody could know"));
+		return refuse(text('\'', written, "': port 0 is not allowed; other nodes need a fixed port"));
 	return endpoint;
 }
 
@@ -113,7 +113,7 @@ public:
 private:
 	static Result<> twice(const std::string &other)
 	{
-		return refuse(text("stands beside ", other, ": use one of the two"));
+		return refuse(text("conflicts with ", other, ": use one of the two"));
 	}
 	ConfigReader &section_;
 	std::string path_;

@@ -55,36 +55,34 @@ struct Wrong {
 };
 const Wrong wrong[] = {
 	{"cluster: {bnid: 10.0.0.1:9600}",
-	 "cluster.bnid: unknown key; known here: role, bind, join_bind, advertise, allow_loopback, "
-	 "join_seed, "
-	 "data_dir, node_id_path, token_path, migrate_from_local, migrate_force, migrate_verify, profile, "
-	 "certificate_life_s, store, zone, control_plane, data_plane, distribution (line 3)"},
+	 "cluster.bnid: unknown key; valid keys: role, bind, join_bind, advertise, allow_loopback, "
+	 "join_seed, data_dir, node_id_path, token_path, migrate_from_local, migrate_force, migrate_verify, "
+	 "profile, certificate_life_s, store, zone, control_plane, data_plane, distribution (line 3)"},
 	{"cluster: {store: {role: control_plane}}",
-	 "cluster.store.role: unknown key; known here: bind, join_bind, advertise, allow_loopback, "
+	 "cluster.store.role: unknown key; valid keys: bind, join_bind, advertise, allow_loopback, "
 	 "join_seed, data_dir, node_id_path, token_path, migrate_from_local, migrate_force, migrate_verify, "
 	 "profile (line 3)"},
 	{"cluster: {bind: 9600}",
 	 "cluster.bind: '9600' is not an address and port such as 127.0.0.1:8080 (line 3)"},
 	{"cluster: {bind: '10.0.0.1:0'}",
-	 "cluster.bind: '10.0.0.1:0': port 0 is a port that nobody could know (line 3)"},
+	 "cluster.bind: '10.0.0.1:0': port 0 is not allowed; other nodes need a fixed port (line 3)"},
 	{"cluster: {bind: '10.0.0.1:9600', join_bind: '10.0.0.1:9600'}",
 	 "cluster.join_bind: 10.0.0.1:9600 is taken by the cluster listener: choose another port"},
 	{"cluster: {bind: '10.0.0.1:9600', join_bind: '0.0.0.0:9600'}",
 	 "cluster.join_bind: 0.0.0.0:9600 is taken by the cluster listener: choose another port"},
 	{"cluster: {bind: '10.0.0.1:65535'}",
 	 "cluster.bind: port 65535 leaves no port after it for the join listener: set cluster.join_bind"},
-	{"cluster: {bind: '0.0.0.0:9600'}",
-	 "cluster.advertise: missing: cluster.bind 0.0.0.0:9600 is every address of this host; say which one "
-	 "the others reach"},
+	{"cluster: {bind: '0.0.0.0:9600'}", "cluster.advertise: missing: cluster.bind 0.0.0.0:9600 is a "
+					    "wildcard address; set the address that other nodes connect to"},
 	{"cluster: {bind: '10.0.0.1:9600', advertise: '0.0.0.0:9600'}",
-	 "cluster.advertise: endpoint '0.0.0.0:9600': nobody can connect to the unspecified address: "
-	 "advertise a real one (line 3)"},
+	 "cluster.advertise: endpoint '0.0.0.0:9600': other nodes cannot connect to the unspecified address: "
+	 "advertise an address of this host (line 3)"},
 	{"cluster: {bind: '10.0.0.1:9600', advertise: '127.0.0.1:9600'}",
-	 "cluster.advertise: 127.0.0.1:9600 is this host's loopback, which the others cannot reach though "
+	 "cluster.advertise: 127.0.0.1:9600 is a loopback address, which other nodes cannot reach though "
 	 "cluster.bind is open to them: set an address of this node, or cluster.allow_loopback: true when "
 	 "all nodes run on one host"},
 	{"cluster: {join_seed: '10.0.0.2:9601'}",
-	 "cluster.advertise: 127.0.0.1:9600 is this host's loopback, which the others cannot reach, and "
+	 "cluster.advertise: 127.0.0.1:9600 is a loopback address, which other nodes cannot reach, and "
 	 "cluster.join_seed names 10.0.0.2:9601: set an address of this node, or cluster.allow_loopback: "
 	 "true when all nodes run on one host"},
 	{"cluster: {data_dir: cluster}", "cluster.data_dir: 'cluster' is not an absolute path (line 3)"},
@@ -97,7 +95,7 @@ const Wrong wrong[] = {
 	{"cluster: {role: leader}",
 	 "cluster.role: 'leader' is not standalone, control_plane or data_plane (line 3)"},
 	{"cluster: {role: standalone, node_id_path: /x}",
-	 "cluster.role: standalone stands beside cluster.node_id_path, which makes this node a member: "
+	 "cluster.role: standalone conflicts with cluster.node_id_path, which makes this node a member: "
 	 "remove one of the two"},
 	{"cluster: {profile: wan}",
 	 "cluster.profile: no cluster is configured: add cluster.role: control_plane, or a bind, join_seed "
@@ -106,14 +104,14 @@ const Wrong wrong[] = {
 	 "cluster.migrate_from_local: no cluster is configured: add cluster.role: control_plane, or a bind, "
 	 "join_seed or path"},
 	{"cluster: {bind: '10.0.0.1:9600', join_seed: '10.0.0.2:9601', migrate_from_local: true}",
-	 "cluster.migrate_from_local: stands beside cluster.join_seed: only the node that founds the cluster "
-	 "brings its records"},
+	 "cluster.migrate_from_local: conflicts with cluster.join_seed: only the node that creates the "
+	 "cluster can migrate its records"},
 	{"cluster: {role: control_plane, migrate_verify: true}",
 	 "cluster.migrate_verify: has no effect without cluster.migrate_from_local: true"},
 	{"cluster: {bind: '10.0.0.1:9600', store: {bind: '10.0.0.1:9600'}}",
-	 "cluster.store.bind: stands beside cluster.bind: use one of the two (line 3)"},
+	 "cluster.store.bind: conflicts with cluster.bind: use one of the two (line 3)"},
 	{"cluster: {join_seed: '10.0.0.2:9601', store: {join_seed: ['10.0.0.2:9601']}}",
-	 "cluster.store.join_seed[0]: stands beside cluster.join_seed: use one of the two (line 3)"},
+	 "cluster.store.join_seed[0]: conflicts with cluster.join_seed: use one of the two (line 3)"},
 	{"integration: {membership: {min_voters: 0}}",
 	 "integration.membership.min_voters: '0' is not a number from 1 to 7 (line 3)"},
 	{"integration: {membership: {desired_voters: 8}}",
@@ -124,7 +122,7 @@ const Wrong wrong[] = {
 	{"integration: {membership: {stale_after_secs: -1}}",
 	 "integration.membership.stale_after_secs: '-1' is not a number from 0 to 86400 (line 3)"},
 	{"integration: {mode: aws-asg}",
-	 "integration.mode: 'aws-asg': no cloud is asked in this build: only none (line 3)"},
+	 "integration.mode: 'aws-asg': this build has no cloud integration: only none (line 3)"},
 	{"integration: {mode: aws}", "integration.mode: 'aws' is not none (line 3)"},
 };
 
@@ -262,8 +260,8 @@ TEST_CASE("a wrong flag is refused by its name, and a fault of the file still na
 	CHECK(refusal("", {.bind = "x"}) ==
 	      "--cluster-bind: 'x' is not an address and port such as 127.0.0.1:8080");
 	CHECK(refusal("", {.bind = "0.0.0.0:9600"}) ==
-	      "cluster.advertise: missing: --cluster-bind 0.0.0.0:9600 is every address of this host; say "
-	      "which one the others reach");
+	      "cluster.advertise: missing: --cluster-bind 0.0.0.0:9600 is a wildcard address; set the "
+	      "address that other nodes connect to");
 	CHECK(refusal("", {.join_bind = "10.0.0.1:0"}).starts_with("--cluster-join-bind: "));
 	CHECK(refusal("", {.advertise = "10.0.0.1"}).starts_with("--cluster-advertise: "));
 	CHECK(refusal("", {.join_seeds = {"a b"}}).starts_with("--join: "));
@@ -271,7 +269,7 @@ TEST_CASE("a wrong flag is refused by its name, and a fault of the file still na
 	CHECK(refusal("", {.node_id_path = "d"}).starts_with("--node-id-path: "));
 	CHECK(refusal("", {.token_path = "d"}).starts_with("--bootstrap-token-path: "));
 	CHECK(refusal("cluster: {role: standalone}", {.token_path = "/t"}) ==
-	      "cluster.role: standalone stands beside --bootstrap-token-path, which makes this node a "
+	      "cluster.role: standalone conflicts with --bootstrap-token-path, which makes this node a "
 	      "member: remove one of the two");
 
 	const TemporaryDirectory directory;

@@ -37,7 +37,7 @@ Result<> read_address(const std::string &written, Address &out)
 	const std::uint32_t first_octet = address->to_ipv4() >> 24;
 	const bool unicast = first_octet != 0 && first_octet < 224 && !address->is_loopback();
 	if (!unicast)
-		return refuse(text('\'', written, "' is not an address that a host can have"));
+		return refuse(text('\'', written, "' is not a valid unicast address"));
 	out = *address;
 	return {};
 }
@@ -98,7 +98,7 @@ void read_port(ConfigReader &port, std::vector<dataplane::PortSpec> &out)
 	if (!has_side)
 		port.refuse("", "side is missing: inside, outside or both");
 	if (std::ranges::any_of(out, [&](const auto &other) { return other.interface == spec.interface; }))
-		port.refuse("interface", text('\'', spec.interface, "' is a port already"));
+		port.refuse("interface", text('\'', spec.interface, "' is already listed as a port"));
 	out.push_back(std::move(spec));
 }
 
@@ -118,8 +118,8 @@ void read_host_service(ConfigReader &service, std::vector<nw_host_service> &out)
 	const bool has_remote = service.number("from_port", port, 1, 65535);
 	slot.is_remote = has_remote;
 	if (has_remote && (has_port || slot.protocol != IPPROTO_UDP))
-		service.refuse("from_port",
-			       has_port ? "port and from_port are two services" : "only udp has from_port");
+		service.refuse("from_port", has_port ? "port and from_port need separate entries"
+						     : "from_port is valid only for udp");
 	else if (!has_protocol)
 		service.refuse("", "proto is missing: tcp, udp or icmp");
 	else if (!has_remote && (slot.protocol != IPPROTO_ICMP) != has_port)

@@ -133,7 +133,8 @@ void read_subscription(ConfigReader &section, SubscriptionConfig &out)
 		if (!written.empty() && !distribution::is_node_id(written))
 			return refuse(text('\'', written, "' is not ", distribution::node_id_rule));
 		if (!written.empty() && !out.join_seeds.empty() && crypto::canonical_uuid(written) != written)
-			return refuse("a node with a join_seed has a UUID in lower case: leave it empty");
+			return refuse(
+				"with a join_seed, the node id must be a lower-case UUID: leave it empty");
 		out.node_id = written;
 		return {};
 	});
@@ -151,13 +152,13 @@ void read_subscription(ConfigReader &section, SubscriptionConfig &out)
 			       "missing: name a control plane or a relay, such as cp.example.com:9443");
 	if (std::ranges::any_of(out.neighbours,
 				[](const std::string &peer) { return peer.starts_with('_'); }))
-		section.refuse("peers", "takes addresses, no names for SRV");
+		section.refuse("peers", "must list addresses, not SRV names");
 	if (!out.neighbours.empty() && out.signing_key.empty())
-		section.refuse("peers", "needs signing_key: a neighbour cannot vouch for a bundle");
+		section.refuse("peers", "needs signing_key to verify bundles from peers");
 	if (!out.join_seeds.empty() && !out.tls.certificate.empty())
-		section.refuse("join_seed", "stands beside tls.cert_file: use one of the two");
+		section.refuse("join_seed", "conflicts with tls.cert_file: use one of the two");
 	if (!out.join_seeds.empty() && out.relay && out.relay_advertise.empty())
-		section.refuse("relay.advertise", "missing: the certificate of a relay names its address");
+		section.refuse("relay.advertise", "missing: a relay needs this address for its certificate");
 }
 
 } // namespace
@@ -187,7 +188,7 @@ void read_distribution(ConfigReader &cluster, ClusterKeys &out)
 						 is_canonical ? "control_plane or data_plane" : key));
 			if (out.publication || out.subscription)
 				return section.refuse(
-					"", text("stands beside cluster.", own, ": use one of the two"));
+					"", text("conflicts with cluster.", own, ": use one of the two"));
 			if (is_data_plane)
 				return read_subscription(section, out.subscription.emplace());
 			read_stream_listener(section, out.publication.emplace().listener);
@@ -221,10 +222,10 @@ void settle_distribution(const ClusterKeys &keys, Config &config)
 			config.policy.internal.push_back(*parse_ipv4_network(network));
 	if (!config.subscription && !config.publication)
 		config.warnings.emplace_back(
-			"this node filters no packet: name its interfaces in dataplane.ports");
+			"this node does not filter traffic: list its interfaces in dataplane.ports");
 	if (config.subscription && !config.subscription->relay)
 		config.warnings.emplace_back(
-			"this data plane filters no packet: name its interfaces in dataplane.ports");
+			"this data plane does not filter traffic: list its interfaces in dataplane.ports");
 }
 
 void read_interval(ConfigReader &section, std::string_view key, Duration &out, Duration min, Duration max)

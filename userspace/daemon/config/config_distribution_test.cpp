@@ -66,7 +66,7 @@ TEST_CASE("files of Runway are accepted as they are, with a word about what has 
 	const Config data_plane = parse_config(runway_data_plane).value();
 	CHECK_FALSE(data_plane.cluster.has_value());
 	CHECK(data_plane.subscription.value().cache_directory == "/var/lib/runway/cluster");
-	CHECK(data_plane.warnings.at(1).starts_with("this data plane filters no packet"));
+	CHECK(data_plane.warnings.at(1).starts_with("this data plane does not filter traffic"));
 }
 
 TEST_CASE("their explanation is a canonical file that means the same")
@@ -115,7 +115,7 @@ TEST_CASE("what is wrong with the file of a data plane is named by its key")
 		 "cluster.data_plane: needs cluster.role: data_plane"},
 		{"role: data_plane", "#", "cluster.data_plane: needs cluster.role: data_plane"},
 		{"  role", "  bind: 10.0.0.1:9600\n  role",
-		 "cluster.role: data_plane stands beside cluster.bind"},
+		 "cluster.role: data_plane conflicts with cluster.bind"},
 	};
 	for (const auto &slip : slips) {
 		const auto config = parse_config(data_plane_with(slip.from, slip.to));

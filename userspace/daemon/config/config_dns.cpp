@@ -45,7 +45,7 @@ Result<Endpoint> parse_server(const std::string &written, std::uint16_t port)
 	const auto address = parse_address(written);
 	auto endpoint = address ? Endpoint{*address, port} : parse_endpoint(written);
 	if (endpoint && endpoint->address.is_unspecified())
-		return refuse(text('\'', written, "' is every address: name one"));
+		return refuse(text('\'', written, "' is a wildcard address: use a specific address"));
 	return endpoint;
 }
 
@@ -121,7 +121,7 @@ void read_fabric(ConfigReader &dns, Config &config)
 		return written == "none" || std::ranges::count(fabrics, written, &FabricConfig::name) != 0
 			       ? Result<>()
 			       : refuse(text("this node is in no fabric named '", written,
-					     "': name one, or none"));
+					     "': use a configured fabric, or none"));
 	});
 }
 
@@ -146,17 +146,18 @@ void read_dns(ConfigReader &top, Config &config)
 		if (out.sweep_period_s >= out.idle_s)
 			dns.refuse("grant_sweep_secs",
 				   text(out.sweep_period_s, " is not below grant_idle_secs, ", out.idle_s,
-					": a grant could end between two looks at its flows"));
+					": a grant could expire between two sweeps of its flows"));
 		if (out.proxy.upstreams.empty() && (dns.has("close") || !out.bind.empty()))
-			dns.refuse("upstreams", "missing: without one there is no DNS proxy");
+			dns.refuse("upstreams", "missing: the DNS proxy needs at least one upstream");
 		if (out.proxy.upstreams.empty() && !out.targets.empty())
 			config.warnings.emplace_back(
 				"dns.target_ips has no effect: without dns.upstreams there is no DNS proxy");
 		for (const names::Upstream &upstream : out.proxy.upstreams)
 			if (std::ranges::count(out.bind, upstream.endpoint) != 0)
-				dns.refuse("upstreams",
-					   format_endpoint(upstream.endpoint) +
-						   " is in dns.bind: the proxy would ask itself");
+				dns.refuse(
+					"upstreams",
+					format_endpoint(upstream.endpoint) +
+						" is in dns.bind: the proxy would forward queries to itself");
 	});
 	if (out.proxy.upstreams.empty())
 		out.fabric.clear();

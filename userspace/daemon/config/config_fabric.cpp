@@ -42,7 +42,7 @@ Result<> take_bind(const FabricAddress &given, std::optional<Endpoint> &out)
 Result<> check_reachable(const FabricAddress &given)
 {
 	if (const auto address = parse_address(given.host); address && address->is_unspecified())
-		return refuse(text("nobody reaches a member at ", given.host));
+		return refuse(text("other members cannot connect to ", given.host));
 	return {};
 }
 
@@ -62,7 +62,7 @@ bool read_keys(ConfigReader &section, std::string_view key, FabricConfig &out)
 {
 	section.scalars(key, fabric::shared_key_limit_count, [&](const std::string &written) -> Result<> {
 		if (std::ranges::count(out.keys, written) != 0)
-			return refuse("it stands here twice");
+			return refuse("duplicate entry");
 		out.keys.push_back(written);
 		if (const auto name = secret_name_of(written))
 			return is_plain_name(*name)
@@ -106,8 +106,8 @@ void read_addresses_of(ConfigReader &addresses, bool needs_data, FabricConfig &o
 	for (const std::string_view key : {"advertise", "websocket"})
 		read_address(addresses, key, [&](const FabricAddress &given) -> Result<> {
 			if (given.is_websocket != (key == "websocket") || !out.bind)
-				return refuse("`advertise` takes host:port and `websocket` a URL, both "
-					      "beside a `membership` that is no URL");
+				return refuse("`advertise` must be host:port and `websocket` a URL; both "
+					      "require a `membership` that is not a URL");
 			return take_advertised(given, out);
 		});
 	need(addresses, "membership", has_membership);
@@ -159,7 +159,7 @@ void read_discovery(ConfigReader &discovery, FabricConfig &out)
 	need(discovery, method == "static" ? "static" : "srvDNS", method == "static" ? has_list : has_dns);
 	if (has_list && has_dns)
 		discovery.refuse(method == "static" ? "srvDNS" : "static",
-				 text("stands beside method ", method));
+				 text("conflicts with method ", method));
 }
 
 void add(ConfigReader &section, FabricConfig made, bool is_disabled, FabricList &out)

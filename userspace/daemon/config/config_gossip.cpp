@@ -69,8 +69,9 @@ void settle(FabricConfig &fabric, Config &config)
 	if (fabric.node_key_path.empty())
 		fabric.node_key_path = config.paths.state + "/fabric/node.key";
 	if (has_literal_key(fabric))
-		config.warnings.push_back(text("fabric ", fabric.name,
-					       ": its key stands in the file: write <secrets.NAME> instead"));
+		config.warnings.push_back(
+			text("fabric ", fabric.name,
+			     ": its key is in the file in plain text: write <secrets.NAME> instead"));
 	if (!fabric.websocket || config.http.bind || !config.management_interface.empty())
 		return;
 	config.http.bind = Endpoint{Address(), fabric.websocket->port};

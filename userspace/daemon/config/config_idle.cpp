@@ -17,10 +17,10 @@ constexpr std::uint32_t period_limit_s = 86'400;
 struct IdleKey {
 	std::string_view path, why;
 };
-constexpr std::string_view own_threads = "neuwerkd knows itself how many threads it needs";
+constexpr std::string_view own_threads = "neuwerkd chooses its thread count automatically";
 constexpr std::string_view no_kubernetes = "Kubernetes is not watched in this build";
-constexpr std::string_view no_cloud = "no cloud is asked in this build";
-constexpr std::string_view no_proxy = "Neuwerk proxies no HTTP: it filters by its policy on dataplane.ports";
+constexpr std::string_view no_cloud = "this build has no cloud integration";
+constexpr std::string_view no_proxy = "Neuwerk is not an HTTP proxy: it filters packets on dataplane.ports";
 constexpr IdleKey idle_keys[] = {
 	{"runtime.controlplane_worker_threads", own_threads},
 	{"runtime.http_worker_threads", own_threads},
@@ -62,7 +62,7 @@ void read_idle_bootstrap(ConfigReader &bootstrap)
 {
 	read_only_choice(bootstrap, "cloud_provider", "none", {"aws", "azure", "gcp"}, no_cloud);
 	read_only_choice(bootstrap, "data_plane_mode", "dpdk", {"tun", "tap"},
-			 "packets are taken in the driver, by XDP and DPDK");
+			 "packets are always processed by XDP and DPDK");
 }
 
 void read_idle_sections(ConfigReader &top)

@@ -55,7 +55,7 @@ void read_routing(ConfigReader &section, std::string_view other, std::optional<b
 		if (!is_said)
 			return;
 		if (out)
-			routing.refuse("enabled", text("stands beside ", other, ": use one of the two"));
+			routing.refuse("enabled", text("conflicts with ", other, ": use one of the two"));
 		out = is_enabled;
 	});
 }

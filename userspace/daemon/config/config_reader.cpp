@@ -255,12 +255,12 @@ Result<> ConfigReader::finish()
 			break;
 		const std::string key = entry->kind == ValueKind::scalar ? entry->scalar : "(not a name)";
 		if (std::ranges::find(seen, key) != seen.end())
-			node_->fault(node_->path_of(key), "stands here twice", entry.get());
+			node_->fault(node_->path_of(key), "duplicate key", entry.get());
 		if (std::ranges::find(node_->known, key) == node_->known.end()) {
 			std::string known;
 			for (const std::string &name : node_->known)
 				known += known.empty() ? name : text(", ", name);
-			node_->fault(node_->path_of(key), text("unknown key; known here: ", known),
+			node_->fault(node_->path_of(key), text("unknown key; valid keys: ", known),
 				     entry.get());
 		}
 		seen.push_back(key);

@@ -45,7 +45,7 @@ TEST_CASE("the encoding and the line ends of the file do not matter")
 TEST_CASE("what cannot be read as it looks is named with its line")
 {
 	CHECK(refusal("version: 1\nbootstrap:\n\tdata_interface: eth7\n") ==
-	      "not YAML: line 3, column 1: a tab indents 'data_interface: eth7': YAML takes blanks only");
+	      "not YAML: line 3, column 1: a tab indents 'data_interface: eth7': YAML allows only spaces");
 	CHECK(refusal("version: 1\nbootstrap:\u00a0{data_interface: eth7}\n").find("no-break space") !=
 	      std::string::npos);
 	CHECK(refusal("version: 1\nlog: {level: \u201cinfo\u201d}\nbootstrap: {data_interface: eth7}\n")

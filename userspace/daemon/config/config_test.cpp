@@ -43,29 +43,28 @@ struct Wrong {
 	const char *message;
 };
 const Wrong wrong[] = {
-	{"", "the file: version is missing: the first line is version: 1"},
+	{"", "the file: version is missing: start the file with version: 1"},
 	{"version: 2\n", "version: '2' is not 1, the only version that this program reads (line 1)"},
 	{"[1]", "the file must be a YAML mapping that starts with version: 1"},
 	{"version: 1\n---\nversion: 1\n", "the file holds more than one YAML document"},
 	{"version: 1\nx: [\n", "not YAML: line 3, column 1: did not find expected node content at ''"},
 	{one_arm + "speed: 9",
-	 "speed: unknown key; known here: version, bootstrap, policy, dataplane, http, "
-	 "metrics, api, storage, admin, paths, cluster, integration, fabrics, clusters, server, features, "
-	 "caches, session, secrets, blocks, dns, runtime, log (line 3)"},
-	{one_arm + "log: {level: info}\nlog: {level: info}", "log: stands here twice (line 4)"},
-	{one_arm + "log: {levle: info}", "log.levle: unknown key; known here: level (line 3)"},
+	 "speed: unknown key; valid keys: version, bootstrap, policy, dataplane, http, metrics, api, "
+	 "storage, admin, paths, cluster, integration, fabrics, clusters, server, features, caches, session, "
+	 "secrets, blocks, dns, runtime, log (line 3)"},
+	{one_arm + "log: {level: info}\nlog: {level: info}", "log: duplicate key (line 4)"},
+	{one_arm + "log: {levle: info}", "log.levle: unknown key; valid keys: level (line 3)"},
 	{one_arm + "log: info", "log: must be a mapping of keys (line 3)"},
 	{one_arm + "log: {level: loud}",
 	 "log.level: 'loud' is not a log level: debug, info, warning or error (line 3)"},
-	{head, "dataplane.ports: missing: name the data interfaces here, or one in "
-	       "bootstrap.data_interface"},
+	{head, "dataplane.ports: missing: list the data interfaces here, or set bootstrap.data_interface"},
 	{head + "bootstrap: {data_interface: a-name-of-16-byte}",
 	 "bootstrap.data_interface: 'a-name-of-16-byte' is not the name of a network interface (line "
 	 "2)"},
 	{head + "bootstrap: {data_interface: [eth1]}",
 	 "bootstrap.data_interface: must be a single value (line 2)"},
 	{one_arm + "dataplane: {ports: []}",
-	 "dataplane.ports: stands beside bootstrap.data_interface: use one of the two (line 3)"},
+	 "dataplane.ports: conflicts with bootstrap.data_interface: use one of the two (line 3)"},
 	{ports + "  eth1", "dataplane.ports: must be a list (line 4)"},
 	{ports + " - eth1", "dataplane.ports[0]: must be a mapping of keys (line 4)"},
 	{ports + " - {side: both}", "dataplane.ports[0]: interface is missing (line 4)"},
@@ -76,13 +75,13 @@ const Wrong wrong[] = {
 	{ports + " - {interface: a, side: both, mode: fast}",
 	 "dataplane.ports[0].mode: 'fast' is not native or generic (line 4)"},
 	{ports + " - {interface: a, side: both, mtu: 9}",
-	 "dataplane.ports[0].mtu: unknown key; known here: interface, side, mode (line 4)"},
+	 "dataplane.ports[0].mtu: unknown key; valid keys: interface, side, mode (line 4)"},
 	{ports + " - {interface: a, side: inside}\n - {interface: a, side: outside}",
-	 "dataplane.ports[1].interface: 'a' is a port already (line 5)"},
+	 "dataplane.ports[1].interface: 'a' is already listed as a port (line 5)"},
 	{ports + " - {interface: a, side: inside}",
-	 "dataplane.ports: no port is outside; a single port has side both"},
+	 "dataplane.ports: no port is outside; for a single port, use side: both"},
 	{ports + " - {interface: a, side: outside}",
-	 "dataplane.ports: no port is inside; a single port has side both"},
+	 "dataplane.ports: no port is inside; for a single port, use side: both"},
 	{one_arm + "policy: {default: maybe}", "policy.default: 'maybe' is not allow or deny (line 3)"},
 	{one_arm + "policy: {file: ''}", "policy.file: must not be empty (line 3)"},
 	{one_arm + "policy:\n internal_cidr:\n - 10.0.0.0/8\n - 10.1.0.0/8",
@@ -104,7 +103,7 @@ const Wrong wrong[] = {
 	{one_arm + "dataplane: {snat: {mode: pool}}",
 	 "dataplane.snat.mode: 'pool' is not auto, none or static (line 3)"},
 	{one_arm + "dataplane: {snat: {mode: static, ip: 127.0.0.1}}",
-	 "dataplane.snat.ip: '127.0.0.1' is not an address that a host can have (line 3)"},
+	 "dataplane.snat.ip: '127.0.0.1' is not a valid unicast address (line 3)"},
 	{one_arm + "dataplane: {idle_timeout_secs: 0}",
 	 "dataplane.idle_timeout_secs: '0' is not a number from 1 to 28800 (line 3)"},
 	{one_arm + "dataplane: {timeouts: {udp_secs: 28801}}",
@@ -122,9 +121,9 @@ const Wrong wrong[] = {
 	{one_arm + "dataplane: {host_services: [{proto: udp, port: 0}]}",
 	 "dataplane.host_services[0].port: '0' is not a number from 1 to 65535 (line 3)"},
 	{one_arm + "dataplane: {host_services: [{proto: tcp, from_port: 123}]}",
-	 "dataplane.host_services[0].from_port: only udp has from_port (line 3)"},
+	 "dataplane.host_services[0].from_port: from_port is valid only for udp (line 3)"},
 	{one_arm + "dataplane: {host_services: [{proto: udp, port: 1, from_port: 2}]}",
-	 "dataplane.host_services[0].from_port: port and from_port are two services (line 3)"},
+	 "dataplane.host_services[0].from_port: port and from_port need separate entries (line 3)"},
 	{one_arm + "dataplane: {flow_lines: 3000}",
 	 "dataplane.flow_lines: 3000 is not a power of two (line 3)"},
 	{one_arm + "dataplane: {flow_lines: 4096, flow_lines_max: 2048}",
@@ -166,7 +165,7 @@ const Wrong wrong[] = {
 	 "http.external_url: 'https://:8443' names no host: external url must have a host (line 3)"},
 	{one_arm + "http: {tls_dir: tls}", "http.tls_dir: 'tls' is not an absolute path (line 3)"},
 	{one_arm + "api: {routing: {enabled: true}}\nhttp: {routing: {enabled: true}}",
-	 "api.routing.enabled: stands beside http.routing.enabled: use one of the two (line 3)"},
+	 "api.routing.enabled: conflicts with http.routing.enabled: use one of the two (line 3)"},
 	{one_arm + "api: {policy_body_max_mib: 33}",
 	 "api.policy_body_max_mib: '33' is not a number from 1 to 32 (line 3)"},
 	{one_arm + "storage: {free_space_min_mib: 1}",
@@ -383,9 +382,8 @@ integration:
 	CHECK(config.cluster->advertise == "10.0.0.10:9600");
 	CHECK(config.dns.proxy.upstreams.size() == 1);
 	REQUIRE(config.warnings.size() == 7);
-	CHECK(config.warnings[6] ==
-	      "integration.membership.stale_after_secs has no effect (line 12): no cloud "
-	      "is asked in this build");
+	CHECK(config.warnings[6] == "integration.membership.stale_after_secs has no effect (line 12): this "
+				    "build has no cloud integration");
 	CHECK(parsed(one_arm).warnings.empty());
 }
 

@@ -30,7 +30,8 @@ std::string way_to_more_room(std::string_view problem, const dataplane::Sizes &s
 		{"dataplane.policy_decisions", text("more than ", sizes.policy_decisions, " decisions")}};
 	for (const auto &table : tables)
 		if (problem.find(table.limit) != std::string_view::npos)
-			return text("; a larger ", table.key, " gives more room, after `neuwerkd uninstall`");
+			return text("; a larger ", table.key,
+				    " raises the limit, after `neuwerkd uninstall`");
 	return {};
 }
 
@@ -59,7 +60,7 @@ Result<> PolicyController::start(const Config &config, Facts facts)
 	const auto copy = parts_.copy.load();
 	if (!copy) {
 		log::error(text("policy copy: ", copy.error().what,
-				"; what is pinned stays in force until the records are read"));
+				"; the pinned policy stays active until the records are read"));
 		return {};
 	}
 	if (!*copy)
@@ -69,7 +70,7 @@ Result<> PolicyController::start(const Config &config, Facts facts)
 		policy ? publish(*policy, config_.policy, facts_, origin()) : tl::unexpected(policy.error());
 	if (!published) {
 		log::error(text(parts_.copy.path(), ": ", published.error().what,
-				"; what is pinned stays in force until the records are read"));
+				"; the pinned policy stays active until the records are read"));
 		return {};
 	}
 	enforced_copy_ = **copy;
@@ -363,7 +364,7 @@ Result<> PolicyController::activate()
 		return in_context(text("policy revision ", state_.record.revision), sound.error());
 	if (auto published = publish(*effective, config_.policy, facts_, origin()); !published)
 		return published;
-	log::info(text("policy revision ", enforced_revision_, " is in force as generation ",
+	log::info(text("policy revision ", enforced_revision_, " is active as generation ",
 		       parts_.enforcer.generation()));
 	return {};
 }

@@ -44,7 +44,7 @@ Result<> PolicyController::adopt(PolicyRecord record, const Tables &tables)
 	record.document = std::move(accepted->stored);
 	state_.record = std::move(record);
 	log::info(text(is_boot_policy ? "the boot policy" : text("policy revision ", enforced_revision_),
-		       " is in force as generation ", generation,
+		       " is active as generation ", generation,
 		       is_imported ? ", as the control plane compiled it" : ""));
 	return {};
 }
@@ -64,8 +64,9 @@ Result<PolicyWritten> PolicyController::take_back(std::uint64_t revision, const 
 	return once(request, [&]() -> Result<PolicyWritten> {
 		if (state_.record.revision != revision)
 			return fail(ErrorKind::conflict,
-				    text("policy: revision ", state_.record.revision, " stands, not ",
-					 revision, ": somebody else wrote it"));
+				    text("policy: expected revision ", revision,
+					 ", but the current revision is ", state_.record.revision,
+					 "; fetch the policy and retry"));
 		if (revision < 2)
 			return fail(ErrorKind::conflict, "policy: there is no revision before this one");
 		return go_back(state_.confirmation ? state_.confirmation->previous_revision : revision - 1,

@@ -76,7 +76,7 @@ Result<PolicyWritten> PolicyController::edit(const PolicyWrite &asked, const api
 	const policy::Warning hidden =
 		policy::unreached_warning(change.places.group, change.places.to.value_or(0), target.rule);
 
-	auto prepared = known ? prepare_edit(change) : fail(ErrorKind::unavailable, "not in force");
+	auto prepared = known ? prepare_edit(change) : fail(ErrorKind::unavailable, "not active");
 	auto delta = prepared && !means_the_same(*known, prepared->change) ? delta_of(change) : std::nullopt;
 	bool is_hidden = delta && prepared->step.is_unreached;
 	auto written = delta ? commit_edit(write, std::move(*delta), std::move(*prepared))
@@ -116,7 +116,7 @@ Result<PolicyWritten> PolicyController::edit_document(const PolicyWrite &write, 
 Result<PolicyController::PreparedEdit> PolicyController::prepare_edit(const policy::RuleEdit &edit) const
 {
 	if (!enforced_ || !enforced_tables_)
-		return fail(ErrorKind::unavailable, "nothing is in force");
+		return fail(ErrorKind::unavailable, "no policy is active");
 	auto change = policy::read_change(*enforced_, edit);
 	if (!change)
 		return tl::unexpected(change.error());
@@ -189,7 +189,7 @@ Result<> PolicyController::put_in_force(PreparedEdit prepared, std::uint32_t gen
 	enforced_tables_ = editor;
 	compile_due_ = parts_.clock.now() + edits_rest;
 	last_error_.clear();
-	log::info(text("policy revision ", enforced_revision_, " is in force as generation ", generation,
+	log::info(text("policy revision ", enforced_revision_, " is active as generation ", generation,
 		       ": one rule changed"));
 	return {};
 }
@@ -242,9 +242,9 @@ void PolicyController::compile_anew()
 			if (done)
 				return;
 			compile_due_ = parts_.clock.now() + longest_retry;
-			last_error_ =
-				text("policy revision ", enforced_revision_,
-				     " is in force, but a start could not enforce it: ", done.error().what);
+			last_error_ = text(
+				"policy revision ", enforced_revision_,
+				" is active, but could not be enforced after a restart: ", done.error().what);
 			log::error(last_error_);
 		};
 	});

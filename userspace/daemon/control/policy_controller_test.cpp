@@ -347,7 +347,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "a policy that is too large names the key t
 	const auto refused = write(one_rule);
 	REQUIRE_FALSE(refused);
 	CHECK(refused.error().what.ends_with(
-		"; a larger dataplane.policy_nodes gives more room, after `neuwerkd uninstall`"));
+		"; a larger dataplane.policy_nodes raises the limit, after `neuwerkd uninstall`"));
 	const auto review = control->validate(one_rule, policy::Syntax::json);
 	REQUIRE(review);
 	CHECK(review->not_enforceable == std::vector{refused.error().what});

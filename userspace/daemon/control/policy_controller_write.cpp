@@ -225,14 +225,14 @@ Result<PolicyController::Prepared> PolicyController::prepare(const PolicyWrite &
 	add_findings(prepared.warnings, prepared.effective, *compiled, compile_other);
 	if (config_.dns.proxy.upstreams.empty() && !config_.dataplane.ports.empty() &&
 	    std::ranges::any_of(prepared.effective.source_groups, policy::has_name_rules))
-		prepared.warnings.emplace_back("dns_hostname opens nothing on this node: without "
-					       "dns.upstreams there is no DNS proxy");
+		prepared.warnings.emplace_back("dns_hostname allows no traffic on this node: the DNS proxy "
+					       "is off because dns.upstreams is not set");
 	if (!config_.dataplane.ipv6 && !config_.dataplane.ports.empty() &&
 	    !std::ranges::all_of(prepared.effective.source_groups, [](const model::SourceGroup &group) {
 		    return are_ipv4(group.sources.prefixes);
 	    }))
 		prepared.warnings.emplace_back(
-			"sources of IPv6 reach nothing through this node: dataplane.ipv6 is off");
+			"traffic from IPv6 sources is not forwarded by this node: dataplane.ipv6 is off");
 	if (write.mode == "enforce")
 		return prepared;
 	prepared.effective = effective_policy(std::move(prepared.effective), write.mode, config);
@@ -261,12 +261,13 @@ Result<> PolicyController::check_standing(const PolicyWrite &write) const
 			    text("confirm: ", *write.confirm_s, " is not a number of seconds from 1 to ",
 				 confirm_max_s));
 	if (write.expected_revision && *write.expected_revision != now.revision)
-		return fail(ErrorKind::conflict, text("policy: revision ", now.revision, " stands, not ",
-						      *write.expected_revision, ": somebody else wrote it"));
+		return fail(ErrorKind::conflict, text("policy: expected revision ", *write.expected_revision,
+						      ", but the current revision is ", now.revision,
+						      "; fetch the policy and retry"));
 	if (state_.confirmation && !write.confirm_s)
 		return fail(ErrorKind::conflict,
 			    text("policy: revision ", state_.confirmation->revision,
-				 " waits for its confirmation: confirm it, roll back to revision ",
+				 " is awaiting confirmation: confirm it, roll back to revision ",
 				 state_.confirmation->previous_revision, ", or write with confirm"));
 	return {};
 }
@@ -418,8 +419,8 @@ void PolicyController::flip(model::Policy effective, const policy::CompiledPolic
 	    !flipped)
 		return wait_for_activation(flipped.error());
 	last_error_.clear();
-	log::info(text("policy revision ", enforced_revision_, " is in force as generation ", generation,
-		       " (", policy_source(), ')'));
+	log::info(text("policy revision ", enforced_revision_, " is active as generation ", generation, " (",
+		       policy_source(), ')'));
 }
 
 Result<PolicyRecord> PolicyController::record_at(std::uint64_t revision) const
@@ -473,7 +474,7 @@ Result<PolicyWritten> PolicyController::go_back(std::uint64_t revision, const st
 	if (state_.confirmation && state_.confirmation->previous_revision != revision)
 		return fail(ErrorKind::conflict,
 			    text("policy: revision ", state_.confirmation->revision,
-				 " waits for its confirmation: confirm it, or roll back to revision ",
+				 " is awaiting confirmation: confirm it, or roll back to revision ",
 				 state_.confirmation->previous_revision));
 	PolicyWrite write{.document = old->document, .author = author, .message = message};
 	write.source = "rollback";
@@ -497,7 +498,7 @@ Result<> PolicyController::confirm(const std::string &author, const std::string 
 	else if (*before)
 		return {};
 	if (!repository_ || !state_.confirmation)
-		return fail(ErrorKind::conflict, "policy: no revision waits for a confirmation");
+		return fail(ErrorKind::conflict, "policy: no revision is awaiting confirmation");
 	const PolicyState before = state_;
 	PolicyRecord confirmed = before.record;
 	confirmed.confirm_request = request;

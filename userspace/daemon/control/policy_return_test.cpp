@@ -75,9 +75,8 @@ TEST_CASE_FIXTURE(ControllerFixture, "while a confirmation is waited for, other 
 	const auto refused = write(allow_all);
 	REQUIRE_FALSE(refused);
 	CHECK(refused.error().kind == ErrorKind::conflict);
-	CHECK(refused.error().what ==
-	      "policy: revision 2 waits for its confirmation: confirm it, roll back to "
-	      "revision 1, or write with confirm");
+	CHECK(refused.error().what == "policy: revision 2 is awaiting confirmation: confirm it, roll back to "
+				      "revision 1, or write with confirm");
 
 	SUBCASE("one with a confirmation of its own is taken, and the last confirmed policy stays the one to "
 		"return")

@@ -218,7 +218,7 @@ void Keeper::enforce()
 	lock.unlock();
 	const auto exemptions = blocks.empty() ? std::vector<Exemption>() : parts_.exemptions();
 	const auto written = parts_.set_blocks(block_table(std::move(blocks), exemptions, now_ms));
-	note(xdp_fault_, written, "blocks are not in force");
+	note(xdp_fault_, written, "blocks are not enforced");
 	blocks_due_ = written ? now + blocks_period : now;
 	lock.lock();
 	has_blocks_ = has_any || !written;
@@ -235,7 +235,7 @@ void Keeper::save()
 	const std::lock_guard journal_lock(journal_mutex_);
 	const auto written = journal_.write(batch, passed_ms);
 	note(disk_fault_, written,
-	     "blocks and revocations are in force, but this node forgets them when it restarts");
+	     "blocks and revocations are enforced, but this node loses them when it restarts");
 	if (written)
 		return;
 	lock.lock();

@@ -77,7 +77,7 @@ TEST_CASE_FIXTURE(KeeperBench, "a block that XDP does not take is told, and trie
 	const auto keeper = start();
 	is_xdp_broken = true;
 	keeper->hear("f", event(topic::block, "192.0.2.1", 9000));
-	CHECK(keeper->settle() == std::vector<std::string>{"blocks are not in force: no memory"});
+	CHECK(keeper->settle() == std::vector<std::string>{"blocks are not enforced: no memory"});
 	is_xdp_broken = false;
 	keeper->hear("f", event("custom.x", "wakes it", 0));
 	CHECK(keeper->settle().empty());

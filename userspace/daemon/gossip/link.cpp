@@ -214,7 +214,7 @@ Link::View Link::view() const
 	warn(view.status.is_clock_off,
 	     "this node's clock differs from the others' by more than a minute: is NTP running?");
 	warn(has_literal_key(config()),
-	     "its key stands in the configuration file: write <secrets.NAME> instead");
+	     "its key is in the configuration file in plain text: write <secrets.NAME> instead");
 	if (const std::unique_lock ring_lock(ring_mutex_, std::try_to_lock); ring_lock && keys_)
 		warn(keys_->ring.front() != keys_->configured.front(),
 		     "its key was rotated: put the new one into the configuration, for new nodes and lost "

@@ -59,7 +59,7 @@ Result<Restriction> draft_of(const api::Emission &emission, std::int64_t now_ms)
 		return draft;
 	draft.subject = crypto::canonical_uuid(draft.subject).value_or("");
 	if (draft.subject.empty())
-		return refuse("subject: it is neither a token nor the UUID of one");
+		return refuse("subject: must be a token or the UUID of a token");
 	return draft;
 }
 
@@ -87,15 +87,14 @@ Result<std::vector<std::string>> Plane::check_block(const api::Emission &emissio
 		return warnings;
 	}
 	if (block.until_ms - block.since_ms > retention_ms)
-		return refuse(
-			"ttl: a block needs one, of at most 24h: what lasts longer belongs in the policy");
+		return refuse("ttl: a block needs a ttl of at most 24h: use the policy for longer blocks");
 	if (network->length < widest_block_bits)
 		return refuse(text("subject: ", block.subject, " is wider than /", widest_block_bits,
 				   ": that belongs in the policy"));
 	if (!is_blocked && blocks.size() >= block_limit_count)
 		return fail(
 			ErrorKind::conflict,
-			text(blocks.size(), " blocks are in force: lift some, or put them into the policy"));
+			text(blocks.size(), " blocks are active: remove some, or put them into the policy"));
 	if (const auto caller = parse_address(emission.peer); caller && network->contains(*caller))
 		return fail(ErrorKind::conflict,
 			    text(block.subject, " is not blocked: this request comes from ", emission.peer));
@@ -186,7 +185,7 @@ Result<std::string> Plane::emit(const api::Emission &emission)
 				crypto::to_base64(link.trust().own().public_key), " to their event_acl"));
 	}
 	if (is_of_address && reached->empty() && (records_.value().cluster || parts_.config.subscription))
-		warnings->emplace_back("it holds on this node alone: blocks travel by a fabric");
+		warnings->emplace_back("it applies only to this node: sharing blocks requires a fabric");
 	return json::serialize(json::object{{"topic", draft->topic},
 					    {"subject", draft->subject},
 					    {"until", time_or_null(draft->until_ms)},

@@ -134,8 +134,8 @@ std::vector<Gossip::Health> Plane::health() const
 		const std::vector<std::string> warnings = warnings_of(link, view);
 		const std::string name = "fabric:" + link.config().name;
 		if (is_catching_up() && link.is_catching_up())
-			found.push_back(
-				{name, false, "fetching recent revocations and blocks from the other members"});
+			found.push_back({name, false,
+					 "fetching recent revocations and blocks from the other members"});
 		else
 			found.push_back({name,
 					 !link.config().is_required || (view.fault.empty() && !view.is_alone),

@@ -38,7 +38,7 @@ Result<Fd> lock_instance(const std::string &path)
 	if (flock(file.get(), LOCK_EX | LOCK_NB) != 0) {
 		SystemFiles files;
 		const auto holder = files.read(path);
-		return fail(ErrorKind::conflict, text("another neuwerkd runs already: ", path,
+		return fail(ErrorKind::conflict, text("another neuwerkd is already running: ", path,
 						      " is held by pid ", holder ? *holder : "unknown"));
 	}
 	// For whoever comes second. A full disk keeps nobody from starting.
@@ -75,7 +75,7 @@ Result<> change_settings(HostBefore &before)
 	// Who starts us without privilege is told later.
 	if (const auto changed = before.change(own_ports, range);
 	    !changed && changed.error().kind != ErrorKind::forbidden)
-		log::warning(text("connections of this host may meet those of clients: "
+		log::warning(text("source ports of this host may collide with SNAT ports: "
 				  "net.ipv4.ip_local_port_range is not ",
 				  range, ": ", changed.error().what));
 	SystemFiles files;

@@ -137,7 +137,7 @@ std::string words_of(const Loss &loss, const std::string &program)
 	if (!program.empty())
 		words += text(" (", program, ')');
 	for (const std::string &peer : loss.peers)
-		words += text(peer == loss.peers.front() ? " with a session of " : ", ", peer);
+		words += text(peer == loss.peers.front() ? " with a session from " : ", ", peer);
 	return words;
 }
 
@@ -230,9 +230,9 @@ Result<> LockoutGuard::ask(const Config &config, const HostView &host,
 		return {};
 	}
 	return fail(ErrorKind::invalid_argument,
-		    text("this start would cut off who uses this host through its data ports: ", lost,
-			 ". Add to the configuration, under `dataplane:`, what is to stay reachable: `",
-			 services_line(now, losses), "`, or `allow_lockout: true` if nothing is"));
+		    text("starting would cut off access to this host through its data ports: ", lost,
+			 ". To keep access, add this to the configuration under `dataplane:`: `",
+			 services_line(now, losses), "`. To start anyway, set `allow_lockout: true`"));
 }
 
 void LockoutGuard::remember(const DataplaneConfig &config)
@@ -241,14 +241,13 @@ void LockoutGuard::remember(const DataplaneConfig &config)
 	if (files_.read(path_).value_or("") == note)
 		return;
 	if (const auto written = write_note(files_, path_, note); !written)
-		log::warning(
-			text("the next start may ask again who reaches this host: ", written.error().what));
+		log::warning(text("the next start may repeat the lockout check: ", written.error().what));
 }
 
 void LockoutGuard::forget()
 {
 	if (const auto written = write_note(files_, path_, ""); !written)
-		log::warning(text("the next start will not ask whom it cuts off: ", written.error().what));
+		log::warning(text("the next start will skip the lockout check: ", written.error().what));
 }
 
 } // namespace neuwerk::daemon

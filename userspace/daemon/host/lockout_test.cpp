@@ -154,11 +154,10 @@ TEST_CASE("the refusal has the line that helps, and with it the start is silent"
 	const auto refused = guard.ask(config, host, sshd);
 	REQUIRE_FALSE(refused);
 	CHECK(refused.error().what ==
-	      "this start would cut off who uses this host through its data ports: tcp 22 (sshd) with a "
-	      "session of "
-	      "203.0.113.50. Add to the configuration, under `dataplane:`, what is to stay reachable: "
-	      "`host_services: [{proto: icmp}, {proto: tcp, port: 22}]`, or `allow_lockout: true` if nothing "
-	      "is");
+	      "starting would cut off access to this host through its data ports: tcp 22 (sshd) with a "
+	      "session from 203.0.113.50. To keep access, add this to the configuration under `dataplane:`: "
+	      "`host_services: [{proto: icmp}, {proto: tcp, port: 22}]`. To start anyway, set "
+	      "`allow_lockout: true`");
 	config.dataplane.host_services.push_back(
 		{.port_be = htons(22), .protocol = IPPROTO_TCP, .is_remote = 0});
 	CHECK(guard.ask(config, host, sshd));

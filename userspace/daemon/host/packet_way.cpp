@@ -37,17 +37,17 @@ Result<std::optional<Stop>> stop_outbound(const model::Packet &question, const G
 	if (!route)
 		return tl::unexpected(route.error());
 	if (!*route)
-		return Stop{NW_VERDICT_dropped_no_next_hop, text("no route leads to ", destination)};
+		return Stop{NW_VERDICT_dropped_no_next_hop, text("no route to ", destination)};
 	const PortFacts *port = port_of(grounds.facts, (*route)->index);
 	if (!port)
 		return Stop{NW_VERDICT_dropped_no_next_hop,
 			    text("the route to ", destination, " leaves by ", (*route)->interface,
-				 ", which is no data port")};
+				 ", which is not a data port")};
 	way.egress = port->interface;
 	way.gateway = (*route)->gateway.is_unspecified() ? "" : format_address((*route)->gateway);
 	if (side_of(grounds, *port) == NW_SIDE_INSIDE)
 		return Stop{NW_VERDICT_dropped_east_west,
-			    text("the route to ", destination, " leads back inside, by ", port->interface)};
+			    text("the route to ", destination, " uses the inside port ", port->interface)};
 	if (const std::string fault = link_fault(*port); !fault.empty())
 		return Stop{NW_VERDICT_dropped_no_next_hop, fault};
 	const auto silent = is_silent(**route, question.destination, grounds);
@@ -77,7 +77,7 @@ Result<PacketWay> way_in(const model::Packet &question, const Grounds &grounds)
 	if (!port->has_xdp)
 		way.stop = Stop{NW_VERDICT_passed_to_kernel,
 				text("no XDP program on ", port->interface,
-				     ": the host's own stack gets its packets, and forwards none")};
+				     ": its packets go to the kernel, which does not forward them")};
 	return way;
 }
 
@@ -91,8 +91,8 @@ Result<PacketWay> way_through(const model::Packet &question, const Grounds &grou
 		return way;
 	if (way.ingress.empty()) {
 		way.stop = Stop{NW_VERDICT_dropped_wrong_side,
-				text("no inside port reaches ", format_address(question.source),
-				     ": an answer would have no way back")};
+				text("no inside port has a route to ", format_address(question.source),
+				     ": replies could not be delivered")};
 		return way;
 	}
 	const auto inside = std::ranges::find(grounds.facts, way.ingress, &PortFacts::interface);
@@ -107,7 +107,7 @@ Result<PacketWay> way_through(const model::Packet &question, const Grounds &grou
 		return tl::unexpected(settings.error());
 	if (settings->external.empty())
 		way.stop = Stop{NW_VERDICT_dropped_no_snat_address,
-				text("no address to translate to on ", way.egress, " yet")};
+				text("no SNAT address on ", way.egress, " yet")};
 	else
 		way.external_address = format_address(settings->external.front());
 	return way;

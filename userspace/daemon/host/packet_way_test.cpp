@@ -61,7 +61,7 @@ TEST_CASE_FIXTURE(Bench, "a port without our program gives its packets to the ho
 {
 	facts[0].has_xdp = false;
 	CHECK(stopped(NW_VERDICT_passed_to_kernel) ==
-	      "no XDP program on in0: the host's own stack gets its packets, and forwards none");
+	      "no XDP program on in0: its packets go to the kernel, which does not forward them");
 }
 
 TEST_CASE_FIXTURE(Bench, "a packet without a next hop is dropped, and why is said")
@@ -72,9 +72,9 @@ TEST_CASE_FIXTURE(Bench, "a packet without a next hop is dropped, and why is sai
 	CHECK(stopped(NW_VERDICT_dropped_no_next_hop) == "198.51.100.7 does not answer ARP on out0");
 	routes.elsewhere = Route{"eth0", 9, ipv4(0x0a090001)};
 	CHECK(stopped(NW_VERDICT_dropped_no_next_hop) ==
-	      "the route to 198.51.100.7 leaves by eth0, which is no data port");
+	      "the route to 198.51.100.7 leaves by eth0, which is not a data port");
 	routes.elsewhere.reset();
-	CHECK(stopped(NW_VERDICT_dropped_no_next_hop) == "no route leads to 198.51.100.7");
+	CHECK(stopped(NW_VERDICT_dropped_no_next_hop) == "no route to 198.51.100.7");
 }
 
 TEST_CASE_FIXTURE(Bench,
@@ -91,23 +91,23 @@ TEST_CASE_FIXTURE(Bench,
 		  "a packet that would turn back inside, or whose answer would not find back, is dropped")
 {
 	routes.elsewhere = Route{"in0", 2, ipv4(0x0a000009)};
-	CHECK(stopped(NW_VERDICT_dropped_east_west) == "the route to 198.51.100.7 leads back inside, by in0");
+	CHECK(stopped(NW_VERDICT_dropped_east_west) == "the route to 198.51.100.7 uses the inside port in0");
 	routes.elsewhere = Route{"out0", 3, FakeRoutes::gateway_address};
 	question.source = ipv4(0x0a090909);
 	CHECK(stopped(NW_VERDICT_dropped_wrong_side) ==
-	      "no inside port reaches 10.9.9.9: an answer would have no way back");
+	      "no inside port has a route to 10.9.9.9: replies could not be delivered");
 }
 
 TEST_CASE_FIXTURE(Bench, "links that are down and a missing address to translate to keep a packet")
 {
 	facts[1].has_carrier = false;
 	CHECK(stopped(NW_VERDICT_dropped_no_next_hop) ==
-	      "interface out0 has no carrier: is its cable in at both ends?");
+	      "interface out0 has no carrier: check the cable or virtual link");
 	facts = two_ports();
 	facts[0].has_carrier = false;
 	CHECK(stopped(NW_VERDICT_dropped_no_next_hop) ==
-	      "interface in0 has no carrier: is its cable in at both ends?");
+	      "interface in0 has no carrier: check the cable or virtual link");
 	facts = two_ports();
 	facts[1].addresses.clear();
-	CHECK(stopped(NW_VERDICT_dropped_no_snat_address) == "no address to translate to on out0 yet");
+	CHECK(stopped(NW_VERDICT_dropped_no_snat_address) == "no SNAT address on out0 yet");
 }

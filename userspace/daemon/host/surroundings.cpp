@@ -131,7 +131,7 @@ std::string link_fault(const PortFacts &port)
 	if (!port.up)
 		return text("interface ", port.interface, " is down");
 	if (!port.has_carrier)
-		return text("interface ", port.interface, " has no carrier: is its cable in at both ends?");
+		return text("interface ", port.interface, " has no carrier: check the cable or virtual link");
 	return {};
 }
 
@@ -146,11 +146,10 @@ std::string missing_of(const DataplaneConfig &config, const Facts &facts)
 		if (config.ports[i].side != NW_SIDE_OUTSIDE &&
 		    std::ranges::none_of(port.addresses, &PortAddress::global))
 			return text("interface ", port.interface,
-				    " has only a link-local address, which is no gateway for clients");
+				    " has only a link-local address, which clients cannot use as a gateway");
 	}
 	if (config.snat_mode == NW_SNAT_AUTO && !snat_address(config, facts))
-		return text("interface ", outside_port(config).interface,
-			    " has no address to translate to yet");
+		return text("interface ", outside_port(config).interface, " has no SNAT address yet");
 	return {};
 }
 

@@ -58,7 +58,7 @@ TEST_CASE("a one-arm port translates to its address in the gateway's network, in
 	CHECK(external() == std::vector<Address>{outside.address});
 	facts[0].addresses = {inside}; // it is away
 	CHECK(external().empty());
-	CHECK(missing_of(config.dataplane, facts) == "interface data has no address to translate to yet");
+	CHECK(missing_of(config.dataplane, facts) == "interface data has no SNAT address yet");
 	facts[0].addresses = {
 		{ipv4(0x0a000001), 32, true}}; // a cloud's: one address, the gateway is on the link
 	CHECK(external() == std::vector<Address>{ipv4(0x0a000001)});
@@ -98,14 +98,14 @@ TEST_CASE("what the dataplane misses is named")
 	CHECK(missing_of(config, facts) == "interface in0 does not exist");
 	Facts local = two_ports();
 	local[1].addresses[0].global = false;
-	CHECK(missing_of(config, local) == "interface out0 has no address to translate to yet");
+	CHECK(missing_of(config, local) == "interface out0 has no SNAT address yet");
 	local[0].addresses[0].global = false;
 	CHECK(missing_of(config, local) ==
-	      "interface in0 has only a link-local address, which is no gateway for clients");
+	      "interface in0 has only a link-local address, which clients cannot use as a gateway");
 	Facts unplugged = two_ports();
 	unplugged[1].has_carrier = false;
 	CHECK(missing_of(config, unplugged) ==
-	      "interface out0 has no carrier: is its cable in at both ends?");
+	      "interface out0 has no carrier: check the cable or virtual link");
 }
 
 TEST_CASE("the kernel is asked for real: loopback has 127.0.0.1, and a missing interface has index 0")

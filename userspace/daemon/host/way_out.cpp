@@ -45,9 +45,9 @@ Result<Search> search(const DataplaneConfig &config, const Facts &facts, Routes 
 std::string fault_without_way(const std::string &outside, const std::string &winner)
 {
 	if (!winner.empty())
-		return text("packets would leave by ", winner, ", not by ", outside,
-			    ": give the default route by ", outside, " the lowest metric");
-	return text("no route leaves by ", outside, ": ip route add default via GATEWAY dev ", outside);
+		return text("outbound traffic is routed through ", winner, ", not through ", outside,
+			    ": give the default route on ", outside, " the lowest metric");
+	return text("no default route on ", outside, ": ip route add default via GATEWAY dev ", outside);
 }
 
 } // namespace
@@ -96,7 +96,7 @@ Result<WayOut> way_out(const DataplaneConfig &config, const Facts &facts, Routes
 	const std::string gateway = format_address(way.gateway);
 	if (watch.is_silent(way, *state, now))
 		return WayOut{text("gateway ", gateway, " does not answer ARP on ", way.interface,
-				   ": is it on, and is this its network?"),
+				   ": check that the gateway is up and on this network"),
 			      {}};
 	return WayOut{{}, text("by ", way.interface, " to gateway ", gateway)};
 }

@@ -45,7 +45,7 @@ TEST_CASE_FIXTURE(Bench, "packets leave by the outside port to a gateway, or to 
 TEST_CASE_FIXTURE(Bench, "without a route out there is no next hop, and the advice is a command")
 {
 	routes.elsewhere.reset();
-	CHECK(fault() == "no route leaves by out0: ip route add default via GATEWAY dev out0");
+	CHECK(fault() == "no default route on out0: ip route add default via GATEWAY dev out0");
 	facts[1].up = false;
 	CHECK(fault() == "nothing leaves: interface out0 is down");
 }
@@ -54,8 +54,8 @@ TEST_CASE_FIXTURE(Bench, "a default route by another interface wins over ours, a
 {
 	routes.elsewhere = Route{"eth0", 9, ipv4(0x0a090001)};
 	routes.defaults = {{3, FakeRoutes::gateway_address}}; // with a higher metric
-	CHECK(fault() ==
-	      "packets would leave by eth0, not by out0: give the default route by out0 the lowest metric");
+	CHECK(fault() == "outbound traffic is routed through eth0, not through out0: give the default route "
+			 "on out0 the lowest metric");
 	routes.gateways = {
 		{3, FakeRoutes::gateway_address}}; // but some network is served, and that was meant
 	CHECK(look().detail == "by out0 to gateway 203.0.113.9");
@@ -69,14 +69,14 @@ TEST_CASE_FIXTURE(Bench, "a black hole or a network of documentation addresses h
 	routes.elsewhere = Route{"mgmt", 9, {}};
 	CHECK(look().detail == "by out0 to gateway 203.0.113.9");
 	routes.defaults = {{2, ipv4(0x0a000009)}};
-	CHECK(fault().starts_with("no route leaves by out0")); // inside is no way out
+	CHECK(fault().starts_with("no default route on out0")); // inside is no way out
 }
 
 TEST_CASE_FIXTURE(Bench,
 		  "a gateway is silent from the first failure until it answers, also while it is asked again")
 {
-	constexpr const char *silent =
-		"gateway 203.0.113.9 does not answer ARP on out0: is it on, and is this its network?";
+	constexpr const char *silent = "gateway 203.0.113.9 does not answer ARP on out0: check that the "
+				       "gateway is up and on this network";
 	for (const auto state :
 	     {NeighbourState::unknown, NeighbourState::resolving, NeighbourState::usable}) {
 		routes.gateway = state;

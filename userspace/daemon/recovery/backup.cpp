@@ -91,7 +91,7 @@ Result<> check_room(const std::string &directory, std::uint64_t needed_bytes)
 		return {};
 	return fail(ErrorKind::resource_exhausted,
 		    text("backup: ", directory, ": a copy of the records needs ", needed_bytes >> 20,
-			 " MiB on this disk for a moment, ", space.available >> 20,
+			 " MiB of temporary space on this disk, ", space.available >> 20,
 			 " MiB are free: take it on another node"));
 }
 
@@ -102,7 +102,7 @@ Result<api::Download> Backups::take(state::Store &store, BackupFacts facts, cons
 {
 	Turn turn(is_taken_);
 	if (!turn)
-		return fail(ErrorKind::unavailable, "backup: another one is being fetched: try again later");
+		return fail(ErrorKind::unavailable, "backup: another backup is in progress: try again later");
 	if (auto room = check_room(directory_, store.size().state_bytes + free_bytes_min_); !room)
 		return tl::unexpected(room.error());
 	const std::string path = directory_ + "/backup.db";

@@ -77,9 +77,9 @@ std::string as_part(std::string_view name, std::string_view content, std::int64_
 
 tl::unexpected<Error> altered(std::string_view what)
 {
-	return fail(ErrorKind::corrupt, text("backup: ", what,
-					     ": the file was altered or damaged: take "
-					     "another copy of it, or an older backup"));
+	return fail(ErrorKind::corrupt,
+		    text("backup: ", what,
+			 ": the file was altered or damaged: use another copy of it, or an older backup"));
 }
 
 bool is_zero(std::string_view bytes)
@@ -99,21 +99,21 @@ public:
 		const std::string_view header = take(block_bytes);
 		const auto bytes = octal_at(header, size_position), time_s = octal_at(header, time_position);
 		if (!bytes || !time_s || header != header_of(name, *bytes, *time_s))
-			return altered(text("the head of ", name, " is not as it was written"));
+			return altered(text("the header of ", name, " is invalid"));
 		const std::string padding = padding_of(*bytes);
 		if (rest_.size() < *bytes + padding.size())
 			return torn(name);
 		const std::string_view content = take(*bytes);
 		if (!is_zero(take(padding.size())))
-			return altered(text("there is something behind ", name));
+			return altered(text("unexpected data after ", name));
 		return content;
 	}
 	Result<> end()
 	{
 		if (rest_.size() < 2 * block_bytes)
-			return torn("its end");
+			return torn("its end marker");
 		if (rest_.size() > 2 * block_bytes || !is_zero(rest_))
-			return altered("there is something behind its end");
+			return altered("unexpected data after the end of the archive");
 		return {};
 	}
 
@@ -127,7 +127,7 @@ private:
 	static tl::unexpected<Error> torn(std::string_view where)
 	{
 		return fail(ErrorKind::corrupt,
-			    text("backup: the file ends before ", where, " does: it was not copied whole"));
+			    text("backup: the file is truncated in ", where, ": copy it again"));
 	}
 
 	std::string_view rest_;
@@ -185,7 +185,8 @@ Result<json::object> read_manifest(std::string_view manifest)
 	const json::value *format =
 		failed || !value.is_object() ? nullptr : value.as_object().if_contains("format");
 	if (!format || !format->is_int64())
-		return fail(ErrorKind::invalid_argument, "backup: manifest.json: it names no format");
+		return fail(ErrorKind::invalid_argument,
+			    "backup: manifest.json: the format version is missing");
 	if (format->as_int64() > backup_format)
 		return fail(ErrorKind::invalid_argument,
 			    text("backup: it has format ", format->as_int64(), ", this neuwerkd reads up to ",
@@ -220,16 +221,15 @@ BackupFrame frame_backup(const BackupFacts &facts, const cluster::RootKey &root,
 Result<Backup> read_backup(std::string_view archive)
 {
 	if (!archive.starts_with(manifest_name))
-		return fail(ErrorKind::invalid_argument,
-			    "backup: this file is none: it does not begin with a "
-			    "manifest.json (is it encrypted, or compressed?)");
+		return fail(ErrorKind::invalid_argument, "backup: not a backup file: it does not begin with "
+							 "a manifest.json (is it encrypted, or compressed?)");
 	Parts parts(archive);
 	const auto manifest = parts.next(manifest_name);
 	const auto seal = manifest ? parts.next(seal_name) : manifest;
 	if (!seal)
 		return tl::unexpected(seal.error());
 	if (*seal != seal_of(*manifest, mac_in(*seal)))
-		return altered("manifest.json has another SHA-256 than its seal says");
+		return altered("the SHA-256 of manifest.json does not match its seal");
 	const auto fields = read_manifest(*manifest);
 	if (!fields)
 		return tl::unexpected(fields.error());
@@ -242,7 +242,7 @@ Result<Backup> read_backup(std::string_view archive)
 	try {
 		for (const auto &[name, content] : {std::pair{keys_name, *keys}, {records_name, *records}})
 			if (fields->at("parts").at(name) != json::value(description_of(content)))
-				return altered(text(name, " has another SHA-256 than manifest.json says"));
+				return altered(text(name, " does not match its SHA-256 in manifest.json"));
 		return Backup{.facts = facts_of(*fields),
 			      .manifest = *manifest,
 			      .seal = *seal,
@@ -264,15 +264,15 @@ Result<cluster::RootKey> open_backup(const Backup &backup, const cluster::Bootst
 		if (!root)
 			continue;
 		if (!crypto::equal_in_constant_time(mac_of(*root, backup.manifest), mac_in(backup.seal)))
-			return fail(
-				ErrorKind::forbidden,
-				"backup: its manifest was not written by a node of this cluster: somebody "
-				"without the root key made or changed this file");
+			return fail(ErrorKind::forbidden,
+				    "backup: its manifest was not written by a node of this cluster: the "
+				    "file was created or changed without the root key");
 		return root;
 	}
 	return fail(
 		ErrorKind::forbidden,
-		text("backup: no token of the bootstrap-token file opens it: it takes the secret of ", kids));
+		text("backup: no token in the bootstrap-token file can decrypt it: it needs the secret of ",
+		     kids));
 }
 
 } // namespace neuwerk::daemon

@@ -96,8 +96,8 @@ TEST_CASE("a torn archive is refused at every length, and said to be torn")
 		if (read_backup(std::string_view(archive.bytes).substr(0, bytes)))
 			FAIL(bytes, " bytes are enough");
 	CHECK(refusal_of(std::string_view(archive.bytes).substr(0, 4'000)) ==
-	      "backup: the file ends before state.db does: it was not copied whole");
-	CHECK(refusal_of("PK").find("this file is none") != std::string::npos);
+	      "backup: the file is truncated in state.db: copy it again");
+	CHECK(refusal_of("PK").find("not a backup file") != std::string::npos);
 }
 
 TEST_CASE("the wrong token file does not open it, and the refusal names whose secret is missing")
@@ -106,7 +106,7 @@ TEST_CASE("the wrong token file does not open it, and the refusal names whose se
 	const auto wrong = archive.open({{token_of("k1", 'x'), token_of("k2", 't')}, {}});
 	REQUIRE_FALSE(wrong);
 	CHECK(wrong.error().kind == ErrorKind::forbidden);
-	CHECK(wrong.error().what.ends_with("it takes the secret of k1"));
+	CHECK(wrong.error().what.ends_with("it needs the secret of k1"));
 }
 
 TEST_CASE("who lacks the root key writes no backup of this cluster")

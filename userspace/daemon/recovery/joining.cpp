@@ -23,12 +23,11 @@ constexpr std::string_view aside_infix = ".before-join-";
 tl::unexpected<Error> ask_for_choice(const std::string &store, const std::string &made)
 {
 	return fail(ErrorKind::invalid_argument,
-		    text("join: this node has records of its own, which a cluster does not take: ", made,
-			 ". `neuwerkctl node take-over cluster` joins and sets them aside as ", store,
+		    text("join: this node has records of its own, which cannot be merged into a cluster: ",
+			 made, ". `neuwerkctl node take-over cluster` joins and sets them aside as ", store,
 			 aside_infix,
-			 "<time>; `neuwerkctl node take-over mine` keeps them and founds a cluster with "
-			 "them, which "
-			 "the other nodes join. Then start neuwerkd"));
+			 "<time>; `neuwerkctl node take-over mine` keeps them and creates a cluster from "
+			 "them, which the other nodes join. Then start neuwerkd"));
 }
 
 // A policy of before that was taken over once is not taken over again.
@@ -144,9 +143,8 @@ Result<ClusterConfig> Joining::settle_alone(ClusterConfig cluster, const OwnClus
 	if (is_elsewhere && may_leave)
 		return join_instead(std::move(cluster));
 	if (choice_ == TakeOver::cluster) {
-		log::warning("take-over cluster: no seed of another cluster answers yet: this node goes on "
-			     "with its "
-			     "own records until one does");
+		log::warning("take-over cluster: no seed of another cluster answers yet: this node keeps "
+			     "using its own records until one does");
 		choice_.reset(); // for a later start
 	}
 	return cluster;
@@ -177,7 +175,7 @@ Result<ClusterConfig> Joining::join_instead(ClusterConfig cluster)
 	if (!done)
 		return tl::unexpected(done.error());
 	log::info(text("joined cluster ", entry->identity.cluster_id,
-		       "; the records of before are set aside as ", parts_.store.directory,
+		       "; the previous records are set aside as ", parts_.store.directory,
 		       replacement.aside));
 	return cluster;
 }
@@ -190,7 +188,8 @@ void Joining::finish()
 	const auto done = stays ? stay_apart(parts_.files, parts_.config)
 				: forget_take_over(parts_.files, parts_.config);
 	if (!done)
-		log::warning(text("take-over: it is carried out, but not forgotten: ", done.error().what));
+		log::warning(text("take-over: completed, but the saved choice could not be removed: ",
+				  done.error().what));
 	choice_.reset();
 }
 
@@ -202,9 +201,9 @@ void Joining::ask_whether_heard(Instant now)
 		return;
 	const std::string why = cluster::ask_why_unheard(options(), parts_.files);
 	if (!why.empty())
-		parts_.on_waiting(
-			text("join: ", why,
-			     ": correct cluster.advertise, or open the way to it; then restart neuwerkd"));
+		parts_.on_waiting(text("join: ", why,
+				       ": correct cluster.advertise, or allow connections to that address; "
+				       "then restart neuwerkd"));
 	question_due_ = now + question_period;
 }
 

@@ -122,7 +122,7 @@ Result<Replacement> read_plan(const std::string &content)
 				   .replaced = paths("replaced"),
 				   .dropped = paths("dropped")};
 	} catch (const std::exception &) {
-		return fail(ErrorKind::corrupt, "its plan does not read");
+		return fail(ErrorKind::corrupt, "its plan is unreadable");
 	}
 }
 

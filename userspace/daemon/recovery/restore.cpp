@@ -40,7 +40,7 @@ public:
 		if (is_cluster && !config_.cluster)
 			return fail(ErrorKind::conflict,
 				    text("restore: this is a backup of cluster ", facts.cluster_id,
-					 ", and this node is configured to stand alone: add the section "
+					 ", but this node is configured as standalone: add the section "
 					 "`cluster` with its `bind`"));
 		if (auto vacant = check_vacant(!is_cluster); !vacant)
 			return tl::unexpected(vacant.error());
@@ -69,13 +69,12 @@ public:
 			return tl::unexpected(end.error());
 		const std::string found = describe(*end);
 		if (!wanted_.set_aside)
-			return fail(
-				ErrorKind::conflict,
-				text("restore: nothing was changed; ", found,
-				     "what the other nodes agreed on behind it is lost, and what this one "
-				     "alone had logged takes effect: compare with every node that is left "
-				     "(--check), then add --set-aside where the term, then the index, is "
-				     "highest"));
+			return fail(ErrorKind::conflict,
+				    text("restore: nothing was changed; ", found,
+					 "a restore loses later writes that other nodes committed, and "
+					 "applies entries that only this node logged: run --check on every "
+					 "remaining node, then add --set-aside on the node with the highest "
+					 "term, then the highest index"));
 		const auto done = as_cluster(tokens ? *tokens : cluster::BootstrapTokens{}, std::nullopt,
 					     std::move(*key_pem));
 		return done ? Result<std::string>(found + *done) : done;
@@ -102,10 +101,10 @@ private:
 			return {};
 		for (const std::string &path : {paths_.store_directory, paths_.tls_directory, secret_path_})
 			if (is_there(path) && (with_secret || path != secret_path_))
-				return fail(
-					ErrorKind::conflict,
-					text("restore: this node has a state already: ", path,
-					     ": nothing was changed; --set-aside renames it and goes on"));
+				return fail(ErrorKind::conflict,
+					    text("restore: this node already has state: ", path,
+						 ": nothing was changed; add --set-aside to rename it and "
+						 "continue"));
 		return {};
 	}
 
@@ -165,9 +164,8 @@ private:
 		const std::string &advertise = config_.cluster->advertise;
 		return text("this node is the only voter of epoch ", epoch->epoch, " of cluster ",
 			    epoch->cluster_id,
-			    "\nstart neuwerkd here; nodes of the older epoch are refused: on each "
-			    "`neuwerkctl node "
-			    "reset-identity`, then start it with cluster.join_seed ",
+			    "\nstart neuwerkd here; nodes of the older epoch are refused: on each, run "
+			    "`neuwerkctl node reset-identity`, then start it with cluster.join_seed ",
 			    advertise.substr(0, advertise.rfind(':') + 1),
 			    join_bind_of(*config_.cluster).port, '\n');
 	}
@@ -182,8 +180,9 @@ private:
 		if (!done)
 			return tl::unexpected(done.error());
 		return text("start neuwerkd here",
-			    config_.cluster ? "; it founds a cluster with these records" : "",
-			    ", and no other appliance from the same backup: they would sign tokens as one\n");
+			    config_.cluster ? "; it creates a cluster from these records" : "",
+			    "; do not start a second appliance from this backup: both would use the same "
+			    "token signing key\n");
 	}
 
 	Files &files_;
@@ -204,10 +203,10 @@ Result<> check_restored(const Config &config)
 	const auto finished = finish_replacement(files, path);
 	if (!finished)
 		return fail(ErrorKind::corrupt,
-			    text("records: a restore was cut off (", path, "): ", finished.error().what,
+			    text("records: a restore was interrupted (", path, "): ", finished.error().what,
 				 ": stop neuwerkd and repeat it with --set-aside"));
 	if (*finished)
-		log::info("records: a restore that was cut off is complete now");
+		log::info("records: an interrupted restore is now complete");
 	return {};
 }
 

@@ -42,8 +42,9 @@ public:
 		if (!lock)
 			return tl::unexpected(system_error("open", path, errno));
 		if (flock(lock.get(), LOCK_EX | LOCK_NB) != 0)
-			return fail(ErrorKind::conflict,
-				    text("restore: somebody else looks at the records already, in ", path));
+			return fail(
+				ErrorKind::conflict,
+				text("restore: another process is already checking the records, in ", path));
 		return CopyPlace(path, std::move(lock));
 	}
 	CopyPlace(CopyPlace &&) = default;
@@ -87,10 +88,10 @@ Result<std::string> place_for(std::uint64_t bytes, const Config &config)
 		    free_bytes && *free_bytes >= bytes + spare_bytes)
 			return directory + "/restore-check";
 	return fail(ErrorKind::resource_exhausted,
-		    text("restore: a look at the records needs a copy of ", bytes >> 20,
-			 " MiB for a moment, and leaves neuwerkd its ", config.free_space_min_mib,
+		    text("restore: checking the records needs a temporary copy of ", bytes >> 20,
+			 " MiB, plus a reserve of ", config.free_space_min_mib,
 			 " MiB (storage.free_space_min_mib): neither ", config.paths.state, " nor ",
-			 config.paths.run, " has that much room"));
+			 config.paths.run, " has enough free space"));
 }
 
 // Another one: a WAL was begun anew.
@@ -118,8 +119,8 @@ Result<state::CopyEnd> end_of(const std::string &store, const CopyPlace &place)
 			return end;
 		if (copies == copy_limit_count)
 			return fail(ErrorKind::unavailable,
-				    "restore: the records change faster than they can be copied: writes go "
-				    "on, so nothing is lost");
+				    "restore: the records change faster than they can be copied: the cluster "
+				    "still accepts writes, so nothing is lost");
 	}
 }
 
@@ -160,7 +161,7 @@ Result<std::string> check_archive(Files &files, const std::string &archive, cons
 	const auto opened = open_archive(files, archive, token_path);
 	if (!opened)
 		return tl::unexpected(opened.error());
-	return text("whole, and the token file opens it: ", opened->description);
+	return text("the backup is intact, and the token file decrypts it: ", opened->description);
 }
 
 Result<std::string> key_of_own_records(Files &files, const Config &config)
@@ -173,7 +174,7 @@ Result<std::string> key_of_own_records(Files &files, const Config &config)
 	if (!key_pem && key_pem.error().kind == ErrorKind::not_found)
 		return fail(ErrorKind::conflict,
 			    text("restore: ", paths.tls_directory,
-				 " lacks the key that opens this node's secrets: restore a backup"));
+				 " lacks the key that decrypts this node's secrets: restore a backup"));
 	return key_pem;
 }
 
@@ -185,9 +186,8 @@ std::string describe(const state::CopyEnd &end)
 Result<std::string> check_own_records(Files &files, const Config &config)
 {
 	if (is_there(restoring_path_of(config)))
-		return fail(ErrorKind::conflict,
-			    "restore: one was cut off here: a start of neuwerkd, or the same "
-			    "command again with --set-aside, finishes it first");
+		return fail(ErrorKind::conflict, "restore: an earlier restore was interrupted: to finish it, "
+						 "start neuwerkd or repeat that command with --set-aside");
 	if (const auto key = key_of_own_records(files, config); !key)
 		return key;
 	const std::string store = identity_paths_of(config).store_directory;
@@ -200,7 +200,8 @@ Result<std::string> check_own_records(Files &files, const Config &config)
 	const auto end = end_of(store, *place);
 	if (!end)
 		return tl::unexpected(end.error());
-	return text(describe(*end), "restore on the node where the term, then the index, is highest\n");
+	return text(describe(*end),
+		    "restore on the node with the highest term; if terms are equal, the highest index\n");
 }
 
 int check_restoration(const std::string &config_path, const ClusterFlags &flags, const Restoration &wanted)
@@ -210,8 +211,8 @@ int check_restoration(const std::string &config_path, const ClusterFlags &flags,
 	const auto config = needs_config ? read_config(files, config_path, flags) : Result<Config>();
 	if (!config && config.error().kind == ErrorKind::not_found && !wanted.archive.empty())
 		return refuse({config.error().kind,
-			       text(config.error().what, ": without a configuration name the token file: "
-							 "--bootstrap-token-path FILE")},
+			       text(config.error().what, ": without a configuration file, specify the token "
+							 "file: --bootstrap-token-path FILE")},
 			      exit_config);
 	if (!config)
 		return refuse(config.error(), exit_config);

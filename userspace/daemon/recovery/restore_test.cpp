@@ -117,7 +117,8 @@ TEST_CASE("a cluster comes back on new hardware with the token file alone, in a 
 	world.back_up();
 	const auto checked = world.restore(true, {.only_check = true});
 	REQUIRE_MESSAGE(checked, (checked ? "" : checked.error().what));
-	CHECK(checked->starts_with("whole, and the token file opens it: cluster " + world.cluster_id));
+	CHECK(checked->starts_with("the backup is intact, and the token file decrypts it: cluster " +
+				   world.cluster_id));
 	CHECK(world.names() == std::vector<std::string>{"bootstrap-token"});
 
 	const auto restored = world.restore(true);
@@ -225,12 +226,12 @@ TEST_CASE("what is refused has changed nothing")
 	const std::string path = world.host + "/bootstrap-token", good = *world.files.read(path);
 	REQUIRE(world.files.remove(path));
 	REQUIRE(add_bootstrap_token(world.files, path, "k1", now_ms));
-	refuse(true, "it takes the secret of k1");
+	refuse(true, "it needs the secret of k1");
 	REQUIRE(world.files.write_synced(path, good));
 	std::fstream(world.archive, std::ios::in | std::ios::out | std::ios::binary).seekp(9'000).put('!');
-	refuse(true, "state.db has another SHA-256");
+	refuse(true, "state.db does not match its SHA-256");
 	std::filesystem::resize_file(world.archive, 9'000);
-	refuse(true, "it was not copied whole");
+	refuse(true, "the file is truncated");
 }
 
 TEST_CASE("the last node of a lost cluster goes on alone from its own records, when it is told to")
@@ -250,7 +251,7 @@ TEST_CASE("the last node of a lost cluster goes on alone from its own records, w
 	const auto before = world.names();
 	const auto refused = from_state({});
 	REQUIRE_FALSE(refused);
-	CHECK(refused.error().what.find("is lost") != std::string::npos);
+	CHECK(refused.error().what.find("loses later writes") != std::string::npos);
 	CHECK(world.names() == before);
 	const auto restored = from_state({.set_aside = true});
 	REQUIRE_MESSAGE(restored, (restored ? "" : restored.error().what));

@@ -9,13 +9,14 @@ namespace {
 
 std::string two_clusters(const OwnCluster &own, const SeenSeed &seen)
 {
-	return text("two clusters: cluster.join_seed ", seen.seed, " is of cluster ", seen.member.cluster_id,
-		    ", this node is alone in cluster ", own.cluster_id);
+	return text("two clusters: cluster.join_seed ", seen.seed, " belongs to cluster ",
+		    seen.member.cluster_id, ", this node is alone in cluster ", own.cluster_id);
 }
 
 std::string choice_between(const OwnCluster &own)
 {
-	return text(": `neuwerkctl node take-over cluster` joins the seed's and sets aside what is here (",
+	return text(": `neuwerkctl node take-over cluster` joins the seed's cluster and sets aside this "
+		    "node's data (",
 		    own.made,
 		    "); `neuwerkctl node take-over mine` keeps it, and the nodes of the other cluster join "
 		    "this one");
@@ -34,26 +35,26 @@ Rift judge_seed(const OwnCluster &own, const SeenSeed &seen)
 	if (is_same_cluster(own, member))
 		return {};
 	if (member.cluster_id == own.cluster_id && member.epoch < own.epoch)
-		return {.what = text(
-				"cluster.join_seed ", seen.seed,
-				" is still in the epoch from before this cluster was restored: there "
-				"`neuwerkctl node reset-identity`, then start it with a seed of this one")};
+		return {.what = text("cluster.join_seed ", seen.seed,
+				     " is still in the epoch from before this cluster was restored: on that "
+				     "node, run `neuwerkctl node reset-identity`, then start it with a seed "
+				     "of this cluster")};
 	if (member.cluster_id == own.cluster_id)
-		return {.what = text(
-				"this cluster was restored, and cluster.join_seed ", seen.seed,
-				" is in its new epoch: here `neuwerkctl node reset-identity`, then start "
-				"neuwerkd"),
+		return {.what = text("this cluster was restored, and cluster.join_seed ", seen.seed,
+				     " is in its new epoch: on this node, run `neuwerkctl node "
+				     "reset-identity`, then start neuwerkd"),
 			.is_fault = own.is_alone};
 	if (!own.is_alone)
-		return {.what = text("cluster.join_seed ", seen.seed, " is of another cluster, ",
+		return {.what = text("cluster.join_seed ", seen.seed, " belongs to another cluster, ",
 				     member.cluster_id, ": correct it")};
 	if (own.stays_apart)
 		return {.what = text(two_clusters(own, seen),
-				     " and was told to keep to it: on the nodes of the other one set "
-				     "cluster.join_seed to this "
-				     "node, then `neuwerkctl node take-over cluster`; here remove it")};
+				     " and is set to stay in it: on the nodes of the other cluster, set "
+				     "cluster.join_seed to this node and run `neuwerkctl node take-over "
+				     "cluster`; on this node, remove cluster.join_seed")};
 	if (own.made.empty())
-		return {.what = text(two_clusters(own, seen), ": it has nothing of its own, and joins"),
+		return {.what = text(two_clusters(own, seen),
+				     ": it has no records of its own and joins automatically"),
 			.is_fault = true,
 			.has_choice = true,
 			.may_join = true};

@@ -35,8 +35,8 @@ TEST_CASE("a node that is alone in a cluster of its own is not ready, and says w
 	const Rift rift = judged(alone, member_of("theirs"));
 	CHECK(rift.is_fault);
 	CHECK_FALSE(rift.may_join);
-	for (const char *words : {"10.0.0.1:9601 is of cluster theirs", "alone in cluster mine", "3 accounts",
-				  "take-over cluster", "take-over mine"})
+	for (const char *words : {"10.0.0.1:9601 belongs to cluster theirs", "alone in cluster mine",
+				  "3 accounts", "take-over cluster", "take-over mine"})
 		CHECK_MESSAGE(rift.what.find(words) != std::string::npos, rift.what);
 }
 
@@ -64,18 +64,19 @@ TEST_CASE("a wrong seed takes no cluster of several out of service")
 	several.is_alone = false;
 	const Rift rift = judged(several, member_of("theirs"));
 	CHECK_FALSE(rift.is_fault);
-	CHECK(rift.what.find("of another cluster, theirs: correct it") != std::string::npos);
+	CHECK(rift.what.find("belongs to another cluster, theirs: correct it") != std::string::npos);
 }
 
 TEST_CASE("after a restore whoever is in the older epoch is the one to come anew")
 {
 	const Rift restored = judged(alone, member_of("mine", 1));
 	CHECK_FALSE(restored.is_fault);
-	CHECK(restored.what.find("there `neuwerkctl node reset-identity`") != std::string::npos);
+	CHECK(restored.what.find("on that node, run `neuwerkctl node reset-identity`") != std::string::npos);
 	const Rift left_behind = judged(alone, member_of("mine", 9));
 	CHECK(left_behind.is_fault);
 	CHECK_FALSE(left_behind.may_join);
-	CHECK(left_behind.what.find("here `neuwerkctl node reset-identity`") != std::string::npos);
+	CHECK(left_behind.what.find("on this node, run `neuwerkctl node reset-identity`") !=
+	      std::string::npos);
 }
 
 TEST_CASE("the watch asks the port before the seed's, passes over who is silent, and ends while it looks")

@@ -61,15 +61,15 @@ Result<> ask_for_interfaces(SetupWish &wish, const SetupHost &host, std::istream
 	list_interfaces(host, out);
 	if (!answers)
 		return unchanged(ErrorKind::invalid_argument,
-				 "without a terminal, say --inside and --outside");
+				 "without a terminal, specify --inside and --outside");
 	for (const bool is_outside : {true, false}) {
 		const char *role = is_outside ? "outside" : "inside";
 		const std::string suggested = suggestion(host, wish, is_outside);
 		for (std::string &name = is_outside ? wish.outside : wish.inside; name.empty();) {
-			const auto answer =
-				ask(*answers, out,
-				    text("Which one leads to the ", is_outside ? "internet" : "clients", " (",
-					 role, ")? ", suggested.empty() ? "" : text('[', suggested, "] ")));
+			const auto answer = ask(*answers, out,
+						text("Which interface leads to the ",
+						     is_outside ? "internet" : "clients", " (", role, ")? ",
+						     suggested.empty() ? "" : text('[', suggested, "] ")));
 			if (!answer)
 				return unchanged(ErrorKind::unavailable, "no answer");
 			const auto found = find_interface(host, role, answer->empty() ? suggested : *answer);
@@ -85,9 +85,10 @@ Result<> ask_for_interfaces(SetupWish &wish, const SetupHost &host, std::istream
 void show(const SetupPlan &plan, const SetupWish &wish, const std::string &path, std::ostream &out)
 {
 	out << path << " will be:\n\n"
-	    << plan.config << "\nOnce neuwerkd runs, nothing passes from " << wish.inside << " to "
+	    << plan.config << "\nOnce neuwerkd runs, traffic is blocked from " << wish.inside << " to "
 	    << wish.outside
-	    << " until a policy allows it,\nand the kernel forwards between no interfaces of this host.\n";
+	    << " until a policy allows it.\nKernel IP forwarding is disabled on all interfaces of this "
+	       "host.\n";
 	for (const std::string &warning : plan.warnings)
 		out << "warning: " << warning << '\n';
 }
@@ -95,7 +96,7 @@ void show(const SetupPlan &plan, const SetupWish &wish, const std::string &path,
 Result<> confirm(std::istream *answers, std::ostream &out)
 {
 	if (!answers)
-		return unchanged(ErrorKind::invalid_argument, "without a terminal, say --yes");
+		return unchanged(ErrorKind::invalid_argument, "without a terminal, confirm with --yes");
 	const std::string answer = lower(ask(*answers, out, "Write it? [y/N] ").value_or(""));
 	return answer == "y" || answer == "yes" ? Result<>() : unchanged(ErrorKind::unavailable, "no yes");
 }
@@ -113,14 +114,15 @@ Result<> set_up(Files &files, const std::string &config_path, SetupWish wish, co
 	if (!plan)
 		return tl::unexpected(plan.error());
 	if (before == plan->config) {
-		out << config_path << " says this already\n";
+		out << config_path << " is already up to date\n";
 		return {};
 	}
 	show(*plan, wish, config_path, out);
 	const std::string aside = config_path + ".before-setup";
 	if (before && !wish.may_replace)
-		return unchanged(ErrorKind::conflict,
-				 text(config_path, " exists: --replace keeps it as ", aside));
+		return unchanged(
+			ErrorKind::conflict,
+			text(config_path, " exists: use --replace, which saves the old file as ", aside));
 	Result<> done = wish.is_confirmed ? Result<>() : confirm(answers, out);
 	if (done)
 		done = before ? write_whole(files, aside, *before)

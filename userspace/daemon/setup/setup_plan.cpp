@@ -50,14 +50,14 @@ Services services_to_keep(const SetupWish &wish, const SetupHost &host, const st
 
 std::string config_of(const SetupWish &wish, bool is_generic, const Services &services)
 {
-	std::string config = "# Every key: man neuwerk-config\nversion: 1\n";
+	std::string config = "# All keys are described in: man neuwerk-config\nversion: 1\n";
 	if (!wish.management.empty())
 		config += text("bootstrap: {management_interface: ", yaml_word(wish.management), "}\n");
 	config += "dataplane:\n  ports:\n";
 	for (const auto &[name, side] : {std::pair(wish.inside, "inside"), {wish.outside, "outside"}})
 		config += text("    - {interface: ", yaml_word(name), ", side: ", side,
 			       is_generic ? ", mode: generic" : "", "}\n");
-	config += "  # All that reaches this host itself on these ports.\n  host_services:\n";
+	config += "  # Services of this host that stay reachable on the data ports.\n  host_services:\n";
 	for (const auto &[service, program] : services)
 		config += text("    - {proto: ", format_protocol(service.first), ", port: ", service.second,
 			       '}', program.empty() ? "" : "  # ", program, '\n');
@@ -70,18 +70,17 @@ std::vector<std::string> warnings_about(const SetupInterface &inside, const Setu
 	std::vector<std::string> warnings;
 	for (const SetupInterface &each : {inside, outside})
 		if (each.addresses.empty())
-			warnings.push_back(
-				text(each.name, " has no IPv4 address: nothing passes until it has"));
+			warnings.push_back(text(
+				each.name, " has no IPv4 address: no traffic is forwarded until it has one"));
 	if (!outside.has_default_route)
-		warnings.push_back(inside.has_default_route
-					   ? text("the default route leaves by ", inside.name,
-						  ": are inside and outside swapped?")
-					   : text("no default route leaves by ", outside.name));
+		warnings.push_back(inside.has_default_route ? text("the default route uses ", inside.name,
+								   ": are inside and outside swapped?")
+							    : text("no default route on ", outside.name));
 	for (const Loss &loss : losses)
 		if (loss.is_ipv6)
 			warnings.push_back(text(format_protocol(loss.protocol), ' ', loss.port,
-						" is in use over IPv6, which is off at first: connect by "
-						"IPv4 before you start"));
+						" is in use over IPv6, which is off by default: connect over "
+						"IPv4 before you start neuwerkd"));
 	return warnings;
 }
 
@@ -99,8 +98,8 @@ Result<SetupInterface> find_interface(const SetupHost &host, std::string_view ro
 				 names.empty() ? "none" : names));
 	}
 	if (!found->master.empty())
-		return fail(ErrorKind::invalid_argument,
-			    text(role, ": ", name, " belongs to ", found->master, ": name that"));
+		return fail(ErrorKind::invalid_argument, text(role, ": ", name, " belongs to ", found->master,
+							      ": use that interface instead"));
 	return *found;
 }
 
@@ -112,11 +111,12 @@ Result<SetupPlan> plan_setup(const SetupWish &wish, const SetupHost &host)
 		return tl::unexpected(inside ? outside.error() : inside.error());
 	if (wish.inside == wish.outside)
 		return fail(ErrorKind::invalid_argument,
-			    text(wish.inside, " is named as inside and as outside: for one port, write "
-					      "bootstrap.data_interface by hand: man neuwerk-config"));
+			    text(wish.inside, " cannot be both inside and outside: for a single port, set "
+					      "bootstrap.data_interface in the file: man neuwerk-config"));
 	if (wish.management == wish.inside || wish.management == wish.outside)
-		return fail(ErrorKind::invalid_argument, text("management: ", wish.management,
-							      " is a data port: name a third one, or none"));
+		return fail(ErrorKind::invalid_argument,
+			    text("management: ", wish.management,
+				 " is a data port: choose a third interface, or omit --management"));
 	if (!wish.management.empty())
 		if (const auto found = find_interface(host, "management", wish.management); !found)
 			return tl::unexpected(found.error());
@@ -126,7 +126,7 @@ Result<SetupPlan> plan_setup(const SetupWish &wish, const SetupHost &host)
 		       warnings_about(*inside, *outside, losses)};
 	if (const auto valid = parse_config(plan.config); !valid)
 		return fail(ErrorKind::conflict,
-			    text("this host needs a configuration by hand: ", valid.error().what));
+			    text("this host must be configured manually: ", valid.error().what));
 	return plan;
 }
 

@@ -101,10 +101,10 @@ TEST_CASE_FIXTURE(Setting, "nothing is written without a yes")
 	wish.is_confirmed = false;
 	CHECK(refusal("\n") == "nothing was changed: no yes");
 	CHECK(refusal("") == "nothing was changed: no yes");
-	CHECK(refusal() == "nothing was changed: without a terminal, say --yes");
+	CHECK(refusal() == "nothing was changed: without a terminal, confirm with --yes");
 	wish = {.is_confirmed = true};
 	CHECK(refusal("eth0\n") == "nothing was changed: no answer");
-	CHECK(refusal() == "nothing was changed: without a terminal, say --inside and --outside");
+	CHECK(refusal() == "nothing was changed: without a terminal, specify --inside and --outside");
 }
 
 TEST_CASE_FIXTURE(Setting, "nobody is cut off, so the first start does not refuse")
@@ -152,7 +152,7 @@ TEST_CASE_FIXTURE(Setting, "a bond is generic, its member is refused, and an odd
 {
 	host.interfaces[1].master = "a,side#{";
 	host.interfaces.push_back({.name = "a,side#{", .is_stacked = true});
-	CHECK(refusal() == "inside: eth1 belongs to a,side#{: name that");
+	CHECK(refusal() == "inside: eth1 belongs to a,side#{: use that interface instead");
 	wish.inside = "a,side#{";
 	REQUIRE(run());
 	CHECK(written().dataplane.ports[0].interface == "a,side#{");
@@ -166,9 +166,9 @@ TEST_CASE_FIXTURE(Setting, "one card has one role, and more services than fit ar
 	wish.management = "";
 	for (std::uint16_t port = 100; port < 100 + NW_HOST_SERVICE_LIMIT; port++)
 		add_socket("many", "0.0.0.0", port);
-	CHECK(refusal().starts_with("this host needs a configuration by hand: dataplane.host_services"));
+	CHECK(refusal().starts_with("this host must be configured manually: dataplane.host_services"));
 	wish.inside = "eth0";
-	CHECK(refusal().starts_with("eth0 is named as inside and as outside"));
+	CHECK(refusal().starts_with("eth0 cannot be both inside and outside"));
 }
 
 TEST_CASE_FIXTURE(Setting, "a configuration that is there is replaced on request only, and kept")

@@ -126,7 +126,7 @@ TEST_CASE("a second instance is refused with the pid of the first")
 	const auto second = lock_instance(lock.path.data());
 	REQUIRE_FALSE(second);
 	CHECK(second.error().kind == ErrorKind::conflict);
-	CHECK(second.error().what == "another neuwerkd runs already: " + std::string(lock.path.data()) +
+	CHECK(second.error().what == "another neuwerkd is already running: " + std::string(lock.path.data()) +
 					     " is held by pid " + std::to_string(getpid()));
 	first->reset();
 	CHECK(lock_instance(lock.path.data()));

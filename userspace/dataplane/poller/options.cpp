@@ -11,16 +11,16 @@ std::optional<Options> parse_options(int argc, char **argv, int &exit_code)
 {
 	Options options;
 	std::string level = "info";
-	CLI::App app(
-		"The poller of a Neuwerk appliance: begins flows, translates their first packets, ends them.",
-		"neuwerk-dataplane");
+	CLI::App app("The Neuwerk poller (slow path). It creates flows, applies NAT to their first packets "
+		     "and expires them.",
+		     "neuwerk-dataplane");
 	app.add_option("--bpffs", options.bpffs, "directory of the pinned maps")->capture_default_str();
-	app.add_option("--run", options.run, "directory of lock and socket")->capture_default_str();
+	app.add_option("--run", options.run, "directory for the lock file and socket")->capture_default_str();
 	app.add_option("--core", options.core, "pin the packet thread to this core")
 		->check(CLI::Range(0, 1023));
 	app.add_option("--log-level", level, "debug, info, warning or error")->capture_default_str();
 	app.add_flag("--standby", options.is_standby,
-		     "get ready while another poller serves, then stop until SIGCONT");
+		     "initialise while another poller runs, then pause until SIGCONT");
 	try {
 		app.parse(argc, argv);
 	} catch (const CLI::ParseError &error) {

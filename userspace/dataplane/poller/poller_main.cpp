@@ -151,7 +151,7 @@ Result<> poll_until_stopped(const Options &options, Maps &maps, DataPorts &ports
 	// the library cannot open another in its place.
 	netlink.on_lost_port([] {
 		if (!stop_requested.exchange(true))
-			log::info("a data port was made anew: another poller has to take over");
+			log::info("a data port was recreated: another poller has to take over");
 	});
 	PacketLoop loop({maps, ports, tracker, next_hops, netlink, subscribers, *sleep, config.port_count});
 	loop.run(stop_requested);

@@ -118,7 +118,7 @@ public:
 				break;
 		}
 		if (judge.is_outdated())
-			return {grpc::StatusCode::ABORTED, "another policy is in force by now: ask again"};
+			return {grpc::StatusCode::ABORTED, "the active policy has changed: try again"};
 		return grpc::Status::OK;
 	}
 

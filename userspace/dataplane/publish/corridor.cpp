@@ -283,7 +283,7 @@ Result<Explanation> Corridor::explain(const model::Packet &question)
 {
 	if (!question.is_of_one_family())
 		return fail(ErrorKind::invalid_argument,
-			    "source and destination are of two families: a packet is IPv4 or IPv6");
+			    "source and destination must both be IPv4 or both be IPv6");
 	std::array<std::uint8_t, 6> mac;
 	std::copy_n(state_->maps.config.as<nw_config>()->port[state_->question_port].mac, mac.size(),
 		    mac.begin());

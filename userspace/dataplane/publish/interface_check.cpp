@@ -157,10 +157,9 @@ std::string native_advice(const std::string &name)
 		return "ena keeps half of its queues for XDP: `ethtool -L " + name + " combined " +
 		       std::to_string(queues.most / 2) + '`';
 	if (driver == "virtio_net")
-		return "this virtual machine's host merges packets or leaves checksums out, and lets nobody "
-		       "switch that off: `mode: generic`, or a card without guest_tso4, guest_tso6, "
-		       "guest_ecn, "
-		       "guest_ufo and guest_csum";
+		return "the hypervisor merges packets or omits checksums, and the guest cannot disable that: "
+		       "use `mode: generic`, or a card without guest_tso4, guest_tso6, guest_ecn, guest_ufo "
+		       "and guest_csum";
 	return generic + ", a large MTU may be too much for it: `ip link set dev " + name + " mtu 1500`";
 }
 

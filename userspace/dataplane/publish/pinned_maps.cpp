@@ -231,7 +231,7 @@ Result<> drop_other_version(const std::string &directory)
 		return {};
 	log::warning(text("what is pinned in ", directory, " is of ABI version ", version,
 			  ", this is version ", NW_ABI_VERSION,
-			  ": it is replaced, and connections through this node begin anew"));
+			  ": it is replaced, and connections through this node must be re-established"));
 	std::vector<std::filesystem::path> pins;
 	for (const auto &entry : std::filesystem::directory_iterator(directory))
 		if (const std::string name = entry.path().filename().string();
