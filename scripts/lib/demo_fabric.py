@@ -35,7 +35,7 @@ def play(demo: Demo, cluster: Cluster) -> None:
     eventually(lambda: not any(node.info()["is_leader"] for node in nodes), "no leader")
     demo.show(second, "block", FAR, "--for", "5s", "--reason", "a scanner")
     eventually(lambda: all(node.ctl("blocks") for node in nodes), "all have it", 1)
-    demo.expect("a block is in force in XDP on all three", not any(passes(node, FAR, 0.3) for node in nodes))
+    demo.expect("a block is enforced in XDP on all three", not any(passes(node, FAR, 0.3) for node in nodes))
     demo.expect("other addresses pass", all(passes(node, SERVER) for node in nodes))
     demo.expect("the block ends by itself", all(passes(node, FAR) for node in nodes))
 

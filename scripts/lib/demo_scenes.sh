@@ -161,7 +161,7 @@ demo_look_inside() {
 		jq -c '[.[].formatted | select(.value.sequence > 0)][:2][] | {line: .key} +
 			(.value | {sequence, protocol, kind, seen, judged_generation, next_hop, traffic})' |
 		sed 's/^/      /' || true
-	expect "bpftool reads the generation that is in force" \
+	expect "bpftool reads the active generation" \
 		test "$(bpftool -j map dump pinned "$pins/policy_active" | jq '.[0].formatted.value.generation')" = 1
 }
 
@@ -206,6 +206,6 @@ demo_summary() {
 
 # demo_simulation BINARIES: the scenario without privileges; nothing of it touches a packet of this machine.
 demo_simulation() {
-	say "SIMULATION: the same corridor, compiled for user space, walks the scenario packet by packet."
+	say "SIMULATION: the same packet pipeline, compiled for user space, walks the scenario packet by packet."
 	"$1/neuwerk-sim" tests/packets/transcripts/demo.txt
 }

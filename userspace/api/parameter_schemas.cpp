@@ -19,7 +19,7 @@ constexpr std::string_view plain = R"("schema": {"type": "string"})";
 constexpr Parameter query[] = {
 	{"alertable", R"("schema": {"type": "boolean"}, "description": "false: all")"},
 	{"alertable_only", R"("schema": {"type": "boolean"}, "description": "the same as alertable")"},
-	{"before", R"("schema": {"type": "string"}, "description": "id of the rule that it will stand before; by default it stays where it is, and a new one is the last")"},
+	{"before", R"("schema": {"type": "string"}, "description": "id of the rule to insert it before; by default it stays where it is, and a new one is the last")"},
 	{"canary", R"("schema": {"type": "array", "items": {"type": "string"}}, "description": "node ids of the first stage")"},
 	{"confirm", R"("schema": {"type": "integer", "minimum": 1, "maximum": 86400}, "description": "seconds; without POST /api/v1/policy/confirm until then the policy from before returns")"},
 	{"consistency", R"("schema": {"type": "string", "enum": ["leader", "local"]})"},

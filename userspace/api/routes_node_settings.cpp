@@ -31,7 +31,7 @@ struct SettingTexts {
 			}, "required": [")", of.field, R"(", "expires_at"]})");
 		update_schema = text(R"({"type": "object", "properties": {")", of.field, R"(": )", word, R"(,
 			"ttl_secs": {"type": ["integer", "null"], "minimum": 1, "maximum": )", choice_longest_s, R"(,
-			"description": "then it ends by itself"}}, "required": [")", of.field, R"("]})");
+			"description": "seconds until it expires"}}, "required": [")", of.field, R"("]})");
 		// clang-format on
 	}
 

@@ -38,7 +38,7 @@ constexpr std::string_view explanation_schema = R"({"type": "object", "propertie
 "policy_allows": {"type": "boolean", "description": "without allowed: something else than the policy drops the packet, see why"},
 "ingress": {"type": "string"}, "egress": {"type": "string"}, "gateway": {"type": "string"},
 "external_address": {"type": "string", "description": "what the outside sees"}}})";
-constexpr std::string_view pair_schema = R"({"description": "two documents or revisions; or one document, which is compared with ?revision=, else with the policy that stands", "type": "object", "properties": {
+constexpr std::string_view pair_schema = R"({"description": "two documents or revisions; or one document, which is compared with ?revision=, else with the current policy", "type": "object", "properties": {
 "from": {"type": ["object", "string", "integer", "null"]}, "to": {"type": ["object", "string", "integer", "null"]}}})";
 constexpr std::string_view difference_schema = R"({"type": "object", "properties": {
 "equivalent": {"type": "boolean", "description": "no packet is treated differently"},
@@ -49,7 +49,7 @@ constexpr std::string_view difference_schema = R"({"type": "object", "properties
 "opens": {"type": "integer", "description": "pairs of rules, before and now, between which packets begin to pass; 1000 with closes at most"},
 "closes": {"type": "integer", "description": "the same for packets that cease to pass"},
 "closes_everything": {"type": "boolean", "description": "something passes before, nothing now"},
-"flows": {"type": ["object", "null"], "description": "of this node, today; null: nobody knows", "properties": {
+"flows": {"type": ["object", "null"], "description": "of this node, today; null: unknown", "properties": {
 "active": {"type": "integer"}, "judged": {"type": "integer", "description": "at most 100000 of them, within a second"},
 "ending": {"type": "integer", "description": "of those judged"}}},
 "examples": {"type": "array", "items": {"type": "object"}}}})";

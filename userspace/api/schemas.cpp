@@ -186,7 +186,7 @@ std::vector<Schema> all_schemas()
 "connected": {"type": "boolean"}, "heard_ms": {"type": ["integer", "null"], "description": "round trip"},
 "clock_offset_ms": {"type": ["integer", "null"], "description": "from the middle one of all members"},
 "last_error": {"type": ["string", "null"]},
-"dataplane_applied_rev": {"type": ["integer", "null"], "description": "revision of the policy that its packets are judged by; null: not heard yet"},
+"dataplane_applied_rev": {"type": ["integer", "null"], "description": "revision of the policy that the node enforces; null: not reported yet"},
 "policy_fault": {"type": ["string", "null"], "description": "why that is not the newest"},
 "certificate_expires_at": {"type": ["string", "null"], "format": "date-time"},
 "matched_index": {"type": ["integer", "null"], "description": "null: only the leader knows"},

@@ -193,7 +193,7 @@ Result<> Driver::State::install(const SnapshotInfo &snapshot, const HardState &n
 {
 	const auto path = arriving.find(snapshot.token);
 	if (path == arriving.end())
-		return fail(ErrorKind::internal, "snapshot: the core installs one that nobody brought");
+		return fail(ErrorKind::internal, "snapshot: the core installs one that was not received");
 	const Applied applied{snapshot.index, snapshot.term};
 	if (auto begun = log.begin_install(next, applied); !begun)
 		return begun;

@@ -222,7 +222,7 @@ int run(const std::string &config_path, const ClusterFlags &flags)
 		return exit_ok;
 	const Error &error = lived.error().error;
 	const bool is_tried_again = may_pass(exit_code_of(lived.error().step, error.kind));
-	notify.status(text(is_tried_again ? "tried again: " : "needs somebody: ", error.what));
+	notify.status(text(is_tried_again ? "tried again: " : "action required: ", error.what));
 	return refuse_start(lived.error());
 }
 
