@@ -25,22 +25,32 @@ HEAD = """\
 
 <!-- Generated from the crates by scripts/lib/third_party.py; change `Cargo.lock`. -->
 
-Libraries come from Debian 12, which patches them; their licences lie in `/usr/share/doc/PACKAGE/copyright`. The
-exceptions are raft-rs and foca. They and what they need come from crates.io, unchanged, in the versions and with the
-SHA-256 that `cmake/rust/Cargo.lock` pins. Nobody patches these for us: a new version is a change of that file.
+Neuwerk uses libraries from Debian 12, which provides their security updates. Their licences are in
+`/usr/share/doc/PACKAGE/copyright`.
+
+The exceptions are the Rust crates raft-rs and foca, and their dependencies. They come unmodified from crates.io.
+`cmake/rust/Cargo.lock` pins each version and its SHA-256 checksum. Debian updates do not cover these crates. To update
+one, change the lock file and rebuild.
+
+## Licences
+
+`scripts/tidy` checks that this page matches the lock file. It also checks that each crate can be used under the allowed
+licences: {allowed}.
+MPL-2.0 is allowed for foca only. The licence texts are in the crates.
+
+## Known advisories
+
+RUSTSEC-2024-0437 describes a stack overflow on deeply nested messages in the `protobuf` crate before 3.7.2. It does not
+affect Neuwerk, because raft-rs uses only an error type from that crate. `prost` decodes the messages, and peers send them
+in Neuwerk's own format.
+
+## Crates
 
 | Part | Meaning |
 |---|---|
-| linked | its code is in `neuwerkd` |
-| build | runs while building, or generates code |
-| unused | pinned, but neither compiled nor run here: for another operating system, or for an option that is off |
-
-`scripts/tidy` checks that this page lists what the lock file pins, and that each crate may be used under licences of
-this list alone: {allowed}; foca under MPL-2.0.
-Their texts lie in the crates.
-
-Known advisories: RUSTSEC-2024-0437 (a deeply nested message exhausts the stack of `protobuf` before 3.7.2) does not
-reach us. raft-rs names an error type of that crate; messages are decoded by `prost`, and a peer's arrive as our own.
+| linked | The crate is linked into `neuwerkd`. |
+| build | The crate runs or generates code during the build. |
+| unused | The crate is pinned but not compiled. It serves another operating system or a disabled feature. |
 
 | Crate | Version | Licence | Part |
 |---|---|---|---|

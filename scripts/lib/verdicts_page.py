@@ -7,7 +7,7 @@ FATES = [
     ("forward", "The packet is sent out through a data port."),
     ("slow", "XDP passes the packet to the poller, the user-space slow path. The poller then assigns its own verdict."),
     ("kernel", "The packet is delivered to the network stack of the appliance itself.\n\n"
-               "DHCP replies (UDP port 67 to 68, or 547 to 546 for DHCPv6) reach the host, so a data port can obtain a lease.\n"
+               "DHCP replies (to UDP port 68, or 546 for DHCPv6) reach the host, so a data port can obtain a lease.\n"
                "Neuwerk does not relay DHCP. It drops the broadcast requests of clients as `dropped_not_for_us`."),
     ("drop", "The packet is dropped."),
 ]
