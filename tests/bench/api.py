@@ -159,9 +159,9 @@ def measure(bench, rounds, seconds):
         puts.append(bench.put_policy(seconds))
         ones.append(bench.put_records(seconds, 1))
         many.append(bench.put_records(seconds, WRITER_COUNT))
-    charts = [chart.Chart(title, "a second", {name: [each["per_s"] for each in results] for name, results in rows.items()}, is_less_better=False)
-              for title, rows in (("Authenticated GETs over TLS", {"neuwerk": stats, "nginx, a file of that size": nginx}),
-                                  ("Durable writes of one node", {"neuwerk, 1 writer": ones, f"neuwerk, {WRITER_COUNT} writers": many}))]
+    charts = [chart.Chart(title, "per second", {name: [each["per_s"] for each in results] for name, results in rows.items()}, is_less_better=False)
+              for title, rows in (("Authenticated GETs over TLS", {"neuwerk": stats, "nginx, static file of equal size": nginx}),
+                                  ("Durable writes on one node", {"neuwerk, 1 writer": ones, f"neuwerk, {WRITER_COUNT} writers": many}))]
     return charts, report(stats, nginx, syncs, puts, ones, many)
 
 

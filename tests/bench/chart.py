@@ -51,7 +51,7 @@ def bars(chart: Chart, top: int) -> Iterator[str]:
         return min(value / longest, 1) * BAR_WIDTH
 
     yield (f'<text class="title" x="{MARGIN}" y="{top + 30}">{escape(chart.title)}<tspan class="faint" dx="10" font-weight="400">'
-           f'{escape(chart.unit)}, {"less" if chart.is_less_better else "more"} is better</tspan></text>')
+           f'{escape(chart.unit)}, {"lower" if chart.is_less_better else "higher"} is better</tspan></text>')
     for row, (label, median) in enumerate(medians.items()):
         y, values = top + HEAD_HEIGHT + row * ROW_HEIGHT, chart.samples[label]
         yield f'<text x="{left - 10}" y="{y + 13}" text-anchor="end">{escape(label)}</text>'
@@ -102,4 +102,4 @@ def write(options: argparse.Namespace, charts: Sequence[Chart], more: Mapping[st
         whole = {"command": command, "machine": machine(), "charts": [dataclasses.asdict(chart) for chart in charts], **(more or {})}
         options.json.write_text(json.dumps(whole, indent=1))
     if options.svg:
-        options.svg.write_text(svg(charts, ["Bars are medians; lines reach from the least sample to the greatest.", f"{command} · {machine()}"]))
+        options.svg.write_text(svg(charts, ["Bars are medians; whiskers show the minimum and maximum.", f"{command} · {machine()}"]))

@@ -54,8 +54,8 @@ def charts(results: list[Figures]) -> list[chart.Chart]:
     """A sample is one set of rules."""
     return [chart.Chart(title, unit, {f"neuwerk, {size:,} rules, {family}": [each[figure] for each in those]
                                       for size, those in by_size(results).items() for family, figure in zip(("IPv4", "IPv6"), figures, strict=True)})
-            for title, unit, *figures in (("A lookup in XDP, 4,096 keys", "ns", "ns_4096", "ipv6_ns"),
-                                          ("Compiling", "seconds", "compile_s", "ipv6_compile_s"))]
+            for title, unit, *figures in (("Lookup time in XDP, 4,096 keys", "ns", "ns_4096", "ipv6_ns"),
+                                          ("Compile time", "seconds", "compile_s", "ipv6_compile_s"))]
 
 
 def report(results: list[Figures]) -> None:

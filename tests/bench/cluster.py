@@ -141,7 +141,7 @@ def writes(cluster, directory, rounds, seconds):
                       f"   p99 {middle['p99_us'] / 1000:7.2f} ms", flush=True)
             ratio = statistics.median(a["per_s"] / b["per_s"] for a, b in zip(results["neuwerk"], results["etcd"]))
             numbers[f"ratio_{clients}"] = ratio
-            charts.append(chart.Chart(f"Durable writes on three nodes, {clients} at a time", "a second",
+            charts.append(chart.Chart(f"Durable writes on three nodes, {clients} at a time", "per second",
                                       {name: [one["per_s"] for one in each] for name, each in results.items()}, is_less_better=False))
             met = f"   {goal(ratio >= WRITES_GOALS[clients])}: at least {WRITES_GOALS[clients]} x" if clients in WRITES_GOALS else ""
             print(f"neuwerk / etcd, {clients:3} clients {ratio:6.2f} x{met}", flush=True)

@@ -76,7 +76,7 @@ def measure_all(arguments):
             rates[way.name].append(seen["completed"] / seen["seconds"])
             incomplete += way.name == "neuwerk" and seen["completed"] != arguments.count
     print("late: took longer than 0.9 s, as after a lost or refused SYN")
-    chart.write(arguments, [chart.Chart("Short TCP connections to one server", "a second", rates, is_less_better=False)])
+    chart.write(arguments, [chart.Chart("Short TCP connections to one server", "per second", rates, is_less_better=False)])
     return incomplete
 
 

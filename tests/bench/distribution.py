@@ -129,7 +129,7 @@ def main() -> None:
             show(count, kind.name, [rows[-1][column] for column in COLUMNS])
         ours, theirs = rows
         charts += [chart.Chart(f"{title}, {count:,} streams", unit, {Neuwerk.name: [ours[column]], Etcd.name: [theirs[column]]})
-                   for title, unit, column in (("A push to all", "seconds", "push s"), ("Memory of one", "KiB", "KiB/stream"))]
+                   for title, unit, column in (("Time to push a policy", "seconds", "push s"), ("Memory per stream", "KiB", "KiB/stream"))]
         show(count, "ratio", [ours[column] / theirs[column] for column in COLUMNS])
         goals += [(f"KiB per stream at {count}", ours["KiB/stream"], GOAL_KIB),
                   (f"bundles sent in the storm of {count}", ours["resent"], 0)]

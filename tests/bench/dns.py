@@ -30,7 +30,7 @@ from appliance import BINARIES, Appliance, Process, eventually  # noqa: E402
 LIVE, DEAD, PACE = 5300, 5301, 5000  # two ports; queries a second while times are taken
 NAMES = {"cached": 1000, "uncached": 200_000, "first upstream dead": 200_000}
 SERVERS = ("neuwerkd", "dnsmasq", "unbound")
-CHARTS = [("cached", "per core", "queries a CPU-second"), ("uncached", "per core", "queries a CPU-second"), ("first upstream dead", "p99", "p99 in ms")]
+CHARTS = [("cached", "per core", "queries per CPU-second"), ("uncached", "per core", "queries per CPU-second"), ("first upstream dead", "p99", "p99 in ms")]
 GOALS = [("cached", "unbound", 1.0), ("cached", "dnsmasq", 2.0), ("uncached", "dnsmasq", 1.5)]
 
 
@@ -91,7 +91,7 @@ def measure(appliance: Appliance, server: str, mode: str) -> dict[str, float]:
 
 def report(samples: dict[tuple[str, str], list[dict[str, float]]]) -> None:
     median = {key: {figure: statistics.median(each[figure] for each in rounds) for figure in rounds[0]} for key, rounds in samples.items()}
-    print(f"\n{'':30}{'queries a CPU-second':>22}{'':20}{'a second':>10}{f'p99 at {PACE}/s':>16}")
+    print(f"\n{'':30}{'queries per CPU-second':>22}{'':20}{'a second':>10}{f'p99 at {PACE}/s':>16}")
     for (mode, server), figures in median.items():
         cores = [each["per core"] for each in samples[mode, server]]
         print(f"{mode:20}{server:10}{figures['per core']:22,.0f}{f'{min(cores):,.0f} to {max(cores):,.0f}':>20}"

@@ -106,7 +106,7 @@ def main() -> None:
     every = sorted(ms for name, values in samples.items() if name.startswith("neuwerk") for ms in values)
     chart.say_goal("ms of an edit, p50", statistics.median(every), at_most=GOAL_MS)
     chart.say_goal("ms of an edit, p99", every[len(every) * 99 // 100], at_most=GOAL_MS)
-    chart.write(options, [chart.Chart(f"One rule of {options.rules:,} is in force", "ms", samples)])
+    chart.write(options, [chart.Chart(f"Time to apply one edit among {options.rules:,} rules", "ms", samples)])
 
 
 if __name__ == "__main__":

@@ -33,7 +33,7 @@ from appliance import BINARIES, eventually  # noqa: E402
 EVENT_PAUSE_S, EVENT_PATIENCE_S = 0.2, 5
 SETTLING_S = 110  # all have greeted each other, and their streams have ended
 IDLE_S = SPLIT_S = 60
-DRAWN = ("idle, B/s a member", "event, p99 ms", "killed: down everywhere, p50 s", "whole after a split, s")
+DRAWN = ("idle traffic, B/s per member", "event latency, p99 ms", "killed: detected by all, p50 s", "recovery from a partition, s")
 
 
 class Ours(Member):
@@ -134,21 +134,21 @@ def measure(kind: type, count: int) -> dict[str, float]:
     with Lan("bench-fabric", count + OPTIONS.kills) as lan:
         agents = [kind(lan, index) for index in range(count)]
         started = time.monotonic()
-        figures = {"whole after the last start, s": last_time(agents, kind.UP, count - 1 + (kind is Serf)) - started}
+        figures = {"converged after last start, s": last_time(agents, kind.UP, count - 1 + (kind is Serf)) - started}
         time.sleep(SETTLING_S)
         sent, used = sent_bytes(lan), cpu_ms(agents)
         time.sleep(IDLE_S)
-        figures["idle, B/s a member"] = (sent_bytes(lan) - sent) / IDLE_S / count
-        figures["idle, ms of CPU/s a member"] = (cpu_ms(agents) - used) / IDLE_S / count
+        figures["idle traffic, B/s per member"] = (sent_bytes(lan) - sent) / IDLE_S / count
+        figures["idle, ms of CPU/s per member"] = (cpu_ms(agents) - used) / IDLE_S / count
         percentiles = statistics.quantiles(spread_ms(agents, kind), n=100)
-        figures["event, p50 ms"], figures["event, p99 ms"] = percentiles[49], percentiles[98]
+        figures["event latency, p50 ms"], figures["event latency, p99 ms"] = percentiles[49], percentiles[98]
         figures["falsely declared down"] = sum(len(each.times_of(kind.DOWN)) for each in agents)
-        figures["whole after a split, s"] = heal_s(lan, agents, kind)
+        figures["recovery from a partition, s"] = heal_s(lan, agents, kind)
         time.sleep(EVENT_PATIENCE_S)
         figures["a joiner known to all, max s"] = max(join_s(lan, agents, kind) for _ in range(OPTIONS.kills))
         time.sleep(EVENT_PATIENCE_S)
         suspicions, deaths = zip(*(kill_s(agents, kind) for _ in range(OPTIONS.kills)), strict=True)
-        for name, times in (("suspected", suspicions), ("down everywhere", deaths)):
+        for name, times in (("suspected", suspicions), ("detected by all", deaths)):
             figures[f"killed: {name}, p50 s"], figures[f"killed: {name}, max s"] = statistics.median(times), max(times)
         return figures
 
@@ -214,7 +214,7 @@ def main() -> None:
             cuts = statistics.quantiles(times, n=100, method="inclusive")
             print(f"{OPTIONS.nodes} daemons, revocation to refusal by {name}: p50 {cuts[49]:.1f} ms, p99 {cuts[98]:.1f} ms", flush=True)
     for count in map(int, filter(None, OPTIONS.crowds.split(","))):
-        print(f"{count} members, idle: {idle_bytes(count):.0f} B/s a member", flush=True)
+        print(f"{count} members, idle: {idle_bytes(count):.0f} B/s per member", flush=True)
     chart.write(OPTIONS, charts)
 
 

@@ -93,7 +93,7 @@ def main() -> None:
         ours.prepare(MASQUERADE, WARMING_FLOWS)
         ours.begin_flows(0, MANY_FLOWS)
         times = over_bare(ours, MANY_FLOWS, options.rounds)
-    chart.write(options, [chart.Chart("New flows", "a second of CPU", rates, is_less_better=False)], {"over_bare_ns": times})
+    chart.write(options, [chart.Chart("New flows", "per CPU-second", rates, is_less_better=False)], {"over_bare_ns": times})
 
 
 if __name__ == "__main__":

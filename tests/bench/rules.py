@@ -18,7 +18,7 @@ from modes import FORWARDING  # noqa: E402
 GOALS = {10_000: 10, 100_000: 20}  # rules: times the packets of the best set of nftables
 NETWORK = ipaddress.IPv4Network("100.64.0.0/10")
 SLOT_BITS, SERVICE_COUNT, KEY_COUNT, SEED = 5, 200, 4096, 1
-OURS, LINEAR, SET, MAP = "neuwerk", "nft, a rule each", "nft, one set of ranges", "nft, verdict map to chains"
+OURS, LINEAR, SET, MAP = "neuwerk", "nft, linear chain", "nft, one set of ranges", "nft, verdict map to chains"
 
 
 @dataclasses.dataclass
