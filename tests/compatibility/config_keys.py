@@ -38,7 +38,7 @@ def documented(texts: Texts) -> Iterator[tuple[str, list[str]]]:
 def knot_keys(texts: Texts) -> Iterator[str]:
     """The keys of `[server.cluster]`: those of its paragraph, and those of a fabric from `event_acl` on."""
     page = texts[f"{REFERENCE}/fabric.md"]
-    sentence = page.partition("`[server.cluster]`")[2].partition(": ")[2].partition(". ")[0]
+    sentence = page.replace("\n", " ").partition("`[server.cluster]`")[2].partition(": ")[2].partition(". ")[0]
     entry = [key for cells in table(page, "Key of an entry") for key in keys_in(cells[0])]
     yield from (f"server.cluster.{key}" for key in (*codes(sentence), *entry[entry.index("event_acl"):]))
 
@@ -53,8 +53,9 @@ def config_keys(texts: Texts) -> Iterator[str]:
             inner |= {"type", "cluster.name", *(["name"] if key == "caches[]" else [])}
         keys |= {key, *(f"{key}.{each}" for each in inner)}
     # Keys of the earlier Rust implementation appear in two paragraphs, or only in the source.
-    keys |= {key for line in re.findall(r"^[A-Z].*`runtime\.\*`.*$|^The keys of `cluster\.store`.*$", page, re.MULTILINE)
-             for key in codes(line) if "." in key}
+    keys |= {key for paragraph in page.split("\n\n")
+             if re.match(r"[A-Z].*`runtime\.\*`|The keys of `cluster\.store`", paragraph, re.DOTALL)
+             for key in codes(paragraph) if "." in key}
     sections = {key.partition(".")[0] for key in keys}
     keys |= {word for word in read if "." in word and word.partition(".")[0] in sections}
     if "cluster.bind" in keys:  # both places of the same keys
