@@ -46,6 +46,7 @@ class InstallDeps(Pretence):
         self.pretend("scripts/lib/fetch_crates.py", "echo crates fetched")
         self.pretend("scripts/lib/fetch_ruff.sh", "exit 0")
         self.pretend("scripts/lib/fetch_kernels.sh", "exit 0")
+        self.pretend("scripts/lib/fetch_promtool.sh", "exit 0")
         (self.folder / "usr" / "sbin").mkdir(parents=True, exist_ok=True)
         shutil.copy(SCRIPTS / "install-deps", self.folder / "scripts")
         return self.run_bash(self.folder / "scripts" / "install-deps", *groups)
