@@ -34,7 +34,7 @@ endforeach()
 # README and every page that it leads to, beside each other as in the source tree.
 install(FILES README.md CONTRIBUTING.md CHANGELOG.md LAYERS LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(FILES bpf/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR}/bpf)
-install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR})
+install(DIRECTORY docs monitoring DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(FILES ${packaging}/config.yaml DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
 
 # nw_man_page(NAME SECTION PAGE): from a page of docs/reference.

@@ -5,4 +5,5 @@ endif()
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 add_test(NAME pages_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/pages_test.py)
+add_test(NAME monitoring_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/monitoring_test.py)
 nw_live_programs(docs)

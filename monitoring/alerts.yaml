@@ -1,0 +1,126 @@
+# Prometheus alert rules for Neuwerk. They expect the scrape job "neuwerk". See docs/how-to/monitoring.md.
+groups:
+  - name: neuwerk
+    rules:
+      - alert: NeuwerkDown
+        expr: up{job="neuwerk"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Prometheus cannot scrape neuwerkd.
+          description: Run systemctl status neuwerkd on the node.
+
+      - alert: NeuwerkNotReady
+        expr: node_check_ok{job="neuwerk", check!="flow_table_headroom"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: The readiness check {{ $labels.check }} fails.
+          description: Run neuwerkctl ready on the node.
+
+      - alert: NeuwerkPollerRestarting
+        expr: increase(poller_restarts_total{job="neuwerk"}[15m]) > 2.5
+        labels: {severity: warning}
+        annotations:
+          summary: The poller restarts repeatedly. New connections fail during each restart.
+          description: Read journalctl -u neuwerkd.
+
+      - alert: NeuwerkFlowTableFilling
+        expr: dp_flow_table_utilization_ratio{job="neuwerk"} >= 0.6
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The flow table is at least 60% full.
+          description: The table cannot grow. Check free memory and dataplane.flow_lines_max.
+
+      - alert: NeuwerkCapacityDrops
+        expr: |
+          sum without (stage) (
+            rate(dp_drops_total{job="neuwerk", reason=~"dropped_table_full|dropped_no_port|dropped_poller_busy|ring_full"}[2m])
+          ) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: The node drops allowed packets as {{ $labels.reason }}.
+          description: Run neuwerkctl counters and neuwerkctl nat show.
+
+      - alert: NeuwerkAuditLoss
+        expr: increase(audit_lost_total{job="neuwerk"}[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Some denials are missing from the audit findings.
+          description: Look for a scanning client with neuwerkctl events.
+
+      - alert: NeuwerkDnsUpstreamDown
+        expr: dns_upstreams_silent{job="neuwerk"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: An upstream resolver does not answer.
+          description: neuwerkctl ready names the upstream.
+
+      - alert: NeuwerkDnsFailures
+        expr: |
+          sum without (result, reason, source_group) (rate(dns_queries_total{
+            job="neuwerk", reason=~"upstream_error|upstream_mismatch|rate_limited|overloaded|not_granted"
+          }[5m]))
+          / sum without (result, reason, source_group) (rate(dns_queries_total{job="neuwerk"}[5m])) > 0.05
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: More than 5% of DNS queries fail. Policy denials do not count.
+          description: Group dns_queries_total by reason.
+
+      - alert: NeuwerkDnsGrantsFilling
+        expr: sum without (source_group) (dp_dns_grants{job="neuwerk"}) > 0.75 * 262144
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The DNS grant table is more than 75% full. A full table causes SERVFAIL.
+          description: Find the source with neuwerkctl dns grants.
+
+      - alert: NeuwerkPolicyNotApplied
+        expr: policy_committed_version{job="neuwerk"} > policy_applied_version{job="neuwerk"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The node does not enforce the newest policy revision.
+          description: Run neuwerkctl policy status on the node.
+
+      - alert: NeuwerkQuorumAtRisk
+        expr: cluster_losses_survived{job="neuwerk"} == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The cluster cannot tolerate the loss of another voter.
+          description: Run neuwerkctl cluster info.
+
+      - alert: NeuwerkLeaderFlapping
+        expr: increase(raft_leader_changes_total{job="neuwerk"}[15m]) > 3.5
+        labels: {severity: warning}
+        annotations:
+          summary: The Raft leader changes repeatedly.
+          description: Check disk and network latency, and cluster.store.profile.
+
+      - alert: NeuwerkCertificateExpiring
+        expr: cert_expiry_seconds{job="neuwerk"} < 14 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The cluster certificate of the node expires within 14 days.
+          description: Automatic renewal has not succeeded. Read journalctl -u neuwerkd.
+
+      - alert: NeuwerkDataPlaneDisconnected
+        expr: dist_connected{job="neuwerk"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The data plane receives no policy updates.
+          description: Run neuwerkctl status on the node.
+
+      - alert: NeuwerkBundleRejected
+        expr: increase(dist_nacks_total{job="neuwerk"}[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: A data plane rejected a policy bundle as {{ $labels.code }}.
+          description: Run neuwerkctl nodes list on the control plane.
