@@ -71,7 +71,7 @@ class Alone(unittest.TestCase):
 
     def test_commands_inside_sentences_are_ones_that_neuwerkctl_knows(self) -> None:
         """Asked of nobody: 2 is the exit code of a wrong command line. A name alone may lack its arguments."""
-        said = {(str(page.relative_to(ROOT)), re.sub(r"<[^>]*>", "X", words))
+        said = {(str(page.relative_to(ROOT)), re.sub(r"<[^>]*>", "X", words).replace("REVISION", "1"))
                 for page in [*pages(), *(ROOT / "docs" / "explanation").glob("*.md")]
                 for words in re.findall(r"`(neuwerkctl [a-z][^`…|>]*)`", page.read_text())}
         self.assertGreater(len(said), 15)
