@@ -49,7 +49,7 @@ Result<> check_key(const state::Store &store, const crypto::SealingKey &sealing)
 }
 
 // An engine that cannot write ends this process: it is not begun where that is known before. The WALs of a
-// node that was killed have room of their own (docs/internals/decisions/0014-room-in-the-wal.md).
+// node that was killed have room of their own (docs/internals/decisions/0014-preallocated-wal.md).
 Result<> check_room(const std::string &directory)
 {
 	constexpr std::uint64_t block_bytes = 512; // of st_blocks
