@@ -39,6 +39,7 @@ class StaticAddress(LiveTest):
         done = self.appliance.uninstall()
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertIn("uninstalled: no program is attached and nothing is pinned", done.stderr)
+        self.assertNotIn("libbpf", done.stderr)
         self.assertEqual(self.appliance.attached(), [])
         self.assertFalse(self.appliance.bpffs.exists())
         self.assertNotIn(f"{STATIC}/32", self.addresses())

@@ -110,8 +110,7 @@ VerdictCounts sum_of_cpus(int fd)
 
 Result<Corridor> Corridor::open(const CorridorSpec &spec)
 {
-	libbpf_set_print(
-		[](libbpf_print_level, const char *, va_list) { return 0; }); // we say it in our words
+	libbpf_set_print(nullptr); // we say it in our words
 	const bool is_first = !is_installed(spec.bpffs);
 	auto corridor = open_all(with_shared_mode(spec));
 	if (!corridor && is_first) // half a corridor is of no use to anybody
@@ -348,6 +347,7 @@ std::uint64_t Corridor::live_flow_lines() const
 
 Result<> Corridor::uninstall(const std::string &bpffs)
 {
+	libbpf_set_print(nullptr);
 	std::error_code code;
 	std::filesystem::directory_iterator entries(bpffs, code);
 	if (code)
