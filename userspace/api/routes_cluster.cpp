@@ -212,7 +212,7 @@ constexpr std::array<Verb, 7> verbs{{
 	{"/api/v1/cluster/administer/token-reseal", Placement::leader,
 	 "Re-encrypt the cluster CA with the current bootstrap token"},
 	{"/api/v1/cluster/administer/token-drop", Placement::leader,
-	 "Revoke the bootstrap token whose kid is the argument"},
+	 "Delete the copy of the root key for the bootstrap token whose kid is the argument"},
 	{"/api/v1/cluster/administer/ca-show", Placement::here,
 	 "Show the cluster CA and the progress of a rotation"},
 	{"/api/v1/cluster/administer/ca-rotate", Placement::leader,
