@@ -138,10 +138,12 @@ Result<> emit_event(const Session &session, const std::string &topic, const std:
 		const std::string what = topic == "block.ip"     ? " is blocked"
 					 : topic == "unblock.ip" ? " is no longer blocked"
 								 : ": " + topic;
+		const bool is_replicated = topic == "token.revoked" || topic == "user.disabled";
+		const std::string scope = is_replicated ? "" : " on this node";
 		tell_warnings(session, event);
 		session.done(text(event["subject"].text(), what,
 				  event["until"].is_null() ? "" : " until " + event["until"].text(),
-				  event["fabrics"].items().empty() ? " on this node"
+				  event["fabrics"].items().empty() ? scope
 								   : " in fabric " + event["fabrics"].text()),
 			     event);
 	});

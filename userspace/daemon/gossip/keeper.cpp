@@ -71,7 +71,7 @@ Keeper::Keeper(Parts parts) : parts_(std::move(parts)), journal_(parts_.director
 	thread_ = std::jthread([this](const std::stop_token &stop) { run(stop); });
 }
 
-void Keeper::follow(state::Store &store)
+void Keeper::follow(state::Store &store, bool has_fabric)
 {
 	watch_ = store.watch(std::string(records::key::revocations),
 			     [this](const std::vector<state::Change> &changes) {
@@ -86,6 +86,7 @@ void Keeper::follow(state::Store &store)
 		}
 	const std::lock_guard lock(mutex_);
 	store_ = &store;
+	has_fabric_ = has_fabric;
 }
 
 void Keeper::stop()
@@ -139,6 +140,7 @@ void Keeper::take_record(const std::string &key, const std::string &value)
 	const std::lock_guard lock(mutex_);
 	if (revocation)
 		take(std::move(*revocation));
+	changed_.notify_all();
 }
 
 bool Keeper::hear(const std::string &fabric, const fabric::Event &event)
@@ -160,6 +162,14 @@ std::vector<std::string> Keeper::settle()
 		return {"it is not on the disk of this node yet: that is slow"};
 	lock.unlock();
 	return faults();
+}
+
+bool Keeper::await_stored(const Restriction &revocation)
+{
+	std::unique_lock lock(mutex_);
+	return changed_.wait_for(lock, settling_limit, [&] {
+		return !unstored_.contains({revocation.topic, revocation.subject});
+	});
 }
 
 std::vector<std::string> Keeper::faults() const
@@ -249,7 +259,7 @@ void Keeper::tell_store()
 {
 	const Instant now = parts_.steady_now();
 	const bool sweeps = now >= sweep_due_;
-	std::vector<state::Operation> puts;
+	std::vector<Restriction> pending;
 	std::unique_lock lock(mutex_);
 	const std::int64_t now_ms = surely_passed_ms();
 	if (sweeps) {
@@ -258,17 +268,44 @@ void Keeper::tell_store()
 		std::erase_if(unstored_,
 			      [this](const auto &key) { return !restrictions_.find(key.first, key.second); });
 	}
-	for (auto key = unstored_.begin(); key != unstored_.end() && puts.size() < stored_at_once_count;
+	for (auto key = unstored_.begin(); key != unstored_.end() && pending.size() < stored_at_once_count;
 	     ++key)
-		puts.push_back(put_of(*restrictions_.find(key->first, key->second)));
+		pending.push_back(*restrictions_.find(key->first, key->second));
 	state::Store *store = store_;
+	const bool has_fabric = has_fabric_;
 	lock.unlock();
-	if (!store || store->status().role != consensus::Role::leader)
+	if (!store)
 		return;
+	if (const auto status = store->status(); status.role != consensus::Role::leader) {
+		if (!has_fabric && status.leader != 0)
+			propose_as_follower(*store, pending);
+		return;
+	}
+	std::vector<state::Operation> puts;
+	std::ranges::transform(pending, std::back_inserter(puts), put_of);
 	for (const auto &operations :
 	     {puts, sweeps ? erasures_of_ended(*store, now_ms) : std::vector<state::Operation>()})
 		if (!operations.empty())
 			store->write({operations, "neuwerkd"}, [](const auto &) {});
+}
+
+// A follower's records can be stale. The precondition keeps it from shortening a newer revocation.
+void Keeper::propose_as_follower(state::Store &store, const std::vector<Restriction> &revocations)
+{
+	std::vector<state::Operation> operations;
+	for (const Restriction &revocation : revocations) {
+		const std::string key = store_key_of(revocation);
+		const auto record = store.get(key).value_or(std::nullopt);
+		if (record)
+			take_record(key, record->value);
+		const std::lock_guard lock(mutex_);
+		if (const Restriction *merged = restrictions_.find(revocation.topic, revocation.subject))
+			operations.insert(
+				operations.end(),
+				{state::require(key, record ? record->revision : 0), put_of(*merged)});
+	}
+	if (!operations.empty())
+		store.write({operations, "neuwerkd"}, [](const auto &) {});
 }
 
 } // namespace neuwerk::daemon

@@ -1,6 +1,6 @@
 // Takes what events restrict to where it counts, on a thread of its own.
 //
-//   hear ─► memory, which every request asks ─► XDP ─► events.db ─► the Store, on its leader
+//   hear ─► memory, which every request asks ─► XDP ─► events.db ─► the Store
 //
 // Nothing waits for a later step: a full disk or a lost quorum holds up no block and no revocation.
 #pragma once
@@ -29,13 +29,17 @@ public:
 
 	// What the disk holds is in force when it returns.
 	explicit Keeper(Parts parts);
-	void follow(state::Store &store); // which outlives stop()
+	// The store outlives stop(). With a fabric only the leader writes to it, because it receives all
+	// events.
+	void follow(state::Store &store, bool has_fabric = true);
 	void stop();
 
 	// Never waits for a disk. `fabric` empty: the event is this node's alone. True: it restricts anew.
 	bool hear(const std::string &fabric, const fabric::Event &event);
 	// Waits until what was heard is in XDP and on the disk; then as faults().
 	[[nodiscard]] std::vector<std::string> settle();
+	// Waits until the store has committed the revocation. Returns false after a timeout.
+	[[nodiscard]] bool await_stored(const Restriction &revocation);
 	[[nodiscard]] std::vector<std::string> faults() const;
 	[[nodiscard]] std::vector<std::string> records(const std::string &fabric); // for Fabric::restore()
 
@@ -58,6 +62,7 @@ private:
 	void enforce();
 	void save();
 	void tell_store();
+	void propose_as_follower(state::Store &store, const std::vector<Restriction> &revocations);
 	void note(std::string &fault, const Result<> &outcome, std::string_view consequence);
 
 	const Parts parts_;
@@ -73,7 +78,7 @@ private:
 	Journal::Batch unsaved_;
 	std::set<std::pair<std::string, std::string>> unstored_; // topic and subject
 	std::uint64_t heard_count_ = 0, settled_count_ = 0;
-	bool are_blocks_new_ = false, has_blocks_ = false;
+	bool are_blocks_new_ = false, has_blocks_ = false, has_fabric_ = true;
 	std::string xdp_fault_, disk_fault_;
 	state::Store *store_ = nullptr;
 

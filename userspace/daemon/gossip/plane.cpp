@@ -64,7 +64,7 @@ fabric::Settings Plane::settings_for(const std::string &fabric) const
 void Plane::join(Records records)
 {
 	const Records &own = records_.emplace(std::move(records));
-	keeper_.follow(own.store);
+	keeper_.follow(own.store, !config_.fabrics.empty());
 	std::vector<std::string> directories{config_.secrets_directory};
 	if (const char *credentials = secure_getenv("CREDENTIALS_DIRECTORY")) // systemd's LoadCredential=
 		directories.insert(directories.begin(), credentials);

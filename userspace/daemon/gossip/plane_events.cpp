@@ -186,6 +186,13 @@ Result<std::string> Plane::emit(const api::Emission &emission)
 	}
 	if (is_of_address && reached->empty() && (records_.value().cluster || parts_.config.subscription))
 		warnings->emplace_back("it applies only to this node: sharing blocks requires a fabric");
+	const bool is_revocation = draft->topic == topic::token || draft->topic == topic::user;
+	if (is_revocation && reached->empty() && parts_.config.subscription)
+		warnings->emplace_back(
+			"it applies only to this node: a data plane needs a fabric to share revocations");
+	if (is_revocation && reached->empty() && records_.value().cluster && !keeper_.await_stored(*draft))
+		warnings->emplace_back("the cluster has not committed the revocation, so it applies only to "
+				       "this node for now: check `neuwerkctl cluster info`");
 	return json::serialize(json::object{{"topic", draft->topic},
 					    {"subject", draft->subject},
 					    {"until", time_or_null(draft->until_ms)},
