@@ -64,7 +64,7 @@ class Roles(FleetTest):
                 ("", "", 400, "empty body"), ("", "source_groups: [", 400, "line 1"), ("", "#" * (11 << 20), 413, "limit"),
                 ("", "# nothing\n", 400, ""), ("", "{}", 400, ""),
                 ("", json.dumps(policy_of(rule("a", "allow", dst_prots=[1]))), 400, "dst_prots"),
-                ("", json.dumps(failing_test), 422, "fails"), ("", "routes: [{id: api}]", 400, "proxies no HTTP"),
+                ("", json.dumps(failing_test), 422, "fails"), ("", "routes: [{id: api}]", 400, "not an HTTP proxy"),
                 ("", "cluster: {role: control_plane}", 400, "no policy"), ("?canery=a", good, 400, "canery"),
                 ("?waves=ten", good, 400, "waves"), ("?waves=10", good, 409, "first policy")]:
             answer = control.admin("POST", CONFIG + query, body, token)

@@ -24,7 +24,7 @@ class Rollout(FleetTest):
         done = self.push_by_command(control, policy_of_size(1_000_000), "--canary", "canary")
         self.assertEqual(done.returncode, 5, done.stderr)
         self.assertIn("refused by canary: not_loadable: the policy does not fit", done.stderr)
-        self.assertIn("is a rollback already", control.ctl_run("config", "rollback").stderr)
+        self.assertIn("is already a rollback", control.ctl_run("config", "rollback").stderr)
 
         canary.await_version(control.push(policy_of(rule("slip", "deny", proto="udp")), "canary=canary"))
         self.assertEqual(control.api("POST", "/api/v1/config?waves=50", opening())[0], 409)

@@ -135,14 +135,14 @@ Response push_config(Services &services, const Call &call)
 	if (body.size() > push_limit_bytes)
 		return push_failure(services, 413,
 				    text("the document has ", body.size(), " bytes; the limit is ",
-					 push_limit_bytes, " here: PUT /api/v1/policy takes more"));
+					 push_limit_bytes, ": use PUT /api/v1/policy for larger policies"));
 	if (trimmed(body).empty())
 		return push_failure(services, 400, "empty body");
 	const policy::Syntax sent = sends_yaml(call.request) ? policy::Syntax::yaml : policy::syntax_of(body);
 	const policy::Stripped stripped = policy::strip(body, sent, unpushed_keys);
 	if (std::ranges::count(stripped.keys, "routes") != 0)
 		return push_failure(services, 400,
-				    "routes: Neuwerk proxies no HTTP: write source_groups in their place");
+				    "routes: Neuwerk is not an HTTP proxy: use source_groups instead");
 	const policy::Syntax syntax = stripped.keys.empty() ? sent : policy::Syntax::json;
 	PolicyWrite write{.document = stripped.keys.empty() ? body : stripped.json,
 			  .is_yaml = syntax == policy::Syntax::yaml,
@@ -151,7 +151,7 @@ Response push_config(Services &services, const Call &call)
 			  .message = call.query_value("message").value_or(""),
 			  .request = request_name(call)};
 	if (stripped.json == "{}")
-		return push_failure(services, 400, "this is the configuration of a node: it holds no policy");
+		return push_failure(services, 400, "this is a node configuration: it contains no policy");
 	if (!stripped.problem.empty()) // the steps below would read the document three more times
 		return push_failure(services, 400, stripped.problem);
 	auto written = check_integrations(services.store, write.document, write.is_yaml)
@@ -165,7 +165,7 @@ Response push_config(Services &services, const Call &call)
 		return push_failure(services, 422, written.error().what);
 	for (const std::string &key : stripped.keys)
 		if (written)
-			written->warnings.push_back(key + ": left out: every node keeps its own");
+			written->warnings.push_back(key + ": ignored: this key is configured on each node");
 	return change_response(services, written);
 }
 

@@ -34,16 +34,16 @@ std::string limits(std::size_t policy_body_bytes)
 	};
 	const Limit all[] = {
 		{"request_body", server.body_bytes, "bytes", "body of a request"},
-		{"policy_body", policy_body_bytes, "bytes", "body with a policy"},
+		{"policy_body", policy_body_bytes, "bytes", "body of a request that contains a policy"},
 		{"policy_document", policy::document_limit_bytes, "bytes", "policy document"},
 		{"request_header", server.header_bytes, "bytes", "headers of a request"},
 		{"connections", server.connection_count, "count", "open connections"},
-		{"streams", server.stream_count, "count", "event streams at a time"},
-		{"workers", server.worker_count, "count", "requests at work at a time"},
-		{"header_time", seconds(server.header), "seconds", "until the headers are there"},
-		{"body_time", seconds(server.body), "seconds", "until the body is there"},
-		{"idle_time", seconds(server.idle), "seconds", "between requests of one connection"},
-		{"flows", flow_limit_max, "count", "flows in one answer"},
+		{"streams", server.stream_count, "count", "concurrent event streams"},
+		{"workers", server.worker_count, "count", "requests processed concurrently"},
+		{"header_time", seconds(server.header), "seconds", "timeout for reading the request headers"},
+		{"body_time", seconds(server.body), "seconds", "timeout for reading the request body"},
+		{"idle_time", seconds(server.idle), "seconds", "idle timeout between requests"},
+		{"flows", flow_limit_max, "count", "flows in one response"},
 		{"record", state::value_limit_bytes, "bytes", "value of a record"},
 		{"keys", identity::key_limit_count, "count", "signing keys"},
 		{"service_accounts", identity::account_limit_count, "count", "service accounts"},
@@ -52,7 +52,7 @@ std::string limits(std::size_t policy_body_bytes)
 		 "failed logins with one token from one address in 60 s"},
 		{"integrations", integration_limit_count, "count", "Kubernetes integrations"},
 		{"sso_providers", sso_provider_limit_count, "count", "SSO providers"},
-		{"threat_silences", silences_limit_bytes, "bytes", "threat silences, together"},
+		{"threat_silences", silences_limit_bytes, "bytes", "total size of all threat silences"},
 	};
 	json::array rows;
 	for (const Limit &limit : all)

@@ -33,7 +33,8 @@ Result<SealingKey> create_sealing_key(const std::string &path)
 	const SealingKey made{local_kid, random_bytes(secret_bytes)};
 	if (auto written = write_whole(files, path, made.secret, 0600); !written)
 		return tl::unexpected(std::move(written.error()));
-	log::info(text("secret key: ", path, ": created; a backup of the records needs it too"));
+	log::info(text("secret key: ", path,
+		       ": created; a file copy of the store needs this key, but `cluster backup` does not"));
 	return made;
 }
 

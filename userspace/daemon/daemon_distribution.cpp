@@ -69,7 +69,7 @@ Result<> Daemon::provide_token()
 		return {};
 	return add_bootstrap_token(files_, cluster.token_path, "first", unix_ms()).map([&] {
 		log::info(text("bootstrap token: ", cluster.token_path,
-			       ": created; a backup of the records needs it too"));
+			       ": created; keep a copy, because restoring a backup requires it"));
 	});
 }
 

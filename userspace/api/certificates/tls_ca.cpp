@@ -138,7 +138,8 @@ Result<> HttpCa::publish(const std::string &certificate)
 	const bool is_redated = old && now && old->public_key == now->public_key;
 	if (*present && !holds_nothing(**present) && !is_redated)
 		log::warning(text("http tls: ", material_.ca_path,
-				  ": another CA than that of the records: replaced"));
+				  ": replaced with the CA certificate from the store, which is normal after "
+				  "a join or restore; give API clients the new file"));
 	return write_whole(files_, material_.ca_path, certificate, public_mode);
 }
 

@@ -197,9 +197,11 @@ Result<> TlsDirectory::keep_operators(const std::string &certificate)
 	if (!*published)
 		return ca_.publish(**ca);
 	if (*published != *ca)
-		log::warning(text("http tls: ", material_.ca_path,
-				  ": another CA than that of the records, whose clients refuse ",
-				  material_.certificate_path, ": remove it and its key for a new one"));
+		log::warning(text(
+			"http tls: ", material_.ca_path,
+			": differs from the CA in the store; clients that trust only the stored CA reject ",
+			material_.certificate_path,
+			": to get a new certificate, remove this one and its key"));
 	return {};
 }
 

@@ -94,12 +94,13 @@ Result<> ControlPlane::stage(const api::RolloutWish &wish, PolicyWrite &write)
 	if (!write.request.empty() && write.request == now->record.request)
 		return {}; // a repetition: the controller answers it
 	if (now->record.revision == 0)
-		return fail(ErrorKind::conflict,
-			    "roll-out: the first policy goes to all at once: there is none to go back to");
+		return fail(
+			ErrorKind::conflict,
+			"roll-out: the first policy cannot be staged: there is no revision to roll back to");
 	if (now->is_rolling_out())
 		return fail(ErrorKind::conflict,
-			    text("roll-out: that of revision ", now->record.revision,
-				 " is under way: wait for it, or `neuwerkctl config rollback`"));
+			    text("roll-out: revision ", now->record.revision,
+				 " is still rolling out: wait, or run `neuwerkctl config rollback`"));
 	v1::RolloutPlan plan = distribution::default_plan();
 	plan.mutable_canaries()->Add(wish.canaries.begin(), wish.canaries.end());
 	plan.mutable_waves()->Add(wish.waves.begin(), wish.waves.end());
@@ -124,8 +125,8 @@ Result<PolicyWritten> ControlPlane::take_back(const std::string &author, const s
 	if ((record.source == "rollback" || record.source == "confirm-timeout") &&
 	    (request.empty() || request != record.request))
 		return fail(ErrorKind::conflict,
-			    text("policy: revision ", record.revision, " is a rollback already (",
-				 record.message, "): name the revision that you want"));
+			    text("policy: revision ", record.revision, " is already a rollback (",
+				 record.message, "): specify the revision to restore"));
 	return parts_.policies.with_controller([&](PolicyController &controller) {
 		return controller.take_back(record.revision, author, "", request);
 	});
@@ -163,7 +164,7 @@ Result<> ControlPlane::direct(state::Session &session, api::Directive directive,
 		    !distribution::is_stale(other))
 			return fail(ErrorKind::conflict,
 				    text(node_id, " shares its certificate with ", other.node().node_id(),
-					 ": give the others new ones first"));
+					 ": issue new certificates to the other nodes first"));
 	return holds ? write(state::put(key, revokes ? node->serial() : "")) : Result<>();
 }
 
