@@ -43,7 +43,12 @@ TEST_CASE("a refusal over HTTPS says what is the matter with the token")
 	};
 	CHECK(refused("").starts_with("no token was sent: use --token, $NEUWERK_TOKEN, or "));
 	CHECK(refused(old_token).starts_with("the token of alice expired at 2023-11-14T22:13:20Z; "));
-	CHECK(refused(good_token).starts_with("the token of bob is for another appliance, or was revoked; "));
+	const Target as_bob{.server = server, .token = good_token};
+	CHECK(advice(ErrorKind::unauthenticated, "unknown jwt kid", as_bob)
+		      .starts_with("the token of bob may be for another appliance; "));
+	for (const char *cause : {"token revoked", "user disabled"})
+		CHECK(advice(ErrorKind::unauthenticated, cause, as_bob)
+			      .starts_with("the token of bob was rejected; "));
 	CHECK(refused("opaque").starts_with("the token is truncated or malformed; "));
 	CHECK(advice(ErrorKind::forbidden, "admin role required", {.server = server, .token = old_token}) ==
 	      "the token of alice is read-only");

@@ -110,6 +110,15 @@ Result<> mint(const Session &session)
 	});
 }
 
+Result<> revoke_user_token(const Session &session)
+{
+	const std::string given = session.words.get("TOKEN");
+	const Result<std::string> token = given == "-" ? read_token(session.world, given) : given;
+	if (!token)
+		return tl::unexpected(token.error());
+	return emit_event(session, "token.revoked", *token, "");
+}
+
 // Where any other command has --socket or --server. Keys lie sealed in the store of neuwerkd, not in a file
 // that this program could open: --http-tls-dir means "this host" and asks the socket, as no target at all
 // does.
@@ -200,6 +209,12 @@ std::vector<Command> auth_commands()
 				 return checked ? check_ttl(words) : checked;
 			 },
 		 .local = true},
+		{.words = "auth token revoke",
+		 .help = "Revoke a user token; for a service account, use `token revoke`",
+		 .options = {{.name = "TOKEN",
+			      .help = "Token or token ID, or - for stdin",
+			      .required = true}},
+		 .run = revoke_user_token},
 	};
 }
 

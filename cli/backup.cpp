@@ -159,7 +159,8 @@ std::vector<Command> backup_commands()
 		 .help = "Back up a running cluster or standalone node to a file",
 		 .options = {{.name = "--output",
 			      .value = "PATH",
-			      .help = "Output file, or - for stdout (default neuwerk-backup-<time>.tar)",
+			      .help = "Output file, replaced if it exists, or - for stdout "
+				      "(default neuwerk-backup-<time>.tar)",
 			      .is_file = true},
 			     {.name = "--local",
 			      .help = "Back up this node's copy, which needs no quorum but may be stale"}},

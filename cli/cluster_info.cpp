@@ -56,8 +56,8 @@ std::string heading(const Json &info, const Style &style)
 	out += text("term       ", info["term"].text(), '\n');
 	out += text("index      ", info["last_index"].text(), ", committed ", info["commit_index"].text(),
 		    ", applied here ", info["applied_index"].text(), '\n');
-	out += text("quorum     ", info["quorum"].text(), " of ", info["voter_count"].text(), " voters, ",
-		    info["voters_connected"].text(), " connected\n");
+	out += text("quorum     ", info["quorum"].text(), " needed, ", info["voters_connected"].text(),
+		    " of ", info["voter_count"].text(), " voters connected\n");
 	out += text("ha         ", availability(info, style), '\n') + survival(info, style);
 	if (!info["plan"].is_null())
 		out += text("plan       ", info["plan"].text(), '\n');

@@ -34,7 +34,7 @@ TEST_CASE("the cluster is a heading, its faults and a row per node")
 	      "leader     u20\n"
 	      "term       7\n"
 	      "index      120, committed 119, applied here 118\n"
-	      "quorum     2 of 3 voters, 2 connected\n"
+	      "quorum     2 needed, 2 of 3 voters connected\n"
 	      "ha         yes\n"
 	      "survives   the loss of 1 more voter\n"
 	      "plan       remove u30\n"

@@ -40,7 +40,7 @@ const std::vector<Noun> &all_nouns()
 		{"audit", "List denied and audited traffic"},
 		{"auth", "Manage signing keys and user tokens"},
 		{"auth key", "Manage the keys that sign API tokens"},
-		{"auth token", "Create user tokens"},
+		{"auth token", "Create and revoke user tokens"},
 		{"service-account", "Manage service accounts"},
 		{"token", "Manage service account tokens"},
 		{"settings", "Show and change runtime settings"},

@@ -10,9 +10,12 @@ namespace {
 
 Result<> check(const Words &words)
 {
-	for (const char *name : {"--from", "--to"})
-		if (const auto address = parse_address(words.get(name)); !address)
-			return fail(ErrorKind::invalid_argument, text(name, ": ", address.error().what));
+	if (const auto from = parse_address(words.get("--from")); !from)
+		return fail(ErrorKind::invalid_argument, text("--from: ", from.error().what));
+	if (const auto to = parse_address(words.get("--to")); !to)
+		return fail(
+			ErrorKind::invalid_argument,
+			text("--to: ", to.error().what, "; for a hostname, use `neuwerkctl dns explain`"));
 	const std::string protocol = words.get("--proto");
 	if (const auto number = parse_protocol(protocol); !number)
 		return fail(ErrorKind::invalid_argument, text("--proto: ", number.error().what));
@@ -59,7 +62,7 @@ std::vector<Command> explain_commands()
 				      .required = true},
 				     {.name = "--to",
 				      .value = "ADDRESS",
-				      .help = "Destination IP address",
+				      .help = "Destination IP address; for a hostname, use `dns explain`",
 				      .required = true},
 				     {.name = "--proto",
 				      .value = "PROTOCOL",

@@ -28,23 +28,6 @@ Result<> generate_key(const Session &session)
 	return {};
 }
 
-std::string render_fabrics(const Json &plane, const Style &style)
-{
-	if (style.format != Format::table)
-		return structured(plane, style.format);
-	std::string head = text("signer   ", plane["signer"].text(), '\n');
-	for (const Json &warning : plane["warnings"].items())
-		head += text("warning  ", warning.text(), '\n');
-	Table table({"FABRIC", "STATE", "UP", "TRANSPORTS", "KEY", "HELD BY", "PRIMARY OF"});
-	for (const Json &fabric : plane["fabrics"].items())
-		for (const Json &key :
-		     fabric["keys"].items().empty() ? Json::Array(1) : fabric["keys"].items())
-			table.add({fabric["name"].text(), fabric["state"].text(), fabric["members_up"].text(),
-				   fabric["transports"].text(), key["id"].text(), key["members"].text(),
-				   key["primary_of"].text()});
-	return head + (plane["fabrics"].items().empty() ? "no fabric is configured\n" : '\n' + table.text());
-}
-
 Result<std::string> chosen_fabric(const Session &session)
 {
 	if (session.words.has("--fabric"))
@@ -149,23 +132,6 @@ Result<> emit_event(const Session &session, const std::string &topic, const std:
 	});
 }
 
-std::string render_fabric_members(const Json &fabrics)
-{
-	Table table({"FABRIC", "MEMBER", "NAME", "STATE", "ZONE", "VERSION", "ENDPOINT", "HEARD", "TRUSTED"});
-	for (const Json &fabric : fabrics.items())
-		for (const Json &member : fabric["members"].items()) {
-			const Json &heard_ms = member["heard_ms_ago"];
-			table.add({fabric["name"].text(), member["id"].text(), member["name"].text(),
-				   member["state"].text(), member["zone"].text(), member["version"].text(),
-				   member["endpoint"].text(),
-				   member["is_self"].truth() ? "this node"
-				   : heard_ms.is_null()      ? "never"
-							     : text(heard_ms.number() / 1000, " s ago"),
-				   member["trusted"].truth() ? "yes" : "no"});
-		}
-	return table.text();
-}
-
 std::vector<Command> fabric_commands()
 {
 	const auto show_members = [](Session &session) {
@@ -208,7 +174,8 @@ std::vector<Command> fabric_commands()
 			      .help = "Event topic: token.revoked, user.disabled or custom.NAME",
 			      .required = true},
 			     {.name = "SUBJECT",
-			      .help = "Token, token ID, user name or custom text, or - for stdin",
+			      .help = "Token, token ID, user name or custom text, or - for stdin. "
+				      "A user name is not checked: verify that the old token is rejected",
 			      .required = true},
 			     {.name = "--payload", .value = "TEXT", .help = "Reason or custom data"},
 			     {.name = "--for", .value = "DURATION", .help = "Duration of a revocation"},

@@ -239,3 +239,24 @@ TEST_CASE("a status that nobody can give yet says what the start waits for, and 
 	CHECK(ctl.error == "neuwerkctl: neuwerkd is starting: cluster: 192.0.2.11:9601 refuses\n");
 	CHECK(ctl.out.empty());
 }
+
+TEST_CASE("auth token revoke sends the same request as fabric emit token.revoked")
+{
+	const std::string event = R"({"subject":"t1","until":null,"fabrics":[],"warnings":["no quorum"]})";
+	const std::string request =
+		R"(POST /api/v1/events {"topic":"token.revoked","subject":"eyJ.a.b","payload":"","fabric":""})";
+	TestWorld ctl;
+	ctl.standard_input = "eyJ.a.b\n";
+	for (const char *token : {"eyJ.a.b", "-"}) {
+		REQUIRE(ctl.answer(200, event)({"auth", "token", "revoke", token}) == 0);
+		CHECK(line_of(ctl.requests.back()) == request);
+		CHECK(ctl.out == "t1: token.revoked\n");
+		CHECK(ctl.error.find("no quorum") != std::string::npos);
+		REQUIRE(ctl.answer(200, event)({"fabric", "emit", "token.revoked", token}) == 0);
+		CHECK(line_of(ctl.requests.back()) == request);
+	}
+	ctl.requests.clear();
+	ctl.standard_input.clear();
+	CHECK(ctl({"auth", "token", "revoke", "-"}) == 3);
+	CHECK(ctl.requests.empty());
+}

@@ -49,13 +49,12 @@ namespace neuwerk::cli {
 [[nodiscard]] Result<> check_ttl(const Words &words);
 [[nodiscard]] std::string ttl_of(const Words &words);
 
-// Of `fabric emit`, `block` and `unblock`.
+// Of `fabric emit`, `auth token revoke`, `block` and `unblock`.
 [[nodiscard]] Result<> emit_event(const Session &session, const std::string &topic,
 				  const std::string &subject, const std::string &payload);
 [[nodiscard]] Result<std::string> read_secret(const Session &session); // of FILE, however that was saved
 [[nodiscard]] Option fabric_option(const char *help);
 [[nodiscard]] Result<> check_for(const Words &words);
-[[nodiscard]] std::string render_fabric_members(const Json &fabrics);
 
 // What the tests look at: answers in, text out. The shapes are those of proto/neuwerk/v1/.
 [[nodiscard]] std::string render_status(const Json &status, const Style &style);

@@ -237,7 +237,7 @@ std::vector<Command> service_account_commands()
 		 .options = {account_argument},
 		 .run = [](Session &session) { return list_tokens(session); }},
 		{.words = "token revoke",
-		 .help = "Revoke a token immediately",
+		 .help = "Revoke a service account token; for a user, use `auth token revoke`",
 		 .options = {account_argument,
 			     {.name = "TOKEN_ID", .help = "Token ID from `token list`", .required = true}},
 		 .run = [](Session &session) { return revoke_token(session); }},

@@ -11,7 +11,7 @@ namespace {
 
 constexpr const char *new_token = "create a new one with `neuwerkctl auth token mint` on the appliance";
 
-std::string on_token(const std::string &token, std::int64_t now_s)
+std::string on_token(const Error &error, const std::string &token, std::int64_t now_s)
 {
 	if (token.empty())
 		return "no token was sent: use --token, $NEUWERK_TOKEN, or `neuwerkctl context set` with "
@@ -22,7 +22,9 @@ std::string on_token(const std::string &token, std::int64_t now_s)
 	if (claims->end_s != 0 && claims->end_s < now_s)
 		return text("the token of ", claims->sub, " expired at ", format_time(claims->end_s), "; ",
 			    new_token);
-	return text("the token of ", claims->sub, " is for another appliance, or was revoked; ", new_token);
+	if (error.what.find("unknown jwt kid") != std::string::npos)
+		return text("the token of ", claims->sub, " may be for another appliance; ", new_token);
+	return text("the token of ", claims->sub, " was rejected; ", new_token);
 }
 
 std::string on_socket(const Error &error, const std::string &socket, bool has_neuwerkd)
@@ -51,7 +53,7 @@ std::string advice_on(const Error &error, const Target &asked, std::int64_t now_
 	if (asked.server.empty())
 		return {};
 	if (error.kind == ErrorKind::unauthenticated && error.what.find("certificate") == std::string::npos)
-		return on_token(asked.token, now_s);
+		return on_token(error, asked.token, now_s);
 	if (error.kind == ErrorKind::forbidden)
 		if (const auto claims = read_claims(asked.token); claims && !claims->is_of_admin)
 			return text("the token of ", claims->sub, " is read-only");

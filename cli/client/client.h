@@ -7,6 +7,7 @@
 #include "client/archive_name.h"
 #include "client/contexts.h"
 #include "client/explanation.h"
+#include "client/fabric_tables.h"
 #include "client/json.h"
 #include "client/output.h"
 #include "client/policy_outcome.h"

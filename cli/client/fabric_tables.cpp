@@ -1,0 +1,42 @@
+// The output of `fabric list` and `fabric members`.
+#include "client/fabric_tables.h"
+
+#include "base/text.h"
+
+namespace neuwerk::cli {
+
+std::string render_fabrics(const Json &plane, const Style &style)
+{
+	if (style.format != Format::table)
+		return structured(plane, style.format);
+	std::string head = text("signer   ", plane["signer"].text(), '\n');
+	for (const Json &warning : plane["warnings"].items())
+		head += text("warning  ", warning.text(), '\n');
+	Table table({"FABRIC", "STATE", "UP", "TRANSPORTS", "KEY", "HELD BY", "PRIMARY OF"});
+	for (const Json &fabric : plane["fabrics"].items())
+		for (const Json &key :
+		     fabric["keys"].items().empty() ? Json::Array(1) : fabric["keys"].items())
+			table.add({fabric["name"].text(), fabric["state"].text(), fabric["members_up"].text(),
+				   fabric["transports"].text(), key["id"].text(), key["members"].text(),
+				   key["primary_of"].text()});
+	return head + (plane["fabrics"].items().empty() ? "no fabric is configured\n" : '\n' + table.text());
+}
+
+std::string render_fabric_members(const Json &fabrics)
+{
+	Table table({"FABRIC", "MEMBER", "NAME", "STATE", "ZONE", "VERSION", "ENDPOINT", "HEARD", "TRUSTED"});
+	for (const Json &fabric : fabrics.items())
+		for (const Json &member : fabric["members"].items()) {
+			const Json &heard_ms = member["heard_ms_ago"];
+			table.add({fabric["name"].text(), member["id"].text(), member["name"].text(),
+				   member["state"].text(), member["zone"].text(), member["version"].text(),
+				   member["endpoint"].text(),
+				   member["is_self"].truth() ? "this node"
+				   : heard_ms.is_null()      ? "never"
+							     : text(heard_ms.number() / 1000, " s ago"),
+				   member["trusted"].truth() ? "yes" : "no"});
+		}
+	return table.text();
+}
+
+} // namespace neuwerk::cli
