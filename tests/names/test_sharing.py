@@ -58,6 +58,26 @@ class Appliances(ClusterTest):
         self.assertTrue(reaches(a.client, kept))
 
 
+class NewFabric(LanTest):
+    def test_grants_that_are_older_than_the_fabric_are_shared(self) -> None:
+        def config(index: int) -> Json:
+            return {"clusters": [], "dns": {"upstreams": [f"{FAR}:5300"], "bind": [address_of(index)]}}
+        first, second = self.prepare(config(0), config(1))
+        first.up().apply(document(group(by_name("allowed$"), network="0.0.0.0/0")))
+        first.daemon.stop()
+        second.take_records_of(first)
+        first.up().gate.run("ip", "address", "replace", FAR, "dev", "lo", check=True)
+        with contextlib.closing(Upstream(first.gate, 5300)) as upstream:
+            address = upstream.add("a.allowed")
+            self.assertEqual(exchange(first.gate, query("a.allowed"), first.address, first.address).addresses, [address])
+        first.daemon.stop()
+        for node in self.nodes:
+            node.config["clusters"] = [seeded()]
+            node.launch()
+        await_whole(self.nodes)
+        eventually(lambda: grants_of(second) == {("a.allowed", address)}, "the second node has the grant")
+
+
 class Forgers(LanTest):
     def test_neither_the_shared_key_nor_a_signer_opens_what_the_receiver_denies(self) -> None:
         """The victim, a node with its signer and another policy, and one with the shared key alone."""

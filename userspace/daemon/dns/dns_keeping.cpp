@@ -35,6 +35,11 @@ void Dns::restore()
 		return grant.until_s < now_s &&
 		       !std::ranges::binary_search(contacts, grant.address, {}, &names::Contact::remote);
 	});
+	// The other members lack these grants if the fabric is new. Half of the queue stays free for new
+	// answers.
+	if (!config_.fabric.empty())
+		std::copy_n(saved.begin(), std::min(saved.size(), untold_limit_count / 2),
+			    std::back_inserter(untold_));
 	grants_.adopt(std::move(saved), restored_patience);
 }
 
