@@ -49,6 +49,14 @@ class AnyNode(ClusterTest):
         self.assertIn("debug: api: GET /api/v1/settings/log-level: 200", self.cluster.followers()[0].log())
         eventually(have_all("of the level that the configuration says"), "it ends by itself", 4)
 
+    def test_every_node_without_a_dns_proxy_warns_about_hostname_rules(self):
+        def warnings():
+            return ["hostname rules open no addresses" in str(node.check("dns_allowlist")) for node in self.nodes]
+        self.cluster.leader().apply(policy_of(rule("name", "allow", dns_hostname="^example$"), default="allow"))
+        eventually(lambda: all(warnings()), "all nodes warn")
+        self.cluster.leader().apply(policy_of(rule("web", "allow", proto="tcp"), default="allow"))
+        eventually(lambda: not any(warnings()), "no node warns")
+
     def write(self, method, path, body=None, **headers):
         status, answer, _ = self.cluster.leader().api(method, path, body, headers)
         self.assertIn(status, (200, 204), answer)

@@ -64,8 +64,14 @@ void add_queries(MetricsPage &page, const QueryFamilies &called, const names::Co
 
 Dns::Health Dns::health() const
 {
-	if (!is_on())
-		return {true, false, "no DNS proxy: dns.upstreams is not set"};
+	if (!is_on()) {
+		const auto terms = grants_.terms();
+		const bool is_needed = terms && !parts_.config.dataplane.ports.empty() &&
+				       !terms->rules.is_like(names::NameRules());
+		return {true, is_needed,
+			text("no DNS proxy: dns.upstreams is not set",
+			     is_needed ? ", so hostname rules open no addresses on this node" : "")};
+	}
 	const std::lock_guard service_lock(service_mutex_);
 	if (!service_ || !listener_fault_.empty())
 		return {false, false,
