@@ -7,6 +7,8 @@
 #include "cluster/member_state.h"
 #include "cluster/pki/ca_rotation.h"
 
+#include <algorithm>
+
 namespace neuwerk::cluster {
 
 namespace {
@@ -204,6 +206,17 @@ bool Member::State::hears_leader() const
 	return status.role == consensus::Role::leader || (status.leader != 0 && is_connected(status.leader));
 }
 
+// This node rejects the connections of such a leader, so only a join reply can introduce it. A learner has no
+// election timer, and would otherwise follow the previous leader indefinitely.
+bool Member::State::peer_follows_unknown_leader(Instant now) const
+{
+	const consensus::Term term = store->status().term;
+	return std::ranges::any_of(lives->present(now), [&](const consensus::Present &peer) {
+		const consensus::NodeId leader = peer.standing.leader;
+		return peer.standing.term > term && leader != 0 && !directory->is_member(leader);
+	});
+}
+
 void Member::State::return_by_token()
 {
 	const auto renewed = certificates->renew(
@@ -224,8 +237,9 @@ void Member::State::look_after_certificate()
 		follow_records();
 		const auto now = std::chrono::steady_clock::now();
 		certificates->look(now);
-		const bool hears = hears_leader(),
-			   is_doubted = is_returning || lives->is_called_otherwise(now);
+		const bool is_leader_unknown = peer_follows_unknown_leader(now);
+		const bool hears = hears_leader() && !is_leader_unknown,
+			   is_doubted = is_leader_unknown || is_returning || lives->is_called_otherwise(now);
 		if (silence.asks_for_help(hears, now) || doubt.asks_for_help(hears || !is_doubted, now))
 			return_by_token();
 	}

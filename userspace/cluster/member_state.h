@@ -73,6 +73,7 @@ struct Member::State {
 	void follow_records();
 	void say(const std::string &fault);
 	[[nodiscard]] bool hears_leader() const;
+	[[nodiscard]] bool peer_follows_unknown_leader(Instant now) const;
 	void return_by_token();
 	void look_after_certificate(); // on a thread of its own: it waits for leaders
 

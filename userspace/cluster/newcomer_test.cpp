@@ -70,6 +70,34 @@ TEST_CASE("a newcomer that told an unreachable address learns why nobody comes, 
 	lab.await_voters(2);
 }
 
+TEST_CASE("a joining node gets the records from a new leader that its join reply did not list")
+{
+	Lab lab;
+	lab.must_start(1);
+	REQUIRE(enter(lab.options(3, {lab.seed(1)}), lab.files));
+	lab.must_start(2, {lab.seed(1)});
+	lab.await_voters(2);
+	const consensus::Status first = lab.members[1]->store().status();
+	Lab::await([&] {
+		(void)lab.members[1]->store().consensus().transfer_leadership(0);
+		return lab.leader() == 2;
+	});
+	lab.leader_silence = std::chrono::hours(1);
+	lab.must_start(3);
+	// The node receives a last heartbeat of the first leader, and stays connected to it.
+	const consensus::Message heartbeat{.kind = consensus::MessageKind::heartbeat,
+					   .from = first.self,
+					   .to = lab.members[3]->identity().raft_id,
+					   .term = first.term};
+	Lab::await([&] {
+		lab.members[3]->store().consensus().receive(heartbeat, "");
+		return lab.members[3]->store().status().leader != 0;
+	});
+	lab.await_voters(3);
+	Lab::await([&] { return lab.members[3]->has_records(); });
+	CHECK(lab.members[3]->raft_id_of(lab.id(2)));
+}
+
 TEST_CASE("who waits for records in vain is told by a member why it does not come")
 {
 	Lab lab;
