@@ -150,7 +150,11 @@ TEST_CASE("a data plane is refused by every service of the cluster listener, and
 		CHECK(refused.error_code() == grpc::StatusCode::PERMISSION_DENIED);
 		CHECK(refused.error_message() ==
 		      "peer certificate: of a data_plane, only voters may speak here");
-		const grpc::Status served = call(voter);
+		grpc::Status served;
+		Lab::await([&] { // A renewal must be retried if the member updates its own record meanwhile.
+			served = call(voter);
+			return served.error_code() != grpc::StatusCode::UNAVAILABLE;
+		});
 		CAPTURE(served.error_message());
 		CHECK(served.error_code() == to_voter);
 	};

@@ -112,9 +112,7 @@ TEST_CASE("a cluster whose certificates all ended while it was off leads itself 
 	const int other = 5 - evicted;
 	const std::string evicted_id = lab.id(evicted);
 	lab.end_with_certificate(evicted); // its records still call it a member, and hold the root key
-	Lab::await([&] {
-		return bool(lab.members[lab.leader()]->administration().remove(evicted_id, true, "test"));
-	});
+	lab.must_remove(evicted_id, true);
 	for (const int number : {1, other})
 		Lab::await([&] { return !lab.members[number]->raft_id_of(evicted_id); });
 	lab.end_with_certificate(1);

@@ -139,6 +139,16 @@ public:
 		};
 		await(write, caller);
 	}
+	// On a busy machine the leader can change, and a removal can take effect although its reply is lost.
+	void must_remove(const std::string &node_id, bool force, Location caller = Location::current())
+	{
+		const auto remove = [&] {
+			const auto removed =
+				members[leader()]->administration().remove(node_id, force, "test");
+			return removed || removed.error().kind == ErrorKind::not_found;
+		};
+		await(remove, caller);
+	}
 	bool has(int number, const std::string &key)
 	{
 		const auto record = members[number]->store().get(key);

@@ -154,11 +154,7 @@ TEST_CASE("a fourth member stands by with all the records, and votes once anothe
 	CHECK(lab.members[leader]->store().status().configuration.voters.size() == 3);
 	Lab::await([&] { return lab.has(4, "before"); });
 	const std::string evicted_id = lab.id(leader == 3 ? 2 : 3);
-	Lab::await([&] { // on a busy machine another one leads by now, or an answer was lost
-		const auto removed =
-			lab.members[lab.leader()]->administration().remove(evicted_id, false, "test");
-		return removed || removed.error().kind == ErrorKind::not_found;
-	});
+	lab.must_remove(evicted_id, false);
 	lab.await_return(4, leader);
 }
 
@@ -326,9 +322,7 @@ TEST_CASE("a node that was evicted is refused when it comes back with what it ha
 	const int leader = lab.leader();
 	const int evicted = leader == 3 ? 2 : 3;
 	const std::string evicted_id = lab.id(evicted);
-	Lab::await([&] {
-		return bool(lab.members[leader]->administration().remove(evicted_id, false, "test"));
-	});
+	lab.must_remove(evicted_id, false);
 	Lab::await([&] { return !lab.members[leader]->raft_id_of(evicted_id); });
 	lab.members.erase(evicted);
 	lab.must_start(evicted);
@@ -495,8 +489,7 @@ TEST_CASE("the last member whose records are damaged asks no seed that it still 
 	lab.await_voters(2);
 	const int last = lab.leader();
 	const std::string seed = lab.seed(3 - last), removed_id = lab.id(3 - last);
-	Lab::await(
-		[&] { return bool(lab.members[last]->administration().remove(removed_id, false, "test")); });
+	lab.must_remove(removed_id, false);
 	const std::string home = lab.directory + "/" + std::to_string(last);
 	Lab::await([&] {
 		const auto known = lab.files.read(home + "/cluster/members");
