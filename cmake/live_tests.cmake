@@ -19,7 +19,7 @@ function(nw_live_doctest name)
 	add_dependencies(live_programs ${name})
 endfunction()
 
-# nw_timing(TEST…): these tests assert on wall-clock time, so no other live test runs beside them.
+# nw_timing(TEST…): these tests depend on wall-clock time, so no other live test runs beside them.
 function(nw_timing)
 	set_property(TEST ${ARGN} APPEND PROPERTY LABELS timing)
 	set_tests_properties(${ARGN} PROPERTIES RUN_SERIAL ON)

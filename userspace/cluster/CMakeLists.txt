@@ -5,3 +5,6 @@ foreach(room pki transport enrolment forwarding)
 endforeach()
 nw_room(cluster LINK nw_transport nw_enrolment nw_forwarding Boost::json)
 nw_threads(cluster_test)
+if(TARGET cluster_test)
+	nw_timing(cluster_test) # Its members use real election timeouts, and some cases need a stable leader.
+endif()
