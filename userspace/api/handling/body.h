@@ -19,7 +19,7 @@ class Body {
 public:
 	[[nodiscard]] static Result<Body> parse(std::string_view json); // the root must be an object
 
-	[[nodiscard]] bool has(std::string_view key) const; // once, and not null
+	[[nodiscard]] bool has(std::string_view key) const;                 // once, and not null
 	[[nodiscard]] Result<std::string> text(std::string_view key) const; // required
 	[[nodiscard]] Result<std::optional<std::string>> text_or_none(std::string_view key) const;
 	[[nodiscard]] Result<bool> flag(std::string_view key) const; // required
