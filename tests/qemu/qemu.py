@@ -14,6 +14,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "e2e"))
 from hosts import Host  # noqa: E402
 
 CPU = "Westmere"  # It has the SSE 4.2 that DPDK needs, and is emulated faster than a CPU with AVX.
+VIRTIO = "virtio-net-pci"
 TUNSETIFF, IFF_TAP, IFF_MULTI_QUEUE, IFF_NO_PI, IFF_VNET_HDR = 0x400454CA, 0x2, 0x100, 0x1000, 0x4000
 TUNSETQUEUE, IFF_ATTACH_QUEUE = 0x400454D9, 0x200
 
@@ -24,6 +25,7 @@ class Tap:
     host: Host
     name: str
     queues: int = 1
+    model: str = VIRTIO  # a QEMU device, with its options
 
     def open(self) -> list[int]:
         flags = IFF_TAP | IFF_NO_PI | IFF_VNET_HDR | (IFF_MULTI_QUEUE if self.queues > 1 else 0)
@@ -62,7 +64,9 @@ class Qemu:
                    "-serial", f"file:{self._console}", *words]
         self._fds: list[int] = []  # of the taps
         for index, card in enumerate(cards):
-            device = f"virtio-net-pci,netdev=n{index},mac={mac_of(number, index)},disable-legacy=on,romfile="
+            model = card.model if isinstance(card, Tap) else VIRTIO
+            device = f"{model},netdev=n{index},mac={mac_of(number, index)},romfile="
+            device += ",disable-legacy=on" * model.startswith(VIRTIO)
             if isinstance(card, Tap):
                 own = card.open()
                 self._fds += own
