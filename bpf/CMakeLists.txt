@@ -1,4 +1,4 @@
-# The corridor: one BPF object (clang-16), and the same headers for the host.
+# The packet pipeline: one BPF object for each mode (clang-16), and the same headers for the host.
 find_program(CLANG_BPF NAMES clang-16 REQUIRED)
 
 # nw_bpf_object(NAME SOURCE): NAME.bpf.o, from C23 with warnings as errors, BTF included.
@@ -12,7 +12,7 @@ function(nw_bpf_object name source)
 	add_custom_command(
 		OUTPUT ${object}
 		COMMAND ${CMAKE_COMMAND} -E make_directory ${CMAKE_BINARY_DIR}/bpf
-		COMMAND ${CLANG_BPF} -target bpf -mcpu=v3 -std=gnu2x -O2 -g -Wall -Wextra -Werror -Wno-unused-parameter -D__TARGET_ARCH_${bpf_target_arch}
+		COMMAND ${CLANG_BPF} -target bpf -mcpu=v3 -std=gnu2x -O2 -g -Wall -Wextra -Werror -Wno-unused-parameter -Wno-missing-field-initializers -D__TARGET_ARCH_${bpf_target_arch}
 			-I${CMAKE_SOURCE_DIR}/bpf -I/usr/include/${CMAKE_LIBRARY_ARCHITECTURE}
 			-MD -MF ${object}.d -c ${CMAKE_CURRENT_SOURCE_DIR}/${source} -o ${object}
 		DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${source}
@@ -22,6 +22,7 @@ function(nw_bpf_object name source)
 endfunction()
 
 nw_bpf_object(neuwerk neuwerk.bpf.c)
+nw_bpf_object(generic generic.bpf.c)
 
 file(GLOB path_tests CONFIGURE_DEPENDS path/*_test.cpp)
 if(path_tests AND NOT NW_FUZZ)
@@ -30,8 +31,12 @@ endif()
 
 # The object's bytes and its typed read-only data, for the one adapter that loads it.
 find_program(NW_BPFTOOL bpftool REQUIRED) # It is in /usr/sbin, which only root has in PATH.
-add_custom_command(
-	OUTPUT ${CMAKE_BINARY_DIR}/bpf/neuwerk.skel.h
-	COMMAND ${NW_BPFTOOL} gen skeleton ${CMAKE_BINARY_DIR}/bpf/neuwerk.bpf.o > ${CMAKE_BINARY_DIR}/bpf/neuwerk.skel.h 2> ${CMAKE_BINARY_DIR}/bpf/skeleton.log
-	DEPENDS ${CMAKE_BINARY_DIR}/bpf/neuwerk.bpf.o neuwerk_bpf)
-add_custom_target(neuwerk_skeleton DEPENDS ${CMAKE_BINARY_DIR}/bpf/neuwerk.skel.h)
+foreach(name neuwerk generic)
+	set(base ${CMAKE_BINARY_DIR}/bpf/${name})
+	add_custom_command(
+		OUTPUT ${base}.skel.h
+		COMMAND ${NW_BPFTOOL} gen skeleton ${base}.bpf.o > ${base}.skel.h 2> ${base}.skel.log
+		DEPENDS ${base}.bpf.o ${name}_bpf)
+	list(APPEND skeletons ${base}.skel.h)
+endforeach()
+add_custom_target(neuwerk_skeleton DEPENDS ${skeletons})

@@ -29,6 +29,10 @@
 #include "search.h"
 #include "tables.h"
 
+#ifndef NW_IS_TC
+#define NW_IS_TC 0 // 1 in the program of generic mode
+#endif
+
 enum {
 	NW_WALK_TRIES = 16, // a publication takes milliseconds, a walk less than a microsecond
 	NW_NEAR_LINES =
@@ -42,7 +46,8 @@ struct nw_passage {
 	void *context;              // the environment's own, set by the caller
 	struct nw_packet packet;
 	__u32 flow_hash;
-	bool is_dry_run; // asks what a first packet would meet: no flow, no limit, no event
+	__u16 segment_bytes; // as in nw_frame_record; the caller sets it if NW_IS_TC
+	bool is_dry_run;     // asks what a first packet would meet: no flow, no limit, no event
 	// The answer of policy, when it was asked.
 	__u32 generation;
 	__u32 decision;       // index, or NW_NO_DECISION
@@ -333,7 +338,7 @@ NW_STEP enum nw_verdict nw_find_way(struct nw_passage *passage, const struct nw_
 	if (!shared_hop || nw_read_sequenced(shared_hop, hop, NW_NEXT_HOP_WORDS) != NW_READ_stable ||
 	    !hop->mtu_bytes)
 		return NW_VERDICT_dropped_no_next_hop;
-	if (passage->packet.ip_bytes > hop->mtu_bytes)
+	if (nw_wire_bytes(&passage->packet, NW_IS_TC ? passage->segment_bytes : 0) > hop->mtu_bytes)
 		return NW_VERDICT_dropped_too_big;
 	passage->egress_port = hop->port;
 	return NW_VERDICT_forwarded_in_xdp;
@@ -555,10 +560,13 @@ NW_STEP enum nw_verdict nw_corridor(struct nw_cursor frame, __u32 ingress, bool 
 		    nw_env_is_blocked(line.inside.word_be[3]))
 			return NW_VERDICT_dropped_blocked; // the packet itself names the SNAT address
 		// XDP cannot tell a checksum that was left undone from the one in 65,536 that looks so.
-		if (passage->port->meets_partial && nw_may_be_partial(&passage->packet) &&
+		if (!NW_IS_TC && passage->port->meets_partial && nw_may_be_partial(&passage->packet) &&
 		    nw_set_aside(passage, NW_UNDECIDED) == NW_VERDICT_handed_to_poller)
 			return NW_VERDICT_handed_to_poller;
-		if (line.kind & NW_LINE_BY_NAME && nw_may_greet(&passage->packet, &line))
+		// Any datagram of a merged UDP packet may be a QUIC Initial.
+		if (line.kind & NW_LINE_BY_NAME &&
+		    (nw_may_greet(&passage->packet, &line) ||
+		     (NW_IS_TC && passage->segment_bytes && passage->packet.udp)))
 			return nw_set_aside(passage, NW_VERDICT_dropped_poller_busy);
 		verdict = nw_follow(passage, &line, shared, index);
 		if (verdict == NW_VERDICT_forwarded_in_xdp)

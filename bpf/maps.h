@@ -11,6 +11,7 @@
 #include "abi/denial.h"
 #include "abi/event.h"
 #include "abi/flow.h"
+#include "abi/frame_ring.h"
 #include "abi/grant.h"
 #include "abi/ipv6.h"
 #include "abi/policy.h"
@@ -57,6 +58,7 @@ struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __
 struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __uint(max_entries, NW_NEXT_HOP_LIMIT);
 	 __type(key, __u32); __type(value, struct nw_address); } ipv6_neighbours SEC(".maps");
 struct { __uint(type, BPF_MAP_TYPE_RINGBUF); __uint(max_entries, 1 << 20); } events SEC(".maps");
+struct { __uint(type, BPF_MAP_TYPE_RINGBUF); __uint(max_entries, NW_FRAME_RING_BYTES); } frames SEC(".maps");
 // One per port: its key is the queue alone. The name is libxdp's convention.
 struct { __uint(type, BPF_MAP_TYPE_XSKMAP); __uint(max_entries, NW_QUEUE_LIMIT);
 	 __type(key, __u32); __type(value, __u32); } xsks_map SEC(".maps");

@@ -7,6 +7,7 @@
 #include "maps.h"
 #include "abi/version.h"
 #include "corridor.h"
+#include "frame_ring.h"
 
 const volatile __u32 nw_abi_version = NW_ABI_VERSION;
 const volatile __u32 nw_port_index; // which nw_config.port this instance serves
@@ -14,6 +15,7 @@ const volatile bool nw_is_dry_run;  // explain and tests: no flow, no counter, n
 // Not every kernel lets XDP programs call bpf_xdp_adjust_meta: where this is false, the verifier never meets
 // it.
 const volatile bool nw_has_metadata;
+const volatile bool nw_is_multi_buffer; // the port has a jumbo MTU, so a frame may have several buffers
 
 // Puts the record into the metadata in front of the frame. Without it the poller decides again.
 static __always_inline void nw_attach_handoff(struct xdp_md *ctx, const struct nw_handoff *handoff)
@@ -25,25 +27,36 @@ static __always_inline void nw_attach_handoff(struct xdp_md *ctx, const struct n
 		*place = *handoff;
 }
 
-static __always_inline int nw_send(__u32 egress_port, enum nw_verdict *verdict)
+// The kernel lets no multi-buffer program share a devmap with other programs.
+static __always_inline int nw_send(const struct nw_passage *passage, enum nw_verdict *verdict)
 {
-	if (egress_port == nw_port_index)
+	__u32 port = passage->egress_port;
+	if (port == nw_port_index)
 		return XDP_TX;
-	int action = bpf_redirect_map(&tx_ports, egress_port, XDP_DROP);
+	int action = XDP_DROP;
+	if (nw_is_multi_buffer) {
+		const struct nw_config *config = nw_env_config();
+		__u32 ifindex = config ? config->port[port % NW_PORT_LIMIT].ifindex : 0;
+		if (ifindex)
+			action = bpf_redirect(ifindex, 0);
+	} else {
+		action = bpf_redirect_map(&tx_ports, port, XDP_DROP);
+	}
 	if (action != XDP_REDIRECT)
 		*verdict = NW_VERDICT_dropped_no_next_hop;
 	return action;
 }
 
 static __always_inline int nw_hand_over(struct xdp_md *ctx, const struct nw_passage *passage,
-					enum nw_verdict *verdict)
+					__u32 frame_bytes, enum nw_verdict *verdict)
 {
-	struct nw_handoff handoff = {
-		.magic = NW_HANDOFF_MAGIC,
-		.generation = passage->generation,
-		.decision = passage->decision,
-		.flow_hash = passage->flow_hash,
-	};
+	struct nw_handoff handoff = nw_handoff_of(passage);
+	if (nw_is_multi_buffer && (frame_bytes > NW_XSK_MTU_MAX_BYTES + NW_ETHERNET_BYTES ||
+				   frame_bytes > ctx->data_end - (__u64)ctx->data)) {
+		if (!nw_copy_to_poller(ctx, &handoff, frame_bytes, 0, nw_port_index))
+			*verdict = NW_VERDICT_dropped_poller_busy;
+		return XDP_DROP;
+	}
 	nw_attach_handoff(ctx, &handoff);
 	int action = bpf_redirect_map(&xsks_map, ctx->rx_queue_index, XDP_DROP);
 	if (action != XDP_REDIRECT)
@@ -74,7 +87,11 @@ SEC("xdp")
 int xsk_def_prog(struct xdp_md *ctx)
 {
 	struct nw_cursor frame = {(void *)(long)ctx->data, (void *)(long)ctx->data_end};
-	__u64 frame_bytes = frame.end - frame.position;
+	__u64 frame_bytes = nw_bytes_left(frame);
+	if (nw_is_multi_buffer) {
+		frame.more_bytes = bpf_xdp_get_buff_len(ctx) - frame_bytes;
+		frame_bytes += frame.more_bytes;
+	}
 	struct nw_passage passage;
 	passage.context = ctx;
 	enum nw_verdict verdict = nw_corridor(frame, nw_port_index, nw_is_dry_run, &passage);
@@ -83,9 +100,9 @@ int xsk_def_prog(struct xdp_md *ctx)
 
 	int action = XDP_DROP;
 	if (verdict == NW_VERDICT_forwarded_in_xdp)
-		action = nw_send(passage.egress_port, &verdict);
+		action = nw_send(&passage, &verdict);
 	else if (verdict == NW_VERDICT_handed_to_poller)
-		action = nw_hand_over(ctx, &passage, &verdict);
+		action = nw_hand_over(ctx, &passage, frame_bytes, &verdict);
 	else if (verdict == NW_VERDICT_passed_to_kernel)
 		action = XDP_PASS;
 	nw_env_count(verdict, frame_bytes);

@@ -116,6 +116,16 @@ TEST_CASE("status of a healthy node")
 							  "policy_ready  ok     generation 3\n");
 }
 
+TEST_CASE("status names the mode of the data ports and its reason")
+{
+	auto status = healthy();
+	status.set_mode("generic");
+	status.set_mode_reason("br0 receives through other interfaces");
+	CHECK(render_status(json_of(status), table)
+		      .find("\nmode    generic: br0 receives through other interfaces\n") !=
+	      std::string::npos);
+}
+
 TEST_CASE("status of a node without poller and policy says what that means")
 {
 	v1::NodeStatusReply status = healthy();

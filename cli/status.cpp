@@ -118,6 +118,8 @@ std::string render_status(const Json &status, const Style &style)
 			    port["mtu"].number(), '\n');
 		lead = "        ";
 	}
+	if (!status["mode"].text().empty())
+		out += text("mode    ", status["mode"].text(), ": ", status["mode_reason"].text(), '\n');
 	out += text("poller  ", poller_line(status), "\n\n");
 	return out + check_table(status["checks"], status["ready"].truth());
 }

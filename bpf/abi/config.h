@@ -20,8 +20,10 @@ enum {
 	// keep theirs.
 	NW_HOST_PORT_FIRST = 28672,
 	NW_HOST_PORT_COUNT = 4096,
-	// Layer 3. What a 4096-byte buffer holds beside its own header and the headrooms of DPDK and XDP.
-	NW_MTU_MAX_BYTES = 3442,
+	NW_MTU_MAX_BYTES = 9216, // layer 3
+	// Layer 3. What a 4096-byte AF_XDP buffer holds beside its own header and the headrooms of DPDK and
+	// XDP. Larger frames reach the poller through abi/frame_ring.h.
+	NW_XSK_MTU_MAX_BYTES = 3442,
 	NW_QUEUE_LIMIT = 64, // receive queues of one port
 };
 
@@ -32,13 +34,19 @@ enum nw_side {
 	NW_SIDE_BOTH,    // one-arm: judged by address alone
 };
 
+enum nw_port_flag {
+	NW_PORT_GENERIC = 1 << 0,   // the port has the tc program, and the poller binds no AF_XDP socket
+	NW_PORT_ZERO_COPY = 1 << 1, // the poller's AF_XDP sockets may use zero copy
+};
+
 struct nw_port {
 	__u32 ifindex;
 	__u16 mtu_bytes; // layer 3
 	__u16 zone;
 	__u8 side;          // enum nw_side
 	__u8 meets_partial; // 1: checksums may be undone, see path/partial.h
-	__u8 zero[2];
+	__u8 flags;         // enum nw_port_flag
+	__u8 native_failed; // 1: native mode failed with this ifindex and MTU, so a restart does not try it
 	__u8 mac[6];
 	__u8 zero2[2];
 };

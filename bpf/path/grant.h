@@ -54,7 +54,9 @@ NW_STEP bool nw_may_greet(const struct nw_packet *packet, const struct nw_flow_l
 		return false;
 	struct nw_cursor payload = {(__u8 *)(packet->udp + 1), packet->end};
 	const __u8 *head = (const __u8 *)nw_take(&payload, 5);
-	if (!head || !(*head & NW_QUIC_LONG_HEADER))
+	if (!head) // A card may put the payload into a buffer of its own.
+		return NW_HOST16(packet->udp->bytes_be) >= NW_UDP_BYTES + 5;
+	if (!(*head & NW_QUIC_LONG_HEADER))
 		return false;
 	__be32 version_be = ((const struct nw_wire_word *)(head + 1))->be;
 	return version_be == NW_BE32(NW_QUIC_VERSION_1) || version_be == NW_BE32(NW_QUIC_VERSION_2);

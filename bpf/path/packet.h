@@ -156,7 +156,17 @@ static_assert(sizeof(struct nw_wire_ports) == 4, "RFC 768, RFC 9293 §3.1");
 struct nw_cursor {
 	__u8 *position;
 	__u8 *end;
+	__u32 more_bytes; // of the frame beyond `end`, in buffers that the pipeline cannot read
 };
+
+NW_STEP __u32 nw_bytes_left(struct nw_cursor cursor)
+{
+	__u64 readable = (__u64)(cursor.end - cursor.position);
+#ifdef __bpf__ // The verifier forbids a sum with only one of the two pointers, which the compiler may form.
+	__asm__ __volatile__("" : "+r"(readable));
+#endif
+	return (__u32)readable + cursor.more_bytes;
+}
 
 // Takes `bytes` off the front; nullptr when fewer are left (the cursor then stays where it was).
 // In BPF the comparison has the shape that the verifier recognises as a bounds check; on the host a pointer

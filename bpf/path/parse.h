@@ -34,7 +34,7 @@ struct nw_packet {
 	struct nw_wire_tcp *tcp;
 	struct nw_wire_udp *udp;
 	struct nw_wire_icmp *icmp;
-	__u8 *end; // of the frame
+	__u8 *end; // of the frame's first buffer
 	__u32 frame_bytes;
 	__u16 ip_bytes; // total length of the datagram, header included
 	__u8 tcp_flags;
@@ -191,7 +191,7 @@ NW_STEP __u64 nw_below_64(__u64 bytes)
 // RFC 791 §3.1: a header of 5 to 15 words, inside a datagram that the frame holds completely.
 NW_STEP enum nw_verdict nw_parse_ipv4(struct nw_cursor *cursor, struct nw_packet *packet)
 {
-	__u32 left = (__u32)(cursor->end - cursor->position);
+	__u32 left = packet->frame_bytes - NW_ETHERNET_BYTES;
 	struct nw_wire_ipv4 *ip = nw_take_as(nw_wire_ipv4, cursor);
 	if (!ip)
 		return NW_VERDICT_dropped_malformed;
@@ -246,7 +246,7 @@ NW_STEP enum nw_verdict nw_parse(struct nw_cursor cursor, const __u8 *mac, __u16
 	struct nw_packet empty = {};
 	*packet = empty;
 	packet->tuple.zone = zone;
-	packet->frame_bytes = (__u32)(cursor.end - cursor.position);
+	packet->frame_bytes = nw_bytes_left(cursor);
 	packet->end = cursor.end;
 	struct nw_wire_ethernet *ethernet = nw_take_as(nw_wire_ethernet, &cursor);
 	if (!ethernet)

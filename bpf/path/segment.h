@@ -17,6 +17,17 @@ enum {
 	NW_WAY_MIN_BYTES = 68, // RFC 791 §3.2: what every link carries
 };
 
+// The length of the largest IP packet on the wire. `segment_bytes` is the payload of each segment of a merged
+// packet, or 0.
+NW_STEP __u32 nw_wire_bytes(const struct nw_packet *packet, __u32 segment_bytes)
+{
+	if (!segment_bytes || (!packet->tcp && !packet->udp))
+		return packet->ip_bytes;
+	__u32 bytes = segment_bytes + (packet->is_ipv6 ? NW_IPV6_BYTES : NW_IPV4_MIN_BYTES) +
+		      (packet->tcp ? (packet->tcp->words_and_reserved >> 4) * 4u : (__u32)NW_UDP_BYTES);
+	return bytes < packet->ip_bytes ? bytes : packet->ip_bytes;
+}
+
 // Lowers the option that begins `at` bytes into the header.
 NW_STEP void nw_lower_mss(struct nw_wire_tcp *tcp, __u8 *option, __u32 at, __u16 mss)
 {

@@ -85,3 +85,22 @@ TEST_CASE("who looks at few options says when there are more")
 	CHECK_FALSE(is_done(second));
 	CHECK(is_done(none));
 }
+
+TEST_CASE("a merged packet is as long on the wire as its largest segment")
+{
+	Segment segment(Bytes(12, NW_TCP_OPTION_NOTHING));
+	nw_wire_udp udp{};
+	nw_packet packet{};
+	packet.ip_bytes = 60'000;
+	CHECK(nw_wire_bytes(&packet, 1448) == 60'000); // neither TCP nor UDP
+	packet.tcp = reinterpret_cast<nw_wire_tcp *>(segment.bytes.data());
+	CHECK(nw_wire_bytes(&packet, 0) == 60'000);
+	CHECK(nw_wire_bytes(&packet, 1448) == 1500);
+	packet.is_ipv6 = true;
+	CHECK(nw_wire_bytes(&packet, 1448) == 1520);
+	packet.tcp = nullptr;
+	packet.udp = &udp;
+	CHECK(nw_wire_bytes(&packet, 1200) == 1248);
+	packet.ip_bytes = 700;
+	CHECK(nw_wire_bytes(&packet, 1200) == 700);
+}

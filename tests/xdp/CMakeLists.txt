@@ -21,4 +21,6 @@ target_include_directories(host_answers_test PRIVATE ${CMAKE_SOURCE_DIR}/tests)
 nw_xdp_test(swap_test nw_properties nw_flows)
 
 add_test(NAME xdp_stack
-	COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/stack_test.py ${CMAKE_BINARY_DIR}/bpf/neuwerk.bpf.o)
+	COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/stack_test.py ${CMAKE_BINARY_DIR}/bpf/neuwerk.bpf.o xsk_def_prog)
+add_test(NAME generic_stack
+	COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/stack_test.py ${CMAKE_BINARY_DIR}/bpf/generic.bpf.o nw_generic)

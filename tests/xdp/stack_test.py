@@ -1,6 +1,6 @@
-"""The XDP program fits into the stack that Linux 6.1 allows; newer kernels count more kindly and would not tell.
+"""A program fits into the stack that Linux 6.1 allows; newer kernels count more kindly and would not tell.
 
-stack_test.py OBJECT
+stack_test.py OBJECT PROGRAM
 """
 import re
 import subprocess
@@ -12,11 +12,11 @@ ON_STACK = re.compile(r"r10 - (\w+)|(r\d) = r10\n.*\2 \+= -(\w+)")
 CALL = re.compile(r"^ *(\d+):\tcall (\S+)\n(?:.*R_BPF_64_32\t(\S+))?", re.MULTILINE)
 
 
-def main(path: str) -> int:
+def main(path: str, program: str) -> int:
     listing = subprocess.check_output(["llvm-objdump-16", "-dr", "--no-show-raw-insn", path], text=True)
     parts = FUNCTION.split(listing)
     bodies = dict(zip(parts[1::2], parts[2::2], strict=True))
-    starts = {int(body.partition(":")[0]): name for name, body in bodies.items() if name != "xsk_def_prog"}
+    starts = {int(body.partition(":")[0]): name for name, body in bodies.items() if name != program}
 
     def callees(name: str) -> set[str]:
         """A call is relative to its section, or to itself, or names its function; the rest are helpers."""
@@ -24,7 +24,7 @@ def main(path: str) -> int:
         for place, offset, symbol in CALL.findall(bodies[name]):
             if symbol:
                 found.add(starts[int(offset, 0) + 1] if symbol == ".text" else symbol)
-            elif name != "xsk_def_prog" and (callee := starts.get(int(place) + int(offset, 0) + 1)):
+            elif name != program and (callee := starts.get(int(place) + int(offset, 0) + 1)):
                 found.add(callee)
         return found
 
@@ -33,11 +33,11 @@ def main(path: str) -> int:
         below = max(map(deepest, callees(name)), key=lambda chain: sum(size for _, size in chain), default=[])
         return [(name, -(-used // FRAME_STEP_BYTES) * FRAME_STEP_BYTES), *below]
 
-    chain = deepest("xsk_def_prog")
+    chain = deepest(program)
     total = sum(size for _, size in chain)
     print(f"{total} of {LIMIT_BYTES} bytes: {chain}")
     return 0 if len(chain) > 1 and total <= LIMIT_BYTES else 1
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1]))
+    sys.exit(main(*sys.argv[1:]))

@@ -61,6 +61,9 @@ v1::NodeStatusReply reply_of(NodeStatus &status)
 		entry.set_side(port.side);
 		entry.set_mtu(port.mtu);
 	}
+	if (!status.ports.empty())
+		reply.set_mode(status.ports_state.is_generic ? "generic" : "native");
+	reply.set_mode_reason(status.ports_state.mode_reason);
 	if (status.poller)
 		*reply.mutable_dataplane() = std::move(*status.poller);
 	return reply;

@@ -17,7 +17,7 @@ public:
 	{
 		return {};
 	}
-	std::string port_fault() const override
+	dataplane::PortsState ports_state() const override
 	{
 		return {};
 	}

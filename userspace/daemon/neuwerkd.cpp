@@ -30,7 +30,7 @@ namespace {
 
 // How long uninstall waits for the poller to end, in steps.
 constexpr auto stop_step = std::chrono::milliseconds(100);
-constexpr int stop_step_count = 50;
+constexpr int stop_step_count = 100;
 constexpr auto give_up_step = std::chrono::milliseconds(5);
 
 struct Failure {
@@ -106,6 +106,20 @@ void prepare_ports(const Config &config, const Facts &facts, HostBefore &before)
 		log::warning(ensured.error().what);
 }
 
+Result<dataplane::Corridor> open_corridor(const Config &config)
+{
+	const auto remember = [state = config.paths.state](const dataplane::NicSetting &old) {
+		SystemFiles files;
+		HostBefore before(files, state, true);
+		remember_nic_setting(before, old);
+	};
+	return dataplane::Corridor::open({.bpffs = config.paths.bpffs,
+					  .ports = config.dataplane.ports,
+					  .sizes = config.dataplane.sizes,
+					  .forwards_ipv6 = config.dataplane.ipv6,
+					  .remember = remember});
+}
+
 // Everything that a start changed, after the programs are gone; forwarding last. Whether there was anything.
 Result<bool> give_host_back(const Config &config)
 {
@@ -117,6 +131,7 @@ Result<bool> give_host_back(const Config &config)
 	if (const auto removed = remove_snat_address(config.dataplane, *facts, before); !removed)
 		return tl::unexpected(removed.error());
 	LockoutGuard(files, config.paths.state, true).forget();
+	restore_nic_settings(before);
 	const auto restored = before.restore();
 	if (!restored)
 		return restored;
@@ -191,10 +206,7 @@ tl::expected<void, Failure> start_and_live(const std::string &config_path, const
 	if (const auto safe = ask_about_lockout(guard, config, before); !safe)
 		return failed(StartStep::lockout, safe.error());
 	prepare_ports(config, *facts, before);
-	auto corridor = dataplane::Corridor::open({.bpffs = config.paths.bpffs,
-						   .ports = config.dataplane.ports,
-						   .sizes = config.dataplane.sizes,
-						   .forwards_ipv6 = config.dataplane.ipv6});
+	auto corridor = open_corridor(config);
 	if (!corridor)
 		return failed(StartStep::corridor, corridor.error());
 	guard.remember(config.dataplane);
@@ -235,10 +247,10 @@ int uninstall(const std::string &config_path, const ClusterFlags &flags)
 	const Config &config = opening->config;
 
 	PollerProcess process = poller_of(config);
-	if (const auto pid = process.holder()) {
-		process.signal(*pid, SIGTERM);
-		for (int i = 0; i < stop_step_count && process.lock_is_held(); i++)
-			std::this_thread::sleep_for(stop_step);
+	for (int i = 0; i < stop_step_count && process.lock_is_held(); i++) {
+		if (const auto pid = process.holder()) // A poller that is still starting has none yet.
+			process.signal(*pid, SIGTERM);
+		std::this_thread::sleep_for(stop_step);
 	}
 	if (process.lock_is_held())
 		return refuse({ErrorKind::unavailable,

@@ -146,10 +146,11 @@ Result<NodeStatus> Node::status()
 			 .storage = storage,
 			 .is_unwritten = is_unwritten(storage.is_open),
 			 .way_out = std::move(*way),
-			 .port_fault = parts_.enforcer.port_fault()});
+			 .port_fault = parts_.enforcer.ports_state().fault});
 		if (!parts_.has_ports)
 			leave_out_ports(status.checks);
 		parts_.add_checks(status.checks);
+		status.ports_state = parts_.enforcer.ports_state();
 		for (std::size_t i = 0; i < facts->size(); i++)
 			status.ports.push_back({(*facts)[i].interface,
 						std::string(side_name(config.dataplane.ports[i].side)),

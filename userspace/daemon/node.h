@@ -37,6 +37,7 @@ struct NodeStatus {
 	std::string snat;
 	std::vector<Check> checks;
 	std::vector<PortStatus> ports;
+	dataplane::PortsState ports_state;
 	Result<v1::StatusReply> poller;
 };
 

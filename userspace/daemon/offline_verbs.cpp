@@ -7,6 +7,7 @@
 #include "daemon/host/host.h"
 #include "daemon/recovery/joining.h"
 #include "daemon/recovery/offline.h"
+#include "dataplane/nic/plan.h"
 
 #include <unistd.h>
 
@@ -70,12 +71,19 @@ int check_configuration(const std::string &config_path, const ClusterFlags &flag
 	const auto config = read_config(files, config_path, flags);
 	if (!config)
 		return refuse_with(config.error(), exit_config);
+	const dataplane::PortReport ports = dataplane::survey_ports(config->dataplane.ports);
+	for (const std::string &problem : ports.problems)
+		(void)refuse_with({ErrorKind::invalid_argument, problem}, exit_config);
+	if (!ports.problems.empty())
+		return exit_config;
 	const std::string where =
 		config->cluster ? text("is a member of a cluster, reached at ", config->cluster->advertise)
 		: config->subscription ? text("is a data plane of ", config->subscription->parents.front())
 				       : "is standalone";
 	std::string out = text(config_path, ": valid; this node ", where, '\n');
 	for (const std::string &warning : config->warnings)
+		out += text("warning: ", warning, '\n');
+	for (const std::string &warning : ports.warnings)
 		out += text("warning: ", warning, '\n');
 	return print(out);
 }

@@ -43,7 +43,7 @@ inline constexpr std::array start_failures = {
 	StartFailure{StartStep::corridor,      ErrorKind::forbidden,        exit_privilege},
 	// Pinned with other sizes: `neuwerkd uninstall`.
 	StartFailure{StartStep::corridor,      ErrorKind::conflict,         exit_config},
-	// An MTU or an offload that something else of this boot may still set.
+	// A port that something else of this boot may still set up.
 	StartFailure{StartStep::corridor,      std::nullopt,                exit_failed},
 	// The configuration contradicts the records, or nobody chose between two sets of them.
 	StartFailure{StartStep::records,       ErrorKind::invalid_argument, exit_config},

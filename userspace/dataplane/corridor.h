@@ -32,10 +32,32 @@ class CompiledPolicy;
 
 namespace neuwerk::dataplane {
 
+// Where native mode is impossible, `native` falls back to generic mode too. Unlike `automatic`, it lowers a
+// jumbo MTU to avoid that, and the fallback is a warning.
+enum class PortMode : std::uint8_t { automatic, native, generic };
+
+// As config.yaml spells it.
+[[nodiscard]] constexpr const char *mode_name(PortMode mode)
+{
+	if (mode == PortMode::automatic)
+		return "auto";
+	return mode == PortMode::generic ? "generic" : "native";
+}
+
 struct PortSpec {
 	std::string interface; // name in this network namespace
 	nw_side side;
-	bool generic = false; // xdpgeneric, for drivers without native XDP
+	PortMode mode = PortMode::native;
+	bool zero_copy = false;
+};
+
+// One setting of a network interface; dataplane/nic reads and writes it.
+struct NicSetting {
+	std::string interface;
+	std::string name;  // "mtu", "channels", or the kernel's name of an offload
+	std::string value; // "1500"; "0 0 4" for rx, tx and combined; "on" or "off"
+
+	bool operator==(const NicSetting &) const = default;
 };
 
 // Sizes are fixed while the maps are pinned; a change takes `uninstall` (or a reboot).
@@ -51,6 +73,8 @@ struct CorridorSpec {
 	std::vector<PortSpec> ports; // 1 to NW_PORT_LIMIT
 	Sizes sizes;
 	bool forwards_ipv6 = false;
+	// Receives the old value before a setting is changed.
+	std::function<void(const NicSetting &)> remember = [](const NicSetting &) {};
 };
 
 // What neuwerkd knows about the surroundings; the rest of nw_config follows from ports and sizes.
@@ -76,8 +100,10 @@ struct Explanation {
 
 // What became of the data ports.
 struct PortsState {
-	bool is_new = false; // one is another device than before: the poller's sockets ended with the old one
-	std::string fault;   // what is not as it should be and cannot be mended; empty: nothing
+	bool is_new = false;     // one is another device or has another mode, so the poller needs new sockets
+	std::string fault;       // what is wrong and cannot be fixed; empty: nothing
+	bool is_generic = false; // the mode of all ports
+	std::string mode_reason = {};
 };
 
 // Of an address, the longest network that holds it decides.
@@ -88,14 +114,13 @@ struct Block {
 
 class Corridor {
 public:
-	// Fails with a message that names the interface and the command that helps: LRO or VLAN offload on,
-	// MTU above what XDP serves, a foreign XDP program attached, privilege missing, pinned maps of
-	// another size. Those of another version are replaced. A first open that fails leaves nothing
-	// attached or pinned. An interface that is missing is no fault: reconcile_ports() takes it when it is
-	// there.
+	// Prepares the ports, chooses their mode and attaches the programs. Fails with a message that names
+	// every port that cannot be served, or the missing privilege, or pinned maps of another size. Those
+	// of another version are replaced. A first open that fails leaves nothing attached or pinned. An
+	// interface that is missing is no fault: reconcile_ports() takes it when it is there.
 	[[nodiscard]] static Result<Corridor> open(const CorridorSpec &spec);
 
-	// Compares every port with what it should be: program and its mode, index, MAC, MTU, redirect target.
+	// Compares every port with what it should be: offloads, queues, program, index, MAC and MTU.
 	// What differs is mended, so that a port that was deleted and made anew serves again, and a program
 	// that somebody detached is back. Changes nothing where nothing differs.
 	[[nodiscard]] PortsState reconcile_ports();

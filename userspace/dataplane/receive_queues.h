@@ -21,8 +21,10 @@ namespace neuwerk::dataplane {
 struct ReceiveQueues {
 	std::uint32_t count = 1;
 	bool is_combined = false; // each is a pair with a transmit queue, which `ethtool -L` counts together
-	std::uint32_t most = 0;   // that the driver could have; 0: it does not say
 };
+
+// DPDK's limit on devices. A port with combined queues takes one, and any other port one for each queue.
+inline constexpr std::uint32_t poller_device_limit = 32;
 
 // Asks the driver; one that does not answer (a bond, vmxnet3) has as many as the kernel lists.
 [[nodiscard]] inline ReceiveQueues receive_queues(const std::string &interface)
@@ -35,8 +37,7 @@ struct ReceiveQueues {
 	const Fd socket_fd(socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
 	if (ioctl(socket_fd.get(), SIOCETHTOOL, &question) == 0 &&
 	    channels.rx_count + channels.combined_count > 0)
-		return {channels.rx_count + channels.combined_count, channels.rx_count == 0,
-			channels.max_rx + channels.max_combined};
+		return {channels.rx_count + channels.combined_count, channels.rx_count == 0};
 	ReceiveQueues listed{0};
 	std::error_code code;
 	for (const auto &entry :

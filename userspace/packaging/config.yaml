@@ -18,8 +18,8 @@ policy:
 
 dataplane:
   # ports:
-  #   - {interface: eth1, side: inside}
-  #   - {interface: eth2, side: outside}
+  #   - {interface: eth1, side: inside, mode: auto}
+  #   - {interface: eth2, side: outside, mode: auto}
 
   # Source NAT: auto (use the address of the outside port), none (route without NAT), or an IPv4 address.
   snat: auto

@@ -88,11 +88,15 @@ void read_port(ConfigReader &port, std::vector<dataplane::PortSpec> &out)
 	const bool has_side = port.scalar(
 		"side", [&](const std::string &written) { return read_side(written, spec.side); });
 	port.scalar("mode", [&](const std::string &written) -> Result<> {
-		if (written != "native" && written != "generic")
-			return refuse(text('\'', written, "' is not native or generic"));
-		spec.generic = written == "generic";
-		return {};
+		using enum dataplane::PortMode;
+		for (const dataplane::PortMode mode : {automatic, native, generic})
+			if (written == mode_name(mode)) {
+				spec.mode = mode;
+				return {};
+			}
+		return refuse(text('\'', written, "' is not auto, native or generic"));
 	});
+	port.boolean("zero_copy", spec.zero_copy);
 	if (!has_interface)
 		port.refuse("", "interface is missing");
 	if (!has_side)

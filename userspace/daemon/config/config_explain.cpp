@@ -144,7 +144,7 @@ void add_policy(Page &page, const Config &config)
 std::string port_words(const dataplane::PortSpec &port)
 {
 	return text("{interface: ", scalar(port.interface), ", side: ", side_name(port.side),
-		    ", mode: ", port.generic ? "generic" : "native", '}');
+		    ", mode: ", mode_name(port.mode), port.zero_copy ? ", zero_copy: true" : "", '}');
 }
 
 std::string service_words(const nw_host_service &service)

@@ -73,7 +73,7 @@ const Wrong wrong[] = {
 	{ports + " - {interface: a, side: left}",
 	 "dataplane.ports[0].side: 'left' is not inside, outside or both (line 4)"},
 	{ports + " - {interface: a, side: both, mode: fast}",
-	 "dataplane.ports[0].mode: 'fast' is not native or generic (line 4)"},
+	 "dataplane.ports[0].mode: 'fast' is not auto, native or generic (line 4)"},
 	{ports + " - {interface: a, side: both, mtu: 9}",
 	 "dataplane.ports[0].mtu: unknown key; valid keys: interface, side, mode (line 4)"},
 	{ports + " - {interface: a, side: inside}\n - {interface: a, side: outside}",
@@ -186,7 +186,8 @@ TEST_CASE("two lines are a whole configuration, and the rest has the documented 
 	REQUIRE(config.dataplane.ports.size() == 1);
 	CHECK(config.dataplane.ports[0].interface == "eth1");
 	CHECK(config.dataplane.ports[0].side == NW_SIDE_BOTH);
-	CHECK_FALSE(config.dataplane.ports[0].generic);
+	CHECK(config.dataplane.ports[0].mode == dataplane::PortMode::native);
+	CHECK_FALSE(config.dataplane.ports[0].zero_copy);
 	CHECK(config.dataplane.snat_mode == NW_SNAT_AUTO);
 	CHECK(config.dataplane.sizes.flow_lines_max == 67'108'864);
 	CHECK(config.dataplane.timeouts.tcp_established_s == 7440);
@@ -218,7 +219,7 @@ policy: {default: allow, internal_cidr: [10.0.0.0/8, 192.168.0.0/16], file: /etc
 dataplane:
   ports:
     - {interface: in0, side: inside, mode: generic}
-    - {interface: out0, side: outside, mode: native}
+    - {interface: out0, side: outside, mode: native, zero_copy: true}
   snat: {mode: static, ip: 203.0.113.9}
   timeouts: {tcp_established_secs: 8000, tcp_half_open_secs: 5, tcp_transitory_secs: 6, tcp_closing_secs: 7,
              udp_secs: 8, udp_dns_secs: 9, icmp_secs: 11}
@@ -241,7 +242,9 @@ log: {level: debug}
 	CHECK(config.policy.file == "/etc/p.yaml");
 	REQUIRE(config.dataplane.ports.size() == 2);
 	CHECK(config.dataplane.ports[0].side == NW_SIDE_INSIDE);
-	CHECK(config.dataplane.ports[0].generic);
+	CHECK(config.dataplane.ports[0].mode == dataplane::PortMode::generic);
+	CHECK(config.dataplane.ports[1].mode == dataplane::PortMode::native);
+	CHECK(config.dataplane.ports[1].zero_copy);
 	CHECK(outside_port(config.dataplane).interface == "out0");
 	CHECK(config.dataplane.snat_mode == NW_SNAT_STATIC);
 	CHECK(config.dataplane.snat_address == ipv4(0xcb007109));

@@ -17,13 +17,11 @@ public:
 	}
 	dataplane::PortsState reconcile_ports() override
 	{
-		dataplane::PortsState ports = corridor_.reconcile_ports();
-		port_fault_ = ports.fault;
-		return ports;
+		return ports_ = corridor_.reconcile_ports();
 	}
-	std::string port_fault() const override
+	dataplane::PortsState ports_state() const override
 	{
-		return port_fault_;
+		return ports_;
 	}
 	Result<> prepare(const policy::CompiledPolicy &policy, std::uint32_t generation) override
 	{
@@ -72,7 +70,7 @@ public:
 
 private:
 	dataplane::Corridor corridor_;
-	std::string port_fault_;
+	dataplane::PortsState ports_;
 };
 
 } // namespace neuwerk::daemon

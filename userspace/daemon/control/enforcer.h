@@ -13,8 +13,8 @@ public:
 	virtual ~Enforcer() = default;
 	[[nodiscard]] virtual Result<> configure(const dataplane::Settings &settings) = 0;
 	[[nodiscard]] virtual dataplane::PortsState reconcile_ports() = 0;
-	// What the last reconcile_ports() could not mend; empty: nothing.
-	[[nodiscard]] virtual std::string port_fault() const = 0;
+	// The result of the last reconcile_ports().
+	[[nodiscard]] virtual dataplane::PortsState ports_state() const = 0;
 	[[nodiscard]] virtual Result<> prepare(const policy::CompiledPolicy &policy,
 					       std::uint32_t generation) = 0;
 	[[nodiscard]] virtual Result<> flip(std::uint32_t generation) = 0;

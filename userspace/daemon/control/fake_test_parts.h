@@ -45,9 +45,9 @@ public:
 	{
 		return {std::exchange(ports.is_new, false), ports.fault};
 	}
-	std::string port_fault() const override
+	dataplane::PortsState ports_state() const override
 	{
-		return ports.fault;
+		return ports;
 	}
 	Result<> prepare(const policy::CompiledPolicy &policy, std::uint32_t generation) override
 	{

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "daemon/host/netlink.h"
+#include "dataplane/nic/nic.h"
 
 #include <fcntl.h>
 #include <sys/file.h>
@@ -22,6 +23,8 @@ constexpr const char *ip_forward = "/proc/sys/net/ipv4/ip_forward";
 constexpr const char *own_ports = "/proc/sys/net/ipv4/ip_local_port_range";
 // See dataplane/publish/corridor.cpp.
 constexpr const char *hurried_grace_periods = "/sys/kernel/rcu_expedited";
+
+constexpr std::string_view nic_key_prefix = "nic:"; // then the interface, a colon and the setting
 
 std::string key_of_snat_address(const DataplaneConfig &config)
 {
@@ -96,6 +99,29 @@ Result<> change_port_settings(HostBefore &before, const std::string &interface)
 			return tl::unexpected(changed.error());
 	}
 	return {};
+}
+
+void remember_nic_setting(HostBefore &before, const dataplane::NicSetting &old)
+{
+	before.remember(text(nic_key_prefix, old.interface, ':', old.name), old.value);
+}
+
+void restore_nic_settings(const HostBefore &before)
+{
+	for (const auto &[key, value] : before.all()) {
+		if (!key.starts_with(nic_key_prefix))
+			continue;
+		const std::size_t colon = key.rfind(':');
+		const dataplane::NicSetting old{
+			key.substr(nic_key_prefix.size(), colon - nic_key_prefix.size()),
+			key.substr(colon + 1), value};
+		if (dataplane::read_setting(old.interface, old.name).value_or(value) == value)
+			continue;
+		if (const auto written = dataplane::write_setting(old); written)
+			log::info(text("put back ", old.name, " of ", old.interface, ": ", value));
+		else
+			log::warning(written.error().what);
+	}
 }
 
 std::string own_ports_of(const HostBefore &before)

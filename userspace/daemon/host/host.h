@@ -25,6 +25,9 @@ namespace neuwerk::daemon {
 // the addresses that stand on it, so that nobody outside learns of an inside one, and tells neighbours of a
 // new MAC. A port that does not exist has none.
 [[nodiscard]] Result<> change_port_settings(HostBefore &before, const std::string &interface);
+// The offloads, queues and MTU that the dataplane changes. A driver that refuses an old value gets a warning.
+void remember_nic_setting(HostBefore &before, const dataplane::NicSetting &old);
+void restore_nic_settings(const HostBefore &before);
 // The range that the host had: "32768 60999".
 [[nodiscard]] std::string own_ports_of(const HostBefore &before);
 

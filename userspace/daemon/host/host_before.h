@@ -36,6 +36,11 @@ public:
 	void remember(const std::string &key, const std::string &value);
 	[[nodiscard]] std::string recall(const std::string &key) const; // empty: nothing
 
+	[[nodiscard]] const std::map<std::string, std::string> &all() const
+	{
+		return values_;
+	}
+
 	// Puts every file back that still exists and forgets everything. Whether there was anything; fails
 	// with the first file that cannot be written, and remembers all then.
 	[[nodiscard]] Result<bool> restore();

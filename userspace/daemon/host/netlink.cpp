@@ -4,6 +4,7 @@
 #include "base/files.h"
 #include "base/text.h"
 #include "daemon/host/netlink_request.h"
+#include "dataplane/nic/attachments.h"
 
 #include <arpa/inet.h>
 #include <linux/if.h>
@@ -90,6 +91,7 @@ Result<> read_link(PortFacts &port)
 		return tl::unexpected(error.error());
 	if (*error != 0 && *error != ENODEV && *error != ERANGE) // ERANGE: longer than any name can be
 		return tl::unexpected(system_error("netlink: link", port.interface, *error));
+	port.has_xdp = port.has_xdp || (port.index != 0 && dataplane::tc_program_id(port.index) != 0);
 	return {};
 }
 

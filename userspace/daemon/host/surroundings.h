@@ -29,7 +29,7 @@ struct PortFacts {
 	std::uint32_t index; // ifindex; 0: no such interface
 	std::uint32_t mtu;   // bytes, layer 3
 	bool up;
-	bool has_xdp;                       // some XDP program is attached
+	bool has_xdp;                       // some XDP program or our tc program is attached
 	std::vector<PortAddress> addresses; // in the kernel's order: the first is the primary one
 	bool has_carrier = true;            // somebody is at the other end of the cable
 	std::array<std::uint8_t, 6> mac = {};

@@ -3,6 +3,7 @@
 
 #include "base/files.h"
 #include "daemon/host/lockout.h"
+#include "dataplane/nic/plan.h"
 
 #include <cstdint>
 #include <functional>
@@ -24,7 +25,6 @@ struct SetupInterface {
 	std::string name;
 	std::vector<std::string> addresses = {}; // "10.0.0.1/24"
 	bool has_default_route = false;
-	bool is_stacked = false; // a bond, bridge, VLAN or macvlan: it has no XDP of its own
 	std::string master = {}; // the bond or bridge that it belongs to
 };
 
@@ -32,6 +32,8 @@ struct SetupHost {
 	std::vector<SetupInterface> interfaces;
 	HostView view;
 	std::function<std::string(std::uint64_t inode)> program_of;
+	std::function<dataplane::PortReport(std::span<const dataplane::PortSpec>)> survey_ports =
+		dataplane::survey_ports;
 };
 
 [[nodiscard]] Result<SetupHost> read_setup_host(Files &files);

@@ -26,10 +26,6 @@ SetupInterface interface_of(const PortFacts &facts)
 	std::error_code unknown;
 	const fs::path folder = fs::path("/sys/class/net") / facts.interface;
 	made.master = fs::read_symlink(folder / "master", unknown).filename();
-	made.is_stacked = std::ranges::any_of(fs::directory_iterator(folder, unknown), [](const auto &entry) {
-		const std::string name = entry.path().filename();
-		return name.starts_with("lower_") || name == "bridge" || name == "bonding";
-	});
 	return made;
 }
 

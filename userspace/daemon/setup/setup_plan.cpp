@@ -48,15 +48,14 @@ Services services_to_keep(const SetupWish &wish, const SetupHost &host, const st
 	return kept;
 }
 
-std::string config_of(const SetupWish &wish, bool is_generic, const Services &services)
+std::string config_of(const SetupWish &wish, const Services &services)
 {
 	std::string config = "# All keys are described in: man neuwerk-config\nversion: 1\n";
 	if (!wish.management.empty())
 		config += text("bootstrap: {management_interface: ", yaml_word(wish.management), "}\n");
 	config += "dataplane:\n  ports:\n";
 	for (const auto &[name, side] : {std::pair(wish.inside, "inside"), {wish.outside, "outside"}})
-		config += text("    - {interface: ", yaml_word(name), ", side: ", side,
-			       is_generic ? ", mode: generic" : "", "}\n");
+		config += text("    - {interface: ", yaml_word(name), ", side: ", side, ", mode: auto}\n");
 	config += "  # Services of this host that stay reachable on the data ports.\n  host_services:\n";
 	for (const auto &[service, program] : services)
 		config += text("    - {proto: ", format_protocol(service.first), ", port: ", service.second,
@@ -82,6 +81,17 @@ std::vector<std::string> warnings_about(const SetupInterface &inside, const Setu
 						" is in use over IPv6, which is off by default: connect over "
 						"IPv4 before you start neuwerkd"));
 	return warnings;
+}
+
+Result<> add_port_report(const dataplane::PortReport &report, SetupPlan &plan)
+{
+	std::string problems;
+	for (const std::string &problem : report.problems)
+		problems += text(problems.empty() ? "" : "\n", problem);
+	if (!problems.empty())
+		return fail(ErrorKind::conflict, problems);
+	std::ranges::copy(report.warnings, std::back_inserter(plan.warnings));
+	return {};
 }
 
 } // namespace
@@ -121,12 +131,14 @@ Result<SetupPlan> plan_setup(const SetupWish &wish, const SetupHost &host)
 		if (const auto found = find_interface(host, "management", wish.management); !found)
 			return tl::unexpected(found.error());
 	const auto losses = losses_of(host.view, {{wish.inside, wish.outside}, {}}, wish.management);
-	SetupPlan plan{config_of(wish, inside->is_stacked || outside->is_stacked,
-				 services_to_keep(wish, host, losses)),
+	SetupPlan plan{config_of(wish, services_to_keep(wish, host, losses)),
 		       warnings_about(*inside, *outside, losses)};
-	if (const auto valid = parse_config(plan.config); !valid)
+	const auto valid = parse_config(plan.config);
+	if (!valid)
 		return fail(ErrorKind::conflict,
 			    text("this host must be configured manually: ", valid.error().what));
+	if (auto servable = add_port_report(host.survey_ports(valid->dataplane.ports), plan); !servable)
+		return tl::unexpected(servable.error());
 	return plan;
 }
 

@@ -20,9 +20,11 @@ struct Setting {
 	std::string folder = (std::filesystem::temp_directory_path() / "nw-setup-XXXXXX").string();
 	std::string path = text(mkdtemp(folder.data()), "/etc/config.yaml");
 	std::map<std::uint64_t, std::string> programs;
+	dataplane::PortReport ports;
 	SetupHost host{{{"eth0", {"203.0.113.1/24"}, true}, {"eth1", {"10.0.0.1/24"}}},
 		       {.sockets = {}, .addresses = {{"eth0", "203.0.113.1"}, {"eth1", "10.0.0.1"}}},
-		       [this](std::uint64_t inode) { return programs[inode]; }};
+		       [this](std::uint64_t inode) { return programs[inode]; },
+		       [this](std::span<const dataplane::PortSpec>) { return ports; }};
 	SetupWish wish{.inside = "eth1", .outside = "eth0", .is_confirmed = true};
 	std::string shown;
 
@@ -148,15 +150,24 @@ TEST_CASE_FIXTURE(Setting, "what will not work is said before the question")
 		CHECK_MESSAGE(shown.find(warning) != std::string::npos, warning);
 }
 
-TEST_CASE_FIXTURE(Setting, "a bond is generic, its member is refused, and an odd name stays a name")
+TEST_CASE_FIXTURE(Setting, "the member of a bond is refused, and an odd name stays a name")
 {
 	host.interfaces[1].master = "a,side#{";
-	host.interfaces.push_back({.name = "a,side#{", .is_stacked = true});
+	host.interfaces.push_back({.name = "a,side#{"});
 	CHECK(refusal() == "inside: eth1 belongs to a,side#{: use that interface instead");
 	wish.inside = "a,side#{";
 	REQUIRE(run());
 	CHECK(written().dataplane.ports[0].interface == "a,side#{");
-	CHECK(files.read(path)->find("side: outside, mode: generic") != std::string::npos);
+	CHECK(files.read(path)->find("side: outside, mode: auto") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(Setting, "every problem of every port is named, and so is a fallback to generic mode")
+{
+	ports.problems = {"interface eth1: one", "interface eth0: two"};
+	CHECK(refusal() == "interface eth1: one\ninterface eth0: two");
+	ports = {.warnings = {"a lower MTU", "generic mode"}};
+	REQUIRE(run());
+	CHECK(shown.find("warning: a lower MTU\nwarning: generic mode\n") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(Setting, "one card has one role, and more services than fit are refused")

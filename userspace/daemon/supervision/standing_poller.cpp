@@ -39,7 +39,7 @@ std::string note_of(const Config &config, const Facts &facts)
 	for (std::size_t i = 0; i < facts.size(); i++) {
 		const dataplane::PortSpec &port = config.dataplane.ports[i];
 		note += text("port ", port.interface, ' ', facts[i].index, ' ', int{port.side}, ' ',
-			     port.generic ? "generic" : "native", '\n');
+			     mode_name(port.mode), ' ', int{port.zero_copy}, '\n');
 	}
 	return note;
 }

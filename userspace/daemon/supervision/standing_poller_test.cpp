@@ -78,7 +78,7 @@ TEST_CASE("other ports, programs or words need another poller, once")
 	};
 	place.facts[1].index++;
 	needs_another("the interface was made anew");
-	place.config.dataplane.ports[0].generic = true;
+	place.config.dataplane.ports[0].mode = dataplane::PortMode::generic;
 	needs_another("its mode");
 	place.config.log_level = log::Level::debug;
 	needs_another("what it writes to the log");

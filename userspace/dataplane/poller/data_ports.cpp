@@ -52,6 +52,7 @@ struct DataPorts::Device {
 	std::string interface;
 	std::uint32_t first_queue;
 	std::uint16_t queue_count;
+	bool may_use_zero_copy;
 };
 
 namespace {
@@ -60,9 +61,14 @@ using Device = DataPorts::Device;
 
 constexpr std::uint16_t ring_entries = 2048;
 constexpr std::size_t buffer_bytes = 4096;
-static_assert(buffer_bytes >= NW_MTU_MAX_BYTES + NW_ETHERNET_BYTES + XDP_PACKET_HEADROOM +
-				      RTE_PKTMBUF_HEADROOM + sizeof(rte_mbuf) + RTE_MEMPOOL_ALIGN,
-	      "a frame of the largest MTU fits");
+constexpr std::size_t socket_frame_bytes = NW_XSK_MTU_MAX_BYTES + NW_ETHERNET_BYTES;
+static_assert(buffer_bytes >= socket_frame_bytes + XDP_PACKET_HEADROOM + RTE_PKTMBUF_HEADROOM +
+				      sizeof(rte_mbuf) + RTE_MEMPOOL_ALIGN,
+	      "the largest frame of an AF_XDP socket fits");
+static_assert(poller_device_limit == RTE_MAX_ETHPORTS);
+// For frames that wait for a neighbour or a first fragment, for bursts, and for the fragments of one frame.
+constexpr unsigned jumbo_buffers = 511;
+constexpr std::uint16_t jumbo_buffer_bytes = RTE_PKTMBUF_HEADROOM + NW_ETHERNET_BYTES + NW_MTU_MAX_BYTES;
 // A queue's fill ring is always full; the rest are frames in our hands. The first queue also sends.
 constexpr unsigned cached_buffers = 256;
 constexpr unsigned queue_buffers = ring_entries + 1536, send_buffers = ring_entries;
@@ -96,11 +102,12 @@ std::string allowed_cores()
 	return list + ")";
 }
 
-Result<std::vector<Device>> plan_devices(std::span<const std::string> interfaces)
+Result<std::vector<Device>> plan_devices(std::span<const std::string> interfaces,
+					 std::span<const std::uint8_t> flags)
 {
 	std::vector<Device> devices;
 	for (std::size_t port = 0; port < interfaces.size(); port++) {
-		if (interfaces[port].empty())
+		if (interfaces[port].empty() || flags[port] & NW_PORT_GENERIC)
 			continue;
 		const ReceiveQueues queues = receive_queues(interfaces[port]);
 		if (queues.count > NW_QUEUE_LIMIT)
@@ -110,7 +117,8 @@ Result<std::vector<Device>> plan_devices(std::span<const std::string> interfaces
 		const std::uint32_t step = queues.is_combined ? queues.count : 1;
 		for (std::uint32_t first = 0; first < queues.count; first += step)
 			devices.push_back({static_cast<std::uint8_t>(port), interfaces[port], first,
-					   static_cast<std::uint16_t>(step)});
+					   static_cast<std::uint16_t>(step),
+					   (flags[port] & NW_PORT_ZERO_COPY) != 0});
 	}
 	if (devices.size() > RTE_MAX_ETHPORTS)
 		return fail(ErrorKind::invalid_argument,
@@ -263,7 +271,7 @@ std::vector<int> find_sockets()
 	return found;
 }
 
-// The kernel has chosen: zero copy where the driver can, else a copy of each packet.
+// Where zero copy is allowed, the kernel uses it if the driver can.
 bool is_zero_copy(int socket)
 {
 	xdp_options options{};
@@ -283,8 +291,10 @@ void close_all_but(std::span<const int> ours)
 Result<std::uint16_t> add_device(const Device &device)
 {
 	const std::string name = text("net_af_xdp", rte_eth_dev_count_avail()); // none is ever removed
-	const std::string arguments = text("iface=", device.interface, ",start_queue=", device.first_queue,
-					   ",queue_count=", device.queue_count);
+	// With zero copy, some drivers allocate and copy each packet that XDP redirects to another port.
+	const std::string arguments =
+		text("iface=", device.interface, ",start_queue=", device.first_queue,
+		     ",queue_count=", device.queue_count, device.may_use_zero_copy ? "" : ",force_copy=1");
 	const rte_eth_conf configuration{};
 	std::uint16_t id = 0;
 	if (rte_vdev_init(name.c_str(), arguments.c_str()) == 0 &&
@@ -352,10 +362,13 @@ void Packet::drop() const
 	rte_pktmbuf_free(buffer);
 }
 
-Result<DataPorts> DataPorts::start(std::span<const std::string> interfaces, int core, const std::string &run,
-				   const std::function<Result<>()> &await_turn)
+Result<DataPorts> DataPorts::start(std::span<const std::string> interfaces, const nw_config &config, int core,
+				   const std::string &run, const std::function<Result<>()> &await_turn)
 {
-	const auto devices = plan_devices(interfaces);
+	std::vector<std::uint8_t> flags;
+	for (std::size_t i = 0; i < interfaces.size(); i++)
+		flags.push_back(config.port[i].flags);
+	const auto devices = plan_devices(interfaces, flags);
 	if (!devices)
 		return tl::unexpected(devices.error());
 	const auto started = await_turn ? start_in_turn(*devices, core, run, await_turn)
@@ -364,6 +377,11 @@ Result<DataPorts> DataPorts::start(std::span<const std::string> interfaces, int 
 		return tl::unexpected(started.error());
 	DataPorts ports;
 	ports.ports_.resize(interfaces.size());
+	ports.jumbo_pool_ =
+		rte_pktmbuf_pool_create("jumbo", jumbo_buffers, 0, 0, jumbo_buffer_bytes, SOCKET_ID_ANY);
+	if (!ports.jumbo_pool_)
+		return fail(ErrorKind::resource_exhausted,
+			    text("no memory for packet buffers: ", rte_strerror(rte_errno)));
 	for (const Device &device : *devices)
 		if (auto served = ports.serve(device); !served)
 			return tl::unexpected(served.error());
@@ -371,10 +389,16 @@ Result<DataPorts> DataPorts::start(std::span<const std::string> interfaces, int 
 		       std::ranges::count_if(ports.sockets_, is_zero_copy), " of them with zero copy"));
 	std::vector<WatchedPort> watched;
 	for (std::size_t i = 0; i < interfaces.size(); i++) {
-		ports.ports_[i].queued.reserve(burst);
-		if (!interfaces[i].empty())
-			watched.push_back(
-				{interfaces[i], static_cast<std::uint32_t>(ports.ports_[i].queues.size())});
+		Port &port = ports.ports_[i];
+		port.queued.reserve(burst);
+		if (interfaces[i].empty())
+			continue;
+		auto socket = PacketSocket::open(config.port[i].ifindex);
+		if (!socket)
+			return tl::unexpected(socket.error());
+		port.socket = std::move(*socket);
+		watched.push_back({interfaces[i], static_cast<std::uint32_t>(port.queues.size()), flags[i],
+				   &config.port[i]});
 	}
 	if (auto watching = watch_ports(std::move(watched)); !watching)
 		return tl::unexpected(watching.error());
@@ -434,6 +458,17 @@ std::size_t DataPorts::receive(std::uint8_t port, std::span<Packet, burst> packe
 	return count;
 }
 
+Packet DataPorts::allocate(std::size_t bytes, const nw_handoff &handoff) const
+{
+	const Packet packet{rte_pktmbuf_alloc(jumbo_pool_)};
+	if (!packet.buffer || !packet.resize(bytes)) {
+		packet.drop();
+		return {};
+	}
+	std::memcpy(packet.frame().data() - sizeof(handoff), &handoff, sizeof(handoff));
+	return packet;
+}
+
 bool DataPorts::queue(std::uint8_t port, Packet packet)
 {
 	ports_[port].queued.push_back(packet.buffer);
@@ -452,14 +487,19 @@ Flushed DataPorts::flush(std::uint8_t port)
 	const auto count = static_cast<std::uint16_t>(queued.size());
 	for (std::uint16_t i = 0; i < count; i++)
 		bytes[i] = rte_pktmbuf_data_len(queued[i]);
-	std::uint16_t sent = 0;
-	if (const auto &queues = ports_[port].queues; !queues.empty())
-		sent = rte_eth_tx_burst(queues[0].device, queues[0].index, queued.data(), count);
+	const auto &queues = ports_[port].queues;
+	// One large frame takes the whole burst through the packet socket, which keeps the order.
+	const bool uses_queue =
+		!queues.empty() && *std::max_element(bytes, bytes + count) <= socket_frame_bytes;
+	const std::uint16_t taken =
+		uses_queue ? rte_eth_tx_burst(queues[0].device, queues[0].index, queued.data(), count) : 0;
 	for (std::uint16_t i = 0; i < count; i++) {
-		Traffic &fate = i < sent ? flushed.sent : flushed.refused;
+		const bool is_sent =
+			uses_queue ? i < taken : ports_[port].socket.send(Packet{queued[i]}.frame());
+		Traffic &fate = is_sent ? flushed.sent : flushed.refused;
 		fate.packets++;
 		fate.bytes += bytes[i];
-		if (i >= sent)
+		if (i >= taken)
 			rte_pktmbuf_free(queued[i]);
 	}
 	queued.clear();

@@ -1,8 +1,10 @@
-// The data ports: frames in and out through AF_XDP sockets. DPDK stays behind this door.
+// The data ports: frames in and out through AF_XDP sockets, and out through packet sockets. It hides DPDK.
 #pragma once
 
+#include "abi/config.h"
 #include "abi/handoff.h"
 #include "base/result.h"
+#include "dataplane/poller/packet_socket.h"
 
 #include <cstdint>
 #include <functional>
@@ -50,13 +52,18 @@ public:
 	// kernel puts it. `run` is a directory for DPDK's own files. Once per process: DPDK has no second
 	// start. The process ends when an interface gets more queues later: see port_watch.h. An empty name
 	// is a port that is missing: nothing arrives there, and what should leave there is refused.
+	// `config` has one port for each interface. A generic port gets no AF_XDP socket.
 	// What comes before `await_turn` can be done while another poller has the queues.
-	[[nodiscard]] static Result<DataPorts> start(std::span<const std::string> interfaces, int core,
+	[[nodiscard]] static Result<DataPorts> start(std::span<const std::string> interfaces,
+						     const nw_config &config, int core,
 						     const std::string &run,
 						     const std::function<Result<>()> &await_turn = {});
 
 	// Fills `packets` with what has arrived on any queue; how many.
 	[[nodiscard]] std::size_t receive(std::uint8_t port, std::span<Packet, burst> packets);
+	// A frame of this length with any content, for one from abi/frame_ring.h. It has no buffer when there
+	// is none left, or when the length exceeds that of the largest MTU.
+	[[nodiscard]] Packet allocate(std::size_t bytes, const nw_handoff &handoff) const;
 	// Appends to what flush() sends. True: it is time to flush this port.
 	[[nodiscard]] bool queue(std::uint8_t port, Packet packet);
 	[[nodiscard]] Flushed flush(std::uint8_t port);
@@ -75,12 +82,14 @@ private:
 		std::vector<Queue> queues;
 		std::size_t first = 0;          // where the last look began
 		std::vector<rte_mbuf *> queued; // leaves on the first queue
+		PacketSocket socket;            // for frames that the queues cannot take
 	};
 	// Binds its queues, and waits for those that are busy.
 	[[nodiscard]] Result<> serve(Device device);
 
 	std::vector<Port> ports_;
 	std::vector<int> sockets_;
+	rte_mempool *jumbo_pool_ = nullptr;
 };
 
 // Frames that XDP handed over and the kernel could not queue: rx_dropped (no free buffer) and rx_ring_full of

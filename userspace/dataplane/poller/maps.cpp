@@ -126,6 +126,22 @@ int on_ring_element(void *context, void *data, size_t bytes)
 	return 0;
 }
 
+struct FrameReader {
+	const Maps::TakeFrame *take = nullptr;
+	std::size_t left_count = 0;
+};
+
+// A negative result makes libbpf stop after this record.
+int on_frame(void *context, void *data, size_t bytes)
+{
+	auto &reader = *static_cast<FrameReader *>(context);
+	const auto *record = static_cast<const nw_frame_record *>(data);
+	if (bytes >= sizeof(*record) && bytes - sizeof(*record) >= record->frame_bytes)
+		(*reader.take)(*record,
+			       {reinterpret_cast<const std::uint8_t *>(record + 1), record->frame_bytes});
+	return --reader.left_count == 0 ? -1 : 0;
+}
+
 struct FreeRing {
 	void operator()(ring_buffer *ring) const
 	{
@@ -144,6 +160,9 @@ struct Maps::State {
 	Fd events;
 	std::function<void(const nw_event &)> on_event;
 	std::unique_ptr<ring_buffer, FreeRing> ring;
+	Fd frames;
+	FrameReader frame_reader;
+	std::unique_ptr<ring_buffer, FreeRing> frame_ring;
 };
 
 Maps::Maps(std::unique_ptr<State> state) : state_(std::move(state)) {}
@@ -197,6 +216,15 @@ Result<Maps> Maps::open(const std::string &directory)
 	if (!events)
 		return tl::unexpected(events.error());
 	state->events = std::move(*events);
+	auto frames = open_map(directory, "frames");
+	if (!frames)
+		return tl::unexpected(frames.error());
+	state->frames = std::move(*frames);
+	state->frame_ring.reset(
+		ring_buffer__new(state->frames.get(), on_frame, &state->frame_reader, nullptr));
+	if (!state->frame_ring)
+		return fail(ErrorKind::internal,
+			    text("cannot read the ring buffer frames: ", std::strerror(errno)));
 	return Maps(std::move(state));
 }
 
@@ -234,6 +262,18 @@ Result<> Maps::watch_events(std::function<void(const nw_event &)> on_event)
 void Maps::read_events()
 {
 	ring_buffer__consume(state_->ring.get());
+}
+
+std::size_t Maps::read_frames(std::size_t limit, const TakeFrame &take)
+{
+	state_->frame_reader = {&take, limit};
+	ring_buffer__consume(state_->frame_ring.get());
+	return limit - state_->frame_reader.left_count;
+}
+
+int Maps::frames_fd() const
+{
+	return state_->frames.get();
 }
 
 int Maps::events_fd() const

@@ -334,7 +334,7 @@ TEST_CASE("a link that changes its MAC or MTU changes every next hop on it")
 	NextHopTable table(world.hops, world.ipv6_neighbours, world.config, world.kernel);
 	const std::uint16_t index = world.in_use(table, address(1));
 	const std::uint32_t epoch = table.route_epoch();
-	world.kernel.links[outside_ifindex] = {other_mac, 9000, true};
+	world.kernel.links[outside_ifindex] = {other_mac, 10000, true};
 	table.doubt_link(outside_ifindex);
 	table.look();
 	CHECK(world.read(index).source_mac[5] == 8);

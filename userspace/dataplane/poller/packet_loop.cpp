@@ -2,7 +2,9 @@
 #include "dataplane/poller/packet_loop.h"
 
 #include "dataplane/flows/pieces.h"
+#include "dataplane/poller/merged_frame.h"
 
+#include <algorithm>
 #include <array>
 #include <ctime>
 
@@ -15,6 +17,8 @@ constexpr int looks_per_round = 64;
 // Under load: kernel notifications are read this often. Asleep: they wake us.
 constexpr std::uint64_t rare_ns = 10'000'000;
 constexpr std::uint64_t tidy_ns = 1'000'000'000;
+// The ring buffer keeps frames while no poller runs. Their senders have long given up on them.
+constexpr std::uint64_t copied_frame_age_max_ns = 2'000'000'000;
 
 std::uint64_t now_monotonic_ns()
 {
@@ -36,6 +40,10 @@ void PacketLoop::run(const std::atomic<bool> &stop)
 		std::size_t received = 0;
 		for (std::uint8_t port = 0; port < parts_.port_count; port++)
 			received += serve(port, now_ns);
+		received += parts_.maps.read_frames(DataPorts::burst,
+						    [this, now_ns](const auto &record, auto frame) {
+							    serve_copied(record, frame, now_ns);
+						    });
 		parts_.maps.read_events();
 		parts_.tracker.advance(now_ns, looks_per_round);
 		if (now_ns >= next_rare_ns_)
@@ -63,6 +71,29 @@ std::size_t PacketLoop::serve(std::uint8_t port, std::uint64_t now_ns)
 	for (std::size_t i = 0; i < count; i++)
 		handle(port, packets[i], now_ns, now_ns);
 	return count;
+}
+
+// A frame from the ring buffer. Each segment of a merged packet is handled as if it had arrived alone.
+void PacketLoop::serve_copied(const nw_frame_record &record, std::span<const std::uint8_t> frame,
+			      std::uint64_t now_ns)
+{
+	if (now_ns > record.time_ns + copied_frame_age_max_ns || record.port >= parts_.port_count)
+		return count(NW_VERDICT_dropped_no_poller, {1, frame.size()});
+	const auto merged = MergedFrame::parse(frame, record.segment_bytes);
+	for (std::size_t i = 0; i < (merged ? merged->count() : 1); i++) {
+		const std::size_t bytes = merged ? merged->frame_bytes(i) : frame.size();
+		const Packet packet = parts_.ports.allocate(bytes, record.handoff);
+		if (!packet.buffer) {
+			const bool fits = bytes <= std::size_t{NW_ETHERNET_BYTES} + NW_MTU_MAX_BYTES;
+			count(fits ? NW_VERDICT_dropped_poller_busy : NW_VERDICT_dropped_too_big, {1, bytes});
+			continue;
+		}
+		if (merged)
+			merged->write(i, packet.frame());
+		else
+			std::ranges::copy(frame, packet.frame().begin());
+		handle(record.port, packet, now_ns, now_ns);
+	}
 }
 
 void PacketLoop::handle(std::uint8_t port, Packet packet, std::uint64_t since_ns, std::uint64_t now_ns)
@@ -132,7 +163,8 @@ bool PacketLoop::answer(std::uint8_t port, Packet packet, const IcmpError &error
 void PacketLoop::send_uncounted(std::uint8_t port, std::span<const Packet> packets)
 {
 	for (const Packet &packet : packets)
-		(void)parts_.ports.queue(port, packet);
+		if (parts_.ports.queue(port, packet))
+			(void)parts_.ports.flush(port);
 	(void)parts_.ports.flush(port);
 }
 

@@ -39,6 +39,8 @@ public:
 
 private:
 	[[nodiscard]] std::size_t serve(std::uint8_t port, std::uint64_t now_ns);
+	void serve_copied(const nw_frame_record &record, std::span<const std::uint8_t> frame,
+			  std::uint64_t now_ns);
 	// `since_ns`: when the packet arrived.
 	void handle(std::uint8_t port, Packet packet, std::uint64_t since_ns, std::uint64_t now_ns);
 	void forward(Packet packet, const Outcome &outcome);

@@ -138,6 +138,7 @@ Result<> poll_until_stopped(const Options &options, Maps &maps, DataPorts &ports
 	if (!service)
 		return tl::unexpected(service.error());
 	fds.push_back(maps.events_fd());
+	fds.push_back(maps.frames_fd());
 	for (const int fd : netlink.fds())
 		fds.push_back(fd);
 	auto sleep = Sleep::over(fds);
@@ -190,7 +191,8 @@ Result<> run(const Options &options)
 	auto helper = start_neighbour_helper(interfaces->indices); // before any thread exists
 	if (!helper)
 		return tl::unexpected(helper.error());
-	auto ports = DataPorts::start(interfaces->names, options.core, options.run, await_turn);
+	auto ports = DataPorts::start(interfaces->names, *maps->memory().config, options.core, options.run,
+				      await_turn);
 	if (!ports)
 		return tl::unexpected(ports.error());
 	auto netlink = Netlink::open(std::move(*helper));

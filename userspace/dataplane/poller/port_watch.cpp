@@ -23,6 +23,13 @@ constexpr auto period = std::chrono::seconds(1);
 
 void look_at(const WatchedPort &port)
 {
+	if (__atomic_load_n(&port.entry->flags, __ATOMIC_RELAXED) != port.flags) {
+		log::info(text("interface ", port.interface,
+			       " has another mode now: ending, so that the next poller serves it"));
+		_exit(exit_failed);
+	}
+	if (port.flags & NW_PORT_GENERIC)
+		return;
 	const std::uint32_t now = receive_queues(port.interface).count;
 	if (now <= port.queue_count)
 		return;

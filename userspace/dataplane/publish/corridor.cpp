@@ -5,13 +5,14 @@
 #include "path/line.h"
 #include "path/parse.h"
 #include "dataplane/own_addresses.h"
+#include "dataplane/publish/attach.h"
 #include "dataplane/publish/blocks.h"
 #include "dataplane/publish/bpf_error.h"
 #include "dataplane/publish/denials.h"
 #include "dataplane/publish/flow_segments.h"
 #include "dataplane/publish/frame.h"
 #include "dataplane/publish/grace_period.h"
-#include "dataplane/publish/port.h"
+#include "dataplane/publish/port_set.h"
 #include "dataplane/publish/program.h"
 #include "policy/policy.h"
 #include "model/abi_address.h"
@@ -35,7 +36,7 @@ struct Corridor::State {
 	CorridorSpec spec;
 	PinnedMaps maps;
 	std::optional<FlowSegments> segments;
-	std::vector<Port> ports;
+	std::optional<PortSet> ports;
 	// The first explain loads it, so that a start does not wait for one more run of the verifier.
 	Fd dry_program;
 	std::mutex dry_program_loading;
@@ -112,7 +113,7 @@ Result<Corridor> Corridor::open(const CorridorSpec &spec)
 {
 	libbpf_set_print(nullptr); // we say it in our words
 	const bool is_first = !is_installed(spec.bpffs);
-	auto corridor = open_all(with_shared_mode(spec));
+	auto corridor = open_all(spec);
 	if (!corridor && is_first) // half a corridor is of no use to anybody
 		(void)uninstall(spec.bpffs);
 	return corridor;
@@ -122,22 +123,16 @@ Result<Corridor> Corridor::open_all(const CorridorSpec &spec)
 {
 	if (auto sound = check_spec(spec); !sound)
 		return tl::unexpected(sound.error());
-	for (const PortSpec &port : spec.ports) { // before anything is created
-		if (!exists(port.interface))
-			continue;
-		const auto interface = check_interface(port.interface);
-		if (!interface)
-			return tl::unexpected(interface.error());
-		if (auto free = check_unoccupied(spec.bpffs, port, *interface); !free)
-			return tl::unexpected(free.error());
-	}
+	auto state = std::make_unique<State>();
+	state->spec = spec;
+	if (auto servable = state->ports.emplace(state->spec).check();
+	    !servable) // before anything is created
+		return tl::unexpected(servable.error());
 	if (auto dropped = drop_other_version(spec.bpffs); !dropped)
 		return tl::unexpected(dropped.error());
 	auto maps = open_pinned_maps(spec.bpffs, spec.sizes);
 	if (!maps)
 		return tl::unexpected(maps.error());
-	auto state = std::make_unique<State>();
-	state->spec = spec;
 	state->maps = std::move(*maps);
 	auto *config = state->maps.config.as<nw_config>();
 	if (auto claimed = claim(config); !claimed)
@@ -147,14 +142,8 @@ Result<Corridor> Corridor::open_all(const CorridorSpec &spec)
 	config->policy_node_limit = spec.sizes.policy_nodes;
 	config->policy_decision_limit = spec.sizes.policy_decisions;
 	state->maps.ipv6_config.as<nw_ipv6_config>()->is_enabled = spec.forwards_ipv6;
-	std::vector<Port> &ports = state->ports;
-	for (std::uint32_t index = 0; index < spec.ports.size(); index++) {
-		ports.emplace_back(index);
-		if (!exists(spec.ports[index].interface))
-			continue;
-		if (auto opened = ports[index].reconcile(spec, state->maps); !opened)
-			return tl::unexpected(opened.error());
-	}
+	if (auto opened = state->ports->open(state->maps); !opened)
+		return tl::unexpected(opened.error());
 	config->port_count = static_cast<std::uint8_t>(spec.ports.size());
 	state->question_port = question_port(spec);
 	return Corridor(std::move(state));
@@ -162,15 +151,7 @@ Result<Corridor> Corridor::open_all(const CorridorSpec &spec)
 
 PortsState Corridor::reconcile_ports()
 {
-	PortsState state;
-	for (Port &port : state_->ports) {
-		const auto is_new = port.reconcile(state_->spec, state_->maps);
-		if (!is_new)
-			state.fault += (state.fault.empty() ? "" : "; ") + is_new.error().what;
-		else
-			state.is_new |= *is_new;
-	}
-	return state;
+	return state_->ports->reconcile(state_->maps);
 }
 
 Result<> Corridor::configure(const Settings &settings)
@@ -360,14 +341,12 @@ Result<> Corridor::uninstall(const std::string &bpffs)
 	for (const auto &entry : entries)
 		if (is_pin_of_ours(entry.path().filename().string()))
 			pins.push_back(entry.path());
-	for (const auto &pin : pins) {
-		if (pin.filename().string().starts_with("link_"))
-			if (auto detached = detach(pin.string()); !detached)
-				return detached;
+	if (auto detached = detach_all_except(bpffs, {}); !detached)
+		return detached;
+	for (const auto &pin : pins)
 		if (!std::filesystem::remove(pin, code) && code)
 			return fail(ErrorKind::unavailable,
 				    "cannot remove " + pin.string() + ": " + code.message());
-	}
 	std::filesystem::remove(bpffs, code); // a mount point stays, and so does what holds others' pins
 	return {};
 }

@@ -216,6 +216,12 @@ Result<> check_bpf_file_system(const std::string &directory)
 	return {};
 }
 
+std::string pin_path(const std::string &directory, std::string_view prefix, std::string interface)
+{
+	std::ranges::replace(interface, '.', ':');
+	return text(directory, '/', prefix, interface);
+}
+
 bool is_pin_of_ours(std::string_view name)
 {
 	if (name.starts_with("link_") || name.starts_with("xsks_") || name.starts_with("flow_table_"))
@@ -289,6 +295,7 @@ Result<PinnedMaps> open_pinned_maps(const std::string &directory, const Sizes &s
 		{&maps.poller_verdicts, defined.poller_verdicts, 0, true},
 		{&maps.buckets, defined.buckets, 0, true},
 		{&maps.events, defined.events, 0},
+		{&maps.frames, defined.frames, 0},
 		{&maps.denials, defined.denials, denial_set_count()},
 		{&maps.blocks, defined.blocks, 0},
 		{&maps.grants, defined.grants, 0},

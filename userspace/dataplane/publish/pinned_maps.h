@@ -58,6 +58,7 @@ struct PinnedMaps {
 	Map poller_verdicts;
 	Map buckets;
 	Map events;
+	Map frames;
 	Map denials;
 	Map blocks;
 	Map grants;
@@ -68,7 +69,12 @@ struct PinnedMaps {
 // Fails when `directory` is not there or lies on another file system; changes nothing.
 [[nodiscard]] Result<> check_bpf_file_system(const std::string &directory);
 
-// Whether a pin of this name is of our making: a map, a port's sockets or a link.
+// The path of a pin that belongs to one interface. A bpf file system forbids dots, which the names of VLAN
+// interfaces have. A colon takes their place, because no interface name has one.
+[[nodiscard]] std::string pin_path(const std::string &directory, std::string_view prefix,
+				   std::string interface);
+
+// Whether a pin of this name is of our making: a map, a port's sockets or a link. Not a tc program.
 [[nodiscard]] bool is_pin_of_ours(std::string_view name);
 
 // Unpins the maps of another ABI version. The programs that use them go on with them, and so enforce the last

@@ -1,13 +1,14 @@
-// One data port compared with what it should be.
+// Applies a plan to one data port.
 #include "dataplane/publish/port.h"
 
+#include "base/log.h"
+#include "base/text.h"
+#include "dataplane/publish/attach.h"
 #include "dataplane/publish/bpf_error.h"
-#include "dataplane/publish/interface_check.h"
-#include "dataplane/publish/program.h"
 
 #include <bpf/bpf.h>
-#include <net/if.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cerrno>
 #include <cstddef>
@@ -31,6 +32,13 @@ void set_mac(nw_port &entry, const std::array<std::uint8_t, 6> &mac)
 	__atomic_store_n(reinterpret_cast<std::uint16_t *>(entry.mac + sizeof(head)), tail, __ATOMIC_RELEASE);
 }
 
+std::uint8_t flags_of(const PortSpec &port, bool is_generic)
+{
+	if (is_generic)
+		return NW_PORT_GENERIC;
+	return port.zero_copy ? NW_PORT_ZERO_COPY : 0;
+}
+
 // The kernel empties the place of a device that is gone.
 Result<> set_redirect_target(const PinnedMaps &maps, std::uint32_t port, const std::string &name,
 			     std::uint32_t interface)
@@ -48,38 +56,149 @@ Result<> set_redirect_target(const PinnedMaps &maps, std::uint32_t port, const s
 
 } // namespace
 
-bool exists(const std::string &interface)
+bool Port::inspect()
 {
-	return if_nametoindex(interface.c_str()) != 0 || errno != ENODEV;
+	auto now = inspect_nic(port().interface, nic_);
+	if (!now)
+		return false;
+	if (nic_ && nic_->index != now->index) {
+		old_settings_.clear();
+		is_lro_stuck_ = false;
+	}
+	nic_ = std::move(now);
+	return true;
 }
 
-Result<bool> Port::reconcile(const CorridorSpec &spec, const PinnedMaps &maps)
+// A change of one setting may change what the driver offers, so nothing is taken from the last inspection.
+void Port::inspect_after_change()
 {
-	const PortSpec &port = spec.ports[index_];
-	nw_port &entry = maps.config.as<nw_config>()->port[index_];
-	entry.side = static_cast<std::uint8_t>(port.side);
-	const auto interface = check_interface(port.interface);
-	if (!interface)
-		return tl::unexpected(interface.error());
-	entry.mtu_bytes = static_cast<std::uint16_t>(interface->mtu_bytes);
-	set_mac(entry, interface->mac);
-	if (auto set = set_redirect_target(maps, index_, port.interface, interface->index); !set)
-		return tl::unexpected(set.error());
-	if (!program_) {
-		auto program = load_port_program(spec.bpffs, maps, port.interface, index_);
-		if (!program)
-			return tl::unexpected(program.error());
-		program_ = std::move(*program);
+	if (auto now = inspect_nic(port().interface)) {
+		now->native_failure = nic_->native_failure;
+		nic_ = std::move(now);
 	}
-	auto attached = attach(spec.bpffs, port, *interface, program_);
-	const bool lost_poller = !attached && remove_default_program(spec.bpffs, port, *interface);
-	if (lost_poller)
-		attached = attach(spec.bpffs, port, *interface, program_);
+}
+
+void Port::recall_native_failure(const PinnedMaps &maps)
+{
+	const nw_port &entry = maps.config.as<nw_config>()->port[index_];
+	if (nic_ && entry.native_failed && entry.ifindex == nic_->index && entry.mtu_bytes == nic_->mtu_bytes)
+		nic_->native_failure = "the driver refused it at an earlier start";
+}
+
+Result<> Port::change_settings(const PortPlan &plan, bool is_generic)
+{
+	bool is_changed = false;
+	for (const NicSetting &change : plan.changes) {
+		const bool is_optional = is_generic && change.name == setting_lro;
+		if (is_optional && is_lro_stuck_)
+			continue;
+		const auto value = read_setting(change.interface, change.name);
+		if (!value || *value == change.value) // Some drivers change several offloads together.
+			continue;
+		const NicSetting old{change.interface, change.name, *value};
+		spec_.remember(old);
+		is_changed = true;
+		if (auto written = write_setting(change); !written) {
+			if (!is_optional)
+				return written;
+			log::warning(written.error().what);
+			is_lro_stuck_ = true;
+			continue;
+		}
+		if (change.name != setting_lro &&
+		    std::ranges::count(old_settings_, old.name, &NicSetting::name) == 0)
+			old_settings_.push_back(old);
+		log::info(text("interface ", change.interface, ": changed ", change.name, " from ", *value,
+			       " to ", change.value));
+	}
+	if (!plan.mtu_warning.empty())
+		log::warning(plan.mtu_warning);
+	if (is_changed)
+		inspect_after_change();
+	return {};
+}
+
+void Port::revert_settings()
+{
+	for (const NicSetting &old : old_settings_)
+		if (const auto written = write_setting(old); !written)
+			log::warning(written.error().what);
+	if (!old_settings_.empty())
+		inspect_after_change();
+	old_settings_.clear();
+}
+
+Result<> Port::load(ProgramKind kind, const PinnedMaps &maps)
+{
+	if (program_ && kind == kind_)
+		return {};
+	return load_port_program(spec_.bpffs, maps, port().interface, index_, kind).map([&](Fd program) {
+		program_ = std::move(program);
+		kind_ = kind;
+	});
+}
+
+// Returns true if the poller's sockets were lost.
+Result<bool> Port::attach_natively(bool is_multi_buffer)
+{
+	const auto attached = attach_native(spec_.bpffs, *nic_, program_);
 	if (!attached)
 		return tl::unexpected(attached.error());
-	// Last: by its index the poller sees that a port is another device, and the next one binds to it.
-	const bool is_new = entry.ifindex != interface->index || lost_poller;
-	std::atomic_ref(entry.ifindex).store(interface->index, std::memory_order_release);
+	// Some drivers transmit frames from other ports only while they have a program.
+	const auto now = *attached == Attached::already || port().side == NW_SIDE_BOTH
+				 ? std::nullopt
+				 : inspect_nic(port().interface);
+	if (const std::string obstacle = now ? transmit_obstacle(*now, is_multi_buffer) : "";
+	    !obstacle.empty()) {
+		if (now->driver != "veth") // A veth depends on its peer, which may be set up later.
+			return fail(ErrorKind::unavailable, obstacle);
+		log::warning(text("interface ", now->name, ": ", obstacle,
+				  ", so nothing leaves on it: at its peer, "
+				  "`ethtool -K eth0 gro off; ethtool -K eth0 gro on`"));
+	}
+	return *attached == Attached::over_default_program;
+}
+
+tl::unexpected<Error> Port::refused(const Error &error, bool is_generic)
+{
+	if (error.kind == ErrorKind::conflict) // The message names the port.
+		return tl::unexpected(error);
+	// The device may have disappeared meanwhile, which says nothing about its driver.
+	const auto now = inspect_nic(port().interface, nic_);
+	if (!is_generic && error.kind == ErrorKind::unavailable && now && now->index == nic_->index)
+		nic_->native_failure = error.what;
+	return fail(error.kind, text("interface ", port().interface, ": ", error.what));
+}
+
+Result<bool> Port::apply(const PortPlan &plan, bool is_generic, const PinnedMaps &maps)
+{
+	nw_port &entry = maps.config.as<nw_config>()->port[index_];
+	if (!plan.problem.empty())
+		return fail(ErrorKind::invalid_argument, plan.problem);
+	if (auto changed = change_settings(plan, is_generic); !changed)
+		return refused(changed.error(), is_generic);
+	entry.mtu_bytes = static_cast<std::uint16_t>(nic_->mtu_bytes);
+	entry.meets_partial = meets_partial_checksums(*nic_);
+	entry.native_failed = !nic_->native_failure.empty();
+	set_mac(entry, nic_->mac);
+	const ProgramKind native = plan.is_multi_buffer ? ProgramKind::multi_buffer : ProgramKind::native;
+	const auto loaded = set_redirect_target(maps, index_, port().interface, nic_->index).and_then([&] {
+		return load(is_generic ? ProgramKind::generic : native, maps);
+	});
+	if (!loaded)
+		return tl::unexpected(loaded.error());
+	const auto lost_poller = is_generic
+					 ? attach_generic(spec_.bpffs, *nic_, program_).map([](Attached how) {
+						   return how == Attached::over_default_program;
+					   })
+					 : attach_natively(plan.is_multi_buffer);
+	if (!lost_poller)
+		return refused(lost_poller.error(), is_generic);
+	// This comes last, because the next poller binds its sockets by these two fields.
+	const std::uint8_t flags = flags_of(port(), is_generic);
+	const bool is_new = entry.ifindex != nic_->index || entry.flags != flags || *lost_poller;
+	entry.flags = flags;
+	std::atomic_ref(entry.ifindex).store(nic_->index, std::memory_order_release);
 	return is_new;
 }
 

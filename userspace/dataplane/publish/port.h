@@ -1,30 +1,57 @@
-// One data port and what it should be: program, redirect target and the port's entry of the config map.
+// Keeps one data port in the planned state: its settings, its program and its entry in the config map.
 #pragma once
 
 #include "base/fd.h"
 #include "base/result.h"
+#include "dataplane/nic/plan.h"
 #include "dataplane/publish/pinned_maps.h"
+#include "dataplane/publish/program.h"
 
 #include <cstdint>
-#include <string>
+#include <optional>
+#include <vector>
 
 namespace neuwerk::dataplane {
 
-// In this network namespace, at this moment.
-[[nodiscard]] bool exists(const std::string &interface);
-
 class Port {
 public:
-	explicit Port(std::uint32_t index) : index_(index) {}
+	// `spec` must outlive the port. `index` is its place in CorridorSpec::ports and nw_config.port.
+	Port(const CorridorSpec &spec, std::uint8_t index) : spec_(spec), index_(index) {}
 
-	// Makes the port what it should be, whatever became of it; cheap when nothing did. True: the
-	// interface is another device than the one that was served before. Fails when it is missing, cannot
-	// be served (the message names the command that helps) or has somebody else's program.
-	[[nodiscard]] Result<bool> reconcile(const CorridorSpec &spec, const PinnedMaps &maps);
+	// Reads the interface again. Returns false if it is missing; nic() then keeps its last properties.
+	[[nodiscard]] bool inspect();
+	[[nodiscard]] const std::optional<Nic> &nic() const
+	{
+		return nic_;
+	}
+	// Takes over an earlier neuwerkd's finding that native mode fails on this device.
+	void recall_native_failure(const PinnedMaps &maps);
+
+	// Applies the plan, which is cheap when nothing differs. Returns true if the poller needs new
+	// sockets. When the driver refuses native mode, nic() has the failure afterwards.
+	[[nodiscard]] Result<bool> apply(const PortPlan &plan, bool is_generic, const PinnedMaps &maps);
+
+	// Reverts the settings that only native mode needed.
+	void revert_settings();
 
 private:
-	std::uint32_t index_; // in CorridorSpec::ports and nw_config.port
-	Fd program_;          // loaded once; every device of this port gets the same
+	void inspect_after_change();
+	[[nodiscard]] Result<> change_settings(const PortPlan &plan, bool is_generic);
+	[[nodiscard]] Result<> load(ProgramKind kind, const PinnedMaps &maps);
+	[[nodiscard]] Result<bool> attach_natively(bool is_multi_buffer);
+	[[nodiscard]] tl::unexpected<Error> refused(const Error &error, bool is_generic);
+	[[nodiscard]] const PortSpec &port() const
+	{
+		return spec_.ports[index_];
+	}
+
+	const CorridorSpec &spec_;
+	std::uint8_t index_;
+	std::optional<Nic> nic_;
+	std::vector<NicSetting> old_settings_; // at most one entry for each setting of the port
+	bool is_lro_stuck_ = false; // the driver refused to turn it off, which generic mode tolerates
+	Fd program_;                // every device of this port gets the same
+	ProgramKind kind_ = ProgramKind::native;
 };
 
 } // namespace neuwerk::dataplane

@@ -1,9 +1,12 @@
-// Netlink over libmnl: the family "netdev" for XDP, rtnetlink for what lies below an interface.
-#include "dataplane/publish/link_facts.h"
+// Implements link_facts.h with libmnl: the family "netdev" for XDP, and rtnetlink for the rest.
+#include "dataplane/nic/link_facts.h"
 
+#include <arpa/inet.h>
 #include <libmnl/libmnl.h>
 #include <linux/genetlink.h>
+#include <linux/if_ether.h>
 #include <linux/if_link.h>
+#include <linux/pkt_sched.h>
 #include <linux/rtnetlink.h>
 
 #include <algorithm>
@@ -18,7 +21,8 @@ namespace {
 // linux/netdev.h, which Debian 12 has not.
 constexpr std::uint8_t netdev_get_device = 1;
 constexpr std::uint16_t netdev_ifindex = 1, netdev_xdp_features = 3;
-constexpr std::uint64_t feature_transmit = 1 << 2; // NETDEV_XDP_ACT_NDO_XMIT
+constexpr std::uint64_t feature_redirect = 1 << 1, feature_transmit = 1 << 2; // enum netdev_xdp_act
+constexpr std::uint64_t feature_receive_buffers = 1 << 5, feature_transmit_buffers = 1 << 6;
 
 using OnMessage = std::function<void(const nlmsghdr *)>;
 
@@ -111,7 +115,7 @@ std::vector<Link> list_links()
 
 } // namespace
 
-std::optional<bool> takes_redirected_frames(std::uint32_t index)
+std::optional<XdpFeatures> xdp_features(std::uint32_t index)
 {
 	std::uint16_t family = 0;
 	Request request = generic_request(GENL_ID_CTRL, CTRL_CMD_GETFAMILY);
@@ -122,14 +126,44 @@ std::optional<bool> takes_redirected_frames(std::uint32_t index)
 	});
 	if (!family)
 		return {};
-	std::optional<bool> takes;
+	std::optional<XdpFeatures> features;
 	request = generic_request(family, netdev_get_device);
 	mnl_attr_put_u32(request.header(), netdev_ifindex, index);
 	ask(NETLINK_GENERIC, request, [&](const nlmsghdr *message) {
-		if (const nlattr *found = find(message, sizeof(genlmsghdr), netdev_xdp_features))
-			takes = (mnl_attr_get_u64(found) & feature_transmit) != 0;
+		const nlattr *found = find(message, sizeof(genlmsghdr), netdev_xdp_features);
+		if (!found)
+			return;
+		const auto has = [bits = mnl_attr_get_u64(found)](std::uint64_t bit) {
+			return (bits & bit) != 0;
+		};
+		features = {.redirects = has(feature_redirect),
+			    .receives_multi_buffer = has(feature_receive_buffers),
+			    .transmits = has(feature_transmit),
+			    .transmits_multi_buffer = has(feature_transmit_buffers)};
 	});
-	return takes;
+	return features;
+}
+
+std::vector<TcFilter> tc_filters(std::uint32_t index)
+{
+	std::vector<TcFilter> filters;
+	for (const std::uint32_t direction : {TC_H_MIN_INGRESS, TC_H_MIN_EGRESS}) {
+		Request request(RTM_GETTFILTER, NLM_F_DUMP);
+		auto *filter =
+			static_cast<tcmsg *>(mnl_nlmsg_put_extra_header(request.header(), sizeof(tcmsg)));
+		filter->tcm_ifindex = static_cast<int>(index);
+		filter->tcm_parent = TC_H_MAKE(TC_H_CLSACT, direction);
+		ask(NETLINK_ROUTE, request, [&](const nlmsghdr *message) {
+			const std::uint32_t info =
+				static_cast<const tcmsg *>(mnl_nlmsg_get_payload(message))->tcm_info;
+			const nlattr *kind = find(message, sizeof(tcmsg), TCA_KIND);
+			filters.push_back({direction == TC_H_MIN_INGRESS,
+					   static_cast<std::uint16_t>(TC_H_MAJ(info) >> 16),
+					   kind && std::string_view(mnl_attr_get_str(kind)) == "bpf" &&
+						   TC_H_MIN(info) == htons(ETH_P_ALL)});
+		});
+	}
+	return filters;
 }
 
 std::vector<std::string> lower_interfaces(std::uint32_t index)

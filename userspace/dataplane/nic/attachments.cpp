@@ -1,0 +1,112 @@
+// Implements attachments.h with libbpf.
+#include "dataplane/nic/attachments.h"
+
+#include "base/fd.h"
+#include "base/text.h"
+#include "dataplane/nic/link_facts.h"
+
+#include <bpf/bpf.h>
+#include <bpf/libbpf.h>
+#include <linux/if_link.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <string_view>
+
+namespace neuwerk::dataplane {
+
+namespace {
+
+constexpr std::uint32_t filter_priority = 1;    // before all other filters
+constexpr std::uint32_t filter_handle = 0x6e77; // "nw"
+
+bpf_tc_hook ingress_of(std::uint32_t ifindex)
+{
+	// libbpf would print every refusal of the kernel, also that a filter does not exist.
+	[[maybe_unused]] static const auto former_printer = libbpf_set_print(nullptr);
+	bpf_tc_hook hook;
+	std::memset(&hook, 0, sizeof(hook)); // libbpf checks the padding too.
+	hook.sz = sizeof(hook);
+	hook.ifindex = static_cast<int>(ifindex);
+	hook.attach_point = BPF_TC_INGRESS;
+	return hook;
+}
+
+tl::unexpected<Error> tc_failure(const char *action, int error)
+{
+	const bool is_unknown = error == ENOENT || error == EOPNOTSUPP;
+	const char *hint = is_unknown ? ": the kernel needs the modules sch_ingress and cls_bpf" : "";
+	return fail(error == EPERM ? ErrorKind::forbidden : ErrorKind::unavailable,
+		    text("cannot ", action, " the tc filter: ", std::strerror(error), hint));
+}
+
+} // namespace
+
+XdpAttachment xdp_attachment(std::uint32_t ifindex)
+{
+	LIBBPF_OPTS(bpf_xdp_query_opts, attached);
+	if (bpf_xdp_query(static_cast<int>(ifindex), 0, &attached) != 0 ||
+	    attached.attach_mode == XDP_ATTACHED_NONE)
+		return {};
+	XdpAttachment found{.program_id = attached.prog_id ? attached.prog_id : attached.hw_prog_id,
+			    .is_native = attached.attach_mode == XDP_ATTACHED_DRV};
+	const Fd program(bpf_prog_get_fd_by_id(found.program_id));
+	bpf_prog_info info{};
+	__u32 bytes = sizeof(info);
+	found.may_be_ours = !program || bpf_obj_get_info_by_fd(program.get(), &info, &bytes) != 0 ||
+			    std::string_view(info.name) == "xsk_def_prog";
+	return found;
+}
+
+std::uint32_t tc_program_id(std::uint32_t ifindex)
+{
+	const bpf_tc_hook hook = ingress_of(ifindex);
+	LIBBPF_OPTS(bpf_tc_opts, filter, .handle = filter_handle, .priority = filter_priority);
+	return bpf_tc_query(&hook, &filter) == 0 ? filter.prog_id : 0;
+}
+
+Result<> check_tc_priority(std::uint32_t ifindex)
+{
+	// The kernel allows only one kind of filter for each priority.
+	const auto is_in_the_way = [](const TcFilter &filter) {
+		return filter.is_ingress && filter.priority == filter_priority &&
+		       !filter.is_bpf_for_all_protocols;
+	};
+	if (std::ranges::none_of(tc_filters(ifindex), is_in_the_way))
+		return {};
+	return fail(ErrorKind::invalid_argument, "generic mode needs priority 1 of the tc ingress filters: "
+						 "give the other filter a higher number");
+}
+
+Result<> attach_tc_program(std::uint32_t ifindex, int program_fd)
+{
+	if (auto free = check_tc_priority(ifindex); !free)
+		return free;
+	bpf_tc_hook hook = ingress_of(ifindex);
+	if (const int error = -bpf_tc_hook_create(&hook); error != 0 && error != EEXIST)
+		return tc_failure("add", error);
+	LIBBPF_OPTS(bpf_tc_opts, filter, .prog_fd = program_fd, .flags = BPF_TC_F_REPLACE,
+		    .handle = filter_handle, .priority = filter_priority);
+	if (const int error = -bpf_tc_attach(&hook, &filter); error != 0)
+		return tc_failure("add", error);
+	return {};
+}
+
+Result<> detach_tc_program(std::uint32_t ifindex)
+{
+	if (tc_program_id(ifindex) == 0)
+		return {};
+	bpf_tc_hook hook = ingress_of(ifindex);
+	LIBBPF_OPTS(bpf_tc_opts, filter, .handle = filter_handle, .priority = filter_priority);
+	if (const int error = -bpf_tc_detach(&hook, &filter); error != 0)
+		return tc_failure("remove", error);
+	if (tc_filters(ifindex).empty()) {
+		// NOLINTNEXTLINE(clang-analyzer-optin.core.EnumCastOutOfRange): libbpf takes a set of flags.
+		hook.attach_point = static_cast<bpf_tc_attach_point>(BPF_TC_INGRESS | BPF_TC_EGRESS);
+		(void)bpf_tc_hook_destroy(&hook);
+	}
+	return {};
+}
+
+} // namespace neuwerk::dataplane
