@@ -34,9 +34,10 @@ START_PATIENCE_S = 30
 POLL_PAUSE_MIN_S, POLL_BACKOFF_MAX_S, POLL_ATTEMPTS_MIN = 0.02, 0.2, 80
 
 ALLOW_ALL = {"default_policy": "allow", "source_groups": []}
+MODE = {"mode": os.environ["NW_PORT_MODE"]} if "NW_PORT_MODE" in os.environ else {}  # the shard `generic` sets it
 PORTS = {
-    "two-arm": [{"interface": "inside", "side": "inside"}, {"interface": "outside", "side": "outside"}],
-    "one-arm": [{"interface": "data", "side": "both"}],
+    "two-arm": [{"interface": "inside", "side": "inside", **MODE}, {"interface": "outside", "side": "outside", **MODE}],
+    "one-arm": [{"interface": "data", "side": "both", **MODE}],
 }
 
 _alive = set()
@@ -302,10 +303,16 @@ class Appliance:
         return [line["value"] for line in self.dump("flow_table")
                 if line["value"]["sequence"] and line["value"]["protocol"] != 255]
 
+    def modes(self):
+        """Interface -> "native" if it has an XDP program, "generic" if it has our tc program, or both words."""
+        found = json.loads(self.gate.run("bpftool", "-j", "net", check=True).stdout)[0]
+        hooks = [(each["devname"], "native") for each in found["xdp"]]
+        hooks += [(each["devname"], "generic") for each in found["tc"] if each["name"].startswith("nw_generic")]
+        return {name: " ".join(mode for other, mode in hooks if other == name) for name, _ in sorted(hooks)}
+
     def attached(self):
-        """Data interfaces that have an XDP program."""
-        links = json.loads(self.gate.run("ip", "-j", "link", "show", check=True).stdout)
-        return sorted(link["ifname"] for link in links if "xdp" in link)
+        """Data interfaces that have a program."""
+        return list(self.modes())
 
     def pins(self):
         return sorted(path.name for path in self.bpffs.iterdir()) if self.bpffs.exists() else []

@@ -73,34 +73,6 @@ class Refusals(LiveTest):
         finally:
             gate.run(*back, check=True)
 
-    def test_vlan_offload_is_refused_with_the_command_that_helps(self):
-        with self.changed(["ethtool", "-K", "outside", "rxvlan", "on"], ["ethtool", "-K", "outside", "rxvlan", "off"]):
-            self.expect_refusal(self.run_daemon(), "interface outside: VLAN receive offload hides tags from XDP: "
-                                                   "`ethtool -K outside rxvlan off`")
-        self.expect_nothing_left()
-
-    def test_lro_is_refused_with_the_command_that_helps(self):
-        with self.changed(["ethtool", "-K", "outside", "lro", "on"], ["ethtool", "-K", "outside", "lro", "off"]):
-            self.expect_refusal(self.run_daemon(), "interface outside: LRO merges packets before XDP: "
-                                                   "`ethtool -K outside lro off`")
-        self.expect_nothing_left()
-
-    def test_more_receive_queues_than_are_served_are_refused_with_the_command_that_helps(self):
-        with self.changed(["ip", "link", "add", "wide", "numtxqueues", "65", "numrxqueues", "65", "type", "veth"],
-                          ["ip", "link", "delete", "wide"]):
-            self.appliance.gate.run("ethtool", "-K", "wide", "rxvlan", "off", check=True)
-            self.appliance.gate.run("ethtool", "-L", "wide", "rx", "65", check=True)
-            ports = [{"interface": "inside", "side": "inside"}, {"interface": "wide", "side": "outside"}]
-            self.expect_refusal(self.run_daemon(self.config(dataplane={"ports": ports})),
-                                "interface wide: receives on 65 queues, the poller serves 64: `ethtool -L wide rx 64`")
-        self.expect_nothing_left()
-
-    def test_a_jumbo_mtu_is_refused_with_the_command_that_helps(self):
-        with self.changed(["ip", "link", "set", "outside", "mtu", "9000"],
-                          ["ip", "link", "set", "outside", "mtu", "1500"]):
-            self.expect_refusal(self.run_daemon(), "interface outside: MTU 9000 is above 3442")
-        self.expect_nothing_left()
-
     def test_a_foreign_xdp_program_is_left_alone(self):
         pin = self.appliance.bpffs.parent / "foreign"
         subprocess.run(["bpftool", "prog", "load", SINK_OBJECT, pin, "type", "xdp"], check=True, capture_output=True)

@@ -1,15 +1,18 @@
-"""`mode: generic`: it takes effect at the next start, mixes with no other, and checksums come out right."""
+"""Generic mode forwards merged packets and undone checksums, sees VLAN tags, and replaces native mode in place."""
 import json
 import os
 import socket
+import struct
 import subprocess
 from pathlib import Path
 
-from appliance import ALLOW_ALL, SCRATCH, Appliance, LiveTest, main
-from hosts import FAR, Host, TcpServer, UdpServer, answer_lines, ask, ask_udp, echo
+from appliance import ALLOW_ALL, SCRATCH, Appliance, LiveTest, eventually, main, policy_of, rule, shell
+from hosts import APPLIANCE, CLIENT, FAR, Host, TcpServer, UdpServer, answer_lines, ask, ask_udp, echo
 
 PORT = 7600
-NATIVE, GENERIC = 1, 2  # IFLA_XDP_ATTACHED
+UDP_SEGMENT, SO_NO_CHECK = 103, 11
+SERVER6 = "2001:db8:2::10"
+INSIDE_MAC, CLIENT_MAC = bytes.fromhex("020000000101"), bytes.fromhex("020000000102")
 
 
 class WithoutMembarrier(Host):
@@ -25,6 +28,19 @@ class WithoutMembarrier(Host):
         return super().command("env", f"LD_PRELOAD={self._library}", *words)
 
 
+def checksum_errors(appliance):
+    """Of both hosts, TCP and UDP."""
+    names = ("TcpInCsumErrors", "UdpInCsumErrors", "Udp6InCsumErrors")
+    return sum(int(line.split()[1]) for host in (appliance.client, appliance.internet)
+               for line in host.run("nstat", "-asz", *names, check=True).stdout.split("\n") if "CsumErrors" in line)
+
+
+def echoed(connection, data):
+    connection.sendall(data)
+    with connection.makefile("rb") as stream:
+        return stream.read(len(data))
+
+
 class Modes(LiveTest):
     @classmethod
     def make(cls):
@@ -37,34 +53,17 @@ class Modes(LiveTest):
         self.appliance.config["dataplane"]["ports"] = ports
         self.appliance.start()
 
-    def modes(self):
-        links = self.appliance.gate.run("ip", "-j", "link", "show", check=True).stdout
-        return [link["xdp"]["mode"] for link in json.loads(links) if "xdp" in link]
-
-    def checksum_errors(self):
-        """Of both hosts, TCP and UDP."""
-        total = 0
-        for host in (self.appliance.client, self.appliance.internet):
-            for line in host.run("nstat", "-asz", "TcpInCsumErrors", "UdpInCsumErrors", check=True).stdout.split("\n"):
-                if "CsumErrors" in line:
-                    total += int(line.split()[1])
-        return total
-
     def exchange(self):
         """TCP in both directions, new and old connections, and UDP."""
-        errors = self.checksum_errors()
+        errors = checksum_errors(self.appliance)
         with self.appliance.client.connect((FAR, PORT), timeout_s=5) as connection:
             data = os.urandom(300_000)
-            connection.sendall(data)
-            received = b""
-            while len(received) < len(data):
-                received += connection.recv(65536)
-            self.assertEqual(received, data)
+            self.assertEqual(echoed(connection, data), data)
         with self.appliance.client.socket(socket.SOCK_DGRAM) as client:
             for size in (1, 2, 999, 1000):
                 ask_udp(client, (FAR, PORT + 1), "x" * size)
         ask(self.kept, "still here")
-        self.assertEqual(self.checksum_errors(), errors)
+        self.assertEqual(checksum_errors(self.appliance), errors)
 
     def test_modes_and_checksums(self):
         for server in (TcpServer(self.appliance.internet, PORT, echo), UdpServer(self.appliance.internet, PORT + 1),
@@ -72,11 +71,11 @@ class Modes(LiveTest):
             self.addCleanup(server.close)
         self.kept = self.appliance.client.connect((FAR, PORT + 2))
         self.addCleanup(self.kept.close)
-        self.assertEqual(self.modes(), [NATIVE, NATIVE])
+        self.assertEqual(self.appliance.modes(), {"inside": "native", "outside": "native"})
         self.exchange()
 
         self.restart("generic")  # one port: a redirect between the modes would send nothing
-        self.assertEqual(self.modes(), [GENERIC, GENERIC])
+        self.assertEqual(self.appliance.modes(), {"inside": "generic", "outside": "generic"})
         self.exchange()
         for host in (self.appliance.client, self.appliance.internet):  # as containers come: checksums are left undone
             host.run("ethtool", "-K", "eth0", "tx", "on", "tso", "off", "gso", "off", check=True)
@@ -84,35 +83,132 @@ class Modes(LiveTest):
 
         self.appliance.gate = WithoutMembarrier(self.appliance.gate.namespace)
         self.restart("native")
-        self.assertEqual(self.modes(), [NATIVE, NATIVE])
+        self.assertEqual(self.appliance.modes(), {"inside": "native", "outside": "native"})
         generation = self.appliance.apply(ALLOW_ALL)
         self.assertEqual(self.appliance.explain(FAR, port=80)["generation"], generation)
         self.exchange()
 
 
-class BridgePort(LiveTest):
-    """A port that has no native XDP beside one that has."""
+class MergingPorts(LiveTest):
+    """The hosts send merged packets with undone checksums, as a hypervisor does. The inside port is a bridge.
+
+    The appliance's cards have no transmit offload. Its kernel so completes each checksum, and the hosts verify it.
+    """
 
     @classmethod
     def make(cls):
-        return Appliance("bridge-port", start=False, ports=[
-            {"interface": "inside", "side": "inside"}, {"interface": "br0", "side": "outside", "mode": "generic"}])
+        return Appliance("merging", start=False, ipv6=True, ports=[
+            {"interface": "br.0", "side": "inside", "mode": "auto"}, {"interface": "outside", "side": "outside", "mode": "auto"}])
 
-    def test_flows_pass_and_the_log_names_what_loses_packets(self):
-        appliance, gate = self.appliance, self.appliance.gate
-        for words in ("address delete 203.0.113.1/24 dev outside", "link set outside address 02:00:00:00:02:02",
-                      "link add br0 address 02:00:00:00:02:01 type bridge", "link set outside master br0",
-                      "link set br0 up", "address add 203.0.113.1/24 dev br0", "route add default via 203.0.113.10"):
-            gate.run("ip", *words.split(), check=True)
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        appliance = cls.appliance
+        client, gate, internet = (host.namespace for host in (appliance.client, appliance.gate, appliance.internet))
+        shell(f"""ip -n {gate} address flush dev inside; ip -n {gate} link set inside address 02:00:00:00:01:03
+                  ip -n {gate} link add br.0 address $nw_inside_mac up type bridge; ip -n {gate} link set inside master br.0
+                  ip -n {gate} address add 10.0.0.1/24 dev br.0
+                  for host in {client} {gate} {internet}; do nw_in $host sysctl -qw net.ipv6.conf.all.disable_ipv6=0; done
+                  ip -n {gate} address add 2001:db8:1::1/64 dev br.0 nodad; ip -n {gate} address add 2001:db8:2::1/64 dev outside nodad
+                  ip -n {client} address add 2001:db8:1::2/64 dev eth0 nodad; ip -n {client} route add default via 2001:db8:1::1
+                  ip -n {internet} address add {SERVER6}/64 dev eth0 nodad; ip -n {internet} route add default via 2001:db8:2::1
+                  ip -n {gate} route add default via {SERVER6}
+                  for host in {client} {internet}; do nw_in $host ethtool -K eth0 tx on tso on rx off gro off >/dev/null; done""")
         appliance.start()
-        appliance.apply(ALLOW_ALL)
+        policy = policy_of(rule("mail", "deny", dst_ports=[25]), rule("rest", "allow"))
+        policy["source_groups"][0]["sources"]["cidrs"].append("2001:db8:1::/64")
+        appliance.apply(policy)
         appliance.warm_up()
-        web = TcpServer(appliance.internet, PORT, answer_lines)
-        self.addCleanup(web.close)
-        with appliance.client.connect((FAR, PORT)) as connection:
-            self.assertEqual(ask(connection, "hello")[0], "203.0.113.1")
-        self.assertIn("interface br0: outside merges received packets, and merged ones do not fit: "
-                      "`ethtool -K outside gro off`", appliance.log())
+        eventually(lambda: appliance.client.run("ping", "-c", "1", "-W", "1", SERVER6).returncode == 0, "a ping over IPv6")
+
+    def tearDown(self):
+        self.assertEqual(checksum_errors(self.appliance), 0)
+        super().tearDown()
+
+    def sockets(self, kind, server):
+        """A client's socket, and a server's socket that is bound."""
+        made = []
+        for host in (self.appliance.client, self.appliance.internet):
+            with host.entered():
+                made.append(self.enterContext(socket.socket(socket.AF_INET6 if ":" in server[0] else socket.AF_INET, kind)))
+            made[-1].settimeout(15)
+        made[1].bind(server)
+        return made
+
+    def test_auto_mode_says_which_mode_it_chose_and_why(self):
+        self.assertEqual(self.appliance.modes(), {"br.0": "generic", "outside": "generic"})
+        self.assertIn("\nmode    generic: br.0 receives through other interfaces\n", self.appliance.ctl_run("status").stdout)
+        self.assertIn("the data ports use generic mode: br.0 receives through other interfaces", self.appliance.log())
+
+    def test_merged_tcp_packets_stay_merged_in_the_fast_path(self):
+        data = os.urandom(2_000_000)
+        for address in (FAR, SERVER6):
+            client, listener = self.sockets(socket.SOCK_STREAM, (address, PORT))
+            listener.listen()
+            client.connect((address, PORT))
+            server = self.enterContext(listener.accept()[0])
+            before = self.appliance.counters()
+            for sender, receiver in ((client, server), (server, client)):
+                with receiver.makefile("rb") as stream:
+                    for at in range(0, len(data), 50_000):
+                        sender.sendall(data[at:at + 50_000])
+                        self.assertEqual(stream.read(50_000), data[at:at + 50_000])
+            moved = {key: count - before[key] for key, count in self.appliance.counters().items() if count != before[key]}
+            self.assertEqual([key for key in moved if key[1] in ("handed_to_poller", "dropped_too_big")], [], address)
+
+    def test_a_merged_first_packet_is_split_by_the_poller_and_later_ones_by_the_kernel(self):
+        datagrams = [os.urandom(1200) for _ in range(40)] + [b"last"]
+        for address in (FAR, SERVER6):
+            client, server = self.sockets(socket.SOCK_DGRAM, (address, PORT + 1))
+            client.setsockopt(socket.IPPROTO_UDP, UDP_SEGMENT, 1200)
+            before = self.appliance.count("forwarded_by_poller", "poller")
+            for _ in range(2):
+                client.sendto(b"".join(datagrams), (address, PORT + 1))
+                self.assertEqual([server.recv(65536) for _ in datagrams], datagrams)
+            eventually(lambda before=before: self.appliance.count("forwarded_by_poller", "poller") - before == len(datagrams),
+                       "the poller has counted each segment of the first packet")
+
+    def test_a_datagram_without_a_checksum_gets_none(self):
+        client, server = self.sockets(socket.SOCK_DGRAM, (FAR, PORT + 3))
+        client.setsockopt(socket.SOL_SOCKET, SO_NO_CHECK, 1)
+        for payload in (b"first packet", b"established"):
+            client.sendto(payload, (FAR, PORT + 3))
+            self.assertEqual(server.recv(100), payload)
+
+    def test_a_merged_packet_is_denied_like_any_other(self):
+        client, server = self.sockets(socket.SOCK_DGRAM, (FAR, 25))
+        client.setsockopt(socket.IPPROTO_UDP, UDP_SEGMENT, 1000)
+        before = self.appliance.count("denied_by_rule")
+        client.sendto(bytes(9000), (FAR, 25))
+        eventually(lambda: self.appliance.count("denied_by_rule") > before, "the denial")
+        server.setblocking(False)
+        self.assertRaises(BlockingIOError, server.recv, 100)
+
+    def test_a_vlan_tag_that_the_kernel_has_removed_still_counts(self):
+        _, server = self.sockets(socket.SOCK_DGRAM, (FAR, PORT + 2))
+        with self.appliance.client.entered():
+            raw = self.enterContext(socket.socket(socket.AF_PACKET, socket.SOCK_RAW))
+
+        def send(tags, payload):
+            words = [0x4500, 28 + len(payload), 0, 0x4000, 0x4011, 0,
+                     *struct.unpack("!4H", socket.inet_aton(CLIENT) + socket.inet_aton(FAR))]
+            words[5] = 0xffff - sum(words) % 0xffff
+            packet = struct.pack("!14H", *words, 5000, PORT + 2, 8 + len(payload), 0) + payload
+            raw.sendto(INSIDE_MAC + CLIENT_MAC + bytes.fromhex(tags + "0800") + packet, ("eth0", 0))
+        tagged = ["81000007", "88a80007", "8100000081000007", "88a8000781000000"]
+        before = self.appliance.count("dropped_vlan")
+        for payload in (b"first packet", b"established"):
+            for tags in tagged:
+                send(tags, b"tagged")
+            send("8100a000", payload)  # only a priority
+            self.assertEqual(server.recvfrom(100), (payload, (APPLIANCE, 5000)))
+        self.assertEqual(self.appliance.count("dropped_vlan") - before, 2 * len(tagged))
+
+    def test_a_filter_that_somebody_deletes_comes_back(self):
+        self.appliance.gate.run("tc", "qdisc", "delete", "dev", "outside", "clsact", check=True)
+        eventually(lambda: "outside" in self.appliance.modes(), "the filter")
+        self.appliance.warm_up()
+        self.assertEqual(len(json.loads(self.appliance.gate.run("tc", "-j", "qdisc", "show", "dev", "outside", "ingress").stdout)), 1)
 
 
 if __name__ == "__main__":

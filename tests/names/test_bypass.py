@@ -14,6 +14,7 @@ from appliance import Appliance, eventually, main
 from hosts import SERVER, TcpServer, answer_lines, ask, echo
 
 TLS = 443
+UDP_SEGMENT = 103
 
 
 def hello_of(name: str) -> bytes:
@@ -112,6 +113,37 @@ class Bypass(NamesTest):
             server.settimeout(names.SHUT_S)
             self.assertRaises(TimeoutError, server.recv, 2048)
         self.assertEqual(self.finding(sni="other.net")["proto"], socket.IPPROTO_UDP)
+
+
+class MergedPackets(NamesTest):
+    """In generic mode, a client's hello arrives as one merged packet."""
+    greet, serve_tls = Bypass.greet, Bypass.serve_tls
+    test_the_server_name_in_a_merged_hello_counts = Bypass.test_and_a_deny_where_the_rule_is_strict
+
+    @classmethod
+    def make(cls) -> Appliance:
+        appliance = with_proxy("merged")
+        appliance.config["dataplane"]["ports"] = [{"interface": name, "side": name, "mode": "generic"} for name in ("inside", "outside")]
+        return appliance
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.appliance.client.run("ethtool", "-K", "eth0", "tx", "on", "tso", "on", check=True)
+
+    def test_a_quic_initial_does_not_hide_behind_another_datagram(self) -> None:
+        self.enforce(group(by_name("^h3", proto="udp", dst_ports=[TLS])))
+        address = self.learn("h3.net")
+        hello = hello_of("other.net")[5:]
+        initials = [initial_of(1100, hello[1100:], b"later id"), initial_of(0, hello[:1100], b"later id")]
+        harmless = bytes(len(initials[0]))
+        with self.appliance.internet.socket(socket.SOCK_DGRAM, (address, TLS)) as server, self.appliance.client.socket(socket.SOCK_DGRAM) as client:
+            client.sendto(harmless, (address, TLS))
+            self.assertEqual(server.recv(2048), harmless)
+            client.setsockopt(socket.IPPROTO_UDP, UDP_SEGMENT, len(harmless))
+            client.sendto(b"".join([harmless, *initials]), (address, TLS))
+            self.assertEqual([server.recv(2048) for _ in range(2)], [harmless, initials[0]])
+            server.settimeout(names.SHUT_S)
+            self.assertRaises(TimeoutError, server.recv, 2048)
 
 
 if __name__ == "__main__":

@@ -22,7 +22,8 @@ PINS = "/sys/fs/bpf/neuwerk"
 
 
 class Guest:
-    def __init__(self, folder: Path, number: int, cards: Sequence[Tap | Cable] = (), kernel: str = "stock", cpus: int = 1):
+    def __init__(self, folder: Path, number: int, cards: Sequence[Tap | Cable] = (), kernel: str = "stock", cpus: int = 1,
+                 with_nat: bool = False):
         """Does not wait for the boot, so that several boot at once."""
         image = kernel_of(kernel)
         assert image, f"no {kernel} kernel: scripts/install-deps test"
@@ -33,7 +34,7 @@ class Guest:
         self._listener.settimeout(PATIENCE_S)
         self._shell: Any = None
         self.qemu = Qemu(folder, number, [
-            "-smp", cpus, "-no-reboot", "-kernel", image, "-initrd", initramfs_for(image),
+            "-smp", cpus, "-no-reboot", "-kernel", image, "-initrd", initramfs_for(image, with_nat),
             "-append", KERNEL_OPTIONS,
             "-serial", f"unix:{folder / 'shell'}"], cards, 768)
 
@@ -93,9 +94,10 @@ class Guest:
 
     # The appliance
 
-    def start_appliance(self, inside: str, outside: str, policy: object, ipv6: bool = False) -> None:
+    def start_appliance(self, inside: str, outside: str, policy: object, ipv6: bool = False, mode: str = "auto") -> None:
         """As an administrator would, with a flow table that fits the guest."""
         self.run(f"""neuwerkctl setup --inside {inside} --outside {outside} --yes --replace
+                     sed -i 's/mode: auto/mode: {mode}/' /etc/neuwerk/config.yaml
                      printf '  flow_lines: 4096\\n  flow_lines_max: 8192\\n  ipv6: {json.dumps(ipv6)}\\n' >>/etc/neuwerk/config.yaml
                      neuwerkd >>/tmp/log 2>&1 & echo $! >/tmp/pid""")
         self.write("/tmp/policy.json", json.dumps(policy).encode())

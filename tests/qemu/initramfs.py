@@ -12,7 +12,8 @@ import qemu  # noqa: F401  finds the helpers of the live tests
 from appliance import BINARIES
 
 KERNELS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "neuwerk" / "kernels"
-MODULES = ["virtio_pci", "virtio_net", "virtio-rng", "8021q", "bonding"]
+MODULES = ["virtio_pci", "virtio_net", "virtio-rng", "8021q", "bonding", "sch_ingress", "cls_bpf"]
+NAT_MODULES = ["vmxnet3", "e1000e", "crc32c_generic", "nft_chain_nat", "nft_masq"]  # and the other cards; a kernel may lack some
 TOOLS = ["dash", "ip", "ethtool", "bpftool", "xdp-filter", "xdp-loader"]
 OURS = ["neuwerkd", "neuwerk-dataplane", "neuwerkctl"]
 XDP_OBJECTS = Path("/usr/lib/x86_64-linux-gnu/bpf")  # of libxdp and xdp-filter
@@ -23,7 +24,7 @@ def output_of(*words: object) -> str:
 
 
 def kernel_of(name: str) -> Path | None:
-    """`stock` or `newer`, as scripts/install-deps has unpacked them."""
+    """`stock`, `newer` or `image`, as scripts/install-deps has unpacked them."""
     return next((KERNELS / name / "boot").glob("vmlinuz-*"), None)
 
 
@@ -33,10 +34,10 @@ def put(root: Path, source: Path | str, target: Path | str) -> Path:
     return Path(shutil.copy(source, path))
 
 
-def put_modules(root: Path, kernel: Path) -> None:
+def put_modules(root: Path, kernel: Path, names: list[str]) -> None:
     """Numbered in the order in which they load."""
     listing = output_of("modprobe", "--dirname", kernel.parents[1], "--set-version", kernel.name.removeprefix("vmlinuz-"),
-                        "--show-depends", "--all", *MODULES)
+                        "--show-depends", "--all", *names)
     for number, module in enumerate(dict.fromkeys(re.findall(r"^insmod (\S+)", listing, re.MULTILINE))):
         copy = put(root, module, f"modules/{number:02}-{Path(module).name}")
         if copy.suffix == ".xz":
@@ -44,7 +45,7 @@ def put_modules(root: Path, kernel: Path) -> None:
 
 
 @functools.cache
-def initramfs_for(kernel: Path) -> Path:
+def initramfs_for(kernel: Path, with_nat: bool) -> Path:
     folder = Path(tempfile.mkdtemp(prefix="nw-initramfs-"))
     atexit.register(shutil.rmtree, folder)
     root = folder / "root"
@@ -53,7 +54,7 @@ def initramfs_for(kernel: Path) -> Path:
     (root / "var/run").symlink_to("../run")
     put(root, Path(__file__).with_name("guest_init.sh"), "init").chmod(0o755)
     put(root, "/bin/busybox", "bin/busybox")
-    programs = [put(root, shutil.which(name) or name, f"usr/bin/{name}") for name in TOOLS]
+    programs = [put(root, shutil.which(name) or name, f"usr/bin/{name}") for name in TOOLS + ["nft"] * with_nat]
     (root / "usr/sbin").mkdir()
     for name in OURS:
         programs.append(root / "usr/sbin" / name)
@@ -61,7 +62,8 @@ def initramfs_for(kernel: Path) -> Path:
     for library in set(re.findall(r"(/\S+) \(0x", output_of("ldd", *programs))):
         put(root, library, library)
     shutil.copytree(XDP_OBJECTS, root / XDP_OBJECTS.relative_to("/"))
-    put(root, BINARIES.parent / "bpf" / "neuwerk.bpf.o", "neuwerk.bpf.o")
-    put_modules(root, kernel)
+    for name in ("neuwerk.bpf.o", "generic.bpf.o"):
+        put(root, BINARIES.parent / "bpf" / name, name)
+    put_modules(root, kernel, MODULES + [name for name in NAT_MODULES if with_nat and any(kernel.parents[1].rglob(f"{name}.ko*"))])
     subprocess.run("find . | cpio --quiet -o -H newc >../initramfs", shell=True, cwd=root, check=True)
     return folder / "initramfs"

@@ -10,18 +10,18 @@ from appliance import main
 SERVE = """mkdir -p /tmp/www/cgi-bin; head -c 1000000 /dev/urandom >/tmp/www/file
 printf '#!/usr/bin/dash\\necho; echo $REMOTE_ADDR' >/tmp/www/cgi-bin/who; chmod +x /tmp/www/cgi-bin/who
 httpd -p 0.0.0.0:80 -h /tmp/www; httpd -p 0.0.0.0:25 -h /tmp/www"""
-FORGET = """for link in tagged bond0; do ip link delete $link 2>/dev/null || true; done
+VLAN = "vlan.7"
+FORGET = """for link in vlan.7 bond0; do ip link delete $link 2>/dev/null || true; done
 for card in /sys/class/net/eth*; do ip address flush ${card##*/}; ip link set ${card##*/} up; done"""
 
 
 def vlan_on(card: str) -> str:
-    return f"ethtool -K {card} gro off; ip link add tagged link {card} type vlan id 7; ip link set tagged up"
+    return f"ip link add {VLAN} link {card} type vlan id 7; ip link set {VLAN} up"
 
 
 def bond_of(*cards: str) -> str:
-    members = [f"ip link set {card} down; ethtool -K {card} gro off; ip link set {card} master bond0" for card in cards]
-    return "\n".join(["ip link add bond0 type bond mode active-backup miimon 100", *members,
-                      "ethtool -K bond0 lro off rxvlan off; ip link set bond0 up"])
+    members = [f"ip link set {card} down; ip link set {card} master bond0" for card in cards]
+    return "\n".join(["ip link add bond0 type bond mode active-backup miimon 100", *members, "ip link set bond0 up"])
 
 
 class ThreeMachines(unittest.TestCase):
@@ -51,7 +51,8 @@ class ThreeMachines(unittest.TestCase):
         self.addCleanup(self.gate.stop_appliance)
 
     def check_policy(self, mode: str) -> None:
-        self.assertEqual({each["mode"] for each in self.gate.json("bpftool -j net")[0]["xdp"]}, {mode})
+        hooks = self.gate.json("bpftool -j net")[0]
+        self.assertEqual([each["mode"] for each in hooks["xdp"]] + ["generic" for _ in hooks["tc"]], [mode] * 2)
         self.client.await_success("timeout 5 wget -qO- http://203.0.113.10/cgi-bin/who | grep -x 203.0.113.1")
         self.assertEqual(self.client.run("wget -qO- http://203.0.113.10/file | sha256sum"),
                          self.server.run("sha256sum </tmp/www/file"))
@@ -66,7 +67,7 @@ class ThreeMachines(unittest.TestCase):
     def test_a_vlan_inside(self) -> None:
         self.client.run(vlan_on("eth0"))
         self.gate.run(vlan_on("eth1"))
-        self.serve_by("tagged", "tagged")
+        self.serve_by(VLAN, VLAN)
         self.check_policy("generic")
 
     def test_a_bond_inside_that_loses_its_active_card(self) -> None:

@@ -35,9 +35,10 @@ class StockKernel(unittest.TestCase):
         return int(info.split()[1])
 
     def test_the_program_needs_half_of_what_the_verifier_allows_at_most(self) -> None:
-        count = self.verified_instructions("/neuwerk.bpf.o")
-        measured(f"Linux {self.guest.run('uname -r').strip()} verified {count} instructions")
-        self.assertLess(count, KERNEL_LIMIT / 2)
+        for name in ("neuwerk", "generic"):
+            count = self.verified_instructions(f"/{name}.bpf.o")
+            measured(f"Linux {self.guest.run('uname -r').strip()} verified {count} instructions of {name}.bpf.o")
+            self.assertLess(count, KERNEL_LIMIT / 2)
 
     def test_the_program_with_one_bounds_check_turned_round_is_refused(self) -> None:
         check = FIRST_BOUNDS_CHECK.search((BINARIES.parent / "bpf" / "neuwerk.bpf.o").read_bytes())

@@ -47,7 +47,6 @@ class StockKernel(unittest.TestCase):
         self.assertGreater(self.guest.count("forwarded_in_xdp") - before, 2000)
 
     def test_every_queue_has_a_socket_in_copy_mode_and_begins_flows(self) -> None:
-        # The poller leaves the choice to the kernel, which tries zero copy first; this driver has none.
         self.assertIn(f"{2 * QUEUES} AF_XDP sockets, 0 of them with zero copy", self.guest.run("cat /tmp/log"))
 
         def redirects() -> list[int]:

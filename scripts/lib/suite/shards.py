@@ -32,11 +32,13 @@ class Soak:
     tests: Sequence[str]
     preset: str = "dev"
     target: str = "all"
+    packages: str = "offline"  # a further group of scripts/install-deps
 
     def running(self, runner: Runner) -> AbstractContextManager[None]:
         """Installs and builds what the tests need. They run in the background of a `with` block."""
         first_tier.install(runner)
         if programs := runner.named(self.preset, self.tests):
+            runner.install(self.packages)
             runner.build(self.preset, self.target)
         return runner.testing(Batch(f"soak-{self.tests[0]}", self.preset, programs, environment={"NW_SOAK": "1"}))
 
@@ -56,6 +58,15 @@ def images(*tests: str) -> Action:
     return action
 
 
+def in_generic_mode(*tests: str) -> Action:
+    def action(runner: Runner) -> None:
+        first_tier.install(runner)
+        if programs := runner.named("dev", tests):
+            runner.build("dev", "live_programs")
+            runner.test(Batch("generic", "dev", programs, environment={"NW_PORT_MODE": "generic"}))
+    return action
+
+
 CODE = ("bpf/", "userspace/", "cli/", "proto/", "cmake/")
 RAFT = ("userspace/consensus/", "userspace/state/", "userspace/cluster/", "userspace/storage/")
 PACKAGING = ("userspace/packaging/", "vm-images/", "scripts/package", "cmake/install", "tests/images/")
@@ -69,6 +80,9 @@ SHARDS = [
     Stage("tsan", sanitizers.tsan, 3, ("userspace/",)),
     Stage("fuzz", fuzzing.fuzz, 4, PARSERS),
     Stage("soak-kernel", Soak(["qemu_virtio"]), 2, ("bpf/", "userspace/dataplane/", "tests/qemu/")),
+    Stage("soak-cards", Soak(["qemu_cards"], packages="image-test"), 8, ("bpf/", "userspace/dataplane/", "tests/qemu/")),
+    Stage("generic", in_generic_mode("e2e_both_forms", "e2e_closing", "e2e_fragments", "e2e_ipv6", "e2e_path", "e2e_links"), 2,
+          ("bpf/", "userspace/dataplane/")),
     Stage("mutants-policy", command("tests/properties/run-mutants"), 6, ("userspace/policy/", "tests/properties/")),
     Stage("mutants-raft", command("tests/simulator/run-mutants"), 15, (*RAFT, "tests/simulator/")),
     Stage("soak-raft", Soak(["simulator_test", "cluster_simulator_test", "powerloss_test"]), 20,
