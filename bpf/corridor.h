@@ -20,6 +20,7 @@
 #include "path/flow.h"
 #include "path/ipv6.h"
 #include "path/limit.h"
+#include "path/link_control.h"
 #include "path/parse.h"
 #include "path/partial.h"
 #include "path/quote.h"
@@ -546,7 +547,7 @@ NW_STEP enum nw_verdict nw_corridor(struct nw_cursor frame, __u32 ingress, bool 
 		return nw_meets_block(passage) ? NW_VERDICT_dropped_blocked
 					       : nw_meet_unusual(passage, verdict);
 	if (verdict != NW_UNDECIDED)
-		return verdict;
+		return nw_filter_link_control(frame, passage->port->side, verdict, &passage->packet);
 	if (nw_meets_block(passage))
 		return NW_VERDICT_dropped_blocked;
 	passage->flow_hash = nw_flow_hash(&passage->packet.tuple, config->hash_seed);

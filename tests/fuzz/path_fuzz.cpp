@@ -3,6 +3,7 @@
 // Input: one byte of choices, four of rewrite values, then the frame.
 #include "path/decide.h"
 #include "path/flow.h"
+#include "path/link_control.h"
 #include "path/options.h"
 #include "path/parse.h"
 #include "path/partial.h"
@@ -123,8 +124,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t *data, std::size_t size
 		verdict = nw_read_ipv6({frame.get(), frame.get() + frame_bytes}, port_mac, &packet);
 	if (verdict == NW_VERDICT_dropped_ip_options)
 		verdict = nw_look_at_options(&packet);
-	if (verdict != NW_UNDECIDED)
+	if (verdict != NW_UNDECIDED) {
+		(void)nw_filter_link_control({frame.get(), frame.get() + frame_bytes}, NW_SIDE_INSIDE,
+					     verdict, &packet);
 		return 0;
+	}
 	require(packet.ip_bytes <= frame_bytes);
 	require(!!packet.tcp + !!packet.udp + !!packet.icmp == 1);
 	if (packet.is_ipv6) {
