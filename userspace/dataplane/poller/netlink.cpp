@@ -157,6 +157,8 @@ int on_route(const nlmsghdr *header, void *data)
 		return MNL_CB_OK; // our own address, broadcast, unreachable, prohibited
 	answer->neighbour = {mnl_attr_get_u32(interface),
 			     gateway ? address_in(gateway) : answer->destination};
+	if (const nlattr *via = attributes.of[RTA_VIA])
+		answer->neighbour->address = address_in_via(via);
 	answer->source = address_in(attributes.of[RTA_PREFSRC]);
 	return MNL_CB_OK;
 }

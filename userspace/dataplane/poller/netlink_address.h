@@ -32,4 +32,15 @@ inline Address address_in(const nlattr *attribute)
 	return Address(bytes);
 }
 
+// RTA_VIA holds a gateway of another family than its route: the family, then the address (RFC 8950).
+inline Address address_in_via(const nlattr *via)
+{
+	Address::Bytes bytes{};
+	if (mnl_attr_get_payload_len(via) != sizeof(sa_family_t) + bytes.size())
+		return {};
+	std::memcpy(bytes.data(), static_cast<const char *>(mnl_attr_get_payload(via)) + sizeof(sa_family_t),
+		    bytes.size());
+	return Address(bytes);
+}
+
 } // namespace neuwerk::dataplane

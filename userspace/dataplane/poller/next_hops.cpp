@@ -93,6 +93,7 @@ std::uint16_t NextHopTable::resolve(const Address &address)
 		const std::uint16_t index = neighbour ? index_of(*neighbour) : 0;
 		if (index == 0)
 			return 0;
+		has_met_ipv6_ |= !neighbour->address.is_ipv4(); // an IPv4 route may have an IPv6 gateway
 		uses_[index].is_gateway |= neighbour->address != address;
 		cached = {address, index};
 	}

@@ -492,3 +492,14 @@ TEST_CASE("a neighbour of IPv6 is another one than the IPv4 address that it ends
 	CHECK(next.hold(index));
 	CHECK(next.resolve(six) == index);
 }
+
+TEST_CASE("an IPv4 route with an IPv6 gateway makes the table follow IPv6 neighbours")
+{
+	World world;
+	const Address router(Address::Bytes{0xfe, 0x80, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1});
+	world.kernel.routes[address(77)] = {outside_ifindex, router};
+	world.answers(router, other_mac);
+	NextHopTable table(world.hops, world.ipv6_neighbours, world.config, world.kernel);
+	CHECK(world.read(table.resolve(address(77))).destination_mac[5] == other_mac[5]);
+	CHECK(table.has_met_ipv6());
+}
