@@ -107,7 +107,7 @@ Result<NodeStatus> Node::status()
 {
 	// The poller and the kernel are asked here, so that a slow answer never holds up the control thread.
 	Result<v1::StatusReply> poller = parts_.poller.status();
-	const auto facts = parts_.read_facts();
+	auto facts = parts_.read_facts();
 	if (!facts)
 		return tl::unexpected(facts.error());
 	const auto ports = dataplane_config();
@@ -121,6 +121,7 @@ Result<NodeStatus> Node::status()
 	StorageFacts storage = parts_.storage();
 	return parts_.loop.call([&]() -> Result<NodeStatus> {
 		const Config &config = parts_.control.config();
+		remember_networks(*facts, parts_.control.facts()); // a lost lease makes no port IPv6-only
 		NodeStatus status{.policy = parts_.control.status(),
 				  .generation = parts_.enforcer.generation(),
 				  .policy_source = parts_.control.policy_source(),

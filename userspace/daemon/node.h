@@ -111,6 +111,10 @@ public:
 	{
 		return parts_.events;
 	}
+	[[nodiscard]] GatewayWatch &gateways()
+	{
+		return gateways_;
+	}
 
 	// /health, /ready, /metrics; 404 for the rest.
 	[[nodiscard]] HttpReply answer_http(const std::string &path);

@@ -46,7 +46,10 @@ Check xdp_attached(const Circumstances &circumstances)
 
 Check next_hop(const WayOut &way)
 {
-	return {"next_hop", way.fault.empty(), way.fault.empty() ? way.detail : way.fault};
+	return {.name = "next_hop",
+		.ok = way.fault.empty(),
+		.detail = way.fault.empty() ? way.detail : way.fault,
+		.is_warning = way.is_warning};
 }
 
 // A deny-all that somebody wrote is a policy like any other; the one of before the first policy is none.

@@ -25,7 +25,8 @@ void add_interfaces(std::vector<Exemption> &to, const Config &config)
 		names.push_back(config.management_interface);
 	for (const PortFacts &port : read_facts(names).value_or(Facts())) {
 		if (const auto gateway =
-			    port.index ? kernel_routes().gateway_on(port.index, true) : std::nullopt;
+			    port.index ? kernel_routes().gateway_on(port.index, true, IpFamily::ipv4)
+				       : std::nullopt;
 		    gateway && *gateway)
 			add_exemption(to, format_address(**gateway), "a gateway");
 		if (has_own_port && port.interface == config.management_interface)

@@ -87,7 +87,7 @@ private:
 	{
 		auto &body = request.body<ndmsg>();
 		body.ndm_flags = flags;
-		body.ndm_family = AF_INET;
+		body.ndm_family = address.is_ipv4() ? AF_INET : AF_INET6;
 		body.ndm_ifindex = static_cast<int>(interface_index);
 		body.ndm_state = state;
 		request.put(NDA_DST, address);

@@ -1,4 +1,4 @@
-// What the kernel has of one neighbour, and how to have it asked. Addresses are IPv4, in host byte order.
+// What the kernel has of one neighbour, and how to have it asked. IPv6 uses neighbour discovery.
 #pragma once
 
 #include "base/clock.h"

@@ -19,14 +19,21 @@ public:
 	std::map<std::uint32_t, Address> gateways; // ifindex → of a route to some network there
 	std::map<std::uint32_t, Address> defaults; // the same of default routes, in force or not
 	NeighbourState gateway = NeighbourState::usable;
+	std::optional<Route> elsewhere_ipv6;
+	NeighbourState ipv6_gateway = NeighbourState::usable;
 	std::set<Address> kept; // neighbours that the kernel was asked for
 
 	Result<std::optional<Route>> to(Address destination) override
 	{
+		if (!destination.is_ipv4())
+			return elsewhere_ipv6;
 		return destination.to_ipv4() >> 8 == 0x0a0000 ? to_inside : elsewhere;
 	}
-	Result<std::optional<Address>> gateway_on(std::uint32_t interface_index, bool with_default) override
+	Result<std::optional<Address>> gateway_on(std::uint32_t interface_index, bool with_default,
+						  IpFamily family) override
 	{
+		if (family == IpFamily::ipv6)
+			return std::nullopt;
 		if (const auto entry = gateways.find(interface_index); entry != gateways.end())
 			return entry->second;
 		if (const auto entry = defaults.find(interface_index);
@@ -34,9 +41,9 @@ public:
 			return entry->second;
 		return std::nullopt;
 	}
-	Result<NeighbourState> neighbour(std::uint32_t, Address) override
+	Result<NeighbourState> neighbour(std::uint32_t, Address address) override
 	{
-		return gateway;
+		return address.is_ipv4() ? gateway : ipv6_gateway;
 	}
 	void keep_resolved(std::uint32_t, Address address) override
 	{

@@ -20,7 +20,7 @@ public:
 	static constexpr Duration period = std::chrono::milliseconds(300);   // while it answers
 	static constexpr Duration pause = std::chrono::milliseconds(150);    // while it does not
 	static constexpr Duration patience = std::chrono::milliseconds(400); // then it is silent
-	static constexpr std::size_t gateway_limit = 8;                      // the oldest is forgotten
+	static constexpr std::size_t gateway_limit = 16;                     // the oldest is forgotten
 
 	GatewayProbe(Routes &routes, ArpTable &arp, std::function<Instant()> now)
 	    : routes_(routes), arp_(arp), now_(std::move(now))
@@ -31,9 +31,10 @@ public:
 	{
 		return routes_.to(destination);
 	}
-	Result<std::optional<Address>> gateway_on(std::uint32_t interface_index, bool with_default) override
+	Result<std::optional<Address>> gateway_on(std::uint32_t interface_index, bool with_default,
+						  IpFamily family) override
 	{
-		return routes_.gateway_on(interface_index, with_default);
+		return routes_.gateway_on(interface_index, with_default, family);
 	}
 	Result<NeighbourState> neighbour(std::uint32_t interface_index, Address address) override;
 	void keep_resolved(std::uint32_t, Address) override {} // neighbour() does

@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "daemon/host/netlink_request.h"
 #include "dataplane/nic/attachments.h"
+#include "daemon/host/routes.h"
 
 #include <arpa/inet.h>
 #include <linux/if.h>
@@ -115,30 +116,59 @@ Result<> read_addresses(PortFacts &port, std::uint8_t family)
 	}
 }
 
-// Stands for the internet, as in way_out.cpp.
-constexpr Address somewhere = ipv4(0xc0000201);
-
 int on_route(const nlmsghdr *message, void *data)
 {
 	const auto *route = static_cast<const rtmsg *>(mnl_nlmsg_get_payload(message));
 	for_each_attribute(message, sizeof(*route), [&](const nlattr *attribute) {
-		if (mnl_attr_get_type(attribute) == RTA_GATEWAY && route->rtm_type == RTN_UNICAST)
-			static_cast<PortFacts *>(data)->gateway = netlink::address_in(attribute);
+		if (netlink::is_gateway(attribute) && route->rtm_type == RTN_UNICAST)
+			*static_cast<Address *>(data) = netlink::gateway_in(attribute);
 	});
 	return MNL_CB_OK;
 }
 
 // Without a route the kernel has an error, and the port no gateway.
-Result<> read_gateway(PortFacts &port)
+Result<> read_gateway(PortFacts &port, IpFamily family)
 {
 	netlink::Request request(RTM_GETROUTE, NLM_F_ACK);
 	auto &body = request.body<rtmsg>();
-	body.rtm_family = AF_INET;
-	body.rtm_dst_len = 32;
-	request.put(RTA_DST, somewhere);
+	const Address destination = internet_address(family);
+	body.rtm_family = destination.is_ipv4() ? AF_INET : AF_INET6;
+	body.rtm_dst_len = destination.bit_count();
+	request.put(RTA_DST, destination);
 	mnl_attr_put_u32(request.header(), RTA_OIF, port.index);
-	const auto error = netlink::ask(request, on_route, &port);
+	const auto error =
+		netlink::ask(request, on_route, destination.is_ipv4() ? &port.gateway : &port.ipv6_gateway);
 	return error ? Result<>{} : tl::unexpected(error.error());
+}
+
+// Only routes show what a port without an IPv4 address carries. The tables are walked only if the default
+// routes do not tell.
+Result<> read_routes(PortFacts &port, bool with_ipv6)
+{
+	if (auto read = read_gateway(port, IpFamily::ipv4); !read)
+		return read;
+	if (std::ranges::any_of(port.addresses, &PortAddress::global))
+		return {};
+	port.is_unnumbered = !port.gateway.is_ipv4();
+	if (!port.is_unnumbered) {
+		const auto gateway = kernel_routes().gateway_on(port.index, true, IpFamily::ipv4);
+		if (!gateway)
+			return tl::unexpected(gateway.error());
+		// Unspecified: a multipath route or a nexthop object.
+		port.is_unnumbered = *gateway && (!(*gateway)->is_ipv4() || (*gateway)->is_unspecified());
+	}
+	if (!with_ipv6)
+		return {};
+	if (auto read = read_gateway(port, IpFamily::ipv6); !read)
+		return read;
+	port.has_ipv6_route = !port.ipv6_gateway.is_unspecified();
+	if (port.has_ipv6_route)
+		return {};
+	const auto gateway = kernel_routes().gateway_on(port.index, true, IpFamily::ipv6);
+	if (!gateway)
+		return tl::unexpected(gateway.error());
+	port.has_ipv6_route = gateway->has_value();
+	return {};
 }
 
 Result<int> change_host_address(std::uint16_t type, std::uint16_t flags, std::uint32_t interface_index,
@@ -175,8 +205,8 @@ Result<Facts> read_facts(const std::vector<std::string> &interfaces, bool with_i
 			if (auto addresses = with_ipv6 ? read_addresses(port, AF_INET6) : Result<>();
 			    !addresses)
 				return tl::unexpected(addresses.error());
-			if (auto gateway = read_gateway(port); !gateway)
-				return tl::unexpected(gateway.error());
+			if (auto routes = read_routes(port, with_ipv6); !routes)
+				return tl::unexpected(routes.error());
 		}
 		facts.push_back(std::move(port));
 	}

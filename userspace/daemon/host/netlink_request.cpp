@@ -35,6 +35,25 @@ Address address_in(const nlattr *attribute)
 	return Address(bytes);
 }
 
+bool is_gateway(const nlattr *attribute)
+{
+	const std::uint16_t type = mnl_attr_get_type(attribute);
+	return type == RTA_GATEWAY ||
+	       (type == RTA_VIA &&
+		mnl_attr_get_payload_len(attribute) == sizeof(sa_family_t) + sizeof(Address::Bytes));
+}
+
+Address gateway_in(const nlattr *attribute)
+{
+	if (mnl_attr_get_type(attribute) == RTA_GATEWAY)
+		return address_in(attribute);
+	Address::Bytes bytes{};
+	std::memcpy(bytes.data(),
+		    static_cast<const char *>(mnl_attr_get_payload(attribute)) + sizeof(sa_family_t),
+		    bytes.size());
+	return Address(bytes);
+}
+
 Result<int> ask(Request &request, mnl_cb_t read, void *data, bool is_strict)
 {
 	const Socket socket(mnl_socket_open2(NETLINK_ROUTE, SOCK_CLOEXEC));

@@ -59,6 +59,10 @@ private:
 // Of the version that its length tells.
 [[nodiscard]] Address address_in(const nlattr *attribute);
 
+// RTA_GATEWAY, or RTA_VIA for the IPv6 gateway of an IPv4 route (RFC 8950).
+[[nodiscard]] bool is_gateway(const nlattr *attribute);
+[[nodiscard]] Address gateway_in(const nlattr *attribute);
+
 // libmnl's own macro for this is C only.
 template <typename Visit>
 void for_each_attribute(const void *begin, const void *end, Visit visit)

@@ -57,8 +57,9 @@ Result<std::optional<Stop>> stop_outbound(const model::Packet &question, const G
 		return Stop{NW_VERDICT_dropped_no_next_hop,
 			    text(way.gateway.empty() ? destination : "gateway " + way.gateway,
 				 " does not answer ",
-				 question.destination.is_ipv4() ? "ARP" : "neighbour discovery", " on ",
-				 port->interface)};
+				 resolution_protocol(way.gateway.empty() ? question.destination
+									 : (*route)->gateway),
+				 " on ", port->interface)};
 	return std::nullopt;
 }
 

@@ -29,14 +29,18 @@ std::optional<Entry> read_entry(const nlmsghdr *message)
 	if (message->nlmsg_type != RTM_NEWROUTE || route.rtm_type != RTN_UNICAST)
 		return std::nullopt;
 	Entry entry;
+	bool has_nexthop_object = false;
 	netlink::for_each_attribute(message, sizeof(route), [&](const nlattr *attribute) {
 		const std::uint16_t type = mnl_attr_get_type(attribute);
 		if (type == RTA_OIF)
 			entry.interface_index = mnl_attr_get_u32(attribute);
-		if (type == RTA_GATEWAY)
-			entry.gateway = netlink::address_in(attribute);
+		if (netlink::is_gateway(attribute))
+			entry.gateway = netlink::gateway_in(attribute);
 		entry.is_shared |= type == RTA_MULTIPATH;
+		has_nexthop_object |= type == RTA_NH_ID;
 	});
+	// With net.ipv4.nexthop_compat_mode=0, a listed route names only its nexthop object.
+	entry.is_shared |= has_nexthop_object && entry.interface_index == 0;
 	return entry;
 }
 
@@ -47,6 +51,7 @@ int on_route(const nlmsghdr *message, void *data)
 }
 
 struct Search {
+	std::uint8_t family;
 	bool with_default;
 	std::optional<Address> gateway;
 };
@@ -57,7 +62,10 @@ int on_listed_route(const nlmsghdr *message, void *data)
 {
 	auto &search = *static_cast<Search *>(data);
 	const auto &route = *static_cast<const rtmsg *>(mnl_nlmsg_get_payload(message));
-	const bool is_wanted = route.rtm_dst_len == 0 ? search.with_default : route.rtm_dst_len < 32;
+	if (route.rtm_family != search.family) // a kernel without IPv6 lists the other families instead
+		return MNL_CB_OK;
+	const int host_length = search.family == AF_INET ? 32 : 128;
+	const bool is_wanted = route.rtm_dst_len == 0 ? search.with_default : route.rtm_dst_len < host_length;
 	const auto entry = read_entry(message);
 	if (!is_wanted || !entry || (entry->gateway.is_unspecified() && !entry->is_shared))
 		return MNL_CB_OK;
@@ -109,14 +117,15 @@ public:
 		return Route{name.data(), entry->interface_index, entry->gateway};
 	}
 
-	Result<std::optional<Address>> gateway_on(std::uint32_t interface_index, bool with_default) override
+	Result<std::optional<Address>> gateway_on(std::uint32_t interface_index, bool with_default,
+						  IpFamily family) override
 	{
 		netlink::Request request(RTM_GETROUTE, NLM_F_DUMP);
 		auto &body = request.body<rtmsg>();
-		body.rtm_family = AF_INET;
+		body.rtm_family = family == IpFamily::ipv4 ? AF_INET : AF_INET6;
 		body.rtm_table = RT_TABLE_MAIN;
 		mnl_attr_put_u32(request.header(), RTA_OIF, interface_index);
-		Search search{.with_default = with_default, .gateway = {}};
+		Search search{.family = body.rtm_family, .with_default = with_default, .gateway = {}};
 		const auto error = netlink::ask(request, on_listed_route, &search, true);
 		if (!error)
 			return tl::unexpected(error.error());

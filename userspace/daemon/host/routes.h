@@ -11,6 +11,17 @@
 
 namespace neuwerk::daemon {
 
+enum class IpFamily : std::uint8_t { ipv4, ipv6 };
+
+// Represents the internet in route lookups. 192.0.2.1 and 3fff:fff::1 are reserved for documentation (RFC
+// 5737, RFC 9637), so they rarely have a route of their own.
+[[nodiscard]] constexpr Address internet_address(IpFamily family)
+{
+	return family == IpFamily::ipv4
+		       ? ipv4(0xc0000201)
+		       : Address(Address::Bytes{0x3f, 0xff, 0x0f, 0xff, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1});
+}
+
 struct Route {
 	std::string interface; // that packets leave by
 	std::uint32_t index;   // of that interface
@@ -36,8 +47,8 @@ public:
 	// The gateway of the first route on this interface that leads further than the networks it is
 	// connected to; 0: several share the way. nullopt: there is no such route. `with_default`: the
 	// default route counts.
-	[[nodiscard]] virtual Result<std::optional<Address>> gateway_on(std::uint32_t interface_index,
-									bool with_default) = 0;
+	[[nodiscard]] virtual Result<std::optional<Address>>
+	gateway_on(std::uint32_t interface_index, bool with_default, IpFamily family) = 0;
 
 	[[nodiscard]] virtual Result<NeighbourState> neighbour(std::uint32_t interface_index,
 							       Address address) = 0;

@@ -23,10 +23,11 @@ std::optional<Address> snat_address(const DataplaneConfig &config, const Facts &
 	const PortFacts &port = facts_of_outside(config, facts);
 	// A one-arm port has an address for its clients, too, and their order changes with each renewal: the
 	// outside one is in the network of the gateway.
-	const bool is_one_arm = outside_port(config).side == NW_SIDE_BOTH;
+	const bool follows_gateway = outside_port(config).side == NW_SIDE_BOTH && port.gateway.is_ipv4() &&
+				     !port.gateway.is_unspecified();
 	for (const PortAddress &address : port.addresses)
-		if (address.global && (!is_one_arm || port.gateway.is_unspecified() || address.length == 32 ||
-				       address.network().contains(port.gateway)))
+		if (address.global &&
+		    (!follows_gateway || address.length == 32 || address.network().contains(port.gateway)))
 			return address.address;
 	return std::nullopt;
 }
@@ -124,6 +125,33 @@ bool may_leave_by(const DataplaneConfig &config, const Facts &facts, std::uint32
 	return port && config.ports[static_cast<std::size_t>(port - facts.data())].side != NW_SIDE_INSIDE;
 }
 
+bool is_ipv6_only(const DataplaneConfig &config, const PortFacts &port)
+{
+	const bool has_ipv4 = std::ranges::any_of(port.addresses, &PortAddress::global) ||
+			      !port.former_addresses.empty() || port.is_unnumbered;
+	return config.ipv6 && !has_ipv4 &&
+	       (port.has_ipv6_route || std::ranges::any_of(port.ipv6_addresses, &PortAddress::global));
+}
+
+bool is_ipv6_only(const DataplaneConfig &config, const Facts &facts, nw_side side)
+{
+	for (std::size_t i = 0; i < facts.size(); i++)
+		if ((config.ports[i].side == side || config.ports[i].side == NW_SIDE_BOTH) &&
+		    !is_ipv6_only(config, facts[i]))
+			return false;
+	return config.ipv6;
+}
+
+bool has_ipv6_clients(const DataplaneConfig &config, const Facts &facts)
+{
+	for (std::size_t i = 0; i < facts.size(); i++)
+		if (config.ports[i].side != NW_SIDE_OUTSIDE &&
+		    (is_ipv6_only(config, facts[i]) ||
+		     std::ranges::any_of(facts[i].ipv6_addresses, &PortAddress::global)))
+			return true;
+	return false;
+}
+
 std::string link_fault(const PortFacts &port)
 {
 	if (port.index == 0)
@@ -141,6 +169,8 @@ std::string missing_of(const DataplaneConfig &config, const Facts &facts)
 		const PortFacts &port = facts[i];
 		if (std::string fault = link_fault(port); !fault.empty())
 			return fault;
+		if (port.is_unnumbered || is_ipv6_only(config, port))
+			continue;
 		if (port.addresses.empty())
 			return text("interface ", port.interface, " has no IPv4 address yet");
 		if (config.ports[i].side != NW_SIDE_OUTSIDE &&
@@ -148,9 +178,14 @@ std::string missing_of(const DataplaneConfig &config, const Facts &facts)
 			return text("interface ", port.interface,
 				    " has only a link-local address, which clients cannot use as a gateway");
 	}
-	if (config.snat_mode == NW_SNAT_AUTO && !snat_address(config, facts))
-		return text("interface ", outside_port(config).interface, " has no SNAT address yet");
-	return {};
+	if (config.snat_mode != NW_SNAT_AUTO || snat_address(config, facts) ||
+	    is_ipv6_only(config, facts, NW_SIDE_INSIDE))
+		return {};
+	const PortFacts &outside = facts_of_outside(config, facts);
+	return text("interface ", outside.interface, " has no SNAT address yet",
+		    outside.addresses.empty()
+			    ? ": if it gets no IPv4 address, set dataplane.snat to an address or to none"
+			    : "");
 }
 
 std::string describe_snat(const DataplaneConfig &config, const Facts &facts)
@@ -159,6 +194,8 @@ std::string describe_snat(const DataplaneConfig &config, const Facts &facts)
 		return "none";
 	const std::string mode = config.snat_mode == NW_SNAT_AUTO ? "auto " : "static ";
 	const auto address = snat_address(config, facts);
+	if (!address && is_ipv6_only(config, facts, NW_SIDE_INSIDE))
+		return mode + "(unused: IPv6 only)";
 	return mode + (address ? format_address(*address) : "(no address yet)");
 }
 

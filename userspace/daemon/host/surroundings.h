@@ -38,6 +38,10 @@ struct PortFacts {
 	std::vector<PortAddress> former_addresses = {};
 	// The same two of IPv6, where that is forwarded.
 	std::vector<PortAddress> ipv6_addresses = {}, former_ipv6_addresses = {};
+	// The rest is read only for a port without a global IPv4 address.
+	bool is_unnumbered = false;  // an IPv4 route uses it with an IPv6 gateway (RFC 8950)
+	bool has_ipv6_route = false; // through a gateway
+	Address ipv6_gateway = {};   // of the IPv6 default route on this port; unspecified: none
 
 	bool operator==(const PortFacts &) const = default;
 };
@@ -64,6 +68,15 @@ void remember_networks(Facts &now, const Facts &before);
 
 // Whether that is a data port with an outside.
 [[nodiscard]] bool may_leave_by(const DataplaneConfig &config, const Facts &facts, std::uint32_t index);
+
+// Whether the port carries IPv6 and no IPv4. A port that has lost its IPv4 network is not IPv6-only.
+[[nodiscard]] bool is_ipv6_only(const DataplaneConfig &config, const PortFacts &port);
+
+// Whether an inside port has a global IPv6 address or is IPv6-only.
+[[nodiscard]] bool has_ipv6_clients(const DataplaneConfig &config, const Facts &facts);
+
+// Whether all ports of this side, one-arm ports included, are IPv6-only.
+[[nodiscard]] bool is_ipv6_only(const DataplaneConfig &config, const Facts &facts, nw_side side);
 
 // Why no packet passes this link: "interface in0 is down"; empty: they can.
 [[nodiscard]] std::string link_fault(const PortFacts &port);

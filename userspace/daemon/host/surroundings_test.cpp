@@ -147,3 +147,33 @@ TEST_CASE("each family has its own internal networks, and keeps them while its a
 	config.policy.internal.push_back(parse_network("fd00::/48").value());
 	CHECK(surroundings_of(config, before).internal == config.policy.internal);
 }
+
+TEST_CASE("a port may be IPv6-only, unless it has lost IPv4 or IPv4 clients need its address for SNAT")
+{
+	DataplaneConfig config = two_arm().dataplane;
+	config.ipv6 = true;
+	Facts facts = two_ports();
+	facts[1].addresses.clear();
+	facts[1].ipv6_addresses = {{parse_address("fe80::1").value(), 64, false}};
+	CHECK(missing_of(config, facts) == "interface out0 has no IPv4 address yet");
+	facts[1].has_ipv6_route = true;
+	CHECK(missing_of(config, facts)
+		      .starts_with("interface out0 has no SNAT address yet: if it gets no IPv4"));
+	config.snat_mode = NW_SNAT_NONE;
+	CHECK(missing_of(config, facts).empty());
+	config.snat_mode = NW_SNAT_AUTO;
+	facts[0].addresses.clear();
+	facts[0].ipv6_addresses = {{parse_address("2001:db8::1").value(), 64, true}};
+	CHECK(missing_of(config, facts).empty());
+	remember_networks(facts, two_ports());
+	CHECK(missing_of(config, facts) == "interface in0 has no IPv4 address yet");
+}
+
+TEST_CASE("a one-arm port with an IPv6 gateway for IPv4 translates to its first address")
+{
+	DataplaneConfig config = two_arm().dataplane;
+	config.ports[1].side = NW_SIDE_BOTH;
+	Facts facts = two_ports();
+	facts[1].gateway = parse_address("fe80::9").value();
+	CHECK(describe_snat(config, facts) == "auto 203.0.113.1");
+}

@@ -1,6 +1,7 @@
 // The way out of the outside port: what counts as one, and a gateway that comes and goes.
 #include "daemon/host/way_out.h"
 
+#include "base/address.h"
 #include "daemon/control/fake_test_parts.h"
 #include "daemon/host/fake_routes.h"
 
@@ -29,6 +30,18 @@ struct Bench {
 	std::string fault()
 	{
 		return look().fault;
+	}
+};
+
+const PortAddress inside_ipv6{parse_address("2001:db8:1::1").value(), 64, true};
+const Route ipv6_route{"out0", 3, parse_address("fe80::9").value()};
+
+struct DualStack : Bench {
+	DualStack()
+	{
+		config.dataplane.ipv6 = true;
+		facts[0].ipv6_addresses = {inside_ipv6};
+		routes.elsewhere_ipv6 = ipv6_route;
 	}
 };
 
@@ -127,8 +140,52 @@ TEST_CASE("the kernel's own tables can be asked: nothing leaves by loopback, and
 	const auto here = routes.to(ipv4(0x7f000001));
 	REQUIRE(here);
 	CHECK_FALSE(*here);
-	const auto gateway = routes.gateway_on(1, true);
+	const auto gateway = routes.gateway_on(1, true, IpFamily::ipv4);
 	REQUIRE(gateway);
 	CHECK_FALSE(*gateway);
 	CHECK(routes.neighbour(1, ipv4(0xc0000201)) == NeighbourState::unknown);
+}
+
+TEST_CASE_FIXTURE(DualStack, "a missing IPv6 route is a warning until there has been one")
+{
+	routes.elsewhere_ipv6.reset();
+	CHECK(look().is_warning);
+	routes.elsewhere_ipv6 = ipv6_route;
+	CHECK(look().detail == "by out0 to gateway 203.0.113.9; IPv6 by out0 to gateway fe80::9");
+	CHECK_FALSE(look().is_warning);
+	routes.elsewhere_ipv6.reset();
+	CHECK(fault() == "no IPv6 default route on out0: ip -6 route add default via GATEWAY dev out0");
+	routes.elsewhere_ipv6 = Route{"mgmt", 9, ipv6_route.gateway};
+	CHECK(fault().starts_with("outbound IPv6 traffic is routed through mgmt"));
+}
+
+TEST_CASE_FIXTURE(DualStack, "a silent IPv6 gateway is a fault only with IPv6 clients")
+{
+	routes.ipv6_gateway = NeighbourState::failed;
+	CHECK(fault().starts_with("gateway fe80::9 does not answer neighbour discovery on out0"));
+	routes.ipv6_gateway = NeighbourState::resolving; // the look at the IPv4 gateway has reset nothing
+	CHECK_FALSE(fault().empty());
+	facts[0].ipv6_addresses.clear();
+	CHECK(look().is_warning);
+	config.dataplane.ipv6 = false;
+	CHECK(look().detail == "by out0 to gateway 203.0.113.9");
+}
+
+TEST_CASE_FIXTURE(DualStack, "with an IPv6-only side, IPv6 needs a route and IPv4 does not")
+{
+	routes.elsewhere.reset();
+	CHECK(fault().starts_with("no default route"));
+	SUBCASE("inside")
+	{
+		facts[0].addresses.clear();
+		CHECK(look().detail == "IPv6 by out0 to gateway fe80::9");
+	}
+	SUBCASE("outside")
+	{
+		facts[1].addresses.clear();
+		facts[1].has_ipv6_route = true;
+		CHECK(look().detail.ends_with("IPv4 is not forwarded: the outside is IPv6-only"));
+	}
+	routes.elsewhere_ipv6.reset();
+	CHECK(fault().starts_with("no IPv6 default route"));
 }
