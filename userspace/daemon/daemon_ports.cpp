@@ -2,13 +2,16 @@
 // running.
 #include "daemon/daemon.h"
 
+#include "base/log.h"
 #include "daemon/port_keeper.h"
 #include "daemon/host/gateway_probe.h"
 #include "daemon/host/host.h"
 #include "daemon/host/packet_way.h"
 
+#include <array>
 #include <csignal>
 #include <memory>
+#include <utility>
 
 namespace neuwerk::daemon {
 
@@ -29,8 +32,27 @@ Result<> prepare_host(const Config &config, Files &files, const Facts &now, cons
 		HostBefore host(files, config.paths.state, has_served(config));
 		if (auto changed = change_port_settings(host, now[i].interface); !changed)
 			return changed;
+		if (auto changed = ignore_client_routers(host, config.dataplane.ports[i]); !changed)
+			return changed;
 	}
 	return ensure_snat_address(config.dataplane, now);
+}
+
+// Runs after the programs are attached, when no further advertisement can arrive. `cleaned` holds the
+// ifindex that each port had at its last cleaning. A network manager may add a removed default route again.
+void clean_inside_routes(const DataplaneConfig &config, const Facts &facts,
+			 std::array<std::uint32_t, NW_PORT_LIMIT> &cleaned)
+{
+	for (std::size_t i = 0; i < facts.size(); i++) {
+		const PortFacts &port = facts[i];
+		if (config.ports[i].side != NW_SIDE_INSIDE || port.index == 0)
+			continue;
+		const bool is_new = std::exchange(cleaned[i], port.index) != port.index;
+		if (!is_new && !has_advertised_default_route(port))
+			continue;
+		if (const auto removed = remove_advertised_routes(port); !removed && is_new)
+			log::warning(removed.error().what);
+	}
 }
 
 } // namespace
@@ -47,7 +69,9 @@ Result<> Daemon::connect_corridor()
 		.control = control_,
 		.read_facts = [this] { return facts_of(config_.dataplane); },
 		.prepare_host =
-			[this](const Facts &facts) {
+			[this,
+			 cleaned = std::array<std::uint32_t, NW_PORT_LIMIT>{}](const Facts &facts) mutable {
+				clean_inside_routes(config_.dataplane, facts, cleaned);
 				return prepare_host(config_, files_, facts, control_.facts());
 			},
 		.renew_poller =
@@ -65,9 +89,9 @@ Result<> Daemon::connect_corridor()
 	loop_.every(PortKeeper::period, reconcile);
 	reconcile(); // what changed since the start read it
 	loop_.every(flow_table_period, [this] { enforcer_->tend_flow_table(); });
-	auto gateways = std::make_shared<GatewayWatch>();
-	loop_.every(gateway_period, [this, gateways] {
-		(void)way_out(config_.dataplane, control_.facts(), probed_routes(), *gateways, clock_.now());
+	loop_.every(gateway_period, [this] {
+		(void)way_out(config_.dataplane, control_.facts(), probed_routes(), node_.gateways(),
+			      clock_.now());
 	});
 	if (config_.dataplane.run_poller) {
 		supervisor_.tick();

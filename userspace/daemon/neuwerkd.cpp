@@ -101,6 +101,9 @@ void prepare_ports(const Config &config, const Facts &facts, HostBefore &before)
 	for (const dataplane::PortSpec &port : config.dataplane.ports)
 		if (const auto changed = change_port_settings(before, port.interface); !changed)
 			log::warning(changed.error().what);
+	for (const dataplane::PortSpec &port : config.dataplane.ports)
+		if (const auto changed = ignore_client_routers(before, port); !changed)
+			log::warning(changed.error().what);
 	remember_snat_address(config.dataplane, facts, has_served(config), before);
 	if (const auto ensured = ensure_snat_address(config.dataplane, facts); !ensured)
 		log::warning(ensured.error().what);

@@ -28,6 +28,13 @@ namespace neuwerk::daemon {
 // The offloads, queues and MTU that the dataplane changes. A driver that refuses an old value gets a warning.
 void remember_nic_setting(HostBefore &before, const dataplane::NicSetting &old);
 void restore_nic_settings(const HostBefore &before);
+// Switches off redirects on a port with clients, and router advertisements on an inside port. The settings
+// protect the host while no program is attached.
+[[nodiscard]] Result<> ignore_client_routers(HostBefore &before, const dataplane::PortSpec &port);
+// Removes the routes through a gateway on this port that came from router advertisements, and logs each. It
+// walks the IPv6 routing table. has_advertised_default_route() costs one lookup.
+[[nodiscard]] Result<> remove_advertised_routes(const PortFacts &port);
+[[nodiscard]] bool has_advertised_default_route(const PortFacts &port);
 // The range that the host had: "32768 60999".
 [[nodiscard]] std::string own_ports_of(const HostBefore &before);
 

@@ -70,12 +70,29 @@ void HostBefore::remember(const std::string &key, const std::string &value)
 {
 	if (!values_.emplace(key, value).second)
 		return;
+	if (const auto written = save(); !written)
+		log::warning(text("neuwerkd uninstall will not put back ", key, " (", value,
+				  "): ", written.error().what));
+}
+
+Result<> HostBefore::save() const
+{
 	std::string content = "# What `neuwerkd uninstall` puts back.\n";
 	for (const auto &[name, before] : values_)
 		content += text(name, ' ', before, '\n');
-	if (const auto written = write_note(files_, path_, content); !written)
-		log::warning(text("neuwerkd uninstall will not put back ", key, " (", value,
-				  "): ", written.error().what));
+	return write_note(files_, path_, content);
+}
+
+Result<bool> HostBefore::restore(const std::string &path)
+{
+	const auto found = values_.find(path);
+	if (found == values_.end())
+		return false;
+	if (const auto written = write_(path, found->second); !written)
+		return tl::unexpected(written.error());
+	log::info(text("put back ", path, ": ", found->second));
+	values_.erase(found);
+	return save().map([] { return true; });
 }
 
 std::string HostBefore::recall(const std::string &key) const

@@ -44,8 +44,12 @@ public:
 	// Puts every file back that still exists and forgets everything. Whether there was anything; fails
 	// with the first file that cannot be written, and remembers all then.
 	[[nodiscard]] Result<bool> restore();
+	// Puts one setting back and forgets it. Returns whether it was remembered.
+	[[nodiscard]] Result<bool> restore(const std::string &path);
 
 private:
+	[[nodiscard]] Result<> save() const;
+
 	Files &files_;
 	std::string path_;
 	bool is_late_;

@@ -118,3 +118,14 @@ TEST_CASE("a port answers ARP for its own addresses only, also when it is made a
 	CHECK(host.files.content[folder + "eth1" + ignore] == "0\n");
 	CHECK_FALSE(host.files.content.contains(folder + "eth0" + ignore));
 }
+
+TEST_CASE("one setting is put back once, and the others stay remembered")
+{
+	Host host;
+	REQUIRE(host.before().change(forward, "0"));
+	REQUIRE(host.before().change(range, "28672 32767"));
+	CHECK(host.before().restore(forward).value());
+	CHECK(host.files.content[forward] == "1\n");
+	CHECK_FALSE(host.before().restore(forward).value());
+	CHECK(host.before().recall(range) == "32768 60999");
+}
