@@ -25,7 +25,9 @@ struct SetupInterface {
 	std::string name;
 	std::vector<std::string> addresses = {}; // "10.0.0.1/24"
 	bool has_default_route = false;
-	std::string master = {}; // the bond or bridge that it belongs to
+	std::string master = {};    // the bond or bridge that it belongs to
+	bool is_ipv6_only = false;  // it has a global IPv6 address or an IPv6 route, and carries no IPv4
+	bool is_unnumbered = false; // it has no IPv4 address, but an IPv4 route with an IPv6 gateway
 };
 
 struct SetupHost {

@@ -19,8 +19,13 @@ namespace fs = std::filesystem;
 
 SetupInterface interface_of(const PortFacts &facts)
 {
-	SetupInterface made{.name = facts.interface, .has_default_route = facts.gateway != Address()};
-	for (const PortAddress &each : facts.addresses)
+	DataplaneConfig with_ipv6;
+	with_ipv6.ipv6 = true;
+	SetupInterface made{.name = facts.interface,
+			    .is_ipv6_only = is_ipv6_only(with_ipv6, facts),
+			    .is_unnumbered = facts.is_unnumbered};
+	made.has_default_route = !(made.is_ipv6_only ? facts.ipv6_gateway : facts.gateway).is_unspecified();
+	for (const PortAddress &each : made.is_ipv6_only ? facts.ipv6_addresses : facts.addresses)
 		if (each.global)
 			made.addresses.push_back(text(format_address(each.address), '/', int{each.length}));
 	std::error_code unknown;
@@ -41,7 +46,7 @@ Result<SetupHost> read_setup_host(Files &files)
 	for (const auto *each = all.get(); each->if_name; each++)
 		if (std::string_view(each->if_name) != "lo")
 			names.emplace_back(each->if_name);
-	const auto facts = read_facts(names);
+	const auto facts = read_facts(names, true);
 	if (!facts)
 		return tl::unexpected(facts.error());
 	auto view = view_host(files, "");

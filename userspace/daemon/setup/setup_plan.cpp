@@ -68,9 +68,13 @@ std::vector<std::string> warnings_about(const SetupInterface &inside, const Setu
 {
 	std::vector<std::string> warnings;
 	for (const SetupInterface &each : {inside, outside})
-		if (each.addresses.empty())
+		if (each.addresses.empty() && !each.is_ipv6_only && !each.is_unnumbered)
 			warnings.push_back(text(
 				each.name, " has no IPv4 address: no traffic is forwarded until it has one"));
+	if (!inside.is_ipv6_only && (outside.is_ipv6_only || outside.is_unnumbered))
+		warnings.push_back(text(outside.name,
+					" has no IPv4 address for SNAT: the appliance is not ready "
+					"until it has one, or dataplane.snat is an address or none"));
 	if (!outside.has_default_route)
 		warnings.push_back(inside.has_default_route ? text("the default route uses ", inside.name,
 								   ": are inside and outside swapped?")
@@ -130,9 +134,15 @@ Result<SetupPlan> plan_setup(const SetupWish &wish, const SetupHost &host)
 	if (!wish.management.empty())
 		if (const auto found = find_interface(host, "management", wish.management); !found)
 			return tl::unexpected(found.error());
-	const auto losses = losses_of(host.view, {{wish.inside, wish.outside}, {}}, wish.management);
+	auto losses = losses_of(host.view, {{wish.inside, wish.outside}, {}}, wish.management);
+	const bool needs_ipv6 = inside->is_ipv6_only || outside->is_ipv6_only;
+	if (needs_ipv6) // a host service then keeps IPv6 sessions too
+		for (Loss &loss : losses)
+			loss.is_ipv6 = false;
 	SetupPlan plan{config_of(wish, services_to_keep(wish, host, losses)),
 		       warnings_about(*inside, *outside, losses)};
+	if (needs_ipv6) // `dataplane` is the last section
+		plan.config += "  ipv6: true  # a data port has only IPv6\n";
 	const auto valid = parse_config(plan.config);
 	if (!valid)
 		return fail(ErrorKind::conflict,

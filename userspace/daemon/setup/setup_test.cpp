@@ -150,6 +150,24 @@ TEST_CASE_FIXTURE(Setting, "what will not work is said before the question")
 		CHECK_MESSAGE(shown.find(warning) != std::string::npos, warning);
 }
 
+TEST_CASE_FIXTURE(Setting, "an IPv6-only port switches IPv6 on, and only IPv4 clients get a warning")
+{
+	wish.may_replace = true;
+	REQUIRE(run());
+	CHECK_FALSE(written().dataplane.ipv6);
+	host.interfaces[0].addresses.clear();
+	host.interfaces[0].is_ipv6_only = true;
+	REQUIRE(run());
+	CHECK(shown.find("eth0 has no IPv4 address for SNAT") != std::string::npos);
+	host.interfaces[1].is_ipv6_only = true;
+	host.view.addresses.push_back({"eth1", "2001:db8::1"});
+	add_socket("web", "2001:db8::1", 80);
+	REQUIRE(run());
+	CHECK(written().dataplane.ipv6);
+	CHECK(shown.find("warning") == std::string::npos);
+	CHECK(LockoutGuard(files, folder, false).ask(written(), host.view, host.program_of));
+}
+
 TEST_CASE_FIXTURE(Setting, "the member of a bond is refused, and an odd name stays a name")
 {
 	host.interfaces[1].master = "a,side#{";
