@@ -26,6 +26,15 @@ class OnAFollower(ClusterTest):
         self.await_status(of_leaver, "401")
         self.await_status(other, "200")
 
+    def test_token_list_shows_a_token_that_an_event_revoked_as_revoked(self):
+        follower = self.cluster.followers()[0]
+        follower.ctl("service-account", "create", "ci", "--role", "readonly")
+        leaked, _ = (follower.ctl("token", "mint", "ci")["token"] for _ in range(2))
+        self.await_status(leaked, "200")
+        follower.ctl("auth", "token", "revoke", "-", input=leaked)
+        for node in self.nodes:
+            self.assertEqual([token["status"] for token in node.ctl("token", "list", "ci")], ["revoked", "active"])
+
     def test_without_a_quorum_the_node_warns_and_shares_the_revocation_after_a_restart(self):
         leaked = self.accepted_token("operator")
         follower = self.cluster.followers()[0]

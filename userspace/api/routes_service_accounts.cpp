@@ -2,6 +2,7 @@
 #include "api/all_routes.h"
 #include "api/handling/handling.h"
 #include "base/text.h"
+#include "base/timestamps.h"
 
 #include <boost/json.hpp>
 
@@ -36,7 +37,7 @@ json::value value_of(const Account &account)
 			    {"status", account.enabled ? "active" : "disabled"}};
 }
 
-json::value value_of(const TokenMeta &token)
+json::value value_of(const TokenMeta &token, bool is_revoked_by_event = false)
 {
 	return json::object{{"id", token.id},
 			    {"service_account_id", token.service_account_id},
@@ -48,7 +49,7 @@ json::value value_of(const TokenMeta &token)
 			    {"last_used_at", value_of(token.last_used_at)},
 			    {"kid", token.kid},
 			    {"role", name(token.role)},
-			    {"status", token.revoked_at ? "revoked" : "active"}};
+			    {"status", token.revoked_at || is_revoked_by_event ? "revoked" : "active"}};
 }
 
 json::value value_of(const identity::MintedToken &minted)
@@ -168,12 +169,26 @@ Result<> disable(Identity &identity, const Call &call, state::Session &session)
 	return identity.disable_account(*id, session);
 }
 
-Result<std::vector<TokenMeta>> list_tokens(const Identity &identity, const Call &call)
+// An event does not change the token's record. This asks what a request with the token would be asked.
+bool is_revoked_by_event(const Services &services, const TokenMeta &token)
 {
-	const auto id = account_id(call);
-	if (!id)
-		return tl::unexpected(id.error());
-	return identity.tokens(*id);
+	identity::Subject subject;
+	subject.sub = token.service_account_id;
+	subject.token_id = token.id;
+	subject.issued_s = parse_time_ms(token.created_at).value_or(0) / 1000;
+	return services.fabrics && !services.fabrics->admit(subject);
+}
+
+Response list_tokens(const Services &services, const Call &call)
+{
+	const auto all = account_id(call).and_then(
+		[&](const std::string &id) { return services.identity.tokens(id); });
+	if (!all)
+		return error_response(all.error());
+	json::array list;
+	for (const TokenMeta &token : *all)
+		list.push_back(value_of(token, is_revoked_by_event(services, token)));
+	return {.body = json::serialize(list)};
 }
 
 Result<identity::MintedToken> mint(Identity &identity, const Call &call, state::Session &session)
@@ -273,8 +288,9 @@ void add_account_routes(Routes &routes, Identity &identity)
 		 }});
 }
 
-void add_token_routes(Routes &routes, Identity &identity)
+void add_token_routes(Routes &routes, Services &services)
 {
+	Identity &identity = services.identity;
 	routes.push_back(
 		{.method = Method::get,
 		 .path = tokens,
@@ -285,7 +301,7 @@ void add_token_routes(Routes &routes, Identity &identity)
 				   .summary =
 					   "List an account's tokens, including revoked ones, oldest first",
 				   .response = "#ServiceAccountTokens"},
-		 .handle = [&](const Call &call) { return answer(list_tokens(identity, call)); }});
+		 .handle = [&](const Call &call) { return list_tokens(services, call); }});
 	routes.push_back({.method = Method::post,
 			  .path = tokens,
 			  .access = Access::user,
@@ -316,7 +332,7 @@ void add_token_routes(Routes &routes, Identity &identity)
 void add_service_accounts_routes(Routes &routes, Services &services)
 {
 	add_account_routes(routes, services.identity);
-	add_token_routes(routes, services.identity);
+	add_token_routes(routes, services);
 }
 
 } // namespace neuwerk::api
