@@ -24,6 +24,16 @@ std::string subject_of(const Json &finding)
 	return words;
 }
 
+// The first group of each node's UUID, which is enough to find the node in `cluster info`.
+std::string nodes_of(const Json &finding)
+{
+	constexpr std::size_t short_id_bytes = 8;
+	std::string nodes;
+	for (const Json &node_id : finding["node_ids"].items())
+		nodes += text(nodes.empty() ? "" : ",", node_id.text().substr(0, short_id_bytes));
+	return nodes;
+}
+
 std::string render_findings(const Json &answer, const Style &style)
 {
 	if (style.format == Format::jsonl)
@@ -32,14 +42,25 @@ std::string render_findings(const Json &answer, const Style &style)
 		return structured(answer, style.format);
 	if (answer["items"].items().empty())
 		return "no findings\n";
-	Table table({"LAST SEEN", "COUNT", "TYPE", "SOURCE GROUP", "RULE", "TO", "PROTO"});
+	const bool has_several_nodes = answer["nodes_queried"].number() > 1;
+	std::vector<std::string> headings{"LAST SEEN", "COUNT", "TYPE", "SOURCE GROUP",
+					  "RULE",      "TO",    "PROTO"};
+	if (has_several_nodes)
+		headings.emplace_back("NODES");
+	Table table(std::move(headings));
 	for (const Json &finding : answer["items"].items()) {
 		const std::string rule = finding["rule"].text();
-		table.add({format_time(static_cast<std::int64_t>(finding["last_seen"].number())),
-			   finding["count"].text(),
-			   finding["finding_type"].text() + (finding["audited"].truth() ? " (audited)" : ""),
-			   finding["source_group"].text(), rule.empty() ? "(default)" : rule,
-			   subject_of(finding), protocol_name(finding["proto"])});
+		std::vector<std::string> row{
+			format_time(static_cast<std::int64_t>(finding["last_seen"].number())),
+			finding["count"].text(),
+			finding["finding_type"].text() + (finding["audited"].truth() ? " (audited)" : ""),
+			finding["source_group"].text(),
+			rule.empty() ? "(default)" : rule,
+			subject_of(finding),
+			protocol_name(finding["proto"])};
+		if (has_several_nodes)
+			row.push_back(nodes_of(finding));
+		table.add(std::move(row));
 	}
 	return table.text();
 }

@@ -189,6 +189,20 @@ TEST_CASE("findings are filtered by the server, and a node that is missing is na
 	CHECK(ctl.error == "neuwerkctl: warning: node 2 did not answer: timed out\n");
 }
 
+TEST_CASE("the findings of a cluster name the nodes that recorded them")
+{
+	const std::string items =
+		R"({"items":[{"finding_type":"l4_deny","source_group":"clients","dst_ip":"1.2.3.4","proto":6,)"
+		R"("last_seen":1700000000,"count":3,"node_ids":["0f8fad5b-d9cb-469f-a165-70867728950e",)"
+		R"("7c9e6679-7425-40de-944b-e07fc1f90ae7"]}],"nodes_queried":)";
+	TestWorld ctl;
+	REQUIRE(ctl.answer(200, items + "3}")({"audit", "list"}) == 0);
+	CHECK(ctl.out.find("PROTO  NODES\n") != std::string::npos);
+	CHECK(ctl.out.ends_with("tcp    0f8fad5b,7c9e6679\n"));
+	REQUIRE(ctl.answer(200, items + "1}")({"audit", "list"}) == 0);
+	CHECK(ctl.out.ends_with("tcp\n"));
+}
+
 TEST_CASE("settings, integrations and providers are written with the fields that the API knows")
 {
 	const TemporaryDirectory directory;
