@@ -6,8 +6,10 @@
 #include "base/text.h"
 
 #include <fcntl.h>
+#include <unistd.h>
 
 #include <cerrno>
+#include <cstdlib>
 #include <ctime>
 #include <optional>
 
@@ -24,8 +26,11 @@ public:
 	{
 		if (is_output())
 			return {};
-		file_ = Fd(::open(part().c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
-		return file_ ? Result<>() : tl::unexpected(system_error("create", part(), errno));
+		// The name is unique, so that two backups to one path never write to the same file.
+		constexpr std::string_view suffix = ".part";
+		part_ = text(path_, ".XXXXXX", suffix);
+		file_ = Fd(mkostemps(part_.data(), static_cast<int>(suffix.size()), O_CLOEXEC)); // mode 0600
+		return file_ ? Result<>() : tl::unexpected(system_error("create", path_, errno));
 	}
 	bool write(std::string_view piece)
 	{
@@ -39,7 +44,7 @@ public:
 			if (count < 0 && errno == EINTR)
 				continue;
 			if (count < 0) {
-				fault_ = system_error("write", part(), errno);
+				fault_ = system_error("write", part_, errno);
 				return false;
 			}
 			piece.remove_prefix(static_cast<std::size_t>(count));
@@ -54,21 +59,24 @@ public:
 				  text("backup: ", bytes_, " bytes received, expected ", expected_bytes,
 				       ": try again")};
 		if (!fault_ && !is_output() && fsync(file_.get()) != 0)
-			fault_ = system_error("fsync", part(), errno);
+			fault_ = system_error("fsync", part_, errno);
 		if (fault_) {
 			give_up();
 			return tl::unexpected(*fault_);
 		}
 		if (is_output())
 			return {};
-		return world_.files->rename(part(), path_).and_then([this] {
-			return world_.files->sync_directory(directory_of(path_));
-		});
+		has_replaced_ = access(path_.c_str(), F_OK) == 0;
+		if (auto renamed = world_.files->rename(part_, path_); !renamed) {
+			give_up();
+			return renamed;
+		}
+		return world_.files->sync_directory(directory_of(path_));
 	}
 	void give_up() const
 	{
 		if (!is_output())
-			(void)world_.files->remove(part());
+			(void)world_.files->remove(part_);
 	}
 
 	[[nodiscard]] bool is_output() const
@@ -79,16 +87,17 @@ public:
 	{
 		return bytes_;
 	}
-
-private:
-	[[nodiscard]] std::string part() const
+	[[nodiscard]] bool has_replaced() const
 	{
-		return path_ + ".part";
+		return has_replaced_;
 	}
 
+private:
 	World &world_;
 	const std::string path_;
+	std::string part_; // the temporary file
 	Fd file_;
+	bool has_replaced_ = false;
 	std::uint64_t bytes_ = 0;
 	std::optional<Error> fault_;
 };
@@ -117,8 +126,12 @@ Result<> take(const Session &session)
 	}
 	if (auto closed = sink.close(answer->header("x-neuwerk-archive-bytes")); !closed)
 		return closed;
+	if (sink.has_replaced() && session.is_table())
+		session.warn(text("replaced the existing file ", path));
 	if (!sink.is_output())
-		session.done(path, Json::object({{"path", path}, {"bytes", sink.bytes()}}));
+		session.done(path, Json::object({{"path", path},
+						 {"bytes", sink.bytes()},
+						 {"replaced", sink.has_replaced()}}));
 	return {};
 }
 
