@@ -41,7 +41,7 @@ TEST_CASE("a refusal over HTTPS says what is the matter with the token")
 	const auto refused = [&](const std::string &token) {
 		return advice(ErrorKind::unauthenticated, "jwt expired", {.server = server, .token = token});
 	};
-	CHECK(refused("").starts_with("no token was sent: use --token, $NEUWERK_TOKEN, or "));
+	CHECK(refused("").starts_with("no token was sent: use --token-file, $NEUWERK_TOKEN, or "));
 	CHECK(refused(old_token).starts_with("the token of alice expired at 2023-11-14T22:13:20Z; "));
 	const Target as_bob{.server = server, .token = good_token};
 	CHECK(advice(ErrorKind::unauthenticated, "unknown jwt kid", as_bob)

@@ -82,6 +82,11 @@ const std::vector<Option> &global_options()
 		 .is_context = true},
 		{.name = "--server", .value = "URL", .help = "Connect to https://ADDRESS:PORT"},
 		{.name = "--token", .value = "JWT", .help = "API token for --server"},
+		{.name = "--token-file",
+		 .value = "FILE",
+		 .help = "Read the API token from a file, or - for stdin",
+		 .is_file = true,
+		 .key = "api-token-file"}, // the integration commands have their own --token-file
 		{.name = "--ca",
 		 .value = "FILE",
 		 .help = "Additional CA certificates to trust, in PEM format",

@@ -113,9 +113,10 @@ Result<> change(const Session &session, Target &target)
 		target.server = std::move(*server);
 		target.socket.clear();
 	}
-	if (words.has("--token") || words.has("--token-file")) {
-		auto token = words.has("--token-file") ? read_token(session.world, words.get("--token-file"))
-						       : token_in(words.get("--token"), "--token");
+	if (words.has("--token") || words.has("api-token-file")) {
+		auto token = words.has("api-token-file")
+				     ? read_token(session.world, words.get("api-token-file"))
+				     : token_in(words.get("--token"), "--token");
 		if (!token)
 			return tl::unexpected(token.error());
 		target.token = std::move(*token);
@@ -185,7 +186,8 @@ std::vector<Command> context_commands()
 		 .options = {{.name = "--token-file",
 			      .value = "FILE",
 			      .help = "Read the token from a file, or - for stdin",
-			      .is_file = true},
+			      .is_file = true,
+			      .key = "api-token-file"},
 			     name_argument},
 		 .run = [](Session &session) { return set(session); },
 		 .check = [](const Words &words) -> Result<> {

@@ -90,6 +90,48 @@ TEST_CASE("a token that is none is refused before it is sent, with the place whe
 	CHECK_FALSE(std::filesystem::exists(home.file));
 }
 
+TEST_CASE("--token-file works with every command and overrides the token of the context")
+{
+	Home home;
+	TestWorld &ctl = home.ctl;
+	const std::string saved = home.directory / "saved", other = home.directory / "other";
+	write_file(saved, "eyJh.eyJi.c2ln\n");
+	write_file(other, "eyJh.eyJj.c2ln\n");
+	REQUIRE(ctl({"--token-file", saved, "context", "set", "prod", "--server", "fw:8443"}) == 0);
+	ctl.standard_input = "eyJh.eyJj.c2ln\n";
+	for (const auto &line : std::vector<std::vector<std::string>>{{"--token-file", other, "status"},
+								      {"status", "--token-file", other},
+								      {"status", "--token-file", "-"}}) {
+		REQUIRE(ctl.answer(200, "{}")(line) == 0);
+		CHECK(ctl.targets.back().token == "eyJh.eyJj.c2ln");
+	}
+	CHECK(home.asked().token == "eyJh.eyJi.c2ln");
+
+	ctl.requests.clear();
+	CHECK(ctl({"status", "--token-file", home.directory / "missing"}) == 4);
+	CHECK(ctl({"status", "--token-file", other, "--token", "eyJh.eyJi.c2ln"}) == 3);
+	CHECK(ctl({"secret", "set", "name", "-", "--token-file", "-"}) == 3);
+	CHECK(ctl.error.find("also reads standard input") != std::string::npos);
+	CHECK(ctl.requests.empty());
+}
+
+TEST_CASE("the Kubernetes token of an integration is never used as the API token")
+{
+	Home home;
+	const std::string api = home.directory / "api", kubernetes = home.directory / "kubernetes";
+	write_file(api, "eyJh.eyJi.c2ln");
+	write_file(kubernetes, "secret");
+	std::vector<std::string> line{"--server", "fw:8443",          "integration",    "create",
+				      "prod",     "--api-server-url", "https://k:6443", "--ca-file",
+				      api,        "--token-file",     kubernetes};
+	REQUIRE(home.ctl.answer(200, "{}")(line) == 0);
+	CHECK(home.ctl.targets.back().token.empty());
+	line.insert(line.begin(), {"--token-file", api});
+	REQUIRE(home.ctl.answer(200, "{}")(line) == 0);
+	CHECK(home.ctl.targets.back().token == "eyJh.eyJi.c2ln");
+	CHECK(home.ctl.requests.back().body.find(R"("service_account_token":"secret")") != std::string::npos);
+}
+
 TEST_CASE("a misspelt context names its neighbour, and another one in use is said")
 {
 	Home home;

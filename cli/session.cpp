@@ -9,6 +9,8 @@
 #include "client/old_answers.h"
 #include "client/repeating_transport.h"
 
+#include <algorithm>
+
 namespace neuwerk::cli {
 
 namespace {
@@ -27,6 +29,27 @@ Style style_of(const Words &words, const World &world)
 	return style;
 }
 
+bool reads_standard_input(const Command &command, const Words &words)
+{
+	return std::ranges::any_of(command.options, [&](const Option &option) {
+		return option.name != "--output" && words.get(option.long_name()) == "-";
+	});
+}
+
+// The API token of the command line; empty if it has none.
+Result<std::string> given_token(const Command &command, const Words &words, World &world)
+{
+	if (!words.has("api-token-file"))
+		return words.get("--token");
+	if (words.has("--token"))
+		return fail(ErrorKind::invalid_argument, "--token and --token-file are mutually exclusive");
+	const std::string path = words.get("api-token-file");
+	if (path == "-" && reads_standard_input(command, words))
+		return fail(ErrorKind::invalid_argument,
+			    "--token-file -: the command also reads standard input: put the token in a file");
+	return read_token(world, path);
+}
+
 Result<Target> target_of(const Command &command, const Words &words, World &world)
 {
 	if (words.has("--cluster-addr")) {
@@ -34,9 +57,12 @@ Result<Target> target_of(const Command &command, const Words &words, World &worl
 		return Target{.cluster = words.get("--cluster-addr"),
 			      .cluster_tls = tls.empty() ? default_cluster_tls : tls};
 	}
+	const auto token = given_token(command, words, world);
+	if (!token)
+		return tl::unexpected(token.error());
 	Wanted wanted{.socket = words.get("--socket"),
 		      .server = words.get("--server"),
-		      .token = words.get("--token"),
+		      .token = *token,
 		      .ca = words.get("--ca"),
 		      .context = words.get("--context")};
 	if (words.has("--http-addr"))

@@ -14,8 +14,7 @@ constexpr const char *new_token = "create a new one with `neuwerkctl auth token 
 std::string on_token(const Error &error, const std::string &token, std::int64_t now_s)
 {
 	if (token.empty())
-		return "no token was sent: use --token, $NEUWERK_TOKEN, or `neuwerkctl context set` with "
-		       "--token-file";
+		return "no token was sent: use --token-file, $NEUWERK_TOKEN, or `neuwerkctl context set`";
 	const auto claims = read_claims(token);
 	if (!claims)
 		return text("the token is truncated or malformed; ", new_token);
