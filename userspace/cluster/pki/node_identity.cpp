@@ -4,6 +4,7 @@
 #include "base/address.h"
 #include "base/spelling.h"
 #include "base/text.h"
+#include "base/timestamps.h"
 #include "cluster/pki/certificate_names.h"
 #include "cluster/pki/framing.h"
 #include "crypto/pki.h"
@@ -11,6 +12,7 @@
 #include <sys/stat.h>
 
 #include <cerrno>
+#include <ctime>
 
 namespace neuwerk::cluster {
 
@@ -18,6 +20,7 @@ namespace {
 
 constexpr mode_t private_mode = 0600;
 constexpr mode_t public_mode = 0644;
+constexpr int resets_per_second_limit_count = 100;
 
 // RFC 9562 §5.4: random, and of its variant.
 bool is_version_4(std::string_view canonical)
@@ -56,6 +59,16 @@ bool is_there(const std::string &path)
 {
 	struct stat found;
 	return lstat(path.c_str(), &found) == 0;
+}
+
+// The name contains the time. A further reset within the same second appends a number.
+std::string name_before_reset(const std::string &directory)
+{
+	const std::string first = text(directory, ".before-reset-", format_basic_time(std::time(nullptr)));
+	std::string name = first;
+	for (int number = 2; number <= resets_per_second_limit_count && is_there(name); number++)
+		name = text(first, '-', number);
+	return name;
 }
 
 } // namespace
@@ -176,9 +189,7 @@ Result<std::string> reset_identity(Files &files, const IdentityPaths &paths)
 {
 	std::string set_aside;
 	if (is_there(paths.store_directory)) {
-		const auto old = files.read(paths.incarnation);
-		const std::string suffix = old ? std::string(trimmed(*old)) : crypto::random_uuid();
-		set_aside = text(paths.store_directory, ".before-reset-", suffix);
+		set_aside = name_before_reset(paths.store_directory);
 		if (auto moved = files.rename(paths.store_directory, set_aside); !moved)
 			return tl::unexpected(std::move(moved.error()));
 		if (auto synced = files.sync_directory(directory_of(paths.store_directory)); !synced)

@@ -48,7 +48,7 @@ struct Enrolled {
 					      std::uint64_t incarnation, std::int64_t now_s);
 
 // Makes a cloned machine a new one: forgets id, incarnation and TLS files, and sets the store's directory
-// aside as <directory>.before-reset-<old incarnation>; nothing is deleted that the Store knows. The daemon
+// aside as <directory>.before-reset-<time of the reset>; nothing is deleted that the Store knows. The daemon
 // must not run. May be repeated after a crash: the node id goes last. Returns where the store went, empty:
 // there was none.
 struct IdentityPaths {

@@ -2,11 +2,14 @@
 #include "cluster/pki/node_identity.h"
 
 #include "base/files.h"
+#include "base/timestamps.h"
 #include "cluster/pki/cluster_ca.h"
 #include "cluster/pki/test_files.h"
 #include "crypto/crypto.h"
 
 #include <doctest/doctest.h>
+
+#include <ctime>
 
 using namespace neuwerk;
 using namespace neuwerk::cluster;
@@ -188,13 +191,25 @@ TEST_CASE("resetting the identity forgets who this was, sets the store aside, an
 
 	REQUIRE(files.write_synced(paths.other_files[0], "who was there"));
 
+	const auto name_now = [&] {
+		return paths.store_directory + ".before-reset-" + format_basic_time(std::time(nullptr));
+	};
+	const std::string earliest = name_now();
 	const auto reset = reset_identity(files, paths);
 	REQUIRE(reset);
-	CHECK(*reset == paths.store_directory + ".before-reset-" + std::to_string(incarnation));
+	CHECK(*reset >= earliest);
+	CHECK(*reset <= name_now());
 	CHECK(files.read(*reset + "/raft.db") == "records");
 	CHECK_FALSE(load_tls(files, paths.tls_directory).value());
 	CHECK(files.read(paths.other_files[0]).error().kind == ErrorKind::not_found);
 	CHECK(reset_identity(files, paths) == "");
 	CHECK(load_or_create_node_id(files, paths.node_id) != before);
 	CHECK(load_or_create_incarnation(files, paths.incarnation) != incarnation);
+
+	for (const char *records : {"second", "third"}) { // at least two resets share a second
+		REQUIRE(make_directories(paths.store_directory));
+		REQUIRE(files.write_synced(paths.store_directory + "/raft.db", records));
+		CHECK(files.read(reset_identity(files, paths).value() + "/raft.db") == records);
+	}
+	CHECK(files.read(*reset + "/raft.db") == "records");
 }
