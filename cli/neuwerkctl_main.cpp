@@ -60,8 +60,9 @@ bool has_neuwerkd()
 // The neighbour, else that of PATH.
 neuwerk::Result<> become_neuwerkd(const std::vector<std::string> &words)
 {
-	std::string name = "neuwerkd";
-	std::vector<char *> arguments = {name.data()};
+	const std::string name = "neuwerkd";
+	std::string own_name = "neuwerkctl"; // neuwerkd starts its error messages with argv[0]
+	std::vector<char *> arguments = {own_name.data()};
 	std::vector<std::string> copies = words;
 	for (std::string &word : copies)
 		arguments.push_back(word.data());

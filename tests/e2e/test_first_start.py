@@ -163,6 +163,14 @@ class FormerRouter(LiveTest):
     def rules(self):
         return self.gate.run("ip", "rule", check=True).stdout + self.gate.run("ip", "-6", "rule", check=True).stdout
 
+    def test_an_error_starts_with_the_name_of_the_program_that_the_user_ran(self):
+        missing = self.appliance.directory / "missing.yaml"
+        for program, *words in (("neuwerkctl", "setup", "--inside", "nw-none", "--yes"), ("neuwerkctl", "config", "check"),
+                                ("neuwerkctl", "cluster", "restore", "--check", missing), ("neuwerkd", "config", "check")):
+            done = self.gate.run(BINARIES / program, *words, "--config", missing)
+            self.assertNotEqual(done.returncode, 0)
+            self.assertRegex(done.stderr, f"^{program}: ")
+
     def test_from_router_to_appliance_and_back(self):
         self.assertEqual(self.passes(), APPLIANCE, "it is a router")
         rules = self.rules()

@@ -6,6 +6,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include <cerrno>
 #include <cstdio>
 
 namespace {
@@ -35,7 +36,7 @@ void add_cluster_flags(CLI::App &app, neuwerk::daemon::ClusterFlags &flags)
 
 int wrong_usage(const char *what)
 {
-	std::fprintf(stderr, "neuwerkd: %s\n", what);
+	std::fprintf(stderr, "%s: %s\n", program_invocation_short_name, what);
 	return neuwerk::exit_usage;
 }
 

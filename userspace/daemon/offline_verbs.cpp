@@ -11,6 +11,7 @@
 
 #include <unistd.h>
 
+#include <cerrno>
 #include <chrono>
 #include <cstdio>
 #include <functional>
@@ -22,7 +23,8 @@ namespace {
 
 int refuse_with(const Error &error, int exit_code)
 {
-	std::fprintf(stderr, "neuwerkd: %s\n", printable(error.what, Escape::controls_but_layout).c_str());
+	std::fprintf(stderr, "%s: %s\n", program_invocation_short_name,
+		     printable(error.what, Escape::controls_but_layout).c_str());
 	return error.kind == ErrorKind::forbidden ? exit_privilege : exit_code;
 }
 

@@ -126,7 +126,8 @@ Result<state::CopyEnd> end_of(const std::string &store, const CopyPlace &place)
 
 int refuse(const Error &error, int exit_code)
 {
-	std::fprintf(stderr, "neuwerkd: %s\n", printable(error.what, Escape::controls_but_layout).c_str());
+	std::fprintf(stderr, "%s: %s\n", program_invocation_short_name,
+		     printable(error.what, Escape::controls_but_layout).c_str());
 	return error.kind == ErrorKind::forbidden ? exit_privilege : exit_code;
 }
 
