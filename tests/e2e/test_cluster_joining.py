@@ -71,6 +71,8 @@ class Joining(ClusterTest):
             measured(f"a member {took:.2f} s after its address was corrected")
             self.assertTrue(self.in_seeds_cluster(node))
             self.assertTrue(any(name.startswith("store.") for name in self.set_aside(node)))
+            self.assertRegex(node.log(), "info: http tls: .*ca.crt: replaced")
+            self.assertNotIn("warning: http tls", node.log())
             self.leave(node)
 
     def test_a_seed_that_was_added_later_is_noticed(self) -> None:

@@ -136,10 +136,14 @@ Result<> HttpCa::publish(const std::string &certificate)
 	const auto old = crypto::certificate_facts(present->value_or(""));
 	const auto now = crypto::certificate_facts(certificate);
 	const bool is_redated = old && now && old->public_key == now->public_key;
+	// A join or a restore is expected to replace a generated CA, but not a file that an operator
+	// installed.
+	const bool is_generated = old && old->leaf.common_name.starts_with(own_name);
 	if (*present && !holds_nothing(**present) && !is_redated)
-		log::warning(text("http tls: ", material_.ca_path,
-				  ": replaced with the CA certificate from the store, which is normal after "
-				  "a join or restore; give API clients the new file"));
+		log::write(is_generated ? log::Level::info : log::Level::warning,
+			   text("http tls: ", material_.ca_path,
+				": replaced with the CA certificate from the store; give API clients the new "
+				"file"));
 	return write_whole(files_, material_.ca_path, certificate, public_mode);
 }
 
