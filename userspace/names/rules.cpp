@@ -196,15 +196,19 @@ std::vector<std::vector<GroupNumber>> NameRules::successors(const NameRules &bef
 	return found;
 }
 
+bool NameRules::has_hostname_rules() const
+{
+	return std::ranges::any_of(tables_->groups,
+				   [](const NameGroup &group) { return !group.rules.empty(); });
+}
+
 bool NameRules::is_like(const NameRules &other) const
 {
 	const auto same_rule = [](const NameRule &a, const NameRule &b) {
 		return a.rule.match == b.rule.match && a.rule.action == b.rule.action &&
 		       a.rule.mode == b.rule.mode && a.set == b.set;
 	};
-	const auto has_rules = [](const NameGroup &group) { return !group.rules.empty(); };
-	if (std::ranges::none_of(tables_->groups, has_rules) &&
-	    std::ranges::none_of(other.tables_->groups, has_rules))
+	if (!has_hostname_rules() && !other.has_hostname_rules())
 		return true;
 	return tables_->owners == other.tables_->owners &&
 	       std::ranges::equal(

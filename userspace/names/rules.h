@@ -37,6 +37,7 @@ public:
 	[[nodiscard]] bool holds(model::GroupNumber group, const Address &client) const;
 	// For each group of `before`, in its order: those that its clients have now.
 	[[nodiscard]] std::vector<std::vector<model::GroupNumber>> successors(const NameRules &before) const;
+	[[nodiscard]] bool has_hostname_rules() const;
 	// Whether both say the same to every client about every name, as far as their rules show.
 	[[nodiscard]] bool is_like(const NameRules &other) const;
 

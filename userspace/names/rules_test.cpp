@@ -98,6 +98,14 @@ TEST_CASE("among thousands of patterns each name finds its own")
 	}
 }
 
+TEST_CASE("only a rule with a hostname counts as a hostname rule")
+{
+	CHECK_FALSE(NameRules().has_hostname_rules());
+	CHECK_FALSE(NameRules(policy_of(group("{id: web, action: allow, match: {proto: tcp}}")))
+			    .has_hostname_rules());
+	CHECK(NameRules(policy_of(group(allow("a")))).has_hostname_rules());
+}
+
 TEST_CASE("a comparison of policies sees what only granted addresses would notice")
 {
 	const auto compiled = [](const std::string &rules) {

@@ -66,8 +66,8 @@ Dns::Health Dns::health() const
 {
 	if (!is_on()) {
 		const auto terms = grants_.terms();
-		const bool is_needed = terms && !parts_.config.dataplane.ports.empty() &&
-				       !terms->rules.is_like(names::NameRules());
+		const bool is_needed =
+			terms && !parts_.config.dataplane.ports.empty() && terms->rules.has_hostname_rules();
 		return {true, is_needed,
 			text("no DNS proxy: dns.upstreams is not set",
 			     is_needed ? ", so hostname rules open no addresses on this node" : "")};
