@@ -3,6 +3,7 @@
 
 #include "base/files.h"
 #include "base/temporary_directory.h"
+#include "records/records.h"
 #include "state/temporary_store.h"
 
 #include <doctest/doctest.h>
@@ -48,6 +49,66 @@ struct KeeperBench {
 	std::atomic<std::int64_t> steady_ms = 0;
 	std::atomic<std::size_t> block_count = 0;
 	std::atomic<bool> is_xdp_broken = false;
+};
+
+// A real engine that reports itself as a follower. It delays one proposal, as the way to a leader does.
+class FollowerEngine final : public consensus::ConsensusEngine {
+public:
+	explicit FollowerEngine(std::unique_ptr<ConsensusEngine> engine) : engine_(std::move(engine)) {}
+
+	// `before` runs when the next proposal was built, and before it is committed.
+	void delay_next(std::function<void()> before)
+	{
+		const std::lock_guard lock(mutex_);
+		before_ = std::move(before);
+	}
+	void propose(std::string command, consensus::Done done) override
+	{
+		std::unique_lock lock(mutex_);
+		const auto before = std::exchange(before_, {});
+		lock.unlock();
+		if (before)
+			before();
+		engine_->propose(std::move(command), std::move(done));
+	}
+	[[nodiscard]] consensus::Status status() const override
+	{
+		consensus::Status status = engine_->status();
+		status.role = consensus::Role::follower;
+		return status;
+	}
+	Result<consensus::Index> read_barrier() override
+	{
+		return engine_->read_barrier();
+	}
+	Result<> make_durable() override
+	{
+		return engine_->make_durable();
+	}
+	Result<> change_members(std::vector<consensus::MemberChange>) override
+	{
+		return {};
+	}
+	Result<> transfer_leadership(consensus::NodeId) override
+	{
+		return {};
+	}
+	void receive(consensus::Message, std::string) override {}
+	void report_unreachable(consensus::NodeId) override {}
+	void report_snapshot(consensus::NodeId, bool) override {}
+	[[nodiscard]] std::optional<std::string> image_path(const std::string &) const override
+	{
+		return std::nullopt;
+	}
+	void stop() override
+	{
+		engine_->stop();
+	}
+
+private:
+	std::unique_ptr<ConsensusEngine> engine_;
+	std::mutex mutex_;
+	std::function<void()> before_;
 };
 
 } // namespace
@@ -138,4 +199,39 @@ TEST_CASE_FIXTURE(KeeperBench,
 	}
 	now_ms -= year_ms;
 	CHECK(refuses(*keeper, "leaked"));
+}
+
+TEST_CASE_FIXTURE(KeeperBench, "a follower with stale records does not shorten a newer revocation")
+{
+	FollowerEngine *engine = nullptr;
+	state::Options options;
+	options.open_engine =
+		[&](const consensus::Options &own,
+		    consensus::StateMachine &machine) -> Result<std::unique_ptr<consensus::ConsensusEngine>> {
+		auto follower =
+			std::make_unique<FollowerEngine>(consensus::open_engine(own, machine).value());
+		engine = follower.get();
+		return follower;
+	};
+	state::TemporaryStore store(options);
+	const std::string key = std::string(records::key::revocations) + "token/t";
+	const auto stored_until_ms = [&] {
+		REQUIRE(store->write({{state::put("after", "the keeper's proposal")}, "test"}));
+		return read_event({std::string(topic::token), "t", store->get(key).value().value().value})
+			.until_ms;
+	};
+	const auto keeper = start();
+	keeper->follow(*store, false);
+	keeper->hear("", event(topic::token, "t", 1000));
+	REQUIRE(keeper->settle().empty());
+	REQUIRE(keeper->await_stored({std::string(topic::token), "t"}));
+	CHECK(stored_until_ms() == now_ms + 1000);
+
+	const std::int64_t longer_ms = now_ms + 90 * retention_ms;
+	engine->delay_next([&] {
+		CHECK(store->write({{state::put(key, to_payload({.until_ms = longer_ms}))}, "another node"}));
+	});
+	keeper->hear("", event(topic::token, "t", 2000));
+	REQUIRE(keeper->settle().empty());
+	CHECK(stored_until_ms() == longer_ms);
 }
