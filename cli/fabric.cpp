@@ -47,6 +47,16 @@ void tell_warnings(const Session &session, const Json &answer)
 		session.warn(warning.text());
 }
 
+// Empty if the response of an older neuwerkd does not state where the event applies.
+std::string scope_of(const Json &event)
+{
+	if (!event["fabrics"].items().empty())
+		return " in fabric " + event["fabrics"].text();
+	if (event["scope"].text() == "cluster")
+		return " in the cluster";
+	return event["scope"].text() == "node" ? " on this node" : "";
+}
+
 Result<> change_ring(Session &session, const std::string &verb)
 {
 	const auto key = verb == "add" ? read_secret(session) : session.words.get("ID");
@@ -121,13 +131,10 @@ Result<> emit_event(const Session &session, const std::string &topic, const std:
 		const std::string what = topic == "block.ip"     ? " is blocked"
 					 : topic == "unblock.ip" ? " is no longer blocked"
 								 : ": " + topic;
-		const bool is_replicated = topic == "token.revoked" || topic == "user.disabled";
-		const std::string scope = is_replicated ? "" : " on this node";
 		tell_warnings(session, event);
 		session.done(text(event["subject"].text(), what,
 				  event["until"].is_null() ? "" : " until " + event["until"].text(),
-				  event["fabrics"].items().empty() ? scope
-								   : " in fabric " + event["fabrics"].text()),
+				  scope_of(event)),
 			     event);
 	});
 }

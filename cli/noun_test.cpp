@@ -274,3 +274,16 @@ TEST_CASE("auth token revoke sends the same request as fabric emit token.revoked
 	CHECK(ctl({"auth", "token", "revoke", "-"}) == 3);
 	CHECK(ctl.requests.empty());
 }
+
+TEST_CASE("the confirmation of an event shows the scope that the response states")
+{
+	TestWorld ctl;
+	const auto printed = [&](const std::string &fields) {
+		CHECK(ctl.answer(200, R"({"subject":"ann",)" + fields +
+					      "}")({"fabric", "emit", "user.disabled", "ann"}) == 0);
+		return ctl.out;
+	};
+	CHECK(printed(R"("scope":"node","fabrics":[])") == "ann: user.disabled on this node\n");
+	CHECK(printed(R"("scope":"cluster","fabrics":[])") == "ann: user.disabled in the cluster\n");
+	CHECK(printed(R"("scope":"fabric","fabrics":["edge"])") == "ann: user.disabled in fabric edge\n");
+}

@@ -20,7 +20,8 @@ class OnAFollower(ClusterTest):
     def test_every_node_rejects_a_revoked_token_and_a_disabled_user(self):
         leaked, of_leaver, other = map(self.accepted_token, ("operator", "leaver", "operator"))
         follower = self.cluster.followers()[0]
-        self.assertEqual(follower.ctl("fabric", "emit", "token.revoked", "-", input=leaked)["warnings"], [])
+        answer = follower.ctl("fabric", "emit", "token.revoked", "-", input=leaked)
+        self.assertEqual((answer["scope"], answer["warnings"]), ("cluster", []))
         follower.ctl("fabric", "emit", "user.disabled", "leaver")
         self.await_status(leaked, "401")
         self.await_status(of_leaver, "401")
@@ -43,6 +44,7 @@ class OnAFollower(ClusterTest):
         eventually(lambda: not follower.check("cluster")[0], "the follower has lost its leader")
         answer = follower.ctl("fabric", "emit", "token.revoked", "-", input=leaked)
         self.assertIn("has not committed the revocation", " ".join(answer["warnings"]))
+        self.assertEqual(answer["scope"], "node")
         self.assertEqual(follower.answer_to(leaked), "401")
         follower.daemon.kill()
         self.cluster.heal(follower)

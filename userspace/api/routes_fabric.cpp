@@ -21,6 +21,7 @@ constexpr std::string_view emission_schema = R"({"type": "object", "properties":
 "fabric": {"type": "string", "description": "absent: all"}}, "required": ["topic", "subject"]})";
 constexpr std::string_view emitted_schema = R"({"type": "object", "properties": {"topic": {"type": "string"},
 "subject": {"type": "string"}, "until": {"type": ["string", "null"]}, "fabrics": {"type": "array", "items": {"type": "string"}},
+"scope": {"type": "string", "enum": ["node", "cluster", "fabric"], "description": "where the event applies"},
 "warnings": {"type": "array", "items": {"type": "string"}}}})";
 constexpr std::string_view blocks_schema = R"({"type": "array", "items": {"type": "object", "properties": {
 "network": {"type": "string"}, "since": {"type": "string"}, "until": {"type": "string"}, "by": {"type": "string"},

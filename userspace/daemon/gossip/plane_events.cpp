@@ -190,12 +190,16 @@ Result<std::string> Plane::emit(const api::Emission &emission)
 	if (is_revocation && reached->empty() && parts_.config.subscription)
 		warnings->emplace_back(
 			"it applies only to this node: a data plane needs a fabric to share revocations");
-	if (is_revocation && reached->empty() && records_.value().cluster && !keeper_.await_stored(*draft))
+	const bool needs_commit = is_revocation && reached->empty() && records_.value().cluster;
+	const bool is_committed = needs_commit && keeper_.await_stored(*draft);
+	if (needs_commit && !is_committed)
 		warnings->emplace_back("the cluster has not committed the revocation, so it applies only to "
 				       "this node for now: check `neuwerkctl cluster info`");
+	const char *scope_without_fabric = is_committed ? "cluster" : "node";
 	return json::serialize(json::object{{"topic", draft->topic},
 					    {"subject", draft->subject},
 					    {"until", time_or_null(draft->until_ms)},
+					    {"scope", reached->empty() ? scope_without_fabric : "fabric"},
 					    {"fabrics", json::value_from(*reached)},
 					    {"warnings", json::value_from(*warnings)}});
 }
