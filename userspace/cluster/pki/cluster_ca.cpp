@@ -128,9 +128,9 @@ Result<Founding> found_cluster(const Founder &founder, const BootstrapTokens &to
 	};
 	for (auto &operation : put_sealed(root, key::ca_key, 0, ca->key_pem))
 		operations.push_back(std::move(operation));
-	for (const auto &token : tokens.tokens)
-		operations.push_back(
-			state::put(text(key::token_root_keys, token.kid), root_key_for_token(root, token)));
+	for (auto &operation : plan_reseal(root, tokens, {}).operations)
+		if (operation.kind == state::Operation::Kind::put) // a new cluster replaces any earlier copy
+			operations.push_back(std::move(operation));
 	return Founding{cluster_id, raft_id, root,
 			TlsFiles{founder.key_pem, *certificate, ca->certificate_pem}, std::move(operations)};
 }

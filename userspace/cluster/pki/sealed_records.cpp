@@ -8,6 +8,8 @@
 #include "crypto/pki.h"
 #include "crypto/seal.h"
 
+#include <algorithm>
+
 namespace neuwerk::cluster {
 
 namespace {
@@ -172,6 +174,10 @@ Result<RootKey> root_key_of_token(const BootstrapToken &token, std::string_view 
 Reseal plan_reseal(const RootKey &root, const BootstrapTokens &tokens,
 		   const std::vector<state::Record> &copies)
 {
+	// A copy lets its token decrypt every backup, and data planes must not learn the cluster's secrets.
+	// Their tokens get a first copy only if the file has no other token that could restore a backup.
+	const bool has_voter_token = std::ranges::any_of(
+		tokens.tokens, [](const BootstrapToken &token) { return token.may_enrol(Role::voter); });
 	Reseal plan;
 	for (const auto &token : tokens.tokens) {
 		const std::string key = token_copy_key(token.kid);
@@ -184,6 +190,8 @@ Reseal plan_reseal(const RootKey &root, const BootstrapTokens &tokens,
 			const auto opened = root_key_of_token(token, copy.value);
 			is_good = opened && opened->bytes() == root.bytes();
 		}
+		if (revision == 0 && has_voter_token && !token.may_enrol(Role::voter))
+			continue;
 		if (is_good) {
 			plan.kept_kids.push_back(token.kid);
 			continue;
@@ -222,7 +230,8 @@ Result<std::vector<state::Operation>> plan_drop(const BootstrapTokens &tokens, s
 		return fail(ErrorKind::not_found, text("bootstrap token: kid '", kid,
 						       "': it has no copy of "
 						       "the cluster root key"));
-	if (const auto current = tokens.current(now_ms); current && current->kid == kid)
+	if (const auto current = tokens.current(now_ms);
+	    current && current->kid == kid && current->may_enrol(Role::voter))
 		return refuse("it is the current token: add a new one to the file first");
 	if (!another_opens)
 		return refuse("no other token of the file opens the cluster root key: reseal first");

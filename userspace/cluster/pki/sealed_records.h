@@ -61,7 +61,7 @@ private:
 
 // `neuwerkctl cluster token reseal`: a copy for every token of the file that has none, or none that opens
 // (the secret behind a kid was changed). Copies of kids that the file does not hold stay. `copies`: the
-// records below key::token_root_keys.
+// records below key::token_root_keys. A token that cannot enrol a voter gets no first copy if another can.
 struct Reseal {
 	std::vector<state::Operation> operations; // each guarded by the revision that was looked at
 	std::vector<std::string> sealed_kids;
