@@ -5,6 +5,8 @@
 
 #include "client/advice.h"
 #include "client/archive_name.h"
+#include "client/audit_table.h"
+#include "client/backup_sink.h"
 #include "client/contexts.h"
 #include "client/explanation.h"
 #include "client/fabric_tables.h"

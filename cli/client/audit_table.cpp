@@ -1,0 +1,70 @@
+// The output of `audit list`.
+#include "client/audit_table.h"
+
+#include "base/address.h"
+#include "base/text.h"
+#include "client/protocols.h"
+#include "client/times.h"
+
+namespace neuwerk::cli {
+
+namespace {
+
+// What was tried: a name or an address, whatever the finding knows.
+std::string subject_of(const Json &finding)
+{
+	for (const char *key : {"hostname", "sni", "fqdn"})
+		if (const std::string name = finding[key].text(); !name.empty())
+			return name;
+	std::string words = finding["dst_ip"].text();
+	if (!finding["dst_port"].is_null())
+		words = with_port(words, finding["dst_port"].number());
+	if (!finding["icmp_type"].is_null())
+		words += text(" type ", finding["icmp_type"].text(), " code ", finding["icmp_code"].text());
+	return words;
+}
+
+// The first group of each node's UUID, which is enough to find the node in `cluster info`.
+std::string nodes_of(const Json &finding)
+{
+	constexpr std::size_t short_id_bytes = 8;
+	std::string nodes;
+	for (const Json &node_id : finding["node_ids"].items())
+		nodes += text(nodes.empty() ? "" : ",", node_id.text().substr(0, short_id_bytes));
+	return nodes;
+}
+
+} // namespace
+
+std::string render_findings(const Json &answer, const Style &style)
+{
+	if (style.format == Format::jsonl)
+		return structured_list(answer["items"].items(), style.format);
+	if (style.format != Format::table)
+		return structured(answer, style.format);
+	if (answer["items"].items().empty())
+		return "no findings\n";
+	const bool has_several_nodes = answer["nodes_queried"].number() > 1;
+	std::vector<std::string> headings{"LAST SEEN", "COUNT", "TYPE", "SOURCE GROUP",
+					  "RULE",      "TO",    "PROTO"};
+	if (has_several_nodes)
+		headings.emplace_back("NODES");
+	Table table(std::move(headings));
+	for (const Json &finding : answer["items"].items()) {
+		const std::string rule = finding["rule"].text();
+		std::vector<std::string> row{
+			format_time(static_cast<std::int64_t>(finding["last_seen"].number())),
+			finding["count"].text(),
+			finding["finding_type"].text() + (finding["audited"].truth() ? " (audited)" : ""),
+			finding["source_group"].text(),
+			rule.empty() ? "(default)" : rule,
+			subject_of(finding),
+			protocol_name(finding["proto"])};
+		if (has_several_nodes)
+			row.push_back(nodes_of(finding));
+		table.add(std::move(row));
+	}
+	return table.text();
+}
+
+} // namespace neuwerk::cli
