@@ -8,7 +8,7 @@ import threading
 import unittest
 from typing import Any
 
-from appliance import Appliance, LiveTest, eventually, main, rule
+from appliance import MODE, Appliance, LiveTest, eventually, main, rule
 from hosts import PATIENCE_S, Host
 
 CLIENT, INSIDE, OUTSIDE, ROUTER, FAR = "2001:db8:1::2", "2001:db8:1::1", "2001:db8:2::1", "2001:db8:2::10", "2001:db8:f::10"
@@ -98,7 +98,7 @@ class TwoArms(LiveTest):
         threading.Thread(target=far.sendall, args=(content,), daemon=True).start()
         with near.makefile("rb") as stream:
             self.assertEqual(stream.read(len(content)), content)
-        self.assertGreater(self.appliance.count("forwarded_in_xdp") - before, 700)
+        self.assertGreater(self.appliance.count("forwarded_in_xdp") - before, 15 if MODE else 700)  # Generic mode counts merged packets.
         self.assertIn(f"[{FAR}]:{ALLOWED}", self.appliance.ctl_run("flow", "list", "--address", "2001:db8:f::/48").stdout)
         self.assertTrue(pings(self.appliance.client, "198.51.100.10"))
 
