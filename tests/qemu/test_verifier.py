@@ -1,5 +1,6 @@
 """The XDP program passes the verifiers of Debian's kernels with room to spare, and a broken one does not."""
 import re
+import subprocess
 import unittest
 
 from guest import Guest
@@ -41,7 +42,11 @@ class StockKernel(unittest.TestCase):
             self.assertLess(count, KERNEL_LIMIT / 2)
 
     def test_the_program_with_one_bounds_check_turned_round_is_refused(self) -> None:
-        check = FIRST_BOUNDS_CHECK.search((BINARIES.parent / "bpf" / "neuwerk.bpf.o").read_bytes())
+        path = BINARIES.parent / "bpf" / "neuwerk.bpf.o"
+        # The functions before the section `xdp` repeat checks that the verifier does not need.
+        section = re.search(r"\] xdp +PROGBITS +\w+ (\w+)", subprocess.check_output(["readelf", "-SW", path], text=True))
+        assert section
+        check = FIRST_BOUNDS_CHECK.search(path.read_bytes(), int(section[1], 16))
         assert check
         self.guest.run(f"""cp /neuwerk.bpf.o /tmp/broken.o
             printf '\\{JUMP_IF_LESS:o}' | dd of=/tmp/broken.o bs=1 seek={check.start(1)} conv=notrunc""")
