@@ -13,8 +13,7 @@
 #include "abi/event.h"
 #include "abi/handoff.h"
 #include "abi/policy.h"
-#include "host_socket.h"
-#include "own.h"
+#include "host.h"
 #include "path/decide.h"
 #include "path/denial.h"
 #include "path/flow.h"
@@ -38,24 +37,6 @@ enum {
 	NW_WALK_TRIES = 16, // a publication takes milliseconds, a walk less than a microsecond
 	NW_NEAR_LINES =
 		4, // of the flow table, where nearly every flow lies: what is found there costs no call
-};
-
-// What the steps need to know of one packet beside its bytes.
-struct nw_passage {
-	const struct nw_config *config;
-	const struct nw_port *port; // where it came in
-	void *context;              // the environment's own, set by the caller
-	struct nw_packet packet;
-	__u32 flow_hash;
-	__u16 segment_bytes; // as in nw_frame_record; the caller sets it if NW_IS_TC
-	bool is_dry_run;     // asks what a first packet would meet: no flow, no limit, no event
-	// The answer of policy, when it was asked.
-	__u32 generation;
-	__u32 decision;       // index, or NW_NO_DECISION
-	__u32 audit;          // as in nw_question
-	__be16 asked_port_be; // the service that policy was asked about, as in nw_denial_key
-	// Where it leaves, when it was forwarded.
-	__u8 egress_port;
 };
 
 // The decision with this index in the half that holds `generation`; none for NW_NO_DECISION.
@@ -382,62 +363,6 @@ NW_STEP enum nw_verdict nw_follow(struct nw_passage *passage, const struct nw_fl
 	return NW_VERDICT_forwarded_in_xdp;
 }
 
-// Whether a packet for an own address answers what this host itself sent. Nothing that waits for strangers
-// becomes reachable by it:
-//  1. who is inside does not answer for the outside: not to an SNAT address
-//  2. an echo reply: the kernel gives it to who pinged, and answers nobody
-//  3. an ICMP error: what the quoted packet's answer would be
-//  4. TCP, but no SYN alone: there is a connection of exactly this tuple
-//  5. UDP: there is a socket that is connected to exactly this remote, or the configuration awaits the answer
-NW_ENV_CALL bool nw_answers_host(const struct nw_passage *passage)
-{
-	const struct nw_packet *packet = &passage->packet;
-	struct nw_tuple answer = packet->tuple;
-	if (passage->port->side == NW_SIDE_INSIDE && nw_is_for_external(&answer))
-		return false;
-	if (nw_is_icmp(answer.protocol)) {
-		if (packet->icmp_type == nw_echo_reply(answer.protocol))
-			return true;
-		if (!nw_quoted_answer(packet, &answer))
-			return false;
-		if (nw_is_icmp(answer.protocol))
-			return true;
-	} else if (answer.protocol == NW_PROTOCOL_TCP &&
-		   (packet->tcp_flags & (NW_SEEN_SYN | NW_SEEN_ACK)) == NW_SEEN_SYN) {
-		return false;
-	}
-	enum nw_host_socket socket = nw_env_host_socket(passage->context, &answer);
-	return socket == NW_HOST_SOCKET_CONNECTED ||
-	       (socket == NW_HOST_SOCKET_OPEN && nw_is_awaited(&answer));
-}
-
-// A packet for this host itself: a configured service, an answer, or nothing. NW_UNDECIDED: not for this
-// host.
-NW_STEP enum nw_verdict nw_own_address(const struct nw_passage *passage)
-{
-	const struct nw_config *config = passage->config;
-	const struct nw_packet *packet = &passage->packet;
-	__be32 destination_be = packet->tuple.destination.word_be[3];
-	bool own = false;
-	if (packet->is_ipv6) {
-		own = nw_is_own_ipv6(&packet->tuple);
-		if (!own && nw_stays_on_link(&packet->tuple))
-			return NW_VERDICT_dropped_martian;
-	} else {
-		for (int i = 0; i < NW_OWN_ADDRESS_LIMIT && i < config->own_address_count; i++)
-			own |= config->own_address_be[i] == destination_be;
-	}
-	if (!own)
-		return NW_UNDECIDED;
-	bool is_icmp = nw_is_icmp(packet->tuple.protocol);
-	__u8 protocol = is_icmp ? (__u8)NW_PROTOCOL_ICMP : packet->tuple.protocol;
-	__be16 port_be = is_icmp ? 0 : packet->tuple.destination_port_be;
-	if ((!is_icmp || packet->icmp_type == nw_echo_request(packet->tuple.protocol)) &&
-	    nw_is_host_service(protocol, port_be))
-		return NW_VERDICT_passed_to_kernel;
-	return nw_answers_host(passage) ? NW_VERDICT_passed_to_kernel : NW_VERDICT_dropped_own_address;
-}
-
 // Whether an allowed packet may begin a flow: a TCP SYN alone (RFC 9293 §3.5), any UDP, an ICMP echo request.
 NW_STEP enum nw_verdict nw_may_begin(const struct nw_packet *packet)
 {
@@ -547,7 +472,9 @@ NW_STEP enum nw_verdict nw_corridor(struct nw_cursor frame, __u32 ingress, bool 
 		return nw_meets_block(passage) ? NW_VERDICT_dropped_blocked
 					       : nw_meet_unusual(passage, verdict);
 	if (verdict != NW_UNDECIDED)
-		return nw_filter_link_control(frame, passage->port->side, verdict, &passage->packet);
+		return nw_may_be_link_service(verdict) ? nw_admit_link_service(passage, verdict)
+						       : nw_filter_link_control(frame, passage->port->side,
+										verdict, &passage->packet);
 	if (nw_meets_block(passage))
 		return NW_VERDICT_dropped_blocked;
 	passage->flow_hash = nw_flow_hash(&passage->packet.tuple, config->hash_seed);

@@ -13,6 +13,7 @@
 #include "abi/flow.h"
 #include "abi/frame_ring.h"
 #include "abi/grant.h"
+#include "abi/host_rules.h"
 #include "abi/ipv6.h"
 #include "abi/policy.h"
 #include "abi/verdict.h"
@@ -57,6 +58,8 @@ struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __
 	 __type(key, __u32); __type(value, struct nw_ipv6_config); } ipv6_config SEC(".maps");
 struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __uint(max_entries, NW_NEXT_HOP_LIMIT);
 	 __type(key, __u32); __type(value, struct nw_address); } ipv6_neighbours SEC(".maps");
+struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __uint(max_entries, 1);
+	 __type(key, __u32); __type(value, struct nw_host_rules); } host_rules SEC(".maps");
 struct { __uint(type, BPF_MAP_TYPE_RINGBUF); __uint(max_entries, 1 << 20); } events SEC(".maps");
 struct { __uint(type, BPF_MAP_TYPE_RINGBUF); __uint(max_entries, NW_FRAME_RING_BYTES); } frames SEC(".maps");
 // One per port: its key is the queue alone. The name is libxdp's convention.
@@ -89,6 +92,11 @@ const volatile bool nw_has_ipv6 = true; // where this is false, the verifier nev
 NW_ENV const struct nw_ipv6_config *nw_env_ipv6(void)
 {
 	return nw_has_ipv6 ? nw_env_element(&ipv6_config, 0) : 0;
+}
+
+NW_ENV const struct nw_host_rules *nw_env_host_rules(void)
+{
+	return nw_env_element(&host_rules, 0);
 }
 
 NW_ENV const struct nw_policy_active *nw_env_policy_active(void)

@@ -73,7 +73,7 @@ Result<dataplane::Settings> settings_of(const Setting &setting)
 		const __u8 number = protocol == "tcp"   ? NW_PROTOCOL_TCP
 				    : protocol == "udp" ? NW_PROTOCOL_UDP
 							: NW_PROTOCOL_ICMP;
-		settings.host_services.push_back({NW_BE16(port), number, 0});
+		settings.host_services.push_back({.protocol = number, .port = port});
 	}
 	return settings;
 }

@@ -59,7 +59,7 @@ struct Gate {
 	PrivateCorridor corridor;
 	Fd inside, outside;
 
-	static Gate make(std::vector<nw_host_service> services = {})
+	static Gate make(std::vector<dataplane::HostService> services = {})
 	{
 		auto made = PrivateCorridor::make(small);
 		REQUIRE_MESSAGE(made, (made ? "" : made.error().what));
@@ -138,13 +138,19 @@ TEST_CASE("UDP comes back to a socket that is connected to this remote, and to n
 
 TEST_CASE("an awaited remote port reaches open sockets on ports that the kernel chose, and no service")
 {
-	const Gate gate =
-		Gate::make({{.port_be = NW_BE16(123), .protocol = NW_PROTOCOL_UDP, .is_remote = 1}});
+	const Gate gate = Gate::make({{.protocol = NW_PROTOCOL_UDP, .port = 123, .is_remote = true},
+				      {.protocol = NW_PROTOCOL_UDP,
+				       .port = 125,
+				       .is_remote = true,
+				       .sources = {{ipv4(0x64400007), 32}}}});
 	const Fd clock = bound(SOCK_DGRAM, own, NW_HOST_PORT_FIRST),
 		 last = bound(SOCK_DGRAM, own, NW_HOST_PORT_FIRST + NW_HOST_PORT_COUNT - 1),
 		 service = bound(SOCK_DGRAM, own, 51820), time_server = bound(SOCK_DGRAM, own, 123);
 	CHECK(gate.arrives("100.64.0.7:123 100.64.255.254:28672 udp payload 48") == passed);
 	CHECK(gate.arrives("100.64.0.7:123 100.64.255.254:32767 udp payload 48") == passed);
+	CHECK(gate.arrives("100.64.0.7:125 100.64.255.254:28672 udp payload 48") == passed);
+	CHECK(gate.arrives("100.64.0.8:125 100.64.255.254:28672 udp payload 48") == dropped);
+	CHECK(gate.arrives("100.64.0.7:125 100.64.255.254:125 udp payload 48") == dropped);
 	CHECK(gate.arrives("100.64.0.7:124 100.64.255.254:28672 udp payload 48") == dropped);
 	CHECK(gate.arrives("100.64.0.7:123 100.64.255.254:28673 udp payload 48") == dropped);
 	CHECK(gate.arrives("100.64.0.7:123 100.64.255.254:51820 udp payload 48") == dropped);

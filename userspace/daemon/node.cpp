@@ -167,12 +167,12 @@ Result<Counts> Node::counts()
 	});
 }
 
-Result<NamedExplanation> Node::ask_policy(const model::Packet &question)
+Result<NamedExplanation> Node::ask_policy(const model::Packet &question, std::optional<std::uint32_t> port)
 {
 	bool is_built_in = false;
 	const auto explanation = parts_.loop.call([&] {
 		is_built_in = is_unwritten(true);
-		return parts_.enforcer.explain(question);
+		return port ? parts_.enforcer.explain_on(*port, question) : parts_.enforcer.explain(question);
 	});
 	if (!explanation)
 		return tl::unexpected(explanation.error());
@@ -197,13 +197,13 @@ Result<NamedExplanation> Node::ask_policy(const model::Packet &question)
 
 Result<NamedExplanation> Node::explain(const model::Packet &question)
 {
-	auto named = ask_policy(question);
-	if (!named)
-		return named;
 	const auto facts = parts_.read_facts();
 	if (!facts)
 		return tl::unexpected(facts.error());
 	const Grounds grounds{parts_.control.config().dataplane, *facts, parts_.routes, gateways_};
+	auto named = ask_policy(question, host_ingress(question, grounds));
+	if (!named)
+		return named;
 	auto way = way_in(question, grounds);
 	if (way && !way->stop && allows(named->explanation.verdict)) {
 		if (const auto poller = parts_.poller.status())

@@ -142,7 +142,8 @@ private:
 	[[nodiscard]] bool is_unwritten(bool records_are_open) const;
 	[[nodiscard]] std::uint64_t flow_lines() const;
 	[[nodiscard]] std::uint64_t flow_lines_used(const Result<v1::StatusReply> &poller);
-	[[nodiscard]] Result<NamedExplanation> ask_policy(const model::Packet &question);
+	[[nodiscard]] Result<NamedExplanation> ask_policy(const model::Packet &question,
+							  std::optional<std::uint32_t> port);
 	[[nodiscard]] Result<DataplaneConfig> dataplane_config();
 
 	Parts parts_;

@@ -14,6 +14,7 @@
 #include "abi/policy.h"
 #include "abi/verdict.h"
 #include "base/result.h"
+#include "dataplane/host_services.h"
 #include "dataplane/shared_memory.h"
 #include "model/packet.h"
 
@@ -22,6 +23,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -82,7 +84,7 @@ struct Settings {
 	nw_snat_mode snat_mode = NW_SNAT_AUTO;
 	std::vector<Address> own_addresses; // on the data ports, of both families, SNAT addresses included
 	std::vector<Address> external;      // empty with NW_SNAT_AUTO: nothing leaves
-	std::vector<nw_host_service> host_services;
+	std::vector<HostService> host_services;
 	nw_timeouts timeouts{};
 	std::uint32_t misses_per_second = 100'000; // per CPU
 	std::uint32_t miss_burst = 1'024;          // an XSK ring holds 2048 frames
@@ -148,8 +150,11 @@ public:
 	[[nodiscard]] SharedMemory shared_memory() const; // as long as this lives
 
 	// By the dry-run load of the same program on the same policy maps; moves no counter.
-	[[nodiscard]] Result<Explanation> explain(const model::Packet &question);
-	[[nodiscard]] Result<Explanation> explain_frame(std::span<const std::byte> frame);
+	// `port` is the index of the ingress port; the default is the first port that is not outside.
+	[[nodiscard]] Result<Explanation> explain(const model::Packet &question,
+						  std::optional<std::uint32_t> port = {});
+	[[nodiscard]] Result<Explanation> explain_frame(std::span<const std::byte> frame,
+							std::optional<std::uint32_t> port = {});
 
 	[[nodiscard]] VerdictCounts xdp_verdicts() const;
 	[[nodiscard]] VerdictCounts poller_verdicts() const;

@@ -25,7 +25,7 @@ dataplane:
   snat: auto
   # Services of this host that stay reachable on the data ports. Other inbound connections are dropped.
   host_services: []
-  #   - {proto: tcp, port: 22}
+  #   - {proto: tcp, port: 22, side: inside, sources: [10.0.0.0/24]}
   #   - {proto: icmp}
 
 # The API (HTTPS) and the metrics listen on the management interface, or on loopback if none is set.

@@ -158,6 +158,7 @@ Result<ReadConfig> read_all(std::string_view yaml, const ClusterFlags &flags)
 	if (const auto read = top->finish(); !read)
 		return tl::unexpected(read.error());
 	std::ranges::move(idle_warnings(top->written()), std::back_inserter(config.warnings));
+	add_host_service_warnings(config);
 	check_together(*top, config);
 	if (const auto together = top->finish(); !together)
 		return tl::unexpected(together.error());

@@ -48,7 +48,7 @@ struct DataplaneConfig {
 		.icmp_s = 60,
 		.zero = 0,
 	};
-	std::vector<nw_host_service> host_services;
+	std::vector<dataplane::HostService> host_services;
 	bool ipv6 = false;          // judged and routed; otherwise dropped
 	bool allow_lockout = false; // who uses the host through the data ports may lose it
 	dataplane::Sizes sizes;
@@ -209,5 +209,7 @@ struct Listeners {
 // The port that flows leave on: the first one with an outside. There is one unless there is no port.
 [[nodiscard]] const dataplane::PortSpec &outside_port(const DataplaneConfig &config);
 [[nodiscard]] std::string_view side_name(nw_side side);
+// The entry as YAML: "{proto: tcp, port: 22, side: inside}".
+[[nodiscard]] std::string format_host_service(const dataplane::HostService &service);
 
 } // namespace neuwerk::daemon

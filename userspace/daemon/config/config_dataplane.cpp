@@ -19,16 +19,6 @@ namespace {
 
 constexpr std::uint32_t timeout_max_s = 28'800; // abi/config.h: last_seen_ticks wraps at 18 h
 
-Result<> read_side(const std::string &written, nw_side &out)
-{
-	for (const nw_side side : {NW_SIDE_INSIDE, NW_SIDE_OUTSIDE, NW_SIDE_BOTH})
-		if (written == side_name(side)) {
-			out = side;
-			return {};
-		}
-	return refuse(text('\'', written, "' is not inside, outside or both"));
-}
-
 Result<> read_address(const std::string &written, Address &out)
 {
 	const auto address = parse_ipv4(written);
@@ -106,32 +96,6 @@ void read_port(ConfigReader &port, std::vector<dataplane::PortSpec> &out)
 	out.push_back(std::move(spec));
 }
 
-void read_host_service(ConfigReader &service, std::vector<nw_host_service> &out)
-{
-	nw_host_service slot{};
-	std::uint32_t port = 0;
-	const bool has_protocol = service.scalar("proto", [&](const std::string &written) -> Result<> {
-		const auto protocol = parse_protocol(written);
-		if (!protocol ||
-		    (*protocol != IPPROTO_TCP && *protocol != IPPROTO_UDP && *protocol != IPPROTO_ICMP))
-			return refuse(text('\'', written, "' is not tcp, udp or icmp"));
-		slot.protocol = *protocol;
-		return {};
-	});
-	const bool has_port = service.number("port", port, 1, 65535);
-	const bool has_remote = service.number("from_port", port, 1, 65535);
-	slot.is_remote = has_remote;
-	if (has_remote && (has_port || slot.protocol != IPPROTO_UDP))
-		service.refuse("from_port", has_port ? "port and from_port need separate entries"
-						     : "from_port is valid only for udp");
-	else if (!has_protocol)
-		service.refuse("", "proto is missing: tcp, udp or icmp");
-	else if (!has_remote && (slot.protocol != IPPROTO_ICMP) != has_port)
-		service.refuse("", has_port ? "icmp has no port" : "port is missing");
-	slot.port_be = htons(static_cast<std::uint16_t>(port));
-	out.push_back(slot);
-}
-
 // Who names a size and no limit means that size.
 void read_flow_lines(ConfigReader &dataplane, dataplane::Sizes &sizes)
 {
@@ -161,6 +125,16 @@ void read_timeouts(ConfigReader &timeouts, nw_timeouts &out)
 
 } // namespace
 
+Result<> read_side(const std::string &written, nw_side &out)
+{
+	for (const nw_side side : {NW_SIDE_INSIDE, NW_SIDE_OUTSIDE, NW_SIDE_BOTH})
+		if (written == side_name(side)) {
+			out = side;
+			return {};
+		}
+	return refuse(text('\'', written, "' is not inside, outside or both"));
+}
+
 Result<> read_interface(const std::string &written, std::string &out)
 {
 	if (written.empty() || written.size() >= IFNAMSIZ ||
@@ -188,9 +162,8 @@ void read_dataplane(ConfigReader &dataplane, DataplaneConfig &out)
 			 timeout_max_s);
 	dataplane.section("timeouts", [&](ConfigReader &timeouts) { read_timeouts(timeouts, out.timeouts); });
 
-	dataplane.sections("host_services", NW_HOST_SERVICE_LIMIT,
-			   [&](ConfigReader &service) { read_host_service(service, out.host_services); });
 	dataplane.boolean("ipv6", out.ipv6);
+	read_host_services(dataplane, out);
 	dataplane.boolean("allow_lockout", out.allow_lockout);
 	read_flow_lines(dataplane, out.sizes);
 	dataplane.number("policy_nodes", out.sizes.policy_nodes, 1u << 10, 1u << 22);

@@ -147,15 +147,6 @@ std::string port_words(const dataplane::PortSpec &port)
 		    ", mode: ", mode_name(port.mode), port.zero_copy ? ", zero_copy: true" : "", '}');
 }
 
-std::string service_words(const nw_host_service &service)
-{
-	const std::string protocol = text("{proto: ", format_protocol(service.protocol));
-	return service.port_be == 0
-		       ? protocol + '}'
-		       : text(protocol,
-			      service.is_remote ? ", from_port: " : ", port: ", ntohs(service.port_be), '}');
-}
-
 std::string snat_words(const DataplaneConfig &config)
 {
 	if (config.snat_mode == NW_SNAT_STATIC)
@@ -184,7 +175,7 @@ void add_dataplane(Page &page, const DataplaneConfig &config)
 {
 	std::vector<std::string> ports, services;
 	std::ranges::transform(config.ports, std::back_inserter(ports), port_words);
-	std::ranges::transform(config.host_services, std::back_inserter(services), service_words);
+	std::ranges::transform(config.host_services, std::back_inserter(services), format_host_service);
 	page.line("dataplane.ports", list(ports), {"bootstrap.data_interface"});
 	page.line("dataplane.snat", snat_words(config));
 	add_timeouts(page, config.timeouts);

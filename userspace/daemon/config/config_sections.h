@@ -19,6 +19,9 @@ struct ReadConfig {
 [[nodiscard]] Result<ReadConfig> read_all(std::string_view yaml, const ClusterFlags &flags);
 
 void read_dataplane(ConfigReader &dataplane, DataplaneConfig &out);
+void read_host_services(ConfigReader &dataplane, DataplaneConfig &out); // after the ports and `ipv6`
+void add_host_service_warnings(Config &config);
+[[nodiscard]] Result<> read_side(const std::string &written, nw_side &out);
 
 // http, metrics, api, storage: everything about who may talk to us and how much.
 void read_listeners(ConfigReader &top, Config &out);

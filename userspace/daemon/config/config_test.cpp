@@ -111,11 +111,11 @@ const Wrong wrong[] = {
 	{one_arm + "dataplane: {timeouts: {udp_secs: 5m}}",
 	 "dataplane.timeouts.udp_secs: '5m' is not a number from 1 to 28800 (line 3)"},
 	{one_arm + "dataplane: {host_services: [{proto: gre}]}",
-	 "dataplane.host_services[0].proto: 'gre' is not tcp, udp or icmp (line 3)"},
+	 "dataplane.host_services[0].proto: 'gre' is not tcp, udp, icmp, dhcp, dhcpv6 or vrrp (line 3)"},
 	{one_arm + "dataplane: {host_services: [{proto: tcp}]}",
 	 "dataplane.host_services[0]: port is missing (line 3)"},
 	{one_arm + "dataplane: {host_services: [{port: 22}]}",
-	 "dataplane.host_services[0]: proto is missing: tcp, udp or icmp (line 3)"},
+	 "dataplane.host_services[0]: proto is missing: tcp, udp, icmp, dhcp, dhcpv6 or vrrp (line 3)"},
 	{one_arm + "dataplane: {host_services: [{proto: icmp, port: 1}]}",
 	 "dataplane.host_services[0]: icmp has no port (line 3)"},
 	{one_arm + "dataplane: {host_services: [{proto: udp, port: 0}]}",
@@ -257,11 +257,11 @@ log: {level: debug}
 	CHECK(timeouts.udp_dns_s == 9);
 	CHECK(timeouts.icmp_s == 11);
 	REQUIRE(config.dataplane.host_services.size() == 3);
-	CHECK(config.dataplane.host_services[2].is_remote == 1);
-	CHECK(ntohs(config.dataplane.host_services[2].port_be) == 123);
+	CHECK(config.dataplane.host_services[2].is_remote);
+	CHECK(config.dataplane.host_services[2].port == 123);
 	CHECK(config.dataplane.allow_lockout);
 	CHECK(config.dataplane.host_services[0].protocol == 6);
-	CHECK(ntohs(config.dataplane.host_services[0].port_be) == 22);
+	CHECK(config.dataplane.host_services[0].port == 22);
 	CHECK(config.dataplane.host_services[1].protocol == 1);
 	CHECK(config.dataplane.sizes.flow_lines == 4096);
 	CHECK(config.dataplane.sizes.flow_lines_max == 4096);

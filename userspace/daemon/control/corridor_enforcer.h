@@ -51,6 +51,10 @@ public:
 	{
 		return corridor_.explain(question);
 	}
+	Result<dataplane::Explanation> explain_on(std::uint32_t port, const model::Packet &question) override
+	{
+		return corridor_.explain(question, port);
+	}
 	dataplane::VerdictCounts xdp_verdicts() const override
 	{
 		return corridor_.xdp_verdicts();

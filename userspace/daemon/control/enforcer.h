@@ -26,6 +26,12 @@ public:
 		return {};
 	}
 	[[nodiscard]] virtual Result<dataplane::Explanation> explain(const model::Packet &question) = 0;
+	// The same for a packet that arrives on the port with this index.
+	[[nodiscard]] virtual Result<dataplane::Explanation> explain_on(std::uint32_t,
+									const model::Packet &question)
+	{
+		return explain(question);
+	}
 	[[nodiscard]] virtual dataplane::VerdictCounts xdp_verdicts() const = 0;
 	[[nodiscard]] virtual dataplane::VerdictCounts poller_verdicts() const = 0;
 	[[nodiscard]] virtual std::uint64_t live_flow_lines() const = 0;

@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "base/address.h"
+#include "daemon/host/routes.h"
 
 #include <arpa/inet.h>
 #include <ifaddrs.h>
@@ -75,6 +76,13 @@ Result<std::vector<HostAddress>> read_addresses()
 	return addresses;
 }
 
+std::string interface_of_route(const std::string &peer)
+{
+	const auto route =
+		parse_address(peer).and_then([](Address address) { return kernel_routes().to(address); });
+	return route && *route ? (*route)->interface : "";
+}
+
 } // namespace
 
 std::vector<HostSocket> parse_sockets(std::uint8_t protocol, std::string_view table)
@@ -105,7 +113,8 @@ Result<HostView> view_host(Files &files, const std::string &own_ports)
 	auto addresses = read_addresses();
 	if (!addresses)
 		return tl::unexpected(addresses.error());
-	HostView view{.sockets = {}, .addresses = std::move(*addresses)};
+	HostView view{
+		.sockets = {}, .addresses = std::move(*addresses), .interface_towards = interface_of_route};
 	for (const char *name : {"tcp", "tcp6", "udp", "udp6"}) {
 		const auto table = files.read(text("/proc/self/net/", name));
 		if (!table && table.error().kind == ErrorKind::not_found) // a host without IPv6

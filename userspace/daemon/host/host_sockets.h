@@ -4,6 +4,7 @@
 #include "base/files.h"
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -35,6 +36,8 @@ struct HostView {
 	std::uint16_t first_own_port =
 		32768; // net.ipv4.ip_local_port_range: the kernel's choice for who asks for
 	std::uint16_t last_own_port = 60999; // no port
+	// The interface of the route to a peer, or "" if there is none. May be unset.
+	std::function<std::string(const std::string &peer)> interface_towards = {};
 };
 
 // One of /proc/net/{tcp,tcp6,udp,udp6}. Connections that are beginning or ending are left out.

@@ -27,6 +27,23 @@ std::string service_of(std::uint8_t protocol, std::uint16_t port)
 	return protocol == IPPROTO_ICMP ? "icmp" : text(format_protocol(protocol), ' ', port);
 }
 
+// Whether an entry admits at least some peers to the service.
+bool is_listed(const DataPorts &ports, const std::string &service)
+{
+	return has(ports.services, service) ||
+	       std::ranges::count(ports.restricted, service, &RestrictedService::service) != 0;
+}
+
+bool admits(const RestrictedService &entry, const std::string &interface, const std::string &peer)
+{
+	const auto address = parse_address(peer);
+	const auto contains_peer = [&](const Network &network) {
+		return address && network.contains(*address);
+	};
+	return (entry.interfaces.empty() || has(entry.interfaces, interface)) &&
+	       (entry.sources.empty() || std::ranges::any_of(entry.sources, contains_peer));
+}
+
 // Bridges and cables of containers and virtual machines: no person comes that way.
 bool is_indoors(const std::string &interface)
 {
@@ -106,10 +123,32 @@ private:
 			add(socket);
 	}
 
+	// A peer can use the address of another port than the one on which its packets arrive.
+	[[nodiscard]] std::string ingress_of(const HostSocket &session) const
+	{
+		std::string routed = host_.interface_towards ? host_.interface_towards(session.peer) : "";
+		if (has(ports_.interfaces, routed))
+			return routed;
+		return std::ranges::find(host_.addresses, session.address, &HostAddress::address)->interface;
+	}
+
+	// A restricted entry keeps a listener reachable, but not necessarily for the peer of a session.
+	[[nodiscard]] bool is_kept(const HostSocket &socket) const
+	{
+		const std::string service = service_of(socket.protocol, socket.port);
+		if (socket.peer.empty())
+			return is_listed(ports_, service);
+		return has(ports_.services, service) ||
+		       std::ranges::any_of(ports_.restricted, [&](const RestrictedService &entry) {
+			       return entry.service == service &&
+				      admits(entry, ingress_of(socket), socket.peer);
+		       });
+	}
+
 	void add(const HostSocket &socket)
 	{
 		const bool is_ipv6 = socket.address.find(':') != std::string::npos && socket.address != "::";
-		if (has(ports_.services, service_of(socket.protocol, socket.port)))
+		if (is_kept(socket))
 			return;
 		auto loss = std::ranges::find_if(losses_, [&](const Loss &other) {
 			return other.protocol == socket.protocol && other.port == socket.port &&
@@ -118,8 +157,11 @@ private:
 		if (loss == losses_.end())
 			loss = losses_.insert(loss,
 					      {socket.protocol, socket.port, is_ipv6, socket.inode, {}});
-		if (!socket.peer.empty() && !has(loss->peers, socket.peer))
-			loss->peers.push_back(socket.peer);
+		if (socket.peer.empty() || has(loss->peers, socket.peer))
+			return;
+		loss->peers.push_back(socket.peer);
+		if (const std::string ingress = ingress_of(socket); !has(loss->interfaces, ingress))
+			loss->interfaces.push_back(ingress);
 	}
 
 	const HostView &host_;
@@ -141,20 +183,70 @@ std::string words_of(const Loss &loss, const std::string &program)
 	return words;
 }
 
-// The whole list: it replaces the one that is there.
-std::string services_line(const DataPorts &ports, const std::vector<Loss> &losses)
+// A service that is already restricted opens only to the peers that would lose it.
+dataplane::HostService entry_for(const Loss &loss, const DataPorts &ports)
 {
-	std::vector<std::string> services = ports.services;
+	dataplane::HostService entry{.protocol = loss.protocol, .port = loss.port};
+	entry.is_dhcp = loss.protocol == IPPROTO_UDP && loss.port == dataplane::HostService::dhcp_port;
+	if (is_listed(ports, service_of(loss.protocol, loss.port)))
+		for (const std::string &peer : loss.peers)
+			if (const auto network = parse_network(peer);
+			    network && entry.sources.size() < NW_HOST_SOURCE_LIMIT)
+				entry.sources.push_back(*network);
+	return entry;
+}
+
+// The whole list: it replaces the one that is there.
+std::string services_line(const DataplaneConfig &config, const std::vector<Loss> &losses)
+{
+	std::vector<dataplane::HostService> services = config.host_services;
 	for (const Loss &loss : losses)
-		if (const auto service = service_of(loss.protocol, loss.port); !has(services, service))
-			services.push_back(service);
+		if (auto entry = entry_for(loss, data_ports_of(config));
+		    std::ranges::count(services, entry) == 0)
+			services.push_back(std::move(entry));
 	std::string line = "host_services: [";
-	for (const std::string &service : services) {
-		const auto space = service.find(' ');
-		line += text(line.ends_with('[') ? "" : ", ", "{proto: ", service.substr(0, space));
-		line += space == std::string::npos ? "}" : text(", port: ", service.substr(space + 1), '}');
-	}
+	for (const dataplane::HostService &service : services)
+		line += text(line.ends_with('[') ? "" : ", ", format_host_service(service));
 	return line + ']';
+}
+
+// Removes the peers and services that were already unreachable with the `settled` configuration.
+void remove_earlier_losses(std::vector<Loss> &losses, const Loss &old, const DataPorts &settled,
+			   const DataPorts &now)
+{
+	const std::string service = service_of(old.protocol, old.port);
+	std::erase_if(losses, [&](const Loss &loss) {
+		if (loss.protocol != old.protocol || loss.port != old.port || loss.is_ipv6 != old.is_ipv6)
+			return false;
+		const auto was_lost = [&](const std::string &peer) { return has(old.peers, peer); };
+		return !is_listed(settled, service) ||
+		       (is_listed(now, service) && std::ranges::all_of(loss.peers, was_lost));
+	});
+}
+
+// "tcp 22 in0 10.0.0.0/24". The name of an interface has no slash.
+std::string format_restricted(const RestrictedService &entry)
+{
+	std::string line = entry.service;
+	for (const std::string &interface : entry.interfaces)
+		line += ' ' + interface;
+	for (const Network &network : entry.sources)
+		line += text(' ', format_address(network.address), '/', int{network.length});
+	return line;
+}
+
+RestrictedService parse_restricted(const std::string &line)
+{
+	std::istringstream words(line);
+	std::string protocol, port;
+	words >> protocol >> port;
+	RestrictedService entry{text(protocol, ' ', port)};
+	for (std::string word; words >> word;)
+		if (word.find('/') == std::string::npos)
+			entry.interfaces.push_back(word);
+		else if (const auto network = parse_network(word))
+			entry.sources.push_back(*network);
+	return entry;
 }
 
 std::string note_of(const DataPorts &ports)
@@ -164,6 +256,8 @@ std::string note_of(const DataPorts &ports)
 		note += text("port ", interface, '\n');
 	for (const std::string &service : ports.services)
 		note += text("service ", service, '\n');
+	for (const RestrictedService &entry : ports.restricted)
+		note += text("restricted ", format_restricted(entry), '\n');
 	return note;
 }
 
@@ -176,6 +270,8 @@ DataPorts read_note(const std::string &note)
 			ports.interfaces.push_back(line.substr(5));
 		if (line.starts_with("service "))
 			ports.services.push_back(line.substr(8));
+		if (line.starts_with("restricted "))
+			ports.restricted.push_back(parse_restricted(line.substr(11)));
 	}
 	return ports;
 }
@@ -187,9 +283,19 @@ DataPorts data_ports_of(const DataplaneConfig &config)
 	DataPorts ports;
 	for (const dataplane::PortSpec &port : config.ports)
 		ports.interfaces.push_back(port.interface);
-	for (const nw_host_service &service : config.host_services)
-		if (!service.is_remote)
-			ports.services.push_back(service_of(service.protocol, ntohs(service.port_be)));
+	for (const dataplane::HostService &service : config.host_services) {
+		if (service.is_remote || (service.is_restricted() && service.port == 0))
+			continue;
+		if (!service.is_restricted()) {
+			ports.services.push_back(service_of(service.protocol, service.port));
+			continue;
+		}
+		RestrictedService entry{service_of(service.protocol, service.port), {}, service.sources};
+		for (const dataplane::PortSpec &port : config.ports)
+			if (service.side != NW_SIDE_BOTH && port.side == service.side)
+				entry.interfaces.push_back(port.interface);
+		ports.restricted.push_back(std::move(entry));
+	}
 	std::ranges::sort(ports.interfaces);
 	return ports;
 }
@@ -215,10 +321,7 @@ Result<> LockoutGuard::ask(const Config &config, const HostView &host,
 	std::vector<Loss> losses = losses_of(host, now, config.management_interface);
 	if (!settled.interfaces.empty()) // who was out of reach before loses nothing
 		for (const Loss &old : losses_of(host, settled, config.management_interface))
-			std::erase_if(losses, [&](const Loss &loss) {
-				return loss.protocol == old.protocol && loss.port == old.port &&
-				       loss.is_ipv6 == old.is_ipv6;
-			});
+			remove_earlier_losses(losses, old, settled, now);
 	if (losses.empty())
 		return {};
 	std::string lost;
@@ -232,7 +335,8 @@ Result<> LockoutGuard::ask(const Config &config, const HostView &host,
 	return fail(ErrorKind::invalid_argument,
 		    text("starting would cut off access to this host through its data ports: ", lost,
 			 ". To keep access, add this to the configuration under `dataplane:`: `",
-			 services_line(now, losses), "`. To start anyway, set `allow_lockout: true`"));
+			 services_line(config.dataplane, losses),
+			 "`. To start anyway, set `allow_lockout: true`"));
 }
 
 void LockoutGuard::remember(const DataplaneConfig &config)

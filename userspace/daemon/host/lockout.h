@@ -15,10 +15,20 @@
 
 namespace neuwerk::daemon {
 
+// A TCP or UDP host service with a side or source networks.
+struct RestrictedService {
+	std::string service;                      // "tcp 22"
+	std::vector<std::string> interfaces = {}; // empty: every data port
+	std::vector<Network> sources = {};        // empty: every source
+
+	bool operator==(const RestrictedService &) const = default;
+};
+
 // What of a configuration decides who reaches this host.
 struct DataPorts {
 	std::vector<std::string> interfaces;
-	std::vector<std::string> services; // "tcp 22", "icmp"
+	std::vector<std::string> services; // "tcp 22", "icmp": open on every port to every source
+	std::vector<RestrictedService> restricted = {};
 
 	bool operator==(const DataPorts &) const = default;
 };
@@ -29,7 +39,8 @@ struct Loss {
 	std::uint16_t port;
 	bool is_ipv6; // a host service keeps it only where IPv6 is forwarded
 	std::uint64_t inode;
-	std::vector<std::string> peers; // who is connected at this moment
+	std::vector<std::string> peers;           // who is connected at this moment
+	std::vector<std::string> interfaces = {}; // the data ports on which their packets arrive
 
 	bool operator==(const Loss &) const = default;
 };

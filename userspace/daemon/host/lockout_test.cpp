@@ -148,7 +148,7 @@ TEST_CASE("the refusal has the line that helps, and with it the start is silent"
 {
 	FakeFiles files;
 	Config config = two_arm();
-	config.dataplane.host_services = {{.port_be = 0, .protocol = IPPROTO_ICMP, .is_remote = 0}};
+	config.dataplane.host_services = {{.protocol = IPPROTO_ICMP}};
 	const HostView host = host_with({listener(22), session(22, outside, person)}, true);
 	LockoutGuard guard(files, "/state", false);
 	const auto refused = guard.ask(config, host, sshd);
@@ -158,8 +158,7 @@ TEST_CASE("the refusal has the line that helps, and with it the start is silent"
 	      "session from 203.0.113.50. To keep access, add this to the configuration under `dataplane:`: "
 	      "`host_services: [{proto: icmp}, {proto: tcp, port: 22}]`. To start anyway, set "
 	      "`allow_lockout: true`");
-	config.dataplane.host_services.push_back(
-		{.port_be = htons(22), .protocol = IPPROTO_TCP, .is_remote = 0});
+	config.dataplane.host_services.push_back({.protocol = IPPROTO_TCP, .port = 22});
 	CHECK(guard.ask(config, host, sshd));
 	config.dataplane.host_services.clear();
 	config.dataplane.allow_lockout = true;
@@ -171,15 +170,14 @@ TEST_CASE("an answer holds for its ports and services; who is newly cut off by a
 	FakeFiles files;
 	Config config = two_arm();
 	const HostView host = host_with({listener(22), listener(80)}, false);
-	config.dataplane.host_services = {{.port_be = htons(22), .protocol = IPPROTO_TCP, .is_remote = 0}};
+	config.dataplane.host_services = {{.protocol = IPPROTO_TCP, .port = 22}};
 	config.dataplane.allow_lockout = true;
 	LockoutGuard(files, "/state", false).remember(config.dataplane);
 	config.dataplane.allow_lockout = false;
 	LockoutGuard guard(files, "/state", true); // the next start
 	CHECK(guard.ask(config, host, sshd));
 
-	config.dataplane.host_services.push_back(
-		{.port_be = htons(53), .protocol = IPPROTO_UDP, .is_remote = 0});
+	config.dataplane.host_services.push_back({.protocol = IPPROTO_UDP, .port = 53});
 	CHECK(guard.ask(config, host, sshd)); // port 80 was lost before
 	config.dataplane.host_services.clear();
 	const auto refused = guard.ask(config, host, sshd);
@@ -203,4 +201,52 @@ TEST_CASE(
 	guard.remember(two_arm().dataplane);
 	guard.forget();
 	CHECK_FALSE(guard.ask(two_arm(), host, sshd));
+}
+
+TEST_CASE(
+	"a side or sources that exclude a session are refused, and the suggested entry admits only its peer")
+{
+	FakeFiles files;
+	Config config = two_arm();
+	HostView host = host_with({listener(22), session(22, outside, person)}, false);
+	LockoutGuard guard(files, "/state", false);
+	const auto ask_with = [&](nw_side side, const std::vector<Network> &sources) {
+		config.dataplane.host_services = {
+			{.protocol = IPPROTO_UDP, .port = 123, .is_remote = true},
+			{.protocol = IPPROTO_TCP, .port = 22, .side = side, .sources = sources}};
+		return guard.ask(config, host, sshd);
+	};
+	CHECK(ask_with(NW_SIDE_OUTSIDE, {parse_network("203.0.113.0/24").value()}));
+	CHECK_FALSE(ask_with(NW_SIDE_BOTH, {parse_network("192.0.2.0/24").value()}));
+	const auto refused = ask_with(NW_SIDE_INSIDE, {});
+	REQUIRE_FALSE(refused);
+	CHECK_MESSAGE(refused.error().what.find(
+			      "[{proto: udp, from_port: 123}, {proto: tcp, port: 22, side: inside}, "
+			      "{proto: tcp, port: 22, sources: [203.0.113.50") != std::string::npos,
+		      refused.error().what);
+	host.interface_towards = [](const std::string &) {
+		return "in0";
+	}; // it only uses the outside address
+	CHECK(ask_with(NW_SIDE_INSIDE, {}));
+}
+
+TEST_CASE("a remembered restriction is not checked again, but a narrower one and a removal are")
+{
+	FakeFiles files;
+	Config config = two_arm();
+	HostView host = host_with({listener(22), session(22, outside, person)}, false);
+	config.dataplane.host_services = {{.protocol = IPPROTO_TCP,
+					   .port = 22,
+					   .side = NW_SIDE_INSIDE,
+					   .sources = {parse_network("10.0.0.0/24").value()}}};
+	LockoutGuard guard(files, "/state", true);
+	guard.remember(config.dataplane);
+	CHECK(guard.ask(config, host, sshd));
+	config.dataplane.host_services[0].sources = {parse_network("10.0.0.7").value()};
+	CHECK(guard.ask(config, host, sshd)); // the session from outside was excluded before
+	host.sockets.push_back(session(22, "10.0.0.1", "10.0.0.8"));
+	CHECK_FALSE(guard.ask(config, host, sshd));
+	host.sockets.pop_back();
+	config.dataplane.host_services.clear();
+	CHECK_FALSE(guard.ask(config, host, sshd));
 }

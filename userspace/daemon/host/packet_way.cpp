@@ -65,6 +65,22 @@ Result<std::optional<Stop>> stop_outbound(const model::Packet &question, const G
 
 } // namespace
 
+std::optional<std::uint32_t> host_ingress(const model::Packet &question, const Grounds &grounds)
+{
+	const Address &destination = question.destination;
+	const bool is_group =
+		destination.is_ipv4() ? destination.to_ipv4() >> 24 >= 224 : destination.bytes()[0] == 0xff;
+	const bool is_own = std::ranges::any_of(grounds.facts, [&](const PortFacts &port) {
+		return std::ranges::count(destination.is_ipv4() ? port.addresses : port.ipv6_addresses,
+					  destination, &PortAddress::address) != 0;
+	});
+	if (!is_group && !is_own)
+		return std::nullopt;
+	const auto back = grounds.routes.to(question.source);
+	const PortFacts *port = back && *back ? port_of(grounds.facts, (*back)->index) : nullptr;
+	return port ? std::optional(static_cast<std::uint32_t>(port - grounds.facts.data())) : std::nullopt;
+}
+
 Result<PacketWay> way_in(const model::Packet &question, const Grounds &grounds)
 {
 	const auto back = grounds.routes.to(question.source);

@@ -29,6 +29,11 @@ struct Grounds {
 	const GatewayWatch &gateways;
 };
 
+// The index of the port on which a packet for this host arrives, by the route to its source. Host services
+// depend on that port. nullopt: the packet is not for this host, or no data port reaches its source.
+[[nodiscard]] std::optional<std::uint32_t> host_ingress(const model::Packet &question,
+							const Grounds &grounds);
+
 // Where it comes in. Stops it where no program of ours would see it, whatever the policy says.
 [[nodiscard]] Result<PacketWay> way_in(const model::Packet &question, const Grounds &grounds);
 

@@ -106,7 +106,9 @@ policy::Surroundings surroundings_of(const Config &config, const Facts &facts)
 				continue;
 			const bool is_connected = std::ranges::any_of(facts[i].*present, connects);
 			for (const PortAddress &address : facts[i].*(is_connected ? present : former))
-				if (connects(address))
+				// A virtual address in a known network must not change the policy.
+				if (connects(address) &&
+				    std::ranges::count(surroundings.internal, address.network()) == 0)
 					surroundings.internal.push_back(address.network());
 		}
 	}

@@ -81,6 +81,7 @@ TEST_CASE("without internal_cidr the networks of the inside ports are internal, 
 {
 	Facts facts = two_ports();
 	facts[0].addresses.push_back({ipv4(0x0a090001), 32, true});
+	facts[0].addresses.push_back({ipv4(0x0a0000fe), 24, true}); // a virtual address adds no network
 	CHECK(surroundings_of(two_arm(), facts).internal == std::vector<Network>{{ipv4(0x0a000000), 24}});
 	Config configured = two_arm();
 	configured.policy.internal = {{ipv4(0xac100000), 12}};

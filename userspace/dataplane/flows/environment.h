@@ -74,6 +74,11 @@ NW_ENV const struct nw_ipv6_config *nw_env_ipv6()
 	return ipv6 && ipv6->is_enabled ? ipv6 : nullptr;
 }
 
+NW_ENV const struct nw_host_rules *nw_env_host_rules()
+{
+	return neuwerk::dataplane::environment->memory->host_rules;
+}
+
 NW_ENV const struct nw_policy_active *nw_env_policy_active()
 {
 	return neuwerk::dataplane::environment->memory->active;

@@ -43,8 +43,8 @@ bool gives_way(const nw_flow_line &out, const nw_flow_line &in, std::uint16_t no
 	return (out.seen | in.seen) & NW_SEEN_RST && idle_ticks > reset_rest_ticks;
 }
 
-ExternalPorts::ExternalPorts(const FlowTable &table, const nw_config &config)
-    : table_(table), config_(config), maps_(table.most_size() / mapped_flow_count)
+ExternalPorts::ExternalPorts(const FlowTable &table, const nw_config &config, const nw_host_rules *host_rules)
+    : table_(table), config_(config), host_rules_(host_rules), maps_(table.most_size() / mapped_flow_count)
 {
 }
 
@@ -141,31 +141,39 @@ bool ExternalPorts::is_free(const nw_flow_line &flow, std::uint16_t port) const
 	return !is_host_service(flow.protocol, port) && !holder(flow, port);
 }
 
-bool ExternalPorts::is_host_service(std::uint8_t protocol, std::uint16_t port) const
+template <typename Visit>
+void ExternalPorts::for_each_service_port(std::uint8_t protocol, Visit visit) const
 {
 	if (protocol == NW_PROTOCOL_ICMP)
-		return false; // echo requests to this host do not meet echo replies to a flow
+		return; // echo requests to this host do not meet echo replies to a flow
 	for (const nw_host_service &service : config_.host_service)
-		if (service.protocol == protocol && service.port_be == NW_BE16(port) && !service.is_remote)
-			return true;
-	return false;
+		if (service.protocol == protocol && !service.is_remote)
+			visit(NW_HOST16(service.port_be));
+	if (!host_rules_)
+		return;
+	const nw_host_bank &bank = host_rules_->bank[nw_load(&host_rules_->active_bank) & 1];
+	for (std::uint32_t i = 0; i < NW_HOST_RULE_LIMIT && i < bank.rule_count; i++)
+		if (bank.rule[i].protocol == protocol && bank.rule[i].admits & NW_HOST_UNICAST)
+			visit(NW_HOST16(bank.rule[i].port_be));
+}
+
+bool ExternalPorts::is_host_service(std::uint8_t protocol, std::uint16_t port) const
+{
+	bool is_listed = false;
+	for_each_service_port(protocol, [&](std::uint16_t each) { is_listed |= each == port; });
+	return is_listed;
 }
 
 std::uint32_t ExternalPorts::available(std::uint8_t protocol) const
 {
-	std::uint32_t ports = external_port_count;
-	for (std::uint32_t i = 0; i < NW_HOST_SERVICE_LIMIT; i++) {
-		const nw_host_service &service = config_.host_service[i];
-		const std::uint16_t port = NW_HOST16(service.port_be);
-		bool counts = protocol != NW_PROTOCOL_ICMP && service.protocol == protocol &&
-			      !service.is_remote && index_of(port);
-		for (std::uint32_t j = 0; j < i && counts; j++) // listed twice
-			counts = config_.host_service[j].protocol != protocol ||
-				 config_.host_service[j].port_be != service.port_be ||
-				 config_.host_service[j].is_remote;
-		ports -= counts;
-	}
-	return ports;
+	std::array<std::uint16_t, std::size_t{2} * NW_HOST_SERVICE_LIMIT> reserved{};
+	std::uint32_t count = 0;
+	for_each_service_port(protocol, [&](std::uint16_t port) {
+		if (count < reserved.size() && index_of(port) &&
+		    std::count(reserved.begin(), reserved.begin() + count, port) == 0)
+			reserved[count++] = port;
+	});
+	return external_port_count - count;
 }
 
 // The external address stands as its index, because a changed address must not orphan a count.

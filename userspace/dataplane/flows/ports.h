@@ -6,6 +6,7 @@
 #pragma once
 
 #include "abi/config.h"
+#include "abi/host_rules.h"
 #include "dataplane/flows/flow_table.h"
 #include "dataplane/flows/port_maps.h"
 #include "dataplane/flows/remotes.h"
@@ -23,7 +24,8 @@ namespace neuwerk::dataplane {
 
 class ExternalPorts {
 public:
-	ExternalPorts(const FlowTable &table, const nw_config &config);
+	ExternalPorts(const FlowTable &table, const nw_config &config,
+		      const nw_host_rules *host_rules = nullptr);
 
 	// A port (network byte order) for this outbound flow, whose `external` is set. The inside port itself
 	// where it is free and in range (RFC 4787 §4.2.1), else the next free one after a random start (RFC
@@ -57,6 +59,9 @@ public:
 	[[nodiscard]] std::uint32_t count_towards(const nw_flow_line &flow) const;
 
 private:
+	// Calls `visit(port)` for each host service of the protocol, whatever its side and sources are.
+	template <typename Visit>
+	void for_each_service_port(std::uint8_t protocol, Visit visit) const;
 	[[nodiscard]] bool is_host_service(std::uint8_t protocol, std::uint16_t port) const;
 	[[nodiscard]] std::uint32_t available(std::uint8_t protocol) const;
 	[[nodiscard]] bool is_free(const nw_flow_line &flow, std::uint16_t port) const;
@@ -67,6 +72,7 @@ private:
 
 	const FlowTable &table_;
 	const nw_config &config_;
+	const nw_host_rules *host_rules_;
 	Remotes remotes_;
 	PortMaps maps_;
 	std::array<std::atomic<std::uint64_t>, NW_EXTERNAL_LIMIT> flows_{};

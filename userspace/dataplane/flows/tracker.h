@@ -48,8 +48,9 @@ struct DataplaneMemory {
 	std::span<const __u64> grants = {};    // both halves; empty: nothing is granted
 	nw_config *growing = nullptr;          // `config`, to write; null: the table keeps its size
 	std::function<bool(std::uint32_t line_count)> map_lines =
-		{};                           // that neuwerkd has made; false: it failed
-	const nw_ipv6_config *ipv6 = nullptr; // null: IPv6 is not forwarded
+		{};                                // that neuwerkd has made; false: it failed
+	const nw_ipv6_config *ipv6 = nullptr;      // null: IPv6 is not forwarded
+	const nw_host_rules *host_rules = nullptr; // null: `config` has all host services
 };
 
 class NextHops {

@@ -184,6 +184,7 @@ Result<Maps> Maps::open(const std::string &directory)
 	const auto denials = opening.take<nw_denial_set>("denials");
 	const auto grants = opening.take<const __u64>("grants");
 	const auto ipv6 = opening.take<const nw_ipv6_config>("ipv6_config");
+	const auto host_rules = opening.take<const nw_host_rules>("host_rules");
 	state->ipv6_neighbours = opening.take<nw_address>("ipv6_neighbours");
 	if (!opening.result())
 		return tl::unexpected(opening.result().error());
@@ -211,7 +212,8 @@ Result<Maps> Maps::open(const std::string &directory)
 			 grants,
 			 config.data(),
 			 map_more,
-			 ipv6.data()};
+			 ipv6.data(),
+			 host_rules.data()};
 	auto events = open_map(directory, "events");
 	if (!events)
 		return tl::unexpected(events.error());

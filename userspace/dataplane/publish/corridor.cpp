@@ -38,7 +38,7 @@ struct Corridor::State {
 	std::optional<FlowSegments> segments;
 	std::optional<PortSet> ports;
 	// The first explain loads it, so that a start does not wait for one more run of the verifier.
-	Fd dry_program;
+	std::array<Fd, NW_PORT_LIMIT> dry_programs; // by ingress port
 	std::mutex dry_program_loading;
 	BlockWriter blocks;
 	std::uint32_t question_port = 0; // where questions arrive
@@ -162,8 +162,7 @@ Result<> Corridor::configure(const Settings &settings)
 		return fail(ErrorKind::invalid_argument,
 			    "a rate of 0 per second would drop every first packet");
 	auto *config = state_->maps.config.as<nw_config>();
-	if (settings.external.size() > NW_EXTERNAL_LIMIT ||
-	    settings.host_services.size() > NW_HOST_SERVICE_LIMIT ||
+	if (settings.external.size() > NW_EXTERNAL_LIMIT || !host_services_fit(settings.host_services) ||
 	    !set_own_addresses(settings.own_addresses, *config,
 			       *state_->maps.ipv6_config.as<nw_ipv6_config>()))
 		return fail(ErrorKind::resource_exhausted,
@@ -177,9 +176,7 @@ Result<> Corridor::configure(const Settings &settings)
 	config->event_interval_ns = static_cast<__u32>(ns_per_s / settings.events_per_second);
 	config->event_burst_ns = static_cast<__u32>(ns_per_s); // one second's worth
 	config->timeouts = settings.timeouts;
-	for (std::size_t i = 0; i < NW_HOST_SERVICE_LIMIT; i++)
-		config->host_service[i] =
-			i < settings.host_services.size() ? settings.host_services[i] : nw_host_service{};
+	set_host_services(settings.host_services, *config, *state_->maps.host_rules.as<nw_host_rules>());
 	for (std::size_t i = 0; i < settings.external.size(); i++)
 		config->external[i] = model::to_abi(settings.external[i]);
 	config->external_count = static_cast<__u8>(settings.external.size());
@@ -259,27 +256,30 @@ void Corridor::tend_flow_table()
 	state_->segments->tend();
 }
 
-Result<Explanation> Corridor::explain(const model::Packet &question)
+Result<Explanation> Corridor::explain(const model::Packet &question, std::optional<std::uint32_t> port)
 {
 	if (!question.is_of_one_family())
 		return fail(ErrorKind::invalid_argument,
 			    "source and destination must both be IPv4 or both be IPv6");
+	const std::uint32_t ingress = port.value_or(state_->question_port) % NW_PORT_LIMIT;
 	std::array<std::uint8_t, 6> mac;
-	std::copy_n(state_->maps.config.as<nw_config>()->port[state_->question_port].mac, mac.size(),
-		    mac.begin());
-	return explain_frame(frame_of(question, mac));
+	std::copy_n(state_->maps.config.as<nw_config>()->port[ingress].mac, mac.size(), mac.begin());
+	return explain_frame(frame_of(question, mac), ingress);
 }
 
-Result<Explanation> Corridor::explain_frame(std::span<const std::byte> frame)
+Result<Explanation> Corridor::explain_frame(std::span<const std::byte> frame,
+					    std::optional<std::uint32_t> port)
 {
-	if (const std::lock_guard lock(state_->dry_program_loading); !state_->dry_program) {
-		auto loaded = load_dry_program(state_->maps, state_->question_port);
+	const std::uint32_t ingress = port.value_or(state_->question_port) % NW_PORT_LIMIT;
+	Fd &program = state_->dry_programs[ingress];
+	if (const std::lock_guard lock(state_->dry_program_loading); !program) {
+		auto loaded = load_dry_program(state_->maps, ingress);
 		if (!loaded)
 			return tl::unexpected(loaded.error());
-		state_->dry_program = std::move(*loaded);
+		program = std::move(*loaded);
 	}
 	for (;;) { // again when a publish reused the half that decided, before its decision was read
-		auto report = ask(state_->dry_program, frame);
+		auto report = ask(program, frame);
 		if (!report)
 			return tl::unexpected(report.error());
 		Explanation explanation{};

@@ -301,6 +301,7 @@ Result<PinnedMaps> open_pinned_maps(const std::string &directory, const Sizes &s
 		{&maps.grants, defined.grants, 0},
 		{&maps.ipv6_config, defined.ipv6_config, 0},
 		{&maps.ipv6_neighbours, defined.ipv6_neighbours, 0},
+		{&maps.host_rules, defined.host_rules, 0},
 	};
 	std::vector<bpf_map *> missing;
 	for (const Wanted &each : wanted) {

@@ -64,6 +64,7 @@ struct PinnedMaps {
 	Map grants;
 	Map ipv6_config;
 	Map ipv6_neighbours;
+	Map host_rules;
 };
 
 // Fails when `directory` is not there or lies on another file system; changes nothing.

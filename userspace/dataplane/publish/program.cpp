@@ -90,6 +90,7 @@ Result<> connect(Skeleton *object, const PinnedMaps &maps, std::uint32_t port_in
 		  bpf_map__reuse_fd(defined.policy_nodes, maps.policy_nodes.fd()) == 0 &&
 		  bpf_map__reuse_fd(defined.policy_decisions, maps.policy_decisions.fd()) == 0 &&
 		  bpf_map__reuse_fd(defined.ipv6_config, maps.ipv6_config.fd()) == 0 &&
+		  bpf_map__reuse_fd(defined.host_rules, maps.host_rules.fd()) == 0 &&
 		  bpf_map__reuse_fd(defined.grants, maps.grants.fd()) == 0 &&
 		  bpf_map__reuse_fd(defined.blocks, maps.blocks.fd()) == 0;
 	// What a packet leaves behind is not shared with a dry run.

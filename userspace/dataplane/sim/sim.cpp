@@ -93,8 +93,6 @@ nw_config config_of(const SimSpec &spec)
 	for (std::size_t i = 0; i < spec.settings.external.size(); i++)
 		config.external[i] = model::to_abi(spec.settings.external[i]);
 	config.external_count = static_cast<__u8>(spec.settings.external.size());
-	std::copy(spec.settings.host_services.begin(), spec.settings.host_services.end(),
-		  config.host_service);
 	std::copy(spec.ports.begin(), spec.ports.end(), config.port);
 	return config;
 }
@@ -124,6 +122,7 @@ struct Sim::State {
 	SimSpec spec;
 	nw_config config;
 	nw_ipv6_config ipv6{.is_enabled = spec.forwards_ipv6};
+	nw_host_rules host_rules{};
 	nw_policy_active active{};
 	std::vector<nw_policy_node> nodes;
 	std::vector<nw_decision> decisions;
@@ -142,14 +141,17 @@ struct Sim::State {
 	State(const SimSpec &given, std::uint64_t start_ns)
 	    : spec(given), config(config_of(given)), nodes(2 * node_limit), decisions(2 * decision_limit),
 	      lines(given.flow_lines), hops(hop_limit),
-	      memory{&config, &active, nodes, decisions, lines, hops, {}, {}, nullptr, {}, &ipv6},
+	      memory{&config, &active, nodes,   decisions, lines, hops,
+		     {},      {},      nullptr, {},        &ipv6, &host_rules},
 	      listed(spec, hops), now_ns(start_ns),
 	      tracker(
 		      memory, listed, recorder, [this] { return static_cast<std::uint32_t>(random()); },
 		      start_ns)
 	{
-		if (!set_own_addresses(spec.settings.own_addresses, config, ipv6))
+		if (!set_own_addresses(spec.settings.own_addresses, config, ipv6) ||
+		    !host_services_fit(spec.settings.host_services))
 			std::abort();
+		set_host_services(spec.settings.host_services, config, host_rules);
 	}
 };
 

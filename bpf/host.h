@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
+// Decides which packets reach this host: those for a host service, and replies to the host's own traffic.
+#pragma once
+
+#include "host_socket.h"
+#include "own.h"
+#include "passage.h"
+#include "path/link_service.h"
+#include "path/quote.h"
+#include "path/track.h"
+
+// Whether a packet for an own address answers what this host itself sent. Nothing that waits for strangers
+// becomes reachable by it:
+//  1. who is inside does not answer for the outside: not to an SNAT address
+//  2. an echo reply: the kernel gives it to who pinged, and answers nobody
+//  3. an ICMP error: what the quoted packet's answer would be
+//  4. TCP, but no SYN alone: there is a connection of exactly this tuple
+//  5. UDP: there is a socket that is connected to exactly this remote, or the configuration awaits the answer
+NW_ENV_CALL bool nw_answers_host(const struct nw_passage *passage)
+{
+	const struct nw_packet *packet = &passage->packet;
+	struct nw_tuple answer = packet->tuple;
+	if (passage->port->side == NW_SIDE_INSIDE && nw_is_for_external(&answer))
+		return false;
+	if (nw_is_icmp(answer.protocol)) {
+		if (packet->icmp_type == nw_echo_reply(answer.protocol))
+			return true;
+		if (!nw_quoted_answer(packet, &answer))
+			return false;
+		if (nw_is_icmp(answer.protocol))
+			return true;
+	} else if (answer.protocol == NW_PROTOCOL_TCP &&
+		   (packet->tcp_flags & (NW_SEEN_SYN | NW_SEEN_ACK)) == NW_SEEN_SYN) {
+		return false;
+	}
+	enum nw_host_socket socket = nw_env_host_socket(passage->context, &answer);
+	if (socket != NW_HOST_SOCKET_OPEN || !nw_is_for_ephemeral_udp(&answer))
+		return socket == NW_HOST_SOCKET_CONNECTED;
+	return nw_is_awaited(&answer) || nw_matches_host_rule(&answer, NW_PROTOCOL_UDP, answer.source_port_be,
+							      passage->port->side, NW_HOST_REPLY);
+}
+
+// A packet for this host itself: a configured service, an answer, or nothing. NW_UNDECIDED: not for this
+// host.
+NW_STEP enum nw_verdict nw_own_address(const struct nw_passage *passage)
+{
+	const struct nw_config *config = passage->config;
+	const struct nw_packet *packet = &passage->packet;
+	__be32 destination_be = packet->tuple.destination.word_be[3];
+	bool own = false;
+	if (packet->is_ipv6) {
+		own = nw_is_own_ipv6(&packet->tuple);
+		if (!own && nw_stays_on_link(&packet->tuple))
+			return NW_VERDICT_dropped_martian;
+	} else {
+		for (int i = 0; i < NW_OWN_ADDRESS_LIMIT && i < config->own_address_count; i++)
+			own |= config->own_address_be[i] == destination_be;
+	}
+	if (!own)
+		return NW_UNDECIDED;
+	bool is_icmp = nw_is_icmp(packet->tuple.protocol);
+	__u8 protocol = is_icmp ? (__u8)NW_PROTOCOL_ICMP : packet->tuple.protocol;
+	__be16 port_be = is_icmp ? 0 : packet->tuple.destination_port_be;
+	if ((!is_icmp || packet->icmp_type == nw_echo_request(packet->tuple.protocol)) &&
+	    nw_is_host_service(&packet->tuple, protocol, port_be, passage->port->side))
+		return NW_VERDICT_passed_to_kernel;
+	return nw_answers_host(passage) ? NW_VERDICT_passed_to_kernel : NW_VERDICT_dropped_own_address;
+}
+
+// Passes a DHCP request, a VRRP advertisement or an IGMP query if a host service admits it. Every other
+// packet keeps the parser's verdict.
+NW_ENV_CALL enum nw_verdict nw_admit_link_service(const struct nw_passage *passage, enum nw_verdict parsed)
+{
+	const struct nw_packet *packet = &passage->packet;
+	const struct nw_link_service service = nw_find_link_service(packet, parsed);
+	if (!service.kind || !nw_matches_host_rule(&packet->tuple, service.protocol, service.port_be,
+						   passage->port->side, service.kind))
+		return parsed;
+	if (service.kind == NW_HOST_UNICAST && !nw_is_for_host(&packet->tuple))
+		return parsed;
+	return NW_VERDICT_passed_to_kernel;
+}
