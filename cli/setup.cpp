@@ -15,6 +15,7 @@ std::vector<Option> own_options()
 		{.name = "--management",
 		 .value = "INTERFACE",
 		 .help = "Separate interface for SSH, the API and metrics"},
+		{.name = "--api", .help = "Open the API on the same data ports as SSH"},
 		{.name = "--replace", .help = "Replace an existing configuration and keep a copy"},
 		{.name = "--yes", .help = "Skip the confirmation prompt"}};
 }

@@ -66,6 +66,7 @@ CLI::App *add_setup(CLI::App &app, neuwerk::daemon::SetupWish &wish)
 		->option_text("INTERFACE");
 	setup->add_option("--management", wish.management, "interface for SSH, API and metrics")
 		->option_text("INTERFACE");
+	setup->add_flag("--api", wish.opens_api, "open the API on the same data ports as SSH");
 	setup->add_flag("--replace", wish.may_replace, "replace an existing configuration file");
 	setup->add_flag("--yes", wish.is_confirmed, "do not ask for confirmation");
 	return setup->fallthrough();

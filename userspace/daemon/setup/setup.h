@@ -19,6 +19,7 @@ struct SetupWish {
 	std::string management = {}; // never asked for
 	bool is_confirmed = false;
 	bool may_replace = false;
+	bool opens_api = false; // on the data ports on which SSH is open
 };
 
 struct SetupInterface {

@@ -1,24 +1,17 @@
 // From interfaces and sockets to the text of a configuration.
 #include "daemon/setup/setup_plan.h"
 
-#include "base/printable.h"
 #include "base/address.h"
 #include "base/text.h"
+#include "daemon/setup/setup_access.h"
 
 #include <boost/json.hpp>
-#include <netinet/in.h>
 
 #include <algorithm>
-#include <map>
 
 namespace neuwerk::daemon {
 
 namespace {
-
-constexpr std::uint16_t ssh_port = 22;
-
-// Protocol and port, with the name of who listens there.
-using Services = std::map<std::pair<std::uint8_t, std::uint16_t>, std::string>;
 
 // A name may hold any character but blanks, slashes and colons.
 std::string yaml_word(const std::string &name)
@@ -31,36 +24,15 @@ std::string yaml_word(const std::string &name)
 		       : boost::json::serialize(boost::json::string(name));
 }
 
-Services services_to_keep(const SetupWish &wish, const SetupHost &host, const std::vector<Loss> &losses)
-{
-	Services kept;
-	if (wish.management.empty()) {
-		kept[{IPPROTO_TCP, ssh_port}] = "SSH";
-		for (const HostSocket &socket : host.view.sockets)
-			if (socket.protocol == IPPROTO_TCP && socket.peer.empty() &&
-			    (socket.address == "0.0.0.0" || socket.address == "::") &&
-			    host.program_of(socket.inode) == "sshd")
-				kept[{IPPROTO_TCP, socket.port}] = "SSH";
-	}
-	for (const Loss &loss : losses)
-		if (!loss.is_ipv6)
-			kept.try_emplace({loss.protocol, loss.port}, printable(host.program_of(loss.inode)));
-	return kept;
-}
-
-std::string config_of(const SetupWish &wish, const Services &services)
+std::string config_of(const SetupWish &wish, const HostAccess &access)
 {
 	std::string config = "# All keys are described in: man neuwerk-config\nversion: 1\n";
 	if (!wish.management.empty())
 		config += text("bootstrap: {management_interface: ", yaml_word(wish.management), "}\n");
-	config += "dataplane:\n  ports:\n";
+	config += access.http_section + "dataplane:\n  ports:\n";
 	for (const auto &[name, side] : {std::pair(wish.inside, "inside"), {wish.outside, "outside"}})
 		config += text("    - {interface: ", yaml_word(name), ", side: ", side, ", mode: auto}\n");
-	config += "  # Services of this host that stay reachable on the data ports.\n  host_services:\n";
-	for (const auto &[service, program] : services)
-		config += text("    - {proto: ", format_protocol(service.first), ", port: ", service.second,
-			       '}', program.empty() ? "" : "  # ", program, '\n');
-	return config + "    - {proto: icmp}\n";
+	return config + access.host_services;
 }
 
 std::vector<std::string> warnings_about(const SetupInterface &inside, const SetupInterface &outside,
@@ -139,8 +111,11 @@ Result<SetupPlan> plan_setup(const SetupWish &wish, const SetupHost &host)
 	if (needs_ipv6) // a host service then keeps IPv6 sessions too
 		for (Loss &loss : losses)
 			loss.is_ipv6 = false;
-	SetupPlan plan{config_of(wish, services_to_keep(wish, host, losses)),
-		       warnings_about(*inside, *outside, losses)};
+	const auto access = plan_access(wish, host, losses);
+	if (!access)
+		return tl::unexpected(access.error());
+	SetupPlan plan{config_of(wish, *access), warnings_about(*inside, *outside, losses)};
+	plan.warnings.insert(plan.warnings.end(), access->warnings.begin(), access->warnings.end());
 	if (needs_ipv6) // `dataplane` is the last section
 		plan.config += "  ipv6: true  # a data port has only IPv6\n";
 	const auto valid = parse_config(plan.config);

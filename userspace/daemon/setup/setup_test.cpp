@@ -67,7 +67,13 @@ struct Setting {
 	}
 	std::vector<std::string> services()
 	{
-		return data_ports_of(written().dataplane).services;
+		std::vector<std::string> words;
+		for (const dataplane::HostService &each : written().dataplane.host_services)
+			words.push_back(
+				text(each.is_dhcp ? "dhcp" : format_protocol(each.protocol),
+				     each.port == 0 ? "" : text(' ', each.port),
+				     each.side == NW_SIDE_BOTH ? "" : text(' ', side_name(each.side))));
+		return words;
 	}
 };
 
@@ -83,7 +89,7 @@ TEST_CASE_FIXTURE(Setting, "on a host with two cards, Enter twice and a yes make
 	REQUIRE(ports.size() == 2);
 	CHECK((ports[0].interface == "eth1" && ports[0].side == NW_SIDE_INSIDE));
 	CHECK((ports[1].interface == "eth0" && ports[1].side == NW_SIDE_OUTSIDE));
-	CHECK(services() == Words{"tcp 22", "icmp"});
+	CHECK(services() == Words{"tcp 22 inside", "icmp"});
 	CHECK(shown.find(files.read(path).value()) < shown.find("Write it?"));
 	CHECK(shown.find("warning") == std::string::npos);
 }
@@ -120,7 +126,7 @@ TEST_CASE_FIXTURE(Setting, "nobody is cut off, so the first start does not refus
 		add_third_card();
 	}
 	REQUIRE(run());
-	CHECK(services() == Words{"tcp 22", "tcp 80", "tcp 2222", "icmp"});
+	CHECK(services() == Words{"tcp 22 inside", "tcp 80", "tcp 2222 inside", "icmp"});
 	CHECK(LockoutGuard(files, folder, false).ask(written(), host.view, host.program_of));
 }
 
@@ -136,6 +142,52 @@ TEST_CASE_FIXTURE(Setting, "with a management interface SSH stays on a data port
 	add_socket("sshd", "203.0.113.1", 22, "198.51.100.7");
 	REQUIRE(run());
 	CHECK(services() == Words{"tcp 22", "icmp"});
+}
+
+TEST_CASE_FIXTURE(Setting,
+		  "SSH and the API open on the outside only for an administrator who is connected there")
+{
+	wish.may_replace = wish.opens_api = true;
+	add_socket("sshd", "0.0.0.0", 22);
+	add_socket("sshd", "10.0.0.1", 22, "10.0.0.7");
+	REQUIRE(run());
+	CHECK(services() == Words{"tcp 22 inside", "tcp 8443 inside", "icmp"});
+	CHECK(written().http.bind == parse_endpoint("10.0.0.1:8443").value());
+	CHECK(shown.find("warning") == std::string::npos);
+	CHECK(LockoutGuard(files, folder, false).ask(written(), host.view, host.program_of));
+
+	add_socket("sshd", "10.0.0.1", 22, "198.51.100.7");
+	host.view.interface_towards = [](const std::string &peer) {
+		return peer == "10.0.0.7" ? "eth1" : "eth0";
+	};
+	REQUIRE(run());
+	CHECK(services() == Words{"tcp 22", "tcp 8443", "icmp"});
+	CHECK(listeners_of(written(), {}).value().external_url == "https://203.0.113.1:8443");
+	CHECK(written().http.tls_names == Words{"10.0.0.1"});
+	CHECK(shown.find("SSH and the API are open to every address on eth0") != std::string::npos);
+	CHECK(LockoutGuard(files, folder, false).ask(written(), host.view, host.program_of));
+}
+
+TEST_CASE_FIXTURE(Setting, "--api needs an address of either family and no management interface")
+{
+	wish.opens_api = true;
+	host.interfaces[1].addresses = {"2001:db8::1/64"};
+	REQUIRE(run());
+	CHECK(written().http.bind == parse_endpoint("[2001:db8::1]:8443").value());
+	REQUIRE(files.remove(path));
+	host.interfaces[1].addresses.clear();
+	CHECK(refusal() == "--api needs an address on eth1");
+	add_third_card();
+	wish.management = "eth2";
+	CHECK(refusal().ends_with("omit --api or --management"));
+}
+
+TEST_CASE_FIXTURE(Setting, "a running DHCP server keeps its clients on the inside")
+{
+	host.view.sockets.push_back({IPPROTO_UDP, "0.0.0.0", 67, "", 9});
+	REQUIRE(run());
+	CHECK(services() == Words{"tcp 22 inside", "dhcp 67 inside", "icmp"});
+	CHECK(LockoutGuard(files, folder, false).ask(written(), host.view, host.program_of));
 }
 
 TEST_CASE_FIXTURE(Setting, "what will not work is said before the question")
