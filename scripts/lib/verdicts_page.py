@@ -8,7 +8,7 @@ FATES = [
     ("slow", "XDP passes the packet to the poller, the user-space slow path. The poller then assigns its own verdict."),
     ("kernel", "The packet is delivered to the network stack of the appliance itself.\n\n"
                "DHCP replies (to UDP port 68, or 546 for DHCPv6) reach the host, so a data port can obtain a lease.\n"
-               "Neuwerk does not relay DHCP. It drops the broadcast requests of clients as `dropped_not_for_us`."),
+               "The broadcast requests of DHCP clients count as `dropped_not_for_us` unless `dataplane.host_services` lists `dhcp`."),
     ("drop", "The packet is dropped."),
 ]
 
