@@ -75,7 +75,7 @@ const Wrong wrong[] = {
 	{ports + " - {interface: a, side: both, mode: fast}",
 	 "dataplane.ports[0].mode: 'fast' is not auto, native or generic (line 4)"},
 	{ports + " - {interface: a, side: both, mtu: 9}",
-	 "dataplane.ports[0].mtu: unknown key; valid keys: interface, side, mode (line 4)"},
+	 "dataplane.ports[0].mtu: unknown key; valid keys: interface, side, mode, zero_copy (line 4)"},
 	{ports + " - {interface: a, side: inside}\n - {interface: a, side: outside}",
 	 "dataplane.ports[1].interface: 'a' is already listed as a port (line 5)"},
 	{ports + " - {interface: a, side: inside}",
