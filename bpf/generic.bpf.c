@@ -28,10 +28,17 @@ struct nw_sums {
 	__u16 addresses;
 };
 
+static __always_inline struct nw_cursor nw_readable(const struct __sk_buff *skb)
+{
+	// NOLINTNEXTLINE(performance-no-int-to-ptr): the verifier turns these two fields into pointers.
+	struct nw_cursor cursor = {(void *)(long)skb->data, (void *)(long)skb->data_end};
+	return cursor;
+}
+
 // The result is valid for a packet that the pipeline forwards, which has no options or extension headers.
 NW_ENV_GLOBAL int nw_read_sums(struct __sk_buff *skb, struct nw_sums *sums)
 {
-	struct nw_cursor cursor = {(void *)(long)skb->data, (void *)(long)skb->data_end};
+	struct nw_cursor cursor = nw_readable(skb);
 	const struct nw_wire_ethernet *ethernet = nw_take_as(nw_wire_ethernet, &cursor);
 	const struct nw_wire_ipv4 *ip = ethernet ? nw_take_as(nw_wire_ipv4, &cursor) : nullptr;
 	if (!sums || !ip)
@@ -104,7 +111,7 @@ NW_ENV_GLOBAL int nw_finish(struct __sk_buff *skb, __u32 verdict, __u32 egress_p
 		else if (!nw_redo_checksum(skb, sums))
 			verdict = NW_VERDICT_dropped_malformed;
 		else
-			action = bpf_redirect(ifindex, 0);
+			action = (int)bpf_redirect(ifindex, 0);
 	} else if (verdict == NW_VERDICT_handed_to_poller) {
 		action = TC_ACT_STOLEN;
 		if (!nw_copy_to_poller(skb, handoff, skb->len, skb->gso_size, nw_port_index))
@@ -126,7 +133,7 @@ int nw_generic(struct __sk_buff *skb)
 	}
 	struct nw_sums sums = {};
 	nw_read_sums(skb, &sums);
-	struct nw_cursor frame = {(void *)(long)skb->data, (void *)(long)skb->data_end};
+	struct nw_cursor frame = nw_readable(skb);
 	frame.more_bytes = skb->len - nw_bytes_left(frame);
 	struct nw_passage passage;
 	passage.context = skb;
@@ -136,4 +143,4 @@ int nw_generic(struct __sk_buff *skb)
 	return nw_finish(skb, verdict, passage.egress_port, &sums, &handoff);
 }
 
-char _license[] SEC("license") = "Dual BSD/GPL";
+char nw_license[] SEC("license") = "Dual BSD/GPL";

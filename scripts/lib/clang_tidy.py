@@ -22,6 +22,9 @@ PROGRAM = "clang-tidy-22"  # older ones look through the headers of the system, 
 CONFIG = Path(".clang-tidy")
 REMEMBERED_LIMIT = 20_000  # versions of files, the newest
 INCLUDE_FOLDERS = [Path(name) for name in ("userspace", "bpf", "cli", "tests", ".")]
+# The headers directly in bpf/ need the environment of a program, and this program includes them all.
+BPF_PROGRAM = Path("bpf/generic.bpf.c")
+BPF_FLAGS = ["-target", "bpf", "-xc", "-std=gnu2x", "-w", "-D__TARGET_ARCH_x86", f"-I/usr/include/{os.uname().machine}-linux-gnu"]
 INCLUDE = re.compile(r'#include "(.+?)"')
 DIAGNOSTIC = re.compile(r"^(/.+?):(\d+):\d+: (warning|error): (.*)$", re.MULTILINE)
 
@@ -73,8 +76,10 @@ def batches_of(sources: Sources, paths: list[Path]) -> Iterator[list[Path]]:
     """A header that one of the other files includes is read with that."""
     included = sources.closure(*(path for path in paths if path.suffix == ".cpp"))
     groups: dict[str, dict[str, unity.Source]] = {}
+    yield from ([program] for program in sorted({path if path.suffix == ".c" else BPF_PROGRAM for path in paths
+                                                 if path.parent == BPF_PROGRAM.parent}))
     for path in paths:
-        if path.suffix == ".cpp" or path not in included:
+        if path.parent != BPF_PROGRAM.parent and (path.suffix == ".cpp" or path not in included):
             group = f"tests of {path.parent}" if path.stem.endswith("_test") else "/".join(path.parent.parts[:2])
             groups.setdefault(group, {})[str(path)] = unity.read(sources.texts[path])
     for files in groups.values():
@@ -86,7 +91,7 @@ def check(root: Path, flags: list[str], linted: set[Path], batch: list[Path]) ->
         file.writelines(f'#include "{root / path}"\n' for path in batch)
         file.flush()
         done = subprocess.run([PROGRAM, "--quiet", f"--config-file={root / CONFIG}", "--header-filter=.*", file.name,
-                               "--", *flags], capture_output=True, text=True, check=False)
+                               "--", *([*BPF_FLAGS, f"-I{root / 'bpf'}"] if batch[0].suffix == ".c" else flags)], capture_output=True, text=True, check=False)
     said = [(Path(os.path.relpath(name, root)), int(line), level, what)
             for name, line, level, what in DIAGNOSTIC.findall(done.stdout)]
     if done.returncode == 0:

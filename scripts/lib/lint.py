@@ -42,7 +42,7 @@ def findings(root: Path, texts: dict[Path, list[str]], changed: set[Path] | None
         yield from run(root, SHELLCHECK, scripts(".sh", "(ba)?sh"))
         yield from run(root, RUFF, python)
         yield from run(root, MYPY, [path for path in python if path.parts[0] == "scripts"])
-        yield from clang_tidy.findings(root, texts, [path for path in new if path.suffix in {".cpp", ".h"}
-                                                     and (changed is None or path in changed)])
+        compiled = [path for path in new if path.suffix in {".cpp", ".h"} or path.match("bpf/*.c")]
+        yield from clang_tidy.findings(root, texts, [path for path in compiled if changed is None or path in changed])
     except FileNotFoundError as missing:
         yield Finding(missing.filename, 0, "is missing: scripts/install-deps test")

@@ -102,7 +102,6 @@ Result<> detach_tc_program(std::uint32_t ifindex)
 	if (const int error = -bpf_tc_detach(&hook, &filter); error != 0)
 		return tc_failure("remove", error);
 	if (tc_filters(ifindex).empty()) {
-		// NOLINTNEXTLINE(clang-analyzer-optin.core.EnumCastOutOfRange): libbpf takes a set of flags.
 		hook.attach_point = static_cast<bpf_tc_attach_point>(BPF_TC_INGRESS | BPF_TC_EGRESS);
 		(void)bpf_tc_hook_destroy(&hook);
 	}

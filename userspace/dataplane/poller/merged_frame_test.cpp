@@ -78,8 +78,7 @@ void check_split(bool is_ipv6, std::uint8_t protocol)
 	for (std::size_t i = 0; i < payload.size(); i++)
 		payload[i] = static_cast<std::uint8_t>(i * 7 + (i >> 8));
 	const Octets whole = merged_packet(is_ipv6, protocol, payload);
-	const MergedFrame merged = MergedFrame::parse(whole, 999)
-					   .value(); // NOLINT(bugprone-unchecked-optional-access): it throws
+	const MergedFrame merged = MergedFrame::parse(whole, 999).value();
 	REQUIRE(merged.count() == 3);
 	const std::uint8_t flags[] = {flag_cwr | flag_ack, flag_ack, flag_ack | flag_push | flag_fin};
 	for (std::size_t i = 0; i < merged.count(); i++) {
