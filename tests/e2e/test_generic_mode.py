@@ -1,5 +1,4 @@
 """Generic mode forwards merged packets and undone checksums, sees VLAN tags, and replaces native mode in place."""
-import json
 import os
 import socket
 import struct
@@ -208,7 +207,7 @@ class MergingPorts(LiveTest):
         self.appliance.gate.run("tc", "qdisc", "delete", "dev", "outside", "clsact", check=True)
         eventually(lambda: "outside" in self.appliance.modes(), "the filter")
         self.appliance.warm_up()
-        self.assertEqual(len(json.loads(self.appliance.gate.run("tc", "-j", "qdisc", "show", "dev", "outside", "ingress").stdout)), 1)
+        self.assertIn("interface outside: the program had been removed and is attached again", self.appliance.log())
 
 
 if __name__ == "__main__":

@@ -58,9 +58,9 @@ class PortSettings(unittest.TestCase):
         self.assertEqual(self.settings("outside"), before)
         self.assertFalse(self.settings("inside")["rxvlan"])
 
-    def test_a_refusal_of_the_driver_makes_auto_generic_and_leaves_the_ports_as_they_were(self):
+    def test_a_refusal_of_the_driver_makes_the_ports_generic_and_leaves_them_as_they_were(self):
         """A veth refuses XDP while it receives on fewer queues than its peer sends on. neuwerkd has to lower 65 to 16."""
-        appliance = self.prepare("refusal", "auto", """
+        appliance = self.prepare("refusal", "native", """
             ip -n $gate link delete outside; nw_in $gate ethtool -K inside rxvlan on
             ip -n $gate link add outside numtxqueues 65 numrxqueues 65 up type veth peer name eth0 numtxqueues 65 netns $internet
             nw_in $gate ethtool -L outside rx 65; nw_in $internet ethtool -L eth0 tx 65
@@ -80,6 +80,22 @@ class PortSettings(unittest.TestCase):
         self.assertEqual(appliance.poller_pid(), poller)
         self.uninstall()
         self.assertEqual([self.settings(name) for name in appliance.interfaces], before)
+
+    def test_auto_mode_serves_veths_as_containers_come(self):
+        appliance = self.prepare("container", "auto", """
+            for host in $client $internet; do nw_in $host ethtool -K eth0 gro off tx on tso on txvlan on >/dev/null; done""")
+        self.serve()
+        self.assertEqual(appliance.ctl("status")["mode_reason"], "inside is a veth whose peer may not accept frames from XDP")
+        self.assertIn(" 3 received", appliance.client.run("ping", "-c", "3", "-i", "0.05", FAR).stdout)
+
+    def test_the_parent_of_a_macvlan_port_does_not_take_its_traffic(self):
+        appliance = self.prepare("macvlan", "auto", """
+            ip -n $gate address flush dev inside; ip -n $gate link set inside down; ip -n $gate link set inside name parent up
+            ip -n $gate link add inside link parent up type macvlan mode bridge; ip -n $gate address add 10.0.0.1/24 dev inside""")
+        self.serve()
+        self.assertNotIn(self.shell("echo $nw_inside_mac").strip(), appliance.client.run("ip", "neighbour").stdout)
+        self.uninstall()
+        self.assertEqual(self.shell("nw_in $gate sysctl -n net.ipv4.conf.parent.arp_ignore"), "0\n")
 
     def test_jumbo_frames_pass_in_both_modes_also_as_first_packets(self):
         appliance = self.prepare("jumbo", "auto", """

@@ -39,7 +39,8 @@ Check xdp_attached(const Circumstances &circumstances)
 		names += names.empty() ? interface : ", " + interface;
 	std::string fault = circumstances.port_fault;
 	if (!names.empty())
-		fault = text("no XDP program on ", names, ": no traffic is forwarded there",
+		fault = text("no XDP program on ", names,
+			     ": no traffic is forwarded there, and the host's services are not filtered",
 			     fault.empty() ? ", reattaching shortly" : ": ", fault);
 	return {"xdp_attached", fault.empty(), fault.empty() ? "on every data port" : fault};
 }

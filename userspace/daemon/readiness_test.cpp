@@ -105,10 +105,11 @@ TEST_CASE("a port without our program is named, with what helps")
 {
 	Circumstances now = all_well();
 	now.detached = {"in0", "out0"};
-	CHECK(checks_of(now)[10].detail ==
-	      "no XDP program on in0, out0: no traffic is forwarded there, reattaching shortly");
+	CHECK(checks_of(now)[10].detail == "no XDP program on in0, out0: no traffic is forwarded there, and "
+					   "the host's services are not filtered, reattaching shortly");
 	now.port_fault = "interface in0: MTU 9000 is above 1900";
-	CHECK(checks_of(now)[10].detail == "no XDP program on in0, out0: no traffic is forwarded there: "
+	CHECK(checks_of(now)[10].detail == "no XDP program on in0, out0: no traffic is forwarded there, and "
+					   "the host's services are not filtered: "
 					   "interface in0: MTU 9000 is above 1900");
 	now.detached.clear();
 	CHECK(checks_of(now)[10].detail == "interface in0: MTU 9000 is above 1900");

@@ -102,6 +102,11 @@ void read_host_services(ConfigReader &dataplane, DataplaneConfig &out)
 		entry.scalar("side",
 			     [&](const std::string &written) { return read_side(written, service.side); });
 		read_service_sources(entry, service);
+		for (const char *key :
+		     {"side", "sources"}) // An empty template variable must not open the service.
+			if (entry.is_null(key))
+				entry.refuse(key,
+					     "the value is missing: remove the key to lift this restriction");
 		if (const std::string fault = fault_of_service(service, out); !fault.empty())
 			entry.refuse("", fault);
 	});

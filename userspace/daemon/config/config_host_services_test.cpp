@@ -45,6 +45,8 @@ TEST_CASE("a host service that cannot work as it is written is refused")
 		{"{proto: tcp, port: 22, sources: []}", "[0].sources: the list is empty"},
 		{"{proto: tcp, port: 22, sources: [10.0.0.1/24]}", "has host bits set"},
 		{"{proto: tcp, port: 22, sources: ['2001:db8::/32']}", "all sources are IPv6"},
+		{"{proto: tcp, port: 22, side: null}", "[0].side: the value is missing"},
+		{"{proto: tcp, port: 22, sources: }", "[0].sources: the value is missing"},
 		{"{proto: dhcp, port: 67}", "dhcp has no port"},
 		{"{proto: dhcp, from_port: 67}", "from_port is valid only for udp"},
 		{"{proto: vrrp, port: 1}", "vrrp has no port"},

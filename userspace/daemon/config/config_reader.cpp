@@ -226,6 +226,11 @@ bool ConfigReader::has(std::string_view key) const
 	return value && value->kind != ValueKind::null;
 }
 
+bool ConfigReader::is_null(std::string_view key) const
+{
+	return node_->child(key) && !has(key);
+}
+
 bool ConfigReader::is_section(std::string_view section, std::string_view key) const
 {
 	return is_section(section) && is_mapping(yaml::find(*node_->child(section), key));

@@ -43,6 +43,7 @@ public:
 
 	[[nodiscard]] bool is_section(std::string_view key) const;
 	[[nodiscard]] bool has(std::string_view key) const;
+	[[nodiscard]] bool is_null(std::string_view key) const; // written without a value
 	[[nodiscard]] bool is_section(std::string_view section, std::string_view key) const;
 
 	// Reports a fault of `key` that involves more than its own text. An empty key: this section itself.

@@ -98,6 +98,13 @@ Result<> change_port_settings(HostBefore &before, const std::string &interface)
 		if (!changed && changed.error().kind != ErrorKind::not_found)
 			return tl::unexpected(changed.error());
 	}
+	// The parent of a macvlan would answer ARP for the port's addresses, and so take its traffic.
+	if (const auto nic = dataplane::inspect_nic(interface); nic && nic->driver == "macvlan")
+		for (const std::string &parent : nic->lower)
+			if (const auto changed = before.change(
+				    text("/proc/sys/net/ipv4/conf/", parent, "/arp_ignore"), "1");
+			    !changed)
+				return tl::unexpected(changed.error());
 	return {};
 }
 

@@ -134,11 +134,11 @@ void inspect_stacking(Nic &nic)
 {
 	if (nic.driver == "veth") // It names its peer as its lower interface.
 		return;
-	const std::vector<std::string> lower = lower_interfaces(nic.index);
+	nic.lower = lower_interfaces(nic.index);
 	constexpr std::array<std::string_view, 5> stacked_drivers = {"bonding", "team", "bridge", "macvlan",
 								     "802.1Q VLAN Support"};
-	nic.is_stacked = !lower.empty() || std::ranges::count(stacked_drivers, nic.driver) > 0;
-	for (const std::string &name : lower)
+	nic.is_stacked = !nic.lower.empty() || std::ranges::count(stacked_drivers, nic.driver) > 0;
+	for (const std::string &name : nic.lower)
 		if (Device device(name); offload_in(read_features(device), setting_lro) == Offload::on)
 			nic.lower_with_lro.push_back(name);
 }

@@ -48,13 +48,14 @@ struct Nic {
 	std::optional<XdpFeatures> xdp = {};                      // empty before Linux 6.3
 	// The interface receives through others, as a bond, bridge, VLAN or macvlan does.
 	bool is_stacked = false;
+	std::vector<std::string> lower = {}; // those others
 	std::vector<std::string> lower_with_lro =
 		{};                      // those of them on which LRO is on and can be turned off
 	std::string native_failure = {}; // why an earlier attempt at native mode failed
 };
 
-// Returns nothing if the interface does not exist. The last four fields are expensive to read, so they are
-// copied from `known` if that is the same device with the same MTU.
+// Returns nothing if the interface does not exist. The driver, `xdp` and the fields after it are expensive to
+// read, so they are copied from `known` if that is the same device with the same MTU.
 [[nodiscard]] std::optional<Nic> inspect_nic(const std::string &name, const std::optional<Nic> &known = {});
 
 [[nodiscard]] Result<std::string> read_setting(const std::string &interface, const std::string &name);

@@ -38,6 +38,9 @@ std::string native_obstacle(const Nic &nic, PortMode mode)
 		return "has a driver without native XDP";
 	if (!nic.native_failure.empty())
 		return "failed in native mode: " + nic.native_failure;
+	// Before Linux 6.3, the kernel does not say whether the peer is prepared.
+	if (mode == PortMode::automatic && nic.driver == "veth" && !(nic.xdp && nic.xdp->transmits))
+		return "is a veth whose peer may not accept frames from XDP";
 	// With a lower MTU, the card would drop the larger packets of UDP clients without a trace.
 	if (mode == PortMode::automatic && is_jumbo(nic) && !has_multi_buffer(nic))
 		return text("has MTU ", nic.mtu_bytes, ", and its driver has no multi-buffer XDP");

@@ -129,6 +129,17 @@ TEST_CASE_FIXTURE(TwoPorts, "a jumbo MTU uses multi-buffer XDP, or generic mode,
 	CHECK((!plan().is_generic && plan().ports[0].changes.empty()));
 }
 
+TEST_CASE_FIXTURE(TwoPorts, "auto mode uses XDP on a veth only if its peer is known to accept the frames")
+{
+	card.driver = "veth";
+	CHECK(plan().is_generic);
+	card.xdp = multi_buffer;
+	CHECK(plan().reason == "in is a veth whose peer may not accept frames from XDP");
+	CHECK_FALSE(plan(PortMode::native).is_generic);
+	card.xdp->transmits = true;
+	CHECK_FALSE(plan().is_generic);
+}
+
 TEST_CASE_FIXTURE(TwoPorts, "LRO is turned off below a stacked interface")
 {
 	card.is_stacked = true;

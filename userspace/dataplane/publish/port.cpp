@@ -3,7 +3,6 @@
 
 #include "base/log.h"
 #include "base/text.h"
-#include "dataplane/publish/attach.h"
 #include "dataplane/publish/bpf_error.h"
 
 #include <bpf/bpf.h>
@@ -138,10 +137,9 @@ Result<> Port::load(ProgramKind kind, const PinnedMaps &maps)
 	});
 }
 
-// Returns true if the poller's sockets were lost.
-Result<bool> Port::attach_natively(bool is_multi_buffer)
+Result<Attached> Port::attach_natively(bool is_multi_buffer)
 {
-	const auto attached = attach_native(spec_.bpffs, *nic_, program_);
+	auto attached = attach_native(spec_.bpffs, *nic_, program_);
 	if (!attached)
 		return tl::unexpected(attached.error());
 	// Some drivers transmit frames from other ports only while they have a program.
@@ -152,11 +150,12 @@ Result<bool> Port::attach_natively(bool is_multi_buffer)
 	    !obstacle.empty()) {
 		if (now->driver != "veth") // A veth depends on its peer, which may be set up later.
 			return fail(ErrorKind::unavailable, obstacle);
-		log::warning(text("interface ", now->name, ": ", obstacle,
-				  ", so nothing leaves on it: at its peer, "
-				  "`ethtool -K eth0 gro off; ethtool -K eth0 gro on`"));
+		log::warning(
+			text("interface ", now->name, ": ", obstacle,
+			     ", so packets that XDP sends there are lost: use `mode: auto`, or at its peer, "
+			     "`ethtool -K eth0 gro off; ethtool -K eth0 gro on`"));
 	}
-	return *attached == Attached::over_default_program;
+	return attached;
 }
 
 tl::unexpected<Error> Port::refused(const Error &error, bool is_generic)
@@ -182,21 +181,24 @@ Result<bool> Port::apply(const PortPlan &plan, bool is_generic, const PinnedMaps
 	entry.native_failed = !nic_->native_failure.empty();
 	set_mac(entry, nic_->mac);
 	const ProgramKind native = plan.is_multi_buffer ? ProgramKind::multi_buffer : ProgramKind::native;
+	const ProgramKind kind = is_generic ? ProgramKind::generic : native;
+	const bool was_serving = program_ && kind == kind_ && entry.ifindex == nic_->index;
 	const auto loaded = set_redirect_target(maps, index_, port().interface, nic_->index).and_then([&] {
-		return load(is_generic ? ProgramKind::generic : native, maps);
+		return load(kind, maps);
 	});
 	if (!loaded)
 		return tl::unexpected(loaded.error());
-	const auto lost_poller = is_generic
-					 ? attach_generic(spec_.bpffs, *nic_, program_).map([](Attached how) {
-						   return how == Attached::over_default_program;
-					   })
+	const auto attached = is_generic ? attach_generic(spec_.bpffs, *nic_, program_)
 					 : attach_natively(plan.is_multi_buffer);
-	if (!lost_poller)
-		return refused(lost_poller.error(), is_generic);
+	if (!attached)
+		return refused(attached.error(), is_generic);
+	if (*attached != Attached::already && was_serving)
+		log::warning(text("interface ", nic_->name,
+				  ": the program had been removed and is attached again"));
 	// This comes last, because the next poller binds its sockets by these two fields.
 	const std::uint8_t flags = flags_of(port(), is_generic);
-	const bool is_new = entry.ifindex != nic_->index || entry.flags != flags || *lost_poller;
+	const bool is_new = entry.ifindex != nic_->index || entry.flags != flags ||
+			    *attached == Attached::over_default_program;
 	entry.flags = flags;
 	std::atomic_ref(entry.ifindex).store(nic_->index, std::memory_order_release);
 	return is_new;

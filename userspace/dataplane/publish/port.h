@@ -4,6 +4,7 @@
 #include "base/fd.h"
 #include "base/result.h"
 #include "dataplane/nic/plan.h"
+#include "dataplane/publish/attach.h"
 #include "dataplane/publish/pinned_maps.h"
 #include "dataplane/publish/program.h"
 
@@ -38,7 +39,7 @@ private:
 	void inspect_after_change();
 	[[nodiscard]] Result<> change_settings(const PortPlan &plan, bool is_generic);
 	[[nodiscard]] Result<> load(ProgramKind kind, const PinnedMaps &maps);
-	[[nodiscard]] Result<bool> attach_natively(bool is_multi_buffer);
+	[[nodiscard]] Result<Attached> attach_natively(bool is_multi_buffer);
 	[[nodiscard]] tl::unexpected<Error> refused(const Error &error, bool is_generic);
 	[[nodiscard]] const PortSpec &port() const
 	{
