@@ -12,6 +12,9 @@ EXIT_FAILED, EXIT_RUNNING, EXIT_PRIVILEGE, EXIT_CONFIG = 1, 75, 77, 78  # usersp
 CTL_INVALID, CTL_UNAVAILABLE = 3, 8
 SINK_OBJECT = BINARIES.parent / "bpf" / "bench_sink.bpf.o"
 NOBODY = ["setpriv", "--bounding-set=-all", "--inh-caps=-all"]  # still uid 0, without a capability
+JOINER = {"store": {"bind": "127.0.0.1:9600", "join_seed": ["127.0.0.2:9601"]}}
+DATA_PLANE = {"role": "data_plane", "data_plane": {"address": ["127.0.0.2:9443"], "join_seed": ["127.0.0.2:9601"],
+                                                   "tls": {"enabled": True}}}
 
 WITH_TLS = {"source_groups": [{"id": "clients", "mode": "enforce", "sources": {"cidrs": ["10.0.0.0/24"]}, "rules": [
     {"id": "shop", "action": "allow", "match": {"proto": "tcp", "dst_ports": [443], "tls": {"sni": "^shop$"}}}]}]}
@@ -22,6 +25,9 @@ BAD_POLICIES = {
         "id": "clients", "mode": "enforce", "sources": {"ips": ["10.0.0.2"]},
         "rules": [{"id": "web", "action": "allow", "match": {"dst_ports": [80, 70000]}}]}]}), "json",
         "source_groups[0].rules[0].match.dst_ports[1]"),
+    "a misspelt key": ("source_groups:\n  - id: ci\n    mode: enforce\n    sources: {cidrs: [10.0.0.0/24]}\n    rules:\n"
+                       "      - {id: web, action: allow, match: {proto: tcp, dst_port: [443]}}\n", "yaml",
+                       "source_groups[0].rules[0].match.dst_port"),
     "not enforceable": (json.dumps(WITH_TLS), "json", "group 'clients', rule 'shop': match.tls is not enforced yet"),
 }
 
@@ -149,6 +155,35 @@ class Refusals(LiveTest):
                 self.expect_nothing_left()
                 self.appliance.uninstall()
 
+    def check_config(self, file, before=(), **sections):
+        path = self.appliance.write_config(self.config(policy={"file": str(file)}, **sections))
+        return self.appliance.gate.run(*before, BINARIES / "neuwerkd", "--config", path, "config", "check")
+
+    def test_config_check_names_the_key_and_line_of_a_bad_policy_file(self):
+        file = self.appliance.directory / "checked"
+        for name, (text, _, words) in BAD_POLICIES.items():
+            with self.subTest(name):
+                file.write_text(text)
+                self.expect_refusal(self.check_config(file), words, EXIT_CONFIG)
+        file.write_text(BAD_POLICIES["a misspelt key"][0])
+        self.assertRegex(self.check_config(file).stderr, rf"{file}: .*dst_port\b.*\(line 6\)")
+        self.assertEqual(self.check_config(file, cluster=DATA_PLANE).returncode, 0, "a data plane never reads the file")
+        file.write_text(BAD_POLICIES["a misspelt key"][0].replace("dst_port", "dst_ports"))
+        done = self.check_config(file)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertNotIn(str(file), done.stdout)
+
+    def test_config_check_fails_for_an_unreadable_policy_file_only_if_the_start_needs_it(self):
+        file = self.appliance.directory / "absent.yaml"
+        self.expect_refusal(self.check_config(file), f"policy.file: open: {file}: No such file", EXIT_CONFIG)
+        done = self.check_config(file, cluster=JOINER)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn("a reload will be refused", done.stdout)
+        file.touch(0)
+        done = self.check_config(file, before=NOBODY)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn("warning: policy.file was not checked: ", done.stdout)
+
     def test_neuwerkctl_without_neuwerkd_says_so(self):
         done = self.appliance.ctl_run("status")
         self.expect_refusal(done, "neuwerkctl: neuwerkd is not running: there is no socket", CTL_UNAVAILABLE)
@@ -206,6 +241,9 @@ class RunningAppliance(LiveTest):
                 self.expect_reload_refused(words)
         file.unlink()
         self.expect_reload_refused("policy.file: open: ")
+        checked = self.appliance.gate.run(BINARIES / "neuwerkd", "--config", self.appliance.write_config(config), "config", "check")
+        self.assertEqual(checked.returncode, 0, "a restart uses the stored policy")
+        self.assertIn("a reload will be refused", checked.stdout)
         self.appliance.write_config({**config, "speed": 1})
         self.expect_reload_refused("speed: unknown key")
 

@@ -16,8 +16,8 @@ namespace neuwerk::daemon {
 // Detaches the programs, removes every pin and the SNAT address: packets flow as if we had never been here.
 [[nodiscard]] int uninstall(const std::string &config_path, const ClusterFlags &flags);
 
-// Read the configuration and nothing else of this host; need no privilege. One line, or the canonical form
-// with the origin of each value, on standard output.
+// Neither needs a privilege. The first checks the configuration, the data ports and policy.file. The second
+// prints the canonical form with the origin of each value.
 [[nodiscard]] int check_configuration(const std::string &config_path, const ClusterFlags &flags);
 [[nodiscard]] int explain_configuration(const std::string &config_path, const ClusterFlags &flags);
 

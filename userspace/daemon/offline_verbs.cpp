@@ -4,6 +4,7 @@
 #include "base/printable.h"
 #include "base/error_codes.h"
 #include "base/text.h"
+#include "daemon/config/policy_file_check.h"
 #include "daemon/host/host.h"
 #include "daemon/recovery/joining.h"
 #include "daemon/recovery/offline.h"
@@ -76,6 +77,9 @@ int check_configuration(const std::string &config_path, const ClusterFlags &flag
 	const dataplane::PortReport ports = dataplane::survey_ports(config->dataplane.ports);
 	for (const std::string &problem : ports.problems)
 		(void)refuse_with({ErrorKind::invalid_argument, problem}, exit_config);
+	const auto policy_warnings = check_policy_file(files, *config);
+	if (!policy_warnings)
+		return refuse_with(policy_warnings.error(), exit_config);
 	if (!ports.problems.empty())
 		return exit_config;
 	const std::string where =
@@ -86,6 +90,8 @@ int check_configuration(const std::string &config_path, const ClusterFlags &flag
 	for (const std::string &warning : config->warnings)
 		out += text("warning: ", warning, '\n');
 	for (const std::string &warning : ports.warnings)
+		out += text("warning: ", warning, '\n');
+	for (const std::string &warning : *policy_warnings)
 		out += text("warning: ", warning, '\n');
 	return print(out);
 }
