@@ -1,11 +1,13 @@
 """Checks the Debian packages without installing them; test_packages.py installs them in a guest."""
 import os
+import re
 import subprocess
 import tempfile
 import unittest
 from pathlib import Path
 
 import built  # noqa: F401  It makes the helpers of the live tests importable.
+from called_programs import called_programs, is_essential, package_of
 
 from appliance import BINARIES, ROOT, main, measured
 
@@ -43,6 +45,16 @@ class DebianPackages(unittest.TestCase):
         self.assertIn("libcurl4", client)
         self.assertNotRegex(client, "libbpf|libxdp|neuwerk")
         self.assertNotRegex(appliance + client, r"-dev\b|librte|clang")
+
+    def test_the_package_depends_on_every_program_that_its_units_and_scripts_call(self) -> None:
+        root = self.folder / "calls"
+        run("dpkg-deb", "--raw-extract", self.appliance, root, check=True)
+        called = called_programs(root)
+        self.assertLessEqual({"/bin/kill", "ip", "groupdel", "neuwerkd"}, called, "the files are parsed")
+        declared = set(re.findall(r"(?:^|, )([\w.+-]+)", run("dpkg-deb", "--field", self.appliance, "Depends").stdout))
+        owners = {program: package_of(program) for program in called if not (root / "usr/sbin" / Path(program).name).exists()}
+        self.assertEqual({program: owner for program, owner in owners.items()
+                          if owner not in declared and not is_essential(owner)}, {})
 
     def test_systemd_finds_the_service_confined(self) -> None:
         root = self.folder / "root"
