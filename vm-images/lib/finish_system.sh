@@ -5,7 +5,7 @@ cd /
 tar --no-overwrite-dir --keep-directory-symlink -xf /tmp/given/overlay.tar
 systemctl enable systemd-networkd.service
 # Nothing changes or loads the appliance behind its operator's back.
-systemctl mask apt-daily.timer apt-daily-upgrade.timer e2scrub_all.timer e2scrub_reap.service
+systemctl mask apt-daily.timer apt-daily-upgrade.timer e2scrub_all.timer e2scrub_reap.service man-db.timer
 if ls /tmp/given/*.deb >/dev/null 2>&1; then
 	dpkg --install /tmp/given/*.deb
 	systemctl enable neuwerk.target neuwerk-banner.timer neuwerk-read-only.service
@@ -14,6 +14,7 @@ if ls /tmp/given/*.deb >/dev/null 2>&1; then
 else
 	find etc usr var/lib/cloud -depth -name '*neuwerk*' -exec rm -r {} +
 fi
+rm etc/initramfs-tools/conf.d/while-building
 update-initramfs -u -k all
 
 # Both loaders find the root by its label, and there grub.cfg.
@@ -27,4 +28,5 @@ grub-mkimage --format x86_64-efi --output /boot/grub/bootx64.efi "$@" efi_gop
 
 rm -rf /tmp/given etc/ssh/ssh_host_* var/lib/dbus/machine-id var/log/*.log
 echo localhost >etc/hostname
+echo LANG=C.UTF-8 >etc/default/locale
 ln -sf ../run/systemd/resolve/stub-resolv.conf etc/resolv.conf

@@ -13,10 +13,15 @@ make_root_tree() {
 		cp "$deb" "$given/"
 		wanted+=" $(dpkg-deb --field "$deb" Depends | sed -E 's/\([^)]*\)|\|[^,]*|neuwerkctl//g; s/,/ /g')"
 	done
+	# The initramfs is built once with all disk drivers (MODULES=most), by finish_system.sh. The earlier ones stay empty.
+	# The index of man-db would differ between builds.
 	# Through an archive: there mmdebstrap clamps the times.
 	# shellcheck disable=SC2016 # $1 is the hook's
 	mmdebstrap --mode=root --variant=minbase --architectures=amd64 --format=tar --include="$wanted" \
 		--dpkgopt='path-exclude=/usr/share/locale/*' \
+		--setup-hook='mkdir -p "$1/etc/initramfs-tools/conf.d"' \
+		--setup-hook='echo MODULES=list >"$1/etc/initramfs-tools/conf.d/while-building"' \
+		--essential-hook='echo "man-db man-db/auto-update boolean false" | chroot "$1" debconf-set-selections' \
 		--customize-hook='mkdir "$1/tmp/given"' --customize-hook="sync-in $given /tmp/given" \
 		--customize-hook='chroot "$1" sh /tmp/given/finish_system.sh' \
 		bookworm "$root.tar" "${mirrors[@]}" &&
