@@ -1,5 +1,7 @@
 """Packages and images of the programs under test, each built when a test first asks for it and kept beside them."""
+import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -27,7 +29,7 @@ def made(name: str, *command: object, programs: str = "neuwerk*") -> Path:
     done = folder / "done"
     if not done.exists() or done.stat().st_mtime < max(path.stat().st_mtime for path in inputs):
         shutil.rmtree(folder, ignore_errors=True)
-        measured(f"{name}: {' '.join(run(*command, '--out', folder).replace(f'{folder}/', '').splitlines()[-3:])}")
+        measured(f"{name}: {' '.join(run(*command, '--out', folder).replace(f'{folder}/', '').splitlines()[-6:])}")
         done.touch()
     return folder
 
@@ -36,8 +38,20 @@ def packages(revision: int = 1) -> Path:
     return made(f"packages-{revision}", ROOT / "scripts/package", "--build", BINARIES.parent, "--revision", revision)
 
 
-def appliance_image() -> Path:
-    return next(made("appliance", ROOT / "vm-images/build", "--packages", packages()).glob("*.qcow2"))
+def appliance_image(suffix: str = "qcow2") -> Path:
+    return next(made("appliance", ROOT / "vm-images/build", "--packages", packages()).glob(f"*.{suffix}"))
+
+
+def read_from_image(path: str, target: Path) -> Path:
+    """Copies a file out of the appliance's root file system, following links."""
+    raw = appliance_image("raw")
+    partitions = json.loads(run("sfdisk", "--json", raw))["partitiontable"]["partitions"]
+    root = f"{raw}?offset={max(each['start'] for each in partitions) * 512}"
+    while link := re.search(r'Fast link dest: "(.*)"', run("debugfs", "-R", f"stat {path}", root)):
+        path = os.path.join(os.path.dirname(path), link[1])
+    said = run("debugfs", "-R", f"dump {path} {target}", root)
+    assert target.exists(), said
+    return target
 
 
 def debian_image() -> Path:

@@ -1,10 +1,12 @@
 """A machine that boots a disk image with a seed of cloud-init, and is reached by SSH as its administrator would."""
+import base64
 import json
 import re
 import shlex
 import subprocess
 import time
 from collections.abc import Sequence
+from dataclasses import dataclass
 from pathlib import Path
 
 from built import run
@@ -22,6 +24,23 @@ ethernets:
   eth0: {addresses: [203.0.113.1/24], routes: [{to: 0.0.0.0/0, via: 203.0.113.10}]}
   eth1: {addresses: [10.0.0.1/24]}
 """
+READY = r"Neuwerk .*: ready"
+QEMU_FORMATS = {".qcow2": "qcow2", ".raw": "raw", ".vmdk": "vmdk", ".vhd": "vpc"}
+
+
+@dataclass(frozen=True)
+class Hardware:
+    """The QEMU devices that carry the drives `disk` and `seed`, and further options."""
+    devices: Sequence[str] = ("virtio-blk-pci,drive=disk", "virtio-blk-pci,drive=seed")
+    options: Sequence[object] = ()
+
+
+VIRTIO_BIOS = Hardware()
+VIRTIO_UEFI = Hardware(options=("-drive", f"if=pflash,format=raw,readonly=on,file={UEFI}"))
+
+
+def in_base64(text: str) -> str:
+    return base64.b64encode(text.encode()).decode()
 
 
 class Seed:
@@ -31,7 +50,7 @@ class Seed:
         folder.mkdir(parents=True)
         self.folder, self.key, self.disk = folder, folder / "key", folder / "seed.iso"
         run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", self.key)
-        self._public = self.key.with_suffix(".pub").read_text().strip()
+        self.public_key = self.key.with_suffix(".pub").read_text().strip()
 
     def _write(self, label: str, files: dict[str, str]) -> "Seed":
         for name, content in files.items():
@@ -42,32 +61,49 @@ class Seed:
         return self
 
     def no_cloud(self, user_data: str, network_config: str) -> "Seed":
-        meta = {"instance-id": self.folder.name, "local-hostname": self.folder.name, "public-keys": [self._public]}
+        meta = {"instance-id": self.folder.name, "local-hostname": self.folder.name, "public-keys": [self.public_key]}
         return self._write("cidata", {"user-data": user_data, "network-config": network_config, "meta-data": json.dumps(meta)})
 
     def config_drive(self, user_data: str, network_data: object) -> "Seed":
-        meta = {"uuid": self.folder.name, "hostname": self.folder.name, "public_keys": {"key": self._public}}
+        meta = {"uuid": self.folder.name, "hostname": self.folder.name, "public_keys": {"key": self.public_key}}
         return self._write("config-2", {"openstack/latest/user_data": user_data,
                                         "openstack/latest/meta_data.json": json.dumps(meta),
                                         "openstack/latest/network_data.json": json.dumps(network_data)})
+
+    def ovf_environment(self, properties: dict[str, str]) -> "Seed":
+        """The ISO transport of the OVF standard."""
+        space = "http://schemas.dmtf.org/ovf/environment/1"
+        lines = "".join(f'<Property oe:key="{key}" oe:value="{value}"/>' for key, value in properties.items())
+        return self._write("OVF ENV", {"ovf-env.xml": f'<Environment xmlns="{space}" xmlns:oe="{space}" oe:id="">'
+                                                      f"<PropertySection>{lines}</PropertySection></Environment>"})
 
 
 class ImageVm:
     """The administrator sits on `host` and reaches it at `address`. To a Reader of pages it is a Machine."""
 
     def __init__(self, image: Path, seed: Seed, number: int, cards: Sequence[Tap], host: Host, address: str,
-                 is_uefi: bool = False):
+                 hardware: Hardware = VIRTIO_BIOS):
         self.folder, self.address = seed.folder, address
         self._seed, self._number, self._cards, self._host = seed, number, cards, host
-        self._firmware = ["-drive", f"if=pflash,format=raw,readonly=on,file={UEFI}"] * is_uefi
-        run("qemu-img", "create", "-f", "qcow2", "-F", "qcow2", "-b", image, self.folder / "disk.qcow2", "4G")
+        self._hardware = hardware
+        run("qemu-img", "create", "-f", "qcow2", "-F", QEMU_FORMATS[image.suffix], "-b", image, self.folder / "disk.qcow2", "4G")
         self.switch_on()
 
     def switch_on(self) -> None:
         self.began = time.monotonic()
-        self.qemu = Qemu(self.folder, self._number, [
-            "-smp", 2, *self._firmware, "-drive", f"file={self.folder / 'disk.qcow2'},if=virtio",
-            "-drive", f"file={self._seed.disk},if=virtio,format=raw,readonly=on"], self._cards, 1024)
+        words = ["-smp", 2, *self._hardware.options, "-drive", f"file={self.folder / 'disk.qcow2'},if=none,id=disk"]
+        if self._seed.disk.exists():
+            words += ["-drive", f"file={self._seed.disk},if=none,id=seed,format=raw,readonly=on"]
+        for device in self._hardware.devices:
+            words += ["-device", device + ",bootindex=1" * ("drive=disk" in device)]
+        self.qemu = Qemu(self.folder, self._number, words, self._cards, 1024)
+
+    def reboot(self) -> float:
+        """Returns the seconds until the console shows that the appliance is ready again. It works once per QEMU process."""
+        self.began = time.monotonic()
+        self.attempt("systemctl reboot")
+        self.hang_up()
+        return self.await_console(rf"Restarting system[\s\S]*{READY}")
 
     def cut_power(self) -> None:
         self.hang_up()

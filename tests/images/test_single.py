@@ -8,7 +8,7 @@ import unittest
 from pathlib import Path
 
 import built
-from image_vm import EXAMPLES, PATIENCE_S, TWO_CARDS, ImageVm, Seed
+from image_vm import EXAMPLES, PATIENCE_S, TWO_CARDS, VIRTIO_BIOS, VIRTIO_UEFI, Hardware, ImageVm, Seed
 from machine import Answer, in_terminal
 from qemu import mac_of
 from reader import Reader
@@ -48,8 +48,8 @@ class Single(unittest.TestCase):
         self.folder = self.enterContext(scratch())
         self.site = self.enterContext(Site("single"))
 
-    def launch(self, seed: Seed, is_uefi: bool = False) -> ImageVm:
-        vm = ImageVm(self.image, seed, 1, [self.site.outside, self.site.inside], self.site.internet, APPLIANCE, is_uefi)
+    def launch(self, seed: Seed, hardware: Hardware = VIRTIO_BIOS) -> ImageVm:
+        vm = ImageVm(self.image, seed, 1, [self.site.outside, self.site.inside], self.site.internet, APPLIANCE, hardware)
         self.addCleanup(vm.cut_power)
         self.site.plug_in()
         return vm
@@ -76,7 +76,7 @@ class Single(unittest.TestCase):
         self.assertIsNone(self.site.seen_as(DENIED))
 
     def test_by_uefi_and_config_drive_it_is_ready_confined_and_back_after_a_power_cut(self) -> None:
-        vm = self.launch(Seed(self.folder / "gate").config_drive(USER_DATA, NETWORK_DATA), is_uefi=True)
+        vm = self.launch(Seed(self.folder / "gate").config_drive(USER_DATA, NETWORK_DATA), VIRTIO_UEFI)
         measured(f"UEFI, ConfigDrive: ready after {vm.await_console(r'Neuwerk .*: ready'):.0f} s")
         self.site.check_policy()
         vm.await_success("curl --fail --silent http://127.0.0.1:8080/ready")
