@@ -99,7 +99,7 @@ SHARDS = [
     Stage("soak-fabric", Soak(["fabric_state"]), 75, ("userspace/fabric/", "userspace/daemon/gossip/"), is_idle=True),
     Stage("images-packages", images("images_debian_packages", "images_packages"), 10, PACKAGING),
     Stage("images-appliance", images("images_single", "images_same_bytes", "images_cluster"), 20, PACKAGING),
-    Stage("images-platforms", images("images_formats", "images_platforms"), 15, (*PACKAGING, "userspace/dataplane/publish/")),
+    Stage("images-platforms", images("images_formats", "images_platforms"), 20, (*PACKAGING, "userspace/dataplane/publish/")),
 ]
 
 
