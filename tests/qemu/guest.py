@@ -15,7 +15,7 @@ from qemu import Cable, Qemu, Tap
 from appliance import eventually
 
 PATIENCE_S = 180  # an emulated processor on a busy machine
-SILENT_BOOT_S, BOOTS_MAX = 40, 3
+SILENT_BOOT_S, BOOTS_MAX, SENDS_MAX = 40, 3, 3
 KERNEL_OPTIONS = ("console=ttyS0 earlyprintk=serial panic=-1 no_timer_check ipv6.disable_ipv6=1 "
                   "mitigations=off init_on_alloc=0 cryptomgr.notests")  # The last three save emulated work.
 PINS = "/sys/fs/bpf/neuwerk"
@@ -75,9 +75,13 @@ class Guest:
         """Exit code and output of a shell that ends at the first command that fails."""
         if not self._shell:
             self._await_shell()
-        self._shell.write(base64.b64encode(script.encode()) + b"\n")
-        self._shell.flush()
-        code, _, output = self._read_line().partition(b" ")
+        encoded = base64.b64encode(script.encode())
+        for _ in range(SENDS_MAX):  # The emulated serial port loses bytes when the machine is busy.
+            self._shell.write(b"%d %s\n" % (len(encoded), encoded))
+            self._shell.flush()
+            if (answer := self._read_line()) != b"garbled\n":
+                break
+        code, _, output = answer.partition(b" ")
         return int(code), base64.b64decode(output).decode(errors="replace")
 
     def run(self, script: str) -> str:

@@ -15,7 +15,8 @@ ip link set lo up
 exec 3<>/dev/ttyS1
 stty raw -echo <&3
 echo up >&3
-while read -r script <&3; do
+while read -r length script <&3; do
+	[ "$length" = "${#script}" ] || { echo garbled >&3 && continue; }
 	echo "$script" | base64 -d >/tmp/script
 	# Busybox's own shell would take its ip instead of iproute2's.
 	/usr/bin/dash -e /tmp/script </dev/null >/tmp/output 2>&1 3>&-
