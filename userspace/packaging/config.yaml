@@ -2,11 +2,9 @@
 # `man neuwerk-config` lists every key with its range and default. Unknown keys are errors.
 version: 1
 
-# One data interface carries both directions ("one-arm"). For two interfaces, remove this section and
-# list them in dataplane.ports.
-bootstrap:
-  # management_interface: eth0
-  data_interface: eth1
+# The API and the metrics can use a separate management interface.
+# bootstrap:
+#   management_interface: eth0
 
 policy:
   # The default action for a policy that does not set default_policy: deny or allow.
@@ -17,9 +15,11 @@ policy:
   # file: /etc/neuwerk/policy.yaml
 
 dataplane:
-  # ports:
-  #   - {interface: eth1, side: inside, mode: auto}
-  #   - {interface: eth2, side: outside, mode: auto}
+  # One port carries both directions ("one-arm"). For two interfaces, use the other two lines instead.
+  ports:
+    - {interface: eth1, side: both, mode: auto}
+    # - {interface: eth1, side: inside, mode: auto}
+    # - {interface: eth2, side: outside, mode: auto}
 
   # Source NAT: auto (use the address of the outside port), none (route without NAT), or an IPv4 address.
   snat: auto
