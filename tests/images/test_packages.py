@@ -18,7 +18,7 @@ from hosts import APPLIANCE, FAR
 
 GAP_LIMIT_S = 2  # for the emulator too, on a host that does nothing else
 OURS = "find / /run /sys/fs/bpf -xdev -iname '*neuwerk*' -not -path '/srv/*' -not -path '/var/lib/apt/*'"
-HOST = "ip rule; ip -6 rule; sysctl net.ipv4.ip_local_port_range net.ipv4.conf.eth1.arp_ignore; ip link | grep -c xdp || true"
+HOST = "ip rule; ip -6 rule; sysctl net.ipv4.ip_local_port_range net.ipv4.conf.eth1.arp_ignore; ip link | grep -c xdp || true; tc qdisc"
 
 
 class Traffic:

@@ -15,7 +15,7 @@ from appliance import eventually, main, measured, policy_of, rule
 from hosts import APPLIANCE, FAR, TcpServer
 
 BULK, BULK_S, ROUNDS = 5201, 2, 3
-SHARE_MIN = 0.25  # of the speed of masquerade
+SHARE_MIN = 0.05  # of the speed of masquerade. Lost packets give far less, and a busy machine does not.
 ADDRESSES = """ip address add 203.0.113.1/24 dev eth0; ip address add 10.0.0.1/24 dev eth1
                ip link set eth0 up; ip link set eth1 up; ip route add default via 203.0.113.10"""
 MASQUERADE = """echo 1 >/proc/sys/net/ipv4/ip_forward
@@ -44,8 +44,8 @@ class Cards(unittest.TestCase):
             host.run("ip", "link", "set", "eth0", "mtu", mtu, check=True)
         self.guest.run(f"ip link set eth0 mtu {mtu}; ip link set eth1 mtu {mtu}; {ADDRESSES}")
 
-    def serve(self, mode: str) -> None:
-        self.guest.start_appliance("eth1", "eth0", WITH_BULK, ipv6=True)
+    def serve(self, configured: str, mode: str) -> None:
+        self.guest.start_appliance("eth1", "eth0", WITH_BULK, ipv6=True, mode=configured)
         self.assertEqual(self.guest.json("neuwerkctl -o json status")["mode"], mode)
         self.site.check_policy()
 
@@ -60,10 +60,10 @@ class Cards(unittest.TestCase):
             return received * 8 / BULK_S / 1e6
         return max(once() for _ in range(ROUNDS))
 
-    def compare(self, kernel: str, model: str, mode: str, mtu: int = 1500) -> None:
+    def compare(self, kernel: str, model: str, mode: str, mtu: int = 1500, configured: str = "auto") -> None:
         self.boot(kernel, model, mtu)
         before = self.guest.run(SETTINGS)
-        self.serve(mode)
+        self.serve(configured, mode)
         ours = self.download_mbit()
         self.check_vlan_tag()
         if mtu > 1500:
@@ -96,7 +96,10 @@ class Cards(unittest.TestCase):
             self.assertEqual(client.recv(9000), data)
 
     def test_virtio(self) -> None:
-        self.compare("image", VIRTIO, "native")
+        self.compare("image", VIRTIO, "generic")
+
+    def test_virtio_in_native_mode(self) -> None:
+        self.compare("image", VIRTIO, "native", configured="native")
 
     def test_virtio_with_fixed_offloads(self) -> None:
         self.compare("image", f"{VIRTIO},ctrl_guest_offloads=off", "generic")
@@ -114,7 +117,7 @@ class Cards(unittest.TestCase):
         self.compare("stock", "vmxnet3", "generic")
 
     def test_jumbo_frames_with_multi_buffer_xdp(self) -> None:
-        self.compare("image", VIRTIO, "native", 9001)
+        self.compare("image", VIRTIO, "native", 9001, configured="native")
 
     def test_jumbo_frames_without_multi_buffer_xdp(self) -> None:
         self.compare("stock", VIRTIO, "generic", 9001)

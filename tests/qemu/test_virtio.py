@@ -31,7 +31,7 @@ class StockKernel(unittest.TestCase):
         # Before ours, so that the libxdp inside DPDK meets a dispatcher.
         cls.guest.run(f"""{ADDRESSES}; ip address add 192.0.2.11/24 dev eth2; ip link set eth2 up
                           xdp-filter load --mode native --features ipv4 eth2""")
-        cls.guest.start_appliance("eth1", "eth0", POLICY, ipv6=True)  # the larger program
+        cls.guest.start_appliance("eth1", "eth0", POLICY, ipv6=True, mode="native")  # the larger program
         cls.site.check_policy()
 
     def attached(self) -> dict[str, tuple[str, str]]:

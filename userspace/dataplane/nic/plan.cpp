@@ -38,6 +38,10 @@ std::string native_obstacle(const Nic &nic, PortMode mode)
 		return "has a driver without native XDP";
 	if (!nic.native_failure.empty())
 		return "failed in native mode: " + nic.native_failure;
+	// XDP makes the hypervisor send each segment on its own, which slows a download several times.
+	if (mode == PortMode::automatic && nic.driver == "virtio_net" && nic.hardware_gro == Offload::on)
+		return "receives merged packets from its hypervisor, which is faster than native mode for "
+		       "downloads";
 	// Before Linux 6.3, the kernel does not say whether the peer is prepared.
 	if (mode == PortMode::automatic && nic.driver == "veth" && !(nic.xdp && nic.xdp->transmits))
 		return "is a veth whose peer may not accept frames from XDP";

@@ -140,6 +140,15 @@ TEST_CASE_FIXTURE(TwoPorts, "auto mode uses XDP on a veth only if its peer is kn
 	CHECK_FALSE(plan().is_generic);
 }
 
+TEST_CASE_FIXTURE(TwoPorts, "auto mode keeps the merged packets of a virtio hypervisor")
+{
+	card.driver = "virtio_net";
+	CHECK_FALSE(plan().is_generic);
+	card.hardware_gro = Offload::on;
+	CHECK(plan().reason.starts_with("in receives merged packets from its hypervisor"));
+	CHECK_FALSE(plan(PortMode::native).is_generic);
+}
+
 TEST_CASE_FIXTURE(TwoPorts, "LRO is turned off below a stacked interface")
 {
 	card.is_stacked = true;
