@@ -17,6 +17,8 @@ const volatile bool nw_is_dry_run;  // explain and tests: no flow, no counter, n
 const volatile bool nw_has_metadata;
 const volatile bool nw_is_multi_buffer; // the port has a jumbo MTU, so a frame may have several buffers
 
+// NOLINTBEGIN(performance-no-int-to-ptr): the verifier turns the fields of xdp_md into pointers.
+
 // Puts the record into the metadata in front of the frame. Without it the poller decides again.
 static __always_inline void nw_attach_handoff(struct xdp_md *ctx, const struct nw_handoff *handoff)
 {
@@ -38,9 +40,9 @@ static __always_inline int nw_send(const struct nw_passage *passage, enum nw_ver
 		const struct nw_config *config = nw_env_config();
 		__u32 ifindex = config ? config->port[port % NW_PORT_LIMIT].ifindex : 0;
 		if (ifindex)
-			action = bpf_redirect(ifindex, 0);
+			action = (int)bpf_redirect(ifindex, 0);
 	} else {
-		action = bpf_redirect_map(&tx_ports, port, XDP_DROP);
+		action = (int)bpf_redirect_map(&tx_ports, port, XDP_DROP);
 	}
 	if (action != XDP_REDIRECT)
 		*verdict = NW_VERDICT_dropped_no_next_hop;
@@ -58,7 +60,7 @@ static __always_inline int nw_hand_over(struct xdp_md *ctx, const struct nw_pass
 		return XDP_DROP;
 	}
 	nw_attach_handoff(ctx, &handoff);
-	int action = bpf_redirect_map(&xsks_map, ctx->rx_queue_index, XDP_DROP);
+	int action = (int)bpf_redirect_map(&xsks_map, ctx->rx_queue_index, XDP_DROP);
 	if (action != XDP_REDIRECT)
 		*verdict = NW_VERDICT_dropped_no_poller;
 	return action;
@@ -109,5 +111,7 @@ int xsk_def_prog(struct xdp_md *ctx)
 	return action;
 }
 
-char _license[] SEC("license") = "Dual BSD/GPL";
+// NOLINTEND(performance-no-int-to-ptr)
+
+char nw_license[] SEC("license") = "Dual BSD/GPL";
 __uint(xsk_prog_version, 1) SEC("xdp_metadata");
