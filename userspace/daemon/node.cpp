@@ -129,6 +129,7 @@ Result<NodeStatus> Node::status()
 				  .checks = {},
 				  .ports = {},
 				  .poller = std::move(poller)};
+		status.ports_state = parts_.enforcer.ports_state();
 		status.checks = checks_of(
 			{.poller_error = status.poller ? "" : status.poller.error().what,
 			 .missing = missing_of(config.dataplane, *facts),
@@ -147,11 +148,10 @@ Result<NodeStatus> Node::status()
 			 .storage = storage,
 			 .is_unwritten = is_unwritten(storage.is_open),
 			 .way_out = std::move(*way),
-			 .port_fault = parts_.enforcer.ports_state().fault});
+			 .port_fault = status.ports_state.fault});
 		if (!parts_.has_ports)
 			leave_out_ports(status.checks);
 		parts_.add_checks(status.checks);
-		status.ports_state = parts_.enforcer.ports_state();
 		for (std::size_t i = 0; i < facts->size(); i++)
 			status.ports.push_back({(*facts)[i].interface,
 						std::string(side_name(config.dataplane.ports[i].side)),

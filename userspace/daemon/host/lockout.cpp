@@ -200,9 +200,9 @@ dataplane::HostService entry_for(const Loss &loss, const DataPorts &ports)
 std::string services_line(const DataplaneConfig &config, const std::vector<Loss> &losses)
 {
 	std::vector<dataplane::HostService> services = config.host_services;
+	const DataPorts ports = data_ports_of(config);
 	for (const Loss &loss : losses)
-		if (auto entry = entry_for(loss, data_ports_of(config));
-		    std::ranges::count(services, entry) == 0)
+		if (auto entry = entry_for(loss, ports); std::ranges::count(services, entry) == 0)
 			services.push_back(std::move(entry));
 	std::string line = "host_services: [";
 	for (const dataplane::HostService &service : services)
