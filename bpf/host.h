@@ -12,7 +12,7 @@
 // Whether a packet for an own address answers what this host itself sent. Nothing that waits for strangers
 // becomes reachable by it:
 //  1. who is inside does not answer for the outside: not to an SNAT address
-//  2. an echo reply: the kernel gives it to who pinged, and answers nobody
+//  2. an echo reply: the kernel delivers it to the socket that sent the request, and sends no response
 //  3. an ICMP error: what the quoted packet's answer would be
 //  4. TCP, but no SYN alone: there is a connection of exactly this tuple
 //  5. UDP: there is a socket that is connected to exactly this remote, or the configuration awaits the answer

@@ -31,7 +31,7 @@ enum nw_host_bit {
 // An IPv4 network has the mapped form, and its mask includes the first 96 bits.
 struct nw_host_rule {
 	__be16 port_be; // 0 for ICMP and VRRP
-	__u8 protocol;  // ICMP stands for both families
+	__u8 protocol;  // ICMP covers both families
 	__u8 zero;
 	__u32 admits; // enum nw_host_bit
 	struct nw_address source;

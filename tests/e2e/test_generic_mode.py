@@ -203,7 +203,7 @@ class MergingPorts(LiveTest):
             self.assertEqual(server.recvfrom(100), (payload, (APPLIANCE, 5000)))
         self.assertEqual(self.appliance.count("dropped_vlan") - before, 2 * len(tagged))
 
-    def test_a_filter_that_somebody_deletes_comes_back(self):
+    def test_a_deleted_filter_is_attached_again(self):
         self.appliance.gate.run("tc", "qdisc", "delete", "dev", "outside", "clsact", check=True)
         eventually(lambda: "outside" in self.appliance.modes(), "the filter")
         self.appliance.warm_up()

@@ -109,7 +109,7 @@ void prepare_ports(const Config &config, const Facts &facts, HostBefore &before)
 		log::warning(ensured.error().what);
 }
 
-Result<dataplane::Corridor> open_corridor(const Config &config)
+Result<dataplane::Corridor> open_datapath(const Config &config)
 {
 	const auto remember = [state = config.paths.state](const dataplane::NicSetting &old) {
 		SystemFiles files;
@@ -209,7 +209,7 @@ tl::expected<void, Failure> start_and_live(const std::string &config_path, const
 	if (const auto safe = ask_about_lockout(guard, config, before); !safe)
 		return failed(StartStep::lockout, safe.error());
 	prepare_ports(config, *facts, before);
-	auto corridor = open_corridor(config);
+	auto corridor = open_datapath(config);
 	if (!corridor)
 		return failed(StartStep::corridor, corridor.error());
 	guard.remember(config.dataplane);

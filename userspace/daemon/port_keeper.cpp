@@ -14,8 +14,7 @@ void PortKeeper::reconcile()
 	const auto followed = follow_addresses();
 	if (ports.is_new) {
 		log::warning("a data port is another device than before, or has another mode: the program is "
-			     "attached to it, and a new poller "
-			     "takes it over");
+			     "attached to it, and a new poller takes it over");
 		parts_.renew_poller();
 	}
 	std::string fault = ports.fault;

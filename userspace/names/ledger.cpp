@@ -17,7 +17,7 @@ constexpr std::size_t shared_count = Grants::limit_count / 8 * 7,
 
 std::span<__u64> half_of(const Grants::Parts &parts, const Terms &terms)
 {
-	if (parts.table.empty() || !terms.rules.has_hostname_rules()) // nobody looks
+	if (parts.table.empty() || !terms.rules.has_hostname_rules()) // no rule reads the grants
 		return {};
 	return parts.table.subspan((terms.generation & 1) * std::size_t{NW_GRANT_SLOTS}, NW_GRANT_SLOTS);
 }

@@ -1,4 +1,4 @@
-// Splits a merged TCP or UDP packet (GRO, GSO) into the frames that it stands for.
+// Splits a merged TCP or UDP packet (GRO, GSO) into its segments.
 #pragma once
 
 #include <cstddef>
