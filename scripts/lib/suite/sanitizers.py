@@ -33,7 +33,7 @@ def asan_live(runner: Runner) -> None:
     runner.install("sanitize")
     if not (programs := runner.named("asan", LIVE_TESTS)):
         return
-    runner.build("asan", "product", "nw_resolver")
+    runner.build("asan", "product", "nw_resolver", "nw_fabric_member")
     reports = BUILD / "asan-reports"
     shutil.rmtree(reports, ignore_errors=True)
     reports.mkdir()
