@@ -119,16 +119,19 @@ Object::~Object()
 	if (reading_.writer() == Writer::record || has_failed_before_)
 		return;
 	std::vector<std::string_view> unknown;
+	std::size_t unknown_count = 0;
 	for (const Node &key : node_.keys())
 		if (!key.text().starts_with(note_prefix) &&
-		    std::ranges::find(known_, key.text(), &Key::name) == known_.end())
+		    std::ranges::find(known_, key.text(), &Key::name) == known_.end() &&
+		    unknown_count++ < unknown_keys_shown_count)
 			unknown.push_back(key.text());
 	if (unknown.empty())
 		return;
 	std::vector<std::string_view> known;
 	for (const Key &key : known_)
 		known.push_back(key.name);
-	reading_.explain("E_KEY", {path_, unknown.front()}, words_of_unknown_keys(unknown, known));
+	reading_.explain("E_KEY", {path_, unknown.front()},
+			 words_of_unknown_keys(unknown, unknown_count, known));
 }
 
 bool Object::check_empty(std::span<const std::string_view> filled)

@@ -117,15 +117,14 @@ std::string advice(std::string_view key, const std::vector<std::string_view> &kn
 
 } // namespace
 
-std::string words_of_unknown_keys(const std::vector<std::string_view> &unknown,
+std::string words_of_unknown_keys(const std::vector<std::string_view> &unknown, std::size_t count,
 				  const std::vector<std::string_view> &known)
 {
-	constexpr std::size_t shown_count = 5;
 	std::string out = text("unknown key: ", advice(unknown.front(), known));
-	for (std::size_t i = 1; i < std::min(unknown.size(), shown_count); i++)
+	for (std::size_t i = 1; i < unknown.size(); i++)
 		out += text("; also unknown: ", quoted(unknown[i]), ": ", advice(unknown[i], known));
-	if (unknown.size() > shown_count)
-		out += text("; and ", unknown.size() - shown_count, " more");
+	if (count > unknown.size())
+		out += text("; and ", count - unknown.size(), " more");
 	return out;
 }
 

@@ -5,34 +5,10 @@
 #include <limits>
 #include <memory>
 #include <new>
-#include <vector>
 
 namespace neuwerk::policy {
 
 static_assert(sizeof(Node) == 16);
-
-namespace {
-
-// Keys and values alternate in the result. A `value` of nullptr removes the key.
-Node with_changed_member(const Node &object, std::string_view key, const Node *value)
-{
-	std::vector<Node> members;
-	members.reserve(2 * object.keys().size() + 2);
-	for (std::size_t i = 0; i < object.keys().size(); i++) {
-		const bool is_changed = object.keys()[i].text() == key;
-		if (!is_changed || value)
-			members.insert(members.end(),
-				       {object.keys()[i],
-					is_changed ? *std::exchange(value, nullptr) : object.items()[i]});
-	}
-	if (value)
-		members.insert(members.end(), {Node::of_text(key), *value});
-	Node changed = Node::of_members(members);
-	changed.set_line(object.line());
-	return changed;
-}
-
-} // namespace
 
 Node Node::of_boolean(bool value)
 {
@@ -72,27 +48,27 @@ Node Node::of_text(std::string_view value)
 
 Node Node::of_items(std::span<const Node> items)
 {
-	return collection(Kind::array, items);
+	return collection(Kind::array, items.size(), [&](std::size_t at) { return items[at]; });
 }
 
 Node Node::of_members(std::span<const Node> members)
 {
-	return collection(Kind::object, members);
+	const std::size_t count = members.size() / 2;
+	return collection(Kind::object, 2 * count, [&](std::size_t at) {
+		return members[at < count ? 2 * at : 2 * (at - count) + 1];
+	});
 }
 
-Node Node::collection(Kind kind, std::span<const Node> children)
+template <typename ChildAt>
+Node Node::collection(Kind kind, std::size_t count, const ChildAt &child_at)
 {
 	Node node;
 	node.head_.kind = kind;
 	std::size_t height = 0;
-	if (!children.empty()) {
-		auto *const slots = static_cast<Node *>(node.allocate(children.size(), sizeof(Node)));
-		for (std::size_t i = 0; i < children.size(); i++) {
-			const std::size_t slot =
-				kind == Kind::array ? i : i / 2 + i % 2 * (children.size() / 2);
-			std::construct_at(slots + slot, children[i]);
-			height = std::max(height, children[i].height());
-		}
+	if (count != 0) {
+		auto *const slots = static_cast<Node *>(node.allocate(count, sizeof(Node)));
+		for (std::size_t at = 0; at < count; at++)
+			height = std::max(height, std::construct_at(slots + at, child_at(at))->height());
 	}
 	node.head_.height = static_cast<std::uint8_t>(
 		std::min<std::size_t>(height + 1, std::numeric_limits<std::uint8_t>::max()));
@@ -159,14 +135,33 @@ const Node *member(const Node &object, std::string_view key)
 
 Node with_member(const Node &object, std::string_view key, Node value)
 {
-	if (const Node *old = member(object, key))
+	const std::span<const Node> keys = object.keys(), items = object.items();
+	const Node *old = member(object, key);
+	if (old)
 		value.set_line(old->line());
-	return with_changed_member(object, key, &value);
+	const std::size_t changed = old ? old - items.data() : keys.size(),
+			  count = keys.size() + (old ? 0 : 1);
+	Node copy = Node::collection(Node::Kind::object, 2 * count, [&](std::size_t at) {
+		if (at < count)
+			return at < keys.size() ? keys[at] : Node::of_text(key);
+		return at - count == changed ? value : items[at - count];
+	});
+	copy.set_line(object.line());
+	return copy;
 }
 
 Node without_member(const Node &object, std::string_view key)
 {
-	return with_changed_member(object, key, nullptr);
+	const Node *old = member(object, key);
+	if (!old)
+		return object;
+	const std::size_t removed = old - object.items().data(), count = object.keys().size() - 1;
+	Node copy = Node::collection(Node::Kind::object, 2 * count, [&](std::size_t at) {
+		const std::size_t index = at % count;
+		return (at < count ? object.keys() : object.items())[index < removed ? index : index + 1];
+	});
+	copy.set_line(object.line());
+	return copy;
 }
 
 std::string_view kind_name(Node::Kind kind)

@@ -87,7 +87,12 @@ private:
 		Block *block;
 	};
 
-	[[nodiscard]] static Node collection(Kind kind, std::span<const Node> children);
+	friend Node with_member(const Node &object, std::string_view key, Node value);
+	friend Node without_member(const Node &object, std::string_view key);
+
+	// `child_at` returns the children in the order in which they are stored.
+	template <typename ChildAt>
+	[[nodiscard]] static Node collection(Kind kind, std::size_t count, const ChildAt &child_at);
 	[[nodiscard]] void *allocate(std::size_t count, std::size_t element_bytes);
 	[[nodiscard]] std::span<const Node> children() const;
 	void release() noexcept;
