@@ -88,6 +88,13 @@ class PortSettings(unittest.TestCase):
         self.assertEqual(appliance.ctl("status")["mode_reason"], "inside is a veth whose peer may not accept frames from XDP")
         self.assertIn(" 3 received", appliance.client.run("ping", "-c", "3", "-i", "0.05", FAR).stdout)
 
+    def test_auto_mode_follows_a_veth_peer_that_loses_gro(self):
+        appliance = self.prepare("peer", "auto", "true")
+        self.serve()
+        appliance.client.run("ethtool", "-K", "eth0", "gro", "off", check=True)
+        eventually(lambda: "inside is a veth" in appliance.ctl("status")["mode_reason"], "generic mode")
+        eventually(lambda: appliance.client.run("ping", "-c", "1", "-W", "1", FAR).returncode == 0, "traffic passes")
+
     def test_the_parent_of_a_macvlan_port_does_not_take_its_traffic(self):
         appliance = self.prepare("macvlan", "auto", """
             ip -n $gate address flush dev inside; ip -n $gate link set inside down; ip -n $gate link set inside name parent up

@@ -174,6 +174,10 @@ std::optional<Nic> inspect_nic(const std::string &name, const std::optional<Nic>
 	const ethtool_channels channels = read_channels(device);
 	nic.channels = {channels.rx_count, channels.tx_count, channels.combined_count};
 	nic.channels_max = {channels.max_rx, channels.max_tx, channels.max_combined};
+	if (is_known && nic.driver == "veth" &&
+	    nic.is_running) // Its features follow the settings of its peer.
+		if (const auto xdp = xdp_features(index))
+			nic.xdp = xdp;
 	if (is_known)
 		return nic;
 	if (ethtool_drvinfo driver{.cmd = ETHTOOL_GDRVINFO}; device.ethtool(&driver))

@@ -63,6 +63,11 @@ bool Port::inspect()
 	if (nic_ && nic_->index != now->index) {
 		old_settings_.clear();
 		is_lro_stuck_ = false;
+	} else if (nic_ && now->driver == "veth" && kind_ != ProgramKind::generic && nic_->xdp && now->xdp &&
+		   nic_->xdp->transmits && !now->xdp->transmits) {
+		log::warning(
+			text("interface ", now->name,
+			     ": its peer no longer accepts frames from XDP: native mode needs GRO there"));
 	}
 	nic_ = std::move(now);
 	return true;
