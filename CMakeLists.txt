@@ -49,7 +49,7 @@ include(cmake/cargo.cmake)
 enable_testing()
 
 add_subdirectory(bpf)
-foreach(room base yaml records model policy tls names storage crypto consensus state cluster distribution tunnel fabric identity observe api migration dataplane daemon)
+foreach(room base yaml records model hosts policy tls names storage crypto consensus state cluster distribution tunnel fabric identity observe api migration dataplane daemon)
 	if(EXISTS ${CMAKE_SOURCE_DIR}/userspace/${room}/CMakeLists.txt)
 		add_subdirectory(userspace/${room})
 	endif()

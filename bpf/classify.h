@@ -200,13 +200,12 @@ NW_ENV_GLOBAL __u32 nw_audit_pass(const struct nw_question *question)
 
 // The index of the decision, or NW_NO_DECISION. Grants are asked from here and not from the calls above: on
 // Linux 6.1 the stack has no room for that.
-NW_STEP __u32 nw_classify(struct nw_question *question, __u32 root)
+NW_STEP __u32 nw_classify(struct nw_question *question, __u32 root, const struct nw_tuple *tuple)
 {
-	__u32 destination = question->value[NW_FIELD_DESTINATION];
 	__u32 index = root == NW_REF_FOREST ? nw_enter_forest(question) : nw_descend(question, root);
 	const struct nw_decision *decision = nw_asked_decision(question, index);
 	if (decision && decision->flags & NW_DECISION_HAS_GRANTS)
-		index = nw_asked_grants(question, index, destination);
+		index = nw_asked_grants(question, index, tuple);
 	if (root != NW_REF_FOREST)
 		return index;
 	index = nw_earlier(question, index, question->order);

@@ -75,7 +75,7 @@ NW_STEP enum nw_verdict nw_walk_policy(struct nw_passage *passage, const struct 
 	} else if (nw_is_ipv6_address(&tuple->source)) { // the policy knows no such source
 		return NW_VERDICT_dropped_external_source;
 	}
-	passage->decision = nw_classify(&question, root);
+	passage->decision = nw_classify(&question, root, tuple);
 	passage->audit = question.audit;
 	const struct nw_decision *decision = nw_decision_of(passage->config, generation, passage->decision);
 	return decision ? (enum nw_verdict)decision->verdict : NW_VERDICT_dropped_no_policy;

@@ -8,6 +8,39 @@
 
 enum { NW_GRANT_SEARCH_STEPS = 24 }; // halvings: more decisions than a half holds
 
+// The slot of a word within its half; NW_GRANT_SLOTS if the word is absent.
+NW_ENV_GLOBAL __u32 nw_find_word(__u64 wanted, __u32 first_slot, __u64 seed)
+{
+	__u32 slot = nw_grant_home(wanted, seed);
+	for (__u32 i = 0; i < NW_GRANT_PROBE_SLOTS; i++) {
+		const __u64 *place = nw_env_grant(first_slot + slot);
+		__u64 word = place ? nw_load(place) : (__u64)NW_GRANT_UNUSED;
+		if (word == wanted)
+			return slot;
+		if (word == NW_GRANT_UNUSED)
+			break;
+		slot = (slot + 1) & (NW_GRANT_SLOTS - 1);
+	}
+	return NW_GRANT_SLOTS;
+}
+
+// The destination as grants hold it. An unknown IPv6 address gets a number that no grant has. The second hash
+// keeps a client from finding a collision by trying the addresses of a /64.
+NW_ENV_GLOBAL __u32 nw_grant_address(const struct nw_tuple *tuple, __u32 half)
+{
+	const struct nw_config *config = nw_env_config();
+	if (!tuple || !config)
+		return NW_GRANT_IPV6_FIRST + NW_GRANT_SLOTS;
+	if (!nw_is_ipv6_address(&tuple->destination))
+		return NW_HOST32(tuple->destination.word_be[3]);
+	__u64 seed = config->hash_seed;
+	__u32 first_slot = half ? NW_GRANT_SLOTS : 0;
+	__u32 slot = nw_find_word(nw_ipv6_word(&tuple->destination, ~seed), first_slot, seed);
+	if (slot != NW_GRANT_SLOTS)
+		slot = nw_find_word(nw_ipv6_word(&tuple->destination, seed), first_slot, seed);
+	return NW_GRANT_IPV6_FIRST + slot;
+}
+
 // The first decision from `first` on that is of another group, or of this set or a later one; `end`: none.
 // `wanted` is the lower half of a word. Twice the index, and one more where it is of exactly this set.
 NW_ENV_GLOBAL __u32 nw_seek_set(__u32 first, __u32 end, __u32 wanted)
@@ -65,6 +98,7 @@ NW_ENV_GLOBAL __u32 nw_granted(__u32 head, __u32 half, __u32 address)
 			(nw_seek_set(first, base + link->audit_rule, (__u32)key) + 1) / 2; // of this group
 		__u32 found = nw_seek_grant(
 			first, end, key, nw_grant_home(key, config->hash_seed) | (half ? NW_GRANT_SLOTS : 0));
+		found = nw_env_first_denial(first, found, key, half ? NW_GRANT_SLOTS : 0);
 		if (found < end)
 			return found - base;
 		first = end;

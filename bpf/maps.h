@@ -125,6 +125,11 @@ NW_ENV bool nw_env_takes_grant(__u64 word, __u32 first_slot)
 	return true;
 }
 
+NW_ENV __u32 nw_env_first_denial(__u32 first, __u32 end, __u64 key, __u32 first_slot)
+{
+	return end;
+}
+
 const volatile __u32 nw_segment_bits; // a segment of the flow table has 2^n lines
 
 NW_ENV struct nw_flow_line *nw_env_flow_line(__u32 index)

@@ -16,9 +16,10 @@ NW_STEP const struct nw_decision *nw_asked_decision(const struct nw_question *qu
 	return index == NW_NO_DECISION ? 0 : nw_env_decision(question->first_decision + index);
 }
 
-NW_STEP __u32 nw_asked_grants(const struct nw_question *question, __u32 head, __u32 destination)
+NW_STEP __u32 nw_asked_grants(const struct nw_question *question, __u32 head, const struct nw_tuple *tuple)
 {
-	return nw_granted(head, question->first_decision != 0, destination);
+	__u32 half = question->first_decision != 0;
+	return nw_granted(head, half, nw_grant_address(tuple, half));
 }
 
 #include "classify.h"

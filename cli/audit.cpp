@@ -40,12 +40,14 @@ Result<> list_findings(const Session &session)
 {
 	const Words &words = session.words;
 	Query query("/api/v1/audit/findings");
-	for (const std::string &type : words.all("--type"))
-		query.add("finding_type", type);
-	for (const std::string &group : words.all("--group"))
-		query.add("source_group", group);
-	for (const std::string &policy : words.all("--policy-id"))
-		query.add("policy_id", policy);
+	for (const auto &[option, key] : {std::pair{"--type", "finding_type"},
+					  {"--group", "source_group"},
+					  {"--policy-id", "policy_id"},
+					  {"--from", "src_cidr"},
+					  {"--name", "host"},
+					  {"--port", "dst_port"}})
+		for (const std::string &value : words.all(option))
+			query.add(key, value);
 	const auto range = range_of(words, session.world.now_s());
 	if (!range)
 		return tl::unexpected(range.error());
@@ -117,26 +119,31 @@ std::vector<Command> audit_commands()
 	return {
 		{.words = "audit list",
 		 .help = "List denied and audited traffic, newest first",
-		 .options = {{.name = "--type",
-			      .value = "TYPE",
-			      .help = "Filter by type (repeatable)",
-			      .choices = {"dns_deny", "l4_deny", "tls_deny", "icmp_deny", "auth_sso",
-					  "nat_exhausted", "admission_deny"},
-			      .repeated = true},
-			     filter("--group", "GROUP", "Filter by source group (repeatable)"),
-			     filter("--policy-id", "UUID", "Filter by policy ID (repeatable)"),
-			     {.name = "--days", .value = "DAYS", .help = "Only the last DAYS days"},
-			     {.name = "--since",
-			      .value = "TIME",
-			      .help = "Start time, such as 1h, 2026-12-20 or '2026-12-20 14:30'"},
-			     {.name = "--until", .value = "TIME", .help = "End time, written like --since"},
-			     {.name = "-n,--limit",
-			      .value = "LIMIT",
-			      .help = "Maximum number of findings (default 500)",
-			      .max = 10000,
-			      .min = 1}},
+		 .options = with_traffic_filters(
+			 {{.name = "--type",
+			   .value = "TYPE",
+			   .help = "Filter by type (repeatable)",
+			   .choices = {"dns_deny", "l4_deny", "tls_deny", "icmp_deny", "auth_sso",
+				       "nat_exhausted", "admission_deny"},
+			   .repeated = true},
+			  filter("--group", "GROUP", "Filter by source group (repeatable)"),
+			  filter("--policy-id", "UUID", "Filter by policy ID (repeatable)"),
+			  {.name = "--days", .value = "DAYS", .help = "Only the last DAYS days"},
+			  {.name = "--since",
+			   .value = "TIME",
+			   .help = "Start time, such as 1h, 2026-12-20 or '2026-12-20 14:30'"},
+			  {.name = "--until", .value = "TIME", .help = "End time, written like --since"},
+			  {.name = "-n,--limit",
+			   .value = "LIMIT",
+			   .help = "Maximum number of findings (default 500)",
+			   .max = 10000,
+			   .min = 1}}),
 		 .run = [](Session &session) { return list_findings(session); },
 		 .check = [](const Words &words) -> Result<> {
+			 for (const std::string &source : words.all("--from"))
+				 if (parse_time_s(source, 0))
+					 return fail(ErrorKind::invalid_argument,
+						     "--from takes an address: did you mean `--since`?");
 			 if (words.has("--days") && words.has("--since"))
 				 return fail(ErrorKind::invalid_argument,
 					     "--days and --since are mutually exclusive");

@@ -1,31 +1,44 @@
 // neuwerkctl events: what happens, as it happens.
 #include "base/address.h"
 #include "base/text.h"
-#include "client/client.h"
+#include "hosts/syntax/entry.h"
 #include "nouns.h"
 
 namespace neuwerk::cli {
 
 namespace {
 
-constexpr std::uint32_t no_rule = 0xffffffff;
-
-std::string decided_by(const Json &event)
+Result<EventFilter> event_filter(const Words &words)
 {
-	if (event["group_name"].text().empty())
-		return {};
-	std::string words = text("  by ", event["group_name"].text());
-	if (!event["rule_name"].text().empty())
-		words += '/' + event["rule_name"].text();
-	else if (event["rule"].number() != no_rule)
-		words += text("/rule ", event["rule"].number());
-	return words;
+	EventFilter filter{.groups = words.all("--group"),
+			   .ports = words.all("--port"),
+			   .only_denials = words.has("--denied")};
+	Result<> outcome;
+	const auto read = [&](const char *option, auto &out, const auto &parse) {
+		for (const std::string &word : words.all(option))
+			if (const auto value = parse(word))
+				out.push_back(*value);
+			else
+				outcome = fail(ErrorKind::invalid_argument,
+					       text(option, ": ", value.error().what));
+	};
+	read("--from", filter.sources, parse_network);
+	read("--to", filter.destinations, parse_network);
+	read("--name", filter.names, hosts::parse_entry);
+	return outcome.map([&] { return filter; });
 }
 
-// ICMP has no ports.
-std::string endpoint(const Json &address, const Json &port)
+Result<> follow_events(Session &session)
 {
-	return port.number() == 0 ? address.text() : with_port(address.text(), port.number());
+	const EventFilter filter = event_filter(session.words).value();
+	return session.follow("/api/v1/events", [&](const StreamEvent &event) {
+		const auto json = read_event(event, session);
+		if (json && filter.matches(*json))
+			return render_event(*json, session.style);
+		if (json && (*json)["lost"].number() != 0)
+			session.warn(text((*json)["lost"].number(), " events were lost"));
+		return std::string();
+	});
 }
 
 } // namespace
@@ -40,51 +53,38 @@ std::optional<Json> read_event(const StreamEvent &event, const Session &session)
 	return std::move(*json);
 }
 
-std::string render_event(const Json &event, const Style &style)
+std::vector<Option> with_traffic_filters(std::vector<Option> options)
 {
-	if (style.format == Format::yaml)
-		return "---\n" + structured(event, Format::yaml);
-	if (style.format != Format::table)
-		return structured(event, Format::jsonl); // a stream has no closing bracket
-	std::string line;
-	if (event["lost"].number() > 0)
-		line += red(text("(", event["lost"].number(), " events lost)"), style) + '\n';
-	if (const std::string time = event["time"].text(); !time.empty())
-		line += time + "  ";
-	const std::string kind = event["kind"].text();
-	const bool is_denial = kind == "denied" || kind == "flow_denied";
-	line += is_denial ? red(kind, style) : kind;
-	const std::string protocol = protocol_name(event["protocol"]);
-	line += text("  ", protocol, ' ', endpoint(event["source_address"], event["source_port"]), " -> ",
-		     endpoint(event["destination_address"], event["destination_port"]));
-	if (protocol.starts_with("icmp") && event["icmp_type"].number() != 0)
-		line += text(" type ", event["icmp_type"].number(), " code ", event["icmp_code"].number());
-	if (event["external_port"].number() != 0)
-		line += text("  as port ", event["external_port"].number());
-	line += decided_by(event);
-	if (kind == "name_mismatch")
-		line += text("  '", event["server_name"].text(), "'  ", event["verdict"].text());
-	if (is_denial && !event["verdict"].text().empty())
-		line += "  " + event["verdict"].text();
-	if (const std::string reason = event["reason"].text(); !reason.empty() && reason != "none")
-		line += "  " + reason;
-	return line + text("  (generation ", event["generation"].number(), ")\n");
+	options.push_back({.name = "--from",
+			   .value = "NETWORK",
+			   .help = "Filter by client address or network (repeatable)",
+			   .repeated = true});
+	options.push_back({.name = "--name",
+			   .value = "HOST",
+			   .help = "Filter by hostname or wildcard (repeatable)",
+			   .repeated = true});
+	options.push_back({.name = "--port",
+			   .value = "PORT",
+			   .help = "Filter by destination port (repeatable)",
+			   .max = 65535,
+			   .repeated = true});
+	return options;
 }
 
 std::vector<Command> events_commands()
 {
-	return {
-		{.words = "events",
+	const std::vector<Option> options{
+		count_option(),
+		{.name = "--denied", .help = "Omit the start and end of flows"},
+		{.name = "--group", .value = "GROUP", .help = "Filter by source group"},
+		{.name = "--to", .value = "NETWORK", .help = "Filter by destination address or network"}};
+	return {{.words = "events",
 		 .help = "Stream denials and flow events",
-		 .options = {count_option()},
-		 .run =
-			 [](Session &session) {
-				 return session.follow("/api/v1/events", [&](const StreamEvent &event) {
-					 const auto json = read_event(event, session);
-					 return json ? render_event(*json, session.style) : std::string();
-				 });
-			 }},
-	};
+		 .options = with_traffic_filters(options),
+		 .run = follow_events,
+		 .check = [](const Words &words) {
+			 return event_filter(words).map([](const EventFilter &) {});
+		 }}};
 }
 
 } // namespace neuwerk::cli

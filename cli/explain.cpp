@@ -3,6 +3,7 @@
 
 #include "base/address.h"
 #include "base/text.h"
+#include "hosts/syntax/entry.h"
 
 namespace neuwerk::cli {
 
@@ -12,10 +13,9 @@ Result<> check(const Words &words)
 {
 	if (const auto from = parse_address(words.get("--from")); !from)
 		return fail(ErrorKind::invalid_argument, text("--from: ", from.error().what));
-	if (const auto to = parse_address(words.get("--to")); !to)
-		return fail(
-			ErrorKind::invalid_argument,
-			text("--to: ", to.error().what, "; for a hostname, use `neuwerkctl dns explain`"));
+	if (const auto to = parse_address(words.get("--to"));
+	    !to && !hosts::looks_like_name(words.get("--to")))
+		return fail(ErrorKind::invalid_argument, text("--to: ", to.error().what));
 	const std::string protocol = words.get("--proto");
 	if (const auto number = parse_protocol(protocol); !number)
 		return fail(ErrorKind::invalid_argument, text("--proto: ", number.error().what));
@@ -62,7 +62,7 @@ std::vector<Command> explain_commands()
 				      .required = true},
 				     {.name = "--to",
 				      .value = "ADDRESS",
-				      .help = "Destination IP address; for a hostname, use `dns explain`",
+				      .help = "Destination IP address or hostname",
 				      .required = true},
 				     {.name = "--proto",
 				      .value = "PROTOCOL",

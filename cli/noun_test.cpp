@@ -183,9 +183,10 @@ TEST_CASE("findings are filtered by the server, and a node that is missing is na
 	CHECK(ctl.requests.back().path ==
 	      "/api/v1/audit/findings?finding_type=l4_deny&finding_type=icmp_deny&"
 	      "source_group=a%20b&since=1699913600");
-	CHECK(ctl.out ==
-	      "LAST SEEN             COUNT  TYPE               SOURCE GROUP  RULE       TO          PROTO\n"
-	      "2023-11-14T22:13:20Z      3  l4_deny (audited)  clients       (default)  1.2.3.4:25  tcp\n");
+	CHECK(ctl.out == "LAST SEEN             COUNT  TYPE               SOURCE GROUP  RULE       FROM  "
+			 "NAME  TO          PROTO\n"
+			 "2023-11-14T22:13:20Z      3  l4_deny (audited)  clients       (default)  -     -   "
+			 "  1.2.3.4:25  tcp\n");
 	CHECK(ctl.error == "neuwerkctl: warning: node 2 did not answer: timed out\n");
 }
 

@@ -63,7 +63,8 @@ namespace neuwerk::cli {
 [[nodiscard]] std::string render_counters(const Json &counters, bool all, const Style &style);
 // nullopt: not JSON. For people, an event without a time of day has that of its arrival.
 [[nodiscard]] std::optional<Json> read_event(const StreamEvent &event, const Session &session);
-[[nodiscard]] std::string render_event(const Json &event, const Style &style);
+// --from, --name and --port
+[[nodiscard]] std::vector<Option> with_traffic_filters(std::vector<Option> options);
 
 // The completion script of a shell (bash, zsh, fish), made from the table of commands.
 [[nodiscard]] std::string completion_of(const std::string &shell);

@@ -12,12 +12,43 @@ namespace {
 Result<> get(const Session &session)
 {
 	const std::string revision = session.words.get("--revision");
-	const Format format = session.is_table() ? Format::json : session.style.format;
-	if (revision.empty())
-		return session.show(policy_path,
-				    [&](const Json &document) { return structured(document, format); });
-	return session.show(text(policy_path, "/history/", revision),
-			    [&](const Json &record) { return structured(record["document"], format); });
+	Query query(revision.empty() ? policy_path : text(policy_path, "/history/", revision));
+	query.add("format", session.is_table() || session.style.format == Format::yaml ? "source" : "");
+	return session.client().get(query.path()).map([&](const Answer &answer) {
+		if (answer.json.is_null())
+			session.print(answer.response.body);
+		else if (!session.is_table())
+			session.print(structured(answer.json, session.style.format));
+		else
+			session.print(structured(answer.json["document"].is_null() ? answer.json
+										   : answer.json["document"],
+						 Format::json));
+	});
+}
+
+Result<> upgrade(const Session &session)
+{
+	const std::string file = session.words.get("FILE");
+	const auto read = read_file(session.world, file);
+	if (!read)
+		return tl::unexpected(read.error());
+	const auto upgraded = upgrade_policy(*read);
+	if (!upgraded)
+		return fail(upgraded.error().kind, text(file, ": ", upgraded.error().what));
+	for (const std::string &warning : upgraded->warnings)
+		session.warn(warning);
+	if (file == "-")
+		session.print(upgraded->document);
+	else
+		session.done(upgraded->difference +
+				     text(file, ": patterns converted: ", upgraded->rule_count),
+			     Json::object({{"difference", upgraded->difference}}));
+	if (file == "-" || upgraded->rule_count == 0 || session.words.has("--dry-run"))
+		return {};
+	return replace_file(*session.world.files, file, upgraded->document).map([&] {
+		session.note("the file is rewritten. A hosts rule decides at its position, and only for its "
+			     "own ports: review `neuwerkctl policy diff`");
+	});
 }
 
 Result<> diff(const Session &session)
@@ -118,6 +149,11 @@ std::vector<Command> policy_review_commands()
 			      .help = "JSON or YAML file, or - for stdin (default: the current policy)",
 			      .is_file = true}},
 		 .run = [](Session &session) { return test(session); }},
+		{.words = "policy upgrade",
+		 .help = "Rewrite the dns_hostname rules of a file to hosts, and show the changes",
+		 .options = {{.name = "--dry-run", .help = "Only show the changes"}, policy_file_argument()},
+		 .run = [](Session &session) { return upgrade(session); },
+		 .offline = true},
 		{.words = "policy schema",
 		 .help = "Print the JSON Schema of the policy format",
 		 .run =

@@ -114,8 +114,9 @@ std::string render_status(const Json &status, const Style &style)
 	out += text("snat    ", status["snat"].text(), '\n');
 	const char *lead = "ports   ";
 	for (const Json &port : status["ports"].items()) {
-		out += text(lead, port["interface"].text(), ' ', port["side"].text(), ", mtu ",
-			    port["mtu"].number(), '\n');
+		out += text(lead, port["interface"].text(), ' ', port["side"].text(),
+			    port["mtu"].number() == 0 ? ", missing" : text(", mtu ", port["mtu"].number()),
+			    '\n');
 		lead = "        ";
 	}
 	if (!status["mode"].text().empty())

@@ -72,11 +72,11 @@ groups:
           description: Group dns_queries_total by reason.
 
       - alert: NeuwerkDnsGrantsFilling
-        expr: sum without (source_group) (dp_dns_grants{job="neuwerk"}) > 0.75 * 262144
+        expr: sum without (source_group) (dp_dns_grants{job="neuwerk"}) > 196608
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The DNS grant table is more than 75% full. A full table causes SERVFAIL.
+          summary: The DNS grant table is filling up. A full table evicts grants.
           description: Find the source with neuwerkctl dns grants.
 
       - alert: NeuwerkPolicyNotApplied

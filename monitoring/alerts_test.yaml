@@ -164,7 +164,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: neuwerk, instance: failing, severity: warning}
             exp_annotations:
-              summary: The DNS grant table is more than 75% full. A full table causes SERVFAIL.
+              summary: The DNS grant table is filling up. A full table evicts grants.
               description: Find the source with neuwerkctl dns grants.
       - {alertname: NeuwerkDnsGrantsFilling, eval_time: 12m, exp_alerts: []}
 

@@ -7,10 +7,18 @@
 //	address << 32 | group << 16 | set     the sources of the group may reach the address by this grant set
 //	0xf << 60 | hash of that and a name   and it was answered for this name
 //
-// No address from 240.0.0.0 up is granted, so the two kinds differ.
+// Two more kinds have the prefix 0xf:
+//
+//	hash of address, group and name << 16 | set    a deny rule covers the name; only the poller reads it
+//	hash of an IPv6 address                        the address has two of these, with different seeds
+//
+// No IPv4 address from 224.0.0.0 up is granted. In its words, an IPv6 address is NW_GRANT_IPV6_FIRST plus the
+// slot of its first hash.
 #pragma once
 
 #include <linux/types.h>
+
+#define NW_GRANT_IPV6_FIRST 0xe0000000u
 
 enum {
 	NW_GRANT_SLOTS = 1 << 20,    // of one half

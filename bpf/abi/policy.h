@@ -48,6 +48,8 @@ enum {
 	NW_DECISION_HAS_GRANTS = 1 << 2,
 	NW_DECISION_CHECKS_NAME = 1 << 3, // of a grant: the poller reads the server name of its flows
 	NW_DECISION_ASKS_AUDIT = 1 << 4,  // in a forest: the audit-only pass is a search of its own
+	NW_DECISION_DENIES_NAME =
+		1 << 5, // of a deny rule with hosts: the server name suffices, without a grant
 };
 #define NW_TARGET_GROUP ((__u16)0xfffe)   // DNS to one of dns.target_ips
 #define NW_GRANT_RULE ((__u32)0xfffffffe) // a group's loose grant set
@@ -64,6 +66,13 @@ struct nw_decision {
 	__u32 audit_rule;
 };
 static_assert(sizeof(struct nw_decision) == 16, "pinned layout");
+
+// The last bytes of a half of `policy_nodes`. The index of all match.hosts entries (hosts/hosts.h) lies
+// directly before them. Its values are group << 16 | grant set. Only the poller reads both.
+struct nw_hosts_trailer {
+	__u32 index_bytes;
+	__u32 has_denials; // 1: some decision has NW_DECISION_DENIES_NAME
+};
 
 // The only element of map `policy_active`. Written by neuwerkd alone; the program reads it once per packet.
 // The root reference of half h is root[h]; it is written before the generation that uses it.

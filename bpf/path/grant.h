@@ -43,13 +43,27 @@ NW_STEP __u64 nw_named_word(__u64 word, __u64 name_hash)
 	return nw_grant_mix(name_hash, word) | 0xfull << 60;
 }
 
+// The `name_hash` 0 denies flows without a server name.
+NW_STEP __u64 nw_denial_word(__u64 word, __u64 name_hash)
+{
+	return (nw_named_word(word >> 16, ~name_hash) & ~0xffffull) | (word & 0xffff);
+}
+
+NW_STEP __u64 nw_ipv6_word(const struct nw_address *address, __u64 seed)
+{
+	const __be32 *part = address->word_be;
+	return nw_named_word((__u64)part[2] << 32 | part[3],
+			     nw_grant_mix(seed, (__u64)part[0] << 32 | part[1]));
+}
+
 // Of a line with NW_LINE_BY_NAME: whether the packet begins a connection, or may carry its ClientHello.
 NW_STEP bool nw_may_greet(const struct nw_packet *packet, const struct nw_flow_line *line)
 {
 	if (packet->tcp)
 		return packet->tcp_flags & NW_SEEN_SYN ||
 		       (line->kind & NW_LINE_AWAITS_HELLO &&
-			packet->ip_bytes > NW_IPV4_MIN_BYTES + (packet->tcp->words_and_reserved >> 4) * 4);
+			packet->ip_bytes > (packet->is_ipv6 ? (int)NW_IPV6_BYTES : (int)NW_IPV4_MIN_BYTES) +
+						   (packet->tcp->words_and_reserved >> 4) * 4);
 	if (!packet->udp)
 		return false;
 	struct nw_cursor payload = {(__u8 *)(packet->udp + 1), packet->end};

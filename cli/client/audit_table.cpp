@@ -10,18 +10,30 @@ namespace neuwerk::cli {
 
 namespace {
 
-// What was tried: a name or an address, whatever the finding knows.
-std::string subject_of(const Json &finding)
+std::string hostname_of(const Json &finding)
 {
 	for (const char *key : {"hostname", "sni", "fqdn"})
 		if (const std::string name = finding[key].text(); !name.empty())
 			return name;
+	return "-";
+}
+
+std::string sources_of(const Json &finding)
+{
+	const Json::Array &sources = finding["sample_src_ips"].items();
+	return sources.empty()
+		       ? "-"
+		       : sources[0].text() + (sources.size() > 1 ? text(" +", sources.size() - 1) : "");
+}
+
+std::string destination_of(const Json &finding)
+{
 	std::string words = finding["dst_ip"].text();
 	if (!finding["dst_port"].is_null())
 		words = with_port(words, finding["dst_port"].number());
 	if (!finding["icmp_type"].is_null())
 		words += text(" type ", finding["icmp_type"].text(), " code ", finding["icmp_code"].text());
-	return words;
+	return words.empty() ? "-" : words;
 }
 
 // The first group of each node's UUID, which is enough to find the node in `cluster info`.
@@ -45,8 +57,8 @@ std::string render_findings(const Json &answer, const Style &style)
 	if (answer["items"].items().empty())
 		return "no findings\n";
 	const bool has_several_nodes = answer["nodes_queried"].number() > 1;
-	std::vector<std::string> headings{"LAST SEEN", "COUNT", "TYPE", "SOURCE GROUP",
-					  "RULE",      "TO",    "PROTO"};
+	std::vector<std::string> headings{"LAST SEEN", "COUNT", "TYPE", "SOURCE GROUP", "RULE",
+					  "FROM",      "NAME",  "TO",   "PROTO"};
 	if (has_several_nodes)
 		headings.emplace_back("NODES");
 	Table table(std::move(headings));
@@ -58,7 +70,9 @@ std::string render_findings(const Json &answer, const Style &style)
 			finding["finding_type"].text() + (finding["audited"].truth() ? " (audited)" : ""),
 			finding["source_group"].text(),
 			rule.empty() ? "(default)" : rule,
-			subject_of(finding),
+			sources_of(finding),
+			hostname_of(finding),
+			destination_of(finding),
 			protocol_name(finding["proto"])};
 		if (has_several_nodes)
 			row.push_back(nodes_of(finding));

@@ -74,6 +74,10 @@ std::string render_explanation(const Json &question, const Json &answer, const S
 	if (!answer["audit"].text().empty())
 		out += text("  an audit-mode rule would deny it: ", answer["audit"].text(), '\n');
 	out += text("  verdict     ", answer["verdict"].text(), " (", answer["why"].text(), ")\n");
+	if (const Json &dns = answer["dns"]; !dns["response"].text().empty())
+		out += text("  DNS         ",
+			    dns[dns["address"].text().empty() ? "response" : "address"].text(), " (",
+			    dns["why"].text(), ")\n");
 	out += answer["generation"].number() == 0
 		       ? "  generation  none\n"
 		       : text("  generation  ", answer["generation"].number(), '\n');
@@ -83,6 +87,9 @@ std::string render_explanation(const Json &question, const Json &answer, const S
 		out += text("  name        ", grant["hostname"].text(), ", resolved ",
 			    grant["answered_at"].text(), ", until ", grant["until"].text(),
 			    grant["in_use"].truth() ? " or until its last flow ends\n" : "\n");
+	for (const Json &grant : answer["expired_grants"].items())
+		out += text("  expired     ", grant["hostname"].text(), ", resolved ",
+			    grant["answered_at"].text(), ": the client must resolve it again\n");
 	return out + way_of(answer);
 }
 
@@ -103,6 +110,13 @@ std::string render_name(const Json &answer, const Style &style)
 			       "\n  ", answer["why"].text(), '\n');
 	if (answer["audited"].truth())
 		out += "  audit mode: the policy would deny this, but the denial is only reported\n";
+	for (const Json &alias : answer["aliases"].items())
+		out += text("  alias       ", alias.text(), '\n');
+	std::string response = answer["response"].text();
+	for (const Json &address : answer["addresses"].items())
+		response += ' ' + address.text();
+	if (!response.empty())
+		out += text("  response    ", response, '\n');
 	if (!answer["served"].truth())
 		out += "  the DNS proxy is disabled on this node: dns.upstreams is not set\n";
 	return out + (answer["allowed"].truth()

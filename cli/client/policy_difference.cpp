@@ -7,18 +7,13 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 
 namespace neuwerk::cli {
 
 namespace {
 
 constexpr std::size_t list_limit_count = 6; // of a list of values on one line
-
-bool contains(const Json &list, const Json &value)
-{
-	return std::ranges::any_of(list.items(),
-				   [&](const Json &each) { return each.text() == value.text(); });
-}
 
 // "80, 443, 8000-8080 and 12 more"
 std::string enumeration(const Json::Array &values)
@@ -47,9 +42,12 @@ std::string change_words(const Json &from, const Json &to)
 	if (!are_lists || std::max(from.items().size(), to.items().size()) <= list_limit_count)
 		return text(value_words(from), " => ", value_words(to));
 	const auto missing_in = [](const Json &other, const Json &list) {
+		std::set<std::string> known;
+		for (const Json &value : other.items())
+			known.insert(value.text());
 		Json::Array missing;
 		for (const Json &value : list.items())
-			if (!contains(other, value))
+			if (!known.contains(value.text()))
 				missing.push_back(value);
 		return enumeration(missing);
 	};
@@ -89,8 +87,9 @@ std::string packet_words(const Json &packet)
 		return has_ports(protocol) ? with_port(packet[address].text(), packet[port].number())
 					   : packet[address].text();
 	};
-	std::string words = text(protocol, ' ', end("source", "source_port"), " -> ",
-				 end("destination", "destination_port"));
+	std::string words =
+		text(protocol, ' ', end("source", "source_port"), " -> ",
+		     end(packet["hostname"].is_null() ? "destination" : "hostname", "destination_port"));
 	if (protocol.starts_with("icmp"))
 		words += text(" type ", packet["icmp_type"].text(), " code ", packet["icmp_code"].text());
 	return words;
@@ -108,8 +107,9 @@ std::string match_words(const Json &match)
 	struct Selector {
 		std::string_view key, words;
 	};
-	constexpr std::array<Selector, 7> selectors{{{"proto", ""},
+	constexpr std::array<Selector, 8> selectors{{{"proto", ""},
 						     {"dst_cidrs", "to "},
+						     {"hosts", "to "},
 						     {"src_ports", "from port "},
 						     {"dst_ports", "port "},
 						     {"icmp_types", "type "},

@@ -55,7 +55,7 @@ demo_policy() {
 		      - {id: speed-test, action: ${1:-allow}, match: {proto: tcp, dst_ports: [5201, 5202]}}
 		      - {id: ping, action: allow, match: {dst_ips: [198.51.100.10], proto: icmp, icmp_types: [8], icmp_codes: [0]}}
 		      - {id: old-service, mode: audit, action: deny, match: {proto: tcp, dst_ports: [8000]}}
-		      - {id: shop, action: allow, match_dns_binding: strict, match: {dns_hostname: '^shop\.example$', proto: tcp, dst_ports: [80]}}
+		      - {id: shop, action: allow, match: {hosts: [shop.example], proto: tcp, dst_ports: [80]}}
 	YAML
 }
 

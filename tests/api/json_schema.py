@@ -4,7 +4,13 @@ from ipaddress import IPv4Address, IPv6Address
 from uuid import UUID
 
 PYTHON_TYPES = {"object": dict, "array": list, "string": str, "boolean": bool, "null": type(None)}
-FORMATS = {"ipv4": IPv4Address, "ipv6": IPv6Address, "uuid": UUID, "regex": re.compile}  # raise ValueError; others are for the reader only
+
+def hostname(text):
+    if not re.fullmatch(r"(?![\d.]+$)[\w-]+(\.[\w-]+)*\.?", text):
+        raise ValueError(text)
+
+
+FORMATS = {"idn-hostname": hostname, "ipv4": IPv4Address, "ipv6": IPv6Address, "uuid": UUID, "regex": re.compile}  # raise ValueError; others are for the reader only
 
 
 def is_of(value, name):

@@ -98,8 +98,8 @@ class Operations(unittest.TestCase):
         self.assertFalse(self.is_open("198.51.100.11", 443))
         self.assertIn("edge.cdn.test", self.resolve("alias.example.org"))
         self.assertTrue(self.is_open("198.51.100.11", 443), "an alias needs no rule for its target")
-        loose = self.machine.type("grep -v match_dns_binding hostnames.yaml | neuwerkctl policy test -")
-        self.assertEqual(loose.code, 3, f"the tests of the policy notice a missing binding: {loose.text}")
+        loose = self.machine.type("sed 's/hosts: .example.com.,//' hostnames.yaml | neuwerkctl policy test -")
+        self.assertEqual(loose.code, 3, f"the tests of the policy notice a rule without its names: {loose.text}")
 
     def test_2_troubleshooting(self) -> None:
         self.await_finding("downloads.example.net", "dig downloads.example.net")
@@ -109,11 +109,11 @@ class Operations(unittest.TestCase):
         self.await_finding("tls_deny", f"curl --max-time 1 --resolve other.test:80:{FAR} https://other.test:80/")
 
     def test_3_the_table_of_patterns(self) -> None:
-        page = (ROOT / "docs/how-to/hostnames.md").read_text()
-        rows = re.findall(r"^\|[^|]+\| `'(.+)'` \|([^|]+)\|([^|]+)\|$", page, re.MULTILINE)
+        page = (ROOT / "docs/reference/dns.md").read_text().partition("## Entries")[2].partition("\n## ")[0]
+        rows = re.findall(r"^\| `'?(.+?)'?` \|[^|]+\|([^|]+)\|([^|]+)\|$", page, re.MULTILINE)
         self.assertGreaterEqual(len(rows), 5)
         groups = [{"id": f"row{number}", "mode": "enforce", "sources": {"ips": [f"10.0.0.{number}"]},
-                   "rules": [{"id": "name", "action": "allow", "match": {"dns_hostname": row[0].replace(r"\|", "|")}}]}
+                   "rules": [{"id": "name", "action": "allow", "match": {"hosts": [row[0]]}}]}
                   for number, row in enumerate(rows, 10)]
         self.machine.path("patterns.json").write_text(json.dumps({"source_groups": groups}))
         self.run_command("neuwerkctl policy apply --yes patterns.json")

@@ -44,9 +44,9 @@ class Host:
             os.close(there)
             os.close(home)
 
-    def socket(self, kind, source=None):
+    def socket(self, kind, source=None, family=socket.AF_INET):
         with self.entered():
-            made = socket.socket(socket.AF_INET, kind)
+            made = socket.socket(family, kind)
         made.settimeout(PATIENCE_S)
         if source:
             made.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)

@@ -24,6 +24,13 @@ POLICY = {"default_policy": "allow", "source_groups": [
     {"id": "clients", "mode": "audit", "sources": {"cidrs": ["10.0.0.0/24"]}, "rules": [
         {"id": "web", "action": "allow", "match": {"proto": "tcp", "dst_ports": [443], "dst_cidrs": ["198.51.100.0/24"]}},
         {"id": "no-audited", "action": "deny", "match": {"proto": "tcp", "dst_ports": [AUDITED_PORT]}}, *FILLER]}]}
+HOSTS_POLICY = """# The first revision keeps this comment.
+source_groups:
+  - id: clients
+    mode: enforce
+    sources: {cidrs: [10.0.0.0/24]}
+    rules: [{id: shop, description: A shop, action: allow, match: {hosts: [.Shop.example], proto: [tcp, udp]}}]
+"""
 READ = ["/policy", "/policy/history", "/service-accounts", "/integrations", "/settings/performance-mode",
         "/settings/threat-intel", "/settings/tls-intercept-ca", "/settings/sso/providers", "/threats/silences", "/local/keys",
         "/secrets"]
@@ -53,7 +60,7 @@ def findings_of(node: Node) -> list[Json]:
 
 def _fill(node: Node) -> dict[str, str]:
     """Writes one of each; the texts of two tokens, a good one and a revoked one."""
-    ask_api(node, "PUT", "/policy", {"default_policy": "deny", "source_groups": []})
+    node.apply(HOSTS_POLICY)
     ask_api(node, "PUT", "/policy", POLICY)
     ask_api(node, "PUT", f"/policy/groups/clients/rules/{EDITED_RULE}",
             {"action": "deny", "match": {"proto": "tcp", "dst_ports": [EDITED_PORT]}})
@@ -100,7 +107,8 @@ def write(folder: Path) -> None:
         _make_finding(node)
         backup = node.directory / "backup.tar"
         subprocess.run(node.ctl_words("cluster", "backup", "--output", backup), check=True)
-        stored = {"answers": answers_of(node), "findings": findings_of(node), "tokens": tokens}
+        stored = {"answers": answers_of(node), "findings": findings_of(node), "tokens": tokens,
+                  "first_yaml": node.ctl_run("policy", "get", "--revision", 1).stdout}
         assert node.stop() == 0
         pack(folder / "backup.tar.xz", backup)
         pack(folder / "data.tar.xz", *state_of(node).iterdir())

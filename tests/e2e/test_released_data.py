@@ -39,6 +39,10 @@ class ReleasedData(ClusterTest):
         self.assertEqual(lost(stored["answers"], answers_of(self.node)), [])
         self.assertEqual(self.node.answer_to(stored["tokens"]["good"]), "200")
         self.assertEqual(self.node.answer_to(stored["tokens"]["revoked"]), "401")
+        if "first_yaml" in stored:
+            self.node.ctl("policy", "rollback", 1)
+            self.assertEqual(self.node.ctl_run("policy", "get").stdout, stored["first_yaml"])
+            self.assertEqual(self.node.explain("www.shop.example", "udp", 443)["rule"], "shop")
         self.node.apply({"default_policy": "allow", "source_groups": []})
 
     def test_a_state_directory_opens_whole(self) -> None:

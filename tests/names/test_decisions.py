@@ -58,9 +58,9 @@ class Decisions(NamesTest):
             self.upstream.add(f"{name}.allowed")
         self.assertEqual([self.resolve(name).rcode for name in ("FoO.AlLoWeD.", "baz.allowed", "bar.allowed")], [OK, OK, NXDOMAIN])
         said = self.appliance.ctl_run("dns", "explain", "BAR.allowed.", "--from", CLIENT).stdout
-        self.assertEqual(said, "bar.allowed\nDENIED\n  denied by rule 'bar' of group 'apps'\n")
+        self.assertEqual(said, "bar.allowed\nDENIED\n  denied by rule 'bar' of group 'apps'\n  response    NXDOMAIN\n")
         self.assertEqual(self.appliance.ctl("dns", "explain", "FoO.allowed", "--from", CLIENT)["rule"], r"^foo\.allowed$")
-        self.assertIn("is no host name", self.appliance.ctl_run("dns", "explain", "https://a.b/", "--from", CLIENT).stderr)
+        self.assertIn("is a URL: write 'a.b'", self.appliance.ctl_run("dns", "explain", "https://a.b/", "--from", CLIENT).stderr)
 
     def test_85_86_groups_keep_to_themselves(self) -> None:
         ssh = {"id": "ssh", "action": "allow", "match": {"proto": "tcp", "dst_ports": [22]}}

@@ -76,6 +76,7 @@ class Two(NamesTest):
         self.first.act = lambda *_: []
         self.upstream.act = lambda asked, answer: [] if b"slow" in asked.lower() else [answer]
         self.learn("first.allowed")
+        eventually(lambda: f"upstream {FAR}:5301 does not answer" in str(self.readiness()), "its timeout has passed")
         self.first.asked.clear()
         with self.appliance.client.socket(socket.SOCK_DGRAM) as waiting:
             waiting.sendto(names.query("slow.allowed"), (names.PROXY, 53))
@@ -106,6 +107,7 @@ class Tls(NamesTest):
             self.assert_open(self.learn(f"secured{number}.allowed"))
         self.assertEqual((wrong.asked, self.upstream.asked, len(right.asked)), ([], [], 5))
         eventually(lambda: "hostname mismatch" in self.readiness()["detail"], "it says why")
+        eventually(lambda: "hostname mismatch" in self.appliance.log(), "the log says why")
 
 
 if __name__ == "__main__":

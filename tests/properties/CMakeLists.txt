@@ -6,4 +6,5 @@ target_link_libraries(nw_properties PUBLIC nw_policy)
 
 if(NOT NW_FUZZ)
 	nw_test(policy_property_test SOURCES edit_property_test.cpp families_property_test.cpp forest_property_test.cpp policy_property_test.cpp slips_property_test.cpp LINK nw_properties)
+	nw_test(hosts_property_test SOURCES hosts_property_test.cpp LINK nw_properties nw_names nw_flows)
 endif()

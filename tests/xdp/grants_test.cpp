@@ -46,7 +46,7 @@ Granted grant_some(const properties::Scenario &scenario, properties::Random &ran
 				static_cast<__u16>(is_loose ? std::uint32_t{NW_GRANT_SET_LOOSE} : pick + 1));
 			if (!random.chance(40) || !words.insert(word).second)
 				continue;
-			REQUIRE(table.add(word, 0));
+			REQUIRE(table.add(word));
 			granted.emplace(packet.destination, group, is_loose ? NW_GRANT_RULE : rules[pick]);
 		}
 	return granted;

@@ -217,7 +217,8 @@ void add_numbers(Routes &routes, Services &services)
 void add_observations(Routes &routes, Services &services)
 {
 	const std::vector<std::string_view> finding_keys = {"policy_id", "finding_type", "source_group",
-							    "since",     "until",        "limit"};
+							    "since",     "until",        "limit",
+							    "src_cidr",  "host",         "dst_port"};
 	const auto add = [&](std::string_view path, bool is_of_all, const Documentation &documentation,
 			     auto handle) {
 		routes.push_back(get(path, Access::user, documentation,

@@ -1,7 +1,7 @@
 // Names: what was answered, what that opened, and what a client would be told.
 #include "api/all_routes.h"
 
-#include "base/host_name.h"
+#include "hosts/syntax/entry.h"
 
 namespace neuwerk::api {
 
@@ -30,8 +30,8 @@ Result<NameFilter> name_filter(const Call &call)
 	const auto parse_limit = [](const std::string &written) {
 		return parse_number(written, grant_limit_max);
 	};
-	return read("name", filter.name, parse_host_name)
-		.and_then([&] { return read("ip", filter.address, parse_ipv4); })
+	return read("name", filter.name, hosts::parse_name)
+		.and_then([&] { return read("ip", filter.address, parse_address); })
 		.and_then([&] { return read("client", filter.client, parse_address); })
 		.and_then([&] { return read("limit", filter.limit, parse_limit); })
 		.map([&] { return filter; });

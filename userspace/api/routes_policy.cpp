@@ -26,7 +26,7 @@ constexpr std::string_view review_schema = R"({"type": "object", "properties": {
 "not_enforceable": {"type": "array", "items": {"type": "string"}, "description": "what a write would refuse"}
 }, "required": ["warnings", "not_enforceable"]})";
 constexpr std::string_view question_schema = R"({"type": "object", "properties": {
-"source": {"type": "string"}, "destination": {"type": "string"},
+"source": {"type": "string"}, "destination": {"type": "string", "description": "an address or a hostname"},
 "protocol": {"type": "string", "description": "tcp, udp, icmp or a number"},
 "source_port": {"type": "integer"}, "destination_port": {"type": "integer"},
 "icmp_type": {"type": "integer"}, "icmp_code": {"type": "integer"}
@@ -36,6 +36,8 @@ constexpr std::string_view explanation_schema = R"({"type": "object", "propertie
 "generation": {"type": "integer"}, "revision": {"type": "integer"}, "group": {"type": "string"},
 "rule": {"type": "string"}, "mode": {"type": "string"}, "audit": {"type": "string"},
 "policy_allows": {"type": "boolean", "description": "without allowed: something else than the policy drops the packet, see why"},
+"dns": {"type": "object", "description": "for a hostname: the response, why, and the address that was evaluated"},
+"expired_grants": {"type": "array", "items": {"$ref": "#/components/schemas/DnsGrant"}},
 "ingress": {"type": "string"}, "egress": {"type": "string"}, "gateway": {"type": "string"},
 "external_address": {"type": "string", "description": "what the outside sees"}}})";
 constexpr std::string_view pair_schema = R"({"description": "two documents or revisions; or one document, which is compared with ?revision=, else with the current policy", "type": "object", "properties": {
@@ -105,14 +107,28 @@ Result<> check_sent(const Request &request)
 	return read ? Result<>{} : tl::unexpected(read.error());
 }
 
+// ?format=source returns the YAML as it was written, if that is known.
+Response record_response(const Call &call, const PolicyRecord &record, std::string json)
+{
+	Response response = call.query_value("format") == "source" && !record.yaml.empty()
+				    ? Response{.body = record.yaml, .content_type = "application/yaml"}
+				    : document_response(std::move(json), wants_yaml(call));
+	add_revision(record, response);
+	return response;
+}
+
+// The sent document as a write would store it.
+Result<std::string> sent_document(Services &services, const Request &request)
+{
+	return check_sent(request).and_then([&] { return services.policies.with_defaults(request.body); });
+}
+
 Response get_policy(Services &services, const Call &call)
 {
 	auto record = services.policies.policy();
 	if (!record)
 		return error_response(record.error());
-	Response response = document_response(std::move(record->document), wants_yaml(call));
-	add_revision(*record, response);
-	return response;
+	return record_response(call, *record, std::move(record->document));
 }
 
 Response put_policy(Services &services, const Call &call)
@@ -172,7 +188,10 @@ Result<std::string> side_of(Services &services, const Body &body, std::string_vi
 		return standing_document(services);
 	if (const auto revision = parse_number(**written, any_revision))
 		return document_at(services, *revision);
-	return (*written)->starts_with('"') ? body.text(key) : std::move(**written);
+	return ((*written)->starts_with('"') ? body.text(key) : std::move(**written))
+		.and_then([&](std::string &&document) {
+			return services.policies.with_defaults(std::move(document));
+		});
 }
 
 Response diff(Services &services, const Call &call)
@@ -197,9 +216,10 @@ Response diff(Services &services, const Call &call)
 	const auto from = asked ? services.policies.policy_at(*revision) : services.policies.policy();
 	if (!from)
 		return error_response(from.error());
-	if (const auto checked = check_sent(call.request); !checked)
-		return error_response(checked.error());
-	Response response = answer(services.appliance.diff_policies(from->document, sent));
+	const auto to = sent_document(services, call.request);
+	if (!to)
+		return error_response(to.error());
+	Response response = answer(services.appliance.diff_policies(from->document, *to));
 	if (response.status == 200)
 		add_revision(*from, response); // that it was compared with
 	return response;
@@ -207,15 +227,10 @@ Response diff(Services &services, const Call &call)
 
 Response test(Services &services, const Call &call)
 {
-	if (!call.request.body.empty()) {
-		const auto checked = check_sent(call.request);
-		return checked ? answer(services.appliance.test_policy(call.request.body))
-			       : error_response(checked.error());
-	}
-	const auto standing = standing_document(services);
-	if (!standing)
-		return error_response(standing.error());
-	return answer(services.appliance.test_policy(*standing));
+	const auto document = call.request.body.empty() ? standing_document(services)
+							: sent_document(services, call.request);
+	return document ? answer(services.appliance.test_policy(*document))
+			: error_response(document.error());
 }
 
 Response history(Services &services)
@@ -240,10 +255,7 @@ Response history_entry(Services &services, const Call &call)
 	// The document goes in as it was stored: its numbers and their order stay.
 	std::string body = json::serialize(object_of(*record));
 	body.back() = ',';
-	Response response =
-		document_response(text(body, "\"document\":", record->document, '}'), wants_yaml(call));
-	add_revision(*record, response);
-	return response;
+	return record_response(call, *record, text(body, "\"document\":", record->document, '}'));
 }
 
 Response roll_back(Services &services, const Call &call)

@@ -328,6 +328,8 @@ std::vector<Schema> all_schemas()
 "hostname": {"type": "string"}, "allowed": {"type": "boolean"}, "audited": {"type": "boolean"}, "why": {"type": "string"},
 "source_group": {"type": "string"}, "rule": {"type": "string"}, "generation": {"type": "integer"},
 "served": {"type": "boolean", "description": "this node has a DNS proxy"},
+"response": {"type": "string", "description": "the response code that the client gets; empty without a proxy"},
+"addresses": {"type": "array", "items": {"type": "string"}}, "aliases": {"type": "array", "items": {"type": "string"}},
 "grants": {"type": "array", "items": {"$ref": "#/components/schemas/DnsGrant"}}, "total": {"type": "integer"}
 }, "required": ["hostname", "allowed", "audited", "why", "source_group", "rule", "generation", "served", "grants", "total"]})"},
 		{"NodeStatus", R"({"type": "object", "description": "NodeStatusReply of control.proto"})"},

@@ -19,7 +19,6 @@ class Dns;
 // Safe from every thread but the control loop's.
 class NodeAppliance final : public api::Appliance, public api::BackupSource {
 public:
-	static constexpr std::size_t diff_example_limit_count = 20;
 	static constexpr Duration stats_age_max = std::chrono::seconds(1);
 
 	struct Parts {

@@ -264,7 +264,9 @@ Result<std::string> NodeAppliance::stats()
 						     both(*counts, NW_VERDICT_dropped_fragment_overlap)},
 		  {"ipv4_ttl_exceeded", both(*counts, NW_VERDICT_dropped_ttl)}}},
 		{"dns", dns_stats(parts_.dns ? parts_.dns->counts() : names::Counts())},
-		{"tls", {{"allow", 0}, {"deny", 0}}},
+		{"tls",
+		 {{"allow", poller ? poller->allowed_names() : 0},
+		  {"deny", poller ? poller->denied_names() : 0}}},
 		{"dhcp", {{"lease_active", false}, {"lease_expiry_epoch", 0}}},
 		{"cluster",
 		 {{"is_leader", false},
@@ -307,7 +309,10 @@ Result<std::string> NodeAppliance::audit_findings(const api::FindingFilter &filt
 							.source_groups = filter.source_groups,
 							.since_s = filter.since_s,
 							.until_s = filter.until_s,
-							.limit = filter.limit});
+							.limit = filter.limit,
+							.sources = filter.sources,
+							.names = filter.names,
+							.ports = filter.ports});
 	if (!findings)
 		return tl::unexpected(findings.error());
 	return observe::to_json(*findings);

@@ -3,6 +3,9 @@
 
 #include "base/address.h"
 #include "base/text.h"
+#include "daemon/dns/dns.h"
+#include "hosts/syntax/entry.h"
+#include "names/rules/connection.h"
 #include "proto/message_json.h"
 
 #include "neuwerk/v1/control.pb.h"
@@ -22,22 +25,14 @@ Result<> check_number(const char *what, std::uint32_t value, std::uint32_t max)
 	return {};
 }
 
-bool looks_like_a_name(const std::string &words)
-{
-	return words.find_first_not_of("0123456789./") != std::string::npos &&
-	       words.find(':') == std::string::npos;
-}
-
 Result<model::Packet> question_of(const v1::ExplainRequest &request)
 {
 	const auto source = parse_address(request.source());
 	if (!source)
 		return fail(ErrorKind::invalid_argument, "source: " + source.error().what);
-	if (looks_like_a_name(request.destination()))
-		return fail(ErrorKind::invalid_argument, text("destination: '", request.destination(),
-							      "' is a hostname: specify one of its "
-							      "addresses, or use `neuwerkctl dns explain`"));
-	const auto destination = parse_address(request.destination());
+	const auto destination = hosts::looks_like_name(request.destination())
+					 ? model::placeholder_for(*source)
+					 : parse_address(request.destination());
 	if (!destination)
 		return fail(ErrorKind::invalid_argument, "destination: " + destination.error().what);
 	const auto protocol = parse_protocol(request.protocol());
@@ -59,7 +54,7 @@ Result<model::Packet> question_of(const v1::ExplainRequest &request)
 }
 
 // `policy_allows` is what the policy says; `allowed` is what happens.
-std::string answer_of(const NamedExplanation &named, boost::json::value grants)
+boost::json::object answer_of(const NamedExplanation &named, boost::json::value grants)
 {
 	const auto &stop = named.way.stop;
 	const nw_verdict judged = named.explanation.verdict, verdict = stop ? stop->verdict : judged;
@@ -89,6 +84,46 @@ std::string answer_of(const NamedExplanation &named, boost::json::value grants)
 	answer["gateway"] = named.way.gateway;
 	answer["external_address"] = named.way.external_address;
 	answer["grants"] = std::move(grants);
+	return answer;
+}
+
+// Resolves the name as the client would, and evaluates the packet to its first address.
+Result<std::string> explain_by_name(Node &node, const Dns *dns, model::Packet packet, const std::string &name)
+{
+	const auto probe = dns ? dns->probe({name, packet.source.is_ipv4()}, packet.source)
+			       : fail(ErrorKind::unavailable, "no policy is active yet");
+	if (!probe)
+		return tl::unexpected(probe.error());
+	const names::NameRules &rules = probe->terms->rules;
+	const bool is_resolved = !probe->addresses.empty();
+	if (is_resolved)
+		packet.destination = probe->addresses.front();
+	std::vector<std::string_view> targets;
+	for (const names::Alias &alias : probe->aliases)
+		targets.push_back(alias.target);
+	const Node::Assumption assumed{probe->terms->generation,
+				       names::grants_for(rules, packet.source, name, targets)};
+	auto named = node.explain(packet, &assumed);
+	if (!named)
+		return tl::unexpected(named.error());
+	const names::NameVerdict &verdict = probe->verdict;
+	if (!verdict.is_allowed && (verdict.is_by_name || allows(named->explanation.verdict))) {
+		named->explanation.verdict =
+			verdict.rule == NW_NO_RULE ? NW_VERDICT_denied_by_group : NW_VERDICT_denied_by_rule;
+		named->group = rules.group_name(verdict.group);
+		named->rule = rules.rule_name(verdict.group, verdict.rule);
+	}
+	if (!is_resolved)
+		named->way = {};
+	boost::json::object answer = answer_of(*named, boost::json::array());
+	if (!is_resolved && answer["allowed"] == true) {
+		answer["allowed"] = false;
+		answer["why"] = dns->is_on() ? "the client gets no address for this name"
+					     : "this node has no DNS proxy: dns.upstreams is not set";
+	}
+	answer["dns"] = {{"response", probe->response},
+			 {"why", probe->explanation()},
+			 {"address", is_resolved ? format_address(packet.destination) : ""}};
 	return boost::json::serialize(answer);
 }
 
@@ -103,11 +138,21 @@ Result<std::string> NodeAppliance::explain(const std::string &question)
 	const auto asked = question_of(request);
 	if (!asked)
 		return tl::unexpected(asked.error());
+	if (hosts::looks_like_name(request.destination())) {
+		const auto name = hosts::parse_name(request.destination());
+		return name ? explain_by_name(parts_.node, parts_.dns, *asked, *name)
+			    : fail(ErrorKind::invalid_argument, "destination: " + name.error().what);
+	}
 	const auto named = parts_.node.explain(*asked);
 	if (!named)
 		return tl::unexpected(named.error());
 	const auto grants = dns_grants({{}, asked->destination, asked->source, explained_grant_limit_count});
-	return answer_of(*named, grants ? boost::json::parse(*grants).at("grants") : boost::json::array());
+	boost::json::object answer =
+		answer_of(*named, grants ? boost::json::parse(*grants).at("grants") : boost::json::array());
+	if (parts_.dns)
+		answer["expired_grants"] =
+			boost::json::parse(parts_.dns->expired_grants(asked->destination, asked->source));
+	return boost::json::serialize(answer);
 }
 
 } // namespace neuwerk::daemon

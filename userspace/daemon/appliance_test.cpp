@@ -1,6 +1,8 @@
 // The appliance as the API asks for it: a corridor, a poller and records in memory, the loop on a thread.
 #include "daemon/appliance.h"
 
+#include "daemon/preview/preview.h"
+
 #include "base/text.h"
 #include "daemon/control/policy_controller_fixture.h"
 #include "daemon/diagnosis/event_streams.h"
@@ -152,9 +154,8 @@ TEST_CASE_FIXTURE(Bench, "a question that is no packet is refused by name")
 	      "destination_port: 70000 is above 65535");
 	CHECK(refusal(R"({"source":"ten","destination":"1.2.3.4","protocol":"tcp"})") ==
 	      "source: 'ten' is not an address such as 192.0.2.1 or 2001:db8::1");
-	CHECK(refusal(R"({"source":"10.0.0.5","destination":"example.com","protocol":"tcp"})") ==
-	      "destination: 'example.com' is a hostname: specify one of its addresses, or use `neuwerkctl "
-	      "dns explain`");
+	CHECK(refusal(R"({"source":"10.0.0.5","destination":"*.example.com","protocol":"tcp"})") ==
+	      "destination: '*.example.com' is a pattern: write one hostname");
 	CHECK(refusal("[").starts_with("invalid json: "));
 }
 
@@ -251,7 +252,7 @@ TEST_CASE_FIXTURE(Bench, "a comparison shows both what opens and what closes, ho
 	CHECK(answer.at("closes") == 1);
 	CHECK_FALSE(answer.at("complete").as_bool());
 	const json::array &examples = answer.at("examples").as_array();
-	REQUIRE(examples.size() == NodeAppliance::diff_example_limit_count);
+	REQUIRE(examples.size() == diff_example_limit_count);
 	CHECK(examples[0].at("from").at("rule") == "a100");
 	CHECK(examples[1].at("to").at("allowed").as_bool());
 
@@ -260,7 +261,7 @@ TEST_CASE_FIXTURE(Bench, "a comparison shows both what opens and what closes, ho
 		std::ranges::count_if(many.at("examples").as_array(), [](const json::value &each) {
 			return each.at("from").at("allowed").as_bool();
 		});
-	CHECK(closing == NodeAppliance::diff_example_limit_count / 2);
+	CHECK(closing == diff_example_limit_count / 2);
 }
 
 TEST_CASE_FIXTURE(Bench, "the tests of a document are run without writing it")

@@ -1,6 +1,7 @@
 // Everything that lives as long as neuwerkd serves.
 #include "daemon/daemon.h"
 
+#include "base/address.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "daemon/daemon_clock.h"
@@ -122,6 +123,8 @@ void Daemon::on_event(v1::Event event, std::uint64_t count)
 	node_.on_event(event, count);
 	tally_.on_event(event, count);
 	observer_->on_event(event, count);
+	if (events_.is_read())
+		event.set_hostname(name_of(parse_address(event.destination_address()).value_or(Address())));
 	events_.publish(event);
 }
 

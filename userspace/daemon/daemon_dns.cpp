@@ -1,7 +1,9 @@
 // Names in this daemon: the proxy follows policy and addresses, and its denials become findings.
 #include "daemon/daemon.h"
 
+#include "base/address.h"
 #include "base/log.h"
+#include "base/timestamps.h"
 #include "daemon/dns/dns.h"
 #include "daemon/gossip/gossip.h"
 
@@ -11,6 +13,21 @@ namespace {
 
 constexpr auto address_period = std::chrono::milliseconds(500);
 
+v1::Event event_of_query(const names::Denial &denial, std::int64_t now_ms)
+{
+	v1::Event event;
+	event.set_kind(denial.is_audited ? "dns_audited" : "dns_denied");
+	event.set_time(format_time(now_ms));
+	event.set_generation(denial.generation);
+	event.set_group(NW_NO_GROUP);
+	event.set_rule(NW_NO_RULE);
+	event.set_group_name(std::string(denial.group));
+	event.set_rule_name(std::string(denial.rule));
+	event.set_source_address(format_address(denial.client));
+	event.set_hostname(denial.name.empty() ? "." : std::string(denial.name));
+	return event;
+}
+
 } // namespace
 
 void Daemon::restore_grants()
@@ -19,6 +36,8 @@ void Daemon::restore_grants()
 		if (is_serving_)
 			observer_->on_name_denied({denial.name, denial.group, denial.rule, denial.client,
 						   denial.type, denial.generation, denial.is_audited});
+		if (events_.is_read())
+			events_.publish(event_of_query(denial, agreed_ms()));
 	};
 	dns_ = std::make_shared<Dns>(Dns::Parts{
 		config_, files_, clock_, enforcer_->shared_memory(), [this] { return agreed_ms(); },

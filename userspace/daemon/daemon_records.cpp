@@ -4,6 +4,7 @@
 #include "base/disk_space.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "daemon/dns/dns.h"
 #include "base/timestamps.h"
 #include "cluster/new_epoch.h"
 #include "daemon/daemon_clock.h"
@@ -288,7 +289,8 @@ void Daemon::open_observer()
 	observation_.emplace(Observation::Parts{.observer = *observer_,
 						.enforcer = *enforcer_,
 						.generations = generations_,
-						.poller = poller_});
+						.poller = poller_,
+						.on_denied = std::bind_front(&Dns::on_denied_packet, dns_)});
 	appliance_.emplace(NodeAppliance::Parts{.node = node_,
 						.observer = *observer_,
 						.clock = clock_,

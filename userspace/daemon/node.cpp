@@ -3,6 +3,7 @@
 
 #include "base/error_codes.h"
 #include "base/text.h"
+#include "policy/grant_sets.h"
 #include "daemon/diagnosis/metrics.h"
 
 #include <boost/json.hpp>
@@ -167,15 +168,28 @@ Result<Counts> Node::counts()
 	});
 }
 
-Result<NamedExplanation> Node::ask_policy(const model::Packet &question, std::optional<std::uint32_t> port)
+Result<NamedExplanation> Node::ask_policy(const model::Packet &question, std::optional<std::uint32_t> port,
+					  const Assumption *assumed)
 {
 	bool is_built_in = false;
-	const auto explanation = parts_.loop.call([&] {
+	std::optional<policy::CompiledPolicy> tables;
+	auto explanation = parts_.loop.call([&] {
+		tables = parts_.control.enforced_tables();
 		is_built_in = is_unwritten(true);
 		return port ? parts_.enforcer.explain_on(*port, question) : parts_.enforcer.explain(question);
 	});
 	if (!explanation)
 		return tl::unexpected(explanation.error());
+	if (assumed && explanation->decided) {
+		if (!tables || assumed->generation != explanation->generation)
+			return fail(ErrorKind::unavailable, "the policy has just changed: try again");
+		const bool was_allowed = explanation->decision.verdict == NW_VERDICT_forwarded_in_xdp;
+		explanation->decision = policy::walk(*tables, question, assumed->is_granted);
+		if (explanation->decision.verdict != NW_VERDICT_forwarded_in_xdp)
+			explanation->verdict = static_cast<nw_verdict>(explanation->decision.verdict);
+		else if (!was_allowed)
+			explanation->verdict = NW_VERDICT_handed_to_poller;
+	}
 	NamedExplanation named{*explanation, {}, {}, {}};
 	named.revision = parts_.generations.origin(explanation->generation).revision;
 	named.is_unwritten = is_built_in;
@@ -195,13 +209,13 @@ Result<NamedExplanation> Node::ask_policy(const model::Packet &question, std::op
 	return named;
 }
 
-Result<NamedExplanation> Node::explain(const model::Packet &question)
+Result<NamedExplanation> Node::explain(const model::Packet &question, const Assumption *assumed)
 {
 	const auto facts = parts_.read_facts();
 	if (!facts)
 		return tl::unexpected(facts.error());
 	const Grounds grounds{parts_.control.config().dataplane, *facts, parts_.routes, gateways_};
-	auto named = ask_policy(question, host_ingress(question, grounds));
+	auto named = ask_policy(question, host_ingress(question, grounds), assumed);
 	if (!named)
 		return named;
 	auto way = way_in(question, grounds);
@@ -283,7 +297,9 @@ HttpReply Node::metrics()
 					   .events_lost = now->poller->events_lost(),
 					   .unresolved_next_hops = now->poller->unresolved_next_hops(),
 					   .translated_flows = snat_use(*now->poller).translated_flows,
-					   .nat_port_utilization = snat_use(*now->poller).utilization};
+					   .nat_port_utilization = snat_use(*now->poller).utilization,
+					   .allowed_names = now->poller->allowed_names(),
+					   .denied_names = now->poller->denied_names()};
 	if (parts_.add_numbers)
 		parts_.add_numbers(*numbers);
 	return {200, metrics_content_type,

@@ -85,7 +85,13 @@ public:
 
 	[[nodiscard]] Result<NodeStatus> status();
 	[[nodiscard]] Result<Counts> counts();
-	[[nodiscard]] Result<NamedExplanation> explain(const model::Packet &question);
+	// The grants of an answer that no client has received yet.
+	struct Assumption {
+		std::uint32_t generation;
+		policy::IsGranted is_granted;
+	};
+	[[nodiscard]] Result<NamedExplanation> explain(const model::Packet &question,
+						       const Assumption *assumed = nullptr);
 	// What the document would be here, with its model; changes nothing.
 	struct Judged {
 		model::Policy policy;
@@ -143,7 +149,8 @@ private:
 	[[nodiscard]] std::uint64_t flow_lines() const;
 	[[nodiscard]] std::uint64_t flow_lines_used(const Result<v1::StatusReply> &poller);
 	[[nodiscard]] Result<NamedExplanation> ask_policy(const model::Packet &question,
-							  std::optional<std::uint32_t> port);
+							  std::optional<std::uint32_t> port,
+							  const Assumption *assumed);
 	[[nodiscard]] Result<DataplaneConfig> dataplane_config();
 
 	Parts parts_;

@@ -86,6 +86,8 @@ void Observation::round()
 	uncounted_packets_ +=
 		parts_.enforcer.drain_denials([this](const nw_denial &line, std::uint32_t packet_count) {
 			parts_.observer.on_denied(event_of(line, parts_.generations), packet_count);
+			if (parts_.on_denied)
+				parts_.on_denied(model::from_abi(line.key.destination));
 		});
 	v1::ListFlowsRequest question;
 	question.set_limit(observe::Observer::tapped_limit_count);

@@ -23,6 +23,7 @@ public:
 		Enforcer &enforcer;
 		Generations &generations;
 		PollerLink &poller;
+		std::function<void(const Address &destination)> on_denied = {};
 	};
 	explicit Observation(Parts parts);
 	~Observation();

@@ -7,6 +7,13 @@
 
 namespace neuwerk::model {
 
+// Replaces the unknown address of a hostname. Rules rarely single it out, and no packet is sent to it.
+[[nodiscard]] constexpr Address placeholder_for(const Address &source)
+{
+	return source.is_ipv4() ? ipv4(0x21000001)
+				: Address({0x2d, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1});
+}
+
 // The first of a flow, as it arrives on an inside port.
 struct Packet {
 	Address source;

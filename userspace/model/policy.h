@@ -142,6 +142,8 @@ struct Match {
 	std::vector<std::uint8_t> icmp_types;
 	std::vector<std::uint8_t> icmp_codes;
 	Indirect<Tls> tls;
+	std::vector<std::string> hosts = {};           // entries as in hosts/hosts.h; never with dns_hostname
+	std::vector<std::uint8_t> more_protocols = {}; // alternatives to `protocol`
 
 	bool operator==(const Match &) const = default;
 };
@@ -155,8 +157,8 @@ struct Rule {
 	Action action;
 	Mode mode;
 	Match match;
-	bool strict_dns_binding =
-		false; // packets must go to addresses learned through this rule's dns_hostname
+	// Packets must go to addresses that this rule's names resolved to. Always true with `hosts`.
+	bool strict_dns_binding = false;
 	Wording priority_is_place = {};
 
 	bool operator==(const Rule &) const = default;
@@ -198,6 +200,7 @@ struct PolicyTest {
 	Packet packet;
 	Action expect;
 	std::optional<std::string> rule; // that decides: its id, or "group/rule"
+	std::string hostname = {};       // that the client resolves first; empty: none
 
 	bool operator==(const PolicyTest &) const = default;
 };
@@ -208,11 +211,17 @@ struct Policy {
 	std::vector<PolicyTest> tests;
 	Mode default_mode = Mode::enforce; // of default_policy; no document says audit, policy::audited does
 	Wording binds_strictly = {};       // what its rules inherit
+	bool asks_packet_order = false;    // the key dns_order
 
 	bool operator==(const Policy &) const = default;
 };
 
-// A rule that only names a host grants no packets by itself (spec/dataplane §1.4).
+[[nodiscard]] inline bool has_names(const Match &match)
+{
+	return match.dns_hostname || !match.hosts.empty();
+}
+
+// A rule that has only a dns_hostname is evaluated after the other rules of its group.
 [[nodiscard]] inline bool selects_packets(const Match &match)
 {
 	return !match.dns_hostname || !match.destinations.empty() || match.protocol || match.tls ||

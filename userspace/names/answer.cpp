@@ -1,6 +1,8 @@
 // Records are read and written by ldns; the only file that sees it.
 #include "names/answer.h"
 
+#include "base/spelling.h"
+
 #include <algorithm>
 #include <memory>
 
@@ -110,6 +112,8 @@ public:
 				ldns_buffer_write(buffer_.get(), bytes.data(), bytes.size());
 			return begin + 6;
 		}
+		if (names_.count == 0)
+			index_question();
 		ldns_rr2buffer_wire_compress(buffer_.get(), record, LDNS_SECTION_ANSWER, &names_);
 		const std::string_view written = bytes();
 		std::size_t at = begin;
@@ -124,6 +128,15 @@ public:
 	}
 
 private:
+	// Names then point into the question, so they take the client's letter case.
+	void index_question()
+	{
+		const std::size_t end = ldns_buffer_position(buffer_.get());
+		ldns_buffer_set_position(buffer_.get(), header_bytes);
+		ldns_dname2buffer_wire_compress(buffer_.get(), name_, &names_);
+		ldns_buffer_set_position(buffer_.get(), end);
+	}
+
 	std::unique_ptr<ldns_buffer, void (*)(ldns_buffer *)> buffer_;
 	ldns_rbtree_t names_{};
 	const ldns_rdf *name_ = nullptr;
@@ -131,7 +144,13 @@ private:
 
 using Chain = std::vector<const ldns_rdf *>;
 
-Chain chain_of(const ldns_rdf *name, const std::vector<Record> &answers)
+std::uint32_t ttl_of(const ldns_rr *record)
+{
+	const std::uint32_t ttl = ldns_rr_ttl(record);
+	return ttl >> 31 ? 0 : std::min(ttl, ttl_limit_s); // RFC 2181 §8
+}
+
+Chain chain_of(const ldns_rdf *name, const std::vector<Record> &answers, std::vector<Alias> &aliases)
 {
 	Chain chain{name};
 	while (chain.size() <= chain_limit_count) {
@@ -143,6 +162,10 @@ Chain chain_of(const ldns_rdf *name, const std::vector<Record> &answers)
 		if (alias == answers.end())
 			break;
 		chain.push_back(ldns_rr_rdf(alias->get(), 0));
+		std::string target;
+		spell(bytes_of(alias->get(), 0), target);
+		if (!target.empty())
+			aliases.push_back({lower(target), ttl_of(alias->get())});
 	}
 	return chain;
 }
@@ -157,19 +180,16 @@ bool is_on(const Chain &chain, const ldns_rr *record)
 	});
 }
 
-std::uint32_t ttl_of(const ldns_rr *record)
-{
-	const std::uint32_t ttl = ldns_rr_ttl(record);
-	return ttl >> 31 ? 0 : std::min(ttl, ttl_limit_s); // RFC 2181 §8
-}
-
 // Whether a client may get it.
 bool take_address(const ldns_rr *record, const Filter &filter, Answer &answer)
 {
 	const std::string_view bytes = bytes_of(record, 0);
-	if (bytes.size() != 4 || ldns_rr_get_class(record) != LDNS_RR_CLASS_IN)
+	const bool is_ipv4 = ldns_rr_get_type(record) == LDNS_RR_TYPE_A;
+	if (bytes.size() != (is_ipv4 ? 4 : 16) || ldns_rr_get_class(record) != LDNS_RR_CLASS_IN)
 		return false;
-	const Address address = ipv4(std::uint32_t{number_at(bytes, 0)} << 16 | number_at(bytes, 2));
+	Address::Bytes wide = Address().bytes();
+	std::ranges::copy_backward(bytes, wide.end());
+	const Address address(wide);
 	if (std::ranges::any_of(filter.protected_networks,
 				[&](const Network &each) { return each.contains(address); })) {
 		answer.protected_address = address;
@@ -181,19 +201,27 @@ bool take_address(const ldns_rr *record, const Filter &filter, Answer &answer)
 }
 
 // Whether all stayed as it was.
-bool filter_answers(std::vector<Record> &answers, const ldns_rdf *name, const Filter &filter, Answer &answer)
+bool filter_answers(std::vector<Record> &answers, const ldns_rdf *name, unsigned asked_type,
+		    const Filter &filter, Answer &answer)
 {
-	const Chain chain = chain_of(name, answers);
+	const Chain chain = chain_of(name, answers, answer.aliases);
+	const bool has_dname = std::ranges::any_of(answers, [](const Record &each) {
+		return ldns_rr_get_type(each.get()) == LDNS_RR_TYPE_DNAME;
+	});
 	bool is_whole = true;
 	std::vector<Record> kept;
 	for (Record &record : answers) {
 		const ldns_rr_type kind = ldns_rr_get_type(record.get());
-		if (!is_on(chain, record.get()) || kind == LDNS_RR_TYPE_AAAA || kind == LDNS_RR_TYPE_OPT ||
-		    (kind == LDNS_RR_TYPE_A &&
-		     (answer.rcode != Rcode::ok || !take_address(record.get(), filter, answer))))
+		const bool is_address = kind == LDNS_RR_TYPE_A || kind == LDNS_RR_TYPE_AAAA;
+		const bool is_asked = kind == (asked_type == LDNS_RR_TYPE_ANY ? type::a : asked_type);
+		if (!is_on(chain, record.get()) || kind == LDNS_RR_TYPE_OPT ||
+		    (is_address &&
+		     (!is_asked || answer.rcode != Rcode::ok || !take_address(record.get(), filter, answer))))
 			continue;
 		if (kind == LDNS_RR_TYPE_SVCB || kind == LDNS_RR_TYPE_HTTPS)
 			is_whole &= !strip_parameters(record.get(), filter.strips_ech);
+		if (has_dname) // The upstream has derived these names from the randomised question.
+			ldns_rr2canonical(record.get());
 		kept.push_back(std::move(record));
 	}
 	is_whole &= kept.size() == answers.size();
@@ -255,12 +283,14 @@ std::optional<Sections> read_records(std::string_view message, std::size_t posit
 std::optional<Answer> read_answer(std::string_view message, const Filter &filter)
 {
 	std::string question(question_of(message));
-	auto sections = number_at(message, 4) == 1 ? read_records(message, header_bytes + question.size())
+	fold(question);
+	// Compressed names point into the question, whose letter case the proxy has randomised.
+	const std::string folded = std::string(message).replace(header_bytes, question.size(), question);
+	auto sections = number_at(message, 4) == 1 ? read_records(folded, header_bytes + question.size())
 						   : std::nullopt;
 	if (!sections)
 		return std::nullopt;
 	auto &[answers, authorities, additionals] = *sections;
-	fold(question);
 	const Name name(
 		ldns_dname_new_frm_data(static_cast<std::uint16_t>(question.size() - 4), question.data()),
 		ldns_rdf_deep_free);
@@ -269,11 +299,13 @@ std::optional<Answer> read_answer(std::string_view message, const Filter &filter
 	for (const Record &record : additionals)
 		if (ldns_rr_get_type(record.get()) == LDNS_RR_TYPE_OPT)
 			read_opt(record.get(), answer);
-	const bool is_whole = filter_answers(answers, name.get(), filter, answer);
+	const bool is_whole =
+		filter_answers(answers, name.get(), number_at(question, question.size() - 4), filter, answer);
 	std::erase_if(authorities, [](const Record &record) {
-		const ldns_rr_type kind = ldns_rr_get_type(record.get());
-		return kind != LDNS_RR_TYPE_SOA && kind != LDNS_RR_TYPE_RRSIG && kind != LDNS_RR_TYPE_NSEC &&
-		       kind != LDNS_RR_TYPE_NSEC3;
+		unsigned kind = ldns_rr_get_type(record.get());
+		if (kind == LDNS_RR_TYPE_RRSIG && bytes_of(record.get(), 0).size() == 2)
+			kind = number_at(bytes_of(record.get(), 0), 0); // the type that it covers
+		return kind != LDNS_RR_TYPE_SOA && kind != LDNS_RR_TYPE_NSEC && kind != LDNS_RR_TYPE_NSEC3;
 	});
 	answer.life_s = life_of(answers, authorities, answer.rcode);
 	const unsigned authentic = is_whole ? number_at(message, 2) & flag::authentic : 0;

@@ -1,11 +1,12 @@
 // An upstream's answer, reduced to what a client may get. Every address in it is one that will be granted:
 //
 //  1. of the answers, only records on the CNAME chain of the question stay
-//  2. AAAA, A records in a protected network, and the address hints of SVCB and HTTPS go
+//  2. addresses in a protected network or of a type that was not asked for, and the address hints of SVCB and
+//  HTTPS go
 //  3. the authority section keeps its SOA and what DNSSEC needs, the additional section goes whole
 #pragma once
 
-#include "base/ip.h"
+#include "names/grants.h"
 #include "names/message.h"
 
 #include <span>
@@ -24,6 +25,7 @@ struct Answer {
 	std::uint32_t address_ttl_s = 0;          // the longest
 	std::optional<Address> protected_address; // one that was taken out
 	std::optional<ExtendedError> error;       // the upstream's
+	std::vector<Alias> aliases;               // the CNAME chain of the question
 };
 
 struct Filter {

@@ -6,7 +6,10 @@ namespace neuwerk::names {
 std::size_t Cache::Entry::bytes() const
 {
 	constexpr std::size_t allocator_bytes = 320; // nodes, headers of six blocks, an extended error
-	return sizeof(Entry) + allocator_bytes + key.size() + answer.message.size() +
+	std::size_t alias_bytes = sizeof(Alias) * answer.aliases.capacity();
+	for (const Alias &alias : answer.aliases)
+		alias_bytes += alias.target.size();
+	return sizeof(Entry) + alias_bytes + allocator_bytes + key.size() + answer.message.size() +
 	       2 * answer.ttl_offsets.capacity() + sizeof(Address) * answer.addresses.capacity();
 }
 

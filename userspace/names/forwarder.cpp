@@ -11,19 +11,32 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr Duration first_usual_time = 15ms, shortest_delay = 10ms, longest_delay = 250ms, probe_period = 1s;
+constexpr Duration probe_period = 1s;
 constexpr std::size_t repeat_limit_count = 5; // attempts beyond one for each upstream
 constexpr int repeats_per_timeout = 4;
+constexpr std::uint64_t failing_count = 10; // consecutive errors
+// Consecutive answers in another letter case. A forger would have to guess the port and the id each time.
+constexpr std::uint64_t folding_count = 3;
+
+bool is_final(const std::optional<Answer> &answer)
+{
+	return answer && (answer->rcode == Rcode::ok || answer->rcode == Rcode::nxdomain);
+}
+
+bool is_negative(const Answer &answer)
+{
+	return answer.rcode == Rcode::nxdomain || number_at(answer.message, 6) == 0;
+}
 
 } // namespace
 
 Forwarder::Forwarder(Parts parts)
     : parts_(std::move(parts)), timeout_(std::chrono::milliseconds(parts_.settings.upstream_timeout_ms)),
-      upstreams_(parts_.settings.upstreams.size(), Health{.usual_time = first_usual_time})
+      upstreams_(parts_.settings.upstreams.size())
 {
 }
 
-bool Forwarder::ask(const Client &client, const Query &query)
+bool Forwarder::ask(const Client &client, const Query &query, UpstreamSet upstreams)
 {
 	const auto known = by_key_.find(query.key);
 	if (waiter_count_ >= waiter_limit_count ||
@@ -36,7 +49,8 @@ bool Forwarder::ask(const Client &client, const Query &query)
 	}
 	const Instant now = parts_.wire.now();
 	const auto exchange = exchanges_.insert(
-		exchanges_.end(), {{query.key, {}, std::nullopt, false, {}}, now, now, timers_.end()});
+		exchanges_.end(),
+		{{query.key, {}, std::nullopt, false, {}}, now, now, timers_.end(), upstreams});
 	exchange->outcome.waiters.push_back({client, query});
 	by_key_.emplace(exchange->outcome.key, exchange);
 	go_on(exchange);
@@ -54,8 +68,10 @@ std::optional<std::size_t> Forwarder::next_upstream(const Exchange &exchange) co
 		const bool is_on_stream = std::ranges::any_of(exchange.attempts, [&](const Attempt &each) {
 			return each.upstream == upstream && each.is_stream;
 		});
-		const bool has_refused = exchange.outcome.answer && rank(upstream).first;
-		if (!is_on_stream && !has_refused && (!best || rank(upstream) < rank(*best)))
+		const bool is_wanted =
+			(exchange.usable & ~exchange.answered) >> upstream & 1 &&
+			(!is_final(exchange.outcome.answer) || upstream < exchange.answered_by);
+		if (!is_on_stream && is_wanted && (!best || rank(upstream) < rank(*best)))
 			best = upstream;
 	}
 	return exchange.attempt_count < upstreams_.size() + repeat_limit_count ? best : std::nullopt;
@@ -64,6 +80,8 @@ std::optional<std::size_t> Forwarder::next_upstream(const Exchange &exchange) co
 void Forwarder::go_on(Exchanges::iterator exchange)
 {
 	const Instant now = parts_.wire.now();
+	if (is_final(exchange->outcome.answer) && !awaits_preferred(*exchange))
+		return finish(exchange);
 	const auto upstream = next_upstream(*exchange);
 	if (!upstream)
 		return exchange->attempts.empty() ? finish(exchange) : schedule(exchange, exchange->end);
@@ -72,20 +90,16 @@ void Forwarder::go_on(Exchanges::iterator exchange)
 	if (!(exchange->asked >> *upstream & 1))
 		exchange->end = now + timeout_;
 	attempt(exchange, *upstream, false);
-	const bool has_more = static_cast<std::size_t>(std::popcount(exchange->asked)) < upstreams_.size();
-	const Duration delay =
-		std::clamp(3 * upstreams_[*upstream].usual_time, shortest_delay, longest_delay);
-	const Duration repeat_delay = timeout_ / repeats_per_timeout;
-	schedule(exchange,
-		 std::min(exchange->end, now + (has_more ? std::min(delay, repeat_delay) : repeat_delay)));
+	schedule(exchange, std::min(exchange->end, now + timeout_ / repeats_per_timeout));
 }
 
 void Forwarder::probe(Exchanges::iterator exchange, std::size_t chosen)
 {
 	const Instant now = parts_.wire.now();
 	for (std::size_t upstream = 0; upstream < upstreams_.size(); upstream++)
-		if (Health &health = upstreams_[upstream];
-		    upstream != chosen && health.is_silent && health.probe_due <= now) {
+		if (Health &health = upstreams_[upstream]; upstream != chosen &&
+							   exchange->usable >> upstream & 1 &&
+							   health.is_silent && health.probe_due <= now) {
 			health.probe_due = now + probe_period;
 			attempt(exchange, upstream, false);
 		}
@@ -109,47 +123,96 @@ void Forwarder::receive(ChannelId channel, std::string_view message)
 	std::string question(question_of(message));
 	if ((flags & (flag::response | flag::opcode)) != flag::response || question.empty())
 		return note_mismatch(&*exchange, Mismatch::parse);
-	const bool is_spelt_alike = question == sent.question;
 	fold(question);
 	if (question.size() != sent.question.size() || !exchange->outcome.key.starts_with(question))
 		return note_mismatch(&*exchange, Mismatch::question);
-	// One that does not keep the case may be honest: it is asked where nobody can answer in its place.
-	const bool needs_stream = !sent.is_stream && (flags & flag::truncated || !is_spelt_alike);
+	const bool is_truncated = !sent.is_stream && flags & flag::truncated;
+	const bool is_usable = accepts_case(sent, question_of(message), exchange->outcome.key) &&
+			       !is_truncated && !exchange->is_over;
 	auto answer =
-		needs_stream || exchange->is_over ? std::nullopt : read_answer(message, parts_.filter());
-	if (!answer && !needs_stream && !exchange->is_over)
+		is_usable ? read_answer(message, parts_.filter(exchange->outcome.waiters.front().query.name))
+			  : std::nullopt;
+	if (!answer && is_usable)
 		return note_mismatch(&*exchange, Mismatch::parse);
-	way->second.answered = parts_.wire.now();
-	take(exchange, end_attempt(*exchange, channel, id), std::move(answer));
+	Health &health = upstreams_[sent.upstream];
+	health.answered = way->second.answered = parts_.wire.now();
+	health.is_silent = false;
+	const Attempt ended = end_attempt(*exchange, channel, id);
+	if (answer)
+		take(exchange, ended, std::move(*answer));
+	else if (!exchange->is_over)
+		repeat(exchange, ended.upstream, is_truncated);
+	else if (exchange->attempts.empty())
+		forget(exchange);
 }
 
-// Without an answer the upstream is asked again, by stream.
-void Forwarder::take(Exchanges::iterator exchange, const Attempt &attempt, std::optional<Answer> answer)
+bool Forwarder::accepts_case(const Attempt &attempt, std::string_view echoed, std::string_view key)
 {
-	Health &health = upstreams_[attempt.upstream];
-	health.answered = parts_.wire.now();
-	health.is_silent = false;
-	health.usual_time += (health.answered - attempt.sent - health.usual_time) / 8;
-	if (exchange->is_over) {
-		if (exchange->attempts.empty())
-			forget(exchange);
+	std::uint64_t &count = upstreams_[attempt.upstream].folded_count;
+	if (!attempt.is_stream && echoed != attempt.question)
+		return ++count >= folding_count;
+	if (!key.starts_with(attempt.question)) // A question in lower case proves nothing.
+		count = 0;
+	return true;
+}
+
+// A stream cannot be forged. A datagram shows whether an upstream without TCP always changes the case.
+void Forwarder::repeat(Exchanges::iterator exchange, std::size_t upstream, bool is_truncated)
+{
+	if (exchange->attempt_count >= upstreams_.size() + repeat_limit_count)
 		return;
-	}
-	if (!answer) {
-		if (exchange->attempt_count < upstreams_.size() + repeat_limit_count)
-			this->attempt(exchange, attempt.upstream, true);
-		return;
-	}
-	const bool is_final = answer->rcode == Rcode::ok || answer->rcode == Rcode::nxdomain;
-	exchange->outcome.answer = std::move(answer);
-	const auto next = next_upstream(*exchange);
-	const bool awaits_other = std::ranges::any_of(exchange->attempts, [&](const Attempt &each) {
-		return each.upstream != attempt.upstream && !upstreams_[each.upstream].is_silent;
+	if (is_truncated || upstreams_[upstream].folded_count == 1)
+		attempt(exchange, upstream, true);
+	if (!is_truncated)
+		attempt(exchange, upstream, false);
+}
+
+bool Forwarder::awaits_preferred(const Exchange &exchange) const
+{
+	const std::optional<Answer> &answer = exchange.outcome.answer;
+	return std::ranges::any_of(exchange.attempts, [&](const Attempt &each) {
+		const Health &health = upstreams_[each.upstream];
+		if (!answer || each.upstream >= exchange.answered_by ||
+		    exchange.answered >> each.upstream & 1)
+			return false;
+		if (health.is_silent) // One slow name on an idle upstream suffices for that.
+			return answer->rcode == Rcode::nxdomain &&
+			       parts_.wire.now() < exchange.begun + timeout_ / repeats_per_timeout;
+		return is_negative(*answer) || health.answered > exchange.begun;
 	});
-	if (!is_final && next && !upstreams_[*next].is_silent)
+}
+
+void Forwarder::take(Exchanges::iterator exchange, const Attempt &attempt, Answer received)
+{
+	// The preferred upstream may know the name when it is back.
+	if (is_negative(received) && std::cmp_not_equal(attempt.upstream, std::countr_zero(exchange->usable)))
+		received.life_s = std::min(received.life_s, own_ttl_s);
+	std::optional<Answer> answer = std::move(received), &best = exchange->outcome.answer;
+	Health &health = upstreams_[attempt.upstream];
+	health.error_count = is_final(answer) ? 0 : health.error_count + 1;
+	exchange->answered |= UpstreamSet{1} << attempt.upstream;
+	if (!is_final(best) || (is_final(answer) && attempt.upstream < exchange->answered_by)) {
+		best = std::move(answer);
+		exchange->answered_by = attempt.upstream;
+	}
+	if (is_final(best)) {
+		if (!awaits_preferred(*exchange))
+			finish(exchange);
+		return;
+	}
+	const auto next = next_upstream(*exchange);
+	if (next && !upstreams_[*next].is_silent)
 		go_on(exchange);
-	else if (is_final || !awaits_other)
+	else if (std::ranges::all_of(exchange->attempts, [&](const Attempt &each) {
+			 return exchange->answered >> each.upstream & 1 ||
+				upstreams_[each.upstream].is_silent;
+		 }))
 		finish(exchange);
+}
+
+bool Forwarder::is_failing(std::size_t upstream) const
+{
+	return upstreams_.at(upstream).error_count >= failing_count;
 }
 
 void Forwarder::note_stray(std::string_view message)
@@ -197,7 +260,7 @@ void Forwarder::tick()
 		const bool is_late = now >= exchange->end;
 		for (const Attempt &attempt : exchange->attempts) {
 			Health &health = upstreams_[attempt.upstream];
-			health.is_silent |= health.answered < attempt.sent;
+			health.is_silent |= health.answered < attempt.sent && now >= attempt.sent + timeout_;
 			if (is_late && attempt.is_stream &&
 			    channels_.at(attempt.channel).answered < attempt.sent)
 				retire(attempt.channel);

@@ -1,8 +1,11 @@
 // Questions on their way to the upstreams. Equal ones are asked once; none waits for another.
 //
-// The first upstream that is not silent is asked. If it takes longer than usual the next one is asked too,
-// and the first good answer wins. An upstream is silent while it has answered nothing since such a delay;
-// once a second it gets a copy of a question, so that it is seen to come back.
+// 1. The first upstream that is not silent is asked. After a quarter of the timeout, the next one is asked
+// too.
+// 2. A later upstream's answer waits for the preferred one if it is negative, or if the preferred one has
+//    answered other queries meanwhile.
+// 3. An upstream is silent after a socket error, or after a whole timeout without any answer. It then gets a
+//    copy of one query each second, until it answers.
 #pragma once
 
 #include "names/answer.h"
@@ -21,7 +24,7 @@ enum class Mismatch { txid, question, parse };
 class Forwarder {
 public:
 	static constexpr std::size_t exchange_limit_count = 1 << 17, waiter_limit_count = 1 << 18;
-	static constexpr std::size_t socket_limit_count = 256;
+	static constexpr std::size_t socket_limit_count = 1024; // a quarter of the host's source ports
 
 	struct Waiter {
 		Client client;
@@ -37,13 +40,14 @@ public:
 	struct Parts {
 		const Settings &settings;
 		Wire &wire;
-		std::function<Filter()> filter;
+		std::function<Filter(std::string_view name)> filter;
 		std::function<void(Outcome)> on_outcome;
 		std::function<void(Mismatch, const Waiter *first)> on_mismatch; // null: of no known question
 	};
 	explicit Forwarder(Parts parts);
 
-	[[nodiscard]] bool ask(const Client &client, const Query &query); // false: too many wait
+	[[nodiscard]] bool ask(const Client &client, const Query &query,
+			       UpstreamSet upstreams); // false: too many wait
 	void receive(ChannelId channel, std::string_view message);
 	void on_broken(ChannelId channel);
 	void tick();
@@ -57,6 +61,9 @@ public:
 	{
 		return upstreams_.at(upstream).is_silent;
 	}
+
+	// It answers, but its latest answers were all errors such as SERVFAIL or REFUSED.
+	[[nodiscard]] bool is_failing(std::size_t upstream) const;
 
 private:
 	struct Exchange;
@@ -75,8 +82,10 @@ private:
 		Outcome outcome;
 		Instant begun, end;
 		Timers::iterator timer;
+		UpstreamSet usable;
 		std::vector<Attempt> attempts = {}; // open ones
-		std::uint32_t asked = 0;            // a bit for each upstream
+		UpstreamSet asked = 0, answered = 0;
+		std::size_t answered_by = 0; // the upstream of outcome.answer
 		std::size_t attempt_count = 0;
 		bool is_over = false;
 	};
@@ -90,7 +99,7 @@ private:
 	struct Health {
 		std::array<ChannelId, 2> current{}; // for datagrams, for a stream; 0: none
 		Instant answered = Instant::min(), probe_due{};
-		Duration usual_time;
+		std::uint64_t error_count = 0, folded_count = 0; // consecutive answers
 		bool is_silent = false;
 	};
 
@@ -98,7 +107,11 @@ private:
 	void go_on(Exchanges::iterator exchange);
 	[[nodiscard]] std::optional<std::size_t> next_upstream(const Exchange &exchange) const;
 	void probe(Exchanges::iterator exchange, std::size_t chosen);
-	void take(Exchanges::iterator exchange, const Attempt &attempt, std::optional<Answer> answer);
+	void take(Exchanges::iterator exchange, const Attempt &attempt, Answer answer);
+	[[nodiscard]] bool awaits_preferred(const Exchange &exchange) const;
+	[[nodiscard]] bool accepts_case(const Attempt &attempt, std::string_view echoed,
+					std::string_view key);
+	void repeat(Exchanges::iterator exchange, std::size_t upstream, bool is_truncated);
 	void note_stray(std::string_view message);
 	void note_mismatch(Exchange *exchange, Mismatch kind);
 	void finish(Exchanges::iterator exchange);
@@ -119,6 +132,7 @@ private:
 	Timers timers_;
 	std::unordered_map<ChannelId, Channel> channels_;
 	ChannelId last_channel_ = 0;
+	Instant socket_due_{}; // a token bucket for new source ports
 	std::size_t waiter_count_ = 0;
 	std::string message_;
 };

@@ -9,6 +9,8 @@ namespace neuwerk::names {
 namespace {
 
 constexpr Duration socket_life = std::chrono::milliseconds(50);
+// Each query gets its own source port, up to 500 a second with a burst of 500.
+constexpr Duration socket_interval = std::chrono::milliseconds(2), socket_burst = std::chrono::seconds(1);
 constexpr std::size_t queries_per_socket = 1024, open_limit_count = 1 << 15; // half of all ids
 
 void mix_case(std::string &question, Wire &wire)
@@ -30,11 +32,12 @@ ChannelId Forwarder::channel_for(std::size_t upstream, bool is_stream)
 	ChannelId &current = upstreams_[upstream].current.at(is_stream);
 	if (current != 0) {
 		const Channel &channel = channels_.at(current);
-		const bool is_worn =
-			!is_stream && channels_.size() < socket_limit_count &&
-			(now - channel.opened > socket_life || channel.sent_count >= queries_per_socket);
+		const bool is_worn = !is_stream && channels_.size() < socket_limit_count &&
+				     (socket_due_ <= now || now - channel.opened > socket_life ||
+				      channel.sent_count >= queries_per_socket);
 		if (!is_worn && channel.open.size() < open_limit_count)
 			return current;
+		socket_due_ = std::clamp(socket_due_, now - socket_burst, now) + socket_interval;
 		retire(current);
 	}
 	current = ++last_channel_;
@@ -69,7 +72,7 @@ void Forwarder::attempt(Exchanges::iterator exchange, std::size_t upstream, bool
 		Attempt{channel, id, upstream, is_stream, parts_.wire.now(), key.substr(0, key.size() - 1)});
 	if (parts_.settings.randomizes_case && !is_stream)
 		mix_case(sent.question, parts_.wire);
-	exchange->asked |= 1U << upstream;
+	exchange->asked |= UpstreamSet{1} << upstream;
 	exchange->attempt_count++;
 	write_query(message_, id, sent.question, key);
 	parts_.wire.send(channel, message_);

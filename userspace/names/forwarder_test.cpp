@@ -58,7 +58,7 @@ TEST_CASE("nothing but mismatches is NXDOMAIN, silence is SERVFAIL, both after t
 			world.proxy->receive(world.sent.at(0).channel, response(query("a.example"), {}));
 		world.wait(2s);
 		CHECK(world.replies.empty());
-		world.wait(100ms);
+		world.wait(500ms);
 		CHECK(rcode_of(world.replies.at(0)) == (lies ? Rcode::nxdomain : Rcode::servfail));
 		CHECK(world.channels.empty());
 	}
@@ -85,9 +85,11 @@ TEST_CASE("a dead upstream delays one query; it is probed, and is first again wh
 {
 	World world({}, 2);
 	world.ask(query("first.example"));
-	world.wait(45ms);
+	world.wait(500ms);
 	REQUIRE(world.sent.size() == 2);
-	world.answer(world.sent[1], {});
+	world.answer(world.sent[1], {address_record("first.example", web)});
+	CHECK(world.replies.size() == 1);
+	world.wait(2s);
 	std::size_t probe_count = 0;
 	for (int i = 0; i < 30; i++, world.wait(100ms)) {
 		world.resolve(text('h', i, ".example"), web);
@@ -141,6 +143,76 @@ TEST_CASE("131,072 queries wait at once on few sockets, and each gets its own an
 		world.answer(sent, {});
 	CHECK(std::ranges::count(world.replies, Rcode::ok, rcode_of) == Forwarder::exchange_limit_count);
 	CHECK(world.proxy->is_idle());
+}
+
+TEST_CASE("the NXDOMAIN of a second upstream never overtakes a slow preferred one")
+{
+	for (const bool answers : {true, false}) {
+		World world({}, 2);
+		world.ask(query("intranet.example"));
+		world.wait(499ms);
+		CHECK(world.sent.size() == 1);
+		world.wait(1ms);
+		world.answer(World::Sent(world.sent.at(1)), {}, static_cast<unsigned>(Rcode::nxdomain));
+		world.wait(1400ms);
+		CHECK(world.replies.empty());
+		if (answers)
+			world.answer(world.sent[0], {address_record("intranet.example", web)});
+		world.wait(100ms);
+		CHECK(rcode_of(world.replies.at(0)) == (answers ? Rcode::ok : Rcode::nxdomain));
+	}
+}
+
+TEST_CASE("names of a domain and private reverse lookups reach only the upstreams that are meant for them")
+{
+	World world(
+		{.upstreams = {{{web, 53}}}, .domains = {{{"corp.example", "9.10.in-addr.arpa"}, 2, true}}},
+		2);
+	world.enforce(group(hosts_rule("allow", "*")));
+	CHECK(rcode_of(world.resolve("wiki.corp.example", app)) == Rcode::ok);
+	CHECK(rcode_of(world.resolve("xcorp.example", app)) == Rcode::nxdomain);
+	world.sent.clear();
+	for (const char *name : {"corp.example", "1.0.9.10.in-addr.arpa"})
+		world.ask(query(name));
+	world.wait(10s);
+	CHECK(std::ranges::count(world.sent, 1U, &World::Sent::upstream) == std::ssize(world.sent));
+	for (const char *name :
+	     {"1.0.0.10.in-addr.arpa", "31.172.in-addr.arpa", "0.d.f.ip6.arpa", "_dns.resolver.arpa"}) {
+		world.exchange(query(name), {});
+		CHECK(world.sent.empty());
+	}
+	world.exchange(query("1.0.32.172.in-addr.arpa"), {});
+	CHECK(world.sent.size() == 1);
+}
+
+TEST_CASE("an upstream without TCP that folds the letter case is served")
+{
+	World world;
+	for (const char *name : {"the-first-name.example", "the-second-name.example"}) {
+		world.sent.clear();
+		world.ask(query(name));
+		for (std::size_t next = 0; next < world.sent.size();) {
+			World::Sent sent = world.sent[next++];
+			sent.message.replace(header_bytes, wire_name(name).size(), wire_name(name));
+			if (!sent.is_stream)
+				world.answer(sent, {address_record(name, web)});
+		}
+	}
+	CHECK(std::ranges::count(world.replies, Rcode::ok, rcode_of) == 2);
+	CHECK(world.sent.size() == 1);
+}
+
+TEST_CASE("concurrent queries have their own source ports, and an upstream that only refuses is reported")
+{
+	World world;
+	for (int i = 0; i < 200; i++)
+		world.ask(query(text('h', i, ".example")));
+	CHECK(world.channels.size() == 200);
+	for (const World::Sent &sent : world.sent)
+		world.answer(sent, {}, static_cast<unsigned>(Rcode::refused));
+	CHECK(world.proxy->counts().failing == std::vector{true});
+	world.resolve("a.example", web);
+	CHECK(world.proxy->counts().failing == std::vector{false});
 }
 
 } // namespace neuwerk::names::test

@@ -12,33 +12,21 @@ GrantTable::GrantTable(std::span<__u64> slots, std::uint64_t seed) : slots_(slot
 	std::ranges::fill(slots, NW_GRANT_UNUSED);
 }
 
-bool GrantTable::add(std::uint64_t word, std::uint64_t name_hash)
+std::optional<std::uint32_t> GrantTable::slot_of(std::uint64_t word) const
 {
-	if (slots_.empty())
-		return true;
-	const std::uint64_t named = nw_named_word(word, name_hash);
-	if (!insert(named))
-		return false;
-	if (name_counts_[word]++ > 0 || insert(word))
-		return true;
-	name_counts_.erase(word);
-	erase(named);
-	return false;
+	const std::uint32_t home = nw_grant_home(word, seed_);
+	for (std::uint32_t i = 0; i < NW_GRANT_PROBE_SLOTS && at(home + i) != NW_GRANT_UNUSED; i++)
+		if (at(home + i) == word)
+			return (home + i) % NW_GRANT_SLOTS;
+	return std::nullopt;
 }
 
-void GrantTable::remove(std::uint64_t word, std::uint64_t name_hash)
+bool GrantTable::add(std::uint64_t word)
 {
-	if (slots_.empty())
-		return;
-	if (const auto count = name_counts_.find(word); --count->second == 0) {
-		name_counts_.erase(count);
-		erase(word);
+	if (slot_of(word)) {
+		repeats_[word]++;
+		return true;
 	}
-	erase(nw_named_word(word, name_hash));
-}
-
-bool GrantTable::insert(std::uint64_t word)
-{
 	const std::uint32_t home = nw_grant_home(word, seed_);
 	for (std::uint32_t i = 0; i < NW_GRANT_PROBE_SLOTS && size_ < word_limit_count; i++)
 		if (at(home + i) <= NW_GRANT_ERASED) {
@@ -49,15 +37,16 @@ bool GrantTable::insert(std::uint64_t word)
 	return false;
 }
 
-void GrantTable::erase(std::uint64_t word)
+void GrantTable::remove(std::uint64_t word)
 {
-	const std::uint32_t home = nw_grant_home(word, seed_);
-	for (std::uint32_t i = 0; i < NW_GRANT_PROBE_SLOTS; i++)
-		if (at(home + i) == word) {
-			set(home + i, NW_GRANT_ERASED);
-			size_--;
-			return clear_erased(home);
-		}
+	if (const auto repeat = repeats_.find(word); repeat != repeats_.end()) {
+		if (--repeat->second == 0)
+			repeats_.erase(repeat);
+	} else if (const auto slot = slot_of(word)) {
+		set(*slot, NW_GRANT_ERASED);
+		size_--;
+		clear_erased(nw_grant_home(word, seed_));
+	}
 }
 
 // An erased slot is unused again when no word lies behind it whose probe passes it. So lookups are as short

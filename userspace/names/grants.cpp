@@ -1,8 +1,10 @@
 // One lock around the ledger in force. A new policy brings a new one, which is filled without that lock.
 #include "names/grants.h"
 
+#include "base/address.h"
 #include "model/abi_address.h"
 #include "names/ledger.h"
+#include "names/refresher.h"
 #include "path/flow.h"
 
 #include <algorithm>
@@ -19,11 +21,21 @@ Grant Grant::shifted(std::int64_t by_s) const
 
 std::vector<Network> protected_networks(std::vector<Network> own, bool allows_private)
 {
-	own.insert(own.end(), {{ipv4(0x7f000000), 8}, {ipv4(0xa9fe0000), 16}});
+	// fd00:ec2::/32 and fd20:ce::/32 hold the metadata services of AWS and Google Cloud.
+	for (const char *network :
+	     {"127.0.0.0/8", "169.254.0.0/16", "fe80::/10", "fd00:ec2::/32", "fd20:ce::/32"})
+		own.push_back(parse_network(network).value());
 	if (allows_private)
 		own.clear();
-	own.insert(own.end(), {{ipv4(0), 8}, {ipv4(0xe0000000), 3}});
+	for (const char *network : {"0.0.0.0/8", "224.0.0.0/3", "::/64", "ff00::/8"})
+		own.push_back(parse_network(network).value());
 	return own;
+}
+
+std::span<const Network> Terms::protected_for(std::string_view name) const
+{
+	const Domain *domain = find_domain(domains, name);
+	return domain ? protected_in_domains.at(domain->allows_private_answers) : protected_networks;
 }
 
 std::vector<Contact> contacts_in(std::span<const nw_flow_line> lines)
@@ -38,7 +50,10 @@ std::vector<Contact> contacts_in(std::span<const nw_flow_line> lines)
 	return found;
 }
 
-Grants::Grants(Parts parts) : parts_(parts) {}
+Grants::Grants(Parts parts)
+    : parts_(parts), refresher_(std::make_unique<Refresher>(parts.refresh_s, parts.idle_s))
+{
+}
 Grants::~Grants() = default;
 
 std::int64_t Grants::now_s() const
@@ -49,7 +64,8 @@ std::int64_t Grants::now_s() const
 Result<> Grants::carry_over(Terms terms, const std::function<Result<>()> &flip)
 {
 	const auto shared = std::make_shared<const Terms>(std::move(terms));
-	auto ledger = std::make_unique<Ledger>(shared, parts_); // the old one is freed without the lock
+	auto ledger = std::make_unique<Ledger>(shared, parts_,
+					       *refresher_); // the old one is freed without the lock
 	const std::lock_guard handover_lock(handover_mutex_);
 	std::unique_lock lock(mutex_);
 	if (ledger_) {
@@ -84,13 +100,19 @@ std::shared_ptr<const Terms> Grants::terms() const
 	return terms_;
 }
 
-// Whoever has waited in vain spares those behind it the same.
-Result<> Grants::bind(const Answered &answered)
+// After one query has timed out, the following ones do not wait.
+std::unique_lock<std::timed_mutex> Grants::lock_for_query()
 {
 	std::unique_lock lock(mutex_, std::try_to_lock);
 	if (!lock && !is_stalled_) // by the wall clock: ThreadSanitizer does not know the other wait
 		(void)lock.try_lock_until(std::chrono::system_clock::now() + bind_patience);
 	is_stalled_.store(!lock, std::memory_order_relaxed);
+	return lock;
+}
+
+Result<> Grants::bind(const Answered &answered)
+{
+	const auto lock = lock_for_query();
 	if (!lock)
 		return fail(ErrorKind::unavailable, "its addresses could not be granted in time");
 	if (!ledger_ || &answered.terms != &ledger_->terms())
@@ -134,6 +156,52 @@ void Grants::sweep(const std::vector<Contact> &contacts)
 	waiting_.shrink_to_fit();
 }
 
+std::vector<std::string> Grants::origins_of(std::string_view target, const Address &client)
+{
+	const auto lock = lock_for_query();
+	return lock && ledger_ ? ledger_->origins_of(target, client, now_s()) : std::vector<std::string>();
+}
+
+void Grants::on_denied_packet(const Address &destination)
+{
+	const std::lock_guard lock(mutex_);
+	refresher_->on_denied_packet(destination, now_s());
+}
+
+// A name that the policy no longer allows must not reach an upstream.
+std::vector<Question> Grants::take_refreshes(std::size_t limit)
+{
+	const std::lock_guard lock(mutex_);
+	return refresher_->take_questions(ledger_ ? limit : 0, [&](const Grant &grant) {
+		const NameRules &rules = ledger_->terms().rules;
+		return rules.membership(rules.group_named(grant.group), grant.name)
+			.value_or(Membership())
+			.opens;
+	});
+}
+
+void Grants::on_refreshed(const Question &question, std::span<const Address> addresses,
+			  std::span<const Alias> aliases)
+{
+	const std::lock_guard lock(mutex_);
+	for (const Grant &grant : refresher_->on_answer(question, addresses, aliases, now_s()))
+		(void)ledger_->adopt(grant, now_s());
+	has_news_ = true;
+}
+
+std::vector<Grant> Grants::expired(const Address &address) const
+{
+	const std::lock_guard lock(mutex_);
+	return refresher_->expired(address);
+}
+
+void Grants::remember_expired(const std::vector<Grant> &grants)
+{
+	const std::lock_guard lock(mutex_);
+	for (const Grant &grant : grants)
+		refresher_->on_expired(grant);
+}
+
 std::vector<Grant> Grants::take_news()
 {
 	if (!has_news_)
@@ -158,7 +226,7 @@ std::string Grants::name_of(const Address &address) const
 Grants::Counts Grants::counts() const
 {
 	const std::lock_guard lock(mutex_);
-	return ledger_ ? Counts{ledger_->counts(), carried_count_} : Counts();
+	return ledger_ ? Counts{ledger_->counts(), carried_count_, ledger_->evicted_count()} : Counts();
 }
 
 } // namespace neuwerk::names

@@ -22,7 +22,7 @@ Result<> grant(World &world, const std::string &name, Address address, std::uint
 	       std::uint16_t number = 0)
 {
 	const auto terms = world.grants.terms();
-	return world.grants.bind({*terms, terms->rules.judge(number, name), name, {&address, 1}, ttl_s});
+	return world.grants.bind({*terms, {true, number}, name, {&address, 1}, ttl_s});
 }
 
 } // namespace
@@ -119,34 +119,71 @@ TEST_CASE("news are told once, and again when they last a quarter of the idle ti
 	CHECK(count == 3);
 }
 
-TEST_CASE("a name keeps 512 addresses: none gives way within its TTL or while in use")
+TEST_CASE("a name keeps 512 addresses, and evicts the oldest that is not in use")
 {
 	World world;
 	for (std::uint32_t i = 0; i < Grants::addresses_per_name; i++)
-		REQUIRE(grant(world, "s3.example", ipv4(0x64400000 + i), i < 2 ? 1 + i : 100));
-	CHECK_FALSE(grant(world, "s3.example", web, 5));
+		REQUIRE(grant(world, "s3.example", ipv4(0x64400000 + i), 0));
 	pass(world, 30s, {{ipv4(0x64400000), app}});
 	CHECK(grant(world, "s3.example", web, 5));
-	CHECK(world.is_granted(ipv4(0x64400000)));
 	CHECK_FALSE(world.is_granted(ipv4(0x64400001)));
-	CHECK_FALSE(grant(world, "s3.example", other_web, 5));
+	CHECK(world.is_granted(ipv4(0x64400002)));
+	for (std::uint32_t i = 0; i < 1000; i++)
+		REQUIRE(grant(world, "s3.example", ipv4(0x64500000 + i), 0));
+	CHECK(world.is_granted(ipv4(0x64400000)));
+	CHECK(world.grants.counts().evicted == 1001);
 }
 
-TEST_CASE("a group that fills the table leaves room for the others, and loses nothing to a new policy")
+TEST_CASE("a group that fills the table evicts its own oldest grants, and loses nothing to a new policy")
 {
 	World world;
 	const std::string groups = group(allow("example")) + group(allow("example"), "small", "10.1.0.0/24");
 	world.enforce(groups);
+	REQUIRE(grant(world, "small.example", web, 0, 1));
+	REQUIRE(grant(world, "used.example", other_web, 0));
+	pass(world, 30s, {{other_web, app}});
 	std::uint32_t count = 0;
-	while (grant(world, text('h', count, ".example"), ipv4(0x64400000 + count), 0))
+	while (count < 270'000 && grant(world, text('h', count, ".example"), ipv4(0x64400000 + count), 0))
 		count++;
-	CHECK(count == Grants::limit_count / 8 * 7);
-	CHECK(rcode_of(world.resolve("more.example", web)) == Rcode::servfail);
-	CHECK(grant(world, "more.example", web, 0, 1));
+	CHECK(count == 270'000);
+	CHECK_FALSE(world.is_granted(ipv4(0x64400000)));
+	CHECK(world.is_granted(ipv4(0x64400000 + count / 2)));
+	CHECK(world.is_granted(web, 1));
+	CHECK(world.is_granted(other_web));
 	world.enforce(groups);
-	CHECK(world.grants.counts().carried == count + 1);
-	pass(world, 90s);
-	CHECK(rcode_of(world.resolve("more.example", web)) == Rcode::ok);
+	CHECK(world.grants.counts().carried + world.grants.counts().evicted == count + 2);
+}
+
+TEST_CASE("an unused grant is refreshed while its name has the address, and a denied packet restores it")
+{
+	World world;
+	std::size_t lookup_count = 0;
+	const auto run = [&](Duration time, Address current) {
+		for (; time > 0s; time -= 30s) {
+			pass(world, 30s);
+			for (const Question &question : world.grants.take_refreshes(10)) {
+				world.proxy->refresh(question);
+				world.answer(World::Sent(world.sent.back()),
+					     {address_record(question.name, current)});
+				lookup_count++;
+			}
+		}
+	};
+	world.resolve("ntp.example", web, 5);
+	run(24h, web);
+	CHECK(world.is_granted(web));
+	CHECK(lookup_count < 30);
+	run(2h, web);
+	CHECK_FALSE(world.is_granted(web));
+	world.grants.on_denied_packet(web);
+	run(30s, web);
+	CHECK(world.is_granted(web));
+	run(10min, other_web);
+	CHECK_FALSE((world.is_granted(web) || world.is_granted(other_web)));
+	CHECK(world.grants.expired(web).at(0).name == "ntp.example");
+	world.enforce(group(allow("other")));
+	world.grants.on_denied_packet(web);
+	CHECK(world.grants.take_refreshes(10).empty());
 }
 
 // Half of the names share 50 addresses that are always in use; the others never have the same one twice.

@@ -1,5 +1,8 @@
 // A file is a line, "neuwerk grants FORMAT BOOT LEAD", and records. Their times hold within that boot; for
 // another one they are converted by the wall clock.
+//
+// An IPv6 grant and an alias have the address 0.0.0.0, which earlier releases ignore. Their name is followed
+// by a zero byte, and then by '6' and the address, or by 'c' and the target.
 #include "names/journal.h"
 
 #include "base/crc32c.h"
@@ -8,6 +11,7 @@
 
 #include <fcntl.h>
 
+#include <algorithm>
 #include <sstream>
 
 namespace neuwerk::names {
@@ -41,11 +45,17 @@ void encode(const Grant &grant, std::string &out)
 	if (grant.group.size() > UINT16_MAX)
 		return;
 	const std::size_t begin = out.size();
-	add_wide_number(out, grant.group.size() << 16 | grant.name.size(), 4);
-	add_wide_number(out, grant.address.to_ipv4(), 4);
+	std::string extension;
+	if (!grant.target.empty())
+		extension = text('\0', 'c', grant.target);
+	else if (!grant.address.is_ipv4())
+		extension =
+			text('\0', '6').append(grant.address.bytes().begin(), grant.address.bytes().end());
+	add_wide_number(out, grant.group.size() << 16 | (grant.name.size() + extension.size()), 4);
+	add_wide_number(out, extension.empty() ? grant.address.to_ipv4() : 0, 4);
 	for (const std::int64_t time_s : {grant.answered_s, grant.ttl_end_s, grant.until_s})
 		add_wide_number(out, static_cast<std::uint64_t>(time_s + time_bias_s), 6);
-	out.append(grant.group).append(grant.name);
+	out.append(grant.group).append(grant.name).append(extension);
 	add_wide_number(out, crc32c(std::string_view(out).substr(begin)), checksum_bytes);
 }
 
@@ -63,12 +73,22 @@ std::optional<Grant> decode(std::string_view &bytes)
 	const auto time_at = [&](std::size_t offset) {
 		return static_cast<std::int64_t>(wide_number_at(record, offset, 6)) - time_bias_s;
 	};
-	return Grant{std::string(record.substr(fixed_bytes, group_bytes)),
-		     std::string(record.substr(fixed_bytes + group_bytes)),
-		     ipv4(static_cast<std::uint32_t>(wide_number_at(record, 4, 4))),
-		     time_at(8),
-		     time_at(14),
-		     time_at(20)};
+	std::string_view extension = record.substr(fixed_bytes + group_bytes);
+	const std::string_view name = extension.substr(0, extension.find('\0'));
+	extension.remove_prefix(std::min(name.size() + 1, extension.size()));
+	Grant grant{std::string(record.substr(fixed_bytes, group_bytes)),
+		    std::string(name),
+		    ipv4(static_cast<std::uint32_t>(wide_number_at(record, 4, 4))),
+		    time_at(8),
+		    time_at(14),
+		    time_at(20)};
+	if (Address::Bytes address; extension.starts_with('6') && extension.size() == 1 + address.size()) {
+		std::ranges::copy(extension.substr(1), address.begin());
+		grant.address = Address(address);
+	} else if (extension.starts_with('c')) {
+		grant.target = extension.substr(1);
+	}
+	return grant;
 }
 
 std::string Journal::head() const

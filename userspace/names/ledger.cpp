@@ -2,6 +2,7 @@
 #include "names/ledger.h"
 
 #include "base/text.h"
+#include "model/abi_address.h"
 #include "names/answer.h"
 #include "path/grant.h"
 
@@ -10,10 +11,6 @@
 namespace neuwerk::names {
 
 namespace {
-
-// The last eighth of the room is for groups that have little: one group cannot take it from all others.
-constexpr std::size_t shared_count = Grants::limit_count / 8 * 7,
-		      small_group_count = Grants::limit_count / 64;
 
 std::span<__u64> half_of(const Grants::Parts &parts, const Terms &terms)
 {
@@ -30,9 +27,16 @@ tl::unexpected<Error> full()
 
 } // namespace
 
-Ledger::Ledger(std::shared_ptr<const Terms> terms, const Grants::Parts &parts)
-    : terms_(std::move(terms)), parts_(parts), table_(half_of(parts, *terms_), parts.hash_seed)
+Ledger::Ledger(std::shared_ptr<const Terms> terms, const Grants::Parts &parts, Refresher &refresher)
+    : terms_(std::move(terms)), parts_(parts), refresher_(refresher),
+      writer_(half_of(parts, *terms_), parts.hash_seed), names_(0, AddressHash{parts.hash_seed})
 {
+}
+
+std::size_t Ledger::AddressHash::operator()(const Address &address) const noexcept
+{
+	const nw_address wide = model::to_abi(address);
+	return nw_ipv6_word(&wide, seed);
 }
 
 std::string_view Ledger::name_in(const Slot &slot)
@@ -40,74 +44,116 @@ std::string_view Ledger::name_in(const Slot &slot)
 	return std::string_view(slot.first).substr(0, slot.first.size() - sizeof(model::GroupNumber));
 }
 
-Ledger::Slot &Ledger::host_for(const NameVerdict &verdict, std::string_view name)
+const std::string &Ledger::key_of(model::GroupNumber group, std::string_view name)
 {
 	key_ = name;
-	add_numbers(key_, {static_cast<std::uint16_t>(verdict.group >> 16),
-			   static_cast<std::uint16_t>(verdict.group)});
+	add_numbers(key_, {group >> 16, group});
+	return key_;
+}
+
+Ledger::Slot *Ledger::host_for(model::GroupNumber group, std::string_view name)
+{
+	auto slot = hosts_.find(key_of(group, name));
+	if (slot == hosts_.end()) {
+		auto membership = terms_->rules.membership(group, name);
+		if (!membership)
+			return nullptr;
+		slot = hosts_.emplace(key_,
+				      Host{{group, nw_name_hash(name.data(), name.size(), parts_.hash_seed),
+					    std::move(*membership)}})
+			       .first;
+	}
 	if (asked_)
 		asked_->insert(key_);
-	const auto [slot, is_new] = hosts_.try_emplace(key_);
-	if (is_new)
-		slot->second = {verdict.group,
-				nw_name_hash(name.data(), name.size(), parts_.hash_seed),
-				verdict.sets,
-				{}};
-	return *slot;
+	return &*slot;
 }
 
 void Ledger::drop_if_empty(Slot &slot)
 {
-	if (slot.second.edges.empty())
+	if (slot.second.edges.empty() && slot.second.targets.empty())
 		hosts_.erase(hosts_.find(slot.first));
 }
 
 Result<> Ledger::bind(const Grants::Answered &answered, std::int64_t now_s)
 {
-	Slot &slot = host_for(answered.verdict, answered.name);
-	for (const Address &address : answered.addresses) {
-		const auto edge =
-			merge(slot, {.address = address.to_ipv4(),
-				     .answered_s = now_s,
-				     .ttl_end_s = now_s + answered.ttl_s,
-				     .until_s = now_s + std::max(answered.ttl_s, Grants::ttl_floor_s) +
-						parts_.idle_s});
-		if (!edge) {
-			drop_if_empty(slot);
-			return tl::unexpected(edge.error());
-		}
-		tell(slot, **edge, true);
+	const std::vector<model::GroupNumber> &others = answered.verdict.other_groups;
+	bool is_new = false;
+	for (std::size_t index = 0; index <= others.size(); index++) {
+		evict_if_full();
+		Slot *slot = host_for(index == 0 ? answered.verdict.group : others[index - 1], answered.name);
+		if (!slot)
+			continue;
+		const auto recorded = record(*slot, answered, now_s);
+		const bool has_effect = slot->second.membership != Membership();
+		drop_if_empty(*slot);
+		if (!recorded && has_effect)
+			return tl::unexpected(recorded.error());
+		is_new |= recorded.value_or(false);
 	}
-	drop_if_empty(slot);
+	if (is_new && !origins_.empty())
+		spread(answered, now_s);
 	return {};
 }
 
-// Another clock may have said these times: none is believed beyond what an answer could give.
+Result<bool> Ledger::record(Slot &slot, const Grants::Answered &answered, std::int64_t now_s)
+{
+	slot.second.last_use = ++use_count_;
+	bool is_new = record_aliases(slot, answered, now_s);
+	const std::string_view asked = answered.asked_target.empty() ? answered.name : answered.asked_target;
+	Edge edge{.address = {},
+		  .owner_hash =
+			  owner_hash_of(answered.aliases.empty() ? asked : answered.aliases.back().target),
+		  .answered_s = now_s,
+		  .ttl_end_s = now_s + answered.ttl_s,
+		  .until_s = now_s + std::max(answered.ttl_s, Grants::ttl_floor_s) + parts_.idle_s,
+		  .used_s = now_s};
+	evict_addresses(slot, answered.addresses);
+	for (const Address &address : answered.addresses) {
+		edge.address = address;
+		auto merged = merge(slot, edge, true);
+		if (!merged)
+			return merged;
+		is_new |= *merged;
+	}
+	return is_new;
+}
+
+// These times may come from another clock, so none may exceed what an answer could give.
 bool Ledger::adopt(const Grant &grant, std::int64_t now_s)
 {
+	evict_if_full();
 	const model::GroupNumber group = terms_->rules.group_named(grant.group);
-	const NameVerdict verdict = terms_->rules.judge(group, grant.name);
-	if (group == NW_NO_GROUP || !verdict.is_allowed || is_protected(grant.address.to_ipv4()))
+	const bool is_ungrouped =
+		terms_->rules.has_packet_order() && grant.group == terms_->rules.group_name(NW_NO_GROUP);
+	Slot *slot = group != NW_NO_GROUP || is_ungrouped ? host_for(group, grant.name) : nullptr;
+	if (!slot)
 		return false;
-	Slot &slot = host_for(verdict, grant.name);
-	if (const auto edge =
-		    merge(slot, {grant.address.to_ipv4(), grant.is_in_use, std::min(grant.answered_s, now_s),
-				 std::min(grant.ttl_end_s, now_s + ttl_limit_s),
-				 std::min(grant.until_s, now_s + ttl_limit_s + parts_.idle_s)}))
-		tell(slot, **edge, false);
-	drop_if_empty(slot);
+	slot->second.last_use = ++use_count_;
+	const std::int64_t answered_s = std::min(grant.answered_s, now_s);
+	const std::int64_t until_s = std::min(grant.until_s, now_s + ttl_limit_s + parts_.idle_s);
+	if (grant.target.empty()) {
+		evict_addresses(*slot, {&grant.address, 1});
+		(void)merge(*slot,
+			    {grant.address, grant.is_in_use, 0, answered_s,
+			     std::min(grant.ttl_end_s, now_s + ttl_limit_s), until_s,
+			     std::max(grant.used_s, answered_s)},
+			    false);
+	} else if (add_target(*slot, {grant.target, answered_s, until_s}, false)) {
+		update_membership(*slot);
+	}
+	drop_if_empty(*slot);
 	return true;
 }
 
 Ledger::Handover Ledger::begin_handover()
 {
 	asked_.emplace();
-	return {terms_, {hosts_.begin(), hosts_.end()}, swept_s_};
+	return {terms_, {hosts_.begin(), hosts_.end()}, use_count_, evicted_count_};
 }
 
 Ledger::Handover Ledger::end_handover()
 {
-	Handover rest{terms_, {}, swept_s_};
+	Handover rest{terms_, {}, use_count_, evicted_count_};
 	for (const std::string &key : std::exchange(asked_, {}).value_or(std::unordered_set<std::string>()))
 		if (const auto found = hosts_.find(key); found != hosts_.end())
 			rest.hosts.push_back(*found);
@@ -118,7 +164,8 @@ Ledger::Handover Ledger::end_handover()
 // their new group allow it.
 void Ledger::take_over(const Handover &before)
 {
-	swept_s_ = before.swept_s;
+	use_count_ = before.use_count;
+	evicted_count_ = before.evicted_count;
 	if (before.hosts.empty())
 		return;
 	if (hosts_.empty()) {
@@ -134,41 +181,59 @@ void Ledger::take_over(const Handover &before)
 				was == NW_NO_GROUP ? was : now.group_named(then.group_name(was));
 			if (!is_moved && (same != NW_NO_GROUP || was == NW_NO_GROUP))
 				carry(old, same, false);
-			if (is_moved && was != NW_NO_GROUP)
-				for (const model::GroupNumber group : successors[model::index_of_group(was)])
-					if (group != same && size_ < shared_count)
-						carry(old, group, true);
+			if (!is_moved)
+				continue;
+			std::vector<model::GroupNumber> groups = now.heirs(then, was, name_in(old));
+			if (was != NW_NO_GROUP)
+				std::ranges::copy(successors[model::index_of_group(was)],
+						  std::back_inserter(groups));
+			for (const model::GroupNumber group : groups)
+				if (group != same && !is_filled(Level::after_eviction))
+					carry(old, group, true);
 		}
 }
 
 void Ledger::carry(const Slot &old, model::GroupNumber group, bool is_news)
 {
-	const NameVerdict verdict = terms_->rules.judge(group, name_in(old));
-	if (!verdict.is_allowed)
+	Slot *slot = host_for(group, name_in(old));
+	if (!slot)
 		return;
-	Slot &slot = host_for(verdict, name_in(old));
+	slot->second.last_use = std::max(slot->second.last_use, old.second.last_use);
+	for (Target target : old.second.targets) {
+		target.told_s = is_news ? 0 : target.told_s;
+		add_target(*slot, target, false);
+	}
+	if (!old.second.targets.empty())
+		update_membership(*slot);
 	for (Edge edge : old.second.edges) {
 		edge.told_s = is_news ? 0 : edge.told_s;
-		if (const auto merged = is_protected(edge.address) ? full() : merge(slot, edge))
-			tell(slot, **merged, false);
+		(void)merge(*slot, edge, false);
 	}
-	drop_if_empty(slot);
+	drop_if_empty(*slot);
 }
 
-Result<Ledger::Edge *> Ledger::merge(Slot &slot, const Edge &edge)
+// Returns whether the address is new or has a later TTL. A protected address is ignored.
+Result<bool> Ledger::merge(Slot &slot, const Edge &edge, bool is_own)
 {
 	Host &host = slot.second;
 	auto known = std::ranges::find(host.edges, edge.address, &Edge::address);
 	const bool is_new = known == host.edges.end();
 	if (is_new) {
-		const bool is_tight =
-			size_ >= shared_count || table_.size() >= GrantTable::word_limit_count / 8 * 7;
-		if (is_tight && edge.told_s == 0 && group_sizes_[host.group] >= small_group_count)
-			return full(); // one that was told is being carried over
-		if (const auto room = make_room(slot); !room)
-			return tl::unexpected(room.error());
-		if (!add_words(host, edge.address))
+		if (std::ranges::any_of(terms_->protected_for(name_in(slot)), [&](const Network &network) {
+			    return network.contains(edge.address);
+		    }))
+			return false;
+		if (host.edges.size() >= Grants::addresses_per_name)
+			return fail(ErrorKind::resource_exhausted,
+				    text("the name has more than ", Grants::addresses_per_name,
+					 " addresses in use"));
+		Names &names = names_[edge.address];
+		if (is_filled(Level::full) || !writer_.add(host, edge.address, names.count + 1)) {
+			if (names.count == 0)
+				names_.erase(edge.address);
 			return full();
+		}
+		names.count++;
 		known = host.edges.insert(host.edges.end(), edge);
 		size_++;
 		group_sizes_[host.group]++;
@@ -176,55 +241,27 @@ Result<Ledger::Edge *> Ledger::merge(Slot &slot, const Edge &edge)
 	if (is_new || edge.answered_s > known->answered_s) {
 		known->answered_s = edge.answered_s;
 		if (Names &names = names_[edge.address]; !names.last || edge.answered_s >= names.answered_s)
-			names = {&slot, edge.answered_s};
+			names = {&slot, edge.answered_s, names.count};
 	}
+	const bool is_later = edge.ttl_end_s > known->ttl_end_s;
+	known->owner_hash = edge.owner_hash != 0 ? edge.owner_hash : known->owner_hash;
 	known->ttl_end_s = std::max(known->ttl_end_s, edge.ttl_end_s);
 	known->until_s = std::max(known->until_s, edge.until_s);
-	return &*known;
-}
-
-// Of a name with too many addresses one gives way whose TTL had ended at a sweep that found it unused.
-Result<> Ledger::make_room(Slot &slot)
-{
-	std::vector<Edge> &edges = slot.second.edges;
-	if (edges.size() == Grants::addresses_per_name) {
-		const auto oldest = std::ranges::min_element(edges, {}, [](const Edge &each) {
-			return std::pair(each.is_in_use, each.ttl_end_s);
-		});
-		if (oldest->is_in_use || oldest->ttl_end_s >= swept_s_)
-			return fail(ErrorKind::resource_exhausted,
-				    text("the name has more than ", Grants::addresses_per_name,
-					 " addresses at once"));
-		remove(slot, static_cast<std::size_t>(oldest - edges.begin()));
-	}
-	return size_ < Grants::limit_count ? Result<>() : full();
-}
-
-bool Ledger::add_words(const Host &host, std::uint32_t address)
-{
-	for (auto set = host.sets.begin(); set != host.sets.end(); ++set)
-		if (!table_.add(nw_grant_word(address, static_cast<std::uint16_t>(host.group), *set),
-				host.name_hash)) {
-			while (set != host.sets.begin())
-				table_.remove(nw_grant_word(address, static_cast<std::uint16_t>(host.group),
-							    *--set),
-					      host.name_hash);
-			return false;
-		}
-	return true;
+	known->used_s = std::max(known->used_s, edge.used_s);
+	tell(slot, *known, is_own);
+	return is_new || is_later;
 }
 
 void Ledger::remove(Slot &slot, std::size_t edge)
 {
 	Host &host = slot.second;
-	const std::uint32_t address = host.edges[edge].address;
-	for (const std::uint16_t set : host.sets)
-		table_.remove(nw_grant_word(address, static_cast<std::uint16_t>(host.group), set),
-			      host.name_hash);
-	if (const auto names = names_.find(address); names != names_.end() && names->second.last == &slot)
+	const auto names = names_.find(host.edges[edge].address);
+	writer_.remove(host, names->first, --names->second.count);
+	if (names->second.count == 0)
 		names_.erase(names);
-	host.edges[edge] = host.edges.back();
-	host.edges.pop_back();
+	else if (names->second.last == &slot)
+		names->second.last = nullptr;
+	host.edges.erase(host.edges.begin() + static_cast<std::ptrdiff_t>(edge));
 	size_--;
 	group_sizes_[host.group]--;
 }
@@ -244,34 +281,37 @@ Grant Ledger::grant_of(const Slot &slot, const Edge &edge) const
 {
 	return {std::string(terms_->rules.group_name(slot.second.group)),
 		std::string(name_in(slot)),
-		ipv4(edge.address),
+		edge.address,
 		edge.answered_s,
 		edge.ttl_end_s,
 		edge.until_s,
-		edge.is_in_use};
-}
-
-bool Ledger::is_protected(std::uint32_t address) const
-{
-	return std::ranges::any_of(terms_->protected_networks,
-				   [&](const Network &network) { return network.contains(ipv4(address)); });
+		edge.is_in_use,
+		false,
+		{},
+		slot.second.membership.opens,
+		edge.used_s};
 }
 
 std::vector<Grant> Ledger::list(const std::optional<Address> &address, std::string_view name) const
 {
 	std::vector<Grant> found;
 	for (const Slot &slot : hosts_)
-		if (name.empty() || name == name_in(slot))
+		if (name.empty() || name == name_in(slot)) {
+			for (const Target &target : slot.second.targets)
+				if (!address)
+					found.push_back(grant_of(slot, target));
 			for (const Edge &edge : slot.second.edges)
-				if (!address || *address == ipv4(edge.address))
+				if (!address || *address == edge.address)
 					found.push_back(grant_of(slot, edge));
+		}
 	return found;
 }
 
 std::string Ledger::name_of(const Address &address) const
 {
-	const auto found = address.is_ipv4() ? names_.find(address.to_ipv4()) : names_.end();
-	return found == names_.end() ? std::string() : std::string(name_in(*found->second.last));
+	const auto found = names_.find(address);
+	return found == names_.end() || !found->second.last ? std::string()
+							    : std::string(name_in(*found->second.last));
 }
 
 std::vector<std::pair<std::string, std::size_t>> Ledger::counts() const

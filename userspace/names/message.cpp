@@ -13,6 +13,18 @@ constexpr std::size_t opt_bytes = 11, error_head_bytes = 6,
 constexpr std::uint16_t dnssec_ok = 0x8000;
 constexpr char key_dnssec = 1, key_unchecked = 2;
 
+Rcode read_edns(std::string_view record, Query &query)
+{
+	if (record.size() < opt_bytes || record[0] != 0 || number_at(record, 1) != type::opt ||
+	    record.size() < opt_bytes + number_at(record, 9))
+		return Rcode::formerr;
+	query.edns_bytes = std::clamp(number_at(record, 3), plain_datagram_bytes, datagram_limit_bytes);
+	query.wants_dnssec = number_at(record, 7) & dnssec_ok;
+	return record[6] == 0 ? Rcode::ok : Rcode::badvers;
+}
+
+} // namespace
+
 void spell(std::string_view question, std::string &name)
 {
 	name.clear();
@@ -30,18 +42,6 @@ void spell(std::string_view question, std::string &name)
 					 static_cast<char>('0' + byte % 10)};
 	}
 }
-
-Rcode read_edns(std::string_view record, Query &query)
-{
-	if (record.size() < opt_bytes || record[0] != 0 || number_at(record, 1) != type::opt ||
-	    record.size() < opt_bytes + number_at(record, 9))
-		return Rcode::formerr;
-	query.edns_bytes = std::clamp(number_at(record, 3), plain_datagram_bytes, datagram_limit_bytes);
-	query.wants_dnssec = number_at(record, 7) & dnssec_ok;
-	return record[6] == 0 ? Rcode::ok : Rcode::badvers;
-}
-
-} // namespace
 
 void set_number(std::string &bytes, std::size_t offset, std::uint32_t number)
 {
@@ -112,6 +112,22 @@ bool read_query(std::string_view message, Query &query)
 	query.key += static_cast<char>((query.wants_dnssec ? key_dnssec : 0) |
 				       (query.flags & flag::unchecked ? key_unchecked : 0));
 	return true;
+}
+
+Query own_query(std::string_view name, std::uint16_t type)
+{
+	std::string message;
+	add_numbers(message, {0, flag::recursion_desired, 1, 0, 0, 0});
+	for (std::size_t at = 0, end = 0; at < name.size(); at = end + 1) {
+		end = std::min(name.find('.', at), name.size());
+		message.append(1, static_cast<char>(end - at)).append(name.substr(at, end - at));
+	}
+	message += '\0';
+	add_numbers(message, {type, class_internet});
+	Query query;
+	if (!read_query(message, query) || query.name != name)
+		query.fault = Rcode::formerr;
+	return query;
 }
 
 void write_refusal(std::string &out, const Query &query, Rcode rcode, const ExtendedError *error)

@@ -21,7 +21,8 @@ inline constexpr std::uint16_t response = 0x8000, opcode = 0x7800, truncated = 0
 }
 
 namespace type {
-inline constexpr std::uint16_t a = 1, soa = 6, aaaa = 28, opt = 41, ixfr = 251, axfr = 252;
+inline constexpr std::uint16_t a = 1, ns = 2, soa = 6, aaaa = 28, opt = 41, ds = 43, dnskey = 48, ixfr = 251,
+			       axfr = 252;
 }
 inline constexpr std::uint16_t class_internet = 1, extended_error_option = 15;
 
@@ -64,6 +65,10 @@ void add_numbers(std::string &bytes, std::initializer_list<std::uint32_t> number
 // The first question; empty: there is none, or its name is compressed.
 [[nodiscard]] std::string_view question_of(std::string_view message);
 void fold(std::string &question); // its name to lower case
+
+void spell(std::string_view question, std::string &name); // as Query::name, from a name in wire format
+// A query of the proxy itself. Its fault is set if the name cannot be encoded.
+[[nodiscard]] Query own_query(std::string_view name, std::uint16_t type);
 
 // False: it is no query, and gets no answer.
 [[nodiscard]] bool read_query(std::string_view message, Query &query);

@@ -39,7 +39,7 @@ struct Counts {
 	std::map<std::string, Group, std::less<>> groups;
 	std::uint64_t nxdomain_policy = 0, nxdomain_upstream = 0, nxdomain_mismatch = 0;
 	std::uint64_t cache_hits = 0, stale_answers = 0, cached = 0, waiting = 0;
-	std::vector<bool> silent; // of each upstream
+	std::vector<bool> silent, failing; // of each upstream
 };
 
 // A name that was denied, or would have been.
@@ -56,6 +56,21 @@ struct Denial {
 inline constexpr const char *closed_words = "denied: dns.close forbids other resolvers";
 [[nodiscard]] bool is_closed(const Settings &settings, std::string_view name);
 
+// What a client would get.
+struct Probe {
+	std::shared_ptr<const Terms> terms; // null: no policy is active
+	NameVerdict verdict;
+	Reason reason;
+	std::string response; // NOERROR, NXDOMAIN and so on
+	std::string why;      // the extended error; may be empty
+	std::string origin;   // the allowed name of which this one is an alias target; may be empty
+	std::vector<Address> addresses;
+	std::vector<Alias> aliases;
+
+	[[nodiscard]] bool is_allowed() const;
+	[[nodiscard]] std::string explanation() const;
+};
+
 class Proxy {
 public:
 	struct Parts { // they outlive it
@@ -70,6 +85,9 @@ public:
 	// Whether a reply has come, or will.
 	bool receive(const Client &client, std::string_view message);
 	void receive(ChannelId channel, std::string_view message);
+	// Resolves the name as if the client had asked. It creates no grant or finding.
+	void probe(const Address &client, const Question &question, std::function<void(Probe)> on_result);
+	void refresh(const Question &question); // from Grants::take_refreshes
 	void on_broken(ChannelId channel);
 	void tick();
 	[[nodiscard]] Instant deadline() const;

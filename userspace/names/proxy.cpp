@@ -1,8 +1,10 @@
-// One query from its arrival to its reply (spec/dataplane §4.2 and §4.3).
+// Handles one query from its arrival to its reply.
 #include "names/names.h"
 
 #include "base/address.h"
 #include "base/text.h"
+#include "hosts/hosts.h"
+#include "names/admission.h"
 #include "names/cache.h"
 #include "names/forwarder.h"
 #include "names/rate_limit.h"
@@ -13,6 +15,8 @@ namespace neuwerk::names {
 
 std::string words_of(const NameRules &rules, const NameVerdict &verdict)
 {
+	if (!verdict.denies && verdict.rule == NW_NO_RULE)
+		return "allowed by default: the answer opens no address";
 	if (verdict.group == NW_NO_GROUP)
 		return "denied: the client is in no group";
 	const std::string_view group = rules.group_name(verdict.group);
@@ -22,32 +26,49 @@ std::string words_of(const NameRules &rules, const NameVerdict &verdict)
 		    rules.rule_name(verdict.group, verdict.rule), "' of group '", group, '\'');
 }
 
+bool Probe::is_allowed() const
+{
+	return verdict.is_allowed && reason != Reason::other_resolver && reason != Reason::protected_address;
+}
+
+std::string Probe::explanation() const
+{
+	if (!is_allowed() && !why.empty())
+		return why;
+	return text(words_of(terms->rules, verdict), origin.empty() ? "" : ", as an alias target of ", origin,
+		    why.empty() ? "" : ", but ", why);
+}
+
 bool is_closed(const Settings &settings, std::string_view name)
 {
-	return std::ranges::any_of(settings.closed_names, [&](const std::string &closed) {
-		return name.ends_with(closed) &&
-		       (name.size() == closed.size() || name[name.size() - closed.size() - 1] == '.');
-	});
+	return std::ranges::any_of(settings.closed_names,
+				   [&](const std::string &closed) { return hosts::is_within(name, closed); });
 }
 
 class Proxy::Core {
 public:
 	explicit Core(Parts given);
 	bool receive(const Client &client, std::string_view message);
+	void probe(const Address &client, const Question &question, std::function<void(Probe)> on_result);
+	void refresh(const Question &question);
 	[[nodiscard]] Counts counts() const;
 
 	const Parts parts;
 	Forwarder forwarder;
 
 private:
-	struct Case { // a query that is being answered
+	struct Case : Admission::Decision { // a query that is being answered
 		const Client &client;
 		const Query &query;
-		NameVerdict verdict = {};
 	};
 
 	void follow_terms();
+	void handle(Case &asked);
+	void resolve(Case &asked);
 	[[nodiscard]] bool judge(Case &asked);
+	[[nodiscard]] bool check_aliases(Case &asked, const Answer &answer);
+	[[nodiscard]] bool can_use_ipv6(const Case &asked) const;
+	void end_probe(const Case &asked, Reason reason, const Answer &answer);
 	void report(const Case &asked, const NameVerdict &by);
 	void conclude(Forwarder::Outcome outcome);
 	void deliver(Case &asked, const Answer &answer, std::uint32_t age_s, bool is_stale);
@@ -58,6 +79,8 @@ private:
 	[[nodiscard]] Counts::Group &counts_of(const Forwarder::Waiter *waiter);
 
 	std::shared_ptr<const Terms> terms_;
+	Admission admission_{parts.grants};
+	std::map<std::uint64_t, std::function<void(Probe)>> probes_; // by Client::way
 	Cache cache_;
 	RateLimit rate_;
 	Counts counts_;
@@ -68,9 +91,9 @@ private:
 Proxy::Core::Core(Parts given)
     : parts(std::move(given)),
       forwarder({parts.settings, parts.wire,
-		 [this] {
+		 [this](std::string_view name) {
 			 follow_terms();
-			 return Filter{terms_->protected_networks,
+			 return Filter{terms_->protected_for(name),
 				       parts.settings.strips_ech || terms_->needs_server_names};
 		 },
 		 [this](Forwarder::Outcome outcome) { conclude(std::move(outcome)); },
@@ -95,42 +118,111 @@ bool Proxy::Core::receive(const Client &client, std::string_view message)
 	if (!read_query(message, query_))
 		return false;
 	follow_terms();
-	const Instant now = parts.wire.now();
-	Case asked{client, query_};
-	if (terms_)
-		asked.verdict.group = terms_->rules.group_of(client.endpoint.address);
-	if (!rate_.admits(client.endpoint.address, now)) {
+	Case asked{{}, client, query_};
+	const Address &address = client.endpoint.address;
+	const bool is_admitted = (terms_ && terms_->rules.is_site_resolver(address)) ||
+				 rate_.admits(address, parts.wire.now());
+	if (terms_ && (!is_admitted || query_.fault != Rcode::ok))
+		asked.verdict.group = terms_->rules.group_of(address);
+	if (is_admitted)
+		handle(asked);
+	else
 		refuse(asked, Reason::rate_limited, Rcode::servfail,
 		       {{ExtendedError::other, "this client asks too often"}});
-	} else if (query_.fault != Rcode::ok) {
-		refuse(asked, Reason::parse_error, query_.fault, {});
-	} else if (!terms_) {
-		refuse(asked, Reason::policy_unavailable, Rcode::servfail,
-		       {{ExtendedError::not_ready, "no policy is active"}});
-	} else if (judge(asked)) {
-		if (const auto audit = asked.verdict.denies
-					       ? asked.verdict
-					       : terms_->rules.audit(client.endpoint.address, query_.name))
-			report(asked, *audit);
-		if (query_.type == type::aaaa && query_.klass == class_internet) { // grants are IPv4
-			refuse(asked, Reason::policy_allow, Rcode::ok, {});
-		} else if (const Cache::Found found = cache_.find(query_.key, now);
-			   found.answer && !found.is_stale) {
-			counts_.cache_hits++;
-			deliver(asked, *found.answer, found.age_s, false);
-		} else if (!forwarder.ask(client, query_)) {
-			refuse(asked, Reason::overloaded, Rcode::servfail,
-			       {{ExtendedError::other, "too many queries wait"}});
-		}
-	}
 	return true;
+}
+
+void Proxy::Core::probe(const Address &client, const Question &question, std::function<void(Probe)> on_result)
+{
+	follow_terms();
+	const Client sender{.endpoint = {client},
+			    .way = probes_.empty() ? 0 : probes_.rbegin()->first + 1,
+			    .role = Client::Role::probe};
+	probes_[sender.way] = std::move(on_result);
+	const Query query = own_query(question.name, question.is_ipv4 ? type::a : type::aaaa);
+	Case asked{{}, sender, query};
+	handle(asked);
+}
+
+void Proxy::Core::end_probe(const Case &asked, Reason reason, const Answer &answer)
+{
+	constexpr std::array rcodes{"NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED"};
+	const auto rcode = static_cast<std::size_t>(answer.rcode);
+	probes_.extract(asked.client.way)
+		.mapped()({terms_, asked.verdict, reason,
+			   rcode < rcodes.size() ? rcodes[rcode] : text("RCODE", rcode),
+			   answer.error ? answer.error->text : "", asked.origin, answer.addresses,
+			   answer.aliases});
+}
+
+void Proxy::Core::refresh(const Question &question)
+{
+	const Query query = own_query(question.name, question.is_ipv4 ? type::a : type::aaaa);
+	if (query.fault != Rcode::ok || is_closed(parts.settings, query.name) ||
+	    !forwarder.ask({.endpoint = {}, .role = Client::Role::refresh}, query,
+			   parts.settings.upstreams_for(query.name)))
+		parts.grants.on_refreshed(question, {}, {});
+}
+
+void Proxy::Core::handle(Case &asked)
+{
+	const Query &query = asked.query;
+	if (query.fault != Rcode::ok)
+		return refuse(asked, Reason::parse_error, query.fault, {});
+	if (!terms_)
+		return refuse(asked, Reason::policy_unavailable, Rcode::servfail,
+			      {{ExtendedError::not_ready, "no policy is active"}});
+	// RFC 9462: the upstream's answer would send the client to that upstream's encrypted service.
+	if (hosts::is_within(query.name, "resolver.arpa"))
+		return refuse(asked, Reason::other_resolver, Rcode::ok,
+			      {{ExtendedError::other, "resolver.arpa is not forwarded"}});
+	if (!judge(asked))
+		return;
+	if (asked.verdict.denies)
+		report(asked, asked.verdict);
+	else if (const auto audit = terms_->rules.audit(asked.client.endpoint.address, query.name);
+		 audit && asked.origin.empty() && !asked.is_parent_zone)
+		report(asked, *audit);
+	resolve(asked);
+}
+
+// A client would wait in vain for an IPv6 address that the answer does not open for it.
+bool Proxy::Core::can_use_ipv6(const Case &asked) const
+{
+	const NameRules &rules = terms_->rules;
+	const auto has_ipv6 = [&](model::GroupNumber group) { return rules.has_ipv6_sources(group); };
+	return terms_->forwards_ipv6 &&
+	       (has_ipv6(asked.verdict.group) || std::ranges::any_of(asked.verdict.other_groups, has_ipv6) ||
+		(rules.has_packet_order() && !asked.verdict.is_by_name));
+}
+
+void Proxy::Core::resolve(Case &asked)
+{
+	const Query &query = asked.query;
+	// A validator would reject an empty answer that has no signature.
+	if (query.type == type::aaaa && query.klass == class_internet && !query.wants_dnssec &&
+	    !can_use_ipv6(asked))
+		return refuse(asked, Reason::policy_allow, Rcode::ok, {});
+	if (const Cache::Found found = cache_.find(query.key, parts.wire.now());
+	    found.answer && !found.is_stale) {
+		counts_.cache_hits++;
+		return deliver(asked, *found.answer, found.age_s, false);
+	}
+	const UpstreamSet upstreams = parts.settings.upstreams_for(query.name);
+	if (upstreams == 0)
+		refuse(asked, Reason::policy_allow, Rcode::nxdomain,
+		       {{ExtendedError::other,
+			 "a private address is not looked up at a public upstream; see dns.domains"}});
+	else if (!forwarder.ask(asked.client, query, upstreams))
+		refuse(asked, Reason::overloaded, Rcode::servfail,
+		       {{ExtendedError::other, "too many queries wait"}});
 }
 
 // False: it is denied, and has been told so.
 bool Proxy::Core::judge(Case &asked)
 {
 	const Address &client = asked.client.endpoint.address;
-	asked.verdict = terms_->rules.judge(terms_->rules.group_of(client), asked.query.name);
+	static_cast<Admission::Decision &>(asked) = admission_.decide(terms_->rules, client, asked.query);
 	if (is_closed(parts.settings, asked.query.name)) {
 		report(asked, {.group = asked.verdict.group});
 		deny(asked, Reason::other_resolver, closed_words);
@@ -139,13 +231,44 @@ bool Proxy::Core::judge(Case &asked)
 	if (asked.verdict.is_allowed)
 		return true;
 	report(asked, asked.verdict);
-	deny(asked, client.is_ipv4() ? Reason::policy_deny : Reason::unsupported_src_ip,
+	deny(asked,
+	     client.is_ipv4() || asked.verdict.group != NW_NO_GROUP ? Reason::policy_deny
+								    : Reason::unsupported_src_ip,
 	     words_of(terms_->rules, asked.verdict));
 	return false;
 }
 
+// False: a target is denied, and the client has its reply.
+bool Proxy::Core::check_aliases(Case &asked, const Answer &answer)
+{
+	const NameRules &rules = terms_->rules;
+	if (asked.is_parent_zone || (!rules.has_packet_order() && asked.origin.empty()))
+		return true;
+	for (const Alias &alias : answer.aliases) {
+		const bool is_resolver = is_closed(parts.settings, alias.target);
+		const auto denial = is_resolver ? NameVerdict{.group = asked.verdict.group}
+						: rules.alias_denial(asked.client.endpoint.address,
+								     asked.origin.empty() ? asked.query.name
+											  : asked.origin,
+								     alias.target);
+		if (!denial)
+			continue;
+		report(asked, *denial);
+		if (denial->is_allowed)
+			continue;
+		asked.verdict = *denial;
+		deny(asked, is_resolver ? Reason::other_resolver : Reason::policy_deny,
+		     text(is_resolver ? closed_words : words_of(rules, *denial), ", as an alias of ",
+			  alias.target));
+		return false;
+	}
+	return true;
+}
+
 void Proxy::Core::report(const Case &asked, const NameVerdict &by)
 {
+	if (asked.client.role != Client::Role::client)
+		return;
 	parts.on_denial({asked.client.endpoint.address, asked.query.name, terms_->rules.group_name(by.group),
 			 terms_->rules.rule_name(by.group, by.rule), asked.query.type, terms_->generation,
 			 by.is_allowed});
@@ -166,7 +289,13 @@ void Proxy::Core::conclude(Forwarder::Outcome outcome)
 		group.time_sum_s += time_s;
 	}
 	for (const auto &[client, query] : outcome.waiters) {
-		Case asked{client, query};
+		if (client.role == Client::Role::refresh) {
+			const Answer answer = outcome.answer.value_or(Answer());
+			parts.grants.on_refreshed({query.name, query.type == type::a}, answer.addresses,
+						  answer.aliases);
+			continue;
+		}
+		Case asked{{}, client, query};
 		if (!judge(asked))
 			continue;
 		if (const Cache::Found kept = is_good ? Cache::Found() : cache_.find(outcome.key, now);
@@ -190,33 +319,51 @@ void Proxy::Core::conclude(Forwarder::Outcome outcome)
 
 void Proxy::Core::deliver(Case &asked, const Answer &answer, std::uint32_t age_s, bool is_stale)
 {
+	if (!check_aliases(asked, answer))
+		return;
 	if (answer.protected_address && answer.addresses.empty()) {
 		report(asked, {.group = asked.verdict.group});
 		return deny(asked, Reason::protected_address,
 			    "denied: its address is in a protected network; see dns.allow_private_answers");
 	}
-	const std::uint32_t ttl_s = is_stale ? own_ttl_s : answer.address_ttl_s - age_s;
-	const auto bind = [&] {
-		return answer.addresses.empty() ? Result<>()
-						: parts.grants.bind({*terms_, asked.verdict, asked.query.name,
-								     answer.addresses, ttl_s});
+	const Reason reason = answer.rcode == Rcode::ok || answer.rcode == Rcode::nxdomain
+				      ? Reason::policy_allow
+				      : Reason::upstream_error;
+	if (asked.client.role == Client::Role::probe)
+		return end_probe(asked, reason, answer);
+	const std::uint32_t ttl_s =
+		is_stale || answer.addresses.empty() ? own_ttl_s : answer.address_ttl_s - age_s;
+	const bool is_routed = asked.query.type != type::aaaa || terms_->forwards_ipv6;
+	const auto addresses = std::span(answer.addresses).first(is_routed ? answer.addresses.size() : 0);
+	const auto bind = [&]() -> Result<> {
+		if (asked.is_parent_zone || (addresses.empty() && answer.aliases.empty()))
+			return {};
+		const bool is_target = !asked.origin.empty();
+		const std::string_view name = asked.query.name;
+		return parts.grants.bind({*terms_, asked.verdict, is_target ? asked.origin : name, addresses,
+					  ttl_s, answer.aliases, is_target ? name : "",
+					  is_stale ? 0 : age_s});
 	};
 	Result<> bound = bind();
 	// The cache is not emptied under `answer`: terms that filter otherwise take another query.
 	if (auto now = bound ? nullptr : parts.grants.terms();
 	    now && now != terms_ && now->filters_like(*terms_)) {
 		terms_ = std::move(now);
-		if (!judge(asked))
+		if (!judge(asked) || !check_aliases(asked, answer))
 			return;
 		bound = bind();
 	}
 	if (!bound)
 		return refuse(asked, Reason::not_granted, Rcode::servfail,
 			      {{ExtendedError::other, bound.error().what}});
+	if (asked.query.wants_dnssec) {
+		admission_.expect_validation(asked.query.name);
+		for (const Alias &alias : answer.aliases)
+			admission_.expect_validation(alias.target);
+	}
 	counts_.nxdomain_upstream += answer.rcode == Rcode::nxdomain;
 	write_answer(reply_, asked.query, answer, {age_s, is_stale, asked.client.is_stream});
-	send(asked, answer.rcode == Rcode::ok || answer.rcode == Rcode::nxdomain ? Reason::policy_allow
-										 : Reason::upstream_error);
+	send(asked, reason);
 }
 
 void Proxy::Core::deny(const Case &asked, Reason reason, std::string why)
@@ -233,6 +380,8 @@ void Proxy::Core::deny(const Case &asked, Reason reason, std::string why)
 void Proxy::Core::refuse(const Case &asked, Reason reason, Rcode rcode,
 			 const std::optional<ExtendedError> &error)
 {
+	if (asked.client.role == Client::Role::probe)
+		return end_probe(asked, reason, {.rcode = rcode, .error = error});
 	write_refusal(reply_, asked.query, rcode, error ? &*error : nullptr);
 	send(asked, reason);
 }
@@ -262,8 +411,10 @@ Counts Proxy::Core::counts() const
 	Counts now = counts_;
 	now.cached = cache_.size();
 	now.waiting = forwarder.waiter_count();
-	for (std::size_t upstream = 0; upstream < parts.settings.upstreams.size(); upstream++)
+	for (std::size_t upstream = 0; upstream < parts.settings.upstreams.size(); upstream++) {
 		now.silent.push_back(forwarder.is_silent(upstream));
+		now.failing.push_back(forwarder.is_failing(upstream));
+	}
 	return now;
 }
 
@@ -278,6 +429,16 @@ bool Proxy::receive(const Client &client, std::string_view message)
 void Proxy::receive(ChannelId channel, std::string_view message)
 {
 	core_->forwarder.receive(channel, message);
+}
+
+void Proxy::probe(const Address &client, const Question &question, std::function<void(Probe)> on_result)
+{
+	core_->probe(client, question, std::move(on_result));
+}
+
+void Proxy::refresh(const Question &question)
+{
+	core_->refresh(question);
 }
 
 void Proxy::on_broken(ChannelId channel)

@@ -80,6 +80,12 @@ inline std::string allow(const std::string &pattern)
 	return text("{id: '", pattern, "', action: allow, match: {dns_hostname: '", pattern, "'}}");
 }
 
+inline std::string hosts_rule(const char *action, const std::string &entry, const char *selectors = "")
+{
+	return text("{id: '", entry, "', action: ", action, ", match: {hosts: ['", entry, "'], ", selectors,
+		    "}},");
+}
+
 inline std::string group(const std::string &rules, const char *id = "apps",
 			 const char *network = "10.0.0.0/24", const char *mode = "enforce")
 {
@@ -114,8 +120,18 @@ struct World : Wire {
 
 	void enforce(const std::string &groups)
 	{
-		const Terms terms{NameRules(policy_of(groups)),
-				  protected_networks({{ipv4(0x0a000000), 8}}, false), ++generation};
+		enforce(NameRules(policy_of(groups)));
+	}
+	void enforce(const NameRules &rules)
+	{
+		const std::vector<Network> closed = protected_networks({{ipv4(0x0a000000), 8}}, false);
+		const Terms terms{rules,
+				  closed,
+				  ++generation,
+				  false,
+				  true,
+				  settings.domains,
+				  {closed, protected_networks({}, true)}};
 		(void)grants.carry_over(terms, [] { return Result<>(); });
 	}
 	// As XDP would find it.
@@ -142,11 +158,16 @@ struct World : Wire {
 	std::string resolve(const std::string &name, Address address, std::uint32_t ttl_s = 300,
 			    Address from = app)
 	{
+		return exchange(query(name), {address_record(name, address, ttl_s)}, from);
+	}
+	std::string exchange(const std::string &message, const std::vector<std::string> &answers,
+			     Address from = app)
+	{
 		sent.clear();
 		replies.clear();
-		ask(query(name), from);
+		ask(message, from);
 		if (!sent.empty())
-			answer(Sent(sent.back()), {address_record(name, address, ttl_s)});
+			answer(Sent(sent.back()), answers);
 		return replies.at(0);
 	}
 	void wait(Duration duration)
@@ -191,7 +212,7 @@ struct World : Wire {
 	std::mt19937_64 chance{settings.upstream_timeout_ms};
 	std::vector<__u64> table;
 	std::uint32_t generation = 0;
-	Grants grants{{*this, table}};
+	Grants grants{{.clock = *this, .table = table, .refresh_s = 86'400}};
 	std::map<ChannelId, Sent> channels;
 	std::vector<Sent> sent;
 	std::vector<std::string> replies, denials;

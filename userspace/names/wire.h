@@ -14,6 +14,8 @@ struct Client {
 	std::uint64_t way = 0;   // the wire's name for a listener or a connection
 	std::uint32_t scope = 0; // of a link-local address
 	bool is_stream = false;
+	enum class Role : std::uint8_t { client, probe, refresh }; // The proxy itself sends the last two.
+	Role role = Role::client;
 };
 
 using ChannelId = std::uint64_t; // a connected socket, of the proxy's naming

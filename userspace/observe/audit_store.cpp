@@ -1,11 +1,14 @@
 // audit.db over storage/: a finding is its key, the columns that queries filter by, and the item as JSON.
 #include "observe/audit_store.h"
 
+#include "base/address.h"
 #include "base/text.h"
+#include "hosts/hosts.h"
 #include "observe/finding.h"
 
 #include <boost/json.hpp>
 
+#include <algorithm>
 #include <limits>
 
 namespace neuwerk::observe {
@@ -31,7 +34,7 @@ constexpr const char *query_findings = R"(
 		AND (?3 IS NULL OR policy_id IN (SELECT value FROM json_each(?3)))
 		AND (?4 IS NULL OR type IN (SELECT value FROM json_each(?4)))
 		AND (?5 IS NULL OR source_group IN (SELECT value FROM json_each(?5)))
-	ORDER BY last_seen DESC, count DESC, key LIMIT ?6)";
+	ORDER BY last_seen DESC, count DESC, key)";
 
 constexpr const char *query_hits = R"(
 	SELECT source_group, sum(iif(hour > ?1 - 24, count, 0)) AS current,
@@ -55,6 +58,26 @@ void bind_filter(storage::Statement &statement, int position, const std::vector<
 		statement.bind_null(position);
 	else
 		statement.bind_text(position, filter);
+}
+
+// The filters that have no column.
+bool is_wanted(const Finding &finding, const FindingQuery &query)
+{
+	const auto passes = [](const auto &filter, const auto &matches) {
+		return filter.empty() || std::ranges::any_of(filter, matches);
+	};
+	const auto has_source = [&](const Network &network) {
+		return std::ranges::any_of(finding.sample_src_ips, [&](const std::string &source) {
+			return network.contains(parse_address(source).value_or(Address()));
+		});
+	};
+	const auto &name = finding.hostname ? finding.hostname : finding.sni ? finding.sni : finding.fqdn;
+	return passes(query.sources, has_source) &&
+	       passes(query.names,
+		      [&](const std::string &entry) { return name && hosts::covers(entry, *name); }) &&
+	       passes(query.ports, [&](const auto &range) {
+		       return finding.dst_port >= range.first && finding.dst_port <= range.second;
+	       });
 }
 
 // SQLite counts in 63 bits.
@@ -208,8 +231,7 @@ Result<std::vector<Finding>> AuditStore::findings(const FindingQuery &query)
 	const std::string policies = filter_of(query.policy_ids), types = filter_of(query.types),
 			  groups = filter_of(query.source_groups);
 	statement->bind(1, query.since_s.value_or(std::numeric_limits<std::int64_t>::min()))
-		.bind(2, query.until_s.value_or(std::numeric_limits<std::int64_t>::max()))
-		.bind(6, std::int64_t{query.limit});
+		.bind(2, query.until_s.value_or(std::numeric_limits<std::int64_t>::max()));
 	bind_filter(*statement, 3, query.policy_ids, policies);
 	bind_filter(*statement, 4, query.types, types);
 	bind_filter(*statement, 5, query.source_groups, groups);
@@ -218,14 +240,15 @@ Result<std::vector<Finding>> AuditStore::findings(const FindingQuery &query)
 		const auto row = statement->step();
 		if (!row)
 			return tl::unexpected(row.error());
-		if (!*row)
+		if (!*row || found.size() == query.limit)
 			return found;
 		auto finding = finding_of_json(statement->bytes(0));
 		if (!finding)
 			return tl::unexpected(finding.error());
 		if (finding->count == 0) // sampled, but not counted per key: at least the sample
 			finding->count = 1;
-		found.push_back(std::move(*finding));
+		if (is_wanted(*finding, query))
+			found.push_back(std::move(*finding));
 	}
 }
 

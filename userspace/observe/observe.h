@@ -48,6 +48,9 @@ struct FindingQuery {
 	std::vector<std::string> policy_ids, types, source_groups;
 	std::optional<std::int64_t> since_s, until_s;
 	std::uint32_t limit = 500; // 1 to 10000
+	std::vector<Network> sources = {};
+	std::vector<std::string> names = {};                             // entries as in match.hosts
+	std::vector<std::pair<std::uint16_t, std::uint16_t>> ports = {}; // first to last
 };
 
 struct GroupHits {

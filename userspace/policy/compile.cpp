@@ -47,7 +47,8 @@ Result<> check_compilable(const model::Policy &policy)
 		    NW_GRANT_SET_LOOSE)
 			return fail(ErrorKind::invalid_argument,
 				    text("group ", quoted(group.id), ": it has more than ",
-					 NW_GRANT_SET_LOOSE - 1, " rules with a strict dns_hostname"));
+					 NW_GRANT_SET_LOOSE - 1,
+					 " rules with hosts or a strict dns_hostname"));
 	}
 	// A grant has no room for the page of its group.
 	for (std::size_t index = model::groups_per_page; index < policy.source_groups.size(); index++)
@@ -55,12 +56,13 @@ Result<> check_compilable(const model::Policy &policy)
 			return fail(ErrorKind::invalid_argument,
 				    text("group ", quoted(group.id), ": only the first ",
 					 model::groups_per_page,
-					 " groups of a document may have a dns_hostname: move this group up, "
+					 " groups of a document may have a dns_hostname or hosts: move this "
+					 "group up, "
 					 "and use priority to keep the evaluation order"));
 	return {};
 }
 
-CompiledPolicy named(Classifier classifier, const model::Policy &policy)
+CompiledPolicy named(Classifier classifier, const model::Policy &policy, HostsImage hosts)
 {
 	auto groups = std::make_shared<std::vector<CompiledPolicy::Tables::Group>>();
 	for (const model::SourceGroup &group : policy.source_groups) {
@@ -70,7 +72,7 @@ CompiledPolicy named(Classifier classifier, const model::Policy &policy)
 		groups->back().rules.shrink();
 	}
 	return CompiledPolicy(std::make_shared<CompiledPolicy::Tables>(
-		CompiledPolicy::Tables{std::move(classifier), groups}));
+		CompiledPolicy::Tables{std::move(classifier), groups, {}, std::move(hosts)}));
 }
 
 Result<CompiledPolicy> compile(const model::Policy &policy, const Surroundings &surroundings, Budget budget)
@@ -81,6 +83,12 @@ Result<CompiledPolicy> compile(const model::Policy &policy, const Surroundings &
 		return fail(ErrorKind::resource_exhausted,
 			    text("the policy has ", policy.source_groups.size(), " groups: the limit is ",
 				 model::group_limit_count));
+	HostsImage hosts = hosts_image_of(policy);
+	if (hosts && node_count_of(hosts) >= budget.nodes)
+		return fail(
+			ErrorKind::resource_exhausted,
+			text("the policy does not fit: its hosts need more than ", budget.nodes, " nodes"));
+	budget.nodes -= node_count_of(hosts);
 	Work work;
 	Families families = families_of(policy, surroundings);
 	Entries entries = flatten(policy, surroundings, families, work);
@@ -95,7 +103,7 @@ Result<CompiledPolicy> compile(const model::Policy &policy, const Surroundings &
 				 ": it needs ", tables.error().what, ": its rules overlap in too many ways",
 				 examples_of(work.left_over, group, policy)));
 	}
-	return named(std::move(*tables), policy);
+	return named(std::move(*tables), policy, std::move(hosts));
 }
 
 } // namespace neuwerk::policy

@@ -40,6 +40,11 @@ private:
 	std::vector<std::uint32_t> ends_;
 };
 
+// The index of hosts with its nw_hosts_trailer; null if the policy has no hosts.
+using HostsImage = std::shared_ptr<const std::string>;
+[[nodiscard]] HostsImage hosts_image_of(const model::Policy &policy);
+[[nodiscard]] std::uint32_t node_count_of(const HostsImage &image);
+
 struct CompiledPolicy::Tables {
 	struct Group {
 		std::string name;
@@ -54,6 +59,7 @@ struct CompiledPolicy::Tables {
 	Classifier classifier;
 	std::shared_ptr<const std::vector<Group>> groups; // document order
 	std::vector<Edited> edits = {};                   // since then
+	HostsImage hosts = {};
 };
 
 // Fails for what no table can say.
@@ -68,6 +74,6 @@ struct CompiledPolicy::Tables {
 [[nodiscard]] Families families_of(const model::Policy &policy, const Surroundings &surroundings);
 
 // With the names of groups and rules.
-[[nodiscard]] CompiledPolicy named(Classifier classifier, const model::Policy &policy);
+[[nodiscard]] CompiledPolicy named(Classifier classifier, const model::Policy &policy, HostsImage hosts = {});
 
 } // namespace neuwerk::policy

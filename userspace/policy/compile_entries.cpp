@@ -5,7 +5,7 @@
 //   1. a source that is neither in a group nor internal: dropped_external_source
 //   2. DNS to the proxy: passed_to_kernel
 //   3. a destination that is internal: dropped_east_west
-//   4. DNS to a target elsewhere passes; to other resolvers: dropped_other_resolver, where they are closed
+//   4. redirected DNS: passed_to_kernel; DNS to a target elsewhere passes; closed resolvers are dropped
 //   5. each group by priority: its rules by priority, its grants, then its default_action if it has one
 //   6. default_policy
 #include "policy/compile.h"
@@ -86,16 +86,15 @@ void add_icmp_services(std::uint32_t protocol, const model::Match &match, bool h
 				out.push_back({base | type << 8 | code.first, base | type << 8 | code.last});
 }
 
-Intervals services_of(const model::Match &match)
+void add_services(const model::Match &match, std::optional<std::uint8_t> only, Intervals &out)
 {
 	const Intervals ports = intervals_of(match.destination_ports);
 	const bool holds_port_0 = ports.empty() || ports[0].first == 0;
 	const bool is_icmp_only = !match.icmp_types.empty() || !match.icmp_codes.empty();
-	Intervals out;
-	const std::uint32_t end = match.protocol ? *match.protocol + 1u : protocol_count;
-	for (std::uint32_t protocol = match.protocol.value_or(0); protocol < end; protocol++) {
+	const std::uint32_t end = only ? *only + 1u : protocol_count;
+	for (std::uint32_t protocol = only.value_or(0); protocol < end; protocol++) {
 		// Types mean other things in ICMPv6: they are its own only where the rule says so.
-		if (protocol == NW_PROTOCOL_ICMP || match.protocol == NW_PROTOCOL_ICMPV6) {
+		if (protocol == NW_PROTOCOL_ICMP || only == NW_PROTOCOL_ICMPV6) {
 			add_icmp_services(protocol, match, holds_port_0, out);
 			continue;
 		}
@@ -109,6 +108,14 @@ Intervals services_of(const model::Match &match)
 			for (const Interval &range : ports)
 				out.push_back({base | range.first, base | range.last});
 	}
+}
+
+Intervals services_of(const model::Match &match)
+{
+	Intervals out;
+	add_services(match, match.protocol, out);
+	for (const std::uint8_t protocol : match.more_protocols)
+		add_services(match, protocol, out);
 	return merged(std::move(out));
 }
 
@@ -219,8 +226,14 @@ private:
 	void add_other_resolvers()
 	{
 		const Resolvers &resolvers = surroundings_.resolvers;
-		add_resolvers(hosts_of(resolvers.forwarded), NW_PORT_DNS, NW_VERDICT_forwarded_in_xdp);
 		const std::vector<Network> all = {Network(), {Address(Address::Bytes{}), 0}};
+		if (resolvers.redirects_dns) {
+			add_resolvers(all, NW_PORT_DNS, NW_VERDICT_passed_to_kernel);
+			out_.entries.back().set[NW_FIELD_SOURCE] = sources_.number_of(
+				complement(families_.source.intervals_of(hosts_of(resolvers.not_redirected)),
+					   field_max[NW_FIELD_SOURCE]));
+		}
+		add_resolvers(hosts_of(resolvers.forwarded), NW_PORT_DNS, NW_VERDICT_forwarded_in_xdp);
 		if (resolvers.closes_dns)
 			add_resolvers(all, NW_PORT_DNS, NW_VERDICT_dropped_other_resolver);
 		if (resolvers.closes_dot)
@@ -250,19 +263,11 @@ private:
 		if (members.empty()) // only Kubernetes members, and none is known
 			return;
 		const std::uint32_t source = number(sources_, members, index);
-		// Names open IPv4 addresses alone.
-		const std::uint32_t asking =
-			families_.source.empty() || !has_name_rules(group)
-				? source
-				: sources_.number_of_selector(intersection(members, ipv4_numbers));
-		const bool has_asking = families_.source.empty() || members.front().first < NW_IPV6_FIRST;
 		std::uint16_t set = 0; // counts as strict_rules_of() orders
 		const auto add_numbered = [&](std::size_t rule) {
 			const model::Rule &each = group.rules[rule];
-			if (!each.strict_dns_binding)
-				add_rule(each, source, index, static_cast<std::uint32_t>(rule), 0);
-			else if (has_asking)
-				add_rule(each, asking, index, static_cast<std::uint32_t>(rule), ++set);
+			add_rule(each, source, index, static_cast<std::uint32_t>(rule),
+				 each.strict_dns_binding ? ++set : 0);
 		};
 		for (const std::size_t rule : by_priority(group.rules)) {
 			if (work_.is_spent())
@@ -273,8 +278,10 @@ private:
 		for (const std::uint32_t rule : strict_rules_of(group))
 			if (!selects_packets(group.rules[rule].match))
 				add_numbered(rule);
-		if (has_asking && has_name_rules(group))
-			need_grant(add(asking, full_set, full_set, full_set,
+		if (std::ranges::any_of(group.rules, [](const model::Rule &rule) {
+			    return rule.match.dns_hostname.has_value();
+		    }))
+			need_grant(add(source, full_set, full_set, full_set,
 				       decide(model::Action::allow, model::Mode::enforce, {},
 					      {index, NW_GRANT_RULE})),
 				   NW_GRANT_SET_LOOSE);
@@ -309,6 +316,8 @@ private:
 			    services_.number_of(services), source_ports_.number_of_selector(source_ports),
 			    decide(rule.action, rule.mode, NW_VERDICT_denied_by_rule, {group, index}));
 		entry.is_audited = rule.mode == model::Mode::audit;
+		if (denies_hosts(rule))
+			entry.decision.flags |= NW_DECISION_DENIES_NAME;
 		if (grant_set != 0) // the second pass asks for no grant
 			return need_grant(entry, grant_set);
 		entry.in_audit_pass = entry.is_audited;
@@ -336,10 +345,12 @@ Entries flatten(const model::Policy &policy, const Surroundings &surroundings, c
 
 Families families_of(const model::Policy &policy, const Surroundings &surroundings)
 {
-	const std::vector<Network> sources = sources_of(policy, surroundings);
+	std::vector<Network> sources = sources_of(policy, surroundings);
 	if (are_ipv4(sources))
 		return {};
+	std::ranges::copy(hosts_of(surroundings.resolvers.not_redirected), std::back_inserter(sources));
 	std::vector<Network> destinations = surroundings.internal;
+	std::ranges::copy(hosts_of(surroundings.resolvers.own), std::back_inserter(destinations));
 	std::ranges::copy(surroundings.resolvers.closed_doh, std::back_inserter(destinations));
 	for (const model::SourceGroup &group : policy.source_groups)
 		for (const model::Rule &rule : group.rules)

@@ -4,6 +4,7 @@
 #include "abi/forest.h"
 #include "policy/classifier/draft.h"
 #include "policy/compile.h"
+#include "policy/grant_sets.h"
 
 #include <algorithm>
 
@@ -165,16 +166,22 @@ Result<Editor::Step> Editor::after(const model::Policy &policy, const RuleChange
 		for (const Entry &entry : coming->entries)
 			draft->insert(index, entry, *coming);
 	}
+	budget.nodes -= node_count_of(base_.tables().hosts);
 	auto classifier = draft->compile(budget);
 	if (!classifier)
 		return tl::unexpected(classifier.error());
 
-	const auto tables = std::make_shared<CompiledPolicy::Tables>(CompiledPolicy::Tables{
-		std::move(*classifier), base_.tables().groups, compiled_.tables().edits});
+	const auto tables = std::make_shared<CompiledPolicy::Tables>(
+		CompiledPolicy::Tables{std::move(*classifier), base_.tables().groups,
+				       compiled_.tables().edits, base_.tables().hosts});
 	if (!old || change.places.from != change.places.to || old->id != change.rule.id)
 		tables->edits.push_back({change.places, change.rule.id});
+	const auto affects_names = [&](const model::Rule *one) {
+		return one && (one->match.dns_hostname ||
+			       (has_any_destination(one->match) && has_packet_order(policy)));
+	};
 	Step step{.editor = *this,
-		  .keeps_names = !(old && old->match.dns_hostname) && !(rule && rule->match.dns_hostname),
+		  .keeps_names = !affects_names(old) && !affects_names(rule),
 		  .is_unreached = rule && selects_packets(rule->match) &&
 				  (coming->entries.empty() || draft->is_hidden(index, tables->classifier))};
 	step.editor.compiled_ = CompiledPolicy(tables);

@@ -82,13 +82,13 @@ TEST_CASE("the types of a rule are those of ICMPv6 only where it says so")
 		      .verdict(client, server, icmpv6, 128) == NW_VERDICT_denied_by_rule);
 }
 
-TEST_CASE("names open no IPv6 address, and resolvers are closed in both families")
+TEST_CASE("names open addresses, and resolvers are closed, in both families")
 {
 	const Judge names(dual, "{id: a, action: allow, match: {dns_hostname: '^a$'}}, "
 				"{id: b, action: allow, match_dns_binding: strict, match: {dns_hostname: "
 				"'^b$', proto: tcp}}");
 	CHECK(names.verdict("10.0.0.2", "198.51.100.10") == NW_VERDICT_forwarded_in_xdp);
-	CHECK(names.verdict(client, server) == NW_VERDICT_denied_by_default);
+	CHECK(names.verdict(client, server) == NW_VERDICT_forwarded_in_xdp);
 	policy::Surroundings closed;
 	closed.resolvers.closes_dns = true;
 	closed.resolvers.closed_doh = {parse_network("2001:db8:53::/48").value()};

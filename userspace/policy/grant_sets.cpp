@@ -19,8 +19,31 @@ std::vector<std::uint32_t> strict_rules_of(const model::SourceGroup &group)
 
 bool has_name_rules(const model::SourceGroup &group)
 {
-	return std::ranges::any_of(
-		group.rules, [](const model::Rule &rule) { return rule.match.dns_hostname.has_value(); });
+	return std::ranges::any_of(group.rules,
+				   [](const model::Rule &rule) { return has_names(rule.match); });
+}
+
+bool has_rule(const model::Policy &policy, bool (*wanted)(const model::Rule &))
+{
+	return std::ranges::any_of(policy.source_groups, [&](const model::SourceGroup &group) {
+		return std::ranges::any_of(group.rules, wanted);
+	});
+}
+
+bool denies_hosts(const model::Rule &rule)
+{
+	return rule.action == model::Action::deny && !rule.match.hosts.empty();
+}
+
+bool has_any_destination(const model::Match &match)
+{
+	return match.destinations.empty() || std::ranges::count(match.destinations, 0, &Network::length) != 0;
+}
+
+bool has_packet_order(const model::Policy &policy)
+{
+	return policy.asks_packet_order ||
+	       has_rule(policy, [](const model::Rule &rule) { return !rule.match.hosts.empty(); });
 }
 
 } // namespace neuwerk::policy

@@ -10,6 +10,14 @@ namespace neuwerk::policy {
 [[nodiscard]] std::vector<std::uint32_t> strict_rules_of(const model::SourceGroup &group);
 [[nodiscard]] bool has_name_rules(const model::SourceGroup &group);
 
+[[nodiscard]] bool has_rule(const model::Policy &policy, bool (*wanted)(const model::Rule &));
+[[nodiscard]] bool denies_hosts(const model::Rule &rule);
+[[nodiscard]] bool has_any_destination(const model::Match &match); // of one family at least
+// Whether DNS queries are evaluated in the order of packets, and not by the client's first group alone.
+[[nodiscard]] bool has_packet_order(const model::Policy &policy);
+// The values are group << 16 | grant set.
+[[nodiscard]] std::string hosts_index_of(const model::Policy &policy);
+
 // As walk() of policy.h, when `is_granted` says which sets hold the destination.
 [[nodiscard]] nw_decision walk(const CompiledPolicy &policy, const model::Packet &query,
 			       const IsGranted &is_granted);

@@ -38,12 +38,14 @@ constexpr ObjectKind objects_of_a_document[] = {
 
 constexpr Key keys[] = {
 	{document, "default_policy", Absent::null, may, action, none, "`policy.default` in [config.yaml](config.md) (`deny`)", "Action for traffic that no group decides. If omitted, the default is written into the stored policy."},
-	{document, "match_dns_binding", Absent::stays, may, binding, none, "`loose`", "Default `match_dns_binding` for all rules."},
+	{document, "match_dns_binding", Absent::stays, may, binding, none, "`policy.dns_binding` in [config.yaml](config.md) (`loose`)", "Default `match_dns_binding` for all rules."},
+	{document, "dns_order", Absent::stays, may, dns_order, none, "`packet` with `hosts` or with `policy.dns_binding: strict`, else `first_group`", "[Order](dns.md#which-names-resolve) in which the DNS proxy evaluates a query."},
 	{document, "source_groups", Absent::list, may, objects, group, "`[]`", "Groups of clients, each with its own rules."},
 	{document, "tests", Absent::stays, may, objects, test, "none", "Up to 10,000 test packets with expected results. A write is rejected if a test that it contains fails. An API client that omits this key inherits the current tests, which only warn."},
 	{document, "mode", Absent::gone, may, nothing, none, "", "Removed. Set `mode` on a group or rule."},
 
 	{group, "id", Absent::null, must, label, none, "", "Unique group name, shown in events, metrics and `explain`. Avoid `internal`, `default` and `dns-intercept`, which Neuwerk uses itself."},
+	{group, "description", Absent::stays, may, words, none, "none", "Free text without an effect on traffic."},
 	{group, "priority", Absent::null, may, priority, none, "position in the list, from 0", "Groups with lower values are evaluated first. Ties follow document order."},
 	{group, "mode", Absent::null, must, mode, none, "", "Mode of the group's rules and its `default_action`. In `audit` mode, a deny is reported and the traffic passes."},
 	{group, "sources", Absent::null, must, object, sources, "", "Clients in the group. A client must be in one of the lists. At least one list needs an entry."},
@@ -63,6 +65,7 @@ constexpr Key keys[] = {
 	{nodes, "match_labels", Absent::object, may, labels, none, "`{}`: all", "Labels that a node must have."},
 
 	{rule, "id", Absent::null, must, words, none, "", "Rule name, shown in events and `explain`. It should be unique within the group."},
+	{rule, "description", Absent::stays, may, words, none, "none", "Free text without an effect on traffic."},
 	{rule, "priority", Absent::null, may, priority, none, "position in the list, from 0", "Rules with lower values are evaluated first."},
 	{rule, "action", Absent::null, must, action, none, "", "Action for matching traffic."},
 	{rule, "mode", Absent::null, may, mode, none, "the group's mode", "In `audit` mode, a deny is reported and the traffic passes."},
@@ -71,8 +74,9 @@ constexpr Key keys[] = {
 
 	{match, "dst_cidrs", Absent::list, may, prefixes, none, "any", "Destination networks. The destination must be in this list or in `dst_ips`."},
 	{match, "dst_ips", Absent::list, may, addresses, none, "any", "Destination addresses. The destination must be in this list or in `dst_cidrs`."},
-	{match, "dns_hostname", Absent::null, may, regex, none, "any", "Hostname (FQDN) that the client resolves through the [DNS proxy](dns.md)."},
-	{match, "proto", Absent::null, may, protocol, none, "`any`", "IP protocol. Without types and codes, `icmp` matches types 0, 3 and 11 with codes 0 and 4, which excludes ping; `icmpv6` matches all types."},
+	{match, "hosts", Absent::stays, may, hosts, none, "any", "[Hostnames (FQDNs) and wildcards](dns.md#entries), such as `api.example.com`, `'*.example.com'` or `.example.com`."},
+	{match, "dns_hostname", Absent::null, may, regex, none, "any", "[Older form](dns-hostname.md) of `hosts`."},
+	{match, "proto", Absent::null, may, protocol, none, "`any`", "IP protocol, or a list such as `[tcp, udp]`. Without types and codes, `icmp` matches types 0, 3 and 11 with codes 0 and 4, which excludes ping; `icmpv6` matches all types, and so does `icmp` in a list with other protocols."},
 	{match, "src_ports", Absent::list, may, ports, none, "any", "TCP or UDP source ports."},
 	{match, "dst_ports", Absent::list, may, ports, none, "any", "TCP or UDP destination ports, such as `443` or the quoted range `'8000-8099'`."},
 	{match, "icmp_types", Absent::list, may, octets, none, "any, see `proto`", "ICMP types. Ping is `8`, or `128` with `proto: icmpv6`. With `proto: any`, these are IPv4 types. ICMP errors about an allowed flow need no rule."},
@@ -120,7 +124,8 @@ constexpr Key keys[] = {
 
 	{test, "name", Absent::stays, may, words, none, "position in the list", "Name shown in the test result."},
 	{test, "from", Absent::stays, must, address, none, "", "Source address."},
-	{test, "to", Absent::stays, must, address, none, "", "Destination address."},
+	{test, "to", Absent::stays, must, host_or_address, none, "", "Destination. With a hostname, the client resolves it and then connects."},
+	{test, "address", Absent::stays, may, address, none, "33.0.0.1 or 2d00::1", "Address that the hostname in `to` resolves to. Set it if address rules matter."},
 	{test, "proto", Absent::stays, must, one_protocol, none, "", "IP protocol."},
 	{test, "sport", Absent::stays, may, one_port, none, "49152", "Source port."},
 	{test, "dport", Absent::stays, may, one_port, none, "required for TCP and UDP", "Destination port."},

@@ -45,6 +45,9 @@ enum class Value {
 	mode,
 	tls_mode,
 	binding,
+	dns_order,
+	hosts,
+	host_or_address,
 	priority,
 	label, // text that is not blank
 	words,

@@ -87,6 +87,14 @@ void set_if_absent(Node &object, std::string_view key, std::string_view text)
 
 } // namespace
 
+void insert_strict_defaults(Node &document)
+{
+	if (document.keys().empty()) // An empty document must stay recognisable.
+		return;
+	set_if_absent(document, "match_dns_binding", "strict");
+	set_if_absent(document, "dns_order", "packet");
+}
+
 void insert_group_mode(Node &tree, std::string_view mode)
 {
 	const Node *written = member(tree, "source_groups");

@@ -12,6 +12,9 @@ namespace neuwerk::policy {
 // Gives `mode` to each group that has none; whatever else is wrong with the tree stays wrong.
 void insert_group_mode(Node &document, std::string_view mode);
 
+// Adds the keys that `policy.dns_binding: strict` implies, unless the author has set them.
+void insert_strict_defaults(Node &document);
+
 // How many values the node has once every optional key is added, without the notes. The node need not be
 // valid.
 [[nodiscard]] std::size_t stored_value_count(const Node &node, Kind kind);

@@ -74,7 +74,9 @@ std::vector<Warning> opened_by_audit(const model::Policy &policy, const Compiled
 	};
 	std::map<std::string, Opened> opened; // by what opens
 	for (const auto &[query, from, to] : disagree(compiled, *without, pair_limit_count).examples) {
-		const bool denies = to.verdict != NW_VERDICT_forwarded_in_xdp;
+		// Two denies by name usually cover different names.
+		const bool denies = to.verdict != NW_VERDICT_forwarded_in_xdp &&
+				    !(from.flags & to.flags & NW_DECISION_DENIES_NAME);
 		if (!(from.flags & NW_DECISION_RAW_DENY) || from.verdict != NW_VERDICT_forwarded_in_xdp ||
 		    !denies)
 			continue;

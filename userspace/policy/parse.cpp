@@ -68,6 +68,8 @@ Result<Accepted> accept(std::string_view document, Syntax syntax, const Terms &t
 		return tl::unexpected(tree.error());
 	if (!terms.group_mode.empty())
 		insert_group_mode(*tree, terms.group_mode);
+	if (terms.binds_strictly)
+		insert_strict_defaults(*tree);
 	Reading reading(*tree, terms.writer);
 	Accepted accepted;
 	accepted.policy = read_policy(reading, *tree, terms.default_if_absent);

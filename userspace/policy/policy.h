@@ -54,6 +54,7 @@ struct Terms { // what a document is read with
 	model::Action default_if_absent = model::Action::deny;
 	std::string group_mode; // of a group without one (the legacy routes); empty: mode is required
 	Writer writer = Writer::person;
+	bool binds_strictly = false; // the configuration key policy.dns_binding
 };
 
 // A document from one reading: what it means, what to keep of it, what to say about it.
@@ -90,6 +91,9 @@ class CompiledPolicy {
 public:
 	[[nodiscard]] std::span<const nw_policy_node> nodes() const;
 	[[nodiscard]] std::span<const nw_decision> decisions() const;
+	// Copies the nodes and the index of hosts into one bank, which has at least node_count() nodes.
+	void write_nodes(std::span<nw_policy_node> bank) const;
+	[[nodiscard]] std::size_t node_count() const;
 	[[nodiscard]] std::uint32_t root() const; // an NW_REF
 	[[nodiscard]] const Classifier &classifier() const;
 	// "default" for NW_NO_GROUP; "" for NW_NO_RULE; views live as long as a copy of this object
@@ -133,7 +137,10 @@ struct TestResult {
 	std::string what; // "expected allow, but denied_by_default: default", or who decided
 	nw_decision decision;
 };
-[[nodiscard]] std::vector<TestResult> run_tests(const model::Policy &policy, const CompiledPolicy &compiled);
+// names/connection.h supplies `connect`, which evaluates the tests that have a hostname.
+using Connect = std::function<nw_decision(const model::PolicyTest &)>;
+[[nodiscard]] std::vector<TestResult> run_tests(const model::Policy &policy, const CompiledPolicy &compiled,
+						const Connect &connect = {});
 
 // What changed between two policies, by name: "group", or "group/rule".
 struct Changes {

@@ -4,7 +4,7 @@
 #include "policy/read.h"
 
 #include "base/text.h"
-#include "policy/regex.h"
+#include "policy/regex/regex.h"
 
 #include <algorithm>
 #include <cctype>

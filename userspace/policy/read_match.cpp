@@ -3,7 +3,8 @@
 
 #include "base/address.h"
 #include "base/text.h"
-#include "policy/regex.h"
+#include "hosts/syntax/entry.h"
+#include "policy/regex/regex.h"
 
 #include <algorithm>
 #include <span>
@@ -52,15 +53,11 @@ std::vector<model::PortRange> read_ports(Reading &reading, Object &object, std::
 }
 
 // Absent: any.
-std::optional<std::uint8_t> read_protocol(Reading &reading, Object &object)
+std::optional<std::uint8_t> as_protocol(Reading &reading, const Node &node, const Path &path)
 {
-	const Node *node = object.find("proto");
-	const Path path = object.path("proto");
-	if (!node)
-		return std::nullopt;
-	if (node->kind() == Node::Kind::integer)
-		return static_cast<std::uint8_t>(as_number(reading, *node, path, octet_max));
-	const std::string word = lower(as_text(reading, *node, path));
+	if (node.kind() == Node::Kind::integer)
+		return static_cast<std::uint8_t>(as_number(reading, node, path, octet_max));
+	const std::string word = lower(as_text(reading, node, path));
 	if (word == "any")
 		return std::nullopt;
 	const auto protocol = parse_protocol(word);
@@ -69,6 +66,49 @@ std::optional<std::uint8_t> read_protocol(Reading &reading, Object &object)
 			"E_PROTO", path,
 			text(quoted(word), " is not any, tcp, udp, icmp, icmpv6 or a number from 0 to 255"));
 	return protocol.value_or(0);
+}
+
+void read_protocols(Reading &reading, Object &object, model::Match &match)
+{
+	const Node *node = object.find("proto");
+	if (!node || node->kind() != Node::Kind::array) {
+		match.protocol = node ? as_protocol(reading, *node, object.path("proto")) : std::nullopt;
+		return;
+	}
+	object.each("proto", [&](const Node &item, const Path &path) {
+		const auto protocol = as_protocol(reading, item, path);
+		if (!protocol)
+			reading.fail("E_PROTO", path, "a list cannot contain any: omit proto instead");
+		else if (!match.protocol)
+			match.protocol = protocol;
+		else if (protocol != match.protocol &&
+			 std::ranges::count(match.more_protocols, *protocol) == 0)
+			match.more_protocols.push_back(*protocol);
+	});
+	if (!match.protocol)
+		reading.fail("E_EMPTY", object.path("proto"),
+			     "the list is empty: omit the key for any protocol");
+}
+
+std::vector<std::string> read_hosts(Reading &reading, Object &object)
+{
+	std::vector<std::string> entries;
+	object.each("hosts", [&](const Node &item, const Path &path) {
+		auto entry = hosts::parse_entry(as_text(reading, item, path));
+		const auto warning =
+			entry && reading.writer() == Writer::record ? "" : entry.and_then(hosts::check_scope);
+		if (!warning)
+			return reading.fail("E_HOST", path, warning.error().what);
+		if (!warning->empty())
+			reading.warn(path, *warning);
+		entries.push_back(std::move(*entry));
+	});
+	if (entries.empty() && object.find("hosts"))
+		reading.fail("E_EMPTY", object.path("hosts"),
+			     "the list is empty: list a name, or delete the rule");
+	if (!entries.empty() && object.find("dns_hostname"))
+		reading.fail("E_HOST", object.path("hosts"), "a rule has either hosts or dns_hostname");
+	return entries;
 }
 
 std::vector<std::uint8_t> read_octets(Reading &reading, Object &object, std::string_view key)
@@ -98,7 +138,8 @@ std::optional<std::string> read_hostname(Reading &reading, Object &object)
 		std::string name = pattern.substr(2);
 		for (std::size_t dot = 0; (dot = name.find('.', dot)) != std::string::npos; dot += 2)
 			name.insert(dot, 1, '\\');
-		problem += ": to match a domain and all its subdomains, write (^|.*\\.)" + name + "$";
+		problem += ": to match a domain and all its subdomains, write (^|.*\\.)" + name +
+			   "$, or use hosts";
 	}
 	reading.fail("E_DNS_REGEX", path, text(quoted(pattern), " is not a regular expression: ", problem));
 	return pattern;
@@ -109,16 +150,19 @@ constexpr std::string_view destinations[] = {"dst_cidrs", "dst_ips"};
 void check_combinations(Reading &reading, Object &object, const model::Match &match)
 {
 	const bool any = !match.protocol;
+	const bool is_list = !match.more_protocols.empty();
 	const bool has_icmp = !match.icmp_types.empty() || !match.icmp_codes.empty();
 	const bool has_ports = !match.source_ports.empty() || !match.destination_ports.empty();
-	if (match.tls && !any && *match.protocol != protocol_tcp)
+	if (match.tls && !any && (is_list || *match.protocol != protocol_tcp))
 		reading.fail("E_TLS_PROTO", object.path("tls"),
 			     "TLS runs over TCP: proto must be tcp or any");
-	if (has_icmp && !any && *match.protocol != protocol_icmp && *match.protocol != protocol_icmpv6)
+	if (has_icmp && !any &&
+	    (is_list || (*match.protocol != protocol_icmp && *match.protocol != protocol_icmpv6)))
 		reading.fail("E_ICMP_PROTO",
 			     object.path(match.icmp_types.empty() ? "icmp_codes" : "icmp_types"),
 			     "proto must be icmp, icmpv6 or any");
-	if (has_ports && match.protocol == protocol_icmp)
+	if (has_ports &&
+	    (match.protocol == protocol_icmp || std::ranges::count(match.more_protocols, protocol_icmp) != 0))
 		reading.fail("E_ICMP_PORTS",
 			     object.path(match.destination_ports.empty() ? "src_ports" : "dst_ports"),
 			     "ICMP has no ports");
@@ -171,7 +215,8 @@ model::Match read_match(Reading &reading, const Node &node, const Path &path)
 	read_prefixes(reading, object, "dst_cidrs", match.destinations);
 	read_addresses(reading, object, "dst_ips", match.destinations);
 	match.dns_hostname = read_hostname(reading, object);
-	match.protocol = read_protocol(reading, object);
+	match.hosts = read_hosts(reading, object);
+	read_protocols(reading, object, match);
 	match.source_ports = read_ports(reading, object, "src_ports");
 	match.destination_ports = read_ports(reading, object, "dst_ports");
 	match.icmp_types = read_octets(reading, object, "icmp_types");
@@ -181,7 +226,8 @@ model::Match read_match(Reading &reading, const Node &node, const Path &path)
 	const bool has_destinations = !match.destinations.empty();
 	object.check_empty(has_destinations ? std::span(destinations) : std::span<const std::string_view>());
 	check_combinations(reading, object, match);
-	if (match.protocol == protocol_icmp && match.icmp_types.empty() && match.icmp_codes.empty()) {
+	if (match.protocol == protocol_icmp && match.more_protocols.empty() && match.icmp_types.empty() &&
+	    match.icmp_codes.empty()) {
 		// Echo reply, unreachable (net, fragmentation needed) and time exceeded; not the echo
 		// request.
 		match.icmp_types = {0, 3, 11};

@@ -2,6 +2,7 @@
 #include "policy/read.h"
 
 #include "base/text.h"
+#include "policy/grant_sets.h"
 
 #include <algorithm>
 #include <unordered_set>
@@ -40,8 +41,11 @@ bool read_binding(Reading &reading, Object &object, bool inherited)
 }
 
 // As programs write it that always send every key, and as a list ends that was generated from nothing.
-bool has_empty_destinations(const Node &match)
+// In the normal form from a person or a record, Neuwerk has added the empty lists.
+bool has_empty_destinations(const Node &match, Writer writer)
 {
+	if (writer != Writer::client && is_normal_form(match, keys_of(Kind::match)))
+		return false;
 	for (std::size_t i = 0; i < match.keys().size(); i++)
 		if ((match.keys()[i].text() == "dst_cidrs" || match.keys()[i].text() == "dst_ips") &&
 		    match.items()[i].items().empty())
@@ -57,6 +61,7 @@ model::SourceGroup read_group(Reading &reading, const Node &node, const Path &pa
 	group.id = object.required_text("id");
 	if (trimmed(group.id).empty())
 		reading.fail("E_GROUP_ID", object.path("id"), "blank: a group needs a name");
+	(void)object.optional_text("description");
 	group.priority = read_priority(reading, object, index);
 	group.mode = as_mode(reading, object.required_text("mode"), object.path("mode"));
 	if (const Node *sources = object.find_required("sources"))
@@ -66,7 +71,8 @@ model::SourceGroup read_group(Reading &reading, const Node &node, const Path &pa
 	});
 	if (const auto word = object.optional_text("default_action"))
 		group.default_action = read_action(reading, "E_ACTION", *word, object.path("default_action"));
-	constexpr std::string_view others[] = {"priority", "rules"}; // empty, they mean what they say
+	constexpr std::string_view others[] = {"description", "priority",
+					       "rules"}; // empty, they mean what they say
 	object.check_empty(others);
 	return group;
 }
@@ -92,6 +98,18 @@ void check_is_policy(Reading &reading, const Node &document)
 		text("not a policy: the document has neither source_groups nor default_policy", guess));
 }
 
+bool read_dns_order(Reading &reading, Object &object, const model::Policy &policy)
+{
+	const auto word = object.optional_text("dns_order");
+	if (word && word != "packet" && word != "first_group")
+		reading.fail("E_JSON", object.path("dns_order"),
+			     text(quoted(*word), " is not packet or first_group"));
+	if (word == "first_group" && has_packet_order(policy))
+		reading.fail("E_HOST", object.path("dns_order"),
+			     "a policy with hosts always has the order packet");
+	return word == "packet";
+}
+
 model::Policy read_top(Reading &reading, const Node &document, model::Action default_if_absent)
 {
 	const Path top;
@@ -114,6 +132,7 @@ model::Policy read_top(Reading &reading, const Node &document, model::Action def
 			reading.fail("E_GROUP_ID", {at, "id"},
 				     text(quoted(id), " is the name of an earlier group"));
 	});
+	policy.asks_packet_order = read_dns_order(reading, object, policy);
 	read_tests(reading, object, policy.tests);
 	return policy;
 }
@@ -129,6 +148,7 @@ model::Rule read_rule(Reading &reading, const Node &node, const Path &path, std:
 	if (rule.id == model::grant_rule_id)
 		reading.fail("E_RULE_ID", object.path("id"),
 			     text(model::grant_rule_id, " is reserved: choose another name"));
+	(void)object.optional_text("description");
 	rule.priority = read_priority(reading, object, index);
 	rule.priority_is_place = {!object.find("priority")};
 	rule.action = read_action(reading, "E_ACTION", object.required_text("action"), object.path("action"));
@@ -137,12 +157,18 @@ model::Rule read_rule(Reading &reading, const Node &node, const Path &path, std:
 	if (const Node *match = object.find_required("match")) {
 		rule.match = read_match(reading, *match, object.path("match"));
 		if (rule.action == model::Action::allow && rule.match.destinations.empty() &&
-		    has_empty_destinations(*match))
+		    rule.match.hosts.empty() && has_empty_destinations(*match, reading.writer()))
 			reading.note_any_destination(rule.id);
 	}
 	// Without a hostname there is nothing to bind to; normalised away, so that equal policies are equal.
 	rule.strict_dns_binding = read_binding(reading, object, inherited.strict_dns_binding) &&
 				  rule.match.dns_hostname.has_value();
+	if (!rule.match.hosts.empty()) {
+		rule.strict_dns_binding = true;
+		if (!read_binding(reading, object, true))
+			reading.warn(object.path("match_dns_binding"),
+				     "loose has no effect on a rule with hosts");
+	}
 	return rule;
 }
 

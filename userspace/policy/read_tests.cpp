@@ -4,6 +4,7 @@
 #include "abi/flow.h"
 #include "base/address.h"
 #include "base/text.h"
+#include "hosts/syntax/entry.h"
 #include "path/packet.h"
 
 namespace neuwerk::policy {
@@ -20,11 +21,26 @@ Address read_address(Reading &reading, Object &object, std::string_view key)
 	const std::string_view word = trimmed(object.required_text(key));
 	const auto address = parse_address(word);
 	if (!address)
-		reading.fail(
-			code, object.path(key),
-			text(quoted(word),
-			     " is not an IP address; names cannot be tested: they are not enforced yet"));
+		reading.fail(code, object.path(key), text(quoted(word), " is not an IP address"));
 	return address.value_or(Address());
+}
+
+void read_destination(Reading &reading, Object &object, model::PolicyTest &test)
+{
+	const std::string_view word = object.required_text("to");
+	if (!hosts::looks_like_name(word)) {
+		test.packet.destination = read_address(reading, object, "to");
+		if (object.find("address"))
+			reading.fail(code, object.path("address"),
+				     "only a test with a hostname in `to` takes this key");
+		return;
+	}
+	const auto name = hosts::parse_name(word);
+	if (!name)
+		reading.fail(code, object.path("to"), name.error().what);
+	test.hostname = name.value_or("");
+	test.packet.destination = object.find("address") ? read_address(reading, object, "address")
+							 : model::placeholder_for(test.packet.source);
 }
 
 std::uint8_t read_protocol(Reading &reading, Object &object)
@@ -65,7 +81,7 @@ model::PolicyTest read_test(Reading &reading, const Node &node, const Path &path
 	model::PolicyTest test{};
 	test.name = object.optional_text("name").value_or("");
 	test.packet.source = read_address(reading, object, "from");
-	test.packet.destination = read_address(reading, object, "to");
+	read_destination(reading, object, test);
 	if (!test.packet.is_of_one_family())
 		reading.fail(code, path, "from and to are of two families: a packet is IPv4 or IPv6");
 	test.packet.protocol = read_protocol(reading, object);

@@ -3,7 +3,7 @@
 
 #include "base/text.h"
 #include "policy/certificate.h"
-#include "policy/regex.h"
+#include "policy/regex/regex.h"
 
 #include <algorithm>
 

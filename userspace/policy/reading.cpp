@@ -134,10 +134,15 @@ Object::~Object()
 			 words_of_unknown_keys(unknown, unknown_count, known));
 }
 
+bool is_normal_form(const Node &object, std::span<const Key> keys)
+{
+	return std::ranges::all_of(keys, [&](const Key &key) {
+		return key.absent == Absent::stays || member(object, key.name);
+	});
+}
+
 bool Object::check_empty(std::span<const std::string_view> filled)
 {
-	const bool is_normal_form =
-		std::ranges::all_of(known_, [&](const Key &key) { return member(key.name) != nullptr; });
 	bool has_empty = false;
 	for (std::size_t i = 0; i < node_.keys().size(); i++) {
 		const std::string_view key = node_.keys()[i].text();
@@ -148,7 +153,7 @@ bool Object::check_empty(std::span<const std::string_view> filled)
 		    std::ranges::find(filled, key) != filled.end())
 			continue;
 		has_empty |= value.kind() == Node::Kind::array;
-		if (reading_.writer() == Writer::person && !is_normal_form)
+		if (reading_.writer() == Writer::person && !is_normal_form(node_, known_))
 			reading_.fail("E_EMPTY", {path_, key},
 				      "an empty value matches everything: omit the key if that is intended");
 	}

@@ -91,6 +91,9 @@ private:
 [[nodiscard]] std::uint32_t as_number(Reading &reading, const Node &node, const Path &path,
 				      std::uint32_t max);
 
+// Whether the object has every key that a stored document has.
+[[nodiscard]] bool is_normal_form(const Node &object, std::span<const Key> keys);
+
 // One object of the document. When it goes out of scope, keys that the language does not know there are a
 // problem (E_KEY), unless they begin with x- or the document is a record: a newer member may have written
 // that.

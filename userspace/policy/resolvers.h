@@ -12,6 +12,8 @@ struct Resolvers {
 	bool closes_dns = false, closes_dot = false;
 	std::vector<Network> closed_doh = {};
 	bool checks_server_names = false;
+	bool redirects_dns = false;               // Port 53 of every address goes to the proxy.
+	std::vector<Address> not_redirected = {}; // sources whose queries would loop: the upstreams
 
 	bool operator==(const Resolvers &) const = default;
 };

@@ -3,8 +3,10 @@
 
 #include "base/address.h"
 #include "base/text.h"
+#include "hosts/syntax/regex_entries.h"
 #include "policy/compile.h"
 #include "policy/order.h"
+#include "policy/regex/regex.h"
 
 #include <algorithm>
 #include <numeric>
@@ -43,18 +45,28 @@ void review_pattern(Reading &reading, const Path &path, const std::string &patte
 {
 	if (pattern == ".*" || pattern == ".+") // everything, and visibly so
 		return;
-	if (!is_anchored(pattern))
-		reading.warn(
-			path,
-			text(quoted(pattern),
-			     " is not anchored, so it also matches longer names: anchor it with ^ and $"));
+	const hosts::RegexEntries meaning = hosts::entries_of_regex(pattern);
+	const bool has_example =
+		!meaning.unintended.empty() && !NamePatterns({pattern}).matches(meaning.unintended).empty();
+	const std::string example = has_example ? text("; for example, it matches ", meaning.unintended) : "";
+	if (!is_anchored(pattern) && !meaning.is_exact)
+		reading.warn(path,
+			     text(quoted(pattern),
+				  " is not anchored, so it also matches longer names: anchor it with ^ and $",
+				  example));
+	else if (has_example && !has_bare_dot(pattern))
+		reading.warn(path, text(quoted(pattern), " also matches the names of other owners", example));
 	if (has_bare_dot(pattern))
 		reading.warn(path, text(quoted(pattern),
-					" has an unescaped dot, which matches any character: write \\."));
+					" has an unescaped dot, which matches any character: write \\.",
+					is_anchored(pattern) ? example : ""));
 	if (std::any_of(pattern.begin(), pattern.end(),
 			[](char c) { return static_cast<unsigned char>(c) >= 0x80; }))
 		reading.warn(path, text(quoted(pattern), " has non-ASCII characters, which DNS queries do "
 							 "not use: write the Punycode (xn--) form"));
+	else if (meaning.matches_no_name)
+		reading.warn(path, text(quoted(pattern), " can match no name: a name has no scheme, port, "
+							 "path, space, backslash or final dot"));
 }
 
 void review_name(Reading &reading, const Path &tls, std::string_view key,
@@ -172,10 +184,17 @@ void review_rule(Reading &reading, const Path &path, const model::Rule &rule)
 {
 	const Path match(path, "match");
 	review_match(reading, match, rule.match);
-	if (rule.match.dns_hostname && selects_packets(rule.match) && !rule.strict_dns_binding)
-		reading.warn(match,
-			     "dns_hostname does not limit the packets of this rule: they may go to any "
-			     "address that its other selectors allow; see match_dns_binding: strict");
+	if (!rule.match.dns_hostname || !selects_packets(rule.match) || rule.strict_dns_binding)
+		return;
+	const bool allows = rule.action == model::Action::allow;
+	const std::vector<model::PortRange> &ports = rule.match.destination_ports;
+	const bool has_one_port = ports.size() == 1 && ports[0].first == ports[0].last;
+	reading.warn(match, text("dns_hostname does not limit the packets of this rule: it ",
+				 allows ? "opens " : "closes ",
+				 has_one_port ? text("port ", ports[0].first) : "its protocols and ports",
+				 " to every address", rule.match.destinations.empty() ? "" : " that it lists",
+				 allows ? ", and every port to the name" : "",
+				 "; use hosts (`neuwerkctl policy upgrade`) or match_dns_binding: strict"));
 }
 
 void review_policy(const model::Policy &policy, Reading &reading)

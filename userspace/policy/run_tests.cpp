@@ -1,18 +1,12 @@
 // Asks the compiled policy about the packets of the document's own tests.
 #include "policy/policy.h"
 
-#include "abi/verdict.h"
 #include "base/text.h"
+#include "model/verdict_name.h"
 
 namespace neuwerk::policy {
 
 namespace {
-
-constexpr std::string_view verdict_names[] = {
-#define NW_VERDICT_NAME(name, fate, why) #name,
-	NW_VERDICTS(NW_VERDICT_NAME)
-#undef NW_VERDICT_NAME
-};
 
 std::string decided_by(const CompiledPolicy &compiled, const nw_decision &decision)
 {
@@ -29,16 +23,18 @@ bool names_decider(const CompiledPolicy &compiled, const nw_decision &decision, 
 
 } // namespace
 
-std::vector<TestResult> run_tests(const model::Policy &policy, const CompiledPolicy &compiled)
+std::vector<TestResult> run_tests(const model::Policy &policy, const CompiledPolicy &compiled,
+				  const Connect &connect)
 {
 	std::vector<TestResult> results;
 	for (std::size_t i = 0; i < policy.tests.size(); i++) {
 		const model::PolicyTest &test = policy.tests[i];
-		const nw_decision decision = walk(compiled, test.packet);
+		const nw_decision decision =
+			connect && !test.hostname.empty() ? connect(test) : walk(compiled, test.packet);
 		const bool allowed = decision.verdict == NW_VERDICT_forwarded_in_xdp;
 		const bool as_expected = allowed == (test.expect == model::Action::allow);
 		const bool right_rule = !test.rule || names_decider(compiled, decision, *test.rule);
-		const std::string_view verdict = allowed ? "allowed" : verdict_names[decision.verdict];
+		const std::string_view verdict = allowed ? "allowed" : model::verdict_names[decision.verdict];
 		std::string what = text(verdict, " by ", decided_by(compiled, decision));
 		if (!as_expected)
 			what = text("expected ", test.expect == model::Action::allow ? "allow" : "deny",

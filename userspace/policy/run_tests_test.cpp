@@ -69,8 +69,8 @@ TEST_CASE("a test that cannot be asked is refused with its place")
 {
 	CHECK(problem_of("{to: 1.2.3.4, proto: tcp, dport: 1, expect: allow}")
 		      .starts_with("E_JSON: tests[0].from"));
-	CHECK(problem_of("{from: 10.0.0.1, to: example.com, proto: tcp, dport: 1, expect: allow}")
-		      .starts_with("E_TEST: tests[0].to: 'example.com' is not an IP address"));
+	CHECK(problem_of("{from: 10.0.0.1, to: 192.0.2, proto: tcp, dport: 1, expect: allow}")
+		      .starts_with("E_TEST: tests[0].to: '192.0.2' is not an IP address"));
 	CHECK(problem_of("{from: 10.0.0.1, to: 1.2.3.4, proto: tcp, expect: allow}")
 		      .starts_with("E_TEST: tests[0]: dport is missing"));
 	CHECK(problem_of("{from: 10.0.0.1, to: 1.2.3.4, proto: sctp, dport: 1, expect: allow}")

@@ -64,7 +64,7 @@ TEST_CASE("an unknown key is refused with its path, its line and the key that wa
 		{"prtoo: tcp", "proto"},
 		{"dst_cidr: [1.2.3.4]", "dst_cidrs"},
 		{"destination: 1.2.3.4", "dst_cidrs"},
-		{"hostname: x", "dns_hostname"},
+		{"hostname: x", "hosts"},
 		{"icmp_type: [8]", "icmp_types"},
 	};
 	for (const auto &row : rows)

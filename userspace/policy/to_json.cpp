@@ -157,9 +157,15 @@ Node node_of(const model::Tls &tls)
 Node node_of(const model::Match &match)
 {
 	Fields fields;
-	fields.list("dst_cidrs", match.destinations).set("dns_hostname", match.dns_hostname);
-	if (match.protocol)
-		fields.set("proto", node_of(format_protocol(*match.protocol)));
+	fields.list("dst_cidrs", match.destinations)
+		.list("hosts", match.hosts)
+		.set("dns_hostname", match.dns_hostname);
+	if (match.protocol) {
+		std::vector<Node> protocols{node_of(format_protocol(*match.protocol))};
+		for (const std::uint8_t protocol : match.more_protocols)
+			protocols.push_back(node_of(format_protocol(protocol)));
+		fields.set("proto", protocols.size() == 1 ? protocols.front() : Node::of_items(protocols));
+	}
 	return fields.list("src_ports", match.source_ports)
 		.list("dst_ports", match.destination_ports)
 		.list("icmp_types", match.icmp_types)
@@ -176,7 +182,7 @@ Node node_of(const model::Rule &rule)
 		.set("action", node_of(rule.action))
 		.set("mode", node_of(rule.mode))
 		.set("match", node_of(rule.match));
-	if (rule.strict_dns_binding)
+	if (rule.strict_dns_binding && rule.match.dns_hostname)
 		fields.set("match_dns_binding", node_of(std::string("strict")));
 	return fields.node();
 }
@@ -219,8 +225,11 @@ Node node_of(const model::PolicyTest &test)
 	Fields fields;
 	if (!test.name.empty())
 		fields.set("name", node_of(test.name));
+	if (!test.hostname.empty())
+		fields.set("to", node_of(test.hostname));
 	return fields.set("from", node_of(format_address(test.packet.source)))
-		.set("to", node_of(format_address(test.packet.destination)))
+		.set(test.hostname.empty() ? "to" : "address",
+		     node_of(format_address(test.packet.destination)))
 		.set("proto", node_of(format_protocol(test.packet.protocol)))
 		.set("sport", node_of(test.packet.source_port))
 		.set("dport", node_of(test.packet.destination_port))
@@ -255,6 +264,8 @@ std::string to_json(const model::Policy &policy)
 {
 	Fields document;
 	document.set("default_policy", node_of(policy.default_policy));
+	if (policy.asks_packet_order)
+		document.set("dns_order", node_of(std::string("packet")));
 	document.list("source_groups", policy.source_groups);
 	if (policy.source_groups.empty())
 		document.set("source_groups", Node::of_items({}));

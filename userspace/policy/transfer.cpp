@@ -46,15 +46,17 @@ std::string tables_format(const Surroundings &surroundings)
 	std::set<std::string> networks;
 	for (const Network &network : surroundings.internal)
 		networks.insert(format_network(network));
-	std::string format =
-		text(NW_ABI_VERSION, std::endian::native == std::endian::little ? "le" : "be", " families");
+	std::string format = text(NW_ABI_VERSION, std::endian::native == std::endian::little ? "le" : "be",
+				  " families hosts");
 	for (const std::string &network : networks)
 		format += ' ' + network;
 	const Resolvers &resolvers = surroundings.resolvers;
 	if (resolvers == Resolvers())
 		return format;
 	format += text(" dns ", int{resolvers.closes_dns}, int{resolvers.closes_dot},
-		       int{resolvers.checks_server_names});
+		       int{resolvers.checks_server_names}, int{resolvers.redirects_dns});
+	for (const Address &address : resolvers.not_redirected)
+		format += " exempt " + format_address(address);
 	for (const Address &address : resolvers.own)
 		format += " own " + format_address(address);
 	for (const Address &address : resolvers.forwarded)
@@ -92,7 +94,7 @@ Result<CompiledPolicy> import_tables(const model::Policy &policy, std::string_vi
 		imported.families = head.root;
 		imported.root = std::bit_cast<nw_families>(imported.nodes[NW_REF_INDEX(head.root)]).root;
 	}
-	return named(std::move(imported), policy);
+	return named(std::move(imported), policy, hosts_image_of(policy));
 }
 
 } // namespace neuwerk::policy

@@ -58,10 +58,16 @@ constexpr Synonym synonyms[] = {
 	{"defaultpolicy", "default_action"},
 	{"groups", "source_groups"},
 	{"rules", "source_groups"},
-	{"host", "dns_hostname"},
-	{"hostname", "dns_hostname"},
-	{"domain", "dns_hostname"},
-	{"fqdn", "dns_hostname"},
+	{"host", "hosts"},
+	{"hostname", "hosts"},
+	{"domain", "hosts"},
+	{"fqdn", "hosts"},
+	{"hostnames", "hosts"},
+	{"domains", "hosts"},
+	{"fqdns", "hosts"},
+	{"names", "hosts"},
+	{"url", "hosts"},
+	{"urls", "hosts"},
 	{"target", "action"},
 	{"verdict", "action"},
 	{"policy", "action"},
@@ -98,6 +104,31 @@ std::string_view nearest(std::string_view word, const std::vector<std::string_vi
 	return best;
 }
 
+// A selector that becomes a note widens its rule, so the advice for it must name the right place.
+std::string advice_for_selector(const std::string &word, bool is_in_match)
+{
+	std::vector<std::string_view> selectors;
+	for (const Key &key : keys_of(Kind::match))
+		selectors.push_back(key.name);
+	std::string_view meant = nearest(word, selectors);
+	for (const Synonym &synonym : synonyms)
+		if (synonym.word == word && std::ranges::count(selectors, synonym.key) != 0)
+			meant = synonym.key;
+	if (!meant.empty())
+		return text("selectors belong in the match of a rule: write match.", meant);
+	std::string list;
+	for (const std::string_view selector : selectors)
+		list += text(list.empty() ? "" : ", ", selector);
+	return is_in_match ? "the selectors are " + list : "";
+}
+
+bool names_clients(std::string_view word)
+{
+	return (word.starts_with("src") || word.starts_with("source") || word.starts_with("from") ||
+		word.starts_with("client") || word == "saddr") &&
+	       word.find("port") == std::string_view::npos;
+}
+
 std::string advice(std::string_view key, const std::vector<std::string_view> &known)
 {
 	const std::string word = plain(key);
@@ -112,6 +143,11 @@ std::string advice(std::string_view key, const std::vector<std::string_view> &kn
 	for (const Synonym &synonym : synonyms)
 		if (synonym.word == word && is_known(synonym.key))
 			return text("did you mean ", synonym.key, '?');
+	if (names_clients(word))
+		return "clients are selected by the sources of a group: write sources.ips or sources.cidrs, "
+		       "in a separate group if other rules differ";
+	if (std::string place = advice_for_selector(word, is_known("dst_ports")); !place.empty())
+		return place;
 	return text("for a note or a YAML anchor, name the key ", quoted(text(note_prefix, key)));
 }
 

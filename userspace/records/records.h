@@ -19,6 +19,7 @@ inline constexpr std::string_view policy_state = "policy/state";
 inline constexpr std::string_view policy_confirmation = "policy/confirm";
 inline constexpr std::string_view policy_history = "policy/history/";    // + revision, 20 digits
 inline constexpr std::string_view policy_documents = "policy/document/"; // ditto
+inline constexpr std::string_view policy_yaml = "policy/yaml/";          // ditto
 inline constexpr std::string_view policy_edits = "policy/edit/"; // + revision of a document, "/", revision
 
 inline constexpr std::string_view authentication = "auth/"; // of everything that decides who is let in
@@ -121,6 +122,7 @@ inline constexpr std::array kinds = {
 	Kind{key::policy_confirmation,      "pending policy confirmation",           Form::json,     Maker::neuwerkd, true,  false, policy_controller},
 	Kind{key::policy_history,           "policy record of a former revision",    Form::json,     Maker::neuwerkd, true,  false, policy_controller},
 	Kind{key::policy_documents,         "policy document of a revision",         Form::json,     Maker::neuwerkd, true,  false, policy_controller},
+	Kind{key::policy_yaml,              "YAML of a revision as it was written",  Form::text,     Maker::neuwerkd, true,  false, policy_controller},
 	Kind{key::policy_edits,             "single-rule edit of a policy document", Form::json,     Maker::neuwerkd, true,  false, policy_controller},
 	Kind{key::signing_keys,             "set of signing keys",                   Form::edited,   Maker::person,   false, false, identity},
 	Kind{key::accounts,                 "account",                               Form::edited,   Maker::person,   true,  true,  identity},

@@ -4,6 +4,7 @@
 #include "api/handling/written_uuid.h"
 #include "base/address.h"
 #include "base/text.h"
+#include "hosts/syntax/entry.h"
 
 #include <algorithm>
 #include <charconv>
@@ -66,6 +67,33 @@ Result<Network> network_of(const std::string &value)
 		[](const Network &written) { return Network::around(written.address, written.length); });
 }
 
+Result<> read_networks(const Call &call, std::string_view key, std::vector<Network> &out)
+{
+	for (const std::string &value : filled_values(call, key)) {
+		const auto network = network_of(value);
+		if (!network)
+			return refused(key, value, "neither an IP address nor a CIDR");
+		out.push_back(*network);
+	}
+	return {};
+}
+
+Result<> read_ports(const Call &call, std::string_view key,
+		    std::vector<std::pair<std::uint16_t, std::uint16_t>> &out)
+{
+	for (const std::string &value : filled_values(call, key)) {
+		const auto dash = value.find('-');
+		const auto first = parse_number(value.substr(0, dash), 65535);
+		const auto last =
+			dash == std::string::npos ? first : parse_number(value.substr(dash + 1), 65535);
+		if (!first || !last || *first > *last)
+			return refused(key, value,
+				       "neither a port (0 to 65535) nor a range such as 1000-2000");
+		out.push_back({static_cast<std::uint16_t>(*first), static_cast<std::uint16_t>(*last)});
+	}
+	return {};
+}
+
 } // namespace
 
 Result<FindingFilter> finding_filter(const Call &call)
@@ -97,7 +125,15 @@ Result<FindingFilter> finding_filter(const Call &call)
 	if (!limit)
 		return tl::unexpected(limit.error());
 	filter.limit = *limit;
-	return filter;
+	for (const std::string &value : filled_values(call, "host")) {
+		const auto entry = hosts::parse_entry(value);
+		if (!entry)
+			return refused("host", value, entry.error().what);
+		filter.names.push_back(*entry);
+	}
+	return read_networks(call, "src_cidr", filter.sources)
+		.and_then([&] { return read_ports(call, "dst_port", filter.ports); })
+		.map([&] { return filter; });
 }
 
 Result<std::uint32_t> finding_limit(const Call &call)
@@ -111,23 +147,11 @@ Result<FlowFilter> flow_filter(const Call &call)
 	if (!limit)
 		return tl::unexpected(limit.error());
 	FlowFilter filter{.limit = *limit};
-	for (const std::string &value : filled_values(call, "address")) {
-		const auto network = network_of(value);
-		if (!network)
-			return refused("address", value, "neither an IP address nor a CIDR");
-		filter.networks.push_back(*network);
-	}
-	for (const std::string &value : filled_values(call, "port")) {
-		const auto dash = value.find('-');
-		const auto first = parse_number(value.substr(0, dash), 65535);
-		const auto last =
-			dash == std::string::npos ? first : parse_number(value.substr(dash + 1), 65535);
-		if (!first || !last || *first > *last)
-			return refused("port", value,
-				       "neither a port (0 to 65535) nor a range such as 1000-2000");
-		filter.ports.push_back(
-			{static_cast<std::uint16_t>(*first), static_cast<std::uint16_t>(*last)});
-	}
+	if (const auto read = read_networks(call, "address", filter.networks).and_then([&] {
+		    return read_ports(call, "port", filter.ports);
+	    });
+	    !read)
+		return tl::unexpected(read.error());
 	for (const std::string &value : filled_values(call, "proto")) {
 		const auto protocol = parse_protocol(value);
 		if (!protocol)

@@ -34,6 +34,7 @@ struct PolicyRecord {
 	std::string confirm_time = {};       // RFC 3339; empty: nobody had to confirm it, or has
 	std::string rollout = {};            // PolicyWrite::rollout
 	PolicyDelta delta = {};
+	std::string yaml = {}; // the document as it was written, in UTF-8; empty if that is not known
 
 	bool operator==(const PolicyRecord &) const = default;
 };
@@ -98,6 +99,11 @@ public:
 	[[nodiscard]] virtual Result<> reset_policy(const std::string &id, const std::string &author,
 						    const std::string &request) = 0;
 	[[nodiscard]] virtual std::string policy_status() = 0; // JSON
+	// The document with the defaults that a write would store in it.
+	[[nodiscard]] virtual Result<std::string> with_defaults(std::string document)
+	{
+		return document;
+	}
 };
 
 } // namespace neuwerk::api

@@ -5,7 +5,7 @@
 #include "api/handling/settings_records.h"
 #include "base/address.h"
 #include "base/text.h"
-#include "policy/regex.h"
+#include "policy/regex/regex.h"
 #include "records/records.h"
 #include "base/json_fields.h"
 

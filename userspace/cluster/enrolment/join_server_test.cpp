@@ -238,13 +238,14 @@ TEST_CASE("a request of another version is a failed precondition that says which
 TEST_CASE("a node that knows less than the cluster's feature level may not join")
 {
 	TestCluster cluster;
-	REQUIRE(cluster.records->write({{state::put(std::string(key::feature_level), "3")}, "test"}));
+	REQUIRE(cluster.records->write(
+		{{state::put(std::string(key::feature_level), std::to_string(feature_level + 1))}, "test"}));
 	const auto answer = cluster.join(cluster.joiner());
 	REQUIRE_FALSE(answer);
 	CHECK(answer.error().status == JoinStatus::failed_precondition);
 
 	JoinRequest newer = cluster.attempt(cluster.joiner()).request();
-	newer.feature_level = 3;
+	newer.feature_level = feature_level + 1;
 	CHECK(cluster.server->answer(resigned(newer), "192.0.2.2", cluster.now));
 }
 

@@ -41,6 +41,12 @@ void read_policy(ConfigReader &policy, PolicyConfig &out)
 		return {};
 	});
 	policy.string("file", out.file);
+	policy.scalar("dns_binding", [&](const std::string &written) -> Result<> {
+		if (written != "strict" && written != "loose")
+			return refuse(text('\'', written, "' is not strict or loose"));
+		out.binds_strictly = written == "strict";
+		return {};
+	});
 }
 
 } // namespace

@@ -28,6 +28,7 @@ struct PolicyConfig {
 	bool default_allow = false;    // what a document without default_policy means
 	std::vector<Network> internal; // empty: the connected networks of the inside ports
 	std::string file;              // empty: none
+	bool binds_strictly = false;   // what a document without match_dns_binding means
 
 	bool operator==(const PolicyConfig &) const = default;
 };

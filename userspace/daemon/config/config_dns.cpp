@@ -3,6 +3,8 @@
 
 #include "base/host_name.h"
 #include "base/text.h"
+#include "daemon/config/doh_resolvers.h"
+#include "hosts/syntax/entry.h"
 
 #include <algorithm>
 
@@ -10,34 +12,9 @@ namespace neuwerk::daemon {
 
 namespace {
 
-constexpr std::size_t address_limit_count = 16, list_limit_count = 4096;
+constexpr std::size_t address_limit_count = 16, domain_limit_count = 64, list_limit_count = 4096;
 constexpr std::uint16_t tls_port = 853;
 constexpr std::uint32_t day_s = 86'400;
-
-// Public resolvers that clients turn to by themselves. The first name is the one by which Firefox asks
-// whether it may.
-constexpr const char *doh_names[] = {"use-application-dns.net", "dns.google",      "cloudflare-dns.com",
-				     "one.one.one.one",         "dns.quad9.net",   "doh.opendns.com",
-				     "dns.nextdns.io",          "adguard-dns.com", "doh.cleanbrowsing.org"};
-constexpr const char *doh_networks[] = {"8.8.8.8",
-					"8.8.4.4",
-					"1.1.1.0/30",
-					"1.0.0.0/30",
-					"9.9.9.8/30",
-					"149.112.112.112",
-					"208.67.222.222",
-					"208.67.220.220",
-					"94.140.14.14",
-					"94.140.15.15",
-					"2001:4860:4860::8888",
-					"2001:4860:4860::8844",
-					"2606:4700:4700::1110/126",
-					"2606:4700:4700::1000/126",
-					"2620:fe::/120",
-					"2620:119:35::35",
-					"2620:119:53::53",
-					"2a10:50c0::ad1:ff",
-					"2a10:50c0::ad2:ff"};
 
 // With or without its port.
 Result<Endpoint> parse_server(const std::string &written, std::uint16_t port)
@@ -112,6 +89,34 @@ void read_proxy(ConfigReader &dns, names::Settings &out)
 	dns.number("serve_stale_secs", out.serve_stale_s, 0, day_s);
 }
 
+// A domain includes its subdomains, so ".corp.example" and "*.corp.example" mean the same.
+Result<std::string> parse_domain(const std::string &written)
+{
+	return hosts::parse_name(written.substr(written.starts_with("*.") ? 2 : written.starts_with('.')));
+}
+
+void read_domain(ConfigReader &section, DnsConfig &out)
+{
+	names::Domain domain{.allows_private_answers = out.allows_private_answers};
+	read_items(section, "names", domain_limit_count, domain.names, parse_domain);
+	std::vector<names::Upstream> &all = out.proxy.upstreams;
+	const std::size_t first = all.size();
+	read_items(section, "upstreams", names::upstream_limit_count, all, parse_upstream);
+	section.boolean("allow_private_answers", domain.allows_private_answers);
+	if (domain.names.empty())
+		section.refuse("names", "missing: list at least one domain");
+	for (const names::Domain &earlier : out.proxy.domains)
+		if (const auto twice = std::ranges::find_first_of(domain.names, earlier.names);
+		    twice != domain.names.end())
+			section.refuse("names", *twice + " is in an earlier entry");
+	if (all.size() > names::all_upstreams_limit_count)
+		return section.refuse("upstreams", text("all lists together may have ",
+							names::all_upstreams_limit_count, " upstreams"));
+	for (std::size_t index = first; index < all.size(); index++)
+		domain.upstreams |= names::UpstreamSet{1} << index;
+	out.proxy.domains.push_back(std::move(domain));
+}
+
 void read_fabric(ConfigReader &dns, Config &config)
 {
 	const std::vector<FabricConfig> &fabrics = config.gossip.fabrics;
@@ -139,7 +144,13 @@ void read_dns(ConfigReader &top, Config &config)
 		dns.number("grant_sweep_secs", out.sweep_period_s, 1, 3600);
 		dns.boolean("allow_private_answers", out.allows_private_answers);
 		read_items(dns, "protected_networks", list_limit_count, out.protected_networks,
-			   parse_ipv4_network);
+			   parse_network);
+		dns.number("grant_refresh_secs", out.refresh_s, 0, 365 * day_s);
+		dns.boolean("redirect", out.resolvers.redirects_dns);
+		read_items(dns, "site_resolvers", list_limit_count, out.site_resolvers, parse_network);
+		const bool has_default_upstream = !out.proxy.upstreams.empty();
+		dns.sections("domains", domain_limit_count,
+			     [&](ConfigReader &domain) { read_domain(domain, out); });
 		dns.boolean("check_server_names", out.resolvers.checks_server_names);
 		dns.section("close", [&](ConfigReader &close) { read_close(close, out); });
 		read_fabric(dns, config);
@@ -147,7 +158,9 @@ void read_dns(ConfigReader &top, Config &config)
 			dns.refuse("grant_sweep_secs",
 				   text(out.sweep_period_s, " is not below grant_idle_secs, ", out.idle_s,
 					": a grant could expire between two sweeps of its flows"));
-		if (out.proxy.upstreams.empty() && (dns.has("close") || !out.bind.empty()))
+		if (!has_default_upstream &&
+		    (dns.has("close") || !out.bind.empty() || out.resolvers.redirects_dns ||
+		     !out.site_resolvers.empty() || !out.proxy.domains.empty()))
 			dns.refuse("upstreams", "missing: the DNS proxy needs at least one upstream");
 		if (out.proxy.upstreams.empty() && !out.targets.empty())
 			config.warnings.emplace_back(

@@ -133,6 +133,7 @@ void add_policy(Page &page, const Config &config)
 	page.line("bootstrap.management_interface", or_null(config.management_interface), {},
 		  "none, the listeners are on 127.0.0.1");
 	page.line("policy.default", config.policy.default_allow ? "allow" : "deny");
+	page.line("policy.dns_binding", config.policy.binds_strictly ? "strict" : "loose");
 	std::vector<std::string> internal;
 	for (const Network &network : config.policy.internal)
 		internal.push_back(format_network(network));
@@ -386,20 +387,34 @@ std::string list_of(const std::vector<Item> &items, const Format &format)
 	return list_of_scalars(words);
 }
 
+std::string upstream_list(const names::Settings &proxy, names::UpstreamSet wanted)
+{
+	std::vector<names::Upstream> upstreams;
+	for (std::size_t index = 0; index < proxy.upstreams.size(); index++)
+		if (wanted >> index & 1)
+			upstreams.push_back(proxy.upstreams[index]);
+	return list_of(upstreams, [](const names::Upstream &each) {
+		const std::string endpoint = format_endpoint(each.endpoint);
+		const bool is_named = each.tls_name != format_address(each.endpoint.address);
+		return each.tls_name.empty() ? endpoint
+					     : text("tls://", endpoint, is_named ? '#' + each.tls_name : "");
+	});
+}
+
+std::string domain_list(const names::Settings &proxy)
+{
+	std::string items;
+	for (const names::Domain &domain : proxy.domains)
+		items += text(items.empty() ? "" : ", ", "{names: ", list_of_scalars(domain.names),
+			      ", upstreams: ", upstream_list(proxy, domain.upstreams),
+			      ", allow_private_answers: ", boolean(domain.allows_private_answers), '}');
+	return text('[', items, ']');
+}
+
 void add_dns(Page &page, const DnsConfig &dns)
 {
 	const names::Settings &proxy = dns.proxy;
-	page.line("dns.upstreams",
-		  list_of(proxy.upstreams,
-			  [](const names::Upstream &each) {
-				  const std::string endpoint = format_endpoint(each.endpoint);
-				  const bool is_named =
-					  each.tls_name != format_address(each.endpoint.address);
-				  return each.tls_name.empty() ? endpoint
-							       : text("tls://", endpoint,
-								      is_named ? '#' + each.tls_name : "");
-			  }),
-		  {}, "no DNS proxy");
+	page.line("dns.upstreams", upstream_list(proxy, proxy.default_upstreams()), {}, "no DNS proxy");
 	if (proxy.upstreams.empty())
 		return;
 	page.line("dns.upstream_timeout_ms", text(proxy.upstream_timeout_ms));
@@ -414,6 +429,10 @@ void add_dns(Page &page, const DnsConfig &dns)
 	page.line("dns.serve_stale_secs", text(proxy.serve_stale_s));
 	page.line("dns.grant_idle_secs", text(dns.idle_s));
 	page.line("dns.grant_sweep_secs", text(dns.sweep_period_s));
+	page.line("dns.grant_refresh_secs", text(dns.refresh_s));
+	page.line("dns.domains", domain_list(proxy));
+	page.line("dns.redirect", boolean(dns.resolvers.redirects_dns));
+	page.line("dns.site_resolvers", list_of(dns.site_resolvers, format_network));
 	page.line("dns.allow_private_answers", boolean(dns.allows_private_answers));
 	page.line("dns.protected_networks", list_of(dns.protected_networks, format_network));
 	page.line("dns.check_server_names", boolean(dns.resolvers.checks_server_names));

@@ -15,9 +15,9 @@ struct DnsConfig {
 	std::vector<Endpoint> bind; // empty: the addresses of the inside ports and the management interface
 	std::vector<Address> targets;
 	policy::Resolvers resolvers{.checks_server_names = true}; // without the addresses of this host
-	std::uint32_t idle_s = 420, sweep_period_s = 30;
+	std::uint32_t idle_s = 420, sweep_period_s = 30, refresh_s = 86'400;
 	bool allows_private_answers = false;
-	std::vector<Network> protected_networks;
+	std::vector<Network> protected_networks, site_resolvers;
 	std::string fabric; // filled; empty: grants stay here
 };
 

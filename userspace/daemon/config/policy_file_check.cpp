@@ -35,7 +35,8 @@ Result<std::vector<std::string>> check_policy_file(Files &files, const Config &c
 			warnings.push_back(text("policy.file: ", error.what, "; a reload will be refused"));
 		return warnings;
 	}
-	const auto accepted = policy::accept(*document, policy::syntax_of(*document), {});
+	const auto accepted = policy::accept(*document, policy::syntax_of(*document),
+					     {.binds_strictly = config.policy.binds_strictly});
 	const auto usable =
 		accepted ? policy::enforceable(accepted->policy) : tl::unexpected(accepted.error());
 	if (!usable)

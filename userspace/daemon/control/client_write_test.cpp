@@ -108,3 +108,43 @@ TEST_CASE_FIXTURE(ControllerFixture,
 	other.mode = "audit";
 	check();
 }
+
+TEST_CASE_FIXTURE(ControllerFixture,
+		  "hosts are refused while a member would ignore them, and their order outlives them")
+{
+	constexpr std::string_view with_hosts =
+		R"({"source_groups":[{"id":"g","mode":"enforce","sources":{"ips":["10.0.0.5"]},)"
+		R"("rules":[{"id":"r","action":"allow","match":{"hosts":["example.com"]}}]}]})";
+	start();
+	repository.has_older_member = true;
+	const auto refused = write(with_hosts);
+	REQUIRE_FALSE(refused);
+	CHECK(refused.error().what.starts_with("upgrade the remaining members first"));
+	CHECK(write(allow_all));
+	repository.has_older_member = false;
+	CHECK(write(with_hosts));
+	REQUIRE(control->write({.target = api::RuleTarget{"g", "r", {}, true}}));
+	CHECK(policy::parse(repository.state.record.document, policy::Syntax::json)
+		      .value()
+		      .asks_packet_order);
+}
+
+TEST_CASE_FIXTURE(ControllerFixture, "policy.dns_binding changes new documents, and no stored one")
+{
+	constexpr std::string_view loose =
+		R"({"source_groups":[{"id":"g","mode":"enforce","sources":{"ips":["10.0.0.5"]},"rules":[)"
+		R"({"id":"r","action":"allow","match":{"dns_hostname":"^a$","dst_cidrs":["0.0.0.0/0"]}}]}]})";
+	start();
+	REQUIRE(write(loose));
+	Config strict = two_arm();
+	strict.policy.binds_strictly = true;
+	restart(strict);
+	CHECK(is_open());
+	REQUIRE(control->write({.document = R"({"action":"deny","match":{"proto":47}})",
+				.target = api::RuleTarget{"g", "gre"}}));
+	CHECK(is_open());
+	REQUIRE(write(loose));
+	CHECK_FALSE(is_open());
+	REQUIRE(control->roll_back(1, "alice", "", ""));
+	CHECK(is_open());
+}

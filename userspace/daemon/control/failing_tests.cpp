@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/text.h"
+#include "names/rules/connection.h"
 
 #include <algorithm>
 
@@ -29,7 +30,7 @@ std::vector<std::string> warnings_about(const std::vector<policy::TestResult> &r
 
 PolicyTests failing_tests(const model::Policy &policy, const policy::CompiledPolicy &compiled)
 {
-	const std::vector<policy::TestResult> results = policy::run_tests(policy, compiled);
+	const std::vector<policy::TestResult> results = names::run_all_tests(policy, compiled);
 	PolicyTests failing;
 	for (std::size_t i = 0; i < results.size(); i++)
 		if (!results[i].passed)
@@ -40,14 +41,14 @@ PolicyTests failing_tests(const model::Policy &policy, const policy::CompiledPol
 std::vector<std::string> inherited_test_warnings(const model::Policy &policy,
 						 const policy::CompiledPolicy &compiled)
 {
-	return warnings_about(policy::run_tests(policy, compiled));
+	return warnings_about(names::run_all_tests(policy, compiled));
 }
 
 Result<std::vector<std::string>> check_sent_tests(const model::Policy &policy,
 						  const policy::CompiledPolicy &compiled,
 						  const std::function<PolicyTests()> &tolerated)
 {
-	const std::vector<policy::TestResult> results = policy::run_tests(policy, compiled);
+	const std::vector<policy::TestResult> results = names::run_all_tests(policy, compiled);
 	if (std::ranges::all_of(results, &policy::TestResult::passed))
 		return std::vector<std::string>();
 	const PolicyTests known = tolerated();

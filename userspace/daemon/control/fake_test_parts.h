@@ -124,6 +124,7 @@ public:
 	bool answer_is_lost = false; // written, but the caller is told that it failed
 	bool disk_fails = false;     // make_durable
 	bool read_fails = false;
+	bool has_older_member = false;
 	std::function<void()> meanwhile;  // once, while somebody waits for a change
 	std::function<void()> afterwards; // once, when a commit is written and its writer does not know yet
 
@@ -145,6 +146,10 @@ public:
 	Result<std::vector<policy::RuleEdit>> edits(const PolicyRecord &, std::uint64_t) const override
 	{
 		return fail(ErrorKind::not_found, "no edits");
+	}
+	bool takes_hosts() const override
+	{
+		return !has_older_member;
 	}
 	bool takes_edits() const override
 	{

@@ -60,6 +60,21 @@ Result<PolicyReview> Policies::validate_policy(const std::string &document, bool
 	return loop_.call([&] { return controller_.validate(document, syntax); });
 }
 
+Result<std::string> Policies::with_defaults(std::string document)
+{
+	const auto config = loop_.call([&]() -> Result<PolicyConfig> { return controller_.config().policy; });
+	if (!config)
+		return tl::unexpected(config.error());
+	if (!config->default_allow && !config->binds_strictly)
+		return document;
+	return policy::accept(document, policy::syntax_of(document),
+			      {.default_if_absent =
+				       config->default_allow ? model::Action::allow : model::Action::deny,
+			       .writer = policy::Writer::record,
+			       .binds_strictly = config->binds_strictly})
+		.map([](policy::Accepted &&accepted) { return std::move(accepted.stored); });
+}
+
 template <typename Order>
 auto Policies::change(const Order &order) -> decltype(order())
 {

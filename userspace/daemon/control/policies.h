@@ -39,6 +39,7 @@ public:
 	Result<> reset_policy(const std::string &id, const std::string &author,
 			      const std::string &request) override;
 	std::string policy_status() override;
+	Result<std::string> with_defaults(std::string document) override;
 
 	void open(const PolicyRepository &repository);
 	// Instead: reads show what the controller has adopted, writes are forbidden.

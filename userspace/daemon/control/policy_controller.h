@@ -120,6 +120,10 @@ public:
 	// roll_back() to what stood before `revision`; conflict when that stands no longer.
 	[[nodiscard]] Result<PolicyWritten> take_back(std::uint64_t revision, const std::string &author,
 						      const std::string &message, const std::string &request);
+	[[nodiscard]] std::optional<policy::CompiledPolicy> enforced_tables() const
+	{
+		return enforced_tables_ ? std::optional(enforced_tables_->compiled()) : std::nullopt;
+	}
 	[[nodiscard]] const PolicyRecord &standing() const
 	{
 		return state_.record;

@@ -10,10 +10,11 @@
 #include "base/text.h"
 #include "daemon/control/effective_policy.h"
 #include "daemon/control/failing_tests.h"
+#include "daemon/control/policy_checks.h"
 #include "daemon/control/policy_controller.h"
+#include "policy/grant_sets.h"
 
 #include <algorithm>
-#include <functional>
 #include <utility>
 
 namespace neuwerk::daemon {
@@ -51,6 +52,7 @@ Result<> PolicyController::load_document()
 		return {};
 	return repository_->at(state_.record.revision).map([&](PolicyRecord &&record) {
 		state_.record.document = std::move(record.document);
+		state_.record.yaml = std::move(record.yaml);
 	});
 }
 
@@ -77,7 +79,10 @@ Result<PolicyWritten> PolicyController::edit(const PolicyWrite &asked, const api
 		policy::unreached_warning(change.places.group, change.places.to.value_or(0), target.rule);
 
 	auto prepared = known ? prepare_edit(change) : fail(ErrorKind::unavailable, "not active");
-	auto delta = prepared && !means_the_same(*known, prepared->change) ? delta_of(change) : std::nullopt;
+	auto delta = prepared && (!needs_hosts_level(prepared->change.rule) || repository_->takes_hosts()) &&
+				     !means_the_same(*known, prepared->change)
+			     ? delta_of(change)
+			     : std::nullopt;
 	bool is_hidden = delta && prepared->step.is_unreached;
 	auto written = delta ? commit_edit(write, std::move(*delta), std::move(*prepared))
 			     : edit_document(write, change);
@@ -85,7 +90,9 @@ Result<PolicyWritten> PolicyController::edit(const PolicyWrite &asked, const api
 		return written;
 	// Only the warnings about failing tests and about this rule remain, whichever way it took.
 	is_hidden |= std::ranges::count(written->warnings, text(hidden.path, ": ", hidden.what)) != 0;
-	std::erase_if(written->warnings, std::not_fn(is_test_warning));
+	std::erase_if(written->warnings, [&](const std::string &warning) {
+		return !is_test_warning(warning) && !warning.starts_with(hidden.path + ".match.hosts: ");
+	});
 	for (const policy::Warning &warning : accepted->warnings)
 		written->warnings.push_back(warning.path.starts_with("match")
 						    ? text(warning.path, ": ", warning.what)
@@ -106,6 +113,10 @@ Result<PolicyWritten> PolicyController::edit_document(const PolicyWrite &write, 
 				     .unchanged = true,
 				     .generation = parts_.enforcer.generation(),
 				     .warnings = {}};
+	// Without its last hosts rule, the policy must not fall back to the first-group order.
+	if (enforced_ && policy::has_packet_order(*enforced_) &&
+	    document->find(R"("dns_order":)") == std::string::npos)
+		document->insert(1, R"("dns_order":"packet",)");
 	const LargeWork work(document->size());
 	PolicyWrite whole = write;
 	whole.document = std::move(*document);

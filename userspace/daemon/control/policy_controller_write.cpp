@@ -5,6 +5,7 @@
 // ends the wait. Anything else would confirm by accident what nobody has confirmed.
 #include "base/heap.h"
 #include "base/log.h"
+#include "base/saved_text.h"
 #include "base/spelling.h"
 #include "base/text.h"
 #include "policy/grant_sets.h"
@@ -13,8 +14,10 @@
 #include "daemon/control/completed_document.h"
 #include "daemon/control/effective_policy.h"
 #include "daemon/control/failing_tests.h"
+#include "daemon/control/policy_checks.h"
 #include "daemon/control/policy_controller.h"
 #include "identity/identity.h"
+#include "names/rules/connection.h"
 #include "state/state.h"
 
 #include <algorithm>
@@ -36,22 +39,14 @@ tl::unexpected<Error> in_context(std::string_view context, const Error &error)
 	return fail(error.kind, text(context, ": ", error.what));
 }
 
-std::vector<std::string> texts_of(const std::vector<policy::Warning> &warnings)
+// Empty for a generated document: JSON, one that is very large, or one that a legacy route completes.
+std::string yaml_of(const PolicyWrite &write)
 {
-	std::vector<std::string> texts;
-	for (const policy::Warning &warning : warnings)
-		texts.push_back(text(warning.path, ": ", warning.what));
-	return texts;
-}
-
-// What only the compiled policy shows.
-void add_findings(std::vector<std::string> &warnings, const model::Policy &policy,
-		  const policy::CompiledPolicy &compiled, const policy::Compile &compile)
-{
-	for (const auto &found :
-	     {policy::unreached(policy, compiled), policy::opened_by_audit(policy, compiled, compile)})
-		for (std::string &warning : texts_of(found))
-			warnings.push_back(std::move(warning));
+	constexpr std::size_t limit_bytes = 4 << 20;
+	std::string converted;
+	if (!write.is_yaml || write.default_group_mode || write.document.size() > limit_bytes)
+		return {};
+	return std::string(utf8_of(write.document, converted).value_or(""));
 }
 
 // A program sends the keys that it knows; what a person has written says all of a policy.
@@ -184,7 +179,8 @@ policy::Terms PolicyController::terms(const PolicyWrite &write, const PolicyConf
 		.group_mode = write.default_group_mode.value_or(""),
 		.writer = is_record(write)         ? policy::Writer::record
 			  : is_from_program(write) ? policy::Writer::client
-						   : policy::Writer::person};
+						   : policy::Writer::person,
+		.binds_strictly = config.binds_strictly && !is_record(write) && !write.target};
 }
 
 // Everything about the document that can be wrong; changes nothing.
@@ -203,6 +199,10 @@ Result<PolicyController::Prepared> PolicyController::prepare(const PolicyWrite &
 		return tl::unexpected(accepted.error());
 	if (const auto enforceable = policy::enforceable(accepted->policy); !enforceable)
 		return tl::unexpected(enforceable.error());
+	if (repository_ && needs_hosts_level(accepted->policy) && !repository_->takes_hosts())
+		return fail(ErrorKind::conflict,
+			    "upgrade the remaining members first: they do not know hosts, lists in proto, "
+			    "hostnames in tests, or dns_order (which policy.dns_binding sets)");
 	auto compiled = compile(accepted->policy, config, facts_);
 	if (!compiled)
 		return tl::unexpected(compiled.error());
@@ -222,11 +222,12 @@ Result<PolicyController::Prepared> PolicyController::prepare(const PolicyWrite &
 	std::ranges::move(texts_of(accepted->warnings), std::back_inserter(*warnings));
 	Prepared prepared{std::move(accepted->policy), *compiled, std::move(accepted->stored),
 			  std::move(*warnings)};
-	add_findings(prepared.warnings, prepared.effective, *compiled, compile_other);
+	add_findings(prepared.warnings, prepared.effective, *compiled, compile_other, config_);
 	if (config_.dns.proxy.upstreams.empty() && !config_.dataplane.ports.empty() &&
 	    std::ranges::any_of(prepared.effective.source_groups, policy::has_name_rules))
-		prepared.warnings.emplace_back("dns_hostname allows no traffic on this node: the DNS proxy "
-					       "is off because dns.upstreams is not set");
+		prepared.warnings.emplace_back(
+			"hosts or dns_hostname allows no traffic on this node: the DNS proxy "
+			"is off because dns.upstreams is not set");
 	if (!config_.dataplane.ipv6 && !config_.dataplane.ports.empty() &&
 	    !std::ranges::all_of(prepared.effective.source_groups, [](const model::SourceGroup &group) {
 		    return are_ipv4(group.sources.prefixes);
@@ -288,6 +289,7 @@ PolicyRecord PolicyController::successor(const PolicyWrite &write, std::string s
 	next.request = write.request;
 	next.rollout = write.rollout;
 	next.delta = {};
+	next.yaml.clear();
 	next.confirm_request.clear();
 	next.confirm_time.clear();
 	if (before.revision == 0)
@@ -319,13 +321,17 @@ Result<PolicyWritten> PolicyController::apply(const PolicyWrite &write, const Po
 	if (!prepared)
 		return tl::unexpected(prepared.error());
 	(void)load_document(); // as in write()
-	const PolicyRecord next = successor(write, std::move(prepared->stored));
+	PolicyRecord next = successor(write, std::move(prepared->stored));
+	if (repository_->takes_hosts())
+		next.yaml = yaml_of(write);
 	const bool means_the_same = state_.record.revision != 0 && next.document == state_.record.document &&
 				    next.mode == state_.record.mode;
 	// What stands gets another name; anything else may be a second policy that somebody wants beside it.
 	if (takes_name(write, state_.record) && !means_the_same)
 		return fail(ErrorKind::conflict, text("policy name already exists: ", *state_.record.name));
-	const bool is_same = means_the_same && next.name == state_.record.name;
+	const bool may_change_comments = !next.yaml.empty() && next.yaml != state_.record.yaml &&
+					 (next.yaml + state_.record.yaml).find('#') != std::string::npos;
+	const bool is_same = means_the_same && !may_change_comments && next.name == state_.record.name;
 	if (!is_same || write.confirm_s)
 		return commit(next, std::move(*prepared), config, asked_confirmation(write));
 	if (const auto renewed = renew(prepared->effective, config); !renewed)
@@ -406,8 +412,10 @@ Result<> PolicyController::record_asked(const PolicyRecord &next,
 bool PolicyController::is_recorded(const PolicyRecord &record) const
 {
 	auto found = repository_->at(record.revision);
-	if (found && record.document.empty())
+	if (found && record.document.empty()) {
 		found->document.clear();
+		found->yaml = record.yaml;
+	}
 	return found && *found == record;
 }
 
@@ -443,7 +451,9 @@ PolicyRecord PolicyController::returning(const PolicyRecord &old, std::string au
 	write.source = std::move(source);
 	write.name = old.name;
 	write.mode = old.mode;
-	return successor(write, old.document);
+	PolicyRecord next = successor(write, old.document);
+	next.yaml = old.yaml;
+	return next;
 }
 
 // Writes `next` even if it cannot be enforced right now: it was in force once, and is wanted back.
@@ -543,9 +553,10 @@ Result<PolicyReview> PolicyController::validate(std::string_view document, polic
 		review.not_enforceable.push_back(compiled.error().what);
 		return review;
 	}
-	add_findings(review.warnings, accepted->policy, *compiled,
-		     [&](const model::Policy &other) { return compile(other, config_.policy, facts_); });
-	for (const policy::TestResult &result : policy::run_tests(accepted->policy, *compiled))
+	add_findings(
+		review.warnings, accepted->policy, *compiled,
+		[&](const model::Policy &other) { return compile(other, config_.policy, facts_); }, config_);
+	for (const policy::TestResult &result : names::run_all_tests(accepted->policy, *compiled))
 		if (!result.passed)
 			review.not_enforceable.push_back(
 				text("policy test '", result.name, "' fails: ", result.what));

@@ -200,6 +200,10 @@ Result<> PolicyRecords::add_edit(PolicyRecord &record) const
 Result<> PolicyRecords::add_document(PolicyRecord &record) const
 {
 	const std::string key = numbered(document_prefix, base_of(record));
+	auto yaml = store_.get(numbered(records::key::policy_yaml, record.revision));
+	if (!yaml)
+		return tl::unexpected(yaml.error());
+	record.yaml = std::move(*yaml).value_or(state::Record()).value;
 	auto document = value_at(key);
 	if (document && record.delta.base != 0) {
 		const auto since = edits(record, record.delta.base);
@@ -227,6 +231,11 @@ Result<std::vector<policy::RuleEdit>> PolicyRecords::edits(const PolicyRecord &r
 		found.push_back(std::move(*edit));
 	}
 	return found;
+}
+
+bool PolicyRecords::takes_hosts() const
+{
+	return store_.permits(state::policy_hosts_version);
 }
 
 bool PolicyRecords::takes_edits() const
@@ -290,6 +299,7 @@ Result<> PolicyRecords::forget_old(const PolicyRecord &next, std::uint64_t neede
 	for (const std::uint64_t base : unneeded)
 		if (!bases.contains(base)) {
 			operations.push_back(state::erase(numbered(document_prefix, base)));
+			operations.push_back(state::erase(numbered(records::key::policy_yaml, base)));
 			operations.push_back(state::collect(edits_prefix(base), INT64_MAX));
 		}
 	return {};
@@ -310,6 +320,9 @@ PolicyRecords::changes(const PolicyState &before, const PolicyRecord &next,
 			? state::put(numbered(document_prefix, next.revision), next.document)
 			: state::put(numbered(edits_prefix(next.delta.base), next.revision), next.delta.edit),
 	};
+	if (!next.yaml.empty())
+		operations.push_back(
+			state::put(numbered(records::key::policy_yaml, next.revision), next.yaml));
 	if (confirmation)
 		operations.push_back(state::put(confirm_key, to_json(*confirmation)));
 	else if (before.confirmation)

@@ -5,6 +5,7 @@
 //   policy/history/<20 digits>   the record of each of the last revisions, without the document
 //   policy/document/<20 digits>  the document of each, or
 //   policy/edit/<base>/<the same> what it changes in the one before; `base` is the last with a document
+//   policy/yaml/<20 digits>      the text of a document that was written in YAML
 //   policy/confirm               the Confirmation that is waited for
 #pragma once
 
@@ -24,6 +25,7 @@ public:
 	[[nodiscard]] Result<std::vector<policy::RuleEdit>> edits(const PolicyRecord &record,
 								  std::uint64_t after) const override;
 	[[nodiscard]] bool takes_edits() const override;
+	[[nodiscard]] bool takes_hosts() const override;
 	[[nodiscard]] Result<std::vector<PolicyRecord>> history() const override;
 	[[nodiscard]] Result<PolicyRecord> at(std::uint64_t revision) const override;
 	[[nodiscard]] Result<> commit(const PolicyState &before, const PolicyRecord &next,

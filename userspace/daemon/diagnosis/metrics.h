@@ -21,6 +21,7 @@ struct PollerNumbers {
 	std::uint64_t unresolved_next_hops;
 	std::uint64_t translated_flows = 0;
 	double nat_port_utilization = 0; // 0 to 1
+	std::uint64_t allowed_names = 0, denied_names = 0;
 };
 
 // Of the records: consensus::Status and state::Store::Size.

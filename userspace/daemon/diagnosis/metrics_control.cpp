@@ -18,10 +18,6 @@ std::vector<Absent> absent_families()
 	constexpr auto gauge = MetricType::gauge;
 	constexpr auto histogram = MetricType::histogram;
 	return {
-		{"dp_tls_decisions_total",
-		 counter,
-		 "Always 0: TLS rules are not implemented.",
-		 {{{"outcome", "allow"}}, {{"outcome", "deny"}}}},
 		{"dhcp_lease_active", gauge, "Always 0: the host manages DHCP.", {{}}},
 		{"dhcp_lease_expiry_epoch", gauge, "Always 0: the host manages DHCP.", {{}}},
 		{"http_auth_sso_total",

@@ -96,9 +96,13 @@ void add_flows(MetricsPage &page, const Tally::Snapshot &tally)
 void add_poller(MetricsPage &page, const Numbers &numbers)
 {
 	page.gauge("dataplane_up", numbers.poller_numbers ? 1 : 0, "1 while the poller answers.");
+	const PollerNumbers poller = numbers.poller_numbers.value_or(PollerNumbers{});
+	page.family("dp_tls_decisions_total", MetricType::counter,
+		    "TLS and QUIC server names that were checked.");
+	page.add(static_cast<double>(poller.allowed_names), {{"outcome", "allow"}});
+	page.add(static_cast<double>(poller.denied_names), {{"outcome", "deny"}});
 	if (!numbers.poller_numbers)
 		return;
-	const PollerNumbers &poller = *numbers.poller_numbers;
 	page.counter("poller_events_lost_total", poller.events_lost,
 		     "Events that the poller could not deliver.");
 	page.gauge("dp_unresolved_next_hops", static_cast<double>(poller.unresolved_next_hops),

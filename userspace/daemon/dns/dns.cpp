@@ -22,9 +22,13 @@ std::vector<Endpoint> endpoints_of_interfaces(const Config &config)
 	if (!config.management_interface.empty())
 		interfaces.push_back(config.management_interface);
 	std::vector<Endpoint> found;
-	for (const PortFacts &port : read_facts(interfaces).value_or(Facts()))
+	for (const PortFacts &port : read_facts(interfaces, config.dataplane.ipv6).value_or(Facts())) {
 		for (const PortAddress &address : port.addresses)
 			found.push_back({address.address, DnsConfig::port});
+		for (const PortAddress &address : port.ipv6_addresses)
+			if (!address.address.is_link_local())
+				found.push_back({address.address, DnsConfig::port});
+	}
 	return found;
 }
 
@@ -53,14 +57,18 @@ DnsPlaces dns_places_of(const Config &config)
 			  [](const Endpoint &each) { return std::pair(each.address, each.port); });
 	places.listeners.erase(std::ranges::unique(places.listeners).begin(), places.listeners.end());
 	for (const Endpoint &listener : places.listeners)
-		if (listener.address.is_ipv4() && listener.port == DnsConfig::port)
+		if (listener.port == DnsConfig::port)
 			places.resolvers.own.push_back(listener.address);
+	for (std::size_t index = 0; dns.resolvers.redirects_dns && dns.proxy.default_upstreams() >> index & 1;
+	     index++)
+		places.resolvers.not_redirected.push_back(dns.proxy.upstreams[index].endpoint.address);
 	return places;
 }
 
 Dns::Dns(Parts parts)
     : parts_(std::move(parts)), config_(parts_.config.dns),
-      grants_({parts_.clock, parts_.memory.grants, parts_.memory.hash_seed, config_.idle_s}),
+      grants_({parts_.clock, parts_.memory.grants, parts_.memory.hash_seed, config_.idle_s, config_.refresh_s,
+	       config_.sweep_period_s}),
       journal_({parts_.files, parts_.config.paths.run, parts_.config.paths.state, boot_id_of(parts_.files),
 		[this] { return wall_lead_s(); }})
 {
@@ -83,15 +91,17 @@ Result<> Dns::carry_over(const model::Policy *policy, const policy::Surroundings
 		terms.generation = generation;
 		return grants_.carry_over(std::move(terms), flip);
 	}
-	std::vector<Network> closed =
-		names::protected_networks(surroundings.internal, config_.allows_private_answers);
-	closed.insert(closed.end(), config_.protected_networks.begin(), config_.protected_networks.end());
+	std::array<std::vector<Network>, 2> closed;
+	for (const bool allows_private : {false, true}) {
+		closed[allows_private] = names::protected_networks(surroundings.internal, allows_private);
+		std::ranges::copy(config_.protected_networks, std::back_inserter(closed[allows_private]));
+	}
 	const bool has_strict_rules =
-		std::ranges::any_of(policy->source_groups, [](const model::SourceGroup &group) {
-			return std::ranges::any_of(group.rules, &model::Rule::strict_dns_binding);
-		});
-	return grants_.carry_over({names::NameRules(*policy), std::move(closed), generation,
-				   has_strict_rules && config_.resolvers.checks_server_names},
+		policy::has_rule(*policy, [](const model::Rule &rule) { return rule.strict_dns_binding; });
+	return grants_.carry_over({names::NameRules(*policy, {surroundings.internal, config_.site_resolvers}),
+				   closed[config_.allows_private_answers], generation,
+				   has_strict_rules && config_.resolvers.checks_server_names,
+				   parts_.config.dataplane.ipv6, config_.proxy.domains, closed},
 				  flip);
 }
 
@@ -112,6 +122,8 @@ void Dns::listen(const std::vector<Endpoint> &endpoints)
 	if (outcome && endpoints.empty())
 		outcome = fail(ErrorKind::unavailable,
 			       "no inside port and no management interface has an address");
+	if (config_.resolvers.redirects_dns && !parts_.config.dataplane.ports.empty())
+		(redirect_ ? *redirect_ : redirect_.emplace(parts_.config)).set_listeners(endpoints);
 	std::string listeners;
 	for (const Endpoint &endpoint : endpoints)
 		listeners += text(listeners.empty() ? "" : ", ", format_endpoint(endpoint));
@@ -143,6 +155,8 @@ void Dns::stop()
 	lock.unlock();
 	service.reset();
 	keeper_ = {};
+	lock.lock();
+	redirect_.reset();
 }
 
 } // namespace neuwerk::daemon

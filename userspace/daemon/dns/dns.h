@@ -5,6 +5,7 @@
 
 #include "daemon/config/config.h"
 #include "daemon/diagnosis/metrics_page.h"
+#include "daemon/dns/redirect.h"
 #include "names/journal.h"
 #include "names/names.h"
 
@@ -73,16 +74,23 @@ public:
 	};
 	[[nodiscard]] std::string grants(const GrantFilter &filter) const;
 	[[nodiscard]] Result<std::string> explain(const std::string &name, const Address &client) const;
-	[[nodiscard]] std::string name_of(const Address &address) const
-	{
-		return is_on() ? grants_.name_of(address) : std::string();
-	}
+	// Asks the proxy as this client would, and waits for the upstreams. Without a proxy only the rules
+	// decide.
+	[[nodiscard]] Result<names::Probe> probe(const names::Question &question,
+						 const Address &client) const;
+	[[nodiscard]] std::string expired_grants(const Address &address, const Address &client) const;
+	[[nodiscard]] std::string name_of(const Address &address) const; // also if its grant has expired
+	void on_denied_packet(const Address &destination);
 
 private:
+	[[nodiscard]] std::string upstream_problems() const; // with service_mutex_ held
+
 	// dns_keeping.cpp
 	void restore();
 	void keep(const std::stop_token &stop);
 	void take_news();
+	void refresh();
+	void log_problems();
 	void exchange(const Zone &zone);
 	void note(const Result<> &saved);
 	[[nodiscard]] std::int64_t wall_lead_s() const;
@@ -96,12 +104,17 @@ private:
 	std::unique_ptr<names::Service> service_;
 	std::string listeners_, listener_fault_ = "it is starting";
 	bool has_stopped_ = false;
+	std::optional<DnsRedirect> redirect_;
 
 	mutable std::mutex mutex_;
 	std::condition_variable_any changed_;
 	std::optional<Zone> zone_;
 	std::vector<names::Grant> untold_;
-	std::string file_fault_;
+	std::string file_fault_, eviction_warning_;
+	// Only the keeper's thread uses these three.
+	std::string logged_problems_;
+	std::uint64_t evicted_count_ = 0;
+	Instant evicted_at_{};
 	std::jthread keeper_; // last: it uses the others
 };
 

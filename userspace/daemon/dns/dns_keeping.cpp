@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/text.h"
+#include "names/sockets/sockets.h"
 
 #include <algorithm>
 
@@ -12,7 +13,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr Duration exchange_period = 100ms;
+constexpr Duration exchange_period = 100ms, refresh_period = 500ms, eviction_warning_time = 10min;
+constexpr std::size_t refreshes_per_period = 50;
 // A grant may be of a policy that this node gets a moment later: from another member, or from its own
 // records.
 constexpr Duration member_patience = 5s, restored_patience = 60s;
@@ -31,10 +33,14 @@ void Dns::restore()
 	if (saved.empty())
 		return;
 	const auto contacts = names::contacts_in(parts_.memory.flow_lines());
-	std::erase_if(saved, [&, now_s = grants_.now_s()](const names::Grant &grant) {
-		return grant.until_s < now_s &&
-		       !std::ranges::binary_search(contacts, grant.address, {}, &names::Contact::remote);
-	});
+	const auto expired =
+		std::ranges::stable_partition(saved, [&, now_s = grants_.now_s()](const names::Grant &grant) {
+			return grant.until_s >= now_s || !grant.target.empty() ||
+			       std::ranges::binary_search(contacts, grant.address, {},
+							  &names::Contact::remote);
+		});
+	grants_.remember_expired({expired.begin(), expired.end()});
+	saved.erase(expired.begin(), expired.end());
 	// The other members lack these grants if the fabric is new. Half of the queue stays free for new
 	// answers.
 	if (!config_.fabric.empty())
@@ -64,20 +70,63 @@ void Dns::take_news()
 			untold_.push_back(std::move(grant));
 }
 
+void Dns::on_denied_packet(const Address &destination)
+{
+	if (is_on())
+		grants_.on_denied_packet(destination);
+}
+
+void Dns::refresh()
+{
+	const std::vector<names::Question> questions = grants_.take_refreshes(refreshes_per_period);
+	const std::lock_guard lock(service_mutex_);
+	if (service_ && !questions.empty())
+		service_->refresh(questions);
+}
+
+void Dns::log_problems()
+{
+	std::unique_lock service_lock(service_mutex_);
+	std::string problems = service_ ? upstream_problems() : logged_problems_;
+	service_lock.unlock();
+	if (problems != logged_problems_)
+		problems.empty() ? log::info("dns: all upstreams answer again")
+				 : log::warning("dns: " + problems);
+	logged_problems_ = std::move(problems);
+
+	const std::uint64_t evicted_count = grants_.counts().evicted;
+	const std::lock_guard lock(mutex_);
+	if (std::exchange(evicted_count_, evicted_count) != evicted_count) {
+		evicted_at_ = parts_.clock.now();
+		if (std::exchange(
+			    eviction_warning_,
+			    "grants were evicted, because the table or the address list of a name is full")
+			    .empty())
+			log::warning("dns: " + eviction_warning_);
+	} else if (parts_.clock.now() > evicted_at_ + eviction_warning_time) {
+		eviction_warning_.clear();
+	}
+}
+
 void Dns::keep(const std::stop_token &stop)
 {
 	const Duration sweep_period = std::chrono::seconds(config_.sweep_period_s);
-	Instant sweep_due = parts_.clock.now() + sweep_period;
+	Instant refresh_due{}, sweep_due = parts_.clock.now() + sweep_period;
 	for (bool is_last = false; !is_last;) {
 		std::unique_lock lock(mutex_);
 		const bool was_alone = !zone_;
-		changed_.wait_for(lock, stop, was_alone ? sweep_due - parts_.clock.now() : exchange_period,
+		changed_.wait_for(lock, stop, was_alone ? refresh_period : exchange_period,
 				  [&] { return was_alone && zone_; });
 		const std::optional<Zone> zone = zone_;
 		lock.unlock();
 		is_last = stop.stop_requested();
 		if (zone)
 			exchange(*zone);
+		if (parts_.clock.now() >= refresh_due) {
+			refresh_due = parts_.clock.now() + refresh_period;
+			refresh();
+			log_problems();
+		}
 		if (parts_.clock.now() < sweep_due && !is_last)
 			continue;
 		sweep_due = parts_.clock.now() + sweep_period;

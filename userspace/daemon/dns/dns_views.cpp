@@ -35,6 +35,16 @@ void add_times(MetricsPage &page, const std::string &group, const names::Counts:
 			   {{"source_group", group}});
 }
 
+json::object object_of(const names::Grant &grant, std::int64_t lead_s)
+{
+	return {{"hostname", grant.name},
+		{"address", format_address(grant.address)},
+		{"source_group", grant.group},
+		{"answered_at", format_time_s(grant.answered_s + lead_s)},
+		{"until", format_time_s(grant.until_s + lead_s)},
+		{"in_use", grant.is_in_use}};
+}
+
 // The families that the reference has under two names.
 struct QueryFamilies {
 	std::string_view queries, nxdomain, upstream_time;
@@ -62,6 +72,21 @@ void add_queries(MetricsPage &page, const QueryFamilies &called, const names::Co
 
 } // namespace
 
+std::string Dns::upstream_problems() const
+{
+	const names::Service::Status status = service_->status();
+	std::string problems;
+	for (std::size_t i = 0; i < status.counts.silent.size(); i++)
+		if (const std::string &fault = status.upstream_faults[i];
+		    status.counts.silent[i] || status.counts.failing[i])
+			problems += text(problems.empty() ? "" : "; ", "upstream ",
+					 format_endpoint(config_.proxy.upstreams[i].endpoint),
+					 status.counts.silent[i] ? " does not answer"
+								 : " answers only with errors",
+					 fault.empty() ? "" : ": ", fault);
+	return problems;
+}
+
 Dns::Health Dns::health() const
 {
 	if (!is_on()) {
@@ -76,15 +101,13 @@ Dns::Health Dns::health() const
 	if (!service_ || !listener_fault_.empty())
 		return {false, false,
 			"dns proxy not ready: " + (has_stopped_ ? "it has stopped" : listener_fault_)};
-	const names::Service::Status status = service_->status();
-	std::string warnings;
-	for (std::size_t i = 0; i < status.counts.silent.size(); i++)
-		if (const std::string &fault = status.upstream_faults[i]; status.counts.silent[i])
-			warnings += text("; upstream ", format_endpoint(config_.proxy.upstreams[i].endpoint),
-					 " does not answer", fault.empty() ? "" : ": ", fault);
+	if (const std::string fault = redirect_ ? redirect_->fault() : ""; !fault.empty())
+		return {false, false, "dns.redirect is not in effect: " + fault};
+	const std::string problems = upstream_problems();
 	const std::lock_guard lock(mutex_);
-	if (!file_fault_.empty())
-		warnings += "; " + file_fault_;
+	std::string warnings;
+	for (const std::string &warning : {problems, file_fault_, eviction_warning_})
+		warnings += warning.empty() ? "" : "; " + warning;
 	return {true, !warnings.empty(), text("serving ", listeners_, warnings)};
 }
 
@@ -122,6 +145,8 @@ void Dns::add_metrics(MetricsPage &page) const
 	for (const auto &[group, count] : granted.by_group)
 		page.add(static_cast<double>(count), {{"source_group", group}});
 	page.counter("dp_dns_grants_carried_total", granted.carried, "Grants that a new policy has kept.");
+	page.counter("dp_dns_grants_evicted_total", granted.evicted,
+		     "Grants that were evicted before they expired.");
 }
 
 std::string Dns::cache() const
@@ -133,6 +158,8 @@ std::string Dns::cache() const
 	};
 	std::map<std::string, Entry> by_name;
 	for (names::Grant &grant : grants_.list()) {
+		if (!grant.target.empty())
+			continue;
 		Entry &entry = by_name[std::move(grant.name)];
 		entry.addresses.insert(grant.address);
 		entry.groups.insert(std::move(grant.group));
@@ -159,6 +186,7 @@ std::string Dns::cache() const
 std::string Dns::grants(const GrantFilter &filter) const
 {
 	std::vector<names::Grant> found = grants_.list(filter.address, filter.name);
+	std::erase_if(found, std::not_fn(&names::Grant::opens));
 	if (const auto terms = grants_.terms(); terms && filter.client)
 		std::erase_if(found, [&](const names::Grant &grant) {
 			return !terms->rules.holds(terms->rules.group_named(grant.group), *filter.client);
@@ -169,29 +197,69 @@ std::string Dns::grants(const GrantFilter &filter) const
 	json::array items;
 	const std::int64_t lead_s = wall_lead_s();
 	for (const names::Grant &grant : std::span(found).first(std::min(found.size(), filter.limit)))
-		items.push_back(json::object{{"hostname", grant.name},
-					     {"address", format_address(grant.address)},
-					     {"source_group", grant.group},
-					     {"answered_at", format_time_s(grant.answered_s + lead_s)},
-					     {"until", format_time_s(grant.until_s + lead_s)},
-					     {"in_use", grant.is_in_use}});
+		items.push_back(object_of(grant, lead_s));
 	return json::serialize(json::object{{"grants", std::move(items)}, {"total", found.size()}});
 }
 
-Result<std::string> Dns::explain(const std::string &name, const Address &client) const
+std::string Dns::expired_grants(const Address &address, const Address &client) const
+{
+	json::array items;
+	const auto terms = grants_.terms();
+	for (const names::Grant &grant : grants_.expired(address))
+		if (terms && terms->rules.holds(terms->rules.group_named(grant.group), client) &&
+		    std::ranges::count(grants_.list(address, grant.name), grant.group,
+				       &names::Grant::group) == 0)
+			items.push_back(object_of(grant, wall_lead_s()));
+	return json::serialize(items);
+}
+
+std::string Dns::name_of(const Address &address) const
+{
+	if (!is_on())
+		return {};
+	std::string name = grants_.name_of(address);
+	const std::vector<names::Grant> expired =
+		name.empty() ? grants_.expired(address) : std::vector<names::Grant>();
+	return expired.empty() ? name : expired.back().name;
+}
+
+Result<names::Probe> Dns::probe(const names::Question &question, const Address &client) const
 {
 	const auto terms = grants_.terms();
 	if (!terms)
 		return fail(ErrorKind::unavailable, "no policy is active yet");
+	std::unique_lock lock(service_mutex_);
+	if (!service_) {
+		names::NameVerdict verdict = terms->rules.evaluate(client, question.name);
+		const auto reason =
+			verdict.is_allowed ? names::Reason::policy_allow : names::Reason::policy_deny;
+		return names::Probe{terms, std::move(verdict), reason};
+	}
+	auto result = service_->probe(client, question);
+	lock.unlock();
+	return result.get();
+}
+
+Result<std::string> Dns::explain(const std::string &name, const Address &client) const
+{
+	const auto result = probe({name, client.is_ipv4()}, client);
+	if (!result)
+		return tl::unexpected(result.error());
+	const auto &terms = result->terms;
 	const names::NameRules &rules = terms->rules;
-	const names::NameVerdict verdict = rules.judge(rules.group_of(client), name);
-	const bool is_closed = names::is_closed(config_.proxy, name);
-	const auto audit = rules.audit(client, name);
+	const names::NameVerdict &verdict = result->verdict;
 	json::object answer = json::parse(grants({name, {}, client, explained_limit_count})).as_object();
 	answer["hostname"] = name;
-	answer["allowed"] = verdict.is_allowed && !is_closed;
-	answer["audited"] = verdict.is_allowed && !is_closed && (verdict.denies || audit);
-	answer["why"] = is_closed ? names::closed_words : names::words_of(rules, verdict);
+	answer["allowed"] = result->is_allowed();
+	answer["audited"] = result->is_allowed() && (verdict.denies || rules.audit(client, name));
+	answer["why"] = result->explanation();
+	answer["response"] = result->response;
+	for (json::array &addresses = answer["addresses"].emplace_array();
+	     const Address &address : result->addresses)
+		addresses.emplace_back(format_address(address));
+	for (json::array &aliases = answer["aliases"].emplace_array();
+	     const names::Alias &alias : result->aliases)
+		aliases.emplace_back(alias.target);
 	answer["source_group"] = rules.group_name(verdict.group);
 	answer["rule"] = rules.rule_name(verdict.group, verdict.rule);
 	answer["generation"] = terms->generation;

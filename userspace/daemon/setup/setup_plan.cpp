@@ -29,7 +29,7 @@ std::string config_of(const SetupWish &wish, const HostAccess &access)
 	std::string config = "# All keys are described in: man neuwerk-config\nversion: 1\n";
 	if (!wish.management.empty())
 		config += text("bootstrap: {management_interface: ", yaml_word(wish.management), "}\n");
-	config += access.http_section + "dataplane:\n  ports:\n";
+	config += access.http_section + "policy:\n  dns_binding: strict\ndataplane:\n  ports:\n";
 	for (const auto &[name, side] : {std::pair(wish.inside, "inside"), {wish.outside, "outside"}})
 		config += text("    - {interface: ", yaml_word(name), ", side: ", side, ", mode: auto}\n");
 	return config + access.host_services;

@@ -50,13 +50,8 @@ Outcome Tracker::begin(Visit &visit)
 	line.judged_generation = passage.generation;
 
 	const nw_decision *decision = nw_decision_of(memory_.config, passage.generation, passage.decision);
-	if (decision && decision->flags & NW_DECISION_CHECKS_NAME) {
-		if (tuple.protocol == NW_PROTOCOL_TCP)
-			line.kind = NW_LINE_BY_NAME | NW_LINE_AWAITS_HELLO;
-		else if (tuple.protocol == NW_PROTOCOL_UDP &&
-			 tuple.destination_port_be == NW_BE16(NW_PORT_HTTPS))
-			line.kind = NW_LINE_BY_NAME;
-	}
+	if (const nw_verdict denial = plan_name_check(visit, decision, line); denial != NW_UNDECIDED)
+		return {denial};
 
 	Route route;
 	if (const Outcome failure = choose_route(visit, route); failure.verdict != NW_UNDECIDED)

@@ -4,6 +4,7 @@
 // parameter (the kernel's has none), so it stands in a variable of the thread while one frame is handled.
 #pragma once
 
+#include "dataplane/flows/name_condition.h"
 #include "dataplane/flows/tracker.h"
 
 #include "host_socket.h"
@@ -18,12 +19,6 @@
 #define NW_ENV_POLICY_MAY_MOVE 1
 
 namespace neuwerk::dataplane {
-
-// A grant counts only if it was answered for this name.
-struct NameCondition {
-	std::uint64_t hash;
-	bool binds_loose_set;
-};
 
 struct Environment {
 	const DataplaneMemory *memory;
@@ -102,15 +97,13 @@ NW_ENV const __u64 *nw_env_grant(__u32 index)
 NW_ENV bool nw_env_takes_grant(__u64 word, __u32 first_slot)
 {
 	const neuwerk::dataplane::NameCondition *name = neuwerk::dataplane::environment->name;
-	if (!name || (!name->binds_loose_set && static_cast<__u16>(word) == NW_GRANT_SET_LOOSE))
-		return true;
-	const __u64 named = nw_named_word(word, name->hash);
-	const __u32 home = nw_grant_home(named, nw_env_config()->hash_seed);
-	for (__u32 i = 0; i < NW_GRANT_PROBE_SLOTS; i++)
-		if (const __u64 found = nw_load(nw_env_grant(first_slot + (home + i) % NW_GRANT_SLOTS));
-		    found == named || found == NW_GRANT_UNUSED)
-			return found == named;
-	return false;
+	return !name || name->takes_grant(word, first_slot);
+}
+
+NW_ENV __u32 nw_env_first_denial(__u32 first, __u32 end, __u64 key, __u32 first_slot)
+{
+	const neuwerk::dataplane::NameCondition *name = neuwerk::dataplane::environment->name;
+	return name ? name->first_denial(first, end, key, first_slot) : end;
 }
 
 NW_ENV struct nw_flow_line *nw_env_flow_line(__u32 index)

@@ -11,9 +11,17 @@ namespace {
 
 using Kind = tls::Greeting::Kind;
 
+bool is_fragment(const nw_packet &packet)
+{
+	return packet.is_ipv6 ? packet.is_ipv6_fragment : nw_is_fragment(packet.ip);
+}
+
 std::string_view payload_of(const nw_packet &packet)
 {
-	const auto *end = reinterpret_cast<const char *>(packet.ip) + NW_HOST16(packet.ip->total_bytes_be);
+	const auto *end = packet.is_ipv6 ? reinterpret_cast<const char *>(packet.ip6 + 1) +
+						   NW_HOST16(packet.ip6->payload_bytes_be)
+					 : reinterpret_cast<const char *>(packet.ip) +
+						   NW_HOST16(packet.ip->total_bytes_be);
 	const auto *begin = packet.tcp ? reinterpret_cast<const char *>(packet.tcp) +
 						 std::size_t{4} * (packet.tcp->words_and_reserved >> 4)
 				       : reinterpret_cast<const char *>(packet.udp + 1);
@@ -29,7 +37,7 @@ std::optional<tls::Greeting> Greetings::read(std::uint32_t line, const nw_packet
 	if (!packet.udp) // a later fragment is of no use without its first
 		return {{Kind::incomplete}};
 	std::string_view datagram = payload_of(packet);
-	if (nw_is_fragment(packet.ip)) { // RFC 9000 §14 forbids it
+	if (is_fragment(packet)) { // RFC 9000 §14 forbids it
 		const bool may_greet = datagram.empty() || datagram[0] & NW_QUIC_LONG_HEADER;
 		return {{may_greet ? Kind::unreadable : Kind::incomplete}};
 	}
@@ -51,7 +59,7 @@ std::optional<tls::Greeting> Greetings::read_segment(std::uint32_t line, const n
 	if (const auto known = flows_.find(line);
 	    is_syn && known != flows_.end() && known->second.first_sequence != sequence)
 		forget(line); // the client uses its port again
-	if (!is_syn && nw_is_fragment(packet.ip))
+	if (!is_syn && is_fragment(packet))
 		return {{Kind::unreadable}};
 	if (!is_syn && payload.empty())
 		return {{Kind::incomplete}};
@@ -119,6 +127,18 @@ void Greetings::refuse(std::uint32_t line)
 	flow.is_unreadable = true;
 	while (!flow.partials.empty())
 		end_partial(flow.partials.back());
+}
+
+void Greetings::deny(std::uint32_t line)
+{
+	refuse(line);
+	flows_[line].is_denied = true;
+}
+
+bool Greetings::is_denied(std::uint32_t line) const
+{
+	const auto flow = flows_.find(line);
+	return flow != flows_.end() && flow->second.is_denied;
 }
 
 void Greetings::move(std::uint32_t from, std::uint32_t to)

@@ -234,7 +234,9 @@ void Tracker::bury(std::uint32_t index, std::uint64_t now_ns)
 TrackerStatus Tracker::status() const
 {
 	return {.active_flows = active_flows_.load(std::memory_order_relaxed),
-		.adopted_flows = adopted_flows_.load(std::memory_order_relaxed)};
+		.adopted_flows = adopted_flows_.load(std::memory_order_relaxed),
+		.allowed_names = allowed_names_.load(std::memory_order_relaxed),
+		.denied_names = denied_names_.load(std::memory_order_relaxed)};
 }
 
 std::uint64_t Tracker::translated_flows(std::uint8_t external) const

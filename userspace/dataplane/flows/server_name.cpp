@@ -1,5 +1,4 @@
-// Is the server that a client names the one whose name opened the address? Policy is asked as if only that
-// name had been answered: first for every grant set, then for those of strict rules alone.
+// Evaluates a flow again when its TLS or QUIC server name is known, or known to be absent.
 #include "dataplane/flows/flow_event.h"
 #include "dataplane/flows/visit.h"
 
@@ -7,15 +6,36 @@ namespace neuwerk::dataplane {
 
 namespace {
 
-const nw_decision *decision_for(const nw_flow_line &line, const NameCondition *condition, nw_passage &passage)
+using NameKind = NameCondition::Kind;
+
+struct ServerName {
+	NameKind kind;
+	std::string_view text = {};
+	bool binds_loose_set = false;
+};
+
+// The index of hosts and the decision must come from the same generation of the policy.
+const nw_decision *decision_for(const nw_flow_line &line, const ServerName &name, nw_passage &passage)
 {
-	Environment asking = *environment;
-	asking.name = condition;
-	const EnvironmentScope scope(asking);
 	const nw_tuple tuple = nw_outbound_tuple(&line);
-	passage.decision = NW_NO_DECISION;
-	(void)nw_ask_policy(&passage, &tuple, 0, 0);
-	return nw_decision_of(passage.config, passage.generation, passage.decision);
+	for (int i = 0; i < NW_WALK_TRIES; i++) {
+		Environment asking = *environment;
+		const std::uint32_t generation = nw_load(&asking.memory->active->generation);
+		NameCondition condition(*asking.memory, generation, name.kind, name.text);
+		condition.binds_loose_set = name.binds_loose_set;
+		asking.name = &condition;
+		const EnvironmentScope scope(asking);
+		passage.decision = NW_NO_DECISION;
+		(void)nw_walk_policy(&passage, &tuple, nw_echo_request(tuple.protocol), 0);
+		if (generation == nw_load(&asking.memory->active->generation))
+			return nw_decision_of(passage.config, generation, passage.decision);
+	}
+	return nullptr;
+}
+
+bool has_flag(const nw_decision *decision, unsigned flag)
+{
+	return decision && decision->flags & flag;
 }
 
 bool allows(const nw_decision *decision)
@@ -24,6 +44,38 @@ bool allows(const nw_decision *decision)
 }
 
 } // namespace
+
+// Marks a new flow whose server name matters. Returns NW_UNDECIDED if the flow may begin.
+nw_verdict Tracker::plan_name_check(const Visit &visit, const nw_decision *decision, nw_flow_line &line)
+{
+	if (denies_by_name(memory_, visit.passage.generation) &&
+	    !has_flag(decision, NW_DECISION_CHECKS_NAME)) {
+		nw_passage passage = visit.passage;
+		decision = decision_for(line, {NameKind::pending}, passage);
+	}
+	if (has_flag(decision, NW_DECISION_CHECKS_NAME) && line.protocol == NW_PROTOCOL_TCP)
+		line.kind = NW_LINE_BY_NAME | NW_LINE_AWAITS_HELLO;
+	else if (has_flag(decision, NW_DECISION_CHECKS_NAME) && line.protocol == NW_PROTOCOL_UDP &&
+		 line.remote_port_be == NW_BE16(NW_PORT_HTTPS))
+		line.kind = NW_LINE_BY_NAME;
+	else if (decision && decision->grant_set && !allows_nameless(visit, line))
+		return NW_VERDICT_denied_by_rule;
+	return NW_UNDECIDED;
+}
+
+// XDP passes an address that a denied name shares with other names. Without a server name, the deny holds.
+bool Tracker::allows_nameless(const Visit &visit, const nw_flow_line &line)
+{
+	if (!denies_by_name(memory_, visit.passage.generation))
+		return true;
+	nw_passage passage = visit.passage;
+	const nw_decision *decision = decision_for(line, {NameKind::nameless}, passage);
+	if (allows(decision) || !has_flag(decision, NW_DECISION_DENIES_NAME))
+		return decision != nullptr;
+	const nw_tuple tuple = nw_outbound_tuple(&line);
+	nw_report(&passage, &tuple, NW_EVENT_denied, NW_VERDICT_denied_by_rule, 0);
+	return false;
+}
 
 // NW_UNDECIDED: the packet goes on.
 nw_verdict Tracker::check_server_name(Visit &visit, const nw_flow_line &line, std::uint32_t index)
@@ -35,12 +87,15 @@ nw_verdict Tracker::check_server_name(Visit &visit, const nw_flow_line &line, st
 			return NW_UNDECIDED;
 		table_.set_kind(index, line.kind | NW_LINE_AWAITS_HELLO);
 	}
+	if (greetings_.is_denied(index)) // A retransmission has no name, and was reported already.
+		return NW_VERDICT_denied_by_server_name;
 	const auto greeting = greetings_.read(index, packet);
 	if (!greeting)
 		return NW_VERDICT_dropped_poller_busy;
 	if (greeting->kind == tls::Greeting::Kind::incomplete)
 		return NW_UNDECIDED;
-	if (greeting->kind == tls::Greeting::Kind::nameless || may_name(visit, line, index, greeting->name)) {
+	const bool is_nameless = greeting->kind == tls::Greeting::Kind::nameless;
+	if (is_nameless ? allows_nameless(visit, line) : may_name(visit, line, index, greeting->name)) {
 		if (is_tcp) {
 			table_.set_kind(index, line.kind & ~NW_LINE_AWAITS_HELLO);
 			greetings_.forget(index);
@@ -51,29 +106,36 @@ nw_verdict Tracker::check_server_name(Visit &visit, const nw_flow_line &line, st
 		end({.outbound = index, .inbound = notes_.partner(index)}, line, NW_END_policy_deny,
 		    visit.now_ns);
 	else
-		greetings_.refuse(index); // a new flow would bring the server the rest of this hello
-	return NW_VERDICT_denied_by_server_name;
+		greetings_.deny(index); // a new flow would bring the server the rest of this hello
+	return is_nameless ? NW_VERDICT_denied_by_rule : NW_VERDICT_denied_by_server_name;
 }
 
 bool Tracker::may_name(const Visit &visit, const nw_flow_line &line, std::uint32_t index,
 		       const std::string &name)
 {
 	nw_passage passage = visit.passage;
-	NameCondition condition{nw_name_hash(name.data(), name.size(), memory_.config->hash_seed), true};
-	if (const nw_decision *named = decision_for(line, &condition, passage);
-	    allows(named) && named->grant_set)
-		return true;
-	condition.binds_loose_set = false;
-	const bool passes = allows(decision_for(line, &condition, passage));
-	const nw_decision *plain = decision_for(line, nullptr, passage);
-	if (!plain || !plain->grant_set ||
+	const NameKind kind = name.empty() ? NameKind::unreadable : NameKind::named;
+	const nw_decision *decision = decision_for(line, {kind, name}, passage);
+	const bool passes = allows(decision);
+	(passes ? allowed_names_ : denied_names_).fetch_add(1, std::memory_order_relaxed);
+	// The event names the deny rule, or else the rule that opened the address for another name.
+	if (!has_flag(decision, NW_DECISION_DENIES_NAME)) {
+		const bool is_loose = passes && decision->grant_set == NW_GRANT_SET_LOOSE;
+		if (is_loose)
+			decision = decision_for(line, {kind, name, true}, passage);
+		if (allows(decision) &&
+		    (decision->grant_set || !(is_loose || has_flag(decision, NW_DECISION_RAW_DENY))))
+			return true;
+		decision = decision_for(line, {NameKind::nameless}, passage);
+	}
+	if (!decision || !decision->grant_set ||
 	    !nw_take_token(&event_bucket_, visit.now_ns, memory_.config->event_interval_ns,
 			   memory_.config->event_burst_ns))
 		return passes;
 	nw_event event = flow_event(NW_EVENT_name_mismatch, line, index, visit.now_ns);
 	event.generation = passage.generation;
-	event.group = plain->group;
-	event.rule = plain->rule;
+	event.group = decision->group;
+	event.rule = decision->rule;
 	event.verdict = passes ? NW_VERDICT_forwarded_by_poller : NW_VERDICT_denied_by_server_name;
 	sink_.mismatch(event, name);
 	return passes;

@@ -108,6 +108,7 @@ struct Outcome {
 struct TrackerStatus {
 	std::uint64_t active_flows = 0;
 	std::uint64_t adopted_flows = 0;
+	std::uint64_t allowed_names = 0, denied_names = 0; // TLS and QUIC server names
 };
 
 class Tracker {
@@ -162,6 +163,9 @@ private:
 	[[nodiscard]] std::optional<Outcome> carry_error(Visit &visit);
 	[[nodiscard]] nw_verdict check_server_name(Visit &visit, const nw_flow_line &line,
 						   std::uint32_t index);
+	[[nodiscard]] nw_verdict plan_name_check(const Visit &visit, const nw_decision *decision,
+						 nw_flow_line &line);
+	[[nodiscard]] bool allows_nameless(const Visit &visit, const nw_flow_line &line);
 	[[nodiscard]] bool may_name(const Visit &visit, const nw_flow_line &line, std::uint32_t index,
 				    const std::string &name);
 	void end_if_denied(std::uint32_t index, std::uint64_t now_ns);
@@ -215,6 +219,7 @@ private:
 	std::uint64_t routes_doubted_until_ns_ = 0;
 	std::atomic<std::uint64_t> active_flows_ = 0;
 	std::atomic<std::uint64_t> adopted_flows_ = 0;
+	std::atomic<std::uint64_t> allowed_names_ = 0, denied_names_ = 0;
 };
 
 } // namespace neuwerk::dataplane

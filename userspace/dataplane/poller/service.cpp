@@ -76,6 +76,8 @@ public:
 		reply->set_pid(static_cast<std::uint64_t>(getpid()));
 		reply->set_active_flows(status.active_flows);
 		reply->set_adopted_flows(status.adopted_flows);
+		reply->set_allowed_names(status.allowed_names);
+		reply->set_denied_names(status.denied_names);
 		reply->set_ring_drops(ring_drops(sources_.sockets));
 		reply->set_events_lost(sources_.subscribers->lost());
 		reply->set_unresolved_next_hops(sources_.next_hops->unresolved());

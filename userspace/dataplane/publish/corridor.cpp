@@ -194,12 +194,11 @@ Result<> Corridor::publish(const policy::CompiledPolicy &policy, std::uint32_t g
 Result<> Corridor::prepare(const policy::CompiledPolicy &policy, std::uint32_t generation)
 {
 	state_->prepared = 0;
-	const auto nodes = policy.nodes();
 	const auto decisions = policy.decisions();
 	const Sizes &sizes = state_->spec.sizes;
-	if (nodes.size() > sizes.policy_nodes || decisions.size() > sizes.policy_decisions)
+	if (policy.node_count() > sizes.policy_nodes || decisions.size() > sizes.policy_decisions)
 		return fail(ErrorKind::resource_exhausted,
-			    "the policy takes " + std::to_string(nodes.size()) + " nodes and " +
+			    "the policy takes " + std::to_string(policy.node_count()) + " nodes and " +
 				    std::to_string(decisions.size()) + " decisions; this node has room for " +
 				    std::to_string(sizes.policy_nodes) + " and " +
 				    std::to_string(sizes.policy_decisions) +
@@ -212,8 +211,9 @@ Result<> Corridor::prepare(const policy::CompiledPolicy &policy, std::uint32_t g
 		return quiet;
 	const std::uint32_t half = generation & 1;
 	auto *active = state_->maps.policy_active.as<nw_policy_active>();
-	std::copy(nodes.begin(), nodes.end(),
-		  state_->maps.policy_nodes.as<nw_policy_node>() + std::size_t{half} * sizes.policy_nodes);
+	policy.write_nodes(
+		{state_->maps.policy_nodes.as<nw_policy_node>() + std::size_t{half} * sizes.policy_nodes,
+		 sizes.policy_nodes});
 	std::copy(decisions.begin(), decisions.end(),
 		  state_->maps.policy_decisions.as<nw_decision>() +
 			  std::size_t{half} * sizes.policy_decisions);

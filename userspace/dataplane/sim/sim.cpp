@@ -160,11 +160,11 @@ Sim::~Sim() = default;
 
 Result<> Sim::publish(const policy::CompiledPolicy &policy)
 {
-	if (policy.nodes().size() > node_limit || policy.decisions().size() > decision_limit)
+	if (policy.node_count() > node_limit || policy.decisions().size() > decision_limit)
 		return fail(ErrorKind::resource_exhausted, "the policy does not fit the simulator");
 	const std::uint32_t generation = state_->active.generation + 1;
 	const std::uint32_t half = generation & 1;
-	std::ranges::copy(policy.nodes(), state_->nodes.begin() + half * node_limit);
+	policy.write_nodes(std::span(state_->nodes).subspan(std::size_t{half} * node_limit, node_limit));
 	std::ranges::copy(policy.decisions(), state_->decisions.begin() + half * decision_limit);
 	state_->active.root[half] = policy.root();
 	state_->active.generation = generation;

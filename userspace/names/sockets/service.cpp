@@ -33,6 +33,13 @@ public:
 		return answer.get();
 	}
 	[[nodiscard]] Result<> listen(const std::vector<Endpoint> &endpoints);
+	void with_proxy(const std::function<void(Proxy &)> &task)
+	{
+		call([&] {
+			task(proxy_);
+			settle();
+		});
+	}
 	[[nodiscard]] Status status() const
 	{
 		return {proxy_.counts(), faults_};
@@ -275,7 +282,7 @@ Result<std::unique_ptr<Service>> Service::start(Parts parts)
 {
 	if (rlimit files{}; getrlimit(RLIMIT_NOFILE, &files) == 0) {
 		files.rlim_cur = std::min(files.rlim_max,
-					  files.rlim_cur + 2 * connection_limit_count); // and the upstreams
+					  files.rlim_cur + 3 * connection_limit_count); // and the upstreams
 		setrlimit(RLIMIT_NOFILE, &files);
 	}
 	const bool has_tls = std::ranges::any_of(parts.settings.upstreams,
@@ -295,6 +302,25 @@ Service::~Service() // NOLINT(bugprone-exception-escape): without memory or thre
 Result<> Service::listen(const std::vector<Endpoint> &endpoints)
 {
 	return loop_->call([&] { return loop_->listen(endpoints); });
+}
+
+std::future<Probe> Service::probe(const Address &client, const Question &question)
+{
+	const auto promise = std::make_shared<std::promise<Probe>>();
+	auto future = promise->get_future();
+	loop_->with_proxy([&](Proxy &proxy) {
+		proxy.probe(client, question,
+			    [promise](Probe result) { promise->set_value(std::move(result)); });
+	});
+	return future;
+}
+
+void Service::refresh(const std::vector<Question> &questions)
+{
+	loop_->with_proxy([&](Proxy &proxy) {
+		for (const Question &question : questions)
+			proxy.refresh(question);
+	});
 }
 
 Service::Status Service::status() const

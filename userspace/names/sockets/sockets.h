@@ -4,6 +4,8 @@
 #include "base/fd.h"
 #include "names/names.h"
 
+#include <future>
+
 namespace neuwerk::names {
 
 class Service {
@@ -29,6 +31,10 @@ public:
 	// UDP and TCP on these and no others. An error names the first that cannot be had; the rest is
 	// served.
 	[[nodiscard]] Result<> listen(const std::vector<Endpoint> &endpoints);
+
+	// As in Proxy. The future is ready when the upstreams have answered or timed out.
+	[[nodiscard]] std::future<Probe> probe(const Address &client, const Question &question);
+	void refresh(const std::vector<Question> &questions);
 
 	struct Status {
 		Counts counts;

@@ -25,7 +25,7 @@ const nw_decision *nw_asked_decision(const nw_question *question, __u32 index)
 	return index < decisions.size() ? &decisions[index] : nullptr;
 }
 
-__u32 nw_asked_grants(const nw_question *question, __u32 head, __u32)
+__u32 nw_asked_grants(const nw_question *question, __u32 head, const nw_tuple *)
 {
 	const auto &asked = *static_cast<const Question *>(question);
 	for (const nw_decision &each : neuwerk::policy::granted_before(asked.classifier, head))
@@ -54,7 +54,7 @@ Ruling classify(const Classifier &classifier, const Values &values, const IsGran
 {
 	Question question{{}, classifier, is_granted};
 	std::ranges::copy(values, question.value);
-	const std::uint32_t decision = nw_classify(&question, classifier.root);
+	const std::uint32_t decision = nw_classify(&question, classifier.root, nullptr);
 	return {decision, question.audit};
 }
 

@@ -1,5 +1,5 @@
 // Checks and matches patterns: the only file that sees RE2.
-#include "policy/regex.h"
+#include "policy/regex/regex.h"
 
 #include <re2/re2.h>
 #include <re2/set.h>

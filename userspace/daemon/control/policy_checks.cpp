@@ -1,0 +1,44 @@
+// Collects the warnings of the compiler and of the hostname rules.
+#include "daemon/control/policy_checks.h"
+
+#include "base/text.h"
+#include "names/rules/review.h"
+#include "policy/grant_sets.h"
+
+#include <algorithm>
+
+namespace neuwerk::daemon {
+
+bool needs_hosts_level(const model::Rule &rule)
+{
+	return !rule.match.hosts.empty() || !rule.match.more_protocols.empty();
+}
+
+bool needs_hosts_level(const model::Policy &policy)
+{
+	return policy.asks_packet_order || policy::has_rule(policy, needs_hosts_level) ||
+	       std::ranges::any_of(policy.tests,
+				   [](const model::PolicyTest &test) { return !test.hostname.empty(); });
+}
+
+std::vector<std::string> texts_of(const std::vector<policy::Warning> &warnings)
+{
+	std::vector<std::string> texts;
+	texts.reserve(warnings.size());
+	for (const policy::Warning &warning : warnings)
+		texts.push_back(text(warning.path, ": ", warning.what));
+	return texts;
+}
+
+void add_findings(std::vector<std::string> &warnings, const model::Policy &policy,
+		  const policy::CompiledPolicy &compiled, const policy::Compile &compile,
+		  const Config &config)
+{
+	const names::NodeFeatures node{!config.dns.proxy.upstreams.empty(), config.dataplane.ipv6};
+	for (const auto &found :
+	     {policy::unreached(policy, compiled), policy::opened_by_audit(policy, compiled, compile),
+	      names::review(policy, node)})
+		std::ranges::move(texts_of(found), std::back_inserter(warnings));
+}
+
+} // namespace neuwerk::daemon

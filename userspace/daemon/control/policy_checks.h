@@ -1,0 +1,19 @@
+// Checks a valid policy against this node and its cluster.
+#pragma once
+
+#include "daemon/config/config.h"
+#include "policy/policy.h"
+
+namespace neuwerk::daemon {
+
+// Whether a member below state::policy_hosts_version would misread it.
+[[nodiscard]] bool needs_hosts_level(const model::Rule &rule);
+[[nodiscard]] bool needs_hosts_level(const model::Policy &policy);
+
+[[nodiscard]] std::vector<std::string> texts_of(const std::vector<policy::Warning> &warnings);
+// Adds the warnings that need the compiled policy or the configuration.
+void add_findings(std::vector<std::string> &warnings, const model::Policy &policy,
+		  const policy::CompiledPolicy &compiled, const policy::Compile &compile,
+		  const Config &config);
+
+} // namespace neuwerk::daemon

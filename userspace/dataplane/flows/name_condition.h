@@ -1,0 +1,44 @@
+// Changes which hostname rules match a flow, once the poller has looked for its server name.
+#pragma once
+
+#include "dataplane/flows/tracker.h"
+
+#include <string_view>
+#include <vector>
+
+namespace neuwerk::dataplane {
+
+[[nodiscard]] bool denies_by_name(const DataplaneMemory &memory, std::uint32_t generation);
+
+class NameCondition {
+public:
+	enum class Kind {
+		pending,    // Grants count as in XDP, and every deny by name may match.
+		nameless,   // Grants count as in XDP, and a deny by name matches all addresses of its names.
+		named,      // An allow needs a grant and must cover the name. A deny needs only the name.
+		unreadable, // No allow by name matches, and every deny by name does.
+	};
+	// The condition is valid for one generation of the policy.
+	NameCondition(const DataplaneMemory &memory, std::uint32_t generation, Kind kind,
+		      std::string_view name = {});
+
+	bool binds_loose_set = false; // Loose grants, too, must have been answered for the name.
+
+	// bpf/grants.h calls these two.
+	[[nodiscard]] bool takes_grant(std::uint64_t word, std::uint32_t first_slot) const;
+	// The first deny by name that matches among the decisions of one group; `end` if there is none.
+	[[nodiscard]] std::uint32_t first_denial(std::uint32_t first, std::uint32_t end, std::uint64_t key,
+						 std::uint32_t first_slot) const;
+
+private:
+	[[nodiscard]] bool covers(std::uint64_t word) const;
+	[[nodiscard]] bool has_word(std::uint64_t word, std::uint32_t first_slot) const;
+
+	const DataplaneMemory &memory_;
+	Kind kind_;
+	bool has_denials_;
+	std::uint64_t hash_ = 0;
+	std::vector<std::uint32_t> covering_; // group << 16 | grant set
+};
+
+} // namespace neuwerk::dataplane

@@ -1,0 +1,3 @@
+# Matches hostnames against the entries of match.hosts.
+nw_room(hosts LINK nw_base)
+add_subdirectory(syntax)

@@ -1,0 +1,54 @@
+// Builds the index of a policy's hosts, and places it at the end of a bank for the poller.
+#include "hosts/hosts.h"
+#include "policy/compile.h"
+#include "policy/grant_sets.h"
+
+#include <algorithm>
+
+namespace neuwerk::policy {
+
+std::string hosts_index_of(const model::Policy &policy)
+{
+	std::vector<hosts::Entry> entries;
+	for (std::uint32_t group = 0; group < policy.source_groups.size(); group++) {
+		std::uint32_t value = group << 16;
+		for (const std::uint32_t rule : strict_rules_of(policy.source_groups[group])) {
+			value++;
+			for (const std::string &entry : policy.source_groups[group].rules[rule].match.hosts)
+				entries.push_back({entry, value});
+		}
+	}
+	return hosts::build_index(entries);
+}
+
+HostsImage hosts_image_of(const model::Policy &policy)
+{
+	std::string image = hosts_index_of(policy);
+	if (image.empty())
+		return nullptr;
+	const nw_hosts_trailer trailer{static_cast<std::uint32_t>(image.size()),
+				       has_rule(policy, denies_hosts)};
+	image.append(reinterpret_cast<const char *>(&trailer), sizeof trailer).shrink_to_fit();
+	return std::make_shared<const std::string>(std::move(image));
+}
+
+std::uint32_t node_count_of(const HostsImage &image)
+{
+	return image ? static_cast<std::uint32_t>(image->size() / sizeof(nw_policy_node) + 1) : 0;
+}
+
+std::size_t CompiledPolicy::node_count() const
+{
+	return nodes().size() + node_count_of(tables_->hosts);
+}
+
+void CompiledPolicy::write_nodes(std::span<nw_policy_node> bank) const
+{
+	bank.back() = {}; // the trailer of an earlier policy
+	std::ranges::copy(nodes(), bank.begin());
+	if (tables_->hosts)
+		std::ranges::copy_backward(*tables_->hosts,
+					   reinterpret_cast<char *>(bank.data() + bank.size()));
+}
+
+} // namespace neuwerk::policy
