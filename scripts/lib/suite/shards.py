@@ -92,7 +92,9 @@ SHARDS = [
     # Its limit on CPU time is a promise about the release.
     Stage("soak-bodies", Soak(["e2e_hostile_bodies"], "release", "product"), 5,
           ("userspace/api/", "userspace/yaml/", "userspace/policy/node/")),
-    Stage("soak-dns", Soak(["names_test", "names_lifetime"]), 10, ("userspace/names/", "userspace/daemon/dns/")),
+    Stage("soak-dns", Soak(["names_test", "names_lifetime", "hosts_property_test"]), 10, ("userspace/names/", "userspace/daemon/dns/")),
+    Stage("soak-clients", Soak(["names_real_clients"], packages="clients"), 4,
+          ("userspace/names/", "userspace/daemon/dns/", "tests/names/")),
     Stage("soak-distribution", Soak(["fleet_simulator_test", "e2e_distribution_outage", "e2e_distribution_scale"]), 5,
           ("userspace/distribution/", "userspace/daemon/fleet/")),
     Stage("soak-gossip", Soak(["fabric_simulator_test"]), 20, ("userspace/fabric/",)),
