@@ -17,6 +17,7 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, str(ROOT / "tests" / "names"))
 parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument("--build", type=Path, default=ROOT / "build" / "release")
+parser.add_argument("--hosts", action="store_true", help="compare 200 with 250,000 entries of match.hosts instead")
 parser.add_argument("--rounds", type=int, default=3)
 parser.add_argument("--seconds", type=int, default=3)
 chart.add_options(parser)
@@ -25,13 +26,24 @@ os.environ["NW_BIN_DIR"] = str(OPTIONS.build.resolve() / "bin")
 
 from names import PROXY, by_name, document, exchange, group, query, with_proxy  # noqa: E402
 
-from appliance import BINARIES, Appliance, Process, eventually  # noqa: E402
+from appliance import BINARIES, Appliance, Process, eventually, rule  # noqa: E402
 
 LIVE, DEAD, PACE = 5300, 5301, 5000  # two ports; queries a second while times are taken
 NAMES = {"cached": 1000, "uncached": 200_000, "first upstream dead": 200_000}
-SERVERS = ("neuwerkd", "dnsmasq", "unbound")
+PEERS = ("dnsmasq", "unbound")
+SERVERS = ("200", "250000") if OPTIONS.hosts else ("neuwerkd", *PEERS)
+MODES = ["cached", "uncached"] if OPTIONS.hosts else list(NAMES)
 CHARTS = [("cached", "per core", "queries per CPU-second"), ("uncached", "per core", "queries per CPU-second"), ("first upstream dead", "p99", "p99 in ms")]
 GOALS = [("cached", "unbound", 1.0), ("cached", "dnsmasq", 2.0), ("uncached", "dnsmasq", 1.5)]
+
+
+def rules_for(server: str) -> list[dict[str, object]]:
+    """201 patterns, or the given number of hosts. Half of those are wildcards."""
+    if server == "neuwerkd":
+        return [*(by_name(rf"(^|\.)site{number}\.example$") for number in range(200)), by_name(r"\.bench\.example$")]
+    forms = ("www.site{}.example", "*.site{}.example", "api.site{}.example", "s3-*.site{}.example")
+    entries = [forms[number % len(forms)].format(number) for number in range(int(server) - 1)]
+    return [rule("web", "allow", hosts=[*entries, "*.bench.example"], proto="tcp", dst_ports=[443])]
 
 
 def peer_words(appliance: Appliance, peer: str, ports: list[int], caches: bool) -> list[object]:
@@ -48,13 +60,13 @@ forward-zone:\n name: .\n''' + "".join(f" forward-addr: 127.0.0.1@{port}\n" for 
 
 @contextlib.contextmanager
 def serving(appliance: Appliance, server: str, mode: str) -> Iterator[int]:
-    """Its process id. Ours has a policy of 201 patterns, and begins without grants."""
+    """Its process id. Ours begins without grants."""
     ports, caches = [DEAD, LIVE] if "dead" in mode else [LIVE], mode == "cached"
-    if server == "neuwerkd":
+    if server not in PEERS:
         appliance.config["dns"] |= {"upstreams": [f"127.0.0.1:{port}" for port in ports], "cache_mib": 32 * caches}
         appliance.start()
         appliance.apply(document())
-        appliance.apply(document(group(*(by_name(rf"(^|\.)site{number}\.example$") for number in range(200)), by_name(r"\.bench\.example$"))))
+        appliance.apply(document(group(*rules_for(server))))
         process = appliance.daemon
     else:
         process = Process(appliance.gate, peer_words(appliance, server, ports, caches), appliance.log_file)
@@ -85,8 +97,10 @@ def measure(appliance: Appliance, server: str, mode: str) -> dict[str, float]:
         codes = re.search(r"NOERROR (\d+)", dnsperf(appliance, mode, "-q", 200))
         answered, used = int(codes[1]) if codes else 0, cpu_s(pid) - before
         lines = re.findall(r"^> (\w+) \S+ A ?([\d.]*)", dnsperf(appliance, mode, "-Q", PACE, "-v"), re.MULTILINE)
+        resident_mib = int(Path(f"/proc/{pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGESIZE") / 2**20
     times = [1000 * float(seconds) if code == "NOERROR" else 1000.0 for code, seconds in lines]
-    return {"per core": answered / used, "per second": answered / OPTIONS.seconds, "p99": statistics.quantiles(times, n=100)[98]}
+    return {"per core": answered / used, "per second": answered / OPTIONS.seconds, "p99": statistics.quantiles(times, n=100)[98],
+            "MiB": resident_mib}
 
 
 def report(samples: dict[tuple[str, str], list[dict[str, float]]]) -> None:
@@ -95,7 +109,11 @@ def report(samples: dict[tuple[str, str], list[dict[str, float]]]) -> None:
     for (mode, server), figures in median.items():
         cores = [each["per core"] for each in samples[mode, server]]
         print(f"{mode:20}{server:10}{figures['per core']:22,.0f}{f'{min(cores):,.0f} to {max(cores):,.0f}':>20}"
-              f"{figures['per second']:10,.0f}{figures['p99']:13.2f} ms")
+              f"{figures['per second']:10,.0f}{figures['p99']:13.2f} ms{figures['MiB']:8.0f} MiB")
+    if OPTIONS.hosts:
+        for mode in MODES:
+            chart.say_goal(f"{mode}, 250,000 entries / 200", median[mode, "250000"]["per core"] / median[mode, "200"]["per core"], at_least=1 / 1.3)
+        return
     for mode, peer, goal in GOALS:
         chart.say_goal(f"{mode}, neuwerkd / {peer}", median[mode, "neuwerkd"]["per core"] / median[mode, peer]["per core"], at_least=goal)
     p99 = median["first upstream dead", "neuwerkd"]["p99"]
@@ -110,12 +128,12 @@ def main() -> None:
         for mode, count in NAMES.items():
             (appliance.directory / mode).write_text("".join(f"{number}.bench.example A\n" for number in range(count)))
         for _ in range(OPTIONS.rounds):
-            for mode in NAMES:
+            for mode in MODES:
                 for server in SERVERS:
                     samples[mode, server].append(measure(appliance, server, mode))
     report(samples)
     chart.write(OPTIONS, [chart.Chart(f"DNS, {mode}", unit, {server: [each[figure] for each in samples[mode, server]] for server in SERVERS}, figure == "p99")
-                          for mode, figure, unit in CHARTS])
+                          for mode, figure, unit in CHARTS if not OPTIONS.hosts])
 
 
 if __name__ == "__main__":

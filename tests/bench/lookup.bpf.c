@@ -24,7 +24,7 @@ int lookup(struct xdp_md *ctx)
 	__u32 root = word[2];
 	if (NW_REF_FIELD(root) == NW_FIELD_FAMILIES)
 		root = nw_enter_families(&question, nw_env_element(&tuples, (word[0] - 1) & word[1]), root);
-	word[3] = root ? nw_classify(&question, root) : question.value[0];
+	word[3] = root ? nw_classify(&question, root, 0) : question.value[0];
 	return XDP_DROP;
 }
 
