@@ -14,11 +14,13 @@
 
 namespace neuwerk::cluster {
 
-using ForwardingDeadline = std::chrono::system_clock::time_point;
+// Monotonic, so that a step of the wall clock does not time out a request.
+using ForwardingDeadline = gpr_timespec;
 
 [[nodiscard]] inline ForwardingDeadline within(std::chrono::milliseconds patience)
 {
-	return std::chrono::system_clock::now() + patience;
+	return gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
+			    gpr_time_from_millis(patience.count(), GPR_TIMESPAN));
 }
 
 // One step at a time, on one thread; let_go() from any.
