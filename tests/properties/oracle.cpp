@@ -157,9 +157,7 @@ std::optional<nw_decision> Oracle::judge_in(const Group &entry, const Packet &qu
 	const model::SourceGroup &group = policy_.source_groups[entry.index];
 	if (!any_holds(group.sources.prefixes, query.source))
 		return std::nullopt;
-	const auto granted = [&](std::uint32_t rule) {
-		return query.source.is_ipv4() && is_granted && is_granted(entry.index, rule);
-	};
+	const auto granted = [&](std::uint32_t rule) { return is_granted && is_granted(entry.index, rule); };
 	const auto by = [&](std::uint32_t rule, model::Action action, model::Mode mode, nw_verdict deny) {
 		nw_decision decision = effective(action, mode == model::Mode::audit, deny);
 		decision.group = static_cast<std::uint16_t>(entry.index);

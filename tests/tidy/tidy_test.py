@@ -87,7 +87,7 @@ class Tidy(unittest.TestCase):
         self.expect("LAYERS: room model has 6072 lines")
 
     def test_a_room_has_at_most_six_doors(self):
-        self.change("LAYERS", " resolvers.h transfer.h\n", " resolvers.h transfer.h b.h\n")
+        self.change("LAYERS", " resolvers.h transfer.h\n", " resolvers.h transfer.h a.h b.h\n")
         self.expect("LAYERS: room policy has 7 doors")
 
     def test_no_arrow_leads_down(self):
