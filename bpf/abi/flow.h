@@ -38,6 +38,7 @@ enum {
 	NW_LINE_INBOUND = 1 << 0,      // bit of `kind`; clear: outbound
 	NW_LINE_BY_NAME = 1 << 1,      // outbound: a grant let it in, and the poller reads its server name
 	NW_LINE_AWAITS_HELLO = 1 << 2, // TCP: it has not yet
+	NW_LINE_NAME_DENIED = 1 << 3,  // QUIC: the server name is denied, so the poller drops every datagram
 	NW_LINE_OWNER_SHIFT = 4,       // upper nibble of `kind`: index of the owning poller worker
 	NW_LINE_PROTOCOL_DEAD = 255,   // `protocol` of a line that was in use: probing goes on past it
 };

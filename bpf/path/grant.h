@@ -56,7 +56,8 @@ NW_STEP __u64 nw_ipv6_word(const struct nw_address *address, __u64 seed)
 			     nw_grant_mix(seed, (__u64)part[0] << 32 | part[1]));
 }
 
-// Of a line with NW_LINE_BY_NAME: whether the packet begins a connection, or may carry its ClientHello.
+// Of a line with NW_LINE_BY_NAME: whether the packet begins a connection, may carry its ClientHello, or
+// follows one that was denied.
 NW_STEP bool nw_may_greet(const struct nw_packet *packet, const struct nw_flow_line *line)
 {
 	if (packet->tcp)
@@ -66,6 +67,8 @@ NW_STEP bool nw_may_greet(const struct nw_packet *packet, const struct nw_flow_l
 						   (packet->tcp->words_and_reserved >> 4) * 4);
 	if (!packet->udp)
 		return false;
+	if (line->kind & NW_LINE_NAME_DENIED)
+		return true;
 	struct nw_cursor payload = {(__u8 *)(packet->udp + 1), packet->end};
 	const __u8 *head = (const __u8 *)nw_take(&payload, 5);
 	if (!head) // A card may put the payload into a buffer of its own.

@@ -109,6 +109,50 @@ class Hosts(NamesTest):
         found = self.appliance.ctl("audit", "list", "--from", CLIENT, "--name", ".bad.test", "--port", "8443")["items"]
         self.assertEqual([each["sni"] for each in found], ["y.bad.test"])
 
+    def open_with_name(self, kind, address, name):
+        """Returns a function that sends a byte on the open connection and says whether it arrives."""
+        server = self.enterContext(self.appliance.internet.socket(kind))
+        server.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        server.bind((address, TLS))
+        client, hello = self.enterContext(self.appliance.client.socket(kind)), test_bypass.hello_of(name)
+        if kind == socket.SOCK_STREAM:
+            with server as listener:
+                listener.listen()
+                client.connect((address, TLS))
+                server = self.enterContext(listener.accept()[0])
+            client.sendall(hello)
+            with server.makefile("rb") as stream:
+                self.assertEqual(stream.read(len(hello)), hello)
+        else:
+            client.connect((address, TLS))
+            for offset in (0, 1100):
+                client.send(test_bypass.initial_of(offset, hello[5:][offset:offset + 1100], b"first id"))
+                sender = server.recvfrom(2048)[1]
+            server.connect(sender)
+
+        def arrives(timeout_s=PATIENCE_S):
+            client.send(b"@")
+            server.settimeout(timeout_s)
+            with contextlib.suppress(TimeoutError):
+                return server.recv(2048) == b"@"
+            return False
+        return arrives
+
+    def test_an_open_connection_ends_with_its_name_although_another_name_keeps_the_address_open(self):
+        def allow(*entries):
+            return rule("web", "allow", hosts=list(entries), proto=["tcp", "udp"], dst_ports=[TLS])
+        for kind, later in itertools.product((socket.SOCK_STREAM, socket.SOCK_DGRAM), (
+                [allow("kept.cdn.test")], [rule("bad", "deny", hosts=["gone.cdn.test"]), allow(".cdn.test")])):
+            with self.subTest(kind=kind, later=later):
+                self.enforce(clients(allow(".cdn.test")))
+                shared = self.learn("gone.cdn.test", self.learn("kept.cdn.test"))
+                gone, kept = (self.open_with_name(kind, shared, name) for name in ("gone.cdn.test", "kept.cdn.test"))
+                self.assertTrue(gone() and kept())
+                self.enforce(clients(*later))
+                self.finding(sni="gone.cdn.test", dst_ip=shared)
+                self.assertFalse(gone(names.SHUT_S))
+                self.assertTrue(kept())
+
     def test_queries_for_any_resolver_are_answered_by_the_proxy(self):
         self.enforce(clients(rule("web", "allow", hosts=["wired.test"])))
         address = self.upstream.add("wired.test")

@@ -129,18 +129,6 @@ void Greetings::refuse(std::uint32_t line)
 		end_partial(flow.partials.back());
 }
 
-void Greetings::deny(std::uint32_t line)
-{
-	refuse(line);
-	flows_[line].is_denied = true;
-}
-
-bool Greetings::is_denied(std::uint32_t line) const
-{
-	const auto flow = flows_.find(line);
-	return flow != flows_.end() && flow->second.is_denied;
-}
-
 void Greetings::move(std::uint32_t from, std::uint32_t to)
 {
 	auto flow = flows_.extract(from);

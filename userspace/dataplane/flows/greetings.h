@@ -21,8 +21,6 @@ public:
 	// An outbound packet of the flow in `line`. nullopt: it lies too far ahead of what is known, and must
 	// come again.
 	[[nodiscard]] std::optional<tls::Greeting> read(std::uint32_t line, const nw_packet &packet);
-	void deny(std::uint32_t line); // The policy has denied the flow's server name.
-	[[nodiscard]] bool is_denied(std::uint32_t line) const;
 	void refuse(std::uint32_t line); // from now on it is unreadable
 	void forget(std::uint32_t line);
 	void move(std::uint32_t from, std::uint32_t to);
@@ -37,7 +35,7 @@ private:
 	struct Flow {
 		std::uint32_t first_sequence = 0;      // TCP
 		std::optional<std::string> greeted_id; // QUIC: the connection that was read last
-		bool is_unreadable = false, is_denied = false;
+		bool is_unreadable = false;
 		std::vector<Partials::iterator> partials;
 	};
 

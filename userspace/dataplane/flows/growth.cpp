@@ -103,8 +103,10 @@ bool Tracker::move(std::uint32_t index, std::uint64_t now_ns)
 	wheel_.move(index, *place);
 	bury(index, now_ns);
 	table_.mark_moved(index);
-	if (line->kind & NW_LINE_BY_NAME)
+	if (line->kind & NW_LINE_BY_NAME) {
 		greetings_.move(index, *place);
+		names_.move(index, *place);
+	}
 	return true;
 }
 

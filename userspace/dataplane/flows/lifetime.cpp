@@ -54,6 +54,7 @@ nw_end_reason reason_of(const nw_flow_line &out, std::uint8_t in_seen)
 void Tracker::advance(std::uint64_t now_ns, int budget)
 {
 	grow(now_ns);
+	recheck_names(now_ns, budget);
 	const Sweep::Lines swept = sweep_.step(next_hops_.route_epoch(), now_ns);
 	for (std::uint32_t index = swept.begin; index < swept.end; index++)
 		if (const auto line = table_.read(index); line && !nw_is_inbound(&*line))
@@ -98,7 +99,7 @@ std::uint64_t Tracker::first_look_ns(const nw_flow_line &out, std::uint64_t now_
 
 std::optional<std::uint64_t> Tracker::next_due_ns() const
 {
-	if (sweep_.is_running())
+	if (sweep_.is_running() || names_.is_scanning())
 		return 0;
 	const auto due_ns = wheel_.next_due_ns();
 	return memory_.config->flows_move ? std::min(growth_.due_ns, due_ns.value_or(UINT64_MAX)) : due_ns;
@@ -199,8 +200,10 @@ void Tracker::end(Pair pair, const nw_flow_line &out, nw_end_reason reason, std:
 	next_hops_.release(out.next_hop);
 	if (in)
 		next_hops_.release(in->next_hop);
-	if (out.kind & NW_LINE_BY_NAME)
+	if (out.kind & NW_LINE_BY_NAME) {
 		greetings_.forget(pair.outbound);
+		names_.forget(pair.outbound);
+	}
 	bury(pair.outbound, now_ns);
 	bury(pair.inbound, now_ns);
 	active_flows_.fetch_sub(1, std::memory_order_relaxed);

@@ -32,6 +32,11 @@ PublishedHosts hosts_in(const DataplaneMemory &memory, std::uint32_t generation)
 
 } // namespace
 
+bool has_hosts(const DataplaneMemory &memory, std::uint32_t generation)
+{
+	return !hosts_in(memory, generation).index.empty();
+}
+
 bool denies_by_name(const DataplaneMemory &memory, std::uint32_t generation)
 {
 	return hosts_in(memory, generation).has_denials;

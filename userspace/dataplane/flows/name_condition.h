@@ -8,6 +8,7 @@
 
 namespace neuwerk::dataplane {
 
+[[nodiscard]] bool has_hosts(const DataplaneMemory &memory, std::uint32_t generation);
 [[nodiscard]] bool denies_by_name(const DataplaneMemory &memory, std::uint32_t generation);
 
 class NameCondition {

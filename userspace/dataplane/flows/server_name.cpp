@@ -86,8 +86,9 @@ nw_verdict Tracker::check_server_name(Visit &visit, const nw_flow_line &line, st
 		if (!(packet.tcp_flags & NW_SEEN_SYN))
 			return NW_UNDECIDED;
 		table_.set_kind(index, line.kind | NW_LINE_AWAITS_HELLO);
+		names_.forget(index);
 	}
-	if (greetings_.is_denied(index)) // A retransmission has no name, and was reported already.
+	if (line.kind & NW_LINE_NAME_DENIED) // It was reported already.
 		return NW_VERDICT_denied_by_server_name;
 	const auto greeting = greetings_.read(index, packet);
 	if (!greeting)
@@ -100,14 +101,47 @@ nw_verdict Tracker::check_server_name(Visit &visit, const nw_flow_line &line, st
 			table_.set_kind(index, line.kind & ~NW_LINE_AWAITS_HELLO);
 			greetings_.forget(index);
 		}
+		if (!greeting->name.empty())
+			names_.remember(index, greeting->name);
 		return NW_UNDECIDED;
 	}
-	if (is_tcp)
-		end({.outbound = index, .inbound = notes_.partner(index)}, line, NW_END_policy_deny,
-		    visit.now_ns);
-	else
-		greetings_.deny(index); // a new flow would bring the server the rest of this hello
+	deny_by_name(index, line, visit.now_ns);
 	return is_nameless ? NW_VERDICT_denied_by_rule : NW_VERDICT_denied_by_server_name;
+}
+
+// A QUIC flow keeps its entry. Without one, its next datagram would begin a flow that shows no name.
+void Tracker::deny_by_name(std::uint32_t index, const nw_flow_line &line, std::uint64_t now_ns)
+{
+	if (line.protocol == NW_PROTOCOL_TCP)
+		return end({.outbound = index, .inbound = notes_.partner(index)}, line, NW_END_policy_deny,
+			   now_ns);
+	table_.set_kind(index, line.kind | NW_LINE_NAME_DENIED);
+	greetings_.forget(index);
+	names_.forget(index);
+}
+
+// After a policy change, XDP re-evaluates a flow by its address, which other names may keep open.
+void Tracker::recheck_names(std::uint64_t now_ns, int budget)
+{
+	const std::uint32_t generation = nw_load(&memory_.active->generation);
+	const Environment current{&memory_, &sink_, &event_bucket_, now_ns};
+	const EnvironmentScope scope(current);
+	for (; budget > 0; budget--) {
+		const auto flow = names_.next_to_check(generation);
+		if (!flow)
+			return;
+		const auto line = table_.read(flow->index);
+		Visit visit{.passage = {.config = memory_.config}, .now_ns = now_ns};
+		if (!line || !has_hosts(memory_, generation) ||
+		    !has_flag(decision_for(*line, {NameKind::pending}, visit.passage),
+			      NW_DECISION_CHECKS_NAME))
+			continue;
+		const nw_decision *decision = decision_for(*line, {NameKind::named, flow->name}, visit.passage);
+		if (!decision || allows(decision))
+			continue;
+		report_name(visit, *line, flow->index, decision, flow->name, false);
+		deny_by_name(flow->index, *line, now_ns);
+	}
 }
 
 bool Tracker::may_name(const Visit &visit, const nw_flow_line &line, std::uint32_t index,
@@ -118,7 +152,6 @@ bool Tracker::may_name(const Visit &visit, const nw_flow_line &line, std::uint32
 	const nw_decision *decision = decision_for(line, {kind, name}, passage);
 	const bool passes = allows(decision);
 	(passes ? allowed_names_ : denied_names_).fetch_add(1, std::memory_order_relaxed);
-	// The event names the deny rule, or else the rule that opened the address for another name.
 	if (!has_flag(decision, NW_DECISION_DENIES_NAME)) {
 		const bool is_loose = passes && decision->grant_set == NW_GRANT_SET_LOOSE;
 		if (is_loose)
@@ -126,19 +159,27 @@ bool Tracker::may_name(const Visit &visit, const nw_flow_line &line, std::uint32
 		if (allows(decision) &&
 		    (decision->grant_set || !(is_loose || has_flag(decision, NW_DECISION_RAW_DENY))))
 			return true;
-		decision = decision_for(line, {NameKind::nameless}, passage);
 	}
+	report_name({passage, visit.now_ns}, line, index, decision, name, passes);
+	return passes;
+}
+
+// The event names the deny rule, or else the rule that opened the address for another name.
+void Tracker::report_name(Visit visit, const nw_flow_line &line, std::uint32_t index,
+			  const nw_decision *decision, const std::string &name, bool passes)
+{
+	if (!has_flag(decision, NW_DECISION_DENIES_NAME))
+		decision = decision_for(line, {NameKind::nameless}, visit.passage);
 	if (!decision || !decision->grant_set ||
 	    !nw_take_token(&event_bucket_, visit.now_ns, memory_.config->event_interval_ns,
 			   memory_.config->event_burst_ns))
-		return passes;
+		return;
 	nw_event event = flow_event(NW_EVENT_name_mismatch, line, index, visit.now_ns);
-	event.generation = passage.generation;
+	event.generation = visit.passage.generation;
 	event.group = decision->group;
 	event.rule = decision->rule;
 	event.verdict = passes ? NW_VERDICT_forwarded_by_poller : NW_VERDICT_denied_by_server_name;
 	sink_.mismatch(event, name);
-	return passes;
 }
 
 } // namespace neuwerk::dataplane

@@ -18,6 +18,7 @@
 #include "abi/ipv6.h"
 #include "abi/policy.h"
 #include "abi/verdict.h"
+#include "dataplane/flows/flow_names.h"
 #include "dataplane/flows/flow_table.h"
 #include "dataplane/flows/fragments.h"
 #include "dataplane/flows/greetings.h"
@@ -168,6 +169,10 @@ private:
 	[[nodiscard]] bool allows_nameless(const Visit &visit, const nw_flow_line &line);
 	[[nodiscard]] bool may_name(const Visit &visit, const nw_flow_line &line, std::uint32_t index,
 				    const std::string &name);
+	void deny_by_name(std::uint32_t index, const nw_flow_line &line, std::uint64_t now_ns);
+	void report_name(Visit visit, const nw_flow_line &line, std::uint32_t index,
+			 const nw_decision *decision, const std::string &name, bool passes);
+	void recheck_names(std::uint64_t now_ns, int budget);
 	void end_if_denied(std::uint32_t index, std::uint64_t now_ns);
 	[[nodiscard]] std::uint16_t bytes_towards(std::uint16_t next_hop) const;
 	[[nodiscard]] IcmpError answer_to(Visit &visit, nw_verdict verdict);
@@ -207,6 +212,7 @@ private:
 	Wheel wheel_;
 	Fragments fragments_;
 	Greetings greetings_;
+	FlowNames names_;
 	Sweep sweep_{*memory_.config, table_.size()};
 	struct {
 		std::uint64_t due_ns = 0;

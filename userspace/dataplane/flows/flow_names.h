@@ -1,0 +1,41 @@
+// Remembers the server name of each flow, so that a new policy also applies to connections that are open.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+namespace neuwerk::dataplane {
+
+// A flow is the index of its outbound entry.
+class FlowNames {
+public:
+	// Different names. A flow with a further name is re-evaluated by its address alone.
+	static constexpr std::size_t name_limit_count = 1 << 18;
+
+	void remember(std::uint32_t index, const std::string &name);
+	void forget(std::uint32_t index);
+	void move(std::uint32_t from, std::uint32_t to);
+
+	struct Flow {
+		std::uint32_t index;
+		const std::string &name; // valid until the flow is forgotten
+	};
+	// Scans all flows after each change of `generation`. A scan ends before the next one starts, so
+	// frequent changes starve no flow.
+	[[nodiscard]] std::optional<Flow> next_to_check(std::uint32_t generation);
+	[[nodiscard]] bool is_scanning() const
+	{
+		return cursor_.has_value();
+	}
+
+private:
+	using Names = std::map<std::string, std::uint32_t>; // with the number of flows
+	Names names_;
+	std::map<std::uint32_t, Names::iterator> flows_;
+	std::uint32_t generation_ = 0;        // of the latest scan
+	std::optional<std::uint32_t> cursor_; // the lowest index that the scan has not visited
+};
+
+} // namespace neuwerk::dataplane
