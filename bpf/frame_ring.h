@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
-// Copies a frame into the ring buffer `frames`, for the poller. Include it after maps.h and corridor.h.
+// Copies a frame into the ring buffer `frames`, for the poller. Include it after maps.h and pipeline.h.
 #pragma once
 
 #include "abi/frame_ring.h"

@@ -7,7 +7,7 @@
 
 #include "maps.h"
 #include "abi/version.h"
-#include "corridor.h"
+#include "pipeline.h"
 #include "frame_ring.h"
 
 #include <linux/pkt_cls.h>
@@ -138,7 +138,7 @@ int nw_generic(struct __sk_buff *skb)
 	struct nw_passage passage;
 	passage.context = skb;
 	passage.segment_bytes = skb->gso_size;
-	verdict = nw_corridor(frame, nw_port_index, false, &passage);
+	verdict = nw_run_pipeline(frame, nw_port_index, false, &passage);
 	struct nw_handoff handoff = nw_handoff_of(&passage);
 	return nw_finish(skb, verdict, passage.egress_port, &sums, &handoff);
 }

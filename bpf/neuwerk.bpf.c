@@ -6,7 +6,7 @@
 // (shared/design findings: option b').
 #include "maps.h"
 #include "abi/version.h"
-#include "corridor.h"
+#include "pipeline.h"
 #include "frame_ring.h"
 
 const volatile __u32 nw_abi_version = NW_ABI_VERSION;
@@ -96,7 +96,7 @@ int xsk_def_prog(struct xdp_md *ctx)
 	}
 	struct nw_passage passage;
 	passage.context = ctx;
-	enum nw_verdict verdict = nw_corridor(frame, nw_port_index, nw_is_dry_run, &passage);
+	enum nw_verdict verdict = nw_run_pipeline(frame, nw_port_index, nw_is_dry_run, &passage);
 	if (nw_is_dry_run)
 		return nw_report_dry_run(ctx, &passage, verdict);
 

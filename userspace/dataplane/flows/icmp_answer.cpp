@@ -115,7 +115,7 @@ bool Tracker::comes_from_inside(Visit &visit)
 	nw_passage &passage = visit.passage;
 	if (passage.port->side != NW_SIDE_BOTH)
 		return passage.port->side == NW_SIDE_INSIDE;
-	const nw_verdict verdict = nw_ask_policy(&passage, &passage.packet.tuple, 0, 0);
+	const nw_verdict verdict = nw_evaluate_policy(&passage, &passage.packet.tuple, 0, 0);
 	return verdict != NW_VERDICT_dropped_external_source && verdict != NW_VERDICT_dropped_no_policy;
 }
 

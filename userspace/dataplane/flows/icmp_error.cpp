@@ -39,8 +39,8 @@ std::optional<Outcome> Tracker::carry_error(Visit &visit)
 	if (!checksums_hold(packet))
 		return Outcome{NW_VERDICT_dropped_malformed};
 	nw_next_hop hop{};
-	const nw_verdict verdict =
-		nw_find_way(&visit.passage, &found->line, &memory_.lines[found->index], found->index, &hop);
+	const nw_verdict verdict = nw_find_next_hop(&visit.passage, &found->line,
+						    &memory_.lines[found->index], found->index, &hop);
 	if (verdict != NW_VERDICT_forwarded_in_xdp) {
 		end_if_denied(found->index, visit.now_ns);
 		return Outcome{verdict};

@@ -136,7 +136,8 @@ void Tracker::recheck_names(std::uint64_t now_ns, int budget)
 		    !has_flag(decision_for(*line, {NameKind::pending}, visit.passage),
 			      NW_DECISION_CHECKS_NAME))
 			continue;
-		const nw_decision *decision = decision_for(*line, {NameKind::named, flow->name}, visit.passage);
+		const nw_decision *decision =
+			decision_for(*line, {NameKind::named, flow->name}, visit.passage);
 		if (!decision || allows(decision))
 			continue;
 		report_name(visit, *line, flow->index, decision, flow->name, false);

@@ -62,7 +62,7 @@ Outcome Tracker::pass(Visit &visit, const nw_handoff *handoff)
 		passage.packet.ip_bytes = 0; // fits everywhere: see piece_bytes
 	nw_flow_line line{}, *shared = nullptr;
 	std::uint32_t index = 0;
-	switch (nw_find_line(&passage, &line, &shared, &index)) {
+	switch (nw_find_entry(&passage, &line, &shared, &index)) {
 	case NW_READ_stable:
 		return follow(visit, line, index);
 	case NW_READ_busy: // another worker is at it
@@ -76,7 +76,7 @@ Outcome Tracker::pass(Visit &visit, const nw_handoff *handoff)
 Outcome Tracker::follow(Visit &visit, const nw_flow_line &line, std::uint32_t index)
 {
 	visit.next_hop = line.next_hop;
-	const nw_verdict verdict = nw_follow(&visit.passage, &line, &memory_.lines[index], index);
+	const nw_verdict verdict = nw_handle_hit(&visit.passage, &line, &memory_.lines[index], index);
 	if (verdict != NW_VERDICT_forwarded_in_xdp) {
 		end_if_denied(index, visit.now_ns);
 		return {verdict};
@@ -127,7 +127,7 @@ Outcome Tracker::meet(Visit &visit, const nw_handoff *handoff)
 		if (verdict == NW_UNDECIDED)
 			verdict = nw_may_begin(&passage.packet);
 	} else {
-		verdict = nw_meet(&passage);
+		verdict = nw_handle_miss(&passage);
 	}
 	if (verdict == NW_VERDICT_passed_to_kernel)
 		return {NW_VERDICT_dropped_no_flow};
@@ -155,7 +155,7 @@ void Tracker::name_decision(const nw_flow_line &out, nw_event &event)
 	passage.config = memory_.config;
 	passage.decision = NW_NO_DECISION;
 	const nw_tuple tuple = nw_outbound_tuple(&out);
-	(void)nw_ask_policy(&passage, &tuple, nw_echo_request(tuple.protocol), 0);
+	(void)nw_evaluate_policy(&passage, &tuple, nw_echo_request(tuple.protocol), 0);
 	const nw_decision *decision = nw_decision_of(memory_.config, passage.generation, passage.decision);
 	if (!decision)
 		return;

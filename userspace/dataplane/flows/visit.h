@@ -4,7 +4,7 @@
 #include "dataplane/flows/environment.h"
 #include "dataplane/flows/tracker.h"
 
-#include "corridor.h"
+#include "pipeline.h"
 #include "model/abi_address.h"
 
 namespace neuwerk::dataplane {

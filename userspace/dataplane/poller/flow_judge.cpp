@@ -3,10 +3,7 @@
 
 #include "dataplane/flows/environment.h"
 
-// Only the walk is used here, not what handles packets.
-#undef NW_ENV_CALL
-#define NW_ENV_CALL static inline
-#include "corridor.h"
+#include "evaluate.h"
 
 #include <algorithm>
 
@@ -31,7 +28,7 @@ bool FlowJudge::takes(const nw_flow_line &out)
 	passage.config = memory_.config;
 	passage.decision = NW_NO_DECISION;
 	const nw_tuple tuple = nw_outbound_tuple(&out);
-	(void)nw_ask_policy(&passage, &tuple, nw_echo_request(tuple.protocol), 0);
+	(void)nw_evaluate_policy(&passage, &tuple, nw_echo_request(tuple.protocol), 0);
 	if (passage.generation != generation_) {
 		is_outdated_ = true;
 		return false;

@@ -7,7 +7,7 @@
 #include "dataplane/own_addresses.h"
 #include "policy/policy.h"
 
-#include "corridor.h"
+#include "pipeline.h"
 #include "model/abi_address.h"
 
 #include <algorithm>
@@ -185,8 +185,8 @@ Reaction Sim::receive(std::uint8_t ingress_port, std::span<std::uint8_t> frame)
 		const Environment environment{&state.memory, &state.recorder, &state.event_bucket,
 					      state.now_ns};
 		const EnvironmentScope scope(environment);
-		reaction.xdp = nw_corridor({frame.data(), frame.data() + frame.size()}, ingress_port, false,
-					   &passage);
+		reaction.xdp = nw_run_pipeline({frame.data(), frame.data() + frame.size()}, ingress_port,
+					       false, &passage);
 	}
 	state.xdp[reaction.xdp].packets++;
 	state.xdp[reaction.xdp].bytes += frame.size();

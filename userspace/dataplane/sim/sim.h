@@ -1,4 +1,4 @@
-// A whole appliance in std containers: bpf/corridor.h as XDP, flows/ as the poller, time by hand.
+// A whole appliance in std containers: bpf/pipeline.h as XDP, flows/ as the poller, time by hand.
 //
 // It runs the very code that the kernel and the poller run; what it lacks is the driver, the rings between
 // the two and anything that happens at the same time.

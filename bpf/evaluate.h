@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
+// Evaluates the active policy for the outbound tuple of a flow.
+#pragma once
+
+#include "abi/policy.h"
+#include "passage.h"
+#include "path/decide.h"
+#include "tables.h"
+
+enum { NW_WALK_TRIES = 16 }; // Publishing a policy takes milliseconds, and a walk less than a microsecond.
+
+// Returns a decision from the bank of `generation`, or null for NW_NO_DECISION.
+NW_STEP const struct nw_decision *nw_decision_of(const struct nw_config *config, __u32 generation,
+						 __u32 decision)
+{
+	if (decision >= config->policy_decision_limit)
+		return 0;
+	return nw_env_decision(decision + (generation & 1 ? config->policy_decision_limit : 0));
+}
+
+// Fails closed: a missing generation, node or decision gives dropped_no_policy. The generation is read once,
+// so a packet never sees two policies.
+NW_STEP enum nw_verdict nw_walk_policy(struct nw_passage *passage, const struct nw_tuple *tuple, __u8 type,
+				       __u8 code)
+{
+	const struct nw_policy_active *active = nw_env_policy_active();
+	if (!active)
+		return NW_VERDICT_dropped_no_policy;
+	__u32 generation = nw_load(&active->generation);
+	passage->generation = generation;
+	if (!generation)
+		return NW_VERDICT_dropped_no_policy;
+	__u32 bank = generation & 1;
+	struct nw_question question = {
+		.first_node = bank ? passage->config->policy_node_limit : 0,
+		.first_decision = bank ? passage->config->policy_decision_limit : 0,
+	};
+	nw_decide_fields(tuple, type, code, question.value);
+	passage->asked_port_be = NW_BE16((__u16)question.value[NW_FIELD_SERVICE]);
+	__u32 root = bank ? nw_load(&active->root[1]) : nw_load(&active->root[0]);
+	if (NW_REF_FIELD(root) == NW_FIELD_FAMILIES) {
+		root = nw_enter_families(&question, tuple, root);
+		if (NW_REF_FIELD(root) == NW_FIELD_FAMILIES)
+			return NW_VERDICT_dropped_no_policy;
+	} else if (nw_is_ipv6_address(&tuple->source)) { // The policy has no IPv6 source.
+		return NW_VERDICT_dropped_external_source;
+	}
+	passage->decision = nw_classify(&question, root, tuple);
+	passage->audit = question.audit;
+	const struct nw_decision *decision = nw_decision_of(passage->config, generation, passage->decision);
+	return decision ? (enum nw_verdict)decision->verdict : NW_VERDICT_dropped_no_policy;
+}
+
+// The publisher waits for running XDP programs before it refills a bank, but not for threads in user space.
+// Such a thread walks again if the generation has changed.
+NW_STEP enum nw_verdict nw_evaluate_policy(struct nw_passage *passage, const struct nw_tuple *tuple,
+					   __u8 type, __u8 code)
+{
+	if (!NW_ENV_POLICY_MAY_MOVE)
+		return nw_walk_policy(passage, tuple, type, code);
+	for (int i = 0; i < NW_WALK_TRIES; i++) {
+		enum nw_verdict verdict = nw_walk_policy(passage, tuple, type, code);
+		if (passage->generation == nw_load(&nw_env_policy_active()->generation))
+			return verdict;
+	}
+	return NW_VERDICT_dropped_no_policy;
+}

@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
+// Finds the flow entry of a packet, and forwards the packet by it.
+#pragma once
+
+#include "path/flow.h"
+#include "path/limit.h"
+#include "path/quote.h"
+#include "path/rewrite.h"
+#include "path/segment.h"
+#include "path/track.h"
+#include "report.h"
+#include "search.h"
+
+#ifndef NW_IS_TC
+#define NW_IS_TC 0 // 1 in the program of generic mode
+#endif
+
+enum { NW_NEAR_ENTRIES = 4 }; // Nearly every flow is this close to its hash, and is found without a call.
+
+// An ICMP flow carries outbound echo requests and inbound echo replies. Its tuple has no type.
+NW_STEP bool nw_echo_fits(const struct nw_packet *packet, const struct nw_flow_line *line)
+{
+	__u8 protocol = packet->tuple.protocol;
+	if (!nw_is_icmp(protocol))
+		return true;
+	__u8 type = nw_is_inbound(line) ? nw_echo_reply(protocol) : nw_echo_request(protocol);
+	return packet->icmp_type == type && packet->icmp_code == 0;
+}
+
+// Copies the entry in `slot`. Returns NW_READ_other if it does not match the packet.
+NW_STEP enum nw_read nw_read_entry(const struct nw_passage *passage, __u32 slot, struct nw_flow_line *line,
+				   struct nw_flow_line **found)
+{
+	struct nw_flow_line *shared = nw_env_flow_line(slot);
+	if (!shared)
+		return NW_READ_busy;
+	*found = shared;
+	enum nw_read read = nw_read_sequenced(shared, line, NW_LINE_WORDS);
+	if (read != NW_READ_stable)
+		return read;
+	return nw_line_matches(line, &passage->packet.tuple, passage->config) &&
+			       nw_echo_fits(&passage->packet, line)
+		       ? NW_READ_stable
+		       : NW_READ_other;
+}
+
+// Copies the entry for the packet's direction to `line`. Returns NW_READ_busy if the poller is writing an
+// entry that may be this one.
+NW_STEP enum nw_read nw_find_entry(struct nw_passage *passage, struct nw_flow_line *line,
+				   struct nw_flow_line **found, __u32 *index)
+{
+	enum nw_read outcome = NW_READ_unused;
+	for (__u32 i = 0; i < NW_NEAR_ENTRIES; i++) {
+		*index = (passage->flow_hash + i) & passage->config->flow_line_mask;
+		enum nw_read read = nw_read_entry(passage, *index, line, found);
+		if (read == NW_READ_stable)
+			return read;
+		if (read == NW_READ_unused) {
+			if (!nw_load(&passage->config->flows_move))
+				return outcome;
+			break;
+		}
+		if (read == NW_READ_busy)
+			outcome = NW_READ_busy;
+	}
+	*index = nw_search(passage->config, &passage->packet.tuple, passage->flow_hash);
+	if (*index >= NW_LINE_BUSY)
+		return *index == NW_LINE_BUSY ? NW_READ_busy : outcome;
+	enum nw_read read = nw_read_entry(passage, *index, line, found);
+	if (read != NW_READ_other)
+		return read;
+	return nw_load(&passage->config->flows_move) ? NW_READ_busy : outcome; // It may have just moved.
+}
+
+// Returns whether the tuple has an entry, or may have one.
+NW_STEP bool nw_has_entry(const struct nw_config *config, const struct nw_tuple *tuple)
+{
+	return nw_search(config, tuple, nw_flow_hash(tuple, config->hash_seed)) != NW_LINE_UNUSED;
+}
+
+// Returns whether an ICMP error quotes a packet of a flow. The error then belongs to that flow.
+NW_STEP bool nw_quotes_flow(const struct nw_passage *passage)
+{
+	struct nw_tuple answer = passage->packet.tuple;
+	return nw_quoted_answer(&passage->packet, &answer) && nw_has_entry(passage->config, &answer);
+}
+
+// Evaluates a flow under a newer policy. A denied flow is marked, and an event notifies the poller.
+NW_STEP enum nw_verdict nw_reevaluate_flow(struct nw_passage *passage, const struct nw_flow_line *line,
+					   struct nw_flow_line *shared, __u32 index)
+{
+	struct nw_tuple tuple = nw_outbound_tuple(line);
+	enum nw_verdict verdict = nw_evaluate_policy(passage, &tuple, nw_echo_request(tuple.protocol), 0);
+	if (verdict == NW_VERDICT_forwarded_in_xdp) {
+		nw_report_audit(passage, &tuple, verdict);
+		nw_store(&shared->judged_generation, passage->generation);
+	} else if (verdict != NW_VERDICT_dropped_no_policy) {
+		nw_store(&shared->seen, (__u8)(line->seen | NW_SEEN_DENIED));
+		nw_report(passage, &tuple, NW_EVENT_flow_denied, verdict, index);
+	}
+	return verdict;
+}
+
+// Returns whether the port's side matches the direction of the entry. This stops spoofed inside addresses.
+NW_STEP bool nw_side_fits(const struct nw_port *port, const struct nw_flow_line *line)
+{
+	return port->side == NW_SIDE_BOTH ||
+	       port->side == (nw_is_inbound(line) ? NW_SIDE_OUTSIDE : NW_SIDE_INSIDE);
+}
+
+// Updates the fields of the entry that XDP owns.
+NW_STEP void nw_stamp(const struct nw_packet *packet, const struct nw_flow_line *line,
+		      struct nw_flow_line *shared)
+{
+	__u8 seen = nw_seen_after(line->seen, packet->tcp_flags);
+	if (seen != line->seen)
+		nw_store(&shared->seen, seen);
+	__u16 tick = nw_env_tick();
+	if (tick != line->last_seen_ticks)
+		nw_store(&shared->last_seen_ticks, tick);
+	__u64 traffic = nw_load(&shared->traffic);
+	nw_store(&shared->traffic, traffic + (1ull << NW_TRAFFIC_BYTES_BITS) + packet->frame_bytes);
+}
+
+// Checks that the packet of a flow may be forwarded now, and copies its next hop to `hop`.
+NW_STEP enum nw_verdict nw_find_next_hop(struct nw_passage *passage, const struct nw_flow_line *line,
+					 struct nw_flow_line *shared, __u32 index, struct nw_next_hop *hop)
+{
+	const struct nw_policy_active *active = nw_env_policy_active();
+	if (!shared || !active)
+		return NW_VERDICT_dropped_no_policy;
+	if (!nw_side_fits(passage->port, line))
+		return NW_VERDICT_dropped_wrong_side;
+	if (line->seen & NW_SEEN_DENIED)
+		return NW_VERDICT_dropped_flow_denied;
+	passage->generation = line->judged_generation;
+	if (line->judged_generation != nw_load(&active->generation)) {
+		enum nw_verdict verdict = nw_reevaluate_flow(passage, line, shared, index);
+		if (verdict != NW_VERDICT_forwarded_in_xdp)
+			return verdict;
+	}
+	if (nw_is_spent(&passage->packet))
+		return NW_VERDICT_dropped_ttl;
+
+	const struct nw_next_hop *shared_hop = nw_env_next_hop(line->next_hop);
+	if (!shared_hop || nw_read_sequenced(shared_hop, hop, NW_NEXT_HOP_WORDS) != NW_READ_stable ||
+	    !hop->mtu_bytes)
+		return NW_VERDICT_dropped_no_next_hop;
+	if (nw_wire_bytes(&passage->packet, NW_IS_TC ? passage->segment_bytes : 0) > hop->mtu_bytes)
+		return NW_VERDICT_dropped_too_big;
+	passage->egress_port = hop->port;
+	return NW_VERDICT_forwarded_in_xdp;
+}
+
+// Punts a packet that XDP cannot finish to the poller. Returns `verdict` if the rate limit is exceeded.
+NW_STEP enum nw_verdict nw_punt(const struct nw_passage *passage, enum nw_verdict verdict)
+{
+	__u64 *bucket = nw_env_bucket(NW_BUCKET_ASIDE);
+	if (passage->is_dry_run || !bucket ||
+	    !nw_take_token(bucket, nw_env_now_ns(), passage->config->miss_interval_ns,
+			   passage->config->miss_burst_ns))
+		return verdict;
+	return NW_VERDICT_handed_to_poller;
+}
+
+// Clamps the TCP MSS to the MTU of the ingress port and of the route. Returns false if only the poller can
+// parse the options.
+NW_STEP bool nw_fit_segments(struct nw_passage *passage, __u32 route_bytes)
+{
+	__u32 port_bytes = passage->port->mtu_bytes;
+	return nw_clamp_mss(&passage->packet, port_bytes < route_bytes ? port_bytes : route_bytes,
+			    NW_ENV_OPTION_STEPS);
+}
+
+// Rewrites the packet of a flow, and sets its egress port.
+NW_STEP enum nw_verdict nw_handle_hit(struct nw_passage *passage, const struct nw_flow_line *line,
+				      struct nw_flow_line *shared, __u32 index)
+{
+	struct nw_next_hop hop;
+	enum nw_verdict verdict = nw_find_next_hop(passage, line, shared, index, &hop);
+	if (verdict != NW_VERDICT_forwarded_in_xdp)
+		return verdict;
+	if (passage->packet.tcp_flags & NW_SEEN_SYN && !nw_fit_segments(passage, hop.mtu_bytes) &&
+	    nw_punt(passage, verdict) == NW_VERDICT_handed_to_poller)
+		return NW_VERDICT_handed_to_poller;
+	nw_rewrite(&passage->packet, line, passage->config, &hop);
+	nw_stamp(&passage->packet, line, shared);
+	return NW_VERDICT_forwarded_in_xdp;
+}

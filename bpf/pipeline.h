@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
+// Runs the packet pipeline, which turns a frame into a verdict and may rewrite it.
+//
+//	parse ─► blocked? ─► flow entry ─┬─ hit ──► flow_hit.h: re-evaluate after a policy change, rewrite
+//	                                 └─ miss ─► flow_miss.h: own address? policy, rate limit, to the
+//poller
+//
+// XDP, tc, the poller and the simulator all compile this file. Each first defines the functions nw_env_*,
+// which provide memory, clocks and rings; see bpf/maps.h.
+#pragma once
+
+#include "abi/handoff.h"
+#include "flow_hit.h"
+#include "flow_miss.h"
+#include "path/ipv6.h"
+#include "path/link_control.h"
+#include "path/parse.h"
+#include "path/partial.h"
+
+// Returns whether the poller sends an ICMP error for a packet with this verdict.
+NW_STEP bool nw_needs_icmp_error(const struct nw_passage *passage, enum nw_verdict verdict)
+{
+	return verdict == NW_VERDICT_dropped_ttl || verdict == NW_VERDICT_dropped_too_big ||
+	       (verdict == NW_VERDICT_dropped_own_address && passage->packet.udp &&
+		passage->port->side != NW_SIDE_OUTSIDE);
+}
+
+// Blocks are checked before flows and policy, so they also stop established connections.
+NW_STEP bool nw_is_blocked(const struct nw_passage *passage)
+{
+	const struct nw_tuple *tuple = &passage->packet.tuple;
+	return passage->config->has_blocks && !passage->packet.is_ipv6 &&
+	       (nw_env_is_blocked(tuple->destination.word_be[3]) ||
+		nw_env_is_blocked(tuple->source.word_be[3]));
+}
+
+// Handles one frame from the port `ingress`. `passage` returns the egress port and the decision.
+NW_STEP enum nw_verdict nw_run_pipeline(struct nw_cursor frame, __u32 ingress, bool is_dry_run,
+					struct nw_passage *passage)
+{
+	const struct nw_config *config = nw_env_config();
+	passage->is_dry_run = is_dry_run;
+	passage->generation = 0;
+	passage->decision = NW_NO_DECISION;
+	passage->audit = 0;
+	passage->asked_port_be = 0;
+	passage->flow_hash = 0;
+	passage->egress_port = 0;
+	if (!config || ingress >= NW_PORT_LIMIT)
+		return NW_VERDICT_dropped_no_policy;
+	passage->config = config;
+	passage->port = &config->port[ingress];
+	enum nw_verdict verdict = nw_parse(frame, passage->port->mac, passage->port->zone, &passage->packet);
+	if (verdict == NW_VERDICT_dropped_ipv6 && nw_env_ipv6())
+		verdict = nw_read_ipv6(frame, passage->port->mac, &passage->packet);
+	if (verdict == NW_VERDICT_dropped_fragment || verdict == NW_VERDICT_dropped_ip_options)
+		return nw_is_blocked(passage) ? NW_VERDICT_dropped_blocked
+					      : nw_handle_fragment_or_options(passage, verdict);
+	if (verdict != NW_UNDECIDED)
+		return nw_may_be_link_service(verdict) ? nw_admit_link_service(passage, verdict)
+						       : nw_filter_link_control(frame, passage->port->side,
+										verdict, &passage->packet);
+	if (nw_is_blocked(passage))
+		return NW_VERDICT_dropped_blocked;
+	passage->flow_hash = nw_flow_hash(&passage->packet.tuple, config->hash_seed);
+	if (is_dry_run)
+		return nw_handle_miss(passage);
+	struct nw_flow_line line, *shared = 0;
+	__u32 index = 0;
+	switch (nw_find_entry(passage, &line, &shared, &index)) {
+	case NW_READ_stable:
+		if (config->has_blocks && line.external != NW_NOT_TRANSLATED && nw_is_inbound(&line) &&
+		    nw_env_is_blocked(line.inside.word_be[3]))
+			return NW_VERDICT_dropped_blocked; // The packet has only the SNAT address.
+		// XDP cannot tell a partial checksum from the one in 65,536 that looks like it.
+		if (!NW_IS_TC && passage->port->meets_partial && nw_may_be_partial(&passage->packet) &&
+		    nw_punt(passage, NW_UNDECIDED) == NW_VERDICT_handed_to_poller)
+			return NW_VERDICT_handed_to_poller;
+		// Any datagram of a merged UDP packet may be a QUIC Initial.
+		if (line.kind & NW_LINE_BY_NAME &&
+		    (nw_may_greet(&passage->packet, &line) ||
+		     (NW_IS_TC && passage->segment_bytes && passage->packet.udp)))
+			return nw_punt(passage, NW_VERDICT_dropped_poller_busy);
+		verdict = nw_handle_hit(passage, &line, shared, index);
+		if (verdict == NW_VERDICT_forwarded_in_xdp)
+			return verdict;
+		break;
+	case NW_READ_busy: // It may be this flow's entry. The poller decides, without a rate limit.
+		return NW_VERDICT_handed_to_poller;
+	default:
+		if (nw_is_icmp_error(&passage->packet) && nw_quotes_flow(passage))
+			return nw_punt(passage, NW_VERDICT_dropped_poller_busy);
+		verdict = nw_handle_miss(passage);
+	}
+	return nw_needs_icmp_error(passage, verdict) ? nw_punt(passage, verdict) : verdict;
+}

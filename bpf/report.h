@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
+// Counts denied and audited packets, and emits a rate-limited sample of them as events.
+#pragma once
+
+#include "abi/event.h"
+#include "evaluate.h"
+#include "path/denial.h"
+#include "path/limit.h"
+
+// Adds a packet to the count of its key. If the set of that key is full, the overflow counter takes it.
+NW_ENV_GLOBAL int nw_count(const struct nw_denial_key *key, const struct nw_address *source, __u64 seed,
+			   __u32 now_ticks)
+{
+	struct nw_denial_set *set = key && source ? nw_env_denial_set(nw_denial_set_of(key, seed)) : 0;
+	if (!set || nw_count_denial(set, key, source, now_ticks))
+		return 0;
+	struct nw_denial_set *rest = nw_env_denial_set(0);
+	if (rest)
+		nw_store(&rest->way[0].count, rest->way[0].count + 1);
+	return 0;
+}
+
+// Emits the event for a packet that `key` counts.
+NW_ENV_CALL void nw_emit_event(const struct nw_denial_key *key, const struct nw_tuple *tuple, __u32 line)
+{
+	struct nw_event event = {
+		.time_ns = nw_env_now_ns(),
+		.source = tuple->source,
+		.destination = tuple->destination,
+		.source_port_be = tuple->source_port_be,
+		.destination_port_be = key->service_port_be,
+		.generation = key->generation,
+		.rule = key->rule,
+		.group = key->group,
+		.kind = key->kind,
+		.verdict = key->verdict,
+		.protocol = tuple->protocol,
+		.reason = NW_END_none,
+		.external_port_be = 0,
+		.line = line,
+	};
+	nw_env_emit(&event);
+}
+
+// Returns the decision whose audit fields apply to a packet with the decision `decided`.
+NW_STEP const struct nw_decision *nw_audit_decision(const struct nw_passage *passage,
+						    const struct nw_decision *decided)
+{
+	if (!(decided->flags & NW_DECISION_ASKS_AUDIT))
+		return decided;
+	return nw_decision_of(passage->config, passage->generation, passage->audit);
+}
+
+// Counts a denied or audited packet. It also becomes an event if the rate limit allows.
+NW_STEP void nw_report(struct nw_passage *passage, const struct nw_tuple *tuple, enum nw_event_kind kind,
+		       enum nw_verdict verdict, __u32 line)
+{
+	if (passage->is_dry_run)
+		return;
+	const struct nw_decision *decided =
+		nw_decision_of(passage->config, passage->generation, passage->decision);
+	bool by_audit = decided && kind == NW_EVENT_audited && !(decided->flags & NW_DECISION_RAW_DENY);
+	if (by_audit)
+		decided = nw_audit_decision(passage, decided);
+	struct nw_denial_key key = {
+		.destination = tuple->destination,
+		.rule = !decided   ? NW_NO_RULE
+			: by_audit ? decided->audit_rule
+				   : decided->rule,
+		.group = !decided   ? NW_NO_GROUP
+			 : by_audit ? decided->audit_group
+				    : decided->group,
+		.service_port_be =
+			nw_is_icmp(tuple->protocol) ? passage->asked_port_be : tuple->destination_port_be,
+		.generation = passage->generation,
+		.kind = (__u8)kind,
+		.verdict = (__u8)verdict,
+		.protocol = tuple->protocol,
+		.zero = 0,
+	};
+	__u64 now_ns = nw_env_now_coarse_ns(); // One read of the cheap clock: this is hot in a flood.
+	nw_count(&key, &tuple->source, passage->config->hash_seed, (__u32)(now_ns >> NW_TICK_SHIFT));
+	__u64 *bucket = nw_env_bucket(NW_BUCKET_EVENTS);
+	if (!bucket || !nw_take_token(bucket, now_ns, passage->config->event_interval_ns,
+				      passage->config->event_burst_ns))
+		return; // Nearly every packet of a flood ends here.
+	nw_emit_event(&key, tuple, line);
+}
+
+// Reports an allowed packet that a rule in audit mode would have denied.
+NW_STEP void nw_report_audit(struct nw_passage *passage, const struct nw_tuple *tuple,
+			     enum nw_verdict verdict)
+{
+	const struct nw_decision *decision =
+		nw_decision_of(passage->config, passage->generation, passage->decision);
+	if (decision && !(decision->flags & NW_DECISION_RAW_DENY))
+		decision = nw_audit_decision(passage, decision);
+	if (decision && decision->flags & (NW_DECISION_RAW_DENY | NW_DECISION_AUDIT_DENY))
+		nw_report(passage, tuple, NW_EVENT_audited, verdict, 0);
+}
