@@ -101,7 +101,7 @@ std::vector<Command> settings_commands()
 						     as_object(session.style));
 			 }},
 		{.words = "settings set performance-mode",
-		 .help = "Enable or disable access to wiretap and audit findings",
+		 .help = "Enable or disable audit findings and the wiretap",
 		 .options =
 			 {{.name = "STATE", .help = "New state", .required = true, .choices = {"on", "off"}}},
 		 .run = [](Session &session) { return set_performance_mode(session); }},

@@ -176,6 +176,16 @@ class Hosts(NamesTest):
         self.assertEqual((answer["allowed"], answer["response"]), (False, "NXDOMAIN"))
         self.assert_shut(address)
 
+    def test_no_finding_is_recorded_while_performance_mode_is_off(self):
+        self.enforce(clients())
+        self.appliance.ctl("settings", "set", "performance-mode", "off")
+        self.addCleanup(self.appliance.ctl, "settings", "set", "performance-mode", "on")
+        self.appliance.ctl("status")  # It waits for the control loop, which applies the setting.
+        self.assertEqual(self.resolve("unrecorded.test").rcode, NXDOMAIN)
+        self.appliance.ctl("settings", "set", "performance-mode", "on")
+        eventually(lambda: self.resolve("recorded.test") and self.appliance.ctl("audit", "list", "--name", "recorded.test")["items"], "a finding")
+        self.assertEqual(self.appliance.ctl("audit", "list", "--name", "unrecorded.test")["items"], [])
+
     def test_events_show_a_denied_name_that_passes_the_filter(self):
         words = self.appliance.ctl_words("events", "--name", "*.wanted.test", "--from", CLIENT, "--count", "1", "-o", "json")
         with subprocess.Popen(words, stdout=subprocess.PIPE) as events:

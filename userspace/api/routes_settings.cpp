@@ -82,28 +82,28 @@ Response answer(const Result<Value> &result)
 
 void add_settings_routes(Routes &routes, Services &services)
 {
-	routes.push_back({.method = Method::get,
-			  .path = "/api/v1/settings/performance-mode",
-			  .access = Access::user,
-			  .reads = Reads::no_body,
-			  .placement = Placement::leader_or_stale,
-			  .documentation = {.tag = "Settings",
-					    .summary = "Get whether wiretap and audit findings are served",
-					    .response = "#PerformanceMode"},
-			  .handle = [&services](const Call &) {
-				  return answer(read_performance_mode(services.store));
-			  }});
 	routes.push_back(
-		{.method = Method::put,
+		{.method = Method::get,
 		 .path = "/api/v1/settings/performance-mode",
 		 .access = Access::user,
-		 .reads = Reads::json_body,
-		 .placement = Placement::leader,
+		 .reads = Reads::no_body,
+		 .placement = Placement::leader_or_stale,
 		 .documentation = {.tag = "Settings",
-				   .summary = "Enable or disable access to wiretap and audit findings",
-				   .request = "#PerformanceModeUpdate",
+				   .summary = "Get whether audit findings and the wiretap are enabled",
 				   .response = "#PerformanceMode"},
-		 .change = put_performance_mode});
+		 .handle = [&services](const Call &) {
+			 return answer(read_performance_mode(services.store));
+		 }});
+	routes.push_back({.method = Method::put,
+			  .path = "/api/v1/settings/performance-mode",
+			  .access = Access::user,
+			  .reads = Reads::json_body,
+			  .placement = Placement::leader,
+			  .documentation = {.tag = "Settings",
+					    .summary = "Enable or disable audit findings and the wiretap",
+					    .request = "#PerformanceModeUpdate",
+					    .response = "#PerformanceMode"},
+			  .change = put_performance_mode});
 	const auto document =
 		std::make_shared<Document>(services.store, std::string(records::key::threat_intel));
 	routes.push_back(

@@ -286,6 +286,9 @@ void Daemon::open_observer()
 						   origin.since_ms == 0 ? "" : format_time(origin.since_ms));
 			 },
 		 .name_of = [this](const Address &address) { return name_of(address); }});
+	settings_->follow(records::key::performance_mode,
+			  [this](const auto &value) { observer_->record_findings(value != "0"); });
+	settings_->look();
 	observation_.emplace(Observation::Parts{.observer = *observer_,
 						.enforcer = *enforcer_,
 						.generations = generations_,

@@ -114,6 +114,9 @@ public:
 	};
 	void on_name_denied(const NameDenial &denial);
 
+	// While this is off, no denial becomes a finding. Telemetry still counts.
+	void record_findings(bool is_on);
+
 	// A flow as it stands now; reported when it moved and its last report is a second old. Only of use
 	// while somebody listens.
 	void on_flow(const v1::Flow &flow);

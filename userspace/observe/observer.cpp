@@ -60,6 +60,7 @@ struct Observer::State {
 	std::optional<AuditStore> store;
 	std::string missing;     // why there is none
 	bool is_damaged = false; // a question met a bad page
+	std::atomic<bool> records_findings = true;
 	std::atomic<std::uint64_t> lost = 0;
 	std::atomic<std::uint64_t> transactions = 0;
 
@@ -200,6 +201,8 @@ void Observer::on_event(const v1::Event &event, std::uint64_t count)
 		state_->wiretap.flow_started(event, now_ms);
 	} else if (event.kind() == "flow_ended") {
 		state_->wiretap.flow_ended(event, now_ms);
+	} else if (!state_->records_findings) {
+		return;
 	} else if (event.kind() == "name_mismatch") {
 		state_->add(state_->finding_of(event, 1, now_ms / 1000));
 	} else if (is_denial(event.kind())) {
@@ -211,7 +214,8 @@ void Observer::on_event(const v1::Event &event, std::uint64_t count)
 void Observer::on_denied(const v1::Event &last, std::uint64_t packet_count)
 {
 	const std::int64_t now_ms = state_->options.now_ms();
-	state_->add(state_->finding_of(last, packet_count, now_ms / 1000));
+	if (state_->records_findings)
+		state_->add(state_->finding_of(last, packet_count, now_ms / 1000));
 	if (last.kind() == "denied" ||
 	    last.kind() == "flow_denied") // an audited packet began a flow: its hit
 		state_->hit(last.group_name(), packet_count, now_ms);
@@ -219,6 +223,8 @@ void Observer::on_denied(const v1::Event &last, std::uint64_t packet_count)
 
 void Observer::on_name_denied(const NameDenial &denial)
 {
+	if (!state_->records_findings)
+		return;
 	const Options &options = state_->options;
 	Finding finding{.type = "dns_deny",
 			.source_group = std::string(denial.group),
@@ -234,6 +240,11 @@ void Observer::on_name_denied(const NameDenial &denial)
 		std::tie(finding.revision, finding.policy_id, finding.enforced_since) =
 			options.policy_of(denial.generation);
 	state_->add(finding);
+}
+
+void Observer::record_findings(bool is_on)
+{
+	state_->records_findings = is_on;
 }
 
 void Observer::on_flow(const v1::Flow &flow)
