@@ -37,25 +37,13 @@ std::string account_path(const Json &account)
 	return accounts_path + '/' + escaped(account["id"].text());
 }
 
-// The API says in a header what may be a mistake: another account has this name.
-Result<> write_account(const Session &session, const char *method, const std::string &path, const Json &body)
-{
-	const auto answer = session.client().send_json(method, path, body);
-	if (!answer)
-		return tl::unexpected(answer.error());
-	session.print(described(answer->json, session.style));
-	for (const std::string &warning : answer->response.all("x-neuwerk-warning"))
-		session.warn(warning);
-	return {};
-}
-
 Result<> create_account(const Session &session)
 {
 	Json body =
 		Json::object({{"name", session.words.get("NAME")}, {"role", session.words.get("--role")}});
 	if (session.words.has("--description"))
 		body.set("description", session.words.get("--description"));
-	return write_account(session, "POST", accounts_path, body);
+	return session.send("POST", accounts_path, body, as_object(session.style));
 }
 
 // PUT replaces everything: what the line does not say stays as it is.
@@ -70,7 +58,7 @@ Result<> update_account(const Session &session)
 	const Json body = Json::object({{"name", field("--name", "name")},
 					{"description", field("--description", "description")},
 					{"role", field("--role", "role")}});
-	return write_account(session, "PUT", account_path(*account), body);
+	return session.send("PUT", account_path(*account), body, as_object(session.style));
 }
 
 Result<> disable_account(const Session &session)

@@ -120,6 +120,16 @@ TransportOptions options_of(Target target, const Words &words, const World &worl
 	return options;
 }
 
+Result<> print_answer(const Session &session, const Result<Answer> &answer, const Session::Render &render)
+{
+	if (!answer)
+		return tl::unexpected(answer.error());
+	session.print(render(answer->json));
+	for (const std::string &warning : answer->response.all("x-neuwerk-warning"))
+		session.warn(warning);
+	return {};
+}
+
 // `asked`: who was, for what is said of an error.
 Result<> run_order(const Order &order, World &world, Target &asked)
 {
@@ -215,11 +225,7 @@ void Session::warn(std::string_view line) const
 
 Result<> Session::show(const std::string &path, const Render &render) const
 {
-	const auto answer = client().get(path);
-	if (!answer)
-		return tl::unexpected(answer.error());
-	print(render(answer->json));
-	return {};
+	return print_answer(*this, client().get(path), render);
 }
 
 Result<> Session::show_watched(const std::string &path, const Render &render, const Check &check) const
@@ -249,11 +255,7 @@ void Session::redraw(std::string_view picture) const
 Result<> Session::send(const char *method, const std::string &path, const Json &body,
 		       const Render &render) const
 {
-	const auto answer = client().send_json(method, path, body);
-	if (!answer)
-		return tl::unexpected(answer.error());
-	print(render(answer->json));
-	return {};
+	return print_answer(*this, client().send_json(method, path, body), render);
 }
 
 void Session::done(const std::string &line, const Json &result) const

@@ -28,6 +28,7 @@ Routes all_routes(Services &services)
 	add_dns_routes(routes, services);
 	add_limits_routes(routes, services);
 	remember_answers(routes, services);
+	warn_of_unimplemented(routes);
 	add_openapi_route(routes); // last: it describes the others
 	return routes;
 }
