@@ -49,6 +49,7 @@ class Platforms(unittest.TestCase):
         vm = ImageVm(image, self.seed, 1, cards, self.site.internet, APPLIANCE, hardware)
         self.addCleanup(vm.cut_power)
         self.site.plug_in()
+        self.model = model
         return vm
 
     def check_traffic(self, vm: ImageVm) -> None:
@@ -57,6 +58,12 @@ class Platforms(unittest.TestCase):
         download = Download(self.site.client)
         self.addCleanup(download.close)
         download.fetch(16)
+
+    def compare_with_masquerade(self, vm: ImageVm) -> None:
+        """Removes Neuwerk from the ports."""
+        ours, mode = self.site.download_mbit(), json.loads(vm.run("neuwerkctl -o json status"))["mode"]
+        vm.run("systemctl stop neuwerkd; neuwerkd uninstall")
+        self.site.compare_with_masquerade(vm.run, ours, f"{self.model}, {mode}")
 
     def check_before_and_after_a_reboot(self, vm: ImageVm, datasource: str) -> None:
         first_s = vm.await_console(READY)
@@ -78,6 +85,7 @@ class Platforms(unittest.TestCase):
         self.seed.ovf_environment(properties)
         vm = self.launch(next(self.folder.glob("*.vmdk")), "vmxnet3", Hardware(["pvscsi", "scsi-hd,drive=disk", SEED_ON_SATA]))
         self.check_before_and_after_a_reboot(vm, "ovf")
+        self.compare_with_masquerade(vm)
 
     def test_e1000e_with_the_vhd_on_lsi_after_a_typing_error_in_the_policy(self) -> None:
         self.seed.no_cloud(USER_DATA.replace("dst_ports: [80", "dst_port: [80"), NETWORK_VERSION_1)
@@ -92,6 +100,7 @@ class Platforms(unittest.TestCase):
         self.check_traffic(vm)
         vm.reboot()
         self.check_traffic(vm)
+        self.compare_with_masquerade(vm)
 
     def test_virtio_with_fixed_offloads_and_a_sata_disk_from_setup(self) -> None:
         self.seed.no_cloud("#cloud-config\n{}", NETWORK)
@@ -102,6 +111,7 @@ class Platforms(unittest.TestCase):
         vm.run("systemctl restart neuwerkd")
         vm.await_success(f"echo '{json.dumps(POLICY)}' | neuwerkctl policy apply --yes -")
         self.check_before_and_after_a_reboot(vm, "nocloud")
+        self.compare_with_masquerade(vm)
 
     def test_virtio_with_the_raw_disk_on_nvme_and_vmware_guestinfo(self) -> None:
         """QEMU has no guestinfo. The datasource reads the same keys from its environment, which the kernel options set."""
@@ -117,6 +127,9 @@ class Platforms(unittest.TestCase):
         self.check_before_and_after_a_reboot(vm, "vmware")
         self.assertIn("neuwerkctl", vm.run("command -v vmware-rpctool >/dev/null; man neuwerkctl"))
         self.check_banner_and_reload(vm)
+        vm.run("systemctl start neuwerkd")
+        self.check_traffic(vm)
+        self.compare_with_masquerade(vm)
 
     def check_banner_and_reload(self, vm: ImageVm) -> None:
         def banner_after(script: str) -> str:

@@ -5,12 +5,13 @@ import random
 import shutil
 import socket
 import tempfile
+import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from qemu import Tap
 
-from appliance import eventually, policy_of, rule, shell
+from appliance import eventually, measured, policy_of, rule, shell
 from hosts import APPLIANCE, FAR, SERVER, Host, TcpServer, answer_lines, ask
 
 ALLOWED, DENIED, DOWNLOAD = 80, 25, 443
@@ -18,6 +19,10 @@ POLICY = policy_of(rule("mail", "deny", proto="tcp", dst_ports=[DENIED]),
                    rule("web", "allow", proto="tcp", dst_ports=[ALLOWED, DOWNLOAD]))
 BLOCK = random.Random(1).randbytes(1 << 16)
 PATIENCE_S = 120
+DOWNLOAD_S, DOWNLOAD_ROUNDS, DOWNLOAD_BLOCKS = 2, 3, 30_000
+SHARE_MIN = 0.05  # of the speed of masquerade. Lost packets give far less, and a busy machine does not.
+MASQUERADE = """echo 1 >/proc/sys/net/ipv4/ip_forward
+                nft 'add table nat; add chain nat out { type nat hook postrouting priority 100; }; add rule nat out oif eth0 masquerade'"""
 
 
 @contextlib.contextmanager
@@ -112,3 +117,23 @@ class Site(contextlib.ExitStack):
         """The web passes, translated, and mail does not."""
         assert eventually(lambda: self.seen_as(ALLOWED), "a connection", PATIENCE_S) == APPLIANCE
         assert self.seen_as(DENIED, 1.5) is None and not self.mail_server.peers, "mail has passed"
+
+    def download_mbit(self) -> float:
+        """The best of several downloads, because other work on this machine can only slow one down."""
+        def once() -> float:
+            received, buffer = 0, bytearray(1 << 20)
+            with self.client.connect((FAR, DOWNLOAD), timeout_s=PATIENCE_S) as connection:
+                connection.sendall(b"." * DOWNLOAD_BLOCKS)
+                start = time.monotonic()
+                while time.monotonic() < start + DOWNLOAD_S and received < DOWNLOAD_BLOCKS * len(BLOCK):
+                    received += connection.recv_into(buffer)
+            return received * 8 / (time.monotonic() - start) / 1e6
+        return max(once() for _ in range(DOWNLOAD_ROUNDS))
+
+    def compare_with_masquerade(self, run_in_guest: Callable[[str], object], ours_mbit: float, setup: str) -> None:
+        """Neuwerk must have been removed from the guest."""
+        run_in_guest(MASQUERADE)
+        eventually(lambda: self.seen_as(ALLOWED) == APPLIANCE, "a connection through masquerade", PATIENCE_S)
+        share = ours_mbit / self.download_mbit()
+        measured(f"{setup}: {ours_mbit:.0f} Mbit/s, {share:.2f} times masquerade")
+        assert share > SHARE_MIN, share

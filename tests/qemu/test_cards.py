@@ -3,31 +3,21 @@ import contextlib
 import json
 import os
 import socket
-import time
 import unittest
 
 from guest import Guest
 from initramfs import kernel_of
 from qemu import VIRTIO
-from site_of_guest import ALLOWED, PATIENCE_S, POLICY, Site, scratch
+from site_of_guest import DOWNLOAD, PATIENCE_S, POLICY, Site, scratch
 
-from appliance import eventually, main, measured, policy_of, rule
-from hosts import APPLIANCE, FAR, TcpServer
+from appliance import main, policy_of, rule
+from hosts import FAR
 
-BULK, BULK_S, ROUNDS = 5201, 2, 3
-SHARE_MIN = 0.05  # of the speed of masquerade. Lost packets give far less, and a busy machine does not.
+BULK = 5201
 ADDRESSES = """ip address add 203.0.113.1/24 dev eth0; ip address add 10.0.0.1/24 dev eth1
                ip link set eth0 up; ip link set eth1 up; ip route add default via 203.0.113.10"""
-MASQUERADE = """echo 1 >/proc/sys/net/ipv4/ip_forward
-                nft 'add table nat; add chain nat out { type nat hook postrouting priority 100; }; add rule nat out oif eth0 masquerade'"""
 SETTINGS = "for card in eth0 eth1; do ethtool -k $card | sed 's/ .requested.*//'; cat /sys/class/net/$card/mtu; done"
 WITH_BULK = policy_of(*POLICY["source_groups"][0]["rules"], rule("bulk", "allow", dst_ports=[BULK]))
-
-
-def send_forever(connection: socket.socket, _peer: object) -> None:
-    block = bytes(1 << 20)
-    while True:
-        connection.sendall(block)
 
 
 @unittest.skipUnless(os.environ.get("NW_SOAK"), "boots a guest for each card: scripts/test soak-cards")
@@ -38,7 +28,6 @@ class Cards(unittest.TestCase):
         self.site.inside.model = self.site.outside.model = model
         self.guest = Guest(self.enterContext(scratch()) / "guest", 1, [self.site.outside, self.site.inside], kernel, with_nat=True)
         self.addCleanup(self.guest.close)
-        self.addCleanup(TcpServer(self.site.internet, BULK, send_forever).close)
         self.site.plug_in()
         for host in (self.site.client, self.site.internet):
             host.run("ip", "link", "set", "eth0", "mtu", mtu, check=True)
@@ -49,33 +38,17 @@ class Cards(unittest.TestCase):
         self.assertEqual(self.guest.json("neuwerkctl -o json status")["mode"], mode)
         self.site.check_policy()
 
-    def download_mbit(self) -> float:
-        """The best of several downloads, because other work on this machine can only slow one down."""
-        def once() -> float:
-            received, buffer = 0, bytearray(1 << 20)
-            with self.site.client.connect((FAR, BULK), timeout_s=PATIENCE_S) as connection:
-                end = time.monotonic() + BULK_S
-                while time.monotonic() < end:
-                    received += connection.recv_into(buffer)
-            return received * 8 / BULK_S / 1e6
-        return max(once() for _ in range(ROUNDS))
-
     def compare(self, kernel: str, model: str, mode: str, mtu: int = 1500, configured: str = "auto") -> None:
         self.boot(kernel, model, mtu)
         before = self.guest.run(SETTINGS)
         self.serve(configured, mode)
-        ours = self.download_mbit()
+        ours = self.site.download_mbit()
         self.check_vlan_tag()
         if mtu > 1500:
             self.check_large_first_packet()
         self.guest.stop_appliance()
         self.assertEqual(self.guest.run(SETTINGS), before)
-        self.guest.run(MASQUERADE)
-        eventually(lambda: self.site.seen_as(ALLOWED) == APPLIANCE, "a connection through masquerade", PATIENCE_S)
-        theirs = self.download_mbit()
-        measured(f"{model}, MTU {mtu}, Linux {self.guest.run('uname -r').strip()}, {mode}: "
-                 f"{ours:.0f} Mbit/s, {ours / theirs:.2f} times masquerade")
-        self.assertGreater(ours / theirs, SHARE_MIN)
+        self.site.compare_with_masquerade(self.guest.run, ours, f"{model}, MTU {mtu}, Linux {self.guest.run('uname -r').strip()}, {mode}")
 
     def check_vlan_tag(self) -> None:
         """The card may remove the tag. The frame is a ping that the appliance would answer without it."""
@@ -127,7 +100,8 @@ class Cards(unittest.TestCase):
         self.guest.start_appliance("eth1", "eth0", WITH_BULK, mode="native")
         self.site.check_policy()
         self.assertIn("interface eth0: neuwerkd lowers the MTU from 9001 to 1500", self.guest.run("cat /tmp/log"))
-        with self.site.client.connect((FAR, BULK), timeout_s=PATIENCE_S) as connection, connection.makefile("rb") as stream:
+        with self.site.client.connect((FAR, DOWNLOAD), timeout_s=PATIENCE_S) as connection, connection.makefile("rb") as stream:
+            connection.sendall(b"." * 16)
             self.assertEqual(len(stream.read(1 << 20)), 1 << 20)
             self.assertLessEqual(connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG), 1460)
         self.guest.stop_appliance()
