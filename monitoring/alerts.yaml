@@ -72,7 +72,7 @@ groups:
           description: Group dns_queries_total by reason.
 
       - alert: NeuwerkDnsGrantsFilling
-        expr: sum without (source_group) (dp_dns_grants{job="neuwerk"}) > 196608
+        expr: sum without (source_group) (dp_dns_grants{job="neuwerk"}) > 131072
         for: 5m
         labels: {severity: warning}
         annotations:

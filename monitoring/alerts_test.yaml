@@ -154,9 +154,9 @@ tests:
   - interval: 1m
     input_series:
       - series: dp_dns_grants{job="neuwerk", instance="failing", source_group="a"}
-        values: 100000x20
+        values: 65000x20
       - series: dp_dns_grants{job="neuwerk", instance="failing", source_group="b"}
-        values: 90000x4 100000x6 90000x9
+        values: 60000x4 70000x6 60000x9
     alert_rule_test:
       - {alertname: NeuwerkDnsGrantsFilling, eval_time: 9m, exp_alerts: []}
       - alertname: NeuwerkDnsGrantsFilling

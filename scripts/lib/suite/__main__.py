@@ -23,7 +23,7 @@ def arguments() -> argparse.Namespace:
                                      epilog=f"stages, and their minutes on two cores once they are built:{listing}",
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("stages", nargs="*", metavar="STAGE")
-    parser.add_argument("--soak", action="store_true", help="run the tests of these stages with their long counts")
+    parser.add_argument("--soak", action="store_true", help="run the tests of these stages with high iteration counts")
     parser.add_argument("--until", type=int, metavar="TIME", help="stop at this time, in seconds since 1970, without failing")
     parsed = parser.parse_intermixed_args()
     if unknown := [word for word in parsed.stages if not stages.selected_by(word)]:
