@@ -160,7 +160,8 @@ TEST_CASE("tokens are listed, resealed and dropped by the leader")
 	CHECK(ctl.answer(200, R"({"dropped":"q2"})")({"cluster", "token", "drop", "q2"}) == 0);
 	CHECK(line_of(ctl.requests.back()) ==
 	      R"(POST /api/v1/cluster/administer/token-drop {"argument":"q2"})");
-	CHECK(ctl.out == "dropped: q2\nremove it from the token file of every node now\n");
+	CHECK(ctl.out == "dropped: q2\nit lets a machine join until you run `neuwerkctl cluster token remove "
+			 "q2` on every node\n");
 	CHECK(ctl({"cluster", "token", "drop"}) == exit_usage);
 	CHECK(ctl.answer(200, R"({"ends":"soon"})")({"cluster", "cert", "renew"}) == 0);
 	CHECK(line_of(ctl.requests.back()) ==

@@ -62,7 +62,8 @@ Result<> drop(const Session &session)
 		if (!session.is_table())
 			return structured(answer, session.style.format);
 		return text("dropped: ", answer["dropped"].text(),
-			    "\nremove it from the token file of every node now\n");
+			    "\nit lets a machine join until you run `neuwerkctl cluster token remove ",
+			    answer["dropped"].text(), "` on every node\n");
 	});
 }
 
@@ -73,6 +74,8 @@ std::vector<Command> cluster_token_commands()
 	std::vector<Option> create = neuwerkd_options({"--bootstrap-token-path"});
 	create.push_back({.name = "--kid", .value = "KID", .help = "ID of the new token", .required = true});
 	const Option kid{.name = "KID", .help = "Token ID from `cluster token list`", .required = true};
+	std::vector<Option> remove = neuwerkd_options({"--bootstrap-token-path"});
+	remove.push_back(kid);
 	return {
 		{.words = "cluster token create",
 		 .help = "Add a random token to this host's bootstrap token file",
@@ -93,6 +96,15 @@ std::vector<Command> cluster_token_commands()
 		 .help = "Delete the copy of the cluster root key that a token decrypts",
 		 .options = {kid},
 		 .run = [](Session &session) { return drop(session); }},
+		{.words = "cluster token remove",
+		 .help = "Remove a token from this host's bootstrap token file",
+		 .options = remove,
+		 .run =
+			 [](Session &session) {
+				 return become_neuwerkd(
+					 session, {"token", "remove", "--kid", session.words.get("KID")});
+			 },
+		 .offline = true},
 		{.words = "cluster cert renew",
 		 .help = "Renew the node's certificate now",
 		 .run =

@@ -27,6 +27,8 @@ namespace neuwerk::daemon {
 // Adds a bootstrap token to the file of this node, see offline.h. Needs no neuwerkd; one that runs sees it.
 [[nodiscard]] int create_token(const std::string &config_path, const ClusterFlags &flags,
 			       const std::string &kid);
+[[nodiscard]] int remove_token(const std::string &config_path, const ClusterFlags &flags,
+			       const std::string &kid);
 
 // Makes a cloned machine a new node: forgets id and certificates and sets the records aside. Refuses
 // (exit_running) while neuwerkd runs.

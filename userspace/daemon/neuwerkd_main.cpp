@@ -72,6 +72,22 @@ CLI::App *add_setup(CLI::App &app, neuwerk::daemon::SetupWish &wish)
 	return setup->fallthrough();
 }
 
+// Returns the verbs `create` and `remove`.
+std::pair<CLI::App *, CLI::App *> add_token_verbs(CLI::App &app, std::string &kid)
+{
+	CLI::App *token = app.add_subcommand("token", "manage bootstrap tokens for joining a cluster");
+	token->fallthrough()->require_subcommand(1);
+	const auto add = [&](const char *name, const char *help) {
+		CLI::App *verb = token->add_subcommand(name, help)->fallthrough();
+		verb->add_option("--kid", kid, "token name, for example 2026-q3")
+			->option_text("KID")
+			->required();
+		return verb;
+	};
+	return {add("create", "add a random token to this node's token file"),
+		add("remove", "remove a token from this node's token file")};
+}
+
 // Of the program itself and of `node take-over`.
 CLI::Option *add_choice(CLI::App &app, const char *name, std::string &choice)
 {
@@ -104,11 +120,8 @@ int main(int argc, char **argv)
 	CLI::App *explain = configuration->add_subcommand(
 		"explain", "show the effective settings and the origin of each");
 	configuration->require_subcommand(1);
-	CLI::App *token = app.add_subcommand("token", "manage bootstrap tokens for joining a cluster");
-	CLI::App *create = token->add_subcommand("create", "add a random token to this node's token file");
-	token->require_subcommand(1);
 	std::string kid;
-	create->add_option("--kid", kid, "token name, for example 2026-q3")->option_text("KID")->required();
+	const auto [create, remove] = add_token_verbs(app, kid);
 	CLI::App *node = app.add_subcommand("node", "manage this node's identity");
 	CLI::App *reset =
 		node->add_subcommand("reset-identity", "reset the node identity, for example after cloning");
@@ -121,8 +134,7 @@ int main(int argc, char **argv)
 	const CLI::App *setup = add_setup(app, wish);
 	RestoreWords restoration;
 	CLI::App *restore = add_restore(app, restoration);
-	for (CLI::App *verb :
-	     {uninstall, configuration, check, explain, token, create, node, reset, take_over, restore})
+	for (CLI::App *verb : {uninstall, configuration, check, explain, node, reset, take_over, restore})
 		verb->fallthrough();
 	try {
 		app.parse(argc, argv);
@@ -139,6 +151,8 @@ int main(int argc, char **argv)
 		return daemon::set_up_host(config_path, wish);
 	if (*create)
 		return daemon::create_token(config_path, flags, kid);
+	if (*remove)
+		return daemon::remove_token(config_path, flags, kid);
 	if (*reset)
 		return daemon::reset_identity(config_path, flags);
 	if (*take_over)

@@ -131,6 +131,19 @@ int create_token(const std::string &config_path, const ClusterFlags &flags, cons
 			  "`neuwerkctl cluster token reseal`\n"));
 }
 
+int remove_token(const std::string &config_path, const ClusterFlags &flags, const std::string &kid)
+{
+	SystemFiles files;
+	const auto config = read_config(files, config_path, flags);
+	if (!config)
+		return refuse_with(config.error(), exit_config);
+	const std::string path = token_path_of(*config);
+	if (const auto removed = remove_bootstrap_token(files, path, kid); !removed)
+		return refuse_with(removed.error(), exit_failed);
+	return print(text("removed bootstrap token ", kid, " from ", path,
+			  "\nthe other nodes accept it until you remove it there too\n"));
+}
+
 int reset_identity(const std::string &config_path, const ClusterFlags &flags)
 {
 	return change_files(

@@ -37,6 +37,16 @@ Result<json::object> read_tokens(Files &files, const std::string &path)
 	return json::parse(*readable).as_object();
 }
 
+Result<> write_tokens(Files &files, const std::string &path, const json::object &document)
+{
+	const std::string content = json::serialize(document) + '\n';
+	if (const auto parsed = cluster::parse_bootstrap_tokens(content); !parsed)
+		return tl::unexpected(parsed.error());
+	if (const auto made = make_directories(directory_of(path)); !made)
+		return made;
+	return write_whole(files, path, content, 0600);
+}
+
 std::string data_directory_of(const Config &config)
 {
 	return config.cluster ? config.cluster->data_directory : config.paths.state + "/cluster";
@@ -60,18 +70,30 @@ Result<> add_bootstrap_token(Files &files, const std::string &path, const std::s
 		if (token.at("kid").as_string() == kid)
 			return fail(ErrorKind::conflict,
 				    text("bootstrap token: kid '", kid, "' is in ", path,
-					 " already: choose another, or drop that one first"));
+					 " already: choose another, or remove that one first"));
 	json::object token{{"kid", kid},
 			   {"token", text("hex:", crypto::to_hex(crypto::random_bytes(token_bytes)))}};
 	if (!tokens.empty())
 		token["valid_from"] = format_time(now_ms);
 	tokens.push_back(std::move(token));
-	const std::string content = json::serialize(*document) + '\n';
-	if (const auto parsed = cluster::parse_bootstrap_tokens(content); !parsed)
-		return tl::unexpected(parsed.error());
-	if (const auto made = make_directories(directory_of(path)); !made)
-		return made;
-	return write_whole(files, path, content, 0600);
+	return write_tokens(files, path, *document);
+}
+
+Result<> remove_bootstrap_token(Files &files, const std::string &path, const std::string &kid)
+{
+	auto document = read_tokens(files, path);
+	if (!document)
+		return tl::unexpected(document.error());
+	json::array &tokens = document->at("tokens").as_array();
+	const auto token = std::ranges::find_if(
+		tokens, [&](const json::value &each) { return each.at("kid").as_string() == kid; });
+	if (token == tokens.end())
+		return fail(ErrorKind::not_found, text("bootstrap token: kid '", kid, "' is not in ", path));
+	if (tokens.size() == 1)
+		return fail(ErrorKind::conflict, text("bootstrap token: '", kid, "' is the only token in ",
+						      path, ": create another one first"));
+	tokens.erase(token);
+	return write_tokens(files, path, *document);
 }
 
 cluster::IdentityPaths identity_paths_of(const Config &config)

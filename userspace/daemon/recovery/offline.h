@@ -18,6 +18,8 @@ namespace neuwerk::daemon {
 // file has that kid, with what load_bootstrap_tokens says of a file that is there.
 [[nodiscard]] Result<> add_bootstrap_token(Files &files, const std::string &path, const std::string &kid,
 					   std::int64_t now_ms);
+// Fails with not_found if the file lacks `kid`, and with conflict if that is its only token.
+[[nodiscard]] Result<> remove_bootstrap_token(Files &files, const std::string &path, const std::string &kid);
 
 // What says that a restoration is under way, or was cut off.
 [[nodiscard]] std::string restoring_path_of(const Config &config);

@@ -87,6 +87,21 @@ TEST_CASE("a token is added to a file that an editor saved with a byte-order mar
 	CHECK(tokens_of(files, path).tokens.size() == 2);
 }
 
+TEST_CASE("a token is removed from the file, but never the last one")
+{
+	const TemporaryDirectory directory;
+	SystemFiles files;
+	const std::string path = directory / "bootstrap-token";
+	REQUIRE(add_bootstrap_token(files, path, "old", now_ms));
+	REQUIRE(add_bootstrap_token(files, path, "new", now_ms));
+	CHECK(remove_bootstrap_token(files, path, "other").error().kind == ErrorKind::not_found);
+	REQUIRE(remove_bootstrap_token(files, path, "old"));
+	CHECK(remove_bootstrap_token(files, path, "new").error().kind == ErrorKind::conflict);
+	const auto left = cluster::load_bootstrap_tokens(files, path).value().tokens;
+	REQUIRE(left.size() == 1);
+	CHECK(left.front().kid == "new");
+}
+
 TEST_CASE("a kid that stands there, an open file and a wrong one are refused, and nothing changes")
 {
 	const TemporaryDirectory directory;
