@@ -168,11 +168,15 @@ class Auth(ApiTest):
             self.assertEqual(self.client(token).get(WHOAMI).status, 200)
         reply = self.local.post(f"/api/v1/local/keys/{SAMPLE_ID}/retire")
         self.assertEqual(reply.error, f"unknown kid {SAMPLE_ID}")
+        account = self.admin.post("/api/v1/service-accounts", {"name": "retired", "role": "readonly"}).json()
+        tokens = f"/api/v1/service-accounts/{account['id']}/tokens"
+        self.assertEqual(self.admin.post(tokens, {}).json()["token_meta"]["status"], "active")
         # The tests' own tokens hang on the first key, so a third one is retired.
         self.local.post("/api/v1/local/keys/rotate")
         middle = json.loads(base64.urlsafe_b64decode(after.split(".")[0] + "==="))["kid"]
         self.assertEqual(self.local.post(f"/api/v1/local/keys/{middle}/retire").status, 204)
         self.assertEqual(self.client(after).get(WHOAMI).error, "jwt key retired")
+        self.assertEqual([each["status"] for each in self.admin.get(tokens).json()], ["revoked"])
 
     def test_local_routes_exist_on_the_local_socket_only(self):
         for method, path in (("GET", "/api/v1/local/keys"), ("POST", "/api/v1/local/tokens")):

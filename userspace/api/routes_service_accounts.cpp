@@ -37,7 +37,7 @@ json::value value_of(const Account &account)
 			    {"status", account.enabled ? "active" : "disabled"}};
 }
 
-json::value value_of(const TokenMeta &token, bool is_revoked_by_event = false)
+json::value value_of(const TokenMeta &token, bool is_rejected = false)
 {
 	return json::object{{"id", token.id},
 			    {"service_account_id", token.service_account_id},
@@ -49,7 +49,7 @@ json::value value_of(const TokenMeta &token, bool is_revoked_by_event = false)
 			    {"last_used_at", value_of(token.last_used_at)},
 			    {"kid", token.kid},
 			    {"role", name(token.role)},
-			    {"status", token.revoked_at || is_revoked_by_event ? "revoked" : "active"}};
+			    {"status", token.revoked_at || is_rejected ? "revoked" : "active"}};
 }
 
 json::value value_of(const identity::MintedToken &minted)
@@ -185,9 +185,15 @@ Response list_tokens(const Services &services, const Call &call)
 		[&](const std::string &id) { return services.identity.tokens(id); });
 	if (!all)
 		return error_response(all.error());
+	const auto keys = services.identity.keys();
+	if (!keys)
+		return error_response(keys.error());
 	json::array list;
-	for (const TokenMeta &token : *all)
-		list.push_back(value_of(token, is_revoked_by_event(services, token)));
+	for (const TokenMeta &token : *all) {
+		const auto key = std::ranges::find(*keys, token.kid, &identity::KeyInfo::kid);
+		const bool is_retired = key == keys->end() || !key->active;
+		list.push_back(value_of(token, is_retired || is_revoked_by_event(services, token)));
+	}
 	return {.body = json::serialize(list)};
 }
 
