@@ -49,6 +49,8 @@ TEST_CASE("a refusal over HTTPS says what is the matter with the token")
 	for (const char *cause : {"token revoked", "user disabled"})
 		CHECK(advice(ErrorKind::unauthenticated, cause, as_bob)
 			      .starts_with("the token of bob was rejected; "));
+	CHECK(refused("e30.eyJzdWIiOiI3Iiwic2FfaWQiOiI3In0.c2ln") // {"sub":"7","sa_id":"7"}
+		      .ends_with("`neuwerkctl token mint 7`"));
 	CHECK(refused("opaque").starts_with("the token is truncated or malformed; "));
 	CHECK(advice(ErrorKind::forbidden, "admin role required", {.server = server, .token = old_token}) ==
 	      "the token of alice is read-only");

@@ -210,7 +210,7 @@ std::vector<Command> auth_commands()
 			 },
 		 .local = true},
 		{.words = "auth token revoke",
-		 .help = "Revoke a user token; for a service account, use `token revoke`",
+		 .help = "Revoke a token that you have a copy of",
 		 .options = {{.name = "TOKEN",
 			      .help = "Token or token ID, or - for stdin",
 			      .required = true}},

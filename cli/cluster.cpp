@@ -171,7 +171,8 @@ Result<> check_voters(const Words &words)
 
 const Option http_option{
 	.name = "--http-addr", .value = "IP:PORT", .help = "Connect to this node over HTTPS; needs --token"};
-const Option force_option{.name = "--force", .help = "Allow removing the leader"};
+const Option force_option{.name = "--force",
+			  .help = "Allow removing the leader, or having fewer than min_voters"};
 
 } // namespace
 

@@ -9,13 +9,15 @@ namespace neuwerk::cli {
 
 namespace {
 
-constexpr const char *new_token = "create a new one with `neuwerkctl auth token mint` on the appliance";
-
 std::string on_token(const Error &error, const std::string &token, std::int64_t now_s)
 {
 	if (token.empty())
 		return "no token was sent: use --token-file, $NEUWERK_TOKEN, or `neuwerkctl context set`";
 	const auto claims = read_claims(token);
+	const std::string new_token =
+		claims && claims->is_of_service_account
+			? text("create a new one with `neuwerkctl token mint ", claims->sub, '`')
+			: "create a new one with `neuwerkctl auth token mint` on the appliance";
 	if (!claims)
 		return text("the token is truncated or malformed; ", new_token);
 	if (claims->end_s != 0 && claims->end_s < now_s)

@@ -43,6 +43,7 @@ std::optional<TokenClaims> read_claims(std::string_view token)
 		return std::nullopt;
 	TokenClaims claims{.sub = (*json)["sub"].text(),
 			   .end_s = static_cast<std::int64_t>((*json)["exp"].number())};
+	claims.is_of_service_account = !(*json)["sa_id"].text().empty();
 	for (const Json &role : (*json)["roles"].items())
 		claims.is_of_admin |= role.text() == "admin";
 	return claims;

@@ -12,6 +12,7 @@ struct TokenClaims {
 	std::string sub;          // who it is for; an id for service accounts
 	std::int64_t end_s = 0;   // Unix time; 0: never
 	bool is_of_admin = false; // else it may only read
+	bool is_of_service_account = false;
 };
 
 // nullopt: not a JSON Web Token.

@@ -21,8 +21,8 @@ Response backup(const Services &services, const Call &call)
 	auto archive = source->backup(consistency == "local");
 	if (!archive)
 		return error_response(archive.error());
-	log::info(text("backup: ", call.subject.sub, " at ", call.request.peer, " takes ", archive->bytes,
-		       " bytes of records"));
+	log::info(text("backup: ", call.subject.sub, " at ", call.request.peer, " downloads ", archive->bytes,
+		       " bytes"));
 	return {.body = {},
 		.content_type = "application/x-tar",
 		.headers = {{"content-disposition", R"(attachment; filename="neuwerk-backup.tar")"},

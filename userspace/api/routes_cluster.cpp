@@ -210,7 +210,7 @@ constexpr std::array<Verb, 7> verbs{{
 	{"/api/v1/cluster/administer/token-list", Placement::leader,
 	 "List bootstrap tokens and how often each was used"},
 	{"/api/v1/cluster/administer/token-reseal", Placement::leader,
-	 "Re-encrypt the cluster CA with the current bootstrap token"},
+	 "Encrypt the cluster root key with each of the leader's bootstrap tokens"},
 	{"/api/v1/cluster/administer/token-drop", Placement::leader,
 	 "Delete the copy of the root key for the bootstrap token whose kid is the argument"},
 	{"/api/v1/cluster/administer/ca-show", Placement::here,

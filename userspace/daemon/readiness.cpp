@@ -150,8 +150,9 @@ std::vector<Check> checks_of(const Circumstances &circumstances)
 				 : text("missing dataplane config: ", missing)},
 		policy_check(circumstances),
 		{"dns_allowlist", true, "no DNS proxy"},
-		{"service_plane", true, "no service plane in this build"},
-		{"draining", !circumstances.draining, circumstances.draining ? "instance is draining" : "no"},
+		{"service_plane", true, "unused; kept for compatibility"},
+		{"draining", !circumstances.draining,
+		 circumstances.draining ? "instance is draining" : "not draining"},
 		cluster_check(circumstances.cluster),
 		replication_check(circumstances),
 	};

@@ -59,7 +59,8 @@ Result<Restriction> draft_of(const api::Emission &emission, std::int64_t now_ms)
 		return draft;
 	draft.subject = crypto::canonical_uuid(draft.subject).value_or("");
 	if (draft.subject.empty())
-		return refuse("subject: must be a token or the UUID of a token");
+		return refuse(
+			"subject: must be a token or the UUID of a token; to read a file, use `- <FILE`");
 	return draft;
 }
 

@@ -201,9 +201,10 @@ void Joining::ask_whether_heard(Instant now)
 		return;
 	const std::string why = cluster::ask_why_unheard(options(), parts_.files);
 	if (!why.empty())
-		parts_.on_waiting(text("join: ", why,
-				       ": correct cluster.advertise, or allow connections to that address; "
-				       "then restart neuwerkd"));
+		parts_.on_waiting(
+			text("join: ", why,
+			     ": correct cluster.advertise, or allow connections to that address "
+			     "(on a data port, in dataplane.host_services); then restart neuwerkd"));
 	question_due_ = now + question_period;
 }
 

@@ -99,7 +99,12 @@ std::uint32_t usual_value(nw_field field, Range range)
 	const std::uint32_t usual = field == NW_FIELD_SOURCE        ? usual_source
 				    : field == NW_FIELD_DESTINATION ? usual_destination
 								    : usual_port;
-	return usual >= range.first && usual <= range.last ? usual : range.first;
+	constexpr std::uint32_t low_destination = 0x01020304; // 1.2.3.4, because no packet goes to 0.0.0.0
+	if (usual >= range.first && usual <= range.last)
+		return usual;
+	const bool is_low =
+		field == NW_FIELD_DESTINATION && range.first == 0 && range.last >= low_destination;
+	return is_low ? low_destination : range.first;
 }
 
 bool passes(const nw_decision &decision)
