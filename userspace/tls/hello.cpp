@@ -20,7 +20,11 @@ Greeting name_in(std::string_view extension)
 {
 	Reader list{Reader{extension}.vector(2)};
 	const bool is_host = list.number(1) == host_name;
-	const auto name = parse_host_name(list.vector(2));
+	std::string_view written = list.vector(2);
+	if (const auto colon = written.find_last_not_of("0123456789");
+	    colon != written.npos && written[colon] == ':')
+		written = written.substr(0, colon); // Some clients append the port.
+	const auto name = parse_host_name(written);
 	return is_host && list.rest.empty() && name ? Greeting{Kind::named, *name}
 						    : Greeting{Kind::unreadable};
 }
@@ -47,6 +51,32 @@ Greeting greeting_of(std::string_view handshake)
 			found = found.kind == Kind::nameless ? name_in(content) : Greeting{Kind::unreadable};
 	}
 	return body.is_cut || extensions.is_cut ? Greeting{Kind::unreadable} : found;
+}
+
+bool may_begin_record(Reader bytes)
+{
+	const auto type = bytes.number(1);
+	if (!bytes.is_cut && (type < first_record_type || type > last_record_type))
+		return false;
+	const auto version = bytes.number(1);
+	return bytes.is_cut || version == major_version;
+}
+
+// MongoDB and MySQL begin with a length that can look like a record header. What follows that record tells
+// them from TLS. Returns nothing for TLS.
+std::optional<Kind> other_protocol(Reader bytes)
+{
+	if (!may_begin_record(bytes))
+		return Kind::nameless;
+	const auto type = bytes.number(1);
+	bytes.bytes(2);
+	const auto length = bytes.number(2);
+	if (type == handshake_record && bytes.rest.starts_with(static_cast<char>(client_hello)))
+		return std::nullopt;
+	bytes.bytes(length);
+	if (bytes.is_cut)
+		return Kind::incomplete;
+	return may_begin_record(bytes) ? std::nullopt : std::optional(Kind::nameless);
 }
 
 } // namespace
@@ -81,12 +111,9 @@ Greeting Hello::read_handshake() const
 
 Greeting Hello::read_records() const
 {
-	Reader records{std::string_view(bytes_).substr(0, whole_bytes_)}, first = records;
-	if (const auto type = first.number(1);
-	    !first.is_cut && (type < first_record_type || type > last_record_type))
-		return concluded({Kind::nameless});
-	if (const auto version = first.number(1); !first.is_cut && version != major_version)
-		return concluded({Kind::nameless});
+	Reader records{std::string_view(bytes_).substr(0, whole_bytes_)};
+	if (const auto kind = other_protocol(records))
+		return concluded({*kind});
 	std::string handshake;
 	bool is_interrupted = false;
 	while (!records.rest.empty() && !is_interrupted) {

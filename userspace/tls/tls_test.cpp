@@ -48,6 +48,23 @@ TEST_CASE("other protocols, and a hello without the extension, have no name")
 		CHECK(read_whole(bytes).kind == Kind::nameless);
 }
 
+TEST_CASE("a database message whose length looks like a record header has no name")
+{
+	for (const char low_byte : {'\x14', '\x15', '\x16', '\x17', '\x18'}) {
+		std::string mongodb = low_byte + unhex("030000"
+						       "07000000"
+						       "00000000"
+						       "dd070000");
+		mongodb.resize(0x300 + static_cast<std::size_t>(low_byte), 'x');
+		CHECK(read_whole(mongodb).kind == Kind::nameless);
+	}
+}
+
+TEST_CASE("a port after the server name is ignored")
+{
+	CHECK(read_whole(record(handshake(name_extension("a.example:443")))).name == "a.example");
+}
+
 TEST_CASE("what a server might read otherwise is unreadable")
 {
 	const std::string good = name_extension("a.example"), whole = handshake(good);
