@@ -41,6 +41,15 @@ std::string ascii_label(std::string_view written)
 	return is_valid ? label : "";
 }
 
+// IDNA also separates labels by the ideographic and the full-width full stop (RFC 3490 §3.1).
+std::string with_ascii_dots(std::string name)
+{
+	for (const std::string_view dot : {"\u3002", "\uff0e", "\uff61"})
+		for (std::size_t at = name.find(dot); at != absent; at = name.find(dot, at))
+			name.replace(at, dot.size(), ".");
+	return name;
+}
+
 std::string advice_for_regex(std::string_view pattern)
 {
 	std::string entries;
@@ -55,6 +64,10 @@ Result<> check_form(std::string_view entry)
 	if (!looks_like_name(entry))
 		return refuse(entry, "is not a hostname; in a rule, addresses belong in dst_ips or "
 				     "dst_cidrs, and '*' is every name");
+	if (const auto dot = entry.rfind('.'); dot != absent && std::ranges::count(entry, '.') == 3 &&
+					       entry.find_first_not_of("0123456789.") > dot + 1 &&
+					       entry.find_first_of(":/*") == absent)
+		return refuse(entry, "is neither an address nor a hostname: check its last part");
 	if (entry.find('/') != absent && entry.find('\\') == absent) {
 		std::string_view host = entry.substr(entry.find("://") == absent ? 0 : entry.find("://") + 3);
 		host = host.substr(0, host.find_first_of("/?#"));
@@ -89,11 +102,13 @@ Result<std::string> parse_entry(std::string_view written)
 		return refuse(written, text("is longer than ", name_limit_bytes, " characters"));
 	if (const auto checked = check_form(written); !checked)
 		return tl::unexpected(checked.error());
-	const std::string_view labels = written.substr(0, written.size() - written.ends_with('.'));
+	std::string labels = with_ascii_dots(std::string(written));
+	if (labels.ends_with('.'))
+		labels.pop_back();
 	std::string entry;
 	for (std::size_t at = labels.starts_with('.'), end = 0; at <= labels.size(); at = end + 1) {
 		end = std::min(labels.find('.', at), labels.size());
-		const std::string label = ascii_label(labels.substr(at, end - at));
+		const std::string label = ascii_label(std::string_view(labels).substr(at, end - at));
 		if (label.empty())
 			return refuse(
 				written,
@@ -129,9 +144,12 @@ Result<std::string> check_scope(const std::string &entry)
 	std::string label = entry.substr(0, entry.size() - domain.size() - 1);
 	label.erase(0, label.rfind('.') + 1);
 	// A prefix is usual for buckets and for internal hosts, so only a registry's suffix forbids it.
+	// So is a region in front of a hyphen, as in *-aiplatform.googleapis.com.
+	const bool lacks_dot = label.starts_with('*') && !label.starts_with("*-");
 	if (label.size() > 1 &&
-	    is_suffix(label.starts_with('*') ? PSL_TYPE_ANY : PSL_TYPE_ICANN | PSL_TYPE_NO_STAR_RULE)) {
+	    is_suffix(lacks_dot ? PSL_TYPE_ANY : PSL_TYPE_ICANN | PSL_TYPE_NO_STAR_RULE)) {
 		std::erase(label, '*');
+		label.erase(0, label.find_first_not_of('-'));
 		return refuse(entry, text("also matches domains that anyone can register: write ",
 					  quoted(text('.', label, '.', domain)),
 					  " for that domain and its subdomains"));

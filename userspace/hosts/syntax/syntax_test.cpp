@@ -12,6 +12,7 @@ TEST_CASE("letter case, blanks, a final dot and the IDN spelling do not matter")
 	CHECK(parse_entry("*.BÜCHER.example") == "*.xn--bcher-kva.example");
 	CHECK(parse_entry("._tcp.straße.de") == "._tcp.xn--strae-oqa.de");
 	CHECK(parse_entry("dead.beef") == "dead.beef");
+	CHECK(parse_name("bücher。example") == "xn--bcher-kva.example");
 	CHECK_FALSE(parse_name("*.example.com"));
 }
 
@@ -29,6 +30,8 @@ TEST_CASE("a refusal names the entry that was probably meant")
 		{"192.0.2.1", "dst_ips"},
 		{"2001:db8::/32", "dst_cidrs"},
 		{"10.0.0.*", "dst_cidrs"},
+		{"198.51.100.1O", "neither an address nor a hostname"},
+		{"*-cdn.com", "write '.cdn.com'"},
 		{"a..com", "each label"},
 		{"＊.com", "each label"},
 		{std::string(64, 'a') + ".com", "each label"},
@@ -43,7 +46,8 @@ TEST_CASE("a refusal names the entry that was probably meant")
 TEST_CASE("a single label, and a wildcard directly below a public suffix, get a warning")
 {
 	CHECK(check_scope("any").value().ends_with("matches every name"));
-	for (const char *entry : {"*.com", ".co.uk", "*.github.io", "logs-*.s3.amazonaws.com"})
+	for (const char *entry :
+	     {"*.com", ".co.uk", "*.github.io", "logs-*.s3.amazonaws.com", "*-aiplatform.googleapis.com"})
 		CHECK(check_scope(entry).value().ends_with("is a public suffix"));
 	for (const char *entry : {"*", "*.example.com", "s3-*.example.com", ".internal", "web-*.lan"})
 		CHECK(check_scope(entry) == "");
