@@ -21,8 +21,11 @@ Result<std::string> NodeAppliance::diff_policies(const std::string &from, const 
 	if (!nothing)
 		return tl::unexpected(nothing.error());
 	const names::NameRules old_names(then->policy), new_names(now->policy);
-	const auto walk = [&](const policy::CompiledPolicy &compiled, const model::Packet &packet) {
-		const std::string name = parts_.dns ? parts_.dns->name_of(packet.destination) : "";
+	const auto walk = [&](const policy::CompiledPolicy &compiled, const model::Packet &packet,
+			      const std::string &server_name) {
+		const std::string name = server_name.empty() && parts_.dns
+						 ? parts_.dns->name_of(packet.destination)
+						 : server_name;
 		return name.empty()
 			       ? policy::walk(compiled, packet)
 			       : names::walk(compiled, &compiled == &now->compiled ? new_names : old_names,

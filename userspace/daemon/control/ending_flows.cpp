@@ -35,8 +35,9 @@ Result<EndingFlows> count_ending_flows(PollerLink &poller, const Clock &clock,
 				       const policy::CompiledPolicy &from, const policy::CompiledPolicy &to,
 				       const WalkFlow &walk)
 {
-	const auto passes = [&](const policy::CompiledPolicy &policy, const model::Packet &query) {
-		return (walk ? walk(policy, query) : policy::walk(policy, query)).verdict ==
+	const auto passes = [&](const policy::CompiledPolicy &policy, const model::Packet &query,
+				const std::string &server_name) {
+		return (walk ? walk(policy, query, server_name) : policy::walk(policy, query)).verdict ==
 		       NW_VERDICT_forwarded_in_xdp;
 	};
 	const auto status = poller.status(); // it has a deadline: who answers here is not stuck
@@ -49,7 +50,8 @@ Result<EndingFlows> count_ending_flows(PollerLink &poller, const Clock &clock,
 	const auto listed = poller.list_flows(question, [&](const v1::Flow &flow) {
 		if (const auto query = query_of(flow)) {
 			count.judged++;
-			count.ending += passes(from, *query) && !passes(to, *query);
+			count.ending += passes(from, *query, flow.server_name()) &&
+					!passes(to, *query, flow.server_name());
 		}
 		return clock.now() < end;
 	});

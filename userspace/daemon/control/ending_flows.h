@@ -15,7 +15,8 @@ inline constexpr Duration judging_patience = std::chrono::seconds(1);
 // `judged` are fewer than `active` when there are too many for the limits above; the table is in the order of
 // a hash, so they stand for all.
 // Empty: nothing is granted.
-using WalkFlow = std::function<nw_decision(const policy::CompiledPolicy &, const model::Packet &)>;
+using WalkFlow = std::function<nw_decision(const policy::CompiledPolicy &, const model::Packet &,
+					   const std::string &server_name)>;
 
 struct EndingFlows {
 	std::uint64_t active = 0;

@@ -12,17 +12,20 @@ void FlowNames::remember(std::uint32_t index, const std::string &name)
 		return;
 	const auto stored = names_.try_emplace(name).first;
 	stored->second++;
+	const std::lock_guard lock(mutex_);
 	flows_.emplace(index, stored);
 }
 
 void FlowNames::forget(std::uint32_t index)
 {
+	const std::lock_guard lock(mutex_);
 	if (const auto flow = flows_.extract(index); flow && --flow.mapped()->second == 0)
 		names_.erase(flow.mapped());
 }
 
 void FlowNames::move(std::uint32_t from, std::uint32_t to)
 {
+	const std::lock_guard lock(mutex_);
 	auto flow = flows_.extract(from);
 	if (!flow)
 		return;
@@ -30,6 +33,13 @@ void FlowNames::move(std::uint32_t from, std::uint32_t to)
 	flows_.insert(std::move(flow));
 	if (cursor_ && from >= *cursor_)
 		cursor_ = std::min(*cursor_, to);
+}
+
+std::string FlowNames::name_of(std::uint32_t index) const
+{
+	const std::lock_guard lock(mutex_);
+	const auto flow = flows_.find(index);
+	return flow == flows_.end() ? std::string() : flow->second->first;
 }
 
 std::optional<FlowNames::Flow> FlowNames::next_to_check(std::uint32_t generation)

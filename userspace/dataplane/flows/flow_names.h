@@ -3,12 +3,13 @@
 
 #include <cstdint>
 #include <map>
+#include <mutex>
 #include <optional>
 #include <string>
 
 namespace neuwerk::dataplane {
 
-// A flow is the index of its outbound entry.
+// A flow is the index of its outbound entry. Only name_of() is safe from other threads.
 class FlowNames {
 public:
 	// Different names. A flow with a further name is re-evaluated by its address alone.
@@ -17,6 +18,7 @@ public:
 	void remember(std::uint32_t index, const std::string &name);
 	void forget(std::uint32_t index);
 	void move(std::uint32_t from, std::uint32_t to);
+	[[nodiscard]] std::string name_of(std::uint32_t index) const; // empty: unknown
 
 	struct Flow {
 		std::uint32_t index;
@@ -32,6 +34,7 @@ public:
 
 private:
 	using Names = std::map<std::string, std::uint32_t>; // with the number of flows
+	mutable std::mutex mutex_;                          // for changes of flows_, and for name_of()
 	Names names_;
 	std::map<std::uint32_t, Names::iterator> flows_;
 	std::uint32_t generation_ = 0;        // of the latest scan

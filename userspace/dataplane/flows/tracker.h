@@ -141,6 +141,10 @@ public:
 	[[nodiscard]] std::uint64_t translated_flows(std::uint8_t external) const; // to config->external[]
 	[[nodiscard]] const FlowTable &table() const;
 	[[nodiscard]] const FlowNotes &notes() const;
+	[[nodiscard]] std::string server_name(std::uint32_t index) const
+	{
+		return names_.name_of(index);
+	}
 
 private:
 	struct Pair { // both lines of a flow

@@ -193,6 +193,8 @@ private:
 		flow.set_protocol(format_protocol(out.protocol));
 		flow.set_state(state_text(nw_flow_state_of(out.protocol, out.seen, in.seen)));
 		flow.set_idle_seconds(static_cast<std::uint32_t>(idle_ticks * tick_ns / 1'000'000'000));
+		if (out.kind & NW_LINE_BY_NAME)
+			flow.set_server_name(sources_.tracker->server_name(index));
 		flow.set_packets_out(totals_out.packets);
 		flow.set_bytes_out(totals_out.bytes);
 		flow.set_packets_in(totals_in.packets);
