@@ -130,11 +130,12 @@ Result<PolicyWritten> PretendedAppliance::write_policy(const PolicyWrite &write)
 	return written;
 }
 
-Result<PolicyReview> PretendedAppliance::validate_policy(const std::string &document, bool is_yaml)
+Result<PolicyReview> PretendedAppliance::validate_policy(const std::string &document, bool is_yaml,
+							 bool is_by_hand)
 {
-	const auto found =
-		policy::accept(document, is_yaml ? policy::Syntax::yaml : policy::Syntax::json,
-			       {.writer = is_yaml ? policy::Writer::person : policy::Writer::client});
+	const auto found = policy::accept(
+		document, is_yaml ? policy::Syntax::yaml : policy::Syntax::json,
+		{.writer = is_yaml || is_by_hand ? policy::Writer::person : policy::Writer::client});
 	if (!found)
 		return tl::unexpected(found.error());
 	PolicyReview review;

@@ -23,7 +23,8 @@ public:
 
 	Result<PolicyRecord> policy() override;
 	Result<PolicyWritten> write_policy(const PolicyWrite &write) override;
-	Result<PolicyReview> validate_policy(const std::string &document, bool is_yaml) override;
+	Result<PolicyReview> validate_policy(const std::string &document, bool is_yaml,
+					     bool is_by_hand) override;
 	Result<std::vector<PolicyRecord>> policy_history() override;
 	Result<PolicyRecord> policy_at(std::uint64_t revision) override;
 	Result<PolicyWritten> roll_back_policy(std::uint64_t revision, const std::string &author,

@@ -39,7 +39,8 @@ public:
 		outcome.record.mode = write.mode;
 		return outcome;
 	}
-	Result<PolicyReview> validate_policy(const std::string &sent, bool is_yaml) override
+	Result<PolicyReview> validate_policy(const std::string &sent, bool is_yaml,
+					     bool /*is_by_hand*/) override
 	{
 		asked = (is_yaml ? "yaml:" : "json:") + sent;
 		return PolicyReview{{"a: \"quoted\""}, {"tls is not enforced yet"}};

@@ -151,7 +151,8 @@ Response validate(Services &services, const Call &call)
 	if (!is_yaml && is_by_hand(call.request))
 		if (const auto checked = check_sent(call.request); !checked)
 			return error_response(checked.error());
-	const auto review = services.policies.validate_policy(call.request.body, is_yaml);
+	const auto review =
+		services.policies.validate_policy(call.request.body, is_yaml, is_by_hand(call.request));
 	if (!review)
 		return error_response(review.error());
 	json::array warnings(review->warnings.begin(), review->warnings.end());

@@ -140,11 +140,9 @@ private:
 	bool alias(const yaml::Event &event)
 	{
 		const auto known = anchors_.find(event.anchor);
-		if (known == anchors_.end() && event.anchor.starts_with('.'))
-			return refuse(event.mark,
-				      "put a wildcard in quotes: YAML reads a leading * as an alias");
 		if (known == anchors_.end())
-			return refuse(event.mark, "an alias refers to an anchor that is not defined");
+			return refuse(event.mark, "an alias refers to an anchor that is not defined; if this "
+						  "is a wildcard, put it in quotes");
 		const Anchored &anchored = known->second;
 		if (!anchored)
 			return refuse(event.mark, "an alias refers to the value that it is part of");

@@ -42,6 +42,10 @@ TEST_CASE("a selector that would widen its rule is refused, with its right place
 	CHECK(says(accept_rule("match: {hosts: [a.com], dns_hostname: b}"), "either hosts or dns_hostname"));
 	CHECK(says(accept_rule("match: {src_ips: [10.0.0.1]}"), "sources.ips"));
 	CHECK(says(accept_rule("hosts: [a.com], match: {}"), "write match.hosts"));
+	CHECK(says(accept("source_groups: [{id: g, mode: enforce, sources: {ips: [10.0.0.1]}, cidrs: "
+			  "[10.0.0.0/8]}]",
+			  Syntax::yaml, {}),
+		   "sources.cidrs"));
 	CHECK_FALSE(says(accept_rule("match: {application: ssh}"), "x-"));
 }
 

@@ -238,7 +238,7 @@ TEST_CASE("every enforced deny that an audit-mode deny opens is named")
 	const std::string watch =
 		"{id: watch, mode: audit, action: deny, match: {proto: tcp, dst_ports: [25]}}";
 	CHECK(opened(watch) == "audit mode: 'g/watch' allows traffic that is denied by default_policy, such "
-			       "as tcp 10.0.0.1 -> 0.0.0.0:25\n");
+			       "as tcp 10.0.0.1 -> 1.2.3.4:25\n");
 	CHECK(contains(
 		opened(watch + ", {id: strict, action: deny, match: {proto: tcp, dst_ports: [20-30]}}"),
 		"denied by 'g/strict'"));

@@ -143,7 +143,7 @@ std::string advice(std::string_view key, const std::vector<std::string_view> &kn
 	for (const Synonym &synonym : synonyms)
 		if (synonym.word == word && is_known(synonym.key))
 			return text("did you mean ", synonym.key, '?');
-	if (names_clients(word))
+	if (names_clients(word) || (is_known("sources") && (word == "cidrs" || word == "ips")))
 		return "clients are selected by the sources of a group: write sources.ips or sources.cidrs, "
 		       "in a separate group if other rules differ";
 	if (std::string place = advice_for_selector(word, is_known("dst_ports")); !place.empty())

@@ -10,7 +10,7 @@ public:
 	// clang-format off
 	Result<PolicyRecord> policy() override { return refuse(); }
 	Result<PolicyWritten> write_policy(const PolicyWrite &) override { return refuse(); }
-	Result<PolicyReview> validate_policy(const std::string &, bool) override { return refuse(); }
+	Result<PolicyReview> validate_policy(const std::string &, bool, bool) override { return refuse(); }
 	Result<std::vector<PolicyRecord>> policy_history() override { return refuse(); }
 	Result<PolicyRecord> policy_at(std::uint64_t) override { return refuse(); }
 	Result<PolicyWritten> roll_back_policy(std::uint64_t, const std::string &, const std::string &, const std::string &) override { return refuse(); }

@@ -85,8 +85,8 @@ public:
 
 	[[nodiscard]] virtual Result<PolicyRecord> policy() = 0;
 	[[nodiscard]] virtual Result<PolicyWritten> write_policy(const PolicyWrite &write) = 0;
-	[[nodiscard]] virtual Result<PolicyReview> validate_policy(const std::string &document,
-								   bool is_yaml) = 0;
+	[[nodiscard]] virtual Result<PolicyReview> validate_policy(const std::string &document, bool is_yaml,
+								   bool is_by_hand) = 0;
 	[[nodiscard]] virtual Result<std::vector<PolicyRecord>>
 	policy_history() = 0; // newest first, no documents
 	[[nodiscard]] virtual Result<PolicyRecord> policy_at(std::uint64_t revision) = 0;

@@ -54,10 +54,10 @@ Result<PolicyRecord> Policies::policy_at(std::uint64_t revision)
 	return records ? (*records)->at(revision) : tl::unexpected(records.error());
 }
 
-Result<PolicyReview> Policies::validate_policy(const std::string &document, bool is_yaml)
+Result<PolicyReview> Policies::validate_policy(const std::string &document, bool is_yaml, bool is_by_hand)
 {
 	const policy::Syntax syntax = is_yaml ? policy::Syntax::yaml : policy::Syntax::json;
-	return loop_.call([&] { return controller_.validate(document, syntax); });
+	return loop_.call([&] { return controller_.validate(document, syntax, is_by_hand); });
 }
 
 Result<std::string> Policies::with_defaults(std::string document)

@@ -30,7 +30,8 @@ public:
 	Result<PolicyRecord> policy() override;
 	Result<std::vector<PolicyRecord>> policy_history() override;
 	Result<PolicyRecord> policy_at(std::uint64_t revision) override;
-	Result<PolicyReview> validate_policy(const std::string &document, bool is_yaml) override;
+	Result<PolicyReview> validate_policy(const std::string &document, bool is_yaml,
+					     bool is_by_hand) override;
 	Result<PolicyWritten> write_policy(const PolicyWrite &write) override;
 	Result<PolicyWritten> roll_back_policy(std::uint64_t revision, const std::string &author,
 					       const std::string &message,

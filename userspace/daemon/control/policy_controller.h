@@ -107,7 +107,8 @@ public:
 	// one. The other sections take effect with a restart.
 	[[nodiscard]] Result<PolicyWritten> reload(const Config &fresh);
 
-	[[nodiscard]] Result<PolicyReview> validate(std::string_view document, policy::Syntax syntax) const;
+	[[nodiscard]] Result<PolicyReview> validate(std::string_view document, policy::Syntax syntax,
+						    bool is_by_hand = false) const;
 
 	// A compiled policy as it travels; empty: none.
 	struct Tables {

@@ -535,11 +535,13 @@ Result<> PolicyController::reset(const std::string &id, const std::string &autho
 	return written ? Result<>{} : tl::unexpected(written.error());
 }
 
-Result<PolicyReview> PolicyController::validate(std::string_view document, policy::Syntax syntax) const
+Result<PolicyReview> PolicyController::validate(std::string_view document, policy::Syntax syntax,
+						bool is_by_hand) const
 {
 	const LargeWork work(document.size());
 	PolicyWrite write{.document = {}, .author = {}, .message = {}};
 	write.is_yaml = syntax == policy::Syntax::yaml;
+	write.is_by_hand = is_by_hand;
 	const auto accepted = policy::accept(document, syntax, terms(write, config_.policy));
 	if (!accepted)
 		return tl::unexpected(accepted.error());
