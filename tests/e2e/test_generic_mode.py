@@ -1,5 +1,6 @@
 """Generic mode forwards merged packets and undone checksums, sees VLAN tags, and replaces native mode in place."""
 import os
+import re
 import socket
 import struct
 import subprocess
@@ -208,6 +209,14 @@ class MergingPorts(LiveTest):
         eventually(lambda: "outside" in self.appliance.modes(), "the filter")
         self.appliance.warm_up()
         self.assertIn("interface outside: the program had been removed and is attached again", self.appliance.log())
+
+    def test_a_filter_that_another_program_puts_in_front_is_overtaken(self):
+        tc = ("tc", "filter")
+        self.appliance.gate.run(*tc, "add", "dev", "outside", "ingress", "prio", "1", "handle", "1", "bpf", "bytecode", "1,6 0 0 4294967295,", check=True)
+        self.addCleanup(self.appliance.gate.run, *tc, "delete", "dev", "outside", "ingress", "prio", "1", "handle", "1", "bpf")
+        eventually(lambda: re.findall(r"handle (\w+)", self.appliance.gate.run(*tc, "show", "dev", "outside", "ingress").stdout) == ["0x6e77", "0x1"],
+                   "our filter runs first")
+        self.appliance.warm_up()
 
 
 if __name__ == "__main__":

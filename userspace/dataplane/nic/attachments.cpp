@@ -8,8 +8,11 @@
 #include <bpf/bpf.h>
 #include <bpf/libbpf.h>
 #include <linux/if_link.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstring>
 #include <string_view>
@@ -18,8 +21,9 @@ namespace neuwerk::dataplane {
 
 namespace {
 
-constexpr std::uint32_t filter_priority = 1;    // before all other filters
-constexpr std::uint32_t filter_handle = 0x6e77; // "nw"
+constexpr std::uint32_t filter_priority = 1;              // before all other filters
+constexpr std::uint32_t filter_handle = 0x6e77;           // "nw"
+constexpr std::uint32_t spare_handle = filter_handle + 1; // serves the port while the filter moves
 
 bpf_tc_hook ingress_of(std::uint32_t ifindex)
 {
@@ -39,6 +43,23 @@ tl::unexpected<Error> tc_failure(const char *action, int error)
 	const char *hint = is_unknown ? ": the kernel needs the modules sch_ingress and cls_bpf" : "";
 	return fail(error == EPERM ? ErrorKind::forbidden : ErrorKind::unavailable,
 		    text("cannot ", action, " the tc filter: ", std::strerror(error), hint));
+}
+
+Result<> add_filter(const bpf_tc_hook &hook, std::uint32_t handle, int program_fd)
+{
+	LIBBPF_OPTS(bpf_tc_opts, filter, .prog_fd = program_fd, .flags = BPF_TC_F_REPLACE, .handle = handle,
+		    .priority = filter_priority);
+	if (const int error = -bpf_tc_attach(&hook, &filter); error != 0)
+		return tc_failure("add", error);
+	return {};
+}
+
+Result<> remove_filter(const bpf_tc_hook &hook, std::uint32_t handle)
+{
+	LIBBPF_OPTS(bpf_tc_opts, filter, .handle = handle, .priority = filter_priority);
+	if (const int error = -bpf_tc_detach(&hook, &filter); error != 0 && error != ENOENT)
+		return tc_failure("remove", error);
+	return {};
 }
 
 } // namespace
@@ -79,6 +100,32 @@ Result<> check_tc_priority(std::uint32_t ifindex)
 						 "give the other filter a higher number");
 }
 
+bool is_tc_filter_first(std::uint32_t ifindex)
+{
+	const std::vector<TcFilter> filters = tc_filters(ifindex);
+	const auto first = std::ranges::find_if(
+		filters, [](const TcFilter &filter) { return filter.is_ingress && filter.handle != 0; });
+	return first == filters.end() || first->handle == filter_handle;
+}
+
+std::string tcx_warning(const std::string &interface, std::uint32_t ifindex)
+{
+	constexpr __u32 tcx_ingress = 46;       // since Linux 6.6, so Debian 12's headers lack it
+	constexpr std::size_t query_bytes = 64; // The kernel writes fields that these headers lack, too.
+	union {
+		std::array<char, query_bytes> bytes;
+		bpf_attr attributes;
+	} request{};
+	request.attributes.query.target_fd = ifindex;
+	request.attributes.query.attach_type = tcx_ingress;
+	if (syscall(SYS_bpf, BPF_PROG_QUERY, &request, query_bytes) != 0 ||
+	    request.attributes.query.prog_cnt == 0)
+		return {};
+	return text("interface ", interface,
+		    ": a tcx program runs before Neuwerk's filter, and can divert packets from it: see "
+		    "`bpftool net`");
+}
+
 Result<> attach_tc_program(std::uint32_t ifindex, int program_fd)
 {
 	if (auto free = check_tc_priority(ifindex); !free)
@@ -86,11 +133,12 @@ Result<> attach_tc_program(std::uint32_t ifindex, int program_fd)
 	bpf_tc_hook hook = ingress_of(ifindex);
 	if (const int error = -bpf_tc_hook_create(&hook); error != 0 && error != EEXIST)
 		return tc_failure("add", error);
-	LIBBPF_OPTS(bpf_tc_opts, filter, .prog_fd = program_fd, .flags = BPF_TC_F_REPLACE,
-		    .handle = filter_handle, .priority = filter_priority);
-	if (const int error = -bpf_tc_attach(&hook, &filter); error != 0)
-		return tc_failure("add", error);
-	return {};
+	if (auto added = add_filter(hook, filter_handle, program_fd); !added || is_tc_filter_first(ifindex))
+		return added.and_then([&] { return remove_filter(hook, spare_handle); });
+	return add_filter(hook, spare_handle, program_fd)
+		.and_then([&] { return remove_filter(hook, filter_handle); })
+		.and_then([&] { return add_filter(hook, filter_handle, program_fd); })
+		.and_then([&] { return remove_filter(hook, spare_handle); });
 }
 
 Result<> detach_tc_program(std::uint32_t ifindex)
@@ -98,9 +146,9 @@ Result<> detach_tc_program(std::uint32_t ifindex)
 	if (tc_program_id(ifindex) == 0)
 		return {};
 	bpf_tc_hook hook = ingress_of(ifindex);
-	LIBBPF_OPTS(bpf_tc_opts, filter, .handle = filter_handle, .priority = filter_priority);
-	if (const int error = -bpf_tc_detach(&hook, &filter); error != 0)
-		return tc_failure("remove", error);
+	for (const std::uint32_t handle : {spare_handle, filter_handle})
+		if (auto removed = remove_filter(hook, handle); !removed)
+			return removed;
 	if (tc_filters(ifindex).empty()) {
 		hook.attach_point = static_cast<bpf_tc_attach_point>(BPF_TC_INGRESS | BPF_TC_EGRESS);
 		(void)bpf_tc_hook_destroy(&hook);

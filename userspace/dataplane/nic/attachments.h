@@ -4,6 +4,7 @@
 #include "base/result.h"
 
 #include <cstdint>
+#include <string>
 
 namespace neuwerk::dataplane {
 
@@ -23,7 +24,14 @@ struct XdpAttachment {
 // Fails if another filter keeps ours from being the first.
 [[nodiscard]] Result<> check_tc_priority(std::uint32_t ifindex);
 
-// Adds the filter, or replaces its program atomically. The filter outlives the process.
+// A filter of the same priority that is added later runs before ours.
+[[nodiscard]] bool is_tc_filter_first(std::uint32_t ifindex);
+
+// Says that the interface has tcx programs, which run before every tc filter. Empty: it has none.
+[[nodiscard]] std::string tcx_warning(const std::string &interface, std::uint32_t ifindex);
+
+// Adds the filter or replaces its program, and moves it to the front. No packet misses it meanwhile. The
+// filter outlives the process.
 [[nodiscard]] Result<> attach_tc_program(std::uint32_t ifindex, int program_fd);
 
 // Also removes the clsact qdisc if no other filter uses it.

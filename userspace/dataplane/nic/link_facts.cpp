@@ -8,6 +8,7 @@
 #include <linux/if_link.h>
 #include <linux/pkt_sched.h>
 #include <linux/rtnetlink.h>
+#include <net/if.h>
 
 #include <algorithm>
 #include <array>
@@ -87,6 +88,14 @@ Request generic_request(std::uint16_t family, std::uint8_t command)
 	return request;
 }
 
+Request link_request(std::uint16_t type, const std::string &name)
+{
+	Request request(type, NLM_F_ACK);
+	mnl_nlmsg_put_extra_header(request.header(), sizeof(ifinfomsg));
+	mnl_attr_put_strz(request.header(), IFLA_IFNAME, name.substr(0, IF_NAMESIZE).c_str());
+	return request;
+}
+
 struct Link {
 	std::uint32_t index;
 	std::uint32_t master;
@@ -144,6 +153,23 @@ std::optional<XdpFeatures> xdp_features(std::uint32_t index)
 	return features;
 }
 
+std::optional<std::uint32_t> link_attribute(const std::string &name, std::uint16_t type)
+{
+	std::optional<std::uint32_t> value;
+	ask(NETLINK_ROUTE, link_request(RTM_GETLINK, name), [&](const nlmsghdr *message) {
+		if (const nlattr *found = find(message, sizeof(ifinfomsg), type))
+			value = mnl_attr_get_u32(found);
+	});
+	return value;
+}
+
+void set_link_attribute(const std::string &name, std::uint16_t type, std::uint32_t value)
+{
+	Request request = link_request(RTM_SETLINK, name);
+	mnl_attr_put_u32(request.header(), type, value);
+	ask(NETLINK_ROUTE, request, [](const nlmsghdr *) {});
+}
+
 std::vector<TcFilter> tc_filters(std::uint32_t index)
 {
 	std::vector<TcFilter> filters;
@@ -154,13 +180,14 @@ std::vector<TcFilter> tc_filters(std::uint32_t index)
 		filter->tcm_ifindex = static_cast<int>(index);
 		filter->tcm_parent = TC_H_MAKE(TC_H_CLSACT, direction);
 		ask(NETLINK_ROUTE, request, [&](const nlmsghdr *message) {
-			const std::uint32_t info =
-				static_cast<const tcmsg *>(mnl_nlmsg_get_payload(message))->tcm_info;
+			const auto *found = static_cast<const tcmsg *>(mnl_nlmsg_get_payload(message));
+			const std::uint32_t info = found->tcm_info;
 			const nlattr *kind = find(message, sizeof(tcmsg), TCA_KIND);
 			filters.push_back({direction == TC_H_MIN_INGRESS,
 					   static_cast<std::uint16_t>(TC_H_MAJ(info) >> 16),
 					   kind && std::string_view(mnl_attr_get_str(kind)) == "bpf" &&
-						   TC_H_MIN(info) == htons(ETH_P_ALL)});
+						   TC_H_MIN(info) == htons(ETH_P_ALL),
+					   found->tcm_handle});
 		});
 	}
 	return filters;

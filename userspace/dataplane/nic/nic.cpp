@@ -25,6 +25,17 @@ namespace {
 constexpr std::size_t feature_limit = 256, features_per_block = 32;
 constexpr std::size_t feature_blocks = feature_limit / features_per_block;
 
+constexpr std::uint32_t ip_packet_limit_bytes = 65'536; // the kernel's default for GRO
+
+// Returns the link attribute of a setting, or 0. Debian 12's headers lack the second one.
+std::uint16_t link_attribute_of(std::string_view setting)
+{
+	constexpr std::uint16_t gro_max_size = 58, gro_ipv4_max_size = 64;
+	if (setting == setting_gro_size)
+		return gro_max_size;
+	return setting == setting_gro_ipv4_size ? gro_ipv4_max_size : 0;
+}
+
 // The layouts of ethtool_gfeatures, ethtool_sfeatures and ethtool_gstrings, which end in flexible arrays.
 template <typename Block>
 struct FeatureMessage {
@@ -122,6 +133,12 @@ bool write_value(Device &device, const NicSetting &setting)
 		value >> device.request.ifr_mtu;
 		return device.call(SIOCSIFMTU);
 	}
+	if (const std::uint16_t attribute = link_attribute_of(setting.name)) {
+		std::uint32_t number = 0;
+		value >> number;
+		set_link_attribute(setting.interface, attribute, number);
+		return true;
+	}
 	if (setting.name != setting_channels)
 		return write_offload(device, setting);
 	ethtool_channels channels = read_channels(device);
@@ -141,6 +158,16 @@ void inspect_stacking(Nic &nic)
 	for (const std::string &name : nic.lower)
 		if (Device device(name); offload_in(read_features(device), setting_lro) == Offload::on)
 			nic.lower_with_lro.push_back(name);
+}
+
+void inspect_big_tcp(Nic &nic)
+{
+	std::vector<std::string> names = nic.lower;
+	names.push_back(nic.name);
+	for (const std::string &name : names)
+		for (const char *setting : {setting_gro_ipv4_size, setting_gro_size})
+			if (link_attribute(name, link_attribute_of(setting)) > ip_packet_limit_bytes)
+				nic.big_tcp.push_back({name, setting, text(ip_packet_limit_bytes)});
 }
 
 } // namespace
@@ -184,6 +211,7 @@ std::optional<Nic> inspect_nic(const std::string &name, const std::optional<Nic>
 		nic.driver = driver.driver;
 	nic.xdp = xdp_features(index);
 	inspect_stacking(nic);
+	inspect_big_tcp(nic);
 	return nic;
 }
 
@@ -194,6 +222,8 @@ Result<std::string> read_setting(const std::string &interface, const std::string
 		return fail(ErrorKind::not_found, text("interface ", interface, " does not exist"));
 	if (name == setting_mtu)
 		return text(device.request.ifr_mtu);
+	if (const std::uint16_t attribute = link_attribute_of(name))
+		return text(link_attribute(interface, attribute).value_or(0));
 	if (name != setting_channels)
 		return offload_in(read_features(device), name) == Offload::off ? "off" : "on";
 	const ethtool_channels channels = read_channels(device);

@@ -16,7 +16,8 @@ namespace neuwerk::dataplane {
 inline constexpr const char *setting_mtu = "mtu", *setting_channels = "channels", *setting_lro = "rx-lro",
 			    *setting_vlan = "rx-vlan-hw-parse",
 			    *setting_service_vlan = "rx-vlan-stag-hw-parse",
-			    *setting_hardware_gro = "rx-gro-hw";
+			    *setting_hardware_gro = "rx-gro-hw", *setting_gro_size = "gro_max_size",
+			    *setting_gro_ipv4_size = "gro_ipv4_max_size";
 
 enum class Offload : std::uint8_t { off, on, fixed_on };
 
@@ -50,7 +51,9 @@ struct Nic {
 	bool is_stacked = false;
 	std::vector<std::string> lower = {}; // those others
 	std::vector<std::string> lower_with_lro =
-		{};                      // those of them on which LRO is on and can be turned off
+		{}; // those of them on which LRO is on and can be turned off
+	// The limits of GRO above 64 KiB (BIG TCP), here and below, each with the value that it needs.
+	std::vector<NicSetting> big_tcp = {};
 	std::string native_failure = {}; // why an earlier attempt at native mode failed
 };
 

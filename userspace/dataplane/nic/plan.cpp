@@ -65,6 +65,8 @@ Plan choose_mode(std::span<const PortSpec> ports, std::span<const std::optional<
 				.overrides_native =
 					std::ranges::count(ports, PortMode::automatic, &PortSpec::mode) == 0};
 	}
+	if (std::ranges::none_of(nics, &std::optional<Nic>::has_value))
+		return {.reason = "no data port exists yet"};
 	return {.reason = "every data port supports XDP in its driver"};
 }
 
@@ -118,8 +120,10 @@ PortPlan plan_port(const Nic &nic, bool is_generic, std::uint32_t separate_limit
 			  "the driver has no multi-buffer XDP; `mode: auto` would keep the MTU");
 	else if (nic.mtu_bytes > NW_MTU_MAX_BYTES)
 		lower_mtu(plan, nic, NW_MTU_MAX_BYTES, "that is the largest supported MTU");
-	if (is_generic)
+	if (is_generic) { // The pipeline reads the length of a merged packet from its IP header.
+		std::ranges::copy(nic.big_tcp, std::back_inserter(plan.changes));
 		return plan;
+	}
 	plan.is_multi_buffer = is_jumbo(nic) && has_multi_buffer(nic);
 	if (nic.vlan == Offload::on)
 		plan.changes.push_back({nic.name, setting_vlan, "off"});
@@ -183,6 +187,13 @@ PortReport survey_ports(std::span<const PortSpec> ports)
 			report.problems.push_back(occupied_problem(nic->name, xdp.program_id));
 		if (const auto free = plan.is_generic ? check_tc_priority(nic->index) : Result<>(); !free)
 			report.problems.push_back(text("interface ", nic->name, ": ", free.error().what));
+		for (const PortSpec &other : ports)
+			if (std::ranges::count(nic->lower, other.interface) != 0)
+				report.problems.push_back(text(
+					"interface ", nic->name, " receives through the data port ",
+					other.interface, ", which drops its packets: use only one of them"));
+		if (std::string tcx = plan.is_generic ? tcx_warning(nic->name, nic->index) : ""; !tcx.empty())
+			report.warnings.push_back(std::move(tcx));
 		if (!plan.ports[i].mtu_warning.empty())
 			report.warnings.push_back(plan.ports[i].mtu_warning);
 	}

@@ -145,7 +145,7 @@ Result<Attached> attach_native(const std::string &directory, const Nic &nic, con
 
 Result<Attached> attach_generic(const std::string &directory, const Nic &nic, const Fd &program)
 {
-	if (tc_program_id(nic.index) == info_of<bpf_prog_info>(program).id)
+	if (tc_program_id(nic.index) == info_of<bpf_prog_info>(program).id && is_tc_filter_first(nic.index))
 		return Attached::already;
 	// The pin comes first, so that `uninstall` finds every filter.
 	return pin(program, pin_path(directory, tc_prefix, nic.name))

@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/text.h"
+#include "dataplane/nic/attachments.h"
 #include "dataplane/publish/bpf_error.h"
 
 #include <bpf/bpf.h>
@@ -12,6 +13,7 @@
 #include <cerrno>
 #include <cstddef>
 #include <cstring>
+#include <utility>
 
 namespace neuwerk::dataplane {
 
@@ -199,7 +201,11 @@ Result<bool> Port::apply(const PortPlan &plan, bool is_generic, const PinnedMaps
 		return refused(attached.error(), is_generic);
 	if (*attached != Attached::already && was_serving)
 		log::warning(text("interface ", nic_->name,
-				  ": the program had been removed and is attached again"));
+				  ": the program had been removed and is attached again",
+				  is_generic ? ", or another filter had displaced it" : ""));
+	if (const std::string warning = is_generic ? tcx_warning(nic_->name, nic_->index) : "";
+	    std::exchange(tcx_warning_, warning) != warning && !warning.empty())
+		log::warning(warning);
 	// This comes last, because the next poller binds its sockets by these two fields.
 	const std::uint8_t flags = flags_of(port(), is_generic);
 	const bool is_new = entry.ifindex != nic_->index || entry.flags != flags ||

@@ -50,6 +50,7 @@ private:
 	std::uint8_t index_;
 	std::optional<Nic> nic_;
 	std::vector<NicSetting> old_settings_; // at most one entry for each setting of the port
+	std::string tcx_warning_;              // that was logged last
 	bool is_lro_stuck_ = false; // the driver refused to turn it off, which generic mode tolerates
 	Fd program_;                // every device of this port gets the same
 	ProgramKind kind_ = ProgramKind::native;
