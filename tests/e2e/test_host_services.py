@@ -109,8 +109,8 @@ class Native(LiveTest):
                 (FAR, APPLIANCE, ADMIN, True), (SERVER, APPLIANCE, ADMIN, False), (CLIENT, INSIDE, ADMIN, False)):
             with self.subTest(source=source, address=address, port=port):
                 host = appliance.client if source == CLIENT else appliance.internet
-                self.assertEqual(appliance.explain(address, "tcp", port, source)["verdict"],
-                                 "passed_to_kernel" if is_open else "dropped_own_address")
+                answer = appliance.explain(address, "tcp", port, source)
+                self.assertEqual((answer["verdict"], answer["allowed"]), ("passed_to_kernel" if is_open else "dropped_own_address", is_open))
                 if is_open:
                     with host.connect((address, port), (source, 0)) as connection:
                         self.assertEqual(ask(connection, "hello")[0], source)

@@ -103,6 +103,21 @@ class PortSettings(unittest.TestCase):
         self.assertNotIn(self.shell("echo $nw_inside_mac").strip(), appliance.client.run("ip", "neighbour").stdout)
         self.uninstall()
         self.assertEqual(self.shell("nw_in $gate sysctl -n net.ipv4.conf.parent.arp_ignore"), "0\n")
+        appliance.config["dataplane"]["ports"].append({"interface": "parent", "side": "outside"})
+        done = appliance.gate.run(BINARIES / "neuwerkd", "--config", appliance.write_config(), "config", "check")
+        self.assertIn("interface inside receives through the data port parent", done.stderr)
+
+    def test_the_settings_of_a_generic_port_and_the_routing_rules_hold_until_uninstall(self):
+        def limit():
+            return json.loads(self.shell("ip -n $gate -d -j link show inside"))[0]["gro_max_size"]
+        self.prepare("big", "generic", "ip -n $gate link set inside gro_max_size 185000")
+        self.serve()
+        self.assertEqual(limit(), 65536)
+        self.assertEqual(self.shell("nw_in $gate sysctl -n net.ipv6.conf.inside.ndisc_notify"), "1\n")
+        self.shell("ip -n $gate rule delete priority 1002")
+        eventually(lambda: "blackhole" in self.shell("ip -n $gate rule"), "the rule against forwarding returns")
+        self.uninstall()
+        self.assertEqual(limit(), 185000)
 
     def test_jumbo_frames_pass_in_both_modes_also_as_first_packets(self):
         appliance = self.prepare("jumbo", "auto", """

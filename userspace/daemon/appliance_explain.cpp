@@ -68,7 +68,7 @@ boost::json::object answer_of(const NamedExplanation &named, boost::json::value 
 		reply.set_why("no policy has been applied yet: all traffic is denied");
 	else
 		reply.set_why(std::string(verdict_why(verdict)));
-	reply.set_allowed(policy_allows && !stop);
+	reply.set_allowed((policy_allows || judged == NW_VERDICT_passed_to_kernel) && !stop);
 	reply.set_generation(named.explanation.generation);
 	reply.set_revision(named.revision);
 	reply.set_group(named.group);

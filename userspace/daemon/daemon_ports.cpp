@@ -22,6 +22,7 @@ using namespace std::chrono_literals;
 // How often the gateway is thought of, whoever asks for /ready.
 constexpr auto gateway_period = 150ms;
 constexpr auto flow_table_period = 100ms;
+constexpr auto routing_rule_period = 5s; // Another program may delete the rules that block forwarding.
 
 // What the host has for the ports beside XDP: settings of each new device, and the static SNAT address.
 Result<> prepare_host(const Config &config, Files &files, const Facts &now, const Facts &before)
@@ -89,6 +90,7 @@ Result<> Daemon::connect_corridor()
 	loop_.every(PortKeeper::period, reconcile);
 	reconcile(); // what changed since the start read it
 	loop_.every(flow_table_period, [this] { enforcer_->tend_flow_table(); });
+	loop_.every(routing_rule_period, [] { (void)close_forwarding(); }); // The start has logged a failure.
 	loop_.every(gateway_period, [this] {
 		(void)way_out(config_.dataplane, control_.facts(), probed_routes(), node_.gateways(),
 			      clock_.now());

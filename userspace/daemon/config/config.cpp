@@ -165,6 +165,10 @@ Result<ReadConfig> read_all(std::string_view yaml, const ClusterFlags &flags)
 		return tl::unexpected(read.error());
 	std::ranges::move(idle_warnings(top->written()), std::back_inserter(config.warnings));
 	add_host_service_warnings(config);
+	if (config.dataplane.snat_mode != NW_SNAT_NONE &&
+	    std::ranges::count(config.dataplane.ports, NW_SIDE_OUTSIDE, &dataplane::PortSpec::side) > 1)
+		config.warnings.emplace_back("dataplane.snat: all outside ports use one SNAT address, so the "
+					     "networks behind the other ports must route it back");
 	check_together(*top, config);
 	if (const auto together = top->finish(); !together)
 		return tl::unexpected(together.error());

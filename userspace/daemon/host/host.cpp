@@ -90,11 +90,15 @@ Result<> change_settings(HostBefore &before)
 Result<> change_port_settings(HostBefore &before, const std::string &interface)
 {
 	const struct {
-		const char *name, *value;
-	} settings[] = {{"arp_ignore", "1"}, {"arp_announce", "2"}, {"arp_notify", "1"}};
+		const char *family, *name, *value;
+	} settings[] = {{"ipv4", "arp_ignore", "1"},
+			{"ipv4", "arp_announce", "2"},
+			{"ipv4", "arp_notify", "1"},
+			{"ipv6", "ndisc_notify", "1"}};
 	for (const auto &setting : settings) {
 		const auto changed = before.change(
-			text("/proc/sys/net/ipv4/conf/", interface, '/', setting.name), setting.value);
+			text("/proc/sys/net/", setting.family, "/conf/", interface, '/', setting.name),
+			setting.value);
 		if (!changed && changed.error().kind != ErrorKind::not_found)
 			return tl::unexpected(changed.error());
 	}

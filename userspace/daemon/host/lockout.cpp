@@ -80,8 +80,8 @@ bool is_no_service(const HostView &host, const HostSocket &socket)
 
 class Search {
 public:
-	Search(const HostView &host, const DataPorts &ports, const std::string &management)
-	    : host_(host), ports_(ports)
+	Search(const HostView &host, const DataPorts &ports, const std::string &management, bool admits_ipv6)
+	    : host_(host), ports_(ports), admits_ipv6_(admits_ipv6)
 	{
 		for (const HostAddress &each : host.addresses)
 			if (has(ports.interfaces, each.interface))
@@ -148,7 +148,7 @@ private:
 	void add(const HostSocket &socket)
 	{
 		const bool is_ipv6 = socket.address.find(':') != std::string::npos && socket.address != "::";
-		if (is_kept(socket))
+		if (is_kept(socket) && (admits_ipv6_ || !is_ipv6 || socket.peer.empty()))
 			return;
 		auto loss = std::ranges::find_if(losses_, [&](const Loss &other) {
 			return other.protocol == socket.protocol && other.port == socket.port &&
@@ -166,6 +166,7 @@ private:
 
 	const HostView &host_;
 	const DataPorts &ports_;
+	bool admits_ipv6_;
 	std::vector<std::string> data_addresses_;
 	bool has_other_way_ = false;
 	std::vector<Loss> losses_;
@@ -300,9 +301,10 @@ DataPorts data_ports_of(const DataplaneConfig &config)
 	return ports;
 }
 
-std::vector<Loss> losses_of(const HostView &host, const DataPorts &ports, const std::string &management)
+std::vector<Loss> losses_of(const HostView &host, const DataPorts &ports, const std::string &management,
+			    bool admits_ipv6)
 {
-	return Search(host, ports, management).run();
+	return Search(host, ports, management, admits_ipv6).run();
 }
 
 LockoutGuard::LockoutGuard(Files &files, const std::string &state_directory, bool has_served)
@@ -318,7 +320,7 @@ Result<> LockoutGuard::ask(const Config &config, const HostView &host,
 	const DataPorts settled = read_note(note.value_or(""));
 	if (now == settled)
 		return {};
-	std::vector<Loss> losses = losses_of(host, now, config.management_interface);
+	std::vector<Loss> losses = losses_of(host, now, config.management_interface, config.dataplane.ipv6);
 	if (!settled.interfaces.empty()) // who was out of reach before loses nothing
 		for (const Loss &old : losses_of(host, settled, config.management_interface))
 			remove_earlier_losses(losses, old, settled, now);

@@ -48,8 +48,9 @@ struct Loss {
 // Services that people reach through a data port: because one is connected that way now, because the service
 // listens on an address there, or because the host has no other interface to reach it by. `management`: the
 // interface that the configuration calls so; empty: every other one counts, bridges of containers aside.
+// Without `admits_ipv6`, no host service keeps a session over IPv6.
 [[nodiscard]] std::vector<Loss> losses_of(const HostView &host, const DataPorts &ports,
-					  const std::string &management);
+					  const std::string &management, bool admits_ipv6 = true);
 
 class LockoutGuard {
 public:

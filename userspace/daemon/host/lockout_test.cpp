@@ -165,6 +165,25 @@ TEST_CASE("the refusal has the line that helps, and with it the start is silent"
 	CHECK(guard.ask(config, host, sshd));
 }
 
+TEST_CASE("a host service keeps a session over IPv6 only if IPv6 is on")
+{
+	FakeFiles files;
+	Config config = two_arm();
+	config.dataplane.host_services = {{.protocol = IPPROTO_TCP, .port = 22}};
+	const HostView host =
+		host_with({listener(22, "::"), session(22, "2001:db8::1", "2001:db8::7")}, true);
+	const auto ask = [&] {
+		return LockoutGuard(files, "/state", false).ask(config, host, [](std::uint64_t) {
+			return "";
+		});
+	};
+	const auto refused = ask();
+	REQUIRE_FALSE(refused);
+	CHECK(refused.error().what.find("needs dataplane.ipv6") != std::string::npos);
+	config.dataplane.ipv6 = true;
+	CHECK(ask());
+}
+
 TEST_CASE("an answer holds for its ports and services; who is newly cut off by a change is asked for")
 {
 	FakeFiles files;

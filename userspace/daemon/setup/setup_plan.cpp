@@ -93,6 +93,8 @@ Result<SetupPlan> plan_setup(const SetupWish &wish, const SetupHost &host)
 {
 	const auto inside = find_interface(host, "inside", wish.inside),
 		   outside = find_interface(host, "outside", wish.outside);
+	if (!inside && !outside)
+		return fail(inside.error().kind, text(inside.error().what, '\n', outside.error().what));
 	if (!inside || !outside)
 		return tl::unexpected(inside ? outside.error() : inside.error());
 	if (wish.inside == wish.outside)
@@ -107,6 +109,9 @@ Result<SetupPlan> plan_setup(const SetupWish &wish, const SetupHost &host)
 		if (const auto found = find_interface(host, "management", wish.management); !found)
 			return tl::unexpected(found.error());
 	auto losses = losses_of(host.view, {{wish.inside, wish.outside}, {}}, wish.management);
+	std::erase_if(losses, [&](const Loss &loss) { // A running DNS proxy needs no entry.
+		return loss.port == DnsConfig::port && host.program_of(loss.inode) == "neuwerkd";
+	});
 	const bool needs_ipv6 = inside->is_ipv6_only || outside->is_ipv6_only;
 	if (needs_ipv6) // a host service then keeps IPv6 sessions too
 		for (Loss &loss : losses)
