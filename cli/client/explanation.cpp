@@ -33,6 +33,8 @@ std::string decided_by(const Json &answer)
 	if (group.empty())
 		return "before policy evaluation";
 	const bool is_default_policy = group == "default";
+	if (answer["verdict"].text() == "dropped_other_resolver")
+		return "by dns.close in the configuration";
 	if (is_default_policy && answer["verdict"].text().starts_with("dropped_"))
 		return "by its direction, before any rule";
 	if (group == "dns-intercept")

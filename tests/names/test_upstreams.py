@@ -1,5 +1,6 @@
 """Upstreams that lie, are silent, or speak TLS: cases 90, 91 and 101 of spec/dataplane §8."""
 import contextlib
+import json
 import socket
 import ssl
 import subprocess
@@ -9,7 +10,7 @@ from pathlib import Path
 import names
 from names import NXDOMAIN, SERVFAIL, NamesTest, Upstream, with_proxy
 
-from appliance import Appliance, eventually, main
+from appliance import BINARIES, Appliance, eventually, main
 from hosts import FAR
 
 
@@ -108,6 +109,13 @@ class Tls(NamesTest):
         self.assertEqual((wrong.asked, self.upstream.asked, len(right.asked)), ([], [], 5))
         eventually(lambda: "hostname mismatch" in self.readiness()["detail"], "it says why")
         eventually(lambda: "hostname mismatch" in self.appliance.log(), "the log says why")
+
+    def test_config_check_refuses_a_missing_ca_file(self) -> None:
+        path = self.folder / "missing-ca.yaml"
+        path.write_text(json.dumps({**self.appliance.config, "dns": {**self.appliance.config["dns"], "upstream_ca": "/nonexistent"}}))
+        done = self.appliance.gate.run(BINARIES / "neuwerkd", "--config", path, "config", "check")
+        self.assertEqual(done.returncode, 78)
+        self.assertIn("dns.upstream_ca: /nonexistent", done.stderr)
 
 
 if __name__ == "__main__":

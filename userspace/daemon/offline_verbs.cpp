@@ -9,6 +9,7 @@
 #include "daemon/recovery/joining.h"
 #include "daemon/recovery/offline.h"
 #include "dataplane/nic/plan.h"
+#include "names/sockets/sockets.h"
 
 #include <unistd.h>
 
@@ -80,6 +81,8 @@ int check_configuration(const std::string &config_path, const ClusterFlags &flag
 	const auto policy_warnings = check_policy_file(files, *config);
 	if (!policy_warnings)
 		return refuse_with(policy_warnings.error(), exit_config);
+	if (const auto trusted = names::check_upstream_ca(config->dns.proxy); !trusted)
+		return refuse_with(trusted.error(), exit_config);
 	if (!ports.problems.empty())
 		return exit_config;
 	const std::string where =

@@ -38,6 +38,9 @@ Result<names::Upstream> parse_upstream(const std::string &written)
 	const std::size_t mark = std::min(written.find('#'), written.size());
 	auto upstream =
 		parse_server(written.substr(scheme.size(), mark - scheme.size()), tls_port).map(plain);
+	if (!upstream && hosts::looks_like_name(written.substr(scheme.size(), mark - scheme.size())) &&
+	    written.find('[') == std::string::npos)
+		return refuse(text('\'', written, "' needs the server's address: write tls://ADDRESS#NAME"));
 	if (!upstream)
 		return upstream;
 	const auto name = mark == written.size() ? format_address(upstream->endpoint.address)

@@ -278,6 +278,17 @@ void Service::Loop::serve(Fd socket, Client client)
 					  }});
 }
 
+namespace {
+
+Result<Trust> trust_for(const Settings &settings)
+{
+	const bool has_tls = std::ranges::any_of(settings.upstreams,
+						 [](const Upstream &each) { return !each.tls_name.empty(); });
+	return has_tls ? trust_in(settings.upstream_ca) : Trust();
+}
+
+} // namespace
+
 Result<std::unique_ptr<Service>> Service::start(Parts parts)
 {
 	if (rlimit files{}; getrlimit(RLIMIT_NOFILE, &files) == 0) {
@@ -285,11 +296,14 @@ Result<std::unique_ptr<Service>> Service::start(Parts parts)
 					  files.rlim_cur + 3 * connection_limit_count); // and the upstreams
 		setrlimit(RLIMIT_NOFILE, &files);
 	}
-	const bool has_tls = std::ranges::any_of(parts.settings.upstreams,
-						 [](const Upstream &each) { return !each.tls_name.empty(); });
-	return (has_tls ? trust_in(parts.settings.upstream_ca) : Trust()).map([&](const Trust &trust) {
+	return trust_for(parts.settings).map([&](const Trust &trust) {
 		return std::unique_ptr<Service>(new Service(std::make_unique<Loop>(std::move(parts), trust)));
 	});
+}
+
+Result<> check_upstream_ca(const Settings &settings)
+{
+	return trust_for(settings).map([](const Trust &) {});
 }
 
 Service::Service(std::unique_ptr<Loop> loop) : loop_(std::move(loop)) {}

@@ -8,6 +8,9 @@
 
 namespace neuwerk::names {
 
+// Fails with invalid_argument if a TLS upstream needs settings.upstream_ca and that cannot be read.
+[[nodiscard]] Result<> check_upstream_ca(const Settings &settings);
+
 class Service {
 public:
 	static constexpr std::size_t connection_limit_count = 1024, connections_per_client = 64;
