@@ -113,6 +113,7 @@ class Bypass(NamesTest):
             server.settimeout(names.SHUT_S)
             self.assertRaises(TimeoutError, server.recv, 2048)
         self.assertEqual(self.finding(sni="other.net")["proto"], socket.IPPROTO_UDP)
+        self.assertIsNone(self.finding(sni="other.net")["fqdn"])
 
 
 class MergedPackets(NamesTest):

@@ -145,8 +145,8 @@ Finding Observer::State::finding_of(const v1::Event &event, std::uint64_t count,
 	finding.audited = event.kind() == "audited" || event.verdict() == "forwarded_by_poller";
 	if (!event.server_name().empty())
 		finding.sni = event.server_name();
-	// A server name that cannot be read must not appear under the allowed name of its address.
-	if (finding.type == "tls_deny" && !finding.sni)
+	// A denied or unreadable server name must not appear under the allowed name of its address.
+	if (finding.type == "tls_deny" && (!finding.sni || !finding.audited))
 		return finding;
 	if (const auto address = parse_address(event.destination_address()); address && options.name_of)
 		if (std::string name = options.name_of(*address); !name.empty())
