@@ -109,6 +109,16 @@ class Hosts(NamesTest):
         found = self.appliance.ctl("audit", "list", "--from", CLIENT, "--name", ".bad.test", "--port", "8443")["items"]
         self.assertEqual([each["sni"] for each in found], ["y.bad.test"])
 
+    def test_the_server_name_of_a_denied_alias_is_denied_at_any_address_and_spares_its_target_address(self):
+        self.enforce(clients(rule("bad", "deny", hosts=[".bad.test"]), default_action="allow"))
+        address, other = names.fresh_address(), names.fresh_address()
+        self.upstream.zone["cloak.test"] = [names.record("cloak.test", names.CNAME, names.wire("x.bad.test"), 60),
+                                            names.address_record("x.bad.test", address)]
+        self.assertEqual(self.resolve("cloak.test").rcode, NXDOMAIN)
+        self.check(False, other, "cloak.test")
+        self.check(True, other, "good.test")
+        self.check(True, address)
+
     def open_with_name(self, kind, address, name):
         """Returns a function that sends a byte on the open connection and says whether it arrives."""
         server = self.enterContext(self.appliance.internet.socket(kind))
@@ -148,6 +158,8 @@ class Hosts(NamesTest):
                 shared = self.learn("gone.cdn.test", self.learn("kept.cdn.test"))
                 gone, kept = (self.open_with_name(kind, shared, name) for name in ("gone.cdn.test", "kept.cdn.test"))
                 self.assertTrue(gone() and kept())
+                listed = self.appliance.ctl("flow", "list", "--address", shared)
+                self.assertEqual(sorted(flow["server_name"] for flow in listed), ["gone.cdn.test", "kept.cdn.test"])
                 self.enforce(clients(*later))
                 self.finding(sni="gone.cdn.test", dst_ip=shared)
                 self.assertFalse(gone(names.SHUT_S))
@@ -195,6 +207,12 @@ class Hosts(NamesTest):
                 events.kill()
             event = json.load(events.stdout)
         self.assertEqual((event["kind"], event["hostname"]), ("dns_denied", "a.wanted.test"))
+
+    def test_the_stored_form_gets_no_warning_about_the_empty_lists_that_were_added_to_it(self):
+        self.enforce(clients(rule("web", "allow", proto="tcp", dst_ports=[TLS])))
+        path = self.appliance.directory / "stored.json"
+        path.write_text(json.dumps(self.appliance.ctl("policy", "get")))
+        self.assertEqual(self.appliance.ctl("policy", "validate", path)["warnings"], [])
 
     def test_the_configured_binding_is_stored_and_the_file_comes_back_with_its_comments(self):
         text = """# The shop

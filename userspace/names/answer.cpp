@@ -200,6 +200,16 @@ bool take_address(const ldns_rr *record, const Filter &filter, Answer &answer)
 	return true;
 }
 
+void note_domain_alias(const ldns_rr *record, Answer &answer)
+{
+	const ldns_rdf *owner = ldns_rr_owner(record);
+	DomainAlias alias{.ttl_s = ttl_of(record)};
+	spell({reinterpret_cast<const char *>(ldns_rdf_data(owner)), ldns_rdf_size(owner)}, alias.owner);
+	spell(bytes_of(record, 0), alias.target);
+	if (!alias.owner.empty() && !alias.target.empty())
+		answer.domain_aliases.push_back(std::move(alias));
+}
+
 // Whether all stayed as it was.
 bool filter_answers(std::vector<Record> &answers, const ldns_rdf *name, unsigned asked_type,
 		    const Filter &filter, Answer &answer)
@@ -222,6 +232,8 @@ bool filter_answers(std::vector<Record> &answers, const ldns_rdf *name, unsigned
 			is_whole &= !strip_parameters(record.get(), filter.strips_ech);
 		if (has_dname) // The upstream has derived these names from the randomised question.
 			ldns_rr2canonical(record.get());
+		if (kind == LDNS_RR_TYPE_DNAME && ldns_rr_rd_count(record.get()) == 1)
+			note_domain_alias(record.get(), answer);
 		kept.push_back(std::move(record));
 	}
 	is_whole &= kept.size() == answers.size();
@@ -278,24 +290,19 @@ std::optional<Sections> read_records(std::string_view message, std::size_t posit
 	return sections;
 }
 
-} // namespace
-
-std::optional<Answer> read_answer(std::string_view message, const Filter &filter)
+Name name_of(const std::string &question)
 {
-	std::string question(question_of(message));
-	fold(question);
-	// Compressed names point into the question, whose letter case the proxy has randomised.
-	const std::string folded = std::string(message).replace(header_bytes, question.size(), question);
-	auto sections = number_at(message, 4) == 1 ? read_records(folded, header_bytes + question.size())
-						   : std::nullopt;
-	if (!sections)
-		return std::nullopt;
-	auto &[answers, authorities, additionals] = *sections;
-	const Name name(
-		ldns_dname_new_frm_data(static_cast<std::uint16_t>(question.size() - 4), question.data()),
-		ldns_rdf_deep_free);
+	return {ldns_dname_new_frm_data(static_cast<std::uint16_t>(question.size() - 4), question.data()),
+		ldns_rdf_deep_free};
+}
+
+std::optional<Answer> answer_of(const std::string &question, std::uint16_t flags, Sections sections,
+				const Filter &filter)
+{
+	auto &[answers, authorities, additionals] = sections;
+	const Name name = name_of(question);
 	Answer answer;
-	answer.rcode = static_cast<Rcode>(number_at(message, 2) & flag::rcode);
+	answer.rcode = static_cast<Rcode>(flags & flag::rcode);
 	for (const Record &record : additionals)
 		if (ldns_rr_get_type(record.get()) == LDNS_RR_TYPE_OPT)
 			read_opt(record.get(), answer);
@@ -308,7 +315,7 @@ std::optional<Answer> read_answer(std::string_view message, const Filter &filter
 		return kind != LDNS_RR_TYPE_SOA && kind != LDNS_RR_TYPE_NSEC && kind != LDNS_RR_TYPE_NSEC3;
 	});
 	answer.life_s = life_of(answers, authorities, answer.rcode);
-	const unsigned authentic = is_whole ? number_at(message, 2) & flag::authentic : 0;
+	const unsigned authentic = is_whole ? flags & flag::authentic : 0;
 	std::string head;
 	add_numbers(head, {0,
 			   flag::response | flag::recursion_available | authentic |
@@ -325,6 +332,46 @@ std::optional<Answer> read_answer(std::string_view message, const Filter &filter
 			answer.ttl_offsets.push_back(static_cast<std::uint16_t>(offset));
 		}
 	answer.message = writer.bytes();
+	return answer;
+}
+
+} // namespace
+
+std::optional<Answer> read_answer(std::string_view message, const Filter &filter)
+{
+	std::string question(question_of(message));
+	fold(question);
+	// Compressed names point into the question, whose letter case the proxy has randomised.
+	const std::string folded = std::string(message).replace(header_bytes, question.size(), question);
+	auto sections = number_at(message, 4) == 1 ? read_records(folded, header_bytes + question.size())
+						   : std::nullopt;
+	return sections ? answer_of(question, number_at(message, 2), std::move(*sections), filter)
+			: std::nullopt;
+}
+
+std::optional<Answer> join_answers(const Answer &first, std::size_t alias_count, const Answer &rest,
+				   const Filter &filter)
+{
+	const std::string question(question_of(first.message));
+	auto head = read_records(first.message, header_bytes + question.size());
+	auto tail = read_records(rest.message, header_bytes + question_of(rest.message).size());
+	if (!head || !tail)
+		return std::nullopt;
+	std::vector<Record> &all = head->front(), joined;
+	const Name name = name_of(question);
+	std::vector<Alias> aliases;
+	Chain chain = chain_of(name.get(), all, aliases);
+	chain.resize(std::min(chain.size(), alias_count));
+	for (Record &record : all)
+		if (is_on(chain, record.get()))
+			joined.push_back(std::move(record));
+	std::ranges::move(tail->front(), std::back_inserter(joined));
+	tail->front() = std::move(joined);
+	const auto flags = static_cast<std::uint16_t>(number_at(rest.message, 2) &
+						      (number_at(first.message, 2) | ~flag::authentic));
+	auto answer = answer_of(question, flags, std::move(*tail), filter);
+	if (answer && !answer->protected_address)
+		answer->protected_address = rest.protected_address;
 	return answer;
 }
 

@@ -16,6 +16,12 @@ namespace neuwerk::names {
 
 inline constexpr std::uint32_t ttl_limit_s = 3600;
 
+// A DNAME record (RFC 6672): each name below `owner` is an alias of the same name below `target`.
+struct DomainAlias {
+	std::string owner, target;
+	std::uint32_t ttl_s;
+};
+
 struct Answer {
 	std::string message; // its question in lower case; no OPT
 	std::vector<std::uint16_t> ttl_offsets;
@@ -26,6 +32,7 @@ struct Answer {
 	std::optional<Address> protected_address; // one that was taken out
 	std::optional<ExtendedError> error;       // the upstream's
 	std::vector<Alias> aliases;               // the CNAME chain of the question
+	std::vector<DomainAlias> domain_aliases;
 };
 
 struct Filter {
@@ -35,6 +42,9 @@ struct Filter {
 
 // `message` has a question. nullopt: it is malformed.
 [[nodiscard]] std::optional<Answer> read_answer(std::string_view message, const Filter &filter);
+// Continues `first` after `alias_count` of its aliases with `rest`, the answer for that alias's target.
+[[nodiscard]] std::optional<Answer> join_answers(const Answer &first, std::size_t alias_count,
+						 const Answer &rest, const Filter &filter);
 
 struct Delivery {
 	std::uint32_t age_s = 0;

@@ -4,6 +4,8 @@
 #include "model/abi_address.h"
 #include "path/grant.h"
 
+#include <utility>
+
 namespace neuwerk::names {
 
 namespace {
@@ -84,6 +86,19 @@ void GrantWriter::remove(const Name &name, const Address &address, std::uint32_t
 		denied_counts_[std::uint64_t{number} << 32 | denial]--;
 	update_denials(number, name_count);
 	remove_all(address_words(name, address));
+}
+
+void GrantWriter::deny_server_name(std::uint64_t name_hash, std::span<const std::uint32_t> denials,
+				   Words &written)
+{
+	Words words;
+	for (const std::uint64_t denial : denials)
+		words.push_back(nw_denial_word(denial, name_hash));
+	if (!table_.has_slots() || words == written)
+		return;
+	if (!add_all(words))
+		words.clear();
+	remove_all(std::exchange(written, std::move(words)));
 }
 
 // If the table has no space for such a word, the poller still denies the flow.

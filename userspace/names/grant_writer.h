@@ -27,6 +27,11 @@ public:
 	[[nodiscard]] bool add(const Name &name, const Address &address, std::uint32_t name_count);
 	void remove(const Name &name, const Address &address, std::uint32_t name_count);
 
+	// Denies a server name at every address. `written` holds the words of the previous call for this
+	// name.
+	void deny_server_name(std::uint64_t name_hash, std::span<const std::uint32_t> denials,
+			      std::vector<std::uint64_t> &written);
+
 	[[nodiscard]] std::size_t word_count() const
 	{
 		return table_.size();

@@ -38,12 +38,14 @@ std::span<const Network> Terms::protected_for(std::string_view name) const
 	return domain ? protected_in_domains.at(domain->allows_private_answers) : protected_networks;
 }
 
+// A flow counts while one of its directions is open.
 std::vector<Contact> contacts_in(std::span<const nw_flow_line> lines)
 {
 	std::vector<Contact> found;
 	for (const nw_flow_line &shared : lines)
 		if (nw_flow_line line; nw_read_sequenced(&shared, &line, NW_LINE_WORDS) == NW_READ_stable &&
-				       line.protocol != NW_LINE_PROTOCOL_DEAD && !nw_is_inbound(&line))
+				       line.protocol != NW_LINE_PROTOCOL_DEAD &&
+				       !(line.seen & (NW_SEEN_FIN | NW_SEEN_RST)))
 			found.push_back({model::from_abi(line.remote), model::from_abi(line.inside)});
 	std::ranges::sort(found);
 	found.erase(std::ranges::unique(found).begin(), found.end());

@@ -75,6 +75,7 @@ class Grants {
 public:
 	static constexpr std::size_t limit_count = 3 << 17;
 	static constexpr std::size_t addresses_per_name = 512; // and group
+	static constexpr std::int64_t alias_grace_s = 30;      // A cache counts the TTL from a later moment.
 	static constexpr std::size_t held_names_per_address = 64;
 	static constexpr std::uint32_t ttl_floor_s = 60;
 	static constexpr Duration bind_patience = std::chrono::seconds(1);

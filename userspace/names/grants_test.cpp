@@ -87,6 +87,16 @@ TEST_CASE("grants follow their clients when groups are renamed, split and reorde
 	      std::vector{false, true, false});
 }
 
+TEST_CASE("a group whose networks are merged gets no grant of a wider group")
+{
+	World world;
+	const std::string wide = group(allow("example"), "wide", "10.0.0.0/16");
+	world.enforce(group(allow("example"), "apps", "10.0.0.0/24, 10.0.1.0/24") + wide);
+	world.resolve("a.example", web, 300, ipv4(0x0a000901));
+	world.enforce(group(allow("example"), "apps", "10.0.0.0/23") + wide);
+	CHECK(std::vector{world.is_granted(web, 0), world.is_granted(web, 1)} == std::vector{false, true});
+}
+
 TEST_CASE("what others say is judged here, waits for a policy that comes soon, and lives no longer than an "
 	  "answer")
 {
@@ -132,6 +142,30 @@ TEST_CASE("a name keeps 512 addresses, and evicts the oldest that is not in use"
 		REQUIRE(grant(world, "s3.example", ipv4(0x64500000 + i), 0));
 	CHECK(world.is_granted(ipv4(0x64400000)));
 	CHECK(world.grants.counts().evicted == 1001);
+}
+
+TEST_CASE("a name whose addresses are all in use still resolves")
+{
+	World world;
+	std::vector<Contact> contacts;
+	for (std::uint32_t i = 0; i < Grants::addresses_per_name; i++) {
+		REQUIRE(grant(world, "s3.example", ipv4(0x64400000 + i), 0));
+		contacts.push_back({ipv4(0x64400000 + i), app});
+	}
+	pass(world, 30s, contacts);
+	CHECK(grant(world, "s3.example", web, 0));
+	CHECK(world.grants.counts().evicted == 1);
+}
+
+TEST_CASE("a closed connection does not keep its address in use")
+{
+	std::array<nw_flow_line, 2> lines{};
+	for (nw_flow_line &line : lines)
+		line = {.sequence = 2, .protocol = NW_PROTOCOL_TCP};
+	lines[0].seen = NW_SEEN_FIN;
+	CHECK(contacts_in(lines).size() == 1);
+	lines[1].seen = NW_SEEN_FIN;
+	CHECK(contacts_in(lines).empty());
 }
 
 TEST_CASE("a group that fills the table evicts its own oldest grants, and loses nothing to a new policy")

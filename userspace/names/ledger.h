@@ -23,6 +23,8 @@ class Ledger {
 	struct Host : GrantWriter::Name { // a name of one group
 		std::vector<Edge> edges = {};
 		std::vector<Target> targets = {};
+		std::vector<std::uint64_t> alias_words =
+			{};                 // They deny its server name while it has targets.
 		std::uint64_t last_use = 0; // a value of use_count_
 	};
 	using Hosts = std::unordered_map<std::string, Host>; // by name and four bytes of group

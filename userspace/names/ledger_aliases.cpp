@@ -11,7 +11,6 @@ namespace neuwerk::names {
 namespace {
 
 constexpr std::size_t targets_per_name = 32, origins_per_target = 256;
-constexpr std::int64_t alias_grace_s = 30; // A cache counts the TTL from a later moment.
 
 // Two such hosts write the same words for an address.
 bool have_same_effect(const GrantWriter::Name &a, const GrantWriter::Name &b)
@@ -67,7 +66,7 @@ bool Ledger::add_target(Slot &slot, const Target &target, bool is_own)
 		index_origin(slot, target.name);
 	known->answered_s = std::max(known->answered_s, target.answered_s);
 	known->until_s = std::max(known->until_s, target.until_s);
-	if ((known->told_s == 0 || known->until_s > known->told_s + alias_grace_s / 2) &&
+	if ((known->told_s == 0 || known->until_s > known->told_s + Grants::alias_grace_s / 2) &&
 	    news_.size() < Grants::limit_count) {
 		known->told_s = known->until_s;
 		news_.emplace_back(grant_of(slot, *known)).is_own = is_own;
@@ -85,6 +84,8 @@ void Ledger::remove_target(Slot &slot, std::size_t target)
 	}
 	targets.erase(targets.begin() + static_cast<std::ptrdiff_t>(target));
 	target_count_--;
+	if (targets.empty())
+		writer_.deny_server_name(slot.second.hash, {}, slot.second.alias_words);
 }
 
 // The new words come before the old ones go, so that no packet meets a gap.
@@ -98,6 +99,8 @@ void Ledger::update_membership(Slot &slot)
 	GrantWriter::Name next{
 		host.group, host.hash,
 		terms_->rules.membership(host.group, name_in(slot), targets).value_or(Membership())};
+	if (!targets.empty())
+		writer_.deny_server_name(host.hash, next.membership.denials, host.alias_words);
 	if (next.membership == host.membership)
 		return;
 	for (std::size_t at = host.edges.size(); at-- > 0;) {
@@ -127,7 +130,8 @@ bool Ledger::record_aliases(Slot &slot, const Grants::Answered &answered, std::i
 		}
 	for (const Alias &alias : answered.aliases)
 		is_changed |= add_target(
-			slot, {alias.target, now_s, now_s + alias.ttl_s - answered.age_s + alias_grace_s},
+			slot,
+			{alias.target, now_s, now_s + alias.ttl_s - answered.age_s + Grants::alias_grace_s},
 			true);
 	if (is_changed)
 		update_membership(slot);

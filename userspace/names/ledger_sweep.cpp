@@ -125,7 +125,8 @@ void Ledger::evict_if_full()
 	is_all_in_use_ = is_filled(Level::after_eviction);
 }
 
-// Makes space for an answer among the addresses of one name.
+// Makes space for an answer among the addresses of one name. If all are in use, one of them is evicted too.
+// Its flows continue until the next policy change.
 void Ledger::evict_addresses(Slot &slot, std::span<const Address> coming)
 {
 	const std::vector<Edge> &edges = slot.second.edges;
@@ -137,13 +138,13 @@ void Ledger::evict_addresses(Slot &slot, std::span<const Address> coming)
 		return std::ranges::binary_search(sorted, edge.address);
 	};
 	const auto rank = [&](const Edge &edge) {
-		return std::pair(edge.is_in_use || is_coming(edge), edge.used_s);
+		return std::tuple(is_coming(edge), edge.is_in_use, edge.used_s);
 	};
 	const std::size_t new_count =
 		coming.size() - static_cast<std::size_t>(std::ranges::count_if(edges, is_coming));
 	while (edges.size() + new_count > Grants::addresses_per_name) {
 		const auto oldest = std::ranges::min_element(edges, {}, rank);
-		if (oldest == edges.end() || rank(*oldest).first)
+		if (oldest == edges.end() || is_coming(*oldest))
 			return;
 		expire(slot, static_cast<std::size_t>(oldest - edges.begin()));
 		evicted_count_++;

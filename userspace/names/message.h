@@ -21,8 +21,8 @@ inline constexpr std::uint16_t response = 0x8000, opcode = 0x7800, truncated = 0
 }
 
 namespace type {
-inline constexpr std::uint16_t a = 1, ns = 2, soa = 6, aaaa = 28, opt = 41, ds = 43, dnskey = 48, ixfr = 251,
-			       axfr = 252;
+inline constexpr std::uint16_t a = 1, ns = 2, cname = 5, soa = 6, aaaa = 28, opt = 41, ds = 43, dnskey = 48,
+			       ixfr = 251, axfr = 252;
 }
 inline constexpr std::uint16_t class_internet = 1, extended_error_option = 15;
 

@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "hosts/hosts.h"
 #include "names/admission.h"
+#include "names/alias_chaser.h"
 #include "names/cache.h"
 #include "names/forwarder.h"
 #include "names/rate_limit.h"
@@ -70,7 +71,9 @@ private:
 	[[nodiscard]] bool can_use_ipv6(const Case &asked) const;
 	void end_probe(const Case &asked, Reason reason, const Answer &answer);
 	void report(const Case &asked, const NameVerdict &by);
+	[[nodiscard]] Filter filter_for(std::string_view name);
 	void conclude(Forwarder::Outcome outcome);
+	void remember_denied_alias(const Case &asked, const Answer &answer);
 	void deliver(Case &asked, const Answer &answer, std::uint32_t age_s, bool is_stale);
 	void deny(const Case &asked, Reason reason, std::string why);
 	void refuse(const Case &asked, Reason reason, Rcode rcode, const std::optional<ExtendedError> &error);
@@ -80,6 +83,7 @@ private:
 
 	std::shared_ptr<const Terms> terms_;
 	Admission admission_{parts.grants};
+	AliasChaser chaser_{parts.settings, forwarder};
 	std::map<std::uint64_t, std::function<void(Probe)>> probes_; // by Client::way
 	Cache cache_;
 	RateLimit rate_;
@@ -90,19 +94,23 @@ private:
 
 Proxy::Core::Core(Parts given)
     : parts(std::move(given)),
-      forwarder({parts.settings, parts.wire,
-		 [this](std::string_view name) {
-			 follow_terms();
-			 return Filter{terms_->protected_for(name),
-				       parts.settings.strips_ech || terms_->needs_server_names};
+      forwarder({parts.settings, parts.wire, std::bind_front(&Core::filter_for, this),
+		 [this](Forwarder::Outcome outcome) {
+			 if (auto complete = chaser_.complete(std::move(outcome)))
+				 conclude(std::move(*complete));
 		 },
-		 [this](Forwarder::Outcome outcome) { conclude(std::move(outcome)); },
 		 [this](Mismatch kind, const Forwarder::Waiter *waiter) {
 			 counts_of(waiter).mismatches.at(static_cast<std::size_t>(kind))++;
 		 }}),
       cache_(std::size_t{parts.settings.cache_mib} << 20, parts.settings.serve_stale_s),
       rate_(parts.settings.client_queries_per_second, parts.wire.random())
 {
+}
+
+Filter Proxy::Core::filter_for(std::string_view name)
+{
+	follow_terms();
+	return {terms_->protected_for(name), parts.settings.strips_ech || terms_->needs_server_names};
 }
 
 void Proxy::Core::follow_terms()
@@ -257,12 +265,29 @@ bool Proxy::Core::check_aliases(Case &asked, const Answer &answer)
 		if (denial->is_allowed)
 			continue;
 		asked.verdict = *denial;
+		if (!is_resolver && asked.client.role == Client::Role::client)
+			remember_denied_alias(asked, answer);
 		deny(asked, is_resolver ? Reason::other_resolver : Reason::policy_deny,
 		     text(is_resolver ? closed_words : words_of(rules, *denial), ", as an alias of ",
 			  alias.target));
 		return false;
 	}
 	return true;
+}
+
+// The client may still find an address elsewhere, so the poller must know the alias as a server name. Its
+// addresses are not recorded: the owner of a denied domain could use them to block any address.
+void Proxy::Core::remember_denied_alias(const Case &asked, const Answer &answer)
+{
+	const bool is_target = !asked.origin.empty();
+	const std::string_view name = asked.query.name;
+	(void)parts.grants.bind({*terms_,
+				 {.group = asked.verdict.group},
+				 is_target ? asked.origin : name,
+				 {},
+				 own_ttl_s,
+				 answer.aliases,
+				 is_target ? name : ""});
 }
 
 void Proxy::Core::report(const Case &asked, const NameVerdict &by)
@@ -289,6 +314,11 @@ void Proxy::Core::conclude(Forwarder::Outcome outcome)
 		group.time_sum_s += time_s;
 	}
 	for (const auto &[client, query] : outcome.waiters) {
+		if (client.role == Client::Role::chase) {
+			conclude(chaser_.join(client, outcome.answer,
+					      std::bind_front(&Core::filter_for, this)));
+			continue;
+		}
 		if (client.role == Client::Role::refresh) {
 			const Answer answer = outcome.answer.value_or(Answer());
 			parts.grants.on_refreshed({query.name, query.type == type::a}, answer.addresses,
@@ -361,6 +391,9 @@ void Proxy::Core::deliver(Case &asked, const Answer &answer, std::uint32_t age_s
 		for (const Alias &alias : answer.aliases)
 			admission_.expect_validation(alias.target);
 	}
+	for (const DomainAlias &alias : answer.domain_aliases)
+		if (asked.verdict.is_by_name)
+			admission_.expect_targets(alias);
 	counts_.nxdomain_upstream += answer.rcode == Rcode::nxdomain;
 	write_answer(reply_, asked.query, answer, {age_s, is_stale, asked.client.is_stream});
 	send(asked, reason);

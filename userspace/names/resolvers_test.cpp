@@ -133,6 +133,67 @@ TEST_CASE("an answer to a site resolver opens the address for each group that al
 	CHECK(std::vector{world.is_granted(web, 0, 1), world.is_granted(web, 1, 1),
 			  world.is_granted(web, 2, 1)} == std::vector{true, false, true});
 	CHECK(rcode_of(world.resolve("c.example", web, 300, resolver)) == Rcode::nxdomain);
+	world.enforce(NameRules(policy_of(group(rule) + group(rule, "guests", "10.1.0.0/24")),
+				{.site_resolvers = {{resolver, 32}}}));
+	CHECK(world.is_granted(web, 1, 1));
+}
+
+TEST_CASE("a resolver that applies a cached DNAME gets the targets of allowed names, and no others")
+{
+	constexpr std::uint16_t dname = 39;
+	World world;
+	world.enforce(group(hosts_rule("allow", "x.old.test") + hosts_rule("allow", "y.old.test")));
+	CHECK(rcode_of(world.resolve("y.new.test", other_web)) == Rcode::nxdomain);
+	world.exchange(query("x.old.test"), {record("old.test", dname, wire_name("New.test")),
+					     record("x.old.test", cname, wire_name("x.new.test")),
+					     address_record("x.new.test", web)});
+	CHECK(rcode_of(world.resolve("y.new.test", other_web)) == Rcode::ok);
+	CHECK(world.is_granted(other_web, 0, 2));
+	CHECK(world.grants.name_of(other_web) == "y.old.test");
+	CHECK(rcode_of(world.resolve("z.new.test", web)) == Rcode::nxdomain);
+	CHECK(rcode_of(world.resolve("y.new.test", web, 300, guest)) == Rcode::nxdomain);
+	world.wait(331s);
+	CHECK(rcode_of(world.resolve("y.new.test", other_web)) == Rcode::nxdomain);
+}
+
+TEST_CASE("the target of an alias in another domain is resolved at the upstreams of that domain")
+{
+	World world({.domains = {{.names = {"corp.test"}, .upstreams = 2}}}, 2);
+	world.enforce(group(hosts_rule("allow", "*.example")));
+	const auto answer_last = [&](std::size_t upstream, const std::vector<std::string> &records,
+				     unsigned flags = 0) {
+		REQUIRE(world.replies.empty());
+		REQUIRE(world.sent.back().upstream == upstream);
+		world.answer(World::Sent(world.sent.back()), records, flags);
+	};
+	const std::string alias = record("a.example", cname, wire_name("wiki.corp.test"));
+	world.ask(query("a.example"));
+	SUBCASE("whatever the first upstream says about it")
+	{
+		SUBCASE("no such name")
+		{
+			answer_last(0, {alias}, static_cast<unsigned>(Rcode::nxdomain));
+		}
+		SUBCASE("a public address")
+		{
+			answer_last(0, {alias, address_record("wiki.corp.test", other_web)});
+		}
+		answer_last(1, {address_record("wiki.corp.test", web)});
+		CHECK(rcode_of(world.replies.at(0)) == Rcode::ok);
+		CHECK(number_at(world.replies.at(0), 6) == 2);
+		CHECK(world.is_granted(web, 0, 1));
+		CHECK_FALSE(world.is_granted(other_web, 0, 1));
+	}
+	SUBCASE("and a loop between two domains ends")
+	{
+		for (int round = 0; round < 2; round++) {
+			answer_last(0, {alias});
+			answer_last(1, {record("wiki.corp.test", cname, wire_name("a.example"))});
+		}
+		answer_last(0, {alias});
+		CHECK(rcode_of(world.replies.at(0)) == Rcode::servfail);
+		CHECK(world.proxy->is_idle());
+	}
 }
 
 } // namespace neuwerk::names::test

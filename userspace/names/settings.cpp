@@ -21,8 +21,14 @@ bool is_local(const Address &address)
 bool is_private_reverse_name(std::string_view name)
 {
 	constexpr std::string_view ipv4_zone = ".in-addr.arpa";
-	constexpr std::string_view ipv6_zones[] = {"c.f.ip6.arpa",   "d.f.ip6.arpa",   "8.e.f.ip6.arpa",
-						   "9.e.f.ip6.arpa", "a.e.f.ip6.arpa", "b.e.f.ip6.arpa"};
+	constexpr std::string_view ipv6_zones[] = {
+		"c.f.ip6.arpa",
+		"d.f.ip6.arpa",
+		"8.e.f.ip6.arpa",
+		"9.e.f.ip6.arpa",
+		"a.e.f.ip6.arpa",
+		"b.e.f.ip6.arpa",
+		"0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.ip6.arpa"};
 	if (!name.ends_with(ipv4_zone))
 		return name.ends_with(".arpa") && std::ranges::any_of(ipv6_zones, [&](std::string_view zone) {
 			       return hosts::is_within(name, zone);

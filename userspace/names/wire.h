@@ -14,7 +14,12 @@ struct Client {
 	std::uint64_t way = 0;   // the wire's name for a listener or a connection
 	std::uint32_t scope = 0; // of a link-local address
 	bool is_stream = false;
-	enum class Role : std::uint8_t { client, probe, refresh }; // The proxy itself sends the last two.
+	enum class Role : std::uint8_t {
+		client,
+		probe,
+		refresh,
+		chase
+	}; // The proxy sends all but the first.
 	Role role = Role::client;
 };
 

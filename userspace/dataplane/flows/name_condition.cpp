@@ -10,6 +10,8 @@ namespace neuwerk::dataplane {
 
 namespace {
 
+constexpr std::uint64_t at_any_address = 0xffff'ffff; // The word of a denied alias has the address 0.
+
 struct PublishedHosts {
 	std::string_view index;
 	bool has_denials = false;
@@ -82,7 +84,9 @@ std::uint32_t NameCondition::first_denial(std::uint32_t first, std::uint32_t end
 			continue;
 		const std::uint64_t word = key >> 16 << 16 | decision.grant_set;
 		if (kind_ == Kind::pending || kind_ == Kind::unreadable || covers(word) ||
-		    has_word(nw_denial_word(word, hash_), first_slot))
+		    has_word(nw_denial_word(word, hash_), first_slot) ||
+		    (kind_ == Kind::named &&
+		     has_word(nw_denial_word(word & at_any_address, hash_), first_slot)))
 			return first;
 	}
 	return end;

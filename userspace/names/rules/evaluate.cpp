@@ -250,10 +250,11 @@ std::optional<Membership> NameRules::membership(model::GroupNumber number, std::
 std::vector<model::GroupNumber> NameRules::heirs(const NameRules &before, model::GroupNumber group,
 						 std::string_view name) const
 {
-	if (!has_packet_order())
+	const bool has_site_resolvers = !tables_->site_resolvers.networks().empty();
+	if (!has_packet_order() && !has_site_resolvers)
 		return {};
 	std::vector<model::GroupNumber> groups = allowing_groups(*tables_, {*tables_, name});
-	if (const NameGroup *old = before.tables_->find(group))
+	if (const NameGroup *old = before.tables_->find(group); old && !has_site_resolvers)
 		std::erase_if(groups, [&](model::GroupNumber each) {
 			return !tables_->find(each)->sources.overlaps(old->sources);
 		});

@@ -7,6 +7,23 @@ namespace neuwerk::names {
 
 using model::GroupNumber;
 
+namespace {
+
+// It wraps around at the end of the address space.
+Address address_after(const Network &network)
+{
+	Address::Bytes bytes = network.address.bytes();
+	const unsigned host_bits = network.address.bit_count() - network.length;
+	unsigned carry = 1U << host_bits % 8;
+	for (std::size_t at = bytes.size() - host_bits / 8; at-- > 0 && carry != 0; carry >>= 8) {
+		carry += bytes.at(at);
+		bytes.at(at) = static_cast<std::uint8_t>(carry);
+	}
+	return Address(bytes);
+}
+
+} // namespace
+
 NameRules::NameRules(const model::Policy &policy, const Clients &clients)
     : tables_(std::make_shared<const Tables>(policy, clients))
 {
@@ -61,16 +78,18 @@ bool NameRules::is_parent_zone(std::string_view name) const
 	       std::ranges::binary_search(tables_->parent_hashes, std::hash<std::string_view>()(name));
 }
 
+// A client's group can change only where a network begins or ends.
 std::vector<std::vector<GroupNumber>> NameRules::successors(const NameRules &before) const
 {
 	std::vector<std::vector<GroupNumber>> found(before.tables_->groups.size());
 	for (const auto &tables : {tables_, before.tables_})
 		for (const NameGroup &group : tables->groups)
 			for (const Network &network : group.sources.networks())
-				if (const GroupNumber then = before.tables_->first_group(network),
-				    now = tables_->first_group(network);
-				    then != NW_NO_GROUP && now != NW_NO_GROUP)
-					found[model::index_of_group(then)].push_back(now);
+				for (const Address &client : {network.address, address_after(network)})
+					if (const GroupNumber then = before.group_of(client),
+					    now = group_of(client);
+					    then != NW_NO_GROUP && now != NW_NO_GROUP)
+						found[model::index_of_group(then)].push_back(now);
 	for (std::vector<GroupNumber> &groups : found) {
 		std::ranges::sort(groups);
 		groups.erase(std::ranges::unique(groups).begin(), groups.end());

@@ -69,6 +69,7 @@ public:
 	// For each group of `before`, in document order: the first groups that its clients have now.
 	[[nodiscard]] std::vector<std::vector<model::GroupNumber>> successors(const NameRules &before) const;
 	// In the packet order: the groups that allow the name and share clients with a group of `before`.
+	// A site resolver may have cached the answer for any group, so all that allow the name count then.
 	[[nodiscard]] std::vector<model::GroupNumber> heirs(const NameRules &before, model::GroupNumber group,
 							    std::string_view name) const;
 
