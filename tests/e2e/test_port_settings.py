@@ -113,6 +113,8 @@ class PortSettings(unittest.TestCase):
         self.prepare("big", "generic", "ip -n $gate link set inside gro_max_size 185000")
         self.serve()
         self.assertEqual(limit(), 65536)
+        self.shell("ip -n $gate link set inside gro_max_size 100000")
+        eventually(lambda: limit() == 65536, "a later change is reverted")
         self.assertEqual(self.shell("nw_in $gate sysctl -n net.ipv6.conf.inside.ndisc_notify"), "1\n")
         self.shell("ip -n $gate rule delete priority 1002")
         eventually(lambda: "blackhole" in self.shell("ip -n $gate rule"), "the rule against forwarding returns")

@@ -164,6 +164,7 @@ void inspect_big_tcp(Nic &nic)
 {
 	std::vector<std::string> names = nic.lower;
 	names.push_back(nic.name);
+	nic.big_tcp.clear();
 	for (const std::string &name : names)
 		for (const char *setting : {setting_gro_ipv4_size, setting_gro_size})
 			if (link_attribute(name, link_attribute_of(setting)) > ip_packet_limit_bytes)
@@ -205,12 +206,12 @@ std::optional<Nic> inspect_nic(const std::string &name, const std::optional<Nic>
 	    nic.is_running) // Its features follow the settings of its peer.
 		if (const auto xdp = xdp_features(index))
 			nic.xdp = xdp;
-	if (is_known)
-		return nic;
-	if (ethtool_drvinfo driver{.cmd = ETHTOOL_GDRVINFO}; device.ethtool(&driver))
-		nic.driver = driver.driver;
-	nic.xdp = xdp_features(index);
-	inspect_stacking(nic);
+	if (!is_known) {
+		if (ethtool_drvinfo driver{.cmd = ETHTOOL_GDRVINFO}; device.ethtool(&driver))
+			nic.driver = driver.driver;
+		nic.xdp = xdp_features(index);
+		inspect_stacking(nic);
+	}
 	inspect_big_tcp(nic);
 	return nic;
 }
