@@ -77,15 +77,11 @@ std::pair<CLI::App *, CLI::App *> add_token_verbs(CLI::App &app, std::string &ki
 {
 	CLI::App *token = app.add_subcommand("token", "manage bootstrap tokens for joining a cluster");
 	token->fallthrough()->require_subcommand(1);
-	const auto add = [&](const char *name, const char *help) {
-		CLI::App *verb = token->add_subcommand(name, help)->fallthrough();
-		verb->add_option("--kid", kid, "token name, for example 2026-q3")
-			->option_text("KID")
-			->required();
-		return verb;
-	};
-	return {add("create", "add a random token to this node's token file"),
-		add("remove", "remove a token from this node's token file")};
+	CLI::App *create = token->add_subcommand("create", "add a random token to this node's token file");
+	create->add_option("--kid", kid, "token name, for example 2026-q3")->option_text("KID")->required();
+	CLI::App *remove = token->add_subcommand("remove", "remove a token from this node's token file");
+	remove->add_option("--kid", kid, "name of the token to remove")->option_text("KID")->required();
+	return {create->fallthrough(), remove->fallthrough()};
 }
 
 // Of the program itself and of `node take-over`.
