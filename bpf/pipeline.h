@@ -2,8 +2,7 @@
 // Runs the packet pipeline, which turns a frame into a verdict and may rewrite it.
 //
 //	parse ─► blocked? ─► flow entry ─┬─ hit ──► flow_hit.h: re-evaluate after a policy change, rewrite
-//	                                 └─ miss ─► flow_miss.h: own address? policy, rate limit, to the
-//poller
+//	                                 └─ miss ─► flow_miss.h: own address? policy, rate limit, poller
 //
 // XDP, tc, the poller and the simulator all compile this file. Each first defines the functions nw_env_*,
 // which provide memory, clocks and rings; see bpf/maps.h.
