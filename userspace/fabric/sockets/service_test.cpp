@@ -80,6 +80,7 @@ public:
 TEST_CASE("two members meet, tell each other an event and part, with and without UDP")
 {
 	for (const bool uses_datagrams : {true, false}) {
+		CAPTURE(uses_datagrams);
 		Running seed({}, uses_datagrams), joiner({seed.settings.endpoint}, uses_datagrams);
 		REQUIRE(seed.hears("up"));
 		REQUIRE(joiner.hears("up"));

@@ -175,8 +175,14 @@ private:
 	{
 		writing_ = std::exchange(queued_, {});
 		last_use = std::chrono::steady_clock::now();
-		if (!writing_.empty())
-			asio::async_write(tls_, asio::buffer(writing_), then(&Stream::write));
+		if (writing_.empty())
+			return;
+		// After a failure, the reader delivers the peer's last frames and then closes the stream.
+		asio::async_write(tls_, asio::buffer(writing_),
+				  [next = then(&Stream::write)](Failure failure, auto) {
+					  if (!failure)
+						  next(failure);
+				  });
 	}
 
 	void read_length()
