@@ -5,25 +5,24 @@
 
 namespace neuwerk::cli {
 
+// For each NAME, one file defines NAME_commands(). --help shows them in this order.
+// clang-format off
+#define NW_COMMAND_GROUPS(X) \
+	X(status) X(policy) X(policy_rule) X(policy_review) X(explain) X(dns) X(flow) X(counters) \
+	X(events) X(audit) X(auth) X(service_account) X(settings) X(integration) X(sso) X(cluster) \
+	X(cluster_info) X(cluster_token) X(backup) X(cluster_ca) X(nodes) X(config_push) X(setup) \
+	X(neuwerkd) X(take_over) X(sysdump) X(fabric) X(block) X(cache) X(secret) X(context) \
+	X(completion)
+// clang-format on
+#define NW_DECLARE_COMMANDS(name) std::vector<Command> name##_commands();
+NW_COMMAND_GROUPS(NW_DECLARE_COMMANDS)
+
 const std::vector<Command> &all_commands()
 {
 	static const std::vector<Command> table = [] {
 		std::vector<Command> all;
-		for (auto *commands_of :
-		     {status_commands,        policy_commands,       policy_rule_commands,
-		      policy_review_commands, explain_commands,      dns_commands,
-		      flow_commands,          counters_commands,     events_commands,
-		      audit_commands,         auth_commands,         service_account_commands,
-		      settings_commands,      integration_commands,  sso_commands,
-		      cluster_commands,       cluster_info_commands, cluster_token_commands,
-		      backup_commands,        cluster_ca_commands,   nodes_commands,
-		      config_push_commands,   setup_commands,        neuwerkd_commands,
-		      take_over_commands,     sysdump_commands,      fabric_commands,
-		      block_commands,         cache_commands,        secret_commands,
-		      context_commands,       completion_commands}) {
-			auto commands = commands_of();
-			std::ranges::move(commands, std::back_inserter(all));
-		}
+#define NW_ADD_COMMANDS(name) std::ranges::move(name##_commands(), std::back_inserter(all));
+		NW_COMMAND_GROUPS(NW_ADD_COMMANDS)
 		return all;
 	}();
 	return table;

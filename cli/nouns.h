@@ -1,4 +1,4 @@
-// What each noun adds to the table of commands; one .cpp per line.
+// Declares the helpers that the commands of several nouns share.
 #pragma once
 
 #include "command.h"
@@ -9,41 +9,6 @@
 #include <vector>
 
 namespace neuwerk::cli {
-
-// clang-format off
-[[nodiscard]] std::vector<Command> status_commands();          // status, ready
-[[nodiscard]] std::vector<Command> policy_commands();          // policy …: what changes it
-[[nodiscard]] std::vector<Command> policy_rule_commands();     // policy rule …
-[[nodiscard]] std::vector<Command> policy_review_commands();   // policy …: what does not
-[[nodiscard]] std::vector<Command> explain_commands();         // explain, policy explain
-[[nodiscard]] std::vector<Command> dns_commands();             // dns …
-[[nodiscard]] std::vector<Command> flow_commands();            // flow …, nat show
-[[nodiscard]] std::vector<Command> counters_commands();        // counters
-[[nodiscard]] std::vector<Command> events_commands();          // events
-[[nodiscard]] std::vector<Command> audit_commands();           // audit list, wiretap
-[[nodiscard]] std::vector<Command> auth_commands();            // auth …: keys and tokens of people
-[[nodiscard]] std::vector<Command> service_account_commands(); // service-account …, token …
-[[nodiscard]] std::vector<Command> settings_commands();        // settings …
-[[nodiscard]] std::vector<Command> integration_commands();     // integration …
-[[nodiscard]] std::vector<Command> sso_commands();             // sso provider …
-[[nodiscard]] std::vector<Command> cluster_commands();         // cluster …
-[[nodiscard]] std::vector<Command> cluster_info_commands();    // cluster info, preflight
-[[nodiscard]] std::vector<Command> cluster_token_commands();   // cluster token …, cert …
-[[nodiscard]] std::vector<Command> backup_commands();          // cluster backup, restore
-[[nodiscard]] std::vector<Command> cluster_ca_commands();      // cluster ca …, plan clear
-[[nodiscard]] std::vector<Command> nodes_commands();           // nodes …
-[[nodiscard]] std::vector<Command> config_push_commands();     // config push, progress, hash, rollback
-[[nodiscard]] std::vector<Command> fabric_commands();          // fabric …, genkey
-[[nodiscard]] std::vector<Command> block_commands();           // block, unblock, blocks
-[[nodiscard]] std::vector<Command> cache_commands();           // cache …
-[[nodiscard]] std::vector<Command> secret_commands();          // secret …
-[[nodiscard]] std::vector<Command> neuwerkd_commands();        // config …, node …
-[[nodiscard]] std::vector<Command> setup_commands();           // setup
-[[nodiscard]] std::vector<Command> take_over_commands();       // node take-over
-[[nodiscard]] std::vector<Command> sysdump_commands();         // sysdump, debug limits
-[[nodiscard]] std::vector<Command> context_commands();         // context …
-[[nodiscard]] std::vector<Command> completion_commands();      // completion …
-// clang-format on
 
 // Whether --ttl is a duration, and how neuwerkd is told of it.
 [[nodiscard]] Result<> check_ttl(const Words &words);

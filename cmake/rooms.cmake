@@ -25,6 +25,13 @@ function(nw_room name)
 	endif()
 endfunction()
 
+# nw_component(NAME …): the same as nw_room, for a module with a component. neuwerkd links all of them.
+add_library(nw_components INTERFACE)
+function(nw_component name)
+	nw_room(${name} ${ARGN})
+	target_link_libraries(nw_components INTERFACE nw_${name})
+endfunction()
+
 # nw_doctest_program(NAME SOURCES file… [LINK lib…]): a doctest program.
 function(nw_doctest_program name)
 	cmake_parse_arguments(test "" "" "SOURCES;LINK" ${ARGN})

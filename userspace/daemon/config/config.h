@@ -9,13 +9,15 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "consensus/consensus.h"
-#include "daemon/config/dns_config.h"
 #include "daemon/config/gossip_config.h"
 #include "dataplane/corridor.h"
 #include "base/clock.h"
 
+#include <any>
 #include <cstdint>
+#include <list>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -160,6 +162,9 @@ struct ClusterFlags {
 	bool operator==(const ClusterFlags &) const = default;
 };
 
+struct ConfigSection;
+using ConfigSections = std::span<const ConfigSection *const>; // those of the components; see section.h
+
 struct Config {
 	std::string management_interface; // empty: the listeners are on loopback
 	PolicyConfig policy;
@@ -175,25 +180,49 @@ struct Config {
 	std::optional<SubscriptionConfig> subscription; // only without
 	std::optional<AdminConfig> admin;
 	GossipConfig gossip;
-	DnsConfig dns;
-	ClusterFlags flags; // what was laid over the file, for the next reading of it
+	std::vector<Address> dns_upstreams; // set by the DNS component; empty: this node has no DNS proxy
+	ClusterFlags flags;                 // what was laid over the file, for the next reading of it
 	log::Level log_level = log::Level::info;
 	std::vector<std::string> warnings; // about keys that have no effect, a line each
+	ConfigSections sections;           // for the next reading of the file
+	std::list<std::any> section_values;
+
+	// Returns a component's settings. They have their defaults until its ConfigSection has read them.
+	template <typename Values>
+	[[nodiscard]] const Values &of() const
+	{
+		for (const std::any &each : section_values)
+			if (const auto *values = std::any_cast<Values>(&each))
+				return *values;
+		static const Values defaults{};
+		return defaults;
+	}
+	template <typename Values>
+	[[nodiscard]] Values &of()
+	{
+		for (std::any &each : section_values)
+			if (auto *values = std::any_cast<Values>(&each))
+				return *values;
+		return section_values.emplace_back().emplace<Values>();
+	}
 };
 
 // Fails with invalid_argument; `what` is "<key path>: <what is wrong> (line N)", for example
 // "dataplane.ports[1].side: 'left' is not inside, outside or both (line 12)", or "--cluster-bind: <what is
 // wrong>".
-[[nodiscard]] Result<Config> parse_config(std::string_view yaml, const ClusterFlags &flags = {});
+[[nodiscard]] Result<Config> parse_config(std::string_view yaml, const ClusterFlags &flags = {},
+					  ConfigSections sections = {});
 
 // The file as a configuration; an error that is not about a flag names the file.
-[[nodiscard]] Result<Config> read_config(Files &files, const std::string &path, const ClusterFlags &flags);
+[[nodiscard]] Result<Config> read_config(Files &files, const std::string &path, const ClusterFlags &flags,
+					 ConfigSections sections = {});
 
 // Every key in its canonical spelling, with its value and where that comes from: a configuration itself, that
 // means the same without any flag. For people; fails as parse_config and read_config do.
-[[nodiscard]] Result<std::string> explain_config(std::string_view yaml, const ClusterFlags &flags = {});
+[[nodiscard]] Result<std::string> explain_config(std::string_view yaml, const ClusterFlags &flags = {},
+						 ConfigSections sections = {});
 [[nodiscard]] Result<std::string> read_explanation(Files &files, const std::string &path,
-						   const ClusterFlags &flags);
+						   const ClusterFlags &flags, ConfigSections sections = {});
 
 // Where the listeners are, once the management interface is known.
 struct Listeners {
@@ -206,6 +235,11 @@ struct Listeners {
 // `management`: the address of the management interface; nullopt: none is configured. Fails
 // with invalid_argument when metrics would be public without leave.
 [[nodiscard]] Result<Listeners> listeners_of(const Config &config, std::optional<Address> management);
+
+[[nodiscard]] inline std::string poller_socket_of(const Config &config)
+{
+	return config.paths.run + "/dataplane.sock";
+}
 
 // The port that flows leave on: the first one with an outside. There is one unless there is no port.
 [[nodiscard]] const dataplane::PortSpec &outside_port(const DataplaneConfig &config);

@@ -1,8 +1,7 @@
 // The parts of config.yaml that more than one source file reads. Inside this room only.
 #pragma once
 
-#include "daemon/config/config.h"
-#include "daemon/config/config_reader.h"
+#include "daemon/config/section.h"
 
 #include <functional>
 #include <string>
@@ -16,7 +15,8 @@ struct ReadConfig {
 	ConfigReader::Written written;
 };
 // As parse_config.
-[[nodiscard]] Result<ReadConfig> read_all(std::string_view yaml, const ClusterFlags &flags);
+[[nodiscard]] Result<ReadConfig> read_all(std::string_view yaml, const ClusterFlags &flags,
+					  ConfigSections sections);
 
 void read_dataplane(ConfigReader &dataplane, DataplaneConfig &out);
 void read_host_services(ConfigReader &dataplane, DataplaneConfig &out); // after the ports and `ipv6`
@@ -25,8 +25,6 @@ void add_host_service_warnings(Config &config);
 
 // http, metrics, api, storage: everything about who may talk to us and how much.
 void read_listeners(ConfigReader &top, Config &out);
-
-void read_dns(ConfigReader &top, Config &config); // after its fabrics
 
 // cluster and integration. Whether this node is a member, and of what, is settled when everything else is
 // read: it takes the flags and the paths of `out`. Fails with the name of the key or flag at fault.
@@ -43,15 +41,9 @@ void read_idle_sections(ConfigReader &top);
 [[nodiscard]] std::vector<std::string> idle_warnings(const ConfigReader::Written &written);
 
 // An absolute path without a trailing slash.
-void read_path(ConfigReader &section, std::string_view key, std::string &out);
 [[nodiscard]] Result<std::string> parse_path(const std::string &written);
 
 // Fails when `written` cannot be the name of a network interface.
 [[nodiscard]] Result<> read_interface(const std::string &written, std::string &out);
-
-[[nodiscard]] inline tl::unexpected<Error> refuse(std::string what)
-{
-	return fail(ErrorKind::invalid_argument, std::move(what));
-}
 
 } // namespace neuwerk::daemon
