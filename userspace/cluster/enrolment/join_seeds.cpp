@@ -1,23 +1,17 @@
-// Seeds from the configuration and from DNS, over glibc's resolver.
+// Expands the configured seeds into addresses.
 #include "cluster/enrolment/join_seeds.h"
 
 #include "base/node_endpoint.h"
 #include "base/text.h"
 
-#include <arpa/nameser.h>
-#include <netdb.h>
-#include <resolv.h>
-
 #include <algorithm>
-#include <array>
 #include <tuple>
 
 namespace neuwerk::cluster {
 
 namespace {
 
-constexpr std::size_t answer_limit_bytes = 65'535; // RFC 1035 §4.2.2
-constexpr int fixed_bytes = 6;                     // priority, weight and port of RFC 2782
+constexpr std::chrono::seconds lookup_timeout{3}; // The retry takes twice as long.
 
 bool is_service(std::string_view name)
 {
@@ -47,58 +41,10 @@ std::string address_of(const ServiceTarget &target)
 
 } // namespace
 
-Result<std::vector<ServiceTarget>> read_service_answer(std::string_view message)
-{
-	const auto malformed = [] {
-		return fail(ErrorKind::invalid_argument, "DNS answer: it is malformed");
-	};
-	const auto *bytes = reinterpret_cast<const unsigned char *>(message.data());
-	ns_msg parsed{};
-	if (ns_initparse(bytes, static_cast<int>(message.size()), &parsed) != 0)
-		return malformed();
-	std::vector<ServiceTarget> targets;
-	for (int i = 0; i < ns_msg_count(parsed, ns_s_an); i++) {
-		ns_rr record{};
-		if (ns_parserr(&parsed, ns_s_an, i, &record) != 0)
-			return malformed();
-		if (ns_rr_type(record) != ns_t_srv) // an alias on the way
-			continue;
-		const unsigned char *data = ns_rr_rdata(record);
-		std::array<char, NS_MAXDNAME> host{};
-		if (ns_rr_rdlen(record) <= fixed_bytes ||
-		    ns_name_uncompress(ns_msg_base(parsed), ns_msg_end(parsed), data + fixed_bytes,
-				       host.data(), host.size()) < 0)
-			return malformed();
-		if (host[0] == '\0' || std::string_view(host.data()) == ".")
-			continue;
-		targets.push_back({host.data(), static_cast<std::uint16_t>(ns_get16(data + 4)),
-				   static_cast<std::uint16_t>(ns_get16(data)),
-				   static_cast<std::uint16_t>(ns_get16(data + 2))});
-	}
-	if (targets.empty())
-		return fail(ErrorKind::not_found, "DNS answer: it names no server");
-	return targets;
-}
-
 Result<std::vector<ServiceTarget>> look_up_service(const std::string &name)
 {
-	struct __res_state resolver {};
-	if (res_ninit(&resolver) != 0)
-		return fail(ErrorKind::unavailable, "DNS: the resolver's configuration cannot be read");
-	std::string answer(answer_limit_bytes, '\0');
-	const int count =
-		res_nquery(&resolver, name.c_str(), ns_c_in, ns_t_srv,
-			   reinterpret_cast<unsigned char *>(answer.data()), static_cast<int>(answer.size()));
-	const int cause = resolver.res_h_errno;
-	res_nclose(&resolver);
-	if (count < 0)
-		return fail(cause == TRY_AGAIN ? ErrorKind::unavailable : ErrorKind::not_found,
-			    text("DNS: SRV ", name, ": ", hstrerror(cause)));
-	auto targets =
-		read_service_answer(std::string_view(answer).substr(0, static_cast<std::size_t>(count)));
-	if (!targets)
-		return fail(targets.error().kind, text("DNS: SRV ", name, ": ", targets.error().what));
-	return targets;
+	return resolver::Resolver{.attempt_timeout = lookup_timeout, .searches_services = false}.servers_of(
+		name);
 }
 
 Result<std::vector<std::string>> unfold_seeds(const std::vector<std::string> &configured,

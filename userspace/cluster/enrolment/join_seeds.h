@@ -3,6 +3,7 @@
 
 #include "base/result.h"
 #include "cluster/pki/pki.h"
+#include "resolver/resolver.h"
 
 #include <chrono>
 #include <cstdint>
@@ -17,16 +18,8 @@ namespace neuwerk::cluster {
 inline constexpr std::uint16_t default_join_port = 9601;
 inline constexpr std::size_t seed_limit_count = 64; // after DNS
 
-struct ServiceTarget {
-	std::string host;
-	std::uint16_t port;
-	std::uint16_t priority; // lower first
-	std::uint16_t weight;   // higher first; no lottery: a joiner asks all of them anyway
-};
+using resolver::ServiceTarget;
 
-// The answers of one DNS message (RFC 1035 §4) to a question for SRV. Fails with not_found: it has none, or
-// the service is decidedly not there (target "."); with invalid_argument: it is malformed.
-[[nodiscard]] Result<std::vector<ServiceTarget>> read_service_answer(std::string_view message);
 // Asks the system's resolver. Fails with unavailable or not_found.
 [[nodiscard]] Result<std::vector<ServiceTarget>> look_up_service(const std::string &name);
 

@@ -1,22 +1,33 @@
-// The adapter of c-ares: a channel for each question, so that resolv.conf is read anew.
-#include "daemon/gossip/resolver.h"
+// Wraps c-ares. Each lookup has its own channel, so that changes of resolv.conf take effect.
+#include "resolver/resolver.h"
 
+#include "base/address.h"
 #include "base/text.h"
 
 #include <ares.h>
 #include <arpa/nameser.h>
 #include <poll.h>
 
-namespace neuwerk::daemon {
+namespace neuwerk::resolver {
 
 namespace {
 
-constexpr int attempt_limit_ms = 1000, attempt_count = 2, poll_period_ms = 50;
+constexpr int attempt_count = 2, poll_period_ms = 50;
 
 template <typename Item>
 struct Pending {
 	std::optional<int> status;
 	std::vector<Item> items;
+
+	Result<std::vector<Item>> result(std::string_view name) &&
+	{
+		if (!items.empty())
+			return std::move(items);
+		const int cause = status == ARES_SUCCESS ? ARES_ENODATA : status.value_or(ARES_ECANCELLED);
+		return fail(cause == ARES_ENODATA || cause == ARES_ENOTFOUND ? ErrorKind::not_found
+									     : ErrorKind::unavailable,
+			    text("DNS: ", name, ": ", ares_strerror(cause)));
+	}
 };
 
 void drive(ares_channel channel)
@@ -36,12 +47,11 @@ void drive(ares_channel channel)
 }
 
 template <typename Item>
-Result<std::vector<Item>> ask(const Resolver &resolver, const std::string &name,
-			      void (*begin)(ares_channel, const char *, Pending<Item> *))
+Result<std::vector<Item>> look_up(const Resolver &resolver, const std::string &name, const auto &begin)
 {
 	Pending<Item> pending;
 	ares_options options{};
-	options.timeout = attempt_limit_ms;
+	options.timeout = static_cast<int>(resolver.attempt_timeout.count());
 	options.tries = attempt_count;
 	ares_channel channel = nullptr;
 	if (const int status = ares_init_options(&channel, &options, ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES);
@@ -53,13 +63,7 @@ Result<std::vector<Item>> ask(const Resolver &resolver, const std::string &name,
 	while (!pending.status && !resolver.stop.stop_requested())
 		drive(channel);
 	ares_destroy(channel);
-	if (pending.items.empty())
-		return fail(ErrorKind::unavailable,
-			    text("DNS: ", name, ": ",
-				 ares_strerror(pending.status == ARES_SUCCESS
-						       ? ARES_ENODATA
-						       : pending.status.value_or(ARES_ECANCELLED))));
-	return std::move(pending.items);
+	return std::move(pending).result(name);
 }
 
 void take_addresses(void *context, int status, int, ares_addrinfo *answer)
@@ -74,15 +78,22 @@ void take_addresses(void *context, int status, int, ares_addrinfo *answer)
 	ares_freeaddrinfo(answer);
 }
 
-void take_servers(void *context, int status, int, unsigned char *message, int bytes)
+Pending<ServiceTarget> parse_servers(const unsigned char *message, int bytes)
 {
-	auto &pending = *static_cast<Pending<FabricAddress> *>(context);
 	ares_srv_reply *first = nullptr;
-	pending.status = status == ARES_SUCCESS ? ares_parse_srv_reply(message, bytes, &first) : status;
+	Pending<ServiceTarget> parsed{ares_parse_srv_reply(message, bytes, &first), {}};
 	for (const ares_srv_reply *server = first; server; server = server->next)
 		if (server->host[0] != '\0' && server->port != 0)
-			pending.items.push_back({server->host, server->port});
+			parsed.items.push_back(
+				{server->host, server->port, server->priority, server->weight});
 	ares_free_data(first);
+	return parsed;
+}
+
+void take_servers(void *context, int status, int, unsigned char *message, int bytes)
+{
+	*static_cast<Pending<ServiceTarget> *>(context) =
+		status == ARES_SUCCESS ? parse_servers(message, bytes) : Pending<ServiceTarget>{status, {}};
 }
 
 } // namespace
@@ -91,19 +102,28 @@ Result<std::vector<Address>> Resolver::addresses_of(const std::string &host) con
 {
 	if (const auto address = parse_address(host))
 		return std::vector{*address};
-	return ask<Address>(
+	return look_up<Address>(
 		*this, host, [](ares_channel channel, const char *name, Pending<Address> *pending) {
 			const ares_addrinfo_hints hints{ARES_AI_NOSORT, AF_UNSPEC, SOCK_STREAM, 0};
 			ares_getaddrinfo(channel, name, nullptr, &hints, take_addresses, pending);
 		});
 }
 
-Result<std::vector<FabricAddress>> Resolver::servers_of(const std::string &service) const
+Result<std::vector<ServiceTarget>> Resolver::servers_of(const std::string &service) const
 {
-	return ask<FabricAddress>(
-		*this, service, [](ares_channel channel, const char *name, Pending<FabricAddress> *pending) {
-			ares_search(channel, name, ns_c_in, ns_t_srv, take_servers, pending);
+	return look_up<ServiceTarget>(
+		*this, service,
+		[this](ares_channel channel, const char *name, Pending<ServiceTarget> *pending) {
+			(searches_services ? ares_search : ares_query)(channel, name, ns_c_in, ns_t_srv,
+								       take_servers, pending);
 		});
 }
 
-} // namespace neuwerk::daemon
+Result<std::vector<ServiceTarget>> read_service_answer(std::string_view message)
+{
+	return parse_servers(reinterpret_cast<const unsigned char *>(message.data()),
+			     static_cast<int>(message.size()))
+		.result("answer");
+}
+
+} // namespace neuwerk::resolver
