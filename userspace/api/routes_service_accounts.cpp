@@ -176,7 +176,7 @@ bool is_revoked_by_event(const Services &services, const TokenMeta &token)
 	subject.sub = token.service_account_id;
 	subject.token_id = token.id;
 	subject.issued_s = parse_time_ms(token.created_at).value_or(0) / 1000;
-	return services.fabrics && !services.fabrics->admit(subject);
+	return services.is_revoked && services.is_revoked(subject);
 }
 
 Response list_tokens(const Services &services, const Call &call)

@@ -1,7 +1,6 @@
 # The gossip fabric: membership, maps and events, without sockets and threads.
 find_package(PkgConfig REQUIRED)
 find_package(Protobuf REQUIRED)
-pkg_check_modules(zstd REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(xxhash REQUIRED IMPORTED_TARGET libxxhash)
 
 # Apart from nw_proto: these messages need no gRPC, and the fuzzer builds without it.
@@ -15,5 +14,6 @@ target_include_directories(nw_fabric_proto SYSTEM PUBLIC ${CMAKE_CURRENT_BINARY_
 target_link_libraries(nw_fabric_proto PUBLIC protobuf::libprotobuf)
 nw_precompiled(nw_fabric_proto nw_headers)
 
-nw_room(fabric LINK nw_base nw_crypto nw_fabric_proto nw_rust PkgConfig::zstd PkgConfig::xxhash)
+nw_room(fabric LINK nw_base nw_crypto nw_fabric_proto nw_rust PkgConfig::xxhash)
 add_subdirectory(sockets)
+add_subdirectory(node)

@@ -11,7 +11,7 @@ namespace neuwerk::daemon {
 
 namespace {
 
-constexpr std::size_t fabric_limit_count = 8, cache_limit_count = 32, never_blocked_limit_count = 1024;
+constexpr std::size_t fabric_limit_count = 8, cache_limit_count = 32;
 
 // False: the file turns fabrics off.
 bool read_feature_flag(ConfigReader &top)
@@ -148,12 +148,6 @@ void read_gossip(ConfigReader &top, Config &config)
 	read_services_on(top, list, out);
 	top.section("secrets",
 		    [&](ConfigReader &secrets) { read_path(secrets, "directory", out.secrets_directory); });
-	top.section("blocks", [&](ConfigReader &blocks) {
-		blocks.scalars("never", never_blocked_limit_count, [&](const std::string &written) {
-			return parse_ipv4_network(written).map(
-				[&](const Network &network) { out.never_blocked.push_back(network); });
-		});
-	});
 	out.fabrics = std::move(list.fabrics);
 	for (FabricConfig &fabric : out.fabrics)
 		settle(fabric, config);

@@ -49,7 +49,6 @@ struct GossipConfig {
 	std::string node_name;      // empty: the host's
 	std::string zone;
 	std::string secrets_directory = "/etc/neuwerk/secrets";
-	std::vector<Network> never_blocked;
 };
 
 // NAME of "<secrets.NAME>"; nullopt: it is no reference.

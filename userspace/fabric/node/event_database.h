@@ -1,0 +1,43 @@
+// Stores the signed events of the last day and all current restrictions in events.db.
+#pragma once
+
+#include "fabric/node/restrictions.h"
+#include "storage/storage.h"
+
+namespace neuwerk::daemon {
+
+// Use it from one thread at a time. The first write creates the file. A corrupt file is renamed.
+class EventDatabase {
+public:
+	struct Batch {
+		std::vector<std::pair<std::string, fabric::Event>> events; // with the name of their fabric
+		std::map<std::pair<std::string, std::string>, Restriction> restrictions;
+
+		[[nodiscard]] bool is_empty() const
+		{
+			return events.empty() && restrictions.empty();
+		}
+	};
+	static constexpr int format = 1;
+	static constexpr std::int64_t event_limit_count = 10'000; // of a fabric, guarded and others each
+
+	explicit EventDatabase(const std::string &directory) : options_{.path = directory + "/events.db"} {}
+
+	[[nodiscard]] bool exists() const;
+	// The batch is durable when it returns. It also deletes the rows that have expired at `now_ms`.
+	[[nodiscard]] Result<> write(const Batch &batch, std::int64_t now_ms);
+	[[nodiscard]] Result<std::vector<Restriction>> restrictions(std::int64_t now_ms);
+	[[nodiscard]] Result<std::vector<std::string>> records(const std::string &fabric,
+							       std::int64_t now_ms); // the oldest first
+
+private:
+	[[nodiscard]] Result<> open();
+	// Runs `task` with the database open. If the database is corrupt, it retries with a new one.
+	[[nodiscard]] Result<> with_database(std::int64_t now_ms,
+					     const std::function<Result<>(storage::Database &)> &task);
+
+	storage::Options options_;
+	std::optional<storage::Database> database_;
+};
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,82 @@
+// Runs this node in its fabrics, and offers events, replicated maps and direct messages to later components.
+//
+// A later component registers its topics, maps and handlers in its constructor. Its callbacks can run before
+// its start() and after its stop(), but they end before any component is destroyed.
+#pragma once
+
+#include "component/component.h"
+#include "fabric/node/caches.h"
+#include "fabric/node/events.h"
+#include "fabric/node/fabric_status.h"
+#include "fabric/node/key_rotation.h"
+#include "fabric/node/request_router.h"
+
+namespace neuwerk::daemon {
+
+class ClusterNode;
+struct Context;
+
+class FabricNode final : public Component {
+public:
+	using Dependencies = Needs<ClusterNode>;
+
+	FabricNode(Context &context, ClusterNode &cluster);
+
+	[[nodiscard]] Result<> start(Phase phase) override;
+	void stop() override;
+	void add_routes(api::Routes &routes, api::Services &services) override;
+	void add_checks(Checks &checks) const override;
+	void add_metrics(MetricsPage &page) const override;
+	void add_support_files(std::vector<SupportFile> &files) override;
+
+	// The remaining functions are safe from every thread.
+
+	[[nodiscard]] bool has_any() const; // A fabric is configured.
+	// Fails with unavailable before the phase `connect`.
+	[[nodiscard]] Result<> check_connected() const;
+	[[nodiscard]] FabricStatus status() const;
+
+	// Returns the routing hooks for an API listener.
+	[[nodiscard]] api::StateRouting routing();
+	// Lets `server` handle the requests that other members route here. The server must outlive stop().
+	void serve_routed(api::Server &server);
+	// Ends all current and future waits for other members, so that the listeners can close.
+	void cancel_requests();
+
+	[[nodiscard]] Links &links()
+	{
+		return links_;
+	}
+	[[nodiscard]] DirectMessages &messages()
+	{
+		return messages_;
+	}
+	[[nodiscard]] EventLog &event_log()
+	{
+		return event_log_;
+	}
+	[[nodiscard]] FabricEvents &events()
+	{
+		return events_;
+	}
+	[[nodiscard]] RequestRouter &router()
+	{
+		return router_;
+	}
+
+private:
+	void connect();
+
+	Context &context_;
+	ClusterNode &cluster_;
+	const std::string directory_;
+	Links links_;
+	DirectMessages messages_;
+	EventLog event_log_;
+	FabricEvents events_;
+	Caches caches_;
+	KeyRotation key_rotation_;
+	RequestRouter router_;
+};
+
+} // namespace neuwerk::daemon

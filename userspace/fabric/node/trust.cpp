@@ -1,0 +1,71 @@
+// A member's record carries a warrant: its signer's signature over its node key.
+#include "fabric/node/trust.h"
+
+#include "base/text.h"
+#include "crypto/seal.h"
+
+#include <algorithm>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+constexpr std::size_t short_key_bytes = 4, seed_bytes = 32;
+constexpr std::string_view warrant_label = "neuwerk fabric 1 warrant";
+
+} // namespace
+
+crypto::SigningKey signer_of(const crypto::SealingKey &sealing)
+{
+	return crypto::derive_signing_key(
+		crypto::hkdf_sha256("", sealing.secret, "neuwerk fabric 1 signer", seed_bytes));
+}
+
+v1::gossip::About about_of(const fabric::Member &member)
+{
+	v1::gossip::About about;
+	return about.ParseFromString(member.about) ? about : v1::gossip::About();
+}
+
+Trust::Trust(crypto::SigningKey own, const FabricConfig &config)
+    : own_(std::move(own)), accepted_(config.signers), accepts_all_(config.accepts_all_signers)
+{
+	accepted_.push_back(own_.public_key);
+}
+
+std::string Trust::about(std::string_view node_public_key, std::string_view node_id) const
+{
+	v1::gossip::About about;
+	about.set_signer(own_.public_key);
+	about.set_warrant(crypto::sign(own_.private_pkcs8, text(warrant_label, node_public_key)).value());
+	for (const std::string &signer : accepted_)
+		about.mutable_accepted()->append(signer, 0, short_key_bytes);
+	about.set_accepts_all(accepts_all_);
+	about.set_blocks_ipv6(true);
+	about.set_node_id(std::string(node_id));
+	return about.SerializeAsString();
+}
+
+bool Trust::accepts(std::string_view signer) const
+{
+	return accepts_all_ || std::ranges::count(accepted_, signer) != 0;
+}
+
+bool Trust::trusts(const fabric::Member &member) const
+{
+	const auto about = about_of(member);
+	return accepts(member.public_key) ||
+	       (accepts(about.signer()) &&
+		crypto::verify(about.signer(), text(warrant_label, member.public_key), about.warrant()));
+}
+
+bool Trust::is_accepted_by(const fabric::Member &member) const
+{
+	const auto about = about_of(member);
+	for (std::size_t at = 0; at < about.accepted().size(); at += short_key_bytes)
+		if (about.accepted().compare(at, short_key_bytes, own_.public_key, 0, short_key_bytes) == 0)
+			return true;
+	return about.accepts_all();
+}
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,201 @@
+// Creates, finds and ends stored sessions.
+#include "sessions/authenticator.h"
+
+#include "base/text.h"
+#include "crypto/seal.h"
+#include "fabric/keys.h"
+#include "sessions/revocation_kinds.h"
+
+#include <charconv>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::string_view session_map = "sessions";
+// A cookie consists of this prefix, the id of the node that created it, a dot and a secret. A node has the
+// same id in all fabrics, unless its configuration names several node keys.
+constexpr std::string_view session_mark = "s1.";
+constexpr std::size_t secret_bytes = 32, nonce_bytes = 12;
+constexpr Duration fetch_timeout = 1s;
+constexpr std::size_t fetching_limit_count = 16, asked_peer_count = 2;
+
+std::optional<fabric::NodeId> owner_of(std::string_view cookie)
+{
+	fabric::NodeId owner = 0;
+	if (!cookie.starts_with(session_mark) ||
+	    std::from_chars(cookie.begin() + session_mark.size(), cookie.end(), owner, 16).ec != std::errc())
+		return std::nullopt;
+	return owner;
+}
+
+std::string key_in_map(std::string_view cookie)
+{
+	return crypto::to_hex(crypto::sha256(cookie));
+}
+
+// Each key encrypts only one value, so a constant nonce is safe.
+std::string sealing_key_of(std::string_view cookie)
+{
+	return crypto::hkdf_sha256("", cookie, "neuwerk fabric 1 session", secret_bytes);
+}
+
+std::string_view presented_by(const api::Request &request)
+{
+	return identity::presented_token({request.header("authorization"), request.header("cookie")})
+		.value_or("");
+}
+
+tl::unexpected<Error> no_session()
+{
+	return fail(ErrorKind::unauthenticated, "session ended");
+}
+
+DirectMessages::Response handle_lookup(Link &link, fabric::NodeId, const DirectMessages::Message &message)
+{
+	return DirectMessages::response_of(
+		link.call([&](fabric::Fabric &own) { return own.get(session_map, message.session()); }));
+}
+
+} // namespace
+
+Authenticator::Authenticator(const GossipConfig &config, Links &links, DirectMessages &messages,
+			     EventLog &log, FabricEvents &events)
+    : config_(config), links_(links), messages_(messages), log_(log), events_(events)
+{
+	links.add_map(config.session_fabric, {.name = std::string(session_map), .is_secret = true});
+	messages.add_handler(DirectMessages::Message::kSession, handle_lookup);
+}
+
+Result<identity::Subject> Authenticator::authenticate(identity::Identity &identity,
+						      const identity::Credentials &credentials)
+{
+	const std::string_view presented =
+		config_.session_fabric.empty() ? "" : identity::presented_token(credentials).value_or("");
+	const auto by_token = [&](const std::string &token) {
+		return identity.authenticate({"Bearer " + token, std::nullopt});
+	};
+	auto subject = owner_of(presented) ? token_of(presented).and_then(by_token)
+					   : identity.authenticate(credentials);
+	if (const auto admitted = subject ? admit(*subject) : Result<>(); !admitted)
+		return tl::unexpected(admitted.error());
+	return subject;
+}
+
+Result<> Authenticator::admit(const identity::Subject &subject) const
+{
+	links_.await_catching_up();
+	const std::int64_t now_ms = log_.now_ms();
+	return log_.read([&](const Restrictions &all) -> Result<> {
+		if (all.find_active(topic::token, subject.token_id, now_ms))
+			return fail(ErrorKind::unauthenticated, "token revoked");
+		if (const Restriction *user = all.find_active(topic::user, subject.sub, now_ms);
+		    user && subject.issued_s <= user->since_ms / 1000)
+			return fail(ErrorKind::unauthenticated, "user disabled");
+		return {};
+	});
+}
+
+std::string Authenticator::begin_session(const std::string &token, const identity::Subject &subject)
+{
+	const auto service = links_.find(config_.session_fabric).and_then(&Link::service);
+	if (!service) // A token is valid on every node, so a fabric that is down locks no user out.
+		return token;
+	const std::int64_t left_ms =
+		subject.expires_s ? *subject.expires_s * 1000 - log_.now_ms() : retention_ms;
+	const std::chrono::milliseconds lifetime(std::clamp<std::int64_t>(left_ms, 1, retention_ms));
+	return (*service)->call([&](fabric::Fabric &own) -> std::string {
+		std::string cookie = text(session_mark, fabric::name_of_node(own.status().node), '.',
+					  crypto::to_base64url(crypto::random_bytes(secret_bytes)));
+		const std::string sealed =
+			crypto::aead_seal(sealing_key_of(cookie), std::string(nonce_bytes, '\0'), "", token);
+		if (!own.put(session_map, key_in_map(cookie), sealed, lifetime))
+			return token;
+		own.push(); // this node may die as soon as it has answered
+		return cookie;
+	});
+}
+
+Result<> Authenticator::end_session(const api::Request &request)
+{
+	const std::string_view cookie =
+		identity::presented_token({std::nullopt, request.header("cookie")}).value_or("");
+	if (config_.session_fabric.empty() || !owner_of(cookie))
+		return {};
+	if (const auto token = token_of(cookie); !token)
+		return token.error().kind == ErrorKind::unauthenticated ? Result<>()
+									: tl::unexpected(token.error());
+	const std::string key = key_in_map(cookie);
+	auto erased = links_.call(config_.session_fabric,
+				  [&](fabric::Fabric &own) { return own.erase(session_map, key); });
+	if (!events_.broadcast({{std::string(topic::session), key, 0, log_.now_ms()}},
+			       config_.session_fabric))
+		return erased;
+	(void)log_.flush();
+	return {};
+}
+
+Result<std::string> Authenticator::token_of(std::string_view session)
+{
+	links_.await_catching_up();
+	const std::string key = key_in_map(session);
+	if (log_.read([&](const Restrictions &all) { return all.find(topic::session, key) != nullptr; }))
+		return no_session();
+	auto sealed = links_.call(config_.session_fabric,
+				  [&](fabric::Fabric &own) { return own.get(session_map, key); });
+	if (!sealed && sealed.error().kind == ErrorKind::not_found)
+		sealed = fetch(key, owner_of(session).value_or(0));
+	else if (!sealed) // This node is not a member, so the caller must log in again.
+		return no_session();
+	if (!sealed)
+		return sealed;
+	const auto token =
+		crypto::aead_open(sealing_key_of(session), std::string(nonce_bytes, '\0'), "", *sealed);
+	return token ? Result<std::string>(*token) : no_session();
+}
+
+// Queries the session's owner and two other members, preferably in this zone.
+Result<std::string> Authenticator::fetch(const std::string &key, fabric::NodeId owner)
+{
+	const auto link = links_.find(config_.session_fabric);
+	if (!link)
+		return no_session();
+	std::vector<fabric::Member> members = (*link)->members();
+	if (!members.empty())
+		members.erase(members.begin());
+	std::erase_if(members, [](const fabric::Member &member) {
+		return member.state != fabric::MemberState::alive;
+	});
+	const std::size_t lot = std::hash<std::string>()(key);
+	std::ranges::sort(members, {}, [&](const fabric::Member &member) {
+		return std::tuple(member.node != owner, member.zone != config_.zone, member.node ^ lot);
+	});
+	std::vector<fabric::NodeId> asked;
+	for (const fabric::Member &member : members)
+		if (asked.size() < 1 + asked_peer_count)
+			asked.push_back(member.node);
+	v1::gossip::Direct message;
+	message.set_session(key);
+	const bool has_room = fetching_count_++ < fetching_limit_count;
+	const auto answers = has_room ? messages_.request(**link, asked, message, fetch_timeout,
+							  DirectMessages::Until::first_success)
+				      : DirectMessages::Responses();
+	fetching_count_--;
+	for (const auto &answer : answers)
+		if (answer && answer->status() == 200)
+			return answer->body();
+	return has_room ? no_session()
+			: fail(ErrorKind::unavailable, "too many sessions are being looked for: try again");
+}
+
+std::optional<fabric::NodeId> Authenticator::owner_of_missing_session(const api::Request &request) const
+{
+	const std::string_view cookie = presented_by(request);
+	const auto owner = owner_of(cookie);
+	const auto get = [&](fabric::Fabric &own) { return own.get(session_map, key_in_map(cookie)); };
+	return owner && !links_.call(config_.session_fabric, get) ? owner : std::nullopt;
+}
+
+} // namespace neuwerk::daemon

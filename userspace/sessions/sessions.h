@@ -1,0 +1,36 @@
+// Authenticates API requests with tokens and stored sessions, and enforces revocations.
+#pragma once
+
+#include "fabric/node/fabric_node.h"
+#include "sessions/authenticator.h"
+#include "sessions/revocations.h"
+
+namespace neuwerk::daemon {
+
+class Sessions final : public Component {
+public:
+	using Dependencies = Needs<ClusterNode, FabricNode>;
+
+	Sessions(Context &context, ClusterNode &cluster, FabricNode &fabric);
+
+	[[nodiscard]] Result<> start(Phase phase) override;
+	void stop() override;
+	void add_routes(api::Routes &routes, api::Services &services) override; // also sets is_revoked
+
+	// Safe from every thread after the phase `connect`.
+	[[nodiscard]] Result<identity::Subject> authenticate(const identity::Credentials &credentials);
+
+private:
+	[[nodiscard]] Result<> replace_token_by_id(EventRequest &request) const;
+	void await_commit(EmittedEvent &event);
+	void announce_revoked(const std::vector<state::Change> &tokens);
+
+	Context &context_;
+	ClusterNode &cluster_;
+	FabricNode &fabric_;
+	Revocations revocations_;
+	Authenticator authenticator_;
+	std::shared_ptr<state::Store::Watch> token_watch_;
+};
+
+} // namespace neuwerk::daemon
