@@ -1,8 +1,7 @@
 // Routing rules over netlink.
 #include "daemon/host/forwarding.h"
 
-#include "base/files.h"
-#include "daemon/host/netlink_request.h"
+#include "netlink/tables.h"
 
 #include <linux/fib_rules.h>
 
@@ -22,57 +21,39 @@ struct Rule {
 constexpr std::array<std::uint8_t, 2> families = {AF_INET, AF_INET6};
 constexpr std::array<Rule, 2> rules = {{{1001, FR_ACT_TO_TBL, RT_TABLE_LOCAL}, {1002, FR_ACT_BLACKHOLE, 0}}};
 
-// 0 or the kernel's error number.
-Result<int> change_rule(std::uint16_t type, std::uint16_t flags, std::uint8_t family, const Rule &rule)
+// Returns whether any rule changed. The kernel reports `unchanged_error` if there is nothing to do.
+Result<bool> change_rules(std::uint16_t type, std::uint16_t flags, int unchanged_error)
 {
-	netlink::Request request(type, static_cast<std::uint16_t>(NLM_F_ACK | flags));
-	auto &body = request.body<fib_rule_hdr>();
-	body.family = family;
-	body.action = rule.action;
-	body.table = rule.table;
-	body.flags = FIB_RULE_INVERT;
-	mnl_attr_put_u32(request.header(), FRA_PRIORITY, rule.priority);
-	mnl_attr_put_strz(request.header(), FRA_IIFNAME, "lo");
-	// The kernel's: systemd-networkd removes what it takes for other people's.
-	mnl_attr_put_u8(request.header(), FRA_PROTOCOL, RTPROT_KERNEL);
-	return netlink::ask(request, nullptr, nullptr);
-}
-
-bool is_unsupported(int error)
-{
-	return error == EOPNOTSUPP || error == EAFNOSUPPORT;
+	bool is_changed = false;
+	for (const std::uint8_t family : families)
+		for (const Rule &rule : rules) {
+			const fib_rule_hdr body{.family = family,
+						.table = rule.table,
+						.action = rule.action,
+						.flags = FIB_RULE_INVERT};
+			netlink::Request request(type, flags, body);
+			request.put(FRA_PRIORITY, rule.priority).put(FRA_IIFNAME, "lo");
+			// systemd-networkd removes foreign rules unless they are marked as the kernel's.
+			request.put(FRA_PROTOCOL, std::uint8_t{RTPROT_KERNEL});
+			auto changed = netlink::change(request, {unchanged_error, EOPNOTSUPP, EAFNOSUPPORT},
+						       "netlink", "routing rule against forwarding");
+			if (!changed)
+				return changed;
+			is_changed |= *changed;
+		}
+	return is_changed;
 }
 
 } // namespace
 
 Result<> close_forwarding()
 {
-	for (const std::uint8_t family : families)
-		for (const Rule &rule : rules) {
-			const auto error = change_rule(RTM_NEWRULE, NLM_F_CREATE | NLM_F_EXCL, family, rule);
-			if (!error)
-				return tl::unexpected(error.error());
-			if (*error != 0 && *error != EEXIST && !is_unsupported(*error))
-				return tl::unexpected(
-					system_error("netlink", "routing rule against forwarding", *error));
-		}
-	return {};
+	return change_rules(RTM_NEWRULE, NLM_F_CREATE | NLM_F_EXCL, EEXIST).map([](bool) {});
 }
 
 Result<bool> open_forwarding()
 {
-	bool had_any = false;
-	for (const std::uint8_t family : families)
-		for (const Rule &rule : rules) {
-			const auto error = change_rule(RTM_DELRULE, 0, family, rule);
-			if (!error)
-				return tl::unexpected(error.error());
-			if (*error != 0 && *error != ENOENT && !is_unsupported(*error))
-				return tl::unexpected(
-					system_error("netlink", "routing rule against forwarding", *error));
-			had_any |= *error == 0;
-		}
-	return had_any;
+	return change_rules(RTM_DELRULE, 0, ENOENT);
 }
 
 } // namespace neuwerk::daemon

@@ -1,93 +1,42 @@
-// The kernel's view of network interfaces over libmnl.
+// Reads the state of the data ports from the kernel, and changes their addresses.
 #include "daemon/host/netlink.h"
 
 #include "base/files.h"
 #include "base/text.h"
-#include "daemon/host/netlink_request.h"
 #include "dataplane/nic/attachments.h"
 #include "daemon/host/routes.h"
+#include "netlink/tables.h"
 
-#include <arpa/inet.h>
-#include <linux/if.h>
-#include <linux/if_addr.h>
-#include <linux/if_link.h>
-#include <sys/socket.h>
+#include <net/if.h>
+
+#include <linux/if.h> // It must follow net/if.h.
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
-#include <cstddef>
-#include <cstring>
 
 namespace neuwerk::daemon {
 
 namespace {
 
-using netlink::for_each_attribute;
+constexpr int drain_limit_datagrams = 4096; // The socket stays readable if more are queued.
 
-constexpr int list_attempts = 10;
-
-bool is_attached(const nlattr *xdp)
-{
-	bool attached = false;
-	const auto *payload = static_cast<const char *>(mnl_attr_get_payload(xdp));
-	for_each_attribute(payload, payload + mnl_attr_get_payload_len(xdp), [&](const nlattr *attribute) {
-		if (mnl_attr_get_type(attribute) == IFLA_XDP_ATTACHED)
-			attached = mnl_attr_get_u8(attribute) != XDP_ATTACHED_NONE;
-	});
-	return attached;
-}
-
-int on_link(const nlmsghdr *message, void *data)
-{
-	auto &port = *static_cast<PortFacts *>(data);
-	const auto *link = static_cast<const ifinfomsg *>(mnl_nlmsg_get_payload(message));
-	port.index = static_cast<std::uint32_t>(link->ifi_index);
-	port.up = (link->ifi_flags & IFF_UP) != 0;
-	port.has_carrier = (link->ifi_flags & IFF_LOWER_UP) != 0;
-	for_each_attribute(message, sizeof(*link), [&](const nlattr *attribute) {
-		if (mnl_attr_get_type(attribute) == IFLA_MTU)
-			port.mtu = mnl_attr_get_u32(attribute);
-		if (mnl_attr_get_type(attribute) == IFLA_ADDRESS &&
-		    mnl_attr_get_payload_len(attribute) == port.mac.size())
-			std::memcpy(port.mac.data(), mnl_attr_get_payload(attribute), port.mac.size());
-		if (mnl_attr_get_type(attribute) == IFLA_XDP)
-			port.has_xdp = is_attached(attribute);
-	});
-	return MNL_CB_OK;
-}
-
-struct AddressList {
-	std::uint8_t family;
-	std::uint32_t index;
-	std::vector<PortAddress> &addresses;
-};
-
-int on_address(const nlmsghdr *message, void *data)
-{
-	auto &list = *static_cast<AddressList *>(data);
-	std::optional<Address> own;
-	const auto *entry = static_cast<const ifaddrmsg *>(mnl_nlmsg_get_payload(message));
-	for_each_attribute(message, sizeof(*entry), [&](const nlattr *attribute) {
-		// IFA_LOCAL is ours; IFA_ADDRESS is the peer's on a point-to-point link. Elsewhere IPv6 has
-		// only that.
-		if (mnl_attr_get_type(attribute) == IFA_LOCAL ||
-		    (mnl_attr_get_type(attribute) == IFA_ADDRESS && !own))
-			own = netlink::address_in(attribute);
-	});
-	if (own && entry->ifa_family == list.family && entry->ifa_index == list.index)
-		list.addresses.push_back({*own, entry->ifa_prefixlen, entry->ifa_scope == RT_SCOPE_UNIVERSE});
-	return MNL_CB_OK;
-}
-
-// One question each, however many interfaces and addresses the host has beside ours. What changes between the
-// two is reported by the watch, and the facts are read again.
+// Each request names one interface, so other interfaces cost nothing. AddressWatch reports a change between
+// two requests.
 Result<> read_link(PortFacts &port)
 {
-	netlink::Request request(RTM_GETLINK, NLM_F_ACK);
-	(void)request.body<ifinfomsg>();
-	mnl_attr_put_strz(request.header(), IFLA_IFNAME, port.interface.c_str());
-	const auto error = netlink::ask(request, on_link, &port);
+	const auto parse = [&](const netlink::Message &message) {
+		const auto link = message.body<ifinfomsg>();
+		const auto attributes = message.attributes<ifinfomsg>();
+		const netlink::Attributes xdp{attributes.payload(IFLA_XDP)};
+		port.index = static_cast<std::uint32_t>(link.ifi_index);
+		port.up = (link.ifi_flags & IFF_UP) != 0;
+		port.has_carrier = (link.ifi_flags & IFF_LOWER_UP) != 0;
+		port.mtu = attributes.u32(IFLA_MTU);
+		port.mac = attributes.get<netlink::Mac>(IFLA_ADDRESS).value_or(port.mac);
+		port.has_xdp = xdp.get<std::uint8_t>(IFLA_XDP_ATTACHED).value_or(XDP_ATTACHED_NONE) !=
+			       XDP_ATTACHED_NONE;
+	};
+	const auto error = netlink::ask(netlink::link_request(RTM_GETLINK, port.interface), parse);
 	if (!error)
 		return tl::unexpected(error.error());
 	if (*error != 0 && *error != ENODEV && *error != ERANGE) // ERANGE: longer than any name can be
@@ -96,48 +45,23 @@ Result<> read_link(PortFacts &port)
 	return {};
 }
 
-// A list that changed while the kernel wrote it (EINTR) is asked for again.
 Result<> read_addresses(PortFacts &port, std::uint8_t family)
 {
-	AddressList list{family, port.index, family == AF_INET ? port.addresses : port.ipv6_addresses};
-	for (int left = list_attempts;; left--) {
-		list.addresses.clear();
-		netlink::Request request(RTM_GETADDR, NLM_F_DUMP);
-		auto &body = request.body<ifaddrmsg>();
-		body.ifa_family = family;
-		body.ifa_index = port.index;
-		const auto error = netlink::ask(request, on_address, &list, true);
-		if (!error)
-			return tl::unexpected(error.error());
-		if (*error == 0 || *error == ENODEV)
-			return {};
-		if (*error != EINTR || left == 0)
-			return tl::unexpected(system_error("netlink: addresses of", port.interface, *error));
-	}
-}
-
-int on_route(const nlmsghdr *message, void *data)
-{
-	const auto *route = static_cast<const rtmsg *>(mnl_nlmsg_get_payload(message));
-	for_each_attribute(message, sizeof(*route), [&](const nlattr *attribute) {
-		if (netlink::is_gateway(attribute) && route->rtm_type == RTN_UNICAST)
-			*static_cast<Address *>(data) = netlink::gateway_in(attribute);
+	auto &addresses = family == AF_INET ? port.addresses : port.ipv6_addresses;
+	return netlink::list_addresses(port.index, family).map([&](const auto &listed) {
+		for (const netlink::InterfaceAddress &each : listed)
+			addresses.push_back({each.address, each.prefix_length, each.is_global});
 	});
-	return MNL_CB_OK;
 }
 
 // Without a route the kernel has an error, and the port no gateway.
 Result<> read_gateway(PortFacts &port, IpFamily family)
 {
-	netlink::Request request(RTM_GETROUTE, NLM_F_ACK);
-	auto &body = request.body<rtmsg>();
-	const Address destination = internet_address(family);
-	body.rtm_family = destination.is_ipv4() ? AF_INET : AF_INET6;
-	body.rtm_dst_len = destination.bit_count();
-	request.put(RTA_DST, destination);
-	mnl_attr_put_u32(request.header(), RTA_OIF, port.index);
-	const auto error =
-		netlink::ask(request, on_route, destination.is_ipv4() ? &port.gateway : &port.ipv6_gateway);
+	const auto request = netlink::route_lookup(internet_address(family)).put(RTA_OIF, port.index);
+	const auto error = netlink::ask(request, [&](const netlink::Message &route) {
+		if (const auto hop = netlink::next_hop_of(route))
+			(family == IpFamily::ipv4 ? port.gateway : port.ipv6_gateway) = hop->gateway;
+	});
 	return error ? Result<>{} : tl::unexpected(error.error());
 }
 
@@ -171,18 +95,14 @@ Result<> read_routes(PortFacts &port, bool with_ipv6)
 	return {};
 }
 
-Result<int> change_host_address(std::uint16_t type, std::uint16_t flags, std::uint32_t interface_index,
-				Address address)
+netlink::Request address_request(std::uint16_t type, std::uint16_t flags, std::uint32_t index,
+				 Address address)
 {
-	netlink::Request request(type, static_cast<std::uint16_t>(NLM_F_ACK | flags));
-	auto &entry = request.body<ifaddrmsg>();
-	entry.ifa_family = AF_INET;
-	entry.ifa_prefixlen = 32;
-	entry.ifa_scope = RT_SCOPE_UNIVERSE;
-	entry.ifa_index = interface_index;
-	request.put(IFA_LOCAL, address);
-	request.put(IFA_ADDRESS, address);
-	return netlink::ask(request, nullptr, nullptr);
+	const ifaddrmsg body{.ifa_family = AF_INET,
+			     .ifa_prefixlen = 32,
+			     .ifa_scope = RT_SCOPE_UNIVERSE,
+			     .ifa_index = index};
+	return netlink::Request(type, flags, body).put(IFA_LOCAL, address).put(IFA_ADDRESS, address);
 }
 
 } // namespace
@@ -213,44 +133,46 @@ Result<Facts> read_facts(const std::vector<std::string> &interfaces, bool with_i
 	return facts;
 }
 
+std::int64_t read_lease_expiry_s(const std::vector<std::string> &interfaces, std::int64_t now_s)
+{
+	std::optional<std::uint32_t> shortest_s;
+	for (const std::string &name : interfaces) {
+		const std::uint32_t index = if_nametoindex(name.c_str());
+		if (index == 0)
+			continue;
+		if (const auto addresses = netlink::list_addresses(index, AF_INET))
+			for (const netlink::InterfaceAddress &each : *addresses)
+				if (each.is_global && each.lifetime_s)
+					shortest_s =
+						std::min(*each.lifetime_s, shortest_s.value_or(UINT32_MAX));
+	}
+	return shortest_s ? now_s + *shortest_s : 0;
+}
+
 Result<> add_host_address(std::uint32_t interface_index, Address address)
 {
-	const auto error =
-		change_host_address(RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, interface_index, address);
-	if (!error)
-		return tl::unexpected(error.error());
-	if (*error != 0 && *error != EEXIST)
-		return tl::unexpected(system_error("add address", format_address(address), *error));
-	return {};
+	const auto request =
+		address_request(RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, interface_index, address);
+	return netlink::change(request, {EEXIST}, "add address", format_address(address)).map([](bool) {});
 }
 
 Result<> remove_host_address(std::uint32_t interface_index, Address address)
 {
-	const auto error = change_host_address(RTM_DELADDR, 0, interface_index, address);
-	if (!error)
-		return tl::unexpected(error.error());
-	if (*error != 0 && *error != EADDRNOTAVAIL && *error != ENODEV)
-		return tl::unexpected(system_error("remove address", format_address(address), *error));
-	return {};
+	const auto request = address_request(RTM_DELADDR, 0, interface_index, address);
+	return netlink::change(request, {EADDRNOTAVAIL, ENODEV}, "remove address", format_address(address))
+		.map([](bool) {});
 }
 
 Result<AddressWatch> AddressWatch::open()
 {
-	Fd watch(socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_ROUTE));
-	sockaddr_nl local{};
-	local.nl_family = AF_NETLINK;
-	local.nl_groups = RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR;
-	if (!watch || bind(watch.get(), reinterpret_cast<const sockaddr *>(&local), sizeof(local)) != 0)
-		return tl::unexpected(system_error("netlink", "watch addresses", errno));
-	return AddressWatch(std::move(watch));
+	return netlink::Socket::open(NETLINK_ROUTE, RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR)
+		.map([](netlink::Socket socket) { return AddressWatch(std::move(socket)); });
 }
 
 void AddressWatch::drain()
 {
-	std::array<char, 32768> buffer;
-	// An overrun (ENOBUFS) loses reports, not changes: the facts are read anew either way.
-	while (recv(socket_.get(), buffer.data(), buffer.size(), 0) > 0 || errno == ENOBUFS || errno == EINTR)
-		;
+	socket_.drain(
+		drain_limit_datagrams); // Lost notifications do no harm: the caller reads everything again.
 }
 
 } // namespace neuwerk::daemon

@@ -17,10 +17,6 @@ namespace neuwerk::dataplane {
 // below a VLAN or macvlan. Not for a veth, which names its peer as its lower interface.
 [[nodiscard]] std::vector<std::string> lower_interfaces(std::uint32_t index);
 
-// Reads or writes a 32-bit attribute of a link, such as IFLA_GRO_MAX_SIZE. A refused write is not reported.
-[[nodiscard]] std::optional<std::uint32_t> link_attribute(const std::string &name, std::uint16_t type);
-void set_link_attribute(const std::string &name, std::uint16_t type, std::uint32_t value);
-
 struct TcFilter {
 	bool is_ingress;
 	std::uint16_t priority;

@@ -4,6 +4,7 @@
 #include "base/fd.h"
 #include "base/text.h"
 #include "dataplane/nic/link_facts.h"
+#include "netlink/tables.h"
 
 #include <linux/ethtool.h>
 #include <linux/sockios.h>
@@ -136,7 +137,8 @@ bool write_value(Device &device, const NicSetting &setting)
 	if (const std::uint16_t attribute = link_attribute_of(setting.name)) {
 		std::uint32_t number = 0;
 		value >> number;
-		set_link_attribute(setting.interface, attribute, number);
+		(void)netlink::ask(
+			netlink::link_request(RTM_SETLINK, setting.interface).put(attribute, number));
 		return true;
 	}
 	if (setting.name != setting_channels)
@@ -160,18 +162,23 @@ void inspect_stacking(Nic &nic)
 			nic.lower_with_lro.push_back(name);
 }
 
-void inspect_big_tcp(Nic &nic)
+} // namespace
+
+std::vector<NicSetting> big_tcp_changes(const Nic &nic)
 {
 	std::vector<std::string> names = nic.lower;
 	names.push_back(nic.name);
-	nic.big_tcp.clear();
+	std::vector<NicSetting> changes;
 	for (const std::string &name : names)
-		for (const char *setting : {setting_gro_ipv4_size, setting_gro_size})
-			if (link_attribute(name, link_attribute_of(setting)) > ip_packet_limit_bytes)
-				nic.big_tcp.push_back({name, setting, text(ip_packet_limit_bytes)});
+		(void)netlink::ask(netlink::link_request(RTM_GETLINK, name), [&](const netlink::Message
+											 &link) {
+			const auto attributes = link.attributes<ifinfomsg>();
+			for (const char *setting : {setting_gro_ipv4_size, setting_gro_size})
+				if (attributes.u32(link_attribute_of(setting)) > ip_packet_limit_bytes)
+					changes.push_back({name, setting, text(ip_packet_limit_bytes)});
+		});
+	return changes;
 }
-
-} // namespace
 
 std::string Channels::value() const
 {
@@ -212,7 +219,6 @@ std::optional<Nic> inspect_nic(const std::string &name, const std::optional<Nic>
 		nic.xdp = xdp_features(index);
 		inspect_stacking(nic);
 	}
-	inspect_big_tcp(nic);
 	return nic;
 }
 
@@ -223,8 +229,14 @@ Result<std::string> read_setting(const std::string &interface, const std::string
 		return fail(ErrorKind::not_found, text("interface ", interface, " does not exist"));
 	if (name == setting_mtu)
 		return text(device.request.ifr_mtu);
-	if (const std::uint16_t attribute = link_attribute_of(name))
-		return text(link_attribute(interface, attribute).value_or(0));
+	if (const std::uint16_t attribute = link_attribute_of(name)) {
+		std::uint32_t value = 0;
+		(void)netlink::ask(netlink::link_request(RTM_GETLINK, interface),
+				   [&](const netlink::Message &link) {
+					   value = link.attributes<ifinfomsg>().u32(attribute);
+				   });
+		return text(value);
+	}
 	if (name != setting_channels)
 		return offload_in(read_features(device), name) == Offload::off ? "off" : "on";
 	const ethtool_channels channels = read_channels(device);

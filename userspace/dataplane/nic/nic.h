@@ -51,15 +51,17 @@ struct Nic {
 	bool is_stacked = false;
 	std::vector<std::string> lower = {}; // those others
 	std::vector<std::string> lower_with_lro =
-		{}; // those of them on which LRO is on and can be turned off
-	// The limits of GRO above 64 KiB (BIG TCP), here and below, each with the value that it needs.
-	std::vector<NicSetting> big_tcp = {};
+		{};                      // those of them on which LRO is on and can be turned off
 	std::string native_failure = {}; // why an earlier attempt at native mode failed
 };
 
 // Returns nothing if the interface does not exist. The driver, `xdp` and the fields after it are expensive to
 // read, so they are copied from `known` if that is the same device with the same MTU.
 [[nodiscard]] std::optional<Nic> inspect_nic(const std::string &name, const std::optional<Nic> &known = {});
+
+// Returns the changes that lower GRO limits above 64 KiB (BIG TCP), on the interface and below it. Generic
+// mode needs them, because the pipeline reads the length of a merged packet from its IP header.
+[[nodiscard]] std::vector<NicSetting> big_tcp_changes(const Nic &nic);
 
 [[nodiscard]] Result<std::string> read_setting(const std::string &interface, const std::string &name);
 // Fails with not_found if the interface is missing. Fails also if the driver keeps the old value.

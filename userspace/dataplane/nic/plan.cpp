@@ -120,10 +120,8 @@ PortPlan plan_port(const Nic &nic, bool is_generic, std::uint32_t separate_limit
 			  "the driver has no multi-buffer XDP; `mode: auto` would keep the MTU");
 	else if (nic.mtu_bytes > NW_MTU_MAX_BYTES)
 		lower_mtu(plan, nic, NW_MTU_MAX_BYTES, "that is the largest supported MTU");
-	if (is_generic) { // The pipeline reads the length of a merged packet from its IP header.
-		std::ranges::copy(nic.big_tcp, std::back_inserter(plan.changes));
+	if (is_generic)
 		return plan;
-	}
 	plan.is_multi_buffer = is_jumbo(nic) && has_multi_buffer(nic);
 	if (nic.vlan == Offload::on)
 		plan.changes.push_back({nic.name, setting_vlan, "off"});

@@ -2,7 +2,6 @@
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(LIBBPF REQUIRED IMPORTED_TARGET libbpf)
 pkg_check_modules(LIBXDP REQUIRED IMPORTED_TARGET libxdp)
-pkg_check_modules(LIBMNL REQUIRED IMPORTED_TARGET libmnl)
 pkg_check_modules(PSX REQUIRED libpsx libcap)
 pkg_check_modules(DPDK REQUIRED libdpdk)
 find_package(CLI11 REQUIRED)
@@ -11,7 +10,7 @@ find_package(CLI11 REQUIRED)
 set_source_files_properties(data_ports.cpp PROPERTIES
 	COMPILE_OPTIONS "${DPDK_CFLAGS};-Wno-deprecated" SKIP_PRECOMPILE_HEADERS ON)
 nw_room(poller
-	LINK nw_base nw_events nw_flows nw_proto PkgConfig::LIBBPF PkgConfig::LIBMNL CLI11::CLI11
+	LINK nw_base nw_events nw_flows nw_maps nw_proto PkgConfig::LIBBPF nw_netlink CLI11::CLI11
 	TEST_LINK nw_flows)
 
 # DPDK statically, and only the parts that we use: the shared build loads every driver it finds at start.

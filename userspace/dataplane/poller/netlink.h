@@ -11,8 +11,6 @@
 #include <memory>
 #include <optional>
 
-struct nlmsghdr;
-
 namespace neuwerk::dataplane {
 
 class Netlink final : public Kernel {
@@ -39,10 +37,7 @@ public:
 
 private:
 	struct Sockets;
-	struct RouteAnswer;
 	explicit Netlink(std::unique_ptr<Sockets> sockets);
-	[[nodiscard]] RouteAnswer ask_route(const Address &destination);
-	[[nodiscard]] bool ask(nlmsghdr *question, int (*read)(const nlmsghdr *, void *), void *data);
 	std::unique_ptr<Sockets> sockets_;
 };
 

@@ -4,7 +4,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "dataplane/nic/attachments.h"
-#include "dataplane/publish/bpf_error.h"
+#include "dataplane/maps/bpf_error.h"
 
 #include <bpf/bpf.h>
 
@@ -94,7 +94,10 @@ void Port::recall_native_failure(const PinnedMaps &maps)
 Result<> Port::change_settings(const PortPlan &plan, bool is_generic)
 {
 	bool is_changed = false;
-	for (const NicSetting &change : plan.changes) {
+	std::vector<NicSetting> changes = plan.changes;
+	if (is_generic)
+		std::ranges::copy(big_tcp_changes(*nic_), std::back_inserter(changes));
+	for (const NicSetting &change : changes) {
 		const bool is_optional = is_generic && change.name == setting_lro;
 		if (is_optional && is_lro_stuck_)
 			continue;
