@@ -7,6 +7,7 @@
 // Node-local: nothing of this is replicated. Safe from every thread. Its owner calls flush() once a second.
 #pragma once
 
+#include "base/broadcast.h"
 #include "base/result.h"
 #include "neuwerk/v1/dataplane.pb.h"
 #include "model/packet.h"
@@ -23,7 +24,7 @@
 namespace neuwerk::observe {
 
 struct Finding {
-	// dns_deny, l4_deny, tls_deny, icmp_deny, auth_sso; ours: nat_exhausted, admission_deny
+	// dns_deny, l4_deny, tls_deny, icmp_deny, auth_sso; ours: nat_exhausted, admission_deny, blocked
 	std::string type;
 	std::string policy_id;
 	std::string source_group;
@@ -136,13 +137,8 @@ public:
 	[[nodiscard]] std::uint64_t transaction_count() const; // since open
 	[[nodiscard]] Result<std::uint64_t> finding_count() const;
 
-	class WiretapFeed { // bounded by feed_limit_count reports; a laggard loses the oldest
-	public:
-		virtual ~WiretapFeed() = default;
-		[[nodiscard]] virtual std::optional<FlowReport> next() = 0; // nullopt: nothing now
-		virtual void on_ready(std::function<void()> wake) = 0;
-	};
-	[[nodiscard]] std::shared_ptr<WiretapFeed> tap(); // listens until the feed is destroyed
+	using WiretapFeed = Broadcast<FlowReport>::Subscription; // keeps the newest feed_limit_count reports
+	[[nodiscard]] std::shared_ptr<WiretapFeed> tap();        // listens until the feed is destroyed
 
 private:
 	struct State;

@@ -1,12 +1,10 @@
-// Flow reports as JSON of spec/http-api §7, and the feeds that they wait in.
+// Builds the JSON flow reports of the wiretap.
 #include "observe/wiretap.h"
 
 #include "base/address.h"
 #include "base/text.h"
 
 #include <boost/json.hpp>
-
-#include <algorithm>
 
 namespace neuwerk::observe {
 
@@ -88,55 +86,17 @@ FlowReport report_of(const Facts &facts, const std::string &node_id, const Wiret
 
 } // namespace
 
-class Wiretap::Feed final : public Observer::WiretapFeed {
-public:
-	std::optional<FlowReport> next() override
-	{
-		const std::scoped_lock lock(mutex_);
-		if (queue_.empty())
-			return std::nullopt;
-		FlowReport report = std::move(queue_.front());
-		queue_.pop_front();
-		return report;
-	}
-	void on_ready(std::function<void()> wake) override
-	{
-		const std::scoped_lock lock(mutex_);
-		wake_ = std::move(wake);
-		if (wake_ && !queue_.empty())
-			wake_();
-	}
-	void push(const FlowReport &report)
-	{
-		const std::scoped_lock lock(mutex_);
-		if (queue_.size() == Observer::feed_limit_count)
-			queue_.pop_front();
-		queue_.push_back(report);
-		if (wake_)
-			wake_();
-	}
-
-private:
-	std::mutex mutex_;
-	std::deque<FlowReport> queue_;
-	std::function<void()> wake_;
-};
-
 std::shared_ptr<Observer::WiretapFeed> Wiretap::tap()
 {
 	const std::scoped_lock lock(mutex_);
-	auto feed = std::make_shared<Feed>();
-	std::erase_if(feeds_, [](const auto &each) { return each.expired(); });
-	if (feeds_.empty())
+	if (!is_tapped())
 		known_.clear();
-	feeds_.push_back(feed);
-	return feed;
+	return feeds_.subscribe();
 }
 
 bool Wiretap::is_tapped() const
 {
-	const std::scoped_lock lock(mutex_);
-	return std::ranges::any_of(feeds_, [](const auto &feed) { return !feed.expired(); });
+	return feeds_.is_read();
 }
 
 void Wiretap::flow_started(const v1::Event &event, std::int64_t now_ms)
@@ -149,7 +109,7 @@ void Wiretap::flow_started(const v1::Event &event, std::int64_t now_ms)
 	const std::string id = flow_id(facts, protocol_of(facts));
 	if (known_.size() < Observer::tapped_limit_count)
 		known_.insert_or_assign(id, Known{.packets = 1, .reported_ms = now_ms});
-	publish(report_of(facts, node_id_, name_of_));
+	feeds_.publish(report_of(facts, node_id_, name_of_));
 }
 
 void Wiretap::flow_ended(const v1::Event &event, std::int64_t now_ms)
@@ -161,7 +121,7 @@ void Wiretap::flow_ended(const v1::Event &event, std::int64_t now_ms)
 		facts.reason = "none";
 	const std::scoped_lock lock(mutex_);
 	known_.erase(flow_id(facts, protocol_of(facts)));
-	publish(report_of(facts, node_id_, name_of_));
+	feeds_.publish(report_of(facts, node_id_, name_of_));
 }
 
 void Wiretap::flow_stands(const v1::Flow &flow, std::int64_t now_ms)
@@ -181,14 +141,7 @@ void Wiretap::flow_stands(const v1::Flow &flow, std::int64_t now_ms)
 	} else {
 		known->second = {.packets = packets, .reported_ms = now_ms};
 	}
-	publish(report_of(facts, node_id_, name_of_));
-}
-
-void Wiretap::publish(const FlowReport &report)
-{
-	for (const auto &each : feeds_)
-		if (const auto feed = each.lock())
-			feed->push(report);
+	feeds_.publish(report_of(facts, node_id_, name_of_));
 }
 
 } // namespace neuwerk::observe

@@ -4,12 +4,10 @@
 
 #include "observe/observe.h"
 
-#include <deque>
 #include <memory>
 #include <mutex>
 #include <string>
 #include <unordered_map>
-#include <vector>
 
 namespace neuwerk::observe {
 
@@ -30,17 +28,15 @@ public:
 	void flow_stands(const v1::Flow &flow, std::int64_t now_ms);
 
 private:
-	class Feed;
 	struct Known {
 		std::uint64_t packets; // both directions, as last reported
 		std::int64_t reported_ms;
 	};
-	void publish(const FlowReport &report);
 
 	const std::string node_id_;
 	const NameOf name_of_;
-	mutable std::mutex mutex_;
-	std::vector<std::weak_ptr<Feed>> feeds_;       // under mutex_
+	Broadcast<FlowReport> feeds_{{Observer::feed_limit_count, Overflow::drop_oldest}};
+	std::mutex mutex_;
 	std::unordered_map<std::string, Known> known_; // by flow id; under mutex_
 };
 

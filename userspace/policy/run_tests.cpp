@@ -2,7 +2,7 @@
 #include "policy/policy.h"
 
 #include "base/text.h"
-#include "model/verdict_name.h"
+#include "model/verdicts.h"
 
 namespace neuwerk::policy {
 
@@ -34,7 +34,7 @@ std::vector<TestResult> run_tests(const model::Policy &policy, const CompiledPol
 		const bool allowed = decision.verdict == NW_VERDICT_forwarded_in_xdp;
 		const bool as_expected = allowed == (test.expect == model::Action::allow);
 		const bool right_rule = !test.rule || names_decider(compiled, decision, *test.rule);
-		const std::string_view verdict = allowed ? "allowed" : model::verdict_names[decision.verdict];
+		const std::string_view verdict = allowed ? "allowed" : model::verdict_name(decision.verdict);
 		std::string what = text(verdict, " by ", decided_by(compiled, decision));
 		if (!as_expected)
 			what = text("expected ", test.expect == model::Action::allow ? "allow" : "deny",

@@ -2,8 +2,8 @@
 #include "daemon/preview/preview.h"
 
 #include "base/address.h"
-#include "model/verdict_name.h"
-#include "names/rules/connection.h"
+#include "model/verdicts.h"
+#include "dns/rules/connection.h"
 
 #include <boost/json.hpp>
 
@@ -55,7 +55,7 @@ json::object object_of(const policy::CompiledPolicy &policy, const nw_decision &
 {
 	return {{"allowed", is_allowed(decision)},
 		{"verdict",
-		 is_allowed(decision) ? std::string_view("allowed") : model::verdict_names[decision.verdict]},
+		 is_allowed(decision) ? std::string_view("allowed") : model::verdict_name(decision.verdict)},
 		{"group", policy.group_name(model::Decider::of(decision))},
 		{"rule", policy.rule_name(model::Decider::of(decision))}};
 }

@@ -1,9 +1,9 @@
 // Records into a batch, and out of it as messages.
 #include "dataplane/events/events.h"
 
-#include "abi/verdict.h"
 #include "base/address.h"
 #include "model/abi_address.h"
+#include "model/verdicts.h"
 #include "path/packet.h"
 
 #include <cstring>
@@ -25,11 +25,6 @@ constexpr const char *reason_names[] = {
 #define NW_REASON_NAME(name) #name,
 	NW_END_REASONS(NW_REASON_NAME)
 #undef NW_REASON_NAME
-};
-constexpr const char *verdict_names[] = {
-#define NW_VERDICT_NAME(name, fate, why) #name,
-	NW_VERDICTS(NW_VERDICT_NAME)
-#undef NW_VERDICT_NAME
 };
 
 template <std::size_t N>
@@ -63,7 +58,7 @@ v1::Event message_of(const EventRecord &record)
 	const nw_event &event = record.event;
 	v1::Event message;
 	message.set_kind(name_of(event_names, event.kind));
-	message.set_verdict(name_of(verdict_names, event.verdict));
+	message.set_verdict(std::string(model::verdict_name(event.verdict)));
 	message.set_generation(event.generation);
 	message.set_group(event.group);
 	message.set_rule(event.rule);
@@ -86,12 +81,24 @@ v1::Event message_of(const EventRecord &record)
 		message.set_bytes_out(record.bytes_out);
 		message.set_bytes_in(record.bytes_in);
 	}
-	message.set_time_ns(event.time_ns);
-	message.set_time(time_of_day(event.time_ns));
 	return message;
 }
 
 } // namespace
+
+v1::Event event_of(const nw_denial &denial)
+{
+	const nw_denial_key &key = denial.key;
+	return message_of({{.source = denial.source,
+			    .destination = key.destination,
+			    .destination_port_be = key.service_port_be,
+			    .generation = key.generation,
+			    .rule = key.rule,
+			    .group = key.group,
+			    .kind = key.kind < NW_EVENT_COUNT ? key.kind : __u8{NW_EVENT_denied},
+			    .verdict = key.verdict,
+			    .protocol = key.protocol}});
+}
 
 void append(v1::EventBatch &batch, const EventRecord &record, const std::string &server_name)
 {
@@ -106,6 +113,8 @@ void unpack(const v1::EventBatch &batch, FlowEvents flow_events, const TakeEvent
 	int name_count = 0;
 	const auto tell = [&](const EventRecord &record, std::uint64_t count) {
 		v1::Event message = message_of(record);
+		message.set_time_ns(record.event.time_ns);
+		message.set_time(time_of_day(record.event.time_ns));
 		message.set_lost(std::exchange(lost, 0));
 		if (record.event.kind == NW_EVENT_name_mismatch && name_count < batch.server_names_size())
 			message.set_server_name(batch.server_names(name_count++));

@@ -4,6 +4,7 @@
 // spells out only what somebody reads.
 #pragma once
 
+#include "abi/denial.h"
 #include "abi/event.h"
 #include "neuwerk/v1/dataplane.pb.h"
 
@@ -28,5 +29,8 @@ enum class FlowEvents {
 };
 using TakeEvent = std::function<void(v1::Event event, std::uint64_t count)>;
 void unpack(const v1::EventBatch &batch, FlowEvents flow_events, const TakeEvent &take);
+
+// Describes the packets that XDP counted in one entry. The event has no time, group name or rule name.
+[[nodiscard]] v1::Event event_of(const nw_denial &denial);
 
 } // namespace neuwerk::dataplane

@@ -1,6 +1,7 @@
 // What comes out of a batch.
 #include "dataplane/events/events.h"
 
+#include "abi/verdict.h"
 #include "base/text.h"
 
 #include <doctest/doctest.h>
@@ -55,4 +56,23 @@ TEST_CASE("flows are told one by one or counted; other events always stand alone
 		      "1 flow_ended tcp rule 1 tcp_fin bytes 9 lost 0",
 		      "1 flow_started tcp rule 2  bytes 0 lost 0",
 	      });
+}
+
+TEST_CASE("a counted denial becomes an event with a port or an ICMP type, and without a time")
+{
+	nw_denial denial{.key = {.rule = 7,
+				 .service_port_be = htons(0x0803),
+				 .kind = NW_EVENT_COUNT,
+				 .verdict = NW_VERDICT_denied_by_rule,
+				 .protocol = IPPROTO_TCP}};
+	const auto line = [&] {
+		const v1::Event event = event_of(denial);
+		return text(event.kind(), ' ', event.verdict(), ' ', event.rule(), ' ',
+			    event.destination_port(), ' ', event.icmp_type(), '/', event.icmp_code(),
+			    event.time());
+	};
+	CHECK(line() == "denied denied_by_rule 7 2051 0/0");
+	denial.key.protocol = IPPROTO_ICMP;
+	denial.key.verdict = 255;
+	CHECK(line() == "denied unknown 7 0 8/3");
 }

@@ -157,7 +157,6 @@ private:
 		while (!stopping_ && !context.IsCancelled())
 			if (subscription->next(batch, stream_patience) && !send(batch))
 				break;
-		sources_.subscribers->unsubscribe(subscription);
 		return grpc::Status::OK;
 	}
 
@@ -199,7 +198,10 @@ private:
 		flow.set_bytes_out(totals_out.bytes);
 		flow.set_packets_in(totals_in.packets);
 		flow.set_bytes_in(totals_in.bytes);
-		flow.set_generation(out.judged_generation);
+		// The generation is too low for a flow that has been idle since an address set changed.
+		const nw_policy_active *active = sources_.memory.active;
+		const std::uint32_t sets_version = active ? nw_load(&active->sets_version) : 0;
+		flow.set_generation(std::max(out.judged_generation, sets_version) - sets_version);
 		return flow;
 	}
 

@@ -22,16 +22,13 @@ std::size_t count_of(const v1::EventBatch &batch)
 
 } // namespace
 
-bool Subscribers::Subscription::next(v1::EventBatch &batch, std::chrono::milliseconds patience)
+Subscribers::Subscribers()
+    : queues_({.queue_limit = queue_limit_count,
+	       .overflow = Overflow::drop_oldest,
+	       .size_of = count_of,
+	       .loss_of = count_of,
+	       .report_loss = [](v1::EventBatch &batch, std::uint64_t lost) { batch.set_lost(lost); }})
 {
-	std::unique_lock lock(mutex_);
-	if (!arrived_.wait_for(lock, patience, [this] { return !queue_.empty(); }))
-		return false;
-	batch = std::move(queue_.front());
-	queue_.pop_front();
-	queued_count_ -= count_of(batch);
-	batch.set_lost(std::exchange(lost_, 0));
-	return true;
 }
 
 Result<> Subscribers::start()
@@ -112,41 +109,19 @@ std::size_t Subscribers::deliver()
 			break;
 		append(batch, event->record, event->server_name);
 	}
-	if (count == 0)
-		return 0;
-	const std::lock_guard list_lock(mutex_);
-	for (Subscription &subscription : subscriptions_) {
-		const std::lock_guard lock(subscription.mutex_);
-		subscription.queue_.push_back(batch);
-		subscription.queued_count_ += count;
-		while (subscription.queued_count_ >
-		       queue_limit_count) { // the newest tell more than the oldest
-			const std::size_t oldest_count = count_of(subscription.queue_.front());
-			subscription.queue_.pop_front();
-			subscription.queued_count_ -= oldest_count;
-			subscription.lost_ += oldest_count;
-			overtaken_count_ += oldest_count;
-		}
-		subscription.arrived_.notify_one();
-	}
+	if (count > 0)
+		queues_.publish(batch);
 	return count;
 }
 
-std::list<Subscribers::Subscription>::iterator Subscribers::subscribe()
+std::shared_ptr<Subscribers::Subscription> Subscribers::subscribe()
 {
-	const std::lock_guard lock(mutex_);
-	return subscriptions_.emplace(subscriptions_.end());
-}
-
-void Subscribers::unsubscribe(std::list<Subscription>::iterator subscription)
-{
-	const std::lock_guard lock(mutex_);
-	subscriptions_.erase(subscription);
+	return queues_.subscribe();
 }
 
 std::uint64_t Subscribers::lost() const
 {
-	return ring_.lost() + overtaken_count_;
+	return ring_.lost() + queues_.lost();
 }
 
 } // namespace neuwerk::dataplane
