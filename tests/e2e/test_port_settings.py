@@ -3,6 +3,7 @@ import json
 import os
 import re
 import socket
+import time
 import unittest
 
 from appliance import ALLOW_ALL, BINARIES, Appliance, eventually, main, shell
@@ -106,6 +107,16 @@ class PortSettings(unittest.TestCase):
         appliance.config["dataplane"]["ports"].append({"interface": "parent", "side": "outside"})
         done = appliance.gate.run(BINARIES / "neuwerkd", "--config", appliance.write_config(), "config", "check")
         self.assertIn("interface inside receives through the data port parent", done.stderr)
+
+    def test_an_address_with_a_lifetime_counts_as_a_dhcp_lease(self):
+        def lease():
+            return [float(value) for value in re.findall(r"^dhcp_lease_\w+ (.*)", self.appliance.http("/metrics")[1], re.M)]
+        self.prepare("lease", "native").start()
+        self.assertEqual(lease(), [0, 0])
+        self.shell("ip -n $gate address add 10.9.8.1/24 dev inside valid_lft 600 preferred_lft 600\n"
+                   "ip -n $gate address add 10.9.9.1/24 dev outside valid_lft 900 preferred_lft 900")
+        self.assertEqual(lease()[0], 1)
+        self.assertAlmostEqual(lease()[1], time.time() + 600, delta=60)
 
     def test_the_settings_of_a_generic_port_and_the_routing_rules_hold_until_uninstall(self):
         def limit():

@@ -15,6 +15,10 @@ std::string metrics_text(const Numbers &numbers)
 	page.add(static_cast<double>(numbers.policy_applies_ok), {{"result", "ok"}});
 	page.add(static_cast<double>(numbers.policy_applies_failed), {{"result", "refused"}});
 	page.gauge("node_ready", numbers.ready ? 1 : 0, "1 while /ready answers 200.");
+	page.gauge("dhcp_lease_active", numbers.dhcp_lease_expiry_s != 0 ? 1 : 0,
+		   "1 while a data port has an IPv4 address with a limited lifetime.");
+	page.gauge("dhcp_lease_expiry_epoch", static_cast<double>(numbers.dhcp_lease_expiry_s),
+		   "Unix time at which the first such address expires; 0: none.");
 	add_request_metrics(page, numbers.tally);
 	page.gauge("policy_committed_version", static_cast<double>(numbers.policy_committed),
 		   "Newest revision of the policy that this node knows.");

@@ -69,6 +69,7 @@ struct Numbers {
 	std::optional<ClusterNumbers> cluster{};                // nullopt: standalone
 	std::optional<AuditNumbers> audit{};
 	Tally::Snapshot tally{};
+	std::int64_t dhcp_lease_expiry_s = 0; // Unix time; 0: no data port has a leased address
 };
 
 [[nodiscard]] std::string metrics_text(const Numbers &numbers);

@@ -5,38 +5,32 @@ namespace neuwerk::daemon {
 
 namespace {
 
-struct Absent {
-	const char *name;
-	MetricType type;
-	const char *help;
-	std::vector<Labels> children;
+constexpr std::pair<const char *, MetricType> threat_families[] = {
+	{"neuwerk_threat_matches_total", MetricType::counter},
+	{"neuwerk_threat_alertable_matches_total", MetricType::counter},
+	{"neuwerk_threat_feed_refresh_total", MetricType::counter},
+	{"neuwerk_threat_findings_active", MetricType::gauge},
+	{"neuwerk_threat_feed_snapshot_age_seconds", MetricType::gauge},
+	{"neuwerk_threat_feed_indicators", MetricType::gauge},
+	{"neuwerk_threat_backfill_runs_total", MetricType::counter},
+	{"neuwerk_threat_backfill_duration_seconds", MetricType::histogram},
+	{"neuwerk_threat_enrichment_requests_total", MetricType::counter},
+	{"neuwerk_threat_enrichment_queue_depth", MetricType::gauge},
+	{"neuwerk_threat_observation_enqueue_failures_total", MetricType::counter},
+	{"neuwerk_threat_cluster_snapshot_version", MetricType::gauge},
 };
 
-std::vector<Absent> absent_families()
+void add_sso_metrics(MetricsPage &page, const Tally::Snapshot &tally)
 {
-	constexpr auto counter = MetricType::counter;
-	constexpr auto gauge = MetricType::gauge;
-	constexpr auto histogram = MetricType::histogram;
-	return {
-		{"dhcp_lease_active", gauge, "Always 0: the host manages DHCP.", {{}}},
-		{"dhcp_lease_expiry_epoch", gauge, "Always 0: the host manages DHCP.", {{}}},
-		{"http_auth_sso_total",
-		 counter,
-		 "Logins by SSO; no engine yet.",
-		 {{{"outcome", "deny"}, {"reason", "unavailable"}, {"provider", "none"}}}},
-		{"neuwerk_threat_matches_total", counter, "Threat matches; no matching yet.", {{}}},
-		{"neuwerk_threat_alertable_matches_total", counter, "Threat matches; no matching yet.", {{}}},
-		{"neuwerk_threat_feed_refresh_total", counter, "Refreshes of feeds; no feeds yet.", {{}}},
-		{"neuwerk_threat_findings_active", gauge, "Threat findings; no matching yet.", {{}}},
-		{"neuwerk_threat_feed_snapshot_age_seconds", gauge, "Age of feeds; no feeds yet.", {{}}},
-		{"neuwerk_threat_feed_indicators", gauge, "Indicators of feeds; no feeds yet.", {{}}},
-		{"neuwerk_threat_backfill_runs_total", counter, "Backfills; no matching yet.", {{}}},
-		{"neuwerk_threat_backfill_duration_seconds", histogram, "Backfills; no matching yet.", {{}}},
-		{"neuwerk_threat_enrichment_requests_total", counter, "Enrichments; no engine yet.", {{}}},
-		{"neuwerk_threat_enrichment_queue_depth", gauge, "Enrichments; no engine yet.", {{}}},
-		{"neuwerk_threat_observation_enqueue_failures_total", counter, "Lost; no engine yet.", {{}}},
-		{"neuwerk_threat_cluster_snapshot_version", gauge, "Version of feeds; no feeds yet.", {{}}},
-	};
+	std::uint64_t refused = 0;
+	for (const auto &[key, durations] : tally.requests)
+		if (const auto &[path, method, status] = key;
+		    path.starts_with("/api/v1/auth/sso/{id}/") && status == 503)
+			refused += durations.count;
+	page.family("http_auth_sso_total", MetricType::counter,
+		    "SSO logins that were refused because SSO is not implemented.");
+	page.add(static_cast<double>(refused),
+		 {{"outcome", "deny"}, {"reason", "unavailable"}, {"provider", "none"}});
 }
 
 } // namespace
@@ -62,6 +56,7 @@ void add_request_metrics(MetricsPage &page, const Tally::Snapshot &tally)
 	page.family("http_auth_total", MetricType::counter, "Authentication results of API requests.");
 	for (const auto &[key, count] : tally.auths)
 		page.add(static_cast<double>(count), {{"outcome", key.first}, {"reason", key.second}});
+	add_sso_metrics(page, tally);
 }
 
 // The names are the reference's, whose store was another one.
@@ -75,8 +70,10 @@ void add_store_metrics(MetricsPage &page, const StoreNumbers &store)
 		   "Bytes of state.db, raft.db and their WALs.");
 	page.gauge("rocksdb_memtable_bytes", static_cast<double>(store.log_bytes),
 		   "Bytes of raft.db and its WAL.");
-	page.gauge("rocksdb_num_running_compactions", 0, "SQLite compacts nothing in the background.");
-	page.gauge("rocksdb_num_immutable_memtables", 0, "SQLite has none.");
+	page.gauge("rocksdb_num_running_compactions", 0,
+		   "Always 0: the store is SQLite, which has no compactions.");
+	page.gauge("rocksdb_num_immutable_memtables", 0,
+		   "Always 0: the store is SQLite, which has no memtables.");
 	page.gauge("store_accepts_writes", store.accepts_writes ? 1 : 0,
 		   "0: the disk is nearly full, or there is no leader.");
 }
@@ -93,13 +90,12 @@ void add_audit_metrics(MetricsPage &page, const AuditNumbers &audit)
 
 void add_absent_metrics(MetricsPage &page)
 {
-	for (const Absent &family : absent_families()) {
-		page.family(family.name, family.type, family.help);
-		for (const Labels &labels : family.children)
-			if (family.type == MetricType::histogram)
-				page.add_histogram({}, 0, 0, labels);
-			else
-				page.add(0, labels);
+	for (const auto &[name, type] : threat_families) {
+		page.family(name, type, "Always 0: threat intelligence is not implemented.");
+		if (type == MetricType::histogram)
+			page.add_histogram({}, 0, 0, {});
+		else
+			page.add(0);
 	}
 }
 

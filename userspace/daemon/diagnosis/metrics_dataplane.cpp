@@ -1,28 +1,19 @@
 // Metrics of the dataplane: what the pinned maps and the poller say.
 #include "daemon/diagnosis/metrics_parts.h"
 
-#include <string_view>
+#include "model/verdicts.h"
 
 namespace neuwerk::daemon {
 
 namespace {
-
-struct Row {
-	const char *name;
-	std::string_view fate;
-};
-constexpr Row verdict_rows[] = {
-#define NW_VERDICT_ROW(name, fate, why) {#name, #fate},
-	NW_VERDICTS(NW_VERDICT_ROW)
-#undef NW_VERDICT_ROW
-};
 
 void add_verdicts(MetricsPage &page, const char *name, const char *help,
 		  const dataplane::VerdictCounts &counts, __u64 nw_verdict_count::*what)
 {
 	page.family(name, MetricType::counter, help);
 	for (std::size_t i = 0; i < counts.size(); i++)
-		page.add(static_cast<double>(counts[i].*what), {{"verdict", verdict_rows[i].name}});
+		page.add(static_cast<double>(counts[i].*what),
+			 {{"verdict", std::string(model::verdict_name(i))}});
 }
 
 void add_drops(MetricsPage &page, const Numbers &numbers)
@@ -31,9 +22,9 @@ void add_drops(MetricsPage &page, const Numbers &numbers)
 	for (const auto &[stage, counts] :
 	     {std::pair{"xdp", &numbers.xdp}, std::pair{"poller", &numbers.poller}})
 		for (std::size_t i = 0; i < counts->size(); i++)
-			if (verdict_rows[i].fate == "drop")
+			if (model::verdict_fate(i) == "drop")
 				page.add(static_cast<double>((*counts)[i].packets),
-					 {{"stage", stage}, {"reason", verdict_rows[i].name}});
+					 {{"stage", stage}, {"reason", std::string(model::verdict_name(i))}});
 	if (numbers.poller_numbers)
 		page.add(static_cast<double>(numbers.poller_numbers->ring_drops),
 			 {{"stage", "ring"}, {"reason", "ring_full"}});
@@ -52,10 +43,12 @@ void add_decisions(MetricsPage &page, const char *name, const char *help, const 
 	std::uint64_t allowed = 0, denied = 0;
 	for (const auto *counts : {&numbers.xdp, &numbers.poller})
 		for (std::size_t i = 0; i < counts->size(); i++) {
-			allowed += verdict_rows[i].fate == "forward" ? (*counts)[i].*what : 0;
-			denied += verdict_rows[i].fate == "drop" ? (*counts)[i].*what : 0;
+			allowed += model::verdict_fate(i) == "forward" ? (*counts)[i].*what : 0;
+			denied += model::verdict_fate(i) == "drop" ? (*counts)[i].*what : 0;
 		}
-	page.family(name, MetricType::counter, help);
+	page.family(name, MetricType::counter,
+		    std::string(help) +
+			    " pending_tls is always 0: a packet counts only with its final verdict.");
 	page.add(static_cast<double>(allowed), {{"decision", "allow"}});
 	page.add(static_cast<double>(denied), {{"decision", "deny"}});
 	page.add(0, {{"decision", "pending_tls"}});

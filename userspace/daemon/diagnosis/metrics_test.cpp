@@ -209,3 +209,19 @@ TEST_CASE("every family stands in the reference")
 			CHECK_MESSAGE(has(page, '`' + name + '`'), name);
 		}
 }
+
+TEST_CASE("leases and refused SSO logins count, and a constant metric says that it is one")
+{
+	CHECK(has(metrics_text({}), "\ndhcp_lease_active 0\n"));
+	Tally tally;
+	tally.on_exchange({"GET", "/api/v1/auth/sso/{id}/start", 503, 0});
+	tally.on_exchange({"GET", "/api/v1/auth/sso/{id}/start", 404, 0});
+	tally.on_exchange({"GET", "/api/v1/stats", 503, 0});
+	const std::string page = metrics_text(
+		{.store = StoreNumbers{}, .tally = tally.snapshot(), .dhcp_lease_expiry_s = 1'800'000'001});
+	CHECK(has(page, "\ndhcp_lease_active 1\n"));
+	CHECK(has(page, "\ndhcp_lease_expiry_epoch 1800000001\n"));
+	CHECK(has(page, "provider=\"none\"} 1\n"));
+	CHECK(count_of(page, " Always 0: ") ==
+	      count_of(page, "# HELP neuwerk_threat_") + count_of(page, "# HELP rocksdb_num_"));
+}
