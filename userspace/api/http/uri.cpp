@@ -2,8 +2,7 @@
 #include "api/http/uri.h"
 
 #include "base/text.h"
-
-#include <array>
+#include "base/utf8.h"
 
 namespace neuwerk::api {
 
@@ -24,32 +23,6 @@ std::string decode(std::string_view raw, bool plus_is_space)
 		}
 	}
 	return out;
-}
-
-// The table of RFC 3629 §4: how long a sequence is, and what its second byte may be.
-struct Lead {
-	unsigned char first, last;
-	int more; // bytes that follow
-	unsigned char second_from, second_to;
-};
-constexpr std::array<Lead, 9> leads{{
-	{0x00, 0x7f, 0, 0, 0},
-	{0xc2, 0xdf, 1, 0x80, 0xbf},
-	{0xe0, 0xe0, 2, 0xa0, 0xbf},
-	{0xe1, 0xec, 2, 0x80, 0xbf},
-	{0xed, 0xed, 2, 0x80, 0x9f},
-	{0xee, 0xef, 2, 0x80, 0xbf},
-	{0xf0, 0xf0, 3, 0x90, 0xbf},
-	{0xf1, 0xf3, 3, 0x80, 0xbf},
-	{0xf4, 0xf4, 3, 0x80, 0x8f},
-}};
-
-const Lead *lead_of(unsigned char byte)
-{
-	for (const Lead &lead : leads)
-		if (byte >= lead.first && byte <= lead.last)
-			return &lead;
-	return nullptr;
 }
 
 } // namespace
@@ -80,17 +53,11 @@ std::string decode_form(std::string_view raw)
 
 bool is_utf8(std::string_view bytes)
 {
-	for (std::size_t i = 0; i < bytes.size(); i++) {
-		const Lead *lead = lead_of(static_cast<unsigned char>(bytes[i]));
-		if (!lead || i + static_cast<std::size_t>(lead->more) >= bytes.size())
+	while (!bytes.empty()) {
+		const std::size_t length = first_character(bytes).bytes;
+		if (length == 0)
 			return false;
-		for (int k = 0; k < lead->more; k++) {
-			const auto byte = static_cast<unsigned char>(bytes[++i]);
-			const unsigned char from = k == 0 ? lead->second_from : 0x80;
-			const unsigned char to = k == 0 ? lead->second_to : 0xbf;
-			if (byte < from || byte > to)
-				return false;
-		}
+		bytes.remove_prefix(length);
 	}
 	return true;
 }

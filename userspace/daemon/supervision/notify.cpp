@@ -1,13 +1,10 @@
-// Datagrams to the socket that systemd gave us.
+// Reads systemd's variables with libsystemd and sends the notifications directly. sd_notify(3) blocks on a
+// full queue, and needs NOTIFY_SOCKET to stay in the environment that children inherit.
 #include "daemon/supervision/notify.h"
 
-#include "base/address.h"
-#include "base/text.h"
-
-#include <fcntl.h>
 #include <sys/socket.h>
 #include <sys/un.h>
-#include <unistd.h>
+#include <systemd/sd-daemon.h>
 
 #include <algorithm>
 #include <cstddef>
@@ -53,32 +50,18 @@ std::function<void(std::string_view, const std::vector<int> &)> sender_to(const 
 	};
 }
 
-// sd_listen_fds(3)
-std::vector<Fd> inherited_sockets()
-{
-	constexpr int first = 3, limit_count = 1024;
-	const bool is_ours = take_variable("LISTEN_PID") == std::to_string(getpid());
-	const auto count = parse_number(take_variable("LISTEN_FDS"), limit_count).value_or(0);
-	take_variable("LISTEN_FDNAMES");
-	std::vector<Fd> sockets;
-	for (int fd = first;
-	     is_ours && std::cmp_less(fd - first, count) && fcntl(fd, F_SETFD, FD_CLOEXEC) == 0; fd++)
-		sockets.emplace_back(fd);
-	return sockets;
-}
-
 } // namespace
 
 Notify Notify::from_environment()
 {
+	constexpr int unset_environment = 1;
 	const std::string name = take_variable("NOTIFY_SOCKET");
-	const std::string pid = take_variable("WATCHDOG_PID");
-	const auto period_us = parse_number(take_variable("WATCHDOG_USEC"), UINT32_MAX);
-	const bool is_ours = pid.empty() || pid == std::to_string(getpid());
 	std::optional<Duration> watchdog;
-	if (period_us && *period_us != 0 && is_ours)
-		watchdog = std::chrono::microseconds(*period_us);
-	std::vector<Fd> sockets = inherited_sockets();
+	if (std::uint64_t period_us = 0; sd_watchdog_enabled(unset_environment, &period_us) > 0)
+		watchdog = std::chrono::microseconds(period_us);
+	std::vector<Fd> sockets;
+	for (int i = 0, count = sd_listen_fds(unset_environment); i < count; i++)
+		sockets.emplace_back(SD_LISTEN_FDS_START + i);
 	return Notify(sender_to(name), watchdog, std::move(sockets));
 }
 

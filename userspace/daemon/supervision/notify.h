@@ -1,4 +1,4 @@
-// What systemd is told of this process: sd_notify(3), without its library.
+// Reports the state of this process to systemd, and uses its file descriptor store.
 #pragma once
 
 #include "base/clock.h"
