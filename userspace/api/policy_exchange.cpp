@@ -5,6 +5,7 @@
 #include "api/integrations/integration_record.h"
 #include "api/remembered_answers.h"
 #include "base/address.h"
+#include "base/printable.h"
 #include "base/text.h"
 #include "policy/policy.h"
 
@@ -21,10 +22,8 @@ constexpr std::size_t read_twice_limit_bytes = 1 << 20;
 // A header holds visible ASCII only, and not too much of it.
 std::string header_text(std::string_view words)
 {
-	std::string out(words.substr(0, warning_header_limit_bytes));
-	std::ranges::replace_if(
-		out, [](char c) { return c < 0x20 || c > 0x7e; }, '?');
-	return out + (words.size() > warning_header_limit_bytes ? "..." : "");
+	return printable_ascii(words.substr(0, warning_header_limit_bytes)) +
+	       (words.size() > warning_header_limit_bytes ? "..." : "");
 }
 
 tl::unexpected<Error> refuse(std::string what)

@@ -68,4 +68,12 @@ std::string printable(std::string_view text, Escape escape)
 	return out;
 }
 
+std::string printable_ascii(std::string_view text)
+{
+	std::string out(text);
+	std::ranges::replace_if(
+		out, [](char c) { return c < ' ' || c > '~'; }, '?');
+	return out;
+}
+
 } // namespace neuwerk

@@ -17,4 +17,8 @@ enum class Escape {
 // A byte that is not UTF-8 becomes \ufffd. Without quotes to escape, a second call changes nothing.
 [[nodiscard]] std::string printable(std::string_view text, Escape escape = Escape::controls);
 
+// Replaces each byte outside printable ASCII by '?', for fields that allow no UTF-8 or must keep their
+// length.
+[[nodiscard]] std::string printable_ascii(std::string_view text);
+
 } // namespace neuwerk

@@ -1,6 +1,7 @@
 // Counting the voters that a majority could do without.
 #include "cluster/loss_margin.h"
 
+#include "base/json_fields.h"
 #include "base/text.h"
 #include "cluster/pki/pki.h"
 
@@ -65,7 +66,7 @@ Margin margin_of(const Situation &now)
 
 std::string to_json(const ToldMargin &told)
 {
-	return Fields()
+	return json_fields::Writer()
 		.set_decimal("leader", told.leader)
 		.set_decimal("term", told.term)
 		.set_decimal("losses", told.margin.losses)
@@ -75,7 +76,7 @@ std::string to_json(const ToldMargin &told)
 
 Result<ToldMargin> told_margin_of(const state::Record &record)
 {
-	auto fields = Fields::parse(record.value, text("margin: ", record.key));
+	json_fields::Reader fields(record.value, text("margin: ", record.key));
 	ToldMargin told{.leader = fields.decimal("leader"),
 			.term = fields.decimal("term"),
 			.margin = {fields.decimal("losses"), fields.text("warning")}};

@@ -1,6 +1,7 @@
 // Bootstrap tokens as operators rotate them: list, reseal, drop (spec/cluster.md §3.3 "Sealing").
 #include "cluster/administration.h"
 
+#include "base/json_fields.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "cluster/pki/pki.h"
@@ -81,7 +82,7 @@ Result<std::string> Administration::token_reseal(const std::string &actor)
 			return tl::unexpected(changed_meanwhile(written.error()));
 		log::info(text("bootstrap tokens: ", plan.sealed_kids.size(), " resealed by ", actor));
 	}
-	return Fields().set("sealed", plan.sealed_kids).set("kept", plan.kept_kids).json();
+	return json_fields::Writer().set("sealed", plan.sealed_kids).set("kept", plan.kept_kids).json();
 }
 
 Result<std::string> Administration::token_drop(const std::string &kid, const std::string &actor)
@@ -106,7 +107,7 @@ Result<std::string> Administration::token_drop(const std::string &kid, const std
 	if (const auto written = parts_.store.write({std::move(*plan), actor}); !written)
 		return tl::unexpected(changed_meanwhile(written.error()));
 	log::info(text("bootstrap tokens: kid '", kid, "' dropped by ", actor));
-	return Fields().set("dropped", kid).json();
+	return json_fields::Writer().set("dropped", kid).json();
 }
 
 } // namespace neuwerk::cluster

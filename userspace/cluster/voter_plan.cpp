@@ -1,6 +1,7 @@
 // Steps of a plan, from what the leader sees.
 #include "cluster/voter_plan.h"
 
+#include "base/json_fields.h"
 #include "base/text.h"
 #include "base/timestamps.h"
 #include "cluster/pki/pki.h"
@@ -115,7 +116,7 @@ PlanStep hand_over(const Situation &now, const std::vector<NodeId> &target)
 
 std::string to_json(const VoterPlan &plan)
 {
-	return Fields()
+	return json_fields::Writer()
 		.set("kind", plan.kind == VoterPlan::Kind::remove ? remove_name : replace_name)
 		.set("voters", plan.voters)
 		.set("evict", plan.evict)
@@ -127,7 +128,7 @@ std::string to_json(const VoterPlan &plan)
 
 Result<VoterPlan> voter_plan_of(const state::Record &record)
 {
-	auto fields = Fields::parse(record.value, text("plan of voters: ", record.key));
+	json_fields::Reader fields(record.value, text("plan of voters: ", record.key));
 	const std::string kind = fields.text("kind");
 	VoterPlan plan{.kind = kind == replace_name ? VoterPlan::Kind::replace : VoterPlan::Kind::remove,
 		       .voters = fields.list("voters"),

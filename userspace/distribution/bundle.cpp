@@ -1,11 +1,11 @@
 // Signing, checking and packing bundles; the only file that knows xxHash and zstd here.
 #include "distribution/bundle.h"
 
+#include "base/compression.h"
 #include "base/text.h"
 #include "crypto/crypto.h"
 
 #include <xxhash.h>
-#include <zstd.h>
 
 #include <tuple>
 
@@ -28,12 +28,11 @@ Checked<std::string> unpack_part(std::string_view name, const std::string &part,
 	if (digest.bytes() > part_limit_bytes)
 		return refusal(code::not_loadable, text("the ", name, " has ", digest.bytes(),
 							" bytes; the limit is ", part_limit_bytes));
-	std::string bytes(digest.bytes(), '\0');
-	const std::size_t count = ZSTD_decompress(bytes.data(), bytes.size(), part.data(), part.size());
-	if (count != bytes.size() || crypto::sha256(bytes) != digest.sha256())
+	auto bytes = zstd::decompress(part, digest.bytes());
+	if (!bytes || crypto::sha256(*bytes) != digest.sha256())
 		return refusal(code::hash_mismatch,
 			       text("the ", name, " is not the one that was signed: altered or cut short"));
-	return bytes;
+	return std::move(*bytes);
 }
 
 } // namespace
@@ -71,12 +70,7 @@ std::strong_ordering order(const v1::Release &a, const v1::Release &b)
 
 std::string packed(std::string_view part)
 {
-	std::string bytes(ZSTD_compressBound(part.size()), '\0');
-	const std::size_t count =
-		ZSTD_compress(bytes.data(), bytes.size(), part.data(), part.size(), ZSTD_CLEVEL_DEFAULT);
-	if (ZSTD_isError(count))
-		throw std::bad_alloc(); // there is room for the worst case: nothing else fails
-	return bytes.substr(0, count);
+	return zstd::compress(part, zstd::Level::standard);
 }
 
 Result<Bundle> sign_bundle(v1::Manifest manifest, const Content &content, std::string_view private_key)

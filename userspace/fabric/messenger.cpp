@@ -1,9 +1,8 @@
 // The first byte of what a frame holds says what follows; zstd packs large messages.
 #include "fabric/messenger.h"
 
+#include "base/compression.h"
 #include "base/text.h"
-
-#include <zstd.h>
 
 namespace neuwerk::fabric {
 
@@ -11,7 +10,6 @@ namespace {
 
 constexpr char packet_mark = 0, message_mark = 1, compressed_mark = 2;
 constexpr std::size_t compressed_from_bytes = 256;
-constexpr int compression_level = 1;
 // Loss alone seldom makes as many.
 constexpr unsigned late_acks_of_one = 2, late_acks_of_all = 4;
 
@@ -19,24 +17,17 @@ std::string pack(const wire::Message &message, bool compresses)
 {
 	const std::string bytes = message.SerializeAsString();
 	if (compresses && bytes.size() >= compressed_from_bytes) {
-		std::string packed(bytes.size(), compressed_mark); // zstd fails where it saves nothing
-		const std::size_t count = ZSTD_compress(&packed[1], packed.size() - 1, bytes.data(),
-							bytes.size(), compression_level);
-		if (!ZSTD_isError(count))
-			return packed.erase(1 + count);
+		std::string packed = compressed_mark + zstd::compress(bytes, zstd::Level::fast);
+		if (packed.size() <= bytes.size())
+			return packed;
 	}
 	return message_mark + bytes;
 }
 
 std::optional<std::string> inflate(std::string_view packed)
 {
-	const auto count = ZSTD_getFrameContentSize(packed.data(), packed.size());
-	if (count > frame_limit_bytes) // its errors too
-		return std::nullopt;
-	std::string bytes(count, '\0');
-	if (ZSTD_decompress(bytes.data(), bytes.size(), packed.data(), packed.size()) != count)
-		return std::nullopt;
-	return bytes;
+	auto bytes = zstd::decompress_at_most(packed, frame_limit_bytes);
+	return bytes ? std::optional(std::move(*bytes)) : std::nullopt;
 }
 
 } // namespace

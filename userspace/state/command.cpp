@@ -1,10 +1,10 @@
 // A write becomes a StateCommand.
 #include "state/command.h"
 
+#include "base/compression.h"
 #include "base/text.h"
 #include "neuwerk/v1/state.pb.h"
 #include "records/records.h"
-#include "state/compress.h"
 
 #include <utility>
 
@@ -35,8 +35,9 @@ Result<> add_put(const Operation &operation, v1::StateOperation::Put &put)
 				 operation.value.size(), " bytes, ", value_limit_bytes, " are allowed"));
 	put.set_key(operation.key);
 	if (operation.value.size() > compressed_from_bytes)
-		if (auto packed = compress(operation.value)) {
-			put.set_value(std::move(*packed));
+		if (auto packed = zstd::compress(operation.value, zstd::Level::standard);
+		    packed.size() < operation.value.size()) {
+			put.set_value(std::move(packed));
 			put.set_unpacked_bytes(operation.value.size());
 			return {};
 		}

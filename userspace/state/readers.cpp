@@ -1,8 +1,8 @@
 // A few read-only connections that callers share.
 #include "state/readers.h"
 
+#include "base/compression.h"
 #include "base/text.h"
-#include "state/compress.h"
 #include "state/records.h"
 
 namespace neuwerk::state {
@@ -100,7 +100,7 @@ Result<Record> Readers::record_of(const storage::Statement &row) const
 		record.value = stored;
 		return record;
 	}
-	auto value = uncompress(stored, unpacked_bytes);
+	auto value = zstd::decompress(stored, unpacked_bytes);
 	if (!value)
 		return fail(ErrorKind::corrupt,
 			    text("read: ", file_.path, ": record ", record.key, ": ", value.error().what));

@@ -1,10 +1,10 @@
 // state.db: how commands change records.
 #include "state/records.h"
 
+#include "base/compression.h"
 #include "base/crc32c.h"
 #include "base/text.h"
 #include "neuwerk/v1/state.pb.h"
-#include "state/compress.h"
 
 #include <algorithm>
 
@@ -153,7 +153,7 @@ Result<> Records::put(const v1::StateOperation &operation, Index index, std::vec
 		return corrupt(
 			text("entry ", index, " of the log: the value of ", put.key(), " is too large"));
 	if (put.unpacked_bytes() != 0) {
-		auto value = uncompress(put.value(), put.unpacked_bytes());
+		auto value = zstd::decompress(put.value(), put.unpacked_bytes());
 		if (!value)
 			return corrupt(
 				text("entry ", index, " of the log: ", put.key(), ": ", value.error().what));

@@ -1,9 +1,9 @@
 // state.db as an image: a copy that travels to another node, and becoming one.
+#include "base/compression.h"
 #include "base/disk_space.h"
 #include "base/files.h"
 #include "base/text.h"
 #include "crypto/crypto.h"
-#include "state/compress.h"
 #include "state/records.h"
 
 #include <filesystem>
@@ -125,7 +125,7 @@ Result<std::vector<Change>> Records::differences(Index index)
 			return changes;
 		std::string value(changed->bytes(1));
 		if (const auto unpacked = static_cast<std::uint64_t>(changed->integer(2)); unpacked != 0) {
-			auto plain = uncompress(value, unpacked);
+			auto plain = zstd::decompress(value, unpacked);
 			if (!plain)
 				return tl::unexpected(plain.error());
 			value = std::move(*plain);

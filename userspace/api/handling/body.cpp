@@ -9,6 +9,7 @@
 #include <boost/json/parse.hpp>
 #include <boost/json/value.hpp>
 
+#include <algorithm>
 #include <type_traits>
 
 namespace neuwerk::api {
@@ -260,6 +261,44 @@ Result<std::optional<std::string>> Body::json_or_none(std::string_view key) cons
 	return with_value(*tree_, key, [&](std::string_view raw) -> Result<std::optional<std::string>> {
 		return without_spaces(raw);
 	});
+}
+
+void Fields::required(std::string_view key, std::string &into)
+{
+	copy(&Body::text, key, into);
+}
+
+void Fields::required(std::string_view key, bool &into)
+{
+	copy(&Body::flag, key, into);
+}
+
+void Fields::required(std::string_view key, std::string &into, const Choices &choices)
+{
+	required(key, into);
+	optional(key, into, choices);
+}
+
+void Fields::optional(std::string_view key, std::string &into, const Choices &choices)
+{
+	optional(key, into);
+	if (!body_ || !body_->has(key) || std::ranges::find(choices, into) != choices.end())
+		return;
+	std::string expected;
+	for (const std::string_view choice : choices)
+		expected += text(expected.empty() ? "" : ", ", choice);
+	refuse(text(key, ": unknown value '", into, "', expected one of ", expected));
+}
+
+void Fields::refuse(std::string_view detail)
+{
+	if (body_)
+		body_ = invalid(std::string(detail));
+}
+
+Result<> Fields::result() const
+{
+	return body_.map([](const Body &) {});
 }
 
 } // namespace neuwerk::api

@@ -1,4 +1,4 @@
-// Reading a JSON body field by field, with the errors of spec/http-api §2.2.
+// Reads the fields of a JSON request body.
 #pragma once
 
 #include "base/result.h"
@@ -34,6 +34,49 @@ public:
 
 private:
 	std::shared_ptr<const Tree> tree_;
+};
+
+// Copies several fields of a Body into variables and keeps the first error. A variable keeps its value if the
+// key is absent or null, and after an error.
+class Fields {
+public:
+	using Choices = std::vector<std::string_view>;
+
+	explicit Fields(std::string_view json) : body_(Body::parse(json)) {}
+
+	void required(std::string_view key, std::string &into);
+	void required(std::string_view key, bool &into);
+	void required(std::string_view key, std::string &into, const Choices &choices);
+	void optional(std::string_view key, std::string &into, const Choices &choices);
+	// Reads a bool, an int64_t, a string or a vector of strings. The last two may be in a std::optional.
+	template <typename Target>
+	void optional(std::string_view key, Target &into)
+	{
+		if constexpr (std::is_same_v<Target, bool>)
+			copy(&Body::flag_or_none, key, into);
+		else if constexpr (std::is_same_v<Target, std::int64_t>)
+			copy(&Body::integer_or_none, key, into);
+		else if constexpr (std::is_assignable_v<Target &, std::string>)
+			copy(&Body::text_or_none, key, into);
+		else
+			copy(&Body::texts_or_none, key, into);
+	}
+
+	void refuse(std::string_view detail); // with "invalid json: <detail>"
+	[[nodiscard]] Result<> result() const;
+
+private:
+	void copy(auto read, std::string_view key, auto &into)
+	{
+		if (!body_)
+			return;
+		if (auto value = (*body_.*read)(key); !value)
+			body_ = tl::unexpected(value.error());
+		else if (std::optional present = std::move(*value))
+			into = std::move(*present);
+	}
+
+	Result<Body> body_;
 };
 
 } // namespace neuwerk::api

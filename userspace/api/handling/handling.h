@@ -2,7 +2,6 @@
 #pragma once
 
 #include "api/handling/body.h"
-#include "api/handling/fields.h"
 #include "api/handling/outbound.h"
 #include "api/handling/records.h"
 #include "api/handling/services.h"

@@ -1,7 +1,7 @@
 // Single-record settings as the Store holds them.
 #include "api/handling/settings_records.h"
 
-#include "api/handling/fields.h"
+#include "api/handling/body.h"
 #include "api/handling/records.h"
 #include "records/records.h"
 

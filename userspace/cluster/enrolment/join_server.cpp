@@ -2,6 +2,7 @@
 #include "cluster/enrolment/join_server.h"
 
 #include "base/address.h"
+#include "base/printable.h"
 #include "base/text.h"
 #include "cluster/enrolment/join_admission.h"
 #include "cluster/pki/authority.h"
@@ -46,11 +47,7 @@ std::string lower(std::string name)
 // What a stranger sent, fit for one line of a log.
 std::string shown(std::string_view sent)
 {
-	std::string line(sent.substr(0, shown_limit_bytes));
-	for (char &c : line)
-		if (c < ' ' || c > '~')
-			c = '?';
-	return line;
+	return printable_ascii(sent.substr(0, shown_limit_bytes));
 }
 
 std::int64_t monotonic_ms(Instant instant)

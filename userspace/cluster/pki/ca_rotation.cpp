@@ -1,9 +1,9 @@
 // How far a rotation is, and what takes it further.
 #include "cluster/pki/ca_rotation.h"
 
+#include "base/json_fields.h"
 #include "base/text.h"
 #include "cluster/pki/cluster_ca.h"
-#include "cluster/pki/fields.h"
 #include "cluster/pki/roles.h"
 #include "crypto/pki.h"
 #include "crypto/seal.h"
@@ -34,7 +34,7 @@ CaRotation rotation_of(const std::optional<state::Record> &record)
 {
 	if (!record)
 		return {};
-	auto fields = Fields::parse(record->value, record->key);
+	json_fields::Reader fields(record->value, record->key);
 	CaRotation rotation{.actor = fields.text("actor"),
 			    .started_ms = fields.number("started_ms"),
 			    .without = fields.list("without")};
@@ -43,7 +43,7 @@ CaRotation rotation_of(const std::optional<state::Record> &record)
 
 std::string to_json(const CaRotation &rotation)
 {
-	return Fields()
+	return json_fields::Writer()
 		.set("actor", rotation.actor)
 		.set("started_ms", rotation.started_ms)
 		.set("without", rotation.without)
@@ -54,7 +54,7 @@ std::map<std::string, CaReport> reports_of(const std::vector<state::Record> &rec
 {
 	std::map<std::string, CaReport> reports; // by node id
 	for (const state::Record &record : records) {
-		auto fields = Fields::parse(record.value, record.key);
+		json_fields::Reader fields(record.value, record.key);
 		CaReport report{.trusts = fields.list("trusts"), .issuer = fields.text("issuer")};
 		if (fields.check()) // otherwise its node is missing until it reports again
 			reports[record.key.substr(key::ca_reports.size())] = std::move(report);
@@ -109,7 +109,7 @@ std::string report_key(std::string_view node_id)
 
 std::string to_json(const CaReport &report)
 {
-	return Fields().set("trusts", report.trusts).set("issuer", report.issuer).json();
+	return json_fields::Writer().set("trusts", report.trusts).set("issuer", report.issuer).json();
 }
 
 Result<CaRecords> ca_records_of(const state::Store &store)

@@ -2,10 +2,11 @@
 #include "cluster/pki/node_records.h"
 
 #include "base/address.h"
+#include "base/json_fields.h"
 #include "base/node_endpoint.h"
 #include "base/text.h"
-#include "cluster/pki/fields.h"
 #include "cluster/pki/revocations.h"
+#include "crypto/crypto.h"
 
 #include <algorithm>
 
@@ -24,7 +25,7 @@ std::optional<NodeStatus> status_of(std::string_view name)
 state::Operation retire(std::uint64_t raft_id, std::string_view node_id, std::int64_t now_ms)
 {
 	return state::put(retired_key(raft_id),
-			  Fields().set("node_id", node_id).set("retired_ms", now_ms).json());
+			  json_fields::Writer().set("node_id", node_id).set("retired_ms", now_ms).json());
 }
 
 void retire_lives_before(const NodeRecord &node, const std::vector<std::uint64_t> &spared,
@@ -65,14 +66,14 @@ std::string to_json(const NodeRecord &record)
 	std::vector<std::string> replaced;
 	for (const std::uint64_t raft_id : record.replaces_raft_ids)
 		replaced.push_back(text(raft_id));
-	return Fields()
+	return json_fields::Writer()
 		.set("node_id", record.node_id)
 		.set_decimal("raft_id", record.raft_id)
 		.set_decimal("incarnation", record.incarnation)
 		.set("role", name_of(record.role))
 		.set("status", name_of(record.status))
 		.set("endpoint", record.endpoint)
-		.set_bytes("public_key", record.public_key)
+		.set("public_key", crypto::to_base64(record.public_key))
 		.set("serial", record.serial)
 		.set("not_after_s", record.not_after_s)
 		.set("instance_id", record.instance_id)
@@ -85,7 +86,7 @@ std::string to_json(const NodeRecord &record)
 
 Result<NodeRecord> node_record_of(const state::Record &record)
 {
-	auto fields = Fields::parse(record.value, text("node record: ", record.key));
+	json_fields::Reader fields(record.value, text("node record: ", record.key));
 	const auto role = role_of(fields.text("role"));
 	const auto status = status_of(fields.text("status"));
 	NodeRecord node{
@@ -95,7 +96,7 @@ Result<NodeRecord> node_record_of(const state::Record &record)
 		.role = role.value_or(Role::data_plane),
 		.status = status.value_or(NodeStatus::removed),
 		.endpoint = fields.text("endpoint"),
-		.public_key = fields.bytes("public_key"),
+		.public_key = fields.decoded("public_key", crypto::from_base64),
 		.serial = fields.text("serial"),
 		.not_after_s = fields.number("not_after_s"),
 		.instance_id = fields.text("instance_id"),

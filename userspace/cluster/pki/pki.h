@@ -8,7 +8,6 @@
 #include "cluster/pki/bootstrap_tokens.h"
 #include "cluster/pki/certificate_names.h"
 #include "cluster/pki/cluster_ca.h"
-#include "cluster/pki/fields.h"
 #include "cluster/pki/framing.h"
 #include "cluster/pki/node_identity.h"
 #include "cluster/pki/node_records.h"

@@ -1,8 +1,8 @@
 // Revocation records, and the set that handshakes ask.
 #include "cluster/pki/revocations.h"
 
+#include "base/json_fields.h"
 #include "base/text.h"
-#include "cluster/pki/fields.h"
 
 namespace neuwerk::cluster {
 
@@ -18,7 +18,8 @@ std::string_view serial_of(std::string_view record_key)
 state::Operation revoke(const Revocation &revocation)
 {
 	return state::put(text(key::revoked, revocation.serial),
-			  Fields().set("node_id", revocation.node_id)
+			  json_fields::Writer()
+				  .set("node_id", revocation.node_id)
 				  .set("reason", revocation.reason)
 				  .set("revoked_ms", revocation.revoked_ms)
 				  .set("not_after_s", revocation.not_after_s)
@@ -27,7 +28,7 @@ state::Operation revoke(const Revocation &revocation)
 
 Result<Revocation> revocation_of(const state::Record &record)
 {
-	auto fields = Fields::parse(record.value, text("revocation: ", record.key));
+	json_fields::Reader fields(record.value, text("revocation: ", record.key));
 	Revocation revocation{std::string(serial_of(record.key)), fields.text("node_id"),
 			      fields.text("reason"), fields.number("revoked_ms"),
 			      fields.number("not_after_s")};

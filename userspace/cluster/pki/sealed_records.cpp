@@ -1,8 +1,8 @@
 // Sealing and unsealing of records and of the root key's copies.
 #include "cluster/pki/sealed_records.h"
 
+#include "base/json_fields.h"
 #include "base/text.h"
-#include "cluster/pki/fields.h"
 #include "cluster/pki/framing.h"
 #include "crypto/crypto.h"
 #include "crypto/pki.h"
@@ -75,14 +75,18 @@ std::string seal_record(const RootKey &root, std::string_view key, std::uint64_t
 	const std::string sealed = crypto::aead_seal(derived, nonce, record_binding(key, revision), secret,
 						     crypto::Cipher::aes_256_gcm);
 	crypto::wipe(derived);
-	return Fields().set("v", format).set_bytes("nonce", nonce).set_bytes("sealed", sealed).json();
+	return json_fields::Writer()
+		.set("v", format)
+		.set("nonce", crypto::to_base64(nonce))
+		.set("sealed", crypto::to_base64(sealed))
+		.json();
 }
 
 Result<std::string> open_record(const RootKey &root, const state::Record &record)
 {
-	auto fields = Fields::parse(record.value, text("sealed record: ", record.key));
-	const std::string nonce = fields.bytes("nonce");
-	const std::string sealed = fields.bytes("sealed");
+	json_fields::Reader fields(record.value, text("sealed record: ", record.key));
+	const std::string nonce = fields.decoded("nonce", crypto::from_base64);
+	const std::string sealed = fields.decoded("sealed", crypto::from_base64);
 	if (fields.number("v") != format || nonce.size() != nonce_bytes)
 		fields.refuse("v");
 	if (auto checked = fields.check(); !checked)
@@ -110,18 +114,18 @@ Result<std::string> root_key_for_node(const RootKey &root, std::string_view node
 	auto sealed = crypto::seal_to(public_key, node_label, node_copy_key(node_id), root.bytes());
 	if (!sealed)
 		return tl::unexpected(std::move(sealed.error()));
-	return Fields()
+	return json_fields::Writer()
 		.set("v", format)
 		.set("public_key_sha256", crypto::to_hex(crypto::sha256(public_key)))
-		.set_bytes("sealed", *sealed)
+		.set("sealed", crypto::to_base64(*sealed))
 		.json();
 }
 
 Result<RootKey> root_key_of_node(std::string_view node_id, std::string_view key_pem, std::string_view value)
 {
 	const std::string key = node_copy_key(node_id);
-	auto fields = Fields::parse(value, text("sealed record: ", key));
-	const std::string sealed = fields.bytes("sealed");
+	json_fields::Reader fields(value, text("sealed record: ", key));
+	const std::string sealed = fields.decoded("sealed", crypto::from_base64);
 	if (fields.number("v") != format)
 		fields.refuse("v");
 	if (auto checked = fields.check(); !checked)
@@ -142,22 +146,22 @@ std::string root_key_for_token(const RootKey &root, const BootstrapToken &token)
 	const std::string sealed = crypto::aead_seal(derived, nonce, token_copy_key(token.kid), root.bytes(),
 						     crypto::Cipher::aes_256_gcm);
 	crypto::wipe(derived);
-	return Fields()
+	return json_fields::Writer()
 		.set("v", format)
 		.set("kid", token.kid)
-		.set_bytes("salt", salt)
-		.set_bytes("nonce", nonce)
-		.set_bytes("sealed", sealed)
+		.set("salt", crypto::to_base64(salt))
+		.set("nonce", crypto::to_base64(nonce))
+		.set("sealed", crypto::to_base64(sealed))
 		.json();
 }
 
 Result<RootKey> root_key_of_token(const BootstrapToken &token, std::string_view value)
 {
 	const std::string key = token_copy_key(token.kid);
-	auto fields = Fields::parse(value, text("sealed record: ", key));
-	const std::string salt = fields.bytes("salt");
-	const std::string nonce = fields.bytes("nonce");
-	const std::string sealed = fields.bytes("sealed");
+	json_fields::Reader fields(value, text("sealed record: ", key));
+	const std::string salt = fields.decoded("salt", crypto::from_base64);
+	const std::string nonce = fields.decoded("nonce", crypto::from_base64);
+	const std::string sealed = fields.decoded("sealed", crypto::from_base64);
 	if (fields.number("v") != format || nonce.size() != nonce_bytes)
 		fields.refuse("v");
 	if (auto checked = fields.check(); !checked)
@@ -218,7 +222,7 @@ Result<std::vector<state::Operation>> plan_drop(const BootstrapTokens &tokens, s
 			own = &record;
 			continue;
 		}
-		auto fields = Fields::parse(record.value, record.key);
+		json_fields::Reader fields(record.value, record.key);
 		const std::string named = fields.text_or("kid", "");
 		if (named == kid)
 			return refuse(text("record ", record.key, " is sealed with it: reseal first"));

@@ -1,8 +1,8 @@
 // Seals open in their own place alone, and tokens are rotated without locking anybody out.
 #include "cluster/pki/sealed_records.h"
 
+#include "base/json_fields.h"
 #include "base/text.h"
-#include "cluster/pki/fields.h"
 #include "cluster/pki/framing.h"
 #include "cluster/pki/roles.h"
 #include "crypto/crypto.h"
@@ -62,9 +62,9 @@ TEST_CASE("a sealed record opens under its key path and revision, and its value 
 TEST_CASE("every record has a key of its own: HKDF-SHA256 of the root key for its path")
 {
 	const RootKey root = RootKey::random();
-	auto fields = Fields::parse(seal_record(root, "ca/key", 3, "secret"), "test");
-	const std::string nonce = fields.bytes("nonce");
-	const std::string sealed = fields.bytes("sealed");
+	json_fields::Reader fields(seal_record(root, "ca/key", 3, "secret"), "test");
+	const std::string nonce = fields.decoded("nonce", crypto::from_base64);
+	const std::string sealed = fields.decoded("sealed", crypto::from_base64);
 	REQUIRE(fields.check());
 	const std::string associated = framed("ca/key") + big_endian(3);
 	const auto open_for = [&](std::string_view path) {

@@ -1,6 +1,7 @@
 // Staged images on disk.
 #include "cluster/transport/images.h"
 
+#include "base/compression.h"
 #include "base/disk_space.h"
 #include "base/files.h"
 #include "base/mapping.h"
@@ -202,6 +203,22 @@ Result<std::string> read_image(const ImageFile &image, std::uint64_t offset, std
 			return fail(ErrorKind::corrupt, "image: the file became shorter while it was sent");
 		done += static_cast<std::size_t>(got);
 	}
+	return bytes;
+}
+
+std::string pack(std::string bytes)
+{
+	std::string packed = zstd::compress(bytes, zstd::Level::fast);
+	return std::move(packed.size() < bytes.size() ? packed : bytes);
+}
+
+Result<std::string> unpack(std::string packed, std::size_t unpacked_bytes)
+{
+	if (packed.size() == unpacked_bytes)
+		return packed;
+	auto bytes = zstd::decompress(packed, unpacked_bytes);
+	if (!bytes)
+		bytes.error().what.insert(0, "image: ");
 	return bytes;
 }
 
