@@ -1,4 +1,5 @@
 // What stands behind an error when somebody could do something about it.
+#include "base/error_cause.h"
 #include "client/token_claims.h"
 #include "test_world.h"
 
@@ -16,9 +17,9 @@ const std::string good_token =
 	"eyJhbGciOiJFZERTQSJ9.eyJzdWIiOiJib2IiLCJleHAiOjE5MDAwMDAwMDAsInJvbGVzIjpbImFkbWluIl19.c2ln";
 constexpr std::int64_t now_s = 1'800'000'000;
 
-std::string advice(ErrorKind kind, const std::string &what, const Target &target)
+std::string advice(ErrorKind kind, const std::string &what, const Target &target, ErrorCause cause = {})
 {
-	return advice_on({kind, what}, target, now_s);
+	return advice_on({kind, what, cause}, target, now_s);
 }
 
 } // namespace
@@ -44,7 +45,7 @@ TEST_CASE("a refusal over HTTPS says what is the matter with the token")
 	CHECK(refused("").starts_with("no token was sent: use --token-file, $NEUWERK_TOKEN, or "));
 	CHECK(refused(old_token).starts_with("the token of alice expired at 2023-11-14T22:13:20Z; "));
 	const Target as_bob{.server = server, .token = good_token};
-	CHECK(advice(ErrorKind::unauthenticated, "unknown jwt kid", as_bob)
+	CHECK(advice(ErrorKind::unauthenticated, "unknown jwt kid", as_bob, ErrorCause::unknown_signing_key)
 		      .starts_with("the token of bob may be for another appliance; "));
 	for (const char *cause : {"token revoked", "user disabled"})
 		CHECK(advice(ErrorKind::unauthenticated, cause, as_bob)
@@ -55,29 +56,40 @@ TEST_CASE("a refusal over HTTPS says what is the matter with the token")
 	CHECK(advice(ErrorKind::forbidden, "admin role required", {.server = server, .token = old_token}) ==
 	      "the token of alice is read-only");
 	CHECK(advice(ErrorKind::forbidden, "no", {.server = server, .token = good_token}).empty());
-	CHECK(advice(ErrorKind::unauthenticated, "its certificate is not trusted", {.server = server})
+	CHECK(advice(ErrorKind::unauthenticated, "its certificate is not trusted", {.server = server},
+		     ErrorCause::untrusted_certificate)
 		      .empty());
 }
 
 TEST_CASE("who is not reached gets the next thing to try, and nobody else does")
 {
 	const std::string silent = "cannot connect to https://fw: Connection refused";
-	CHECK(advice(ErrorKind::unavailable, silent, {.server = "https://fw"}) ==
+	CHECK(advice(ErrorKind::unavailable, silent, {.server = "https://fw"}, ErrorCause::connect_failed) ==
 	      "port 443 was used, but neuwerkd listens on 8443 by default: try --server fw:8443");
-	CHECK(advice(ErrorKind::unavailable, silent, {.server = "https://[::1]"}).ends_with(" [::1]:8443"));
-	CHECK(advice(ErrorKind::unavailable, silent, {.server = "https://[::1]:1"}).empty());
-	CHECK(advice(ErrorKind::unavailable, silent, {.server = "https://fw:8443"}).empty());
+	CHECK(advice(ErrorKind::unavailable, silent, {.server = "https://[::1]"}, ErrorCause::connect_failed)
+		      .ends_with(" [::1]:8443"));
+	CHECK(advice(ErrorKind::unavailable, silent, {.server = "https://[::1]:1"},
+		     ErrorCause::connect_failed)
+		      .empty());
+	CHECK(advice(ErrorKind::unavailable, silent, {.server = "https://fw:8443"},
+		     ErrorCause::connect_failed)
+		      .empty());
 	const Target local{.socket = default_socket};
-	CHECK(advice(ErrorKind::unavailable, "neuwerkd is not running: there is no socket", local)
+	CHECK(advice(ErrorKind::unavailable, "neuwerkd is not running: there is no socket", local,
+		     ErrorCause::daemon_not_answering)
 		      .starts_with("check `systemctl status neuwerkd`"));
-	CHECK(advice(ErrorKind::unavailable, "neuwerkd runs (pid 7) and does not answer", local)
+	CHECK(advice(ErrorKind::unavailable, "neuwerkd runs (pid 7) and does not answer", local,
+		     ErrorCause::daemon_not_answering)
 		      .starts_with("check `systemctl status neuwerkd`"));
-	const Error absent{ErrorKind::unavailable, "neuwerkd is not running: there is no socket"};
+	const Error absent{ErrorKind::unavailable, "neuwerkd is not running: there is no socket",
+			   ErrorCause::daemon_not_answering};
 	CHECK(advice_on(absent, local, now_s, false).starts_with("it is not installed on this host; "));
 	for (const Target &asked : {local, Target{.server = "https://fw:8443"}})
-		CHECK(advice(ErrorKind::unavailable, "cluster api status 503: leader unknown", asked)
+		CHECK(advice(ErrorKind::unavailable, "cluster api status 503: leader unknown", asked,
+			     ErrorCause::no_leader)
 			      .find("`neuwerkctl cluster info`") != std::string::npos);
-	CHECK(advice(ErrorKind::forbidden, "may not open /x: permission denied", local)
+	CHECK(advice(ErrorKind::forbidden, "may not open /x: permission denied", local,
+		     ErrorCause::socket_forbidden)
 		      .starts_with("use sudo, or "));
 	CHECK(advice(ErrorKind::unavailable, "performance mode is disabled", local).empty());
 	CHECK(advice(ErrorKind::conflict, "no", local).empty());

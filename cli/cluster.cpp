@@ -90,7 +90,8 @@ Result<> ask(const Session &session, const Request &request, const Session::Rend
 	if (response->status != 200) {
 		const Error error = error_of(*response, request.method, request.path);
 		return fail(error.kind,
-			    text("cluster api status ", status_words(response->status), ": ", error.what));
+			    text("cluster api status ", status_words(response->status), ": ", error.what),
+			    error.cause);
 	}
 	const auto json = Json::parse(response->body);
 	session.print(render(json ? *json : Json()));

@@ -10,6 +10,7 @@
 //  4. The write. After a question only on top of the revision that the answer was about.
 #include "policy_apply.h"
 
+#include "base/error_cause.h"
 #include "base/printable.h"
 #include "base/address.h"
 #include "base/spelling.h"
@@ -61,7 +62,7 @@ Look look(const Session &session, const Document &document, bool is_person)
 {
 	const auto answer = send_document(session, document, "POST", policy_path + "/diff");
 	if (!answer) {
-		if (is_person && answer.error().what.starts_with(other_side))
+		if (is_person && answer.error().cause == ErrorCause::invalid_from_policy)
 			session.note(text("cannot preview the changes: ", answer.error().what));
 		return {};
 	}

@@ -1,6 +1,7 @@
 // A policy document on its way to the API.
 #include "policy_document.h"
 
+#include "base/error_cause.h"
 #include "base/saved_text.h"
 #include "base/text.h"
 
@@ -20,17 +21,19 @@ const char *content_type_of(const std::string &file, const std::string &document
 
 Error named(const Document &document, Error error)
 {
-	constexpr std::string_view first = "from: ",
-				   second = "to: "; // of a comparison; the document is the second
-	const bool is_too_large = error.what.starts_with("request body too large");
+	const bool is_too_large = error.cause == ErrorCause::body_too_large;
 	if (document.name.empty() || (error.kind != ErrorKind::invalid_argument && !is_too_large))
 		return error;
-	if (error.what.starts_with(first))
-		return {error.kind, text(other_side, error.what.substr(first.size()))};
-	if (error.what.starts_with(second))
-		error.what.erase(0, second.size());
-	return {error.kind, text(document.name, ": ", error.what,
-				 is_too_large ? "; increase api.policy_body_max_mib" : "")};
+	// In a comparison the document is the side "to". A name replaces the server's "from" or "to".
+	const std::size_t side_end = error.what.find(':');
+	if (error.cause == ErrorCause::invalid_from_policy)
+		error.what.replace(0, side_end, "the policy that it is compared with");
+	else if (error.cause == ErrorCause::invalid_to_policy)
+		error.what.replace(0, side_end, document.name);
+	else
+		error.what = text(document.name, ": ", error.what,
+				  is_too_large ? "; increase api.policy_body_max_mib" : "");
+	return error;
 }
 
 } // namespace

@@ -22,9 +22,7 @@ struct Document {
 // What FILE holds, as it stands, JSON or YAML; without FILE, nothing.
 [[nodiscard]] Result<Document> read_document(const Session &session);
 
-// An error that is about the document names it; one about the other side of a comparison begins with
-// other_side.
-inline constexpr std::string_view other_side = "the policy that it is compared with: ";
+// An error about the document starts with its name.
 [[nodiscard]] Result<Answer> send_document(const Session &session, const Document &document,
 					   const char *method, const std::string &path, Headers headers = {});
 

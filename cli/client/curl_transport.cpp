@@ -1,4 +1,5 @@
 // HTTP by libcurl; the only file of neuwerkctl that knows it.
+#include "base/error_cause.h"
 #include "base/files.h"
 #include "base/spelling.h"
 #include "base/text.h"
@@ -148,7 +149,8 @@ Result<> CurlTransport::look_at_socket() const
 	if (socket.empty() || access(socket.c_str(), R_OK | W_OK) == 0)
 		return {};
 	if (errno == EACCES)
-		return fail(ErrorKind::forbidden, text("may not open ", socket, ": permission denied"));
+		return fail(ErrorKind::forbidden, text("may not open ", socket, ": permission denied"),
+			    ErrorCause::socket_forbidden);
 	SystemFiles files;
 	return tl::unexpected(why_silent(files, socket, false));
 }
@@ -213,7 +215,8 @@ tl::unexpected<Error> CurlTransport::error_of(CURLcode code, const Call &call) c
 			SystemFiles files;
 			return tl::unexpected(why_silent(files, peer, true));
 		}
-		return fail(ErrorKind::unavailable, text("cannot connect to ", peer, ": ", words));
+		return fail(ErrorKind::unavailable, text("cannot connect to ", peer, ": ", words),
+			    ErrorCause::connect_failed);
 	case CURLE_OPERATION_TIMEDOUT:
 		if (call.take)
 			return fail(ErrorKind::unavailable, text("the stream from ", peer, " timed out"));
@@ -226,7 +229,8 @@ tl::unexpected<Error> CurlTransport::error_of(CURLcode code, const Call &call) c
 	case CURLE_PEER_FAILED_VERIFICATION:
 		return fail(ErrorKind::unauthenticated,
 			    text(peer, ": its certificate is not trusted: ", words,
-				 "; pass the appliance's ca.crt with --ca"));
+				 "; pass the appliance's ca.crt with --ca"),
+			    ErrorCause::untrusted_certificate);
 	case CURLE_SSL_CACERT_BADFILE:
 		if (access(options_.target.ca.c_str(), R_OK) != 0)
 			return tl::unexpected(system_error("--ca", options_.target.ca, errno));

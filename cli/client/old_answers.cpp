@@ -1,8 +1,9 @@
 // Marking answers that may be old, and asking for them where there is no other.
 #include "client/old_answers.h"
 
+#include "base/error_cause.h"
 #include "base/text.h"
-#include "client/json.h"
+#include "client/questions.h"
 
 #include <utility>
 
@@ -12,16 +13,6 @@ namespace {
 
 // docs/reference/api.md, "In a cluster"
 constexpr std::string_view stale_header = "x-cluster-stale";
-constexpr std::string_view without_leader = "leader unknown";
-constexpr int unavailable_status = 503;
-
-bool lacks_leader(const Response &response)
-{
-	if (response.status != unavailable_status)
-		return false;
-	const auto body = Json::parse(response.body);
-	return body && (*body)["error"].text() == without_leader;
-}
 
 class OldAnswersTransport final : public Transport {
 public:
@@ -36,7 +27,7 @@ public:
 		bool is_old = response && response->header(stale_header) == "true";
 		const bool may_be_old =
 			request.method == "GET" && request.path.find("consistency=") == std::string::npos;
-		if (response && may_be_old && lacks_leader(*response)) {
+		if (response && may_be_old && cause_of(*response) == ErrorCause::no_leader) {
 			Request local = request;
 			local.path += text(request.path.find('?') == std::string::npos ? '?' : '&',
 					   "consistency=local");

@@ -44,3 +44,17 @@ TEST_CASE("what only a leader answers is asked of the node itself where there is
 	CHECK(ctl.requests.size() == 4);
 	CHECK(ctl.requests.back().path == "/api/v1/policy/confirm");
 }
+
+TEST_CASE("the error code decides, whatever the message says")
+{
+	TestWorld ctl;
+	for (int i = 0; i < 2; i++)
+		ctl.answer(503, R"({"error":"reworded"})", {{"x-neuwerk-error", "no_leader"}});
+	CHECK(ctl({"cluster", "members", "list"}) == 8);
+	CHECK(ctl.requests.size() == 2);
+	CHECK(ctl.error.find("reworded; the cluster has no quorum") != std::string::npos);
+
+	CHECK(ctl.answer(503, no_leader,
+			 {{"x-neuwerk-error", "of_a_later_release"}})({"policy", "confirm"}) == 8);
+	CHECK(ctl.error == "neuwerkctl: leader unknown\n");
+}

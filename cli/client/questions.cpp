@@ -1,25 +1,18 @@
 // Questions to an appliance.
 #include "client/questions.h"
 
+#include "base/error_cause.h"
 #include "base/error_codes.h"
 #include "base/text.h"
 
-#include <cctype>
+#include <boost/url/encode.hpp>
+#include <boost/url/rfc/unreserved_chars.hpp>
 
 namespace neuwerk::cli {
 
 std::string escaped(std::string_view words)
 {
-	constexpr char digits[] = "0123456789ABCDEF";
-	std::string out;
-	for (const char c : words) {
-		const auto byte = static_cast<unsigned char>(c);
-		if (std::isalnum(byte) || c == '-' || c == '_' || c == '.' || c == '~')
-			out += c;
-		else
-			out += {'%', digits[byte >> 4], digits[byte & 15]};
-	}
-	return out;
+	return boost::urls::encode(words, boost::urls::unreserved_chars);
 }
 
 Query &Query::add(std::string_view key, std::string_view value)
@@ -68,11 +61,38 @@ bool EventReader::feed(std::string_view bytes, const std::function<bool(const St
 	return rest_.size() <= event_limit_bytes;
 }
 
+ErrorCause cause_of(const Response &response)
+{
+	if (const std::string sent = response.header(error_code_header); !sent.empty()) {
+		for (const auto &[cause, code] : api_error_codes)
+			if (code == sent)
+				return cause;
+		return ErrorCause::unspecified; // a code of a later release
+	}
+	// Earlier releases send no code. Their messages cannot change any more.
+	constexpr struct {
+		int status;
+		std::string_view prefix;
+		ErrorCause cause;
+	} released[] = {
+		{400, "from: ", ErrorCause::invalid_from_policy},
+		{400, "to: ", ErrorCause::invalid_to_policy},
+		{401, "unknown jwt kid", ErrorCause::unknown_signing_key},
+		{413, "request body too large", ErrorCause::body_too_large},
+		{503, "leader unknown", ErrorCause::no_leader},
+	};
+	for (const auto &[status, prefix, cause] : released)
+		if (status == response.status &&
+		    Json::parse(response.body).value_or(Json())["error"].text().starts_with(prefix))
+			return cause;
+	return ErrorCause::unspecified;
+}
+
 Error error_of(const Response &response, const std::string &method, const std::string &path)
 {
 	const ErrorKind kind = kind_of_http_status(response.status);
 	if (const auto json = Json::parse(response.body); json && !(*json)["error"].text().empty())
-		return {kind, (*json)["error"].text()};
+		return {kind, (*json)["error"].text(), cause_of(response)};
 	const std::string route = text(method, ' ', path.substr(0, path.find('?')));
 	if (response.status == 404 || response.status == 405)
 		return {kind, text(route, ": this neuwerkd has no such route")};

@@ -79,6 +79,9 @@ private:
 	Transport &transport_;
 };
 
+// Returns the cause of an error response, also of a server that sends no error code.
+[[nodiscard]] ErrorCause cause_of(const Response &response);
+
 // The error that an answer outside 200 to 299 stands for.
 [[nodiscard]] Error error_of(const Response &response, const std::string &method, const std::string &path);
 

@@ -1,6 +1,7 @@
 // Reading the lock file of neuwerkd, without taking the lock.
 #include "client/silent_socket.h"
 
+#include "base/error_cause.h"
 #include "base/text.h"
 
 #include <optional>
@@ -39,7 +40,7 @@ Error why_silent(Files &files, const std::string &socket, bool is_there, const s
 		what = text("neuwerkd is not running: the socket ", socket, " was left by a killed process");
 	else
 		what = text("neuwerkd does not answer on ", socket, ": is it running?");
-	return {ErrorKind::unavailable, std::move(what)};
+	return {ErrorKind::unavailable, std::move(what), ErrorCause::daemon_not_answering};
 }
 
 } // namespace neuwerk::cli

@@ -1,5 +1,6 @@
 // The way to an appliance over a real Unix socket: what is sent, what is said when it fails, what is kept
 // secret.
+#include "base/error_cause.h"
 #include "base/fd.h"
 #include "base/text.h"
 #include "test_world.h"
@@ -128,6 +129,7 @@ TEST_CASE("each way to find nobody has its own words")
 	REQUIRE_FALSE(outcome);
 	CHECK(outcome.error().kind == ErrorKind::unavailable);
 	CHECK(outcome.error().what == "neuwerkd is not running: there is no socket " + path);
+	CHECK(outcome.error().cause == ErrorCause::daemon_not_answering);
 	{
 		const Fd unheard(socket(AF_UNIX, SOCK_STREAM, 0));
 		sockaddr_un address{.sun_family = AF_UNIX, .sun_path = {}};
@@ -147,6 +149,7 @@ TEST_CASE("each way to find nobody has its own words")
 	REQUIRE_FALSE(refused);
 	CHECK(refused.error().kind == ErrorKind::unavailable);
 	CHECK(refused.error().what.starts_with("cannot connect to https://127.0.0.1:1: "));
+	CHECK(refused.error().cause == ErrorCause::connect_failed);
 }
 
 TEST_CASE("a stream is handed over as it comes; its end is an error, the reader's own is not")

@@ -57,6 +57,16 @@ class AnyNode(ClusterTest):
         self.cluster.leader().apply(policy_of(rule("web", "allow", proto="tcp"), default="allow"))
         eventually(lambda: not any(warnings()), "no node warns")
 
+    def test_error_codes_and_warnings_are_the_same_on_every_node(self):
+        for node in self.nodes:
+            for side in ("from", "to"):
+                sides = {"from": ALLOW_ALL, "to": ALLOW_ALL, side: {"default_policy": "perhaps"}}
+                status, _, headers = node.api("POST", "/api/v1/policy/diff", sides)
+                self.assertEqual((status, headers["x-neuwerk-error"]), (400, f"invalid_{side}_policy"))
+            self.assertIn("no feed is fetched", node.api("GET", "/api/v1/threats/feeds/status")[2]["X-Neuwerk-Warning"])
+            for words in (["get", "threat-intel"], ["set", "threat-intel", "--enabled", "off"]):
+                self.assertIn("no feed is fetched", node.ctl_run("settings", *words).stderr)
+
     def write(self, method, path, body=None, **headers):
         status, answer, _ = self.cluster.leader().api(method, path, body, headers)
         self.assertIn(status, (200, 204), answer)

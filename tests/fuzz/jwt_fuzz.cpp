@@ -4,7 +4,7 @@
 // Byte 0 chooses; the rest is text. Ed25519 signs the same bytes alike every time, so "signed" can be checked
 // by signing again.
 #include "crypto/crypto.h"
-#include "identity/credentials.h"
+#include "identity/identity.h"
 #include "identity/keyset.h"
 #include "identity/token.h"
 

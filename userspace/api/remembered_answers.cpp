@@ -2,6 +2,7 @@
 #include "api/remembered_answers.h"
 
 #include "api/handling/handling.h"
+#include "base/error_cause.h"
 #include "base/text.h"
 #include "records/records.h"
 #include "state/session.h"
@@ -191,7 +192,7 @@ Response Answers::answer(const Change &change, const Call &call)
 						idempotency_key_limit_bytes, " are allowed"));
 	// Whatever a leader before this one has done for the request is seen from here on.
 	if (services_.cluster && !services_.cluster->confirm_leadership())
-		return error_response(503, "leader unknown");
+		return error_response(503, "leader unknown", ErrorCause::no_leader);
 	const Name name = name_of(call, *key);
 	auto answered =
 		state::optimistically("what was asked for", [&] { return attempt(change, call, name); });

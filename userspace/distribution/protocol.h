@@ -39,6 +39,7 @@ enum class StatusCode {
 struct Status {
 	StatusCode code;
 	std::string what;
+	bool is_about_certificates = false; // The TLS handshake failed on either side.
 	bool operator==(const Status &) const = default;
 };
 

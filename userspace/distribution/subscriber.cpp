@@ -1,6 +1,7 @@
 // The life of a stream at its data plane.
 #include "distribution/subscriber.h"
 
+#include "base/printable.h"
 #include "base/text.h"
 
 #include <utility>
@@ -12,10 +13,7 @@ namespace {
 // In ASCII: protobuf refuses a whole message for one broken character.
 std::string clipped(const std::string &detail)
 {
-	std::string shown = detail.substr(0, Subscriber::detail_limit_bytes);
-	std::ranges::replace_if(
-		shown, [](char c) { return c < ' ' || c > '~'; }, '?');
-	return shown;
+	return printable_ascii(detail.substr(0, Subscriber::detail_limit_bytes));
 }
 
 } // namespace
@@ -140,6 +138,7 @@ void Subscriber::welcomed(v1::Welcome welcome)
 	depth_ = welcome.depth() + 1;
 	status_.is_connected = true;
 	status_.last_error.clear();
+	status_.is_about_certificates = false;
 	if (!welcome.is_cut_off()) { // otherwise it may know less than this node does
 		status_.cut_off_since.reset();
 		parts_.keeper.direct(welcome.directives());
@@ -190,8 +189,10 @@ void Subscriber::leave(const std::string &why)
 void Subscriber::ended(const Status &status)
 {
 	const Instant now = parts_.clock.now();
-	if (!target_->is_neighbour)
+	if (!target_->is_neighbour) {
 		status_.last_error = clipped(text(name_of(status.code), ": ", status.what));
+		status_.is_about_certificates = status.is_about_certificates;
+	}
 	if (std::exchange(status_.is_connected, false))
 		order_.lost(target_->address, now - dialled_, now);
 	else

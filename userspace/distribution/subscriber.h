@@ -41,6 +41,7 @@ struct SubscriberStatus {
 	bool is_connected = false;
 	std::optional<Instant> cut_off_since; // since then no newer policy would have come
 	std::string last_error;               // of the stream; empty while it stands
+	bool is_about_certificates = false;   // describes last_error
 	v1::Report report;
 };
 

@@ -1,6 +1,8 @@
 // Who is let in and who is not: every message of spec/http-api §3.2 has a row, in its order.
 #include "identity/identity_bench.h"
 
+#include "base/error_cause.h"
+
 using namespace neuwerk;
 using namespace neuwerk::identity;
 
@@ -202,13 +204,13 @@ TEST_CASE("roles of a person's token count as claimed, whatever their case, and 
 
 TEST_CASE("the metrics know why somebody was refused")
 {
-	const auto reason = [](const char *what) {
-		return denial_reason({ErrorKind::unauthenticated, what});
+	const auto reason = [](const char *what, ErrorCause cause = {}) {
+		return denial_reason({ErrorKind::unauthenticated, what, cause});
 	};
-	CHECK(reason("missing bearer token") == "missing_token");
-	CHECK(reason("invalid authorization scheme") == "invalid_scheme");
-	CHECK(reason("missing api auth keyset") == "keyset_error");
-	CHECK(reason("api auth keyset: not a JSON object") == "keyset_error");
+	CHECK(reason("missing bearer token", ErrorCause::missing_token) == "missing_token");
+	CHECK(reason("invalid authorization scheme", ErrorCause::invalid_scheme) == "invalid_scheme");
+	CHECK(reason("missing api auth keyset", ErrorCause::unusable_keyset) == "keyset_error");
+	CHECK(reason("api auth keyset: not a JSON object", ErrorCause::unusable_keyset) == "keyset_error");
 	CHECK(reason("jwt expired") == "invalid_token");
 	CHECK(denial_reason({ErrorKind::corrupt, "record x: damaged"}) == "keyset_error");
 }

@@ -1,7 +1,8 @@
 // Where a request carries its token, who may write, and what a refusal is called in the metrics; needs no
 // Store.
-#include "identity/credentials.h"
+#include "identity/identity.h"
 
+#include "base/error_cause.h"
 #include "base/spelling.h"
 
 #include <algorithm>
@@ -60,22 +61,19 @@ Result<std::string_view> presented_token(const Credentials &credentials)
 	if (credentials.cookie)
 		if (const auto token = cookie_token(*credentials.cookie))
 			return *token;
-	return fail(ErrorKind::unauthenticated,
-		    credentials.authorization ? "invalid authorization scheme" : "missing bearer token");
-}
-
-bool is_about_keyset(const Error &error)
-{
-	return error.what == "missing api auth keyset" || error.what.starts_with("api auth keyset:");
+	if (credentials.authorization)
+		return fail(ErrorKind::unauthenticated, "invalid authorization scheme",
+			    ErrorCause::invalid_scheme);
+	return fail(ErrorKind::unauthenticated, "missing bearer token", ErrorCause::missing_token);
 }
 
 std::string_view denial_reason(const Error &error)
 {
-	if (error.what == "missing bearer token")
+	if (error.cause == ErrorCause::missing_token)
 		return "missing_token";
-	if (error.what == "invalid authorization scheme")
+	if (error.cause == ErrorCause::invalid_scheme)
 		return "invalid_scheme";
-	if (error.kind != ErrorKind::unauthenticated || is_about_keyset(error))
+	if (error.kind != ErrorKind::unauthenticated || error.cause == ErrorCause::unusable_keyset)
 		return "keyset_error";
 	return "invalid_token";
 }

@@ -1,11 +1,11 @@
 // The front door: credentials to subjects, keys, and what the API does with accounts.
 #include "identity/identity.h"
 
+#include "base/error_cause.h"
 #include "base/spelling.h"
 #include "base/text.h"
 #include "base/timestamps.h"
 #include "identity/account_book.h"
-#include "identity/credentials.h"
 #include "identity/key_ring.h"
 #include "identity/verifier.h"
 
@@ -120,8 +120,8 @@ Result<Subject> Identity::authenticate(const Credentials &credentials)
 	if (!token)
 		return tl::unexpected(token.error());
 	const auto verified = state_->verifier.verify(*token);
-	if (!verified && is_about_keyset(verified.error()))
-		return fail(ErrorKind::unauthenticated, verified.error().what);
+	if (!verified && verified.error().cause == ErrorCause::unusable_keyset)
+		return fail(ErrorKind::unauthenticated, verified.error().what, ErrorCause::unusable_keyset);
 	if (!verified)
 		return tl::unexpected(verified.error());
 	state_->verifier.note_use(**verified);

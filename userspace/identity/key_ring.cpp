@@ -1,6 +1,7 @@
 // The signing keys in the Store.
 #include "identity/key_ring.h"
 
+#include "base/error_cause.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "base/timestamps.h"
@@ -23,9 +24,10 @@ KeyInfo info_of(const Key &key, const KeySet &keys)
 Result<StoredKeySet> keyset_of(const Result<std::optional<state::Record>> &record)
 {
 	if (!record)
-		return fail(ErrorKind::unavailable, text("api auth keyset: ", record.error().what));
+		return fail(ErrorKind::unavailable, text("api auth keyset: ", record.error().what),
+			    ErrorCause::unusable_keyset);
 	if (!*record)
-		return fail(ErrorKind::unavailable, "missing api auth keyset");
+		return fail(ErrorKind::unavailable, "missing api auth keyset", ErrorCause::unusable_keyset);
 	auto keys = parse_keyset((*record)->value);
 	if (!keys)
 		return tl::unexpected(std::move(keys.error()));

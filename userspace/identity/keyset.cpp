@@ -1,6 +1,7 @@
 // The key set as JSON, and what rotating and retiring make of it.
 #include "identity/keyset.h"
 
+#include "base/error_cause.h"
 #include "base/text.h"
 #include "identity/identity.h"
 #include "base/json_fields.h"
@@ -19,7 +20,7 @@ constexpr std::size_t public_key_bytes = 32;
 
 tl::unexpected<Error> damaged(std::string_view why)
 {
-	return fail(ErrorKind::corrupt, text("api auth keyset: ", why));
+	return fail(ErrorKind::corrupt, text("api auth keyset: ", why), ErrorCause::unusable_keyset);
 }
 
 // How the member `private_key` becomes an envelope: kept, or sealed first.

@@ -1,6 +1,7 @@
 // Reads, checks and prints tokens.
 #include "identity/token.h"
 
+#include "base/error_cause.h"
 #include "base/text.h"
 #include "base/json_fields.h"
 
@@ -114,7 +115,7 @@ Result<> check_token(const Token &token, const KeySet &keys)
 		return refuse("unsupported jwt alg");
 	const Key *key = keys.find(token.kid);
 	if (!key)
-		return refuse("unknown jwt kid");
+		return fail(ErrorKind::unauthenticated, "unknown jwt kid", ErrorCause::unknown_signing_key);
 	if (key->retired)
 		return refuse("jwt key retired");
 	if (!crypto::verify(key->public_key, token.signed_part, token.signature))

@@ -2,6 +2,7 @@
 #include "policy/compile.h"
 
 #include "abi/grant.h"
+#include "base/error_cause.h"
 #include "base/text.h"
 #include "policy/document.h"
 #include "policy/grant_sets.h"
@@ -87,7 +88,8 @@ Result<CompiledPolicy> compile(const model::Policy &policy, const Surroundings &
 	if (hosts && node_count_of(hosts) >= budget.nodes)
 		return fail(
 			ErrorKind::resource_exhausted,
-			text("the policy does not fit: its hosts need more than ", budget.nodes, " nodes"));
+			text("the policy does not fit: its hosts need more than ", budget.nodes, " nodes"),
+			ErrorCause::too_many_nodes);
 	budget.nodes -= node_count_of(hosts);
 	Work work;
 	Families families = families_of(policy, surroundings);
@@ -101,7 +103,8 @@ Result<CompiledPolicy> compile(const model::Policy &policy, const Surroundings &
 				 quoted(group < policy.source_groups.size() ? policy.source_groups[group].id
 									    : ""),
 				 ": it needs ", tables.error().what, ": its rules overlap in too many ways",
-				 examples_of(work.left_over, group, policy)));
+				 examples_of(work.left_over, group, policy)),
+			    tables.error().cause);
 	}
 	return named(std::move(*tables), policy, std::move(hosts));
 }

@@ -2,6 +2,7 @@
 #include "api/http/http.h"
 
 #include "api/http/uri.h"
+#include "base/error_cause.h"
 
 #include <boost/json/serialize.hpp>
 #include <boost/json/value.hpp>
@@ -59,13 +60,16 @@ std::optional<std::string> Call::query_value(std::string_view key) const
 
 Response error_response(const Error &error)
 {
-	return error_response(codes_of(error.kind).http_status, error.what);
+	return error_response(codes_of(error.kind).http_status, error.what, error.cause);
 }
 
-Response error_response(int status, std::string_view what)
+Response error_response(int status, std::string_view what, ErrorCause cause)
 {
 	Response response;
 	response.status = status;
+	for (const auto &[known, code] : api_error_codes)
+		if (known == cause)
+			response.headers.emplace_back(error_code_header, code);
 	// A message may quote what a client sent; the body is UTF-8 all the same.
 	std::string clean(what);
 	if (!is_utf8(clean))

@@ -67,9 +67,9 @@ struct Call {
 	[[nodiscard]] std::optional<std::string> query_value(std::string_view key) const; // the last one
 };
 
-// {"error": "<what>"} with the status of its kind.
+// {"error": "<what>"} with the status of its kind. A header names the cause (base/error_cause.h).
 [[nodiscard]] Response error_response(const Error &error);
-[[nodiscard]] Response error_response(int status, std::string_view what);
+[[nodiscard]] Response error_response(int status, std::string_view what, ErrorCause cause = {});
 
 // A log, a metric: called once per exchange, from any thread. `route` is the template ("/api/v1/…/{id}"),
 // "/ui" for the fallback, "unmatched" for an unknown path of the API, "malformed" for what is no request.

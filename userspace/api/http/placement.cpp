@@ -1,6 +1,7 @@
 // Placing a request: here, with the leader, or here for want of one.
 #include "api/http/placement.h"
 
+#include "base/error_cause.h"
 #include "base/spelling.h"
 #include "base/address.h"
 #include "base/text.h"
@@ -58,9 +59,9 @@ std::vector<std::string> named_by_connection(const Headers &headers)
 	return names;
 }
 
-Response later(const std::string &what)
+Response later(const std::string &what, ErrorCause cause = {})
 {
-	Response response = error_response(503, what);
+	Response response = error_response(503, what, cause);
 	response.headers.emplace_back(retry_after_header, retry_after_s);
 	return response;
 }
@@ -177,7 +178,7 @@ Response Placing::without_leader(const Wish &wish, const Router::Decision &decis
 	const bool may_be_old = decision.route->placement == Placement::leader_or_stale &&
 				wish.index.value_or(0) <= cluster_->applied_index();
 	if (!may_be_old)
-		return later("leader unknown");
+		return later("leader unknown", ErrorCause::no_leader);
 	Response response = handle(decision, request);
 	response.headers.emplace_back(stale_header, "true");
 	return response;

@@ -2,6 +2,7 @@
 #include "api/http/request_reader.h"
 
 #include "api/http/uri.h"
+#include "base/error_cause.h"
 #include "base/text.h"
 
 #include <boost/beast/http/basic_parser.hpp>
@@ -20,7 +21,8 @@ constexpr std::size_t chunk_line_limit_bytes = 16 << 10;
 
 RequestReader::Failure too_large(std::size_t limit_bytes)
 {
-	return {413, text("request body too large: the limit is ", limit_bytes, " bytes")};
+	return {413, text("request body too large: the limit is ", limit_bytes, " bytes"),
+		ErrorCause::body_too_large};
 }
 
 std::optional<Method> method_of(http::verb verb)

@@ -21,6 +21,7 @@ public:
 	struct Failure {
 		int status = 0; // 400, 413, 417, 431, 501
 		std::string what;
+		ErrorCause cause = {};
 	};
 
 	explicit RequestReader(std::size_t header_limit_bytes);

@@ -2,6 +2,7 @@
 #include "api/http/router.h"
 
 #include "api/http/uri.h"
+#include "base/error_cause.h"
 #include "base/text.h"
 
 #include <doctest/doctest.h>
@@ -57,9 +58,10 @@ Routes table()
 Result<identity::Subject> authenticate(const identity::Credentials &credentials)
 {
 	if (!credentials.authorization)
-		return fail(ErrorKind::unauthenticated, "missing bearer token");
+		return fail(ErrorKind::unauthenticated, "missing bearer token", ErrorCause::missing_token);
 	if (*credentials.authorization == "Basic x")
-		return fail(ErrorKind::unauthenticated, "invalid authorization scheme");
+		return fail(ErrorKind::unauthenticated, "invalid authorization scheme",
+			    ErrorCause::invalid_scheme);
 	if (*credentials.authorization == "admin")
 		return identity::Subject{.sub = "anna", .roles = {"Admin"}};
 	if (*credentials.authorization == "reader")

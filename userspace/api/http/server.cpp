@@ -5,6 +5,7 @@
 #include "api/http/listeners.h"
 #include "api/http/placement.h"
 #include "api/http/session.h"
+#include "base/error_cause.h"
 #include "base/log.h"
 #include "base/text.h"
 
@@ -93,15 +94,18 @@ struct Server::State {
 	      placing(given.cluster, Placing::pass_limit_of(given.limits.worker_count),
 		      given.passes_requests),
 	      workers(given.limits.worker_count),
-	      host{router, placing, workers, options.limits, options.on_exchange, 0, 0, nullptr},
+	      host{router, placing, workers, options.limits,      options.on_exchange,
+		   0,      0,       nullptr, given.is_for_metrics},
 	      certificate(given.certificate_path, given.key_path, given.renew_certificate)
 	{
 		host.on_connection_end = [this] {
 			const std::lock_guard lock(mutex);
 			connection_ended.notify_all();
 		};
-		const std::size_t count = std::clamp<std::size_t>(std::thread::hardware_concurrency(),
-								  least_loops_count, most_loops_count);
+		const std::size_t count =
+			given.is_for_metrics ? 1
+					     : std::clamp<std::size_t>(std::thread::hardware_concurrency(),
+								       least_loops_count, most_loops_count);
 		for (std::size_t i = 0; i < count; i++)
 			loops.push_back(std::make_unique<Loop>());
 		certificate_timer.emplace(loops.front()->context);
@@ -199,8 +203,10 @@ Response Server::answer(PassedRequest passed, bool may_go_on)
 	if (decision.refusal)
 		response = std::move(*decision.refusal);
 	else if (head.request.body.size() > decision.body_limit_bytes)
-		response = error_response(413, text("request body too large: the limit is ",
-						    decision.body_limit_bytes, " bytes"));
+		response = error_response(
+			413,
+			text("request body too large: the limit is ", decision.body_limit_bytes, " bytes"),
+			ErrorCause::body_too_large);
 	else
 		response = may_go_on ? state_->placing.answer(decision, head)
 				     : state_->placing.answer_passed(decision, head);

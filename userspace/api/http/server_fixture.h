@@ -3,6 +3,7 @@
 
 #include "api/http/server.h"
 #include "api/http/test_client.h"
+#include "base/error_cause.h"
 #include "base/temporary_directory.h"
 #include "base/text.h"
 
@@ -218,7 +219,8 @@ private:
 	static Result<identity::Subject> authenticate(const identity::Credentials &credentials)
 	{
 		if (!credentials.authorization)
-			return fail(ErrorKind::unauthenticated, "missing bearer token");
+			return fail(ErrorKind::unauthenticated, "missing bearer token",
+				    ErrorCause::missing_token);
 		return identity::Subject{.sub = "anna", .roles = {"admin"}};
 	}
 };

@@ -235,7 +235,9 @@ void Session::on_handled()
 
 void Session::refuse(const RequestReader::Failure &failure)
 {
-	respond(error_response(failure.status, failure.what), true);
+	if (host_.is_for_metrics)
+		return close();
+	respond(error_response(failure.status, failure.what, failure.cause), true);
 }
 
 void Session::respond(Response response, bool unread)
@@ -254,7 +256,8 @@ void Session::respond(Response response, bool unread)
 	if (response_.stream && !framing_.is_head)
 		return start_stream();
 	framing_.keep_alive = !unread && !loop_.is_draining && reader_->keep_alive();
-	output_ = write_head(response_, framing_);
+	output_ = host_.is_for_metrics ? write_metrics_head(response_, framing_)
+				       : write_head(response_, framing_);
 	response_.stream = nullptr;
 	body_at_ = 0;
 	if (!has_body(response_, framing_))

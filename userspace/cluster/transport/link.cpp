@@ -1,6 +1,7 @@
 // The outgoing stream to a peer.
 #include "cluster/transport/link.h"
 
+#include "base/grpc_message.h"
 #include "base/log.h"
 #include "base/text.h"
 
@@ -36,21 +37,6 @@ PeerError kind_of(int code)
 	default:
 		return PeerError::other;
 	}
-}
-
-// gRPC says that it tried all addresses, which are one, its code and the address before it says what was
-// wrong.
-std::string plain(const std::string &what)
-{
-	static constexpr std::string_view preamble = "last error: ", separator = ": ";
-	std::size_t begin = what.find(preamble);
-	if (begin == std::string::npos)
-		return what;
-	begin += preamble.size();
-	for (int part = 0; part < 2; part++)
-		if (const std::size_t end = what.find(separator, begin); end != std::string::npos)
-			begin = end + separator.size();
-	return what.substr(begin);
 }
 
 } // namespace
@@ -393,7 +379,7 @@ void Link::break_off(const StreamEnd &end)
 {
 	timer_.broken(hub_.now());
 	PeerError kind = kind_of(end.code);
-	last_error_ = plain(end.what);
+	last_error_ = parse_grpc_failure(end.what).reason;
 	if (!refusal_.empty()) {
 		kind = PeerError::other;
 		last_error_ = refusal_;

@@ -3,6 +3,7 @@
 //   cluster.store.bind, or cluster.bind ─┐
 //                         --cluster-bind ┴─► ClusterKeys ─► whether there is a cluster ─► checks ─►
 //                         ClusterConfig
+#include "base/error_cause.h"
 #include "base/node_endpoint.h"
 #include "base/text.h"
 #include "daemon/config/config_cluster_keys.h"
@@ -57,6 +58,13 @@ std::string name_of(const MaybeGiven<Value> &key, const char *otherwise)
 	return key ? key->name : otherwise;
 }
 
+// `name` is a key of the file or a command-line flag.
+tl::unexpected<Error> refuse_setting(const std::string &name, const std::string &why)
+{
+	return fail(ErrorKind::invalid_argument, text(name, ": ", why),
+		    name.starts_with("--") ? ErrorCause::invalid_flag : ErrorCause::unspecified);
+}
+
 bool is_loopback(std::string_view host)
 {
 	return host.starts_with("127.") || host == "::1" || host == "localhost";
@@ -72,14 +80,15 @@ bool is_elsewhere(const std::string &seed)
 Result<> check_listeners(const ClusterConfig &cluster, const ClusterKeys &keys)
 {
 	if (!keys.join_bind && cluster.bind.port == 65535)
-		return refuse(text(keys.bind->name, ": port 65535 leaves no port after it for the join "
-						    "listener: set cluster.join_bind"));
+		return refuse_setting(keys.bind->name, "port 65535 leaves no port after it for the join "
+						       "listener: set cluster.join_bind");
 	const Endpoint join = join_bind_of(cluster);
 	const bool is_same_address = join.address == cluster.bind.address || join.address.is_unspecified() ||
 				     cluster.bind.address.is_unspecified();
 	if (is_same_address && join.port == cluster.bind.port)
-		return refuse(text(name_of(keys.join_bind, "cluster.join_bind"), ": ", format_endpoint(join),
-				   " is taken by the cluster listener: choose another port"));
+		return refuse_setting(name_of(keys.join_bind, "cluster.join_bind"),
+				      text(format_endpoint(join),
+					   " is taken by the cluster listener: choose another port"));
 	return {};
 }
 
@@ -93,15 +102,18 @@ Result<> check_advertised(const ClusterConfig &cluster, const ClusterKeys &keys)
 	const auto advertised = parse_node_endpoint(cluster.advertise);
 	if (!advertised || !is_loopback(advertised->host) || cluster.allow_loopback)
 		return {};
-	const std::string fault = text(name_of(keys.advertise, "cluster.advertise"), ": ", cluster.advertise,
-				       " is a loopback address, which other nodes cannot reach");
+	const std::string name = name_of(keys.advertise, "cluster.advertise");
+	const std::string fault =
+		text(cluster.advertise, " is a loopback address, which other nodes cannot reach");
 	constexpr const char *remedy = ": set an address of this node, or cluster.allow_loopback: true when "
 				       "all nodes run on one host";
 	if (!cluster.bind.address.is_loopback())
-		return refuse(text(fault, " though ", keys.bind->name, " is open to them", remedy));
+		return refuse_setting(name,
+				      text(fault, " though ", keys.bind->name, " is open to them", remedy));
 	for (const std::string &seed : cluster.join_seeds)
 		if (is_elsewhere(seed))
-			return refuse(text(fault, ", and ", keys.join_seeds->name, " names ", seed, remedy));
+			return refuse_setting(
+				name, text(fault, ", and ", keys.join_seeds->name, " names ", seed, remedy));
 	return {};
 }
 

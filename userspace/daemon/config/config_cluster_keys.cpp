@@ -1,6 +1,7 @@
 // The sections cluster and integration of config.yaml, and the flags that win over them.
 #include "daemon/config/config_cluster_keys.h"
 
+#include "base/error_cause.h"
 #include "base/node_endpoint.h"
 #include "base/text.h"
 #include "cluster/enrolment/enrolment.h"
@@ -154,7 +155,8 @@ Result<> lay_over(const char *flag, const std::optional<std::string> &written, M
 		return {};
 	auto value = parse(*written);
 	if (!value)
-		return refuse(text(flag, ": ", value.error().what));
+		return fail(ErrorKind::invalid_argument, text(flag, ": ", value.error().what),
+			    ErrorCause::invalid_flag);
 	out = {std::move(*value), flag};
 	return {};
 }
@@ -164,10 +166,13 @@ Result<> lay_seeds_over(const std::vector<std::string> &written, ClusterKeys &ke
 	if (written.empty())
 		return {};
 	if (written.size() > seed_limit_count)
-		return refuse(text("--join: ", written.size(), " seeds; the limit is ", seed_limit_count));
+		return fail(ErrorKind::invalid_argument,
+			    text("--join: ", written.size(), " seeds; the limit is ", seed_limit_count),
+			    ErrorCause::invalid_flag);
 	for (const std::string &seed : written)
 		if (const auto parsed = parse_seed(seed); !parsed)
-			return refuse(text("--join: ", parsed.error().what));
+			return fail(ErrorKind::invalid_argument, text("--join: ", parsed.error().what),
+				    ErrorCause::invalid_flag);
 	keys.join_seeds = {written, "--join"};
 	return {};
 }

@@ -23,8 +23,6 @@ struct TlsIdentity {
 };
 // Fails with the name of the file that is missing, is no PEM or does not belong to the other.
 [[nodiscard]] Result<TlsIdentity> read_identity(const TlsPaths &paths);
-// Whether a stream that ended with this error may have failed in TLS.
-[[nodiscard]] bool is_about_certificates(std::string_view error);
 
 class StreamServer {
 public:

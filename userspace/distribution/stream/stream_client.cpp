@@ -1,5 +1,6 @@
 // A data plane's connection: a channel for each attempt, since when to try again is DialOrder's business.
 // gRPC's threads only post to the loop; the next message is read when the last one is dealt with.
+#include "base/grpc_message.h"
 #include "base/text.h"
 #include "distribution/stream/certificates.h"
 #include "distribution/stream/stream.h"
@@ -18,8 +19,6 @@ namespace {
 constexpr std::size_t outbox_limit_count = 64; // messages for a parent that does not read
 constexpr int keepalive_ms = 10'000, keepalive_patience_ms = 3'000;
 constexpr int manifest_room_bytes = 1 << 20;
-constexpr std::string_view their_certificate = ": is its certificate of our CA and valid by this clock?",
-			   our_certificate = ": does it accept the certificate of this node?";
 
 std::shared_ptr<grpc::Channel> channel_to(const std::string &address, const TlsIdentity &tls)
 {
@@ -39,16 +38,14 @@ std::shared_ptr<grpc::Channel> channel_to(const std::string &address, const TlsI
 // gRPC's words for a failed connection, without their preamble and with what they usually mean.
 Status explained(const grpc::Status &status)
 {
-	constexpr std::string_view preamble = "last error: ";
-	std::string what = status.error_message();
-	if (const std::size_t at = what.find(preamble); at != std::string::npos) {
-		what.erase(0, what.find(": ", at + preamble.size()) + 2);
-		if (what.find("andshake") != std::string::npos)
-			what += their_certificate;
-		else if (what.find("Socket closed") != std::string::npos)
-			what += our_certificate;
-	}
-	return {static_cast<StatusCode>(status.error_code()), what};
+	const std::string message = status.error_message();
+	const GrpcFailure failure = parse_grpc_failure(message);
+	std::string what(failure.address_and_reason);
+	if (failure.cause == ErrorCause::untrusted_certificate)
+		what += ": is its certificate of our CA and valid by this clock?";
+	if (failure.cause == ErrorCause::closed_by_peer)
+		what += ": does it accept the certificate of this node?";
+	return {static_cast<StatusCode>(status.error_code()), what, failure.cause != ErrorCause::unspecified};
 }
 
 // Held (AddHold) for as long as the loop may start something on it.
@@ -212,11 +209,6 @@ private:
 };
 
 } // namespace
-
-bool is_about_certificates(std::string_view error)
-{
-	return error.ends_with(their_certificate) || error.ends_with(our_certificate);
-}
 
 std::unique_ptr<StreamClient> StreamClient::make(TlsPaths tls, EventLoop &loop)
 {

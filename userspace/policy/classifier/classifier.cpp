@@ -1,6 +1,7 @@
 // Chooses between a diagram and a forest.
 #include "policy/classifier/compile.h"
 
+#include "base/error_cause.h"
 #include "base/text.h"
 
 #include <algorithm>
@@ -71,13 +72,14 @@ model::GroupNumber Work::busiest_group() const
 Result<Classifier> classifier_of(Entries entries, Budget budget, Work &work)
 {
 	const std::size_t range_nodes = node_count_of(entries.families);
-	const auto too_many = fail(ErrorKind::resource_exhausted, text("more than ", budget.nodes, " nodes"));
+	const auto too_many = fail(ErrorKind::resource_exhausted, text("more than ", budget.nodes, " nodes"),
+				   ErrorCause::too_many_nodes);
 	if (range_nodes > budget.nodes)
 		return too_many;
 	budget.nodes -= static_cast<std::uint32_t>(range_nodes);
 	auto classifier = compile_either(entries, budget, work);
 	if (!classifier) // it has named what the ranges left of the nodes
-		return classifier.error().what.ends_with(" nodes") ? too_many : classifier;
+		return classifier.error().cause == ErrorCause::too_many_nodes ? too_many : classifier;
 	if (range_nodes != 0)
 		add_families(entries.families, *classifier);
 	classifier->entries = std::move(entries);

@@ -5,6 +5,7 @@
 #include "policy/classifier/classifier.h"
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -35,8 +36,8 @@ public:
 	// One that holds unless one of `granted` does.
 	[[nodiscard]] std::uint32_t add_decision(nw_decision head, const std::vector<nw_decision> &granted);
 
-	// Why the diagram cannot be used, or "". References made after that mean nothing.
-	[[nodiscard]] const std::string &problem() const
+	// Why the diagram cannot be used, if so. References made after that mean nothing.
+	[[nodiscard]] const std::optional<Error> &problem() const
 	{
 		return problem_;
 	}
@@ -55,7 +56,7 @@ private:
 	[[nodiscard]] std::uint8_t depth_of(std::uint32_t ref) const;
 
 	Budget budget_;
-	std::string problem_;
+	std::optional<Error> problem_;
 	std::vector<nw_policy_node> nodes_;
 	std::vector<std::uint8_t> depths_; // of each node: nodes on the longest path from it
 	std::vector<nw_decision> decisions_;

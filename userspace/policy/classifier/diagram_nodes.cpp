@@ -7,6 +7,7 @@
 
 #include "abi/grant.h"
 #include "abi/verdict.h"
+#include "base/error_cause.h"
 #include "base/text.h"
 
 #include <algorithm>
@@ -94,9 +95,11 @@ std::uint32_t Diagram::add_node(nw_field field, const Slice *slices, std::size_t
 	if (is_new)
 		depths_.push_back(++depth);
 	if (nodes_.size() > budget_.nodes)
-		problem_ = text("more than ", budget_.nodes, " nodes");
+		problem_ = {ErrorKind::resource_exhausted, text("more than ", budget_.nodes, " nodes"),
+			    ErrorCause::too_many_nodes};
 	if (depths_[index] > NW_DECIDE_STEPS_MAX)
-		problem_ = text("a search of more than ", static_cast<int>(NW_DECIDE_STEPS_MAX), " steps");
+		problem_ = {ErrorKind::resource_exhausted,
+			    text("a search of more than ", static_cast<int>(NW_DECIDE_STEPS_MAX), " steps")};
 	return NW_REF(field, index);
 }
 
@@ -104,7 +107,9 @@ std::uint32_t Diagram::add_decision(const nw_decision &decision)
 {
 	const std::uint32_t index = store(decision, decisions_, decision_index_).first;
 	if (decisions_.size() > budget_.decisions)
-		problem_ = text("more than ", budget_.decisions, " decisions");
+		problem_ = {ErrorKind::resource_exhausted,
+			    text("more than ", budget_.decisions, " decisions"),
+			    ErrorCause::too_many_decisions};
 	return NW_REF(NW_FIELD_DECISION, index);
 }
 
@@ -115,7 +120,9 @@ std::uint32_t Diagram::add_run(std::span<const nw_decision> run)
 	if (is_new)
 		decisions_.insert(decisions_.end(), run.begin(), run.end());
 	if (decisions_.size() > budget_.decisions)
-		problem_ = text("more than ", budget_.decisions, " decisions");
+		problem_ = {ErrorKind::resource_exhausted,
+			    text("more than ", budget_.decisions, " decisions"),
+			    ErrorCause::too_many_decisions};
 	return at->second;
 }
 
@@ -125,8 +132,9 @@ std::uint32_t Diagram::add_decision(nw_decision head, const std::vector<nw_decis
 	for (std::size_t i = 1; i < granted.size(); i++)
 		group_count += granted[i].group != granted[i - 1].group;
 	if (group_count > NW_GRANT_GROUPS_MAX)
-		problem_ = text("the names of more than ", static_cast<int>(NW_GRANT_GROUPS_MAX),
-				" groups for one source");
+		problem_ = {ErrorKind::resource_exhausted,
+			    text("the names of more than ", static_cast<int>(NW_GRANT_GROUPS_MAX),
+				 " groups for one source")};
 	head.flags |= NW_DECISION_HAS_GRANTS;
 	const std::uint32_t first = add_run(granted);
 	const nw_decision link{.verdict = NW_VERDICT_dropped_no_policy,

@@ -61,7 +61,7 @@ public:
 private:
 	[[nodiscard]] bool is_stopped() const
 	{
-		return work_.is_spent() || !diagram_.problem().empty();
+		return work_.is_spent() || diagram_.problem();
 	}
 
 	std::uint32_t build(std::size_t field, const List &list);
@@ -242,8 +242,8 @@ std::uint32_t add_entries(const Entries &entries, Diagram &diagram, Work &work)
 
 Result<Classifier> tables_of(Diagram &diagram, std::uint32_t root, const Work &work)
 {
-	if (!diagram.problem().empty())
-		return fail(ErrorKind::resource_exhausted, diagram.problem());
+	if (diagram.problem())
+		return tl::unexpected(*diagram.problem());
 	if (work.is_spent())
 		return fail(ErrorKind::resource_exhausted, "more work than the compiler may do");
 	Classifier tables;

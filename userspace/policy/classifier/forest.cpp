@@ -2,6 +2,7 @@
 // become trees. Entries that need a grant, are too many boxes, or fit no tree go to a diagram beside them.
 #include "policy/classifier/compile.h"
 
+#include "base/error_cause.h"
 #include "base/text.h"
 #include "policy/classifier/forest.h"
 
@@ -39,12 +40,14 @@ public:
 	{
 		if (all_.entries.size() >= std::min<std::size_t>(budget_.decisions, NW_ORDER_NONE))
 			return fail(ErrorKind::resource_exhausted,
-				    text("more than ", budget_.decisions, " decisions"));
+				    text("more than ", budget_.decisions, " decisions"),
+				    ErrorCause::too_many_decisions);
 		make_classes();
 		for (const nw_pass pass : {NW_PASS_FIRST, NW_PASS_AUDIT})
 			if (!grow(pass))
 				return fail(ErrorKind::resource_exhausted,
-					    text("more than ", budget_.nodes, " nodes"));
+					    text("more than ", budget_.nodes, " nodes"),
+					    ErrorCause::too_many_nodes);
 		std::vector<nw_policy_node> nodes((words_.size() + NW_NODE_WORDS - 1) / NW_NODE_WORDS);
 		std::memcpy(nodes.data(), words_.data(), words_.size() * sizeof words_[0]);
 		words_ = {};
@@ -54,8 +57,8 @@ public:
 			if (classes_[field])
 				head_.classes[field] = of_classes.add_field(static_cast<nw_field>(field),
 									    classes_[field]->slices);
-		if (!of_classes.problem().empty())
-			return fail(ErrorKind::resource_exhausted, of_classes.problem());
+		if (of_classes.problem())
+			return tl::unexpected(*of_classes.problem());
 		nodes = of_classes.take_nodes();
 		notes_.first_rest_node = nodes.size();
 		Diagram diagram(budget_, std::move(nodes), decisions_of(all_.entries));
