@@ -113,6 +113,7 @@ def report(samples: dict[tuple[str, str], list[dict[str, float]]]) -> None:
     if OPTIONS.hosts:
         for mode in MODES:
             chart.say_goal(f"{mode}, 250,000 entries / 200", median[mode, "250000"]["per core"] / median[mode, "200"]["per core"], at_least=1 / 1.3)
+            chart.say_goal(f"{mode}, 250,000 entries, MiB in the worst round", max(each["MiB"] for each in samples[mode, "250000"]), at_most=150)
         return
     for mode, peer, goal in GOALS:
         chart.say_goal(f"{mode}, neuwerkd / {peer}", median[mode, "neuwerkd"]["per core"] / median[mode, peer]["per core"], at_least=goal)

@@ -30,7 +30,9 @@ nw_fuzz(fabric SOURCES ../fabric/world.cpp LINK nw_fabric OpenSSL::Crypto)
 # The files that read the configuration, not the whole daemon: gRPC and Beast would be built for nothing.
 file(GLOB config_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/userspace/daemon/config/*.cpp)
 list(FILTER config_sources EXCLUDE REGEX "_test\\.cpp$")
-nw_fuzz(config SOURCES ${config_sources} ${CMAKE_SOURCE_DIR}/userspace/cluster/enrolment/join_seeds.cpp LINK nw_policy nw_crypto nw_fabric nw_yaml)
+set(config_parts blocklist/blocklist_config cluster/enrolment/join_seeds dns/dns_config)
+list(TRANSFORM config_parts REPLACE "(.+)" "${CMAKE_SOURCE_DIR}/userspace/\\1.cpp")
+nw_fuzz(config SOURCES ${config_sources} ${config_parts} LINK nw_policy nw_crypto nw_fabric nw_yaml)
 # What lies between a socket and a handler; neither TLS nor the Store.
 set(http_parts api/handling/body api/http/http api/http/request_reader api/http/response_writer api/http/router
 	api/http/placement api/http/ui_page api/http/uri identity/credentials)

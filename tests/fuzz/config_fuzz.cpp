@@ -1,5 +1,7 @@
 // Any bytes as config.yaml: what is refused names a key or a line, what is accepted keeps its own rules.
-#include "daemon/config/config.h"
+#include "blocklist/blocklist.h"
+#include "daemon/config/section.h"
+#include "dns/dns_config.h"
 
 #include <cstdint>
 #include <cstdlib>
@@ -8,7 +10,10 @@ using namespace neuwerk;
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t *bytes, std::size_t count)
 {
-	const auto config = daemon::parse_config({reinterpret_cast<const char *>(bytes), count});
+	static constexpr daemon::ConfigSection dns{daemon::read_dns, nullptr};
+	static constexpr std::array sections{&daemon::Blocklist::config_section, &dns};
+	const auto config =
+		daemon::parse_config({reinterpret_cast<const char *>(bytes), count}, {}, sections);
 	if (!config) {
 		if (config.error().what.empty())
 			std::abort(); // an operator must learn why

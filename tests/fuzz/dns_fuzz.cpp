@@ -2,8 +2,8 @@
 // leaves without its grant, and nothing stays behind.
 //
 // An input is steps: a byte that says what happens, a byte of length, and so many bytes.
-#include "names/answer.h"
-#include "names/test_world.h"
+#include "dns/proxy/answer.h"
+#include "dns/proxy/test_world.h"
 
 #include <cstdlib>
 
@@ -57,7 +57,7 @@ bool step(World &world, std::uint8_t choice, const std::string &bytes)
 		world.wait(choice / 8 * (choice & 8 ? 20ms : 2s));
 		break;
 	default:
-		(void)world.grants.take_news();
+		(void)world.grants.take_updates();
 		world.grants.sweep({});
 	}
 	return false;

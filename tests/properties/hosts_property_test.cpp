@@ -1,7 +1,7 @@
 // Compares random policies with hosts against a plain model: the DNS answer, the packets, explain and tests.
 #include "dataplane/flows/test_world.h"
-#include "names/rules/connection.h"
-#include "names/test_world.h"
+#include "dns/rules/connection.h"
+#include "dns/proxy/test_world.h"
 #include "properties/generate.h"
 #include "properties/random.h"
 #include "properties/shapes.h"
@@ -118,7 +118,7 @@ struct Appliance {
 	{
 		dns.enforce(names::NameRules()); // It keeps no grant.
 		dns.enforce(rules);
-		(void)dns.grants.take_news();
+		(void)dns.grants.take_updates();
 		const std::size_t bank = dns.generation & 1;
 		wire.config->hash_seed = 0;
 		wire.config->policy_node_limit = wire.config->policy_decision_limit = bank_count;

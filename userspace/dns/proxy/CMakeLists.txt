@@ -1,0 +1,10 @@
+# The DNS proxy and its grants, without sockets and threads. Only answer.cpp uses ldns.
+add_compile_options($<$<CONFIG:Release>:-O3>)
+find_package(Boost 1.81 REQUIRED)
+find_package(PkgConfig REQUIRED)
+pkg_check_modules(ldns REQUIRED IMPORTED_TARGET ldns)
+nw_room(names LINK nw_base nw_name_rules Boost::headers PkgConfig::ldns)
+nw_threads(names_test)
+if(TARGET names_test AND NW_SANITIZE)
+	set_property(TEST names_test APPEND PROPERTY ENVIRONMENT NW_SANITIZED=1)
+endif()

@@ -1,0 +1,40 @@
+// Provides the proxy with sockets, time and randomness. An implementation must not call back into the proxy.
+#pragma once
+
+#include "base/clock.h"
+#include "base/ip.h"
+
+#include <span>
+#include <string_view>
+
+namespace neuwerk::names {
+
+struct Client {
+	Endpoint endpoint;
+	std::uint64_t source_id = 0; // the wire's name for a listener or a connection
+	std::uint32_t scope = 0;     // of a link-local address
+	bool is_stream = false;
+	enum class Role : std::uint8_t {
+		client,
+		probe,
+		refresh,
+		chase
+	}; // The proxy sends all but the first.
+	Role role = Role::client;
+};
+
+using ChannelId = std::uint64_t; // a connected socket, of the proxy's naming
+
+class Wire : public Clock {
+public:
+	virtual void reply(const Client &client, std::string_view message) = 0;
+
+	// `upstream` is an index into the settings. One that cannot be opened breaks later.
+	virtual void open(ChannelId channel, std::size_t upstream, bool is_stream) = 0;
+	virtual void send(ChannelId channel, std::string_view message) = 0;
+	virtual void close(ChannelId channel) = 0;
+
+	[[nodiscard]] virtual std::uint64_t random() = 0; // unpredictable
+};
+
+} // namespace neuwerk::names
