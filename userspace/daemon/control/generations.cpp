@@ -10,10 +10,11 @@ namespace {
 constexpr std::size_t small_table_bytes = 256 << 10;
 
 // Entries count, too: a policy whose first rule hides all others has small tables.
+// node_count() includes the index of hosts.
 std::size_t bytes_of(const policy::CompiledPolicy &policy)
 {
 	const policy::Entries &all = policy.classifier().entries;
-	std::size_t bytes = policy.nodes().size_bytes() + policy.decisions().size_bytes() +
+	std::size_t bytes = policy.node_count() * sizeof(nw_policy_node) + policy.decisions().size_bytes() +
 			    std::span(all.entries).size_bytes();
 	for (const auto &sets : all.sets)
 		for (const policy::Intervals &set : sets)
