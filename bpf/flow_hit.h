@@ -85,15 +85,17 @@ NW_STEP bool nw_quotes_flow(const struct nw_passage *passage)
 	return nw_quoted_answer(&passage->packet, &answer) && nw_has_entry(passage->config, &answer);
 }
 
-// Evaluates a flow under a newer policy. A denied flow is marked, and an event notifies the poller.
+// Evaluates a flow after a change of the policy or of an address set. A denied flow is marked, and an event
+// notifies the poller. `sets_version` was read before this call, so a change during the walk is not missed.
 NW_STEP enum nw_verdict nw_reevaluate_flow(struct nw_passage *passage, const struct nw_flow_line *line,
-					   struct nw_flow_line *shared, __u32 index)
+					   struct nw_flow_line *shared, __u32 index, __u32 sets_version)
 {
+	nw_rmb();
 	struct nw_tuple tuple = nw_outbound_tuple(line);
 	enum nw_verdict verdict = nw_evaluate_policy(passage, &tuple, nw_echo_request(tuple.protocol), 0);
 	if (verdict == NW_VERDICT_forwarded_in_xdp) {
 		nw_report_audit(passage, &tuple, verdict);
-		nw_store(&shared->judged_generation, passage->generation);
+		nw_store(&shared->judged_generation, passage->generation + sets_version);
 	} else if (verdict != NW_VERDICT_dropped_no_policy) {
 		nw_store(&shared->seen, (__u8)(line->seen | NW_SEEN_DENIED));
 		nw_report(passage, &tuple, NW_EVENT_flow_denied, verdict, index);
@@ -133,9 +135,10 @@ NW_STEP enum nw_verdict nw_find_next_hop(struct nw_passage *passage, const struc
 		return NW_VERDICT_dropped_wrong_side;
 	if (line->seen & NW_SEEN_DENIED)
 		return NW_VERDICT_dropped_flow_denied;
-	passage->generation = line->judged_generation;
-	if (line->judged_generation != nw_load(&active->generation)) {
-		enum nw_verdict verdict = nw_reevaluate_flow(passage, line, shared, index);
+	passage->generation = nw_load(&active->generation);
+	__u32 sets_version = nw_load(&active->sets_version);
+	if (line->judged_generation != passage->generation + sets_version) {
+		enum nw_verdict verdict = nw_reevaluate_flow(passage, line, shared, index, sets_version);
 		if (verdict != NW_VERDICT_forwarded_in_xdp)
 			return verdict;
 	}

@@ -18,6 +18,7 @@
 #include "abi/policy.h"
 #include "abi/verdict.h"
 #include "host_socket.h"
+#include "path/address_set.h"
 #include "path/limit.h"
 #include "path/parse.h"
 #include "path/track.h"
@@ -52,6 +53,10 @@ struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __
 	 __type(key, __u32); __type(value, struct nw_denial_set); } denials SEC(".maps");
 struct { __uint(type, BPF_MAP_TYPE_LPM_TRIE); __uint(map_flags, BPF_F_NO_PREALLOC); __uint(max_entries, NW_BLOCK_ROOM);
 	 __type(key, struct nw_block_key); __type(value, __u64); } blocks SEC(".maps");
+struct nw_set_array { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE | BPF_F_INNER_MAP);
+	 __uint(max_entries, 1); __uint(key_size, sizeof(__u32)); __uint(value_size, sizeof(union nw_set_node)); };
+struct { __uint(type, BPF_MAP_TYPE_ARRAY_OF_MAPS); __uint(max_entries, 1);
+	 __type(key, __u32); __array(values, struct nw_set_array); } address_sets SEC(".maps");
 struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __uint(max_entries, 2 * NW_GRANT_SLOTS);
 	 __type(key, __u32); __type(value, __u64); } grants SEC(".maps");
 struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __uint(max_entries, 1);
@@ -167,10 +172,36 @@ NW_ENV __u64 nw_env_now_coarse_ns(void)
 	return bpf_ktime_get_coarse_ns();
 }
 
-NW_ENV_GLOBAL int nw_env_is_blocked(__be32 address_be)
+// Returns the sets that contain an address, or null if none does.
+NW_ENV const struct nw_set_membership *nw_env_membership(const struct nw_address *address, bool is_ipv6)
 {
-	struct nw_block_key key = {32, address_be};
-	const __u64 *until_ns = bpf_map_lookup_elem(&blocks, &key);
+	void *nodes = nw_env_element(&address_sets, 0);
+	const union nw_set_node *node = nodes ? nw_env_element(nodes, 0) : 0;
+	if (!node)
+		return 0;
+	__u32 ref = nw_set_root(node, is_ipv6);
+#pragma nounroll
+	for (int i = 0; i < NW_SET_LEVEL_LIMIT && ref & NW_SET_BRANCH; i++) {
+		node = nw_env_element(nodes, ref - NW_SET_BRANCH);
+		if (!node)
+			return 0;
+		ref = nw_set_child(node, address, is_ipv6);
+	}
+	return ref == NW_SET_NONE ? 0 : nw_env_element(nodes, ref);
+}
+
+// `source` is an nw_block_source.
+NW_ENV_GLOBAL int nw_env_is_blocked(const struct nw_address *address, __u32 source)
+{
+	if (!address)
+		return false;
+	bool is_ipv6 = nw_has_ipv6 && nw_is_ipv6_address(address);
+	if (source == NW_BLOCKS_IN_SET) {
+		const struct nw_set_membership *membership = nw_env_membership(address, is_ipv6);
+		return membership && membership->blocked_until_ns > nw_env_now_coarse_ns();
+	}
+	struct nw_block_key key = {32, address->word_be[3]};
+	const __u64 *until_ns = is_ipv6 ? 0 : bpf_map_lookup_elem(&blocks, &key);
 	return until_ns && *until_ns > nw_env_now_coarse_ns();
 }
 

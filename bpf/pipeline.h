@@ -24,13 +24,18 @@ NW_STEP bool nw_needs_icmp_error(const struct nw_passage *passage, enum nw_verdi
 		passage->port->side != NW_SIDE_OUTSIDE);
 }
 
-// Blocks are checked before flows and policy, so they also stop established connections.
-NW_STEP bool nw_is_blocked(const struct nw_passage *passage)
+// Blocks are checked before flows and policy, so they also stop established connections. Packets from an
+// outside port are not reported, or a port scan from the Internet could displace all other findings.
+NW_STEP bool nw_check_blocks(const struct nw_passage *passage)
 {
-	const struct nw_tuple *tuple = &passage->packet.tuple;
-	return passage->config->has_blocks && !passage->packet.is_ipv6 &&
-	       (nw_env_is_blocked(tuple->destination.word_be[3]) ||
-		nw_env_is_blocked(tuple->source.word_be[3]));
+	const struct nw_packet *packet = &passage->packet;
+	__u32 source = passage->config->has_blocks;
+	if (!source || !(nw_env_is_blocked(&packet->tuple.destination, source) ||
+			 nw_env_is_blocked(&packet->tuple.source, source)))
+		return false;
+	if (!passage->is_dry_run && passage->port->side != NW_SIDE_OUTSIDE)
+		nw_report_blocked(&packet->tuple, packet->icmp_type << 8 | packet->icmp_code);
+	return true;
 }
 
 // Handles one frame from the port `ingress`. `passage` returns the egress port and the decision.
@@ -53,13 +58,13 @@ NW_STEP enum nw_verdict nw_run_pipeline(struct nw_cursor frame, __u32 ingress, b
 	if (verdict == NW_VERDICT_dropped_ipv6 && nw_env_ipv6())
 		verdict = nw_read_ipv6(frame, passage->port->mac, &passage->packet);
 	if (verdict == NW_VERDICT_dropped_fragment || verdict == NW_VERDICT_dropped_ip_options)
-		return nw_is_blocked(passage) ? NW_VERDICT_dropped_blocked
-					      : nw_handle_fragment_or_options(passage, verdict);
+		return nw_check_blocks(passage) ? NW_VERDICT_dropped_blocked
+						: nw_handle_fragment_or_options(passage, verdict);
 	if (verdict != NW_UNDECIDED)
 		return nw_may_be_link_service(verdict) ? nw_admit_link_service(passage, verdict)
 						       : nw_filter_link_control(frame, passage->port->side,
 										verdict, &passage->packet);
-	if (nw_is_blocked(passage))
+	if (nw_check_blocks(passage))
 		return NW_VERDICT_dropped_blocked;
 	passage->flow_hash = nw_flow_hash(&passage->packet.tuple, config->hash_seed);
 	if (is_dry_run)
@@ -68,8 +73,9 @@ NW_STEP enum nw_verdict nw_run_pipeline(struct nw_cursor frame, __u32 ingress, b
 	__u32 index = 0;
 	switch (nw_find_entry(passage, &line, &shared, &index)) {
 	case NW_READ_stable:
+		// A pointer into `line` would force all of it onto the stack, which has no space.
 		if (config->has_blocks && line.external != NW_NOT_TRANSLATED && nw_is_inbound(&line) &&
-		    nw_env_is_blocked(line.inside.word_be[3]))
+		    nw_env_is_blocked(&shared->inside, config->has_blocks))
 			return NW_VERDICT_dropped_blocked; // The packet has only the SNAT address.
 		// XDP cannot tell a partial checksum from the one in 65,536 that looks like it.
 		if (!NW_IS_TC && passage->port->meets_partial && nw_may_be_partial(&passage->packet) &&

@@ -42,6 +42,18 @@ NW_ENV_CALL void nw_emit_event(const struct nw_denial_key *key, const struct nw_
 	nw_env_emit(&event);
 }
 
+// Counts a packet. It also becomes an event if the rate limit allows.
+NW_STEP void nw_count_and_sample(const struct nw_config *config, const struct nw_denial_key *key,
+				 const struct nw_tuple *tuple, __u32 line)
+{
+	__u64 now_ns = nw_env_now_coarse_ns(); // One read of the cheap clock: this is hot in a flood.
+	nw_count(key, &tuple->source, config->hash_seed, (__u32)(now_ns >> NW_TICK_SHIFT));
+	__u64 *bucket = nw_env_bucket(NW_BUCKET_EVENTS);
+	if (!bucket || !nw_take_token(bucket, now_ns, config->event_interval_ns, config->event_burst_ns))
+		return; // Nearly every packet of a flood ends here.
+	nw_emit_event(key, tuple, line);
+}
+
 // Returns the decision whose audit fields apply to a packet with the decision `decided`.
 NW_STEP const struct nw_decision *nw_audit_decision(const struct nw_passage *passage,
 						    const struct nw_decision *decided)
@@ -51,7 +63,7 @@ NW_STEP const struct nw_decision *nw_audit_decision(const struct nw_passage *pas
 	return nw_decision_of(passage->config, passage->generation, passage->audit);
 }
 
-// Counts a denied or audited packet. It also becomes an event if the rate limit allows.
+// Reports a packet that the policy has denied or audited.
 NW_STEP void nw_report(struct nw_passage *passage, const struct nw_tuple *tuple, enum nw_event_kind kind,
 		       enum nw_verdict verdict, __u32 line)
 {
@@ -78,13 +90,30 @@ NW_STEP void nw_report(struct nw_passage *passage, const struct nw_tuple *tuple,
 		.protocol = tuple->protocol,
 		.zero = 0,
 	};
-	__u64 now_ns = nw_env_now_coarse_ns(); // One read of the cheap clock: this is hot in a flood.
-	nw_count(&key, &tuple->source, passage->config->hash_seed, (__u32)(now_ns >> NW_TICK_SHIFT));
-	__u64 *bucket = nw_env_bucket(NW_BUCKET_EVENTS);
-	if (!bucket || !nw_take_token(bucket, now_ns, passage->config->event_interval_ns,
-				      passage->config->event_burst_ns))
-		return; // Nearly every packet of a flood ends here.
-	nw_emit_event(&key, tuple, line);
+	nw_count_and_sample(passage->config, &key, tuple, line);
+}
+
+// Reports a packet that a block has dropped. `icmp` is type << 8 | code.
+NW_ENV_GLOBAL int nw_report_blocked(const struct nw_tuple *tuple, __u32 icmp)
+{
+	const struct nw_config *config = nw_env_config();
+	const struct nw_policy_active *active = nw_env_policy_active();
+	if (!tuple || !config || !active)
+		return 0;
+	struct nw_denial_key key = {
+		.destination = tuple->destination,
+		.rule = NW_NO_RULE,
+		.group = NW_NO_GROUP,
+		.service_port_be =
+			nw_is_icmp(tuple->protocol) ? NW_BE16((__u16)icmp) : tuple->destination_port_be,
+		.generation = nw_load(&active->generation),
+		.kind = NW_EVENT_denied,
+		.verdict = NW_VERDICT_dropped_blocked,
+		.protocol = tuple->protocol,
+		.zero = 0,
+	};
+	nw_count_and_sample(config, &key, tuple, 0);
+	return 0;
 }
 
 // Reports an allowed packet that a rule in audit mode would have denied.

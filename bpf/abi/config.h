@@ -92,7 +92,7 @@ struct nw_config {
 	__u8 own_address_count;
 	__u8 external_count;
 	__u8 port_count;
-	__u8 has_blocks; // 0: nobody looks into the map `blocks`
+	__u8 has_blocks; // enum nw_block_source
 	// The poller wants 2^n lines, neuwerkd has made 2^n (abi/flow.h). 0: nobody has said.
 	__u8 flow_bits_wanted;
 	__u8 flow_bits_made;

@@ -9,7 +9,7 @@
 // clang-format off
 //        name          why
 #define NW_EVENTS(X)                                                                                      \
-	X(denied,       "a packet was denied by policy (sampled: nw_config.events_per_second)")          \
+	X(denied,       "a packet was denied by policy or a block (sampled: nw_config.events_per_second)") \
 	X(audited,      "a packet was allowed although a rule in audit mode, or an audited default, denies it") \
 	X(flow_denied,  "an established flow is denied by a newer policy; the poller removes it")         \
 	X(flow_started, "the poller published both lines of a flow")                                      \

@@ -69,9 +69,9 @@ struct nw_flow_line {
 	__u8 external;           // index into nw_config.external, or NW_NOT_TRANSLATED
 	// From here on: XDP's words.
 	__u8 seen;
-	__u16 last_seen_ticks; // nw_ticks modulo 2^16; on a dead line: when it died
-	__u32 judged_generation;
-	__u64 traffic; // packets in the high 28 bits, bytes in the low 36; both wrap
+	__u16 last_seen_ticks;   // nw_ticks modulo 2^16; on a dead line: when it died
+	__u32 judged_generation; // plus nw_policy_active.sets_version
+	__u64 traffic;           // packets in the high 28 bits, bytes in the low 36; both wrap
 } __attribute__((aligned(64)));
 static_assert(sizeof(struct nw_flow_line) == 64, "one cache line");
 static_assert(__builtin_offsetof(struct nw_flow_line, inside) == 8, "pinned layout");

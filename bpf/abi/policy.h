@@ -79,5 +79,7 @@ struct nw_hosts_trailer {
 struct nw_policy_active {
 	__u32 generation;
 	__u32 root[2];
-	__u32 zero;
+	// Counts the changes of address sets other than the blocks. A flow entry stores the sum of this and
+	// the generation, so a change of either makes its next packet evaluate the policy again.
+	__u32 sets_version;
 };

@@ -110,11 +110,67 @@ struct PortsState {
 
 // Of an address, the longest network that holds it decides.
 struct Block {
-	Network network;           // IPv4
+	Network network;
 	std::int64_t remaining_ms; // 0: exempt from the blocks around it
 };
 
-class Corridor {
+// What neuwerkd needs of the datapath. Tests and nodes without data ports implement it without BPF.
+class Enforcer {
+public:
+	virtual ~Enforcer() = default;
+
+	// Compares every port with what it should be: offloads, queues, program, index, MAC and MTU.
+	// What differs is mended, so that a port that was deleted and made anew serves again, and a program
+	// that somebody detached is back. Changes nothing where nothing differs.
+	[[nodiscard]] virtual PortsState reconcile_ports() = 0;
+	[[nodiscard]] virtual PortsState ports_state() const = 0; // the result of the last reconcile_ports()
+
+	[[nodiscard]] virtual Result<> configure(const Settings &settings) = 0;
+
+	// Waits until no packet still reads the half that `generation` selects, and fills it. Must be one
+	// more than generation(); packets notice nothing, and a later prepare overwrites it. Fails with
+	// resource_exhausted when the policy does not fit.
+	[[nodiscard]] virtual Result<> prepare(const policy::CompiledPolicy &policy,
+					       std::uint32_t generation) = 0;
+	// The prepared generation decides from the next packet on. Fails with conflict when another one, or
+	// none, was prepared.
+	[[nodiscard]] virtual Result<> flip(std::uint32_t generation) = 0;
+	[[nodiscard]] virtual std::uint32_t generation() const = 0; // 0: none published
+
+	// Call it after the address set of the blocks has received this content. It switches the pipeline's
+	// check of that set on or off, and copies the IPv4 blocks to the map `blocks`. Call it from one
+	// thread.
+	[[nodiscard]] virtual Result<> set_blocks(std::span<const Block> blocks) = 0;
+
+	// Call it several times a second: the flow table gets the room that the poller asks for.
+	virtual void tend_flow_table() {}
+
+	[[nodiscard]] virtual SharedMemory shared_memory() const // valid as long as this object
+	{
+		return {};
+	}
+
+	// By the dry-run load of the same program on the same policy maps; moves no counter.
+	// The packet arrives on the first port that is not outside.
+	[[nodiscard]] virtual Result<Explanation> explain(const model::Packet &question) = 0;
+	// The packet arrives on the port with this index.
+	[[nodiscard]] virtual Result<Explanation> explain_on(std::uint32_t, const model::Packet &question)
+	{
+		return explain(question);
+	}
+
+	[[nodiscard]] virtual VerdictCounts xdp_verdicts() const = 0;
+	[[nodiscard]] virtual VerdictCounts poller_verdicts() const = 0;
+	[[nodiscard]] virtual std::uint64_t live_flow_lines() const = 0; // scans the table
+
+	// Hands over each key of abi/denial.h with the packets that were counted since the call before, also
+	// when another process made that; returns how many packets had no line of their own. From one thread,
+	// which need not be the one that publishes.
+	using TakeDenial = std::function<void(const nw_denial &line, std::uint32_t packet_count)>;
+	[[nodiscard]] virtual std::uint64_t drain_denials(const TakeDenial &take) const = 0;
+};
+
+class Corridor final : public Enforcer {
 public:
 	// Prepares the ports, chooses their mode and attaches the programs. Fails with a message that names
 	// every port that cannot be served, or the missing privilege, or pinned maps of another size. Those
@@ -122,49 +178,26 @@ public:
 	// interface that is missing is no fault: reconcile_ports() takes it when it is there.
 	[[nodiscard]] static Result<Corridor> open(const CorridorSpec &spec);
 
-	// Compares every port with what it should be: offloads, queues, program, index, MAC and MTU.
-	// What differs is mended, so that a port that was deleted and made anew serves again, and a program
-	// that somebody detached is back. Changes nothing where nothing differs.
-	[[nodiscard]] PortsState reconcile_ports();
+	PortsState reconcile_ports() override;
+	PortsState ports_state() const override;
+	Result<> configure(const Settings &settings) override;
+	Result<> prepare(const policy::CompiledPolicy &policy, std::uint32_t generation) override;
+	Result<> flip(std::uint32_t generation) override;
+	std::uint32_t generation() const override;
+	Result<> set_blocks(std::span<const Block> blocks) override;
+	SharedMemory shared_memory() const override;
+	Result<Explanation> explain(const model::Packet &question) override;
+	VerdictCounts xdp_verdicts() const override;
+	VerdictCounts poller_verdicts() const override;
+	std::uint64_t live_flow_lines() const override;
+	std::uint64_t drain_denials(const TakeDenial &take) const override;
+	Result<Explanation> explain_on(std::uint32_t port, const model::Packet &question) override;
+	void tend_flow_table() override;
 
-	[[nodiscard]] Result<> configure(const Settings &settings);
-
-	// Waits until no packet still reads the half that `generation` selects, and fills it. Must be one
-	// more than generation(); packets notice nothing, and a later prepare overwrites it. Fails with
-	// resource_exhausted when the policy does not fit.
-	[[nodiscard]] Result<> prepare(const policy::CompiledPolicy &policy, std::uint32_t generation);
-	// The prepared generation decides from the next packet on. Fails with conflict when another one, or
-	// none, was prepared.
-	[[nodiscard]] Result<> flip(std::uint32_t generation);
-	// Both, one after the other.
+	// Calls prepare() and then flip().
 	[[nodiscard]] Result<> publish(const policy::CompiledPolicy &policy, std::uint32_t generation);
-	[[nodiscard]] std::uint32_t generation() const; // 0: none published
-
-	// In place of those before; what is in both never lapses. From one thread, which need not be the one
-	// that publishes.
-	[[nodiscard]] Result<> set_blocks(std::span<const Block> blocks);
-
-	// Call it several times a second: the flow table gets the room that the poller asks for.
-	void tend_flow_table();
-
-	[[nodiscard]] SharedMemory shared_memory() const; // as long as this lives
-
-	// By the dry-run load of the same program on the same policy maps; moves no counter.
-	// `port` is the index of the ingress port; the default is the first port that is not outside.
-	[[nodiscard]] Result<Explanation> explain(const model::Packet &question,
-						  std::optional<std::uint32_t> port = {});
 	[[nodiscard]] Result<Explanation> explain_frame(std::span<const std::byte> frame,
 							std::optional<std::uint32_t> port = {});
-
-	[[nodiscard]] VerdictCounts xdp_verdicts() const;
-	[[nodiscard]] VerdictCounts poller_verdicts() const;
-	[[nodiscard]] std::uint64_t live_flow_lines() const; // scans the table
-
-	// Hands over each key of abi/denial.h with the packets that were counted since the call before, also
-	// when another process made that; returns how many packets had no line of their own. From one thread,
-	// which need not be the one that publishes.
-	using TakeDenial = std::function<void(const nw_denial &line, std::uint32_t packet_count)>;
-	[[nodiscard]] std::uint64_t drain_denials(const TakeDenial &take) const;
 
 	// Detaches the links and removes our pins of this directory; the only thing that does. Touches
 	// nothing outside a bpf file system, and no pin of anybody else.
@@ -172,7 +205,7 @@ public:
 
 	Corridor(Corridor &&) noexcept;
 	Corridor &operator=(Corridor &&) noexcept;
-	~Corridor();
+	~Corridor() override;
 
 private:
 	struct State;

@@ -1,7 +1,9 @@
-// The pinned memory that names work with. Empty: this node has no data ports.
+// Describes the pinned memory that DNS grants and address sets use.
 #pragma once
 
+#include "abi/address_set.h"
 #include "abi/flow.h"
+#include "base/result.h"
 
 #include <cstdint>
 #include <functional>
@@ -9,11 +11,26 @@
 
 namespace neuwerk::dataplane {
 
+// The array of abi/address_set.h. Use it from one thread at a time.
+class SetMemory {
+public:
+	virtual ~SetMemory() = default;
+	[[nodiscard]] virtual std::span<nw_set_node> nodes() = 0; // empty before the first grow()
+	// Moves the nodes into a larger, zeroed array. A failure changes nothing.
+	[[nodiscard]] virtual Result<> grow(std::uint32_t node_count) = 0;
+	// Returns when every lookup that began before the call has ended.
+	[[nodiscard]] virtual Result<> wait_for_readers() = 0;
+	// Makes the next packet of every flow evaluate the policy again.
+	virtual void reevaluate_flows() = 0;
+};
+
+// It is empty on a node without data ports.
 struct SharedMemory {
 	std::span<__u64> grants; // both halves of abi/grant.h
 	std::uint64_t hash_seed = 0;
 	using Lines = std::span<const nw_flow_line>;
 	std::function<Lines()> flow_lines = [] { return Lines(); }; // the table grows
+	SetMemory *address_sets = nullptr;
 };
 
 } // namespace neuwerk::dataplane

@@ -47,7 +47,7 @@ Outcome Tracker::begin(Visit &visit)
 	const nw_tuple &tuple = passage.packet.tuple;
 	nw_flow_line line = likely_line(tuple, *memory_.config);
 	line.last_seen_ticks = nw_tick_of(visit.now_ns);
-	line.judged_generation = passage.generation;
+	line.judged_generation = passage.generation + visit.sets_version;
 
 	const nw_decision *decision = nw_decision_of(memory_.config, passage.generation, passage.decision);
 	if (const nw_verdict denial = plan_name_check(visit, decision, line); denial != NW_UNDECIDED)
@@ -65,6 +65,7 @@ Outcome Tracker::begin(Visit &visit)
 	}
 
 	nw_event event = flow_event(NW_EVENT_flow_started, line, pair->outbound, visit.now_ns);
+	event.generation = passage.generation;
 	if (decision) {
 		event.group = decision->group;
 		event.rule = decision->rule;

@@ -150,8 +150,8 @@ NW_ENV enum nw_host_socket nw_env_host_socket(void *, const struct nw_tuple *)
 	return NW_HOST_SOCKET_NONE;
 }
 
-// XDP has dropped what is.
-NW_ENV int nw_env_is_blocked(__be32)
+// XDP has already dropped blocked packets.
+NW_ENV int nw_env_is_blocked(const struct nw_address *, __u32)
 {
 	return 0;
 }

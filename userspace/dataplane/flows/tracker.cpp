@@ -118,7 +118,9 @@ Outcome Tracker::meet(Visit &visit, const nw_handoff *handoff)
 {
 	nw_passage &passage = visit.passage;
 	nw_verdict verdict = NW_UNDECIDED;
-	if (handoff && proves_itself(visit, *handoff)) {
+	// A handoff does not say which version of the address sets XDP has used.
+	visit.sets_version = nw_load(&memory_.active->sets_version);
+	if (handoff && visit.sets_version == 0 && proves_itself(visit, *handoff)) {
 		passage.generation = handoff->generation;
 		passage.decision = handoff->decision;
 		passage.asked_port_be =

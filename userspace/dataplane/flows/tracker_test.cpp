@@ -169,6 +169,16 @@ TEST_CASE("policy is asked again unless the handoff proves itself")
 	CHECK(world.events.all.back().rule == 7);
 }
 
+TEST_CASE("a new flow records the version of the address sets, and its event names the policy generation")
+{
+	World world;
+	world.active.sets_version = 5;
+	REQUIRE(send(world, {}) == NW_VERDICT_forwarded_by_poller);
+	CHECK(world.events.all.back().generation == world.active.generation);
+	CHECK(std::ranges::count(world.lines, world.active.generation + 5,
+				 &nw_flow_line::judged_generation) == 2);
+}
+
 TEST_CASE("a handoff does not open the outside port or this host")
 {
 	World world;

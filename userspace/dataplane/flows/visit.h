@@ -12,7 +12,8 @@ namespace neuwerk::dataplane {
 struct Tracker::Visit {
 	nw_passage passage;
 	std::uint64_t now_ns;
-	std::uint16_t next_hop = 0; // of the flow that it belongs to; 0: none yet
+	std::uint16_t next_hop = 0;     // of the flow that it belongs to; 0: none yet
+	std::uint32_t sets_version = 0; // read before the policy is evaluated
 };
 
 } // namespace neuwerk::dataplane

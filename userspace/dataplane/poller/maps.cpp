@@ -1,95 +1,31 @@
-// Pinned maps and the event ring over libbpf. Memory stays mapped until the process ends.
+// Gives the poller its view of the pinned maps, and reads the ring buffers with libbpf.
 #include "dataplane/poller/maps.h"
 
 #include "abi/version.h"
-#include "base/fd.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "dataplane/flow_lines.h"
+#include "dataplane/maps/maps.h"
 
-#include <bpf/bpf.h>
 #include <bpf/libbpf.h>
-#include <sys/mman.h>
-#include <unistd.h>
 
 #include <cerrno>
 #include <cstdarg>
 #include <cstring>
-#include <type_traits>
+#include <utility>
 
 namespace neuwerk::dataplane {
 
 namespace {
 
-Result<Fd> open_map(const std::string &directory, const char *name)
-{
-	const std::string path = directory + "/" + name;
-	Fd fd(bpf_obj_get(path.c_str()));
-	if (fd)
-		return fd;
-	if (errno == ENOENT)
-		return fail(ErrorKind::unavailable,
-			    text("cannot open ", path, ": there is no such map: start neuwerkd first"));
-	return fail(errno == EPERM || errno == EACCES ? ErrorKind::forbidden : ErrorKind::unavailable,
-		    text("cannot open ", path, ": ", std::strerror(errno)));
-}
-
-template <typename Element>
-Result<std::span<Element>> map_memory(const std::string &directory, const char *name)
-{
-	const auto fd = open_map(directory, name);
-	if (!fd)
-		return tl::unexpected(fd.error());
-	bpf_map_info info{};
-	__u32 info_bytes = sizeof(info);
-	if (bpf_obj_get_info_by_fd(fd->get(), &info, &info_bytes) != 0 || info.value_size != sizeof(Element))
-		return fail(ErrorKind::corrupt,
-			    text(directory, "/", name, ": elements of ", info.value_size, " bytes, expected ",
-				 sizeof(Element), ": neuwerkd is another version"));
-	const auto page_bytes = static_cast<std::size_t>(sysconf(_SC_PAGESIZE));
-	const std::size_t bytes = (sizeof(Element) * info.max_entries + page_bytes - 1) & ~(page_bytes - 1);
-	const int access = std::is_const_v<Element> ? PROT_READ : PROT_READ | PROT_WRITE;
-	void *memory = mmap(nullptr, bytes, access, MAP_SHARED, fd->get(), 0);
-	if (memory == MAP_FAILED)
-		return fail(ErrorKind::resource_exhausted, text("cannot map ", directory, "/", name,
-								" into memory: ", std::strerror(errno)));
-	return std::span<Element>(static_cast<Element *>(memory), info.max_entries);
-}
-
-// Opens one map after the other into its place; after the first failure it does nothing more.
-class Opening {
-public:
-	explicit Opening(const std::string &directory) : directory_(directory) {}
-	template <typename Element>
-	std::span<Element> take(const char *name)
-	{
-		if (!result_)
-			return {};
-		auto memory = map_memory<Element>(directory_, name);
-		if (!memory) {
-			result_ = tl::unexpected(memory.error());
-			return {};
-		}
-		return *memory;
-	}
-	[[nodiscard]] const Result<> &result() const
-	{
-		return result_;
-	}
-
-private:
-	const std::string &directory_;
-	Result<> result_;
-};
-
 Result<> map_lines(const std::string &directory, FlowLines &lines, std::uint64_t count)
 {
 	while (lines.lines().size() < count) {
 		const std::string name = segment_name(lines.next_segment());
-		const auto segment = open_map(directory, name.c_str());
+		const auto segment = Map::open(directory + "/" + name);
 		if (!segment)
 			return tl::unexpected(segment.error());
-		if (!lines.append(segment->get()))
+		if (!lines.append(segment->fd()))
 			return fail(ErrorKind::resource_exhausted,
 				    text("cannot map ", directory, "/", name,
 					 " into memory: ", std::strerror(errno)));
@@ -152,15 +88,11 @@ struct FreeRing {
 } // namespace
 
 struct Maps::State {
+	PinnedMaps maps;
 	std::optional<FlowLines> lines;
 	DataplaneMemory memory;
-	std::span<nw_next_hop> hops;
-	std::span<nw_address> ipv6_neighbours;
-	std::span<nw_verdict_count> verdicts;
-	Fd events;
 	std::function<void(const nw_event &)> on_event;
 	std::unique_ptr<ring_buffer, FreeRing> ring;
-	Fd frames;
 	FrameReader frame_reader;
 	std::unique_ptr<ring_buffer, FreeRing> frame_ring;
 };
@@ -172,58 +104,42 @@ Maps::~Maps() = default;
 Result<Maps> Maps::open(const std::string &directory)
 {
 	libbpf_set_print(silence);
-	Opening opening(directory);
-	const auto config = opening.take<nw_config>("config");
-	const auto active = opening.take<const nw_policy_active>("policy_active");
-	const auto nodes = opening.take<const nw_policy_node>("policy_nodes");
-	const auto decisions = opening.take<const nw_decision>("policy_decisions");
-	const auto first_lines = opening.take<nw_flow_line>("flow_table");
+	auto opened = PinnedMaps::open(directory, MapUser::poller);
+	if (!opened)
+		return tl::unexpected(opened.error());
 	auto state = std::make_unique<State>();
-	state->hops = opening.take<nw_next_hop>("next_hops");
-	state->verdicts = opening.take<nw_verdict_count>("poller_verdicts");
-	const auto denials = opening.take<nw_denial_set>("denials");
-	const auto grants = opening.take<const __u64>("grants");
-	const auto ipv6 = opening.take<const nw_ipv6_config>("ipv6_config");
-	const auto host_rules = opening.take<const nw_host_rules>("host_rules");
-	state->ipv6_neighbours = opening.take<nw_address>("ipv6_neighbours");
-	if (!opening.result())
-		return tl::unexpected(opening.result().error());
+	const PinnedMaps &maps = state->maps = std::move(*opened);
+	auto *config = maps.config.as<nw_config>();
+	const auto denials = maps.denials.elements<nw_denial_set>();
+	// FlowLines maps the first segment again, next to the others.
+	const std::size_t first_count =
+		std::exchange(state->maps.flow_table, {}).elements<nw_flow_line>().size();
 	if (denials.size() < NW_DENIAL_SETS)
 		return fail(ErrorKind::corrupt, text(directory, "/denials: no row for the poller"));
-	if (auto sound = check_version(config[0], first_lines.size()); !sound)
+	if (auto sound = check_version(*config, first_count); !sound)
 		return tl::unexpected(sound.error());
-	munmap(first_lines.data(), first_lines.size_bytes());
-	FlowLines &lines = state->lines.emplace(first_lines.size());
+	FlowLines &lines = state->lines.emplace(first_count);
 	const auto map_more = [directory, &lines](std::uint32_t count) {
 		const auto mapped = map_lines(directory, lines, count);
 		if (!mapped)
 			log::error("flow table: " + mapped.error().what);
 		return mapped.has_value();
 	};
-	if (auto mapped = map_lines(directory, lines, config[0].flow_line_mask + std::uint64_t{1}); !mapped)
+	if (auto mapped = map_lines(directory, lines, config->flow_line_mask + std::uint64_t{1}); !mapped)
 		return tl::unexpected(mapped.error());
-	state->memory = {config.data(),
-			 active.data(),
-			 nodes,
-			 decisions,
+	state->memory = {config,
+			 maps.policy_active.as<nw_policy_active>(),
+			 maps.policy_nodes.elements<nw_policy_node>(),
+			 maps.policy_decisions.elements<nw_decision>(),
 			 lines.room(),
-			 state->hops,
+			 maps.next_hops.elements<nw_next_hop>(),
 			 denials.last(NW_DENIAL_SETS),
-			 grants,
-			 config.data(),
+			 maps.grants.elements<__u64>(),
+			 config,
 			 map_more,
-			 ipv6.data(),
-			 host_rules.data()};
-	auto events = open_map(directory, "events");
-	if (!events)
-		return tl::unexpected(events.error());
-	state->events = std::move(*events);
-	auto frames = open_map(directory, "frames");
-	if (!frames)
-		return tl::unexpected(frames.error());
-	state->frames = std::move(*frames);
-	state->frame_ring.reset(
-		ring_buffer__new(state->frames.get(), on_frame, &state->frame_reader, nullptr));
+			 maps.ipv6_config.as<nw_ipv6_config>(),
+			 maps.host_rules.as<nw_host_rules>()};
+	state->frame_ring.reset(ring_buffer__new(maps.frames.fd(), on_frame, &state->frame_reader, nullptr));
 	if (!state->frame_ring)
 		return fail(ErrorKind::internal,
 			    text("cannot read the ring buffer frames: ", std::strerror(errno)));
@@ -237,24 +153,24 @@ const DataplaneMemory &Maps::memory() const
 
 std::span<nw_next_hop> Maps::hops() const
 {
-	return state_->hops;
+	return state_->maps.next_hops.elements<nw_next_hop>();
 }
 
 std::span<nw_address> Maps::ipv6_neighbours() const
 {
-	return state_->ipv6_neighbours;
+	return state_->maps.ipv6_neighbours.elements<nw_address>();
 }
 
 std::span<nw_verdict_count> Maps::verdicts() const
 {
-	return state_->verdicts;
+	return state_->maps.poller_verdicts.elements<nw_verdict_count>();
 }
 
 Result<> Maps::watch_events(std::function<void(const nw_event &)> on_event)
 {
 	state_->on_event = std::move(on_event);
 	state_->ring.reset(
-		ring_buffer__new(state_->events.get(), on_ring_element, &state_->on_event, nullptr));
+		ring_buffer__new(state_->maps.events.fd(), on_ring_element, &state_->on_event, nullptr));
 	if (!state_->ring)
 		return fail(ErrorKind::internal,
 			    text("cannot read the ring buffer events: ", std::strerror(errno)));
@@ -275,12 +191,12 @@ std::size_t Maps::read_frames(std::size_t limit, const TakeFrame &take)
 
 int Maps::frames_fd() const
 {
-	return state_->frames.get();
+	return state_->maps.frames.fd();
 }
 
 int Maps::events_fd() const
 {
-	return state_->events.get();
+	return state_->maps.events.fd();
 }
 
 } // namespace neuwerk::dataplane

@@ -4,7 +4,7 @@
 #include "base/text.h"
 #include "dataplane/nic/attachments.h"
 #include "dataplane/nic/plan.h"
-#include "dataplane/publish/bpf_error.h"
+#include "dataplane/maps/bpf_error.h"
 #include "dataplane/publish/pinned_maps.h"
 
 #include <bpf/bpf.h>

@@ -2,7 +2,7 @@
 #include "dataplane/publish/blocks.h"
 
 #include "abi/block.h"
-#include "dataplane/publish/bpf_error.h"
+#include "dataplane/maps/bpf_error.h"
 
 #include <arpa/inet.h>
 #include <bpf/bpf.h>
@@ -40,11 +40,13 @@ Result<> BlockWriter::write(const PinnedMaps &maps, std::span<const Block> block
 	written_.reset();
 	const std::chrono::nanoseconds now = std::chrono::steady_clock::now().time_since_epoch();
 	for (const Block &block : blocks)
-		wanted[{block.network.length, htonl(block.network.address.to_ipv4())}] =
-			block.remaining_ms > 0 ? (now + std::chrono::milliseconds(block.remaining_ms)).count()
-					       : 0;
-	std::atomic_ref has_blocks(maps.config.as<nw_config>()->has_blocks);
-	has_blocks = !wanted.empty() || !outdated.empty();
+		if (block.network.address.is_ipv4())
+			wanted[{block.network.length, htonl(block.network.address.to_ipv4())}] =
+				block.remaining_ms > 0
+					? (now + std::chrono::milliseconds(block.remaining_ms)).count()
+					: 0;
+	std::atomic_ref(maps.config.as<nw_config>()->has_blocks)
+		.store(blocks.empty() ? NW_BLOCKS_NONE : NW_BLOCKS_IN_SET);
 	// The narrow ones first: no exempt address meets the block around it meanwhile.
 	for (auto entry = wanted.rbegin(); entry != wanted.rend(); ++entry) {
 		const nw_block_key key{entry->first.first, entry->first.second};
@@ -57,7 +59,6 @@ Result<> BlockWriter::write(const PinnedMaps &maps, std::span<const Block> block
 	for (const auto &[prefix, until_ns] : outdated) // the wide ones first
 		if (const nw_block_key key{prefix.first, prefix.second}; bpf_map_delete_elem(fd, &key) != 0)
 			return unwritten();
-	has_blocks = !wanted.empty();
 	written_ = std::move(wanted);
 	return {};
 }

@@ -1,4 +1,4 @@
-// Temporary blocks into the map of abi/block.h.
+// Switches the check of blocks on and off, and copies the IPv4 blocks to the map of abi/block.h.
 #pragma once
 
 #include "dataplane/publish/pinned_maps.h"

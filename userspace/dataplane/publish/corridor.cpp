@@ -7,13 +7,14 @@
 #include "dataplane/own_addresses.h"
 #include "dataplane/publish/attach.h"
 #include "dataplane/publish/blocks.h"
-#include "dataplane/publish/bpf_error.h"
+#include "dataplane/maps/bpf_error.h"
 #include "dataplane/publish/denials.h"
 #include "dataplane/publish/flow_segments.h"
 #include "dataplane/publish/frame.h"
 #include "dataplane/publish/grace_period.h"
 #include "dataplane/publish/port_set.h"
 #include "dataplane/publish/program.h"
+#include "dataplane/publish/set_map.h"
 #include "policy/policy.h"
 #include "model/abi_address.h"
 
@@ -40,7 +41,9 @@ struct Corridor::State {
 	// The first explain loads it, so that a start does not wait for one more run of the verifier.
 	std::array<Fd, NW_PORT_LIMIT> dry_programs; // by ingress port
 	std::mutex dry_program_loading;
+	PortsState ports_state;
 	BlockWriter blocks;
+	SetMap address_sets{maps};
 	std::uint32_t question_port = 0; // where questions arrive
 	std::uint32_t prepared = 0;      // the generation that flip() may make active; 0: none
 };
@@ -139,6 +142,8 @@ Result<Corridor> Corridor::open_all(const CorridorSpec &spec)
 		return tl::unexpected(claimed.error());
 	if (auto opened = state->segments.emplace(spec.bpffs, state->maps, spec.sizes).open(); !opened)
 		return tl::unexpected(opened.error());
+	if (auto opened = state->address_sets.open(); !opened)
+		return tl::unexpected(opened.error());
 	config->policy_node_limit = spec.sizes.policy_nodes;
 	config->policy_decision_limit = spec.sizes.policy_decisions;
 	state->maps.ipv6_config.as<nw_ipv6_config>()->is_enabled = spec.forwards_ipv6;
@@ -151,7 +156,12 @@ Result<Corridor> Corridor::open_all(const CorridorSpec &spec)
 
 PortsState Corridor::reconcile_ports()
 {
-	return state_->ports->reconcile(state_->maps);
+	return state_->ports_state = state_->ports->reconcile(state_->maps);
+}
+
+PortsState Corridor::ports_state() const
+{
+	return state_->ports_state;
 }
 
 Result<> Corridor::configure(const Settings &settings)
@@ -248,7 +258,7 @@ SharedMemory Corridor::shared_memory() const
 {
 	const PinnedMaps &maps = state_->maps;
 	return {maps.grants.elements<__u64>(), maps.config.as<nw_config>()->hash_seed,
-		[state = state_.get()] { return state->segments->lines(); }};
+		[state = state_.get()] { return state->segments->lines(); }, &state_->address_sets};
 }
 
 void Corridor::tend_flow_table()
@@ -256,12 +266,17 @@ void Corridor::tend_flow_table()
 	state_->segments->tend();
 }
 
-Result<Explanation> Corridor::explain(const model::Packet &question, std::optional<std::uint32_t> port)
+Result<Explanation> Corridor::explain(const model::Packet &question)
+{
+	return explain_on(state_->question_port, question);
+}
+
+Result<Explanation> Corridor::explain_on(std::uint32_t port, const model::Packet &question)
 {
 	if (!question.is_of_one_family())
 		return fail(ErrorKind::invalid_argument,
 			    "source and destination must both be IPv4 or both be IPv6");
-	const std::uint32_t ingress = port.value_or(state_->question_port) % NW_PORT_LIMIT;
+	const std::uint32_t ingress = port % NW_PORT_LIMIT;
 	std::array<std::uint8_t, 6> mac;
 	std::copy_n(state_->maps.config.as<nw_config>()->port[ingress].mac, mac.size(), mac.begin());
 	return explain_frame(frame_of(question, mac), ingress);

@@ -3,7 +3,7 @@
 
 #include "base/log.h"
 #include "base/text.h"
-#include "dataplane/publish/bpf_error.h"
+#include "dataplane/maps/bpf_error.h"
 #include "path/line.h"
 
 #include <bpf/bpf.h>

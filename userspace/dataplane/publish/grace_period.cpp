@@ -2,7 +2,7 @@
 #include "dataplane/publish/grace_period.h"
 
 #include "base/fd.h"
-#include "dataplane/publish/bpf_error.h"
+#include "dataplane/maps/bpf_error.h"
 
 #include <bpf/bpf.h>
 #include <fcntl.h>

@@ -1,18 +1,17 @@
-// The shared maps over libbpf: create or reuse, pin, and map into memory.
+// Creates and pins the shared maps with libbpf, or checks those that are already pinned.
 #include "dataplane/publish/pinned_maps.h"
 
 #include "abi/version.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "dataplane/publish/bpf_error.h"
+#include "dataplane/maps/bpf_error.h"
 
 #include "neuwerk.skel.h"
 
 #include <bpf/bpf.h>
 #include <bpf/libbpf.h>
 #include <linux/magic.h>
-#include <sys/mman.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
@@ -31,13 +30,6 @@ namespace neuwerk::dataplane {
 namespace {
 
 using Object = std::unique_ptr<neuwerk_bpf, void (*)(neuwerk_bpf *)>;
-
-struct Wanted {
-	Map *map;
-	bpf_map *definition;   // of the object file: type, key and value, with their BTF
-	std::uint32_t entries; // 0: as defined
-	bool grows = false;    // an earlier version pinned it with fewer elements; they are kept
-};
 
 Result<> make_directory(const std::string &directory)
 {
@@ -139,70 +131,21 @@ std::uint32_t pinned_version(const std::string &directory)
 	return version;
 }
 
-Result<Map> take_map(bpf_map *definition)
-{
-	Fd fd(dup(bpf_map__fd(definition)));
-	if (!(bpf_map__map_flags(definition) & BPF_F_MMAPABLE))
-		return Map(fd.release(), nullptr, 0);
-	const std::size_t page_bytes = static_cast<std::size_t>(sysconf(_SC_PAGESIZE));
-	const std::size_t element_bytes = (bpf_map__value_size(definition) + 7u) & ~std::size_t{7};
-	const std::size_t bytes =
-		(element_bytes * bpf_map__max_entries(definition) + page_bytes - 1) & ~(page_bytes - 1);
-	void *memory = mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, fd.get(), 0);
-	if (memory == MAP_FAILED)
-		return fail(ErrorKind::resource_exhausted, std::string("cannot map ") +
-								   bpf_map__name(definition) +
-								   " into memory: " + bpf_error(errno));
-	return Map(fd.release(), memory, bytes);
-}
-
 // By hand: libbpf 1.1 cannot change the size of the maps within a map.
-Result<PinnedMaps> with_flow_segments(const std::string &directory, PinnedMaps maps)
+Result<> create_flow_segments(const std::string &directory, int first_segment)
 {
 	const std::string path = directory + "/flow_segments";
-	Fd segments(bpf_obj_get(path.c_str()));
-	if (!segments && errno == ENOENT) {
-		LIBBPF_OPTS(bpf_map_create_opts, options,
-			    .inner_map_fd = static_cast<__u32>(maps.flow_table.fd()));
-		segments = Fd(bpf_map_create(BPF_MAP_TYPE_ARRAY_OF_MAPS, "flow_segments", sizeof(__u32),
-					     sizeof(__u32), NW_FLOW_SEGMENTS, &options));
-		if (segments && bpf_obj_pin(segments.get(), path.c_str()) != 0)
-			return fail(bpf_error_kind(errno), "cannot pin " + path + ": " + bpf_error(errno));
-	}
-	if (!segments)
-		return fail(bpf_error_kind(errno), "cannot open " + path + ": " + bpf_error(errno));
-	maps.flow_segments = Map(segments.release(), nullptr, 0);
-	return maps;
+	if (access(path.c_str(), F_OK) == 0)
+		return {};
+	LIBBPF_OPTS(bpf_map_create_opts, options, .inner_map_fd = static_cast<__u32>(first_segment));
+	const Fd segments(bpf_map_create(BPF_MAP_TYPE_ARRAY_OF_MAPS, "flow_segments", sizeof(__u32),
+					 sizeof(__u32), NW_FLOW_SEGMENTS, &options));
+	if (!segments || bpf_obj_pin(segments.get(), path.c_str()) != 0)
+		return fail(bpf_error_kind(errno), "cannot create " + path + ": " + bpf_error(errno));
+	return {};
 }
 
 } // namespace
-
-Map::Map(int fd, void *memory, std::size_t memory_bytes)
-    : fd_(fd), memory_(memory), memory_bytes_(memory_bytes)
-{
-}
-
-Map::Map(Map &&other) noexcept
-    : fd_(std::exchange(other.fd_, -1)), memory_(std::exchange(other.memory_, nullptr)),
-      memory_bytes_(std::exchange(other.memory_bytes_, 0))
-{
-}
-
-Map &Map::operator=(Map &&other) noexcept
-{
-	std::swap(fd_, other.fd_);
-	std::swap(memory_, other.memory_);
-	std::swap(memory_bytes_, other.memory_bytes_);
-	return *this;
-}
-
-Map::~Map()
-{
-	if (memory_)
-		munmap(memory_, memory_bytes_);
-	if (fd_ >= 0)
-		close(fd_);
-}
 
 Result<> check_bpf_file_system(const std::string &directory)
 {
@@ -280,43 +223,26 @@ Result<PinnedMaps> open_pinned_maps(const std::string &directory, const Sizes &s
 	bpf_program__set_autoload(object->progs.xsk_def_prog, false);
 	bpf_map__set_autocreate(object->maps.xsks_map, false);
 
-	PinnedMaps maps;
 	auto &defined = object->maps;
 	bpf_map__set_autocreate(defined.flow_segments, false);
-	const Wanted wanted[] = {
-		{&maps.config, defined.config, 0},
-		{&maps.policy_active, defined.policy_active, 0},
-		{&maps.policy_nodes, defined.policy_nodes, 2 * sizes.policy_nodes},
-		{&maps.policy_decisions, defined.policy_decisions, 2 * sizes.policy_decisions},
-		{&maps.flow_table, defined.flow_table, sizes.flow_lines},
-		{&maps.next_hops, defined.next_hops, 0},
-		{&maps.tx_ports, defined.tx_ports, 0},
-		{&maps.verdicts, defined.verdicts, 0, true},
-		{&maps.poller_verdicts, defined.poller_verdicts, 0, true},
-		{&maps.buckets, defined.buckets, 0, true},
-		{&maps.events, defined.events, 0},
-		{&maps.frames, defined.frames, 0},
-		{&maps.denials, defined.denials, denial_set_count()},
-		{&maps.blocks, defined.blocks, 0},
-		{&maps.grants, defined.grants, 0},
-		{&maps.ipv6_config, defined.ipv6_config, 0},
-		{&maps.ipv6_neighbours, defined.ipv6_neighbours, 0},
-		{&maps.host_rules, defined.host_rules, 0},
-	};
+	bpf_map__set_max_entries(defined.policy_nodes, 2 * sizes.policy_nodes);
+	bpf_map__set_max_entries(defined.policy_decisions, 2 * sizes.policy_decisions);
+	bpf_map__set_max_entries(defined.flow_table, sizes.flow_lines);
+	bpf_map__set_max_entries(defined.denials, denial_set_count());
+	// An earlier version pinned these with fewer elements.
+	for (const bpf_map *map : {defined.verdicts, defined.poller_verdicts, defined.buckets})
+		if (auto grown = grow_pinned(directory + "/" + bpf_map__name(map), map); !grown)
+			return tl::unexpected(grown.error());
 	std::vector<bpf_map *> missing;
-	for (const Wanted &each : wanted) {
-		if (each.entries)
-			bpf_map__set_max_entries(each.definition, each.entries);
-		if (each.grows)
-			if (auto grown = grow_pinned(directory + "/" + bpf_map__name(each.definition),
-						     each.definition);
-			    !grown)
-				return tl::unexpected(grown.error());
-		auto reused = reuse_pinned(directory, each.definition);
+	for (const MapRow &row : map_table()) {
+		bpf_map *definition = bpf_object__find_map_by_name(object->obj, row.name);
+		if (definition == defined.flow_segments)
+			continue;
+		auto reused = reuse_pinned(directory, definition);
 		if (!reused)
 			return tl::unexpected(reused.error());
 		if (!*reused)
-			missing.push_back(each.definition);
+			missing.push_back(definition);
 	}
 	if (neuwerk_bpf__load(object.get()) != 0)
 		return fail(bpf_error_kind(errno), "cannot create the maps: " + bpf_error(errno));
@@ -325,13 +251,9 @@ Result<PinnedMaps> open_pinned_maps(const std::string &directory, const Sizes &s
 			return fail(bpf_error_kind(errno), "cannot pin " + directory + "/" +
 								   bpf_map__name(map) + ": " +
 								   bpf_error(errno));
-	for (const Wanted &each : wanted) {
-		auto taken = take_map(each.definition);
-		if (!taken)
-			return tl::unexpected(taken.error());
-		*each.map = std::move(*taken);
-	}
-	return with_flow_segments(directory, std::move(maps));
+	return create_flow_segments(directory, bpf_map__fd(defined.flow_table)).and_then([&] {
+		return PinnedMaps::open(directory, MapUser::neuwerkd);
+	});
 }
 
 } // namespace neuwerk::dataplane

@@ -5,67 +5,12 @@
 #include "base/fd.h"
 #include "base/result.h"
 #include "dataplane/corridor.h"
+#include "dataplane/maps/maps.h"
 
-#include <cstddef>
-#include <span>
 #include <string>
 #include <string_view>
 
 namespace neuwerk::dataplane {
-
-// A file descriptor of a map and, for mmapable maps, its memory. Closed and unmapped with the object.
-class Map {
-public:
-	Map() = default;
-	Map(int fd, void *memory, std::size_t memory_bytes);
-	Map(Map &&other) noexcept;
-	Map &operator=(Map &&other) noexcept;
-	~Map();
-
-	[[nodiscard]] int fd() const
-	{
-		return fd_;
-	}
-	template <typename T>
-	[[nodiscard]] T *as() const
-	{
-		return static_cast<T *>(memory_);
-	}
-	// The elements of a mmapable map of T, which fills its pages.
-	template <typename T>
-	[[nodiscard]] std::span<T> elements() const
-	{
-		return {as<T>(), memory_bytes_ / sizeof(T)};
-	}
-
-private:
-	int fd_ = -1;
-	void *memory_ = nullptr;
-	std::size_t memory_bytes_ = 0;
-};
-
-// One per map of bpf/maps.h, xsks_map (one per port) aside.
-struct PinnedMaps {
-	Map config;
-	Map policy_active;
-	Map policy_nodes;
-	Map policy_decisions;
-	Map flow_table;
-	Map flow_segments;
-	Map next_hops;
-	Map tx_ports;
-	Map verdicts;
-	Map poller_verdicts;
-	Map buckets;
-	Map events;
-	Map frames;
-	Map denials;
-	Map blocks;
-	Map grants;
-	Map ipv6_config;
-	Map ipv6_neighbours;
-	Map host_rules;
-};
 
 // Fails when `directory` is not there or lies on another file system; changes nothing.
 [[nodiscard]] Result<> check_bpf_file_system(const std::string &directory);

@@ -2,7 +2,7 @@
 #include "dataplane/publish/program.h"
 
 #include "base/log.h"
-#include "dataplane/publish/bpf_error.h"
+#include "dataplane/maps/bpf_error.h"
 
 #include "generic.skel.h"
 #include "neuwerk.skel.h"
@@ -82,29 +82,12 @@ Result<> connect(Skeleton *object, const PinnedMaps &maps, std::uint32_t port_in
 			"this kernel lets no XDP program look for sockets: connections that this host begins "
 			"through a data port get no answer");
 	object->rodata->nw_has_ipv6 = maps.ipv6_config.as<nw_ipv6_config>()->is_enabled != 0;
-	auto &defined = object->maps;
-	bpf_map__set_autocreate(defined.ipv6_neighbours, false); // the poller's
-	bool ok = bpf_map__reuse_fd(defined.config, maps.config.fd()) == 0 &&
-		  bpf_map__reuse_fd(defined.frames, maps.frames.fd()) == 0 &&
-		  bpf_map__reuse_fd(defined.policy_active, maps.policy_active.fd()) == 0 &&
-		  bpf_map__reuse_fd(defined.policy_nodes, maps.policy_nodes.fd()) == 0 &&
-		  bpf_map__reuse_fd(defined.policy_decisions, maps.policy_decisions.fd()) == 0 &&
-		  bpf_map__reuse_fd(defined.ipv6_config, maps.ipv6_config.fd()) == 0 &&
-		  bpf_map__reuse_fd(defined.host_rules, maps.host_rules.fd()) == 0 &&
-		  bpf_map__reuse_fd(defined.grants, maps.grants.fd()) == 0 &&
-		  bpf_map__reuse_fd(defined.blocks, maps.blocks.fd()) == 0;
-	// What a packet leaves behind is not shared with a dry run.
-	if (!is_dry_run)
-		ok = ok && bpf_map__reuse_fd(defined.flow_segments, maps.flow_segments.fd()) == 0 &&
-		     bpf_map__reuse_fd(defined.next_hops, maps.next_hops.fd()) == 0 &&
-		     bpf_map__reuse_fd(defined.verdicts, maps.verdicts.fd()) == 0 &&
-		     bpf_map__reuse_fd(defined.poller_verdicts, maps.poller_verdicts.fd()) == 0 &&
-		     bpf_map__reuse_fd(defined.buckets, maps.buckets.fd()) == 0 &&
-		     bpf_map__reuse_fd(defined.events, maps.events.fd()) == 0 &&
-		     bpf_map__reuse_fd(defined.denials, maps.denials.fd()) == 0;
-	if (!ok)
-		return fail(ErrorKind::internal,
-			    "cannot hand the pinned maps to the XDP program: " + bpf_error(errno));
+	for (const MapRow &row : map_table())
+		if ((row.programs == Programs::all || (row.programs == Programs::ports && !is_dry_run)) &&
+		    bpf_map__reuse_fd(bpf_object__find_map_by_name(object->obj, row.name),
+				      (maps.*row.member).fd()) != 0)
+			return fail(ErrorKind::internal,
+				    "cannot hand the pinned maps to the XDP program: " + bpf_error(errno));
 	return {};
 }
 

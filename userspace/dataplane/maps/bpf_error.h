@@ -1,4 +1,4 @@
-// An errno of bpf(2) in an operator's words.
+// Translates an errno of bpf(2) into a message for the operator.
 #pragma once
 
 #include "base/result.h"

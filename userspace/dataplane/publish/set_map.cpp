@@ -1,0 +1,72 @@
+// Creates and replaces the array in the map `address_sets`. The kernel frees an array after its last reader.
+#include "dataplane/publish/set_map.h"
+
+#include "abi/policy.h"
+#include "dataplane/maps/bpf_error.h"
+#include "dataplane/publish/grace_period.h"
+
+#include <bpf/bpf.h>
+
+#include <algorithm>
+#include <atomic>
+
+namespace neuwerk::dataplane {
+
+namespace {
+
+constexpr std::uint32_t array_key = 0;
+
+tl::unexpected<Error> set_map_error(const std::string &verb)
+{
+	const int error = errno;
+	return fail(bpf_error_kind(error), "cannot " + verb + " the map address_sets: " + bpf_error(error));
+}
+
+} // namespace
+
+Result<> SetMap::open()
+{
+	std::uint32_t id = 0;
+	if (bpf_map_lookup_elem(maps_.address_sets.fd(), &array_key, &id) != 0)
+		return errno == ENOENT ? Result<>() : set_map_error("read");
+	Fd fd(bpf_map_get_fd_by_id(id));
+	if (!fd)
+		return set_map_error("open");
+	return Map::adopt(std::move(fd), "address_sets", sizeof(nw_set_node)).map([this](Map array) {
+		array_ = std::move(array);
+	});
+}
+
+std::span<nw_set_node> SetMap::nodes()
+{
+	return array_.elements<nw_set_node>();
+}
+
+Result<> SetMap::grow(std::uint32_t node_count)
+{
+	LIBBPF_OPTS(bpf_map_create_opts, options, .map_flags = BPF_F_MMAPABLE | BPF_F_INNER_MAP);
+	const int fd = bpf_map_create(BPF_MAP_TYPE_ARRAY, "nw_set_nodes", sizeof(array_key),
+				      sizeof(nw_set_node), node_count, &options);
+	if (fd < 0)
+		return set_map_error("enlarge");
+	auto larger = Map::adopt(Fd(fd), "address_sets", sizeof(nw_set_node));
+	if (!larger)
+		return tl::unexpected(larger.error());
+	std::ranges::copy(nodes(), larger->as<nw_set_node>());
+	if (bpf_map_update_elem(maps_.address_sets.fd(), &array_key, &fd, BPF_ANY) != 0)
+		return set_map_error("write");
+	array_ = std::move(*larger);
+	return {};
+}
+
+Result<> SetMap::wait_for_readers()
+{
+	return dataplane::wait_for_readers();
+}
+
+void SetMap::reevaluate_flows()
+{
+	std::atomic_ref(maps_.policy_active.as<nw_policy_active>()->sets_version)++;
+}
+
+} // namespace neuwerk::dataplane
