@@ -2,7 +2,7 @@
 if(NW_FUZZ)
 	return()
 endif()
-foreach(program generator sink replay lookup)
+foreach(program generator sink replay lookup set_lookup)
 	nw_bpf_object(bench_${program} ${program}.bpf.c)
 endforeach()
 
@@ -30,6 +30,13 @@ add_executable(nw_lookups lookups.cpp)
 nw_precompiled(nw_lookups nw_headers)
 target_link_libraries(nw_lookups PRIVATE nw_properties nw_private_corridor)
 add_dependencies(nw_lookups bench_lookup_bpf)
+
+# For scripts/bench sets: one list of prefixes, loaded, changed and looked up.
+add_executable(nw_sets sets.cpp)
+nw_precompiled(nw_sets nw_headers)
+target_include_directories(nw_sets PRIVATE ${CMAKE_SOURCE_DIR}/tests)
+target_link_libraries(nw_sets PRIVATE nw_address_sets nw_private_corridor)
+add_dependencies(nw_sets bench_set_lookup_bpf)
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME chart_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/chart_test.py)

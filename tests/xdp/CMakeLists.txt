@@ -19,6 +19,7 @@ nw_xdp_test(grants_test nw_properties nw_names)
 nw_xdp_test(host_answers_test nw_packets)
 target_include_directories(host_answers_test PRIVATE ${CMAKE_SOURCE_DIR}/tests)
 nw_xdp_test(host_services_test nw_sim)
+nw_xdp_test(set_lookup_test nw_address_sets nw_flows)
 nw_xdp_test(swap_test nw_properties nw_flows)
 
 add_test(NAME xdp_stack

@@ -1,0 +1,38 @@
+// Shares the node's address sets between their producers, and removes entries when they expire.
+#pragma once
+
+#include "address_sets/set_store.h"
+#include "component/context.h"
+
+#include <mutex>
+
+namespace neuwerk::daemon {
+
+class AddressSets final : public Component {
+public:
+	static constexpr Duration expiry_period = std::chrono::seconds(1);
+
+	explicit AddressSets(Context &context) : context_(context) {}
+
+	Result<> start(Phase phase) override;
+	void add_metrics(MetricsPage &page) const override;
+
+	// Runs `change` under the lock. Call it from any thread, in or after the phase `restore`.
+	[[nodiscard]] Result<> change(const std::function<Result<>(address_sets::SetStore &)> &change);
+
+private:
+	void remove_expired();
+	void update_metrics();
+
+	Context &context_;
+	address_sets::HeapMemory heap_;
+	std::mutex mutex_;
+	std::optional<address_sets::SetStore> store_;
+	bool has_expiry_failed_ = false;
+
+	mutable std::mutex metrics_mutex_; // A scrape does not wait for a large change.
+	std::vector<address_sets::SetInfo> sets_;
+	std::size_t table_bytes_ = 0;
+};
+
+} // namespace neuwerk::daemon
