@@ -124,7 +124,7 @@ std::vector<Command> audit_commands()
 			   .value = "TYPE",
 			   .help = "Filter by type (repeatable)",
 			   .choices = {"dns_deny", "l4_deny", "tls_deny", "icmp_deny", "auth_sso",
-				       "nat_exhausted", "admission_deny"},
+				       "nat_exhausted", "admission_deny", "blocked"},
 			   .repeated = true},
 			  filter("--group", "GROUP", "Filter by source group (repeatable)"),
 			  filter("--policy-id", "UUID", "Filter by policy ID (repeatable)"),

@@ -5,7 +5,7 @@ namespace neuwerk::cli {
 
 std::vector<Command> block_commands()
 {
-	const Option address{.name = "ADDRESS", .help = "IPv4 address or network", .required = true};
+	const Option address{.name = "ADDRESS", .help = "IPv4 or IPv6 address or network", .required = true};
 	const auto list = [](Session &session) {
 		return session.show("/api/v1/blocks", as_list(session.style,
 							      {{"NETWORK", "network"},

@@ -136,6 +136,12 @@ Result<> emit_event(const Session &session, const std::string &topic, const std:
 				  event["until"].is_null() ? "" : " until " + event["until"].text(),
 				  scope_of(event)),
 			     event);
+		const std::string fabric = session.words.get("--fabric");
+		for (const Json &other : event["other_addresses"].items())
+			session.warn(text("this host also has the address ", other.text(),
+					  ": run `neuwerkctl block ", other.text(), " --for ",
+					  session.words.get("--for"),
+					  fabric.empty() ? "" : " --fabric " + fabric, '`'));
 	});
 }
 

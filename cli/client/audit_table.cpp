@@ -69,7 +69,7 @@ std::string render_findings(const Json &answer, const Style &style)
 			finding["count"].text(),
 			finding["finding_type"].text() + (finding["audited"].truth() ? " (audited)" : ""),
 			finding["source_group"].text(),
-			rule.empty() ? "(default)" : rule,
+			rule.empty() && finding["finding_type"].text() != "blocked" ? "(default)" : rule,
 			sources_of(finding),
 			hostname_of(finding),
 			destination_of(finding),

@@ -178,7 +178,7 @@ class Appliances(ClusterTest):
     def test_what_the_node_needs_is_never_blocked(self) -> None:
         node = self.nodes[0]
         for address, words in [(self.nodes[1].address, "a member of"), ("10.0.0.1", "an address of this node"), (SERVER, "a gateway"),
-                               ("0.0.0.0/0", "wider than /8"), ("203.0.113.9/24", "host bits"), ("2001:db8::1", "IPv4")]:
+                               ("0.0.0.0/0", "wider than /8"), ("203.0.113.9/24", "host bits"), ("2001::/16", "wider than /32")]:
             done = node.ctl_run("block", address, "--for", "1m")
             self.assertEqual((done.returncode != 0, words in done.stderr), (True, True), done.stderr)
         self.assertIn("at most 24h", node.ctl_run("block", FAR, "--for", "2d").stderr)

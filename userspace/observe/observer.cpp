@@ -33,6 +33,8 @@ bool is_denial(const std::string &kind)
 
 std::string type_of(const v1::Event &event)
 {
+	if (event.verdict() == "dropped_blocked")
+		return "blocked";
 	if (event.kind() == "no_port")
 		return "nat_exhausted";
 	if (event.kind() == "name_mismatch")
@@ -130,7 +132,8 @@ Finding Observer::State::finding_of(const v1::Event &event, std::uint64_t count,
 			options.policy_of(event.generation());
 	finding.source_group = event.group_name();
 	finding.dst_ip = event.destination_address();
-	if (finding.type == "icmp_deny") {
+	if (finding.type == "icmp_deny" ||
+	    (finding.type == "blocked" && event.protocol().starts_with("icmp"))) {
 		finding.icmp_type = event.icmp_type();
 		finding.icmp_code = event.icmp_code();
 	} else {
@@ -216,6 +219,8 @@ void Observer::on_denied(const v1::Event &last, std::uint64_t packet_count)
 	const std::int64_t now_ms = state_->options.now_ms();
 	if (state_->records_findings)
 		state_->add(state_->finding_of(last, packet_count, now_ms / 1000));
+	if (last.verdict() == "dropped_blocked") // No source group has decided on it.
+		return;
 	if (last.kind() == "denied" ||
 	    last.kind() == "flow_denied") // an audited packet began a flow: its hit
 		state_->hit(last.group_name(), packet_count, now_ms);

@@ -1,10 +1,14 @@
-// Asks the kernel and resolv.conf anew each time: leases and routes change.
-#include "daemon/gossip/exemptions.h"
+// Reads the kernel's state and resolv.conf on every call, because leases and routes change.
+#include "blocklist/exemptions.h"
 
+#include "base/node_endpoint.h"
 #include "cluster/enrolment/enrolment.h"
 #include "daemon/host/host.h"
 #include "daemon/host/netlink.h"
 #include "daemon/host/packet_way.h"
+#include "netlink/tables.h"
+
+#include <net/if.h>
 
 #include <algorithm>
 #include <sstream>
@@ -23,15 +27,21 @@ void add_interfaces(std::vector<Exemption> &to, const Config &config)
 				  std::ranges::count(names, config.management_interface) == 0;
 	if (has_own_port)
 		names.push_back(config.management_interface);
-	for (const PortFacts &port : read_facts(names).value_or(Facts())) {
-		if (const auto gateway =
-			    port.index ? kernel_routes().gateway_on(port.index, true, IpFamily::ipv4)
-				       : std::nullopt;
-		    gateway && *gateway)
-			add_exemption(to, format_address(**gateway), "a gateway");
-		if (has_own_port && port.interface == config.management_interface)
-			for (const PortAddress &address : port.addresses)
-				to.push_back({address.network(), "the management network"});
+	for (const std::string &name : names) {
+		const std::uint32_t index = if_nametoindex(name.c_str());
+		if (index == 0)
+			continue;
+		for (const IpFamily family : {IpFamily::ipv4, IpFamily::ipv6})
+			if (const auto gateway = kernel_routes().gateway_on(index, true, family);
+			    gateway && *gateway)
+				add_exemption(to, format_address(**gateway), "a gateway");
+		if (has_own_port && name == config.management_interface)
+			for (const std::uint8_t family : {AF_INET, AF_INET6})
+				for (const auto &own :
+				     netlink::list_addresses(index, family)
+					     .value_or(std::vector<netlink::InterfaceAddress>()))
+					to.push_back({Network::around(own.address, own.prefix_length),
+						      "the management network"});
 	}
 }
 
@@ -52,27 +62,30 @@ void add_name_servers(std::vector<Exemption> &to, Files &files)
 
 void add_exemption(std::vector<Exemption> &to, std::string_view address, std::string why)
 {
-	if (const auto read = parse_ipv4(address.substr(0, address.find(':'))))
+	auto read = parse_address(address.substr(0, address.find('%')));
+	if (const auto endpoint = parse_node_endpoint(address); !read && endpoint)
+		read = parse_address(endpoint->host);
+	if (read)
 		to.push_back({Network::around(*read, read->bit_count()), std::move(why)});
 }
 
 std::vector<Exemption> exemptions_of_host(const Config &config, Files &files)
 {
-	std::vector<Exemption> found;
+	// Routers and DHCPv6 servers use link-local addresses, and such packets are never forwarded.
+	std::vector<Exemption> found{{{Address(Address::Bytes{0xfe, 0x80}), 10}, "link-local"}};
 	for (const std::string &address : cluster::addresses_of_this_host())
 		add_exemption(found, address, "an address of this node");
 	add_interfaces(found, config);
 	add_name_servers(found, files);
-	for (const names::Upstream &upstream : config.dns.proxy.upstreams)
-		add_exemption(found, format_address(upstream.endpoint.address),
-			      "an upstream of the DNS proxy");
+	for (const Address &upstream : config.dns_upstreams)
+		add_exemption(found, format_address(upstream), "an upstream of the DNS proxy");
 	if (config.subscription)
 		for (const std::string &parent : config.subscription->parents)
 			add_exemption(found, parent, "a control plane");
 	for (const FabricConfig &fabric : config.gossip.fabrics)
 		for (const FabricAddress &peer : fabric.peers)
 			add_exemption(found, peer.host, "a member of fabric " + fabric.name);
-	for (const Network &network : config.gossip.never_blocked)
+	for (const Network &network : config.of<BlocklistConfig>().never_blocked)
 		found.push_back({network, "in blocks.never"});
 	return found;
 }

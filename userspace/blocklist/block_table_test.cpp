@@ -1,7 +1,8 @@
-// Restrictions and the table for XDP, against the plain reading of the same events.
-#include "daemon/gossip/block_table.h"
+// Compares merged restrictions and the table for XDP with a direct reading of the same events.
+#include "blocklist/block_table.h"
 
 #include "base/address.h"
+#include "sessions/revocation_kinds.h"
 
 #include <doctest/doctest.h>
 
@@ -18,6 +19,14 @@ Restriction restriction(std::string_view name, std::string subject, std::int64_t
 {
 	return {std::string(name), std::move(subject), static_cast<std::uint64_t>(start_ms + at_ms) << 16,
 		start_ms + at_ms, start_ms + at_ms + life_ms};
+}
+
+Restrictions with_all_kinds()
+{
+	Restrictions all;
+	for (const RestrictionKind &kind : {block_kind, token_kind, user_kind, session_kind})
+		all.add_kind(kind);
+	return all;
 }
 
 // As the kernel's trie answers.
@@ -42,11 +51,11 @@ TEST_CASE("in whichever order events come, the last word on a block counts and a
 			  restriction(topic::user, "eve", 4, 90'000),
 			  restriction(topic::user, "eve", 5, 10)};
 	do {
-		Restrictions all;
+		Restrictions all = with_all_kinds();
 		for (const Restriction &event : events)
 			(void)all.merge(event, start_ms + 100);
-		CHECK(all.all_in_force(topic::block, start_ms + 100).empty());
-		const Restriction *user = all.in_force(topic::user, "eve", start_ms + 100);
+		CHECK(all.all_active(topic::block, start_ms + 100).empty());
+		const Restriction *user = all.find_active(topic::user, "eve", start_ms + 100);
 		REQUIRE(user);
 		CHECK(user->since_ms == start_ms + 5);
 		for (const Restriction &event : events)
@@ -57,7 +66,7 @@ TEST_CASE("in whichever order events come, the last word on a block counts and a
 
 TEST_CASE("the Store has a revocation only if it has all of it")
 {
-	Restrictions all;
+	Restrictions all = with_all_kinds();
 	Restriction stored = restriction(topic::token, "t", 0, 1000);
 	stored.is_stored = true;
 	CHECK(all.merge(stored, start_ms)->is_stored);
@@ -69,16 +78,16 @@ TEST_CASE("the Store has a revocation only if it has all of it")
 
 TEST_CASE("what another member writes into an event is bounded and harmless")
 {
-	const Restriction block =
+	const Restriction block = with_all_kinds().bounded(
 		read_event({"block.ip", "192.0.2.1", R"({"until_ms": 9000000000000000000, "by": "a\nb"})", "",
-			    start_ms});
+			    start_ms}));
 	CHECK(block.until_ms == start_ms + retention_ms);
 	CHECK(block.by == "a\\nb");
-	Restrictions all;
+	Restrictions all = with_all_kinds();
 	CHECK_FALSE(all.merge(restriction(topic::block, "no address", 0, 1000), start_ms));
 	for (std::size_t number = 0; number <= Restrictions::limit_count; number++)
 		(void)all.merge(restriction(topic::session, std::to_string(number), 0, 1000), start_ms);
-	CHECK(all.all_in_force(topic::session, start_ms).size() == Restrictions::limit_count);
+	CHECK(all.all_active(topic::session, start_ms).size() == Restrictions::limit_count);
 	CHECK(all.merge(restriction(topic::token, "t", 0, 1000), start_ms));
 	all.forget_old(start_ms + retention_ms);
 	CHECK_FALSE(all.is_full(topic::session));
@@ -93,12 +102,12 @@ TEST_CASE("by the longest prefix, an address is blocked as long as any block say
 	};
 	for (int round = 0; round < 200; round++) {
 		const std::vector<Exemption> exemptions{{any_network(), ""}, {any_network(), ""}};
-		Restrictions all;
+		Restrictions all = with_all_kinds();
 		for (int count = 0; count < 12; count++)
 			(void)all.merge(restriction(topic::block, format_network(any_network()), count,
 						    1 + static_cast<int>(random() % 1000)),
 					start_ms);
-		const auto blocks = all.all_in_force(topic::block, start_ms);
+		const auto blocks = all.all_active(topic::block, start_ms);
 		const auto table = block_table(blocks, exemptions, start_ms);
 		for (std::uint32_t host = 0; host < 256; host++) {
 			const Address address = ipv4(0xc0000200 + host);
@@ -112,4 +121,16 @@ TEST_CASE("by the longest prefix, an address is blocked as long as any block say
 		}
 	}
 	CHECK(block_table({restriction(topic::block, "0.0.0.0/0", 0, 1000)}, {}, start_ms).empty());
+}
+
+TEST_CASE("the table has IPv6 blocks and their exemptions, but no block that is too wide")
+{
+	const auto table = block_table(
+		{restriction(topic::block, "2001:db8::/32", 0, 1000),
+		 restriction(topic::block, "3ffe::/31", 0, 1000)},
+		{{parse_network("2001:db8:1::/64").value(), ""}, {parse_network("0.0.0.0/0").value(), ""}},
+		start_ms);
+	CHECK(remaining_by(table, parse_address("2001:db8:2::1").value()) == 1000);
+	CHECK(remaining_by(table, parse_address("2001:db8:1::1").value()) == 0);
+	CHECK(remaining_by(table, parse_address("3ffe::1").value()) == 0);
 }
