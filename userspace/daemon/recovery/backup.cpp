@@ -97,8 +97,8 @@ Result<> check_room(const std::string &directory, std::uint64_t needed_bytes)
 
 } // namespace
 
-Result<api::Download> Backups::take(state::Store &store, BackupFacts facts, const cluster::RootKey &root,
-				    const RootKeyCopies &copies, std::int64_t now_ms)
+Result<Download> Backups::take(state::Store &store, BackupFacts facts, const cluster::RootKey &root,
+			       const RootKeyCopies &copies, std::int64_t now_ms)
 {
 	Turn turn(is_taken_);
 	if (!turn)
@@ -125,9 +125,9 @@ Result<api::Download> Backups::take(state::Store &store, BackupFacts facts, cons
 	const std::uint64_t bytes = content->view().size();
 	BackupFrame frame = frame_backup(facts, root, copies, content->view(), now_ms / 1000);
 	const std::uint64_t all_bytes = frame.head.size() + bytes + frame.tail.size();
-	return api::Download{.content = std::make_shared<ArchiveStream>(std::move(frame), std::move(file),
-									bytes, std::move(turn)),
-			     .bytes = all_bytes};
+	return Download{.content = std::make_shared<ArchiveStream>(std::move(frame), std::move(file), bytes,
+								   std::move(turn)),
+			.bytes = all_bytes};
 }
 
 } // namespace neuwerk::daemon

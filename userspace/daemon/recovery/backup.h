@@ -1,7 +1,7 @@
 // Backups of a node that serves: a consistent copy of its records, which leaves piece by piece.
 #pragma once
 
-#include "api/handling/backup.h"
+#include "api/http/http.h"
 #include "daemon/recovery/backup_archive.h"
 #include "state/state.h"
 
@@ -11,6 +11,11 @@
 #include <string>
 
 namespace neuwerk::daemon {
+
+struct Download {
+	std::shared_ptr<api::StreamSource> content;
+	std::uint64_t bytes;
+};
 
 // One at a time: each holds a copy of the records on the disk until it is fetched or given up.
 class Backups {
@@ -22,9 +27,9 @@ public:
 	}
 	// Index and term of `facts` are the copy's. Fails with unavailable while another one is fetched, with
 	// resource_exhausted where the disk has no room for a copy.
-	[[nodiscard]] Result<api::Download> take(state::Store &store, BackupFacts facts,
-						 const cluster::RootKey &root, const RootKeyCopies &copies,
-						 std::int64_t now_ms);
+	[[nodiscard]] Result<Download> take(state::Store &store, BackupFacts facts,
+					    const cluster::RootKey &root, const RootKeyCopies &copies,
+					    std::int64_t now_ms);
 
 private:
 	std::string directory_;

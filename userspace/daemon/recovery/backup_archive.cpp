@@ -168,13 +168,15 @@ BackupFacts facts_of(const json::object &manifest)
 	const auto number = [&manifest](std::string_view key) {
 		return manifest.at(key).to_number<std::uint64_t>();
 	};
+	const json::value *blocks = manifest.if_contains("blocks");
 	return {.created = words("created"),
 		.version = words("neuwerk_version"),
 		.node_id = words("node_id"),
 		.cluster_id = words("cluster_id"),
 		.epoch = number("epoch"),
 		.index = number("index"),
-		.term = number("term")};
+		.term = number("term"),
+		.blocks = blocks && blocks->is_array() ? json::serialize(*blocks) : ""};
 }
 
 // Its checksum fits: whatever does not read was written by another version.
@@ -201,16 +203,19 @@ BackupFrame frame_backup(const BackupFacts &facts, const cluster::RootKey &root,
 {
 	const std::string keys = json::serialize(json::value_from(copies));
 	const json::object parts{{keys_name, description_of(keys)}, {records_name, description_of(records)}};
-	const std::string manifest = json::serialize(json::object{{"format", backup_format},
-								  {"created", facts.created},
-								  {"neuwerk_version", facts.version},
-								  {"node_id", facts.node_id},
-								  {"cluster_id", facts.cluster_id},
-								  {"epoch", facts.epoch},
-								  {"index", facts.index},
-								  {"term", facts.term},
-								  {"parts", parts}}) +
-				     '\n';
+	const std::string manifest =
+		json::serialize(json::object{
+			{"format", backup_format},
+			{"created", facts.created},
+			{"neuwerk_version", facts.version},
+			{"node_id", facts.node_id},
+			{"cluster_id", facts.cluster_id},
+			{"epoch", facts.epoch},
+			{"index", facts.index},
+			{"term", facts.term},
+			{"blocks", facts.blocks.empty() ? json::value() : json::parse(facts.blocks)},
+			{"parts", parts}}) +
+		'\n';
 	return {.head = text(as_part(manifest_name, manifest, now_s),
 			     as_part(seal_name, seal_of(manifest, mac_of(root, manifest)), now_s),
 			     as_part(keys_name, keys, now_s),

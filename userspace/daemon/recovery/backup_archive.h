@@ -30,6 +30,7 @@ struct BackupFacts {
 	std::string cluster_id; // UUID; empty: of a standalone appliance
 	std::uint64_t epoch = 1;
 	std::uint64_t index = 0, term = 0; // of the last write in it
+	std::string blocks = {};           // JSON; empty: none. Older releases ignore it.
 };
 
 // Copies of the root key by kid, as cluster::root_key_for_token() makes them.

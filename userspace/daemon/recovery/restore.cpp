@@ -20,6 +20,9 @@ namespace neuwerk::daemon {
 
 namespace {
 
+// It is in the directory of the store, so that both take their place together.
+constexpr const char *blocks_file = "/restored-blocks.json";
+
 // One run; its steps in their order.
 class Restorer {
 public:
@@ -49,6 +52,10 @@ public:
 		if (auto written = files_.write_synced(staging_ + "/state.db", opened->backup.records);
 		    !written)
 			return tl::unexpected(written.error());
+		if (!facts.blocks.empty())
+			if (auto written = files_.write_synced(staging_ + blocks_file, facts.blocks);
+			    !written)
+				return tl::unexpected(written.error());
 		const Result<std::string> done =
 			is_cluster ? as_cluster(opened->tokens, std::move(opened->root),
 						crypto::generate_private_key(crypto::KeyType::p256))
@@ -195,6 +202,11 @@ private:
 };
 
 } // namespace
+
+std::string restored_blocks_path(const Config &config)
+{
+	return identity_paths_of(config).store_directory + blocks_file;
+}
 
 Result<> check_restored(const Config &config)
 {

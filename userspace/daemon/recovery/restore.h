@@ -26,10 +26,13 @@ struct Restoration {
 [[nodiscard]] Result<std::string> restore(Files &files, const Config &config, const Restoration &wanted,
 					  std::int64_t now_ms);
 
+// restore() leaves the blocks of a backup in this file, and the next start imports and removes it.
+[[nodiscard]] std::string restored_blocks_path(const Config &config);
+
 // `neuwerkd restore --check`, beside a neuwerkd that runs, too; a backup needs no configuration where `flags`
 // name the token file. Returns an exit code and prints what it found.
 [[nodiscard]] int check_restoration(const std::string &config_path, const ClusterFlags &flags,
-				    const Restoration &wanted);
+				    ConfigSections sections, const Restoration &wanted);
 
 // Finishes a restoration that was cut off; neuwerkd must not use the files yet. Corrupt: it cannot be, and
 // what is there may not fit together.

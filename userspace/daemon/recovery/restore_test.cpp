@@ -59,7 +59,7 @@ struct World {
 		REQUIRE(store->write({founding->operations, "test"}));
 		cluster_id = founding->cluster_id;
 	}
-	[[nodiscard]] Result<api::Download> take()
+	[[nodiscard]] Result<Download> take()
 	{
 		RootKeyCopies copies;
 		for (const auto &token : tokens().tokens)

@@ -1,26 +1,22 @@
-// Route: the records as an archive, of a member or of an appliance that stands alone.
-#include "api/routes_backup.h"
+// Streams a backup as a tar archive, and announces its size so that a client detects a truncated one.
+#include "daemon/backup/backup_route.h"
 
-#include "api/handling/backup.h"
 #include "base/log.h"
 #include "base/text.h"
 
-namespace neuwerk::api {
+namespace neuwerk::daemon {
 
 namespace {
 
-Response backup(const Services &services, const Call &call)
+api::Response backup(const TakeBackup &take, const api::Call &call)
 {
 	const std::string consistency = call.query_value("consistency").value_or("leader");
 	if (consistency != "leader" && consistency != "local")
-		return error_response(400,
-				      text("consistency: '", consistency, "' is neither leader nor local"));
-	auto *source = dynamic_cast<BackupSource *>(&services.appliance);
-	if (!source)
-		return error_response(503, "backup: this appliance makes none");
-	auto archive = source->backup(consistency == "local");
+		return api::error_response(
+			400, text("consistency: '", consistency, "' is neither leader nor local"));
+	auto archive = take(consistency == "local");
 	if (!archive)
-		return error_response(archive.error());
+		return api::error_response(archive.error());
 	log::info(text("backup: ", call.subject.sub, " at ", call.request.peer, " downloads ", archive->bytes,
 		       " bytes"));
 	return {.body = {},
@@ -32,19 +28,19 @@ Response backup(const Services &services, const Call &call)
 
 } // namespace
 
-void add_backup_route(Routes &routes, Services &services)
+void add_backup_route(api::Routes &routes, TakeBackup take)
 {
 	routes.push_back(
-		{.method = Method::post,
+		{.method = api::Method::post,
 		 .path = "/api/v1/cluster/backup",
-		 .access = Access::admin,
-		 .reads = Reads::no_body,
+		 .access = api::Access::admin,
+		 .reads = api::Reads::no_body,
 		 .documentation = {.tag = "Diagnostics",
 				   .summary = "Download an online backup of the store as a tar archive; "
 					      "consistency=local uses this node's copy and needs no quorum",
 				   .response_type = "application/x-tar",
 				   .query = {"consistency"}},
-		 .handle = [&services](const Call &call) { return backup(services, call); }});
+		 .handle = [take = std::move(take)](const api::Call &call) { return backup(take, call); }});
 }
 
-} // namespace neuwerk::api
+} // namespace neuwerk::daemon

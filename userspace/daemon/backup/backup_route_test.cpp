@@ -1,8 +1,7 @@
-// The route of backups: whose answer it streams, and what it announces.
-#include "api/handling/backup.h"
+// Tests the headers of the backup route, and its parameter `consistency`.
+#include "daemon/backup/backup_route.h"
 
 #include "api/route_fixture.h"
-#include "api/routes_backup.h"
 
 using namespace neuwerk;
 using namespace neuwerk::api;
@@ -27,21 +26,19 @@ private:
 	std::string piece_ = "archive";
 };
 
-class Alone final : public FakeAppliance, public BackupSource {
-public:
-	Result<Download> backup(bool as_it_is) override
-	{
-		if (!as_it_is)
-			return fail(ErrorKind::unavailable, "no leader");
-		return Download{.content = std::make_shared<Piece>(), .bytes = 7};
-	}
-};
+Result<daemon::Download> take_without_leader(bool is_local)
+{
+	if (!is_local)
+		return fail(ErrorKind::unavailable, "no leader");
+	return daemon::Download{.content = std::make_shared<Piece>(), .bytes = 7};
+}
 
 } // namespace
 
 TEST_CASE("a backup names its size, and is taken without a majority only for who asks for that")
 {
-	RouteFixture bench(add_backup_route, std::make_shared<Alone>());
+	RouteFixture bench(
+		[](Routes &routes, Services &) { daemon::add_backup_route(routes, take_without_leader); });
 	const Answer answer = bench.send(Method::post, std::string(path) + "?consistency=local");
 	CHECK(answer.status == 200);
 	CHECK(answer.content_type == "application/x-tar");
