@@ -1,4 +1,7 @@
 """Tests that a backup brings its blocks to a new host, and from there to the members of its fabric."""
+import contextlib
+import sqlite3
+
 from daemons import await_whole, fabric, passes
 
 from appliance import ALLOW_ALL, BINARIES, eventually, main
@@ -42,6 +45,13 @@ class RestoredBlocks(ClusterTest):
             self.addCleanup(TcpServer(node.internet, 80, answer_lines).close)
             eventually(lambda node=node: node.explain(FAR, port=80)["verdict"] == "dropped_blocked", "XDP has the block")
             self.assertEqual([passes(node, SERVER), passes(node, FAR, 0.2)], [True, False])
+
+        # An older release saves the event of an IPv6 block, but no restriction. The upgrade must enforce it.
+        second.stop()
+        with contextlib.closing(sqlite3.connect(second.directory / "state/fabric/events.db")) as database, database:
+            database.execute("DELETE FROM restrictions WHERE subject LIKE '%:%'")
+        second.start()
+        self.assertEqual(blocks_of(second), lasting)
 
 
 if __name__ == "__main__":

@@ -48,6 +48,7 @@ void FabricNode::connect()
 		      .directory = directory_,
 		      .node_id = cluster_.node_id(),
 		      .saved_events = std::bind_front(&EventLog::records, &event_log_),
+		      .on_saved_event = std::bind_front(&EventLog::append, &event_log_, ""),
 		      .on_event = std::bind_front(&FabricEvents::receive, &events_),
 		      .on_direct = std::bind_front(&DirectMessages::receive, &messages_),
 		      .on_behind = std::bind_front(&KeyRotation::send_primary, &key_rotation_)});

@@ -284,7 +284,9 @@ void Link::on_notice(const fabric::Notice &notice)
 
 void Link::on_event(const fabric::Event &event)
 {
-	if (!is_restoring_)
+	if (is_restoring_)
+		options_.on_saved_event(event);
+	else
 		options_.on_event(config().name, event);
 }
 

@@ -32,6 +32,8 @@ public:
 		SecretSources secrets;
 		std::string directory, node_id;
 		std::function<std::vector<std::string>(const std::string &fabric)> saved_events;
+		// Receives each saved event again, because an older release may not have understood it.
+		std::function<void(const fabric::Event &)> on_saved_event;
 		std::function<void(const std::string &fabric, const fabric::Event &)> on_event;
 		std::function<void(Link &, fabric::NodeId from, std::string_view message)> on_direct;
 		// Runs on the link's thread for a member that lacks the primary key after a rotation.
