@@ -8,7 +8,7 @@ find_package(Boost 1.81 REQUIRED COMPONENTS json)
 
 add_executable(nw_api_host api_host_main.cpp pretended_appliance.cpp)
 nw_precompiled(nw_api_host nw_headers)
-target_link_libraries(nw_api_host PRIVATE nw_api nw_policy nw_identity nw_state nw_crypto Boost::json)
+target_link_libraries(nw_api_host PRIVATE nw_daemon Boost::json)
 
 foreach(name http auth nouns schemas settings terraform clients contract)
 	add_test(NAME api_${name} COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)

@@ -3,6 +3,7 @@
 #include "api/api.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "daemon/daemon_fixture.h"
 #include "pretended_appliance.h"
 
 #include <boost/json/serialize.hpp>
@@ -78,7 +79,11 @@ int main(int count, char **words)
 	server_options.certificate_path = tls.certificate_path;
 	server_options.key_path = tls.key_path;
 	server_options.unix_socket = directory / "api.sock";
-	const auto server = must(api::Server::start(server_options, api::all_routes(services), *identity));
+	const neuwerk::daemon::DaemonFixture components{};
+	api::Routes routes = components.component_routes(services);
+	api::add_status_routes(routes, services, appliance); // A later route replaces an earlier one.
+	const auto server = must(
+		api::Server::start(server_options, api::all_routes(services, std::move(routes)), *identity));
 	std::cout << boost::json::serialize(
 			     boost::json::value{{"port", server->port()},
 						{"socket", server_options.unix_socket},

@@ -241,30 +241,14 @@ Result<std::string> PretendedAppliance::nat()
 	return without_dataplane("nat");
 }
 
-Result<std::string> PretendedAppliance::stats()
+Result<boost::json::object> PretendedAppliance::stats_object()
 {
-	return std::string(stats_document);
+	return boost::json::parse(stats_document).as_object();
 }
 
 std::optional<std::string> PretendedAppliance::recent_stats()
 {
 	return std::string(stats_document);
-}
-
-Result<std::string> PretendedAppliance::dns_cache()
-{
-	return R"({"entries":[]})";
-}
-
-Result<std::string> PretendedAppliance::dns_grants(const NameFilter &)
-{
-	return R"({"grants":[],"total":0})";
-}
-
-Result<std::string> PretendedAppliance::explain_name(const std::string &, const Address &)
-{
-	return R"({"hostname":"a","allowed":false,"audited":false,"why":"","source_group":"default","rule":"",)"
-	       R"("generation":1,"served":false,"grants":[],"total":0})";
 }
 
 Result<std::shared_ptr<StreamSource>> PretendedAppliance::events()

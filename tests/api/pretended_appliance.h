@@ -2,7 +2,7 @@
 // everything that packets would have to tell is empty.
 #pragma once
 
-#include "api/handling/appliance.h"
+#include "status/status_routes.h"
 #include "state/state.h"
 
 #include <atomic>
@@ -14,7 +14,7 @@
 namespace neuwerk::api {
 
 // Safe from every thread.
-class PretendedAppliance final : public Appliance, public PolicyControl {
+class PretendedAppliance final : public Reports, public PolicyQueries, public PolicyControl {
 public:
 	PretendedAppliance(state::Store &store, std::function<std::int64_t()> now_ms)
 	    : store_(store), now_ms_(std::move(now_ms))
@@ -43,11 +43,8 @@ public:
 	Result<std::string> counters() override;
 	Result<std::string> flows(const FlowFilter &wanted) override;
 	Result<std::string> nat() override;
-	Result<std::string> stats() override;
+	Result<boost::json::object> stats_object() override;
 	std::optional<std::string> recent_stats() override;
-	Result<std::string> dns_cache() override;
-	Result<std::string> dns_grants(const NameFilter &filter) override;
-	Result<std::string> explain_name(const std::string &name, const Address &client) override;
 	Result<std::shared_ptr<StreamSource>> events() override;
 	Result<std::shared_ptr<StreamSource>> wiretap(const WiretapFilter &wanted) override;
 	Result<std::string> audit_findings(const FindingFilter &filter) override;

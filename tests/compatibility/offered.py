@@ -36,7 +36,7 @@ def schemas(texts: Texts) -> dict[str, Any]:
     """The components of the OpenAPI document; those of policies are the language (`policy_keys`)."""
     found: dict[str, Any] = {}
     for path, text in texts.items():
-        if path.endswith(".cpp") and "#/components/schemas/" in text:
+        if path.endswith(".cpp") and "Schema" in text:
             for name, schema in re.findall(r'\{"([A-Z]\w+)",\s*R"\((.*?)\)"\}', text, re.DOTALL):
                 if not re.match("(Named)?Policy(?!Telemetry)", name):
                     found[name] = json.loads(schema)

@@ -68,7 +68,7 @@ DOCTORED = [
 DOCTORED_LATER = [
     ("docs/reference/config.md", "| `dataplane.ipv6`", "| `dataplane.v6`", "'dataplane.ipv6'"),
     ("docs/reference/dns.md", "`dns.close.ech`", "`dns.close.hello`", "'dns.close.ech'"),
-    ("userspace/daemon/config/config_dns.cpp", '"cache_mib"', '"cache_size"', "'dns.cache_mib'"),
+    ("userspace/dns/dns_config.cpp", '"cache_mib"', '"cache_size"', "'dns.cache_mib'"),
     ("userspace/daemon/config/config_fabric.cpp", '"pollInterval"', '"poll"', "'clusters[].discovery.srvDNS.pollInterval'"),
     ("userspace/daemon/config/config_fabric.cpp", '"bind_addr"', '"listen"', "'server.cluster.bind_addr'"),
     ("userspace/daemon/config/config_distribution.cpp", '"max_offline"', '"offline"', "'cluster.data_plane.max_offline'"),
@@ -89,7 +89,7 @@ FORMATS = {
     "audit.db": ("userspace/observe/", "schema_version = "), "pinned BPF maps": ("bpf/abi/", "#define NW_ABI_VERSION "),
     "config.yaml": ("userspace/daemon/config/config", "' is not "), "[backups]": ("userspace/daemon/recovery/backup", "backup_format = "),
     "bundles": ("userspace/distribution/", "bundle_format = "), "feature level": ("userspace/state/state.h", " command_version = "),
-    "events.db": ("userspace/daemon/gossip/journal", "int format = "), "`grants`": ("userspace/names/journal", "int format = "), "frames": ("userspace/fabric/", '"neuwerk fabric '),
+    "events.db": ("userspace/fabric/node/event_database", "int format = "), "`grants`": ("userspace/dns/proxy/journal", "int format = "), "frames": ("userspace/fabric/", '"neuwerk fabric '),
 }
 
 

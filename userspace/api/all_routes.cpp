@@ -5,10 +5,9 @@
 
 namespace neuwerk::api {
 
-Routes all_routes(Services &services)
+Routes all_routes(Services &services, Routes more)
 {
 	Routes routes;
-	add_session_routes(routes, services);
 	add_service_accounts_routes(routes, services);
 	add_keys_routes(routes, services);
 	add_sso_routes(routes, services);
@@ -20,13 +19,9 @@ Routes all_routes(Services &services)
 	add_intercept_ca_routes(routes, services);
 	add_threats_routes(routes, services);
 	add_node_settings_routes(routes, services);
-	add_cluster_routes(routes, services);
-	add_distribution_routes(routes, services);
-	add_fabric_routes(routes, services);
 	add_secrets_routes(routes, services);
-	add_diagnostics_routes(routes, services);
-	add_dns_routes(routes, services);
 	add_limits_routes(routes, services);
+	std::ranges::move(more, std::back_inserter(routes));
 	remember_answers(routes, services);
 	warn_of_unimplemented(routes);
 	add_openapi_route(routes); // last: it describes the others

@@ -7,7 +7,6 @@
 namespace neuwerk::api {
 
 // clang-format off
-void add_session_routes(Routes &routes, Services &services);           // login, logout, whoami
 void add_service_accounts_routes(Routes &routes, Services &services);  // service accounts and their tokens
 void add_keys_routes(Routes &routes, Services &services);              // the signing keys (local socket)
 void add_policy_routes(Routes &routes, Services &services);            // the policy singleton and everything about it
@@ -15,12 +14,7 @@ void add_policy_rule_routes(Routes &routes, Services &services);       // one ru
 void add_legacy_policy_routes(Routes &routes, Services &services);     // the routes that the published Terraform provider calls
 void add_settings_routes(Routes &routes, Services &services);          // performance mode and threat-intel settings
 void add_node_settings_routes(Routes &routes, Services &services);     // the settings that every node obeys
-void add_cluster_routes(Routes &routes, Services &services);           // membership: needs cluster mode
-void add_distribution_routes(Routes &routes, Services &services);      // data planes, and the policy that they are pushed
-void add_fabric_routes(Routes &routes, Services &services);            // fabrics, their events, blocks and caches
 void add_secrets_routes(Routes &routes, Services &services);           // secrets that a configuration refers to
-void add_diagnostics_routes(Routes &routes, Services &services);       // health, readiness, stats, flows, events, audit, wiretap, sysdump
-void add_dns_routes(Routes &routes, Services &services);               // names, and what they have opened
 void add_limits_routes(Routes &routes, Services &services);            // the bounds that a client may meet
 // clang-format on
 

@@ -13,10 +13,8 @@
 
 namespace neuwerk::api {
 
-// The whole table: each noun adds its routes in a file of its own (routes_*.cpp).
-[[nodiscard]] Routes all_routes(Services &services);
+// Returns the routes of this module followed by `more`, and a route that describes all of them.
+[[nodiscard]] Routes all_routes(Services &services, Routes more = {});
 [[nodiscard]] std::vector<Schema> all_schemas();
-// For the admin listener on loopback: those routes about data planes that change nothing ask for no token.
-void open_distribution_reads(Routes &routes, const Services &services);
 
 } // namespace neuwerk::api

@@ -223,7 +223,10 @@ void add_openapi_route(Routes &routes)
 					    .response = R"({"type":"object"})"},
 			  .handle = [document](const Call &) { return Response{.body = *document}; },
 			  .quick = true});
-	*document = openapi(routes, all_schemas()); // itself included
+	std::vector<Schema> schemas = all_schemas();
+	for (const Route &route : routes)
+		std::ranges::copy(route.documentation.schemas, std::back_inserter(schemas));
+	*document = openapi(routes, schemas); // itself included
 }
 
 } // namespace neuwerk::api

@@ -26,7 +26,7 @@ constexpr Parameter query[] = {
 	{"dst_cidr", R"("schema": {"type": "array", "items": {"type": "string", "examples": ["198.51.100.0/24"]}})"},
 	{"dst_port", R"("schema": {"type": "array", "items": {"type": "string", "pattern": "^\\d+(-\\d+)?$"}})"},
 	{"feed", R"("schema": {"type": "array", "items": {"type": "string"}})"},
-	{"finding_type", R"("schema": {"type": "array", "items": {"type": "string", "enum": ["dns_deny", "l4_deny", "tls_deny", "icmp_deny", "auth_sso", "nat_exhausted", "admission_deny"]}})"},
+	{"finding_type", R"("schema": {"type": "array", "items": {"type": "string", "enum": ["dns_deny", "l4_deny", "tls_deny", "icmp_deny", "auth_sso", "nat_exhausted", "admission_deny", "blocked"]}})"},
 	{"format", R"("schema": {"type": "string", "examples": ["yaml"]}, "description": "yaml; source is the YAML as it was written, if there is one; anything else is JSON")"},
 	{"host", R"("schema": {"type": "array", "items": {"type": "string", "examples": [".example.com"]}}, "description": "as in match.hosts")"},
 	{"hostname", R"("schema": {"type": "array", "items": {"type": "string", "format": "regex"}})"},

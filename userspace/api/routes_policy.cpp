@@ -208,7 +208,7 @@ Response diff(Services &services, const Call &call)
 		const auto to = side_of(services, *body, "to");
 		if (!to)
 			return error_response(to.error());
-		return answer(services.appliance.diff_policies(*from, *to));
+		return answer(services.queries.diff_policies(*from, *to));
 	}
 	const auto asked = call.query_value("revision");
 	const auto revision = asked ? parse_number(*asked, any_revision) : Result<std::uint64_t>(0);
@@ -220,7 +220,7 @@ Response diff(Services &services, const Call &call)
 	const auto to = sent_document(services, call.request);
 	if (!to)
 		return error_response(to.error());
-	Response response = answer(services.appliance.diff_policies(from->document, *to));
+	Response response = answer(services.queries.diff_policies(from->document, *to));
 	if (response.status == 200)
 		add_revision(*from, response); // that it was compared with
 	return response;
@@ -230,8 +230,7 @@ Response test(Services &services, const Call &call)
 {
 	const auto document = call.request.body.empty() ? standing_document(services)
 							: sent_document(services, call.request);
-	return document ? answer(services.appliance.test_policy(*document))
-			: error_response(document.error());
+	return document ? answer(services.queries.test_policy(*document)) : error_response(document.error());
 }
 
 Response history(Services &services)
@@ -326,7 +325,7 @@ void add_policy_routes(Routes &routes, Services &services)
 	    {.summary = "Explain the verdict and the deciding rule for the first packet of a flow",
 	     .request = question_schema,
 	     .response = explanation_schema},
-	    [](Services &all, const Call &call) { return answer(all.appliance.explain(call.request.body)); });
+	    [](Services &all, const Call &call) { return answer(all.queries.explain(call.request.body)); });
 	add(Method::post, "/api/v1/policy/diff", Reads::policy_body, Placement::here,
 	    {.summary = "Compare two policies and list packets that they treat differently",
 	     .request = pair_schema,

@@ -12,16 +12,9 @@ std::vector<Schema> all_schemas()
 {
 	std::vector<Schema> schemas{
 		{"Error", R"({"type": "object", "properties": {
-"error": {"type": "string"}
+"error": {"type": "string"}, "Error": {"type": "string"}, "Timestamp": {"type": "string"},
+"Success": {"type": "boolean", "description": "with Error and Timestamp, only from /reload and /api/v1/config"}
 }, "required": ["error"]})"},
-		{"AuthUser", R"({"type": "object", "properties": {
-"sub": {"type": "string"}, "sa_id": {"type": ["string", "null"], "format": "uuid"},
-"exp": {"type": ["integer", "null"], "description": "Unix time in seconds"},
-"roles": {"type": "array", "items": {"type": "string"}}
-}, "required": ["sub", "sa_id", "exp", "roles"]})"},
-		{"TokenLogin", R"({"type": "object", "properties": {
-"token": {"type": "string", "pattern": "\\S", "description": "a JWT; one leading Bearer is taken off"}
-}, "required": ["token"]})"},
 		{"ServiceAccount", R"({"type": "object", "properties": {
 "id": {"type": "string", "format": "uuid"}, "name": {"type": "string"},
 "description": {"type": ["string", "null"]}, "created_at": {"type": "string", "format": "date-time"},
@@ -309,29 +302,6 @@ std::vector<Schema> all_schemas()
 "last_applied": {"type": "integer"}, "node_count": {"type": "integer"}, "follower_count": {"type": "integer"},
 "followers_caught_up": {"type": "integer"}, "nodes": {"type": "array", "items": {"type": "object"}}}}
 }, "required": ["dataplane", "dns", "tls", "dhcp", "cluster"]})"},
-		{"DnsCache", R"({"type": "object", "properties": {
-"entries": {"type": "array", "items": {"type": "object", "properties": {
-"hostname": {"type": "string"}, "ips": {"type": "array", "items": {"type": "string"}},
-"last_seen": {"type": "integer", "description": "Unix time"},
-"ttl": {"type": "integer", "description": "seconds that are left"}, "groups": {"type": "array", "items": {"type": "string"}}
-}, "required": ["hostname", "ips", "last_seen"]}}
-}, "required": ["entries"]})"},
-		{"DnsGrant", R"({"type": "object", "properties": {
-"hostname": {"type": "string"}, "address": {"type": "string"}, "source_group": {"type": "string"},
-"answered_at": {"type": "string", "format": "date-time"}, "until": {"type": "string", "format": "date-time"},
-"in_use": {"type": "boolean", "description": "a flow holds it, so until moves on"}
-}, "required": ["hostname", "address", "source_group", "answered_at", "until", "in_use"]})"},
-		{"DnsGrants", R"({"type": "object", "properties": {
-"grants": {"type": "array", "items": {"$ref": "#/components/schemas/DnsGrant"}}, "total": {"type": "integer"}
-}, "required": ["grants", "total"]})"},
-		{"DnsExplanation", R"({"type": "object", "properties": {
-"hostname": {"type": "string"}, "allowed": {"type": "boolean"}, "audited": {"type": "boolean"}, "why": {"type": "string"},
-"source_group": {"type": "string"}, "rule": {"type": "string"}, "generation": {"type": "integer"},
-"served": {"type": "boolean", "description": "this node has a DNS proxy"},
-"response": {"type": "string", "description": "the response code that the client gets; empty without a proxy"},
-"addresses": {"type": "array", "items": {"type": "string"}}, "aliases": {"type": "array", "items": {"type": "string"}},
-"grants": {"type": "array", "items": {"$ref": "#/components/schemas/DnsGrant"}}, "total": {"type": "integer"}
-}, "required": ["hostname", "allowed", "audited", "why", "source_group", "rule", "generation", "served", "grants", "total"]})"},
 		{"NodeStatus", R"({"type": "object", "description": "NodeStatusReply of control.proto"})"},
 		{"Counters", R"({"type": "object", "properties": {
 "counters": {"type": "array", "items": {"type": "object", "properties": {
@@ -350,7 +320,7 @@ std::vector<Schema> all_schemas()
 		 R"({"type": "array", "items": {"type": "object", "description": "Flow of dataplane.proto"}})"},
 		{"AuditFinding", R"({"type": "object", "properties": {
 "finding_type": {"type": "string", "enum": ["dns_deny", "l4_deny", "tls_deny", "icmp_deny", "auth_sso", "nat_exhausted",
-"admission_deny"]},
+"blocked", "admission_deny"]},
 "policy_id": {"type": ["string", "null"], "format": "uuid"}, "source_group": {"type": "string"},
 "hostname": {"type": ["string", "null"]}, "dst_ip": {"type": ["string", "null"]},
 "dst_port": {"type": ["integer", "null"]}, "proto": {"type": ["integer", "null"]},

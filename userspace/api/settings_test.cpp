@@ -1,4 +1,4 @@
-// Performance mode, threat-intel settings and the refusals of cluster membership over their routes.
+// Performance mode and threat-intel settings over their routes.
 #include "api/route_fixture.h"
 
 #include "api/handling/settings_records.h"
@@ -13,10 +13,6 @@ constexpr std::string_view intel = "/api/v1/settings/threat-intel";
 
 struct Settings : RouteFixture {
 	Settings() : RouteFixture(add_settings_routes) {}
-};
-
-struct Membership : RouteFixture {
-	Membership() : RouteFixture(add_cluster_routes) {}
 };
 
 const json::value default_intel = json::parse(R"({
@@ -110,18 +106,6 @@ TEST_CASE("a damaged record of threat-intel settings is an error that names it")
 	CHECK(bench.get(intel).status == 500);
 	CHECK(bench.get(intel).error().starts_with("record settings/threat_intel/config: damaged: "));
 	CHECK(bench.send(Method::put, intel, R"({"enabled":true})").status == 500);
-}
-
-TEST_CASE("cluster membership needs a cluster, whatever else is wrong with the request")
-{
-	Membership bench;
-	const std::string_view words = "cluster membership requires cluster mode";
-	CHECK(bench.get("/api/v1/cluster/members").status == 503);
-	CHECK(bench.get("/api/v1/cluster/members").error() == words);
-	check_refusals(bench, Method::put, "/api/v1/cluster/members/voters",
-		       {{R"({"ids":["1"]})", 503, words}, {"not json", 503, words}, {"", 503, words}});
-	check_refusals(bench, Method::post, "/api/v1/cluster/members/not-a-number/remove",
-		       {{"{}", 503, words}, {"", 503, words}});
 }
 
 } // namespace neuwerk::api

@@ -1,6 +1,6 @@
 # Who is a member, who votes, and what becomes of them; how members know, reach and admit each other lies below.
 find_package(Boost 1.81 REQUIRED COMPONENTS json)
-foreach(room pki transport enrolment forwarding)
+foreach(room pki transport enrolment forwarding node)
 	add_subdirectory(${room})
 endforeach()
 nw_room(cluster LINK nw_transport nw_enrolment nw_forwarding Boost::json)

@@ -1,10 +1,9 @@
-# neuwerkd: its processes, and how the rooms are wired. It knows every room.
-find_package(Boost 1.81 REQUIRED COMPONENTS json)
-foreach(room config host setup supervision control preview recovery diagnosis fleet gossip dns)
+# neuwerkd: its command line, its start sequence and its list of components.
+foreach(room config host setup supervision control preview recovery backup diagnosis ports listeners)
 	add_subdirectory(${room})
 endforeach()
-nw_room(daemon LINK nw_fleet nw_gossip nw_dns nw_preview nw_setup nw_control nw_recovery nw_diagnosis nw_migration nw_dataplane
-	Boost::json)
+nw_paths(route_manual_test.cpp NW_REFERENCE=docs/reference)
+nw_room(daemon LINK nw_components nw_setup nw_dataplane)
 target_compile_definitions(nw_daemon PRIVATE NW_VERSION="${PROJECT_VERSION}")
 nw_threads(daemon_test)
 

@@ -1,7 +1,7 @@
 // Puts the parts of neuwerkd together, starts them in order and takes them down in reverse.
 //
 //   no forwarding by the kernel → configuration → lock → directories → the poller, on what is pinned →
-//   settings of the host → is anybody cut off? → SNAT address → corridor → daemon_start.cpp
+//   settings of the host → is anybody cut off? → SNAT address → corridor → daemon.cpp
 //
 // Whatever fails before the corridor has touched no packet of this host. What fails later leaves in force
 // what is pinned, and the poller; only a host that never had an appliance is given back.
@@ -60,7 +60,7 @@ tl::expected<Opening, Failure> open_parts(const std::string &config_path, const 
 	log::open("neuwerkd", log::Level::info);
 	tune_grpc();
 	SystemFiles files;
-	auto config = read_config(files, config_path, flags);
+	auto config = read_config(files, config_path, flags, config_sections());
 	if (!config)
 		return failed(StartStep::configuration, config.error());
 	log::open("neuwerkd", config->log_level);
@@ -157,11 +157,7 @@ void give_up(Supervisor &supervisor, const std::string &bpffs)
 Result<> live(const std::string &config_path, const Config &config, std::unique_ptr<Enforcer> enforcer,
 	      StandingPoller &poller, Notify &notify)
 {
-	Daemon daemon(config_path, config, std::move(enforcer), poller, notify);
-	if (auto started = daemon.start(); !started)
-		return daemon.was_asked_to_stop() ? Result<>() : started;
-	daemon.serve();
-	return {};
+	return Daemon(config_path, config, *enforcer, poller, notify).run();
 }
 
 // Nothing of the host is touched.
@@ -184,7 +180,7 @@ tl::expected<void, Failure> live_without_ports(const std::string &config_path, c
 bool leaves_host_alone(const std::string &config_path, const ClusterFlags &flags)
 {
 	SystemFiles files;
-	const auto config = read_config(files, config_path, flags);
+	const auto config = read_config(files, config_path, flags, config_sections());
 	return config && config->dataplane.ports.empty() && !files.read(config->paths.state + "/data-ports");
 }
 
@@ -214,8 +210,8 @@ tl::expected<void, Failure> start_and_live(const std::string &config_path, const
 		return failed(StartStep::corridor, corridor.error());
 	guard.remember(config.dataplane);
 	const bool had_policy = !is_first || corridor->generation() != 0;
-	const auto lived = live(config_path, config, std::make_unique<CorridorEnforcer>(std::move(*corridor)),
-				poller, notify);
+	const auto lived = live(config_path, config,
+				std::make_unique<dataplane::Corridor>(std::move(*corridor)), poller, notify);
 	if (lived)
 		return {};
 	if (!had_policy)

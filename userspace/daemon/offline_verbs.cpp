@@ -4,12 +4,13 @@
 #include "base/printable.h"
 #include "base/error_codes.h"
 #include "base/text.h"
+#include "daemon/components.h"
 #include "daemon/config/policy_file_check.h"
+#include "daemon/config/section.h"
 #include "daemon/host/host.h"
 #include "daemon/recovery/joining.h"
 #include "daemon/recovery/offline.h"
 #include "dataplane/nic/plan.h"
-#include "names/sockets/sockets.h"
 
 #include <unistd.h>
 
@@ -36,18 +37,12 @@ int print(const std::string &answer)
 	return is_out ? exit_ok : exit_failed;
 }
 
-std::int64_t now_ms()
-{
-	using namespace std::chrono;
-	return duration_cast<milliseconds>(system_clock::now().time_since_epoch()).count();
-}
-
 // What may happen only while no neuwerkd has the files; prints what `change` says.
 int change_files(const std::string &config_path, const ClusterFlags &flags,
 		 const std::function<Result<std::string>(Files &, const Config &)> &change)
 {
 	SystemFiles files;
-	const auto config = read_config(files, config_path, flags);
+	const auto config = read_config(files, config_path, flags, config_sections());
 	if (!config)
 		return refuse_with(config.error(), exit_config);
 	if (const auto made = make_directories(config->paths.run); !made)
@@ -72,7 +67,7 @@ std::string own_seed_of(const ClusterConfig &cluster)
 int check_configuration(const std::string &config_path, const ClusterFlags &flags)
 {
 	SystemFiles files;
-	const auto config = read_config(files, config_path, flags);
+	const auto config = read_config(files, config_path, flags, config_sections());
 	if (!config)
 		return refuse_with(config.error(), exit_config);
 	const dataplane::PortReport ports = dataplane::survey_ports(config->dataplane.ports);
@@ -81,8 +76,9 @@ int check_configuration(const std::string &config_path, const ClusterFlags &flag
 	const auto policy_warnings = check_policy_file(files, *config);
 	if (!policy_warnings)
 		return refuse_with(policy_warnings.error(), exit_config);
-	if (const auto trusted = names::check_upstream_ca(config->dns.proxy); !trusted)
-		return refuse_with(trusted.error(), exit_config);
+	for (const ConfigSection *section : config->sections)
+		if (const auto checked = section->check ? section->check(*config) : Result<>(); !checked)
+			return refuse_with(checked.error(), exit_config);
 	if (!ports.problems.empty())
 		return exit_config;
 	const std::string where =
@@ -102,7 +98,7 @@ int check_configuration(const std::string &config_path, const ClusterFlags &flag
 int explain_configuration(const std::string &config_path, const ClusterFlags &flags)
 {
 	SystemFiles files;
-	const auto page = read_explanation(files, config_path, flags);
+	const auto page = read_explanation(files, config_path, flags, config_sections());
 	return page ? print(*page) : refuse_with(page.error(), exit_config);
 }
 
@@ -123,11 +119,11 @@ int set_up_host(const std::string &config_path, const SetupWish &wish)
 int create_token(const std::string &config_path, const ClusterFlags &flags, const std::string &kid)
 {
 	SystemFiles files;
-	const auto config = read_config(files, config_path, flags);
+	const auto config = read_config(files, config_path, flags, config_sections());
 	if (!config)
 		return refuse_with(config.error(), exit_config);
 	const std::string path = token_path_of(*config);
-	if (const auto added = add_bootstrap_token(files, path, kid, now_ms()); !added)
+	if (const auto added = add_bootstrap_token(files, path, kid, unix_ms()); !added)
 		return refuse_with(added.error(), exit_failed);
 	return print(text("created bootstrap token ", kid, " in ", path,
 			  "\ncopy the file to every node with mode 0600; in a running cluster, then run "
@@ -137,7 +133,7 @@ int create_token(const std::string &config_path, const ClusterFlags &flags, cons
 int remove_token(const std::string &config_path, const ClusterFlags &flags, const std::string &kid)
 {
 	SystemFiles files;
-	const auto config = read_config(files, config_path, flags);
+	const auto config = read_config(files, config_path, flags, config_sections());
 	if (!config)
 		return refuse_with(config.error(), exit_config);
 	const std::string path = token_path_of(*config);
@@ -167,7 +163,7 @@ int reset_identity(const std::string &config_path, const ClusterFlags &flags)
 int take_over(const std::string &config_path, const ClusterFlags &flags, const std::string &choice)
 {
 	SystemFiles files;
-	const auto config = read_config(files, config_path, flags);
+	const auto config = read_config(files, config_path, flags, config_sections());
 	if (!config)
 		return refuse_with(config.error(), exit_config);
 	const auto chosen = take_over_of(choice);
@@ -192,9 +188,9 @@ int take_over(const std::string &config_path, const ClusterFlags &flags, const s
 int restore_records(const std::string &config_path, const ClusterFlags &flags, const Restoration &wanted)
 {
 	if (wanted.only_check) // changes nothing: also beside a neuwerkd that runs
-		return check_restoration(config_path, flags, wanted);
+		return check_restoration(config_path, flags, config_sections(), wanted);
 	return change_files(config_path, flags, [&wanted](Files &files, const Config &config) {
-		return restore(files, config, wanted, now_ms());
+		return restore(files, config, wanted, unix_ms());
 	});
 }
 

@@ -6,7 +6,7 @@
 // next start goes on where this one was: the Store knows how far it came (spec/cluster.md §2.14).
 #pragma once
 
-#include "api/handling/appliance.h"
+#include "api/handling/policy_control.h"
 #include "base/files.h"
 #include "crypto/crypto.h"
 #include "state/state.h"

@@ -63,10 +63,9 @@ void Sessions::stop()
 
 void Sessions::add_routes(api::Routes &routes, api::Services &services)
 {
-	if (!services.is_revoked) // An earlier listener may already use these services.
-		services.is_revoked = [this](const identity::Subject &subject) {
-			return !authenticator_.admit(subject);
-		};
+	services.is_revoked = [this](const identity::Subject &subject) {
+		return !authenticator_.admit(subject);
+	};
 	add_session_routes(routes, services.identity, authenticator_);
 }
 

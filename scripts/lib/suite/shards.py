@@ -71,7 +71,7 @@ CODE = ("bpf/", "userspace/", "cli/", "proto/", "cmake/")
 RAFT = ("userspace/consensus/", "userspace/state/", "userspace/cluster/", "userspace/storage/")
 PACKAGING = ("userspace/packaging/", "vm-images/", "scripts/package", "cmake/install", "tests/images/")
 PARSERS = ("tests/fuzz/", "bpf/path/", *(f"userspace/{module}/" for module in (
-    "base", "yaml", "policy", "names", "tls", "fabric", "identity", "cluster", "api/http", "api/handling", "daemon/config")))
+    "base", "yaml", "policy", "dns", "tls", "fabric", "identity", "cluster", "api/http", "api/handling", "daemon/config")))
 
 TIDY = Stage("tidy", command("scripts/tidy"), 1)
 SHARDS = [
@@ -92,13 +92,13 @@ SHARDS = [
     # Its limit on CPU time is a promise about the release.
     Stage("soak-bodies", Soak(["e2e_hostile_bodies"], "release", "product"), 5,
           ("userspace/api/", "userspace/yaml/", "userspace/policy/node/")),
-    Stage("soak-dns", Soak(["names_test", "names_lifetime", "hosts_property_test"]), 10, ("userspace/names/", "userspace/daemon/dns/")),
+    Stage("soak-dns", Soak(["names_test", "names_lifetime", "hosts_property_test"]), 10, ("userspace/dns/",)),
     Stage("soak-clients", Soak(["names_real_clients"], packages="clients"), 4,
-          ("userspace/names/", "userspace/daemon/dns/", "tests/names/")),
+          ("userspace/dns/", "tests/names/")),
     Stage("soak-distribution", Soak(["fleet_simulator_test", "e2e_distribution_outage", "e2e_distribution_scale"]), 5,
-          ("userspace/distribution/", "userspace/daemon/fleet/")),
+          ("userspace/distribution/",)),
     Stage("soak-gossip", Soak(["fabric_simulator_test"]), 20, ("userspace/fabric/",)),
-    Stage("soak-fabric", Soak(["fabric_state"]), 75, ("userspace/fabric/", "userspace/daemon/gossip/"), is_idle=True),
+    Stage("soak-fabric", Soak(["fabric_state"]), 75, ("userspace/fabric/", "userspace/sessions/", "userspace/blocklist/"), is_idle=True),
     Stage("images-packages", images("images_debian_packages", "images_packages"), 10, PACKAGING),
     Stage("images-appliance", images("images_single", "images_same_bytes", "images_cluster"), 20, PACKAGING),
     Stage("images-platforms", images("images_formats", "images_platforms"), 20, (*PACKAGING, "userspace/dataplane/publish/")),

@@ -15,8 +15,8 @@ namespace neuwerk::api {
 namespace {
 
 // The last two are ours.
-constexpr std::string_view finding_types[] = {"dns_deny", "l4_deny",       "tls_deny",      "icmp_deny",
-					      "auth_sso", "nat_exhausted", "admission_deny"};
+constexpr std::string_view finding_types[] = {"dns_deny", "l4_deny",       "tls_deny",       "icmp_deny",
+					      "auth_sso", "nat_exhausted", "admission_deny", "blocked"};
 
 constexpr std::uint32_t finding_limit_max = 10'000;
 

@@ -106,4 +106,21 @@ public:
 	}
 };
 
+inline constexpr const char *ask_the_control_plane = "config changes must go through control plane";
+
+// How long the answer to a write under an Idempotency-Key is remembered.
+inline constexpr std::int64_t answer_memory_ms = 600'000;
+
+// Evaluates packets and documents without changing anything. Each function returns the JSON body of its
+// route. Safe from every thread.
+class PolicyQueries {
+public:
+	virtual ~PolicyQueries() = default;
+
+	[[nodiscard]] virtual Result<std::string> explain(const std::string &request) = 0;
+	[[nodiscard]] virtual Result<std::string> diff_policies(const std::string &from,
+								const std::string &to) = 0;
+	[[nodiscard]] virtual Result<std::string> test_policy(const std::string &document) = 0;
+};
+
 } // namespace neuwerk::api

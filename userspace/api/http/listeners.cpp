@@ -77,8 +77,8 @@ Result<> Listeners::open_tcp(const Endpoint &bind)
 	if (!error)
 		(void)tcp_.listen(asio::socket_base::max_listen_connections, error);
 	if (error)
-		return fail(ErrorKind::unavailable,
-			    text("http bind ", format_endpoint(bind), ": ", error.message()));
+		return fail(ErrorKind::unavailable, text(host_.is_for_metrics ? "metrics" : "http", " bind ",
+							 format_endpoint(bind), ": ", error.message()));
 	port_ = tcp_.local_endpoint().port();
 	return {};
 }
@@ -142,8 +142,8 @@ bool Listeners::has_room(std::size_t reserve_count)
 {
 	const bool is_full = host_.connection_count.load() >= host_.limits.connection_count + reserve_count;
 	if (is_full && !was_full_)
-		log::warning(text("api: new connections are closed: ", host_.connection_count.load(),
-				  " are open, which is the limit"));
+		log::warning(text(host_.is_for_metrics ? "metrics" : "api", ": new connections are closed: ",
+				  host_.connection_count.load(), " are open, which is the limit"));
 	was_full_ = is_full;
 	return !is_full;
 }

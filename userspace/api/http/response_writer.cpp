@@ -1,4 +1,4 @@
-// The bytes of a response; names of header fields are written in lower case, as spec/http-api writes them.
+// Serializes responses. The API writes header names in lower case.
 #include "api/http/response_writer.h"
 
 #include "base/log.h"
@@ -76,6 +76,14 @@ bool is_printable(std::string_view value)
 	});
 }
 
+std::string status_line(const Response &response)
+{
+	const auto reason =
+		boost::beast::http::obsolete_reason(static_cast<boost::beast::http::status>(response.status));
+	return text("HTTP/1.1 ", response.status, " ", std::string_view(reason.data(), reason.size()),
+		    "\r\n");
+}
+
 bool has_no_content(int status)
 {
 	return status == 204 || status == 304;
@@ -93,10 +101,7 @@ std::string write_head(const Response &response, const Framing &framing)
 {
 	std::string out;
 	out.reserve(1200 + response.body.size());
-	const auto reason =
-		boost::beast::http::obsolete_reason(static_cast<boost::beast::http::status>(response.status));
-	out += text("HTTP/1.1 ", response.status, " ", std::string_view(reason.data(), reason.size()),
-		    "\r\n");
+	out += status_line(response);
 	add_unless_given(out, response, "date", date());
 	if (response.stream || !response.body.empty())
 		add_unless_given(out, response, "content-type", response.content_type);
@@ -127,6 +132,19 @@ std::string write_head(const Response &response, const Framing &framing)
 		add(out, "content-length", text(response.body.size()));
 	out += "\r\n";
 	return out;
+}
+
+std::string write_metrics_head(const Response &response, const Framing &framing)
+{
+	std::string out = status_line(response);
+	add(out, "Content-Type", response.content_type);
+	add(out, "Cache-Control", "no-store");
+	if (response.status == 405)
+		add(out, "Allow", "GET, HEAD");
+	if (!framing.keep_alive || framing.is_http10)
+		add(out, "Connection", framing.keep_alive ? "keep-alive" : "close");
+	add(out, "Content-Length", text(response.body.size()));
+	return out + "\r\n";
 }
 
 std::string write_chunk(std::string_view bytes, const Framing &framing)

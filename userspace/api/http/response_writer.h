@@ -1,4 +1,4 @@
-// Responses → bytes, with the headers that every response has (spec/http-api §2.4).
+// Responses → bytes, with the headers that every response has.
 #pragma once
 
 #include "api/http/http.h"
@@ -18,6 +18,8 @@ struct Framing {
 
 // Status line and header. The body, where there is one, follows as it stands; a stream's in chunks.
 [[nodiscard]] std::string write_head(const Response &response, const Framing &framing);
+// The same for the metrics listener, which has only GET routes and no streams.
+[[nodiscard]] std::string write_metrics_head(const Response &response, const Framing &framing);
 
 [[nodiscard]] bool has_body(const Response &response, const Framing &framing);
 

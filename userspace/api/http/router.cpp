@@ -147,7 +147,13 @@ Router::Match Router::match(const Head &head) const
 
 Router::Match Router::match_here(const Head &head) const
 {
-	const std::vector<std::string_view> parts = split(head.request.path);
+	const Match match = match_path(head, head.request.path);
+	return match.path ? match : match_path(head, any_path);
+}
+
+Router::Match Router::match_path(const Head &head, std::string_view raw_path) const
+{
+	const std::vector<std::string_view> parts = split(raw_path); // any_path has no segment
 	if (parts.size() >= paths_.size())
 		return {};
 	for (const Path &path : paths_[parts.size()]) {

@@ -75,6 +75,7 @@ public:
 	~Router();
 
 private:
+	[[nodiscard]] Match match_path(const Head &head, std::string_view raw_path) const;
 	[[nodiscard]] std::optional<Response> refuse(const Match &match, const Head &head,
 						     Decision &decision) const;
 	[[nodiscard]] std::optional<Response> authorise(const Match &match, const Head &head,

@@ -23,6 +23,7 @@ enum class Access {
 };
 
 inline constexpr std::string_view cluster_view = "cluster.view";
+inline constexpr std::string_view cache_role = "cache."; // followed by the name of a cache
 
 // Who answers in a cluster (spec/http-api §4.1, spec/cluster §3.4.5). GETs with ?consistency=local: this
 // node.
@@ -33,6 +34,11 @@ enum class Placement {
 };
 
 enum class Reads { no_body, json_body, policy_body }; // 2 MiB; policy_body: api.policy_body_max_mib
+
+struct Schema {
+	std::string_view name;
+	std::string_view json; // JSON Schema
+};
 
 // What OpenAPI says of a route. `request` and `response` are JSON Schemas as text, or names of
 // "#/components/schemas/…" written as "#Name"; empty: none.
@@ -45,11 +51,14 @@ struct Documentation {
 	std::string_view response_type = "application/json";
 	std::vector<std::string_view> query = {}; // names of query parameters
 	int success = 200;
+	std::vector<Schema> schemas = {}; // named schemas that this route defines
 };
+
+inline constexpr std::string_view any_path = "*"; // matches a path that no other route has
 
 struct Route {
 	Method method;
-	std::string_view path; // "/api/v1/service-accounts/{id}"
+	std::string_view path; // "/api/v1/service-accounts/{id}", or any_path
 	Access access;
 	Reads reads;
 	Placement placement = Placement::here;
@@ -67,11 +76,6 @@ struct Route {
 };
 
 using Routes = std::vector<Route>;
-
-struct Schema {
-	std::string_view name;
-	std::string_view json; // JSON Schema
-};
 
 // OpenAPI 3.1 of the table. `schemas` become components.
 [[nodiscard]] std::string openapi(const Routes &routes, const std::vector<Schema> &schemas);

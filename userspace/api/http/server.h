@@ -61,6 +61,9 @@ struct ServerOptions {
 	std::function<Result<>()> renew_certificate = {};
 	bool is_plain = false; // `bind` speaks HTTP without TLS
 	StateRouting routing = {};
+	// The metrics listener sends no headers for browsers, and closes without a response on a malformed
+	// request.
+	bool is_for_metrics = false;
 };
 
 // Safe from every thread.

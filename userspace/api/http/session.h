@@ -37,6 +37,7 @@ struct Host {
 	std::atomic<std::size_t> connection_count{0};
 	std::atomic<std::size_t> stream_count{0};
 	std::function<void()> on_connection_end; // from any I/O thread
+	bool is_for_metrics = false;
 };
 
 // One I/O thread's share of the connections.

@@ -42,7 +42,8 @@ NodeDump dump_of(const ClusterNode &node, Result<Response> answered)
 	return dump;
 }
 
-std::vector<NodeDump> gather(Services &services, const Call &call, const ClusterState &state)
+std::vector<NodeDump> gather(Services &services, const Call &call, const ClusterState &state,
+			     const std::function<Result<std::string>()> &own_archive)
 {
 	std::vector<NodeDump> dumps;
 	std::vector<std::string> others;
@@ -54,7 +55,7 @@ std::vector<NodeDump> gather(Services &services, const Call &call, const Cluster
 		}
 	for (const ClusterNode &node : state.nodes)
 		if (node.is_self) {
-			auto own = services.appliance.sysdump();
+			auto own = own_archive();
 			dumps.push_back(
 				dump_of(node, own ? Result<Response>(Response{.body = std::move(*own)})
 						  : tl::unexpected(own.error())));
@@ -160,12 +161,13 @@ Response archive_response(std::string archive, std::string_view name, std::int64
 							 format_basic_time(now_ms / 1000), R"(.tar.gz")")}}};
 }
 
-Response cluster_sysdump(Services &services, const Call &call)
+Response cluster_sysdump(Services &services, const Call &call,
+			 const std::function<Result<std::string>()> &own_archive)
 {
 	const auto state = services.cluster->state();
 	if (!state)
 		return error_response(state.error());
-	std::vector<NodeDump> dumps = gather(services, call, *state);
+	std::vector<NodeDump> dumps = gather(services, call, *state, own_archive);
 	for (const NodeDump &dump : dumps)
 		if (!dump.failure.empty())
 			log::warning(text("api: sysdump of the cluster: node ", dump.node->node_id, ": ",

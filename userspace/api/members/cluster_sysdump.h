@@ -17,7 +17,8 @@ inline constexpr std::string_view sysdump_header = "x-neuwerk-cluster-sysdump-fa
 [[nodiscard]] std::string cluster_summary(const ClusterState &state, std::int64_t now_ms);
 
 // On the leader: its own archive and those that the others answer, in one. Blocks.
-[[nodiscard]] Response cluster_sysdump(Services &services, const Call &call);
+[[nodiscard]] Response cluster_sysdump(Services &services, const Call &call,
+				       const std::function<Result<std::string>()> &own_archive);
 
 // A gzip archive to be saved as "<name>-20261121T161502Z.tar.gz"; `now_ms`: Unix time.
 [[nodiscard]] Response archive_response(std::string archive, std::string_view name, std::int64_t now_ms);

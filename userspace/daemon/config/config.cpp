@@ -1,6 +1,7 @@
 // /etc/neuwerk/config.yaml, key by key; the larger sections are in config_*.cpp.
 #include "daemon/config/config.h"
 
+#include "base/error_cause.h"
 #include "base/text.h"
 #include "daemon/config/config_distribution.h"
 #include "daemon/config/config_gossip.h"
@@ -126,13 +127,14 @@ void check_together(ConfigReader &top, Config &config)
 
 } // namespace
 
-Result<ReadConfig> read_all(std::string_view yaml, const ClusterFlags &flags)
+Result<ReadConfig> read_all(std::string_view yaml, const ClusterFlags &flags, ConfigSections sections)
 {
 	auto top = ConfigReader::parse(yaml);
 	if (!top)
 		return tl::unexpected(top.error());
 	Config config;
 	config.flags = flags;
+	config.sections = sections;
 	check_version(*top);
 	top->section("bootstrap", [&](ConfigReader &section) { read_bootstrap(section, config); });
 	const bool one_interface = !config.dataplane.ports.empty();
@@ -149,7 +151,8 @@ Result<ReadConfig> read_all(std::string_view yaml, const ClusterFlags &flags)
 	top->section("paths", [&](ConfigReader &section) { read_paths(section, config.paths); });
 	const SettleCluster settle_cluster = read_cluster(*top, config.gossip.zone);
 	read_gossip(*top, config);
-	read_dns(*top, config);
+	for (const ConfigSection *section : sections)
+		section->read(*top, config);
 	read_idle_sections(*top);
 	top->section("log", [&](ConfigReader &section) {
 		section.scalar("level", [&](const std::string &written) -> Result<> {
@@ -177,9 +180,9 @@ Result<ReadConfig> read_all(std::string_view yaml, const ClusterFlags &flags)
 	return ReadConfig{std::move(config), top->written()};
 }
 
-Result<Config> parse_config(std::string_view yaml, const ClusterFlags &flags)
+Result<Config> parse_config(std::string_view yaml, const ClusterFlags &flags, ConfigSections sections)
 {
-	return read_all(yaml, flags).map([](ReadConfig &&read) { return std::move(read.config); });
+	return read_all(yaml, flags, sections).map([](ReadConfig &&read) { return std::move(read.config); });
 }
 
 namespace {
@@ -187,27 +190,30 @@ namespace {
 // The file as `parse` reads it.
 template <typename Out>
 Result<Out> read_file(Files &files, const std::string &path, const ClusterFlags &flags,
-		      Result<Out> (*parse)(std::string_view, const ClusterFlags &))
+		      ConfigSections sections,
+		      Result<Out> (*parse)(std::string_view, const ClusterFlags &, ConfigSections))
 {
 	const auto yaml = files.read(path);
 	if (!yaml)
 		return tl::unexpected(yaml.error());
-	auto out = parse(*yaml, flags);
-	if (!out && !out.error().what.starts_with("--"))
+	auto out = parse(*yaml, flags, sections);
+	if (!out && out.error().cause != ErrorCause::invalid_flag)
 		return refuse(text(path, ": ", out.error().what));
 	return out;
 }
 
 } // namespace
 
-Result<Config> read_config(Files &files, const std::string &path, const ClusterFlags &flags)
+Result<Config> read_config(Files &files, const std::string &path, const ClusterFlags &flags,
+			   ConfigSections sections)
 {
-	return read_file(files, path, flags, parse_config);
+	return read_file(files, path, flags, sections, parse_config);
 }
 
-Result<std::string> read_explanation(Files &files, const std::string &path, const ClusterFlags &flags)
+Result<std::string> read_explanation(Files &files, const std::string &path, const ClusterFlags &flags,
+				     ConfigSections sections)
 {
-	return read_file(files, path, flags, explain_config);
+	return read_file(files, path, flags, sections, explain_config);
 }
 
 } // namespace neuwerk::daemon

@@ -3,7 +3,9 @@
 
 #include "base/files.h"
 #include "base/text.h"
+#include "blocklist/blocklist.h"
 #include "daemon/start_failures.h"
+#include "dns/dns.h"
 
 #include <doctest/doctest.h>
 
@@ -19,12 +21,13 @@ using namespace neuwerk::daemon;
 
 namespace {
 
+constexpr std::array component_sections{&Blocklist::config_section, &Dns::config_section};
 const std::string head = "version: 1\n";
 const std::string one_arm = head + "bootstrap: {data_interface: eth1}\n";
 
 Config parsed(const std::string &yaml)
 {
-	const auto config = parse_config(yaml);
+	const auto config = parse_config(yaml, {}, component_sections);
 	INFO(yaml);
 	if (!config)
 		FAIL(config.error().what);
@@ -383,7 +386,7 @@ integration:
 )");
 	REQUIRE(config.cluster);
 	CHECK(config.cluster->advertise == "10.0.0.10:9600");
-	CHECK(config.dns.proxy.upstreams.size() == 1);
+	CHECK(config.of<DnsConfig>().proxy.upstreams.size() == 1);
 	REQUIRE(config.warnings.size() == 7);
 	CHECK(config.warnings[6] == "integration.membership.stale_after_secs has no effect (line 12): this "
 				    "build has no cloud integration");
@@ -402,7 +405,7 @@ TEST_CASE("a wrong configuration is refused with the key path, the fault and the
 {
 	for (const Wrong &row : wrong) {
 		CAPTURE(row.yaml);
-		const auto config = parse_config(row.yaml);
+		const auto config = parse_config(row.yaml, {}, component_sections);
 		REQUIRE_FALSE(config);
 		CHECK(config.error().kind == ErrorKind::invalid_argument);
 		CHECK(config.error().what == row.message);

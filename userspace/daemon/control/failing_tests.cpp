@@ -3,7 +3,7 @@
 
 #include "base/log.h"
 #include "base/text.h"
-#include "names/rules/connection.h"
+#include "dns/rules/connection.h"
 
 #include <algorithm>
 

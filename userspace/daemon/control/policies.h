@@ -2,7 +2,7 @@
 // else.
 #pragma once
 
-#include "api/handling/appliance.h"
+#include "api/handling/policy_control.h"
 #include "base/event_loop.h"
 #include "base/result.h"
 #include "daemon/control/policy_controller.h"

@@ -2,7 +2,7 @@
 #include "daemon/control/policy_checks.h"
 
 #include "base/text.h"
-#include "names/rules/review.h"
+#include "dns/rules/review.h"
 #include "policy/grant_sets.h"
 
 #include <algorithm>
@@ -34,7 +34,7 @@ void add_findings(std::vector<std::string> &warnings, const model::Policy &polic
 		  const policy::CompiledPolicy &compiled, const policy::Compile &compile,
 		  const Config &config)
 {
-	const names::NodeFeatures node{!config.dns.proxy.upstreams.empty(), config.dataplane.ipv6};
+	const names::NodeFeatures node{!config.dns_upstreams.empty(), config.dataplane.ipv6};
 	for (const auto &found :
 	     {policy::unreached(policy, compiled), policy::opened_by_audit(policy, compiled, compile),
 	      names::review(policy, node)})

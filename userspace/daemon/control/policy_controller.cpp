@@ -1,8 +1,10 @@
 // What happens by itself: the start, changes of the surroundings, retries, deadlines.
 #include "daemon/control/policy_controller.h"
 
+#include "base/error_cause.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "crypto/crypto.h"
 #include "daemon/control/effective_policy.h"
 
 #include <algorithm>
@@ -19,20 +21,14 @@ tl::unexpected<Error> in_context(std::string_view context, const Error &error)
 	return fail(error.kind, text(context, ": ", error.what));
 }
 
-// For a policy that is too much for the tables; the compiler knows no configuration.
-std::string way_to_more_room(std::string_view problem, const dataplane::Sizes &sizes)
+// Names the key that sets an exceeded limit. The compiler does not know the configuration.
+std::string table_size_hint(ErrorCause cause)
 {
-	const struct {
-		std::string_view key;
-		std::string limit; // as the compiler words it
-	} tables[] = {
-		{"dataplane.policy_nodes", text("more than ", sizes.policy_nodes, " nodes")},
-		{"dataplane.policy_decisions", text("more than ", sizes.policy_decisions, " decisions")}};
-	for (const auto &table : tables)
-		if (problem.find(table.limit) != std::string_view::npos)
-			return text("; a larger ", table.key,
-				    " raises the limit, after `neuwerkd uninstall`");
-	return {};
+	if (cause != ErrorCause::too_many_nodes && cause != ErrorCause::too_many_decisions)
+		return {};
+	return text("; a larger dataplane.policy_",
+		    cause == ErrorCause::too_many_nodes ? "nodes" : "decisions",
+		    " raises the limit, after `neuwerkd uninstall`");
 }
 
 } // namespace
@@ -73,7 +69,7 @@ Result<> PolicyController::start(const Config &config, Facts facts)
 				"; the pinned policy stays active until the records are read"));
 		return {};
 	}
-	enforced_copy_ = **copy;
+	enforced_copy_ = crypto::sha256(**copy);
 	if (pinned_origin) {
 		// Denials that nobody has read yet name group and rule by their places in the document, which
 		// are the same whatever networks it is compiled for.
@@ -94,7 +90,7 @@ Result<> PolicyController::open_repository(PolicyRepository &repository)
 	if (state_.record.revision == 0)
 		return leads() ? take_over() : activate(); // what this node had is not the cluster's
 	const auto copy = document_of_effect(state_.record, config_.policy);
-	if (copy && *copy == enforced_copy_ && enforced_) {
+	if (copy && crypto::sha256(*copy) == enforced_copy_ && enforced_) {
 		// The copy was up to date: what is in force since start() is this revision.
 		parts_.generations.attribute(parts_.enforcer.generation(), state_.record.revision,
 					     state_.record.id);
@@ -457,12 +453,11 @@ policy::Surroundings PolicyController::surroundings(const PolicyConfig &config, 
 Result<policy::CompiledPolicy> PolicyController::compile(const model::Policy &policy,
 							 const PolicyConfig &config, const Facts &facts) const
 {
-	const dataplane::Sizes &sizes = config_.dataplane.sizes;
 	auto compiled = policy::compile(policy, surroundings(config, facts), budget());
 	// Too much of a document is a fault of the document: resource_exhausted is for the disk.
 	if (!compiled && compiled.error().kind == ErrorKind::resource_exhausted)
 		return fail(ErrorKind::invalid_argument,
-			    compiled.error().what + way_to_more_room(compiled.error().what, sizes));
+			    compiled.error().what + table_size_hint(compiled.error().cause));
 	return compiled;
 }
 

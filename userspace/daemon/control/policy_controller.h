@@ -290,7 +290,7 @@ private:
 	std::optional<policy::Editor> enforced_tables_;
 	Instant compile_due_{};
 	bool is_compiling_ = false, is_copying_ = false; // aside
-	std::string enforced_copy_;                      // the document that start() enforced; empty: none
+	std::string enforced_copy_;                      // SHA-256 of what start() enforced; empty: none
 	std::uint64_t enforced_revision_ = 0;
 	std::optional<std::int64_t> enforced_since_ms_;
 	std::optional<Activation> pending_;

@@ -17,7 +17,7 @@
 #include "daemon/control/policy_checks.h"
 #include "daemon/control/policy_controller.h"
 #include "identity/identity.h"
-#include "names/rules/connection.h"
+#include "dns/rules/connection.h"
 #include "state/state.h"
 
 #include <algorithm>
@@ -223,7 +223,7 @@ Result<PolicyController::Prepared> PolicyController::prepare(const PolicyWrite &
 	Prepared prepared{std::move(accepted->policy), *compiled, std::move(accepted->stored),
 			  std::move(*warnings)};
 	add_findings(prepared.warnings, prepared.effective, *compiled, compile_other, config_);
-	if (config_.dns.proxy.upstreams.empty() && !config_.dataplane.ports.empty() &&
+	if (config_.dns_upstreams.empty() && !config_.dataplane.ports.empty() &&
 	    std::ranges::any_of(prepared.effective.source_groups, policy::has_name_rules))
 		prepared.warnings.emplace_back(
 			"hosts or dns_hostname allows no traffic on this node: the DNS proxy "

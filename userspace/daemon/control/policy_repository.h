@@ -1,7 +1,7 @@
 // Where revisions of the policy are kept, as the control loop sees it; the Store is behind policy_records.h.
 #pragma once
 
-#include "api/handling/appliance.h"
+#include "api/handling/policy_control.h"
 #include "base/result.h"
 #include "policy/edit.h"
 

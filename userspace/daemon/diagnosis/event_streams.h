@@ -1,7 +1,7 @@
 // Events and wiretap reports as server-sent event streams for the API.
 #pragma once
 
-#include "api/handling/appliance.h"
+#include "api/handling/diagnostics_query.h"
 #include "daemon/diagnosis/event_hub.h"
 #include "observe/observe.h"
 

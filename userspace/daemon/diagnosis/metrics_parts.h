@@ -2,7 +2,7 @@
 #pragma once
 
 #include "daemon/diagnosis/metrics.h"
-#include "daemon/diagnosis/metrics_page.h"
+#include "component/metrics_page.h"
 
 namespace neuwerk::daemon {
 

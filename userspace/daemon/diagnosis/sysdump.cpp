@@ -93,7 +93,7 @@ Result<std::string> sysdump(const SysdumpParts &parts)
 	collect_interfaces(parts, collector);
 	for (const Command &command : commands())
 		collector.command(command.archive_path, command.words);
-	for (const SysdumpParts::Answer &answer : parts.answers)
+	for (const SupportFile &answer : parts.answers)
 		collector.answer(answer);
 	if (parts.cluster)
 		collector.answer({"summary/cluster.json", parts.cluster});

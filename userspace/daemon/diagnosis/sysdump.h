@@ -4,7 +4,7 @@
 // Databases are never copied: the records stand in summary/records.json, redacted.
 #pragma once
 
-#include "base/result.h"
+#include "component/component.h"
 #include "daemon/supervision/run_command.h"
 #include "state/state.h"
 
@@ -29,12 +29,7 @@ struct SysdumpParts {
 	std::int64_t now_ms; // Unix time
 	std::string node_id;
 	std::uint64_t finding_count;
-	// What this node answers about itself: the path in the archive, and who says it.
-	struct Answer {
-		std::string archive_path;
-		std::function<Result<std::string>()> ask;
-	};
-	std::vector<Answer> answers;
+	std::vector<SupportFile> answers; // from the components
 	// What a member says of its cluster, summary/cluster.json; empty: this node stands alone.
 	std::function<Result<std::string>()> cluster;
 	std::function<CommandOutput(const std::vector<std::string> &words)> run;

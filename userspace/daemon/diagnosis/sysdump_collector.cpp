@@ -146,11 +146,11 @@ void SysdumpCollector::command(const std::string &archive_path, const std::vecto
 	add(std::move(line), std::move(content));
 }
 
-void SysdumpCollector::answer(const SysdumpParts::Answer &answer)
+void SysdumpCollector::answer(const SupportFile &answer)
 {
-	auto said = answer.ask();
-	const bool is_summary = answer.archive_path.starts_with("summary/");
-	Line line{is_summary ? "summary" : "http", answer.archive_path, answer.archive_path, "ok", ""};
+	auto said = answer.read();
+	const bool is_summary = answer.path.starts_with("summary/");
+	Line line{is_summary ? "summary" : "http", answer.path, answer.path, "ok", ""};
 	if (!said) {
 		line.status = "request-failed";
 		line.note = scrubbed(said.error().what);
@@ -160,9 +160,9 @@ void SysdumpCollector::answer(const SysdumpParts::Answer &answer)
 	add(std::move(line), scrubbed(*said));
 }
 
-std::string SysdumpCollector::fault_of(const SysdumpParts::Answer &answer) const
+std::string SysdumpCollector::fault_of(const SupportFile &answer) const
 {
-	const auto line = std::ranges::find(manifest_, answer.archive_path, &Line::archive_path);
+	const auto line = std::ranges::find(manifest_, answer.path, &Line::archive_path);
 	return line->status == "ok" ? "" : line->note;
 }
 

@@ -18,9 +18,9 @@ public:
 	void file(const std::string &path);
 	void tree(const std::string &directory);
 	void command(const std::string &archive_path, const std::vector<std::string> &words);
-	void answer(const SysdumpParts::Answer &answer);
+	void answer(const SupportFile &answer);
 	// Why this answer, which was asked for, is not in the archive; "": it is.
-	[[nodiscard]] std::string fault_of(const SysdumpParts::Answer &answer) const;
+	[[nodiscard]] std::string fault_of(const SupportFile &answer) const;
 	void summary(std::string_view name, std::string json);
 
 	// With summary/manifest.json as the last entry.

@@ -119,13 +119,13 @@ json::object policy_summary(const std::vector<state::Record> &records)
 json::array metrics_attempts(const SysdumpParts &parts, const SysdumpCollector &collector)
 {
 	json::array attempts;
-	for (const SysdumpParts::Answer &answer : parts.answers) {
-		if (!answer.archive_path.ends_with(".prom"))
+	for (const SupportFile &answer : parts.answers) {
+		if (!answer.path.ends_with(".prom"))
 			continue;
 		const std::string fault = collector.fault_of(answer);
 		json::object attempt{{"name", "metrics"},
 				     {"url", "/metrics"},
-				     {"archive_path", answer.archive_path},
+				     {"archive_path", answer.path},
 				     {"success", fault.empty()}};
 		if (!fault.empty())
 			attempt["note"] = fault;

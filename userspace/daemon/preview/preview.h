@@ -2,7 +2,7 @@
 #pragma once
 
 #include "daemon/control/ending_flows.h"
-#include "names/rules/difference.h"
+#include "dns/rules/difference.h"
 
 namespace neuwerk::daemon {
 

@@ -205,11 +205,13 @@ Result<std::string> check_own_records(Files &files, const Config &config)
 		    "restore on the node with the highest term; if terms are equal, the highest index\n");
 }
 
-int check_restoration(const std::string &config_path, const ClusterFlags &flags, const Restoration &wanted)
+int check_restoration(const std::string &config_path, const ClusterFlags &flags, ConfigSections sections,
+		      const Restoration &wanted)
 {
 	SystemFiles files;
 	const bool needs_config = wanted.archive.empty() || !flags.token_path;
-	const auto config = needs_config ? read_config(files, config_path, flags) : Result<Config>();
+	const auto config =
+		needs_config ? read_config(files, config_path, flags, sections) : Result<Config>();
 	if (!config && config.error().kind == ErrorKind::not_found && !wanted.archive.empty())
 		return refuse({config.error().kind,
 			       text(config.error().what, ": without a configuration file, specify the token "

@@ -5,6 +5,8 @@
 #include "base/text.h"
 #include "daemon/setup/setup_access.h"
 
+#include <arpa/nameser.h>
+
 #include <boost/json.hpp>
 
 #include <algorithm>
@@ -110,7 +112,7 @@ Result<SetupPlan> plan_setup(const SetupWish &wish, const SetupHost &host)
 			return tl::unexpected(found.error());
 	auto losses = losses_of(host.view, {{wish.inside, wish.outside}, {}}, wish.management);
 	std::erase_if(losses, [&](const Loss &loss) { // A running DNS proxy needs no entry.
-		return loss.port == DnsConfig::port && host.program_of(loss.inode) == "neuwerkd";
+		return loss.port == NS_DEFAULTPORT && host.program_of(loss.inode) == "neuwerkd";
 	});
 	const bool needs_ipv6 = inside->is_ipv6_only || outside->is_ipv6_only;
 	if (needs_ipv6) // a host service then keeps IPv6 sessions too

@@ -1,0 +1,21 @@
+// Creates the components of neuwerkd, and lists their config sections.
+#pragma once
+
+#include "component/context.h"
+#include "daemon/config/config.h"
+
+namespace neuwerk::daemon {
+
+class ApiListeners;
+class PolicyComponent;
+
+// The start sequence itself needs these two.
+struct CoreComponents {
+	PolicyComponent &policy;
+	ApiListeners &listeners;
+};
+CoreComponents create_components(Registry &registry, Context &context);
+
+[[nodiscard]] ConfigSections config_sections();
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,231 @@
+// Opens each listener as early as it can answer, and retries those that fail.
+#include "daemon/listeners/listeners.h"
+
+#include "base/log_level.h"
+#include "base/text.h"
+#include "component/registry.h"
+#include "daemon/host/host.h"
+#include "daemon/host/netlink.h"
+#include "daemon/listeners/metrics_listener.h"
+#include "daemon/listeners/start_listener.h"
+#include "distribution/node/distribution_routes.h"
+#include "sessions/sessions.h"
+#include "status/status.h"
+
+#include <cmath>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+constexpr Duration listener_retry_period = std::chrono::seconds(1);
+constexpr Duration placeholder_delay = std::chrono::seconds(1); // Most starts are faster and need none.
+
+Result<Listeners> find_addresses(const Config &config)
+{
+	const std::string &interface = config.management_interface;
+	if (interface.empty())
+		return listeners_of(config, std::nullopt);
+	const auto facts = read_facts({interface});
+	if (!facts)
+		return tl::unexpected(facts.error());
+	if (facts->front().addresses.empty())
+		return fail(ErrorKind::unavailable,
+			    text("bootstrap.management_interface: ", interface,
+				 facts->front().index == 0
+					 ? " does not exist: see `ip link`"
+					 : " has no IPv4 address yet: check its DHCP lease"));
+	return listeners_of(config, facts->front().addresses.front().address);
+}
+
+api::TlsOptions tls_options(const Context &context, const Listeners &addresses)
+{
+	const HttpConfig &http = context.config.http;
+	return {.directory = http.tls_directory,
+		.certificate_path = http.certificate_path,
+		.key_path = http.key_path,
+		.ca_path = http.ca_path,
+		.names = addresses.tls_names,
+		.now_s = context.now_ms() / 1000};
+}
+
+api::ServerOptions options_for(const Endpoint &bind, const api::TlsMaterial &tls)
+{
+	return {.bind = bind, .certificate_path = tls.certificate_path, .key_path = tls.key_path};
+}
+
+} // namespace
+
+ApiListeners::ApiListeners(Context &context, PolicyComponent &policy, ClusterNode &cluster,
+			   FabricNode &fabric, Sessions &sessions, Status &status)
+    : context_(context), config_(context.config), policy_(policy), cluster_(cluster), fabric_(fabric),
+      sessions_(sessions), status_(status)
+{
+	policy.on_reload([this] {
+		if (const auto reloaded = https_.server ? https_.server->reload_certificate() : Result<>();
+		    !reloaded)
+			log::error(reloaded.error().what);
+	});
+}
+
+Result<> ApiListeners::start(Phase phase)
+{
+	if (phase == Phase::restore) {
+		context_.loop.every(listener_retry_period, [this] {
+			open_metrics();
+			open_admin();
+		});
+		context_.loop.after(placeholder_delay, [this] {
+			if (!has_records_ && refusal_.empty() && !context_.startup.is_stopping)
+				placeholder_ = open_start_listener(config_.paths.socket, status_.monitor());
+		});
+	} else if (phase == Phase::enforce) {
+		open_metrics();
+	} else if (phase == Phase::records) {
+		has_records_ = true;
+		close_listener(context_.loop, std::move(placeholder_));
+	} else if (phase == Phase::serve) {
+		serve_api();
+		return context_.startup.is_serving ? Result<>() : context_.startup.check_running();
+	}
+	return {};
+}
+
+void ApiListeners::stop()
+{
+	// Streams and routed requests would otherwise delay the listeners until their timeout.
+	status_.monitor().events().close();
+	fabric_.cancel_requests();
+	for (const auto *server : {&metrics_, &placeholder_, &https_.server, &local_.server, &admin_.server})
+		if (*server)
+			(*server)->stop();
+}
+
+void ApiListeners::refuse_requests(const std::string &reason)
+{
+	if (std::exchange(refusal_, reason) == reason && placeholder_)
+		return;
+	close_listener(context_.loop, std::move(placeholder_));
+	api::ServerOptions options;
+	if (const auto addresses = find_addresses(config_))
+		options =
+			options_for(addresses->http, api::tls_material_of(tls_options(context_, *addresses)));
+	options.unix_socket = config_.paths.socket;
+	options.closed = reason;
+	placeholder_ = open_refusing_listener(std::move(options), status_.monitor());
+}
+
+void ApiListeners::open_metrics()
+{
+	if (metrics_ || context_.startup.is_stopping || context_.clock.now() < metrics_due_)
+		return;
+	auto addresses = find_addresses(config_);
+	if (!addresses && config_.metrics.bind) // It does not need the management address.
+		addresses = listeners_of(config_, std::nullopt);
+	auto server = addresses.and_then([this](const Listeners &found) {
+		return open_metrics_listener(found.metrics,
+					     std::bind_front(&NodeMonitor::answer_http, &status_.monitor()));
+	});
+	if (!server) {
+		metrics_due_ = context_.clock.now() +
+			       context_.startup.pending.failed("metrics", server.error().what);
+		return;
+	}
+	metrics_ = std::move(*server);
+	context_.startup.pending.done("metrics");
+}
+
+// The node serves from the first attempt on, if only on the local socket.
+void ApiListeners::serve_api()
+{
+	Startup &startup = context_.startup;
+	(void)startup.retry("API", [&] {
+		auto opened = find_addresses(config_).and_then(
+			[this](const Listeners &found) { return open_https(found); });
+		if (startup.is_stopping)
+			return opened;
+		if (!opened && !local_.server)
+			open_local_socket();
+		if (!opened && !startup.is_serving) // Otherwise /ready could pass for a moment.
+			(void)startup.pending.failed("API", opened.error().what);
+		startup.is_serving = true;
+		return opened;
+	});
+	open_admin();
+}
+
+Result<> ApiListeners::open_https(const Listeners &addresses)
+{
+	const auto tls = cluster_.retry_write([&] {
+		return api::prepare_tls(tls_options(context_, addresses), cluster_.store(),
+					cluster_.sealing());
+	});
+	if (!tls)
+		return tl::unexpected(tls.error());
+	api::ServerOptions options = options_for(addresses.http, *tls);
+	options.renew_certificate = [this, addresses] {
+		return api::renew_tls(tls_options(context_, addresses), cluster_.store(), cluster_.sealing());
+	};
+	if (!local_.server)
+		options.unix_socket = config_.paths.socket;
+	return open(https_, std::move(options), addresses.external_url).map([&] {
+		context_.startup.pending.done("local socket");
+		log::info(text("serving ", addresses.external_url, ", ", config_.paths.socket, " and http://",
+			       format_endpoint(addresses.metrics), "/metrics"));
+	});
+}
+
+void ApiListeners::open_local_socket()
+{
+	context_.startup.pending.report("local socket",
+					open(local_, {.unix_socket = config_.paths.socket}, ""));
+}
+
+void ApiListeners::open_admin()
+{
+	if (!config_.admin || admin_.server || !https_.server || context_.startup.is_stopping)
+		return;
+	api::ServerOptions options =
+		options_for(config_.admin->bind, api::tls_material_of(tls_options(context_, {})));
+	options.is_plain = !config_.admin->has_tls;
+	context_.startup.pending.report("admin listener",
+					open(admin_, std::move(options), https_.services->external_url));
+}
+
+Result<> ApiListeners::open(Listener &listener, api::ServerOptions options, const std::string &external_url)
+{
+	options.on_exchange = [this](const api::Exchange &exchange) {
+		status_.tally().on_exchange(exchange);
+		if (log::is_written(log::Level::debug))
+			log::debug(text("api: ", exchange.method, ' ', exchange.route, ": ", exchange.status,
+					" after ", std::llround(exchange.seconds * 1000), " ms"));
+	};
+	options.on_auth = [this](const api::AuthOutcome &outcome) { status_.tally().on_auth(outcome); };
+	options.cluster = cluster_.cluster();
+	options.passes_requests = config_.passes_requests;
+	options.limits.policy_body_bytes = std::size_t{config_.policy_body_max_mib} << 20;
+	options.routing = fabric_.routing();
+	api::Services &services = listener.services.emplace(api::Services{
+		cluster_.store(), cluster_.identity(), status_.policy_queries(), policy_.policies(),
+		cluster_.sealing(), context_.now_ms, config_.http.tls_directory, external_url,
+		options.limits.policy_body_bytes, cluster_.cluster()});
+	api::Routes routes;
+	context_.registry.each(&Component::add_routes, routes, services);
+	routes = api::all_routes(services, std::move(routes));
+	const bool is_admin = &listener == &admin_;
+	if (is_admin && options.bind->address.is_loopback())
+		api::open_distribution_reads(routes, config_.subscription.has_value());
+	auto server = api::Server::start(options, std::move(routes),
+					 std::bind_front(&Sessions::authenticate, &sessions_));
+	if (!server)
+		return tl::unexpected(server.error());
+	listener.server = std::move(*server);
+	if (is_admin)
+		return {};
+	fabric_.serve_routed(*listener.server);
+	if (Membership *membership = cluster_.membership())
+		membership->serve_forwarded(listener.server.get());
+	return {};
+}
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,64 @@
+// Reconciles the data ports once.
+#include "daemon/ports/port_reconciler.h"
+
+#include "base/log.h"
+#include "base/text.h"
+
+#include <utility>
+
+namespace neuwerk::daemon {
+
+void PortReconciler::reconcile()
+{
+	const dataplane::PortsState ports = deps_.enforcer.reconcile_ports();
+	const auto followed = follow_addresses();
+	if (ports.is_new) {
+		log::warning("a data port is another device than before, or has another mode: the program is "
+			     "attached to it, and a new poller takes it over");
+		deps_.renew_poller();
+	}
+	std::string fault = ports.fault;
+	if (!followed)
+		fault += text(fault.empty() ? "" : "; ", followed.error().what);
+	if (fault == std::exchange(fault_, fault))
+		return;
+	if (fault.empty())
+		log::info("the data ports are as they should be again");
+	else
+		log::error(fault);
+}
+
+Result<> PortReconciler::follow_addresses()
+{
+	auto facts = deps_.read_facts();
+	if (!facts)
+		return tl::unexpected(facts.error());
+	if (auto prepared = deps_.prepare_host(*facts); !prepared)
+		return prepared;
+	announce_changes(*facts);
+	remember_networks(*facts, deps_.control.facts());
+	if (auto changed = deps_.control.surroundings_changed(std::move(*facts)); !changed)
+		return fail(changed.error().kind,
+			    text("an address change was not applied: ", changed.error().what));
+	return {};
+}
+
+void PortReconciler::announce_changes(const Facts &now)
+{
+	const Facts &before = deps_.control.facts();
+	for (std::size_t i = 0; i < now.size() && i < before.size(); i++) {
+		const PortFacts &port = now[i];
+		if (!link_fault(port).empty())
+			continue;
+		if (port.index != before[i].index || port.mac != before[i].mac ||
+		    port.addresses != before[i].addresses || !link_fault(before[i]).empty())
+			announcements_left_[i] = announcement_count;
+		if (announcements_left_[i] == 0)
+			continue;
+		announcements_left_[i]--;
+		for (const PortAddress &address : port.addresses)
+			deps_.announce(port.index, address.address);
+	}
+}
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,45 @@
+// Compares the data ports with their configuration after each netlink event and twice a second.
+//
+// The datapath restores a changed program, mode, MAC or MTU. A changed address goes to the policy controller
+// and is announced to the neighbours. A replaced device gets a new poller, because its sockets are gone.
+#pragma once
+
+#include "daemon/control/policy_controller.h"
+
+#include <array>
+#include <functional>
+#include <string>
+
+namespace neuwerk::daemon {
+
+class PortReconciler {
+public:
+	static constexpr Duration period = std::chrono::milliseconds(500);
+	// How often a changed address or MAC is announced, since one announcement may be lost.
+	static constexpr int announcement_count = 3;
+
+	struct Dependencies {
+		Enforcer &enforcer;
+		PolicyController &control;
+		std::function<Result<Facts>()> read_facts; // fresh from the kernel
+		// The static SNAT address, and whatever else the host has for a port.
+		std::function<Result<>(const Facts &)> prepare_host;
+		std::function<void()> renew_poller;
+		// ArpTable::announce
+		std::function<void(std::uint32_t interface_index, Address own_address)> announce;
+	};
+	explicit PortReconciler(Dependencies deps) : deps_(std::move(deps)) {}
+
+	// On the loop.
+	void reconcile();
+
+private:
+	[[nodiscard]] Result<> follow_addresses();
+	void announce_changes(const Facts &now);
+
+	Dependencies deps_;
+	std::array<int, NW_PORT_LIMIT> announcements_left_{};
+	std::string fault_; // the last one that was logged
+};
+
+} // namespace neuwerk::daemon

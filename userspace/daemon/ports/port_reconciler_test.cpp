@@ -1,0 +1,127 @@
+// What becomes of ports that change, with a corridor, a policy and a kernel in memory.
+#include "daemon/ports/port_reconciler.h"
+
+#include "daemon/control/policy_controller_fixture.h"
+
+#include <doctest/doctest.h>
+
+using namespace neuwerk;
+using namespace neuwerk::daemon;
+
+namespace {
+
+struct Fixture : ControllerFixture {
+	Facts kernel = two_ports();
+	int renewals = 0;
+	std::vector<Address> announced;
+	std::optional<PortReconciler> ports;
+
+	void start_ports(const Config &config = two_arm())
+	{
+		start(config);
+		ports.emplace(PortReconciler::Dependencies{
+			.enforcer = enforcer,
+			.control = *control,
+			.read_facts = [this]() -> Result<Facts> { return kernel; },
+			.prepare_host = [](const Facts &) { return Result<>(); },
+			.renew_poller = [this] { renewals++; },
+			.announce = [this](std::uint32_t,
+					   Address address) { announced.push_back(address); }});
+	}
+};
+
+} // namespace
+
+TEST_CASE_FIXTURE(Fixture, "while nothing changes nothing is written")
+{
+	start_ports();
+	const std::size_t configured = enforcer.configured.size();
+	for (int i = 0; i < 10; i++)
+		ports->reconcile();
+	CHECK(enforcer.configured.size() == configured);
+	CHECK(enforcer.current == 1);
+	CHECK(renewals == 0);
+}
+
+TEST_CASE_FIXTURE(Fixture, "a port that was made anew gets another poller, once")
+{
+	start_ports();
+	kernel[1].index = 0;
+	kernel[1].addresses.clear();
+	enforcer.ports = {.is_new = false, .fault = "interface out0: No such device"};
+	ports->reconcile();
+	CHECK(renewals == 0);
+	enforcer.ports = {.is_new = true, .fault = {}};
+	kernel = two_ports();
+	kernel[1].index = 9;
+	ports->reconcile();
+	ports->reconcile();
+	CHECK(renewals == 1);
+	CHECK(control->facts()[1].index == 9);
+}
+
+TEST_CASE_FIXTURE(Fixture,
+		  "a new outside address is in force at once, and one that is away leaves nothing out")
+{
+	start_ports();
+	kernel[1].addresses.clear();
+	ports->reconcile();
+	CHECK(enforcer.configured.back().external.empty());
+	kernel[1].addresses = {{ipv4(0xcb00714d), 24, true}};
+	ports->reconcile();
+	CHECK(enforcer.configured.back().external == std::vector<Address>{ipv4(0xcb00714d)});
+}
+
+TEST_CASE_FIXTURE(Fixture, "an inside address that is away for a moment makes nothing internal the internet")
+{
+	start_ports();
+	REQUIRE(write(allow_all));
+	const std::uint32_t generation = enforcer.current;
+	constexpr Address neighbour = ipv4(0x0a000007);
+	CHECK(verdict_of(inside, neighbour) == NW_VERDICT_dropped_east_west);
+	for (int i = 0; i < 3; i++) { // also when it is looked at more than once
+		kernel[0].addresses.clear();
+		kernel[0].mtu -= 1;
+		ports->reconcile();
+		CHECK(verdict_of(inside, neighbour) == NW_VERDICT_dropped_east_west);
+		CHECK(verdict_of(inside, outside) == NW_VERDICT_handed_to_poller);
+	}
+	kernel = two_ports();
+	ports->reconcile();
+	CHECK(enforcer.current == generation); // no flow was judged anew
+	kernel[0].addresses = {{ipv4(0x0a090001), 24, true}};
+	ports->reconcile();
+	CHECK(verdict_of(ipv4(0x0a090005), outside) == NW_VERDICT_handed_to_poller);
+	CHECK(verdict_of(inside, outside) == NW_VERDICT_dropped_external_source);
+}
+
+TEST_CASE_FIXTURE(Fixture, "what could not be put in force is tried again")
+{
+	start_ports();
+	kernel[1].addresses = {{ipv4(0xcb00714d), 24, true}};
+	enforcer.configure_fails = true;
+	ports->reconcile();
+	enforcer.configure_fails = false;
+	ports->reconcile();
+	CHECK(enforcer.configured.back().external == std::vector<Address>{ipv4(0xcb00714d)});
+}
+
+TEST_CASE_FIXTURE(Fixture, "neighbours hear of a changed MAC or address a few times, and of nothing else")
+{
+	start_ports();
+	const auto reconcile = [this] {
+		for (int i = 0; i < 10; i++)
+			ports->reconcile();
+		return std::exchange(announced, {});
+	};
+	CHECK(reconcile().empty());
+	const std::vector<Address> outside_address(PortReconciler::announcement_count, ipv4(0xcb007101));
+	kernel[1].mac = {2, 0, 0, 0, 9, 9};
+	CHECK(reconcile() == outside_address);
+	kernel[1].has_carrier = false;
+	CHECK(reconcile().empty());
+	kernel[1].has_carrier = true; // perhaps at another switch
+	CHECK(reconcile() == outside_address);
+	kernel[0].addresses = {{ipv4(0x0a00004d), 24, true}};
+	CHECK(reconcile() == std::vector<Address>(PortReconciler::announcement_count, ipv4(0x0a00004d)));
+}

@@ -1,0 +1,124 @@
+// Schedules the reconciliation of the data ports, the gateway probe and the supervision of the poller.
+#include "daemon/ports/port_supervisor.h"
+
+#include "base/log.h"
+#include "daemon/host/gateway_probe.h"
+#include "daemon/host/host.h"
+#include "daemon/supervision/standing_poller.h"
+#include "status/status.h"
+
+#include <csignal>
+#include <utility>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr auto supervise_period = 100ms; // SIGCHLD also reports the end of the poller.
+constexpr auto gateway_period = 150ms;
+constexpr auto flow_table_period = 100ms;
+constexpr auto routing_rule_period = 5s; // Another program may delete the rules that block forwarding.
+
+// Applies the kernel settings to each new device, and adds the static SNAT address.
+Result<> prepare_host(const Config &config, Files &files, const Facts &now, const Facts &before)
+{
+	for (std::size_t i = 0; i < now.size() && i < before.size(); i++) {
+		if (now[i].index == 0 || now[i].index == before[i].index)
+			continue;
+		HostBefore host(files, config.paths.state, has_served(config));
+		if (auto changed = change_port_settings(host, now[i].interface); !changed)
+			return changed;
+		if (auto changed = ignore_client_routers(host, config.dataplane.ports[i]); !changed)
+			return changed;
+	}
+	return ensure_snat_address(config.dataplane, now);
+}
+
+// Runs after the programs are attached, when no further advertisement can arrive. `cleaned` holds the
+// ifindex that each port had at its last cleaning. A network manager may add a removed default route again.
+void clean_inside_routes(const DataplaneConfig &config, const Facts &facts,
+			 std::array<std::uint32_t, NW_PORT_LIMIT> &cleaned)
+{
+	for (std::size_t i = 0; i < facts.size(); i++) {
+		const PortFacts &port = facts[i];
+		if (config.ports[i].side != NW_SIDE_INSIDE || port.index == 0)
+			continue;
+		const bool is_new = std::exchange(cleaned[i], port.index) != port.index;
+		if (!is_new && !has_advertised_default_route(port))
+			continue;
+		if (const auto removed = remove_advertised_routes(port); !removed && is_new)
+			log::warning(removed.error().what);
+	}
+}
+
+} // namespace
+
+PortSupervisor::PortSupervisor(Context &context, PolicyComponent &policy, Status &status)
+    : context_(context), config_(context.config.dataplane), controller_(policy.controller()), status_(status),
+      reconciler_(reconciler_dependencies())
+{
+}
+
+PortReconciler::Dependencies PortSupervisor::reconciler_dependencies()
+{
+	const auto prepare =
+		[this, cleaned = std::array<std::uint32_t, NW_PORT_LIMIT>{}](const Facts &ports) mutable {
+			clean_inside_routes(config_, ports, cleaned);
+			return prepare_host(context_.config, context_.files, ports, controller_.facts());
+		};
+	const auto renew_poller = [this] {
+		if (config_.run_poller)
+			context_.poller.supervisor.renew();
+	};
+	const auto announce = [](std::uint32_t interface_index, Address address) {
+		kernel_arp_table().announce(interface_index, address);
+	};
+	return {.enforcer = context_.enforcer,
+		.control = controller_,
+		.read_facts = [this] { return facts_of(config_); },
+		.prepare_host = prepare,
+		.renew_poller = renew_poller,
+		.announce = announce};
+}
+
+Result<> PortSupervisor::start(Phase phase)
+{
+	if (phase != Phase::enforce || config_.ports.empty())
+		return {};
+	if (config_.run_poller)
+		context_.poller.take_over([this](Duration time) { return context_.startup.wait(time); });
+	return context_.startup.retry("data ports", [this] {
+		return AddressWatch::open().map([this](AddressWatch &&watch) {
+			watch_.emplace(std::move(watch));
+			start_timers();
+		});
+	});
+}
+
+void PortSupervisor::start_timers()
+{
+	EventLoop &loop = context_.loop;
+	const auto reconcile = [this] {
+		watch_->drain();
+		reconciler_.reconcile();
+	};
+	loop.on_readable(watch_->fd(), reconcile);
+	loop.every(PortReconciler::period, reconcile);
+	reconcile();
+	loop.every(flow_table_period, [this] { context_.enforcer.tend_flow_table(); });
+	loop.every(routing_rule_period, [] { (void)close_forwarding(); }); // The start has logged a failure.
+	loop.every(gateway_period, [this] {
+		(void)way_out(config_, controller_.facts(), probed_routes(), status_.monitor().gateways(),
+			      context_.clock.now());
+	});
+	if (!config_.run_poller)
+		return;
+	const auto supervise = [this] { context_.poller.supervisor.tick(); };
+	supervise();
+	loop.on_signal(SIGCHLD, supervise);
+	loop.every(supervise_period, supervise);
+}
+
+} // namespace neuwerk::daemon

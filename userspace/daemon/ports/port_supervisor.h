@@ -1,0 +1,31 @@
+// Keeps the data ports configured and the poller running. It does not wait for the store.
+#pragma once
+
+#include "daemon/control/policy_component.h"
+#include "daemon/host/netlink.h"
+#include "daemon/ports/port_reconciler.h"
+
+namespace neuwerk::daemon {
+
+class Status;
+
+class PortSupervisor final : public Component {
+public:
+	using Dependencies = Needs<PolicyComponent, Status>;
+	PortSupervisor(Context &context, PolicyComponent &policy, Status &status);
+
+	Result<> start(Phase phase) override;
+
+private:
+	[[nodiscard]] PortReconciler::Dependencies reconciler_dependencies();
+	void start_timers();
+
+	Context &context_;
+	const DataplaneConfig &config_;
+	PolicyController &controller_;
+	Status &status_;
+	PortReconciler reconciler_;
+	std::optional<AddressWatch> watch_;
+};
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,109 @@
+// Checks which cluster member answers each route.
+#include "api/route_fixture.h"
+#include "daemon/daemon_fixture.h"
+#include "base/text.h"
+#include "records/node_settings.h"
+
+#include <map>
+
+using namespace neuwerk;
+using namespace neuwerk::api;
+
+static std::map<std::string, Placement> places_of_node_settings()
+{
+	using enum Placement;
+	std::map<std::string, Placement> places;
+	for (const records::NodeSetting &setting : records::node_settings())
+		for (const std::string_view method : {"GET", "PUT", "DELETE"})
+			places.emplace(text(method, " /api/v1/settings/", setting.name),
+				       method == "GET" ? leader_or_stale : leader);
+	return places;
+}
+
+namespace {
+
+std::map<Placement, std::vector<std::string_view>> expected_places()
+{
+	using enum Placement;
+	return {
+		// clang-format off
+		{leader, {
+			"PUT /api/v1/secrets/{name}", "DELETE /api/v1/secrets/{name}", "POST /api/v1/config",
+			"POST /api/v1/config/rollback", "POST /api/v1/config/overrule", "PUT /api/v1/nodes/{name}/drained",
+			"DELETE /api/v1/nodes/{name}/drained", "PUT /api/v1/nodes/{name}/revoked", "DELETE /api/v1/nodes/{name}/revoked",
+			"GET /api/v1/audit/findings", "GET /api/v1/cluster/members", "GET /api/v1/policies/by-name/{name}",
+			"GET /api/v1/policy/telemetry", "GET /api/v1/stats", "GET /api/v1/threats/findings",
+			"POST /api/v1/cluster/administer/token-drop", "POST /api/v1/cluster/administer/token-list",
+			"POST /api/v1/cluster/administer/token-reseal", "POST /api/v1/cluster/members/{node_id}/remove",
+			"POST /api/v1/cluster/administer/ca-rotate", "POST /api/v1/cluster/administer/plan-clear",
+			"PUT /api/v1/cluster/members/voters", "POST /api/v1/support/sysdump/cluster",
+			"PUT /api/v1/policy", "POST /api/v1/policy/confirm", "POST /api/v1/policy/rollback", "PUT /api/v1/policy/groups/{group}/rules/{rule}",
+			"PUT /api/v1/policies/by-name/{name}", "DELETE /api/v1/policies/{id}", "DELETE /api/v1/policy/groups/{group}/rules/{rule}",
+			"POST /api/v1/integrations", "PUT /api/v1/integrations/{name}", "DELETE /api/v1/integrations/{name}",
+			"POST /api/v1/service-accounts", "PUT /api/v1/service-accounts/", "PUT /api/v1/service-accounts/{id}",
+			"DELETE /api/v1/service-accounts/{id}", "POST /api/v1/service-accounts/{id}/tokens",
+			"DELETE /api/v1/service-accounts/{id}/tokens/{token_id}",
+			"POST /api/v1/local/keys/rotate", "POST /api/v1/local/keys/{kid}/retire",
+			"PUT /api/v1/settings/performance-mode", "PUT /api/v1/settings/threat-intel",
+			"PUT /api/v1/settings/tls-intercept-ca", "DELETE /api/v1/settings/tls-intercept-ca",
+			"POST /api/v1/settings/tls-intercept-ca/generate",
+			"POST /api/v1/settings/sso/providers", "PUT /api/v1/settings/sso/providers/{id}",
+			"DELETE /api/v1/settings/sso/providers/{id}", "POST /api/v1/settings/sso/providers/{id}/test",
+			"POST /api/v1/threats/silences", "DELETE /api/v1/threats/silences/{id}"}},
+		{leader_or_stale, {
+			"GET /api/v1/config/progress", "GET /api/v1/dns-cache", "GET /api/v1/integrations", "GET /api/v1/integrations/{name}",
+			"GET /api/v1/local/keys", "GET /api/v1/policy", "GET /api/v1/policy/history", "GET /api/v1/policy/history/{revision}",
+			"GET /api/v1/policy/groups/{group}/rules/{rule}", "GET /api/v1/service-accounts", "GET /api/v1/service-accounts/{id}/tokens",
+			"GET /api/v1/settings/performance-mode", "GET /api/v1/settings/threat-intel",
+			"GET /api/v1/settings/tls-intercept-ca", "GET /api/v1/settings/tls-intercept-ca/cert",
+			"GET /api/v1/settings/sso/providers", "GET /api/v1/settings/sso/providers/{id}",
+			"GET /api/v1/threats/feeds/status", "GET /api/v1/threats/silences", "GET /api/v1/secrets"}},
+		{here, {
+			"GET /api/v1/fabrics", "POST /api/v1/fabrics/{name}/keys/{verb}", "POST /api/v1/events", "GET /api/v1/events/stream",
+			"GET /api/v1/blocks", "GET /api/v1/caches/{name}/{key}", "PUT /api/v1/caches/{name}/{key}",
+			"DELETE /api/v1/caches/{name}/{key}", "GET /cluster", "GET /api/v1/cluster/fleet",
+			"GET /cluster/nodes", "GET /cluster/status", "POST /reload", "GET /api/v1/config", "GET /api/v1/config/hash",
+			"GET /health", "GET /ready", "GET /ready/dataplane", "GET /api/v1/audit/findings/local",
+			"GET /api/v1/auth/sso/providers", "GET /api/v1/auth/sso/{id}/callback", "GET /api/v1/auth/sso/{id}/start",
+			"GET /api/v1/auth/whoami", "POST /api/v1/auth/logout", "POST /api/v1/auth/token-login",
+			"GET /api/v1/cluster/info", "GET /api/v1/cluster/info/stream", "POST /api/v1/cluster/backup",
+			"POST /api/v1/cluster/administer/cert-renew", "POST /api/v1/cluster/administer/ca-show",
+			"GET /api/v1/counters", "GET /api/v1/events", "GET /api/v1/dns/grants", "GET /api/v1/dns/explain",
+			"GET /api/v1/flows", "GET /api/v1/limits", "GET /api/v1/nat", "GET /api/v1/openapi.json",
+			"GET /api/v1/status", "GET /api/v1/wiretap/stream", "POST /api/v1/local/tokens",
+			"GET /api/v1/policy/status", "GET /api/v1/policy/telemetry/local", "POST /api/v1/policy/diff",
+			"POST /api/v1/policy/explain", "POST /api/v1/policy/test", "POST /api/v1/policy/validate",
+			"GET /api/v1/threats/findings/local", "POST /api/v1/support/sysdump/node",
+			// There is one policy: these find nothing anywhere.
+			"GET /api/v1/policies", "POST /api/v1/policies", "PUT /api/v1/policies", "PATCH /api/v1/policies",
+			"DELETE /api/v1/policies", "GET /api/v1/policies/{id}", "POST /api/v1/policies/{id}",
+			"PUT /api/v1/policies/{id}", "PATCH /api/v1/policies/{id}", "POST /api/v1/policies/by-name/{name}",
+			"PATCH /api/v1/policies/by-name/{name}", "DELETE /api/v1/policies/by-name/{name}"}},
+		// clang-format on
+	};
+}
+
+} // namespace
+
+TEST_CASE("every route says who answers it")
+{
+	using enum Placement;
+	auto places = places_of_node_settings();
+	for (const auto &[placement, names] : expected_places())
+		for (const std::string_view name : names)
+			places.emplace(name, placement);
+	static Routes routes; // RouteFixture takes a function, which captures nothing
+	const RouteFixture bench(
+		[](Routes &, Services &services) { routes = neuwerk::daemon::daemon_routes(services); });
+	CHECK(routes.size() == places.size());
+	for (const Route &route : routes) {
+		constexpr std::array<std::string_view, 5> methods{"GET", "PUT", "POST", "PATCH", "DELETE"};
+		const std::string name =
+			text(methods[static_cast<std::size_t>(route.method)], " ", route.path);
+		CAPTURE(name);
+		const auto place = places.find(name);
+		REQUIRE(place != places.end()); // a new route: say here who answers it
+		CHECK(place->second == route.placement);
+	}
+	routes.clear();
+}

@@ -1,0 +1,118 @@
+// Starts the control plane or the subscription, and reports its health.
+#include "distribution/node/distribution_node.h"
+
+#include "distribution/node/distribution_routes.h"
+
+namespace neuwerk::daemon {
+
+namespace {
+
+std::uint64_t denied_packets(const dataplane::VerdictCounts &counts)
+{
+	return counts[NW_VERDICT_denied_by_rule].packets + counts[NW_VERDICT_denied_by_group].packets +
+	       counts[NW_VERDICT_denied_by_default].packets + counts[NW_VERDICT_dropped_flow_denied].packets;
+}
+
+Check distribution_check(const std::string &fault, const std::string &warning, const char *otherwise)
+{
+	return {.name = "distribution",
+		.ok = fault.empty(),
+		.detail = !fault.empty()     ? fault
+			  : !warning.empty() ? warning
+					     : otherwise,
+		.is_warning = !warning.empty()};
+}
+
+} // namespace
+
+DistributionNode::DistributionNode(Context &context, PolicyComponent &policy, ClusterNode &cluster)
+    : context_(context), policy_(policy), cluster_(cluster)
+{
+}
+
+DistributionNode::~DistributionNode() = default;
+
+Result<> DistributionNode::start(Phase phase)
+{
+	if (phase == Phase::enforce && context_.config.subscription)
+		subscribe();
+	if (phase == Phase::catch_up && cluster_.membership())
+		open_control_plane(*cluster_.membership());
+	return {};
+}
+
+void DistributionNode::subscribe()
+{
+	if (!context_.config.dataplane.ports.empty())
+		poller_.emplace(poller_socket_of(context_.config));
+	const auto read_counters = [&enforcer = context_.enforcer](PolicyController &controller) {
+		return Result<distribution::Vitals>(
+			distribution::Vitals{.rules = controller.rule_count(),
+					     .denied_total = denied_packets(enforcer.xdp_verdicts()) +
+							     denied_packets(enforcer.poller_verdicts())});
+	};
+	const auto vitals = [this, read_counters] {
+		auto read =
+			policy_.policies().with_controller(read_counters).value_or(distribution::Vitals());
+		if (poller_ && context_.startup.is_serving)
+			read.active_connections =
+				poller_->status().value_or(v1::StatusReply()).active_flows();
+		return read;
+	};
+	policy_.policies().open_for_data_plane();
+	subscription_ = std::make_unique<Subscription>(
+		Subscription::Dependencies{context_.config, context_.files, policy_.policies(),
+					   context_.clock, unix_ms, vitals, context_.version});
+}
+
+void DistributionNode::open_control_plane(Membership &membership)
+{
+	control_plane_ = std::make_unique<ControlPlane>(ControlPlaneDependencies{
+		context_.config, cluster_.store(), membership, policy_.policies(), context_.clock,
+		context_.now_ms, cluster_.sealing(), membership.identity().cluster_id,
+		membership.identity().epoch, context_.version});
+}
+
+void DistributionNode::stop()
+{
+	if (control_plane_)
+		control_plane_->stop();
+	if (subscription_)
+		subscription_->stop();
+}
+
+void DistributionNode::add_routes(api::Routes &routes, api::Services &services)
+{
+	api::add_distribution_routes(routes, services, policy_, control_plane_.get(), subscription_.get());
+}
+
+void DistributionNode::add_checks(Checks &checks) const
+{
+	if (const Publisher *publisher = control_plane_ ? control_plane_->publisher() : nullptr)
+		checks.push_back(
+			distribution_check(publisher->fault(), publisher->warning(), "serving data planes"));
+	if (!subscription_)
+		return;
+	const Subscription::Health health = subscription_->health();
+	if (health.is_draining)
+		set_check(checks,
+			  {"draining", false, "instance is draining: until `neuwerkctl nodes drain --undo`"});
+	if (!health.has_config)
+		set_check(checks,
+			  {"policy_ready", false, "policy store not initialized: the boot policy is active"});
+	set_check(checks, {"cluster", true, "data plane"});
+	set_check(checks, {"policy_replication", true, "data plane"});
+	checks.push_back(distribution_check(health.fault, health.warning, "connected"));
+}
+
+void DistributionNode::add_metrics(MetricsPage &page) const
+{
+	if (!context_.startup.is_serving)
+		return;
+	if (control_plane_ && control_plane_->publisher())
+		control_plane_->publisher()->listener().add_metrics(page);
+	if (subscription_)
+		subscription_->add_metrics(page);
+}
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,17 @@
+// Declares the routes of control planes and data planes.
+#pragma once
+
+#include "daemon/control/policy_component.h"
+#include "distribution/node/control_plane.h"
+#include "distribution/node/subscription.h"
+
+namespace neuwerk::api {
+
+// The routes of a role whose pointer is null answer 404.
+void add_distribution_routes(Routes &routes, Services &services, daemon::PolicyComponent &policy,
+			     daemon::ControlPlane *control_plane, const daemon::Subscription *subscription);
+
+// For the admin listener on loopback: the distribution routes that change nothing need no token.
+void open_distribution_reads(Routes &routes, bool is_data_plane);
+
+} // namespace neuwerk::api

@@ -1,0 +1,37 @@
+// Holds the last error of a repeated operation, and logs each new error once.
+#pragma once
+
+#include "base/log.h"
+
+#include <mutex>
+#include <string>
+
+namespace neuwerk::daemon {
+
+// Safe from every thread.
+class Fault {
+public:
+	void set(const std::string &what) // empty: nothing
+	{
+		const std::scoped_lock lock(mutex_);
+		if (what != what_ && !what.empty())
+			log::warning("distribution: " + what);
+		what_ = what;
+	}
+	template <typename Value>
+	void set(const Result<Value> &outcome)
+	{
+		set(outcome ? "" : outcome.error().what);
+	}
+	[[nodiscard]] std::string get() const
+	{
+		const std::scoped_lock lock(mutex_);
+		return what_;
+	}
+
+private:
+	mutable std::mutex mutex_;
+	std::string what_;
+};
+
+} // namespace neuwerk::daemon

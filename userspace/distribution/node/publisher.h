@@ -1,0 +1,77 @@
+// Signs the stored policy and offers it to this member's data planes. Every member publishes, so a change of
+// the leader does not affect them.
+#pragma once
+
+#include "api/http/cluster.h"
+#include "daemon/control/policy_component.h"
+#include "distribution/node/fleet_records.h"
+#include "distribution/node/loop_thread.h"
+#include "distribution/node/stream_listener.h"
+
+#include <atomic>
+#include <memory>
+#include <vector>
+
+namespace neuwerk::daemon {
+
+// The references outlive the control plane.
+struct ControlPlaneDependencies {
+	const Config &config;
+	state::Store &store;
+	api::Cluster &cluster;
+	Policies &policies;
+	const Clock &clock;
+	std::function<std::int64_t()> now_ms; // Unix time
+	crypto::SealingKey sealing;
+	std::string cluster_id;
+	std::uint64_t epoch;
+	std::string version; // of this program
+};
+
+class Publisher {
+public:
+	// A bundle is signed again each day.
+	static constexpr std::int64_t day_ms = 86'400'000, validity_days = 30;
+	static constexpr Duration leader_timeout = std::chrono::seconds(15); // then this member is cut off
+	static constexpr Duration retry_period = std::chrono::seconds(1);
+
+	Publisher(const ControlPlaneDependencies &deps, FleetRecords &records);
+	void stop()
+	{
+		thread_.stop();
+	}
+
+	[[nodiscard]] const StreamListener &listener() const
+	{
+		return listener_;
+	}
+	[[nodiscard]] std::string fault() const; // why data planes are not served; empty: they are
+	[[nodiscard]] std::string warning() const
+	{
+		return certificate_warning(tls_, deps_.now_ms());
+	}
+
+private:
+	using SharedPayload = std::shared_ptr<const distribution::Payload>;
+
+	void tick();
+	[[nodiscard]] Result<> publish();
+	[[nodiscard]] Result<crypto::SigningKey> signing_key();
+	[[nodiscard]] Result<SharedPayload> payload_of(const Published &now, const PolicyRecord &record,
+						       const crypto::SigningKey &key);
+
+	const ControlPlaneDependencies &deps_;
+	FleetRecords &records_;
+	const distribution::TlsPaths tls_;
+	StreamListener listener_;
+	distribution::Offer offer_;
+	v1::Welcome welcome_;
+	std::int64_t valid_until_ms_ = 0;
+	Instant publish_due_{}, cut_off_at_{};
+	Fault fault_;
+	std::atomic<bool> has_changes_ = true;
+	std::vector<std::shared_ptr<state::Store::Watch>> watches_;
+	LoopThread thread_; // last: it uses the rest
+};
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,4 @@
+# The component that reports readiness, metrics, events, findings and explanations.
+nw_component(status LINK nw_cluster_node nw_fabric_node nw_dns nw_preview)
+nw_threads(status_test)
+target_compile_definitions(nw_status PRIVATE NW_VERSION="${PROJECT_VERSION}")

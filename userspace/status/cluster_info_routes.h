@@ -1,0 +1,12 @@
+// Declares the routes that show this node's view of its cluster and its fabrics.
+#pragma once
+
+#include "api/handling/services.h"
+#include "fabric/node/fabric_node.h"
+
+namespace neuwerk::api {
+
+// `fabric` is null on a node without a fabric.
+void add_cluster_info_routes(Routes &routes, Services &services, const daemon::FabricNode *fabric);
+
+} // namespace neuwerk::api

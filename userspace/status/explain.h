@@ -1,0 +1,13 @@
+// Answers an explain request for one packet or hostname.
+#pragma once
+
+#include "dns/name_lookup.h"
+#include "status/node_monitor.h"
+
+namespace neuwerk::daemon {
+
+// The request and the result are JSON.
+[[nodiscard]] Result<std::string> explain_packet(NodeMonitor &node, const NameLookup *dns,
+						 const std::string &body);
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,54 @@
+// Passes XDP's denial counts, and the flows for a wiretap, to the observer once a second.
+#pragma once
+
+#include "daemon/control/policy_controller.h"
+#include "daemon/supervision/poller_client.h"
+#include "observe/observe.h"
+
+#include <atomic>
+#include <condition_variable>
+#include <mutex>
+#include <string>
+#include <thread>
+
+namespace neuwerk::daemon {
+
+// It has its own thread, because its writes wait for the disk.
+class FindingCollector {
+public:
+	static constexpr std::chrono::seconds period{1};
+
+	struct Dependencies {
+		observe::Observer &observer;
+		Enforcer &enforcer;
+		Generations &generations;
+		PollerLink &poller;
+		std::function<void(const Address &destination)> on_denied = {};
+	};
+	explicit FindingCollector(Dependencies deps);
+	~FindingCollector();
+
+	// One round; the thread calls it, tests do. Not from two threads.
+	void round();
+	void start();
+	void stop(); // with a last round
+
+	// Counts the denied packets that did not fit in XDP's table and are in no finding.
+	[[nodiscard]] std::uint64_t uncounted_packets() const
+	{
+		return uncounted_packets_;
+	}
+
+private:
+	void run();
+
+	Dependencies deps_;
+	std::mutex mutex_;
+	std::condition_variable stopped_;
+	bool stopping_ = false; // under mutex_
+	std::string last_error_;
+	std::atomic<std::uint64_t> uncounted_packets_ = 0;
+	std::thread thread_;
+};
+
+} // namespace neuwerk::daemon
