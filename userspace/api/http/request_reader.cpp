@@ -55,6 +55,7 @@ public:
 	}
 
 	Head head;
+	bool needs_host = true;
 	bool keeps_body = false;
 	bool expects_continue = false;
 	bool is_http10 = false;
@@ -104,7 +105,7 @@ private:
 					failure = {417, "expectation not supported: only 100-continue"};
 			}
 		}
-		if (hosts > 1 || (hosts == 0 && !is_http10)) // RFC 9112 §3.2
+		if (needs_host && (hosts > 1 || (hosts == 0 && !is_http10))) // RFC 9112 §3.2
 			failure = {400, "bad request: exactly one Host header is needed"};
 		if (failure)
 			error = refused();
@@ -132,9 +133,10 @@ private:
 	bool is_header_complete_ = false;
 };
 
-RequestReader::RequestReader(std::size_t header_limit_bytes)
+RequestReader::RequestReader(std::size_t header_limit_bytes, bool needs_host)
     : parser_(std::make_unique<Parser>(header_limit_bytes)), header_limit_bytes_(header_limit_bytes)
 {
+	parser_->needs_host = needs_host;
 }
 
 RequestReader::~RequestReader() = default;

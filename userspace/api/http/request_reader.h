@@ -24,7 +24,7 @@ public:
 		ErrorCause cause = {};
 	};
 
-	explicit RequestReader(std::size_t header_limit_bytes);
+	explicit RequestReader(std::size_t header_limit_bytes, bool needs_host = true);
 	~RequestReader();
 
 	// Takes from the front of `input` what it has read.

@@ -78,7 +78,7 @@ void Session::begin()
 {
 	if (loop_.is_draining)
 		return finish();
-	reader_.emplace(host_.limits.header_bytes);
+	reader_.emplace(host_.limits.header_bytes, !host_.is_for_metrics); // Some probes send no Host.
 	decision_.reset();
 	phase_ = Phase::idle;
 	arm(host_.limits.idle);

@@ -8,12 +8,12 @@ namespace neuwerk::api {
 using boost::system::error_code;
 using std::chrono::steady_clock;
 
-// Without this, a client that still sends its body would lose the response to a reset (spec §2.2).
+// Without this, a client that still sends its body would lose the response to a reset.
 void Session::finish()
 {
 	phase_ = Phase::lingering;
 	lingered_bytes_ = 0;
-	if (loop_.is_draining && !is_unread_)
+	if ((loop_.is_draining || host_.is_for_metrics) && !is_unread_)
 		return close();
 	arm(host_.limits.linger);
 	transport_->finish([self = shared_from_this()](error_code error, std::size_t) {

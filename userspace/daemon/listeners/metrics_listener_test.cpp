@@ -158,3 +158,24 @@ TEST_CASE("a port that is taken is named")
 	CHECK(second.error().what ==
 	      text("metrics bind 127.0.0.1:", server->port(), ": Address already in use"));
 }
+
+TEST_CASE("the hand-written probes of load balancers are answered")
+{
+	const HttpServer server = started();
+	CHECK(ask(server, "GET /fine HTTP/1.0\r\n\r\n").starts_with("HTTP/1.0 200 OK\r\n"));
+	for (const char *headers : {"", "Host: a\r\nHost: b\r\n"})
+		CHECK(ask(server, text("GET /fine HTTP/1.1\r\n", headers, "Connection: close\r\n\r\n"))
+			      .ends_with("fine\n"));
+}
+
+TEST_CASE("a probe that never closes its socket does not use up the connections")
+{
+	const HttpServer server = started();
+	const std::string probe = request("GET", "/fine");
+	std::vector<Fd> held;
+	while (held.size() < 2 * metrics_connection_limit_count) {
+		held.push_back(connected(server->port()));
+		(void)send(held.back().get(), probe.data(), probe.size(), MSG_NOSIGNAL);
+		REQUIRE(read_all(held.back()).ends_with("fine\n"));
+	}
+}
