@@ -55,6 +55,7 @@ void PolicyWriter::finish()
 	thread_.join();
 	asides_.clear(); // waits for them
 	orders_.close(); // what came after the last order
+	asides_.clear(); // Those orders may have started more.
 }
 
 } // namespace neuwerk::daemon
