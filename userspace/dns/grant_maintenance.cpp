@@ -137,8 +137,9 @@ void GrantMaintenance::run(const std::stop_token &stop)
 			       [] { return false; });
 		lock.unlock();
 		is_last = stop.stop_requested();
-		sharing_.exchange(grants_, wall_lead_s(context_));
 		flush_updates();
+		sharing_.exchange(grants_, wall_lead_s(context_));
+		flush_updates(); // saves the received grants
 		if (context_.clock.now() >= refresh_due) {
 			refresh_due = context_.clock.now() + refresh_period;
 			server_.refresh(grants_.take_refreshes(refreshes_per_period));

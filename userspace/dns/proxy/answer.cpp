@@ -375,6 +375,14 @@ std::optional<Answer> join_answers(const Answer &first, std::size_t alias_count,
 	return answer;
 }
 
+void limit_ttl(Answer &answer, std::uint32_t ttl_s)
+{
+	answer.lifetime_s = std::min(answer.lifetime_s, ttl_s);
+	for (const std::size_t offset : answer.ttl_offsets)
+		set_number(answer.message, offset + 2,
+			   std::min<std::uint32_t>(number_at(answer.message, offset + 2), ttl_s));
+}
+
 void write_answer(std::string &out, const Query &query, const Answer &answer, const Delivery &delivery)
 {
 	static const ExtendedError stale{ExtendedError::stale, "no upstream answers"};

@@ -46,6 +46,9 @@ struct Filter {
 [[nodiscard]] std::optional<Answer> join_answers(const Answer &first, std::size_t alias_count,
 						 const Answer &rest, const Filter &filter);
 
+// Limits how long the proxy and its clients cache the answer.
+void limit_ttl(Answer &answer, std::uint32_t ttl_s);
+
 struct Delivery {
 	std::uint32_t age_s = 0;
 	bool is_stale = false, is_stream = false;

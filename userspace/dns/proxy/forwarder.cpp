@@ -239,7 +239,7 @@ void Forwarder::take(Exchanges::iterator exchange, const Attempt &attempt, Answe
 {
 	// The preferred upstream may know the name when it is back.
 	if (is_negative(received) && std::cmp_not_equal(attempt.upstream, std::countr_zero(exchange->usable)))
-		received.lifetime_s = std::min(received.lifetime_s, own_ttl_s);
+		limit_ttl(received, own_ttl_s);
 	std::optional<Answer> answer = std::move(received), &best = exchange->outcome.answer;
 	Health &health = upstreams_[attempt.upstream];
 	health.error_count = is_final(answer) ? 0 : health.error_count + 1;

@@ -187,6 +187,25 @@ TEST_CASE("the NXDOMAIN of a second upstream never overtakes a slow preferred on
 	}
 }
 
+TEST_CASE("a client caches the NXDOMAIN of a fallback upstream only briefly")
+{
+	const std::string soa_data = std::string(2, '\0') + numbers({0, 1, 0, 1, 0, 1, 0, 1, 0, 300});
+	for (const std::size_t upstream : {0, 1}) {
+		World world({}, 2);
+		world.ask(query("intranet.example"));
+		world.wait(500ms);
+		const World::Sent sent = world.sent.at(upstream);
+		std::string message = response(sent.message, {record("example", 6, soa_data)},
+					       static_cast<unsigned>(Rcode::nxdomain));
+		message.replace(6, 4, numbers({0, 1})); // The SOA belongs in the authority section.
+		world.proxy->receive(sent.channel, message);
+		world.wait(2s);
+		const auto received = read_answer(world.replies.at(0), {});
+		REQUIRE(received);
+		CHECK(received->lifetime_s == (upstream == 0 ? 300 : own_ttl_s));
+	}
+}
+
 TEST_CASE("an upstream that dies is skipped after a quarter of the timeout, except for negative answers")
 {
 	World world({}, 2);
