@@ -32,7 +32,7 @@ file(GLOB config_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/userspace/daemon/
 list(FILTER config_sources EXCLUDE REGEX "_test\\.cpp$")
 set(config_parts blocklist/blocklist_config cluster/enrolment/join_seeds dns/dns_config)
 list(TRANSFORM config_parts REPLACE "(.+)" "${CMAKE_SOURCE_DIR}/userspace/\\1.cpp")
-nw_fuzz(config SOURCES ${config_sources} ${config_parts} LINK nw_policy nw_crypto nw_fabric nw_yaml)
+nw_fuzz(config SOURCES ${config_sources} ${config_parts} LINK nw_policy nw_crypto nw_fabric nw_lookup nw_yaml)
 # What lies between a socket and a handler; neither TLS nor the Store.
 set(http_parts api/handling/body api/http/http api/http/request_reader api/http/response_writer api/http/router
 	api/http/placement api/http/ui_page api/http/uri identity/credentials)

@@ -14,7 +14,7 @@ from qemu import Cable, Qemu, Tap
 
 from appliance import eventually
 
-PATIENCE_S = 180  # an emulated processor on a busy machine
+PATIENCE_S = 360  # an emulated processor on a busy machine
 SILENT_BOOT_S, BOOTS_MAX, SENDS_MAX = 40, 3, 3
 KERNEL_OPTIONS = ("console=ttyS0 earlyprintk=serial panic=-1 no_timer_check ipv6.disable_ipv6=1 "
                   "mitigations=off init_on_alloc=0 cryptomgr.notests")  # The last three save emulated work.

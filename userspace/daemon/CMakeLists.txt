@@ -2,7 +2,6 @@
 foreach(room config host setup supervision control preview recovery backup diagnosis ports listeners)
 	add_subdirectory(${room})
 endforeach()
-nw_paths(route_manual_test.cpp NW_REFERENCE=docs/reference)
 nw_room(daemon LINK nw_components nw_setup nw_dataplane)
 target_compile_definitions(nw_daemon PRIVATE NW_VERSION="${PROJECT_VERSION}")
 nw_threads(daemon_test)
