@@ -128,8 +128,11 @@ Result<> emit_event(const Session &session, const std::string &topic, const std:
 		body.set("ttl", text(parse_duration_s(session.words.get("--for")).value_or(0)));
 	return session.client().send_json("POST", "/api/v1/events", body).map([&](const Answer &answer) {
 		const Json &event = answer.json;
+		// A warning may say that another block still applies.
+		const char *lifted = event["warnings"].items().empty() ? " is no longer blocked"
+								       : " has no block of its own";
 		const std::string what = topic == "block.ip"     ? " is blocked"
-					 : topic == "unblock.ip" ? " is no longer blocked"
+					 : topic == "unblock.ip" ? lifted
 								 : ": " + topic;
 		tell_warnings(session, event);
 		session.done(text(event["subject"].text(), what,

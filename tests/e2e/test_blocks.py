@@ -2,12 +2,17 @@
 import json
 import socket
 import subprocess
+import tarfile
 
 import hosts
 from appliance import ALLOW_ALL, Appliance, LiveTest, eventually, main
 from test_ipv6 import CLIENT, FAR, INSIDE, ROUTER, add_ipv6, ip, pings
 
 NEVER, PORT = "2001:db8:f::53", 7000
+
+
+def link_local(host: hosts.Host, interface: str) -> str:
+    return host.run("ip", "-6", "-brief", "address", "show", "dev", interface, "scope", "link").stdout.split()[2].partition("/")[0]
 
 
 class Blocks(LiveTest):
@@ -18,6 +23,7 @@ class Blocks(LiveTest):
         made = Appliance("blocks", policy=ALLOW_ALL, ipv6=True)
         made.config["policy"]["internal_cidr"] = ["10.0.0.0/8", "2001:db8:1::/48"]
         made.config["blocks"] = {"never": [NEVER]}
+        made.config["dataplane"]["host_services"] = [{"proto": "icmp", "side": "inside"}]
         return made
 
     @classmethod
@@ -58,7 +64,9 @@ class Blocks(LiveTest):
     def test_neighbour_discovery_and_what_the_node_needs_are_never_blocked(self) -> None:
         """See https://github.com/opnsense/core/issues/7139, where a list blocked the link-local gateway."""
         for address, words in [("fe80::/64", "link-local"), (INSIDE, "an address of this node"), (NEVER, "blocks.never"),
-                               ("2001:db8::/31", "wider than /32"), ("2001:db8::1/64", "host bits")]:
+                               ("2001:db8::/31", "wider than /32"), ("2001:db8::1/64", "host bits"),
+                               (f"[{FAR}]:443", f"write {FAR}"), ("fe80::7%eth0", "write fe80::7"),
+                               (link_local(self.appliance.gate, self.appliance.interfaces[0]), "an address of this node")]:
             done = self.appliance.ctl_run("block", address, "--for", "1m")
             self.assertEqual((done.returncode != 0, words in done.stderr), (True, True), done.stderr)
         self.block("2001:db8:1::/64")
@@ -67,9 +75,15 @@ class Blocks(LiveTest):
         eventually(lambda: "lladdr" in self.appliance.client.run("ip", "neighbour", "show", INSIDE).stdout, "the gateway is resolved")
 
     def test_blocking_a_neighbour_offers_its_other_addresses_unless_it_is_a_router(self) -> None:
+        local = link_local(self.appliance.client, "eth0")
+        gate = link_local(self.appliance.gate, self.appliance.interfaces[0]) + "%eth0"
+        eventually(lambda: pings(self.appliance.client, gate), "a link-local ping")
         self.assertIn(f"`neuwerkctl block {CLIENT} --for 1h`", self.appliance.ctl_run("block", hosts.CLIENT, "--for", "1h").stderr)
-        self.assertEqual(self.block(hosts.CLIENT)["other_addresses"], [CLIENT])
-        self.assertEqual(self.block(CLIENT)["other_addresses"], [])
+        self.assertEqual(self.block(hosts.CLIENT)["other_addresses"], [CLIENT, local])
+        self.assertEqual(self.block(f"[{CLIENT}]")["other_addresses"], [local])
+        self.assertEqual(self.block(local)["other_addresses"], [])
+        self.assertFalse(pings(self.appliance.client, gate))
+        self.assertIn(f"{CLIENT}, which stays blocked", self.appliance.ctl_run("unblock", hosts.CLIENT).stderr)
         ip(self.appliance.internet, "address add 203.0.113.77/24 dev eth0")
         eventually(lambda: pings(self.appliance.gate, "203.0.113.77") and pings(self.appliance.gate, ROUTER), "both are neighbours")
         self.assertEqual(self.block("203.0.113.77")["other_addresses"], [])
@@ -86,6 +100,19 @@ class Blocks(LiveTest):
         finding, = eventually(lambda: self.appliance.ctl("audit", "list", "--type", "blocked", "--port", 7001)["items"], "a finding")
         self.assertEqual([finding["dst_ip"], finding["sample_src_ips"], finding["source_group"]], [FAR, [CLIENT], ""])
         self.assertNotIn("default", self.appliance.ctl_run("audit", "list", "--type", "blocked").stdout)
+
+    def test_dns_explain_shows_a_block(self) -> None:
+        self.block(CLIENT)
+        for client, is_blocked in [(CLIENT, True), (hosts.CLIENT, False)]:
+            explained = self.appliance.ctl_run("dns", "explain", "--from", client, "www.example.com").stdout
+            self.assertEqual("temporary block" in explained, is_blocked, explained)
+
+    def test_the_support_archive_lists_the_blocks(self) -> None:
+        self.block(CLIENT)
+        self.appliance.ctl_run("sysdump", "--output", archive := self.appliance.directory / "support.tar.gz")
+        with tarfile.open(archive) as files:
+            name, = (name for name in files.getnames() if name.endswith("/blocks.json"))
+            self.assertEqual(json.load(files.extractfile(name))[0]["network"], f"{CLIENT}/128")
 
     def test_a_mapped_address_is_blocked_as_ipv4_and_bpftool_shows_it(self) -> None:
         """See https://github.com/fail2ban/fail2ban/issues/39, where such a ban had no effect."""

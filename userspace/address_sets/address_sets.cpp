@@ -29,6 +29,12 @@ Result<> AddressSets::change(const std::function<Result<>(address_sets::SetStore
 	return result;
 }
 
+bool AddressSets::contains(std::string_view set, const Address &address)
+{
+	const std::lock_guard lock(mutex_);
+	return store_ && std::ranges::count(store_->lookup(address), set, &address_sets::Match::set) != 0;
+}
+
 // The control thread skips a round rather than wait for a large change.
 void AddressSets::remove_expired()
 {

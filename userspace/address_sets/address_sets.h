@@ -19,6 +19,8 @@ public:
 
 	// Runs `change` under the lock. Call it from any thread, in or after the phase `restore`.
 	[[nodiscard]] Result<> change(const std::function<Result<>(address_sets::SetStore &)> &change);
+	// Returns whether packets find the address in this set. Safe from every thread.
+	[[nodiscard]] bool contains(std::string_view set, const Address &address);
 
 private:
 	void remove_expired();

@@ -41,6 +41,12 @@ std::string blocks_json(const std::vector<Restriction> &blocks, const std::vecto
 
 } // namespace
 
+void Blocklist::add_support_files(std::vector<SupportFile> &files)
+{
+	files.push_back(
+		{"system/http/blocks.json", [this] { return blocks_json(active_blocks(), exemptions()); }});
+}
+
 void Blocklist::add_routes(api::Routes &routes, api::Services &)
 {
 	const auto list = [this](const api::Call &) {

@@ -18,13 +18,38 @@ namespace {
 
 Result<Network> normalise_subject(Restriction &block)
 {
+	std::string written = block.subject;
+	if (written.starts_with('[') && written.ends_with(']'))
+		written = written.substr(1, written.size() - 2);
 	// A dual-stack server logs an IPv4 client as ::ffff:192.0.2.7, which parse_address() reads as IPv4.
-	auto network =
-		parse_network(parse_address(block.subject).map(format_address).value_or(block.subject));
+	auto network = parse_network(parse_address(written).map(format_address).value_or(written));
+	const auto endpoint = parse_endpoint(written);
+	if (const auto host =
+		    endpoint ? endpoint->address : parse_address(written.substr(0, written.find('%')));
+	    !network && host)
+		return fail(ErrorKind::invalid_argument,
+			    text("subject: a block covers all ports and interfaces: write ",
+				 format_address(*host)));
 	if (!network)
 		return fail(ErrorKind::invalid_argument, "subject: " + network.error().what);
 	block.subject = format_network(*network);
 	return network;
+}
+
+// Returns nothing unless `network` is a single address of a neighbour.
+std::vector<Address> other_addresses_of(const Network &network)
+{
+	if (network.length != network.address.bit_count())
+		return {};
+	const auto table = netlink::list_neighbours().value_or(std::vector<netlink::Neighbour>());
+	return other_addresses(network.address, table, kernel_has_gateway);
+}
+
+bool is_in_any(const std::vector<Restriction> &blocks, const Address &address)
+{
+	return std::ranges::any_of(blocks, [&](const Restriction &each) {
+		return parse_network(each.subject)->contains(address);
+	});
 }
 
 } // namespace
@@ -91,6 +116,11 @@ Result<> Blocklist::check_block(const EventRequest &request, EmittedEvent &event
 		return fail(ErrorKind::invalid_argument,
 			    text("subject: ", block.subject, " is wider than /", widest_block_bits(*network),
 				 ": that belongs in the policy"));
+	if (!network->address.is_ipv4() && network->address.is_link_local() &&
+	    network->length != network->address.bit_count())
+		return fail(ErrorKind::invalid_argument,
+			    text("subject: ", block.subject,
+				 " is link-local, so it covers hosts on every link: block single addresses"));
 	if (before == blocks.end() && blocks.size() >= block_limit_count)
 		return fail(
 			ErrorKind::conflict,
@@ -114,23 +144,12 @@ Result<> Blocklist::check_block(const EventRequest &request, EmittedEvent &event
 					      ", which lasted until ", format_time(before->until_ms)));
 	if (!network->address.is_ipv4())
 		warn_of_older_members(request, event);
-	if (network->length == network->address.bit_count())
-		offer_other_addresses(network->address, exempt, event);
-	return {};
-}
-
-void Blocklist::offer_other_addresses(const Address &host, std::span<const Exemption> exempt,
-				      EmittedEvent &event) const
-{
-	const auto table = netlink::list_neighbours().value_or(std::vector<netlink::Neighbour>());
-	for (const Address &other : other_addresses(host, table, kernel_has_gateway)) {
+	for (const Address &other : other_addresses_of(*network)) {
 		const auto exempts = [&](const Exemption &each) { return each.network.contains(other); };
-		const auto blocks = [&](const Restriction &each) {
-			return parse_network(each.subject)->contains(other);
-		};
-		if (std::ranges::none_of(exempt, exempts) && std::ranges::none_of(active_blocks(), blocks))
+		if (std::ranges::none_of(exempt, exempts) && !is_in_any(blocks, other))
 			event.other_addresses.push_back(format_address(other));
 	}
+	return {};
 }
 
 void Blocklist::warn_of_older_members(const EventRequest &request, EmittedEvent &event) const
@@ -175,11 +194,16 @@ Result<> Blocklist::check_unblock(const EventRequest &, EmittedEvent &event) con
 	const auto blocks = active_blocks();
 	for (const Restriction &other : blocks)
 		if (other.subject != subject && covers(parse_network(other.subject).value(), *network))
-			event.warnings.push_back(text("it lies in the block of ", other.subject));
+			event.warnings.push_back(
+				text("it lies in the block of ", other.subject, ", and stays blocked"));
 	if (std::ranges::count(blocks, subject, &Restriction::subject) == 0)
 		return fail(ErrorKind::not_found,
 			    text(subject, " has no block",
 				 event.warnings.empty() ? "" : " of its own: " + event.warnings.front()));
+	for (const Address &other : other_addresses_of(*network))
+		if (is_in_any(blocks, other))
+			event.warnings.push_back(text("this host also has the address ",
+						      format_address(other), ", which stays blocked"));
 	return {};
 }
 

@@ -24,6 +24,7 @@ public:
 
 	void add_routes(std::vector<api::Route> &routes, api::Services &services) override;
 	void add_metrics(MetricsPage &page) const override;
+	void add_support_files(std::vector<SupportFile> &files) override;
 
 	// Safe from every thread.
 	[[nodiscard]] std::vector<Restriction> active_blocks() const;
@@ -32,8 +33,6 @@ public:
 private:
 	[[nodiscard]] Result<> check_block(const EventRequest &request, EmittedEvent &event) const;
 	[[nodiscard]] Result<> check_unblock(const EventRequest &request, EmittedEvent &event) const;
-	void offer_other_addresses(const Address &host, std::span<const Exemption> exempt,
-				   EmittedEvent &event) const;
 	void warn_of_older_members(const EventRequest &request, EmittedEvent &event) const;
 	[[nodiscard]] Result<> enforce(std::span<const dataplane::Block> table);
 

@@ -35,11 +35,14 @@ void add_interfaces(std::vector<Exemption> &to, const Config &config)
 			if (const auto gateway = kernel_routes().gateway_on(index, true, family);
 			    gateway && *gateway)
 				add_exemption(to, format_address(**gateway), "a gateway");
-		if (has_own_port && name == config.management_interface)
-			for (const std::uint8_t family : {AF_INET, AF_INET6})
-				for (const auto &own :
-				     netlink::list_addresses(index, family)
-					     .value_or(std::vector<netlink::InterfaceAddress>()))
+		for (const std::uint8_t family : {AF_INET, AF_INET6})
+			for (const auto &own : netlink::list_addresses(index, family)
+						       .value_or(std::vector<netlink::InterfaceAddress>()))
+				if (family == AF_INET6 &&
+				    own.address.is_link_local()) // Every link has this prefix.
+					add_exemption(to, format_address(own.address),
+						      "an address of this node");
+				else if (has_own_port && name == config.management_interface)
 					to.push_back({Network::around(own.address, own.prefix_length),
 						      "the management network"});
 	}
@@ -71,8 +74,7 @@ void add_exemption(std::vector<Exemption> &to, std::string_view address, std::st
 
 std::vector<Exemption> exemptions_of_host(const Config &config, Files &files)
 {
-	// Routers and DHCPv6 servers use link-local addresses, and such packets are never forwarded.
-	std::vector<Exemption> found{{{Address(Address::Bytes{0xfe, 0x80}), 10}, "link-local"}};
+	std::vector<Exemption> found;
 	for (const std::string &address : cluster::addresses_of_this_host())
 		add_exemption(found, address, "an address of this node");
 	add_interfaces(found, config);

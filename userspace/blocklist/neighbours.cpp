@@ -44,7 +44,7 @@ std::vector<Address> other_addresses(const Address &host, std::span<const Neighb
 		return {};
 	std::vector<Address> others;
 	for (const Neighbour &entry : entries)
-		if (entry.address != host && !entry.address.is_link_local())
+		if (entry.address != host)
 			others.push_back(entry.address);
 	std::ranges::sort(others);
 	return others;

@@ -21,7 +21,7 @@ TEST_CASE("a neighbour's other addresses share its interface and MAC address, an
 	const auto offered = [&] {
 		return other_addresses(table[0].address, table, [&](auto) { return is_gateway; });
 	};
-	CHECK(offered() == std::vector{table[1].address});
+	CHECK(offered() == std::vector{table[1].address, table[2].address});
 	SUBCASE("a route names it")
 	{
 		is_gateway = true;

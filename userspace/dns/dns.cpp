@@ -23,8 +23,9 @@ const ConfigSection Dns::config_section{read_dns, explain_dns, [](const Config &
 						return names::check_upstream_ca(config.of<DnsConfig>().proxy);
 					}};
 
-Dns::Dns(Context &context, PolicyComponent &policy, FabricNode &fabric)
-    : context_(context), policy_(policy), fabric_(fabric), config_(context.config.of<DnsConfig>()),
+Dns::Dns(Context &context, PolicyComponent &policy, AddressSets &sets, FabricNode &fabric)
+    : context_(context), policy_(policy), sets_(sets), fabric_(fabric),
+      config_(context.config.of<DnsConfig>()),
       sharing_(fabric.links(), config_.fabric, context.config.gossip.zone), server_(context.config)
 {
 }
@@ -115,7 +116,7 @@ void Dns::on_denied_packet(const Address &destination)
 
 void Dns::add_routes(std::vector<api::Route> &routes, api::Services &)
 {
-	add_dns_routes(routes, *this, context_.now_ms);
+	add_dns_routes(routes, *this, sets_, context_.now_ms);
 }
 
 void Dns::add_checks(Checks &checks) const

@@ -7,6 +7,7 @@
 
 namespace neuwerk::daemon {
 
+class AddressSets;
 class FabricNode;
 class PolicyComponent;
 struct ConfigSection;
@@ -14,10 +15,10 @@ struct ConfigSection;
 // Without dns.upstreams there is no proxy, and the component only keeps the map `grants` empty.
 class Dns final : public Component, public NameLookup {
 public:
-	using Dependencies = Needs<PolicyComponent, FabricNode>;
+	using Dependencies = Needs<PolicyComponent, AddressSets, FabricNode>;
 	static const ConfigSection config_section;
 
-	Dns(Context &context, PolicyComponent &policy, FabricNode &fabric);
+	Dns(Context &context, PolicyComponent &policy, AddressSets &sets, FabricNode &fabric);
 
 	[[nodiscard]] Result<> start(Phase phase) override;
 	void stop() override; // answers the pending queries, then saves the grants
@@ -47,6 +48,7 @@ private:
 
 	Context &context_;
 	PolicyComponent &policy_;
+	AddressSets &sets_;
 	const FabricNode &fabric_;
 	const DnsConfig &config_;
 	std::function<void(const names::Denial &)> on_denial_ = [](const names::Denial &) {};

@@ -105,7 +105,7 @@ std::string cache_json(const NameLookup &lookup, std::int64_t now_s)
 	return text(R"({"entries":[)", entries, "]}");
 }
 
-Result<std::string> explain_name(const NameLookup &lookup, const GrantFilter &filter)
+Result<std::string> explain_name(const NameLookup &lookup, AddressSets &sets, const GrantFilter &filter)
 {
 	if (filter.name.empty() || !filter.client)
 		return fail(ErrorKind::invalid_argument,
@@ -134,6 +134,12 @@ Result<std::string> explain_name(const NameLookup &lookup, const GrantFilter &fi
 	answer["rule"] = rules.rule_name(verdict.group, verdict.rule);
 	answer["generation"] = policy->generation;
 	answer["served"] = lookup.is_on();
+	if (sets.contains(address_sets::blocks_set, client)) {
+		answer["allowed"] = answer["audited"] = false;
+		answer["why"] = "a temporary block covers the client, so the data ports drop its queries";
+		answer["response"] = answer["rule"] = "";
+		answer["addresses"] = answer["aliases"] = json::array();
+	}
 	return json::serialize(answer);
 }
 
@@ -152,7 +158,7 @@ json::array grants_to_json(std::span<const names::Grant> grants)
 	return items;
 }
 
-void add_dns_routes(api::Routes &routes, const NameLookup &lookup,
+void add_dns_routes(api::Routes &routes, const NameLookup &lookup, AddressSets &sets,
 		    const std::function<std::int64_t()> &now_ms)
 {
 	const auto add = [&](std::string_view path, api::Documentation documentation, auto answer) {
@@ -191,7 +197,7 @@ void add_dns_routes(api::Routes &routes, const NameLookup &lookup,
 	     .schemas = {explanation_schema}},
 	    [&](const api::Call &call) {
 		    return name_filter(call).and_then(
-			    [&](const GrantFilter &filter) { return explain_name(lookup, filter); });
+			    [&](const GrantFilter &filter) { return explain_name(lookup, sets, filter); });
 	    });
 }
 

@@ -1,12 +1,13 @@
 // Declares the API routes and the metrics of the DNS component.
 #pragma once
 
+#include "address_sets/address_sets.h"
 #include "component/component.h"
 #include "dns/name_lookup.h"
 
 namespace neuwerk::daemon {
 
-void add_dns_routes(std::vector<api::Route> &routes, const NameLookup &lookup,
+void add_dns_routes(std::vector<api::Route> &routes, const NameLookup &lookup, AddressSets &sets,
 		    const std::function<std::int64_t()> &now_ms);
 void add_dns_metrics(MetricsPage &page, names::Counts now, names::Grants::Counts granted);
 
