@@ -25,8 +25,8 @@ public:
 	struct Options {
 		std::size_t queue_limit; // in the unit of size_of
 		Overflow overflow;
-		std::size_t (*size_of)(const Item &) = one;
-		std::size_t (*loss_of)(const Item &) = one; // what a dropped item adds to the loss count
+		std::size_t (*size_of)(const Item &) = nullptr; // default: 1
+		std::size_t (*loss_of)(const Item &) = nullptr; // added to the loss count; default: 1
 		// If set, writes the loss count into the next item that the subscriber takes.
 		void (*report_loss)(Item &, std::uint64_t) = nullptr;
 	};
@@ -93,7 +93,7 @@ public:
 			if (options.overflow == Overflow::drop_newest && size_ >= options.queue_limit)
 				return count_lost(item);
 			queue_.push_back(item);
-			size_ += options.size_of(item);
+			size_ += options.size_of ? options.size_of(item) : 1;
 			while (options.overflow == Overflow::drop_oldest && size_ > options.queue_limit)
 				count_lost(pop());
 		}
@@ -101,7 +101,7 @@ public:
 		{
 			Item item = std::move(queue_.front());
 			queue_.pop_front();
-			size_ -= state_->options.size_of(item);
+			size_ -= state_->options.size_of ? state_->options.size_of(item) : 1;
 			return item;
 		}
 		Item take()
@@ -113,7 +113,7 @@ public:
 		}
 		void count_lost(const Item &item)
 		{
-			const std::size_t loss = state_->options.loss_of(item);
+			const std::size_t loss = state_->options.loss_of ? state_->options.loss_of(item) : 1;
 			lost_ += loss;
 			state_->lost += loss;
 		}
@@ -172,10 +172,6 @@ private:
 		bool is_closed = false;
 	};
 
-	static std::size_t one(const Item &)
-	{
-		return 1;
-	}
 	void unlock_and_wake(std::unique_lock<std::mutex> &lock)
 	{
 		std::vector<std::function<void()>> wakes;
