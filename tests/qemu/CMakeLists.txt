@@ -6,3 +6,4 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 nw_live_programs(qemu LABELS live qemu)
 nw_start_first(qemu_three_machines qemu_verifier qemu_virtio)
+set_tests_properties(qemu_three_machines PROPERTIES TIMEOUT 1800) # Three emulated guests share the cores with other tests.
