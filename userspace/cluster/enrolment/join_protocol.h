@@ -83,7 +83,7 @@ struct JoinPayload {
 	std::string ca_pem;
 	std::string cluster_id;
 	std::uint64_t raft_id;
-	std::vector<KnownMember> members; // active nodes, the answering one among them
+	std::vector<KnownMember> members; // active and pending voters, including the one that answers
 };
 [[nodiscard]] std::string encode(const JoinPayload &payload);
 [[nodiscard]] Result<JoinPayload> decode_payload(std::string_view bytes); // invalid_argument

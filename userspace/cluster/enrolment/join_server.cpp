@@ -290,12 +290,16 @@ struct JoinServer::State {
 		JoinPayload payload{
 			std::move(certificate), std::move(ca), visit.cluster_id, visit.applicant.raft_id, {}};
 		const auto &replaced = visit.admission.replaces_raft_ids;
-		for (const auto &node : visit.nodes)
-			if (node.status == NodeStatus::active && node.role == Role::voter &&
-			    node.node_id != visit.applicant.node_id &&
-			    std::ranges::find(replaced, node.raft_id) == replaced.end() &&
-			    payload.members.size() < member_limit_count)
-				payload.members.push_back({node.node_id, node.raft_id, node.endpoint});
+		// A pending node can already be the leader, and the joiner rejects nodes that it does not
+		// know.
+		for (const NodeStatus status : {NodeStatus::active, NodeStatus::pending})
+			for (const auto &node : visit.nodes)
+				if (node.status == status && node.role == Role::voter &&
+				    node.node_id != visit.applicant.node_id &&
+				    std::ranges::find(replaced, node.raft_id) == replaced.end() &&
+				    payload.members.size() < member_limit_count)
+					payload.members.push_back(
+						{node.node_id, node.raft_id, node.endpoint});
 		return payload;
 	}
 

@@ -57,6 +57,22 @@ TEST_CASE("a joiner with the token gets a certificate, a pending ticket and a co
 	CHECK(check_enrolled(enrolment->tls, joiner.node_id, joiner.incarnation, test_now_ms / 1000));
 }
 
+TEST_CASE("the join reply lists pending voters, because one of them may be the leader")
+{
+	TestCluster cluster;
+	const Joiner pending = cluster.joiner();
+	REQUIRE(cluster.join(pending));
+	Joiner next = cluster.joiner();
+	next.endpoint = "192.0.2.3:9600";
+	const auto attempt = cluster.attempt(next);
+	const auto answer = cluster.server->answer(attempt.request(), "192.0.2.3", cluster.now);
+	REQUIRE(answer);
+	const auto enrolment = attempt.finish(next, *answer, cluster.now.unix_ms);
+	REQUIRE(enrolment);
+	REQUIRE(enrolment->members.size() == 2);
+	CHECK(enrolment->members[1].node_id == pending.node_id);
+}
+
 TEST_CASE("a data plane is active at once and gets no copy of the root key")
 {
 	TestCluster cluster;
