@@ -7,6 +7,7 @@
 
 #include "neuwerk/v1/raft.grpc.pb.h"
 
+#include <grpcpp/alarm.h>
 #include <grpcpp/grpcpp.h>
 
 #include <netinet/in.h>
@@ -26,6 +27,7 @@ namespace {
 // A frame is smaller by far; a claim of more is refused before it is read.
 constexpr int frame_limit_bytes = 2 << 20;
 constexpr int streams_per_connection = 4; // a peer opens one
+constexpr std::chrono::milliseconds cancel_timeout{100};
 
 // Of connections for requests: one that is quiet for so long is tried, and given up without an answer. A
 // request to a node that the network has lost must not wait for all of its patience.
@@ -54,17 +56,44 @@ StreamEnd end_of(const grpc::Status &status)
 	return {status.error_code(), status.error_message()};
 }
 
+// Passes events to the user of a stream, one at a time, and none after the end.
+template <typename User>
+class UserEvents {
+public:
+	explicit UserEvents(std::shared_ptr<User> user) : user_(std::move(user)) {}
+
+	// Returns false if the stream has ended.
+	bool deliver(const auto &event)
+	{
+		const std::scoped_lock lock(mutex_);
+		if (!has_ended_)
+			event(*user_);
+		return !has_ended_;
+	}
+	void end(const StreamEnd &reason)
+	{
+		const std::scoped_lock lock(mutex_);
+		if (!std::exchange(has_ended_, true))
+			user_->ended(reason);
+	}
+
+private:
+	const std::shared_ptr<User> user_;
+	std::mutex mutex_;
+	bool has_ended_ = false;
+};
+
 // The side that dials. Held (AddHold) while others may write: without a read under way gRPC would take the
 // stream for finished.
 //
-// gRPC ends no stream whose write is stuck in a full socket, not even a cancelled one, until TCP gives up. So
-// its user hears of the end without gRPC, and dials again.
+// gRPC does not always end a cancelled stream, for example while a write is stuck in a full socket. A timer
+// then reports the end, so that the user can reconnect.
 template <typename Out, typename In>
 class Dialled final : public grpc::ClientBidiReactor<Out, In>, public Stream<Out> {
 public:
 	Dialled(std::shared_ptr<StreamUser<Out, In>> user, std::shared_ptr<grpc::Channel> channel,
 		LiveStreams &live)
-	    : user_(std::move(user)), channel_(std::move(channel)),
+	    : events_(std::make_shared<Events>(std::move(user))), channel_(std::move(channel)),
 	      stub_(v1::RaftTransport::NewStub(channel_)), live_(live)
 	{
 		live_.enter();
@@ -76,17 +105,18 @@ public:
 	{
 		start(*stub_, &context_, this);
 		this->AddHold(); // not before: only now the reactor has its stream
-		user_->opened(*this);
-		this->StartCall();
+		// StartCall() reads the user's first frame, so the end must wait for it.
+		events_->deliver([this](auto &user) {
+			user.opened(*this);
+			this->StartCall();
+		});
 	}
 
 	void write(const Out &frame) override
 	{
 		const std::scoped_lock lock(mutex_);
-		if (is_drained_)
-			return;
-		is_writing_ = true;
-		this->StartWrite(&frame);
+		if (!is_drained_)
+			this->StartWrite(&frame);
 	}
 	void read() override
 	{
@@ -100,7 +130,13 @@ public:
 	}
 	void abort() override
 	{
-		is_aborted_ = true;
+		if (is_aborted_.exchange(true))
+			return;
+		cancel_timer_.Set(std::chrono::system_clock::now() + cancel_timeout,
+				  [weak = std::weak_ptr(events_)](bool has_expired) {
+					  if (const auto events = has_expired ? weak.lock() : nullptr)
+						  events->end({stream_cancelled, "closed"});
+				  });
 		context_.TryCancel();
 	}
 	[[nodiscard]] std::string peer_certificate() const override
@@ -111,27 +147,23 @@ public:
 
 	void OnReadDone(bool ok) override
 	{
-		if (ok)
-			return user_->arrived(frame_);
+		if (ok && events_->deliver([this](auto &user) { user.arrived(frame_); }))
+			return;
 		{
 			const std::scoped_lock lock(mutex_);
 			is_drained_ = true;
 		}
-		user_->drained();
-		if (is_aborted_ && is_writing_)
-			tell_end({stream_cancelled, "closed"});
+		events_->deliver([](auto &user) { user.drained(); });
 		this->RemoveHold();
 	}
 	void OnWriteDone(bool ok) override
 	{
-		is_writing_ = false;
-		const std::scoped_lock lock(telling_);
-		if (ok && !is_end_told_)
-			user_->written();
+		if (ok)
+			events_->deliver([](auto &user) { user.written(); });
 	}
 	void OnDone(const grpc::Status &status) override
 	{
-		tell_end(end_of(status));
+		events_->end(end_of(status));
 		LiveStreams &live = live_;
 		std::shared_ptr<void> connection = channel_;
 		delete this;
@@ -139,24 +171,18 @@ public:
 	}
 
 private:
-	void tell_end(const StreamEnd &end)
-	{
-		const std::scoped_lock lock(telling_);
-		if (!std::exchange(is_end_told_, true))
-			user_->ended(end);
-	}
+	using Events = UserEvents<StreamUser<Out, In>>;
 
 	grpc::ClientContext context_;
-	const std::shared_ptr<StreamUser<Out, In>> user_;
+	const std::shared_ptr<Events> events_;
 	const std::shared_ptr<grpc::Channel> channel_;
 	const std::unique_ptr<v1::RaftTransport::Stub> stub_;
 	LiveStreams &live_;
 	In frame_;
 	std::mutex mutex_;
 	bool is_drained_ = false; // nothing may be started any more
-	std::atomic<bool> is_writing_ = false, is_aborted_ = false;
-	std::mutex telling_; // no written() comes after ended()
-	bool is_end_told_ = false;
+	std::atomic<bool> is_aborted_ = false;
+	grpc::Alarm cancel_timer_;
 };
 
 // The side that answers. Exactly one Finish ends it, whatever happens.
