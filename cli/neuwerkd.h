@@ -1,7 +1,7 @@
 // Commands that neuwerkd itself carries out on this host, since it alone knows its configuration.
 #pragma once
 
-#include "command.h"
+#include "parser/command.h"
 
 #include <string>
 #include <vector>

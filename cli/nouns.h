@@ -1,7 +1,7 @@
 // Declares the helpers that the commands of several nouns share.
 #pragma once
 
-#include "command.h"
+#include "parser/command.h"
 #include "session.h"
 
 #include <optional>

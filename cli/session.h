@@ -3,7 +3,7 @@
 
 #include "base/files.h"
 #include "client/client.h"
-#include "command_line.h"
+#include "parser/command_line.h"
 
 #include <chrono>
 #include <functional>
