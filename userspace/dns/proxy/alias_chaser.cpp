@@ -31,7 +31,7 @@ std::optional<Forwarder::Outcome> AliasChaser::complete(Forwarder::Outcome outco
 			    .role = Client::Role::chase};
 	if (next.fault != Rcode::ok || depth > depth_limit_count ||
 	    waiter_count_ + outcome.waiters.size() > Forwarder::waiter_limit_count ||
-	    !forwarder_.ask(sender, next, settings_.upstreams_for(next.name))) {
+	    !forwarder_.ask({sender, next}, settings_.upstreams_for(next.name))) {
 		outcome.answer.reset();
 		return outcome;
 	}

@@ -17,6 +17,7 @@ using Record = std::unique_ptr<ldns_rr, void (*)(ldns_rr *)>;
 using Name = std::unique_ptr<ldns_rdf, void (*)(ldns_rdf *)>;
 
 constexpr std::size_t chain_limit_count = 16, record_limit_count = 1024, message_limit_bytes = 65'000;
+constexpr std::size_t question_pointer = 0xc000 | header_bytes;                          // a compressed name
 enum ServiceKey : std::uint8_t { mandatory = 0, ipv4_hint = 4, ech = 5, ipv6_hint = 6 }; // RFC 9460 §14.3.2
 
 const std::uint8_t *octets(std::string_view bytes)
@@ -98,20 +99,10 @@ public:
 		name_ = name;
 		ldns_buffer_write(buffer_.get(), head.data(), head.size());
 	}
-	// Where its TTL stands. Most records are of the question's name and have no name in their data.
+	// Returns the offset of the record's TTL.
 	std::size_t add(const ldns_rr *record)
 	{
 		const std::size_t begin = ldns_buffer_position(buffer_.get());
-		if (ldns_rr_get_type(record) == LDNS_RR_TYPE_A &&
-		    ldns_dname_compare(ldns_rr_owner(record), name_) == 0) {
-			std::string bytes;
-			add_numbers(bytes, {0xc000 | header_bytes, type::a, ldns_rr_get_class(record), 0,
-					    ldns_rr_ttl(record), 4});
-			bytes += bytes_of(record, 0);
-			if (ldns_buffer_reserve(buffer_.get(), bytes.size()))
-				ldns_buffer_write(buffer_.get(), bytes.data(), bytes.size());
-			return begin + 6;
-		}
 		if (names_.count == 0)
 			index_question();
 		ldns_rr2buffer_wire_compress(buffer_.get(), record, LDNS_SECTION_ANSWER, &names_);
@@ -144,10 +135,14 @@ private:
 
 using Chain = std::vector<const ldns_rdf *>;
 
+std::uint32_t clamp_ttl(std::uint32_t ttl_s)
+{
+	return ttl_s >> 31 ? 0 : std::min(ttl_s, ttl_limit_s); // RFC 2181 §8
+}
+
 std::uint32_t ttl_of(const ldns_rr *record)
 {
-	const std::uint32_t ttl = ldns_rr_ttl(record);
-	return ttl >> 31 ? 0 : std::min(ttl, ttl_limit_s); // RFC 2181 §8
+	return clamp_ttl(ldns_rr_ttl(record));
 }
 
 Chain chain_of(const ldns_rdf *name, const std::vector<Record> &answers, std::vector<Alias> &aliases)
@@ -180,13 +175,9 @@ bool is_on(const Chain &chain, const ldns_rr *record)
 	});
 }
 
-// Whether a client may get it.
-bool take_address(const ldns_rr *record, const Filter &filter, Answer &answer)
+// Returns false for a protected address. `bytes` has 4 or 16 bytes.
+bool add_address(std::string_view bytes, std::uint32_t ttl_s, const Filter &filter, Answer &answer)
 {
-	const std::string_view bytes = bytes_of(record, 0);
-	const bool is_ipv4 = ldns_rr_get_type(record) == LDNS_RR_TYPE_A;
-	if (bytes.size() != (is_ipv4 ? 4 : 16) || ldns_rr_get_class(record) != LDNS_RR_CLASS_IN)
-		return false;
 	Address::Bytes wide = Address().bytes();
 	std::ranges::copy_backward(bytes, wide.end());
 	const Address address(wide);
@@ -196,8 +187,18 @@ bool take_address(const ldns_rr *record, const Filter &filter, Answer &answer)
 		return false;
 	}
 	answer.addresses.push_back(address);
-	answer.address_ttl_s = std::max(answer.address_ttl_s, ttl_of(record));
+	answer.address_ttl_s = std::max(answer.address_ttl_s, ttl_s);
 	return true;
+}
+
+// Whether a client may get it.
+bool take_address(const ldns_rr *record, const Filter &filter, Answer &answer)
+{
+	const std::string_view bytes = bytes_of(record, 0);
+	const bool is_ipv4 = ldns_rr_get_type(record) == LDNS_RR_TYPE_A;
+	if (bytes.size() != (is_ipv4 ? 4 : 16) || ldns_rr_get_class(record) != LDNS_RR_CLASS_IN)
+		return false;
+	return add_address(bytes, ttl_of(record), filter, answer);
 }
 
 void note_domain_alias(const ldns_rr *record, Answer &answer)
@@ -335,16 +336,66 @@ std::optional<Answer> answer_of(const std::string &question, std::uint16_t flags
 	return answer;
 }
 
+// Whether the message ends at `position`, or has only an OPT record without options and errors after it.
+bool ends_with_plain_opt(std::string_view message, std::size_t position)
+{
+	const std::string_view rest = message.substr(position);
+	if (number_at(message, 10) != 1)
+		return number_at(message, 10) == 0 && rest.empty();
+	return rest.size() == opt_bytes && rest[0] == 0 && number_at(rest, 1) == type::opt && rest[5] == 0 &&
+	       number_at(rest, 9) == 0;
+}
+
+// The fast path for an answer that has only unprotected addresses of the question's own name. It avoids the
+// allocations of ldns. Returns nullopt for every other answer.
+std::optional<Answer> read_plain_addresses(std::string_view message, const std::string &question,
+					   const Filter &filter)
+{
+	constexpr std::size_t ttl_offset = 6, length_offset = 10, data_offset = 12;
+	const unsigned kind = number_at(question, question.size() - 4), flags = number_at(message, 2);
+	const std::size_t address_bytes = kind == type::a ? 4 : 16,
+			  record_bytes = data_offset + address_bytes;
+	const std::size_t count = number_at(message, 6), begin = header_bytes + question.size(),
+			  end = begin + count * record_bytes;
+	if ((kind != type::a && kind != type::aaaa) || (flags & flag::rcode) != 0 || count == 0 ||
+	    count > record_limit_count || number_at(message, 8) != 0 || end > message.size() ||
+	    !ends_with_plain_opt(message, end))
+		return std::nullopt;
+	Answer answer{.message = std::string(message.substr(0, end)), .lifetime_s = ttl_limit_s};
+	for (std::size_t at = begin; at < end; at += record_bytes) {
+		const std::string_view record = message.substr(at, record_bytes);
+		const std::uint32_t ttl_s = clamp_ttl(std::uint32_t{number_at(record, ttl_offset)} << 16 |
+						      number_at(record, ttl_offset + 2));
+		if (number_at(record, 0) != question_pointer || number_at(record, 2) != kind ||
+		    number_at(record, 4) != class_internet ||
+		    number_at(record, length_offset) != address_bytes ||
+		    !add_address(record.substr(data_offset), ttl_s, filter, answer))
+			return std::nullopt;
+		set_number(answer.message, at + ttl_offset, 0);
+		set_number(answer.message, at + ttl_offset + 2, ttl_s);
+		answer.ttl_offsets.push_back(static_cast<std::uint16_t>(at + ttl_offset));
+		answer.lifetime_s = std::min(answer.lifetime_s, ttl_s);
+	}
+	set_number(answer.message, 0, 0);
+	set_number(answer.message, 2, flag::response | flag::recursion_available | (flags & flag::authentic));
+	set_number(answer.message, 10, 0);
+	std::ranges::copy(question, answer.message.begin() + header_bytes);
+	return answer;
+}
+
 } // namespace
 
 std::optional<Answer> read_answer(std::string_view message, const Filter &filter)
 {
+	if (number_at(message, 4) != 1)
+		return std::nullopt;
 	std::string question(question_of(message));
 	fold(question);
+	if (auto plain = read_plain_addresses(message, question, filter))
+		return plain;
 	// Compressed names point into the question, whose letter case the proxy has randomised.
 	const std::string folded = std::string(message).replace(header_bytes, question.size(), question);
-	auto sections = number_at(message, 4) == 1 ? read_records(folded, header_bytes + question.size())
-						   : std::nullopt;
+	auto sections = read_records(folded, header_bytes + question.size());
 	return sections ? answer_of(question, number_at(message, 2), std::move(*sections), filter)
 			: std::nullopt;
 }

@@ -36,22 +36,22 @@ Forwarder::Forwarder(Dependencies deps)
 {
 }
 
-bool Forwarder::ask(const Client &client, const Query &query, UpstreamSet upstreams)
+bool Forwarder::ask(Waiter waiter, UpstreamSet upstreams)
 {
-	const auto known = by_key_.find(query.key);
+	const auto known = by_key_.find(waiter.query.key);
 	if (waiter_count_ >= waiter_limit_count ||
 	    (known == by_key_.end() && by_key_.size() >= exchange_limit_count))
 		return false;
 	waiter_count_++;
 	if (known != by_key_.end()) {
-		known->second->outcome.waiters.push_back({client, query});
+		known->second->outcome.waiters.push_back(std::move(waiter));
 		return true;
 	}
 	const Instant now = deps_.wire.now();
 	const auto exchange = exchanges_.insert(
 		exchanges_.end(),
-		{{query.key, {}, std::nullopt, false, {}}, now, now, timers_.end(), upstreams});
-	exchange->outcome.waiters.push_back({client, query});
+		{{waiter.query.key, {}, std::nullopt, false, {}}, now, now, timers_.end(), upstreams});
+	exchange->outcome.waiters.push_back(std::move(waiter));
 	by_key_.emplace(exchange->outcome.key, exchange);
 	advance(exchange);
 	return true;
@@ -345,13 +345,14 @@ void Forwarder::finish(Exchanges::iterator exchange)
 	by_key_.erase(exchange->outcome.key);
 	exchange->is_over = true;
 	Outcome outcome = std::move(exchange->outcome);
-	exchange->outcome.key = outcome.key;
 	outcome.time = deps_.wire.now() - exchange->begun;
 	waiter_count_ -= outcome.waiters.size();
-	if (exchange->attempts.empty() || exchanges_.size() > 2 * exchange_limit_count)
+	if (exchange->attempts.empty() || exchanges_.size() > 2 * exchange_limit_count) {
 		forget(exchange);
-	else
+	} else {
+		exchange->outcome.key = outcome.key;
 		schedule(exchange, exchange->end);
+	}
 	deps_.on_outcome(std::move(outcome));
 }
 
@@ -368,7 +369,7 @@ void Forwarder::schedule(Exchanges::iterator exchange, Instant due)
 {
 	if (exchange->timer != timers_.end())
 		timers_.erase(exchange->timer);
-	exchange->timer = timers_.emplace(due, exchange);
+	exchange->timer = timers_.emplace_hint(timers_.end(), due, exchange);
 }
 
 } // namespace neuwerk::names

@@ -14,6 +14,9 @@
 #include "dns/proxy/settings.h"
 #include "dns/proxy/wire.h"
 
+#include <boost/container/small_vector.hpp>
+#include <boost/unordered/unordered_flat_map.hpp>
+
 #include <functional>
 #include <list>
 #include <map>
@@ -31,6 +34,9 @@ public:
 	struct Waiter {
 		Client client;
 		Query query;
+		// A verdict that depends only on the policy is valid while that generation is active.
+		std::optional<NameVerdict> verdict = {};
+		std::uint32_t generation = 0;
 	};
 	struct Outcome {
 		std::string key;
@@ -48,8 +54,7 @@ public:
 	};
 	explicit Forwarder(Dependencies deps);
 
-	[[nodiscard]] bool ask(const Client &client, const Query &query,
-			       UpstreamSet upstreams); // false: too many wait
+	[[nodiscard]] bool ask(Waiter waiter, UpstreamSet upstreams); // false: too many wait
 	void receive(ChannelId channel, std::string_view message);
 	void on_broken(ChannelId channel);
 	void tick();
@@ -85,7 +90,7 @@ private:
 		Instant begun, end;
 		Timers::iterator timer;
 		UpstreamSet usable;
-		std::vector<Attempt> attempts = {}; // open ones
+		boost::container::small_vector<Attempt, 1> attempts = {}; // open ones
 		UpstreamSet asked = 0, answered = 0;
 		std::size_t answered_by = 0; // the upstream of outcome.answer
 		std::size_t attempt_count = 0;
@@ -97,7 +102,7 @@ private:
 		bool is_stream;
 		Instant opened, answered = Instant::min();
 		std::size_t sent_count = 0;
-		std::unordered_map<std::uint16_t, Exchanges::iterator> open = {};
+		boost::unordered_flat_map<std::uint16_t, Exchanges::iterator> open = {};
 	};
 	struct Health {
 		std::array<ChannelId, 2> current{}; // for datagrams, for a stream; 0: none
@@ -136,7 +141,7 @@ private:
 	const Duration timeout_;
 	std::vector<Health> upstreams_;
 	Exchanges exchanges_;
-	std::unordered_map<std::string_view, Exchanges::iterator> by_key_; // those that are not over
+	boost::unordered_flat_map<std::string_view, Exchanges::iterator> by_key_; // those that are not over
 	Timers timers_;
 	std::unordered_map<ChannelId, Channel> channels_;
 	ChannelId last_channel_ = 0;

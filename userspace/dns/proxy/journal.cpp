@@ -34,8 +34,8 @@ std::uint64_t wide_number_at(std::string_view bytes, std::size_t offset, std::si
 
 void add_wide_number(std::string &out, std::uint64_t number, std::size_t size)
 {
-	for (; size > 0; size -= 2)
-		add_numbers(out, {static_cast<std::uint32_t>(number >> (8 * (size - 2)))});
+	while (size-- > 0)
+		out += static_cast<char>(number >> (8 * size));
 }
 
 } // namespace

@@ -8,7 +8,7 @@ namespace neuwerk::names {
 namespace {
 
 constexpr std::size_t label_limit_bytes = 63, name_limit_bytes = 255, type_and_class_bytes = 4;
-constexpr std::size_t opt_bytes = 11, error_head_bytes = 6,
+constexpr std::size_t error_head_bytes = 6,
 		      error_text_limit_bytes = 180; // a reply fits into 512
 constexpr std::uint16_t dnssec_ok = 0x8000;
 constexpr char key_dnssec = 1, key_unchecked = 2;

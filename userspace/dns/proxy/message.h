@@ -9,7 +9,7 @@
 
 namespace neuwerk::names {
 
-inline constexpr std::size_t header_bytes = 12;
+inline constexpr std::size_t header_bytes = 12, opt_bytes = 11;
 inline constexpr std::uint16_t plain_datagram_bytes = 512;  // without EDNS
 inline constexpr std::uint16_t datagram_limit_bytes = 1232; // no fragments on any usual path
 inline constexpr std::uint32_t own_ttl_s = 5;               // of denials and stale answers

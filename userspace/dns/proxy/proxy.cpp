@@ -168,7 +168,7 @@ void Proxy::Core::refresh(const Question &question)
 {
 	const Query query = own_query(question.name, question.is_ipv4 ? type::a : type::aaaa);
 	if (query.fault != Rcode::ok || is_closed(deps.settings, query.name) ||
-	    !forwarder.ask({.endpoint = {}, .role = Client::Role::refresh}, query,
+	    !forwarder.ask({{.endpoint = {}, .role = Client::Role::refresh}, query},
 			   deps.settings.upstreams_for(query.name)))
 		deps.grants.on_refreshed(question, {}, {});
 }
@@ -218,11 +218,15 @@ void Proxy::Core::resolve(Case &asked)
 		return deliver(asked, *found.answer, found.age_s, false);
 	}
 	const UpstreamSet upstreams = deps.settings.upstreams_for(query.name);
+	const bool is_by_policy = !asked.verdict.denies && asked.origin.empty() && !asked.is_parent_zone;
 	if (upstreams == 0)
 		refuse(asked, Reason::policy_allow, Rcode::nxdomain,
 		       {{ExtendedError::other,
 			 "a private address is not looked up at a public upstream; see dns.domains"}});
-	else if (!forwarder.ask(asked.client, query, upstreams))
+	else if (!forwarder.ask({asked.client, query,
+				 is_by_policy ? std::optional(asked.verdict) : std::nullopt,
+				 policy_->generation},
+				upstreams))
 		refuse(asked, Reason::overloaded, Rcode::servfail,
 		       {{ExtendedError::other, "too many queries wait"}});
 }
@@ -314,7 +318,7 @@ void Proxy::Core::conclude(Forwarder::Outcome outcome)
 						 Counts::time_bounds_s.begin()))++;
 		group.time_sum_s += time_s;
 	}
-	for (const auto &[client, query] : outcome.waiters) {
+	for (const auto &[client, query, verdict, generation] : outcome.waiters) {
 		if (client.role == Client::Role::chase) {
 			conclude(chaser_.join(client, outcome.answer,
 					      std::bind_front(&Core::filter_for, this)));
@@ -327,7 +331,9 @@ void Proxy::Core::conclude(Forwarder::Outcome outcome)
 			continue;
 		}
 		Case asked{{}, client, query};
-		if (!evaluate(asked))
+		if (verdict && generation == policy_->generation)
+			asked.verdict = *verdict;
+		else if (!evaluate(asked))
 			continue;
 		if (const Cache::Found kept = is_good ? Cache::Found() : cache_.find(outcome.key, now);
 		    kept.answer) {

@@ -1,11 +1,11 @@
 // Checks and matches patterns: the only file that sees RE2.
 #include "policy/regex/regex.h"
 
+#include <boost/unordered/unordered_flat_map.hpp>
 #include <re2/re2.h>
 #include <re2/set.h>
 
 #include <algorithm>
-#include <map>
 #include <optional>
 #include <span>
 
@@ -24,15 +24,21 @@ RE2::Options options_of(Case letters)
 	return options;
 }
 
-// The one name that a pattern such as ^api\.example\.com$ matches.
-std::optional<std::string> only_name_of(const std::string &pattern)
+// The common patterns ^example\.com$, \.example\.com$ and (^|\.)example\.com$ need no automaton.
+struct DomainPattern {
+	std::string domain;
+	bool matches_domain, matches_subdomains;
+	std::uint32_t number;
+};
+
+std::optional<DomainPattern> parse_domain_pattern(const std::string &pattern, std::uint32_t number)
 {
-	static const RE2 plain(R"(\^(?:[a-z0-9_-]|\\\.)+\$)");
-	if (!RE2::FullMatch(pattern, plain))
+	static const RE2 plain(R"((\^|\\\.|\(\^\|\\\.\))((?:[a-z0-9_-]|\\\.)+)\$)");
+	std::string prefix, domain;
+	if (!RE2::FullMatch(pattern, plain, &prefix, &domain))
 		return std::nullopt;
-	std::string name = pattern.substr(1, pattern.size() - 2);
-	std::erase(name, '\\');
-	return name;
+	std::erase(domain, '\\');
+	return DomainPattern{std::move(domain), prefix != R"(\.)", prefix != "^", number};
 }
 
 // One automaton for several patterns; where they are too much for one, each has its own.
@@ -66,7 +72,8 @@ std::string problem_of_regex(std::string_view pattern, Case letters)
 }
 
 struct NamePatterns::Tables {
-	std::multimap<std::string, std::uint32_t, std::less<>> names;
+	std::vector<DomainPattern> domains;
+	boost::unordered_flat_map<std::string_view, std::vector<const DomainPattern *>> by_domain;
 	std::vector<Automaton> automata;
 };
 
@@ -77,10 +84,12 @@ NamePatterns::NamePatterns(const std::vector<std::string> &patterns)
 	auto tables = std::make_shared<Tables>();
 	std::vector<std::uint32_t> others;
 	for (std::uint32_t number = 0; number < patterns.size(); number++)
-		if (auto name = only_name_of(patterns[number]))
-			tables->names.emplace(std::move(*name), number);
+		if (auto parsed = parse_domain_pattern(patterns[number], number))
+			tables->domains.push_back(std::move(*parsed));
 		else
 			others.push_back(number);
+	for (const DomainPattern &pattern : tables->domains)
+		tables->by_domain[pattern.domain].push_back(&pattern);
 	for (std::size_t at = 0; at < others.size(); at += patterns_per_set)
 		add_automata(tables->automata,
 			     std::span(others).subspan(at, std::min(patterns_per_set, others.size() - at)),
@@ -94,8 +103,13 @@ std::vector<std::uint32_t> NamePatterns::matches(std::string_view name) const
 	std::vector<std::uint32_t> found;
 	if (!tables_)
 		return found;
-	for (auto [at, end] = tables_->names.equal_range(name); at != end; ++at)
-		found.push_back(at->second);
+	for (std::size_t begin = 0; begin < name.size();
+	     begin = std::min(name.find('.', begin), name.size()) + 1)
+		if (const auto entry = tables_->by_domain.find(name.substr(begin));
+		    entry != tables_->by_domain.end())
+			for (const DomainPattern *pattern : entry->second)
+				if (begin == 0 ? pattern->matches_domain : pattern->matches_subdomains)
+					found.push_back(pattern->number);
 	const re2::StringPiece text(name.data(), name.size());
 	std::vector<int> places;
 	for (const Automaton &automaton : tables_->automata) {
