@@ -16,7 +16,12 @@ Network Network::around(const Address &member, std::uint8_t length)
 
 bool Network::contains(const Address &other) const
 {
-	return other.is_ipv4() == address.is_ipv4() && around(other, length).address == address;
+	if (other.is_ipv4() != address.is_ipv4())
+		return false;
+	if (other.is_ipv4())
+		return (other.to_ipv4() & ~(std::uint64_t{UINT32_MAX} >>
+					    std::min(length, other.bit_count()))) == address.to_ipv4();
+	return around(other, length).address == address;
 }
 
 bool Address::is_unspecified() const

@@ -27,14 +27,21 @@ Rcode read_edns(std::string_view record, Query &query)
 
 void spell(std::string_view question, std::string &name)
 {
+	const auto is_plain = [](char each) {
+		return each > ' ' && each <= '~' && each != '.' && each != '\\';
+	};
 	name.clear();
 	for (std::size_t at = 0, length = 0; question[at] != 0; at += length + 1) {
 		length = static_cast<std::uint8_t>(question[at]);
 		if (at != 0)
 			name += '.';
-		for (const char each : question.substr(at + 1, length))
-			if (const auto byte = static_cast<std::uint8_t>(each);
-			    byte > ' ' && byte <= '~' && byte != '.' && byte != '\\')
+		const std::string_view label = question.substr(at + 1, length);
+		if (std::ranges::all_of(label, is_plain)) {
+			name += label;
+			continue;
+		}
+		for (const char each : label)
+			if (const auto byte = static_cast<std::uint8_t>(each); is_plain(each))
 				name += each;
 			else
 				name += {'\\', static_cast<char>('0' + byte / 100),

@@ -45,9 +45,12 @@ public:
 		return {proxy_.counts(), faults_};
 	}
 
+	// The clock is read once for each batch of messages.
 	[[nodiscard]] Instant now() const override
 	{
-		return std::chrono::steady_clock::now();
+		if (!batch_time_)
+			batch_time_ = std::chrono::steady_clock::now();
+		return *batch_time_;
 	}
 	void reply(const Client &client, std::string_view message) override
 	{
@@ -89,6 +92,7 @@ private:
 	asio::io_context io_{1};
 	asio::steady_timer timer_{io_};
 	Instant timer_due_ = Instant::max();
+	mutable std::optional<Instant> batch_time_;
 	Proxy proxy_;
 	std::vector<Listener> listeners_;
 	Outlets sources_, channels_;
@@ -148,6 +152,7 @@ void Service::Loop::drop(Outlets &outlets, std::uint64_t name)
 
 void Service::Loop::settle()
 {
+	batch_time_.reset();
 	deps_.before_replies();
 	for (const auto &outlet : unflushed_)
 		outlet->flush();
