@@ -45,7 +45,7 @@ Result<> test(const Session &session)
 		return tl::unexpected(answer.error());
 	session.print(described(answer->json, session.style));
 	if (!answer->json["ok"].truth())
-		return fail(ErrorKind::unavailable, "the provider's authorization endpoint failed the test");
+		return fail(ErrorKind::unavailable, "the provider failed the test");
 	return {};
 }
 
@@ -91,7 +91,7 @@ std::vector<Command> sso_commands()
 		 .options = {id_argument, file_argument},
 		 .run = [](Session &session) { return send_file(session, "PUT", path_of(session)); }},
 		{.words = "sso provider test",
-		 .help = "Test the authorization endpoint; exit code 8 if it fails",
+		 .help = "Test that the provider is reachable; exit code 8 if it is not",
 		 .options = {id_argument},
 		 .run = [](Session &session) { return test(session); }},
 		{.words = "sso provider delete",

@@ -19,8 +19,6 @@ constexpr std::string_view no_threat_intel = "threat intelligence is not impleme
 constexpr std::array unimplemented{
 	Unimplemented{"/api/v1/settings/threat-intel", no_threat_intel},
 	Unimplemented{"/api/v1/threats/", no_threat_intel},
-	Unimplemented{"/api/v1/settings/sso/",
-		      "SSO login is not implemented: a provider is stored, but has no effect"},
 	Unimplemented{"/api/v1/integrations",
 		      "Kubernetes sources are not implemented: an integration is stored, but has no effect"},
 	Unimplemented{"/api/v1/settings/tls-intercept-ca",

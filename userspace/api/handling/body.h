@@ -48,11 +48,11 @@ public:
 	void required(std::string_view key, bool &into);
 	void required(std::string_view key, std::string &into, const Choices &choices);
 	void optional(std::string_view key, std::string &into, const Choices &choices);
-	// Reads a bool, an int64_t, a string or a vector of strings. The last two may be in a std::optional.
+	// Reads a bool, an int64_t, a string or a vector of strings. All but int64_t may be optional.
 	template <typename Target>
 	void optional(std::string_view key, Target &into)
 	{
-		if constexpr (std::is_same_v<Target, bool>)
+		if constexpr (std::is_same_v<Target, bool> || std::is_same_v<Target, std::optional<bool>>)
 			copy(&Body::flag_or_none, key, into);
 		else if constexpr (std::is_same_v<Target, std::int64_t>)
 			copy(&Body::integer_or_none, key, into);

@@ -14,7 +14,13 @@ namespace neuwerk::api {
 
 namespace {
 
+constexpr std::size_t download_limit_bytes = std::size_t{1} << 20;
+
 struct Cleanup {
+	void operator()(curl_slist *list) const
+	{
+		curl_slist_free_all(list);
+	}
 	void operator()(CURL *handle) const
 	{
 		curl_easy_cleanup(handle);
@@ -59,10 +65,26 @@ std::string_view scheme_of(std::string_view text)
 	return is_scheme ? text.substr(0, colon) : std::string_view();
 }
 
-// Nobody reads the body: its first bytes end the transfer.
-std::size_t refuse_body(char *, std::size_t, std::size_t, void *)
+struct Download {
+	std::size_t limit_bytes;
+	std::string body = {};
+};
+
+// Returning 0 ends the transfer.
+std::size_t append_body(char *bytes, std::size_t, std::size_t count, void *target)
 {
-	return 0;
+	Download &download = *static_cast<Download *>(target);
+	if (download.body.size() + count > download.limit_bytes)
+		return 0;
+	download.body.append(bytes, count);
+	return count;
+}
+
+void trust_only(CURL *handle, std::string ca_pem)
+{
+	curl_blob blob{ca_pem.data(), ca_pem.size(), CURL_BLOB_COPY};
+	curl_easy_setopt(handle, CURLOPT_CAINFO_BLOB, &blob);
+	curl_easy_setopt(handle, CURLOPT_CAPATH, nullptr);
 }
 
 } // namespace
@@ -97,26 +119,39 @@ bool is_safe_to_call(const Url &url)
 	return url.host == "localhost" || url.host == "::1" || (address && address->is_loopback());
 }
 
-Result<int> status_of_get(const std::string &url, long limit_ms)
+Result<OutboundResponse> fetch(const OutboundRequest &request)
 {
 	start_library();
 	const std::unique_ptr<CURL, Cleanup> handle(curl_easy_init());
 	if (!handle)
-		return fail(ErrorKind::unavailable, text("GET ", url, ": libcurl has no memory"));
+		return fail(ErrorKind::unavailable, "libcurl has no memory");
 	char reason[CURL_ERROR_SIZE] = "";
-	curl_easy_setopt(handle.get(), CURLOPT_URL, url.c_str());
+	curl_easy_setopt(handle.get(), CURLOPT_URL, request.url.c_str());
 	curl_easy_setopt(handle.get(), CURLOPT_PROTOCOLS_STR, "http,https");
-	curl_easy_setopt(handle.get(), CURLOPT_TIMEOUT_MS, limit_ms);
+	curl_easy_setopt(handle.get(), CURLOPT_TIMEOUT_MS, request.timeout_ms);
 	curl_easy_setopt(handle.get(), CURLOPT_NOSIGNAL, 1L); // we have threads
 	curl_easy_setopt(handle.get(), CURLOPT_NOPROXY, "localhost,127.0.0.1,::1");
 	curl_easy_setopt(handle.get(), CURLOPT_USERAGENT, "neuwerk");
-	curl_easy_setopt(handle.get(), CURLOPT_WRITEFUNCTION, refuse_body);
+	std::unique_ptr<curl_slist, Cleanup> headers;
+	for (const std::string &header : request.headers)
+		headers.reset(curl_slist_append(headers.release(), header.c_str()));
+	curl_easy_setopt(handle.get(), CURLOPT_HTTPHEADER, headers.get());
+	if (!request.form.empty())
+		curl_easy_setopt(handle.get(), CURLOPT_POSTFIELDS, request.form.c_str());
+	if (!request.ca_pem.empty())
+		trust_only(handle.get(), request.ca_pem);
+	Download download{request.wants_body ? download_limit_bytes : 0};
+	curl_easy_setopt(handle.get(), CURLOPT_WRITEFUNCTION, append_body);
+	curl_easy_setopt(handle.get(), CURLOPT_WRITEDATA, &download);
 	curl_easy_setopt(handle.get(), CURLOPT_ERRORBUFFER, reason);
 	const CURLcode code = curl_easy_perform(handle.get());
 	long status = 0;
 	curl_easy_getinfo(handle.get(), CURLINFO_RESPONSE_CODE, &status);
-	if (status != 0) // it answered, whatever became of the body
-		return static_cast<int>(status);
+	if (code == CURLE_OK || (status != 0 && !request.wants_body))
+		return OutboundResponse{static_cast<int>(status), std::move(download.body)};
+	if (code == CURLE_WRITE_ERROR)
+		return fail(ErrorKind::unavailable,
+			    text("the response exceeds ", download_limit_bytes, " bytes"));
 	return fail(ErrorKind::unavailable, *reason ? reason : curl_easy_strerror(code));
 }
 

@@ -5,6 +5,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace neuwerk::api {
 
@@ -19,8 +20,20 @@ struct Url {
 // https, or http to this machine itself: localhost, 127.0.0.0/8 or ::1.
 [[nodiscard]] bool is_safe_to_call(const Url &url);
 
-// GET without following redirects. The status of the answer, or unavailable with the transport's reason; the
-// body is thrown away.
-[[nodiscard]] Result<int> status_of_get(const std::string &url, long limit_ms);
+struct OutboundRequest {
+	std::string url;
+	long timeout_ms;
+	std::vector<std::string> headers = {}; // "Name: value"
+	std::string form = {};                 // the body of a POST; empty: the method is GET
+	std::string ca_pem = {};               // replaces the system's CAs
+	bool wants_body = true;
+};
+struct OutboundResponse {
+	int status;
+	std::string body;
+};
+
+// Follows no redirect. Fails with unavailable and the transport's reason.
+[[nodiscard]] Result<OutboundResponse> fetch(const OutboundRequest &request);
 
 } // namespace neuwerk::api

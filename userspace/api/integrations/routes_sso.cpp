@@ -1,8 +1,9 @@
-// Routes: SSO providers, spec/http-api §5.14 and §6: settings are stored, login has no engine yet.
+// Serves the routes that manage SSO providers.
 #include "api/integrations/integrations.h"
 
 #include "api/handling/handling.h"
-#include "api/integrations/sso_provider.h"
+#include "api/integrations/sso_endpoints.h"
+#include "api/integrations/sso_fields.h"
 #include "base/text.h"
 #include "base/timestamps.h"
 #include "records/records.h"
@@ -16,9 +17,6 @@ namespace json = boost::json;
 namespace {
 
 constexpr long provider_test_limit_ms = 5000;
-constexpr std::string_view cleared_cookie =
-	"neuwerk_sso=; Max-Age=0; HttpOnly; Secure; SameSite=Lax; Path=/api/v1/auth/sso/";
-constexpr std::string_view no_engine = "sso login has no engine in this version: log in with a token";
 
 Result<std::string> id_of(const Call &call)
 {
@@ -75,7 +73,7 @@ Result<SsoProvider> create(Services &services, const Call &call, state::Session 
 	return provider;
 }
 
-// A provider that does not exist is told before the body is looked at (spec/http-api §2.1).
+// A provider that does not exist is told before the body is looked at.
 Result<SsoProvider> update(Services &services, const Call &call, state::Session &session)
 {
 	const auto id = id_of(call);
@@ -110,91 +108,48 @@ Response remove(const Call &call, state::Session &session)
 	return written ? Response{.status = 204} : error_response(written.error());
 }
 
+// Many providers answer an authorization request without parameters with 400, so discovery replaces it.
+Result<std::string> probe(const SsoProvider &provider)
+{
+	const auto endpoints = discover_endpoints(provider);
+	if (!endpoints)
+		return tl::unexpected(endpoints.error());
+	if (uses_discovery(provider))
+		return get_from_provider(provider, endpoints->jwks).map([](const std::string &) {
+			return std::string("discovery and signing keys reachable; only a login checks the "
+					   "client id and secret");
+		});
+	const auto response = fetch({.url = endpoints->authorization,
+				     .timeout_ms = provider_test_limit_ms,
+				     .ca_pem = provider.ca_pem.value_or(""),
+				     .wants_body = false});
+	if (!response)
+		return fail(ErrorKind::unavailable, "provider request failed: " + response.error().what);
+	if (response->status < 200 || response->status >= 400)
+		return fail(ErrorKind::unavailable,
+			    text("authorization endpoint returned ", response->status));
+	return "provider authorization endpoint reachable";
+}
+
 Response test(Services &services, const Call &call)
 {
 	const auto provider = find(services, call);
 	if (!provider)
 		return error_response(provider.error());
-	const auto url = authorization_url_of(*provider);
-	if (!url)
-		return error_response(url.error());
-	const auto status = status_of_get(*url, provider_test_limit_ms);
-	const bool is_ok = status && *status >= 200 && *status < 400;
-	const std::string details = is_ok    ? "provider authorization endpoint reachable"
-				    : status ? text("authorization endpoint returned ", *status)
-					     : text("provider request failed: ", status.error().what);
-	return {.body = json::serialize(json::object{{"ok", is_ok}, {"details", details}})};
-}
-
-Response start_login(Services &services, const Call &call)
-{
-	const auto provider = find(services, call);
-	if (!provider)
-		return error_response(provider.error());
-	if (!provider->is_enabled)
-		return error_response(400, "sso provider is disabled");
-	return error_response(503, no_engine);
-}
-
-// No login was ever started here, so whatever comes back ends here too, and its cookie goes.
-Response finish_login(const Call &call)
-{
-	Response response;
-	const auto denied = call.query_value("error");
-	if (const auto id = id_of(call); !id)
-		response = error_response(id.error());
-	else if (denied)
-		response = error_response(401,
-					  trimmed(text("sso provider denied login: ", *denied, " ",
-						       call.query_value("error_description").value_or(""))));
-	else if (!call.query_value("code"))
-		response = error_response(400, "missing code");
-	else if (!call.query_value("state"))
-		response = error_response(400, "missing state");
-	else
-		response = error_response(503, no_engine);
-	response.headers.emplace_back("Set-Cookie", cleared_cookie);
-	return response;
-}
-
-void add_login_routes(Routes &routes, Services &services)
-{
-	routes.push_back(
-		{.method = Method::get,
-		 .path = "/api/v1/auth/sso/providers",
-		 .access = Access::open,
-		 .reads = Reads::no_body,
-		 .documentation = {.tag = "Auth",
-				   .summary = "List SSO login providers; always empty, log in with a token",
-				   .response = R"({"type":"array","items":)"
-					       R"({"$ref":"#/components/schemas/SsoChoice"}})"},
-		 // A button that ends in a 503 helps nobody.
-		 .handle = [](const Call &) { return Response{.body = "[]"}; }});
-	routes.push_back({.method = Method::get,
-			  .path = "/api/v1/auth/sso/{id}/start",
-			  .access = Access::open,
-			  .reads = Reads::no_body,
-			  .documentation = {.tag = "Auth",
-					    .summary = "Start an SSO login; not implemented, returns 503",
-					    .query = {"next"},
-					    .success = 302},
-			  .handle = [&services](const Call &call) { return start_login(services, call); }});
-	routes.push_back({.method = Method::get,
-			  .path = "/api/v1/auth/sso/{id}/callback",
-			  .access = Access::open,
-			  .reads = Reads::no_body,
-			  .documentation = {.tag = "Auth",
-					    .summary = "Complete an SSO login; not implemented, returns 503",
-					    .query = {"code", "state", "error", "error_description"},
-					    .success = 302},
-			  .handle = finish_login});
+	if (provider->kind == "generic-oidc" && !provider->issuer_url)
+		for (const auto &[key, member] : sso_urls)
+			if (key != "issuer_url" && !(*provider.*member))
+				return error_response(400, text(key, " is required"));
+	const auto details = probe(*provider);
+	return {.body = json::serialize(
+			json::object{{"ok", details.has_value()},
+				     {"details", details ? *details : details.error().what}})};
 }
 
 } // namespace
 
 void add_sso_routes(Routes &routes, Services &services)
 {
-	add_login_routes(routes, services);
 	constexpr std::string_view all = "/api/v1/settings/sso/providers";
 	constexpr std::string_view one = "/api/v1/settings/sso/providers/{id}";
 	const auto add = [&](Method method, std::string_view path, Reads reads,
@@ -231,8 +186,7 @@ void add_sso_routes(Routes &routes, Services &services)
 	add(Method::erase, one, Reads::no_body, {.summary = "Remove an SSO provider", .success = 204})
 		.change = remove;
 	add(Method::post, "/api/v1/settings/sso/providers/{id}/test", Reads::no_body,
-	    {.summary = "Check that the provider's authorization endpoint is reachable",
-	     .response = "#SsoProviderTest"})
+	    {.summary = "Check that the provider is reachable", .response = "#SsoProviderTest"})
 		.handle = [&services](const Call &call) { return test(services, call); };
 }
 

@@ -1,6 +1,7 @@
 // The fields of an SSO provider by their JSON names: one table for requests, records and answers.
 #pragma once
 
+#include "api/handling/handling.h"
 #include "api/integrations/sso_provider.h"
 
 #include <utility>
@@ -31,9 +32,13 @@ inline constexpr SsoField<std::vector<std::string>> sso_lists[] = {
 	{"readonly_groups", &SsoProvider::readonly_groups},
 	{"readonly_email_domains", &SsoProvider::readonly_email_domains},
 	{"allowed_email_domains", &SsoProvider::allowed_email_domains},
+	{"cluster_view_groups", &SsoProvider::cluster_view_groups},
 };
 
 inline constexpr std::string_view sso_kinds[] = {"google", "github", "generic-oidc"};
 inline constexpr std::string_view sso_roles[] = {"admin", "readonly"};
+
+// Reads the settings that requests and records have in common, and that older records lack.
+void read_login_options(Fields &fields, SsoProvider &provider);
 
 } // namespace neuwerk::api

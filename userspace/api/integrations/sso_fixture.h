@@ -48,7 +48,9 @@ inline const json::object default_provider = json::parse(R"({
 	"subject_claim": "sub", "email_claim": null, "groups_claim": null, "default_role": "readonly",
 	"admin_subjects": [], "admin_groups": [], "admin_email_domains": [],
 	"readonly_subjects": [], "readonly_groups": [], "readonly_email_domains": [],
-	"allowed_email_domains": [], "session_ttl_secs": 28800})")
+	"allowed_email_domains": [], "session_ttl_secs": 28800, "token_endpoint_auth_method": "auto",
+	"trust_unverified_email": false, "require_role_mapping": null, "logout_at_provider": false,
+	"ca_cert_pem": null, "cluster_view_groups": []})")
 						     .as_object();
 
 // Everything that a client can set.
@@ -60,7 +62,9 @@ inline const json::object full_provider = json::parse(R"({
 	"subject_claim": "oid", "email_claim": "mail", "groups_claim": "groups", "default_role": "admin",
 	"admin_subjects": ["a"], "admin_groups": ["Admins"], "admin_email_domains": ["Example.org"],
 	"readonly_subjects": ["r"], "readonly_groups": ["g", "h"], "readonly_email_domains": ["e"],
-	"allowed_email_domains": ["x", "y"], "session_ttl_secs": 2592000})")
+	"allowed_email_domains": ["x", "y"], "session_ttl_secs": 2592000, "logout_at_provider": true,
+	"token_endpoint_auth_method": "client_secret_basic", "trust_unverified_email": true,
+	"require_role_mapping": false})")
 						  .as_object();
 
 } // namespace neuwerk::api

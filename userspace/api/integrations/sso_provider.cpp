@@ -3,6 +3,7 @@
 
 #include "api/handling/handling.h"
 #include "api/integrations/sso_fields.h"
+#include "base/json_fields.h"
 #include "base/text.h"
 
 #include <algorithm>
@@ -38,6 +39,7 @@ void read_common(Fields &fields, SsoProvider &provider)
 	fields.optional("pkce_required", provider.pkce_required);
 	fields.optional("default_role", provider.default_role, {std::begin(sso_roles), std::end(sso_roles)});
 	fields.optional("session_ttl_secs", provider.session_ttl_s);
+	read_login_options(fields, provider);
 	for (const auto &[key, member] : sso_urls)
 		drop_blank(provider.*member);
 	for (const auto &[key, member] : sso_claims)
@@ -77,6 +79,9 @@ Result<> check_bounds(const SsoProvider &provider)
 		return refuse("session_ttl_secs must be >= 1");
 	if (provider.session_ttl_s > sso_session_ttl_max_s)
 		return refuse(text("session_ttl_secs must be <= ", sso_session_ttl_max_s));
+	if (provider.ca_pem && (!crypto::not_after(*provider.ca_pem) ||
+				provider.ca_pem->find("PRIVATE KEY") != std::string::npos))
+		return refuse("ca_cert_pem must contain PEM certificates and no private key");
 	for (const auto &[key, member] : sso_urls)
 		if (provider.*member)
 			if (const auto checked = check_url(key, *(provider.*member)); !checked)
@@ -134,6 +139,10 @@ Result<SsoProvider> patch_provider(SsoProvider provider, std::string_view body,
 	keep_if_blank("subject_claim", provider.subject_claim);
 	read_common(fields, provider);
 	replace_lists(fields, provider);
+	// Fields treats null as absent, but here null selects the default.
+	if (const auto sent = json_fields::object_of(body);
+	    sent && sent->contains("require_role_mapping") && sent->at("require_role_mapping").is_null())
+		provider.requires_role_mapping.reset();
 	if (const auto read = fields.result(); !read)
 		return tl::unexpected(read.error());
 	if (const auto checked = check_bounds(provider); !checked)
@@ -143,16 +152,15 @@ Result<SsoProvider> patch_provider(SsoProvider provider, std::string_view body,
 	return provider;
 }
 
-Result<std::string> authorization_url_of(const SsoProvider &provider)
+void read_login_options(Fields &fields, SsoProvider &provider)
 {
-	if (provider.kind == "generic-oidc")
-		for (const auto &[key, member] : sso_urls)
-			if (key != "issuer_url" && !(provider.*member))
-				return refuse(text(key, " is required"));
-	if (provider.authorization_url)
-		return std::string(trimmed(*provider.authorization_url));
-	return std::string(provider.kind == "github" ? "https://github.com/login/oauth/authorize"
-						     : "https://accounts.google.com/o/oauth2/v2/auth");
+	fields.optional("token_endpoint_auth_method", provider.token_auth_method,
+			{"auto", client_secret_basic, client_secret_post});
+	fields.optional("trust_unverified_email", provider.trusts_unverified_email);
+	fields.optional("require_role_mapping", provider.requires_role_mapping);
+	fields.optional("logout_at_provider", provider.logs_out_at_provider);
+	fields.optional("ca_cert_pem", provider.ca_pem);
+	drop_blank(provider.ca_pem);
 }
 
 } // namespace neuwerk::api

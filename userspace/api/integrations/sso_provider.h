@@ -1,4 +1,4 @@
-// An SSO provider: what the administration stores and what a login will need, spec/http-api §5.14.
+// Defines the stored settings of an SSO provider.
 //
 //   auth/sso/providers/item/<id>   the record; the client secret is sealed
 #pragma once
@@ -18,6 +18,8 @@ namespace neuwerk::api {
 // Creations at the same moment may exceed it by one each.
 inline constexpr std::size_t sso_provider_limit_count = 256;
 inline constexpr std::int64_t sso_session_ttl_max_s = 2'592'000; // 30 days
+inline constexpr std::string_view client_secret_basic = "client_secret_basic";
+inline constexpr std::string_view client_secret_post = "client_secret_post";
 
 // Texts are kept as the client sent them: Terraform compares. Blanks around them are for the login to skip.
 struct SsoProvider {
@@ -38,21 +40,22 @@ struct SsoProvider {
 	std::string default_role = "readonly"; // admin, readonly
 	std::vector<std::string> admin_subjects, admin_groups, admin_email_domains;
 	std::vector<std::string> readonly_subjects, readonly_groups, readonly_email_domains;
-	std::vector<std::string> allowed_email_domains;
+	std::vector<std::string> allowed_email_domains, cluster_view_groups;
 	std::int64_t session_ttl_s = 28'800;
+	std::string token_auth_method = "auto"; // or client_secret_basic, client_secret_post
+	bool trusts_unverified_email = false;
+	std::optional<bool> requires_role_mapping; // none: true where anyone can get an account
+	bool logs_out_at_provider = false;
+	std::optional<std::string> ca_pem;
 };
 
-// The body of POST; id and times are left empty. Errors in the order of the spec.
+// The body of POST; id and times are left empty.
 [[nodiscard]] Result<SsoProvider> read_new_provider(std::string_view body, const crypto::SealingKey &sealing);
 
 // The body of PUT, a patch: absent keys keep what stands, "" clears URLs and claims, blank required texts are
 // ignored, lists are replaced.
 [[nodiscard]] Result<SsoProvider> patch_provider(SsoProvider provider, std::string_view body,
 						 const crypto::SealingKey &sealing);
-
-// Where a login would send the browser. generic-oidc needs all three endpoints and fails with the first that
-// is missing, "authorization_url is required".
-[[nodiscard]] Result<std::string> authorization_url_of(const SsoProvider &provider);
 
 [[nodiscard]] std::string sso_provider_key(std::string_view id);
 // Fails with corrupt, naming `key`.

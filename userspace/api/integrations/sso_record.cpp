@@ -33,7 +33,14 @@ json::object common_part(const SsoProvider &provider)
 			    {"pkce_required", provider.pkce_required},
 			    {"subject_claim", provider.subject_claim},
 			    {"default_role", provider.default_role},
-			    {"session_ttl_secs", provider.session_ttl_s}};
+			    {"session_ttl_secs", provider.session_ttl_s},
+			    {"token_endpoint_auth_method", provider.token_auth_method},
+			    {"trust_unverified_email", provider.trusts_unverified_email},
+			    {"require_role_mapping", provider.requires_role_mapping
+							     ? json::value(*provider.requires_role_mapping)
+							     : json::value()},
+			    {"logout_at_provider", provider.logs_out_at_provider},
+			    {"ca_cert_pem", value_of(provider.ca_pem)}};
 	for (const auto &[key, member] : sso_urls)
 		object[key] = value_of(provider.*member);
 	for (const auto &[key, member] : sso_claims)
@@ -81,6 +88,7 @@ Result<SsoProvider> sso_provider_of(std::string_view key, std::string_view recor
 	fields.required("subject_claim", provider.subject_claim);
 	fields.required("default_role", provider.default_role, {std::begin(sso_roles), std::end(sso_roles)});
 	fields.optional("session_ttl_secs", provider.session_ttl_s);
+	read_login_options(fields, provider);
 	for (const auto &[name, member] : sso_urls)
 		fields.optional(name, provider.*member);
 	for (const auto &[name, member] : sso_claims)

@@ -127,7 +127,6 @@ TEST_CASE("providers are ordered by number, then by name in any case; the login 
 	for (const json::value &provider : list.as_array())
 		names += provider.at("name").as_string();
 	CHECK(names == "zAbC");
-	CHECK(bench.get("/api/v1/auth/sso/providers").body == "[]");
 }
 
 TEST_CASE("16 clients that create 5 providers each leave 80")
