@@ -218,7 +218,7 @@ class Nouns(ApiTest):
 
     def test_a_route_without_its_feature_says_so(self):
         for method, path, body in (("PUT", "settings/threat-intel", {"alert_threshold": "high"}), ("GET", "threats/feeds/status", None),
-                                   ("GET", "settings/sso/providers", None), ("GET", "integrations", None),
+                                   ("GET", "integrations", None),
                                    ("GET", "settings/tls-intercept-ca", None)):
             reply = self.admin.request(method, f"{V1}/{path}", body)
             self.assertEqual(reply.status, 200)
@@ -345,9 +345,7 @@ class Nouns(ApiTest):
         self.assertEqual((made["enabled"], made["pkce_required"], made["subject_claim"], made["default_role"],
                           made["session_ttl_secs"], made["email_claim"]), (True, True, "sub", "readonly", 28800, None))
         one = f"{PROVIDERS}/{made['id']}"
-        # Who is offered there must be able to log in: there is no engine for it.
-        self.assertEqual(self.open.get(f"{V1}/auth/sso/providers").json(), [])
-        self.assertEqual(self.open.get(f"{V1}/auth/sso/{made['id']}/start").status, 503)
+        self.assertIn(made["id"], [each["id"] for each in self.open.get(f"{V1}/auth/sso/providers").json()])
         url = " must be an absolute url: *"
         self.refused("POST", PROVIDERS, [
             ({**PROVIDER, "name": " "}, 400, "provider name is required"),

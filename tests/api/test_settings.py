@@ -82,13 +82,14 @@ class Settings(unittest.TestCase):
         self.assertTrue(answer["details"].startswith("provider request failed: "), answer)
         self.ok("DELETE", f"{PROVIDERS}/{made['id']}", status=204)
 
-    def test_an_sso_login_says_that_it_has_no_engine(self):
-        made = self.ok("POST", PROVIDERS, {"name": "p", "kind": "google", "client_id": "c", "client_secret": "s"})
+    def test_an_incomplete_sso_callback_is_refused(self):
+        made = self.ok("POST", PROVIDERS, {"name": "p", "kind": "google", "client_id": "c", "client_secret": "s",
+                                           "authorization_url": "http://127.0.0.1/auth", "token_url": "http://127.0.0.1/token"})
         sso = f"{V1}/auth/sso/{made['id']}"
         reply = self.open.get(f"{sso}/start?next=/audit")
-        self.assertEqual((reply.status, reply.headers["cache-control"]), (503, "no-store"))
-        self.assertIn("no engine", reply.error)
-        for query, status, message in (("code=1&state=2", 503, "no engine"), ("state=2", 400, "missing code"),
+        self.assertEqual((reply.status, reply.headers["cache-control"]), (302, "no-store"))
+        self.assertIn("code_challenge_method=S256", reply.headers["location"])
+        for query, status, message in (("code=1&state=2", 401, "missing sso state cookie"), ("state=2", 400, "missing code"),
                                        ("code=1", 400, "missing state"),
                                        ("error=access_denied", 401, "sso provider denied login: access_denied")):
             with self.subTest(query=query):

@@ -174,6 +174,7 @@ class DualStack(RoutesTest):
         self.expect_ready()
         eventually(lambda: self.pings(FAR6), "a ping")
         self.assertIn("unused: IPv6 only", self.appliance.ctl_run("status").stdout)
+        (self.appliance.directory / "no-login-link").touch()  # A link would be written to the host's /run.
         setup = self.appliance.gate.run(BINARIES / "neuwerkctl", "setup", "--inside", "inside", "--outside", "outside", "--yes",
                                         "--config", self.appliance.directory / "setup.yaml", check=True)
         self.assertIn("ipv6: true", setup.stdout)

@@ -11,6 +11,7 @@
 #include "daemon/recovery/joining.h"
 #include "daemon/recovery/offline.h"
 #include "dataplane/nic/plan.h"
+#include "login/link_login.h"
 
 #include <unistd.h>
 
@@ -53,6 +54,21 @@ int change_files(const std::string &config_path, const ClusterFlags &flags,
 				   lock.error().kind == ErrorKind::conflict ? exit_running : exit_failed);
 	const auto changed = change(files, *config);
 	return changed ? print(*changed) : refuse_with(changed.error(), exit_failed);
+}
+
+// The configuration is already written, so a failure here does not fail `setup`.
+std::string login_advice(Files &files, const std::string &config_path)
+{
+	if (files.read(directory_of(config_path) + "/no-login-link"))
+		return "";
+	const auto config = read_config(files, config_path, {}, config_sections());
+	const auto url = config.and_then([&](const Config &read) { return create_setup_link(files, read); });
+	if (!url)
+		return text("No login link: ", url.error().what, ". Run `neuwerkctl console` later.\n");
+	return text("When neuwerkd runs, this link logs in to the web console once, within ",
+		    link_lifetime_s / 60, " minutes:\n  ", *url, '\n',
+		    url->starts_with("https://127.") ? "Forward its port with `ssh -L`. " : "",
+		    "`neuwerkctl console` prints a new link.\n");
 }
 
 // Where others reach the join listener of this node.
@@ -111,7 +127,7 @@ int set_up_host(const std::string &config_path, const SetupWish &wish)
 	});
 	std::cout.flush();
 	if (done)
-		return exit_ok;
+		return print(login_advice(files, config_path));
 	return refuse_with(done.error(),
 			   done.error().kind == ErrorKind::invalid_argument ? exit_usage : exit_failed);
 }

@@ -20,19 +20,6 @@ constexpr std::pair<const char *, MetricType> threat_families[] = {
 	{"neuwerk_threat_cluster_snapshot_version", MetricType::gauge},
 };
 
-void add_sso_metrics(MetricsPage &page, const Tally::Snapshot &tally)
-{
-	std::uint64_t refused = 0;
-	for (const auto &[key, durations] : tally.requests)
-		if (const auto &[path, method, status] = key;
-		    path.starts_with("/api/v1/auth/sso/{id}/") && status == 503)
-			refused += durations.count;
-	page.family("http_auth_sso_total", MetricType::counter,
-		    "SSO logins that were refused because SSO is not implemented.");
-	page.add(static_cast<double>(refused),
-		 {{"outcome", "deny"}, {"reason", "unavailable"}, {"provider", "none"}});
-}
-
 } // namespace
 
 void add_request_metrics(MetricsPage &page, const Tally::Snapshot &tally)
@@ -56,7 +43,6 @@ void add_request_metrics(MetricsPage &page, const Tally::Snapshot &tally)
 	page.family("http_auth_total", MetricType::counter, "Authentication results of API requests.");
 	for (const auto &[key, count] : tally.auths)
 		page.add(static_cast<double>(count), {{"outcome", key.first}, {"reason", key.second}});
-	add_sso_metrics(page, tally);
 }
 
 // The names are the reference's, whose store was another one.

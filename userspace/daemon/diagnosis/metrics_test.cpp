@@ -187,7 +187,6 @@ TEST_CASE("records, audit and what this build lacks have their families, each an
 				 "neuwerk_threat_findings_active 0",
 				 "neuwerk_threat_cluster_snapshot_version 0"})
 		CHECK_MESSAGE(has(text, std::string(line) + "\n"), line);
-	CHECK(has(text, "# HELP http_auth_sso_total "));
 	for (const char *family : {"dp_packets_total", "dp_flow_opens_total", "http_requests_total"})
 		CHECK(count_of(text, std::string("# TYPE ") + family + " ") == 1);
 }
@@ -210,18 +209,13 @@ TEST_CASE("every family stands in the reference")
 		}
 }
 
-TEST_CASE("leases and refused SSO logins count, and a constant metric says that it is one")
+TEST_CASE("leases count, and a constant metric says that it is one")
 {
 	CHECK(has(metrics_text({}), "\ndhcp_lease_active 0\n"));
-	Tally tally;
-	tally.on_exchange({"GET", "/api/v1/auth/sso/{id}/start", 503, 0});
-	tally.on_exchange({"GET", "/api/v1/auth/sso/{id}/start", 404, 0});
-	tally.on_exchange({"GET", "/api/v1/stats", 503, 0});
-	const std::string page = metrics_text(
-		{.store = StoreNumbers{}, .tally = tally.snapshot(), .dhcp_lease_expiry_s = 1'800'000'001});
+	const std::string page =
+		metrics_text({.store = StoreNumbers{}, .dhcp_lease_expiry_s = 1'800'000'001});
 	CHECK(has(page, "\ndhcp_lease_active 1\n"));
 	CHECK(has(page, "\ndhcp_lease_expiry_epoch 1800000001\n"));
-	CHECK(has(page, "provider=\"none\"} 1\n"));
 	CHECK(count_of(page, " Always 0: ") ==
 	      count_of(page, "# HELP neuwerk_threat_") + count_of(page, "# HELP rocksdb_num_"));
 }

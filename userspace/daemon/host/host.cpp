@@ -184,4 +184,21 @@ Result<> remove_snat_address(const DataplaneConfig &config, const Facts &facts, 
 	return remove_host_address(outside.index, config.snat_address);
 }
 
+Result<Listeners> find_listeners(const Config &config)
+{
+	const std::string &interface = config.management_interface;
+	if (interface.empty())
+		return listeners_of(config, std::nullopt);
+	const auto facts = read_facts({interface});
+	if (!facts)
+		return tl::unexpected(facts.error());
+	if (facts->front().addresses.empty())
+		return fail(ErrorKind::unavailable,
+			    text("bootstrap.management_interface: ", interface,
+				 facts->front().index == 0
+					 ? " does not exist: see `ip link`"
+					 : " has no IPv4 address yet: check its DHCP lease"));
+	return listeners_of(config, facts->front().addresses.front().address);
+}
+
 } // namespace neuwerk::daemon

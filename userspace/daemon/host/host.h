@@ -18,6 +18,9 @@ namespace neuwerk::daemon {
 // Whether the state directory shows that some neuwerkd, maybe an earlier version, has served on this host.
 [[nodiscard]] bool has_served(const Config &config);
 
+// Uses the current address of the management interface. Fails with unavailable while it has none.
+[[nodiscard]] Result<Listeners> find_listeners(const Config &config);
+
 // In this network namespace: ip_forward 0, because a detached program must not leave a router behind that
 // translates nothing, and for the host's own connections a range of ports that SNAT never uses.
 [[nodiscard]] Result<> change_settings(HostBefore &before);

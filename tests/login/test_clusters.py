@@ -1,0 +1,65 @@
+"""Tests logins behind a round-robin load balancer, in each kind of cluster."""
+from mock_provider import MockProvider
+from user_agent import PROVIDERS, Daemon, UserAgent
+
+from appliance import eventually, main
+from cluster import Cluster
+from daemons import API_PORT, KEY, PATIENCE_S, SESSIONS, LanTest, await_whole, seeded
+from members import PORT, address_of
+
+
+class LoginClusters(LanTest):
+    def check_logins(self, nodes: list[Daemon]) -> str:
+        provider_id = self.enterContext(MockProvider(nodes[0])).add_to(nodes[0], default_role="admin")
+        agent = UserAgent(*nodes)
+        eventually(lambda: all(len(agent.request("/api/v1/auth/sso/providers").json()) == 1 for _ in nodes), "all list the provider", PATIENCE_S)
+        for first in range(len(nodes)):
+            agent = UserAgent(*nodes[first:], *nodes[:first], accept="text/html")
+            self.assertEqual(agent.log_in(provider_id, "next=/policy").headers["location"], "/policy")
+            self.assertEqual([agent.role() for _ in nodes], ["admin"] * len(nodes))
+        agent.log_out_keeping_cookie()
+        eventually(lambda: not any(agent.role() for _ in nodes), "the logout holds everywhere", PATIENCE_S)
+
+        agent, url = UserAgent(*nodes), nodes[2].ctl("console")["url"]
+        self.assertEqual([agent.open_link(url).status for _ in nodes], [200, 401, 401])
+        self.assertEqual([agent.role() for _ in nodes], ["admin"] * len(nodes))
+        return provider_id
+
+    def check_last_node_alone(self, nodes: list[Daemon], provider_id: str) -> None:
+        agent = UserAgent(nodes[0], nodes[2])
+        callback = agent.redirect(agent.start(provider_id))
+        nodes[0].daemon.kill()
+        nodes[1].daemon.kill()
+        agent.nodes = [nodes[2]]
+        self.assertEqual((agent.redirect(callback), agent.role()), ("/", "admin"))
+        self.assertEqual(agent.open_link(nodes[2].ctl("console")["url"]).status, 200)
+
+    def check_first_login_ends_all_banners(self, nodes: list[Daemon]) -> None:
+        self.assertEqual(UserAgent(nodes[1]).open_link(nodes[1].ctl("console", "--first-login")["url"]).status, 200)
+        eventually(lambda: "already logged in" in nodes[2].ctl_run("console", "--first-login").stderr, "the link ends", PATIENCE_S)
+
+    def test_raft(self) -> None:
+        cluster = Cluster("login", 3, lambda node: node.config.update(http={"bind": f"{node.address}:{API_PORT}"}))
+        nodes = self.nodes = self.enterContext(cluster).nodes
+        eventually(lambda: all(sum(each["connected"] and each["is_voter"] for each in node.info()["nodes"]) == 3 for node in nodes),
+                   "three voters", PATIENCE_S)
+        self.check_first_login_ends_all_banners(nodes)
+        self.check_last_node_alone(nodes, self.check_logins(nodes))
+
+    def test_leaderless_records(self) -> None:
+        peers = [f"{address_of(index)}:{PORT}" for index in range(3)]
+        nodes = self.start(*({"server": {"cluster": {"advertise_addr": peer, "key": KEY, "peers": peers}}} for peer in peers))
+        eventually(lambda: all(sum(each["current"] for each in node.info()["records"]["members"]) == 3 for node in nodes),
+                   "all have the same records", PATIENCE_S)
+        self.check_first_login_ends_all_banners(nodes)
+        self.check_last_node_alone(nodes, self.check_logins(nodes))
+
+    def test_session_store(self) -> None:
+        nodes = self.start(*[{"clusters": [seeded()], **SESSIONS}] * 3)
+        await_whole(nodes)
+        self.check_logins(nodes)
+        self.assertEqual(nodes[1].api("GET", PROVIDERS)[1], [])
+
+
+if __name__ == "__main__":
+    main()
