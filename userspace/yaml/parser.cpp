@@ -67,16 +67,16 @@ public:
 		return text("line ", line, ", column ", column);
 	}
 
+	[[nodiscard]] MaskedText::Position position(Mark mark) const
+	{
+		return masked_.position(mark.line, mark.column);
+	}
+
 private:
 	struct Open {
 		bool is_flow_mapping = false;
 		std::size_t node_count = 0;
 	};
-
-	[[nodiscard]] MaskedText::Position position(Mark mark) const
-	{
-		return masked_.position(mark.line, mark.column);
-	}
 
 	Result<> count_towards_limits()
 	{
@@ -186,6 +186,11 @@ Result<Event> Parser::next()
 std::string Parser::place(Mark mark) const
 {
 	return state_->place(mark);
+}
+
+std::size_t Parser::column(Mark mark) const
+{
+	return state_->position(mark).column;
 }
 
 bool is_null(std::string_view plain)

@@ -54,6 +54,7 @@ public:
 
 	// "line 3, column 14". Columns count bytes from 1.
 	[[nodiscard]] std::string place(Mark mark) const;
+	[[nodiscard]] std::size_t column(Mark mark) const; // as in place()
 
 private:
 	class State;
