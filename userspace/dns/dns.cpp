@@ -64,7 +64,8 @@ void Dns::follow_addresses()
 			on_denial_,
 			[this] { maintenance_->flush_updates(); },
 			context_.notify.take_sockets(),
-			[this](const std::vector<int> &sockets) { context_.notify.keep_sockets(sockets); }};
+			[this](const std::vector<int> &sockets) { context_.notify.keep_sockets(sockets); },
+			&tap_};
 	});
 	maintenance_->start();
 	context_.startup.pending.report(
@@ -105,7 +106,11 @@ Result<> Dns::swap_policy(const PolicySwap &swap, const std::function<Result<>()
 
 void Dns::on_denial(std::function<void(const names::Denial &)> handler)
 {
-	on_denial_ = std::move(handler);
+	on_denial_ = [earlier = std::move(on_denial_),
+		      added = std::move(handler)](const names::Denial &denial) {
+		earlier(denial);
+		added(denial);
+	};
 }
 
 void Dns::on_denied_packet(const Address &destination)

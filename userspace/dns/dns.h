@@ -32,8 +32,13 @@ public:
 	void on_denial(std::function<void(const names::Denial &)> handler);
 	// Resolves the expired names of this address again. Safe from every thread.
 	void on_denied_packet(const Address &destination);
+	[[nodiscard]] names::QueryTap &query_tap()
+	{
+		return tap_;
+	}
 
 	[[nodiscard]] bool is_on() const override;
+	[[nodiscard]] std::shared_ptr<const names::GrantPolicy> active_rules() const override;
 	[[nodiscard]] std::string name_of(const Address &address) const override;
 	[[nodiscard]] names::Counts counts() const override;
 	[[nodiscard]] Result<names::Probe> probe(const names::Question &question,
@@ -52,6 +57,7 @@ private:
 	const FabricNode &fabric_;
 	const DnsConfig &config_;
 	std::function<void(const names::Denial &)> on_denial_ = [](const names::Denial &) {};
+	names::QueryTap tap_;
 	std::optional<names::Grants> grants_; // from the phase `restore` on
 	GrantSharing sharing_;
 	DnsServer server_;

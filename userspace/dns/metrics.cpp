@@ -9,11 +9,6 @@ namespace neuwerk::daemon {
 
 namespace {
 
-constexpr const char *reason_names[] = {
-#define NW_DNS_REASON_NAME(name) #name,
-	NW_DNS_REASONS(NW_DNS_REASON_NAME)
-#undef NW_DNS_REASON_NAME
-};
 constexpr const char *mismatch_names[] = {"txid", "question", "parse"};
 
 void add_times(MetricsPage &page, const std::string &group, const names::Counts::Group &counts)
@@ -40,7 +35,7 @@ void add_queries(MetricsPage &page, const QueryFamilies &called, const names::Co
 			    each.queries.at(reason) != 0)
 				page.add(static_cast<double>(each.queries.at(reason)),
 					 {{"result", reason == 0 ? "allow" : "deny"},
-					  {"reason", reason_names[reason]},
+					  {"reason", names::reason_names[reason]},
 					  {"source_group", group}});
 	page.family(called.nxdomain, MetricType::counter, "Answers that a name does not exist.");
 	page.add(static_cast<double>(counts.nxdomain_policy), {{"source", "policy"}});

@@ -11,6 +11,11 @@ bool Dns::is_on() const
 	return !config_.proxy.upstreams.empty();
 }
 
+std::shared_ptr<const names::GrantPolicy> Dns::active_rules() const
+{
+	return grants_ ? grants_->policy() : nullptr;
+}
+
 names::Counts Dns::counts() const
 {
 	return server_.counts();
@@ -40,7 +45,7 @@ Result<names::Probe> Dns::probe(const names::Question &question, const Address &
 
 GrantList Dns::grants(const GrantFilter &filter) const
 {
-	const auto active = grants_ ? grants_->policy() : nullptr;
+	const auto active = active_rules();
 	if (!active)
 		return {};
 	std::vector<names::Grant> found = grants_->list(filter.address, filter.name);
@@ -61,7 +66,7 @@ GrantList Dns::grants(const GrantFilter &filter) const
 
 std::vector<names::Grant> Dns::expired_grants(const Address &address, const Address &client) const
 {
-	const auto active = grants_ ? grants_->policy() : nullptr;
+	const auto active = active_rules();
 	if (!active)
 		return {};
 	std::vector<names::Grant> found;

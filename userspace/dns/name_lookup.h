@@ -29,6 +29,8 @@ public:
 
 	// Returns whether dns.upstreams is set.
 	[[nodiscard]] virtual bool is_on() const = 0;
+	// Returns null before the first policy.
+	[[nodiscard]] virtual std::shared_ptr<const names::GrantPolicy> active_rules() const = 0;
 	// Returns the name that last resolved to this address, even if its grant has expired, or "".
 	[[nodiscard]] virtual std::string name_of(const Address &address) const = 0;
 	[[nodiscard]] virtual names::Counts counts() const = 0;

@@ -26,27 +26,30 @@ json::value value_or_null(const std::string &field)
 
 json::object object_of(const Finding &finding)
 {
-	return {{"finding_type", finding.type},
-		{"policy_id", value_or_null(finding.policy_id)},
-		{"source_group", finding.source_group},
-		{"hostname", value_of(finding.hostname)},
-		{"dst_ip", value_of(finding.dst_ip)},
-		{"dst_port", value_of(finding.dst_port)},
-		{"proto", value_of(finding.proto)},
-		{"fqdn", value_of(finding.fqdn)},
-		{"sni", value_of(finding.sni)},
-		{"icmp_type", value_of(finding.icmp_type)},
-		{"icmp_code", value_of(finding.icmp_code)},
-		{"query_type", value_of(finding.query_type)},
-		{"first_seen", finding.first_seen_s},
-		{"last_seen", finding.last_seen_s},
-		{"count", finding.count},
-		{"node_ids", json::value_from(finding.node_ids)},
-		{"rule", value_or_null(finding.rule)},
-		{"revision", finding.revision},
-		{"enforced_since", value_or_null(finding.enforced_since)},
-		{"sample_src_ips", json::value_from(finding.sample_src_ips)},
-		{"audited", finding.audited}};
+	json::object object{{"finding_type", finding.type},
+			    {"policy_id", value_or_null(finding.policy_id)},
+			    {"source_group", finding.source_group},
+			    {"hostname", value_of(finding.hostname)},
+			    {"dst_ip", value_of(finding.dst_ip)},
+			    {"dst_port", value_of(finding.dst_port)},
+			    {"proto", value_of(finding.proto)},
+			    {"fqdn", value_of(finding.fqdn)},
+			    {"sni", value_of(finding.sni)},
+			    {"icmp_type", value_of(finding.icmp_type)},
+			    {"icmp_code", value_of(finding.icmp_code)},
+			    {"query_type", value_of(finding.query_type)},
+			    {"first_seen", finding.first_seen_s},
+			    {"last_seen", finding.last_seen_s},
+			    {"count", finding.count},
+			    {"node_ids", json::value_from(finding.node_ids)},
+			    {"rule", value_or_null(finding.rule)},
+			    {"revision", finding.revision},
+			    {"enforced_since", value_or_null(finding.enforced_since)},
+			    {"sample_src_ips", json::value_from(finding.sample_src_ips)},
+			    {"audited", finding.audited}};
+	if (!finding.resolved_ip.empty())
+		object["resolved_ip"] = finding.resolved_ip;
+	return object;
 }
 
 std::optional<std::string> text_of(const json::object &object, const char *key)
@@ -87,7 +90,9 @@ Finding finding_of(const json::object &object)
 					  ? text_of(object, "enforced_since").value_or("")
 					  : "",
 		.sample_src_ips = json::value_to<std::vector<std::string>>(object.at("sample_src_ips")),
-		.audited = object.at("audited").as_bool()};
+		.audited = object.at("audited").as_bool(),
+		.resolved_ip =
+			object.contains("resolved_ip") ? text_of(object, "resolved_ip").value_or("") : ""};
 }
 
 std::string folded_or(const std::optional<std::string> &field, std::string_view otherwise)
@@ -133,6 +138,8 @@ std::string dedup_key(const Finding &finding)
 void merge(Finding &into, const Finding &from)
 {
 	into.count += from.count;
+	if (!from.resolved_ip.empty())
+		into.resolved_ip = from.resolved_ip;
 	into.first_seen_s = std::min(into.first_seen_s, from.first_seen_s);
 	if (from.last_seen_s >= into.last_seen_s) {
 		into.last_seen_s = from.last_seen_s;

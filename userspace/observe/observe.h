@@ -16,6 +16,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -39,6 +40,7 @@ struct Finding {
 	std::string enforced_since;              // by the node that denied last, RFC 3339; empty: not known
 	std::vector<std::string> sample_src_ips; // at most 8
 	bool audited;                            // allowed, although a rule in audit mode denies it
+	std::string resolved_ip = {};            // one address that an audited query received
 };
 
 // What makes two denials one finding: bytes of spec/http-api §5.8, which the web UI computes too.
@@ -114,6 +116,8 @@ public:
 		bool is_audited;
 	};
 	void on_name_denied(const NameDenial &denial);
+	// Tells which addresses a client has received. `query` need not be a denial.
+	void on_answer(const NameDenial &query, std::span<const Address> addresses);
 
 	// While this is off, no denial becomes a finding. Telemetry still counts.
 	void record_findings(bool is_on);

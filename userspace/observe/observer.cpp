@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "observe/audit_store.h"
+#include "observe/client_lookups.h"
 #include "observe/finding.h"
 #include "observe/wiretap.h"
 
@@ -55,6 +56,7 @@ struct Observer::State {
 	Options options;
 	std::string path;
 	Wiretap wiretap;
+	ClientLookups lookups;
 	std::mutex pending_mutex;
 	Pending pending;
 	Hits hits;
@@ -69,6 +71,8 @@ struct Observer::State {
 	[[nodiscard]] Finding finding_of(const v1::Event &event, std::uint64_t count,
 					 std::int64_t now_s) const;
 	void add(const Finding &finding);
+	[[nodiscard]] Finding finding_of(const NameDenial &denial) const;
+	void add_packets(const v1::Event &event, std::uint64_t count, std::int64_t now_s);
 	void hit(const std::string &group, std::uint64_t count, std::int64_t now_ms);
 
 	// With store_mutex held.
@@ -170,6 +174,33 @@ void Observer::State::add(const Finding &finding)
 		lost += finding.count;
 }
 
+// An audited connection gets a finding for each name for which its client may have opened it.
+void Observer::State::add_packets(const v1::Event &event, std::uint64_t count, std::int64_t now_s)
+{
+	Finding finding = finding_of(event, count, now_s);
+	if (event.kind() != "audited")
+		return add(finding);
+	const ClientLookups::Connection connection{
+		parse_address(event.source_address()).value_or(Address()),
+		parse_address(event.destination_address()).value_or(Address()),
+		*finding.proto << 16 | event.destination_port()};
+	lookups.watch(connection.client);
+	// A sample has the time of its packet. A count follows up to a second later, and takes the sample's
+	// name.
+	std::vector<std::string> names;
+	if (event.time_ns() != 0)
+		names = lookups.names_for(connection, Instant(std::chrono::nanoseconds(event.time_ns())));
+	else if (std::string name = lookups.likely_name_for(connection, std::chrono::steady_clock::now());
+		 !name.empty())
+		names.push_back(std::move(name));
+	if (names.empty())
+		add(finding);
+	for (std::string &name : names) {
+		finding.fqdn = std::move(name);
+		add(finding);
+	}
+}
+
 void Observer::State::hit(const std::string &group, std::uint64_t count, std::int64_t now_ms)
 {
 	const std::pair key{group, now_ms / hour_ms};
@@ -210,7 +241,7 @@ void Observer::on_event(const v1::Event &event, std::uint64_t count)
 		state_->add(state_->finding_of(event, 1, now_ms / 1000));
 	} else if (is_denial(event.kind())) {
 		// Only adds a source to a finding that on_denied counts, within the same second or so.
-		state_->add(state_->finding_of(event, 0, now_ms / 1000));
+		state_->add_packets(event, 0, now_ms / 1000);
 	}
 }
 
@@ -218,7 +249,7 @@ void Observer::on_denied(const v1::Event &last, std::uint64_t packet_count)
 {
 	const std::int64_t now_ms = state_->options.now_ms();
 	if (state_->records_findings)
-		state_->add(state_->finding_of(last, packet_count, now_ms / 1000));
+		state_->add_packets(last, packet_count, now_ms / 1000);
 	if (last.verdict() == "dropped_blocked") // No source group has decided on it.
 		return;
 	if (last.kind() == "denied" ||
@@ -226,11 +257,8 @@ void Observer::on_denied(const v1::Event &last, std::uint64_t packet_count)
 		state_->hit(last.group_name(), packet_count, now_ms);
 }
 
-void Observer::on_name_denied(const NameDenial &denial)
+Finding Observer::State::finding_of(const NameDenial &denial) const
 {
-	if (!state_->records_findings)
-		return;
-	const Options &options = state_->options;
 	Finding finding{.type = "dns_deny",
 			.source_group = std::string(denial.group),
 			.hostname = std::string(denial.name),
@@ -244,6 +272,29 @@ void Observer::on_name_denied(const NameDenial &denial)
 	if (options.policy_of)
 		std::tie(finding.revision, finding.policy_id, finding.enforced_since) =
 			options.policy_of(denial.generation);
+	return finding;
+}
+
+void Observer::on_name_denied(const NameDenial &denial)
+{
+	if (state_->records_findings)
+		state_->add(state_->finding_of(denial));
+}
+
+void Observer::on_answer(const NameDenial &query, std::span<const Address> addresses)
+{
+	if (!state_->records_findings || addresses.empty())
+		return;
+	if (query.is_audited)
+		state_->lookups.watch(query.client);
+	const Instant now = std::chrono::steady_clock::now(); // the clock of Event.time_ns
+	for (const Address &address : addresses)
+		state_->lookups.add(query.client, address, query.name, now);
+	if (!query.is_audited || addresses.front().is_ipv4() != query.client.is_ipv4())
+		return;
+	Finding finding = state_->finding_of(query);
+	finding.count = 0;
+	finding.resolved_ip = format_address(addresses.front());
 	state_->add(finding);
 }
 

@@ -27,6 +27,12 @@ std::string describe_verdict(const NameRules &rules, const NameVerdict &verdict)
 		    rules.rule_name(verdict.group, verdict.rule), "' of group '", group, '\'');
 }
 
+std::string rcode_name(std::size_t rcode)
+{
+	constexpr std::array rcodes{"NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED"};
+	return rcode < rcodes.size() ? rcodes[rcode] : text("RCODE", rcode);
+}
+
 bool Probe::is_allowed() const
 {
 	return verdict.is_allowed && reason != Reason::other_resolver && reason != Reason::protected_address;
@@ -78,7 +84,8 @@ private:
 	void deliver(Case &asked, const Answer &answer, std::uint32_t age_s, bool is_stale);
 	void deny(const Case &asked, Reason reason, std::string why);
 	void refuse(const Case &asked, Reason reason, Rcode rcode, const std::optional<ExtendedError> &error);
-	void send(const Case &asked, Reason reason);
+	void send(const Case &asked, Reason reason, std::span<const Address> addresses = {});
+	void show(QueryTap &tap, const Case &asked, Reason reason, std::span<const Address> addresses) const;
 	[[nodiscard]] Counts::Group &counts_of(model::GroupNumber group);
 	[[nodiscard]] Counts::Group &counts_of(const Forwarder::Waiter *waiter);
 
@@ -155,11 +162,9 @@ void Proxy::Core::probe(const Address &client, const Question &question, std::fu
 
 void Proxy::Core::end_probe(const Case &asked, Reason reason, const Answer &answer)
 {
-	constexpr std::array rcodes{"NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED"};
 	const auto rcode = static_cast<std::size_t>(answer.rcode);
 	probes_.extract(asked.client.source_id)
-		.mapped()({policy_, asked.verdict, reason,
-			   rcode < rcodes.size() ? rcodes[rcode] : text("RCODE", rcode),
+		.mapped()({policy_, asked.verdict, reason, rcode_name(rcode),
 			   answer.error ? answer.error->text : "", asked.origin, answer.addresses,
 			   answer.aliases});
 }
@@ -402,7 +407,7 @@ void Proxy::Core::deliver(Case &asked, const Answer &answer, std::uint32_t age_s
 			admission_.expect_targets(alias);
 	counts_.nxdomain_upstream += answer.rcode == Rcode::nxdomain;
 	write_answer(reply_, asked.query, answer, {age_s, is_stale, asked.client.is_stream});
-	send(asked, reason);
+	send(asked, reason, addresses);
 }
 
 void Proxy::Core::deny(const Case &asked, Reason reason, std::string why)
@@ -425,8 +430,26 @@ void Proxy::Core::refuse(const Case &asked, Reason reason, Rcode rcode,
 	send(asked, reason);
 }
 
-void Proxy::Core::send(const Case &asked, Reason reason)
+void Proxy::Core::show(QueryTap &tap, const Case &asked, Reason reason,
+		       std::span<const Address> addresses) const
 {
+	const NameRules &rules = policy_->rules;
+	const NameVerdict &by = asked.verdict;
+	if (by.is_by_name && tap.is_first_use(policy_->generation, by.group, by.rule))
+		tap.on_rule_used(rules.group_name(by.group), rules.rule_name(by.group, by.rule));
+	if (tap.is_watched.load(std::memory_order_relaxed))
+		tap.on_query({asked.client.endpoint.address, asked.query.name, asked.origin,
+			      rules.group_name(by.group), rules.rule_name(by.group, by.rule),
+			      reason_names[static_cast<std::size_t>(reason)], addresses, policy_->generation,
+			      asked.query.type, static_cast<std::uint8_t>(number_at(reply_, 2) & flag::rcode),
+			      Probe{.verdict = {by.is_allowed}, .reason = reason}.is_allowed(),
+			      by.is_allowed && by.denies});
+}
+
+void Proxy::Core::send(const Case &asked, Reason reason, std::span<const Address> addresses)
+{
+	if (deps.tap && policy_)
+		show(*deps.tap, asked, reason, addresses);
 	counts_of(asked.verdict.group).queries.at(static_cast<std::size_t>(reason))++;
 	deps.wire.reply(asked.client, reply_);
 }

@@ -7,6 +7,7 @@
 #pragma once
 
 #include "dns/proxy/grants.h"
+#include "dns/proxy/query_tap.h"
 #include "dns/proxy/settings.h"
 #include "dns/proxy/wire.h"
 
@@ -25,6 +26,12 @@ enum class Reason {
 	NW_DNS_REASONS(NW_DNS_REASON) count
 #undef NW_DNS_REASON
 };
+inline constexpr const char *reason_names[] = {
+#define NW_DNS_REASON_NAME(name) #name,
+	NW_DNS_REASONS(NW_DNS_REASON_NAME)
+#undef NW_DNS_REASON_NAME
+};
+[[nodiscard]] std::string rcode_name(std::size_t rcode); // "NXDOMAIN"
 
 struct Counts {
 	static constexpr std::size_t group_limit_count = 4096; // further ones count as "default"
@@ -78,6 +85,7 @@ public:
 		Grants &grants;
 		Wire &wire;
 		std::function<void(const Denial &)> on_denial;
+		QueryTap *tap = nullptr;
 	};
 	explicit Proxy(Dependencies deps);
 	~Proxy();

@@ -106,7 +106,7 @@ private:
 
 Service::Loop::Loop(Dependencies deps, Trust trust)
     : deps_(std::move(deps)), trust_(std::move(trust)),
-      proxy_({deps_.settings, deps_.grants, *this, deps_.on_denial}),
+      proxy_({deps_.settings, deps_.grants, *this, deps_.on_denial, deps_.tap}),
       faults_(deps_.settings.upstreams.size()), thread_([this] {
 	      pthread_setname_np(pthread_self(), "nw-dns");
 	      const auto work = asio::make_work_guard(io_);
