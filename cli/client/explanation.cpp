@@ -30,6 +30,8 @@ std::string question_words(const Json &question)
 std::string decided_by(const Json &answer)
 {
 	const std::string group = answer["group"].text();
+	if (!answer["block"].is_null())
+		return "by the block of " + answer["block"]["network"].text();
 	if (group.empty())
 		return "before policy evaluation";
 	const bool is_default_policy = group == "default";
@@ -76,6 +78,9 @@ std::string render_explanation(const Json &question, const Json &answer, const S
 	if (!answer["audit"].text().empty())
 		out += text("  an audit-mode rule would deny it: ", answer["audit"].text(), '\n');
 	out += text("  verdict     ", answer["verdict"].text(), " (", answer["why"].text(), ")\n");
+	if (const Json &block = answer["block"]; !block.is_null())
+		out += text("  block       set by ", block["by"].text(), ", until ", block["until"].text(),
+			    block["reason"].text().empty() ? "" : ": ", block["reason"].text(), '\n');
 	if (const Json &dns = answer["dns"]; !dns["response"].text().empty())
 		out += text("  DNS         ",
 			    dns[dns["address"].text().empty() ? "response" : "address"].text(), " (",

@@ -37,6 +37,7 @@ constexpr std::string_view explanation_schema = R"({"type": "object", "propertie
 "rule": {"type": "string"}, "mode": {"type": "string"}, "audit": {"type": "string"},
 "policy_allows": {"type": "boolean", "description": "without allowed: something else than the policy drops the packet, see why"},
 "dns": {"type": "object", "description": "for a hostname: the response, why, and the address that was evaluated"},
+"block": {"type": "object", "description": "the temporary block that drops the packet: network, since, until, by, reason"},
 "expired_grants": {"type": "array", "items": {"$ref": "#/components/schemas/DnsGrant"}},
 "ingress": {"type": "string"}, "egress": {"type": "string"}, "gateway": {"type": "string"},
 "external_address": {"type": "string", "description": "what the outside sees"}}})";
@@ -54,6 +55,7 @@ constexpr std::string_view difference_schema = R"({"type": "object", "properties
 "flows": {"type": ["object", "null"], "description": "of this node, today; null: unknown", "properties": {
 "active": {"type": "integer"}, "judged": {"type": "integer", "description": "at most 100000 of them, within a second"},
 "ending": {"type": "integer", "description": "of those judged"}}},
+"ending_flows": {"type": "array", "description": "up to 20 of the flows that would end", "items": {"type": "object"}},
 "examples": {"type": "array", "items": {"type": "object"}}}})";
 constexpr std::string_view tests_schema = R"({"type": "object", "properties": {"passed": {"type": "boolean"},
 "tests": {"type": "array", "items": {"type": "object", "properties": {"name": {"type": "string"},

@@ -3,6 +3,7 @@
 
 #include "base/address.h"
 #include "base/text.h"
+#include "base/timestamps.h"
 #include "hosts/syntax/entry.h"
 #include "dns/rules/connection.h"
 #include "model/verdicts.h"
@@ -84,6 +85,12 @@ boost::json::object answer_of(const NamedExplanation &named)
 	answer["gateway"] = named.way.gateway;
 	answer["external_address"] = named.way.external_address;
 	answer["grants"] = boost::json::array();
+	if (const auto &block = named.block)
+		answer["block"] = {{"network", block->subject},
+				   {"since", format_time(block->since_ms)},
+				   {"until", format_time(block->until_ms)},
+				   {"by", block->by},
+				   {"reason", block->reason}};
 	return answer;
 }
 

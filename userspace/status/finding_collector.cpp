@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "dataplane/events/events.h"
 #include "status/node_monitor.h"
+#include "status/traffic_recorder.h"
 #include "model/abi_address.h"
 
 #include <utility>
@@ -40,6 +41,8 @@ void FindingCollector::run()
 		const bool is_last = stopped_.wait_for(lock, period, [this] { return stopping_; });
 		lock.unlock();
 		round();
+		if (deps_.traffic)
+			deps_.traffic->tick(is_last);
 		lock.lock();
 		if (is_last)
 			return;
@@ -53,6 +56,8 @@ void FindingCollector::round()
 			v1::Event event = dataplane::event_of(denial);
 			name_event(event, deps_.generations);
 			deps_.observer.on_denied(event, packet_count);
+			if (deps_.traffic)
+				deps_.traffic->on_denied_packets(event, packet_count);
 			if (deps_.on_denied && denial.key.verdict != NW_VERDICT_dropped_blocked)
 				deps_.on_denied(model::from_abi(denial.key.destination));
 		});

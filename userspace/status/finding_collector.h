@@ -13,6 +13,8 @@
 
 namespace neuwerk::daemon {
 
+class TrafficRecorder;
+
 // It has its own thread, because its writes wait for the disk.
 class FindingCollector {
 public:
@@ -24,6 +26,7 @@ public:
 		Generations &generations;
 		PollerLink &poller;
 		std::function<void(const Address &destination)> on_denied = {};
+		TrafficRecorder *traffic = nullptr;
 	};
 	explicit FindingCollector(Dependencies deps);
 	~FindingCollector();

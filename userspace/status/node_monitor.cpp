@@ -176,6 +176,8 @@ Result<NamedExplanation> NodeMonitor::explain(const model::Packet &question, con
 	auto named = evaluate(question, host_ingress(question, grounds), assumed);
 	if (!named)
 		return named;
+	if (named->explanation.verdict == NW_VERDICT_dropped_blocked && deps_.block_of)
+		named->block = deps_.block_of(question);
 	auto way = way_in(question, grounds);
 	if (way && !way->stop && model::allows(named->explanation.verdict)) {
 		if (const auto poller = deps_.poller.status())
@@ -201,6 +203,15 @@ Result<NodeMonitor::Draft> NodeMonitor::compile(const std::string &document)
 	if (!compiled)
 		return tl::unexpected(compiled.error());
 	return Draft{std::move(*policy), std::move(*compiled)};
+}
+
+std::optional<policy::CompiledPolicy> NodeMonitor::active_tables(std::uint32_t generation)
+{
+	const auto read = [&]() -> Result<std::optional<policy::CompiledPolicy>> {
+		return deps_.enforcer.generation() == generation ? deps_.control.enforced_tables()
+								 : std::nullopt;
+	};
+	return deps_.loop.call(read).value_or(std::nullopt);
 }
 
 void NodeMonitor::on_event(const v1::Event &event, std::uint64_t count)

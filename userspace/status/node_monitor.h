@@ -8,6 +8,7 @@
 #include "daemon/control/policy_component.h"
 #include "daemon/diagnosis/event_hub.h"
 #include "daemon/host/packet_way.h"
+#include "fabric/node/restrictions.h"
 #include "status/readiness.h"
 #include "daemon/supervision/poller_client.h"
 
@@ -54,6 +55,7 @@ struct NamedExplanation {
 	std::uint64_t revision = 0; // of the policy that decided; 0: unknown, or from before the first write
 	bool is_unwritten = false;  // no policy was ever written: the built-in deny decided
 	PacketWay way = {};         // beyond its ingress only where the policy lets it pass
+	std::optional<Restriction> block = {}; // that drops the packet
 };
 
 class NodeMonitor {
@@ -77,6 +79,7 @@ public:
 		bool has_ports = true;
 		std::function<void(Checks &)> add_checks = [](Checks &) {}; // on the loop
 		std::function<std::string()> more_metrics = [] { return std::string(); };
+		std::function<std::optional<Restriction>(const model::Packet &)> block_of = {};
 	};
 	explicit NodeMonitor(Dependencies deps);
 
@@ -101,6 +104,8 @@ public:
 		const std::uint32_t generation = deps_.enforcer.generation();
 		return {generation, deps_.generations.find(generation)};
 	}
+	// Returns nullopt if another generation is active.
+	[[nodiscard]] std::optional<policy::CompiledPolicy> active_tables(std::uint32_t generation);
 	// Describes the startup tasks that are being retried. It does not wait for the loop.
 	[[nodiscard]] std::string pending_tasks() const
 	{

@@ -6,6 +6,7 @@
 #include "daemon/diagnosis/event_streams.h"
 #include "model/verdicts.h"
 #include "proto/message_json.h"
+#include "status/flow_names.h"
 
 #include "neuwerk/v1/control.pb.h"
 
@@ -208,8 +209,15 @@ Result<std::string> NodeReports::flows(const api::FlowFilter &filter)
 		if (!question)
 			return tl::unexpected(question.error());
 		std::string out = "[";
+		const FlowNames flow_names(deps_.node, deps_.dns);
 		const auto listed = deps_.node.poller().list_flows(*question, [&](const v1::Flow &flow) {
 			out += text(out.size() > 1 ? "," : "", v1::to_json(flow));
+			const FlowNames::Names found = flow_names.of(flow);
+			out.back() = ','; // The names join the same object.
+			out.append(json::serialize(json::object{{"hostname", found.hostname},
+								{"group_name", found.group},
+								{"rule_name", found.rule}}),
+				   1);
 			return true;
 		});
 		if (listed)

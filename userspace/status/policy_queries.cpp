@@ -36,7 +36,11 @@ Result<std::string> NodePolicyQueries::diff_policies(const std::string &from, co
 			       : names::walk(compiled, &compiled == &now->compiled ? new_names : old_names,
 					     packet, name);
 	};
-	const auto flows = count_ending_flows(node_.poller(), clock_, then->compiled, now->compiled, walk);
+	auto flows = count_ending_flows(node_.poller(), clock_, then->compiled, now->compiled, walk);
+	if (flows && dns_)
+		for (auto &[packet, hostname] : flows->examples)
+			if (hostname.empty())
+				hostname = dns_->name_of(packet.destination);
 	return difference_report({then->policy, then->compiled, old_names},
 				 {now->policy, now->compiled, new_names}, nothing->compiled, flows);
 }

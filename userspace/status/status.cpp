@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "base/timestamps.h"
+#include "blocklist/blocklist.h"
 #include "component/metrics_page.h"
 #include "component/registry.h"
 #include "daemon/diagnosis/metrics.h"
@@ -46,17 +47,20 @@ v1::Event event_of_query(const names::Denial &denial, std::int64_t now_ms)
 
 } // namespace
 
-Status::Status(Context &context, PolicyComponent &policy, ClusterNode &cluster, FabricNode &fabric, Dns &dns)
-    : context_(context), policy_(policy), cluster_(cluster), fabric_(fabric), dns_(dns),
+Status::Status(Context &context, PolicyComponent &policy, ClusterNode &cluster, FabricNode &fabric,
+	       LeaderlessNode &leaderless, Blocklist &blocklist, Dns &dns)
+    : context_(context), policy_(policy), cluster_(cluster), fabric_(fabric), leaderless_(leaderless),
+      blocklist_(blocklist), dns_(dns),
       poller_(std::make_unique<PollerClient>(poller_socket_of(context.config))),
       monitor_(monitor_dependencies()),
       reports_(
 	      {monitor_, observer_, context.clock,
 	       [this] { return support_archive(context_, cluster_, observer_->finding_count().value_or(0)); },
 	       &dns, [&context] { return data_port_lease_expiry_s(context.config); }}),
-      queries_(monitor_, context.clock, &dns)
+      queries_(monitor_, context.clock, &dns), traffic_(context, monitor_, dns, dns.query_tap())
 {
 	dns.on_denial(std::bind_front(&Status::on_denied_query, this));
+	dns.query_tap().on_query = std::bind_front(&Status::on_answered_query, this);
 }
 
 Status::~Status()
@@ -87,7 +91,8 @@ NodeMonitor::Dependencies Status::monitor_dependencies()
 		.has_ports = !context_.config.dataplane.ports.empty(),
 		.add_checks =
 			[this](Checks &checks) { context_.registry.each(&Component::add_checks, checks); },
-		.more_metrics = component_metrics};
+		.more_metrics = component_metrics,
+		.block_of = std::bind_front(&Status::block_of, this)};
 }
 
 Result<> Status::start(Phase phase)
@@ -102,6 +107,7 @@ Result<> Status::start(Phase phase)
 	};
 	if (!context_.config.dataplane.ports.empty())
 		poller_->watch(wanted_events, std::bind_front(&Status::on_event, this));
+	traffic_.start();
 	collector_->start();
 	return {};
 }
@@ -120,9 +126,9 @@ void Status::open_findings()
 					     .name_of = std::bind_front(&Dns::name_of, &dns_)});
 	cluster_.follow_setting(records::key::performance_mode,
 				[this](const auto &value) { observer_->record_findings(value != "0"); });
-	collector_.emplace(FindingCollector::Dependencies{*observer_, context_.enforcer,
-							  policy_.generations(), *poller_,
-							  std::bind_front(&Dns::on_denied_packet, &dns_)});
+	collector_.emplace(
+		FindingCollector::Dependencies{*observer_, context_.enforcer, policy_.generations(), *poller_,
+					       std::bind_front(&Dns::on_denied_packet, &dns_), &traffic_});
 }
 
 void Status::drain()
@@ -139,7 +145,8 @@ void Status::stop()
 void Status::add_routes(api::Routes &routes, api::Services &services)
 {
 	api::add_status_routes(routes, services, reports_);
-	api::add_cluster_info_routes(routes, services, fabric_.has_any() ? &fabric_ : nullptr);
+	add_traffic_routes(routes, other_members(services), traffic_);
+	api::add_cluster_info_routes(routes, services, fabric_.has_any() ? &fabric_ : nullptr, &leaderless_);
 }
 
 void Status::add_support_files(std::vector<SupportFile> &files)
@@ -161,6 +168,7 @@ void Status::on_event(v1::Event event, std::uint64_t count)
 	name_event(event, policy_.generations());
 	monitor_.on_event(event, count);
 	tally_.on_event(event, count);
+	traffic_.on_event(event, count);
 	observer_->on_event(event, count);
 	if (events_.is_read())
 		event.set_hostname(
@@ -170,11 +178,53 @@ void Status::on_event(v1::Event event, std::uint64_t count)
 
 void Status::on_denied_query(const names::Denial &denial)
 {
+	traffic_.on_denied_query(denial);
 	if (context_.startup.is_serving)
 		observer_->on_name_denied({denial.name, denial.group, denial.rule, denial.client, denial.type,
 					   denial.generation, denial.is_audited});
 	if (events_.is_read())
 		events_.publish(event_of_query(denial, context_.now_ms()));
+}
+
+void Status::on_answered_query(const names::AnsweredQuery &query)
+{
+	traffic_.queries.add(query, context_.now_ms());
+	if (context_.startup.is_serving)
+		observer_->on_answer({query.origin.empty() ? query.name : query.origin, query.group,
+				      query.rule, query.client, query.type, query.generation,
+				      query.is_audited},
+				     query.addresses);
+}
+
+OtherMembers Status::other_members(api::Services &services) const
+{
+	return {services, fabric_, context_.config.gossip.records_fabric};
+}
+
+std::optional<Restriction> Status::block_of(const model::Packet &packet) const
+{
+	const auto is_exempt = [&](const Address &address) {
+		return std::ranges::any_of(blocklist_.exemptions(), [&](const Exemption &each) {
+			return each.network.contains(address);
+		});
+	};
+	std::optional<Restriction> narrowest;
+	std::uint8_t length = 0;
+	for (const Restriction &block : blocklist_.active_blocks()) {
+		const Network network = parse_network(block.subject).value();
+		for (const Address &address : {packet.source, packet.destination})
+			if (network.length > length && network.contains(address) && !is_exempt(address)) {
+				narrowest = block;
+				length = network.length;
+			}
+	}
+	return narrowest;
+}
+
+void Status::add_metrics(MetricsPage &page) const
+{
+	if (context_.startup.is_serving)
+		traffic_.add_metrics(page);
 }
 
 void Status::add_numbers(Numbers &numbers) const

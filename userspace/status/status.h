@@ -6,27 +6,36 @@
 #include "status/finding_collector.h"
 #include "status/node_reports.h"
 #include "status/policy_queries.h"
+#include "status/traffic_routes.h"
 
 namespace neuwerk::daemon {
 
+class Blocklist;
 class Dns;
 class FabricNode;
+class LeaderlessNode;
 
 class Status final : public Component {
 public:
-	using Dependencies = Needs<PolicyComponent, ClusterNode, FabricNode, Dns>;
-	Status(Context &context, PolicyComponent &policy, ClusterNode &cluster, FabricNode &fabric, Dns &dns);
+	using Dependencies = Needs<PolicyComponent, ClusterNode, FabricNode, LeaderlessNode, Blocklist, Dns>;
+	Status(Context &context, PolicyComponent &policy, ClusterNode &cluster, FabricNode &fabric,
+	       LeaderlessNode &leaderless, Blocklist &blocklist, Dns &dns);
 	~Status() override;
 
 	Result<> start(Phase phase) override;
 	void drain() override;
 	void stop() override;
 	void add_routes(api::Routes &routes, api::Services &services) override;
+	void add_metrics(MetricsPage &page) const override;
 	void add_support_files(std::vector<SupportFile> &files) override;
 
 	[[nodiscard]] NodeMonitor &monitor()
 	{
 		return monitor_;
+	}
+	[[nodiscard]] api::Reports &reports()
+	{
+		return reports_;
 	}
 	[[nodiscard]] Tally &tally()
 	{
@@ -36,12 +45,24 @@ public:
 	{
 		return queries_;
 	}
+	[[nodiscard]] TrafficRecorder &traffic()
+	{
+		return traffic_;
+	}
+	[[nodiscard]] observe::Observer *observer() // null before the phase `records`
+	{
+		return observer_.get();
+	}
+	[[nodiscard]] OtherMembers other_members(api::Services &services) const;
+	// Returns the narrowest temporary block that covers an address of the packet.
+	[[nodiscard]] std::optional<Restriction> block_of(const model::Packet &packet) const;
 
 private:
 	[[nodiscard]] NodeMonitor::Dependencies monitor_dependencies();
 	void open_findings();
 	void on_event(v1::Event event, std::uint64_t count);
 	void on_denied_query(const names::Denial &denial);
+	void on_answered_query(const names::AnsweredQuery &query);
 	void add_numbers(Numbers &numbers) const;
 	[[nodiscard]] StorageHealth storage_health() const;
 
@@ -49,6 +70,8 @@ private:
 	PolicyComponent &policy_;
 	ClusterNode &cluster_;
 	FabricNode &fabric_;
+	LeaderlessNode &leaderless_;
+	Blocklist &blocklist_;
 	Dns &dns_;
 	EventHub events_;
 	Tally tally_;
@@ -57,6 +80,7 @@ private:
 	NodeMonitor monitor_;
 	NodeReports reports_;
 	NodePolicyQueries queries_;
+	TrafficRecorder traffic_;
 	std::optional<FindingCollector> collector_;
 };
 

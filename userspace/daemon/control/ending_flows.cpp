@@ -11,9 +11,7 @@
 
 namespace neuwerk::daemon {
 
-namespace {
-
-std::optional<model::Packet> query_of(const v1::Flow &flow)
+std::optional<model::Packet> first_packet_of(const v1::Flow &flow)
 {
 	const auto inside = parse_address(flow.inside_address());
 	const auto remote = parse_address(flow.remote_address());
@@ -28,8 +26,6 @@ std::optional<model::Packet> query_of(const v1::Flow &flow)
 			     .icmp_type = nw_echo_request(*protocol), // what begins a flow of ICMP
 			     .icmp_code = 0};
 }
-
-} // namespace
 
 Result<EndingFlows> count_ending_flows(PollerLink &poller, const Clock &clock,
 				       const policy::CompiledPolicy &from, const policy::CompiledPolicy &to,
@@ -48,10 +44,12 @@ Result<EndingFlows> count_ending_flows(PollerLink &poller, const Clock &clock,
 	v1::ListFlowsRequest question;
 	question.set_limit(judged_flow_limit_count);
 	const auto listed = poller.list_flows(question, [&](const v1::Flow &flow) {
-		if (const auto query = query_of(flow)) {
+		if (const auto query = first_packet_of(flow)) {
 			count.judged++;
-			count.ending += passes(from, *query, flow.server_name()) &&
-					!passes(to, *query, flow.server_name());
+			const bool ends = passes(from, *query, flow.server_name()) &&
+					  !passes(to, *query, flow.server_name());
+			if (ends && count.ending++ < ending_example_limit_count)
+				count.examples.emplace_back(*query, flow.server_name());
 		}
 		return clock.now() < end;
 	});

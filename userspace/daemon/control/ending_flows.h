@@ -10,6 +10,7 @@
 namespace neuwerk::daemon {
 
 inline constexpr std::uint32_t judged_flow_limit_count = 100'000;
+inline constexpr std::size_t ending_example_limit_count = 20;
 inline constexpr Duration judging_patience = std::chrono::seconds(1);
 
 // `judged` are fewer than `active` when there are too many for the limits above; the table is in the order of
@@ -18,10 +19,13 @@ inline constexpr Duration judging_patience = std::chrono::seconds(1);
 using WalkFlow = std::function<nw_decision(const policy::CompiledPolicy &, const model::Packet &,
 					   const std::string &server_name)>;
 
+[[nodiscard]] std::optional<model::Packet> first_packet_of(const v1::Flow &flow);
+
 struct EndingFlows {
 	std::uint64_t active = 0;
 	std::uint64_t judged = 0;
 	std::uint64_t ending = 0; // `from` lets them pass, `to` does not
+	std::vector<std::pair<model::Packet, std::string>> examples = {}; // ending flows, with hostnames
 };
 // Fails with unavailable when no poller answers.
 [[nodiscard]] Result<EndingFlows> count_ending_flows(PollerLink &poller, const Clock &clock,

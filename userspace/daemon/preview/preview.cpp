@@ -157,6 +157,14 @@ std::vector<names::NamedExample> with_names(const policy::Disagreement &packets,
 	return examples;
 }
 
+json::array examples_of(const EndingFlows &flows)
+{
+	json::array out;
+	for (const auto &[packet, hostname] : flows.examples)
+		out.emplace_back(object_of(packet)).as_object()["hostname"] = hostname;
+	return out;
+}
+
 json::value value_of(const Result<EndingFlows> &flows)
 {
 	if (!flows)
@@ -191,6 +199,7 @@ std::string difference_report(const names::PolicyView &from, const names::Policy
 		{"closes", static_cast<std::ptrdiff_t>(examples.size()) - opening},
 		{"closes_everything", lets_nothing_pass(to) && !lets_nothing_pass(from)},
 		{"flows", value_of(flows)},
+		{"ending_flows", examples_of(flows.value_or(EndingFlows()))},
 		{"examples", examples_of(from, to, shown)},
 	});
 }

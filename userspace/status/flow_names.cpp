@@ -1,0 +1,33 @@
+// Evaluates the first packet of a flow again, because the flow table does not store its rule.
+#include "status/flow_names.h"
+
+#include "daemon/control/ending_flows.h"
+#include "dns/rules/connection.h"
+
+namespace neuwerk::daemon {
+
+FlowNames::FlowNames(NodeMonitor &node, const NameLookup *dns)
+    : dns_(dns), name_rules_(dns ? dns->active_rules() : nullptr)
+{
+	tables_ = node.active_tables(name_rules_ ? name_rules_->generation : node.active_policy().first);
+}
+
+FlowNames::Names FlowNames::of(const v1::Flow &flow) const
+{
+	const auto packet = first_packet_of(flow);
+	Names found{flow.server_name().empty() && dns_ && packet ? dns_->name_of(packet->destination)
+								 : flow.server_name()};
+	if (!packet || !tables_)
+		return found;
+	const nw_decision decision =
+		found.hostname.empty() || !name_rules_
+			? policy::walk(*tables_, *packet)
+			: names::walk(*tables_, name_rules_->rules, *packet, found.hostname);
+	if (decision.verdict == NW_VERDICT_forwarded_in_xdp) {
+		found.group = tables_->group_name(model::Decider::of(decision));
+		found.rule = tables_->rule_name(model::Decider::of(decision));
+	}
+	return found;
+}
+
+} // namespace neuwerk::daemon
