@@ -8,11 +8,11 @@ namespace neuwerk::cli {
 // For each NAME, one file defines NAME_commands(). --help shows them in this order.
 // clang-format off
 #define NW_COMMAND_GROUPS(X) \
-	X(status) X(policy) X(policy_rule) X(policy_review) X(explain) X(dns) X(flow) X(counters) \
+	X(status) X(policy) X(policy_rule) X(policy_suggest) X(policy_review) X(explain) X(dns) X(flow) X(counters) \
 	X(events) X(audit) X(auth) X(service_account) X(settings) X(integration) X(sso) X(cluster) \
-	X(cluster_info) X(cluster_token) X(backup) X(cluster_ca) X(nodes) X(config_push) X(setup) \
+	X(cluster_info) X(leaderless) X(cluster_token) X(backup) X(cluster_ca) X(nodes) X(config_push) X(setup) \
 	X(neuwerkd) X(take_over) X(sysdump) X(fabric) X(block) X(cache) X(secret) X(context) \
-	X(completion)
+	X(console) X(completion)
 // clang-format on
 #define NW_DECLARE_COMMANDS(name) std::vector<Command> name##_commands();
 NW_COMMAND_GROUPS(NW_DECLARE_COMMANDS)
@@ -45,7 +45,7 @@ const std::vector<Noun> &all_nouns()
 		{"settings", "Show and change runtime settings"},
 		{"settings set", "Change a setting"},
 		{"integration", "Store Kubernetes integrations (not usable in policies yet)"},
-		{"sso", "Store single sign-on settings (SSO login is not implemented)"},
+		{"sso", "Configure single sign-on for the web console"},
 		{"sso provider", "Manage identity providers"},
 		{"cluster", "Manage the cluster and backups"},
 		{"cluster members", "List and remove cluster members"},
@@ -94,6 +94,7 @@ const std::vector<Option> &global_options()
 		 .value = "PATH",
 		 .help = "Connect to the local neuwerkd through this Unix socket",
 		 .is_file = true},
+		{.name = "--wait", .help = "In a leaderless cluster, fail unless every member has the write"},
 		{.name = "--debug", .help = "Print request and response headers to stderr"},
 	};
 	return options;

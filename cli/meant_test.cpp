@@ -76,7 +76,7 @@ TEST_CASE("a line in another order, with other words or typing errors names the 
 
 TEST_CASE("what resembles several commands, or none, gets the list and no guess")
 {
-	for (const char *typed : {"bogus", "list", "burn policy", "policy lst", "policy", "status now"}) {
+	for (const char *typed : {"bogus", "list", "burn policy", "policy bogus", "policy", "status now"}) {
 		CAPTURE(typed);
 		TestWorld ctl;
 		CHECK(ctl(split(typed)) == exit_usage);

@@ -29,6 +29,7 @@ std::map<Placement, std::vector<std::string_view>> expected_places()
 		// clang-format off
 		{leader, {
 			"PUT /api/v1/secrets/{name}", "DELETE /api/v1/secrets/{name}", "POST /api/v1/config",
+			"POST /api/v1/config/adopt", "POST /api/v1/config/promote", "DELETE /api/v1/nodes/{name}",
 			"POST /api/v1/config/rollback", "POST /api/v1/config/overrule", "PUT /api/v1/nodes/{name}/drained",
 			"DELETE /api/v1/nodes/{name}/drained", "PUT /api/v1/nodes/{name}/revoked", "DELETE /api/v1/nodes/{name}/revoked",
 			"GET /api/v1/audit/findings", "GET /api/v1/cluster/members", "GET /api/v1/policies/by-name/{name}",
@@ -59,13 +60,19 @@ std::map<Placement, std::vector<std::string_view>> expected_places()
 			"GET /api/v1/settings/sso/providers", "GET /api/v1/settings/sso/providers/{id}",
 			"GET /api/v1/threats/feeds/status", "GET /api/v1/threats/silences", "GET /api/v1/secrets"}},
 		{here, {
+			"GET /api/v1/traffic/history", "GET /api/v1/traffic/denied", "GET /api/v1/dns/queries", "GET /api/v1/policy/rules",
+			"GET /api/v1/policy/rule-hits/local", "GET /api/v1/policy/suggestions", "POST /api/v1/policy/lint", "POST /api/v1/policy/propose",
+			"GET /api/v1/cluster/records", "POST /api/v1/cluster/merge", "POST /api/v1/cluster/acknowledge",
+			"DELETE /api/v1/cluster/records/members/{name}",
 			"GET /api/v1/fabrics", "POST /api/v1/fabrics/{name}/keys/{verb}", "POST /api/v1/events", "GET /api/v1/events/stream",
 			"GET /api/v1/blocks", "GET /api/v1/caches/{name}/{key}", "PUT /api/v1/caches/{name}/{key}",
 			"DELETE /api/v1/caches/{name}/{key}", "GET /cluster", "GET /api/v1/cluster/fleet",
 			"GET /cluster/nodes", "GET /cluster/status", "POST /reload", "GET /api/v1/config", "GET /api/v1/config/hash",
 			"GET /health", "GET /ready", "GET /ready/dataplane", "GET /api/v1/audit/findings/local",
 			"GET /api/v1/auth/sso/providers", "GET /api/v1/auth/sso/{id}/callback", "GET /api/v1/auth/sso/{id}/start",
+			"GET /api/v1/auth/sso/{id}/logout", "POST /api/v1/auth/link-login", "POST /api/v1/local/login-links",
 			"GET /api/v1/auth/whoami", "POST /api/v1/auth/logout", "POST /api/v1/auth/token-login",
+			"GET /api/v1/cluster/labels",
 			"GET /api/v1/cluster/info", "GET /api/v1/cluster/info/stream", "POST /api/v1/cluster/backup",
 			"POST /api/v1/cluster/administer/cert-renew", "POST /api/v1/cluster/administer/ca-show",
 			"GET /api/v1/counters", "GET /api/v1/events", "GET /api/v1/dns/grants", "GET /api/v1/dns/explain",

@@ -11,7 +11,7 @@ COOKIE_ATTRIBUTES = "; HttpOnly; Secure; SameSite=Strict; Path=/"
 LOGIN = "/api/v1/auth/token-login"
 WHOAMI = "/api/v1/auth/whoami"
 # What a document or a packet would mean: any token may ask.
-QUESTIONS = {("POST", f"/api/v1/policy/{verb}") for verb in ("diff", "explain", "test", "validate")}
+QUESTIONS = {("POST", f"/api/v1/policy/{verb}") for verb in ("diff", "explain", "test", "validate", "lint", "propose")}
 # A role of their own lets them in: tests/fabric/test_state.py.
 QUESTIONS |= {(method, f"/api/v1/caches/{SAMPLE_ID}/{SAMPLE_ID}") for method in ("PUT", "DELETE")}
 
@@ -184,7 +184,7 @@ class Auth(ApiTest):
         self.assertEqual(self.local.get(WHOAMI).json()["sub"], "local:root")
         self.assertEqual(self.local.get("/api/v1/openapi.json").status, 200)
 
-    def test_sso_login_has_no_engine_and_says_so(self):
+    def test_an_sso_login_needs_a_known_provider(self):
         self.assertEqual(self.open.get("/api/v1/auth/sso/no-uuid/start").error, "invalid provider id")
         self.assertEqual(self.open.get(f"/api/v1/auth/sso/{SAMPLE_ID}/start").status, 404)
 

@@ -43,7 +43,8 @@ URL = "https://idp.example/x"
 PROVIDER = {"name": "p", "enabled": True, "display_order": 1, "issuer_url": URL, "authorization_url": URL, "token_url": URL,
             "userinfo_url": URL, "client_id": "c", "pkce_required": True, "subject_claim": "sub", "email_claim": "email",
             "groups_claim": "groups", "default_role": "admin", "session_ttl_secs": 60, "scopes": ["a"],
-            "admin_subjects": ["a"], "client_secret": "s"}
+            "admin_subjects": ["a"], "client_secret": "s", "token_endpoint_auth_method": "auto", "require_role_mapping": True,
+            "trust_unverified_email": False, "logout_at_provider": False}
 INTEGRATION = {"api_server_url": "https://k", "ca_cert_pem": "x", "service_account_token": "t"}
 NAMED = {"default_policy": "allow", "source_groups": [
     {"id": "g", "sources": {"ips": ["10.0.0.1"]}, "rules": [{"id": "r", "action": "deny", "match": {"proto": "udp"}}]}]}
@@ -69,7 +70,9 @@ WITHOUT = {
     ("POST", f"{V1}/events"), ("POST", f"{V1}/fabrics/{{name}}/keys/{{verb}}"), ("PUT", f"{V1}/caches/{{name}}/{{key}}"),
     ("PUT", f"{V1}/secrets/{{name}}"),
     ("POST", f"{V1}/config"),
+    ("POST", f"{V1}/auth/link-login"),
     ("POST", f"{V1}/auth/token-login"), ("PUT", f"{V1}/service-accounts/"), ("PUT", f"{V1}/settings/tls-intercept-ca"),
+    ("POST", f"{V1}/policy/lint"), ("POST", f"{V1}/policy/propose"),
     ("POST", f"{V1}/policy/test"), ("POST", f"{V1}/policy/diff"), ("POST", f"{V1}/policy/explain"),
     ("POST", f"{V1}/policy/rollback"), ("PUT", f"{V1}/cluster/members/voters"), ("POST", f"{V1}/cluster/members/{{node_id}}/remove")}
 

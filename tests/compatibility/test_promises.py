@@ -85,6 +85,7 @@ DOCTORED_LATER = [
 
 # Of docs/reference/compatibility.md: where the program says which format it writes.
 FORMATS = {
+    "`rule-hits`": ("userspace/usage/rule_usage.cpp", "neuwerk rule-hits "),
     "store/state.db": ("userspace/state/", "schema_version = "), "store/raft.db": ("userspace/consensus/", "schema_version = "),
     "audit.db": ("userspace/observe/", "schema_version = "), "pinned BPF maps": ("bpf/abi/", "#define NW_ABI_VERSION "),
     "config.yaml": ("userspace/daemon/config/config", "' is not "), "[backups]": ("userspace/daemon/recovery/backup", "backup_format = "),

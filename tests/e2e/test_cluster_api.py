@@ -146,6 +146,9 @@ class AnyNode(ClusterTest):
                  if "get" in verbs and "{" not in path]
         own = {"/api/v1/counters", "/api/v1/flows", "/api/v1/nat", "/api/v1/status", "/api/v1/policy/status",
                "/api/v1/cluster/info", "/api/v1/auth/sso/providers"}
+        # These depend on the time or on the answering node.
+        own |= {f"/api/v1/{path}" for path in ("policy/suggestions", "policy/rules", "traffic/history", "traffic/denied", "dns/queries",
+                                               "cluster/labels")}
         shared = [path for path in paths if path.startswith("/api/v1/") and path not in own
                   and not path.endswith(("/local", "/stream", "/events"))]
         return shared + [f"{ACCOUNTS}/{account}/tokens", f"/api/v1/settings/sso/providers/{provider}",

@@ -7,11 +7,16 @@
 #include "daemon/backup/backup_component.h"
 #include "daemon/config/section.h"
 #include "daemon/listeners/listeners.h"
+#include "daemon/policy_file/policy_file.h"
 #include "daemon/ports/port_supervisor.h"
 #include "distribution/node/distribution_node.h"
+#include "distribution/reports/fleet_reports.h"
 #include "dns/dns.h"
+#include "login/login.h"
+#include "leaderless/node/leaderless_node.h"
 #include "sessions/sessions.h"
 #include "status/status.h"
+#include "suggest/node/policy_advisor.h"
 
 namespace neuwerk::daemon {
 
@@ -24,11 +29,16 @@ using AllComponents = Needs<
 	ClusterNode,
 	DistributionNode,
 	FabricNode,
+	LeaderlessNode,
+	PolicyFile,
 	Sessions,
+	Login,
 	Blocklist,
 	BackupComponent,
 	Dns,
 	Status,
+	FleetReports,
+	PolicyAdvisor,
 	PortSupervisor,
 	ApiListeners>;
 // clang-format on

@@ -1,0 +1,51 @@
+"""Tests that hit counts, traffic data and suggestions cover all members of a cluster."""
+from advisor import AUDITED, api, rule_hits
+from knots import PORT, Knots
+from names import SHUT_S, reaches
+
+from appliance import eventually, main
+from cluster import Cluster, ClusterTest
+from hosts import FAR, TcpServer, answer_lines
+
+POLICY = AUDITED + """      - {id: web, action: allow, match: {dst_ports: [80]}}
+      - {id: mail, mode: enforce, action: deny, match: {dst_ports: [25]}}
+"""
+TIMEOUT_S = 90
+
+
+class Raft(ClusterTest):
+    @classmethod
+    def make(cls):
+        return Cluster("hits")
+
+    def test_one_member_reports_the_traffic_of_the_others(self):
+        *busy, idle = self.nodes
+        eventually(lambda: idle.ctl_run("policy", "apply", "-", input=POLICY).returncode == 0, "the policy is written", TIMEOUT_S)
+        eventually(lambda: all(node.http("/ready/dataplane")[0] == 200 and node.explain(FAR, port=80)["rule"] == "web" for node in self.nodes),
+                   "all enforce it", TIMEOUT_S)
+        for node in busy:
+            for port in (80, 8000 + node.number):
+                self.addCleanup(TcpServer(node.internet, port, answer_lines).close)
+                self.assertTrue(reaches(node.client, FAR, port, patience_s=TIMEOUT_S))
+            self.assertFalse(reaches(node.client, FAR, 25, patience_s=SHUT_S))
+
+        def suggested():
+            answer = api(idle, "policy/suggestions")
+            return [each["id"] for each in answer["rules"]], [each["rule"] for each in answer["unused"]], answer["partial"]
+        eventually(lambda: rule_hits(idle)["web"] == 2, "the hits add up", TIMEOUT_S)
+        eventually(lambda: suggested() == ([f"{FAR}-tcp-8001-8002"], ["old"], False), "one rule covers both", TIMEOUT_S)
+        eventually(lambda: sum(step["new_flows"] for step in api(idle, "traffic/history")["items"]) == 4, "the history adds up", TIMEOUT_S)
+        eventually(lambda: any(each["count"] >= 2 for each in api(idle, "traffic/denied")["items"]), "the denials add up", TIMEOUT_S)
+        self.assertEqual(api(idle, "traffic/denied?consistency=local")["items"], [])
+        busy[0].stop()
+        eventually(lambda: suggested() == ([f"{FAR}-tcp-8002"], [], True), "no rule is called unused", TIMEOUT_S)
+
+
+class Leaderless(Raft):
+    @classmethod
+    def make(cls):
+        return Knots("lhits", f"{{}}:{PORT}")
+
+
+if __name__ == "__main__":
+    main()
