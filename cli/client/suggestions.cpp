@@ -33,9 +33,10 @@ std::string suggested_rules(const Json &answer)
 		const std::string heading =
 			text("\ngroup ", rule["group"].text(),
 			     rule["before"].is_null() ? "" : ", before rule ", rule["before"].text(), ":\n");
-		out += text(heading == last_heading ? "" : heading, "  # count ", rule["count"].text(),
-			    ", last seen ", time_or(rule["last_seen"], ""), ", from ", rule["clients"].text(),
-			    "\n  - ", rule["yaml"].text(), '\n');
+		out += text(heading == last_heading ? "" : heading,
+			    "  # packets and queries: ", rule["count"].text(), ", last seen ",
+			    time_or(rule["last_seen"], ""), ", from ", rule["clients"].text(), "\n  - ",
+			    rule["yaml"].text(), '\n');
 		last_heading = heading;
 	}
 	out += "\ntests:\n";
@@ -86,7 +87,7 @@ std::string render_rule_hits(const Json &rules, std::uint64_t total)
 		table.add({rule["group"].text(), rule["rule"].text(), rule["action"].text(),
 			   rule["hits"].text(), time_or(rule["last_used"], "never"),
 			   time_or(rule["counted_since"], "-")});
-	return total == 0 ? "no rules\n" : table.text() + omitted_rows(rules.items().size(), total);
+	return total == 0 ? "no matching rules\n" : table.text() + omitted_rows(rules.items().size(), total);
 }
 
 } // namespace neuwerk::cli
