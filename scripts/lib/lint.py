@@ -1,4 +1,4 @@
-"""Runs the linters over the files that .lintignore does not name: clang-tidy, shellcheck, ruff, and mypy for scripts/."""
+"""Runs the linters over the files that .lintignore does not name: clang-tidy, shellcheck, ruff, mypy, tsc and Biome."""
 import re
 import subprocess
 from collections.abc import Iterator
@@ -13,6 +13,8 @@ SHELLCHECK = ["shellcheck", "--format=gcc", "--shell=bash", "--external-sources"
 RUFF = ["build/ruff/bin/ruff", "check", "--no-cache", "--output-format=concise"]
 MYPY = ["mypy", "--strict", "--allow-untyped-calls", "--follow-imports=silent", "--scripts-are-modules",
         "--cache-dir=build/mypy"]
+TSC = ["node_modules/.bin/tsc", "--project"]
+BIOME = ["node_modules/.bin/biome", "ci", "--error-on-warnings", "--colors=off"]
 
 
 def run(root: Path, linter: list[str], paths: list[Path]) -> list[Finding]:
@@ -42,6 +44,9 @@ def findings(root: Path, texts: dict[Path, list[str]], changed: set[Path] | None
         yield from run(root, SHELLCHECK, scripts(".sh", "(ba)?sh"))
         yield from run(root, RUFF, python)
         yield from run(root, MYPY, [path for path in python if path.parts[0] == "scripts"])
+        if Path("console/tsconfig.json") in texts:
+            yield from run(root / "console", TSC, [Path()])
+            yield from run(root / "console", BIOME, [Path("src")])
         compiled = [path for path in new if path.suffix in {".cpp", ".h"} or path.match("bpf/*.c")]
         yield from clang_tidy.findings(root, texts, [path for path in compiled if changed is None or path in changed])
     except FileNotFoundError as missing:

@@ -32,6 +32,10 @@ The exceptions are the Rust crates raft-rs and foca, and their dependencies. The
 `cmake/rust/Cargo.lock` pins each version and its SHA-256 checksum. Debian updates do not cover these crates. To update
 one, change the lock file and rebuild.
 
+The web console contains Preact, uPlot, CodeMirror and their dependencies, all under the MIT licence. Debian updates do not
+cover them either. `console/package-lock.json` pins each version and its SHA-512 checksum. Every node serves the versions and
+licence texts at `/licences.txt`.
+
 ## Licences
 
 `scripts/tidy` checks that this page matches the lock file. It also checks that each crate can be used under the allowed

@@ -60,6 +60,15 @@ class Lint(unittest.TestCase):
     def test_an_older_file_that_is_gone_leaves_the_list(self) -> None:
         self.assertEqual(self.lint({".lintignore": "cli/a.cpp"}), {".lintignore": "cli/a.cpp is gone: remove this line"})
 
+    def test_a_type_error_and_a_lint_error_in_the_console_are_findings(self) -> None:
+        (self.tree / "console").mkdir()
+        (self.tree / "console/node_modules").symlink_to(ROOT / "console/node_modules")
+        settings = {name: (ROOT / name).read_text() for name in ("console/tsconfig.json", "console/biome.json")}
+        self.assertEqual(self.lint(settings | {"console/src/a.tsx": "export const count = 1;\n"}), {})
+        found = self.lint({"console/src/a.tsx": 'export const count: number = <p dangerouslySetInnerHTML={{ __html: "" }} />;\n'})
+        self.assertIn("TS2322", found["tsc"])
+        self.assertIn("noDangerouslySetInnerHtml", found["biome"])
+
     def test_a_linter_that_is_missing_is_a_finding(self) -> None:
         (self.tree / "build/ruff").unlink()
         self.assertEqual(list(self.lint({"a.py": "pass\n"}).values()), ["is missing: scripts/install-deps test"])

@@ -2,5 +2,5 @@
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(tls REQUIRED IMPORTED_TARGET openssl)
 find_package(Boost 1.81 REQUIRED COMPONENTS json)
-nw_room(http LINK nw_base nw_crypto nw_identity nw_tunnel Boost::json PkgConfig::tls TEST_LINK nw_api)
+nw_room(http LINK nw_base nw_console nw_crypto nw_identity nw_tunnel Boost::json PkgConfig::tls TEST_LINK nw_api)
 nw_threads(http_test)

@@ -1,0 +1,18 @@
+// Tracks who is logged in, and what that user may do on this node.
+import { Store } from "./store";
+
+export interface User {
+	sub: string;
+	roles: string[];
+}
+
+/** The value is undefined until the appliance has answered, and null without a session. */
+export const user = new Store<User | null | undefined>(undefined);
+export const nodeRole = new Store<"standalone" | "member" | "data-plane" | undefined>(undefined);
+
+export const ROLE_NAMES = { readonly: "Read-only", admin: "Administrator" };
+
+const hasRole = (role: string) => user.value?.roles.includes(role) ?? false;
+export const isAdmin = () => hasRole("admin");
+export const mayViewCluster = () => isAdmin() || hasRole("cluster.view");
+export const mayWritePolicy = () => isAdmin() && nodeRole.value !== "data-plane";

@@ -1,0 +1,23 @@
+// Holds a value that several components share, and renders them again when it changes.
+import { useLayoutEffect, useState } from "preact/hooks";
+
+export class Store<T> {
+	readonly listeners = new Set<() => void>();
+	constructor(public value: T) {}
+
+	set(value: T) {
+		this.value = value;
+		for (const listener of this.listeners) listener();
+	}
+}
+
+export function useStore<T>(store: Store<T>): T {
+	const [, setSeen] = useState(store.value);
+	useLayoutEffect(() => {
+		const update = () => setSeen(store.value);
+		update();
+		store.listeners.add(update);
+		return () => void store.listeners.delete(update);
+	}, [store]);
+	return store.value;
+}

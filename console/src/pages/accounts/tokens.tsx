@@ -1,0 +1,110 @@
+// Lists, creates and revokes the tokens of one service account.
+import { useState } from "preact/hooks";
+import { nowMs, write } from "../../lib/api";
+import { useGet } from "../../lib/resource";
+import { isAdmin, ROLE_NAMES } from "../../lib/session";
+import { Dialog, FormButton } from "../../ui/dialog";
+import { ActionButton, Field, Select, type Values } from "../../ui/form";
+import { Badge, Time } from "../../ui/layout";
+import { Empty, Loaded, Notice } from "../../ui/states";
+import { Table } from "../../ui/table";
+
+type Role = keyof typeof ROLE_NAMES;
+export interface Account {
+	id: string;
+	name: string;
+	description: string | null;
+	created_at: string;
+	created_by: string;
+	role: Role;
+	status: string;
+}
+interface Token {
+	id: string;
+	name: string | null;
+	expires_at: string | null;
+	last_used_at: string | null;
+	role: Role;
+	status: string;
+}
+
+const LIFETIMES = { "1d": "1 day", "30d": "30 days", "90d": "90 days", "365d": "1 year", "": "Unlimited" };
+
+const statusOf = ({ status, expires_at }: Token) =>
+	status === "active" && expires_at && Date.parse(expires_at) < nowMs() ? "expired" : status;
+
+function NewSecret({ secret }: { secret: string }) {
+	const [isCopied, setCopied] = useState(false);
+	const copy = () => navigator.clipboard.writeText(secret).then(() => setCopied(true));
+	return (
+		<>
+			<Notice
+				tone="good"
+				actions={isSecureContext && <ActionButton action={copy}>{isCopied ? "Copied" : "Copy"}</ActionButton>}
+			>
+				Copy the token now. It is shown only once.
+			</Notice>
+			<pre>{secret}</pre>
+		</>
+	);
+}
+
+export function TokenPanel({ account, onClose }: { account: Account; onClose(): void }) {
+	const path = `service-accounts/${account.id}/tokens`;
+	const tokens = useGet<Token[]>(path, 15_000);
+	const [secret, setSecret] = useState("");
+	const mint = async ({ ttl, ...values }: Values) => {
+		const response = await write("POST", path, { ...values, ...(ttl ? { ttl } : { eternal: true }) });
+		setSecret((await response.json()).token);
+	};
+	const revokeButton = (token: Token) =>
+		statusOf(token) === "active" && (
+			<FormButton
+				label="Revoke"
+				title={`Revoke ${token.name ?? "the token"}`}
+				submit="Revoke"
+				isDangerous
+				onSubmit={() => write("DELETE", `${path}/${token.id}`)}
+			>
+				<p>Programs that use this token lose their access immediately.</p>
+			</FormButton>
+		);
+	return (
+		<Dialog title={`Tokens of ${account.name}`} isPanel onClose={onClose}>
+			{secret && <NewSecret key={secret} secret={secret} />}
+			<Loaded resource={tokens}>
+				{(rows) => (
+					<Table
+						label="Tokens"
+						rows={rows.toReversed()}
+						rowKey={(token) => token.id}
+						actions={isAdmin() && revokeButton}
+						columns={{
+							Name: (token) => token.name,
+							Role: (token) => ROLE_NAMES[token.role],
+							Status: (token) => (
+								<Badge tone={statusOf(token) === "active" ? "good" : undefined}>{statusOf(token)}</Badge>
+							),
+							Expires: (token) => <Time at={token.expires_at} />,
+							"Last used": (token) => <Time at={token.last_used_at} />,
+						}}
+						empty={
+							<Empty icon="key" title="No tokens">
+								The account needs a token to use the API.
+							</Empty>
+						}
+					/>
+				)}
+			</Loaded>
+			{isAdmin() && account.status === "active" && (
+				<div class="row end">
+					<FormButton title="New token" isPrimary submit="Create" onSubmit={mint}>
+						<Field label="Name" name="name" required />
+						<Select label="Lifetime" name="ttl" options={LIFETIMES} initial="90d" />
+						{account.role === "admin" && <Select label="Role" name="role" options={ROLE_NAMES} initial="admin" />}
+					</FormButton>
+				</div>
+			)}
+		</Dialog>
+	);
+}

@@ -1,0 +1,93 @@
+// Renders the cells that all views of the Activity page share.
+import { get, withQuery } from "../../lib/api";
+import { capitalised, service } from "../../lib/format";
+import { useLoad } from "../../lib/resource";
+import { Badge, Time } from "../../ui/layout";
+import type { Column } from "../../ui/virtual_table";
+import { explain, isAudited } from "../explain/explanation";
+import { RuleLink } from "../policy/rule_link";
+import { useEnforcedRevision } from "../policy/status";
+import { connectionOf, type Row } from "./row";
+
+/** A row that only scrolls past causes no request. */
+const SETTLE_MS = 200;
+const TONES = {
+	allowed: "good",
+	forwarded: "good",
+	audited: "warn",
+	denied: "bad",
+	blocked: "bad",
+	dropped: "bad",
+} as const;
+
+async function passes(row: Row, client: string, signal: AbortSignal) {
+	if (row.address)
+		return explain(connectionOf(row, client), signal).then((answer) => answer.allowed && !isAudited(answer));
+	const answer = await get<{ allowed: boolean; audited: boolean }>(
+		withQuery("dns/explain", { name: row.hostname, client }),
+		signal,
+	);
+	return answer.allowed && !answer.audited;
+}
+
+async function passesForAllClients(row: Row, signal: AbortSignal) {
+	await new Promise((resolve) => setTimeout(resolve, SETTLE_MS));
+	for (const client of row.clients) if (!(await passes(row, client, signal))) return false;
+	return row.clients.length > 0;
+}
+
+/** A denial by an earlier revision is evaluated again, so that the row shows whether a change has fixed it. */
+function Verdict({ row }: { row: Row }) {
+	const revision = useEnforcedRevision();
+	const isOutdated = row.revision !== undefined && row.revision < revision;
+	const passesNow = useLoad(isOutdated ? `${row.key} ${revision}` : null, (signal) =>
+		passesForAllClients(row, signal),
+	).data;
+	return passesNow ? (
+		<Badge tone="good">Passes now</Badge>
+	) : (
+		<Badge tone={TONES[row.verdict]}>{capitalised(row.verdict)}</Badge>
+	);
+}
+
+export const serviceOf = (row: Row) => service(row.protocol, row.port);
+const clientsOf = ({ clients }: Row) =>
+	clients.length > 1 ? `${clients[0]} +${clients.length - 1}` : (clients[0] ?? "–");
+
+export const COLUMNS = {
+	destination: {
+		title: "Destination",
+		sortBy: (row) => row.hostname || row.address,
+		cell: (row) => (
+			<>
+				{row.hostname || row.address || "unknown"}{" "}
+				{row.hostname && <span class="muted small wide-only">{row.address}</span>}
+				<span class="muted narrow-only">
+					{serviceOf(row)} from {clientsOf(row)}
+				</span>
+			</>
+		),
+	},
+	service: { title: "Service", widthPx: 104, fromPx: 600, cell: serviceOf, sortBy: (row) => row.port ?? 0 },
+	client: { title: "Client", widthPx: 140, fromPx: 500, cell: clientsOf, sortBy: clientsOf },
+	verdict: { title: "Verdict", widthPx: 124, cell: (row) => <Verdict row={row} /> },
+	rule: {
+		title: "Rule",
+		widthPx: 200,
+		fromPx: 780,
+		cell: (row) => <RuleLink group={row.group} rule={row.rule} revision={row.revision} />,
+		sortBy: (row) => row.group + row.rule,
+	},
+	time: {
+		title: "Last seen",
+		widthPx: 110,
+		fromPx: 880,
+		isNumber: true,
+		cell: (row) => (
+			<span class="muted">
+				<Time at={row.timeS} />
+			</span>
+		),
+		sortBy: (row) => row.timeS,
+	},
+} satisfies Record<string, Column<Row>>;

@@ -1,0 +1,114 @@
+// Lists denied and audited traffic from the findings, which have one entry for each group and destination.
+import { type ApiError, get, withQuery } from "../../lib/api";
+import { compact, protocolName } from "../../lib/format";
+import type { Envelope } from "../../ui/coverage";
+import { COLUMNS } from "./columns";
+import { requiredValue } from "./filter";
+import type { Row, View } from "./row";
+
+interface Finding {
+	finding_type: string;
+	policy_id: string | null;
+	source_group: string;
+	rule: string | null;
+	revision: number;
+	audited: boolean;
+	hostname: string | null;
+	fqdn: string | null;
+	sni: string | null;
+	dst_ip: string | null;
+	dst_port: number | null;
+	proto: number | null;
+	icmp_type: number | null;
+	icmp_code: number | null;
+	query_type: number | null;
+	last_seen: number;
+	count: number;
+	sample_src_ips: string[];
+}
+
+/** The policy alone decides about these types, so an explanation can tell whether the traffic passes now. */
+const POLICY_TYPES = ["dns_deny", "l4_deny", "icmp_deny"];
+const OTHER_TYPES: Record<string, Pick<Row, "verdict" | "detail">> = {
+	blocked: { verdict: "blocked", detail: "A temporary block covered this traffic." },
+	nat_exhausted: { verdict: "dropped", detail: "No NAT port was free." },
+	admission_deny: { verdict: "dropped", detail: "The flow table had no room." },
+	tls_deny: { verdict: "denied", detail: "The TLS server name did not match the address." },
+};
+
+function rowOf(finding: Finding): Row {
+	const { finding_type: type, source_group: group, dst_ip, dst_port, proto, icmp_type, icmp_code } = finding;
+	const hostname = finding.hostname ?? finding.sni ?? finding.fqdn ?? "";
+	return {
+		key: JSON.stringify([
+			type,
+			finding.policy_id,
+			group,
+			hostname,
+			dst_ip,
+			dst_port,
+			proto,
+			icmp_type,
+			icmp_code,
+			finding.query_type,
+		]),
+		verdict: finding.audited ? "audited" : (OTHER_TYPES[type]?.verdict ?? "denied"),
+		clients: finding.sample_src_ips,
+		hostname,
+		address: dst_ip ?? "",
+		protocol: type === "dns_deny" ? "dns" : protocolName(proto ?? 0),
+		port: dst_port ?? undefined,
+		icmp: icmp_type === null ? undefined : { icmp_type, icmp_code: icmp_code ?? 0 },
+		group,
+		rule: finding.rule ?? "",
+		revision: POLICY_TYPES.includes(type) ? finding.revision : undefined,
+		timeS: finding.last_seen,
+		amount: finding.count,
+		detail: OTHER_TYPES[type]?.detail ?? "",
+	};
+}
+
+/** The cluster's findings need a leader. Without one, this node's findings are better than none. */
+const loadFindings = (query: string, signal: AbortSignal) =>
+	get<Envelope<Finding>>(`audit/findings${query}`, signal).catch(async (error: ApiError) => {
+		if (error.status < 500 && error.status !== 421) throw error;
+		return { ...(await get<Envelope<Finding>>(`audit/findings/local${query}`, signal)), partial: true };
+	});
+
+export const DENIALS: View = {
+	path: "/activity",
+	title: "Denials",
+	liveLimit: 500,
+	fullLimit: 10_000,
+	verdicts: { "": "All", denied: "Denied", audited: "Audited" },
+	whenEmpty: "Connections and DNS queries appear here when the policy denies or audits them.",
+	columns: [
+		COLUMNS.destination,
+		COLUMNS.service,
+		COLUMNS.client,
+		COLUMNS.verdict,
+		COLUMNS.rule,
+		{
+			title: "Count",
+			widthPx: 76,
+			fromPx: 960,
+			isNumber: true,
+			cell: (row) => compact(row.amount),
+			sortBy: (row) => row.amount,
+		},
+		COLUMNS.time,
+	],
+	async load(conditions, limit, signal) {
+		const host = requiredValue(conditions, "host");
+		const isName = /^[\w-]+(\.[\w-]+)*\.[a-z]+$/.test(host);
+		const query = {
+			limit,
+			src_cidr: requiredValue(conditions, "client"),
+			dst_port: requiredValue(conditions, "port"),
+			host: isName ? host : null,
+		};
+		const types = [...POLICY_TYPES, ...Object.keys(OTHER_TYPES)].map((type) => `&finding_type=${type}`);
+		const answer = await loadFindings(withQuery("", query) + types.join(""), signal);
+		return { ...answer, rows: answer.items.map(rowOf) };
+	},
+};

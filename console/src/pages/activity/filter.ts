@@ -1,0 +1,90 @@
+// Parses and applies the filter line. Conditions with the same key are alternatives; all others must hold together.
+import type { Row } from "./row";
+
+export interface Condition {
+	/** A word without a key is searched in all fields. */
+	key: string;
+	value: string;
+	isNegated: boolean;
+}
+
+const FIELDS: Record<string, (row: Row) => string[]> = {
+	client: (row) => row.clients,
+	host: (row) => [row.hostname, row.address],
+	port: (row) => [String(row.port ?? "")],
+	proto: (row) => [row.protocol],
+	group: (row) => [row.group],
+	rule: (row) => [row.rule, `${row.group}/${row.rule}`],
+};
+
+export const parseFilter = (text: string): Condition[] =>
+	[...text.toLowerCase().matchAll(/(?=\S)(?:(\w+)(!?)=|(-))?(?:"([^"]*)"|(\S*))/g)]
+		.map(([, key = "", not, minus, quoted, bare]) => ({
+			key,
+			value: quoted ?? bare ?? "",
+			isNegated: Boolean(not || minus),
+		}))
+		.filter(({ value }) => value);
+
+/** Returns the bits of an address as text. The first character is the IP version. */
+function bitsOf(address: string) {
+	const bits = (numbers: number[], width: number) =>
+		numbers.map((number) => number.toString(2).padStart(width, "0")).join("");
+	if (/^\d+(\.\d+){3}$/.test(address)) return `4${bits(address.split(".").map(Number), 8)}`;
+	if (!/^[\da-f]*:[\da-f]*:[\da-f:]*$/.test(address)) return "";
+	const [head = "", tail = ""] = address.split("::").map((half) =>
+		bits(
+			half.split(":").map((group) => Number(`0x0${group}`)),
+			16,
+		),
+	);
+	return `6${head.padEnd(128 - tail.length, "0")}${tail}`;
+}
+
+export const isNetwork = (value: string) => bitsOf(value.replace(/\/\d+$/, "")) !== "";
+
+export function problemOf(conditions: Condition[]) {
+	for (const { key, value } of conditions) {
+		if (key && !Object.hasOwn(FIELDS, key))
+			return `"${key}" is not a filter key. Use ${Object.keys(FIELDS).join(", ")}.`;
+		if (key === "client" && !isNetwork(value)) return `"${value}" is not an address or a network.`;
+		if (key === "port" && !/^\d+$/.test(value)) return `"${value}" is not a port number.`;
+	}
+	return "";
+}
+
+function textMatcher({ key, value }: Condition): (text: string) => boolean {
+	if (!key) return (text) => text.includes(value);
+	if (value.startsWith("*.")) return (text) => text.endsWith(value.slice(1));
+	const [address = "", length] = value.split("/");
+	if (!length || !isNetwork(value)) return (text) => text === value;
+	const prefix = bitsOf(address).slice(0, 1 + Number(length));
+	return (text) => bitsOf(text).startsWith(prefix);
+}
+
+const allFields = (row: Row) => [
+	`${row.hostname} ${row.address} ${row.clients} ${row.protocol}/${row.port ?? ""} ${row.group}/${row.rule} ${row.detail}`,
+];
+
+export function filterRows(rows: Row[], conditions: Condition[]) {
+	const alternatives = new Map<unknown, ((row: Row) => boolean)[]>();
+	for (const condition of conditions) {
+		const { key, isNegated } = condition;
+		const [textsOf, matches] = [FIELDS[key] ?? allFields, textMatcher(condition)];
+		// Excluding one client must not hide the other clients of a row.
+		const test =
+			key === "client"
+				? (row: Row) => row.clients.some((client) => matches(client) !== isNegated)
+				: (row: Row) => textsOf(row).some((text) => matches(text.toLowerCase())) !== isNegated;
+		const id = key && !isNegated ? key : condition;
+		alternatives.set(id, [...(alternatives.get(id) ?? []), test]);
+	}
+	const required = [...alternatives.values()];
+	return rows.filter((row) => required.every((tests) => tests.some((test) => test(row))));
+}
+
+/** Returns the value that every matching row has for a key. The appliance can then filter before it limits the list. */
+export function requiredValue(conditions: Condition[], key: string) {
+	const [first, second] = conditions.filter((condition) => condition.key === key && !condition.isNegated);
+	return first && !second ? first.value : "";
+}

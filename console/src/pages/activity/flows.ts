@@ -1,0 +1,70 @@
+// Lists the flows that this node forwards.
+import { get, nowMs, withQuery } from "../../lib/api";
+import { withUnit } from "../../lib/format";
+import { COLUMNS } from "./columns";
+import { isNetwork, requiredValue } from "./filter";
+import type { Row, View } from "./row";
+
+interface Flow {
+	inside_address: string;
+	inside_port: number;
+	remote_address: string;
+	remote_port: number;
+	protocol: string;
+	state: string;
+	idle_seconds: number;
+	bytes_out: number;
+	bytes_in: number;
+	server_name: string;
+	hostname: string;
+	group_name: string;
+	rule_name: string;
+}
+
+const rowOf = (flow: Flow, nowS: number): Row => ({
+	key: `${flow.protocol} ${flow.inside_address} ${flow.inside_port} ${flow.remote_address} ${flow.remote_port}`,
+	verdict: "forwarded",
+	clients: [flow.inside_address],
+	hostname: flow.server_name || flow.hostname,
+	address: flow.remote_address,
+	protocol: flow.protocol,
+	port: flow.protocol.startsWith("icmp") ? undefined : flow.remote_port,
+	group: flow.group_name,
+	rule: flow.rule_name,
+	timeS: nowS - flow.idle_seconds,
+	amount: flow.bytes_out + flow.bytes_in,
+	detail: flow.state,
+});
+
+export const FLOWS: View = {
+	path: "/activity/flows",
+	title: "Flows",
+	liveLimit: 1000,
+	fullLimit: 100_000,
+	scope: " on this node",
+	whenEmpty: "No connection passes through this node at the moment.",
+	columns: [
+		COLUMNS.destination,
+		COLUMNS.service,
+		COLUMNS.client,
+		{ title: "State", widthPx: 104, fromPx: 1000, cell: (row) => row.detail, sortBy: (row) => row.detail },
+		COLUMNS.rule,
+		{
+			title: "Data",
+			widthPx: 96,
+			isNumber: true,
+			cell: (row) => withUnit(row.amount, "B"),
+			sortBy: (row) => row.amount,
+		},
+		COLUMNS.time,
+	],
+	async load(conditions, limit, signal) {
+		const address = ["client", "host"].map((key) => requiredValue(conditions, key)).find(isNetwork);
+		const flows = await get<Flow[]>(
+			withQuery("flows", { limit, address, port: requiredValue(conditions, "port") }),
+			signal,
+		);
+		const nowS = nowMs() / 1000;
+		return { rows: flows.map((flow) => rowOf(flow, nowS)).sort((a, b) => b.timeS - a.timeS) };
+	},
+};

@@ -1,0 +1,43 @@
+// Defines the row that denials, flows and DNS queries have in common, and what a view of the Activity page provides.
+import type { Coverage } from "../../ui/coverage";
+import type { Column } from "../../ui/virtual_table";
+import type { Condition } from "./filter";
+
+export interface Row {
+	key: string;
+	verdict: "allowed" | "forwarded" | "audited" | "denied" | "blocked" | "dropped";
+	clients: string[];
+	hostname: string;
+	/** A DNS query has no address. */
+	address: string;
+	protocol: string;
+	port?: number;
+	icmp?: { icmp_type: number; icmp_code: number };
+	group: string;
+	rule: string;
+	/** The revision that denied the traffic. */
+	revision?: number;
+	timeS: number;
+	/** The count of a denial, or the bytes of a flow. */
+	amount: number;
+	detail: string;
+}
+
+export interface View {
+	path: string;
+	title: string;
+	/** The list is live with `liveLimit` rows. The user can load `fullLimit` rows, which pauses it. */
+	liveLimit: number;
+	fullLimit: number;
+	verdicts?: Record<string, string>;
+	columns: Column<Row>[];
+	whenEmpty: string;
+	scope?: string;
+	load(conditions: Condition[], limit: number, signal: AbortSignal): Promise<Coverage & { rows: Row[] }>;
+}
+
+/** A DNS query names no port, so the console assumes that the client wants HTTPS. */
+export const connectionOf = (row: Row, source: string) =>
+	row.address
+		? { source, destination: row.address, protocol: row.protocol, destination_port: row.port, ...row.icmp }
+		: { source, destination: row.hostname, protocol: "tcp", destination_port: 443 };

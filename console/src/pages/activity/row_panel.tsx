@@ -1,0 +1,58 @@
+// Explains one row in a side panel, and offers to allow or block its traffic.
+import { useState } from "preact/hooks";
+import { withQuery } from "../../lib/api";
+import { capitalised } from "../../lib/format";
+import { isAdmin } from "../../lib/session";
+import { Dialog } from "../../ui/dialog";
+import { Select } from "../../ui/form";
+import { Time } from "../../ui/layout";
+import { Notice } from "../../ui/states";
+import { BlockButton } from "../blocks";
+import { Explanation } from "../explain/explanation";
+import { serviceOf } from "./columns";
+import { connectionOf, type Row } from "./row";
+
+export function RowPanel({ row, onClose }: { row: Row; onClose(): void }) {
+	const [client, setClient] = useState(row.clients[0] ?? "");
+	const { hostname, address } = row;
+	const explainPage = withQuery("/explain", { from: client, to: address || hostname, port: row.port });
+	return (
+		<Dialog title={hostname || address || "Unknown destination"} isPanel onClose={onClose}>
+			<p class="muted">
+				{capitalised(row.verdict)} <Time at={row.timeS} />: {address ? `${serviceOf(row)} to ${address}` : "DNS query"}{" "}
+				from {row.clients.join(", ") || "an unknown client"}. {capitalised(row.detail)}
+			</p>
+			{row.clients.length > 1 && (
+				<Select
+					label="Client"
+					name="client"
+					options={Object.fromEntries(row.clients.map((each) => [each, each]))}
+					onChange={setClient}
+				/>
+			)}
+			{!address && (
+				<p class="muted">
+					A query names no port, so this assumes tcp/443. <a href={explainPage}>Choose another port</a>
+				</p>
+			)}
+			{client ? (
+				<Explanation
+					key={client}
+					connection={connectionOf(row, client)}
+					hostname={address && hostname}
+					onApplied={onClose}
+				/>
+			) : (
+				<Notice tone="info">
+					No client was sampled. <a href={explainPage}>Enter a client</a> for an explanation.
+				</Notice>
+			)}
+			{isAdmin() && (
+				<div class="row panel-footer">
+					{client && <BlockButton title="Block the client" address={client} onDone={onClose} />}
+					{address && <BlockButton title="Block the destination" address={address} onDone={onClose} />}
+				</div>
+			)}
+		</Dialog>
+	);
+}

@@ -1,0 +1,67 @@
+// Shows this node's view of its cluster. The node answers without a leader, and the last answer outlasts an error.
+import { useGet } from "../../lib/resource";
+import { mayViewCluster, nodeRole } from "../../lib/session";
+import { Page } from "../../ui/layout";
+import { Empty, Loaded, Warnings } from "../../ui/states";
+import { ControlPlaneLink, DataPlanes } from "./data_planes";
+import { FabricCard, FabricHealth } from "./fabric";
+import { Leaderless, type Records } from "./leaderless";
+import { Raft, RaftHealth, type RaftInfo } from "./raft";
+
+interface Info extends RaftInfo {
+	warnings?: string[];
+	records?: Records;
+}
+
+const sections = (info: Info) => (
+	<>
+		{info.nodes?.length > 0 && <Raft info={info} />}
+		{info.records && <Leaderless {...info.records} />}
+		<Warnings texts={info.warnings} />
+		{info.fabrics?.map((fabric) => (
+			<FabricCard key={fabric.name} {...fabric} />
+		))}
+		{info.nodes?.length > 0 && <DataPlanes />}
+	</>
+);
+
+function Content() {
+	const role = nodeRole.value;
+	const info = useGet<Info>(mayViewCluster() && role && role !== "standalone" ? "cluster/info" : null, 1000);
+	if (!mayViewCluster())
+		return (
+			<Empty icon="key" title="No permission">
+				This page needs the role admin or cluster.view.
+			</Empty>
+		);
+	if (role === "standalone")
+		return (
+			<Empty icon="cluster" title="This node is standalone">
+				It is not a member of a cluster.
+			</Empty>
+		);
+	// A data plane has cluster information only if it is in a fabric.
+	if (role === "data-plane")
+		return (
+			<>
+				<ControlPlaneLink />
+				{info.data && <Loaded resource={info}>{sections}</Loaded>}
+			</>
+		);
+	return <Loaded resource={info}>{sections}</Loaded>;
+}
+
+/** Sums up the cluster for the overview. */
+export const ClusterSummary = () => (
+	<div class="card">
+		<Loaded resource={useGet<Info>("cluster/info", 5000)}>
+			{(info) => (info.nodes?.length ? <RaftHealth {...info} /> : <FabricHealth fabrics={info.fabrics ?? []} />)}
+		</Loaded>
+	</div>
+);
+
+export const ClusterInfo = () => (
+	<Page title="Cluster Info">
+		<Content />
+	</Page>
+);

@@ -1,0 +1,138 @@
+// Asks the appliance how it treats a connection, and offers a rule if the policy denies it.
+import { useState } from "preact/hooks";
+import { post } from "../../lib/api";
+import { capitalised } from "../../lib/format";
+import { useLoad } from "../../lib/resource";
+import { mayWritePolicy } from "../../lib/session";
+import { Properties, Time } from "../../ui/layout";
+import { Headline, Loaded } from "../../ui/states";
+import { RuleLink } from "../policy/rule_link";
+import { useEnforcedRevision } from "../policy/status";
+import { ProposedRule } from "./proposed_rule";
+
+export interface Connection {
+	source: string;
+	destination: string;
+	protocol: string;
+	destination_port?: number;
+	icmp_type?: number;
+	icmp_code?: number;
+}
+
+interface Answer {
+	allowed: boolean;
+	policy_allows: boolean;
+	verdict: string;
+	why: string;
+	group: string;
+	rule: string;
+	mode: string;
+	revision: number;
+	ingress: string;
+	egress: string;
+	gateway: string;
+	external_address: string;
+	grants?: { hostname: string }[];
+	expired_grants?: { hostname: string }[];
+	dns?: { response: string; why: string; address?: string };
+	block?: { network: string; reason: string; until: string };
+}
+
+export const explain = (connection: Connection, signal: AbortSignal) =>
+	post<Answer>("policy/explain", connection, signal);
+export const isAudited = (answer: Answer) => answer.allowed && answer.mode === "audited";
+
+function Verdict({ answer }: { answer: Answer }) {
+	if (isAudited(answer))
+		return (
+			<Headline tone="warn" title="Passes only in audit mode">
+				Enforcing the policy would deny this connection.
+			</Headline>
+		);
+	if (answer.allowed)
+		return (
+			<Headline tone="good" title="Allowed">
+				The current policy allows this connection.
+			</Headline>
+		);
+	return (
+		<Headline tone="bad" title={answer.verdict.startsWith("dropped") ? "Dropped" : "Denied"}>
+			{capitalised(answer.why)}
+		</Headline>
+	);
+}
+
+function Details({ answer }: { answer: Answer }) {
+	const { dns, block, group, rule } = answer;
+	return (
+		<Properties
+			entries={{
+				"Decided by": group && (
+					<>
+						<RuleLink group={group} rule={rule} /> <span class="muted">in revision {answer.revision}</span>
+					</>
+				),
+				Verdict: !answer.allowed && answer.verdict && <code>{answer.verdict}</code>,
+				Block: block && (
+					<p>
+						<a href="/blocks">{block.network}</a> ends <Time at={block.until} />. {block.reason}
+					</p>
+				),
+				"DNS answer": dns && `${dns.address || dns.response}: ${dns.why}`,
+				"Resolved names": answer.grants?.map((grant) => grant.hostname).join(", "),
+				"Expired names": answer.expired_grants?.map((grant) => grant.hostname).join(", "),
+				Route: answer.egress && [answer.ingress, answer.egress, answer.gateway].filter(Boolean).join(" → "),
+				"Source after NAT": answer.external_address,
+			}}
+		/>
+	);
+}
+
+/** `hostname` is the name that resolved to the destination address. */
+export function Explanation({
+	connection,
+	hostname,
+	onApplied,
+}: {
+	connection: Connection;
+	hostname?: string;
+	onApplied?(): void;
+}) {
+	const [isProposing, setProposing] = useState(false);
+	const resource = useLoad(JSON.stringify([connection, useEnforcedRevision()]), (signal) =>
+		explain(connection, signal),
+	);
+	const { data } = resource;
+	const needsRule = data && (isAudited(data) || !(data.policy_allows || data.verdict.startsWith("dropped")));
+	const finish = () => {
+		setProposing(false);
+		onApplied?.();
+	};
+	return (
+		<>
+			{!isProposing && (
+				<Loaded resource={resource}>
+					{(answer) => (
+						<>
+							<Verdict answer={answer} />
+							<Details answer={answer} />
+						</>
+					)}
+				</Loaded>
+			)}
+			{needsRule && mayWritePolicy() && (
+				<div>
+					<button
+						type="button"
+						class={isProposing ? "" : "primary"}
+						aria-expanded={isProposing}
+						onClick={() => setProposing(!isProposing)}
+					>
+						{isProposing ? "Back to the explanation" : "Propose a rule"}
+					</button>
+				</div>
+			)}
+			{isProposing && <ProposedRule connection={connection} hostname={hostname} onApplied={finish} />}
+		</>
+	);
+}

@@ -1,0 +1,154 @@
+// Answers the first questions of an incident: is the node ready, what passes, what is denied, and what changed last.
+import { withQuery } from "../../lib/api";
+import { compact, exact, identifierAsWords, withUnit } from "../../lib/format";
+import { useGet } from "../../lib/resource";
+import { setParameters, useParameter } from "../../lib/router";
+import { nodeRole } from "../../lib/session";
+import { type Envelope, PartialNotice } from "../../ui/coverage";
+import { Segments } from "../../ui/form";
+import { Card, Page, Stat, Time } from "../../ui/layout";
+import { Empty, Headline, Loaded } from "../../ui/states";
+import { ClusterSummary } from "../cluster/cluster_info";
+import { useRevisions } from "../policy/status";
+import { TrafficChart } from "./chart";
+import { type History, RANGES_S, type Range, REFRESH_MS, useHistory } from "./history";
+import { type NodeStatus, Readiness } from "./readiness";
+
+const RANKING_ROWS = 5;
+const RANGE_NAMES: Record<Range, string> = { "15m": "15 min", "1h": "1 hour", "24h": "24 hours" };
+
+interface Ranked {
+	name: string;
+	count: number;
+}
+
+function Ranking({ rows, filterKey }: { rows: Ranked[]; filterKey?: string }) {
+	const [largest] = rows;
+	if (!largest) return <Empty icon="good" title="None in this period" />;
+	return (
+		<ol class="ranking">
+			{rows.slice(0, RANKING_ROWS).map(({ name, count }) => (
+				<li key={name} style={{ "--share": `${(100 * count) / largest.count}%` }} title={name}>
+					{filterKey ? (
+						<a class="truncate" href={withQuery("/activity", { q: `${filterKey}=${name}` })}>
+							{name}
+						</a>
+					) : (
+						<span class="truncate">{name}</span>
+					)}
+					<strong class="number">{compact(count)}</strong>
+				</li>
+			))}
+		</ol>
+	);
+}
+
+function dropReasons({ items }: History): Ranked[] {
+	const totals = new Map<string, number>();
+	for (const [verdict, count] of items.flatMap((step) => Object.entries(step.verdicts)))
+		if (/^(denied|dropped)_/.test(verdict)) totals.set(verdict, count + (totals.get(verdict) ?? 0));
+	return [...totals]
+		.map(([verdict, count]) => ({ name: identifierAsWords(verdict).replace("Dropped ", "Dropped: "), count }))
+		.sort((a, b) => b.count - a.count);
+}
+
+const LastChange = () => (
+	<Loaded resource={useRevisions()}>
+		{([last]) =>
+			last ? (
+				<Headline tone="info" title={last.message || "Policy changed"}>
+					<p>
+						Last change: <a href={`/policy/history?revision=${last.revision}`}>revision {last.revision}</a> by{" "}
+						{last.author}, <Time at={last.time} />
+					</p>
+				</Headline>
+			) : (
+				<Headline tone="warn" title="No policy history">
+					<p>
+						Start in the <a href="/policy/editor">editor</a>.
+					</p>
+				</Headline>
+			)
+		}
+	</Loaded>
+);
+
+function Totals({ history, status, range }: { history?: History; status?: NodeStatus; range: Range }) {
+	const total = (key: "allowed" | "denied") =>
+		history && compact(history.items.reduce((sum, step) => sum + step[key], 0));
+	const last = history?.items.at(-1);
+	return (
+		<div class="grid dense">
+			<Stat label="Throughput" value={history && last && withUnit((8 * last.allowed_bytes) / history.step_s, "bit/s")}>
+				both directions
+			</Stat>
+			<Stat label="Active flows" value={status?.dataplane && exact(status.dataplane.active_flows)}>
+				on this node
+			</Stat>
+			<Stat label="Allowed packets" value={total("allowed")}>
+				in {RANGE_NAMES[range]}
+			</Stat>
+			<Stat label="Denied packets" value={total("denied")}>
+				in {RANGE_NAMES[range]}
+			</Stat>
+		</div>
+	);
+}
+
+export function Overview() {
+	const wanted = useParameter("range");
+	const range = Object.hasOwn(RANGES_S, wanted) ? (wanted as Range) : "15m";
+	const status = useGet<NodeStatus>("status", REFRESH_MS);
+	const history = useHistory(range);
+	const denied = useGet<Envelope<Ranked & { kind: string }>>(
+		withQuery("traffic/denied", { range, limit: RANKING_ROWS }),
+		REFRESH_MS,
+	);
+	const topDenied = (kind: string, filterKey: string) => (
+		<Card title={`Top denied ${kind}s`}>
+			<Loaded resource={denied}>
+				{({ items }) => <Ranking rows={items.filter((item) => item.kind === kind)} filterKey={filterKey} />}
+			</Loaded>
+		</Card>
+	);
+	return (
+		<Page
+			title="Overview"
+			actions={
+				<Segments label="Period" options={RANGE_NAMES} value={range} onChange={(range) => setParameters({ range })} />
+			}
+		>
+			<div class="grid">
+				<div class="card">
+					<Readiness status={status} />
+				</div>
+				{nodeRole.value === "member" && <ClusterSummary />}
+				<div class="card">
+					<LastChange />
+				</div>
+			</div>
+			<PartialNotice answer={history.data} />
+			<Totals history={history.data} status={status.data} range={range} />
+			<Card title="Traffic by verdict" actions={<span class="muted small">Packets per second</span>}>
+				<Loaded resource={history}>
+					{(data) =>
+						data.items.length > 1 ? (
+							<TrafficChart history={data} />
+						) : (
+							<Empty icon="activity" title="Collecting data">
+								The history starts with neuwerkd, and gains a point every {data.step_s} seconds.
+							</Empty>
+						)
+					}
+				</Loaded>
+			</Card>
+			<div class="grid">
+				{topDenied("destination", "host")}
+				{topDenied("client", "client")}
+				<Card title="Why packets were dropped">
+					<Loaded resource={history}>{(data) => <Ranking rows={dropReasons(data)} />}</Loaded>
+				</Card>
+			</div>
+		</Page>
+	);
+}

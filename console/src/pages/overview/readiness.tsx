@@ -1,0 +1,44 @@
+// Says whether this node is ready, or which checks fail and why.
+import { identifierAsWords } from "../../lib/format";
+import type { Resource } from "../../lib/resource";
+import { Headline, Loaded } from "../../ui/states";
+
+export interface NodeStatus {
+	version: string;
+	ready: boolean;
+	mode?: string;
+	snat?: string;
+	checks: { name: string; ok: boolean; detail: string }[];
+	ports: { interface: string; side: string }[];
+	dataplane: { active_flows: number } | null;
+}
+
+function Checks({ ready, checks }: NodeStatus) {
+	const failing = checks.filter((check) => !check.ok);
+	if (ready && !failing.length)
+		return (
+			<Headline tone="good" title="Ready">
+				<p>
+					All <a href="/settings">{checks.length} checks</a> of this node pass.
+				</p>
+			</Headline>
+		);
+	return (
+		<Headline tone={ready ? "warn" : "bad"} title={ready ? "Ready, with warnings" : "Not ready"}>
+			{failing.map(({ name, detail }) => (
+				<p key={name}>
+					<strong>{identifierAsWords(name)}:</strong> {detail}
+				</p>
+			))}
+		</Headline>
+	);
+}
+
+export const Readiness = ({ status }: { status: Resource<NodeStatus> }) =>
+	status.error ? (
+		<Headline tone="bad" title="State unknown">
+			{status.error.message}
+		</Headline>
+	) : (
+		<Loaded resource={status}>{(data) => <Checks {...data} />}</Loaded>
+	);

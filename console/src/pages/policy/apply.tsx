@@ -1,0 +1,157 @@
+// Reviews a draft or a proposal and applies it. The write fails if the policy changes after the review.
+
+import type { Problem } from "../../editor/editor";
+import { post, withQuery, write } from "../../lib/api";
+import { useLoad } from "../../lib/resource";
+import { navigate } from "../../lib/router";
+import { Field, Form, Select, type Values } from "../../ui/form";
+import { Loaded, Notice, toast, Warnings } from "../../ui/states";
+import { draft, loadSource } from "./draft";
+import { withoutUnsetKeys } from "./generated_yaml";
+import { Effect, TextDiff } from "./review";
+import { useCurrentRevision } from "./status";
+
+const CONFIRM_TIMES_S = {
+	60: "Within 1 minute",
+	300: "Within 5 minutes",
+	1800: "Within 30 minutes",
+	"": "Needs no confirmation",
+};
+const PROBLEMS_MAX = 20;
+
+export interface Proposal {
+	revision: number;
+	document: string;
+	notes: string[];
+	rules: { group: string }[];
+}
+
+export const lint = (text: string, signal?: AbortSignal) =>
+	post<{ valid: boolean; diagnostics: Problem[] }>("policy/lint", text, signal);
+
+async function loadReview(written: string, isProposal: boolean, signal: AbortSignal) {
+	const current = await loadSource(signal);
+	const text = isProposal && current.isGenerated ? withoutUnsetKeys(written) : written;
+	return { current, text };
+}
+
+function openInEditor(text: string, revision: number) {
+	if (draft.value && !confirm("Replace your policy draft with this proposal?")) return;
+	draft.set({ text, revision });
+	navigate("/policy/editor");
+}
+
+async function apply(text: string, revision: number, reviewed: Problem[], { message, confirm }: Values) {
+	const { headers, body } = await write("PUT", withQuery("policy", { message, confirm, wait: "all" }), text, {
+		"if-match": `"${revision}"`,
+	});
+	body?.cancel();
+	const subject = `Revision ${headers.get("x-neuwerk-revision")}`;
+	const lagging =
+		headers.get("x-neuwerk-not-enforced-by") ??
+		headers.get("x-neuwerk-pending-at") ??
+		(headers.get("x-neuwerk-activation") === "pending" && "this node");
+	// The user has already read the warnings of the review.
+	const warning = reviewed
+		.reduce((rest, problem) => rest.replace(problem.message, ""), headers.get("x-neuwerk-warning") ?? "")
+		.replace(/^[, ]+/, "");
+	if (lagging) toast(`${subject} is stored, but not yet enforced by ${lagging}.`, "warn");
+	else if (headers.has("x-neuwerk-unchanged")) toast("The policy is unchanged, so there is no new revision.", "info");
+	else
+		toast(
+			`${subject} is enforced${confirm ? " and awaits your confirmation" : ""}. ${warning}`,
+			warning ? "warn" : "good",
+		);
+}
+
+interface Props {
+	text: string;
+	baseRevision: number;
+	message?: string;
+	isProposal?: boolean;
+	onApplied(): void;
+}
+
+export function ReviewAndApply({ text, baseRevision, message, isProposal = false, onApplied }: Props) {
+	const review = useLoad(text, (signal) => loadReview(text, isProposal, signal));
+	// The diff appears first, because the validation of a large policy takes seconds.
+	const reviewed = review.data?.text;
+	const validation = useLoad(reviewed ?? null, (signal) => lint(reviewed ?? "", signal));
+	const valid = validation.data?.valid;
+	const problems = validation.data?.diagnostics.slice(0, PROBLEMS_MAX) ?? [];
+	const latest = useCurrentRevision();
+	return (
+		<Loaded resource={review}>
+			{({ current, text }) => (
+				<>
+					<TextDiff from={current.text} to={text} />
+					<Loaded resource={validation}>
+						{() =>
+							problems.map(({ severity, message }) => (
+								<Notice key={message} tone={severity === "error" ? "bad" : "warn"}>
+									{message}
+								</Notice>
+							))
+						}
+					</Loaded>
+					{valid && <Effect key={current.revision} text={text} />}
+					{latest > current.revision && (
+						<Notice
+							tone="warn"
+							actions={
+								<button type="button" onClick={review.reload}>
+									Review again
+								</button>
+							}
+						>
+							Revision {latest} was written during this review.
+						</Notice>
+					)}
+					{valid && (
+						<Form
+							submit="Apply"
+							actions={
+								isProposal && (
+									<button type="button" onClick={() => openInEditor(text, baseRevision)}>
+										Open in the editor
+									</button>
+								)
+							}
+							onSubmit={(values) => apply(text, current.revision, problems, values).then(onApplied)}
+						>
+							{current.revision !== baseRevision && (
+								<label key={current.revision} class="checkbox">
+									<input type="checkbox" required />
+									Overwrite revision {current.revision}. This text is based on revision {baseRevision}, so it undoes the
+									later changes.
+								</label>
+							)}
+							<div class="grid pair">
+								<Field label="Message" name="message" defaultValue={message} placeholder="Reason for the change" />
+								<Select label="Roll back unless confirmed" name="confirm" options={CONFIRM_TIMES_S} initial="300" />
+							</div>
+						</Form>
+					)}
+				</>
+			)}
+		</Loaded>
+	);
+}
+
+export function ProposalReview({
+	proposal,
+	message,
+	onApplied,
+}: {
+	proposal: Proposal;
+	message: string;
+	onApplied(): void;
+}) {
+	const { document: text, revision, notes } = proposal;
+	return (
+		<>
+			<Warnings texts={notes} />
+			<ReviewAndApply text={text} baseRevision={revision} message={message} onApplied={onApplied} isProposal />
+		</>
+	);
+}

@@ -1,0 +1,115 @@
+// Follows the policy revision for all pages, and shows the countdown of a change that awaits confirmation.
+import { useEffect, useRef } from "preact/hooks";
+import { get, nowMs, write } from "../../lib/api";
+import { useGet, useLoad, useSecondTick } from "../../lib/resource";
+import { mayWritePolicy } from "../../lib/session";
+import { Store, useStore } from "../../lib/store";
+import { ActionButton } from "../../ui/form";
+import { Notice, toast } from "../../ui/states";
+
+interface Unconfirmed {
+	revision: number;
+	previous_revision: number;
+	deadline: string;
+}
+interface PolicyStatus {
+	revision: number;
+	enforced_revision: number;
+	confirm: Unconfirmed | null;
+	last_error: string | null;
+}
+export interface Revision {
+	revision: number;
+	time: string;
+	author: string;
+	message: string;
+	source: string;
+}
+
+const currentRevision = new Store(0);
+const enforcedRevision = new Store(0);
+export const useCurrentRevision = () => useStore(currentRevision);
+export const useEnforcedRevision = () => useStore(enforcedRevision);
+export const useRevisions = () =>
+	useLoad(String(useCurrentRevision()), (signal) => get<Revision[]>("policy/history", signal));
+
+/** A rollback and a confirmation take no If-Match header, so this checks that the user has seen the latest revision. */
+async function requireRevision(seen: number) {
+	const { revision } = await get<PolicyStatus>("policy/status");
+	if (revision > seen) throw new Error(`Revision ${revision} was written in the meantime. Review it first.`);
+}
+
+export async function rollBack(revision: number, current: number) {
+	await requireRevision(current);
+	await write("POST", "policy/rollback", { revision });
+	toast(`Revision ${revision} is restored.`);
+}
+
+function Countdown({ revision, previous_revision, deadline }: Unconfirmed) {
+	useSecondTick();
+	const leftS = Math.max(0, Math.floor((Date.parse(deadline) - nowMs()) / 1000));
+	const confirm = async () => {
+		await requireRevision(revision);
+		await write("POST", "policy/confirm");
+		toast(`Revision ${revision} is confirmed.`);
+	};
+	const actions = (
+		<>
+			{previous_revision > 0 && (
+				<ActionButton action={() => rollBack(previous_revision, revision)}>Roll back now</ActionButton>
+			)}
+			<ActionButton action={confirm} isPrimary>
+				Confirm
+			</ActionButton>
+		</>
+	);
+	return (
+		<div class="pinned">
+			<Notice tone="warn" actions={mayWritePolicy() && actions}>
+				<strong>Revision {revision} awaits confirmation.</strong> The previous policy returns in{" "}
+				<strong class="number" role="timer" aria-live="off">
+					{Math.floor(leftS / 60)}:{String(leftS % 60).padStart(2, "0")}
+				</strong>
+				.
+			</Notice>
+		</div>
+	);
+}
+
+/** Reports an automatic rollback, because the banner would otherwise just disappear. */
+function useRollbackReport(status?: PolicyStatus) {
+	const awaited = useRef(0);
+	useEffect(() => {
+		if (!status || status.confirm?.revision === awaited.current) return;
+		const revision = awaited.current;
+		awaited.current = status.confirm?.revision ?? 0;
+		if (!revision || status.revision === revision) return;
+		get<Revision[]>("policy/history").then((history) => {
+			if (history.findLast((each) => each.revision > revision)?.source === "confirm-timeout")
+				toast(
+					`Revision ${revision} was not confirmed, so it was rolled back. It remains in the policy history.`,
+					"warn",
+				);
+		});
+	}, [status]);
+}
+
+export function PolicyBanner() {
+	const { data } = useGet<PolicyStatus>("policy/status", 3000);
+	useRollbackReport(data);
+	useEffect(() => {
+		currentRevision.set(data?.revision ?? 0);
+		enforcedRevision.set(data?.enforced_revision ?? 0);
+	}, [data]);
+	if (!data) return null;
+	return (
+		<>
+			{data.confirm && <Countdown {...data.confirm} />}
+			{data.enforced_revision < data.revision && (
+				<Notice tone="warn">
+					This node does not enforce revision {data.revision} yet. {data.last_error}
+				</Notice>
+			)}
+		</>
+	);
+}

@@ -1,0 +1,87 @@
+// Logs a user in with a one-time link, a single sign-on provider or a token.
+import { useLayoutEffect, useState } from "preact/hooks";
+import { post, withQuery } from "../lib/api";
+import { useGet } from "../lib/resource";
+import { navigate, useUrl } from "../lib/router";
+import { nodeRole, type User, user } from "../lib/session";
+import { Field, Form } from "../ui/form";
+import { Logo } from "../ui/icon";
+import { Notice } from "../ui/states";
+
+const pageAfterLogin = () => (location.pathname === "/login" ? "/" : location.pathname + location.search);
+
+async function logIn(route: string, credentials: object) {
+	nodeRole.set(undefined); // What the console can detect depends on the user.
+	user.set(await post<User>(`auth/${route}`, credentials));
+	navigate(pageAfterLogin(), "replaceState");
+}
+
+function indented(json: string) {
+	try {
+		return JSON.stringify(JSON.parse(json), null, 2);
+	} catch {
+		return json;
+	}
+}
+
+/** Reads a link's secret or a refused SSO login from the URL fragment, and removes it from the browser's history. */
+function useFragment() {
+	const { hash } = useUrl();
+	const [state, setState] = useState<{ link?: string; error?: string; claims?: string }>({});
+	useLayoutEffect(() => {
+		document.title = "Log in · Neuwerk";
+		if (!hash) return;
+		const fragment = Object.fromEntries(new URLSearchParams(hash.slice(1)));
+		navigate(location.pathname + location.search, "replaceState");
+		setState(fragment);
+		if (fragment.link)
+			logIn("link-login", { secret: fragment.link }).catch((error) => setState({ error: error.message }));
+	}, [hash]);
+	return state;
+}
+
+export function Login() {
+	const providers = useGet<{ id: string; name: string }[]>("auth/sso/providers");
+	const { link, error, claims } = useFragment();
+	if (link)
+		return (
+			<main class="splash">
+				<h1>Logging in…</h1>
+			</main>
+		);
+	return (
+		<main class="splash">
+			<Logo />
+			<h1>Log in to Neuwerk</h1>
+			<div class="card">
+				{error && <Notice tone="bad">The login failed: {error}</Notice>}
+				{claims && (
+					<>
+						<h2>Claims from the provider</h2>
+						<pre>{indented(claims)}</pre>
+					</>
+				)}
+				{providers.error && <Notice tone="warn">Single sign-on is unavailable: {providers.error.message}</Notice>}
+				{providers.data?.map(({ id, name }) => (
+					<a
+						key={id}
+						class="button"
+						target="_self"
+						href={withQuery(`/api/v1/auth/sso/${id}/start`, { next: pageAfterLogin() })}
+					>
+						Continue with {name}
+					</a>
+				))}
+				<Form
+					submit="Log in"
+					onSubmit={({ token }) => logIn("token-login", { token: token?.replace(/^Bearer\s+/i, "") })}
+				>
+					<Field label="API token" name="token" type="password" required />
+				</Form>
+				<p class="muted small">
+					For a one-time login link, run <code>sudo neuwerkctl console</code> on the appliance.
+				</p>
+			</div>
+		</main>
+	);
+}

@@ -1,0 +1,111 @@
+// Chooses the page for the URL, and surrounds it with the menu and the banners that every page shows.
+import type { FunctionComponent } from "preact";
+import { useEffect, useErrorBoundary, useRef } from "preact/hooks";
+import { type ApiError, get } from "../lib/api";
+import { useLoad } from "../lib/resource";
+import { navigate, useUrl } from "../lib/router";
+import { mayViewCluster, nodeRole } from "../lib/session";
+import { useStore } from "../lib/store";
+import { Accounts } from "../pages/accounts/accounts";
+import { Activity } from "../pages/activity/activity";
+import { Blocks } from "../pages/blocks";
+import { ClusterInfo } from "../pages/cluster/cluster_info";
+import { Explain } from "../pages/explain/explain";
+import { Overview } from "../pages/overview/overview";
+import { Policy } from "../pages/policy/policy";
+import { PolicyBanner } from "../pages/policy/status";
+import { Settings } from "../pages/settings/settings";
+import { Page } from "../ui/layout";
+import { Empty, Notice, Toast } from "../ui/states";
+import { type MenuItem, Sidebar } from "./sidebar";
+
+const PAGES: (MenuItem & { View: FunctionComponent })[] = [
+	{ path: "/", title: "Overview", icon: "overview", View: Overview },
+	{ path: "/activity", title: "Activity", icon: "activity", View: Activity },
+	{ path: "/policy", title: "Policy", icon: "policy", View: Policy },
+	{ path: "/explain", title: "Explain", icon: "search", View: Explain },
+	{ path: "/blocks", title: "Blocks", icon: "block", View: Blocks },
+	{ path: "/cluster-info", title: "Cluster Info", icon: "cluster", View: ClusterInfo },
+	{ path: "/accounts", title: "Accounts and tokens", icon: "key", View: Accounts },
+	{ path: "/settings", title: "Settings", icon: "settings", View: Settings },
+];
+
+/** Bookmarks from the earlier Rust implementation keep working. */
+const EARLIER_PATHS: Record<string, string> = {
+	"/policies": "/policy",
+	"/audit": "/activity",
+	"/wiretap": "/activity/flows",
+	"/dns": "/activity/dns",
+	"/service-accounts": "/accounts",
+};
+
+/** Each role has a route that only it answers. */
+async function detectRole(signal: AbortSignal) {
+	const answers = (path: string) =>
+		get(path, signal).then(
+			() => true,
+			(error: ApiError) => ([404, 503].includes(error.status) ? false : Promise.reject(error)),
+		);
+	const [isDataPlane, isMember] = await Promise.all([
+		answers("/cluster/status"),
+		mayViewCluster() && answers("cluster/info"),
+	]);
+	nodeRole.set(isDataPlane ? "data-plane" : isMember ? "member" : "standalone");
+}
+
+const NotFound = () => (
+	<Page title="Page not found">
+		<div class="card">
+			<Empty icon="search" title="The console has no such page">
+				Go to the <a href="/">overview</a>.
+			</Empty>
+		</div>
+	</Page>
+);
+
+/** Keeps the menu usable if a page fails. */
+function ErrorBoundary({ View }: { View: FunctionComponent }) {
+	const [error, reset] = useErrorBoundary(reportError);
+	return error ? (
+		<Notice
+			tone="bad"
+			actions={
+				<button type="button" onClick={reset}>
+					Retry
+				</button>
+			}
+		>
+			This page failed: {String(error)}
+		</Notice>
+	) : (
+		<View />
+	);
+}
+
+export function Shell() {
+	const { pathname } = useUrl();
+	const role = useStore(nodeRole);
+	// A member that is starting or busy answers as a standalone node does, so that result is checked again.
+	useLoad(role && role !== "standalone" ? null : "role", detectRole, { everyMs: 10_000 });
+	const page = PAGES.find(({ path }) => pathname === path || pathname.startsWith(`${path}/`));
+	const main = useRef<HTMLElement>(null);
+	const previous = useRef(page);
+	useEffect(() => {
+		if (EARLIER_PATHS[pathname]) navigate(EARLIER_PATHS[pathname], "replaceState");
+		if (previous.current === page) return;
+		previous.current = page;
+		main.current?.focus(); // A screen reader continues at the new page.
+		scrollTo(0, 0);
+	}, [pathname]);
+	const showsCluster = mayViewCluster() && role && role !== "standalone";
+	return (
+		<div class="shell">
+			<Sidebar items={PAGES.filter(({ View }) => View !== ClusterInfo || showsCluster)} current={page} />
+			<main ref={main} id="content" class="stack" tabIndex={-1}>
+				<PolicyBanner />
+				<ErrorBoundary key={page?.path} View={page?.View ?? NotFound} />
+				<Toast />
+			</main>
+		</div>
+	);
+}

@@ -1,0 +1,75 @@
+// Shows the menu, the current user, and the buttons for the theme and the logout.
+import { useEffect, useState } from "preact/hooks";
+import { request } from "../lib/api";
+import { useUrl } from "../lib/router";
+import { isAdmin, ROLE_NAMES, user } from "../lib/session";
+import { toggleTheme } from "../lib/theme";
+import { draft } from "../pages/policy/draft";
+import { Icon, type IconName, Logo } from "../ui/icon";
+import { toast } from "../ui/states";
+
+export interface MenuItem {
+	path: string;
+	title: string;
+	icon: IconName;
+}
+
+const ssoProviderId = () => user.value?.sub.match(/^sso:([\w-]+):/)?.[1];
+
+function displayName() {
+	const cookies = new URLSearchParams(document.cookie.replaceAll("; ", "&"));
+	return (ssoProviderId() && cookies.get("neuwerk_name")) || user.value?.sub.replace(/^link:/, "");
+}
+
+async function logOut() {
+	if (draft.value && !confirm("Log out and discard your policy draft?")) return;
+	const provider = ssoProviderId();
+	await request("auth/logout", { method: "POST" });
+	draft.set(null);
+	location.assign(provider ? `/api/v1/auth/sso/${provider}/logout` : "/login");
+}
+
+export function Sidebar({ items, current }: { items: MenuItem[]; current?: MenuItem }) {
+	const [isOpen, setOpen] = useState(false);
+	useEffect(() => setOpen(false), [useUrl()]);
+	return (
+		<header class={isOpen ? "sidebar open" : "sidebar"}>
+			<a class="visually-hidden" href="#content">
+				Skip to the content
+			</a>
+			<div class="brand">
+				<Logo />
+				Neuwerk
+				<button type="button" class="quiet" aria-label="Menu" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+					<Icon name={isOpen ? "close" : "menu"} />
+				</button>
+			</div>
+			<nav aria-label="Pages">
+				{items.map((item) => (
+					<a key={item.path} href={item.path} aria-current={item === current ? "page" : undefined}>
+						<Icon name={item.icon} />
+						{item.title}
+					</a>
+				))}
+			</nav>
+			<div class="account">
+				<div class="truncate" title={user.value?.sub}>
+					<strong>{displayName()}</strong>
+					<p class="muted small">{ROLE_NAMES[isAdmin() ? "admin" : "readonly"]}</p>
+				</div>
+				<button type="button" class="quiet" aria-label="Switch theme" title="Switch theme" onClick={toggleTheme}>
+					<Icon name="theme" />
+				</button>
+				<button
+					type="button"
+					class="quiet"
+					aria-label="Log out"
+					title="Log out"
+					onClick={() => logOut().catch((error) => toast(`You are still logged in. ${error.message}`, "bad"))}
+				>
+					<Icon name="logout" />
+				</button>
+			</div>
+		</header>
+	);
+}

@@ -1,0 +1,68 @@
+// Shows modal dialogs and side panels. The browser's dialog element handles the focus and the Escape key.
+import type { ComponentChildren } from "preact";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { Form, type FormProps } from "./form";
+import { Icon } from "./icon";
+import type { Parent } from "./layout";
+
+export function Dialog({
+	title,
+	isPanel,
+	onClose,
+	children,
+}: Parent & { title: string; isPanel?: boolean; onClose(): void }) {
+	const element = useRef<HTMLDialogElement>(null);
+	useLayoutEffect(() => {
+		const dialog = element.current;
+		dialog?.showModal();
+		if (!isPanel) dialog?.querySelector<HTMLElement>("input, select")?.focus();
+		return () => dialog?.close(); // This returns the focus to the button that opened it.
+	}, [isPanel]);
+	return (
+		<dialog ref={element} class={isPanel ? "panel" : ""} aria-label={title} onCancel={onClose}>
+			<div class="dialog-title">
+				<h2>{title}</h2>
+				<button type="button" class="quiet" aria-label="Close" onClick={onClose}>
+					<Icon name="close" />
+				</button>
+			</div>
+			<div class="stack">{children}</div>
+		</dialog>
+	);
+}
+
+/** Shows a button that opens a form. The form closes when `onSubmit` has succeeded. */
+export function FormButton({
+	label,
+	title,
+	isPrimary,
+	onSubmit,
+	...form
+}: FormProps & { label?: ComponentChildren; title: string; isPrimary?: boolean }) {
+	const [isOpen, setOpen] = useState(false);
+	const close = () => setOpen(false);
+	return (
+		<>
+			<button type="button" class={isPrimary ? "primary" : ""} onClick={() => setOpen(true)}>
+				{isPrimary && <Icon name="plus" />}
+				{label ?? title}
+			</button>
+			{isOpen && (
+				<Dialog title={title} onClose={close}>
+					<Form
+						{...form}
+						onSubmit={async (values) => {
+							await onSubmit(values);
+							close();
+						}}
+						actions={
+							<button type="button" onClick={close}>
+								Cancel
+							</button>
+						}
+					/>
+				</Dialog>
+			)}
+		</>
+	);
+}
