@@ -1,5 +1,5 @@
 # neuwerkd: its command line, its start sequence and its list of components.
-foreach(room config host setup supervision control preview recovery backup diagnosis ports listeners)
+foreach(room config host setup supervision control preview recovery backup diagnosis policy_file ports listeners)
 	add_subdirectory(${room})
 endforeach()
 nw_room(daemon LINK nw_components nw_setup nw_dataplane)
