@@ -10,8 +10,23 @@ namespace neuwerk::cli {
 
 namespace {
 
-constexpr int push_patience_s = 30; // without any news, and outside a roll-out
+constexpr int push_patience_s = 30;    // without any news, and outside a roll-out
+constexpr int restart_timeout_s = 900; // for a control plane that stops answering during a roll-out
 const std::string config_route = "/api/v1/config";
+const Headers answer_at_once = {{"Prefer", "wait=0"}}; // The command itself follows the delivery.
+
+std::string node_remarks(const Json &nodes)
+{
+	Json::Array warnings;
+	std::string revoked;
+	for (const Json &node : nodes.items()) {
+		if (node["revoked"].truth())
+			revoked += node["node_id"].text() + " is revoked\n";
+		for (const Json &warning : node["warnings"].items())
+			warnings.emplace_back(text(node["node_id"].text(), ": ", warning["message"].text()));
+	}
+	return revoked + warnings_text(warnings);
+}
 
 std::string render_nodes(const Json &nodes, const Style &style)
 {
@@ -24,7 +39,8 @@ std::string render_nodes(const Json &nodes, const Style &style)
 		       {"DRAINING", "draining"},
 		       {"VIA", "via"},
 		       {"BEHIND BECAUSE", "why"}},
-		      "no data plane has connected", style);
+		      "no data plane has connected", style) +
+	       (style.format == Format::table ? node_remarks(nodes) : "");
 }
 
 Result<> watch_nodes(const Session &session)
@@ -50,6 +66,32 @@ Result<> direct_node(const Session &session, const std::string &state)
 		});
 }
 
+Result<> forget_nodes(const Session &session)
+{
+	Json::Array ids;
+	if (session.words.has("NODE")) {
+		ids.emplace_back(session.words.get("NODE"));
+	} else {
+		const auto nodes = session.client().get("/cluster/nodes");
+		if (!nodes)
+			return tl::unexpected(nodes.error());
+		for (const Json &node : nodes->json.items())
+			if (node["status"].text() == "stale")
+				ids.push_back(node["node_id"]);
+	}
+	for (const Json &id : ids) {
+		if (const auto done =
+			    session.client().send({"DELETE", "/api/v1/nodes/" + escaped(id.text())});
+		    !done)
+			return tl::unexpected(done.error());
+		if (session.is_table())
+			session.print(id.text() + " is forgotten\n");
+	}
+	if (ids.empty() || !session.is_table())
+		session.done("no data plane is stale", Json::object({{"forgotten", ids}}));
+	return {};
+}
+
 std::string progress_line(const Json &progress)
 {
 	const Json &nodes = progress["nodes"], &rollout = progress["rollout"];
@@ -66,19 +108,26 @@ std::string render_missing(const Json &progress, const Style &style)
 {
 	if (style.format != Format::table)
 		return structured(progress, style.format);
-	return progress["missing"].items().empty() ? ""
-						   : listed(progress["missing"],
-							    {{"NOT ON", "node_id"},
-							     {"HOST", "hostname"},
-							     {"STATE", "delivery"},
-							     {"WHY", "why"}},
-							    "", style);
+	std::string out = warnings_text(progress["warnings"]);
+	if (!progress["missing"].items().empty())
+		out += listed(
+			progress["missing"],
+			{{"NOT ON", "node_id"}, {"HOST", "hostname"}, {"STATE", "delivery"}, {"WHY", "why"}},
+			"", style);
+	return out;
 }
 
 // Until nothing is on its way any more. A control plane that is away for a moment does not end it.
 Result<Json> await_push(const Session &session, std::uint64_t version)
 {
 	std::string shown;
+	bool is_staged = session.words.has("--canary") || session.words.has("--waves");
+	const auto show = [&](const std::string &line) {
+		const bool is_news = std::exchange(shown, line) != line;
+		if (is_news && session.is_table())
+			session.print(line);
+		return is_news;
+	};
 	for (int quiet_s = 0;; quiet_s++) {
 		auto progress = session.client().get(config_route + "/progress").map([](Answer &&answer) {
 			return std::move(answer.json);
@@ -89,20 +138,25 @@ Result<Json> await_push(const Session &session, std::uint64_t version)
 					 (*progress)["source"].text(),
 					 ") has replaced it: ", (*progress)["message"].text()));
 		if (progress && (*progress)["version"].number() == version) {
-			const std::string line = progress_line(*progress);
-			const bool is_news = std::exchange(shown, line) != line,
-				   is_staged = !(*progress)["rollout"].is_null();
-			if (is_news && session.is_table())
-				session.print(line);
+			const bool is_news = show(progress_line(*progress));
+			is_staged = !(*progress)["rollout"].is_null();
 			if (!is_staged && (*progress)["nodes"]["pending"].number() == 0 &&
 			    (*progress)["incomplete"].is_null())
 				return progress;
-			quiet_s = is_news || is_staged ? 0 : quiet_s;
+			quiet_s = is_news || (is_staged && !(*progress)["rollout"]["blocked"].truth())
+					  ? 0
+					  : quiet_s;
 		} else if (progress) {
 			progress = fail(ErrorKind::unavailable,
 					text("this member has not received revision ", version, " yet"));
 		}
-		if (quiet_s >= push_patience_s || !session.world.pause(std::chrono::seconds(1)))
+		const bool awaits_restart = !progress && is_staged &&
+					    progress.error().kind != ErrorKind::unauthenticated &&
+					    progress.error().kind != ErrorKind::forbidden;
+		if (awaits_restart && quiet_s == push_patience_s)
+			show("the control plane does not answer; the roll-out continues when it is back\n");
+		if (quiet_s >= (awaits_restart ? restart_timeout_s : push_patience_s) ||
+		    !session.world.pause(std::chrono::seconds(1)))
 			return progress;
 	}
 }
@@ -126,11 +180,30 @@ Result<> follow_push(const Session &session, const Answer &written)
 		return tl::unexpected(progress.error());
 	session.print(render_missing(*progress, session.style));
 	const Json &nodes = (*progress)["nodes"];
-	if (nodes["applied"].number() + nodes["stale"].number() == nodes["total"].number() &&
-	    (*progress)["incomplete"].is_null())
+	if (!(*progress)["rollout"].is_null())
+		return fail(ErrorKind::conflict,
+			    text("the roll-out of revision ", version,
+				 " keeps waiting: ", (*progress)["rollout"]["waiting"].text(),
+				 "; run `neuwerkctl config promote` to continue anyway, or `neuwerkctl "
+				 "config rollback`"));
+	if (nodes["applied"].number() == nodes["total"].number() && (*progress)["incomplete"].is_null())
 		return {};
 	return fail(ErrorKind::conflict,
-		    text("revision ", version, " is committed, but not every connected data plane has it"));
+		    text("revision ", version, " is committed, but not every data plane has it",
+			 nodes["stale"].number() == 0
+				 ? ""
+				 : "; a stale node gets it when it reconnects, and `neuwerkctl nodes forget` "
+				   "removes one that is gone"));
+}
+
+Result<> post_and_follow(const Session &session, const std::string &path)
+{
+	return session.client()
+		.send({.method = "POST",
+		       .path = path,
+		       .headers = answer_at_once,
+		       .patience = policy_patience})
+		.and_then([&](const Answer &written) { return follow_push(session, written); });
 }
 
 Result<std::string> push_path(const Words &words)
@@ -160,7 +233,8 @@ Result<> push_document(const Session &session)
 	return read_document(session).and_then([&](const Document &document) {
 		return settle(session, document, ask_terminal)
 			.and_then([&](const std::string &) {
-				return send_document(session, document, "POST", *push_path(session.words));
+				return send_document(session, document, "POST", *push_path(session.words),
+						     answer_at_once);
 			})
 			.and_then([&](const Answer &written) { return follow_push(session, written); });
 	});
@@ -175,9 +249,15 @@ Result<> push_back(const Session &session)
 		});
 	const std::string path =
 		Query(config_route + "/rollback").add("revision", session.words.get("REVISION")).path();
-	return session.client()
-		.send({.method = "POST", .path = path, .patience = policy_patience})
-		.and_then([&](const Answer &written) { return follow_push(session, written); });
+	return post_and_follow(session, path);
+}
+
+Result<> promote_stage(const Session &session)
+{
+	return session.client().send({"POST", config_route + "/promote"}).map([&](const Answer &) {
+		session.done("the stage is passed: see `neuwerkctl config progress`",
+			     Json::object({{"promoted", true}}));
+	});
 }
 
 } // namespace
@@ -201,6 +281,20 @@ std::vector<Command> nodes_commands()
 		 [](Session &session) { return direct_node(session, "drained"); }},
 		{"nodes revoke", "Revoke a data plane's ID and certificate", of_node,
 		 [](Session &session) { return direct_node(session, "revoked"); }},
+		{"nodes forget",
+		 "Remove a data plane that is gone from the list",
+		 {{.name = "--stale", .help = "Remove every data plane that is not connected"},
+		  {.name = "NODE", .help = "Node ID from `nodes list`"}},
+		 forget_nodes,
+		 [](const Words &words) {
+			 return words.has("--stale") == words.has("NODE")
+					? fail(ErrorKind::invalid_argument, "specify either NODE or --stale")
+					: Result<>();
+		 }},
+		{"nodes adopt",
+		 "Take over the data planes after reinstalling the control plane",
+		 {},
+		 [](Session &session) { return post_and_follow(session, config_route + "/adopt"); }},
 	};
 }
 
@@ -244,6 +338,7 @@ std::vector<Command> config_push_commands()
 		 "Show which data planes lack the current policy, and why",
 		 {watch_option()},
 		 show_progress},
+		{"config promote", "Pass the current stage of a roll-out without waiting", {}, promote_stage},
 		{"config hash",
 		 "Show the version, hash and signing key of the distributed policy",
 		 {},

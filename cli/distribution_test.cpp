@@ -29,7 +29,7 @@ TEST_CASE("config push follows the revision through an election, and names who l
 		.answer(500, "")
 		.answer(200, progress_of(4, 2, 0))
 		.answer(200, progress_of(5, 2, 0));
-	CHECK(test({"config", "push", "--yes", "--canary", "a&b", "--soak", "5m", "-"}) == 0);
+	CHECK(test({"config", "push", "--yes", "--canary", "a&b", "--soak", "5m", "-"}) == 5);
 	CHECK(test.requests.at(0).path == "/api/v1/config?canary=a%26b&soak=300");
 	CHECK(test.out.starts_with(
 		"group:a removed\nrevision 5: 1 of 3 data planes\nrevision 5: 2 of 3 data planes\nNOT ON"));
@@ -45,6 +45,31 @@ TEST_CASE("config push gives up on a node that never answers")
 		test.answer(200, progress_of(5, 1, 1));
 	CHECK(test({"config", "push", "--yes", "-"}) == 5);
 	CHECK(test.pauses == 70);
+}
+
+TEST_CASE("config push follows a roll-out through a long restart of the control plane")
+{
+	TestWorld test;
+	test.standard_input = "source_groups: []";
+	test.pauses = 1000;
+	test.answer(200, R"({"Version":5})").answer(200, R"({"version":5,"rollout":{"stage":1}})");
+	for (int second = 0; second < 100; second++)
+		test.answer(500, "");
+	test.answer(200, progress_of(5, 3, 0));
+	CHECK(test({"config", "push", "--yes", "--soak", "5m", "-"}) == 0);
+	CHECK(test.out.find("the control plane does not answer") != std::string::npos);
+}
+
+TEST_CASE("config push ends with advice when the canary stays idle")
+{
+	TestWorld test;
+	test.standard_input = "source_groups: []";
+	test.pauses = 100;
+	test.answer(200, R"({"Version":5})");
+	for (int second = 0; second < 40; second++)
+		test.answer(200, R"({"version":5,"rollout":{"waiting":"north is idle","blocked":true}})");
+	CHECK(test({"config", "push", "--yes", "--canary", "north", "-"}) == 5);
+	CHECK(test.error.find("north is idle; run `neuwerkctl config promote`") != std::string::npos);
 }
 
 TEST_CASE("an empty canary is no push to all, and a soak has a unit")

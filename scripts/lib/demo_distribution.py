@@ -10,6 +10,7 @@ import time
 from demo_cluster import Demo  # it puts tests/e2e on the path
 
 from appliance import eventually
+from cluster import Pings
 from fleet import OTHER, WEB, Fleet, opening
 
 
@@ -51,8 +52,10 @@ def play(demo: Demo, fleet: Fleet) -> None:
     demo.show(control, "nodes", "list")
     demo.expect("nothing is sent to data planes that have it", control.metric("dist_bundles_sent_total") == 0)
 
-    demo.scene("The next policy goes to north first, and to south when north has borne it for two seconds.")
+    demo.scene("The next policy goes to north first, and to south when north has carried traffic with it for two seconds.")
+    pings = Pings(north)
     push("other.json", OTHER, "--canary", "north", "--soak", "2s")
+    pings.end()
 
 
 def main() -> int:

@@ -45,7 +45,7 @@ class Neuwerk:
         return self.machine.up().ctl("status")["version"]
 
     def push(self, number: int) -> None:
-        assert self.machine.api("POST", "/api/v1/config", policy_of_size(DOCUMENT_BYTES))[0] == 200
+        assert self.machine.api("POST", "/api/v1/config", policy_of_size(DOCUMENT_BYTES), {"Prefer": "wait=0"})[0] == 200
 
     def note_document(self) -> None:
         self.documents.append(self.machine.admin("GET", "/api/v1/config")[1])

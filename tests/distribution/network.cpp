@@ -103,6 +103,11 @@ void Machine::send(v1::NodeMessage message)
 	});
 }
 
+std::string Machine::parent_key() const
+{
+	return dialled ? dialled->server.name : "";
+}
+
 void Machine::hang_up()
 {
 	const auto connection = std::exchange(dialled, nullptr);

@@ -28,7 +28,8 @@ struct Staged {
 	void pass_second()
 	{
 		for (auto &[name, node] : world.machines)
-			node.denied_total += node.enforced.version() == 2 ? denied_by_new_per_s : 10;
+			node.traffic.denied_packets +=
+				node.enforced.version() == 2 ? denied_by_new_per_s : 10;
 		world.run(1s);
 	}
 	// Why it was stopped; empty: it has reached everybody.

@@ -15,6 +15,8 @@ void Machine::start()
 	node.set_instance_id(text(world.random()));
 	node.set_heartbeat_ms(10'000);
 	node.set_compiled_for(setup.compiled_for);
+	node.set_hostname(name);
+	node.set_has_data_ports(setup.has_data_ports);
 	enforced.Clear();
 	subscriber.emplace(
 		Subscriber::Parts{.node = node,
@@ -26,7 +28,7 @@ void Machine::start()
 				  .clock = world.clock,
 				  .now_ms = [this] { return world.now_ms() + clock_error_ms; },
 				  .enforce = std::bind_front(&Machine::enforce, this),
-				  .vitals = [this] { return Vitals{.denied_total = denied_total}; },
+				  .vitals = [this] { return Vitals{.traffic = traffic}; },
 				  .relay = distributor ? &*distributor : nullptr});
 }
 
@@ -71,6 +73,8 @@ Bundle World::publish(const Audience &audience, std::string document)
 	*manifest.mutable_release() = release;
 	manifest.set_valid_until_ms(now_ms() + in_ms(30 * 24h));
 	manifest.set_compiled_for("usual networks");
+	if (audience.percent < 100)
+		manifest.set_stable_hash(release.hash());
 	Bundle bundle = sign_bundle(manifest, {document, "tables of " + document}, key.private_pkcs8).value();
 	release = bundle.manifest.release();
 	documents[release.hash()] = document;

@@ -31,6 +31,7 @@ struct Setup {
 	std::string node_id = {};                     // empty: its name
 	std::optional<std::string> certified_as = {}; // nullopt: its node id
 	std::string compiled_for = {};
+	bool has_data_ports = false;
 };
 
 class Machine final : public Uplink {
@@ -58,7 +59,7 @@ public:
 	}
 
 	World &world;
-	const std::string name; // also its address, and the serial of its certificate
+	const std::string name; // also its address, and the serial and the key of its certificate
 	Setup setup;
 	MemoryDisk disk;
 	std::optional<Distributor> distributor;
@@ -72,7 +73,7 @@ public:
 	bool is_plugged = true;
 	std::uint64_t unloadable_version = 0;
 	std::int64_t clock_error_ms = 0;
-	std::uint64_t denied_total = 0;
+	Traffic traffic;
 	std::function<void(v1::ControlMessage &)> meddle; // with what comes in
 
 	// What it did.
@@ -88,6 +89,7 @@ private:
 	void dial(const std::string &address) override;
 	void send(v1::NodeMessage message) override;
 	void hang_up() override;
+	[[nodiscard]] std::string parent_key() const override;
 	[[nodiscard]] bool is_congested() const override
 	{
 		return false;

@@ -12,6 +12,7 @@ import http.client
 import json
 import resource
 import secrets
+import socket
 import subprocess
 import tempfile
 import unittest
@@ -68,7 +69,7 @@ class Machine(Node):
             with self.gate.entered():
                 connection.connect()
             credentials = {"Authorization": f"Bearer {token}"} if token else {}
-            connection.request(method, path, body, {"Content-Type": "application/yaml", **credentials})
+            connection.request(method, path, body, {"Content-Type": "application/yaml", "Prefer": "wait=20", **credentials})
             reply = connection.getresponse()
             return reply.status, reply.read().decode()
 
@@ -83,7 +84,7 @@ class Machine(Node):
     # Of a control plane
 
     def push(self, policy: Json, query: str = "") -> int:
-        status, body, _ = self.api("POST", f"/api/v1/config?{query}", policy)
+        status, body, _ = self.api("POST", f"/api/v1/config?{query}", policy, {"Prefer": "wait=0"})
         assert status == 200, (status, body)
         return body["Version"]
 
@@ -117,6 +118,12 @@ class Machine(Node):
         with contextlib.suppress(OSError), self.client.connect((FAR, port), timeout_s=patience_s) as connection:
             return bool(ask(connection, "hello"))
         return False
+
+    def send_denied(self, count: int, port: int = 9) -> None:
+        """Sends UDP datagrams, which opening() does not allow."""
+        with self.client.socket(socket.SOCK_DGRAM) as client:
+            for _ in range(count):
+                client.sendto(b"denied", (FAR, port))
 
     def lets_only(self, port: int) -> bool:
         """Of WEB and OTHER, for real connections."""

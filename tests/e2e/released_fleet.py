@@ -28,6 +28,7 @@ def write(folder: Path) -> None:
         eventually(lambda: not node.check("draining")[0], "the data plane drains")
         write_json(folder / "fleet.json", {
             "time_s": int(time.time()), "fields": sorted(fields_of(control, node)),
+            "token": control.ctl("auth", "token", "mint", "--sub", "monitor")["token"],
             "status": {key: status[key] for key in ("node_id", "epoch", "config_version", "config_hash_hex", "last_reload_error")}})
         assert (node.stop(), control.stop()) == (0, 0)
         assert (node.cache / "config.compiled").stat().st_size > 0, "the bundle came without compiled tables"

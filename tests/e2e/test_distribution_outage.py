@@ -141,6 +141,8 @@ class Outage(FleetTest):
         shutil.copytree(snapshot, state)
         control.up()
         eventually(lambda: "--overrule" in (control.listed("a").get("why") or ""), "it is ahead")
+        eventually(lambda: "data plane a: ahead" in str(control.check("distribution")), "the status names the node")
+        self.assertFalse(control.api("POST", "/api/v1/config", opening(WEB))[1]["Success"])
         self.assertEqual(node.status()["config_version"], 2)
         control.ctl("config", "rollback", "--overrule")
         node.await_version(1)
@@ -150,6 +152,7 @@ class Outage(FleetTest):
         node = self.fleet.data_plane(control).up()
         control.push(opening(WEB))
         control.ctl("cluster", "backup", "--output", backup)
+        control.ctl("nodes", "revoke", "stolen")
         node.await_version(control.push(opening(OTHER)))
         control.stop()
         control.wipe_disk()
@@ -157,6 +160,13 @@ class Outage(FleetTest):
         self.assertEqual(done.returncode, 0, done.stderr)
         control.up()
         self.assertGreater(node.await_version(1)["epoch"], 1)
+        self.assertIn("repeat `neuwerkctl nodes revoke`", done.stdout)
+        self.assertIn("restored at", control.check("distribution")[1])
+        eventually(lambda: "node stolen is revoked again" in control.log(), "the data plane returns the revocation")
+        stolen = self.fleet.data_plane(control, name="stolen").up()
+        stolen.await_status(last_error="node stolen is revoked")
+        control.ctl("nodes", "revoke", "--undo", "stolen")
+        stolen.await_version(1)
 
 
 if __name__ == "__main__":

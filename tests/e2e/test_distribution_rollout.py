@@ -47,6 +47,45 @@ class Rollout(FleetTest):
         self.assertIn("not confirmed by canary", control.progress()["message"])
         self.assertNotRegex(other.log(), "policy revision [2468] ")
 
+    def test_an_idle_canary_holds_the_revision_and_one_lost_name_stops_it_after_restarts(self) -> None:
+        control = self.fleet.control_plane().up()
+        canary = self.fleet.data_plane(control, name="canary", ports=True)
+        canary.config["dns"] = {"upstreams": [FAR]}
+        other = self.begin(control, canary)
+        with_shop = policy_of(rule("shop", "allow", hosts=["shop.example.org"]))
+
+        def query(name: str) -> bool:
+            return "NXDOMAIN" in canary.client.run("dig", "+tries=1", "@10.0.0.1", name).stdout
+
+        control.push(with_shop, "canary=canary&soak=1")
+        eventually(lambda: control.progress()["rollout"]["blocked"], "the roll-out waits", PATIENCE_S)
+        self.assertIn("canary canary has had too little traffic", control.ctl_run("config", "progress").stdout)
+        status, answer, _ = control.api("DELETE", "/api/v1/policy/groups/clients/rules/shop")
+        self.assertEqual(status, 409)
+        self.assertIn("would send it to all data planes", answer["error"])
+        self.assertEqual(other.status()["config_version"], 1)
+        self.assertFalse(control.api("POST", "/api/v1/config", with_shop)[1]["Success"])
+        control.ctl("config", "promote")
+        other.await_version(2)
+        eventually(lambda: control.progress()["rollout"] is None, "the roll-out ends", PATIENCE_S)
+        self.assertEqual(control.ctl_run("config", "promote").returncode, 5)
+
+        canary.await_version(control.push(opening(WEB), "canary=canary&soak=1"))
+        for machine in (canary, control):
+            machine.stop()
+            machine.up()
+        for name in ("never-allowed.example.org", "shop.example.org"):
+            eventually(lambda name=name: query(name), "the name is denied", PATIENCE_S)
+        canary.await_version(4)
+        self.assertIn("canary denies shop.example.org", control.progress()["message"])
+        self.assertNotIn("policy revision 3 ", other.log())
+
+        canary.await_version(control.push(opening(WEB), "canary=canary&soak=1"))
+        eventually(lambda: canary.passes(WEB, 1) and control.progress()["rollout"] is None, "traffic passes the stage", PATIENCE_S)
+        other.await_version(5)
+        control.push(opening(OTHER), "canary=canary")
+        self.assertIn("ends the roll-out of revision 6", self.push_by_command(control, opening(WEB, OTHER)).stdout)
+
     def test_the_next_leader_goes_on_and_an_operator_can_go_back(self) -> None:
         members = self.fleet.three_members()
         leader = leader_of(members)

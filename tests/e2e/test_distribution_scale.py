@@ -66,7 +66,10 @@ class Scale(FleetTest):
         sent = [each.metric("dist_bundles_sent_total") for each in others]
         self.assertGreater(lost.metric("dist_streams"), STREAMS / 4)
         lost.daemon.kill()
-        measured(f"those of a killed control plane moved in {await_applied(leader_of(others), 1, STREAMS):.1f} s")
+        begin = time.monotonic()
+        eventually(lambda: sum(each.metric("dist_streams") for each in others) == STREAMS, "all streams have moved", 180)
+        measured(f"those of a killed control plane moved in {time.monotonic() - begin:.1f} s")
+        await_applied(leader_of(others), 1, STREAMS)
         self.assertEqual([each.metric("dist_bundles_sent_total") for each in others], sent)
         self.assertLess(max(memory_kib(each.daemon.pid, "VmHWM") for each in others), 1 << 20)
 

@@ -41,7 +41,13 @@ class ReleasedFleet(unittest.TestCase):
             version = self.recorded["status"]["config_version"]
             self.assertEqual(self.node.up().status()["config_version"], version - 1)
             self.assertTrue(self.node.lets_only(OTHER))
-            self.control.up()
+            if (self.node.cache / "trust").exists():  # Such a release also stores its data planes.
+                self.assertEqual(self.node.admin("GET", "/api/v1/status", token=self.recorded["token"])[0], 200)
+                self.node.stop()
+                self.assertEqual(self.control.up().listed(self.recorded["status"]["node_id"])["config_version"], version)
+                self.node.up()
+            else:
+                self.control.up()
             self.node.await_status(config_version=version, last_reload_error=None)
             self.assertTrue(self.node.lets_only(WEB))
             self.node.await_version(self.control.push(opening(OTHER)))

@@ -14,6 +14,7 @@ namespace neuwerk::distribution {
 struct PeerCertificate {
 	std::string serial;
 	std::string node_id; // of its URI urn:neuwerk:node:ID; empty: it has none
+	v1::CertificateValidity validity = {};
 };
 
 struct AdmissionRules {

@@ -104,9 +104,11 @@ Result<Bundle> sign_bundle(v1::Manifest manifest, const Content &content, std::s
 Checked<Bundle> verify_bundle(v1::SignedBundle wire, std::string_view public_key)
 {
 	if (public_key.empty())
-		return refusal(code::unknown_key, "only a control plane may introduce the signing key: set "
-						  "cluster.data_plane.signing_key to what `neuwerkctl config "
-						  "hash` shows there");
+		return refusal(code::unknown_key,
+			       "only a control plane may introduce the signing key, and the parent is a "
+			       "relay or has a data plane's certificate: set "
+			       "cluster.data_plane.signing_key to what `neuwerkctl config "
+			       "hash` shows there");
 	if (!crypto::verify(public_key, text(signature_context, wire.manifest()), wire.signature()))
 		return refusal(code::bad_signature,
 			       text("not signed by key ", crypto::to_base64(public_key),

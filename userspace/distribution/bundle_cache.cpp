@@ -13,6 +13,7 @@ namespace {
 
 constexpr const char *meta_file = "/config.meta.json", *compiled_file = "/config.compiled",
 		     *key_file = "/signing_key", *directives_file = "/directives";
+constexpr std::string_view previous_key_file = "signing_key.previous";
 
 // Only manifest and signature are read again; the rest is for people.
 std::string meta_of(const Bundle &bundle, std::int64_t now_ms)
@@ -110,8 +111,27 @@ Result<std::string> BundleCache::signing_key() const
 	});
 }
 
+std::string BundleCache::read_file(std::string_view name) const
+{
+	return files_.read(text(directory_, '/', name)).value_or("");
+}
+
+Result<> BundleCache::write_file(std::string_view name, std::string_view content)
+{
+	return write_if_changed(text(directory_, '/', name), content);
+}
+
+std::string BundleCache::previous_signing_key() const
+{
+	return crypto::from_base64(trimmed(read_file(previous_key_file))).value_or("");
+}
+
+// The old key stays on disk, because a crash can leave only bundles that it has signed.
 Result<> BundleCache::pin_signing_key(std::string_view key)
 {
+	if (const std::string old = signing_key().value_or(""); !old.empty() && old != key)
+		if (auto kept = write_file(previous_key_file, crypto::to_base64(old) + '\n'); !kept)
+			return kept;
 	return write_if_changed(directory_ + key_file, crypto::to_base64(key) + '\n');
 }
 

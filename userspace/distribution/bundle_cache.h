@@ -4,6 +4,9 @@
 //   config.meta.json               its signed manifest
 //   history/1 … history/3          the bundles before it, the newest first
 //   signing_key, directives        what its parents have told it
+//   signing_key.previous           the key of the bundles from before a key change
+//   trust, control_planes          see trust_list.h
+//   baseline                       see denial_meter.h
 //
 // The bundle in force enters the history before its files are replaced, so a crash at any point leaves it
 // or its successor. Nothing that is read is believed: the caller checks it like a bundle from the network.
@@ -30,9 +33,12 @@ public:
 	[[nodiscard]] Result<> save(const Bundle &bundle, const Bundle *before, std::int64_t now_ms);
 
 	[[nodiscard]] Result<std::string> signing_key() const; // empty: none is pinned
+	[[nodiscard]] std::string previous_signing_key() const;
 	[[nodiscard]] Result<> pin_signing_key(std::string_view key);
 	[[nodiscard]] v1::Directives directives() const;
 	[[nodiscard]] Result<> save_directives(const v1::Directives &directives);
+	[[nodiscard]] std::string read_file(std::string_view name) const; // empty: missing or unreadable
+	[[nodiscard]] Result<> write_file(std::string_view name, std::string_view content);
 
 private:
 	[[nodiscard]] Result<v1::SignedBundle> load_current() const;

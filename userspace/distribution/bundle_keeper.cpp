@@ -18,29 +18,50 @@ void BundleKeeper::restore(const Enforce &enforce)
 			       .or_else([&](const Error &error) { note(error.what); })
 			       .value_or("");
 	for (int age = 0; age <= BundleCache::history_count && !in_force_; age++) {
-		auto wire = cache_.load(age);
+		const auto wire = cache_.load(age);
 		if (!wire) {
 			if (wire.error().kind != ErrorKind::not_found)
 				note(text(cache_.path_of(age), " was not loaded: ", wire.error().what));
-		} else if (const auto restored = restore_one(std::move(*wire), enforce); !restored) {
+		} else if (const auto restored = restore_one(*wire, enforce); !restored) {
 			note(text(cache_.path_of(age), " was not loaded: ", describe(restored.error())));
 		} else if (age != 0) {
 			note(text(cache_.path_of(0), " was not loaded: its manifest is missing"));
 		}
 	}
+	if (has_former_signature_)
+		note("the cached policy is signed by a former key; it stays active until a parent sends "
+		     "another");
 	saved_ = in_force_;
 }
 
-Checked<> BundleKeeper::restore_one(v1::SignedBundle wire, const Enforce &enforce)
+std::shared_ptr<const Bundle> BundleKeeper::find_bundle(std::uint64_t hash) const
 {
-	auto bundle = verify_bundle(std::move(wire), key_);
+	for (const auto &held : {in_force_, stable_})
+		if (held && held->manifest.release().hash() == hash)
+			return held;
+	for (int age = 1; age <= BundleCache::history_count; age++)
+		if (auto bundle = verify_bundle(cache_.load(age).value_or(v1::SignedBundle()), key_);
+		    bundle && bundle->manifest.release().hash() == hash)
+			return std::make_shared<const Bundle>(std::move(*bundle));
+	return nullptr;
+}
+
+Checked<> BundleKeeper::restore_one(const v1::SignedBundle &wire, const Enforce &enforce)
+{
+	auto bundle = verify_bundle(wire, key_);
+	const bool is_former = !bundle;
+	if (is_former)
+		for (const std::string &key :
+		     {cache_.signing_key().value_or(""), cache_.previous_signing_key()})
+			if (auto verified = verify_bundle(wire, key))
+				bundle = std::move(verified);
 	if (!bundle)
 		return tl::unexpected(bundle.error());
-	if (order(bundle->manifest.release(), floor_) > 0)
+	if (!is_former && order(bundle->manifest.release(), floor_) > 0)
 		floor_ = bundle->manifest.release();
 	if (!bundle->wire.compiled().empty() && !unpack_bundle(*bundle))
 		bundle->wire.clear_compiled(); // the document is enough
-	return put_in_force(std::move(*bundle), enforce);
+	return put_in_force(std::move(*bundle), enforce).map([&] { has_former_signature_ = is_former; });
 }
 
 Checked<> BundleKeeper::check_age(const v1::Manifest &manifest, std::int64_t now_ms) const
@@ -69,14 +90,15 @@ Checked<> BundleKeeper::put_in_force(Bundle bundle, const Enforce &enforce)
 	if (!is_renewal)
 		if (const auto enforced = enforce(bundle.manifest, *content); !enforced)
 			return refusal(code::not_loadable, enforced.error().what);
+	stable_ = bundle.manifest.stable_hash() != 0 ? find_bundle(bundle.manifest.stable_hash()) : nullptr;
 	in_force_ = std::make_shared<const Bundle>(std::move(bundle));
 	return {};
 }
 
-Checked<> BundleKeeper::adopt(v1::SignedBundle wire, const std::string &introduced_key, std::int64_t now_ms,
+Checked<> BundleKeeper::adopt(v1::SignedBundle wire, const std::string &new_key, std::int64_t now_ms,
 			      const Enforce &enforce)
 {
-	const std::string key = key_.empty() ? introduced_key : key_;
+	const std::string key = new_key.empty() || is_key_configured_ ? key_ : new_key;
 	auto bundle = verify_bundle(std::move(wire), key);
 	if (!bundle)
 		return tl::unexpected(bundle.error());
@@ -94,6 +116,7 @@ Checked<> BundleKeeper::adopt(v1::SignedBundle wire, const std::string &introduc
 		return adopted;
 	}
 	key_ = key;
+	has_former_signature_ = false;
 	floor_ = release;
 	return {};
 }

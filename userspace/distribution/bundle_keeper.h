@@ -18,22 +18,45 @@ class BundleKeeper {
 public:
 	// `signing_key` empty: the one that is pinned in the cache, or will be.
 	BundleKeeper(BundleCache cache, std::string signing_key)
-	    : cache_(std::move(cache)), key_(std::move(signing_key))
+	    : cache_(std::move(cache)), key_(std::move(signing_key)), is_key_configured_(!key_.empty())
 	{
 	}
 
 	// Enforces the newest generation of the cache that is sound, however old it is.
 	void restore(const Enforce &enforce);
-	// `introduced_key`: what a control plane says that it signs with; it counts while there is no other.
-	[[nodiscard]] Checked<> adopt(v1::SignedBundle wire, const std::string &introduced_key,
-				      std::int64_t now_ms, const Enforce &enforce);
+	// `new_key`, unless it is empty, verifies the bundle and then replaces the pinned key. It never
+	// replaces a configured key.
+	[[nodiscard]] Checked<> adopt(v1::SignedBundle wire, const std::string &new_key, std::int64_t now_ms,
+				      const Enforce &enforce);
 	void direct(const v1::Directives &directives);
 	// Writes what the cache lacks. A full disk keeps no policy from being enforced.
 	void save(std::int64_t now_ms);
 
-	[[nodiscard]] const Bundle *in_force() const
+	[[nodiscard]] const std::shared_ptr<const Bundle> &in_force() const
 	{
-		return in_force_.get();
+		return in_force_;
+	}
+	// Returns the bundle that the active one replaces in a staged roll-out, if this node has it.
+	[[nodiscard]] const std::shared_ptr<const Bundle> &stable() const
+	{
+		return stable_;
+	}
+	[[nodiscard]] const std::string &key() const
+	{
+		return key_;
+	}
+	[[nodiscard]] bool is_key_configured() const
+	{
+		return is_key_configured_;
+	}
+	// After a key change, the cached bundle stays active until one with the new signature arrives.
+	[[nodiscard]] bool has_former_signature() const
+	{
+		return has_former_signature_;
+	}
+	[[nodiscard]] BundleCache &cache()
+	{
+		return cache_;
 	}
 	[[nodiscard]] const v1::Directives &directives() const
 	{
@@ -46,14 +69,16 @@ public:
 	}
 
 private:
-	[[nodiscard]] Checked<> restore_one(v1::SignedBundle wire, const Enforce &enforce);
+	[[nodiscard]] Checked<> restore_one(const v1::SignedBundle &wire, const Enforce &enforce);
+	[[nodiscard]] std::shared_ptr<const Bundle> find_bundle(std::uint64_t hash) const;
 	[[nodiscard]] Checked<> check_age(const v1::Manifest &manifest, std::int64_t now_ms) const;
 	[[nodiscard]] Checked<> put_in_force(Bundle bundle, const Enforce &enforce);
 
 	BundleCache cache_;
 	std::string key_;
+	bool is_key_configured_, has_former_signature_ = false;
 	v1::Release floor_; // the newest that was ever in force, as far as the cache shows
-	std::shared_ptr<const Bundle> in_force_, saved_;
+	std::shared_ptr<const Bundle> in_force_, saved_, stable_;
 	v1::Directives directives_;
 	bool are_directives_saved_ = true;
 	std::string read_error_, write_error_;

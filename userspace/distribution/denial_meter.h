@@ -1,60 +1,52 @@
-// Denied packets since a change of the policy, beside what the hour before it lets expect.
+// Counts the traffic under the active policy, and compares its denials with those of the hour before it.
 #pragma once
 
-#include "base/clock.h"
+#include "distribution/protocol.h"
 
-#include <cstdint>
+#include "neuwerk/v1/distribution.pb.h"
+
 #include <deque>
-#include <optional>
 
 namespace neuwerk::distribution {
 
-// `total` is a counter of denied packets.
+struct Traffic {
+	std::uint64_t denied_packets = 0, denied_queries = 0;
+	std::uint64_t allowed = 0; // packets and DNS queries
+};
+
+// `totals` are the node's counters. A counter may restart at zero.
 class DenialMeter {
 public:
-	static constexpr Duration sample_period = std::chrono::minutes(1);
-	static constexpr std::size_t sample_count = 61;
+	static constexpr Duration interval_length = std::chrono::minutes(1);
+	static constexpr Duration baseline_length = std::chrono::hours(1);
+	static constexpr std::size_t interval_limit_count = 256;
 
-	[[nodiscard]] bool wants_sample(Instant now) const
-	{
-		return !samples_.empty() && now - samples_.back().time >= sample_period;
-	}
-	void sample(Instant now, std::uint64_t total)
-	{
-		samples_.push_back({now, total});
-		if (samples_.size() > sample_count)
-			samples_.pop_front();
-	}
-	// The first change has no time before it: the policy of the boot says nothing.
-	void changed(Instant now, std::uint64_t total)
-	{
-		if (samples_.empty())
-			sample(now, total);
-		first_ = samples_.front();
-		change_ = {now, total};
-	}
+	[[nodiscard]] bool wants_sample(Instant now) const;
+	void sample(Instant now, const Traffic &totals);
+	// The first policy of a process has no baseline, unless restore() provides one.
+	void changed(Instant now, const Traffic &totals, const v1::Manifest &manifest);
+	void restore(const v1::TrafficBaseline &saved); // ignores the baseline of another release
 
-	struct Reading {
-		std::uint64_t denied = 0, expected = 0;
-	};
-	[[nodiscard]] Reading read(Instant now, std::uint64_t total) const
+	[[nodiscard]] const v1::TrafficBaseline &baseline() const
 	{
-		if (change_.time == first_.time || total < change_.total || change_.total < first_.total)
-			return {};
-		const double share =
-			std::chrono::duration<double>(now - change_.time) / (change_.time - first_.time);
-		return {total - change_.total,
-			static_cast<std::uint64_t>(static_cast<double>(change_.total - first_.total) *
-						   share)};
+		return baseline_;
 	}
+	void fill(v1::Report &report) const; // as of the last sample
 
 private:
-	struct Sample {
-		Instant time;
-		std::uint64_t total = 0;
+	struct Interval {
+		std::uint64_t policy_hash = 0;
+		Duration length{};
+		Traffic traffic = {};
 	};
-	std::deque<Sample> samples_;
-	Sample first_, change_;
+	void begin_interval();
+	void drop_rolled_back(const v1::Manifest &next);
+
+	std::deque<Interval> intervals_; // the last one is still growing
+	Interval since_change_;
+	v1::TrafficBaseline baseline_;
+	Traffic totals_;
+	Instant sampled_;
 };
 
 } // namespace neuwerk::distribution

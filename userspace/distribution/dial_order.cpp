@@ -5,14 +5,21 @@
 #include "distribution/bundle.h"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 namespace neuwerk::distribution {
 
-std::vector<std::string> in_rendezvous_order(std::vector<std::string> addresses, const std::string &node_id)
+std::vector<std::string> in_rendezvous_order(std::vector<std::string> addresses, const std::string &node_id,
+					     const RankOf &rank_of)
 {
-	std::ranges::sort(addresses, std::greater(),
-			  [&](const std::string &address) { return hash_of(text(node_id, ' ', address)); });
+	constexpr double zero_weight = 0.001; // RFC 2782 gives weight 0 a very small chance.
+	std::ranges::sort(addresses, {}, [&](const std::string &address) {
+		const auto [priority, weight] = rank_of(address);
+		const double draw =
+			std::ldexp(static_cast<double>(hash_of(text(node_id, ' ', address))), -64);
+		return std::pair(priority, -std::log(draw) / std::max<double>(weight, zero_weight));
+	});
 	return addresses;
 }
 
@@ -24,14 +31,20 @@ DialOrder::DialOrder(std::string node_id, DialOptions options)
 
 void DialOrder::begin_round(bool has_bundle)
 {
-	std::vector<std::string> parents = in_rendezvous_order(options_.parents(), node_id_);
+	std::vector<std::string> parents =
+		in_rendezvous_order(options_.parents(), node_id_, options_.rank_of);
 	parent_count_ = parents.size();
 	if (const auto lost = std::ranges::find(parents, std::exchange(lost_, "")); lost != parents.end())
 		std::ranges::rotate(parents, lost + 1);
+	if (!std::exchange(is_passing_over_, false))
+		std::ranges::stable_sort(parents, {}, [&](const std::string &address) {
+			return options_.rank_of(address).priority;
+		});
 	for (std::string &address : parents)
 		round_.push_back({std::move(address), false});
 	if (!has_bundle)
-		for (std::string &address : in_rendezvous_order(options_.neighbours, node_id_))
+		for (std::string &address :
+		     in_rendezvous_order(options_.neighbours, node_id_, options_.rank_of))
 			round_.push_back({std::move(address), true});
 }
 
@@ -76,6 +89,7 @@ void DialOrder::lost(const std::string &address, Duration lasted, Instant now)
 		ceiling_ = options_.retry_interval;
 	round_.clear();
 	lost_ = address;
+	is_passing_over_ = lasted < options_.retry_interval;
 	const bool fails_over = has_choice() && lasted >= options_.retry_interval;
 	pause(now, fails_over ? std::min(ceiling_, failover_spread) : ceiling_);
 }

@@ -13,15 +13,23 @@
 
 namespace neuwerk::distribution {
 
+// The priority and weight of an SRV record (RFC 2782).
+struct ServiceRank {
+	std::uint16_t priority = 0, weight = 1;
+};
+using RankOf = std::function<ServiceRank(const std::string &address)>;
+
 // Highest random weight: nodes spread evenly, and only those of a lost address move.
+// Lower priorities come first. Within a priority, nodes spread in proportion to the weights.
 [[nodiscard]] std::vector<std::string> in_rendezvous_order(std::vector<std::string> addresses,
-							   const std::string &node_id);
+							   const std::string &node_id, const RankOf &rank_of);
 
 struct DialOptions {
 	std::function<std::vector<std::string>()> parents; // asked for each round: DNS may have changed
 	std::vector<std::string> neighbours = {};
 	Duration retry_interval = std::chrono::seconds(5);
 	std::uint32_t seed = 1;
+	RankOf rank_of = [](const std::string &) { return ServiceRank(); };
 };
 
 class DialOrder {
@@ -42,6 +50,11 @@ public:
 	[[nodiscard]] std::optional<Target> next(Instant now, bool has_bundle);
 	void failed(Instant now);
 	void lost(const std::string &address, Duration lasted, Instant now);
+	// After lost(): that parent answers but is unusable, so its priority must not bring the node back.
+	void pass_over()
+	{
+		is_passing_over_ = true;
+	}
 	void reset_backoff(); // the cause of the failures may be gone: the next attempt is due
 	[[nodiscard]] bool has_choice() const
 	{
@@ -58,6 +71,7 @@ private:
 	std::vector<Target> round_; // those that are left
 	std::size_t parent_count_ = 0;
 	std::string lost_; // the next round begins behind it
+	bool is_passing_over_ = false;
 	Duration ceiling_;
 	Instant due_ = Instant::min();
 };

@@ -43,6 +43,10 @@ void Distributor::received(StreamId id, v1::NodeMessage message)
 		end(stream,
 		    {StatusCode::invalid_argument, is_first ? "first message must be ConnectRequest"
 							    : "only the first message is a ConnectRequest"});
+	else if (message.has_observations())
+		keep_observations(stream, *message.mutable_observations());
+	else if (message.has_lost_trust())
+		keep_lost_trust(*message.mutable_lost_trust());
 	else if (!message.has_behind() && message.ByteSizeLong() > said_limit_bytes)
 		end(stream, {StatusCode::invalid_argument,
 			     text("a report has at most ", said_limit_bytes, " bytes")});
@@ -65,6 +69,8 @@ void Distributor::connect(Stream &stream, v1::Connect &connect)
 	if (!refused)
 		refused = check_identity(rules_, stream.peer, connect.node(),
 					 fleet_.find(node_id, clock_.now()));
+	if (refused && refused->code == StatusCode::already_exists)
+		streams_.at(by_node_.at(node_id)).rival = std::make_unique<v1::NodeFacts>(connect.node());
 	if (refused)
 		return end(stream, *refused); // whoever that is, it changes nothing about the node
 	if (const auto old = by_node_.find(node_id); old != by_node_.end())
@@ -75,6 +81,8 @@ void Distributor::connect(Stream &stream, v1::Connect &connect)
 	node->mutable_node()->Swap(connect.mutable_node());
 	node->mutable_report()->Swap(connect.mutable_report());
 	node->set_serial(stream.peer.serial);
+	*node->mutable_certificate() = stream.peer.validity;
+	node->clear_clone();
 	node->set_is_bound(!stream.peer.node_id.empty());
 	node->set_is_open(true);
 	node->clear_has_left();
@@ -89,12 +97,15 @@ void Distributor::connect(Stream &stream, v1::Connect &connect)
 	if (refused)
 		return end(stream, *refused);
 	send_welcome(stream);
+	send_trust(stream);
 	enqueue(stream, newcomers_);
 }
 
 void Distributor::take_report(Stream &stream, v1::Report &report, bool is_answer)
 {
 	v1::FleetNode &node = *fleet_.heard(stream.node_id, clock_.now());
+	if (const auto rival = std::exchange(stream.rival, nullptr))
+		fleet_.note_clone(*rival, clock_.now());
 	// The node cannot know which release a forged or replaced bundle stood for.
 	if (report.has_refusal())
 		*report.mutable_refusal()->mutable_release() =
@@ -104,6 +115,38 @@ void Distributor::take_report(Stream &stream, v1::Report &report, bool is_answer
 		answered(stream);
 }
 
+// A node reports for itself, and a relay also for the nodes behind it.
+void Distributor::keep_observations(const Stream &stream, v1::Observations &observations)
+{
+	const std::string &id = observations.node_id();
+	if (fleet_.contains(id) && root_of(fleet_.at(id)) == stream.node_id)
+		observations_.put(std::move(observations), clock_.now());
+}
+
+void Distributor::keep_lost_trust(v1::SignedTrustList &trust)
+{
+	if (lost_trust_.size() < limits_.lost_trust_count &&
+	    std::ranges::count(lost_trust_, trust.signature(), &v1::SignedTrustList::signature) == 0)
+		lost_trust_.push_back(std::move(trust));
+}
+
+// Lists would pile up behind a bundle on a slow link, so such a stream gets the list after its answer.
+void Distributor::send_trust(Stream &stream)
+{
+	if (!stream.node_id.empty() && stream.push != Stream::Push::unanswered && stream.trust != trust_)
+		stream.link->send(stream.trust = trust_);
+}
+
+void Distributor::offer_trust(const v1::SignedTrustList &trust)
+{
+	v1::ControlMessage message;
+	*message.mutable_trust() = trust;
+	const std::scoped_lock lock(mutex_);
+	trust_ = std::make_shared<const std::string>(message.SerializeAsString());
+	for (auto &[id, stream] : streams_)
+		send_trust(stream);
+}
+
 void Distributor::send_welcome(Stream &stream)
 {
 	v1::ControlMessage message;
@@ -111,6 +154,8 @@ void Distributor::send_welcome(Stream &stream)
 	welcome.set_depth(welcome_.depth());
 	welcome.set_is_cut_off(welcome_.is_cut_off());
 	welcome.set_signing_key(welcome_.signing_key());
+	welcome.set_adopts(welcome_.adopts());
+	welcome.set_finding_limit(std::min(welcome_.finding_limit(), finding_limit_));
 	welcome.set_has_bundle(offer_.newest != nullptr);
 	if (fleet_.at(stream.node_id).node().is_relay())
 		*welcome.mutable_directives() = welcome_.directives();
@@ -172,8 +217,12 @@ void Distributor::tick()
 void Distributor::sweep(Instant now)
 {
 	sweep_due_ = now + sweep_period;
+	const std::uint32_t finding_limit = finding_limit_for(fleet_.size());
+	const bool has_new_limit = std::exchange(finding_limit_, finding_limit) != finding_limit;
 	for (auto next = streams_.begin(); next != streams_.end();) {
 		Stream &stream = next++->second;
+		if (has_new_limit && !stream.node_id.empty())
+			send_welcome(stream);
 		const Duration waited = now - stream.since;
 		if (waited >= limits_.window_patience)
 			window_bytes_ -= std::exchange(stream.window_bytes, 0);
@@ -187,12 +236,22 @@ void Distributor::sweep(Instant now)
 	for (auto *queue : {&queue_, &newcomers_})
 		std::erase_if(*queue, [&](StreamId id) { return !streams_.contains(id); });
 	fleet_.forget_old(now);
+	observations_.keep_only(fleet_);
 }
 
-v1::Fleet Distributor::fleet() const
+v1::Fleet Distributor::fleet(std::optional<ObservedPart> part) const
 {
 	const std::scoped_lock lock(mutex_);
-	return fleet_.all(clock_.now());
+	v1::Fleet fleet = fleet_.all(clock_.now());
+	if (part)
+		observations_.copy_to(fleet, *part, clock_.now());
+	return fleet;
+}
+
+void Distributor::forget_node(const std::string &node_id)
+{
+	const std::scoped_lock lock(mutex_);
+	fleet_.forget_if_stale(node_id, clock_.now());
 }
 
 DistributorNumbers Distributor::numbers() const
@@ -214,6 +273,19 @@ void Distributor::make_all_news()
 {
 	const std::scoped_lock lock(mutex_);
 	fleet_.make_all_news();
+	observations_.mark_all_updated();
+}
+
+std::optional<v1::Observations> Distributor::take_observations()
+{
+	const std::scoped_lock lock(mutex_);
+	return observations_.take_update(clock_.now());
+}
+
+std::vector<v1::SignedTrustList> Distributor::take_lost_trust()
+{
+	const std::scoped_lock lock(mutex_);
+	return std::exchange(lost_trust_, {});
 }
 
 } // namespace neuwerk::distribution

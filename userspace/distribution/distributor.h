@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "distribution/admission.h"
 #include "distribution/fleet.h"
+#include "distribution/observation_table.h"
 #include "distribution/offer.h"
 
 #include <deque>
@@ -26,6 +27,7 @@ public:
 
 struct DistributorLimits {
 	std::size_t stream_count = 20'000;
+	std::size_t lost_trust_count = 16; // different lists between two calls of take_lost_trust()
 	Duration coalescing = std::chrono::milliseconds(200); // between two offers that are pushed
 	std::uint32_t newcomers_per_second = 200;             // bundles for nodes that connect without one
 	// TLS makes a copy of a frame for each stream: so much is under way at a time. A node that does not
@@ -62,13 +64,17 @@ public:
 	void offer(Offer offer);
 	// What every data plane is told; who is revoked by it loses its stream.
 	void welcome_with(v1::Welcome welcome);
-	void tick(); // several times a second
+	void offer_trust(const v1::SignedTrustList &trust);
+	void forget_node(const std::string &node_id); // unless it is connected
+	void tick();                                  // several times a second
 
-	[[nodiscard]] v1::Fleet fleet() const;
+	[[nodiscard]] v1::Fleet fleet(std::optional<ObservedPart> part = {}) const;
 	[[nodiscard]] DistributorNumbers numbers() const;
-	// Of a relay; see FleetTable.
+	// A relay passes these updates on, and a control plane stores them.
 	[[nodiscard]] v1::Fleet take_news();
 	void make_all_news();
+	[[nodiscard]] std::optional<v1::Observations> take_observations();
+	[[nodiscard]] std::vector<v1::SignedTrustList> take_lost_trust(); // not verified
 
 private:
 	struct Stream {
@@ -82,12 +88,18 @@ private:
 		std::uint64_t welcome_hash = 0;
 		std::optional<Instant> retry_at; // it has not taken the last bundle
 		Duration retry_pause{};
+		Frame trust = {}; // the last list that it was sent
+		// A second process claimed the node id. It is a clone if this stream reports again.
+		std::unique_ptr<v1::NodeFacts> rival = {};
 	};
 
 	// distributor.cpp
 	void connect(Stream &stream, v1::Connect &connect);
 	void take_report(Stream &stream, v1::Report &report, bool is_answer);
 	void send_welcome(Stream &stream);
+	void send_trust(Stream &stream);
+	void keep_observations(const Stream &stream, v1::Observations &observations);
+	void keep_lost_trust(v1::SignedTrustList &trust);
 	void end(Stream &stream, const Status &status);
 	void forget(Stream &stream);
 	void sweep(Instant now);
@@ -108,6 +120,10 @@ private:
 	std::map<StreamId, Stream> streams_;
 	std::unordered_map<std::string, StreamId> by_node_;
 	FleetTable fleet_;
+	ObservationTable observations_;
+	std::uint32_t finding_limit_ = finding_limit_for(0);
+	Frame trust_;
+	std::vector<v1::SignedTrustList> lost_trust_;
 	v1::Welcome welcome_;
 	Offer offer_, next_offer_;
 	std::deque<StreamId> queue_, newcomers_; // each sweep takes out those that have ended

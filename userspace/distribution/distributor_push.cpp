@@ -102,6 +102,7 @@ void Distributor::answered(Stream &stream)
 	if (frame_for(stream))
 		stream.retry_at = clock_.now() + stream.retry_pause;
 	settle(stream);
+	send_trust(stream);
 	enqueue(stream, queue_);
 }
 

@@ -12,6 +12,24 @@ bool is_stale_after(const v1::FleetNode &node, std::uint64_t silent_ms)
 	return node.has_left() || silent_ms > stale_heartbeat_count * node.node().heartbeat_ms();
 }
 
+std::string clone_name(const v1::NodeFacts &clone)
+{
+	return is_node_id(clone.hostname()) ? clone.hostname() : "unknown";
+}
+
+// Two processes ran at the same time if each was heard after the other had started. That excludes a reboot.
+bool are_clones(const v1::FleetNode &a, const v1::FleetNode &b)
+{
+	constexpr std::uint64_t delay_margin_ms = 2'000;
+	const auto outlived_start = [](const v1::FleetNode &one, const v1::FleetNode &other) {
+		const std::uint64_t uptime_ms =
+			std::max(other.report().uptime_ms(), other.report().in_force_ms());
+		return !is_stale(one) && one.silent_ms() + delay_margin_ms < other.silent_ms() + uptime_ms;
+	};
+	return a.node().instance_id() != b.node().instance_id() && outlived_start(a, b) &&
+	       outlived_start(b, a);
+}
+
 } // namespace
 
 bool is_stale(const v1::FleetNode &node)
@@ -36,6 +54,11 @@ void keep_latest(v1::Fleet &fleet)
 	const auto is_same = [&](const v1::FleetNode &a, const v1::FleetNode &b) {
 		return id_of(a) == id_of(b);
 	};
+	for (int i = 1, first = 0; i < nodes.size(); i++)
+		if (!is_same(nodes[first], nodes[i]))
+			first = i;
+		else if (are_clones(nodes[first], nodes[i]))
+			nodes[first].set_clone(clone_name(nodes[i].node()));
 	nodes.erase(std::unique(nodes.begin(), nodes.end(), is_same), nodes.end());
 }
 
@@ -43,6 +66,8 @@ v1::FleetNode FleetTable::Row::at(Instant now) const
 {
 	v1::FleetNode seen = node;
 	seen.set_silent_ms(in_ms(now - heard));
+	if (!clone.empty() && now - clone_seen < clone_memory)
+		seen.set_clone(clone);
 	return seen;
 }
 
@@ -85,6 +110,8 @@ void FleetTable::relayed(v1::FleetNode node, const std::string &relay, Instant n
 	const Instant heard = now - std::chrono::milliseconds(node.silent_ms());
 	if (const auto known = rows_.find(id); known != rows_.end()) {
 		const Row &row = known->second;
+		if (are_clones(row.at(now), node))
+			note_clone(row.has_stream() ? node.node() : row.node.node(), now);
 		const bool is_its_goodbye = row.node.via() == relay && row.node.is_open() &&
 					    !node.is_open() &&
 					    row.heard - heard < std::chrono::seconds(1); // delays differ
@@ -95,8 +122,28 @@ void FleetTable::relayed(v1::FleetNode node, const std::string &relay, Instant n
 	}
 	node.set_via(relay);
 	node.set_is_bound(false); // hearsay locks nobody out
-	rows_[id] = {std::move(node), heard};
+	node.clear_is_awaited();
+	node.clear_is_revoked();
+	node.clear_key_mismatch();
+	rows_[id].node = std::move(node);
+	rows_[id].heard = heard;
 	news_.insert(id);
+}
+
+void FleetTable::note_clone(const v1::NodeFacts &clone, Instant now)
+{
+	Row &row = rows_.at(clone.node_id());
+	row.clone = clone_name(clone);
+	row.clone_seen = now;
+}
+
+void FleetTable::forget_if_stale(const std::string &node_id, Instant now)
+{
+	const auto found = rows_.find(node_id);
+	if (found == rows_.end() || found->second.has_stream() || !is_stale(found->second.at(now)))
+		return;
+	news_.erase(node_id);
+	rows_.erase(found);
 }
 
 void FleetTable::forget_heard_before(Instant time)

@@ -16,13 +16,14 @@ inline constexpr std::uint64_t stale_heartbeat_count = 3;
 [[nodiscard]] bool is_stale(const v1::FleetNode &node);
 // The node whose release this one gets: itself, or its topmost relay.
 [[nodiscard]] const std::string &root_of(const v1::FleetNode &node);
-// Of what several parents say about a node the latest stays. Sorts by node id.
+// Of what several parents say about a node the latest stays. Sorts by node id. Marks clones.
 void keep_latest(v1::Fleet &fleet);
 
 class FleetTable {
 public:
 	static constexpr std::size_t node_limit_count = 100'000;
-	static constexpr Duration memory = std::chrono::hours(24); // of a node that is not heard
+	static constexpr Duration memory = std::chrono::hours(24);        // of a node that is not heard
+	static constexpr Duration clone_memory = std::chrono::minutes(2); // a refused clone retries sooner
 
 	// For the caller to fill in. Null: the table is full of nodes with open streams.
 	[[nodiscard]] v1::FleetNode *heard(const std::string &node_id, Instant now);
@@ -32,7 +33,17 @@ public:
 	void closed(const std::string &node_id, Instant now);
 	void relayed(v1::FleetNode node, const std::string &relay, Instant now);
 	void forget_old(Instant now);
+	void forget_if_stale(const std::string &node_id, Instant now);
+	void note_clone(const v1::NodeFacts &clone, Instant now); // of a node in the table
 
+	[[nodiscard]] bool contains(const std::string &node_id) const
+	{
+		return rows_.contains(node_id);
+	}
+	[[nodiscard]] std::size_t size() const
+	{
+		return rows_.size();
+	}
 	[[nodiscard]] std::optional<v1::FleetNode> find(const std::string &node_id, Instant now) const;
 	[[nodiscard]] v1::Fleet all(Instant now) const;
 	[[nodiscard]] std::size_t stale_count(Instant now) const;
@@ -44,6 +55,8 @@ private:
 	struct Row {
 		v1::FleetNode node;
 		Instant heard;
+		std::string clone; // its hostname
+		Instant clone_seen;
 
 		[[nodiscard]] bool has_stream() const
 		{

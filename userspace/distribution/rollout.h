@@ -11,7 +11,9 @@ namespace neuwerk::distribution {
 
 inline constexpr int canary_limit_count = 256, wave_limit_count = 16;
 // So many denied packets beyond the allowance are noise: a fleet that denied none may deny a few.
-inline constexpr std::uint64_t denied_noise_count = 100;
+inline constexpr std::uint64_t denied_noise_count = 100, denied_query_noise_count = 20;
+// A canary must allow so many packets or DNS queries under the revision.
+inline constexpr std::uint64_t evidence_min_count = 10;
 
 // With every default; without canaries and waves.
 [[nodiscard]] v1::RolloutPlan default_plan();
@@ -25,6 +27,7 @@ inline constexpr std::uint64_t denied_noise_count = 100;
 struct StageVerdict {
 	enum class Kind { wait, advance, go_back } kind;
 	std::string why;
+	bool is_blocked = false; // The soak is over, and only traffic or an operator ends the wait.
 };
 // `watched`: for how long the caller has seen this stage. No two clocks are compared.
 [[nodiscard]] StageVerdict judge_stage(const v1::RolloutPlan &plan, std::uint32_t stage,

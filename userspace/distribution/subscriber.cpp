@@ -10,19 +10,29 @@ namespace neuwerk::distribution {
 
 namespace {
 
+constexpr std::string_view baseline_file = "baseline";
+
 // In ASCII: protobuf refuses a whole message for one broken character.
-std::string clipped(const std::string &detail)
+std::string clipped(const std::string &detail, std::size_t limit_bytes = Subscriber::detail_limit_bytes)
 {
-	return printable_ascii(detail.substr(0, Subscriber::detail_limit_bytes));
+	return printable_ascii(detail.substr(0, limit_bytes));
 }
 
 } // namespace
 
-Subscriber::Subscriber(Parts parts) : parts_(std::move(parts)), order_(parts_.node.node_id(), parts_.dial)
+Subscriber::Subscriber(Parts parts)
+    : parts_(std::move(parts)), order_(parts_.node.node_id(), parts_.dial), trust_(parts_.keeper.cache()),
+      started_(parts_.clock.now())
 {
 	parts_.node.set_is_relay(parts_.relay != nullptr);
 	status_.cut_off_since = parts_.clock.now();
 	parts_.keeper.restore(metered());
+	if (v1::TrafficBaseline saved; saved.ParseFromString(parts_.keeper.cache().read_file(baseline_file)))
+		denials_.restore(saved);
+	is_baseline_saved_ = true;
+	trust_.restore(parts_.keeper.key());
+	status_.trust = trust_.list();
+	status_.report.set_cache_error(clipped(parts_.keeper.cache_error()));
 	fresh_report();
 	pass_on_welcome();
 	pass_on_bundle();
@@ -31,40 +41,67 @@ Subscriber::Subscriber(Parts parts) : parts_(std::move(parts)), order_(parts_.no
 Enforce Subscriber::metered()
 {
 	return [this](const v1::Manifest &manifest, const Content &content) {
-		return parts_.enforce(manifest, content).map([this] {
+		return parts_.enforce(manifest, content).map([&] {
 			in_force_since_ = parts_.clock.now();
-			denials_.changed(in_force_since_, parts_.vitals().denied_total);
+			denials_.changed(in_force_since_, parts_.vitals().traffic, manifest);
+			is_baseline_saved_ = false;
+			status_.report.clear_traffic();
 		});
 	};
 }
 
-const v1::Report &Subscriber::fresh_report()
+v1::Report Subscriber::fresh_report()
 {
 	v1::Report &report = status_.report;
 	const Instant now = parts_.clock.now();
 	const Vitals vitals = parts_.vitals();
-	if (const Bundle *bundle = parts_.keeper.in_force()) {
+	status_.active = parts_.keeper.in_force();
+	status_.stable = parts_.keeper.stable();
+	if (const auto &bundle = status_.active) {
 		*report.mutable_release() = bundle->manifest.release();
 		report.set_valid_until_ms(bundle->manifest.valid_until_ms());
 		report.set_in_force_ms(in_ms(now - in_force_since_));
 	}
-	const DenialMeter::Reading denials = denials_.read(now, vitals.denied_total);
-	report.set_denied(denials.denied);
-	report.set_denied_expected(denials.expected);
+	denials_.sample(now, vitals.traffic);
+	denials_.fill(report);
+	report.set_uptime_ms(in_ms(now - started_));
+	report.set_signing_key(parts_.keeper.key());
+	report.set_is_key_configured(parts_.keeper.is_key_configured());
+	report.set_is_adoptable(is_adoptable());
+	report.set_hostname_fault(clipped(vitals.hostname_fault, remark_limit_bytes));
+	*report.mutable_certificate() = vitals.certificate;
 	report.set_rules(vitals.rules);
 	report.set_active_connections(vitals.active_connections);
-	report.set_cache_error(clipped(parts_.keeper.cache_error()));
 	report.set_is_draining(
 		std::ranges::binary_search(parts_.keeper.directives().drained(), parts_.node.node_id()));
 	heartbeat_due_ = now + std::chrono::milliseconds(parts_.node.heartbeat_ms());
-	return report;
+	v1::Report sent = report;
+	if (parts_.keeper.has_former_signature()) // The versions of two signers cannot be compared.
+		sent.clear_release();
+	return sent;
+}
+
+void Subscriber::report_observations(v1::Observations observations)
+{
+	observations.set_node_id(parts_.node.node_id());
+	if (!observations_ || observations_->SerializeAsString() != observations.SerializeAsString())
+		observations_due_ = parts_.clock.now();
+	observations_ = std::move(observations);
+}
+
+void Subscriber::report_lost_name(const v1::Release &release, const std::string &name)
+{
+	if (order(release, status_.report.release()) != 0)
+		return;
+	status_.report.mutable_traffic()->set_lost_name(clipped(name, remark_limit_bytes));
+	heartbeat_due_ = parts_.clock.now();
 }
 
 void Subscriber::tick()
 {
 	const Instant now = parts_.clock.now();
 	if (denials_.wants_sample(now))
-		denials_.sample(now, parts_.vitals().denied_total);
+		denials_.sample(now, parts_.vitals().traffic);
 	if (now >= save_due_)
 		save();
 	if (target_ && !welcome_ && now - dialled_ >= dial_patience)
@@ -86,6 +123,7 @@ void Subscriber::dial(Instant now)
 	if (!target_)
 		return;
 	dialled_ = parts_.clock.now(); // DNS may have taken long
+	observations_due_ = now;
 	if (!target_->is_neighbour)
 		status_.address = target_->address;
 	v1::NodeMessage message;
@@ -104,16 +142,43 @@ void Subscriber::speak(Instant now)
 		*message.mutable_heartbeat() = fresh_report();
 		parts_.uplink.send(std::move(message));
 	}
-	if (!parts_.relay)
-		return;
 	v1::NodeMessage news;
-	*news.mutable_behind() = parts_.relay->take_news();
-	if (!news.behind().nodes().empty())
+	if (parts_.relay)
+		*news.mutable_behind() = parts_.relay->take_news();
+	const int news_count = news.behind().nodes_size();
+	if (news_count != 0)
 		parts_.uplink.send(std::move(news));
+	// The parent drops the observations of a node that it has not heard of yet.
+	if (status_.finding_limit != 0 && std::cmp_less(news_count, behind_batch_count))
+		send_observations(now);
+}
+
+void Subscriber::send_observations(Instant now)
+{
+	const auto send = [this](v1::Observations observations) {
+		v1::NodeMessage message;
+		*message.mutable_observations() = std::move(observations);
+		parts_.uplink.send(std::move(message));
+	};
+	if (observations_ && now >= observations_due_) {
+		observations_due_ = now + observations_repeat;
+		send(*observations_);
+	}
+	for (int count = 0; parts_.relay && count < relayed_observations_count; count++) {
+		auto relayed = parts_.relay->take_observations();
+		if (!relayed)
+			break;
+		send(std::move(*relayed));
+	}
 }
 
 void Subscriber::received(v1::ControlMessage message)
 {
+	if (message.has_trust() && status_.is_connected) {
+		offered_trust_ = std::move(*message.mutable_trust());
+		apply_trust();
+		return save();
+	}
 	if (message.has_welcome())
 		welcomed(std::move(*message.mutable_welcome()));
 	else if (message.has_bundle() && welcome_)
@@ -139,25 +204,75 @@ void Subscriber::welcomed(v1::Welcome welcome)
 	status_.is_connected = true;
 	status_.last_error.clear();
 	status_.is_about_certificates = false;
-	if (!welcome.is_cut_off()) { // otherwise it may know less than this node does
+	status_.finding_limit = welcome.finding_limit();
+	welcome_ = std::move(welcome);
+	apply_welcome();
+	save();
+}
+
+// A parent that is cut off or newly installed may know less than this node, so its directives are ignored.
+void Subscriber::apply_welcome()
+{
+	const std::string &ours = parts_.keeper.key(), &theirs = welcome_->signing_key();
+	status_.has_foreign_parent = !ours.empty() && !theirs.empty() && ours != theirs;
+	if (!welcome_->is_cut_off() && !status_.has_foreign_parent) {
 		status_.cut_off_since.reset();
-		parts_.keeper.direct(welcome.directives());
-		save();
-		heartbeat_due_ = parts_.clock.now();
+		parts_.keeper.direct(welcome_->directives());
 	} else if (!status_.cut_off_since) {
 		status_.cut_off_since = parts_.clock.now();
 	}
-	welcome_ = std::move(welcome);
+	heartbeat_due_ = parts_.clock.now();
+	apply_trust();
 	pass_on_welcome();
+}
+
+void Subscriber::apply_trust()
+{
+	auto list = offered_trust_ && !status_.cut_off_since
+			    ? verify_trust_list(*offered_trust_, parts_.keeper.key())
+			    : std::nullopt;
+	if (!list)
+		return;
+	// Only a control plane may go back to an older list, as it does after a restore.
+	const std::string sender = parts_.uplink.parent_key();
+	if (trust_.is_newer_than(*list) && !trust_.is_control_plane(sender))
+		return;
+	if (trust_.list() && has_lost_revocations(*trust_.list(), *list)) {
+		lost_trust_ = trust_.wire();
+		lost_trust_until_ = parts_.clock.now() + lost_trust_repeat;
+	}
+	if (parts_.clock.now() < lost_trust_until_) {
+		v1::NodeMessage message;
+		*message.mutable_lost_trust() = lost_trust_;
+		parts_.uplink.send(std::move(message));
+	}
+	trust_.replace(*std::exchange(offered_trust_, std::nullopt), std::move(*list));
+	status_.trust = trust_.list();
+	if (parts_.relay)
+		parts_.relay->offer_trust(trust_.wire());
+}
+
+// The CA also certifies relays and data planes. Only a signed trust list shows which TLS key belongs to a
+// control plane.
+bool Subscriber::is_adoptable() const
+{
+	return status_.has_foreign_parent && !parts_.keeper.is_key_configured() &&
+	       trust_.is_control_plane(parts_.uplink.parent_key());
 }
 
 void Subscriber::take(v1::SignedBundle wire)
 {
-	auto adopted =
-		parts_.keeper.adopt(std::move(wire), welcome_->signing_key(), parts_.now_ms(), metered());
+	const bool takes_key = parts_.keeper.key().empty() || (welcome_->adopts() && is_adoptable());
+	auto adopted = parts_.keeper.adopt(std::move(wire), takes_key ? welcome_->signing_key() : "",
+					   parts_.now_ms(), metered());
 	status_.report.clear_refusal();
 	distrusted_since_.reset();
 	if (adopted) {
+		if (takes_key && status_.is_connected) {
+			trust_.clear();
+			status_.trust.reset();
+			apply_welcome();
+		}
 		pass_on_bundle();
 		save();
 	} else {
@@ -175,8 +290,14 @@ void Subscriber::take(v1::SignedBundle wire)
 
 void Subscriber::save()
 {
+	Result<> written = trust_.save();
+	if (written && !is_baseline_saved_)
+		written = parts_.keeper.cache()
+				  .write_file(baseline_file, denials_.baseline().SerializeAsString())
+				  .map([this] { is_baseline_saved_ = true; });
 	parts_.keeper.save(parts_.now_ms());
-	status_.report.set_cache_error(clipped(parts_.keeper.cache_error()));
+	const std::string &error = parts_.keeper.cache_error();
+	status_.report.set_cache_error(clipped(written || !error.empty() ? error : written.error().what));
 	save_due_ = parts_.clock.now() + save_retry;
 }
 
@@ -184,6 +305,7 @@ void Subscriber::leave(const std::string &why)
 {
 	parts_.uplink.hang_up();
 	ended({StatusCode::unavailable, why});
+	order_.pass_over();
 }
 
 void Subscriber::ended(const Status &status)
@@ -199,6 +321,9 @@ void Subscriber::ended(const Status &status)
 		order_.failed(now);
 	target_.reset();
 	welcome_.reset();
+	offered_trust_.reset();
+	status_.has_foreign_parent = false;
+	status_.finding_limit = 0;
 	distrusted_since_.reset();
 	if (!status_.cut_off_since)
 		status_.cut_off_since = now;
@@ -207,7 +332,7 @@ void Subscriber::ended(const Status &status)
 
 void Subscriber::pass_on_bundle()
 {
-	if (const Bundle *bundle = parts_.keeper.in_force(); bundle && parts_.relay)
+	if (const auto &bundle = parts_.keeper.in_force(); bundle && parts_.relay)
 		parts_.relay->offer({std::make_shared<const Payload>(*bundle)});
 }
 
@@ -217,6 +342,7 @@ void Subscriber::pass_on_welcome()
 		return;
 	v1::Welcome welcome;
 	welcome.set_depth(depth_);
+	welcome.set_finding_limit(status_.finding_limit);
 	welcome.set_is_cut_off(status_.cut_off_since.has_value());
 	*welcome.mutable_directives() = parts_.keeper.directives();
 	parts_.relay->welcome_with(std::move(welcome));

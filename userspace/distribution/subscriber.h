@@ -6,6 +6,7 @@
 #include "distribution/denial_meter.h"
 #include "distribution/dial_order.h"
 #include "distribution/distributor.h"
+#include "distribution/trust_list.h"
 
 #include <functional>
 #include <optional>
@@ -21,6 +22,8 @@ public:
 	virtual void send(v1::NodeMessage message) = 0;      // from dial() on
 	virtual void hang_up() = 0;                          // nothing of this stream is delivered afterwards
 	[[nodiscard]] virtual bool is_congested() const = 0; // something waits to be sent
+	// Returns the public key in the parent's TLS certificate, once a message has arrived.
+	[[nodiscard]] virtual std::string parent_key() const = 0;
 };
 
 // What an Uplink delivers to.
@@ -33,7 +36,9 @@ public:
 
 struct Vitals {
 	std::uint64_t rules = 0, active_connections = 0;
-	std::uint64_t denied_total = 0; // packets
+	Traffic traffic = {};
+	std::string hostname_fault = {};
+	v1::CertificateValidity certificate = {};
 };
 
 struct SubscriberStatus {
@@ -42,7 +47,11 @@ struct SubscriberStatus {
 	std::optional<Instant> cut_off_since; // since then no newer policy would have come
 	std::string last_error;               // of the stream; empty while it stands
 	bool is_about_certificates = false;   // describes last_error
+	bool has_foreign_parent = false;      // The parent signs with a key that this node does not trust.
+	std::uint32_t finding_limit = 0;      // 0: the parent accepts no observations
 	v1::Report report;
+	std::shared_ptr<const v1::TrustList> trust;
+	std::shared_ptr<const Bundle> active, stable; // see BundleKeeper
 };
 
 // For one thread.
@@ -53,8 +62,13 @@ public:
 	static constexpr Duration cut_off_patience = std::chrono::seconds(60);
 	static constexpr Duration distrust_patience =
 		std::chrono::seconds(10); // with one whose bundle was unsound
+	// A list with lost revocations is returned again for so long, in case the parent fails to store them.
+	static constexpr Duration lost_trust_repeat = std::chrono::hours(1);
 	static constexpr Duration save_retry = std::chrono::seconds(5);
-	static constexpr std::size_t detail_limit_bytes = 1000; // of an error in a report
+	static constexpr std::size_t detail_limit_bytes = 900; // of an error in a report
+	static constexpr std::size_t remark_limit_bytes = 128; // of a name or a hostname fault in a report
+	static constexpr int relayed_observations_count = 16;  // per tick
+	static constexpr Duration observations_repeat = std::chrono::minutes(5); // if they have not changed
 
 	struct Parts {
 		v1::NodeFacts node;
@@ -73,6 +87,8 @@ public:
 	void received(v1::ControlMessage message) override;
 	void ended(const Status &status) override;
 	void tick(); // several times a second
+	void report_observations(v1::Observations observations);
+	void report_lost_name(const v1::Release &release, const std::string &name);
 	void reset_backoff()
 	{
 		order_.reset_backoff();
@@ -87,23 +103,33 @@ private:
 	void dial(Instant now);
 	void welcomed(v1::Welcome welcome);
 	void take(v1::SignedBundle wire);
+	void apply_welcome();
+	void apply_trust();
+	[[nodiscard]] bool is_adoptable() const;
+	void send_observations(Instant now);
 	[[nodiscard]] Enforce metered();
 	void speak(Instant now);
 	void leave(const std::string &why);
 	void save();
 	void pass_on_bundle();
 	void pass_on_welcome();
-	const v1::Report &fresh_report();
+	v1::Report fresh_report();
 
 	Parts parts_;
 	DialOrder order_;
 	DenialMeter denials_;
+	TrustCache trust_;
+	std::optional<v1::SignedTrustList> offered_trust_; // It waits until its signer is trusted.
+	std::optional<v1::Observations> observations_;
+	v1::SignedTrustList lost_trust_;
+	Instant lost_trust_until_ = Instant::min();
+	bool is_baseline_saved_ = true;
 	SubscriberStatus status_;
 	std::optional<DialOrder::Target> target_; // while there is a stream
 	std::optional<v1::Welcome> welcome_;      // once that is accepted
 	std::optional<Instant> distrusted_since_;
 	std::uint32_t depth_ = 1;
-	Instant dialled_, in_force_since_, heartbeat_due_, save_due_;
+	Instant started_, observations_due_, dialled_, in_force_since_, heartbeat_due_, save_due_;
 };
 
 } // namespace neuwerk::distribution

@@ -89,6 +89,17 @@ std::int64_t stored(std::uint64_t count)
 
 } // namespace
 
+bool matches(const Finding &finding, const FindingQuery &query)
+{
+	const auto lists = [](const std::vector<std::string> &filter, const std::string &value) {
+		return filter.empty() || std::ranges::count(filter, folded(value), folded) != 0;
+	};
+	return finding.last_seen_s >= query.since_s.value_or(INT64_MIN) &&
+	       finding.first_seen_s <= query.until_s.value_or(INT64_MAX) &&
+	       lists(query.policy_ids, finding.policy_id) && lists(query.types, finding.type) &&
+	       lists(query.source_groups, finding.source_group) && is_wanted(finding, query);
+}
+
 AuditStore::AuditStore(storage::Database database, std::uint64_t limit_bytes)
     : database_(std::move(database)), limit_bytes_(limit_bytes)
 {

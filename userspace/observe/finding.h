@@ -17,6 +17,9 @@ inline constexpr std::size_t source_sample_count = 8;
 // later one's.
 void merge(Finding &into, const Finding &from);
 
+// Applies every filter of a query to a finding that is not in audit.db.
+[[nodiscard]] bool matches(const Finding &finding, const FindingQuery &query);
+
 [[nodiscard]] std::string to_json(const Finding &finding);
 // Fails with corrupt: not what to_json writes.
 [[nodiscard]] Result<Finding> finding_of_json(std::string_view json);

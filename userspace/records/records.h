@@ -30,6 +30,7 @@ inline constexpr std::string_view tokens = "auth/service-accounts/tokens/item/";
 inline constexpr std::string_view token_uses = "auth/service-accounts/tokens/used/";
 inline constexpr std::string_view revocations = "auth/revoked/"; // + "token/" and a jti, "user/" and a sub
 inline constexpr std::string_view sso_providers = "auth/sso/providers/item/";
+inline constexpr std::string_view first_login = "auth/first_login"; // Unix time in milliseconds
 
 inline constexpr std::string_view integrations = "integrations/item/";
 inline constexpr std::string_view integration_names = "integrations/name/"; // + name: the UUID
@@ -76,6 +77,15 @@ inline constexpr std::string_view rollout_stage = "distribution/rollout";
 inline constexpr std::string_view rollback_mark = "distribution/rollback";
 inline constexpr std::string_view drained_nodes = "distribution/drained/"; // + node id
 inline constexpr std::string_view revoked_nodes = "distribution/revoked/"; // ditto: its certificate's serial
+inline constexpr std::string_view known_nodes = "fleet/nodes/";            // + node id
+inline constexpr std::string_view forgotten_nodes = "fleet/forgotten/";    // ditto
+inline constexpr std::string_view readmitted_nodes = "fleet/readmitted/";  // ditto
+
+inline constexpr std::string_view leaderless_joined = "leaderless/joined";
+inline constexpr std::string_view leaderless_versions = "leaderless/version/"; // + id
+inline constexpr std::string_view leaderless_contents = "leaderless/content/"; // + id, "/", a record's key
+inline constexpr std::string_view leaderless_members = "leaderless/member/";   // + id in the fabric
+inline constexpr std::string_view acknowledged_conflicts = "leaderless/acknowledged/"; // + id
 
 inline constexpr std::string_view migration = "migration/local-seed-v1";
 inline constexpr std::string_view answers = "requests/"; // + digest of caller and Idempotency-Key
@@ -88,6 +98,7 @@ enum class Form {
 	text,
 	number, // decimal
 	pem,
+	binary,
 	sealed,   // under the cluster root key or the node's own
 	envelope, // ditto, and names the bootstrap token that opens it
 };
@@ -131,6 +142,7 @@ inline constexpr std::array kinds = {
 	Kind{key::revocations,              "revocation by an event",                Form::json,     Maker::person,   true,  false, gossip},
 	Kind{key::secrets,                  "secret that config.yaml may refer to",  Form::envelope, Maker::person,   false, false, ""},
 	Kind{key::sso_providers,            "single sign-on provider",               Form::edited,   Maker::person,   true,  true,  ""},
+	Kind{key::first_login,              "time of the first console login",       Form::number,   Maker::neuwerkd, true,  false, ""},
 	Kind{key::integrations,             "integration",                           Form::edited,   Maker::person,   true,  true,  ""},
 	Kind{key::integration_names,        "name of an integration",                Form::text,     Maker::neuwerkd, true,  true,  ""},
 	Kind{key::performance_mode,         "setting",                               Form::number,   Maker::person,   true,  true,  ""},
@@ -166,6 +178,14 @@ inline constexpr std::array kinds = {
 	Kind{key::rollback_mark,            "rollback marker for data planes",       Form::json,     Maker::neuwerkd, true,  false, publisher},
 	Kind{key::drained_nodes,            "draining data plane",                   Form::text,     Maker::neuwerkd, true,  false, publisher},
 	Kind{key::revoked_nodes,            "revoked data plane",                    Form::text,     Maker::neuwerkd, true,  false, publisher},
+	Kind{key::known_nodes,              "last known state of a data plane",      Form::json,     Maker::neuwerkd, false, false, ""},
+	Kind{key::forgotten_nodes,          "recently forgotten data plane",         Form::text,     Maker::neuwerkd, true,  false, ""},
+	Kind{key::readmitted_nodes,         "data plane whose revocation was undone", Form::text,    Maker::neuwerkd, true,  false, ""},
+	Kind{key::leaderless_joined,        "marker of a leaderless member",         Form::text,     Maker::neuwerkd, true,  false, ""},
+	Kind{key::leaderless_versions,      "version of a leaderless record",        Form::binary,   Maker::neuwerkd, false, false, ""},
+	Kind{key::leaderless_contents,      "content of such a version",             Form::binary,   Maker::neuwerkd, false, false, ""},
+	Kind{key::leaderless_members,       "member of a leaderless cluster",        Form::json,     Maker::neuwerkd, true,  false, ""},
+	Kind{key::acknowledged_conflicts,   "acknowledgement of a policy conflict",  Form::text,     Maker::neuwerkd, true,  false, ""},
 	Kind{key::migration,                "migration marker",                      Form::json,     Maker::neuwerkd, false, false, ""},
 	Kind{key::answers,                  "saved reply to an idempotent request",  Form::sealed,   Maker::neuwerkd, false, false, ""},
 };

@@ -91,7 +91,16 @@ Result<PolicyWritten> Policies::counted(Result<PolicyWritten> written)
 
 Result<PolicyWritten> Policies::write_policy(const PolicyWrite &write)
 {
-	return counted(change([&] { return controller_.write(write); }));
+	return counted(change([&]() -> Result<PolicyWritten> {
+		const auto warnings = review_ ? review_(write) : std::vector<std::string>();
+		if (!warnings)
+			return tl::unexpected(warnings.error());
+		auto written = controller_.write(write);
+		if (written && !written->unchanged)
+			written->warnings.insert(written->warnings.begin(), warnings->begin(),
+						 warnings->end());
+		return written;
+	}));
 }
 
 Result<PolicyWritten> Policies::roll_back_policy(std::uint64_t revision, const std::string &author,

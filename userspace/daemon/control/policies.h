@@ -48,6 +48,13 @@ public:
 	{
 		is_of_data_plane_ = true;
 	}
+	// `review` runs before each write_policy(). It refuses the write, or returns warnings for its answer.
+	// Call this before the start.
+	using Review = std::function<Result<std::vector<std::string>>(const PolicyWrite &)>;
+	void review_writes(Review review)
+	{
+		review_ = std::move(review);
+	}
 	// Runs `order`, which returns a Result, as a write is run.
 	template <typename Order>
 	[[nodiscard]] auto with_controller(const Order &order)
@@ -74,6 +81,7 @@ private:
 
 	EventLoop &loop_;
 	PolicyController &controller_;
+	Review review_;
 	std::atomic<const PolicyRepository *> repository_ = nullptr;
 	std::atomic<std::uint64_t> accepted_count_ = 0, refused_count_ = 0;
 	std::atomic<bool> is_of_data_plane_ = false;

@@ -5,10 +5,11 @@
 #include "base/text.h"
 #include "component/registry.h"
 #include "daemon/host/host.h"
-#include "daemon/host/netlink.h"
 #include "daemon/listeners/metrics_listener.h"
 #include "daemon/listeners/start_listener.h"
+#include "distribution/node/distribution_node.h"
 #include "distribution/node/distribution_routes.h"
+#include "leaderless/node/leaderless_node.h"
 #include "sessions/sessions.h"
 #include "status/status.h"
 
@@ -20,23 +21,6 @@ namespace {
 
 constexpr Duration listener_retry_period = std::chrono::seconds(1);
 constexpr Duration placeholder_delay = std::chrono::seconds(1); // Most starts are faster and need none.
-
-Result<Listeners> find_addresses(const Config &config)
-{
-	const std::string &interface = config.management_interface;
-	if (interface.empty())
-		return listeners_of(config, std::nullopt);
-	const auto facts = read_facts({interface});
-	if (!facts)
-		return tl::unexpected(facts.error());
-	if (facts->front().addresses.empty())
-		return fail(ErrorKind::unavailable,
-			    text("bootstrap.management_interface: ", interface,
-				 facts->front().index == 0
-					 ? " does not exist: see `ip link`"
-					 : " has no IPv4 address yet: check its DHCP lease"));
-	return listeners_of(config, facts->front().addresses.front().address);
-}
 
 api::TlsOptions tls_options(const Context &context, const Listeners &addresses)
 {
@@ -57,9 +41,11 @@ api::ServerOptions options_for(const Endpoint &bind, const api::TlsMaterial &tls
 } // namespace
 
 ApiListeners::ApiListeners(Context &context, PolicyComponent &policy, ClusterNode &cluster,
-			   FabricNode &fabric, Sessions &sessions, Status &status)
-    : context_(context), config_(context.config), policy_(policy), cluster_(cluster), fabric_(fabric),
-      sessions_(sessions), status_(status)
+			   DistributionNode &distribution, FabricNode &fabric, LeaderlessNode &leaderless,
+			   Sessions &sessions, Status &status)
+    : context_(context), config_(context.config), policy_(policy), cluster_(cluster),
+      distribution_(distribution), fabric_(fabric), leaderless_(leaderless), sessions_(sessions),
+      status_(status)
 {
 	policy.on_reload([this] {
 		if (const auto reloaded = https_.server ? https_.server->reload_certificate() : Result<>();
@@ -107,7 +93,7 @@ void ApiListeners::refuse_requests(const std::string &reason)
 		return;
 	close_listener(context_.loop, std::move(placeholder_));
 	api::ServerOptions options;
-	if (const auto addresses = find_addresses(config_))
+	if (const auto addresses = find_listeners(config_))
 		options =
 			options_for(addresses->http, api::tls_material_of(tls_options(context_, *addresses)));
 	options.unix_socket = config_.paths.socket;
@@ -119,7 +105,7 @@ void ApiListeners::open_metrics()
 {
 	if (metrics_ || context_.startup.is_stopping || context_.clock.now() < metrics_due_)
 		return;
-	auto addresses = find_addresses(config_);
+	auto addresses = find_listeners(config_);
 	if (!addresses && config_.metrics.bind) // It does not need the management address.
 		addresses = listeners_of(config_, std::nullopt);
 	auto server = addresses.and_then([this](const Listeners &found) {
@@ -140,7 +126,7 @@ void ApiListeners::serve_api()
 {
 	Startup &startup = context_.startup;
 	(void)startup.retry("API", [&] {
-		auto opened = find_addresses(config_).and_then(
+		auto opened = find_listeners(config_).and_then(
 			[this](const Listeners &found) { return open_https(found); });
 		if (startup.is_stopping)
 			return opened;
@@ -212,11 +198,15 @@ Result<> ApiListeners::open(Listener &listener, api::ServerOptions options, cons
 	api::Routes routes;
 	context_.registry.each(&Component::add_routes, routes, services);
 	routes = api::all_routes(services, std::move(routes));
+	leaderless_.report_replication(routes);
+	sessions_.report_delivery(routes);
 	const bool is_admin = &listener == &admin_;
 	if (is_admin && options.bind->address.is_loopback())
 		api::open_distribution_reads(routes, config_.subscription.has_value());
-	auto server = api::Server::start(options, std::move(routes),
-					 std::bind_front(&Sessions::authenticate, &sessions_));
+	const api::Authenticate authenticate = std::bind_front(&Sessions::authenticate, &sessions_);
+	if (const Subscription *subscription = distribution_.subscription())
+		api::admit_control_plane_tokens(routes, services, *subscription, authenticate, options);
+	auto server = api::Server::start(options, std::move(routes), authenticate);
 	if (!server)
 		return tl::unexpected(server.error());
 	listener.server = std::move(*server);

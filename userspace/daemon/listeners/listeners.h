@@ -6,15 +6,19 @@
 
 namespace neuwerk::daemon {
 
+class DistributionNode;
 class FabricNode;
+class LeaderlessNode;
 class Sessions;
 class Status;
 
 // It is the last component: requests arrive only after all others have started, and end before any stops.
 class ApiListeners final : public Component {
 public:
-	using Dependencies = Needs<PolicyComponent, ClusterNode, FabricNode, Sessions, Status>;
-	ApiListeners(Context &context, PolicyComponent &policy, ClusterNode &cluster, FabricNode &fabric,
+	using Dependencies = Needs<PolicyComponent, ClusterNode, DistributionNode, FabricNode, LeaderlessNode,
+				   Sessions, Status>;
+	ApiListeners(Context &context, PolicyComponent &policy, ClusterNode &cluster,
+		     DistributionNode &distribution, FabricNode &fabric, LeaderlessNode &leaderless,
 		     Sessions &sessions, Status &status);
 
 	Result<> start(Phase phase) override;
@@ -41,7 +45,9 @@ private:
 	const Config &config_;
 	PolicyComponent &policy_;
 	ClusterNode &cluster_;
+	DistributionNode &distribution_;
 	FabricNode &fabric_;
+	LeaderlessNode &leaderless_;
 	Sessions &sessions_;
 	Status &status_;
 	Instant metrics_due_{};

@@ -22,6 +22,10 @@ namespace {
 
 // It is in the directory of the store, so that both take their place together.
 constexpr const char *blocks_file = "/restored-blocks.json";
+constexpr const char *readmission_warning =
+	"warning: a data plane that was revoked after these records were saved is admitted until another "
+	"data plane returns its revocation: check `neuwerkctl nodes list`, and repeat `neuwerkctl nodes "
+	"revoke` where needed\n";
 
 // One run; its steps in their order.
 class Restorer {
@@ -174,7 +178,8 @@ private:
 			    "\nstart neuwerkd here; nodes of the older epoch are refused: on each, run "
 			    "`neuwerkctl node reset-identity`, then start it with cluster.join_seed ",
 			    advertise.substr(0, advertise.rfind(':') + 1),
-			    join_bind_of(*config_.cluster).port, '\n');
+			    join_bind_of(*config_.cluster).port, '\n',
+			    config_.publication ? readmission_warning : "");
 	}
 
 	Result<std::string> as_appliance(const cluster::RootKey &root)

@@ -5,6 +5,7 @@
 #include "api/remembered_answers.h"
 #include "base/spelling.h"
 #include "base/timestamps.h"
+#include "distribution/node/fleet_json.h"
 #include "policy/transfer.h"
 
 #include <boost/json.hpp>
@@ -18,6 +19,9 @@ namespace {
 // Each node keeps its own of these. The last cannot be left out in silence: it was meant as the policy.
 constexpr std::string_view unpushed_keys[] = {"cluster", "clusters", "admin", "listeners", "routes"};
 constexpr std::uint32_t day_s = 86'400, week_s = 7 * day_s;
+constexpr std::string_view adoption_warning =
+	"this control plane adopts the data planes of an earlier installation, but not its revocations: "
+	"repeat `neuwerkctl nodes revoke` for each revoked node";
 
 Response push_failure(Services &services, int status, const std::string &what)
 {
@@ -114,19 +118,86 @@ json::array changes_of(Services &services, const PolicyWritten &written)
 	return lines;
 }
 
+// RFC 7240 requires a server to ignore a preference that it does not understand.
+std::chrono::seconds preferred_wait(const Request &request)
+{
+	constexpr std::string_view key = "wait=";
+	for (const auto &[name, value] : request.headers) {
+		const std::size_t begin =
+			equal_names(name, "prefer") ? lower(value).find(key) : std::string::npos;
+		if (begin == std::string::npos)
+			continue;
+		const std::string rest = value.substr(begin + key.size());
+		if (const auto wait_s = parse_number(rest.substr(0, rest.find_first_of(",; ")), UINT32_MAX))
+			return std::chrono::seconds(std::min<std::uint64_t>(*wait_s, delivery_wait_max_s));
+	}
+	return std::chrono::seconds(delivery_wait_s);
+}
+
+// Adds the state of the fleet to `body`. Fails unless each data plane has the revision, or waits for a wave
+// that this write has asked for.
+Result<> add_delivery(json::object &body, const daemon::FleetStatus &status, const PolicyWritten &written,
+		      std::int64_t now_ms)
+{
+	const PolicyRecord &current = status.published.record;
+	if (current.revision != written.record.revision)
+		return fail(ErrorKind::conflict,
+			    text("revision ", current.revision, " has replaced it: ", current.message));
+	const json::object progress = progress_object(status, now_ms);
+	body["Nodes"] = progress.at("nodes");
+	body["Missing"] = progress.at("missing");
+	body["Warnings"] = progress.at("warnings");
+	const auto count = [&](std::string_view key) {
+		return progress.at("nodes").at(key).to_number<std::uint64_t>();
+	};
+	if (count("applied") + (written.unchanged ? 0 : count("held")) != count("total"))
+		return fail(ErrorKind::conflict,
+			    text("only ", count("applied"), " of ", count("total"), " data planes have it"));
+	return status.all.gap.empty()
+		       ? Result<>()
+		       : fail(ErrorKind::unavailable, "some data planes are unknown: " + status.all.gap);
+}
+
 } // namespace
 
-Response change_response(Services &services, const Result<PolicyWritten> &written)
+Response change_response(Services &services, const daemon::ControlPlane *control_plane, const Call &call,
+			 const Result<PolicyWritten> &written)
 {
 	if (!written)
 		return push_failure(services, codes_of(written.error().kind).http_status,
 				    written.error().what);
-	Response response{.body = json::serialize(json::object{{"Success", true},
-							       {"Timestamp", format_time(services.now_ms())},
-							       {"Changes", changes_of(services, *written)},
-							       {"Version", written->record.revision}})};
+	const std::uint64_t revision = written->record.revision;
+	json::object body{{"Success", true},
+			  {"Timestamp", format_time(services.now_ms())},
+			  {"Changes", changes_of(services, *written)},
+			  {"Version", revision}};
+	if (control_plane && !control_plane->public_key().empty()) {
+		const auto delivered =
+			control_plane->await_delivery(preferred_wait(call.request))
+				.and_then([&](const daemon::FleetStatus &status) {
+					return add_delivery(body, status, *written, services.now_ms());
+				});
+		body["Success"] = delivered.has_value();
+		if (!delivered)
+			body["Error"] =
+				text("revision ", revision, " is committed, but ", delivered.error().what);
+	}
+	Response response{.body = json::serialize(body)};
 	add_outcome(*written, response);
 	return response;
+}
+
+Response adopt_fleet(Services &services, daemon::ControlPlane &control_plane, const Call &call)
+{
+	const auto current =
+		control_plane.adopt(call.subject.sub)
+			.and_then([&] { return services.policies.policy(); })
+			.map([](PolicyRecord &&record) {
+				return PolicyWritten{.record = std::move(record),
+						     .unchanged = true,
+						     .warnings = {std::string(adoption_warning)}};
+			});
+	return change_response(services, &control_plane, call, current);
 }
 
 Response push_config(Services &services, daemon::ControlPlane &control_plane, const Call &call)
@@ -158,7 +229,7 @@ Response push_config(Services &services, daemon::ControlPlane &control_plane, co
 			       .and_then([&] { return read_push_options(control_plane, call, write); })
 			       .map([] { return PolicyWritten(); });
 	if (!written)
-		return change_response(services, written);
+		return change_response(services, nullptr, call, written);
 	written = services.policies.write_policy(write);
 	if (!written && written.error().kind == ErrorKind::invalid_argument &&
 	    policy::accept(write.document, syntax, {}))
@@ -166,7 +237,12 @@ Response push_config(Services &services, daemon::ControlPlane &control_plane, co
 	for (const std::string &key : stripped.keys)
 		if (written)
 			written->warnings.push_back(key + ": ignored: this key is configured on each node");
-	return change_response(services, written);
+	if (written) {
+		std::erase(written->warnings, daemon::unreachable_warning); // The answer names the nodes.
+		if (control_plane.adopt_for_push(call.subject.sub))
+			written->warnings.emplace(written->warnings.begin(), adoption_warning);
+	}
+	return change_response(services, &control_plane, call, written);
 }
 
 } // namespace neuwerk::api

@@ -7,10 +7,14 @@ namespace neuwerk::daemon {
 
 namespace {
 
-std::uint64_t denied_packets(const dataplane::VerdictCounts &counts)
+void add_packets(distribution::Traffic &traffic, const dataplane::VerdictCounts &counts)
 {
-	return counts[NW_VERDICT_denied_by_rule].packets + counts[NW_VERDICT_denied_by_group].packets +
-	       counts[NW_VERDICT_denied_by_default].packets + counts[NW_VERDICT_dropped_flow_denied].packets;
+	for (const nw_verdict verdict : {NW_VERDICT_denied_by_rule, NW_VERDICT_denied_by_group,
+					 NW_VERDICT_denied_by_default, NW_VERDICT_denied_by_server_name,
+					 NW_VERDICT_dropped_flow_denied, NW_VERDICT_dropped_external_source})
+		traffic.denied_packets += counts[verdict].packets;
+	traffic.allowed +=
+		counts[NW_VERDICT_forwarded_in_xdp].packets + counts[NW_VERDICT_forwarded_by_poller].packets;
 }
 
 Check distribution_check(const std::string &fault, const std::string &warning, const char *otherwise)
@@ -28,6 +32,14 @@ Check distribution_check(const std::string &fault, const std::string &warning, c
 DistributionNode::DistributionNode(Context &context, PolicyComponent &policy, ClusterNode &cluster)
     : context_(context), policy_(policy), cluster_(cluster)
 {
+	policy.policies().review_writes([this](const PolicyWrite &write) {
+		return control_plane_ ? control_plane_->review(write) : std::vector<std::string>();
+	});
+}
+
+void DistributionNode::on_vitals(std::function<void(distribution::Vitals &)> complete)
+{
+	complete_vitals_ = std::move(complete);
 }
 
 DistributionNode::~DistributionNode() = default;
@@ -45,11 +57,13 @@ void DistributionNode::subscribe()
 {
 	if (!context_.config.dataplane.ports.empty())
 		poller_.emplace(poller_socket_of(context_.config));
-	const auto read_counters = [&enforcer = context_.enforcer](PolicyController &controller) {
-		return Result<distribution::Vitals>(
-			distribution::Vitals{.rules = controller.rule_count(),
-					     .denied_total = denied_packets(enforcer.xdp_verdicts()) +
-							     denied_packets(enforcer.poller_verdicts())});
+	const auto read_counters = [this](PolicyController &controller) -> Result<distribution::Vitals> {
+		distribution::Vitals read{.rules = controller.rule_count()};
+		add_packets(read.traffic, context_.enforcer.xdp_verdicts());
+		add_packets(read.traffic, context_.enforcer.poller_verdicts());
+		if (complete_vitals_)
+			complete_vitals_(read);
+		return read;
 	};
 	const auto vitals = [this, read_counters] {
 		auto read =
@@ -89,8 +103,10 @@ void DistributionNode::add_routes(api::Routes &routes, api::Services &services)
 void DistributionNode::add_checks(Checks &checks) const
 {
 	if (const Publisher *publisher = control_plane_ ? control_plane_->publisher() : nullptr)
-		checks.push_back(
-			distribution_check(publisher->fault(), publisher->warning(), "serving data planes"));
+		checks.push_back(distribution_check(
+			publisher->fault(),
+			joined_faults({publisher->warning(), control_plane_->monitor()->warning()}),
+			"serving data planes"));
 	if (!subscription_)
 		return;
 	const Subscription::Health health = subscription_->health();
@@ -109,8 +125,12 @@ void DistributionNode::add_metrics(MetricsPage &page) const
 {
 	if (!context_.startup.is_serving)
 		return;
-	if (control_plane_ && control_plane_->publisher())
+	if (control_plane_ && control_plane_->publisher()) {
 		control_plane_->publisher()->listener().add_metrics(page);
+		page.gauge("dist_problem_nodes",
+			   static_cast<double>(control_plane_->monitor()->summary().problem_count),
+			   "Known data planes that are disconnected, refuse the policy or have a warning.");
+	}
 	if (subscription_)
 		subscription_->add_metrics(page);
 }

@@ -7,6 +7,10 @@
 #include "cluster/node/cluster_node.h"
 #include "daemon/supervision/poller_client.h"
 
+namespace neuwerk::distribution {
+struct Vitals;
+}
+
 namespace neuwerk::daemon {
 
 class ControlPlane;
@@ -24,6 +28,18 @@ public:
 	void add_checks(Checks &checks) const override;
 	void add_metrics(MetricsPage &page) const override;
 
+	// `complete` adds what later components know. It runs in the turn of the control thread.
+	void on_vitals(std::function<void(distribution::Vitals &)> complete);
+	// Both are null on a node without that role, and before the start.
+	[[nodiscard]] const ControlPlane *control_plane() const
+	{
+		return control_plane_.get();
+	}
+	[[nodiscard]] Subscription *subscription() const
+	{
+		return subscription_.get();
+	}
+
 private:
 	void subscribe();
 	void open_control_plane(Membership &membership);
@@ -31,6 +47,7 @@ private:
 	Context &context_;
 	PolicyComponent &policy_;
 	ClusterNode &cluster_;
+	std::function<void(distribution::Vitals &)> complete_vitals_;
 	std::optional<PollerClient> poller_;          // on a data plane with data ports
 	std::unique_ptr<ControlPlane> control_plane_; // on a cluster member
 	std::unique_ptr<Subscription> subscription_;  // on a data plane

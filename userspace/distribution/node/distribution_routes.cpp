@@ -6,6 +6,8 @@
 #include "distribution/node/config_push.h"
 #include "distribution/node/fleet_json.h"
 
+#include <boost/json.hpp>
+
 namespace neuwerk::api {
 
 using daemon::ControlPlane;
@@ -23,6 +25,9 @@ constexpr std::string_view fleet_schema = R"({"type": "array", "items": {"type":
 "connection": {"type": "string", "enum": ["open", "closed"]}, "last_error": {"type": ["string", "null"]},
 "delivery": {"type": "string", "enum": ["applied", "pending", "held", "refused", "stale", "ahead"]}, "why": {"type": ["string", "null"]},
 "via": {"type": ["string", "null"], "description": "its topmost relay"}, "draining": {"type": "boolean"},
+"revoked": {"type": "boolean"}, "adoptable": {"type": "boolean", "description": "it trusts the key of an earlier installation"},
+"certificate_expires": {"type": ["string", "null"]}, "warnings": {"type": "array", "items": {"type": "object", "properties": {
+"code": {"type": "string", "enum": ["clone", "certificate", "hostname_rules"]}, "message": {"type": "string"}}}},
 "node_status": {"type": "object"}}}})";
 constexpr std::string_view data_plane_schema = R"({"type": "object", "properties": {"role": {"type": "string"},
 "node_id": {"type": "string"}, "cp_address": {"type": "string"}, "connected": {"type": "boolean"},
@@ -36,9 +41,13 @@ constexpr std::string_view progress_schema = R"({"type": "object", "properties":
 "source": {"type": "string"}, "message": {"type": "string"}, "rollout": {"type": ["object", "null"]},
 "nodes": {"type": "object", "description": "counts by delivery, and total"},
 "missing": {"type": "array", "items": {"type": "object"}, "description": "at most 100, the gravest first"},
+"warnings": {"type": "array", "items": {"type": "string"}},
 "incomplete": {"type": ["string", "null"], "description": "a member that did not answer"}}})";
 constexpr std::string_view change_schema = R"({"type": "object", "properties": {"Success": {"type": "boolean"},
 "Timestamp": {"type": "string", "format": "date-time"}, "Version": {"type": "integer"},
+"Error": {"type": "string", "description": "why Success is false; with status 200 the revision is committed"},
+"Nodes": {"type": "object", "description": "counts by delivery, and total"},
+"Missing": {"type": "array", "items": {"type": "object"}}, "Warnings": {"type": "array", "items": {"type": "string"}},
 "Changes": {"type": "array", "items": {"type": "string"}}}})";
 // clang-format on
 
@@ -56,24 +65,27 @@ Response roll_back_config(Services &services, ControlPlane &control_plane, const
 {
 	const auto written = call.query_value("revision");
 	if (!written)
-		return change_response(services,
+		return change_response(services, &control_plane, call,
 				       control_plane.roll_back(call.subject.sub, request_name(call)));
 	const auto revision = parse_number(*written, INT64_MAX);
 	if (!revision)
 		return error_response(400,
 				      text("revision: '", *written, "' is not a revision of the policy"));
-	return change_response(services, services.policies.roll_back_policy(*revision, call.subject.sub, "",
-									    request_name(call)));
+	return change_response(
+		services, &control_plane, call,
+		services.policies.roll_back_policy(*revision, call.subject.sub, "", request_name(call)));
 }
 
-Result<std::string> progress_body(const ControlPlane &plane)
+Result<std::string> own_fleet_body(const ControlPlane &plane, const Call &call)
 {
-	return plane.status().map([](const daemon::FleetStatus &now) {
-		return progress_json(now.all, now.published, now.waiting);
-	});
+	using distribution::ObservedPart;
+	const auto part = parse_number(call.query_value("part").value_or(""),
+				       static_cast<int>(ObservedPart::group_hits));
+	return plane.own_fleet(part ? std::optional(static_cast<ObservedPart>(*part)) : std::nullopt)
+		.SerializeAsString();
 }
 
-Result<std::string> hash_body(const ControlPlane &plane)
+Result<std::string> hash_body(const ControlPlane &plane, const Call &)
 {
 	return plane.published_with_hash().map(
 		[&](const daemon::Published &now) { return hash_json(now, plane.public_key()); });
@@ -84,10 +96,10 @@ void add_fleet_reads(Routes &routes, Services &services, const ControlPlane *con
 	const auto add = [&](std::string_view path, Access access, Documentation about, auto ask) {
 		about.tag = distribution_tag;
 		const auto handle = [control_plane, ask,
-				     type = std::string(about.response_type)](const Call &) {
+				     type = std::string(about.response_type)](const Call &call) {
 			if (!control_plane)
 				return no_control_plane();
-			Result<std::string> body = ask(*control_plane);
+			Result<std::string> body = ask(*control_plane, call);
 			return body ? Response{.body = std::move(*body), .content_type = type}
 				    : error_response(body.error());
 		};
@@ -96,25 +108,29 @@ void add_fleet_reads(Routes &routes, Services &services, const ControlPlane *con
 	};
 	add("/cluster/nodes", Access::view,
 	    {.summary = "List the data planes of all control planes", .response = fleet_schema},
-	    [&services](const ControlPlane &plane) {
+	    [&services](const ControlPlane &plane, const Call &) {
 		    return plane.status().map([&](const daemon::FleetStatus &now) {
 			    return nodes_json(now.all.fleet, now.published, services.now_ms());
 		    });
 	    });
 	add("/api/v1/config", Access::user,
 	    {.summary = "Get the policy as data planes receive it", .response_type = "application/x-yaml"},
-	    std::mem_fn(&ControlPlane::document));
+	    [](const ControlPlane &plane, const Call &) { return plane.document(); });
 	add("/api/v1/config/hash", Access::user,
 	    {.summary = "Get the version, hash and signing key of that policy", .response = hash_schema},
 	    hash_body);
 	add(daemon::own_fleet_path, Access::local,
 	    {.summary = "Internal: list the data planes of this member",
 	     .response_type = "application/x-protobuf"},
-	    [](const ControlPlane &plane) { return plane.own_fleet().SerializeAsString(); });
+	    own_fleet_body);
 	add("/api/v1/config/progress", Access::view,
 	    {.summary = "List data planes that lack the current policy, with reasons",
 	     .response = progress_schema},
-	    progress_body);
+	    [&services](const ControlPlane &plane, const Call &) {
+		    return plane.status().map([&](const daemon::FleetStatus &now) {
+			    return boost::json::serialize(progress_object(now, services.now_ms()));
+		    });
+	    });
 	routes.back().placement = Placement::leader_or_stale;
 }
 
@@ -156,6 +172,20 @@ void add_fleet_changes(Routes &routes, Services &services, ControlPlane *control
 	    [control_plane](const Call &, state::Session &session) {
 		    return nothing_or(control_plane->overrule(session));
 	    });
+	add(Method::post, "/api/v1/config/adopt",
+	    {.summary = "Take over the data planes of an earlier installation", .response = change_schema},
+	    [&services, control_plane](const Call &call, state::Session &) {
+		    return adopt_fleet(services, *control_plane, call);
+	    });
+	add(Method::post, "/api/v1/config/promote",
+	    {.summary = "Pass the current stage of a roll-out without waiting"},
+	    [control_plane](const Call &call, state::Session &) {
+		    return nothing_or(control_plane->promote(call.subject.sub));
+	    });
+	add(Method::erase, "/api/v1/nodes/{name}", {.summary = "Forget a data plane that is gone"},
+	    [control_plane](const Call &call, state::Session &) {
+		    return nothing_or(control_plane->forget(call.subject.sub, call.parameters[0]));
+	    });
 	constexpr std::string_view drained = "/api/v1/nodes/{name}/drained",
 				   revoked = "/api/v1/nodes/{name}/revoked";
 	add(Method::put, drained, {.summary = "Drain a data plane, so that it reports not ready"},
@@ -179,8 +209,8 @@ void add_distribution_routes(Routes &routes, Services &services, daemon::PolicyC
 									   subscription->status())}
 				    : error_response(404, "not found: this node is no data plane");
 	};
-	const auto reload = [&services, &policy](const Call &) {
-		return change_response(services, policy.reload());
+	const auto reload = [&services, &policy, control_plane](const Call &call) {
+		return change_response(services, control_plane, call, policy.reload());
 	};
 	routes.push_back({Method::get,
 			  "/cluster/status",

@@ -1,6 +1,7 @@
 // Declares the routes of control planes and data planes.
 #pragma once
 
+#include "api/http/server.h"
 #include "daemon/control/policy_component.h"
 #include "distribution/node/control_plane.h"
 #include "distribution/node/subscription.h"
@@ -13,5 +14,10 @@ void add_distribution_routes(Routes &routes, Services &services, daemon::PolicyC
 
 // For the admin listener on loopback: the distribution routes that change nothing need no token.
 void open_distribution_reads(Routes &routes, bool is_data_plane);
+
+// Lets the status routes of a data plane accept the control plane's tokens besides those that `own` accepts.
+// All other routes keep refusing them.
+void admit_control_plane_tokens(Routes &routes, Services &services, const daemon::Subscription &subscription,
+				const Authenticate &own, const ServerOptions &options);
 
 } // namespace neuwerk::api

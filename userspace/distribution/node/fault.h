@@ -8,6 +8,16 @@
 
 namespace neuwerk::daemon {
 
+// Joins the texts that are not empty.
+[[nodiscard]] inline std::string joined_faults(std::initializer_list<std::string> faults)
+{
+	std::string all;
+	for (const std::string &fault : faults)
+		if (!fault.empty())
+			all += (all.empty() ? "" : "; ") + fault;
+	return all;
+}
+
 // Safe from every thread.
 class Fault {
 public:

@@ -2,6 +2,7 @@
 #include "distribution/node/fleet_json.h"
 
 #include "base/timestamps.h"
+#include "distribution/node/node_problems.h"
 
 #include <boost/json.hpp>
 
@@ -38,6 +39,30 @@ json::object node_status_of(const v1::FleetNode &node)
 		{"active_connections", report.active_connections()}};
 }
 
+void add_problems(json::object &entry, const v1::FleetNode &node, std::int64_t now_ms)
+{
+	json::array warnings;
+	for (const NodeWarning &warning : warnings_of(node, now_ms))
+		warnings.push_back({{"code", warning.code}, {"message", warning.message}});
+	const auto validity = certificate_validity_of(node);
+	entry["warnings"] = std::move(warnings);
+	entry["certificate_expires"] = unless_empty(validity ? format_time_s(validity->until_s()) : "");
+	entry["revoked"] = node.is_revoked();
+	entry["adoptable"] = awaits_adoption(node);
+}
+
+json::array fleet_warnings(const v1::Fleet &fleet, std::int64_t now_ms)
+{
+	json::array lines;
+	if (fleet.nodes().empty())
+		lines.emplace_back("this control plane knows no data plane");
+	for (const v1::FleetNode &node : fleet.nodes())
+		for (const NodeWarning &warning : warnings_of(node, now_ms))
+			if (!node.is_revoked() && lines.size() < missing_limit_count)
+				lines.emplace_back(text(node.node().node_id(), ": ", warning.message));
+	return lines;
+}
+
 } // namespace
 
 std::string reload_error_of(const v1::Report &report)
@@ -71,18 +96,24 @@ std::string nodes_json(const v1::Fleet &fleet, const Published &now, std::int64_
 			{"bytes_sent", node.bytes_sent()},
 			{"node_status", node_status_of(node)}};
 		add_release(entry, node.report().release());
+		add_problems(entry, node, now_ms);
 		list.push_back(std::move(entry));
 	}
 	return json::serialize(list);
 }
 
-std::string progress_json(const GatheredFleet &all, const Published &now, const std::string &waiting)
+json::object progress_object(const FleetStatus &status, std::int64_t now_ms)
 {
+	const auto &[all, now, waiting] = status;
 	using Kind = Delivery::Kind;
 	const distribution::Audience audience = now.audience();
 	std::map<Kind, json::array> named;
 	std::map<Kind, std::size_t> counted;
+	std::size_t total = 0;
 	for (const v1::FleetNode &node : all.fleet.nodes()) {
+		if (node.is_revoked())
+			continue;
+		total++;
 		const Delivery delivery = distribution::delivery_of(node, now.release, audience);
 		if (counted[delivery.kind]++ < missing_limit_count && delivery.kind != Kind::applied)
 			named[delivery.kind].push_back({{"node_id", node.node().node_id()},
@@ -90,7 +121,7 @@ std::string progress_json(const GatheredFleet &all, const Published &now, const 
 							{"delivery", distribution::name_of(delivery.kind)},
 							{"why", delivery.why}});
 	}
-	json::object counts{{"total", all.fleet.nodes_size()}};
+	json::object counts{{"total", total}};
 	json::array missing;
 	for (const Kind kind :
 	     {Kind::applied, Kind::refused, Kind::ahead, Kind::pending, Kind::stale, Kind::held}) {
@@ -100,17 +131,17 @@ std::string progress_json(const GatheredFleet &all, const Published &now, const 
 	missing.resize(std::min(missing.size(), missing_limit_count));
 	json::value rollout;
 	if (now.is_rolling_out())
-		rollout = {{"stage", now.stage + 1},
-			   {"stages", distribution::stage_count(now.plan)},
-			   {"percent", audience.percent},
-			   {"waiting", waiting}};
-	return json::serialize(json::object{{"version", now.record.revision},
-					    {"source", now.record.source},
-					    {"message", now.record.message},
-					    {"rollout", std::move(rollout)},
-					    {"nodes", std::move(counts)},
-					    {"missing", std::move(missing)},
-					    {"incomplete", unless_empty(all.gap)}});
+		rollout = {{"stage", now.stage + 1},      {"stages", distribution::stage_count(now.plan)},
+			   {"percent", audience.percent}, {"canaries", json::value_from(audience.canaries)},
+			   {"waiting", waiting.why},      {"blocked", waiting.is_blocked}};
+	return {{"version", now.record.revision},
+		{"source", now.record.source},
+		{"message", now.record.message},
+		{"rollout", std::move(rollout)},
+		{"nodes", std::move(counts)},
+		{"missing", std::move(missing)},
+		{"warnings", fleet_warnings(all.fleet, now_ms)},
+		{"incomplete", unless_empty(all.gap)}};
 }
 
 std::string hash_json(const Published &now, const std::string &signing_key)

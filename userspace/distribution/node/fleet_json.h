@@ -1,7 +1,9 @@
 // Renders the responses of the distribution routes.
 #pragma once
 
-#include "distribution/node/rollout_driver.h"
+#include "distribution/node/control_plane.h"
+
+#include <boost/json/object.hpp>
 
 #include <string>
 
@@ -10,8 +12,7 @@ namespace neuwerk::daemon {
 inline constexpr std::size_t missing_limit_count = 100; // nodes that a progress names; it counts all
 
 [[nodiscard]] std::string nodes_json(const v1::Fleet &fleet, const Published &now, std::int64_t now_ms);
-[[nodiscard]] std::string progress_json(const GatheredFleet &all, const Published &now,
-					const std::string &waiting);
+[[nodiscard]] boost::json::object progress_object(const FleetStatus &status, std::int64_t now_ms);
 [[nodiscard]] std::string hash_json(const Published &now, const std::string &signing_key);
 [[nodiscard]] std::string status_json(const std::string &node_id,
 				      const distribution::SubscriberStatus &status);

@@ -59,6 +59,7 @@ Result<Published> FleetRecords::published() const
 	Published now{.record = history->front(), .previous = history->back()};
 	now.release.set_epoch(std::max(epoch_, number_in(*mark, "epoch")));
 	now.release.set_rollback(number_in(*mark, "count"));
+	now.adopts = number_in(*mark, "adopts") != 0;
 	now.release = now.release_of(now.record);
 	if (!now.record.rollout.empty() && !v1::from_json(now.record.rollout, now.plan))
 		return fail(ErrorKind::corrupt,
@@ -130,6 +131,12 @@ Result<crypto::SigningKey> FleetRecords::signing_key() const
 	return crypto::SigningKey{std::move(*public_key), std::move(*private_key)};
 }
 
+std::string FleetRecords::public_key() const
+{
+	const auto record = store_.get(records::key::bundle_public_key).value_or(std::nullopt);
+	return record ? crypto::from_base64(record->value).value_or("") : "";
+}
+
 Result<> FleetRecords::create_signing_key()
 {
 	const crypto::SigningKey made = crypto::generate_signing_key();
@@ -155,20 +162,24 @@ Result<> FleetRecords::advance(const Published &from)
 		.map([](state::Index) {});
 }
 
-Result<> FleetRecords::overrule(state::Session &session, const v1::Fleet &fleet) const
+Result<> FleetRecords::overrule(state::Session &session, const v1::Fleet &fleet,
+				std::uint64_t adoption_s) const
 {
 	constexpr std::uint64_t plausible_lead = 1'000; // steps ahead: no report uses the numbers up
 	const auto now = published();
 	if (!now)
 		return tl::unexpected(now.error());
-	std::uint64_t epoch = now->release.epoch(), count = now->release.rollback();
+	std::uint64_t epoch = std::max(now->release.epoch(), adoption_s), count = now->release.rollback();
 	for (const v1::FleetNode &node : fleet.nodes()) {
 		const v1::Release &has = node.report().release();
 		epoch = std::clamp(has.epoch(), epoch, std::uint64_t{INT64_MAX});
 		count = std::clamp(has.rollback(), count, now->release.rollback() + plausible_lead);
 	}
 	return session
-		.write({put_object(records::key::rollback_mark, {{"epoch", epoch}, {"count", count + 1}})})
+		.write({put_object(records::key::rollback_mark,
+				   {{"epoch", epoch},
+				    {"count", count + 1},
+				    {"adopts", now->adopts || adoption_s != 0 ? 1 : 0}})})
 		.map([](state::Index) {});
 }
 

@@ -21,6 +21,7 @@ struct Published {
 	std::uint32_t stage = 0;
 	std::uint64_t stage_revision = 0; // of the key that says so
 	bool awaits_confirmation = false;
+	bool adopts = false; // Data planes of an earlier installation are asked to take this signing key.
 
 	[[nodiscard]] bool is_rolling_out() const
 	{
@@ -43,11 +44,15 @@ public:
 	[[nodiscard]] Result<std::string> document_of(std::uint64_t revision) const; // YAML
 	[[nodiscard]] Result<v1::Directives> directives() const;
 	[[nodiscard]] Result<crypto::SigningKey> signing_key() const; // not_found: none was needed yet
+	[[nodiscard]] std::string public_key() const;                 // empty: ditto
 
 	[[nodiscard]] Result<> create_signing_key(); // succeeds if one exists
 	[[nodiscard]] Result<> advance(const Published &from);
 	// Makes the current release newer than every release in `fleet`.
-	[[nodiscard]] Result<> overrule(state::Session &session, const v1::Fleet &fleet) const;
+	// With `adoption_s`, the current Unix time, it is also newer than every release of an earlier
+	// installation.
+	[[nodiscard]] Result<> overrule(state::Session &session, const v1::Fleet &fleet,
+					std::uint64_t adoption_s = 0) const;
 	[[nodiscard]] static std::string key_of(Directive directive, std::string_view node_id);
 
 private:

@@ -2,6 +2,8 @@
 #include "distribution/node/publisher.h"
 
 #include "base/heap.h"
+#include "base/timestamps.h"
+#include "distribution/node/trust_records.h"
 #include "records/records.h"
 
 #include <utility>
@@ -30,16 +32,44 @@ Publisher::Publisher(const ControlPlaneDependencies &deps, FleetRecords &records
       listener_(deps.config.publication->listener, tls_, deps.clock, deps.version)
 {
 	for (const std::string_view prefix :
-	     {records::key::policy_version, records::key::distribution, records::key::revoked})
+	     {records::key::policy_version, records::key::distribution, records::key::revoked,
+	      records::key::signing_keys, records::key::accounts, records::key::tokens,
+	      records::key::revocations})
 		watches_.push_back(
 			deps.store.watch(std::string(prefix), [this](const auto &) { has_changes_ = true; }));
+	welcome_.set_finding_limit(distribution::finding_limit_for(0));
+	read_certificate();
 	thread_.start(StreamListener::tick_period, [this] { tick(); });
 }
 
 std::string Publisher::fault() const
 {
-	const std::string own = fault_.get();
-	return own.empty() ? listener_.fault() : own;
+	return joined_faults({fault_.get(), listener_.fault(), certificate_fault_.get()});
+}
+
+std::string Publisher::warning() const
+{
+	return joined_faults({certificate_warning(tls_, deps_.now_ms()), role_warning_.get()});
+}
+
+// While the files are unreadable, the listener keeps the certificate that it has.
+void Publisher::read_certificate()
+{
+	certificate_due_ = deps_.clock.now() + certificate_period;
+	const auto identity = distribution::read_identity(tls_);
+	if (!identity)
+		return;
+	if (std::exchange(tls_key_, identity->public_key) != identity->public_key)
+		has_changes_ = true;
+	role_warning_.set(identity->is_of_data_plane
+				  ? tls_.certificate + " names a data plane (urn:neuwerk:node:ID), so new "
+						       "data planes need signing_key"
+				  : "");
+	const std::int64_t until_s = identity->validity.until_s();
+	certificate_fault_.set(deps_.now_ms() / 1000 <= until_s
+				       ? ""
+				       : text(tls_.certificate, " ended at ", format_time_s(until_s),
+					      ": no data plane can connect until you replace it"));
 }
 
 void Publisher::tick()
@@ -48,6 +78,8 @@ void Publisher::tick()
 	const std::int64_t until_ms = (deps_.now_ms() / day_ms + validity_days + 1) * day_ms;
 	if (std::exchange(valid_until_ms_, until_ms) != until_ms)
 		has_changes_ = true;
+	if (now >= certificate_due_)
+		read_certificate();
 	if (now >= publish_due_ && has_changes_.exchange(false)) {
 		const auto published = publish();
 		fault_.set(published);
@@ -73,6 +105,25 @@ Result<crypto::SigningKey> Publisher::signing_key()
 	return records_.create_signing_key().and_then([&] { return records_.signing_key(); });
 }
 
+Result<> Publisher::publish_trust(const crypto::SigningKey &key)
+{
+	auto list = read_trust_list(deps_.store);
+	if (!list)
+		return tl::unexpected(list.error());
+	list->set_epoch(deps_.epoch);
+	list->set_valid_until_ms(valid_until_ms_);
+	list->set_control_plane_key(tls_key_);
+	std::string content = list->SerializeAsString();
+	if (content == trust_)
+		return {};
+	list->set_index(deps_.store.applied_index());
+	return distribution::sign_trust_list(*list, key.private_pkcs8)
+		.map([&](const v1::SignedTrustList &wire) {
+			listener_.distributor.offer_trust(wire);
+			trust_ = std::move(content);
+		});
+}
+
 Result<> Publisher::publish()
 {
 	const auto key = signing_key();
@@ -81,6 +132,8 @@ Result<> Publisher::publish()
 	auto directives = records_.directives();
 	if (!directives)
 		return tl::unexpected(directives.error());
+	if (auto offered = publish_trust(*key); !offered) // A node still receives its own revocation.
+		return offered;
 	welcome_.set_signing_key(key->public_key);
 	*welcome_.mutable_directives() = std::move(*directives);
 	listener_.distributor.welcome_with(welcome_); // A revoked node must not get the offer.
@@ -88,19 +141,28 @@ Result<> Publisher::publish()
 	const auto now = records_.published();
 	if (!now)
 		return tl::unexpected(now.error());
-	const auto newest = payload_of(*now, now->record, *key);
+	welcome_.set_adopts(now->adopts);
+	listener_.distributor.welcome_with(welcome_);
 	const auto stable = now->is_rolling_out() ? payload_of(*now, now->previous, *key) : SharedPayload();
+	const auto newest = payload_of(*now, now->record, *key,
+				       stable && *stable ? (*stable)->manifest().release().hash() : 0);
 	if (!newest || !stable)
 		return tl::unexpected(newest ? stable.error() : newest.error());
-	if (offer_.newest && offer_.newest->manifest().release().version() != now->record.revision)
+	if (offer_.newest && offer_.newest->manifest().release().version() != now->record.revision) {
 		warn_of_two_sources(*now);
+		if (offer_.audience.percent < 100 && !now->is_rolling_out())
+			log::warning(text("distribution: revision ", now->record.revision, " (",
+					  now->record.source,
+					  ") ends the roll-out and goes to all data planes"));
+	}
 	offer_ = {*newest, now->audience(), *stable};
 	listener_.distributor.offer(offer_);
 	return {};
 }
 
 Result<Publisher::SharedPayload> Publisher::payload_of(const Published &now, const PolicyRecord &record,
-						       const crypto::SigningKey &key)
+						       const crypto::SigningKey &key,
+						       std::uint64_t stable_hash)
 {
 	if (record.revision == 0)
 		return nullptr;
@@ -124,6 +186,7 @@ Result<Publisher::SharedPayload> Publisher::payload_of(const Published &now, con
 	manifest.set_valid_until_ms(valid_until_ms_);
 	manifest.set_compiled_for(tables->format);
 	manifest.set_source(record.source);
+	manifest.set_stable_hash(stable_hash);
 	manifest.set_policy_id(record.id);
 	return distribution::sign_bundle(std::move(manifest),
 					 {std::move(*document), std::move(tables->bytes)}, key.private_pkcs8)

@@ -33,7 +33,8 @@ public:
 	// A bundle is signed again each day.
 	static constexpr std::int64_t day_ms = 86'400'000, validity_days = 30;
 	static constexpr Duration leader_timeout = std::chrono::seconds(15); // then this member is cut off
-	static constexpr Duration retry_period = std::chrono::seconds(1);
+	static constexpr Duration retry_period = std::chrono::seconds(1),
+				  certificate_period = std::chrono::seconds(1);
 
 	Publisher(const ControlPlaneDependencies &deps, FleetRecords &records);
 	void stop()
@@ -45,20 +46,24 @@ public:
 	{
 		return listener_;
 	}
-	[[nodiscard]] std::string fault() const; // why data planes are not served; empty: they are
-	[[nodiscard]] std::string warning() const
+	[[nodiscard]] distribution::Distributor &distributor()
 	{
-		return certificate_warning(tls_, deps_.now_ms());
+		return listener_.distributor;
 	}
+	[[nodiscard]] std::string fault() const; // why data planes are not served; empty: they are
+	[[nodiscard]] std::string warning() const;
 
 private:
 	using SharedPayload = std::shared_ptr<const distribution::Payload>;
 
 	void tick();
 	[[nodiscard]] Result<> publish();
+	void read_certificate();
+	[[nodiscard]] Result<> publish_trust(const crypto::SigningKey &key);
 	[[nodiscard]] Result<crypto::SigningKey> signing_key();
 	[[nodiscard]] Result<SharedPayload> payload_of(const Published &now, const PolicyRecord &record,
-						       const crypto::SigningKey &key);
+						       const crypto::SigningKey &key,
+						       std::uint64_t stable_hash = 0);
 
 	const ControlPlaneDependencies &deps_;
 	FleetRecords &records_;
@@ -67,8 +72,10 @@ private:
 	distribution::Offer offer_;
 	v1::Welcome welcome_;
 	std::int64_t valid_until_ms_ = 0;
-	Instant publish_due_{}, cut_off_at_{};
-	Fault fault_;
+	Instant publish_due_{}, cut_off_at_{}, certificate_due_{};
+	std::string tls_key_; // public
+	std::string trust_;   // the last list that was offered, without its index
+	Fault fault_, certificate_fault_, role_warning_;
 	std::atomic<bool> has_changes_ = true;
 	std::vector<std::shared_ptr<state::Store::Watch>> watches_;
 	LoopThread thread_; // last: it uses the rest

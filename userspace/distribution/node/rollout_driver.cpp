@@ -11,17 +11,18 @@ RolloutDriver::RolloutDriver(const ControlPlaneDependencies &deps, FleetRecords 
 		const auto waiting = step();
 		fault_.set(waiting);
 		const std::scoped_lock lock(mutex_);
-		waiting_ = waiting ? *waiting : waiting.error().what;
+		waiting_ = waiting ? *waiting : StageWait{waiting.error().what};
+		waiting_stage_ = watched_;
 	});
 }
 
-std::string RolloutDriver::waiting() const
+StageWait RolloutDriver::waiting(const Published &now) const
 {
 	const std::scoped_lock lock(mutex_);
-	return waiting_;
+	return waiting_stage_ == std::pair(now.record.revision, now.stage) ? waiting_ : StageWait();
 }
 
-Result<std::string> RolloutDriver::step()
+Result<StageWait> RolloutDriver::step()
 {
 	using Kind = distribution::StageVerdict::Kind;
 	const auto now = deps_.cluster.standing().leads ? records_.published() : Published();
@@ -31,7 +32,7 @@ Result<std::string> RolloutDriver::step()
 	if (const std::pair stage(revision, now->stage); std::exchange(watched_, stage) != stage)
 		watched_since_ = deps_.clock.now();
 	if (!now->is_rolling_out())
-		return "";
+		return StageWait();
 	const GatheredFleet all = gather_();
 	const auto verdict = distribution::judge_stage(now->plan, now->stage, now->release, all.fleet,
 						       deps_.clock.now() - watched_since_);
@@ -44,19 +45,19 @@ Result<std::string> RolloutDriver::step()
 			})
 			.map([&](const PolicyWritten &) {
 				log::warning(message);
-				return std::string();
+				return StageWait();
 			});
 	}
 	if (verdict.kind == Kind::wait)
-		return verdict.why;
+		return StageWait{verdict.why, verdict.is_blocked};
 	if (!all.gap.empty())
-		return "waiting for " + all.gap;
+		return StageWait{"waiting for " + all.gap};
 	if (now->awaits_confirmation)
-		return "waiting for `neuwerkctl policy confirm`";
+		return StageWait{"waiting for `neuwerkctl policy confirm`"};
 	return records_.advance(*now).map([&] {
 		log::info(text("distribution: revision ", revision, " has passed stage ", now->stage + 1,
 			       " of ", distribution::stage_count(now->plan)));
-		return std::string();
+		return StageWait();
 	});
 }
 

@@ -15,6 +15,11 @@ struct GatheredFleet {
 	std::string gap; // a member that is there and did not answer; empty: none
 };
 
+struct StageWait {
+	std::string why;         // empty: this member does not know
+	bool is_blocked = false; // see StageVerdict
+};
+
 class RolloutDriver {
 public:
 	static constexpr Duration period = std::chrono::milliseconds(500);
@@ -26,11 +31,10 @@ public:
 		thread_.stop();
 	}
 
-	// What the stage waits for; empty: this member does not know.
-	[[nodiscard]] std::string waiting() const;
+	[[nodiscard]] StageWait waiting(const Published &now) const;
 
 private:
-	[[nodiscard]] Result<std::string> step();
+	[[nodiscard]] Result<StageWait> step();
 
 	const ControlPlaneDependencies &deps_;
 	FleetRecords &records_;
@@ -39,8 +43,9 @@ private:
 	Instant watched_since_;
 	Fault fault_;
 	mutable std::mutex mutex_;
-	std::string waiting_; // under mutex_
-	LoopThread thread_;   // last: it uses the rest
+	StageWait waiting_;                // under mutex_
+	decltype(watched_) waiting_stage_; // under mutex_
+	LoopThread thread_;                // last: it uses the rest
 };
 
 } // namespace neuwerk::daemon

@@ -15,19 +15,23 @@ distribution::TlsPaths tls_paths_of(const StreamTlsConfig &tls, const std::strin
 		data_directory + "/tls/ca.crt"};
 }
 
+std::string validity_warning(const v1::CertificateValidity &validity, std::int64_t now_ms)
+{
+	const std::int64_t now_s = now_ms / 1000, from_s = validity.from_s(), until_s = validity.until_s();
+	if (now_s < from_s)
+		return text(" begins at ", format_time_s(from_s), ": is the clock right?");
+	if (until_s - now_s < std::min(cluster::expiry_warning_s, (until_s - from_s) / 6))
+		return text(now_s > until_s ? " ended at " : " ends at ", format_time_s(until_s));
+	return {};
+}
+
 std::string certificate_warning(const distribution::TlsPaths &tls, std::int64_t now_ms)
 {
 	const auto identity = distribution::read_identity(tls);
 	if (!identity)
 		return identity.error().what;
-	const std::int64_t now_s = now_ms / 1000, from_s = identity->valid_from_s,
-			   until_s = identity->valid_until_s;
-	if (now_s < from_s)
-		return text(tls.certificate, " begins at ", format_time_s(from_s), ": is the clock right?");
-	if (until_s - now_s < std::min(cluster::expiry_warning_s, (until_s - from_s) / 6))
-		return text(tls.certificate, now_s > until_s ? " ended at " : " ends at ",
-			    format_time_s(until_s));
-	return {};
+	const std::string warning = validity_warning(identity->validity, now_ms);
+	return warning.empty() ? "" : tls.certificate + warning;
 }
 
 StreamListener::StreamListener(const StreamListenerConfig &config, distribution::TlsPaths tls,

@@ -14,6 +14,9 @@ namespace neuwerk::daemon {
 // Without files of its own a node shows what the cluster's CA has given it, in `data_directory`.
 [[nodiscard]] distribution::TlsPaths tls_paths_of(const StreamTlsConfig &tls,
 						  const std::string &data_directory);
+// Returns, for example, " ends at TIME" for a certificate that is invalid or ends soon, and otherwise
+// nothing.
+[[nodiscard]] std::string validity_warning(const v1::CertificateValidity &validity, std::int64_t now_ms);
 // That the certificate cannot be read, is not valid or ends soon; empty: none of it.
 [[nodiscard]] std::string certificate_warning(const distribution::TlsPaths &tls, std::int64_t now_ms);
 

@@ -25,13 +25,14 @@ Subscription::Subscription(Dependencies deps)
 		.dial = {.parents = [this] { return find_parents(); },
 			 .neighbours = config_.neighbours,
 			 .retry_interval = config_.retry_interval,
-			 .seed = std::random_device()()},
+			 .seed = std::random_device()(),
+			 .rank_of = [this](const std::string &address) { return parent_ranks_[address]; }},
 		.keeper = {{deps_.files, config_.cache_directory}, config_.signing_key},
 		.uplink = *uplink_,
 		.clock = deps_.clock,
 		.now_ms = deps_.now_ms,
 		.enforce = std::bind_front(&Subscription::enforce, this),
-		.vitals = deps_.vitals,
+		.vitals = [this] { return vitals(); },
 		.relay = relay_ ? &relay_->distributor : nullptr});
 	status_ = subscriber_->status();
 	if (!status_.report.has_release())
@@ -84,10 +85,18 @@ v1::NodeFacts Subscription::describe_node() const
 
 std::vector<std::string> Subscription::find_parents()
 {
-	auto found = cluster::unfold_seeds(config_.parents, cluster::look_up_service);
+	decltype(parent_ranks_) ranks;
+	auto found = cluster::unfold_seeds(config_.parents, [&](const std::string &name) {
+		auto targets = cluster::look_up_service(name);
+		for (const auto &target : targets.value_or(std::vector<cluster::ServiceTarget>()))
+			ranks.insert({text(target.host, ':', target.port), {target.priority, target.weight}});
+		return targets;
+	});
 	name_fault_.set(found);
-	if (found)
+	if (found) {
 		parents_ = std::move(*found);
+		parent_ranks_ = std::move(ranks);
+	}
 	return parents_;
 }
 
@@ -124,6 +133,28 @@ void Subscription::enforce_boot_policy() const
 		log::error("boot policy: " + denied.error().what);
 }
 
+distribution::Vitals Subscription::vitals() const
+{
+	distribution::Vitals read = deps_.vitals();
+	if (const auto identity = distribution::read_identity(tls_))
+		read.certificate = identity->validity;
+	return read;
+}
+
+void Subscription::report_observations(v1::Observations observations)
+{
+	(void)thread_.loop.post([this, observations = std::move(observations)] {
+		subscriber_->report_observations(observations);
+	});
+}
+
+void Subscription::report_lost_name(v1::Release release, std::string name)
+{
+	(void)thread_.loop.post([this, release = std::move(release), name = std::move(name)] {
+		subscriber_->report_lost_name(release, name);
+	});
+}
+
 // Attempts that failed with other files say nothing about the next one.
 void Subscription::notice_new_certificates()
 {
@@ -153,6 +184,11 @@ void Subscription::tick()
 	const std::scoped_lock lock(mutex_);
 	if (now.is_connected && (!status_.is_connected || status_.address != now.address))
 		log::info(text("distribution: connected to ", now.address, " as node ", node_.node_id()));
+	if (const std::string &key = status_.report.signing_key();
+	    !key.empty() && key != now.report.signing_key())
+		log::warning(text("distribution: ", now.address,
+				  " has adopted this node; the signing key is now ",
+				  crypto::to_base64(now.report.signing_key())));
 	status_ = now;
 }
 
@@ -174,13 +210,13 @@ Subscription::Health Subscription::health() const
 		now.cut_off_since ? deps_.clock.now() - *now.cut_off_since : Duration::zero();
 	const std::string cut_off =
 		text("no control plane for ", distribution::in_ms(offline) / 1000, " s: ", now.address, ": ",
-		     now.is_connected ? "it is cut off itself" : now.last_error);
+		     now.has_foreign_parent ? "it signs with another key: see `neuwerkctl nodes list` there"
+		     : now.is_connected     ? "it is cut off itself"
+					    : now.last_error);
 	Health health{now.report.has_release(), now.report.is_draining()};
-	for (const std::string &cause :
-	     {reload_error_of(now.report), now.cut_off_since ? cut_off : "",
-	      certificate_warning(tls_, deps_.now_ms()), relay_ ? relay_->fault() : ""})
-		if (!cause.empty())
-			health.warning += (health.warning.empty() ? "" : "; ") + cause;
+	health.warning =
+		joined_faults({reload_error_of(now.report), now.cut_off_since ? cut_off : "",
+			       certificate_warning(tls_, deps_.now_ms()), relay_ ? relay_->fault() : ""});
 	if (!health.has_config)
 		health.fault = "no policy yet: " +
 			       (health.warning.empty() ? "the control plane has sent none" : health.warning);

@@ -42,6 +42,8 @@ public:
 		return node_.node_id();
 	}
 	void add_metrics(MetricsPage &page) const;
+	void report_observations(v1::Observations observations);
+	void report_lost_name(v1::Release release, std::string name);
 
 private:
 	[[nodiscard]] v1::NodeFacts describe_node() const;
@@ -49,6 +51,7 @@ private:
 	[[nodiscard]] Result<> enforce(const v1::Manifest &manifest,
 				       const distribution::Content &content) const;
 	void enforce_boot_policy() const;
+	[[nodiscard]] distribution::Vitals vitals() const;
 	void notice_new_certificates();
 	void tick();
 
@@ -61,7 +64,8 @@ private:
 	std::optional<StreamListener> relay_;
 	std::optional<distribution::Subscriber> subscriber_;
 	std::optional<EnrolledCertificate> certificate_;
-	std::vector<std::string> parents_;     // as DNS last had them
+	std::vector<std::string> parents_; // as DNS last had them
+	std::map<std::string, distribution::ServiceRank> parent_ranks_;
 	std::optional<std::string> tls_files_; // their content at the last tick, while there is no stream
 	Fault name_fault_, stream_fault_, reload_fault_;
 	mutable std::mutex mutex_;

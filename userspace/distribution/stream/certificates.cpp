@@ -26,6 +26,22 @@ std::string node_id_of(const crypto::CertificateFacts &certificate)
 	return {};
 }
 
+// The cluster's CA writes the role into the certificate. An operator's CA marks a data plane by its node id.
+bool is_of_data_plane(const crypto::CertificateFacts &certificate)
+{
+	const std::string &role = certificate.leaf.organizational_unit;
+	return role == "data_plane" || role == "relay" ||
+	       (role != "voter" && !node_id_of(certificate).empty());
+}
+
+v1::CertificateValidity validity_of(const crypto::CertificateFacts &certificate)
+{
+	v1::CertificateValidity validity;
+	validity.set_from_s(certificate.leaf.validity.from_s);
+	validity.set_until_s(certificate.leaf.validity.until_s);
+	return validity;
+}
+
 Result<TlsIdentity> read_identity(const TlsPaths &paths)
 {
 	SystemFiles files;
@@ -47,12 +63,9 @@ Result<TlsIdentity> read_identity(const TlsPaths &paths)
 		return wrong(paths.key, "not a private key in PEM without a passphrase");
 	if (*public_key != facts->public_key)
 		return wrong(paths.key, "not the key of " + paths.certificate);
-	return TlsIdentity{std::move(*certificate),
-			   std::move(*key),
-			   std::move(*ca),
-			   node_id_of(*facts),
-			   facts->leaf.validity.from_s,
-			   facts->leaf.validity.until_s};
+	return TlsIdentity{std::move(*certificate), std::move(*key),     std::move(*ca),
+			   node_id_of(*facts),      validity_of(*facts), facts->public_key,
+			   is_of_data_plane(*facts)};
 }
 
 } // namespace neuwerk::distribution

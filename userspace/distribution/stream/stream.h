@@ -19,7 +19,9 @@ struct TlsPaths {
 struct TlsIdentity {
 	std::string certificate, key, ca; // PEM
 	std::string node_id;              // of the certificate; empty: it names none
-	std::int64_t valid_from_s, valid_until_s;
+	v1::CertificateValidity validity;
+	std::string public_key;
+	bool is_of_data_plane = false; // or of a relay
 };
 // Fails with the name of the file that is missing, is no PEM or does not belong to the other.
 [[nodiscard]] Result<TlsIdentity> read_identity(const TlsPaths &paths);

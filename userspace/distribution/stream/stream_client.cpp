@@ -101,14 +101,17 @@ public:
 		const std::scoped_lock lock(mutex_);
 		return status_;
 	}
+	[[nodiscard]] std::string parent_key() const
+	{
+		const auto parent = certificate_of(context_.auth_context().get());
+		return parent ? parent->public_key : "";
+	}
 
 private:
-	// The cluster's CA certifies the address that a joining node claims, but it says what the node is.
 	[[nodiscard]] bool is_with_data_plane() const
 	{
 		const auto parent = certificate_of(context_.auth_context().get());
-		return !parent || parent->leaf.organizational_unit == "data_plane" ||
-		       parent->leaf.organizational_unit == "relay";
+		return !parent || is_of_data_plane(*parent);
 	}
 	void release()
 	{
@@ -186,6 +189,10 @@ public:
 	[[nodiscard]] bool is_congested() const override
 	{
 		return stream_ && stream_->is_congested();
+	}
+	[[nodiscard]] std::string parent_key() const override
+	{
+		return stream_ ? stream_->parent_key() : "";
 	}
 
 private:

@@ -40,7 +40,8 @@ public:
 	    : context_(context), distributor_(distributor)
 	{
 		if (const auto peer = certificate_of(context.auth_context().get()))
-			id_ = distributor_.opened(*this, {peer->serial, node_id_of(*peer)});
+			id_ = distributor_.opened(*this,
+						  {peer->serial, node_id_of(*peer), validity_of(*peer)});
 		else
 			close({StatusCode::permission_denied, peer.error().what});
 		read();
