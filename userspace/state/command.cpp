@@ -104,14 +104,15 @@ std::uint32_t version_of(const Write &write)
 	return first_command_version;
 }
 
-Result<std::string> encode(const Write &write, std::int64_t leader_time_ms, std::uint32_t version)
+Result<std::string> encode(const Write &write, std::int64_t leader_time_ms, std::uint32_t version,
+			   std::size_t limit_count)
 {
 	if (write.operations.empty())
 		return fail(ErrorKind::invalid_argument, "write: no operation");
-	if (write.operations.size() > operations_limit)
+	if (write.operations.size() > limit_count)
 		return fail(ErrorKind::invalid_argument,
 			    text("write: ", write.operations.size(), " operations are too many, ",
-				 operations_limit, " are allowed"));
+				 limit_count, " are allowed"));
 	v1::StateCommand command;
 	command.set_cmd_version(version);
 	command.set_actor(write.actor);

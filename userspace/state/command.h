@@ -14,6 +14,6 @@ inline constexpr std::uint32_t first_command_version = 1; // every neuwerkd appl
 [[nodiscard]] std::uint32_t version_of(const Write &write);
 // Fails with invalid_argument; `what` names the key that is wrong.
 [[nodiscard]] Result<std::string> encode(const Write &write, std::int64_t leader_time_ms,
-					 std::uint32_t version);
+					 std::uint32_t version, std::size_t limit_count = operations_limit);
 
 } // namespace neuwerk::state

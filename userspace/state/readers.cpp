@@ -28,8 +28,7 @@ Result<std::unique_ptr<Readers::Reader>> Readers::open() const
 	auto get = reader->database.prepare(text(columns, "WHERE key = ?1"));
 	if (!get)
 		return tl::unexpected(get.error());
-	auto list = reader->database.prepare(
-		text(columns, "WHERE key >= ?1 AND (?2 IS NULL OR key < ?2) ORDER BY key"));
+	auto list = reader->database.prepare(text(columns, "WHERE key >= ?1 AND key < ?2 ORDER BY key"));
 	if (!list)
 		return tl::unexpected(list.error());
 	reader->get = std::move(*get);
@@ -127,11 +126,7 @@ Result<std::vector<Record>> Readers::list(std::string_view prefix)
 {
 	return with_reader([this, prefix](Reader &reader) -> Result<std::vector<Record>> {
 		const auto end = after_prefix(prefix);
-		reader.list.bind(1, prefix);
-		if (end)
-			reader.list.bind(2, *end);
-		else
-			reader.list.bind_null(2);
+		reader.list.bind(1, prefix).bind(2, end);
 		std::vector<Record> records;
 		for (;;) {
 			const auto row = reader.list.step();

@@ -36,15 +36,9 @@ std::uint32_t record_crc(std::string_view key, std::string_view stored_value, st
 			       {unpacked_bytes, revision, index, static_cast<std::uint64_t>(changed_ms)});
 }
 
-std::optional<std::string> after_prefix(std::string_view prefix)
+std::string after_prefix(std::string_view prefix)
 {
-	std::string after(prefix);
-	while (!after.empty() && static_cast<unsigned char>(after.back()) == 0xff)
-		after.pop_back();
-	if (after.empty())
-		return std::nullopt;
-	after.back() = static_cast<char>(static_cast<unsigned char>(after.back()) + 1);
-	return after;
+	return std::string(prefix).append(key_limit_bytes + 1, '\xff');
 }
 
 Result<std::vector<Result<Index>>> Records::apply(std::span<const consensus::Entry> entries)
@@ -203,11 +197,10 @@ Result<> Records::collect(std::string_view prefix, std::int64_t cutoff_ms, Index
 	std::vector<std::string> keys;
 	do {
 		keys.clear();
-		stale_.bind(1, prefix).bind(3, cutoff_ms).bind(4, std::int64_t{collect_step_keys});
-		if (end)
-			stale_.bind(2, *end);
-		else
-			stale_.bind_null(2);
+		stale_.bind(1, prefix)
+			.bind(2, end)
+			.bind(3, cutoff_ms)
+			.bind(4, std::int64_t{collect_step_keys});
 		for (;;) {
 			const auto row = stale_.step();
 			if (!row)

@@ -133,7 +133,7 @@ private:
 				       std::int64_t changed_ms);
 // The conflict of a key that has another revision than was required; 0: it does not exist.
 [[nodiscard]] Error changed_meanwhile(std::string_view key, std::uint64_t wanted, std::uint64_t found);
-// "key >= ?1 AND key < ?2" for a prefix; nullopt: there is no upper bound.
-[[nodiscard]] std::optional<std::string> after_prefix(std::string_view prefix);
+// Returns the exclusive upper bound of the keys that start with `prefix`.
+[[nodiscard]] std::string after_prefix(std::string_view prefix);
 
 } // namespace neuwerk::state

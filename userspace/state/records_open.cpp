@@ -107,7 +107,7 @@ Result<> Records::prepare()
 		       "VALUES(?1, ?2, ?3, ?4, ?5, ?6, ?7) ON CONFLICT(key) DO UPDATE SET value = ?2, "
 		       "unpacked_bytes = ?3, rev = ?4, mod_index = ?5, mod_ms = ?6, crc = ?7"},
 		{erase_, "DELETE FROM kv WHERE key = ?1"},
-		{stale_, "SELECT key FROM kv WHERE key >= ?1 AND (?2 IS NULL OR key < ?2) AND mod_ms < ?3 "
+		{stale_, "SELECT key FROM kv WHERE key >= ?1 AND key < ?2 AND mod_ms < ?3 "
 			 "ORDER BY key LIMIT ?4"},
 		{applied_row_,
 		 "UPDATE applied SET idx = ?1, term = ?2, time_ms = ?3, record_count = ?4, "

@@ -118,6 +118,14 @@ public:
 	// without it) and must not block.
 	void write(Write write, consensus::Done done);
 
+	// Hands every later write() to `interceptor`, which must not block. It may add operations, and
+	// finishes the write with commit(). An empty function ends the interception.
+	using Interceptor = std::function<void(Write, consensus::Done)>;
+	void intercept(Interceptor interceptor);
+	[[nodiscard]] bool is_intercepted() const;
+	// Writes exactly these operations, without the interceptor.
+	void commit(const Write &write, consensus::Done done);
+
 	[[nodiscard]] bool permits(std::uint32_t version) const; // every member applies such commands
 
 	[[nodiscard]] Result<std::optional<Record>> get(std::string_view key) const;

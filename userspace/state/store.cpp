@@ -20,6 +20,7 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <shared_mutex>
 
 namespace neuwerk::state {
 
@@ -91,12 +92,15 @@ struct Store::State {
 	std::function<std::int64_t()> now_ms;
 	std::function<std::uint32_t(const Write &)> version_of;
 	Watchers watchers;
+	std::shared_mutex interceptor_mutex;
+	Interceptor interceptor;
 	std::unique_ptr<Records> records;
 	std::unique_ptr<Readers> readers;
 	std::unique_ptr<consensus::ConsensusEngine> engine;
 
 	[[nodiscard]] Result<> permits(std::uint32_t version) const;
 	[[nodiscard]] Result<> keep_unknown(Write &write) const;
+	void propose(const Write &write, std::size_t limit_count, consensus::Done done) const;
 };
 
 // A member that met a command which it does not know would end, and again at each start. The level only
@@ -200,15 +204,41 @@ Result<Index> Store::write(Write write)
 
 void Store::write(Write write, consensus::Done done)
 {
-	const std::uint32_t version = state_->version_of(write);
-	if (auto permitted = state_->permits(version); !permitted)
-		return done(tl::unexpected(permitted.error()));
 	if (auto kept = state_->keep_unknown(write); !kept)
 		return done(tl::unexpected(kept.error()));
-	auto command = encode(write, state_->now_ms(), version);
+	const std::shared_lock lock(state_->interceptor_mutex);
+	if (state_->interceptor)
+		return state_->interceptor(std::move(write), std::move(done));
+	state_->propose(write, operations_limit, std::move(done));
+}
+
+void Store::intercept(Interceptor interceptor)
+{
+	const std::lock_guard lock(state_->interceptor_mutex);
+	state_->interceptor = std::move(interceptor);
+}
+
+bool Store::is_intercepted() const
+{
+	const std::shared_lock lock(state_->interceptor_mutex);
+	return static_cast<bool>(state_->interceptor);
+}
+
+void Store::commit(const Write &write, consensus::Done done)
+{
+	constexpr std::size_t growth_limit = 8; // operations that an interceptor may make of one
+	state_->propose(write, growth_limit * operations_limit, std::move(done));
+}
+
+void Store::State::propose(const Write &write, std::size_t limit_count, consensus::Done done) const
+{
+	const std::uint32_t version = version_of(write);
+	if (auto permitted = permits(version); !permitted)
+		return done(tl::unexpected(permitted.error()));
+	auto command = encode(write, now_ms(), version, limit_count);
 	if (!command)
 		return done(tl::unexpected(command.error()));
-	state_->engine->propose(std::move(*command), std::move(done));
+	engine->propose(std::move(*command), std::move(done));
 }
 
 Result<std::optional<Record>> Store::get(std::string_view key) const
