@@ -100,7 +100,8 @@ int check_configuration(const std::string &config_path, const ClusterFlags &flag
 	const std::string where =
 		config->cluster ? text("is a member of a cluster, reached at ", config->cluster->advertise)
 		: config->subscription ? text("is a data plane of ", config->subscription->parents.front())
-				       : "is standalone";
+		: config->gossip.records_fabric.empty() ? "is standalone"
+							: "is configured for a leaderless cluster";
 	std::string out = text(config_path, ": valid; this node ", where, '\n');
 	for (const std::string &warning : config->warnings)
 		out += text("warning: ", warning, '\n');

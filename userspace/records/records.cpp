@@ -38,6 +38,8 @@ std::string_view name_of(Form form)
 		return "number";
 	case Form::pem:
 		return "PEM";
+	case Form::binary:
+		return "binary";
 	case Form::sealed:
 		return "sealed";
 	case Form::envelope:

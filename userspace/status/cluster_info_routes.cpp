@@ -19,9 +19,11 @@ constexpr std::string_view info_schema =
 "losses_survived": {"type": "integer", "description": "further voters that may be lost, whichever they are, and writes go on"}
 }, "required": ["losses_survived"]}]},
 {"type": "object", "description": "with fabrics, as GET /api/v1/fabrics has them; without a Store in common `nodes` is empty",
-"properties": {"fabrics": {"type": "array", "items": {"type": "object"}}}, "required": ["fabrics"]}]})";
+"properties": {"records": {"type": "object", "description": "as GET /api/v1/cluster/records has it"},
+"fabrics": {"type": "array", "items": {"type": "object"}}}, "required": ["fabrics"]}]})";
 
-Result<std::string> info(Services &services, const daemon::FabricNode *fabric)
+Result<std::string> info(Services &services, const daemon::FabricNode *fabric,
+			 const daemon::LeaderlessNode *leaderless)
 {
 	json::object info{{"generated_at", format_time(services.now_ms())},
 			  {"nodes", json::array()},
@@ -39,21 +41,29 @@ Result<std::string> info(Services &services, const daemon::FabricNode *fabric)
 		for (const std::string &warning : status.warnings)
 			info["warnings"].as_array().emplace_back(warning);
 	}
+	if (leaderless)
+		if (const auto shared = leaderless->status()) {
+			info["records"] = json::parse(shared->json());
+			for (const std::string &warning : shared->warnings())
+				info["warnings"].as_array().emplace_back(warning);
+		}
 	return json::serialize(info);
 }
 
-Response show_info(Services &services, const daemon::FabricNode *fabric)
+Response show_info(Services &services, const daemon::FabricNode *fabric,
+		   const daemon::LeaderlessNode *leaderless)
 {
-	auto shown = info(services, fabric);
+	auto shown = info(services, fabric, leaderless);
 	return shown ? Response{.body = std::move(*shown)} : error_response(shown.error());
 }
 
-std::shared_ptr<PictureFeed> info_feed(Services &services, const daemon::FabricNode *fabric)
+std::shared_ptr<PictureFeed> info_feed(Services &services, const daemon::FabricNode *fabric,
+				       const daemon::LeaderlessNode *leaderless)
 {
 	if (!services.cluster && !fabric)
 		return nullptr;
-	return std::make_shared<PictureFeed>([&services, fabric] {
-		auto shown = info(services, fabric);
+	return std::make_shared<PictureFeed>([&services, fabric, leaderless] {
+		auto shown = info(services, fabric, leaderless);
 		return shown ? std::move(*shown)
 			     : json::serialize(json::object{{"error", shown.error().what}});
 	});
@@ -61,7 +71,8 @@ std::shared_ptr<PictureFeed> info_feed(Services &services, const daemon::FabricN
 
 } // namespace
 
-void add_cluster_info_routes(Routes &routes, Services &services, const daemon::FabricNode *fabric)
+void add_cluster_info_routes(Routes &routes, Services &services, const daemon::FabricNode *fabric,
+			     const daemon::LeaderlessNode *leaderless)
 {
 	const auto add_view = [&](std::string_view path, Documentation about,
 				  std::function<Response(const Call &)> handle) {
@@ -75,11 +86,13 @@ void add_cluster_info_routes(Routes &routes, Services &services, const daemon::F
 		 {.summary = "Get this node's view of the cluster, even without a leader; 503 on a "
 			     "standalone node",
 		  .response = info_schema},
-		 [&services, fabric](const Call &) { return show_info(services, fabric); });
+		 [&services, fabric, leaderless](const Call &) {
+			 return show_info(services, fabric, leaderless);
+		 });
 	add_view("/api/v1/cluster/info/stream",
 		 {.summary = "Stream this node's view of the cluster as server-sent events, one per second",
 		  .response_type = "text/event-stream"},
-		 [feed = info_feed(services, fabric)](const Call &) {
+		 [feed = info_feed(services, fabric, leaderless)](const Call &) {
 			 return Response{.content_type = "text/event-stream",
 					 .headers = {{"cache-control", "no-cache"}},
 					 .stream = feed->watch()};

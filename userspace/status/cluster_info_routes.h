@@ -3,10 +3,12 @@
 
 #include "api/handling/services.h"
 #include "fabric/node/fabric_node.h"
+#include "leaderless/node/leaderless_node.h"
 
 namespace neuwerk::api {
 
 // `fabric` is null on a node without a fabric.
-void add_cluster_info_routes(Routes &routes, Services &services, const daemon::FabricNode *fabric);
+void add_cluster_info_routes(Routes &routes, Services &services, const daemon::FabricNode *fabric,
+			     const daemon::LeaderlessNode *leaderless = nullptr);
 
 } // namespace neuwerk::api

@@ -150,7 +150,7 @@ Result<ReadConfig> read_all(std::string_view yaml, const ClusterFlags &flags, Co
 	top->section("admin", [&](ConfigReader &section) { read_admin(section, config); });
 	top->section("paths", [&](ConfigReader &section) { read_paths(section, config.paths); });
 	const SettleCluster settle_cluster = read_cluster(*top, config.gossip.zone);
-	read_gossip(*top, config);
+	const auto settle_gossip = read_gossip(*top, config);
 	for (const ConfigSection *section : sections)
 		section->read(*top, config);
 	read_idle_sections(*top);
@@ -175,7 +175,8 @@ Result<ReadConfig> read_all(std::string_view yaml, const ClusterFlags &flags, Co
 	check_together(*top, config);
 	if (const auto together = top->finish(); !together)
 		return tl::unexpected(together.error());
-	if (const auto settled = settle_cluster(config); !settled)
+	if (const auto settled = settle_cluster(config).and_then([&] { return settle_gossip(config); });
+	    !settled)
 		return tl::unexpected(settled.error());
 	return ReadConfig{std::move(config), top->written()};
 }

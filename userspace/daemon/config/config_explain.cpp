@@ -227,15 +227,16 @@ std::string discovery_words(const FabricConfig &fabric)
 }
 
 // Without the keys that stand in the file.
-std::string fabric_words(const FabricConfig &fabric)
+std::string fabric_words(const FabricConfig &fabric, bool carries_records)
 {
 	std::vector<std::string> keys, signers(fabric.accepts_all_signers ? 1 : 0, "members");
 	for (const std::string &key : fabric.keys)
 		keys.push_back(secret_name_of(key) ? key : "(hidden)");
 	std::ranges::transform(fabric.signers, std::back_inserter(signers), crypto::to_base64);
 	constexpr const char *next = ",\n   ";
-	return text("\n  {name: ", yaml_scalar(fabric.name), next, "addresses: ", address_words(fabric), next,
-		    "discovery: ", discovery_words(fabric), next, "encryption: {psk: ", yaml_scalars(keys),
+	return text("\n  {name: ", yaml_scalar(fabric.name), ", records: ", yaml_boolean(carries_records),
+		    next, "addresses: ", address_words(fabric), next, "discovery: ", discovery_words(fabric),
+		    next, "encryption: {psk: ", yaml_scalars(keys),
 		    ", nodeKey: {file: ", yaml_scalar(fabric.node_key_path), "}}", next,
 		    "compression: ", yaml_boolean(fabric.compresses),
 		    ", tcp_only: ", yaml_boolean(fabric.is_tcp_only),
@@ -248,7 +249,9 @@ std::string fabric_words(const FabricConfig &fabric)
 void add_gossip(ConfigPage &page, const GossipConfig &config)
 {
 	std::vector<std::string> fabrics, caches;
-	std::ranges::transform(config.fabrics, std::back_inserter(fabrics), fabric_words);
+	std::ranges::transform(config.fabrics, std::back_inserter(fabrics), [&](const FabricConfig &fabric) {
+		return fabric_words(fabric, fabric.name == config.records_fabric);
+	});
 	for (const CacheConfig &cache : config.caches)
 		caches.push_back(text("{name: ", yaml_scalar(cache.name),
 				      cache.fabric.empty() ? ""

@@ -80,6 +80,7 @@ void read_options(ConfigReader &section, FabricConfig &out)
 	section.boolean("strict_transport", out.is_strict);
 	section.boolean("same_release", out.requires_same_release);
 	section.boolean("required", out.is_required);
+	out.has_event_acl = section.has("event_acl");
 	section.scalars("event_acl", FabricConfig::signer_limit_count,
 			[&](const std::string &written) -> Result<> {
 				const auto key = crypto::from_base64(written);
@@ -162,6 +163,19 @@ void read_discovery(ConfigReader &discovery, FabricConfig &out)
 				 text("conflicts with method ", method));
 }
 
+void read_records_key(ConfigReader &section, const std::string &fabric, bool carries_records, FabricList &out)
+{
+	section.boolean("records", carries_records);
+	if (!carries_records)
+		return;
+	if (!out.records_fabric.empty())
+		section.refuse(
+			"", text("fabric ", out.records_fabric,
+				 " carries the records already: set `records` to false on one of the two"));
+	out.records_fabric = fabric;
+	out.is_records_key_set = section.has("records");
+}
+
 void add(ConfigReader &section, FabricConfig made, bool is_disabled, FabricList &out)
 {
 	if (std::ranges::count(out.fabrics, made.name, &FabricConfig::name) +
@@ -187,6 +201,7 @@ void read_fabric_entry(ConfigReader &entry, bool is_of_clusters, FabricList &out
 	const bool has_name = read_plain_name(entry, made.name);
 	entry.boolean("disabled", is_disabled);
 	read_options(entry, made);
+	read_records_key(entry, made.name, false, out);
 	const bool has_addresses = entry.section("addresses", [&](ConfigReader &addresses) {
 		read_addresses_of(addresses, is_of_clusters, made);
 	});
@@ -218,6 +233,7 @@ void read_knot_cluster(ConfigReader &cluster, FabricList &out)
 	});
 	cluster.pass_over("allow_leaf_nodes");
 	read_options(cluster, made);
+	read_records_key(cluster, made.name, true, out);
 	need(cluster, "key", read_keys(cluster, "key", made));
 	need(cluster, "advertise_addr", has_address || made.bind);
 	if (made.advertise && !made.bind) {

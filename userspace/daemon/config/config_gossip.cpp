@@ -3,7 +3,7 @@
 
 #include "base/spelling.h"
 #include "base/text.h"
-#include "fabric/types.h"
+#include "fabric/keys.h"
 
 #include <algorithm>
 
@@ -68,6 +68,10 @@ void settle(FabricConfig &fabric, Config &config)
 {
 	if (fabric.node_key_path.empty())
 		fabric.node_key_path = config.paths.state + "/fabric/node.key";
+	for (const std::string &key : fabric.keys)
+		if (fabric::is_example_key(fabric::parse_shared_key(key).value_or("")))
+			config.warnings.push_back(
+				text("fabric ", fabric.name, ": ", fabric::example_key_warning));
 	if (has_literal_key(fabric))
 		config.warnings.push_back(
 			text("fabric ", fabric.name,
@@ -80,6 +84,19 @@ void settle(FabricConfig &fabric, Config &config)
 	config.warnings.push_back(text("fabric ", fabric.name, ": the API listens on ",
 				       format_endpoint(*config.http.bind),
 				       " for its WebSockets: http.bind names another address"));
+}
+
+// A node replicates its records in one way. Beside `cluster`, a knot file only adds a fabric.
+Result<> settle_records(bool is_key_set, Config &config)
+{
+	if (config.gossip.records_fabric.empty() || (!config.cluster && !config.subscription))
+		return {};
+	if (is_key_set)
+		return refuse(
+			text("fabric ", config.gossip.records_fabric,
+			     ": `records: true` conflicts with the section `cluster`: use one of the two"));
+	config.gossip.records_fabric.clear();
+	return {};
 }
 
 } // namespace
@@ -127,7 +144,7 @@ bool is_of_fabric(const ConfigReader &top)
 	return top.has("clusters") || top.has("fabrics") || top.is_section("server", "cluster");
 }
 
-void read_gossip(ConfigReader &top, Config &config)
+std::function<Result<>(Config &)> read_gossip(ConfigReader &top, Config &config)
 {
 	GossipConfig &out = config.gossip;
 	FabricList list;
@@ -148,9 +165,12 @@ void read_gossip(ConfigReader &top, Config &config)
 	read_services_on(top, list, out);
 	top.section("secrets",
 		    [&](ConfigReader &secrets) { read_path(secrets, "directory", out.secrets_directory); });
+	if (std::ranges::count(list.disabled, list.records_fabric) == 0)
+		out.records_fabric = list.records_fabric;
 	out.fabrics = std::move(list.fabrics);
 	for (FabricConfig &fabric : out.fabrics)
 		settle(fabric, config);
+	return std::bind_front(settle_records, list.is_records_key_set);
 }
 
 } // namespace neuwerk::daemon

@@ -161,3 +161,23 @@ TEST_CASE("a mistake is named with its path and line, and no key is quoted")
 		CHECK(said.find("NDJu") == std::string::npos);
 	}
 }
+
+TEST_CASE("one fabric carries the records, unless Raft does")
+{
+	const auto carrier = [](const std::string &file) {
+		const auto config = parse_config(file);
+		return config ? config->gossip.records_fabric : config.error().what;
+	};
+	const std::string knot = "server: {cluster: {advertise_addr: '10.0.0.1', key: <secrets.k>}}\n";
+	const std::string native =
+		"fabrics: [{name: f, records: true, addresses: {membership: '10.0.0.1:1'}, "
+		"encryption: {psk: <secrets.k>}}]\n";
+	const std::string raft = "cluster: {bind: '10.0.0.1:9600'}\n";
+	CHECK(carrier(knot) == "default");
+	CHECK(carrier(native) == "f");
+	CHECK(carrier(maverics_file).empty());
+	CHECK(carrier(knot + raft).empty());
+	CHECK(carrier(edited(knot, "key:", "records: false, key:")).empty());
+	CHECK(carrier(native + raft).find("conflicts with the section `cluster`") != std::string::npos);
+	CHECK(carrier(native + knot).find("carries the records already") != std::string::npos);
+}

@@ -29,7 +29,7 @@ struct FabricConfig {
 	std::string node_key_path;     // filled: <state>/fabric/node.key
 	// Whose guarded events count beside those of this node's own records.
 	std::vector<std::string> signers; // Ed25519
-	bool accepts_all_signers = false;
+	bool accepts_all_signers = false, has_event_acl = false;
 	bool compresses = true, is_tcp_only = false, is_strict = false, requires_same_release = true;
 	bool is_required = false; // for /ready
 
@@ -44,6 +44,7 @@ struct CacheConfig {
 struct GossipConfig {
 	std::vector<FabricConfig> fabrics; // without those that are disabled
 	std::vector<CacheConfig> caches;
+	std::string records_fabric; // empty: the node is in no leaderless cluster
 	std::string session_fabric; // empty: the cookie is the token
 	std::string routing_fabric; // empty: no request goes over one
 	std::string node_name;      // empty: the host's

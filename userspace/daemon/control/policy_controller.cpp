@@ -249,6 +249,11 @@ void PolicyController::repository_changed()
 		return;
 	if (committing_ && now->record == *committing_)
 		return; // record() is about to hear of it, too
+	// In a leaderless cluster the winner of a conflict can take the number of the loser, or a lower one.
+	if (const PolicyRecord &next = now->record;
+	    next.revision <= state_.record.revision && next.delta.base == 0 &&
+	    (next.document != state_.record.document || next.mode != state_.record.mode))
+		enforced_revision_ = 0;
 	const bool is_enforced = now->record.revision == enforced_revision_;
 	state_ = std::move(*now);
 	confirmation_retry_ = {};

@@ -2,8 +2,10 @@
 #include "daemon/control/policy_records.h"
 
 #include "base/address.h"
+#include "base/json_fields.h"
 #include "base/text.h"
 #include "records/records.h"
+#include "state/session.h"
 
 #include <boost/json.hpp>
 
@@ -23,17 +25,19 @@ const std::string confirm_key(records::key::policy_confirmation);
 constexpr std::string_view history_prefix = records::key::policy_history;
 constexpr std::string_view document_prefix = records::key::policy_documents;
 
-// Zero-padded, so that the order of keys is the order of revisions.
-std::string numbered(std::string_view prefix, std::uint64_t revision)
-{
-	char digits[21];
-	std::snprintf(digits, sizeof digits, "%020llu", static_cast<unsigned long long>(revision));
-	return text(prefix, digits);
-}
-
 std::string edits_prefix(std::uint64_t base)
 {
 	return numbered(records::key::policy_edits, base) + '/';
+}
+
+// Returns the prefix of the revision's document and YAML if a leaderless cluster has stored them.
+std::string leaderless_content_of(const state::Store &store, std::uint64_t revision)
+{
+	const auto stored = store.get(numbered(history_prefix, revision)).value_or(std::nullopt);
+	const auto fields = stored ? json_fields::object_of(stored->value) : std::nullopt;
+	const auto version =
+		fields ? json_fields::text_member(*fields, leaderless_version_field) : std::nullopt;
+	return version ? text(records::key::leaderless_contents, *version, '/') : "";
 }
 
 std::uint64_t base_of(const PolicyRecord &record)
@@ -134,13 +138,25 @@ std::string to_json(const Confirmation &confirmation)
 
 } // namespace
 
+std::string numbered(std::string_view prefix, std::uint64_t revision)
+{
+	char digits[21];
+	std::snprintf(digits, sizeof digits, "%020llu", static_cast<unsigned long long>(revision));
+	return text(prefix, digits);
+}
+
+// In a leaderless cluster a number can pass to another revision between two reads.
 Result<PolicyState> PolicyRecords::read() const
 {
-	auto state = head();
-	if (state && state->record.revision != 0)
-		if (auto added = add_document(state->record); !added)
-			return tl::unexpected(added.error());
-	return state;
+	return state::optimistically("policy", [this]() -> Result<std::optional<PolicyState>> {
+		auto found = head();
+		if (!found)
+			return tl::unexpected(found.error());
+		const auto added = found->record.revision == 0 ? Result<>() : add_document(found->record);
+		if (store_.is_intercepted() && head().value_or(*found).version_key != found->version_key)
+			return std::nullopt;
+		return added.map([&] { return std::optional(std::move(*found)); });
+	});
 }
 
 Result<PolicyState> PolicyRecords::head() const
@@ -199,8 +215,11 @@ Result<> PolicyRecords::add_edit(PolicyRecord &record) const
 
 Result<> PolicyRecords::add_document(PolicyRecord &record) const
 {
-	const std::string key = numbered(document_prefix, base_of(record));
-	auto yaml = store_.get(numbered(records::key::policy_yaml, record.revision));
+	const std::string shared = leaderless_content_of(store_, record.revision);
+	const std::string key =
+		shared.empty() ? numbered(document_prefix, base_of(record)) : shared + "document";
+	auto yaml = store_.get(shared.empty() ? numbered(records::key::policy_yaml, record.revision)
+					      : shared + "yaml");
 	if (!yaml)
 		return tl::unexpected(yaml.error());
 	record.yaml = std::move(*yaml).value_or(state::Record()).value;
@@ -240,7 +259,8 @@ bool PolicyRecords::takes_hosts() const
 
 bool PolicyRecords::takes_edits() const
 {
-	return store_.permits(state::policy_edits_version);
+	// A leaderless cluster replicates whole documents, because the base of an edit may lose a conflict.
+	return !store_.is_intercepted() && store_.permits(state::policy_edits_version);
 }
 
 Result<std::vector<PolicyRecord>> PolicyRecords::history() const

@@ -15,6 +15,12 @@
 
 namespace neuwerk::daemon {
 
+// In a leaderless cluster, this member of a history record names the version that has its document.
+inline constexpr std::string_view leaderless_version_field = "leaderless_version";
+
+// Appends the revision with leading zeros, so that the order of keys is the order of revisions.
+[[nodiscard]] std::string numbered(std::string_view prefix, std::uint64_t revision);
+
 // Safe from every thread.
 class PolicyRecords final : public PolicyRepository {
 public:

@@ -1,0 +1,7 @@
+# Leaderless records: a simulator of the protocol, and live clusters.
+if(NW_FUZZ)
+	return()
+endif()
+nw_test(leaderless_simulator_test SOURCES oracle.cpp world.cpp scenarios_test.cpp seeds_test.cpp LINK nw_leaderless)
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+nw_live_programs(leaderless)
