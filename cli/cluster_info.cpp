@@ -4,6 +4,9 @@
 #include "base/address.h"
 #include "base/text.h"
 
+#include <algorithm>
+#include <map>
+
 namespace neuwerk::cli {
 
 namespace {
@@ -78,6 +81,20 @@ std::string policy_of(const Json &node, const Json &info, const Style &style)
 	return is_newest ? or_dash(revision) : red(or_dash(revision), style);
 }
 
+// Returns one line for each version. An older neuwerkd reports none.
+std::string versions(const Json &info)
+{
+	std::map<std::string, std::string> nodes;
+	for (const Json &node : info["nodes"].items())
+		nodes[node["version"].text()] += ' ' + node["uuid"].text();
+	std::string lines;
+	for (const auto &[version, uuids] : nodes)
+		if (!version.empty())
+			lines += text("version    ", version, " on", nodes.size() == 1 ? " all nodes" : uuids,
+				      '\n');
+	return lines;
+}
+
 std::string render_info(const Json &info, const Style &style)
 {
 	if (style.format != Format::table)
@@ -89,7 +106,7 @@ std::string render_info(const Json &info, const Style &style)
 		faults += text("warning    ", warning.text(), '\n');
 	const std::string fabrics = info["fabrics"].is_null() ? "" : render_fabric_members(info["fabrics"]);
 	if (info["cluster_id"].is_null())
-		return faults + fabrics;
+		return records_line(info["records"]) + faults + fabrics;
 	for (const Json &node : info["nodes"].items()) {
 		table.add({node["uuid"].text(), node["role"].text(), node["is_voter"].truth() ? "yes" : "no",
 			   node["status"].text(), node["endpoint"].text(),
@@ -105,7 +122,8 @@ std::string render_info(const Json &info, const Style &style)
 	}
 	for (const Json &node : info["removed"].items())
 		faults += text("removed    ", node.text(), '\n');
-	return text(heading(info, style), faults, '\n', table.text(), fabrics.empty() ? "" : "\n", fabrics);
+	return text(heading(info, style), versions(info), faults, '\n', table.text(),
+		    fabrics.empty() ? "" : "\n", fabrics);
 }
 
 // By the stream of pictures; where there is none (an older node, --cluster-addr) or it ends, by asking.
@@ -127,6 +145,8 @@ struct Listener {
 	std::string node; // empty: not known yet
 	std::string name;
 	std::string endpoint;
+	bool is_of_fabric = false;
+	std::optional<bool> answers_udp = {}; // Only neuwerkd has the key to ping over UDP.
 };
 
 struct HostPort {
@@ -163,6 +183,25 @@ Result<std::vector<Listener>> listeners_of_seed(const Words &words)
 				     {"", "join", text(seed->host, ':', seed->port)}};
 }
 
+// It includes the configured peers that never became members.
+void add_fabric_listeners(const Json &fabric, std::vector<Listener> &listeners)
+{
+	const std::string prefix = text("fabric ", fabric["name"].text(), ' ');
+	const auto add = [&](const std::string &node, const Json &list) {
+		for (const Json &each : list.items())
+			if (std::ranges::count(listeners, each["endpoint"].text(), &Listener::endpoint) == 0)
+				listeners.push_back(
+					{node, prefix + each["name"].text(), each["endpoint"].text(), true});
+	};
+	for (const Json &member : fabric["members"].items()) {
+		add(member["name"].text(), member["listeners"]);
+		if (!member["answers_udp"].is_null() && member["state"].text() == "alive")
+			listeners.push_back({member["name"].text(), prefix + "udp", member["endpoint"].text(),
+					     true, member["answers_udp"].truth()});
+	}
+	add("", fabric["seeds"]);
+}
+
 Result<std::vector<Listener>> listeners_of_members(const Session &session)
 {
 	const auto answer = session.client().get("/api/v1/cluster/info");
@@ -181,7 +220,30 @@ Result<std::vector<Listener>> listeners_of_members(const Session &session)
 		listeners.push_back(
 			{node["uuid"].text(), "join", told.empty() ? text(parts->host, ':', join) : told});
 	}
+	for (const Json &fabric : answer->json["fabrics"].items())
+		add_fabric_listeners(fabric, listeners);
 	return listeners;
+}
+
+// Returns the detail of the listener's row.
+Result<std::string> probe(const Session &session, const Listener &listener)
+{
+	if (listener.answers_udp == true)
+		return "it answers the pings of neuwerkd";
+	if (listener.answers_udp)
+		return fail(ErrorKind::unavailable, "it answers only over TCP: allow UDP, or set tcp_only");
+	const auto reached = session.world.reach(listener.endpoint);
+	if (!reached)
+		return tl::unexpected(reached.error());
+	const std::string there = session.world.listener_at && !listener.is_of_fabric
+					  ? session.world.listener_at(listener.endpoint)
+					  : "";
+	if (!there.empty() && there != listener.name)
+		return fail(ErrorKind::unavailable,
+			    text("this is the ", there, " listener; the ", listener.name,
+				 " listener is the port ", there == "join" ? "before" : "after",
+				 " it, by default"));
+	return text(reached->count(), " us");
 }
 
 Result<> preflight(const Session &session)
@@ -193,22 +255,13 @@ Result<> preflight(const Session &session)
 	Json::Array rows;
 	std::size_t failed_count = 0;
 	for (const Listener &listener : *listeners) {
-		const auto reached = session.world.reach(listener.endpoint);
-		const std::string there = reached && session.world.listener_at
-						  ? session.world.listener_at(listener.endpoint)
-						  : "";
-		const bool is_other = !there.empty() && there != listener.name;
-		failed_count += reached && !is_other ? 0 : 1;
-		rows.push_back(Json::object(
-			{{"endpoint", listener.endpoint},
-			 {"listener", listener.name},
-			 {"node", listener.node},
-			 {"state", reached && !is_other ? "reachable" : "FAILS"},
-			 {"detail", is_other  ? text("this is the ", there, " listener; the ", listener.name,
-						     " listener is the port ",
-                                                    there == "join" ? "before" : "after", " it, by default")
-				    : reached ? text(reached->count(), " us")
-					      : reached.error().what}}));
+		const auto detail = probe(session, listener);
+		failed_count += detail ? 0 : 1;
+		rows.push_back(Json::object({{"endpoint", listener.endpoint},
+					     {"listener", listener.name},
+					     {"node", listener.node},
+					     {"state", detail ? "reachable" : "FAILS"},
+					     {"detail", detail ? *detail : detail.error().what}}));
 	}
 	session.print(listed(rows,
 			     {{"ENDPOINT", "endpoint"},
@@ -258,7 +311,7 @@ std::vector<Command> cluster_info_commands()
 				 });
 			 }},
 		{.words = "cluster preflight",
-		 .help = "Check that this host can reach the cluster and join listeners",
+		 .help = "Check that this host can reach the cluster, join and fabric listeners",
 		 .options = {{.name = "--seed",
 			      .value = "HOST:PORT",
 			      .help = "Check only the node with this join listener, before joining"},

@@ -90,7 +90,11 @@ std::map<std::string, Place> places()
 	all[""].offers.push_back({"version", "Print the version of neuwerkctl"});
 	for (auto &[words, place] : all) {
 		for (const Option &option : global_options())
-			place.offers.push_back({option.long_name(), option.help});
+			if (std::ranges::none_of(place.offers, [&](const auto &offer) {
+				    const auto &[word, help] = offer;
+				    return word == option.long_name();
+			    }))
+				place.offers.push_back({option.long_name(), option.help});
 		place.offers.push_back({"--help", "Print help and exit"});
 	}
 	return all;

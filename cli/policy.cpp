@@ -80,7 +80,8 @@ std::vector<Option> write_options(std::initializer_list<Option> more)
 		 .value = "REVISION",
 		 .help = "Fail unless this is the current revision",
 		 .max = any_revision},
-		{.name = "--wait", .help = "Fail if the node does not enforce the policy within 2 seconds"}};
+		{.name = "--wait",
+		 .help = "Fail unless the node, or every leaderless member, enforces the policy"}};
 	options.insert(options.end(), more);
 	return options;
 }

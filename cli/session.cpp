@@ -130,10 +130,23 @@ Result<> print_answer(const Session &session, const Result<Answer> &answer, cons
 	return {};
 }
 
+Result<> report_replicas(const Session &session, const ReplicaCount &replicas)
+{
+	for (const std::string &member : replicas.pending)
+		session.warn("pending at " + member);
+	if (!replicas.pending.empty() && session.words.has("--wait"))
+		return fail(ErrorKind::unavailable,
+			    replicas.summary + "; it is stored, but not in effect everywhere yet");
+	if (!replicas.summary.empty() && (session.is_table() || !replicas.pending.empty()))
+		session.world.error(message_line(replicas.summary));
+	return {};
+}
+
 // `asked`: who was, for what is said of an error.
 Result<> run_order(const Order &order, World &world, Target &asked)
 {
 	const Style style = style_of(order.words, world);
+	ReplicaCount replicas;
 	std::unique_ptr<Transport> transport;
 	if (!order.command->offline) {
 		auto target = target_of(*order.command, order.words, world);
@@ -143,12 +156,14 @@ Result<> run_order(const Order &order, World &world, Target &asked)
 		transport = repeating_transport(
 			world.connect(options_of(std::move(*target), order.words, world, style)),
 			world.pause);
+		transport =
+			replica_count_transport(std::move(transport), order.words.has("--wait"), replicas);
 		transport = old_answers_transport(std::move(transport), [&world](std::string_view line) {
 			world.error(message_line(text("neuwerkctl: warning: ", line)));
 		});
 	}
 	Session session(world, order.words, style, transport.get());
-	return order.command->run(session);
+	return order.command->run(session).and_then([&] { return report_replicas(session, replicas); });
 }
 
 } // namespace

@@ -1,0 +1,61 @@
+// Defines the commands of a leaderless cluster: cluster merge, acknowledge and forget.
+#include "nouns.h"
+
+namespace neuwerk::cli {
+
+namespace {
+
+constexpr std::chrono::minutes merge_timeout{5}; // It copies every revision of the policy.
+
+Result<> change_cluster(const Session &session, const Request &request, const std::string &outcome)
+{
+	return session.client().send(request).map([&](const Answer &) {
+		session.done(outcome, Json::object({{"result", outcome}}));
+	});
+}
+
+Result<> merge_node(const Session &session)
+{
+	const auto merged = change_cluster(
+		session, {.method = "POST", .path = "/api/v1/cluster/merge", .patience = merge_timeout},
+		"this node is no longer separate");
+	if (const auto now = merged.and_then([&] { return session.client().get("/api/v1/cluster/records"); }))
+		if (!now->json["conflicts"].items().empty())
+			session.warn(
+				"the policies differed, and the newest one applies: see `neuwerkctl status`");
+	return merged;
+}
+
+Result<> acknowledge_conflicts(const Session &session)
+{
+	return change_cluster(session, {.method = "POST", .path = "/api/v1/cluster/acknowledge"},
+			      "the policy conflicts are acknowledged");
+}
+
+Result<> forget_member(const Session &session)
+{
+	const std::string member = session.words.get("MEMBER");
+	return change_cluster(
+		session, {.method = "DELETE", .path = "/api/v1/cluster/records/members/" + escaped(member)},
+		"member " + member + " is forgotten");
+}
+
+} // namespace
+
+std::vector<Command> leaderless_commands()
+{
+	return {
+		{.words = "cluster merge",
+		 .help = "Join a separate node with the other members of its fabric",
+		 .run = merge_node},
+		{.words = "cluster acknowledge",
+		 .help = "Acknowledge the policy conflicts of a leaderless cluster",
+		 .run = acknowledge_conflicts},
+		{.words = "cluster forget",
+		 .help = "Stop counting a member of a leaderless cluster that is gone",
+		 .options = {{.name = "MEMBER", .help = "Its name, id or address", .required = true}},
+		 .run = forget_member},
+	};
+}
+
+} // namespace neuwerk::cli
