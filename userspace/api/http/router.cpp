@@ -197,6 +197,10 @@ Router::Decision Router::decide(const Match &match, const Head &head) const
 
 std::optional<Response> Router::refuse(const Match &match, const Head &head, Decision &decision) const
 {
+	// SameSite does not withhold the cookie from a page on a sibling host or on another port.
+	const std::string_view site = head.request.header("sec-fetch-site").value_or("");
+	if (head.request.method != Method::get && (site == "same-site" || site == "cross-site"))
+		return error_response(403, "a page from another origin may not send this request");
 	const bool is_open =
 		match.route ? match.route->access == Access::open : match.path->is_open(head.is_local);
 	if (!is_open)
