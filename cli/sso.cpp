@@ -25,6 +25,9 @@ Result<> send_file(const Session &session, const char *method, const std::string
 	auto sent = session.send(method, path, *body, as_object(session.style));
 	if (!sent && sent.error().kind == ErrorKind::invalid_argument)
 		sent.error().what = text(file, ": ", sent.error().what);
+	if (sent && path == providers_path)
+		session.note("register the redirect URI https://HOST:PORT/api/v1/auth/sso/ID/callback at the "
+			     "provider, with this id and the address in your browser");
 	return sent;
 }
 

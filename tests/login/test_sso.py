@@ -87,6 +87,15 @@ class Sso(unittest.TestCase):
             self.agent.log_in(self.provider(cluster_view_groups=["noc"]))
             self.assertEqual((self.agent.role(), self.agent.request("/api/v1/cluster/info").status), ("readonly", status))
 
+    def test_a_misspelt_setting_is_refused_and_an_unknown_one_gets_a_warning(self) -> None:
+        provider_id = self.provider()
+        with self.assertRaisesRegex(AssertionError, "did you mean require_role_mapping"):
+            self.provider(require_role_maping=True)
+        for key, code, message in (("admin_group", 3, "did you mean admin_groups"), ("colour", 0, "colour: unknown key")):
+            done = self.node.ctl_run("sso", "provider", "update", provider_id, "-", input=json.dumps({key: ["a"]}))
+            self.assertEqual(done.returncode, code)
+            self.assertIn(message, done.stderr)
+
     def test_two_tabs_log_in_at_once(self) -> None:
         provider_id = self.provider()
         tabs = [self.agent.start(provider_id, f"next=/{page}") for page in ("policy", "blocks")]

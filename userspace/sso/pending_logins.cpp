@@ -63,9 +63,10 @@ Outcome<PendingLogin> PendingLogins::take(std::string_view provider_id, std::str
 					  std::int64_t now_s)
 {
 	if (entries_.empty())
-		return refuse(401, "missing_state_cookie",
-			      "missing sso state cookie: the login has ended or began in another browser; "
-			      "log in again");
+		return refuse(
+			401, "missing_state_cookie",
+			"missing sso state cookie: the login has ended or began at another address. Log in "
+			"again. Behind a reverse proxy, pass on the Host header or set http.external_url");
 	const auto found = std::ranges::find_if(entries_, [&](const std::string &entry) {
 		return crypto::equal_in_constant_time(derived(entry, "state"), state);
 	});

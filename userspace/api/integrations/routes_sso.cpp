@@ -4,8 +4,11 @@
 #include "api/handling/handling.h"
 #include "api/integrations/sso_endpoints.h"
 #include "api/integrations/sso_fields.h"
+#include "base/json_fields.h"
+#include "base/printable.h"
 #include "base/text.h"
 #include "base/timestamps.h"
+#include "base/typing_errors.h"
 #include "records/records.h"
 
 #include <boost/json.hpp>
@@ -17,6 +20,7 @@ namespace json = boost::json;
 namespace {
 
 constexpr long provider_test_limit_ms = 5000;
+constexpr std::size_t unknown_key_limit_count = 16, unknown_key_limit_bytes = 64;
 
 Result<std::string> id_of(const Call &call)
 {
@@ -39,6 +43,30 @@ Response show(const Result<SsoProvider> &provider)
 	if (!provider)
 		return error_response(provider.error());
 	return {.body = view_of(*provider)};
+}
+
+// A misspelt restriction would admit every user, so it is refused. Clients may send other unknown keys.
+Response write_checked(const Call &call, const std::function<Result<SsoProvider>()> &write)
+{
+	json::object known = json::parse(view_of(SsoProvider())).as_object();
+	known["client_secret"] = nullptr;
+	Headers warnings;
+	for (const auto &field : json_fields::object_of(call.request.body).value_or(json::object())) {
+		if (known.contains(field.key()) || warnings.size() == unknown_key_limit_count)
+			continue;
+		const std::string key = printable_ascii(field.key().substr(0, unknown_key_limit_bytes));
+		const auto distance = [&](const json::key_value_pair &each) {
+			return typing_errors(lower(key), each.key());
+		};
+		const auto &nearest = *std::ranges::min_element(known, {}, distance);
+		if (distance(nearest) <= nearest.key().size() / 4)
+			return error_response(
+				400, text(key, ": unknown key; did you mean ", nearest.key_c_str(), '?'));
+		warnings.emplace_back("X-Neuwerk-Warning", key + ": unknown key, which has no effect");
+	}
+	Response response = show(write());
+	std::ranges::move(warnings, std::back_inserter(response.headers));
+	return response;
 }
 
 Response show_all(Services &services)
@@ -171,7 +199,7 @@ void add_sso_routes(Routes &routes, Services &services)
 	add(Method::post, all, Reads::json_body,
 	    {.summary = "Add an SSO provider", .request = "#SsoProviderCreate", .response = "#SsoProvider"})
 		.change = [&services](const Call &call, state::Session &session) {
-		return show(create(services, call, session));
+		return write_checked(call, [&] { return create(services, call, session); });
 	};
 	add(Method::get, one, Reads::no_body,
 	    {.summary = "Get an SSO provider without its secret", .response = "#SsoProvider"})
@@ -181,7 +209,7 @@ void add_sso_routes(Routes &routes, Services &services)
 	     .request = "#SsoProviderUpdate",
 	     .response = "#SsoProvider"})
 		.change = [&services](const Call &call, state::Session &session) {
-		return show(update(services, call, session));
+		return write_checked(call, [&] { return update(services, call, session); });
 	};
 	add(Method::erase, one, Reads::no_body, {.summary = "Remove an SSO provider", .success = 204})
 		.change = remove;
