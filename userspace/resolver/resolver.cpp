@@ -8,6 +8,8 @@
 #include <arpa/nameser.h>
 #include <poll.h>
 
+#include <algorithm>
+
 namespace neuwerk::resolver {
 
 namespace {
@@ -117,6 +119,13 @@ Result<std::vector<ServiceTarget>> Resolver::servers_of(const std::string &servi
 			(searches_services ? ares_search : ares_query)(channel, name, ns_c_in, ns_t_srv,
 								       take_servers, pending);
 		});
+}
+
+void sort_by_priority(std::vector<ServiceTarget> &targets)
+{
+	std::ranges::stable_sort(targets, {}, [](const ServiceTarget &target) {
+		return std::pair(target.priority, -int{target.weight});
+	});
 }
 
 Result<std::vector<ServiceTarget>> read_service_answer(std::string_view message)

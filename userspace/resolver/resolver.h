@@ -30,6 +30,9 @@ struct Resolver {
 	[[nodiscard]] Result<std::vector<ServiceTarget>> servers_of(const std::string &service) const;
 };
 
+// Puts the targets in the order in which to try them: the lowest priority first, then the highest weight.
+void sort_by_priority(std::vector<ServiceTarget> &targets);
+
 // Parses the response to an SRV query. Fails with not_found if it names no server, or only the target ".".
 [[nodiscard]] Result<std::vector<ServiceTarget>> read_service_answer(std::string_view message);
 

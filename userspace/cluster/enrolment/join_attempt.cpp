@@ -88,12 +88,15 @@ Result<Round> ask_all(const Joiner &joiner, const std::vector<std::string> &seed
 			round.unreachable = text(seed, ": ", answer.error().what);
 			continue;
 		}
-		if (!answer)
-			round.outcome = fail(kind_of(answer.error().status),
+		auto outcome = answer ? attempt->finish(joiner, *answer, means.now_ms())
+				      : fail(kind_of(answer.error().status),
 					     text("join at ", seed, ": ", answer.error().what));
-		else
-			round.outcome = attempt->finish(joiner, *answer, means.now_ms());
-		break;
+		if (outcome)
+			return Round{std::move(outcome)};
+		// Only a working cluster that has accepted the token gives these refusals.
+		const ErrorKind kind = outcome.error().kind;
+		if (!round.outcome || kind == ErrorKind::not_found || kind == ErrorKind::conflict)
+			round.outcome = std::move(outcome);
 	}
 	return round;
 }

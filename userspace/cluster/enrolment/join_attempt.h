@@ -58,8 +58,8 @@ private:
 	std::string client_private_key_;
 };
 
-// A round asks every seed in turn until one answers; a refusal ends the round. Between rounds:
-// 250 ms × 2^(n-1), at most 8 s, plus up to 250 ms. So many refusals and it is over. Seeds that are not
+// A round asks every seed in turn until one enrols the node. Between rounds:
+// 250 ms × 2^(n-1), at most 8 s, plus up to 250 ms. So many refused rounds and it is over. Seeds that are not
 // reached or have no leader are asked for ever (F23), and after 2 s at most: an election takes less. That is
 // a tenth of what a seed allows one address.
 inline constexpr unsigned join_attempt_limit_count = 8;

@@ -82,6 +82,28 @@ TEST_CASE("a joiner is enrolled by the first seed that answers")
 	CHECK(enrolment->tls.key_pem == campaign.joiner.key_pem);
 }
 
+TEST_CASE("a seed that refuses does not keep the joiner from the next one")
+{
+	for (const auto status :
+	     {JoinStatus::permission_denied, JoinStatus::unauthenticated, JoinStatus::internal}) {
+		Campaign campaign;
+		campaign.answer = [&](const std::string &seed, const JoinRequest &request) {
+			return seed == "stale" ? refusal(status) : campaign.ask_cluster(request);
+		};
+		CHECK(campaign.run({"stale", "up", "unused"}));
+		CHECK(campaign.asked == std::vector<std::string>{"stale", "up"});
+	}
+}
+
+TEST_CASE("the refusal of a stale seed does not hide that of the cluster")
+{
+	Campaign campaign;
+	campaign.answer = [](const std::string &seed, const JoinRequest &) {
+		return refusal(seed == "up" ? JoinStatus::forgotten : JoinStatus::permission_denied);
+	};
+	CHECK(campaign.run({"stale", "up", "also stale"}).error().kind == ErrorKind::not_found);
+}
+
 TEST_CASE("a wrong token is tried eight times over more than twenty seconds, each with a nonce of its own")
 {
 	Campaign campaign;

@@ -59,6 +59,10 @@ JoinAnswer forward_join(const std::shared_ptr<grpc::ChannelInterface> &leader, c
 	forwarded.set_source(source);
 	v1::JoinReply reply;
 	const auto status = v1::JoinForwarding::NewStub(leader)->Forward(&context, forwarded, &reply);
+	if (context.GetServerTrailingMetadata().contains(forwarder_refused_trailer))
+		return tl::unexpected(
+			JoinRefusal{JoinStatus::unavailable,
+				    text("the cluster refuses this seed: ", status.error_message())});
 	return answer_of(status, reply);
 }
 

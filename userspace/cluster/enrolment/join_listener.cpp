@@ -48,8 +48,10 @@ public:
 	grpc::Status Forward(grpc::ServerContext *context, const v1::ForwardedJoin *forwarded,
 			     v1::JoinReply *reply) override
 	{
-		if (auto authorised = authorise_(peer_certificate_of(*context)); !authorised)
+		if (auto authorised = authorise_(peer_certificate_of(*context)); !authorised) {
+			context->AddTrailingMetadata(forwarder_refused_trailer, "1");
 			return status_of(authorised.error());
+		}
 		return respond(handler_(request_of(forwarded->request()), forwarded->source()), *reply);
 	}
 

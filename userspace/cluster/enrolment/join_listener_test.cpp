@@ -148,7 +148,8 @@ TEST_CASE("a follower's request reaches the leader with the joiner's address, if
 	may = false;
 	const auto refused = forward_join(channel, cluster.attempt(joiner).request(), "192.0.2.2");
 	REQUIRE_FALSE(refused);
-	CHECK(refused.error().status == JoinStatus::permission_denied);
+	CHECK(refused.error().status == JoinStatus::unavailable); // Another seed can still enrol the node.
+	CHECK(refused.error().what.starts_with("the cluster refuses this seed"));
 }
 
 TEST_CASE("gRPC's names of peers are reduced to their addresses")

@@ -9,6 +9,9 @@
 
 namespace neuwerk::cluster {
 
+// The leader sets this trailer when it refuses the member that forwarded a join, and not the joining node.
+inline constexpr const char *forwarder_refused_trailer = "x-forwarder-refused";
+
 // What a listener reads of one message: a request is a tenth of it.
 inline constexpr int join_message_limit_bytes = 65'536;
 

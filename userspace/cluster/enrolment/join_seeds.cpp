@@ -5,7 +5,6 @@
 #include "base/text.h"
 
 #include <algorithm>
-#include <tuple>
 
 namespace neuwerk::cluster {
 
@@ -69,9 +68,7 @@ Result<std::vector<std::string>> unfold_seeds(const std::vector<std::string> &co
 			failure = std::move(targets.error());
 			continue;
 		}
-		std::ranges::stable_sort(*targets, {}, [](const ServiceTarget &target) {
-			return std::tuple(target.priority, -int{target.weight});
-		});
+		resolver::sort_by_priority(*targets);
 		for (const auto &target : *targets)
 			add(address_of(target));
 	}

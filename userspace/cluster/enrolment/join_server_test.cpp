@@ -65,12 +65,9 @@ TEST_CASE("the join reply lists pending voters, because one of them may be the l
 	Joiner next = cluster.joiner();
 	next.endpoint = "192.0.2.3:9600";
 	const auto attempt = cluster.attempt(next);
-	const auto answer = cluster.server->answer(attempt.request(), "192.0.2.3", cluster.now);
-	REQUIRE(answer);
-	const auto enrolment = attempt.finish(next, *answer, cluster.now.unix_ms);
-	REQUIRE(enrolment);
-	REQUIRE(enrolment->members.size() == 2);
-	CHECK(enrolment->members[1].node_id == pending.node_id);
+	const auto answer = cluster.server->answer(attempt.request(), "192.0.2.3", cluster.now).value();
+	const auto enrolment = attempt.finish(next, answer, cluster.now.unix_ms).value();
+	CHECK(enrolment.members.back().node_id == pending.node_id);
 }
 
 TEST_CASE("a data plane is active at once and gets no copy of the root key")
