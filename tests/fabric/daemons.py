@@ -128,6 +128,10 @@ def await_value(nodes: list[Any], key: str, value: str | None, patience_s: float
     eventually(lambda: all(get(each, key) == value for each in nodes), f"all read {key}", patience_s)
 
 
+def blocks_of(node: Node) -> list[str]:
+    return [each["network"] for each in node.api("GET", "/api/v1/blocks")[1]]
+
+
 def mint(node: Node, sub: str = "operator", roles: str = "admin") -> str:
     return node.ctl("auth", "token", "mint", "--sub", sub, "--roles", roles)["token"]
 

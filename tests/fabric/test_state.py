@@ -7,7 +7,7 @@ import secrets
 import time
 import unittest
 
-from daemons import CACHE, KEY, SESSIONS, Browser, Daemon, LanTest, await_value, await_warning, await_whole, browser_at, capture, datagrams_to, fabric, get, mint, put, seeded, states_of, status_at, view_of
+from daemons import CACHE, KEY, SESSIONS, Browser, LanTest, await_value, await_warning, await_whole, blocks_of, browser_at, capture, datagrams_to, fabric, get, mint, put, seeded, states_of, status_at, view_of
 from members import address_of
 
 from appliance import eventually, main, measured
@@ -18,10 +18,6 @@ SOAK = os.environ.get("NW_SOAK") == "1"
 ABSENCE_S, LOSS_S = (600, 3600) if SOAK else (0, 0)
 OPEN = {"clusters": [seeded(event_acl="members")], **CACHE}
 KEY_ID_AT = slice(1, 4)
-
-
-def blocks_of(node: Daemon) -> list[str]:
-    return [each["network"] for each in node.ctl("blocks")]
 
 
 class Caches(LanTest):

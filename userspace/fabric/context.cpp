@@ -24,8 +24,13 @@ Context::Context(Settings given, Host &its_host, Listener &its_listener)
 
 wire::Signed Context::sign(std::string_view label, std::string body, const NodeKey &key) const
 {
+	return sign_for(settings.fabric, label, std::move(body), key);
+}
+
+wire::Signed sign_for(std::string_view fabric, std::string_view label, std::string body, const NodeKey &key)
+{
 	wire::Signed message;
-	const std::string bytes = signed_bytes(label, settings.fabric, body);
+	const std::string bytes = signed_bytes(label, fabric, body);
 	// Fabric::start() has tried the key.
 	message.set_signature(crypto::sign(key.private_pkcs8, bytes).value());
 	message.set_public_key(key.public_key);
@@ -35,7 +40,12 @@ wire::Signed Context::sign(std::string_view label, std::string body, const NodeK
 
 bool Context::is_genuine(std::string_view label, const wire::Signed &message) const
 {
-	return crypto::verify(message.public_key(), signed_bytes(label, settings.fabric, message.body()),
+	return is_genuine_in(settings.fabric, label, message);
+}
+
+bool is_genuine_in(std::string_view fabric, std::string_view label, const wire::Signed &message)
+{
+	return crypto::verify(message.public_key(), signed_bytes(label, fabric, message.body()),
 			      message.signature());
 }
 

@@ -10,6 +10,11 @@ namespace neuwerk::fabric {
 
 namespace wire = v1::fabric;
 
+[[nodiscard]] wire::Signed sign_for(std::string_view fabric, std::string_view label, std::string body,
+				    const NodeKey &key);
+[[nodiscard]] bool is_genuine_in(std::string_view fabric, std::string_view label,
+				 const wire::Signed &message);
+
 struct Context {
 	Context(Settings given, Host &its_host, Listener &its_listener);
 

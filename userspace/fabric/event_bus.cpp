@@ -1,6 +1,7 @@
 // Who may emit what, and the order of delivery.
 #include "fabric/event_bus.h"
 #include "fabric/keys.h"
+#include "fabric/signed_event.h"
 
 #include "base/text.h"
 
@@ -25,7 +26,53 @@ wire::Entry entry_of(const wire::Event &event, const wire::Signed &message)
 	return entry;
 }
 
+wire::Event fields_of(const Event &event, std::uint64_t stream, std::uint64_t sequence)
+{
+	wire::Event fields;
+	fields.set_topic(event.topic);
+	fields.set_subject(event.subject);
+	fields.set_payload(event.payload);
+	fields.set_stream(stream);
+	fields.set_sequence(sequence);
+	fields.set_stamp(event.stamp);
+	return fields;
+}
+
+Event event_of(const wire::Event &fields, const wire::Signed &message, const std::string &record)
+{
+	return {fields.topic(),
+		fields.subject(),
+		fields.payload(),
+		message.public_key(),
+		wall_ms_of(fields.stamp()),
+		fields.stamp(),
+		record};
+}
+
 } // namespace
+
+Event sign_event(std::string_view fabric, const Event &event, const NodeKey &key, std::uint64_t stream)
+{
+	const wire::Event fields = fields_of(event, stream, 1);
+	const wire::Signed message = sign_for(fabric, event_label, fields.SerializeAsString(), key);
+	return event_of(fields, message, message.SerializeAsString());
+}
+
+std::optional<Event> decode_event(const std::string &record)
+{
+	wire::Signed message;
+	wire::Event fields;
+	if (record.size() > datagram_limit_bytes || !message.ParseFromString(record) ||
+	    !fields.ParseFromString(message.body()))
+		return std::nullopt;
+	return event_of(fields, message, record);
+}
+
+bool is_genuine_event(std::string_view fabric, const std::string &record)
+{
+	wire::Signed message;
+	return message.ParseFromString(record) && is_genuine_in(fabric, event_label, message);
+}
 
 EventBus::EventBus(Context &context, Replication &replication) : context_(context), replication_(replication)
 {
@@ -67,22 +114,16 @@ Result<> EventBus::emit(const Event &event)
 {
 	const NodeKey &key = is_guarded(event.topic) ? context_.event_key() : context_.settings.node_key;
 	Event ours{event.topic, event.subject, event.payload, key.public_key};
-	const auto stamp = check(ours).and_then([&] { return replication_.next_stamp(); });
+	const auto stamp = check(ours).and_then([&] { return replication_.next_stamp(event.stamp); });
 	if (!stamp)
 		return tl::unexpected(stamp.error());
 	Log &log = log_of(event.topic);
-	wire::Event fields;
-	fields.set_topic(event.topic);
-	fields.set_subject(event.subject);
-	fields.set_payload(event.payload);
-	fields.set_stream(log.stream);
-	fields.set_sequence(++log.sequence);
-	fields.set_stamp(*stamp);
+	ours.stamp = *stamp;
+	const wire::Event fields = fields_of(ours, log.stream, ++log.sequence);
 	const wire::Signed message = context_.sign(event_label, fields.SerializeAsString(), key);
 	wire::Entry entry = entry_of(fields, message);
 	entry.set_value(message.SerializeAsString());
 	replication_.write(*log.replica, entry);
-	ours.stamp = *stamp;
 	ours.record = entry.value();
 	ours.emitted_ms = wall_ms_of(*stamp);
 	context_.listener.on_event(ours);
@@ -107,9 +148,7 @@ bool EventBus::admit(const Log &log, const wire::Entry &entry)
 	if (!message.ParseFromString(entry.value()) || !fields.ParseFromString(message.body()))
 		return false;
 	const wire::Entry due = entry_of(fields, message);
-	Event event{fields.topic(),       fields.subject(),           fields.payload(),
-		    message.public_key(), wall_ms_of(fields.stamp()), fields.stamp(),
-		    entry.value()};
+	Event event = event_of(fields, message, entry.value());
 	if (entry.key() != due.key() || entry.stamp() != due.stamp() || entry.origin() != due.origin() ||
 	    entry.expires_ms() != due.expires_ms() || &log_of(event.topic) != &log || !check(event) ||
 	    !context_.is_genuine(event_label, message))

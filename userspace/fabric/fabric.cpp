@@ -164,6 +164,7 @@ void Fabric::receive(const Route &from, std::string_view frame)
 	if (parts.has_stopped)
 		return;
 	const Sessions::Arrival arrival = parts.sessions.receive(from, frame);
+	parts.sessions.note_source(arrival.from, from);
 	parts.messenger.begin_question(arrival.from, from);
 	if (arrival.kind == Sessions::Arrival::Kind::message)
 		parts.receive(arrival.from, arrival.plain);
@@ -267,6 +268,12 @@ void Fabric::set_seeds(std::vector<Endpoint> seeds)
 	parts_->membership.set_seeds(std::move(seeds));
 }
 
+void Fabric::set_about(std::string about)
+{
+	parts_->sessions.set_about(std::move(about));
+	parts_->greet_all();
+}
+
 Result<KeyId> Fabric::add_key(std::string_view shared_key)
 {
 	if (shared_key.size() != shared_key_bytes)
@@ -335,8 +342,10 @@ std::vector<Member> Fabric::members() const
 	members.insert(members.begin(),
 		       {parts.context.node, parts.membership.generation(), parts.context.settings.endpoint,
 			parts.has_stopped ? MemberState::down : MemberState::alive});
-	for (Member &member : members)
+	for (Member &member : members) {
 		parts.sessions.describe(member);
+		member.answers_datagrams = parts.messenger.answers_datagrams(member.node);
+	}
 	return members;
 }
 

@@ -41,6 +41,7 @@ public:
 
 	// In place of those of the settings; new ones are asked at once.
 	void set_seeds(std::vector<Endpoint> seeds);
+	void set_about(std::string about); // at most about_limit_bytes
 
 	// This member's ring. A rotation is: add on all, use on all, remove on all.
 	[[nodiscard]] Result<KeyId> add_key(std::string_view shared_key);

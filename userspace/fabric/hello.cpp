@@ -138,6 +138,7 @@ bool Sessions::adopt(Peer &peer, const wire::Hello &hello, wire::Hello &answer)
 		peer.window = {};
 	}
 	held = std::move(*shown);
+	context_.listener.on_record(held.fields.about());
 	return true;
 }
 

@@ -64,6 +64,11 @@ Result<std::string> parse_shared_key(std::string_view written)
 			 ": 32 bytes are needed, as `neuwerkctl genkey` prints them"));
 }
 
+bool is_example_key(std::string_view shared_key)
+{
+	return shared_key == "NDJuIFxrRbWLp6tKhVzyqNs5H5fCK1Cl";
+}
+
 Result<NodeKey> start_node_key(Files &files, const std::string &path)
 {
 	const auto content = files.read(path);

@@ -14,6 +14,12 @@ inline constexpr std::size_t shared_key_bytes = 32;
 // count. The error never quotes it.
 [[nodiscard]] Result<std::string> parse_shared_key(std::string_view text);
 
+// Recognises the example key in knot's manual, which is public.
+[[nodiscard]] bool is_example_key(std::string_view shared_key);
+inline constexpr std::string_view example_key_warning =
+	"INSECURE: its key is the public example from knot's manual, so anyone can join. "
+	"The fabric shares no records and no logins: replace the key with one from `neuwerkctl genkey`";
+
 // Makes the file (mode 0600) where there is none, and raises its generation on the disk before it returns.
 // A disk that takes no write does not keep a known node from starting: others tell it its last generation.
 [[nodiscard]] Result<NodeKey> start_node_key(Files &files, const std::string &path);

@@ -115,7 +115,7 @@ void Membership::set_seeds(std::vector<Endpoint> seeds)
 		return std::ranges::count(seeds_, seed) == 0 &&
 		       std::ranges::count(up_, seed, &Recipient::endpoint) == 0;
 	};
-	const bool has_news = std::ranges::partition(seeds, is_unknown).begin() != seeds.begin();
+	const bool has_news = std::ranges::stable_partition(seeds, is_unknown).begin() != seeds.begin();
 	seeds_ = std::move(seeds);
 	if (!has_news)
 		return;

@@ -108,9 +108,17 @@ void Messenger::note_ack()
 		++late_acks_[question_->from];
 		++late_ack_count_;
 	} else {
-		forget(question_->from);
+		late_acks_[question_->from] = 0;
 		late_ack_count_ = 0;
 	}
+}
+
+std::optional<bool> Messenger::answers_datagrams(NodeId node) const
+{
+	const auto late = late_acks_.find(node);
+	if (late == late_acks_.end() || (late->second != 0 && late->second < late_acks_of_one))
+		return std::nullopt;
+	return late->second == 0;
 }
 
 void Messenger::forget(NodeId node)

@@ -36,6 +36,7 @@ public:
 
 	void note_ack(); // the question is the first answer to a ping
 	void forget(NodeId node);
+	[[nodiscard]] std::optional<bool> answers_datagrams(NodeId node) const; // nullopt: not known yet
 
 private:
 	[[nodiscard]] Route route_to(const Recipient &to, std::size_t plain_bytes) const;

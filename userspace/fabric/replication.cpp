@@ -80,16 +80,16 @@ void Replication::notice_clock_set_back()
 			replica->map.take_back(origin, last_stamp_);
 }
 
-Result<Stamp> Replication::next_stamp()
+Result<Stamp> Replication::next_stamp(Stamp at_least)
 {
-	if (is_clock_off())
+	if (is_clock_off() || at_least > latest_believable())
 		return fail(ErrorKind::unavailable,
 			    text("fabric ", context_.settings.fabric,
 				 ": this node's clock differs from the others' by more than ",
 				 clock_lead_limit_ms / 1000,
 				 " s, they would not take the write: is NTP running?"));
 	notice_clock_set_back();
-	last_stamp_ = std::max(last_stamp_ + 1, stamp_at(context_.host.wall_ms()));
+	last_stamp_ = std::max({last_stamp_ + 1, stamp_at(context_.host.wall_ms()), at_least});
 	return last_stamp_;
 }
 

@@ -28,7 +28,7 @@ public:
 	[[nodiscard]] Replica *find(std::string_view name) const;
 
 	// Above all that was seen. Fails with unavailable while the others say that our clock is off.
-	[[nodiscard]] Result<Stamp> next_stamp();
+	[[nodiscard]] Result<Stamp> next_stamp(Stamp at_least = 0);
 	void write(Replica &replica, const wire::Entry &entry);
 	bool take(Replica &replica, const wire::Entry &entry); // of somebody else; false: no news, or refused
 

@@ -151,6 +151,12 @@ void Sessions::doubt(NodeId node)
 		found->second.holds_ours = false;
 }
 
+void Sessions::note_source(NodeId node, const Route &route)
+{
+	if (const auto found = peers_.find(node); found != peers_.end() && route.way == Way::datagram)
+		found->second.source = route.endpoint.address;
+}
+
 void Sessions::set_generation(std::uint32_t generation)
 {
 	own_.fields.set_generation(generation);
@@ -160,6 +166,12 @@ void Sessions::set_generation(std::uint32_t generation)
 void Sessions::set_keys(std::vector<FabricKey> keys)
 {
 	keys_ = std::move(keys);
+	sign_record();
+}
+
+void Sessions::set_about(std::string about)
+{
+	own_.fields.set_about(std::move(about));
 	sign_record();
 }
 
@@ -191,6 +203,8 @@ void Sessions::describe(Member &member) const
 	member.zone = record.fields.zone();
 	member.release = record.fields.release();
 	member.about = record.fields.about();
+	if (found != peers_.end())
+		member.source = found->second.source;
 	if (found != peers_.end() && found->second.last_heard)
 		member.silence = context_.host.now() - *found->second.last_heard;
 	member.key_ids.assign(record.fields.key_ids().begin(), record.fields.key_ids().end());

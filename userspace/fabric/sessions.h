@@ -45,10 +45,12 @@ public:
 	void greet(NodeId to, const Route &route); // unless the two hold each other's records
 	void greet_seed(const Route &route);
 	void doubt(NodeId node); // it may have restarted
+	void note_source(NodeId node, const Route &route);
 
 	// Each signs a new record: greet everybody afterwards.
 	void set_generation(std::uint32_t generation);
 	void set_keys(std::vector<FabricKey> keys);
+	void set_about(std::string about);
 
 	// Drops those who are no members and have been silent for a minute.
 	void forget_strangers(const std::function<bool(NodeId)> &is_member);
@@ -89,6 +91,7 @@ private:
 		std::array<Instant, 2> next_hello{}; // by way
 		Instant last_use;
 		std::optional<Instant> last_heard;
+		std::optional<Address> source;
 	};
 
 	// sessions.cpp

@@ -103,8 +103,10 @@ struct Member {
 	MemberState state = MemberState::alive;
 	// From its signed record; empty until it has said hello.
 	std::string public_key, name, zone, release, about;
-	std::vector<KeyId> key_ids;      // the primary first
-	std::optional<Duration> silence; // since its last frame
+	std::vector<KeyId> key_ids;            // the primary first
+	std::optional<Duration> silence;       // since its last frame
+	std::optional<Address> source;         // of its last datagram; NAT makes it differ from the endpoint
+	std::optional<bool> answers_datagrams; // false: it answers pings only over a stream
 };
 
 struct Event {
@@ -112,7 +114,7 @@ struct Event {
 	// Filled in by the fabric:
 	std::string signer; // public key
 	std::int64_t emitted_ms = 0;
-	std::uint64_t stamp = 0; // above that of every event that its emitter had seen
+	std::uint64_t stamp = 0; // above all that its emitter had seen; emit() takes it as a minimum
 	std::string record;      // as it was signed, for Fabric::restore()
 };
 
@@ -163,6 +165,7 @@ class Listener {
 public:
 	virtual ~Listener() = default;
 	virtual void on_notice(const Notice &) {}
+	virtual void on_record(std::string_view /*about*/) {} // of another member
 	// Ours too. In the order of their origin, unless one is missing for seconds.
 	virtual void on_event(const Event &) {}
 	virtual void on_direct(NodeId /*from*/, std::string_view /*message*/) {}

@@ -5,10 +5,33 @@
 
 #include <boost/asio/post.hpp>
 #include <boost/asio/thread_pool.hpp>
+#include <google/protobuf/unknown_field_set.h>
 
 #include <algorithm>
 
 namespace neuwerk::daemon {
+
+namespace {
+
+// An older release appends a request that it does not know to its answer. Parsed as a whole, that looks like
+// a new request.
+bool parse_direct(std::string_view bytes, DirectMessages::Message &message)
+{
+	const auto size = static_cast<int>(bytes.size());
+	if (!message.ParseFromArray(bytes.data(), size))
+		return false;
+	message.DiscardUnknownFields();
+	if (google::protobuf::UnknownFieldSet fields;
+	    !message.has_answer() && fields.ParseFromArray(bytes.data(), size))
+		for (int index = 0; index < fields.field_count(); index++)
+			if (const auto &field = fields.field(index);
+			    field.number() == DirectMessages::Message::kAnswerFieldNumber &&
+			    field.type() == google::protobuf::UnknownField::TYPE_LENGTH_DELIMITED)
+				return message.mutable_answer()->ParseFromString(field.length_delimited());
+	return true;
+}
+
+} // namespace
 
 class DirectMessages::Workers {
 public:
@@ -74,7 +97,7 @@ void DirectMessages::post(std::function<void()> task)
 void DirectMessages::receive(Link &link, fabric::NodeId from, std::string_view bytes)
 {
 	Message message;
-	if (!message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
+	if (!parse_direct(bytes, message))
 		return;
 	if (message.has_answer())
 		return complete(link, from, message);

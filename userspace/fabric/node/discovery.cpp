@@ -48,8 +48,10 @@ Result<> Discovery::poll()
 		else if (outcome)
 			outcome = tl::unexpected(found.error());
 	};
-	for (const std::string &name : config_.service_names)
+	for (const std::string &name : config_.service_names) {
 		keep(resolver_.servers_of(name), services_[name]);
+		resolver::sort_by_priority(services_[name]);
+	}
 	std::vector<FabricAddress> named = peers();
 	for (const auto &own : {config_.advertise, config_.websocket})
 		if (own)

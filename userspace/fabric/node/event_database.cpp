@@ -1,4 +1,4 @@
-// Writes each batch to two SQLite tables in one transaction.
+// Writes each batch to SQLite in one transaction.
 #include "fabric/node/event_database.h"
 
 #include "base/files.h"
@@ -19,6 +19,30 @@ CREATE TABLE restrictions (topic TEXT, subject TEXT, stamp INTEGER, since_ms INT
 	PRIMARY KEY (topic, subject));
 CREATE INDEX restrictions_by_end ON restrictions (kept_until_ms);
 )";
+
+// Older releases ignore this table, so it does not change the format.
+constexpr const char *signed_schema = R"(
+CREATE TABLE IF NOT EXISTS signed_restrictions (fabric TEXT, key TEXT, record BLOB, kept_until_ms INTEGER,
+	PRIMARY KEY (fabric, key));
+CREATE INDEX IF NOT EXISTS signed_restrictions_by_end ON signed_restrictions (kept_until_ms);
+)";
+
+Result<> write_signed_events(storage::Database &database, const EventDatabase::Batch &batch)
+{
+	storage::Statement put;
+	Result<> done = database.execute(signed_schema).and_then([&] {
+		return database.prepare_all(
+			{{put, "INSERT OR REPLACE INTO signed_restrictions VALUES (?1, ?2, ?3, ?4)"}});
+	});
+	for (const auto &[key, each] : batch.signed_events)
+		if (done)
+			done = put.bind_text(1, key.first)
+				       .bind_text(2, key.second)
+				       .bind(3, each.record)
+				       .bind(4, each.kept_until_ms)
+				       .run();
+	return done;
+}
 
 Result<> write_events(storage::Database &database, const EventDatabase::Batch &batch)
 {
@@ -123,11 +147,13 @@ Result<> EventDatabase::with_database(std::int64_t now_ms,
 Result<> EventDatabase::write(const Batch &batch, std::int64_t now_ms)
 {
 	const std::string drop_old = text("DELETE FROM events WHERE emitted_ms < ", now_ms - retention_ms,
-					  "; DELETE FROM restrictions WHERE kept_until_ms < ", now_ms);
+					  "; DELETE FROM restrictions WHERE kept_until_ms < ", now_ms,
+					  "; DELETE FROM signed_restrictions WHERE kept_until_ms < ", now_ms);
 	return with_database(now_ms, [&](storage::Database &database) {
 		return database.begin()
 			.and_then([&] { return write_events(database, batch); })
 			.and_then([&] { return write_restrictions(database, batch); })
+			.and_then([&] { return write_signed_events(database, batch); })
 			.and_then([&] { return database.execute(drop_old); })
 			.and_then([&] { return database.commit(); });
 	});
@@ -159,6 +185,22 @@ Result<std::vector<std::string>> EventDatabase::records(const std::string &fabri
 	const auto ask = [&](storage::Database &database) {
 		return database.prepare("SELECT record FROM events WHERE fabric = ?1 ORDER BY stamp")
 			.and_then(read);
+	};
+	return (exists() ? with_database(now_ms, ask) : Result<>()).map([&] { return std::move(found); });
+}
+
+Result<std::vector<std::pair<std::string, std::string>>> EventDatabase::signed_events(std::int64_t now_ms)
+{
+	std::vector<std::pair<std::string, std::string>> found;
+	const auto ask = [&](storage::Database &database) {
+		return database.execute(signed_schema)
+			.and_then([&] {
+				return database.prepare("SELECT fabric, record FROM signed_restrictions");
+			})
+			.and_then([&](storage::Statement &&row) {
+				return for_each_row(row,
+						    [&] { found.emplace_back(row.bytes(0), row.bytes(1)); });
+			});
 	};
 	return (exists() ? with_database(now_ms, ask) : Result<>()).map([&] { return std::move(found); });
 }

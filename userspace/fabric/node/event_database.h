@@ -9,13 +9,18 @@ namespace neuwerk::daemon {
 // Use it from one thread at a time. The first write creates the file. A corrupt file is renamed.
 class EventDatabase {
 public:
+	struct SignedEvent {
+		std::string record;
+		std::int64_t kept_until_ms;
+	};
 	struct Batch {
 		std::vector<std::pair<std::string, fabric::Event>> events; // with the name of their fabric
 		std::map<std::pair<std::string, std::string>, Restriction> restrictions;
+		std::map<std::pair<std::string, std::string>, SignedEvent> signed_events; // by fabric and key
 
 		[[nodiscard]] bool is_empty() const
 		{
-			return events.empty() && restrictions.empty();
+			return events.empty() && restrictions.empty() && signed_events.empty();
 		}
 	};
 	static constexpr int format = 1;
@@ -29,6 +34,9 @@ public:
 	[[nodiscard]] Result<std::vector<Restriction>> restrictions(std::int64_t now_ms);
 	[[nodiscard]] Result<std::vector<std::string>> records(const std::string &fabric,
 							       std::int64_t now_ms); // the oldest first
+	// Returns the fabric and the signed event of each current restriction.
+	[[nodiscard]] Result<std::vector<std::pair<std::string, std::string>>>
+	signed_events(std::int64_t now_ms);
 
 private:
 	[[nodiscard]] Result<> open();

@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/text.h"
+#include "fabric/signed_event.h"
 
 namespace neuwerk::daemon {
 
@@ -37,6 +38,7 @@ void EventLog::start()
 	if (saved) {
 		for (Restriction &restriction : *saved)
 			restore(std::move(restriction));
+		load_signed_events();
 		const std::lock_guard lock(mutex_);
 		unsaved_ = {};
 		std::ranges::for_each(appliers_, &RestrictionApplier::on_loaded);
@@ -85,11 +87,13 @@ bool EventLog::merge_locked(Restriction update)
 {
 	if (restrictions_.is_full(update.topic) && safe_now_ms_locked() + retention_ms < now_ms()) {
 		safe_start_ms_ = now_ms() - uptime_ms(); // The table is full, so trust the clock.
-		restrictions_.forget_old(safe_now_ms_locked());
+		forget_old_locked();
 	}
 	const Restriction *merged = restrictions_.merge(std::move(update), safe_now_ms_locked());
 	if (!merged)
 		return false;
+	if (fabric::is_guarded(merged->topic))
+		newest_start_ms_ = std::max(newest_start_ms_, merged->since_ms);
 	if (merged->stamp != 0) // The store provides its own restrictions again at the next start.
 		unsaved_.restrictions[{merged->topic, merged->subject}] = *merged;
 	if (RestrictionApplier *applier = applier_by_topic_.at(merged->topic))
@@ -99,13 +103,69 @@ bool EventLog::merge_locked(Restriction update)
 
 bool EventLog::append(const std::string &fabric, const fabric::Event &event)
 {
-	Restriction update = read_event(event);
 	const std::lock_guard lock(mutex_);
 	if (!fabric.empty() && unsaved_.events.size() < unsaved_limit_count)
 		unsaved_.events.emplace_back(fabric, event);
+	return merge_event_locked(fabric, event);
+}
+
+void EventLog::append_saved(const std::string &fabric, const fabric::Event &event)
+{
+	const std::lock_guard lock(mutex_);
+	merge_event_locked(fabric, event);
+}
+
+bool EventLog::merge_event_locked(const std::string &fabric, const fabric::Event &event)
+{
 	appended_count_++;
 	changed_.notify_all();
-	return merge_locked(std::move(update));
+	Restriction update = read_event(event);
+	const bool is_changed = merge_locked(update);
+	const RestrictionKind *kind = restrictions_.normalise(update, safe_now_ms_locked());
+	if (kind && !fabric.empty() && restrictions_.find(update.topic, update.subject))
+		for (const std::string &key : signed_[fabric].add(*kind, update, event.record))
+			unsaved_.signed_events[{fabric, key}] = {event.record, update.kept_until_ms()};
+	return is_changed;
+}
+
+void EventLog::load_signed_events()
+{
+	const auto saved = database_.signed_events(now_ms());
+	if (!saved)
+		return log::warning(saved.error().what);
+	for (const auto &[name, record] : *saved)
+		if (const auto event = fabric::decode_event(record))
+			append_saved(name, *event);
+}
+
+void EventLog::forget_old_locked()
+{
+	const std::int64_t passed_ms = safe_now_ms_locked();
+	restrictions_.forget_old(passed_ms);
+	for (auto &[name, table] : signed_)
+		table.forget_old(passed_ms);
+}
+
+SignedRestrictions::Novelty EventLog::novelty_of(const std::string &fabric, const fabric::Event &event)
+{
+	Restriction update = read_event(event);
+	const std::lock_guard lock(mutex_);
+	const RestrictionKind *kind = restrictions_.normalise(update, safe_now_ms_locked());
+	return kind ? signed_[fabric].novelty_of(*kind, update, event.record)
+		    : SignedRestrictions::Novelty::obsolete;
+}
+
+std::vector<std::string> EventLog::signed_events_of(const std::string &fabric, Restriction restriction)
+{
+	const std::lock_guard lock(mutex_);
+	const RestrictionKind *kind = restrictions_.normalise(restriction, 0); // also if it has expired
+	return kind ? signed_[fabric].records_of(*kind, restriction) : std::vector<std::string>();
+}
+
+std::int64_t EventLog::newest_start_ms() const
+{
+	const std::lock_guard lock(mutex_);
+	return newest_start_ms_;
 }
 
 std::vector<std::string> EventLog::flush()
@@ -187,6 +247,7 @@ void EventLog::save()
 		return;
 	lock.lock();
 	unsaved_.restrictions.merge(batch.restrictions); // keeps the newer entries
+	unsaved_.signed_events.merge(batch.signed_events);
 	batch.events.resize(std::min(batch.events.size(), unsaved_limit_count - unsaved_.events.size()));
 	std::ranges::move(batch.events, std::back_inserter(unsaved_.events));
 }
@@ -198,7 +259,7 @@ void EventLog::replicate()
 	if (is_sweep) {
 		sweep_due_ = now + sweep_period;
 		const std::lock_guard lock(mutex_);
-		restrictions_.forget_old(safe_now_ms_locked());
+		forget_old_locked();
 	}
 	for (RestrictionApplier *applier : appliers_)
 		applier->replicate(is_sweep);

@@ -6,10 +6,12 @@
 #pragma once
 
 #include "fabric/node/event_database.h"
+#include "fabric/node/signed_restrictions.h"
 
 #include <condition_variable>
 #include <mutex>
 #include <thread>
+#include <utility>
 
 namespace neuwerk::daemon {
 
@@ -46,6 +48,7 @@ public:
 
 	// Returns true if a restriction changed. It never waits for the disk. A local event has no `fabric`.
 	bool append(const std::string &fabric, const fabric::Event &event);
+	void append_saved(const std::string &fabric, const fabric::Event &event); // events.db has it already.
 	// These add a restriction without an event. restore() is for one that was saved before this start.
 	void merge(Restriction update);
 	void restore(Restriction saved);
@@ -53,6 +56,19 @@ public:
 	[[nodiscard]] std::vector<std::string> flush();
 	[[nodiscard]] std::vector<std::string> faults() const;
 	[[nodiscard]] std::vector<std::string> records(const std::string &fabric); // for Fabric::restore()
+
+	// These query the signed events that determine the restrictions of a fabric.
+	[[nodiscard]] SignedRestrictions::Novelty novelty_of(const std::string &fabric,
+							     const fabric::Event &event);
+	[[nodiscard]] std::vector<std::string> signed_events_of(const std::string &fabric,
+								Restriction restriction);
+	template <typename Query>
+	auto read_signed(const std::string &fabric, const Query &query)
+	{
+		const std::lock_guard lock(mutex_);
+		return query(std::as_const(signed_[fabric]));
+	}
+	[[nodiscard]] std::int64_t newest_start_ms() const; // of a guarded restriction
 
 	template <typename Query>
 	auto read(const Query &query) const
@@ -69,6 +85,9 @@ public:
 
 private:
 	bool merge_locked(Restriction update);
+	bool merge_event_locked(const std::string &fabric, const fabric::Event &event);
+	void forget_old_locked();
+	void load_signed_events();
 	[[nodiscard]] std::int64_t safe_now_ms_locked() const;
 	[[nodiscard]] std::int64_t uptime_ms() const;
 	void run(const std::stop_token &stop);
@@ -89,6 +108,8 @@ private:
 	mutable std::mutex mutex_;
 	std::condition_variable_any changed_;
 	Restrictions restrictions_;
+	std::map<std::string, SignedRestrictions> signed_; // by fabric
+	std::int64_t newest_start_ms_ = 0;
 	std::optional<std::int64_t> safe_start_ms_;
 	EventDatabase::Batch unsaved_;
 	std::uint64_t appended_count_ = 0, flushed_count_ = 0;

@@ -6,6 +6,8 @@
 #include "base/spelling.h"
 #include "base/text.h"
 #include "base/timestamps.h"
+#include "base/unix_time.h"
+#include "fabric/signed_event.h"
 
 namespace neuwerk::daemon {
 
@@ -46,7 +48,10 @@ void warn_of_ignoring_members(const Link &link, std::vector<std::string> &warnin
 	if (count != 0)
 		warnings.push_back(
 			text("fabric ", link.config().name, ": ", count, " of its members ignore it: add ",
-			     crypto::to_base64(link.trust().own().public_key), " to their event_acl"));
+			     crypto::to_base64(link.trust().own().public_key), " to their event_acl",
+			     link.trust().trusts_key()
+				     ? ", or run `neuwerkctl cluster merge` on those that are separate"
+				     : ""));
 }
 
 } // namespace
@@ -108,28 +113,48 @@ Result<EmittedEvent> FabricEvents::broadcast(EmittedEvent event, const std::stri
 	const Restriction &what = event.restriction;
 	if (const auto allowed = check_rate(what.topic); !allowed)
 		return tl::unexpected(allowed.error());
-	fabric::Event wire{what.topic, what.subject, to_payload(what)};
-	for (const auto &link : links_.all()) {
-		if (!only_fabric.empty() && link->config().name != only_fabric)
-			continue;
-		const auto emitted = link->call([&](fabric::Fabric &own) { return own.emit(wire); });
-		if (!emitted && what.topic.starts_with("custom."))
-			return tl::unexpected(emitted.error());
-		if (emitted)
-			event.fabrics.push_back(link->config().name);
-		else
-			event.warnings.push_back("no other member hears of it: " + emitted.error().what);
-	}
-	if (!event.fabrics.empty())
-		return event;
-	wire.emitted_ms = what.since_ms;
+	const std::int64_t now_ms = log_.now_ms();
+	fabric::Event wire{what.topic, what.subject, to_payload(what), "", now_ms};
 	wire.stamp = log_.read([&](const Restrictions &all) {
 		const Restriction *before = all.find(what.topic, what.subject);
-		return std::max(static_cast<std::uint64_t>(what.since_ms) << 16,
-				before ? before->stamp + 1 : 0);
+		return std::max(static_cast<std::uint64_t>(now_ms) << 16, before ? before->stamp + 1 : 0);
 	});
-	receive("", wire);
+	if (links_.all().empty())
+		receive("", wire);
+	const bool is_clock_wrong = std::abs(unix_ms() - now_ms) > fabric::clock_lead_limit_ms;
+	for (const auto &link : links_.all()) {
+		const std::string &name = link->config().name;
+		if (!only_fabric.empty() && name != only_fabric)
+			continue;
+		const auto emitted = link->call([&](fabric::Fabric &own) {
+			return is_clock_wrong ? fail(ErrorKind::unavailable,
+						     text("fabric ", name, ": ", wrong_clock_warning))
+					      : own.emit(wire);
+		});
+		if (!emitted && what.topic.starts_with("custom."))
+			return tl::unexpected(emitted.error());
+		event.fabrics.push_back(name);
+		if (emitted)
+			continue;
+		// The event log of the fabric is unavailable, so only RestrictionSync spreads this event.
+		const crypto::SigningKey &signer = link->trust().own();
+		receive(name, fabric::sign_event(name, wire, {signer.public_key, signer.private_pkcs8},
+						 std::hash<std::string>()(crypto::random_uuid())));
+		event.warnings.push_back("members of an older release miss it: " + emitted.error().what);
+	}
 	return event;
+}
+
+void FabricEvents::await_delivery(EmittedEvent &event) const
+{
+	for (const std::string &name : event.fabrics) {
+		if (deliver_(*links_.find(name).value(), event.restriction))
+			event.has_reached_peer = true;
+		else
+			event.warnings.push_back(text("fabric ", name,
+						      ": it reached no peer, so it applies only to this node "
+						      "until another member is reachable"));
+	}
 }
 
 Result<EmittedEvent> FabricEvents::emit(EventRequest request)
@@ -142,6 +167,7 @@ Result<EmittedEvent> FabricEvents::emit(EventRequest request)
 	});
 	if (!event)
 		return event;
+	await_delivery(*event);
 	std::ranges::move(log_.flush(), std::back_inserter(event->warnings));
 	if (fabric::is_guarded(request.topic))
 		for (const std::string &name : event->fabrics)
@@ -153,6 +179,9 @@ Result<EmittedEvent> FabricEvents::emit(EventRequest request)
 
 void FabricEvents::receive(const std::string &fabric, const fabric::Event &event)
 {
+	const std::lock_guard receiving(receive_mutex_);
+	if (log_.novelty_of(fabric, event) == SignedRestrictions::Novelty::held)
+		return;
 	Restriction content = read_event(event);
 	content = log_.read([&](const Restrictions &all) { return all.bounded(std::move(content)); });
 	if (log_.append(fabric, event) && fabric::is_guarded(event.topic))

@@ -20,6 +20,7 @@ struct EmittedEvent {
 	std::vector<std::string> warnings = {};
 	bool is_committed = false; // The cluster's store replicates it instead of a fabric.
 	std::vector<std::string> other_addresses = {}; // of a blocked neighbour; they are not blocked
+	bool has_reached_peer = false;
 };
 
 // All hooks are optional. FabricEvents::emit() calls them in this order.
@@ -34,17 +35,25 @@ struct EventTopic {
 	std::function<void(EmittedEvent &)> on_local = {};
 };
 
-// Safe from every thread, except add_topics().
+// Safe from every thread, except add_topics() and set_delivery().
 class FabricEvents {
 public:
 	FabricEvents(const Links &links, EventLog &log) : links_(links), log_(log) {}
 
 	void add_topics(const std::vector<EventTopic> &topics); // before the links start
+	// `deliver` sends a restriction to some members, and returns true when one has answered.
+	using Deliver = std::function<bool(const Link &, const Restriction &)>;
+	void set_delivery(Deliver deliver) // before the links start
+	{
+		deliver_ = std::move(deliver);
+	}
 
 	// Emits a user's event. It is enforced and saved on this node when the call returns.
 	[[nodiscard]] Result<EmittedEvent> emit(EventRequest request);
 	// Emits an event without validation, and does not wait for the log. An empty `only_fabric` means all.
 	[[nodiscard]] Result<EmittedEvent> broadcast(EmittedEvent event, const std::string &only_fabric = {});
+	// Waits until a member of each fabric has the broadcast event, or adds a warning.
+	void await_delivery(EmittedEvent &event) const;
 	void receive(const std::string &fabric, const fabric::Event &event);
 
 	[[nodiscard]] EventFeed &feed()
@@ -62,6 +71,9 @@ private:
 	EventLog &log_;
 	std::vector<EventTopic> topics_;
 	EventFeed feed_;
+	Deliver deliver_;
+	std::mutex
+		receive_mutex_; // An event can arrive by broadcast and by RestrictionSync at the same time.
 
 	mutable std::mutex mutex_;
 	std::map<std::string, std::uint64_t> counts_;

@@ -10,6 +10,7 @@
 #include "fabric/node/fabric_status.h"
 #include "fabric/node/key_rotation.h"
 #include "fabric/node/request_router.h"
+#include "fabric/node/restriction_sync.h"
 
 namespace neuwerk::daemon {
 
@@ -35,6 +36,15 @@ public:
 	// Fails with unavailable before the phase `connect`.
 	[[nodiscard]] Result<> check_connected() const;
 	[[nodiscard]] FabricStatus status() const;
+
+	// A node whose fabric state comes from an older release is separate: it does not trust the shared
+	// key.
+	// Both are valid after the phase `restore`. The change is durable, and takes effect at once.
+	[[nodiscard]] bool is_separate() const
+	{
+		return is_separate_;
+	}
+	[[nodiscard]] Result<> set_separate(bool is_separate);
 
 	// Returns the routing hooks for an API listener.
 	[[nodiscard]] api::StateRouting routing();
@@ -66,10 +76,16 @@ public:
 
 private:
 	void connect();
+	void read_separation();
+	void correct_token_clock();
+	[[nodiscard]] Link::View view_of(const Link &link) const;
 
 	Context &context_;
 	ClusterNode &cluster_;
 	const std::string directory_;
+	std::atomic<bool> is_separate_ = false, is_separation_saved_ = false;
+	std::mutex separation_mutex_;
+	FabricClock clock_;
 	Links links_;
 	DirectMessages messages_;
 	EventLog event_log_;
@@ -77,6 +93,7 @@ private:
 	Caches caches_;
 	KeyRotation key_rotation_;
 	RequestRouter router_;
+	RestrictionSync sync_;
 };
 
 } // namespace neuwerk::daemon

@@ -30,6 +30,7 @@ constexpr std::string_view event_request_schema = R"({"type": "object", "propert
 constexpr std::string_view emitted_schema = R"({"type": "object", "properties": {"topic": {"type": "string"},
 "subject": {"type": "string"}, "until": {"type": ["string", "null"]}, "fabrics": {"type": "array", "items": {"type": "string"}},
 "scope": {"type": "string", "enum": ["node", "cluster", "fabric"], "description": "where the event applies"},
+"reached_peer": {"type": "boolean", "description": "another member of a fabric has answered"},
 "other_addresses": {"type": "array", "items": {"type": "string"}, "description": "unblocked addresses of a blocked neighbour"},
 "warnings": {"type": "array", "items": {"type": "string"}}}})";
 constexpr std::string_view key_schema = R"({"type": "object", "properties": {"key": {"type": "string",
@@ -48,6 +49,7 @@ std::string emitted_json(const EmittedEvent &event)
 		{"until", until_ms == never_ms ? json::value() : json::value(format_time(until_ms))},
 		{"scope", event.fabrics.empty() ? scope_without_fabric : "fabric"},
 		{"fabrics", json::value_from(event.fabrics)},
+		{"reached_peer", event.has_reached_peer},
 		{"other_addresses", json::value_from(event.other_addresses)},
 		{"warnings", json::value_from(event.warnings)}});
 }

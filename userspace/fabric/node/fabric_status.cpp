@@ -4,6 +4,7 @@
 #include "base/printable.h"
 #include "component/metrics_page.h"
 #include "fabric/keys.h"
+#include "fabric/node/fabric_clock.h"
 
 #include <boost/json.hpp>
 
@@ -27,8 +28,41 @@ std::vector<std::pair<const char *, std::uint64_t>> refusals_of(const fabric::Co
 		{"ahead_of_clock", counters.ahead_of_clock}};
 }
 
-json::object member_json(const Link &link, const fabric::Member &member, bool is_self)
+json::array transport_names(bool has_udp, bool has_tcp, bool has_websocket)
 {
+	json::array names;
+	for (const auto &[name, is_used] :
+	     {std::pair{"udp", has_udp}, {"tcp", has_tcp}, {"wss", has_websocket}})
+		if (is_used)
+			names.emplace_back(name);
+	return names;
+}
+
+json::object listener_json(const char *name, const Endpoint &endpoint)
+{
+	return {{"name", name}, {"endpoint", format_endpoint(endpoint)}};
+}
+
+json::array listeners_json(const Endpoint &endpoint, const fabric::Transports &transports)
+{
+	json::array listeners;
+	if (transports.takes_tcp)
+		listeners.push_back(listener_json("membership", endpoint));
+	if (transports.takes_tcp && transports.data_port != 0)
+		listeners.push_back(listener_json("data", {endpoint.address, transports.data_port}));
+	if (transports.websocket)
+		listeners.push_back(listener_json("websocket", transports.websocket->endpoint));
+	return listeners;
+}
+
+json::object member_json(const Link &link, const Link::View &view, const FabricClock &clock,
+			 const fabric::Member &member)
+{
+	const bool is_self = member.node == view.status.node;
+	const fabric::Transports &transports = view.transports.at(member.node);
+	const bool both_use_udp =
+		transports.takes_datagrams && view.transports.at(view.status.node).takes_datagrams;
+	const auto lead_ms = is_self ? 0 : clock.lead_ms_of(member.node);
 	const auto about = about_of(member);
 	const json::value silence =
 		member.silence ? json::value(*member.silence / std::chrono::milliseconds(1)) : json::value();
@@ -40,6 +74,13 @@ json::object member_json(const Link &link, const fabric::Member &member, bool is
 		{"zone", printable(member.zone)},
 		{"version", printable(member.release)},
 		{"endpoint", format_endpoint(member.endpoint)},
+		{"transports", transport_names(transports.takes_datagrams, transports.takes_tcp,
+					       transports.websocket.has_value())},
+		{"listeners", listeners_json(member.endpoint, transports)},
+		{"answers_udp", both_use_udp && member.answers_datagrams
+					? json::value(*member.answers_datagrams)
+					: json::value()},
+		{"clock_offset_ms", lead_ms ? json::value(*lead_ms) : json::value()},
 		{"heard_ms_ago", silence},
 		{"signer", crypto::to_base64(about.signer())},
 		{"trusted", !member.public_key.empty() && link.trust().trusts(member)}};
@@ -61,18 +102,6 @@ json::array keys_json(const std::vector<fabric::Member> &members)
 	return keys;
 }
 
-json::array transports_of(const FabricConfig &config)
-{
-	json::array transports;
-	if (config.bind && !config.is_tcp_only)
-		transports.emplace_back("udp");
-	if (config.bind)
-		transports.emplace_back("tcp");
-	if (config.websocket)
-		transports.emplace_back("wss");
-	return transports;
-}
-
 } // namespace
 
 json::array fabrics_json(const FabricStatus &status)
@@ -82,7 +111,11 @@ json::array fabrics_json(const FabricStatus &status)
 		const FabricConfig &config = link.config();
 		json::array members;
 		for (const fabric::Member &member : view.members)
-			members.push_back(member_json(link, member, members.empty()));
+			members.push_back(member_json(link, view, *status.clock, member));
+		json::array seeds;
+		for (const fabric::Gate &seed : view.seeds)
+			seeds.push_back(
+				listener_json(seed.host.empty() ? "membership" : "websocket", seed.endpoint));
 		json::object refused;
 		for (const auto &[reason, count] : refusals_of(view.status.counters))
 			refused[reason] = count;
@@ -90,7 +123,11 @@ json::array fabrics_json(const FabricStatus &status)
 				   {"state", !view.fault.empty()        ? "out"
 					     : view.status.is_caught_up ? "joined"
 									: "catching up"},
-				   {"transports", transports_of(config)},
+				   {"transports",
+				    transport_names(config.bind && !config.is_tcp_only,
+						    config.bind.has_value(), config.websocket.has_value())},
+				   {"key_is_trusted", link.trust().trusts_key()},
+				   {"seeds", std::move(seeds)},
 				   {"compression", config.compresses},
 				   {"members_up", std::ranges::count_if(view.members, is_up)},
 				   {"keys", keys_json(view.members)},

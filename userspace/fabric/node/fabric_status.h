@@ -7,6 +7,7 @@
 
 namespace neuwerk::daemon {
 
+class FabricClock;
 class MetricsPage;
 
 struct FabricStatus {
@@ -17,6 +18,7 @@ struct FabricStatus {
 	std::string signer; // the public key that signs this node's guarded events
 	std::vector<Fabric> fabrics;
 	std::vector<std::string> warnings;
+	const FabricClock *clock = nullptr;
 };
 
 [[nodiscard]] boost::json::array fabrics_json(const FabricStatus &status);

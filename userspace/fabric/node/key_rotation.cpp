@@ -22,6 +22,9 @@ Result<v1::gossip::RingChange> ring_change_of(const Link &link, const std::vecto
 {
 	v1::gossip::RingChange change;
 	change.set_verb(verb);
+	if (verb == "add" && fabric::is_example_key(fabric::parse_shared_key(key).value_or("")))
+		return fail(ErrorKind::invalid_argument,
+			    "key: it is the public example from knot's manual: use `neuwerkctl genkey`");
 	if (verb == "add")
 		return fabric::parse_shared_key(key).map([&](const std::string &parsed) {
 			change.set_shared_key(parsed);
@@ -96,6 +99,14 @@ Result<KeyRotation::Step> KeyRotation::change_ring(const std::string &fabric, co
 	    down_count != 0 && verb == "remove")
 		warnings.emplace_back(
 			text(down_count, " members are down: they need the new key in their configuration"));
+	// Removing the previous key excludes the members that were not given the new one.
+	const auto lacks_new_key = [&](const fabric::Member &member) {
+		return !member.key_ids.empty() && member.key_ids.front() == change->key_id();
+	};
+	if (verb == "remove" && (*link)->previous_key_id() == change->key_id())
+		if (const auto count = std::erase_if(members, lacks_new_key))
+			warnings.push_back(
+				text(count, " members are excluded until they restart with the new key"));
 	std::vector<fabric::NodeId> others;
 	for (const fabric::Member &member : members) {
 		if (const auto checked = check_member(**link, member, *change); !checked)

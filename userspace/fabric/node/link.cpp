@@ -18,32 +18,31 @@ using fabric::Fabric;
 constexpr Duration look_period = 1s, failed_poll_pause = 5s, old_keys_period = 5s, notice_lifetime = 5min;
 constexpr unsigned silent_poll_count = 3; // failed ones, before a warning
 constexpr std::size_t notice_limit_count = 8;
+constexpr Duration unanswered_limit = 15s;
+constexpr const char *unanswered_hint =
+	"peers are up, but none has connected back to this node. If it is behind NAT, forward its UDP and "
+	"TCP ports, and set its public address in addresses.advertise or advertise_addr";
+
+// Returns the members that have become suspect. A member behind NAT often refutes each suspicion in time, so
+// no notice reports it.
+std::vector<fabric::NodeId> update_alive(std::set<fabric::NodeId> &alive,
+					 const std::vector<fabric::Member> &members)
+{
+	std::vector<fabric::NodeId> lost;
+	const auto before = std::exchange(alive, {});
+	for (const fabric::Member &member : members)
+		if (member.state == fabric::MemberState::alive)
+			alive.insert(member.node);
+		else if (is_up(member) && before.contains(member.node))
+			lost.push_back(member.node);
+	return lost;
+}
 
 Result<fabric::NodeKey> start_node_key(Files &files, const std::string &path)
 {
 	static std::mutex turn; // links share the file
 	const std::lock_guard lock(turn);
 	return fabric::start_node_key(files, path);
-}
-
-// Applies the change to the member and, if that succeeds, to our copy of its ring.
-Result<> apply_to(Fabric &member, const std::string &name, const v1::gossip::RingChange &change,
-		  std::vector<std::string> &ring)
-{
-	const fabric::KeyId id =
-		change.verb() == "add" ? fabric::id_of_key(change.shared_key(), name) : change.key_id();
-	const auto key = std::ranges::find(
-		ring, id, [&](const std::string &each) { return fabric::id_of_key(each, name); });
-	if (change.verb() == "add")
-		return member.add_key(change.shared_key()).map([&](fabric::KeyId) {
-			if (key == ring.end())
-				ring.push_back(change.shared_key());
-		});
-	if (change.verb() == "use")
-		return member.use_key(id).map([&] { std::rotate(ring.begin(), key, key + 1); });
-	if (change.verb() != "remove")
-		return fail(ErrorKind::invalid_argument, "this release knows no such change of keys");
-	return key == ring.end() ? Result<>() : member.remove_key(id).map([&] { ring.erase(key); });
 }
 
 void add_member_warnings(const Trust &trust, Link::View &view)
@@ -59,9 +58,10 @@ void add_member_warnings(const Trust &trust, Link::View &view)
 			releases.insert(member.release);
 		}
 	if (ignoring_count != 0)
-		warnings.push_back(text(ignoring_count,
-					" members ignore blocks and revocations of this node: "
-					"its signer is not in their event_acl"));
+		warnings.push_back(
+			text(ignoring_count,
+			     " members ignore blocks and revocations of this node: "
+			     "they do not share trust in the key, and its signer is not in their event_acl"));
 	if (releases.size() > 1)
 		warnings.push_back(text("its members run ", releases.size(), " different versions"));
 }
@@ -90,11 +90,6 @@ void Link::stop()
 	thread_ = {};
 }
 
-std::string Link::ring_path() const
-{
-	return text(options_.directory, '/', config().name, ".ring.key");
-}
-
 void Link::set(std::string &field, const std::string &now)
 {
 	const std::lock_guard lock(mutex_);
@@ -106,6 +101,8 @@ void Link::run(const std::stop_token &stop)
 {
 	Discovery discovery(config(), stop);
 	std::vector<fabric::Gate> seeds;
+	std::set<fabric::NodeId> alive;
+	Instant unanswered_since = std::chrono::steady_clock::now();
 	for (Instant poll_due{}, old_keys_due{}; !stop.stop_requested();) {
 		const Instant now = std::chrono::steady_clock::now();
 		if (now >= poll_due)
@@ -123,9 +120,19 @@ void Link::run(const std::stop_token &stop)
 		if (now >= old_keys_due) {
 			old_keys_due = now + old_keys_period;
 			look_for_old_keys();
+			retire_previous_key();
 		}
+		const auto lost = update_alive(alive, members());
+		if (has_restrictions_ || alive.size() <= 1)
+			unanswered_since = now;
 		std::unique_lock lock(mutex_);
+		for (const fabric::NodeId node : lost)
+			flaps_.note_down(node, now);
+		std::erase_if(notices_, [](const auto &each) { return each.second == unanswered_hint; });
+		if (now - unanswered_since > unanswered_limit)
+			notices_.emplace_front(now, unanswered_hint);
 		has_tried_ = true;
+		seeds_ = seeds;
 		has_seeds_ = place_ && std::ranges::any_of(seeds, [&](const auto &seed) {
 				     return seed.endpoint != place_->endpoint;
 			     });
@@ -152,21 +159,19 @@ Result<> Link::join(const Discovery::Place &place)
 {
 	leave();
 	const std::lock_guard ring_lock(ring_mutex_);
-	auto keys = keys_ ? *keys_ : SharedKeys::load(options_.secrets, config(), ring_path());
-	const auto node_key = keys.and_then([&](const SharedKeys &) {
-					  return make_private_directory(options_.directory);
-				  }).and_then([&] {
-		return start_node_key(options_.secrets.files, config().node_key_path);
-	});
+	const auto keys = make_private_directory(options_.directory).and_then([&] { return load_keys(); });
+	const auto node_key = keys.and_then(
+		[&](const auto &) { return start_node_key(options_.secrets.files, config().node_key_path); });
 	if (!node_key)
 		return tl::unexpected(node_key.error());
 	fabric::Settings settings = options_.settings;
 	std::ranges::transform(maps_, std::back_inserter(settings.maps), &DeclaredMap::settings);
 	settings.fabric = config().name;
-	settings.shared_keys = keys->ring;
+	settings.shared_keys = *keys;
 	settings.node_key = *node_key;
 	settings.event_key = {trust_.own().public_key, trust_.own().private_pkcs8};
 	settings.endpoint = place.endpoint;
+	trust_.allow_key_trust(options_.allows_key_trust(config().name));
 	settings.about = trust_.about(node_key->public_key, options_.node_id);
 	settings.requires_same_release = config().requires_same_release;
 	settings.uses_datagrams = !config().is_tcp_only;
@@ -182,7 +187,6 @@ Result<> Link::join(const Discovery::Place &place)
 			member.restore(record);
 		is_restoring_ = false;
 	});
-	keys_ = std::move(*keys);
 	place_ = place;
 	log::info(text("fabric ", config().name, ": member ",
 		       fabric::name_of_node(fabric::node_of(node_key->public_key)), " at ",
@@ -219,30 +223,38 @@ std::vector<fabric::Member> Link::members() const
 bool Link::is_catching_up() const
 {
 	if (const auto status = call([](Fabric &member) { return Result<fabric::Status>(member.status()); }))
-		return !status->is_caught_up && !status->has_stopped;
+		return (!status->is_caught_up || (status->up_count != 0 && !has_restrictions_)) &&
+		       !status->has_stopped;
 	const std::lock_guard lock(mutex_);
 	return !has_tried_;
+}
+
+void Link::update_trust()
+{
+	const std::lock_guard ring_lock(ring_mutex_); // excludes join()
+	trust_.allow_key_trust(options_.allows_key_trust(config().name));
+	(void)call([this](Fabric &own) {
+		own.set_about(trust_.about(own.members().front().public_key, options_.node_id));
+		return Result<>();
+	});
 }
 
 Link::View Link::view() const
 {
 	View view;
-	const auto asked = call([&view](Fabric &member) {
-		view = {.status = member.status(), .members = member.members()};
-		return Result<>();
+	const auto asked = service().map([&view](const auto &running) {
+		running->call([&](Fabric &own) {
+			view = {.status = own.status(), .members = own.members()};
+			for (const fabric::Member &member : view.members)
+				view.transports[member.node] = running->transports_of(member.endpoint);
+		});
 	});
 	const auto warn = [&view](bool is_so, const std::string &warning) {
 		if (is_so)
 			view.warnings.push_back(warning);
 	};
-	warn(view.status.is_clock_off,
-	     "this node's clock differs from the others' by more than a minute: is NTP running?");
-	warn(has_literal_key(config()),
-	     "its key is in the configuration file in plain text: write <secrets.NAME> instead");
-	if (const std::unique_lock ring_lock(ring_mutex_, std::try_to_lock); ring_lock && keys_)
-		warn(keys_->ring.front() != keys_->configured.front(),
-		     "its key was rotated: put the new one into the configuration, for new nodes and lost "
-		     "disks");
+	warn(view.status.is_clock_off, wrong_clock_warning);
+	std::ranges::move(key_warnings(), std::back_inserter(view.warnings));
 	const std::lock_guard lock(mutex_);
 	view.fault =
 		view.status.has_stopped
@@ -256,6 +268,9 @@ Link::View Link::view() const
 							    "reachable, with the same name and key for it?");
 	for (const auto &[moment, notice] : notices_)
 		warn(std::chrono::steady_clock::now() - moment < notice_lifetime, notice);
+	view.seeds = seeds_;
+	const auto hints = flaps_.hints(view.members, std::chrono::steady_clock::now());
+	view.warnings.insert(view.warnings.begin(), hints.begin(), hints.end());
 	add_member_warnings(trust_, view);
 	return view;
 }
@@ -264,9 +279,12 @@ void Link::on_notice(const fabric::Notice &notice)
 {
 	using Kind = fabric::Notice::Kind;
 	const std::string who = text("member ", fabric::name_of_node(notice.node));
-	if (notice.kind == Kind::rejoined)
+	if (notice.kind == Kind::rejoined) {
+		const std::lock_guard lock(mutex_);
+		flaps_.note_down(notice.node, std::chrono::steady_clock::now());
 		return log::warning(text("fabric ", config().name,
 					 ": the others had declared this node down; it is back"));
+	}
 	if (notice.kind != Kind::refused && notice.kind != Kind::duplicate)
 		return log::info(text("fabric ", config().name, ": ", who,
 				      notice.kind == Kind::up     ? " is up"
@@ -282,11 +300,16 @@ void Link::on_notice(const fabric::Notice &notice)
 	notices_.resize(std::min(notices_.size(), notice_limit_count));
 }
 
+void Link::on_record(std::string_view about)
+{
+	trust_.note_member(about);
+}
+
 void Link::on_event(const fabric::Event &event)
 {
 	if (is_restoring_)
-		options_.on_saved_event(event);
-	else
+		options_.on_saved_event(config().name, event);
+	else if (!fabric::is_guarded(event.topic) || trust_.accepts(event.signer))
 		options_.on_event(config().name, event);
 }
 
@@ -304,30 +327,9 @@ void Link::on_entry(std::string_view map, const std::string &value)
 
 bool Link::may_emit(std::string_view, std::string_view public_key) const
 {
-	return trust_.accepts(public_key);
-}
-
-Result<> Link::change_ring(const v1::gossip::RingChange &change)
-{
-	const std::lock_guard ring_lock(ring_mutex_);
-	const auto apply = [&](Fabric &member) {
-		return apply_to(member, config().name, change, keys_.value().ring);
-	};
-	return call(apply).and_then([&] { return keys_.value().save(options_.secrets, ring_path()); });
-}
-
-void Link::look_for_old_keys()
-{
-	std::unique_lock ring_lock(ring_mutex_);
-	if (!keys_ || keys_->ring.front() == keys_->configured.front())
-		return;
-	const std::string primary = keys_->ring.front();
-	ring_lock.unlock();
-	const fabric::KeyId id = fabric::id_of_key(primary, config().name);
-	for (const fabric::Member &member : members())
-		if (member.state == fabric::MemberState::alive && !member.key_ids.empty() &&
-		    std::ranges::count(member.key_ids, id) == 0 && trust_.is_accepted_by(member))
-			options_.on_behind(*this, member.node, primary);
+	// The signer may be a member that has left. The log then carries its event, and RestrictionSync
+	// applies it.
+	return trust_.accepts_key_holders() || trust_.accepts(public_key);
 }
 
 } // namespace neuwerk::daemon

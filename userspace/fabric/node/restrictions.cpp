@@ -57,9 +57,9 @@ Restriction Restrictions::bounded(Restriction restriction) const
 	return restriction;
 }
 
-const Restriction *Restrictions::merge(Restriction update, std::int64_t now_ms)
+const RestrictionKind *Restrictions::normalise(Restriction &update, std::int64_t now_ms) const
 {
-	Table *table = table_of(tables_, update.topic);
+	const Table *table = table_of(tables_, update.topic);
 	if (!table)
 		return nullptr;
 	const RestrictionKind &kind = table->kind;
@@ -70,8 +70,15 @@ const Restriction *Restrictions::merge(Restriction update, std::int64_t now_ms)
 	}
 	if (kind.canonical_subject)
 		update.subject = kind.canonical_subject(update.subject);
-	if (update.subject.empty() || update.kept_until_ms() <= now_ms)
+	return update.subject.empty() || update.kept_until_ms() <= now_ms ? nullptr : &kind;
+}
+
+const Restriction *Restrictions::merge(Restriction update, std::int64_t now_ms)
+{
+	if (!normalise(update, now_ms))
 		return nullptr;
+	Table *table = table_of(tables_, update.topic);
+	const RestrictionKind &kind = table->kind;
 	const auto found = table->by_subject.find(update.subject);
 	if (found == table->by_subject.end())
 		return is_full(update.topic)

@@ -50,6 +50,9 @@ public:
 	// Applies the maximum lifetime of the restriction's kind.
 	[[nodiscard]] Restriction bounded(Restriction restriction) const;
 
+	// Gives an update its canonical topic, subject and end. Returns its kind, or null if it has no
+	// effect.
+	const RestrictionKind *normalise(Restriction &update, std::int64_t now_ms) const;
 	// Returns the merged restriction, or null if nothing changed or the table is full.
 	const Restriction *merge(Restriction update, std::int64_t now_ms);
 	void forget_old(std::int64_t now_ms);

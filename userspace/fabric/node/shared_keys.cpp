@@ -7,6 +7,8 @@
 #include "fabric/keys.h"
 #include "records/records.h"
 
+#include "neuwerk/v1/gossip.pb.h"
+
 #include <algorithm>
 #include <numeric>
 
@@ -91,6 +93,45 @@ Result<> SharedKeys::save(const SecretSources &sources, const std::string &path)
 {
 	return write_whole(sources.files, path,
 			   crypto::seal(sources.sealing, crypto::sha256(joined(configured)) + joined(ring)));
+}
+
+PreviousKey::PreviousKey(const FabricConfig &config, std::string_view saved,
+			 const std::vector<std::string> &ring, std::int64_t now_ms)
+{
+	std::vector<std::string> peers = config.service_names;
+	std::ranges::transform(config.peers, std::back_inserter(peers), format_fabric_address);
+	std::ranges::sort(peers);
+	peers_digest_ = crypto::sha256(joined(peers));
+	v1::gossip::LastKeys last;
+	if (!last.ParseFromString(std::string(saved)) || last.ring().empty() ||
+	    last.peers_digest() != peers_digest_)
+		return;
+	key_ = last.previous(); // It also outlasts the correction of a mistyped key.
+	until_ms_ = last.previous_until_ms();
+	if ((key_.empty() || is_expired(now_ms)) &&
+	    std::find_first_of(ring.begin(), ring.end(), last.ring().begin(), last.ring().end()) ==
+		    ring.end()) {
+		key_ = last.ring(0);
+		until_ms_ = now_ms + grace_ms;
+	}
+	if (is_expired(now_ms) || fabric::is_example_key(key_) || std::ranges::count(ring, key_) != 0 ||
+	    ring.size() >= fabric::shared_key_limit_count)
+		forget();
+}
+
+bool PreviousKey::is_expired(std::int64_t now_ms) const
+{
+	return now_ms >= until_ms_ || now_ms < until_ms_ - 2 * grace_ms; // The clock can be set back.
+}
+
+std::string PreviousKey::to_saved(const std::vector<std::string> &ring) const
+{
+	v1::gossip::LastKeys last;
+	last.mutable_ring()->Assign(ring.begin(), ring.end());
+	last.set_peers_digest(peers_digest_);
+	last.set_previous(key_);
+	last.set_previous_until_ms(until_ms_);
+	return last.SerializeAsString();
 }
 
 } // namespace neuwerk::daemon

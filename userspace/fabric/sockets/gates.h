@@ -21,11 +21,7 @@ public:
 		seeds_ = std::move(seeds);
 	}
 
-	struct Entry {
-		bool takes_datagrams = true, takes_tcp = true;
-		std::uint16_t data_port = 0;
-		std::optional<Gate> websocket;
-	};
+	using Entry = Transports;
 	// Of a member that has said nothing: as a seed is configured, else like this one.
 	[[nodiscard]] Entry of(const Fabric &fabric, const Endpoint &member) const;
 	// The best first.

@@ -114,6 +114,11 @@ public:
 		fabric_->set_seeds(std::move(endpoints));
 	}
 
+	[[nodiscard]] Transports transports_of(const Endpoint &member) const
+	{
+		return gates_->of(*fabric_, member);
+	}
+
 	void adopt(Fd stream)
 	{
 		streams_.adopt(std::move(stream));
@@ -248,6 +253,11 @@ void Service::post(std::function<void(Fabric &)> task)
 void Service::set_seeds(std::vector<Gate> seeds)
 {
 	post([loop = loop_.get(), seeds = std::move(seeds)](Fabric &) { loop->set_seeds(seeds); });
+}
+
+Transports Service::transports_of(const Endpoint &member) const
+{
+	return loop_->transports_of(member);
 }
 
 Result<Fd> Service::open_stream()

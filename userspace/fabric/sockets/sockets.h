@@ -18,6 +18,13 @@ struct Gate {
 	bool operator==(const Gate &) const = default;
 };
 
+// The ways in which a member can be reached.
+struct Transports {
+	bool takes_datagrams = true, takes_tcp = true;
+	std::uint16_t data_port = 0;
+	std::optional<Gate> websocket;
+};
+
 inline constexpr std::string_view websocket_path = "/cluster"; // with ?fabric=NAME
 
 struct Sockets {
@@ -46,6 +53,9 @@ public:
 		post([job](Fabric &fabric) { (*job)(fabric); });
 		return answer.get();
 	}
+
+	// Call it inside a task.
+	[[nodiscard]] Transports transports_of(const Endpoint &member) const;
 
 	// From any thread, and none waits.
 	void post(std::function<void(Fabric &)> task);

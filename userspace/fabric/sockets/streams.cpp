@@ -105,6 +105,16 @@ public:
 		return !queued_.empty() || !writing_.empty();
 	}
 
+	void limit_unacknowledged(const std::vector<Gate> &gates)
+	{
+		const bool has_websocket = !gates.empty() && !gates.back().host.empty();
+		const int limit_ms =
+			has_websocket ? unacknowledged_beside_websocket_ms : unacknowledged_limit_ms;
+		if (std::exchange(unacknowledged_limit_ms_, limit_ms) != limit_ms)
+			setsockopt(tls_.lowest_layer().native_handle(), IPPROTO_TCP, TCP_USER_TIMEOUT,
+				   &limit_ms, sizeof limit_ms);
+	}
+
 	static unsigned offer_key(SSL *ssl, const char *, char *name, unsigned name_room, unsigned char *key,
 				  unsigned room)
 	{
@@ -150,12 +160,9 @@ private:
 
 	void shake_hands()
 	{
-		const bool has_websocket = !further_gates.empty() && !further_gates.back().host.empty();
-		const int patience_ms =
-			has_websocket ? unacknowledged_beside_websocket_ms : unacknowledged_limit_ms;
+		limit_unacknowledged(further_gates);
 		const int fd = tls_.lowest_layer().native_handle(), yes = 1;
 		setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
-		setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &patience_ms, sizeof patience_ms);
 		if (lane) // no certificate is trusted: a server without the key fails here
 			SSL_set_verify(tls_.native_handle(), SSL_VERIFY_PEER, nullptr);
 		tls_.async_handshake(lane ? asio::ssl::stream_base::client : asio::ssl::stream_base::server,
@@ -207,6 +214,7 @@ private:
 	}
 
 	Streams &owner_;
+	int unacknowledged_limit_ms_ = 0;
 	asio::ssl::stream<Tcp::socket> tls_;
 	asio::steady_timer pause_;
 	std::uint32_t length_be_ = 0;
@@ -245,6 +253,9 @@ void Streams::serve()
 		const Duration idle_limit = stream->lane ? dialled_idle_limit : accepted_idle_limit;
 		if (now - stream->last_use > (stream->is_open ? idle_limit : handshake_limit))
 			stream->close();
+		else if (stream->is_open &&
+			 stream->lane) // The member's gates can arrive after it was dialled.
+			stream->limit_unacknowledged(parts_.find_gates(stream->route.endpoint, false));
 	}
 	std::erase_if(detours_, [&](const Detour &detour) { return detour.until < now; });
 	for (Acceptor &acceptor : acceptors_)
