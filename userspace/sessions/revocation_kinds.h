@@ -11,6 +11,8 @@ inline constexpr std::string_view user = "user.disabled";      // It revokes all
 inline constexpr std::string_view session = "session.revoked"; // The subject is the key in the session map.
 } // namespace topic
 
+inline constexpr std::int64_t token_skew_s = 120; // exceeds the leeway of a token's expiry
+
 inline constexpr RestrictionKind token_kind{.topic = topic::token};
 inline constexpr RestrictionKind user_kind{.topic = topic::user, .grows_with_start = true};
 inline constexpr RestrictionKind session_kind{.topic = topic::session, .is_short_lived = true};

@@ -34,16 +34,6 @@ std::int64_t monotonic_ms()
 	return duration_cast<milliseconds>(steady_clock::now().time_since_epoch()).count();
 }
 
-// `roles` is an array even when there is none.
-std::string auth_user(const identity::Subject &subject)
-{
-	return json::serialize(json::object{
-		{"sub", subject.sub},
-		{"sa_id", subject.service_account ? json::value(*subject.service_account) : json::value()},
-		{"exp", subject.expires_s ? json::value(*subject.expires_s) : json::value()},
-		{"roles", json::value_from(subject.roles)}});
-}
-
 // Trimmed first, then one "Bearer " taken off: "Bearer " alone is the token "Bearer".
 Result<std::string> presented_token(const api::Request &request)
 {
@@ -70,7 +60,7 @@ Response log_in(identity::Identity &identity, Authenticator &authenticator, iden
 		return error_response(token.error());
 	if (!limiter.allows(call.request.peer, *token))
 		return error_response(429, "too many login attempts");
-	auto subject = identity.check_token(*token);
+	auto subject = authenticator.check_token(identity, *token);
 	if (subject)
 		subject = authenticator.admit(*subject).map([&] { return *subject; });
 	if (!subject && subject.error().kind != ErrorKind::unauthenticated)
@@ -81,20 +71,34 @@ Response log_in(identity::Identity &identity, Authenticator &authenticator, iden
 	}
 	limiter.succeeded(call.request.peer, *token);
 	const std::string cookie = authenticator.begin_session(*token, *subject);
-	// A genuine token is base64url and dots: it needs no quoting.
-	return {.body = auth_user(*subject),
-		.headers = {{"set-cookie", text("neuwerk_auth=", cookie, "; ", cookie_attributes)}}};
+	return {.body = auth_user(*subject), .headers = {{"set-cookie", set_cookie_of(cookie)}}};
 }
 
-Response log_out(Authenticator &authenticator, const Call &call)
+Response log_out(identity::Identity &identity, Authenticator &authenticator, const Call &call)
 {
-	if (const auto ended = authenticator.end_session(call.request); !ended)
+	if (const auto ended = authenticator.end_session(identity, call.request); !ended)
 		return error_response(ended.error());
 	return {.status = 204,
 		.headers = {{"set-cookie", text("neuwerk_auth=; Max-Age=0; ", cookie_attributes)}}};
 }
 
 } // namespace
+
+// `roles` is an array even when there is none.
+std::string auth_user(const identity::Subject &subject)
+{
+	return json::serialize(json::object{
+		{"sub", subject.sub},
+		{"sa_id", subject.service_account ? json::value(*subject.service_account) : json::value()},
+		{"exp", subject.expires_s ? json::value(*subject.expires_s) : json::value()},
+		{"roles", json::value_from(subject.roles)}});
+}
+
+std::string set_cookie_of(std::string_view session)
+{
+	// A genuine token is base64url and dots: it needs no quoting.
+	return text("neuwerk_auth=", session, "; ", cookie_attributes);
+}
 
 void add_session_routes(api::Routes &routes, identity::Identity &identity, Authenticator &authenticator)
 {
@@ -120,7 +124,9 @@ void add_session_routes(api::Routes &routes, identity::Identity &identity, Authe
 			 {.tag = "Auth",
 			  .summary = "Clear the cookie and end its session; the token itself stays valid",
 			  .success = 204},
-		 .handle = [&authenticator](const Call &call) { return log_out(authenticator, call); }});
+		 .handle = [&identity, &authenticator](const Call &call) {
+			 return log_out(identity, authenticator, call);
+		 }});
 	routes.push_back(
 		{.method = Method::get,
 		 .path = "/api/v1/auth/whoami",

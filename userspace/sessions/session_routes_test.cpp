@@ -1,8 +1,10 @@
 // Tests login, logout and whoami as browsers and scripts use them.
 #include "api/handler_fixture.h"
 
+#include "base/temporary_directory.h"
 #include "base/text.h"
 #include "sessions/authenticator.h"
+#include "sessions/revocation_kinds.h"
 
 using namespace neuwerk;
 using namespace neuwerk::api;
@@ -39,9 +41,11 @@ struct Session : HandlerFixture {
 	neuwerk::daemon::GossipConfig config;
 	neuwerk::daemon::Links links;
 	neuwerk::daemon::DirectMessages messages;
-	neuwerk::daemon::EventLog log{"", [this] { return now_ms; }}; // never started
+	TemporaryDirectory events_folder;
+	neuwerk::daemon::EventLog log{events_folder.path(), [this] { return now_ms; }};
 	neuwerk::daemon::FabricEvents events{links, log};
-	neuwerk::daemon::Authenticator authenticator{config, links, messages, log, events};
+	neuwerk::daemon::Authenticator authenticator{config, links,  messages,
+						     log,    events, [this] { return now_ms; }};
 };
 
 } // namespace
@@ -147,4 +151,27 @@ TEST_CASE("whoami shows the subject, with every member")
 	CHECK(object_of(session.call(Method::get, "/api/v1/auth/whoami")) ==
 	      json::object{
 		      {"sub", "sa"}, {"sa_id", "sa"}, {"exp", nullptr}, {"roles", json::array{"readonly"}}});
+}
+
+TEST_CASE_FIXTURE(Session, "a logout revokes a token only if it was minted for that login")
+{
+	log.add_kind(neuwerk::daemon::token_kind);
+	log.start();
+	for (const std::string role : {"session", "admin"}) {
+		const std::string token = mint({role});
+		REQUIRE(authenticator.end_session(*identity,
+						  {.headers = {{"cookie", "neuwerk_auth=" + token}}}));
+		CHECK(log_in(token).status == (role == "session" ? 401 : 200));
+	}
+}
+
+TEST_CASE_FIXTURE(Session, "a user who was disabled by a clock a year ahead can get a new token")
+{
+	log.add_kind(neuwerk::daemon::user_kind);
+	const std::string old_token = mint();
+	log.merge({"user.disabled", "alice", 0, now_ms + 365 * neuwerk::daemon::retention_ms});
+	CHECK(log_in(old_token).status == 401);
+	now_ms += 120'000;
+	CHECK(log_in(old_token).status == 401);
+	CHECK(log_in(mint()).status == 200);
 }

@@ -16,12 +16,22 @@ public:
 	[[nodiscard]] Result<> start(Phase phase) override;
 	void stop() override;
 	void add_routes(api::Routes &routes, api::Services &services) override; // also sets is_revoked
+	// Takes all routes. Those that can end a token then send that change to the other members before they
+	// answer.
+	void report_delivery(api::Routes &routes);
 
 	// Safe from every thread after the phase `connect`.
 	[[nodiscard]] Result<identity::Subject> authenticate(const identity::Credentials &credentials);
+	// Starts a session for a valid token, and returns the value of the header Set-Cookie.
+	[[nodiscard]] Result<std::string> log_in(const std::string &token);
+	// Call it in a constructor. `handler` runs on a thread of the API after every login.
+	void on_login(std::function<void()> handler)
+	{
+		authenticator_.on_login(std::move(handler));
+	}
 
 private:
-	[[nodiscard]] Result<> replace_token_by_id(EventRequest &request) const;
+	[[nodiscard]] Result<> replace_token_by_id(EventRequest &request);
 	void await_commit(EmittedEvent &event);
 	void announce_revoked(const std::vector<state::Change> &tokens);
 
