@@ -23,7 +23,9 @@ std::vector<Command> block_commands()
 			      .value = "DURATION",
 			      .help = "Duration of the block, at most 24h",
 			      .required = true},
-			     {.name = "--reason", .value = "TEXT", .help = "Reason, shown by `blocks`"},
+			     {.name = "--reason",
+			      .value = "TEXT",
+			      .help = "Reason, shown by `blocks` (default: that of the active block)"},
 			     fabric_option("Send to this fabric only (default all)")},
 		 .run =
 			 [](Session &session) {

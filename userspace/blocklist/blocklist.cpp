@@ -2,6 +2,7 @@
 #include "blocklist/blocklist.h"
 
 #include "address_sets/address_sets.h"
+#include "base/spelling.h"
 #include "base/text.h"
 #include "base/timestamps.h"
 #include "blocklist/exemptions.h"
@@ -45,6 +46,17 @@ std::vector<Address> other_addresses_of(const Network &network)
 	return other_addresses(network.address, table, kernel_has_gateway);
 }
 
+// The new author's name can be longer, so the reason is shortened by whole UTF-8 characters until the event
+// fits.
+void keep_reason(Restriction &block, const std::string &reason)
+{
+	block.reason = reason;
+	while (!block.reason.empty() &&
+	       (block.subject.size() + to_payload(block).size() > fabric::event_limit_bytes ||
+		(reason[block.reason.size()] & 0xc0) == 0x80))
+		block.reason.pop_back();
+}
+
 bool is_in_any(const std::vector<Restriction> &blocks, const Address &address)
 {
 	return std::ranges::any_of(blocks, [&](const Restriction &each) {
@@ -81,8 +93,9 @@ void Blocklist::add_metrics(MetricsPage &page) const
 
 std::vector<Restriction> Blocklist::active_blocks() const
 {
+	const std::int64_t now_ms = fabric_.event_log().now_ms();
 	return fabric_.event_log().read(
-		[&](const Restrictions &all) { return all.all_active(topic::block, context_.now_ms()); });
+		[&](const Restrictions &all) { return all.all_active(topic::block, now_ms); });
 }
 
 std::vector<Exemption> Blocklist::exemptions() const
@@ -139,6 +152,8 @@ Result<> Blocklist::check_block(const EventRequest &request, EmittedEvent &event
 		    covers(*network, exemption.network) && std::ranges::count(event.warnings, line) == 0)
 			event.warnings.push_back(line);
 	}
+	if (before != blocks.end() && is_blank(block.reason))
+		keep_reason(block, before->reason);
 	if (before != blocks.end() && before->until_ms > block.until_ms)
 		event.warnings.push_back(text("this shortens the block by ", before->by,
 					      ", which lasted until ", format_time(before->until_ms)));

@@ -1,6 +1,7 @@
 // Reads and explains the section `blocks` of config.yaml.
 #include "blocklist/blocklist.h"
 
+#include "base/text.h"
 #include "blocklist/exemptions.h"
 #include "daemon/config/section.h"
 
@@ -9,6 +10,7 @@ namespace neuwerk::daemon {
 namespace {
 
 constexpr std::size_t never_blocked_limit_count = 1024;
+constexpr std::uint8_t widest_exemption_bits = 4; // It allows 224.0.0.0/4, and warns of 2000::/3.
 
 void read_blocks(ConfigReader &top, Config &config)
 {
@@ -19,6 +21,13 @@ void read_blocks(ConfigReader &top, Config &config)
 				[&](const Network &network) { out.never_blocked.push_back(network); });
 		});
 	});
+	for (const Network &network : out.never_blocked)
+		if (network.length < widest_exemption_bits)
+			config.warnings.push_back(
+				text("blocks.never: ", format_network(network), " exempts ",
+				     network.length == 0 ? "all" : "a large part of all",
+				     network.address.is_ipv4() ? " IPv4" : " IPv6",
+				     " addresses, so `neuwerkctl block` has no effect on them"));
 }
 
 void explain_blocks(ConfigPage &page, const Config &config)
