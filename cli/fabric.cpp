@@ -50,6 +50,9 @@ void tell_warnings(const Session &session, const Json &answer)
 // Empty if the response of an older neuwerkd does not state where the event applies.
 std::string scope_of(const Json &event)
 {
+	if (!event["fabrics"].items().empty() && !event["reached_peer"].is_null() &&
+	    !event["reached_peer"].truth())
+		return " on this node";
 	if (!event["fabrics"].items().empty())
 		return " in fabric " + event["fabrics"].text();
 	if (event["scope"].text() == "cluster")

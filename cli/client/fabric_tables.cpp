@@ -24,19 +24,29 @@ std::string render_fabrics(const Json &plane, const Style &style)
 
 std::string render_fabric_members(const Json &fabrics)
 {
-	Table table({"FABRIC", "MEMBER", "NAME", "STATE", "ZONE", "VERSION", "ENDPOINT", "HEARD", "TRUSTED"});
+	Table table({"FABRIC", "MEMBER", "NAME", "STATE", "ZONE", "VERSION", "ENDPOINT", "TRANSPORT", "HEARD",
+		     "TRUSTED"});
+	bool has_websocket_only = false;
 	for (const Json &fabric : fabrics.items())
 		for (const Json &member : fabric["members"].items()) {
+			has_websocket_only |= member["transports"].text() == "wss";
 			const Json &heard_ms = member["heard_ms_ago"];
 			table.add({fabric["name"].text(), member["id"].text(), member["name"].text(),
 				   member["state"].text(), member["zone"].text(), member["version"].text(),
 				   member["endpoint"].text(),
+				   member["transports"].text() +
+					   (member["answers_udp"].is_null() || member["answers_udp"].truth()
+						    ? ""
+						    : " (no UDP reply)"),
 				   member["is_self"].truth() ? "this node"
 				   : heard_ms.is_null()      ? "never"
 							     : text(heard_ms.number() / 1000, " s ago"),
 				   member["trusted"].truth() ? "yes" : "no"});
 		}
-	return table.text();
+	return table.text() +
+	       (has_websocket_only
+			? "note: wss is slower than UDP and TCP: use it only where these cannot pass\n"
+			: "");
 }
 
 } // namespace neuwerk::cli

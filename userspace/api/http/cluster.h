@@ -47,6 +47,7 @@ struct ClusterNode {
 	// Of the policy, that its dataplane judges packets by; nullopt: not heard yet.
 	std::optional<std::uint64_t> enforced_revision = {};
 	std::string policy_fault = {}; // why that is not the newest; empty: it is, or only just not
+	std::string version = {};      // of its neuwerkd; empty: unknown
 };
 
 struct ClusterState {

@@ -106,6 +106,8 @@ json::object node_of(const ClusterNode &node, const ClusterState &state)
 			 {"policy_fault", text_or_null(node.policy_fault)},
 			 {"certificate_expires_at",
 			  node.expires_s ? json::value(format_time_s(*node.expires_s)) : json::value()}};
+	if (!node.version.empty())
+		out["version"] = node.version;
 	add_progress(out, progress_of(node, state));
 	return out;
 }

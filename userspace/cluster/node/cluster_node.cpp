@@ -6,6 +6,7 @@
 #include "cluster/node/catch_up.h"
 #include "cluster/node/cluster_routes.h"
 #include "cluster/node/legacy_import.h"
+#include "cluster/node/member_labels.h"
 #include "cluster/node/open_store.h"
 #include "cluster/node/rollback_monitor.h"
 #include "cluster/node/seed_monitor.h"
@@ -58,6 +59,9 @@ void ClusterNode::stop()
 void ClusterNode::add_routes(api::Routes &routes, api::Services &services)
 {
 	api::add_cluster_routes(routes, services);
+	const auto &gossip = context_.config.gossip;
+	routes.push_back(
+		api::member_labels_route(services, {gossip.node_name, gossip.zone, context_.version}));
 }
 
 Result<> ClusterNode::open_store()
@@ -184,7 +188,8 @@ void ClusterNode::compare_with_members()
 	const PolicyStatus status = policy_.controller().status();
 	membership_->report_policy({.enforced = status.enforced_revision,
 				    .known = status.revision,
-				    .fault = status.pending ? status.pending->last_error : status.unread});
+				    .fault = status.pending ? status.pending->last_error : status.unread,
+				    .version = context_.version});
 }
 
 bool ClusterNode::wait_for_retry(const Error &error)

@@ -115,6 +115,7 @@ api::ClusterNode node_of(const cluster::MemberView &view, const Own &own)
 	if (const auto policy = policy_of(view, own)) {
 		node.enforced_revision = policy->enforced;
 		node.policy_fault = policy->fault;
+		node.version = policy->version;
 	}
 	if (view.link)
 		node.last_error = view.link->last_error;

@@ -168,6 +168,7 @@ void InboundStream::add_policy()
 	v1::PolicyReport &told = *frame_.mutable_policy();
 	told.set_enforced(report.enforced);
 	told.set_known(report.known);
+	told.set_version(report.version);
 	told.set_fault(head_of(report.fault, PolicyReport::fault_limit_bytes));
 }
 

@@ -271,7 +271,8 @@ std::optional<Duration> Link::take_pong(const v1::RaftFrame &frame)
 		peer_epoch_ = milliseconds(frame.clock_ms()) - since_zero(now - *round_trip_ / 2);
 	if (frame.has_policy())
 		policy_ = {frame.policy().enforced(), frame.policy().known(),
-			   frame.policy().fault().substr(0, PolicyReport::fault_limit_bytes)};
+			   frame.policy().fault().substr(0, PolicyReport::fault_limit_bytes),
+			   frame.policy().version().substr(0, PolicyReport::fault_limit_bytes)};
 	return round_trip_;
 }
 

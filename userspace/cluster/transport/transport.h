@@ -46,6 +46,7 @@ struct PolicyReport {
 	std::uint64_t enforced = 0; // revision that its dataplane judges packets by; 0: none
 	std::uint64_t known = 0;    // revision of its records
 	std::string fault;          // why they differ; empty: they do not, or only just
+	std::string version = {};   // of the neuwerkd that enforces it; empty: an older release
 
 	static constexpr std::size_t fault_limit_bytes = 512; // what is told of it
 };
