@@ -3,6 +3,7 @@ import { Store } from "./store";
 
 export interface User {
 	sub: string;
+	sa_id: string | null;
 	roles: string[];
 }
 

@@ -7,6 +7,7 @@ import { Field, Select, type Values } from "../ui/form";
 import { Page, Time } from "../ui/layout";
 import { Empty, Loaded, toast } from "../ui/states";
 import { Table } from "../ui/table";
+import { UserName } from "../ui/user_name";
 
 interface Block {
 	network: string;
@@ -83,7 +84,7 @@ export function Blocks() {
 							columns={{
 								Network: (block) => <strong>{block.network}</strong>,
 								Reason: (block) => block.reason || null,
-								Author: (block) => block.by,
+								Author: (block) => <UserName subject={block.by} />,
 								Exempt: (block) => block.exempt.join(", ") || null,
 								Ends: (block) => <Time at={block.until} />,
 							}}

@@ -54,6 +54,9 @@ export function Login() {
 			<Logo />
 			<h1>Log in to Neuwerk</h1>
 			<div class="card">
+				{!isSecureContext && (
+					<Notice tone="bad">The console needs HTTPS. Over HTTP the browser discards the session cookie.</Notice>
+				)}
 				{error && <Notice tone="bad">The login failed: {error}</Notice>}
 				{claims && (
 					<>

@@ -7,6 +7,7 @@ import { toggleTheme } from "../lib/theme";
 import { draft } from "../pages/policy/draft";
 import { Icon, type IconName, Logo } from "../ui/icon";
 import { toast } from "../ui/states";
+import { UserName } from "../ui/user_name";
 
 export interface MenuItem {
 	path: string;
@@ -54,7 +55,7 @@ export function Sidebar({ items, current }: { items: MenuItem[]; current?: MenuI
 			</nav>
 			<div class="account">
 				<div class="truncate" title={user.value?.sub}>
-					<strong>{displayName()}</strong>
+					<strong>{user.value?.sa_id ? <UserName subject={user.value.sa_id} /> : displayName()}</strong>
 					<p class="muted small">{ROLE_NAMES[isAdmin() ? "admin" : "readonly"]}</p>
 				</div>
 				<button type="button" class="quiet" aria-label="Switch theme" title="Switch theme" onClick={toggleTheme}>

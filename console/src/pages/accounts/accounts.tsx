@@ -8,6 +8,7 @@ import { Field, Select } from "../../ui/form";
 import { Badge, Page, Time } from "../../ui/layout";
 import { Empty, Loaded } from "../../ui/states";
 import { Table } from "../../ui/table";
+import { UserName } from "../../ui/user_name";
 import { type Account, TokenPanel } from "./tokens";
 
 const AccountFields = ({ account }: { account?: Account }) => (
@@ -80,7 +81,7 @@ export function Accounts() {
 								Status: ({ status }) => <Badge tone={status === "active" ? "good" : undefined}>{status}</Badge>,
 								Created: (account) => (
 									<>
-										<Time at={account.created_at} /> by {account.created_by}
+										<Time at={account.created_at} /> by <UserName subject={account.created_by} />
 									</>
 								),
 							}}

@@ -6,6 +6,7 @@ import { ActionButton } from "../../ui/form";
 import { Badge, Card, Stat, Time } from "../../ui/layout";
 import { Notice } from "../../ui/states";
 import { Table } from "../../ui/table";
+import { UserName } from "../../ui/user_name";
 import { type Revision, useCurrentRevision } from "../policy/status";
 
 interface Member {
@@ -36,7 +37,7 @@ const Conflicts = ({ conflicts }: Pick<Records, "conflicts">) => (
 			columns={{
 				Revision: ({ revision }) => <a href={`/policy/history?revision=${revision}`}>Revision {revision}</a>,
 				Message: (row) => row.message || null,
-				Author: (row) => row.author,
+				Author: (row) => <UserName subject={row.author} />,
 				Written: (row) => <Time at={row.time} />,
 			}}
 		/>

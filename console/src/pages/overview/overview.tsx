@@ -8,6 +8,7 @@ import { type Envelope, PartialNotice } from "../../ui/coverage";
 import { Segments } from "../../ui/form";
 import { Card, Page, Stat, Time } from "../../ui/layout";
 import { Empty, Headline, Loaded } from "../../ui/states";
+import { UserName } from "../../ui/user_name";
 import { ClusterSummary } from "../cluster/cluster_info";
 import { useRevisions } from "../policy/status";
 import { TrafficChart } from "./chart";
@@ -59,7 +60,7 @@ const LastChange = () => (
 				<Headline tone="info" title={last.message || "Policy changed"}>
 					<p>
 						Last change: <a href={`/policy/history?revision=${last.revision}`}>revision {last.revision}</a> by{" "}
-						{last.author}, <Time at={last.time} />
+						<UserName subject={last.author} />, <Time at={last.time} />
 					</p>
 				</Headline>
 			) : (

@@ -9,6 +9,7 @@ import { useStore } from "../../lib/store";
 import { Dialog, FormButton } from "../../ui/dialog";
 import { Badge } from "../../ui/layout";
 import { Loaded, Notice } from "../../ui/states";
+import { UserName } from "../../ui/user_name";
 import { lint, ReviewAndApply } from "./apply";
 import { downloadDraft, draft, KEPT_CHARACTERS_MAX, loadEditorModule, loadSource } from "./draft";
 import { lineOfIds } from "./generated_yaml";
@@ -105,8 +106,9 @@ export function EditorTab() {
 			)}
 			{edited && last && last.revision > edited.revision && (
 				<Notice tone="warn">
-					{last.author} wrote <a href={`/policy/history?revision=${last.revision}`}>revision {last.revision}</a> after
-					you started this draft.
+					<UserName subject={last.author} /> wrote{" "}
+					<a href={`/policy/history?revision=${last.revision}`}>revision {last.revision}</a> after you started this
+					draft.
 				</Notice>
 			)}
 			{edited && last?.source === "file" && (

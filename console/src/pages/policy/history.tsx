@@ -8,6 +8,7 @@ import { Form } from "../../ui/form";
 import { Badge, Time } from "../../ui/layout";
 import { Empty, Loaded } from "../../ui/states";
 import { Table } from "../../ui/table";
+import { UserName } from "../../ui/user_name";
 import { loadSource } from "./draft";
 import { Effect, TextDiff } from "./review";
 import { rollBack, useRevisions } from "./status";
@@ -69,7 +70,7 @@ export function History() {
 								</>
 							),
 							Message: (row) => row.message || null,
-							Author: (row) => row.author,
+							Author: (row) => <UserName subject={row.author} />,
 							Source: (row) => row.source,
 							Written: (row) => <Time at={row.time} />,
 						}}
