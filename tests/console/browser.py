@@ -1,0 +1,155 @@
+"""Drives the console in headless Chromium, which runs in the network namespace of an appliance.
+
+With NW_SCREENSHOTS=DIRECTORY, `inspect` saves a screenshot of everything that it checks.
+"""
+import contextlib
+import os
+import shutil
+import sys
+from pathlib import Path
+
+from selenium import webdriver
+from selenium.common import exceptions
+from selenium.webdriver.chrome.service import Service
+from selenium.webdriver.common.by import By
+from selenium.webdriver.common.keys import Keys
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "e2e"))
+
+from appliance import ROOT, eventually
+
+IS_SOAK = bool(os.environ.get("NW_SOAK"))
+TIMEOUT_S = 180 if IS_SOAK else 60
+AXE = ROOT / "console" / "node_modules" / "axe-core" / "axe.min.js"
+FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--no-proxy-server",
+         "--disable-component-update", "--disable-sync", "--disable-dev-shm-usage", "--ignore-certificate-errors", "--disable-lcd-text"]
+LAYOUTS = [("light", 1440), ("dark", 1440), ("light", 380), ("dark", 380)]
+# Only the topmost dialog takes input.
+TOP = "([...document.querySelectorAll('dialog[open]')].at(-1) ?? document.body)"
+EDITOR = "document.querySelector('.editor')?.shadowRoot"
+# A separate mouse event could miss an element that live data has moved. The element must still be uncovered.
+CLICK = """const [element] = arguments;
+element.scrollIntoView({block: 'center'});
+const [box] = element.getClientRects();
+if (!box || !element.contains(document.elementFromPoint(box.x + box.width / 2, box.y + box.height / 2))) return false;
+element.focus();
+element.click();
+return true;"""
+# The page can change between finding an element and using it.
+TRANSIENT = (exceptions.StaleElementReferenceException, exceptions.ElementNotInteractableException,
+             exceptions.JavascriptException)
+
+
+class Browser(contextlib.ExitStack):
+    def __init__(self, appliance, address="127.0.0.1"):
+        super().__init__()
+        self.appliance, self.origin = appliance, f"https://{address}:8443"
+
+    def __enter__(self):
+        options = webdriver.ChromeOptions()
+        options.binary_location = shutil.which("chromium-headless-shell")
+        options.set_capability("goog:loggingPrefs", {"browser": "SEVERE"})
+        for flag in FLAGS + ["--no-sandbox"] * (os.geteuid() == 0):
+            options.add_argument(flag)
+        self.enter_context(self.appliance.gate.entered())
+        self.driver = self.enter_context(webdriver.Chrome(service=Service(shutil.which("chromedriver")), options=options))
+        self.driver.set_script_timeout(2 * TIMEOUT_S)
+        self.set_layout(*LAYOUTS[0])
+        return self
+
+    def evaluate(self, expression, *arguments):
+        return self.driver.execute_script(f"return {expression}", *arguments)
+
+    def set_layout(self, theme, width):
+        features = [{"name": "prefers-color-scheme", "value": theme}, {"name": "prefers-reduced-motion", "value": "reduce"}]
+        self.driver.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": features})
+        self.driver.execute_cdp_cmd("Emulation.setDeviceMetricsOverride",
+                                    {"width": width, "height": 940, "deviceScaleFactor": 1, "mobile": False})
+        self.evaluate("new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))")
+
+    def load(self, path):
+        self.driver.get(self.origin + path)
+
+    def go(self, path, *expected):
+        """Changes the page as the Back button does, without loading the console again."""
+        self.evaluate("history.pushState(null, '', arguments[0]), dispatchEvent(new Event('popstate'))", path)
+        self.see(*expected)
+
+    def log_in(self, name="operator", roles="admin"):
+        self.load("/login")
+        self.enter_token(name, roles)
+
+    def enter_token(self, name="operator", roles="admin"):
+        self.fill(token=self.appliance.ctl("auth", "token", "mint", "--sub", name, "--roles", roles)["token"])
+        self.click("Log in")
+        self.see("Overview")
+
+    def text(self):
+        return self.evaluate(f"document.body.innerText + ({EDITOR}?.textContent ?? '')")
+
+    def wait(self, attempt, what):
+        def tolerant():
+            with contextlib.suppress(*TRANSIENT):
+                return attempt()
+        try:
+            return eventually(tolerant, what, TIMEOUT_S)
+        except AssertionError as timeout:
+            raise AssertionError(f"{timeout}; errors: {self.errors()}; the page shows:\n{self.text()[-3000:]}") from None
+
+    def see(self, *texts):
+        self.wait(lambda: all(map(self.text().__contains__, texts)), f"the page shows {texts}")
+
+    def see_no(self, text):
+        self.wait(lambda: text not in self.text(), f"{text!r} disappears")
+
+    def find(self, selector, *texts):
+        return self.evaluate(f"""[...{TOP}.querySelectorAll(arguments[0])].find((each) => !each.disabled && each.ariaDisabled !== 'true' &&
+            arguments[1].every((text) => (each.ariaLabel ?? each.innerText).includes(text)))""", selector, texts)
+
+    def row(self, *texts):
+        return self.wait(lambda: self.find("tbody tr", *texts), f"a row with {texts}")
+
+    def click(self, text, selector="button, a"):
+        self.wait(lambda: (found := self.find(selector, text)) and self.driver.execute_script(CLICK, found), f"a click on {text!r}")
+
+    def open_row(self, *texts):
+        self.wait(lambda: not self.row(*texts).find_element(By.TAG_NAME, "button").send_keys(Keys.ENTER), "the row opens")
+
+    def fill(self, **values):
+        for name, value in values.items():
+            field = self.wait(lambda name=name: self.find(f"[name={name}]"), f"the field {name}")
+            self.evaluate("arguments[0].focus(), arguments[0].select()", field)
+            self.paste(value)
+
+    def paste(self, text):
+        self.driver.execute_cdp_cmd("Input.insertText", {"text": text})
+
+    def press(self, *keys):
+        webdriver.ActionChains(self.driver).send_keys(*keys).perform()
+
+    def buttons(self):
+        return set(self.evaluate("""[...document.querySelectorAll('main button:not(.plain, .quiet, [aria-pressed])')]
+            .map((button) => button.innerText)"""))
+
+    def errors(self):
+        """Returns new script errors and violations of the content security policy."""
+        return [entry["message"] for entry in self.driver.get_log("browser") if entry["source"] != "network"]
+
+    def axe_violations(self):
+        if not self.evaluate("'axe' in window"):
+            self.driver.execute_script(AXE.read_text())
+        return self.evaluate("""axe.run({resultTypes: ['violations'], preload: false}).then(({violations}) =>
+            violations.map(({id, nodes}) => `${id}: ${nodes[0].html} ${nodes[0].failureSummary}`))""")
+
+    def inspect(self, name):
+        """Requires that axe finds nothing and that the page fits the window. NW_SOAK checks all layouts."""
+        self.wait(lambda: not self.find(".skeleton"), "everything has loaded")
+        problems = []
+        for theme, width in reversed(LAYOUTS if IS_SOAK else LAYOUTS[:1]):
+            self.set_layout(theme, width)
+            problems += [f"{theme} {width}: {violation}" for violation in self.axe_violations()]
+            if self.evaluate(f"{TOP}.scrollWidth > {TOP}.clientWidth"):
+                problems.append(f"the page is wider than {width} px")
+            if folder := os.environ.get("NW_SCREENSHOTS"):
+                self.driver.save_screenshot(f"{folder}/{name}-{theme}-{width}.png")
+        assert not problems, f"{name}: {problems}"

@@ -1,0 +1,108 @@
+"""Watches Cluster Info while members fail, and while a policy is rolled out to data planes."""
+import sys
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "leaderless"))
+
+from browser import EDITOR, Browser, Keys
+from knots import KnotTest, allowing, read
+from daemons import cluster_in_fabric
+
+from appliance import ALLOW_ALL, main, rule
+from fleet import OTHER, WEB, Fleet, opening
+
+COUNT_MEMBERS_AT_EACH_CHANGE = """(window.counts = new Set()), new MutationObserver(() =>
+    counts.add(document.querySelectorAll('[aria-label=Members] tbody tr').length)
+).observe(document.body, {subtree: true, childList: true, characterData: true})"""
+
+
+class ClusterInfo(unittest.TestCase):
+    def test_the_page_needs_the_permission_and_never_goes_blank_while_members_are_killed(self):
+        cluster = self.enterContext(cluster_in_fabric("console"))
+        leader = cluster.leader()
+        leader.apply(ALLOW_ALL)
+        watched, other = (node for node in cluster.nodes if node is not leader)
+        browser = self.enterContext(Browser(watched, watched.address))
+        browser.log_in(roles="readonly")
+        browser.go("/cluster-info", "No permission")
+        self.assertIsNone(browser.find("nav a", "Cluster Info"))
+
+        browser.log_in(roles="cluster.view")
+        browser.see("Cluster healthy")
+        browser.click("Cluster Info")
+        browser.see("Cluster healthy", "1 voter", "3 of 3 up")
+        browser.row(f"{leader.address}:9600", f"zone-{leader.number}", leader.ctl("status")["version"])
+        browser.evaluate(COUNT_MEMBERS_AT_EACH_CHANGE)
+        leader.daemon.kill()
+        browser.see("Cluster degraded", "0 voters")
+        browser.row(f"zone-{leader.number}", "unreachable")
+        browser.inspect("cluster")
+        other.daemon.kill()
+        browser.see("No leader")
+        watched.daemon.kill()
+        browser.see("This data is not current")
+        self.assertEqual(browser.evaluate("[...counts]"), [3])
+        self.assertEqual(browser.errors(), [])
+
+    def test_a_control_plane_shows_the_rollout_and_a_data_plane_offers_no_policy_change(self):
+        fleet = self.enterContext(Fleet("console"))
+        control = fleet.control_plane().up()
+        nodes = [fleet.data_plane(control).up() for _ in range(2)]
+        version = control.push(opening(WEB))
+        for node in nodes:
+            node.await_version(version)
+        control.push(opening(OTHER), f"canary={nodes[0].status()['node_id']}&soak=3600")
+        with Browser(control) as browser:
+            browser.log_in()
+            browser.click("Cluster Info")
+            browser.see("Rollout, stage 1 of", "applied on 1 of 2 data planes", "held")
+            browser.inspect("rollout")
+            browser.click("Roll back")
+            browser.click("Roll back", "[type=submit]")
+            browser.see("applied on 2 of 2 data planes")
+        with Browser(nodes[0]) as browser:
+            browser.log_in()
+            browser.click("Cluster Info")
+            browser.see("Connected")
+            browser.go("/policy/editor", "Change the policy on its control plane", f"tcp-{WEB}")
+            self.assertEqual(browser.buttons(), set())
+
+
+class Leaderless(KnotTest):
+    def test_a_new_cluster_gets_its_first_policy_and_a_json_policy_can_be_edited(self):
+        first, second = self.cluster(2)
+        browser = self.enterContext(Browser(first, first.address))
+        browser.log_in()
+        browser.see("Cluster healthy", "No policy history")
+        browser.inspect("first-start")
+        browser.go("/policy/editor", "default_policy")
+        browser.evaluate(f"{EDITOR}.querySelector('.cm-content').focus()")
+        browser.paste("x-owner: network team\n")
+        for button in "Review changes", "Apply", "Confirm":
+            browser.click(button)
+        browser.see("is confirmed")
+        browser.wait(lambda: read(second, "/policy").get("x-owner"), "the other member has the policy")
+
+        policy = allowing(80)
+        policy["source_groups"][0]["rules"].append(rule("p0", "deny"))
+        self.assertEqual(first.api("PUT", "/api/v1/policy", policy)[0], 200)
+        expected = read(first, "/policy")
+        expected["source_groups"][0]["rules"][1]["id"] = "p801"
+        browser.go("/policy")
+        browser.click("p80")
+        browser.see("id: p80", "match: {}")
+        browser.press(Keys.END, "1")
+        second.kill()
+        browser.click("Review changes")
+        browser.click("Apply")
+        browser.see("not yet enforced by n1")
+        self.assertEqual(read(first, "/policy"), expected)
+        browser.click("Cluster Info")
+        browser.row("n1", "unreachable")
+        browser.inspect("leaderless")
+        self.assertEqual(browser.errors(), [])
+
+
+if __name__ == "__main__":
+    main()
