@@ -70,7 +70,7 @@ class InstallDeps(Pretence):
         self.assertNotIn("crates fetched", done.stdout)
 
     def test_each_group_installs_what_it_needs_and_no_word_everything(self) -> None:
-        only = {"nginx-light": ["bench"], "etcd-server": ["bench"], "clang-format-16": ["test"],
+        only = {"nginx-light": ["bench", "test"], "etcd-server": ["bench"], "clang-format-16": ["test"],
                 "nftables": ["test", "bench"], "cmake": ["demo", "test", "bench"]}
         for package, groups in only.items():
             for words in (["demo"], ["test"], ["bench"], ["demo", "test"], []):
