@@ -112,6 +112,9 @@ void add_services(const model::Match &match, std::optional<std::uint8_t> only, I
 
 Intervals services_of(const model::Match &match)
 {
+	if (!match.protocol && match.destination_ports.empty() && match.icmp_types.empty() &&
+	    match.icmp_codes.empty())
+		return {{0, (protocol_count << 16) - 1}};
 	Intervals out;
 	add_services(match, match.protocol, out);
 	for (const std::uint8_t protocol : match.more_protocols)
