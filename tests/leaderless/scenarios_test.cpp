@@ -5,6 +5,8 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
+
 namespace neuwerk::leaderless::simulation {
 
 namespace {

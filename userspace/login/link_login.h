@@ -4,6 +4,7 @@
 #include "login/link_store.h"
 #include "login/login_context.h"
 
+#include <atomic>
 #include <mutex>
 
 namespace neuwerk::daemon {

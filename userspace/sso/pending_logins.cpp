@@ -72,7 +72,7 @@ Outcome<PendingLogin> PendingLogins::take(std::string_view provider_id, std::str
 	});
 	if (found == entries_.end())
 		return refuse(401, "state_mismatch", "invalid sso state");
-	const std::string entry = *found;
+	const std::string entry = std::move(*found);
 	entries_.erase(found);
 	json_fields::Reader fields(entry, "sso state");
 	if (fields.text("provider") != provider_id)

@@ -73,7 +73,7 @@ private:
 		if (auto value = (*body_.*read)(key); !value)
 			body_ = tl::unexpected(value.error());
 		else if (std::optional present = std::move(*value))
-			into = std::move(*present);
+			into = std::move(*present); // NOLINT(bugprone-optional-value-conversion)
 	}
 
 	Result<Body> body_;
