@@ -13,6 +13,8 @@ std::vector<Schema> all_schemas()
 	std::vector<Schema> schemas{
 		{"Error", R"({"type": "object", "properties": {
 "error": {"type": "string"}, "Error": {"type": "string"}, "Timestamp": {"type": "string"},
+"reason": {"type": "string", "description": "the code of a refused SSO login"},
+"claims": {"type": "object", "description": "the claims of a refused SSO login"},
 "Success": {"type": "boolean", "description": "with Error and Timestamp, only from /reload and /api/v1/config"}
 }, "required": ["error"]})"},
 		{"ServiceAccount", R"({"type": "object", "properties": {
