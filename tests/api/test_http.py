@@ -76,7 +76,7 @@ class Http(ApiTest):
                 inline = "style-src 'self' 'unsafe-inline';" in reply.headers["content-security-policy"]
                 self.assertEqual(inline, path.startswith("/api/"))
                 self.assertEqual(reply.headers["cache-control"],
-                                 "no-store" if path.startswith("/api/v1/auth/") else None)
+                                 "no-store" if path.startswith("/api/v1/auth/") else "no-cache" if (method, path) == ("GET", "/") else None)
                 for name in reply.headers:
                     self.assertFalse(name.lower().startswith("access-control-"), name)
 

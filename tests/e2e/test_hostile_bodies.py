@@ -133,7 +133,10 @@ class HostileBodies(LiveTest):
             wall_s, cpu_s, peak_mib = time.monotonic() - begin, self.cpu_s() - cpu_s, self.memory_mib("VmHWM")
             costs.append({"CPU s": cpu_s, "wall s": wall_s, "peak MiB": peak_mib, "what": what})
             with self.subTest(what):
-                self.assertIn(status, range(400, 500), answer[:200])
+                if path == "/api/v1/policy/lint":  # It reports errors as diagnostics.
+                    self.assertEqual((status, json.loads(answer)["valid"]), (200, False))
+                else:
+                    self.assertIn(status, range(400, 500), answer[:200])
                 self.assertLess(len(answer), 4096, "the answer repeats the body")
                 self.assertLess(cpu_s, CPU_LIMIT_S)
                 self.assertLess(peak_mib, MEMORY_LIMIT_MIB)

@@ -29,7 +29,7 @@ TEST_CASE("every response carries the security headers, errors and the page too"
 			      "'none'; base-uri 'self'; form-action 'self'");
 		CHECK(reply.headers.at("date").ends_with(" GMT"));
 		const bool is_auth = std::string_view(path).starts_with("/api/v1/auth/");
-		CHECK(reply.headers.contains("cache-control") == is_auth);
+		CHECK(reply.headers.contains("cache-control") == (is_auth || is_page));
 	}
 	CHECK(client.ask(get("/api/v1/auth/who")).headers.at("cache-control") == "no-store");
 	CHECK(client.ask(get("/api/v1/auth/who")).headers.at("www-authenticate") == "Bearer");
