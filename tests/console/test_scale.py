@@ -129,17 +129,17 @@ class Scale(LiveTest):
         with self.within(3, "searching them"):
             browser.fill(q="r99999")
             browser.row("r99999")
-        with self.within(20, "the editor opens at the rule"):
+        with self.within(10, "the editor opens at the rule"):
             browser.click("r99999")
             browser.see("id: r99999")
         with self.within(4, "typing eleven keys"):
             browser.press(Keys.DOWN, Keys.END, Keys.BACKSPACE * 5, "deny")
             browser.see("action: deny", "Draft not applied")
-        with self.within(150, "the review"):
+        with self.within(40, "the review"):
             browser.click("Review changes")
             browser.see("Closes")
         self.assertEqual(browser.evaluate("document.querySelectorAll('ins, del').length"), 2)
-        with self.within(60, "applying it"):
+        with self.within(15, "applying it"):
             browser.click("Apply")
             browser.see("awaits confirmation")
 
