@@ -4,8 +4,9 @@
 #include "base/clock.h"
 #include "dns/proxy/answer.h"
 
+#include <boost/unordered/unordered_flat_map.hpp>
+
 #include <list>
-#include <unordered_map>
 
 namespace neuwerk::names {
 
@@ -44,7 +45,7 @@ private:
 	std::size_t limit_bytes_, bytes_ = 0;
 	std::uint32_t stale_s_;
 	Entries entries_;
-	std::unordered_map<std::string_view, Entries::iterator> by_key_;
+	boost::unordered_flat_map<std::string_view, Entries::iterator> by_key_;
 };
 
 } // namespace neuwerk::names
