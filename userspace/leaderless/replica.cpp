@@ -11,7 +11,7 @@ namespace neuwerk::leaderless {
 namespace {
 
 constexpr std::size_t expired_at_once_count = 1000;
-constexpr std::int64_t earliest_write_ms = 1000; // Lower stamps are left for policies that nobody wrote.
+constexpr std::int64_t earliest_write_ms = 1000; // Lower stamps are left for default policies.
 
 bool has_id(const Versions &versions, Id id)
 {

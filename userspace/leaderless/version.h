@@ -80,7 +80,7 @@ struct Version {
 };
 using Versions = std::vector<Version>;
 
-// The records that a version stands for, by key.
+// The records that a version contains, by key.
 using Content = std::map<std::string, std::string>;
 
 struct Item {

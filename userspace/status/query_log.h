@@ -1,4 +1,4 @@
-// Keeps the latest DNS queries while somebody reads them, and switches the proxy's tap on and off.
+// Keeps the latest DNS queries while a client reads them, and switches the proxy's tap on and off.
 #pragma once
 
 #include "base/clock.h"

@@ -1,4 +1,4 @@
-// Checks that DNS queries are recorded only while somebody reads them.
+// Checks that DNS queries are recorded only while a client reads them.
 #include "status/query_log.h"
 
 #include <doctest/doctest.h>

@@ -42,7 +42,7 @@ struct Evaluator {
 	[[nodiscard]] const model::Rule *rule_at(model::Decider decider) const; // null for a default
 };
 
-// Indices follow the document. The size of a list stands for its end.
+// Indices follow the document. The size of a list means its end.
 struct Place {
 	std::size_t group = 0, before = 0;
 	std::optional<Address> new_group_for = {}; // The rule goes into a new group before `group`.

@@ -1,4 +1,4 @@
-// Shows the answered queries of the proxy to an observer. While nobody watches, a query takes no lock here.
+// Shows the answered queries of the proxy to an observer. Without an observer, a query takes no lock here.
 #pragma once
 
 #include "base/ip.h"

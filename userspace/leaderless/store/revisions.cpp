@@ -19,7 +19,7 @@ namespace {
 
 static_assert(history_limit_count == daemon::PolicyRepository::history_limit_count);
 
-constexpr Id first_policy_fallback = 1; // Revision::fallback; 0 stands for the built-in deny
+constexpr Id first_policy_fallback = 1; // Revision::fallback; 0 means the built-in deny
 using Numbered = std::map<std::uint64_t, const Version *>;
 
 json::object parse_part(const std::string &part)
@@ -148,7 +148,7 @@ Result<Item> revision_of_write(Operations operations, const state::Store &store,
 		revision.is_confirmed = true;
 	} else if (times_out) {
 		// Every member writes this rollback, and the copies are one revision. It competes with the
-		// time of the policy that it restores, because nobody has asked for that one again.
+		// time of the policy that it restores, because no user has written that one again.
 		revision.id = hash_of(text(history.back().revision.id));
 		revision.is_automatic = true;
 		item.version.stamp_ms = cluster_first_policy_ms;

@@ -42,7 +42,7 @@ struct BasePolicy {
 	suggest::Evaluator current;
 };
 
-// An empty draft stands for the current policy.
+// An empty draft means the current policy.
 Result<BasePolicy> base_policy(const ProposalDependencies &deps, const std::string &draft)
 {
 	if (!deps.status.observer())
