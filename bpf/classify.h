@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
 // From the fields of a packet to the index of its decision, through a diagram or a forest. XDP, the poller
 // and policy/ compile this same file. Who includes it says before it where the tables lie: nw_asked_node,
-// nw_asked_decision and nw_asked_grants.
+// nw_asked_decision, nw_asked_grants and nw_asked_inspection.
 #pragma once
 
 #include "abi/families.h"
@@ -204,8 +204,10 @@ NW_STEP __u32 nw_classify(struct nw_question *question, __u32 root, const struct
 {
 	__u32 index = root == NW_REF_FOREST ? nw_enter_forest(question) : nw_descend(question, root);
 	const struct nw_decision *decision = nw_asked_decision(question, index);
-	if (decision && decision->flags & NW_DECISION_HAS_GRANTS)
+	if (decision && decision->flags & NW_DECISION_HAS_GRANTS) {
+		question->inspection = nw_asked_inspection(question, index, tuple);
 		index = nw_asked_grants(question, index, tuple);
+	}
 	if (root != NW_REF_FOREST)
 		return index;
 	index = nw_earlier(question, index, question->order);

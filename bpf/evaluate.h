@@ -19,7 +19,8 @@ NW_STEP const struct nw_decision *nw_decision_of(const struct nw_config *config,
 }
 
 // Fails closed: a missing generation, node or decision gives dropped_no_policy. The generation is read once,
-// so a packet never sees two policies.
+// so a packet never sees two policies. With NW_INSPECT_TLS, no rule has decided yet: the packet is allowed,
+// and the caller must see to it that the connection is inspected.
 NW_STEP enum nw_verdict nw_walk_policy(struct nw_passage *passage, const struct nw_tuple *tuple, __u8 type,
 				       __u8 code)
 {
@@ -28,6 +29,7 @@ NW_STEP enum nw_verdict nw_walk_policy(struct nw_passage *passage, const struct 
 		return NW_VERDICT_dropped_no_policy;
 	__u32 generation = nw_load(&active->generation);
 	passage->generation = generation;
+	passage->inspection = 0;
 	if (!generation)
 		return NW_VERDICT_dropped_no_policy;
 	__u32 bank = generation & 1;
@@ -48,7 +50,13 @@ NW_STEP enum nw_verdict nw_walk_policy(struct nw_passage *passage, const struct 
 	passage->decision = nw_classify(&question, root, tuple);
 	passage->audit = question.audit;
 	const struct nw_decision *decision = nw_decision_of(passage->config, generation, passage->decision);
-	return decision ? (enum nw_verdict)decision->verdict : NW_VERDICT_dropped_no_policy;
+	if (!decision)
+		return NW_VERDICT_dropped_no_policy;
+	passage->inspection = (__u8)(question.inspection | nw_host_inspection(decision));
+	if (!(question.inspection & NW_INSPECT_TLS))
+		return (enum nw_verdict)decision->verdict;
+	passage->decision = NW_NO_DECISION;
+	return NW_VERDICT_forwarded_in_xdp;
 }
 
 // The publisher waits for running XDP programs before it refills a bank, but not for threads in user space.

@@ -19,6 +19,7 @@ struct nw_passage {
 	__u32 decision;       // index, or NW_NO_DECISION
 	__u32 audit;          // as in nw_question
 	__be16 asked_port_be; // the service that policy was asked about, as in nw_denial_key
+	__u8 inspection;      // enum nw_inspection
 	// Where it leaves, when it was forwarded.
 	__u8 egress_port;
 };

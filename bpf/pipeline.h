@@ -47,6 +47,7 @@ NW_STEP enum nw_verdict nw_run_pipeline(struct nw_cursor frame, __u32 ingress, b
 	passage->generation = 0;
 	passage->decision = NW_NO_DECISION;
 	passage->audit = 0;
+	passage->inspection = 0;
 	passage->asked_port_be = 0;
 	passage->flow_hash = 0;
 	passage->egress_port = 0;

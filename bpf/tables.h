@@ -4,6 +4,7 @@
 
 #include "abi/handoff.h"
 #include "grants.h"
+#include "inspection.h"
 #include "path/question.h"
 
 NW_STEP const struct nw_policy_node *nw_asked_node(const struct nw_question *question, __u32 index)
@@ -20,6 +21,16 @@ NW_STEP __u32 nw_asked_grants(const struct nw_question *question, __u32 head, co
 {
 	__u32 half = question->first_decision != 0;
 	return nw_granted(head, half, nw_grant_address(tuple, half));
+}
+
+NW_STEP __u32 nw_asked_inspection(const struct nw_question *question, __u32 head,
+				  const struct nw_tuple *tuple)
+{
+	const struct nw_decision *link = nw_asked_decision(question, head + 1);
+	if (!link || !link->flags)
+		return 0;
+	__u32 half = question->first_decision != 0;
+	return nw_inspection_before(head, half, nw_grant_address(tuple, half), question->order);
 }
 
 #include "classify.h"

@@ -16,7 +16,8 @@
 	X(flow_ended,   "the poller removed a flow; see reason")                                          \
 	X(no_port,      "every SNAT port towards this remote is in use")                                  \
 	X(table_full,   "no free flow line near its hash")                                                \
-	X(name_mismatch, "the TLS server name of a flow was not answered with its address")
+	X(name_mismatch, "the TLS server name of a flow was not answered with its address")               \
+	X(tls_denied,   "a TLS or HTTP rule denied a connection or a request, or it could not be inspected")
 // clang-format on
 
 enum nw_event_kind {

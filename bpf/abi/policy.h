@@ -50,6 +50,24 @@ enum {
 	NW_DECISION_ASKS_AUDIT = 1 << 4,  // in a forest: the audit-only pass is a search of its own
 	NW_DECISION_DENIES_NAME =
 		1 << 5, // of a deny rule with hosts: the server name suffices, without a grant
+	// The rule has match.tls. It has a grant set, but needs a grant only with NW_DECISION_CHECKS_NAME.
+	NW_DECISION_HAS_TLS = 1 << 6,
+	// With NW_DECISION_HAS_TLS, the rule intercepts. Without it, the Host of plain HTTP is checked.
+	NW_DECISION_NEEDS_PROXY = 1 << 7,
+};
+
+// What must be read of a TCP connection before the policy can decide on it.
+enum nw_inspection {
+	NW_INSPECT_TLS = 1 << 0,   // A rule with match.tls can be reached.
+	NW_INSPECT_PROXY = 1 << 1, // One of those rules intercepts, so only the proxy can decide.
+	NW_INSPECT_HOST = 1 << 2,  // A rule with hosts applies. On an HTTP port, the proxy checks each Host.
+};
+
+// The `flags` of a link. Two of its other fields give the position, from 1, of the first decision that
+// needs no grant: `audit_group` for NW_INSPECT_TLS and `grant_set` for NW_INSPECT_PROXY. 0 means none.
+enum {
+	NW_LINK_HAS_TLS = NW_DECISION_HAS_TLS,
+	NW_LINK_DENIES_HOST = NW_DECISION_NEEDS_PROXY, // A deny by name needs the Host of every request.
 };
 #define NW_TARGET_GROUP ((__u16)0xfffe)   // DNS to one of dns.target_ips
 #define NW_GRANT_RULE ((__u32)0xfffffffe) // a group's loose grant set
@@ -68,10 +86,15 @@ struct nw_decision {
 static_assert(sizeof(struct nw_decision) == 16, "pinned layout");
 
 // The last bytes of a half of `policy_nodes`. The index of all match.hosts entries (hosts/hosts.h) lies
-// directly before them. Its values are group << 16 | grant set. Only the poller reads both.
+// directly before them. Its values are group << 16 | grant set. XDP reads neither.
 struct nw_hosts_trailer {
 	__u32 index_bytes;
-	__u32 has_denials; // 1: some decision has NW_DECISION_DENIES_NAME
+	__u32 flags; // NW_TRAILER_*
+};
+enum {
+	NW_TRAILER_HAS_DENIALS = 1 << 0, // Some decision has NW_DECISION_DENIES_NAME.
+	// Before the index lie the TLS rules (policy/tls_image.h), and then their size as a __u32.
+	NW_TRAILER_HAS_TLS = 1 << 1,
 };
 
 // The only element of map `policy_active`. Written by neuwerkd alone; the program reads it once per packet.

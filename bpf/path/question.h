@@ -9,4 +9,5 @@ struct nw_question {
 	__u32 first_node, first_decision; // of the half
 	__u32 order;                      // the least that was found so far; 0 at first
 	__u32 audit;                      // the decision that the audit-only pass found, where it was asked
+	__u32 inspection;                 // enum nw_inspection
 };

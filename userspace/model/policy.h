@@ -118,6 +118,9 @@ struct Http {
 
 enum class TlsMode { metadata, intercept };
 
+// What a rule about the server's certificate does when TLS 1.3 hides the certificate.
+enum class Uninspectable { allow, deny, probe };
+
 struct Tls {
 	TlsMode mode = TlsMode::metadata;
 	std::optional<NameMatch> sni;
@@ -126,7 +129,7 @@ struct Tls {
 	std::optional<NameMatch> server_cn;
 	std::vector<std::string> fingerprint_sha256; // 64 lower-case hex digits
 	std::vector<std::string> trust_anchors_pem;  // non-empty: instead of the system's roots
-	Action tls13_uninspectable = Action::deny;
+	Uninspectable tls13_uninspectable = Uninspectable::deny;
 	std::optional<Http> http; // intercept only
 
 	bool operator==(const Tls &) const = default;
@@ -194,6 +197,16 @@ struct SourceGroup {
 	bool operator==(const SourceGroup &) const = default;
 };
 
+// The HTTP request of a test or an explanation.
+struct HttpCall {
+	bool is_https = true;
+	std::string method = "GET";
+	std::string target = "/";                                      // path and query, as in the URL
+	std::vector<std::pair<std::string, std::string>> headers = {}; // with names in lower case
+
+	bool operator==(const HttpCall &) const = default;
+};
+
 // What the author expects of one packet; it travels with the policy.
 struct PolicyTest {
 	std::string name; // empty: the author gave none
@@ -201,6 +214,7 @@ struct PolicyTest {
 	Action expect;
 	std::optional<std::string> rule; // that decides: its id, or "group/rule"
 	std::string hostname = {};       // that the client resolves first; empty: none
+	Indirect<HttpCall> call = {};    // set if `to` is a URL
 
 	bool operator==(const PolicyTest &) const = default;
 };
@@ -219,6 +233,12 @@ struct Policy {
 [[nodiscard]] inline bool has_names(const Match &match)
 {
 	return match.dns_hostname || !match.hosts.empty();
+}
+
+[[nodiscard]] inline bool needs_certificate(const Tls &tls)
+{
+	return tls.server_dn || tls.server_san || tls.server_cn || !tls.fingerprint_sha256.empty() ||
+	       !tls.trust_anchors_pem.empty();
 }
 
 // A rule that has only a dns_hostname is evaluated after the other rules of its group.

@@ -41,6 +41,7 @@ struct Finding {
 	std::vector<std::string> sample_src_ips; // at most 8
 	bool audited;                            // allowed, although a rule in audit mode denies it
 	std::string resolved_ip = {};            // one address that an audited query received
+	std::string reason = {}, detail = {};    // of the last tls_deny: inspection/reason.h, and its cause
 };
 
 // What makes two denials one finding: bytes of spec/http-api §5.8, which the web UI computes too.

@@ -39,25 +39,21 @@ Result<> check_compilable(const model::Policy &policy)
 			return fail(
 				ErrorKind::invalid_argument,
 				text("group ", quoted(group.id), ": kubernetes sources cannot be compiled"));
-		for (const model::Rule &rule : group.rules)
-			if (rule.match.tls)
-				return fail(ErrorKind::invalid_argument,
-					    text("group ", quoted(group.id), ", rule ", quoted(rule.id),
-						 ": tls cannot be compiled"));
-		if (std::ranges::count_if(group.rules, &model::Rule::strict_dns_binding) >=
-		    NW_GRANT_SET_LOOSE)
+		if (std::ranges::count_if(group.rules, has_grant_set) >= NW_GRANT_SET_LOOSE)
 			return fail(ErrorKind::invalid_argument,
 				    text("group ", quoted(group.id), ": it has more than ",
 					 NW_GRANT_SET_LOOSE - 1,
-					 " rules with hosts or a strict dns_hostname"));
+					 " rules with hosts, tls or a strict dns_hostname"));
 	}
 	// A grant has no room for the page of its group.
 	for (std::size_t index = model::groups_per_page; index < policy.source_groups.size(); index++)
-		if (const model::SourceGroup &group = policy.source_groups[index]; has_name_rules(group))
+		if (const model::SourceGroup &group = policy.source_groups[index];
+		    has_name_rules(group) || std::ranges::any_of(group.rules, has_tls))
 			return fail(ErrorKind::invalid_argument,
 				    text("group ", quoted(group.id), ": only the first ",
 					 model::groups_per_page,
-					 " groups of a document may have a dns_hostname or hosts: move this "
+					 " groups of a document may have a dns_hostname or hosts, or tls: "
+					 "move this "
 					 "group up, "
 					 "and use priority to keep the evaluation order"));
 	return {};
@@ -86,10 +82,10 @@ Result<CompiledPolicy> compile(const model::Policy &policy, const Surroundings &
 				 model::group_limit_count));
 	HostsImage hosts = hosts_image_of(policy);
 	if (hosts && node_count_of(hosts) >= budget.nodes)
-		return fail(
-			ErrorKind::resource_exhausted,
-			text("the policy does not fit: its hosts need more than ", budget.nodes, " nodes"),
-			ErrorCause::too_many_nodes);
+		return fail(ErrorKind::resource_exhausted,
+			    text("the policy does not fit: its hosts and TLS rules need more than ",
+				 budget.nodes, " nodes"),
+			    ErrorCause::too_many_nodes);
 	budget.nodes -= node_count_of(hosts);
 	Work work;
 	Families families = families_of(policy, surroundings);

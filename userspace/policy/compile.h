@@ -40,9 +40,10 @@ private:
 	std::vector<std::uint32_t> ends_;
 };
 
-// The index of hosts with its nw_hosts_trailer; null if the policy has no hosts.
+// The TLS rules and the index of hosts, with their nw_hosts_trailer; null if the policy has neither.
 using HostsImage = std::shared_ptr<const std::string>;
 [[nodiscard]] HostsImage hosts_image_of(const model::Policy &policy);
+[[nodiscard]] bool has_tls_rules(const HostsImage &image);
 [[nodiscard]] std::uint32_t node_count_of(const HostsImage &image);
 
 struct CompiledPolicy::Tables {

@@ -112,6 +112,11 @@ void add_services(const model::Match &match, std::optional<std::uint8_t> only, I
 
 Intervals services_of(const model::Match &match)
 {
+	if (match.tls) {
+		Intervals out;
+		add_services(match, NW_PROTOCOL_TCP, out);
+		return merged(std::move(out));
+	}
 	if (!match.protocol && match.destination_ports.empty() && match.icmp_types.empty() &&
 	    match.icmp_codes.empty())
 		return {{0, (protocol_count << 16) - 1}};
@@ -270,7 +275,7 @@ private:
 		const auto add_numbered = [&](std::size_t rule) {
 			const model::Rule &each = group.rules[rule];
 			add_rule(each, source, index, static_cast<std::uint32_t>(rule),
-				 each.strict_dns_binding ? ++set : 0);
+				 has_grant_set(each) ? ++set : 0);
 		};
 		for (const std::size_t rule : by_priority(group.rules)) {
 			if (work_.is_spent())
@@ -301,6 +306,17 @@ private:
 			entry.decision.flags |= NW_DECISION_CHECKS_NAME;
 	}
 
+	// A deny by name needs no grant, so it applies to a server name at any address.
+	static void need_inspection(Entry &entry, const model::Rule &rule, std::uint16_t set)
+	{
+		entry.decision.grant_set = set;
+		entry.decision.flags |= NW_DECISION_HAS_TLS;
+		if (rule.match.tls->mode == model::TlsMode::intercept)
+			entry.decision.flags |= NW_DECISION_NEEDS_PROXY;
+		if (rule.strict_dns_binding && !denies_hosts(rule))
+			entry.decision.flags |= NW_DECISION_CHECKS_NAME;
+	}
+
 	void add_rule(const model::Rule &rule, std::uint32_t source, model::GroupNumber group,
 		      std::uint32_t index, std::uint16_t grant_set)
 	{
@@ -321,6 +337,10 @@ private:
 		entry.is_audited = rule.mode == model::Mode::audit;
 		if (denies_hosts(rule))
 			entry.decision.flags |= NW_DECISION_DENIES_NAME;
+		if (rule.match.tls)
+			return need_inspection(entry, rule, grant_set);
+		if (!rule.match.hosts.empty() && surroundings_.resolvers.checks_server_names)
+			entry.decision.flags |= NW_DECISION_NEEDS_PROXY;
 		if (grant_set != 0) // the second pass asks for no grant
 			return need_grant(entry, grant_set);
 		entry.in_audit_pass = entry.is_audited;

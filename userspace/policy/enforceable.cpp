@@ -13,11 +13,6 @@ Result<> enforceable(const model::Policy &policy)
 			return fail(
 				ErrorKind::invalid_argument,
 				text("group ", quoted(group.id), ": sources.kubernetes is not enforced yet"));
-		for (const model::Rule &rule : group.rules)
-			if (rule.match.tls)
-				return fail(ErrorKind::invalid_argument,
-					    text("group ", quoted(group.id), ", rule ", quoted(rule.id),
-						 ": match.tls is not enforced yet"));
 	}
 	return {};
 }

@@ -3,14 +3,24 @@
 
 namespace neuwerk::policy {
 
+bool has_tls(const model::Rule &rule)
+{
+	return static_cast<bool>(rule.match.tls);
+}
+
+bool has_grant_set(const model::Rule &rule)
+{
+	return rule.strict_dns_binding || has_tls(rule);
+}
+
 // A rule without other selectors stands behind those that have some, as the loose set does.
 std::vector<std::uint32_t> strict_rules_of(const model::SourceGroup &group)
 {
 	std::vector<std::uint32_t> found;
-	if (std::ranges::none_of(group.rules, &model::Rule::strict_dns_binding))
+	if (std::ranges::none_of(group.rules, has_grant_set))
 		return found;
 	for (const std::size_t index : by_priority(group.rules))
-		if (group.rules[index].strict_dns_binding)
+		if (has_grant_set(group.rules[index]))
 			found.push_back(static_cast<std::uint32_t>(index));
 	std::ranges::stable_partition(
 		found, [&](std::uint32_t rule) { return selects_packets(group.rules[rule].match); });

@@ -6,6 +6,9 @@
 
 namespace neuwerk::policy {
 
+// A rule with match.tls has a grant set too, because the addresses and ports alone do not decide it.
+[[nodiscard]] bool has_grant_set(const model::Rule &rule);
+[[nodiscard]] bool has_tls(const model::Rule &rule);
 // The rules of a group that have a grant set of their own, as indices in document order. Set 1 is the first.
 [[nodiscard]] std::vector<std::uint32_t> strict_rules_of(const model::SourceGroup &group);
 [[nodiscard]] bool has_name_rules(const model::SourceGroup &group);
@@ -18,7 +21,8 @@ namespace neuwerk::policy {
 // The values are group << 16 | grant set.
 [[nodiscard]] std::string hosts_index_of(const model::Policy &policy);
 
-// As walk() of policy.h, when `is_granted` says which sets hold the destination.
+// As walk() of policy.h, when `is_granted` says which sets hold the destination. A connection that can reach
+// a TLS rule gets an allow that names no rule and has NW_DECISION_HAS_TLS: inspection/ evaluates it.
 [[nodiscard]] nw_decision walk(const CompiledPolicy &policy, const model::Packet &query,
 			       const IsGranted &is_granted);
 

@@ -1,7 +1,9 @@
-// Builds the index of a policy's hosts, and places it at the end of a bank for the poller.
+// Places a policy's TLS rules and the index of its hosts at the end of a bank, for the poller and the proxy.
 #include "hosts/hosts.h"
 #include "policy/compile.h"
+#include "model/bank_tail.h"
 #include "policy/grant_sets.h"
+#include "policy/tls_image.h"
 
 #include <algorithm>
 
@@ -23,13 +25,26 @@ std::string hosts_index_of(const model::Policy &policy)
 
 HostsImage hosts_image_of(const model::Policy &policy)
 {
-	std::string image = hosts_index_of(policy);
-	if (image.empty())
+	const std::string index = hosts_index_of(policy);
+	std::string image = tls_image_of(policy);
+	if (index.empty() && image.empty())
 		return nullptr;
-	const nw_hosts_trailer trailer{static_cast<std::uint32_t>(image.size()),
-				       has_rule(policy, denies_hosts)};
+	nw_hosts_trailer trailer{static_cast<std::uint32_t>(index.size()), 0};
+	if (has_rule(policy, denies_hosts))
+		trailer.flags |= NW_TRAILER_HAS_DENIALS;
+	if (!image.empty()) {
+		trailer.flags |= NW_TRAILER_HAS_TLS;
+		const auto size = static_cast<std::uint32_t>(image.size());
+		image.append(reinterpret_cast<const char *>(&size), sizeof size);
+	}
+	image.append(index);
 	image.append(reinterpret_cast<const char *>(&trailer), sizeof trailer).shrink_to_fit();
 	return std::make_shared<const std::string>(std::move(image));
+}
+
+bool has_tls_rules(const HostsImage &image)
+{
+	return image && !model::read_bank_tail(*image).tls_rules.empty();
 }
 
 std::uint32_t node_count_of(const HostsImage &image)

@@ -76,8 +76,8 @@ struct Accepted {
 // The same policy with every deny softened into an allow that is reported, default_policy included.
 [[nodiscard]] model::Policy audited(model::Policy policy);
 
-// Fails when the policy holds a selector that the dataplane does not enforce yet (tls,
-// kubernetes); `what` names group, rule and selector. A valid document that fails here is refused by apply.
+// Fails when the policy holds a selector that the dataplane does not enforce yet
+// (kubernetes); `what` names group and selector. A valid document that fails here is refused by apply.
 [[nodiscard]] Result<> enforceable(const model::Policy &policy);
 
 struct Surroundings {
@@ -137,7 +137,7 @@ struct TestResult {
 	std::string what; // "expected allow, but denied_by_default: default", or who decided
 	nw_decision decision;
 };
-// names/connection.h supplies `connect`, which evaluates the tests that have a hostname.
+// names/connection.h supplies `connect`, which evaluates the tests that have a hostname or meet a TLS rule.
 using Connect = std::function<nw_decision(const model::PolicyTest &)>;
 [[nodiscard]] std::vector<TestResult> run_tests(const model::Policy &policy, const CompiledPolicy &compiled,
 						const Connect &connect = {});

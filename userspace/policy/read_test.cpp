@@ -183,7 +183,7 @@ TEST_CASE("14: a TLS name as text is a pattern, as a list exact, as an object bo
 TEST_CASE("the rest of a TLS block is normalised")
 {
 	CHECK(tls("").mode == model::TlsMode::metadata);
-	CHECK(tls("").tls13_uninspectable == model::Action::deny);
+	CHECK(tls("").tls13_uninspectable == model::Uninspectable::deny);
 	CHECK(tls("server_dn: ' CN=a, O=b + OU=c '").server_dn == "CN=a,O=b+OU=c");
 	CHECK(tls("server_dn: 'CN=a,   O=b  +  OU=c'").server_dn == "CN=a,O=b+OU=c");
 	CHECK(tls(text("fingerprint_sha256: ['", std::string(60, 'A'), ":B b\tBB']")).fingerprint_sha256[0] ==

@@ -106,13 +106,14 @@ model::TlsMode read_mode(Reading &reading, Object &object)
 	return word == "intercept" ? model::TlsMode::intercept : model::TlsMode::metadata;
 }
 
-model::Action read_uninspectable(Reading &reading, Object &object)
+model::Uninspectable read_uninspectable(Reading &reading, Object &object)
 {
 	const auto word = object.optional_text("tls13_uninspectable");
-	if (word && *word != "allow" && *word != "deny")
+	if (word && *word != "allow" && *word != "deny" && *word != "probe")
 		reading.fail("E_JSON", object.path("tls13_uninspectable"),
-			     text(quoted(*word), " is neither allow nor deny, in lower case"));
-	return word == "allow" ? model::Action::allow : model::Action::deny;
+			     text(quoted(*word), " is not allow, deny or probe, in lower case"));
+	using enum model::Uninspectable;
+	return word == "allow" ? allow : word == "probe" ? probe : deny;
 }
 
 void check_mode(Reading &reading, const model::Tls &tls, const Path &path)
@@ -122,8 +123,7 @@ void check_mode(Reading &reading, const model::Tls &tls, const Path &path)
 			reading.fail("E_HTTP_MODE", path, "http needs mode: intercept");
 		return;
 	}
-	if (tls.sni || tls.server_dn || tls.server_san || tls.server_cn || !tls.fingerprint_sha256.empty() ||
-	    !tls.trust_anchors_pem.empty())
+	if (tls.sni || model::needs_certificate(tls))
 		reading.fail("E_INTERCEPT_MIX", path,
 			     "intercept cannot be combined with matchers of names or certificates");
 	if (!tls.http)

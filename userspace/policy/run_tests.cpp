@@ -29,8 +29,9 @@ std::vector<TestResult> run_tests(const model::Policy &policy, const CompiledPol
 	std::vector<TestResult> results;
 	for (std::size_t i = 0; i < policy.tests.size(); i++) {
 		const model::PolicyTest &test = policy.tests[i];
-		const nw_decision decision =
-			connect && !test.hostname.empty() ? connect(test) : walk(compiled, test.packet);
+		nw_decision decision = walk(compiled, test.packet);
+		if (connect && (!test.hostname.empty() || decision.flags & NW_DECISION_HAS_TLS))
+			decision = connect(test);
 		const bool allowed = decision.verdict == NW_VERDICT_forwarded_in_xdp;
 		const bool as_expected = allowed == (test.expect == model::Action::allow);
 		const bool right_rule = !test.rule || names_decider(compiled, decision, *test.rule);

@@ -140,6 +140,7 @@ Node node_of(const model::Http &http)
 
 Node node_of(const model::Tls &tls)
 {
+	constexpr const char *uninspectable_words[] = {"allow", "deny", "probe"};
 	const bool intercept = tls.mode == model::TlsMode::intercept;
 	return Fields()
 		.set("mode", node_of(std::string(intercept ? "intercept" : "metadata")))
@@ -149,7 +150,8 @@ Node node_of(const model::Tls &tls)
 		.set("server_cn", tls.server_cn)
 		.list("fingerprint_sha256", tls.fingerprint_sha256)
 		.list("trust_anchors_pem", tls.trust_anchors_pem)
-		.set("tls13_uninspectable", node_of(tls.tls13_uninspectable))
+		.set("tls13_uninspectable",
+		     node_of(std::string(uninspectable_words[static_cast<int>(tls.tls13_uninspectable)])))
 		.set("http", tls.http)
 		.node();
 }

@@ -83,7 +83,13 @@ nw_decision walk(const CompiledPolicy &policy, const model::Packet &query, const
 		return dropped(NW_VERDICT_dropped_martian);
 	if (!query.source.is_ipv4() && tables.families == 0)
 		return dropped(NW_VERDICT_dropped_external_source);
-	return decision_at(policy.decisions(), classify(tables, values_of(tables, query), is_granted));
+	const Ruling ruling = classify(tables, values_of(tables, query), is_granted);
+	if (!(ruling.inspection & NW_INSPECT_TLS))
+		return decision_at(policy.decisions(), ruling);
+	nw_decision undecided = dropped(NW_VERDICT_forwarded_in_xdp);
+	undecided.flags =
+		NW_DECISION_HAS_TLS | (ruling.inspection & NW_INSPECT_PROXY ? NW_DECISION_NEEDS_PROXY : 0);
+	return undecided;
 }
 
 Disagreement disagree(const CompiledPolicy &from, const CompiledPolicy &to, std::size_t example_limit)

@@ -3,6 +3,7 @@
 
 #include "dataplane/flows/visit.h"
 #include "hosts/hosts.h"
+#include "model/bank_tail.h"
 
 #include <algorithm>
 
@@ -12,31 +13,16 @@ namespace {
 
 constexpr std::uint64_t at_any_address = 0xffff'ffff; // The word of a denied alias has the address 0.
 
-struct PublishedHosts {
-	std::string_view index;
-	bool has_denials = false;
-};
-
-PublishedHosts hosts_in(const DataplaneMemory &memory, std::uint32_t generation)
+model::BankTail hosts_in(const DataplaneMemory &memory, std::uint32_t generation)
 {
-	const std::size_t count = memory.nodes.size() / 2;
-	std::string_view bank(reinterpret_cast<const char *>(memory.nodes.data() + (generation & 1) * count),
-			      count * sizeof(nw_policy_node));
-	nw_hosts_trailer trailer{};
-	if (bank.empty())
-		return {};
-	bank.copy(reinterpret_cast<char *>(&trailer), sizeof trailer, bank.size() - sizeof trailer);
-	bank.remove_suffix(sizeof trailer);
-	if (trailer.index_bytes > bank.size())
-		return {};
-	return {bank.substr(bank.size() - trailer.index_bytes), trailer.has_denials != 0};
+	return model::read_bank_tail(memory.nodes, generation);
 }
 
 } // namespace
 
 bool has_hosts(const DataplaneMemory &memory, std::uint32_t generation)
 {
-	return !hosts_in(memory, generation).index.empty();
+	return !hosts_in(memory, generation).hosts_index.empty();
 }
 
 bool denies_by_name(const DataplaneMemory &memory, std::uint32_t generation)
@@ -51,7 +37,7 @@ NameCondition::NameCondition(const DataplaneMemory &memory, std::uint32_t genera
 	if (kind != Kind::named)
 		return;
 	hash_ = nw_name_hash(name.data(), name.size(), memory.config->hash_seed);
-	covering_ = hosts::find(hosts_in(memory, generation).index, name);
+	covering_ = hosts::find(hosts_in(memory, generation).hosts_index, name);
 }
 
 bool NameCondition::covers(std::uint64_t word) const
@@ -75,21 +61,46 @@ bool NameCondition::takes_grant(std::uint64_t word, std::uint32_t first_slot) co
 std::uint32_t NameCondition::first_denial(std::uint32_t first, std::uint32_t end, std::uint64_t key,
 					  std::uint32_t first_slot) const
 {
-	for (; has_denials_ && first < end && first < memory_.decisions.size(); first++) {
-		const nw_decision &decision = memory_.decisions[first];
-		if (!(decision.flags & NW_DECISION_DENIES_NAME))
-			continue;
-		// A deny in audit mode allows the flow, so an unreadable name must not get its benefit.
-		if (kind_ == Kind::unreadable && decision.verdict == NW_VERDICT_forwarded_in_xdp)
-			continue;
-		const std::uint64_t word = key >> 16 << 16 | decision.grant_set;
-		if (kind_ == Kind::pending || kind_ == Kind::unreadable || covers(word) ||
-		    has_word(nw_denial_word(word, hash_), first_slot) ||
-		    (kind_ == Kind::named &&
-		     has_word(nw_denial_word(word & at_any_address, hash_), first_slot)))
+	for (; has_denials_ && first < end && first < memory_.decisions.size(); first++)
+		if (const nw_decision &decision = memory_.decisions[first];
+		    denies(decision, key >> 16 << 16 | decision.grant_set, first_slot))
 			return first;
-	}
 	return end;
+}
+
+bool NameCondition::denies(const nw_decision &decision, std::uint64_t word, std::uint32_t first_slot) const
+{
+	if (!(decision.flags & NW_DECISION_DENIES_NAME))
+		return false;
+	// A deny in audit mode allows the flow, so an unreadable name must not get its benefit.
+	if (kind_ == Kind::unreadable)
+		return decision.verdict != NW_VERDICT_forwarded_in_xdp;
+	return kind_ == Kind::pending || covers(word) || has_word(nw_denial_word(word, hash_), first_slot) ||
+	       (kind_ == Kind::named && has_word(nw_denial_word(word & at_any_address, hash_), first_slot));
+}
+
+NamedDestination::NamedDestination(const DataplaneMemory &memory, std::uint32_t generation,
+				   const nw_address &address, NameCondition::Kind kind, std::string_view name,
+				   bool is_granted)
+    : condition_(memory, generation, kind, name), first_slot_(generation & 1 ? NW_GRANT_SLOTS : 0),
+      is_granted_(is_granted)
+{
+	const Environment current{&memory, nullptr, nullptr, 0};
+	const EnvironmentScope scope(current);
+	const nw_tuple tuple{.destination = address};
+	address_ = nw_grant_address(&tuple, generation & 1);
+}
+
+bool NamedDestination::fits(const nw_decision &decision) const
+{
+	const Environment current{&condition_.memory_, nullptr, nullptr, 0};
+	const EnvironmentScope scope(current);
+	const std::uint64_t word = nw_grant_word(address_, decision.group, decision.grant_set);
+	if (!(decision.flags & (NW_DECISION_CHECKS_NAME | NW_DECISION_HAS_TLS))) // Names are not checked.
+		return condition_.has_word(word, first_slot_) || (is_granted_ && condition_.covers(word));
+	if (condition_.denies(decision, word, first_slot_) || (is_granted_ && condition_.covers(word)))
+		return true;
+	return condition_.has_word(word, first_slot_) && condition_.takes_grant(word, first_slot_);
 }
 
 } // namespace neuwerk::dataplane

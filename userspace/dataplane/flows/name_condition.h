@@ -32,6 +32,10 @@ public:
 						 std::uint32_t first_slot) const;
 
 private:
+	friend class NamedDestination;
+
+	[[nodiscard]] bool denies(const nw_decision &decision, std::uint64_t word,
+				  std::uint32_t first_slot) const;
 	[[nodiscard]] bool covers(std::uint64_t word) const;
 	[[nodiscard]] bool has_word(std::uint64_t word, std::uint32_t first_slot) const;
 
@@ -40,6 +44,22 @@ private:
 	bool has_denials_;
 	std::uint64_t hash_ = 0;
 	std::vector<std::uint32_t> covering_; // group << 16 | grant set
+};
+
+// Applies the same condition to single decisions, for the proxy.
+class NamedDestination {
+public:
+	// With `is_granted`, a rule whose hosts cover the name needs no grant.
+	NamedDestination(const DataplaneMemory &memory, std::uint32_t generation, const nw_address &address,
+			 NameCondition::Kind kind, std::string_view name, bool is_granted);
+
+	// Returns whether the hostnames of a decision with a grant set match.
+	[[nodiscard]] bool fits(const nw_decision &decision) const;
+
+private:
+	NameCondition condition_;
+	std::uint32_t first_slot_, address_; // as the grants hold it
+	bool is_granted_;
 };
 
 } // namespace neuwerk::dataplane

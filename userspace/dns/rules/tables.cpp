@@ -18,8 +18,8 @@ bool limits_packets(const model::Match &match, const NetworkSet &sources)
 		return !sources.has_family(all.address.is_ipv4()) ||
 		       std::ranges::count(match.destinations, all) != 0;
 	};
-	return match.protocol || !match.source_ports.empty() || !match.destination_ports.empty() ||
-	       !match.icmp_types.empty() || !match.icmp_codes.empty() ||
+	return match.protocol || match.tls || !match.source_ports.empty() ||
+	       !match.destination_ports.empty() || !match.icmp_types.empty() || !match.icmp_codes.empty() ||
 	       !(match.destinations.empty() || (has_all({}) && has_all({Address(Address::Bytes{}), 0})));
 }
 

@@ -55,6 +55,7 @@ struct Classifier {
 // Indices of decisions, as bpf/classify.h answers.
 struct Ruling {
 	std::uint32_t decision, audit;
+	std::uint32_t inspection = 0; // enum nw_inspection, of the decisions behind a link
 };
 using Values = std::array<std::uint32_t, NW_FIELD_COUNT>;
 using IsGranted = std::function<bool(std::uint16_t group, std::uint16_t set)>;
@@ -63,6 +64,17 @@ using IsGranted = std::function<bool(std::uint16_t group, std::uint16_t set)>;
 // Of a packet whose addresses are of one family, and of one that the classifier knows.
 [[nodiscard]] Values values_of(const Classifier &classifier, const model::Packet &packet);
 [[nodiscard]] nw_decision decision_at(std::span<const nw_decision> decisions, Ruling ruling);
+
+// Tables that lie in a Classifier, or in one bank of the maps.
+struct TableView {
+	std::span<const nw_policy_node> nodes;
+	std::span<const nw_decision> decisions;
+	std::uint32_t root; // as in nw_policy_active
+};
+// The decisions that a packet's addresses and ports lead to, in the order of evaluation. Each but the last
+// has a grant set, and applies only if its rule matches the connection. Empty if the tables are damaged.
+[[nodiscard]] std::vector<nw_decision> reachable_decisions(const TableView &tables,
+							   const model::Packet &packet);
 
 // Those of the entries that decide some packet, and perhaps of one that hundreds of others hide together.
 [[nodiscard]] std::vector<nw_decision> decisions_in_use(const Classifier &classifier);

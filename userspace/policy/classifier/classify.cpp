@@ -1,37 +1,85 @@
 // bpf/classify.h, over tables that lie in no map.
 #include "policy/classifier/compile.h"
 
+#include "abi/verdict.h"
 #include "model/abi_address.h"
+#include "path/inspect.h"
 #include "path/question.h"
 
 #include <algorithm>
 
 namespace {
 
+using Decisions = std::span<const nw_decision>;
+
 struct Question : nw_question {
-	const neuwerk::policy::Classifier &classifier;
+	neuwerk::policy::TableView tables;
 	const neuwerk::policy::IsGranted &is_granted;
+	mutable Decisions linked = {}; // the decisions before the head that the search has met
 };
+
+// Another process may be writing the tables, so the link is checked.
+Decisions linked_to(Decisions decisions, std::uint32_t head)
+{
+	if (head + 1 >= decisions.size() || !(decisions[head].flags & NW_DECISION_HAS_GRANTS))
+		return {};
+	const nw_decision link = decisions[head + 1];
+	if (link.rule > link.audit_rule || link.audit_rule > decisions.size())
+		return {};
+	return decisions.subspan(link.rule, link.audit_rule - link.rule);
+}
 
 const nw_policy_node *nw_asked_node(const nw_question *question, __u32 index)
 {
-	const auto &nodes = static_cast<const Question *>(question)->classifier.nodes;
+	const auto &nodes = static_cast<const Question *>(question)->tables.nodes;
 	return index < nodes.size() ? &nodes[index] : nullptr;
 }
 
 const nw_decision *nw_asked_decision(const nw_question *question, __u32 index)
 {
-	const auto &decisions = static_cast<const Question *>(question)->classifier.decisions;
+	const auto &decisions = static_cast<const Question *>(question)->tables.decisions;
 	return index < decisions.size() ? &decisions[index] : nullptr;
 }
 
 __u32 nw_asked_grants(const nw_question *question, __u32 head, const nw_tuple *)
 {
 	const auto &asked = *static_cast<const Question *>(question);
-	for (const nw_decision &each : neuwerk::policy::granted_before(asked.classifier, head))
-		if (asked.is_granted && asked.is_granted(each.group, each.grant_set))
-			return static_cast<__u32>(&each - asked.classifier.decisions.data());
+	asked.linked = linked_to(asked.tables.decisions, head);
+	if (!asked.is_granted)
+		return head;
+	for (const nw_decision &each : asked.linked)
+		if (asked.is_granted(each.group, each.grant_set))
+			return static_cast<__u32>(&each - asked.tables.decisions.data());
 	return head;
+}
+
+__u32 nw_asked_inspection(const nw_question *question, __u32 head, const nw_tuple *)
+{
+	const auto &asked = *static_cast<const Question *>(question);
+	const nw_decision *link = nw_asked_decision(question, head + 1);
+	if (!link || !(link->flags & NW_LINK_HAS_TLS))
+		return 0;
+	__u32 inspection = 0;
+	for (const nw_decision &each : linked_to(asked.tables.decisions, head))
+		if (nw_tls_inspection(&each) && nw_precedes(&each, asked.order) &&
+		    (nw_needs_no_grant(&each) ||
+		     (asked.is_granted && asked.is_granted(each.group, each.grant_set))))
+			inspection |= nw_tls_inspection(&each);
+	return inspection;
+}
+
+nw_tuple tuple_of(const neuwerk::model::Packet &packet)
+{
+	nw_tuple tuple{};
+	tuple.source = neuwerk::model::to_abi(packet.source);
+	tuple.destination = neuwerk::model::to_abi(packet.destination);
+	tuple.protocol = packet.protocol;
+	const bool has_ports = packet.protocol == NW_PROTOCOL_TCP || packet.protocol == NW_PROTOCOL_UDP;
+	if (has_ports || nw_is_icmp(packet.protocol))
+		tuple.source_port_be = NW_BE16(packet.source_port);
+	if (has_ports)
+		tuple.destination_port_be = NW_BE16(packet.destination_port);
+	return tuple;
 }
 
 } // namespace
@@ -43,46 +91,58 @@ namespace neuwerk::policy {
 
 std::span<const nw_decision> granted_before(const Classifier &classifier, std::uint32_t ref)
 {
-	const std::span<const nw_decision> decisions = classifier.decisions;
-	if (!(decisions[NW_REF_INDEX(ref)].flags & NW_DECISION_HAS_GRANTS))
-		return {};
-	const nw_decision &link = decisions[NW_REF_INDEX(ref) + 1];
-	return decisions.subspan(link.rule, link.audit_rule - link.rule);
+	return linked_to(classifier.decisions, NW_REF_INDEX(ref));
 }
 
 Ruling classify(const Classifier &classifier, const Values &values, const IsGranted &is_granted)
 {
-	Question question{{}, classifier, is_granted};
+	Question question{{}, {classifier.nodes, classifier.decisions, classifier.root}, is_granted};
 	std::ranges::copy(values, question.value);
 	const std::uint32_t decision = nw_classify(&question, classifier.root, nullptr);
-	return {decision, question.audit};
+	return {decision, question.audit, question.inspection};
 }
 
 Values values_of(const Classifier &classifier, const model::Packet &packet)
 {
-	nw_tuple tuple{};
-	tuple.source = model::to_abi(packet.source);
-	tuple.destination = model::to_abi(packet.destination);
-	tuple.protocol = packet.protocol;
-	const bool has_ports = packet.protocol == NW_PROTOCOL_TCP || packet.protocol == NW_PROTOCOL_UDP;
-	if (has_ports || nw_is_icmp(packet.protocol))
-		tuple.source_port_be = NW_BE16(packet.source_port);
-	if (has_ports)
-		tuple.destination_port_be = NW_BE16(packet.destination_port);
+	const nw_tuple tuple = tuple_of(packet);
 	const IsGranted nothing;
-	Question question{{}, classifier, nothing};
+	Question question{{}, {classifier.nodes, classifier.decisions, classifier.root}, nothing};
 	nw_decide_fields(&tuple, packet.icmp_type, packet.icmp_code, question.value);
 	if (classifier.families != 0)
 		(void)nw_enter_families(&question, &tuple, classifier.families);
 	return std::to_array(question.value);
 }
 
+std::vector<nw_decision> reachable_decisions(const TableView &tables, const model::Packet &packet)
+{
+	const nw_tuple tuple = tuple_of(packet);
+	const IsGranted nothing;
+	Question question{{}, tables, nothing};
+	nw_decide_fields(&tuple, packet.icmp_type, packet.icmp_code, question.value);
+	std::uint32_t root = tables.root;
+	if (NW_REF_FIELD(root) == NW_FIELD_FAMILIES)
+		root = nw_enter_families(&question, &tuple, root);
+	else if (!packet.source.is_ipv4())
+		return {{NW_VERDICT_dropped_external_source, 0, NW_NO_GROUP, NW_NO_RULE, NW_NO_GROUP, 0,
+			 NW_NO_RULE}};
+	if (NW_REF_FIELD(root) == NW_FIELD_FAMILIES)
+		return {};
+	const nw_decision *last = nw_asked_decision(&question, nw_classify(&question, root, nullptr));
+	if (!last)
+		return {};
+	std::vector<nw_decision> reachable;
+	for (const nw_decision &each : question.linked)
+		if (nw_precedes(&each, question.order))
+			reachable.push_back(each);
+	reachable.push_back(*last);
+	return reachable;
+}
+
 nw_decision decision_at(std::span<const nw_decision> decisions, Ruling ruling)
 {
-	const auto [index, audit] = ruling;
-	nw_decision decision = decisions[index];
-	if (decision.flags & NW_DECISION_ASKS_AUDIT && decisions[audit].flags & NW_DECISION_AUDIT_DENY)
-		decision = with_audit_deny(decision, decisions[audit]);
+	nw_decision decision = decisions[ruling.decision];
+	if (decision.flags & NW_DECISION_ASKS_AUDIT && decisions[ruling.audit].flags & NW_DECISION_AUDIT_DENY)
+		decision = with_audit_deny(decision, decisions[ruling.audit]);
 	decision.flags &= ~(NW_DECISION_HAS_GRANTS | NW_DECISION_ASKS_AUDIT);
 	return decision;
 }

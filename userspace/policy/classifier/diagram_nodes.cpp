@@ -6,6 +6,7 @@
 #include "policy/classifier/diagram.h"
 
 #include "abi/grant.h"
+#include "path/inspect.h"
 #include "abi/verdict.h"
 #include "base/error_cause.h"
 #include "base/text.h"
@@ -60,6 +61,29 @@ std::pair<std::uint32_t, bool> store(const T &value, std::vector<T> &elements,
 	elements.push_back(value);
 	index.emplace(hash, position);
 	return {position, true};
+}
+
+// A position beyond 16 bits becomes an earlier one. Then more connections are inspected, never fewer.
+std::uint16_t first_without_grant(std::span<const nw_decision> run, nw_inspection wanted)
+{
+	const auto found = std::ranges::find_if(run, [&](const nw_decision &each) {
+		return nw_needs_no_grant(&each) && nw_tls_inspection(&each) & wanted;
+	});
+	const std::ptrdiff_t position = found == run.end() ? 0 : found - run.begin() + 1;
+	return static_cast<std::uint16_t>(std::min<std::ptrdiff_t>(position, UINT16_MAX));
+}
+
+void note_inspection(nw_decision &link, std::span<const nw_decision> run)
+{
+	for (const nw_decision &each : run)
+		if (each.flags & NW_DECISION_HAS_TLS)
+			link.flags |= NW_LINK_HAS_TLS;
+		else if (each.flags & NW_DECISION_DENIES_NAME && each.flags & NW_DECISION_NEEDS_PROXY)
+			link.flags |= NW_LINK_DENIES_HOST;
+	if (link.flags & NW_LINK_HAS_TLS) {
+		link.audit_group = first_without_grant(run, NW_INSPECT_TLS);
+		link.grant_set = first_without_grant(run, NW_INSPECT_PROXY);
+	}
 }
 
 } // namespace
@@ -137,11 +161,12 @@ std::uint32_t Diagram::add_decision(nw_decision head, const std::vector<nw_decis
 				 " groups for one source")};
 	head.flags |= NW_DECISION_HAS_GRANTS;
 	const std::uint32_t first = add_run(granted);
-	const nw_decision link{.verdict = NW_VERDICT_dropped_no_policy,
-			       .group = NW_NO_GROUP,
-			       .rule = first,
-			       .audit_group = NW_NO_GROUP,
-			       .audit_rule = static_cast<std::uint32_t>(first + granted.size())};
+	nw_decision link{.verdict = NW_VERDICT_dropped_no_policy,
+			 .group = NW_NO_GROUP,
+			 .rule = first,
+			 .audit_group = NW_NO_GROUP,
+			 .audit_rule = static_cast<std::uint32_t>(first + granted.size())};
+	note_inspection(link, granted);
 	return NW_REF(NW_FIELD_DECISION, add_run(std::array{head, link}));
 }
 

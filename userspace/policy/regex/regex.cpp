@@ -65,6 +65,22 @@ void add_automata(std::vector<Automaton> &to, std::span<const std::uint32_t> num
 
 } // namespace
 
+struct Pattern::Compiled {
+	Compiled(std::string_view pattern, Case letters) : regex(std::string(pattern), options_of(letters)) {}
+
+	RE2 regex;
+};
+
+Pattern::Pattern(std::string_view pattern, Case letters)
+    : compiled_(std::make_shared<Compiled>(pattern, letters))
+{
+}
+
+bool Pattern::is_found_in(std::string_view text) const
+{
+	return RE2::PartialMatch({text.data(), text.size()}, compiled_->regex);
+}
+
 std::string problem_of_regex(std::string_view pattern, Case letters)
 {
 	const RE2 compiled(re2::StringPiece(pattern.data(), pattern.size()), options_of(letters));

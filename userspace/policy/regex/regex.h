@@ -17,6 +17,17 @@ enum class Case { sensitive, insensitive };
 // "" when the pattern compiles, else why not.
 [[nodiscard]] std::string problem_of_regex(std::string_view pattern, Case letters);
 
+// One pattern that compiles. Safe from every thread.
+class Pattern {
+public:
+	Pattern(std::string_view pattern, Case letters);
+	[[nodiscard]] bool is_found_in(std::string_view text) const;
+
+private:
+	struct Compiled;
+	std::shared_ptr<const Compiled> compiled_;
+};
+
 // Many patterns that compile, asked at once about a name in lower case. Safe from every thread.
 class NamePatterns {
 public:

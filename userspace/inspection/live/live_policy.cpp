@@ -1,0 +1,75 @@
+// Reads one bank of the maps, and reads again if the policy was swapped meanwhile.
+#include "inspection/live/live_policy.h"
+
+#include "dataplane/flows/name_condition.h"
+#include "model/abi_address.h"
+#include "model/bank_tail.h"
+#include "path/line.h"
+#include "policy/policy.h"
+
+namespace neuwerk::inspection {
+
+namespace {
+
+using NameKind = dataplane::NameCondition::Kind;
+
+constexpr int read_limit_count = 16; // Publishing a policy takes far longer than one selection.
+
+NameKind kind_of(const Connection &connection)
+{
+	if (connection.protocol == Protocol::unreadable)
+		return NameKind::unreadable;
+	return connection.name.empty() ? NameKind::nameless : NameKind::named;
+}
+
+} // namespace
+
+LivePolicy::LivePolicy(dataplane::DataplaneMemory memory, TrustAnchors system)
+    : memory_(std::move(memory)), system_(std::move(system))
+{
+}
+
+std::uint32_t LivePolicy::generation() const
+{
+	return nw_load(&memory_.active->generation);
+}
+
+std::shared_ptr<const Rules> LivePolicy::rules_of(std::uint32_t generation) const
+{
+	const std::scoped_lock lock(mutex_);
+	if (rules_ && generation == rules_generation_)
+		return rules_;
+	std::string image(model::read_bank_tail(memory_.nodes, generation).tls_rules);
+	if (generation != this->generation())
+		return nullptr;
+	if (!rules_ || image != image_) {
+		rules_ = Rules::of_image(image, system_).value_or(nullptr);
+		image_ = std::move(image);
+	}
+	rules_generation_ = generation;
+	return rules_;
+}
+
+Selection LivePolicy::select(const Connection &connection, bool is_granted) const
+{
+	const nw_address destination = model::to_abi(connection.packet.destination);
+	for (int i = 0; i < read_limit_count && generation() != 0; i++) {
+		const std::uint32_t current = generation();
+		std::shared_ptr<const Rules> rules = rules_of(current);
+		if (!rules)
+			continue;
+		const policy::TableView tables{model::bank_of(memory_.nodes, current),
+					       model::bank_of(memory_.decisions, current),
+					       nw_load(&memory_.active->root[current & 1])};
+		const dataplane::NamedDestination named(memory_, current, destination, kind_of(connection),
+							connection.name, is_granted);
+		Selection selection(
+			std::move(rules), connection, policy::reachable_decisions(tables, connection.packet),
+			[&](const nw_decision &decision) { return named.fits(decision); }, current);
+		if (current == generation())
+			return selection;
+	}
+	return {};
+}
+
+} // namespace neuwerk::inspection

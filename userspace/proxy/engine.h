@@ -1,0 +1,87 @@
+// Serves the connections that the proxy accepts: it relays, intercepts or refuses each by the policy.
+//
+// The engine knows no maps, no configuration file and no privileges. Tests run it on loopback.
+#pragma once
+
+#include "base/fd.h"
+#include "inspection/inspection.h"
+
+#include <array>
+#include <functional>
+#include <memory>
+#include <optional>
+
+namespace neuwerk::proxy {
+
+struct Settings {
+	// The certificate that signs leaves, then the certificates that clients need besides their root.
+	// Empty: there is no CA, and connections that a rule intercepts are reset.
+	std::string ca_chain_pem = {}, ca_key_pem = {};
+	bool verifies_upstream = true;
+	std::vector<std::string> upstream_ca_pem = {}; // trusted besides the system's CAs
+	bool answers_forbidden = false;                // A denied request gets a 403 instead of a reset.
+	std::string egress_device = {};                // of upstream sockets; empty: any
+	std::optional<Address> source_ipv4 = {}, source_ipv6 = {};
+	std::vector<Address> own_addresses = {}; // never a destination
+	bool allows_loopback = false;            // as a destination; only tests set it
+};
+
+// One decision on a connection or a request.
+struct Report {
+	const inspection::Connection &connection;
+	const inspection::Verdict &verdict; // The engine's own refusals have the decision that led to them.
+	std::uint32_t generation;
+	std::string_view method = {}, path = {}; // empty for a whole connection; the path has no query
+};
+
+// All functions are called from every thread of the engine, and must not block.
+struct Dependencies {
+	std::function<inspection::Selection(const inspection::Connection &, bool is_granted)> select;
+	std::function<std::uint32_t()> generation;
+	// Gets every denial and audited denial, and the first allow of each connection.
+	std::function<void(const Report &)> report;
+	// For the explicit proxy port. `done` gets no address if the client may not resolve the name.
+	using Resolved = std::function<void(Result<std::vector<Address>>)>;
+	std::function<void(const Address &client, const std::string &name, Resolved done)> resolve;
+};
+
+struct Counters {
+	std::uint64_t open_connections = 0;
+	std::uint64_t intercepted = 0, relayed = 0, plain_http = 0; // connections so far
+	std::uint64_t allowed_requests = 0, denied_requests = 0;
+	std::uint64_t bytes_to_servers = 0, bytes_to_clients = 0;
+	std::uint64_t leaves_made = 0, probes = 0;
+	std::array<std::uint64_t, std::size(inspection::reason_rows)> refusals = {}; // by Reason
+};
+
+enum class ListenerKind {
+	transparent,    // The local address of an accepted socket is the client's destination.
+	explicit_proxy, // Clients send CONNECT, or a request with an absolute URL.
+};
+
+// Safe from every thread.
+class Engine {
+public:
+	Engine(Dependencies dependencies, unsigned thread_count);
+	~Engine(); // resets all connections
+
+	// Applies to new connections. On failure, the earlier settings stay.
+	[[nodiscard]] Result<> configure(const Settings &settings);
+	// Replaces the listeners of this kind. Open connections continue.
+	void listen(ListenerKind kind, std::vector<Fd> listeners);
+	// Serves a connected socket whose destination is known.
+	void serve(Fd client, const Endpoint &destination);
+
+	// Makes a handshake with the connection's server and name, or reuses a recent or running one.
+	// `done` gets null if it failed, and may be called from any thread.
+	using Probed = std::function<void(std::shared_ptr<const inspection::ServerCertificate>)>;
+	void probe(const inspection::Connection &connection, Probed done);
+
+	[[nodiscard]] Counters counters() const;
+
+private:
+	class Workers;
+	std::unique_ptr<Workers> workers_;
+};
+
+} // namespace neuwerk::proxy
