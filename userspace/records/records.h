@@ -43,9 +43,13 @@ inline constexpr std::string_view log_level = "settings/log_level";
 inline constexpr std::string_view node_settings = "settings/node/"; // + name: see node_settings.h
 inline constexpr std::string_view threat_intel = "settings/threat_intel/config";
 inline constexpr std::string_view threat_silences = "settings/threat_intel/silences";
-inline constexpr std::string_view intercept_ca = "settings/tls_intercept/"; // of both that follow
+inline constexpr std::string_view intercept_ca = "settings/tls_intercept/"; // of the six that follow
 inline constexpr std::string_view intercept_ca_certificate = "settings/tls_intercept/ca_cert_pem";
 inline constexpr std::string_view intercept_ca_key = "settings/tls_intercept/ca_key_envelope";
+inline constexpr std::string_view next_intercept_ca = "settings/tls_intercept/next_cert_pem";
+inline constexpr std::string_view next_intercept_key = "settings/tls_intercept/next_key_envelope";
+inline constexpr std::string_view previous_intercept_ca = "settings/tls_intercept/previous_cert_pem";
+inline constexpr std::string_view previous_intercept_key = "settings/tls_intercept/previous_key_envelope";
 
 inline constexpr std::string_view http_ca_certificate = "http/ca/cert";
 inline constexpr std::string_view http_ca_key = "http/ca/envelope";
@@ -124,6 +128,7 @@ inline constexpr std::string_view directory = "directory of the members";
 inline constexpr std::string_view settings_follower = "settings follower";
 inline constexpr std::string_view publisher = "publisher of bundles";
 inline constexpr std::string_view gossip = "gossip";
+inline constexpr std::string_view interception = "interception CA";
 
 // clang-format off
 inline constexpr std::array kinds = {
@@ -150,8 +155,12 @@ inline constexpr std::array kinds = {
 	Kind{key::node_settings,            "setting",                               Form::edited,   Maker::person,   true,  false, settings_follower},
 	Kind{key::threat_intel,             "setting",                               Form::edited,   Maker::person,   true,  true,  ""},
 	Kind{key::threat_silences,          "setting",                               Form::json,     Maker::person,   true,  true,  ""},
-	Kind{key::intercept_ca_certificate, "setting",                               Form::pem,      Maker::person,   true,  true,  ""},
-	Kind{key::intercept_ca_key,         "setting",                               Form::envelope, Maker::person,   false, true,  ""},
+	Kind{key::intercept_ca_certificate, "setting",                               Form::pem,      Maker::person,   true,  true,  interception},
+	Kind{key::intercept_ca_key,         "setting",                               Form::envelope, Maker::person,   false, true,  interception},
+	Kind{key::next_intercept_ca,        "setting",                               Form::pem,      Maker::person,   true,  true,  ""},
+	Kind{key::next_intercept_key,       "setting",                               Form::envelope, Maker::person,   false, true,  ""},
+	Kind{key::previous_intercept_ca,    "setting",                               Form::pem,      Maker::person,   true,  true,  ""},
+	Kind{key::previous_intercept_key,   "setting",                               Form::envelope, Maker::person,   false, true,  ""},
 	Kind{key::http_ca_certificate,      "CA of the HTTPS certificates",          Form::pem,      Maker::neuwerkd, true,  false, ""},
 	Kind{key::http_ca_key,              "private key of the HTTPS CA",           Form::envelope, Maker::neuwerkd, false, false, ""},
 	Kind{key::cluster_id,               "id of the cluster",                     Form::text,     Maker::neuwerkd, false, false, ""},
