@@ -4,15 +4,37 @@
 #include "base/address.h"
 #include "base/text.h"
 #include "hosts/syntax/entry.h"
+#include "hosts/syntax/url.h"
 
 namespace neuwerk::cli {
 
 namespace {
 
+Result<> check_request(const Words &words)
+{
+	if (const auto url = hosts::parse_url(words.get("--to")); !url)
+		return fail(ErrorKind::invalid_argument, text("--to: ", url.error().what));
+	for (const char *option : {"--proto", "--dport", "--icmp-type", "--icmp-code"})
+		if (words.has(option))
+			return fail(ErrorKind::invalid_argument,
+				    text(option, ": the URL gives the protocol and the port"));
+	for (const std::string &header : words.all("--header"))
+		if (header.find(':') == std::string::npos)
+			return fail(ErrorKind::invalid_argument, "--header: write it as 'Name: value'");
+	return {};
+}
+
 Result<> check(const Words &words)
 {
 	if (const auto from = parse_address(words.get("--from")); !from)
 		return fail(ErrorKind::invalid_argument, text("--from: ", from.error().what));
+	if (hosts::looks_like_url(words.get("--to")))
+		return check_request(words);
+	for (const char *option : {"--method", "--header"})
+		if (words.has(option))
+			return fail(ErrorKind::invalid_argument, text(option, ": --to must be a URL"));
+	if (!words.has("--proto"))
+		return fail(ErrorKind::invalid_argument, "missing --proto");
 	if (const auto to = parse_address(words.get("--to"));
 	    !to && !hosts::looks_like_name(words.get("--to")))
 		return fail(ErrorKind::invalid_argument, text("--to: ", to.error().what));
@@ -25,23 +47,46 @@ Result<> check(const Words &words)
 	return {};
 }
 
-Result<> explain(const Session &session)
+std::uint64_t number_of(const Words &words, const char *name, std::uint64_t otherwise)
 {
-	const Words &words = session.words;
-	const auto number = [&](const char *name, std::uint64_t otherwise) -> std::uint64_t {
-		return words.has(name) ? std::stoull(words.get(name)) : otherwise;
-	};
+	return words.has(name) ? std::stoull(words.get(name)) : otherwise;
+}
+
+Json request_question(const Words &words)
+{
+	Json headers = Json::object({});
+	for (const std::string &header : words.all("--header")) {
+		const std::size_t colon = header.find(':');
+		const std::size_t value = std::min(header.find_first_not_of(" \t", colon + 1), header.size());
+		headers.set(header.substr(0, colon), header.substr(value));
+	}
+	return Json::object({{"source", words.get("--from")},
+			     {"destination", words.get("--to")},
+			     {"source_port", number_of(words, "--sport", 0)},
+			     {"method", words.has("--method") ? words.get("--method") : std::string("GET")},
+			     {"headers", headers}});
+}
+
+Json packet_question(const Words &words)
+{
 	const std::string protocol = format_protocol(*parse_protocol(words.get("--proto")));
 	const std::uint64_t echo_request = protocol == "icmpv6" ? 128 : 8;
-	const Json question = Json::object({
+	return Json::object({
 		{"source", words.get("--from")},
 		{"destination", words.get("--to")},
 		{"protocol", protocol},
-		{"source_port", number("--sport", 0)},
-		{"destination_port", has_ports(protocol) ? number("--dport", 0) : 0},
-		{"icmp_type", number("--icmp-type", echo_request)},
-		{"icmp_code", number("--icmp-code", 0)},
+		{"source_port", number_of(words, "--sport", 0)},
+		{"destination_port", has_ports(protocol) ? number_of(words, "--dport", 0) : 0},
+		{"icmp_type", number_of(words, "--icmp-type", echo_request)},
+		{"icmp_code", number_of(words, "--icmp-code", 0)},
 	});
+}
+
+Result<> explain(const Session &session)
+{
+	const Words &words = session.words;
+	const Json question =
+		hosts::looks_like_url(words.get("--to")) ? request_question(words) : packet_question(words);
 	return session.send("POST", "/api/v1/policy/explain", question, [&](const Json &answer) {
 		return render_explanation(question, answer, session.style);
 	});
@@ -62,12 +107,19 @@ std::vector<Command> explain_commands()
 				      .required = true},
 				     {.name = "--to",
 				      .value = "ADDRESS",
-				      .help = "Destination IP address or hostname",
+				      .help = "Destination IP address, hostname or URL",
 				      .required = true},
 				     {.name = "--proto",
 				      .value = "PROTOCOL",
-				      .help = "Protocol: tcp, udp, icmp, icmpv6 or a number",
-				      .required = true},
+				      .help = "Protocol: tcp, udp, icmp, icmpv6 or a number (required "
+					      "without a URL)"},
+				     {.name = "--method",
+				      .value = "METHOD",
+				      .help = "HTTP method for a URL (default GET)"},
+				     {.name = "--header",
+				      .value = "HEADER",
+				      .help = "Request header for a URL, as 'Name: value'",
+				      .repeated = true},
 				     {.name = "--sport",
 				      .value = "PORT",
 				      .help = "Source port or ICMP identifier",

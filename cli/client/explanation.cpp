@@ -18,6 +18,8 @@ namespace {
 
 std::string question_words(const Json &question)
 {
+	if (const std::string method = question["method"].text(); !method.empty())
+		return text(question["source"].text(), " -> ", method, ' ', question["destination"].text());
 	const std::string protocol = question["protocol"].text();
 	std::string from = question["source"].text(), to = question["destination"].text();
 	if (has_ports(protocol) && question["source_port"].number() != 0)
@@ -60,6 +62,26 @@ std::string way_of(const Json &answer)
 	return out + '\n';
 }
 
+std::string inspection_of(const Json &question, const Json &inspection)
+{
+	if (inspection.is_null())
+		return {};
+	std::string out = "  inspection  ";
+	if (!inspection["intercepted"].truth())
+		out += "the handshake decides, and nothing is decrypted";
+	else if (question["method"].text().empty())
+		out += "the proxy decides on each request: give --to a URL to evaluate one";
+	else
+		out += "the proxy reads the request";
+	if (const std::string reason = inspection["reason"].text(); !reason.empty())
+		out += "; " + reason;
+	if (inspection["needs_certificate"].truth())
+		out += "; this assumes that the server's certificate matches";
+	if (inspection["needs_response"].truth())
+		out += "; the response headers must pass too";
+	return out + '\n';
+}
+
 } // namespace
 
 std::string render_explanation(const Json &question, const Json &answer, const Style &style)
@@ -78,6 +100,7 @@ std::string render_explanation(const Json &question, const Json &answer, const S
 	if (!answer["audit"].text().empty())
 		out += text("  an audit-mode rule would deny it: ", answer["audit"].text(), '\n');
 	out += text("  verdict     ", answer["verdict"].text(), " (", answer["why"].text(), ")\n");
+	out += inspection_of(question, answer["inspection"]);
 	if (const Json &block = answer["block"]; !block.is_null())
 		out += text("  block       set by ", block["by"].text(), ", until ", block["until"].text(),
 			    block["reason"].text().empty() ? "" : ": ", block["reason"].text(), '\n');

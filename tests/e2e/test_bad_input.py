@@ -16,8 +16,8 @@ JOINER = {"store": {"bind": "127.0.0.1:9600", "join_seed": ["127.0.0.2:9601"]}}
 DATA_PLANE = {"role": "data_plane", "data_plane": {"address": ["127.0.0.2:9443"], "join_seed": ["127.0.0.2:9601"],
                                                    "tls": {"enabled": True}}}
 
-WITH_TLS = {"source_groups": [{"id": "clients", "mode": "enforce", "sources": {"cidrs": ["10.0.0.0/24"]}, "rules": [
-    {"id": "shop", "action": "allow", "match": {"proto": "tcp", "dst_ports": [443], "tls": {"sni": "^shop$"}}}]}]}
+WITH_PODS = {"source_groups": [{"id": "clients", "mode": "enforce", "sources": {
+    "kubernetes": [{"integration": "east", "pod_selector": {"namespace": "shop"}}]}}]}
 BAD_POLICIES = {
     "not JSON": ('{"source_groups": [', "json", "E_JSON"),
     "not YAML": ("source_groups: [\n  - {id: a", "yaml", "E_JSON"),
@@ -28,7 +28,7 @@ BAD_POLICIES = {
     "a misspelt key": ("source_groups:\n  - id: ci\n    mode: enforce\n    sources: {cidrs: [10.0.0.0/24]}\n    rules:\n"
                        "      - {id: web, action: allow, match: {proto: tcp, dst_port: [443]}}\n", "yaml",
                        "source_groups[0].rules[0].match.dst_port"),
-    "not enforceable": (json.dumps(WITH_TLS), "json", "group 'clients', rule 'shop': match.tls is not enforced yet"),
+    "not enforceable": (json.dumps(WITH_PODS), "json", "group 'clients': sources.kubernetes is not enforced yet"),
 }
 
 

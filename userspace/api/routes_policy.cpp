@@ -26,17 +26,20 @@ constexpr std::string_view review_schema = R"({"type": "object", "properties": {
 "not_enforceable": {"type": "array", "items": {"type": "string"}, "description": "what a write would refuse"}
 }, "required": ["warnings", "not_enforceable"]})";
 constexpr std::string_view question_schema = R"({"type": "object", "properties": {
-"source": {"type": "string"}, "destination": {"type": "string", "description": "an address or a hostname"},
-"protocol": {"type": "string", "description": "tcp, udp, icmp or a number"},
+"source": {"type": "string"}, "destination": {"type": "string", "description": "an address, a hostname or a URL"},
+"method": {"type": "string", "description": "for a URL; GET by default"},
+"headers": {"type": "object", "additionalProperties": {"type": "string"}, "description": "for a URL"},
+"protocol": {"type": "string", "description": "tcp, udp, icmp or a number; required without a URL"},
 "source_port": {"type": "integer"}, "destination_port": {"type": "integer"},
 "icmp_type": {"type": "integer"}, "icmp_code": {"type": "integer"}
-}, "required": ["source", "destination", "protocol"]})";
+}, "required": ["source", "destination"]})";
 constexpr std::string_view explanation_schema = R"({"type": "object", "properties": {
 "verdict": {"type": "string"}, "why": {"type": "string"}, "allowed": {"type": "boolean"},
 "generation": {"type": "integer"}, "revision": {"type": "integer"}, "group": {"type": "string"},
 "rule": {"type": "string"}, "mode": {"type": "string"}, "audit": {"type": "string"},
 "policy_allows": {"type": "boolean", "description": "without allowed: something else than the policy drops the packet, see why"},
 "dns": {"type": "object", "description": "for a hostname: the response, why, and the address that was evaluated"},
+"inspection": {"type": "object", "description": "if a TLS or HTTP rule applies: intercepted, needs_certificate, needs_response, reason"},
 "block": {"type": "object", "description": "the temporary block that drops the packet: network, since, until, by, reason"},
 "expired_grants": {"type": "array", "items": {"$ref": "#/components/schemas/DnsGrant"}},
 "ingress": {"type": "string"}, "egress": {"type": "string"}, "gateway": {"type": "string"},

@@ -99,8 +99,9 @@ Result<> Dns::swap_policy(const PolicySwap &swap, const std::function<Result<>()
 	return grants_->swap_policy(
 		{names::NameRules(*swap.policy, {swap.compile_context.internal, config_.site_resolvers}),
 		 closed[config_.allows_private_answers], swap.generation,
-		 has_strict_rules && config_.resolvers.checks_server_names, context_.config.dataplane.ipv6,
-		 config_.proxy.domains, closed},
+		 (has_strict_rules && config_.resolvers.checks_server_names) ||
+			 policy::has_rule(*swap.policy, policy::has_tls),
+		 context_.config.dataplane.ipv6, config_.proxy.domains, closed},
 		activate);
 }
 

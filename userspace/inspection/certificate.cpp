@@ -146,6 +146,7 @@ ServerCertificate::read(std::span<const std::string> chain_der)
 	const X509 *leaf = sk_X509_value(out->chain_->certificates.get(), 0);
 	out->subject = subject_of(leaf);
 	read_names(leaf, *out);
+	out->chain_der.assign(chain_der.begin(), chain_der.end());
 	out->fingerprint_sha256 = fingerprint_of(chain_der.front());
 	return out;
 }

@@ -40,6 +40,7 @@ public:
 	std::string subject; // in certificate order, such as C=DE,O=Acme,CN=a.test
 	std::vector<std::string> dns_names, common_names; // in lower case, without a final dot
 	std::string fingerprint_sha256;                   // 64 hex digits in lower case
+	std::vector<std::string> chain_der;               // as given to read()
 
 private:
 	struct Chain;

@@ -104,6 +104,9 @@ public:
 	[[nodiscard]] Verdict evaluate(const Server &server, const Request &request,
 				       const Headers *response = nullptr) const;
 
+	// Returns the first allow that some request can get, or else the deny that all get.
+	[[nodiscard]] Verdict best_case(const Server &server) const;
+
 	[[nodiscard]] std::string name_of(const Verdict &verdict) const;
 	[[nodiscard]] const Connection &connection() const
 	{

@@ -1,6 +1,8 @@
 // Compiles the patterns of a rule, and applies its selectors.
 #include "inspection/matchers.h"
 
+#include "base/utf8.h"
+
 #include <algorithm>
 #include <strings.h>
 
@@ -18,6 +20,18 @@ bool contains(const std::vector<std::string> &list, std::string_view value)
 bool equals_in_any_case(std::string_view a, std::string_view b)
 {
 	return a.size() == b.size() && strncasecmp(a.data(), b.data(), a.size()) == 0;
+}
+
+// RE2's `.` matches no invalid byte, so one such byte would take a request past a deny rule.
+std::string valid_utf8(std::string_view text)
+{
+	std::string valid;
+	while (!text.empty()) {
+		const std::size_t size = first_character(text).bytes;
+		valid += size == 0 ? "\uFFFD" : text.substr(0, size);
+		text.remove_prefix(std::max<std::size_t>(size, 1));
+	}
+	return valid;
 }
 
 struct Parameter {
@@ -118,7 +132,9 @@ Matchers::Matchers(const Indirect<model::Tls> &tls) : tls_(tls)
 
 bool Matchers::finds(const std::string &regex, std::string_view text) const
 {
-	return patterns_.at(&regex).is_found_in(text);
+	const policy::Pattern &pattern = patterns_.at(&regex);
+	const bool is_ascii = std::ranges::all_of(text, [](unsigned char byte) { return byte < 0x80; });
+	return is_ascii ? pattern.is_found_in(text) : pattern.is_found_in(valid_utf8(text));
 }
 
 bool Matchers::matches_name(const model::NameMatch &match, std::string_view name) const

@@ -162,7 +162,7 @@ Selection::Selection(std::shared_ptr<const Rules> rules, Connection connection,
 			candidates_.push_back({decision, nullptr});
 			return;
 		}
-		const Rules::Rule *rule = rules_->find(decision);
+		const Rules::Rule *rule = rules_ ? rules_->find(decision) : nullptr;
 		if (!rule || !rule->matchers)
 			break;
 		candidates_.push_back({decision, rule});
@@ -218,6 +218,22 @@ Verdict Selection::evaluate(const Server &server, const Request &request, const 
 		if (verdict) {
 			verdict->needs_response = exchange.needs_response && verdict->step == Step::allow;
 			return std::move(*verdict);
+		}
+	}
+	return without_policy();
+}
+
+Verdict Selection::best_case(const Server &server) const
+{
+	for (const auto &[decision, rule] : candidates_) {
+		if (!rule)
+			return verdict_of(decision);
+		if (!intercepts(*rule)) {
+			if (auto verdict = by_metadata(decision, *rule, connection_, server))
+				return std::move(*verdict);
+		} else if (decision.verdict == NW_VERDICT_forwarded_in_xdp &&
+			   may_intercept(*rule, connection_)) {
+			return verdict_of(decision);
 		}
 	}
 	return without_policy();

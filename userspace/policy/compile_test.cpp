@@ -426,10 +426,9 @@ TEST_CASE("36: a rule with nothing but a hostname matches no packet, and keeps i
 
 TEST_CASE("what cannot be compiled exactly is refused")
 {
-	const auto refused = [](std::string_view rule) {
-		const auto policy = policy::parse(one_group(rule), policy::Syntax::yaml);
-		REQUIRE(policy);
-		return !policy::compile(*policy, {}, {}).has_value();
-	};
-	CHECK(refused("  - {id: a, action: allow, match: {tls: {sni: x}}}"));
+	const auto policy = policy::parse("source_groups: [{id: g, mode: enforce, sources: {kubernetes: "
+					  "[{integration: k, node_selector: {}}]}}]",
+					  policy::Syntax::yaml);
+	REQUIRE(policy);
+	CHECK_FALSE(policy::compile(*policy, {}, {}));
 }

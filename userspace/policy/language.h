@@ -41,7 +41,7 @@ enum class Value {
 	object,  // of the kind `inside`
 	objects, // a list of them
 	action,
-	lower_action, // in lower case only
+	uninspectable,
 	mode,
 	tls_mode,
 	binding,

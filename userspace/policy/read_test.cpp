@@ -248,7 +248,7 @@ TEST_CASE("icmp without types, which selects no ping, is reported")
 	CHECK(rule_warnings("match: {proto: any}").empty());
 }
 
-TEST_CASE("a selector that is not enforced yet is named with its group and rule")
+TEST_CASE("a selector that is not enforced yet is named with its group")
 {
 	const auto problem = [](std::string_view fields) {
 		const auto checked =
@@ -258,7 +258,7 @@ TEST_CASE("a selector that is not enforced yet is named with its group and rule"
 		return checked ? "" : checked.error().what;
 	};
 	CHECK(problem("proto: tcp, dst_ports: [443]") == "");
-	CHECK(problem("tls: {}") == "group 'g', rule 'r': match.tls is not enforced yet");
+	CHECK(problem("tls: {}").empty());
 	CHECK(problem("dns_hostname: x").empty());
 	const auto kubernetes =
 		policy::enforceable(parsed("source_groups: [{id: g, mode: audit, sources: {kubernetes: "

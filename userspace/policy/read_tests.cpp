@@ -3,9 +3,13 @@
 
 #include "abi/flow.h"
 #include "base/address.h"
+#include "base/spelling.h"
 #include "base/text.h"
 #include "hosts/syntax/entry.h"
+#include "hosts/syntax/url.h"
 #include "path/packet.h"
+
+#include <algorithm>
 
 namespace neuwerk::policy {
 
@@ -25,11 +29,51 @@ Address read_address(Reading &reading, Object &object, std::string_view key)
 	return address.value_or(Address());
 }
 
-void read_destination(Reading &reading, Object &object, model::PolicyTest &test)
+model::HttpCall read_call(Reading &reading, Object &object, const hosts::Url &url)
 {
-	const std::string_view word = object.required_text("to");
+	model::HttpCall call{url.is_https, std::string(object.optional_text("method").value_or("GET")),
+			     url.target};
+	if (!hosts::is_http_token(call.method))
+		reading.fail(code, object.path("method"),
+			     text(quoted(call.method), " is not an HTTP method"));
+	object.each_entry("headers", [&](std::string_view name, const Node &item, const Path &path) {
+		const std::string_view value = trimmed(as_text(reading, item, path));
+		if (!hosts::is_http_token(name) || value.empty())
+			reading.fail(code, path,
+				     "a header needs a name without spaces or colons, and a value");
+		else if (std::ranges::count(call.headers, lower(name),
+					    &std::pair<std::string, std::string>::first))
+			reading.fail(code, path, "this header is given twice");
+		call.headers.emplace_back(lower(name), value);
+	});
+	std::ranges::sort(call.headers);
+	return call;
+}
+
+// Returns the URL in `to`, if that is one.
+std::optional<hosts::Url> read_url(Reading &reading, Object &object)
+{
+	const std::string_view word = trimmed(object.required_text("to"));
+	if (!hosts::looks_like_url(word)) {
+		for (const char *key : {"method", "headers"})
+			if (object.find(key))
+				reading.fail(code, object.path(key),
+					     "only a test with a URL in `to` takes this key");
+		return std::nullopt;
+	}
+	const auto url = hosts::parse_url(word);
+	if (!url)
+		reading.fail(code, object.path("to"), url.error().what);
+	return url.value_or(hosts::Url{});
+}
+
+void read_destination(Reading &reading, Object &object, const std::optional<hosts::Url> &url,
+		      model::PolicyTest &test)
+{
+	const std::string_view word = url ? std::string_view(url->host) : object.required_text("to");
 	if (!hosts::looks_like_name(word)) {
-		test.packet.destination = read_address(reading, object, "to");
+		test.packet.destination =
+			url ? parse_address(word).value_or(Address()) : read_address(reading, object, "to");
 		if (object.find("address"))
 			reading.fail(code, object.path("address"),
 				     "only a test with a hostname in `to` takes this key");
@@ -81,14 +125,24 @@ model::PolicyTest read_test(Reading &reading, const Node &node, const Path &path
 	model::PolicyTest test{};
 	test.name = object.optional_text("name").value_or("");
 	test.packet.source = read_address(reading, object, "from");
-	read_destination(reading, object, test);
+	const std::optional<hosts::Url> url = read_url(reading, object);
+	if (url)
+		test.call = Indirect(read_call(reading, object, *url));
+	read_destination(reading, object, url, test);
 	if (!test.packet.is_of_one_family())
 		reading.fail(code, path, "from and to are of two families: a packet is IPv4 or IPv6");
-	test.packet.protocol = read_protocol(reading, object);
+	test.packet.protocol =
+		url && !object.find("proto") ? std::uint8_t{NW_PROTOCOL_TCP} : read_protocol(reading, object);
 	const bool has_ports =
 		test.packet.protocol == NW_PROTOCOL_TCP || test.packet.protocol == NW_PROTOCOL_UDP;
 	const auto source_port = read_number(reading, object, "sport", port_max);
-	const auto destination_port = read_number(reading, object, "dport", port_max);
+	auto destination_port = read_number(reading, object, "dport", port_max);
+	if (url &&
+	    (test.packet.protocol != NW_PROTOCOL_TCP || destination_port.value_or(url->port) != url->port))
+		reading.fail(code, path,
+			     text("the URL means TCP port ", url->port, ": remove proto and dport"));
+	if (url)
+		destination_port = url->port;
 	if (has_ports && !destination_port && !reading.failed())
 		reading.fail(code, path, "dport is missing: which port does the packet go to?");
 	test.packet.source_port = static_cast<std::uint16_t>(source_port.value_or(some_source_port));

@@ -184,6 +184,8 @@ void review_rule(Reading &reading, const Path &path, const model::Rule &rule)
 {
 	const Path match(path, "match");
 	review_match(reading, match, rule.match);
+	if (rule.match.tls)
+		review_tls_rule(reading, match, rule);
 	if (!rule.match.dns_hostname || !selects_packets(rule.match) || rule.strict_dns_binding)
 		return;
 	const bool allows = rule.action == model::Action::allow;
@@ -201,8 +203,10 @@ void review_policy(const model::Policy &policy, Reading &reading)
 {
 	const Path top;
 	const Path groups(top, "source_groups");
-	for (std::size_t i = 0; i < policy.source_groups.size(); i++)
+	for (std::size_t i = 0; i < policy.source_groups.size(); i++) {
 		review_group(reading, {groups, i}, policy.source_groups[i]);
+		review_quic(reading, {groups, i}, policy.source_groups[i], policy.default_policy);
+	}
 	review_falling_through(reading, groups, policy);
 }
 

@@ -30,7 +30,7 @@ std::vector<TestResult> run_tests(const model::Policy &policy, const CompiledPol
 	for (std::size_t i = 0; i < policy.tests.size(); i++) {
 		const model::PolicyTest &test = policy.tests[i];
 		nw_decision decision = walk(compiled, test.packet);
-		if (connect && (!test.hostname.empty() || decision.flags & NW_DECISION_HAS_TLS))
+		if (connect && (!test.hostname.empty() || test.call || decision.flags & NW_DECISION_HAS_TLS))
 			decision = connect(test);
 		const bool allowed = decision.verdict == NW_VERDICT_forwarded_in_xdp;
 		const bool as_expected = allowed == (test.expect == model::Action::allow);

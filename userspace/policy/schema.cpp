@@ -23,13 +23,13 @@ struct ValueSchema {
 // clang-format off
 constexpr ValueSchema value_schemas[] = {
 	{Value::action, "`allow` or `deny`", "PolicyAction", R"({"type": "string", "pattern": "^([Aa][Ll][Ll][Oo][Ww]|[Dd][Ee][Nn][Yy])$", "description": "allow or deny, in any case", "examples": ["allow", "deny"]})"},
-	{Value::lower_action, "`allow` or `deny`", "", R"({"type": "string", "enum": ["allow", "deny"]})"},
+	{Value::uninspectable, "`allow`, `deny` or `probe`", "", R"({"type": "string", "enum": ["allow", "deny", "probe"]})"},
 	{Value::mode, "`enforce` or `audit`", "", R"({"type": "string", "enum": ["audit", "enforce"]})"},
 	{Value::tls_mode, "`metadata` or `intercept`", "", R"({"type": "string", "enum": ["metadata", "intercept"]})"},
 	{Value::binding, "`strict` or `loose`", "", R"({"type": "string", "enum": ["strict", "loose"]})"},
 	{Value::dns_order, "`packet` or `first_group`", "", R"({"type": "string", "enum": ["packet", "first_group"]})"},
 	{Value::hosts, "list of names", "", R"({"type": "array", "minItems": 1, "items": {"type": "string", "pattern": "\\S", "examples": ["api.example.com", "*.example.com"]}})"},
-	{Value::host_or_address, "address or hostname", "", R"({"type": "string", "anyOf": [{"type": "string", "format": "ipv4"}, {"type": "string", "format": "ipv6"}, {"type": "string", "format": "idn-hostname"}]})"},
+	{Value::host_or_address, "address, hostname or URL", "", R"({"type": "string", "anyOf": [{"type": "string", "format": "ipv4"}, {"type": "string", "format": "ipv6"}, {"type": "string", "format": "idn-hostname"}, {"type": "string", "pattern": "^[Hh][Tt][Tt][Pp][Ss]?://"}]})"},
 	{Value::priority, "0 to 4294967295", "", R"({"type": "integer", "minimum": 0, "maximum": 4294967295})"},
 	{Value::label, "text", "", R"({"type": "string", "pattern": "\\S"})"},
 	{Value::words, "text", "", R"({"type": "string"})"},

@@ -227,11 +227,20 @@ Node node_of(const model::PolicyTest &test)
 	Fields fields;
 	if (!test.name.empty())
 		fields.set("name", node_of(test.name));
+	const std::string address = format_address(test.packet.destination);
+	std::string to = test.hostname.empty() ? address : test.hostname;
+	if (test.call) {
+		to = (test.call->is_https ? "https://" : "http://") +
+		     with_port(to, test.packet.destination_port) + test.call->target;
+		Fields headers;
+		for (const auto &[name, value] : test.call->headers)
+			headers.set(name, node_of(value));
+		fields.set("method", node_of(test.call->method)).set("headers", headers.node());
+	}
 	if (!test.hostname.empty())
-		fields.set("to", node_of(test.hostname));
+		fields.set("to", node_of(to));
 	return fields.set("from", node_of(format_address(test.packet.source)))
-		.set(test.hostname.empty() ? "to" : "address",
-		     node_of(format_address(test.packet.destination)))
+		.set(test.hostname.empty() ? "to" : "address", node_of(test.hostname.empty() ? to : address))
 		.set("proto", node_of(format_protocol(test.packet.protocol)))
 		.set("sport", node_of(test.packet.source_port))
 		.set("dport", node_of(test.packet.destination_port))

@@ -2,9 +2,11 @@
 #include "status/explain.h"
 
 #include "base/address.h"
+#include "base/spelling.h"
 #include "base/text.h"
 #include "base/timestamps.h"
 #include "hosts/syntax/entry.h"
+#include "hosts/syntax/url.h"
 #include "dns/rules/connection.h"
 #include "model/verdicts.h"
 #include "proto/message_json.h"
@@ -94,9 +96,53 @@ boost::json::object answer_of(const NamedExplanation &named)
 	return answer;
 }
 
+void add_inspection(boost::json::object &answer, const names::Prediction &prediction)
+{
+	if (prediction.is_inspected)
+		answer["inspection"] = {{"intercepted", prediction.is_intercepted},
+					{"needs_certificate", prediction.needs_certificate},
+					{"needs_response", prediction.needs_response},
+					{"reason", prediction.reason}};
+}
+
+// Takes the method and the headers out of the request, and puts the parts of a URL in its place.
+Result<std::optional<model::HttpCall>> take_call(boost::json::object &request)
+{
+	const auto refuse = [](std::string what) {
+		return fail(ErrorKind::invalid_argument, std::move(what));
+	};
+	const boost::json::value method = request["method"], headers = request["headers"];
+	request.erase("method");
+	request.erase("headers");
+	const boost::json::value *to = request.if_contains("destination");
+	if (!to || !to->is_string() || !hosts::looks_like_url(to->get_string())) {
+		if (!method.is_null() || !headers.is_null())
+			return refuse("method and headers need a URL as the destination");
+		return std::nullopt;
+	}
+	const auto url = hosts::parse_url(to->get_string());
+	if (!url)
+		return refuse("destination: " + url.error().what);
+	if (!method.is_null() && !(method.is_string() && hosts::is_http_token(method.get_string())))
+		return refuse("method: expected an HTTP method, such as GET");
+	model::HttpCall call{url->is_https, method.is_null() ? "GET" : method.get_string().c_str(),
+			     url->target};
+	if (!headers.is_null() && !headers.is_object())
+		return refuse("headers: expected an object");
+	for (const auto &[name, value] : headers.is_null() ? boost::json::object() : headers.get_object()) {
+		if (!value.is_string() || !hosts::is_http_token(name))
+			return refuse("headers: each needs a name without spaces or colons, and a text");
+		call.headers.emplace_back(lower(name), std::string_view(value.get_string()));
+	}
+	request["destination"] = url->host;
+	request["protocol"] = "tcp";
+	request["destination_port"] = url->port;
+	return call;
+}
+
 // Resolves the name as the client would, and evaluates the packet to its first address.
 Result<std::string> explain_by_name(NodeMonitor &node, const NameLookup *dns, model::Packet packet,
-				    const std::string &name)
+				    const std::string &name, const model::HttpCall *call)
 {
 	const auto probe = dns ? dns->probe({name, packet.source.is_ipv4()}, packet.source)
 			       : fail(ErrorKind::unavailable, "no policy is active yet");
@@ -109,8 +155,12 @@ Result<std::string> explain_by_name(NodeMonitor &node, const NameLookup *dns, mo
 	std::vector<std::string_view> targets;
 	for (const names::Alias &alias : probe->aliases)
 		targets.push_back(alias.target);
-	const NodeMonitor::Assumption assumed{probe->policy->generation,
-					      names::grants_for(rules, packet.source, name, targets)};
+	names::Prediction prediction{};
+	const auto decide = [&](const policy::CompiledPolicy &tables) {
+		prediction = names::predict(tables, rules, {packet, name, call, targets});
+		return prediction.decision;
+	};
+	const NodeMonitor::Assumption assumed{probe->policy->generation, decide};
 	auto named = node.explain(packet, &assumed);
 	if (!named)
 		return tl::unexpected(named.error());
@@ -129,9 +179,42 @@ Result<std::string> explain_by_name(NodeMonitor &node, const NameLookup *dns, mo
 		answer["why"] = dns->is_on() ? "the client gets no address for this name"
 					     : "this node has no DNS proxy: dns.upstreams is not set";
 	}
+	add_inspection(answer, prediction);
 	answer["dns"] = {{"response", probe->response},
 			 {"why", probe->explanation()},
 			 {"address", is_resolved ? format_address(packet.destination) : ""}};
+	return boost::json::serialize(answer);
+}
+
+// A TLS rule sees a client without a server name, unless only a grant of the address leads to the rule.
+Result<std::string> explain_by_address(NodeMonitor &node, const NameLookup *dns, const model::Packet &packet,
+				       const model::HttpCall *call)
+{
+	auto named = node.explain(packet);
+	names::Prediction prediction{};
+	const auto active = dns ? dns->active_rules() : nullptr;
+	if (named && active && !named->explanation.decided && model::allows(named->explanation.verdict)) {
+		const auto decide = [&](const policy::CompiledPolicy &tables) {
+			prediction = names::predict(tables, active->rules, {packet, {}, call});
+			if (!prediction.is_inspected)
+				prediction = names::predict(tables, active->rules,
+							    {packet, dns->name_of(packet.destination), call});
+			return prediction.decision;
+		};
+		const NodeMonitor::Assumption assumed{active->generation, decide};
+		named = node.explain(packet, &assumed);
+	}
+	if (!named)
+		return tl::unexpected(named.error());
+	boost::json::object answer = answer_of(*named);
+	add_inspection(answer, prediction);
+	if (dns) {
+		answer["grants"] = grants_to_json(
+			dns->grants({{}, packet.destination, packet.source, explained_grant_limit_count})
+				.grants);
+		answer["expired_grants"] =
+			grants_to_json(dns->expired_grants(packet.destination, packet.source));
+	}
 	return boost::json::serialize(answer);
 }
 
@@ -139,30 +222,24 @@ Result<std::string> explain_by_name(NodeMonitor &node, const NameLookup *dns, mo
 
 Result<std::string> explain_packet(NodeMonitor &node, const NameLookup *dns, const std::string &body)
 {
+	boost::system::error_code failure;
+	boost::json::value written = boost::json::parse(body, failure);
+	const auto call = written.is_object() ? take_call(written.get_object()) : std::nullopt;
+	if (!call)
+		return tl::unexpected(call.error());
 	v1::ExplainRequest request;
-	if (!v1::from_json(body, request))
+	if (!v1::from_json(*call ? boost::json::serialize(written) : body, request))
 		return fail(ErrorKind::invalid_argument,
 			    "invalid json: expected the source, destination, protocol and ports of a packet");
 	const auto packet = packet_of(request);
 	if (!packet)
 		return tl::unexpected(packet.error());
-	if (hosts::looks_like_name(request.destination())) {
-		const auto name = hosts::parse_name(request.destination());
-		return name ? explain_by_name(node, dns, *packet, *name)
-			    : fail(ErrorKind::invalid_argument, "destination: " + name.error().what);
-	}
-	const auto named = node.explain(*packet);
-	if (!named)
-		return tl::unexpected(named.error());
-	boost::json::object answer = answer_of(*named);
-	if (dns) {
-		answer["grants"] = grants_to_json(
-			dns->grants({{}, packet->destination, packet->source, explained_grant_limit_count})
-				.grants);
-		answer["expired_grants"] =
-			grants_to_json(dns->expired_grants(packet->destination, packet->source));
-	}
-	return boost::json::serialize(answer);
+	const model::HttpCall *sent = *call ? &**call : nullptr;
+	if (!hosts::looks_like_name(request.destination()))
+		return explain_by_address(node, dns, *packet, sent);
+	const auto name = hosts::parse_name(request.destination());
+	return name ? explain_by_name(node, dns, *packet, *name, sent)
+		    : fail(ErrorKind::invalid_argument, "destination: " + name.error().what);
 }
 
 } // namespace neuwerk::daemon

@@ -20,9 +20,8 @@ FlowNames::Names FlowNames::of(const v1::Flow &flow) const
 	if (!packet || !tables_)
 		return found;
 	const nw_decision decision =
-		found.hostname.empty() || !name_rules_
-			? policy::walk(*tables_, *packet)
-			: names::walk(*tables_, name_rules_->rules, *packet, found.hostname);
+		!name_rules_ ? policy::walk(*tables_, *packet)
+			     : names::walk(*tables_, name_rules_->rules, *packet, found.hostname);
 	if (decision.verdict == NW_VERDICT_forwarded_in_xdp) {
 		found.group = tables_->group_name(model::Decider::of(decision));
 		found.rule = tables_->rule_name(model::Decider::of(decision));

@@ -138,11 +138,14 @@ Result<NamedExplanation> NodeMonitor::evaluate(const model::Packet &question,
 	});
 	if (!explanation)
 		return tl::unexpected(explanation.error());
-	if (assumed && explanation->decided) {
+	const bool awaits_tls = !explanation->decided && model::allows(explanation->verdict);
+	if (assumed && (explanation->decided || awaits_tls)) {
 		if (!tables || assumed->generation != explanation->generation)
 			return fail(ErrorKind::unavailable, "the policy has just changed: try again");
-		const bool was_allowed = explanation->decision.verdict == NW_VERDICT_forwarded_in_xdp;
-		explanation->decision = policy::walk(*tables, question, assumed->is_granted);
+		const bool was_allowed =
+			awaits_tls || explanation->decision.verdict == NW_VERDICT_forwarded_in_xdp;
+		explanation->decision = assumed->decide(*tables);
+		explanation->decided = true;
 		if (explanation->decision.verdict != NW_VERDICT_forwarded_in_xdp)
 			explanation->verdict = static_cast<nw_verdict>(explanation->decision.verdict);
 		else if (!was_allowed)

@@ -85,10 +85,10 @@ public:
 
 	[[nodiscard]] Result<NodeStatus> status();
 	[[nodiscard]] Result<Counts> counts();
-	// The grants of an answer that no client has received yet.
+	// Decides in the place of the dry run, which knows neither future grants nor a server name.
 	struct Assumption {
 		std::uint32_t generation;
-		policy::IsGranted is_granted;
+		std::function<nw_decision(const policy::CompiledPolicy &)> decide;
 	};
 	[[nodiscard]] Result<NamedExplanation> explain(const model::Packet &question,
 						       const Assumption *assumed = nullptr);

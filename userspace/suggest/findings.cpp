@@ -95,6 +95,8 @@ private:
 			plan_.notes.insert("A finding lists only some of its clients, so other groups may "
 					   "need the same rules.");
 		const bool has_name = is_hostname(connection.hostname);
+		if (!finding.reason.empty() && finding.reason != "policy")
+			return skip(finding, connection, "no rule denied it: " + finding.reason);
 		if (finding.type == "tls_deny" && !has_name)
 			return skip(finding, connection, "the TLS server name is unreadable");
 		// A rule for a name that only another group resolved would not open the address for this

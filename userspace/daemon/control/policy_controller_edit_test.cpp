@@ -132,9 +132,9 @@ TEST_CASE_FIXTURE(Edits, "an edit that is refused changes nothing")
 	REQUIRE(write(large_policy(
 		R"("tests":[{"from":"10.0.0.5","to":"198.51.100.7","proto":"udp","dport":53,"expect":"deny"}],)")));
 	CHECK(set("x", R"({"action": "perhaps"})").error().kind == ErrorKind::invalid_argument);
-	CHECK(set("x", R"({"action": "deny", "match": {"tls": {}}})")
+	CHECK(set("x", R"({"action": "deny", "match": {"proto": "udp", "tls": {}}})")
 		      .error()
-		      .what.ends_with("match.tls is not enforced yet"));
+		      .what.find("E_TLS_PROTO") != std::string::npos);
 	CHECK(set("x", denying, {.expected_revision = 1}).error().kind == ErrorKind::conflict);
 	enforcer.prepare_fails = true;
 	CHECK_FALSE(set("x", denying));

@@ -200,8 +200,8 @@ TEST_CASE_FIXTURE(ControllerFixture, "a write that fails before the commit chang
 	SUBCASE("it holds what the dataplane does not enforce")
 	{
 		CHECK_FALSE(write(
-			R"({"source_groups":[{"id":"a","mode":"enforce","sources":{"cidrs":["10.0.0.0/24"]},
-			   "rules":[{"id":"r","action":"allow","match":{"tls":{"sni":"x"}}}]}]})"));
+			R"({"source_groups":[{"id":"a","mode":"enforce",
+			   "sources":{"kubernetes":[{"integration":"k","node_selector":{}}]}}]})"));
 	}
 	SUBCASE("one of its own tests fails")
 	{
@@ -360,11 +360,11 @@ TEST_CASE_FIXTURE(ControllerFixture, "validate accepts what is valid and says wh
 		return control->validate(document, policy::Syntax::json);
 	};
 	const auto unenforced = review(
-		R"({"source_groups":[{"id":"a","mode":"enforce","sources":{"cidrs":["10.0.0.0/24"]},
-		   "rules":[{"id":"r","action":"allow","match":{"tls":{"sni":"x"}}}]}]})");
+		R"({"source_groups":[{"id":"a","mode":"enforce",
+			   "sources":{"kubernetes":[{"integration":"k","node_selector":{}}]}}]})");
 	REQUIRE(unenforced);
 	REQUIRE(unenforced->not_enforceable.size() == 1);
-	CHECK(unenforced->not_enforceable[0].find("tls") != std::string::npos);
+	CHECK(unenforced->not_enforceable[0].find("kubernetes") != std::string::npos);
 	CHECK_FALSE(review("{"));
 	CHECK(review(allow_all)->not_enforceable.empty());
 	const auto failing =

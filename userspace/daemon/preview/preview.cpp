@@ -4,6 +4,8 @@
 #include "base/address.h"
 #include "model/verdicts.h"
 #include "dns/rules/connection.h"
+#include "path/inspect.h"
+#include "policy/tls_image.h"
 
 #include <boost/json.hpp>
 
@@ -125,6 +127,8 @@ bool is_by_pattern(const model::Policy &policy, const nw_decision &decision)
 {
 	if (decision.grant_set == 0)
 		return false;
+	if (nw_needs_no_grant(&decision)) // No name opens the address of such a TLS rule either.
+		return true;
 	const std::vector<model::Rule> &rules = policy.source_groups[decision.group].rules;
 	if (decision.rule < rules.size())
 		return rules[decision.rule].match.dns_hostname.has_value();
@@ -187,7 +191,8 @@ std::string difference_report(const names::PolicyView &from, const names::Policy
 	const auto shown = shown_of(examples, diff_example_limit_count);
 	const auto opening =
 		std::ranges::count_if(examples, [](const auto &example) { return is_allowed(example.to); });
-	const bool is_exact = found.complete && from.rules.is_like(to.rules);
+	const bool is_exact = found.complete && from.rules.is_like(to.rules) &&
+			      policy::tls_image_of(from.policy) == policy::tls_image_of(to.policy);
 	return json::serialize(json::object{
 		{"equivalent", is_exact && examples.empty()},
 		{"complete", is_exact && shown.size() == examples.size()},

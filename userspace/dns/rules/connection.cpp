@@ -27,14 +27,16 @@ policy::IsGranted grants_for(const NameRules &rules, const Address &client, std:
 nw_decision walk(const policy::CompiledPolicy &policy, const NameRules &rules, const model::Packet &packet,
 		 std::string_view name)
 {
-	return policy::walk(policy, packet, grants_for(rules, packet.source, name));
+	return predict(policy, rules, {packet, name}).decision;
 }
 
 nw_decision connect(const policy::CompiledPolicy &policy, const NameRules &rules, const model::Packet &packet,
-		    std::string_view name)
+		    std::string_view name, const model::HttpCall *call)
 {
+	const nw_decision decision = predict(policy, rules, {packet, name, call}).decision;
+	if (name.empty())
+		return decision;
 	const NameVerdict verdict = rules.evaluate(packet.source, name);
-	const nw_decision decision = walk(policy, rules, packet, name);
 	if (verdict.is_allowed || (!verdict.is_by_name && decision.verdict != NW_VERDICT_forwarded_in_xdp))
 		return decision;
 	const model::Decider decider{verdict.group, verdict.rule};
@@ -49,7 +51,8 @@ std::vector<policy::TestResult> run_all_tests(const model::Policy &policy,
 {
 	std::optional<NameRules> rules;
 	return policy::run_tests(policy, compiled, [&](const model::PolicyTest &test) {
-		return connect(compiled, rules ? *rules : rules.emplace(policy), test.packet, test.hostname);
+		return connect(compiled, rules ? *rules : rules.emplace(policy), test.packet, test.hostname,
+			       test.call ? &*test.call : nullptr);
 	});
 }
 

@@ -3,6 +3,8 @@
 
 #include "abi/grant.h"
 #include "hosts/hosts.h"
+#include "inspection/inspection.h"
+#include "policy/tls_image.h"
 
 #include <algorithm>
 
@@ -117,6 +119,8 @@ NameRules::Tables::Tables(const model::Policy &policy, const Clients &clients)
 		has_audit_rules |= std::ranges::any_of(group.rules, &NameRule::is_audited);
 		has_denials |= std::ranges::any_of(group.rules, &NameRule::denies);
 	}
+	if (const std::string image = policy::tls_image_of(policy); !image.empty())
+		tls_rules = inspection::Rules::of_image(image).value_or(nullptr);
 	index_sources();
 	index_parents(policy);
 }

@@ -7,6 +7,10 @@
 
 #include <map>
 
+namespace neuwerk::inspection {
+class Rules;
+}
+
 namespace neuwerk::names {
 
 struct NameRule {
@@ -65,6 +69,7 @@ struct NameRules::Tables {
 	std::vector<std::size_t> parent_hashes; // ascending
 	NetworkSet internal, site_resolvers;
 	std::vector<Network> open_networks; // whose clients resolve names that no rule mentions
+	std::shared_ptr<const inspection::Rules> tls_rules; // null if the policy has none
 	bool has_packet_order, allows_by_default, is_audited;
 	bool has_names = false, has_audit_rules = false, has_denials = false;
 

@@ -1,0 +1,131 @@
+// Warns of TLS and HTTP rules that are valid, but allow more or less than their author expects.
+#include "policy/review.h"
+
+#include "base/text.h"
+#include "path/packet.h"
+#include "policy/document.h"
+#include "policy/grant_sets.h"
+
+#include <algorithm>
+
+namespace neuwerk::policy {
+
+namespace {
+
+constexpr std::uint16_t quic_port = 443;
+
+void review_exact_names(Reading &reading, const Path &path, const std::vector<std::string> &names)
+{
+	const auto odd = std::ranges::find_if(names, [](const std::string &name) {
+		return name.starts_with('.') || std::ranges::any_of(name, [](unsigned char letter) {
+			       return letter == '*' || letter == '/' || letter == ':' || letter > 0x7f;
+		       });
+	});
+	if (odd != names.end())
+		reading.warn(path,
+			     text(quoted(*odd), " is compared letter by letter, so no client will match it: "
+						"for wildcards and international names, use match.hosts"));
+}
+
+void review_request(Reading &reading, const Path &path, const model::HttpRequest &request)
+{
+	if (request.host)
+		review_exact_names(reading, {path, "host"}, request.host->exact);
+	if (!request.path)
+		return;
+	for (const std::vector<std::string> *list : {&request.path->exact, &request.path->prefix})
+		for (const std::string &each : *list)
+			if (!each.starts_with('/') || each.find('?') != std::string::npos)
+				return reading.warn({path, "path"},
+						    text(quoted(each),
+							 " matches no path: a path begins with / and "
+							 "ends before the query"));
+			else if (each.ends_with('*'))
+				return reading.warn(
+					{path, "path"},
+					text(quoted(each), " has no wildcard: use prefix, without the *"));
+}
+
+void review_certificate_rule(Reading &reading, const Path &path, const model::Rule &rule)
+{
+	const model::Uninspectable if_hidden = rule.match.tls->tls13_uninspectable;
+	if (if_hidden == model::Uninspectable::probe)
+		return;
+	const bool passes = if_hidden == model::Uninspectable::allow && rule.action == model::Action::allow;
+	reading.warn(path, text("nearly all clients use TLS 1.3, which hides the certificate, and this rule ",
+				passes ? "allows" : "denies",
+				" such connections unchecked: set tls13_uninspectable: probe"));
+}
+
+bool covers_quic_port(const model::Match &match)
+{
+	return match.destination_ports.empty() ||
+	       std::ranges::any_of(match.destination_ports, [](const model::PortRange &range) {
+		       return range.first <= quic_port && quic_port <= range.last;
+	       });
+}
+
+bool matches_quic(const model::Match &match)
+{
+	return !match.tls && covers_quic_port(match) && match.icmp_types.empty() &&
+	       match.icmp_codes.empty() &&
+	       (match.protocol.value_or(NW_PROTOCOL_UDP) == NW_PROTOCOL_UDP ||
+		std::ranges::count(match.more_protocols, NW_PROTOCOL_UDP) != 0);
+}
+
+bool restricts_https(const model::Rule &rule)
+{
+	return has_tls(rule) && covers_quic_port(rule.match) &&
+	       (rule.action == model::Action::deny || rule.match.tls->mode == model::TlsMode::intercept);
+}
+
+// Returns what lets QUIC reach the servers of a TLS rule, or the empty string.
+std::string quic_opening(const model::SourceGroup &group, const model::Rule &restricting,
+			 model::Action default_policy)
+{
+	for (const std::size_t index : by_priority(group.rules)) {
+		const model::Rule &rule = group.rules[index];
+		const bool shares_hosts =
+			std::ranges::find_first_of(rule.match.hosts, restricting.match.hosts) !=
+			rule.match.hosts.end();
+		if (matches_quic(rule.match) &&
+		    (shares_hosts || (!has_names(rule.match) && has_any_destination(rule.match))))
+			return rule.action == model::Action::allow ? text("rule ", quoted(rule.id)) : "";
+	}
+	return group.default_action.value_or(default_policy) == model::Action::allow ? "the default" : "";
+}
+
+} // namespace
+
+void review_tls_rule(Reading &reading, const Path &match, const model::Rule &rule)
+{
+	const model::Tls &tls = *rule.match.tls;
+	const Path path(match, "tls");
+	if (tls.sni)
+		review_exact_names(reading, {path, "sni"}, tls.sni->exact);
+	if (tls.http && tls.http->request) {
+		const Path http(path, "http");
+		review_request(reading, {http, "request"}, *tls.http->request);
+	}
+	if (model::needs_certificate(tls))
+		review_certificate_rule(reading, path, rule);
+	else if (tls.sni && rule.action == model::Action::allow && !rule.strict_dns_binding &&
+		 has_any_destination(rule.match))
+		reading.warn(path,
+			     "a client can send any server name to any address, so this rule opens every "
+			     "address: add hosts or dst_cidrs");
+}
+
+void review_quic(Reading &reading, const Path &path, const model::SourceGroup &group,
+		 model::Action default_policy)
+{
+	const auto restricting = std::ranges::find_if(group.rules, restricts_https);
+	if (restricting == group.rules.end())
+		return;
+	if (const std::string opening = quic_opening(group, *restricting, default_policy); !opening.empty())
+		reading.warn(path,
+			     text(opening, " allows UDP port 443, so clients can use QUIC to bypass rule ",
+				  quoted(restricting->id), ": deny that port, and they fall back to TCP"));
+}
+
+} // namespace neuwerk::policy
