@@ -40,3 +40,4 @@ add_dependencies(nw_sets bench_set_lookup_bpf)
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME chart_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/chart_test.py)
+add_test(NAME against_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/against_test.py)

@@ -185,7 +185,7 @@ def main():
             target = stack.enter_context(live_target.LiveTarget("bench-api"))
             bench = Bench(target, target.command_prefix(), target.directory)
         charts, numbers = measure(bench, options.rounds, options.seconds)
-    chart.write(options, charts, numbers)
+    chart.write(options, charts, numbers, [chart.Chart("A policy write", "ms", {"neuwerk": [numbers["put_policy_p50_ms"]]})])
 
 
 if __name__ == "__main__":

@@ -96,10 +96,13 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--svg", type=Path, help="draw the medians into this file")
 
 
-def write(options: argparse.Namespace, charts: Sequence[Chart], more: Mapping[str, object] | None = None) -> None:
+def write(options: argparse.Namespace, charts: Sequence[Chart], more: Mapping[str, object] | None = None,
+          undrawn: Sequence[Chart] = ()) -> None:
+    """`undrawn` goes only into the JSON, for a comparison of two builds."""
     command = command_of(sys.argv)
     if options.json:
-        whole = {"command": command, "machine": machine(), "charts": [dataclasses.asdict(chart) for chart in charts], **(more or {})}
+        whole = {"command": command, "machine": machine(), "charts": [dataclasses.asdict(chart) for chart in charts],
+                 "undrawn": [dataclasses.asdict(chart) for chart in undrawn], **(more or {})}
         options.json.write_text(json.dumps(whole, indent=1))
     if options.svg:
         options.svg.write_text(svg(charts, ["Bars are medians; whiskers show the minimum and maximum.", f"{command} · {machine()}"]))

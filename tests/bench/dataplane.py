@@ -54,7 +54,10 @@ def main():
     held = report.goals(report.table(samples))
     if times:
         report.replays(times)
-    chart.write(arguments, report.charts(samples), {"samples": samples, "replays": times})
+    above_bare = {f"neuwerk, {name}": [ns - bare for ns, bare in zip(times[name], times["bare XDP_DROP"], strict=True)]
+                  for name in sorted(times) if name != "bare XDP_DROP"}
+    chart.write(arguments, report.charts(samples), {"samples": samples, "replays": times},
+                [chart.Chart("The XDP program alone", "ns above a bare drop", above_bare)])
     return 0 if held else 1
 
 

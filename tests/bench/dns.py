@@ -18,6 +18,7 @@ sys.path.insert(0, str(ROOT / "tests" / "names"))
 parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument("--build", type=Path, default=ROOT / "build" / "release")
 parser.add_argument("--hosts", action="store_true", help="compare 200 with 250,000 entries of match.hosts instead")
+parser.add_argument("--no-peers", action="store_true", help="measure only neuwerkd")
 parser.add_argument("--rounds", type=int, default=3)
 parser.add_argument("--seconds", type=int, default=3)
 chart.add_options(parser)
@@ -31,7 +32,7 @@ from appliance import BINARIES, Appliance, Process, eventually, rule  # noqa: E4
 LIVE, DEAD, PACE = 5300, 5301, 5000  # two ports; queries a second while times are taken
 NAMES = {"cached": 1000, "uncached": 200_000, "first upstream dead": 200_000}
 PEERS = ("dnsmasq", "unbound")
-SERVERS = ("200", "250000") if OPTIONS.hosts else ("neuwerkd", *PEERS)
+SERVERS = ("200", "250000") if OPTIONS.hosts else ("neuwerkd",) if OPTIONS.no_peers else ("neuwerkd", *PEERS)
 MODES = ["cached", "uncached"] if OPTIONS.hosts else list(NAMES)
 CHARTS = [("cached", "per core", "queries per CPU-second"), ("uncached", "per core", "queries per CPU-second"), ("first upstream dead", "p99", "p99 in ms")]
 GOALS = [("cached", "unbound", 1.0), ("cached", "dnsmasq", 2.0), ("uncached", "dnsmasq", 1.5)]
@@ -115,7 +116,7 @@ def report(samples: dict[tuple[str, str], list[dict[str, float]]]) -> None:
             chart.say_goal(f"{mode}, 250,000 entries / 200", median[mode, "250000"]["per core"] / median[mode, "200"]["per core"], at_least=1 / 1.3)
             chart.say_goal(f"{mode}, 250,000 entries, MiB in the worst round", max(each["MiB"] for each in samples[mode, "250000"]), at_most=150)
         return
-    for mode, peer, goal in GOALS:
+    for mode, peer, goal in [] if OPTIONS.no_peers else GOALS:
         chart.say_goal(f"{mode}, neuwerkd / {peer}", median[mode, "neuwerkd"]["per core"] / median[mode, peer]["per core"], at_least=goal)
     p99 = median["first upstream dead", "neuwerkd"]["p99"]
     print(f"goal: first upstream dead, p99: {p99:.2f} ms, wanted below 5: {'PASS' if p99 < 5 else 'MISS'}")
@@ -133,8 +134,11 @@ def main() -> None:
                 for server in SERVERS:
                     samples[mode, server].append(measure(appliance, server, mode))
     report(samples)
-    chart.write(OPTIONS, [chart.Chart(f"DNS, {mode}", unit, {server: [each[figure] for each in samples[mode, server]] for server in SERVERS}, figure == "p99")
-                          for mode, figure, unit in CHARTS if not OPTIONS.hosts])
+
+    def charts(rows: list[tuple[str, str, str]]) -> list[chart.Chart]:
+        return [chart.Chart(f"DNS, {mode}", unit, {server: [each[figure] for each in samples[mode, server]] for server in SERVERS}, figure == "p99")
+                for mode, figure, unit in rows if not OPTIONS.hosts]
+    chart.write(OPTIONS, charts(CHARTS), undrawn=charts([("first upstream dead", "per core", "queries per CPU-second")]))
 
 
 if __name__ == "__main__":
