@@ -247,11 +247,10 @@ TEST_CASE(
 			if (attempt.name != attempt.destination)
 				continue;
 			const model::HttpCall call{true, attempt.is_post ? "POST" : "GET"};
-			const nw_decision predicted = names::connect(*compiled, rules, attempt.packet(),
-								     name_at(attempt.name), &call);
-			const bool allows = decider.rule != NW_NO_RULE &&
-					    !drawn.groups[decider.group][decider.rule].denies;
-			REQUIRE((predicted.verdict == NW_VERDICT_forwarded_in_xdp) == allows);
+			const std::string name = name_at(attempt.name);
+			const auto predicted =
+				names::predict(*compiled, rules, {attempt.packet(), name, &call});
+			REQUIRE(model::Decider::of(predicted.decision) == decider);
 		}
 	}
 	CHECK(forest_count > policy_count / 4);
