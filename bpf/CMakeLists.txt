@@ -23,6 +23,7 @@ endfunction()
 
 nw_bpf_object(neuwerk neuwerk.bpf.c)
 nw_bpf_object(generic generic.bpf.c)
+nw_bpf_object(steer steer.bpf.c)
 
 file(GLOB path_tests CONFIGURE_DEPENDS path/*_test.cpp)
 if(path_tests AND NOT NW_FUZZ)
@@ -31,7 +32,7 @@ endif()
 
 # The object's bytes and its typed read-only data, for the one adapter that loads it.
 find_program(NW_BPFTOOL bpftool REQUIRED) # It is in /usr/sbin, which only root has in PATH.
-foreach(name neuwerk generic)
+foreach(name neuwerk generic steer)
 	set(base ${CMAKE_BINARY_DIR}/bpf/${name})
 	add_custom_command(
 		OUTPUT ${base}.skel.h

@@ -5,6 +5,7 @@
 #include "flow_hit.h"
 #include "host.h"
 #include "report.h"
+#include "to_proxy.h"
 
 // A flow begins with a bare TCP SYN (RFC 9293 §3.5), any UDP datagram, or an ICMP echo request.
 NW_STEP enum nw_verdict nw_may_begin(const struct nw_packet *packet)
@@ -34,6 +35,8 @@ NW_STEP enum nw_verdict nw_handle_miss(struct nw_passage *passage)
 		return verdict;
 	if (passage->port->side == NW_SIDE_OUTSIDE)
 		return is_own ? verdict : NW_VERDICT_dropped_no_flow;
+	if (!is_own && nw_is_steering() && nw_has_proxy_socket(passage))
+		return NW_VERDICT_passed_to_proxy;
 	verdict = nw_evaluate_policy(passage, &packet->tuple, packet->icmp_type, packet->icmp_code);
 	if (verdict == NW_VERDICT_passed_to_kernel)
 		return verdict;
@@ -47,6 +50,12 @@ NW_STEP enum nw_verdict nw_handle_miss(struct nw_passage *passage)
 		return verdict;
 	}
 	verdict = nw_may_begin(packet);
+	if (passage->inspection && verdict != NW_VERDICT_dropped_ttl &&
+	    nw_needs_proxy(&packet->tuple, passage->inspection)) {
+		if (verdict == NW_VERDICT_handed_to_poller)
+			nw_report_audit(passage, &packet->tuple, NW_VERDICT_passed_to_proxy);
+		return nw_pass_to_proxy(passage);
+	}
 	if (verdict != NW_VERDICT_handed_to_poller)
 		return verdict;
 	if (passage->is_dry_run)

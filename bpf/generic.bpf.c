@@ -116,7 +116,7 @@ NW_ENV_GLOBAL int nw_finish(struct __sk_buff *skb, __u32 verdict, __u32 egress_p
 		action = TC_ACT_STOLEN;
 		if (!nw_copy_to_poller(skb, handoff, skb->len, skb->gso_size, nw_port_index))
 			verdict = NW_VERDICT_dropped_poller_busy;
-	} else if (verdict == NW_VERDICT_passed_to_kernel) {
+	} else if (verdict == NW_VERDICT_passed_to_kernel || verdict == NW_VERDICT_passed_to_proxy) {
 		action = TC_ACT_UNSPEC; // Other filters of the port still apply.
 	}
 	nw_env_count(verdict, skb->len);

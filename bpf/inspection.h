@@ -8,7 +8,8 @@
 #include "grants.h"
 #include "path/inspect.h"
 
-NW_STEP __u32 nw_inspection_at(__u32 index, __u32 order)
+// This is a call, so that its map key stays out of the caller's frame. Linux 6.1 has no stack for it there.
+NW_ENV_GLOBAL __u32 nw_inspection_at(__u32 index, __u32 order)
 {
 	const struct nw_decision *decision = nw_env_decision(index);
 	return nw_precedes(decision, order) ? nw_tls_inspection(decision) : 0;

@@ -16,6 +16,7 @@
 #include "abi/host_rules.h"
 #include "abi/ipv6.h"
 #include "abi/policy.h"
+#include "abi/proxy.h"
 #include "abi/verdict.h"
 #include "host_socket.h"
 #include "path/address_set.h"
@@ -65,6 +66,8 @@ struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __
 	 __type(key, __u32); __type(value, struct nw_address); } ipv6_neighbours SEC(".maps");
 struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __uint(max_entries, 1);
 	 __type(key, __u32); __type(value, struct nw_host_rules); } host_rules SEC(".maps");
+struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __uint(max_entries, 1);
+	 __type(key, __u32); __type(value, struct nw_proxy_config); } proxy_config SEC(".maps");
 struct { __uint(type, BPF_MAP_TYPE_RINGBUF); __uint(max_entries, 1 << 20); } events SEC(".maps");
 struct { __uint(type, BPF_MAP_TYPE_RINGBUF); __uint(max_entries, NW_FRAME_RING_BYTES); } frames SEC(".maps");
 // One per port: its key is the queue alone. The name is libxdp's convention.
@@ -102,6 +105,11 @@ NW_ENV const struct nw_ipv6_config *nw_env_ipv6(void)
 NW_ENV const struct nw_host_rules *nw_env_host_rules(void)
 {
 	return nw_env_element(&host_rules, 0);
+}
+
+NW_ENV const struct nw_proxy_config *nw_env_proxy(void)
+{
+	return nw_env_element(&proxy_config, 0);
 }
 
 NW_ENV const struct nw_policy_active *nw_env_policy_active(void)

@@ -105,7 +105,7 @@ int xsk_def_prog(struct xdp_md *ctx)
 		action = nw_send(&passage, &verdict);
 	else if (verdict == NW_VERDICT_handed_to_poller)
 		action = nw_hand_over(ctx, &passage, frame_bytes, &verdict);
-	else if (verdict == NW_VERDICT_passed_to_kernel)
+	else if (verdict == NW_VERDICT_passed_to_kernel || verdict == NW_VERDICT_passed_to_proxy)
 		action = XDP_PASS;
 	nw_env_count(verdict, frame_bytes);
 	return action;

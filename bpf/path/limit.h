@@ -9,6 +9,7 @@ enum nw_bucket_use {
 	NW_BUCKET_EVENTS,
 	NW_BUCKET_ASIDE, // what else the poller has to look at: fragments, ICMP errors, packets to be
 			 // answered
+	NW_BUCKET_PROXY, // segments for the proxy that have no socket yet
 };
 enum { NW_BUCKET_ROOM = 8 }; // elements of the map
 

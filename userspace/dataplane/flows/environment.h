@@ -74,6 +74,11 @@ NW_ENV const struct nw_host_rules *nw_env_host_rules()
 	return neuwerk::dataplane::environment->memory->host_rules;
 }
 
+NW_ENV const struct nw_proxy_config *nw_env_proxy()
+{
+	return neuwerk::dataplane::environment->memory->proxy;
+}
+
 NW_ENV const struct nw_policy_active *nw_env_policy_active()
 {
 	return neuwerk::dataplane::environment->memory->active;

@@ -133,6 +133,8 @@ Outcome Tracker::meet(Visit &visit, const nw_handoff *handoff)
 	}
 	if (verdict == NW_VERDICT_passed_to_kernel)
 		return {NW_VERDICT_dropped_no_flow};
+	if (verdict == NW_VERDICT_passed_to_proxy) // It is fragmented or has IP options.
+		return {NW_VERDICT_dropped_uninspectable};
 	return verdict == NW_VERDICT_handed_to_poller ? begin(visit) : Outcome{verdict};
 }
 

@@ -17,6 +17,7 @@
 #include "abi/handoff.h"
 #include "abi/ipv6.h"
 #include "abi/policy.h"
+#include "abi/proxy.h"
 #include "abi/verdict.h"
 #include "dataplane/flows/flow_names.h"
 #include "dataplane/flows/flow_table.h"
@@ -52,6 +53,7 @@ struct DataplaneMemory {
 		{};                                // that neuwerkd has made; false: it failed
 	const nw_ipv6_config *ipv6 = nullptr;      // null: IPv6 is not forwarded
 	const nw_host_rules *host_rules = nullptr; // null: `config` has all host services
+	const nw_proxy_config *proxy = nullptr;    // null: no connection is steered to the proxy
 };
 
 class NextHops {

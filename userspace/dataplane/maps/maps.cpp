@@ -6,6 +6,7 @@
 #include "abi/host_rules.h"
 #include "abi/ipv6.h"
 #include "abi/policy.h"
+#include "abi/proxy.h"
 #include "abi/verdict.h"
 #include "base/text.h"
 #include "dataplane/maps/bpf_error.h"

@@ -33,7 +33,8 @@
 	X(grants,           __u64,             read,   all)     \
 	X(ipv6_config,      nw_ipv6_config,    read,   all)     \
 	X(ipv6_neighbours,  nw_address,        write,  all)     \
-	X(host_rules,       nw_host_rules,     read,   all)
+	X(host_rules,       nw_host_rules,     read,   all)     \
+	X(proxy_config,     nw_proxy_config,   read,   all)
 // clang-format on
 
 namespace neuwerk::dataplane {

@@ -167,7 +167,8 @@ std::string pin_path(const std::string &directory, std::string_view prefix, std:
 
 bool is_pin_of_ours(std::string_view name)
 {
-	if (name.starts_with("link_") || name.starts_with("xsks_") || name.starts_with("flow_table_"))
+	if (name.starts_with("link_") || name.starts_with("xsks_") || name.starts_with("flow_table_") ||
+	    name == "proxy_listeners")
 		return true;
 	const Object object(neuwerk_bpf__open(), neuwerk_bpf__destroy);
 	return object && bpf_object__find_map_by_name(object->obj, std::string(name).c_str());

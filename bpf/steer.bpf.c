@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
+// Gives a new TCP connection from a data port to the proxy, unless it is addressed to that port.
+//
+// The kernel runs this program when it looks for a listener, so never for an established connection.
+#include "maps.h"
+#include "own.h"
+
+enum { NW_FAMILY_IPV6 = 10 }; // AF_INET6
+
+// clang-format off
+struct { __uint(type, BPF_MAP_TYPE_SOCKMAP); __uint(max_entries, NW_LISTENER_SLOTS);
+	 __type(key, __u32); __type(value, __u64); } proxy_listeners SEC(".maps");
+// clang-format on
+
+NW_ENV_GLOBAL int nw_is_data_port(__u32 ifindex)
+{
+	const struct nw_config *config = nw_env_config();
+	for (int i = 0; config && i < NW_PORT_LIMIT; i++)
+		if (ifindex && config->port[i].ifindex == ifindex)
+			return true;
+	return false;
+}
+
+NW_ENV_GLOBAL int nw_is_dns_listener(const struct nw_address *address, __u32 port)
+{
+	const struct nw_proxy_config *proxy = nw_env_proxy();
+	for (int i = 0; proxy && address && port && i < NW_DNS_LISTENER_LIMIT; i++)
+		if (proxy->dns_listener[i].port == port &&
+		    nw_same_address(&proxy->dns_listener[i].address, address))
+			return true;
+	return false;
+}
+
+static __always_inline bool nw_assign(struct bpf_sk_lookup *ctx, __u32 slot)
+{
+	struct bpf_sock *listener = bpf_map_lookup_elem(&proxy_listeners, &slot);
+	if (!listener)
+		return false;
+	long error = bpf_sk_assign(ctx, listener, 0);
+	bpf_sk_release(listener);
+	return !error;
+}
+
+SEC("sk_lookup")
+int nw_steer(struct bpf_sk_lookup *ctx)
+{
+	if (ctx->protocol != NW_PROTOCOL_TCP || !nw_is_data_port(ctx->ingress_ifindex))
+		return SK_PASS;
+	__u32 is_ipv6 = ctx->family == NW_FAMILY_IPV6;
+	struct nw_tuple tuple = {};
+	if (is_ipv6) {
+		tuple.destination.word_be[0] = nw_load(&ctx->local_ip6[0]);
+		tuple.destination.word_be[1] = nw_load(&ctx->local_ip6[1]);
+		tuple.destination.word_be[2] = nw_load(&ctx->local_ip6[2]);
+		tuple.destination.word_be[3] = nw_load(&ctx->local_ip6[3]);
+	} else {
+		tuple.destination.word_be[2] = __builtin_bswap32(0xffff);
+		tuple.destination.word_be[3] = nw_load(&ctx->local_ip4);
+	}
+	if (nw_is_for_host(&tuple) || nw_is_dns_listener(&tuple.destination, ctx->local_port))
+		return SK_PASS;
+	// SK_PASS without a socket would give the connection to any wildcard listener of this host.
+	return nw_assign(ctx, NW_LISTENER_PROXY + is_ipv6) || nw_assign(ctx, NW_LISTENER_FALLBACK + is_ipv6)
+		       ? SK_PASS
+		       : SK_DROP;
+}
+
+char nw_license[] SEC("license") = "Dual BSD/GPL";

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
+// Decides which packets without a flow go to the kernel, where steer.bpf.c gives them to the proxy.
+#pragma once
+
+#include "abi/policy.h"
+#include "abi/proxy.h"
+#include "host.h"
+#include "path/limit.h"
+
+// Returns whether the proxy must read the connection. `inspection` is the policy's enum nw_inspection.
+NW_ENV_GLOBAL int nw_needs_proxy(const struct nw_tuple *tuple, __u32 inspection)
+{
+	if (!tuple || tuple->protocol != NW_PROTOCOL_TCP)
+		return false;
+	if (inspection & NW_INSPECT_PROXY)
+		return true;
+	const struct nw_proxy_config *proxy = nw_env_proxy();
+	if (!proxy || !(inspection & NW_INSPECT_HOST))
+		return false;
+	for (int i = 0; i < NW_HTTP_PORT_LIMIT && proxy->http_port_be[i]; i++)
+		if (proxy->http_port_be[i] == tuple->destination_port_be)
+			return true;
+	return false;
+}
+
+NW_STEP bool nw_is_steering(void)
+{
+	const struct nw_proxy_config *proxy = nw_env_proxy();
+	return proxy && nw_load(&proxy->is_steering);
+}
+
+// Returns whether a TCP segment or an ICMP error belongs to a connection that the proxy has accepted. The
+// policy is not asked about these: the proxy ends what a new policy denies, and keeps a connection whose DNS
+// grant has expired.
+NW_ENV_CALL bool nw_has_proxy_socket(const struct nw_passage *passage)
+{
+	const struct nw_packet *packet = &passage->packet;
+	struct nw_tuple tuple = packet->tuple;
+	if (tuple.protocol == NW_PROTOCOL_TCP) {
+		if ((packet->tcp_flags & (NW_SEEN_SYN | NW_SEEN_ACK)) == NW_SEEN_SYN)
+			return false;
+	} else if (!nw_quoted_answer(packet, &tuple) || tuple.protocol != NW_PROTOCOL_TCP) {
+		return false;
+	}
+	return nw_env_host_socket(passage->context, &tuple) == NW_HOST_SOCKET_CONNECTED;
+}
+
+// Passes a segment that has no socket. The kernel answers a SYN or a SYN cookie, and resets the rest.
+NW_STEP enum nw_verdict nw_pass_to_proxy(const struct nw_passage *passage)
+{
+	if (!nw_is_steering())
+		return NW_VERDICT_dropped_no_proxy;
+	if (passage->is_dry_run)
+		return NW_VERDICT_passed_to_proxy;
+	__u64 *bucket = nw_env_bucket(NW_BUCKET_PROXY);
+	return bucket && nw_take_token(bucket, nw_env_now_ns(), passage->config->miss_interval_ns,
+				       passage->config->miss_burst_ns)
+		       ? NW_VERDICT_passed_to_proxy
+		       : NW_VERDICT_dropped_poller_busy;
+}
