@@ -2,6 +2,7 @@
 #include "tls/tls.h"
 
 #include "base/host_name.h"
+#include "tls/handshake.h"
 #include "tls/reader.h"
 
 #include <algorithm>
@@ -79,7 +80,56 @@ std::optional<Kind> other_protocol(Reader bytes)
 	return may_begin_record(bytes) ? std::nullopt : std::optional(Kind::nameless);
 }
 
+// The hello must end with a record, because the bytes after it are not released with it.
+ClientHello read_hello_records(std::string_view stream, bool is_second)
+{
+	constexpr std::size_t message_header_bytes = 4;
+	Reader records{stream};
+	std::string handshake;
+	std::size_t skipped_bytes = 0;
+	while (!records.rest.empty()) {
+		if (!may_begin_record(records))
+			return {{Kind::unreadable}};
+		const bool is_skipped = records.number(1) != handshake_record;
+		if (is_skipped && !(is_second && handshake.empty()))
+			return {{Kind::unreadable}};
+		records.bytes(2);
+		const auto length = records.number(2);
+		const std::string_view body = records.rest.substr(0, length);
+		records.bytes(length);
+		const std::size_t end_bytes = stream.size() - records.rest.size();
+		if (is_skipped) {
+			skipped_bytes = records.is_cut ? skipped_bytes : end_bytes;
+			continue;
+		}
+		handshake += body;
+		if (handshake.size() < message_header_bytes)
+			continue;
+		const auto hello_bytes =
+			message_header_bytes + Reader{std::string_view(handshake).substr(1)}.number(3);
+		if (hello_bytes > Hello::limit_bytes || handshake.size() > hello_bytes)
+			return {{Kind::unreadable}};
+		if (handshake.size() == hello_bytes)
+			return {records.is_cut ? Greeting{Kind::unreadable} : greeting_of(handshake),
+				end_bytes};
+	}
+	const bool is_too_long = stream.size() - skipped_bytes > 2 * Hello::limit_bytes;
+	return {{is_too_long ? Kind::unreadable : Kind::incomplete}, skipped_bytes};
+}
+
 } // namespace
+
+ClientHello read_first_hello(std::string_view stream)
+{
+	if (const auto kind = other_protocol({stream}))
+		return {{*kind, {}, *kind == Kind::nameless}};
+	return read_hello_records(stream, false);
+}
+
+ClientHello read_second_hello(std::string_view stream)
+{
+	return read_hello_records(stream, true);
+}
 
 void Hello::add(std::uint64_t offset, std::string_view bytes)
 {
@@ -113,7 +163,7 @@ Greeting Hello::read_records() const
 {
 	Reader records{std::string_view(bytes_).substr(0, whole_bytes_)};
 	if (const auto kind = other_protocol(records))
-		return concluded({*kind});
+		return concluded({*kind, {}, *kind == Kind::nameless});
 	std::string handshake;
 	bool is_interrupted = false;
 	while (!records.rest.empty() && !is_interrupted) {

@@ -49,6 +49,29 @@ inline std::string record(const std::string &bytes, char type = 22)
 	return text(type, "\3\1", sized(bytes, 2));
 }
 
+inline std::string client_hello(const std::string &name)
+{
+	return record(handshake(name_extension(name)));
+}
+
+inline std::string server_hello_message(bool is_tls13, const std::string &random = std::string(32, 's'))
+{
+	return "\2" + sized("\3\3" + random + sized("", 1) + number(0x130100, 3) +
+				    sized(is_tls13 ? unhex("002b00020304") : "", 2),
+			    3);
+}
+
+inline std::string retry_request()
+{
+	return record(server_hello_message(
+		true, unhex("cf21ad74e59a6111be1d8c021e65b891c2a211167abb8c5e079e09e2c8a8339c")));
+}
+
+inline std::string certificate_message(const std::string &der)
+{
+	return "\x0b" + sized(sized(sized(der, 3), 3), 3);
+}
+
 inline std::string crypto_frame(std::size_t offset, const std::string &bytes)
 {
 	return "\6" + number(0x4000 | offset, 2) + number(0x4000 | bytes.size(), 2) + bytes;

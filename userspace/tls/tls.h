@@ -18,7 +18,8 @@ struct Greeting {
 		unreadable, // it begins as TLS does, and a server might make more of it than we do
 	};
 	Kind kind;
-	std::string name = {}; // lower case, without a last dot; letters, digits, '-', '_' and '.'
+	std::string name = {};          // lower case, without a last dot; letters, digits, '-', '_' and '.'
+	bool is_other_protocol = false; // with `nameless`
 };
 
 // The first bytes of a stream, which come in any order.
