@@ -2,6 +2,7 @@
 // Finds the flow entry of a packet, and forwards the packet by it.
 #pragma once
 
+#include "abi/inspected.h"
 #include "path/flow.h"
 #include "path/limit.h"
 #include "path/quote.h"
@@ -90,6 +91,10 @@ NW_STEP bool nw_quotes_flow(const struct nw_passage *passage)
 NW_STEP enum nw_verdict nw_reevaluate_flow(struct nw_passage *passage, const struct nw_flow_line *line,
 					   struct nw_flow_line *shared, __u32 index, __u32 sets_version)
 {
+	if (line->kind & NW_LINE_GRANTED) { // Its grant may be gone, and only the poller knows its name.
+		nw_store(&shared->judged_generation, passage->generation + sets_version);
+		return NW_VERDICT_forwarded_in_xdp;
+	}
 	nw_rmb();
 	struct nw_tuple tuple = nw_outbound_tuple(line);
 	enum nw_verdict verdict = nw_evaluate_policy(passage, &tuple, nw_echo_request(tuple.protocol), 0);

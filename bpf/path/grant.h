@@ -3,6 +3,7 @@
 #pragma once
 
 #include "abi/grant.h"
+#include "abi/inspected.h"
 #include "path/parse.h"
 
 enum {
@@ -57,11 +58,11 @@ NW_STEP __u64 nw_ipv6_word(const struct nw_address *address, __u64 seed)
 }
 
 // Of a line with NW_LINE_BY_NAME: whether the packet begins a connection, may carry its ClientHello, or
-// follows one that was denied.
+// follows one that was denied. While TLS rules hold a flow, this is true of every packet.
 NW_STEP bool nw_may_greet(const struct nw_packet *packet, const struct nw_flow_line *line)
 {
 	if (packet->tcp)
-		return packet->tcp_flags & NW_SEEN_SYN ||
+		return packet->tcp_flags & NW_SEEN_SYN || (line->kind & NW_LINE_HELD) == NW_LINE_HELD ||
 		       (line->kind & NW_LINE_AWAITS_HELLO &&
 			packet->ip_bytes > (packet->is_ipv6 ? (int)NW_IPV6_BYTES : (int)NW_IPV4_MIN_BYTES) +
 						   (packet->tcp->words_and_reserved >> 4) * 4);

@@ -2,3 +2,4 @@
 find_package(OpenSSL REQUIRED)
 nw_room(inspection LINK nw_policy OpenSSL::Crypto)
 add_subdirectory(live)
+add_subdirectory(verdicts)

@@ -2,6 +2,7 @@
 #include "dataplane/events/events.h"
 
 #include "base/address.h"
+#include "inspection/reason.h"
 #include "model/abi_address.h"
 #include "model/verdicts.h"
 #include "path/packet.h"
@@ -74,6 +75,8 @@ v1::Event message_of(const EventRecord &record)
 		message.set_destination_port(NW_HOST16(event.destination_port_be));
 	}
 	message.set_external_port(NW_HOST16(event.external_port_be));
+	if (event.kind == NW_EVENT_tls_denied && event.reason < std::size(inspection::reason_rows))
+		message.set_reason(std::string(inspection::reason_rows[event.reason].name));
 	if (event.kind == NW_EVENT_flow_ended) {
 		message.set_reason(name_of(reason_names, event.reason));
 		message.set_packets_out(record.packets_out);
@@ -82,6 +85,19 @@ v1::Event message_of(const EventRecord &record)
 		message.set_bytes_in(record.bytes_in);
 	}
 	return message;
+}
+
+bool has_server_name(const nw_event &event)
+{
+	return event.kind == NW_EVENT_name_mismatch || event.kind == NW_EVENT_tls_denied;
+}
+
+void set_name_and_detail(v1::Event &message, const std::string &both)
+{
+	const std::size_t end = both.find('\n');
+	message.set_server_name(both.substr(0, end));
+	if (end != std::string::npos)
+		message.set_detail(both.substr(end + 1));
 }
 
 } // namespace
@@ -103,7 +119,7 @@ v1::Event event_of(const nw_denial &denial)
 void append(v1::EventBatch &batch, const EventRecord &record, const std::string &server_name)
 {
 	batch.mutable_records()->append(reinterpret_cast<const char *>(&record), sizeof record);
-	if (record.event.kind == NW_EVENT_name_mismatch)
+	if (has_server_name(record.event))
 		batch.add_server_names(server_name);
 }
 
@@ -116,8 +132,8 @@ void unpack(const v1::EventBatch &batch, FlowEvents flow_events, const TakeEvent
 		message.set_time_ns(record.event.time_ns);
 		message.set_time(time_of_day(record.event.time_ns));
 		message.set_lost(std::exchange(lost, 0));
-		if (record.event.kind == NW_EVENT_name_mismatch && name_count < batch.server_names_size())
-			message.set_server_name(batch.server_names(name_count++));
+		if (has_server_name(record.event) && name_count < batch.server_names_size())
+			set_name_and_detail(message, batch.server_names(name_count++));
 		take(std::move(message), count);
 	};
 	using Likeness = std::tuple<std::uint32_t, std::uint32_t, std::uint16_t, std::uint8_t, std::uint8_t,

@@ -21,6 +21,7 @@ struct EventRecord {
 };
 static_assert(sizeof(EventRecord) == 96, "another release may read it");
 
+// With tls_denied, a line feed and the detail may follow the server name.
 void append(v1::EventBatch &batch, const EventRecord &record, const std::string &server_name = {});
 
 enum class FlowEvents {

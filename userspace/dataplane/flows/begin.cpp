@@ -50,7 +50,12 @@ Outcome Tracker::begin(Visit &visit)
 	line.judged_generation = passage.generation + visit.sets_version;
 
 	const nw_decision *decision = nw_decision_of(memory_.config, passage.generation, passage.decision);
-	if (const nw_verdict denial = plan_name_check(visit, decision, line); denial != NW_UNDECIDED)
+	const unsigned inspection = inspection_needed(passage, tuple);
+	if (inspection & NW_INSPECT_PROXY || (inspection && !inspector_))
+		return {NW_VERDICT_dropped_no_proxy};
+	if (inspection)
+		line.kind = NW_LINE_HELD | NW_LINE_UNREPORTED;
+	else if (const nw_verdict denial = plan_name_check(visit, decision, line); denial != NW_UNDECIDED)
 		return {denial};
 
 	Route route;
@@ -70,7 +75,8 @@ Outcome Tracker::begin(Visit &visit)
 		event.group = decision->group;
 		event.rule = decision->rule;
 	}
-	sink_.event(event, {});
+	if (!inspection) // Otherwise no rule has decided yet.
+		sink_.event(event, {});
 	line.next_hop = route.outbound;
 	return follow(visit, line, pair->outbound);
 }
@@ -136,7 +142,7 @@ std::optional<Tracker::Pair> Tracker::publish(const nw_flow_line &flow, const Ro
 					      std::uint64_t now_ns)
 {
 	nw_flow_line line = flow;
-	line.kind = NW_LINE_INBOUND;
+	line.kind = NW_LINE_INBOUND | (flow.kind & NW_LINE_INSPECTED ? flow.kind : 0);
 	line.next_hop = route.inbound;
 	const auto inbound = table_.publish(line, now_ns);
 	if (!inbound)

@@ -121,6 +121,14 @@ void Greetings::end_partial(Partials::iterator partial)
 	partials_.erase(partial);
 }
 
+std::optional<std::uint32_t> Greetings::unused_sequence(std::uint32_t line) const
+{
+	const auto flow = flows_.find(line);
+	if (flow == flows_.end() || flow->second.is_unreadable || !flow->second.partials.empty())
+		return std::nullopt;
+	return flow->second.first_sequence;
+}
+
 void Greetings::refuse(std::uint32_t line)
 {
 	Flow &flow = flows_[line];

@@ -21,6 +21,8 @@ public:
 	// An outbound packet of the flow in `line`. nullopt: it lies too far ahead of what is known, and must
 	// come again.
 	[[nodiscard]] std::optional<tls::Greeting> read(std::uint32_t line, const nw_packet &packet);
+	// Returns the first sequence number of a TCP flow that has shown its SYN and no payload.
+	[[nodiscard]] std::optional<std::uint32_t> unused_sequence(std::uint32_t line) const;
 	void refuse(std::uint32_t line); // from now on it is unreadable
 	void forget(std::uint32_t line);
 	void move(std::uint32_t from, std::uint32_t to);

@@ -2,6 +2,7 @@
 #include "dataplane/flows/tracker.h"
 
 #include "dataplane/flows/flow_event.h"
+#include "dataplane/flows/inspection.h"
 
 #include "model/abi_address.h"
 #include "path/flow.h"
@@ -139,8 +140,11 @@ void Tracker::look_at_flow(Pair pair, const nw_flow_line &out, std::uint64_t now
 	const nw_flow_line in = table_.read(pair.inbound).value_or(nw_flow_line{});
 	notes_.harvest(pair.outbound, out.traffic);
 	notes_.harvest(pair.inbound, in.traffic);
-	if ((out.seen | in.seen) & NW_SEEN_DENIED)
+	if ((out.seen | in.seen) & NW_SEEN_DENIED) {
+		if (out.kind & NW_LINE_INSPECTED && inspector_)
+			return inspector_->on_denied({pair.outbound, out, in}, now_ns);
 		return end(pair, out, NW_END_policy_deny, now_ns);
+	}
 
 	// The SNAT address is another one now: answers to the old one find no line, and the port may be given
 	// out again for the new one.
@@ -207,6 +211,10 @@ void Tracker::end(Pair pair, const nw_flow_line &out, nw_end_reason reason, std:
 	bury(pair.outbound, now_ns);
 	bury(pair.inbound, now_ns);
 	active_flows_.fetch_sub(1, std::memory_order_relaxed);
+	if (out.kind & NW_LINE_INSPECTED && inspector_)
+		inspector_->on_end(nw_outbound_tuple(&out));
+	if (out.kind & NW_LINE_UNREPORTED)
+		return;
 	nw_event event = flow_event(NW_EVENT_flow_ended, out, pair.outbound, now_ns);
 	event.reason = static_cast<__u8>(reason);
 	name_decision(out, event);

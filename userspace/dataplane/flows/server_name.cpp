@@ -14,7 +14,8 @@ struct ServerName {
 	bool binds_loose_set = false;
 };
 
-// The index of hosts and the decision must come from the same generation of the policy.
+// The index of hosts and the decision must come from the same generation of the policy. Returns null if a TLS
+// rule can be reached, because a name alone does not satisfy such a rule.
 const nw_decision *decision_for(const nw_flow_line &line, const ServerName &name, nw_passage &passage)
 {
 	const nw_tuple tuple = nw_outbound_tuple(&line);
@@ -28,7 +29,9 @@ const nw_decision *decision_for(const nw_flow_line &line, const ServerName &name
 		passage.decision = NW_NO_DECISION;
 		(void)nw_walk_policy(&passage, &tuple, nw_echo_request(tuple.protocol), 0);
 		if (generation == nw_load(&asking.memory->active->generation))
-			return nw_decision_of(passage.config, generation, passage.decision);
+			return inspection_needed(passage, tuple)
+				       ? nullptr
+				       : nw_decision_of(passage.config, generation, passage.decision);
 	}
 	return nullptr;
 }
@@ -52,6 +55,8 @@ nw_verdict Tracker::plan_name_check(const Visit &visit, const nw_decision *decis
 	    !has_flag(decision, NW_DECISION_CHECKS_NAME)) {
 		nw_passage passage = visit.passage;
 		decision = decision_for(line, {NameKind::pending}, passage);
+		if (!decision) // The policy or the grants have just changed, and the client will retry.
+			return NW_VERDICT_dropped_poller_busy;
 	}
 	if (has_flag(decision, NW_DECISION_CHECKS_NAME) && line.protocol == NW_PROTOCOL_TCP)
 		line.kind = NW_LINE_BY_NAME | NW_LINE_AWAITS_HELLO;
@@ -85,7 +90,7 @@ nw_verdict Tracker::check_server_name(Visit &visit, const nw_flow_line &line, st
 	if (is_tcp && !(line.kind & NW_LINE_AWAITS_HELLO)) {
 		if (!(packet.tcp_flags & NW_SEEN_SYN))
 			return NW_UNDECIDED;
-		table_.set_kind(index, line.kind | NW_LINE_AWAITS_HELLO);
+		table_.set_kind(index, (line.kind & ~NW_LINE_NOT_TLS) | NW_LINE_AWAITS_HELLO);
 		names_.forget(index);
 	}
 	if (line.kind & NW_LINE_NAME_DENIED) // It was reported already.
@@ -98,7 +103,8 @@ nw_verdict Tracker::check_server_name(Visit &visit, const nw_flow_line &line, st
 	const bool is_nameless = greeting->kind == tls::Greeting::Kind::nameless;
 	if (is_nameless ? allows_nameless(visit, line) : may_name(visit, line, index, greeting->name)) {
 		if (is_tcp) {
-			table_.set_kind(index, line.kind & ~NW_LINE_AWAITS_HELLO);
+			table_.set_kind(index, NW_LINE_BY_NAME |
+						       (greeting->is_other_protocol ? NW_LINE_NOT_TLS : 0));
 			greetings_.forget(index);
 		}
 		if (!greeting->name.empty())
@@ -120,6 +126,17 @@ void Tracker::deny_by_name(std::uint32_t index, const nw_flow_line &line, std::u
 	names_.forget(index);
 }
 
+// Returns the decision that denies an open flow by its name, or null.
+const nw_decision *Tracker::denial_by_name(const nw_flow_line &line, std::string_view name,
+					   nw_passage &passage) const
+{
+	if (name.empty() || !has_hosts(memory_, nw_load(&memory_.active->generation)) ||
+	    !has_flag(decision_for(line, {NameKind::pending}, passage), NW_DECISION_CHECKS_NAME))
+		return nullptr;
+	const nw_decision *decision = decision_for(line, {NameKind::named, name}, passage);
+	return allows(decision) ? nullptr : decision;
+}
+
 // After a policy change, XDP re-evaluates a flow by its address, which other names may keep open.
 void Tracker::recheck_names(std::uint64_t now_ns, int budget)
 {
@@ -132,13 +149,10 @@ void Tracker::recheck_names(std::uint64_t now_ns, int budget)
 			return;
 		const auto line = table_.read(flow->index);
 		Visit visit{.passage = {.config = memory_.config}, .now_ns = now_ns};
-		if (!line || !has_hosts(memory_, generation) ||
-		    !has_flag(decision_for(*line, {NameKind::pending}, visit.passage),
-			      NW_DECISION_CHECKS_NAME))
+		if (!line || line->kind & NW_LINE_INSPECTED) // The inspector re-evaluates those.
 			continue;
-		const nw_decision *decision =
-			decision_for(*line, {NameKind::named, flow->name}, visit.passage);
-		if (!decision || allows(decision))
+		const nw_decision *decision = denial_by_name(*line, flow->name, visit.passage);
+		if (!decision)
 			continue;
 		report_name(visit, *line, flow->index, decision, flow->name, false);
 		deny_by_name(flow->index, *line, now_ns);

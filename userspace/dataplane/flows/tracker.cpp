@@ -76,12 +76,16 @@ Outcome Tracker::pass(Visit &visit, const nw_handoff *handoff)
 Outcome Tracker::follow(Visit &visit, const nw_flow_line &line, std::uint32_t index)
 {
 	visit.next_hop = line.next_hop;
+	if (line.kind & NW_LINE_BY_NAME && line.protocol == NW_PROTOCOL_TCP)
+		if (const auto outcome = inspect(visit, line, index))
+			return *outcome;
 	const nw_verdict verdict = nw_handle_hit(&visit.passage, &line, &memory_.lines[index], index);
 	if (verdict != NW_VERDICT_forwarded_in_xdp) {
 		end_if_denied(index, visit.now_ns);
 		return {verdict};
 	}
-	if (line.kind & NW_LINE_BY_NAME)
+	// inspect() may just have taken the flow over.
+	if ((memory_.lines[index].kind & NW_LINE_ALLOWED) == NW_LINE_BY_NAME)
 		if (const nw_verdict refusal = check_server_name(visit, line, index); refusal != NW_UNDECIDED)
 			return {refusal};
 	if (visit.passage.packet.is_ipv6) // only its sender splits it

@@ -36,6 +36,8 @@
 #include <optional>
 #include <span>
 
+struct nw_passage;
+
 namespace neuwerk::dataplane {
 
 // What the poller shares with neuwerkd and XDP; outlives the tracker.
@@ -98,6 +100,11 @@ public:
 	{
 		event(of_flow, {});
 	}
+	virtual void tls_denied(const nw_event &of_flow, const std::string & /*server_name*/,
+				const std::string & /*detail*/)
+	{
+		event(of_flow, {});
+	}
 };
 
 struct Outcome {
@@ -113,6 +120,8 @@ struct TrackerStatus {
 	std::uint64_t adopted_flows = 0;
 	std::uint64_t allowed_names = 0, denied_names = 0; // TLS and QUIC server names
 };
+
+class FlowInspector;
 
 class Tracker {
 public:
@@ -149,6 +158,8 @@ public:
 	}
 
 private:
+	friend class FlowAccess;
+
 	struct Pair { // both lines of a flow
 		std::uint32_t outbound;
 		std::uint32_t inbound;
@@ -168,6 +179,10 @@ private:
 	[[nodiscard]] Outcome begin(Visit &visit);
 	[[nodiscard]] Outcome follow(Visit &visit, const nw_flow_line &line, std::uint32_t index);
 	[[nodiscard]] std::optional<Outcome> carry_error(Visit &visit);
+	[[nodiscard]] std::optional<Outcome> inspect(Visit &visit, const nw_flow_line &line,
+						     std::uint32_t index);
+	[[nodiscard]] const nw_decision *denial_by_name(const nw_flow_line &line, std::string_view name,
+							nw_passage &passage) const;
 	[[nodiscard]] nw_verdict check_server_name(Visit &visit, const nw_flow_line &line,
 						   std::uint32_t index);
 	[[nodiscard]] nw_verdict plan_name_check(const Visit &visit, const nw_decision *decision,
@@ -219,6 +234,7 @@ private:
 	Fragments fragments_;
 	Greetings greetings_;
 	FlowNames names_;
+	FlowInspector *inspector_ = nullptr; // Without one, no flow passes a TLS rule.
 	Sweep sweep_{*memory_.config, table_.size()};
 	struct {
 		std::uint64_t due_ns = 0;

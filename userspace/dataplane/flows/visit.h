@@ -16,4 +16,16 @@ struct Tracker::Visit {
 	std::uint32_t sets_version = 0; // read before the policy is evaluated
 };
 
+// Returns NW_INSPECT_TLS and NW_INSPECT_PROXY as they apply after a walk. If a grant appears during the walk,
+// the decision is a TLS rule although `inspection` is clear.
+inline __u8 inspection_needed(const nw_passage &passage, const nw_tuple &tuple)
+{
+	const nw_decision *decision = nw_decision_of(passage.config, passage.generation, passage.decision);
+	const __u32 needed = passage.inspection | (decision ? nw_tls_inspection(decision) : 0);
+	if (!(needed & NW_INSPECT_TLS))
+		return 0;
+	const bool needs_proxy = nw_needs_proxy(&tuple, needed) || tuple.protocol != NW_PROTOCOL_TCP;
+	return NW_INSPECT_TLS | (needs_proxy ? NW_INSPECT_PROXY : 0);
+}
+
 } // namespace neuwerk::dataplane

@@ -46,6 +46,7 @@ void PacketLoop::run(const std::atomic<bool> &stop)
 						    });
 		parts_.maps.read_events();
 		parts_.tracker.advance(now_ns, looks_per_round);
+		serve_inspector(now_ns);
 		if (now_ns >= next_rare_ns_)
 			serve_rarely(now_ns);
 		for (std::uint8_t port = 0; port < parts_.port_count; port++)
@@ -116,6 +117,34 @@ void PacketLoop::handle(std::uint8_t port, Packet packet, std::uint64_t since_ns
 	count(outcome.verdict, {1, packet.frame().size()});
 	if (outcome.answer.type == 0 || !answer(port, packet, outcome.answer))
 		packet.drop();
+	if (awaited && outcome.verdict == NW_VERDICT_held_for_tls)
+		serve_early(*awaited, now_ns);
+}
+
+void PacketLoop::serve_inspector(std::uint64_t now_ns)
+{
+	parts_.inspector.advance(now_ns);
+	for (const InspectorFrame &frame : parts_.inspector.take_frames()) {
+		const Traffic traffic{1, frame.bytes.size()};
+		if (frame.fate == InspectorFrame::Fate::dropped) {
+			count(frame.verdict, traffic);
+			continue;
+		}
+		const Packet packet = frame.port < parts_.port_count
+					      ? parts_.ports.allocate(frame.bytes.size(), {})
+					      : Packet{};
+		if (!packet.buffer) {
+			count(NW_VERDICT_dropped_poller_busy, traffic);
+			continue;
+		}
+		std::ranges::copy(frame.bytes, packet.frame().begin());
+		if (frame.fate == InspectorFrame::Fate::released) {
+			handle(frame.port, packet, now_ns, now_ns);
+		} else {
+			flush(frame.port);
+			send_uncounted(frame.port, {&packet, 1});
+		}
+	}
 }
 
 void PacketLoop::forward(Packet packet, const Outcome &outcome)
@@ -220,6 +249,7 @@ void PacketLoop::sleep_until_needed(std::uint64_t now_ns)
 	std::uint64_t until_ns = now_ns + tidy_ns;
 	if (const auto due_ns = parts_.tracker.next_due_ns(); due_ns && *due_ns < until_ns)
 		until_ns = *due_ns;
+	until_ns = std::min(until_ns, parts_.inspector.next_due_ns());
 	if (until_ns > now_ns)
 		parts_.sleep.wait(until_ns - now_ns);
 }

@@ -4,6 +4,7 @@
 
 #include "abi/verdict.h"
 #include "dataplane/flows/tracker.h"
+#include "dataplane/inspector/inspector.h"
 #include "dataplane/poller/data_ports.h"
 #include "dataplane/poller/early_fragments.h"
 #include "dataplane/poller/held_frames.h"
@@ -23,6 +24,7 @@ struct LoopParts {
 	Maps &maps;
 	DataPorts &ports;
 	Tracker &tracker;
+	Inspector &inspector;
 	NextHopTable &next_hops;
 	Netlink &netlink;
 	Subscribers &subscribers;
@@ -48,6 +50,7 @@ private:
 	[[nodiscard]] bool answer(std::uint8_t port, Packet packet, const IcmpError &error);
 	void flush(std::uint8_t port);
 	void send_uncounted(std::uint8_t port, std::span<const Packet> packets);
+	void serve_inspector(std::uint64_t now_ns);
 	void serve_held(std::uint64_t now_ns);
 	void serve_early(const EarlyFragments::Datagram &datagram, std::uint64_t now_ns);
 	void serve_rarely(std::uint64_t now_ns);

@@ -122,6 +122,8 @@ Result<> poll_until_stopped(const Options &options, Maps &maps, DataPorts &ports
 	NextHopTable next_hops(maps.hops(), maps.ipv6_neighbours(), config, netlink);
 	Subscribers subscribers;
 	Tracker tracker(maps.memory(), next_hops, subscribers, RandomSource(), now_monotonic_ns());
+	SocketLink verdicts(options.run + "/" + std::string(verdict_socket_name));
+	Inspector inspector(tracker, verdicts, options.run + "/tls-flows", now_monotonic_ns());
 	if (auto watched = maps.watch_events(
 		    [&](const nw_event &event) { tracker.on_event(event, now_monotonic_ns()); });
 	    !watched)
@@ -139,6 +141,7 @@ Result<> poll_until_stopped(const Options &options, Maps &maps, DataPorts &ports
 		return tl::unexpected(service.error());
 	fds.push_back(maps.events_fd());
 	fds.push_back(maps.frames_fd());
+	fds.push_back(verdicts.wake_fd());
 	for (const int fd : netlink.fds())
 		fds.push_back(fd);
 	auto sleep = Sleep::over(fds);
@@ -154,7 +157,8 @@ Result<> poll_until_stopped(const Options &options, Maps &maps, DataPorts &ports
 		if (!stop_requested.exchange(true))
 			log::info("a data port was recreated: another poller has to take over");
 	});
-	PacketLoop loop({maps, ports, tracker, next_hops, netlink, subscribers, *sleep, config.port_count});
+	PacketLoop loop({maps, ports, tracker, inspector, next_hops, netlink, subscribers, *sleep,
+			 config.port_count});
 	loop.run(stop_requested);
 
 	sleep_to_wake = nullptr;

@@ -66,6 +66,11 @@ void Subscribers::mismatch(const nw_event &event, const std::string &server_name
 	ring_.push({{event}, server_name});
 }
 
+void Subscribers::tls_denied(const nw_event &event, const std::string &server_name, const std::string &detail)
+{
+	ring_.push({{event}, server_name + '\n' + detail});
+}
+
 // The reader raises its flag before it looks a last time, so either it sees the event or this side sees the
 // flag.
 void Subscribers::flush()

@@ -28,6 +28,8 @@ public:
 	void flush();
 	void event(const nw_event &event, const FlowTraffic &traffic) override;
 	void mismatch(const nw_event &event, const std::string &server_name) override;
+	void tls_denied(const nw_event &event, const std::string &server_name,
+			const std::string &detail) override;
 
 	[[nodiscard]] std::shared_ptr<Subscription> subscribe();
 

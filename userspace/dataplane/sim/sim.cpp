@@ -4,6 +4,7 @@
 #include "dataplane/flows/environment.h"
 #include "dataplane/flows/pieces.h"
 #include "dataplane/flows/tracker.h"
+#include "dataplane/inspector/inspector.h"
 #include "dataplane/own_addresses.h"
 #include "policy/policy.h"
 
@@ -78,6 +79,18 @@ public:
 	std::vector<nw_event> events;
 };
 
+class NoProxy : public VerdictLink {
+public:
+	Sent send(const TlsQuestion &, std::uint64_t) override
+	{
+		return Sent::no_proxy;
+	}
+	std::optional<TlsAnswer> receive() override
+	{
+		return {};
+	}
+};
+
 nw_config config_of(const SimSpec &spec)
 {
 	nw_config config{};
@@ -135,6 +148,9 @@ struct Sim::State {
 	std::uint64_t now_ns;
 	__u64 event_bucket = 0;
 	Tracker tracker;
+	NoProxy no_proxy;
+	Inspector inspector{tracker, no_proxy, "", now_ns};
+	std::vector<Made> frames;
 	VerdictCounts xdp{};
 	VerdictCounts poller{};
 
@@ -152,6 +168,28 @@ struct Sim::State {
 		    !host_services_fit(spec.settings.host_services))
 			std::abort();
 		set_host_services(spec.settings.host_services, config, host_rules);
+	}
+
+	void serve_inspector()
+	{
+		do {
+			inspector.advance(now_ns);
+			for (InspectorFrame &frame : inspector.take_frames())
+				send(frame);
+		} while (inspector.next_due_ns() <= now_ns);
+	}
+
+	void send(InspectorFrame &frame)
+	{
+		if (frame.fate == InspectorFrame::Fate::sent)
+			return frames.push_back({frame.port, std::move(frame.bytes)});
+		const Outcome outcome = frame.fate == InspectorFrame::Fate::released
+						? tracker.handle(frame.bytes, frame.port, nullptr, now_ns)
+						: Outcome{frame.verdict};
+		poller[outcome.verdict].packets++;
+		poller[outcome.verdict].bytes += frame.bytes.size();
+		if (outcome.verdict == NW_VERDICT_forwarded_by_poller)
+			frames.push_back({outcome.egress_port, std::move(frame.bytes)});
 	}
 };
 
@@ -206,6 +244,7 @@ Reaction Sim::receive(std::uint8_t ingress_port, std::span<std::uint8_t> frame)
 		reaction.egress_port = outcome.egress_port;
 	else if (outcome.answer.type != 0)
 		reaction.made = {{ingress_port, answer_of(frame, outcome.answer)}};
+	state.serve_inspector();
 	return reaction;
 }
 
@@ -216,7 +255,13 @@ void Sim::advance(std::uint64_t by_ns)
 	while (state.now_ns < end_ns) {
 		state.now_ns = std::min(end_ns, state.now_ns + second_ns);
 		state.tracker.advance(state.now_ns, lines_per_step);
+		state.serve_inspector();
 	}
+}
+
+std::vector<Made> Sim::take_frames()
+{
+	return std::exchange(state_->frames, {});
 }
 
 std::vector<nw_event> Sim::take_events()

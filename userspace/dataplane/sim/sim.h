@@ -1,7 +1,8 @@
 // A whole appliance in std containers: bpf/pipeline.h as XDP, flows/ as the poller, time by hand.
 //
 // It runs the very code that the kernel and the poller run; what it lacks is the driver, the rings between
-// the two and anything that happens at the same time.
+// the two and anything that happens at the same time. It has no proxy, so a connection that reaches a TLS
+// rule is held and then reset.
 #pragma once
 
 #include "abi/config.h"
@@ -58,6 +59,8 @@ public:
 	Reaction receive(std::uint8_t ingress_port, std::span<std::uint8_t> frame);
 	void advance(std::uint64_t by_ns); // timers fire in 1 s steps
 
+	// Frames that the inspector has sent on its own: resets, and segments that it has released.
+	[[nodiscard]] std::vector<Made> take_frames();
 	[[nodiscard]] std::vector<nw_event> take_events();
 	[[nodiscard]] std::uint64_t active_flows() const;
 	[[nodiscard]] std::span<const nw_flow_line> lines() const;

@@ -1,0 +1,92 @@
+// Connects the tracker with the inspector, which applies TLS rules (dataplane/inspector).
+#pragma once
+
+#include "abi/inspected.h"
+#include "dataplane/flows/tracker.h"
+
+#include <string>
+#include <string_view>
+
+namespace neuwerk::dataplane {
+
+// A copy of both entries of a TCP flow.
+struct TcpFlow {
+	std::uint32_t index; // of the outbound entry
+	nw_flow_line out, in;
+
+	[[nodiscard]] bool is(unsigned kind) const
+	{
+		return (out.kind & kind) == kind;
+	}
+	[[nodiscard]] nw_tuple tuple() const; // outbound
+	[[nodiscard]] bool is_closed() const;
+};
+
+// What the tracker calls for flows with NW_LINE_INSPECTED.
+class FlowInspector {
+public:
+	virtual ~FlowInspector() = default;
+
+	// Returns NW_UNDECIDED if the packet may be forwarded now. The packet has not been rewritten.
+	virtual nw_verdict inspect(const TcpFlow &flow, bool is_inbound, const nw_packet &packet,
+				   std::uint8_t port, std::uint64_t now_ns) = 0;
+	// The flow awaits the check of its server name, and TLS rules have begun to apply to it.
+	virtual void take_over(const TcpFlow &flow, std::uint64_t now_ns) = 0;
+	// XDP has denied the flow by its addresses and ports. The inspector resets and ends it.
+	virtual void on_denied(const TcpFlow &flow, std::uint64_t now_ns) = 0;
+	virtual void on_end(const nw_tuple &tuple) = 0;
+};
+
+// Who decided on a connection, and why.
+struct TlsDecision {
+	nw_decision decision = {.group = NW_NO_GROUP, .rule = NW_NO_RULE};
+	std::uint32_t generation = 0;
+	std::uint8_t reason = 0; // inspection::Reason
+	std::string detail = {};
+};
+
+// What the inspector may read and change in the tracker. Only for the packet thread.
+class FlowAccess {
+public:
+	explicit FlowAccess(Tracker &tracker) : tracker_(tracker) {}
+
+	void attach(FlowInspector *inspector);
+
+	[[nodiscard]] const nw_config &config() const;
+	[[nodiscard]] bool has_flows() const;
+	[[nodiscard]] std::uint32_t entry_count() const;
+	// Returns nothing unless `index` is the outbound entry of a TCP flow.
+	[[nodiscard]] std::optional<TcpFlow> at(std::uint32_t index) const;
+	[[nodiscard]] std::optional<TcpFlow> find(const nw_tuple &tuple) const;
+	[[nodiscard]] std::optional<nw_next_hop> next_hop(const nw_flow_line &line) const;
+
+	// Sets the bits of both entries. NW_LINE_UNREPORTED stays until report_started().
+	void set_kind(const TcpFlow &flow, unsigned kind);
+	void end(const TcpFlow &flow, std::uint64_t now_ns);
+
+	[[nodiscard]] std::string name_of(const TcpFlow &flow) const;
+	void set_name(const TcpFlow &flow, const std::string &name);
+	// Ends the check of the server name. Returns the client's first sequence number, if it is known and
+	// no payload has been forwarded.
+	std::optional<std::uint32_t> stop_name_check(const TcpFlow &flow);
+
+	// Changes with the policy and with address sets.
+	[[nodiscard]] std::uint32_t policy_version() const;
+	[[nodiscard]] bool has_tls_rules() const;
+	// Returns the enum nw_inspection that a new connection with this tuple would need now.
+	[[nodiscard]] unsigned inspection_of(const nw_tuple &tuple) const;
+	// Evaluates a flow that reaches no TLS rule. `name` may be empty.
+	[[nodiscard]] std::optional<TlsDecision> denial_of(const TcpFlow &flow, std::string_view name) const;
+
+	void report_started(const TcpFlow &flow, const TlsDecision &allow, std::uint64_t now_ns);
+	// Reports nothing unless a rule in audit mode would have denied the connection.
+	void report_audited(const TcpFlow &flow, TlsDecision allow, const std::string &name,
+			    std::uint64_t now_ns);
+	void report_denied(const TcpFlow &flow, const TlsDecision &denial, const std::string &name,
+			   std::uint64_t now_ns);
+
+private:
+	Tracker &tracker_;
+};
+
+} // namespace neuwerk::dataplane
