@@ -9,7 +9,7 @@ namespace neuwerk::cli {
 // clang-format off
 #define NW_COMMAND_GROUPS(X) \
 	X(status) X(policy) X(policy_rule) X(policy_suggest) X(policy_review) X(explain) X(dns) X(flow) X(counters) \
-	X(events) X(audit) X(auth) X(service_account) X(settings) X(integration) X(sso) X(cluster) \
+	X(events) X(audit) X(auth) X(service_account) X(settings) X(intercept_ca) X(integration) X(sso) X(cluster) \
 	X(cluster_info) X(leaderless) X(cluster_token) X(backup) X(cluster_ca) X(nodes) X(config_push) X(setup) \
 	X(neuwerkd) X(take_over) X(sysdump) X(fabric) X(block) X(cache) X(secret) X(context) \
 	X(console) X(completion)
@@ -44,6 +44,7 @@ const std::vector<Noun> &all_nouns()
 		{"token", "Manage service account tokens"},
 		{"settings", "Show and change runtime settings"},
 		{"settings set", "Change a setting"},
+		{"intercept-ca", "Create, import, export and rotate the CA of TLS interception"},
 		{"integration", "Store Kubernetes integrations (not usable in policies yet)"},
 		{"sso", "Configure single sign-on for the web console"},
 		{"sso provider", "Manage identity providers"},

@@ -48,6 +48,9 @@ std::map<Placement, std::vector<std::string_view>> expected_places()
 			"PUT /api/v1/settings/performance-mode", "PUT /api/v1/settings/threat-intel",
 			"PUT /api/v1/settings/tls-intercept-ca", "DELETE /api/v1/settings/tls-intercept-ca",
 			"POST /api/v1/settings/tls-intercept-ca/generate",
+			"PUT /api/v1/settings/tls-intercept-ca/next", "POST /api/v1/settings/tls-intercept-ca/next/generate",
+			"DELETE /api/v1/settings/tls-intercept-ca/next", "POST /api/v1/settings/tls-intercept-ca/activate",
+			"POST /api/v1/settings/tls-intercept-ca/rollback", "DELETE /api/v1/settings/tls-intercept-ca/previous",
 			"POST /api/v1/settings/sso/providers", "PUT /api/v1/settings/sso/providers/{id}",
 			"DELETE /api/v1/settings/sso/providers/{id}", "POST /api/v1/settings/sso/providers/{id}/test",
 			"POST /api/v1/threats/silences", "DELETE /api/v1/threats/silences/{id}"}},
@@ -57,6 +60,7 @@ std::map<Placement, std::vector<std::string_view>> expected_places()
 			"GET /api/v1/policy/groups/{group}/rules/{rule}", "GET /api/v1/service-accounts", "GET /api/v1/service-accounts/{id}/tokens",
 			"GET /api/v1/settings/performance-mode", "GET /api/v1/settings/threat-intel",
 			"GET /api/v1/settings/tls-intercept-ca", "GET /api/v1/settings/tls-intercept-ca/cert",
+			"GET /api/v1/settings/tls-intercept-ca/bundle",
 			"GET /api/v1/settings/sso/providers", "GET /api/v1/settings/sso/providers/{id}",
 			"GET /api/v1/threats/feeds/status", "GET /api/v1/threats/silences", "GET /api/v1/secrets"}},
 		{here, {

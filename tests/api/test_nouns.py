@@ -218,8 +218,7 @@ class Nouns(ApiTest):
 
     def test_a_route_without_its_feature_says_so(self):
         for method, path, body in (("PUT", "settings/threat-intel", {"alert_threshold": "high"}), ("GET", "threats/feeds/status", None),
-                                   ("GET", "integrations", None),
-                                   ("GET", "settings/tls-intercept-ca", None)):
+                                   ("GET", "integrations", None)):
             reply = self.admin.request(method, f"{V1}/{path}", body)
             self.assertEqual(reply.status, 200)
             self.assertRegex(reply.headers["X-Neuwerk-Warning"], "not implemented: .* no effect")

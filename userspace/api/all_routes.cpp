@@ -16,7 +16,6 @@ Routes all_routes(Services &services, Routes more)
 	add_legacy_policy_routes(routes, services);
 	add_integrations_routes(routes, services);
 	add_settings_routes(routes, services);
-	add_intercept_ca_routes(routes, services);
 	add_threats_routes(routes, services);
 	add_node_settings_routes(routes, services);
 	add_secrets_routes(routes, services);

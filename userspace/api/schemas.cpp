@@ -133,16 +133,6 @@ std::vector<Schema> all_schemas()
 "feeds": {"type": "array", "items": {"$ref": "#/components/schemas/ThreatFeed"}},
 "disabled": {"type": "boolean"}
 }, "required": ["snapshot_version", "feeds", "disabled"]})"},
-		{"InterceptCaStatus", R"({"type": "object", "properties": {
-"configured": {"type": "boolean"},
-"source": {"anyOf": [{"type": "string", "enum": ["local", "cluster"]}, {"type": "null"}], "description": "null until it is set"},
-"fingerprint_sha256": {"type": ["string", "null"], "description": "SHA-256 of the PEM text, in hex"}
-}, "required": ["configured", "source", "fingerprint_sha256"]})"},
-		{"InterceptCaUpload", R"({"type": "object", "properties": {
-"ca_cert_pem": {"type": "string"},
-"ca_key_pem": {"type": ["string", "null"], "description": "this or ca_key_der_b64"},
-"ca_key_der_b64": {"type": ["string", "null"]}
-}, "required": ["ca_cert_pem"]})"},
 		{"ClusterMember", R"({"type": "object", "properties": {
 "node_id": {"type": "string", "description": "node id, decimal"}, "raft_id": {"type": "string"},
 "addr": {"type": "string"}, "role": {"type": "string", "enum": ["leader", "follower", "learner"]}, "is_voter": {"type": "boolean"},

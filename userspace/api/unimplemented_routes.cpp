@@ -20,9 +20,7 @@ constexpr std::array unimplemented{
 	Unimplemented{"/api/v1/settings/threat-intel", no_threat_intel},
 	Unimplemented{"/api/v1/threats/", no_threat_intel},
 	Unimplemented{"/api/v1/integrations",
-		      "Kubernetes sources are not implemented: an integration is stored, but has no effect"},
-	Unimplemented{"/api/v1/settings/tls-intercept-ca",
-		      "TLS interception is not implemented: the CA is stored, but has no effect"}};
+		      "Kubernetes sources are not implemented: an integration is stored, but has no effect"}};
 
 } // namespace
 

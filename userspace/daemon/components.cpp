@@ -12,6 +12,7 @@
 #include "distribution/node/distribution_node.h"
 #include "distribution/reports/fleet_reports.h"
 #include "dns/dns.h"
+#include "interception_ca/interception_ca.h"
 #include "login/login.h"
 #include "leaderless/node/leaderless_node.h"
 #include "sessions/sessions.h"
@@ -30,6 +31,7 @@ using AllComponents = Needs<
 	DistributionNode,
 	FabricNode,
 	LeaderlessNode,
+	InterceptionCa,
 	PolicyFile,
 	Sessions,
 	Login,

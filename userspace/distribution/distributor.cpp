@@ -47,6 +47,8 @@ void Distributor::received(StreamId id, v1::NodeMessage message)
 		keep_observations(stream, *message.mutable_observations());
 	else if (message.has_lost_trust())
 		keep_lost_trust(*message.mutable_lost_trust());
+	else if (message.has_intermediate_request())
+		keep_request(stream, *message.mutable_intermediate_request());
 	else if (!message.has_behind() && message.ByteSizeLong() > said_limit_bytes)
 		end(stream, {StatusCode::invalid_argument,
 			     text("a report has at most ", said_limit_bytes, " bytes")});
@@ -156,6 +158,8 @@ void Distributor::send_welcome(Stream &stream)
 	welcome.set_signing_key(welcome_.signing_key());
 	welcome.set_adopts(welcome_.adopts());
 	welcome.set_finding_limit(std::min(welcome_.finding_limit(), finding_limit_));
+	if (announced_ca_)
+		welcome.mutable_interception_ca()->set_fingerprint(*announced_ca_);
 	welcome.set_has_bundle(offer_.newest != nullptr);
 	if (fleet_.at(stream.node_id).node().is_relay())
 		*welcome.mutable_directives() = welcome_.directives();

@@ -28,6 +28,7 @@ public:
 struct DistributorLimits {
 	std::size_t stream_count = 20'000;
 	std::size_t lost_trust_count = 16; // different lists between two calls of take_lost_trust()
+	std::size_t intermediate_request_count = 20'000, intermediate_request_bytes = 1024;
 	Duration coalescing = std::chrono::milliseconds(200); // between two offers that are pushed
 	std::uint32_t newcomers_per_second = 200;             // bundles for nodes that connect without one
 	// TLS makes a copy of a frame for each stream: so much is under way at a time. A node that does not
@@ -76,6 +77,13 @@ public:
 	[[nodiscard]] std::optional<v1::Observations> take_observations();
 	[[nodiscard]] std::vector<v1::SignedTrustList> take_lost_trust(); // not verified
 
+	// Names the interception CA in each Welcome, as v1::AnnouncedCa does; nullopt: it is unknown.
+	void announce_ca(const std::optional<std::string> &fingerprint);
+	// Each node has at most one request waiting. A control plane signs it, and a relay passes it on.
+	[[nodiscard]] std::optional<v1::IntermediateRequest> take_intermediate_request();
+	void
+	send_intermediate(const v1::IntermediateAnswer &answer); // A node repeats its request if it is lost.
+
 private:
 	struct Stream {
 		StreamId id;
@@ -111,6 +119,9 @@ private:
 	[[nodiscard]] bool send_next(std::deque<StreamId> &queue);
 	void answered(Stream &stream);
 	void settle(Stream &stream);
+	// distributor_intermediates.cpp
+	void keep_request(const Stream &stream, v1::IntermediateRequest &request);
+	[[nodiscard]] Stream *stream_towards(const std::string &node_id);
 
 	const Clock &clock_;
 	const AdmissionRules rules_;
@@ -124,6 +135,9 @@ private:
 	std::uint32_t finding_limit_ = finding_limit_for(0);
 	Frame trust_;
 	std::vector<v1::SignedTrustList> lost_trust_;
+	std::optional<std::string> announced_ca_;
+	std::unordered_map<std::string, v1::IntermediateRequest> requests_; // by node
+	std::deque<std::string> request_order_;
 	v1::Welcome welcome_;
 	Offer offer_, next_offer_;
 	std::deque<StreamId> queue_, newcomers_; // each sweep takes out those that have ended

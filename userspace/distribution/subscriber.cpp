@@ -97,6 +97,30 @@ void Subscriber::report_lost_name(const v1::Release &release, const std::string 
 	heartbeat_due_ = parts_.clock.now();
 }
 
+void Subscriber::request_intermediate(const std::string &request)
+{
+	v1::IntermediateRequest own;
+	own.set_node_id(parts_.node.node_id());
+	own.set_request(request);
+	send_request(std::move(own));
+}
+
+void Subscriber::send_request(v1::IntermediateRequest request)
+{
+	if (!status_.interception_ca)
+		return;
+	v1::NodeMessage message;
+	*message.mutable_intermediate_request() = std::move(request);
+	parts_.uplink.send(std::move(message));
+}
+
+void Subscriber::report_interception(const std::string &ca_fingerprint, const std::string &fault)
+{
+	status_.report.set_interception_ca(clipped(ca_fingerprint, remark_limit_bytes));
+	status_.report.set_interception_fault(clipped(fault, interception_fault_limit_bytes));
+	heartbeat_due_ = parts_.clock.now();
+}
+
 void Subscriber::tick()
 {
 	const Instant now = parts_.clock.now();
@@ -148,9 +172,14 @@ void Subscriber::speak(Instant now)
 	const int news_count = news.behind().nodes_size();
 	if (news_count != 0)
 		parts_.uplink.send(std::move(news));
-	// The parent drops the observations of a node that it has not heard of yet.
-	if (status_.finding_limit != 0 && std::cmp_less(news_count, behind_batch_count))
+	// The parent drops the observations and requests of a node that it has not heard of yet.
+	if (std::cmp_greater_equal(news_count, behind_batch_count))
+		return;
+	if (status_.finding_limit != 0)
 		send_observations(now);
+	for (int count = 0; parts_.relay && count < relayed_requests_count; count++)
+		if (auto request = parts_.relay->take_intermediate_request())
+			send_request(std::move(*request));
 }
 
 void Subscriber::send_observations(Instant now)
@@ -179,10 +208,15 @@ void Subscriber::received(v1::ControlMessage message)
 		apply_trust();
 		return save();
 	}
+	const bool is_intermediate = message.has_intermediate() && status_.interception_ca;
 	if (message.has_welcome())
 		welcomed(std::move(*message.mutable_welcome()));
 	else if (message.has_bundle() && welcome_)
 		take(std::move(*message.mutable_bundle()));
+	else if (is_intermediate && message.intermediate().node_id() == parts_.node.node_id())
+		status_.intermediate = std::make_shared<const v1::IntermediateAnswer>(message.intermediate());
+	else if (is_intermediate && parts_.relay)
+		parts_.relay->send_intermediate(message.intermediate());
 }
 
 void Subscriber::welcomed(v1::Welcome welcome)
@@ -215,6 +249,9 @@ void Subscriber::apply_welcome()
 {
 	const std::string &ours = parts_.keeper.key(), &theirs = welcome_->signing_key();
 	status_.has_foreign_parent = !ours.empty() && !theirs.empty() && ours != theirs;
+	status_.interception_ca.reset();
+	if (welcome_->has_interception_ca() && !status_.has_foreign_parent)
+		status_.interception_ca = welcome_->interception_ca().fingerprint();
 	if (!welcome_->is_cut_off() && !status_.has_foreign_parent) {
 		status_.cut_off_since.reset();
 		parts_.keeper.direct(welcome_->directives());
@@ -324,6 +361,7 @@ void Subscriber::ended(const Status &status)
 	offered_trust_.reset();
 	status_.has_foreign_parent = false;
 	status_.finding_limit = 0;
+	status_.interception_ca.reset();
 	distrusted_since_.reset();
 	if (!status_.cut_off_since)
 		status_.cut_off_since = now;
@@ -346,6 +384,7 @@ void Subscriber::pass_on_welcome()
 	welcome.set_is_cut_off(status_.cut_off_since.has_value());
 	*welcome.mutable_directives() = parts_.keeper.directives();
 	parts_.relay->welcome_with(std::move(welcome));
+	parts_.relay->announce_ca(status_.interception_ca);
 }
 
 } // namespace neuwerk::distribution

@@ -52,6 +52,8 @@ struct SubscriberStatus {
 	v1::Report report;
 	std::shared_ptr<const v1::TrustList> trust;
 	std::shared_ptr<const Bundle> active, stable; // see BundleKeeper
+	std::optional<std::string> interception_ca;   // as Distributor::announce_ca() has it at the parent
+	std::shared_ptr<const v1::IntermediateAnswer> intermediate; // the last answer for this node
 };
 
 // For one thread.
@@ -68,6 +70,8 @@ public:
 	static constexpr std::size_t detail_limit_bytes = 900; // of an error in a report
 	static constexpr std::size_t remark_limit_bytes = 128; // of a name or a hostname fault in a report
 	static constexpr int relayed_observations_count = 16;  // per tick
+	static constexpr int relayed_requests_count = 4;       // for intermediates, per tick
+	static constexpr std::size_t interception_fault_limit_bytes = 240;
 	static constexpr Duration observations_repeat = std::chrono::minutes(5); // if they have not changed
 
 	struct Parts {
@@ -89,6 +93,8 @@ public:
 	void tick(); // several times a second
 	void report_observations(v1::Observations observations);
 	void report_lost_name(const v1::Release &release, const std::string &name);
+	void request_intermediate(const std::string &request); // PKCS#10, DER
+	void report_interception(const std::string &ca_fingerprint, const std::string &fault);
 	void reset_backoff()
 	{
 		order_.reset_backoff();
@@ -107,6 +113,7 @@ private:
 	void apply_trust();
 	[[nodiscard]] bool is_adoptable() const;
 	void send_observations(Instant now);
+	void send_request(v1::IntermediateRequest request);
 	[[nodiscard]] Enforce metered();
 	void speak(Instant now);
 	void leave(const std::string &why);

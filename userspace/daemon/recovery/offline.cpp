@@ -116,8 +116,8 @@ Result<std::string> forget_identity(Files &files, const Config &config)
 	if (config.subscription) { // its cached policy stays
 		const std::string &cache = config.subscription->cache_directory;
 		paths.tls_directory = cache + "/tls";
-		paths.other_files.insert(paths.other_files.end(),
-					 {cache + "/node_id", cache + "/directives"});
+		paths.other_files.insert(paths.other_files.end(), {cache + "/node_id", cache + "/directives",
+								   cache + "/interception.key"});
 	}
 	const api::TlsMaterial https = api::tls_material_of({.directory = config.http.tls_directory,
 							     .certificate_path = config.http.certificate_path,

@@ -62,6 +62,10 @@ public:
 	{
 		return publisher_.get();
 	}
+	[[nodiscard]] distribution::Distributor *distributor() const // null: ditto
+	{
+		return publisher_ ? &publisher_->distributor() : nullptr;
+	}
 	[[nodiscard]] const FleetMonitor *monitor() const // null: ditto
 	{
 		return monitor_.get();

@@ -27,7 +27,8 @@ constexpr std::string_view fleet_schema = R"({"type": "array", "items": {"type":
 "via": {"type": ["string", "null"], "description": "its topmost relay"}, "draining": {"type": "boolean"},
 "revoked": {"type": "boolean"}, "adoptable": {"type": "boolean", "description": "it trusts the key of an earlier installation"},
 "certificate_expires": {"type": ["string", "null"]}, "warnings": {"type": "array", "items": {"type": "object", "properties": {
-"code": {"type": "string", "enum": ["clone", "certificate", "hostname_rules"]}, "message": {"type": "string"}}}},
+"code": {"type": "string", "enum": ["clone", "certificate", "hostname_rules", "interception_ca"]}, "message": {"type": "string"}}}},
+"interception_ca": {"type": ["string", "null"], "description": "fingerprint of the CA that signed its intermediate"},
 "node_status": {"type": "object"}}}})";
 constexpr std::string_view data_plane_schema = R"({"type": "object", "properties": {"role": {"type": "string"},
 "node_id": {"type": "string"}, "cp_address": {"type": "string"}, "connected": {"type": "boolean"},

@@ -47,6 +47,7 @@ void add_problems(json::object &entry, const v1::FleetNode &node, std::int64_t n
 	const auto validity = certificate_validity_of(node);
 	entry["warnings"] = std::move(warnings);
 	entry["certificate_expires"] = unless_empty(validity ? format_time_s(validity->until_s()) : "");
+	entry["interception_ca"] = unless_empty(node.report().interception_ca());
 	entry["revoked"] = node.is_revoked();
 	entry["adoptable"] = awaits_adoption(node);
 }

@@ -40,6 +40,8 @@ std::vector<NodeWarning> warnings_of(const v1::FleetNode &node, std::int64_t now
 			warnings.push_back({"certificate", "its certificate" + warning});
 	if (const std::string &fault = node.report().hostname_fault(); !fault.empty())
 		warnings.push_back({"hostname_rules", "it cannot enforce hostname rules: " + fault});
+	if (const std::string &fault = node.report().interception_fault(); !fault.empty())
+		warnings.push_back({"interception_ca", fault});
 	return warnings;
 }
 

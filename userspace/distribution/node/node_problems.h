@@ -8,7 +8,7 @@
 namespace neuwerk::daemon {
 
 struct NodeWarning {
-	std::string_view code; // clone, certificate or hostname_rules
+	std::string_view code; // clone, certificate, hostname_rules or interception_ca
 	std::string message;
 };
 [[nodiscard]] std::vector<NodeWarning> warnings_of(const v1::FleetNode &node, std::int64_t now_ms);

@@ -155,6 +155,19 @@ void Subscription::report_lost_name(v1::Release release, std::string name)
 	});
 }
 
+void Subscription::request_intermediate(std::string request)
+{
+	(void)thread_.loop.post(
+		[this, request = std::move(request)] { subscriber_->request_intermediate(request); });
+}
+
+void Subscription::report_interception(std::string ca_fingerprint, std::string fault)
+{
+	(void)thread_.loop.post([this, ca_fingerprint = std::move(ca_fingerprint), fault = std::move(fault)] {
+		subscriber_->report_interception(ca_fingerprint, fault);
+	});
+}
+
 // Attempts that failed with other files say nothing about the next one.
 void Subscription::notice_new_certificates()
 {

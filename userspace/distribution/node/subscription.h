@@ -44,6 +44,8 @@ public:
 	void add_metrics(MetricsPage &page) const;
 	void report_observations(v1::Observations observations);
 	void report_lost_name(v1::Release release, std::string name);
+	void request_intermediate(std::string request);
+	void report_interception(std::string ca_fingerprint, std::string fault);
 
 private:
 	[[nodiscard]] v1::NodeFacts describe_node() const;

@@ -1,8 +1,10 @@
-// The CA of TLS interception over its routes, spec/http-api §5.12.
-#include "api/integrations/intercept_ca_fixture.h"
+// Tests the routes of the interception CA.
+#include "interception_ca/ca_routes.h"
 
 #include "api/route_fixture.h"
 #include "base/text.h"
+#include "crypto/ca_chain.h"
+#include "interception_ca/sample_cas.h"
 
 namespace neuwerk::api {
 
@@ -12,7 +14,26 @@ constexpr std::string_view path = "/api/v1/settings/tls-intercept-ca";
 constexpr std::string_view key_record = "settings/tls_intercept/ca_key_envelope";
 
 struct InterceptCa : RouteFixture {
-	InterceptCa() : RouteFixture(add_intercept_ca_routes) {}
+	InterceptCa()
+	    : RouteFixture([](Routes &routes, Services &services) {
+		      interception::add_ca_routes(routes, services, {});
+	      })
+	{
+	}
+	Answer post(std::string_view step)
+	{
+		return send(Method::post, text(path, step));
+	}
+	Answer stage(const crypto::Issued &ca)
+	{
+		return send(Method::put, text(path, "/next"),
+			    json::serialize(json::object{{"ca_cert_pem", ca.certificate_pem},
+							 {"ca_key_pem", ca.key_pem}}));
+	}
+	std::size_t bundle_size()
+	{
+		return crypto::read_certificates(get(text(path, "/bundle")).body).value().size();
+	}
 
 	Answer upload(std::string_view certificate, std::string_view key)
 	{
@@ -36,6 +57,14 @@ json::value status_of(std::string_view pem)
 	return json::object{{"configured", true},
 			    {"source", "local"},
 			    {"fingerprint_sha256", crypto::to_hex(crypto::sha256(pem))}};
+}
+
+json::value released_fields(const Answer &answer)
+{
+	const json::value all = answer.tree();
+	return json::object{{"configured", all.at("configured")},
+			    {"source", all.at("source")},
+			    {"fingerprint_sha256", all.at("fingerprint_sha256")}};
 }
 
 std::string_view without_line_end(std::string_view pem)
@@ -66,9 +95,9 @@ TEST_CASE("an uploaded CA keeps the fingerprint of its text over reading and upl
 	const json::value expected = status_of(without_line_end(sample::ec_ca_pem));
 	const Answer first = bench.upload(text("\n", sample::ec_ca_pem, " "), sample::ec_key_pkcs8_pem);
 	REQUIRE(first.status == 200);
-	CHECK(first.tree() == expected);
-	CHECK(bench.get(path).tree() == expected);
-	CHECK(bench.upload(sample::ec_ca_pem, sample::ec_key_sec1_pem).tree() == expected);
+	CHECK(released_fields(first) == expected);
+	CHECK(released_fields(bench.get(path)) == expected);
+	CHECK(released_fields(bench.upload(sample::ec_ca_pem, sample::ec_key_sec1_pem)) == expected);
 }
 
 TEST_CASE("the certificate is downloaded as a file")
@@ -124,7 +153,7 @@ TEST_CASE("what is wrong with an upload is said in the documented words, and the
 		 {body({{"ca_cert_pem", "not a certificate"}, {"ca_key_pem", key}}), 400, bad_pair},
 		 {body({{"ca_cert_pem", ca}, {"ca_key_pem", sample::other_key_pem}}), 400, bad_pair},
 		 {body({{"ca_cert_pem", sample::ec_leaf_pem}, {"ca_key_pem", key}}), 400, bad_pair}});
-	CHECK(bench.get(path).tree() == status_of(without_line_end(sample::rsa_ca_pem)));
+	CHECK(released_fields(bench.get(path)) == status_of(without_line_end(sample::rsa_ca_pem)));
 }
 
 TEST_CASE("every generated CA is another one, usable and reported by GET")
@@ -135,7 +164,7 @@ TEST_CASE("every generated CA is another one, usable and reported by GET")
 	CHECK(first.tree().at("source") == "local");
 	CHECK(bench.get(path).body == first.body);
 	const std::string pem = bench.get(text(path, "/cert")).body;
-	CHECK(first.tree() == status_of(pem));
+	CHECK(released_fields(first) == status_of(pem));
 	CHECK(crypto::check_ca_pair(pem, crypto::key_pem_of_der(bench.stored_key()).value()));
 	CHECK(crypto::not_after(pem).value() > bench.now_ms / 1000 + std::int64_t{9} * 365 * 86'400);
 	const Answer second = bench.send(Method::post, text(path, "/generate"));
@@ -154,6 +183,78 @@ TEST_CASE("deleting the CA answers the empty status, as often as it is asked")
 	}
 	CHECK(bench.get(path).tree() == none);
 	CHECK(bench.store().list("settings/tls_intercept/").value().empty());
+}
+
+TEST_CASE_FIXTURE(InterceptCa, "a rotation publishes both CAs before and after the switch")
+{
+	CHECK(post("/next/generate").status == 409);
+	const json::value old = post("/generate").tree().at("fingerprint_sha256");
+	const std::string old_key = stored_key();
+	CHECK(post("/activate").status == 409);
+	CHECK(post("/rollback").status == 409);
+
+	const json::value staged = post("/next/generate").tree();
+	CHECK(staged.at("fingerprint_sha256") == old);
+	CHECK(staged.at("next").at("subject") != staged.at("subject"));
+	CHECK(bundle_size() == 2);
+	CHECK(post("/next/generate").status == 409);
+
+	const json::value activated = post("/activate").tree();
+	CHECK(activated.at("fingerprint_sha256") == staged.at("next").at("fingerprint_sha256"));
+	CHECK(activated.at("previous").at("fingerprint_sha256") == old);
+	CHECK(stored_key() != old_key);
+	CHECK(bundle_size() == 2);
+	CHECK(post("/next/generate").status == 409);
+
+	CHECK(post("/rollback").tree() == staged);
+	CHECK(stored_key() == old_key);
+	CHECK(post("/activate").tree() == activated);
+	CHECK(send(Method::erase, text(path, "/previous")).status == 200);
+	CHECK(bundle_size() == 1);
+	CHECK(store().list("settings/tls_intercept/").value().size() == 2);
+
+	CHECK(post("/next/generate").status == 200);
+	CHECK(send(Method::erase, path).tree() == none);
+	CHECK(store().list("settings/tls_intercept/").value().empty());
+}
+
+TEST_CASE_FIXTURE(InterceptCa, "a CA may be staged before it is valid, but signs only while it is valid")
+{
+	const std::int64_t now_s = now_ms / 1000;
+	const auto later = crypto::create_ca("Later", {now_s + 3600, now_s + 7200}).value();
+	CHECK(upload(later.certificate_pem, later.key_pem).error().find("is not valid before") !=
+	      std::string::npos);
+	REQUIRE(post("/generate").status == 200);
+	CHECK(stage(later).status == 200);
+	CHECK(post("/activate").status == 409);
+	now_ms += 7'201'000;
+	CHECK(post("/activate").error().find("expired at") != std::string::npos);
+	CHECK(stage(later).status == 400);
+	now_ms -= 1000;
+	CHECK(post("/activate").status == 200);
+	CHECK(json::serialize(get(path).tree().at("warnings")).find("rotate it") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(InterceptCa, "the cluster CA is refused, also with other dates")
+{
+	const auto cluster = crypto::create_ca("Cluster", crypto::for_ever).value();
+	put_record("ca/cert", text(sample::rsa_ca_pem, cluster.certificate_pem));
+	const auto redated = crypto::redate_ca(cluster, {0, 4'000'000'000}).value();
+	CHECK(upload(redated.certificate_pem, redated.key_pem).error().find("cluster CA") !=
+	      std::string::npos);
+	REQUIRE(upload(sample::ec_ca_pem, sample::ec_key_pkcs8_pem).status == 200);
+	CHECK(stage(cluster).status == 400);
+}
+
+TEST_CASE_FIXTURE(InterceptCa, "a key in the certificate field is neither stored nor served")
+{
+	const std::string both = text(sample::ec_key_pkcs8_pem, sample::ec_ca_pem);
+	CHECK(upload(both, both).error().starts_with("ca_cert_pem contains a private key"));
+	CHECK(everything_stored().find("PRIVATE KEY") == std::string::npos);
+	REQUIRE(upload(sample::ec_ca_pem, both).status == 200);
+	put_record("settings/tls_intercept/ca_cert_pem", both); // as an earlier release stored it
+	CHECK(get(text(path, "/cert")).body == sample::ec_ca_pem);
+	CHECK(get(text(path, "/bundle")).body == sample::ec_ca_pem);
 }
 
 TEST_CASE("half a CA is an error")

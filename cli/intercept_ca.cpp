@@ -1,0 +1,178 @@
+// Defines neuwerkctl intercept-ca, which creates, imports, exports and rotates the CA of TLS interception.
+#include "nouns.h"
+
+#include "base/text.h"
+
+namespace neuwerk::cli {
+
+namespace {
+
+constexpr const char *ca_route = "/api/v1/settings/tls-intercept-ca";
+
+Session::Render render_slots(const Session &session, bool lists_warnings)
+{
+	return [&session, lists_warnings](const Json &status) -> std::string {
+		if (!session.is_table())
+			return structured(status, session.style.format);
+		if (!status["configured"].truth())
+			return "no interception CA\n";
+		Table table({"STATE", "SUBJECT", "EXPIRES", "SHA-256"});
+		std::string warnings;
+		for (const std::string state : {"active", "next", "previous"}) {
+			const Json &ca = state == "active" ? status : status[state];
+			if (ca.is_null())
+				continue;
+			table.add({state, ca["subject"].text(), ca["not_after"].text(),
+				   ca["certificate_sha256"].text()});
+			for (const Json &warning : ca["warnings"].items())
+				warnings += text("warning (", state, "): ", warning.text(), '\n');
+		}
+		return text(table.text(), lists_warnings ? warnings : "");
+	};
+}
+
+Result<> refuse_replacing(const Session &session)
+{
+	if (session.words.has("--next") || session.words.has("--replace"))
+		return {};
+	return session.client().get(ca_route).and_then([](const Answer &answer) -> Result<> {
+		if (!answer.json["configured"].truth())
+			return {};
+		return fail(ErrorKind::conflict,
+			    "there is a CA that clients may trust: use --next to rotate it, or "
+			    "--replace to replace it at once");
+	});
+}
+
+std::string slot_route(const Session &session)
+{
+	return text(ca_route, session.words.has("--next") ? "/next" : "");
+}
+
+Result<std::string> read_pem(const Session &session, const std::string &path)
+{
+	return read_file(session.world, path).and_then([&](const std::string &bytes) -> Result<std::string> {
+		if (auto pem = decoded(bytes, path); pem && pem->find("-----BEGIN ") != std::string::npos)
+			return pem;
+		return fail(ErrorKind::invalid_argument,
+			    text(path,
+				 " is not PEM: convert DER with `openssl x509 -inform der` or `openssl pkey "
+				 "-inform der`, and PKCS#12 with `openssl pkcs12 -nodes`"));
+	});
+}
+
+// Removes the first private key from `pem`, and returns it.
+std::string cut_private_key(std::string &pem)
+{
+	constexpr std::string_view mark = "PRIVATE KEY-----";
+	const std::size_t head = pem.find(mark);
+	if (head == std::string::npos)
+		return "";
+	const std::size_t begin = pem.rfind("-----BEGIN ", head), foot = pem.find(mark, head + 1);
+	if (begin == std::string::npos || foot == std::string::npos)
+		return "";
+	std::string key = pem.substr(begin, foot + mark.size() - begin);
+	pem.erase(begin, key.size());
+	return key + '\n';
+}
+
+Result<> import_ca(const Session &session)
+{
+	const std::string path = session.words.get("FILE");
+	auto certificates = read_pem(session, path);
+	if (!certificates)
+		return tl::unexpected(certificates.error());
+	Result<std::string> key = cut_private_key(*certificates);
+	if (session.words.has("--key"))
+		key = read_pem(session, session.words.get("--key"));
+	if (!key)
+		return tl::unexpected(key.error());
+	if (key->empty())
+		return fail(ErrorKind::invalid_argument,
+			    path + " has no private key: name its file with --key");
+	if (certificates->find("CERTIFICATE-----") == std::string::npos)
+		return fail(ErrorKind::invalid_argument,
+			    path + " has no certificate: the key goes after --key");
+	return refuse_replacing(session).and_then([&] {
+		// The response has the warnings as headers.
+		return session.send("PUT", slot_route(session),
+				    Json::object({{"ca_cert_pem", *certificates}, {"ca_key_pem", *key}}),
+				    render_slots(session, false));
+	});
+}
+
+Result<> generate_ca(const Session &session)
+{
+	return refuse_replacing(session).and_then([&] {
+		return session.send("POST", slot_route(session) + "/generate", Json(),
+				    render_slots(session, true));
+	});
+}
+
+Result<> export_ca(const Session &session)
+{
+	return session.client().get(text(ca_route, "/bundle")).map([&](const Answer &answer) {
+		const std::string &pem = answer.response.body;
+		session.print(session.is_table()
+				      ? pem
+				      : structured(Json::object({{"pem", pem}}), session.style.format));
+	});
+}
+
+Command ca_step(const char *verb, const char *help, const char *method, const char *suffix)
+{
+	return {.words = text("intercept-ca ", verb),
+		.help = help,
+		.run = [method, suffix](Session &session) {
+			return session.send(method, text(ca_route, suffix), Json(),
+					    render_slots(session, true));
+		}};
+}
+
+} // namespace
+
+std::vector<Command> intercept_ca_commands()
+{
+	const Option next{.name = "--next", .help = "Stage it as the next CA of a rotation"};
+	const Option replace{.name = "--replace", .help = "Replace the active CA at once"};
+	const auto check = [](const Words &words) -> Result<> {
+		if (words.has("--next") && words.has("--replace"))
+			return fail(ErrorKind::invalid_argument,
+				    "--next and --replace are mutually exclusive");
+		return {};
+	};
+	return {
+		{.words = "intercept-ca show",
+		 .help = "Show the interception CA and the state of a rotation",
+		 .run = [](Session &session) { return session.show(ca_route, render_slots(session, true)); }},
+		{.words = "intercept-ca generate",
+		 .help = "Generate a CA",
+		 .options = {next, replace},
+		 .run = generate_ca,
+		 .check = check},
+		{.words = "intercept-ca import",
+		 .help = "Import a CA certificate and its private key",
+		 .options = {{.name = "--key",
+			      .value = "FILE",
+			      .help = "Private key in PEM format",
+			      .is_file = true},
+			     next,
+			     replace,
+			     {.name = "FILE",
+			      .help = "CA certificate and its issuers in PEM format",
+			      .required = true,
+			      .is_file = true}},
+		 .run = import_ca,
+		 .check = check},
+		{.words = "intercept-ca export",
+		 .help = "Print the certificates that clients should trust",
+		 .run = export_ca},
+		ca_step("activate", "Start signing with the next CA", "POST", "/activate"),
+		ca_step("rollback", "Return to the previous CA", "POST", "/rollback"),
+		ca_step("retire", "Finish a rotation by deleting the previous CA", "DELETE", "/previous"),
+		ca_step("cancel", "Cancel a rotation by deleting the next CA", "DELETE", "/next"),
+		ca_step("delete", "Delete all interception CAs", "DELETE", ""),
+	};
+}
+
+} // namespace neuwerk::cli
