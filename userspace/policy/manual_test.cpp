@@ -1,7 +1,7 @@
 // docs/reference/policy.md names every key of the language and no other, and each of its examples is a
 // policy.
 #include "base/text.h"
-#include "policy/language.h"
+#include "policy/language/language.h"
 #include "policy/policy.h"
 
 #include <doctest/doctest.h>

@@ -1,7 +1,7 @@
 // Completes the tree of a document by the table of the language.
 #include "policy/materialise.h"
 
-#include "policy/language.h"
+#include "policy/language/language.h"
 #include "policy/unknown_key.h"
 
 #include <algorithm>

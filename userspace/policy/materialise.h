@@ -3,7 +3,7 @@
 
 #include "model/policy.h"
 #include "policy/document.h"
-#include "policy/language.h"
+#include "policy/language/language.h"
 
 #include <string_view>
 

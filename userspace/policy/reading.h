@@ -6,7 +6,7 @@
 
 #include "base/spelling.h"
 #include "policy/document.h"
-#include "policy/language.h"
+#include "policy/language/language.h"
 #include "policy/policy.h"
 
 #include <cstdint>

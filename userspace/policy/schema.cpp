@@ -3,7 +3,7 @@
 #include "policy/policy.h"
 
 #include "base/text.h"
-#include "policy/language.h"
+#include "policy/language/language.h"
 
 #include <algorithm>
 #include <string_view>

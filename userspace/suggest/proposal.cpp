@@ -3,7 +3,7 @@
 
 #include "base/text.h"
 #include "dns/rules/connection.h"
-#include "policy/language.h"
+#include "policy/language/language.h"
 #include "suggest/diagnostics.h"
 #include "suggest/rule_text.h"
 

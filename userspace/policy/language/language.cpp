@@ -1,5 +1,5 @@
 // The table of the policy language. scripts/tidy --fix copies its words into docs/reference/policy.md.
-#include "policy/language.h"
+#include "policy/language/language.h"
 
 #include <array>
 #include <cstddef>

@@ -1,0 +1,2 @@
+# The table of the keys of a policy document.
+nw_room(policy_language)
