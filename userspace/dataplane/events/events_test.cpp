@@ -58,6 +58,18 @@ TEST_CASE("flows are told one by one or counted; other events always stand alone
 	      });
 }
 
+TEST_CASE("tls_denied carries its server name, reason and detail")
+{
+	v1::EventBatch batch;
+	append(batch, {{.kind = NW_EVENT_tls_denied, .reason = 1}}, "a.example\nno TLS");
+	append(batch, {{.kind = NW_EVENT_name_mismatch}}, "b.example");
+	std::string seen;
+	unpack(batch, FlowEvents::counted, [&](const v1::Event &event, std::uint64_t) {
+		seen += text(event.server_name(), ',', event.reason(), ',', event.detail(), ';');
+	});
+	CHECK(seen == "a.example,policy,no TLS;b.example,,;");
+}
+
 TEST_CASE("a counted denial becomes an event with a port or an ICMP type, and without a time")
 {
 	nw_denial denial{.key = {.rule = 7,

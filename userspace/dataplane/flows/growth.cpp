@@ -106,6 +106,7 @@ bool Tracker::move(std::uint32_t index, std::uint64_t now_ns)
 	if (line->kind & NW_LINE_BY_NAME) {
 		greetings_.move(index, *place);
 		names_.move(index, *place);
+		tls_rules_.move(index, *place);
 	}
 	return true;
 }

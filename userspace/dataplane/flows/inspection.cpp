@@ -206,6 +206,15 @@ std::optional<TlsDecision> FlowAccess::denial_of(const TcpFlow &flow, std::strin
 	return denial;
 }
 
+void FlowAccess::set_rule(const TcpFlow &flow, const std::optional<TlsDecision> &decided)
+{
+	if (decided)
+		tracker_.tls_rules_.remember(
+			flow.index, {decided->generation, decided->decision.rule, decided->decision.group});
+	else
+		tracker_.tls_rules_.forget(flow.index);
+}
+
 void FlowAccess::report_started(const TcpFlow &flow, const TlsDecision &allow, std::uint64_t now_ns)
 {
 	const unsigned kind = tracker_.memory_.lines[flow.index].kind;

@@ -78,6 +78,8 @@ public:
 	// Evaluates a flow that reaches no TLS rule. `name` may be empty.
 	[[nodiscard]] std::optional<TlsDecision> denial_of(const TcpFlow &flow, std::string_view name) const;
 
+	// Notes who has decided on the flow last, for flow lists and for its flow_ended event.
+	void set_rule(const TcpFlow &flow, const std::optional<TlsDecision> &decided);
 	void report_started(const TcpFlow &flow, const TlsDecision &allow, std::uint64_t now_ns);
 	// Reports nothing unless a rule in audit mode would have denied the connection.
 	void report_audited(const TcpFlow &flow, TlsDecision allow, const std::string &name,

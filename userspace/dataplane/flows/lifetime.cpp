@@ -211,13 +211,23 @@ void Tracker::end(Pair pair, const nw_flow_line &out, nw_end_reason reason, std:
 	bury(pair.outbound, now_ns);
 	bury(pair.inbound, now_ns);
 	active_flows_.fetch_sub(1, std::memory_order_relaxed);
-	if (out.kind & NW_LINE_INSPECTED && inspector_)
+	std::optional<FlowRule> tls_rule;
+	if (out.kind & NW_LINE_INSPECTED && inspector_) {
 		inspector_->on_end(nw_outbound_tuple(&out));
+		tls_rule = tls_rules_.of(pair.outbound);
+		tls_rules_.forget(pair.outbound);
+	}
 	if (out.kind & NW_LINE_UNREPORTED)
 		return;
 	nw_event event = flow_event(NW_EVENT_flow_ended, out, pair.outbound, now_ns);
 	event.reason = static_cast<__u8>(reason);
-	name_decision(out, event);
+	if (tls_rule && !(in && (out.seen | in->seen) & NW_SEEN_DENIED)) {
+		event.generation = tls_rule->generation;
+		event.group = tls_rule->group;
+		event.rule = tls_rule->rule;
+	} else {
+		name_decision(out, event);
+	}
 	sink_.event(event, traffic);
 }
 

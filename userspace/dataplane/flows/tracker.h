@@ -20,6 +20,7 @@
 #include "abi/proxy.h"
 #include "abi/verdict.h"
 #include "dataplane/flows/flow_names.h"
+#include "dataplane/flows/flow_rules.h"
 #include "dataplane/flows/flow_table.h"
 #include "dataplane/flows/fragments.h"
 #include "dataplane/flows/greetings.h"
@@ -156,6 +157,10 @@ public:
 	{
 		return names_.name_of(index);
 	}
+	[[nodiscard]] const FlowRules &tls_rules() const
+	{
+		return tls_rules_;
+	}
 
 private:
 	friend class FlowAccess;
@@ -234,6 +239,7 @@ private:
 	Fragments fragments_;
 	Greetings greetings_;
 	FlowNames names_;
+	FlowRules tls_rules_;
 	FlowInspector *inspector_ = nullptr; // Without one, no flow passes a TLS rule.
 	Sweep sweep_{*memory_.config, table_.size()};
 	struct {

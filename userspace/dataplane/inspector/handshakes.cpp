@@ -129,6 +129,7 @@ bool Handshakes::on_answer(const TlsAnswer &answer, std::uint64_t now_ns)
 	const TlsFacts &facts = entry.handshake.facts();
 	TlsDecision decided = decision_of(answer);
 	entry.question_id = 0;
+	context_.flows.set_rule(*flow, decided);
 	if (answer.verdict.step == Step::allow) {
 		context_.flows.report_started(*flow, decided, now_ns);
 		if (!std::exchange(entry.was_allowed, true) || facts.protocol != inspection::Protocol::other)

@@ -134,7 +134,9 @@ bool Rechecks::recheck(const TcpFlow &flow, bool reaches_tls_rule, std::uint64_t
 			return true;
 		}
 	}
-	if (const auto denial = context_.flows.denial_of(flow, question.facts.name))
+	const auto denial = context_.flows.denial_of(flow, question.facts.name);
+	context_.flows.set_rule(flow, denial);
+	if (denial)
 		deny(flow, *denial, now_ns);
 	else if (FactStore::Progress *progress = context_.store.progress_of(tuple))
 		progress->policy_version = version;
@@ -152,6 +154,7 @@ void Rechecks::on_answer(const TlsAnswer &answer, std::uint64_t now_ns)
 	const auto flow = context_.flows.find(answer.tuple);
 	if (!flow || flow->is(NW_LINE_HELD))
 		return;
+	context_.flows.set_rule(*flow, decision_of(answer));
 	if (answer.verdict.step != inspection::Verdict::Step::allow)
 		return deny(*flow, decision_of(answer), now_ns);
 	context_.needs_sweep |= version != context_.flows.policy_version();

@@ -16,7 +16,7 @@ FlowJudge::FlowJudge(const DataplaneMemory &memory, const v1::ListFlowsRequest &
 		deciders_.push_back({decider.group(), decider.rule(), decider.is_whole_group()});
 }
 
-bool FlowJudge::takes(const nw_flow_line &out)
+bool FlowJudge::takes(const nw_flow_line &out, const std::optional<FlowRule> &tls_rule)
 {
 	if (deciders_.empty())
 		return true;
@@ -34,6 +34,11 @@ bool FlowJudge::takes(const nw_flow_line &out)
 		return false;
 	}
 	const nw_decision *decision = nw_decision_of(memory_.config, passage.generation, passage.decision);
+	nw_decision inspected{};
+	if (tls_rule && tls_rule->generation == generation_) {
+		inspected = {.group = tls_rule->group, .rule = tls_rule->rule};
+		decision = &inspected;
+	}
 	return decision && std::ranges::any_of(deciders_, [&](const Decider &decider) {
 		       const auto [group, rule] = model::Decider::of(*decision);
 		       return decider.group == group && (decider.is_whole_group || decider.rule == rule);

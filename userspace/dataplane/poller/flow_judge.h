@@ -15,8 +15,9 @@ class FlowJudge {
 public:
 	FlowJudge(const DataplaneMemory &memory, const v1::ListFlowsRequest &request);
 
-	// Everything, when the question names no decider.
-	[[nodiscard]] bool takes(const nw_flow_line &out);
+	// Everything, when the question names no decider. `tls_rule` is the rule that allowed an inspected
+	// flow.
+	[[nodiscard]] bool takes(const nw_flow_line &out, const std::optional<FlowRule> &tls_rule = {});
 	// Another generation than that of the question decided.
 	[[nodiscard]] bool is_outdated() const
 	{

@@ -2,6 +2,7 @@
 // thread.
 #include "dataplane/poller/service.h"
 
+#include "abi/inspected.h"
 #include "base/address.h"
 #include "base/text.h"
 #include "dataplane/poller/data_ports.h"
@@ -112,7 +113,8 @@ public:
 			if (index % cancel_check_lines == 0 && (stopping_ || context->IsCancelled()))
 				break;
 			if (!filter->takes(*out, *sources_.config) ||
-			    !filter->takes_state(state_of(index, *out)) || !judge.takes(*out))
+			    !filter->takes_state(state_of(index, *out)) ||
+			    !judge.takes(*out, tls_rule_of(index, *out)))
 				continue;
 			if (stopping_ || context->IsCancelled() || !writer->Write(flow_message(index, *out)))
 				break;
@@ -158,6 +160,11 @@ private:
 			if (subscription->next(batch, stream_patience) && !send(batch))
 				break;
 		return grpc::Status::OK;
+	}
+
+	[[nodiscard]] std::optional<FlowRule> tls_rule_of(std::uint32_t index, const nw_flow_line &out) const
+	{
+		return out.kind & NW_LINE_INSPECTED ? sources_.tracker->tls_rules().of(index) : std::nullopt;
 	}
 
 	[[nodiscard]] nw_flow_state state_of(std::uint32_t index, const nw_flow_line &out) const

@@ -195,6 +195,19 @@ TEST_CASE("a connection that now needs interception is reset, and its neighbours
 	CHECK(other.runs_in_xdp());
 }
 
+TEST_CASE("flow_ended names the rule that decided last, and only follows a flow_started")
+{
+	Gate gate({allow_good});
+	Peers good(gate, 40000), bad(gate, 40001);
+	good.shake_hands("good.test");
+	bad.connect().client_says(client_hello("bad.test"));
+	change(gate, {deny_bad, allow_any});
+	good.send(good.segment(true, good.client_sent, "", NW_SEEN_RST));
+	gate.wait_ms(260'000);
+	CHECK(gate.ended == Texts{"any"});
+	CHECK(gate.world.live_lines() == 0);
+}
+
 TEST_CASE("a change during the handshake is applied when the handshake ends")
 {
 	Gate gate({deny_bad, allow_any});

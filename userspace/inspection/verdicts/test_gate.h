@@ -123,6 +123,8 @@ struct Gate : EventSink {
 	{
 		if (event.kind == NW_EVENT_flow_started)
 			reports.push_back(text("started ", rule_of(event)));
+		else if (event.kind == NW_EVENT_flow_ended)
+			ended.emplace_back(rule_of(event));
 		else if (event.kind == NW_EVENT_flow_denied)
 			from_xdp.push_back(event);
 	}
@@ -216,7 +218,7 @@ struct Gate : EventSink {
 	std::optional<Inspector> inspector;
 	std::vector<Segment> delivered;
 	std::vector<nw_event> from_xdp;
-	Texts reports;
+	Texts reports, ended;
 	__u64 event_bucket = 0;
 	int punted_count = 0;
 };
