@@ -3,6 +3,7 @@
 // The engine knows no maps, no configuration file and no privileges. Tests run it on loopback.
 #pragma once
 
+#include "base/clock.h"
 #include "base/fd.h"
 #include "inspection/inspection.h"
 
@@ -24,6 +25,8 @@ struct Settings {
 	std::optional<Address> source_ipv4 = {}, source_ipv6 = {};
 	std::vector<Address> own_addresses = {}; // never a destination
 	bool allows_loopback = false;            // as a destination; only tests set it
+	std::size_t connection_limit_count = 65536, client_connection_limit_count = 16384;
+	std::size_t buffer_limit_bytes = 512 << 20; // Beyond it, the connections that hold most are reset.
 };
 
 // One decision on a connection or a request.
@@ -43,6 +46,7 @@ struct Dependencies {
 	// For the explicit proxy port. `done` gets no address if the client may not resolve the name.
 	using Resolved = std::function<void(Result<std::vector<Address>>)>;
 	std::function<void(const Address &client, const std::string &name, Resolved done)> resolve;
+	std::function<Instant()> now = std::chrono::steady_clock::now; // for timeouts
 };
 
 struct Counters {

@@ -1,0 +1,193 @@
+// Calls the evaluator with what is known of the server, and keeps the selected rules current.
+#include "proxy/gate.h"
+
+#include "abi/verdict.h"
+#include "base/address.h"
+
+#include <netinet/in.h>
+
+#include <ctime>
+
+namespace neuwerk::proxy {
+
+namespace {
+
+using inspection::Protocol;
+using inspection::Reason;
+using Handshake = inspection::Server::Handshake;
+using Step = inspection::Verdict::Step;
+
+constexpr nw_decision no_decision{
+	NW_VERDICT_denied_by_default, 0, NW_NO_GROUP, NW_NO_RULE, NW_NO_GROUP, 0, NW_NO_RULE};
+
+bool needs_server(const inspection::Verdict &verdict)
+{
+	return verdict.step == Step::needs_certificate || verdict.step == Step::needs_probe;
+}
+
+} // namespace
+
+Gate::Gate(Worker &worker, const Endpoint &client, const Peer &server)
+    : worker_(worker), server_(server), packet_{client.address, {}, IPPROTO_TCP, client.port},
+      last_decision_(no_decision)
+{
+}
+
+void Gate::set_destination(const Endpoint &destination, std::string resolved_name)
+{
+	packet_.destination = destination.address;
+	packet_.destination_port = destination.port;
+	resolved_name_ = std::move(resolved_name);
+	selected_.reset();
+	last_decision_ = no_decision;
+}
+
+void Gate::select(Protocol protocol, const std::string &name)
+{
+	if (selected_ && connection().protocol == protocol && connection().name == name)
+		return;
+	const bool is_address = !name.empty() &&
+				(name.back() <= '9' || name.find(':') != std::string::npos) &&
+				name == format_address(packet_.destination);
+	if (is_address)
+		return select(protocol, "");
+	selected_ = std::make_shared<Selected>(Selected{{packet_, protocol, name}});
+	selected_->is_granted = !name.empty() && name == resolved_name_;
+}
+
+// Generation 0 has no policy, which is also what a default Selection says.
+void Gate::refresh(Selected &selected) const
+{
+	const Dependencies &dependencies = worker_.shared.dependencies;
+	const std::uint32_t current = dependencies.generation();
+	if (std::exchange(selected.generation, current) == current ||
+	    selected.connection.packet.destination.is_unspecified())
+		return;
+	selected.selection = dependencies.select(selected.connection, selected.is_granted);
+	selected.is_granted |= selected.selection.is_granted();
+}
+
+void Gate::set_probe_result(ProbeResult result, bool client_offers_tls13)
+{
+	// A failed probe does not show that the certificate would have been hidden.
+	const bool is_hidden = result.certificate && result.is_tls13 && client_offers_tls13;
+	known_ = {is_hidden ? Handshake::probed : Handshake::visible, result.certificate, std::time(nullptr)};
+	probe_ = std::move(result);
+}
+
+// Parsing the chain again is slow, so it is done only for a rule that needs it.
+template <typename Evaluate>
+inspection::Verdict Gate::with_certificate(const Evaluate &evaluate)
+{
+	Verdict verdict = evaluate();
+	if (needs_server(verdict) && server_.tls() && server_.tls()->is_established()) {
+		known_ = {Handshake::visible, server_.tls()->server_certificate(), std::time(nullptr)};
+		verdict = evaluate();
+	}
+	if (verdict.reason == Reason::bad_certificate && probe_ && !probe_->certificate) {
+		verdict.reason = Reason::probe_failed;
+		verdict.detail = probe_->problem;
+	}
+	if (needs_server(verdict))
+		verdict.step = Step::needs_probe;
+	last_decision_ = verdict.decision;
+	return verdict;
+}
+
+inspection::Verdict Gate::evaluate()
+{
+	refresh(*selected_);
+	return with_certificate([&] { return selected_->selection.evaluate(known_); });
+}
+
+inspection::Verdict Gate::evaluate(Exchange &exchange)
+{
+	const std::string &named = exchange.resource.authority.host;
+	if (!exchange.selected) {
+		const Protocol protocol = server_.tls() ? Protocol::tls : Protocol::http;
+		// Without a Host, the request is for the host that the connection was made to.
+		select(protocol, !named.empty()              ? named
+				 : protocol == Protocol::tls ? connection().name
+							     : resolved_name_);
+		exchange.selected = selected_;
+	}
+	Selected &selected = *exchange.selected;
+	refresh(selected);
+	const std::string &name = selected.connection.name;
+	const std::string address = name.empty() ? format_address(packet_.destination) : "";
+	const inspection::Request request{exchange.request.method, name.empty() ? address : name,
+					  exchange.resource.target, exchange.request.fields.regular()};
+	const inspection::Headers response = exchange.response.fields.regular();
+	Verdict verdict = with_certificate([&] {
+		return selected.selection.evaluate(known_, request,
+						   exchange.has_response ? &response : nullptr);
+	});
+	exchange.needs_response = verdict.needs_response;
+	return verdict;
+}
+
+inspection::Verdict Gate::evaluate_tunnel()
+{
+	Verdict verdict;
+	for (const Protocol protocol : {Protocol::tls, Protocol::other, Protocol::http, Protocol::tls}) {
+		select(protocol, resolved_name_);
+		verdict = evaluate();
+		if (verdict.step != Step::deny)
+			break;
+	}
+	return verdict;
+}
+
+bool Gate::has_http_rules(Exchange &exchange)
+{
+	return server_.tls() || exchange.selected->selection.evaluate(known_).step != Step::allow;
+}
+
+void Gate::report(const Verdict &verdict, const Exchange *exchange)
+{
+	const Selected &selected = exchange && exchange->selected ? *exchange->selected : *selected_;
+	Report report{selected.connection, verdict, selected.generation};
+	if (exchange) {
+		const std::string_view target = exchange->resource.target;
+		report.method = exchange->request.method;
+		report.path = target.substr(0, target.find('?'));
+	}
+	if (verdict.step == Step::deny)
+		worker_.counts.refusals[static_cast<std::size_t>(verdict.reason)].add();
+	if (verdict.step == Step::deny && exchange)
+		worker_.counts.denied_requests.add();
+	worker_.shared.dependencies.report(report);
+}
+
+std::optional<Refusal> Gate::conclude(const Verdict &verdict, Exchange *exchange)
+{
+	if (verdict.step == Step::deny) {
+		report(verdict, exchange);
+		const Selected &selected = exchange && exchange->selected ? *exchange->selected : *selected_;
+		return Refusal{verdict.reason, selected.selection.name_of(verdict), verdict.detail};
+	}
+	if (verdict.step != Step::allow)
+		return refuse(Reason::not_inspected, "", exchange);
+	bool &is_reported = !verdict.is_audited() ? has_reported_allow_
+			    : exchange            ? exchange->is_audit_reported
+						  : has_reported_audit_;
+	if (!std::exchange(is_reported, true))
+		report(verdict, exchange);
+	return std::nullopt;
+}
+
+Refusal Gate::refuse(Reason reason, std::string detail, const Exchange *exchange)
+{
+	if (!selected_)
+		select(Protocol::other, "");
+	if (selected_->generation == 0)
+		(void)evaluate(); // It finds the decision that led here.
+	Verdict verdict{Step::deny, reason, last_decision_, false, std::move(detail)};
+	verdict.decision.verdict =
+		reason == Reason::policy ? NW_VERDICT_denied_by_default : NW_VERDICT_dropped_uninspectable;
+	verdict.decision.flags |= NW_DECISION_RAW_DENY;
+	report(verdict, exchange);
+	return {reason, "", std::move(verdict.detail)};
+}
+
+} // namespace neuwerk::proxy

@@ -1,0 +1,80 @@
+// Asks the policy about one connection and its requests, and reports the answers.
+#pragma once
+
+#include "proxy/peer.h"
+#include "proxy/worker.h"
+
+namespace neuwerk::proxy {
+
+// The rules for one protocol and name. They are selected again when the policy has changed.
+struct Selected {
+	inspection::Connection connection;
+	inspection::Selection selection = {};
+	std::uint32_t generation = 0;
+	bool is_granted = false; // It stays true, so that an expired grant ends nothing.
+};
+
+// The evaluate functions report nothing.
+class Gate {
+public:
+	using Verdict = inspection::Verdict;
+
+	// `server` supplies the certificate of an intercepted connection.
+	Gate(Worker &worker, const Endpoint &client, const Peer &server);
+
+	// `resolved_name` is the name that the proxy has resolved to this address, if any.
+	void set_destination(const Endpoint &destination, std::string resolved_name = {});
+	// Makes these the rules of the connection. An address as the name counts as no name.
+	void select(inspection::Protocol protocol, const std::string &name);
+	void set_probe_result(ProbeResult result, bool client_offers_tls13);
+
+	// The step is needs_probe whenever set_probe_result() must be called first.
+	[[nodiscard]] Verdict evaluate();
+	[[nodiscard]] Verdict evaluate(Exchange &exchange);
+	// For a CONNECT: the verdict of the first protocol that is not denied, or else that of TLS.
+	[[nodiscard]] Verdict evaluate_tunnel();
+	[[nodiscard]] bool has_http_rules(Exchange &exchange);
+
+	// Reports a verdict that is final. Returns the refusal if it denies.
+	std::optional<Refusal> conclude(const Verdict &verdict, Exchange *exchange = nullptr);
+	Refusal refuse(inspection::Reason reason, std::string detail, const Exchange *exchange = nullptr);
+
+	[[nodiscard]] bool has_selected() const
+	{
+		return selected_ != nullptr;
+	}
+	[[nodiscard]] const inspection::Connection &connection() const
+	{
+		return selected_->connection;
+	}
+	[[nodiscard]] Endpoint destination() const
+	{
+		return {packet_.destination, packet_.destination_port};
+	}
+	[[nodiscard]] const Address &client() const
+	{
+		return packet_.source;
+	}
+	[[nodiscard]] const std::string &resolved_name() const
+	{
+		return resolved_name_;
+	}
+
+private:
+	void refresh(Selected &selected) const;
+	void report(const Verdict &verdict, const Exchange *exchange);
+	template <typename Evaluate>
+	[[nodiscard]] Verdict with_certificate(const Evaluate &evaluate);
+
+	Worker &worker_;
+	const Peer &server_;
+	model::Packet packet_;
+	std::string resolved_name_;
+	std::shared_ptr<Selected> selected_;
+	inspection::Server known_; // It keeps its time, so that a certificate that expires ends nothing.
+	std::optional<ProbeResult> probe_;
+	nw_decision last_decision_;
+	bool has_reported_allow_ = false, has_reported_audit_ = false;
+};
+
+} // namespace neuwerk::proxy

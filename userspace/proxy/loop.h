@@ -1,0 +1,59 @@
+// Runs the tasks of one thread, and tells when its sockets are ready.
+#pragma once
+
+#include "base/clock.h"
+#include "base/fd.h"
+
+#include <functional>
+#include <memory>
+
+namespace neuwerk::proxy {
+
+class Loop {
+public:
+	Loop();
+	~Loop();
+
+	void run(Duration tick_period, const std::function<void()> &on_tick); // until stop()
+	// These two are safe from every thread.
+	void stop();
+	void post(std::function<void()> task);
+
+private:
+	friend class Socket;
+	struct Context;
+	std::unique_ptr<Context> context_;
+};
+
+// A non-blocking socket of one loop. Its owner does the I/O.
+class Socket {
+public:
+	enum Direction { reading, writing };
+
+	Socket() = default;
+	Socket(const Socket &) = delete;
+	~Socket();
+
+	// `on_ready` is called when a wait has ended, and never after close().
+	[[nodiscard]] bool open(Loop &loop, Fd fd, std::function<void()> on_ready);
+	void close();
+
+	[[nodiscard]] int fd() const // -1 while it is closed
+	{
+		return fd_;
+	}
+	// Ends at once if the socket is ready already.
+	void wait(Direction direction);
+	[[nodiscard]] bool waits(Direction direction) const
+	{
+		return waits_[direction];
+	}
+
+private:
+	struct State;
+	std::shared_ptr<State> state_;
+	int fd_ = -1;
+	bool waits_[2] = {};
+};
+
+} // namespace neuwerk::proxy

@@ -1,0 +1,36 @@
+// Owns objects of OpenSSL.
+#pragma once
+
+#include <openssl/ssl.h>
+
+#include <memory>
+
+namespace neuwerk::proxy {
+
+struct OpensslReleaser {
+	void operator()(BIO *bio) const
+	{
+		BIO_free(bio);
+	}
+	void operator()(X509 *certificate) const
+	{
+		X509_free(certificate);
+	}
+	void operator()(STACK_OF(X509) * certificates) const
+	{
+		sk_X509_pop_free(certificates, X509_free);
+	}
+	void operator()(EVP_PKEY *key) const
+	{
+		EVP_PKEY_free(key);
+	}
+	void operator()(SSL_CTX *context) const
+	{
+		SSL_CTX_free(context);
+	}
+};
+
+template <typename T>
+using Owned = std::unique_ptr<T, OpensslReleaser>;
+
+} // namespace neuwerk::proxy

@@ -1,0 +1,190 @@
+// Classifies the first bytes. tls/ reads the server name, and this file the rest of a ClientHello.
+#include "proxy/protocols/first_bytes.h"
+
+#include "proxy/protocols/limits.h"
+#include "proxy/protocols/message.h"
+
+#include <algorithm>
+
+namespace neuwerk::proxy {
+
+namespace {
+
+using inspection::Protocol;
+
+constexpr std::string_view http2_line = "PRI * HTTP/";
+constexpr std::string_view usual_methods[] = {"GET",     "HEAD",  "POST",  "PUT",     "DELETE",
+					      "OPTIONS", "PATCH", "TRACE", "CONNECT", "PRI"};
+constexpr std::size_t kept_method_bytes = 8;
+
+constexpr unsigned first_record_type = 20, handshake_record = 22, last_record_type = 24;
+constexpr unsigned alpn_extension = 16, versions_extension = 43, tls13_version = 0x0304;
+constexpr std::size_t handshake_header_bytes = 4, version_and_random_bytes = 34;
+
+// With the bytes that Python's str.split() also takes for white space.
+bool is_space(unsigned char letter)
+{
+	return letter == ' ' || (letter >= '\t' && letter <= '\r') || (letter >= 0x1c && letter <= 0x1f) ||
+	       letter == 0x85 || letter == 0xa0;
+}
+
+char upper_letter(char letter)
+{
+	return letter >= 'a' && letter <= 'z' ? static_cast<char>(letter - 'a' + 'A') : letter;
+}
+
+// These take from the front of `rest`, and give less if it is too short.
+std::string_view take_bytes(std::string_view &rest, std::size_t count)
+{
+	const std::string_view taken = rest.substr(0, count);
+	rest.remove_prefix(taken.size());
+	return taken;
+}
+
+std::size_t take_number(std::string_view &rest, std::size_t width)
+{
+	std::size_t value = 0;
+	for (const char byte : take_bytes(rest, width))
+		value = value << 8 | static_cast<unsigned char>(byte);
+	return value;
+}
+
+std::string_view take_vector(std::string_view &rest, std::size_t width)
+{
+	const std::size_t count = take_number(rest, width);
+	return take_bytes(rest, count);
+}
+
+void read_extensions(std::string_view body, ClientHello &hello)
+{
+	take_bytes(body, version_and_random_bytes);
+	for (const std::size_t width : {1, 2, 1}) // session, cipher suites, compression
+		take_vector(body, width);
+	for (std::string_view extensions = take_vector(body, 2); !extensions.empty();) {
+		const std::size_t type = take_number(extensions, 2);
+		std::string_view content = take_vector(extensions, 2);
+		if (type == versions_extension)
+			for (std::string_view list = take_vector(content, 1); !list.empty();)
+				hello.offers_tls13 |= take_number(list, 2) == tls13_version;
+		if (type != alpn_extension)
+			continue;
+		for (std::string_view list = take_vector(content, 2); !list.empty();)
+			if (const auto id = take_vector(list, 1);
+			    id == "h2" || id == "http/1.1" || id == "http/1.0")
+				hello.alpn.append(1, static_cast<char>(id.size())).append(id);
+	}
+}
+
+// Returns `other` if the records hold no handshake message, and `unreadable` if a second one follows in the
+// same record.
+Protocol read_client_hello(std::string_view bytes, ClientHello &hello)
+{
+	std::string handshake;
+	for (std::string_view rest = bytes; take_number(rest, 1) == handshake_record;) {
+		take_bytes(rest, 2);
+		handshake += take_vector(rest, 2);
+		std::string_view message = handshake;
+		if (message.size() < handshake_header_bytes)
+			continue;
+		if (take_number(message, 1) != 1)
+			break;
+		const std::size_t length = take_number(message, 3);
+		if (message.size() < length)
+			continue;
+		read_extensions(message, hello);
+		hello.size_bytes = bytes.size() - rest.size();
+		return message.size() == length ? Protocol::tls : Protocol::unreadable;
+	}
+	return Protocol::other;
+}
+
+} // namespace
+
+FirstLine::Kind FirstLine::add(std::string_view bytes)
+{
+	for (std::size_t at = 0; at < bytes.size() && kind_ == Kind::undecided; at++)
+		kind_ = add_letter(bytes[at]);
+	return kind_;
+}
+
+FirstLine::Kind FirstLine::add_letter(char letter)
+{
+	constexpr std::string_view version = "HTTP/";
+	const bool is_blank = is_space(static_cast<unsigned char>(letter));
+	if (part_ == Part::before && is_blank)
+		return Kind::undecided;
+	if (letter == '\n')
+		return Kind::other;
+	if (part_ == Part::before || part_ == Part::method) {
+		part_ = is_blank ? Part::gap : Part::method;
+		if (!is_blank && method_.size() < kept_method_bytes)
+			method_ += upper_letter(letter);
+		return is_blank || is_token_character(letter) ? Kind::undecided : Kind::other;
+	}
+	if (part_ == Part::gap && !is_blank) {
+		part_ = Part::rest;
+		has_path_ = letter == '/';
+	}
+	const char upper = upper_letter(letter);
+	matched_ = upper == version[matched_] ? matched_ + 1 : static_cast<std::size_t>(upper == version[0]);
+	// HTTP/0.9 has no version: "GET /path", or "GET http://host/path".
+	const bool is_versionless = method_ == "GET" && (has_path_ || matched_ == version.size() - 1);
+	return matched_ == version.size() || is_versionless ? Kind::http : Kind::undecided;
+}
+
+bool FirstLine::resembles_http() const
+{
+	if (part_ == Part::before)
+		return false;
+	return has_path_ || std::ranges::any_of(usual_methods, [&](std::string_view usual) {
+		       return part_ == Part::method ? usual.starts_with(method_) : usual == method_;
+	       });
+}
+
+void FirstBytes::add(std::string_view bytes)
+{
+	const std::size_t offset = bytes_.size();
+	bytes_ += bytes;
+	if (protocol_ || bytes.empty())
+		return;
+	if (begins_like_tls()) {
+		records_.add(offset, bytes);
+		protocol_ = classify_records();
+	} else if (const FirstLine::Kind kind = line_.add(bytes); kind != FirstLine::Kind::undecided) {
+		protocol_ = kind == FirstLine::Kind::http ? Protocol::http : Protocol::other;
+	} else if (bytes_.size() > head_limit_bytes) {
+		protocol_ = line_.resembles_http() ? Protocol::http : Protocol::other;
+	}
+}
+
+std::optional<Protocol> FirstBytes::classify_records()
+{
+	using Kind = tls::Greeting::Kind;
+	tls::Greeting greeting = records_.read_records();
+	if (greeting.kind == Kind::incomplete)
+		return std::nullopt;
+	if (greeting.kind == Kind::unreadable)
+		return Protocol::unreadable;
+	const Protocol found = read_client_hello(bytes_, hello_);
+	if (found == Protocol::tls)
+		hello_.name = std::move(greeting.name);
+	return found == Protocol::other && greeting.kind == Kind::named ? Protocol::unreadable : found;
+}
+
+bool FirstBytes::may_be_other() const
+{
+	return !begins_like_tls() && !line_.resembles_http();
+}
+
+bool FirstBytes::begins_like_tls() const
+{
+	const unsigned type = bytes_.empty() ? 0 : static_cast<unsigned char>(bytes_[0]);
+	return type >= first_record_type && type <= last_record_type;
+}
+
+bool FirstBytes::is_http2() const
+{
+	return bytes_.starts_with(http2_line);
+}
+
+} // namespace neuwerk::proxy

@@ -1,0 +1,370 @@
+// Forwards HTTP/1 requests one at a time, and writes each head from its parsed form.
+//
+// A pipelined request waits until the exchange before it is complete. The two directions of one exchange are
+// independent, so `100 Continue` and early responses pass. After a 101, both are relayed unread.
+#include "proxy/protocols/bridge.h"
+
+#include "base/spelling.h"
+#include "base/text.h"
+#include "proxy/protocols/buffer.h"
+#include "proxy/protocols/http1_reader.h"
+#include "proxy/protocols/limits.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace neuwerk::proxy {
+
+namespace {
+
+using inspection::Reason;
+using ReadStep = Http1Reader::Step;
+
+constexpr unsigned switching_protocols = 101, continue_status = 100, first_final_status = 200;
+
+std::string_view phrase_of(unsigned status)
+{
+	switch (status) {
+	case 400:
+		return "Bad Request";
+	case 408:
+		return "Request Timeout";
+	case 421:
+		return "Misdirected Request";
+	case 502:
+		return "Bad Gateway";
+	default:
+		return "Forbidden";
+	}
+}
+
+// Such a protocol would carry further requests, with any Host.
+bool may_carry_requests(const std::string &upgrade)
+{
+	return upgrade.find(',') != std::string::npos || upgrade.starts_with("h2") ||
+	       upgrade.starts_with("http") || upgrade.starts_with("tls") || upgrade.starts_with("spdy");
+}
+
+// The server then answers in HTTP/1.1, as every client that offers an upgrade must expect.
+void remove_upgrade(Fields &fields)
+{
+	const bool closes = fields.lists("connection", "close");
+	for (const std::string_view name : {"upgrade", "http2-settings", "connection"})
+		fields.remove(name);
+	if (closes)
+		fields.add("Connection", "close");
+}
+
+class Http1Bridge final : public Bridge {
+public:
+	Http1Bridge(Transport &transport, Judge &judge, bool is_explicit)
+	    : transport_(transport), judge_(judge), is_explicit_(is_explicit), waits_since_(transport.now()),
+	      has_partial_head_(true) // The first request is due within head_timeout.
+	{
+	}
+
+	void receive(Side from, std::string_view bytes) override
+	{
+		if (!input_[from].empty()) {
+			input_[from].append(bytes);
+			return read_held(from);
+		}
+		read(from, bytes);
+		input_[from].append(bytes);
+	}
+
+	void receive_end(Side from, End end) override
+	{
+		if (from == server_side)
+			return end_server(end);
+		if (end == End::reset)
+			return reset();
+		has_client_ended_ = true;
+	}
+
+	void advance() override
+	{
+		if (request_ == Stage::admission || !input_[client_side].empty())
+			read_held(client_side);
+		if (!has_client_ended_ || is_over_)
+			return;
+		if (request_ == Stage::head)
+			finish(End::clean);
+		else if (request_ == Stage::body || (request_ == Stage::done && input_[client_side].empty()))
+			transport_.shut(server_side);
+	}
+
+	[[nodiscard]] bool wants_bytes(Side from) const override
+	{
+		return input_[from].size() < head_limit_bytes;
+	}
+
+	void recheck() override
+	{
+		if (response_ == Stage::idle)
+			return;
+		if (const auto refusal = judge_.recheck(exchange_))
+			answer(*refusal);
+	}
+
+	void sweep() override
+	{
+		for (Buffer &input : input_)
+			input.trim();
+		if (request_ != Stage::head)
+			return;
+		exchange_ = {};
+		const Duration waited = transport_.now() - waits_since_;
+		if (has_partial_head_ && waited > head_timeout)
+			refuse(Reason::timeout, "the client did not complete the head of its request");
+		else if (waited > idle_timeout)
+			finish(End::clean);
+	}
+
+	[[nodiscard]] std::size_t held_bytes() const override
+	{
+		return input_[client_side].size() + input_[server_side].size();
+	}
+
+private:
+	// A request goes from `head` to `done`. A response is `idle` until its request is admitted.
+	enum class Stage { idle, head, admission, body, done };
+
+	void read_held(Side from)
+	{
+		std::string_view rest = input_[from].view();
+		read(from, rest);
+		input_[from].consume(input_[from].size() - rest.size());
+	}
+
+	void read(Side from, std::string_view &input)
+	{
+		while (!is_over_ && (from == client_side ? read_request(input) : read_response(input))) {
+		}
+	}
+
+	// This and the functions that it calls return whether the next stage can begin.
+	bool read_request(std::string_view &input)
+	{
+		if (request_ == Stage::head)
+			return read_request_head(input);
+		if (request_ == Stage::admission)
+			return admit(input);
+		if (request_ == Stage::body)
+			return read_body(client_side, input);
+		if (is_upgraded_)
+			transport_.output(server_side).write(std::exchange(input, {}));
+		return false;
+	}
+
+	bool read_request_head(std::string_view &input)
+	{
+		const ReadStep step = requests_.read_head(input, exchange_.request);
+		if (step == ReadStep::needs_more) {
+			if (!input.empty() && !std::exchange(has_partial_head_, true))
+				waits_since_ = transport_.now();
+			return false;
+		}
+		if (step == ReadStep::failed)
+			return refuse(Reason::bad_request, requests_.problem());
+		Result<Resource> resource = resource_of(exchange_.request);
+		if (!resource)
+			return refuse(Reason::bad_request, resource.error().what);
+		exchange_.resource = std::move(*resource);
+		request_ = Stage::admission;
+		const bool connects = exchange_.request.method == "CONNECT";
+		if (connects && !is_explicit_)
+			return refuse(Reason::bad_request,
+				      "CONNECT is accepted only on the explicit proxy port");
+		if (is_explicit_ && !connects && exchange_.resource.url_scheme != "http")
+			return refuse(Reason::bad_request,
+				      "this is a proxy port: send CONNECT or an http:// URL");
+		if (is_explicit_ && !connects)
+			address_origin_server();
+		return true;
+	}
+
+	void address_origin_server()
+	{
+		Head &request = exchange_.request;
+		request.target = exchange_.resource.target;
+		request.fields.remove("proxy-connection");
+		request.fields.remove("proxy-authorization");
+		if (!request.fields.find("host"))
+			request.fields.add("Host", exchange_.resource.url_authority);
+	}
+
+	bool admit(std::string_view &input)
+	{
+		const Admission admission = judge_.admit(exchange_);
+		if (admission.refusal)
+			answer(*admission.refusal);
+		if (admission.refusal || admission.is_pending)
+			return false;
+		if (exchange_.request.method == "CONNECT") {
+			is_over_ = true;
+			transport_.output(client_side).write("HTTP/1.1 200 Connection established\r\n\r\n");
+			transport_.enter_tunnel(std::exchange(input, {}));
+			return false;
+		}
+		Fields &fields = exchange_.request.fields;
+		upgrade_ = lower(fields.find("upgrade").value_or(""));
+		if (const std::size_t count = fields.count("upgrade");
+		    count > 1 || (count == 1 && !may_upgrade())) {
+			upgrade_.clear();
+			remove_upgrade(fields);
+		}
+		transport_.output(server_side).write(serialized(exchange_.request));
+		request_ = Stage::body;
+		response_ = Stage::head;
+		return true;
+	}
+
+	bool may_upgrade()
+	{
+		return upgrade_ == "websocket" ||
+		       (!may_carry_requests(upgrade_) && judge_.allows_any_upgrade(exchange_));
+	}
+
+	bool read_response(std::string_view &input)
+	{
+		if (response_ == Stage::head)
+			return read_response_head(input);
+		if (response_ == Stage::body)
+			return read_body(server_side, input);
+		const std::string_view bytes = std::exchange(input, {});
+		if (is_upgraded_)
+			transport_.output(client_side).write(bytes);
+		else if (bytes.find_first_not_of("\r\n") != std::string_view::npos)
+			finish(End::clean); // It answers no request. Servers send a 408 before they close.
+		return false;
+	}
+
+	bool read_response_head(std::string_view &input)
+	{
+		Head &response = exchange_.response;
+		const ReadStep step =
+			responses_.read_head(input, response, exchange_.request.method == "HEAD");
+		if (step != ReadStep::done)
+			return step == ReadStep::failed && refuse(Reason::bad_response, responses_.problem());
+		const bool switches = response.status == switching_protocols;
+		if (!switches && response.status < first_final_status) {
+			// The rules have not seen the fields of an interim response.
+			if (exchange_.needs_response)
+				response.fields.clear();
+			if (response.status == continue_status || !exchange_.needs_response)
+				transport_.output(client_side).write(serialized(response));
+			return true;
+		}
+		if (switches && (upgrade_.empty() || response.fields.count("upgrade") != 1 ||
+				 lower(*response.fields.find("upgrade")) != upgrade_))
+			return refuse(Reason::bad_response,
+				      "the server switched to a protocol that was not offered");
+		exchange_.has_response = true;
+		if (const auto refusal = judge_.check_response(exchange_)) {
+			answer(*refusal);
+			return false;
+		}
+		transport_.output(client_side).write(serialized(response));
+		is_upgraded_ = switches;
+		response_ = switches ? Stage::done : Stage::body;
+		return true;
+	}
+
+	bool read_body(Side from, std::string_view &input)
+	{
+		Http1Reader &reader = from == client_side ? requests_ : responses_;
+		const ReadStep step = reader.read_body(input, transport_.output(opposite(from)));
+		if (step == ReadStep::failed)
+			refuse(from == client_side ? Reason::bad_request : Reason::bad_response,
+			       reader.problem());
+		if (step != ReadStep::done)
+			return false;
+		(from == client_side ? request_ : response_) = Stage::done;
+		if (request_ == Stage::done && response_ == Stage::done && !is_upgraded_)
+			end_exchange();
+		return true;
+	}
+
+	void end_exchange()
+	{
+		if (!responses_.keeps_alive())
+			return finish(End::clean);
+		request_ = Stage::head;
+		response_ = Stage::idle;
+		exchange_.has_response = exchange_.needs_response = exchange_.is_audit_reported = false;
+		exchange_.selected.reset();
+		exchange_.request.method.clear();
+		has_partial_head_ = false;
+		has_completed_exchange_ = true;
+		waits_since_ = transport_.now();
+	}
+
+	// The client sees what the server did. It may then repeat a request that crossed the server's close.
+	void end_server(End end)
+	{
+		if (is_upgraded_ && end != End::reset)
+			transport_.shut(client_side);
+		else if (response_ == Stage::head && is_explicit_ && !has_completed_exchange_)
+			refuse(Reason::upstream_failed,
+			       "the server closed the connection without a response");
+		else if (is_upgraded_ || response_ == Stage::head || response_ == Stage::body)
+			finish(end);
+		else
+			finish(End::clean);
+	}
+
+	bool refuse(Reason reason, std::string detail)
+	{
+		answer(judge_.refuse(reason, std::move(detail),
+				     request_ == Stage::head ? nullptr : &exchange_));
+		return false;
+	}
+
+	void answer(const Refusal &refusal)
+	{
+		if (!judge_.answers_refusals() || response_ == Stage::body || response_ == Stage::done)
+			return reset();
+		const std::string body = refusal.body();
+		transport_.output(client_side)
+			.write(text("HTTP/1.1 ", refusal.status(), ' ', phrase_of(refusal.status()),
+				    "\r\nContent-Type: text/plain; charset=utf-8\r\nCache-Control: no-store"
+				    "\r\nConnection: close\r\nContent-Length: ",
+				    body.size(), "\r\n\r\n", exchange_.request.method == "HEAD" ? "" : body));
+		finish(End::clean);
+	}
+
+	void finish(End end)
+	{
+		is_over_ = true;
+		transport_.finish(end);
+	}
+
+	void reset()
+	{
+		is_over_ = true;
+		transport_.reset();
+	}
+
+	Transport &transport_;
+	Judge &judge_;
+	const bool is_explicit_;
+	Http1Reader requests_{client_side}, responses_{server_side};
+	Buffer input_[2];
+	Exchange exchange_;
+	Stage request_ = Stage::head, response_ = Stage::idle;
+	std::string upgrade_; // what the server was offered, in lower case
+	Instant waits_since_; // for the first byte of a head, or for its end
+	bool has_partial_head_;
+	bool is_upgraded_ = false, has_completed_exchange_ = false, has_client_ended_ = false,
+	     is_over_ = false;
+};
+
+} // namespace
+
+std::unique_ptr<Bridge> make_http1_bridge(Transport &transport, Judge &judge, bool is_explicit)
+{
+	return std::make_unique<Http1Bridge>(transport, judge, is_explicit);
+}
+
+} // namespace neuwerk::proxy

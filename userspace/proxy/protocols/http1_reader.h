@@ -1,0 +1,40 @@
+// Reads the HTTP/1 messages of one direction, and refuses those whose length is ambiguous.
+#pragma once
+
+#include "proxy/protocols/bridge.h"
+
+namespace neuwerk::proxy {
+
+// The functions take what they have read off the front of `input`. Pass the rest again, with more behind it.
+class Http1Reader {
+public:
+	enum class Step { needs_more, done, failed };
+
+	explicit Http1Reader(Side from);
+	~Http1Reader();
+
+	// `answers_head`: the message is the response to a HEAD request, and has no body.
+	[[nodiscard]] Step read_head(std::string_view &input, Head &head, bool answers_head = false);
+	// Writes the body of that message. Chunks and trailers are written from their parsed form.
+	[[nodiscard]] Step read_body(std::string_view &input, Sink &output);
+
+	[[nodiscard]] bool keeps_alive() const; // after the message whose head was read
+	[[nodiscard]] const std::string &problem() const
+	{
+		return problem_;
+	}
+
+	class Parser;
+
+private:
+	[[nodiscard]] Step find_head(std::string_view input);
+	[[nodiscard]] Step fail_with(std::string problem);
+
+	std::unique_ptr<Parser> parser_;
+	std::size_t searched_bytes_ = 0; // whole lines of the head
+	bool is_sloppy_ = false;         // One of them needs repair.
+	Side from_;
+	std::string problem_;
+};
+
+} // namespace neuwerk::proxy

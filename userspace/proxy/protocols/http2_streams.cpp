@@ -1,0 +1,249 @@
+// Forwards the heads, data, trailers and resets of one HTTP/2 stream.
+#include "proxy/protocols/http2_bridge.h"
+
+#include "base/address.h"
+
+namespace neuwerk::proxy {
+
+namespace {
+
+constexpr unsigned lowest_final_status = 200, highest_status = 999;
+
+std::uint8_t *bytes_of(std::string_view text)
+{
+	return reinterpret_cast<std::uint8_t *>(const_cast<char *>(text.data())); // nghttp2 copies them.
+}
+
+} // namespace
+
+std::span<const nghttp2_nv> Http2Bridge::pairs_of(const Fields &fields, const Half &half)
+{
+	pairs_.clear();
+	for (const auto &[name, value] : fields.all())
+		pairs_.push_back(
+			{bytes_of(name), bytes_of(value), name.size(), value.size(), NGHTTP2_NV_FLAG_NONE});
+	for (const std::size_t place : half.never_indexed)
+		if (place < pairs_.size())
+			pairs_[place].flags = NGHTTP2_NV_FLAG_NO_INDEX;
+	return pairs_;
+}
+
+void Http2Bridge::begin_headers(Side from, std::int32_t id)
+{
+	Stream *stream = find(from, id);
+	if (from == client_side)
+		head_since_ = active_at_ = transport_.now();
+	if (from == client_side && !stream) {
+		stream = (streams_[from][id] = std::make_shared<Stream>(all_heads_bytes_)).get();
+		stream->halves[from].id = id;
+	}
+	if (stream)
+		stream->halves[from].never_indexed.clear();
+}
+
+void Http2Bridge::add_field(Side from, Stream &stream, inspection::Header field, bool is_never_indexed)
+{
+	Half &half = stream.halves[from];
+	if (half.is_gone || (from == client_side && stream.is_answered))
+		return;
+	Head &head = from == client_side ? stream.exchange.request : stream.exchange.response;
+	Fields &fields = half.has_head ? half.trailers : head.fields;
+	const std::size_t size = field.name.size() + field.value.size() + Fields::overhead_bytes;
+	if (fields.size_bytes() + size > head_limit_bytes)
+		return refuse(stream, judge_.refuse(from == client_side ? inspection::Reason::bad_request
+									: inspection::Reason::bad_response,
+						    "the head is too large",
+						    stream.is_admitted ? &stream.exchange : nullptr));
+	stream.heads_bytes += size;
+	all_heads_bytes_ += size;
+	if (all_heads_bytes_ > all_heads_limit_bytes)
+		return fail(inspection::Reason::overload,
+			    "the heads of the open HTTP/2 streams are too large");
+	if (is_never_indexed)
+		half.never_indexed.push_back(fields.all().size());
+	fields.add(field.name, field.value);
+}
+
+void Http2Bridge::add_data(Side from, std::int32_t id, std::string_view bytes)
+{
+	Stream *stream = find(from, id);
+	if (stream && stream->is_admitted && stream->halves[from].has_head && !stream->halves[from].is_gone &&
+	    !stream->halves[opposite(from)].is_gone)
+		stream->halves[from].data.append(bytes);
+	else
+		nghttp2_session_consume(sessions_[from], id, bytes.size());
+}
+
+void Http2Bridge::on_stream_frame(Side from, Stream &stream, const nghttp2_frame &frame)
+{
+	Half &half = stream.halves[from];
+	if (half.is_gone || (frame.hd.type != NGHTTP2_DATA && frame.hd.type != NGHTTP2_HEADERS))
+		return;
+	half.has_ended = (frame.hd.flags & NGHTTP2_FLAG_END_STREAM) != 0;
+	const Half &other = stream.halves[opposite(from)];
+	if (other.is_gone)
+		return;
+	if (frame.hd.type == NGHTTP2_HEADERS && !half.has_head)
+		return from == client_side ? forward_request(stream) : forward_response(stream);
+	if (from == client_side && half.trailers.find("host"))
+		return refuse(stream, judge_.refuse(inspection::Reason::bad_request,
+						    "the trailers contain host", &stream.exchange));
+	nghttp2_session_resume_data(sessions_[opposite(from)], other.id);
+}
+
+void Http2Bridge::forward_request(Stream &stream)
+{
+	auto &[client, server] = stream.halves;
+	Exchange &exchange = stream.exchange;
+	Head &request = exchange.request;
+	client.has_head = true;
+	if (!has_server_)
+		return cancel(client_side, stream, NGHTTP2_REFUSED_STREAM);
+	request.method = request.fields.find(":method").value_or("");
+	request.target = request.fields.find(":path").value_or("");
+	Result<Resource> resource = resource_of(request);
+	if (request.method == "CONNECT" || (resource && !resource->url_scheme.empty()))
+		resource = neuwerk::fail(ErrorKind::invalid_argument,
+					 "CONNECT and URLs are not accepted in HTTP/2");
+	if (!resource)
+		return refuse(stream,
+			      judge_.refuse(inspection::Reason::bad_request, resource.error().what, nullptr));
+	exchange.resource = std::move(*resource);
+	if (const auto refusal = judge_.admit(exchange).refusal)
+		return refuse(stream, *refusal);
+	const auto pairs = pairs_of(request.fields, client);
+	const std::int32_t id =
+		nghttp2_submit_request(sessions_[server_side], nullptr, pairs.data(), pairs.size(),
+				       body_provider(!client.has_ended), nullptr);
+	if (id < 0) {
+		cancel(client_side, stream, NGHTTP2_REFUSED_STREAM);
+		return lose_server();
+	}
+	stream.is_admitted = true;
+	server.id = id;
+	streams_[server_side][id] = streams_[client_side][client.id];
+}
+
+void Http2Bridge::forward_response(Stream &stream)
+{
+	auto &[client, server] = stream.halves;
+	Exchange &exchange = stream.exchange;
+	Head &response = exchange.response;
+	const std::string_view status = response.fields.find(":status").value_or("");
+	response.status = static_cast<unsigned>(parse_number(status, highest_status).value_or(0));
+	if (response.status < lowest_final_status) {
+		// The rules have not seen the fields of an interim response. :status is the first.
+		const auto pairs = pairs_of(response.fields, server);
+		nghttp2_submit_headers(sessions_[client_side], NGHTTP2_FLAG_NONE, client.id, nullptr,
+				       pairs.data(), exchange.needs_response ? 1 : pairs.size(), nullptr);
+		return response.fields.clear();
+	}
+	exchange.has_response = true;
+	if (const auto refusal = judge_.check_response(exchange))
+		return refuse(stream, *refusal);
+	server.has_head = true;
+	const auto pairs = pairs_of(response.fields, server);
+	nghttp2_submit_response(sessions_[client_side], client.id, pairs.data(), pairs.size(),
+				body_provider(!server.has_ended));
+}
+
+ssize_t Http2Bridge::offer_data(Side to, Stream &stream, std::size_t limit, std::uint32_t &flags)
+{
+	const Half &source = stream.halves[opposite(to)];
+	const std::size_t count = std::min(limit, source.data.size());
+	const bool is_last = source.has_ended && count == source.data.size();
+	if (stream.halves[to].is_gone || (count == 0 && !is_last))
+		return NGHTTP2_ERR_DEFERRED;
+	flags |= NGHTTP2_DATA_FLAG_NO_COPY;
+	if (is_last)
+		flags |= NGHTTP2_DATA_FLAG_EOF;
+	if (is_last && !source.trailers.all().empty()) {
+		flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
+		const auto pairs = pairs_of(source.trailers, source);
+		nghttp2_submit_trailer(sessions_[to], stream.halves[to].id, pairs.data(), pairs.size());
+	}
+	return static_cast<ssize_t>(count);
+}
+
+void Http2Bridge::write_data(Side to, Stream &stream, std::size_t count)
+{
+	const Side from = opposite(to);
+	Half &source = stream.halves[from];
+	transport_.output(to).write(source.data.view().substr(0, count));
+	source.data.consume(count);
+	if (!stream.is_answered)
+		nghttp2_session_consume(sessions_[from], source.id, count);
+}
+
+// A server may stop an upload after its complete response (RFC 9113 §8.1). The reset must follow the
+// response.
+void Http2Bridge::on_end_sent(Side to, Stream &stream)
+{
+	auto &[client, server] = stream.halves;
+	stream.halves[opposite(to)].is_forwarded = true;
+	if (to == client_side && server.is_gone && !client.has_ended)
+		cancel(client_side, stream, NGHTTP2_NO_ERROR);
+}
+
+void Http2Bridge::on_closed(Side side, Stream &stream, std::uint32_t error)
+{
+	auto &[client, server] = stream.halves;
+	if (std::exchange(stream.halves[side].is_gone, true))
+		return;
+	discard_data(opposite(side), stream);
+	if (side == server_side) {
+		if (!server.has_ended)
+			cancel(client_side, stream,
+			       error == NGHTTP2_NO_ERROR ? std::uint32_t{NGHTTP2_INTERNAL_ERROR} : error);
+		else if (server.is_forwarded && !client.has_ended)
+			cancel(client_side, stream, NGHTTP2_NO_ERROR);
+	} else if (server.id != 0 && !server.is_gone && !(client.has_ended && server.is_forwarded)) {
+		cancel(server_side, stream,
+		       error == NGHTTP2_NO_ERROR ? std::uint32_t{NGHTTP2_CANCEL} : error);
+		if (++recent_reset_count_ > reset_burst_count)
+			fail(inspection::Reason::overload, "the client resets too many HTTP/2 streams");
+	}
+}
+
+// A 421 is always sent, because it tells a client that reuses a connection for another host to open a new
+// one.
+void Http2Bridge::refuse(Stream &stream, const Refusal &refusal)
+{
+	auto &[client, server] = stream.halves;
+	stream.is_admitted = false;
+	cancel(server_side, stream, NGHTTP2_CANCEL);
+	const bool answers = judge_.answers_refusals() || refusal.reason == inspection::Reason::host_mismatch;
+	if (!answers || server.has_head || client.is_gone)
+		return cancel(client_side, stream, NGHTTP2_CANCEL);
+	const std::string body = refusal.body();
+	Fields fields;
+	fields.add(":status", std::to_string(refusal.status()));
+	fields.add("content-type", "text/plain; charset=utf-8");
+	fields.add("cache-control", "no-store");
+	fields.add("content-length", std::to_string(body.size()));
+	const bool has_body = stream.exchange.request.method != "HEAD";
+	server.never_indexed.clear();
+	server.data.append(has_body ? body : "");
+	server.has_head = server.has_ended = stream.is_answered = true;
+	const auto pairs = pairs_of(fields, server);
+	nghttp2_submit_response(sessions_[client_side], client.id, pairs.data(), pairs.size(),
+				body_provider(has_body));
+}
+
+void Http2Bridge::cancel(Side side, Stream &stream, std::uint32_t error)
+{
+	Half &half = stream.halves[side];
+	discard_data(opposite(side), stream);
+	if (!std::exchange(half.is_gone, true) && half.id != 0)
+		nghttp2_submit_rst_stream(sessions_[side], NGHTTP2_FLAG_NONE, half.id, error);
+}
+
+void Http2Bridge::discard_data(Side from, Stream &stream)
+{
+	Half &half = stream.halves[from];
+	if (!half.data.empty() && !stream.is_answered)
+		nghttp2_session_consume(sessions_[from], half.id, half.data.size());
+	half.data = {};
+}
+
+} // namespace neuwerk::proxy

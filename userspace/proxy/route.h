@@ -1,0 +1,46 @@
+// Finds and connects to the server of a request on the explicit proxy port.
+#pragma once
+
+#include "proxy/gate.h"
+
+namespace neuwerk::proxy {
+
+// It resolves the host, and tries in turn the addresses that the policy allows.
+class Route {
+public:
+	static constexpr std::size_t address_limit_count = 8; // connection attempts for one request
+
+	Route(Worker &worker, Task &owner, Gate &gate, Peer &server, const Configuration &configuration);
+
+	// When the request is admitted, `server` is connected. Call it again while it is pending.
+	[[nodiscard]] Admission admit(Exchange &exchange);
+
+private:
+	enum class Stage { idle, resolving, connecting };
+
+	[[nodiscard]] Admission start(Exchange &exchange);
+	[[nodiscard]] Admission take_addresses(Exchange &exchange);
+	[[nodiscard]] Admission poll_connect(Exchange &exchange);
+	[[nodiscard]] Admission try_next_address(Exchange &exchange);
+	[[nodiscard]] Admission give_up(Exchange &exchange);
+	[[nodiscard]] Admission conclude(Exchange &exchange);
+	[[nodiscard]] Admission refuse(inspection::Reason reason, std::string detail, Exchange &exchange);
+	[[nodiscard]] inspection::Verdict evaluate(Exchange &exchange);
+	void aim_at(const Address &address, Exchange &exchange);
+
+	Worker &worker_;
+	Task &owner_;
+	Gate &gate_;
+	Peer &server_;
+	const Configuration &configuration_;
+	Stage stage_ = Stage::idle;
+	Authority target_;
+	std::optional<Result<std::vector<Address>>> resolved_;
+	std::vector<Address> addresses_; // The last one is tried next.
+	std::size_t attempt_count_ = 0;
+	std::optional<Address> denied_, forbidden_, failed_; // the last address of each kind
+	Error failure_{};
+	Instant deadline_;
+};
+
+} // namespace neuwerk::proxy

@@ -1,0 +1,106 @@
+// Serves one client connection, from its first bytes to its end.
+//
+//  1. first_bytes: classify them. If the client is silent, the server may speak first.
+//  2. probing: only if a rule needs the server's certificate.
+//  3. server_handshake, client_handshake: only to intercept.
+//  4. bridging: a Bridge relays, or forwards HTTP. The explicit port begins here, and CONNECT leads to 1.
+//  5. closing: deliver what is queued, and wait for the client's close.
+//
+// session.cpp has the I/O and the timeouts, session_opening.cpp phases 1 to 3, and session_judge.cpp the
+// requests.
+#pragma once
+
+#include "proxy/protocols/first_bytes.h"
+#include "proxy/route.h"
+
+namespace neuwerk::proxy {
+
+class Session final : public Task, Transport, Judge {
+public:
+	// Without a destination, the client has connected to the explicit port.
+	static void serve(Worker &worker, Fd client, const std::optional<Endpoint> &destination);
+
+	Session(Worker &worker, const Endpoint &client);
+	~Session() override;
+
+private:
+	enum class Phase {
+		first_bytes,
+		probing,
+		server_handshake,
+		client_handshake,
+		bridging,
+		closing,
+		over
+	};
+
+	void run() override;
+	void sweep() override;
+	void on_new_policy() override;
+	void on_silence() override;
+	[[nodiscard]] std::size_t held_bytes() const override;
+	void shed() override;
+
+	[[nodiscard]] Sink &output(Side side) override;
+	[[nodiscard]] Instant now() const override;
+	void shut(Side side) override;
+	void finish(End end) override;
+	void reset() override;
+	void enter_tunnel(std::string_view first_bytes) override;
+
+	[[nodiscard]] Admission admit(Exchange &exchange) override;
+	[[nodiscard]] std::optional<Refusal> check_response(Exchange &exchange) override;
+	[[nodiscard]] std::optional<Refusal> recheck(Exchange &exchange) override;
+	Refusal refuse(inspection::Reason reason, std::string detail, const Exchange *exchange) override;
+	[[nodiscard]] bool allows_any_upgrade(Exchange &exchange) override;
+	[[nodiscard]] bool answers_refusals() const override;
+
+	// The functions that return bool tell whether they got further.
+	void start(Fd client, const std::optional<Endpoint> &destination);
+	void enter(Phase phase, std::optional<Duration> timeout = std::nullopt);
+	bool step();
+	bool poll_connect();
+	bool pump(Side from);
+	bool step_closing();
+	void on_deadline();
+	void fail(inspection::Reason reason, std::string detail = {});
+	void close(bool is_orderly);
+
+	bool read_first_bytes();
+	bool relay_server_greeting();
+	void watch_silence();
+	[[nodiscard]] bool allows_other();
+	void classify(inspection::Protocol protocol);
+	void decide();
+	void start_probe();
+	void connect();
+	void start_bridge(std::unique_ptr<Bridge> bridge);
+	bool shake_hands_with_server();
+	bool shake_hands_with_client();
+
+	void recheck_connection();
+	void diagnose_end(Side from, End end);
+	[[nodiscard]] std::string bypass_advice() const;
+
+	Worker &worker_;
+	const std::shared_ptr<const Configuration> configuration_;
+	Peer client_, server_;
+	Gate gate_;
+	std::unique_ptr<FirstBytes> first_; // until the bridge starts
+	std::unique_ptr<Route> route_;      // on the explicit port, until a CONNECT
+	std::unique_ptr<Bridge> bridge_;
+	std::string required_host_; // of every request: the server name, or the name in CONNECT
+
+	Phase phase_ = Phase::first_bytes;
+	std::optional<Instant> deadline_, connect_deadline_;
+	Instant phase_since_, active_at_;
+	End ending_ = End::clean;
+	bool is_counted_ = false, is_explicit_ = false, is_relayed_ = false, is_run_posted_ = false;
+	bool is_watching_silence_ = false, hears_greeting_ = false, awaits_probe_ = false,
+	     offers_tls13_ = false;
+	bool was_active_ = false;                            // since the last sweep
+	bool has_spoken_[2] = {};                            // in the bridge, by Side
+	bool has_forwarded_ = false, has_responded_ = false; // any request, any response
+};
+
+} // namespace neuwerk::proxy

@@ -1,0 +1,238 @@
+// Takes a session from the client's first bytes to a verdict, and makes the handshakes of an interception.
+#include "proxy/session.h"
+
+#include "base/address.h"
+#include "base/text.h"
+#include "proxy/protocols/limits.h"
+
+namespace neuwerk::proxy {
+
+// A transparent connection begins in the same way as a tunnel.
+void Session::enter_tunnel(std::string_view first_bytes)
+{
+	first_ = std::make_unique<FirstBytes>();
+	first_->add(first_bytes);
+	has_spoken_[client_side] = false;
+	enter(Phase::first_bytes, head_timeout);
+	watch_silence();
+}
+
+bool Session::read_first_bytes()
+{
+	using inspection::Protocol;
+	bridge_.reset(); // of the CONNECT
+	route_.reset();
+	const auto [bytes, end] = first_->protocol() ? Peer::Received() : client_.read(worker_.read_space());
+	if (!bytes.empty() && !deadline_)
+		deadline_ = now() + head_timeout;
+	first_->add(bytes);
+	if (const auto protocol = first_->protocol()) {
+		classify(*protocol);
+	} else if (end == End::reset) {
+		reset();
+	} else if (client_.has_ended() && first_->bytes().empty() && !allows_other()) {
+		close(true); // a connection that was opened in advance, or a port scan
+	} else if (client_.has_ended()) {
+		classify(first_->begins_like_tls() ? Protocol::unreadable : Protocol::other);
+	} else {
+		if (!bytes.empty())
+			watch_silence();
+		return relay_server_greeting() || !bytes.empty();
+	}
+	return true;
+}
+
+void Session::watch_silence()
+{
+	if (!std::exchange(is_watching_silence_, true))
+		worker_.call_on_silence(*this);
+}
+
+bool Session::allows_other()
+{
+	gate_.select(inspection::Protocol::other, gate_.resolved_name());
+	return gate_.evaluate().step == inspection::Verdict::Step::allow;
+}
+
+void Session::on_silence()
+{
+	is_watching_silence_ = false;
+	if (phase_ != Phase::first_bytes || !first_->may_be_other() || !allows_other())
+		return;
+	if (first_->bytes().empty()) {
+		deadline_.reset(); // Some clients only listen.
+		hears_greeting_ = true;
+		connect();
+	} else {
+		classify(inspection::Protocol::other);
+	}
+	run();
+}
+
+bool Session::relay_server_greeting()
+{
+	if (!hears_greeting_ || client_.queued_bytes() >= queue_limit_bytes)
+		return false;
+	const auto [bytes, end] = server_.read(worker_.read_space());
+	if (!bytes.empty() && gate_.conclude(gate_.evaluate())) {
+		reset();
+		return true;
+	}
+	worker_.counts.bytes_from[server_side].add(bytes.size());
+	has_spoken_[server_side] |= !bytes.empty();
+	client_.write(bytes);
+	if (end)
+		finish(*end);
+	return !bytes.empty() || end;
+}
+
+void Session::classify(inspection::Protocol protocol)
+{
+	using inspection::Protocol;
+	required_host_ = gate_.resolved_name();
+	if (protocol == Protocol::http) {
+		gate_.select(protocol, required_host_);
+		worker_.counts.plain_http.add();
+		return start_bridge(first_->is_http2() ? make_http2_bridge(*this, *this)
+						       : make_http1_bridge(*this, *this, false));
+	}
+	const ClientHello &hello = first_->hello();
+	offers_tls13_ = hello.offers_tls13;
+	gate_.select(protocol, protocol == Protocol::tls ? hello.name : required_host_);
+	if (!required_host_.empty() && protocol == Protocol::unreadable)
+		return fail(inspection::Reason::unreadable_handshake);
+	if (!required_host_.empty() && protocol == Protocol::tls && hello.name != required_host_)
+		return fail(inspection::Reason::host_mismatch,
+			    text("CONNECT named ", required_host_, ", and the server name is ",
+				 hello.name.empty() ? "missing" : hello.name));
+	required_host_ = gate_.connection().name;
+	decide();
+}
+
+void Session::decide()
+{
+	using Step = inspection::Verdict::Step;
+	const inspection::Verdict verdict = gate_.evaluate();
+	if (verdict.step == Step::needs_probe) {
+		enter(Phase::probing);
+		return start_probe();
+	}
+	if (verdict.step == Step::intercept) {
+		if (!configuration_->has_valid_ca())
+			return fail(inspection::Reason::no_ca);
+		enter(Phase::server_handshake, handshake_timeout);
+		server_.start_tls(configuration_->stream_to_server(
+			server_, required_host_, gate_.destination().address, first_->hello().alpn));
+		return connect();
+	}
+	if (gate_.conclude(verdict))
+		return reset();
+	is_relayed_ = true;
+	worker_.counts.relayed.add();
+	connect();
+	if (phase_ != Phase::over)
+		start_bridge(make_relay(*this, *this, *first_));
+}
+
+void Session::start_probe()
+{
+	if (std::exchange(awaits_probe_, true))
+		return;
+	const auto resume = [this](ProbeResult result) {
+		awaits_probe_ = false;
+		gate_.set_probe_result(std::move(result), offers_tls13_);
+		if (phase_ == Phase::probing)
+			decide();
+		else
+			recheck_connection();
+	};
+	worker_.shared.probes.ask(worker_, gate_.connection(), worker_.callback<ProbeResult>(*this, resume));
+}
+
+void Session::connect()
+{
+	using inspection::Reason;
+	if (server_.is_open())
+		return;
+	if (const Result<> started = server_.connect(gate_.destination(), configuration_->settings());
+	    !started)
+		return fail(started.error().kind == ErrorKind::resource_exhausted ? Reason::overload
+										  : Reason::upstream_failed,
+			    started.error().what);
+	connect_deadline_ = now() + connect_timeout;
+}
+
+// Without TLS, the first bytes belong to the bridge.
+void Session::start_bridge(std::unique_ptr<Bridge> bridge)
+{
+	bridge_ = std::move(bridge);
+	enter(Phase::bridging);
+	const std::unique_ptr<FirstBytes> first = std::move(first_);
+	if (client_.tls())
+		return;
+	worker_.counts.bytes_from[client_side].add(first->bytes().size());
+	bridge_->receive(client_side, first->bytes());
+	if (phase_ == Phase::bridging && client_.has_ended())
+		bridge_->receive_end(client_side, End::clean);
+}
+
+bool Session::shake_hands_with_server()
+{
+	using inspection::Reason;
+	const auto progress = server_.is_connecting() ? TlsStream::Progress::waits : server_.handshake();
+	if (progress == TlsStream::Progress::waits)
+		return false;
+	const TlsStream &tls = *server_.tls();
+	if (progress != TlsStream::Progress::done) {
+		server_.flush(); // our alert
+		if (tls.failure && tls.failure->is_bad_certificate)
+			fail(Reason::bad_certificate, tls.failure->what);
+		else if (tls.is_asked_for_certificate)
+			fail(Reason::client_certificate,
+			     text("the server ended the handshake; ", bypass_advice()));
+		else
+			fail(Reason::upstream_failed,
+			     text("TLS handshake: ",
+				  tls.failure ? tls.failure->what : "the server closed the connection"));
+		return true;
+	}
+	auto [stream, has_new_leaf] = configuration_->stream_to_client(
+		client_,
+		required_host_.empty() ? format_address(gate_.destination().address) : required_host_);
+	worker_.counts.leaves_made.add(has_new_leaf ? 1 : 0);
+	if (!stream) {
+		fail(Reason::no_ca, "the CA could not sign a certificate that TLS accepts");
+		return true;
+	}
+	stream->alpn_answer = tls.alpn();
+	client_.start_tls(std::move(stream), first_->bytes());
+	enter(Phase::client_handshake, handshake_timeout);
+	return true;
+}
+
+bool Session::shake_hands_with_client()
+{
+	using inspection::Reason;
+	const TlsStream::Progress progress = client_.handshake();
+	if (progress == TlsStream::Progress::waits)
+		return false;
+	const TlsStream &tls = *client_.tls();
+	if (progress == TlsStream::Progress::done) {
+		worker_.counts.intercepted.add();
+		start_bridge(tls.alpn() == "h2" ? make_http2_bridge(*this, *this)
+						: make_http1_bridge(*this, *this, false));
+		return true;
+	}
+	client_.flush(); // our alert
+	if (tls.failure && !tls.failure->rejects_certificate)
+		fail(Reason::unreadable_handshake,
+		     text("TLS handshake with the client: ", tls.failure->what));
+	else
+		fail(Reason::client_rejects_ca,
+		     text(tls.failure ? tls.failure->what
+				      : "the client closed the connection during the handshake",
+			  "; install the interception CA on the client, or ", bypass_advice()));
+	return true;
+}
+
+} // namespace neuwerk::proxy

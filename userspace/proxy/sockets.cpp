@@ -1,0 +1,141 @@
+// Makes the socket calls that are not reads and writes.
+#include "proxy/sockets.h"
+
+#include "base/address.h"
+#include "base/text.h"
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+
+#include <algorithm>
+#include <cstring>
+#include <system_error>
+
+namespace neuwerk::proxy {
+
+namespace {
+
+constexpr int keepalive_idle_s = 240, keepalive_interval_s = 30, keepalive_probe_count = 4;
+
+constexpr Network unusable_networks[] = {
+	{ipv4(0), 8},
+	{ipv4(0xe0000000), 4},  // multicast
+	{ipv4(0xffffffff), 32}, // broadcast
+	{Address(Address::Bytes{0xff}), 8},
+};
+
+struct SocketAddress {
+	SocketAddress() = default;
+	explicit SocketAddress(const Endpoint &endpoint)
+	{
+		if (endpoint.address.is_ipv4()) {
+			v4 = {AF_INET, htons(endpoint.port), {htonl(endpoint.address.to_ipv4())}, {}};
+			size = sizeof v4;
+		} else {
+			v6.sin6_family = AF_INET6;
+			v6.sin6_port = htons(endpoint.port);
+			std::ranges::copy(endpoint.address.bytes(), v6.sin6_addr.s6_addr);
+		}
+	}
+
+	union {
+		sockaddr_in6 v6 = {};
+		sockaddr_in v4;
+		sockaddr any;
+	};
+	socklen_t size = sizeof v6;
+};
+
+bool set_option(int fd, int level, int name, int value)
+{
+	return setsockopt(fd, level, name, &value, sizeof value) == 0;
+}
+
+void set_linger(int fd, bool resets)
+{
+	const linger value{resets ? 1 : 0, 0};
+	setsockopt(fd, SOL_SOCKET, SO_LINGER, &value, sizeof value);
+}
+
+std::optional<Endpoint> endpoint_by(decltype(getsockname) *query, int fd)
+{
+	SocketAddress found;
+	const auto address = query(fd, &found.any, &found.size) == 0 ? address_of(&found.any) : std::nullopt;
+	if (!address)
+		return std::nullopt;
+	return Endpoint{*address,
+			ntohs(found.any.sa_family == AF_INET ? found.v4.sin_port : found.v6.sin6_port)};
+}
+
+tl::unexpected<Error> connect_failure(std::string_view call, bool may_lack_ports = false)
+{
+	const int error = errno;
+	const bool is_exhausted = error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM ||
+				  (may_lack_ports && error == EADDRNOTAVAIL);
+	return fail(is_exhausted ? ErrorKind::resource_exhausted : ErrorKind::unavailable,
+		    text(call, ": ", std::generic_category().message(error)));
+}
+
+} // namespace
+
+bool is_forbidden_destination(const Address &address, const Settings &settings)
+{
+	if (address.is_loopback() && !settings.allows_loopback)
+		return true;
+	return address.is_unspecified() || address.is_link_local() ||
+	       std::ranges::any_of(unusable_networks,
+				   [&](const Network &each) { return each.contains(address); }) ||
+	       std::ranges::count(settings.own_addresses, address) != 0 || address == settings.source_ipv4 ||
+	       address == settings.source_ipv6;
+}
+
+Result<Fd> start_connect(const Endpoint &server, const Settings &settings)
+{
+	const SocketAddress remote(server);
+	Fd fd(socket(remote.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+	if (!fd)
+		return connect_failure("socket");
+	prepare_socket(fd.get());
+	const std::string &device = settings.egress_device;
+	if (!device.empty() && setsockopt(fd.get(), SOL_SOCKET, SO_BINDTODEVICE, device.data(),
+					  static_cast<socklen_t>(device.size())) != 0)
+		return connect_failure("SO_BINDTODEVICE");
+	if (const auto &source = server.address.is_ipv4() ? settings.source_ipv4 : settings.source_ipv6) {
+		// connect() then picks the port, and can use one port for many servers.
+		const SocketAddress local({*source, 0});
+		if (!set_option(fd.get(), IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, 1) ||
+		    bind(fd.get(), &local.any, local.size) != 0)
+			return connect_failure("bind");
+	}
+	if (connect(fd.get(), &remote.any, remote.size) != 0 && errno != EINPROGRESS)
+		return connect_failure("connect", true);
+	return fd;
+}
+
+void prepare_socket(int fd)
+{
+	set_linger(fd, true);
+	set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
+	set_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, keepalive_idle_s);
+	set_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, keepalive_interval_s);
+	set_option(fd, IPPROTO_TCP, TCP_KEEPCNT, keepalive_probe_count);
+	set_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
+}
+
+void allow_orderly_close(int fd)
+{
+	set_linger(fd, false);
+}
+
+std::optional<Endpoint> local_endpoint(int fd)
+{
+	return endpoint_by(getsockname, fd);
+}
+
+std::optional<Endpoint> remote_endpoint(int fd)
+{
+	return endpoint_by(getpeername, fd);
+}
+
+} // namespace neuwerk::proxy

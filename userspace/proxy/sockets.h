@@ -1,0 +1,21 @@
+// Opens and configures the TCP sockets of the engine.
+#pragma once
+
+#include "proxy/engine.h"
+
+namespace neuwerk::proxy {
+
+// Whether the proxy must never connect to this address.
+[[nodiscard]] bool is_forbidden_destination(const Address &address, const Settings &settings);
+
+// Starts a non-blocking connect. Fails with resource_exhausted if descriptors or ports have run out.
+[[nodiscard]] Result<Fd> start_connect(const Endpoint &server, const Settings &settings);
+
+// Sets TCP_NODELAY and keepalive, and makes a close send a reset, so that a crash does not look like an end.
+void prepare_socket(int fd);
+void allow_orderly_close(int fd);
+
+[[nodiscard]] std::optional<Endpoint> local_endpoint(int fd);
+[[nodiscard]] std::optional<Endpoint> remote_endpoint(int fd);
+
+} // namespace neuwerk::proxy

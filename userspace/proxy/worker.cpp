@@ -1,0 +1,162 @@
+// Drives the timers of one thread. No connection has a timer of its own.
+#include "proxy/worker.h"
+
+#include "proxy/protocols/bridge.h"
+#include "proxy/protocols/limits.h"
+
+#include <algorithm>
+
+namespace neuwerk::proxy {
+
+namespace {
+
+constexpr auto tick_period = std::chrono::milliseconds(100);
+constexpr unsigned ticks_per_sweep = 5;
+constexpr std::size_t read_space_bytes = 64 << 10;
+
+} // namespace
+
+Shared::Shared(Dependencies given)
+    : dependencies(std::move(given)), configuration_(std::make_shared<Configuration>(Settings{}))
+{
+}
+
+std::shared_ptr<const Configuration> Shared::configuration() const
+{
+	const std::scoped_lock lock(mutex_);
+	return configuration_;
+}
+
+void Shared::set_configuration(std::shared_ptr<const Configuration> configuration)
+{
+	const std::scoped_lock lock(mutex_);
+	configuration_.swap(configuration);
+}
+
+bool Shared::add_connection(const Address &client)
+{
+	const std::scoped_lock lock(mutex_);
+	const Settings &settings = configuration_->settings();
+	const auto found = connection_counts_.find(client);
+	if (connection_count_ >= settings.connection_limit_count ||
+	    (found != connection_counts_.end() && found->second >= settings.client_connection_limit_count))
+		return false;
+	connection_counts_[client]++;
+	connection_count_++;
+	return true;
+}
+
+void Shared::remove_connection(const Address &client)
+{
+	const std::scoped_lock lock(mutex_);
+	if (--connection_counts_[client] == 0)
+		connection_counts_.erase(client);
+	connection_count_--;
+}
+
+std::size_t Shared::connection_count() const
+{
+	const std::scoped_lock lock(mutex_);
+	return connection_count_;
+}
+
+void Counts::add_to(Counters &total) const
+{
+	total.intercepted += intercepted.get();
+	total.relayed += relayed.get();
+	total.plain_http += plain_http.get();
+	total.allowed_requests += allowed_requests.get();
+	total.denied_requests += denied_requests.get();
+	total.bytes_to_servers += bytes_from[client_side].get();
+	total.bytes_to_clients += bytes_from[server_side].get();
+	total.leaves_made += leaves_made.get();
+	total.probes += probes.get();
+	for (std::size_t i = 0; i < refusals.size(); i++)
+		total.refusals[i] += refusals[i].get();
+}
+
+Worker::Worker(Shared &shared, unsigned worker_count)
+    : shared(shared), worker_count_(worker_count), read_space_(read_space_bytes),
+      now_(shared.dependencies.now())
+{
+}
+
+Worker::~Worker()
+{
+	stop();
+}
+
+void Worker::start(std::function<void()> on_tick)
+{
+	thread_ = std::thread([this, on_tick = std::move(on_tick)] {
+		loop_->run(tick_period, [&] {
+			tick();
+			on_tick();
+		});
+	});
+}
+
+void Worker::stop()
+{
+	loop_->stop();
+	if (thread_.joinable())
+		thread_.join();
+}
+
+void Worker::post(std::function<void()> task)
+{
+	loop_->post(std::move(task));
+}
+
+void Worker::add(const std::shared_ptr<Task> &task)
+{
+	tasks_.emplace(task.get(), task);
+}
+
+void Worker::remove(Task &task)
+{
+	loop_->post([this, key = &task] { tasks_.erase(key); });
+}
+
+void Worker::call_on_silence(Task &task)
+{
+	silent_.emplace_back(now_ + silence_delay, task.weak_from_this());
+}
+
+// Tasks are added and erased only by posted functions, so the loops here see no change.
+void Worker::tick()
+{
+	now_ = shared.dependencies.now();
+	if (const std::uint32_t current = shared.dependencies.generation();
+	    std::exchange(generation_, current) != current)
+		for (const auto &[key, task] : tasks_)
+			task->on_new_policy();
+	while (!silent_.empty() && silent_.front().first < now_) {
+		const std::shared_ptr<Task> task = silent_.front().second.lock();
+		silent_.pop_front();
+		if (task)
+			task->on_silence();
+	}
+	if (++tick_count_ % ticks_per_sweep == 0)
+		sweep();
+}
+
+void Worker::sweep()
+{
+	std::vector<std::pair<std::size_t, Task *>> holders;
+	std::size_t total_bytes = 0;
+	for (const auto &[key, task] : tasks_) {
+		task->sweep();
+		if (const std::size_t bytes = task->held_bytes(); bytes != 0)
+			total_bytes += holders.emplace_back(bytes, key).first;
+	}
+	const std::size_t limit_bytes = shared.configuration()->settings().buffer_limit_bytes / worker_count_;
+	if (total_bytes > limit_bytes)
+		std::ranges::sort(holders);
+	for (; total_bytes > limit_bytes; holders.pop_back()) {
+		total_bytes -= holders.back().first;
+		holders.back().second->shed();
+	}
+}
+
+} // namespace neuwerk::proxy
