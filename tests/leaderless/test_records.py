@@ -25,6 +25,21 @@ def give_policy_file(node: Daemon, port: int) -> None:
     node.config["policy"] = {"file": str(path)}
 
 
+class InterceptionCa(KnotTest):
+    def test_members_share_the_ca_and_its_rotation_and_a_later_member_can_sign(self) -> None:
+        a, b = nodes = self.knots(2)
+        a.up().ctl("intercept-ca", "generate")
+        staged = a.ctl("intercept-ca", "generate", "--next")
+        b.up()
+        await_equal(nodes)
+        self.assertEqual(b.ctl("intercept-ca", "show"), staged)
+        activated = b.ctl("intercept-ca", "activate", "--wait")
+        self.assertEqual((a.ctl("intercept-ca", "show"), activated["warnings"]), (activated, []))
+        for node in nodes:
+            eventually(lambda node=node: any(each["name"] == "interception_ca" and activated["not_after"] in each["detail"]
+                                             for each in node.ctl("status")["checks"]), "it signs", PATIENCE_S)
+
+
 class Policies(KnotTest):
     def test_any_member_confirms_and_the_others_roll_back_when_the_writer_dies(self) -> None:
         a, b, c = nodes = self.cluster(3)

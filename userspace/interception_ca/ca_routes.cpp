@@ -218,13 +218,14 @@ using SharedHandlers = std::shared_ptr<const CaHandlers>;
 
 void add_ca_reads(api::Routes &routes, const SharedHandlers &ca)
 {
-	const auto add = [&](std::string_view path, api::Documentation documentation, auto handle) {
+	const auto add = [&](std::string_view path, const api::Documentation &documentation,
+			     const auto &handle) {
 		routes.push_back({.method = api::Method::get,
 				  .path = path,
 				  .access = api::Access::user,
 				  .reads = api::Reads::no_body,
 				  .placement = api::Placement::leader_or_stale,
-				  .documentation = std::move(documentation),
+				  .documentation = documentation,
 				  .handle = handle});
 	};
 	const auto pem_file = [](std::string_view summary) {
