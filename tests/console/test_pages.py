@@ -15,7 +15,7 @@ PAGES = {"/": "registry.example.com", "/activity": "web-servers/no-mail", "/acti
          "/activity/dns": "git.example.com", "/policy": "old-mirror", "/policy/editor": "1 warning",
          "/policy/suggestions": "api.example.com", "/policy/history": "Restrict the build machines",
          f"/explain?from={CLIENT}&to={FAR}": "default policy", "/blocks": "Nothing is blocked",
-         "/accounts": "Service accounts", "/settings": "Dataplane running"}
+         "/interception": "No interception CA", "/accounts": "Service accounts", "/settings": "Dataplane running"}
 CLONE = Visit(CLIENT, "git.example.com", 443)
 MARKUP = "<u>x</u>"
 OLD_MIRROR_LINE = 15

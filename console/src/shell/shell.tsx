@@ -11,6 +11,7 @@ import { Activity } from "../pages/activity/activity";
 import { Blocks } from "../pages/blocks";
 import { ClusterInfo } from "../pages/cluster/cluster_info";
 import { Explain } from "../pages/explain/explain";
+import { Interception } from "../pages/interception/interception";
 import { Overview } from "../pages/overview/overview";
 import { Policy } from "../pages/policy/policy";
 import { PolicyBanner } from "../pages/policy/status";
@@ -25,6 +26,7 @@ const PAGES: (MenuItem & { View: FunctionComponent })[] = [
 	{ path: "/policy", title: "Policy", icon: "policy", View: Policy },
 	{ path: "/explain", title: "Explain", icon: "search", View: Explain },
 	{ path: "/blocks", title: "Blocks", icon: "block", View: Blocks },
+	{ path: "/interception", title: "TLS interception", icon: "lock", View: Interception },
 	{ path: "/cluster-info", title: "Cluster Info", icon: "cluster", View: ClusterInfo },
 	{ path: "/accounts", title: "Accounts and tokens", icon: "key", View: Accounts },
 	{ path: "/settings", title: "Settings", icon: "settings", View: Settings },

@@ -7,6 +7,7 @@ const PATHS = {
 	search: "M11 4a7 7 0 100 14 7 7 0 000-14zM16 16l5 5",
 	block: `${CIRCLE}M6 6l12 12`,
 	key: "M8 11a4.5 4.5 0 100 9 4.5 4.5 0 000-9zM11.5 12.5L20 4M17 7l3 3",
+	lock: "M5 11h14v9H5zM8 11V8a4 4 0 018 0v3",
 	settings: "M4 7h9M17 7h3M4 17h3M11 17h9M15 5a2 2 0 100 4 2 2 0 000-4zM9 15a2 2 0 100 4 2 2 0 000-4z",
 	cluster: "M9 3h6v5H9zM3 16h6v5H3zM15 16h6v5h-6zM12 8v4M6 16v-4h12v4",
 	good: `${CIRCLE}M8 12.5l3 3 5-6`,

@@ -54,14 +54,18 @@ export const serviceOf = (row: Row) => service(row.protocol, row.port);
 const clientsOf = ({ clients }: Row) =>
 	clients.length > 1 ? `${clients[0]} +${clients.length - 1}` : (clients[0] ?? "–");
 
+function remarkOf({ request, reason, hostname, address }: Row) {
+	if (reason && reason !== "policy") return reason;
+	return request ? `${request.method} ${request.path}` : hostname && address;
+}
+
 export const COLUMNS = {
 	destination: {
 		title: "Destination",
 		sortBy: (row) => row.hostname || row.address,
 		cell: (row) => (
 			<>
-				{row.hostname || row.address || "unknown"}{" "}
-				{row.hostname && <span class="muted small wide-only">{row.address}</span>}
+				{row.hostname || row.address || "unknown"} <span class="muted small wide-only">{remarkOf(row)}</span>
 				<span class="muted narrow-only">
 					{serviceOf(row)} from {clientsOf(row)}
 				</span>

@@ -25,6 +25,9 @@ interface Finding {
 	last_seen: number;
 	count: number;
 	sample_src_ips: string[];
+	reason?: string;
+	/** For an HTTP request, it starts with the method and the path. */
+	detail?: string;
 }
 
 /** The policy alone decides about these types, so an explanation can tell whether the traffic passes now. */
@@ -39,6 +42,7 @@ const OTHER_TYPES: Record<string, Pick<Row, "verdict" | "detail">> = {
 function rowOf(finding: Finding): Row {
 	const { finding_type: type, source_group: group, dst_ip, dst_port, proto, icmp_type, icmp_code } = finding;
 	const hostname = finding.hostname ?? finding.sni ?? finding.fqdn ?? "";
+	const [, method, path] = finding.detail?.match(/^([A-Z-]+) (\/\S*): /) ?? [];
 	return {
 		key: JSON.stringify([
 			type,
@@ -64,7 +68,9 @@ function rowOf(finding: Finding): Row {
 		revision: POLICY_TYPES.includes(type) ? finding.revision : undefined,
 		timeS: finding.last_seen,
 		amount: finding.count,
-		detail: OTHER_TYPES[type]?.detail ?? "",
+		detail: finding.detail ?? OTHER_TYPES[type]?.detail ?? "",
+		reason: finding.reason,
+		request: method && path ? { method, path } : undefined,
 	};
 }
 

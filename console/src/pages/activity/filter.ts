@@ -64,6 +64,7 @@ function textMatcher({ key, value }: Condition): (text: string) => boolean {
 
 const allFields = (row: Row) => [
 	`${row.hostname} ${row.address} ${row.clients} ${row.protocol}/${row.port ?? ""} ${row.group}/${row.rule} ${row.detail}`,
+	row.reason ? `tls_deny ${row.reason}` : "",
 ];
 
 export function filterRows(rows: Row[], conditions: Condition[]) {

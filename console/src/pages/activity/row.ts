@@ -21,6 +21,9 @@ export interface Row {
 	/** The count of a denial, or the bytes of a flow. */
 	amount: number;
 	detail: string;
+	/** Why the service plane refused the traffic. */
+	reason?: string;
+	request?: { method: string; path: string };
 }
 
 export interface View {
@@ -36,8 +39,19 @@ export interface View {
 	load(conditions: Condition[], limit: number, signal: AbortSignal): Promise<Coverage & { rows: Row[] }>;
 }
 
+const urlOf = ({ hostname, address, port }: Row, path: string) =>
+	`${port === 80 ? "http" : "https"}://${hostname || (address.includes(":") ? `[${address}]` : address)}:${port}${path}`;
+
 /** A DNS query names no port, so the console assumes that the client wants HTTPS. */
-export const connectionOf = (row: Row, source: string) =>
-	row.address
-		? { source, destination: row.address, protocol: row.protocol, destination_port: row.port, ...row.icmp }
-		: { source, destination: row.hostname, protocol: "tcp", destination_port: 443 };
+export function connectionOf(row: Row, source: string) {
+	const { address, hostname, protocol, request } = row;
+	if (request) return { source, destination: urlOf(row, request.path), protocol, method: request.method };
+	if (!address) return { source, destination: hostname, protocol: "tcp", destination_port: 443 };
+	return {
+		source,
+		destination: (row.reason && hostname) || address,
+		protocol,
+		destination_port: row.port,
+		...row.icmp,
+	};
+}

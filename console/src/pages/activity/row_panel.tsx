@@ -5,7 +5,7 @@ import { capitalised } from "../../lib/format";
 import { isAdmin } from "../../lib/session";
 import { Dialog } from "../../ui/dialog";
 import { Select } from "../../ui/form";
-import { Time } from "../../ui/layout";
+import { Properties, Time } from "../../ui/layout";
 import { Notice } from "../../ui/states";
 import { BlockButton } from "../blocks";
 import { Explanation } from "../explain/explanation";
@@ -20,8 +20,9 @@ export function RowPanel({ row, onClose }: { row: Row; onClose(): void }) {
 		<Dialog title={hostname || address || "Unknown destination"} isPanel onClose={onClose}>
 			<p class="muted">
 				{capitalised(row.verdict)} <Time at={row.timeS} />: {address ? `${serviceOf(row)} to ${address}` : "DNS query"}{" "}
-				from {row.clients.join(", ") || "an unknown client"}. {capitalised(row.detail)}
+				from {row.clients.join(", ") || "an unknown client"}. {!row.reason && capitalised(row.detail)}
 			</p>
+			{row.reason && <Properties entries={{ Reason: <code>{row.reason}</code>, Detail: row.detail }} />}
 			{row.clients.length > 1 && (
 				<Select
 					label="Client"
@@ -35,7 +36,11 @@ export function RowPanel({ row, onClose }: { row: Row; onClose(): void }) {
 					A query names no port, so this assumes tcp/443. <a href={explainPage}>Choose another port</a>
 				</p>
 			)}
-			{client ? (
+			{row.reason && row.reason !== "policy" ? (
+				<Notice tone="info">
+					No rule denied this traffic. See the state of <a href="/interception">TLS interception</a>.
+				</Notice>
+			) : client ? (
 				<Explanation
 					key={client}
 					connection={connectionOf(row, client)}

@@ -8,9 +8,12 @@ import { Explanation } from "./explanation";
 
 const PROTOCOLS = { tcp: "TCP", udp: "UDP", icmp: "Ping", icmpv6: "Ping over IPv6" };
 
+const isUrl = (destination = "") => destination.includes("://");
+
 export function Explain() {
 	const { search, searchParams } = useUrl();
-	const { from, to, proto = "tcp", port = "443" } = Object.fromEntries(searchParams);
+	const { from, to, proto = "tcp", port = "443", method = "GET" } = Object.fromEntries(searchParams);
+	const [isTypingUrl, setTypingUrl] = useState(isUrl(to));
 	const [askedCount, setAskedCount] = useState(0);
 	const ask = (values: Values) => {
 		setParameters(values, "replaceState");
@@ -22,9 +25,22 @@ export function Explain() {
 				<Form submit="Explain" onSubmit={ask}>
 					<div class="grid dense">
 						<Field label="Client address" name="from" defaultValue={from} placeholder="10.0.0.2" required />
-						<Field label="Destination" name="to" defaultValue={to} placeholder="Hostname or address" required />
-						<Select label="Protocol" name="proto" options={PROTOCOLS} initial={proto} />
-						<Field label="Port" name="port" type="number" min={1} max={65535} defaultValue={port} required />
+						<Field
+							label="Destination"
+							name="to"
+							defaultValue={to}
+							placeholder="Hostname, address or URL"
+							onInput={({ currentTarget }) => setTypingUrl(isUrl(currentTarget.value))}
+							required
+						/>
+						{isTypingUrl ? (
+							<Field label="Method" name="method" defaultValue={method} required />
+						) : (
+							<>
+								<Select label="Protocol" name="proto" options={PROTOCOLS} initial={proto} />
+								<Field label="Port" name="port" type="number" min={1} max={65535} defaultValue={port} required />
+							</>
+						)}
 					</div>
 				</Form>
 			</div>
@@ -35,8 +51,9 @@ export function Explain() {
 						connection={{
 							source: from,
 							destination: to,
-							protocol: proto,
-							destination_port: proto.startsWith("icmp") ? undefined : Number(port),
+							...(isUrl(to)
+								? { protocol: "tcp", method: method.toUpperCase() }
+								: { protocol: proto, destination_port: proto.startsWith("icmp") ? undefined : Number(port) }),
 						}}
 					/>
 				) : (

@@ -15,6 +15,8 @@ export interface Connection {
 	destination: string;
 	protocol: string;
 	destination_port?: number;
+	/** Only a URL as the destination has a method. */
+	method?: string;
 	icmp_type?: number;
 	icmp_code?: number;
 }
@@ -35,6 +37,7 @@ interface Answer {
 	grants?: { hostname: string }[];
 	expired_grants?: { hostname: string }[];
 	dns?: { response: string; why: string; address?: string };
+	inspection?: { intercepted: boolean; needs_certificate: boolean; needs_response: boolean; reason: string };
 	block?: { network: string; reason: string; until: string };
 }
 
@@ -62,6 +65,21 @@ function Verdict({ answer }: { answer: Answer }) {
 	);
 }
 
+const inspectionText = ({
+	intercepted,
+	reason,
+	needs_certificate,
+	needs_response,
+}: NonNullable<Answer["inspection"]>) =>
+	[
+		intercepted ? "The proxy decides on each request." : "The TLS handshake decides, and nothing is decrypted.",
+		reason && `Reason: ${reason}.`,
+		needs_certificate && "This assumes that the server's certificate matches.",
+		needs_response && "The response headers must pass too.",
+	]
+		.filter(Boolean)
+		.join(" ");
+
 function Details({ answer }: { answer: Answer }) {
 	const { dns, block, group, rule } = answer;
 	return (
@@ -73,6 +91,7 @@ function Details({ answer }: { answer: Answer }) {
 					</>
 				),
 				Verdict: !answer.allowed && answer.verdict && <code>{answer.verdict}</code>,
+				Inspection: answer.inspection && inspectionText(answer.inspection),
 				Block: block && (
 					<p>
 						<a href="/blocks">{block.network}</a> ends <Time at={block.until} />. {block.reason}
@@ -103,7 +122,9 @@ export function Explanation({
 		explain(connection, signal),
 	);
 	const { data } = resource;
-	const needsRule = data && (isAudited(data) || !(data.policy_allows || data.verdict.startsWith("dropped")));
+	// A proposed rule names only the destination, so it would bypass the TLS and HTTP rules.
+	const canPropose = data && !data.inspection && !connection.method;
+	const needsRule = canPropose && (isAudited(data) || !(data.policy_allows || data.verdict.startsWith("dropped")));
 	const finish = () => {
 		setProposing(false);
 		onApplied?.();

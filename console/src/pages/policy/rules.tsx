@@ -28,8 +28,15 @@ interface Rule extends RuleUse {
 	line: number | null;
 }
 
+/** Lists nested keys by their path, such as tls.http.request.methods, and omits those without a value. */
+function flattened(value: unknown, path: string): [string, unknown][] {
+	if (value === null || (Array.isArray(value) && !value.length)) return [];
+	if (typeof value !== "object" || Array.isArray(value)) return [[path, value]];
+	return Object.entries(value).flatMap(([key, inner]) => flattened(inner, path ? `${path}.${key}` : key));
+}
+
 function valueText(value: unknown) {
-	const values = [value].flat().map((each) => (typeof each === "object" ? JSON.stringify(each) : each));
+	const values = [value].flat().map((each) => (String(each).includes("-----BEGIN") ? "(certificate)" : each));
 	const hidden = values.length - SHOWN_VALUES_MAX;
 	return values.slice(0, SHOWN_VALUES_MAX).join(", ") + (hidden > 0 ? ` and ${exact(hidden)} more` : "");
 }
@@ -50,7 +57,7 @@ const COLUMNS: Record<string, (rule: Rule) => preact.ComponentChildren> = {
 	Match: ({ match }) =>
 		Object.keys(match).length ? (
 			<div class="row legend">
-				{Object.entries(match).map(([key, value]) => (
+				{flattened(match, "").map(([key, value]) => (
 					<span key={key}>
 						<span class="muted">{key}</span> {valueText(value)}
 					</span>
