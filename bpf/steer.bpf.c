@@ -47,16 +47,13 @@ int nw_steer(struct bpf_sk_lookup *ctx)
 	if (ctx->protocol != NW_PROTOCOL_TCP || !nw_is_data_port(ctx->ingress_ifindex))
 		return SK_PASS;
 	__u32 is_ipv6 = ctx->family == NW_FAMILY_IPV6;
-	struct nw_tuple tuple = {};
-	if (is_ipv6) {
-		tuple.destination.word_be[0] = nw_load(&ctx->local_ip6[0]);
-		tuple.destination.word_be[1] = nw_load(&ctx->local_ip6[1]);
-		tuple.destination.word_be[2] = nw_load(&ctx->local_ip6[2]);
-		tuple.destination.word_be[3] = nw_load(&ctx->local_ip6[3]);
-	} else {
-		tuple.destination.word_be[2] = __builtin_bswap32(0xffff);
-		tuple.destination.word_be[3] = nw_load(&ctx->local_ip4);
-	}
+	// Both addresses are read, or the compiler would select a pointer into ctx, which the verifier
+	// refuses.
+	__be32 ipv4_be = nw_load(&ctx->local_ip4);
+	struct nw_tuple tuple = {.destination = {{nw_load(&ctx->local_ip6[0]), nw_load(&ctx->local_ip6[1]),
+						  nw_load(&ctx->local_ip6[2]), nw_load(&ctx->local_ip6[3])}}};
+	if (!is_ipv6)
+		tuple.destination = (struct nw_address){{0, 0, __builtin_bswap32(0xffff), ipv4_be}};
 	if (nw_is_for_host(&tuple) || nw_is_dns_listener(&tuple.destination, ctx->local_port))
 		return SK_PASS;
 	// SK_PASS without a socket would give the connection to any wildcard listener of this host.

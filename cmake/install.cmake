@@ -4,12 +4,12 @@ find_program(GO_MD2MAN go-md2man REQUIRED)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 install(CODE "
-	foreach(file bin/neuwerkd bin/neuwerk-dataplane man/neuwerkctl.1 completions/neuwerkctl.bash)
+	foreach(file bin/neuwerkd bin/neuwerk-dataplane bin/neuwerk-proxy man/neuwerkctl.1 completions/neuwerkctl.bash)
 		if(NOT EXISTS \"${CMAKE_BINARY_DIR}/\${file}\")
 			message(FATAL_ERROR [[not everything is built yet: cmake --build ${CMAKE_BINARY_DIR} --target product]])
 		endif()
 	endforeach()")
-install(TARGETS neuwerkd neuwerk-dataplane RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
+install(TARGETS neuwerkd neuwerk-dataplane neuwerk-proxy RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 install(TARGETS neuwerkctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 
 # nw_install_text(DIRECTORY FILE…): these files name what is installed as if it lay under /usr. Where it lies is known
@@ -85,4 +85,4 @@ install(FILES ${CMAKE_BINARY_DIR}/completions/neuwerkctl.fish
 	DESTINATION ${CMAKE_INSTALL_DATADIR}/fish/vendor_completions.d)
 
 # All that is installed, and nothing else.
-add_custom_target(product DEPENDS neuwerkd neuwerk-dataplane neuwerkctl neuwerk_bpf man completions)
+add_custom_target(product DEPENDS neuwerkd neuwerk-dataplane neuwerk-proxy neuwerkctl neuwerk_bpf man completions)

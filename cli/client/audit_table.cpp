@@ -61,6 +61,11 @@ std::string render_findings(const Json &answer, const Style &style)
 					  "FROM",      "NAME",  "TO",   "PROTO"};
 	if (has_several_nodes)
 		headings.emplace_back("NODES");
+	const bool has_reasons = std::ranges::any_of(answer["items"].items(), [](const Json &finding) {
+		return !finding["reason"].text().empty();
+	});
+	if (has_reasons)
+		headings.emplace_back("REASON");
 	Table table(std::move(headings));
 	for (const Json &finding : answer["items"].items()) {
 		const std::string rule = finding["rule"].text();
@@ -76,6 +81,8 @@ std::string render_findings(const Json &answer, const Style &style)
 			protocol_name(finding["proto"])};
 		if (has_several_nodes)
 			row.push_back(nodes_of(finding));
+		if (const std::string reason = finding["reason"].text(); has_reasons)
+			row.push_back(reason.empty() ? "" : reason + ": " + finding["detail"].text());
 		table.add(std::move(row));
 	}
 	return table.text();

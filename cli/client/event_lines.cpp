@@ -28,7 +28,16 @@ std::string decided_by(const Json &event)
 
 std::string name_of(const Json &event)
 {
-	return event[event["kind"].text() == "name_mismatch" ? "server_name" : "hostname"].text();
+	const std::string kind = event["kind"].text();
+	return event[kind == "name_mismatch" || kind == "tls_denied" ? "server_name" : "hostname"].text();
+}
+
+// The proxy and the poller also report what audit mode has allowed.
+bool is_tls_denial(const Json &event)
+{
+	const std::string verdict = event["verdict"].text();
+	return event["kind"].text() == "tls_denied" && verdict != "passed_to_proxy" &&
+	       verdict != "forwarded_by_poller";
 }
 
 // ICMP has no ports.
@@ -51,7 +60,8 @@ std::string render_event(const Json &event, const Style &style)
 	if (const std::string time = event["time"].text(); !time.empty())
 		line += time + "  ";
 	const std::string kind = event["kind"].text();
-	const bool is_denial = kind == "denied" || kind == "flow_denied" || kind == "dns_denied";
+	const bool is_denial =
+		kind == "denied" || kind == "flow_denied" || kind == "dns_denied" || is_tls_denial(event);
 	line += is_denial ? red(kind, style) : kind;
 	const std::string protocol = protocol_name(event["protocol"]);
 	if (kind.starts_with("dns_"))
@@ -65,13 +75,19 @@ std::string render_event(const Json &event, const Style &style)
 		line += text(" type ", event["icmp_type"].number(), " code ", event["icmp_code"].number());
 	if (event["external_port"].number() != 0)
 		line += text("  as port ", event["external_port"].number());
+	if (!event["method"].text().empty())
+		line += text("  ", event["method"].text(), ' ', event["path"].text());
 	line += decided_by(event);
+	if (kind == "tls_denied" && !is_denial)
+		line += "  audited";
 	if (kind == "name_mismatch")
 		line += text("  '", event["server_name"].text(), "'  ", event["verdict"].text());
 	if (is_denial && !event["verdict"].text().empty())
 		line += "  " + event["verdict"].text();
 	if (const std::string reason = event["reason"].text(); !reason.empty() && reason != "none")
 		line += "  " + reason;
+	if (const std::string detail = event["detail"].text(); !detail.empty())
+		line += ": " + detail;
 	return line + text("  (generation ", event["generation"].number(), ")\n");
 }
 

@@ -9,7 +9,7 @@ from pathlib import Path
 from appliance import BINARIES
 
 BUILD = BINARIES.parent
-PROGRAMS = ["sbin/neuwerkd", "sbin/neuwerk-dataplane", "bin/neuwerkctl"]
+PROGRAMS = ["sbin/neuwerkd", "sbin/neuwerk-dataplane", "sbin/neuwerk-proxy", "bin/neuwerkctl"]
 UNIT_DIRECTORY = "lib/systemd/system"
 # What exists only where an appliance runs, or where its administrator has written it.
 OF_A_RUNNING_HOST = re.compile(r"/(dev|proc|sys|run|etc/neuwerk|var/lib/neuwerk|tmp|api|ready)(/|$)")

@@ -121,7 +121,7 @@ class Packages(unittest.TestCase):
 
     def check_removal_and_install_again(self) -> None:
         self.assertEqual(self.vm.run(HOST), self.plain_host)
-        self.vm.run("! pidof neuwerkd neuwerk-dataplane")
+        self.vm.run("! pidof neuwerkd neuwerk-dataplane neuwerk-proxy")
         self.vm.run("cd /srv; apt-get purge --yes neuwerkctl; apt-get install --yes ./neuwerk_*.deb; systemctl start neuwerk.target")
         self.assertEqual(self.state()[0], self.before[0])
 
@@ -132,7 +132,7 @@ class Packages(unittest.TestCase):
         Reader("docs/how-to/packages.md", {"": self.vm}, elsewhere={"./scripts/package": "it has run"}, before={
             "The sandbox": self.follow_tutorial, "Upgrade": self.begin_traffic, "Go back": between_upgrade_and_downgrade,
             "Remove": lambda: self.end_traffic("downgrade", 1), "Purge": self.check_removal_and_install_again}).follow()
-        self.assertEqual(self.vm.run(f"{OURS}; getent group neuwerk || true; pidof neuwerkd neuwerk-dataplane || true"), "")
+        self.assertEqual(self.vm.run(f"{OURS}; getent group neuwerk || true; pidof neuwerkd neuwerk-dataplane neuwerk-proxy || true"), "")
         self.assertEqual(self.vm.run(HOST), self.plain_host)
 
 

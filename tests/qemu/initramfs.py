@@ -15,7 +15,7 @@ KERNELS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "ne
 MODULES = ["virtio_pci", "virtio_net", "virtio-rng", "8021q", "bonding", "sch_ingress", "cls_bpf"]
 NAT_MODULES = ["vmxnet3", "e1000e", "crc32c_generic", "nft_chain_nat", "nft_masq"]  # and the other cards; a kernel may lack some
 TOOLS = ["dash", "ip", "ethtool", "bpftool", "xdp-filter", "xdp-loader"]
-OURS = ["neuwerkd", "neuwerk-dataplane", "neuwerkctl"]
+OURS = ["neuwerkd", "neuwerk-dataplane", "neuwerk-proxy", "neuwerkctl"]
 XDP_OBJECTS = Path("/usr/lib/x86_64-linux-gnu/bpf")  # of libxdp and xdp-filter
 
 

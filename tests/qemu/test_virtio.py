@@ -1,19 +1,26 @@
 """The appliance on virtio cards with four queues and offloads, between a client and an internet on taps."""
 import contextlib
 import itertools
+import json
 import os
 import re
 import socket
+import sys
 import unittest
+from pathlib import Path
 
+sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "service"))
+
+import lab
 from guest import PINS, Guest
 from initramfs import kernel_of
+from origins import Origin, certify, server_context
 from site_of_guest import ALLOWED, PATIENCE_S, POLICY, Download, Site, scratch
 
 from appliance import VERDICTS, eventually, main
 from hosts import APPLIANCE, FAR, ask
 
-QUEUES = 4
+QUEUES, INTERCEPTED = 4, 8443
 ADDRESSES = """ip address add 203.0.113.1/24 dev eth0; ip address add 10.0.0.1/24 dev eth1
                ip link set eth0 up; ip link set eth1 up; ip route add default via 203.0.113.10"""
 
@@ -100,6 +107,37 @@ class StockKernel(unittest.TestCase):
             self.guest.run("kill -9 $(pidof neuwerk-dataplane)")
             self.site.check_policy()
             self.assertEqual(ask(connection, "after"), seen)
+
+    def test_the_proxy_intercepts_both_families_and_a_reset_follows_its_end(self) -> None:
+        folder = self.enterContext(scratch())
+        root, ca = certify(folder, "root"), certify(folder, "interception")
+        origin = self.enterContext(contextlib.closing(
+            Origin(self.site.internet, INTERCEPTED, server_context(certify(folder, "origin", root, [lab.NAME])))))
+        self.guest.run("mkdir -p /usr/lib/ssl")
+        for path, source in (("/usr/lib/ssl/cert.pem", root.path), ("/tmp/ca.crt", ca.path), ("/tmp/ca.key", ca.key)):
+            self.guest.write(path, source.read_bytes())
+        self.guest.run("""echo 0 >/proc/sys/net/ipv6/conf/all/disable_ipv6
+                          ip address add 2001:db8:2::1/64 dev eth0 nodad; ip address add 2001:db8:1::1/64 dev eth1 nodad
+                          ip route add default via 2001:db8:2::10
+                          neuwerkctl intercept-ca import /tmp/ca.crt --key /tmp/ca.key""")
+        for host, address in ((self.site.client, "2001:db8:1::2"), (self.site.internet, "2001:db8:2::10")):
+            host.run("sh", "-ec", f"sysctl -w net.ipv6.conf.all.disable_ipv6=0; ip address add {address}/64 dev eth0 nodad", check=True)
+        self.site.client.run("ip", "route", "add", "default", "via", "2001:db8:1::1", check=True)
+        rules = [*POLICY["source_groups"][0]["rules"], lab.intercept("get", ports=[INTERCEPTED], request={"methods": ["GET"]})]
+        self.guest.write("/tmp/intercept.json", json.dumps(lab.document(*rules)).encode())
+        self.guest.run("neuwerkctl policy apply /tmp/intercept.json")
+        self.addCleanup(self.guest.run, "neuwerkctl policy apply /tmp/policy.json")
+
+        def fetch(address: str, method: str = "GET") -> str:
+            return str(self.site.client.run("env", "-i", "curl", "-sS", "-m", PATIENCE_S, "--cacert", ca.path, "-X", method, "--connect-to",
+                                            f"::{address}:", f"https://{lab.NAME}:{INTERCEPTED}/").stdout)
+        for address, source in ((FAR, APPLIANCE), ("[2001:db8:2::10]", "2001:db8:2::1")):
+            self.assertEqual(eventually(lambda address=address: fetch(address), "a page", PATIENCE_S), f"hello {source}")
+            self.assertEqual(fetch(address, "POST"), "")
+        self.assertEqual({visit.method for visit in origin.visits}, {"GET"})
+        with self.site.client.connect((FAR, INTERCEPTED), timeout_s=PATIENCE_S) as connection, self.assertRaises(ConnectionResetError):
+            self.guest.run("kill -9 $(pidof neuwerk-proxy)")
+            connection.recv(1)
 
 
 @unittest.skipUnless(kernel_of("newer"), "no newer kernel was fetched")

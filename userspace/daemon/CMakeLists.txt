@@ -9,3 +9,4 @@ nw_threads(daemon_test)
 add_executable(neuwerkd neuwerkd_main.cpp)
 target_compile_definitions(neuwerkd PRIVATE NW_VERSION="${PROJECT_VERSION}")
 target_link_libraries(neuwerkd PRIVATE nw_daemon)
+add_dependencies(neuwerkd neuwerk-proxy) # It starts the proxy whenever a policy needs it.

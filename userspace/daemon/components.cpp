@@ -15,6 +15,7 @@
 #include "interception_ca/interception_ca.h"
 #include "login/login.h"
 #include "leaderless/node/leaderless_node.h"
+#include "service_plane/service_plane.h"
 #include "sessions/sessions.h"
 #include "status/status.h"
 #include "suggest/node/policy_advisor.h"
@@ -39,6 +40,7 @@ using AllComponents = Needs<
 	BackupComponent,
 	Dns,
 	Status,
+	ServicePlane,
 	FleetReports,
 	PolicyAdvisor,
 	PortSupervisor,

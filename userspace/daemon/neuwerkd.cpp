@@ -18,6 +18,7 @@
 #include "daemon/supervision/notify.h"
 #include "daemon/start_failures.h"
 #include "daemon/supervision/standing_poller.h"
+#include "service_plane/service_plane.h"
 #include "proto/grpc_tuning.h"
 
 #include <csignal>
@@ -145,12 +146,13 @@ Result<bool> give_host_back(const Config &config)
 }
 
 // The very first start of a host leaves nothing behind when it fails.
-void give_up(Supervisor &supervisor, const std::string &bpffs)
+void give_up(Supervisor &supervisor, const Config &config)
 {
 	supervisor.stop();
 	for (; !supervisor.stopped(); supervisor.tick())
 		std::this_thread::sleep_for(give_up_step);
-	(void)dataplane::Corridor::uninstall(bpffs);
+	(void)uninstall_service_plane(config);
+	(void)dataplane::Corridor::uninstall(config.paths.bpffs);
 }
 
 // Lives until a signal ends it, or until what only a person can mend does.
@@ -215,7 +217,7 @@ tl::expected<void, Failure> start_and_live(const std::string &config_path, const
 	if (lived)
 		return {};
 	if (!had_policy)
-		give_up(poller.supervisor, config.paths.bpffs);
+		give_up(poller.supervisor, config);
 	return failed(StartStep::records, lived.error());
 }
 
@@ -254,6 +256,8 @@ int uninstall(const std::string &config_path, const ClusterFlags &flags)
 	if (process.lock_is_held())
 		return refuse({ErrorKind::unavailable,
 			       "the poller is still running: stop neuwerk-dataplane first"});
+	if (const auto stopped = uninstall_service_plane(config); !stopped)
+		return refuse(stopped.error());
 	const auto removed = dataplane::Corridor::uninstall(config.paths.bpffs);
 	if (!removed && removed.error().kind != ErrorKind::not_found)
 		return refuse(removed.error());

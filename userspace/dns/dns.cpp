@@ -120,6 +120,16 @@ void Dns::on_denied_packet(const Address &destination)
 		grants_->on_denied_packet(destination);
 }
 
+void Dns::resolve(const names::Question &question, const Address &client, const DnsServer::Resolved &done)
+{
+	server_.resolve(question, client, done);
+}
+
+std::vector<Endpoint> Dns::listeners() const
+{
+	return read_dns_addresses(context_.config).listeners;
+}
+
 void Dns::add_routes(std::vector<api::Route> &routes, api::Services &)
 {
 	add_dns_routes(routes, *this, sets_, context_.now_ms);

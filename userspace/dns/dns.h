@@ -32,6 +32,10 @@ public:
 	void on_denial(std::function<void(const names::Denial &)> handler);
 	// Resolves the expired names of this address again. Safe from every thread.
 	void on_denied_packet(const Address &destination);
+	// Resolves a name for a client, as if that client had asked. Safe from every thread.
+	void resolve(const names::Question &question, const Address &client, const DnsServer::Resolved &done);
+	// Returns the endpoints on which the proxy should listen now. Safe from every thread.
+	[[nodiscard]] std::vector<Endpoint> listeners() const;
 	[[nodiscard]] names::QueryTap &query_tap()
 	{
 		return tap_;

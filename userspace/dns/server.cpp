@@ -122,6 +122,15 @@ void DnsServer::refresh(const std::vector<names::Question> &questions)
 		service_->refresh(questions);
 }
 
+void DnsServer::resolve(const names::Question &question, const Address &client, const Resolved &done)
+{
+	const std::lock_guard lock(mutex_);
+	if (service_)
+		service_->resolve(client, question, done);
+	else
+		done(fail(ErrorKind::unavailable, "the DNS proxy is not running; see dns.upstreams"));
+}
+
 std::optional<std::string> DnsServer::upstream_problems() const
 {
 	const std::lock_guard lock(mutex_);

@@ -49,6 +49,10 @@ json::object object_of(const Finding &finding)
 			    {"audited", finding.audited}};
 	if (!finding.resolved_ip.empty())
 		object["resolved_ip"] = finding.resolved_ip;
+	if (!finding.reason.empty()) {
+		object["reason"] = finding.reason;
+		object["detail"] = finding.detail;
+	}
 	return object;
 }
 
@@ -57,6 +61,12 @@ std::optional<std::string> text_of(const json::object &object, const char *key)
 	const json::value &value = object.at(key);
 	return value.is_null() ? std::nullopt
 			       : std::optional<std::string>(json::value_to<std::string>(value));
+}
+
+// Older findings lack some keys.
+std::string text_if_present(const json::object &object, const char *key)
+{
+	return object.contains(key) ? text_of(object, key).value_or("") : "";
 }
 
 std::optional<std::uint32_t> number_of(const json::object &object, const char *key)
@@ -86,13 +96,12 @@ Finding finding_of(const json::object &object)
 		.node_ids = json::value_to<std::vector<std::string>>(object.at("node_ids")),
 		.rule = text_of(object, "rule").value_or(""),
 		.revision = object.at("revision").to_number<std::uint64_t>(),
-		.enforced_since = object.contains("enforced_since") // older findings have none
-					  ? text_of(object, "enforced_since").value_or("")
-					  : "",
+		.enforced_since = text_if_present(object, "enforced_since"),
 		.sample_src_ips = json::value_to<std::vector<std::string>>(object.at("sample_src_ips")),
 		.audited = object.at("audited").as_bool(),
-		.resolved_ip =
-			object.contains("resolved_ip") ? text_of(object, "resolved_ip").value_or("") : ""};
+		.resolved_ip = text_if_present(object, "resolved_ip"),
+		.reason = text_if_present(object, "reason"),
+		.detail = text_if_present(object, "detail")};
 }
 
 std::string folded_or(const std::optional<std::string> &field, std::string_view otherwise)
@@ -147,6 +156,8 @@ void merge(Finding &into, const Finding &from)
 		into.revision = from.revision;
 		into.enforced_since = from.enforced_since;
 		into.audited = from.audited;
+		into.reason = from.reason;
+		into.detail = from.detail;
 	}
 	for (const std::string &node : from.node_ids)
 		if (const auto place = std::ranges::lower_bound(into.node_ids, node);

@@ -38,7 +38,7 @@ std::string type_of(const v1::Event &event)
 		return "blocked";
 	if (event.kind() == "no_port")
 		return "nat_exhausted";
-	if (event.kind() == "name_mismatch")
+	if (event.kind() == "name_mismatch" || event.kind() == "tls_denied")
 		return "tls_deny";
 	if (event.kind() == "table_full")
 		return "admission_deny";
@@ -149,7 +149,14 @@ Finding Observer::State::finding_of(const v1::Event &event, std::uint64_t count,
 	finding.node_ids = {options.node_id};
 	finding.rule = event.rule_name();
 	finding.sample_src_ips = {event.source_address()};
-	finding.audited = event.kind() == "audited" || event.verdict() == "forwarded_by_poller";
+	finding.audited = event.kind() == "audited" || event.verdict() == "forwarded_by_poller" ||
+			  event.verdict() == "passed_to_proxy";
+	if (event.kind() == "tls_denied") {
+		finding.reason = event.reason();
+		finding.detail = event.method().empty()
+					 ? event.detail()
+					 : text(event.method(), ' ', event.path(), ": ", event.detail());
+	}
 	if (!event.server_name().empty())
 		finding.sni = event.server_name();
 	// A denied or unreadable server name must not appear under the allowed name of its address.
@@ -235,9 +242,11 @@ void Observer::on_event(const v1::Event &event, std::uint64_t count)
 		state_->wiretap.flow_started(event, now_ms);
 	} else if (event.kind() == "flow_ended") {
 		state_->wiretap.flow_ended(event, now_ms);
+	} else if (event.kind() == "proxied") {
+		state_->hit(event.group_name(), count, now_ms);
 	} else if (!state_->records_findings) {
 		return;
-	} else if (event.kind() == "name_mismatch") {
+	} else if (event.kind() == "name_mismatch" || event.kind() == "tls_denied") {
 		state_->add(state_->finding_of(event, 1, now_ms / 1000));
 	} else if (is_denial(event.kind())) {
 		// Only adds a source to a finding that on_denied counts, within the same second or so.

@@ -30,6 +30,11 @@ dataplane:
   #   - {proto: tcp, port: 22, side: inside, sources: [10.0.0.0/24]}
   #   - {proto: icmp}
 
+# The proxy runs when a rule has match.tls, or hosts on an HTTP port. `port` also serves clients with HTTPS_PROXY.
+# proxy:
+#   port: 3128
+#   deny_response: forbidden
+
 # The API (HTTPS) and the metrics listen on the management interface, or on loopback if none is set.
 # http:
 #   bind: 192.0.2.10:8443

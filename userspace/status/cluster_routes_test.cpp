@@ -199,6 +199,7 @@ TEST_CASE("cluster info has every node with its lag, its connection and the end 
 						    {"clock_offset_ms", nullptr},
 						    {"last_error", nullptr},
 						    {"dataplane_applied_rev", 4},
+						    {"service_applied_rev", 4},
 						    {"policy_fault", "no room"},
 						    {"certificate_expires_at", "2027-01-15T08:00:00Z"},
 						    {"matched_index", 40},

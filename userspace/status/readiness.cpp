@@ -148,7 +148,7 @@ std::vector<Check> checks_of(const HealthInputs &inputs)
 				 : text("missing dataplane config: ", missing)},
 		policy_check(inputs),
 		{"dns_allowlist", true, "no DNS proxy"},
-		{"service_plane", true, "unused; kept for compatibility"},
+		{"service_plane", true, "the proxy is not needed"},
 		{"draining", !inputs.draining, inputs.draining ? "instance is draining" : "not draining"},
 		cluster_check(inputs.cluster),
 		replication_check(inputs),

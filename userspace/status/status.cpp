@@ -176,6 +176,14 @@ void Status::on_event(v1::Event event, std::uint64_t count)
 	events_.publish(event);
 }
 
+void Status::on_proxied(v1::Event rule, std::uint64_t count)
+{
+	rule.set_kind("proxied");
+	name_event(rule, policy_.generations());
+	traffic_.on_event(rule, count);
+	observer_->on_event(rule, count);
+}
+
 void Status::on_denied_query(const names::Denial &denial)
 {
 	traffic_.on_denied_query(denial);

@@ -56,11 +56,14 @@ public:
 	[[nodiscard]] OtherMembers other_members(api::Services &services) const;
 	// Returns the narrowest temporary block that covers an address of the packet.
 	[[nodiscard]] std::optional<Restriction> block_of(const model::Packet &packet) const;
+	// These two are safe from every thread once the node serves.
+	void on_event(v1::Event event, std::uint64_t count);
+	// Counts connections that the proxy has allowed. `rule` has only the generation, group and rule.
+	void on_proxied(v1::Event rule, std::uint64_t count);
 
 private:
 	[[nodiscard]] NodeMonitor::Dependencies monitor_dependencies();
 	void open_findings();
-	void on_event(v1::Event event, std::uint64_t count);
 	void on_denied_query(const names::Denial &denial);
 	void on_answered_query(const names::AnsweredQuery &query);
 	void add_numbers(Numbers &numbers) const;

@@ -87,12 +87,14 @@ void TrafficRecorder::tick(bool is_last)
 
 void TrafficRecorder::on_event(const v1::Event &event, std::uint64_t count)
 {
-	if (event.kind() == "flow_started")
+	const bool is_tls_denial = event.kind() == "tls_denied";
+	if (event.kind() == "flow_started" || event.kind() == "proxied" ||
+	    (is_tls_denial && event.verdict() != "forwarded_by_poller")) // That one also starts a flow.
 		rules_.count(event.group_name(), event.rule_name(), count, now_s());
-	if (event.kind() != "name_mismatch")
+	if (event.kind() != "name_mismatch" && !is_tls_denial)
 		return;
 	rules_.count(event.group_name(), event.rule_name(), 0, now_s()); // Its flow has been counted.
-	if (event.verdict() != "denied_by_server_name")
+	if (event.verdict() == "forwarded_by_poller" || event.verdict() == "passed_to_proxy") // audited
 		return;
 	denied_destinations.add(
 		event.server_name().empty() ? event.destination_address() : event.server_name(), 1, now_s());

@@ -103,6 +103,7 @@ json::object node_of(const ClusterNode &node, const ClusterState &state)
 			  node.clock_offset_ms ? json::value(*node.clock_offset_ms) : json::value()},
 			 {"last_error", text_or_null(node.last_error)},
 			 {"dataplane_applied_rev", number_or_null(node.enforced_revision)},
+			 {"service_applied_rev", number_or_null(node.enforced_revision)},
 			 {"policy_fault", text_or_null(node.policy_fault)},
 			 {"certificate_expires_at",
 			  node.expires_s ? json::value(format_time_s(*node.expires_s)) : json::value()}};

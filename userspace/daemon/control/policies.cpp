@@ -86,6 +86,10 @@ auto Policies::change(const Order &order) -> decltype(order())
 Result<PolicyWritten> Policies::counted(Result<PolicyWritten> written)
 {
 	written ? accepted_count_++ : refused_count_++;
+	if (written && !written->unchanged && warn_) {
+		const std::vector<std::string> more = warn_();
+		written->warnings.insert(written->warnings.begin(), more.begin(), more.end());
+	}
 	return written;
 }
 

@@ -55,6 +55,11 @@ public:
 	{
 		review_ = std::move(review);
 	}
+	// `warn` runs after each write that has changed the policy. Call this before the start.
+	void warn_after_writes(std::function<std::vector<std::string>()> warn)
+	{
+		warn_ = std::move(warn);
+	}
 	// Runs `order`, which returns a Result, as a write is run.
 	template <typename Order>
 	[[nodiscard]] auto with_controller(const Order &order)
@@ -82,6 +87,7 @@ private:
 	EventLoop &loop_;
 	PolicyController &controller_;
 	Review review_;
+	std::function<std::vector<std::string>()> warn_;
 	std::atomic<const PolicyRepository *> repository_ = nullptr;
 	std::atomic<std::uint64_t> accepted_count_ = 0, refused_count_ = 0;
 	std::atomic<bool> is_of_data_plane_ = false;

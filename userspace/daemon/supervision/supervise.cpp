@@ -18,8 +18,8 @@ void Supervisor::tick()
 		return;
 	case State::running:
 		if (const auto end = launcher_.reap(pid_)) {
-			log::warning(text("the poller (pid ", pid_, ") ended: ", *end,
-					  "; established flows go on, new ones wait for its restart"));
+			log::warning(text(subject_.name, " (pid ", pid_, ") ended: ", *end, "; ",
+					  subject_.consequence));
 			if (clock_.now() - started_ >= healthy_after)
 				pause_ = first_pause;
 			wait_and_retry();
@@ -27,7 +27,7 @@ void Supervisor::tick()
 		return;
 	case State::adopted:
 		if (!launcher_.lock_is_held()) {
-			log::warning("the adopted poller ended");
+			log::warning(text(subject_.name, " that was adopted has ended"));
 			wait_and_retry();
 		}
 		return;
@@ -53,18 +53,18 @@ void Supervisor::tick()
 void Supervisor::begin()
 {
 	if (launcher_.lock_is_held()) {
-		log::info("adopting the poller that runs already");
+		log::info(text("adopting ", subject_.name, " that runs already"));
 		state_ = State::adopted;
 		is_child_ = false;
 		return;
 	}
 	const auto pid = launcher_.launch();
 	if (!pid) {
-		log::error(text("the poller does not start: ", pid.error().what));
+		log::error(text(subject_.name, " does not start: ", pid.error().what));
 		wait_and_retry();
 		return;
 	}
-	log::info(text("started the poller (pid ", *pid, ')'));
+	log::info(text("started ", subject_.name, " (pid ", *pid, ')'));
 	state_ = State::running;
 	is_child_ = true;
 	pid_ = *pid;
@@ -93,7 +93,7 @@ void Supervisor::stop()
 	if (state_ != State::running && state_ != State::adopted && state_ != State::renewing)
 		return;
 	if (pid_ == 0)
-		log::warning("the adopted poller does not answer and is left running");
+		log::warning(text(subject_.name, " that was adopted does not answer and is left running"));
 	terminate(State::stopping, patience);
 }
 

@@ -1,4 +1,5 @@
-// Keeps one poller running: starts it, restarts it when it ends, adopts one that an earlier neuwerkd left.
+// Keeps one poller or proxy running: starts it, restarts it when it ends, adopts one that an earlier neuwerkd
+// left.
 //
 // States (the poller holds a lock file while it lives, so a second one never starts):
 //   1. waiting   until a moment; then: lock held by somebody → adopted, else launch → running
@@ -34,7 +35,15 @@ public:
 
 class Supervisor {
 public:
-	Supervisor(Launcher &launcher, const Clock &clock) : launcher_(launcher), clock_(clock) {}
+	// Names the process in the log, and says what its end means for traffic.
+	struct Subject {
+		const char *name, *consequence;
+	};
+	Supervisor(Launcher &launcher, const Clock &clock,
+		   Subject subject = {"the poller", "established flows go on, new ones wait for its restart"})
+	    : launcher_(launcher), clock_(clock), subject_(subject)
+	{
+	}
 
 	// Call it often, and on SIGCHLD. Never blocks.
 	void tick();
@@ -71,6 +80,7 @@ private:
 
 	Launcher &launcher_;
 	const Clock &clock_;
+	Subject subject_;
 	State state_ = State::waiting;
 	Instant until_{};   // waiting: when to begin; stopping, renewing: when to kill
 	Instant started_{}; // running

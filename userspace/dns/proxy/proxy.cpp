@@ -57,7 +57,8 @@ class Proxy::Core {
 public:
 	explicit Core(Dependencies given);
 	bool receive(const Client &client, std::string_view message);
-	void probe(const Address &client, const Question &question, std::function<void(Probe)> on_result);
+	void probe(const Address &client, const Question &question, Client::Role role,
+		   std::function<void(Probe)> on_result);
 	void refresh(const Question &question);
 	[[nodiscard]] Counts counts() const;
 
@@ -148,21 +149,27 @@ bool Proxy::Core::receive(const Client &client, std::string_view message)
 	return true;
 }
 
-void Proxy::Core::probe(const Address &client, const Question &question, std::function<void(Probe)> on_result)
+void Proxy::Core::probe(const Address &client, const Question &question, Client::Role role,
+			std::function<void(Probe)> on_result)
 {
 	follow_policy();
 	const Client sender{.endpoint = {client},
 			    .source_id = probes_.empty() ? 0 : probes_.rbegin()->first + 1,
-			    .role = Client::Role::probe};
+			    .role = role};
 	probes_[sender.source_id] = std::move(on_result);
 	const Query query = own_query(question.name, question.is_ipv4 ? type::a : type::aaaa);
 	Case asked{{}, sender, query};
+	if (role == Client::Role::lookup && !rate_.admits(client, deps.wire.now()))
+		return refuse(asked, Reason::rate_limited, Rcode::servfail,
+			      {{ExtendedError::other, "this client asks too often"}});
 	handle(asked);
 }
 
 void Proxy::Core::end_probe(const Case &asked, Reason reason, const Answer &answer)
 {
 	const auto rcode = static_cast<std::size_t>(answer.rcode);
+	if (asked.client.role == Client::Role::lookup)
+		counts_of(asked.verdict.group).queries.at(static_cast<std::size_t>(reason))++;
 	probes_.extract(asked.client.source_id)
 		.mapped()({policy_, asked.verdict, reason, rcode_name(rcode),
 			   answer.error ? answer.error->text : "", asked.origin, answer.addresses,
@@ -302,7 +309,7 @@ void Proxy::Core::remember_denied_alias(const Case &asked, const Answer &answer)
 
 void Proxy::Core::report(const Case &asked, const NameVerdict &by)
 {
-	if (asked.client.role != Client::Role::client)
+	if (asked.client.role != Client::Role::client && asked.client.role != Client::Role::lookup)
 		return;
 	deps.on_denial({asked.client.endpoint.address, asked.query.name, policy_->rules.group_name(by.group),
 			policy_->rules.rule_name(by.group, by.rule), asked.query.type, policy_->generation,
@@ -397,6 +404,8 @@ void Proxy::Core::deliver(Case &asked, const Answer &answer, std::uint32_t age_s
 	if (!bound)
 		return refuse(asked, Reason::not_granted, Rcode::servfail,
 			      {{ExtendedError::other, bound.error().what}});
+	if (asked.client.role == Client::Role::lookup)
+		return end_probe(asked, reason, answer);
 	if (asked.query.wants_dnssec) {
 		admission_.expect_validation(asked.query.name);
 		for (const Alias &alias : answer.aliases)
@@ -424,7 +433,7 @@ void Proxy::Core::deny(const Case &asked, Reason reason, std::string why)
 void Proxy::Core::refuse(const Case &asked, Reason reason, Rcode rcode,
 			 const std::optional<ExtendedError> &error)
 {
-	if (asked.client.role == Client::Role::probe)
+	if (asked.client.role == Client::Role::probe || asked.client.role == Client::Role::lookup)
 		return end_probe(asked, reason, {.rcode = rcode, .error = error});
 	write_refusal(reply_, asked.query, rcode, error ? &*error : nullptr);
 	send(asked, reason);
@@ -495,7 +504,12 @@ void Proxy::receive(ChannelId channel, std::string_view message)
 
 void Proxy::probe(const Address &client, const Question &question, std::function<void(Probe)> on_result)
 {
-	core_->probe(client, question, std::move(on_result));
+	core_->probe(client, question, Client::Role::probe, std::move(on_result));
+}
+
+void Proxy::resolve(const Address &client, const Question &question, std::function<void(Probe)> on_result)
+{
+	core_->probe(client, question, Client::Role::lookup, std::move(on_result));
 }
 
 void Proxy::refresh(const Question &question)

@@ -95,6 +95,8 @@ public:
 	void receive(ChannelId channel, std::string_view message);
 	// Resolves the name as if the client had asked. It creates no grant or finding.
 	void probe(const Address &client, const Question &question, std::function<void(Probe)> on_result);
+	// The same with all effects of a client's query: grants, findings, counters and the rate limit.
+	void resolve(const Address &client, const Question &question, std::function<void(Probe)> on_result);
 	void refresh(const Question &question); // from Grants::take_refreshes
 	void on_broken(ChannelId channel);
 	void tick();

@@ -17,6 +17,7 @@ struct Client {
 	enum class Role : std::uint8_t {
 		client,
 		probe,
+		lookup, // like a client, but for Proxy::resolve
 		refresh,
 		chase
 	}; // The proxy sends all but the first.

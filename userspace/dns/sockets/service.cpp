@@ -335,6 +335,12 @@ std::future<Probe> Service::probe(const Address &client, const Question &questio
 	return future;
 }
 
+void Service::resolve(const Address &client, const Question &question,
+		      const std::function<void(Probe)> &on_result)
+{
+	loop_->with_proxy([&](Proxy &proxy) { proxy.resolve(client, question, on_result); });
+}
+
 void Service::refresh(const std::vector<Question> &questions)
 {
 	loop_->with_proxy([&](Proxy &proxy) {

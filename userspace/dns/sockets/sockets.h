@@ -38,6 +38,9 @@ public:
 
 	// As in Proxy. The future is ready when the upstreams have answered or timed out.
 	[[nodiscard]] std::future<Probe> probe(const Address &client, const Question &question);
+	// As in Proxy. `on_result` runs on the service's thread.
+	void resolve(const Address &client, const Question &question,
+		     const std::function<void(Probe)> &on_result);
 	void refresh(const std::vector<Question> &questions);
 
 	struct Status {

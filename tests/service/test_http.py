@@ -1,0 +1,136 @@
+"""Plain HTTP under a rule with hosts, and the explicit proxy port."""
+import socket
+
+from lab import FAR6, HTTP, HTTPS, INSIDE6, NAME, OTHER_NAME, RESET, ServiceTest, intercept, request
+
+from appliance import eventually, main, rule
+from hosts import APPLIANCE, FAR, send_stray_segment
+from names import PROXY, framed, query, read_framed
+
+BY_NAME = rule("site", "allow", hosts=[NAME], dst_ports=[HTTP, HTTPS])
+PORT = 3128
+
+
+class HostCheck(ServiceTest):
+    name = "proxy-host"
+    has_ca = False
+
+    @classmethod
+    def make(cls):
+        made = super().make()
+        made.config["dns"].update(grant_idle_secs=2, grant_sweep_secs=1)
+        return made
+
+    def setUp(self):
+        super().setUp()
+        self.enforce(BY_NAME)
+        self.resolve()
+
+    def test_each_request_must_name_an_allowed_host(self):
+        connection = self.dial(HTTP)
+        self.assertEqual(request(connection), (200, f"hello {APPLIANCE}".encode()))
+        with self.assertRaises(RESET):
+            request(connection, host=OTHER_NAME)
+        self.assertEqual([visit.host for visit in self.plain.visits], [NAME])
+        self.finding(finding_type="tls_deny", sni=OTHER_NAME, dst_port=HTTP)
+
+    def test_tls_on_another_port_stays_in_xdp(self):
+        self.assertEqual(request(self.connect(trust=self.root))[0], 200)
+        self.assertIn(f"{FAR}:{HTTPS}", self.appliance.ctl_run("flow", "list").stdout)
+
+    def test_a_syn_with_ip_options_does_not_get_around_the_proxy(self):
+        before = self.appliance.count("dropped_uninspectable", "poller")
+        with self.client.socket(socket.SOCK_STREAM) as caller:
+            caller.setsockopt(socket.IPPROTO_IP, socket.IP_OPTIONS, b"\1\1\1\0")
+            caller.setblocking(False)
+            caller.connect_ex((FAR, HTTP))
+            eventually(lambda: self.appliance.count("dropped_uninspectable", "poller") > before, "the poller drops it")
+        self.assertEqual(self.plain.peers, [])
+
+    def test_a_segment_without_a_connection_is_answered_by_the_kernel(self):
+        def resets():
+            return int(self.appliance.gate.run("nstat", "-asz", "TcpOutRsts").stdout.split()[-2])
+        before = resets()
+        send_stray_segment(self.client, ("10.0.0.2", 40_000), (FAR, HTTP))
+        eventually(lambda: resets() > before, "a reset")
+
+    def test_an_expired_grant_ends_no_connection(self):
+        name = "brief.origin.test"
+        address = self.upstream.add(name)
+        self.enforce(rule("brief", "allow", hosts=[name], dst_ports=[HTTP]))
+        self.resolve(name)
+        connection = self.dial(HTTP, address)
+        self.assertEqual(request(connection, host=name)[0], 200)
+        del self.upstream.zone[name]
+        eventually(lambda: request(connection, host=name) and not self.appliance.explain(address, "tcp", HTTP)["allowed"],
+                   "the grant expires", 60)
+        self.enforce(rule("mail", "deny", dst_ports=[25]), rule("brief", "allow", hosts=[name], dst_ports=[HTTP]))
+        self.assertEqual(request(connection, host=name)[0], 200)
+
+    def test_dns_over_tcp_still_reaches_the_dns_proxy(self):
+        connection = self.dial(53, PROXY)
+        connection.sendall(framed(query(NAME)))
+        self.assertIn(socket.inet_aton(FAR), read_framed(connection))
+
+
+class WithoutHostCheck(ServiceTest):
+    name = "proxy-off"
+    has_ca = False
+    proxy = {"http_ports": []}
+
+    def test_no_proxy_runs_and_plain_http_stays_in_xdp(self):
+        self.enforce(BY_NAME)
+        self.resolve()
+        self.assertEqual(request(self.dial(HTTP), host=OTHER_NAME)[0], 200)
+        self.assertEqual((self.proxy_pid(), self.appliance.count("passed_to_proxy")), (0, 0))
+
+
+class ExplicitPort(ServiceTest):
+    name = "proxy-port"
+    proxy = {"port": PORT, "deny_response": "forbidden"}
+
+    def through(self, url, *options, proxy=PROXY, **more):
+        return self.curl(url, "--proxy", f"http://{proxy}:{PORT}", *options, address=None, **more)
+
+    def test_connect_and_plain_http_follow_the_policy(self):
+        self.enforce(BY_NAME)
+        self.assertEqual(self.through(f"https://{NAME}/", trust=self.root).stdout, f"hello {APPLIANCE}")
+        self.assertEqual(self.through(f"http://{NAME}/").stdout, f"hello {APPLIANCE}")
+        self.assertIn("403", self.through(f"https://{OTHER_NAME}/", trust=self.root).stderr)
+        self.assertIn("403", self.through(f"https://{NAME}:1443/", trust=self.root).stderr)
+        self.assertNotIn(OTHER_NAME, [name for _, name in self.upstream.asked])
+        self.finding(finding_type="dns_deny", hostname=OTHER_NAME)
+
+    def test_an_ipv6_client_gets_an_ipv6_server(self):
+        self.enforce(rule("six", "allow", hosts=["six.origin.test"]))
+        done = self.through("https://six.origin.test/", proxy=f"[{INSIDE6}]", trust=self.root)
+        self.assertEqual(done.stdout, "hello 2001:db8:2::1", (done.stderr, FAR6))
+
+    def test_a_rule_with_a_regular_expression_gets_its_grant(self):
+        self.enforce(rule("pattern", "allow", dns_hostname=r"^www\.origin\.test$"))
+        self.assertEqual(self.through(f"https://{NAME}/", trust=self.root).stdout, f"hello {APPLIANCE}")
+
+    def test_an_intercepted_request_gets_a_403_that_names_the_rule(self):
+        no_posts = intercept("no-posts", "deny", request={"methods": ["POST"]})
+        rest = intercept("rest")
+        rest["match"]["hosts"] = [NAME]
+        self.enforce(no_posts, rest)
+        self.assertEqual(self.through(f"https://{NAME}/").stdout, f"hello {APPLIANCE}")
+        denied = self.through(f"https://{NAME}/", "-i", "-d", "data").stdout
+        self.assertIn(" 403 ", denied)
+        self.assertIn("apps/no-posts", denied)
+
+    def test_the_appliance_itself_is_no_destination(self):
+        self.enforce(default="allow")
+        for target in ("127.0.0.1:8080", f"{APPLIANCE}:8080", f"{PROXY}:{PORT}"):
+            self.assertEqual(self.through(f"http://{target}/metrics", "-o", "/dev/null", "-w", "%{http_code}").stdout, "403", target)
+
+    def test_the_outside_cannot_connect(self):
+        before = self.appliance.dropped_for_itself()
+        with self.assertRaises(TimeoutError):
+            self.appliance.internet.connect((APPLIANCE, PORT), timeout_s=0.3)
+        eventually(lambda: self.appliance.dropped_for_itself() > before, "XDP drops it")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,32 @@
+// Serves proto/neuwerk/v1/proxy.proto on a Unix socket that only root can open.
+#pragma once
+
+#include "proxy/engine.h"
+#include "service_plane/process/outbox.h"
+
+namespace neuwerk::proxy {
+
+class ControlServer {
+public:
+	struct Dependencies {
+		Engine &engine;
+		Outbox &outbox;
+		std::string tag;
+		std::vector<std::string> upstream_ca_pem;
+		// The engine gets them with its first settings. Until then, connections wait in the backlog.
+		std::vector<Fd> transparent_listeners, explicit_listeners;
+	};
+
+	explicit ControlServer(Dependencies dependencies);
+	~ControlServer();
+
+	// Replaces the socket. Calls wait until enable().
+	[[nodiscard]] Result<> listen(const std::string &socket);
+	void enable();
+
+private:
+	class Service;
+	std::unique_ptr<Service> service_;
+};
+
+} // namespace neuwerk::proxy

@@ -1,0 +1,158 @@
+// Starts neuwerk-proxy: it opens its maps and sockets as root, gives up all privileges, and serves.
+#include "base/error_codes.h"
+#include "base/files.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "dataplane/maps/maps.h"
+#include "inspection/live/live_policy.h"
+#include "inspection/verdicts/verdicts.h"
+#include "service_plane/process/confinement.h"
+#include "service_plane/process/control_server.h"
+#include "service_plane/steering/listeners.h"
+
+#include <CLI/CLI.hpp>
+#include <fcntl.h>
+#include <sys/file.h>
+
+#include <csignal>
+
+using namespace neuwerk;
+using namespace neuwerk::proxy;
+
+namespace {
+
+struct Options {
+	std::string bpffs = "/sys/fs/bpf/neuwerk", run = "/run/neuwerk", log_level = "info";
+	std::string upstream_ca, tag;
+	unsigned threads = 1;
+	std::uint16_t port = 0;
+	std::vector<std::string> interfaces;
+};
+
+void describe(CLI::App &app, Options &options)
+{
+	app.add_option("--bpffs", options.bpffs, "directory of the pinned maps")->capture_default_str();
+	app.add_option("--run", options.run, "directory for the lock file and sockets")
+		->capture_default_str();
+	app.add_option("--log-level", options.log_level, "debug, info, warning or error")
+		->capture_default_str();
+	app.add_option("--threads", options.threads, "threads that serve connections")
+		->check(CLI::Range(1, 1024));
+	app.add_option("--upstream-ca", options.upstream_ca, "PEM file of further CAs that servers may use");
+	app.add_option("--port", options.port, "explicit proxy port");
+	app.add_option("--interface", options.interfaces, "interface that has the explicit port; repeatable");
+	app.add_option("--tag", options.tag, "text by which neuwerkd recognises this process");
+}
+
+// The process ends at once if a step of the start fails.
+template <typename Value>
+Value required(Result<Value> result)
+{
+	if (!result) {
+		log::error(result.error().what);
+		_exit(result.error().kind == ErrorKind::forbidden  ? exit_privilege
+		      : result.error().kind == ErrorKind::conflict ? exit_running
+								   : exit_failed);
+	}
+	if constexpr (!std::is_void_v<Value>)
+		return std::move(*result);
+}
+
+Result<Fd> take_lock(const std::string &path)
+{
+	Fd lock(open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
+	if (!lock)
+		return tl::unexpected(system_error("open", path, errno));
+	if (flock(lock.get(), LOCK_EX | LOCK_NB) != 0)
+		return fail(ErrorKind::conflict, text("another neuwerk-proxy is running: it holds ", path));
+	return lock;
+}
+
+// The mapping is read-only, and no descriptor of the map stays open.
+template <typename Value>
+std::span<const Value> map_for_reading(const std::string &path, std::vector<dataplane::Map> &owner)
+{
+	return owner
+		.emplace_back(required(dataplane::Map::open(path, sizeof(Value), dataplane::Access::read)))
+		.template elements<Value>();
+}
+
+dataplane::DataplaneMemory open_memory(const std::string &bpffs, std::vector<dataplane::Map> &owner)
+{
+	return {.config = map_for_reading<nw_config>(bpffs + "/config", owner).data(),
+		.active = map_for_reading<nw_policy_active>(bpffs + "/policy_active", owner).data(),
+		.nodes = map_for_reading<nw_policy_node>(bpffs + "/policy_nodes", owner),
+		.decisions = map_for_reading<nw_decision>(bpffs + "/policy_decisions", owner),
+		.grants = map_for_reading<__u64>(bpffs + "/grants", owner)};
+}
+
+std::vector<Fd> listen_explicitly(const Options &options)
+{
+	std::vector<Fd> all;
+	for (const std::string &interface : options.interfaces)
+		std::ranges::move(required(steering::listen_on_device(interface, options.port)),
+				  std::back_inserter(all));
+	return all;
+}
+
+[[noreturn]] void serve(const Options &options, const sigset_t &stop_signals)
+{
+	required(prepare_confinement());
+	const Fd lock = required(take_lock(options.run + "/proxy.lock"));
+	std::vector<std::string> upstream_ca;
+	if (!options.upstream_ca.empty())
+		upstream_ca.push_back(required(SystemFiles().read(options.upstream_ca)));
+	std::vector<dataplane::Map> maps;
+	const inspection::LivePolicy policy(open_memory(options.bpffs, maps),
+					    inspection::TrustAnchors::of_system(upstream_ca));
+	const SystemClock clock;
+	Outbox outbox(clock);
+	const auto select = std::bind_front(&inspection::LivePolicy::select, &policy);
+	Engine engine({.select = select,
+		       .generation = [&] { return policy.generation(); },
+		       .report = std::bind_front(&Outbox::report, &outbox),
+		       .resolve = std::bind_front(&Outbox::resolve, &outbox)},
+		      options.threads);
+	ControlServer control({.engine = engine,
+			       .outbox = outbox,
+			       .tag = options.tag,
+			       .upstream_ca_pem = upstream_ca,
+			       .transparent_listeners = required(
+				       steering::listen_transparently(options.bpffs, NW_LISTENER_PROXY)),
+			       .explicit_listeners = listen_explicitly(options)});
+	required(control.listen(options.run + "/proxy.sock"));
+	Fd verdict_socket = required(inspection::VerdictServer::listen(options.run));
+	required(leave_root());
+	const inspection::VerdictServer verdicts(std::move(verdict_socket),
+						 {select, std::bind_front(&Engine::probe, &engine)});
+	control.enable();
+	for (const timespec period{1, 0}; sigtimedwait(&stop_signals, nullptr, &period) < 0;)
+		outbox.expire_queries();
+	_exit(exit_ok); // The kernel resets the open connections.
+}
+
+} // namespace
+
+int main(int argc, char **argv)
+try {
+	Options options;
+	CLI::App app("The Neuwerk proxy. It applies TLS and HTTP rules, and neuwerkd starts it.",
+		     "neuwerk-proxy");
+	describe(app, options);
+	try {
+		app.parse(argc, argv);
+	} catch (const CLI::ParseError &error) {
+		return app.exit(error) == 0 ? exit_ok : exit_usage;
+	}
+	log::open("neuwerk-proxy", required(log::parse_level(options.log_level)));
+	(void)std::signal(SIGPIPE, SIG_IGN);
+	sigset_t stop_signals;
+	sigemptyset(&stop_signals);
+	sigaddset(&stop_signals, SIGTERM);
+	sigaddset(&stop_signals, SIGINT);
+	pthread_sigmask(SIG_BLOCK, &stop_signals, nullptr);
+	serve(options, stop_signals);
+} catch (const std::exception &error) {
+	log::error(error.what());
+	return exit_failed;
+}
