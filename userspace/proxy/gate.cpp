@@ -44,15 +44,17 @@ void Gate::set_destination(const Endpoint &destination, std::string resolved_nam
 
 void Gate::select(Protocol protocol, const std::string &name)
 {
-	if (selected_ && connection().protocol == protocol && connection().name == name)
+	select_into(selected_, protocol, name);
+}
+
+void Gate::select_into(std::shared_ptr<Selected> &slot, Protocol protocol, const std::string &name) const
+{
+	if (slot && slot->connection.protocol == protocol && slot->connection.name == name)
 		return;
-	const bool is_address = !name.empty() &&
-				(name.back() <= '9' || name.find(':') != std::string::npos) &&
-				name == format_address(packet_.destination);
-	if (is_address)
-		return select(protocol, "");
-	selected_ = std::make_shared<Selected>(Selected{{packet_, protocol, name}});
-	selected_->is_granted = !name.empty() && name == resolved_name_;
+	if (!name.empty() && name == format_address(packet_.destination))
+		return select_into(slot, protocol, "");
+	slot = std::make_shared<Selected>(Selected{{packet_, protocol, name}});
+	slot->is_granted = !name.empty() && name == resolved_name_;
 }
 
 // Generation 0 has no policy, which is also what a default Selection says.
@@ -102,14 +104,15 @@ inspection::Verdict Gate::evaluate()
 
 inspection::Verdict Gate::evaluate(Exchange &exchange)
 {
-	const std::string &named = exchange.resource.authority.host;
 	if (!exchange.selected) {
-		const Protocol protocol = server_.tls() ? Protocol::tls : Protocol::http;
-		// Without a Host, the request is for the host that the connection was made to.
-		select(protocol, !named.empty()              ? named
-				 : protocol == Protocol::tls ? connection().name
-							     : resolved_name_);
-		exchange.selected = selected_;
+		const std::string &host = exchange.resource.authority.host;
+		const bool is_nameless_tls = server_.tls() && connection().name.empty();
+		std::shared_ptr<Selected> &slot =
+			is_nameless_tls && !host.empty() && host != format_address(packet_.destination)
+				? by_host_
+				: selected_;
+		select_into(slot, server_.tls() ? Protocol::tls : Protocol::http, host);
+		exchange.selected = slot;
 	}
 	Selected &selected = *exchange.selected;
 	refresh(selected);

@@ -61,6 +61,8 @@ public:
 	}
 
 private:
+	void select_into(std::shared_ptr<Selected> &slot, inspection::Protocol protocol,
+			 const std::string &name) const;
 	void refresh(Selected &selected) const;
 	void report(const Verdict &verdict, const Exchange *exchange);
 	template <typename Evaluate>
@@ -71,6 +73,7 @@ private:
 	model::Packet packet_;
 	std::string resolved_name_;
 	std::shared_ptr<Selected> selected_;
+	std::shared_ptr<Selected> by_host_; // for the last Host in TLS without a server name
 	inspection::Server known_; // It keeps its time, so that a certificate that expires ends nothing.
 	std::optional<ProbeResult> probe_;
 	nw_decision last_decision_;

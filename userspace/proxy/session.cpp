@@ -233,8 +233,9 @@ void Session::sweep()
 		client_.trim();
 		server_.trim();
 	}
-	const bool is_stalled = client_.queued_bytes() != 0 || server_.queued_bytes() != 0 ||
-				client_.has_ended() || server_.has_ended() || phase_ == Phase::closing;
+	const bool is_stalled = client_.queued_bytes() != 0 ||
+				(server_.is_open() && server_.queued_bytes() != 0) || client_.has_ended() ||
+				server_.has_ended() || phase_ == Phase::closing;
 	if (connect_deadline_ && now() > *connect_deadline_)
 		fail(inspection::Reason::upstream_failed, "connect: timed out");
 	else if (deadline_ && now() > *deadline_)

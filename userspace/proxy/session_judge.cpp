@@ -20,11 +20,13 @@ constexpr unsigned missing_certificate_statuses[] = {400, 401, 403, 496};
 
 Admission Session::admit(Exchange &exchange)
 {
-	const std::string &host = exchange.resource.authority.host;
+	std::string &host = exchange.resource.authority.host;
+	if (host.empty()) // as in HTTP/1.0
+		host = required_host_;
 	Admission admission;
 	if (route_)
 		admission = route_->admit(exchange);
-	else if (!required_host_.empty() && !host.empty() && host != required_host_)
+	else if (!required_host_.empty() && host != required_host_)
 		admission.refusal =
 			refuse(inspection::Reason::host_mismatch,
 			       text("the Host is ", host, ", and the connection is for ", required_host_),

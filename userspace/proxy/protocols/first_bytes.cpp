@@ -19,7 +19,7 @@ constexpr std::size_t kept_method_bytes = 8;
 
 constexpr unsigned first_record_type = 20, handshake_record = 22, last_record_type = 24;
 constexpr unsigned alpn_extension = 16, versions_extension = 43, tls13_version = 0x0304;
-constexpr std::size_t handshake_header_bytes = 4, version_and_random_bytes = 34;
+constexpr std::size_t handshake_header_bytes = 4, version_and_random_bytes = 34, sslv2_prefix_bytes = 4;
 
 // With the bytes that Python's str.split() also takes for white space.
 bool is_space(unsigned char letter)
@@ -31,6 +31,15 @@ bool is_space(unsigned char letter)
 char upper_letter(char letter)
 {
 	return letter >= 'a' && letter <= 'z' ? static_cast<char>(letter - 'a' + 'A') : letter;
+}
+
+// Servers still accept a ClientHello for TLS in the format of SSL 2 (RFC 5246 §E.2). Telnet begins with 0xff,
+// which is too long a record.
+bool begins_like_sslv2(std::string_view bytes)
+{
+	const unsigned first = bytes.empty() ? 0 : static_cast<unsigned char>(bytes[0]);
+	return first >= 0x80 && first != 0xff && (bytes.size() < 3 || bytes[2] == 1) &&
+	       (bytes.size() < sslv2_prefix_bytes || bytes[3] == 3);
 }
 
 // These take from the front of `rest`, and give less if it is too short.
@@ -147,10 +156,14 @@ void FirstBytes::add(std::string_view bytes)
 	bytes_ += bytes;
 	if (protocol_ || bytes.empty())
 		return;
-	if (begins_like_tls()) {
+	const FirstLine::Kind kind = line_.add(bytes);
+	if (begins_like_sslv2(bytes_)) {
+		if (bytes_.size() >= sslv2_prefix_bytes)
+			protocol_ = Protocol::unreadable;
+	} else if (begins_like_tls()) {
 		records_.add(offset, bytes);
 		protocol_ = classify_records();
-	} else if (const FirstLine::Kind kind = line_.add(bytes); kind != FirstLine::Kind::undecided) {
+	} else if (kind != FirstLine::Kind::undecided) {
 		protocol_ = kind == FirstLine::Kind::http ? Protocol::http : Protocol::other;
 	} else if (bytes_.size() > head_limit_bytes) {
 		protocol_ = line_.resembles_http() ? Protocol::http : Protocol::other;
@@ -179,7 +192,7 @@ bool FirstBytes::may_be_other() const
 bool FirstBytes::begins_like_tls() const
 {
 	const unsigned type = bytes_.empty() ? 0 : static_cast<unsigned char>(bytes_[0]);
-	return type >= first_record_type && type <= last_record_type;
+	return (type >= first_record_type && type <= last_record_type) || begins_like_sslv2(bytes_);
 }
 
 bool FirstBytes::is_http2() const

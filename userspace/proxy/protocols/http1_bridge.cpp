@@ -58,8 +58,7 @@ void remove_upgrade(Fields &fields)
 class Http1Bridge final : public Bridge {
 public:
 	Http1Bridge(Transport &transport, Judge &judge, bool is_explicit)
-	    : transport_(transport), judge_(judge), is_explicit_(is_explicit), waits_since_(transport.now()),
-	      has_partial_head_(true) // The first request is due within head_timeout.
+	    : transport_(transport), judge_(judge), is_explicit_(is_explicit), waits_since_(transport.now())
 	{
 	}
 
@@ -117,7 +116,7 @@ public:
 		const Duration waited = transport_.now() - waits_since_;
 		if (has_partial_head_ && waited > head_timeout)
 			refuse(Reason::timeout, "the client did not complete the head of its request");
-		else if (waited > idle_timeout)
+		else if (waited > (has_completed_exchange_ ? Duration(idle_timeout) : head_timeout))
 			finish(End::clean);
 	}
 
@@ -355,7 +354,7 @@ private:
 	Stage request_ = Stage::head, response_ = Stage::idle;
 	std::string upgrade_; // what the server was offered, in lower case
 	Instant waits_since_; // for the first byte of a head, or for its end
-	bool has_partial_head_;
+	bool has_partial_head_ = false;
 	bool is_upgraded_ = false, has_completed_exchange_ = false, has_client_ended_ = false,
 	     is_over_ = false;
 };

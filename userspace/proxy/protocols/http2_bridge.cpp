@@ -198,6 +198,10 @@ void Http2Bridge::receive(Side from, std::string_view bytes)
 {
 	const ssize_t result = nghttp2_session_mem_recv(
 		sessions_[from], reinterpret_cast<const std::uint8_t *>(bytes.data()), bytes.size());
+	if (result == NGHTTP2_ERR_BAD_CLIENT_MAGIC) {
+		judge_.refuse(inspection::Reason::bad_request, "the HTTP/2 preface is invalid", nullptr);
+		return receive_end(client_side, End::clean);
+	}
 	if (result == NGHTTP2_ERR_FLOODED || result == NGHTTP2_ERR_TOO_MANY_CONTINUATIONS)
 		fail(inspection::Reason::overload, nghttp2_strerror(static_cast<int>(result)));
 	else if (result < 0)

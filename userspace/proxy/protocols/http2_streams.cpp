@@ -181,7 +181,9 @@ void Http2Bridge::on_end_sent(Side to, Stream &stream)
 {
 	auto &[client, server] = stream.halves;
 	stream.halves[opposite(to)].is_forwarded = true;
-	if (to == client_side && server.is_gone && !client.has_ended)
+	// After the proxy's own answer the upload is discarded instead, because curl 7.88 would hide that
+	// answer.
+	if (to == client_side && server.is_gone && !client.has_ended && !stream.is_answered)
 		cancel(client_side, stream, NGHTTP2_NO_ERROR);
 }
 
