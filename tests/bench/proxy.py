@@ -1,0 +1,227 @@
+"""Compares the proxy's engine with nginx, HAProxy and Squid, by the work that each does in one second of its CPU time.
+
+    h2load ── [proxy with one thread] ── nginx, all on the loopback of one network namespace
+
+Both sides use TLS 1.3, X25519, P-256 certificates and AES-128-GCM. The proxy verifies the server, resumes no session, and
+has its certificate ready. Only the engine and Squid generate it. nginx speaks HTTP/1.1 to the server, and Squid has no
+HTTP/2. Exit status 1: a goal was missed.
+"""
+import argparse
+import contextlib
+import dataclasses
+import os
+import re
+import shutil
+import statistics
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+ROOT = Path(__file__).resolve().parent.parent.parent
+sys.path.insert(0, str(ROOT / "tests" / "proxy"))
+
+import chart  # noqa: E402
+
+NAMESPACE, DEBIAN_PYTHON = "nw-bench-proxy", "/usr/bin/python3"
+BEHIND_SQUID = "127.0.0.3"  # Squid learns the destination from NAT, so its clients connect to this address.
+LARGE_MB = 10
+CIPHER = "TLS_AES_128_GCM_SHA256"
+NGINX_TLS = f"""ssl_ecdh_curve X25519; ssl_conf_command Ciphersuites {CIPHER}; ssl_session_tickets off; ssl_session_cache off;
+    ssl_certificate {{0.certificate}}; ssl_certificate_key {{0.key}};"""
+
+
+@dataclasses.dataclass
+class Row:
+    title: str
+    unit: str
+    path: str
+    options: list[str]  # of h2load
+    count: int          # of requests at --scale 1
+    goals: dict[str, float]  # the least ratio to each peer that can run this row
+    is_relayed: bool = False
+
+
+ROWS = [
+    Row("new connections", "connections", "/close", ["--h1", "-c", "8"], 800, {"nginx": 0.9, "HAProxy": 1, "Squid": 2.5}),
+    Row("HTTP/1.1 requests", "requests", "/small", ["--h1", "-c", "16"], 40_000, {"nginx": 1, "HAProxy": 1, "Squid": 3}),
+    Row("HTTP/2 requests", "requests", "/small", ["-c", "8", "-m", "16"], 80_000, {"nginx": 2, "HAProxy": 1}),
+    Row("HTTP/1.1 bytes", "MB", "/large", ["--h1", "-c", "4"], 100, {"nginx": 0.9, "HAProxy": 1, "Squid": 3.5}),
+    Row("HTTP/2 bytes", "MB", "/large", ["-c", "4"], 100, {"nginx": 0.8, "HAProxy": 1}),
+    Row("relayed bytes", "MB", "/large", ["--h1", "-c", "4"], 200, {"HAProxy": 1}, is_relayed=True),
+]
+
+
+class Bench:
+    """Starts the server and the proxies. `ways` has each proxy's process, and the address at which it takes a row."""
+
+    def __init__(self, hold: contextlib.ExitStack, folder: Path) -> None:
+        import proxy_lab as lab
+        from proxy_pki import Identity
+        self.lab, self.hold, self.folder = lab, hold, folder
+        self.ca, self.public = Identity(folder), Identity(folder)
+        self.leaf = self.ca.issue(lab.NAME)
+        (folder / "large").write_bytes(os.urandom(LARGE_MB * 1_000_000))
+        small = f'return 200 "{"x" * 100}";'
+        lab.start_nginx(hold, folder, f"""server {{ listen 443 ssl http2 backlog=1024; root {folder};
+            {NGINX_TLS.format(self.public.issue(lab.NAME))}
+            location /small {{ {small} }} location /close {{ keepalive_timeout 0; {small} }} }}""")
+        self.ways = {"neuwerk": self.start_engine(), "nginx": self.start_nginx(), "HAProxy": self.start_haproxy(),
+                     "Squid": self.start_squid()}
+        for port in (443, 8001, 8002, 3128):
+            lab.eventually(lambda port=port: lab.accepts("127.0.0.1", port), f"port {port} is open")
+
+    def start_engine(self):
+        lab = self.lab
+        host = lab.Host(self.hold, self.folder, 1, "quiet")
+        host.configure(ca_chain=self.ca.certificate, ca_key=self.ca.key, upstream_ca=self.public.certificate)
+        host.policy(lab.rule("relayed", dst_cidrs=["127.0.0.4/32"]), lab.intercept("private", "deny", path={"prefix": ["/private"]}),
+                    lab.intercept(host={"exact": [lab.NAME]}))
+        ports = {False: host.forward(443), True: host.ask("forward", "127.0.0.4:443")}
+        return host.process, lambda row: f"127.0.0.1:{ports[row.is_relayed]}"
+
+    def start_nginx(self):
+        lab = self.lab
+        process = lab.start_nginx(self.hold, self.folder, f"""
+            upstream origin {{ server {lab.SERVER}:443; keepalive 256; keepalive_requests 100000000; }}
+            server {{ listen 8001 ssl http2 backlog=1024; {NGINX_TLS.format(self.leaf)}
+                proxy_http_version 1.1; proxy_set_header Connection ""; proxy_set_header Host $host; proxy_max_temp_file_size 0;
+                proxy_buffers 8 16k; proxy_buffer_size 16k;
+                proxy_ssl_protocols TLSv1.3; proxy_ssl_session_reuse off; proxy_ssl_server_name on; proxy_ssl_name $host;
+                proxy_ssl_verify on; proxy_ssl_trusted_certificate {self.public.certificate};
+                location /private {{ return 403; }} location / {{ proxy_pass https://origin; }}
+                location /close {{ keepalive_timeout 0; proxy_pass https://origin; }} }}""")
+        return process, lambda row: "127.0.0.1:8001"
+
+    def start_haproxy(self):
+        both, path = self.folder / "haproxy.pem", self.folder / "haproxy.cfg"
+        both.write_text(self.leaf.certificate.read_text() + self.leaf.key.read_text())
+        server = f"{self.lab.SERVER}:443"
+        upstream = f"{server} ssl verify required ca-file {self.public.certificate} sni ssl_fc_sni no-ssl-reuse"
+        path.write_text(f"""global
+            nbthread 1
+            maxconn 1000
+            tune.ssl.cachesize 0
+            ssl-default-bind-ciphersuites {CIPHER}
+            ssl-default-bind-curves X25519
+            ssl-default-bind-options no-tls-tickets
+        defaults
+            mode http
+            timeout connect 30s
+            timeout client 60s
+            timeout server 60s
+        frontend intercepted
+            bind :8002 ssl crt {both} alpn h2,http/1.1
+            http-request deny if {{ path_beg /private }}
+            use_backend http2 if {{ fc_http_major 2 }}
+            use_backend closing if {{ path /close }}
+            default_backend http1
+        backend http1
+            server origin {upstream}
+        backend closing
+            option httpclose
+            server origin {upstream}
+        backend http2
+            server origin {upstream} alpn h2
+        listen relayed
+            mode tcp
+            bind :8003
+            server origin {server}\n""")
+        return self.lab.start(self.hold, "haproxy", "-db", "-f", path), lambda row: f"127.0.0.1:{8003 if row.is_relayed else 8002}"
+
+    def start_squid(self):
+        hosts, path = self.folder / "hosts", self.folder / "squid.conf"
+        hosts.write_text(f"{BEHIND_SQUID} {self.lab.NAME}\n")
+        subprocess.run(["nft", "table ip nw { chain out { type nat hook output priority -100; "
+                        f"meta skuid 0 ip daddr {BEHIND_SQUID} tcp dport 443 redirect to :3129; }}; }}"], check=True)
+        path.write_text(f"""http_port 3128
+            https_port 3129 intercept ssl-bump tls-cert={self.ca.certificate} tls-key={self.ca.key} options=NO_TICKET
+            sslcrtd_program /usr/lib/squid/security_file_certgen
+            sslproxy_session_cache_size 0
+            tls_outgoing_options cafile={self.public.certificate} default-ca=off
+            acl step1 at_step SslBump1
+            acl private urlpath_regex ^/private
+            ssl_bump peek step1
+            ssl_bump bump all
+            http_access deny private
+            http_access allow all
+            cache deny all
+            access_log none
+            cache_log /dev/null
+            pid_filename none
+            pinger_enable off
+            dns_nameservers 127.0.0.1
+            hosts_file {hosts}
+            visible_hostname bench
+            max_filedescriptors 4096
+            shutdown_lifetime 0 seconds\n""")
+        return self.lab.start(self.hold, "squid", "-N", "-n", "nwbench", "-f", path), lambda row: f"{BEHIND_SQUID}:443"
+
+    def measure(self, name: str, row: Row, scale: float) -> float:
+        process, address_for = self.ways[name]
+        if row.path == "/close" and name == "Squid":
+            row = dataclasses.replace(row, options=[*row.options, "-H", "Connection: close"])
+        count = max(int(row.count * scale), 16)
+        before_s = self.lab.cpu_s(process.pid)
+        done = subprocess.run(["h2load", "-n", str(count), *row.options, "--groups=X25519", f"--tls13-ciphers={CIPHER}", "-N", "60",
+                               f"--connect-to={address_for(row)}", f"https://{self.lab.NAME}{row.path}"],
+                              capture_output=True, text=True, check=True)
+        used_s = self.lab.cpu_s(process.pid) - before_s
+        if not re.search(rf"\b{count} 2xx", done.stdout) or f" {count} succeeded" not in done.stdout:
+            sys.exit(f"bench: {name} failed in the row {row.title}:\n{done.stdout}{done.stderr}")
+        return count * (LARGE_MB if row.unit == "MB" else 1) / used_s
+
+
+def run(options: argparse.Namespace) -> int:
+    rows = [row for row in ROWS if options.only in row.title]
+    samples = {row.title: {name: [] for name in ("neuwerk", *row.goals)} for row in rows}
+    with contextlib.ExitStack() as hold:
+        folder = Path(hold.enter_context(tempfile.TemporaryDirectory()))
+        folder.chmod(0o755)  # Squid reads its files as another user.
+        bench = Bench(hold, folder)
+        for name in bench.ways:
+            bench.measure(name, ROWS[0], 0)  # The certificate is generated here.
+        for number in range(options.rounds):
+            for row in rows:
+                names = list(samples[row.title])
+                for name in names[number % len(names):] + names[:number % len(names)]:
+                    samples[row.title][name].append(bench.measure(name, row, options.scale))
+    print(f"{'per CPU-second':22}" + "".join(f"{name:>10}" for name in bench.ways))
+    for row in rows:
+        medians = {name: chart.figure(statistics.median(values)) for name, values in samples[row.title].items()}
+        print(f"{row.title.replace('bytes', 'MB'):22}" + "".join(f"{medians.get(name, '-'):>10}" for name in bench.ways))
+    holds = True
+    for row in rows:
+        for peer, goal in row.goals.items():
+            ratios = [ours / theirs for ours, theirs in zip(samples[row.title]["neuwerk"], samples[row.title][peer], strict=True)]
+            holds &= chart.say_goal(f"{row.title}, neuwerk / {peer}", statistics.median(ratios), at_least=goal)
+    chart.write(options, [chart.Chart(row.title, f"{row.unit} per CPU-second", samples[row.title], False) for row in rows])
+    return 0 if holds else 1
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser.add_argument("--build", default=str(ROOT / "build/release"), help="the build folder")
+    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--scale", type=float, default=1, help="multiplies the number of requests")
+    parser.add_argument("--only", default="", help="run the rows whose title contains this text")
+    chart.add_options(parser)
+    options = parser.parse_args()
+    if os.environ.get("NW_BENCH_NAMESPACE") == NAMESPACE:
+        return run(options)
+    if os.geteuid():
+        sys.exit("bench: needs root: a network namespace")
+    if missing := [program for program in ("h2load", "nginx", "haproxy", "squid", "nft") if not shutil.which(program)]:
+        sys.exit(f"bench: not installed: {', '.join(missing)}; run scripts/install-deps bench")
+    subprocess.run(["ip", "netns", "add", NAMESPACE], check=True)
+    try:
+        subprocess.run(["ip", "-n", NAMESPACE, "link", "set", "lo", "up"], check=True)
+        environment = {**os.environ, "NW_BENCH_NAMESPACE": NAMESPACE, "NW_BIN_DIR": str(Path(options.build).resolve() / "bin")}
+        return subprocess.run(["ip", "netns", "exec", NAMESPACE, DEBIAN_PYTHON, "-B", *sys.argv], env=environment, check=False).returncode
+    finally:
+        subprocess.run(["ip", "netns", "delete", NAMESPACE], check=True)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
