@@ -26,6 +26,8 @@ nw_fuzz(path)
 nw_fuzz(policy LINK nw_policy)
 nw_fuzz(dns LINK nw_names)
 nw_fuzz(hello LINK nw_tls)
+nw_fuzz(framing LINK nw_proxy_protocols)
+nw_fuzz(url_path LINK nw_inspection)
 nw_fuzz(handshake LINK nw_tls)
 nw_fuzz(fabric SOURCES ../fabric/world.cpp LINK nw_fabric OpenSSL::Crypto)
 # The files that read the configuration, not the whole daemon: gRPC and Beast would be built for nothing.

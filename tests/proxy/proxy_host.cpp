@@ -129,6 +129,7 @@ private:
 				done(resolve(name));
 			},
 			[this] {
+				clock_read_count_++;
 				return std::chrono::steady_clock::now() +
 				       std::chrono::seconds(advanced_s_.load());
 			}};
@@ -275,13 +276,14 @@ private:
 								  {"denied_requests", now.denied_requests},
 								  {"bytes_to_clients", now.bytes_to_clients},
 								  {"leaves_made", now.leaves_made},
-								  {"probes", now.probes}});
+								  {"probes", now.probes},
+								  {"clock_reads", clock_read_count_.load()}});
 	}
 
 	const bool is_quiet_;
 	proxy::Settings settings_;
 	std::atomic<std::uint32_t> generation_ = 0;
-	std::atomic<int> advanced_s_ = 0;
+	std::atomic<int> advanced_s_ = 0, clock_read_count_ = 0;
 	std::atomic<bool> has_grants_ = true;
 	std::mutex mutex_; // for the next two
 	std::shared_ptr<const Loaded> loaded_;

@@ -71,7 +71,7 @@ CODE = ("bpf/", "userspace/", "cli/", "proto/", "cmake/")
 RAFT = ("userspace/consensus/", "userspace/state/", "userspace/cluster/", "userspace/storage/")
 PACKAGING = ("userspace/packaging/", "vm-images/", "scripts/package", "cmake/install", "tests/images/")
 PARSERS = ("tests/fuzz/", "bpf/path/", *(f"userspace/{module}/" for module in (
-    "base", "yaml", "policy", "dns", "tls", "fabric", "identity", "cluster", "api/http", "api/handling", "daemon/config")))
+    "base", "yaml", "policy", "dns", "tls", "inspection", "proxy/protocols", "fabric", "identity", "cluster", "api/http", "api/handling", "daemon/config")))
 
 TIDY = Stage("tidy", command("scripts/tidy"), 1)
 SHARDS = [
@@ -94,6 +94,7 @@ SHARDS = [
     Stage("soak-bodies", Soak(["e2e_hostile_bodies"], "release", "product"), 5,
           ("userspace/api/", "userspace/yaml/", "userspace/policy/node/")),
     Stage("soak-dns", Soak(["names_test", "names_lifetime", "hosts_property_test"]), 10, ("userspace/dns/",)),
+    Stage("soak-proxy", Soak(["engine_bounds", "engine_http2"], packages="clients"), 6, ("userspace/proxy/", "tests/proxy/")),
     Stage("soak-console", Soak(["console_pages", "console_cluster", "console_scale"], "release", "product"), 9,
           ("console/", "tests/console/")),
     Stage("soak-clients", Soak(["names_real_clients"], packages="clients"), 4,
