@@ -62,7 +62,8 @@ std::optional<Outcome> Tracker::inspect(Visit &visit, const nw_flow_line &line, 
 		if (!flow->is(NW_LINE_AWAITS_HELLO))
 			return {};
 		inspector_->take_over(*flow, visit.now_ns);
-		if (!(flow = flows.at(flow->index)))
+		flow = flows.at(flow->index);
+		if (!flow)
 			return Outcome{NW_VERDICT_dropped_flow_denied};
 	}
 	if (nw_next_hop hop{}; !flow->is(NW_LINE_RESETTING)) {

@@ -3,8 +3,6 @@
 
 #include "abi/verdict.h"
 
-#include <cstring>
-
 namespace neuwerk::dataplane {
 
 namespace {
@@ -49,7 +47,7 @@ bool split_message(std::string_view message, std::uint32_t magic, Header &header
 {
 	if (message.size() < sizeof header)
 		return false;
-	std::memcpy(&header, message.data(), sizeof header);
+	message.copy(reinterpret_cast<char *>(&header), sizeof header);
 	message.remove_prefix(sizeof header);
 	if (header.magic != magic || header.text_bytes > message.size())
 		return false;

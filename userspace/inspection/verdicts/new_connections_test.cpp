@@ -280,8 +280,8 @@ TEST_CASE("one client cannot take all memory, and one flow holds a bounded numbe
 		dribbler.send(dribbler.segment(true, static_cast<std::int64_t>(i), good_hello.substr(i, 1)));
 	CHECK(dribbler.client_says(good_hello).at_server().empty());
 
-	constexpr std::size_t share_count = Handshakes::memory_limit_bytes / 2 / 65'000;
-	for (std::uint16_t port = 40000; port < 40000 + share_count + 10; port++) {
+	constexpr std::uint16_t end_port = 40010 + Handshakes::memory_limit_bytes / 2 / 65000;
+	for (std::uint16_t port = 40000; port < end_port; port++) {
 		Peers greedy(gate, port);
 		greedy.connect().send(greedy.segment(true, 65'000, "x"));
 	}

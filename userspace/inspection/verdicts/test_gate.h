@@ -14,6 +14,8 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
+
 namespace neuwerk::dataplane::test {
 
 using namespace tls::test;
@@ -60,7 +62,7 @@ struct DirectLink final : VerdictLink {
 };
 
 struct Gate : EventSink {
-	static constexpr std::uint32_t bank_size = 256;
+	static constexpr std::size_t bank_size = 256;
 
 	explicit Gate(const Texts &rules)
 	{
