@@ -82,7 +82,7 @@ SHARDS = [
     Stage("soak-kernel", Soak(["qemu_virtio"]), 2, ("bpf/", "userspace/dataplane/", "tests/qemu/")),
     Stage("soak-cards", Soak(["qemu_cards"], packages="image-test"), 8, ("bpf/", "userspace/dataplane/", "tests/qemu/")),
     Stage("generic", in_generic_mode("e2e_both_forms", "e2e_closing", "e2e_fragments", "e2e_ipv6", "e2e_path", "e2e_links",
-                                     "service_interception"), 3,
+                                     "service_interception", "service_tls_rules"), 4,
           ("bpf/", "userspace/dataplane/")),
     Stage("mutants-policy", command("tests/properties/run-mutants"), 6, ("userspace/policy/", "tests/properties/")),
     Stage("mutants-raft", command("tests/simulator/run-mutants"), 15, (*RAFT, "tests/simulator/")),
