@@ -59,6 +59,21 @@ demo_policy() {
 	YAML
 }
 
+# demo_api_server: serves https://api.example/, and logs each request.
+demo_api_server() {
+	mkdir "$demo_directory/web/docs"
+	echo "The manual of the API." >"$demo_directory/web/docs/intro"
+	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=api.example \
+		-addext subjectAltName=DNS:api.example -keyout "$demo_directory/api.key" -out "$demo_directory/api.crt" 2>/dev/null
+	internet env -C "$demo_directory/web" python3 -u -c '
+import http.server, ssl
+server = http.server.ThreadingHTTPServer(("", 443), http.server.SimpleHTTPRequestHandler)
+tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+tls.load_cert_chain("../api.crt", "../api.key")
+server.socket = tls.wrap_socket(server.socket, server_side=True, do_handshake_on_connect=False)
+server.serve_forever()' >"$demo_directory/api.log" 2>&1 &
+}
+
 # demo_hosts FORM BINARIES
 demo_hosts() {
 	demo_binaries=$2
@@ -76,6 +91,8 @@ demo_hosts() {
 	demo_policy >"$demo_directory/policy.yaml"
 	nw_appliance_configure "$demo_directory" "$1" 'flow_lines: 4096' # few, so that a dump is short
 	echo "dns: {upstreams: [$nw_far_address]}" >>"$demo_directory/config.yaml"
+	demo_api_server
+	echo "proxy: {deny_response: forbidden, upstream_ca: $demo_directory/api.crt}" >>"$demo_directory/config.yaml"
 	internet dnsmasq --keep-in-foreground --conf-file=/dev/null --pid-file= --no-resolv --no-hosts --bind-interfaces \
 		--listen-address=$nw_far_address --address=/example/$nw_server_address --local-ttl=60 &
 	nw_appliance_start "$demo_directory" nw-demo-appliance "$demo_binaries"
@@ -196,6 +213,47 @@ demo_names() {
 	expect "the other name does not exist" grep -q NXDOMAIN <(client dig @$nw_inside_address ads.example)
 	show neuwerkctl dns explain ads.example --from $nw_client_address
 	show neuwerkctl dns grants
+}
+
+# soon COMMAND…: repeats it for up to ten seconds until it succeeds.
+soon() {
+	local tenth
+	for tenth in {1..100}; do
+		! "$@" || return 0
+		sleep 0.1
+	done
+	return 1
+}
+
+answers_with() { [ "$(client curl -s -o /dev/null -w '%{http_code}' "${@:2}")" = "$1" ]; }
+has_finding() { grep -q "$1" <(neuwerkctl -o json audit list); }
+
+demo_interception() {
+	say "10. TLS interception: the client may read /docs/ of https://api.example, and nothing else. It trusts the" \
+		"appliance's CA, so the proxy sees each request. The policy gets this rule:"
+	local ca=$demo_directory/neuwerk.crt url=https://api.example/docs/intro
+	local options=(--max-time 3 --cacert "$ca" --resolve "api.example:443:$nw_server_address")
+	cp "$demo_directory/policy.yaml" "$demo_directory/intercept.yaml"
+	tee -a "$demo_directory/intercept.yaml" <<-YAML
+		      - id: read-docs
+		        action: allow
+		        match:
+		          hosts: [api.example]
+		          dst_ports: [443]
+		          tls: {mode: intercept, http: {request: {methods: [GET], path: {prefix: [/docs/]}}}}
+	YAML
+	show neuwerkctl intercept-ca generate
+	neuwerkctl intercept-ca export >"$ca"
+	show neuwerkctl policy apply "$demo_directory/intercept.yaml"
+	show client dig +short @$nw_inside_address api.example
+	expect "a GET of /docs/intro is allowed" soon answers_with 200 "${options[@]}" $url
+	show client curl -sS "${options[@]}" $url
+	show client curl -sS "${options[@]}" --data secret $url
+	expect "a POST is denied" answers_with 403 "${options[@]}" --data secret $url
+	expect "so is a GET of another path" answers_with 403 "${options[@]}" https://api.example/index.html
+	expect "the server saw neither" fails grep -qE 'POST|index.html' "$demo_directory/api.log"
+	expect "a finding reports the denial" soon has_finding tls_deny
+	show neuwerkctl explain --from $nw_client_address --to $url --method POST
 }
 
 # demo_summary SECONDS
