@@ -64,7 +64,10 @@ class Interception(ServiceTest):
         policy = document(
             tls_rule("pinned", ports=[1443], sni=[NAME], trust_anchors_pem=[self.root.path.read_text()], tls13_uninspectable="probe"),
             intercept("docs", request={"methods": ["GET"], "path": {"prefix": ["/docs/"]}}))
+        policy["source_groups"][0]["rules"][1]["match"]["hosts"] = [NAME, OTHER_NAME]
         self.api("PUT", "/api/v1/policy", policy)
+        for name in (NAME, OTHER_NAME):
+            self.resolve(name)
 
         def has_reason(reason, send):
             with contextlib.suppress(*RESET):
@@ -82,7 +85,6 @@ class Interception(ServiceTest):
 
         browser.go("/explain")
         browser.fill(**{"from": CLIENT, "to": f"https://{NAME}/docs/a"})
-        self.resolve()
         for method, verdict in ("GET", "Allowed"), ("POST", "Denied"):
             browser.fill(method=method)
             browser.press(Keys.ENTER)
