@@ -1,6 +1,8 @@
 """The cases of tests/service/test_tls_rules.py, with the appliance on Debian's kernel and virtio cards."""
 import json
+import os
 import sys
+import unittest
 from pathlib import Path
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "service"))
@@ -38,6 +40,7 @@ class GuestAppliance:
         return self.guest.run("tail -n 40 /tmp/log")
 
 
+@unittest.skipUnless(os.environ.get("NW_SOAK"), "repeats the cases in QEMU: scripts/test soak-kernel")
 class StockKernel(test_tls_rules.TlsRules):
     @classmethod
     def setUpClass(cls):
