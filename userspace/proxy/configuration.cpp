@@ -140,7 +140,7 @@ Configuration::~Configuration() = default;
 
 Result<std::shared_ptr<const Configuration>> Configuration::of(Settings settings)
 {
-	const auto made = std::make_shared<Configuration>(std::move(settings));
+	auto made = std::make_shared<Configuration>(std::move(settings));
 	if (made->settings_.ca_chain_pem.empty())
 		return made;
 	Result<> loaded = made->contexts_->load_ca(made->settings_);
