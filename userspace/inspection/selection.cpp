@@ -7,6 +7,7 @@
 //     it. Otherwise the rule would restrict nothing in a policy whose default is allow.
 #include "inspection/rule.h"
 
+#include "abi/grant.h"
 #include "abi/verdict.h"
 #include "model/decider.h"
 #include "path/inspect.h"
@@ -247,8 +248,9 @@ std::string Selection::name_of(const Verdict &verdict) const
 bool Selection::is_granted() const
 {
 	return std::ranges::any_of(candidates_, [](const Candidate &each) {
-		return each.decision.grant_set != 0 && !nw_needs_no_grant(&each.decision) &&
-		       !(each.decision.flags & NW_DECISION_DENIES_NAME);
+		// A loose grant holds for any server name, so it proves nothing about this one.
+		return each.decision.grant_set != 0 && each.decision.grant_set != NW_GRANT_SET_LOOSE &&
+		       !nw_needs_no_grant(&each.decision) && !(each.decision.flags & NW_DECISION_DENIES_NAME);
 	});
 }
 
