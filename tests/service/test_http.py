@@ -1,5 +1,7 @@
 """Plain HTTP under a rule with hosts, and the explicit proxy port."""
+import os
 import socket
+import unittest
 
 from lab import FAR6, HTTP, HTTPS, INSIDE6, NAME, OTHER_NAME, RESET, ServiceTest, intercept, request
 
@@ -54,6 +56,7 @@ class HostCheck(ServiceTest):
         send_stray_segment(self.client, ("10.0.0.2", 40_000), (FAR, HTTP))
         eventually(lambda: resets() > before, "a reset")
 
+    @unittest.skipUnless(os.environ.get("NW_SOAK"), "a grant lasts at least a minute: scripts/test soak-proxy")
     def test_an_expired_grant_ends_no_connection(self):
         name = "brief.origin.test"
         address = self.upstream.add(name)
@@ -63,7 +66,7 @@ class HostCheck(ServiceTest):
         self.assertEqual(request(connection, host=name)[0], 200)
         del self.upstream.zone[name]
         eventually(lambda: request(connection, host=name) and not self.appliance.explain(address, "tcp", HTTP)["allowed"],
-                   "the grant expires", 60)
+                   "the grant expires", 120)
         self.enforce(rule("mail", "deny", dst_ports=[25]), rule("brief", "allow", hosts=[name], dst_ports=[HTTP]))
         self.assertEqual(request(connection, host=name)[0], 200)
 

@@ -33,7 +33,8 @@ class Lifecycle(ServiceTest):
         if not self.binary.exists():
             self.binary.symlink_to(BINARIES / "neuwerk-proxy")
         if not self.appliance.daemon.is_running():
-            self.appliance.start()
+            self.appliance.launch()
+            self.appliance.await_ready()
         self.enforce(ALL)
         self.await_service()
         self.origin.forget()
@@ -109,7 +110,7 @@ class Lifecycle(ServiceTest):
         self.enforce(intercept("all", ports=[HTTPS, 8443]))
 
         def is_refused_as_own():
-            self.assertNotEqual(self.curl(f"https://{NAME}:8443/health", "-k", address=MANAGEMENT).returncode, 0)
+            self.assertNotEqual(self.curl(f"https://{NAME}:8443/health", "-k", "-m", 1, address=MANAGEMENT).returncode, 0)
             return self.metric("proxy_refusals_total", reason="forbidden_address")
         eventually(is_refused_as_own, "the proxy knows the address")
 

@@ -77,9 +77,8 @@ public:
 		status->set_tag(deps_.tag);
 		status->set_events_lost(deps_.outbox.lost_count());
 		add_counters(deps_.engine.counters(), *status);
-		const std::scoped_lock lock(mutex_);
 		status->set_is_configured(is_configured_);
-		status->set_has_ca(!settings_.ca_chain_pem.empty());
+		status->set_has_ca(has_ca_);
 		return grpc::Status::OK;
 	}
 
@@ -107,9 +106,21 @@ public:
 	std::unique_ptr<grpc::Server> server;
 
 private:
+	// Loading the system's CAs is slow. If a call times out on a busy host, its retry must not do it
+	// again.
 	Result<> configure(const v1::ProxySettings &wanted)
 	{
 		const std::scoped_lock lock(mutex_);
+		if (std::string request = wanted.SerializeAsString();
+		    request != last_request_ || !is_configured_) {
+			last_outcome_ = apply(wanted);
+			last_request_ = std::move(request);
+		}
+		return last_outcome_;
+	}
+
+	Result<> apply(const v1::ProxySettings &wanted)
+	{
 		Settings settings = updated(settings_, wanted);
 		Result<> outcome = deps_.engine.configure(settings);
 		if (!outcome) { // A CA that does not load must not stop the rules that need none.
@@ -118,7 +129,8 @@ private:
 				return outcome;
 		}
 		settings_ = std::move(settings);
-		if (!std::exchange(is_configured_, true)) {
+		has_ca_ = !settings_.ca_chain_pem.empty();
+		if (!is_configured_.exchange(true)) {
 			deps_.engine.listen(ListenerKind::transparent,
 					    std::move(deps_.transparent_listeners));
 			deps_.engine.listen(ListenerKind::explicit_proxy,
@@ -130,9 +142,11 @@ private:
 
 	Dependencies deps_;
 	std::atomic<std::uint64_t> reader_count_ = 0;
+	std::atomic<bool> is_configured_ = false, has_ca_ = false;
 	std::mutex mutex_; // for the members below
 	Settings settings_;
-	bool is_configured_ = false;
+	std::string last_request_;
+	Result<> last_outcome_;
 };
 
 ControlServer::ControlServer(Dependencies dependencies)

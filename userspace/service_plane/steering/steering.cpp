@@ -65,7 +65,10 @@ Result<Fd> load_program(const std::string &bpffs)
 		if (bpf_map__set_pin_path(shared, path.c_str()) != 0) // libbpf reuses or creates the pin.
 			return bpf_failure("use " + path);
 	}
-	if (steer_bpf__load(object.get()) != 0)
+	const int error = -steer_bpf__load(object.get());
+	if (error == EACCES) // A missing privilege is EPERM.
+		return fail(ErrorKind::unavailable, "the kernel's verifier refuses the sk_lookup program");
+	if (error != 0)
 		return bpf_failure("load the sk_lookup program");
 	return Fd(fcntl(bpf_program__fd(object->progs.nw_steer), F_DUPFD_CLOEXEC, 0));
 }
