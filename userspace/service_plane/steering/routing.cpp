@@ -45,9 +45,9 @@ Result<bool> change_route(std::uint8_t family, bool is_wanted)
 	request.put(RTA_TABLE, local_table).put(RTA_OIF, loopback_index);
 	// The last three mean that IPv6 is disabled, so no such packet arrives.
 	if (family == AF_INET6)
-		return netlink::change(request, {EEXIST, ESRCH, EACCES, EOPNOTSUPP, EAFNOSUPPORT}, "netlink",
-				       "local IPv6 route of the proxy");
-	return netlink::change(request, {EEXIST, ESRCH}, "netlink", "local route of the proxy");
+		return netlink::change(request, {EEXIST, ESRCH, ENOENT, EACCES, EOPNOTSUPP, EAFNOSUPPORT},
+				       "netlink", "local IPv6 route of the proxy");
+	return netlink::change(request, {EEXIST, ESRCH, ENOENT}, "netlink", "local route of the proxy");
 }
 
 Result<std::vector<RoutingRule>> list_rules(std::uint8_t family)
