@@ -4,6 +4,7 @@ import functools
 import hashlib
 import os
 import re
+import ssl
 import subprocess
 import threading
 import time
@@ -64,6 +65,7 @@ class RealClients(ServiceTest):
             server = real_programs.DualStackServer(("::", FILES), functools.partial(Files, directory=cls.files))
         server.socket = server_context(cls.leaf).wrap_socket(server.socket, server_side=True, do_handshake_on_connect=False)
         threading.Thread(target=server.serve_forever, daemon=True).start()
+        cls.addClassCleanup(server.server_close)
         cls.addClassCleanup(server.shutdown)
 
     def setUp(self):
@@ -98,8 +100,10 @@ class RealClients(ServiceTest):
                 self.assertIn("hello", self.output_of(*real_programs.COMMANDS[client].split(), NAME))
 
     def test_chromium(self):
-        """It accepts a chain that has the CA's key, and so only an intercepted one."""
-        key = base64.b64decode("".join(openssl("x509", "-in", self.ca.path, "-pubkey", "-noout").splitlines()[1:-1]))
+        """It has no option for a CA file, so it accepts the key that all of the proxy's certificates have."""
+        self.resolve()
+        leaf = ssl.DER_cert_to_PEM_cert(self.connect().getpeercert(binary_form=True))
+        key = base64.b64decode("".join(openssl("x509", "-pubkey", "-noout", input=leaf).splitlines()[1:-1]))
         trust = "--ignore-certificate-errors-spki-list=" + base64.b64encode(hashlib.sha256(key).digest()).decode()
         command = real_programs.COMMANDS["chromium"].replace("--ignore-certificate-errors", f"{trust} --user-data-dir=profile")
         self.assertIn("hello", self.output_of(*command.split(), f"https://{NAME}/"))
