@@ -87,6 +87,7 @@ DOCTORED_LATER = [
 FORMATS = {
     "trust lists": ("userspace/distribution/trust_list", "neuwerk trust list "),
     "`tls-flows/`": ("userspace/dataplane/inspector/", "slot_format = "),
+    "`interception.key`": ("userspace/interception_ca/intermediates.h", "file_format = "),
     "`rule-hits`": ("userspace/usage/rule_usage.cpp", "neuwerk rule-hits "),
     "store/state.db": ("userspace/state/", "schema_version = "), "store/raft.db": ("userspace/consensus/", "schema_version = "),
     "audit.db": ("userspace/observe/", "schema_version = "), "pinned BPF maps": ("bpf/abi/", "#define NW_ABI_VERSION "),
