@@ -74,7 +74,7 @@ TEST_CASE("the keys of the earlier implementation are accepted with warnings")
 TEST_CASE("a policy needs the proxy for TLS rules, and for hosts on an HTTP port")
 {
 	CHECK(!needs_proxy({.destination_ports = {{80, 80}}}));
-	CHECK(needs_proxy({.tls = model::Tls()}));
+	CHECK(needs_proxy({.tls = Indirect(model::Tls())}));
 	CHECK(needs_proxy({.hosts = {"a.test"}}));
 	CHECK(needs_proxy({.destination_ports = {{79, 80}}, .hosts = {"a.test"}}));
 	CHECK(!needs_proxy({.destination_ports = {{443, 443}}, .hosts = {"a.test"}}));

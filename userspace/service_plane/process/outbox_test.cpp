@@ -1,6 +1,8 @@
 // Tests what the proxy tells neuwerkd, and the bounds of its queues.
 #include "service_plane/process/outbox.h"
 
+#include "abi/verdict.h"
+
 #include <doctest/doctest.h>
 
 namespace neuwerk::proxy {
