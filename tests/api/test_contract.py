@@ -13,7 +13,7 @@ BETWEEN_KEYS = ("E_SRC_EMPTY", "E_K8S_SELECTOR", "E_TLS_PROTO", "E_ICMP_PROTO", 
                 "E_INTERCEPT_HTTP", "E_HTTP_MODE", "E_HTTP_EMPTY", "E_NAME_EMPTY", "E_KEY: not a policy", "E_TEST: tests[0]: dport",
                 "ttl and eternal are mutually exclusive", "exact threat silence requires indicator_type",
                 "hostname_regex threat silence cannot target ip", "ca_key_pem or ca_key_der_b64 is required",
-                "token role exceeds account role")
+                "token role exceeds account role", "tests[0].proto: missing")
 POLICY = {
     "default_policy": "deny", "match_dns_binding": "loose", "x-owner": {"any": [1]},
     "source_groups": [{
