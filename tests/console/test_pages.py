@@ -201,7 +201,9 @@ class Console(LiveTest):
         visits = [CLONE, Visit("10.0.0.200", FAR, 5432), Visit(CLIENT, f"{MARKUP}.example.com", 443)]
         for path in PAGES:
             browser.go(path.replace(CLIENT, "10.0.0.200"), "awaits confirmation")
-            browser.wait(lambda: [passes(self.appliance, visit) for visit in visits] and browser.text().count(MARKUP) > 1, f"markup on {path}")
+            least = 1 if path == "/interception" else 2  # Without a CA, that page shows only the user's name.
+            browser.wait(lambda least=least: [passes(self.appliance, visit) for visit in visits] and browser.text().count(MARKUP) >= least,
+                         f"markup on {path}")
             self.assertIsNone(browser.evaluate(f"document.querySelector('u') ?? {EDITOR}?.querySelector('u')"), path)
             self.assertLessEqual(browser.buttons(), {"Pause", "Explain", "Tokens"}, path)
         browser.go("/activity")
