@@ -156,6 +156,9 @@ class Operations(unittest.TestCase):
         return eventually(attempt, awaited, TIMEOUT_S)
 
     def test_6_monitoring(self) -> None:
+        self.machine.path("open.json").write_text(json.dumps({"default_policy": "allow", "source_groups": []}))
+        self.run_command("neuwerkctl policy apply open.json")
+        self.client.type(f"curl --max-time 1 http://{FAR}/")  # Under a hosts rule, the proxy would carry it, without a flow.
         pages = self.scrape('dp_flow_opens_total{proto="tcp"', "127.0.0.1")
         self.follow("monitoring", before={"curl --silent http://10.0.0.1:8080/metrics | grep ^node_ready": self.await_ready},
                     elsewhere={"promtool check config prometheus.yml": "monitoring_test.py runs it",
