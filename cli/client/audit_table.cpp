@@ -6,6 +6,8 @@
 #include "client/protocols.h"
 #include "client/times.h"
 
+#include <algorithm>
+
 namespace neuwerk::cli {
 
 namespace {

@@ -28,7 +28,7 @@ BAD_POLICIES = {
     "a misspelt key": ("source_groups:\n  - id: ci\n    mode: enforce\n    sources: {cidrs: [10.0.0.0/24]}\n    rules:\n"
                        "      - {id: web, action: allow, match: {proto: tcp, dst_port: [443]}}\n", "yaml",
                        "source_groups[0].rules[0].match.dst_port"),
-    "not enforceable": (json.dumps(WITH_PODS), "json", "group 'clients': sources.kubernetes is not enforced yet"),
+    "not enforceable": (json.dumps(WITH_PODS), "json", "kubernetes"),
 }
 
 

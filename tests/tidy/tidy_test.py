@@ -62,7 +62,7 @@ class Tidy(unittest.TestCase):
         self.expect("userspace/api/api.h:3: userspace/policy/inner.h is inside policy")
 
     def test_a_door_may_open_to_one_room_only(self):
-        self.change("LAYERS", " resolvers.h transfer.h\n", " resolvers.h transfer.h\n\tdoors to tests inner.h\n")
+        self.change("LAYERS", " tls_image.h transfer.h\n", " tls_image.h transfer.h\n\tdoors to tests inner.h\n")
         self.write("tests/some_test.cpp", '// Something.\n#include "policy/inner.h"\n')
         self.assertEqual(self.tidy()[0], 0)
         self.write("userspace/api/api.h", HEADER + '#include "policy/inner.h"\n')
@@ -87,7 +87,7 @@ class Tidy(unittest.TestCase):
         self.expect("LAYERS: room model has 6072 lines")
 
     def test_a_room_has_at_most_six_doors(self):
-        self.change("LAYERS", " resolvers.h transfer.h\n", " resolvers.h transfer.h a.h b.h\n")
+        self.change("LAYERS", " tls_image.h transfer.h\n", " tls_image.h transfer.h a.h\n")
         self.expect("LAYERS: room policy has 7 doors")
 
     def test_no_arrow_leads_down(self):

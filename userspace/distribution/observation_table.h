@@ -1,6 +1,7 @@
 // Holds the latest counters and findings of each data plane at its parent, within a memory budget.
 #pragma once
 
+#include "base/result.h"
 #include "distribution/fleet.h"
 
 #include <deque>

@@ -132,7 +132,7 @@ ServerCertificate::read(std::span<const std::string> chain_der)
 		return fail(ErrorKind::invalid_argument,
 			    text("the server sent ", chain_der.size(), " certificates: 1 to ",
 				 chain_limit_count, " are accepted"));
-	const auto out = std::make_shared<ServerCertificate>();
+	auto out = std::make_shared<ServerCertificate>();
 	out->chain_ = std::make_shared<Chain>();
 	for (const std::string &der : chain_der) {
 		const auto *bytes = reinterpret_cast<const unsigned char *>(der.data());

@@ -4,7 +4,6 @@
 #include "base/utf8.h"
 
 #include <algorithm>
-#include <strings.h>
 
 namespace neuwerk::inspection {
 
@@ -19,7 +18,10 @@ bool contains(const std::vector<std::string> &list, std::string_view value)
 
 bool equals_in_any_case(std::string_view a, std::string_view b)
 {
-	return a.size() == b.size() && strncasecmp(a.data(), b.data(), a.size()) == 0;
+	const auto folded = [](char letter) {
+		return letter >= 'A' && letter <= 'Z' ? letter - 'A' + 'a' : letter;
+	};
+	return std::ranges::equal(a, b, {}, folded, folded);
 }
 
 // RE2's `.` matches no invalid byte, so one such byte would take a request past a deny rule.

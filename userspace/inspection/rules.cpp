@@ -14,12 +14,13 @@ Result<std::shared_ptr<const Rules>> Rules::of_image(std::string_view image, Tru
 	const auto policy = policy::read_tls_image(image);
 	if (!policy)
 		return tl::unexpected(policy.error());
-	const auto rules = std::make_shared<Rules>();
+	auto rules = std::make_shared<Rules>();
+	const Rule defaults{.anchors = std::move(system)};
 	for (const model::SourceGroup &written : policy->source_groups) {
 		Group &group = rules->groups_.emplace_back(Group{written.id, {}});
 		for (const model::Rule &each : written.rules) {
 			Rule rule{each.id, each.action == model::Action::deny,
-				  each.mode == model::Mode::audit, std::nullopt, system};
+				  each.mode == model::Mode::audit, std::nullopt, defaults.anchors};
 			if (each.match.tls)
 				rule.matchers.emplace(each.match.tls);
 			if (each.match.tls && !each.match.tls->trust_anchors_pem.empty())

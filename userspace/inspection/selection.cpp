@@ -154,21 +154,28 @@ Selection::Selection(std::shared_ptr<const Rules> rules, Connection connection,
 		     std::vector<nw_decision> reachable, const Applies &applies, std::uint32_t generation)
     : rules_(std::move(rules)), connection_(std::move(connection)), generation_(generation)
 {
+	const auto is_selected = [&](const nw_decision &each) {
+		const bool has_names = !nw_needs_no_grant(&each) || each.flags & NW_DECISION_DENIES_NAME;
+		return each.grant_set == 0 || !has_names || applies(each);
+	};
+	const auto has_tls = [](const nw_decision &each) { return (each.flags & NW_DECISION_HAS_TLS) != 0; };
+	const auto end = std::ranges::find_if(
+		reachable, [&](const nw_decision &each) { return !has_tls(each) && is_selected(each); });
+	if (end == reachable.end()) // The tables are damaged.
+		return;
+	const nw_decision last = *end;
+	reachable.erase(end, reachable.end());
 	for (const nw_decision &decision : reachable) {
-		const bool has_names =
-			!nw_needs_no_grant(&decision) || decision.flags & NW_DECISION_DENIES_NAME;
-		if (decision.grant_set != 0 && has_names && !applies(decision))
+		if (!has_tls(decision) || !is_selected(decision))
 			continue;
-		if (!(decision.flags & NW_DECISION_HAS_TLS)) {
-			candidates_.push_back({decision, nullptr});
+		const Rules::Rule *rule = rules_ ? rules_->find(decision) : nullptr;
+		if (!rule || !rule->matchers) {
+			candidates_.clear();
 			return;
 		}
-		const Rules::Rule *rule = rules_ ? rules_->find(decision) : nullptr;
-		if (!rule || !rule->matchers)
-			break;
 		candidates_.push_back({decision, rule});
 	}
-	candidates_.clear(); // The tables are damaged.
+	candidates_.push_back({last, nullptr});
 }
 
 Verdict Selection::evaluate(const Server &server) const
