@@ -116,14 +116,13 @@ NW_STEP bool nw_side_fits(const struct nw_port *port, const struct nw_flow_line 
 }
 
 // Updates the fields of the entry that XDP owns.
-NW_STEP void nw_stamp(const struct nw_packet *packet, const struct nw_flow_line *line,
-		      struct nw_flow_line *shared)
+NW_STEP void nw_stamp(const struct nw_packet *packet, __u8 seen_before, struct nw_flow_line *shared)
 {
-	__u8 seen = nw_seen_after(line->seen, packet->tcp_flags);
-	if (seen != line->seen)
+	__u8 seen = nw_seen_after(seen_before, packet->tcp_flags);
+	if (seen != seen_before)
 		nw_store(&shared->seen, seen);
 	__u16 tick = nw_env_tick();
-	if (tick != line->last_seen_ticks)
+	if (tick != nw_load(&shared->last_seen_ticks))
 		nw_store(&shared->last_seen_ticks, tick);
 	__u64 traffic = nw_load(&shared->traffic);
 	nw_store(&shared->traffic, traffic + (1ull << NW_TRAFFIC_BYTES_BITS) + packet->frame_bytes);
@@ -192,6 +191,6 @@ NW_STEP enum nw_verdict nw_handle_hit(struct nw_passage *passage, const struct n
 	    nw_punt(passage, verdict) == NW_VERDICT_handed_to_poller)
 		return NW_VERDICT_handed_to_poller;
 	nw_rewrite(&passage->packet, line, passage->config, &hop);
-	nw_stamp(&passage->packet, line, shared);
+	nw_stamp(&passage->packet, line->seen, shared);
 	return NW_VERDICT_forwarded_in_xdp;
 }

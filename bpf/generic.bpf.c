@@ -138,7 +138,7 @@ int nw_generic(struct __sk_buff *skb)
 	struct nw_passage passage;
 	passage.context = skb;
 	passage.segment_bytes = skb->gso_size;
-	verdict = nw_run_pipeline(frame, nw_port_index, false, &passage);
+	verdict = nw_run_pipeline(frame, nw_port_index, false, 0, &passage);
 	struct nw_handoff handoff = nw_handoff_of(&passage);
 	return nw_finish(skb, verdict, passage.egress_port, &sums, &handoff);
 }

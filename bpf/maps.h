@@ -153,6 +153,13 @@ NW_ENV struct nw_flow_line *nw_env_flow_line(__u32 index)
 	return segment ? bpf_map_lookup_elem(segment, &key) : 0;
 }
 
+// Returns the entry for a hash. A table that has not grown is read without the lookup of its segment.
+NW_ENV struct nw_flow_line *nw_env_hashed_line(__u32 hash, __u32 mask)
+{
+	return mask >> nw_segment_bits ? nw_env_flow_line(hash & mask)
+				       : nw_env_element(&flow_table, hash & mask);
+}
+
 NW_ENV const struct nw_next_hop *nw_env_next_hop(__u32 index)
 {
 	return nw_env_element(&next_hops, index);

@@ -39,8 +39,9 @@ NW_STEP bool nw_check_blocks(const struct nw_passage *passage)
 }
 
 // Handles one frame from the port `ingress`. `passage` returns the egress port and the decision.
+// `miss_hash` is 0, or the hash of the frame's tuple if the caller has found that it has no flow entry.
 NW_STEP enum nw_verdict nw_run_pipeline(struct nw_cursor frame, __u32 ingress, bool is_dry_run,
-					struct nw_passage *passage)
+					__u32 miss_hash, struct nw_passage *passage)
 {
 	const struct nw_config *config = nw_env_config();
 	passage->is_dry_run = is_dry_run;
@@ -49,7 +50,7 @@ NW_STEP enum nw_verdict nw_run_pipeline(struct nw_cursor frame, __u32 ingress, b
 	passage->audit = 0;
 	passage->inspection = 0;
 	passage->asked_port_be = 0;
-	passage->flow_hash = 0;
+	passage->flow_hash = miss_hash;
 	passage->egress_port = 0;
 	if (!config || ingress >= NW_PORT_LIMIT)
 		return NW_VERDICT_dropped_no_policy;
@@ -67,12 +68,16 @@ NW_STEP enum nw_verdict nw_run_pipeline(struct nw_cursor frame, __u32 ingress, b
 										verdict, &passage->packet);
 	if (nw_check_blocks(passage))
 		return NW_VERDICT_dropped_blocked;
-	passage->flow_hash = nw_flow_hash(&passage->packet.tuple, config->hash_seed);
-	if (is_dry_run)
-		return nw_handle_miss(passage);
 	struct nw_flow_line line, *shared = 0;
 	__u32 index = 0;
-	switch (nw_find_entry(passage, &line, &shared, &index)) {
+	enum nw_read read = NW_READ_unused;
+	if (!passage->flow_hash) {
+		passage->flow_hash = nw_flow_hash(&passage->packet.tuple, config->hash_seed);
+		if (is_dry_run)
+			return nw_handle_miss(passage);
+		read = nw_find_entry(passage, &line, &shared, &index);
+	}
+	switch (read) {
 	case NW_READ_stable:
 		// A pointer into `line` would force all of it onto the stack, which has no space.
 		if (config->has_blocks && line.external != NW_NOT_TRANSLATED && nw_is_inbound(&line) &&

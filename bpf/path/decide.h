@@ -21,22 +21,18 @@ NW_STEP void nw_decide_fields(const struct nw_tuple *tuple, __u8 type, __u8 code
 	field[NW_FIELD_SOURCE_PORT] = NW_HOST16(tuple->source_port_be);
 }
 
-// The reference of the slice that the asked field falls into. Branch-free: sixteen subtractions, whose sign
-// bits are counted, cost less than mispredicted comparisons and one path for the verifier to follow.
+// The reference of the slice that the asked field falls into. The binary search is branch-free: it uses the
+// sign bit of a subtraction, which costs less than a mispredicted comparison and gives the verifier one path.
 // `field` is enum nw_field of the reference that led here.
 NW_STEP __u32 nw_decide_step(const struct nw_policy_node *node, __u32 field, const __u32 *values)
 {
-	__u64 value = values[field & (NW_FIELD_COUNT - 1)];
-	__u64 above = 0; // keys greater than the value
-	for (int i = 1; i < NW_NODE_SLICES; i++) {
-		__u64 difference = value - node->key[i];
-		__asm__("" : "+r"(difference)); // keep the compiler from turning the sign bit into a branch
-		above += difference >> 63;
+	__u64 value = values[field & (NW_FIELD_COUNT - 1)], offset = 0; // in bytes
+	for (__u64 step = sizeof(node->key) / 2; step >= sizeof(node->key[0]); step /= 2) {
+		__u64 key = *(const __u32 *)((const __u8 *)node->key + offset + step);
+		__s64 reaches_key = (__s64)(key - value - 1) >> 63;
+		__asm__("" : "+r"(reaches_key)); // keep the compiler from turning the sign bit into a branch
+		offset += reaches_key & step;
 	}
-	__u64 slice = NW_NODE_SLICES - 1 - above;
-	__asm__(""
-		: "+r"(slice)); // the compiler knows slice < 16 and would drop the mask; the verifier does
-				// not
-	return node->ref[slice & (NW_NODE_SLICES - 1)];
+	return *(const __u32 *)((const __u8 *)node->ref + offset);
 }
 static_assert((NW_FIELD_COUNT & (NW_FIELD_COUNT - 1)) == 0, "the mask above");

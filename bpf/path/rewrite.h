@@ -42,19 +42,30 @@ NW_STEP void nw_rewrite_icmp(struct nw_wire_icmp *icmp, __be16 identifier_be)
 	icmp->identifier_be = identifier_be;
 }
 
+// The new source of an outbound packet, or the new destination of an inbound one.
+struct nw_translation {
+	__be32 address_be;
+	__be16 port_be;
+	bool is_translated, outbound;
+};
+
+NW_STEP struct nw_translation nw_translation_of(const struct nw_flow_line *line,
+						const struct nw_config *config)
+{
+	struct nw_translation to = {0, 0, line->external != NW_NOT_TRANSLATED, !nw_is_inbound(line)};
+	if (!to.is_translated)
+		return to;
+	to.address_be = to.outbound ? config->external[line->external & (NW_EXTERNAL_LIMIT - 1)].word_be[3]
+				    : line->inside.word_be[3];
+	to.port_be = to.outbound ? line->external_port_be : line->inside_port_be;
+	return to;
+}
+
 // Replaces the inside address and port by the external ones (outbound), or the reverse. The answer is what
 // the checksum of the IPv4 header has to follow.
-NW_STEP __u32 nw_translate(struct nw_packet *packet, const struct nw_flow_line *line,
-			   const struct nw_config *config)
+NW_STEP __u32 nw_translate(struct nw_packet *packet, bool outbound, __be32 address_be, __be16 port_be)
 {
-	if (line->external == NW_NOT_TRANSLATED)
-		return 0;
 	struct nw_wire_ipv4 *ip = packet->ip;
-	bool outbound = !nw_is_inbound(line);
-	struct nw_address external = nw_external_address(line, config);
-	__be32 address_be = outbound ? external.word_be[3] : line->inside.word_be[3];
-	__be16 port_be = outbound ? line->external_port_be : line->inside_port_be;
-
 	__u32 change = nw_changed32(outbound ? ip->source_be : ip->destination_be, address_be);
 	if (outbound)
 		ip->source_be = address_be;
@@ -81,9 +92,8 @@ NW_STEP void nw_copy_macs(struct nw_wire_ethernet *ethernet, const struct nw_nex
 static_assert(__builtin_offsetof(struct nw_next_hop, destination_mac) == 4, "its second word");
 static_assert(__builtin_offsetof(struct nw_next_hop, source_mac) == 10, "behind the other one");
 
-// What every forwarded frame needs. The caller has checked that ttl > 1. `hop` is a stable copy; `change` is
-// what else its IPv4 checksum has to follow.
-NW_STEP void nw_readdress(struct nw_packet *packet, const struct nw_next_hop *hop, __u32 change)
+// The caller has checked that ttl > 1. `change` is what else the IPv4 checksum has to follow.
+NW_STEP void nw_count_hop(struct nw_packet *packet, __u32 change)
 {
 	struct nw_wire_ipv4 *ip = packet->ip;
 	if (packet->is_ipv6) {
@@ -93,6 +103,12 @@ NW_STEP void nw_readdress(struct nw_packet *packet, const struct nw_next_hop *ho
 		ip->checksum_be =
 			nw_checksum_after(ip->checksum_be, change + nw_changed16(NW_BE16(0x0100), 0));
 	}
+}
+
+// What every forwarded frame needs. `hop` is a stable copy.
+NW_STEP void nw_readdress(struct nw_packet *packet, const struct nw_next_hop *hop, __u32 change)
+{
+	nw_count_hop(packet, change);
 	nw_copy_macs(packet->ethernet, hop);
 }
 
@@ -100,5 +116,7 @@ NW_STEP void nw_readdress(struct nw_packet *packet, const struct nw_next_hop *ho
 NW_STEP void nw_rewrite(struct nw_packet *packet, const struct nw_flow_line *line,
 			const struct nw_config *config, const struct nw_next_hop *hop)
 {
-	nw_readdress(packet, hop, nw_translate(packet, line, config));
+	const struct nw_translation to = nw_translation_of(line, config);
+	nw_readdress(packet, hop,
+		     to.is_translated ? nw_translate(packet, to.outbound, to.address_be, to.port_be) : 0);
 }

@@ -224,7 +224,7 @@ Reaction Sim::receive(std::uint8_t ingress_port, std::span<std::uint8_t> frame)
 					      state.now_ns};
 		const EnvironmentScope scope(environment);
 		reaction.xdp = nw_run_pipeline({frame.data(), frame.data() + frame.size()}, ingress_port,
-					       false, &passage);
+					       false, 0, &passage);
 	}
 	state.xdp[reaction.xdp].packets++;
 	state.xdp[reaction.xdp].bytes += frame.size();

@@ -152,8 +152,8 @@ struct Gate : EventSink {
 		const Environment current{&memory, this, &event_bucket, world.now_ns};
 		const EnvironmentScope scope(current);
 		nw_passage passage{};
-		const nw_verdict verdict =
-			nw_run_pipeline({frame.data(), frame.data() + frame.size()}, port, false, &passage);
+		const nw_verdict verdict = nw_run_pipeline({frame.data(), frame.data() + frame.size()}, port,
+							   false, 0, &passage);
 		if (verdict == NW_VERDICT_forwarded_in_xdp)
 			deliver(frame, passage.egress_port);
 		if (verdict == NW_VERDICT_handed_to_poller) {

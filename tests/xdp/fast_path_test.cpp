@@ -1,0 +1,162 @@
+// Runs the same random frames through the XDP program with and without its fast path, and compares the
+// results.
+//
+// NW_SOAK sends ten million frames. A failure prints the seed of its round, and NW_SEED starts with that
+// round.
+#include "base/fd.h"
+#include "properties/generate.h"
+#include "random_traffic.h"
+
+#include "abi/block.h"
+#include "abi/ipv6.h"
+#include "abi/verdict.h"
+#include "neuwerk.skel.h"
+
+#include <bpf/bpf.h>
+#include <doctest/doctest.h>
+#include <unistd.h>
+
+#include <bit>
+#include <memory>
+
+namespace {
+
+using namespace neuwerk;
+using xdp_test::Frame, xdp_test::RandomTraffic;
+
+constexpr std::size_t frames_per_round = 1000, segment_entries = RandomTraffic::entry_count / 2;
+
+// One loaded program with maps of its own.
+class Program {
+public:
+	Program(bool has_fast_path, bool is_multi_buffer)
+	{
+		REQUIRE(object_);
+		object_->rodata->nw_has_fast_path = has_fast_path;
+		object_->rodata->nw_is_multi_buffer = is_multi_buffer;
+		object_->rodata->nw_segment_bits = std::countr_zero(segment_entries);
+		bpf_program__set_flags(object_->progs.xsk_def_prog,
+				       is_multi_buffer ? BPF_F_XDP_HAS_FRAGS : 0);
+		bpf_map__set_max_entries(object_->maps.flow_table, segment_entries);
+		LIBBPF_OPTS(bpf_map_create_opts, options, .map_flags = BPF_F_MMAPABLE);
+		second_segment_ = Fd(bpf_map_create(BPF_MAP_TYPE_ARRAY, nullptr, sizeof(__u32),
+						    sizeof(nw_flow_line), segment_entries, &options));
+		bpf_map__set_inner_map_fd(object_->maps.flow_segments, dup(second_segment_.get()));
+		REQUIRE(bpf_object__load(object_->obj) == 0);
+		for (__u32 segment = 0; segment < 2; segment++)
+			write(object_->maps.flow_segments, segment, segment_of(segment * segment_entries));
+		write(object_->maps.ipv6_config, 0U, nw_ipv6_config{.is_enabled = 1});
+	}
+
+	void install(const RandomTraffic &traffic)
+	{
+		write(object_->maps.config, 0U, traffic.config);
+		write(object_->maps.policy_active, 0U, traffic.active);
+		write(object_->maps.policy_decisions, 0U, traffic.decision);
+		for (nw_block_key key{};
+		     bpf_map_get_next_key(bpf_map__fd(object_->maps.blocks), nullptr, &key) == 0;)
+			REQUIRE(bpf_map_delete_elem(bpf_map__fd(object_->maps.blocks), &key) == 0);
+		write(object_->maps.blocks, nw_block_key{32, traffic.blocked_be}, ~__u64{0});
+		for (__u32 index = 0; index < traffic.hops.size(); index++)
+			write(object_->maps.next_hops, index, traffic.hops.at(index));
+		for (__u32 index = 0; index < traffic.entries.size(); index++) {
+			const __u32 key = index % segment_entries;
+			REQUIRE(bpf_map_update_elem(segment_of(index), &key, &traffic.entries.at(index), 0) ==
+				0);
+		}
+	}
+
+	// Returns the XDP action, and the frame as the program has left it.
+	[[nodiscard]] std::pair<__u32, Frame> run(const Frame &frame) const
+	{
+		Frame after(frame.size());
+		LIBBPF_OPTS(bpf_test_run_opts, options, .data_in = frame.data(), .data_out = after.data(),
+			    .data_size_in = static_cast<__u32>(frame.size()),
+			    .data_size_out = static_cast<__u32>(after.size()));
+		REQUIRE(bpf_prog_test_run_opts(bpf_program__fd(object_->progs.xsk_def_prog), &options) == 0);
+		return {options.retval, std::move(after)};
+	}
+
+	// The two programs may stamp an entry in different ticks, so only the fact of the stamp is kept.
+	[[nodiscard]] Frame entry(__u32 index, const nw_flow_line &installed) const
+	{
+		const __u32 key = index % segment_entries;
+		nw_flow_line entry{};
+		REQUIRE(bpf_map_lookup_elem(segment_of(index), &key, &entry) == 0);
+		entry.last_seen_ticks = entry.last_seen_ticks != installed.last_seen_ticks;
+		const auto bytes = std::bit_cast<std::array<std::uint8_t, sizeof(entry)>>(entry);
+		return {bytes.begin(), bytes.end()};
+	}
+
+	// Returns packets and bytes.
+	[[nodiscard]] std::pair<__u64, __u64> counted(__u32 verdict) const
+	{
+		std::vector<nw_verdict_count> cpus(static_cast<std::size_t>(libbpf_num_possible_cpus()));
+		REQUIRE(bpf_map_lookup_elem(bpf_map__fd(object_->maps.verdicts), &verdict, cpus.data()) == 0);
+		std::pair<__u64, __u64> sum;
+		for (const nw_verdict_count &cpu : cpus)
+			sum = {sum.first + cpu.packets, sum.second + cpu.bytes};
+		return sum;
+	}
+
+private:
+	[[nodiscard]] int segment_of(std::size_t index) const
+	{
+		return index < segment_entries ? bpf_map__fd(object_->maps.flow_table)
+					       : second_segment_.get();
+	}
+	static void write(const bpf_map *map, const auto &key, const auto &value)
+	{
+		REQUIRE(bpf_map_update_elem(bpf_map__fd(map), &key, &value, 0) == 0);
+	}
+
+	std::unique_ptr<neuwerk_bpf, void (*)(neuwerk_bpf *)> object_{neuwerk_bpf__open(),
+								      neuwerk_bpf__destroy};
+	Fd second_segment_;
+};
+
+void compare_round(std::uint64_t seed, Program &fast, Program &general)
+{
+	CAPTURE(seed);
+	RandomTraffic traffic(seed);
+	fast.install(traffic);
+	general.install(traffic);
+	for (std::size_t number = 0; number < frames_per_round; number++) {
+		const Frame frame = traffic.next_frame();
+		CAPTURE(number);
+		REQUIRE((fast.run(frame) == general.run(frame)));
+	}
+	for (__u32 verdict = 0; verdict < NW_VERDICT_COUNT; verdict++) {
+		CAPTURE(verdict);
+		REQUIRE((fast.counted(verdict) == general.counted(verdict)));
+	}
+	for (__u32 index = 0; index < traffic.entries.size(); index++) {
+		CAPTURE(index);
+		REQUIRE((fast.entry(index, traffic.entries.at(index)) ==
+			 general.entry(index, traffic.entries.at(index))));
+	}
+}
+
+} // namespace
+
+TEST_CASE("the fast path gives the same action, bytes, counters and flow entries as the general pipeline")
+{
+	libbpf_set_print(nullptr);
+	const std::uint64_t round_count = secure_getenv("NW_SOAK") ? 5000 : 100;
+	const std::uint64_t frame_count = round_count * frames_per_round;
+	for (const bool is_multi_buffer : {false, true}) {
+		Program fast(true, is_multi_buffer), general(false, is_multi_buffer);
+		const std::uint64_t first = properties::seed_of_the_run();
+		for (std::uint64_t seed = first; seed < first + round_count; seed++)
+			compare_round(seed, fast, general);
+		const __u64 forwarded = fast.counted(NW_VERDICT_forwarded_in_xdp).first;
+		CHECK(forwarded > frame_count / 10);
+		for (const nw_verdict verdict :
+		     {NW_VERDICT_denied_by_rule, NW_VERDICT_dropped_malformed, NW_VERDICT_dropped_checksum,
+		      NW_VERDICT_dropped_blocked, NW_VERDICT_dropped_no_poller, NW_VERDICT_dropped_wrong_side,
+		      NW_VERDICT_dropped_flow_denied, NW_VERDICT_dropped_martian,
+		      NW_VERDICT_passed_to_kernel})
+			CHECK_MESSAGE(fast.counted(verdict).first > 0, "no frame had the verdict ", verdict);
+		MESSAGE(frame_count, " frames, of which ", forwarded, " were forwarded");
+	}
+}
