@@ -32,6 +32,7 @@ NW_STEP __u32 nw_decide_step(const struct nw_policy_node *node, __u32 field, con
 		__s64 reaches_key = (__s64)(key - value - 1) >> 63;
 		__asm__("" : "+r"(reaches_key)); // keep the compiler from turning the sign bit into a branch
 		offset += reaches_key & step;
+		__asm__("" : "+r"(offset)); // keeps the sum: Linux 6.1 loses the bounds of a bitwise or
 	}
 	return *(const __u32 *)((const __u8 *)node->ref + offset);
 }
