@@ -66,6 +66,7 @@ void AliasIndex::remove_target(Host &host, std::size_t index)
 	}
 	targets.erase(targets.begin() + static_cast<std::ptrdiff_t>(index));
 	table_.target_count--;
+	table_.removal_count++;
 	if (targets.empty())
 		table_.clear_alias_denials(host);
 }

@@ -25,7 +25,8 @@ Cache::Found Cache::find(std::string_view key, Instant now)
 		return {};
 	}
 	entries_.splice(entries_.begin(), entries_, entry);
-	return {&entry->answer, static_cast<std::uint32_t>(age_s), age_s >= entry->answer.lifetime_s};
+	return {&entry->answer, static_cast<std::uint32_t>(age_s), age_s >= entry->answer.lifetime_s,
+		&entry->receipt};
 }
 
 void Cache::put(const std::string &key, Answer answer, Instant now)

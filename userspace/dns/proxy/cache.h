@@ -21,6 +21,7 @@ public:
 		const Answer *answer = nullptr; // until the next change; null: none
 		std::uint32_t age_s = 0;
 		bool is_stale = false;
+		Grants::Receipt *receipt = nullptr;
 	};
 	[[nodiscard]] Found find(std::string_view key, Instant now);
 	void put(const std::string &key, Answer answer, Instant now); // in place of what was there
@@ -36,6 +37,7 @@ private:
 		std::string key;
 		Answer answer;
 		Instant since;
+		Grants::Receipt receipt{};
 
 		[[nodiscard]] std::size_t bytes() const;
 	};

@@ -89,6 +89,7 @@ Result<> Grants::swap_policy(GrantPolicy policy, const std::function<Result<>()>
 	}
 	const std::size_t carried = index->table().size();
 	auto waiting = waiting_;
+	version_++;
 	index_.swap(index);
 	adopt_waiting();
 	auto activated = activate();
@@ -123,12 +124,22 @@ std::unique_lock<std::timed_mutex> Grants::lock_for_query()
 
 Result<> Grants::bind(const Answered &answered)
 {
+	Receipt *receipt = answered.verdict.other_groups.empty() && answered.asked_target.empty()
+				   ? answered.receipt
+				   : nullptr;
+	if (receipt && *receipt == Receipt{version_, answered.age_s, answered.verdict.group})
+		return {};
 	const auto lock = lock_for_query();
 	if (!lock)
 		return fail(ErrorKind::unavailable, "its addresses could not be granted in time");
 	if (!index_ || &answered.policy != &index_->policy())
 		return fail(ErrorKind::conflict, "another policy is active");
+	const std::uint64_t removal_count = index_->table().removal_count;
 	auto bound = index_->bind(answered, now_s());
+	if (index_->table().removal_count != removal_count)
+		version_++;
+	else if (receipt && bound)
+		*receipt = {version_, answered.age_s, answered.verdict.group};
 	if (!index_->updates().empty())
 		has_updates_ = true;
 	return bound;
@@ -139,6 +150,7 @@ void Grants::adopt(std::vector<Grant> grants, Duration timeout)
 	const Instant until = options_.clock.now() + timeout;
 	const std::int64_t now = now_s();
 	const std::lock_guard lock(mutex_);
+	version_++;
 	for (Grant &grant : grants)
 		if (!(index_ && index_->adopt(grant, now)) && waiting_.size() < limit_count)
 			waiting_.emplace_back(until, std::move(grant));
@@ -164,6 +176,7 @@ void Grants::sweep(const std::vector<Contact> &contacts)
 	if (!index_)
 		return;
 	const std::size_t size = index_->table().size();
+	version_++;
 	index_->sweep(contacts, now_s());
 	if (size >= index_->table().size() + heap_trim_count)
 		expect_free_memory();
@@ -198,6 +211,7 @@ void Grants::on_refreshed(const Question &question, std::span<const Address> add
 			  std::span<const Alias> aliases)
 {
 	const std::lock_guard lock(mutex_);
+	version_++;
 	for (const Grant &grant : refresher_->on_answer(question, addresses, aliases, now_s()))
 		(void)index_->adopt(grant, now_s());
 	has_updates_ = true;

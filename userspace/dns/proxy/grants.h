@@ -96,6 +96,14 @@ public:
 	[[nodiscard]] Result<> swap_policy(GrantPolicy policy, const std::function<Result<>()> &activate);
 	[[nodiscard]] std::shared_ptr<const GrantPolicy> policy() const; // null: no policy yet
 
+	// Stays with a cached answer. Binding that answer again in the same second, for the same group,
+	// changes nothing unless a grant was removed in between.
+	struct Receipt {
+		std::uint64_t version = 0;
+		std::uint32_t age_s = 0;
+		model::GroupNumber group = NW_NO_GROUP;
+		bool operator==(const Receipt &) const = default;
+	};
 	struct Answered {
 		const GrantPolicy &policy; // of the verdict
 		const NameVerdict &verdict;
@@ -105,6 +113,7 @@ public:
 		std::span<const Alias> aliases = {};
 		std::string_view asked_target = {}; // The client asked for this target of `name`.
 		std::uint32_t age_s = 0;            // of the aliases, in the cache
+		Receipt *receipt = nullptr;
 	};
 	// Packets to the addresses pass when it returns. Fails with conflict if another policy is active,
 	// with resource_exhausted, or with unavailable after bind_timeout.
@@ -148,6 +157,7 @@ private:
 	mutable std::mutex policy_mutex_; // never held long
 	std::shared_ptr<const GrantPolicy> policy_;
 	std::atomic<bool> has_updates_ = false, is_stalled_ = false;
+	std::atomic<std::uint64_t> version_ = 1; // Whatever may remove a grant increments it under mutex_.
 
 	std::mutex handover_mutex_; // before the next: no sweep while a new index is filled
 	mutable std::timed_mutex mutex_;

@@ -143,6 +143,7 @@ void HostTable::remove(Host &host, std::size_t index)
 	else if (names->second.last == &host)
 		names->second.last = nullptr;
 	host.remove_address(index);
+	removal_count++;
 	size_--;
 	group_sizes_[host.group]--;
 }
@@ -168,6 +169,7 @@ void HostTable::update_membership(Host &host)
 		else
 			remove(host, at);
 	}
+	removal_count++;
 	release_membership(host);
 	set_membership(host, std::move(next));
 }

@@ -55,8 +55,9 @@ public:
 	}
 
 	std::vector<Grant> updates;
-	std::size_t target_count = 0; // Alias targets count towards Grants::limit_count.
-	std::uint64_t use_count = 0;  // orders the hosts for eviction
+	std::size_t target_count = 0;    // Alias targets count towards Grants::limit_count.
+	std::uint64_t use_count = 0;     // orders the hosts for eviction
+	std::uint64_t removal_count = 0; // of addresses, alias targets and memberships
 
 private:
 	struct Key {

@@ -82,7 +82,7 @@ private:
 	[[nodiscard]] Filter filter_for(std::string_view name);
 	void conclude(Forwarder::Outcome outcome);
 	void remember_denied_alias(const Case &asked, const Answer &answer);
-	void deliver(Case &asked, const Answer &answer, std::uint32_t age_s, bool is_stale);
+	void deliver(Case &asked, const Cache::Found &found);
 	void deny(const Case &asked, Reason reason, std::string why);
 	void refuse(const Case &asked, Reason reason, Rcode rcode, const std::optional<ExtendedError> &error);
 	void send(const Case &asked, Reason reason, std::span<const Address> addresses = {});
@@ -227,7 +227,7 @@ void Proxy::Core::resolve(Case &asked)
 	if (const Cache::Found found = cache_.find(query.key, deps.wire.now());
 	    found.answer && !found.is_stale) {
 		counts_.cache_hits++;
-		return deliver(asked, *found.answer, found.age_s, false);
+		return deliver(asked, found);
 	}
 	const UpstreamSet upstreams = deps.settings.upstreams_for(query.name);
 	const bool is_by_policy = !asked.verdict.denies && asked.origin.empty() && !asked.is_parent_zone;
@@ -350,9 +350,9 @@ void Proxy::Core::conclude(Forwarder::Outcome outcome)
 		if (const Cache::Found kept = is_good ? Cache::Found() : cache_.find(outcome.key, now);
 		    kept.answer) {
 			counts_.stale_answers++;
-			deliver(asked, *kept.answer, kept.age_s, true);
+			deliver(asked, {kept.answer, kept.age_s, true});
 		} else if (outcome.answer) {
-			deliver(asked, *outcome.answer, 0, false);
+			deliver(asked, {&*outcome.answer});
 		} else if (outcome.saw_mismatch) {
 			counts_.nxdomain_mismatch++;
 			refuse(asked, Reason::upstream_mismatch, Rcode::nxdomain,
@@ -366,8 +366,9 @@ void Proxy::Core::conclude(Forwarder::Outcome outcome)
 		cache_.put(outcome.key, std::move(*outcome.answer), now);
 }
 
-void Proxy::Core::deliver(Case &asked, const Answer &answer, std::uint32_t age_s, bool is_stale)
+void Proxy::Core::deliver(Case &asked, const Cache::Found &found)
 {
+	const Answer &answer = *found.answer;
 	if (!check_aliases(asked, answer))
 		return;
 	if (answer.protected_address && answer.addresses.empty()) {
@@ -381,7 +382,7 @@ void Proxy::Core::deliver(Case &asked, const Answer &answer, std::uint32_t age_s
 	if (asked.client.role == Client::Role::probe)
 		return end_probe(asked, reason, answer);
 	const std::uint32_t ttl_s =
-		is_stale || answer.addresses.empty() ? own_ttl_s : answer.address_ttl_s - age_s;
+		found.is_stale || answer.addresses.empty() ? own_ttl_s : answer.address_ttl_s - found.age_s;
 	const bool is_routed = asked.query.type != type::aaaa || policy_->forwards_ipv6;
 	const auto addresses = std::span(answer.addresses).first(is_routed ? answer.addresses.size() : 0);
 	const auto bind = [&]() -> Result<> {
@@ -390,7 +391,8 @@ void Proxy::Core::deliver(Case &asked, const Answer &answer, std::uint32_t age_s
 		const bool is_target = !asked.origin.empty();
 		const std::string_view name = asked.query.name;
 		return deps.grants.bind({*policy_, asked.verdict, is_target ? asked.origin : name, addresses,
-					 ttl_s, answer.aliases, is_target ? name : "", is_stale ? 0 : age_s});
+					 ttl_s, answer.aliases, is_target ? name : "",
+					 found.is_stale ? 0 : found.age_s, found.receipt});
 	};
 	Result<> bound = bind();
 	// The cache is not emptied under `answer`: a policy with other filters needs another query.
@@ -415,7 +417,7 @@ void Proxy::Core::deliver(Case &asked, const Answer &answer, std::uint32_t age_s
 		if (asked.verdict.is_by_name)
 			admission_.expect_targets(alias);
 	counts_.nxdomain_upstream += answer.rcode == Rcode::nxdomain;
-	write_answer(reply_, asked.query, answer, {age_s, is_stale, asked.client.is_stream});
+	write_answer(reply_, asked.query, answer, {found.age_s, found.is_stale, asked.client.is_stream});
 	send(asked, reason, addresses);
 }
 

@@ -111,6 +111,42 @@ TEST_CASE("what is too large for a datagram is truncated there, and whole in a s
 	CHECK(world.replies.at(2) == world.replies.at(1));
 }
 
+TEST_CASE("a cached answer grants its address again within one second, if that is needed")
+{
+	constexpr Address lab = ipv4(0x0a000102);
+	const std::string groups = group(allow("example$")) + group(allow("example$"), "lab", "10.0.1.0/24");
+	World world;
+	world.enforce(groups);
+	world.resolve("a.example", web);
+	world.resolve("a.example", web);
+	SUBCASE("for another group")
+	{
+		REQUIRE(!world.is_granted(web, 1));
+		world.resolve("a.example", web, 300, lab);
+		CHECK(world.is_granted(web, 1));
+	}
+	SUBCASE("after a policy that denied the name")
+	{
+		world.enforce(group(allow("other$")));
+		world.enforce(groups);
+		REQUIRE(!world.is_granted(web));
+		world.resolve("a.example", web);
+		CHECK(world.is_granted(web));
+	}
+	SUBCASE("after another answer has evicted it")
+	{
+		std::vector<std::string> records;
+		for (std::uint32_t number = 0; number < Grants::addresses_per_name; number++)
+			records.push_back(address_record("a.example", ipv4(0xc6120000 + number)));
+		constexpr std::uint16_t any = 255;
+		world.exchange(query("a.example", any), records);
+		REQUIRE(!world.is_granted(web));
+		world.resolve("a.example", web);
+		CHECK(world.is_granted(web));
+	}
+	CHECK(world.sent.empty());
+}
+
 TEST_CASE("while grants cannot be written the answer is SERVFAIL, never an address")
 {
 	World world;

@@ -12,6 +12,23 @@ namespace {
 
 constexpr std::size_t batch_count = 64, message_bytes = 4096;
 
+// The arguments of recvmmsg. They are set up once, because most batches are short.
+struct ReceiveBatch {
+	ReceiveBatch()
+	{
+		for (std::size_t i = 0; i < batch_count; i++) {
+			parts[i] = {buffers[i].data(), message_bytes};
+			messages[i] = {{senders[i].get(), senders[i].bytes, &parts[i], 1, nullptr, 0, 0}, 0};
+		}
+	}
+	ReceiveBatch(const ReceiveBatch &) = delete;
+
+	std::vector<std::array<char, message_bytes>> buffers = decltype(buffers)(batch_count);
+	std::array<SocketAddress, batch_count> senders;
+	std::array<iovec, batch_count> parts{};
+	std::array<mmsghdr, batch_count> messages{};
+};
+
 class Datagrams final : public Outlet, public std::enable_shared_from_this<Datagrams> {
 public:
 	Datagrams(boost::asio::io_context &io, Fd socket, Events events)
@@ -65,20 +82,18 @@ private:
 // One batch, and then the other sockets have their turn.
 void Datagrams::read()
 {
-	static thread_local std::vector<std::array<char, message_bytes>> buffers(batch_count);
-	std::array<SocketAddress, batch_count> senders;
-	std::array<iovec, batch_count> deps;
-	std::array<mmsghdr, batch_count> messages;
-	for (std::size_t i = 0; i < batch_count; i++) {
-		deps[i] = {buffers[i].data(), message_bytes};
-		messages[i] = {{senders[i].get(), senders[i].bytes, &deps[i], 1, nullptr, 0, 0}, 0};
-	}
+	static thread_local const auto batch = std::make_unique<ReceiveBatch>();
 	const int count =
-		recvmmsg(socket_.native_handle(), messages.data(), batch_count, MSG_DONTWAIT, nullptr);
+		recvmmsg(socket_.native_handle(), batch->messages.data(), batch_count, MSG_DONTWAIT, nullptr);
 	if (count < 0)
 		on_error(errno);
-	for (std::size_t i = 0; std::cmp_less(i, count) && socket_.is_open(); i++)
-		events_.on_message(senders[i].client(), {buffers[i].data(), messages[i].msg_len});
+	for (std::size_t i = 0; std::cmp_less(i, count); i++) {
+		batch->messages[i].msg_hdr.msg_namelen =
+			batch->senders[i].bytes; // The kernel has overwritten it.
+		if (socket_.is_open())
+			events_.on_message(batch->senders[i].client(),
+					   {batch->buffers[i].data(), batch->messages[i].msg_len});
+	}
 	events_.on_pause();
 	if (is_reading_)
 		wait();
@@ -87,15 +102,15 @@ void Datagrams::read()
 // What the kernel does not take is lost, as it might be on the way.
 void Datagrams::flush()
 {
-	std::array<iovec, batch_count> deps;
+	std::array<iovec, batch_count> parts;
 	std::array<mmsghdr, batch_count> messages;
 	for (std::size_t first = 0, offset = 0; first < waiting_.size() && socket_.is_open();) {
 		const std::size_t count = std::min(batch_count, waiting_.size() - first);
-		for (std::size_t i = 0, at = offset; i < count; at += deps[i++].iov_len) {
+		for (std::size_t i = 0, at = offset; i < count; at += parts[i++].iov_len) {
 			Waiting &each = waiting_[first + i];
-			deps[i] = {bytes_.data() + at, each.bytes};
+			parts[i] = {bytes_.data() + at, each.bytes};
 			messages[i] = {{is_connected_ ? nullptr : each.to.get(),
-					is_connected_ ? 0 : each.to.bytes, &deps[i], 1, nullptr, 0, 0},
+					is_connected_ ? 0 : each.to.bytes, &parts[i], 1, nullptr, 0, 0},
 				       0};
 		}
 		const int sent = sendmmsg(socket_.native_handle(), messages.data(),
