@@ -5,6 +5,10 @@
 #include "base/json_fields.h"
 #include "records/records.h"
 
+#include <boost/json/monotonic_resource.hpp>
+
+#include <array>
+
 namespace neuwerk::identity {
 
 using namespace json_fields;
@@ -12,6 +16,8 @@ using namespace json_fields;
 namespace {
 
 namespace json = boost::json;
+
+constexpr std::size_t usual_tree_bytes = 2048;
 
 tl::unexpected<Error> damaged(const state::Record &record)
 {
@@ -37,20 +43,25 @@ std::optional<Role> parse_role(std::string_view text)
 
 Result<AccountRecord> account_of(const state::Record &record)
 {
-	const auto object = object_of(record.value);
+	// A create or a rename reads every account, so the usual record is parsed without the heap.
+	std::array<unsigned char, usual_tree_bytes> buffer;
+	json::monotonic_resource memory(buffer.data(), buffer.size());
+	json::error_code error;
+	const json::value tree = json::parse(record.value, error, &memory);
+	const json::object *object = tree.if_object();
 	if (!object)
 		return damaged(record);
-	const auto id = text_member(*object, "id");
-	const auto name = text_member(*object, "name");
-	const auto created_at = text_member(*object, "created_at");
-	const auto created_by = text_member(*object, "created_by");
+	auto id = text_member(*object, "id");
+	auto name = text_member(*object, "name");
+	auto created_at = text_member(*object, "created_at");
+	auto created_by = text_member(*object, "created_by");
 	const auto role = parse_role(text_member(*object, "role").value_or(""));
 	const auto status = text_member(*object, "status");
 	if (!id || !name || !created_at || !created_by || !role || !status)
 		return damaged(record);
 	// Whatever is not active is disabled: an unknown status never opens a door.
-	return AccountRecord{{*id, *name, text_member(*object, "description"), *created_at, *created_by,
-			      *role, status == "active"},
+	return AccountRecord{{std::move(*id), std::move(*name), text_member(*object, "description"),
+			      std::move(*created_at), std::move(*created_by), *role, status == "active"},
 			     integer_member(*object, "sequence").value_or(0),
 			     record.revision};
 }

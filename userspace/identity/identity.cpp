@@ -182,12 +182,13 @@ Result<std::string> Identity::mint(const MintRequest &request)
 
 Result<std::vector<Account>> Identity::accounts() const
 {
-	const auto records = state_->book.accounts();
+	auto records = state_->book.accounts();
 	if (!records)
 		return tl::unexpected(records.error());
 	std::vector<Account> out;
-	for (const auto &record : *records)
-		out.push_back(record.account);
+	out.reserve(records->size());
+	for (auto &record : *records)
+		out.push_back(std::move(record.account));
 	return out;
 }
 

@@ -31,8 +31,17 @@ template <typename Record, typename Source, typename Read>
 			return tl::unexpected(std::move(one.error()));
 		out.push_back(std::move(*one));
 	}
-	std::ranges::stable_sort(out, {}, &Record::sequence);
-	return out;
+	// Sorting the positions moves each record only once.
+	std::vector<std::pair<std::int64_t, std::size_t>> order;
+	order.reserve(out.size());
+	for (const Record &record : out)
+		order.emplace_back(record.sequence, order.size());
+	std::ranges::sort(order);
+	std::vector<Record> sorted;
+	sorted.reserve(out.size());
+	for (const auto &[sequence, position] : order)
+		sorted.push_back(std::move(out[position]));
+	return sorted;
 }
 
 template <typename Record, typename Source, typename Read>
