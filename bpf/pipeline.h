@@ -16,10 +16,11 @@
 #include "path/parse.h"
 #include "path/partial.h"
 
-// Returns whether the poller sends an ICMP error for a packet with this verdict.
-NW_STEP bool nw_needs_icmp_error(const struct nw_passage *passage, enum nw_verdict verdict)
+// Returns whether the poller sends an ICMP error or a TCP reset for a packet with this verdict.
+NW_STEP bool nw_needs_reply(const struct nw_passage *passage, enum nw_verdict verdict)
 {
 	return verdict == NW_VERDICT_dropped_ttl || verdict == NW_VERDICT_dropped_too_big ||
+	       verdict == NW_VERDICT_dropped_no_proxy ||
 	       (verdict == NW_VERDICT_dropped_own_address && passage->packet.udp &&
 		passage->port->side != NW_SIDE_OUTSIDE);
 }
@@ -102,6 +103,8 @@ NW_STEP enum nw_verdict nw_run_pipeline(struct nw_cursor frame, __u32 ingress, b
 		if (nw_is_icmp_error(&passage->packet) && nw_quotes_flow(passage))
 			return nw_punt(passage, NW_VERDICT_dropped_poller_busy);
 		verdict = nw_handle_miss(passage);
+		if (verdict == NW_VERDICT_dropped_no_proxy) // The poller would open a flow for the decision.
+			passage->decision = NW_NO_DECISION;
 	}
-	return nw_needs_icmp_error(passage, verdict) ? nw_punt(passage, verdict) : verdict;
+	return nw_needs_reply(passage, verdict) ? nw_punt(passage, verdict) : verdict;
 }
