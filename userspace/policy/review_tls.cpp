@@ -2,11 +2,16 @@
 #include "policy/review.h"
 
 #include "base/text.h"
+#include "hosts/syntax/entry.h"
+#include "hosts/syntax/url.h"
 #include "path/packet.h"
 #include "policy/document.h"
 #include "policy/grant_sets.h"
 
 #include <algorithm>
+#include <array>
+#include <map>
+#include <set>
 
 namespace neuwerk::policy {
 
@@ -27,23 +32,56 @@ void review_exact_names(Reading &reading, const Path &path, const std::vector<st
 						"for wildcards and international names, use match.hosts"));
 }
 
+// RFC 9110, RFC 5789, RFC 3253, RFC 4918, RFC 4791, RFC 5323, and the methods of caches.
+constexpr std::array known_methods{"GET",     "HEAD",       "POST",     "PUT",        "DELETE", "CONNECT",
+				   "OPTIONS", "TRACE",      "PATCH",    "QUERY",      "REPORT", "CHECKOUT",
+				   "MERGE",   "MKACTIVITY", "PROPFIND", "PROPPATCH",  "MKCOL",  "COPY",
+				   "MOVE",    "LOCK",       "UNLOCK",   "MKCALENDAR", "SEARCH", "PURGE"};
+
+// Returns why no request has this path, or the empty string.
+std::string_view problem_of_path(std::string_view path)
+{
+	if (!path.starts_with('/') || path.find('?') != std::string::npos)
+		return "matches no path: a path begins with / and ends before the query";
+	if (path.ends_with('*'))
+		return "has no wildcard: use prefix, without the *";
+	if (path.find('%') != std::string::npos)
+		return "is compared with the decoded path: write the character itself in place of %XX";
+	return "";
+}
+
+void review_headers(Reading &reading, const Path &message, const std::optional<model::HttpHeaders> &headers)
+{
+	if (!headers)
+		return;
+	const auto check = [&](const std::string &name) {
+		if (!hosts::is_http_token(name))
+			reading.warn(
+				{message, "headers"},
+				text(quoted(name), " matches no header: a name has no spaces or colons"));
+	};
+	std::ranges::for_each(headers->require_present, check);
+	std::ranges::for_each(headers->deny_present, check);
+	std::ranges::for_each(headers->exact, check, &model::NamedValues::name);
+	std::ranges::for_each(headers->regex, check, &model::NamedRegex::name);
+}
+
 void review_request(Reading &reading, const Path &path, const model::HttpRequest &request)
 {
 	if (request.host)
 		review_exact_names(reading, {path, "host"}, request.host->exact);
+	for (const std::string &method : request.methods)
+		if (std::ranges::count(known_methods, method) == 0)
+			reading.warn({path, "methods"},
+				     text(quoted(method), " is not a standard HTTP method: list each one by "
+							  "itself, as in [GET, POST]"));
+	review_headers(reading, path, request.headers);
 	if (!request.path)
 		return;
 	for (const std::vector<std::string> *list : {&request.path->exact, &request.path->prefix})
 		for (const std::string &each : *list)
-			if (!each.starts_with('/') || each.find('?') != std::string::npos)
-				return reading.warn({path, "path"},
-						    text(quoted(each),
-							 " matches no path: a path begins with / and "
-							 "ends before the query"));
-			else if (each.ends_with('*'))
-				return reading.warn(
-					{path, "path"},
-					text(quoted(each), " has no wildcard: use prefix, without the *"));
+			if (const std::string_view problem = problem_of_path(each); !problem.empty())
+				return reading.warn({path, "path"}, text(quoted(each), ' ', problem));
 }
 
 void review_certificate_rule(Reading &reading, const Path &path, const model::Rule &rule)
@@ -73,10 +111,15 @@ bool matches_quic(const model::Match &match)
 		std::ranges::count(match.more_protocols, NW_PROTOCOL_UDP) != 0);
 }
 
+bool intercepts(const model::Rule &rule)
+{
+	return has_tls(rule) && rule.match.tls->mode == model::TlsMode::intercept;
+}
+
 bool restricts_https(const model::Rule &rule)
 {
 	return has_tls(rule) && covers_quic_port(rule.match) &&
-	       (rule.action == model::Action::deny || rule.match.tls->mode == model::TlsMode::intercept);
+	       (rule.action == model::Action::deny || intercepts(rule));
 }
 
 // Returns what lets QUIC reach the servers of a TLS rule, or the empty string.
@@ -95,7 +138,47 @@ std::string quic_opening(const model::SourceGroup &group, const model::Rule &res
 	return group.default_action.value_or(default_policy) == model::Action::allow ? "the default" : "";
 }
 
+// Returns the entries of `hosts`, or else the exact server names and hosts of match.tls.
+std::span<const std::string> names_of(const model::Match &match)
+{
+	if (!match.hosts.empty() || !match.tls)
+		return match.hosts;
+	if (match.tls->sni)
+		return match.tls->sni->exact;
+	const auto &http = match.tls->http;
+	return http && http->request && http->request->host ? http->request->host->exact : match.hosts;
+}
+
 } // namespace
+
+void review_shared_domains(Reading &reading, const Path &path, const model::SourceGroup &group)
+{
+	std::map<std::string, const model::Rule *> by_domain;
+	std::set<std::string_view> intercepted;
+	for (const model::Rule &rule : group.rules)
+		for (const std::string &name :
+		     intercepts(rule) ? names_of(rule.match) : std::span<const std::string>()) {
+			intercepted.insert(name);
+			by_domain.emplace(hosts::registrable_domain(name), &rule);
+		}
+	by_domain.erase("");
+	for (const model::Rule &rule : group.rules) {
+		if (by_domain.empty() || rule.action != model::Action::allow || intercepts(rule) ||
+		    !covers_quic_port(rule.match))
+			continue;
+		for (const std::string &name : names_of(rule.match))
+			if (const auto other = by_domain.find(hosts::registrable_domain(name));
+			    other != by_domain.end() && !intercepted.contains(name))
+				return reading.warn(path,
+						    text("rule ", quoted(rule.id), " allows ", quoted(name),
+							 " without decryption, and browsers reuse such a "
+							 "connection for other names of ",
+							 other->first,
+							 " that share its address and certificate: their "
+							 "requests bypass rule ",
+							 quoted(other->second->id)));
+	}
+}
 
 void review_tls_rule(Reading &reading, const Path &match, const model::Rule &rule)
 {
@@ -103,10 +186,11 @@ void review_tls_rule(Reading &reading, const Path &match, const model::Rule &rul
 	const Path path(match, "tls");
 	if (tls.sni)
 		review_exact_names(reading, {path, "sni"}, tls.sni->exact);
-	if (tls.http && tls.http->request) {
-		const Path http(path, "http");
+	const Path http(path, "http");
+	if (tls.http && tls.http->request)
 		review_request(reading, {http, "request"}, *tls.http->request);
-	}
+	if (tls.http && tls.http->response)
+		review_headers(reading, {http, "response"}, tls.http->response->headers);
 	if (model::needs_certificate(tls))
 		review_certificate_rule(reading, path, rule);
 	else if (tls.sni && rule.action == model::Action::allow && !rule.strict_dns_binding &&

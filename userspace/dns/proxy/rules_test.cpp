@@ -163,6 +163,16 @@ TEST_CASE("the first-group order, hidden entries and an open IPv6 path get warni
 			  narrow = hosts_rule("deny", "x.a.example");
 	CHECK(has(warnings(group(wide + narrow)), "move rule 'x.a.example' before it"));
 	CHECK(warnings(group(narrow + wide + hosts_rule("deny", ".a.example"))).empty());
+	const std::string
+		no_post = hosts_rule("deny", "a.example",
+				     "tls: {mode: intercept, http: {request: {methods: [POST]}}}"),
+		any_request = "{id: any, action: allow, match: {hosts: [a.example], proto: tcp}},",
+		by_sni = "{id: s, action: allow, match: {dst_ips: [192.0.2.1], tls: {sni: [a.example]}}},";
+	CHECK(warnings(group(no_post + any_request)).empty());
+	CHECK(has(warnings(group(any_request + no_post)), "move rule 'a.example' before it"));
+	CHECK(has(warnings(group(by_sni + hosts_rule("allow", "b.example")), {true}),
+		  "cannot resolve 'a.example'"));
+	CHECK(warnings(group(by_sni + any_request), {true}).empty());
 	CHECK(has(warnings(group(wide + "{id: w, action: allow, match: {dst_ports: [443]}}")),
 		  "other names do not resolve"));
 	const std::string open = group("{id: all, action: allow, match: {}}", "site", "'2001:db8::/48'");

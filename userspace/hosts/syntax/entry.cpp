@@ -160,4 +160,11 @@ Result<std::string> check_scope(const std::string &entry)
 		    " is a public suffix");
 }
 
+std::string registrable_domain(std::string_view entry)
+{
+	const std::string domain(domain_of(entry));
+	const char *found = psl_registrable_domain(psl_builtin(), domain.c_str());
+	return found ? found : "";
+}
+
 } // namespace neuwerk::hosts

@@ -19,4 +19,7 @@ namespace neuwerk::hosts {
 // string. The Public Suffix List changes, so a stored policy must not depend on this check.
 [[nodiscard]] Result<std::string> check_scope(const std::string &entry);
 
+// Returns the domain that the owner of a parsed entry has registered, or the empty string.
+[[nodiscard]] std::string registrable_domain(std::string_view entry);
+
 } // namespace neuwerk::hosts
