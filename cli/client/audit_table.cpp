@@ -83,8 +83,8 @@ std::string render_findings(const Json &answer, const Style &style)
 			protocol_name(finding["proto"])};
 		if (has_several_nodes)
 			row.push_back(nodes_of(finding));
-		if (const std::string reason = finding["reason"].text(); has_reasons)
-			row.push_back(reason.empty() ? "" : reason + ": " + finding["detail"].text());
+		if (const std::string detail = finding["detail"].text(); has_reasons)
+			row.push_back(finding["reason"].text() + (detail.empty() ? "" : ": " + detail));
 		table.add(std::move(row));
 	}
 	return table.text();

@@ -72,7 +72,7 @@ std::string inspection_of(const Json &question, const Json &inspection)
 	else if (question["method"].text().empty())
 		out += "the proxy decides on each request: give --to a URL to evaluate one";
 	else
-		out += "the proxy reads the request";
+		out += "the proxy reads the request (HTTPS needs a CA: see `neuwerkctl ready`)";
 	if (const std::string reason = inspection["reason"].text(); !reason.empty())
 		out += "; " + reason;
 	if (inspection["needs_certificate"].truth())

@@ -55,7 +55,8 @@ class Urls(ServiceTest):
         with self.assertRaisesRegex(AssertionError, "expected allow"):
             self.appliance.apply(wrong)
         for words, cause in (([f"ftp://{NAME}/"], "must begin with http"), ([f"https://{NAME}/", "--dport", "80"], "the URL gives"),
-                             ([f"https://{NAME}/", "--method", "G T"], "HTTP method"), ([NAME, "--method", "GET"], "must be a URL")):
+                             ([f"https://{NAME}/", "--method", "G T"], "HTTP method"), ([NAME, "--method", "GET"], "must be a URL"),
+                             ([f"http://{NAME}/", "--header", "Host: other.test"], "the URL gives the Host")):
             done = self.appliance.ctl_run("explain", "--from", "10.0.0.2", "--to", *words)
             self.assertNotEqual(done.returncode, 0)
             self.assertIn(cause, done.stderr)

@@ -133,8 +133,9 @@ std::string dedup_key(const Finding &finding)
 	if (finding.type == "l4_deny")
 		return text("l4:", owner, address, ':', port, ':', finding.proto.value_or(0), ':',
 			    folded_or(finding.fqdn, ""));
-	if (finding.type == "tls_deny")
-		return text("tls:", owner, folded_or(finding.sni, ""), ':', address, ':', port);
+	if (finding.type == "tls_deny") // Each reason needs its own remedy, so none may hide another.
+		return text("tls:", owner, folded_or(finding.sni, ""), ':', address, ':', port,
+			    finding.reason.empty() || finding.reason == "policy" ? "" : ':' + finding.reason);
 	if (finding.type == "icmp_deny")
 		return text("icmp:", owner, address, ':', finding.icmp_type.value_or(255), ':',
 			    finding.icmp_code.value_or(255));

@@ -153,9 +153,10 @@ Finding Observer::State::finding_of(const v1::Event &event, std::uint64_t count,
 			  event.verdict() == "passed_to_proxy";
 	if (event.kind() == "tls_denied") {
 		finding.reason = event.reason();
-		finding.detail = event.method().empty()
-					 ? event.detail()
-					 : text(event.method(), ' ', event.path(), ": ", event.detail());
+		const std::string request =
+			text(event.method(), event.path().empty() ? "" : " ", event.path());
+		finding.detail =
+			text(request, request.empty() || event.detail().empty() ? "" : ": ", event.detail());
 	}
 	if (!event.server_name().empty())
 		finding.sni = event.server_name();

@@ -223,6 +223,10 @@ TEST_CASE("the key of a finding is the one that the web UI computes")
 	finding.type = "tls_deny";
 	finding.sni = "SNI.example";
 	CHECK(observe::dedup_key(finding) == "tls:" + p + ":clients:sni.example:198.51.100.7:443");
+	finding.reason = "policy";
+	CHECK(observe::dedup_key(finding).ends_with(":443"));
+	finding.reason = "client_rejects_ca";
+	CHECK(observe::dedup_key(finding).ends_with(":443:client_rejects_ca"));
 	finding.type = "icmp_deny";
 	CHECK(observe::dedup_key(finding) == "icmp:" + p + ":clients:198.51.100.7:255:255");
 	finding.icmp_type = 8;

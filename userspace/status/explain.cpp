@@ -132,6 +132,8 @@ Result<std::optional<model::HttpCall>> take_call(boost::json::object &request)
 	for (const auto &[name, value] : headers.is_null() ? boost::json::object() : headers.get_object()) {
 		if (!value.is_string() || !hosts::is_http_token(name))
 			return refuse("headers: each needs a name without spaces or colons, and a text");
+		if (lower(name) == "host")
+			return refuse("headers: the URL gives the Host, so put that name into the URL");
 		call.headers.emplace_back(lower(name), std::string_view(value.get_string()));
 	}
 	request["destination"] = url->host;
