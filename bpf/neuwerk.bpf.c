@@ -6,7 +6,7 @@
 // (shared/design findings: option b').
 #include "maps.h"
 #include "abi/version.h"
-#include "fast_path.h"
+#include "short_path.h"
 #include "pipeline.h"
 #include "frame_ring.h"
 
@@ -16,8 +16,8 @@ const volatile bool nw_is_dry_run;  // explain and tests: no flow, no counter, n
 // Not every kernel lets XDP programs call bpf_xdp_adjust_meta: where this is false, the verifier never meets
 // it.
 const volatile bool nw_has_metadata;
-const volatile bool nw_is_multi_buffer;      // the port has a jumbo MTU, so a frame may have several buffers
-const volatile bool nw_has_fast_path = true; // false only in the test that compares both paths
+const volatile bool nw_is_multi_buffer;       // the port has a jumbo MTU, so a frame may have several buffers
+const volatile bool nw_has_short_path = true; // false only in the test that compares both paths
 
 // NOLINTBEGIN(performance-no-int-to-ptr): the verifier turns the fields of xdp_md into pointers.
 
@@ -95,55 +95,56 @@ static __always_inline struct nw_cursor nw_frame_of(struct xdp_md *ctx)
 	return frame;
 }
 
-static __always_inline __u64 nw_send_fast(struct xdp_md *ctx, bool is_ipv6)
+static __always_inline __u64 nw_send_short(struct xdp_md *ctx, bool is_ipv6)
 {
 	const struct nw_cursor frame = nw_frame_of(ctx);
 	const __u32 frame_bytes = nw_bytes_left(frame);
-	const __u64 result = nw_run_fast_path(frame, nw_port_index, is_ipv6);
-	if (!(result & NW_FAST_FORWARDED))
+	const __u64 result = nw_run_short_path(frame, nw_port_index, is_ipv6);
+	if (!(result & NW_SHORT_FORWARDED))
 		return result;
 	enum nw_verdict verdict = NW_VERDICT_forwarded_in_xdp;
 	const __u32 action = nw_send((__u32)result, &verdict);
 	nw_env_count(verdict, frame_bytes);
-	return NW_FAST_FORWARDED | action;
+	return NW_SHORT_FORWARDED | action;
 }
 
 // These are calls, so that their variables do not add to the stack frame of the general pipeline.
-NW_ENV_GLOBAL __u64 nw_send_fast_ipv4(struct xdp_md *ctx)
+NW_ENV_GLOBAL __u64 nw_send_short_ipv4(struct xdp_md *ctx)
 {
-	return nw_send_fast(ctx, false);
+	return nw_send_short(ctx, false);
 }
 
-NW_ENV_GLOBAL __u64 nw_send_fast_ipv6(struct xdp_md *ctx)
+NW_ENV_GLOBAL __u64 nw_send_short_ipv6(struct xdp_md *ctx)
 {
-	return nw_send_fast(ctx, true);
+	return nw_send_short(ctx, true);
 }
 
-// Returns the result of the fast path, with the XDP action in place of the egress port.
-static __always_inline __u64 nw_try_fast_path(struct xdp_md *ctx)
+// Returns the result of the short path, with the XDP action in place of the egress port.
+static __always_inline __u64 nw_try_short_path(struct xdp_md *ctx)
 {
 	struct nw_cursor frame = {(void *)(long)ctx->data, (void *)(long)ctx->data_end};
 	const struct nw_wire_ethernet *ethernet = nw_take_as(nw_wire_ethernet, &frame);
-	if (!nw_has_fast_path || nw_is_dry_run || !ethernet)
-		return NW_FAST_DECLINED;
+	if (!nw_has_short_path || nw_is_dry_run || !ethernet)
+		return NW_SHORT_DECLINED;
 	if (ethernet->ethertype_be == NW_BE16(NW_ETHERTYPE_IPV4))
-		return nw_send_fast_ipv4(ctx);
+		return nw_send_short_ipv4(ctx);
 	if (nw_has_ipv6 && ethernet->ethertype_be == NW_BE16(NW_ETHERTYPE_IPV6))
-		return nw_send_fast_ipv6(ctx);
-	return NW_FAST_DECLINED;
+		return nw_send_short_ipv6(ctx);
+	return NW_SHORT_DECLINED;
 }
 
 SEC("xdp")
 int xsk_def_prog(struct xdp_md *ctx)
 {
-	const __u64 fast = nw_try_fast_path(ctx);
-	if (fast & NW_FAST_FORWARDED)
-		return (int)fast;
+	const __u64 result = nw_try_short_path(ctx);
+	if (result & NW_SHORT_FORWARDED)
+		return (int)result;
 	const struct nw_cursor frame = nw_frame_of(ctx);
 	const __u32 frame_bytes = nw_bytes_left(frame);
 	struct nw_passage passage;
 	passage.context = ctx;
-	enum nw_verdict verdict = nw_run_pipeline(frame, nw_port_index, nw_is_dry_run, (__u32)fast, &passage);
+	enum nw_verdict verdict =
+		nw_run_pipeline(frame, nw_port_index, nw_is_dry_run, (__u32)result, &passage);
 	if (nw_is_dry_run)
 		return nw_report_dry_run(ctx, &passage, verdict);
 

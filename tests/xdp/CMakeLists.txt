@@ -21,9 +21,9 @@ target_include_directories(host_answers_test PRIVATE ${CMAKE_SOURCE_DIR}/tests)
 nw_xdp_test(host_services_test nw_sim)
 nw_xdp_test(set_lookup_test nw_address_sets nw_flows)
 nw_xdp_test(swap_test nw_properties nw_flows)
-nw_live_doctest(fast_path_test SOURCES fast_path_test.cpp random_traffic.cpp LINK nw_properties PkgConfig::LIBBPF)
-target_include_directories(fast_path_test PRIVATE ${CMAKE_BINARY_DIR}/bpf)
-add_dependencies(fast_path_test neuwerk_skeleton)
+nw_live_doctest(short_path_test SOURCES short_path_test.cpp random_traffic.cpp LINK nw_properties PkgConfig::LIBBPF)
+target_include_directories(short_path_test PRIVATE ${CMAKE_BINARY_DIR}/bpf)
+add_dependencies(short_path_test neuwerk_skeleton)
 
 add_test(NAME xdp_stack
 	COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/stack_test.py ${CMAKE_BINARY_DIR}/bpf/neuwerk.bpf.o xsk_def_prog)

@@ -1,4 +1,4 @@
-// Most values are ordinary, so that a frame usually has at most one reason to leave the fast path.
+// Most values are ordinary, so that a frame usually has at most one reason to leave the short path.
 #include "random_traffic.h"
 
 #include "abi/block.h"

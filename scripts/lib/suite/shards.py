@@ -80,7 +80,7 @@ SHARDS = [
     Stage("tsan", sanitizers.tsan, 3, ("userspace/",)),
     Stage("fuzz", fuzzing.fuzz, 4, PARSERS),
     Stage("soak-kernel", Soak(["qemu_virtio", "qemu_inspection"]), 5, ("bpf/", "userspace/dataplane/", "tests/qemu/")),
-    Stage("soak-xdp", Soak(["fast_path_test"]), 3, ("bpf/", "tests/xdp/")),
+    Stage("soak-xdp", Soak(["short_path_test"]), 3, ("bpf/", "tests/xdp/")),
     Stage("soak-cards", Soak(["qemu_cards"], packages="image-test"), 8, ("bpf/", "userspace/dataplane/", "tests/qemu/")),
     Stage("generic", in_generic_mode("e2e_both_forms", "e2e_closing", "e2e_fragments", "e2e_ipv6", "e2e_path", "e2e_links",
                                      "service_interception", "service_tls_rules"), 4,

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
 // Forwards the plain TCP and UDP packets of established flows before the general pipeline runs.
 //
-// The fast path either forwards a packet exactly as pipeline.h would, or changes nothing. It drops no packet.
-// It is compiled once for each family, and no pointer to its variables leaves it. The compiler therefore
-// keeps the packet in registers and loads only the needed parts of the entry.
+// The short path either forwards a packet exactly as pipeline.h would, or changes nothing. It drops no
+// packet. It is compiled once for each family, and no pointer to its variables leaves it. The compiler
+// therefore keeps the packet in registers and loads only the needed parts of the entry.
 //
 // The lookup comes before the validation of the headers. The CPU then validates while it waits for the entry,
 // and a packet without an entry is validated only once, by the general pipeline.
@@ -13,10 +13,10 @@
 #include "path/ipv6.h"
 #include "path/partial.h"
 
-// The result of the fast path. With NW_FAST_FORWARDED, the low 32 bits are the egress port. Otherwise they
+// The result of the short path. With NW_SHORT_FORWARDED, the low 32 bits are the egress port. Otherwise they
 // are the hash of a tuple that has no flow entry, or 0 if the general pipeline must search.
-#define NW_FAST_FORWARDED (1ull << 32)
-#define NW_FAST_DECLINED 0ull
+#define NW_SHORT_FORWARDED (1ull << 32)
+#define NW_SHORT_DECLINED 0ull
 
 // A flow entry that is read in place. What was read of it is valid if it still has this sequence afterwards.
 struct nw_entry_view {
@@ -121,20 +121,20 @@ NW_STEP __u64 nw_forward_in_place(struct nw_packet *packet, struct nw_entry_view
 {
 	if ((port->meets_partial && nw_may_be_partial(packet)) ||
 	    (entry.line->kind & NW_LINE_BY_NAME && nw_may_greet(packet, entry.line)))
-		return NW_FAST_DECLINED;
+		return NW_SHORT_DECLINED;
 	const struct nw_next_hop *shared_hop = nw_env_next_hop(entry.line->next_hop);
 	const __u32 hop_sequence = shared_hop ? nw_load(&shared_hop->sequence) : 0;
 	if (!hop_sequence || hop_sequence & 1)
-		return NW_FAST_DECLINED;
+		return NW_SHORT_DECLINED;
 	nw_rmb();
 	if (packet->ip_bytes > shared_hop->mtu_bytes)
-		return NW_FAST_DECLINED;
+		return NW_SHORT_DECLINED;
 	const struct nw_next_hop hop = *shared_hop;
 	const struct nw_translation to = nw_translation_of(entry.line, config);
 	nw_rmb();
 	if (nw_load(&shared_hop->sequence) != hop_sequence ||
 	    nw_load(&entry.line->sequence) != entry.sequence)
-		return NW_FAST_DECLINED;
+		return NW_SHORT_DECLINED;
 	nw_copy_macs(packet->ethernet, &hop);
 	__u32 change = 0;
 	if (!packet->is_ipv6 && to.is_translated) // With a constant direction, only one port is rewritten.
@@ -142,51 +142,51 @@ NW_STEP __u64 nw_forward_in_place(struct nw_packet *packet, struct nw_entry_view
 				     : nw_translate(packet, false, to.address_be, to.port_be);
 	nw_count_hop(packet, change);
 	nw_stamp(packet, entry.line->seen, entry.line);
-	return NW_FAST_FORWARDED | hop.port;
+	return NW_SHORT_FORWARDED | hop.port;
 }
 
 // Validates a packet that matches `entry`, and forwards it.
-NW_STEP __u64 nw_handle_fast_hit(struct nw_cursor frame, bool is_ipv6, struct nw_entry_view entry,
-				 const struct nw_config *config, const struct nw_port *port)
+NW_STEP __u64 nw_handle_short_hit(struct nw_cursor frame, bool is_ipv6, struct nw_entry_view entry,
+				  const struct nw_config *config, const struct nw_port *port)
 {
 	if (!nw_is_established(entry.line) || !nw_side_fits(port, entry.line) ||
 	    nw_is_flow_blocked(entry.line, config))
-		return NW_FAST_DECLINED;
+		return NW_SHORT_DECLINED;
 	// Reading the tuple again is cheaper than keeping it, and Linux 6.1 has no stack space for it.
 	struct nw_packet packet = {.frame_bytes = nw_bytes_left(frame), .end = frame.end, .is_ipv6 = is_ipv6};
 	nw_read_tuple(frame.position, &packet);
 	if (!nw_is_forwardable(&packet, port))
-		return NW_FAST_DECLINED;
+		return NW_SHORT_DECLINED;
 	frame.position += NW_ETHERNET_BYTES + nw_plain_ip_bytes(is_ipv6);
 	const __u32 bytes = packet.ip_bytes - nw_plain_ip_bytes(is_ipv6);
 	if (packet.tuple.protocol == NW_PROTOCOL_TCP) {
 		if (!nw_parse_tcp(&frame, bytes, &packet) ||
 		    packet.tcp_flags & (NW_SEEN_SYN | NW_SEEN_FIN | NW_SEEN_RST))
-			return NW_FAST_DECLINED;
+			return NW_SHORT_DECLINED;
 		return nw_forward_in_place(&packet, entry, config, port);
 	}
 	if (!nw_parse_udp(&frame, bytes, false, &packet) ||
 	    (is_ipv6 ? nw_is_dhcpv6_answer(&packet.tuple) : nw_is_dhcp_answer(&packet)))
-		return NW_FAST_DECLINED;
+		return NW_SHORT_DECLINED;
 	return nw_forward_in_place(&packet, entry, config, port);
 }
 
 // Handles one frame of the given family from the port `ingress`.
-NW_STEP __u64 nw_run_fast_path(struct nw_cursor frame, __u32 ingress, bool is_ipv6)
+NW_STEP __u64 nw_run_short_path(struct nw_cursor frame, __u32 ingress, bool is_ipv6)
 {
 	const struct nw_config *config = nw_env_config();
 	if (!config ||
 	    frame.position + NW_ETHERNET_BYTES + nw_plain_ip_bytes(is_ipv6) + NW_UDP_BYTES > frame.end)
-		return NW_FAST_DECLINED;
+		return NW_SHORT_DECLINED;
 	const struct nw_port *port = &config->port[ingress % NW_PORT_LIMIT];
 	struct nw_packet packet = {.tuple.zone = port->zone, .is_ipv6 = is_ipv6};
 	nw_read_tuple(frame.position, &packet);
 	if (!nw_is_plain(&packet))
-		return NW_FAST_DECLINED;
+		return NW_SHORT_DECLINED;
 	const __u32 hash = nw_flow_hash(&packet.tuple, config->hash_seed);
 	struct nw_entry_view entry;
 	const enum nw_read read = nw_find_in_place(&packet.tuple, hash, config, &entry);
 	if (read == NW_READ_stable)
-		return nw_handle_fast_hit(frame, is_ipv6, entry, config, port);
-	return read == NW_READ_unused ? hash : NW_FAST_DECLINED;
+		return nw_handle_short_hit(frame, is_ipv6, entry, config, port);
+	return read == NW_READ_unused ? hash : NW_SHORT_DECLINED;
 }

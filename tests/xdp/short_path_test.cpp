@@ -1,4 +1,4 @@
-// Runs the same random frames through the XDP program with and without its fast path, and compares the
+// Runs the same random frames through the XDP program with and without its short path, and compares the
 // results.
 //
 // NW_SOAK sends ten million frames. A failure prints the seed of its round, and NW_SEED starts with that
@@ -29,10 +29,10 @@ constexpr std::size_t frames_per_round = 1000, segment_entries = RandomTraffic::
 // One loaded program with maps of its own.
 class Program {
 public:
-	Program(bool has_fast_path, bool is_multi_buffer)
+	Program(bool has_short_path, bool is_multi_buffer)
 	{
 		REQUIRE(object_);
-		object_->rodata->nw_has_fast_path = has_fast_path;
+		object_->rodata->nw_has_short_path = has_short_path;
 		object_->rodata->nw_is_multi_buffer = is_multi_buffer;
 		object_->rodata->nw_segment_bits = std::countr_zero(segment_entries);
 		bpf_program__set_flags(object_->progs.xsk_def_prog,
@@ -115,48 +115,48 @@ private:
 	Fd second_segment_;
 };
 
-void compare_round(std::uint64_t seed, Program &fast, Program &general)
+void compare_round(std::uint64_t seed, Program &both, Program &general)
 {
 	CAPTURE(seed);
 	RandomTraffic traffic(seed);
-	fast.install(traffic);
+	both.install(traffic);
 	general.install(traffic);
 	for (std::size_t number = 0; number < frames_per_round; number++) {
 		const Frame frame = traffic.next_frame();
 		CAPTURE(number);
-		REQUIRE((fast.run(frame) == general.run(frame)));
+		REQUIRE((both.run(frame) == general.run(frame)));
 	}
 	for (__u32 verdict = 0; verdict < NW_VERDICT_COUNT; verdict++) {
 		CAPTURE(verdict);
-		REQUIRE((fast.counted(verdict) == general.counted(verdict)));
+		REQUIRE((both.counted(verdict) == general.counted(verdict)));
 	}
 	for (__u32 index = 0; index < traffic.entries.size(); index++) {
 		CAPTURE(index);
-		REQUIRE((fast.entry(index, traffic.entries.at(index)) ==
+		REQUIRE((both.entry(index, traffic.entries.at(index)) ==
 			 general.entry(index, traffic.entries.at(index))));
 	}
 }
 
 } // namespace
 
-TEST_CASE("the fast path gives the same action, bytes, counters and flow entries as the general pipeline")
+TEST_CASE("the short path gives the same action, bytes, counters and flow entries as the general pipeline")
 {
 	libbpf_set_print(nullptr);
 	const std::uint64_t round_count = secure_getenv("NW_SOAK") ? 5000 : 100;
 	const std::uint64_t frame_count = round_count * frames_per_round;
 	for (const bool is_multi_buffer : {false, true}) {
-		Program fast(true, is_multi_buffer), general(false, is_multi_buffer);
+		Program both(true, is_multi_buffer), general(false, is_multi_buffer);
 		const std::uint64_t first = properties::seed_of_the_run();
 		for (std::uint64_t seed = first; seed < first + round_count; seed++)
-			compare_round(seed, fast, general);
-		const __u64 forwarded = fast.counted(NW_VERDICT_forwarded_in_xdp).first;
+			compare_round(seed, both, general);
+		const __u64 forwarded = both.counted(NW_VERDICT_forwarded_in_xdp).first;
 		CHECK(forwarded > frame_count / 10);
 		for (const nw_verdict verdict :
 		     {NW_VERDICT_denied_by_rule, NW_VERDICT_dropped_malformed, NW_VERDICT_dropped_checksum,
 		      NW_VERDICT_dropped_blocked, NW_VERDICT_dropped_no_poller, NW_VERDICT_dropped_wrong_side,
 		      NW_VERDICT_dropped_flow_denied, NW_VERDICT_dropped_martian,
 		      NW_VERDICT_passed_to_kernel})
-			CHECK_MESSAGE(fast.counted(verdict).first > 0, "no frame had the verdict ", verdict);
+			CHECK_MESSAGE(both.counted(verdict).first > 0, "no frame had the verdict ", verdict);
 		MESSAGE(frame_count, " frames, of which ", forwarded, " were forwarded");
 	}
 }
