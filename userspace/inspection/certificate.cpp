@@ -3,32 +3,18 @@
 
 #include "base/spelling.h"
 #include "base/text.h"
+#include "crypto/crypto.h"
+#include "inspection/openssl.h"
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
-#include <array>
 #include <mutex>
 
 namespace neuwerk::inspection {
 
 namespace {
-
-template <auto release>
-struct Releaser {
-	void operator()(auto *object) const
-	{
-		release(object);
-	}
-};
-template <typename T, auto release>
-using Owned = std::unique_ptr<T, Releaser<release>>;
-
-void release_stack(STACK_OF(X509) * stack)
-{
-	sk_X509_pop_free(stack, X509_free);
-}
 
 constexpr int security_level = 2;      // refuses SHA-1 signatures and RSA keys below 2048 bits
 constexpr std::int64_t recheck_s = 60; // how long the result of a verification is reused
@@ -36,10 +22,8 @@ constexpr std::int64_t recheck_s = 60; // how long the result of a verification 
 void add_certificates(X509_STORE *store, std::span<const std::string> pem)
 {
 	for (const std::string &bundle : pem) {
-		const Owned<BIO, BIO_free> input(
-			BIO_new_mem_buf(bundle.data(), static_cast<int>(bundle.size())));
-		while (const Owned<X509, X509_free> anchor{
-			PEM_read_bio_X509(input.get(), nullptr, nullptr, nullptr)})
+		const Owned<BIO> input(BIO_new_mem_buf(bundle.data(), static_cast<int>(bundle.size())));
+		while (const Owned<X509> anchor{PEM_read_bio_X509(input.get(), nullptr, nullptr, nullptr)})
 			X509_STORE_add_cert(store, anchor.get());
 	}
 	ERR_clear_error();
@@ -60,7 +44,7 @@ std::string name_of(const ASN1_STRING *value)
 // A comma within a value is escaped, so that no value can pose as a further attribute.
 std::string subject_of(const X509 *leaf)
 {
-	const Owned<BIO, BIO_free> output(BIO_new(BIO_s_mem()));
+	const Owned<BIO> output(BIO_new(BIO_s_mem()));
 	X509_NAME_print_ex(output.get(), X509_get_subject_name(leaf), 0,
 			   XN_FLAG_RFC2253 & ~(XN_FLAG_DN_REV | ASN1_STRFLGS_ESC_MSB));
 	char *bytes = nullptr;
@@ -78,28 +62,17 @@ void read_names(const X509 *leaf, ServerCertificate &out)
 	for (int at = -1; (at = X509_NAME_get_index_by_NID(subject, NID_commonName, at)) >= 0;)
 		out.common_names.push_back(
 			name_of(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at))));
-	const Owned<GENERAL_NAMES, GENERAL_NAMES_free> names(
+	const Owned<GENERAL_NAMES> names(
 		static_cast<GENERAL_NAMES *>(X509_get_ext_d2i(leaf, NID_subject_alt_name, nullptr, nullptr)));
 	for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); i++)
 		if (const GENERAL_NAME *name = sk_GENERAL_NAME_value(names.get(), i); name->type == GEN_DNS)
 			out.dns_names.push_back(name_of(name->d.dNSName));
 }
 
-std::string fingerprint_of(const std::string &der)
-{
-	constexpr std::string_view digits = "0123456789abcdef";
-	std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
-	EVP_Digest(der.data(), der.size(), digest.data(), nullptr, EVP_sha256(), nullptr);
-	std::string hex;
-	for (const unsigned char byte : digest)
-		hex.append({digits[byte >> 4], digits[byte & 15]});
-	return hex;
-}
-
 } // namespace
 
 struct TrustAnchors::Store {
-	Owned<X509_STORE, X509_STORE_free> anchors{X509_STORE_new()};
+	Owned<X509_STORE> anchors{X509_STORE_new()};
 };
 
 TrustAnchors TrustAnchors::of_pem(std::span<const std::string> pem)
@@ -118,7 +91,7 @@ TrustAnchors TrustAnchors::of_system(std::span<const std::string> more_pem)
 }
 
 struct ServerCertificate::Chain {
-	Owned<STACK_OF(X509), release_stack> certificates{sk_X509_new_null()};
+	Owned<STACK_OF(X509)> certificates{sk_X509_new_null()};
 	std::mutex mutex; // for the last verification, which the requests of a connection share
 	std::shared_ptr<const void> verified_with;
 	std::int64_t verified_s = 0;
@@ -147,7 +120,7 @@ ServerCertificate::read(std::span<const std::string> chain_der)
 	out->subject = subject_of(leaf);
 	read_names(leaf, *out);
 	out->chain_der.assign(chain_der.begin(), chain_der.end());
-	out->fingerprint_sha256 = fingerprint_of(chain_der.front());
+	out->fingerprint_sha256 = crypto::to_hex(crypto::sha256(chain_der.front()));
 	return out;
 }
 
@@ -159,7 +132,7 @@ std::string ServerCertificate::problem(const TrustAnchors &anchors, std::int64_t
 	if (chain_->verified_with == anchors.store_ && now_s >= chain_->verified_s &&
 	    now_s < chain_->verified_s + recheck_s)
 		return chain_->problem;
-	const Owned<X509_STORE_CTX, X509_STORE_CTX_free> context(X509_STORE_CTX_new());
+	const Owned<X509_STORE_CTX> context(X509_STORE_CTX_new());
 	STACK_OF(X509) *certificates = chain_->certificates.get();
 	if (!context || X509_STORE_CTX_init(context.get(), anchors.store_->anchors.get(),
 					    sk_X509_value(certificates, 0), certificates) != 1)

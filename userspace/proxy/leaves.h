@@ -1,7 +1,7 @@
 // Makes the certificates that intercepted clients see, and keeps the recent ones.
 #pragma once
 
-#include "proxy/openssl.h"
+#include "inspection/openssl.h"
 
 #include <list>
 #include <mutex>
@@ -9,6 +9,8 @@
 #include <unordered_map>
 
 namespace neuwerk::proxy {
+
+using inspection::Owned;
 
 // Safe from every thread.
 class Leaves {

@@ -1,11 +1,12 @@
-// Owns objects of OpenSSL.
+// Owns objects of OpenSSL, for this module and the proxy.
 #pragma once
 
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 
 #include <memory>
 
-namespace neuwerk::proxy {
+namespace neuwerk::inspection {
 
 struct OpensslReleaser {
 	void operator()(BIO *bio) const
@@ -20,6 +21,18 @@ struct OpensslReleaser {
 	{
 		sk_X509_pop_free(certificates, X509_free);
 	}
+	void operator()(X509_STORE *store) const
+	{
+		X509_STORE_free(store);
+	}
+	void operator()(X509_STORE_CTX *context) const
+	{
+		X509_STORE_CTX_free(context);
+	}
+	void operator()(GENERAL_NAMES *names) const
+	{
+		GENERAL_NAMES_free(names);
+	}
 	void operator()(EVP_PKEY *key) const
 	{
 		EVP_PKEY_free(key);
@@ -33,4 +46,4 @@ struct OpensslReleaser {
 template <typename T>
 using Owned = std::unique_ptr<T, OpensslReleaser>;
 
-} // namespace neuwerk::proxy
+} // namespace neuwerk::inspection
