@@ -86,6 +86,28 @@ TEST_CASE("a repeated parameter or header must match every time to allow, and on
 	CHECK(ask(denying, "GET", "/?repo=c", twice) == "allow g");
 }
 
+TEST_CASE("a fragment does not hide a parameter, and does not supply one")
+{
+	const std::string wanted = "request: {query: {key_values_exact: {mode: [admin]}}}";
+	CHECK(ask({http_rule("r", "deny", wanted), allow_all}, "GET", "/?mode=admin#") ==
+	      "deny g/r bad_path");
+	CHECK(ask({http_rule("r", "allow", wanted)}, "GET", "/?a#&mode=admin") == "deny g/r bad_path");
+	CHECK(ask({http_rule("r", "allow", "request: {methods: [GET]}")}, "GET", "/?a#b") == "allow g/r");
+}
+
+TEST_CASE("cookies in several fields match as they do in one")
+{
+	const std::string both = "request: {headers: {regex: {Cookie: 'a=1; b=2'}}}";
+	const std::vector<Header> split{{"cookie", "a=1"}, {"accept", "*/*"}, {"cookie", "b=2"}};
+	CHECK(ask({http_rule("r", "allow", both)}, "GET", "/", split) == "allow g/r");
+	CHECK(ask({http_rule("r", "deny", both), allow_all}, "GET", "/", split) == "deny g/r policy");
+	const std::string one = "request: {headers: {exact: {cookie: [b=2]}}}";
+	CHECK(ask({http_rule("r", "allow", one)}, "GET", "/", split) == "deny g policy");
+	CHECK(ask({http_rule("r", "deny", one), allow_all}, "GET", "/", split) == "deny g/r policy");
+	CHECK(ask({http_rule("r", "allow", "request: {headers: {regex: {cookie: '.*'}}}")}, "GET", "/") ==
+	      "deny g policy");
+}
+
 TEST_CASE("headers and parameters can be required or forbidden")
 {
 	const std::vector rules{http_rule("r", "allow",

@@ -1,6 +1,7 @@
 // Compiles the patterns of a rule, and applies its selectors.
 #include "inspection/matchers.h"
 
+#include "base/spelling.h"
 #include "base/utf8.h"
 
 #include <algorithm>
@@ -96,10 +97,25 @@ bool has_fields(const auto &fields, const std::vector<std::string> &names)
 	return std::ranges::all_of(names, [&](const std::string &name) { return has_field(fields, name); });
 }
 
-bool has_values(const auto &fields, const std::vector<model::NamedValues> &wanted, bool is_strict)
+// HTTP/2 passes blanks around a value, and may have a field for each cookie (RFC 9113 §8.2.3). Servers remove
+// the blanks and join the cookies.
+bool accepts_header(Headers headers, std::string_view name, bool is_strict, const auto &accepts)
+{
+	const auto accepts_trimmed = [&](std::string_view value) { return accepts(trimmed(value)); };
+	if (!equals_in_any_case(name, "cookie") || !has_field(headers, name))
+		return accepts_field(headers, name, is_strict, accepts_trimmed);
+	std::string joined;
+	for (const Header &header : headers)
+		if (has_name(header, name))
+			joined.append(joined.empty() ? "" : "; ").append(trimmed(header.value));
+	return accepts(joined) || (!is_strict && accepts_field(headers, name, false, accepts_trimmed));
+}
+
+bool has_values(const std::vector<Parameter> &parameters, const std::vector<model::NamedValues> &wanted,
+		bool is_strict)
 {
 	return std::ranges::all_of(wanted, [&](const model::NamedValues &each) {
-		return accepts_field(fields, each.name, is_strict,
+		return accepts_field(parameters, each.name, is_strict,
 				     [&](std::string_view value) { return contains(each.values, value); });
 	});
 }
@@ -186,13 +202,18 @@ bool Matchers::matches_query(const model::HttpQuery &query, std::string_view tar
 
 bool Matchers::matches_headers(const model::HttpHeaders &wanted, Headers headers, bool is_strict) const
 {
+	const auto has_value = [&](const model::NamedValues &each) {
+		return accepts_header(headers, each.name, is_strict,
+				      [&](std::string_view value) { return contains(each.values, value); });
+	};
 	return has_fields(headers, wanted.require_present) &&
 	       std::ranges::none_of(wanted.deny_present,
 				    [&](const std::string &name) { return has_field(headers, name); }) &&
-	       has_values(headers, wanted.exact, is_strict) &&
+	       std::ranges::all_of(wanted.exact, has_value) &&
 	       std::ranges::all_of(wanted.regex, [&](const model::NamedRegex &each) {
-		       return accepts_field(headers, each.name, is_strict,
-					    [&](std::string_view value) { return finds(each.regex, value); });
+		       return accepts_header(headers, each.name, is_strict, [&](std::string_view value) {
+			       return finds(each.regex, value);
+		       });
 	       });
 }
 
@@ -209,6 +230,11 @@ bool Matchers::matches_request(const Request &request, bool is_strict) const
 	       matches_host(request.host) &&
 	       (!wanted.query || matches_query(*wanted.query, request.target, is_strict)) &&
 	       (!wanted.headers || matches_headers(*wanted.headers, request.headers, is_strict));
+}
+
+bool Matchers::has_query() const
+{
+	return tls_->http && tls_->http->request && tls_->http->request->query;
 }
 
 bool Matchers::has_path() const

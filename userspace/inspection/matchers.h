@@ -28,6 +28,7 @@ public:
 	// Covers all selectors of the request but the path. With `is_strict`, a parameter or header that
 	// occurs several times must match each time, because the server may use any of the values.
 	[[nodiscard]] bool matches_request(const Request &request, bool is_strict) const;
+	[[nodiscard]] bool has_query() const;
 	[[nodiscard]] bool has_path() const;
 	[[nodiscard]] bool matches_path(std::string_view decoded) const;
 	[[nodiscard]] bool has_response() const;

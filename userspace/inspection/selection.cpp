@@ -126,6 +126,12 @@ struct Exchange {
 std::optional<Verdict> by_exchange(const nw_decision &decision, const Rules::Rule &rule, Exchange &exchange)
 {
 	const Matchers &matchers = *rule.matchers;
+	// Some servers end the query at a fragment, and some do not.
+	if (matchers.has_query() && exchange.request.target.find('#') != std::string_view::npos) {
+		if (rule.is_audited)
+			return std::nullopt;
+		return refusal(decision, rule, Reason::bad_path, "the target has a fragment");
+	}
 	if (!matchers.matches_request(exchange.request, !rule.denies))
 		return std::nullopt;
 	if (matchers.has_path()) {
