@@ -97,6 +97,13 @@ class Servers(EngineTest):
         self.host.configure(verifies_upstream=False)
         self.assert_passes(self.secure(port))
 
+    def test_a_wildcard_covers_a_label_with_an_underscore(self):
+        port = self.origin(context=self.server_context(self.public.issue("*.store.test")))[1]
+        self.assert_passes(self.secure(port, "my_bucket.store.test"), request(host="my_bucket.store.test"))
+        for name in ("my_bucket.other.test", "my_bucket.a.store.test", "a.my_bucket.store.test"):
+            self.assertRaises(OSError, self.secure, port, name)
+            self.reported("bad_certificate")
+
     def test_without_a_name_the_address_is_verified(self):
         self.assert_passes(self.secure(self.tls_origin()[1], SERVER), request(host=SERVER))
         port = self.origin(context=self.server_context(self.public.issue(NAME)))[1]

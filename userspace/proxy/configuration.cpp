@@ -77,6 +77,16 @@ std::vector<Owned<X509>> certificates_in(const std::string &pem)
 	return all;
 }
 
+// OpenSSL's wildcards match no underscore, unlike those of browsers, curl and Go. So the wildcard itself is
+// accepted as a second name.
+bool expect_name(SSL *ssl, const std::string &name)
+{
+	const std::size_t dot = name.find('.');
+	const bool needs_wildcard = name.find('_') < dot && dot != name.rfind('.');
+	return SSL_set1_host(ssl, name.c_str()) == 1 &&
+	       (!needs_wildcard || SSL_add1_host(ssl, ('*' + name.substr(dot)).c_str()) == 1);
+}
+
 tl::unexpected<Error> bad_settings(std::string what)
 {
 	ERR_clear_error();
@@ -167,11 +177,10 @@ std::unique_ptr<TlsStream> Configuration::stream_to_server(Wire &wire, const std
 	SSL_set_verify(ssl, settings_.verifies_upstream ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, nullptr);
 	SSL_set_hostflags(ssl, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
 	const auto address_bytes = std::span(address.bytes()).last(address.bit_count() / 8);
-	const bool is_named = name.empty()
-				      ? X509_VERIFY_PARAM_set1_ip(SSL_get0_param(ssl), address_bytes.data(),
-								  address_bytes.size()) == 1
-				      : SSL_set1_host(ssl, name.c_str()) == 1 &&
-						SSL_set_tlsext_host_name(ssl, name.c_str()) == 1;
+	const bool is_named =
+		name.empty() ? X509_VERIFY_PARAM_set1_ip(SSL_get0_param(ssl), address_bytes.data(),
+							 address_bytes.size()) == 1
+			     : expect_name(ssl, name) && SSL_set_tlsext_host_name(ssl, name.c_str()) == 1;
 	if (!is_named || SSL_set_alpn_protos(ssl, reinterpret_cast<const unsigned char *>(alpn.data()),
 					     static_cast<unsigned>(alpn.size())) != 0)
 		throw std::bad_alloc();
