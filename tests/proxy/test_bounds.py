@@ -11,7 +11,7 @@ import time
 import unittest
 
 from proxy_http2 import Http2Client
-from proxy_lab import IS_SOAK, NAME, EngineTest, eventually, intercept, read_all, read_until, request, response, rule
+from proxy_lab import IS_SOAK, NAME, TIMEOUT_S, EngineTest, eventually, intercept, read_all, read_until, request, response, rule
 
 TRANSFER_BYTES = 1 << 30 if IS_SOAK else 48 << 20
 GROWTH_LIMIT_KB = 16 << 10
@@ -86,6 +86,25 @@ class SlowPeers(EngineTest):
         eventually(lambda: self.host.count("intercepted"), "the handshake is complete")
         self.host.ask("advance", 31)
         self.assertEqual((read_all(client), self.denials()), (b"", []))
+
+    def test_a_slow_client_that_still_sends_gets_the_whole_last_response(self):
+        answer = response(bytes(30_000))
+
+        def serve(connection: socket.socket) -> None:
+            read_until(connection, b"\r\n\r\n")
+            connection.sendall(answer)
+
+        client = self.hold.enter_context(socket.socket())
+        client.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+        client.settimeout(TIMEOUT_S)
+        client.connect(("127.0.0.1", self.origin(serve)[1]))
+        client.sendall(request())
+        eventually(lambda: self.host.count("bytes_to_clients") == len(answer), "the engine has the response")
+        for _ in range(2):
+            self.host.ask("advance", 6)
+            self.wait_for_tick()
+        client.sendall(request())  # An HTTP/2 client would send a WINDOW_UPDATE.
+        self.assertEqual(read_all(client), answer)
 
     def test_a_client_that_never_reads_is_reset(self):
         self.connect(self.origin(download)[1]).sendall(request())

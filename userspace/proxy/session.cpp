@@ -250,8 +250,9 @@ void Session::sweep()
 void Session::on_deadline()
 {
 	using inspection::Reason;
+	// If the client sent anything to a closed socket, the kernel would drop the unsent bytes.
 	if (phase_ == Phase::closing)
-		return close(true);
+		return client_.has_left_kernel() ? close(true) : deadline_.reset();
 	if (phase_ == Phase::server_handshake)
 		return fail(Reason::upstream_failed, "the server did not complete the TLS handshake in time");
 	if (phase_ == Phase::client_handshake)
