@@ -21,6 +21,7 @@ class Reply:
 class Http2Client:
     def __init__(self, connection: socket.socket) -> None:
         self.socket, self.replies, self.goaway = connection, collections.defaultdict(Reply), None
+        self.paused = set()  # streams whose window is not opened again
         self.h2 = h2.connection.H2Connection(h2.config.H2Configuration(header_encoding="utf-8", validate_outbound_headers=False))
         self.h2.initiate_connection()
 
@@ -46,7 +47,8 @@ class Http2Client:
                     reply.trailers = dict(event.headers)
                 case h2.events.DataReceived():
                     reply.body += event.data
-                    self.h2.acknowledge_received_data(event.flow_controlled_length, event.stream_id)
+                    if event.stream_id not in self.paused:
+                        self.h2.acknowledge_received_data(event.flow_controlled_length, event.stream_id)
                 case h2.events.StreamEnded():
                     reply.has_ended = True
                 case h2.events.StreamReset():

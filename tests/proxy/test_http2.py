@@ -12,7 +12,7 @@ import grpc
 import h2.errors
 import websockets
 from proxy_http2 import Http2Client
-from proxy_lab import IS_SOAK, NAME, SERVER, TIMEOUT_S, EngineTest, intercept
+from proxy_lab import IS_SOAK, NAME, SERVER, TIMEOUT_S, EngineTest, eventually, intercept
 
 H2SPEC = "github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible"
 
@@ -85,6 +85,23 @@ class Http2(EngineTest):
                 client.h2.send_data(stream, bytes(16384))
             client.wait(stream)
         self.assertEqual(client.get("/").headers[":status"], "200")
+
+    def test_paused_downloads_do_not_block_the_others(self):
+        (self.folder / "large").write_bytes(bytes(2 << 20))
+        client = self.client(self.nginx("location /large {}"))
+        client.h2.increment_flow_control_window(1 << 30)
+        client.paused = {client.open("/large") for _ in range(20)}
+        while any(len(client.replies[stream].body) < client.h2.local_settings.initial_window_size for stream in client.paused):
+            client.read()
+        eventually(lambda: self.host.count("bytes_to_clients") >= 16 << 20, "the window of the connection is used up")
+        self.assertEqual(len(client.get("/large").body), 2 << 20)
+
+    def test_blanks_around_a_value_do_not_hide_it_from_a_deny_rule(self):
+        self.host.policy(intercept("stop", "deny", headers={"exact": {"x-mode": ["admin"]}}), intercept())
+        client = self.client(self.nginx())
+        client.h2.config.normalize_outbound_headers = False
+        self.assertIsNotNone(client.get("/", ("x-mode", " admin\t")).reset)
+        self.assertEqual(self.reported("policy")["rule"], "g/stop")
 
     def h2spec(self) -> str:
         if found := shutil.which("h2spec"):

@@ -214,6 +214,7 @@ void Http2Bridge::receive_end(Side from, End)
 {
 	if (from == server_side)
 		return lose_server();
+	(void)send_frames(server_side); // A client need not wait for the answer to its last request.
 	is_over_ = true;
 	transport_.finish(End::clean);
 }
@@ -302,6 +303,24 @@ void Http2Bridge::recheck()
 					refuse(*stream, *refusal);
 }
 
+// Streams that their reader has paused must not use up the window of the connection. nghttp2 opens it only
+// when half of it has been forwarded, so it grows by twice their bytes.
+void Http2Bridge::widen_window(Side from)
+{
+	const Side to = opposite(from);
+	std::size_t paused_bytes = 0;
+	for (const auto &[id, stream] : streams_[to]) {
+		Half &source = stream->halves[from];
+		if (!std::exchange(source.has_drained, false) &&
+		    nghttp2_session_get_stream_remote_window_size(sessions_[to], id) <= 0)
+			paused_bytes += source.data.size();
+	}
+	const auto wanted_bytes = static_cast<std::int32_t>(
+		std::min<std::size_t>(connection_window_bytes + 2 * paused_bytes, NGHTTP2_MAX_WINDOW_SIZE));
+	if (wanted_bytes > nghttp2_session_get_effective_local_window_size(sessions_[from]))
+		nghttp2_session_set_local_window_size(sessions_[from], NGHTTP2_FLAG_NONE, 0, wanted_bytes);
+}
+
 void Http2Bridge::sweep()
 {
 	const Instant now = transport_.now();
@@ -312,6 +331,8 @@ void Http2Bridge::sweep()
 	for (const auto &[id, stream] : streams_[client_side])
 		for (Half &half : stream->halves)
 			half.data.trim();
+	for (const Side side : both_sides)
+		widen_window(side);
 	pairs_ = std::vector<nghttp2_nv>();
 	if (!streams_[client_side].empty())
 		active_at_ = now;

@@ -38,6 +38,7 @@ private:
 		Buffer data;
 		bool has_head = false, has_ended = false;
 		bool is_forwarded = false; // The end of the message has left on the other side.
+		bool has_drained = false;  // Some of `data` has left since the last sweep.
 		bool is_gone = false;      // closed, or being reset
 	};
 	struct Stream {
@@ -59,6 +60,7 @@ private:
 	[[nodiscard]] bool send_frames(Side to);
 	void on_connection_frame(Side from, const nghttp2_frame &frame);
 	void lose_server();
+	void widen_window(Side from);
 	void fail(inspection::Reason reason, std::string detail);
 
 	void begin_headers(Side from, std::int32_t id);

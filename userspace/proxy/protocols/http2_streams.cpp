@@ -171,6 +171,7 @@ void Http2Bridge::write_data(Side to, Stream &stream, std::size_t count)
 	Half &source = stream.halves[from];
 	transport_.output(to).write(source.data.view().substr(0, count));
 	source.data.consume(count);
+	source.has_drained = true;
 	if (!stream.is_answered)
 		nghttp2_session_consume(sessions_[from], source.id, count);
 }

@@ -123,6 +123,21 @@ TEST_CASE("a response with a doubtful length does not reach the client")
 	CHECK(world.to[client_side].bytes == "");
 }
 
+TEST_CASE("an HTTP/2 request that arrives together with the client's close reaches the server")
+{
+	using tls::test::unhex;
+	World world;
+	const auto bridge = make_http2_bridge(world, world);
+	const std::string settings = unhex("000000040000000000"),
+			  head = unhex("00000b0105000000018387840106"), empty_post = head + "a.test";
+	world.feed(*bridge, client_side, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + settings);
+	world.to[server_side].bytes.clear();
+	bridge->receive(client_side, empty_post);
+	bridge->receive_end(client_side, End::clean);
+	CHECK(world.admitted == std::vector<std::string>{"a.test/"});
+	CHECK(world.to[server_side].bytes.find(unhex("010500000001")) != std::string::npos);
+}
+
 TEST_CASE("first bytes are HTTP if any server may think so")
 {
 	for (const char *line : {"GET /", "\r\n\r\nget /", "POST /a HTTP/1.1", "x\t*\thttp/1.0",
