@@ -97,6 +97,15 @@ class Servers(EngineTest):
         self.host.configure(verifies_upstream=False)
         self.assert_passes(self.secure(port))
 
+    def test_the_cas_for_servers_may_be_concatenated_files(self):
+        port, bundle = self.tls_origin()[1], self.folder / "bundle.crt"
+        first, second = self.root.certificate.read_text().strip(), self.public.certificate.read_text().strip()
+        for content in (f"\ufeff{first}\ufeff{second}".replace("\n", "\r\n"), first + second):
+            with self.subTest(content[:2]):
+                bundle.write_bytes(content.encode())
+                self.host.configure(upstream_ca=bundle)
+                self.assert_passes(self.secure(port))
+
     def test_a_wildcard_covers_a_label_with_an_underscore(self):
         port = self.origin(context=self.server_context(self.public.issue("*.store.test")))[1]
         self.assert_passes(self.secure(port, "my_bucket.store.test"), request(host="my_bucket.store.test"))

@@ -19,14 +19,16 @@ namespace {
 constexpr int security_level = 2;      // refuses SHA-1 signatures and RSA keys below 2048 bits
 constexpr std::int64_t recheck_s = 60; // how long the result of a verification is reused
 
-void add_certificates(X509_STORE *store, std::span<const std::string> pem)
+// OpenSSL fails where a file without a final line break is followed by another, also by its byte order mark.
+std::string with_line_breaks(std::string_view pem)
 {
-	for (const std::string &bundle : pem) {
-		const Owned<BIO> input(BIO_new_mem_buf(bundle.data(), static_cast<int>(bundle.size())));
-		while (const Owned<X509> anchor{PEM_read_bio_X509(input.get(), nullptr, nullptr, nullptr)})
-			X509_STORE_add_cert(store, anchor.get());
-	}
-	ERR_clear_error();
+	constexpr std::string_view mark = "\xef\xbb\xbf", dashes = "-----", joint = "----------BEGIN";
+	std::string out(pem);
+	for (std::size_t at = 0; (at = out.find(mark, at)) != std::string::npos;)
+		out.replace(at, mark.size(), "\n");
+	for (std::size_t at = 0; (at = out.find(joint, at)) != std::string::npos;)
+		out.insert(at + dashes.size(), "\n");
+	return out;
 }
 
 std::string name_of(const ASN1_STRING *value)
@@ -71,6 +73,17 @@ void read_names(const X509 *leaf, ServerCertificate &out)
 
 } // namespace
 
+std::vector<Owned<X509>> certificates_in(std::string_view pem)
+{
+	const std::string lines = with_line_breaks(pem);
+	const Owned<BIO> reader(BIO_new_mem_buf(lines.data(), static_cast<int>(lines.size())));
+	std::vector<Owned<X509>> all;
+	while (X509 *certificate = PEM_read_bio_X509(reader.get(), nullptr, nullptr, nullptr))
+		all.emplace_back(certificate);
+	ERR_clear_error();
+	return all;
+}
+
 struct TrustAnchors::Store {
 	Owned<X509_STORE> anchors{X509_STORE_new()};
 };
@@ -79,7 +92,9 @@ TrustAnchors TrustAnchors::of_pem(std::span<const std::string> pem)
 {
 	TrustAnchors out;
 	out.store_ = std::make_shared<Store>();
-	add_certificates(out.store_->anchors.get(), pem);
+	for (const std::string &bundle : pem)
+		for (const Owned<X509> &anchor : certificates_in(bundle))
+			X509_STORE_add_cert(out.store_->anchors.get(), anchor.get());
 	return out;
 }
 

@@ -5,6 +5,8 @@
 #include <openssl/x509v3.h>
 
 #include <memory>
+#include <string_view>
+#include <vector>
 
 namespace neuwerk::inspection {
 
@@ -45,5 +47,8 @@ struct OpensslReleaser {
 
 template <typename T>
 using Owned = std::unique_ptr<T, OpensslReleaser>;
+
+// Returns the certificates up to the first damaged one. `pem` may be a concatenation of files.
+[[nodiscard]] std::vector<Owned<X509>> certificates_in(std::string_view pem);
 
 } // namespace neuwerk::inspection

@@ -67,16 +67,6 @@ Owned<BIO> reader_of(const std::string &pem)
 	return Owned<BIO>(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
 }
 
-std::vector<Owned<X509>> certificates_in(const std::string &pem)
-{
-	std::vector<Owned<X509>> all;
-	const Owned<BIO> reader = reader_of(pem);
-	while (X509 *certificate = PEM_read_bio_X509(reader.get(), nullptr, nullptr, nullptr))
-		all.emplace_back(certificate);
-	ERR_clear_error();
-	return all;
-}
-
 // OpenSSL's wildcards match no underscore, unlike those of browsers, curl and Go. So the wildcard itself is
 // accepted as a second name.
 bool expect_name(SSL *ssl, const std::string &name)
@@ -98,7 +88,7 @@ tl::unexpected<Error> bad_settings(std::string what)
 struct Configuration::Contexts {
 	Result<> load_ca(const Settings &settings)
 	{
-		std::vector<Owned<X509>> chain = certificates_in(settings.ca_chain_pem);
+		std::vector<Owned<X509>> chain = inspection::certificates_in(settings.ca_chain_pem);
 		char no_passphrase[] = "";
 		Owned<EVP_PKEY> key(PEM_read_bio_PrivateKey(reader_of(settings.ca_key_pem).get(), nullptr,
 							    nullptr, no_passphrase));
@@ -120,7 +110,7 @@ struct Configuration::Contexts {
 	{
 		X509_STORE *store = SSL_CTX_get_cert_store(to_servers.get());
 		for (const std::string &pem : settings.upstream_ca_pem) {
-			const std::vector<Owned<X509>> anchors = certificates_in(pem);
+			const std::vector<Owned<X509>> anchors = inspection::certificates_in(pem);
 			if (anchors.empty())
 				return bad_settings(
 					"CAs for servers: one is not a certificate in PEM format");
