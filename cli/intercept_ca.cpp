@@ -90,6 +90,9 @@ Result<> import_ca(const Session &session)
 	if (key->empty())
 		return fail(ErrorKind::invalid_argument,
 			    path + " has no private key: name its file with --key");
+	if (certificates->find("-----BEGIN PKCS7") != std::string::npos)
+		return fail(ErrorKind::invalid_argument,
+			    path + " is PKCS#7: convert it with `openssl pkcs7 -print_certs`");
 	if (certificates->find("CERTIFICATE-----") == std::string::npos)
 		return fail(ErrorKind::invalid_argument,
 			    path + " has no certificate: the key goes after --key");

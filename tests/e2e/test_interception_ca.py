@@ -99,7 +99,9 @@ class Imports(InterceptionTest):
         self.openssl("pkey", "-in", "root.key", "-aes256", "-passout", "pass:x", "-out", "pkcs8.key")
         self.openssl("ec", "-in", "root.key", "-aes256", "-passout", "pass:x", "-out", "legacy.key")
         self.openssl("x509", "-in", "root.crt", "-outform", "der", "-out", "root.der")
+        self.openssl("crl2pkcs7", "-nocrl", "-certfile", "root.crt", "-out", "root.p7b")
         for name, certificates, words in [
+                ("root", self.file("root.p7b"), "is PKCS#7"),
                 ("server", None, "is not a CA"), ("expired", None, "expired at"), ("weak", None, "too weak"),
                 ("clients", None, "without serverAuth"), ("deep", too_deep, "path length"), ("ca", None, "cluster CA"),
                 ("narrow", self.file("root.crt"), "does not match"), ("pkcs8", self.file("root.crt"), "is encrypted"),
