@@ -31,7 +31,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t *data, std::size_t coun
 	if (!path || *path == "*")
 		return 0;
 	const std::string twice = decoded_once(*path) + '/';
-	if (*path != decoded_once(target.substr(0, target.find('?'))) || !path->starts_with('/') ||
+	std::string once = decoded_once(target.substr(0, target.find('?')));
+	for (std::size_t at = 0; (at = once.find("/./")) != std::string::npos;)
+		once.erase(at, 2);
+	if (once.ends_with("/."))
+		once.pop_back();
+	if (*path != once || !path->starts_with('/') ||
 	    std::filesystem::path(*path).lexically_normal().string() != *path ||
 	    path->find_first_of(std::string_view("\\\r\n\0", 4)) != std::string::npos ||
 	    twice.find("/../") != std::string::npos || twice.find("/..;") != std::string::npos)

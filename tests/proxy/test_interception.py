@@ -27,6 +27,13 @@ class HttpRules(EngineTest):
                 self.reported("none")  # the request for the secret
         self.assertEqual([self.host.count(name) for name in ("intercepted", "leaves_made", "denied_requests")], [8, 1, 6])
 
+    def test_a_rule_on_the_host_header_applies_in_both_versions(self):
+        self.host.policy(intercept("stop", "deny", headers={"exact": {"Host": [NAME]}}), intercept())
+        port = self.nginx()
+        for option in VERSIONS:
+            self.assertEqual(self.curl(port, "/", option).stdout, "")
+            self.assertEqual(self.reported("policy")["rule"], "g/stop")
+
     def test_a_403_names_the_rule(self):
         self.host.configure(answers_forbidden=True)
         self.host.policy(intercept("no-posts", "deny", methods=["POST"]), intercept())
@@ -47,22 +54,23 @@ class HttpRules(EngineTest):
     def test_path_spellings_are_refused_and_an_encoded_slash_passes(self):
         self.host.policy(intercept("private", "deny", path={"prefix": ["/private"]}), intercept())
         origin, port = self.tls_origin()
-        for path in ("/a/../private", "//private", "/./private", "/a/%2e%2e/private", "/a/..;/private", "/%zz"):
+        for path in ("/a/../private", "//private", "/%2e/private", "/a/%2e%2e/private", "/a/..;/private", "/%zz"):
             self.assert_reset(self.secure(port), request(path))
             self.assertEqual(self.reported("bad_path")["path"], path)
-        for path in ("/%70rivate", f"https://{NAME}/private"):
+        for path in ("/%70rivate", "/./private", f"https://{NAME}/private"):
             self.assert_reset(self.secure(port), request(path))
             self.reported("policy")
         self.assertEqual(origin.requests, [])
         self.assert_passes(self.secure(port), request("/@scope%2fpkg"))
+        self.assert_passes(self.secure(port), request("/deb/./Packages"))
 
     def test_the_host_must_equal_the_server_name(self):
         origin, port = self.tls_origin()
         self.assert_passes(self.secure(port), request(host="ORIGIN.test.:443"))
         self.assert_reset(self.secure(port), request(host="other.test"))
         self.assertIn("other.test", self.reported("host_mismatch")["detail"])
-        self.assert_reset(self.secure(port), request("https://other.test/"))
-        self.reported("bad_request")
+        self.assert_reset(self.secure(port), request("https://other.test:81/"))
+        self.assertEqual(self.reported("bad_request")["detail"], f"the Host is {NAME}, and the target names other.test port 81")
         self.assertEqual(len(origin.requests), 1)
 
     def test_without_a_server_name_the_host_selects_the_rules(self):
@@ -206,6 +214,13 @@ class CertificateRules(EngineTest):
         self.reported("certificate_hidden")
         context.maximum_version = ssl.TLSVersion.TLSv1_2
         self.assert_passes(self.secure(port, context=context))
+
+    def test_a_wildcard_in_a_certificate_is_compared_literally(self):
+        port, name = self.origin(context=self.server_context(self.public.issue("*.store.test")))[1], "a.store.test"
+        self.host.policy(self.allow(server_san=["*.store.test"], tls13_uninspectable="probe"))
+        self.assert_passes(self.secure(port, name, self.client_context(self.public)))
+        self.host.policy(self.allow(server_san=[name], tls13_uninspectable="probe"))
+        self.assertRaises(OSError, self.secure, port, name, self.client_context(self.public))
 
     def test_many_clients_share_one_probe(self):
         self.host.policy(self.allow(server_san=[NAME], tls13_uninspectable="probe"))

@@ -35,6 +35,15 @@ bool has_dot_segment(std::string_view path)
 	return false;
 }
 
+// apt sends /repo/./Packages for a flat repository.
+std::string without_single_dots(std::string_view raw)
+{
+	std::string out;
+	for (std::size_t at = 0; (at = raw.find("/./")) != std::string_view::npos; raw.remove_prefix(at + 2))
+		out += raw.substr(0, at);
+	return out.append(raw.substr(0, raw.size() - (raw.ends_with("/.") ? 1 : 0)));
+}
+
 bool is_forbidden(unsigned char letter)
 {
 	return letter < ' ' || letter == 0x7f || letter == '\\';
@@ -64,7 +73,8 @@ std::optional<std::string> decoded_path(std::string_view target)
 	for (std::size_t at = 0; (at = raw.find('%', at)) != std::string_view::npos; at++)
 		if (!escape_at(raw, at))
 			return std::nullopt;
-	std::string path = percent_decoded(raw);
+	const bool has_dot = raw.find("/.") != std::string_view::npos;
+	std::string path = has_dot ? percent_decoded(without_single_dots(raw)) : percent_decoded(raw);
 	if (std::ranges::any_of(path, is_forbidden) || path.find("//") != std::string::npos ||
 	    has_dot_segment(path))
 		return std::nullopt;

@@ -17,12 +17,13 @@ struct Request {
 	std::string_view method;
 	std::string_view host;   // in lower case, without a port and a final dot
 	std::string_view target; // as it was sent: the path, and perhaps a query
-	Headers headers = {};
+	Headers headers = {};    // with the pseudo-headers of HTTP/2
 };
 
-// Returns the percent-decoded path of a target. Returns nullopt if servers may disagree about the resource
-// that it names: for a dot segment, an empty segment, a backslash, a control character, a fragment, invalid
-// percent-encoding, or an encoded percent sign that hides one of these.
+// Returns the percent-decoded path of a target, without plain `.` segments. Returns nullopt if servers may
+// disagree about the resource that it names: for another dot segment, an empty segment, a backslash, a
+// control character, a fragment, invalid percent-encoding, or an encoded percent sign that hides one of
+// these.
 [[nodiscard]] std::optional<std::string> decoded_path(std::string_view target);
 
 } // namespace neuwerk::inspection

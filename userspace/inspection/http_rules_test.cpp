@@ -159,11 +159,32 @@ TEST_CASE("a path is decoded, unless servers may disagree about it")
 {
 	CHECK(decoded_path("/@scope%2fpkg?a=/../") == "/@scope/pkg");
 	CHECK(decoded_path("/a%20b/.well-known/..c/100%25") == "/a b/.well-known/..c/100%");
+	CHECK(decoded_path("/./deb/././Packages?a=/./") == "/deb/Packages");
+	CHECK(decoded_path("/a./.") == "/a./");
 	CHECK(decoded_path("/") == "/");
 	CHECK(decoded_path("*") == "*");
-	for (const char *target :
-	     {"", "a", "/a/../b", "/a/.", "/a/%2e%2E/b", "/a%2f..%2fb", "//a", "/a/%2fb", "/a\\b", "/a%5cb",
-	      "/a/..;x/b", "/a/%252e%252e/b", "/a%00", "/a%", "/a%4", "/a%zz", "/a%+1", "/a#b"})
+	for (const char *target : {"",
+				   "a",
+				   "/a/../b",
+				   "/a/%2e/b",
+				   "/a/.;x/b",
+				   "/a%2f./b",
+				   "/a/.//b",
+				   "/a/./../b",
+				   "/a/%2e%2E/b",
+				   "/a%2f..%2fb",
+				   "//a",
+				   "/a/%2fb",
+				   "/a\\b",
+				   "/a%5cb",
+				   "/a/..;x/b",
+				   "/a/%252e%252e/b",
+				   "/a%00",
+				   "/a%",
+				   "/a%4",
+				   "/a%zz",
+				   "/a%+1",
+				   "/a#b"})
 		CHECK_MESSAGE(!decoded_path(target), std::string(target));
 }
 

@@ -64,6 +64,8 @@ std::vector<Parameter> parameters_of(std::string_view target)
 
 bool has_name(const Header &header, std::string_view name)
 {
+	if (header.name.starts_with(':')) // Of HTTP/2's pseudo-headers, only this one is a header in HTTP/1.
+		return header.name == ":authority" && equals_in_any_case(name, "host");
 	return equals_in_any_case(header.name, name);
 }
 

@@ -119,7 +119,7 @@ inspection::Verdict Gate::evaluate(Exchange &exchange)
 	const std::string &name = selected.connection.name;
 	const std::string address = name.empty() ? format_address(packet_.destination) : "";
 	const inspection::Request request{exchange.request.method, name.empty() ? address : name,
-					  exchange.resource.target, exchange.request.fields.regular()};
+					  exchange.resource.target, exchange.request.fields.all()};
 	const inspection::Headers response = exchange.response.fields.regular();
 	Verdict verdict = with_certificate([&] {
 		return selected.selection.evaluate(known_, request,

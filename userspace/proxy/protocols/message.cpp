@@ -23,6 +23,11 @@ tl::unexpected<Error> bad_target(std::string why)
 	return fail(ErrorKind::invalid_argument, std::move(why));
 }
 
+std::string spelled(const Authority &authority)
+{
+	return authority.port == 0 ? authority.host : text(authority.host, " port ", authority.port);
+}
+
 Result<Resource> resource_of_url(std::string_view url)
 {
 	const std::size_t scheme_end = url.find("://");
@@ -206,7 +211,8 @@ Result<Resource> resource_of(const Head &request)
 	if (named.host.empty())
 		named = std::move(*host);
 	else if (named.host != host->host || (named.port != 0 && host->port != 0 && named.port != host->port))
-		return bad_target("the Host differs from the host in the target");
+		return bad_target(
+			text("the Host is ", spelled(*host), ", and the target names ", spelled(named)));
 	return resource;
 }
 
