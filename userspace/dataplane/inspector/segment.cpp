@@ -9,6 +9,7 @@ namespace neuwerk::dataplane {
 namespace {
 
 constexpr std::uint16_t dont_fragment = 0x4000;
+constexpr unsigned flow_label_bits = 20;
 constexpr std::size_t small_segment_bytes = 536; // Every path carries it (RFC 9293 §3.7.1).
 
 template <typename T>
@@ -73,6 +74,9 @@ Segment Segment::of(const nw_packet &packet, std::uint8_t port)
 	const auto *start = reinterpret_cast<const char *>(packet.tcp);
 	const char *payload = start + std::size_t{4} * (packet.tcp->words_and_reserved >> 4);
 	const bool is_ipv4 = !packet.is_ipv6;
+	const std::uint32_t class_and_label = is_ipv4 ? std::uint32_t{packet.ip->traffic_class}
+								<< flow_label_bits
+						      : NW_HOST32(packet.ip6->version_class_label_be);
 	return {.port = port,
 		.ethernet = *packet.ethernet,
 		.tuple = packet.tuple,
@@ -81,7 +85,9 @@ Segment Segment::of(const nw_packet &packet, std::uint8_t port)
 		.may_fragment = is_ipv4 && packet.ip->fragment_be == 0,
 		.tcp = *packet.tcp,
 		.options = {start + sizeof(nw_wire_tcp), payload},
-		.payload = {payload, datagram_end(packet)}};
+		.payload = {payload, datagram_end(packet)},
+		.traffic_class = static_cast<std::uint8_t>(class_and_label >> flow_label_bits),
+		.flow_label = class_and_label & ((1u << flow_label_bits) - 1)};
 }
 
 bool Segment::has_valid_checksum() const
@@ -91,9 +97,10 @@ bool Segment::has_valid_checksum() const
 
 Segment Segment::slice(std::size_t offset, std::size_t bytes) const
 {
-	Segment part{port, ethernet,          tuple,
-		     ttl,  identification_be, may_fragment,
-		     tcp,  options,           payload.substr(offset, bytes)};
+	Segment part{port,          ethernet,          tuple,
+		     ttl,           identification_be, may_fragment,
+		     tcp,           options,           payload.substr(offset, bytes),
+		     traffic_class, flow_label};
 	if (offset > 0) {
 		part.tcp.sequence_be = NW_BE32(sequence() + has(NW_SEEN_SYN) + static_cast<__u32>(offset));
 		part.tcp.flags &= ~NW_SEEN_SYN;
@@ -115,13 +122,16 @@ std::vector<std::uint8_t> Segment::frame() const
 	link.ethertype_be = NW_BE16(is_ipv6 ? NW_ETHERTYPE_IPV6 : NW_ETHERTYPE_IPV4);
 	append(bytes_of(link));
 	if (is_ipv6) {
+		const std::uint32_t first_word =
+			6u << 28 | std::uint32_t{traffic_class} << flow_label_bits | flow_label;
 		nw_wire_ipv6 ip{
-			NW_BE32(6u << 28), NW_BE16(tcp_bytes_of(*this)), NW_PROTOCOL_TCP, ttl, {}, {}};
+			NW_BE32(first_word), NW_BE16(tcp_bytes_of(*this)), NW_PROTOCOL_TCP, ttl, {}, {}};
 		std::memcpy(ip.source, &tuple.source, sizeof ip.source);
 		std::memcpy(ip.destination, &tuple.destination, sizeof ip.destination);
 		append(bytes_of(ip));
 	} else {
 		nw_wire_ipv4 ip{.version_and_words = 0x45,
+				.traffic_class = traffic_class,
 				.total_bytes_be = NW_BE16(NW_IPV4_MIN_BYTES + tcp_bytes_of(*this)),
 				.identification_be = identification_be,
 				.fragment_be = NW_BE16(may_fragment ? 0 : dont_fragment),

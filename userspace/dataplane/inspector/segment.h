@@ -21,6 +21,9 @@ struct Segment {
 	bool may_fragment = false;
 	nw_wire_tcp tcp = {};
 	std::string options = {}, payload = {};
+	std::uint8_t traffic_class = 0;
+	std::uint32_t flow_label =
+		0; // Routers and load balancers choose the server by it (RFC 6438, RFC 7098).
 
 	// The packet has a TCP header. Of a first fragment, only the header is valid.
 	[[nodiscard]] static Segment of(const nw_packet &packet, std::uint8_t port);
