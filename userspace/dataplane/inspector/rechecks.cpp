@@ -77,12 +77,14 @@ bool Rechecks::visit(const TcpFlow &flow, std::uint64_t now_ns)
 	const nw_tuple tuple = flow.tuple();
 	has_inspected_flows |= flow.is(NW_LINE_INSPECTED);
 	const FactStore::Progress *progress = context_.store.progress_of(tuple);
+	// This is read first, so a flow never counts as checked under a policy that came during the check.
+	const std::uint32_t version = context_.flows.policy_version();
 	if (flow.is(NW_LINE_HELD) || questions_.contains(tuple) ||
-	    (progress && progress->policy_version == context_.flows.policy_version()))
+	    (progress && progress->policy_version == version))
 		return true;
 	const bool reaches_tls_rule = context_.flows.inspection_of(tuple) != 0;
 	if (flow.is(NW_LINE_INSPECTED))
-		return recheck(flow, reaches_tls_rule, now_ns);
+		return recheck(flow, reaches_tls_rule, version, now_ns);
 	if (!reaches_tls_rule)
 		return true;
 	has_inspected_flows = true;
@@ -91,7 +93,7 @@ bool Rechecks::visit(const TcpFlow &flow, std::uint64_t now_ns)
 		return true;
 	}
 	mark_inspected(flow);
-	return recheck(flow, true, now_ns);
+	return recheck(flow, true, version, now_ns);
 }
 
 // The flow began before TLS rules applied to it. The check of its server name may have left a result.
@@ -105,11 +107,11 @@ void Rechecks::mark_inspected(const TcpFlow &flow)
 	context_.flows.set_kind(flow, NW_LINE_ALLOWED);
 }
 
-bool Rechecks::recheck(const TcpFlow &flow, bool reaches_tls_rule, std::uint64_t now_ns)
+bool Rechecks::recheck(const TcpFlow &flow, bool reaches_tls_rule, std::uint32_t version,
+		       std::uint64_t now_ns)
 {
 	using Sent = VerdictLink::Sent;
 	const nw_tuple tuple = flow.tuple();
-	const std::uint32_t version = context_.flows.policy_version();
 	const TlsQuestion question{++context_.last_question_id, tuple, true, context_.store.facts_of(tuple)};
 	// Only the proxy's evaluator can do without a grant that has expired.
 	if (reaches_tls_rule || question.facts.is_granted) {

@@ -39,7 +39,8 @@ private:
 	void sweep(std::uint64_t now_ns);
 	// These return false if the sweep must wait, and try the flow again.
 	[[nodiscard]] bool visit(const TcpFlow &flow, std::uint64_t now_ns);
-	[[nodiscard]] bool recheck(const TcpFlow &flow, bool reaches_tls_rule, std::uint64_t now_ns);
+	[[nodiscard]] bool recheck(const TcpFlow &flow, bool reaches_tls_rule, std::uint32_t version,
+				   std::uint64_t now_ns);
 	void mark_inspected(const TcpFlow &flow);
 	void deny(const TcpFlow &flow, const TlsDecision &denial, std::uint64_t now_ns);
 
