@@ -34,6 +34,8 @@ public:
 	virtual void take_over(const TcpFlow &flow, std::uint64_t now_ns) = 0;
 	// XDP has denied the flow by its addresses and ports. The inspector resets and ends it.
 	virtual void on_denied(const TcpFlow &flow, std::uint64_t now_ns) = 0;
+	// The SYN belongs to the proxy, and the steering is not installed. It has no flow.
+	virtual void on_unsteered(const nw_packet &syn, std::uint8_t port) = 0;
 	virtual void on_end(const nw_tuple &tuple) = 0;
 };
 

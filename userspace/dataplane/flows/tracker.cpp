@@ -2,6 +2,7 @@
 #include "dataplane/flows/tracker.h"
 
 #include "dataplane/flows/environment.h"
+#include "dataplane/flows/inspection.h"
 #include "dataplane/flows/pieces.h"
 #include "dataplane/flows/visit.h"
 
@@ -139,6 +140,10 @@ Outcome Tracker::meet(Visit &visit, const nw_handoff *handoff)
 		return {NW_VERDICT_dropped_no_flow};
 	if (verdict == NW_VERDICT_passed_to_proxy) // It is fragmented or has IP options.
 		return {NW_VERDICT_dropped_uninspectable};
+	if (verdict == NW_VERDICT_dropped_no_proxy && inspector_ && passage.packet.tcp &&
+	    nw_may_begin(&passage.packet) == NW_VERDICT_handed_to_poller)
+		inspector_->on_unsteered(passage.packet,
+					 static_cast<std::uint8_t>(passage.port - memory_.config->port));
 	return verdict == NW_VERDICT_handed_to_poller ? begin(visit) : Outcome{verdict};
 }
 

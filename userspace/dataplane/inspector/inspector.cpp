@@ -28,6 +28,10 @@ public:
 			   std::uint64_t now_ns) override;
 	void take_over(const TcpFlow &flow, std::uint64_t now_ns) override;
 	void on_denied(const TcpFlow &flow, std::uint64_t now_ns) override;
+	void on_unsteered(const nw_packet &syn, std::uint8_t port) override
+	{
+		resets.refuse(Segment::of(syn, port));
+	}
 	void on_end(const nw_tuple &tuple) override;
 
 	FlowAccess flows;

@@ -18,6 +18,13 @@ nw_wire_tcp tcp_header(unsigned flags, std::uint32_t sequence, std::uint32_t ack
 		.flags = static_cast<__u8>(flags | NW_SEEN_ACK)};
 }
 
+nw_tuple reversed(nw_tuple tuple)
+{
+	std::swap(tuple.source, tuple.destination);
+	std::swap(tuple.source_port_be, tuple.destination_port_be);
+	return tuple;
+}
+
 } // namespace
 
 TlsDecision decision_of(const TlsAnswer &answer)
@@ -56,6 +63,15 @@ void Resets::answer(const TcpFlow &flow, bool is_inbound, const Segment &segment
 	send(flow, is_inbound, tcp_header(NW_SEEN_RST, segment.acknowledgement(), segment.sequence()));
 }
 
+void Resets::refuse(const Segment &syn)
+{
+	const auto end = static_cast<std::uint32_t>(syn.sequence() + 1 + syn.payload.size());
+	Segment reset{.tuple = reversed(syn.tuple), .tcp = tcp_header(NW_SEEN_RST, 0, end)};
+	std::ranges::copy(syn.ethernet.source, reset.ethernet.destination);
+	std::ranges::copy(syn.ethernet.destination, reset.ethernet.source);
+	frames_.push_back({InspectorFrame::Fate::sent, syn.port, reset.frame()});
+}
+
 // A window is at most 2^30 bytes, so one of the two numbers lies outside it.
 void Resets::provoke(const TcpFlow &flow)
 {
@@ -71,10 +87,9 @@ void Resets::send(const TcpFlow &flow, bool to_server, const nw_wire_tcp &tcp)
 	const auto hop = flows_.next_hop(to_server ? flow.out : flow.in);
 	if (!hop)
 		return;
-	Segment segment{.tuple = to_server ? nw_inbound_tuple(&flow.out, &flows_.config()) : flow.tuple(),
-			.tcp = tcp};
-	std::swap(segment.tuple.source, segment.tuple.destination);
-	std::swap(segment.tuple.source_port_be, segment.tuple.destination_port_be);
+	Segment segment{
+		.tuple = reversed(to_server ? nw_inbound_tuple(&flow.out, &flows_.config()) : flow.tuple()),
+		.tcp = tcp};
 	std::ranges::copy(hop->destination_mac, segment.ethernet.destination);
 	std::ranges::copy(hop->source_mac, segment.ethernet.source);
 	frames_.push_back({InspectorFrame::Fate::sent, hop->port, segment.frame()});

@@ -307,13 +307,22 @@ TEST_CASE("a grant that appears between the SYN and the hello leads to its TLS r
 	CHECK(gate.reports == Texts{"denied pinned certificate_hidden good.test"});
 }
 
-TEST_CASE("a connection that only the proxy may read is dropped by the poller")
+TEST_CASE("without steering, the poller resets a SYN that only the proxy may read, and drops the rest")
 {
-	Gate gate({tls_rule("api", "allow", "mode: intercept, http: {request: {methods: [GET]}}")});
-	std::vector<std::uint8_t> syn = Peers(gate).segment(true, -1, "", NW_SEEN_SYN).frame();
-	gate.handle(syn, inside_port, nullptr);
-	CHECK(gate.delivered.empty());
-	CHECK(gate.world.live_lines() == 0);
+	for (const bool is_ipv6 : {false, true}) {
+		Gate gate({tls_rule("api", "allow", "mode: intercept, http: {request: {methods: [GET]}}")});
+		const Peers peers(gate, 40000, is_ipv6);
+		for (const unsigned flags : {NW_SEEN_SYN, NW_SEEN_ACK}) {
+			std::vector<std::uint8_t> frame = peers.segment(true, -1, "", flags).frame();
+			gate.handle(frame, inside_port, nullptr);
+		}
+		gate.run_poller();
+		REQUIRE(gate.delivered.size() == 1);
+		REQUIRE(peers.arrived(inside_port).size() == 1);
+		CHECK(gate.delivered[0].has(NW_SEEN_RST | NW_SEEN_ACK));
+		CHECK(gate.delivered[0].acknowledgement() == peers.client_first);
+		CHECK(gate.world.live_lines() == 0);
+	}
 }
 
 } // namespace neuwerk::dataplane::test
