@@ -75,8 +75,10 @@ v1::Event message_of(const EventRecord &record)
 		message.set_destination_port(NW_HOST16(event.destination_port_be));
 	}
 	message.set_external_port(NW_HOST16(event.external_port_be));
-	if (event.kind == NW_EVENT_tls_denied && event.reason < std::size(inspection::reason_rows))
+	if (event.kind == NW_EVENT_tls_denied && event.reason < std::size(inspection::reason_rows)) {
 		message.set_reason(std::string(inspection::reason_rows[event.reason].name));
+		message.set_detail(std::string(inspection::reason_rows[event.reason].why));
+	}
 	if (event.kind == NW_EVENT_flow_ended) {
 		message.set_reason(name_of(reason_names, event.reason));
 		message.set_packets_out(record.packets_out);
@@ -96,7 +98,7 @@ void set_name_and_detail(v1::Event &message, const std::string &both)
 {
 	const std::size_t end = both.find('\n');
 	message.set_server_name(both.substr(0, end));
-	if (end != std::string::npos)
+	if (end != std::string::npos && end + 1 < both.size())
 		message.set_detail(both.substr(end + 1));
 }
 
