@@ -4,6 +4,12 @@
 #include "base/log.h"
 #include "component/context.h"
 #include "daemon/control/enforcer.h"
+#include "netlink/netlink.h"
+
+#include <linux/inet_diag.h>
+#include <linux/sock_diag.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 
 #include <algorithm>
 
@@ -21,6 +27,30 @@ std::string boot_id_of(Files &files)
 {
 	const std::string id = files.read("/proc/sys/kernel/random/boot_id").value_or("unknown");
 	return id.substr(0, id.find('\n'));
+}
+
+// A connection through neuwerk-proxy has no flow entry. It is a socket of this host whose local address is
+// the server's.
+std::vector<names::Contact> open_contacts(const dataplane::SharedMemory &memory)
+{
+	std::vector<names::Contact> contacts = names::contacts_in(memory.flow_lines());
+	const auto add = [&](const netlink::Message &message) {
+		const auto found = message.body<inet_diag_msg>();
+		const std::size_t bytes = found.idiag_family == AF_INET ? sizeof(in_addr) : sizeof(in6_addr);
+		contacts.push_back(
+			{netlink::address_of({reinterpret_cast<const char *>(found.id.idiag_src), bytes}),
+			 netlink::address_of({reinterpret_cast<const char *>(found.id.idiag_dst), bytes})});
+	};
+	if (auto kernel = netlink::Socket::open(NETLINK_SOCK_DIAG))
+		for (const std::uint8_t family : {AF_INET, AF_INET6})
+			kernel->ask({SOCK_DIAG_BY_FAMILY, NLM_F_DUMP,
+				     inet_diag_req_v2{.sdiag_family = family,
+						      .sdiag_protocol = IPPROTO_TCP,
+						      .idiag_states = 1u << TCP_ESTABLISHED}},
+				    add);
+	std::ranges::sort(contacts);
+	contacts.erase(std::ranges::unique(contacts).begin(), contacts.end());
+	return contacts;
 }
 
 } // namespace
@@ -43,7 +73,7 @@ void GrantMaintenance::restore()
 	std::vector<names::Grant> saved = journal_.load();
 	if (saved.empty())
 		return;
-	const auto contacts = names::contacts_in(memory_.flow_lines());
+	const auto contacts = open_contacts(memory_);
 	const auto expired =
 		std::ranges::stable_partition(saved, [&, now_s = grants_.now_s()](const names::Grant &grant) {
 			return grant.until_s >= now_s || !grant.target.empty() ||
@@ -149,7 +179,7 @@ void GrantMaintenance::run(const std::stop_token &stop)
 			continue;
 		sweep_due = context_.clock.now() + sweep_period;
 		grants_.sweep(grants_.counts().by_group.empty() ? std::vector<names::Contact>()
-								: names::contacts_in(memory_.flow_lines()));
+								: open_contacts(memory_));
 		flush_updates();
 		note_saved(journal_.save(grants_, is_last));
 	}
