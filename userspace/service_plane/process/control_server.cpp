@@ -102,6 +102,11 @@ public:
 		return grpc::Status::OK;
 	}
 
+	void await_settings() const
+	{
+		is_configured_.wait(false);
+	}
+
 	std::atomic<bool> is_enabled = false;
 	std::unique_ptr<grpc::Server> server;
 
@@ -131,6 +136,7 @@ private:
 		settings_ = std::move(settings);
 		has_ca_ = !settings_.ca_chain_pem.empty();
 		if (!is_configured_.exchange(true)) {
+			is_configured_.notify_all();
 			deps_.engine.listen(ListenerKind::transparent,
 					    std::move(deps_.transparent_listeners));
 			deps_.engine.listen(ListenerKind::explicit_proxy,
@@ -175,6 +181,11 @@ Result<> ControlServer::listen(const std::string &socket)
 		return fail(ErrorKind::unavailable,
 			    text("cannot listen on ", socket, ": its directory is missing or read-only"));
 	return {};
+}
+
+void ControlServer::await_settings() const
+{
+	service_->await_settings();
 }
 
 void ControlServer::enable()

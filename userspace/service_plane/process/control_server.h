@@ -23,6 +23,8 @@ public:
 	// Replaces the socket. Calls wait until enable().
 	[[nodiscard]] Result<> listen(const std::string &socket);
 	void enable();
+	// Blocks until the engine has its first settings.
+	void await_settings() const;
 
 private:
 	class Service;

@@ -123,8 +123,12 @@ std::vector<Fd> listen_explicitly(const Options &options)
 	required(control.listen(options.run + "/proxy.sock"));
 	Fd verdict_socket = required(inspection::VerdictServer::listen(options.run));
 	required(leave_root());
-	const inspection::VerdictServer verdicts(std::move(verdict_socket),
-						 {select, std::bind_front(&Engine::probe, &engine)});
+	const auto probe = [&](const inspection::Connection &connection, Engine::Probed done) {
+		control.await_settings(); // They name the outside port, the source and the forbidden
+					  // addresses.
+		engine.probe(connection, std::move(done));
+	};
+	const inspection::VerdictServer verdicts(std::move(verdict_socket), {select, probe});
 	control.enable();
 	for (const timespec period{1, 0}; sigtimedwait(&stop_signals, nullptr, &period) < 0;)
 		outbox.expire_queries();
