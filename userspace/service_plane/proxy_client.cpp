@@ -50,8 +50,7 @@ struct ProxyClient::Channel {
 	}
 };
 
-ProxyClient::ProxyClient(const std::string &socket, std::function<void(v1::ProxyBatch &)> take)
-    : channel_(std::make_unique<Channel>())
+ProxyClient::ProxyClient(const std::string &socket) : channel_(std::make_unique<Channel>())
 {
 	grpc::ChannelArguments arguments;
 	arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, reconnect_ms);
@@ -60,11 +59,16 @@ ProxyClient::ProxyClient(const std::string &socket, std::function<void(v1::Proxy
 	channel_->socket = socket;
 	channel_->stub = v1::Proxy::NewStub(
 		grpc::CreateCustomChannel("unix:" + socket, grpc::InsecureChannelCredentials(), arguments));
-	channel_->watcher =
-		std::jthread([channel = channel_.get(), take = std::move(take)](const std::stop_token &stop) {
-			for (channel->watch(stop, take); !stop.stop_requested(); channel->watch(stop, take))
-				std::this_thread::sleep_for(std::chrono::milliseconds(reconnect_ms));
-		});
+}
+
+void ProxyClient::watch(const std::function<void(v1::ProxyBatch &)> &take)
+{
+	if (channel_->watcher.joinable())
+		return;
+	channel_->watcher = std::jthread([channel = channel_.get(), take](const std::stop_token &stop) {
+		for (channel->watch(stop, take); !stop.stop_requested(); channel->watch(stop, take))
+			std::this_thread::sleep_for(std::chrono::milliseconds(reconnect_ms));
+	});
 }
 
 ProxyClient::~ProxyClient() = default;

@@ -11,9 +11,12 @@ namespace neuwerk::daemon {
 
 class ProxyClient {
 public:
-	// `take` gets each batch on a thread of the client, which reconnects when the proxy restarts.
-	ProxyClient(const std::string &socket, std::function<void(v1::ProxyBatch &)> take);
+	explicit ProxyClient(const std::string &socket);
 	~ProxyClient();
+
+	// `take` gets each batch on a thread of the client, which reconnects when the proxy restarts. Later
+	// calls do nothing.
+	void watch(const std::function<void(v1::ProxyBatch &)> &take);
 
 	// Both fail with unavailable if the proxy does not answer in time.
 	[[nodiscard]] Result<v1::ProxyStatus> status();

@@ -34,6 +34,14 @@ void ProxyRunner::await_serving(Duration timeout)
 	changed_.wait_for(lock, timeout, [this] { return !is_check_due_ && state_.fault.empty(); });
 }
 
+void ProxyRunner::begin_watching()
+{
+	const std::scoped_lock lock(mutex_);
+	may_watch_ = true;
+	is_check_due_ = true;
+	changed_.notify_all();
+}
+
 void ProxyRunner::set_signer(v1::ProxySigner signer)
 {
 	const std::scoped_lock lock(mutex_);
@@ -117,7 +125,9 @@ void ProxyRunner::check(State &state, const std::optional<v1::ProxySigner> &sign
 		if (outcome)
 			return;
 	} else {
-		outcome = install().and_then([&] { return supervise(state, signer); });
+		// Verdicts and the explicit port need no steering, so the proxy runs even if that fails.
+		const Result<> installed = install(), supervised = supervise(state, signer);
+		outcome = installed ? supervised : installed;
 	}
 	const std::string fault = outcome ? "" : outcome.error().what;
 	if (state.fault.empty() && !outcome)
@@ -145,7 +155,9 @@ Result<> ProxyRunner::supervise(State &state, const std::optional<v1::ProxySigne
 	const std::uint64_t earlier_restarts = supervisor_->restart_count();
 	supervisor_->tick();
 	if (!client_)
-		client_.emplace(deps_.config.paths.run + "/proxy.sock", deps_.on_batch);
+		client_.emplace(deps_.config.paths.run + "/proxy.sock");
+	if (may_watch_)
+		client_->watch(deps_.on_batch);
 	auto status = client_->status();
 	const bool is_outdated = status && !launch_.tag.empty() && status->tag() != launch_.tag;
 	if (status)

@@ -9,6 +9,7 @@
 #include "service_plane/steering/fallback.h"
 #include "service_plane/steering/steering.h"
 
+#include <atomic>
 #include <condition_variable>
 #include <mutex>
 
@@ -42,6 +43,8 @@ public:
 	void require(bool is_needed);
 	// Returns when the proxy serves, or after the timeout.
 	void await_serving(Duration timeout);
+	// Until this call, the proxy keeps its events and queries.
+	void begin_watching();
 	void set_signer(v1::ProxySigner signer);
 	void answer(v1::ProxyAnswer answer);
 	void stop(); // ends the threads, but not the proxy
@@ -56,6 +59,7 @@ private:
 	[[nodiscard]] Result<> retire();
 
 	const Dependencies deps_;
+	std::atomic<bool> may_watch_ = false;
 
 	// Only the thread uses these.
 	steering::Steering steering_;

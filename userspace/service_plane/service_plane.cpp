@@ -81,6 +81,8 @@ ServicePlane::~ServicePlane() = default;
 Result<> ServicePlane::start(Phase phase)
 {
 	const Config &config = context_.config;
+	if (phase == Phase::enforce && runner_) // The DNS proxy can now answer the queries that have waited.
+		runner_->begin_watching();
 	if (phase != Phase::restore || config.dataplane.ports.empty())
 		return {};
 	auto steering = steering::Steering::open(config.paths.bpffs, config.of<ProxyConfig>().http_ports);
