@@ -43,7 +43,7 @@ TEST_CASE("the link gets every answer without blocking, and reconnects after a r
 		auto listener = inspection::VerdictServer::listen(run.path());
 		REQUIRE(listener);
 		now_ns += SocketLink::reconnect_interval_ns;
-		for (question.id = 0; link.send(question, now_ns) == Sent::yes;) // Nobody reads yet.
+		for (question.id = 0; link.send(question, now_ns) == Sent::yes;) // until the queue is full
 			question.id++;
 		REQUIRE(question.id > 0);
 		named_count = 0;

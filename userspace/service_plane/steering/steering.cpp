@@ -40,7 +40,7 @@ void set_steering(const Map &config, bool is_on)
 	std::atomic_ref(config.as<nw_proxy_config>()->is_steering).store(is_on ? 1 : 0);
 }
 
-// Returns no descriptor if the pin is missing or somebody has detached the link.
+// Returns no descriptor if the pin is missing or the link is detached.
 Fd attached_link(const std::string &bpffs)
 {
 	Fd link(bpf_obj_get(link_path(bpffs).c_str()));
@@ -143,7 +143,7 @@ Result<> uninstall(const std::string &bpffs)
 		return removed;
 	if (const Fd link = attached_link(bpffs); link && bpf_link_detach(link.get()) != 0)
 		return bpf_failure("detach the sk_lookup program");
-	// A wrong paths.bpffs must not cost anybody a file, so only a BPF object is unlinked.
+	// Only a BPF object is unlinked, so a wrong paths.bpffs deletes no ordinary file.
 	for (const std::string &pin : {link_path(bpffs), bpffs + "/proxy_listeners"})
 		if (Fd(bpf_obj_get(pin.c_str())))
 			unlink(pin.c_str());
