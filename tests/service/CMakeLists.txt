@@ -2,5 +2,6 @@
 if(NW_FUZZ)
 	return()
 endif()
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
+set(Python3_EXECUTABLE /usr/bin/python3) # It sees Debian's grpcio, websockets and h2.
 nw_live_programs(service)
+nw_timing(service_protocols)

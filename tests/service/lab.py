@@ -13,6 +13,7 @@ The servers have certificates of `self.root`, which the proxy trusts. `self.ca` 
 import contextlib
 import http.client
 import json
+import os
 import socket
 import ssl
 import subprocess
@@ -24,8 +25,8 @@ sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "names"))
 
 from origins import Origin, certify, server_context
 
-from appliance import Appliance, LiveTest, eventually, rule
-from hosts import FAR, PATIENCE_S
+from appliance import BINARIES, Appliance, LiveTest, eventually, rule
+from hosts import FAR
 from names import AAAA, A, Upstream, exchange, open_world, query, record
 from test_ipv6 import CLIENT as CLIENT6
 from test_ipv6 import FAR as FAR6
@@ -34,6 +35,7 @@ from test_ipv6 import add_ipv6, pings
 
 NAME, OTHER_NAME = "www.origin.test", "other.origin.test"  # The servers' certificate covers *.origin.test.
 HTTP, HTTPS, HTTPS12 = 80, 443, 1443  # The last one speaks TLS 1.2 at most.
+ADDRESSES = (FAR, FAR6)
 CA_ROUTE = "/api/v1/settings/tls-intercept-ca"
 RESET = (ConnectionError, ssl.SSLError, http.client.HTTPException)  # how Python reports one, by the moment at which it comes
 
@@ -66,10 +68,14 @@ class ServiceTest(LiveTest):
     dataplane = {}  # further keys of these two sections of config.yaml
     proxy = {}
     has_ca = True
+    # tests/qemu/guest_appliance.py replaces these. A case that also runs there reaches the machine through `appliance.gate.run`.
+    appliance_class, binaries, kill = Appliance, BINARIES, staticmethod(os.kill)
+    patience_s = 20
+    deny_within_s = 1  # from the answer to a policy write until the connections that it denies have ended
 
     @classmethod
     def make(cls):
-        made = Appliance(cls.name, cls.form, start=False, ipv6=True, **cls.dataplane)
+        made = cls.appliance_class(cls.name, cls.form, start=False, ipv6=True, **cls.dataplane)
         made.config["policy"]["internal_cidr"] = ["10.0.0.0/8", "2001:db8:1::/48"]
         made.config["dns"] = {"upstreams": [FAR]}
         made.config["proxy"] = {"upstream_ca": str(made.directory / "root.crt"), "threads": 2, **cls.proxy}
@@ -93,10 +99,14 @@ class ServiceTest(LiveTest):
         appliance.start()
         appliance.apply(document(default="allow"))
         appliance.warm_up()
-        eventually(lambda: pings(cls.client, FAR6), "a ping over IPv6")
-        eventually(lambda: appliance.explain(INSIDE6, "tcp", 1, CLIENT6)["verdict"] == "dropped_own_address", "its address is known")
+        eventually(lambda: pings(cls.client, FAR6), "a ping over IPv6", cls.patience_s)
+        cls.await_own_address()
         if cls.has_ca:
             cls.install_ca()
+
+    @classmethod
+    def await_own_address(cls):
+        eventually(lambda: cls.appliance.explain(INSIDE6, "tcp", 1, CLIENT6)["verdict"] == "dropped_own_address", "its address is known")
 
     @classmethod
     def serve(cls, port, tls=None):
@@ -107,7 +117,7 @@ class ServiceTest(LiveTest):
         words = ["curl", "-sS", "--fail-with-body", "--unix-socket", cls.appliance.socket, "-X", method, f"http://neuwerk{path}"]
         if body is not None:
             words += ["--json", json.dumps(body)]
-        done = subprocess.run(words, capture_output=True, text=True)
+        done = cls.appliance.gate.run(*words)
         assert done.returncode == 0, done.stdout + done.stderr
         return done.stdout
 
@@ -119,6 +129,11 @@ class ServiceTest(LiveTest):
         for origin in (self.plain, self.origin, self.origin12):
             origin.forget()
 
+    def start_server(self, port, *words):
+        server = self.enterContext(subprocess.Popen(self.appliance.internet.command(*words)))
+        self.addCleanup(server.kill)
+        eventually(lambda: f":{port} " in self.appliance.internet.run("ss", "-Hltn").stdout, "the server listens", 60)
+
     def enforce(self, *rules, **more):
         return self.appliance.apply(document(*rules, **more))
 
@@ -126,10 +141,10 @@ class ServiceTest(LiveTest):
         """Asks the DNS proxy, which grants the answer's addresses."""
         return exchange(self.client, query(name, kind))
 
-    def dial(self, port=HTTPS, address=FAR, timeout_s=PATIENCE_S):
+    def dial(self, port=HTTPS, address=FAR, timeout_s=None):
         made = self.client.socket(socket.SOCK_STREAM, family=socket.AF_INET6 if ":" in address else socket.AF_INET)
         self.addCleanup(made.close)
-        made.settimeout(timeout_s)
+        made.settimeout(timeout_s or self.patience_s)
         made.connect((address, port))
         return made
 
@@ -143,14 +158,25 @@ class ServiceTest(LiveTest):
         route = ["--connect-to", f"::[{address}]:" if ":" in address else f"::{address}:"] if address else []
         return self.client.run("env", "-i", "curl", "-q", "-sS", "-m", 60, "--cacert", (trust or self.ca).path, *route, *options, url)
 
-    def finding(self, **wanted):
-        def find():
-            found = self.appliance.ctl("audit", "list")["items"]
-            return next((each for each in found if wanted.items() <= each.items()), None)
+    def findings(self, wanted):
+        """Waits for a finding with the fields of each dict, and returns them in that order."""
+        listed = []
+
+        def matches():
+            return [next((each for each in listed if fields.items() <= each.items()), None) for fields in wanted]
+
+        def has_all():
+            listed[:] = self.appliance.ctl("audit", "list")["items"]
+            return all(matches())
         try:
-            return eventually(find, f"a finding {wanted}")
-        except AssertionError as failure:
-            raise AssertionError(f"{failure}; all: {self.appliance.ctl('audit', 'list')['items']}") from None
+            eventually(has_all, "the findings", self.patience_s)
+        except AssertionError:
+            missing = [fields for fields, found in zip(wanted, matches(), strict=True) if not found]
+            raise AssertionError(f"no finding {missing}; all: {listed}") from None
+        return matches()
+
+    def finding(self, **wanted):
+        return self.findings([wanted])[0]
 
     def metric(self, name, **labels):
         return sum(float(line.rpartition(" ")[2]) for line in self.appliance.http("/metrics")[1].splitlines()

@@ -28,7 +28,8 @@ def certify(folder, name, issuer=None, names=(), days=30):
     """Without `names` it is a CA, and without `issuer` it signs itself. A negative `days` makes it expired."""
     made = Certificate(folder / f"{name}.crt", folder / f"{name}.key")
     extensions = folder / f"{name}.extensions"
-    extensions.write_text("subjectAltName=" + ",".join(f"DNS:{each}" for each in names) if names else CA_EXTENSIONS)
+    alternatives = ",".join(f"{'IP' if each[0].isdigit() else 'DNS'}:{each}" for each in names)
+    extensions.write_text(f"subjectAltName={alternatives}" if names else CA_EXTENSIONS)
     request = openssl("req", "-new", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-keyout", made.key,
                       "-subj", f"/CN={names[0] if names else name}")
     signer = ["-CA", issuer.path, "-CAkey", issuer.key] if issuer else ["-key", made.key]

@@ -13,15 +13,31 @@ BY_NAME = rule("site", "allow", hosts=[NAME], dst_ports=[HTTP, HTTPS])
 PORT = 3128
 
 
-class HostCheck(ServiceTest):
-    name = "proxy-host"
-    has_ca = False
-
+class ExpiringGrants:
     @classmethod
     def make(cls):
         made = super().make()
         made.config["dns"].update(grant_idle_secs=2, grant_sweep_secs=1)
         return made
+
+    @unittest.skipUnless(os.environ.get("NW_SOAK"), "a grant lasts at least a minute: scripts/test soak-proxy")
+    def test_an_expired_grant_ends_no_connection(self):
+        name = "brief.origin.test"
+        address = self.upstream.add(name)
+        self.enforce(rule("brief", "allow", hosts=[name], dst_ports=[HTTP]))
+        self.resolve(name)
+        connection = self.dial(HTTP, address)
+        self.assertEqual(request(connection, host=name)[0], 200)
+        del self.upstream.zone[name]
+        eventually(lambda: request(connection, host=name) and not self.appliance.explain(address, "tcp", HTTP)["allowed"],
+                   "the grant expires", 100 + self.patience_s)
+        self.enforce(rule("mail", "deny", dst_ports=[25]), rule("brief", "allow", hosts=[name], dst_ports=[HTTP]))
+        self.assertEqual(request(connection, host=name)[0], 200)
+
+
+class HostCheck(ExpiringGrants, ServiceTest):
+    name = "proxy-host"
+    has_ca = False
 
     def setUp(self):
         super().setUp()
@@ -55,20 +71,6 @@ class HostCheck(ServiceTest):
         before = resets()
         send_stray_segment(self.client, ("10.0.0.2", 40_000), (FAR, HTTP))
         eventually(lambda: resets() > before, "a reset")
-
-    @unittest.skipUnless(os.environ.get("NW_SOAK"), "a grant lasts at least a minute: scripts/test soak-proxy")
-    def test_an_expired_grant_ends_no_connection(self):
-        name = "brief.origin.test"
-        address = self.upstream.add(name)
-        self.enforce(rule("brief", "allow", hosts=[name], dst_ports=[HTTP]))
-        self.resolve(name)
-        connection = self.dial(HTTP, address)
-        self.assertEqual(request(connection, host=name)[0], 200)
-        del self.upstream.zone[name]
-        eventually(lambda: request(connection, host=name) and not self.appliance.explain(address, "tcp", HTTP)["allowed"],
-                   "the grant expires", 120)
-        self.enforce(rule("mail", "deny", dst_ports=[25]), rule("brief", "allow", hosts=[name], dst_ports=[HTTP]))
-        self.assertEqual(request(connection, host=name)[0], 200)
 
     def test_dns_over_tcp_still_reaches_the_dns_proxy(self):
         connection = self.dial(53, PROXY)

@@ -1,9 +1,11 @@
 """Connections reach the proxy through real XDP, in both forms and families and with each kind of SNAT."""
+import contextlib
 import json
+import ssl
 import subprocess
 
-from lab import FAR6, NAME, RESET, ServiceTest, intercept, request, tls_rule
-from origins import CHUNK
+from lab import ADDRESSES, FAR6, NAME, RESET, ServiceTest, intercept, request, tls_rule
+from origins import CHUNK, certify, server_context
 
 from appliance import eventually, main, rule, shell
 from hosts import APPLIANCE, CLIENT, FAR, Host
@@ -11,6 +13,10 @@ from test_ipv6 import OUTSIDE as OUTSIDE6
 
 DOCS = intercept("docs", request={"host": {"exact": [NAME]}, "methods": ["GET"], "path": {"prefix": ["/docs/", "/bytes/"]}})
 SECRETS = intercept("secrets", "deny", response={"headers": {"require_present": ["x-secret"]}})
+BAD_CHAINS, MUTUAL = range(3001, 3005), 3005
+FRAMINGS = ("Content-Length: 3\r\nContent-Length: 3", "Content-Length: 3, 3", "Transfer-Encoding: gzip",
+            "Transfer-Encoding: chunked, identity", "Transfer-Encoding: chunked\r\nContent-Length: 3")
+SPELLINGS = ("/a/../private", "//private", "/./private", "/a/%2e%2e/private", "/a/..;/private", "/%zz")
 
 
 class Steering:
@@ -37,8 +43,8 @@ class Steering:
         for network, length, client in (("10.0.5.", 24, CLIENT), ("2001:db8:1:5::", 64, "2001:db8:1::2")):
             shell(f"""ip -n {router} address add {network}1/{length} dev lan nodad
                       ip -n {behind.namespace} address add {network}2/{length} dev eth0 nodad
-                      ip -n {behind.namespace} route add default via {network}1
-                      ip -n {self.appliance.gate.namespace} route add {network}0/{length} via {client}""")
+                      ip -n {behind.namespace} route add default via {network}1""")
+            self.appliance.gate.run("ip", "route", "add", f"{network}0/{length}", "via", client, check=True)
         for address, host in ((FAR, "10.0.5.2"), (f"[{FAR6}]", "2001:db8:1:5::2")):
             done = subprocess.run(behind.command("env", "-i", "curl", "-sS", "-m", 30, "--cacert", self.ca.path, "--connect-to",
                                                  f"::{address}:", f"https://{NAME}/bytes/4"), capture_output=True)
@@ -46,18 +52,8 @@ class Steering:
             self.assertIn("mtu 1300", self.appliance.gate.run("ip", "route", "get", host).stdout)
 
 
-class OneArm(Steering, ServiceTest):
-    name, form, source = "steer-one", "one-arm", "203.0.113.9"
-    dataplane = {"snat": source}
-
-
-class Routed(Steering, ServiceTest):
-    name = "steer-routed"
-    dataplane = {"snat": "none"}
-
-
-class TwoArms(Steering, ServiceTest):
-    name = "steer-two"
+class Refusals:
+    """What the proxy refuses, and the reasons that it gives."""
 
     def assert_reset(self, *words, **more):
         with self.assertRaises(RESET):
@@ -87,13 +83,87 @@ class TwoArms(Steering, ServiceTest):
                 ssl_certificate {self.leaf.path}; ssl_certificate_key {self.leaf.key};
                 location / {{ return 200 $server_protocol; }}
                 location /docs/secret {{ add_header x-secret 1; return 200 secret; }} }} }}""")
-        server = self.enterContext(subprocess.Popen(self.appliance.internet.command("nginx", "-e", "stderr", "-c", config)))
-        self.addCleanup(server.kill)
+        self.start_server(2443, "nginx", "-e", "stderr", "-c", config)
         self.enforce(*({**each, "match": {**each["match"], "dst_ports": [2443]}} for each in (SECRETS, DOCS)))
-        eventually(lambda: self.curl(f"https://{NAME}:2443/docs/a").stdout == "HTTP/2.0", "a page over HTTP/2")
-        for path in ("/admin", "/docs/secret"):
-            done = self.curl(f"https://{NAME}:2443{path}")
+        self.assertEqual(self.curl(f"https://{NAME}:2443/docs/a").stdout, "HTTP/2.0")
+        for path, *options in (["/admin"], ["/docs/secret"], ["/docs/a", "-X", "POST"], ["/docs/a", "-fH", "Host: other.origin.test"]):
+            done = self.curl(f"https://{NAME}:2443{path}", *options)
             self.assertEqual((done.returncode != 0, done.stdout), (True, ""))
+
+    def test_bad_chains_are_refused_with_a_reason(self):
+        folder, root = self.folder, self.root
+        chains = {"expired": certify(folder, "expired", root, [NAME], days=-1),
+                  "mismatch": certify(folder, "misnamed", root, ["else.test"]),
+                  "self-signed": certify(folder, "self-signed", None, [NAME]),
+                  "local issuer": certify(folder, "incomplete", certify(folder, "intermediate", root), [NAME])}
+        self.enforce(intercept("all", ports=BAD_CHAINS))
+        wanted, details = [], []
+        for port, (detail, certificate) in zip(BAD_CHAINS, chains.items(), strict=True):
+            self.serve(port, server_context(certificate))
+            for address in ADDRESSES:
+                with self.assertRaises(RESET):
+                    self.connect(address=address, port=port)
+                wanted.append({"dst_ip": address, "dst_port": port, "reason": "bad_certificate"})
+                details.append(detail)
+        for detail, found in zip(details, self.findings(wanted), strict=True):
+            self.assertIn(detail, found["detail"])
+
+    def test_another_host_doubtful_framings_and_path_spellings_are_refused_with_a_reason(self):
+        self.enforce(intercept("private", "deny", request={"path": {"prefix": ["/private"]}}), intercept("all"))
+        messages = [("host_mismatch", "GET / HTTP/1.1\r\nHost: other.origin.test\r\n\r\n"),
+                    ("policy", "GET /%70rivate HTTP/1.1\r\nHost: HOST\r\n\r\n"),
+                    *(("bad_request", f"POST / HTTP/1.1\r\nHost: HOST\r\n{fields}\r\n\r\nabc") for fields in FRAMINGS),
+                    *(("bad_path", f"GET {path} HTTP/1.1\r\nHost: HOST\r\n\r\n") for path in SPELLINGS)]
+        wanted = []
+        for reason, message in messages:
+            for address in ADDRESSES:
+                name = f"case{len(wanted)}.origin.test"  # Each gets a finding of its own.
+                connection = self.connect(name, address)
+                connection.sendall(message.replace("HOST", name).encode())
+                with contextlib.suppress(*RESET):
+                    self.assertEqual(connection.recv(100), b"", message)
+                wanted.append({"sni": name, "dst_ip": address, "reason": reason})
+        self.findings(wanted)
+        self.assertEqual(self.origin.visits, [])
+        self.assertEqual(request(self.connect(), "/@scope%2fpkg")[0], 200)
+
+    def test_a_client_certificate_gets_a_finding_and_passes_by_the_rule_that_it_names(self):
+        name, server = "mutual.origin.test", server_context(self.leaf)
+        server.load_verify_locations(self.root.path)
+        server.verify_mode = ssl.CERT_REQUIRED
+        origin, identity = self.serve(MUTUAL, server), certify(self.folder, "client", self.root, ["client.test"])
+        words = [f"https://{name}:{MUTUAL}/", "--cert", identity.path, "--key", identity.key]
+        self.enforce(intercept("all", ports=[MUTUAL]))
+        for address in ADDRESSES:
+            self.assertNotEqual(self.curl(*words, address=address).returncode, 0)
+            self.assertIn(f"sni: [{name}]", self.finding(sni=name, dst_ip=address, reason="client_certificate")["detail"])
+        self.assertEqual(origin.visits, [])
+        self.enforce(tls_rule("mutual", ports=[MUTUAL], sni=[name]), intercept("all", ports=[MUTUAL]))
+        for address in ADDRESSES:
+            self.assertIn("hello", self.curl(*words, address=address, trust=self.root).stdout)
+
+    def test_a_pinned_client_gets_a_finding_and_passes_by_the_rule_that_it_names(self):
+        pinned = "pinned.origin.test"
+        self.enforce(intercept("all"))
+        with self.assertRaises(RESET):
+            self.connect(pinned, trust=self.root)
+        self.assertIn(f"sni: [{pinned}]", self.finding(sni=pinned, reason="client_rejects_ca")["detail"])
+        self.enforce(tls_rule("pinned", sni=[pinned]), intercept("all"))
+        self.assertEqual(request(self.connect(pinned, trust=self.root), host=pinned)[0], 200)
+
+
+class OneArm(Steering, ServiceTest):
+    name, form, source = "steer-one", "one-arm", "203.0.113.9"
+    dataplane = {"snat": source}
+
+
+class Routed(Steering, ServiceTest):
+    name = "steer-routed"
+    dataplane = {"snat": "none"}
+
+
+class TwoArms(Steering, Refusals, ServiceTest):
+    name = "steer-two"
 
     def test_a_denial_becomes_an_event_and_a_finding_and_an_allow_a_rule_hit(self):
         self.enforce(intercept("no-posts", "deny", request={"methods": ["POST"]}), {**DOCS, "id": "counted"})
@@ -113,15 +183,6 @@ class TwoArms(Steering, ServiceTest):
         for _ in range(3):
             request(self.connect(), "/docs/a")
         eventually(lambda: self.metric("neuwerk_rule_hits_total", rule="counted") == 3, "three hits")
-
-    def test_a_pinned_client_gets_a_finding_and_passes_by_the_rule_that_it_names(self):
-        pinned = "pinned.origin.test"
-        self.enforce(intercept("all"))
-        with self.assertRaises(RESET):
-            self.connect(pinned, trust=self.root)
-        self.assertIn(f"sni: [{pinned}]", self.finding(sni=pinned, reason="client_rejects_ca")["detail"])
-        self.enforce(tls_rule("pinned", sni=[pinned]), intercept("all"))
-        self.assertEqual(request(self.connect(pinned, trust=self.root), host=pinned)[0], 200)
 
     def test_other_ports_stay_in_xdp(self):
         self.enforce(DOCS, rule("plain", "allow", proto="tcp", dst_ports=[80]))

@@ -7,18 +7,17 @@ import signal
 import time
 from pathlib import Path
 
-from lab import CA_ROUTE, FAR6, HTTPS, NAME, RESET, ServiceTest, document, intercept, request
-from origins import Origin
+from lab import ADDRESSES, CA_ROUTE, FAR6, HTTPS, NAME, RESET, ServiceTest, document, intercept, request
 
-from appliance import BINARIES, eventually, main, measured, rule
-from hosts import FAR
+from appliance import eventually, main, measured, rule
 
 ALL = intercept("all")
 MANAGEMENT = "192.0.2.77"
 
 
-class Lifecycle(ServiceTest):
-    name = "proxy-life"
+class FailsClosed:
+    """The cases that also run in QEMU."""
+    silence_s = 0.5  # A connection attempt without an answer for this long counts as dropped.
 
     @classmethod
     def make(cls):
@@ -30,20 +29,43 @@ class Lifecycle(ServiceTest):
 
     def setUp(self):
         super().setUp()
-        if not self.binary.exists():
-            self.binary.symlink_to(BINARIES / "neuwerk-proxy")
+        self.on_gate(f"[ -e {self.binary} ] || ln -s {self.binaries}/neuwerk-proxy {self.binary}")
         if not self.appliance.daemon.is_running():
-            self.appliance.launch()
-            self.appliance.await_ready()
+            self.appliance.start()
         self.enforce(ALL)
         self.await_service()
         self.origin.forget()
 
     def await_service(self):
-        eventually(lambda: self.curl(f"https://{NAME}/").returncode == 0 and self.readiness()["ok"], "the proxy serves", 40)
+        eventually(lambda: self.curl(f"https://{NAME}/").returncode == 0 and self.readiness()["ok"], "the proxy serves", 2 * self.patience_s)
 
     def kill_proxy(self):
-        os.kill(self.proxy_pid(), signal.SIGKILL)
+        self.kill(self.proxy_pid(), signal.SIGKILL)
+
+    def on_gate(self, script):
+        return self.appliance.gate.run("sh", "-ec", script, check=True).stdout
+
+    @contextlib.contextmanager
+    def nothing_is_reached(self):
+        """Neither the server nor a wildcard listener of the appliance's host gets a connection."""
+        mark = self.folder / "reached"
+        pid = int(self.on_gate(f"rm -f {mark}; busybox nc -ll -p {HTTPS} -e touch {mark} </dev/null >/dev/null 2>&1 & echo $!"))
+        self.addCleanup(self.kill, pid, signal.SIGKILL)
+        for address in ("127.0.0.1", "::1"):
+            attempt = f"busybox nc {address} {HTTPS} </dev/null; rm {mark} && echo reached || true"
+            eventually(lambda attempt=attempt: self.on_gate(f"set +e; {attempt}"), "the listener works", self.patience_s)
+        self.origin.forget()
+        yield
+        self.assertEqual((self.origin.peers, self.on_gate(f"[ ! -e {mark} ] || echo reached")), ([], ""))
+
+    def break_steering(self):
+        """A directory in place of the pin makes each attempt to install the steering fail."""
+        self.enforce(default="allow")
+        self.kill_proxy()  # An unneeded proxy is then removed at once.
+        eventually(lambda: not self.steering(), "the steering is removed", self.patience_s)
+        self.on_gate(f"mkdir -p {self.appliance.bpffs}/proxy_link/obstacle")
+        self.addCleanup(self.on_gate, f"rm -r {self.appliance.bpffs}/proxy_link")
+        self.enforce(ALL)
 
     def steering(self):
         """The routing rules, routes and pins."""
@@ -51,44 +73,34 @@ class Lifecycle(ServiceTest):
         return [line for line in listing.splitlines() if "20055" in line] + [
             pin for pin in self.appliance.pins() if pin in ("proxy_link", "proxy_listeners")]
 
-    def test_the_proxy_has_no_privileges_and_cannot_write_the_policy(self):
-        process = Path(f"/proc/{self.proxy_pid()}")
-        for thread in (process / "task").iterdir():
-            with contextlib.suppress(FileNotFoundError):
-                status = dict(line.split(":\t") for line in (thread / "status").read_text().splitlines() if ":\t" in line)
-                self.assertEqual((int(status["CapPrm"], 16), int(status["CapEff"], 16), status["NoNewPrivs"]), (0, 0, "1"))
-                self.assertNotIn("0", status["Uid"].split() + status["Gid"].split())
-        self.assertEqual({line.split()[1] for line in (process / "maps").read_text().splitlines() if "bpf-map" in line}, {"r--s"})
-        self.assertEqual([fd for fd in (process / "fd").iterdir() if "bpf" in str(fd.resolve())], [])
-
     def test_without_the_proxy_connections_are_reset_and_reach_no_listener(self):
-        host_listener = self.enterContext(contextlib.closing(Origin(self.appliance.gate, HTTPS)))
         established = self.connect()
-        self.binary.unlink()
+        self.on_gate(f"rm {self.binary}")
         self.kill_proxy()
         with self.assertRaises(RESET):
             request(established)
-        self.origin.forget()
-        for address in (FAR, FAR6):
-            with self.assertRaises(ConnectionError):
-                request(self.dial(address=address))
-        self.assertIn("neuwerk-proxy is missing", eventually(lambda: self.readiness()["detail"], "the check fails"))
-        self.assertEqual(self.appliance.http("/ready/dataplane")[0], 503)
-        self.finding(finding_type="tls_deny", reason="no_proxy", dst_ip=FAR6)
-        written = self.appliance.ctl_run("policy", "apply", "-", input=json.dumps(document(intercept("renamed"))))
-        self.assertIn("the proxy is not serving", written.stdout + written.stderr)
-        self.appliance.stop()
-        for address in (FAR, FAR6):
-            with self.assertRaises((TimeoutError, ConnectionError)):
-                self.dial(address=address, timeout_s=0.5)
-        self.assertEqual((self.origin.peers, host_listener.peers), ([], []))
+        with self.nothing_is_reached():
+            for address in ADDRESSES:
+                with self.assertRaises(ConnectionError):
+                    request(self.dial(address=address))
+            self.assertIn("neuwerk-proxy is missing", eventually(lambda: self.readiness()["detail"], "the check fails"))
+            self.assertEqual(self.appliance.http("/ready/dataplane")[0], 503)
+            self.finding(finding_type="tls_deny", reason="no_proxy", dst_ip=FAR6)
+            written = self.appliance.ctl_run("policy", "apply", "-", input=json.dumps(document(intercept("renamed"))))
+            self.assertIn("the proxy is not serving", written.stdout + written.stderr)
+            self.appliance.stop()
+            for address in ADDRESSES:
+                with self.assertRaises((TimeoutError, ConnectionError)):
+                    self.dial(address=address, timeout_s=self.silence_s)
 
-    def test_a_killed_proxy_is_restarted_with_its_ca(self):
-        before, restarts = self.proxy_pid(), self.metric("proxy_restarts_total")
-        self.kill_proxy()
-        self.await_service()
-        self.assertNotEqual(self.proxy_pid(), before)
-        self.assertEqual(self.metric("proxy_restarts_total"), restarts + 1)
+    def test_without_steering_connections_are_reset_and_reach_no_listener(self):
+        self.break_steering()
+        with self.nothing_is_reached():
+            for address in ADDRESSES:
+                with self.assertRaises(ConnectionError):
+                    request(self.dial(address=address))
+        check = self.readiness()
+        self.assertEqual((check["ok"], "proxy_link" in check["detail"]), (False, True), check)
 
     def test_without_a_ca_connections_are_reset_and_a_write_warns(self):
         self.api("DELETE", CA_ROUTE)
@@ -110,9 +122,9 @@ class Lifecycle(ServiceTest):
         self.enforce(intercept("all", ports=[HTTPS, 8443]))
 
         def is_refused_as_own():
-            self.assertNotEqual(self.curl(f"https://{NAME}:8443/health", "-k", "-m", 1, address=MANAGEMENT).returncode, 0)
+            self.assertNotEqual(self.curl(f"https://{NAME}:8443/health", "-k", "-m", 2 * self.silence_s, address=MANAGEMENT).returncode, 0)
             return self.metric("proxy_refusals_total", reason="forbidden_address")
-        eventually(is_refused_as_own, "the proxy knows the address")
+        eventually(is_refused_as_own, "the proxy knows the address", self.patience_s)
 
     def test_a_restart_and_an_unrelated_change_end_no_connection_and_a_deny_does(self):
         pid, connection = self.proxy_pid(), self.connect()
@@ -130,7 +142,28 @@ class Lifecycle(ServiceTest):
         with contextlib.suppress(*RESET):
             self.assertEqual(connection.recv(1), b"")
         measured(f"an idle connection ended {time.monotonic() - begin:.2f} s after the deny")
-        self.assertLess(time.monotonic() - begin, 2)
+        self.assertLess(time.monotonic() - begin, self.deny_within_s)
+
+
+class Lifecycle(FailsClosed, ServiceTest):
+    name = "proxy-life"
+
+    def test_the_proxy_has_no_privileges_and_cannot_write_the_policy(self):
+        process = Path(f"/proc/{self.proxy_pid()}")
+        for thread in (process / "task").iterdir():
+            with contextlib.suppress(FileNotFoundError):
+                status = dict(line.split(":\t") for line in (thread / "status").read_text().splitlines() if ":\t" in line)
+                self.assertEqual((int(status["CapPrm"], 16), int(status["CapEff"], 16), status["NoNewPrivs"]), (0, 0, "1"))
+                self.assertNotIn("0", status["Uid"].split() + status["Gid"].split())
+        self.assertEqual({line.split()[1] for line in (process / "maps").read_text().splitlines() if "bpf-map" in line}, {"r--s"})
+        self.assertEqual([fd for fd in (process / "fd").iterdir() if "bpf" in str(fd.resolve())], [])
+
+    def test_a_killed_proxy_is_restarted_with_its_ca(self):
+        before, restarts = self.proxy_pid(), self.metric("proxy_restarts_total")
+        self.kill_proxy()
+        self.await_service()
+        self.assertNotEqual(self.proxy_pid(), before)
+        self.assertEqual(self.metric("proxy_restarts_total"), restarts + 1)
 
     def test_a_new_binary_replaces_the_proxy(self):
         before = self.proxy_pid()

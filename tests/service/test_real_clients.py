@@ -1,13 +1,11 @@
-"""Real programs work through interception when they trust the CA, and many short connections get source ports."""
+"""Real programs work through interception when they trust the CA."""
 import base64
 import functools
 import hashlib
 import os
-import re
 import ssl
 import subprocess
 import threading
-import time
 import unittest
 import zipfile
 from http.server import SimpleHTTPRequestHandler
@@ -16,29 +14,11 @@ from lab import NAME, ServiceTest, intercept
 from origins import openssl, server_context
 
 import real_programs
-from appliance import eventually, main, measured
-from hosts import FAR
+from appliance import eventually, main
 from names import PROXY
 
-FILES, GRPC, LOAD = 4443, 5443, 6443
-PYTHON = "/usr/bin/python3"  # Debian's, which has python3-grpcio
-GRPC_SERVER = """
-import concurrent.futures, grpc, sys
-def chat(requests, context):
-    yield from (each.upper() for each in requests)
-    context.set_trailing_metadata([("total", "all")])
-server = grpc.server(concurrent.futures.ThreadPoolExecutor(2), [
-    grpc.method_handlers_generic_handler("Echo", {"Chat": grpc.stream_stream_rpc_method_handler(chat)})])
-server.add_secure_port("0.0.0.0:" + sys.argv[1], grpc.ssl_server_credentials([[open(path, "rb").read() for path in sys.argv[2:]]]))
-server.start()
-server.wait_for_termination()
-"""
-GRPC_CLIENT = """
-import grpc, sys
-channel = grpc.secure_channel(sys.argv[1], grpc.ssl_channel_credentials(open("web.crt", "rb").read()))
-call = channel.stream_stream("/Echo/Chat")(iter([b"a", b"b"]), timeout=30)
-print(list(call), dict(call.trailing_metadata()))
-"""
+FILES = 4443
+PYTHON = "/usr/bin/python3"  # Debian's, which has pip
 
 
 class Files(SimpleHTTPRequestHandler):
@@ -48,7 +28,7 @@ class Files(SimpleHTTPRequestHandler):
         pass
 
 
-@unittest.skipUnless(os.environ.get("NW_SOAK"), "runs nine real clients: scripts/test soak-proxy")
+@unittest.skipUnless(os.environ.get("NW_SOAK"), "runs eight real clients: scripts/test soak-proxy")
 class RealClients(ServiceTest):
     name = "proxy-clients"
 
@@ -70,7 +50,7 @@ class RealClients(ServiceTest):
 
     def setUp(self):
         super().setUp()
-        allowed = intercept("all", ports=[443, FILES, GRPC, LOAD])
+        allowed = intercept("all", ports=[443, FILES])
         allowed["match"]["hosts"] = [NAME]
         self.enforce(allowed)
         self.url = f"https://{NAME}:{FILES}"
@@ -84,11 +64,6 @@ class RealClients(ServiceTest):
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         eventually(lambda: self.metric("proxy_requests_total", decision="allow") > before, "the proxy has read a request")
         return done.stdout
-
-    def start_server(self, port, *words):
-        server = self.enterContext(subprocess.Popen(self.appliance.internet.command(*words)))
-        self.addCleanup(server.kill)
-        eventually(lambda: f":{port} " in self.appliance.internet.run("ss", "-Hltn").stdout, "the server listens", 60)
 
     def test_curl_go_java_and_node(self):
         for command in ("keytool -importcert -noprompt -file web.crt -keystore trust.p12 -storepass public",
@@ -139,21 +114,6 @@ class RealClients(ServiceTest):
         for words in (["update"], ["download", "sample"]):
             self.output_of("env", f"APT_CONFIG={root}/config", "apt-get", *words)
         self.assertTrue((self.home / "sample_1_all.deb").read_bytes() == content)
-
-    def test_a_grpc_stream_with_trailers(self):
-        self.start_server(GRPC, PYTHON, "-c", GRPC_SERVER, GRPC, self.leaf.key, self.leaf.path)
-        self.assertEqual(self.output_of(PYTHON, "-c", GRPC_CLIENT, f"{NAME}:{GRPC}"), "[b'A', b'B'] {'total': 'all'}\n")
-
-    def test_more_short_connections_than_the_host_has_source_ports(self):
-        (self.files / "index.html").write_text("page")
-        self.start_server(LOAD, "nghttpd", "-d", self.files, LOAD, self.leaf.key, self.leaf.path)
-        self.resolve()
-        succeeded, begin = 0, time.monotonic()
-        for _ in range(40):
-            report = self.client.run("h2load", "-n", 500, "-c", 500, f"--connect-to={FAR}:{LOAD}", f"https://{NAME}:{LOAD}/").stdout
-            succeeded += int(re.search(r"(\d+) succeeded", report)[1])
-        measured(f"{succeeded} of 20,000 connections in {time.monotonic() - begin:.0f} s")
-        self.assertEqual(succeeded, 20_000)
 
 
 if __name__ == "__main__":

@@ -3,24 +3,24 @@
 A raw socket on the server's host counts the payload that arrives, whatever the server's TCP makes of it.
 """
 import contextlib
-import os
 import signal
 import socket
 import ssl
 import struct
 import time
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
 
-from lab import FAR6, HTTPS, HTTPS12, NAME, OTHER_NAME, RESET, ServiceTest, document, request, tls_rule
+from lab import ADDRESSES, HTTPS, HTTPS12, NAME, OTHER_NAME, RESET, ServiceTest, document, request, tls_rule
 from origins import Certificate, certify, openssl, server_context
 
 from appliance import eventually, main, measured, rule
 from hosts import FAR, TcpServer
 
-ADDRESSES = (FAR, FAR6)
 EXPIRED, FORGED, NAMED, RETRY, BANNER = range(2001, 2006)
 PORTS = (HTTPS, HTTPS12, EXPIRED, FORGED, NAMED, RETRY, BANNER)
 TCP_REPAIR, TCP_REPAIR_QUEUE, TCP_QUEUE_SEQ, TCP_FASTOPEN_NO_COOKIE = 19, 20, 21, 34
+SO_RCVBUFFORCE, CAPTURE_BYTES, SYN = 33, 64 << 20, 2
 ALLOW_ANY = rule("any", "allow", proto="tcp")
 
 
@@ -52,23 +52,42 @@ def family_of(address):
     return socket.AF_INET6 if ":" in address else socket.AF_INET
 
 
+@dataclass(eq=False)
+class Arrival:
+    """What the server's host has received of one connection."""
+    first_sequence: int
+    payload_bytes: int = 0  # up to the last byte that arrived, so a retransmission adds nothing
+
+
 class PayloadCounter:
     def __init__(self, host):
-        self.sockets = []
+        self.sockets, self._arrivals, self._latest = [], [], {}
         for family in (socket.AF_INET, socket.AF_INET6):
             with host.entered():
                 self.sockets.append(socket.socket(family, socket.SOCK_RAW | socket.SOCK_NONBLOCK, socket.IPPROTO_TCP))
+            self.sockets[-1].setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, CAPTURE_BYTES)
 
-    def take(self):
-        """Returns the payload bytes since the last call. Only IPv4 shows its header."""
-        count = 0
+    def arrivals(self):
+        """Returns all connections so far. Those of one family are in the order in which they began."""
         for raw in self.sockets:
             with contextlib.suppress(BlockingIOError):
-                while packet := raw.recv(1 << 16):
-                    segment = packet[(packet[0] & 15) * 4:] if raw.family == socket.AF_INET else packet
-                    if struct.unpack_from("!H", segment, 2)[0] in PORTS:
-                        count += len(segment) - (segment[12] >> 4) * 4
-        return count
+                while True:
+                    packet, (source, *_) = raw.recvfrom(1 << 16)  # Only IPv4 shows its header.
+                    self._count(source, packet[(packet[0] & 15) * 4:] if raw.family == socket.AF_INET else packet)
+        return list(self._arrivals)
+
+    def _count(self, source, segment):
+        source_port, port, sequence, _, offset, flags = struct.unpack_from("!HHIIBB", segment)
+        if port not in PORTS:
+            return
+        key, is_syn, size = (source, source_port, port), bool(flags & SYN), len(segment) - (offset >> 4) * 4
+        sequence += is_syn
+        arrival = self._latest.get(key)
+        if not arrival or (is_syn and sequence != arrival.first_sequence):
+            arrival = self._latest[key] = Arrival(sequence)
+            self._arrivals.append(arrival)
+        if size:
+            arrival.payload_bytes = max(arrival.payload_bytes, (sequence - arrival.first_sequence) % 2**32 + size)
 
     def close(self):
         for raw in self.sockets:
@@ -92,18 +111,13 @@ def inject(host, connection, parts):
             raw.sendto(head + struct.pack("!HH", -int.from_bytes(summed) % 0xffff, 0) + data, (destination[0], 0))
 
 
-class TlsRules(ServiceTest):
-    name = "tlsrules"
+class EveryForm:
+    """The servers, and the cases for every form."""
     has_ca = False
-    kill = staticmethod(os.kill)
 
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.add_servers()
-
-    @classmethod
-    def add_servers(cls):
         folder, tls12 = cls.folder, ssl.TLSVersion.TLSv1_2
         cls.counter = cls.enterClassContext(contextlib.closing(PayloadCounter(cls.appliance.internet)))
         cls.serve(EXPIRED, server_context(certify(folder, "expired", cls.root, [NAME], days=-1), tls12))
@@ -142,10 +156,27 @@ class TlsRules(ServiceTest):
         return results.pop()
 
     @contextlib.contextmanager
+    def new_arrivals(self):
+        """After the block, the list has the connections that began in it."""
+        earlier, found = len(self.counter.arrivals()), []
+        yield found
+        found += self.counter.arrivals()[earlier:]
+
+    def assert_payload(self, arrivals, sizes):
+        """Checks now, and again at the end of the case for a segment that comes late."""
+        def check():
+            self.counter.arrivals()
+            self.assertEqual([each.payload_bytes for each in arrivals], sizes)
+        check()
+        self.addCleanup(check)
+
+    @contextlib.contextmanager
     def nothing_arrives(self):
-        self.counter.take()
-        yield
-        self.assertEqual(self.counter.take(), 0)
+        """Covers the connections that begin in the block. Earlier ones may still be sending what was allowed."""
+        with self.new_arrivals() as arrivals:
+            yield
+        self.assertTrue(arrivals, "the counter has seen no connection")
+        self.assert_payload(arrivals, [0] * len(arrivals))
 
     def assert_reset(self, connection):
         with self.assertRaises(ConnectionResetError):
@@ -154,33 +185,14 @@ class TlsRules(ServiceTest):
     def test_a_server_name_decides_in_tls_12_and_13(self):
         self.enforce(allow(sni=[NAME]))
         for port, version in ((HTTPS, "TLSv1.3"), (HTTPS12, "TLSv1.2")):
-            self.assertTrue(self.passes(port=port))
+            with self.new_arrivals() as allowed:
+                self.assertTrue(self.passes(port=port))
+            self.assertEqual([each.payload_bytes > 0 for each in allowed], [True] * len(ADDRESSES))
             self.assertEqual(self.open(port=port).version(), version)
-            self.assertGreater(self.counter.take(), 0)
             with self.nothing_arrives():
                 self.assertFalse(self.passes("wrong.test", port))
                 self.assertFalse(self.passes(None, port))
         self.finding(finding_type="tls_deny", sni="wrong.test", reason="policy")
-
-    def test_curl_and_openssl_pass_or_are_reset(self):
-        self.enforce(deny(sni=[OTHER_NAME]), ALLOW_ANY)
-        for address in ADDRESSES:
-            self.assertIn("hello", self.curl(f"https://{NAME}/", address=address, trust=self.root).stdout)
-            with self.nothing_arrives():
-                self.assertIn("reset by peer", self.curl(f"https://{OTHER_NAME}/", address=address, trust=self.root).stderr)
-            done = self.client.run("openssl", "s_client", "-connect", f"[{address}]:{RETRY}", "-servername", NAME, "-msg", "-quiet",
-                                   "-CAfile", self.root.path, input="GET / HTTP/1.1\r\n\r\nend\r\n", timeout=60)
-            self.assertEqual((done.stdout.count("ClientHello"), done.stdout.count("200 OK")), (2, 1), done.stderr)
-
-    def test_a_second_hello_with_a_denied_name_does_not_reach_the_server(self):
-        self.enforce(deny(sni=[OTHER_NAME]), ALLOW_ANY)
-        for address in ADDRESSES:
-            connection = self.dial(RETRY, address)
-            connection.sendall(hello_for(NAME))
-            self.assertIn(bytes.fromhex("cf21ad74e59a6111"), connection.recv(4096))
-            with self.nothing_arrives():
-                connection.sendall(hello_for(OTHER_NAME))
-                self.assert_reset(connection)
 
     def test_a_hello_may_be_split_reordered_fragmented_or_in_a_syn(self):
         self.enforce(allow(sni=[NAME]))
@@ -227,25 +239,6 @@ class TlsRules(ServiceTest):
                     connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
                     connection.close()
 
-    def test_what_is_no_hello_is_denied_without_a_byte_at_the_server(self):
-        self.enforce(allow(sni=[NAME]))
-        endless = in_records(b"\x16\3\1\0\0\1" + (66 << 10).to_bytes(3) + bytes(65 << 10), 16000)
-        for data in (f"GET / HTTP/1.1\r\nHost: {NAME}\r\n\r\n".encode(), b"\x17\3\3\0\6secret", endless):
-            for address in ADDRESSES:
-                with self.nothing_arrives(), self.assertRaises(ConnectionError):
-                    connection = self.dial(HTTPS, address)
-                    connection.sendall(data)
-                    connection.recv(1)
-        self.assert_reset(self.dial(BANNER))
-        self.finding(finding_type="tls_deny", reason="unreadable_handshake")
-
-    def test_a_deny_by_name_leaves_other_names_and_protocols_alone(self):
-        self.enforce(deny(sni=["bad.com"]), ALLOW_ANY)
-        with self.nothing_arrives():
-            self.assertFalse(self.passes("bad.com"))
-        self.assertTrue(self.passes())
-        self.assertEqual(self.dial(BANNER).recv(100), b"220 ready\r\n")
-
     def test_the_certificate_of_tls_12_decides(self):
         root, fingerprint = anchored(self.root), self.leaf.fingerprint()
         for expected, port, rules in (
@@ -263,15 +256,6 @@ class TlsRules(ServiceTest):
                 self.assertEqual(self.passes(port=port), expected)
         self.assertEqual(len(self.origin12.visits), 2 * len(ADDRESSES))
         self.finding(finding_type="tls_deny", reason="bad_certificate")
-
-    def test_tls_13_hides_the_certificate(self):
-        self.enforce(allow(server_san=[NAME], **anchored(self.root)))
-        self.assertFalse(self.passes())
-        self.assertEqual(self.origin.visits, [])
-        self.finding(finding_type="tls_deny", reason="certificate_hidden")
-        self.enforce(allow(sni=[NAME], server_san=["wrong.test"], tls13_uninspectable="allow"))
-        self.assertTrue(self.passes())
-        self.assertFalse(self.passes(OTHER_NAME))
 
     def test_one_probe_serves_a_hundred_clients(self):
         probing = {"tls13_uninspectable": "probe", **anchored(self.root)}
@@ -298,6 +282,63 @@ class TlsRules(ServiceTest):
             self.assertEqual(after["xdp", "handed_to_poller"], before["xdp", "handed_to_poller"])
             self.assertIn(NAME, [flow.get("server_name") for flow in self.appliance.flows() if flow["inside_port"] == port])
 
+
+class OneArm(EveryForm, ServiceTest):
+    name, form = "tlsrules-one", "one-arm"
+
+
+class TwoArms(EveryForm, ServiceTest):
+    name = "tlsrules"
+
+    def test_curl_and_openssl_pass_or_are_reset(self):
+        self.enforce(deny(sni=[OTHER_NAME]), ALLOW_ANY)
+        for address in ADDRESSES:
+            self.assertIn("hello", self.curl(f"https://{NAME}/", address=address, trust=self.root).stdout)
+            with self.nothing_arrives():
+                self.assertIn("reset by peer", self.curl(f"https://{OTHER_NAME}/", address=address, trust=self.root).stderr)
+            done = self.client.run("openssl", "s_client", "-connect", f"[{address}]:{RETRY}", "-servername", NAME, "-msg", "-quiet",
+                                   "-CAfile", self.root.path, input="GET / HTTP/1.1\r\n\r\nend\r\n", timeout=60)
+            self.assertEqual((done.stdout.count("ClientHello"), done.stdout.count("200 OK")), (2, 1), done.stderr)
+
+    def test_a_second_hello_with_a_denied_name_does_not_reach_the_server(self):
+        self.enforce(deny(sni=[OTHER_NAME]), ALLOW_ANY)
+        for address in ADDRESSES:
+            with self.new_arrivals() as arrivals:
+                connection, first = self.dial(RETRY, address), hello_for(NAME)
+                connection.sendall(first)
+                self.assertIn(bytes.fromhex("cf21ad74e59a6111"), connection.recv(4096))
+                connection.sendall(hello_for(OTHER_NAME))
+                self.assert_reset(connection)
+            self.assert_payload(arrivals, [len(first)])
+
+    def test_what_is_no_hello_is_denied_without_a_byte_at_the_server(self):
+        self.enforce(allow(sni=[NAME]))
+        endless = in_records(b"\x16\3\1\0\0\1" + (66 << 10).to_bytes(3) + bytes(65 << 10), 16000)
+        for data in (f"GET / HTTP/1.1\r\nHost: {NAME}\r\n\r\n".encode(), b"\x17\3\3\0\6secret", endless):
+            for address in ADDRESSES:
+                with self.nothing_arrives(), self.assertRaises(ConnectionError):
+                    connection = self.dial(HTTPS, address)
+                    connection.sendall(data)
+                    connection.recv(1)
+        self.assert_reset(self.dial(BANNER))
+        self.finding(finding_type="tls_deny", reason="unreadable_handshake")
+
+    def test_a_deny_by_name_leaves_other_names_and_protocols_alone(self):
+        self.enforce(deny(sni=["bad.com"]), ALLOW_ANY)
+        with self.nothing_arrives():
+            self.assertFalse(self.passes("bad.com"))
+        self.assertTrue(self.passes())
+        self.assertEqual(self.dial(BANNER).recv(100), b"220 ready\r\n")
+
+    def test_tls_13_hides_the_certificate(self):
+        self.enforce(allow(server_san=[NAME], **anchored(self.root)))
+        self.assertFalse(self.passes())
+        self.assertEqual(self.origin.visits, [])
+        self.finding(finding_type="tls_deny", reason="certificate_hidden")
+        self.enforce(allow(sni=[NAME], server_san=["wrong.test"], tls13_uninspectable="allow"))
+        self.assertTrue(self.passes())
+        self.assertFalse(self.passes(OTHER_NAME))
+
     def test_a_rule_change_reaches_idle_connections_after_a_restart_of_the_poller(self):
         pinned = allow("pinned", server_san=[NAME], **anchored(self.root))
         self.enforce(allow(sni=[NAME, OTHER_NAME]))
@@ -307,13 +348,14 @@ class TlsRules(ServiceTest):
             request(connection)
         pid = self.appliance.poller_pid()
         self.kill(pid, signal.SIGKILL)
-        eventually(lambda: self.appliance.poller_pid() not in (0, pid), "another poller")
+        eventually(lambda: self.appliance.poller_pid() not in (0, pid), "another poller", self.patience_s)
         self.enforce(allow(sni=[OTHER_NAME]), pinned)
         self.appliance.apply(document(deny(sni=[OTHER_NAME]), pinned))
         began = time.monotonic()
         for connection in ended:
             self.assert_reset(connection)
         measured(f"a new deny reset its connections {time.monotonic() - began:.2f} s after the policy was applied")
+        self.assertLess(time.monotonic() - began, self.deny_within_s)
         for connection in kept:
             self.assertEqual(request(connection)[0], 200)
         self.finding(finding_type="tls_deny", sni=OTHER_NAME, reason="policy")
@@ -324,13 +366,14 @@ class TlsRules(ServiceTest):
         request(connection)
         self.kill(pid, signal.SIGSTOP)
         try:
-            with self.nothing_arrives():
+            with self.new_arrivals() as arrivals:
                 waiting = self.dial(timeout_s=1)
                 waiting.sendall(hello_for(NAME))
                 self.assertRaises(TimeoutError, waiting.recv, 1)
+            self.assertEqual([each.payload_bytes for each in arrivals], [0])  # The next proxy allows this hello.
         finally:
             self.kill(pid, signal.SIGKILL)
-        eventually(self.passes, "the poller reconnects")
+        eventually(self.passes, "the poller reconnects", self.patience_s)
         self.assertEqual(request(connection)[0], 200)
 
 
