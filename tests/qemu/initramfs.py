@@ -45,7 +45,7 @@ def put_modules(root: Path, kernel: Path, names: list[str]) -> None:
 
 
 @functools.cache
-def initramfs_for(kernel: Path, with_nat: bool) -> Path:
+def initramfs_for(kernel: Path, with_nat: bool, more_tools: tuple[str, ...] = ()) -> Path:
     folder = Path(tempfile.mkdtemp(prefix="nw-initramfs-"))
     atexit.register(shutil.rmtree, folder)
     root = folder / "root"
@@ -54,7 +54,7 @@ def initramfs_for(kernel: Path, with_nat: bool) -> Path:
     (root / "var/run").symlink_to("../run")
     put(root, Path(__file__).with_name("guest_init.sh"), "init").chmod(0o755)
     put(root, "/bin/busybox", "bin/busybox")
-    programs = [put(root, shutil.which(name) or name, f"usr/bin/{name}") for name in TOOLS + ["nft"] * with_nat]
+    programs = [put(root, shutil.which(name) or name, f"usr/bin/{name}") for name in [*TOOLS, *more_tools] + ["nft"] * with_nat]
     (root / "usr/sbin").mkdir()
     for name in OURS:
         programs.append(root / "usr/sbin" / name)

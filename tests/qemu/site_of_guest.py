@@ -80,16 +80,13 @@ class Download:
 class Site(contextlib.ExitStack):
     """The appliance is to be 10.0.0.1 inside and 203.0.113.1 outside."""
 
-    def __init__(self, name: str, queues: int = 1, serve_web: Callable[[socket.socket, tuple[str, int]], None] | None = answer_lines):
-        """Without `serve_web`, no server is started."""
+    def __init__(self, name: str, queues: int = 1, serve_web: Callable[[socket.socket, tuple[str, int]], None] = answer_lines):
         super().__init__()
         self.client = self.enter_context(namespace(f"nw-vm-{name}-client"))
         self.internet = self.enter_context(namespace(f"nw-vm-{name}-internet"))
         self.spare: Host | None = None
         self.inside, self.outside = (Tap(host, "eth0", queues) for host in (self.client, self.internet))
         shell(f"ip -n {self.internet.namespace} address add {FAR}/32 dev lo")
-        if not serve_web:
-            return
         self.mail_server = TcpServer(self.internet, DENIED, answer_lines)
         for server in (self.mail_server, TcpServer(self.internet, ALLOWED, serve_web),
                        TcpServer(self.internet, DOWNLOAD, serve_blocks)):
