@@ -21,17 +21,21 @@ class ExpiringGrants:
         return made
 
     @unittest.skipUnless(os.environ.get("NW_SOAK"), "a grant lasts at least a minute: scripts/test soak-proxy")
-    def test_an_expired_grant_ends_no_connection(self):
-        name = "brief.origin.test"
-        address = self.upstream.add(name)
-        self.enforce(rule("brief", "allow", hosts=[name], dst_ports=[HTTP]))
+    def test_a_connection_outlives_the_lifetime_of_its_grant(self):
+        """The grant of a later answer, which no connection uses, shows when that time is over."""
+        name, unused = names = ["brief.origin.test", "unused.origin.test"]
+        address, unused_address = map(self.upstream.add, names)
+        brief = rule("brief", "allow", hosts=names, dst_ports=[HTTP])
+        self.enforce(brief)
         self.resolve(name)
         connection = self.dial(HTTP, address)
         self.assertEqual(request(connection, host=name)[0], 200)
-        del self.upstream.zone[name]
-        eventually(lambda: request(connection, host=name) and not self.appliance.explain(address, "tcp", HTTP)["allowed"],
-                   "the grant expires", 100 + self.patience_s)
-        self.enforce(rule("mail", "deny", dst_ports=[25]), rule("brief", "allow", hosts=[name], dst_ports=[HTTP]))
+        self.resolve(unused)
+        for each in names:
+            del self.upstream.zone[each]
+        eventually(lambda: request(connection, host=name) and not self.appliance.explain(unused_address, "tcp", HTTP)["allowed"],
+                   "the unused grant expires", 100 + self.patience_s)
+        self.enforce(rule("mail", "deny", dst_ports=[25]), brief)
         self.assertEqual(request(connection, host=name)[0], 200)
 
 
