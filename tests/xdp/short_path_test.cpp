@@ -147,8 +147,9 @@ TEST_CASE("the short path gives the same action, bytes, counters and flow entrie
 	for (const bool is_multi_buffer : {false, true}) {
 		Program both(true, is_multi_buffer), general(false, is_multi_buffer);
 		const std::uint64_t first = properties::seed_of_the_run();
-		for (std::uint64_t seed = first; seed < first + round_count; seed++)
-			compare_round(seed, both, general);
+		for (std::uint64_t seed = first; seed < first + 2 * round_count; seed++)
+			if ((seed % 2 == 1) == is_multi_buffer)
+				compare_round(seed, both, general);
 		const __u64 forwarded = both.counted(NW_VERDICT_forwarded_in_xdp).first;
 		CHECK(forwarded > frame_count / 10);
 		for (const nw_verdict verdict :

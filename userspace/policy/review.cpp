@@ -206,7 +206,6 @@ void review_policy(const model::Policy &policy, Reading &reading)
 	for (std::size_t i = 0; i < policy.source_groups.size(); i++) {
 		review_group(reading, {groups, i}, policy.source_groups[i]);
 		review_quic(reading, {groups, i}, policy.source_groups[i], policy.default_policy);
-		review_shared_domains(reading, {groups, i}, policy.source_groups[i]);
 	}
 	review_falling_through(reading, groups, policy);
 }

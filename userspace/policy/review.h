@@ -10,7 +10,6 @@ void review_policy(const model::Policy &policy, Reading &reading);
 void review_tls_rule(Reading &reading, const Path &match, const model::Rule &rule);
 void review_quic(Reading &reading, const Path &path, const model::SourceGroup &group,
 		 model::Action default_policy);
-void review_shared_domains(Reading &reading, const Path &path, const model::SourceGroup &group);
 void review_rule(Reading &reading, const Path &path, const model::Rule &rule);
 
 } // namespace neuwerk::policy

@@ -2,7 +2,6 @@
 #include "policy/review.h"
 
 #include "base/text.h"
-#include "hosts/syntax/entry.h"
 #include "hosts/syntax/url.h"
 #include "path/packet.h"
 #include "policy/document.h"
@@ -10,8 +9,6 @@
 
 #include <algorithm>
 #include <array>
-#include <map>
-#include <set>
 
 namespace neuwerk::policy {
 
@@ -111,15 +108,10 @@ bool matches_quic(const model::Match &match)
 		std::ranges::count(match.more_protocols, NW_PROTOCOL_UDP) != 0);
 }
 
-bool intercepts(const model::Rule &rule)
-{
-	return has_tls(rule) && rule.match.tls->mode == model::TlsMode::intercept;
-}
-
 bool restricts_https(const model::Rule &rule)
 {
 	return has_tls(rule) && covers_quic_port(rule.match) &&
-	       (rule.action == model::Action::deny || intercepts(rule));
+	       (rule.action == model::Action::deny || rule.match.tls->mode == model::TlsMode::intercept);
 }
 
 // Returns what lets QUIC reach the servers of a TLS rule, or the empty string.
@@ -138,47 +130,7 @@ std::string quic_opening(const model::SourceGroup &group, const model::Rule &res
 	return group.default_action.value_or(default_policy) == model::Action::allow ? "the default" : "";
 }
 
-// Returns the entries of `hosts`, or else the exact server names and hosts of match.tls.
-std::span<const std::string> names_of(const model::Match &match)
-{
-	if (!match.hosts.empty() || !match.tls)
-		return match.hosts;
-	if (match.tls->sni)
-		return match.tls->sni->exact;
-	const auto &http = match.tls->http;
-	return http && http->request && http->request->host ? http->request->host->exact : match.hosts;
-}
-
 } // namespace
-
-void review_shared_domains(Reading &reading, const Path &path, const model::SourceGroup &group)
-{
-	std::map<std::string, const model::Rule *> by_domain;
-	std::set<std::string_view> intercepted;
-	for (const model::Rule &rule : group.rules)
-		for (const std::string &name :
-		     intercepts(rule) ? names_of(rule.match) : std::span<const std::string>()) {
-			intercepted.insert(name);
-			by_domain.emplace(hosts::registrable_domain(name), &rule);
-		}
-	by_domain.erase("");
-	for (const model::Rule &rule : group.rules) {
-		if (by_domain.empty() || rule.action != model::Action::allow || intercepts(rule) ||
-		    !covers_quic_port(rule.match))
-			continue;
-		for (const std::string &name : names_of(rule.match))
-			if (const auto other = by_domain.find(hosts::registrable_domain(name));
-			    other != by_domain.end() && !intercepted.contains(name))
-				return reading.warn(path,
-						    text("rule ", quoted(rule.id), " allows ", quoted(name),
-							 " without decryption, and browsers reuse such a "
-							 "connection for other names of ",
-							 other->first,
-							 " that share its address and certificate: their "
-							 "requests bypass rule ",
-							 quoted(other->second->id)));
-	}
-}
 
 void review_tls_rule(Reading &reading, const Path &match, const model::Rule &rule)
 {

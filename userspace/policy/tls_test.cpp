@@ -76,10 +76,6 @@ TEST_CASE("a TLS rule that does not do what it seems to gets a warning")
 	};
 	const std::string get = "hosts: [a.test], tls: {mode: intercept, http: {request: {path: {prefix: [";
 	const std::string deny = "{id: d, action: deny, match: {tls: {sni: [a.test]}}}";
-	const auto beside = [&](std::string_view name) {
-		return text("{id: p, action: allow, match: {proto: tcp, hosts: [", name, "]}}, ",
-			    allow(get + "/]}}}}"));
-	};
 	for (const auto &[rules, cause] :
 	     {std::pair(allow("tls: {sni: [a.test]}"), "opens every address"),
 	      {allow("dst_ips: [192.0.2.1], tls: {sni: ['*.a.test']}"), "letter by letter"},
@@ -88,7 +84,6 @@ TEST_CASE("a TLS rule that does not do what it seems to gets a warning")
 	      {allow(get + "docs]}}}}"), "begins with /"},
 	      {allow(get + "'/docs/*']}}}}"), "no wildcard"},
 	      {allow(get + "/]}, headers: {deny_present: ['Cookie:']}}}}"), "matches no header"},
-	      {beside("api.a.test"), "browsers reuse such a connection for other names of a.test"},
 	      {allow(get + "'/my%20docs/']}}}}"), "compared with the decoded path"},
 	      {allow(get + "/docs/]}, methods: [get, GTE]}}}"), "'GTE' is not a standard HTTP method"},
 	      {deny + ", " + allow("dst_ports: [443]"), "rule 'r' allows UDP port 443"}})
@@ -97,6 +92,6 @@ TEST_CASE("a TLS rule that does not do what it seems to gets a warning")
 	for (const std::string &rules :
 	     {allow("hosts: [a.test], tls: {sni: [a.test]}"), allow(get + "/docs/]}}}}"),
 	      allow("tls: {server_san: [a.test], tls13_uninspectable: probe}"),
-	      deny + ", " + allow("proto: tcp"), beside("api.b.test"), beside("a.test")})
+	      deny + ", " + allow("proto: tcp")})
 		CHECK(tls_warnings(rules) == "");
 }

@@ -173,6 +173,9 @@ TEST_CASE("the first-group order, hidden entries and an open IPv6 path get warni
 	CHECK(has(warnings(group(by_sni + hosts_rule("allow", "b.example")), {true}),
 		  "cannot resolve 'a.example'"));
 	CHECK(warnings(group(by_sni + any_request), {true}).empty());
+	CHECK(has(warnings(group(no_post + hosts_rule("allow", "api.a.example"))),
+		  "browsers reuse such a connection for other names of a.example"));
+	CHECK(warnings(group(no_post + hosts_rule("allow", "api.b.example"))).empty());
 	CHECK(has(warnings(group(wide + "{id: w, action: allow, match: {dst_ports: [443]}}")),
 		  "other names do not resolve"));
 	const std::string open = group("{id: all, action: allow, match: {}}", "site", "'2001:db8::/48'");

@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "hosts/hosts.h"
 #include "dns/rules/tables.h"
+#include "dns/rules/tls_review.h"
 #include "path/grant.h"
 #include "policy/grant_sets.h"
 
@@ -120,25 +121,6 @@ void review_hosts(const NameRules::Tables &tables, const model::Policy &policy, 
 				  quoted(open->id), ": add a rule with hosts: ['*'] and its ports"));
 }
 
-// match.tls makes no name resolve. Returns a server name of the rule that its clients cannot resolve.
-std::string unresolved_server_name(const NameRules::Tables &tables, const NameGroup &group,
-				   const model::Rule &rule)
-{
-	const model::Match &match = rule.match;
-	if (rule.action != model::Action::allow || !match.tls || !match.tls->sni || has_names(match) ||
-	    !tables.with_patterns.empty())
-		return {};
-	const auto resolves_any = [&](const Network &clients) {
-		return tables.fallback(clients, tables.deciding.ranks(clients)).is_allowed;
-	};
-	const std::vector<std::string> &names = match.tls->sni->exact;
-	const auto unlisted = std::ranges::find_if(
-		names, [&](const std::string &name) { return hosts::find(tables.hosts, name).empty(); });
-	return unlisted == names.end() || std::ranges::any_of(group.sources.networks(), resolves_any)
-		       ? ""
-		       : *unlisted;
-}
-
 // What allows the IPv6 traffic of a host that is not in its own group; empty if nothing does.
 // Only source networks with a prefix of at most `max_length` bits count.
 std::string ipv6_exit(const NameRules::Tables &tables, std::uint8_t max_length)
@@ -179,12 +161,11 @@ std::vector<policy::Warning> review(const model::Policy &policy, NodeFeatures no
 {
 	const bool has_name_rules = std::ranges::any_of(policy.source_groups, policy::has_name_rules);
 	const bool checks_order = !policy::has_packet_order(policy) && (node.has_proxy || has_name_rules);
-	const bool checks_server_names =
-		node.has_proxy && policy::has_packet_order(policy) &&
+	const bool has_tls_rules =
 		std::ranges::any_of(policy.source_groups, [](const model::SourceGroup &group) {
 			return std::ranges::any_of(group.rules, policy::has_tls);
 		});
-	if (!checks_order && !checks_server_names && !has_name_rules && !node.forwards_ipv6)
+	if (!checks_order && !has_tls_rules && !has_name_rules && !node.forwards_ipv6)
 		return {};
 	const NameRules::Tables tables(policy, {});
 	const std::string exit = node.forwards_ipv6 ? ipv6_exit(tables, link_length) : "";
@@ -203,14 +184,10 @@ std::vector<policy::Warning> review(const model::Policy &policy, NodeFeatures no
 			warn(problem, ": use hosts, or set dns_order: packet");
 		if (tables.has_packet_order)
 			review_hosts(tables, policy, index, warnings);
-		for (const model::Rule &rule : policy.source_groups[index].rules)
-			if (const std::string name =
-				    checks_server_names ? unresolved_server_name(tables, group, rule) : "";
-			    !name.empty()) {
-				warn("cannot resolve ", quoted(name),
-				     " through the DNS proxy: add hosts to rule ", quoted(rule.id));
-				break;
-			}
+		for (const std::string &problem :
+		     has_tls_rules ? tls_problems(tables, group, policy.source_groups[index], node.has_proxy)
+				   : std::vector<std::string>())
+			warn(problem);
 		if (exit.empty() || !is_restricted(group))
 			continue;
 		const auto &sources = group.sources.networks();
