@@ -271,15 +271,20 @@ class EveryForm:
         self.assertEqual(self.origin.visits, [])
 
     def test_no_packet_reaches_the_poller_after_the_verdict(self):
+        """The counter also sees late packets of earlier cases, so the transfer is repeated until it is alone."""
+        def stays_in_xdp(connection):
+            before = self.appliance.counters()
+            self.assertEqual(len(request(connection, "/bytes/64", body=bytes(1 << 20))[1]), 64 << 16)
+            after = self.appliance.counters()
+            self.assertGreater(after["xdp", "forwarded_in_xdp"], before["xdp", "forwarded_in_xdp"] + 50)
+            return after["xdp", "handed_to_poller"] == before["xdp", "handed_to_poller"]
+
         self.enforce(allow(sni=[NAME]))
         for address in ADDRESSES:
             connection = self.open(address=address)
             request(connection)
-            port, before = connection.getsockname()[1], self.appliance.counters()
-            self.assertEqual(len(request(connection, "/bytes/64", body=bytes(1 << 20))[1]), 64 << 16)
-            after = self.appliance.counters()
-            self.assertGreater(after["xdp", "forwarded_in_xdp"], before["xdp", "forwarded_in_xdp"] + 50)
-            self.assertEqual(after["xdp", "handed_to_poller"], before["xdp", "handed_to_poller"])
+            port = connection.getsockname()[1]
+            eventually(lambda connection=connection: stays_in_xdp(connection), "a transfer without the poller", self.patience_s)
             self.assertIn(NAME, [flow.get("server_name") for flow in self.appliance.flows() if flow["inside_port"] == port])
 
 
