@@ -1,5 +1,7 @@
 """The life of the packages on a Debian 12 without compiler and internet, as their page and the tutorial tell it."""
 import contextlib
+import json
+import shlex
 import subprocess
 import threading
 import time
@@ -13,7 +15,7 @@ from neighbourhood import DnsServer, serve_page
 from reader import Reader
 from site_of_guest import Download, Site, scratch
 
-from appliance import main, measured
+from appliance import eventually, main, measured, policy_of, rule
 from hosts import APPLIANCE, FAR
 
 GAP_LIMIT_S = 2  # for the emulator too, on a host that does nothing else
@@ -96,8 +98,22 @@ class Packages(unittest.TestCase):
             "neuwerkd uninstall": "apt does it", "xargs rm <build/release/install_manifest.txt": "apt does it",
         }, before={"neuwerkctl status": lambda: self.vm.await_success("{ neuwerkctl status || true; } | grep '^poller *pid'"),
                    "neuwerkctl ready": lambda: self.vm.await_success("neuwerkctl ready")}).follow()
+        self.check_proxy()
         self.vm.hang_up()  # SSH is still reachable
         self.vm.run("echo '# mine' >>/etc/neuwerk/config.yaml")
+
+    def check_proxy(self) -> None:
+        """The proxy starts inside the unit's sandbox, as its own user, and decides on each request."""
+        only_head = rule("head", "allow", dst_ports=[80], tls={"mode": "intercept", "http": {"request": {"methods": ["HEAD"]}}})
+        before = self.vm.run("neuwerkctl -o json policy get")
+        self.vm.run(f"echo '{json.dumps(policy_of(only_head))}' | neuwerkctl policy apply --yes -")
+
+        def fetch(*options: str) -> str:
+            return self.site.client.run("env", "-i", "curl", "-q", "-s", "-m", 30, *options, f"http://{FAR}/").stdout
+        eventually(lambda: "200 OK" in fetch("--head"), "a request through the proxy", 120)
+        self.assertNotIn("Hello", fetch())
+        self.assertEqual(self.vm.run("stat -c %U /proc/$(pidof neuwerk-proxy)").strip(), "neuwerk-proxy")
+        self.vm.run(f"echo {shlex.quote(before)} | neuwerkctl policy apply --yes -")
 
     def state(self) -> tuple[str, str]:
         """What has to stay, and what each installation has to replace."""
