@@ -16,7 +16,7 @@ SECRETS = intercept("secrets", "deny", response={"headers": {"require_present": 
 BAD_CHAINS, MUTUAL = range(3001, 3005), 3005
 FRAMINGS = ("Content-Length: 3\r\nContent-Length: 3", "Content-Length: 3, 3", "Transfer-Encoding: gzip",
             "Transfer-Encoding: chunked, identity", "Transfer-Encoding: chunked\r\nContent-Length: 3")
-SPELLINGS = ("/a/../private", "//private", "/./private", "/a/%2e%2e/private", "/a/..;/private", "/%zz")
+SPELLINGS = ("/a/../private", "//private", "/%2e/private", "/a/%2e%2e/private", "/a/..;/private", "/%zz")
 
 
 class Steering:
@@ -111,7 +111,7 @@ class Refusals:
     def test_another_host_doubtful_framings_and_path_spellings_are_refused_with_a_reason(self):
         self.enforce(intercept("private", "deny", request={"path": {"prefix": ["/private"]}}), intercept("all"))
         messages = [("host_mismatch", "GET / HTTP/1.1\r\nHost: other.origin.test\r\n\r\n"),
-                    ("policy", "GET /%70rivate HTTP/1.1\r\nHost: HOST\r\n\r\n"),
+                    *(("policy", f"GET {path} HTTP/1.1\r\nHost: HOST\r\n\r\n") for path in ("/%70rivate", "/./private")),
                     *(("bad_request", f"POST / HTTP/1.1\r\nHost: HOST\r\n{fields}\r\n\r\nabc") for fields in FRAMINGS),
                     *(("bad_path", f"GET {path} HTTP/1.1\r\nHost: HOST\r\n\r\n") for path in SPELLINGS)]
         wanted = []
