@@ -175,16 +175,27 @@ class Protocols(ServiceTest):
         with self.bounded_memory("an upload with --http2"):
             self.assertEqual(self.start_curl(HTTP2, "/index.html", *options).stdout.read().decode(), f"2 200 {self.transfer_bytes}")
 
-    def test_many_short_connections_to_one_server(self):
-        self.start_nghttpd()
+    def open_short_connections(self, scheme):
+        """Returns the seconds that they took."""
         succeeded, begin, at_once = 0, time.monotonic(), self.connections_at_once
         for _ in range(self.connection_count // at_once):
-            report = self.client.run("h2load", "-n", at_once, "-c", at_once, f"--connect-to={FAR}:{HTTP2}", f"https://{NAME}:{HTTP2}/").stdout
+            report = self.client.run("h2load", "-n", at_once, "-c", at_once, f"--connect-to={FAR}:{HTTP2}", f"{scheme}://{NAME}:{HTTP2}/").stdout
             succeeded += int(re.search(r"(\d+) succeeded", report)[1])
         elapsed_s = time.monotonic() - begin
-        measured(f"{succeeded} of {self.connection_count} connections in {elapsed_s:.0f} s")
+        measured(f"{succeeded} of {self.connection_count} {scheme} connections in {elapsed_s:.0f} s")
         self.assertEqual(succeeded, self.connection_count)
-        self.assertLess(elapsed_s, self.connections_within_s)
+        return elapsed_s
+
+    def test_many_short_connections_to_one_server_within_the_time_wait_period(self):
+        before = self.metric("proxy_requests_total", decision="allow")
+        self.start_server(HTTP2, "nghttpd", "-d", self.folder, "--no-tls", HTTP2)
+        self.assertLess(self.open_short_connections("http"), self.connections_within_s)
+        eventually(lambda: self.metric("proxy_requests_total", decision="allow") >= before + self.connection_count, "the proxy counts them")
+
+    def test_many_short_tls_connections_to_one_server(self):
+        """The handshakes of the client, the proxy and the server saturate two cores, so this has no time limit."""
+        self.start_nghttpd()
+        self.open_short_connections("https")
 
 
 if __name__ == "__main__":
