@@ -61,6 +61,32 @@ TEST_CASE("a corridor without a policy drops, with one it decides, and explainin
 		CHECK(count.packets == 0);
 }
 
+TEST_CASE("the program of a port uses no private copy of a pinned map")
+{
+	const auto info_of = [](const Fd &map) {
+		bpf_map_info info{};
+		__u32 bytes = sizeof(info);
+		REQUIRE(bpf_obj_get_info_by_fd(map.get(), &info, &bytes) == 0);
+		return info;
+	};
+	auto made = PrivateCorridor::make(small);
+	REQUIRE_MESSAGE(made, (made ? "" : made.error().what));
+	std::vector<__u32> ids(64);
+	bpf_prog_info program{};
+	program.nr_map_ids = static_cast<__u32>(ids.size());
+	program.map_ids = reinterpret_cast<std::uintptr_t>(ids.data());
+	__u32 bytes = sizeof(program);
+	REQUIRE(bpf_obj_get_info_by_fd(made->enforcing_program("inside").value().get(), &program, &bytes) ==
+		0);
+	ids.resize(program.nr_map_ids);
+	REQUIRE(!ids.empty());
+	for (const __u32 id : ids) {
+		const std::string name = info_of(Fd(bpf_map_get_fd_by_id(id))).name;
+		if (const Fd pinned{bpf_obj_get(made->pin(name).c_str())})
+			CHECK_MESSAGE(info_of(pinned).id == id, name);
+	}
+}
+
 TEST_CASE("the counters of an earlier version, which knew fewer verdicts, go on in a larger map")
 {
 	auto made = PrivateCorridor::make(small);

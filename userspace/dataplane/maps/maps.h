@@ -18,7 +18,7 @@
 	X(policy_active,    nw_policy_active,  read,   all)     \
 	X(policy_nodes,     nw_policy_node,    read,   all)     \
 	X(policy_decisions, nw_decision,       read,   all)     \
-	X(flow_table,       nw_flow_line,      write,  none)    \
+	X(flow_table,       nw_flow_line,      write,  ports)   \
 	X(flow_segments,    void,              none,   ports)   \
 	X(next_hops,        nw_next_hop,       write,  ports)   \
 	X(tx_ports,         void,              none,   none)    \
