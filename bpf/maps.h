@@ -11,6 +11,7 @@
 #include "abi/denial.h"
 #include "abi/event.h"
 #include "abi/flow.h"
+#include "abi/flow_tag.h"
 #include "abi/frame_ring.h"
 #include "abi/grant.h"
 #include "abi/host_rules.h"
@@ -40,6 +41,9 @@ struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __
 	 __type(key, __u32); __type(value, struct nw_flow_line); } flow_table SEC(".maps");
 struct { __uint(type, BPF_MAP_TYPE_ARRAY_OF_MAPS); __uint(max_entries, NW_FLOW_SEGMENTS);
 	 __type(key, __u32); __array(values, __typeof__(flow_table)); } flow_segments SEC(".maps");
+struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE);
+	 __uint(max_entries, NW_TAG_HEADER_WORDS + NW_TAGGED_SLOTS / NW_TAGS_PER_WORD);
+	 __type(key, __u32); __type(value, __u64); } flow_tags SEC(".maps");
 struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __uint(max_entries, NW_NEXT_HOP_LIMIT);
 	 __type(key, __u32); __type(value, struct nw_next_hop); } next_hops SEC(".maps");
 struct { __uint(type, BPF_MAP_TYPE_DEVMAP); __uint(max_entries, NW_PORT_LIMIT);
@@ -158,6 +162,12 @@ NW_ENV struct nw_flow_line *nw_env_hashed_line(__u32 hash, __u32 mask)
 {
 	return mask >> nw_segment_bits ? nw_env_flow_line(hash & mask)
 				       : nw_env_element(&flow_table, hash & mask);
+}
+
+NW_ENV __u8 nw_env_flow_tag(__u32 slot)
+{
+	const __u64 *word = nw_env_element(&flow_tags, NW_TAG_HEADER_WORDS + slot / NW_TAGS_PER_WORD);
+	return word ? nw_load((const __u8 *)word + slot % NW_TAGS_PER_WORD) : NW_TAG_UNKNOWN;
 }
 
 NW_ENV const struct nw_next_hop *nw_env_next_hop(__u32 index)

@@ -9,6 +9,7 @@
 // and a packet without an entry is validated only once, by the general pipeline.
 #pragma once
 
+#include "abi/flow_tag.h"
 #include "flow_hit.h"
 #include "path/ipv6.h"
 #include "path/partial.h"
@@ -58,18 +59,30 @@ NW_STEP bool nw_is_plain(const struct nw_packet *packet)
 	       (packet->is_ipv6 || (packet->ip->version_and_words == 0x45 && !nw_is_fragment(packet->ip)));
 }
 
+// While the table grows, the entry may still be in the slot that the old mask gave it.
+NW_STEP enum nw_read nw_end_of_probe(const struct nw_config *config)
+{
+	return nw_load(&config->flows_move) ? NW_READ_busy : NW_READ_unused;
+}
+
 // Searches the entries next to the hash. Returns NW_READ_unused only if the flow has no entry.
 NW_STEP enum nw_read nw_find_in_place(const struct nw_tuple *tuple, __u32 hash,
 				      const struct nw_config *config, struct nw_entry_view *entry)
 {
 #pragma nounroll
 	for (__u32 i = 0; i < NW_NEAR_ENTRIES; i++) {
+		const __u8 tag = nw_env_flow_tag((hash + i) & config->flow_line_mask);
+		if (tag != nw_tag_of(hash) && tag != NW_TAG_UNKNOWN) {
+			if (tag == NW_TAG_UNUSED)
+				return nw_end_of_probe(config);
+			continue;
+		}
 		entry->line = nw_env_hashed_line(hash + i, config->flow_line_mask);
 		if (!entry->line)
 			break;
 		entry->sequence = nw_load(&entry->line->sequence);
 		if (!entry->sequence)
-			return nw_load(&config->flows_move) ? NW_READ_busy : NW_READ_unused;
+			return nw_end_of_probe(config);
 		if (entry->sequence & 1)
 			break;
 		nw_rmb();
@@ -140,7 +153,7 @@ NW_STEP __u64 nw_forward_in_place(struct nw_packet *packet, struct nw_entry_view
 	if (!packet->is_ipv6 && to.is_translated) // With a constant direction, only one port is rewritten.
 		change = to.outbound ? nw_translate(packet, true, to.address_be, to.port_be)
 				     : nw_translate(packet, false, to.address_be, to.port_be);
-	nw_count_hop(packet, change);
+	nw_decrement_ttl(packet, change);
 	nw_stamp(packet, entry.line->seen, entry.line);
 	return NW_SHORT_FORWARDED | hop.port;
 }

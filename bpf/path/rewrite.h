@@ -93,7 +93,7 @@ static_assert(__builtin_offsetof(struct nw_next_hop, destination_mac) == 4, "its
 static_assert(__builtin_offsetof(struct nw_next_hop, source_mac) == 10, "behind the other one");
 
 // The caller has checked that ttl > 1. `change` is what else the IPv4 checksum has to follow.
-NW_STEP void nw_count_hop(struct nw_packet *packet, __u32 change)
+NW_STEP void nw_decrement_ttl(struct nw_packet *packet, __u32 change)
 {
 	struct nw_wire_ipv4 *ip = packet->ip;
 	if (packet->is_ipv6) {
@@ -108,7 +108,7 @@ NW_STEP void nw_count_hop(struct nw_packet *packet, __u32 change)
 // What every forwarded frame needs. `hop` is a stable copy.
 NW_STEP void nw_readdress(struct nw_packet *packet, const struct nw_next_hop *hop, __u32 change)
 {
-	nw_count_hop(packet, change);
+	nw_decrement_ttl(packet, change);
 	nw_copy_macs(packet->ethernet, hop);
 }
 

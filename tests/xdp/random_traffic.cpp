@@ -53,6 +53,7 @@ RandomTraffic::RandomTraffic(std::uint64_t seed) : random_(seed)
 	decision.verdict = random_.pick<__u8>({NW_VERDICT_forwarded_in_xdp, NW_VERDICT_denied_by_rule});
 	blocked_be = any_address(false).word_be[3];
 	std::ranges::generate(hops, [this] { return any_hop(); });
+	tags.fill(NW_TAG_UNUSED);
 	for (__u32 count = random_.between(8, config.flow_line_mask / 2); count > 0; count--) {
 		const nw_flow_line entry = any_entry();
 		tuples_.push_back(nw_is_inbound(&entry) ? nw_inbound_tuple(&entry, &config)
@@ -60,6 +61,10 @@ RandomTraffic::RandomTraffic(std::uint64_t seed) : random_(seed)
 		if (random_.chance(90))
 			insert(entry, tuples_.back());
 	}
+	const unsigned unknown_percent = random_.pick<unsigned>({0, 0, 30, 100});
+	for (std::uint8_t &tag : tags)
+		if (random_.chance(unknown_percent))
+			tag = NW_TAG_UNKNOWN;
 }
 
 nw_next_hop RandomTraffic::any_hop()
@@ -117,9 +122,14 @@ void RandomTraffic::insert(const nw_flow_line &entry, const nw_tuple &tuple)
 				[&](const auto &each) { return nw_line_matches(&each, &tuple, &config); }))
 		return;
 	const __u32 mask = config.flow_line_mask >> (config.flows_move && random_.chance(50));
-	for (__u32 slot = nw_flow_hash(&tuple, config.hash_seed);; slot++)
+	const __u32 hash = nw_flow_hash(&tuple, config.hash_seed);
+	for (__u32 slot = hash;; slot++)
 		if (entries.at(slot & mask).sequence == 0) {
 			entries.at(slot & mask) = entry;
+			// Only the tag tells that a locked entry is another flow's, and the pipeline reads no
+			// tags.
+			tags.at(slot & mask) =
+				entry.sequence % 2 == 0 ? nw_tag_of(hash) : __u8{NW_TAG_UNKNOWN};
 			return;
 		}
 }

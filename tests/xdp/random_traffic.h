@@ -2,6 +2,7 @@
 #pragma once
 
 #include "abi/config.h"
+#include "abi/flow_tag.h"
 #include "abi/policy.h"
 #include "properties/random.h"
 
@@ -25,6 +26,7 @@ public:
 	__be32 blocked_be = 0;
 	std::array<nw_next_hop, 16> hops{};
 	std::array<nw_flow_line, entry_count> entries{};
+	std::array<std::uint8_t, entry_count> tags{};
 
 private:
 	[[nodiscard]] nw_next_hop any_hop();

@@ -59,6 +59,11 @@ public:
 		write(object_->maps.blocks, nw_block_key{32, traffic.blocked_be}, ~__u64{0});
 		for (__u32 index = 0; index < traffic.hops.size(); index++)
 			write(object_->maps.next_hops, index, traffic.hops.at(index));
+		__u32 word_index = NW_TAG_HEADER_WORDS;
+		for (const __u64 word :
+		     std::bit_cast<std::array<__u64, RandomTraffic::entry_count / NW_TAGS_PER_WORD>>(
+			     traffic.tags))
+			write(object_->maps.flow_tags, word_index++, word);
 		for (__u32 index = 0; index < traffic.entries.size(); index++) {
 			const __u32 key = index % segment_entries;
 			REQUIRE(bpf_map_update_elem(segment_of(index), &key, &traffic.entries.at(index), 0) ==

@@ -23,6 +23,7 @@ constexpr __u8 seen_moved = 0x40; // on a dead line; XDP never sets it
 
 // Rule 3 resets at most this many lines per call.
 constexpr int reclaim_limit_lines = 256;
+constexpr std::uint32_t fill_limit_tags = 4096; // per call, so that packets do not wait
 
 std::uint32_t identity_word(const nw_flow_line &line)
 {
@@ -88,8 +89,9 @@ void apply(nw_flow_line &line, const LineStore &store)
 			.store(store.value, std::memory_order_release);
 }
 
-FlowTable::FlowTable(std::span<nw_flow_line> lines, const nw_config &config, std::uint32_t random)
-    : lines_(lines), config_(config), fresh_sequence_(random | 1)
+FlowTable::FlowTable(std::span<nw_flow_line> lines, const nw_config &config, std::uint32_t random,
+		     std::span<__u64> tags)
+    : lines_(lines), config_(config), tags_(tags), fresh_sequence_(random | 1)
 {
 }
 
@@ -143,13 +145,15 @@ nw_tuple FlowTable::tuple_of(const nw_flow_line &line) const
 
 std::optional<std::uint32_t> FlowTable::publish(const nw_flow_line &line, std::uint64_t now_ns)
 {
-	const std::uint32_t home = home_of(tuple_of(line));
+	const nw_tuple tuple = tuple_of(line);
+	const std::uint32_t hash = nw_flow_hash(&tuple, config_.hash_seed);
 	for (std::uint32_t i = 0; i < NW_FLOW_PROBE_LINES; i++) {
-		const std::uint32_t index = (home + i) & mask();
+		const std::uint32_t index = (hash + i) & mask();
 		auto sequence = word_at<std::uint32_t>(lines_[index], 0);
 		std::uint32_t before = sequence.load(std::memory_order_acquire);
 		if (!is_reusable(index, before, now_ns))
 			continue;
+		tags_.set(index, nw_tag_of(hash));
 		const std::uint32_t odd = before == 0 ? fresh_sequence_ : before + 1;
 		if (!sequence.compare_exchange_strong(before, odd, std::memory_order_acq_rel))
 			continue; // another worker claimed it
@@ -234,9 +238,26 @@ std::optional<std::uint32_t> FlowTable::reclaim(std::uint32_t index, std::uint64
 		if (before == 0 || !is_reusable(index, before, now_ns))
 			return {};
 		sequence.store(0, std::memory_order_release);
+		tags_.set(index, NW_TAG_UNUSED);
 		index = (index - 1) & mask();
 	}
 	return index;
+}
+
+void FlowTable::fill_tags()
+{
+	tags_.fill(size(), fill_limit_tags, [&](std::uint32_t index) -> __u8 {
+		if (nw_load(&lines_[index].sequence) == 0)
+			return NW_TAG_UNUSED;
+		const auto line = read(index);
+		if (!line)
+			return NW_TAG_FIRST_HASH;
+		const nw_tuple tuple = tuple_of(*line);
+		// After a change of the SNAT address, an inbound entry has another tuple, and may get its own
+		// back.
+		return find(tuple) ? nw_tag_of(nw_flow_hash(&tuple, config_.hash_seed))
+				   : __u8{NW_TAG_UNKNOWN};
+	});
 }
 
 } // namespace neuwerk::dataplane

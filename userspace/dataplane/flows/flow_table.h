@@ -24,6 +24,7 @@
 
 #include "abi/config.h"
 #include "abi/flow.h"
+#include "dataplane/flows/flow_tags.h"
 #include "path/line.h"
 
 #include <array>
@@ -64,7 +65,8 @@ void apply(nw_flow_line &line, const LineStore &store);
 class FlowTable {
 public:
 	// The first config.flow_line_mask + 1 of `lines` are shared with XDP. `random` seeds rule 4.
-	FlowTable(std::span<nw_flow_line> lines, const nw_config &config, std::uint32_t random);
+	FlowTable(std::span<nw_flow_line> lines, const nw_config &config, std::uint32_t random,
+		  std::span<__u64> tags = {});
 
 	struct Found {
 		std::uint32_t index;
@@ -104,6 +106,13 @@ public:
 	// was too long for one call.
 	std::optional<std::uint32_t> reclaim(std::uint32_t index, std::uint64_t now_ns);
 
+	// Fills in some of the tags that are unknown after a start or a growth.
+	void fill_tags();
+	[[nodiscard]] bool is_filling_tags() const
+	{
+		return tags_.is_filling(size());
+	}
+
 	[[nodiscard]] std::uint32_t size() const
 	{
 		return mask() + 1;
@@ -128,6 +137,7 @@ private:
 
 	std::span<nw_flow_line> lines_;
 	const nw_config &config_;
+	FlowTags tags_;
 	std::uint32_t fresh_sequence_; // odd; rule 4
 };
 

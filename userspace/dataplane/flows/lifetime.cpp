@@ -55,6 +55,7 @@ nw_end_reason reason_of(const nw_flow_line &out, std::uint8_t in_seen)
 void Tracker::advance(std::uint64_t now_ns, int budget)
 {
 	grow(now_ns);
+	table_.fill_tags();
 	recheck_names(now_ns, budget);
 	const Sweep::Lines swept = sweep_.step(next_hops_.route_epoch(), now_ns);
 	for (std::uint32_t index = swept.begin; index < swept.end; index++)
@@ -100,7 +101,7 @@ std::uint64_t Tracker::first_look_ns(const nw_flow_line &out, std::uint64_t now_
 
 std::optional<std::uint64_t> Tracker::next_due_ns() const
 {
-	if (sweep_.is_running() || names_.is_scanning())
+	if (sweep_.is_running() || names_.is_scanning() || table_.is_filling_tags())
 		return 0;
 	const auto due_ns = wheel_.next_due_ns();
 	return memory_.config->flows_move ? std::min(growth_.due_ns, due_ns.value_or(UINT64_MAX)) : due_ns;

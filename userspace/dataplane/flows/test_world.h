@@ -120,8 +120,20 @@ struct World {
 	{
 		tracker.reset();
 		tracker = std::make_unique<Tracker>(
-			DataplaneMemory{config.get(), &active, nodes, decisions, lines, hops, denials,
-					grants},
+			DataplaneMemory{config.get(),
+					&active,
+					nodes,
+					decisions,
+					lines,
+					hops,
+					denials,
+					grants,
+					nullptr,
+					{},
+					nullptr,
+					nullptr,
+					nullptr,
+					tags},
 			next_hops, events, [this] { return random = random * 1664525 + 1013904223; }, now_ns);
 	}
 
@@ -165,6 +177,7 @@ struct World {
 	std::vector<nw_denial_set> denials; // the poller's row; empty: none
 	std::vector<nw_next_hop> hops;
 	std::span<const __u64> grants;
+	std::vector<__u64> tags; // empty: none
 	FixedHops next_hops;
 	Events events;
 	std::uint64_t now_ns = 1'000 * second_ns;

@@ -13,7 +13,7 @@ namespace neuwerk::dataplane {
 Tracker::Tracker(const DataplaneMemory &memory, NextHops &next_hops, EventSink &sink, Random random,
 		 std::uint64_t now_ns)
     : memory_(memory), next_hops_(next_hops), sink_(sink), random_(std::move(random)),
-      table_(memory.lines, *memory.config, random_()), notes_(table_.size(), table_.most_size()),
+      table_(memory.lines, *memory.config, random_(), memory.tags), notes_(table_.size(), table_.most_size()),
       ports_(table_, *memory.config, memory.host_rules), wheel_(table_.size(), now_ns, table_.most_size()),
       fragments_(memory.config->hash_seed)
 {

@@ -57,6 +57,7 @@ struct DataplaneMemory {
 	const nw_ipv6_config *ipv6 = nullptr;      // null: IPv6 is not forwarded
 	const nw_host_rules *host_rules = nullptr; // null: `config` has all host services
 	const nw_proxy_config *proxy = nullptr;    // null: no connection is steered to the proxy
+	std::span<__u64> tags = {};                // empty: the table has no tags
 };
 
 class NextHops {

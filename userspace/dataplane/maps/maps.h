@@ -20,6 +20,7 @@
 	X(policy_decisions, nw_decision,       read,   all)     \
 	X(flow_table,       nw_flow_line,      write,  ports)   \
 	X(flow_segments,    void,              none,   ports)   \
+	X(flow_tags,        __u64,             write,  ports)   \
 	X(next_hops,        nw_next_hop,       write,  ports)   \
 	X(tx_ports,         void,              none,   none)    \
 	X(verdicts,         void,              none,   ports)   \

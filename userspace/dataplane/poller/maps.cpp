@@ -139,7 +139,8 @@ Result<Maps> Maps::open(const std::string &directory)
 			 map_more,
 			 maps.ipv6_config.as<nw_ipv6_config>(),
 			 maps.host_rules.as<nw_host_rules>(),
-			 maps.proxy_config.as<nw_proxy_config>()};
+			 maps.proxy_config.as<nw_proxy_config>(),
+			 maps.flow_tags.elements<__u64>()};
 	state->frame_ring.reset(ring_buffer__new(maps.frames.fd(), on_frame, &state->frame_reader, nullptr));
 	if (!state->frame_ring)
 		return fail(ErrorKind::internal,

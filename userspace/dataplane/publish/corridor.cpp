@@ -1,6 +1,7 @@
 // The controller's hold on the corridor: what corridor.h promises, over the adapters beside this file.
 #include "dataplane/corridor.h"
 
+#include "abi/flow_tag.h"
 #include "abi/version.h"
 #include "path/line.h"
 #include "path/parse.h"
@@ -76,6 +77,13 @@ Result<> claim(nw_config *config)
 	return {};
 }
 
+// An older poller may have changed the flow table without its tags.
+void clear_flow_tags(std::span<__u64> words)
+{
+	std::ranges::fill(words.subspan(NW_TAG_HEADER_WORDS), 0);
+	nw_publish(words.data(), __u64{0});
+}
+
 // Whether an earlier start has left something that packets depend on.
 bool is_installed(const std::string &bpffs)
 {
@@ -140,6 +148,7 @@ Result<Corridor> Corridor::open_all(const CorridorSpec &spec)
 	auto *config = state->maps.config.as<nw_config>();
 	if (auto claimed = claim(config); !claimed)
 		return tl::unexpected(claimed.error());
+	clear_flow_tags(state->maps.flow_tags.elements<__u64>());
 	if (auto opened = state->segments.emplace(spec.bpffs, state->maps, spec.sizes).open(); !opened)
 		return tl::unexpected(opened.error());
 	if (auto opened = state->address_sets.open(); !opened)
