@@ -25,7 +25,7 @@ private:
 	std::unique_ptr<Context> context_;
 };
 
-// A non-blocking socket of one loop. Its owner does the I/O.
+// A non-blocking socket of one loop, which must outlive it. Its owner does the I/O.
 class Socket {
 public:
 	enum Direction { reading, writing };
@@ -40,7 +40,7 @@ public:
 
 	[[nodiscard]] int fd() const // -1 while it is closed
 	{
-		return fd_;
+		return fd_.get();
 	}
 	// Ends at once if the socket is ready already.
 	void wait(Direction direction);
@@ -50,9 +50,14 @@ public:
 	}
 
 private:
-	struct State;
-	std::shared_ptr<State> state_;
-	int fd_ = -1;
+	friend struct Loop::Context;
+	bool watch(std::uint32_t events, int operation);
+	void on_events(std::uint32_t events);
+
+	Loop::Context *context_ = nullptr;
+	Fd fd_;
+	std::function<void()> on_ready_;
+	std::uint32_t watched_ = 0; // epoll's events
 	bool waits_[2] = {};
 };
 

@@ -45,10 +45,6 @@ Result<bool> Peer::poll_connect()
 	int error = 0;
 	socklen_t size = sizeof error;
 	getsockopt(socket_.fd(), SOL_SOCKET, SO_ERROR, &error, &size);
-	if (error == 0 && !remote_endpoint(socket_.fd())) { // Asio can wake for an earlier socket's event.
-		socket_.wait(Socket::writing);
-		return false;
-	}
 	// The server may have answered and closed already.
 	if (error == ECONNRESET || error == EPIPE)
 		is_broken_ = true;

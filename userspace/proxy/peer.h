@@ -65,6 +65,10 @@ public:
 
 private:
 	std::size_t read_wire(std::span<char> space) override;
+	[[nodiscard]] bool is_wire_empty() const override
+	{
+		return received_.empty() && socket_.waits(Socket::reading);
+	}
 	void write_wire(std::string_view bytes) override;
 	[[nodiscard]] std::size_t receive(std::span<char> space);
 	[[nodiscard]] std::size_t send(std::string_view bytes);

@@ -105,8 +105,10 @@ TlsStream::Progress TlsStream::handshake()
 TlsStream::Progress TlsStream::read(std::span<char> &space)
 {
 	for (std::size_t filled = 0, count = 0; filled < space.size(); filled += count) {
-		is_starved_ = false;
-		if (SSL_read_ex(ssl_, space.data() + filled, space.size() - filled, &count) != 1) {
+		// A call that finds nothing would still allocate and free OpenSSL's buffer.
+		is_starved_ = filled != 0 && wire_.is_wire_empty() && SSL_has_pending(ssl_) == 0;
+		if (is_starved_ ||
+		    SSL_read_ex(ssl_, space.data() + filled, space.size() - filled, &count) != 1) {
 			space = space.first(filled);
 			return progress_after_error();
 		}

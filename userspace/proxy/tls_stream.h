@@ -15,6 +15,7 @@ class Wire {
 public:
 	virtual ~Wire() = default;
 	[[nodiscard]] virtual std::size_t read_wire(std::span<char> space) = 0; // 0: nothing now
+	[[nodiscard]] virtual bool is_wire_empty() const = 0;                   // read_wire() would return 0.
 	virtual void write_wire(std::string_view bytes) = 0;
 };
 
