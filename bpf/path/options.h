@@ -6,10 +6,51 @@
 
 enum { NW_EXTENSION_HEADERS_MAX = 8 };
 
+enum {
+	NW_IPV4_OPTION_RECORD_ROUTE = 7,
+	NW_IPV4_OPTION_TIMESTAMP = 68,
+	NW_IPV4_OPTION_ROUTER_ALERT = 148, // RFC 2113
+};
+
+// Routers append entries to some options. Byte 2 is the position of the next entry, counted from 1. The
+// option must be full, or have space for a whole entry.
+NW_STEP bool nw_has_good_pointer(const __u8 *option, __u32 header_bytes, __u32 entry_bytes)
+{
+	const __u32 length = option[1], pointer = option[2];
+	return pointer > header_bytes && (pointer > length || pointer + entry_bytes - 1 <= length);
+}
+
+// Checks one option that lies within the header, as Linux does before it forwards a packet.
+NW_STEP bool nw_is_good_option(const __u8 *option)
+{
+	const __u32 length = option[1];
+	switch (option[0]) {
+	case NW_IPV4_OPTION_LOOSE_ROUTE:
+	case NW_IPV4_OPTION_STRICT_ROUTE:
+		return false;
+	case NW_IPV4_OPTION_RECORD_ROUTE:
+		return length >= 3 && nw_has_good_pointer(option, 3, 4);
+	case NW_IPV4_OPTION_TIMESTAMP: {
+		if (length < 4)
+			return false;
+		const __u32 flags = option[3] & 15, overflow_count = option[3] >> 4;
+		if (option[2] > length && flags != 3 && overflow_count == 15)
+			return false;
+		return nw_has_good_pointer(option, 4,
+					   flags == 1 || flags == 3 ? 8 : 4); // These have addresses.
+	}
+	case NW_IPV4_OPTION_ROUTER_ALERT:
+		return length >= 4;
+	default:
+		return true;
+	}
+}
+
 // Whether a router may carry them (RFC 791 §3.1). A packet that chooses its own way would leave the one that
 // policy was asked about (RFC 7126 §4.3, §4.4); broken options mean something else to everybody.
 NW_STEP bool nw_has_good_options(struct nw_cursor options)
 {
+	int route_count = 0, timestamp_count = 0; // RFC 791 allows one of each.
 	while (options.position != options.end) {
 		const __u8 *type = (const __u8 *)nw_take(&options, 1);
 		if (*type == NW_IPV4_OPTION_END)
@@ -17,8 +58,11 @@ NW_STEP bool nw_has_good_options(struct nw_cursor options)
 		if (*type == NW_IPV4_OPTION_NONE)
 			continue;
 		const __u8 *length = (const __u8 *)nw_take(&options, 1);
-		if (*type == NW_IPV4_OPTION_LOOSE_ROUTE || *type == NW_IPV4_OPTION_STRICT_ROUTE || !length ||
-		    *length < 2 || !nw_take(&options, *length - 2u))
+		if (!length || *length < 2 || !nw_take(&options, *length - 2u) || !nw_is_good_option(type))
+			return false;
+		if (*type == NW_IPV4_OPTION_RECORD_ROUTE && ++route_count > 1)
+			return false;
+		if (*type == NW_IPV4_OPTION_TIMESTAMP && ++timestamp_count > 1)
 			return false;
 	}
 	return true;

@@ -93,6 +93,25 @@ TEST_CASE("a TCP segment yields its flags, and header options are stepped over")
 	CHECK(parsed.packet.ip_bytes == 44);
 }
 
+TEST_CASE("an IP option is dropped if its pointer, its length or its repetition is invalid")
+{
+	const auto verdict_for = [](const std::string &twelve_bytes) {
+		return parse(ipv4("48 00 0028 0000 0000 40 11 0000 0a000005 c6336407 " + twelve_bytes,
+				  udp_53))
+			.verdict;
+	};
+	for (const char *good :
+	     {"070b04 00000000 00000000 00", "07070800 000000 00 00000000", "440c0501 00000000 00000000",
+	      "44080900 00000000 00000000", "94040000 00000000 00000000"})
+		CHECK_MESSAGE(verdict_for(good) == "", std::string(good));
+	for (const char *bad :
+	     {"44030500 00000000 00000000", "07030100 00000000 00000000", "07020000 00000000 00000000",
+	      "07070500 00000000 00000000", "44080400 00000000 00000000", "44080501 00000000 00000000",
+	      "440809f0 00000000 00000000", "94030000 00000000 00000000", "07030407 03040000 00000000",
+	      "44040500 44040500 00000000"})
+		CHECK_MESSAGE(verdict_for(bad) == "dropped_ip_options", std::string(bad));
+}
+
 TEST_CASE("an echo carries its identifier on the side that asked")
 {
 	const auto request =

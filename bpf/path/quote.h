@@ -42,7 +42,8 @@ NW_STEP void nw_answer_ping(const struct nw_wire_icmp *quoted, struct nw_tuple *
 NW_STEP bool nw_take_quoted_ipv4(struct nw_cursor *cursor, struct nw_tuple *answer)
 {
 	const struct nw_wire_ipv4 *ip = nw_take_as(nw_wire_ipv4, cursor);
-	if (!ip || ip->version_and_words >> 4 != 4 || ip->protocol == NW_PROTOCOL_ICMPV6)
+	if (!ip || ip->version_and_words >> 4 != 4 || ip->protocol == NW_PROTOCOL_ICMPV6 ||
+	    ip->fragment_be & NW_BE16(NW_FRAGMENT_OFFSET)) // A later fragment has data in place of ports.
 		return false;
 	__u32 header_bytes = (ip->version_and_words & 15) * 4u;
 	if (header_bytes < NW_IPV4_MIN_BYTES || !nw_take(cursor, header_bytes - NW_IPV4_MIN_BYTES))

@@ -108,3 +108,13 @@ TEST_CASE("an error about a ping is about the side that has its identifier")
 	CHECK(about_reply->destination_port_be == 0);
 	CHECK_FALSE(answer(11, quoted(NW_PROTOCOL_ICMP) + Bytes{8, 0, 0x12, 0x34, 0}));
 }
+
+TEST_CASE("only a quoted first fragment has ports")
+{
+	constexpr std::size_t flags_at = 6, offset_at = 7;
+	Bytes quote = quoted(NW_PROTOCOL_UDP) + ports;
+	quote[flags_at] = NW_FRAGMENT_MORE >> 8;
+	CHECK(answer(NW_ICMP_TIME_EXCEEDED, quote));
+	quote[offset_at] = 1;
+	CHECK_FALSE(answer(NW_ICMP_TIME_EXCEEDED, quote));
+}
