@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "hosts/syntax/url.h"
+#include "model/rule_traits.h"
 #include "path/packet.h"
 #include "policy/document.h"
 #include "policy/grant_sets.h"
@@ -92,17 +93,9 @@ void review_certificate_rule(Reading &reading, const Path &path, const model::Ru
 				" such connections unchecked: set tls13_uninspectable: probe"));
 }
 
-bool covers_quic_port(const model::Match &match)
-{
-	return match.destination_ports.empty() ||
-	       std::ranges::any_of(match.destination_ports, [](const model::PortRange &range) {
-		       return range.first <= quic_port && quic_port <= range.last;
-	       });
-}
-
 bool matches_quic(const model::Match &match)
 {
-	return !match.tls && covers_quic_port(match) && match.icmp_types.empty() &&
+	return !match.tls && covers_port(match, quic_port) && match.icmp_types.empty() &&
 	       match.icmp_codes.empty() &&
 	       (match.protocol.value_or(NW_PROTOCOL_UDP) == NW_PROTOCOL_UDP ||
 		std::ranges::count(match.more_protocols, NW_PROTOCOL_UDP) != 0);
@@ -110,8 +103,8 @@ bool matches_quic(const model::Match &match)
 
 bool restricts_https(const model::Rule &rule)
 {
-	return has_tls(rule) && covers_quic_port(rule.match) &&
-	       (rule.action == model::Action::deny || rule.match.tls->mode == model::TlsMode::intercept);
+	return has_tls(rule) && covers_port(rule.match, quic_port) &&
+	       (rule.action == model::Action::deny || intercepts(rule));
 }
 
 // Returns what lets QUIC reach the servers of a TLS rule, or the empty string.

@@ -6,6 +6,7 @@
 #include "hosts/hosts.h"
 #include "dns/rules/tables.h"
 #include "dns/rules/tls_review.h"
+#include "model/rule_traits.h"
 #include "path/grant.h"
 #include "policy/grant_sets.h"
 
@@ -92,12 +93,9 @@ std::string hidden_entry(const NameRules::Tables &tables, const NameGroup &group
 
 bool opens_https(const model::Rule &rule)
 {
-	const auto has_port = [](const model::PortRange &range) {
-		return range.first <= NW_PORT_HTTPS && NW_PORT_HTTPS <= range.last;
-	};
 	return rule.action == model::Action::allow && !has_names(rule.match) &&
-	       policy::has_any_destination(rule.match) &&
-	       std::ranges::any_of(rule.match.destination_ports, has_port);
+	       policy::has_any_destination(rule.match) && !rule.match.destination_ports.empty() &&
+	       covers_port(rule.match, NW_PORT_HTTPS);
 }
 
 void review_hosts(const NameRules::Tables &tables, const model::Policy &policy, std::size_t index,

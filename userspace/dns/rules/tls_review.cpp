@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "hosts/hosts.h"
 #include "hosts/syntax/entry.h"
+#include "model/rule_traits.h"
 #include "path/grant.h"
 
 #include <algorithm>
@@ -36,18 +37,10 @@ std::string unresolved_server_name(const NameRules::Tables &tables, const NameGr
 	return {};
 }
 
-bool intercepts(const model::Rule &rule)
-{
-	return rule.match.tls && rule.match.tls->mode == model::TlsMode::intercept;
-}
-
 bool allows_undecrypted_https(const model::Rule &rule)
 {
-	const std::vector<model::PortRange> &ports = rule.match.destination_ports;
 	return rule.action == model::Action::allow && !intercepts(rule) &&
-	       (ports.empty() || std::ranges::any_of(ports, [](const model::PortRange &range) {
-			return range.first <= NW_PORT_HTTPS && NW_PORT_HTTPS <= range.last;
-		}));
+	       covers_port(rule.match, NW_PORT_HTTPS);
 }
 
 // Returns the entries of `hosts`, or else the exact server names or hosts of match.tls.
