@@ -65,18 +65,26 @@ NW_STEP enum nw_read nw_end_of_probe(const struct nw_config *config)
 	return nw_load(&config->flows_move) ? NW_READ_busy : NW_READ_unused;
 }
 
+// Returns whether the tags alone show that no entry has this hash.
+NW_STEP bool nw_is_ruled_out(__u32 hash, __u32 mask)
+{
+#pragma nounroll
+	for (__u32 i = 0; i < NW_NEAR_ENTRIES; i++) {
+		const __u8 tag = nw_env_flow_tag((hash + i) & mask);
+		if (tag == nw_tag_of(hash) || tag < NW_TAG_FIRST_HASH)
+			return tag == NW_TAG_UNUSED;
+	}
+	return false;
+}
+
 // Searches the entries next to the hash. Returns NW_READ_unused only if the flow has no entry.
 NW_STEP enum nw_read nw_find_in_place(const struct nw_tuple *tuple, __u32 hash,
 				      const struct nw_config *config, struct nw_entry_view *entry)
 {
+	if (nw_is_ruled_out(hash, config->flow_line_mask))
+		return nw_end_of_probe(config);
 #pragma nounroll
 	for (__u32 i = 0; i < NW_NEAR_ENTRIES; i++) {
-		const __u8 tag = nw_env_flow_tag((hash + i) & config->flow_line_mask);
-		if (tag != nw_tag_of(hash) && tag != NW_TAG_UNKNOWN) {
-			if (tag == NW_TAG_UNUSED)
-				return nw_end_of_probe(config);
-			continue;
-		}
 		entry->line = nw_env_hashed_line(hash + i, config->flow_line_mask);
 		if (!entry->line)
 			break;
