@@ -7,3 +7,4 @@ set(Python3_EXECUTABLE /usr/bin/python3) # It sees Debian's grpcio, websockets a
 nw_live_programs(qemu LABELS live qemu)
 nw_start_first(qemu_three_machines qemu_verifier qemu_virtio)
 set_tests_properties(qemu_three_machines PROPERTIES TIMEOUT 1800) # Three emulated guests share the cores with other tests.
+set_tests_properties(qemu_proxy_volume PROPERTIES TIMEOUT 3600)

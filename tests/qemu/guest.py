@@ -23,7 +23,7 @@ PINS = "/sys/fs/bpf/neuwerk"
 
 class Guest:
     def __init__(self, folder: Path, number: int, cards: Sequence[Tap | Cable] = (), kernel: str = "stock", cpus: int = 1,
-                 with_nat: bool = False, more_tools: tuple[str, ...] = ()):
+                 with_nat: bool = False, more_tools: tuple[str, ...] = (), counts_instructions: bool = False):
         """Does not wait for the boot, so that several boot at once."""
         image = kernel_of(kernel)
         assert image, f"no {kernel} kernel: scripts/install-deps test"
@@ -36,7 +36,7 @@ class Guest:
         self.qemu = Qemu(folder, number, [
             "-smp", cpus, "-no-reboot", "-kernel", image, "-initrd", initramfs_for(image, with_nat, more_tools),
             "-append", KERNEL_OPTIONS,
-            "-serial", f"unix:{folder / 'shell'}"], cards, 768)
+            "-serial", f"unix:{folder / 'shell'}"], cards, 768, counts_instructions)
 
     def close(self) -> None:
         self.qemu.cut_power()

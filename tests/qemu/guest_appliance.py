@@ -38,12 +38,13 @@ SWITCH = """ip -n $prefix-switch link add bridge up type bridge
 
 
 @functools.cache
-def shared_guest():
+def shared_guest(counts_instructions):
     """Returns the guest, and the namespace that keeps its unused taps."""
     stack = contextlib.ExitStack()
     atexit.register(stack.close)
     shelf = stack.enter_context(namespace("nw-vm-service-taps"))
-    guest = Guest(stack.enter_context(scratch()) / "guest", 1, [Tap(shelf, card) for card in CARDS], more_tools=("curl",))
+    guest = Guest(stack.enter_context(scratch()) / "guest", 1, [Tap(shelf, card) for card in CARDS], more_tools=("curl",),
+                  counts_instructions=counts_instructions)
     stack.callback(guest.close)
     guest.run("; ".join(f"ip link set eth{number} name {card}" for number, card in enumerate(CARDS)))
     guest.run("echo 0 >/proc/sys/kernel/randomize_va_space")  # QEMU then translates a program once, and not at each start.
@@ -78,10 +79,11 @@ class GuestProcess:
 
 class GuestAppliance(Appliance):
     """`directory` exists on both machines. The guest gets its configuration and the CAs of servers at each start."""
+    counts_instructions = False
 
     def __init__(self, name, form, **more):
         super().__init__(f"vm-{name}", form, flow_lines_max=8192, **more)
-        self.guest, self._shelf = shared_guest()
+        self.guest, self._shelf = shared_guest(self.counts_instructions)
         self.gate, self.bpffs = GuestHost(self.guest), Path(PINS)
         self.config["paths"].update(state="/var/lib/neuwerk", bpffs=PINS)
         self.config["dataplane"]["ports"] = [{**port, "mode": "native"} for port in self.config["dataplane"]["ports"]]

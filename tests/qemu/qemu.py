@@ -54,12 +54,17 @@ def mac_of(machine: int, card: int) -> str:
 
 
 class Qemu:
-    """`cards` become eth0, eth1, …; `number` tells the MACs of machines apart."""
+    """`cards` become eth0, eth1, …; `number` tells the MACs of machines apart.
 
-    def __init__(self, folder: Path, number: int, words: Sequence[object], cards: Sequence[Tap | Cable], memory_mib: int):
+    With `counts_instructions`, each instruction takes 1 ns on the guest's clock, as on a slow real processor. Idle time is real.
+    """
+
+    def __init__(self, folder: Path, number: int, words: Sequence[object], cards: Sequence[Tap | Cable], memory_mib: int,
+                 counts_instructions: bool = False):
         folder.mkdir(parents=True, exist_ok=True)
         self._console = folder / "console"
-        command = ["qemu-system-x86_64", "-accel", "tcg,thread=multi", "-cpu", CPU, "-M", "q35", "-m", memory_mib,
+        timing = ["-accel", "tcg", "-icount", "shift=0"] if counts_instructions else ["-accel", "tcg,thread=multi"]
+        command = ["qemu-system-x86_64", *timing, "-cpu", CPU, "-M", "q35", "-m", memory_mib,
                    "-nodefaults", "-no-user-config", "-display", "none", "-device", "virtio-rng-pci",
                    "-serial", f"file:{self._console}", *words]
         self._fds: list[int] = []  # of the taps

@@ -25,7 +25,7 @@ from hosts import FAR
 HTTP2, GRPC, CHAT, UPLOAD = PORTS = range(4001, 4005)
 GROWTH_LIMIT_KB = 16 << 10  # of the proxy's memory during a transfer
 IN_FLIGHT_LIMIT_BYTES = 32 << 20  # It includes the buffers of four sockets.
-STALLS, STANDSTILL_BYTES, TRANSFER_TIMEOUT_S = 4, 4096, 600
+STALLS, STANDSTILL_BYTES, TRANSFER_TIMEOUT_S = 4, 4096, 1800
 GRPC_SERVER = """
 import concurrent.futures, grpc, sys
 def chat(requests, context):
@@ -51,13 +51,11 @@ def sent_bytes(host):
     return int(host.run("cat", "/proc/net/dev").stdout.partition("eth0:")[2].split()[8])
 
 
-@unittest.skipUnless(os.environ.get("NW_SOAK"), "moves 4 GiB and opens 20,000 connections: scripts/test soak-protocols")
-class Protocols(ServiceTest):
-    name = "proxy-protocols"
+class Volume:
+    """One large transfer in each direction, and many short connections."""
     transfer_bytes = 1 << 30
     connection_count, connections_at_once, connections_within_s = 20_000, 500, 60
     standstill_s = 0.5  # A sender that sends nothing for this long is blocked.
-    h2spec = test_http2.Http2.h2spec
 
     def setUp(self):
         super().setUp()
@@ -70,45 +68,6 @@ class Protocols(ServiceTest):
     def start_nghttpd(self, *options, identity=None):
         identity = identity or self.leaf
         self.start_server(HTTP2, "nghttpd", "-d", self.folder, *options, HTTP2, identity.key, identity.path)
-
-    def test_h2spec_is_no_worse_than_against_nghttpd(self):
-        program = self.h2spec()
-        self.start_nghttpd(identity=certify(self.folder, "address", self.root, [FAR]))  # h2spec sends no server name.
-
-        def failures(host, way):
-            report = host.run(program, "--strict", "-tk", "-o", 5, "-h", FAR, "-p", HTTP2).stdout
-            summary = re.search(r"\d+ tests, .*", report)
-            self.assertTrue(summary, report[-2000:])
-            measured(f"h2spec {way}: {summary[0]}")
-            return set(re.findall(r"× (.*)", report))
-
-        before = self.metric("proxy_requests_total", decision="allow")
-        self.assertEqual(failures(self.client, "through the proxy") - failures(self.appliance.internet, "directly"), set())
-        self.assertGreater(self.metric("proxy_requests_total", decision="allow"), before)
-
-    def test_a_grpc_stream_with_trailers(self):
-        self.start_server(GRPC, sys.executable, "-c", GRPC_SERVER, GRPC, self.leaf.key, self.leaf.path)
-        for address in ADDRESSES:
-            target = f"ipv6:[{address}]:{GRPC}" if ":" in address else f"ipv4:{address}:{GRPC}"
-            done = self.client.run(sys.executable, "-c", GRPC_CLIENT, target, self.ca.path, NAME)
-            self.assertEqual(done.stdout, "True {'total': 'all'}\n", done.stderr)
-
-    def test_websocket_messages_pass_in_both_directions(self):
-        async def mirror(connection):
-            async for message in connection:
-                await connection.send(message)
-
-        async def run():
-            async with websockets.serve(mirror, sock=listener, ssl=server_context(self.leaf)):
-                for address in ADDRESSES:
-                    async with websockets.connect(f"wss://{NAME}:{CHAT}/chat", sock=self.dial(CHAT, address), server_hostname=NAME,
-                                                  ssl=ssl.create_default_context(cafile=self.ca.path)) as client:
-                        for message in ("text", os.urandom(500_000)):
-                            await client.send(message)
-                            self.assertTrue(await client.recv() == message)
-
-        listener = self.enterContext(self.appliance.internet.socket(socket.SOCK_STREAM, ("::", CHAT), socket.AF_INET6))
-        asyncio.run(asyncio.wait_for(run(), 3 * self.patience_s))
 
     def proxy_memory_kb(self):
         """The peak since the last call."""
@@ -150,20 +109,24 @@ class Protocols(ServiceTest):
         self.addCleanup(process.kill)
         return process
 
-    def test_a_download_to_a_slow_reader(self):
-        self.start_nghttpd()
-        for version, port, path in (("--http1.1", HTTPS, f"/bytes/{self.transfer_bytes // len(CHUNK)}"), ("--http2", HTTP2, "/large")):
-            with self.bounded_memory(f"a download with {version}"):
-                before, curl = sent_bytes(self.appliance.internet), self.start_curl(port, path, version)
-                self.read_slowly(curl.stdout.read1, self.appliance.internet, before)
-                self.assertEqual(curl.wait(), 0)
+    def download_slowly(self, version, port, path):
+        with self.bounded_memory(f"a download with {version}"):
+            before, curl = sent_bytes(self.appliance.internet), self.start_curl(port, path, version)
+            self.read_slowly(curl.stdout.read1, self.appliance.internet, before)
+            self.assertEqual(curl.wait(), 0)
 
-    def test_an_upload_to_a_slow_reader(self):
-        options = ["-H", "Expect:", "-T", self.large, "-o", os.devnull, "-w", "%{http_version} %{http_code} %{size_upload}"]
+    def start_upload(self, port, path):
+        return self.start_curl(port, path, "-H", "Expect:", "-T", self.large, "-o", os.devnull, "-w", "%{http_version} %{http_code} %{size_upload}")
+
+    def test_an_http2_download_to_a_slow_reader(self):
+        self.start_nghttpd()
+        self.download_slowly("--http2", HTTP2, "/large")
+
+    def test_an_http1_upload_to_a_slow_reader(self):
         listener = self.enterContext(self.appliance.internet.socket(socket.SOCK_STREAM, (FAR, UPLOAD)))
         listener.listen()
         with self.bounded_memory("an upload with --http1.1"):
-            before, curl = sent_bytes(self.client), self.start_curl(UPLOAD, "/", *options)
+            before, curl = sent_bytes(self.client), self.start_upload(UPLOAD, "/")
             accepted = listener.accept()[0]
             accepted.settimeout(self.patience_s)
             connection = self.enterContext(server_context(self.leaf).wrap_socket(accepted, server_side=True))
@@ -171,17 +134,17 @@ class Protocols(ServiceTest):
             self.read_slowly(connection.recv, self.client, before)
             connection.sendall(response())
             self.assertEqual(curl.stdout.read().decode(), f"1.1 200 {self.transfer_bytes}")
-        self.start_nghttpd("-w", 14)  # Its window of 16 KiB makes it slow.
-        with self.bounded_memory("an upload with --http2"):
-            self.assertEqual(self.start_curl(HTTP2, "/index.html", *options).stdout.read().decode(), f"2 200 {self.transfer_bytes}")
+
+    def appliance_uptime_s(self):
+        return float(self.appliance.gate.run("cat", "/proc/uptime", check=True).stdout.split()[0])
 
     def open_short_connections(self, scheme):
-        """Returns the seconds that they took."""
-        succeeded, begin, at_once = 0, time.monotonic(), self.connections_at_once
+        """Returns the seconds that they took on the clock of the appliance, which ends TIME_WAIT."""
+        succeeded, begin, at_once = 0, self.appliance_uptime_s(), self.connections_at_once
         for _ in range(self.connection_count // at_once):
             report = self.client.run("h2load", "-n", at_once, "-c", at_once, f"--connect-to={FAR}:{HTTP2}", f"{scheme}://{NAME}:{HTTP2}/").stdout
             succeeded += int(re.search(r"(\d+) succeeded", report)[1])
-        elapsed_s = time.monotonic() - begin
+        elapsed_s = self.appliance_uptime_s() - begin
         measured(f"{succeeded} of {self.connection_count} {scheme} connections in {elapsed_s:.0f} s")
         self.assertEqual(succeeded, self.connection_count)
         return elapsed_s
@@ -191,6 +154,59 @@ class Protocols(ServiceTest):
         self.start_server(HTTP2, "nghttpd", "-d", self.folder, "--no-tls", HTTP2)
         self.assertLess(self.open_short_connections("http"), self.connections_within_s)
         eventually(lambda: self.metric("proxy_requests_total", decision="allow") >= before + self.connection_count, "the proxy counts them")
+
+
+@unittest.skipUnless(os.environ.get("NW_SOAK"), "moves 4 GiB and opens 20,000 connections: scripts/test soak-protocols")
+class Protocols(Volume, ServiceTest):
+    name = "proxy-protocols"
+    h2spec = test_http2.Http2.h2spec
+
+    def test_h2spec_is_no_worse_than_against_nghttpd(self):
+        program = self.h2spec()
+        self.start_nghttpd(identity=certify(self.folder, "address", self.root, [FAR]))  # h2spec sends no server name.
+
+        def failures(host, way):
+            report = host.run(program, "--strict", "-tk", "-o", 5, "-h", FAR, "-p", HTTP2).stdout
+            summary = re.search(r"\d+ tests, .*", report)
+            self.assertTrue(summary, report[-2000:])
+            measured(f"h2spec {way}: {summary[0]}")
+            return set(re.findall(r"× (.*)", report))
+
+        before = self.metric("proxy_requests_total", decision="allow")
+        self.assertEqual(failures(self.client, "through the proxy") - failures(self.appliance.internet, "directly"), set())
+        self.assertGreater(self.metric("proxy_requests_total", decision="allow"), before)
+
+    def test_a_grpc_stream_with_trailers(self):
+        self.start_server(GRPC, sys.executable, "-c", GRPC_SERVER, GRPC, self.leaf.key, self.leaf.path)
+        for address in ADDRESSES:
+            target = f"ipv6:[{address}]:{GRPC}" if ":" in address else f"ipv4:{address}:{GRPC}"
+            done = self.client.run(sys.executable, "-c", GRPC_CLIENT, target, self.ca.path, NAME)
+            self.assertEqual(done.stdout, "True {'total': 'all'}\n", done.stderr)
+
+    def test_websocket_messages_pass_in_both_directions(self):
+        async def mirror(connection):
+            async for message in connection:
+                await connection.send(message)
+
+        async def run():
+            async with websockets.serve(mirror, sock=listener, ssl=server_context(self.leaf)):
+                for address in ADDRESSES:
+                    async with websockets.connect(f"wss://{NAME}:{CHAT}/chat", sock=self.dial(CHAT, address), server_hostname=NAME,
+                                                  ssl=ssl.create_default_context(cafile=self.ca.path)) as client:
+                        for message in ("text", os.urandom(500_000)):
+                            await client.send(message)
+                            self.assertTrue(await client.recv() == message)
+
+        listener = self.enterContext(self.appliance.internet.socket(socket.SOCK_STREAM, ("::", CHAT), socket.AF_INET6))
+        asyncio.run(asyncio.wait_for(run(), 3 * self.patience_s))
+
+    def test_an_http1_download_to_a_slow_reader(self):
+        self.download_slowly("--http1.1", HTTPS, f"/bytes/{self.transfer_bytes // len(CHUNK)}")
+
+    def test_an_http2_upload_to_a_slow_reader(self):
+        self.start_nghttpd("-w", 14)  # Its window of 16 KiB makes it slow.
+        with self.bounded_memory("an upload with --http2"):
+            self.assertEqual(self.start_upload(HTTP2, "/index.html").stdout.read().decode(), f"2 200 {self.transfer_bytes}")
 
     def test_many_short_tls_connections_to_one_server(self):
         """The handshakes of the client, the proxy and the server saturate two cores, so this has no time limit."""
