@@ -2,7 +2,7 @@
 add_subdirectory(client)
 add_subdirectory(parser)
 nw_paths(manual_test.cpp NW_REFERENCE=docs/reference)
-nw_room(cli LINK nw_cli_parser)
+nw_room(cli LINK nw_cli_parser nw_feed_formats)
 if(TARGET cli_test)
 	# gRPC and abseil are not built with TSan: what it sees inside them is not ours.
 	set_tests_properties(cli_test PROPERTIES ENVIRONMENT TSAN_OPTIONS=ignore_noninstrumented_modules=1)

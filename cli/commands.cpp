@@ -8,7 +8,7 @@ namespace neuwerk::cli {
 // For each NAME, one file defines NAME_commands(). --help shows them in this order.
 // clang-format off
 #define NW_COMMAND_GROUPS(X) \
-	X(status) X(policy) X(policy_rule) X(policy_suggest) X(policy_review) X(explain) X(dns) X(flow) X(counters) \
+	X(status) X(policy) X(policy_rule) X(policy_suggest) X(policy_review) X(explain) X(dns) X(feed) X(flow) X(counters) \
 	X(events) X(audit) X(auth) X(service_account) X(settings) X(intercept_ca) X(integration) X(sso) X(cluster) \
 	X(cluster_info) X(leaderless) X(cluster_token) X(backup) X(cluster_ca) X(nodes) X(config_push) X(setup) \
 	X(neuwerkd) X(take_over) X(sysdump) X(fabric) X(block) X(cache) X(secret) X(context) \
@@ -34,6 +34,7 @@ const std::vector<Noun> &all_nouns()
 		{"policy", "Validate, apply, compare and show the policy"},
 		{"policy rule", "Show or edit a single rule"},
 		{"dns", "Inspect the DNS proxy and its grants"},
+		{"feed", "Read published address and hostname lists (not usable in policies yet)"},
 		{"flow", "List and watch flows"},
 		{"nat", "Inspect source NAT"},
 		{"audit", "List denied and audited traffic"},

@@ -71,7 +71,8 @@ CODE = ("bpf/", "userspace/", "cli/", "proto/", "cmake/")
 RAFT = ("userspace/consensus/", "userspace/state/", "userspace/cluster/", "userspace/storage/")
 PACKAGING = ("userspace/packaging/", "vm-images/", "scripts/package", "cmake/install", "tests/images/")
 PARSERS = ("tests/fuzz/", "bpf/path/", *(f"userspace/{module}/" for module in (
-    "base", "yaml", "policy", "dns", "tls", "inspection", "proxy/protocols", "fabric", "identity", "cluster", "api/http", "api/handling", "daemon/config")))
+    "base", "yaml", "policy", "feed_formats", "dns", "tls", "inspection", "proxy/protocols", "fabric", "identity", "cluster",
+    "api/http", "api/handling", "daemon/config")))
 
 TIDY = Stage("tidy", command("scripts/tidy"), 1)
 SHARDS = [

@@ -1,0 +1,119 @@
+// Reads one column of a CSV file. It does not guess between two columns that both have addresses or
+// hostnames.
+#include "feed_formats/readers.h"
+
+#include "base/address.h"
+#include "base/printable.h"
+#include "base/text.h"
+#include "feed_formats/csv_rows.h"
+#include "feed_formats/lines.h"
+#include "feed_formats/value.h"
+
+namespace neuwerk::feeds {
+
+namespace {
+
+constexpr std::size_t sample_limit_rows = 200;
+constexpr std::string_view count_remark = "Number of entries:"; // abuse.ch ends a file with it.
+
+struct CsvLayout {
+	CsvRow header;                       // It has no cells if the file has no header.
+	std::set<std::size_t> valid_columns; // Some cell of these is an item.
+
+	[[nodiscard]] std::string title(std::size_t column) const
+	{
+		return column < header.cells.size() && !header.cells[column].empty()
+			       ? lower(header.cells[column])
+			       : text(column + 1);
+	}
+	[[nodiscard]] std::optional<std::size_t> find(std::string_view wanted) const
+	{
+		for (std::size_t column = 0; column < header.cells.size(); column++)
+			if (title(column) == wanted)
+				return column;
+		return {};
+	}
+};
+
+// The header is the widest row before the data, which may be a comment. Of equal ones it is the first, since
+// the others may be rows with invalid data.
+CsvLayout layout_of(std::string_view list)
+{
+	CsvLayout layout;
+	CsvRows rows(list);
+	CsvRow row;
+	for (std::size_t count = 0; count < sample_limit_rows && rows.next(row); count++) {
+		for (std::size_t column = 0; column < row.cells.size() && !row.is_comment; column++)
+			if (parse_value(row.cells[column]))
+				layout.valid_columns.insert(column);
+		if (layout.valid_columns.empty() && row.cells.size() > layout.header.cells.size())
+			layout.header = row;
+	}
+	return layout;
+}
+
+std::optional<std::size_t> choose_column(const CsvLayout &layout, Collector &collector)
+{
+	const bool is_selected = collector.selection.has("column");
+	if (const auto column = layout.find("ioc_value"); column && !is_selected)
+		return column;
+	std::vector<std::size_t> columns;
+	for (const std::size_t column : layout.valid_columns) {
+		const std::string title = layout.title(column);
+		if ((is_selected || !title.ends_with("_link")) &&
+		    collector.selection.matches({{"column", title}, {"column", text(column + 1)}}))
+			columns.push_back(column);
+	}
+	if (layout.valid_columns.empty())
+		collector.refuse("no column of its first rows has addresses, hostnames or URLs");
+	if (columns.size() > 1)
+		collector.refuse(text("the columns ", printable(layout.title(columns[0])), " and ",
+				      printable(layout.title(columns[1])),
+				      " both have entries: select one with column=NAME or column=NUMBER"));
+	return columns.size() == 1 ? std::optional(columns[0]) : std::nullopt;
+}
+
+std::string_view cell_of(const CsvRow &row, std::optional<std::size_t> column)
+{
+	return column && *column < row.cells.size() ? std::string_view(row.cells[*column]) : "";
+}
+
+void check_row_count(std::string_view remark, std::size_t row_count, Collector &collector)
+{
+	if (!remark.starts_with(count_remark) || row_count == 0)
+		return;
+	if (const auto count = parse_number(trimmed(remark.substr(count_remark.size())), UINT32_MAX);
+	    count && *count != row_count)
+		collector.refuse(text("it announces ", *count, " rows and has ", row_count));
+}
+
+} // namespace
+
+void read_csv(std::string_view list, Collector &collector)
+{
+	const CsvLayout layout = layout_of(list);
+	const auto column = choose_column(layout, collector);
+	const auto port_column = layout.find("dst_port") ? layout.find("dst_port") : layout.find("port");
+	CsvRows rows(list);
+	std::size_t row_count = 0;
+	for (CsvRow row; column && !collector.has_refused() && rows.next(row);) {
+		collector.position = row.line;
+		if (row.has_open_quote)
+			return collector.refuse(text("the quote in line ", row.line,
+						     " does not end, so the file is cut off or damaged"));
+		if (row.is_comment)
+			check_row_count(row.cells[0], row_count, collector);
+		if (row.is_comment || row.line <= layout.header.line || row.cells == layout.header.cells)
+			continue;
+		row_count++;
+		const std::string_view port = cell_of(row, port_column);
+		if (cell_of(row, column).empty())
+			collector.skip(text("the column ", printable(layout.title(*column)), " is empty"));
+		else if (!port.empty() && port_of(port) == 0)
+			collector.skip("the port is not a number from 1 to 65535");
+		else
+			collector.add(cell_of(row, column), {tcp_and_udp(port_of(port))});
+	}
+}
+
+} // namespace neuwerk::feeds
