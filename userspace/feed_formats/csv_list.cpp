@@ -106,7 +106,8 @@ void read_csv(std::string_view list, Collector &collector)
 		if (row.is_comment || row.line <= layout.header.line || row.cells == layout.header.cells)
 			continue;
 		row_count++;
-		const std::string_view port = cell_of(row, port_column);
+		std::string_view port = cell_of(row, port_column);
+		port.remove_suffix(port.ends_with(".0") ? 2 : 0); // as pandas writes a column with gaps
 		if (cell_of(row, column).empty())
 			collector.skip(text("the column ", printable(layout.title(*column)), " is empty"));
 		else if (!port.empty() && port_of(port) == 0)

@@ -50,8 +50,9 @@ void CsvRows::read_cells(std::string_view &rest, CsvRow &row)
 {
 	std::string cell;
 	const auto end_cell = [&] {
+		// A spreadsheet keeps the quotes that follow a blank as a part of the cell.
 		if (row.cells.size() < column_limit_count)
-			row.cells.emplace_back(trimmed(cell));
+			row.cells.emplace_back(without(cell, " \t\r\n\""));
 		cell.clear();
 	};
 	bool is_quoted = false, may_open_quote = true;

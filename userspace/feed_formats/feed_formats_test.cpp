@@ -131,6 +131,7 @@ TEST_CASE("CSV has any separator and a header at any row, and its column is not 
 	      "csv: 192.0.2.1/32,t443,u443 192.0.2.2/32 skip@7");
 	CHECK(summary_of("# \"id\",\"ioc_value\",\"malware\"\n\"1\", \"a.example\", \"win.b\"\n") ==
 	      "csv: a.example");
+	CHECK(summary_of("id,ip,port\n1,\" \"\"192.0.2.1\"\"\",80.0\n") == "csv: 192.0.2.1/32,t80,u80");
 	constexpr std::string_view two_columns = "from,to\n192.0.2.1,192.0.2.9\n";
 	check_refusal(two_columns, "the columns from and to");
 	CHECK(summary_of(two_columns, {"column=To"}) == "csv: 192.0.2.9/32");

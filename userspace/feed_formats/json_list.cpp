@@ -9,6 +9,7 @@
 
 #include <boost/json/monotonic_resource.hpp>
 #include <boost/json/parse.hpp>
+#include <boost/json/parser.hpp>
 #include <boost/json/serialize.hpp>
 
 namespace neuwerk::feeds {
@@ -99,9 +100,13 @@ Format read_json(std::span<const std::string_view> pages, Collector &collector)
 	std::vector<Json> documents;
 	for (const std::string_view page : pages) {
 		boost::system::error_code error;
-		documents.push_back(boost::json::parse(page, error, &memory));
+		boost::json::parser parser;
+		parser.reset(&memory);
+		const std::size_t offset = parser.write(page, error);
+		documents.push_back(error ? Json() : parser.release());
 		if (error)
-			collector.refuse("it is cut off or is not valid JSON: " + error.message());
+			collector.refuse("it is cut off or is not valid JSON: " +
+					 json_fault(page, offset, error.message()));
 	}
 	const Json &first = documents.front();
 	const std::optional<Format> format =

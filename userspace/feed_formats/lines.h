@@ -17,6 +17,13 @@ namespace neuwerk::feeds {
 	return line;
 }
 
+// Removes the characters in `padding` from both ends.
+[[nodiscard]] inline std::string_view without(std::string_view item, std::string_view padding)
+{
+	item.remove_prefix(std::min(item.find_first_not_of(padding), item.size()));
+	return item.substr(0, item.find_last_not_of(padding) + 1);
+}
+
 // Calls `read` for each line that is not blank, and counts all lines in `number`.
 void for_each_line(std::string_view rest, std::uint32_t &number, const auto &read)
 {

@@ -46,8 +46,7 @@ std::string_view plain_item(std::string_view line)
 		return {};
 	line = line.substr(0,
 			   std::min({line.find('#'), line.find(" ;"), line.find("\t;"), line.find(" //")}));
-	line.remove_prefix(std::min(line.find_first_not_of(padding), line.size()));
-	return line.substr(0, line.find_last_not_of(padding) + 1);
+	return without(line, padding);
 }
 
 void read_plain(std::string_view list, Collector &collector)
