@@ -55,10 +55,14 @@ std::optional<FilterRule> parse_filter_rule(std::string_view line)
 			return {};
 		line = line.substr(0, line.find_last_not_of("^|") + 1);
 	}
+	const bool is_below = has_subdomains && rule.rank() == 0 && take_prefix(line, "*.");
 	if (line.empty() || line.find_first_of("*/#:^| \t") != std::string_view::npos ||
 	    line.starts_with('.'))
 		return {};
-	rule.item = text(has_subdomains && hosts::looks_like_name(line) ? "." : "", lower(line));
+	rule.item = text(is_below                                         ? "*."
+			 : has_subdomains && hosts::looks_like_name(line) ? "."
+									  : "",
+			 lower(line));
 	return rule;
 }
 

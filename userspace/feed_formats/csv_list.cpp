@@ -17,8 +17,9 @@ constexpr std::size_t sample_limit_rows = 200;
 constexpr std::string_view count_remark = "Number of entries:"; // abuse.ch ends a file with it.
 
 struct CsvLayout {
-	CsvRow header;                       // It has no cells if the file has no header.
-	std::set<std::size_t> valid_columns; // Some cell of these is an item.
+	CsvRow header;                                       // It has no cells if the file has no header.
+	std::set<std::size_t> valid_columns;                 // Some cell of these is an item.
+	std::optional<std::size_t> start, end, length, port; // columns that are known by their titles
 
 	[[nodiscard]] std::string title(std::size_t column) const
 	{
@@ -26,11 +27,14 @@ struct CsvLayout {
 			       ? lower(header.cells[column])
 			       : text(column + 1);
 	}
-	[[nodiscard]] std::optional<std::size_t> find(std::string_view wanted) const
+	[[nodiscard]] std::optional<std::size_t> find(std::initializer_list<std::string_view> wanted) const
 	{
-		for (std::size_t column = 0; column < header.cells.size(); column++)
-			if (title(column) == wanted)
+		for (std::size_t column = 0; column < header.cells.size(); column++) {
+			std::string letters = title(column);
+			std::erase_if(letters, [](char letter) { return letter < 'a' || letter > 'z'; });
+			if (std::ranges::count(wanted, letters) != 0)
 				return column;
+		}
 		return {};
 	}
 };
@@ -46,16 +50,29 @@ CsvLayout layout_of(std::string_view list)
 		for (std::size_t column = 0; column < row.cells.size() && !row.is_comment; column++)
 			if (parse_value(row.cells[column]))
 				layout.valid_columns.insert(column);
-		if (layout.valid_columns.empty() && row.cells.size() > layout.header.cells.size())
+		if (layout.valid_columns.empty() &&
+		    row.cells.size() >
+			    std::max<std::size_t>(layout.header.cells.size(), row.is_comment ? 1 : 0))
 			layout.header = row;
 	}
+	layout.start =
+		layout.find({"start", "startip", "ipstart", "startaddress", "first", "firstip", "ipfrom"});
+	layout.end = layout.find({"end", "endip", "ipend", "endaddress", "last", "lastip", "ipto"});
+	layout.length = layout.find({"netblock", "prefixlength", "prefixlen", "length", "bits", "mask",
+				     "netmask", "subnetmask", "prefix", "cidr"});
+	layout.port = layout.find({"port", "dstport", "destinationport"});
+	if (layout.start && layout.end && layout.valid_columns.contains(*layout.start))
+		layout.valid_columns.erase(*layout.end);
+	if (layout.length && layout.valid_columns.size() > 1 &&
+	    layout.title(*layout.length).ends_with("mask"))
+		layout.valid_columns.erase(*layout.length);
 	return layout;
 }
 
 std::optional<std::size_t> choose_column(const CsvLayout &layout, Collector &collector)
 {
 	const bool is_selected = collector.selection.has("column");
-	if (const auto column = layout.find("ioc_value"); column && !is_selected)
+	if (const auto column = layout.find({"iocvalue"}); column && !is_selected)
 		return column;
 	std::vector<std::size_t> columns;
 	for (const std::size_t column : layout.valid_columns) {
@@ -69,13 +86,27 @@ std::optional<std::size_t> choose_column(const CsvLayout &layout, Collector &col
 	if (columns.size() > 1)
 		collector.refuse(text("the columns ", printable(layout.title(columns[0])), " and ",
 				      printable(layout.title(columns[1])),
-				      " both have entries: select one with column=NAME or column=NUMBER"));
+				      " both have entries: select one with column=NAME or column=NUMBER, or "
+				      "title a range start and end"));
 	return columns.size() == 1 ? std::optional(columns[0]) : std::nullopt;
 }
 
 std::string_view cell_of(const CsvRow &row, std::optional<std::size_t> column)
 {
 	return column && *column < row.cells.size() ? std::string_view(row.cells[*column]) : "";
+}
+
+// An address may be continued by the end of its range, or by a prefix length or netmask.
+std::string item_of(const CsvRow &row, std::size_t column, const CsvLayout &layout)
+{
+	const std::string_view cell = cell_of(row, column),
+			       length = without(cell_of(row, layout.length), "/");
+	if (column == layout.start && !cell_of(row, layout.end).empty())
+		return text(cell, '-', cell_of(row, layout.end));
+	const bool has_length = !length.empty() &&
+				!layout.valid_columns.contains(layout.length.value_or(column)) &&
+				parse_address(cell);
+	return has_length ? text(cell, '/', length) : std::string(cell);
 }
 
 void check_row_count(std::string_view remark, std::size_t row_count, Collector &collector)
@@ -93,7 +124,6 @@ void read_csv(std::string_view list, Collector &collector)
 {
 	const CsvLayout layout = layout_of(list);
 	const auto column = choose_column(layout, collector);
-	const auto port_column = layout.find("dst_port") ? layout.find("dst_port") : layout.find("port");
 	CsvRows rows(list);
 	std::size_t row_count = 0;
 	for (CsvRow row; column && !collector.has_refused() && rows.next(row);) {
@@ -106,14 +136,14 @@ void read_csv(std::string_view list, Collector &collector)
 		if (row.is_comment || row.line <= layout.header.line || row.cells == layout.header.cells)
 			continue;
 		row_count++;
-		std::string_view port = cell_of(row, port_column);
+		std::string_view port = cell_of(row, layout.port);
 		port.remove_suffix(port.ends_with(".0") ? 2 : 0); // as pandas writes a column with gaps
 		if (cell_of(row, column).empty())
 			collector.skip(text("the column ", printable(layout.title(*column)), " is empty"));
 		else if (!port.empty() && port_of(port) == 0)
 			collector.skip("the port is not a number from 1 to 65535");
 		else
-			collector.add(cell_of(row, column), {tcp_and_udp(port_of(port))});
+			collector.add(item_of(row, *column, layout), {tcp_and_udp(port_of(port))});
 	}
 }
 

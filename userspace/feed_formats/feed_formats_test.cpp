@@ -89,8 +89,8 @@ TEST_CASE("reserved networks are left out, also from a larger network, unless th
 
 TEST_CASE("two ACLs of Squid are never merged unasked")
 {
-	constexpr std::string_view list =
-		"acl good dstdomain -n .a.example b.example\nacl bad dst 192.0.2.0/24\nacl re url_regex x\n";
+	constexpr std::string_view list = "acl good dstdomain -n .a.example b.example\nacl bad dst "
+					  "192.0.2.0/24\nacl re url_regex x\nhttp_port 1\n";
 	check_refusal(list, "select acl=NAME");
 	CHECK(summary_of(list, {"acl=good"}) == "plain: .a.example b.example skip@3");
 }
@@ -109,6 +109,7 @@ TEST_CASE("an AdGuard rule is taken whole or not at all, and the ranks of rules 
 			 "||c.example^\n||c.example^$badfilter\n||d.example^$third-party\n||e.example/"
 			 "x\n||f.example\ng.example\n||192.0.2.1^\n") ==
 	      "adguard: 192.0.2.1/32 .a.example .b.example !.ok.a.example g.example skip@8 skip@9 skip@10");
+	CHECK(summary_of("||*.example^\n") == "adguard: *.example");
 }
 
 TEST_CASE("a response policy zone has relative or absolute names")
@@ -138,6 +139,15 @@ TEST_CASE("CSV has any separator and a header at any row, and its column is not 
 	CHECK(summary_of(two_columns, {"column=1"}) == "csv: 192.0.2.1/32");
 	check_refusal("1,192.0.2.1\n2,\"192.0.2", "cut off");
 	check_refusal("1,192.0.2.1\n# Number of entries: 2\n", "announces 2 rows");
+}
+
+TEST_CASE("the end of a range, a prefix length and a port may have columns of their own")
+{
+	CHECK(summary_of("Start\tEnd\tNetblock\n192.0.2.0\t192.0.2.255\t24\n") == "csv: 192.0.2.0/24");
+	CHECK(summary_of("network,prefix\n192.0.2.0,24\n") == "csv: 192.0.2.0/24");
+	CHECK(summary_of("address,Subnet mask\n192.0.2.0,255.255.255.0\n") == "csv: 192.0.2.0/24");
+	CHECK(summary_of("name,prefix\na,192.0.2.1\n") == "csv: 192.0.2.1/32");
+	CHECK(summary_of("# Seen,DstIP,DstPort\n1,192.0.2.1,80\n") == "csv: 192.0.2.1/32,t80,u80");
 }
 
 TEST_CASE("a list of Spamhaus must end with the count of its records")

@@ -16,18 +16,16 @@ constexpr std::string_view own_names[] = {"localhost.localdomain", "localhost4.l
 					  "localhost6.localdomain6", "0.0.0.0"};
 
 // `words` are: acl NAME TYPE [OPTION…] VALUE…
-void read_squid_acl(std::span<const std::string_view> words, std::string &first_name, Collector &collector)
+void read_squid_acl(std::span<const std::string_view> words, std::set<std::string_view> &names,
+		    Collector &collector)
 {
 	if (std::ranges::count(squid_types, words[2]) == 0)
 		return collector.skip(
 			text("an ACL of the type ", quoted(words[2]), " has no addresses or hostnames"));
 	if (!collector.selection.matches({{"acl", words[1]}}))
 		return;
-	if (first_name.empty())
-		first_name = words[1];
-	if (first_name != words[1] && !collector.selection.has("acl"))
-		collector.refuse(text("it has the ACLs ", quoted(first_name), " and ", quoted(words[1]),
-				      ": select acl=NAME"));
+	if (names.size() < 2)
+		names.insert(words[1]);
 	for (const std::string_view value : words.subspan(3))
 		if (value.starts_with('"'))
 			collector.skip(
@@ -51,15 +49,19 @@ std::string_view plain_item(std::string_view line)
 
 void read_plain(std::string_view list, Collector &collector)
 {
-	std::string first_acl;
+	const bool is_squid_conf = list.starts_with("acl ") || list.find("\nacl ") != std::string_view::npos;
+	std::set<std::string_view> acl_names;
 	for_each_line(list, collector.position, [&](std::string_view line) {
 		const std::string_view item = plain_item(line);
-		if (const auto words = item.starts_with("acl") ? words_of(item) : words_of("");
-		    words.size() > 3 && words[0] == "acl")
-			read_squid_acl(words, first_acl, collector);
-		else if (!item.empty())
+		const auto words = words_of(is_squid_conf ? item : "");
+		if (words.size() > 3 && words[0] == "acl")
+			read_squid_acl(words, acl_names, collector);
+		else if (!item.empty() && words.size() < 2) // The other directives of Squid are no items.
 			collector.add(item);
 	});
+	if (acl_names.size() > 1 && !collector.selection.has("acl"))
+		collector.refuse(
+			text("it has the ACLs ", collector.selection.offered("acl"), ": select acl=NAME"));
 }
 
 void read_hosts(std::string_view list, Collector &collector)
