@@ -6,7 +6,8 @@
 //
 // A tag is either unknown or correct, also after a crash. The poller sets a tag before it publishes the
 // entry, and marks a slot as unused only after it has reset the entry. An older poller writes no tags.
-// neuwerkd therefore clears them before it loads its XDP program, and a current poller fills them in again.
+// neuwerkd therefore clears them before it loads its XDP program, and the poller when it stops. A current
+// poller fills them in again.
 #pragma once
 
 #include <linux/types.h>

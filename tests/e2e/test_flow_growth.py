@@ -1,9 +1,11 @@
-"""The flow table grows under traffic, and stays as large through restarts."""
+"""The flow table grows under traffic, and stays as large through restarts. The poller fills in its tags."""
+import json
 import os
 import re
 import signal
 import socket
 import struct
+import subprocess
 import time
 
 from appliance import Appliance, LiveTest, eventually, main, measured
@@ -84,6 +86,27 @@ class Growth(LiveTest):
         appliance.stop()
         self.assertEqual(appliance.uninstall().returncode, 0)
         self.assertEqual(appliance.pins(), [])
+
+
+class Tags(LiveTest):
+    @classmethod
+    def make(cls) -> Appliance:
+        return Appliance("tags")
+
+    def last_tags(self) -> int:
+        """The eight tags at the end of the table. 0 means that they are unknown."""
+        key = struct.pack("<I", self.appliance.dump("config")[0]["value"]["flow_line_mask"] // 8 + 1)
+        words = ["bpftool", "-j", "map", "lookup", "pinned", self.appliance.bpffs / "flow_tags", "key", *map(str, key)]
+        return json.loads(subprocess.check_output(words))["formatted"]["value"]
+
+    def test_tags_are_filled_in_and_a_stopped_poller_clears_them(self) -> None:
+        eventually(self.last_tags, "the tags are known")
+        poller = self.appliance.poller_pid()
+        self.appliance.daemon.kill()
+        os.kill(poller, signal.SIGTERM)
+        eventually(lambda: not self.last_tags(), "the tags are unknown")
+        self.appliance.start()
+        eventually(self.last_tags, "the tags are known again")
 
 
 if __name__ == "__main__":
