@@ -133,7 +133,7 @@ Result<> emit_event(const Session &session, const std::string &topic, const std:
 		const Json &event = answer.json;
 		// A warning may say that another block still applies.
 		const char *lifted = event["warnings"].items().empty() ? " is no longer blocked"
-								       : " has no block of its own";
+								       : " has lost its own block";
 		const std::string what = topic == "block.ip"     ? " is blocked"
 					 : topic == "unblock.ip" ? lifted
 								 : ": " + topic;

@@ -101,6 +101,14 @@ class Blocks(LiveTest):
         self.assertEqual([finding["dst_ip"], finding["sample_src_ips"], finding["source_group"]], [FAR, [CLIENT], ""])
         self.assertNotIn("default", self.appliance.ctl_run("audit", "list", "--type", "blocked").stdout)
 
+    def test_a_later_fragment_gives_no_finding_without_a_port(self) -> None:
+        self.block(CLIENT)
+        client = self.udp(self.appliance.client)
+        for size, port in ((3000, 7002), (1, 7003)):
+            client.sendto(bytes(size), (FAR, port))
+            eventually(lambda port=port: self.appliance.ctl("audit", "list", "--type", "blocked", "--port", port)["items"], "a finding")
+        self.assertLessEqual({each["proto"] for each in self.appliance.ctl("audit", "list", "--type", "blocked")["items"]}, {1, 6, 17, 58})
+
     def test_dns_explain_shows_a_block(self) -> None:
         self.block(CLIENT)
         for client, is_blocked in [(CLIENT, True), (hosts.CLIENT, False)]:
