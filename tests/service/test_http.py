@@ -1,6 +1,9 @@
 """Plain HTTP under a rule with hosts, and the explicit proxy port."""
+import contextlib
 import os
+import signal
 import socket
+import ssl
 import unittest
 
 from lab import FAR6, HTTP, HTTPS, INSIDE6, NAME, OTHER_NAME, RESET, ServiceTest, intercept, request
@@ -11,6 +14,7 @@ from names import PROXY, framed, query, read_framed
 
 BY_NAME = rule("site", "allow", hosts=[NAME], dst_ports=[HTTP, HTTPS])
 PORT = 3128
+BLOCKABLE = "198.51.100.77"  # FAR is the upstream resolver, which is never blocked.
 
 
 class ExpiringGrants:
@@ -128,6 +132,28 @@ class ExplicitPort(ServiceTest):
         denied = self.through(f"https://{NAME}/", "-i", "-d", "data").stdout
         self.assertIn(" 403 ", denied)
         self.assertIn("apps/no-posts", denied)
+
+    def test_a_block_ends_a_tunnel_and_refuses_new_ones_also_in_a_new_proxy(self):
+        self.enforce(default="allow")
+        self.appliance.internet.run("ip", "address", "replace", f"{BLOCKABLE}/32", "dev", "lo", check=True)
+        for address, host, proxy in ((BLOCKABLE, BLOCKABLE, PROXY), (FAR6, f"[{FAR6}]", INSIDE6)):
+            def fetch(host=host, proxy=proxy):
+                return self.through(f"http://{host}/", proxy=f"[{proxy}]" if ":" in proxy else proxy).stdout
+
+            tunnel = self.dial(PORT, proxy)
+            tunnel.sendall(f"CONNECT {host}:{HTTPS} HTTP/1.1\r\nHost: {host}:{HTTPS}\r\n\r\n".encode())
+            self.assertIn(b" 200 ", tunnel.recv(1024))
+            tunnel = self.enterContext(ssl.create_default_context(cafile=self.root.path).wrap_socket(tunnel, server_hostname=NAME))
+            self.appliance.ctl("block", address, "--for", "1h")
+            self.assertIn("temporary block", fetch())
+            with contextlib.suppress(*RESET):
+                self.assertEqual(tunnel.recv(1), b"")
+            self.finding(dst_ip=address, reason="blocked")
+            if address == BLOCKABLE:
+                os.kill(killed := self.proxy_pid(), signal.SIGKILL)
+                self.assertIn("temporary block", eventually(lambda killed=killed: self.proxy_pid() != killed and fetch(), "a new proxy", self.patience_s))
+            self.appliance.ctl("unblock", address)
+            self.assertIn("hello", fetch())
 
     def test_the_appliance_itself_is_no_destination(self):
         self.enforce(default="allow")

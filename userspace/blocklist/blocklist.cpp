@@ -187,17 +187,33 @@ Result<> Blocklist::enforce(std::span<const dataplane::Block> table)
 	const Instant now = context_.clock.now();
 	const auto origin = std::make_shared<const std::string>(topic::block);
 	std::vector<address_sets::Entry> entries;
+	std::vector<Entry> enforced;
 	for (const auto &[network, remaining_ms] : table) {
 		const Instant expiry =
 			std::chrono::ceil<Tenths>(now + std::chrono::milliseconds(remaining_ms));
 		entries.push_back(
 			{network, remaining_ms == 0, remaining_ms == 0 ? Instant::max() : expiry, origin});
+		enforced.push_back({network, remaining_ms == 0 ? Instant() : expiry});
 	}
 	const auto replace = [&](address_sets::SetStore &store) {
 		return table.empty() ? store.erase(address_sets::blocks_set)
 				     : store.replace(address_sets::blocks_set, std::move(entries));
 	};
-	return sets_.change(replace).and_then([&] { return context_.enforcer.set_blocks(table); });
+	Result<> written =
+		sets_.change(replace).and_then([&] { return context_.enforcer.set_blocks(table); });
+	const std::scoped_lock lock(listener_mutex_);
+	if (listener_)
+		listener_(enforced);
+	enforced_ = std::move(enforced);
+	return written;
+}
+
+void Blocklist::on_change(Listener listener)
+{
+	const std::scoped_lock lock(listener_mutex_);
+	listener_ = std::move(listener);
+	if (enforced_)
+		listener_(*enforced_);
 }
 
 Result<> Blocklist::check_unblock(const EventRequest &, EmittedEvent &event) const

@@ -26,7 +26,16 @@ public:
 	void add_metrics(MetricsPage &page) const override;
 	void add_support_files(std::vector<SupportFile> &files) override;
 
+	// The longest network that contains an address decides.
+	struct Entry {
+		Network network;
+		Instant until; // zero for an exemption
+	};
+	using Listener = std::function<void(std::span<const Entry>)>;
+
 	// Safe from every thread.
+	// The one listener gets the blocks now if they are known, and again whenever XDP gets them.
+	void on_change(Listener listener);
 	[[nodiscard]] std::vector<Restriction> active_blocks() const;
 	[[nodiscard]] std::vector<Exemption> exemptions() const;
 
@@ -40,6 +49,9 @@ private:
 	AddressSets &sets_;
 	ClusterNode &cluster_;
 	FabricNode &fabric_;
+	std::mutex listener_mutex_; // for the next two members
+	Listener listener_;
+	std::optional<std::vector<Entry>> enforced_;
 	BlockApplier applier_;
 };
 

@@ -27,7 +27,8 @@
 	X(forbidden_address,    "the destination is loopback, link-local or an address of the appliance")            \
 	X(upstream_failed,      "the server could not be resolved or reached, or its handshake failed")              \
 	X(timeout,              "a peer was too slow")                                                               \
-	X(overload,             "a limit on connections, streams or buffered bytes was reached")
+	X(overload,             "a limit on connections, streams or buffered bytes was reached")               \
+	X(blocked,              "a temporary block covers the client or the server")
 // clang-format on
 
 namespace neuwerk::inspection {

@@ -64,6 +64,11 @@ Result<> Engine::configure(const Settings &settings)
 	return {};
 }
 
+void Engine::set_blocks(std::span<const Block> blocks)
+{
+	workers_->shared.set_blocks(std::make_shared<const BlockIndex>(blocks));
+}
+
 void Engine::listen(ListenerKind kind, std::vector<Fd> listeners)
 {
 	workers_->all.front()->post([&all = *workers_->listeners, kind,

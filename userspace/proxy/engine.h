@@ -11,6 +11,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 
 namespace neuwerk::proxy {
 
@@ -27,6 +28,12 @@ struct Settings {
 	bool allows_loopback = false;            // as a destination; only tests set it
 	std::size_t connection_limit_count = 65536, client_connection_limit_count = 16384;
 	std::size_t buffer_limit_bytes = 512 << 20; // Beyond it, the connections that hold most are reset.
+};
+
+// The longest network that contains an address decides.
+struct Block {
+	Network network;
+	Instant until; // A time in the past exempts the network from the blocks around it.
 };
 
 // One decision on a connection or a request.
@@ -71,6 +78,8 @@ public:
 
 	// Applies to new connections. On failure, the earlier settings stay.
 	[[nodiscard]] Result<> configure(const Settings &settings);
+	// Replaces the blocks. They also end open connections.
+	void set_blocks(std::span<const Block> blocks);
 	// Replaces the listeners of this kind. Open connections continue.
 	void listen(ListenerKind kind, std::vector<Fd> listeners);
 	// Serves a connected socket whose destination is known.

@@ -20,6 +20,14 @@ using Step = inspection::Verdict::Step;
 constexpr nw_decision no_decision{
 	NW_VERDICT_denied_by_default, 0, NW_NO_GROUP, NW_NO_RULE, NW_NO_GROUP, 0, NW_NO_RULE};
 
+constexpr nw_decision blocked_decision{NW_VERDICT_dropped_blocked,
+				       NW_DECISION_RAW_DENY,
+				       NW_NO_GROUP,
+				       NW_NO_RULE,
+				       NW_NO_GROUP,
+				       0,
+				       NW_NO_RULE};
+
 bool needs_server(const inspection::Verdict &verdict)
 {
 	return verdict.step == Step::needs_certificate || verdict.step == Step::needs_probe;
@@ -81,6 +89,8 @@ void Gate::set_probe_result(ProbeResult result, bool client_offers_tls13)
 template <typename Evaluate>
 inspection::Verdict Gate::with_certificate(const Evaluate &evaluate)
 {
+	if (worker_.is_blocked(packet_.source) || worker_.is_blocked(packet_.destination))
+		return {Step::deny, Reason::blocked, blocked_decision};
 	Verdict verdict = evaluate();
 	if (needs_server(verdict) && server_.tls() && server_.tls()->is_established()) {
 		known_ = {Handshake::visible, server_.tls()->server_certificate(), std::time(nullptr)};

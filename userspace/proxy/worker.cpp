@@ -33,6 +33,19 @@ void Shared::set_configuration(std::shared_ptr<const Configuration> configuratio
 	configuration_.swap(configuration);
 }
 
+std::shared_ptr<const BlockIndex> Shared::blocks() const
+{
+	const std::scoped_lock lock(mutex_);
+	return blocks_;
+}
+
+void Shared::set_blocks(std::shared_ptr<const BlockIndex> blocks)
+{
+	const std::scoped_lock lock(mutex_);
+	blocks_.swap(blocks);
+	blocks_version_++;
+}
+
 bool Shared::add_connection(const Address &client)
 {
 	const std::scoped_lock lock(mutex_);
@@ -123,12 +136,20 @@ void Worker::call_on_silence(Task &task)
 	silent_.emplace_back(now_ + silence_delay, task.weak_from_this());
 }
 
+bool Worker::is_blocked(const Address &address)
+{
+	if (const std::uint32_t current = shared.blocks_version();
+	    std::exchange(blocks_version_, current) != current)
+		blocks_ = shared.blocks();
+	return blocks_->covers(address, now_);
+}
+
 // Tasks are added and erased only by posted functions, so the loops here see no change.
 void Worker::tick()
 {
 	now_ = shared.dependencies.now();
-	if (const std::uint32_t current = shared.dependencies.generation();
-	    std::exchange(generation_, current) != current)
+	if (const std::pair current(shared.dependencies.generation(), shared.blocks_version());
+	    std::exchange(checked_, current) != current)
 		for (const auto &[key, task] : tasks_)
 			task->on_new_policy();
 	while (!silent_.empty() && silent_.front().first < now_) {

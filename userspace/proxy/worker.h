@@ -1,6 +1,7 @@
 // Runs the connections of one thread, and holds what all threads share.
 #pragma once
 
+#include "proxy/block_index.h"
 #include "proxy/configuration.h"
 #include "proxy/loop.h"
 #include "proxy/probes.h"
@@ -22,6 +23,13 @@ public:
 	[[nodiscard]] std::shared_ptr<const Configuration> configuration() const;
 	void set_configuration(std::shared_ptr<const Configuration> configuration);
 
+	[[nodiscard]] std::shared_ptr<const BlockIndex> blocks() const;
+	void set_blocks(std::shared_ptr<const BlockIndex> blocks);
+	[[nodiscard]] std::uint32_t blocks_version() const
+	{
+		return blocks_version_;
+	}
+
 	// Returns false, and counts nothing, if a limit on connections is reached.
 	[[nodiscard]] bool add_connection(const Address &client);
 	void remove_connection(const Address &client);
@@ -31,7 +39,9 @@ public:
 	Probes probes;
 
 private:
+	std::atomic<std::uint32_t> blocks_version_ = 0;
 	mutable std::mutex mutex_; // for the members below
+	std::shared_ptr<const BlockIndex> blocks_ = std::make_shared<const BlockIndex>();
 	std::shared_ptr<const Configuration> configuration_;
 	std::map<Address, std::size_t> connection_counts_;
 	std::size_t connection_count_ = 0;
@@ -89,6 +99,7 @@ public:
 	void add(const std::shared_ptr<Task> &task);
 	void remove(Task &task); // It is destroyed after the current call.
 	void call_on_silence(Task &task);
+	[[nodiscard]] bool is_blocked(const Address &address);
 
 	// Returns a function for any thread. It calls `handle` on this one and runs the task, if that still
 	// exists.
@@ -133,7 +144,10 @@ private:
 	std::deque<std::pair<Instant, std::weak_ptr<Task>>> silent_; // at most one entry for each task
 	std::vector<char> read_space_;
 	Instant now_;
-	std::uint32_t generation_ = 0;
+	std::shared_ptr<const BlockIndex> blocks_ = shared.blocks();
+	std::uint32_t blocks_version_ = 0; // of blocks_
+	std::pair<std::uint32_t, std::uint32_t>
+		checked_; // the generation and the blocks version of the last tick
 	unsigned tick_count_ = 0;
 	std::thread thread_;
 };

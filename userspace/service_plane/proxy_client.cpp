@@ -83,6 +83,11 @@ Result<v1::ProxyStatus> ProxyClient::configure(const v1::ProxySettings &settings
 	return channel_->call<v1::ProxyStatus>(&v1::Proxy::Stub::Configure, settings);
 }
 
+Result<v1::ProxyStatus> ProxyClient::set_blocks(const v1::ProxyBlocks &blocks)
+{
+	return channel_->call<v1::ProxyStatus>(&v1::Proxy::Stub::SetBlocks, blocks);
+}
+
 void ProxyClient::answer(const v1::ProxyAnswers &answers)
 {
 	(void)channel_->call<v1::ProxyAnswered>(&v1::Proxy::Stub::Answer, answers);

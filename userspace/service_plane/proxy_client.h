@@ -18,9 +18,10 @@ public:
 	// calls do nothing.
 	void watch(const std::function<void(v1::ProxyBatch &)> &take);
 
-	// Both fail with unavailable if the proxy does not answer in time.
+	// These fail with unavailable if the proxy does not answer in time.
 	[[nodiscard]] Result<v1::ProxyStatus> status();
 	[[nodiscard]] Result<v1::ProxyStatus> configure(const v1::ProxySettings &settings);
+	[[nodiscard]] Result<v1::ProxyStatus> set_blocks(const v1::ProxyBlocks &blocks);
 	// A lost answer makes its query time out in the proxy.
 	void answer(const v1::ProxyAnswers &answers);
 

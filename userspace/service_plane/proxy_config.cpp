@@ -3,6 +3,7 @@
 
 #include "abi/proxy.h"
 #include "base/text.h"
+#include "model/rule_traits.h"
 
 #include <netinet/in.h>
 
@@ -84,12 +85,8 @@ void read_earlier_keys(ConfigReader &section, Config &config)
 
 bool reaches_http_port(const model::Match &match, const ProxyConfig &config)
 {
-	return std::ranges::any_of(config.http_ports, [&](std::uint16_t port) {
-		return match.destination_ports.empty() ||
-		       std::ranges::any_of(match.destination_ports, [&](const model::PortRange &range) {
-			       return range.first <= port && port <= range.last;
-		       });
-	});
+	return std::ranges::any_of(config.http_ports,
+				   [&](std::uint16_t port) { return covers_port(match, port); });
 }
 
 } // namespace
@@ -155,7 +152,7 @@ ProxyUse proxy_use_of(const model::Policy &policy, const ProxyConfig &config, bo
 			use.needs_proxy |=
 				static_cast<bool>(match.tls) ||
 				(checks_names && !match.hosts.empty() && reaches_http_port(match, config));
-			use.intercepts |= match.tls && match.tls->mode == model::TlsMode::intercept;
+			use.intercepts |= intercepts(rule);
 		}
 	return use;
 }

@@ -50,6 +50,18 @@ void ProxyRunner::set_signer(v1::ProxySigner signer)
 	changed_.notify_all();
 }
 
+void ProxyRunner::set_blocks(v1::ProxyBlocks blocks)
+{
+	std::unique_lock lock(mutex_);
+	if (blocks_ && blocks_->SerializeAsString() == blocks.SerializeAsString())
+		return;
+	blocks_ = std::make_shared<const v1::ProxyBlocks>(std::move(blocks));
+	is_check_due_ = true;
+	changed_.notify_all();
+	changed_.wait_for(lock, check_period,
+			  [this] { return sent_blocks_ == blocks_ || !state_.fault.empty(); });
+}
+
 void ProxyRunner::answer(v1::ProxyAnswer answer)
 {
 	const std::scoped_lock lock(mutex_);
@@ -175,6 +187,8 @@ Result<> ProxyRunner::supervise(State &state, const std::optional<v1::ProxySigne
 	if (is_outdated)
 		return fail(ErrorKind::unavailable,
 			    "the proxy is being replaced: its binary or options changed");
+	if (auto sent = send_blocks(*client_, status->pid()); !sent)
+		return sent;
 	v1::ProxySettings settings = proxy_settings_of(deps_.config, *facts);
 	if (signer)
 		*settings.mutable_signer() = *signer;
@@ -188,6 +202,20 @@ Result<> ProxyRunner::supervise(State &state, const std::optional<v1::ProxySigne
 	state.status = status.value_or(state.status);
 	sent_settings_ = std::move(sent);
 	return {};
+}
+
+Result<> ProxyRunner::send_blocks(ProxyClient &client, std::uint64_t pid)
+{
+	std::unique_lock lock(mutex_);
+	const auto blocks = blocks_;
+	if (!blocks || (blocks == sent_blocks_ && pid == blocks_pid_))
+		return {};
+	lock.unlock();
+	return client.set_blocks(*blocks).map([&](const v1::ProxyStatus &) {
+		lock.lock();
+		sent_blocks_ = blocks;
+		blocks_pid_ = pid;
+	});
 }
 
 Result<> ProxyRunner::retire()

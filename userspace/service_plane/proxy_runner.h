@@ -46,6 +46,8 @@ public:
 	// Until this call, the proxy keeps its events and queries.
 	void begin_watching();
 	void set_signer(v1::ProxySigner signer);
+	// Returns when a serving proxy has them, or after check_period.
+	void set_blocks(v1::ProxyBlocks blocks);
 	void answer(v1::ProxyAnswer answer);
 	void stop(); // ends the threads, but not the proxy
 
@@ -56,6 +58,7 @@ private:
 	void check(State &state, const std::optional<v1::ProxySigner> &signer);
 	[[nodiscard]] Result<> install();
 	[[nodiscard]] Result<> supervise(State &state, const std::optional<v1::ProxySigner> &signer);
+	[[nodiscard]] Result<> send_blocks(ProxyClient &client, std::uint64_t pid);
 	[[nodiscard]] Result<> retire();
 
 	const Dependencies deps_;
@@ -67,7 +70,8 @@ private:
 	ProxyLaunch launch_;
 	std::optional<Supervisor> supervisor_;
 	std::optional<ProxyClient> client_;
-	std::string sent_settings_; // serialised, after the proxy's pid
+	std::string sent_settings_;    // serialised, after the proxy's pid
+	std::uint64_t blocks_pid_ = 0; // the proxy that has sent_blocks_
 	Instant used_{}, answered_{};
 	bool is_active_; // Something is installed or running.
 
@@ -75,6 +79,8 @@ private:
 	std::condition_variable_any changed_;
 	State state_;
 	std::optional<v1::ProxySigner> signer_;
+	std::shared_ptr<const v1::ProxyBlocks> blocks_,
+		sent_blocks_; // null: The proxy keeps those that it has.
 	v1::ProxyAnswers answers_;
 	bool is_check_due_ = true;
 

@@ -5,6 +5,7 @@
 #include "base/printable.h"
 #include "base/text.h"
 #include "base/timestamps.h"
+#include "blocklist/blocklist.h"
 #include "daemon/host/host.h"
 #include "dns/dns.h"
 #include "inspection/reason.h"
@@ -54,13 +55,24 @@ v1::ProxyAnswer answer_of(std::uint64_t id, const Result<names::Probe> &result)
 	return answer;
 }
 
+v1::ProxyBlocks blocks_of(std::span<const Blocklist::Entry> entries)
+{
+	v1::ProxyBlocks blocks;
+	for (const auto &[network, until] : entries) {
+		v1::ProxyBlock &block = *blocks.add_blocks();
+		block.set_network(format_network(network));
+		block.set_until_ns(std::chrono::nanoseconds(until.time_since_epoch()).count());
+	}
+	return blocks;
+}
+
 } // namespace
 
 const ConfigSection ServicePlane::config_section{read_proxy, explain_proxy, check_proxy};
 
 ServicePlane::ServicePlane(Context &context, PolicyComponent &policy, InterceptionCa &ca, Dns &dns,
-			   Status &status)
-    : context_(context), ca_(ca), dns_(dns), status_(status)
+			   Status &status, Blocklist &blocklist)
+    : context_(context), ca_(ca), dns_(dns), status_(status), blocklist_(blocklist)
 {
 	ca.on_change([this](const SigningMaterial &material) {
 		v1::ProxySigner signer;
@@ -95,6 +107,9 @@ Result<> ServicePlane::start(Phase phase)
 					  std::bind_front(&ServicePlane::on_batch, this),
 					  std::bind_front(&ServicePlane::on_reset, this)},
 		std::move(*steering));
+	blocklist_.on_change([this](std::span<const Blocklist::Entry> entries) {
+		runner_->set_blocks(blocks_of(entries));
+	});
 	require(runner_->state().is_needed);
 	return {};
 }

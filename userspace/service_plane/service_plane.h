@@ -16,6 +16,7 @@ class ProxyQuery;
 
 namespace neuwerk::daemon {
 
+class Blocklist;
 class Dns;
 class InterceptionCa;
 class PolicyComponent;
@@ -26,10 +27,11 @@ struct ConfigSection;
 // Nothing runs or is installed until the policy or proxy.port needs it.
 class ServicePlane final : public Component {
 public:
-	using Dependencies = Needs<PolicyComponent, InterceptionCa, Dns, Status>;
+	using Dependencies = Needs<PolicyComponent, InterceptionCa, Dns, Status, Blocklist>;
 	static const ConfigSection config_section;
 
-	ServicePlane(Context &context, PolicyComponent &policy, InterceptionCa &ca, Dns &dns, Status &status);
+	ServicePlane(Context &context, PolicyComponent &policy, InterceptionCa &ca, Dns &dns, Status &status,
+		     Blocklist &blocklist);
 	~ServicePlane() override;
 
 	[[nodiscard]] Result<> start(Phase phase) override;
@@ -51,6 +53,7 @@ private:
 	InterceptionCa &ca_;
 	Dns &dns_;
 	Status &status_;
+	Blocklist &blocklist_;
 	std::unique_ptr<ProxyRunner> runner_; // from the phase `restore` on, on a node with data ports
 	std::string start_fault_;             // why a node with data ports has no runner
 	std::atomic<bool> is_needed_ = false, intercepts_ = false;

@@ -70,6 +70,18 @@ public:
 		return Status(context, nullptr, status);
 	}
 
+	grpc::Status SetBlocks(grpc::ServerContext *context, const v1::ProxyBlocks *wanted,
+			       v1::ProxyStatus *status) override
+	{
+		std::vector<Block> blocks;
+		for (const v1::ProxyBlock &block : wanted->blocks())
+			if (const auto network = parse_network(block.network()))
+				blocks.push_back(
+					{*network, Instant(std::chrono::nanoseconds(block.until_ns()))});
+		deps_.engine.set_blocks(blocks);
+		return Status(context, nullptr, status);
+	}
+
 	grpc::Status Status(grpc::ServerContext *, const v1::ProxyStatusRequest *,
 			    v1::ProxyStatus *status) override
 	{

@@ -1,0 +1,33 @@
+// Finds whether a temporary block covers an address.
+#pragma once
+
+#include "proxy/engine.h"
+
+#include <map>
+
+namespace neuwerk::proxy {
+
+class BlockIndex {
+public:
+	explicit BlockIndex(std::span<const Block> blocks = {})
+	{
+		for (const Block &block : blocks)
+			by_length_[block.network.length][block.network.address] = block.until;
+	}
+
+	[[nodiscard]] bool covers(const Address &address, Instant now) const
+	{
+		for (const auto &[length, networks] : by_length_)
+			if (length <= address.bit_count())
+				if (const auto found =
+					    networks.find(Network::around(address, length).address);
+				    found != networks.end())
+					return now < found->second;
+		return false;
+	}
+
+private:
+	std::map<std::uint8_t, std::map<Address, Instant>, std::greater<>> by_length_;
+};
+
+} // namespace neuwerk::proxy
