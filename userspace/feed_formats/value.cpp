@@ -66,6 +66,8 @@ Result<Value> parse_host(std::string_view written)
 		return parse_network_with_mask(written).map(
 			[](const Network &network) { return Value{{network}}; });
 	auto name = hosts::parse_entry(written);
+	if (name && *name != written) // IDNA can turn other characters into the digits of an address.
+		name = hosts::parse_entry(*name);
 	if (!name || name->find('.') == nowhere)
 		return invalid_value(written, "is neither an address nor a hostname with a dot");
 	if (name->find('*') != nowhere)
