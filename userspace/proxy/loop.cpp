@@ -12,6 +12,7 @@
 #include <sys/epoll.h>
 
 #include <array>
+#include <atomic>
 #include <span>
 
 namespace neuwerk::proxy {
@@ -19,6 +20,9 @@ namespace neuwerk::proxy {
 namespace {
 
 constexpr int events_per_round = 64;
+// Returning to Asio costs three system calls, so a busy loop waits here. A task of another thread is delayed
+// by at most this time.
+constexpr int busy_wait_ms = 1;
 constexpr int rounds_per_turn = 16;                       // Then the posted tasks and the timer run.
 constexpr std::uint32_t event_of[] = {EPOLLIN, EPOLLOUT}; // by Socket::Direction
 
@@ -38,7 +42,9 @@ struct Loop::Context {
 	{
 		sockets.async_wait(
 			boost::asio::posix::descriptor_base::wait_read, [this](boost::system::error_code) {
-				for (int round = 0; round < rounds_per_turn && serve_round(); round++) {
+				for (int round = 0;
+				     round < rounds_per_turn && serve_round() && !has_posts.exchange(false);
+				     round++) {
 				}
 				watch_sockets();
 			});
@@ -47,7 +53,8 @@ struct Loop::Context {
 	// Returns whether a socket was ready.
 	bool serve_round()
 	{
-		const int count = epoll_wait(sockets.native_handle(), events.data(), events_per_round, 0);
+		const int count =
+			epoll_wait(sockets.native_handle(), events.data(), events_per_round, busy_wait_ms);
 		for (unserved = std::span(events).first(static_cast<std::size_t>(std::max(count, 0)));
 		     !unserved.empty();) {
 			const epoll_event event = unserved.front();
@@ -58,6 +65,7 @@ struct Loop::Context {
 		return count > 0;
 	}
 
+	std::atomic<bool> has_posts = false;
 	boost::asio::io_context io{1};
 	boost::asio::steady_timer timer{io};
 	boost::asio::posix::stream_descriptor sockets{io, epoll_create1(EPOLL_CLOEXEC)};
@@ -84,6 +92,7 @@ void Loop::stop()
 void Loop::post(std::function<void()> task)
 {
 	boost::asio::post(context_->io, std::move(task));
+	context_->has_posts = true;
 }
 
 Socket::~Socket()
