@@ -112,7 +112,7 @@ SHARDS = [
     Stage("soak-leaderless", Soak(["leaderless_simulator_test"]), 3, ("userspace/leaderless/",)),
     Stage("soak-gossip", Soak(["fabric_simulator_test"]), 20, ("userspace/fabric/",)),
     Stage("soak-logins", Soak(["fabric_shared_logins", "fabric_restrictions"]), 5, ("userspace/fabric/node/", "userspace/sessions/")),
-    Stage("soak-kernel-volume", Soak(["qemu_proxy_volume"], packages="clients"), 25),
+    Stage("soak-kernel-volume", Soak(["qemu_proxy_volume"], packages="clients"), 15),
     Stage("soak-fabric", Soak(["fabric_state"]), 75, ("userspace/fabric/", "userspace/sessions/", "userspace/blocklist/"), is_idle=True),
     Stage("images-packages", images("images_debian_packages", "images_packages"), 10, PACKAGING),
     Stage("images-appliance", images("images_single", "images_same_bytes", "images_cluster"), 20, PACKAGING),
