@@ -26,16 +26,15 @@ NW_STEP bool nw_needs_reply(const struct nw_passage *passage, enum nw_verdict ve
 }
 
 // Blocks are checked before flows and policy, so they also stop established connections. Packets from an
-// outside port are not reported, or a port scan from the Internet could displace all other findings. Neither
-// are later fragments, which have no ports.
-NW_STEP bool nw_check_blocks(const struct nw_passage *passage, bool has_ports)
+// outside port are not reported, or a port scan from the Internet could displace all other findings.
+NW_STEP bool nw_check_blocks(const struct nw_passage *passage)
 {
 	const struct nw_packet *packet = &passage->packet;
 	__u32 source = passage->config->has_blocks;
 	if (!source || !(nw_env_is_blocked(&packet->tuple.destination, source) ||
 			 nw_env_is_blocked(&packet->tuple.source, source)))
 		return false;
-	if (has_ports && !passage->is_dry_run && passage->port->side != NW_SIDE_OUTSIDE)
+	if (!passage->is_dry_run && passage->port->side != NW_SIDE_OUTSIDE)
 		nw_report_blocked(&packet->tuple, packet->icmp_type << 8 | packet->icmp_code);
 	return true;
 }
@@ -62,14 +61,13 @@ NW_STEP enum nw_verdict nw_run_pipeline(struct nw_cursor frame, __u32 ingress, b
 	if (verdict == NW_VERDICT_dropped_ipv6 && nw_env_ipv6())
 		verdict = nw_read_ipv6(frame, passage->port->mac, &passage->packet);
 	if (verdict == NW_VERDICT_dropped_fragment || verdict == NW_VERDICT_dropped_ip_options)
-		return nw_check_blocks(passage, !nw_is_later_fragment(&passage->packet))
-			       ? NW_VERDICT_dropped_blocked
-			       : nw_handle_fragment_or_options(passage, verdict);
+		return nw_check_blocks(passage) ? NW_VERDICT_dropped_blocked
+						: nw_handle_fragment_or_options(passage, verdict);
 	if (verdict != NW_UNDECIDED)
 		return nw_may_be_link_service(verdict) ? nw_admit_link_service(passage, verdict)
 						       : nw_filter_link_control(frame, passage->port->side,
 										verdict, &passage->packet);
-	if (nw_check_blocks(passage, true))
+	if (nw_check_blocks(passage))
 		return NW_VERDICT_dropped_blocked;
 	struct nw_flow_line line, *shared = 0;
 	__u32 index = 0;

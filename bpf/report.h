@@ -100,6 +100,8 @@ NW_ENV_GLOBAL int nw_report_blocked(const struct nw_tuple *tuple, __u32 icmp)
 	const struct nw_policy_active *active = nw_env_policy_active();
 	if (!tuple || !config || !active)
 		return 0;
+	if (!(tuple->source_port_be | tuple->destination_port_be | icmp))
+		return 0; // A later fragment has no ports, and the first one is reported.
 	struct nw_denial_key key = {
 		.destination = tuple->destination,
 		.rule = NW_NO_RULE,
