@@ -131,6 +131,8 @@ class Appliances(ClusterTest):
 
     def test_a_block_cuts_connections_everywhere_and_ends_without_the_daemon(self) -> None:
         standing = [self.enterContext(node.client.connect((FAR, WEB))) for node in self.nodes]
+        for node in self.nodes:  # The first call loads a program, which takes longer than the block.
+            node.explain(FAR, port=WEB)
         begin = time.monotonic()
         self.nodes[1].ctl("block", FAR, "--for", "6s")
         eventually(lambda: all(node.explain(FAR, port=WEB)["verdict"] == "dropped_blocked" for node in self.nodes), "XDP has it", 1)
