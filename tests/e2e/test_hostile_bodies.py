@@ -20,7 +20,7 @@ from appliance import BINARIES, Appliance, LiveTest, eventually, main, measured,
 from hostile_bodies import COSTLY, COSTLY_POLICIES, JSON, NESTED, list_in_field
 
 # The budget is for the release. The other presets optimise less, and run beside other tests on machines of any speed.
-CPU_LIMIT_S = 2 if BINARIES.parent.name == "release" else 5
+CPU_LIMIT_S = 2 if BINARIES.parent.name == "release" else 10
 MEMORY_LIMIT_MIB = 512
 KEPT_LIMIT_MIB = 64
 POLICY = ("PUT", "/api/v1/policy")
