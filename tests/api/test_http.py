@@ -224,8 +224,10 @@ class Http(ApiTest):
         soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
         resource.setrlimit(resource.RLIMIT_NOFILE, (min(hard, max(soft, IDLE_COUNT + 200)), hard))
         clients = [self.client() for _ in range(IDLE_COUNT)]
-        for client in clients:
-            self.assertEqual(client.get("/health").status, 200)
+        # On a busy machine, the handshakes of all clients take longer than the server's idle timeout.
+        for connected_count in range(100, IDLE_COUNT + 1, 100):
+            for client in clients[:connected_count]:
+                self.assertEqual(client.get("/health").status, 200)
         self.assertEqual(self.open.get("/health").status, 200)
         for client in clients:
             self.assertEqual(client.get("/health").status, 200)
