@@ -484,6 +484,22 @@ TEST_CASE("a follower without any room declines entries instead of dying of them
 	Cluster::await([&] { return cluster.nodes[full].machine.commands().size() >= 20; });
 }
 
+TEST_CASE("a read that needs entries which a full disk cannot take fails without a timeout")
+{
+	Cluster cluster;
+	cluster.start(1);
+	cluster.join(2);
+	cluster.join(3);
+	const NodeId leader = cluster.leader();
+	auto &full = cluster.nodes[leader == 2 ? 3 : 2];
+	full.free_bytes = 0;
+	cluster.must_propose(leader, "without it");
+	Cluster::await([&] {
+		const auto read = full.engine->read_barrier();
+		return !read && read.error().what.starts_with("read: the disk of this node is full");
+	});
+}
+
 TEST_CASE("a full disk is passed over when leadership changes hands")
 {
 	Cluster cluster;

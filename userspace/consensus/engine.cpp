@@ -192,6 +192,11 @@ Result<> Engine::perform(Turn &turn)
 			remove_file(arrived.image_path);
 	publish();
 	waiting_.answer_reads(machine_.applied_index());
+	// A follower with a full disk takes no entries, so such a read could only time out.
+	if (role_ != Role::leader && waiting_.count() != 0 && is_full())
+		waiting_.fail_reads_after(
+			status_->last_index,
+			{ErrorKind::unavailable, "read: the disk of this node is full: ask another node"});
 	make_image();
 	return {};
 }

@@ -30,18 +30,29 @@ void Waiting::tell_read(const std::string &context, Index index)
 		found->second.index = index;
 }
 
-void Waiting::answer_reads(Index applied)
+template <typename Predicate>
+void Waiting::finish_reads(const Predicate &is_finished, const Result<Index> &outcome)
 {
 	for (auto read = reads_.begin(); read != reads_.end();) {
-		if (!read->second.index || *read->second.index > applied) {
+		if (!read->second.index || !is_finished(*read->second.index)) {
 			++read;
 			continue;
 		}
 		const auto done = std::move(read->second.done);
 		read = reads_.erase(read);
 		for (const Done &each : done)
-			each(applied);
+			each(outcome);
 	}
+}
+
+void Waiting::answer_reads(Index applied)
+{
+	finish_reads([applied](Index index) { return index <= applied; }, applied);
+}
+
+void Waiting::fail_reads_after(Index last, const Error &error)
+{
+	finish_reads([last](Index index) { return index > last; }, tl::unexpected(error));
 }
 
 std::vector<std::string> Waiting::unanswered() const

@@ -26,6 +26,8 @@ public:
 	void tell_read(const std::string &context, Index index);
 	// Answers reads whose index is applied.
 	void answer_reads(Index applied);
+	// Fails the reads that wait for an index above `last`.
+	void fail_reads_after(Index last, const Error &error);
 	// Contexts that have no index yet, for asking again.
 	[[nodiscard]] std::vector<std::string> unanswered() const;
 
@@ -60,6 +62,9 @@ private:
 		std::optional<Index> index;
 		Time until;
 	};
+	template <typename Predicate>
+	void finish_reads(const Predicate &is_finished, const Result<Index> &outcome);
+
 	std::unordered_map<std::uint32_t, Command> commands_;
 	std::map<std::string, ReadWaiting> reads_;
 	Time limit_ = Time::max();
