@@ -9,6 +9,9 @@ namespace neuwerk::daemon {
 
 namespace {
 
+// The kernel probes a neighbour for 3 s before it gives up. `ip neigh flush` sets NUD_FAILED at once.
+constexpr auto probe_time_min = std::chrono::seconds(2);
+
 class KernelRoutes final : public Routes {
 public:
 	Result<std::optional<Route>> to(Address destination) override
@@ -55,7 +58,9 @@ public:
 			if (!entry || entry->state == NUD_NONE)
 				return NeighbourState::unknown;
 			if (entry->state & NUD_FAILED)
-				return NeighbourState::failed;
+				return entry->confirmed_ago.value_or(probe_time_min) < probe_time_min
+					       ? NeighbourState::unknown
+					       : NeighbourState::failed;
 			return entry->state & NUD_INCOMPLETE ? NeighbourState::resolving
 							     : NeighbourState::usable;
 		});
