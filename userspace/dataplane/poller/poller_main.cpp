@@ -160,8 +160,7 @@ Result<> poll_until_stopped(const Options &options, Maps &maps, DataPorts &ports
 	PacketLoop loop({maps, ports, tracker, inspector, next_hops, netlink, subscribers, *sleep,
 			 config.port_count});
 	loop.run(stop_requested);
-	std::ranges::fill(maps.memory().tags,
-			  0); // The next poller may be an older one, which writes no tags.
+	clear_flow_tags(maps.memory().tags);
 
 	sleep_to_wake = nullptr;
 	service->stop();

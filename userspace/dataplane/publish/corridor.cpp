@@ -1,10 +1,10 @@
 // The controller's hold on the corridor: what corridor.h promises, over the adapters beside this file.
 #include "dataplane/corridor.h"
 
-#include "abi/flow_tag.h"
 #include "abi/version.h"
 #include "path/line.h"
 #include "path/parse.h"
+#include "dataplane/flows/flow_tags.h"
 #include "dataplane/own_addresses.h"
 #include "dataplane/publish/attach.h"
 #include "dataplane/publish/blocks.h"
@@ -75,13 +75,6 @@ Result<> claim(nw_config *config)
 		return fail(ErrorKind::internal, "no randomness for the hash seed: " + bpf_error(errno));
 	config->abi_version = NW_ABI_VERSION;
 	return {};
-}
-
-// An older poller may have changed the flow table without its tags.
-void clear_flow_tags(std::span<__u64> words)
-{
-	std::ranges::fill(words.subspan(NW_TAG_HEADER_WORDS), 0);
-	nw_publish(words.data(), __u64{0});
 }
 
 // Whether an earlier start has left something that packets depend on.
