@@ -23,7 +23,7 @@ tl::unexpected<Error> invalid_value(std::string_view written, std::string_view w
 	return fail(ErrorKind::invalid_argument, text(quoted(written), ' ', why));
 }
 
-// Threat reports write example[.]com, so that nobody follows the link by accident.
+// Threat reports write example[.]com, so that the name does not become a link.
 std::string with_plain_dots(std::string_view written)
 {
 	constexpr std::string_view bracketed = "[.]";

@@ -87,7 +87,7 @@ void Gate::set_probe_result(ProbeResult result, bool client_offers_tls13)
 
 // Parsing the chain again is slow, so it is done only for a rule that needs it.
 template <typename Evaluate>
-inspection::Verdict Gate::with_certificate(const Evaluate &evaluate)
+inspection::Verdict Gate::decide(const Evaluate &evaluate)
 {
 	if (worker_.is_blocked(packet_.source) || worker_.is_blocked(packet_.destination))
 		return {Step::deny, Reason::blocked, blocked_decision};
@@ -109,7 +109,7 @@ inspection::Verdict Gate::with_certificate(const Evaluate &evaluate)
 inspection::Verdict Gate::evaluate()
 {
 	refresh(*selected_);
-	return with_certificate([&] { return selected_->selection.evaluate(known_); });
+	return decide([&] { return selected_->selection.evaluate(known_); });
 }
 
 inspection::Verdict Gate::evaluate(Exchange &exchange)
@@ -131,7 +131,7 @@ inspection::Verdict Gate::evaluate(Exchange &exchange)
 	const inspection::Request request{exchange.request.method, name.empty() ? address : name,
 					  exchange.resource.target, exchange.request.fields.all()};
 	const inspection::Headers response = exchange.response.fields.regular();
-	Verdict verdict = with_certificate([&] {
+	Verdict verdict = decide([&] {
 		return selected.selection.evaluate(known_, request,
 						   exchange.has_response ? &response : nullptr);
 	});

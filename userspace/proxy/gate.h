@@ -65,8 +65,10 @@ private:
 			 const std::string &name) const;
 	void refresh(Selected &selected) const;
 	void report(const Verdict &verdict, const Exchange *exchange);
+	// Denies a blocked address. Otherwise calls `evaluate`, again with the server's certificate if
+	// needed.
 	template <typename Evaluate>
-	[[nodiscard]] Verdict with_certificate(const Evaluate &evaluate);
+	[[nodiscard]] Verdict decide(const Evaluate &evaluate);
 
 	Worker &worker_;
 	const Peer &server_;

@@ -1,7 +1,7 @@
 // Runs tasks and timers on Asio, and watches the sockets in an epoll set that Asio watches in turn.
 //
 // Asio calls epoll_ctl for each wait, which is one of three system calls for each small message. The set here
-// is level-triggered, and a socket's registration changes only when it reports what nobody waits for.
+// is level-triggered, and a socket's registration changes only when it reports an event without a handler.
 #include "proxy/loop.h"
 
 #include <boost/asio/io_context.hpp>
