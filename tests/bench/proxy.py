@@ -31,6 +31,8 @@ PEER_SUCCESS_SHARE = 0.99  # Squid fails a rare connection. Such a request still
 CIPHER = "TLS_AES_128_GCM_SHA256"
 NGINX_TLS = f"""ssl_ecdh_curve X25519; ssl_conf_command Ciphersuites {CIPHER}; ssl_session_tickets off; ssl_session_cache off;
     ssl_certificate {{0.certificate}}; ssl_certificate_key {{0.key}};"""
+# HAProxy and Squid have no option for the key share that they send to a server. Another group would cost them a retry.
+OPENSSL_CONF = "openssl_conf = init\n[init]\nssl_conf = ssl\n[ssl]\nsystem_default = tls\n[tls]\nGroups = X25519\n"
 
 
 @dataclasses.dataclass
@@ -45,13 +47,20 @@ class Row:
 
 
 ROWS = [
-    Row("new connections", "connections", "/close", ["--h1", "-c", "8"], 800, {"nginx": 0.9, "HAProxy": 1, "Squid": 2.5}),
+    Row("new connections", "connections", "/close", ["--h1", "-c", "8", "-H", "Connection: close"], 800,
+        {"nginx": 0.9, "HAProxy": 1, "Squid": 2.5}),
     Row("HTTP/1.1 requests", "requests", "/small", ["--h1", "-c", "16"], 40_000, {"nginx": 1, "HAProxy": 1, "Squid": 3}),
     Row("HTTP/2 requests", "requests", "/small", ["-c", "8", "-m", "16"], 80_000, {"nginx": 2, "HAProxy": 1}),
     Row("HTTP/1.1 bytes", "MB", "/large", ["--h1", "-c", "4"], 100, {"nginx": 0.9, "HAProxy": 1, "Squid": 3.5}),
     Row("HTTP/2 bytes", "MB", "/large", ["-c", "4"], 100, {"nginx": 0.8, "HAProxy": 1}),
     Row("relayed bytes", "MB", "/large", ["--h1", "-c", "4"], 200, {"HAProxy": 1}, is_relayed=True),
 ]
+
+
+def accepted_count() -> int:
+    """Returns the number of TCP connections that all programs in this network namespace have accepted."""
+    names, values = (line.split() for line in Path("/proc/net/snmp").read_text().splitlines() if line.startswith("Tcp:"))
+    return int(values[names.index("PassiveOpens")])
 
 
 class Bench:
@@ -61,6 +70,8 @@ class Bench:
         import proxy_lab as lab
         from proxy_pki import Identity
         self.lab, self.hold, self.folder = lab, hold, folder
+        (folder / "openssl.cnf").write_text(OPENSSL_CONF)
+        os.environ["OPENSSL_CONF"] = str(folder / "openssl.cnf")
         self.ca, self.public = Identity(folder), Identity(folder)
         self.leaf = self.ca.issue(lab.NAME)
         (folder / "large").write_bytes(os.urandom(LARGE_MB * 1_000_000))
@@ -161,10 +172,8 @@ class Bench:
 
     def measure(self, name: str, row: Row, scale: float) -> float:
         process, address_for = self.ways[name]
-        if row.path == "/close" and name == "Squid":
-            row = dataclasses.replace(row, options=[*row.options, "-H", "Connection: close"])
         count = max(int(row.count * scale), 16)
-        before_s = self.lab.cpu_s(process.pid)
+        before_s, before_count = self.lab.cpu_s(process.pid), accepted_count()
         done = subprocess.run(["h2load", "-n", str(count), *row.options, "--groups=X25519", f"--tls13-ciphers={CIPHER}", "-N", "60",
                                f"--connect-to={address_for(row)}", f"https://{self.lab.NAME}{row.path}"],
                               capture_output=True, text=True, check=True)
@@ -172,6 +181,8 @@ class Bench:
         succeeded = min(int(re.findall(rf"(\d+) {word}", done.stdout)[-1]) for word in ("2xx", "succeeded"))
         if succeeded < count * (1 if name == "neuwerk" else PEER_SUCCESS_SHARE):
             sys.exit(f"bench: {name} failed in the row {row.title}:\n{done.stdout[-1000:]}{done.stderr[-1000:]}")
+        if row.path == "/close" and (accepted := accepted_count() - before_count) < 2 * count * PEER_SUCCESS_SHARE:
+            sys.exit(f"bench: {name} reused connections: it and the server accepted {accepted} for {count} requests")
         return count * (LARGE_MB if row.unit == "MB" else 1) / used_s
 
 
