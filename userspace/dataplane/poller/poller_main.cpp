@@ -4,6 +4,7 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "dataplane/maps/clear_flow_tags.h"
 #include "dataplane/poller/data_ports.h"
 #include "dataplane/poller/maps.h"
 #include "dataplane/poller/neighbour_helper.h"
