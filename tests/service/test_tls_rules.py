@@ -144,14 +144,15 @@ class EveryForm:
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
         return self.enterContext(context.wrap_socket(self.dial(port, address), server_hostname=name))
 
+    def passes_to(self, address, name=NAME, port=HTTPS):
+        try:
+            return request(self.open(name, address, port))[0] == 200
+        except RESET:
+            return False
+
     def passes(self, name=NAME, port=HTTPS):
         """Both families must agree."""
-        results = set()
-        for address in ADDRESSES:
-            try:
-                results.add(request(self.open(name, address, port))[0] == 200)
-            except RESET:
-                results.add(False)
+        results = {self.passes_to(address, name, port) for address in ADDRESSES}
         self.assertEqual(len(results), 1)
         return results.pop()
 
@@ -378,7 +379,7 @@ class TwoArms(EveryForm, ServiceTest):
             self.assertEqual([each.payload_bytes for each in arrivals], [0])  # The next proxy allows this hello.
         finally:
             self.kill(pid, signal.SIGKILL)
-        eventually(self.passes, "the poller reconnects", self.patience_s)
+        eventually(lambda: all(map(self.passes_to, ADDRESSES)), "the poller reconnects", self.patience_s)
         self.assertEqual(request(connection)[0], 200)
 
 
