@@ -103,7 +103,7 @@ class Bench:
                 proxy_ssl_protocols TLSv1.3; proxy_ssl_session_reuse off; proxy_ssl_server_name on; proxy_ssl_name $host;
                 proxy_ssl_verify on; proxy_ssl_trusted_certificate {self.public.certificate};
                 location /private {{ return 403; }} location / {{ proxy_pass https://origin; }}
-                location /close {{ keepalive_timeout 0; proxy_pass https://origin; }} }}""")
+                location /close {{ keepalive_timeout 0; proxy_pass https://{lab.SERVER}; }} }}""")
         return process, lambda row: "127.0.0.1:8001"
 
     def start_haproxy(self):
