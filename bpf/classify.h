@@ -1,27 +1,53 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
 // From the fields of a packet to the index of its decision, through a diagram or a forest. XDP, the poller
 // and policy/ compile this same file. Who includes it says before it where the tables lie: nw_asked_node,
-// nw_asked_decision, nw_asked_grants and nw_asked_inspection.
+// nw_asked_decision, nw_asked_grants, nw_asked_inspection and nw_asked_membership.
 #pragma once
 
 #include "abi/families.h"
 #include "abi/forest.h"
 #include "abi/handoff.h"
+#include "path/address_set.h"
 #include "path/decide.h"
 #include "path/parse.h"
 #include "path/question.h"
 
-// The index of the decision below `reference`, or NW_NO_DECISION.
-NW_ENV_GLOBAL __u32 nw_descend(const struct nw_question *question, __u32 reference)
+// Returns the reference that one node of NW_FIELD_SETS selects. `membership` is null for an address in no
+// set.
+NW_ENV_GLOBAL __u32 nw_test_sets(const struct nw_question *question, __u32 reference,
+				 const struct nw_set_membership *membership)
 {
-	for (int step = 0; question && step < NW_DECIDE_STEPS_MAX; step++) {
+	const struct nw_policy_node *node = question ? nw_asked_node(question, NW_REF_INDEX(reference)) : 0;
+	if (!node)
+		return 0;
+	for (int i = 0; membership && i < NW_NODE_SET_TESTS; i++)
+		if (nw_is_member(membership, node->key[i]))
+			return node->ref[i];
+	return node->ref[NW_NODE_SET_TESTS];
+}
+
+// Returns the index of the decision below `reference`, or NW_NO_DECISION. Only a packet that reaches a rule
+// with a set looks `address` up. The callers have no branch for sets, which would multiply the verifier's
+// states.
+NW_ENV_GLOBAL __u32 nw_descend(const struct nw_question *question, __u32 reference,
+			       const struct nw_address *address)
+{
+	if (!question)
+		return NW_NO_DECISION;
+	for (int step = 0; step < NW_DECIDE_STEPS_MAX; step++) {
 		__u32 field = NW_REF_FIELD(reference);
-		if (field == NW_FIELD_DECISION)
+		if (field >= NW_FIELD_SETS)
 			break;
 		const struct nw_policy_node *node = nw_asked_node(question, NW_REF_INDEX(reference));
 		if (!node)
 			break;
 		reference = nw_decide_step(node, field, question->value);
+	}
+	if (NW_REF_FIELD(reference) == NW_FIELD_SETS) {
+		const struct nw_set_membership *membership = nw_asked_membership(question, address);
+		for (int step = 0; step < NW_SET_STEPS_MAX && NW_REF_FIELD(reference) == NW_FIELD_SETS;
+		     step++)
+			reference = nw_test_sets(question, reference, membership);
 	}
 	return NW_REF_FIELD(reference) == NW_FIELD_DECISION ? NW_REF_INDEX(reference) : NW_NO_DECISION;
 }
@@ -75,20 +101,32 @@ NW_STEP __u32 nw_number_in(const struct nw_question *question, const struct nw_r
 			    ranges->first_node, ranges->last);
 }
 
-// Puts numbers in the place of IPv6 addresses. The answer is the root for nw_classify, or `root` itself where
-// the table ends too soon.
+// Puts numbers in the place of IPv6 addresses, and an alias in the place of a source that has one. The answer
+// is the root for nw_classify, or `root` itself where the table ends too soon.
 NW_ENV_GLOBAL __u32 nw_enter_families(struct nw_question *question, const struct nw_tuple *tuple, __u32 root)
 {
 	const struct nw_families *families =
 		question ? (const struct nw_families *)nw_asked_node(question, NW_REF_INDEX(root)) : 0;
 	if (!families || !tuple)
 		return root;
-	if (!nw_is_ipv6_address(&tuple->source))
-		return families->root;
 	__u32 *value = question->value;
-	value[NW_FIELD_SOURCE] = nw_number_in(question, &families->source, &tuple->source);
-	value[NW_FIELD_DESTINATION] = nw_number_in(question, &families->destination, &tuple->destination);
-	return value[NW_FIELD_SOURCE] && value[NW_FIELD_DESTINATION] ? families->root : root;
+	if (nw_is_ipv6_address(&tuple->source)) {
+		value[NW_FIELD_SOURCE] = nw_number_in(question, &families->source, &tuple->source);
+		value[NW_FIELD_DESTINATION] =
+			nw_number_in(question, &families->destination, &tuple->destination);
+		if (!value[NW_FIELD_SOURCE] || !value[NW_FIELD_DESTINATION])
+			return root;
+	}
+	if (!families->aliases)
+		return families->root;
+	__u32 alias = nw_descend(question, families->aliases, &tuple->source);
+	if (alias == NW_NO_DECISION)
+		return root;
+	if (alias)
+		value[NW_FIELD_SOURCE] =
+			alias |
+			(value[NW_FIELD_SOURCE] >= NW_IPV6_FIRST ? NW_IPV6_FIRST : NW_IPV4_ALIAS_FIRST);
+	return families->root;
 }
 
 // One branch for all eight bounds: which of them fails is as good as random.
@@ -163,38 +201,40 @@ NW_STEP __u32 nw_earlier(const struct nw_question *question, __u32 index, __u32 
 
 // The first pass up to where grants are asked: what the diagram beside the trees decides. `order` is that of
 // the trees. Decision 0 has no order: it stands for a diagram that need not be asked.
-NW_ENV_GLOBAL __u32 nw_enter_forest(struct nw_question *question)
+NW_ENV_GLOBAL __u32 nw_enter_forest(struct nw_question *question, const struct nw_address *destination)
 {
 	const struct nw_forest *forest = question ? (const struct nw_forest *)nw_asked_node(question, 0) : 0;
 	if (!forest)
 		return NW_NO_DECISION;
 	if (forest->pass[NW_PASS_FIRST].edits) {
-		question->order = nw_descend(question, forest->pass[NW_PASS_FIRST].edits);
-		question->audit = nw_descend(question, forest->pass[NW_PASS_AUDIT].edits);
+		question->order = nw_descend(question, forest->pass[NW_PASS_FIRST].edits, destination);
+		question->audit = nw_descend(question, forest->pass[NW_PASS_AUDIT].edits, destination);
 		if (question->order == NW_NO_DECISION || question->audit == NW_NO_DECISION)
 			return NW_NO_DECISION;
 	}
 	for (int field = 0; field < NW_FIELD_COUNT; field++) {
 		if (!forest->classes[field])
 			continue;
-		question->value[field] = nw_descend(question, forest->classes[field]);
+		question->value[field] = nw_descend(question, forest->classes[field], destination);
 		if (question->value[field] == NW_NO_DECISION)
 			return NW_NO_DECISION;
 	}
 	question->order = nw_search_trees(question, forest, NW_PASS_FIRST, question->order);
 	if (forest->pass[NW_PASS_FIRST].rest_least >= question->order)
 		return 0;
-	return nw_descend(question, forest->pass[NW_PASS_FIRST].rest);
+	return nw_descend(question, forest->pass[NW_PASS_FIRST].rest, destination);
 }
 
-NW_ENV_GLOBAL __u32 nw_audit_pass(const struct nw_question *question)
+NW_ENV_GLOBAL __u32 nw_audit_pass(const struct nw_question *question, const struct nw_address *destination)
 {
 	const struct nw_forest *forest = question ? (const struct nw_forest *)nw_asked_node(question, 0) : 0;
 	if (!forest)
 		return 0;
 	__u32 best = nw_search_trees(question, forest, NW_PASS_AUDIT, question->audit);
-	if (forest->pass[NW_PASS_AUDIT].rest_least < best)
-		best = nw_earlier(question, nw_descend(question, forest->pass[NW_PASS_AUDIT].rest), best);
+	if (forest->pass[NW_PASS_AUDIT].rest_least < best) {
+		__u32 found = nw_descend(question, forest->pass[NW_PASS_AUDIT].rest, destination);
+		best = nw_earlier(question, found, best);
+	}
 	return best == NW_ORDER_NONE ? 0 : best;
 }
 
@@ -202,7 +242,8 @@ NW_ENV_GLOBAL __u32 nw_audit_pass(const struct nw_question *question)
 // Linux 6.1 the stack has no room for that.
 NW_STEP __u32 nw_classify(struct nw_question *question, __u32 root, const struct nw_tuple *tuple)
 {
-	__u32 index = root == NW_REF_FOREST ? nw_enter_forest(question) : nw_descend(question, root);
+	__u32 index = root == NW_REF_FOREST ? nw_enter_forest(question, &tuple->destination)
+					    : nw_descend(question, root, &tuple->destination);
 	const struct nw_decision *decision = nw_asked_decision(question, index);
 	if (decision && decision->flags & NW_DECISION_HAS_GRANTS) {
 		question->inspection = nw_asked_inspection(question, index, tuple);
@@ -215,6 +256,6 @@ NW_STEP __u32 nw_classify(struct nw_question *question, __u32 root, const struct
 	if (!decision)
 		return NW_NO_DECISION;
 	if (decision->flags & NW_DECISION_ASKS_AUDIT)
-		question->audit = nw_audit_pass(question);
+		question->audit = nw_audit_pass(question, &tuple->destination);
 	return index;
 }

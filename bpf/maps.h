@@ -197,22 +197,38 @@ NW_ENV __u64 nw_env_now_coarse_ns(void)
 	return bpf_ktime_get_coarse_ns();
 }
 
-// Returns the sets that contain an address, or null if none does.
-NW_ENV const struct nw_set_membership *nw_env_membership(const struct nw_address *address, bool is_ipv6)
+// Returns the index of the membership record of an address in `nodes`, or NW_SET_NONE.
+NW_ENV __u32 nw_env_search_sets(void *nodes, const struct nw_address *address, bool is_ipv6)
 {
-	void *nodes = nw_env_element(&address_sets, 0);
-	const union nw_set_node *node = nodes ? nw_env_element(nodes, 0) : 0;
+	const union nw_set_node *node = nw_env_element(nodes, 0);
 	if (!node)
-		return 0;
+		return NW_SET_NONE;
 	__u32 ref = nw_set_root(node, is_ipv6);
 #pragma nounroll
 	for (int i = 0; i < NW_SET_LEVEL_LIMIT && ref & NW_SET_BRANCH; i++) {
 		node = nw_env_element(nodes, ref - NW_SET_BRANCH);
 		if (!node)
-			return 0;
+			return NW_SET_NONE;
 		ref = nw_set_child(node, address, is_ipv6);
 	}
-	return ref == NW_SET_NONE ? 0 : nw_env_element(nodes, ref);
+	return ref;
+}
+
+// This is a call, so that the verifier checks the loop of the caller only once.
+NW_ENV_GLOBAL __u32 nw_find_membership(const struct nw_address *address)
+{
+	void *nodes = address ? nw_env_element(&address_sets, 0) : 0;
+	return nodes ? nw_env_search_sets(nodes, address, nw_has_ipv6 && nw_is_ipv6_address(address))
+		     : NW_SET_NONE;
+}
+
+// Returns the sets that contain an address, or null if none does. If the array grows meanwhile, the record
+// keeps its index.
+NW_ENV const struct nw_set_membership *nw_env_sets_of(const struct nw_address *address)
+{
+	__u32 ref = nw_find_membership(address);
+	void *nodes = ref == NW_SET_NONE ? 0 : nw_env_element(&address_sets, 0);
+	return nodes ? nw_env_element(nodes, ref) : 0;
 }
 
 // `source` is an nw_block_source.
@@ -222,7 +238,10 @@ NW_ENV_GLOBAL int nw_env_is_blocked(const struct nw_address *address, __u32 sour
 		return false;
 	bool is_ipv6 = nw_has_ipv6 && nw_is_ipv6_address(address);
 	if (source == NW_BLOCKS_IN_SET) {
-		const struct nw_set_membership *membership = nw_env_membership(address, is_ipv6);
+		void *nodes = nw_env_element(&address_sets, 0);
+		__u32 ref = nodes ? nw_env_search_sets(nodes, address, is_ipv6) : NW_SET_NONE;
+		const struct nw_set_membership *membership =
+			ref == NW_SET_NONE ? 0 : nw_env_element(nodes, ref);
 		return membership && membership->blocked_until_ns > nw_env_now_coarse_ns();
 	}
 	struct nw_block_key key = {32, address->word_be[3]};

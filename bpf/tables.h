@@ -33,4 +33,11 @@ NW_STEP __u32 nw_asked_inspection(const struct nw_question *question, __u32 head
 	return nw_inspection_before(head, half, nw_grant_address(tuple, half), question->order);
 }
 
+NW_STEP const struct nw_set_membership *nw_asked_membership(const struct nw_question *question,
+							    const struct nw_address *address)
+{
+	(void)question;
+	return nw_env_sets_of(address);
+}
+
 #include "classify.h"

@@ -8,7 +8,8 @@ namespace neuwerk::cli {
 // For each NAME, one file defines NAME_commands(). --help shows them in this order.
 // clang-format off
 #define NW_COMMAND_GROUPS(X) \
-	X(status) X(policy) X(policy_rule) X(policy_suggest) X(policy_review) X(explain) X(dns) X(feed) X(flow) X(counters) \
+	X(status) X(policy) X(policy_rule) X(policy_suggest) X(policy_review) X(explain) X(dns) X(feed) X(feed_preview) \
+	X(threat) X(flow) X(counters) \
 	X(events) X(audit) X(auth) X(service_account) X(settings) X(intercept_ca) X(integration) X(sso) X(cluster) \
 	X(cluster_info) X(leaderless) X(cluster_token) X(backup) X(cluster_ca) X(nodes) X(config_push) X(setup) \
 	X(neuwerkd) X(take_over) X(sysdump) X(fabric) X(block) X(cache) X(secret) X(context) \
@@ -34,7 +35,8 @@ const std::vector<Noun> &all_nouns()
 		{"policy", "Validate, apply, compare and show the policy"},
 		{"policy rule", "Show or edit a single rule"},
 		{"dns", "Inspect the DNS proxy and its grants"},
-		{"feed", "Read published address and hostname lists (not usable in policies yet)"},
+		{"feed", "Manage the published lists that fill the sets of the policy"},
+		{"threat", "List and silence threat findings"},
 		{"flow", "List and watch flows"},
 		{"nat", "Inspect source NAT"},
 		{"audit", "List denied and audited traffic"},
@@ -46,7 +48,7 @@ const std::vector<Noun> &all_nouns()
 		{"settings", "Show and change runtime settings"},
 		{"settings set", "Change a setting"},
 		{"intercept-ca", "Create, import, export and rotate the CA of TLS interception"},
-		{"integration", "Store Kubernetes integrations (not usable in policies yet)"},
+		{"integration", "Manage the Kubernetes clusters whose pods and nodes the policy selects"},
 		{"sso", "Configure single sign-on for the web console"},
 		{"sso provider", "Manage identity providers"},
 		{"cluster", "Manage the cluster and backups"},

@@ -1,157 +1,256 @@
-// Implements `neuwerkctl feed preview`, which shows what a published list contains.
+// Implements the `neuwerkctl feed` commands that manage the feeds of an appliance.
 #include "nouns.h"
 
-#include "base/address.h"
+#include "base/spelling.h"
 #include "base/text.h"
-#include "base/timestamps.h"
-#include "feed_formats/feed_formats.h"
-
-#include <algorithm>
+#include "crypto/crypto.h"
 
 namespace neuwerk::cli {
 
 namespace {
 
-constexpr std::uint64_t previewed_entry_count = 20;
+constexpr std::uint64_t shown_entry_limit_count = 10'000;
+constexpr int download_wait_limit_s = 600;
 
-Json json_of_ports(const std::vector<std::uint16_t> &ports)
+const std::string feeds_path = "/api/v1/feeds";
+
+std::string feed_path_of(const Session &session, std::string_view action = {}, std::string_view key = {},
+			 std::string_view value = {})
 {
-	Json::Array list;
-	for (const std::uint64_t port : ports)
-		list.emplace_back(port);
-	return list;
+	return Query(text(feeds_path, '/', escaped(session.words.get("NAME")), action))
+		.add("limit", session.words.get("--limit"))
+		.add(key, value)
+		.path();
 }
 
-Json json_of_entry(const feeds::Entry &entry, const feeds::Ports &ports)
+Result<> add_content(const Session &session, Json &body)
 {
-	const Network *network = std::get_if<Network>(&entry.target);
-	return Json::object(
-		{{"entry", network ? format_network(*network) : std::get<std::string>(entry.target)},
-		 {"kind", entry.is_exception  ? "exception"
-			  : entry.is_from_url ? "url_host"
-			  : network           ? "network"
-					      : "host"},
-		 {"tcp_ports", json_of_ports(ports.tcp)},
-		 {"udp_ports", json_of_ports(ports.udp)},
-		 {"expires",
-		  entry.expires_s == feeds::Entry::never ? Json() : format_time_s(entry.expires_s)},
-		 {"position", std::uint64_t{entry.position}}});
-}
-
-Json json_of_omissions(const feeds::Omissions &omissions)
-{
-	Json::Array examples;
-	for (const auto &[position, what] : omissions.examples)
-		examples.push_back(Json::object({{"position", std::uint64_t{position}}, {"what", what}}));
-	return Json::object({{"count", std::uint64_t{omissions.count}}, {"examples", std::move(examples)}});
-}
-
-Json json_of_feed(const feeds::Feed &feed, std::size_t limit)
-{
-	Json::Array entries;
-	for (const feeds::Entry &entry : std::span(feed.entries).first(std::min(limit, feed.entries.size())))
-		entries.push_back(json_of_entry(entry, feed.ports[entry.ports]));
-	Json json = Json::object({{"format", std::string(name_of(feed.format))},
-				  {"published", feed.published_s ? format_time_s(*feed.published_s) : Json()},
-				  {"entry_count", std::uint64_t{feed.entries.size()}},
-				  {"skipped", json_of_omissions(feed.skipped)},
-				  {"reserved", json_of_omissions(feed.reserved)},
-				  {"warnings", Json::Array(feed.warnings.begin(), feed.warnings.end())}});
-	json.set("entries", std::move(entries));
-	return json;
-}
-
-std::string render_omissions(const Json &omissions, std::string_view title, const Style &style)
-{
-	if (omissions["count"].number() == 0)
+	if (!session.words.has("--file"))
 		return {};
-	return text('\n', title, ": ", omissions["count"].number(), '\n',
-		    listed(omissions["examples"], {{"POSITION", "position"}, {"ITEM", "what"}}, "", style));
+	return read_file(session.world, session.words.get("--file")).map([&](const std::string &content) {
+		body.set("content_base64", crypto::to_base64(content));
+	});
 }
 
-std::string render_feed(const Json &feed, const Style &style)
+// Returns the lines of a file that are not empty.
+Result<Json::Array> secret_lines(const Session &session, const std::string &option)
 {
-	const std::size_t hidden_count = feed["entry_count"].number() - feed["entries"].items().size();
-	return text("format: ", feed["format"].text(), '\n',
-		    feed["published"].is_null() ? "" : text("published: ", feed["published"].text(), '\n'),
-		    "entries: ", feed["entry_count"].number(), '\n',
-		    listed(feed["entries"],
-			   {{"ENTRY", "entry"},
-			    {"KIND", "kind"},
-			    {"TCP", "tcp_ports"},
-			    {"UDP", "udp_ports"},
-			    {"EXPIRES", "expires"},
-			    {"POSITION", "position"}},
-			   "", style),
-		    hidden_count == 0 ? "" : text("and ", hidden_count, " more; --limit shows them\n"),
-		    render_omissions(feed["skipped"], "skipped", style),
-		    render_omissions(feed["reserved"],
-				     "private or reserved, left out without --keep-reserved", style));
+	const std::string path = session.words.get(option);
+	return read_file(session.world, path)
+		.and_then([&](const std::string &bytes) { return decoded(bytes, path); })
+		.map([](const std::string &all) {
+			Json::Array lines;
+			for (std::size_t start = 0; start < all.size();) {
+				const std::size_t end =
+					std::min(all.find_first_of("\r\n", start), all.size());
+				if (const std::string_view line =
+					    trimmed(std::string_view(all).substr(start, end - start));
+				    !line.empty())
+					lines.emplace_back(std::string(line));
+				start = end + 1;
+			}
+			return lines;
+		});
 }
 
-Result<> preview_feed(Session &session)
+Result<Json> definition_of(const Session &session)
 {
 	const Words &words = session.words;
-	std::vector<std::string> paths = words.all("--page"), contents;
-	paths.insert(paths.begin(), words.get("FILE"));
-	for (const std::string &path : paths) {
-		auto content = read_file(session.world, path);
-		if (!content)
-			return tl::unexpected(content.error());
-		contents.push_back(std::move(*content));
+	const std::vector<std::string> selection = words.all("--select");
+	Json body = Json::object({{"select", Json::Array(selection.begin(), selection.end())},
+				  {"keep_reserved", words.has("--keep-reserved")},
+				  {"use_url_hosts", words.has("--use-url-hosts")}});
+	for (const auto &[option, key] :
+	     {std::pair("--url", "url"), {"--list-format", "format"}, {"--threat", "threat_severity"}})
+		if (words.has(option))
+			body.set(key, words.get(option));
+	if (words.has("--interval")) {
+		const auto interval_s = parse_duration_s(words.get("--interval"));
+		if (!interval_s)
+			return fail(ErrorKind::invalid_argument,
+				    text("--interval: '", words.get("--interval"),
+					 "' is not a duration such as 30m or 1d"));
+		body.set("interval_secs", *interval_s);
 	}
-	feeds::ReadOptions options{.selection = words.all("--select"),
-				   .keeps_reserved = words.has("--keep-reserved"),
-				   .now_s = session.world.now_s()};
-	if (words.has("--list-format"))
-		options.format = static_cast<feeds::Format>(
-			std::ranges::find(feeds::format_names, words.get("--list-format")) -
-			feeds::format_names.begin());
-	const auto feed =
-		feeds::read_feed(std::vector<std::string_view>(contents.begin(), contents.end()), options);
-	if (!feed)
-		return fail(feed.error().kind, text(paths.front(), ": ", feed.error().what));
-	const Json json = json_of_feed(
-		*feed,
-		parse_number(words.get("--limit"), feeds::entry_limit_count).value_or(previewed_entry_count));
-	session.print(session.is_table() ? render_feed(json, session.style)
-					 : structured(json, session.style.format));
-	for (const std::string &warning : feed->warnings)
-		session.warn(warning);
-	return {};
+	if (words.has("--url-file")) {
+		const auto lines = secret_lines(session, "--url-file");
+		if (!lines || lines->size() != 1)
+			return lines ? fail(ErrorKind::invalid_argument,
+					    "--url-file: expected one line with the URL")
+				     : tl::unexpected(lines.error());
+		body.set("url", lines->front());
+	}
+	if (words.has("--header-file")) {
+		auto lines = secret_lines(session, "--header-file");
+		if (!lines)
+			return tl::unexpected(lines.error());
+		body.set("headers", std::move(*lines));
+	}
+	return add_content(session, body).map([&] { return body; });
+}
+
+void print_feed(const Session &session, const Json &feed)
+{
+	session.print(session.is_table() ? render_feed(feed, session.style)
+					 : structured(feed, session.style.format));
+	for (const Json &warning : feed["enforced"]["warnings"].items())
+		session.warn(warning.text());
+}
+
+// Waits for the download that a change has started. It fails unless the newest version is enforced.
+Result<> report_outcome(const Session &session, Result<Answer> answer)
+{
+	for (int waited_s = 0; answer && answer->json["state"].text() == "downloading"; waited_s++) {
+		if (waited_s == download_wait_limit_s || !session.world.pause(std::chrono::seconds(1)))
+			return fail(ErrorKind::unavailable,
+				    "the download continues: see `neuwerkctl feed list`");
+		answer = session.client().get(feed_path_of(session));
+	}
+	if (!answer)
+		return tl::unexpected(answer.error());
+	const Json &feed = answer->json;
+	print_feed(session, feed);
+	if (feed["state"].text() == "current")
+		return {};
+	return fail(feed["state"].text() == "held" ? ErrorKind::conflict : ErrorKind::invalid_argument,
+		    text("feed ", feed["name"].text(), " is stored, but ", feed["problem"].text()));
+}
+
+Result<> preview_definition(const Session &session, const Json &definition)
+{
+	const auto answer = session.client().send_json(
+		"POST", Query("/api/v1/feed-previews").add("limit", session.words.get("--limit")).path(),
+		definition);
+	return answer.map([&](const Answer &preview) {
+		session.print(session.is_table() ? render_feed_version(preview.json, session.style)
+						 : structured(preview.json, session.style.format));
+		for (const Json &warning : preview.json["warnings"].items())
+			session.warn(warning.text());
+	});
+}
+
+Result<> add_feed(Session &session)
+{
+	return definition_of(session).and_then([&](const Json &definition) -> Result<> {
+		if (session.words.has("--dry-run"))
+			return preview_definition(session, definition);
+		return report_outcome(session,
+				      session.client().send_json(
+					      "PUT",
+					      feed_path_of(session, "", "replace",
+							   session.words.has("--replace") ? "" : "false"),
+					      definition));
+	});
+}
+
+Result<> check_feed_source(const Words &words)
+{
+	if (int{words.has("--url")} + int{words.has("--url-file")} + int{words.has("--file")} == 1)
+		return {};
+	return fail(ErrorKind::invalid_argument, "give one of --url, --url-file and --file");
+}
+
+Result<> refresh_feed(Session &session)
+{
+	Json body = Json::object({{"force", session.words.has("--force")}});
+	return add_content(session, body).and_then([&] {
+		return report_outcome(
+			session, session.client().send_json("POST", feed_path_of(session, "/refresh"), body));
+	});
+}
+
+Result<> show_feed(Session &session)
+{
+	return session.client().get(feed_path_of(session)).map([&](const Answer &answer) {
+		print_feed(session, answer.json);
+	});
+}
+
+Result<> approve_feed(Session &session)
+{
+	return session.client()
+		.send_json("POST", feed_path_of(session, "/approve", "id", session.words.get("--id")), {})
+		.map([&](const Answer &answer) { print_feed(session, answer.json); });
+}
+
+Result<> delete_feed(Session &session)
+{
+	return session.client().send_json("DELETE", feed_path_of(session), {}).map([&](const Answer &) {
+		const std::string name = session.words.get("NAME");
+		session.done("deleted feed " + name, Json::object({{"name", name}, {"deleted", true}}));
+	});
+}
+
+const Option feed_name{.name = "NAME", .help = "Feed name", .required = true};
+const Option upload_option{.name = "--file",
+			   .value = "FILE",
+			   .help = "Upload the list from this file, or - for stdin",
+			   .is_file = true};
+
+std::vector<Option> definition_options()
+{
+	std::vector<Option> options{
+		feed_name,
+		{.name = "--url", .value = "URL", .help = "Download the list from this URL"},
+		{.name = "--url-file",
+		 .value = "FILE",
+		 .help = "Read a URL that contains a key from this file",
+		 .is_file = true},
+		upload_option,
+		{.name = "--header-file",
+		 .value = "FILE",
+		 .help = "Send the request headers in this file, one 'Name: value' per line",
+		 .is_file = true},
+		{.name = "--interval", .value = "DURATION", .help = "Time between downloads (default 1h)"},
+		{.name = "--threat",
+		 .value = "SEVERITY",
+		 .help = "Report traffic to the entries as threats",
+		 .choices = {"none", "low", "medium", "high", "critical"}},
+		{.name = "--use-url-hosts", .help = "Let rules match the hosts of listed URLs"}};
+	std::ranges::move(list_reading_options(), std::back_inserter(options));
+	options.insert(
+		options.end(),
+		{{.name = "--replace", .help = "Replace all settings of an existing feed"},
+		 {.name = "--dry-run", .help = "Show what would be taken and skipped, and store nothing"},
+		 entry_limit_option(shown_entry_limit_count)});
+	return options;
 }
 
 } // namespace
 
 std::vector<Command> feed_commands()
 {
-	return {{.words = "feed preview",
-		 .help = "Show the entries of a downloaded list, and what is skipped",
-		 .options = {{.name = "FILE",
-			      .help = "The list, or - for stdin",
-			      .required = true,
-			      .is_file = true},
-			     {.name = "--page",
-			      .value = "FILE",
-			      .help = "The next page of a TAXII collection",
-			      .repeated = true,
-			      .is_file = true},
-			     {.name = "--list-format",
-			      .value = "FORMAT",
-			      .help = "Format of the list (default: recognised)",
-			      .choices = {feeds::format_names.begin(), feeds::format_names.end()}},
-			     {.name = "--select",
-			      .value = "KEY=VALUE",
-			      .help = "Take only matching records, such as region=eu-west-1",
-			      .repeated = true},
-			     {.name = "--keep-reserved", .help = "Keep private and reserved networks"},
-			     {.name = "--limit",
-			      .value = "COUNT",
-			      .help = "Maximum number of entries to show (default 20)",
-			      .max = feeds::entry_limit_count,
-			      .min = 1}},
-		 .run = preview_feed,
-		 .offline = true}};
+	const auto list = [](Session &session) {
+		return session.show(feeds_path,
+				    [&](const Json &feeds) { return render_feeds(feeds, session.style); });
+	};
+	return {{.words = "feed add",
+		 .help = "Add a list from a URL or a file",
+		 .options = definition_options(),
+		 .run = add_feed,
+		 .check = check_feed_source},
+		{.words = "feed list", .help = "List the feeds and their states", .run = list},
+		{.words = "feed show",
+		 .help = "Show a feed, some entries, and what was skipped",
+		 .options = {feed_name, entry_limit_option(shown_entry_limit_count)},
+		 .run = show_feed},
+		{.words = "feed refresh",
+		 .help = "Download a feed now, or upload new content",
+		 .options = {feed_name,
+			     upload_option,
+			     {.name = "--force", .help = "Download earlier than the publisher allows"}},
+		 .run = refresh_feed},
+		{.words = "feed approve",
+		 .help = "Enforce the version that awaits approval",
+		 .options = {feed_name,
+			     {.name = "--id",
+			      .value = "ID",
+			      .help = "Fail if another version is held by now"}},
+		 .run = approve_feed},
+		{.words = "feed delete",
+		 .help = "Delete a feed that no set uses",
+		 .options = {feed_name},
+		 .run = delete_feed}};
 }
 
 } // namespace neuwerk::cli

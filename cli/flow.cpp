@@ -75,17 +75,33 @@ std::string render_flows(const Json &flows, const Style &style)
 		return structured_list(flows.items(), style.format);
 	if (flows.items().empty())
 		return "no flows\n";
-	Table table({"PROTO", "INSIDE", "SEEN OUTSIDE AS", "REMOTE", "STATE", "IDLE s", "PACKETS OUT",
-		     "PACKETS IN", "BYTES OUT", "BYTES IN", "GENERATION"});
-	for (const Json &flow : flows.items())
-		table.add({protocol_name(flow["protocol"]),
-			   endpoint(flow["inside_address"], flow["inside_port"]),
-			   flow["external_address"].text().empty()
-				   ? "(not translated)"
-				   : endpoint(flow["external_address"], flow["external_port"]),
-			   endpoint(flow["remote_address"], flow["remote_port"]), flow["state"].text(),
-			   flow["idle_seconds"].text(), flow["packets_out"].text(), flow["packets_in"].text(),
-			   flow["bytes_out"].text(), flow["bytes_in"].text(), flow["generation"].text()});
+	std::vector<std::string> headings{"PROTO",     "INSIDE",   "SEEN OUTSIDE AS", "REMOTE",
+					  "STATE",     "IDLE s",   "PACKETS OUT",     "PACKETS IN",
+					  "BYTES OUT", "BYTES IN", "GENERATION"};
+	const bool has_workloads = std::ranges::any_of(
+		flows.items(), [](const Json &flow) { return !flow["workload"].text().empty(); });
+	if (has_workloads)
+		headings.emplace_back("WORKLOAD");
+	Table table(std::move(headings));
+	for (const Json &flow : flows.items()) {
+		std::vector<std::string> row{
+			protocol_name(flow["protocol"]),
+			endpoint(flow["inside_address"], flow["inside_port"]),
+			flow["external_address"].text().empty()
+				? "(not translated)"
+				: endpoint(flow["external_address"], flow["external_port"]),
+			endpoint(flow["remote_address"], flow["remote_port"]),
+			flow["state"].text(),
+			flow["idle_seconds"].text(),
+			flow["packets_out"].text(),
+			flow["packets_in"].text(),
+			flow["bytes_out"].text(),
+			flow["bytes_in"].text(),
+			flow["generation"].text()};
+		if (has_workloads)
+			row.push_back(flow["workload"].text());
+		table.add(std::move(row));
+	}
 	return table.text();
 }
 

@@ -99,9 +99,25 @@ std::vector<Command> integration_commands()
 							      {"KIND", "kind"},
 							      {"API SERVER", "api_server_url"},
 							      {"TOKEN", "token_configured"},
+							      {"TOKEN EXPIRES", "token_expires_at"},
 							      {"CREATED", "created_at"},
 							      {"ID", "id"}},
 							     "no integrations"));
+			 }},
+		{.words = "integration status",
+		 .help = "Show the namespaces and nodes that this node watches for the policy",
+		 .run =
+			 [](Session &session) {
+				 return session.show("/api/v1/kubernetes/watches",
+						     as_list(session.style,
+							     {{"INTEGRATION", "integration"},
+							      {"NAMESPACE", "namespace"},
+							      {"STATE", "state"},
+							      {"OBJECTS", "objects"},
+							      {"TOKEN EXPIRES", "token_expires_at"},
+							      {"MEMBERS EXPIRE", "members_expire_at"},
+							      {"ERROR", "error"}},
+							     "this node watches nothing"));
 			 }},
 		{.words = "integration get",
 		 .help = "Show an integration, without its token",

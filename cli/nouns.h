@@ -2,7 +2,7 @@
 #pragma once
 
 #include "parser/command.h"
-#include "session.h"
+#include "session/session.h"
 
 #include <optional>
 #include <string>
@@ -20,6 +20,10 @@ namespace neuwerk::cli {
 [[nodiscard]] Result<std::string> read_secret(const Session &session); // of FILE, however that was saved
 [[nodiscard]] Option fabric_option(const char *help);
 [[nodiscard]] Result<> check_for(const Words &words);
+
+// Of `feed add` and `feed preview`.
+[[nodiscard]] std::vector<Option> list_reading_options();
+[[nodiscard]] Option entry_limit_option(std::uint64_t most);
 
 // What the tests look at: answers in, text out. The shapes are those of proto/neuwerk/v1/.
 [[nodiscard]] std::string render_status(const Json &status, const Style &style);

@@ -106,7 +106,7 @@ std::vector<Command> settings_commands()
 			 {{.name = "STATE", .help = "New state", .required = true, .choices = {"on", "off"}}},
 		 .run = [](Session &session) { return set_performance_mode(session); }},
 		{.words = "settings set threat-intel",
-		 .help = "Store threat intelligence settings (feeds are not implemented)",
+		 .help = "Turn threat intelligence on or off, or set its alert threshold",
 		 .options =
 			 {{.name = "--enabled", .value = "STATE", .help = "State", .choices = {"on", "off"}},
 			  {.name = "--alert-threshold",

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/temporary_directory.h"
-#include "session.h"
+#include "session/session.h"
 
 #include <cstdlib>
 #include <deque>

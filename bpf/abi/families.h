@@ -9,6 +9,7 @@
 #include "policy.h"
 
 #define NW_IPV6_FIRST 0xf0000000u
+#define NW_IPV4_ALIAS_FIRST 0xe0000000u // No packet has a multicast source.
 
 enum {
 	NW_FIELD_FAMILIES = 14, // not a field: a root that names a nw_families
@@ -26,7 +27,10 @@ struct nw_ranges {
 struct nw_families {
 	struct nw_ranges source, destination;
 	__u32 root; // of the diagram or the forest
-	__u32 zero[NW_NODE_SLICES - 5];
+	// 0, or the root of a diagram that replaces the number of a source by that of its alias. It searches
+	// the source and tests its sets. A decision is 0 or the lower 28 bits of the alias's number.
+	__u32 aliases;
+	__u32 zero[NW_NODE_SLICES - 6];
 	__u32 ref[NW_NODE_SLICES]; // all ones: whoever takes this for a node of a diagram drops
 } __attribute__((may_alias));
 static_assert(sizeof(struct nw_families) == sizeof(struct nw_policy_node), "it takes the place of one");

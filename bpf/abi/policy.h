@@ -21,6 +21,7 @@ enum nw_field {
 	NW_FIELD_SERVICE,     // protocol << 16 | destination port; for ICMP protocol << 16 | type << 8 | code
 	NW_FIELD_SOURCE_PORT, // source port; for ICMP the identifier; 0 for other protocols
 	NW_FIELD_COUNT,
+	NW_FIELD_SETS = 13,     // not a field: the node tests address sets
 	NW_FIELD_DECISION = 15, // not a field: the reference is the index of a decision
 };
 
@@ -32,10 +33,15 @@ enum nw_field {
 enum {
 	NW_NODE_SLICES = 16,
 	NW_DECIDE_STEPS_MAX = 24, // nodes on the longest path; the compiler refuses a deeper diagram
+	NW_NODE_SET_TESTS = NW_NODE_SLICES - 1,
+	NW_SET_STEPS_MAX = 96, // the same limit for the nodes that test sets
 };
 
 // Slice i holds the values key[i] <= value < key[i + 1]. key[0] of a field's first node is 0. Keys ascend;
 // unused slots repeat the last key and the last reference.
+//
+// Nodes of NW_FIELD_SETS follow all others. Their keys are ids of address sets (abi/address_set.h). The first
+// set that contains the address selects its reference, and the last reference applies if none does.
 struct nw_policy_node {
 	__u32 key[NW_NODE_SLICES];
 	__u32 ref[NW_NODE_SLICES];

@@ -20,14 +20,6 @@ std::string hostname_of(const Json &finding)
 	return "-";
 }
 
-std::string sources_of(const Json &finding)
-{
-	const Json::Array &sources = finding["sample_src_ips"].items();
-	return sources.empty()
-		       ? "-"
-		       : sources[0].text() + (sources.size() > 1 ? text(" +", sources.size() - 1) : "");
-}
-
 std::string destination_of(const Json &finding)
 {
 	std::string words = finding["dst_ip"].text();
@@ -50,6 +42,14 @@ std::string nodes_of(const Json &finding)
 
 } // namespace
 
+std::string samples_of(const Json &list)
+{
+	const Json::Array &samples = list.items();
+	return samples.empty()
+		       ? "-"
+		       : samples[0].text() + (samples.size() > 1 ? text(" +", samples.size() - 1) : "");
+}
+
 std::string render_findings(const Json &answer, const Style &style)
 {
 	if (style.format == Format::jsonl)
@@ -66,6 +66,11 @@ std::string render_findings(const Json &answer, const Style &style)
 	const bool has_reasons = std::ranges::any_of(answer["items"].items(), [](const Json &finding) {
 		return !finding["reason"].text().empty();
 	});
+	const bool has_workloads = std::ranges::any_of(answer["items"].items(), [](const Json &finding) {
+		return !finding["sample_workloads"].items().empty();
+	});
+	if (has_workloads)
+		headings.emplace_back("WORKLOAD");
 	if (has_reasons)
 		headings.emplace_back("REASON");
 	Table table(std::move(headings));
@@ -77,12 +82,14 @@ std::string render_findings(const Json &answer, const Style &style)
 			finding["finding_type"].text() + (finding["audited"].truth() ? " (audited)" : ""),
 			finding["source_group"].text(),
 			rule.empty() && finding["finding_type"].text() != "blocked" ? "(default)" : rule,
-			sources_of(finding),
+			samples_of(finding["sample_src_ips"]),
 			hostname_of(finding),
 			destination_of(finding),
 			protocol_name(finding["proto"])};
 		if (has_several_nodes)
 			row.push_back(nodes_of(finding));
+		if (has_workloads)
+			row.push_back(samples_of(finding["sample_workloads"]));
 		if (const std::string detail = finding["detail"].text(); has_reasons)
 			row.push_back(finding["reason"].text() + (detail.empty() ? "" : ": " + detail));
 		table.add(std::move(row));

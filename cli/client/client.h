@@ -12,6 +12,7 @@
 #include "client/explanation.h"
 #include "client/policy_upgrade.h"
 #include "client/fabric_tables.h"
+#include "client/feed_tables.h"
 #include "client/json.h"
 #include "client/output.h"
 #include "client/policy_outcome.h"

@@ -82,6 +82,14 @@ std::string inspection_of(const Json &question, const Json &inspection)
 	return out + '\n';
 }
 
+std::string set_line_of(const Json &match)
+{
+	const std::string set = match["set"].text(), expires = match["expires"].text();
+	return text("  set         ", set, set.empty() ? "" : ": ", match["side"].text(), " matches ",
+		    match["entry"].text(), ", from ", match["origin"].text(),
+		    expires.empty() ? "" : ", until ", expires, '\n');
+}
+
 } // namespace
 
 std::string render_explanation(const Json &question, const Json &answer, const Style &style)
@@ -101,6 +109,8 @@ std::string render_explanation(const Json &question, const Json &answer, const S
 		out += text("  an audit-mode rule would deny it: ", answer["audit"].text(), '\n');
 	out += text("  verdict     ", answer["verdict"].text(), " (", answer["why"].text(), ")\n");
 	out += inspection_of(question, answer["inspection"]);
+	for (const Json &match : answer["sets"].items())
+		out += set_line_of(match);
 	if (const Json &block = answer["block"]; !block.is_null())
 		out += text("  block       set by ", block["by"].text(), ", until ", block["until"].text(),
 			    block["reason"].text().empty() ? "" : ": ", block["reason"].text(), '\n');

@@ -52,9 +52,9 @@ void collect_with(std::string_view key, const json::value &value, std::vector<js
 			collect_with(key, item, out);
 }
 
-const std::set<std::string_view> known_tags{"Auth",     "Policies", "Integrations", "Service Accounts",
-					    "Settings", "Threats",  "Diagnostics",  "Distribution",
-					    "Fabric"};
+const std::set<std::string_view> known_tags{
+	"Auth",     "Policies", "Feeds",       "Integrations", "Service Accounts",
+	"Settings", "Threats",  "Diagnostics", "Distribution", "Fabric"};
 
 } // namespace
 

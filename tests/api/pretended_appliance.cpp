@@ -36,8 +36,6 @@ Result<policy::Accepted> accepted(const PolicyWrite &write)
 				.writer = write.is_yaml ? policy::Writer::person : policy::Writer::client});
 	if (!accepted)
 		return accepted;
-	if (auto enforceable = policy::enforceable(accepted->policy); !enforceable)
-		return tl::unexpected(enforceable.error());
 	if (auto compiled = policy::compile(accepted->policy, {}, {}); !compiled)
 		return tl::unexpected(compiled.error());
 	return accepted;
@@ -141,8 +139,6 @@ Result<PolicyReview> PretendedAppliance::validate_policy(const std::string &docu
 	PolicyReview review;
 	for (const policy::Warning &warning : found->warnings)
 		review.warnings.push_back(text(warning.path, ": ", warning.what));
-	if (const auto enforceable = policy::enforceable(found->policy); !enforceable)
-		review.not_enforceable.push_back(enforceable.error().what);
 	return review;
 }
 

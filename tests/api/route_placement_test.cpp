@@ -53,6 +53,8 @@ std::map<Placement, std::vector<std::string_view>> expected_places()
 			"POST /api/v1/settings/tls-intercept-ca/rollback", "DELETE /api/v1/settings/tls-intercept-ca/previous",
 			"POST /api/v1/settings/sso/providers", "PUT /api/v1/settings/sso/providers/{id}",
 			"DELETE /api/v1/settings/sso/providers/{id}", "POST /api/v1/settings/sso/providers/{id}/test",
+			"PUT /api/v1/feeds/{name}", "DELETE /api/v1/feeds/{name}", "POST /api/v1/feeds/{name}/refresh",
+			"POST /api/v1/feeds/{name}/approve", "POST /api/v1/feed-previews",
 			"POST /api/v1/threats/silences", "DELETE /api/v1/threats/silences/{id}"}},
 		{leader_or_stale, {
 			"GET /api/v1/config/progress", "GET /api/v1/dns-cache", "GET /api/v1/integrations", "GET /api/v1/integrations/{name}",
@@ -60,7 +62,7 @@ std::map<Placement, std::vector<std::string_view>> expected_places()
 			"GET /api/v1/policy/groups/{group}/rules/{rule}", "GET /api/v1/service-accounts", "GET /api/v1/service-accounts/{id}/tokens",
 			"GET /api/v1/settings/performance-mode", "GET /api/v1/settings/threat-intel",
 			"GET /api/v1/settings/tls-intercept-ca", "GET /api/v1/settings/tls-intercept-ca/cert",
-			"GET /api/v1/settings/tls-intercept-ca/bundle",
+			"GET /api/v1/settings/tls-intercept-ca/bundle", "GET /api/v1/feeds", "GET /api/v1/feeds/{name}",
 			"GET /api/v1/settings/sso/providers", "GET /api/v1/settings/sso/providers/{id}",
 			"GET /api/v1/threats/feeds/status", "GET /api/v1/threats/silences", "GET /api/v1/secrets"}},
 		{here, {
@@ -76,8 +78,7 @@ std::map<Placement, std::vector<std::string_view>> expected_places()
 			"GET /api/v1/auth/sso/providers", "GET /api/v1/auth/sso/{id}/callback", "GET /api/v1/auth/sso/{id}/start",
 			"GET /api/v1/auth/sso/{id}/logout", "POST /api/v1/auth/link-login", "POST /api/v1/local/login-links",
 			"GET /api/v1/auth/whoami", "POST /api/v1/auth/logout", "POST /api/v1/auth/token-login",
-			"GET /api/v1/cluster/labels",
-			"GET /api/v1/cluster/info", "GET /api/v1/cluster/info/stream", "POST /api/v1/cluster/backup",
+			"GET /api/v1/cluster/labels", "GET /api/v1/kubernetes/watches", "GET /api/v1/cluster/info", "GET /api/v1/cluster/info/stream", "POST /api/v1/cluster/backup",
 			"POST /api/v1/cluster/administer/cert-renew", "POST /api/v1/cluster/administer/ca-show",
 			"GET /api/v1/counters", "GET /api/v1/events", "GET /api/v1/dns/grants", "GET /api/v1/dns/explain",
 			"GET /api/v1/flows", "GET /api/v1/limits", "GET /api/v1/nat", "GET /api/v1/openapi.json",

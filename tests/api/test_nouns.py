@@ -216,14 +216,6 @@ class Nouns(ApiTest):
         self.refused("PUT", path, [(b"[true]", 400, "invalid json: *"), ({}, 400, "invalid json: *"),
                                    ({"enabled": "yes"}, 400, "invalid json: *")])
 
-    def test_a_route_without_its_feature_says_so(self):
-        for method, path, body in (("PUT", "settings/threat-intel", {"alert_threshold": "high"}), ("GET", "threats/feeds/status", None),
-                                   ("GET", "integrations", None)):
-            reply = self.admin.request(method, f"{V1}/{path}", body)
-            self.assertEqual(reply.status, 200)
-            self.assertRegex(reply.headers["X-Neuwerk-Warning"], "not implemented: .* no effect")
-        self.assertNotIn("X-Neuwerk-Warning", self.admin.request("GET", f"{V1}/settings/performance-mode").headers)
-
     def test_the_wiretap_is_a_stream_of_events(self):
         with target().raw() as stream:
             stream.sendall(f"GET {V1}/wiretap/stream HTTP/1.1\r\nHost: x\r\n"

@@ -25,8 +25,7 @@ int lookup(struct xdp_md *ctx)
 	if (!key)
 		return XDP_ABORTED;
 	if (word[2] == 1) {
-		const struct nw_set_membership *found =
-			nw_env_membership(&key->address, nw_is_ipv6_address(&key->address));
+		const struct nw_set_membership *found = nw_env_sets_of(&key->address);
 		word[3] += found && nw_is_member(found, 1);
 	} else if (word[2] == 2) {
 		const __u32 *found = bpf_map_lookup_elem(&trie, key);

@@ -13,7 +13,7 @@ from queries import GROUPING, MONITORING, ROOT, SELECTOR, alerts, all_queries, d
 
 PAGE = ROOT / "docs/how-to/monitoring.md"
 PROMTOOL = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "neuwerk" / "promtool"
-ALWAYS_ZERO = r"dp_tls_decisions_total|pending_tls|dhcp_lease_|neuwerk_threat_|rocksdb_num_"
+ALWAYS_ZERO = r"dp_tls_decisions_total|pending_tls|dhcp_lease_|neuwerk_threat_enrichment_|rocksdb_num_"
 
 
 class Files(unittest.TestCase):

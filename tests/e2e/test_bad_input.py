@@ -5,7 +5,7 @@ import json
 import os
 import subprocess
 
-from appliance import BINARIES, Appliance, LiveTest, eventually, main, shell
+from appliance import BINARIES, Appliance, LiveTest, eventually, main, policy_of, rule, shell
 from hosts import FAR
 
 EXIT_FAILED, EXIT_RUNNING, EXIT_PRIVILEGE, EXIT_CONFIG = 1, 75, 77, 78  # userspace/base/error_codes.h
@@ -16,8 +16,6 @@ JOINER = {"store": {"bind": "127.0.0.1:9600", "join_seed": ["127.0.0.2:9601"]}}
 DATA_PLANE = {"role": "data_plane", "data_plane": {"address": ["127.0.0.2:9443"], "join_seed": ["127.0.0.2:9601"],
                                                    "tls": {"enabled": True}}}
 
-WITH_PODS = {"source_groups": [{"id": "clients", "mode": "enforce", "sources": {
-    "kubernetes": [{"integration": "east", "pod_selector": {"namespace": "shop"}}]}}]}
 BAD_POLICIES = {
     "not JSON": ('{"source_groups": [', "json", "E_JSON"),
     "not YAML": ("source_groups: [\n  - {id: a", "yaml", "E_JSON"),
@@ -28,7 +26,7 @@ BAD_POLICIES = {
     "a misspelt key": ("source_groups:\n  - id: ci\n    mode: enforce\n    sources: {cidrs: [10.0.0.0/24]}\n    rules:\n"
                        "      - {id: web, action: allow, match: {proto: tcp, dst_port: [443]}}\n", "yaml",
                        "source_groups[0].rules[0].match.dst_port"),
-    "not enforceable": (json.dumps(WITH_PODS), "json", "kubernetes"),
+    "an unknown set": (json.dumps(policy_of(rule("web", "allow", dst_sets=["partners"]))), "json", "match.dst_sets[0]"),
 }
 
 

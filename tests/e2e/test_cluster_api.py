@@ -63,9 +63,8 @@ class AnyNode(ClusterTest):
                 sides = {"from": ALLOW_ALL, "to": ALLOW_ALL, side: {"default_policy": "perhaps"}}
                 status, _, headers = node.api("POST", "/api/v1/policy/diff", sides)
                 self.assertEqual((status, headers["x-neuwerk-error"]), (400, f"invalid_{side}_policy"))
-            self.assertIn("no feed is fetched", node.api("GET", "/api/v1/threats/feeds/status")[2]["X-Neuwerk-Warning"])
-            for words in (["get", "threat-intel"], ["set", "threat-intel", "--enabled", "off"]):
-                self.assertIn("no feed is fetched", node.ctl_run("settings", *words).stderr)
+            _, _, headers = node.api("PUT", "/api/v1/policy", ALLOW_ALL | {"sets": [{"id": "vacant"}]})
+            self.assertIn("set 'vacant' is empty", headers["X-Neuwerk-Warning"])
 
     def write(self, method, path, body=None, **headers):
         status, answer, _ = self.cluster.leader().api(method, path, body, headers)

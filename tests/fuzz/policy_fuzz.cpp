@@ -33,8 +33,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t *bytes, std::size_t cou
 	const auto from_yaml = policy::accept(*yaml, policy::Syntax::yaml, {});
 	if (from_yaml && from_yaml->stored != accepted->stored)
 		std::abort(); // the same document in another syntax; control characters have no YAML form
-	if (!policy::enforceable(*parsed))
-		return 0;
 	const auto compiled = policy::compile(*parsed, {{{ipv4(0x0a000000), 8}}}, {1u << 10, 1u << 10});
 	if (compiled) {
 		(void)policy::walk(*compiled, {ipv4(0x0a000001), ipv4(0xc6336401), 6, 40000, 443, 0, 0});

@@ -88,8 +88,6 @@ public:
 					    policy::Writer::person);
 		if (!parsed)
 			return tl::unexpected(parsed.error());
-		if (auto able = policy::enforceable(*parsed); !able)
-			return able;
 		auto compiled =
 			policy::compile(*parsed, {.internal = {{ipv4(0x0a000000), 8}}}, {1u << 15, 1u << 15});
 		if (!compiled)

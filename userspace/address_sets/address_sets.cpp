@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "component/metrics_page.h"
+#include "daemon/config/config.h"
 #include "dataplane/corridor.h"
 
 namespace neuwerk::daemon {
@@ -13,7 +14,12 @@ Result<> AddressSets::start(Phase phase)
 		return {};
 	const std::lock_guard lock(mutex_);
 	dataplane::SetMemory *pinned = context_.enforcer.shared_memory().address_sets;
-	store_.emplace(pinned ? *pinned : heap_, context_.clock);
+	if (pinned)
+		file_status_ = sets::SetFile::open(context_.config.paths.run).map([this](sets::SetFile file) {
+			file_ = std::move(file);
+		});
+	store_.emplace(memory_.emplace(pinned ? *pinned : heap_, file_), context_.clock);
+	(void)memory_->start_copying(); // change_shared() tries again.
 	update_metrics();
 	context_.loop.every(expiry_period, [this] { remove_expired(); });
 	return {};
@@ -27,6 +33,15 @@ Result<> AddressSets::change(const std::function<Result<>(address_sets::SetStore
 	Result<> result = change(*store_);
 	update_metrics();
 	return result;
+}
+
+Result<> AddressSets::change_shared(const std::function<Result<>(address_sets::SetStore &)> &change)
+{
+	return this->change([&](address_sets::SetStore &store) {
+		return file_status_.and_then([&] { return memory_->start_copying(); }).and_then([&] {
+			return change(store);
+		});
+	});
 }
 
 bool AddressSets::contains(std::string_view set, const Address &address)

@@ -1,6 +1,7 @@
 // Shares the node's address sets between their producers, and removes entries when they expire.
 #pragma once
 
+#include "address_sets/mirrored_memory.h"
 #include "address_sets/set_store.h"
 #include "component/context.h"
 
@@ -21,6 +22,13 @@ public:
 	[[nodiscard]] Result<> change(const std::function<Result<>(address_sets::SetStore &)> &change);
 	// Returns whether packets find the address in this set. Safe from every thread.
 	[[nodiscard]] bool contains(std::string_view set, const Address &address);
+	// The same for the sets that a policy can refer to, which user space must be able to read.
+	[[nodiscard]] Result<> change_shared(const std::function<Result<>(address_sets::SetStore &)> &change);
+	// Valid in and after the phase `restore`. This component writes its nodes, and NamedSets its names.
+	[[nodiscard]] sets::SetFile &file()
+	{
+		return file_;
+	}
 
 private:
 	void remove_expired();
@@ -28,7 +36,10 @@ private:
 
 	Context &context_;
 	address_sets::HeapMemory heap_;
+	sets::SetFile file_ = sets::SetFile::in_memory(); // private on a node without data ports
+	Result<> file_status_;
 	std::mutex mutex_;
+	std::optional<address_sets::MirroredMemory> memory_;
 	std::optional<address_sets::SetStore> store_;
 	bool has_expiry_failed_ = false;
 

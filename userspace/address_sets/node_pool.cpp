@@ -41,9 +41,10 @@ Ref NodePool::add_membership(const nw_set_membership &membership)
 
 Result<> NodePool::commit(const Roots &roots)
 {
-	if (status_)
+	return status_.map([&] {
 		nw_publish(&nodes_[0].roots, __u64{roots[1]} << 32 | roots[0]);
-	return status_;
+		memory_.on_commit(uncommitted_);
+	});
 }
 
 Ref NodePool::add(const nw_set_node &node, Ref kind)

@@ -1,6 +1,8 @@
 // Computes differences between sorted lists of entries, and flattens prefixes with a stack.
 #include "address_sets/prefix_set.h"
 
+#include "base/networks.h"
+
 #include <endian.h>
 
 #include <algorithm>
@@ -14,8 +16,8 @@ constexpr std::uint64_t all_ones = UINT64_MAX;
 
 Key first_key(const Network &network)
 {
-	const auto [high, low] = std::bit_cast<Key>(network.address);
-	return network.address.is_ipv4() ? Key{be64toh(low) << 32} : Key{be64toh(high), be64toh(low)};
+	const AddressWords words(network.address);
+	return words.is_ipv4() ? Key{words.low << 32} : Key{words.high, words.low};
 }
 
 Key last_key(const Network &network)
@@ -25,9 +27,20 @@ Key last_key(const Network &network)
 	return {high | host_mask(network.length), low | host_mask(network.length - 64)};
 }
 
+// The entries of a large change lie close together, so a few steps often replace a search.
+constexpr int near_step_count = 4;
+
+// Moves `position` to the lower bound of `wanted`, which must not lie before it.
+void seek(const auto &entries, auto &position, const Entry &wanted)
+{
+	for (int step = 0; position != entries.end() && EntryOrder()(*position, wanted); step++)
+		position = step < near_step_count ? std::next(position) : entries.lower_bound(wanted);
+}
+
 void sort_unique(std::vector<Entry> &entries)
 {
-	std::ranges::sort(entries, EntryOrder());
+	if (!std::ranges::is_sorted(entries, EntryOrder()))
+		std::ranges::sort(entries, EntryOrder());
 	auto end = entries.begin();
 	for (Entry &entry : entries)
 		if (end == entries.begin() || EntryOrder()(end[-1], entry))
@@ -100,7 +113,8 @@ private:
 
 bool EntryOrder::operator()(const Entry &left, const Entry &right) const
 {
-	if (const bool is_ipv4 = left.network.address.is_ipv4(); is_ipv4 != right.network.address.is_ipv4())
+	if (const bool is_ipv4 = AddressWords(left.network.address).is_ipv4();
+	    is_ipv4 != AddressWords(right.network.address).is_ipv4())
 		return is_ipv4;
 	if (const auto order = first_key(left.network) <=> first_key(right.network); std::is_neq(order))
 		return std::is_lt(order);
@@ -160,11 +174,12 @@ Difference PrefixSet::difference_of(std::vector<Entry> add, std::span<const Entr
 		if (const auto old = entries_.find(entry);
 		    old != entries_.end() && !std::ranges::binary_search(add, entry, EntryOrder()))
 			difference.removed.push_back(*old);
-	for (Entry &entry : add) {
-		const auto old = entries_.find(entry);
-		if (old != entries_.end() && old->expiry == entry.expiry)
+	for (auto old = entries_.begin(); Entry & entry : add) {
+		seek(entries_, old, entry);
+		const bool is_known = old != entries_.end() && !EntryOrder()(entry, *old);
+		if (is_known && old->expiry == entry.expiry)
 			continue;
-		if (old != entries_.end())
+		if (is_known)
 			difference.removed.push_back(*old);
 		difference.added.push_back(std::move(entry));
 	}
@@ -179,8 +194,9 @@ void PrefixSet::apply(std::span<const Entry> added, std::span<const Entry> remov
 		expiries_.erase({old->expiry, &*old});
 		entries_.erase(old);
 	}
-	for (const Entry &entry : added) {
-		const Entry &stored = *entries_.insert(entries_.end(), entry);
+	for (auto next = entries_.begin(); const Entry &entry : added) {
+		seek(entries_, next, entry);
+		const Entry &stored = *entries_.insert(next, entry);
 		used_lengths_.set(entry.network.length);
 		if (entry.expiry != Instant::max())
 			expiries_.emplace(entry.expiry, &stored);
@@ -208,16 +224,29 @@ RangeEdits PrefixSet::ranges_in(std::span<const Entry> scopes) const
 {
 	RangeEdits edits{std::vector<RangeEdit>(1), std::vector<RangeEdit>(1)};
 	const Network *scope = nullptr;
+	auto position = entries_.begin();
+	std::vector<Entry> outer; // the entries before `position` that may contain the next scope
 	for (const Entry &next : scopes) {
 		if (scope && scope->contains(next.network.address))
 			continue;
 		scope = &next.network;
+		const Entry first{*scope};
+		const auto is_behind = [&] {
+			return position != entries_.end() && EntryOrder()(*position, first);
+		};
+		for (int step = 0; step < near_step_count && is_behind(); step++)
+			outer.push_back(*position++);
+		if (is_behind()) {
+			outer = covering(*scope);
+			position = entries_.lower_bound(first);
+		}
+		std::erase_if(outer,
+			      [&](const Entry &entry) { return !entry.network.contains(scope->address); });
 		Flattener flattener(edits[!scope->address.is_ipv4()], *scope);
-		for (const Entry &entry : covering(*scope))
+		for (const Entry &entry : outer)
 			flattener.add(entry);
-		for (auto entry = entries_.lower_bound({*scope});
-		     entry != entries_.end() && scope->contains(entry->network.address); ++entry)
-			flattener.add(*entry);
+		for (; position != entries_.end() && scope->contains(position->network.address); ++position)
+			flattener.add(*position);
 		flattener.finish();
 	}
 	return edits;

@@ -86,6 +86,14 @@ std::vector<SetInfo> SetStore::list() const
 	return all;
 }
 
+std::optional<SetInfo> SetStore::find(const std::string &name) const
+{
+	const auto found = sets_.find(name);
+	if (found == sets_.end())
+		return std::nullopt;
+	return SetInfo{name, found->second.id, found->second.entries.size(), found->second.is_inherited};
+}
+
 std::size_t SetStore::table_bytes() const
 {
 	return memory_.nodes().size_bytes();

@@ -43,6 +43,7 @@ public:
 	// Returns the sets in which the packet pipeline finds an address, by name.
 	[[nodiscard]] std::vector<Match> lookup(const Address &address) const;
 	[[nodiscard]] std::vector<SetInfo> list() const;
+	[[nodiscard]] std::optional<SetInfo> find(const std::string &name) const;
 	[[nodiscard]] std::size_t table_bytes() const;
 
 private:

@@ -22,7 +22,6 @@ Routes all_routes(Services &services, Routes more)
 	add_limits_routes(routes, services);
 	std::ranges::move(more, std::back_inserter(routes));
 	remember_answers(routes, services);
-	warn_of_unimplemented(routes);
 	add_openapi_route(routes); // last: it describes the others
 	return routes;
 }

@@ -18,9 +18,6 @@ void add_secrets_routes(Routes &routes, Services &services);           // secret
 void add_limits_routes(Routes &routes, Services &services);            // the bounds that a client may meet
 // clang-format on
 
-// Call it after remember_answers(), which gives every route a handler.
-void warn_of_unimplemented(Routes &routes);
-
 // GET /api/v1/openapi.json, of all routes so far and itself.
 void add_openapi_route(Routes &routes);
 

@@ -18,9 +18,9 @@ namespace json = boost::json;
 
 namespace {
 
-constexpr std::array<std::string_view, 9> tags{"Auth",     "Policies", "Integrations", "Service Accounts",
-					       "Settings", "Threats",  "Diagnostics",  "Distribution",
-					       "Fabric"};
+constexpr std::array<std::string_view, 10> tags{
+	"Auth",     "Policies", "Feeds",       "Integrations", "Service Accounts",
+	"Settings", "Threats",  "Diagnostics", "Distribution", "Fabric"};
 
 std::string_view method_key(Method method)
 {

@@ -8,6 +8,7 @@
 #include "base/printable.h"
 #include "base/text.h"
 #include "policy/policy.h"
+#include "records/records.h"
 
 #include <algorithm>
 #include <utility>
@@ -105,8 +106,8 @@ Response document_response(std::string json, bool as_yaml)
 Result<> check_integrations(const state::Store &store, const std::string &document, bool is_yaml,
 			    IfInvalid if_invalid)
 {
-	// Most documents have no Kubernetes source; those are read once, by whoever enforces them.
-	if (document.find("integration") == std::string::npos)
+	// Most documents have no Kubernetes source or feed; those are read once, by whoever enforces them.
+	if (document.find("integration") == std::string::npos && document.find("feeds") == std::string::npos)
 		return {};
 	const auto policy = is_yaml ? policy::parse(document, policy::Syntax::yaml, model::Action::deny,
 						    policy::Writer::person)
@@ -125,7 +126,25 @@ Result<> check_integrations(const state::Store &store, const std::string &docume
 			if (!found)
 				return tl::unexpected(found.error());
 		}
+	for (const model::NamedSet &set : policy->sets)
+		for (const std::string &feed : set.feeds)
+			if (const auto found = store.get(text(records::key::feed_definitions, feed));
+			    found && !*found)
+				return fail(ErrorKind::invalid_argument,
+					    text("set '", set.id, "': unknown feed '", feed,
+						 "': add it with `neuwerkctl feed add`"));
 	return {};
+}
+
+Result<PolicyWritten> roll_back_checked(Services &services, const Call &call, std::uint64_t revision,
+					const std::string &message)
+{
+	const auto old = services.policies.policy_at(revision);
+	return (old ? check_integrations(services.store, old->document, false, IfInvalid::pass) : Result<>())
+		.and_then([&] {
+			return services.policies.roll_back_policy(revision, call.subject.sub, message,
+								  request_name(call));
+		});
 }
 
 void add_revision(const PolicyRecord &record, Response &response)

@@ -28,12 +28,15 @@ inline constexpr std::uint64_t any_revision = INT64_MAX;
 // JSON, or the same as YAML with its media type.
 [[nodiscard]] Response document_response(std::string json, bool as_yaml);
 
-// Fails with "unknown kubernetes integration: <name>" (spec/http-api §5.3). A document that is not valid
+// Fails with "unknown kubernetes integration: <name>" or for an unknown feed. A document that is not valid
 // passes: whoever reads it says why. With `refuse_large`, a large one is refused here, so that it is not read
 // twice.
 enum class IfInvalid { pass, refuse_large };
 [[nodiscard]] Result<> check_integrations(const state::Store &store, const std::string &document,
 					  bool is_yaml, IfInvalid if_invalid = IfInvalid::refuse_large);
+// Rolls back to a revision, unless it names an integration or a feed that no longer exists.
+[[nodiscard]] Result<PolicyWritten> roll_back_checked(Services &services, const Call &call,
+						      std::uint64_t revision, const std::string &message);
 
 // X-Neuwerk-Revision and ETag of a record.
 void add_revision(const PolicyRecord &record, Response &response);

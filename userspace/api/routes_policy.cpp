@@ -41,6 +41,7 @@ constexpr std::string_view explanation_schema = R"({"type": "object", "propertie
 "dns": {"type": "object", "description": "for a hostname: the response, why, and the address that was evaluated"},
 "inspection": {"type": "object", "description": "if a TLS or HTTP rule applies: intercepted, needs_certificate, needs_response, reason"},
 "block": {"type": "object", "description": "the temporary block that drops the packet: network, since, until, by, reason"},
+"sets": {"type": "array", "description": "the entries by which the packet is in a set of that group or rule: set, side, entry, origin, expires", "items": {"type": "object"}},
 "expired_grants": {"type": "array", "items": {"$ref": "#/components/schemas/DnsGrant"}},
 "ingress": {"type": "string"}, "egress": {"type": "string"}, "gateway": {"type": "string"},
 "external_address": {"type": "string", "description": "what the outside sees"}}})";
@@ -276,9 +277,8 @@ Response roll_back(Services &services, const Call &call)
 	const auto message = body->text_or_none("message");
 	if (!message)
 		return error_response(message.error());
-	return answer(services.policies.roll_back_policy(static_cast<std::uint64_t>(**revision),
-							 call.subject.sub, message->value_or(""),
-							 request_name(call)));
+	return answer(roll_back_checked(services, call, static_cast<std::uint64_t>(**revision),
+					message->value_or("")));
 }
 
 Response confirm(Services &services, const Call &call)

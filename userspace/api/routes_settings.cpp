@@ -116,19 +116,18 @@ void add_settings_routes(Routes &routes, Services &services)
 				   .summary = "Get the threat intelligence settings",
 				   .response = "#ThreatIntelSettings"},
 		 .handle = [&services](const Call &) { return answer(read_threat_intel(services.store)); }});
-	routes.push_back(
-		{.method = Method::put,
-		 .path = "/api/v1/settings/threat-intel",
-		 .access = Access::user,
-		 .reads = Reads::json_body,
-		 .placement = Placement::leader,
-		 .documentation = {.tag = "Settings",
-				   .summary = "Store the threat intelligence settings; no effect on traffic",
-				   .request = "#ThreatIntelSettingsUpdate",
-				   .response = "#ThreatIntelSettings"},
-		 .change = [document](const Call &call, state::Session &session) {
-			 return answer(change_threat_intel(*document, call, session));
-		 }});
+	routes.push_back({.method = Method::put,
+			  .path = "/api/v1/settings/threat-intel",
+			  .access = Access::user,
+			  .reads = Reads::json_body,
+			  .placement = Placement::leader,
+			  .documentation = {.tag = "Settings",
+					    .summary = "Change the threat intelligence settings",
+					    .request = "#ThreatIntelSettingsUpdate",
+					    .response = "#ThreatIntelSettings"},
+			  .change = [document](const Call &call, state::Session &session) {
+				  return answer(change_threat_intel(*document, call, session));
+			  }});
 }
 
 } // namespace neuwerk::api

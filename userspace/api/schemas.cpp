@@ -51,7 +51,7 @@ std::vector<Schema> all_schemas()
 "id": {"type": "string", "format": "uuid"}, "created_at": {"type": "string", "format": "date-time"},
 "name": {"type": "string"}, "kind": {"type": "string", "enum": ["kubernetes"]}, "api_server_url": {"type": "string"},
 "ca_cert_pem": {"type": "string"}, "auth_type": {"type": "string", "enum": ["service_account_token"]},
-"token_configured": {"type": "boolean"}
+"token_configured": {"type": "boolean"}, "token_expires_at": {"type": "string", "format": "date-time", "description": "absent if the token names no end"}
 }, "required": ["id", "created_at", "name", "kind", "api_server_url", "ca_cert_pem", "auth_type",
 "token_configured"]})"},
 		{"IntegrationCreate", R"({"type": "object", "properties": {
@@ -96,7 +96,12 @@ std::vector<Schema> all_schemas()
 "observation_layer": {"type": "string", "enum": ["dns", "tls", "l4"]},
 "match_source": {"type": "string", "enum": ["stream", "backfill"]}, "source_group": {"type": "string"},
 "severity": {"type": "string", "enum": ["low", "medium", "high", "critical"]}, "first_seen": {"type": "integer"},
-"last_seen": {"type": "integer"}, "count": {"type": "integer"}, "alertable": {"type": "boolean"}
+"last_seen": {"type": "integer"}, "count": {"type": "integer"}, "alertable": {"type": "boolean"}, "confidence": {"type": "integer"},
+"feed_hits": {"type": "array", "items": {"type": "object", "properties": {"feed": {"type": "string"}, "severity": {"type": "string"},
+"entry": {"type": "string"}, "confidence": {"type": "integer"}, "tags": {"type": "array", "items": {"type": "string"}}}}},
+"sample_node_ids": {"type": "array", "items": {"type": "string"}}, "sample_src_ips": {"type": "array", "items": {"type": "string"}},
+"sample_workloads": {"type": "array", "items": {"type": "string"}}, "audit_links": {"type": "array", "items": {"type": "string"}},
+"enrichment_status": {"type": "string"}
 }, "required": ["indicator", "indicator_type", "observation_layer", "match_source", "source_group",
 "severity", "first_seen", "last_seen", "count", "alertable"]})"},
 		{"ThreatFindings", R"({"type": "object", "properties": {
@@ -125,11 +130,15 @@ std::vector<Schema> all_schemas()
 "hostname": {"type": "integer"}, "ip": {"type": "integer"}
 }, "required": ["hostname", "ip"]})"},
 		{"ThreatFeed", R"({"type": "object", "properties": {
-"feed": {"type": "string", "enum": ["threatfox", "urlhaus", "spamhaus_drop"]}, "enabled": {"type": "boolean"},
+"feed": {"type": "string"}, "enabled": {"type": "boolean", "description": "whether the feed was added"},
+"snapshot_age_seconds": {"type": "integer"}, "last_refresh_started_at": {"type": "integer"}, "last_refresh_completed_at": {"type": "integer"},
+"last_successful_refresh_at": {"type": "integer"}, "last_refresh_outcome": {"type": "string", "enum": ["success", "failed", "skipped"]},
 "indicator_counts": {"$ref": "#/components/schemas/ThreatFeedCounts"}
 }, "required": ["feed", "enabled", "indicator_counts"]})"},
 		{"ThreatFeedStatus", R"({"type": "object", "properties": {
-"snapshot_version": {"type": "integer"},
+"snapshot_version": {"type": "integer"}, "snapshot_generated_at": {"type": "integer"},
+"last_refresh_started_at": {"type": "integer"}, "last_refresh_completed_at": {"type": "integer"},
+"last_successful_refresh_at": {"type": "integer"}, "last_refresh_outcome": {"type": "string", "enum": ["success", "failed", "skipped"]},
 "feeds": {"type": "array", "items": {"$ref": "#/components/schemas/ThreatFeed"}},
 "disabled": {"type": "boolean"}
 }, "required": ["snapshot_version", "feeds", "disabled"]})"},
@@ -343,6 +352,7 @@ std::vector<Schema> all_schemas()
 "enforced_since": {"type": ["string", "null"], "format": "date-time",
 "description": "when the node that denied last began to enforce that revision"},
 "sample_src_ips": {"type": "array", "items": {"type": "string"}, "maxItems": 8},
+"sample_workloads": {"type": "array", "items": {"type": "string"}, "maxItems": 8, "description": "namespace/pod or node/name; absent without a Kubernetes source"},
 "audited": {"type": "boolean", "description": "allowed, although a rule in audit mode denies it"}
 }, "required": ["finding_type", "policy_id", "source_group", "hostname", "dst_ip", "dst_port", "proto", "fqdn",
 "sni", "icmp_type", "icmp_code", "query_type", "first_seen", "last_seen", "count", "node_ids"]})"},

@@ -50,18 +50,20 @@ Result<std::uint64_t> parse_number(std::string_view text, std::uint64_t max)
 
 Result<Address> parse_ipv4(std::string_view text)
 {
-	const auto error = fail(ErrorKind::invalid_argument,
-				neuwerk::text("'", text, "' is not an IPv4 address such as 192.0.2.1"));
+	const auto error = [text] {
+		return fail(ErrorKind::invalid_argument,
+			    neuwerk::text("'", text, "' is not an IPv4 address such as 192.0.2.1"));
+	};
 	std::uint32_t address = 0;
 	std::string_view rest = text;
 	for (int part = 0; part < 4; part++) {
 		const std::size_t dot = rest.find('.');
 		if ((dot == std::string_view::npos) != (part == 3))
-			return error;
+			return error();
 		const std::string_view digits = rest.substr(0, dot);
 		const auto octet = parse_number(digits, 255);
 		if (!octet || (digits.size() > 1 && digits[0] == '0'))
-			return error;
+			return error();
 		address = address << 8 | static_cast<std::uint32_t>(*octet);
 		rest = dot == std::string_view::npos ? std::string_view{} : rest.substr(dot + 1);
 	}

@@ -1,6 +1,8 @@
 // Which network an address lies in.
 #include "base/ip.h"
 
+#include "base/networks.h"
+
 #include <algorithm>
 
 namespace neuwerk {
@@ -16,11 +18,11 @@ Network Network::around(const Address &member, std::uint8_t length)
 
 bool Network::contains(const Address &other) const
 {
-	if (other.is_ipv4() != address.is_ipv4())
+	const AddressWords own(address), wanted(other);
+	if (wanted.is_ipv4() != own.is_ipv4())
 		return false;
-	if (other.is_ipv4())
-		return (other.to_ipv4() & ~(std::uint64_t{UINT32_MAX} >>
-					    std::min(length, other.bit_count()))) == address.to_ipv4();
+	if (own.is_ipv4())
+		return (wanted.low & ~(std::uint64_t{UINT32_MAX} >> std::min<int>(length, 32))) == own.low;
 	return around(other, length).address == address;
 }
 

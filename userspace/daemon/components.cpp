@@ -12,13 +12,16 @@
 #include "distribution/node/distribution_node.h"
 #include "distribution/reports/fleet_reports.h"
 #include "dns/dns.h"
+#include "feeds/feeds.h"
 #include "interception_ca/interception_ca.h"
+#include "kubernetes/kubernetes.h"
 #include "login/login.h"
 #include "leaderless/node/leaderless_node.h"
 #include "service_plane/service_plane.h"
 #include "sessions/sessions.h"
 #include "status/status.h"
 #include "suggest/node/policy_advisor.h"
+#include "threats/threats.h"
 
 namespace neuwerk::daemon {
 
@@ -28,6 +31,7 @@ namespace {
 using AllComponents = Needs<
 	PolicyComponent,
 	AddressSets,
+	NamedSets,
 	ClusterNode,
 	DistributionNode,
 	FabricNode,
@@ -37,10 +41,13 @@ using AllComponents = Needs<
 	Sessions,
 	Login,
 	Blocklist,
+	Feeds,
+	Kubernetes,
 	BackupComponent,
 	Dns,
 	Status,
 	ServicePlane,
+	Threats,
 	FleetReports,
 	PolicyAdvisor,
 	PortSupervisor,

@@ -20,6 +20,8 @@ public:
 	[[nodiscard]] virtual Result<> grow(std::uint32_t node_count) = 0;
 	// Returns when every lookup that began before the call has ended.
 	[[nodiscard]] virtual Result<> wait_for_readers() = 0;
+	// Runs after new roots were published. `written` has the references of the nodes that are new.
+	virtual void on_commit(std::span<const std::uint32_t> /*written*/) {}
 	// Makes the next packet of every flow evaluate the policy again.
 	virtual void reevaluate_flows() = 0;
 };

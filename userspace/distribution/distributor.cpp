@@ -54,6 +54,8 @@ void Distributor::received(StreamId id, v1::NodeMessage message)
 			     text("a report has at most ", said_limit_bytes, " bytes")});
 	else if (message.has_connect())
 		connect(stream, *message.mutable_connect());
+	else if (message.has_lists_report())
+		lists_.take_report(id, message.lists_report());
 	else if (message.has_heartbeat())
 		take_report(stream, *message.mutable_heartbeat(), false);
 	else if (message.has_answer())
@@ -100,6 +102,8 @@ void Distributor::connect(Stream &stream, v1::Connect &connect)
 		return end(stream, *refused);
 	send_welcome(stream);
 	send_trust(stream);
+	*connect.mutable_node() = node->node();
+	lists_.add(stream.id, connect, [link = stream.link](Frame frame) { link->send(std::move(frame)); });
 	enqueue(stream, newcomers_);
 }
 
@@ -149,6 +153,12 @@ void Distributor::offer_trust(const v1::SignedTrustList &trust)
 		send_trust(stream);
 }
 
+void Distributor::offer_lists(SignedLists lists)
+{
+	const std::scoped_lock lock(mutex_);
+	lists_.offer(std::move(lists));
+}
+
 void Distributor::send_welcome(Stream &stream)
 {
 	v1::ControlMessage message;
@@ -160,6 +170,7 @@ void Distributor::send_welcome(Stream &stream)
 	welcome.set_finding_limit(std::min(welcome_.finding_limit(), finding_limit_));
 	if (announced_ca_)
 		welcome.mutable_interception_ca()->set_fingerprint(*announced_ca_);
+	welcome.set_offers_lists(true);
 	welcome.set_has_bundle(offer_.newest != nullptr);
 	if (fleet_.at(stream.node_id).node().is_relay())
 		*welcome.mutable_directives() = welcome_.directives();
@@ -176,6 +187,9 @@ void Distributor::welcome_with(v1::Welcome welcome)
 	if (welcome.SerializeAsString() == welcome_.SerializeAsString())
 		return;
 	welcome_ = std::move(welcome);
+	// A control plane watches Kubernetes itself, also without a leader.
+	lists_.set_current(sets::ListKind::feed, !welcome_.is_cut_off());
+	lists_.set_current(sets::ListKind::scope, !welcome_.is_cut_off() || welcome_.depth() == 0);
 	for (auto next = streams_.begin(); next != streams_.end();) {
 		Stream &stream = next++->second;
 		if (const auto revoked = check_revocation(welcome_.directives(), stream.peer, stream.node_id))
@@ -197,6 +211,7 @@ void Distributor::end(Stream &stream, const Status &status)
 void Distributor::forget(Stream &stream)
 {
 	settle(stream);
+	lists_.remove(stream.id);
 	if (by_node_.erase(stream.node_id) != 0)
 		fleet_.closed(stream.node_id, clock_.now());
 	streams_.erase(StreamId{stream.id});
@@ -212,6 +227,7 @@ void Distributor::closed(StreamId id)
 void Distributor::tick()
 {
 	const std::scoped_lock lock(mutex_);
+	lists_.tick();
 	activate_offer();
 	if (const Instant now = clock_.now(); now >= sweep_due_)
 		sweep(now);

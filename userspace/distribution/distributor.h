@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "distribution/admission.h"
 #include "distribution/fleet.h"
+#include "distribution/list_pusher.h"
 #include "distribution/observation_table.h"
 #include "distribution/offer.h"
 
@@ -66,6 +67,7 @@ public:
 	// What every data plane is told; who is revoked by it loses its stream.
 	void welcome_with(v1::Welcome welcome);
 	void offer_trust(const v1::SignedTrustList &trust);
+	void offer_lists(SignedLists lists);
 	void forget_node(const std::string &node_id); // unless it is connected
 	void tick();                                  // several times a second
 
@@ -133,6 +135,7 @@ private:
 	FleetTable fleet_;
 	ObservationTable observations_;
 	std::uint32_t finding_limit_ = finding_limit_for(0);
+	ListPusher lists_{clock_};
 	Frame trust_;
 	std::vector<v1::SignedTrustList> lost_trust_;
 	std::optional<std::string> announced_ca_;

@@ -153,6 +153,8 @@ void Subscriber::dial(Instant now)
 	v1::NodeMessage message;
 	*message.mutable_connect()->mutable_node() = parts_.node;
 	*message.mutable_connect()->mutable_report() = fresh_report();
+	if (!target_->is_neighbour)
+		lists_.describe(*message.mutable_connect());
 	parts_.uplink.dial(target_->address);
 	parts_.uplink.send(std::move(message));
 	if (parts_.relay)
@@ -166,6 +168,8 @@ void Subscriber::speak(Instant now)
 		*message.mutable_heartbeat() = fresh_report();
 		parts_.uplink.send(std::move(message));
 	}
+	if (auto changed = welcome_->offers_lists() ? lists_.own_change() : std::nullopt)
+		send_lists_report(std::move(*changed));
 	v1::NodeMessage news;
 	if (parts_.relay)
 		*news.mutable_behind() = parts_.relay->take_news();
@@ -185,6 +189,8 @@ void Subscriber::speak(Instant now)
 void Subscriber::send_observations(Instant now)
 {
 	const auto send = [this](v1::Observations observations) {
+		if (!welcome_->offers_lists()) // An older parent would drop the whole message for its size.
+			observations.clear_threats();
 		v1::NodeMessage message;
 		*message.mutable_observations() = std::move(observations);
 		parts_.uplink.send(std::move(message));
@@ -213,10 +219,31 @@ void Subscriber::received(v1::ControlMessage message)
 		welcomed(std::move(*message.mutable_welcome()));
 	else if (message.has_bundle() && welcome_)
 		take(std::move(*message.mutable_bundle()));
+	else if (message.has_lists() && status_.is_connected)
+		take_lists(message.lists());
 	else if (is_intermediate && message.intermediate().node_id() == parts_.node.node_id())
 		status_.intermediate = std::make_shared<const v1::IntermediateAnswer>(message.intermediate());
 	else if (is_intermediate && parts_.relay)
 		parts_.relay->send_intermediate(message.intermediate());
+}
+
+// A node without a key trusts the same one as for its first bundle.
+void Subscriber::take_lists(const v1::ListsUpdate &update)
+{
+	const std::string &key = parts_.keeper.key().empty() ? welcome_->signing_key() : parts_.keeper.key();
+	auto taken = lists_.take(update, key, trust_.is_control_plane(parts_.uplink.parent_key()));
+	const bool is_forged = !taken && taken.error().kind == ErrorKind::corrupt && !key.empty();
+	status_.lists_error = is_forged ? taken.error().what : "";
+	send_lists_report(lists_.report(update.kind(), !taken));
+	if (taken && parts_.relay)
+		parts_.relay->offer_lists(std::move(*taken));
+}
+
+void Subscriber::send_lists_report(v1::ListsReport report)
+{
+	v1::NodeMessage message;
+	*message.mutable_lists_report() = std::move(report);
+	parts_.uplink.send(std::move(message));
 }
 
 void Subscriber::welcomed(v1::Welcome welcome)
@@ -249,6 +276,8 @@ void Subscriber::apply_welcome()
 {
 	const std::string &ours = parts_.keeper.key(), &theirs = welcome_->signing_key();
 	status_.has_foreign_parent = !ours.empty() && !theirs.empty() && ours != theirs;
+	status_.has_current_scopes =
+		!status_.has_foreign_parent && (!welcome_->is_cut_off() || welcome_->depth() == 0);
 	status_.interception_ca.reset();
 	if (welcome_->has_interception_ca() && !status_.has_foreign_parent)
 		status_.interception_ca = welcome_->interception_ca().fingerprint();
@@ -360,6 +389,7 @@ void Subscriber::ended(const Status &status)
 	welcome_.reset();
 	offered_trust_.reset();
 	status_.has_foreign_parent = false;
+	status_.has_current_scopes = false;
 	status_.finding_limit = 0;
 	status_.interception_ca.reset();
 	distrusted_since_.reset();

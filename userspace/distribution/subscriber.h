@@ -6,6 +6,7 @@
 #include "distribution/denial_meter.h"
 #include "distribution/dial_order.h"
 #include "distribution/distributor.h"
+#include "distribution/list_receiver.h"
 #include "distribution/trust_list.h"
 
 #include <functional>
@@ -49,6 +50,8 @@ struct SubscriberStatus {
 	bool is_about_certificates = false;   // describes last_error
 	bool has_foreign_parent = false;      // The parent signs with a key that this node does not trust.
 	std::uint32_t finding_limit = 0;      // 0: the parent accepts no observations
+	bool has_current_scopes = false;      // A change of a Kubernetes member would arrive.
+	std::string lists_error;
 	v1::Report report;
 	std::shared_ptr<const v1::TrustList> trust;
 	std::shared_ptr<const Bundle> active, stable; // see BundleKeeper
@@ -84,6 +87,7 @@ public:
 		Enforce enforce;
 		std::function<Vitals()> vitals;
 		Distributor *relay = nullptr;
+		ListStore lists = {};
 	};
 	// Enforces what the cache holds; dials from the first tick on.
 	explicit Subscriber(Parts parts);
@@ -109,6 +113,8 @@ private:
 	void dial(Instant now);
 	void welcomed(v1::Welcome welcome);
 	void take(v1::SignedBundle wire);
+	void take_lists(const v1::ListsUpdate &update);
+	void send_lists_report(v1::ListsReport report);
 	void apply_welcome();
 	void apply_trust();
 	[[nodiscard]] bool is_adoptable() const;
@@ -126,6 +132,7 @@ private:
 	DialOrder order_;
 	DenialMeter denials_;
 	TrustCache trust_;
+	ListReceiver lists_{parts_.lists};
 	std::optional<v1::SignedTrustList> offered_trust_; // It waits until its signer is trusted.
 	std::optional<v1::Observations> observations_;
 	v1::SignedTrustList lost_trust_;

@@ -1,6 +1,7 @@
 // Starts and stops the parts of the DNS component, and carries the grants into each new policy.
 #include "dns/dns.h"
 
+#include "address_sets/address_sets.h"
 #include "base/text.h"
 #include "component/metrics_page.h"
 #include "daemon/config/section.h"
@@ -97,7 +98,8 @@ Result<> Dns::swap_policy(const PolicySwap &swap, const std::function<Result<>()
 	const bool has_strict_rules = policy::has_rule(
 		*swap.policy, [](const model::Rule &rule) { return rule.strict_dns_binding; });
 	return grants_->swap_policy(
-		{names::NameRules(*swap.policy, {swap.compile_context.internal, config_.site_resolvers}),
+		{names::NameRules(*swap.policy, {swap.compile_context.internal, config_.site_resolvers,
+						 sets_.file().tables()}),
 		 closed[config_.allows_private_answers], swap.generation,
 		 (has_strict_rules && config_.resolvers.checks_server_names) ||
 			 policy::has_rule(*swap.policy, policy::has_tls),

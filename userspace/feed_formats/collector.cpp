@@ -3,7 +3,7 @@
 
 #include "base/address.h"
 #include "base/text.h"
-#include "feed_formats/networks.h"
+#include "base/networks.h"
 #include "feed_formats/value.h"
 
 #include <algorithm>
@@ -14,11 +14,28 @@ namespace {
 
 constexpr std::uint8_t shortest_prefix_bits = 4; // 2000::/3 is the whole IPv6 Internet.
 
+// From RFC 6890. All public IPv6 addresses lie in 2000::/3. The documentation ranges are not listed,
+// because examples and tests use them as public addresses.
+constexpr Network reserved_networks[] = {{ipv4(0x00000000), 8},
+					 {ipv4(0x0a000000), 8},
+					 {ipv4(0x64400000), 10},
+					 {ipv4(0x7f000000), 8},
+					 {ipv4(0xa9fe0000), 16},
+					 {ipv4(0xac100000), 12},
+					 {ipv4(0xc0000000), 24},
+					 {ipv4(0xc0a80000), 16},
+					 {ipv4(0xc6120000), 15},
+					 {ipv4(0xe0000000), 3},
+					 {Address(Address::Bytes{0x00}), 3},
+					 {Address(Address::Bytes{0x40}), 2},
+					 {Address(Address::Bytes{0x80}), 1}};
+
 std::strong_ordering compare_targets(const Entry &left, const Entry &right)
 {
 	const Network *one = std::get_if<Network>(&left.target), *other = std::get_if<Network>(&right.target);
 	if (one && other)
-		return std::tie(one->address, one->length) <=> std::tie(other->address, other->length);
+		return std::pair(AddressWords(one->address), one->length) <=>
+		       std::pair(AddressWords(other->address), other->length);
 	if (one || other)
 		return left.target.index() <=> right.target.index();
 	return std::get<std::string>(left.target) <=> std::get<std::string>(right.target);
@@ -40,6 +57,12 @@ Ports tcp_and_udp(std::uint16_t port)
 	return port == 0 ? Ports{} : Ports{{port}, {port}};
 }
 
+std::optional<std::uint8_t> confidence_of(std::string_view written)
+{
+	const auto percent = written.empty() ? std::nullopt : std::optional(parse_number(written, 100));
+	return percent && *percent ? std::optional(static_cast<std::uint8_t>(**percent)) : std::nullopt;
+}
+
 void Collector::add(std::string_view item, const Traits &traits)
 {
 	if (has_refused())
@@ -53,8 +76,8 @@ void Collector::add(std::string_view item, const Traits &traits)
 					  static_cast<std::uint32_t>(feed_.ports.size()));
 	if (is_new)
 		feed_.ports.push_back(index->first);
-	Entry entry{std::move(value->name), traits.expires_s,    position,
-		    index->second,          traits.is_exception, value->is_from_url};
+	Entry entry{std::move(value->name), traits.expires_s,   position,         index->second,
+		    traits.is_exception,    value->is_from_url, traits.confidence};
 	if (value->networks.empty())
 		return keep(std::move(entry));
 	for (const Network &network : value->networks)
@@ -63,7 +86,7 @@ void Collector::add(std::string_view item, const Traits &traits)
 
 void Collector::add_network(const Network &network, Entry entry)
 {
-	std::vector<Network> parts = public_parts(network);
+	std::vector<Network> parts = networks_without(network, reserved_networks);
 	if (network.length < shortest_prefix_bits && !parts.empty())
 		return refuse(text("it lists ", format_network(network),
 				   ", which is too much of the Internet for one entry"));
@@ -134,7 +157,8 @@ Result<Feed> Collector::finish(Format format) &&
 	refuse(implausibility(format));
 	if (has_refused())
 		return fail(ErrorKind::invalid_argument, refusal_);
-	std::ranges::sort(feed_.entries, comes_before);
+	std::ranges::stable_sort(feed_.entries,
+				 comes_before); // Numbered names drive sort() into its heapsort.
 	const auto repeated = std::ranges::unique(feed_.entries, [](const Entry &left, const Entry &right) {
 		return left.target == right.target && left.ports == right.ports;
 	});

@@ -13,7 +13,10 @@ struct Traits {
 	Ports ports = {};
 	std::int64_t expires_s = Entry::never;
 	bool is_exception = false;
+	std::optional<std::uint8_t> confidence = {};
 };
+
+[[nodiscard]] std::optional<std::uint8_t> confidence_of(std::string_view written);
 
 // For the lists that name a port without its protocol. 0 is every port.
 [[nodiscard]] Ports tcp_and_udp(std::uint16_t port);

@@ -39,6 +39,14 @@ struct CsvLayout {
 	}
 };
 
+// DShield's list has no titles. Its rows begin with the first address, the last one and the prefix length.
+bool spells_network(const CsvRow &row)
+{
+	const auto network = parse_network(row.cells.size() < 3 ? "" : text(row.cells[0], '/', row.cells[2]));
+	const auto last = parse_address(network ? row.cells[1] : "");
+	return network && last && network->contains(*last);
+}
+
 // The header is the widest row before the data, which may be a comment. Of equal ones it is the first, since
 // the others may be rows with invalid data.
 CsvLayout layout_of(std::string_view list)
@@ -46,10 +54,12 @@ CsvLayout layout_of(std::string_view list)
 	CsvLayout layout;
 	CsvRows rows(list);
 	CsvRow row;
+	bool has_only_networks = true;
 	for (std::size_t count = 0; count < sample_limit_rows && rows.next(row); count++) {
 		for (std::size_t column = 0; column < row.cells.size() && !row.is_comment; column++)
 			if (parse_value(row.cells[column]))
 				layout.valid_columns.insert(column);
+		has_only_networks &= row.is_comment || layout.valid_columns.empty() || spells_network(row);
 		if (layout.valid_columns.empty() &&
 		    row.cells.size() >
 			    std::max<std::size_t>(layout.header.cells.size(), row.is_comment ? 1 : 0))
@@ -58,6 +68,11 @@ CsvLayout layout_of(std::string_view list)
 	layout.start =
 		layout.find({"start", "startip", "ipstart", "startaddress", "first", "firstip", "ipfrom"});
 	layout.end = layout.find({"end", "endip", "ipend", "endaddress", "last", "lastip", "ipto"});
+	if (!layout.start && has_only_networks && !layout.valid_columns.empty()) {
+		layout.start = 0;
+		layout.end = 1;
+		layout.valid_columns = {0};
+	}
 	layout.length = layout.find({"netblock", "prefixlength", "prefixlen", "length", "bits", "mask",
 				     "netmask", "subnetmask", "prefix", "cidr"});
 	layout.port = layout.find({"port", "dstport", "destinationport"});
@@ -109,6 +124,17 @@ std::string item_of(const CsvRow &row, std::size_t column, const CsvLayout &layo
 	return has_length ? text(cell, '/', length) : std::string(cell);
 }
 
+// A column that names neither TCP nor UDP, such as `https`, limits nothing.
+Ports ports_of(std::uint16_t port, std::string_view protocol)
+{
+	Ports ports = tcp_and_udp(port);
+	if (lower(protocol) == "tcp")
+		ports.udp.clear();
+	if (lower(protocol) == "udp")
+		ports.tcp.clear();
+	return ports;
+}
+
 void check_row_count(std::string_view remark, std::size_t row_count, Collector &collector)
 {
 	if (!remark.starts_with(count_remark) || row_count == 0)
@@ -124,6 +150,8 @@ void read_csv(std::string_view list, Collector &collector)
 {
 	const CsvLayout layout = layout_of(list);
 	const auto column = choose_column(layout, collector);
+	const auto confidence = layout.find({"confidencelevel", "confidence"}),
+		   protocol = layout.find({"protocol", "proto"});
 	CsvRows rows(list);
 	std::size_t row_count = 0;
 	for (CsvRow row; column && !collector.has_refused() && rows.next(row);) {
@@ -143,7 +171,9 @@ void read_csv(std::string_view list, Collector &collector)
 		else if (!port.empty() && port_of(port) == 0)
 			collector.skip("the port is not a number from 1 to 65535");
 		else
-			collector.add(item_of(row, *column, layout), {tcp_and_udp(port_of(port))});
+			collector.add(item_of(row, *column, layout),
+				      {.ports = ports_of(port_of(port), cell_of(row, protocol)),
+				       .confidence = confidence_of(cell_of(row, confidence))});
 	}
 }
 

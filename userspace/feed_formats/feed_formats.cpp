@@ -7,6 +7,7 @@
 #include "feed_formats/lines.h"
 #include "feed_formats/readers.h"
 #include "feed_formats/value.h"
+#include "feed_formats/unpack.h"
 
 #include <deque>
 
@@ -16,8 +17,6 @@ namespace {
 
 constexpr std::size_t sample_limit_lines = 200, sample_limit_bytes = 4096;           // of one line
 constexpr std::string_view sink_addresses[] = {"0.0.0.0", "127.0.0.1", "::", "::1"}; // in a hosts file
-constexpr std::string_view archive_marks[] = {"\x1f\x8b", "PK\x03\x04", "\xfd\x37zXZ", "\x28\xb5\x2f\xfd",
-					      "BZh9"};
 
 tl::unexpected<Error> refuse_feed(std::string why)
 {
@@ -28,9 +27,6 @@ tl::unexpected<Error> refuse_feed(std::string why)
 // skipped.
 Result<std::string_view> text_of_page(std::string_view bytes, std::string &converted)
 {
-	if (std::ranges::any_of(archive_marks,
-				[&](std::string_view mark) { return bytes.starts_with(mark); }))
-		return refuse_feed("it is an archive or a spreadsheet: unpack it, or save it as CSV");
 	Result<std::string_view> page = utf8_of(bytes, converted);
 	if (!page && bytes.find('\0') == std::string_view::npos)
 		page = bytes.substr(bytes.starts_with("\xef\xbb\xbf") ? 3 : 0);
@@ -95,7 +91,13 @@ Result<Feed> read_feed(std::span<const std::string_view> pages, const ReadOption
 	std::deque<std::string> converted;
 	std::vector<std::string_view> texts;
 	std::size_t total_bytes = 0;
-	for (const std::string_view page : pages) {
+	for (std::string_view page : pages) {
+		if (is_packed(page)) {
+			auto content = unpack(page, feed_limit_bytes);
+			if (!content)
+				return tl::unexpected(content.error());
+			page = converted.emplace_back(std::move(*content));
+		}
 		total_bytes += page.size();
 		if (total_bytes > feed_limit_bytes)
 			return refuse_feed(text("it is larger than ", feed_limit_bytes >> 20, " MiB"));

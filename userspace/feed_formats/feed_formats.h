@@ -58,6 +58,7 @@ struct Entry {
 	// The target is not listed. The most specific entry decides, and among equal ones the exception.
 	bool is_exception = false;
 	bool is_from_url = false; // The list names one URL, and its host may also serve harmless ones.
+	std::optional<std::uint8_t> confidence = {}; // in percent
 };
 
 // Counts the parts of a list that gave no entry, and describes the first of them.

@@ -148,6 +148,9 @@ TEST_CASE("the end of a range, a prefix length and a port may have columns of th
 	CHECK(summary_of("address,Subnet mask\n192.0.2.0,255.255.255.0\n") == "csv: 192.0.2.0/24");
 	CHECK(summary_of("name,prefix\na,192.0.2.1\n") == "csv: 192.0.2.1/32");
 	CHECK(summary_of("# Seen,DstIP,DstPort\n1,192.0.2.1,80\n") == "csv: 192.0.2.1/32,t80,u80");
+	CHECK(summary_of("ip,port,Protocol\n192.0.2.1,80,TCP\n") == "csv: 192.0.2.1/32,t80");
+	CHECK(summary_of("# (1) start of netblock\n192.0.2.0\t192.0.2.255\t24\t9\tisp.example\n") ==
+	      "csv: 192.0.2.0/24");
 }
 
 TEST_CASE("a list of Spamhaus must end with the count of its records")

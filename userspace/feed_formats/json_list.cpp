@@ -61,8 +61,10 @@ void read_abuse_ch(const Json &document, Collector &collector)
 	const auto read_records = [&](const Json &records) {
 		for (const Json &record : items_of(records)) {
 			collector.position++;
-			collector.add(abuse_ch_item(record),
-				      {tcp_and_udp(port_of(serialize(field(record, "port"))))});
+			collector.add(
+				abuse_ch_item(record),
+				{.ports = tcp_and_udp(port_of(serialize(field(record, "port")))),
+				 .confidence = confidence_of(serialize(field(record, "confidence_level")))});
 		}
 	};
 	read_records(document);

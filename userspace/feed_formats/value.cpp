@@ -5,7 +5,7 @@
 #include "base/spelling.h"
 #include "base/syntax_fault.h"
 #include "base/text.h"
-#include "feed_formats/networks.h"
+#include "base/networks.h"
 #include "hosts/syntax/entry.h"
 
 #include <algorithm>

@@ -135,6 +135,15 @@ struct Tls {
 	bool operator==(const Tls &) const = default;
 };
 
+inline constexpr std::int64_t never_s = INT64_MAX; // as a Unix time
+
+// Ids of Policy::sets. Each list extends the list of Match with the same name.
+struct SetReferences {
+	std::vector<std::string> destinations, source_ports, destination_ports;
+
+	bool operator==(const SetReferences &) const = default;
+};
+
 // All present selectors must match.
 struct Match {
 	std::vector<Network> destinations;
@@ -147,12 +156,17 @@ struct Match {
 	Indirect<Tls> tls;
 	std::vector<std::string> hosts = {};           // entries as in hosts/hosts.h; never with dns_hostname
 	std::vector<std::uint8_t> more_protocols = {}; // alternatives to `protocol`
+	Indirect<SetReferences> sets = {};
+	// Only a resolved policy has this: the id of an address set that must contain the destination, or 0.
+	std::uint16_t address_set = 0;
 
 	bool operator==(const Match &) const = default;
 };
 
 // The grants that a group learns from DNS are compiled into a rule of this name.
 inline constexpr const char *grant_rule_id = "__dns_allowlist";
+// The same for the threat feeds of a group with `threat_action: deny`.
+inline constexpr const char *threat_rule_id = "__threat_intel";
 
 struct Rule {
 	std::string id;
@@ -163,6 +177,7 @@ struct Rule {
 	// Packets must go to addresses that this rule's names resolved to. Always true with `hosts`.
 	bool strict_dns_binding = false;
 	Wording priority_is_place = {};
+	std::int64_t expires_s = never_s;
 
 	bool operator==(const Rule &) const = default;
 };
@@ -175,13 +190,14 @@ struct KubernetesSource {
 	std::string pod_namespace; // pods only
 	std::vector<std::pair<std::string, std::string>> match_labels;
 
-	bool operator==(const KubernetesSource &) const = default;
+	auto operator<=>(const KubernetesSource &) const = default;
 };
 
-// The union of both lists; at least one is not empty.
+// The union of the lists; at least one is not empty.
 struct Sources {
 	std::vector<Network> prefixes;
 	std::vector<KubernetesSource> kubernetes;
+	std::vector<std::string> sets = {};
 
 	bool operator==(const Sources &) const = default;
 };
@@ -193,6 +209,7 @@ struct SourceGroup {
 	Sources sources;
 	std::vector<Rule> rules;
 	std::optional<Action> default_action; // absent: the next group that holds the source goes on
+	bool denies_threats = false;
 
 	bool operator==(const SourceGroup &) const = default;
 };
@@ -219,6 +236,38 @@ struct PolicyTest {
 	bool operator==(const PolicyTest &) const = default;
 };
 
+// It has networks, ports, or else a hostname.
+struct SetEntry {
+	std::string text; // normalised; a hostname is an entry as in Match::hosts
+	std::vector<Network> networks = {};
+	std::optional<PortRange> ports = {};
+	std::int64_t expires_s = never_s;
+
+	[[nodiscard]] bool is_hostname() const
+	{
+		return networks.empty() && !ports;
+	}
+	bool operator==(const SetEntry &) const = default;
+};
+
+// It has either only ports or none.
+struct NamedSet {
+	std::string id;
+	std::vector<SetEntry> entries = {};
+	std::vector<std::string> feeds = {};
+
+	bool operator==(const NamedSet &) const = default;
+};
+
+// A source in `clients` that is in the address set is evaluated as if it had the address `alias`.
+struct SourceAlias {
+	std::uint16_t set;
+	Network clients;
+	Address alias;
+
+	bool operator==(const SourceAlias &) const = default;
+};
+
 struct Policy {
 	Action default_policy;
 	std::vector<SourceGroup> source_groups;
@@ -226,6 +275,9 @@ struct Policy {
 	Mode default_mode = Mode::enforce; // of default_policy; no document says audit, policy::audited does
 	Wording binds_strictly = {};       // what its rules inherit
 	bool asks_packet_order = false;    // the key dns_order
+	std::vector<NamedSet> sets = {};
+	std::vector<SourceAlias> aliases =
+		{}; // Only a resolved policy has these. The first that applies counts.
 
 	bool operator==(const Policy &) const = default;
 };
@@ -233,6 +285,11 @@ struct Policy {
 [[nodiscard]] inline bool has_names(const Match &match)
 {
 	return match.dns_hostname || !match.hosts.empty();
+}
+
+[[nodiscard]] inline bool has_destination_sets(const Match &match)
+{
+	return match.address_set != 0 || (match.sets && !match.sets->destinations.empty());
 }
 
 [[nodiscard]] inline bool needs_certificate(const Tls &tls)
@@ -245,8 +302,8 @@ struct Policy {
 [[nodiscard]] inline bool selects_packets(const Match &match)
 {
 	return !match.dns_hostname || !match.destinations.empty() || match.protocol || match.tls ||
-	       !match.source_ports.empty() || !match.destination_ports.empty() || !match.icmp_types.empty() ||
-	       !match.icmp_codes.empty();
+	       match.sets || !match.source_ports.empty() || !match.destination_ports.empty() ||
+	       !match.icmp_types.empty() || !match.icmp_codes.empty();
 }
 
 } // namespace neuwerk::model

@@ -49,6 +49,8 @@ json::object object_of(const Finding &finding)
 			    {"audited", finding.audited}};
 	if (!finding.resolved_ip.empty())
 		object["resolved_ip"] = finding.resolved_ip;
+	if (!finding.sample_workloads.empty())
+		object["sample_workloads"] = json::value_from(finding.sample_workloads);
 	if (!finding.reason.empty()) {
 		object["reason"] = finding.reason;
 		object["detail"] = finding.detail;
@@ -101,7 +103,11 @@ Finding finding_of(const json::object &object)
 		.audited = object.at("audited").as_bool(),
 		.resolved_ip = text_if_present(object, "resolved_ip"),
 		.reason = text_if_present(object, "reason"),
-		.detail = text_if_present(object, "detail")};
+		.detail = text_if_present(object, "detail"),
+		.sample_workloads =
+			object.contains("sample_workloads")
+				? json::value_to<std::vector<std::string>>(object.at("sample_workloads"))
+				: std::vector<std::string>()};
 }
 
 std::string folded_or(const std::optional<std::string> &field, std::string_view otherwise)
@@ -164,6 +170,10 @@ void merge(Finding &into, const Finding &from)
 		if (const auto place = std::ranges::lower_bound(into.node_ids, node);
 		    place == into.node_ids.end() || *place != node)
 			into.node_ids.insert(place, node);
+	for (const std::string &workload : from.sample_workloads)
+		if (into.sample_workloads.size() < source_sample_count &&
+		    std::ranges::count(into.sample_workloads, workload) == 0)
+			into.sample_workloads.push_back(workload);
 	for (const std::string &source : from.sample_src_ips)
 		if (into.sample_src_ips.size() < source_sample_count &&
 		    std::ranges::find(into.sample_src_ips, source) == into.sample_src_ips.end())

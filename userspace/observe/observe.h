@@ -42,6 +42,7 @@ struct Finding {
 	bool audited;                            // allowed, although a rule in audit mode denies it
 	std::string resolved_ip = {};            // one address that an audited query received
 	std::string reason = {}, detail = {};    // of the last tls_deny: inspection/reason.h, and its cause
+	std::vector<std::string> sample_workloads = {}; // at most 8: "namespace/pod" or "node/name"
 };
 
 // What makes two denials one finding: bytes of spec/http-api §5.8, which the web UI computes too.
@@ -76,6 +77,7 @@ struct Options {
 		policy_of;
 	std::function<std::string(const Address &)> name_of =
 		{}; // that was answered with it last; empty: none
+	std::function<std::string(const Address &)> workload_of = {}; // empty: none
 };
 
 // One record of the wiretap (spec §7).

@@ -127,6 +127,13 @@ Result<> Observer::State::ensure_store()
 	return {};
 }
 
+// The address of a pod may soon belong to another one, so the name is recorded now.
+static std::vector<std::string> workloads_of(const Options &options, const Address &client)
+{
+	std::string workload = options.workload_of ? options.workload_of(client) : "";
+	return workload.empty() ? std::vector<std::string>() : std::vector{std::move(workload)};
+}
+
 Finding Observer::State::finding_of(const v1::Event &event, std::uint64_t count, std::int64_t now_s) const
 {
 	Finding finding{};
@@ -149,6 +156,8 @@ Finding Observer::State::finding_of(const v1::Event &event, std::uint64_t count,
 	finding.node_ids = {options.node_id};
 	finding.rule = event.rule_name();
 	finding.sample_src_ips = {event.source_address()};
+	finding.sample_workloads =
+		workloads_of(options, parse_address(event.source_address()).value_or(Address()));
 	finding.audited = event.kind() == "audited" || event.verdict() == "forwarded_by_poller" ||
 			  event.verdict() == "passed_to_proxy";
 	if (event.kind() == "tls_denied") {
@@ -277,7 +286,8 @@ Finding Observer::State::finding_of(const NameDenial &denial) const
 			.node_ids = {options.node_id},
 			.rule = std::string(denial.rule),
 			.sample_src_ips = {format_address(denial.client)},
-			.audited = denial.is_audited};
+			.audited = denial.is_audited,
+			.sample_workloads = workloads_of(options, denial.client)};
 	finding.first_seen_s = finding.last_seen_s = options.now_ms() / 1000;
 	if (options.policy_of)
 		std::tie(finding.revision, finding.policy_id, finding.enforced_since) =

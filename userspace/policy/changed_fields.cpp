@@ -3,9 +3,12 @@
 #include "policy/changed_fields.h"
 
 #include "base/text.h"
+#include "base/timestamps.h"
 #include "policy/document.h"
 
 #include <algorithm>
+#include <map>
+#include <set>
 
 namespace neuwerk::policy {
 
@@ -65,6 +68,33 @@ Node tree_of(const model::Rule &rule)
 
 } // namespace
 
+void add_changed_sets(std::span<const model::NamedSet> from, std::span<const model::NamedSet> to,
+		      std::vector<FieldChange> &out)
+{
+	using Items = std::set<std::string>;
+	std::map<std::string, std::array<Items, 2>> fields;
+	for (const bool is_new : {false, true})
+		for (const model::NamedSet &set : is_new ? to : from) {
+			fields[text("sets.", set.id, ".feeds")][is_new].insert(set.feeds.begin(),
+									       set.feeds.end());
+			Items &entries = fields[text("sets.", set.id, ".entries")][is_new];
+			for (const auto &[value, networks, ports, expires_s] : set.entries)
+				entries.insert(expires_s == model::never_s
+						       ? value
+						       : text(value, " until ", format_time_s(expires_s)));
+		}
+	const auto only_in = [](const Items &these, const Items &others) {
+		std::vector<Node> items;
+		for (const std::string &item : these)
+			if (!others.contains(item) && items.size() < field_change_limit)
+				items.push_back(Node::of_text(item));
+		return items.empty() ? "" : write_json(Node::of_items(items), Layout::compact);
+	};
+	for (const auto &[field, both] : fields)
+		if (both[0] != both[1] && out.size() < field_change_limit)
+			out.push_back({"", field, only_in(both[0], both[1]), only_in(both[1], both[0])});
+}
+
 void add_changed_fields(const model::Rule &from, const model::Rule &to, const std::string &path,
 			std::vector<FieldChange> &out)
 {
@@ -86,7 +116,8 @@ void add_changed_fields(const model::SourceGroup &from, const model::SourceGroup
 						  .mode = group.mode,
 						  .sources = group.sources,
 						  .rules = {},
-						  .default_action = group.default_action});
+						  .default_action = group.default_action,
+						  .denies_threats = group.denies_threats});
 	};
 	Comparison(path, out).run(without_rules(from), without_rules(to), "");
 }

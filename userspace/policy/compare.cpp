@@ -7,7 +7,7 @@
 
 #include "base/text.h"
 #include "policy/changed_fields.h"
-#include "policy/order.h"
+#include "model/order.h"
 
 #include <algorithm>
 #include <map>
@@ -85,8 +85,8 @@ bool same_but_for_place(model::Rule a, const model::Rule &b)
 // A group is compared without its rules, which are reported one by one.
 bool same_but_for_place(const model::SourceGroup &a, const model::SourceGroup &b)
 {
-	return a.mode == b.mode && a.default_action == b.default_action &&
-	       a.sources.prefixes == b.sources.prefixes && a.sources.kubernetes == b.sources.kubernetes;
+	return a.mode == b.mode && a.default_action == b.default_action && a.sources == b.sources &&
+	       a.denies_threats == b.denies_threats;
 }
 
 template <typename T, typename Visit>
@@ -127,6 +127,8 @@ Difference compare(const model::Policy &from, const model::Policy &to)
 	if (from.default_policy != to.default_policy)
 		difference.fields.push_back(
 			{"", "default_policy", name_of(from.default_policy), name_of(to.default_policy)});
+	if (from.sets != to.sets)
+		add_changed_sets(from.sets, to.sets, difference.fields);
 	const auto note = [&](const auto *then, const auto &now, const std::string &path) {
 		if (then && !same_but_for_place(*then, now))
 			add_changed_fields(*then, now, path, difference.fields);

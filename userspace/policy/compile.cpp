@@ -35,10 +35,6 @@ std::string examples_of(std::span<const model::Decider> left_over, std::size_t g
 Result<> check_compilable(const model::Policy &policy)
 {
 	for (const model::SourceGroup &group : policy.source_groups) {
-		if (!group.sources.kubernetes.empty())
-			return fail(
-				ErrorKind::invalid_argument,
-				text("group ", quoted(group.id), ": kubernetes sources cannot be compiled"));
 		if (std::ranges::count_if(group.rules, has_grant_set) >= NW_GRANT_SET_LOOSE)
 			return fail(ErrorKind::invalid_argument,
 				    text("group ", quoted(group.id), ": it has more than ",
@@ -59,7 +55,7 @@ Result<> check_compilable(const model::Policy &policy)
 	return {};
 }
 
-CompiledPolicy named(Classifier classifier, const model::Policy &policy, HostsImage hosts)
+CompiledPolicy::Tables named(Classifier classifier, const model::Policy &policy, HostsImage hosts)
 {
 	auto groups = std::make_shared<std::vector<CompiledPolicy::Tables::Group>>();
 	for (const model::SourceGroup &group : policy.source_groups) {
@@ -68,11 +64,13 @@ CompiledPolicy named(Classifier classifier, const model::Policy &policy, HostsIm
 			groups->back().rules.add(rule.id);
 		groups->back().rules.shrink();
 	}
-	return CompiledPolicy(std::make_shared<CompiledPolicy::Tables>(
-		CompiledPolicy::Tables{std::move(classifier), groups, {}, std::move(hosts)}));
+	return {std::move(classifier), groups, {}, std::move(hosts)};
 }
 
-Result<CompiledPolicy> compile(const model::Policy &policy, const Surroundings &surroundings, Budget budget)
+namespace {
+
+Result<CompiledPolicy::Tables> tables_of(const model::Policy &policy, const Surroundings &surroundings,
+					 Budget budget)
 {
 	if (const auto compilable = check_compilable(policy); !compilable)
 		return tl::unexpected(compilable.error());
@@ -103,6 +101,32 @@ Result<CompiledPolicy> compile(const model::Policy &policy, const Surroundings &
 			    tables.error().cause);
 	}
 	return named(std::move(*tables), policy, std::move(hosts));
+}
+
+} // namespace
+
+Result<CompiledPolicy> compile(const model::Policy &policy, const Surroundings &surroundings, Budget budget,
+			       const SetBindings &bindings)
+{
+	const auto shared = [](CompiledPolicy::Tables &&tables) {
+		return CompiledPolicy(std::make_shared<CompiledPolicy::Tables>(std::move(tables)));
+	};
+	if (!uses_sets(policy))
+		return tables_of(policy, surroundings, budget).map(shared);
+	Surroundings with_aliases = surroundings;
+	auto made = resolve(policy, bindings, with_aliases.resolvers.not_redirected);
+	if (!made)
+		return tl::unexpected(made.error());
+	const auto resolved = std::make_shared<const Resolved>(std::move(*made));
+	return tables_of(resolved->policy, with_aliases, budget).map([&](CompiledPolicy::Tables &&tables) {
+		tables.classifier.sets = bindings.tables;
+		tables.resolved = resolved;
+		if (resolved->is_dynamic())
+			tables.compile_sample = [=] {
+				return compile(resolved->sample(), surroundings, budget);
+			};
+		return shared(std::move(tables));
+	});
 }
 
 } // namespace neuwerk::policy

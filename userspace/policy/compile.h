@@ -61,6 +61,8 @@ struct CompiledPolicy::Tables {
 	std::shared_ptr<const std::vector<Group>> groups; // document order
 	std::vector<Edited> edits = {};                   // since then
 	HostsImage hosts = {};
+	std::shared_ptr<const Resolved> resolved = {};
+	std::function<Result<CompiledPolicy>()> compile_sample = {}; // set if `resolved` is dynamic
 };
 
 // Fails for what no table can say.
@@ -75,6 +77,7 @@ struct CompiledPolicy::Tables {
 [[nodiscard]] Families families_of(const model::Policy &policy, const Surroundings &surroundings);
 
 // With the names of groups and rules.
-[[nodiscard]] CompiledPolicy named(Classifier classifier, const model::Policy &policy, HostsImage hosts = {});
+[[nodiscard]] CompiledPolicy::Tables named(Classifier classifier, const model::Policy &policy,
+					   HostsImage hosts = {});
 
 } // namespace neuwerk::policy

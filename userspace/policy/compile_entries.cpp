@@ -12,6 +12,7 @@
 
 #include "abi/verdict.h"
 #include "base/address.h"
+#include "base/networks.h"
 #include "path/grant.h"
 #include "policy/grant_sets.h"
 
@@ -176,6 +177,10 @@ public:
 		add(full_set, full_set, full_set, full_set,
 		    decide(policy.default_policy, policy.default_mode, NW_VERDICT_denied_by_default,
 			   {NW_NO_GROUP, NW_NO_RULE}));
+		for (const auto &[set, clients, alias] : policy.aliases)
+			out_.aliases.push_back(
+				{set, families_.source.intervals_of({clients}),
+				 families_.source.intervals_of({host_network(alias)}).front().first});
 		return std::move(out_);
 	}
 
@@ -268,7 +273,7 @@ private:
 	void add_group(const model::SourceGroup &group, model::GroupNumber index)
 	{
 		const Intervals members = families_.source.intervals_of(group.sources.prefixes);
-		if (members.empty()) // only Kubernetes members, and none is known
+		if (members.empty()) // Its sets are empty.
 			return;
 		const std::uint32_t source = number(sources_, members, index);
 		std::uint16_t set = 0; // counts as strict_rules_of() orders
@@ -334,6 +339,7 @@ private:
 			add(source, destinations_.number_of_selector(destinations),
 			    services_.number_of(services), source_ports_.number_of_selector(source_ports),
 			    decide(rule.action, rule.mode, NW_VERDICT_denied_by_rule, {group, index}));
+		entry.address_set = rule.match.address_set;
 		entry.is_audited = rule.mode == model::Mode::audit;
 		if (denies_hosts(rule))
 			entry.decision.flags |= NW_DECISION_DENIES_NAME;
@@ -372,6 +378,8 @@ Families families_of(const model::Policy &policy, const Surroundings &surroundin
 	if (are_ipv4(sources))
 		return {};
 	std::ranges::copy(hosts_of(surroundings.resolvers.not_redirected), std::back_inserter(sources));
+	for (const model::SourceAlias &each : policy.aliases)
+		sources.insert(sources.end(), {each.clients, host_network(each.alias)});
 	std::vector<Network> destinations = surroundings.internal;
 	std::ranges::copy(hosts_of(surroundings.resolvers.own), std::back_inserter(destinations));
 	std::ranges::copy(surroundings.resolvers.closed_doh, std::back_inserter(destinations));

@@ -181,7 +181,8 @@ TEST_CASE("a forest that ends too soon drops, whatever it would have said")
 	REQUIRE(whole.root() == NW_REF_FOREST);
 	policy::Classifier tables = whole.classifier();
 	tables.nodes.resize(tables.nodes.size() / 2);
-	const policy::CompiledPolicy cut = policy::named(std::move(tables), policy);
+	const policy::CompiledPolicy cut(std::make_shared<const policy::CompiledPolicy::Tables>(
+		policy::named(std::move(tables), policy)));
 	std::size_t dropped = 0;
 	for (std::uint32_t i = 0; i < 5000; i++) {
 		const nw_decision decision = ask(cut, client, servers + i * 7, 1 + i);

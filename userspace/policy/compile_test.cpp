@@ -424,11 +424,13 @@ TEST_CASE("36: a rule with nothing but a hostname matches no packet, and keeps i
 	CHECK(judge.ask("10.0.0.2", "198.51.100.10", tcp, 22).rule == 1);
 }
 
-TEST_CASE("what cannot be compiled exactly is refused")
+TEST_CASE("a Kubernetes source without members selects no client")
 {
 	const auto policy = policy::parse("source_groups: [{id: g, mode: enforce, sources: {kubernetes: "
 					  "[{integration: k, node_selector: {}}]}}]",
 					  policy::Syntax::yaml);
 	REQUIRE(policy);
-	CHECK_FALSE(policy::compile(*policy, {}, {}));
+	CHECK(policy::walk(policy::compile(*policy, {}, {}).value(),
+			   {ipv4(0x0a000002), ipv4(0xc6336401), 17, 1, 1})
+		      .group == NW_NO_GROUP);
 }

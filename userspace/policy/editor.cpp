@@ -146,6 +146,8 @@ Result<Editor::Step> Editor::after(const model::Policy &policy, const RuleChange
 	const model::Rule *rule = change.places.to ? &change.rule : nullptr;
 	if (!takes_edits())
 		return needs_compiler("no forest");
+	if (base_.resolved() || (rule && uses_sets(*rule)))
+		return needs_compiler("a rule with sets is several entries");
 	if (has_tls_rules(base_.tables().hosts) || (rule && has_tls(*rule)))
 		return needs_compiler("the TLS rules name the places of other rules");
 	if (!keeps_grants(group, old, rule))

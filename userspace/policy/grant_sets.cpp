@@ -47,12 +47,13 @@ bool denies_hosts(const model::Rule &rule)
 
 bool has_any_destination(const model::Match &match)
 {
-	return match.destinations.empty() || std::ranges::count(match.destinations, 0, &Network::length) != 0;
+	return (match.destinations.empty() && !has_destination_sets(match)) ||
+	       std::ranges::count(match.destinations, 0, &Network::length) != 0;
 }
 
 bool has_packet_order(const model::Policy &policy)
 {
-	return policy.asks_packet_order ||
+	return policy.asks_packet_order || may_have_hostnames(policy) ||
 	       has_rule(policy, [](const model::Rule &rule) { return !rule.match.hosts.empty(); });
 }
 

@@ -67,22 +67,17 @@ TEST_CASE("the reference has a row for every key, and none for a key that is gon
 			      name);
 }
 
-TEST_CASE("every example of the reference is valid, and does what it says where it can be enforced")
+TEST_CASE("every example of the reference is valid, and does what it says")
 {
 	const std::vector<std::string> examples = pieces(page(), "```yaml\n", "```");
 	REQUIRE(examples.size() >= 5);
-	std::size_t enforced_count = 0;
 	for (const std::string &example : examples) {
 		CAPTURE(example);
 		const auto accepted = policy::accept(example, policy::Syntax::yaml, {});
 		REQUIRE_MESSAGE(accepted, (accepted ? "" : accepted.error().what));
-		if (!policy::enforceable(accepted->policy))
-			continue;
-		enforced_count++;
 		const auto compiled = policy::compile(accepted->policy, {{{ipv4(0x0a000000), 8}}}, {});
 		REQUIRE(compiled);
 		for (const policy::TestResult &result : policy::run_tests(accepted->policy, *compiled))
 			CHECK_MESSAGE(result.passed, result.what);
 	}
-	CHECK(enforced_count + 1 == examples.size());
 }

@@ -2,7 +2,7 @@
 #include "policy/materialise.h"
 
 #include "policy/language/language.h"
-#include "policy/unknown_key.h"
+#include "policy/language/unknown_key.h"
 
 #include <algorithm>
 #include <string>

@@ -1,6 +1,6 @@
 // The front door of policy/: a document in, a judgement out. Pure: no clock, no I/O, no globals.
 //
-//   accept ──► enforceable ──► compile ──► unreached, run_tests ──► CompiledPolicy ──► walk, diff
+//   accept ──► compile ──► unreached, run_tests ──► CompiledPolicy ──► walk, diff
 //
 // `walk` and the XDP program step through the same nodes with the same bpf/classify.h.
 #pragma once
@@ -10,7 +10,9 @@
 #include "model/decider.h"
 #include "model/policy.h"
 #include "policy/classifier/classifier.h"
+#include "policy/language/language.h"
 #include "policy/resolvers.h"
+#include "policy/sets/sets.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -76,10 +78,6 @@ struct Accepted {
 // The same policy with every deny softened into an allow that is reported, default_policy included.
 [[nodiscard]] model::Policy audited(model::Policy policy);
 
-// Fails when the policy holds a selector that the dataplane does not enforce yet
-// (kubernetes); `what` names group and selector. A valid document that fails here is refused by apply.
-[[nodiscard]] Result<> enforceable(const model::Policy &policy);
-
 struct Surroundings {
 	std::vector<Network> internal; // destinations that are not egress, sources that are eligible
 	Resolvers resolvers = {};
@@ -100,6 +98,12 @@ public:
 	[[nodiscard]] std::string_view group_name(model::Decider decider) const;
 	[[nodiscard]] std::string_view rule_name(model::Decider decider) const;
 	[[nodiscard]] std::size_t group_count() const;
+	[[nodiscard]] const std::shared_ptr<const Resolved> &resolved() const; // null unless it uses_sets()
+	// The policy to which the numbers of rules and grant sets refer. `written` is what was compiled.
+	[[nodiscard]] const model::Policy &effective(const model::Policy &written) const
+	{
+		return resolved() ? resolved()->policy : written;
+	}
 	[[nodiscard]] CompiledPolicy names_alone() const; // nothing but its names may be asked
 
 	struct Tables;
@@ -115,7 +119,7 @@ private:
 
 // Fails with resource_exhausted when the tables would not fit; `what` names the rule group that explodes.
 [[nodiscard]] Result<CompiledPolicy> compile(const model::Policy &policy, const Surroundings &surroundings,
-					     Budget budget);
+					     Budget budget, const SetBindings &bindings = {});
 
 // While nothing is granted; grant_sets.h has the others.
 [[nodiscard]] nw_decision walk(const CompiledPolicy &policy, const model::Packet &query);
@@ -159,17 +163,8 @@ struct Difference {
 };
 [[nodiscard]] Difference compare(const model::Policy &from, const model::Policy &to);
 
+// Of feeds and Kubernetes sources it compares only some current members, and is then not complete.
 [[nodiscard]] Disagreement disagree(const CompiledPolicy &from, const CompiledPolicy &to,
 				    std::size_t example_limit);
-
-// The language as JSON Schema, for the API's description and for editors.
-struct NamedSchema {
-	std::string name; // "PolicyMatch"
-	std::string json;
-};
-
-// One for each kind of object and of value; "Policy" is the document. They refer to each other as
-// "#/components/schemas/NAME". NamedPolicy is what the legacy routes take: groups may do without a mode.
-[[nodiscard]] std::vector<NamedSchema> schemas();
 
 } // namespace neuwerk::policy

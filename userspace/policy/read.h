@@ -31,5 +31,13 @@ void read_tests(Reading &reading, Object &document, std::vector<model::PolicyTes
 // "a.b.c.d/n" or, where a length may stand, a bare address.
 void read_prefixes(Reading &reading, Object &object, std::string_view key, std::vector<Network> &out);
 void read_addresses(Reading &reading, Object &object, std::string_view key, std::vector<Network> &out);
+void read_prefix(Reading &reading, std::string_view word, const Path &path, std::vector<Network> &out);
+[[nodiscard]] model::PortRange as_port_range(Reading &reading, std::string_view word, const Path &path);
+[[nodiscard]] std::string as_host_entry(Reading &reading, const Node &node, const Path &path);
+
+// Call it after the groups were read.
+void read_sets(Reading &reading, Object &document, model::Policy &policy);
+[[nodiscard]] std::vector<std::string> read_set_ids(Reading &reading, Object &object, std::string_view key);
+[[nodiscard]] std::int64_t read_expiry(Reading &reading, Object &object);
 
 } // namespace neuwerk::policy

@@ -25,19 +25,6 @@ std::optional<std::uint16_t> as_port(std::string_view word)
 	return number ? std::optional(static_cast<std::uint16_t>(*number)) : std::nullopt;
 }
 
-model::PortRange as_port_range(Reading &reading, std::string_view word, const Path &path)
-{
-	const std::size_t dash = word.find('-');
-	const auto first = as_port(word.substr(0, dash));
-	const auto last = dash == std::string_view::npos ? first : as_port(word.substr(dash + 1));
-	if (!first || !last)
-		reading.fail("E_PORT", path,
-			     text(quoted(word), " is not a port (0 to 65535) or a range of ports"));
-	else if (*first > *last)
-		reading.fail("E_PORT", path, text(quoted(word), ": the range ends before it starts"));
-	return {first.value_or(0), last.value_or(0)};
-}
-
 std::vector<model::PortRange> read_ports(Reading &reading, Object &object, std::string_view key)
 {
 	std::vector<model::PortRange> ports;
@@ -94,14 +81,7 @@ std::vector<std::string> read_hosts(Reading &reading, Object &object)
 {
 	std::vector<std::string> entries;
 	object.each("hosts", [&](const Node &item, const Path &path) {
-		auto entry = hosts::parse_entry(as_text(reading, item, path));
-		const auto warning =
-			entry && reading.writer() == Writer::record ? "" : entry.and_then(hosts::check_scope);
-		if (!warning)
-			return reading.fail("E_HOST", path, warning.error().what);
-		if (!warning->empty())
-			reading.warn(path, *warning);
-		entries.push_back(std::move(*entry));
+		entries.push_back(as_host_entry(reading, item, path));
 	});
 	if (entries.empty() && object.find("hosts"))
 		reading.fail("E_EMPTY", object.path("hosts"),
@@ -152,7 +132,11 @@ void check_combinations(Reading &reading, Object &object, const model::Match &ma
 	const bool any = !match.protocol;
 	const bool is_list = !match.more_protocols.empty();
 	const bool has_icmp = !match.icmp_types.empty() || !match.icmp_codes.empty();
-	const bool has_ports = !match.source_ports.empty() || !match.destination_ports.empty();
+	const bool has_ports = !match.source_ports.empty() || !match.destination_ports.empty() ||
+			       object.find("src_port_sets") || object.find("dst_port_sets");
+	if (match.sets && match.dns_hostname)
+		reading.fail("E_SET", object.path("dns_hostname"),
+			     "a rule with sets cannot have dns_hostname: use hosts");
 	if (match.tls && !any && (is_list || *match.protocol != protocol_tcp))
 		reading.fail("E_TLS_PROTO", object.path("tls"),
 			     "TLS runs over TCP: proto must be tcp or any");
@@ -166,6 +150,33 @@ void check_combinations(Reading &reading, Object &object, const model::Match &ma
 		reading.fail("E_ICMP_PORTS",
 			     object.path(match.destination_ports.empty() ? "src_ports" : "dst_ports"),
 			     "ICMP has no ports");
+}
+
+} // namespace
+
+model::PortRange as_port_range(Reading &reading, std::string_view word, const Path &path)
+{
+	const std::size_t dash = word.find('-');
+	const auto first = as_port(word.substr(0, dash));
+	const auto last = dash == std::string_view::npos ? first : as_port(word.substr(dash + 1));
+	if (!first || !last)
+		reading.fail("E_PORT", path,
+			     text(quoted(word), " is not a port (0 to 65535) or a range of ports"));
+	else if (*first > *last)
+		reading.fail("E_PORT", path, text(quoted(word), ": the range ends before it starts"));
+	return {first.value_or(0), last.value_or(0)};
+}
+
+std::string as_host_entry(Reading &reading, const Node &node, const Path &path)
+{
+	const auto entry = hosts::parse_entry(as_text(reading, node, path));
+	const auto warning =
+		entry && reading.writer() == Writer::record ? "" : entry.and_then(hosts::check_scope);
+	if (!warning)
+		reading.fail("E_HOST", path, warning.error().what);
+	else if (!warning->empty())
+		reading.warn(path, *warning);
+	return entry.value_or("");
 }
 
 void read_prefix(Reading &reading, std::string_view word, const Path &path, std::vector<Network> &out)
@@ -187,8 +198,6 @@ void read_prefix(Reading &reading, std::string_view word, const Path &path, std:
 					" for the single address"));
 	out.push_back(network);
 }
-
-} // namespace
 
 void read_prefixes(Reading &reading, Object &object, std::string_view key, std::vector<Network> &out)
 {
@@ -223,7 +232,12 @@ model::Match read_match(Reading &reading, const Node &node, const Path &path)
 	match.icmp_codes = read_octets(reading, object, "icmp_codes");
 	if (const Node *tls = object.find("tls"))
 		match.tls = Indirect(read_tls(reading, *tls, object.path("tls")));
-	const bool has_destinations = !match.destinations.empty();
+	if (model::SetReferences sets{read_set_ids(reading, object, "dst_sets"),
+				      read_set_ids(reading, object, "src_port_sets"),
+				      read_set_ids(reading, object, "dst_port_sets")};
+	    sets != model::SetReferences())
+		match.sets = Indirect(std::move(sets));
+	const bool has_destinations = !match.destinations.empty() || has_destination_sets(match);
 	object.check_empty(has_destinations ? std::span(destinations) : std::span<const std::string_view>());
 	check_combinations(reading, object, match);
 	if (match.protocol == protocol_icmp && match.more_protocols.empty() && match.icmp_types.empty() &&

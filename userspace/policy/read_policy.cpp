@@ -71,6 +71,11 @@ model::SourceGroup read_group(Reading &reading, const Node &node, const Path &pa
 	});
 	if (const auto word = object.optional_text("default_action"))
 		group.default_action = read_action(reading, "E_ACTION", *word, object.path("default_action"));
+	const auto threat_action = object.optional_text("threat_action");
+	group.denies_threats = threat_action == "deny";
+	if (threat_action && !group.denies_threats && threat_action != "alert")
+		reading.fail("E_ACTION", object.path("threat_action"),
+			     text(quoted(*threat_action), " is not alert or deny"));
 	constexpr std::string_view others[] = {"description", "priority",
 					       "rules"}; // empty, they mean what they say
 	object.check_empty(others);
@@ -106,7 +111,7 @@ bool read_dns_order(Reading &reading, Object &object, const model::Policy &polic
 			     text(quoted(*word), " is not packet or first_group"));
 	if (word == "first_group" && has_packet_order(policy))
 		reading.fail("E_HOST", object.path("dns_order"),
-			     "a policy with hosts always has the order packet");
+			     "a policy with hosts, feeds or threat_action: deny always has the order packet");
 	return word == "packet";
 }
 
@@ -132,6 +137,7 @@ model::Policy read_top(Reading &reading, const Node &document, model::Action def
 			reading.fail("E_GROUP_ID", {at, "id"},
 				     text(quoted(id), " is the name of an earlier group"));
 	});
+	read_sets(reading, object, policy);
 	policy.asks_packet_order = read_dns_order(reading, object, policy);
 	read_tests(reading, object, policy.tests);
 	return policy;
@@ -145,19 +151,22 @@ model::Rule read_rule(Reading &reading, const Node &node, const Path &path, std:
 	Object object(reading, node, path, Kind::rule);
 	model::Rule rule{};
 	rule.id = object.required_text("id");
-	if (rule.id == model::grant_rule_id)
+	if (rule.id == model::grant_rule_id ||
+	    (rule.id == model::threat_rule_id && reading.writer() != Writer::record))
 		reading.fail("E_RULE_ID", object.path("id"),
-			     text(model::grant_rule_id, " is reserved: choose another name"));
+			     text(rule.id, " is reserved: choose another name"));
 	(void)object.optional_text("description");
 	rule.priority = read_priority(reading, object, index);
 	rule.priority_is_place = {!object.find("priority")};
 	rule.action = read_action(reading, "E_ACTION", object.required_text("action"), object.path("action"));
 	const auto mode = object.optional_text("mode");
 	rule.mode = mode ? as_mode(reading, *mode, object.path("mode")) : inherited.mode;
+	rule.expires_s = read_expiry(reading, object);
 	if (const Node *match = object.find_required("match")) {
 		rule.match = read_match(reading, *match, object.path("match"));
 		if (rule.action == model::Action::allow && rule.match.destinations.empty() &&
-		    rule.match.hosts.empty() && has_empty_destinations(*match, reading.writer()))
+		    rule.match.hosts.empty() && !has_destination_sets(rule.match) &&
+		    has_empty_destinations(*match, reading.writer()))
 			reading.note_any_destination(rule.id);
 	}
 	// Without a hostname there is nothing to bind to; normalised away, so that equal policies are equal.

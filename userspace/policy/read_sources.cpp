@@ -9,6 +9,16 @@ namespace neuwerk::policy {
 
 namespace {
 
+constexpr std::size_t namespace_limit_bytes = 63;
+
+bool is_label_text(std::string_view word, std::string_view punctuation)
+{
+	return std::ranges::all_of(word, [&](char c) {
+		return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
+		       punctuation.find(c) != std::string_view::npos;
+	});
+}
+
 void read_labels(Reading &reading, Object &selector, model::KubernetesSource &source)
 {
 	selector.each_entry("match_labels", [&](std::string_view name, const Node &item, const Path &path) {
@@ -16,6 +26,10 @@ void read_labels(Reading &reading, Object &selector, model::KubernetesSource &so
 		const std::string value(trimmed(as_text(reading, item, path)));
 		if (key.empty() || value.empty())
 			reading.fail("E_K8S_LABEL", path, "a label needs a key and a value");
+		else if (!is_label_text(key, "._-/") || !is_label_text(value, "._-"))
+			reading.fail("E_K8S_LABEL", path,
+				     "a label has only letters, digits, dots, hyphens and underscores, and a "
+				     "slash in its key");
 		source.match_labels.emplace_back(key, value);
 	});
 	auto &labels = source.match_labels;
@@ -49,6 +63,12 @@ model::KubernetesSource read_kubernetes(Reading &reading, const Node &node, cons
 		if (source.pod_namespace.empty())
 			reading.fail("E_K8S_NAMESPACE", selector.path("namespace"),
 				     "the namespace must not be blank");
+		else if (source.pod_namespace.size() > namespace_limit_bytes ||
+			 source.pod_namespace.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") !=
+				 std::string::npos)
+			reading.fail("E_K8S_NAMESPACE", selector.path("namespace"),
+				     text(quoted(source.pod_namespace), " is not a namespace: it has up to ",
+					  namespace_limit_bytes, " lower-case letters, digits and hyphens"));
 	}
 	read_labels(reading, selector, source);
 	return source;
@@ -65,9 +85,10 @@ model::Sources read_sources(Reading &reading, const Node &node, const Path &path
 	object.each("kubernetes", [&](const Node &item, const Path &at) {
 		sources.kubernetes.push_back(read_kubernetes(reading, item, at));
 	});
-	if (sources.prefixes.empty() && sources.kubernetes.empty())
+	sources.sets = read_set_ids(reading, object, "sets");
+	if (sources.prefixes.empty() && sources.kubernetes.empty() && sources.sets.empty())
 		reading.fail("E_SRC_EMPTY", path,
-			     "the group needs at least one source in cidrs, ips or kubernetes");
+			     "the group needs at least one source in cidrs, ips, sets or kubernetes");
 	return sources;
 }
 

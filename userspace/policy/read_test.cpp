@@ -247,22 +247,3 @@ TEST_CASE("icmp without types, which selects no ping, is reported")
 	CHECK(rule_warnings("match: {proto: icmp, icmp_types: [0, 8]}").empty());
 	CHECK(rule_warnings("match: {proto: any}").empty());
 }
-
-TEST_CASE("a selector that is not enforced yet is named with its group")
-{
-	const auto problem = [](std::string_view fields) {
-		const auto checked =
-			policy::enforceable(parsed(text("source_groups: [{id: g, mode: audit, sources: {ips: "
-							"[10.0.0.1]}, rules: [{id: r, action: deny, match: {",
-							fields, "}}]}]")));
-		return checked ? "" : checked.error().what;
-	};
-	CHECK(problem("proto: tcp, dst_ports: [443]") == "");
-	CHECK(problem("tls: {}").empty());
-	CHECK(problem("dns_hostname: x").empty());
-	const auto kubernetes =
-		policy::enforceable(parsed("source_groups: [{id: g, mode: audit, sources: {kubernetes: "
-					   "[{integration: k, node_selector: {}}]}}]"));
-	REQUIRE_FALSE(kubernetes);
-	CHECK(kubernetes.error().what == "group 'g': sources.kubernetes is not enforced yet");
-}

@@ -3,7 +3,7 @@
 
 #include "base/text.h"
 
-#include "policy/unknown_key.h"
+#include "policy/language/unknown_key.h"
 
 #include <algorithm>
 

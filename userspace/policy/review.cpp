@@ -5,7 +5,7 @@
 #include "base/text.h"
 #include "hosts/syntax/regex_entries.h"
 #include "policy/compile.h"
-#include "policy/order.h"
+#include "model/order.h"
 #include "policy/regex/regex.h"
 
 #include <algorithm>

@@ -3,6 +3,7 @@
 
 #include "base/address.h"
 #include "base/text.h"
+#include "base/timestamps.h"
 #include "policy/document.h"
 
 #include <concepts>
@@ -168,11 +169,36 @@ Node node_of(const model::Match &match)
 			protocols.push_back(node_of(format_protocol(protocol)));
 		fields.set("proto", protocols.size() == 1 ? protocols.front() : Node::of_items(protocols));
 	}
+	if (match.sets)
+		fields.list("dst_sets", match.sets->destinations)
+			.list("src_port_sets", match.sets->source_ports)
+			.list("dst_port_sets", match.sets->destination_ports);
 	return fields.list("src_ports", match.source_ports)
 		.list("dst_ports", match.destination_ports)
 		.list("icmp_types", match.icmp_types)
 		.list("icmp_codes", match.icmp_codes)
 		.set("tls", match.tls ? std::optional(*match.tls) : std::nullopt)
+		.node();
+}
+
+std::optional<std::string> expiry_of(std::int64_t expires_s)
+{
+	return expires_s == model::never_s ? std::nullopt : std::optional(format_time_s(expires_s));
+}
+
+Node node_of(const model::SetEntry &entry)
+{
+	const auto expiry = expiry_of(entry.expires_s);
+	return expiry ? Fields().set("value", node_of(entry.text)).set("expires", expiry).node()
+		      : node_of(entry.text);
+}
+
+Node node_of(const model::NamedSet &set)
+{
+	return Fields()
+		.set("id", node_of(set.id))
+		.list("entries", set.entries)
+		.list("feeds", set.feeds)
 		.node();
 }
 
@@ -183,6 +209,7 @@ Node node_of(const model::Rule &rule)
 		.set("priority", node_of(rule.priority))
 		.set("action", node_of(rule.action))
 		.set("mode", node_of(rule.mode))
+		.set("expires", expiry_of(rule.expires_s))
 		.set("match", node_of(rule.match));
 	if (rule.strict_dns_binding && rule.match.dns_hostname)
 		fields.set("match_dns_binding", node_of(std::string("strict")));
@@ -207,7 +234,11 @@ Node node_of(const model::KubernetesSource &source)
 
 Node node_of(const model::Sources &sources)
 {
-	return Fields().list("cidrs", sources.prefixes).list("kubernetes", sources.kubernetes).node();
+	return Fields()
+		.list("cidrs", sources.prefixes)
+		.list("sets", sources.sets)
+		.list("kubernetes", sources.kubernetes)
+		.node();
 }
 
 Node node_of(const model::SourceGroup &group)
@@ -219,6 +250,8 @@ Node node_of(const model::SourceGroup &group)
 		.set("sources", node_of(group.sources))
 		.list("rules", group.rules)
 		.set("default_action", group.default_action)
+		.set("threat_action",
+		     group.denies_threats ? std::optional<std::string>("deny") : std::nullopt)
 		.node();
 }
 
@@ -277,7 +310,7 @@ std::string to_json(const model::Policy &policy)
 	document.set("default_policy", node_of(policy.default_policy));
 	if (policy.asks_packet_order)
 		document.set("dns_order", node_of(std::string("packet")));
-	document.list("source_groups", policy.source_groups);
+	document.list("sets", policy.sets).list("source_groups", policy.source_groups);
 	if (policy.source_groups.empty())
 		document.set("source_groups", Node::of_items({}));
 	document.list("tests", policy.tests);

@@ -94,7 +94,8 @@ Result<CompiledPolicy> import_tables(const model::Policy &policy, std::string_vi
 		imported.families = head.root;
 		imported.root = std::bit_cast<nw_families>(imported.nodes[NW_REF_INDEX(head.root)]).root;
 	}
-	return named(std::move(imported), policy, hosts_image_of(policy));
+	return CompiledPolicy(std::make_shared<CompiledPolicy::Tables>(
+		named(std::move(imported), policy, hosts_image_of(policy))));
 }
 
 } // namespace neuwerk::policy

@@ -30,7 +30,8 @@ std::vector<Warning> unreached(const model::Policy &policy, const CompiledPolicy
 		for (std::size_t r = 0; r < group.rules.size(); r++) {
 			const bool decides =
 				deciding.contains({model::group_number_at(g), static_cast<std::uint32_t>(r)});
-			if (decides || !selects_packets(group.rules[r].match))
+			if (decides || !selects_packets(group.rules[r].match) || uses_sets(group.rules[r]) ||
+			    group.sources.prefixes.empty())
 				continue;
 			warnings.push_back(unreached_warning(g, r, group.rules[r].id));
 		}

@@ -60,6 +60,11 @@ std::size_t CompiledPolicy::group_count() const
 	return tables_->groups->size();
 }
 
+const std::shared_ptr<const Resolved> &CompiledPolicy::resolved() const
+{
+	return tables_->resolved;
+}
+
 CompiledPolicy CompiledPolicy::names_alone() const
 {
 	return CompiledPolicy(std::make_shared<Tables>(Tables{{}, tables_->groups, tables_->edits}));
@@ -83,7 +88,7 @@ nw_decision walk(const CompiledPolicy &policy, const model::Packet &query, const
 		return dropped(NW_VERDICT_dropped_martian);
 	if (!query.source.is_ipv4() && tables.families == 0)
 		return dropped(NW_VERDICT_dropped_external_source);
-	const Ruling ruling = classify(tables, values_of(tables, query), is_granted);
+	const Ruling ruling = classify(tables, values_of(tables, query), is_granted, &query);
 	if (!(ruling.inspection & NW_INSPECT_TLS))
 		return decision_at(policy.decisions(), ruling);
 	nw_decision undecided = dropped(NW_VERDICT_forwarded_in_xdp);
@@ -94,7 +99,27 @@ nw_decision walk(const CompiledPolicy &policy, const model::Packet &query, const
 
 Disagreement disagree(const CompiledPolicy &from, const CompiledPolicy &to, std::size_t example_limit)
 {
-	return disagree(from.classifier(), to.classifier(), example_limit);
+	if (!from.tables().compile_sample && !to.tables().compile_sample)
+		return disagree(from.classifier(), to.classifier(), example_limit);
+	if (from.resolved() && to.resolved() && from.resolved()->written == to.resolved()->written)
+		return {{}, true};
+	const auto sample_of = [](const CompiledPolicy &whole) {
+		return whole.tables().compile_sample ? whole.tables().compile_sample() : whole;
+	};
+	const auto then = sample_of(from), now = sample_of(to);
+	if (!then || !now)
+		return {{}, false};
+	// The samples of one policy are ordinary addresses in the other, so the real tables must confirm
+	// each.
+	Disagreement found = disagree(*then, *now, example_limit);
+	const auto passes = [](const nw_decision &decision) {
+		return decision.verdict == NW_VERDICT_forwarded_in_xdp;
+	};
+	std::erase_if(found.examples, [&](const Disagreement::Example &each) {
+		return each.from.grant_set == 0 && each.to.grant_set == 0 &&
+		       passes(walk(from, each.query)) == passes(walk(to, each.query));
+	});
+	return {std::move(found.examples), false};
 }
 
 } // namespace neuwerk::policy

@@ -54,6 +54,13 @@ struct Dependencies {
 	using Resolved = std::function<void(Result<std::vector<Address>>)>;
 	std::function<void(const Address &client, const std::string &name, Resolved done)> resolve;
 	std::function<Instant()> now = std::chrono::steady_clock::now; // for timeouts
+	std::function<std::uint32_t()> sets_version = [] { return 0; };
+
+	// Changes whenever `select` may return something else.
+	[[nodiscard]] std::uint32_t version() const
+	{
+		return generation() + sets_version();
+	}
 };
 
 struct Counters {

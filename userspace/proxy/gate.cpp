@@ -69,9 +69,11 @@ void Gate::select_into(std::shared_ptr<Selected> &slot, Protocol protocol, const
 void Gate::refresh(Selected &selected) const
 {
 	const Dependencies &dependencies = worker_.shared.dependencies;
-	const std::uint32_t current = dependencies.generation();
-	if (std::exchange(selected.generation, current) == current ||
-	    selected.connection.packet.destination.is_unspecified())
+	const std::uint32_t current = dependencies.version();
+	if (std::exchange(selected.version, current) == current)
+		return;
+	selected.generation = dependencies.generation();
+	if (selected.connection.packet.destination.is_unspecified())
 		return;
 	selected.selection = dependencies.select(selected.connection, selected.is_granted);
 	selected.is_granted |= selected.selection.is_granted();

@@ -10,7 +10,7 @@ namespace neuwerk::proxy {
 struct Selected {
 	inspection::Connection connection;
 	inspection::Selection selection = {};
-	std::uint32_t generation = 0;
+	std::uint32_t generation = 0, version = 0;
 	bool is_granted = false; // It stays true, so that an expired grant ends nothing.
 };
 

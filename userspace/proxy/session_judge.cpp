@@ -51,7 +51,7 @@ std::optional<Refusal> Session::check_response(Exchange &exchange)
 	    std::ranges::count(missing_certificate_statuses, status) != 0)
 		gate_.refuse(inspection::Reason::client_certificate,
 			     text("the server asked for one and answered ", status, "; ", bypass_advice()));
-	const bool is_current = exchange.selected->generation == worker_.shared.dependencies.generation();
+	const bool is_current = exchange.selected->version == worker_.shared.dependencies.version();
 	return exchange.needs_response || !is_current ? recheck(exchange) : std::nullopt;
 }
 

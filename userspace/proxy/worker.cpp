@@ -148,7 +148,7 @@ bool Worker::is_blocked(const Address &address)
 void Worker::tick()
 {
 	now_ = shared.dependencies.now();
-	if (const std::pair current(shared.dependencies.generation(), shared.blocks_version());
+	if (const std::pair current(shared.dependencies.version(), shared.blocks_version());
 	    std::exchange(checked_, current) != current)
 		for (const auto &[key, task] : tasks_)
 			task->on_new_policy();

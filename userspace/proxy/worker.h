@@ -147,7 +147,7 @@ private:
 	std::shared_ptr<const BlockIndex> blocks_ = shared.blocks();
 	std::uint32_t blocks_version_ = 0; // of blocks_
 	std::pair<std::uint32_t, std::uint32_t>
-		checked_; // the generation and the blocks version of the last tick
+		checked_; // the versions of the policy and the blocks of the last tick
 	unsigned tick_count_ = 0;
 	std::thread thread_;
 };

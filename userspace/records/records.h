@@ -35,6 +35,12 @@ inline constexpr std::string_view first_login = "auth/first_login"; // Unix time
 inline constexpr std::string_view integrations = "integrations/item/";
 inline constexpr std::string_view integration_names = "integrations/name/"; // + name: the UUID
 
+inline constexpr std::string_view feed_definitions = "feeds/item/"; // + name
+inline constexpr std::string_view feed_statuses = "feeds/status/";  // ditto
+inline constexpr std::string_view feed_heads = "feeds/head/";       // ditto
+inline constexpr std::string_view held_feed_heads = "feeds/held/";  // ditto
+inline constexpr std::string_view feed_parts = "feeds/part/";       // + name, "/", bucket, ".", slot
+
 inline constexpr std::string_view secrets = "secrets/"; // + name
 
 inline constexpr std::string_view performance_mode = "settings/performance_mode/enabled";
@@ -129,6 +135,8 @@ inline constexpr std::string_view settings_follower = "settings follower";
 inline constexpr std::string_view publisher = "publisher of bundles";
 inline constexpr std::string_view gossip = "gossip";
 inline constexpr std::string_view interception = "interception CA";
+inline constexpr std::string_view feed_loader = "feed loader";
+inline constexpr std::string_view watchers = "Kubernetes watchers";
 
 // clang-format off
 inline constexpr std::array kinds = {
@@ -148,8 +156,13 @@ inline constexpr std::array kinds = {
 	Kind{key::secrets,                  "secret that config.yaml may refer to",  Form::envelope, Maker::person,   false, false, ""},
 	Kind{key::sso_providers,            "single sign-on provider",               Form::edited,   Maker::person,   true,  true,  ""},
 	Kind{key::first_login,              "time of the first console login",       Form::number,   Maker::neuwerkd, true,  false, ""},
-	Kind{key::integrations,             "integration",                           Form::edited,   Maker::person,   true,  true,  ""},
+	Kind{key::integrations,             "integration",                           Form::edited,   Maker::person,   true,  true,  watchers},
 	Kind{key::integration_names,        "name of an integration",                Form::text,     Maker::neuwerkd, true,  true,  ""},
+	Kind{key::feed_definitions,         "feed",                                  Form::json,     Maker::person,   true,  false, ""},
+	Kind{key::feed_statuses,            "last download of a feed",               Form::json,     Maker::neuwerkd, true,  false, ""},
+	Kind{key::feed_heads,               "enforced version of a feed",            Form::json,     Maker::neuwerkd, false, false, feed_loader},
+	Kind{key::held_feed_heads,          "version of a feed that awaits approval", Form::json,    Maker::neuwerkd, false, false, ""},
+	Kind{key::feed_parts,               "part of the entries of a feed",         Form::text,     Maker::neuwerkd, false, false, feed_loader},
 	Kind{key::performance_mode,         "setting",                               Form::number,   Maker::person,   true,  true,  ""},
 	Kind{key::log_level,                "setting",                               Form::edited,   Maker::person,   true,  false, settings_follower},
 	Kind{key::node_settings,            "setting",                               Form::edited,   Maker::person,   true,  false, settings_follower},

@@ -159,6 +159,8 @@ void ServicePlane::on_batch(v1::ProxyBatch &batch)
 		return;
 	for (v1::Event &event : *batch.mutable_events())
 		status_.on_event(std::move(event), 1);
+	for (v1::Event &event : *batch.mutable_watched())
+		status_.on_contact(std::move(event), 1);
 	for (const v1::ProxyHits &hits : batch.hits()) {
 		v1::Event event;
 		event.set_generation(hits.generation());

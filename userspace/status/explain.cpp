@@ -9,6 +9,7 @@
 #include "hosts/syntax/url.h"
 #include "dns/rules/connection.h"
 #include "model/verdicts.h"
+#include "named_sets/set_matches.h"
 #include "proto/message_json.h"
 
 #include "neuwerk/v1/control.pb.h"
@@ -105,6 +106,24 @@ void add_inspection(boost::json::object &answer, const names::Prediction &predic
 					{"reason", prediction.reason}};
 }
 
+void add_sets(boost::json::object &answer, const NamedSets *sets, const NamedExplanation &named,
+	      const model::Packet &packet, std::string_view name)
+{
+	for (const SetMatch &match :
+	     sets ? set_matches(*sets, packet, name, named.group, named.rule) : std::vector<SetMatch>())
+		answer.emplace("sets", boost::json::array())
+			.first->value()
+			.get_array()
+			.push_back(
+				{{"set", match.set},
+				 {"side", match.side},
+				 {"entry", match.entry},
+				 {"origin", match.origin},
+				 {"expires", match.expires_s == model::never_s
+						     ? boost::json::value()
+						     : boost::json::value(format_time_s(match.expires_s))}});
+}
+
 // Takes the method and the headers out of the request, and puts the parts of a URL in its place.
 Result<std::optional<model::HttpCall>> take_call(boost::json::object &request)
 {
@@ -144,7 +163,8 @@ Result<std::optional<model::HttpCall>> take_call(boost::json::object &request)
 
 // Resolves the name as the client would, and evaluates the packet to its first address.
 Result<std::string> explain_by_name(NodeMonitor &node, const NameLookup *dns, model::Packet packet,
-				    const std::string &name, const model::HttpCall *call)
+				    const std::string &name, const model::HttpCall *call,
+				    const NamedSets *sets)
 {
 	const auto probe = dns ? dns->probe({name, packet.source.is_ipv4()}, packet.source)
 			       : fail(ErrorKind::unavailable, "no policy is active yet");
@@ -182,6 +202,7 @@ Result<std::string> explain_by_name(NodeMonitor &node, const NameLookup *dns, mo
 					     : "this node has no DNS proxy: dns.upstreams is not set";
 	}
 	add_inspection(answer, prediction);
+	add_sets(answer, sets, *named, packet, name);
 	answer["dns"] = {{"response", probe->response},
 			 {"why", probe->explanation()},
 			 {"address", is_resolved ? format_address(packet.destination) : ""}};
@@ -190,7 +211,7 @@ Result<std::string> explain_by_name(NodeMonitor &node, const NameLookup *dns, mo
 
 // A TLS rule sees a client without a server name, unless only a grant of the address leads to the rule.
 Result<std::string> explain_by_address(NodeMonitor &node, const NameLookup *dns, const model::Packet &packet,
-				       const model::HttpCall *call)
+				       const model::HttpCall *call, const NamedSets *sets)
 {
 	auto named = node.explain(packet);
 	names::Prediction prediction{};
@@ -210,6 +231,7 @@ Result<std::string> explain_by_address(NodeMonitor &node, const NameLookup *dns,
 		return tl::unexpected(named.error());
 	boost::json::object answer = answer_of(*named);
 	add_inspection(answer, prediction);
+	add_sets(answer, sets, *named, packet, dns ? dns->name_of(packet.destination) : "");
 	if (dns) {
 		answer["grants"] = grants_to_json(
 			dns->grants({{}, packet.destination, packet.source, explained_grant_limit_count})
@@ -222,7 +244,8 @@ Result<std::string> explain_by_address(NodeMonitor &node, const NameLookup *dns,
 
 } // namespace
 
-Result<std::string> explain_packet(NodeMonitor &node, const NameLookup *dns, const std::string &body)
+Result<std::string> explain_packet(NodeMonitor &node, const NameLookup *dns, const std::string &body,
+				   const NamedSets *sets)
 {
 	boost::system::error_code failure;
 	boost::json::value written = boost::json::parse(body, failure);
@@ -238,9 +261,9 @@ Result<std::string> explain_packet(NodeMonitor &node, const NameLookup *dns, con
 		return tl::unexpected(packet.error());
 	const model::HttpCall *sent = *call ? &**call : nullptr;
 	if (!hosts::looks_like_name(request.destination()))
-		return explain_by_address(node, dns, *packet, sent);
+		return explain_by_address(node, dns, *packet, sent, sets);
 	const auto name = hosts::parse_name(request.destination());
-	return name ? explain_by_name(node, dns, *packet, *name, sent)
+	return name ? explain_by_name(node, dns, *packet, *name, sent, sets)
 		    : fail(ErrorKind::invalid_argument, "destination: " + name.error().what);
 }
 

@@ -6,8 +6,10 @@
 
 namespace neuwerk::daemon {
 
+class NamedSets;
+
 // The request and the result are JSON.
 [[nodiscard]] Result<std::string> explain_packet(NodeMonitor &node, const NameLookup *dns,
-						 const std::string &body);
+						 const std::string &body, const NamedSets *sets = nullptr);
 
 } // namespace neuwerk::daemon

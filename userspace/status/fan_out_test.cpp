@@ -198,7 +198,7 @@ TEST_CASE("members that are not active yet are not asked")
 	CHECK(leader.get("/api/v1/audit/findings").at("nodes_queried") == 2);
 }
 
-TEST_CASE("each member says that it has no threat engine; while it is off, nobody is asked")
+TEST_CASE("each member is asked for its threat findings; while they are off, nobody is asked")
 {
 	Leader leader(add_threats_routes);
 	leader.bench->put_record(records::key::threat_intel, R"({"enabled":true,"alert_threshold":"high"})");
@@ -210,10 +210,8 @@ TEST_CASE("each member says that it has no threat engine; while it is off, nobod
 	const json::value on = leader.get("/api/v1/threats/findings");
 	CHECK(on.at("disabled") == false);
 	CHECK(on.at("nodes_queried") == 3);
-	CHECK(on.at("nodes_responded") == 0);
-	CHECK(on.at("node_errors").as_array().size() == 3);
-	CHECK(on.at("node_errors").at(2).at("node_id") == "12");
-	CHECK(on.at("node_errors").at(2).at("error") == on.at("node_errors").at(0).at("error"));
+	CHECK(on.at("nodes_responded") == 3);
+	CHECK(on.at("node_errors").as_array().empty());
 	leader.bench->put_record(records::key::threat_intel, R"({"enabled":false,"alert_threshold":"high"})");
 	const std::size_t asked = leader.cluster.passed().size();
 	CHECK(leader.get("/api/v1/threats/findings").at("nodes_queried") == 0);

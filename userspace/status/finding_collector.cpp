@@ -56,6 +56,8 @@ void FindingCollector::round()
 			v1::Event event = dataplane::event_of(denial);
 			name_event(event, deps_.generations);
 			deps_.observer.on_denied(event, packet_count);
+			if (deps_.on_contact && event.kind() != "audited") // That flow has a start.
+				deps_.on_contact(event, packet_count);
 			if (deps_.traffic)
 				deps_.traffic->on_denied_packets(event, packet_count);
 			if (deps_.on_denied && denial.key.verdict != NW_VERDICT_dropped_blocked)

@@ -27,6 +27,7 @@ public:
 		PollerLink &poller;
 		std::function<void(const Address &destination)> on_denied = {};
 		TrafficRecorder *traffic = nullptr;
+		std::function<void(const v1::Event &, std::uint64_t packet_count)> on_contact = {};
 	};
 	explicit FindingCollector(Dependencies deps);
 	~FindingCollector();

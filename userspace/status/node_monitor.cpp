@@ -200,8 +200,6 @@ Result<NodeMonitor::Draft> NodeMonitor::compile(const std::string &document)
 	auto policy = policy::parse(document, policy::syntax_of(document));
 	if (!policy)
 		return tl::unexpected(policy.error());
-	if (const auto enforceable = policy::enforceable(*policy); !enforceable)
-		return tl::unexpected(enforceable.error());
 	auto compiled = deps_.loop.call([&] { return deps_.control.compile(*policy); });
 	if (!compiled)
 		return tl::unexpected(compiled.error());

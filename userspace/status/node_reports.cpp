@@ -214,9 +214,12 @@ Result<std::string> NodeReports::flows(const api::FlowFilter &filter)
 			out += text(out.size() > 1 ? "," : "", v1::to_json(flow));
 			const FlowNames::Names found = flow_names.of(flow);
 			out.back() = ','; // The names join the same object.
-			out.append(json::serialize(json::object{{"hostname", found.hostname},
-								{"group_name", found.group},
-								{"rule_name", found.rule}}),
+			out.append(json::serialize(json::object{
+					   {"hostname", found.hostname},
+					   {"group_name", found.group},
+					   {"rule_name", found.rule},
+					   {"workload", deps_.workload_of(parse_address(flow.inside_address())
+										  .value_or(Address()))}}),
 				   1);
 			return true;
 		});

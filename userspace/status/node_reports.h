@@ -23,6 +23,9 @@ public:
 		std::function<std::int64_t()> lease_expiry_s = [] {
 			return 0;
 		}; // Unix time; 0: no DHCP lease
+		std::function<std::string(const Address &)> workload_of = [](const Address &) {
+			return std::string();
+		};
 	};
 	explicit NodeReports(Dependencies deps) : deps_(std::move(deps)) {}
 

@@ -11,7 +11,7 @@ namespace neuwerk::daemon {
 
 Result<std::string> NodePolicyQueries::explain(const std::string &request)
 {
-	return explain_packet(node_, dns_, request);
+	return explain_packet(node_, dns_, request, sets_);
 }
 
 Result<std::string> NodePolicyQueries::diff_policies(const std::string &from, const std::string &to)
@@ -26,7 +26,7 @@ Result<std::string> NodePolicyQueries::diff_policies(const std::string &from, co
 	const auto nothing = node_.compile(first_document);
 	if (!nothing)
 		return tl::unexpected(nothing.error());
-	const names::NameRules old_names(then->policy), new_names(now->policy);
+	const names::NameRules old_names(then->policy, then->compiled), new_names(now->policy, now->compiled);
 	const auto walk = [&](const policy::CompiledPolicy &compiled, const model::Packet &packet,
 			      const std::string &server_name) {
 		const std::string name =

@@ -6,10 +6,13 @@
 
 namespace neuwerk::daemon {
 
+class NamedSets;
+
 class NodePolicyQueries : public api::PolicyQueries {
 public:
-	NodePolicyQueries(NodeMonitor &node, const Clock &clock, const NameLookup *dns)
-	    : node_(node), clock_(clock), dns_(dns)
+	NodePolicyQueries(NodeMonitor &node, const Clock &clock, const NameLookup *dns,
+			  const NamedSets *sets = nullptr)
+	    : node_(node), clock_(clock), dns_(dns), sets_(sets)
 	{
 	}
 
@@ -21,6 +24,7 @@ private:
 	NodeMonitor &node_;
 	const Clock &clock_;
 	const NameLookup *dns_;
+	const NamedSets *sets_;
 };
 
 } // namespace neuwerk::daemon

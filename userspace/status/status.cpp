@@ -12,6 +12,7 @@
 #include "daemon/host/netlink.h"
 #include "daemon/supervision/standing_poller.h"
 #include "dns/dns.h"
+#include "named_sets/named_sets.h"
 #include "records/records.h"
 #include "status/cluster_info_routes.h"
 #include "status/support_archive.h"
@@ -48,16 +49,17 @@ v1::Event event_of_query(const names::Denial &denial, std::int64_t now_ms)
 } // namespace
 
 Status::Status(Context &context, PolicyComponent &policy, ClusterNode &cluster, FabricNode &fabric,
-	       LeaderlessNode &leaderless, Blocklist &blocklist, Dns &dns)
+	       LeaderlessNode &leaderless, Blocklist &blocklist, Dns &dns, NamedSets &sets)
     : context_(context), policy_(policy), cluster_(cluster), fabric_(fabric), leaderless_(leaderless),
-      blocklist_(blocklist), dns_(dns),
+      blocklist_(blocklist), dns_(dns), sets_(sets),
       poller_(std::make_unique<PollerClient>(poller_socket_of(context.config))),
       monitor_(monitor_dependencies()),
       reports_(
 	      {monitor_, observer_, context.clock,
 	       [this] { return support_archive(context_, cluster_, observer_->finding_count().value_or(0)); },
-	       &dns, [&context] { return data_port_lease_expiry_s(context.config); }}),
-      queries_(monitor_, context.clock, &dns), traffic_(context, monitor_, dns, dns.query_tap())
+	       &dns, [&context] { return data_port_lease_expiry_s(context.config); },
+	       [&sets](const Address &client) { return sets.selectors().workload_of(client); }}),
+      queries_(monitor_, context.clock, &dns, &sets), traffic_(context, monitor_, dns, dns.query_tap())
 {
 	dns.on_denial(std::bind_front(&Status::on_denied_query, this));
 	dns.query_tap().on_query = std::bind_front(&Status::on_answered_query, this);
@@ -106,7 +108,10 @@ Result<> Status::start(Phase phase)
 								   : dataplane::FlowEvents::counted;
 	};
 	if (!context_.config.dataplane.ports.empty())
-		poller_->watch(wanted_events, std::bind_front(&Status::on_event, this));
+		poller_->watch(wanted_events, std::bind_front(&Status::on_event, this),
+			       [tables = sets_.tables()](const Address &destination) {
+				       return tables.is_watched(destination);
+			       });
 	traffic_.start();
 	collector_->start();
 	return {};
@@ -119,16 +124,19 @@ void Status::open_findings()
 		return std::tuple(origin.revision, std::move(origin.policy_id),
 				  origin.since_ms == 0 ? "" : format_time(origin.since_ms));
 	};
-	observer_ = observe::Observer::open({.directory = context_.config.paths.state,
-					     .node_id = cluster_.node_id(),
-					     .now_ms = unix_ms,
-					     .policy_of = policy_of,
-					     .name_of = std::bind_front(&Dns::name_of, &dns_)});
+	observer_ = observe::Observer::open(
+		{.directory = context_.config.paths.state,
+		 .node_id = cluster_.node_id(),
+		 .now_ms = unix_ms,
+		 .policy_of = policy_of,
+		 .name_of = std::bind_front(&Dns::name_of, &dns_),
+		 .workload_of = std::bind_front(&sets::SelectorSets::workload_of, &sets_.selectors())});
 	cluster_.follow_setting(records::key::performance_mode,
 				[this](const auto &value) { observer_->record_findings(value != "0"); });
 	collector_.emplace(
 		FindingCollector::Dependencies{*observer_, context_.enforcer, policy_.generations(), *poller_,
-					       std::bind_front(&Dns::on_denied_packet, &dns_), &traffic_});
+					       std::bind_front(&Dns::on_denied_packet, &dns_), &traffic_,
+					       std::bind_front(&Status::on_contact, this)});
 }
 
 void Status::drain()
@@ -170,10 +178,24 @@ void Status::on_event(v1::Event event, std::uint64_t count)
 	tally_.on_event(event, count);
 	traffic_.on_event(event, count);
 	observer_->on_event(event, count);
+	// Other denials are only samples here. The collector has their counts.
+	if (event.kind() == "flow_started" || event.kind() == "tls_denied" || event.kind() == "name_mismatch")
+		on_contact(event, count);
 	if (events_.is_read())
 		event.set_hostname(
 			dns_.name_of(parse_address(event.destination_address()).value_or(Address())));
 	events_.publish(event);
+}
+
+void Status::on_contact(v1::Event event, std::uint64_t count)
+{
+	const sets::SetTables tables = sets_.tables();
+	if (!on_watched_ ||
+	    !(tables.is_watched(event.server_name()) ||
+	      tables.is_watched(parse_address(event.destination_address()).value_or(Address()))))
+		return;
+	name_event(event, policy_.generations());
+	on_watched_(event, count);
 }
 
 void Status::on_proxied(v1::Event rule, std::uint64_t count)

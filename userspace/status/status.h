@@ -14,12 +14,14 @@ class Blocklist;
 class Dns;
 class FabricNode;
 class LeaderlessNode;
+class NamedSets;
 
 class Status final : public Component {
 public:
-	using Dependencies = Needs<PolicyComponent, ClusterNode, FabricNode, LeaderlessNode, Blocklist, Dns>;
+	using Dependencies =
+		Needs<PolicyComponent, ClusterNode, FabricNode, LeaderlessNode, Blocklist, Dns, NamedSets>;
 	Status(Context &context, PolicyComponent &policy, ClusterNode &cluster, FabricNode &fabric,
-	       LeaderlessNode &leaderless, Blocklist &blocklist, Dns &dns);
+	       LeaderlessNode &leaderless, Blocklist &blocklist, Dns &dns, NamedSets &sets);
 	~Status() override;
 
 	Result<> start(Phase phase) override;
@@ -60,6 +62,13 @@ public:
 	void on_event(v1::Event event, std::uint64_t count);
 	// Counts connections that the proxy has allowed. `rule` has only the generation, group and rule.
 	void on_proxied(v1::Event rule, std::uint64_t count);
+	// Takes a connection or a denial that may be to an entry of a threat feed.
+	void on_contact(v1::Event event, std::uint64_t count);
+	// `handler` gets those that are. Call this before the start.
+	void on_watched(std::function<void(const v1::Event &, std::uint64_t count)> handler)
+	{
+		on_watched_ = std::move(handler);
+	}
 
 private:
 	[[nodiscard]] NodeMonitor::Dependencies monitor_dependencies();
@@ -76,6 +85,8 @@ private:
 	LeaderlessNode &leaderless_;
 	Blocklist &blocklist_;
 	Dns &dns_;
+	const NamedSets &sets_;
+	std::function<void(const v1::Event &, std::uint64_t)> on_watched_;
 	EventHub events_;
 	Tally tally_;
 	std::unique_ptr<observe::Observer> observer_;

@@ -48,11 +48,16 @@ public:
 
 	Plan run(const std::vector<Finding> &findings, const IsSiteResolver &is_site_resolver)
 	{
+		std::map<const Finding *, Connection> threats; // The first connection has the whole count.
 		const auto for_each = [&](bool wants_queries, const auto &visit) {
 			for (const Finding &finding : findings)
 				if ((finding.type == "dns_deny") == wants_queries)
-					for (Connection &connection : connections_of(finding))
-						visit(finding, connection);
+					for (Connection &connection : connections_of(finding)) {
+						if (finding.rule == model::threat_rule_id)
+							threats.emplace(&finding, connection);
+						else
+							visit(finding, connection);
+					}
 		};
 		for_each(true, [&](const Finding &, const Connection &query) {
 			queried_.emplace(is_site_resolver(query.packet.source) ? every_group
@@ -66,6 +71,8 @@ public:
 			    !connected_.contains({verdict.group, query.hostname}))
 				add_query(finding, query);
 		});
+		for (const auto &[finding, connection] : threats)
+			skip(*finding, connection, "a threat feed lists it");
 		plan_rules(current_, connections_, options_, plan_);
 		return std::move(plan_);
 	}

@@ -50,6 +50,8 @@ Place place_before(const Evaluator &current, model::Decider decider, const Addre
 	std::size_t group = model::index_of_group(decider.group);
 	if (group >= groups.size())
 		group = narrowest_group(groups, client);
+	if (group == groups.size()) // It may be in a set or a Kubernetes source.
+		group = std::min(group, model::index_of_group(current.name_rules.group_of(client)));
 	if (group == groups.size())
 		return {group, 0, client};
 	if (!is_for_client || is_clients_own(group))

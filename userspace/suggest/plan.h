@@ -32,7 +32,7 @@ struct Connection {
 struct Evaluator {
 	model::Policy policy;
 	policy::CompiledPolicy compiled;
-	names::NameRules name_rules{policy};
+	names::NameRules name_rules{policy, compiled};
 
 	[[nodiscard]] nw_decision decide(const Connection &connection) const; // the packet alone
 	// Returns whether the query and the packet would pass without audit mode.

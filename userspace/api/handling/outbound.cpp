@@ -14,7 +14,8 @@ namespace neuwerk::api {
 
 namespace {
 
-constexpr std::size_t download_limit_bytes = std::size_t{1} << 20;
+constexpr long connect_timeout_ms = 20'000;
+constexpr const char *kept_headers[] = {"etag", "last-modified"};
 
 struct Cleanup {
 	void operator()(curl_slist *list) const
@@ -66,18 +67,70 @@ std::string_view scheme_of(std::string_view text)
 }
 
 struct Download {
-	std::size_t limit_bytes;
+	const OutboundRequest &request;
+	CURL *handle;
 	std::string body = {};
+	bool is_too_large = false;
 };
+
+long status_of(CURL *handle)
+{
+	long status = 0;
+	curl_easy_getinfo(handle, CURLINFO_RESPONSE_CODE, &status);
+	return status;
+}
 
 // Returning 0 ends the transfer.
 std::size_t append_body(char *bytes, std::size_t, std::size_t count, void *target)
 {
 	Download &download = *static_cast<Download *>(target);
-	if (download.body.size() + count > download.limit_bytes)
+	if (download.request.on_data && status_of(download.handle) == 200)
+		return download.request.on_data({bytes, count}) ? count : 0;
+	download.is_too_large = download.body.size() + count > download.request.limit_bytes;
+	if (download.is_too_large || !download.request.wants_body)
 		return 0;
 	download.body.append(bytes, count);
 	return count;
+}
+
+int check_cancelled(void *target, curl_off_t, curl_off_t, curl_off_t, curl_off_t)
+{
+	const OutboundRequest &request = static_cast<Download *>(target)->request;
+	return request.is_cancelled && request.is_cancelled() ? 1 : 0;
+}
+
+void set_transfer_options(CURL *handle, Download &download)
+{
+	const OutboundRequest &request = download.request;
+	curl_easy_setopt(handle, CURLOPT_WRITEFUNCTION, append_body);
+	curl_easy_setopt(handle, CURLOPT_WRITEDATA, &download);
+	curl_easy_setopt(handle, CURLOPT_XFERINFOFUNCTION, check_cancelled);
+	curl_easy_setopt(handle, CURLOPT_XFERINFODATA, &download);
+	curl_easy_setopt(handle, CURLOPT_NOPROGRESS, 0L);
+	curl_easy_setopt(handle, CURLOPT_CONNECTTIMEOUT_MS, connect_timeout_ms);
+	curl_easy_setopt(handle, CURLOPT_FOLLOWLOCATION, request.redirect_limit_count == 0 ? 0L : 1L);
+	curl_easy_setopt(handle, CURLOPT_MAXREDIRS, request.redirect_limit_count);
+	curl_easy_setopt(handle, CURLOPT_REDIR_PROTOCOLS_STR,
+			 lower(scheme_of(request.url)) == "http" ? "http,https" : "https");
+	if (request.accepts_compression)
+		curl_easy_setopt(handle, CURLOPT_ACCEPT_ENCODING, "gzip");
+	if (request.proxy.empty())
+		return;
+	curl_easy_setopt(handle, CURLOPT_PROXY, request.proxy.c_str());
+	curl_easy_setopt(handle, CURLOPT_NOPROXY, "");
+}
+
+OutboundResponse response_of(Download download)
+{
+	OutboundResponse response{static_cast<int>(status_of(download.handle)), std::move(download.body)};
+	for (const char *name : kept_headers)
+		if (curl_header *header = nullptr;
+		    curl_easy_header(download.handle, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK)
+			response.headers[name] = header->value;
+	curl_off_t retry_after_s = 0;
+	curl_easy_getinfo(download.handle, CURLINFO_RETRY_AFTER, &retry_after_s);
+	response.retry_after_s = retry_after_s;
+	return response;
 }
 
 void trust_only(CURL *handle, std::string ca_pem)
@@ -106,7 +159,7 @@ Result<Url> parse_url(std::string_view text)
 	std::string host = part_of(url.get(), CURLUPART_HOST);
 	if (host.size() > 2 && host.front() == '[')
 		host = host.substr(1, host.size() - 2);
-	return Url{part_of(url.get(), CURLUPART_SCHEME), std::move(host)};
+	return Url{part_of(url.get(), CURLUPART_SCHEME), std::move(host), part_of(url.get(), CURLUPART_PORT)};
 }
 
 bool is_safe_to_call(const Url &url)
@@ -117,6 +170,13 @@ bool is_safe_to_call(const Url &url)
 		return false;
 	const auto address = parse_ipv4(url.host);
 	return url.host == "localhost" || url.host == "::1" || (address && address->is_loopback());
+}
+
+std::string escape_query_value(std::string_view value)
+{
+	const std::unique_ptr<char, Cleanup> escaped(
+		curl_easy_escape(nullptr, std::string(value).c_str(), static_cast<int>(value.size())));
+	return escaped ? escaped.get() : "";
 }
 
 Result<OutboundResponse> fetch(const OutboundRequest &request)
@@ -140,18 +200,17 @@ Result<OutboundResponse> fetch(const OutboundRequest &request)
 		curl_easy_setopt(handle.get(), CURLOPT_POSTFIELDS, request.form.c_str());
 	if (!request.ca_pem.empty())
 		trust_only(handle.get(), request.ca_pem);
-	Download download{request.wants_body ? download_limit_bytes : 0};
-	curl_easy_setopt(handle.get(), CURLOPT_WRITEFUNCTION, append_body);
-	curl_easy_setopt(handle.get(), CURLOPT_WRITEDATA, &download);
+	Download download{request, handle.get()};
+	set_transfer_options(handle.get(), download);
 	curl_easy_setopt(handle.get(), CURLOPT_ERRORBUFFER, reason);
 	const CURLcode code = curl_easy_perform(handle.get());
-	long status = 0;
-	curl_easy_getinfo(handle.get(), CURLINFO_RESPONSE_CODE, &status);
-	if (code == CURLE_OK || (status != 0 && !request.wants_body))
-		return OutboundResponse{static_cast<int>(status), std::move(download.body)};
-	if (code == CURLE_WRITE_ERROR)
+	if (code == CURLE_OK || (status_of(handle.get()) != 0 && !request.wants_body))
+		return response_of(std::move(download));
+	if (download.is_too_large)
 		return fail(ErrorKind::unavailable,
-			    text("the response exceeds ", download_limit_bytes, " bytes"));
+			    text("the response exceeds ", request.limit_bytes, " bytes"));
+	if (code == CURLE_UNSUPPORTED_PROTOCOL && request.redirect_limit_count != 0)
+		return fail(ErrorKind::unavailable, "the server redirects to a URL that is not https");
 	return fail(ErrorKind::unavailable, *reason ? reason : curl_easy_strerror(code));
 }
 

@@ -3,6 +3,8 @@
 
 #include "base/result.h"
 
+#include <functional>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -10,8 +12,9 @@
 namespace neuwerk::api {
 
 struct Url {
-	std::string scheme; // lower-case
-	std::string host;   // lower-case, without the brackets of IPv6; empty: the URL names none
+	std::string scheme;    // lower-case
+	std::string host;      // lower-case, without the brackets of IPv6; empty: the URL names none
+	std::string port = {}; // empty: the default
 };
 
 // An absolute URL. Fails with invalid_argument and the reason alone ("relative URL without a scheme").
@@ -27,13 +30,26 @@ struct OutboundRequest {
 	std::string form = {};                 // the body of a POST; empty: the method is GET
 	std::string ca_pem = {};               // replaces the system's CAs
 	bool wants_body = true;
+	std::size_t limit_bytes = std::size_t{1} << 20; // of the body, after decompression
+	bool accepts_compression = false;
+	long redirect_limit_count = 0; // An https URL never leads to http.
+	std::string proxy = {};        // empty: as the environment says
+	// Gets the body of a response with status 200 as it arrives, instead of `body`. False ends the
+	// transfer.
+	std::function<bool(std::string_view)> on_data = {};
+	std::function<bool()> is_cancelled = {}; // asked about once a second
 };
 struct OutboundResponse {
 	int status;
 	std::string body;
+	std::map<std::string, std::string> headers = {}; // etag and last-modified
+	std::int64_t retry_after_s = 0;
 };
 
-// Follows no redirect. Fails with unavailable and the transport's reason.
+// Percent-encodes the value of a query parameter.
+[[nodiscard]] std::string escape_query_value(std::string_view value);
+
+// Fails with unavailable and the transport's reason.
 [[nodiscard]] Result<OutboundResponse> fetch(const OutboundRequest &request);
 
 } // namespace neuwerk::api

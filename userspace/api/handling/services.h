@@ -13,6 +13,8 @@
 
 namespace neuwerk::api {
 
+struct ThreatQuery;
+
 // All of it outlives the server.
 struct Services {
 	state::Store &store;
@@ -27,6 +29,14 @@ struct Services {
 	Cluster *cluster = nullptr; // nullptr: standalone
 	// Returns true if an event has revoked the token or disabled its user.
 	std::function<bool(const identity::Subject &)> is_revoked = {};
+	// Both return JSON: this node's findings as an array, and the status of the threat feeds that exist.
+	std::function<std::string(const ThreatQuery &)> threat_findings = [](const ThreatQuery &) {
+		return "[]";
+	};
+	std::function<std::string()> threat_feeds = [] { return R"({"snapshot_version":0,"feeds":[]})"; };
+	// Adds the findings of data planes to those of the members.
+	std::function<Response(Response, const Call &)> add_fleet_threats =
+		[](Response members, const Call &) { return members; };
 };
 
 } // namespace neuwerk::api

@@ -3,6 +3,7 @@
 
 #include "api/handling/handling.h"
 #include "base/text.h"
+#include "base/timestamps.h"
 #include "records/records.h"
 
 #include <boost/json.hpp>
@@ -28,6 +29,18 @@ json::object common_part(const Integration &integration)
 
 } // namespace
 
+std::int64_t expiry_of_token(std::string_view token)
+{
+	constexpr std::int64_t year_10000_s = 253'402'300'800;
+	token.remove_prefix(std::min(token.find('.'), token.size()));
+	const auto claims =
+		token.empty() ? ""
+			      : crypto::from_base64url(token.substr(1, token.find('.', 1) - 1)).value_or("");
+	std::int64_t expires_s = 0;
+	Fields(claims).optional("exp", expires_s);
+	return expires_s > 0 && expires_s < year_10000_s ? expires_s : 0;
+}
+
 std::string integration_name_key(std::string_view name)
 {
 	return text(records::key::integration_names, crypto::to_hex(crypto::sha256(lower(trimmed(name)))));
@@ -49,6 +62,7 @@ Result<Integration> integration_of(std::string_view key, std::string_view record
 	fields.required("api_server_url", integration.api_server_url);
 	fields.required("ca_cert_pem", integration.ca_cert_pem);
 	fields.required("token_envelope", integration.token_envelope);
+	fields.optional("token_expires_s", integration.token_expires_s);
 	if (const auto read = fields.result(); !read)
 		return tl::unexpected(damaged(key, read.error().what));
 	return integration;
@@ -59,6 +73,7 @@ std::string record_of(const Integration &integration)
 	json::object record = common_part(integration);
 	record["created_ms"] = integration.created_ms;
 	record["token_envelope"] = integration.token_envelope;
+	record["token_expires_s"] = integration.token_expires_s;
 	return json::serialize(record);
 }
 
@@ -67,6 +82,8 @@ std::string view_of(const Integration &integration)
 	json::object view = common_part(integration);
 	view["auth_type"] = "service_account_token";
 	view["token_configured"] = !integration.token_envelope.empty();
+	if (integration.token_expires_s != 0)
+		view["token_expires_at"] = format_time_s(integration.token_expires_s);
 	return json::serialize(view);
 }
 

@@ -23,11 +23,15 @@ struct Integration {
 	std::string name;
 	std::string api_server_url, ca_cert_pem; // verbatim, as the client sent them
 	std::string token_envelope;              // crypto::seal
+	std::int64_t token_expires_s = 0;        // Unix time; 0: it does not say
 };
 
 // Creations at the same moment may exceed it by one each.
 inline constexpr std::size_t integration_limit_count = 1024;
 inline constexpr std::size_t integration_name_limit_bytes = 1024;
+
+// Returns the claim `exp` of a JSON Web Token, or 0. It does not verify the token.
+[[nodiscard]] std::int64_t expiry_of_token(std::string_view token);
 
 // Names are equal without surrounding blanks and case.
 [[nodiscard]] std::string integration_name_key(std::string_view name);

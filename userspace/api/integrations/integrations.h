@@ -6,7 +6,7 @@
 namespace neuwerk::api {
 
 // clang-format off
-void add_sso_routes(Routes &routes, Services &services);               // SSO providers: settings are stored, login has no engine yet
+void add_sso_routes(Routes &routes, Services &services);               // SSO providers
 void add_integrations_routes(Routes &routes, Services &services);      // Kubernetes integrations
 void add_threats_routes(Routes &routes, Services &services);           // threat findings, silences and feeds
 // clang-format on

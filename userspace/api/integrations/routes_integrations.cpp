@@ -51,6 +51,7 @@ void connect(Integration &integration, const Connection &connection, const crypt
 	integration.ca_cert_pem = connection.ca_cert_pem;
 	// A token goes into a header line: the line break at the end of a token file is not part of it.
 	integration.token_envelope = crypto::seal(sealing, trimmed(connection.service_account_token));
+	integration.token_expires_s = expiry_of_token(trimmed(connection.service_account_token));
 }
 
 Result<> check_room(const state::Session &session)

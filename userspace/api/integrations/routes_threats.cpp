@@ -1,9 +1,8 @@
-// Routes: threat findings, silences and feeds, spec/http-api §5.10. Settings and silences are kept for the
-// engine; this version has none, and the findings say so.
-#include "api/handling/diagnostics_query.h"
+// Routes: threat findings, silences and the status of threat feeds.
 #include "api/handling/handling.h"
 #include "api/handling/settings_records.h"
 #include "api/integrations/integrations.h"
+#include "api/integrations/threat_query.h"
 #include "api/integrations/threat_silence.h"
 #include "api/members/fan_out.h"
 #include "base/text.h"
@@ -12,7 +11,6 @@
 #include <boost/json.hpp>
 
 #include <algorithm>
-#include <charconv>
 
 namespace neuwerk::api {
 
@@ -20,80 +18,25 @@ namespace json = boost::json;
 
 namespace {
 
-constexpr std::string_view no_engine =
-	"threat matching has no engine in this version: nothing is compared with the feeds";
-
-struct Choice {
-	std::string_view parameter;
-	std::vector<std::string_view> values;
-};
-
-// In any case; blank values are ignored (as for audit findings, §5.8).
-const std::vector<Choice> &choices()
-{
-	static const std::vector<Choice> all{{"indicator_type", {"hostname", "ip"}},
-					     {"severity", {"low", "medium", "high", "critical"}},
-					     {"observation_layer", {"dns", "tls", "l4"}},
-					     {"match_source", {"stream", "backfill"}},
-					     {"alertable_only", {"true", "false"}},
-					     {"alertable", {"true", "false"}}};
-	return all;
-}
-
-tl::unexpected<Error> bad_value(std::string_view parameter, std::string_view value)
-{
-	return fail(ErrorKind::invalid_argument, text("invalid ", parameter, " value: ", value));
-}
-
-Result<> check_query(const Call &call)
-{
-	for (const Choice &choice : choices())
-		for (const std::string &value : call.query_values(choice.parameter))
-			if (!is_blank(value) &&
-			    std::ranges::find(choice.values, lower(trimmed(value))) == choice.values.end())
-				return bad_value(choice.parameter, value);
-	for (const std::string_view parameter : {"since", "until", "limit"})
-		for (const std::string &value : call.query_values(parameter)) {
-			const std::string_view digits = trimmed(value);
-			std::int64_t number = 0;
-			const auto [end, error] =
-				std::from_chars(digits.data(), digits.data() + digits.size(), number);
-			if (!digits.empty() && (error != std::errc{} || end != digits.data() + digits.size()))
-				return bad_value(parameter, value);
-		}
-	return {};
-}
-
-// Of one node. Nobody looked, so nobody answered: an empty list that looked complete would be a lie.
-std::string unanswered(bool is_enabled)
-{
-	json::object envelope{{"items", json::array()},       {"partial", is_enabled},
-			      {"node_errors", json::array()}, {"nodes_queried", is_enabled ? 1 : 0},
-			      {"nodes_responded", 0},         {"disabled", !is_enabled}};
-	if (is_enabled)
-		envelope["node_errors"] = json::array{
-			json::object{{"node_id", "0"}, // a decimal string; a standalone node has no number
-				     {"error", no_engine}}};
-	return json::serialize(envelope);
-}
-
 Response findings(Services &services, const Call &call, bool is_of_all)
 {
 	const auto settings = read_threat_intel(services.store);
 	if (!settings)
 		return error_response(settings.error());
 	if (!settings->is_enabled)
-		return {.body = unanswered(false)};
-	if (const auto checked = check_query(call); !checked)
-		return error_response(checked.error());
-	if (!is_of_all || asks_one_node(services, call))
-		return {.body = unanswered(true)};
-	const auto limit = finding_limit(call);
-	if (!limit)
-		return error_response(limit.error());
-	const auto merge = merge_threats(*limit);
-	return fan_out(services, call, "/api/v1/threats/findings/local",
-		       fail(ErrorKind::unavailable, std::string(no_engine)), *merge, R"(,"disabled":false)");
+		return {.body = R"({"items":[],"partial":false,"node_errors":[],"nodes_queried":0,"nodes_responded":0,"disabled":true})"};
+	const auto query = threat_query(services.store, call);
+	if (!query)
+		return error_response(query.error());
+	constexpr std::string_view enabled = R"(,"disabled":false)";
+	const std::string own = services.threat_findings(*query);
+	if (is_of_all && !asks_one_node(services, call))
+		return services.add_fleet_threats(fan_out(services, call, "/api/v1/threats/findings/local",
+							  own, *merge_threats(query->limit), enabled),
+						  call);
+	Response response = one_node_envelope(own);
+	response.body.insert(response.body.size() - 1, enabled);
+	return response;
 }
 
 Response feeds_status(Services &services)
@@ -101,13 +44,22 @@ Response feeds_status(Services &services)
 	const auto settings = read_threat_intel(services.store);
 	if (!settings)
 		return error_response(settings.error());
+	json::object status = json::parse(services.threat_feeds()).as_object();
 	json::array feeds;
 	for (const std::string_view feed : threat_feeds)
-		feeds.push_back(json::object{{"feed", feed},
-					     {"enabled", true},
-					     {"indicator_counts", {{"hostname", 0}, {"ip", 0}}}});
-	return {.body = json::serialize(json::object{
-			{"snapshot_version", 0}, {"feeds", feeds}, {"disabled", !settings->is_enabled}})};
+		feeds.push_back({{"feed", feed},
+				 {"enabled", false},
+				 {"indicator_counts", {{"hostname", 0}, {"ip", 0}}}});
+	for (const json::value &feed : status["feeds"].as_array()) {
+		const auto index =
+			std::ranges::find(threat_feeds, std::string_view(feed.at("feed").as_string())) -
+			std::begin(threat_feeds);
+		(index < std::ssize(threat_feeds) ? feeds.at(static_cast<std::size_t>(index))
+						  : feeds.emplace_back(nullptr)) = feed;
+	}
+	status["feeds"] = std::move(feeds);
+	status["disabled"] = !settings->is_enabled;
+	return {.body = json::serialize(status)};
 }
 
 Response show_silences(const Document &silences)
@@ -152,8 +104,8 @@ void add_findings_routes(Routes &routes, Services &services)
 			 .reads = Reads::no_body,
 			 .placement = is_of_all ? Placement::leader : Placement::here,
 			 .documentation = {.tag = "Threats",
-					   .summary = "List threat findings; always empty, threat matching "
-						      "is not implemented",
+					   .summary = is_of_all ? "List threat findings"
+								: "List the threat findings of this node",
 					   .response = "#ThreatFindings",
 					   .query = {"indicator_type", "severity", "source_group",
 						     "observation_layer", "feed", "match_source",
@@ -168,7 +120,7 @@ void add_findings_routes(Routes &routes, Services &services)
 			  .reads = Reads::no_body,
 			  .placement = Placement::leader_or_stale,
 			  .documentation = {.tag = "Threats",
-					    .summary = "Get the threat feed status; feeds are never fetched",
+					    .summary = "Get the status of the threat feeds",
 					    .response = "#ThreatFeedStatus"},
 			  .handle = [&services](const Call &) { return feeds_status(services); }});
 }

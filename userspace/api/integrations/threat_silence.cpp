@@ -28,9 +28,11 @@ Result<> normalise_exact(Silence &silence)
 		return refuse("exact threat silence requires indicator_type");
 	std::string_view value = trimmed(silence.value);
 	if (*silence.indicator_type == "ip") {
-		const auto address = parse_ipv4(value);
+		const bool is_ipv6 = value.find(':') != std::string_view::npos;
+		const auto address = is_ipv6 ? parse_address(value) : parse_ipv4(value);
 		if (!address)
-			return refuse(text("invalid ipv4 silence value: ", address.error().what));
+			return refuse(text("invalid ipv", is_ipv6 ? 6 : 4,
+					   " silence value: ", address.error().what));
 		silence.value = format_address(*address);
 		return {};
 	}

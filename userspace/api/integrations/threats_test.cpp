@@ -94,8 +94,8 @@ TEST_CASE("what is wrong with a silence is said in the documented words")
 		  "exact threat silence requires indicator_type"},
 		 {R"({"kind":"exact","indicator_type":"hostname","value":" . "})", 400,
 		  "hostname silence value cannot be empty"},
-		 {R"({"kind":"exact","indicator_type":"ip","value":"2001:db8::1"})", 400,
-		  "invalid ipv4 silence value: *"},
+		 {R"({"kind":"exact","indicator_type":"ip","value":"2001:db8::x"})", 400,
+		  "invalid ipv6 silence value: *"},
 		 {R"({"kind":"exact","indicator_type":"ip","value":""})", 400,
 		  "invalid ipv4 silence value: *"},
 		 {R"({"kind":"hostname_regex","indicator_type":"ip","value":""})", 400,
@@ -187,7 +187,7 @@ TEST_CASE("a damaged list of silences is an error, and is not overwritten")
 	CHECK(bench.store().get(records::key::threat_silences).value()->value == "[]");
 }
 
-TEST_CASE("findings say that no engine looked, instead of looking complete")
+TEST_CASE("a node without findings answers with a complete, empty envelope")
 {
 	Threats bench;
 	for (const std::string_view path : {"/api/v1/threats/findings", "/api/v1/threats/findings/local"}) {
@@ -195,13 +195,11 @@ TEST_CASE("findings say that no engine looked, instead of looking complete")
 		REQUIRE(answer.status == 200);
 		const json::value envelope = answer.tree();
 		CHECK(envelope.at("items").as_array().empty());
-		CHECK(envelope.at("partial") == true);
+		CHECK(envelope.at("partial") == false);
 		CHECK(envelope.at("nodes_queried") == 1);
-		CHECK(envelope.at("nodes_responded") == 0);
+		CHECK(envelope.at("nodes_responded") == 1);
 		CHECK(envelope.at("disabled") == false);
-		REQUIRE(envelope.at("node_errors").as_array().size() == 1);
-		CHECK(envelope.at("node_errors").at(0).at("error") ==
-		      "threat matching has no engine in this version: nothing is compared with the feeds");
+		CHECK(envelope.at("node_errors").as_array().empty());
 	}
 }
 
@@ -241,12 +239,12 @@ TEST_CASE("a query of findings that makes no sense names the parameter and the v
 	CHECK(bench.get(text(findings, "?severity=low&severity=x")).status == 400);
 }
 
-TEST_CASE("the feeds were never read")
+TEST_CASE("a baseline feed that nobody has added is disabled")
 {
 	Threats bench;
 	const auto feed = [](std::string_view name) {
 		return text(R"({"feed":")", name,
-			    R"(","enabled":true,"indicator_counts":{"hostname":0,"ip":0}})");
+			    R"(","enabled":false,"indicator_counts":{"hostname":0,"ip":0}})");
 	};
 	const auto expected = [&](std::string_view disabled) {
 		return json::parse(text(R"({"snapshot_version":0,"feeds":[)", feed("threatfox"), ",",

@@ -20,6 +20,8 @@ namespace {
 
 constexpr std::array<std::string_view, 4> severities{"low", "medium", "high", "critical"};
 
+constexpr std::size_t source_sample_count = 8; // from which no further node adds its samples
+
 std::string_view view(const json::value &text)
 {
 	const json::string &string = text.as_string();
@@ -64,6 +66,10 @@ void merge(json::object &into, const json::object &from)
 			into["confidence"] = *confidence;
 	for (const std::string_view key : {"feed_hits", "sample_node_ids", "audit_links"})
 		unite(into, from, key);
+	for (const std::string_view key : {"sample_src_ips", "sample_workloads"})
+		if (into.contains(key) && from.contains(key) &&
+		    into.at(key).as_array().size() < source_sample_count)
+			unite(into, from, key);
 }
 
 class Threats final : public Merge {

@@ -153,7 +153,7 @@ Result<ReadConfig> read_all(std::string_view yaml, const ClusterFlags &flags, Co
 	const auto settle_gossip = read_gossip(*top, config);
 	for (const ConfigSection *section : sections)
 		section->read(*top, config);
-	read_idle_sections(*top);
+	read_idle_sections(*top, config);
 	top->section("log", [&](ConfigReader &section) {
 		section.scalar("level", [&](const std::string &written) -> Result<> {
 			const auto level = log::parse_level(written);

@@ -174,6 +174,7 @@ struct Config {
 	std::uint32_t policy_body_max_mib = 32;
 	bool passes_requests = true;            // api.routing.enabled: to the leader; false: 421
 	std::uint32_t free_space_min_mib = 256; // below: client writes are refused
+	std::uint32_t kubernetes_grace_s = 300; // for which members outlast their source
 	PathsConfig paths;
 	std::optional<ClusterConfig> cluster;           // nullopt: this appliance stands alone
 	std::optional<PublicationConfig> publication;   // only with `cluster`

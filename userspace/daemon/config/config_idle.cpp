@@ -18,14 +18,13 @@ struct IdleKey {
 	std::string_view path, why;
 };
 constexpr std::string_view own_threads = "neuwerkd chooses its thread count automatically";
-constexpr std::string_view no_kubernetes = "Kubernetes is not watched in this build";
+constexpr std::string_view no_polling = "Kubernetes sources follow a watch, without polling";
 constexpr std::string_view no_cloud = "this build has no cloud integration";
 constexpr std::string_view no_proxy = "Neuwerk is not an HTTP proxy: it filters packets on dataplane.ports";
 constexpr IdleKey idle_keys[] = {
 	{"runtime.controlplane_worker_threads", own_threads},
 	{"runtime.http_worker_threads", own_threads},
-	{"runtime.kubernetes.reconcile_interval_secs", no_kubernetes},
-	{"runtime.kubernetes.stale_grace_secs", no_kubernetes},
+	{"runtime.kubernetes.reconcile_interval_secs", no_polling},
 	{"integration.route_name", no_cloud},
 	{"integration.cluster_name", no_cloud},
 	{"integration.drain_timeout_secs", no_cloud},
@@ -65,16 +64,16 @@ void read_idle_bootstrap(ConfigReader &bootstrap)
 			 "packets are always processed by XDP and DPDK");
 }
 
-void read_idle_sections(ConfigReader &top)
+void read_idle_sections(ConfigReader &top, Config &config)
 {
 	for (const char *key : {"listeners", "routes", "backends"})
 		top.pass_over(key);
-	top.section("runtime", [](ConfigReader &runtime) {
+	top.section("runtime", [&](ConfigReader &runtime) {
 		read_number(runtime, "controlplane_worker_threads", 1, thread_limit_count);
 		read_number(runtime, "http_worker_threads", 1, thread_limit_count);
-		runtime.section("kubernetes", [](ConfigReader &kubernetes) {
+		runtime.section("kubernetes", [&](ConfigReader &kubernetes) {
 			read_number(kubernetes, "reconcile_interval_secs", 1, period_limit_s);
-			read_number(kubernetes, "stale_grace_secs", 0, period_limit_s);
+			kubernetes.number("stale_grace_secs", config.kubernetes_grace_s, 0, period_limit_s);
 		});
 	});
 }

@@ -36,7 +36,7 @@ using SettleCluster = std::function<Result<>(Config &out)>;
 void read_idle_bootstrap(ConfigReader &bootstrap);
 void read_idle_integration(ConfigReader &integration);
 void read_idle_membership(ConfigReader &membership);
-void read_idle_sections(ConfigReader &top);
+void read_idle_sections(ConfigReader &top, Config &config); // and the one key of `runtime` that has an effect
 // A line for each of them that the file gives.
 [[nodiscard]] std::vector<std::string> idle_warnings(const ConfigReader::Written &written);
 

@@ -37,10 +37,8 @@ Result<std::vector<std::string>> check_policy_file(Files &files, const Config &c
 	}
 	const auto accepted = policy::accept(*document, policy::syntax_of(*document),
 					     {.binds_strictly = config.policy.binds_strictly});
-	const auto usable =
-		accepted ? policy::enforceable(accepted->policy) : tl::unexpected(accepted.error());
-	if (!usable)
-		return fail(ErrorKind::invalid_argument, text(path, ": ", usable.error().what));
+	if (!accepted)
+		return fail(ErrorKind::invalid_argument, text(path, ": ", accepted.error().what));
 	for (const policy::Warning &warning : accepted->warnings)
 		warnings.push_back(text(path, ": ", warning.path, ": ", warning.what));
 	return warnings;

@@ -147,6 +147,10 @@ public:
 	{
 		return fail(ErrorKind::not_found, "no edits");
 	}
+	bool takes_sets() const override
+	{
+		return takes_hosts();
+	}
 	bool takes_hosts() const override
 	{
 		return !has_older_member;

@@ -2,12 +2,32 @@
 #include "daemon/control/policy_checks.h"
 
 #include "base/text.h"
+#include "base/timestamps.h"
 #include "dns/rules/review.h"
 #include "policy/grant_sets.h"
 
 #include <algorithm>
 
 namespace neuwerk::daemon {
+
+namespace {
+
+std::vector<policy::Warning> expired_rules(const model::Policy &policy,
+					   const policy::CompiledPolicy &compiled)
+{
+	std::vector<policy::Warning> warnings;
+	for (std::size_t g = 0; compiled.resolved() && g < policy.source_groups.size(); g++)
+		for (std::size_t r = 0; r < policy.source_groups[g].rules.size(); r++)
+			if (const model::Rule &rule = policy.source_groups[g].rules[r];
+			    rule.expires_s <= compiled.resolved()->from_s)
+				warnings.push_back(
+					{text("source_groups[", g, "].rules[", r, "].expires"),
+					 text("the rule expired at ", format_time_s(rule.expires_s),
+					      " and matches nothing")});
+	return warnings;
+}
+
+} // namespace
 
 bool needs_hosts_level(const model::Rule &rule)
 {
@@ -37,7 +57,7 @@ void add_findings(std::vector<std::string> &warnings, const model::Policy &polic
 	const names::NodeFeatures node{!config.dns_upstreams.empty(), config.dataplane.ipv6};
 	for (const auto &found :
 	     {policy::unreached(policy, compiled), policy::opened_by_audit(policy, compiled, compile),
-	      names::review(policy, node)})
+	      names::review(compiled.effective(policy), node), expired_rules(policy, compiled)})
 		std::ranges::move(texts_of(found), std::back_inserter(warnings));
 }
 

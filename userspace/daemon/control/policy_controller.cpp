@@ -52,6 +52,9 @@ Result<> PolicyController::start(const Config &config, Facts facts)
 		return {}; // its cache is signed, the copy is not
 
 	const std::uint32_t pinned = parts_.enforcer.generation();
+	if (parts_.copy.is_older_than(pinned))
+		return {}; // The last process ended between a swap and its copy, so the pinned policy is
+			   // newer.
 	const auto pinned_origin = parts_.copy.take_mark(pinned);
 	const auto copy = parts_.copy.load();
 	if (!copy) {
@@ -196,8 +199,36 @@ Result<> PolicyController::resolvers_changed(policy::Resolvers resolvers)
 	return published;
 }
 
+Result<> PolicyController::sets_changed()
+{
+	if (!enforced_)
+		return {};
+	fill_count_++;
+	return publish(*enforced_, config_.policy, facts_,
+		       parts_.generations.origin(parts_.enforcer.generation()));
+}
+
+// A clock that was corrected backwards brings expired rules back.
+void PolicyController::follow_expiry()
+{
+	const auto resolved = enforced_tables_ ? enforced_tables_->compiled().resolved() : nullptr;
+	const std::int64_t now_s = parts_.now_ms() / 1000;
+	if (!resolved || (resolved->from_s <= now_s && now_s < resolved->until_s) ||
+	    parts_.clock.now() < expiry_retry_.due)
+		return;
+	pause(expiry_retry_);
+	if (const auto published = sets_changed(); !published) {
+		last_error_ = "an expired rule or set entry is still enforced: " + published.error().what;
+		return log::error(last_error_);
+	}
+	expiry_retry_ = {};
+	log::info(text("a rule or set entry has expired; generation ", parts_.enforcer.generation(),
+		       " is active"));
+}
+
 void PolicyController::retry()
 {
+	follow_expiry();
 	if (!repository_)
 		return;
 	const Instant now = parts_.clock.now();
@@ -361,8 +392,7 @@ Result<> PolicyController::activate()
 		load_document().and_then([&] { return effective_policy(state_.record, config_.policy); });
 	if (!effective)
 		return in_context(text("policy revision ", state_.record.revision), effective.error());
-	if (auto sound = policy::enforceable(*effective); !sound)
-		return in_context(text("policy revision ", state_.record.revision), sound.error());
+	(void)sets_.prepare(*effective);
 	if (auto published = publish(*effective, config_.policy, facts_, origin()); !published)
 		return published;
 	log::info(text("policy revision ", enforced_revision_, " is active as generation ",
@@ -430,10 +460,12 @@ Result<> PolicyController::switch_to(const model::Policy *effective, const polic
 {
 	origin.since_ms = parts_.now_ms();
 	parts_.generations.add(generation, compiled, origin); // before the flip: its first event may come
-	if (auto flipped = parts_.flip ? parts_.flip(effective, filled_for_, generation)
+	if (auto flipped = parts_.flip ? parts_.flip(effective ? &compiled.effective(*effective) : nullptr,
+						     filled_for_, generation)
 				       : parts_.enforcer.flip(generation);
 	    !flipped)
 		return flipped;
+	sets_.on_active(compiled.resolved());
 	enforced_revision_ = origin.revision;
 	enforced_since_ms_ = origin.since_ms;
 	if (enforced_revision_ == state_.record.revision)
@@ -458,7 +490,12 @@ policy::Surroundings PolicyController::surroundings(const PolicyConfig &config, 
 Result<policy::CompiledPolicy> PolicyController::compile(const model::Policy &policy,
 							 const PolicyConfig &config, const Facts &facts) const
 {
-	auto compiled = policy::compile(policy, surroundings(config, facts), budget());
+	auto compiled = (policy::uses_sets(policy) ? sets_.bind(policy) : policy::SetBindings())
+				.and_then([&](policy::SetBindings &&bindings) {
+					bindings.now_s = parts_.now_ms() / 1000;
+					return policy::compile(policy, surroundings(config, facts), budget(),
+							       bindings);
+				});
 	// Too much of a document is a fault of the document: resource_exhausted is for the disk.
 	if (!compiled && compiled.error().kind == ErrorKind::resource_exhausted)
 		return fail(ErrorKind::invalid_argument,

@@ -84,6 +84,24 @@ public:
 	};
 	explicit PolicyController(Parts parts);
 
+	// Connects the content of feeds and Kubernetes sources. Call it before start().
+	struct SetHooks {
+		// Runs before a policy is compiled for activation. It may wait for a moment, and returns
+		// warnings.
+		std::function<std::vector<std::string>(const model::Policy &)> prepare =
+			[](const model::Policy &) { return std::vector<std::string>(); };
+		std::function<Result<policy::SetBindings>(const model::Policy &)> bind =
+			[](const model::Policy &) { return policy::SetBindings(); };
+		// Runs after each swap. Null: the policy uses no sets.
+		std::function<void(std::shared_ptr<const policy::Resolved>)> on_active = [](const auto &) {};
+	};
+	void connect_sets(SetHooks hooks)
+	{
+		sets_ = std::move(hooks);
+	}
+	// Compiles the active policy again, with the current bindings.
+	[[nodiscard]] Result<> sets_changed();
+
 	// Configures the corridor and enforces the copy on disk, so that packets need not wait for the
 	// records. No copy, or one that cannot be read: what is pinned stays in force.
 	[[nodiscard]] Result<> start(const Config &config, Facts facts);
@@ -276,8 +294,10 @@ private:
 		return {state_.record.revision, state_.record.id};
 	}
 	void pause(Retry &retry);
+	void follow_expiry();
 
 	Parts parts_;
+	SetHooks sets_;
 	Config config_;
 	Facts facts_;
 	policy::Resolvers resolvers_;
@@ -295,7 +315,7 @@ private:
 	std::optional<std::int64_t> enforced_since_ms_;
 	std::optional<Activation> pending_;
 	std::uint32_t copied_generation_ = 0; // that the copy on disk is of
-	Retry activation_retry_, confirmation_retry_, copy_retry_, reading_retry_;
+	Retry activation_retry_, confirmation_retry_, copy_retry_, reading_retry_, expiry_retry_;
 	std::string last_error_, unread_;
 };
 

@@ -24,8 +24,6 @@ Result<> PolicyController::adopt(PolicyRecord record, const Tables &tables)
 			       {.writer = is_boot_policy ? policy::Writer::person : policy::Writer::client});
 	if (!accepted)
 		return tl::unexpected(accepted.error());
-	if (auto sound = policy::enforceable(accepted->policy); !sound)
-		return sound;
 	auto compiled = policy::import_tables(
 		accepted->policy, tables.format == tables_format() ? std::string_view(tables.bytes) : "",
 		budget());
@@ -52,8 +50,9 @@ Result<> PolicyController::adopt(PolicyRecord record, const Tables &tables)
 PolicyController::Tables PolicyController::tables_of(std::uint64_t revision)
 {
 	catch_up();
-	if (!enforced_tables_ || enforced_tables_->is_edited() || enforced_revision_ != revision ||
-	    state_.record.revision != revision || state_.record.mode != "enforce")
+	if (!enforced_tables_ || enforced_tables_->is_edited() || enforced_tables_->compiled().resolved() ||
+	    enforced_revision_ != revision || state_.record.revision != revision ||
+	    state_.record.mode != "enforce")
 		return {};
 	return {tables_format(), policy::export_tables(enforced_tables_->compiled())};
 }

@@ -197,12 +197,6 @@ TEST_CASE_FIXTURE(ControllerFixture, "a write that fails before the commit chang
 	{
 		CHECK_FALSE(write("{"));
 	}
-	SUBCASE("it holds what the dataplane does not enforce")
-	{
-		CHECK_FALSE(write(
-			R"({"source_groups":[{"id":"a","mode":"enforce",
-			   "sources":{"kubernetes":[{"integration":"k","node_selector":{}}]}}]})"));
-	}
 	SUBCASE("one of its own tests fails")
 	{
 		const auto refused = write(R"({"default_policy":"deny","tests":[{"name":"web is open",
@@ -359,12 +353,6 @@ TEST_CASE_FIXTURE(ControllerFixture, "validate accepts what is valid and says wh
 	const auto review = [&](std::string_view document) {
 		return control->validate(document, policy::Syntax::json);
 	};
-	const auto unenforced = review(
-		R"({"source_groups":[{"id":"a","mode":"enforce",
-			   "sources":{"kubernetes":[{"integration":"k","node_selector":{}}]}}]})");
-	REQUIRE(unenforced);
-	REQUIRE(unenforced->not_enforceable.size() == 1);
-	CHECK(unenforced->not_enforceable[0].find("kubernetes") != std::string::npos);
 	CHECK_FALSE(review("{"));
 	CHECK(review(allow_all)->not_enforceable.empty());
 	const auto failing =

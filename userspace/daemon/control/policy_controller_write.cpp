@@ -197,12 +197,15 @@ Result<PolicyController::Prepared> PolicyController::prepare(const PolicyWrite &
 				       terms(write, config));
 	if (!accepted)
 		return tl::unexpected(accepted.error());
-	if (const auto enforceable = policy::enforceable(accepted->policy); !enforceable)
-		return tl::unexpected(enforceable.error());
+	if (repository_ && policy::uses_sets(accepted->policy) && !repository_->takes_sets())
+		return fail(ErrorKind::conflict,
+			    "upgrade the remaining members first: they do not know sets, "
+			    "expires, threat_action or Kubernetes sources");
 	if (repository_ && needs_hosts_level(accepted->policy) && !repository_->takes_hosts())
 		return fail(ErrorKind::conflict,
 			    "upgrade the remaining members first: they do not know hosts, lists in proto, "
 			    "hostnames in tests, or dns_order (which policy.dns_binding sets)");
+	std::vector<std::string> set_warnings = sets_.prepare(accepted->policy);
 	auto compiled = compile(accepted->policy, config, facts_);
 	if (!compiled)
 		return tl::unexpected(compiled.error());
@@ -219,12 +222,14 @@ Result<PolicyController::Prepared> PolicyController::prepare(const PolicyWrite &
 				: check_sent_tests(accepted->policy, *compiled, tolerated);
 	if (!warnings)
 		return tl::unexpected(warnings.error());
+	std::ranges::move(set_warnings, std::back_inserter(*warnings));
 	std::ranges::move(texts_of(accepted->warnings), std::back_inserter(*warnings));
 	Prepared prepared{std::move(accepted->policy), *compiled, std::move(accepted->stored),
 			  std::move(*warnings)};
 	add_findings(prepared.warnings, prepared.effective, *compiled, compile_other, config_);
 	if (config_.dns_upstreams.empty() && !config_.dataplane.ports.empty() &&
-	    std::ranges::any_of(prepared.effective.source_groups, policy::has_name_rules))
+	    std::ranges::any_of(compiled->effective(prepared.effective).source_groups,
+				policy::has_name_rules))
 		prepared.warnings.emplace_back(
 			"hosts or dns_hostname allows no traffic on this node: the DNS proxy "
 			"is off because dns.upstreams is not set");
@@ -546,10 +551,6 @@ Result<PolicyReview> PolicyController::validate(std::string_view document, polic
 	if (!accepted)
 		return tl::unexpected(accepted.error());
 	PolicyReview review{.warnings = texts_of(accepted->warnings), .not_enforceable = {}};
-	if (const auto enforceable = policy::enforceable(accepted->policy); !enforceable) {
-		review.not_enforceable.push_back(enforceable.error().what);
-		return review;
-	}
 	const auto compiled = compile(accepted->policy, config_.policy, facts_);
 	if (!compiled) {
 		review.not_enforceable.push_back(compiled.error().what);

@@ -62,6 +62,12 @@ Result<> PolicyFileCache::mark(std::uint32_t generation, const PolicyOrigin &ori
 				      origin.policy_id, '\n'));
 }
 
+bool PolicyFileCache::is_older_than(std::uint32_t generation) const
+{
+	std::uint32_t marked = 0;
+	return std::istringstream(files_.read(mark_path_).value_or("")) >> marked && marked < generation;
+}
+
 std::optional<PolicyOrigin> PolicyFileCache::take_mark(std::uint32_t generation)
 {
 	std::istringstream words(files_.read(mark_path_).value_or(""));

@@ -34,6 +34,9 @@ public:
 	// `generation` enforces the copy.
 	[[nodiscard]] Result<> mark(std::uint32_t generation, const PolicyOrigin &origin);
 
+	// Returns whether the copy was written for a generation before this one.
+	[[nodiscard]] bool is_older_than(std::uint32_t generation) const;
+
 	// Where the copy comes from; nullopt: it may be another policy that `generation` enforces. Says it
 	// once: new maps count their generations from 1 again.
 	[[nodiscard]] std::optional<PolicyOrigin> take_mark(std::uint32_t generation);

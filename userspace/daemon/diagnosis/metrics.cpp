@@ -32,7 +32,6 @@ std::string metrics_text(const Numbers &numbers)
 		add_cluster_metrics(page, *numbers.cluster);
 	if (numbers.audit)
 		add_audit_metrics(page, *numbers.audit);
-	add_absent_metrics(page);
 	return page.text();
 }
 

@@ -3,25 +3,6 @@
 
 namespace neuwerk::daemon {
 
-namespace {
-
-constexpr std::pair<const char *, MetricType> threat_families[] = {
-	{"neuwerk_threat_matches_total", MetricType::counter},
-	{"neuwerk_threat_alertable_matches_total", MetricType::counter},
-	{"neuwerk_threat_feed_refresh_total", MetricType::counter},
-	{"neuwerk_threat_findings_active", MetricType::gauge},
-	{"neuwerk_threat_feed_snapshot_age_seconds", MetricType::gauge},
-	{"neuwerk_threat_feed_indicators", MetricType::gauge},
-	{"neuwerk_threat_backfill_runs_total", MetricType::counter},
-	{"neuwerk_threat_backfill_duration_seconds", MetricType::histogram},
-	{"neuwerk_threat_enrichment_requests_total", MetricType::counter},
-	{"neuwerk_threat_enrichment_queue_depth", MetricType::gauge},
-	{"neuwerk_threat_observation_enqueue_failures_total", MetricType::counter},
-	{"neuwerk_threat_cluster_snapshot_version", MetricType::gauge},
-};
-
-} // namespace
-
 void add_request_metrics(MetricsPage &page, const Tally::Snapshot &tally)
 {
 	const auto labels_of = [](const Tally::RequestLabels &key) {
@@ -72,17 +53,6 @@ void add_audit_metrics(MetricsPage &page, const AuditNumbers &audit)
 	page.counter("audit_uncounted_packets_total", audit.uncounted,
 		     "Denied packets missing from findings because the denial table was full.");
 	page.counter("audit_transactions_total", audit.transactions, "Transactions of audit.db.");
-}
-
-void add_absent_metrics(MetricsPage &page)
-{
-	for (const auto &[name, type] : threat_families) {
-		page.family(name, type, "Always 0: threat intelligence is not implemented.");
-		if (type == MetricType::histogram)
-			page.add_histogram({}, 0, 0, {});
-		else
-			page.add(0);
-	}
 }
 
 } // namespace neuwerk::daemon

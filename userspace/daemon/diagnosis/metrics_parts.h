@@ -14,6 +14,5 @@ void add_cluster_metrics(MetricsPage &page, const ClusterNumbers &cluster);
 void add_audit_metrics(MetricsPage &page, const AuditNumbers &audit);
 
 // Families of engines that this build lacks, at zero: dashboards and /api/v1/stats name them.
-void add_absent_metrics(MetricsPage &page);
 
 } // namespace neuwerk::daemon

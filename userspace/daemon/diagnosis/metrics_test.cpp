@@ -133,7 +133,7 @@ TEST_CASE("series stay bounded, whoever invents paths, statuses or groups")
 	CHECK(snapshot.flow_opens.at({"tcp", "other"}) == 5'000 - Tally::flow_series_limit_count);
 }
 
-TEST_CASE("records, audit and what this build lacks have their families, each announced once")
+TEST_CASE("records and audit have their families, each announced once")
 {
 	Numbers numbers{};
 	numbers.store = {.is_leader = true,
@@ -155,37 +155,17 @@ TEST_CASE("records, audit and what this build lacks have their families, each an
 	numbers.policy_applied = 41;
 	numbers.audit = {.findings = 5, .lost = 1, .uncounted = 2, .transactions = 9};
 	const std::string text = metrics_text(numbers);
-	for (const char *line : {"raft_is_leader 1",
-				 "raft_current_term 3",
-				 "raft_last_log_index 40",
-				 "raft_last_applied 39",
-				 "raft_leader_changes_total 2",
-				 "store_stalls_total 1",
-				 "store_fsync_seconds_bucket{le=\"0.0025\"} 0",
-				 "store_fsync_seconds_bucket{le=\"0.005\"} 1",
-				 "raft_peer_rtt_seconds_bucket{peer=\"n2\",rpc=\"exchange\",le=\"0.001\"} 0",
-				 "raft_peer_rtt_seconds_bucket{peer=\"n2\",rpc=\"exchange\",le=\"0.0025\"} 1",
-				 "raft_peer_errors_total{peer=\"n2\",rpc=\"exchange\",kind=\"remote\"} 3",
-				 "cert_expiry_seconds 86400",
-				 "clock_offset_seconds -0.5",
-				 "policy_committed_version 42",
-				 "policy_applied_version 41",
-				 "rocksdb_estimated_num_keys 7",
-				 "rocksdb_total_sst_files_size_bytes 3000",
-				 "audit_findings 5",
-				 "audit_uncounted_packets_total 2",
-				 "neuwerk_threat_matches_total 0",
-				 "neuwerk_threat_alertable_matches_total 0",
-				 "neuwerk_threat_feed_refresh_total 0",
-				 "neuwerk_threat_feed_snapshot_age_seconds 0",
-				 "neuwerk_threat_feed_indicators 0",
-				 "neuwerk_threat_backfill_runs_total 0",
-				 "neuwerk_threat_backfill_duration_seconds_count 0",
-				 "neuwerk_threat_enrichment_requests_total 0",
-				 "neuwerk_threat_enrichment_queue_depth 0",
-				 "neuwerk_threat_observation_enqueue_failures_total 0",
-				 "neuwerk_threat_findings_active 0",
-				 "neuwerk_threat_cluster_snapshot_version 0"})
+	for (const char *line :
+	     {"raft_is_leader 1", "raft_current_term 3", "raft_last_log_index 40", "raft_last_applied 39",
+	      "raft_leader_changes_total 2", "store_stalls_total 1",
+	      "store_fsync_seconds_bucket{le=\"0.0025\"} 0", "store_fsync_seconds_bucket{le=\"0.005\"} 1",
+	      "raft_peer_rtt_seconds_bucket{peer=\"n2\",rpc=\"exchange\",le=\"0.001\"} 0",
+	      "raft_peer_rtt_seconds_bucket{peer=\"n2\",rpc=\"exchange\",le=\"0.0025\"} 1",
+	      "raft_peer_errors_total{peer=\"n2\",rpc=\"exchange\",kind=\"remote\"} 3",
+	      "cert_expiry_seconds 86400", "clock_offset_seconds -0.5", "policy_committed_version 42",
+	      "policy_applied_version 41", "rocksdb_estimated_num_keys 7",
+	      "rocksdb_total_sst_files_size_bytes 3000", "audit_findings 5",
+	      "audit_uncounted_packets_total 2"})
 		CHECK_MESSAGE(has(text, std::string(line) + "\n"), line);
 	for (const char *family : {"dp_packets_total", "dp_flow_opens_total", "http_requests_total"})
 		CHECK(count_of(text, std::string("# TYPE ") + family + " ") == 1);

@@ -121,15 +121,16 @@ Result<> PollerClient::list_flows(const v1::ListFlowsRequest &question,
 	return {};
 }
 
-void PollerClient::watch(std::function<dataplane::FlowEvents()> wanted, dataplane::TakeEvent take)
+void PollerClient::watch(std::function<dataplane::FlowEvents()> wanted, dataplane::TakeEvent take,
+			 dataplane::IsWatched is_watched)
 {
 	state_->watcher = std::thread([state = state_.get(), wanted = std::move(wanted),
-				       take = std::move(take)] {
+				       take = std::move(take), is_watched = std::move(is_watched)] {
 		using Stub = v1::Dataplane::Stub;
 		do {
 			const grpc::Status status = state->watch_once<v1::EventBatch>(
 				&Stub::WatchBatches, [&](const v1::EventBatch &batch) {
-					dataplane::unpack(batch, wanted(), take);
+					dataplane::unpack(batch, wanted(), take, is_watched);
 				});
 			if (status.error_code() ==
 			    grpc::StatusCode::UNIMPLEMENTED) // a poller of an earlier release

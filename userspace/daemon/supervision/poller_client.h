@@ -33,7 +33,8 @@ public:
 
 	// Starts a thread that hands over every event, reconnecting when the poller restarts, until
 	// destruction. `wanted` is asked for each batch.
-	void watch(std::function<dataplane::FlowEvents()> wanted, dataplane::TakeEvent take);
+	void watch(std::function<dataplane::FlowEvents()> wanted, dataplane::TakeEvent take,
+		   dataplane::IsWatched is_watched = {});
 
 private:
 	struct State;

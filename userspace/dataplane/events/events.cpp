@@ -125,7 +125,8 @@ void append(v1::EventBatch &batch, const EventRecord &record, const std::string 
 		batch.add_server_names(server_name);
 }
 
-void unpack(const v1::EventBatch &batch, FlowEvents flow_events, const TakeEvent &take)
+void unpack(const v1::EventBatch &batch, FlowEvents flow_events, const TakeEvent &take,
+	    const IsWatched &is_watched)
 {
 	std::uint64_t lost = batch.lost();
 	int name_count = 0;
@@ -147,7 +148,9 @@ void unpack(const v1::EventBatch &batch, FlowEvents flow_events, const TakeEvent
 		std::memcpy(&record, rest.data(), sizeof record);
 		const nw_event &event = record.event;
 		if (flow_events == FlowEvents::each ||
-		    (event.kind != NW_EVENT_flow_started && event.kind != NW_EVENT_flow_ended))
+		    (event.kind != NW_EVENT_flow_started && event.kind != NW_EVENT_flow_ended) ||
+		    (event.kind == NW_EVENT_flow_started && is_watched &&
+		     is_watched(model::from_abi(event.destination))))
 			tell(record, 1);
 		else
 			counted.try_emplace({event.rule, event.generation, event.group, event.kind,

@@ -6,6 +6,7 @@
 
 #include "abi/denial.h"
 #include "abi/event.h"
+#include "base/ip.h"
 #include "neuwerk/v1/dataplane.pb.h"
 
 #include <cstdint>
@@ -29,7 +30,10 @@ enum class FlowEvents {
 	counted, // one stands for all of its kind, protocol, rule and reason in the batch
 };
 using TakeEvent = std::function<void(v1::Event event, std::uint64_t count)>;
-void unpack(const v1::EventBatch &batch, FlowEvents flow_events, const TakeEvent &take);
+// The start of a flow to a watched destination is never counted together with others.
+using IsWatched = std::function<bool(const Address &destination)>;
+void unpack(const v1::EventBatch &batch, FlowEvents flow_events, const TakeEvent &take,
+	    const IsWatched &is_watched = {});
 
 // Describes the packets that XDP counted in one entry. The event has no time, group name or rule name.
 [[nodiscard]] v1::Event event_of(const nw_denial &denial);

@@ -8,6 +8,7 @@
 #include "dataplane/flows/tracker.h"
 
 #include "host_socket.h"
+#include "model/abi_address.h"
 #include "path/grant.h"
 #include "path/limit.h"
 #include "path/track.h"
@@ -159,6 +160,15 @@ NW_ENV enum nw_host_socket nw_env_host_socket(void *, const struct nw_tuple *)
 NW_ENV int nw_env_is_blocked(const struct nw_address *, __u32)
 {
 	return 0;
+}
+
+// The result is valid until the next call.
+NW_ENV const struct nw_set_membership *nw_env_sets_of(const struct nw_address *address)
+{
+	static thread_local nw_set_membership membership;
+	membership =
+		neuwerk::dataplane::environment->memory->sets.sets_of(neuwerk::model::from_abi(*address));
+	return &membership;
 }
 
 NW_ENV void nw_env_emit(const struct nw_event *event)

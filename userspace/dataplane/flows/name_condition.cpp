@@ -2,7 +2,6 @@
 #include "dataplane/flows/name_condition.h"
 
 #include "dataplane/flows/visit.h"
-#include "hosts/hosts.h"
 #include "model/bank_tail.h"
 
 #include <algorithm>
@@ -37,7 +36,7 @@ NameCondition::NameCondition(const DataplaneMemory &memory, std::uint32_t genera
 	if (kind != Kind::named)
 		return;
 	hash_ = nw_name_hash(name.data(), name.size(), memory.config->hash_seed);
-	covering_ = hosts::find(hosts_in(memory, generation).hosts_index, name);
+	covering_ = memory.sets.find_hosts(hosts_in(memory, generation).hosts_index, name);
 }
 
 bool NameCondition::covers(std::uint64_t word) const

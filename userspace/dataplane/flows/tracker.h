@@ -29,6 +29,7 @@
 #include "dataplane/flows/ports.h"
 #include "dataplane/flows/sweep.h"
 #include "dataplane/flows/wheel.h"
+#include "set_tables/set_tables.h"
 
 #include <atomic>
 #include <cstddef>
@@ -58,6 +59,7 @@ struct DataplaneMemory {
 	const nw_host_rules *host_rules = nullptr; // null: `config` has all host services
 	const nw_proxy_config *proxy = nullptr;    // null: no connection is steered to the proxy
 	std::span<__u64> tags = {};                // empty: the table has no tags
+	sets::SetTables sets = {};
 };
 
 class NextHops {

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "dataplane/flow_lines.h"
 #include "dataplane/maps/maps.h"
+#include "set_tables/set_file.h"
 
 #include <bpf/libbpf.h>
 
@@ -90,6 +91,7 @@ struct FreeRing {
 struct Maps::State {
 	PinnedMaps maps;
 	std::optional<FlowLines> lines;
+	std::optional<sets::SetFile> set_file;
 	DataplaneMemory memory;
 	std::function<void(const nw_event &)> on_event;
 	std::unique_ptr<ring_buffer, FreeRing> ring;
@@ -101,7 +103,7 @@ Maps::Maps(std::unique_ptr<State> state) : state_(std::move(state)) {}
 Maps::Maps(Maps &&) noexcept = default;
 Maps::~Maps() = default;
 
-Result<Maps> Maps::open(const std::string &directory)
+Result<Maps> Maps::open(const std::string &directory, const std::string &run_directory)
 {
 	libbpf_set_print(silence);
 	auto opened = PinnedMaps::open(directory, MapUser::poller);
@@ -140,7 +142,8 @@ Result<Maps> Maps::open(const std::string &directory)
 			 maps.ipv6_config.as<nw_ipv6_config>(),
 			 maps.host_rules.as<nw_host_rules>(),
 			 maps.proxy_config.as<nw_proxy_config>(),
-			 maps.flow_tags.elements<__u64>()};
+			 maps.flow_tags.elements<__u64>(),
+			 state->set_file.emplace(sets::SetFile::open_for_reading(run_directory)).tables()};
 	state->frame_ring.reset(ring_buffer__new(maps.frames.fd(), on_frame, &state->frame_reader, nullptr));
 	if (!state->frame_ring)
 		return fail(ErrorKind::internal,

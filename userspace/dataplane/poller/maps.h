@@ -19,7 +19,8 @@ class Maps {
 public:
 	// `directory` is on a bpf file system. Fails with unavailable when neuwerkd has not made the maps
 	// yet, with conflict when they are another version's.
-	[[nodiscard]] static Result<Maps> open(const std::string &directory);
+	[[nodiscard]] static Result<Maps> open(const std::string &directory,
+					       const std::string &run_directory);
 
 	[[nodiscard]] const DataplaneMemory &memory() const;
 	[[nodiscard]] std::span<nw_next_hop> hops() const; // memory().hops, to write

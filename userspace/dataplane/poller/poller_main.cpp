@@ -188,7 +188,7 @@ Result<> run(const Options &options)
 	if (!lock)
 		return tl::unexpected(lock.error());
 	raise_memory_lock_limit();
-	auto maps = Maps::open(options.bpffs);
+	auto maps = Maps::open(options.bpffs, options.run);
 	if (!maps)
 		return tl::unexpected(maps.error());
 	const auto interfaces = find_interfaces(*maps->memory().config);

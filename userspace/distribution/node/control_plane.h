@@ -32,6 +32,10 @@ public:
 
 	explicit ControlPlane(ControlPlaneDependencies deps);
 
+	[[nodiscard]] bool is_rolling_out() const
+	{
+		return records_.published().value_or(Published()).is_rolling_out();
+	}
 	[[nodiscard]] Result<FleetStatus> status() const; // from all members that answer
 	[[nodiscard]] v1::Fleet own_fleet(std::optional<distribution::ObservedPart> part) const;
 	[[nodiscard]] GatheredFleet gather(std::optional<distribution::ObservedPart> part = {}) const;

@@ -29,8 +29,9 @@ Check distribution_check(const std::string &fault, const std::string &warning, c
 
 } // namespace
 
-DistributionNode::DistributionNode(Context &context, PolicyComponent &policy, ClusterNode &cluster)
-    : context_(context), policy_(policy), cluster_(cluster)
+DistributionNode::DistributionNode(Context &context, PolicyComponent &policy, NamedSets &sets,
+				   ClusterNode &cluster)
+    : context_(context), policy_(policy), sets_(sets), cluster_(cluster)
 {
 	policy.policies().review_writes([this](const PolicyWrite &write) {
 		return control_plane_ ? control_plane_->review(write) : std::vector<std::string>();
@@ -76,7 +77,7 @@ void DistributionNode::subscribe()
 	policy_.policies().open_for_data_plane();
 	subscription_ = std::make_unique<Subscription>(
 		Subscription::Dependencies{context_.config, context_.files, policy_.policies(),
-					   context_.clock, unix_ms, vitals, context_.version});
+					   context_.clock, unix_ms, vitals, context_.version, sets_});
 }
 
 void DistributionNode::open_control_plane(Membership &membership)
@@ -84,7 +85,7 @@ void DistributionNode::open_control_plane(Membership &membership)
 	control_plane_ = std::make_unique<ControlPlane>(ControlPlaneDependencies{
 		context_.config, cluster_.store(), membership, policy_.policies(), context_.clock,
 		context_.now_ms, cluster_.sealing(), membership.identity().cluster_id,
-		membership.identity().epoch, context_.version});
+		membership.identity().epoch, context_.version, sets_});
 }
 
 void DistributionNode::stop()
@@ -133,6 +134,11 @@ void DistributionNode::add_metrics(MetricsPage &page) const
 	}
 	if (subscription_)
 		subscription_->add_metrics(page);
+}
+
+bool DistributionNode::is_rolling_out() const
+{
+	return control_plane() && control_plane()->is_rolling_out();
 }
 
 } // namespace neuwerk::daemon

@@ -14,12 +14,13 @@ struct Vitals;
 namespace neuwerk::daemon {
 
 class ControlPlane;
+class NamedSets;
 class Subscription;
 
 class DistributionNode final : public Component {
 public:
-	using Dependencies = Needs<PolicyComponent, ClusterNode>;
-	DistributionNode(Context &context, PolicyComponent &policy, ClusterNode &cluster);
+	using Dependencies = Needs<PolicyComponent, NamedSets, ClusterNode>;
+	DistributionNode(Context &context, PolicyComponent &policy, NamedSets &sets, ClusterNode &cluster);
 	~DistributionNode() override;
 
 	Result<> start(Phase phase) override;
@@ -30,6 +31,7 @@ public:
 
 	// `complete` adds what later components know. It runs in the turn of the control thread.
 	void on_vitals(std::function<void(distribution::Vitals &)> complete);
+	[[nodiscard]] bool is_rolling_out() const;
 	// Both are null on a node without that role, and before the start.
 	[[nodiscard]] const ControlPlane *control_plane() const
 	{
@@ -46,6 +48,7 @@ private:
 
 	Context &context_;
 	PolicyComponent &policy_;
+	NamedSets &sets_;
 	ClusterNode &cluster_;
 	std::function<void(distribution::Vitals &)> complete_vitals_;
 	std::optional<PollerClient> poller_;          // on a data plane with data ports

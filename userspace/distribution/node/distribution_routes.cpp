@@ -1,6 +1,7 @@
 // Implements the routes of control planes and data planes.
 #include "distribution/node/distribution_routes.h"
 
+#include "api/policy_exchange.h"
 #include "api/handling/handling.h"
 #include "api/remembered_answers.h"
 #include "distribution/node/config_push.h"
@@ -72,16 +73,15 @@ Response roll_back_config(Services &services, ControlPlane &control_plane, const
 	if (!revision)
 		return error_response(400,
 				      text("revision: '", *written, "' is not a revision of the policy"));
-	return change_response(
-		services, &control_plane, call,
-		services.policies.roll_back_policy(*revision, call.subject.sub, "", request_name(call)));
+	return change_response(services, &control_plane, call,
+			       api::roll_back_checked(services, call, *revision, ""));
 }
 
 Result<std::string> own_fleet_body(const ControlPlane &plane, const Call &call)
 {
 	using distribution::ObservedPart;
-	const auto part = parse_number(call.query_value("part").value_or(""),
-				       static_cast<int>(ObservedPart::group_hits));
+	const auto part =
+		parse_number(call.query_value("part").value_or(""), static_cast<int>(ObservedPart::threats));
 	return plane.own_fleet(part ? std::optional(static_cast<ObservedPart>(*part)) : std::nullopt)
 		.SerializeAsString();
 }

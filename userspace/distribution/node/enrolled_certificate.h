@@ -2,7 +2,7 @@
 // the same key, so it also works after the certificate expired or the CA was replaced.
 #pragma once
 
-#include "distribution/node/loop_thread.h"
+#include "base/loop_thread.h"
 #include "distribution/node/stream_listener.h"
 
 #include <atomic>

@@ -4,6 +4,7 @@
 #include "base/heap.h"
 #include "base/timestamps.h"
 #include "distribution/node/trust_records.h"
+#include "named_sets/named_sets.h"
 #include "records/records.h"
 
 #include <utility>
@@ -94,7 +95,23 @@ void Publisher::tick()
 		cut_off_at_ = now + leader_timeout;
 	welcome_.set_is_cut_off(now >= cut_off_at_);
 	listener_.distributor.welcome_with(welcome_);
+	publish_lists();
 	listener_.tick();
+}
+
+void Publisher::publish_lists()
+{
+	for (const sets::ListKind kind : sets::list_kinds) {
+		auto &[offered, until] = offered_lists_[kind];
+		sets::Lists lists = deps_.sets.lists(kind);
+		if (!deps_.sets.is_complete(kind) || (lists == offered && deps_.clock.now() < until))
+			continue;
+		if (auto signed_lists = distribution::sign_lists(kind, lists, deps_.now_ms(), private_key_)) {
+			listener_.distributor.offer_lists(std::move(*signed_lists));
+			offered = std::move(lists);
+			until = deps_.clock.now() + lists_signature_period;
+		}
+	}
 }
 
 Result<crypto::SigningKey> Publisher::signing_key()
@@ -134,6 +151,7 @@ Result<> Publisher::publish()
 		return tl::unexpected(directives.error());
 	if (auto offered = publish_trust(*key); !offered) // A node still receives its own revocation.
 		return offered;
+	private_key_ = key->private_pkcs8;
 	welcome_.set_signing_key(key->public_key);
 	*welcome_.mutable_directives() = std::move(*directives);
 	listener_.distributor.welcome_with(welcome_); // A revoked node must not get the offer.
@@ -156,6 +174,7 @@ Result<> Publisher::publish()
 					  ") ends the roll-out and goes to all data planes"));
 	}
 	offer_ = {*newest, now->audience(), *stable};
+	publish_lists(); // A data plane gets the members of a new scope before the policy that needs them.
 	listener_.distributor.offer(offer_);
 	return {};
 }

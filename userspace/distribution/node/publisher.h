@@ -5,7 +5,7 @@
 #include "api/http/cluster.h"
 #include "daemon/control/policy_component.h"
 #include "distribution/node/fleet_records.h"
-#include "distribution/node/loop_thread.h"
+#include "base/loop_thread.h"
 #include "distribution/node/stream_listener.h"
 
 #include <atomic>
@@ -13,6 +13,8 @@
 #include <vector>
 
 namespace neuwerk::daemon {
+
+class NamedSets;
 
 // The references outlive the control plane.
 struct ControlPlaneDependencies {
@@ -26,6 +28,7 @@ struct ControlPlaneDependencies {
 	std::string cluster_id;
 	std::uint64_t epoch;
 	std::string version; // of this program
+	const NamedSets &sets;
 };
 
 class Publisher {
@@ -35,6 +38,9 @@ public:
 	static constexpr Duration leader_timeout = std::chrono::seconds(15); // then this member is cut off
 	static constexpr Duration retry_period = std::chrono::seconds(1),
 				  certificate_period = std::chrono::seconds(1);
+
+	// A node behind a relay refuses lists that were signed before its own.
+	static constexpr Duration lists_signature_period = std::chrono::seconds(60);
 
 	Publisher(const ControlPlaneDependencies &deps, FleetRecords &records);
 	void stop()
@@ -58,6 +64,7 @@ private:
 
 	void tick();
 	[[nodiscard]] Result<> publish();
+	void publish_lists();
 	void read_certificate();
 	[[nodiscard]] Result<> publish_trust(const crypto::SigningKey &key);
 	[[nodiscard]] Result<crypto::SigningKey> signing_key();
@@ -75,6 +82,8 @@ private:
 	Instant publish_due_{}, cut_off_at_{}, certificate_due_{};
 	std::string tls_key_; // public
 	std::string trust_;   // the last list that was offered, without its index
+	std::string private_key_;
+	std::map<sets::ListKind, std::pair<sets::Lists, Instant>> offered_lists_; // and until when
 	Fault fault_, certificate_fault_, role_warning_;
 	std::atomic<bool> has_changes_ = true;
 	std::vector<std::shared_ptr<state::Store::Watch>> watches_;

@@ -5,6 +5,7 @@
 #include "cluster/enrolment/enrolment.h"
 #include "distribution/node/fleet_json.h"
 #include "daemon/recovery/recovery.h"
+#include "named_sets/named_sets.h"
 
 #include <unistd.h>
 
@@ -33,7 +34,9 @@ Subscription::Subscription(Dependencies deps)
 		.now_ms = deps_.now_ms,
 		.enforce = std::bind_front(&Subscription::enforce, this),
 		.vitals = [this] { return vitals(); },
-		.relay = relay_ ? &relay_->distributor : nullptr});
+		.relay = relay_ ? &relay_->distributor : nullptr,
+		.lists = {std::bind_front(&NamedSets::lists, &deps_.sets),
+			  std::bind_front(&Subscription::replace_lists, this)}});
 	status_ = subscriber_->status();
 	if (!status_.report.has_release())
 		enforce_boot_policy();
@@ -181,8 +184,36 @@ void Subscription::notice_new_certificates()
 	tls_files_ = std::move(content);
 }
 
+void Subscription::replace_lists(const distribution::SignedLists &next) const
+{
+	sets::Lists changes = next.lists;
+	for (const auto &[name, list] : deps_.sets.lists(next.kind))
+		changes.emplace(name, nullptr);
+	(void)deps_.sets.put(next.kind, changes); // It reports and retries what it cannot enforce.
+	deps_.sets.mark_complete(next.kind);
+}
+
+// Other pods may have these addresses by now.
+void Subscription::expire_scopes()
+{
+	if (subscriber_->status().has_current_scopes)
+		scopes_current_at_ = deps_.clock.now();
+	if (deps_.clock.now() - scopes_current_at_ <=
+	    std::chrono::seconds(deps_.config.kubernetes_grace_s) + tick_period)
+		return;
+	sets::Lists stale = deps_.sets.lists(sets::ListKind::scope);
+	for (auto &[name, list] : stale)
+		list = nullptr;
+	if (stale.empty())
+		return;
+	log::warning("distribution: no control plane within runtime.kubernetes.stale_grace_secs: Kubernetes "
+		     "sources have no members");
+	(void)deps_.sets.put(sets::ListKind::scope, stale);
+}
+
 void Subscription::tick()
 {
+	expire_scopes();
 	notice_new_certificates();
 	subscriber_->tick();
 	if (relay_)
@@ -228,7 +259,7 @@ Subscription::Health Subscription::health() const
 					    : now.last_error);
 	Health health{now.report.has_release(), now.report.is_draining()};
 	health.warning =
-		joined_faults({reload_error_of(now.report), now.cut_off_since ? cut_off : "",
+		joined_faults({reload_error_of(now.report), now.lists_error, now.cut_off_since ? cut_off : "",
 			       certificate_warning(tls_, deps_.now_ms()), relay_ ? relay_->fault() : ""});
 	if (!health.has_config)
 		health.fault = "no policy yet: " +

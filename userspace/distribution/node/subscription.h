@@ -10,6 +10,8 @@
 
 namespace neuwerk::daemon {
 
+class NamedSets;
+
 // Safe from every thread.
 class Subscription {
 public:
@@ -23,6 +25,7 @@ public:
 		std::function<std::int64_t()> now_ms; // Unix time
 		std::function<distribution::Vitals()> vitals;
 		std::string version; // of this program
+		NamedSets &sets;
 	};
 	// Enforces the cached policy, or else the boot policy. Do not call it from a task of the control
 	// loop.
@@ -55,6 +58,8 @@ private:
 	void enforce_boot_policy() const;
 	[[nodiscard]] distribution::Vitals vitals() const;
 	void notice_new_certificates();
+	void replace_lists(const distribution::SignedLists &next) const;
+	void expire_scopes();
 	void tick();
 
 	const Dependencies deps_;
@@ -69,6 +74,7 @@ private:
 	std::vector<std::string> parents_; // as DNS last had them
 	std::map<std::string, distribution::ServiceRank> parent_ranks_;
 	std::optional<std::string> tls_files_; // their content at the last tick, while there is no stream
+	Instant scopes_current_at_ = deps_.clock.now();
 	Fault name_fault_, stream_fault_, reload_fault_;
 	mutable std::mutex mutex_;
 	distribution::SubscriberStatus status_; // under mutex_

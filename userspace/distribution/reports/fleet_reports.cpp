@@ -5,6 +5,7 @@
 #include "base/json_fields.h"
 #include "dns/dns.h"
 #include "status/status.h"
+#include "threats/threats.h"
 
 namespace neuwerk::daemon {
 
@@ -31,8 +32,9 @@ v1::PackedItems newest_findings(api::Reports &reports, std::uint32_t limit)
 
 } // namespace
 
-FleetReports::FleetReports(Context &context, DistributionNode &distribution, Dns &dns, Status &status)
-    : context_(context), distribution_(distribution), dns_(dns), status_(status)
+FleetReports::FleetReports(Context &context, DistributionNode &distribution, Dns &dns, Status &status,
+			   Threats &threats)
+    : context_(context), distribution_(distribution), dns_(dns), status_(status), threats_(threats)
 {
 	if (!context.config.subscription || context.config.dataplane.ports.empty())
 		return;
@@ -96,6 +98,8 @@ Result<v1::Observations> FleetReports::read_observations(std::uint32_t finding_l
 	observations.set_denied_queries(denied_queries_);
 	*observations.mutable_findings() = newest_findings(status_.reports(), finding_limit);
 	*observations.mutable_group_hits() = distribution::pack_items(status_.reports().policy_telemetry());
+	if (const auto found = threats_.findings({.limit = finding_limit}); !found.empty())
+		*observations.mutable_threats() = distribution::pack_items(boost::json::serialize(found));
 	return observations;
 }
 
@@ -131,14 +135,9 @@ void FleetReports::add_routes(api::Routes &routes, api::Services &services)
 {
 	using Part = distribution::ObservedPart;
 	using Body = boost::json::object;
-	using Add = void (*)(FleetTotals &, Body &, const api::Call &);
-	const auto extend = [&](std::string_view path, Part part, Add add) {
-		const auto route = std::ranges::find(routes, path, &api::Route::path);
-		if (route == routes.end() || !distribution_.control_plane())
-			return;
-		route->handle = [this, &services, part, add,
-				 own = std::move(route->handle)](const api::Call &call) {
-			api::Response response = own(call);
+	using Add = std::function<void(FleetTotals &, Body &, const api::Call &)>;
+	const auto with_fleet = [this, &services](Part part, const Add &add) {
+		return [this, &services, part, add](api::Response response, const api::Call &call) {
 			const ControlPlane *plane =
 				response.status == 200 && !api::asks_one_node(services, call)
 					? control_plane()
@@ -151,10 +150,21 @@ void FleetReports::add_routes(api::Routes &routes, api::Services &services)
 			return response;
 		};
 	};
+	const auto extend = [&](std::string_view path, Part part, const Add &add) {
+		const auto route = std::ranges::find(routes, path, &api::Route::path);
+		if (route != routes.end() && distribution_.control_plane())
+			route->handle = [add_fleet = with_fleet(part, add), own = std::move(route->handle)](
+						const api::Call &call) { return add_fleet(own(call), call); };
+	};
 	extend("/api/v1/audit/findings", Part::findings,
 	       [](FleetTotals &totals, Body &body, const api::Call &call) {
 		       totals.add_findings(body, api::finding_filter(call).value_or(api::FindingFilter()));
 	       });
+	services.add_fleet_threats = with_fleet(
+		Part::threats, [&services](FleetTotals &totals, Body &body, const api::Call &call) {
+			if (const auto query = api::threat_query(services.store, call))
+				totals.add_threats(body, *query);
+		});
 	extend("/api/v1/policy/telemetry", Part::group_hits,
 	       [](FleetTotals &totals, Body &body, const api::Call &) { totals.add_group_hits(body); });
 	extend("/api/v1/counters", Part::counters,

@@ -9,6 +9,7 @@ namespace neuwerk::daemon {
 
 class Dns;
 class Status;
+class Threats;
 
 class FleetReports final : public Component {
 public:
@@ -16,8 +17,9 @@ public:
 	static constexpr Duration report_period_min =
 		std::chrono::seconds(1); // otherwise the heartbeat interval
 
-	using Dependencies = Needs<DistributionNode, Dns, Status>;
-	FleetReports(Context &context, DistributionNode &distribution, Dns &dns, Status &status);
+	using Dependencies = Needs<DistributionNode, Dns, Status, Threats>;
+	FleetReports(Context &context, DistributionNode &distribution, Dns &dns, Status &status,
+		     Threats &threats);
 
 	Result<> start(Phase phase) override;
 	void stop() override;
@@ -38,6 +40,7 @@ private:
 	DistributionNode &distribution_;
 	Dns &dns_;
 	Status &status_;
+	const Threats &threats_;
 	LostNames lost_names_;
 	std::atomic<std::uint64_t> denied_queries_ = 0;
 	Instant report_due_{};

@@ -5,6 +5,7 @@
 #include "base/json_fields.h"
 #include "model/verdicts.h"
 #include "observe/finding.h"
+#include "threats/finding_table.h"
 
 namespace neuwerk::daemon {
 
@@ -85,6 +86,22 @@ void FleetTotals::add_findings(json::object &body, const api::FindingFilter &fil
 	(void)merge->add(array_in(body, "items"));
 	for (const observe::Finding &finding : findings(filter))
 		(void)merge->add(json::array(1, json::parse(observe::to_json(finding))));
+	body["items"] = json::parse(merge->items());
+	add_coverage(body);
+}
+
+// A data plane knows neither the threshold nor the silences, so they apply here.
+void FleetTotals::add_threats(json::object &body, const api::ThreatQuery &query)
+{
+	const auto merge = api::merge_threats(query.limit);
+	(void)merge->add(array_in(body, "items"));
+	for (const v1::Observations *node : latest_) {
+		json::array items = threats::select(items_of(node->node_id(), node->threats()), query);
+		for (json::value &item : items)
+			item.get_object()["sample_node_ids"] = json::array{node->node_id()};
+		if (const auto added = items.empty() ? Result<>() : merge->add(items); !added)
+			errors_[node->node_id()] = added.error().what;
+	}
 	body["items"] = json::parse(merge->items());
 	add_coverage(body);
 }

@@ -18,6 +18,7 @@ public:
 
 	[[nodiscard]] std::vector<observe::Finding> findings(const api::FindingFilter &filter); // not merged
 	void add_findings(boost::json::object &body, const api::FindingFilter &filter);
+	void add_threats(boost::json::object &body, const api::ThreatQuery &query);
 	void add_group_hits(boost::json::object &body);
 	void add_counters(boost::json::object &body) const;
 	void add_stats(boost::json::object &body) const;

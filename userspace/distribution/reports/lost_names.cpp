@@ -17,7 +17,11 @@ std::optional<names::NameRules> name_rules_of(const distribution::Bundle &bundle
 		return std::nullopt;
 	const auto accepted = policy::accept(content->document, policy::syntax_of(content->document),
 					     {.writer = policy::Writer::client});
-	return accepted ? std::optional(names::NameRules(accepted->policy, clients)) : std::nullopt;
+	// The content of feeds and selectors is left out, because it does not belong to a revision.
+	std::vector<Address> no_sources;
+	const auto resolved = accepted.and_then(
+		[&](const policy::Accepted &read) { return policy::resolve(read.policy, {}, no_sources); });
+	return resolved ? std::optional(names::NameRules(resolved->policy, clients)) : std::nullopt;
 }
 
 } // namespace

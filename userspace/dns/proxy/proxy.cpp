@@ -369,6 +369,10 @@ void Proxy::Core::conclude(Forwarder::Outcome outcome)
 void Proxy::Core::deliver(Case &asked, const Cache::Found &found)
 {
 	const Answer &answer = *found.answer;
+	if (deps.tap && deps.tap->on_name && asked.client.role != Client::Role::probe)
+		for (const Alias &alias : answer.aliases)
+			deps.tap->on_name(asked.client.endpoint.address, alias.target,
+					  policy_->rules.group_name(asked.verdict.group));
 	if (!check_aliases(asked, answer))
 		return;
 	if (answer.protected_address && answer.addresses.empty()) {
@@ -448,6 +452,8 @@ void Proxy::Core::show(QueryTap &tap, const Case &asked, Reason reason,
 	const NameVerdict &by = asked.verdict;
 	if (by.is_by_name && tap.is_first_use(policy_->generation, by.group, by.rule))
 		tap.on_rule_used(rules.group_name(by.group), rules.rule_name(by.group, by.rule));
+	if (tap.on_name)
+		tap.on_name(asked.client.endpoint.address, asked.query.name, rules.group_name(by.group));
 	if (tap.is_watched.load(std::memory_order_relaxed))
 		tap.on_query({asked.client.endpoint.address, asked.query.name, asked.origin,
 			      rules.group_name(by.group), rules.rule_name(by.group, by.rule),

@@ -24,12 +24,13 @@ struct AnsweredQuery {
 	bool is_allowed, is_audited;
 };
 
-// Set both callbacks before the proxy starts. They run on its thread, before it sends the reply.
+// Set the callbacks before the proxy starts. They run on its thread, before it sends the reply.
 class QueryTap {
 public:
 	std::function<void(const AnsweredQuery &)> on_query; // only while is_watched
 	// Runs about once in each period for each hostname rule that decides a query.
 	std::function<void(std::string_view group, std::string_view rule)> on_rule_used;
+	std::function<void(const Address &client, std::string_view name, std::string_view group)> on_name;
 	std::atomic<bool> is_watched = false;
 	std::atomic<std::uint32_t> period = 0;
 

@@ -51,8 +51,8 @@ std::vector<policy::TestResult> run_all_tests(const model::Policy &policy,
 {
 	std::optional<NameRules> rules;
 	return policy::run_tests(policy, compiled, [&](const model::PolicyTest &test) {
-		return connect(compiled, rules ? *rules : rules.emplace(policy), test.packet, test.hostname,
-			       test.call ? &*test.call : nullptr);
+		return connect(compiled, rules ? *rules : rules.emplace(policy, compiled), test.packet,
+			       test.hostname, test.call ? &*test.call : nullptr);
 	});
 }
 

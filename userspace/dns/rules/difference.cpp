@@ -30,7 +30,8 @@ std::vector<std::string> sample_names(const model::Match &match, const model::Ru
 		known.insert(other->match.hosts.begin(), other->match.hosts.end());
 	for (const bool is_known : {false, true})
 		for (const std::string &entry : match.hosts)
-			if (entries.size() < entries_per_rule && known.contains(entry) == is_known)
+			if (entries.size() < entries_per_rule && known.contains(entry) == is_known &&
+			    !sets::is_set_entry(entry))
 				entries.push_back(entry);
 	std::vector<std::string> names;
 	for (std::string &entry : entries) {
@@ -171,9 +172,16 @@ std::vector<NamedExample> differences(const PolicyView &from, const PolicyView &
 	Sampler sampler{from, to, limit_count};
 	if (from.rules.has_hostname_rules() || to.rules.has_hostname_rules())
 		sampler.try_other_names();
+	const auto sample_of = [](const PolicyView &view) {
+		return view.compiled.resolved() ? std::optional(view.compiled.resolved()->sample())
+						: std::nullopt;
+	};
+	const auto old_sample = sample_of(from), new_sample = sample_of(to);
+	const model::Policy &then = old_sample ? *old_sample : from.policy,
+			    &now = new_sample ? *new_sample : to.policy;
 	for (const bool takes_changed : {true, false}) {
-		sampler.try_rules(to.policy, from.policy, takes_changed);
-		sampler.try_rules(from.policy, to.policy, takes_changed);
+		sampler.try_rules(now, then, takes_changed);
+		sampler.try_rules(then, now, takes_changed);
 	}
 	return std::move(sampler.found);
 }

@@ -1,6 +1,5 @@
 // Evaluates one name for a client or for a group.
 #include "abi/grant.h"
-#include "hosts/hosts.h"
 #include "dns/rules/tables.h"
 
 #include <algorithm>
@@ -17,7 +16,7 @@ constexpr std::size_t foreign_denial_limit_count = 32;
 
 struct Lookup {
 	Lookup(const Tables &tables, std::string_view asked)
-	    : name(asked), found(hosts::find(tables.hosts, asked))
+	    : name(asked), found(tables.sets.find_hosts(tables.hosts, asked))
 	{
 	}
 
@@ -25,7 +24,8 @@ struct Lookup {
 	Lookup(const Tables &tables, std::string_view target, std::string_view of) : Lookup(tables, target)
 	{
 		alias = of;
-		const std::vector<std::uint32_t> only_target = hosts::find(tables.hosts, target, alias);
+		const std::vector<std::uint32_t> only_target =
+			tables.sets.find_hosts(tables.hosts, target, alias);
 		std::erase_if(found, [&](std::uint32_t value) {
 			const NameRule *rule = tables.rule_of(value);
 			return !rule || (rule->denies && !std::ranges::binary_search(only_target, value));
@@ -169,7 +169,7 @@ void add_denials(const Tables &tables, model::GroupNumber own, const Lookup &loo
 
 NameVerdict verdict_for(const Tables &tables, const Address &client, const Lookup &lookup)
 {
-	const Network host{client, client.bit_count()};
+	const Network host = tables.source_of(client);
 	NameVerdict verdict = tables.has_packet_order
 				      ? in_packet_order(tables, host, lookup)
 				      : by_one_group(tables, tables.find(tables.first_group(host)), lookup);
@@ -207,7 +207,7 @@ std::optional<NameVerdict> NameRules::audit(const Address &client, std::string_v
 	if (!tables_->has_audit_rules)
 		return std::nullopt;
 	const Lookup lookup(*tables_, name);
-	for (const std::uint32_t rank : tables_->deciding.ranks({client, client.bit_count()})) {
+	for (const std::uint32_t rank : tables_->deciding.ranks(tables_->source_of(client))) {
 		const NameGroup &group = tables_->ranked(rank);
 		Rules rules = lookup.in(group);
 		std::erase_if(rules, [](const NameRule *rule) { return !rule->is_audited; });

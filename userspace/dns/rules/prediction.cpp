@@ -44,8 +44,9 @@ Prediction predict(const policy::CompiledPolicy &policy, const NameRules &rules,
 		return {by_addresses};
 	const inspection::Selection selection(
 		rules.tables().tls_rules, {attempt.packet, protocol_of(attempt), std::string(attempt.name)},
-		policy::reachable_decisions({policy.nodes(), policy.decisions(), policy.root()},
-					    attempt.packet),
+		policy::reachable_decisions(
+			{policy.nodes(), policy.decisions(), policy.root(), policy.classifier().sets},
+			attempt.packet),
 		[&](const nw_decision &each) {
 			return is_granted && is_granted(each.group, each.grant_set);
 		});

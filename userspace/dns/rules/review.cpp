@@ -63,6 +63,7 @@ bool has_wider_selectors(const model::Match &outer, const model::Match &inner)
 		(outer.protocol == inner.protocol && outer.more_protocols == inner.more_protocols)) &&
 	       is_wider(&Match::destination_ports) && is_wider(&Match::source_ports) &&
 	       is_wider(&Match::icmp_types) && is_wider(&Match::icmp_codes) &&
+	       (outer.address_set == 0 || outer.address_set == inner.address_set) &&
 	       (outer.destinations.empty() || outer.destinations == inner.destinations);
 }
 
@@ -77,7 +78,7 @@ std::string hidden_entry(const NameRules::Tables &tables, const NameGroup &group
 		const std::string name = entry.starts_with('.') ? '*' + entry : entry;
 		for (const NameRule *earlier : group.matches(name, hosts::find(tables.hosts, name))) {
 			if (earlier >= &rule || earlier->kind != NameRule::Kind::hosts ||
-			    earlier->denies == rule.denies)
+			    earlier->denies == rule.denies || sets::is_set_entry(entry))
 				continue;
 			const bool is_exception =
 				rule.denies && !rule.has_selectors && !rule.covers_every_name &&

@@ -29,9 +29,14 @@ NameRules::NameRules(const model::Policy &policy, const Clients &clients)
 {
 }
 
+NameRules::NameRules(const model::Policy &written, const policy::CompiledPolicy &compiled)
+    : NameRules(compiled.effective(written), Clients{.sets = compiled.classifier().sets})
+{
+}
+
 GroupNumber NameRules::group_of(const Address &client) const
 {
-	return tables_->first_group({client, client.bit_count()});
+	return tables_->first_group(tables_->source_of(client));
 }
 
 std::string_view NameRules::group_name(GroupNumber group) const
@@ -59,7 +64,8 @@ GroupNumber NameRules::group_named(std::string_view name) const
 
 bool NameRules::holds(GroupNumber group, const Address &client) const
 {
-	return tables_->find(group) && tables_->find(group)->sources.contains(client);
+	return tables_->find(group) &&
+	       tables_->find(group)->sources.contains(tables_->source_of(client).address);
 }
 
 bool NameRules::has_ipv6_sources(GroupNumber group) const

@@ -35,13 +35,16 @@ struct Clients {
 	std::vector<Network> internal = {Network(),
 					 {Address(Address::Bytes{}), 0}}; // may send without a group
 	std::vector<Network> site_resolvers = {};                         // ask for every group
+	sets::SetTables sets = {};
 };
 
 // Immutable, and safe from every thread. Names are in lower case, without a final dot.
 class NameRules {
 public:
+	// `policy` has no sets, or is resolved.
 	explicit NameRules(const model::Policy &policy = {model::Action::deny, {}, {}},
 			   const Clients &clients = {});
+	NameRules(const model::Policy &written, const policy::CompiledPolicy &compiled);
 
 	[[nodiscard]] NameVerdict evaluate(const Address &client, std::string_view name) const;
 	// The rule that denies `target` as an alias of the allowed `name`. An entry that also covers `name`

@@ -1,6 +1,8 @@
 // Two prefixes are nested or disjoint, so a binary search and a walk to the root find all that match.
 #include "dns/rules/source_index.h"
 
+#include "base/networks.h"
+
 #include <algorithm>
 #include <tuple>
 
@@ -11,11 +13,6 @@ namespace {
 auto sort_key(const Network &network)
 {
 	return std::tuple(!network.address.is_ipv4(), network.address, network.length);
-}
-
-bool encloses(const Network &outer, const Network &inner)
-{
-	return outer.length <= inner.length && outer.contains(inner.address);
 }
 
 } // namespace

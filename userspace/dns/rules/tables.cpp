@@ -2,6 +2,7 @@
 #include "dns/rules/tables.h"
 
 #include "abi/grant.h"
+#include "base/networks.h"
 #include "hosts/hosts.h"
 #include "inspection/inspection.h"
 #include "policy/tls_image.h"
@@ -20,7 +21,7 @@ bool limits_packets(const model::Match &match, const NetworkSet &sources)
 		return !sources.has_family(all.address.is_ipv4()) ||
 		       std::ranges::count(match.destinations, all) != 0;
 	};
-	return match.protocol || match.tls || !match.source_ports.empty() ||
+	return match.protocol || match.tls || has_destination_sets(match) || !match.source_ports.empty() ||
 	       !match.destination_ports.empty() || !match.icmp_types.empty() || !match.icmp_codes.empty() ||
 	       !(match.destinations.empty() || (has_all({}) && has_all({Address(Address::Bytes{}), 0})));
 }
@@ -103,8 +104,8 @@ std::vector<const NameRule *> NameGroup::matches(std::string_view name,
 
 NameRules::Tables::Tables(const model::Policy &policy, const Clients &clients)
     : order(policy::by_priority(policy.source_groups)), hosts(policy::hosts_index_of(policy)),
-      internal(clients.internal), site_resolvers(clients.site_resolvers),
-      has_packet_order(policy::has_packet_order(policy)),
+      internal(clients.internal), site_resolvers(clients.site_resolvers), aliases(policy.aliases),
+      sets(clients.sets), has_packet_order(policy::has_packet_order(policy)),
       allows_by_default(policy.default_policy == model::Action::allow),
       is_audited(policy.default_mode == model::Mode::audit)
 {
@@ -167,6 +168,11 @@ const NameGroup *NameRules::Tables::find(model::GroupNumber group) const
 {
 	const std::size_t index = model::index_of_group(group);
 	return index < groups.size() ? &groups[index] : nullptr;
+}
+
+Network NameRules::Tables::source_of(const Address &client) const
+{
+	return host_network(policy::alias_of(aliases, sets, client));
 }
 
 const NameRule *NameRules::Tables::rule_of(std::uint32_t value) const

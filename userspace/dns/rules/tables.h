@@ -49,6 +49,7 @@ struct NameRules::Tables {
 	Tables(const model::Policy &policy, const Clients &clients);
 
 	[[nodiscard]] const NameGroup *find(model::GroupNumber group) const;
+	[[nodiscard]] Network source_of(const Address &client) const; // the client or its alias
 	// The rule of a value in the index of hosts; null if no packet reaches it.
 	[[nodiscard]] const NameRule *rule_of(std::uint32_t value) const;
 	[[nodiscard]] model::GroupNumber first_group(const Network &clients) const;
@@ -68,6 +69,8 @@ struct NameRules::Tables {
 	std::string hosts;                      // their index
 	std::vector<std::size_t> parent_hashes; // ascending
 	NetworkSet internal, site_resolvers;
+	std::vector<model::SourceAlias> aliases;
+	sets::SetTables sets;
 	std::vector<Network> open_networks; // whose clients resolve names that no rule mentions
 	std::shared_ptr<const inspection::Rules> tls_rules; // null if the policy has none
 	bool has_packet_order, allows_by_default, is_audited;

@@ -25,6 +25,19 @@ tl::unexpected<Error> refuse(std::string_view written, std::string_view why)
 }
 
 // Returns the empty string if the label is invalid.
+// Most names of a large list need no other check: lower-case labels, of which the last starts with a letter.
+bool is_normal_name(std::string_view name)
+{
+	std::size_t label_bytes = 0;
+	for (const char c : name) {
+		const bool is_in_label = (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-';
+		if (is_in_label ? label_bytes == label_limit_bytes : c != '.' || label_bytes == 0)
+			return false;
+		label_bytes = is_in_label ? label_bytes + 1 : 0;
+	}
+	return label_bytes != 0 && name.size() <= name_limit_bytes && name[name.size() - label_bytes] >= 'a';
+}
+
 std::string ascii_label(std::string_view written)
 {
 	std::string label = lower(written);
@@ -98,6 +111,8 @@ bool looks_like_name(std::string_view written)
 Result<std::string> parse_entry(std::string_view written)
 {
 	written = trimmed(written);
+	if (is_normal_name(written))
+		return std::string(written);
 	if (written.size() > written_limit_bytes)
 		return refuse(written, text("is longer than ", name_limit_bytes, " characters"));
 	if (const auto checked = check_form(written); !checked)

@@ -34,6 +34,11 @@ std::uint32_t LivePolicy::generation() const
 	return nw_load(&memory_.active->generation);
 }
 
+std::uint32_t LivePolicy::sets_version() const
+{
+	return nw_load(&memory_.active->sets_version);
+}
+
 std::shared_ptr<const Rules> LivePolicy::rules_of(std::uint32_t generation) const
 {
 	const std::scoped_lock lock(mutex_);
@@ -60,7 +65,7 @@ Selection LivePolicy::select(const Connection &connection, bool is_granted) cons
 			continue;
 		const policy::TableView tables{model::bank_of(memory_.nodes, current),
 					       model::bank_of(memory_.decisions, current),
-					       nw_load(&memory_.active->root[current & 1])};
+					       nw_load(&memory_.active->root[current & 1]), memory_.sets};
 		const dataplane::NamedDestination named(memory_, current, destination, kind_of(connection),
 							connection.name, is_granted);
 		Selection selection(

@@ -13,11 +13,13 @@ namespace neuwerk::inspection {
 // Safe from every thread.
 class LivePolicy {
 public:
-	// Only `config`, `active`, `nodes`, `decisions` and `grants` of the memory are read.
+	// Only `config`, `active`, `nodes`, `decisions`, `grants` and `sets` of the memory are read.
 	LivePolicy(dataplane::DataplaneMemory memory, TrustAnchors system);
 
 	// A selection of another generation is out of date. 0 means that no policy is loaded.
 	[[nodiscard]] std::uint32_t generation() const;
+	// So is one from before a change of this number.
+	[[nodiscard]] std::uint32_t sets_version() const;
 	// With `is_granted`, the address is known to belong to the name, and a rule with hosts needs no
 	// grant. Pass Selection::is_granted() for an open connection, so that an expired grant does not end
 	// it.

@@ -39,12 +39,46 @@ std::size_t node_count_of(const Families &families)
 				       : families.source.node_count() + families.destination.node_count() + 1;
 }
 
-void add_families(const Families &families, Classifier &tables)
+// The `rule` of each decision is the number of an alias, or 0.
+Result<Classifier> compile_aliases(std::span<const Alias> aliases, Budget budget, Work &work)
 {
-	tables.nodes.reserve(tables.nodes.size() + node_count_of(families));
+	Entries entries;
+	for (std::size_t field = 0; field < NW_FIELD_COUNT; field++)
+		entries.sets[field].push_back({{0, field_max[field]}});
+	std::vector<Intervals> &sources = entries.sets[NW_FIELD_SOURCE];
+	for (const Alias &alias : aliases) {
+		entries.entries.push_back({.set = {static_cast<std::uint32_t>(sources.size())},
+					   .decision = {.rule = NW_REF_INDEX(alias.number)},
+					   .group = NW_NO_GROUP,
+					   .address_set = alias.set});
+		sources.push_back(alias.clients);
+	}
+	entries.entries.push_back({.group = NW_NO_GROUP});
+	return compile_diagram(entries, budget, work);
+}
+
+// Returns the value of nw_families::aliases.
+std::uint32_t append_aliases(const Classifier &aliases, std::vector<nw_policy_node> &nodes)
+{
+	const auto moved = [&aliases, first = static_cast<std::uint32_t>(nodes.size())](std::uint32_t ref) {
+		return NW_REF_FIELD(ref) == NW_FIELD_DECISION
+			       ? NW_REF(NW_FIELD_DECISION, aliases.decisions[NW_REF_INDEX(ref)].rule)
+			       : ref + first;
+	};
+	for (nw_policy_node node : aliases.nodes) {
+		std::ranges::transform(node.ref, node.ref, moved);
+		nodes.push_back(node);
+	}
+	return aliases.nodes.empty() ? 0 : moved(aliases.root);
+}
+
+void add_families(const Families &families, const Classifier &aliases, Classifier &tables)
+{
+	tables.nodes.reserve(tables.nodes.size() + node_count_of(families) + aliases.nodes.size());
 	nw_families head{.source = families.source.append_to(tables.nodes),
 			 .destination = families.destination.append_to(tables.nodes),
-			 .root = tables.root};
+			 .root = tables.root,
+			 .aliases = append_aliases(aliases, tables.nodes)};
 	std::ranges::fill(head.ref, ~0u);
 	tables.families = NW_REF(NW_FIELD_FAMILIES, tables.nodes.size());
 	tables.nodes.push_back(std::bit_cast<nw_policy_node>(head));
@@ -71,7 +105,11 @@ model::GroupNumber Work::busiest_group() const
 
 Result<Classifier> classifier_of(Entries entries, Budget budget, Work &work)
 {
-	const std::size_t range_nodes = node_count_of(entries.families);
+	const auto aliases =
+		entries.aliases.empty() ? Classifier() : compile_aliases(entries.aliases, budget, work);
+	if (!aliases)
+		return aliases;
+	const std::size_t range_nodes = node_count_of(entries.families) + aliases->nodes.size();
 	const auto too_many = fail(ErrorKind::resource_exhausted, text("more than ", budget.nodes, " nodes"),
 				   ErrorCause::too_many_nodes);
 	if (range_nodes > budget.nodes)
@@ -81,7 +119,7 @@ Result<Classifier> classifier_of(Entries entries, Budget budget, Work &work)
 	if (!classifier) // it has named what the ranges left of the nodes
 		return classifier.error().cause == ErrorCause::too_many_nodes ? too_many : classifier;
 	if (range_nodes != 0)
-		add_families(entries.families, *classifier);
+		add_families(entries.families, *aliases, *classifier);
 	classifier->entries = std::move(entries);
 	return classifier;
 }

@@ -5,6 +5,7 @@
 #include "base/result.h"
 #include "model/packet.h"
 #include "policy/classifier/entries.h"
+#include "set_tables/set_tables.h"
 
 #include <functional>
 #include <span>
@@ -47,6 +48,7 @@ struct Classifier {
 	std::uint32_t families = 0; // the reference of a nw_families before that root; 0: IPv4 alone
 	Entries entries;            // what it was compiled from; none where another node did that, or a draft
 	ForestNotes notes;
+	sets::SetTables sets = {}; // the content of the address sets that it tests
 };
 
 // Fails with what it would need, as words: "more than 1024 nodes".
@@ -59,8 +61,9 @@ struct Ruling {
 };
 using Values = std::array<std::uint32_t, NW_FIELD_COUNT>;
 using IsGranted = std::function<bool(std::uint16_t group, std::uint16_t set)>;
-[[nodiscard]] Ruling classify(const Classifier &classifier, const Values &values,
-			      const IsGranted &is_granted);
+// Without `packet`, the destination is in no address set.
+[[nodiscard]] Ruling classify(const Classifier &classifier, const Values &values, const IsGranted &is_granted,
+			      const model::Packet *packet = nullptr);
 // Of a packet whose addresses are of one family, and of one that the classifier knows.
 [[nodiscard]] Values values_of(const Classifier &classifier, const model::Packet &packet);
 [[nodiscard]] nw_decision decision_at(std::span<const nw_decision> decisions, Ruling ruling);
@@ -70,6 +73,7 @@ struct TableView {
 	std::span<const nw_policy_node> nodes;
 	std::span<const nw_decision> decisions;
 	std::uint32_t root; // as in nw_policy_active
+	sets::SetTables sets;
 };
 // The decisions that a packet's addresses and ports lead to, in the order of evaluation. Each but the last
 // has a grant set, and applies only if its rule matches the connection. Empty if the tables are damaged.

@@ -16,6 +16,7 @@ struct Question : nw_question {
 	neuwerk::policy::TableView tables;
 	const neuwerk::policy::IsGranted &is_granted;
 	mutable Decisions linked = {}; // the decisions before the head that the search has met
+	mutable std::optional<nw_set_membership> membership = {};
 };
 
 // Another process may be writing the tables, so the link is checked.
@@ -68,6 +69,12 @@ __u32 nw_asked_inspection(const nw_question *question, __u32 head, const nw_tupl
 	return inspection;
 }
 
+const nw_set_membership *nw_asked_membership(const nw_question *question, const nw_address *address)
+{
+	const auto &asked = *static_cast<const Question *>(question);
+	return &asked.membership.emplace(asked.tables.sets.sets_of(neuwerk::model::from_abi(*address)));
+}
+
 nw_tuple tuple_of(const neuwerk::model::Packet &packet)
 {
 	nw_tuple tuple{};
@@ -94,11 +101,16 @@ std::span<const nw_decision> granted_before(const Classifier &classifier, std::u
 	return linked_to(classifier.decisions, NW_REF_INDEX(ref));
 }
 
-Ruling classify(const Classifier &classifier, const Values &values, const IsGranted &is_granted)
+Ruling classify(const Classifier &classifier, const Values &values, const IsGranted &is_granted,
+		const model::Packet *packet)
 {
-	Question question{{}, {classifier.nodes, classifier.decisions, classifier.root}, is_granted};
+	const nw_tuple tuple = packet ? tuple_of(*packet) : nw_tuple{};
+	Question question{{},
+			  {classifier.nodes, classifier.decisions, classifier.root,
+			   packet ? classifier.sets : sets::SetTables()},
+			  is_granted};
 	std::ranges::copy(values, question.value);
-	const std::uint32_t decision = nw_classify(&question, classifier.root, nullptr);
+	const std::uint32_t decision = nw_classify(&question, classifier.root, &tuple);
 	return {decision, question.audit, question.inspection};
 }
 
@@ -106,7 +118,8 @@ Values values_of(const Classifier &classifier, const model::Packet &packet)
 {
 	const nw_tuple tuple = tuple_of(packet);
 	const IsGranted nothing;
-	Question question{{}, {classifier.nodes, classifier.decisions, classifier.root}, nothing};
+	Question question{
+		{}, {classifier.nodes, classifier.decisions, classifier.root, classifier.sets}, nothing};
 	nw_decide_fields(&tuple, packet.icmp_type, packet.icmp_code, question.value);
 	if (classifier.families != 0)
 		(void)nw_enter_families(&question, &tuple, classifier.families);
@@ -127,7 +140,7 @@ std::vector<nw_decision> reachable_decisions(const TableView &tables, const mode
 			 NW_NO_RULE}};
 	if (NW_REF_FIELD(root) == NW_FIELD_FAMILIES)
 		return {};
-	const nw_decision *last = nw_asked_decision(&question, nw_classify(&question, root, nullptr));
+	const nw_decision *last = nw_asked_decision(&question, nw_classify(&question, root, &tuple));
 	if (!last)
 		return {};
 	std::vector<nw_decision> reachable;

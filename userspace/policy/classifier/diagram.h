@@ -32,6 +32,8 @@ public:
 	// The reference of a search over ascending slices, the first of which starts at 0. One slice needs no
 	// node.
 	[[nodiscard]] std::uint32_t add_field(nw_field field, std::vector<Slice> slices);
+	// The reference of a search for the first set that contains the address. Each key is the id of a set.
+	[[nodiscard]] std::uint32_t add_set_tests(std::span<const Slice> tests, std::uint32_t otherwise);
 	[[nodiscard]] std::uint32_t add_decision(const nw_decision &decision);
 	// One that holds unless one of `granted` does.
 	[[nodiscard]] std::uint32_t add_decision(nw_decision head, const std::vector<nw_decision> &granted);
@@ -52,13 +54,13 @@ public:
 
 private:
 	[[nodiscard]] std::uint32_t add_node(nw_field field, const Slice *slices, std::size_t count);
+	[[nodiscard]] std::uint32_t store_node(nw_field field, const nw_policy_node &node);
 	[[nodiscard]] std::uint32_t add_run(std::span<const nw_decision> run);
-	[[nodiscard]] std::uint8_t depth_of(std::uint32_t ref) const;
 
 	Budget budget_;
 	std::optional<Error> problem_;
 	std::vector<nw_policy_node> nodes_;
-	std::vector<std::uint8_t> depths_; // of each node: nodes on the longest path from it
+	std::vector<std::uint8_t> depths_; // of each node: nodes of its kind on the longest path from it
 	std::vector<nw_decision> decisions_;
 	// By hash of the bytes, to the index of the element.
 	std::unordered_multimap<std::size_t, std::uint32_t> node_index_;

@@ -108,22 +108,49 @@ std::uint32_t Diagram::add_node(nw_field field, const Slice *slices, std::size_t
 	if (count == 1)
 		return slices[0].ref;
 	nw_policy_node node;
-	std::uint8_t depth = 0;
 	for (std::size_t i = 0; i < NW_NODE_SLICES; i++) {
 		const Slice &slice = slices[std::min(i, count - 1)];
 		node.key[i] = slice.key;
 		node.ref[i] = slice.ref;
-		depth = std::max(depth, depth_of(slice.ref));
 	}
+	return store_node(field, node);
+}
+
+std::uint32_t Diagram::add_set_tests(std::span<const Slice> tests, std::uint32_t otherwise)
+{
+	while (!tests.empty() && tests.back().ref == otherwise)
+		tests = tests.first(tests.size() - 1);
+	while (!tests.empty()) {
+		const auto last = tests.last((tests.size() - 1) % NW_NODE_SET_TESTS + 1);
+		nw_policy_node node{};
+		for (std::size_t i = 0; i < NW_NODE_SET_TESTS; i++) {
+			node.key[i] = last[std::min(i, last.size() - 1)].key;
+			node.ref[i] = last[std::min(i, last.size() - 1)].ref;
+		}
+		node.ref[NW_NODE_SET_TESTS] = otherwise;
+		otherwise = store_node(NW_FIELD_SETS, node);
+		tests = tests.first(tests.size() - last.size());
+	}
+	return otherwise;
+}
+
+std::uint32_t Diagram::store_node(nw_field field, const nw_policy_node &node)
+{
+	const bool tests_sets = field == NW_FIELD_SETS;
+	const int step_limit = tests_sets ? NW_SET_STEPS_MAX : NW_DECIDE_STEPS_MAX;
+	std::uint8_t depth = 0;
+	for (const std::uint32_t ref : node.ref)
+		if (tests_sets ? NW_REF_FIELD(ref) == NW_FIELD_SETS : NW_REF_FIELD(ref) < NW_FIELD_COUNT)
+			depth = std::max(depth, depths_[NW_REF_INDEX(ref)]);
 	const auto [index, is_new] = store(node, nodes_, node_index_);
 	if (is_new)
 		depths_.push_back(++depth);
 	if (nodes_.size() > budget_.nodes)
 		problem_ = {ErrorKind::resource_exhausted, text("more than ", budget_.nodes, " nodes"),
 			    ErrorCause::too_many_nodes};
-	if (depths_[index] > NW_DECIDE_STEPS_MAX)
+	if (depths_[index] > step_limit)
 		problem_ = {ErrorKind::resource_exhausted,
-			    text("a search of more than ", static_cast<int>(NW_DECIDE_STEPS_MAX), " steps")};
+			    text("a search of more than ", step_limit, " steps")};
 	return NW_REF(field, index);
 }
 
@@ -168,11 +195,6 @@ std::uint32_t Diagram::add_decision(nw_decision head, const std::vector<nw_decis
 			 .audit_rule = static_cast<std::uint32_t>(first + granted.size())};
 	note_inspection(link, granted);
 	return NW_REF(NW_FIELD_DECISION, add_run(std::array{head, link}));
-}
-
-std::uint8_t Diagram::depth_of(std::uint32_t ref) const
-{
-	return NW_REF_FIELD(ref) == NW_FIELD_DECISION ? std::uint8_t{0} : depths_[NW_REF_INDEX(ref)];
 }
 
 } // namespace neuwerk::policy

@@ -21,6 +21,9 @@ namespace {
 
 using List = std::vector<std::uint32_t>; // indices of entries, ascending
 
+// In a list, this bit of an index says that the address is known to be in the entry's set.
+constexpr std::uint32_t is_member = 1u << 31;
+
 struct ListHash {
 	std::size_t operator()(const List &list) const
 	{
@@ -64,7 +67,19 @@ private:
 		return work_.is_spent() || diagram_.problem();
 	}
 
+	[[nodiscard]] const Entry &entry_of(std::uint32_t index) const
+	{
+		return all_.entries[index & ~is_member];
+	}
+	// The set that has yet to be tested for this item of a list, or 0.
+	[[nodiscard]] std::uint16_t untested_set(std::uint32_t index) const
+	{
+		return index & is_member ? 0 : all_.entries[index].address_set;
+	}
+
 	std::uint32_t build(std::size_t field, const List &list);
+	std::uint32_t build_set_tests(List list);
+	[[nodiscard]] List assuming(const List &list, std::uint16_t set, bool contains) const;
 	std::uint32_t build_slices(std::size_t field, const List &list, model::GroupNumber group);
 	[[nodiscard]] std::vector<Event> events_of(std::size_t field, const List &list, Bitmap &held) const;
 	void narrow(std::size_t next_field, const List &list, const Bitmap &held, List &out) const;
@@ -77,7 +92,7 @@ private:
 	Diagram &diagram_;
 	Work &work_;
 	// What each list has become, by the field that it was compiled for.
-	std::array<std::unordered_map<List, std::uint32_t, ListHash>, NW_FIELD_COUNT> done_;
+	std::array<std::unordered_map<List, std::uint32_t, ListHash>, NW_FIELD_COUNT + 1> done_;
 	// The same for the list of one entry, which is by far the most frequent; 0: not yet (a decision is
 	// never 0).
 	std::vector<std::uint32_t> alone_ = std::vector<std::uint32_t>(all_.entries.size());
@@ -88,20 +103,56 @@ std::uint32_t Builder::build(std::size_t field, const List &list)
 	if (is_stopped())
 		return 0;
 	if (list.size() == 1) // it matches for certain, whatever is left to ask
-		return outcome_of(list.front());
-	if (field == NW_FIELD_COUNT)
+		return outcome_of(list.front() & ~is_member);
+	if (field == NW_FIELD_COUNT &&
+	    std::ranges::none_of(list, [&](std::uint32_t index) { return untested_set(index); }))
 		return conclude(list);
 	const auto known = done_[field].find(list);
 	if (known != done_[field].end())
 		return known->second;
 	const model::GroupNumber group = main_group(list);
 	work_.charge(group, list.size() * units_per_stored_index);
+	if (field == NW_FIELD_COUNT) {
+		const std::uint32_t ref = build_set_tests(list);
+		return done_[field].emplace(list, ref).first->second;
+	}
 	const bool asks = std::any_of(list.begin(), list.end(), [&](std::uint32_t index) {
-		return all_.entries[index].set[field] != full_set;
+		return entry_of(index).set[field] != full_set;
 	});
 	const std::uint32_t ref = asks ? build_slices(field, list, group) : build(field + 1, list);
 	done_[field].emplace(list, ref);
 	return ref;
+}
+
+// Each test settles all entries with its set, so the list behind the last test has none.
+std::uint32_t Builder::build_set_tests(List list)
+{
+	std::vector<Slice> tests;
+	while (!is_stopped()) {
+		const auto first =
+			std::ranges::find_if(list, [&](std::uint32_t index) { return untested_set(index); });
+		if (first == list.end())
+			break;
+		const std::uint16_t set = untested_set(*first);
+		work_.charge(entry_of(*first).group, 2 * list.size());
+		tests.push_back({set, build(NW_FIELD_COUNT, assuming(list, set, true))});
+		list = assuming(list, set, false);
+	}
+	const std::uint32_t otherwise = build(NW_FIELD_COUNT, list);
+	return is_stopped() ? 0 : diagram_.add_set_tests(tests, otherwise);
+}
+
+// Returns the entries that still count once it is known whether a set contains the address.
+List Builder::assuming(const List &list, std::uint16_t set, bool contains) const
+{
+	List remaining, narrowed;
+	for (const std::uint32_t index : list)
+		if (untested_set(index) != set || contains)
+			remaining.push_back(untested_set(index) == set ? index | is_member : index);
+	Bitmap all(remaining.size());
+	all.assign(0, remaining.size(), true);
+	narrow(NW_FIELD_COUNT, remaining, all, narrowed);
+	return narrowed;
 }
 
 std::uint32_t Builder::build_slices(std::size_t field, const List &list, model::GroupNumber group)
@@ -132,9 +183,9 @@ std::vector<Event> Builder::events_of(std::size_t field, const List &list, Bitma
 {
 	std::vector<Event> events;
 	for (std::uint32_t start = 0, end; start < list.size(); start = end) {
-		const std::uint32_t set = all_.entries[list[start]].set[field];
+		const std::uint32_t set = entry_of(list[start]).set[field];
 		end = start + 1;
-		while (end < list.size() && all_.entries[list[end]].set[field] == set)
+		while (end < list.size() && entry_of(list[end]).set[field] == set)
 			end++;
 		if (set == full_set) {
 			held.assign(start, end - start, true);
@@ -160,8 +211,8 @@ void Builder::narrow(std::size_t next_field, const List &list, const Bitmap &hel
 	std::size_t first_pass_size = 0;
 	for (std::size_t at = held.next(0); at != Bitmap::none && !(decided && audited);
 	     at = held.next(at + 1)) {
-		const Entry &entry = all_.entries[list[at]];
-		const bool is_certain = entry.is_free_from(next_field);
+		const Entry &entry = entry_of(list[at]);
+		const bool is_certain = entry.is_free_from(next_field) && untested_set(list[at]) == 0;
 		const bool is_wanted = !decided || (entry.in_audit_pass && !audited);
 		if (is_wanted)
 			out.push_back(list[at]);
@@ -173,7 +224,7 @@ void Builder::narrow(std::size_t next_field, const List &list, const Bitmap &hel
 			audited |= is_certain;
 	}
 	// An audit rule that allows, with nothing behind it, changes nothing.
-	while (out.size() > first_pass_size && !all_.entries[out.back()].audit_denies)
+	while (out.size() > first_pass_size && !entry_of(out.back()).audit_denies)
 		out.pop_back();
 }
 
@@ -181,8 +232,8 @@ void Builder::narrow(std::size_t next_field, const List &list, const Bitmap &hel
 // pass.
 nw_decision Builder::decide(const List &list) const
 {
-	const nw_decision &decision = all_.entries[list.front()].decision;
-	const Entry &last = all_.entries[list.back()];
+	const nw_decision &decision = entry_of(list.front()).decision;
+	const Entry &last = entry_of(list.back());
 	return last.audit_denies ? with_audit_deny(decision, last.decision) : decision;
 }
 
@@ -190,13 +241,13 @@ nw_decision Builder::decide(const List &list) const
 std::uint32_t Builder::conclude(const List &list)
 {
 	const auto certain = std::ranges::find_if(
-		list, [&](std::uint32_t index) { return all_.entries[index].decision.grant_set == 0; });
+		list, [&](std::uint32_t index) { return entry_of(index).decision.grant_set == 0; });
 	if (certain == list.begin())
 		return diagram_.add_decision(decide(list));
 	work_.charge(main_group(list), list.size() * units_per_stored_index);
 	std::vector<nw_decision> granted;
 	for (const std::uint32_t index : std::span(list.begin(), certain))
-		granted.push_back(decide({index, all_.entries[index].is_audited ? index : list.back()}));
+		granted.push_back(decide({index, entry_of(index).is_audited ? index : list.back()}));
 	return diagram_.add_decision(decide(List(certain, list.end())), granted);
 }
 
@@ -213,9 +264,9 @@ model::GroupNumber Builder::main_group(const List &list) const
 	model::GroupNumber longest = NW_NO_GROUP;
 	std::size_t longest_run = 0;
 	for (std::size_t start = 0, end; start < list.size(); start = end) {
-		const model::GroupNumber group = all_.entries[list[start]].group;
+		const model::GroupNumber group = entry_of(list[start]).group;
 		end = start + 1;
-		while (end < list.size() && all_.entries[list[end]].group == group)
+		while (end < list.size() && entry_of(list[end]).group == group)
 			end++;
 		if (end - start > longest_run && group != NW_NO_GROUP) {
 			longest = group;

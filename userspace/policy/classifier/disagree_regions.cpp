@@ -20,7 +20,8 @@ constexpr std::uint64_t attempt_units = Work::whole_limit / 4;
 constexpr Budget any_size{.nodes = 1u << 20, .decisions = 1u << 22};
 
 using Region = std::array<Intervals, NW_FIELD_COUNT>;
-using Fate = std::array<std::uint32_t, NW_FIELD_COUNT + 2>; // the sets, whether it passes, its grant set
+// The values of each field, whether the entry allows, its grant set and its address set.
+using Fate = std::array<std::uint32_t, NW_FIELD_COUNT + 3>;
 
 // Sets are numbered alike for both policies.
 std::vector<Fate> fates_of(const Entries &all, std::map<Intervals, std::uint32_t> &numbers)
@@ -30,9 +31,11 @@ std::vector<Fate> fates_of(const Entries &all, std::map<Intervals, std::uint32_t
 		for (const Intervals &set : all.sets[field])
 			common[field].push_back(numbers.try_emplace(set, numbers.size()).first->second);
 	std::vector<Fate> fates;
-	for (const auto &[set, decision, in_audit_pass, audit_denies, group, is_audited] : all.entries)
+	for (const auto &[set, decision, in_audit_pass, audit_denies, group, is_audited, address_set] :
+	     all.entries)
 		fates.push_back({common[0][set[0]], common[1][set[1]], common[2][set[2]], common[3][set[3]],
-				 decision.verdict == NW_VERDICT_forwarded_in_xdp, decision.grant_set});
+				 decision.verdict == NW_VERDICT_forwarded_in_xdp, decision.grant_set,
+				 address_set});
 	return fates;
 }
 

@@ -26,8 +26,9 @@ struct Entry {
 	bool audit_denies;
 	model::GroupNumber group; // NW_NO_GROUP for what stands around the groups
 	bool is_audited = false;
+	std::uint16_t address_set = 0; // must contain the address; 0: none has to
 
-	// Whether nothing from this field on can keep a packet from matching.
+	// Whether nothing from this field on can keep a packet from matching, apart from the address set.
 	[[nodiscard]] bool is_free_from(std::size_t field) const
 	{
 		if (decision.grant_set != 0)
@@ -46,11 +47,19 @@ struct Families {
 	bool operator==(const Families &) const = default;
 };
 
+// A model::SourceAlias in the numbers of the source field.
+struct Alias {
+	std::uint16_t set;
+	Intervals clients;
+	std::uint32_t number;
+};
+
 struct Entries {
 	std::vector<Entry> entries;
 	std::array<std::vector<Intervals>, NW_FIELD_COUNT> sets;
 	bool has_audit_rules = false;
 	Families families = {};
+	std::vector<Alias> aliases = {}; // They need `families`.
 };
 
 // Work that the compiler may do, in units of about 5 ns; a stored 8 bytes costs 16. Bounds time and memory

@@ -1,5 +1,6 @@
 // Compiles entries into a forest (abi/forest.h): long lists become classes, entries become boxes, boxes
-// become trees. Entries that need a grant, are too many boxes, or fit no tree go to a diagram beside them.
+// become trees. Entries that need a grant or a set, are too many boxes, or fit no tree go to a diagram beside
+// them.
 #include "policy/classifier/compile.h"
 
 #include "base/error_cause.h"
@@ -144,7 +145,8 @@ private:
 			const Entry &entry = all_.entries[order - 1];
 			if (pass == NW_PASS_AUDIT && !entry.in_audit_pass)
 				continue;
-			if (entry.decision.grant_set != 0 || box_count_of(entry, sets_) > largest)
+			if (entry.decision.grant_set != 0 || entry.address_set != 0 ||
+			    box_count_of(entry, sets_) > largest)
 				rest.push_back(order);
 			else
 				each_box(entry, sets_, [&](const Ranges &range) {
@@ -184,7 +186,8 @@ private:
 		for (std::size_t field = 0; field < NW_FIELD_COUNT; field++)
 			rest.sets[field].assign(sets_[field].begin(), sets_[field].end());
 		const auto add = [&](const Entry &entry, std::uint32_t order) {
-			rest.entries.push_back({entry.set, entry.decision, false, false, entry.group});
+			rest.entries.push_back({entry.set, entry.decision, false, false, entry.group, false,
+						entry.address_set});
 			rest.entries.back().decision.audit_rule = order;
 		};
 		for (const std::uint32_t order : rest_[pass])

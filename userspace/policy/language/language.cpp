@@ -17,6 +17,8 @@ constexpr bool must = true, may = false;
 // clang-format off
 constexpr ObjectKind objects_of_a_document[] = {
 	{document, "", "Policy", "", true},
+	{set, "sets[].", "PolicySet", "", true},
+	{set_entry, "sets[].entries[].", "PolicySetEntry", "", true},
 	{group, "source_groups[].", "PolicyGroup", "", true},
 	{sources, "source_groups[].sources.", "PolicySources", "at least one source", true},
 	{kubernetes, "kubernetes[].", "PolicyKubernetesSource", "either pod_selector or node_selector", true},
@@ -40,9 +42,19 @@ constexpr Key keys[] = {
 	{document, "default_policy", Absent::null, may, action, none, "`policy.default` in [config.yaml](config.md) (`deny`)", "Action for traffic that no group decides. If omitted, the default is written into the stored policy."},
 	{document, "match_dns_binding", Absent::stays, may, binding, none, "`policy.dns_binding` in [config.yaml](config.md) (`loose`)", "Default `match_dns_binding` for all rules."},
 	{document, "dns_order", Absent::stays, may, dns_order, none, "`packet` with `hosts` or with `policy.dns_binding: strict`, else `first_group`", "[Order](dns.md#which-names-resolve) in which the DNS proxy evaluates a query."},
+	{document, "sets", Absent::stays, may, objects, set, "none", "[Named sets](sets.md) that groups and rules refer to. An API client that omits this key inherits the current sets."},
 	{document, "source_groups", Absent::list, may, objects, group, "`[]`", "Groups of clients, each with its own rules."},
 	{document, "tests", Absent::stays, may, objects, test, "none", "Up to 10,000 test packets with expected results. A write is rejected if a test that it contains fails. An API client that omits this key inherits the current tests, which only warn."},
 	{document, "mode", Absent::gone, may, nothing, none, "", "Removed. Set `mode` on a group or rule."},
+
+	{set, "id", Absent::null, must, set_id, none, "", "Unique set name: up to 64 letters, digits, dots, hyphens and underscores."},
+	{set, "description", Absent::stays, may, words, none, "none", "Free text without an effect on traffic."},
+	{set, "entries", Absent::stays, may, set_entries, set_entry, "none", "Addresses, networks, ranges and hostnames, or else ports and port ranges."},
+	{set, "feeds", Absent::stays, may, set_ids, none, "none", "[Feeds](feeds.md) whose entries are in the set, as shown by `neuwerkctl feed list`."},
+
+	{set_entry, "value", Absent::null, must, set_value, none, "", "The entry."},
+	{set_entry, "expires", Absent::stays, may, Value::time, none, "never", "Time at which the entry [expires](sets.md#expiry)."},
+	{set_entry, "description", Absent::stays, may, words, none, "none", "Free text without an effect on traffic."},
 
 	{group, "id", Absent::null, must, label, none, "", "Unique group name, shown in events, metrics and `explain`. Avoid `internal`, `default` and `dns-intercept`, which Neuwerk uses itself."},
 	{group, "description", Absent::stays, may, words, none, "none", "Free text without an effect on traffic."},
@@ -51,10 +63,12 @@ constexpr Key keys[] = {
 	{group, "sources", Absent::null, must, object, sources, "", "Clients in the group. A client must be in one of the lists. At least one list needs an entry."},
 	{group, "rules", Absent::list, may, objects, rule, "`[]`", "Rules of the group. The first matching rule decides."},
 	{group, "default_action", Absent::null, may, action, none, "none: the next group is evaluated", "Action when no rule of the group matches."},
+	{group, "threat_action", Absent::stays, may, threat_action, none, "`alert`", "With `deny`, the entries of all [threat feeds](threats.md) are denied before the first rule of the group."},
 
 	{sources, "cidrs", Absent::list, may, prefixes, none, "`[]`", "Source networks. `0.0.0.0/0` matches every IPv4 client on the inside, and `::/0` every IPv6 client."},
 	{sources, "ips", Absent::list, may, addresses, none, "`[]`", "Individual source addresses."},
-	{sources, "kubernetes", Absent::list, may, objects, kubernetes, "`[]`", "Pods or nodes of a Kubernetes cluster; [not enforced yet](#not-enforced-yet)."},
+	{sources, "sets", Absent::stays, may, set_ids, none, "none", "[Sets](sets.md) whose addresses are sources."},
+	{sources, "kubernetes", Absent::list, may, objects, kubernetes, "`[]`", "Pods or nodes of a [Kubernetes cluster](#kubernetes-sources)."},
 
 	{kubernetes, "integration", Absent::null, must, label, none, "", "Integration name, as shown by `neuwerkctl integration list`."},
 	{kubernetes, "pod_selector", Absent::null, may, object, pods, "–", "Selects pods. Set either this key or `node_selector`."},
@@ -70,15 +84,19 @@ constexpr Key keys[] = {
 	{rule, "action", Absent::null, must, action, none, "", "Action for matching traffic."},
 	{rule, "mode", Absent::null, may, mode, none, "the group's mode", "In `audit` mode, a deny is reported and the traffic passes."},
 	{rule, "match_dns_binding", Absent::stays, may, binding, none, "the document's value", "Applies to rules with `dns_hostname` and other selectors. With `strict`, the selectors match only addresses that the rule's hostnames resolved to. With `loose`, they match any address."},
+	{rule, "expires", Absent::stays, may, Value::time, none, "never", "Time from which the rule [matches nothing](sets.md#expiry)."},
 	{rule, "match", Absent::null, must, object, match, "", "Selectors that traffic must match. `{}` matches everything."},
 
-	{match, "dst_cidrs", Absent::list, may, prefixes, none, "any", "Destination networks. The destination must be in this list or in `dst_ips`."},
-	{match, "dst_ips", Absent::list, may, addresses, none, "any", "Destination addresses. The destination must be in this list or in `dst_cidrs`."},
+	{match, "dst_cidrs", Absent::list, may, prefixes, none, "any", "Destination networks. The destination must be in this list, in `dst_ips` or in `dst_sets`."},
+	{match, "dst_ips", Absent::list, may, addresses, none, "any", "Destination addresses. The destination must be in this list, in `dst_cidrs` or in `dst_sets`."},
+	{match, "dst_sets", Absent::stays, may, set_ids, none, "any", "[Sets](sets.md) of destination addresses and hostnames. Together with `hosts`, only their addresses count."},
 	{match, "hosts", Absent::stays, may, hosts, none, "any", "[Hostnames (FQDNs) and wildcards](dns.md#entries), such as `api.example.com`, `'*.example.com'` or `.example.com`."},
 	{match, "dns_hostname", Absent::null, may, regex, none, "any", "[Older form](dns-hostname.md) of `hosts`."},
 	{match, "proto", Absent::null, may, protocol, none, "`any`", "IP protocol, or a list such as `[tcp, udp]`. Without types and codes, `icmp` matches types 0, 3 and 11 with codes 0 and 4, which excludes ping; `icmpv6` matches all types, and so does `icmp` in a list with other protocols."},
 	{match, "src_ports", Absent::list, may, ports, none, "any", "TCP or UDP source ports."},
 	{match, "dst_ports", Absent::list, may, ports, none, "any", "TCP or UDP destination ports, such as `443` or the quoted range `'8000-8099'`."},
+	{match, "src_port_sets", Absent::stays, may, set_ids, none, "any", "Sets of ports that extend `src_ports`."},
+	{match, "dst_port_sets", Absent::stays, may, set_ids, none, "any", "Sets of ports that extend `dst_ports`."},
 	{match, "icmp_types", Absent::list, may, octets, none, "any, see `proto`", "ICMP types. Ping is `8`, or `128` with `proto: icmpv6`. With `proto: any`, these are IPv4 types. ICMP errors about an allowed flow need no rule."},
 	{match, "icmp_codes", Absent::list, may, octets, none, "any, see `proto`", "ICMP codes. Ping uses `0`."},
 	{match, "tls", Absent::null, may, object, tls, "any", "Properties of a [TLS connection or its HTTP requests](tls-rules.md). Such a rule matches only TCP."},
@@ -164,7 +182,9 @@ void collect_keys(Kind object, const std::string &around, std::vector<std::strin
 		const std::string path = around + std::string(key.name);
 		out.push_back(path);
 		if (key.inside != none)
-			collect_keys(key.inside, path + (key.value == objects ? "[]." : "."), out);
+			collect_keys(key.inside,
+				     path + (key.value == objects || key.value == set_entries ? "[]." : "."),
+				     out);
 	}
 }
 

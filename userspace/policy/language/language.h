@@ -17,6 +17,8 @@ inline constexpr std::size_t test_limit_count = 10'000; // in one document
 enum class Kind {
 	none,
 	document,
+	set,
+	set_entry,
 	group,
 	sources,
 	kubernetes,
@@ -70,6 +72,12 @@ enum class Value {
 	fingerprints,
 	certificates,
 	rule_name,
+	set_id,
+	set_ids,
+	set_entries,
+	set_value,
+	time,
+	threat_action,
 	nothing,
 };
 
@@ -107,5 +115,15 @@ struct ObjectKind {
 
 // Every key that a document may have: "source_groups[].rules[].match.proto".
 [[nodiscard]] std::vector<std::string> known_keys();
+
+// The language as JSON Schema, for the API's description and for editors.
+struct NamedSchema {
+	std::string name; // "PolicyMatch"
+	std::string json;
+};
+
+// One for each kind of object and of value; "Policy" is the document. They refer to each other as
+// "#/components/schemas/NAME". NamedPolicy is what the legacy routes take: groups may do without a mode.
+[[nodiscard]] std::vector<NamedSchema> schemas();
 
 } // namespace neuwerk::policy

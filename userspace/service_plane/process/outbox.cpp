@@ -65,8 +65,12 @@ void describe(const Report &report, v1::Event &event)
 
 void Outbox::report(const Report &report)
 {
+	const bool is_watched = sets_.is_watched(report.connection.packet.destination) ||
+				sets_.is_watched(report.connection.name);
 	const std::scoped_lock lock(mutex_);
 	if (report.verdict.reason == Reason::none) {
+		if (is_watched && batch_.watched_size() < event_limit_count)
+			describe(report, *batch_.add_watched());
 		const Rule rule{report.generation, report.verdict.decision.group,
 				report.verdict.decision.rule};
 		if (hits_.size() < rule_limit_count || hits_.contains(rule))

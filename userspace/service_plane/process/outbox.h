@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "neuwerk/v1/proxy.pb.h"
 #include "proxy/engine.h"
+#include "set_tables/set_tables.h"
 
 #include <condition_variable>
 #include <map>
@@ -22,7 +23,8 @@ public:
 	static constexpr std::size_t text_limit_bytes = 256; // of a name, method or path in an event
 	static constexpr Duration query_timeout = std::chrono::seconds(10);
 
-	explicit Outbox(const Clock &clock) : clock_(clock) {}
+	// An allowed connection becomes an event only if its destination or name is watched in `sets`.
+	explicit Outbox(const Clock &clock, sets::SetTables sets = {}) : clock_(clock), sets_(sets) {}
 
 	void report(const Report &report);
 	void resolve(const Address &client, const std::string &name, Dependencies::Resolved done);
@@ -47,6 +49,7 @@ private:
 	using Rule = std::tuple<std::uint32_t, std::uint16_t, std::uint32_t>; // generation, group, rule
 
 	const Clock &clock_;
+	const sets::SetTables sets_;
 	mutable std::mutex mutex_; // for the members below
 	std::condition_variable has_query_;
 	v1::ProxyBatch batch_;

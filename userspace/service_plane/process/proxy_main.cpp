@@ -9,6 +9,7 @@
 #include "service_plane/process/confinement.h"
 #include "service_plane/process/control_server.h"
 #include "service_plane/steering/listeners.h"
+#include "set_tables/set_file.h"
 
 #include <CLI/CLI.hpp>
 #include <fcntl.h>
@@ -77,13 +78,15 @@ std::span<const Value> map_for_reading(const std::string &path, std::vector<data
 		.template elements<Value>();
 }
 
-dataplane::DataplaneMemory open_memory(const std::string &bpffs, std::vector<dataplane::Map> &owner)
+dataplane::DataplaneMemory open_memory(const std::string &bpffs, std::vector<dataplane::Map> &owner,
+				       sets::SetTables sets)
 {
 	return {.config = map_for_reading<nw_config>(bpffs + "/config", owner).data(),
 		.active = map_for_reading<nw_policy_active>(bpffs + "/policy_active", owner).data(),
 		.nodes = map_for_reading<nw_policy_node>(bpffs + "/policy_nodes", owner),
 		.decisions = map_for_reading<nw_decision>(bpffs + "/policy_decisions", owner),
-		.grants = map_for_reading<__u64>(bpffs + "/grants", owner)};
+		.grants = map_for_reading<__u64>(bpffs + "/grants", owner),
+		.sets = sets};
 }
 
 std::vector<Fd> listen_explicitly(const Options &options)
@@ -103,15 +106,17 @@ std::vector<Fd> listen_explicitly(const Options &options)
 	if (!options.upstream_ca.empty())
 		upstream_ca.push_back(required(SystemFiles().read(options.upstream_ca)));
 	std::vector<dataplane::Map> maps;
-	const inspection::LivePolicy policy(open_memory(options.bpffs, maps),
+	const sets::SetFile set_file = sets::SetFile::open_for_reading(options.run);
+	const inspection::LivePolicy policy(open_memory(options.bpffs, maps, set_file.tables()),
 					    inspection::TrustAnchors::of_system(upstream_ca));
 	const SystemClock clock;
-	Outbox outbox(clock);
+	Outbox outbox(clock, set_file.tables());
 	const auto select = std::bind_front(&inspection::LivePolicy::select, &policy);
 	Engine engine({.select = select,
 		       .generation = [&] { return policy.generation(); },
 		       .report = std::bind_front(&Outbox::report, &outbox),
-		       .resolve = std::bind_front(&Outbox::resolve, &outbox)},
+		       .resolve = std::bind_front(&Outbox::resolve, &outbox),
+		       .sets_version = [&] { return policy.sets_version(); }},
 		      options.threads);
 	ControlServer control({.engine = engine,
 			       .outbox = outbox,

@@ -109,7 +109,7 @@ RuleIndex::RuleIndex(const api::PolicyRecord &record) : revision(record.revision
 				{index, lines.of(index, rows_.size() - first_row),
 				 usage::rule_key(groups_.back(), id), id, lower(decoded_text(rule["action"])),
 				 lower(decoded_text(rule.contains("mode") ? rule["mode"] : group["mode"])),
-				 without_unset(rule["match"])});
+				 without_unset(rule["match"]), decoded_text(rule["expires"])});
 		});
 	});
 }
@@ -158,6 +158,7 @@ boost::json::object RuleIndex::to_json(const Row &row, const usage::RuleCount &c
 		{"action", row.action},
 		{"mode", row.mode},
 		{"match", boost::json::parse(row.match, error)},
+		{"expires", row.expires.empty() ? boost::json::value() : boost::json::value(row.expires)},
 		{"line", null_if_unset(row.line)},
 		{"hits", count.hits},
 		{"last_used", null_if_unset(count.last_used_s)},

@@ -40,7 +40,8 @@ private:
 		std::size_t group, line;
 		usage::RuleKey key;
 		std::string id, action, mode;
-		std::string match; // JSON
+		std::string match;   // JSON
+		std::string expires; // as written; empty: never
 	};
 	[[nodiscard]] boost::json::object to_json(const Row &row, const usage::RuleCount &count) const;
 

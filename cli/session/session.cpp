@@ -1,5 +1,5 @@
 // One run of neuwerkctl, from its words to its exit code.
-#include "session.h"
+#include "session/session.h"
 
 #include "base/printable.h"
 #include "base/error_codes.h"

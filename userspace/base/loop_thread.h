@@ -5,7 +5,7 @@
 
 #include <thread>
 
-namespace neuwerk::daemon {
+namespace neuwerk {
 
 class LoopThread {
 public:
@@ -33,4 +33,4 @@ private:
 	std::jthread thread_;
 };
 
-} // namespace neuwerk::daemon
+} // namespace neuwerk

@@ -1,9 +1,8 @@
 // JSON Schema from the table of the language: what it forbids is refused, and what it allows is read
 // (tests/api/test_contract.py holds it against the server). Rules between several keys are in descriptions.
-#include "policy/policy.h"
+#include "policy/language/language.h"
 
 #include "base/text.h"
-#include "policy/language/language.h"
 
 #include <algorithm>
 #include <string_view>
@@ -52,6 +51,12 @@ constexpr ValueSchema value_schemas[] = {
 	{Value::fingerprints, "list of 64 hex digits", "", R"({"type": "array", "items": {"type": "string", "pattern": "^[:\\s]*([0-9A-Fa-f][:\\s]*){64}$"}})"},
 	{Value::certificates, "list of certificates", "", R"({"type": "array", "items": {"type": "string", "pattern": "-----BEGIN CERTIFICATE-----"}})"},
 	{Value::rule_name, "`rule` or `group/rule`", "", R"({"type": "string"})"},
+	{Value::set_id, "name", "", R"({"type": "string", "pattern": "^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$"})"},
+	{Value::set_ids, "list of names", "PolicySetIds", R"({"type": "array", "minItems": 1, "items": {"type": "string", "pattern": "^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$"}})"},
+	{Value::set_entries, "list of values or objects", "", R"({"type": "array", "items": {"anyOf": [{"type": "string", "pattern": "\\S", "examples": ["192.0.2.0/24", "api.example.com"]}, {"type": "integer", "minimum": 0, "maximum": 65535}, {"$ref": "#/components/schemas/PolicySetEntry"}]}})"},
+	{Value::set_value, "address, network, range, hostname or port", "", R"({"type": ["string", "integer"], "minimum": 0, "maximum": 65535, "pattern": "\\S", "examples": ["192.0.2.0/24", 443]})"},
+	{Value::time, "date or time", "", R"({"type": "string", "pattern": "^\\d{4}-\\d\\d-\\d\\d([Tt].+)?$", "examples": ["2030-01-31", "2030-01-31T18:00:00+01:00"]})"},
+	{Value::threat_action, "`alert` or `deny`", "", R"({"type": "string", "enum": ["alert", "deny"]})"},
 	{Value::nothing, "", "", R"({"type": "null", "deprecated": true})"},
 };
 // clang-format on

@@ -1,11 +1,12 @@
 // Finds what the author of an unknown key probably meant: another word of the field, another spelling, a
 // slip.
-#include "policy/unknown_key.h"
+#include "policy/language/unknown_key.h"
 
+#include "base/spelling.h"
+#include "base/syntax_fault.h"
 #include "base/text.h"
 #include "base/typing_errors.h"
-#include "policy/document.h"
-#include "policy/reading.h"
+#include "policy/language/language.h"
 
 #include <algorithm>
 

@@ -1,26 +1,11 @@
 // Halves a network until each part is wholly wanted or unwanted.
-#include "feed_formats/networks.h"
+#include "base/networks.h"
 
 #include <algorithm>
 
-namespace neuwerk::feeds {
+namespace neuwerk {
 
 namespace {
-
-// From RFC 6890. All public IPv6 addresses lie in 2000::/3.
-constexpr Network reserved_networks[] = {{ipv4(0x00000000), 8},
-					 {ipv4(0x0a000000), 8},
-					 {ipv4(0x64400000), 10},
-					 {ipv4(0x7f000000), 8},
-					 {ipv4(0xa9fe0000), 16},
-					 {ipv4(0xac100000), 12},
-					 {ipv4(0xc0000000), 24},
-					 {ipv4(0xc0a80000), 16},
-					 {ipv4(0xc6120000), 15},
-					 {ipv4(0xe0000000), 3},
-					 {Address(Address::Bytes{0x00}), 3},
-					 {Address(Address::Bytes{0x40}), 2},
-					 {Address(Address::Bytes{0x80}), 1}};
 
 enum class Share { all, some, none };
 
@@ -62,15 +47,20 @@ std::vector<Network> networks_between(const Address &first, const Address &last)
 	});
 }
 
-std::vector<Network> public_parts(const Network &network)
+std::vector<Network> networks_without(const Network &network, std::span<const Network> excluded)
 {
-	return wanted_parts(network, [](const Network &part) {
-		for (const Network &reserved : reserved_networks)
-			if (reserved.length <= part.length ? reserved.contains(part.address)
-							   : part.contains(reserved.address))
-				return reserved.length <= part.length ? Share::none : Share::some;
-		return Share::all;
+	if (std::ranges::any_of(excluded, [&](const Network &each) { return encloses(each, network); }))
+		return {};
+	if (const auto inner = std::ranges::lower_bound(excluded, network, NetworkOrder());
+	    inner == excluded.end() || !encloses(network, *inner))
+		return {network};
+	// A part is reached only if nothing excludes a wider one.
+	return wanted_parts(network, [&](const Network &part) {
+		const auto next = std::ranges::lower_bound(excluded, part, NetworkOrder());
+		if (next == excluded.end() || !encloses(part, *next))
+			return Share::all;
+		return *next == part ? Share::none : Share::some;
 	});
 }
 
-} // namespace neuwerk::feeds
+} // namespace neuwerk

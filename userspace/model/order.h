@@ -1,8 +1,6 @@
 // Groups or rules in the order of evaluation.
 #pragma once
 
-#include "policy/classifier/intervals.h"
-
 #include <algorithm>
 #include <numeric>
 #include <vector>

@@ -1,0 +1,104 @@
+// Implements `neuwerkctl threat`, which lists and silences threat findings.
+#include "nouns.h"
+
+#include "base/address.h"
+#include "base/text.h"
+
+namespace neuwerk::cli {
+
+namespace {
+
+constexpr std::uint64_t threat_limit_count = 10'000;
+
+const std::string silences_path = "/api/v1/threats/silences";
+
+Result<> list_threats(Session &session)
+{
+	Query query("/api/v1/threats/findings");
+	for (const auto &[option, key] : {std::pair("--severity", "severity"),
+					  {"--feed", "feed"},
+					  {"--group", "source_group"},
+					  {"--limit", "limit"}})
+		for (const std::string &value : session.words.all(option))
+			query.add(key, value);
+	query.add("alertable_only", session.words.has("--alertable") ? "true" : "");
+	return session.client().get(query.path()).map([&](const Answer &answer) {
+		session.print(render_threats(answer.json, session.style));
+		for (const Json &fault : answer.json["node_errors"].items())
+			session.warn(text("node ", fault["node_id"].text(),
+					  " did not answer: ", fault["error"].text()));
+	});
+}
+
+Result<> add_silence(Session &session)
+{
+	const std::string indicator = session.words.get("INDICATOR");
+	const bool is_regex = session.words.has("--regex");
+	return session.send(
+		"POST", silences_path,
+		Json::object({{"kind", is_regex ? "hostname_regex" : "exact"},
+			      {"indicator_type", !is_regex && parse_address(indicator) ? "ip" : "hostname"},
+			      {"value", indicator},
+			      {"reason", session.words.get("--reason")}}),
+		as_object(session.style));
+}
+
+Result<> list_silences(Session &session)
+{
+	return session.show(
+		silences_path,
+		as_list(session.style,
+			{{"ID", "id"}, {"KIND", "kind"}, {"VALUE", "value"}, {"REASON", "reason"}},
+			"no silences", "items"));
+}
+
+Result<> delete_silence(Session &session)
+{
+	const std::string id = session.words.get("ID");
+	return session.client()
+		.send_json("DELETE", silences_path + '/' + escaped(id), {})
+		.map([&](const Answer &) {
+			session.done("deleted silence " + id, Json::object({{"id", id}, {"deleted", true}}));
+		});
+}
+
+} // namespace
+
+std::vector<Command> threat_commands()
+{
+	return {{.words = "threat list",
+		 .help = "List queries and connections that matched a threat feed",
+		 .options = {{.name = "--severity",
+			      .value = "SEVERITY",
+			      .help = "Filter by severity",
+			      .choices = {"low", "medium", "high", "critical"},
+			      .repeated = true},
+			     {.name = "--feed", .value = "NAME", .help = "Filter by feed", .repeated = true},
+			     {.name = "--group",
+			      .value = "ID",
+			      .help = "Filter by source group",
+			      .repeated = true},
+			     {.name = "--alertable",
+			      .help = "Show only findings at or above the alert threshold"},
+			     {.name = "-n,--limit",
+			      .value = "LIMIT",
+			      .help = "Maximum number of findings",
+			      .max = threat_limit_count,
+			      .min = 1}},
+		 .run = list_threats},
+		{.words = "threat silence",
+		 .help = "Hide the findings for an address or a hostname; denials stay",
+		 .options = {{.name = "INDICATOR", .help = "Address or hostname", .required = true},
+			     {.name = "--regex", .help = "INDICATOR is a regular expression for hostnames"},
+			     {.name = "--reason",
+			      .value = "TEXT",
+			      .help = "Reason, shown by `threat silences`"}},
+		 .run = add_silence},
+		{.words = "threat silences", .help = "List the silences", .run = list_silences},
+		{.words = "threat unsilence",
+		 .help = "Delete a silence",
+		 .options = {{.name = "ID", .help = "Silence id", .required = true}},
+		 .run = delete_silence}};
+}
+
+} // namespace neuwerk::cli
