@@ -110,7 +110,7 @@ class Console(LiveTest):
         browser = self.browser
         self.edit_line(OLD_MIRROR_LINE)
         browser.press(Keys.END, Keys.ENTER)
-        for typed, offered in ("mo", "mode"), ("de: a", "audit"), (Keys.DOWN * 2 + Keys.END + Keys.LEFT + ", src", "src_ports"):
+        for typed, offered in ("mo", "mode"), ("de: a", "audit"), (Keys.DOWN * 2 + Keys.END + Keys.LEFT + ", src", "src_port_sets"):
             browser.press(typed)
             browser.wait(lambda offered=offered: offered == browser.evaluate(f"{EDITOR}.querySelector('[role=option]')?.textContent"), offered)
             browser.press(Keys.ESCAPE)

@@ -11,11 +11,13 @@ import { Activity } from "../pages/activity/activity";
 import { Blocks } from "../pages/blocks";
 import { ClusterInfo } from "../pages/cluster/cluster_info";
 import { Explain } from "../pages/explain/explain";
+import { Feeds } from "../pages/feeds/feeds";
 import { Interception } from "../pages/interception/interception";
 import { Overview } from "../pages/overview/overview";
 import { Policy } from "../pages/policy/policy";
 import { PolicyBanner } from "../pages/policy/status";
 import { Settings } from "../pages/settings/settings";
+import { Threats } from "../pages/threats/threats";
 import { Page } from "../ui/layout";
 import { Empty, Notice, Toast } from "../ui/states";
 import { type MenuItem, Sidebar } from "./sidebar";
@@ -25,6 +27,8 @@ const PAGES: (MenuItem & { View: FunctionComponent })[] = [
 	{ path: "/activity", title: "Activity", icon: "activity", View: Activity },
 	{ path: "/policy", title: "Policy", icon: "policy", View: Policy },
 	{ path: "/explain", title: "Explain", icon: "search", View: Explain },
+	{ path: "/feeds", title: "Feeds", icon: "feed", View: Feeds },
+	{ path: "/threats", title: "Threats", icon: "threat", View: Threats },
 	{ path: "/blocks", title: "Blocks", icon: "block", View: Blocks },
 	{ path: "/interception", title: "TLS interception", icon: "lock", View: Interception },
 	{ path: "/cluster-info", title: "Cluster Info", icon: "cluster", View: ClusterInfo },

@@ -1,4 +1,5 @@
-// Warns when an answer that sums up the cluster lacks some nodes.
+// Loads answers that sum up the cluster, and warns when they lack some nodes.
+import { type ApiError, get } from "../lib/api";
 import { Notice } from "./states";
 
 export interface Coverage {
@@ -10,6 +11,13 @@ export interface Envelope<T> extends Coverage {
 }
 
 const SHOWN_ERRORS_MAX = 3;
+
+/** The cluster's findings need a leader. Without one, this node's findings are better than none. */
+export const getFindings = <T extends Coverage>(path: string, query: string, signal: AbortSignal): Promise<T> =>
+	get<T>(path + query, signal).catch(async (error: ApiError) => {
+		if (error.status < 500 && error.status !== 421) throw error;
+		return { ...(await get<T>(`${path}/local${query}`, signal)), partial: true };
+	});
 
 export const PartialNotice = ({ answer }: { answer?: Coverage }) =>
 	answer?.partial ? (

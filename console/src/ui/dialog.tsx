@@ -18,8 +18,10 @@ export function Dialog({
 		if (!isPanel) dialog?.querySelector<HTMLElement>("input, select")?.focus();
 		return () => dialog?.close(); // This returns the focus to the button that opened it.
 	}, [isPanel]);
+	// A file field also sends this event, when its picker closes without a new file.
+	const cancel = (event: Event) => event.target === event.currentTarget && onClose();
 	return (
-		<dialog ref={element} class={isPanel ? "panel" : ""} aria-label={title} onCancel={onClose}>
+		<dialog ref={element} class={isPanel ? "panel" : ""} aria-label={title} onCancel={cancel}>
 			<div class="dialog-title">
 				<h2>{title}</h2>
 				<button type="button" class="quiet" aria-label="Close" onClick={onClose}>

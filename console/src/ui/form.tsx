@@ -6,6 +6,9 @@ import { Notice, toast } from "./states";
 
 export type Values = Record<string, string>;
 
+export const valuesOf = (form: HTMLFormElement): Values =>
+	Object.fromEntries([...new FormData(form)].map(([name, value]) => [name, String(value).trim()]));
+
 /** Ignores a second start while the first one runs, so that a double click writes once. */
 function useAction(report: (message: string) => void) {
 	const [isBusy, setBusy] = useState(false);
@@ -39,9 +42,9 @@ export function Form({
 	const { isBusy, run } = useAction(setError);
 	const send = (event: Event) => {
 		event.preventDefault();
-		const entries = [...new FormData(event.currentTarget as HTMLFormElement)];
+		const values = valuesOf(event.currentTarget as HTMLFormElement);
 		setError("");
-		run(() => onSubmit(Object.fromEntries(entries.map(([name, value]) => [name, String(value).trim()]))));
+		run(() => onSubmit(values));
 	};
 	return (
 		<form class="stack" onSubmit={send}>
@@ -84,6 +87,26 @@ export function Field({ label, hint, ...input }: { label: string; hint?: string 
 					{hint}
 				</span>
 			)}
+		</div>
+	);
+}
+
+/** The values of a form are texts, so the file goes to `onChange`. */
+export function FileField({ onChange, ...field }: { label: string; name: string; onChange(file?: File): void }) {
+	const report = (event: Event) => onChange((event.currentTarget as HTMLInputElement).files?.[0]);
+	// Choosing the same path again counts as cancelling, although the content can be new.
+	return <Field {...field} type="file" required onChange={report} onCancel={report} />;
+}
+
+export function Lines({ label, hint, ...area }: { label: string; hint: string } & ComponentProps<"textarea">) {
+	const id = useId();
+	return (
+		<div class="field">
+			<label for={id}>{label}</label>
+			<textarea id={id} rows={2} autocomplete="off" spellcheck={false} aria-describedby={`${id}-hint`} {...area} />
+			<span id={`${id}-hint`} class="muted small">
+				{hint}
+			</span>
 		</div>
 	);
 }

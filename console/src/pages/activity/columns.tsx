@@ -51,8 +51,19 @@ function Verdict({ row }: { row: Row }) {
 }
 
 export const serviceOf = (row: Row) => service(row.protocol, row.port);
-const clientsOf = ({ clients }: Row) =>
-	clients.length > 1 ? `${clients[0]} +${clients.length - 1}` : (clients[0] ?? "–");
+const firstOf = (texts: string[]) => (texts.length > 1 ? `${texts[0]} +${texts.length - 1}` : (texts[0] ?? "–"));
+const clientsOf = ({ clients }: Row) => firstOf(clients);
+
+const clientCell = ({ clients, workloads = [] }: Row) => (
+	<>
+		{firstOf(clients)}
+		{workloads.length > 0 && (
+			<p class="muted truncate" title={workloads.join(", ")}>
+				{firstOf(workloads)}
+			</p>
+		)}
+	</>
+);
 
 function remarkOf({ request, reason, hostname, address }: Row) {
 	if (reason && reason !== "policy") return reason;
@@ -73,7 +84,7 @@ export const COLUMNS = {
 		),
 	},
 	service: { title: "Service", widthPx: 104, fromPx: 600, cell: serviceOf, sortBy: (row) => row.port ?? 0 },
-	client: { title: "Client", widthPx: 140, fromPx: 500, cell: clientsOf, sortBy: clientsOf },
+	client: { title: "Client", widthPx: 140, fromPx: 500, cell: clientCell, sortBy: clientsOf },
 	verdict: { title: "Verdict", widthPx: 124, cell: (row) => <Verdict row={row} /> },
 	rule: {
 		title: "Rule",

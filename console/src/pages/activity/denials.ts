@@ -1,7 +1,7 @@
 // Lists denied and audited traffic from the findings, which have one entry for each group and destination.
-import { type ApiError, get, withQuery } from "../../lib/api";
+import { withQuery } from "../../lib/api";
 import { compact, protocolName } from "../../lib/format";
-import type { Envelope } from "../../ui/coverage";
+import { type Envelope, getFindings } from "../../ui/coverage";
 import { COLUMNS } from "./columns";
 import { requiredValue } from "./filter";
 import type { Row, View } from "./row";
@@ -25,6 +25,7 @@ interface Finding {
 	last_seen: number;
 	count: number;
 	sample_src_ips: string[];
+	sample_workloads?: string[];
 	reason?: string;
 	/** For an HTTP request, it starts with the method and the path. */
 	detail?: string;
@@ -58,6 +59,7 @@ function rowOf(finding: Finding): Row {
 		]),
 		verdict: finding.audited ? "audited" : (OTHER_TYPES[type]?.verdict ?? "denied"),
 		clients: finding.sample_src_ips,
+		workloads: finding.sample_workloads,
 		hostname,
 		address: dst_ip ?? "",
 		protocol: type === "dns_deny" ? "dns" : protocolName(proto ?? 0),
@@ -73,13 +75,6 @@ function rowOf(finding: Finding): Row {
 		request: method && path ? { method, path } : undefined,
 	};
 }
-
-/** The cluster's findings need a leader. Without one, this node's findings are better than none. */
-const loadFindings = (query: string, signal: AbortSignal) =>
-	get<Envelope<Finding>>(`audit/findings${query}`, signal).catch(async (error: ApiError) => {
-		if (error.status < 500 && error.status !== 421) throw error;
-		return { ...(await get<Envelope<Finding>>(`audit/findings/local${query}`, signal)), partial: true };
-	});
 
 export const DENIALS: View = {
 	path: "/activity",
@@ -114,7 +109,11 @@ export const DENIALS: View = {
 			host: isName ? host : null,
 		};
 		const types = [...POLICY_TYPES, ...Object.keys(OTHER_TYPES)].map((type) => `&finding_type=${type}`);
-		const answer = await loadFindings(withQuery("", query) + types.join(""), signal);
+		const answer = await getFindings<Envelope<Finding>>(
+			"audit/findings",
+			withQuery("", query) + types.join(""),
+			signal,
+		);
 		return { ...answer, rows: answer.items.map(rowOf) };
 	},
 };

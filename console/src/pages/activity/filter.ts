@@ -10,6 +10,7 @@ export interface Condition {
 
 const FIELDS: Record<string, (row: Row) => string[]> = {
 	client: (row) => row.clients,
+	workload: (row) => row.workloads ?? [],
 	host: (row) => [row.hostname, row.address],
 	port: (row) => [String(row.port ?? "")],
 	proto: (row) => [row.protocol],
@@ -64,6 +65,7 @@ function textMatcher({ key, value }: Condition): (text: string) => boolean {
 
 const allFields = (row: Row) => [
 	`${row.hostname} ${row.address} ${row.clients} ${row.protocol}/${row.port ?? ""} ${row.group}/${row.rule} ${row.detail}`,
+	...(row.workloads ?? []),
 	row.reason ? `tls_deny ${row.reason}` : "",
 ];
 

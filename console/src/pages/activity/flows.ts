@@ -17,6 +17,7 @@ interface Flow {
 	bytes_in: number;
 	server_name: string;
 	hostname: string;
+	workload?: string;
 	group_name: string;
 	rule_name: string;
 }
@@ -25,10 +26,12 @@ const rowOf = (flow: Flow, nowS: number): Row => ({
 	key: `${flow.protocol} ${flow.inside_address} ${flow.inside_port} ${flow.remote_address} ${flow.remote_port}`,
 	verdict: "forwarded",
 	clients: [flow.inside_address],
+	workloads: flow.workload ? [flow.workload] : [],
 	hostname: flow.server_name || flow.hostname,
 	address: flow.remote_address,
 	protocol: flow.protocol,
 	port: flow.protocol.startsWith("icmp") ? undefined : flow.remote_port,
+	sourcePort: flow.protocol.startsWith("icmp") ? undefined : flow.inside_port,
 	group: flow.group_name,
 	rule: flow.rule_name,
 	timeS: nowS - flow.idle_seconds,

@@ -7,11 +7,15 @@ export interface Row {
 	key: string;
 	verdict: "allowed" | "forwarded" | "audited" | "denied" | "blocked" | "dropped";
 	clients: string[];
+	/** Kubernetes clients, as namespace/pod or node/name. The order is not that of `clients`. */
+	workloads?: string[];
 	hostname: string;
 	/** A DNS query has no address. */
 	address: string;
 	protocol: string;
 	port?: number;
+	/** Only a flow has a source port. */
+	sourcePort?: number;
 	icmp?: { icmp_type: number; icmp_code: number };
 	group: string;
 	rule: string;
@@ -51,6 +55,7 @@ export function connectionOf(row: Row, source: string) {
 		source,
 		destination: (row.reason && hostname) || address,
 		protocol,
+		source_port: row.sourcePort,
 		destination_port: row.port,
 		...row.icmp,
 	};

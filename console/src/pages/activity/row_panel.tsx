@@ -15,6 +15,7 @@ import { connectionOf, type Row } from "./row";
 export function RowPanel({ row, onClose }: { row: Row; onClose(): void }) {
 	const [client, setClient] = useState(row.clients[0] ?? "");
 	const { hostname, address } = row;
+	const workloads = row.workloads?.join(", ");
 	const explainPage = withQuery("/explain", { from: client, to: address || hostname, port: row.port });
 	return (
 		<Dialog title={hostname || address || "Unknown destination"} isPanel onClose={onClose}>
@@ -22,6 +23,7 @@ export function RowPanel({ row, onClose }: { row: Row; onClose(): void }) {
 				{capitalised(row.verdict)} <Time at={row.timeS} />: {address ? `${serviceOf(row)} to ${address}` : "DNS query"}{" "}
 				from {row.clients.join(", ") || "an unknown client"}. {!row.reason && capitalised(row.detail)}
 			</p>
+			{workloads && <Properties entries={{ Workloads: workloads }} />}
 			{row.reason && <Properties entries={{ Reason: <code>{row.reason}</code>, Detail: row.detail }} />}
 			{row.clients.length > 1 && (
 				<Select

@@ -6,14 +6,16 @@ import { useLoad } from "../../lib/resource";
 import { mayWritePolicy } from "../../lib/session";
 import { Properties, Time } from "../../ui/layout";
 import { Headline, Loaded } from "../../ui/states";
-import { RuleLink } from "../policy/rule_link";
+import { RuleLink, THREAT_RULE } from "../policy/rule_link";
 import { useEnforcedRevision } from "../policy/status";
 import { ProposedRule } from "./proposed_rule";
+import { type SetMatch, SetMatches } from "./set_matches";
 
 export interface Connection {
 	source: string;
 	destination: string;
 	protocol: string;
+	source_port?: number;
 	destination_port?: number;
 	/** Only a URL as the destination has a method. */
 	method?: string;
@@ -34,6 +36,7 @@ interface Answer {
 	egress: string;
 	gateway: string;
 	external_address: string;
+	sets?: SetMatch[];
 	grants?: { hostname: string }[];
 	expired_grants?: { hostname: string }[];
 	dns?: { response: string; why: string; address?: string };
@@ -41,8 +44,13 @@ interface Answer {
 	block?: { network: string; reason: string; until: string };
 }
 
-export const explain = (connection: Connection, signal: AbortSignal) =>
-	post<Answer>("policy/explain", connection, signal);
+/** Without a source port the appliance evaluates port 0, which a rule for the usual client ports does not match. */
+const ASSUMED_SOURCE_PORT = 49152;
+
+export function explain(connection: Connection, signal: AbortSignal) {
+	const assumed = ["tcp", "udp"].includes(connection.protocol) ? ASSUMED_SOURCE_PORT : undefined;
+	return post<Answer>("policy/explain", { ...connection, source_port: connection.source_port ?? assumed }, signal);
+}
 export const isAudited = (answer: Answer) => answer.allowed && answer.mode === "audited";
 
 function Verdict({ answer }: { answer: Answer }) {
@@ -90,6 +98,7 @@ function Details({ answer }: { answer: Answer }) {
 						<RuleLink group={group} rule={rule} /> <span class="muted">in revision {answer.revision}</span>
 					</>
 				),
+				"Matched entries": answer.sets && <SetMatches matches={answer.sets} />,
 				Verdict: !answer.allowed && answer.verdict && <code>{answer.verdict}</code>,
 				Inspection: answer.inspection && inspectionText(answer.inspection),
 				Block: block && (
@@ -123,7 +132,8 @@ export function Explanation({
 	);
 	const { data } = resource;
 	// A proposed rule names only the destination, so it would bypass the TLS and HTTP rules.
-	const canPropose = data && !data.inspection && !connection.method;
+	// No rule can allow a threat, because threats are denied first.
+	const canPropose = data && !data.inspection && !connection.method && data.rule !== THREAT_RULE;
 	const needsRule = canPropose && (isAudited(data) || !(data.policy_allows || data.verdict.startsWith("dropped")));
 	const finish = () => {
 		setProposing(false);

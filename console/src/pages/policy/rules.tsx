@@ -1,5 +1,5 @@
 // Lists the rules with their hits and last use. The appliance searches, sorts and pages them.
-import { withQuery } from "../../lib/api";
+import { nowMs, withQuery } from "../../lib/api";
 import { exact, plural } from "../../lib/format";
 import { useGet } from "../../lib/resource";
 import { setParameters, useUrl } from "../../lib/router";
@@ -26,6 +26,7 @@ interface Rule extends RuleUse {
 	mode: string;
 	match: Record<string, unknown>;
 	line: number | null;
+	expires?: string | null;
 }
 
 /** Lists nested keys by their path, such as tls.http.request.methods, and omits those without a value. */
@@ -41,6 +42,12 @@ function valueText(value: unknown) {
 	return values.slice(0, SHOWN_VALUES_MAX).join(", ") + (hidden > 0 ? ` and ${exact(hidden)} more` : "");
 }
 
+const Expiry = ({ at }: { at: string }) => (
+	<p class="muted small">
+		{Date.parse(at) > nowMs() ? "expires" : "expired"} <Time at={at} />
+	</p>
+);
+
 const COLUMNS: Record<string, (rule: Rule) => preact.ComponentChildren> = {
 	Rule: ({ group, rule, line }) => (
 		<a href={withQuery("/policy/editor", { group, rule, line })}>
@@ -48,10 +55,11 @@ const COLUMNS: Record<string, (rule: Rule) => preact.ComponentChildren> = {
 		</a>
 	),
 	Group: (rule) => rule.group,
-	Action: ({ action, mode }) => (
+	Action: ({ action, mode, expires }) => (
 		<>
 			<Badge tone={action === "allow" ? "good" : "bad"}>{action}</Badge>{" "}
 			{mode === "audit" && <Badge tone="warn">audit</Badge>}
+			{expires && <Expiry at={expires} />}
 		</>
 	),
 	Match: ({ match }) =>

@@ -1,0 +1,74 @@
+// Previews and stores a new feed. It replaces a feed of the same name only after a confirmation.
+import { useEffect, useRef, useState } from "preact/hooks";
+import { get, post, write } from "../../lib/api";
+import { useLoad } from "../../lib/resource";
+import { Dialog } from "../../ui/dialog";
+import { Checkbox, Form, type Values, valuesOf } from "../../ui/form";
+import { Loaded, toast } from "../../ui/states";
+import { apiPathOf, type Feed, type Version } from "./feed";
+import { FeedFields, requestOf } from "./feed_fields";
+import { VersionView } from "./version";
+
+/** These fields do not change what the appliance takes from a list. */
+const NOT_PREVIEWED = ["name", "interval", "severity"];
+
+function Preview({ values, file }: { values: Values; file?: File }) {
+	const preview = useLoad("preview", async (signal) =>
+		post<Version>("feed-previews", await requestOf(values, file), signal),
+	);
+	const element = useRef<HTMLDivElement>(null);
+	useEffect(() => {
+		element.current?.scrollIntoView({ block: "start" });
+	}, [preview.data, preview.error]);
+	return (
+		<div ref={element} class="panel-footer">
+			<Loaded resource={preview}>{(version) => <VersionView title="Preview" version={version} />}</Loaded>
+		</div>
+	);
+}
+
+export function AddFeed({ onClose }: { onClose(): void }) {
+	const [file, setFile] = useState<File>();
+	const [previewed, setPreviewed] = useState<Values>();
+	const [takenName, setTakenName] = useState("");
+	const add = async (values: Values) => {
+		const { name = "", replace } = values;
+		const request = await requestOf(values, file);
+		// The page's list can be out of date.
+		const exists = (await get<Feed[]>("feeds")).some((feed) => feed.name === name);
+		if (exists && !(replace && name === takenName)) {
+			setTakenName(name);
+			throw new Error(`A feed named ${name} exists. Choose another name, or confirm that you replace it.`);
+		}
+		const { held }: Feed = await (await write("PUT", `${apiPathOf(name)}?replace=${exists}`, request)).json();
+		toast(`${name} is stored.${held ? " A new version awaits approval." : ""}`, held ? "warn" : "good");
+		onClose();
+	};
+	const forgetOutdated = ({ target, type }: Event) => {
+		const { name } = target as HTMLInputElement;
+		// Rendering between the two events of a select element would undo the choice.
+		if ((type === "change") !== target instanceof HTMLSelectElement) return;
+		if (name === "name") setTakenName("");
+		if (!NOT_PREVIEWED.includes(name)) setPreviewed(undefined);
+	};
+	const previewButton = (
+		<button
+			type="button"
+			aria-disabled={Boolean(previewed)}
+			onClick={({ currentTarget: { form } }) => !previewed && form?.reportValidity() && setPreviewed(valuesOf(form))}
+		>
+			Preview
+		</button>
+	);
+	return (
+		<Dialog title="Add a feed" isPanel onClose={onClose}>
+			<Form submit="Add" onSubmit={add} actions={previewButton}>
+				<div class="stack" onInput={forgetOutdated} onChange={forgetOutdated}>
+					<FeedFields onFile={setFile} />
+				</div>
+				{takenName && <Checkbox name="replace">Replace the definition and the entries of {takenName}</Checkbox>}
+			</Form>
+			{previewed && <Preview values={previewed} file={file} />}
+		</Dialog>
+	);
+}

@@ -1,0 +1,143 @@
+// Lists the threat findings of the cluster, the most severe first.
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import { withQuery } from "../../lib/api";
+import { compact, exact } from "../../lib/format";
+import { useLoad } from "../../lib/resource";
+import { setParameters, useParameter } from "../../lib/router";
+import { mayWritePolicy } from "../../lib/session";
+import { type Envelope, getFindings, PartialNotice } from "../../ui/coverage";
+import { Segments } from "../../ui/form";
+import { Time } from "../../ui/layout";
+import { Search } from "../../ui/search";
+import { Empty, Loaded, Notice } from "../../ui/states";
+import { Table } from "../../ui/table";
+import { pageOf } from "../feeds/feed";
+import { rankOf, SEVERITIES, Severity } from "./severity";
+import { type Indicator, SilenceDialog } from "./silences";
+
+const LOADED_MAX = 2000;
+const LAYERS = { dns: "DNS query", tls: "TLS name", l4: "Address" };
+
+interface Finding extends Indicator {
+	severity: string;
+	observation_layer: keyof typeof LAYERS;
+	match_source: "stream" | "backfill";
+	source_group: string;
+	sample_src_ips?: string[];
+	sample_workloads?: string[];
+	feed_hits: { feed: string; entry?: string }[];
+	count: number;
+	first_seen: number;
+	last_seen: number;
+}
+type Answer = Envelope<Finding> & { disabled: boolean };
+
+const keyOf = (finding: Finding) =>
+	JSON.stringify([finding.indicator, finding.observation_layer, finding.match_source, finding.source_group]);
+
+const COLUMNS: Record<string, (finding: Finding) => ComponentChildren> = {
+	Severity: (finding) => <Severity name={finding.severity} />,
+	Indicator: (finding) => <strong>{finding.indicator}</strong>,
+	Layer: ({ observation_layer, match_source }) => (
+		<>
+			<span class="nowrap">{LAYERS[observation_layer]}</span>
+			{match_source === "backfill" && <p class="muted small">earlier denial</p>}
+		</>
+	),
+	Group: (finding) => finding.source_group || null,
+	Clients: ({ sample_src_ips, sample_workloads }) => (
+		<>
+			{sample_src_ips?.join(", ") || "–"}
+			<p class="muted small">{sample_workloads?.join(", ")}</p>
+		</>
+	),
+	Feeds: ({ feed_hits, indicator }) =>
+		feed_hits.map(({ feed, entry }) => (
+			<p key={`${feed} ${entry}`}>
+				<a href={pageOf(feed)}>{feed}</a> <span class="muted small">{entry !== indicator && entry}</span>
+			</p>
+		)),
+	Count: (finding) => <span class="nowrap">{compact(finding.count)}</span>,
+	"Last seen": (finding) => <Time at={finding.last_seen} />,
+};
+
+/** The order ignores the last contact, so that rows do not swap places under the pointer. */
+function shownOf(findings: Finding[], search: string) {
+	const words = search.toLowerCase().split(/\s+/);
+	const matches = ({ indicator, source_group, sample_src_ips = [], sample_workloads = [], feed_hits }: Finding) => {
+		const text = `${indicator} ${source_group} ${sample_src_ips} ${sample_workloads} ${feed_hits.map((hit) => hit.feed)}`;
+		return words.every((word) => text.toLowerCase().includes(word));
+	};
+	return findings
+		.filter(matches)
+		.sort(
+			(a, b) =>
+				rankOf(b.severity) - rankOf(a.severity) || b.first_seen - a.first_seen || keyOf(a).localeCompare(keyOf(b)),
+		);
+}
+
+function NoFindings({ isDisabled, isFiltered }: { isDisabled: boolean; isFiltered: boolean }) {
+	if (isDisabled)
+		return (
+			<Empty icon="warn" title="Threat detection is turned off">
+				The API turns it on at <code>/api/v1/settings/threat-intel</code>.
+			</Empty>
+		);
+	return isFiltered ? (
+		<Empty icon="search" title="Nothing matches the filter">
+			<a href="/threats">Clear the filter</a>
+		</Empty>
+	) : (
+		<Empty icon="threat" title="No findings">
+			Findings need a <a href="/feeds">feed</a> with a threat severity.
+		</Empty>
+	);
+}
+
+export function Findings() {
+	const search = useParameter("q");
+	const severity = useParameter("severity");
+	const query = withQuery("", { severity, limit: LOADED_MAX });
+	const findings = useLoad(query, (signal) => getFindings<Answer>("threats/findings", query, signal), {
+		everyMs: 3000,
+	});
+	const [silencing, setSilencing] = useState<Finding>();
+	const silenceButton = (finding: Finding) => (
+		<button type="button" onClick={() => setSilencing(finding)}>
+			Silence
+		</button>
+	);
+	return (
+		<>
+			<div class="row">
+				<Search placeholder="Search by indicator, group, client, workload or feed" />
+				<Segments
+					label="Severity"
+					options={{ "": "All", ...SEVERITIES }}
+					value={severity}
+					onChange={(severity) => setParameters({ severity })}
+				/>
+			</div>
+			<PartialNotice answer={findings.data} />
+			{findings.data?.items.length === LOADED_MAX && (
+				<Notice tone="info">Only the {exact(LOADED_MAX)} most recent findings were loaded.</Notice>
+			)}
+			<div class="card">
+				<Loaded resource={findings}>
+					{({ items, disabled }) => (
+						<Table
+							label="Threat findings"
+							rows={shownOf(items, search)}
+							rowKey={keyOf}
+							columns={COLUMNS}
+							actions={mayWritePolicy() && silenceButton}
+							empty={<NoFindings isDisabled={disabled} isFiltered={Boolean(search || severity)} />}
+						/>
+					)}
+				</Loaded>
+			</div>
+			{silencing && <SilenceDialog {...silencing} onClose={() => setSilencing(undefined)} />}
+		</>
+	);
+}
