@@ -75,7 +75,7 @@ class Lab:
         """The thread that polls the interface on which the generator's frames arrive."""
         return next(thread for thread, name in self.threads.items() if name.startswith("napi/inside"))
 
-    def begin_flows(self, first: int, count: int) -> float:
+    def begin_flows(self, first: int, count: int, destination: str = ALLOWED) -> float:
         """One packet of each, none before the sink has all but a few of the earlier ones. Returns ns of CPU for each."""
         def meters() -> tuple[int, int]:
             cpu_ns = sum(int(Path(f"/proc/{task}/schedstat").read_text().split()[0]) for task in self.device_tasks())
@@ -83,7 +83,7 @@ class Lab:
             return cpu_ns, sum(core["value"] for core in cores)
         sink = next(thread for thread, name in self.threads.items() if name.startswith("napi/eth0"))
         before = meters()
-        _, trouble = self.generate(f"{first}+{count}", 10 + count / 20_000, ALLOWED, sink).communicate()
+        _, trouble = self.generate(f"{first}+{count}", 10 + count / 20_000, destination, sink).communicate()
         for _ in range(STRAGGLER_POLLS):
             if meters()[1] - before[1] >= count:
                 break
