@@ -101,6 +101,14 @@ class FeedHandlers {
 public:
 	explicit FeedHandlers(RouteDependencies deps) : deps_(std::move(deps)) {}
 
+	[[nodiscard]] Result<> check_node() const
+	{
+		if (deps_.is_data_plane)
+			return fail(ErrorKind::forbidden,
+				    "a data plane gets its feeds from the control plane: ask there");
+		return deps_.repository ? Result<>() : fail(ErrorKind::unavailable, "the store is not open");
+	}
+
 	[[nodiscard]] Result<json::value> list(const Call &) const
 	{
 		return repository().list().map([&](const std::vector<StoredFeed> &all) {
@@ -286,12 +294,9 @@ void add_feed_routes(api::Routes &routes, const RouteDependencies &deps)
 			     api::Documentation documentation,
 			     Result<json::value> (FeedHandlers::*handler)(const Call &) const) {
 		documentation.tag = "Feeds";
-		const auto handle = [handlers, handler,
-				     is_data_plane = deps.is_data_plane](const Call &call) {
+		const auto handle = [handlers, handler](const Call &call) {
 			const auto result =
-				is_data_plane ? fail(ErrorKind::forbidden, "a data plane gets its feeds from "
-									   "the control plane: ask there")
-					      : (*handlers.*handler)(call);
+				handlers->check_node().and_then([&] { return (*handlers.*handler)(call); });
 			if (!result)
 				return api::error_response(result.error());
 			return result->is_null() ? Response{.status = 204}

@@ -8,7 +8,7 @@
 namespace neuwerk::feeds {
 
 struct RouteDependencies {
-	std::optional<Repository> &repository; // set before the first request
+	std::optional<Repository> &repository; // empty while the store is not open
 	const daemon::NamedSets &sets;
 	std::function<std::int64_t()> now_ms;
 	std::function<DownloadOptions()> download_options;

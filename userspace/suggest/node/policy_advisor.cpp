@@ -52,7 +52,11 @@ api::Response lint_policy(api::Services &services, const api::Call &call)
 	const auto review = services.policies.validate_policy(document, is_yaml, true);
 	if (!review && review.error().kind != ErrorKind::invalid_argument)
 		return api::error_response(review.error());
-	const api::PolicyReview messages = review ? *review : api::PolicyReview{{}, {review.error().what}};
+	api::PolicyReview messages = review ? *review : api::PolicyReview{{}, {review.error().what}};
+	if (const auto known =
+		    api::check_integrations(services.store, document, is_yaml, api::IfInvalid::pass);
+	    review && !known)
+		messages.not_enforceable.push_back(known.error().what);
 	std::vector<suggest::Diagnostic> diagnostics;
 	for (const bool is_error : {true, false})
 		for (const std::string &message : is_error ? messages.not_enforceable : messages.warnings)
