@@ -7,6 +7,8 @@
 #include "address_sets/node_pool.h"
 #include "address_sets/prefix_set.h"
 
+#include <optional>
+
 namespace neuwerk::address_sets {
 
 inline constexpr const char *blocks_set = "blocks";         // has the id NW_SET_BLOCKS

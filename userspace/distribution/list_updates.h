@@ -8,6 +8,8 @@
 #include "set_lists/lists.h"
 
 #include <deque>
+#include <functional>
+#include <optional>
 
 namespace neuwerk::distribution {
 

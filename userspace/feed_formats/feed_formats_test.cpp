@@ -242,6 +242,6 @@ TEST_CASE("a reply that is no list is refused with its cause")
 	check_refusal("192.0.2.1\n0.0.0.0-255.255.255.255\n", "0.0.0.0/0");
 	check_refusal("192.0.2.\uff11\n", "neither an address nor a hostname");
 	check_refusal("2000::/3\n", "too much of the Internet");
-	check_refusal("\x1f\x8b\x08", "unpack");
+	check_refusal("\x1f\x8b\x08", "damaged");
 	CHECK(summary_of(std::string(feed_limit_bytes + 1, '\n')) == "it is larger than 64 MiB");
 }

@@ -5,6 +5,8 @@
 #include "crypto/crypto.h"
 #include "records/records.h"
 
+#include <algorithm>
+
 namespace neuwerk::feeds {
 
 namespace {

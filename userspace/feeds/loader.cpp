@@ -7,7 +7,7 @@
 
 namespace neuwerk::feeds {
 
-Loader::Loader(state::Store &store, daemon::NamedSets &sets, std::function<void()> on_change)
+Loader::Loader(state::Store &store, daemon::NamedSets &sets, const std::function<void()> &on_change)
     : store_(store), sets_(sets), changed_{std::string(sets::threats_off_list)}
 {
 	for (const std::string_view prefix : {records::key::feed_heads, records::key::threat_intel})

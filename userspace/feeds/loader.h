@@ -10,7 +10,7 @@ namespace neuwerk::feeds {
 class Loader {
 public:
 	// `on_change` runs on the store's thread, and should have load_changed() called soon.
-	Loader(state::Store &store, daemon::NamedSets &sets, std::function<void()> on_change);
+	Loader(state::Store &store, daemon::NamedSets &sets, const std::function<void()> &on_change);
 
 	// A feed whose records cannot be read keeps its entries.
 	[[nodiscard]] Result<> load(const std::string &feed);

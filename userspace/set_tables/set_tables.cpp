@@ -8,6 +8,8 @@
 
 #include <algorithm>
 #include <bit>
+#include <functional>
+#include <tuple>
 
 namespace neuwerk::sets {
 

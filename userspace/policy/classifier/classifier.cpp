@@ -105,7 +105,7 @@ model::GroupNumber Work::busiest_group() const
 
 Result<Classifier> classifier_of(Entries entries, Budget budget, Work &work)
 {
-	const auto aliases =
+	auto aliases =
 		entries.aliases.empty() ? Classifier() : compile_aliases(entries.aliases, budget, work);
 	if (!aliases)
 		return aliases;
