@@ -10,7 +10,7 @@ from pathlib import Path
 PAGE = "docs/reference/policy.md"
 LANGUAGE, SCHEMA = "userspace/policy/language/language.cpp", "userspace/policy/language/schema.cpp"
 OBJECT = re.compile(r'^\t\{(\w+), "([^"]*)", "Policy\w*", ', re.MULTILINE)
-KEY = re.compile(r'^\t\{(\w+), "(\w+)", Absent::(\w+), (must|may), (\w+), \w+, "([^"]*)", "([^"]*)"\},$', re.MULTILINE)
+KEY = re.compile(r'^\t\{(\w+), "(\w+)", Absent::(\w+), (must|may), (?:Value::)?(\w+), \w+, "([^"]*)", "([^"]*)"\},$', re.MULTILINE)
 VALUE = re.compile(r'^\t\{Value::(\w+), "([^"]*)", ', re.MULTILINE)
 TABLE = re.compile(r"(<!-- keys: ([\w ]+) -->\n\n)(?:\|.*\n)*")
 HEAD = "| Key | Type | Default | Meaning |\n|---|---|---|---|\n"

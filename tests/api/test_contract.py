@@ -70,6 +70,7 @@ WITHOUT = {
     ("POST", f"{V1}/events"), ("POST", f"{V1}/fabrics/{{name}}/keys/{{verb}}"), ("PUT", f"{V1}/caches/{{name}}/{{key}}"),
     ("PUT", f"{V1}/secrets/{{name}}"),
     ("POST", f"{V1}/config"),
+    ("PUT", f"{V1}/feeds/{{name}}"), ("POST", f"{V1}/feeds/{{name}}/refresh"), ("POST", f"{V1}/feed-previews"),
     ("POST", f"{V1}/auth/link-login"),
     ("POST", f"{V1}/auth/token-login"), ("PUT", f"{V1}/service-accounts/"), ("PUT", f"{V1}/settings/tls-intercept-ca"),
     ("PUT", f"{V1}/settings/tls-intercept-ca/next"), ("POST", f"{V1}/policy/lint"), ("POST", f"{V1}/policy/propose"),

@@ -50,7 +50,7 @@ class Settings(unittest.TestCase):
         with tempfile.TemporaryDirectory(prefix="nw-ca-") as directory:
             new_key = ["ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", "sec1.pem"]
             openssl(*new_key, directory=directory)
-            openssl("req", "-x509", "-new", "-key", "sec1.pem", "-subj", "/CN=Corp CA", "-days", "30",
+            openssl("req", "-x509", "-new", "-key", "sec1.pem", "-subj", "/CN=Corp CA", "-days", "365",
                     "-addext", "basicConstraints=critical,CA:TRUE", "-out", "ca.pem", directory=directory)
             openssl("pkcs8", "-topk8", "-nocrypt", "-in", "sec1.pem", "-out", "pkcs8.pem", directory=directory)
             pem, sec1, pkcs8 = (Path(directory, name).read_text() for name in ("ca.pem", "sec1.pem", "pkcs8.pem"))

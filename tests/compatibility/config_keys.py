@@ -9,6 +9,7 @@ KEY = re.compile(r"\w+(\[\])?(\.\w+(\[\])?)*")
 TABLES = [
     ("config.md", "Key", [""]),
     ("dns.md", "Key", [""]),
+    ("feeds.md", "Key", [""]),
     ("fabric.md", "Key of an entry", ["fabrics[].", "clusters[]."]),
     ("fabric.md", "Other key", [""]),
     ("distribution.md", "Key of a control plane", ["cluster.control_plane.", "cluster.distribution."]),

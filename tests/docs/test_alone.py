@@ -56,6 +56,12 @@ class Alone(unittest.TestCase):
             "docs/how-to/audit-mode-rollout.md": {
                 "before": {"2. Review the findings": self.somebody_uses_the_old_service},
             },
+            "docs/how-to/kubernetes.md": {
+                "elsewhere": dict.fromkeys(("kubectl apply -f /usr/share/doc/neuwerk/examples/kubernetes-rbac.yaml",
+                                            "kubectl -n neuwerk create token neuwerk --duration 2160h >east.token"),
+                                           "tests/sets/test_kubernetes.py has an API server"),
+                "before": {"Connect a cluster": lambda: self.run_all("echo token >east.token; cat /var/lib/neuwerk/http-tls/ca.crt >east.crt")},
+            },
             "docs/how-to/tokens.md": {
                 "before": {"Connect from your workstation": self.prepare_workstation},
                 "instead": {"TOKEN_ID": "neuwerkctl -o json token list terraform | jq -r '.[0].id'",
