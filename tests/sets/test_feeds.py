@@ -68,6 +68,7 @@ class Feeds(SetsTest):
             self.assert_shut("198.51.100.1")
         self.reboot()
         self.assert_shut("192.0.2.30")
+        self.assertEqual([each["entry"] for each in self.appliance.ctl("feed", "show", "jumpy")["held"]["entries"]], ["192.0.2.30/32"])
         self.assertEqual(self.appliance.ctl("feed", "approve", "jumpy")["state"], "current")
         self.assert_open("192.0.2.30")
         self.assert_shut("192.0.2.20")

@@ -56,6 +56,35 @@ Result<MaybeHead> ContentStore::head(bool is_held) const
 	});
 }
 
+Result<sets::Parts> ContentStore::sample_held(std::size_t entry_count) const
+{
+	const auto held = head(true);
+	if (!held)
+		return tl::unexpected(held.error());
+	sets::Parts parts;
+	for (std::size_t bucket = 0, count = 0; bucket < sets::bucket_count && count < entry_count;
+	     bucket++) {
+		auto part = read_part(bucket, name_in(*held, bucket));
+		if (!part)
+			return tl::unexpected(part.error());
+		count += part->lines().size();
+		parts.at(bucket) = std::move(*part);
+	}
+	return parts;
+}
+
+Result<sets::Part> ContentStore::read_part(std::size_t bucket, std::string_view name) const
+{
+	auto record = name.empty() ? std::optional<state::Record>() : store_.get(part_key(bucket, name[0]));
+	if (!record)
+		return tl::unexpected(record.error());
+	sets::Part part(*record ? std::move((*record)->value) : "");
+	if (short_digest(part) != digest_in(name))
+		return fail(ErrorKind::corrupt,
+			    text("part ", bucket, " of its stored entries is missing or damaged"));
+	return part;
+}
+
 Result<sets::SharedList> ContentStore::load(const sets::SharedList &known) const
 {
 	auto stored = head(false);
@@ -69,14 +98,10 @@ Result<sets::SharedList> ContentStore::load(const sets::SharedList &known) const
 		sets::Part &part = parts.at(bucket);
 		if (short_digest(part) == digest_in(name))
 			continue;
-		auto record =
-			name.empty() ? std::optional<state::Record>() : store_.get(part_key(bucket, name[0]));
-		if (!record)
-			return tl::unexpected(record.error());
-		part = sets::Part(*record ? std::move((*record)->value) : "");
-		if (short_digest(part) != digest_in(name))
-			return fail(ErrorKind::corrupt,
-				    text("part ", bucket, " of its stored entries is missing or damaged"));
+		auto read = read_part(bucket, name);
+		if (!read)
+			return tl::unexpected(read.error());
+		part = std::move(*read);
 	}
 	(*stored)->stored_parts.clear(); // Only the store needs them.
 	parts[sets::head_index] = sets::Part((*stored)->json());

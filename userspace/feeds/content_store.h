@@ -20,6 +20,8 @@ public:
 	// corrupt if a part is not what the head says, as during the replication of a leaderless cluster.
 	[[nodiscard]] Result<sets::SharedList> load(const sets::SharedList &known) const;
 	[[nodiscard]] Result<std::optional<sets::FeedHead>> head(bool is_held) const;
+	// Reads the held version's first parts, until they have `entry_count` entries. The others stay empty.
+	[[nodiscard]] Result<sets::Parts> sample_held(std::size_t entry_count) const;
 
 	// Writes the parts that no stored version has, and names all parts in `head`. Each write has the
 	// condition `guard`. The last ones are returned instead.
@@ -35,6 +37,7 @@ public:
 private:
 	[[nodiscard]] std::string head_key(bool is_held) const;
 	[[nodiscard]] std::string part_key(std::size_t bucket, char slot) const;
+	[[nodiscard]] Result<sets::Part> read_part(std::size_t bucket, std::string_view name) const;
 
 	state::Store &store_;
 	const std::string feed_;

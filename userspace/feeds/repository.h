@@ -34,6 +34,10 @@ public:
 
 	[[nodiscard]] Result<StoredFeed> get(const std::string &name) const; // not_found if there is none
 	[[nodiscard]] Result<std::vector<StoredFeed>> list() const;          // by name
+	[[nodiscard]] Result<sets::Parts> sample_held(const std::string &name, std::size_t entry_count) const
+	{
+		return ContentStore(deps_.store, name).sample_held(entry_count);
+	}
 
 	// Creates or replaces a feed. One with a URL is downloaded later. One without needs `content`, unless
 	// its entries stay the same.

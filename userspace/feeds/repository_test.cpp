@@ -124,6 +124,25 @@ TEST_CASE_FIXTURE(Publisher, "a held version is dropped when the list recovers")
 	CHECK(enforced_count() == 90);
 }
 
+TEST_CASE_FIXTURE(Publisher, "the sample of a held version has its entries, and reads no more than it needs")
+{
+	const auto sampled = [this](std::size_t entry_count) {
+		const sets::Parts parts = repository.sample_held("list", entry_count).value();
+		std::size_t count = 0;
+		for (const sets::Part &part : parts)
+			count += part.lines().size();
+		return count;
+	};
+	add();
+	reply({200, hosts_up_to(100)});
+	CHECK(sampled(20) == 0);
+	reply({200, hosts_up_to(10)});
+	CHECK(sampled(20) == 10);
+	reply({200, hosts_up_to(2000)});
+	CHECK(sampled(20) >= 20);
+	CHECK(sampled(20) < 100);
+}
+
 TEST_CASE_FIXTURE(Publisher, "an approval applies only to the version that was reviewed")
 {
 	add();

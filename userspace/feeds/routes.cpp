@@ -130,6 +130,13 @@ public:
 				    list && view["enforced"].is_object())
 					view["enforced"].get_object()["entries"] =
 						entries_of(list->parts, *count);
+				// A new download may replace the held parts meanwhile. The sample is
+				// optional.
+				if (view["held"].is_object())
+					if (const auto held =
+						    repository().sample_held(feed.definition.name, *count))
+						view["held"].get_object()["entries"] =
+							entries_of(*held, *count);
 				return json::value(std::move(view));
 			});
 	}
