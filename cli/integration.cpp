@@ -1,13 +1,16 @@
 // neuwerkctl integration: Kubernetes clusters whose pods and nodes a policy may name.
+#include "base/spelling.h"
 #include "base/text.h"
 #include "client/client.h"
 #include "nouns.h"
+
+#include <algorithm>
 
 namespace neuwerk::cli {
 
 namespace {
 
-const std::string integrations_path = "/api/v1/integrations";
+const std::string integrations_path = "/api/v1/integrations", watches_path = "/api/v1/kubernetes/watches";
 
 std::string path_of(const Session &session)
 {
@@ -53,12 +56,24 @@ Result<> update(const Session &session)
 	return session.send("PUT", path_of(session), *body, as_object(session.style));
 }
 
+// An older node has no such route, and watches nothing.
+bool is_watched(const Session &session, const std::string &name)
+{
+	const auto watches = session.client().get(watches_path);
+	return watches && std::ranges::any_of(watches->json.items(), [&](const Json &each) {
+		       return lower(each["integration"].text()) == lower(name);
+	       });
+}
+
 Result<> erase(const Session &session)
 {
 	const auto answer = session.client().send_json("DELETE", path_of(session), {});
 	if (!answer)
 		return tl::unexpected(answer.error());
 	const std::string name = session.words.get("NAME");
+	if (is_watched(session, name))
+		session.warn("the policy still uses this integration: its pods and nodes leave their groups "
+			     "after the grace time, unless you create it again");
 	session.done(text("deleted integration ", name), Json::object({{"name", name}, {"deleted", true}}));
 	return {};
 }
@@ -108,7 +123,7 @@ std::vector<Command> integration_commands()
 		 .help = "Show the namespaces and nodes that this node watches for the policy",
 		 .run =
 			 [](Session &session) {
-				 return session.show("/api/v1/kubernetes/watches",
+				 return session.show(watches_path,
 						     as_list(session.style,
 							     {{"INTEGRATION", "integration"},
 							      {"NAMESPACE", "namespace"},

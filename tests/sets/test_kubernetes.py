@@ -98,6 +98,7 @@ class Kubernetes(SetsTest):
         self.assertIn("shop/web", str(self.appliance.explain("api.example.com", port=WEB, source=pod)))
         self.assertRegex(self.appliance.ctl("integration", "get", "east")["token_expires_at"], r"^\d{4}-")
         self.assertIn("expires at", check_of(self.appliance, "kubernetes")["detail"])
+        self.assertIn("the policy still uses this integration", self.appliance.ctl_run("integration", "delete", "West").stderr)
 
     def test_membership_follows_the_life_of_a_pod(self) -> None:
         """See https://github.com/antrea-io/antrea/issues/6507, where a finished pod hid a new one with its address."""
