@@ -69,6 +69,18 @@ class Policy(SetsTest):
             connection.settimeout(0.3)
             self.assertRaises(OSError, ask, connection, "ended")
 
+    def test_a_set_whose_entries_have_all_expired_matches_nothing(self) -> None:
+        def gone(value: str) -> list[dict]:
+            return [{"id": "gone", "entries": [{"value": value, "expires": "2020-01-01"}]}]
+        for key, value in (("dst_sets", "192.0.2.1"), ("dst_sets", "gone.example"), ("dst_port_sets", str(WEB)), ("src_port_sets", "1-65535")):
+            with self.subTest(key=key, value=value):
+                self.appliance.apply(with_sets(gone(value), rule("gone", "allow", proto="tcp", **{key: ["gone"]}),
+                                               rule("control", "allow", dst_ips=["192.0.2.2"])))
+                self.assert_open("192.0.2.2")
+                self.assert_shut("192.0.2.1")
+        self.appliance.apply(with_sets(gone(CLIENT), rule("control", "allow", dst_ips=["192.0.2.2"]), sources={"sets": ["gone"]}))
+        self.assert_shut("192.0.2.2")
+
     def test_a_feed_changes_without_a_compilation_and_ends_flows_of_both_families(self) -> None:
         upload(self.appliance, "bad", "192.0.2.1\n2001:db8:dead::/48\n")
         document = following("bad", "deny")
