@@ -54,7 +54,7 @@ TEST_CASE("a change is sent again under its key while a leader is missing")
 	TestWorld ctl;
 	ctl.pauses = 9;
 	ctl.answer(502, "{}").answer(503, "{}", {{"retry-after", "1"}}).answer(504, "{}").answer(204, "");
-	CHECK(ctl({"integration", "delete", "prod"}) == 0);
+	CHECK(ctl({"feed", "delete", "prod"}) == 0);
 	REQUIRE(ctl.requests.size() == 4);
 	const std::string key = key_of(ctl.requests[0]);
 	CHECK(key.size() == 32);
@@ -62,7 +62,7 @@ TEST_CASE("a change is sent again under its key while a leader is missing")
 		CHECK(key_of(request) == key);
 
 	ctl.answer(204, "");
-	CHECK(ctl({"integration", "delete", "prod"}) == 0);
+	CHECK(ctl({"feed", "delete", "prod"}) == 0);
 	CHECK(key_of(ctl.requests.back()) != key);
 }
 
@@ -70,8 +70,8 @@ TEST_CASE("what is refused for good, and what is only asked, is sent once")
 {
 	TestWorld ctl;
 	ctl.pauses = 9;
-	CHECK(ctl.answer(503, R"({"error":"needs a cluster"})")({"integration", "delete", "prod"}) == 8);
-	CHECK(ctl.answer(409, "{}")({"integration", "delete", "prod"}) == 5);
+	CHECK(ctl.answer(503, R"({"error":"needs a cluster"})")({"feed", "delete", "prod"}) == 8);
+	CHECK(ctl.answer(409, "{}")({"feed", "delete", "prod"}) == 5);
 	CHECK(ctl.answer(503, "{}", {{"retry-after", "1"}})({"nat", "show"}) == 8);
 	CHECK(ctl.requests.size() == 3);
 	CHECK(key_of(ctl.requests.back()).empty());
@@ -83,7 +83,7 @@ TEST_CASE("it is given up after so many times")
 	ctl.pauses = 99;
 	for (int i = 0; i < send_limit_count; i++)
 		ctl.answer(502, "{}");
-	CHECK(ctl({"integration", "delete", "prod"}) == 8);
+	CHECK(ctl({"feed", "delete", "prod"}) == 8);
 	CHECK(ctl.requests.size() == send_limit_count);
 }
 
