@@ -125,6 +125,8 @@ class Feeds(SetsTest):
             indicator = {"type": "indicator", "id": f"indicator--{last}", "pattern_type": "stix", "pattern": f"[ipv4-addr:value = '192.0.2.{last}']"}
             self.publisher.put(f"page-{page}", json.dumps({"more": not page, "next": "second", "objects": [indicator]}))
         self.assertEqual(self.appliance.ctl("feed", "add", "paged", "--url", url.replace("list", "page"))["enforced"]["networks"], 2)
+        collection = self.appliance.ctl("feed", "add", "taxii", "--url", url.replace("list", "collections/1/objects/"))
+        self.assertEqual(collection["enforced"]["networks"], 2)
 
 
 if __name__ == "__main__":

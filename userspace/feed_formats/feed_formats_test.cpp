@@ -193,6 +193,22 @@ TEST_CASE("of a STIX indicator only the latest version counts, while it is valid
 	check_refusal(first, "announces more");
 }
 
+TEST_CASE("a STIX indicator has its confidence, and a collection without a valid one matches nothing")
+{
+	const auto read = [](std::string_view more) {
+		return read_page(text(R"({"objects":[)",
+				      indicator(1, "[ipv4-addr:value = '192.0.2.1']", more), "]}"),
+				 {.now_s = now_s})
+			.value();
+	};
+	CHECK(read(R"(,"confidence":20)").entries.at(0).confidence == 20);
+	for (const std::string_view more : {R"(,"revoked":true)", R"(,"indicator_types":["benign"])"}) {
+		const Feed feed = read(more);
+		CHECK(feed.entries.at(0).expires_s < now_s);
+		CHECK(feed.warnings.size() == 1);
+	}
+}
+
 TEST_CASE("a selection needs one value of each key, and an error names what there is")
 {
 	constexpr std::string_view list =

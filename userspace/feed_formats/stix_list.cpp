@@ -6,6 +6,7 @@
 #include "base/timestamps.h"
 #include "feed_formats/lines.h"
 
+#include <algorithm>
 #include <unordered_map>
 
 namespace neuwerk::feeds {
@@ -44,23 +45,50 @@ std::int64_t time_field_ms(const Json &object, std::string_view key, std::int64_
 	return parse_time_ms(text_field(object, key)).value_or(otherwise);
 }
 
-void read_indicator(const Json &indicator, Collector &collector)
+std::vector<std::string_view> values_of(const Json &indicator)
+{
+	const std::string_view language = text_field(indicator, "pattern_type");
+	return values_in_pattern(language.empty() || language == "stix" ? text_field(indicator, "pattern")
+									: "");
+}
+
+// Returns why an indicator lists nothing at this time, or null.
+const char *withdrawal_of(const Json &indicator, std::int64_t now_s)
+{
+	if (field(indicator, "revoked") == Json(true))
+		return " is revoked";
+	if (std::ranges::count(items_of(field(indicator, "indicator_types")), Json("benign")) != 0)
+		return " is benign";
+	if (time_field_ms(indicator, "valid_until", Entry::never) / 1000 <= now_s)
+		return " has expired";
+	return time_field_ms(indicator, "valid_from", 0) / 1000 > now_s ? " is not valid yet" : nullptr;
+}
+
+// Returns whether it lists anything.
+bool read_indicator(const Json &indicator, Collector &collector)
 {
 	const std::int64_t until_ms = time_field_ms(indicator, "valid_until", Entry::never);
-	const std::string_view pattern = text_field(indicator, "pattern"),
-			       language = text_field(indicator, "pattern_type");
-	if (field(indicator, "revoked") == Json(true))
-		return collector.skip(text(quoted(pattern), " is revoked"));
-	if (until_ms / 1000 <= collector.options.now_s)
-		return collector.skip(text(quoted(pattern), " has expired"));
-	if (time_field_ms(indicator, "valid_from", 0) / 1000 > collector.options.now_s)
-		return collector.skip(text(quoted(pattern), " is not valid yet"));
-	const auto values = values_in_pattern(language.empty() || language == "stix" ? pattern : "");
-	if (values.empty())
-		collector.skip(text(quoted(pattern), " is not only a list of addresses, hostnames or URLs"));
+	const char *withdrawal = withdrawal_of(indicator, collector.options.now_s);
+	const auto values = values_of(indicator);
+	if (withdrawal || values.empty()) {
+		collector.skip(text(quoted(text_field(indicator, "pattern")),
+				    withdrawal ? withdrawal
+					       : " is not only a list of addresses, hostnames or URLs"));
+		return false;
+	}
+	const Json &confidence = field(indicator, "confidence");
 	for (const std::string_view value : values)
-		collector.add(value,
-			      {.expires_s = until_ms == Entry::never ? Entry::never : until_ms / 1000});
+		collector.add(value, {.expires_s = until_ms == Entry::never ? Entry::never : until_ms / 1000,
+				      .confidence = confidence_of(
+					      confidence.is_int64() ? text(confidence.get_int64()) : "")});
+	return true;
+}
+
+// An empty list is refused, which would keep the last revoked indicator enforced. An expired entry is not.
+void add_expired_entry(const Json &indicator, Collector &collector)
+{
+	collector.add(values_of(indicator).front(), {.expires_s = 1});
+	collector.warn("none of its indicators is valid now, so it matches nothing");
 }
 
 } // namespace
@@ -81,14 +109,22 @@ void read_taxii(std::span<const Json> pages, Collector &collector)
 				known = &object;
 		}
 	}
+	const Json *withdrawn = nullptr;
+	bool has_entries = false;
 	for (const Json &page : pages)
 		for (const Json &object : items_of(field(page, "objects"))) {
 			collector.position++;
 			const std::string_view id = text_field(object, "id");
-			if (text_field(object, "type") == "indicator" &&
-			    (id.empty() || latest[id] == &object))
-				read_indicator(object, collector);
+			if (text_field(object, "type") != "indicator" ||
+			    (!id.empty() && latest[id] != &object))
+				continue;
+			if (read_indicator(object, collector))
+				has_entries = true;
+			else if (!values_of(object).empty())
+				withdrawn = &object;
 		}
+	if (!has_entries && withdrawn)
+		add_expired_entry(*withdrawn, collector);
 }
 
 } // namespace neuwerk::feeds

@@ -12,6 +12,7 @@ namespace neuwerk::feeds {
 namespace {
 
 constexpr std::size_t page_limit_count = 1000, validator_limit_bytes = 256;
+constexpr std::size_t taxii_page_count = 1000; // objects that a request asks for
 constexpr long redirect_limit_count = 5;
 constexpr std::string_view taxii_type = "application/taxii+json;version=2.1";
 
@@ -22,13 +23,29 @@ std::string with_parameter(std::string_view url, std::string_view key, std::stri
 		    api::escape_query_value(value));
 }
 
+bool is_taxii_collection(const Definition &feed)
+{
+	return feed.url.find("/collections/") != std::string::npos &&
+	       feed.url.find("/objects") != std::string::npos;
+}
+
+std::string first_url(const Definition &feed)
+{
+	const std::string url = lower(feed.url);
+	if (feed.source() == "https://endpoints.office.com" &&
+	    url.find("clientrequestid=") == std::string::npos)
+		return with_parameter(feed.url, "clientRequestId", crypto::random_uuid());
+	// Medallion fails on the second page of a request without a limit.
+	if (is_taxii_collection(feed) && url.find("limit=") == std::string::npos)
+		return with_parameter(feed.url, "limit", text(taxii_page_count));
+	return feed.url;
+}
+
 // A TAXII server may refuse a request that accepts anything else.
 std::vector<std::string> headers_of(const Definition &feed)
 {
 	std::vector<std::string> headers = feed.headers;
-	const bool is_taxii = feed.format == name_of(Format::taxii) ||
-			      (feed.url.find("/collections/") != std::string::npos &&
-			       feed.url.find("/objects") != std::string::npos);
+	const bool is_taxii = feed.format == name_of(Format::taxii) || is_taxii_collection(feed);
 	if (is_taxii && std::ranges::none_of(headers, [](const std::string &each) {
 		    return lower(each).starts_with("accept:");
 	    }))
@@ -50,7 +67,7 @@ std::string validator_in(api::OutboundResponse &response, const std::string &nam
 	return value.size() <= validator_limit_bytes && printable_ascii(value) == value ? value : "";
 }
 
-tl::unexpected<Error> status_error(int status)
+tl::unexpected<Error> status_error(int status, std::size_t page)
 {
 	const char *meaning = status == 401 || status == 403   ? ": the key is missing or not accepted"
 			      : status == 404 || status == 410 ? ": the list is not at this URL"
@@ -58,7 +75,8 @@ tl::unexpected<Error> status_error(int status)
 			      : status / 100 == 3
 				      ? ": a feed with headers follows no redirect, so use the final URL"
 				      : "";
-	return fail(ErrorKind::unavailable, text("the server answered with status ", status, meaning));
+	return fail(ErrorKind::unavailable, text("the server answered with status ", status,
+						 page == 1 ? meaning : text(" for page ", page)));
 }
 
 } // namespace
@@ -67,7 +85,7 @@ Download download(const Definition &feed, const Validators &known, const Downloa
 {
 	using std::chrono::steady_clock;
 	const auto deadline = steady_clock::now() + std::chrono::seconds(options.timeout_s);
-	api::OutboundRequest request{.url = feed.url,
+	api::OutboundRequest request{.url = first_url(feed),
 				     .headers = headers_of(feed),
 				     .ca_pem = options.ca_pem,
 				     .limit_bytes = feed_limit_bytes,
@@ -76,9 +94,6 @@ Download download(const Definition &feed, const Validators &known, const Downloa
 				     .redirect_limit_count = feed.headers.empty() ? redirect_limit_count : 0,
 				     .proxy = options.proxy,
 				     .is_cancelled = options.is_cancelled};
-	if (feed.source() == "https://endpoints.office.com" &&
-	    lower(feed.url).find("clientrequestid=") == std::string::npos)
-		request.url = with_parameter(feed.url, "clientRequestId", crypto::random_uuid());
 	if (!known.etag.empty())
 		request.headers.push_back("If-None-Match: " + known.etag);
 	if (!known.last_modified.empty())
@@ -94,7 +109,9 @@ Download download(const Definition &feed, const Validators &known, const Downloa
 		if (response->status == 304 && pages.empty() && !(known.etag + known.last_modified).empty())
 			return {pages, known};
 		if (response->status != 200)
-			return {status_error(response->status), {}, response->retry_after_s};
+			return {status_error(response->status, pages.size() + 1),
+				{},
+				response->retry_after_s};
 		const std::string next = next_page_of(pages.emplace_back(std::move(response->body)));
 		if (next.empty() &&
 		    pages.size() == 1) // The first page of several says nothing about the others.
@@ -102,7 +119,7 @@ Download download(const Definition &feed, const Validators &known, const Downloa
 				{validator_in(*response, "etag"), validator_in(*response, "last-modified")}};
 		if (next.empty())
 			return {std::move(pages)};
-		request.url = with_parameter(feed.url, "next", next);
+		request.url = with_parameter(first_url(feed), "next", next);
 		request.headers = headers_of(feed);
 		request.limit_bytes -= pages.back().size();
 	}
