@@ -77,6 +77,7 @@ std::string render_feed(const Json &feed, const Style &style)
 					 {"state", "state"},
 					 {"problem", "problem"},
 					 {"last success", "last_success_at"},
+					 {"downloading node", "last_attempt_by"},
 					 {"next download", "next_attempt_at"},
 					 {"threat severity", "threat_severity"}})
 		out += field_line(title, feed[key].text());

@@ -7,6 +7,15 @@
 
 namespace neuwerk::feeds {
 
+std::int64_t Scheduler::leaderless_delay_ms(const StoredFeed &feed, const std::string &node_id)
+{
+	const Status &status = feed.status;
+	const std::uint32_t draw = crc32c(text(node_id, feed.definition.name, status.failure_count));
+	if (status.failure_count != 0 && !status.is_downloading && status.requested_ms == 0)
+		return draw % retry_spread_ms;
+	return status.node_id == node_id ? 0 : takeover_ms + draw % takeover_ms;
+}
+
 Scheduler::~Scheduler()
 {
 	for (auto &[name, job] : jobs_)
@@ -28,12 +37,13 @@ void Scheduler::start_due(const std::vector<StoredFeed> &feeds, std::int64_t now
 		if (due_ms > now_ms)
 			continue;
 		// The status of a feed may arrive later than its definition, or be old after a restart.
-		if (is_leaderless && feed.status.node_id != node_id_) {
+		if (const std::int64_t delay_ms = is_leaderless ? leaderless_delay_ms(feed, node_id_) : 0;
+		    delay_ms != 0) {
 			const std::int64_t since_ms =
 				seen_due_ms.contains(name) ? std::clamp(seen_due_ms.at(name), due_ms, now_ms)
 							   : now_ms;
 			due_since_ms_[name] = since_ms;
-			if (now_ms - since_ms < takeover_ms + crc32c(node_id_ + name) % takeover_ms)
+			if (now_ms - since_ms < delay_ms)
 				continue;
 		}
 		due.emplace(due_ms, &feed);

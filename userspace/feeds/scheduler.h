@@ -16,6 +16,8 @@ public:
 	// In a leaderless cluster, another member takes over a feed that it has seen due for one to two times
 	// this.
 	static constexpr std::int64_t takeover_ms = 120'000;
+	// After a failure, each member waits a random part of this, so that another one gets a turn.
+	static constexpr std::int64_t retry_spread_ms = 60'000;
 
 	Scheduler(Repository &repository, std::string node_id, std::function<DownloadOptions()> options)
 	    : repository_(repository), node_id_(std::move(node_id)), options_(std::move(options))
@@ -24,6 +26,9 @@ public:
 	~Scheduler(); // cancels the downloads
 
 	void start_due(const std::vector<StoredFeed> &feeds, std::int64_t now_ms, bool is_leaderless);
+	// Returns how long a member lets a due feed wait.
+	[[nodiscard]] static std::int64_t leaderless_delay_ms(const StoredFeed &feed,
+							      const std::string &node_id);
 
 private:
 	struct Job {
@@ -37,7 +42,7 @@ private:
 	const std::string node_id_;
 	const std::function<DownloadOptions()> options_;
 	std::map<std::string, Job> jobs_;
-	std::map<std::string, std::int64_t> due_since_ms_; // of the feeds of other members
+	std::map<std::string, std::int64_t> due_since_ms_; // of the feeds that wait
 };
 
 } // namespace neuwerk::feeds

@@ -123,8 +123,9 @@ void LeaderlessNode::report_replication(api::Routes &routes) const
 {
 	for (api::Route &route : routes) {
 		// The routes that a Raft cluster passes to its leader are those that write records.
-		const bool writes = route.placement == api::Placement::leader ||
-				    route.path.starts_with("/api/v1/cluster/");
+		const bool writes =
+			(route.placement == api::Placement::leader && !route.path.ends_with("-previews")) ||
+			route.path.starts_with("/api/v1/cluster/");
 		if (mode_ == Mode::off || route.method == api::Method::get || route.quick ||
 		    route.documentation.response_type != "application/json")
 			continue;
