@@ -1,7 +1,9 @@
 """Tests that one node downloads a feed, and that members and data planes get its changes."""
+import contextlib
 import socket
 import sys
 import unittest
+from collections.abc import Iterator
 from pathlib import Path
 
 from publisher import Publisher, check_of, following, open_public_networks, upload
@@ -11,6 +13,7 @@ from cluster import PATIENCE_S
 from fleet import WEB, FleetTest, Machine, leader_of
 from hosts import Host, TcpServer, answer_lines
 from names import reaches
+from traffic import Pings
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "leaderless"))
 from knots import PORT, Knots, await_equal
@@ -29,7 +32,34 @@ def await_only(node: Machine, allowed: str, denied: str) -> None:
     eventually(lambda: not reaches(node.client, denied, WEB, patience_s=0.3), f"{denied} is denied", PATIENCE_S)
 
 
+@contextlib.contextmanager
+def never_reaching(node: Machine, address: str) -> Iterator[None]:
+    pings = Pings(node.client, address)
+    try:
+        yield
+    finally:
+        pings.end()
+    assert pings.sent, "no ping was sent"
+    assert not any(pings.answers.values()), f"{address} has answered"
+
+
 class Leaderless(unittest.TestCase):
+    def test_a_new_member_does_not_enforce_the_policy_without_its_feeds(self) -> None:
+        cluster = self.enterContext(Knots("feedjoin", f"{{}}:{PORT}"))
+        first, _, third = cluster.nodes
+        await_equal(cluster.nodes)
+        open_public_networks(third)
+        self.addCleanup(TcpServer(third.internet, WEB, answer_lines).close)
+        upload(first, "bad", MANY + "192.0.2.1\n")
+        first.apply(following("bad", "deny"))
+        await_equal(cluster.nodes)
+        third.stop()
+        third.uninstall()
+        third.wipe_disk()
+        with never_reaching(third, "192.0.2.1"):
+            third.launch()
+            await_only(third, "192.0.2.2", "192.0.2.1")
+
     def test_one_member_downloads_for_all(self) -> None:
         cluster = self.enterContext(Knots("feedknot", f"{{}}:{PORT}"))
         first, second, third = cluster.nodes
@@ -78,6 +108,18 @@ class Propagation(FleetTest):
         node.reboot()
         await_only(node.up(), "192.0.2.3", "192.0.2.2")
         self.assertTrue(check_of(node, "sets")["ok"])
+
+    def test_a_data_plane_keeps_its_policy_until_the_feeds_of_the_next_one_arrive(self) -> None:
+        publisher = self.enterContext(Publisher(self.fleet.switch, SWITCH))
+        control = self.fleet.control_plane().up()
+        node = self.fleet.data_plane(control, ports=True).up()
+        open_public_networks(node)
+        control.ctl_run("feed", "add", "gone", "--url", publisher.put("gone", "192.0.2.1\n", "410"))
+        node.await_version(control.push(following("gone")))
+        control.api("PUT", "/api/v1/feeds/slow", {"url": publisher.put("slow", "192.0.2.1\n" * 90, "endless")})
+        with never_reaching(node, "192.0.2.1"):
+            node.await_version(control.push(following("slow", "deny")))
+            await_only(node, "192.0.2.2", "192.0.2.1")
 
     def test_the_control_plane_shows_the_threats_of_its_data_planes(self) -> None:
         control = self.fleet.control_plane().up()

@@ -128,6 +128,8 @@ void Subscriber::tick()
 		denials_.sample(now, parts_.vitals().traffic);
 	if (now >= save_due_)
 		save();
+	if (deferred_ && now >= deferred_due_)
+		take(*deferred_);
 	if (target_ && !welcome_ && now - dialled_ >= dial_patience)
 		leave("no answer");
 	else if (welcome_ && !target_->is_neighbour && status_.cut_off_since && order_.has_choice() &&
@@ -237,6 +239,8 @@ void Subscriber::take_lists(const v1::ListsUpdate &update)
 	send_lists_report(lists_.report(update.kind(), !taken));
 	if (taken && parts_.relay)
 		parts_.relay->offer_lists(std::move(*taken));
+	if (deferred_)
+		take(*deferred_);
 }
 
 void Subscriber::send_lists_report(v1::ListsReport report)
@@ -329,8 +333,21 @@ bool Subscriber::is_adoptable() const
 void Subscriber::take(v1::SignedBundle wire)
 {
 	const bool takes_key = parts_.keeper.key().empty() || (welcome_->adopts() && is_adoptable());
-	auto adopted = parts_.keeper.adopt(std::move(wire), takes_key ? welcome_->signing_key() : "",
-					   parts_.now_ms(), metered());
+	deferred_.reset();
+	status_.deferral.clear();
+	const auto enforce = [this](const v1::Manifest &manifest, const Content &content) {
+		return metered()(manifest, content).or_else([this](const Error &error) {
+			status_.deferral = error.kind == ErrorKind::not_found ? error.what : "";
+		});
+	};
+	auto adopted =
+		parts_.keeper.adopt(wire, takes_key ? welcome_->signing_key() : "", parts_.now_ms(), enforce);
+	if (!status_.deferral.empty() && !target_->is_neighbour) { // A refusal would abort a roll-out.
+		deferred_ = std::move(wire);
+		deferred_due_ = parts_.clock.now() + deferral_retry;
+		return;
+	}
+	status_.deferral.clear();
 	status_.report.clear_refusal();
 	distrusted_since_.reset();
 	if (adopted) {
@@ -388,6 +405,8 @@ void Subscriber::ended(const Status &status)
 	target_.reset();
 	welcome_.reset();
 	offered_trust_.reset();
+	deferred_.reset();
+	status_.deferral.clear();
 	status_.has_foreign_parent = false;
 	status_.has_current_scopes = false;
 	status_.finding_limit = 0;

@@ -52,6 +52,7 @@ struct SubscriberStatus {
 	std::uint32_t finding_limit = 0;      // 0: the parent accepts no observations
 	bool has_current_scopes = false;      // A change of a Kubernetes member would arrive.
 	std::string lists_error;
+	std::string deferral; // why the last bundle is neither enforced nor refused yet
 	v1::Report report;
 	std::shared_ptr<const v1::TrustList> trust;
 	std::shared_ptr<const Bundle> active, stable; // see BundleKeeper
@@ -70,7 +71,8 @@ public:
 	// A list with lost revocations is returned again for so long, in case the parent fails to store them.
 	static constexpr Duration lost_trust_repeat = std::chrono::hours(1);
 	static constexpr Duration save_retry = std::chrono::seconds(5);
-	static constexpr std::size_t detail_limit_bytes = 900; // of an error in a report
+	static constexpr Duration deferral_retry = std::chrono::seconds(5); // or when lists arrive
+	static constexpr std::size_t detail_limit_bytes = 900;              // of an error in a report
 	static constexpr std::size_t remark_limit_bytes = 128; // of a name or a hostname fault in a report
 	static constexpr int relayed_observations_count = 16;  // per tick
 	static constexpr int relayed_requests_count = 4;       // for intermediates, per tick
@@ -84,7 +86,7 @@ public:
 		Uplink &uplink;
 		const Clock &clock;
 		std::function<std::int64_t()> now_ms; // Unix time
-		Enforce enforce;
+		Enforce enforce;                      // not_found: the bundle must wait for its lists
 		std::function<Vitals()> vitals;
 		Distributor *relay = nullptr;
 		ListStore lists = {};
@@ -134,6 +136,8 @@ private:
 	TrustCache trust_;
 	ListReceiver lists_{parts_.lists};
 	std::optional<v1::SignedTrustList> offered_trust_; // It waits until its signer is trusted.
+	std::optional<v1::SignedBundle> deferred_; // It waits for its lists, and is not answered meanwhile.
+	Instant deferred_due_{};
 	std::optional<v1::Observations> observations_;
 	v1::SignedTrustList lost_trust_;
 	Instant lost_trust_until_ = Instant::min();

@@ -55,7 +55,7 @@ Result<> Feeds::start(Phase phase)
 	if (phase == Phase::records && !repository_)
 		open();
 	if (phase == Phase::serve && loader_) {
-		loader_->load_changed(); // what a member has received while it caught up
+		load(); // what a member has received while it caught up
 		thread_.start(tick_period, [this] { tick(); });
 	}
 	return {};
@@ -100,15 +100,21 @@ void Feeds::wake()
 		(void)thread_.loop.post([this] { tick(); });
 }
 
+void Feeds::load()
+{
+	feeds::Loader &loader = loader_.value();
+	loader.load_changed();
+	if (std::ranges::all_of(loader.errors(),
+				[&](const auto &each) { return sets_.feeds()->states.contains(each.first); }))
+		sets_.mark_complete(sets::ListKind::feed);
+}
+
 void Feeds::tick()
 {
 	is_woken_ = false;
 	if (!loader_ || !scheduler_ || !repository_)
 		return;
-	loader_->load_changed();
-	if (std::ranges::all_of(loader_->errors(),
-				[&](const auto &each) { return sets_.feeds()->states.contains(each.first); }))
-		sets_.mark_complete(sets::ListKind::feed);
+	load();
 	if (has_changes_.exchange(false)) {
 		auto all = repository_->list();
 		const std::scoped_lock lock(mutex_);

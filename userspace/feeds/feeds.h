@@ -41,6 +41,7 @@ public:
 
 private:
 	void open();
+	void load();
 	void tick();
 	void wake();
 	[[nodiscard]] bool is_policy_provisional() const;

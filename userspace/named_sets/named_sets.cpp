@@ -24,7 +24,8 @@ std::vector<std::string> empty_feeds(const model::Policy &policy, const sets::En
 	std::vector<std::string> warnings;
 	for (const model::NamedSet &set : policy.sets)
 		for (const std::string &feed : set.feeds)
-			if (warnings.size() < warning_limit_count && !enforced.states.contains(feed))
+			if (warnings.size() < warning_limit_count &&
+			    (!enforced.states.contains(feed) || enforced.states.at(feed)->head.version == 0))
 				warnings.push_back(text(
 					"set '", set.id, "': feed '", feed,
 					"' has no entries yet, so it allows nothing and blocks nothing"));
@@ -48,7 +49,8 @@ NamedSets::NamedSets(Context &context, PolicyComponent &policy, AddressSets &set
 {
 	policy.controller().connect_sets({std::bind_front(&NamedSets::prepare, this),
 					  std::bind_front(&NamedSets::bind, this),
-					  std::bind_front(&NamedSets::on_active, this)});
+					  std::bind_front(&NamedSets::on_active, this),
+					  std::bind_front(&NamedSets::check_lists, this)});
 }
 
 Result<> NamedSets::start(Phase phase)
@@ -195,6 +197,22 @@ Result<policy::SetBindings> NamedSets::bind(const model::Policy &policy)
 		bindings.members = std::move(members);
 		return std::move(bindings);
 	});
+}
+
+Result<> NamedSets::check_lists(const model::Policy &policy)
+{
+	const bool is_data_plane = context_.config.subscription.has_value();
+	if (is_data_plane && !expects_control_plane_)
+		return {};
+	const auto enforced = feeds();
+	const std::scoped_lock lock(mutex_);
+	sets::ArrivedLists arrived{{},
+				   complete_.contains(ListKind::feed),
+				   is_data_plane && !complete_.contains(ListKind::scope) &&
+					   lists_.of(ListKind::scope).empty()};
+	for (const auto &[feed, state] : enforced->states)
+		arrived.feeds.insert(feed);
+	return list_wait_.check(policy, arrived, context_.clock.now());
 }
 
 // Feeds and members may have changed between the compilation and the swap.

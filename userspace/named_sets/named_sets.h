@@ -9,6 +9,7 @@
 #include "component/context.h"
 #include "named_sets/feed_sets.h"
 #include "named_sets/list_cache.h"
+#include "named_sets/list_wait.h"
 #include "named_sets/selector_sets.h"
 
 #include <condition_variable>
@@ -40,6 +41,12 @@ public:
 	void mark_complete(sets::ListKind kind);
 	[[nodiscard]] bool is_complete(sets::ListKind kind) const;
 
+	// A data plane calls this once it enforces its cache, which must not wait for lists.
+	void expect_control_plane()
+	{
+		expects_control_plane_ = true;
+	}
+
 	// `prepare` gets the scopes of a policy before it is compiled for activation. Call this before the
 	// start.
 	void on_new_scopes(std::function<void(const std::set<sets::Scope> &)> prepare);
@@ -59,6 +66,7 @@ private:
 	void restore();
 	[[nodiscard]] std::vector<std::string> prepare(const model::Policy &policy) const;
 	[[nodiscard]] Result<policy::SetBindings> bind(const model::Policy &policy);
+	[[nodiscard]] Result<> check_lists(const model::Policy &policy);
 	void on_active(std::shared_ptr<const policy::Resolved> resolved);
 	void await_compilation();
 	void follow_changes(const std::stop_token &stop);
@@ -76,7 +84,7 @@ private:
 	sets::SelectorSets selectors_;
 	std::mutex cache_mutex_;
 	sets::ListCache cache_;
-	std::atomic<bool> is_restored_ = false;
+	std::atomic<bool> is_restored_ = false, expects_control_plane_ = false;
 	Instant feed_retry_due_{}; // for maintenance_
 	std::mutex update_mutex_;  // keeps the updates of feeds in the order of their lists
 
@@ -84,6 +92,7 @@ private:
 	std::condition_variable_any changed_;
 	sets::CachedLists lists_;
 	std::set<sets::ListKind> complete_;
+	sets::ListWait list_wait_;
 	std::shared_ptr<const policy::Resolved> active_;
 	bool has_policy_ = false;
 	std::uint64_t requested_count_ = 0, followed_count_ = 0; // rounds of follow_changes()

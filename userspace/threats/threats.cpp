@@ -253,7 +253,8 @@ std::string Threats::feed_status() const
 			{"enabled", true},
 			{"indicator_counts",
 			 {{"hostname", status.enforced.name_count}, {"ip", status.enforced.network_count}}}};
-		if (const auto state = enforced->states.find(feed.name); state != enforced->states.end()) {
+		if (const auto state = enforced->states.find(feed.name);
+		    state != enforced->states.end() && status.has_entries()) {
 			updated_ms = std::max(updated_ms, state->second->head.updated_ms);
 			view["snapshot_age_seconds"] = age_s(status, context_.now_ms());
 		}

@@ -392,6 +392,8 @@ Result<> PolicyController::activate()
 		load_document().and_then([&] { return effective_policy(state_.record, config_.policy); });
 	if (!effective)
 		return in_context(text("policy revision ", state_.record.revision), effective.error());
+	if (auto arrived = sets_.check_lists(*effective); !arrived)
+		return arrived;
 	(void)sets_.prepare(*effective);
 	if (auto published = publish(*effective, config_.policy, facts_, origin()); !published)
 		return published;

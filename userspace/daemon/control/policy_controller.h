@@ -94,6 +94,10 @@ public:
 			[](const model::Policy &) { return policy::SetBindings(); };
 		// Runs after each swap. Null: the policy uses no sets.
 		std::function<void(std::shared_ptr<const policy::Resolved>)> on_active = [](const auto &) {};
+		// Fails with not_found while a policy from another node must wait for its lists.
+		std::function<Result<>(const model::Policy &)> check_lists = [](const auto &) {
+			return Result<>();
+		};
 	};
 	void connect_sets(SetHooks hooks)
 	{

@@ -24,6 +24,8 @@ Result<> PolicyController::adopt(PolicyRecord record, const Tables &tables)
 			       {.writer = is_boot_policy ? policy::Writer::person : policy::Writer::client});
 	if (!accepted)
 		return tl::unexpected(accepted.error());
+	if (auto arrived = sets_.check_lists(accepted->policy); !arrived)
+		return arrived;
 	auto compiled = policy::import_tables(
 		accepted->policy, tables.format == tables_format() ? std::string_view(tables.bytes) : "",
 		budget());

@@ -230,9 +230,11 @@ Result<PolicyController::Prepared> PolicyController::prepare(const PolicyWrite &
 	if (config_.dns_upstreams.empty() && !config_.dataplane.ports.empty() &&
 	    std::ranges::any_of(compiled->effective(prepared.effective).source_groups,
 				policy::has_name_rules))
-		prepared.warnings.emplace_back(
-			"hosts or dns_hostname allows no traffic on this node: the DNS proxy "
-			"is off because dns.upstreams is not set");
+		prepared.warnings.emplace_back(text(
+			std::ranges::any_of(prepared.effective.source_groups, policy::has_name_rules)
+				? "hosts or dns_hostname allows"
+				: "the hostnames in sets and feeds match",
+			" no traffic on this node: the DNS proxy is off because dns.upstreams is not set"));
 	if (!config_.dataplane.ipv6 && !config_.dataplane.ports.empty() &&
 	    !std::ranges::all_of(prepared.effective.source_groups, [](const model::SourceGroup &group) {
 		    return are_ipv4(group.sources.prefixes);

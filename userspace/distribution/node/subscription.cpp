@@ -40,6 +40,7 @@ Subscription::Subscription(Dependencies deps)
 	status_ = subscriber_->status();
 	if (!status_.report.has_release())
 		enforce_boot_policy();
+	deps_.sets.expect_control_plane();
 	if (!config_.join_seeds.empty())
 		certificate_.emplace(config_, node_, deps_.clock, deps_.now_ms);
 	uplink_->deliver_to(*subscriber_);
@@ -258,9 +259,9 @@ Subscription::Health Subscription::health() const
 		     : now.is_connected     ? "it is cut off itself"
 					    : now.last_error);
 	Health health{now.report.has_release(), now.report.is_draining()};
-	health.warning =
-		joined_faults({reload_error_of(now.report), now.lists_error, now.cut_off_since ? cut_off : "",
-			       certificate_warning(tls_, deps_.now_ms()), relay_ ? relay_->fault() : ""});
+	health.warning = joined_faults(
+		{reload_error_of(now.report), now.lists_error, now.deferral, now.cut_off_since ? cut_off : "",
+		 certificate_warning(tls_, deps_.now_ms()), relay_ ? relay_->fault() : ""});
 	if (!health.has_config)
 		health.fault = "no policy yet: " +
 			       (health.warning.empty() ? "the control plane has sent none" : health.warning);
