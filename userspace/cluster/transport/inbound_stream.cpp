@@ -77,7 +77,8 @@ Result<> InboundStream::greet(const v1::RaftFrame &frame)
 
 Result<> InboundStream::take(const v1::RaftFrame &frame)
 {
-	take_standing(frame);
+	if (auto current = take_standing(frame); !current)
+		return current;
 	for (const v1::RaftPiece &piece : frame.pieces()) {
 		auto message = assembler_.add(
 			{piece.message(), piece.total_bytes(), piece.offset(), piece.body(), piece.crc32c()});
@@ -89,13 +90,16 @@ Result<> InboundStream::take(const v1::RaftFrame &frame)
 	return {};
 }
 
-void InboundStream::take_standing(const v1::RaftFrame &frame)
+// After a stall, the hello of an abandoned stream can be read later than that of its successor. The successor
+// must then end, or it would answer pings for ever and deliver nothing.
+Result<> InboundStream::take_standing(const v1::RaftFrame &frame)
 {
-	if (!frame.has_standing())
-		return;
 	const std::scoped_lock lock(inbound_peer_->delivering);
-	if (inbound_peer_->current == this)
+	if (inbound_peer_->current != this)
+		return fail(ErrorKind::conflict, "another stream of the same node has replaced it");
+	if (frame.has_standing())
 		hub_.take_standing(node_, frame);
+	return {};
 }
 
 void InboundStream::deliver(std::string_view bytes)

@@ -190,6 +190,22 @@ TEST_CASE("a clone is refused while the original answers, which keeps its stream
 	CHECK(clone.eventually([&] { return clone.status_of(2).connected; }));
 }
 
+TEST_CASE("a peer is heard again after the late hello of an abandoned stream has displaced its stream")
+{
+	Node a{{.self = 1}};
+	Node b{{.self = 2}};
+	Node abandoned{{.self = 1}};
+	for (Node *each : {&a, &abandoned}) {
+		each->link().set_peers({{2, b.endpoint()}});
+		REQUIRE(each->eventually([&] { return each->status_of(2).connected; }));
+	}
+	abandoned.stop();
+	CHECK(a.eventually([&] {
+		a.link().send(heartbeat(1, 2, 7));
+		return !b.received().empty();
+	}));
+}
+
 TEST_CASE("nothing is said to a member that answers in another one's place")
 {
 	Node a{{.self = 1}};
