@@ -12,6 +12,7 @@ from hosts import CLIENT, TcpServer, answer_lines, ask
 from names import CNAME, NEIGHBOUR, NXDOMAIN, WEB, address_record, record, wire, with_proxy
 from test_ipv6 import CLIENT as CLIENT6
 from test_ipv6 import FAR as FAR6
+from test_ipv6 import INSIDE as INSIDE6
 from test_ipv6 import add_ipv6, pings
 from traffic import Background
 
@@ -33,6 +34,8 @@ class Policy(SetsTest):
     def setUpClass(cls) -> None:
         super().setUpClass()
         add_ipv6(cls.appliance)
+        # A new address of the DNS proxy compiles the policy again, which must not fall into a test.
+        eventually(lambda: f"[{INSIDE6}]" in cls.appliance.gate.run("ss", "-Hlun").stdout, "the DNS proxy listens on IPv6")
         cls.addClassCleanup(TcpServer(cls.appliance.internet, OTHER, answer_lines).close)
 
     def threats(self, *words: str) -> dict[str, dict]:
