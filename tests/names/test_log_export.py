@@ -160,6 +160,23 @@ class LogExport(unittest.TestCase):
                    "each record has arrived or is counted as lost")
         self.assertEqual(self.appliance.stop(), 0)
 
+    def test_flows_that_end_while_neuwerkd_is_down_are_logged_once(self) -> None:
+        self.start()
+        self.logged(kind="flow_ended", protocol="icmp", packets_in=1)
+        self.appliance.stop()
+        self.send([CLOSED])
+        # The second ping outlasts the flow of the first, whose timeout is a second.
+        for options in (("-c", 1, "-s", 100), ("-c", 12, "-i", 0.5)):
+            self.appliance.client.run("ping", *options, FAR, check=True)
+        self.appliance.start()
+        self.logged(kind="flow_ended", bytes_in=142, rule_name="ping")
+        self.logged(kind="denied", destination_port=CLOSED)
+        self.assertEqual(self.appliance.ctl("log-export", "status")["poller_events_lost"], 0)
+        self.appliance.stop()
+        ends = [(each["time"][:19], each["duration_ms"], each["bytes_in"]) for each in self.logged(kind="flow_ended")]
+        self.assertEqual(len(ends), len(set(ends)))
+        self.assertEqual(total(self.logged(kind="denied", destination_port=CLOSED)), 1)
+
     def udp_pair(self, family: int, address: str) -> tuple[socket.socket, socket.socket]:
         client = self.enterContext(self.appliance.client.socket(socket.SOCK_DGRAM, None, family))
         client.connect((address, OPEN))

@@ -3,6 +3,8 @@
 
 #include "base/error_codes.h"
 #include "base/text.h"
+#include "daemon/supervision/event_position.h"
+#include "dataplane/events/backlog.h"
 #include "proto/read_stream.h"
 
 #include "neuwerk/v1/dataplane.grpc.pb.h"
@@ -32,6 +34,14 @@ tl::unexpected<Error> error_of(const grpc::Status &status, const std::string &so
 	return fail(kind_of_grpc_code(status.error_code()), text("the poller: ", status.error_message()));
 }
 
+// A poller of an earlier release has no backlog, and sends no position.
+void take_start(const grpc::ClientContext &context, EventPosition &position)
+{
+	const auto &metadata = context.GetServerInitialMetadata();
+	if (const auto sent = metadata.find(dataplane::position_key); sent != metadata.end())
+		position.set(parse_number({sent->second.data(), sent->second.size()}, INT64_MAX).value_or(0));
+}
+
 } // namespace
 
 struct PollerClient::State {
@@ -45,9 +55,12 @@ struct PollerClient::State {
 	grpc::ClientContext *watching = nullptr; // under mutex
 
 	template <typename Message>
-	grpc::Status watch_once(auto call, const std::function<void(Message &)> &take)
+	grpc::Status watch_once(auto call, const std::function<void(Message &)> &take,
+				EventPosition *position = nullptr)
 	{
 		grpc::ClientContext context;
+		if (position)
+			context.AddMetadata(dataplane::position_key, text(position->get()));
 		// Queued until the poller is there, so that it watches no later than status() gets an answer:
 		// who waits for /ready sees every event from then on.
 		context.set_wait_for_ready(true);
@@ -58,6 +71,10 @@ struct PollerClient::State {
 			watching = &context;
 		}
 		const auto stream = ((*stub).*call)(&context, v1::WatchRequest{});
+		if (position) {
+			stream->WaitForInitialMetadata();
+			take_start(context, *position);
+		}
 		for (Message message; stream->Read(&message);)
 			take(message);
 		grpc::Status status = stream->Finish(); // ended: the poller did, or we do
@@ -140,11 +157,19 @@ void PollerClient::watch(std::function<dataplane::FlowEvents()> wanted, dataplan
 	});
 }
 
+// It continues after the last batch that an earlier neuwerkd has taken.
 void PollerClient::watch_batches(std::function<void(v1::EventBatch &)> take)
 {
 	state_->watcher = std::thread([state = state_.get(), take = std::move(take)] {
+		EventPosition position(state->socket);
+		const auto take_and_advance = [&](v1::EventBatch &batch) {
+			take(batch);
+			position.set(position.get() + batch.lost() +
+				     batch.records().size() / sizeof(dataplane::EventRecord));
+		};
 		do
-			(void)state->watch_once<v1::EventBatch>(&v1::Dataplane::Stub::WatchBatches, take);
+			(void)state->watch_once<v1::EventBatch>(&v1::Dataplane::Stub::WatchBatches,
+								take_and_advance, &position);
 		while (state->pause());
 	});
 }

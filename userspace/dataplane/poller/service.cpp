@@ -151,6 +151,8 @@ public:
 	grpc::Status WatchBatches(grpc::ServerContext *context, const v1::WatchRequest *,
 				  grpc::ServerWriter<v1::EventBatch> *writer) override
 	{
+		if (sources_.subscribers->backlog().serve(*context, *writer, stopping_))
+			return grpc::Status::OK;
 		return stream_events(*context, *writer,
 				     [&](const v1::EventBatch &batch) { return writer->Write(batch); });
 	}

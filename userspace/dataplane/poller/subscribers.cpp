@@ -124,6 +124,7 @@ std::size_t Subscribers::deliver()
 	batch.set_lost(ring_.lost() - reported_ring_losses_);
 	reported_ring_losses_ += batch.lost();
 	queues_.publish(batch);
+	backlog_.add(batch);
 	return count;
 }
 

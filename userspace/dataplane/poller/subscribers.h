@@ -4,6 +4,7 @@
 #include "base/broadcast.h"
 #include "base/fd.h"
 #include "base/result.h"
+#include "dataplane/events/backlog.h"
 #include "dataplane/flows/tracker.h"
 #include "dataplane/poller/event_ring.h"
 
@@ -32,6 +33,10 @@ public:
 			const std::string &detail) override;
 
 	[[nodiscard]] std::shared_ptr<Subscription> subscribe();
+	[[nodiscard]] Backlog &backlog()
+	{
+		return backlog_;
+	}
 
 	[[nodiscard]] std::uint64_t lost() const; // for all subscribers or for one
 
@@ -45,6 +50,7 @@ private:
 	std::atomic<bool> reader_sleeps_ = false;
 	std::atomic<bool> stopping_ = false;
 	Broadcast<v1::EventBatch> queues_; // The packet thread never touches it.
+	Backlog backlog_;
 	std::thread thread_;
 };
 

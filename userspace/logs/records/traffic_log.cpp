@@ -113,7 +113,7 @@ void TrafficLog::on_batch(const v1::EventBatch &batch)
 		case NW_EVENT_name_mismatch:
 			break; // They reach log_tls_denial() together with those of the proxy.
 		default:
-			if (router_.wants(topic::denials))
+			if (router_.wants(topic::denials) && record.event.time_ns >= samples_since_ns)
 				denials.add_sample(record.event);
 		}
 	});

@@ -11,7 +11,7 @@ namespace neuwerk::logs {
 // Logs a denied connection or request. The event already has the names of its group and rule.
 void log_tls_denial(Router &router, const v1::Event &event);
 
-// Each of the three functions may have its own thread.
+// Each of the three functions may have its own thread, and on_batch() several.
 class TrafficLog {
 public:
 	// `add_names` sets the group name, the rule name and the hostname.
@@ -23,6 +23,8 @@ public:
 
 	DenialMerger denials;
 	FlowMeter meter;
+	// Older samples of denials come from a backlog, and aggregates have covered their packets.
+	std::uint64_t samples_since_ns = 0;
 
 private:
 	void export_flow(const dataplane::EventRecord &record, const model::FlowDetails &details,

@@ -1,0 +1,71 @@
+// Keeps the latest events of a process, so that a restarted neuwerkd continues where the last one stopped.
+//
+// Each event has a position, including those that are lost. The first position is the monotonic time of the
+// start in nanoseconds, so a position from an earlier process is always below it.
+#pragma once
+
+#include "base/address.h"
+#include "dataplane/events/events.h"
+
+#include <chrono>
+#include <condition_variable>
+#include <deque>
+#include <mutex>
+
+namespace neuwerk::dataplane {
+
+// The gRPC metadata of WatchBatches. A reader sends its position, or 0. The reply has the stream's start.
+inline constexpr const char *position_key = "neuwerk-position";
+
+// Safe from every thread. It keeps no server names.
+class Backlog {
+public:
+	static constexpr std::size_t event_limit_count = 65536;
+	static constexpr std::size_t unread_limit_count = 4096; // until the first reader comes
+	static constexpr std::size_t batch_limit_count = 1024;
+
+	void add(const v1::EventBatch &batch);
+	void add(const EventRecord &record, const model::FlowDetails &details = {});
+
+	// Returns where a reader starts. One without a position starts at the oldest event, and has lost
+	// none.
+	[[nodiscard]] std::uint64_t resume(std::uint64_t position);
+	// Advances `position` by the records and the losses of the batch. The batch is empty after a timeout.
+	[[nodiscard]] v1::EventBatch read(std::uint64_t &position, std::chrono::milliseconds timeout);
+
+	// Serves a call of WatchBatches. Returns false at once if the reader has sent no position.
+	bool serve(auto &context, auto &writer, const auto &is_stopping)
+	{
+		constexpr std::chrono::milliseconds cancel_check_period(200);
+		const auto sent = context.client_metadata().find(position_key);
+		if (sent == context.client_metadata().end())
+			return false;
+		std::uint64_t position = resume(
+			parse_number({sent->second.data(), sent->second.size()}, INT64_MAX).value_or(0));
+		context.AddInitialMetadata(position_key, std::to_string(position));
+		writer.SendInitialMetadata();
+		while (!is_stopping && !context.IsCancelled())
+			if (const v1::EventBatch batch = read(position, cancel_check_period);
+			    !batch.records().empty() && !writer.Write(batch))
+				break;
+		return true;
+	}
+
+private:
+	struct Entry {
+		std::uint64_t position;
+		EventRecord record;
+		model::FlowDetails details;
+	};
+	void push(const EventRecord &record, const model::FlowDetails &details);
+
+	const std::uint64_t first_ =
+		std::chrono::nanoseconds(std::chrono::steady_clock::now().time_since_epoch()).count();
+	std::mutex mutex_; // for the members below
+	std::condition_variable added_;
+	std::deque<Entry> entries_;
+	std::uint64_t next_ = first_;
+	std::size_t limit_count_ = unread_limit_count;
+};
+
+} // namespace neuwerk::dataplane
