@@ -3,6 +3,7 @@
 
 #include "base/host_name.h"
 #include "base/log.h"
+#include "daemon/supervision/event_position.h"
 #include "dns/dns.h"
 #include "logs/admin_log.h"
 #include "logs/logs_config.h"
@@ -25,6 +26,11 @@ std::string logged_hostname(const LogsConfig &config)
 	if (!config.hostname.empty())
 		return config.hostname;
 	return uname(&system) == 0 ? parse_host_name(system.nodename).value_or("-") : "-";
+}
+
+std::string proxy_socket_of(const Config &config)
+{
+	return config.paths.run + "/proxy.sock";
 }
 
 void log_query(logs::Router &router, const names::AnsweredQuery &query)
@@ -91,6 +97,7 @@ Logs::Logs(Context &context, PolicyComponent &policy, Dns &dns, Status &status)
 Logs::~Logs()
 {
 	poller_.reset();
+	proxy_.reset();
 	traffic_->end_denial_round(0);
 	if (scanner_)
 		save_meter();
@@ -106,7 +113,11 @@ Result<> Logs::start(Phase phase)
 	for (logs::Output &output : router_->outputs)
 		output.start();
 	if (!context_.config.dataplane.ports.empty() && router_->wants(~(topic::dns | topic::admin)))
-		watch_poller();
+		watch_flows();
+	else // The events from now on must not count as lost when an output is added again.
+		for (const auto &socket :
+		     {poller_socket_of(context_.config), proxy_socket_of(context_.config)})
+			(void)context_.files.remove(EventPosition::path_of(socket));
 	return {};
 }
 
@@ -117,21 +128,25 @@ void Logs::stop()
 }
 
 // The subscription is separate from that of Status, so formatting records does not delay the counters.
-void Logs::watch_poller()
+void Logs::watch_flows()
 {
 	poller_ = std::make_unique<PollerClient>(poller_socket_of(context_.config));
+	proxy_ = std::make_unique<PollerClient>(proxy_socket_of(context_.config));
+	traffic_->samples_since_ns = std::chrono::nanoseconds(SystemClock().now().time_since_epoch()).count();
 	if (router_->wants(topic::ipfix_flows)) {
 		traffic_->meter.restore(context_.files.read(meter_path()).value_or(""));
 		scanner_.emplace().start(
 			std::chrono::seconds(context_.config.of<LogsConfig>().active_timeout_s),
 			[this] { scan_flows(); });
 	}
-	poller_->watch_batches([this](const v1::EventBatch &batch) {
+	const auto take = [this](const v1::EventBatch &batch) {
 		lost_event_count_ += batch.lost();
 		if (batch.lost() > 0)
 			loss_warning_until_ = context_.clock.now() + logs::Output::loss_warning_time;
 		traffic_->on_batch(batch);
-	});
+	};
+	poller_->watch_batches(take);
+	proxy_->watch_batches(take);
 }
 
 void Logs::scan_flows()
@@ -140,10 +155,13 @@ void Logs::scan_flows()
 		return;
 	const std::chrono::seconds timeout(context_.config.of<LogsConfig>().active_timeout_s);
 	traffic_->meter.begin_scan();
-	const Result<> listed = poller_->list_flows({}, [&](const v1::Flow &flow) {
+	const auto take = [&](const v1::Flow &flow) {
 		traffic_->on_open_flow(flow, timeout);
 		return !context_.startup.is_stopping;
-	});
+	};
+	Result<> listed = poller_->list_flows({}, take);
+	if (listed && proxy_->status())
+		listed = proxy_->list_flows({}, take);
 	traffic_->meter.end_scan(listed && !context_.startup.is_stopping);
 	save_meter();
 }

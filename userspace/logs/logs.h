@@ -42,7 +42,7 @@ public:
 			    const api::Authenticate &authenticate);
 
 private:
-	void watch_poller();
+	void watch_flows();
 	void scan_flows();
 	void save_meter();
 	[[nodiscard]] std::string meter_path() const;
@@ -54,7 +54,8 @@ private:
 	std::atomic<std::uint64_t> lost_event_count_ = 0;
 	std::atomic<Instant> loss_warning_until_{};
 	bool is_meter_saved_ = true;
-	std::unique_ptr<PollerClient> poller_;
+	std::unique_ptr<PollerClient> poller_,
+		proxy_; // The proxy serves the same interface for its connections.
 	std::optional<LoopThread> scanner_;
 };
 

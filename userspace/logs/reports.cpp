@@ -74,7 +74,7 @@ void Logs::add_checks(Checks &checks) const
 			add(output.settings.name, ": ", status.lost, " records did not fit in the queue");
 	}
 	if (context_.clock.now() < loss_warning_until_.load())
-		add(lost_event_count_.load(), " events of the poller were lost");
+		add(lost_event_count_.load(), " events of the poller or the proxy were lost");
 	set_check(checks, {.name = "log_export",
 			   .ok = true,
 			   .detail = problems.empty() ? "no output reports an error" : problems,
@@ -102,7 +102,7 @@ void Logs::add_metrics(MetricsPage &page) const
 	family("log_export_failing", MetricType::gauge, "1 while an output cannot deliver",
 	       [](const logs::OutputStatus &status) { return !status.error.empty(); });
 	page.counter("log_export_poller_events_lost_total", lost_event_count_,
-		     "Events that were lost between the poller and the outputs");
+		     "Events that were lost between the poller or the proxy and the outputs");
 }
 
 } // namespace neuwerk::daemon

@@ -89,10 +89,15 @@ void Engine::probe(const inspection::Connection &connection, Probed done)
 		[done = std::move(done)](const ProbeResult &result) { done(result.certificate); });
 }
 
+Flows &Engine::flows()
+{
+	return workers_->shared.flows;
+}
+
 Counters Engine::counters() const
 {
 	Counters total;
-	total.open_connections = workers_->shared.connection_count();
+	total.open_connections = workers_->shared.flows.client_count();
 	for (const auto &worker : workers_->all)
 		worker->counts.add_to(total);
 	return total;

@@ -3,6 +3,7 @@
 // The engine knows no maps, no configuration file and no privileges. Tests run it on loopback.
 #pragma once
 
+#include "abi/nat.h"
 #include "base/clock.h"
 #include "base/fd.h"
 #include "inspection/inspection.h"
@@ -14,6 +15,9 @@
 #include <span>
 
 namespace neuwerk::proxy {
+
+class Flows;
+struct FlowRecord;
 
 struct Settings {
 	// The certificate that signs leaves, then the certificates that clients need besides their root.
@@ -28,6 +32,9 @@ struct Settings {
 	bool allows_loopback = false;            // as a destination; only tests set it
 	std::size_t connection_limit_count = 65536, client_connection_limit_count = 16384;
 	std::size_t buffer_limit_bytes = 512 << 20; // Beyond it, the connections that hold most are reset.
+	// The source ports of IPv4 connections. With a count of 0 the kernel chooses, as it does for IPv6.
+	std::uint16_t first_source_port = 0, source_port_count = 0;
+	std::uint16_t kernel_port_count = UINT16_MAX;
 };
 
 // The longest network that contains an address decides.
@@ -59,6 +66,11 @@ struct Dependencies {
 	std::function<Result<std::optional<Address>>(const Address &client)> source_of = [](const Address &) {
 		return std::optional<Address>();
 	};
+	std::function<nw_admission_limits()> limits = [] {
+		return nw_admission_limits{.has_fair_shares = 1};
+	};
+	// Gets the start and the end of each connection to a server, except for probes.
+	std::function<void(const FlowRecord &)> record = [](const FlowRecord &) {};
 
 	// Changes whenever `select` may return something else.
 	[[nodiscard]] std::uint32_t version() const
@@ -102,6 +114,7 @@ public:
 	void probe(const inspection::Connection &connection, Probed done);
 
 	[[nodiscard]] Counters counters() const;
+	[[nodiscard]] Flows &flows();
 
 private:
 	class Workers;

@@ -35,15 +35,22 @@ bool needs_server(const inspection::Verdict &verdict)
 
 } // namespace
 
-Gate::Gate(Worker &worker, const Endpoint &client, const Peer &server)
+Gate::Gate(Worker &worker, const Endpoint &client, Peer &server)
     : worker_(worker), server_(server), packet_{client.address, {}, IPPROTO_TCP, client.port},
       last_decision_(no_decision)
 {
 }
 
-Source Gate::source() const
+Result<> Gate::connect(const Settings &settings)
 {
-	return source_for(packet_.source, packet_.destination, worker_.shared.dependencies);
+	const Source source = source_for(packet_.source, packet_.destination, worker_.shared.dependencies);
+	if (!source)
+		return tl::unexpected(source.error());
+	const FlowRule rule{selected_->generation, last_decision_.group, last_decision_.rule};
+	auto flow = worker_.shared.flows.admit(packet_, rule, source->value_or(Address()), settings);
+	if (!flow)
+		return tl::unexpected(flow.error());
+	return server_.connect(destination(), source, settings, std::move(*flow));
 }
 
 void Gate::set_destination(const Endpoint &destination, std::string resolved_name)
@@ -181,9 +188,14 @@ void Gate::report(const Verdict &verdict, const Exchange *exchange)
 
 std::optional<Refusal> Gate::conclude(const Verdict &verdict, Exchange *exchange)
 {
+	const Selected &selected = exchange && exchange->selected ? *exchange->selected : *selected_;
+	if (Flow *flow = server_.flow()) {
+		flow->is_denied = verdict.step != Step::allow;
+		if (!flow->is_denied)
+			flow->rule = {selected.generation, verdict.decision.group, verdict.decision.rule};
+	}
 	if (verdict.step == Step::deny) {
 		report(verdict, exchange);
-		const Selected &selected = exchange && exchange->selected ? *exchange->selected : *selected_;
 		return Refusal{verdict.reason, selected.selection.name_of(verdict), verdict.detail};
 	}
 	if (verdict.step != Step::allow)

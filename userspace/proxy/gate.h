@@ -20,7 +20,7 @@ public:
 	using Verdict = inspection::Verdict;
 
 	// `server` supplies the certificate of an intercepted connection.
-	Gate(Worker &worker, const Endpoint &client, const Peer &server);
+	Gate(Worker &worker, const Endpoint &client, Peer &server);
 
 	// `resolved_name` is the name that the proxy has resolved to this address, if any.
 	void set_destination(const Endpoint &destination, std::string resolved_name = {});
@@ -39,6 +39,9 @@ public:
 	std::optional<Refusal> conclude(const Verdict &verdict, Exchange *exchange = nullptr);
 	Refusal refuse(inspection::Reason reason, std::string detail, const Exchange *exchange = nullptr);
 
+	// Starts to connect `server` under the last evaluated rule, if the client is within its quotas.
+	[[nodiscard]] Result<> connect(const Settings &settings);
+
 	[[nodiscard]] bool has_selected() const
 	{
 		return selected_ != nullptr;
@@ -51,7 +54,10 @@ public:
 	{
 		return {packet_.destination, packet_.destination_port};
 	}
-	[[nodiscard]] Source source() const; // of a connection to the destination
+	[[nodiscard]] const model::Packet &packet() const
+	{
+		return packet_;
+	}
 	[[nodiscard]] const Address &client() const
 	{
 		return packet_.source;
@@ -72,7 +78,7 @@ private:
 	[[nodiscard]] Verdict decide(const Evaluate &evaluate);
 
 	Worker &worker_;
-	const Peer &server_;
+	Peer &server_;
 	model::Packet packet_;
 	std::string resolved_name_;
 	std::shared_ptr<Selected> selected_;

@@ -26,13 +26,17 @@ bool Peer::adopt(Fd connected)
 	return socket_.open(loop_, std::move(connected), on_ready_);
 }
 
-Result<> Peer::connect(const Endpoint &server, const Source &source, const Settings &settings)
+Result<> Peer::connect(const Endpoint &server, const Source &source, const Settings &settings,
+		       std::unique_ptr<Flow> flow)
 {
 	Result<Fd> fd = start_connect(server, source, settings);
 	if (!fd)
 		return tl::unexpected(fd.error());
 	if (!adopt(std::move(*fd)))
 		return fail(ErrorKind::resource_exhausted, "epoll takes no further socket");
+	flow_ = std::move(flow);
+	if (flow_)
+		flow_->start(socket_.fd());
 	is_connecting_ = true;
 	socket_.wait(Socket::writing);
 	return {};
@@ -179,6 +183,8 @@ bool Peer::flush()
 	if (is_shut_ && unsent_.empty() && is_open() && !is_connecting_ &&
 	    !std::exchange(has_sent_fin_, true)) {
 		shutdown(socket_.fd(), SHUT_WR);
+		if (flow_)
+			flow_->has_closed_first = !tcp_end_;
 		return true;
 	}
 	return count != 0;
@@ -195,6 +201,11 @@ void Peer::close(bool is_orderly)
 {
 	if (is_orderly && is_open())
 		allow_orderly_close(socket_.fd());
+	if (flow_) {
+		flow_->is_orderly = is_orderly && tcp_end_ != End::reset;
+		flow_->has_closed_first |= !tcp_end_;
+		flow_.reset();
+	}
 	socket_.close();
 	tls_.reset();
 	received_ = {};

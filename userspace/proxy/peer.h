@@ -1,6 +1,7 @@
 // Reads and writes one side of a connection, with or without TLS. No call blocks.
 #pragma once
 
+#include "proxy/flows.h"
 #include "proxy/loop.h"
 #include "proxy/protocols/bridge.h"
 #include "proxy/sockets.h"
@@ -15,8 +16,12 @@ public:
 
 	[[nodiscard]] bool adopt(Fd connected);
 	// Bytes that are written meanwhile wait for the connection.
-	[[nodiscard]] Result<> connect(const Endpoint &server, const Source &source,
-				       const Settings &settings);
+	[[nodiscard]] Result<> connect(const Endpoint &server, const Source &source, const Settings &settings,
+				       std::unique_ptr<Flow> flow = nullptr);
+	[[nodiscard]] Flow *flow() const
+	{
+		return flow_.get();
+	}
 	// Returns whether the connection is established.
 	[[nodiscard]] Result<bool> poll_connect();
 	[[nodiscard]] bool is_open() const
@@ -79,6 +84,7 @@ private:
 	Loop &loop_;
 	std::function<void()> on_ready_;
 	Socket socket_;
+	std::unique_ptr<Flow> flow_; // It reads the socket, so it must end first.
 	std::unique_ptr<TlsStream> tls_;
 	Buffer received_; // records from before start_tls()
 	Buffer plain_;    // small writes, which share a record

@@ -109,9 +109,7 @@ Admission Route::try_next_address(Exchange &exchange)
 			continue;
 		}
 		attempt_count_++;
-		if (const Result<> started =
-			    server_.connect(gate_.destination(), gate_.source(), configuration_.settings());
-		    !started) {
+		if (const Result<> started = gate_.connect(configuration_.settings()); !started) {
 			failed_ = address;
 			failure_ = started.error();
 			continue;

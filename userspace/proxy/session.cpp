@@ -33,7 +33,7 @@ Session::Session(Worker &worker, const Endpoint &client)
 Session::~Session()
 {
 	if (is_counted_)
-		worker_.shared.remove_connection(gate_.client());
+		worker_.shared.flows.remove_client(gate_.client());
 }
 
 void Session::start(Fd client, const std::optional<Endpoint> &destination)
@@ -41,7 +41,7 @@ void Session::start(Fd client, const std::optional<Endpoint> &destination)
 	is_explicit_ = !destination;
 	if (destination)
 		gate_.set_destination(*destination);
-	is_counted_ = worker_.shared.add_connection(gate_.client());
+	is_counted_ = worker_.shared.flows.add_client(gate_.packet(), configuration_->settings());
 	if (!is_counted_ || !client_.adopt(std::move(client)))
 		return fail(inspection::Reason::overload, "too many connections");
 	if (destination && is_forbidden_destination(destination->address, configuration_->settings()))

@@ -154,9 +154,7 @@ void Session::connect()
 	using inspection::Reason;
 	if (server_.is_open())
 		return;
-	if (const Result<> started =
-		    server_.connect(gate_.destination(), gate_.source(), configuration_->settings());
-	    !started)
+	if (const Result<> started = gate_.connect(configuration_->settings()); !started)
 		return fail(started.error().kind == ErrorKind::resource_exhausted ? Reason::overload
 										  : Reason::upstream_failed,
 			    started.error().what);

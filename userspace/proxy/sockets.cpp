@@ -9,7 +9,9 @@
 #include <sys/socket.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <cstring>
+#include <numeric>
 #include <system_error>
 
 namespace neuwerk::proxy {
@@ -17,6 +19,7 @@ namespace neuwerk::proxy {
 namespace {
 
 constexpr int keepalive_idle_s = 240, keepalive_interval_s = 30, keepalive_probe_count = 4;
+constexpr std::uint32_t port_attempt_limit_count = 512;
 
 constexpr Network unusable_networks[] = {
 	{ipv4(0), 8},
@@ -72,9 +75,34 @@ tl::unexpected<Error> connect_failure(std::string_view call, bool may_lack_ports
 {
 	const int error = errno;
 	const bool is_exhausted = error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM ||
-				  (may_lack_ports && error == EADDRNOTAVAIL);
+				  error == EADDRINUSE || (may_lack_ports && error == EADDRNOTAVAIL);
 	return fail(is_exhausted ? ErrorKind::resource_exhausted : ErrorKind::unavailable,
 		    text(call, ": ", std::generic_category().message(error)));
+}
+
+// With port 0, connect() picks it. Both socket options let one port serve many servers.
+Result<Fd> connect_from(const std::optional<Address> &source, std::uint16_t port, const Endpoint &server,
+			const std::string &device)
+{
+	const SocketAddress remote(server);
+	Fd fd(socket(remote.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+	if (!fd)
+		return connect_failure("socket");
+	prepare_socket(fd.get());
+	if (!device.empty() && setsockopt(fd.get(), SOL_SOCKET, SO_BINDTODEVICE, device.data(),
+					  static_cast<socklen_t>(device.size())) != 0)
+		return connect_failure("SO_BINDTODEVICE");
+	if (source) {
+		const SocketAddress local({*source, port});
+		const bool is_shared = port == 0
+					       ? set_option(fd.get(), IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, 1)
+					       : set_option(fd.get(), SOL_SOCKET, SO_REUSEADDR, 1);
+		if (!is_shared || bind(fd.get(), &local.any, local.size) != 0)
+			return connect_failure("bind");
+	}
+	if (connect(fd.get(), &remote.any, remote.size) != 0 && errno != EINPROGRESS)
+		return connect_failure("connect", true);
+	return fd;
 }
 
 } // namespace
@@ -95,30 +123,28 @@ Source source_for(const Address &client, const Address &server, const Dependenci
 	return server.is_ipv4() ? dependencies.source_of(client) : Source(std::nullopt);
 }
 
+// The kernel refuses a port that is in use towards this server. Random steps avoid long runs of such ports.
 Result<Fd> start_connect(const Endpoint &server, const Source &wanted, const Settings &settings)
 {
 	if (!wanted)
 		return tl::unexpected(wanted.error());
-	const SocketAddress remote(server);
-	Fd fd(socket(remote.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-	if (!fd)
-		return connect_failure("socket");
-	prepare_socket(fd.get());
-	const std::string &device = settings.egress_device;
-	if (!device.empty() && setsockopt(fd.get(), SOL_SOCKET, SO_BINDTODEVICE, device.data(),
-					  static_cast<socklen_t>(device.size())) != 0)
-		return connect_failure("SO_BINDTODEVICE");
 	const auto &configured = server.address.is_ipv4() ? settings.source_ipv4 : settings.source_ipv6;
-	if (const auto &source = *wanted ? *wanted : configured) {
-		// connect() then picks the port, and can use one port for many servers.
-		const SocketAddress local({*source, 0});
-		if (!set_option(fd.get(), IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, 1) ||
-		    bind(fd.get(), &local.any, local.size) != 0)
-			return connect_failure("bind");
+	const auto &source = *wanted ? *wanted : configured;
+	const std::uint32_t count = settings.source_port_count;
+	if (count == 0 || !server.address.is_ipv4())
+		return connect_from(source, 0, server, settings.egress_device);
+	const std::uint32_t start = arc4random_uniform(count);
+	std::uint32_t step = arc4random_uniform(count);
+	while (std::gcd(step, count) != 1)
+		step++;
+	for (std::uint32_t attempt = 1;; attempt++) {
+		const auto port = static_cast<std::uint16_t>(settings.first_source_port +
+							     (start + attempt * step) % count);
+		Result<Fd> fd = connect_from(source.value_or(ipv4(0)), port, server, settings.egress_device);
+		if (fd || fd.error().kind != ErrorKind::resource_exhausted ||
+		    attempt == std::min(count, port_attempt_limit_count))
+			return fd;
 	}
-	if (connect(fd.get(), &remote.any, remote.size) != 0 && errno != EINPROGRESS)
-		return connect_failure("connect", true);
-	return fd;
 }
 
 void prepare_socket(int fd)

@@ -46,33 +46,6 @@ void Shared::set_blocks(std::shared_ptr<const BlockIndex> blocks)
 	blocks_version_++;
 }
 
-bool Shared::add_connection(const Address &client)
-{
-	const std::scoped_lock lock(mutex_);
-	const Settings &settings = configuration_->settings();
-	const auto found = connection_counts_.find(client);
-	if (connection_count_ >= settings.connection_limit_count ||
-	    (found != connection_counts_.end() && found->second >= settings.client_connection_limit_count))
-		return false;
-	connection_counts_[client]++;
-	connection_count_++;
-	return true;
-}
-
-void Shared::remove_connection(const Address &client)
-{
-	const std::scoped_lock lock(mutex_);
-	if (--connection_counts_[client] == 0)
-		connection_counts_.erase(client);
-	connection_count_--;
-}
-
-std::size_t Shared::connection_count() const
-{
-	const std::scoped_lock lock(mutex_);
-	return connection_count_;
-}
-
 void Counts::add_to(Counters &total) const
 {
 	total.intercepted += intercepted.get();

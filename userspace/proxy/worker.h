@@ -3,12 +3,12 @@
 
 #include "proxy/block_index.h"
 #include "proxy/configuration.h"
+#include "proxy/flows.h"
 #include "proxy/loop.h"
 #include "proxy/probes.h"
 
 #include <atomic>
 #include <deque>
-#include <map>
 #include <mutex>
 #include <thread>
 #include <unordered_map>
@@ -30,21 +30,15 @@ public:
 		return blocks_version_;
 	}
 
-	// Returns false, and counts nothing, if a limit on connections is reached.
-	[[nodiscard]] bool add_connection(const Address &client);
-	void remove_connection(const Address &client);
-	[[nodiscard]] std::size_t connection_count() const;
-
 	const Dependencies dependencies;
 	Probes probes;
+	Flows flows{dependencies};
 
 private:
 	std::atomic<std::uint32_t> blocks_version_ = 0;
 	mutable std::mutex mutex_; // for the members below
 	std::shared_ptr<const BlockIndex> blocks_ = std::make_shared<const BlockIndex>();
 	std::shared_ptr<const Configuration> configuration_;
-	std::map<Address, std::size_t> connection_counts_;
-	std::size_t connection_count_ = 0;
 };
 
 // One thread adds, and any thread reads.

@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 
+#include "neuwerk/v1/dataplane.grpc.pb.h"
 #include "neuwerk/v1/proxy.grpc.pb.h"
 
 #include <grpcpp/grpcpp.h>
@@ -21,6 +22,7 @@ constexpr int reconnect_ms = 100;
 struct ProxyClient::Channel {
 	std::string socket;
 	std::unique_ptr<v1::Proxy::Stub> stub;
+	std::unique_ptr<v1::Dataplane::Stub> flows;
 	std::jthread watcher;
 
 	template <typename Reply>
@@ -57,8 +59,10 @@ ProxyClient::ProxyClient(const std::string &socket) : channel_(std::make_unique<
 	arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, reconnect_ms);
 	arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
 	channel_->socket = socket;
-	channel_->stub = v1::Proxy::NewStub(
-		grpc::CreateCustomChannel("unix:" + socket, grpc::InsecureChannelCredentials(), arguments));
+	const auto channel =
+		grpc::CreateCustomChannel("unix:" + socket, grpc::InsecureChannelCredentials(), arguments);
+	channel_->stub = v1::Proxy::NewStub(channel);
+	channel_->flows = v1::Dataplane::NewStub(channel);
 }
 
 void ProxyClient::watch(const std::function<void(v1::ProxyBatch &)> &take)
@@ -86,6 +90,15 @@ Result<v1::ProxyStatus> ProxyClient::configure(const v1::ProxySettings &settings
 Result<v1::ProxyStatus> ProxyClient::set_blocks(const v1::ProxyBlocks &blocks)
 {
 	return channel_->call<v1::ProxyStatus>(&v1::Proxy::Stub::SetBlocks, blocks);
+}
+
+v1::AdmissionStatus ProxyClient::admission()
+{
+	grpc::ClientContext context;
+	context.set_deadline(std::chrono::system_clock::now() + call_timeout);
+	v1::StatusReply reply;
+	(void)channel_->flows->Status(&context, {}, &reply);
+	return reply.admission();
 }
 
 void ProxyClient::answer(const v1::ProxyAnswers &answers)

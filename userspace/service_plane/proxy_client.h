@@ -22,6 +22,8 @@ public:
 	[[nodiscard]] Result<v1::ProxyStatus> status();
 	[[nodiscard]] Result<v1::ProxyStatus> configure(const v1::ProxySettings &settings);
 	[[nodiscard]] Result<v1::ProxyStatus> set_blocks(const v1::ProxyBlocks &blocks);
+	// Empty if the proxy does not answer.
+	[[nodiscard]] v1::AdmissionStatus admission();
 	// A lost answer makes its query time out in the proxy.
 	void answer(const v1::ProxyAnswers &answers);
 

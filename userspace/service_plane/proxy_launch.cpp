@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "cluster/enrolment/enrolment.h"
+#include "daemon/config/proxy_ports.h"
 #include "service_plane/proxy_config.h"
 
 #include <sched.h>
@@ -54,6 +55,11 @@ ProxyLaunch proxy_launch_of(const Config &config, const Facts &facts)
 			       version_of_file(paths.bpffs + "/nat_config"));
 	if (!proxy.upstream_ca.empty())
 		command.insert(command.end(), {"--upstream-ca", proxy.upstream_ca});
+	if (const auto [first, count] = proxy_ports_of(config.dataplane); count != 0) {
+		command.insert(command.end(),
+			       {"--first-source-port", text(first), "--source-ports", text(count)});
+		tag += text(',', first, '+', count);
+	}
 	if (proxy.port != 0)
 		command.insert(command.end(), {"--port", text(proxy.port)});
 	for (std::size_t i = 0; proxy.port != 0 && i < facts.size(); i++)

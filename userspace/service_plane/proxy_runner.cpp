@@ -180,6 +180,7 @@ Result<> ProxyRunner::supervise(State &state, const std::optional<v1::ProxySigne
 	}
 	state.restart_count += supervisor_->restart_count() - earlier_restarts;
 	state.status = status.value_or(v1::ProxyStatus());
+	deps_.on_admission(status ? client_->admission() : v1::AdmissionStatus());
 	if (!status && launch_.tag.empty())
 		return fail(ErrorKind::not_found, "the program neuwerk-proxy is missing; see proxy.binary");
 	if (!status)
@@ -227,6 +228,7 @@ Result<> ProxyRunner::retire()
 		for (; !supervisor_->stopped(); supervisor_->tick())
 			std::this_thread::sleep_for(first_check_pause);
 	}
+	deps_.on_admission({});
 	supervisor_.reset();
 	client_.reset();
 	fallback_.reset();

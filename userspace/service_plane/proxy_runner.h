@@ -28,6 +28,7 @@ public:
 		std::function<std::vector<Endpoint>()> dns_listeners;
 		std::function<void(v1::ProxyBatch &)> on_batch;
 		steering::FallbackListener::OnReset on_reset;
+		std::function<void(v1::AdmissionStatus)> on_admission;
 	};
 	struct State {
 		bool is_needed = false;

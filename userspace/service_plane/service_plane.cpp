@@ -105,7 +105,8 @@ Result<> ServicePlane::start(Phase phase)
 	runner_ = std::make_unique<ProxyRunner>(
 		ProxyRunner::Dependencies{config, context_.clock, [this] { return dns_.listeners(); },
 					  std::bind_front(&ServicePlane::on_batch, this),
-					  std::bind_front(&ServicePlane::on_reset, this)},
+					  std::bind_front(&ServicePlane::on_reset, this),
+					  std::bind_front(&Status::set_proxy_admission, &status_)},
 		std::move(*steering));
 	blocklist_.on_change([this](std::span<const Blocklist::Entry> entries) {
 		runner_->set_blocks(blocks_of(entries));

@@ -1,6 +1,7 @@
 // Passes events from the poller and the DNS proxy to the counters, the findings and the event streams.
 #include "status/status.h"
 
+#include "status/poller_with_proxy.h"
 #include "base/text.h"
 #include "base/timestamps.h"
 #include "blocklist/blocklist.h"
@@ -53,7 +54,7 @@ Status::Status(Context &context, PolicyComponent &policy, ClusterNode &cluster, 
     : context_(context), policy_(policy), cluster_(cluster), fabric_(fabric), leaderless_(leaderless),
       blocklist_(blocklist), dns_(dns), sets_(sets),
       poller_(std::make_unique<PollerClient>(poller_socket_of(context.config))),
-      monitor_(monitor_dependencies()),
+      with_proxy_(std::make_unique<PollerWithProxy>(*poller_)), monitor_(monitor_dependencies()),
       reports_(
 	      {monitor_, observer_, context.clock,
 	       [this] { return support_archive(context_, cluster_, observer_->finding_count().value_or(0)); },
@@ -81,7 +82,7 @@ NodeMonitor::Dependencies Status::monitor_dependencies()
 		.control = policy_.controller(),
 		.enforcer = context_.enforcer,
 		.generations = policy_.generations(),
-		.poller = *poller_,
+		.poller = *with_proxy_,
 		.events = events_,
 		.read_facts = [this] { return facts_of(context_.config.dataplane); },
 		.poller_restarts = [this] { return context_.poller.supervisor.restart_count(); },
@@ -198,6 +199,11 @@ void Status::on_contact(v1::Event event, std::uint64_t count)
 		return;
 	name_event(event, policy_.generations());
 	on_watched_(event, count);
+}
+
+void Status::set_proxy_admission(v1::AdmissionStatus status)
+{
+	with_proxy_->set_proxy(std::move(status));
 }
 
 void Status::on_proxied(v1::Event rule, std::uint64_t count)

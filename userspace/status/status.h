@@ -15,6 +15,7 @@ class Dns;
 class FabricNode;
 class LeaderlessNode;
 class NamedSets;
+class PollerWithProxy;
 
 class Status final : public Component {
 public:
@@ -62,6 +63,8 @@ public:
 	void on_event(v1::Event event, std::uint64_t count);
 	// Counts connections that the proxy has allowed. `rule` has only the generation, group and rule.
 	void on_proxied(v1::Event rule, std::uint64_t count);
+	// Replaces what the proxy adds to the reports on admission. Safe from every thread.
+	void set_proxy_admission(v1::AdmissionStatus status);
 	// Takes a connection or a denial that may be to an entry of a threat feed.
 	void on_contact(v1::Event event, std::uint64_t count);
 	// `handler` gets those that are. Call this before the start.
@@ -96,6 +99,7 @@ private:
 	Tally tally_;
 	std::unique_ptr<observe::Observer> observer_;
 	std::unique_ptr<PollerClient> poller_;
+	std::unique_ptr<PollerWithProxy> with_proxy_;
 	NodeMonitor monitor_;
 	NodeReports reports_;
 	NodePolicyQueries queries_;

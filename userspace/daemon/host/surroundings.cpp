@@ -2,6 +2,7 @@
 #include "daemon/host/surroundings.h"
 
 #include "base/text.h"
+#include "daemon/config/proxy_ports.h"
 #include "daemon/host/address_conflicts.h"
 
 #include <algorithm>
@@ -78,7 +79,9 @@ Result<dataplane::Settings> settings_of(const DataplaneConfig &config, const Fac
 	settings.miss_burst = config.miss_burst;
 	settings.events_per_second = config.events_per_second;
 	settings.nat.first_port = config.nat.first_port;
-	settings.nat.last_port = config.nat.last_port;
+	const ProxyPorts proxy = proxy_ports_of(config);
+	settings.nat.last_port =
+		proxy.count == 0 ? config.nat.last_port : static_cast<__u16>(proxy.first - 1);
 	settings.nat.is_endpoint_independent = config.nat.is_endpoint_independent ? 1 : 0;
 	settings.nat.limits = config.admission;
 

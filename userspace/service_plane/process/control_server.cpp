@@ -58,7 +58,8 @@ class ControlServer::Service final : public v1::Proxy::Service {
 public:
 	explicit Service(Dependencies dependencies) : deps_(std::move(dependencies))
 	{
-		settings_.upstream_ca_pem = deps_.upstream_ca_pem;
+		settings_ = deps_.settings;
+		flow_service = make_flow_service(deps_.engine.flows(), deps_.backlog);
 	}
 
 	grpc::Status Configure(grpc::ServerContext *context, const v1::ProxySettings *wanted,
@@ -120,6 +121,7 @@ public:
 	}
 
 	std::atomic<bool> is_enabled = false;
+	std::unique_ptr<grpc::Service> flow_service;
 	std::unique_ptr<grpc::Server> server;
 
 private:
@@ -187,6 +189,7 @@ Result<> ControlServer::listen(const std::string &socket)
 	builder.SetSyncServerOption(grpc::ServerBuilder::MAX_POLLERS, 2);
 	builder.AddListeningPort("unix:" + socket, grpc::InsecureServerCredentials());
 	builder.RegisterService(service_.get());
+	builder.RegisterService(service_->flow_service.get());
 	service_->server = builder.BuildAndStart();
 	umask(mask);
 	if (!service_->server)

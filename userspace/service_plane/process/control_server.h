@@ -2,6 +2,7 @@
 #pragma once
 
 #include "proxy/engine.h"
+#include "service_plane/process/flow_service.h"
 #include "service_plane/process/outbox.h"
 
 namespace neuwerk::proxy {
@@ -11,8 +12,9 @@ public:
 	struct Dependencies {
 		Engine &engine;
 		Outbox &outbox;
+		dataplane::Backlog &backlog;
 		std::string tag;
-		std::vector<std::string> upstream_ca_pem;
+		Settings settings; // those that Configure does not set
 		// The engine gets them with its first settings. Until then, connections wait in the backlog.
 		std::vector<Fd> transparent_listeners, explicit_listeners;
 	};

@@ -88,6 +88,16 @@ void Outbox::report(const Report &report)
 	}
 }
 
+void Outbox::add(v1::Event event)
+{
+	const std::scoped_lock lock(mutex_);
+	if (batch_.events_size() >= event_limit_count) { // The refusals of a throttled source may fill it.
+		batch_.mutable_events()->RemoveLast();
+		lost_count_++;
+	}
+	*batch_.add_events() = std::move(event);
+}
+
 void Outbox::resolve(const Address &client, const std::string &name, Dependencies::Resolved done)
 {
 	std::unique_lock lock(mutex_);

@@ -27,6 +27,7 @@ public:
 	explicit Outbox(const Clock &clock, sets::SetTables sets = {}) : clock_(clock), sets_(sets) {}
 
 	void report(const Report &report);
+	void add(v1::Event event);
 	void resolve(const Address &client, const std::string &name, Dependencies::Resolved done);
 
 	// Returns everything collected, after `wait` or as soon as there is a query.

@@ -6,6 +6,7 @@
 #include "dataplane/maps/maps.h"
 #include "inspection/live/live_policy.h"
 #include "inspection/verdicts/verdicts.h"
+#include "proxy/flows.h"
 #include "service_plane/process/confinement.h"
 #include "service_plane/process/control_server.h"
 #include "service_plane/steering/listeners.h"
@@ -16,17 +17,20 @@
 #include <sys/file.h>
 
 #include <csignal>
+#include <thread>
 
 using namespace neuwerk;
 using namespace neuwerk::proxy;
 
 namespace {
 
+constexpr auto record_delivery_time = std::chrono::milliseconds(500); // before the process ends
+
 struct Options {
 	std::string bpffs = "/sys/fs/bpf/neuwerk", run = "/run/neuwerk", log_level = "info";
 	std::string upstream_ca, tag;
 	unsigned threads = 1;
-	std::uint16_t port = 0;
+	std::uint16_t port = 0, first_source_port = 0, source_port_count = 0;
 	std::vector<std::string> interfaces;
 };
 
@@ -42,6 +46,9 @@ void describe(CLI::App &app, Options &options)
 	app.add_option("--upstream-ca", options.upstream_ca, "PEM file of further CAs that servers may use");
 	app.add_option("--port", options.port, "explicit proxy port");
 	app.add_option("--interface", options.interfaces, "interface that has the explicit port; repeatable");
+	app.add_option("--first-source-port", options.first_source_port, "first port for IPv4 connections");
+	app.add_option("--source-ports", options.source_port_count,
+		       "number of these ports; 0: the kernel chooses");
 	app.add_option("--tag", options.tag, "text by which neuwerkd recognises this process");
 }
 
@@ -105,6 +112,31 @@ std::vector<Fd> listen_explicitly(const Options &options)
 	return all;
 }
 
+// A connection needs two descriptors. The fair shares must apply before those run out.
+Settings settings_of(const Options &options, std::vector<std::string> upstream_ca)
+{
+	constexpr std::size_t other_descriptor_count = 512; // for probes, listeners and threads
+	Settings settings{.upstream_ca_pem = std::move(upstream_ca),
+			  .first_source_port = options.first_source_port,
+			  .source_port_count = options.source_port_count,
+			  .kernel_port_count = NW_HOST_PORT_COUNT};
+	const auto descriptors = static_cast<std::size_t>(sysconf(_SC_OPEN_MAX));
+	const std::size_t usable = descriptors - std::min(descriptors / 2, other_descriptor_count);
+	settings.connection_limit_count = std::min(settings.connection_limit_count, usable / 2);
+	return settings;
+}
+
+// The backlog feeds the log export, and the outbox everything else.
+void report_throttled(Flows &flows, dataplane::Backlog &backlog, Outbox &outbox)
+{
+	v1::EventBatch batch;
+	for (const nw_event &event : flows.update_usage())
+		dataplane::append(batch, {event});
+	backlog.add(batch);
+	dataplane::unpack(batch, dataplane::FlowEvents::each,
+			  [&](v1::Event event, std::uint64_t) { outbox.add(std::move(event)); });
+}
+
 [[noreturn]] void serve(const Options &options, const sigset_t &stop_signals)
 {
 	required(prepare_confinement());
@@ -114,22 +146,26 @@ std::vector<Fd> listen_explicitly(const Options &options)
 		upstream_ca.push_back(required(SystemFiles().read(options.upstream_ca)));
 	std::vector<dataplane::Map> maps;
 	const sets::SetFile set_file = sets::SetFile::open_for_reading(options.run);
-	const inspection::LivePolicy policy(open_memory(options.bpffs, maps, set_file.tables()),
-					    inspection::TrustAnchors::of_system(upstream_ca));
+	const dataplane::DataplaneMemory memory = open_memory(options.bpffs, maps, set_file.tables());
+	const inspection::LivePolicy policy(memory, inspection::TrustAnchors::of_system(upstream_ca));
 	const SystemClock clock;
 	Outbox outbox(clock, set_file.tables());
+	dataplane::Backlog backlog;
 	const auto select = std::bind_front(&inspection::LivePolicy::select, &policy);
 	Engine engine({.select = select,
 		       .generation = [&] { return policy.generation(); },
 		       .report = std::bind_front(&Outbox::report, &outbox),
 		       .resolve = std::bind_front(&Outbox::resolve, &outbox),
 		       .sets_version = [&] { return policy.sets_version(); },
-		       .source_of = std::bind_front(&inspection::LivePolicy::external_address_of, &policy)},
+		       .source_of = std::bind_front(&inspection::LivePolicy::external_address_of, &policy),
+		       .limits = [&] { return memory.nat ? memory.nat->limits : nw_admission_limits{}; },
+		       .record = [&](const FlowRecord &flow) { add_flow_event(backlog, flow); }},
 		      options.threads);
 	ControlServer control({.engine = engine,
 			       .outbox = outbox,
+			       .backlog = backlog,
 			       .tag = options.tag,
-			       .upstream_ca_pem = upstream_ca,
+			       .settings = settings_of(options, upstream_ca),
 			       .transparent_listeners = required(
 				       steering::listen_transparently(options.bpffs, NW_LISTENER_PROXY)),
 			       .explicit_listeners = listen_explicitly(options)});
@@ -143,8 +179,13 @@ std::vector<Fd> listen_explicitly(const Options &options)
 	};
 	const inspection::VerdictServer verdicts(std::move(verdict_socket), {select, probe});
 	control.enable();
-	for (const timespec period{1, 0}; sigtimedwait(&stop_signals, nullptr, &period) < 0;)
+	for (const timespec period{1, 0}; sigtimedwait(&stop_signals, nullptr, &period) < 0;) {
 		outbox.expire_queries();
+		report_throttled(engine.flows(), backlog, outbox);
+	}
+	engine.flows().report_shutdown();
+	if (engine.flows().client_count() != 0)
+		std::this_thread::sleep_for(record_delivery_time);
 	_exit(exit_ok); // The kernel resets the open connections.
 }
 

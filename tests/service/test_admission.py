@@ -1,0 +1,110 @@
+"""Connections through the proxy keep to the port range, the fair shares and the limits, and have flow records."""
+import contextlib
+import json
+import signal
+
+from lab import CLIENT6, FAR6, HTTP, HTTPS, NAME, RESET, ServiceTest, intercept, request
+from origins import CHUNK
+
+from appliance import eventually, main, rule
+from collectors import Collectors, json_lines
+from hosts import APPLIANCE, CLIENT, FAR
+
+NEIGHBOUR = "10.0.0.3"
+PROXY_PORTS = range(40224, 40256)
+
+
+class ProxyAdmission(ServiceTest):
+    name = "proxy-admission"
+    dataplane = {"nat": {"ports": "40000-40255"}, "admission": {"max_active_flows_per_source": 32}}
+
+    @classmethod
+    def make(cls):
+        made = super().make()
+        made.config["log_export"] = {"active_timeout_s": 1, "outputs": [
+            {"type": "file", "path": str(made.directory / "events.jsonl"), "records": ["flows", "denials"]},
+            {"type": "ipfix", "address": "127.0.0.1"}]}
+        return made
+
+    def setUp(self):
+        self.enforce(intercept("all"), rule("site", "allow", hosts=[NAME], dst_ports=[HTTP]))
+        eventually(lambda: self.metric("proxy_up") and not self.metric("proxy_open_connections"), "the proxy is idle", self.patience_s)
+        self.resolve()
+
+    def logged(self, **wanted):
+        return eventually(lambda: [each for each in json_lines(self.folder / "events.jsonl") if wanted.items() <= each.items()],
+                          f"a record with {wanted}", self.patience_s)
+
+    def leak(self, connect):
+        """Returns how many connections were answered before the first refusal."""
+        count = 0
+        with contextlib.suppress(*RESET):
+            while count < 40 and request(connect())[0] == 200:
+                count += 1
+        return count
+
+    def test_a_client_that_leaks_connections_is_throttled_and_named_and_its_neighbour_is_served(self):
+        self.client.run("ip", "address", "add", f"{NEIGHBOUR}/24", "dev", "eth0", check=True)
+        self.assertEqual(self.leak(lambda: self.dial(HTTP)), 30)
+        self.assertEqual(self.leak(self.connect), 2)
+        self.assertEqual(request(self.enterContext(self.client.connect((FAR, HTTP), (NEIGHBOUR, 0))))[0], 200)
+        seen = self.appliance.internet.run("ss", "-Htn", "state", "established").stdout.splitlines()
+        self.assertEqual([int(line.rpartition(":")[2]) in PROXY_PORTS for line in seen], [True] * 33)
+        self.assertEqual(self.appliance.ctl("nat", "show")["pools"][0]["ports_per_remote"], 224)
+        for resource, verdict in (("ports", "dropped_no_port"), ("limit", "dropped_over_limit")):
+            self.logged(kind="throttled", verdict=verdict, source_address=CLIENT, group_name="apps")
+            eventually(lambda name=resource: self.metric("dp_admission_throttled_packets", resource=name, source=CLIENT), "its metric")
+        heaviest = self.appliance.ctl("nat", "show")["admission"]["sources"][0]
+        self.assertTrue(heaviest["address"] == CLIENT and heaviest["flows"] >= 32, heaviest)
+        eventually(lambda: f"new flows are dropped: {CLIENT} (apps)" in self.appliance.log(), "a warning")
+
+    def test_each_packet_is_exported_once_even_if_the_connection_ends_while_neuwerkd_is_down(self):
+        collectors = Collectors(self, self.appliance)
+        nfcapd = collectors.start_nfcapd()
+        self.appliance.stop()  # The next process begins with the IPFIX templates.
+        self.appliance.start()
+        with self.connect() as connection:
+            port = connection.getsockname()[1]
+            request(connection, "/bytes/2")
+            eventually(lambda: (self.folder / "run/ipfix-flows").read_bytes().count(port.to_bytes(2, "little") + HTTPS.to_bytes(2, "little")),
+                       "the open flow is reported", self.patience_s)
+            self.appliance.stop()
+            request(connection, "/bytes/2")
+        self.appliance.start()
+        end, = self.logged(kind="flow_ended", source_port=port, destination_port=HTTPS, external_address=APPLIANCE, rule_name="all")
+        self.assertIn(end["external_port"], PROXY_PORTS)
+        self.assertTrue(4 * len(CHUNK) < end["bytes_in"] < 5 * len(CHUNK), end)
+        eventually(lambda: not self.metric("log_export_queued"), "the records are sent")
+        eventually(lambda: self.appliance.gate.run("ss", "-Hlun", "sport", "4739").stdout.split()[1] == "0", "nfcapd has read them")
+        nfcapd.stop()
+        records = [each for each in collectors.nfdump() if each.get("src_port") == port]
+        self.assertEqual({each["src_xlt_port"] for each in records}, {str(end["external_port"])})
+        packets = [each["in_packets"] for each in records]
+        self.assertEqual((sum(packets), packets.count(0)), (end["packets_out"], 2), json.dumps(records))  # NAT records have none.
+        self.assertGreaterEqual(len(packets), 4)
+
+    def test_records_name_the_reason_of_the_end(self):
+        for reason, end in (("tcp_fin", lambda connection: connection.close()),
+                            ("policy_deny", lambda _: self.enforce(intercept("other", ports=[444])))):
+            connection = self.connect(address=FAR6)
+            port = connection.getsockname()[1]
+            request(connection)
+            end(connection)
+            self.logged(kind="flow_ended", source_address=CLIENT6, source_port=port, reason=reason, rule_name="all")
+
+    def test_stopping_the_proxy_ends_its_flows(self):
+        request(connection := self.dial(HTTP))
+        self.kill(self.proxy_pid(), signal.SIGTERM)
+        self.logged(kind="flow_ended", source_port=connection.getsockname()[1], reason="shutdown", rule_name="site")
+
+    def test_the_ports_of_closed_connections_are_reused_before_time_wait_ends(self):
+        def is_served():
+            with contextlib.suppress(*RESET), self.dial(HTTP) as connection:
+                return request(connection)[0] == 200
+            return False
+        for _ in range(2 * len(PROXY_PORTS)):
+            eventually(is_served, "a free port", self.patience_s)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,90 @@
+// Admits the proxy's connections, and reports each connection to a server as a flow of its client.
+#pragma once
+
+#include "proxy/engine.h"
+#include "proxy/quotas.h"
+#include "proxy/tcp_traffic.h"
+
+#include <map>
+#include <mutex>
+
+namespace neuwerk::proxy {
+
+struct FlowRule {
+	std::uint32_t generation;
+	std::uint16_t group;
+	std::uint32_t rule;
+};
+
+struct FlowRecord {
+	model::Packet packet; // the client's first one
+	FlowRule rule;
+	Endpoint external = {}; // of the proxy's socket
+	Instant started = {};
+	TcpTraffic traffic = {};
+	nw_end_reason end = NW_END_none;
+};
+
+// An admitted connection to a server. Its destructor reports the end, so its socket must still be open.
+class Flow {
+public:
+	Flow(Flows &flows, const model::Packet &packet, const FlowRule &first_rule, const Claim &claim);
+	Flow(const Flow &) = delete;
+	~Flow();
+
+	void start(int socket);
+
+	// The owner keeps these current.
+	FlowRule rule;
+	bool is_denied = false, is_orderly = false, has_closed_first = false;
+
+private:
+	friend class Flows;
+	[[nodiscard]] FlowRecord read(nw_end_reason end) const;
+
+	Flows &flows_;
+	const Claim claim_;
+	FlowRecord record_; // constant after start()
+	int socket_ = -1;
+};
+
+// Safe from every thread.
+class Flows {
+public:
+	explicit Flows(const Dependencies &dependencies);
+
+	// Counts an accepted connection, unless its client has reached its share of them.
+	[[nodiscard]] bool add_client(const model::Packet &packet, const Settings &settings);
+	void remove_client(const Address &client);
+	[[nodiscard]] std::size_t client_count() const;
+
+	// Fails with resource_exhausted.
+	[[nodiscard]] Result<std::unique_ptr<Flow>> admit(const model::Packet &packet, const FlowRule &rule,
+							  const Address &source, const Settings &settings);
+
+	// Visits the open flows until `take` returns false. It may block.
+	void list(const std::function<bool(const FlowRecord &)> &take) const;
+	void report_shutdown(); // as the end of all open flows
+
+	// Updates usage(), and returns the events for throttled sources. Call it once a second.
+	[[nodiscard]] std::vector<nw_event> update_usage();
+	[[nodiscard]] dataplane::UsageSnapshot usage() const
+	{
+		return report_.snapshot();
+	}
+
+private:
+	friend class Flow;
+	[[nodiscard]] std::uint64_t now_ns() const;
+	void count_refusal(dataplane::Resource resource, const model::Packet &packet, std::uint16_t group);
+
+	const Dependencies &deps_;
+	const std::uint64_t seed_;
+	mutable std::mutex mutex_; // for the members below
+	dataplane::FlowUsage clients_{seed_};
+	Quotas quotas_{seed_};
+	dataplane::UsageReport report_{nullptr};
+	std::map<int, const Flow *> open_; // by socket
+};
+
+} // namespace neuwerk::proxy
