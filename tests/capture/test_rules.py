@@ -32,6 +32,14 @@ class Rules(ServiceTest):
             ("forwarded_by_poller", "inbound/shop", f"{APPLIANCE}:2222"), ("forwarded_in_xdp", "inbound/shop", f"{APPLIANCE}:2222"),
             ("denied_by_rule", "apps/mail", None), ("generated", None, None)})
 
+    def test_both_directions_of_a_hairpin_have_the_rule_that_allows_the_client(self):
+        forward = {"id": "staff", "from": [CLIENT], "proto": "tcp", "ports": [2223], "forward_to": f"{CLIENT}:7023"}
+        self.appliance.apply(document() | {"inbound": [forward, {**forward, "id": "public", "from": ["any"]}]})
+        self.addCleanup(TcpServer(self.client, 7023, answer_lines).close)
+        with Capture(self.appliance, "tcp port (2223 or 7023)") as capture:
+            ask(self.enterContext(self.client.connect((APPLIANCE, 2223))), "hello")
+        self.assertEqual({each.get("rule") for each in capture.packets()}, {"inbound/staff"})
+
 
 if __name__ == "__main__":
     main()

@@ -14,7 +14,8 @@ namespace {
 
 bool is_denial(unsigned verdict)
 {
-	return model::verdict_name(verdict).starts_with("denied_") ||
+	return verdict == NW_VERDICT_denied_by_rule || verdict == NW_VERDICT_denied_by_group ||
+	       verdict == NW_VERDICT_denied_by_default || verdict == NW_VERDICT_denied_by_server_name ||
 	       verdict == NW_VERDICT_dropped_flow_denied;
 }
 

@@ -3,6 +3,8 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "dataplane/flows/flow_plan.h"
+#include "dataplane/flows/hairpin.h"
 
 #include "path/capture.h"
 #include "path/ipv6.h"
@@ -31,6 +33,17 @@ bool parse_head(nw_capture_head &head, const nw_port &port, nw_packet &packet)
 	if (verdict == NW_VERDICT_dropped_fragment || verdict == NW_VERDICT_dropped_ip_options)
 		return !nw_is_later_fragment(&packet);
 	return verdict == NW_UNDECIDED;
+}
+
+// The dry run cannot decide on a hairpin. The flow of a forward's target lacks the client's inside address,
+// so its packets get the rule of the client's flow.
+std::optional<FlowRule> rule_of_hairpin(const DataplaneMemory &memory, const FlowTable &table,
+					const nw_flow_line &flow)
+{
+	if (!(flow.zone & NW_FLOW_INBOUND))
+		return rule_of(memory, flow);
+	const auto client = find_hairpin_peer(table, flow, *memory.config);
+	return client ? rule_of(memory, client->line) : std::nullopt;
 }
 
 } // namespace
@@ -93,7 +106,12 @@ void PacketTap::find_flow(nw_capture_record &record) const
 	}
 	nw_capture_note_flow(&record, &flow->line, memory_.config);
 	const auto outbound = tracker_.table().find(nw_outbound_tuple(&flow->line));
-	if (const auto rule = outbound ? tracker_.tls_rules().of(outbound->index) : std::nullopt) {
+	if (!outbound)
+		return;
+	const auto rule = outbound->line.zone & NW_FLOW_HAIRPIN
+				  ? rule_of_hairpin(memory_, tracker_.table(), outbound->line)
+				  : tracker_.tls_rules().of(outbound->index);
+	if (rule) {
 		record.has_rule = true;
 		record.generation = rule->generation;
 		record.group = rule->group;
