@@ -88,9 +88,12 @@ std::string packet_words(const Json &packet)
 		return has_ports(protocol) ? with_port(packet[address].text(), packet[port].number())
 					   : packet[address].text();
 	};
-	std::string words = text(
-		packet["inbound"].truth() ? "inbound " : "", protocol, ' ', end("source", "source_port"),
-		" -> ", end(packet["hostname"].is_null() ? "destination" : "hostname", "destination_port"));
+	std::string destination =
+		end(packet["hostname"].is_null() ? "destination" : "hostname", "destination_port");
+	if (packet["any_external_address"].truth())
+		destination = "(external address):" + packet["destination_port"].text();
+	std::string words = text(packet["inbound"].truth() ? "inbound " : "", protocol, ' ',
+				 end("source", "source_port"), " -> ", destination);
 	if (protocol.starts_with("icmp"))
 		words += text(" type ", packet["icmp_type"].text(), " code ", packet["icmp_code"].text());
 	return words;

@@ -54,8 +54,14 @@ class GatewayPolicy(LiveTest):
     def test_diff_shows_another_target_and_a_reject_that_becomes_a_deny(self) -> None:
         said = self.appliance.ctl_run("policy", "diff", "-", input=json.dumps(forwarding("10.0.0.3", "deny"))).stdout
         self.assertIn("rule changed: inbound/web", said)
+        self.assertIn("-> (external address):443: ", said)
         self.assertIn(f"forwarded to {CLIENT}:8443 by inbound/web => forwarded to 10.0.0.3:443", said)
         self.assertIn("rejected by clients/mail => denied_by_rule by clients/mail", said)
+
+    def test_diff_shows_the_address_of_a_forward_that_names_one(self) -> None:
+        policy = forwarding(f"{CLIENT}:8443")
+        policy["inbound"].append({**policy["inbound"][0], "id": "named", "ports": [444], "to": [APPLIANCE]})
+        self.assertIn(f"-> {APPLIANCE}:444: closed", self.appliance.ctl_run("policy", "diff", "-", input=json.dumps(policy)).stdout)
 
     def test_the_rule_list_has_the_forward_after_another_rule_is_edited(self) -> None:
         self.appliance.ctl("policy", "rule", "delete", "clients", "vpn")

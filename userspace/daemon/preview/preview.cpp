@@ -101,6 +101,15 @@ json::value match_of(const model::Policy &policy, const nw_decision &decision)
 	return json::parse(policy::to_json(only)).at("source_groups").at(0).at("rules").at(0).at("match");
 }
 
+// Returns whether an inbound rule with `to` has decided.
+bool names_destination(const names::PolicyView &view, const nw_decision &decision)
+{
+	const std::string_view id = view.compiled.rule_name(model::Decider::of(decision));
+	return std::ranges::any_of(view.policy.inbound, [&](const model::InboundRule &rule) {
+		return rule.id == id && !rule.destinations.empty();
+	});
+}
+
 json::array examples_of(const names::PolicyView &from, const names::PolicyView &to,
 			const std::vector<names::NamedExample> &examples)
 {
@@ -111,8 +120,12 @@ json::array examples_of(const names::PolicyView &from, const names::PolicyView &
 		then["match"] = match_of(from.policy, example.from);
 		now["match"] = match_of(to.policy, example.to);
 		json::object packet = object_of(example.query);
-		if (policy::is_inbound_rule(example.from) || policy::is_inbound_rule(example.to))
+		if (policy::is_inbound_rule(example.from) || policy::is_inbound_rule(example.to)) {
 			packet["inbound"] = true;
+			// The compiler knows no external address, so the destination is arbitrary.
+			if (!names_destination(from, example.from) && !names_destination(to, example.to))
+				packet["any_external_address"] = true;
+		}
 		if (!example.hostname.empty())
 			packet["hostname"] = example.hostname;
 		out.push_back(json::object{

@@ -11,7 +11,7 @@ import { loadEditorModule } from "./draft";
 const DIFF_LINES_MAX = 1000;
 const FAILED_TESTS_MAX = 20;
 
-type Packet = Connection & { hostname?: string; inbound?: boolean };
+type Packet = Connection & { hostname?: string; inbound?: boolean; any_external_address?: boolean };
 interface Outcome {
 	allowed: boolean;
 	group: string;
@@ -38,8 +38,9 @@ async function loadEffect(text: string, signal: AbortSignal) {
 	return { difference, tests };
 }
 
-const target = (packet: Packet) =>
-	`${packet.hostname || packet.destination} ${service(packet.protocol, packet.destination_port)}`;
+const hostOf = (packet: Packet) =>
+	packet.any_external_address ? "external address" : packet.hostname || packet.destination;
+const target = (packet: Packet) => `${hostOf(packet)} ${service(packet.protocol, packet.destination_port)}`;
 const describe = (packet: Packet) => `${packet.source} → ${target(packet)}`;
 const clientsOf = (packet: Packet, { group }: Outcome) =>
 	group && group !== "default" ? `in group ${group}` : `for clients such as ${packet.source}`;
