@@ -62,7 +62,7 @@ Result<Entries> entries_of(const model::SourceGroup &group, const RuleChange &ch
 		return Entries();
 	model::Policy alone{};
 	alone.source_groups.push_back({group.id, 0, group.mode, group.sources, {change.rule}, {}});
-	if (has_tunnels) // This stands for the rules of the policy that name ESP or GRE.
+	if (has_tunnels) // This rule replaces those of the policy that name ESP or GRE.
 		alone.source_groups[0].rules.push_back({.match = {.protocol = IPPROTO_ESP}});
 	if (const auto compilable = check_compilable(alone); !compilable)
 		return tl::unexpected(compilable.error());

@@ -5,6 +5,7 @@
 #include "hosts/hosts.h"
 #include "path/address_set.h"
 #include "set_tables/layout.h"
+#include "set_tables/search.h"
 
 #include <algorithm>
 #include <bit>
@@ -28,17 +29,6 @@ auto read_consistently(const __u64 &version, const Read &read)
 		if (nw_load(&version) == before || attempt == read_limit_count)
 			return result;
 	}
-}
-
-nw_set_membership search(const Layout &memory, const Address &address)
-{
-	const auto key = std::bit_cast<nw_address>(address);
-	const __u64 roots = __atomic_load_n(&memory.header.roots, __ATOMIC_ACQUIRE);
-	auto ref = static_cast<__u32>(address.is_ipv4() ? roots : roots >> 32);
-	for (int level = 0; level < NW_SET_LEVEL_LIMIT && ref & NW_SET_BRANCH; level++)
-		ref = nw_set_child(&memory.nodes[ref % NW_SET_NODE_LIMIT], &key, !address.is_ipv4());
-	return ref == NW_SET_NONE || ref >= NW_SET_NODE_LIMIT ? nw_set_membership{}
-							      : memory.nodes[ref].membership;
 }
 
 struct NameHit {
@@ -83,7 +73,9 @@ nw_set_membership SetTables::sets_of(const Address &address) const
 {
 	if (!memory_)
 		return {};
-	return read_consistently(memory_->header.commits, [&](__u64) { return search(*memory_, address); });
+	return read_consistently(memory_->header.commits, [&](__u64) {
+		return search(memory_->nodes, memory_->header.roots, address);
+	});
 }
 
 std::vector<SetId> SetTables::sets_of(std::string_view name) const
