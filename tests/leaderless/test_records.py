@@ -8,7 +8,7 @@ from pathlib import Path
 
 from knots import KnotTest, accounts_of, allowing, await_equal, await_records_warning, change, new_token, ports_of, read, records_of
 
-from appliance import eventually, main
+from appliance import eventually, main, policy_of, rule
 from daemons import PATIENCE_S, Daemon, await_warning, await_whole, mint, seeded, status_at
 from surroundings import Surroundings
 
@@ -207,6 +207,20 @@ class Separate(KnotTest):
         await_equal([recorded.up(), new.up()])
         self.assertEqual((ports_of(new), accounts_of(new), [each["revision"] for each in records_of(new)["conflicts"]]), ([2], ["kept"], [1]))
         self.assertEqual(status_at(recorded, mint(new)), 200)
+
+    def test_a_member_of_an_older_release_keeps_out_the_keys_that_it_would_ignore(self) -> None:
+        node, _ = self.knots(2)
+        unpack_state(HERE / "format-1.tar.xz", node)  # Its peer n1 has recorded no feature level.
+        node.gate = Surroundings(node.gate.namespace)
+        node.gate.turn_clock(int((node.directory / "state/recorded-at").read_text()) - int(time.time()))
+        node.up().apply(allowing(3))
+        newer = [policy_of(rule("print", "allow", internal=True)),
+                 {**policy_of(rule("listed", "allow", dst_sets=["a"])), "sets": [{"id": "a", "entries": ["192.0.2.1"]}]}]
+        for policy in newer:
+            self.assertIn("upgrade the remaining members first", node.ctl_run("policy", "apply", "-", input=json.dumps(policy)).stderr)
+        node.ctl_run("cluster", "forget", "n1", check=True)
+        for policy in newer:
+            node.apply(policy)
 
 
 if __name__ == "__main__":

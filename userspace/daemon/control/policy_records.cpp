@@ -9,6 +9,7 @@
 
 #include <boost/json.hpp>
 
+#include <algorithm>
 #include <cstdio>
 #include <set>
 #include <utility>
@@ -38,6 +39,20 @@ std::string leaderless_content_of(const state::Store &store, std::uint64_t revis
 	const auto version =
 		fields ? json_fields::text_member(*fields, leaderless_version_field) : std::nullopt;
 	return version ? text(records::key::leaderless_contents, *version, '/') : "";
+}
+
+// Each leaderless member records its own feature level, which also counts while it is down. The releases
+// that recorded none have at least the level of `hosts`.
+bool all_members_know(const state::Store &store, std::uint32_t level)
+{
+	if (!store.is_intercepted())
+		return store.permits(level);
+	const auto members = store.list(records::key::leaderless_members);
+	return members && std::ranges::all_of(*members, [&](const state::Record &member) {
+		       const auto fields = json_fields::object_of(member.value).value_or(json::object());
+		       return json_fields::integer_member(fields, "feature_level")
+				      .value_or(state::policy_hosts_version) >= level;
+	       });
 }
 
 std::uint64_t base_of(const PolicyRecord &record)
@@ -254,12 +269,12 @@ Result<std::vector<policy::RuleEdit>> PolicyRecords::edits(const PolicyRecord &r
 
 bool PolicyRecords::takes_gateway() const
 {
-	return store_.permits(state::policy_gateway_version);
+	return all_members_know(store_, state::policy_gateway_version);
 }
 
 bool PolicyRecords::takes_sets() const
 {
-	return store_.permits(state::policy_sets_version);
+	return all_members_know(store_, state::policy_sets_version);
 }
 
 bool PolicyRecords::takes_hosts() const

@@ -54,13 +54,13 @@ std::vector<state::Operation> Roster::registration() const
 	const RecordsMember &self = members_.at(own_id_);
 	if (!self.is_up)
 		return {};
-	const std::string record =
-		boost::json::serialize(boost::json::object{{"name", self.name}, {"endpoint", self.endpoint}});
+	const std::string record = boost::json::serialize(boost::json::object{
+		{"name", self.name}, {"endpoint", self.endpoint}, {"feature_level", state::command_version}});
 	std::vector<state::Operation> changes;
 	if (!recorded_.contains(own_id_) || recorded_.at(own_id_) != record)
 		changes.push_back(state::put(text(records::key::leaderless_members, own_id_), record));
-	for (const auto &[id, other] : recorded_)
-		if (other == record && !members_.at(id).is_up)
+	for (const auto &[id, other] : members_)
+		if (!other.is_up && other.name == self.name && other.endpoint == self.endpoint)
 			changes.push_back(state::erase(text(records::key::leaderless_members, id)));
 	return changes;
 }
