@@ -20,7 +20,7 @@ URL = "https://idp.example/x"
 FILLER = [{"id": f"{field}-{number}", "action": "allow", "match": {"proto": "udp", field: [value]}} for number in range(1, 41)
           for field, value in (("dst_ips", f"192.0.2.{2 * number}"), ("dst_ports", 2 * number), ("src_ports", 2 * number))]
 # One group lets everything pass that it would deny, so that findings are written.
-POLICY = {"default_policy": "allow", "source_groups": [
+POLICY = {"default_policy": "allow", "sets": [], "inbound": [], "source_groups": [
     {"id": "clients", "mode": "audit", "sources": {"cidrs": ["10.0.0.0/24"]}, "rules": [
         {"id": "web", "action": "allow", "match": {"proto": "tcp", "dst_ports": [443], "dst_cidrs": ["198.51.100.0/24"]}},
         {"id": "no-audited", "action": "deny", "match": {"proto": "tcp", "dst_ports": [AUDITED_PORT]}}, *FILLER]}]}
@@ -30,6 +30,15 @@ source_groups:
     mode: enforce
     sources: {cidrs: [10.0.0.0/24]}
     rules: [{id: shop, description: A shop, action: allow, match: {hosts: [.Shop.example], proto: [tcp, udp]}}]
+  - id: site
+    mode: enforce
+    sources: {cidrs: [10.0.0.9/32]}
+    rules:
+      - {id: mail, action: reject, match: {proto: tcp, dst_ports: [25], dst_sets: [relays]}}
+      - {id: vpn, action: allow, match: {proto: esp}}
+      - {id: print, action: allow, match: {internal: true, proto: tcp, dst_ports: [631]}}
+sets: [{id: relays, entries: [198.51.100.0/24]}]
+inbound: [{id: portal, from: [any], proto: tcp, ports: [4443], forward_to: "10.0.0.9:443"}]
 """
 READ = ["/policy", "/policy/history", "/service-accounts", "/integrations", "/settings/performance-mode",
         "/settings/threat-intel", "/settings/tls-intercept-ca", "/settings/sso/providers", "/threats/silences", "/local/keys",

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from appliance import BINARIES, main
 from cluster import Cluster, ClusterTest
-from hosts import FAR
+from hosts import APPLIANCE, CLIENT, FAR
 from released_data import EDITED_PORT, EDITED_REVISION, EDITED_RULE, answers_of, ask_api, findings_of
 from released_files import LATER_RELEASES, RELEASES, lost, read_json, set_clock, state_of, unpack
 
@@ -43,6 +43,10 @@ class ReleasedData(ClusterTest):
             self.node.ctl("policy", "rollback", 1)
             self.assertEqual(self.node.ctl_run("policy", "get").stdout, stored["first_yaml"])
             self.assertEqual(self.node.explain("www.shop.example", "udp", 443)["rule"], "shop")
+        if "inbound:" in stored.get("first_yaml", ""):  # feature levels 4 and 5
+            questions = ((FAR, "tcp", 25), (FAR, "esp", None), (CLIENT, "tcp", 631), (FAR, "tcp", 631))
+            self.assertEqual([self.node.explain(*each, "10.0.0.9")["rule"] for each in questions], ["mail", "vpn", "print", ""])
+            self.assertEqual(self.node.explain(APPLIANCE, "tcp", 4443, FAR)["rule"], "portal")
         self.node.apply({"default_policy": "allow", "source_groups": []})
 
     def test_a_state_directory_opens_whole(self) -> None:
