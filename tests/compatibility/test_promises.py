@@ -86,6 +86,7 @@ DOCTORED_LATER = [
 # Of docs/reference/compatibility.md: where the program says which format it writes.
 FORMATS = {
     "ipfix-flows": ("userspace/logs/records/flow_meter.cpp", "neuwerk ipfix flows "),
+    "sock.position-1": ("userspace/daemon/supervision/event_position.h", "position-"),
     "trust lists": ("userspace/distribution/trust_list", "neuwerk trust list "),
     "`tls-flows/`": ("userspace/dataplane/inspector/", "slot_format = "),
     "`interception.key`": ("userspace/interception_ca/intermediates.h", "file_format = "),
