@@ -206,6 +206,26 @@ class ThreeNodes(ClusterTest):
         self.await_revision()
         self.assertTrue(self.opens(self.nodes[0], PORT))
 
+    def test_all_are_killed_amid_concurrent_writes_and_the_followers_have_every_acknowledged_one(self):
+        leader = self.cluster.leader()
+        writers = [Writer([leader]) for _ in range(8)]
+        for writer in writers:
+            self.addCleanup(writer.end)
+        eventually(lambda: all(len(writer.acknowledged) >= 5 for writer in writers), "writes", PATIENCE_S)
+        followers = [node for node in self.nodes if node is not leader]
+        for node in (leader, *followers):
+            node.daemon.kill()
+        for writer in writers:
+            writer.end()
+        for node in followers:
+            node.launch()
+        acknowledged = {name for writer in writers for name in writer.acknowledged}
+
+        def has_all(node):
+            status, accounts, _ = node.api("GET", "/api/v1/service-accounts?consistency=local")
+            return status == 200 and acknowledged <= {account["name"] for account in accounts}
+        eventually(lambda: all(map(has_all, followers)), "every acknowledged write", PATIENCE_S)
+
     def test_an_orderly_stop_of_the_leader_hands_over_first(self):
         leader = self.cluster.leader()
         term = leader.info()["term"]

@@ -1,5 +1,4 @@
-// The duties of the driver, U1 to U7 of findings-consensus Part A §3: each script fails when that duty is
-// off.
+// The duties of the driver, U1 to U8 of decision 12: each script fails when that duty is off.
 //
 // NW_TRACE=1 shows every message.
 #include "simulator/directed.h"
@@ -228,4 +227,62 @@ TEST_CASE("a log with a damaged entry is refused")
 		start 2
 		expect value 2 x 123456
 	)") == "");
+}
+
+// In one turn, the leader learns that x is committed and appends y. Its power fails within disk write `$`.
+constexpr const char *commit_beside_append = R"(
+	disks $
+	cluster 1 2 3
+	elect 1
+	run 20
+	put 1 x 7 as x
+	deliver 1 2
+	gather 1
+	deliver 2 1
+	put 1 y 8 as y
+	strike 1 $ power
+	settle 1
+	expect unanswered y
+)";
+
+TEST_CASE("U8: a leader answers a commit and replicates the next entry before that entry is on its disk")
+{
+	const std::string script = std::string(commit_beside_append) + R"(
+		expect answered x
+		deliver 1 2
+		expect last 2 4
+		start 1
+		expect last 1 3
+	)";
+	bool has_happened = false;
+	for (unsigned write = 1; write <= 20 && !has_happened; write++) {
+		std::string filled;
+		for (const char letter : script)
+			filled += letter == '$' ? std::to_string(write) : std::string(1, letter);
+		has_happened = play(filled).empty();
+	}
+	CHECK(has_happened);
+}
+
+TEST_CASE("U8: a write that is answered early survives a power loss of all nodes, with any quorum")
+{
+	for (const char *next_entry : {"drop", "deliver 1 2"})
+		for (const char *holder : {"1", "2"})
+			CHECK(play_each(std::string(commit_beside_append) + next_entry + R"(
+				crash 1 power
+				crash 2 power
+				crash 3 power
+				drop
+				start 3
+				start )" + holder +
+						R"(
+				run 150
+				expect value 3 x 7
+				start 1
+				start 2
+				run 50
+				expect same 1 2
+				expect same 1 3
+			)",
+					20) == "");
 }

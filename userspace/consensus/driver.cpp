@@ -1,4 +1,4 @@
-// What the driver does with each input and each turn of the core; the duties are marked U1 to U7.
+// What the driver does with each input and each turn of the core; the duties are marked U1 to U8.
 #include "consensus/driver.h"
 
 #include "base/log.h"
@@ -17,9 +17,11 @@ namespace {
 // With a log of huge commands, so many stay behind the applied index.
 constexpr Index trailing_entries_min = 8;
 
-tl::unexpected<Error> refusal(Core::Outcome outcome)
+Result<> as_result(Core::Outcome outcome)
 {
 	switch (outcome) {
+	case Core::Outcome::accepted:
+		return {};
 	case Core::Outcome::dropped:
 		return fail(ErrorKind::unavailable,
 			    "write: there is no leader, or it is handing over: try again");
@@ -34,13 +36,6 @@ tl::unexpected<Error> refusal(Core::Outcome outcome)
 bool is_alone(const Configuration &members)
 {
 	return members.voters.size() <= 1 && members.learners.empty() && members.outgoing.empty();
-}
-
-Result<> as_result(Core::Outcome outcome)
-{
-	if (outcome == Core::Outcome::accepted)
-		return {};
-	return refusal(outcome);
 }
 
 } // namespace
@@ -80,6 +75,7 @@ struct Driver::State final : CoreStorage {
 
 	Result<> start();
 	Result<> turn(Ready ready);
+	[[nodiscard]] std::span<const LogEntry> applicable_early(const Ready &ready) const;
 	Result<> persist(const Ready &ready, const HardState &next);
 	Result<> install(const SnapshotInfo &snapshot, const HardState &next);
 	Result<> apply(std::span<const LogEntry> entries);
@@ -149,7 +145,7 @@ Result<> Driver::State::start()
 	return {};
 }
 
-// A leader's appends may leave before they are durable here (Raft dissertation §10.2.1); all else waits.
+// A leader's appends may leave before they are durable here (Raft dissertation §10.2.1); other messages wait.
 Result<> Driver::State::turn(Ready ready)
 {
 	const HardState next = ready.hard_state.value_or(hard);
@@ -158,6 +154,8 @@ Result<> Driver::State::turn(Ready ready)
 	if (ready.snapshot)
 		if (auto installed = install(*ready.snapshot, next); !installed)
 			return installed;
+	if (auto applied = apply(applicable_early(ready)); !applied)
+		return applied;
 	if (auto persisted = persist(ready, next); !persisted)
 		return persisted;
 	send(std::move(ready.messages));
@@ -175,6 +173,16 @@ Result<> Driver::State::turn(Ready ready)
 		return applied;
 	core->applied(machine.applied_index()); // U3: after the configuration was stored with its index
 	return {};
+}
+
+// U8: a leader answers committed commands before the fsync of the next ones. The core reports only entries
+// that are durable here. A membership change still waits for its commit index to be written (U1).
+std::span<const LogEntry> Driver::State::applicable_early(const Ready &ready) const
+{
+	if (ready.entries.empty() || ready.committed.empty() || core->status().role != Role::leader)
+		return {};
+	const auto change = std::ranges::find(ready.committed, EntryKind::configuration, &LogEntry::kind);
+	return {ready.committed.begin(), change};
 }
 
 // U1: entries, term, vote and commit index in one transaction.

@@ -2,7 +2,7 @@
 //
 //   receive, propose, tick, … ──► settle: one transaction in raft.db ──► apply ──► answers and messages leave
 //
-// Findings Part A §3, duties U1 to U7. Not thread-safe, without a clock, sockets or randomness of its own:
+// Decision 12 lists duties U1 to U8. Not thread-safe, without a clock, sockets or randomness of its own:
 // the engine (engine.h) gives it a thread, the simulator a whole cluster in one.
 #pragma once
 
@@ -26,8 +26,8 @@ struct ProposalId {
 	bool operator==(const ProposalId &) const = default;
 };
 
-// What a driver says. Called from within settle(), in this order of a turn: sent may come before the turn is
-// durable (a leader's appends), everything else after.
+// What a driver says. Called from within settle(), once the turn is durable. Only a leader's appends and
+// the outcomes of entries from earlier turns may come before that.
 class DriverOutlet {
 public:
 	virtual ~DriverOutlet() = default;

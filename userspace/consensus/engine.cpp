@@ -37,7 +37,11 @@ Error late_error()
 
 Engine::Engine(Options options, StateMachine &machine)
     : options_(std::move(options)), directory_(directory_of(options_.log_path) + '/'), machine_(machine),
-      voice_(options_.voice), run_(std::random_device()()), // getrandom
+      voice_(options_.voice), notices_([this](Message message) {
+	      if (options_.send && voice_.sends(message))
+		      options_.send(std::move(message));
+      }),
+      run_(std::random_device()()), // getrandom
       pace_(options_.timing.heartbeat)
 {
 }
@@ -93,6 +97,7 @@ void Engine::run()
 			return give_up(done.error());
 		turn = {};
 	}
+	notices_.send_due(Instant::max());
 	answer_unfinished();
 }
 
@@ -121,13 +126,13 @@ void Engine::answer_unfinished()
 
 bool Engine::next_turn(Turn &turn)
 {
-	const bool needs_time = !is_alone() || waiting_.count() != 0;
+	const bool needs_time = !is_alone() || waiting_.count() != 0 || notices_.next_due() != Instant::max();
 	std::unique_lock lock(mutex_);
 	const auto has_work = [this] {
 		return has_finished() || takes_commands() || !messages_.empty() || !tasks_.empty();
 	};
 	if (needs_time)
-		arrived_.wait_until(lock, next_tick_, has_work);
+		arrived_.wait_until(lock, std::min(next_tick_, notices_.next_due()), has_work);
 	else
 		arrived_.wait(lock, has_work);
 	if (has_finished())
@@ -187,6 +192,7 @@ Result<> Engine::perform(Turn &turn)
 	propose_all(take_commands());
 	if (auto settled = settle(); !settled)
 		return settled;
+	notices_.send_due(steady_clock::now());
 	for (const Arrived &arrived : turn.messages)
 		if (!arrived.image_path.empty())
 			remove_file(arrived.image_path);
@@ -277,8 +283,7 @@ void Engine::propose_all(std::vector<Queued> commands)
 
 void Engine::send(Message message)
 {
-	if (options_.send && voice_.sends(message))
-		options_.send(std::move(message));
+	notices_.send(std::move(message), steady_clock::now());
 }
 
 void Engine::speak(Voice voice)

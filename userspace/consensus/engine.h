@@ -3,6 +3,7 @@
 //   queue ──► take what fits one turn ──► driver (one fsync) ──► answers ──► tidy up
 #pragma once
 
+#include "consensus/commit_notices.h"
 #include "consensus/disk_pace.h"
 #include "consensus/driver.h"
 #include "consensus/waiting.h"
@@ -116,6 +117,7 @@ private:
 	StateMachine &machine_;
 	std::unique_ptr<Driver> driver_; // the thread's, like everything up to the mutex
 	Voice voice_;
+	CommitNotices notices_;
 	Waiting waiting_;
 	std::uint32_t run_ = 0, next_number_ = 0;
 	std::chrono::steady_clock::time_point next_tick_{}, next_look_{}, next_hand_over_{}, leads_since_{};

@@ -42,17 +42,19 @@ Result<> Engine::admit(const std::string &command) const
 void Engine::propose(std::string command, Done done)
 {
 	Result<> admitted;
+	bool is_first = false; // otherwise the engine was woken already
 	{
 		const std::lock_guard lock(mutex_);
 		admitted = admit(command);
 		if (admitted) {
+			is_first = commands_.empty();
 			command_bytes_ += command.size();
 			commands_.push_back({std::move(command), std::move(done)});
 		}
 	}
-	if (admitted)
+	if (is_first)
 		arrived_.notify_one();
-	else
+	if (!admitted)
 		done(tl::unexpected(admitted.error()));
 }
 
