@@ -142,3 +142,16 @@ TEST_CASE("a damaged image is refused and nothing is changed")
 	CHECK(to.records->applied_index() == 1);
 	to.apply({{put("goes", "on")}, ""});
 }
+
+TEST_CASE("an installed snapshot empties the cache of recent records")
+{
+	Bench from, to;
+	from.begin();
+	to.begin();
+	from.apply({{put("a", "new")}, "anna"});
+	to.apply({{put("a", "old")}, "anna"});
+	REQUIRE(to.records->recent().find("a"));
+	REQUIRE(from.records->make_image(to.directory + "/image.db"));
+	REQUIRE(to.records->install(to.directory + "/image.db"));
+	CHECK_FALSE(to.records->recent().find("a"));
+}

@@ -61,8 +61,10 @@ Result<std::vector<Result<Index>>> Records::apply(std::span<const consensus::Ent
 		done = database_.commit();
 	if (!done) {
 		database_.rollback();
+		recent_.clear();
 		return tl::unexpected(done.error());
 	}
+	recent_.publish();
 	publish();
 	for (const std::vector<Change> &each : changes)
 		if (!each.empty())
@@ -171,6 +173,7 @@ Result<> Records::put(const v1::StateOperation &operation, Index index, std::vec
 		return written;
 	digest_ += crc - std::uint64_t{old->crc};
 	record_count_ += old->revision == 0;
+	recent_.stage({put.key(), {}, revision, index, time_ms_}, *changed.value);
 	changes.push_back(std::move(changed));
 	return {};
 }
@@ -186,6 +189,7 @@ Result<> Records::erase(std::string_view key, Index index, std::vector<Change> &
 		return erased;
 	digest_ -= old->crc;
 	record_count_--;
+	recent_.remove(key);
 	changes.push_back({.key = std::string(key), .value = std::nullopt, .index = index});
 	return {};
 }

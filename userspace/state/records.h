@@ -5,6 +5,7 @@
 #pragma once
 
 #include "consensus/consensus.h"
+#include "state/recent_records.h"
 #include "state/state.h"
 #include "storage/storage.h"
 
@@ -63,6 +64,10 @@ public:
 	[[nodiscard]] const Totals &totals() const
 	{
 		return totals_;
+	}
+	[[nodiscard]] const RecentRecords &recent() const
+	{
+		return recent_;
 	}
 
 	// Makes a copy of state.db one from which a new log may begin.
@@ -125,6 +130,7 @@ private:
 	bool driven_ = false;
 
 	Totals totals_;
+	RecentRecords recent_;
 };
 
 // Shared with the readers.

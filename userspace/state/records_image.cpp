@@ -146,6 +146,7 @@ Result<> Records::install(const std::string &image_path)
 	auto changes = differences(image.applied_);
 	if (!changes)
 		return tl::unexpected(changes.error());
+	recent_.clear();
 	applied_ = image.applied_;
 	term_ = image.term_;
 	configuration_ = image.configuration_;

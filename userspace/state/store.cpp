@@ -98,10 +98,18 @@ struct Store::State {
 	std::unique_ptr<Readers> readers;
 	std::unique_ptr<consensus::ConsensusEngine> engine;
 
+	[[nodiscard]] Result<std::optional<Record>> get(std::string_view key) const;
 	[[nodiscard]] Result<> permits(std::uint32_t version) const;
 	[[nodiscard]] Result<> keep_unknown(Write &write) const;
 	void propose(const Write &write, std::size_t limit_count, consensus::Done done) const;
 };
+
+Result<std::optional<Record>> Store::State::get(std::string_view key) const
+{
+	if (auto record = records->recent().find(key))
+		return record;
+	return readers->get(key);
+}
 
 // A member that met a command which it does not know would end, and again at each start. The level only
 // rises: what it permits now it permits when the command is applied.
@@ -109,7 +117,7 @@ Result<> Store::State::permits(std::uint32_t version) const
 {
 	if (version == first_command_version)
 		return {};
-	const auto record = readers->get(records::key::feature_level);
+	const auto record = get(records::key::feature_level);
 	if (!record)
 		return tl::unexpected(record.error());
 	const std::uint64_t level =
@@ -129,7 +137,7 @@ Result<> Store::State::keep_unknown(Write &write) const
 		const records::Kind *kind = records::kind_of(operation.key);
 		if (operation.kind != Operation::Kind::put || !kind || kind->form != records::Form::edited)
 			continue;
-		const auto before = readers->get(operation.key);
+		const auto before = get(operation.key);
 		if (!before)
 			return tl::unexpected(before.error());
 		if (*before)
@@ -243,7 +251,7 @@ void Store::State::propose(const Write &write, std::size_t limit_count, consensu
 
 Result<std::optional<Record>> Store::get(std::string_view key) const
 {
-	return state_->readers->get(key);
+	return state_->get(key);
 }
 
 Result<std::vector<Record>> Store::list(std::string_view prefix) const

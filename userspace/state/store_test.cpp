@@ -358,6 +358,7 @@ TEST_CASE("a record that is damaged while the Store runs is refused by its reade
 {
 	TemporaryStore store;
 	REQUIRE(write(store, {put("k/1", "v"), put("k/2", "v")}));
+	store.reopen(); // a record that was just written is read from memory
 	auto other = storage::Database::open({.path = store.directory() + "/state.db"});
 	REQUIRE(other->execute("UPDATE kv SET value = 'other' WHERE key = CAST('k/1' AS BLOB)"));
 	const auto damaged = store->get("k/1");
