@@ -104,7 +104,7 @@ Result<Account> AccountBook::update(const std::string &id, const AccountFields &
 	auto kept = normalised(fields);
 	if (!kept)
 		return tl::unexpected(std::move(kept.error()));
-	const std::lock_guard turn(rewriting_.of(id));
+	const TurnsByName::Turn turn(rewriting_, id);
 	const std::string key = account_key(id);
 	return state::optimistically(text("service account ", id), [&]() -> Result<std::optional<Account>> {
 		auto found = find<AccountRecord>(session, key, account_of);
@@ -146,7 +146,7 @@ Result<Account> AccountBook::update_by_name(const AccountFields &fields, state::
 // Once the account is disabled no further token can be added: a pass that finds nothing to do is the last.
 Result<> AccountBook::disable(const std::string &id, state::Session &session)
 {
-	const std::lock_guard turn(rewriting_.of(id));
+	const TurnsByName::Turn turn(rewriting_, id);
 	const auto pass = [&]() -> Result<std::optional<bool>> {
 		auto found = find<AccountRecord>(session, account_key(id), account_of);
 		if (!found)

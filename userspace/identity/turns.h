@@ -1,51 +1,53 @@
 // A lock that is given in the order of asking: who asks once comes before those who ask again and again.
 #pragma once
 
-#include <array>
 #include <condition_variable>
 #include <cstdint>
-#include <functional>
+#include <map>
 #include <mutex>
-#include <string_view>
+#include <string>
 
 namespace neuwerk::identity {
 
-// For std::lock_guard. std::mutex may give itself to the same busy thread for ever.
-class Turns {
+// One lock for each name that is in use. A holder waits for a commit, so two names must not share a lock.
+class TurnsByName {
+	struct Queue {
+		std::condition_variable changed;
+		std::uint64_t next = 0, serving = 0;
+	};
+	using Queues = std::map<std::string, Queue>;
+
 public:
-	void lock()
-	{
-		std::unique_lock guard(mutex_);
-		const std::uint64_t mine = next_++;
-		changed_.wait(guard, [&] { return serving_ == mine; });
-	}
-	void unlock()
-	{
+	class Turn {
+	public:
+		Turn(TurnsByName &turns, const std::string &name) : turns_(turns)
 		{
-			const std::lock_guard guard(mutex_);
-			serving_++;
+			std::unique_lock lock(turns_.mutex_);
+			entry_ = turns_.queues_.try_emplace(name).first;
+			Queue &queue = entry_->second;
+			const std::uint64_t mine = queue.next++;
+			queue.changed.wait(lock, [&] { return queue.serving == mine; });
 		}
-		changed_.notify_all();
-	}
+		Turn(const Turn &) = delete;
+		Turn &operator=(const Turn &) = delete;
+		~Turn()
+		{
+			const std::lock_guard lock(turns_.mutex_);
+			Queue &queue = entry_->second;
+			if (++queue.serving == queue.next)
+				turns_.queues_.erase(entry_);
+			else
+				queue.changed.notify_all();
+		}
+
+	private:
+		TurnsByName &turns_;
+		Queues::iterator entry_;
+	};
 
 private:
 	std::mutex mutex_;
-	std::condition_variable changed_;
-	std::uint64_t next_ = 0;
-	std::uint64_t serving_ = 0;
-};
-
-// Turns for many names: two names mostly do not wait for each other, one name's callers always do.
-class TurnsByName {
-public:
-	[[nodiscard]] Turns &of(std::string_view name)
-	{
-		return stripes_[std::hash<std::string_view>{}(name) % stripes_.size()];
-	}
-
-private:
-	static constexpr std::size_t stripe_count = 1024; // 100 KiB; a few hundred requests run at a time
-	std::array<Turns, stripe_count> stripes_;
+	Queues queues_; // at most one for each thread
 };
 
 } // namespace neuwerk::identity
