@@ -76,12 +76,12 @@ bool is_printable(std::string_view value)
 	});
 }
 
-std::string status_line(const Response &response, bool is_http10)
+void add_status_line(std::string &out, const Response &response, bool is_http10)
 {
 	const auto reason =
 		boost::beast::http::obsolete_reason(static_cast<boost::beast::http::status>(response.status));
-	return text(is_http10 ? "HTTP/1.0 " : "HTTP/1.1 ", response.status, " ",
-		    std::string_view(reason.data(), reason.size()), "\r\n");
+	out += text(is_http10 ? "HTTP/1.0 " : "HTTP/1.1 ", response.status, ' ');
+	out.append(reason.data(), reason.size()).append("\r\n");
 }
 
 bool has_no_content(int status)
@@ -101,7 +101,7 @@ std::string write_head(const Response &response, const Framing &framing)
 {
 	std::string out;
 	out.reserve(1200 + response.body.size());
-	out += status_line(response, false);
+	add_status_line(out, response, false);
 	add_unless_given(out, response, "date", date());
 	if (response.stream || !response.body.empty())
 		add_unless_given(out, response, "content-type", response.content_type);
@@ -136,7 +136,8 @@ std::string write_head(const Response &response, const Framing &framing)
 
 std::string write_metrics_head(const Response &response, const Framing &framing)
 {
-	std::string out = status_line(response, framing.is_http10); // Probes may compare the whole line.
+	std::string out;
+	add_status_line(out, response, framing.is_http10); // Probes may compare the whole line.
 	add(out, "Content-Type", response.content_type);
 	add(out, "Cache-Control", "no-store");
 	if (response.status == 405)

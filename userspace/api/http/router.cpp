@@ -24,7 +24,9 @@ struct Segment {
 
 std::vector<std::string_view> split(std::string_view path)
 {
+	constexpr std::size_t usual_count = 8;
 	std::vector<std::string_view> parts;
+	parts.reserve(usual_count);
 	while (path.starts_with('/')) {
 		path.remove_prefix(1);
 		parts.push_back(path.substr(0, path.find('/')));

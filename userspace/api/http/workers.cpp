@@ -7,26 +7,37 @@ namespace neuwerk::api {
 
 void Workers::post(std::function<void()> job)
 {
+	sem_t *sleeper = nullptr;
 	{
 		const std::lock_guard lock(mutex_);
 		if (is_stopping_)
 			return;
 		jobs_.push_back(std::move(job));
-		if (jobs_.size() > idle_count_ && threads_.size() < limit_count_)
+		if (!idle_.empty()) {
+			sleeper = idle_.back();
+			idle_.pop_back();
+		} else if (threads_.size() < limit_count_) {
 			threads_.emplace_back([this] { run(); });
+		}
 	}
-	changed_.notify_one(); // outside: who wakes up does not meet the lock at once
+	if (sleeper)
+		sem_post(sleeper); // outside: who wakes up does not meet the lock at once
 }
 
 void Workers::run()
 {
+	sem_t wake;
+	sem_init(&wake, 0, 0);
 	std::unique_lock lock(mutex_);
-	while (true) {
-		idle_count_++;
-		changed_.wait(lock, [&] { return is_stopping_ || !jobs_.empty(); });
-		idle_count_--;
-		if (is_stopping_)
-			return;
+	while (!is_stopping_) {
+		if (jobs_.empty()) {
+			idle_.push_back(&wake);
+			lock.unlock();
+			while (sem_wait(&wake) != 0)
+				; // a signal came
+			lock.lock();
+			continue;
+		}
 		std::function<void()> job = std::move(jobs_.front());
 		jobs_.pop_front();
 		lock.unlock();
@@ -34,6 +45,7 @@ void Workers::run()
 		job = nullptr; // what it holds is released before the next one is waited for
 		lock.lock();
 	}
+	sem_destroy(&wake);
 }
 
 void Workers::stop()
@@ -45,8 +57,9 @@ void Workers::stop()
 		is_stopping_ = true;
 		dropped.swap(jobs_);
 		threads.swap(threads_);
+		for (sem_t *sleeper : std::exchange(idle_, {}))
+			sem_post(sleeper);
 	}
-	changed_.notify_all();
 	for (std::thread &thread : threads)
 		thread.join();
 }

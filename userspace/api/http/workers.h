@@ -1,7 +1,8 @@
 // Threads for handlers that block: started when needed, never more than a bound.
 #pragma once
 
-#include <condition_variable>
+#include <semaphore.h>
+
 #include <deque>
 #include <functional>
 #include <mutex>
@@ -28,10 +29,11 @@ private:
 
 	const std::size_t limit_count_;
 	std::mutex mutex_;
-	std::condition_variable changed_;
 	std::deque<std::function<void()>> jobs_;
 	std::vector<std::thread> threads_;
-	std::size_t idle_count_ = 0;
+	// Each idle thread sleeps on its own semaphore. The last one is woken first, because its cache is
+	// warm.
+	std::vector<sem_t *> idle_;
 	bool is_stopping_ = false;
 };
 
