@@ -3,7 +3,8 @@
 
 Durable 256-byte writes by 1, 16 and 64 clients (wrk, TLS to the leader, mTLS between the peers, on both); the time from
 the loss of the leader to the next committed write; and from the acknowledged PUT of a policy to the first packet that
-passes by it, on each node. Rounds are interleaved; the median counts. With --stress-minutes also: elections that nothing
+passes by it, on each node. Rounds are interleaved; the median counts. Each round includes the TLS handshakes of its clients.
+With --stress-minutes also: elections that nothing
 but busy processors caused.
 """
 import argparse
@@ -27,7 +28,8 @@ from wrk import goal, wrk  # noqa: E402
 CLIENT_COUNTS = (1, 16, 64)
 ACCOUNT_COUNT = 4 * max(CLIENT_COUNTS)  # no client writes to the account of another
 VALUE_BYTES = 256
-WRITES_GOALS = {1: 1.0, 64: 3.0}  # clients: times the writes of etcd
+WRITES_GOALS = {1: 1.3, 64: 3.0}  # clients: times the writes of etcd
+P99_GOALS = {64: 0.8}  # clients: times the p99 of etcd
 FAILOVER_GOAL_S, ENFORCED_GOAL_MS = 0.5, 50.0
 API_PORT, ETCD_CLIENT_PORT, ETCD_PEER_PORT, PROBE_PORT = 8443, 2379, 2380, 7500
 BENCH_ADDRESS = "192.168.100.1"  # of the client, on the management network
@@ -145,6 +147,10 @@ def writes(cluster, directory, rounds, seconds):
                                       {name: [one["per_s"] for one in each] for name, each in results.items()}, is_less_better=False))
             met = f"   {goal(ratio >= WRITES_GOALS[clients])}: at least {WRITES_GOALS[clients]} x" if clients in WRITES_GOALS else ""
             print(f"neuwerk / etcd, {clients:3} clients {ratio:6.2f} x{met}", flush=True)
+            tail = statistics.median(a["p99_us"] / b["p99_us"] for a, b in zip(results["neuwerk"], results["etcd"]))
+            numbers[f"p99_ratio_{clients}"] = tail
+            met = f"   {goal(tail <= P99_GOALS[clients])}: at most {P99_GOALS[clients]} x" if clients in P99_GOALS else ""
+            print(f"p99 / etcd's,   {clients:3} clients {tail:6.2f} x{met}", flush=True)
     return numbers, charts
 
 
