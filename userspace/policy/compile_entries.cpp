@@ -17,8 +17,9 @@
 #include "path/grant.h"
 #include "policy/grant_sets.h"
 
+#include <boost/unordered/unordered_flat_map.hpp>
+
 #include <algorithm>
-#include <map>
 
 namespace neuwerk::policy {
 
@@ -38,11 +39,11 @@ public:
 
 	std::uint32_t number_of(const Intervals &intervals)
 	{
-		const auto [at, is_new] =
-			numbers_.try_emplace(intervals, static_cast<std::uint32_t>(sets_.size()));
-		if (is_new)
-			sets_.push_back(intervals);
-		return at->second;
+		if (const auto known = numbers_.find(key_of(intervals)); known != numbers_.end())
+			return known->second;
+		const auto number = static_cast<std::uint32_t>(sets_.size());
+		numbers_.emplace(key_of(sets_.emplace_back(intervals)), number);
+		return number;
 	}
 
 	// An empty selector of the document constrains nothing.
@@ -52,9 +53,15 @@ public:
 	}
 
 private:
+	static std::string_view key_of(const Intervals &set)
+	{
+		return {reinterpret_cast<const char *>(set.data()), std::span(set).size_bytes()};
+	}
+
 	std::vector<Intervals> &sets_;
 	Intervals full_;
-	std::map<Intervals, std::uint32_t> numbers_;
+	// The keys point into the sets, whose content stays in place when `sets_` grows.
+	boost::unordered_flat_map<std::string_view, std::uint32_t, std::hash<std::string_view>> numbers_;
 };
 
 Intervals intervals_of(const std::vector<model::PortRange> &ports)

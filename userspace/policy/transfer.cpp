@@ -104,6 +104,8 @@ Result<CompiledPolicy> import_tables(const model::Policy &policy, std::string_vi
 		named(std::move(imported), policy, hosts_image_of(policy)));
 	all->gateway = std::make_shared<const Gateway>(
 		Gateway{.has_tunnels = has_rule(policy, model::names_tunnel)});
+	if (CompiledPolicy(all).node_count() > budget.nodes) // It may still fit without its range index.
+		return fail(ErrorKind::resource_exhausted, "compiled policy: larger than the maps");
 	return CompiledPolicy(all);
 }
 

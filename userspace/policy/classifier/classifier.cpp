@@ -3,6 +3,8 @@
 
 #include "base/error_cause.h"
 #include "base/text.h"
+#include "policy/classifier/range_index.h"
+#include "policy/classifier/work_bound.h"
 
 #include <algorithm>
 #include <bit>
@@ -28,6 +30,7 @@ Result<Classifier> compile_either(const Entries &entries, Budget budget, Work &w
 	if (forest)
 		return forest;
 	work.left_over = std::move(beside_trees.left_over);
+	spend_if_too_complex(entries, work);
 	auto diagram = compile_diagram(entries, budget, work);
 	const bool more_room_helps = work.is_spent() && !beside_trees.is_spent();
 	return diagram || !more_room_helps ? diagram : forest;
@@ -131,7 +134,10 @@ Result<Classifier> compile_with(decltype(compile_diagram) &compiler, Entries ent
 
 Result<Classifier> classifier_of(Entries entries, Budget budget, Work &work)
 {
-	return compile_with(compile_either, std::move(entries), budget, work);
+	auto classifier = compile_with(compile_either, std::move(entries), budget, work);
+	if (classifier && classifier->families != 0) // The last sixteenth stays free for single-rule edits.
+		add_range_index(*classifier, std::size_t{budget.nodes} / 16 * 15);
+	return classifier;
 }
 
 Result<Classifier> diagram_of(Entries entries, Budget budget, Work &work)

@@ -4,6 +4,8 @@
 #include "abi/policy.h"
 #include "policy/classifier/classifier.h"
 
+#include <boost/unordered/unordered_flat_map.hpp>
+
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -62,9 +64,10 @@ private:
 	std::vector<nw_policy_node> nodes_;
 	std::vector<std::uint8_t> depths_; // of each node: nodes of its kind on the longest path from it
 	std::vector<nw_decision> decisions_;
-	// By hash of the bytes, to the index of the element.
-	std::unordered_multimap<std::size_t, std::uint32_t> node_index_;
-	std::unordered_multimap<std::size_t, std::uint32_t> decision_index_;
+	// By hash of the bytes, to the index of the element. After a collision, the next free hash is the
+	// key.
+	boost::unordered_flat_map<std::size_t, std::uint32_t> node_index_;
+	boost::unordered_flat_map<std::size_t, std::uint32_t> decision_index_;
 	// By their bytes: runs of decisions that need grants, and heads with their links.
 	std::unordered_map<std::string, std::uint32_t> run_index_;
 };

@@ -49,18 +49,17 @@ void merge_equal(std::vector<Slice> &slices)
 // The index of an equal element, or a new one at the end.
 template <typename T>
 std::pair<std::uint32_t, bool> store(const T &value, std::vector<T> &elements,
-				     std::unordered_multimap<std::size_t, std::uint32_t> &index)
+				     boost::unordered_flat_map<std::size_t, std::uint32_t> &index)
 {
 	const std::string_view bytes(reinterpret_cast<const char *>(&value), sizeof value);
-	const std::size_t hash = std::hash<std::string_view>{}(bytes);
-	const auto [begin, end] = index.equal_range(hash);
-	for (auto at = begin; at != end; ++at)
-		if (std::memcmp(&elements[at->second], &value, sizeof value) == 0)
-			return {at->second, false};
-	const auto position = static_cast<std::uint32_t>(elements.size());
-	elements.push_back(value);
-	index.emplace(hash, position);
-	return {position, true};
+	for (std::size_t hash = std::hash<std::string_view>{}(bytes);; hash++) {
+		const auto [at, is_new] =
+			index.try_emplace(hash, static_cast<std::uint32_t>(elements.size()));
+		if (is_new)
+			elements.push_back(value);
+		if (is_new || std::memcmp(&elements[at->second], &value, sizeof value) == 0)
+			return {at->second, is_new};
+	}
 }
 
 // A position beyond 16 bits becomes an earlier one. Then more connections are inspected, never fewer.

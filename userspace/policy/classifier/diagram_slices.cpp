@@ -9,10 +9,10 @@
 #include "policy/classifier/bitmap.h"
 #include "policy/classifier/diagram.h"
 #include "policy/classifier/entries.h"
+#include "policy/classifier/work_bound.h"
 
 #include <algorithm>
 #include <numeric>
-#include <unordered_map>
 #include <utility>
 
 namespace neuwerk::policy {
@@ -32,7 +32,6 @@ struct ListHash {
 	}
 };
 
-constexpr std::uint64_t units_per_stored_index = 8;
 constexpr std::uint64_t units_per_node = 64;
 
 // At `key`, `count` entries from `position` of the list on begin or cease to hold the value.
@@ -92,7 +91,7 @@ private:
 	Diagram &diagram_;
 	Work &work_;
 	// What each list has become, by the field that it was compiled for.
-	std::array<std::unordered_map<List, std::uint32_t, ListHash>, NW_FIELD_COUNT + 1> done_;
+	std::array<boost::unordered_flat_map<List, std::uint32_t, ListHash>, NW_FIELD_COUNT + 1> done_;
 	// The same for the list of one entry, which is by far the most frequent; 0: not yet (a decision is
 	// never 0).
 	std::vector<std::uint32_t> alone_ = std::vector<std::uint32_t>(all_.entries.size());
@@ -159,7 +158,7 @@ std::uint32_t Builder::build_slices(std::size_t field, const List &list, model::
 {
 	Bitmap held(list.size());
 	const std::vector<Event> events = events_of(field, list, held);
-	work_.charge(group, events.size() * 4);
+	work_.charge(group, events.size() * units_per_event);
 	std::vector<Slice> slices;
 	slices.reserve(events.size() + 1);
 	List narrowed;

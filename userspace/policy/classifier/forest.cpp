@@ -6,6 +6,7 @@
 #include "base/error_cause.h"
 #include "base/text.h"
 #include "policy/classifier/forest.h"
+#include "policy/classifier/work_bound.h"
 
 #include <cstring>
 #include <numeric>
@@ -50,8 +51,6 @@ public:
 					    text("more than ", budget_.nodes, " nodes"),
 					    ErrorCause::too_many_nodes);
 		std::vector<nw_policy_node> nodes((words_.size() + NW_NODE_WORDS - 1) / NW_NODE_WORDS);
-		std::memcpy(nodes.data(), words_.data(), words_.size() * sizeof words_[0]);
-		words_ = {};
 		// A diagram of their own: no node of theirs may stand for one of the rest.
 		Diagram of_classes(budget_, std::move(nodes));
 		for (std::size_t field = 0; field < NW_FIELD_COUNT; field++)
@@ -68,6 +67,9 @@ public:
 		auto tables = tables_of(diagram, NW_REF_FOREST, work_);
 		if (!tables)
 			return tables;
+		for (const Words &roots : roots_) // This comes last, to spare a rejected policy its cost.
+			mark_needed_trees(roots, words_);
+		std::memcpy(tables->nodes.data(), words_.data(), words_.size() * sizeof words_[0]);
 		std::memcpy(tables->nodes.data(), &head_, sizeof head_);
 		notes_.end_of_rest = tables->nodes.size();
 		std::ranges::sort(notes_.hidings);
@@ -170,6 +172,7 @@ private:
 		if (!trees.fit)
 			return false;
 		std::ranges::copy(trees.roots, &words_[std::size_t{NW_NODE_WORDS} * (1 + pass)]);
+		roots_[pass] = trees.roots;
 		head_.pass[pass].trees = (1u << trees.roots.size()) - 1;
 		notes_.hidings.insert(notes_.hidings.end(), trees.hidings.begin(), trees.hidings.end());
 		return true;
@@ -193,6 +196,7 @@ private:
 		for (const std::uint32_t order : rest_[pass])
 			add(all_.entries[order - 1], order);
 		add(all_.entries.back(), NW_ORDER_NONE); // it holds every packet
+		spend_if_too_complex(rest, work_);
 		head_.pass[pass].rest = add_entries(rest, diagram, work_);
 	}
 
@@ -202,6 +206,7 @@ private:
 	std::array<std::optional<Classes>, NW_FIELD_COUNT> classes_;
 	Sets sets_; // of the entries, or of their classes
 	Words words_ = Words(head_node_count * NW_NODE_WORDS);
+	std::array<Words, NW_PASS_COUNT> roots_;
 	nw_forest head_ = {};
 	ForestNotes notes_;
 	std::array<std::vector<std::uint32_t>, NW_PASS_COUNT> rest_; // orders

@@ -191,7 +191,6 @@ Trees grow_trees(Boxes boxes, std::size_t tree_limit, std::size_t copy_limit, st
 		std::erase_if(boxes, [&](const Box &box) { return !tree.is_left[box.place]; });
 		spare -= static_cast<double>(tree.stored_count + boxes.size()) - count;
 	}
-	mark_needed_trees(trees.roots, words);
 	std::ranges::sort(trees.hidings);
 	trees.hidings.erase(std::ranges::unique(trees.hidings).begin(), trees.hidings.end());
 	trees.left = std::move(boxes);

@@ -6,6 +6,7 @@
 
 #include <bit>
 #include <cmath>
+#include <utility>
 
 namespace neuwerk::policy {
 
@@ -15,6 +16,8 @@ constexpr std::uint32_t short_list_count = 4; // of boxes that a leaf holds at n
 constexpr double price_of_leaving = 1;
 constexpr double price_of_doubling = 0.2;
 constexpr double least_gain = 0.05;
+constexpr double rounding_margin = 0.001;
+constexpr std::size_t even_size_min = 12; // From this mean size on, children of equal size cost the least.
 
 double log2_of(std::size_t count)
 {
@@ -27,6 +30,23 @@ double log2_of(std::size_t count)
 	return count < table.size() ? table[count] : std::log2(static_cast<float>(count));
 }
 
+double child_cost(std::uint32_t size)
+{
+	return size > short_list_count ? size * log2_of(size) : size;
+}
+
+// A table spares the innermost loop an unpredictable branch.
+std::span<const double> small_child_costs()
+{
+	static const auto table = [] {
+		std::array<double, 1024> costs{};
+		for (std::uint32_t size = 0; size < costs.size(); size++)
+			costs[size] = child_cost(size);
+		return costs;
+	}();
+	return table;
+}
+
 class Chooser {
 public:
 	Chooser(std::span<const Box> boxes, double allowance)
@@ -37,15 +57,17 @@ public:
 	// Windows begin and end at a bit in which the boxes differ, and hold no bit that is known.
 	void try_field(std::uint32_t field, std::uint32_t known)
 	{
-		ranges_.clear();
 		std::uint32_t varying = 0, bounded = 0;
 		const std::uint32_t any = boxes_.front().range[field].first;
 		for (const Box &box : boxes_) {
-			const Interval range = ranges_.emplace_back(box.range[field]);
+			const Interval range = box.range[field];
 			varying |= (range.first ^ any) | (range.last ^ any);
 			bounded |= range.first | ~range.last;
 		}
 		const std::uint32_t useful = varying & bounded & ~known;
+		if (useful == 0 || best_score_ <= 1)
+			return;
+		sort_by_span(field);
 		const auto widest = std::min<std::uint32_t>(NW_CUT_WIDTH_MAX, std::bit_width(boxes_.size()));
 		for (std::uint32_t tops = useful; tops != 0 && best_score_ > 1; tops &= tops - 1) {
 			const std::uint32_t end = static_cast<std::uint32_t>(std::countr_zero(tops)) + 1;
@@ -71,11 +93,35 @@ private:
 		std::size_t boxes = 0, copies = 0;
 	};
 
+	// A counting sort by the number of bits in last - first.
+	void sort_by_span(std::uint32_t field)
+	{
+		const auto bits_of = [](Interval range) { return std::bit_width(range.last - range.first); };
+		span_ends_ = {};
+		for (const Box &box : boxes_)
+			span_ends_[bits_of(box.range[field])]++;
+		std::uint32_t count = 0;
+		for (std::uint32_t &end : span_ends_)
+			count += std::exchange(end, count);
+		ranges_.resize(count);
+		for (const Box &box : boxes_)
+			ranges_[span_ends_[bits_of(box.range[field])]++] = box.range[field];
+	}
+
+	// Each of the other ranges reaches more than 2^bits children, or all of them.
+	[[nodiscard]] std::span<const Interval> narrow_ranges(const Window &window, std::uint32_t bits) const
+	{
+		return {ranges_.data(), span_ends_[window.shift + bits]};
+	}
+
 	// The boxes that reach the most children leave first.
 	Kept limit_copies(Window &window) const
 	{
 		std::array<Kept, NW_CUT_WIDTH_MAX + 1> by_reach{};
-		for (const Interval range : ranges_) {
+		const std::span<const Interval> narrow = narrow_ranges(window, window.width);
+		const std::size_t wide_count = ranges_.size() - narrow.size();
+		by_reach[window.width] = {wide_count, wide_count << window.width};
+		for (const Interval range : narrow) {
 			const std::uint32_t reach = window.reach(range);
 			Kept &those = by_reach[std::bit_width(reach - 1)];
 			those.boxes++;
@@ -92,12 +138,15 @@ private:
 	}
 
 	// Over all copies, of the logarithm of the size of their child.
-	double sum_of_halvings(const Window &window)
+	double sum_of_halvings(const Window window)
 	{
 		const std::uint32_t count = window.child_count();
 		steps_.assign(count, 0);
-		std::uint32_t size = 0;
-		for (const Interval range : ranges_) {
+		const std::span<const Interval> narrow =
+			narrow_ranges(window, std::countr_zero(window.copy_limit));
+		auto size = static_cast<std::uint32_t>(
+			window.copy_limit == count ? ranges_.size() - narrow.size() : 0);
+		for (const Interval range : narrow) {
 			const std::uint32_t reach = window.reach(range);
 			const std::uint32_t stays = reach <= window.copy_limit;
 			const std::uint32_t first = window.child_of(range.first);
@@ -105,23 +154,39 @@ private:
 			steps_[(first + reach) & (count - 1)] -= stays;
 			size += stays & (first + reach) >> window.width;
 		}
+		const std::span<const double> costs = small_child_costs();
 		double sum = 0;
 		for (const std::uint32_t step : steps_) {
 			size += step;
-			sum += size > short_list_count ? size * log2_of(size) : size;
+			sum += size < costs.size() ? costs[size] : child_cost(size);
 		}
 		return sum;
 	}
 
+	// Whether the boxes that reach every child are enough to make the window lose.
+	[[nodiscard]] bool has_too_many_wide(const Window &window) const
+	{
+		const std::size_t wide_count = ranges_.size() - narrow_ranges(window, window.width).size();
+		if (static_cast<double>(wide_count << window.width) <= allowance_)
+			return wide_count == ranges_.size();
+		return static_cast<double>(wide_count) * (log2_of(ranges_.size()) + price_of_leaving - 1) >=
+		       static_cast<double>(ranges_.size()) * (best_score_ - 1 + rounding_margin);
+	}
+
 	void score(Window window)
 	{
+		if (has_too_many_wide(window))
+			return;
 		const Kept kept = limit_copies(window);
 		if (kept.boxes == 0)
 			return;
 		const double share = static_cast<double>(kept.boxes) / static_cast<double>(boxes_.size());
 		const double price = (1 - share) * (log2_of(boxes_.size()) + price_of_leaving) +
 				     price_of_doubling * (log2_of(kept.copies * 16 / kept.boxes) - 4);
-		if (price + share >= best_score_) // whatever its children look like
+		const std::size_t mean_size = kept.copies >> window.width;
+		const double least_halvings =
+			mean_size < even_size_min ? 1 : log2_of(mean_size) - rounding_margin;
+		if (price + share * least_halvings >= best_score_) // whatever its children look like
 			return;
 		const double score =
 			price + share * sum_of_halvings(window) / static_cast<double>(kept.copies);
@@ -135,7 +200,8 @@ private:
 	double allowance_;
 	double best_score_;
 	Window best_;
-	std::vector<Interval> ranges_;     // of the field that is tried
+	std::vector<Interval> ranges_;              // of the field that is tried
+	std::array<std::uint32_t, 33> span_ends_{}; // in `ranges_`, by the bits of the span
 	std::vector<std::uint32_t> steps_; // by how much a child is larger than the one before, modulo 2^32
 };
 
