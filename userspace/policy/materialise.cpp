@@ -13,6 +13,9 @@ namespace neuwerk::policy {
 
 namespace {
 
+// The unused capacity of a text this large is never touched, so it takes no memory. A copy would.
+constexpr std::size_t mapped_text_bytes = 1 << 20;
+
 std::size_t count_of(const Node &node)
 {
 	std::size_t count = 1;
@@ -144,7 +147,8 @@ Materialised materialised(Node tree, const model::Policy &policy)
 		      policy.default_policy == model::Action::allow ? "allow" : "deny");
 	Materialised out;
 	complete(tree, Kind::document, out);
-	out.json.shrink_to_fit();
+	if (out.json.size() < mapped_text_bytes)
+		out.json.shrink_to_fit();
 	return out;
 }
 

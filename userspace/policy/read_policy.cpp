@@ -53,6 +53,8 @@ bool has_empty_destinations(const Node &match, Writer writer)
 	return false;
 }
 
+constexpr std::size_t reserved_rule_limit_count = 1u << 18; // The items may turn out not to be rules.
+
 model::SourceGroup read_group(Reading &reading, const Node &node, const Path &path, std::size_t index,
 			      bool strict)
 {
@@ -66,6 +68,8 @@ model::SourceGroup read_group(Reading &reading, const Node &node, const Path &pa
 	group.mode = as_mode(reading, object.required_text("mode"), object.path("mode"));
 	if (const Node *sources = object.find_required("sources"))
 		group.sources = read_sources(reading, *sources, object.path("sources"));
+	if (const Node *rules = member(node, "rules"))
+		group.rules.reserve(std::min(rules->items().size(), reserved_rule_limit_count));
 	object.each("rules", [&](const Node &item, const Path &at) {
 		group.rules.push_back(read_rule(reading, item, at, group.rules.size(), {group.mode, strict}));
 	});

@@ -338,11 +338,13 @@ std::function<Result<>()> PolicyController::copying() const
 		const auto effect = [&](const PolicyRecord &whole) {
 			return document_of_effect(whole, config);
 		};
-		const auto copy = record.document.empty() ? repository->at(record.revision).and_then(effect)
-							  : effect(record);
+		const bool is_verbatim = record.mode == "enforce" && !record.document.empty();
+		const auto copy = is_verbatim               ? Result<std::string>()
+				  : record.document.empty() ? repository->at(record.revision).and_then(effect)
+							    : effect(record);
 		auto done = copy ? repository->make_durable() : tl::unexpected(copy.error());
 		if (done)
-			done = parts.copy.replace(*copy);
+			done = parts.copy.replace(is_verbatim ? record.document : *copy);
 		if (done)
 			done = parts.copy.mark(generation, parts.generations.origin(generation));
 		return done;

@@ -67,6 +67,19 @@ struct Edits : Member {
 
 } // namespace
 
+TEST_CASE_FIXTURE(Edits, "a document that is unloaded during a write is still compared and inherited from")
+{
+	const std::string padded = text(
+		R"("source_groups":[{"id":"g","mode":"enforce","sources":{"cidrs":["10.0.0.0/8"]},"x-pad":")",
+		std::string(4 << 20, 'x'), R"("}]})");
+	REQUIRE(write('{' + padded));
+	CHECK(write('{' + padded).value().unchanged);
+	CHECK_FALSE(write("{"));
+	CHECK(control->standing().document.size() > padded.size());
+	REQUIRE(write(R"({"x-owner":"alice",)" + padded));
+	CHECK(write(allow_all).value().record.document.find("alice") != std::string::npos);
+}
+
 TEST_CASE_FIXTURE(Edits,
 		  "an edit is in force without a document or a compilation, and every revision can be read")
 {

@@ -68,9 +68,13 @@ bool inherits_tests(const PolicyWrite &write, const std::optional<CompletedDocum
 }
 
 // Empty if the record cannot be read or compiled.
-PolicyTests failing_tests_of(const PolicyRecord &record, const policy::Compile &compile)
+PolicyTests failing_tests_of(const PolicyRecord &record, const PolicyRepository *repository,
+			     const policy::Compile &compile)
 {
-	return policy::parse(record.document, policy::Syntax::json)
+	const PolicyRecord loaded = record.document.empty() && repository
+					    ? repository->at(record.revision).value_or(record)
+					    : PolicyRecord();
+	return policy::parse((record.document.empty() ? loaded : record).document, policy::Syntax::json)
 		.and_then([&](const model::Policy &written) {
 			return compile(written).map([&](const policy::CompiledPolicy &compiled) {
 				return failing_tests(written, compiled);
@@ -88,6 +92,15 @@ bool same_name(std::string_view a, std::string_view b)
 bool takes_name(const PolicyWrite &write, const PolicyRecord &standing)
 {
 	return write.name && standing.name && !same_name(*write.name, *standing.name);
+}
+
+// Frees a large document while its successor needs the memory; load_document() reads it again. A repository
+// without edits may give a revision's number to another document, so there the document stays.
+void unload_large_document(PolicyRecord &record, const PolicyRepository &repository)
+{
+	constexpr std::size_t large_bytes = 4 << 20;
+	if (record.document.size() >= large_bytes && repository.takes_edits())
+		std::string().swap(record.document);
 }
 
 } // namespace
@@ -197,6 +210,7 @@ Result<PolicyController::Prepared> PolicyController::prepare(const PolicyWrite &
 				       terms(write, config));
 	if (!accepted)
 		return tl::unexpected(accepted.error());
+	give_back_after_refusal(write.document.size()); // Here it returns the memory of the parse tree.
 	if (repository_ && policy::uses_sets(accepted->policy) && !repository_->takes_sets())
 		return fail(ErrorKind::conflict,
 			    "upgrade the remaining members first: they do not know sets, "
@@ -216,7 +230,7 @@ Result<PolicyController::Prepared> PolicyController::prepare(const PolicyWrite &
 		return compile(other, config, facts_);
 	};
 	const auto tolerated = [&] {
-		return is_from_program(write) ? failing_tests_of(state_.record, compile_other)
+		return is_from_program(write) ? failing_tests_of(state_.record, repository_, compile_other)
 					      : PolicyTests();
 	};
 	// Failing tests come first, because an answer carries only the first warnings.
@@ -287,7 +301,9 @@ PolicyRecord PolicyController::successor(const PolicyWrite &write, std::string s
 {
 	const PolicyRecord &before = state_.record;
 	const std::string now = format_time(parts_.now_ms());
-	PolicyRecord next = before;
+	PolicyRecord next;
+	next.id = before.id;
+	next.created_at = before.created_at;
 	next.revision = before.revision + 1;
 	next.name = write.name;
 	next.mode = write.mode;
@@ -298,10 +314,6 @@ PolicyRecord PolicyController::successor(const PolicyWrite &write, std::string s
 	next.time = now;
 	next.request = write.request;
 	next.rollout = write.rollout;
-	next.delta = {};
-	next.yaml.clear();
-	next.confirm_request.clear();
-	next.confirm_time.clear();
 	if (before.revision == 0)
 		next.created_at = now;
 	// The legacy routes create what they then own. Under a new name it is another one: whoever deletes
@@ -327,10 +339,12 @@ Result<PolicyWritten> PolicyController::apply(const PolicyWrite &write, const Po
 {
 	if (const auto standing = check_standing(write); !standing)
 		return tl::unexpected(standing.error());
+	if (!is_from_program(write) || !completed_document(write.document, state_.record.document))
+		unload_large_document(state_.record, *repository_);
 	auto prepared = prepare(write, config);
+	(void)load_document(); // as in write()
 	if (!prepared)
 		return tl::unexpected(prepared.error());
-	(void)load_document(); // as in write()
 	PolicyRecord next = successor(write, std::move(prepared->stored));
 	if (repository_->takes_hosts())
 		next.yaml = yaml_of(write);
@@ -392,11 +406,14 @@ Result<PolicyWritten> PolicyController::commit(const PolicyRecord &next, Prepare
 // same.
 Result<> PolicyController::record(const PolicyRecord &next, const std::optional<Confirmation> &confirmation)
 {
+	unload_large_document(state_.record, *repository_);
 	const PolicyState before = state_;
 	committing_ = &next;
 	auto committed = wait_for([&] { return repository_->commit(before, next, confirmation); });
 	committing_ = nullptr;
 	if (!committed) {
+		if (!next.document.empty())
+			(void)load_document();
 		repository_changed();
 		return is_recorded(next) ? Result<>{} : committed;
 	}

@@ -361,10 +361,12 @@ PolicyRecords::changes(const PolicyState &before, const PolicyRecord &next,
 		state::put(version_key, std::to_string(next.revision)),
 		state::put(state_key, record),
 		state::put(numbered(history_prefix, next.revision), record),
-		next.delta.base == 0
-			? state::put(numbered(document_prefix, next.revision), next.document)
-			: state::put(numbered(edits_prefix(next.delta.base), next.revision), next.delta.edit),
 	};
+	// An initializer list would copy the document once more.
+	operations.push_back(next.delta.base == 0
+				     ? state::put(numbered(document_prefix, next.revision), next.document)
+				     : state::put(numbered(edits_prefix(next.delta.base), next.revision),
+						  next.delta.edit));
 	if (!next.yaml.empty())
 		operations.push_back(
 			state::put(numbered(records::key::policy_yaml, next.revision), next.yaml));
