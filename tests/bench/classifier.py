@@ -12,7 +12,7 @@ import chart
 ROOT = Path(__file__).resolve().parents[2]
 INVENTED = (1000, 10_000, 50_000)
 GOALS = {1000: (0.1, 100), 10_000: (0.5, 120), 100_000: (3.0, 200)}  # up to so many rules: seconds to compile, ns of a lookup
-BYTES_GOAL, PEAK_GOAL_MIB = 200, 300
+BYTES_GOAL, PEAK_GOAL_MIB, IPV6_RATIO_GOAL = 200, 300, 1.5
 Figures = dict[str, float]
 
 
@@ -63,6 +63,8 @@ def report(results: list[Figures]) -> None:
         seconds, ns = GOALS[size]
         say_goal(f"{size:,} rules, seconds to compile", [each["compile_s"] for each in those], seconds)
         say_goal(f"{size:,} rules, ns of a lookup with 4,096 keys", [each["ns_4096"] for each in those], ns)
+    chart.say_goal("IPv6 lookup time relative to IPv4, median set", statistics.median(each["ipv6_ns"] / each["ns_4096"] for each in results),
+                   at_most=IPV6_RATIO_GOAL)
     say_goal("bytes a rule and half", [each["bytes"] / each["rules"] for each in results], BYTES_GOAL)
     say_goal("MiB while compiling", [each["peak_mib"] for each in results], PEAK_GOAL_MIB)
     print(f"{sum(each['packets'] for each in results):,} packets of IPv4 and {sum(each['ipv6_packets'] for each in results):,} of IPv6 in XDP, "

@@ -17,14 +17,17 @@ int lookup(struct xdp_md *ctx)
 	__u32 *word = (void *)(long)ctx->data;
 	if ((void *)(word + 4) > (void *)(long)ctx->data_end)
 		return XDP_ABORTED;
-	const struct nw_question *next = nw_env_element(&questions, word[0]++ & word[1]);
-	if (!next)
+	const __u32 index = word[0]++ & word[1];
+	const struct nw_question *next = nw_env_element(&questions, index);
+	const struct nw_tuple *next_tuple = nw_env_element(&tuples, index);
+	if (!next || !next_tuple)
 		return XDP_ABORTED;
 	struct nw_question question = *next;
+	const struct nw_tuple tuple = *next_tuple; // The pipeline has it on the stack too.
 	__u32 root = word[2];
 	if (NW_REF_FIELD(root) == NW_FIELD_FAMILIES)
-		root = nw_enter_families(&question, nw_env_element(&tuples, (word[0] - 1) & word[1]), root);
-	word[3] = root ? nw_classify(&question, root, 0) : question.value[0];
+		root = nw_enter_families(&question, &tuple, root);
+	word[3] = root ? nw_classify(&question, root, &tuple) : question.value[0];
 	return XDP_DROP;
 }
 

@@ -118,7 +118,7 @@ public:
 			throw std::runtime_error(std::string("cannot load ") + path);
 	}
 
-	// In the half of the odd generations.
+	// IPv4 uses the bank of the odd generations, and IPv6 the other one.
 	void ask_about(const FilterPolicy &filters, const Family &family)
 	{
 		properties::Random random(3);
@@ -132,8 +132,8 @@ public:
 			tuple.protocol = packet.protocol;
 			tuple.source_port_be = NW_BE16(packet.source_port);
 			tuple.destination_port_be = NW_BE16(packet.destination_port);
-			nw_question question{.first_node = sizes.policy_nodes,
-					     .first_decision = sizes.policy_decisions};
+			nw_question question{.first_node = family.embedding ? 0 : sizes.policy_nodes,
+					     .first_decision = family.embedding ? 0 : sizes.policy_decisions};
 			nw_decide_fields(&tuple, packet.icmp_type, packet.icmp_code, question.value);
 			bpf_map_update_elem(map, &i, &question, BPF_ANY);
 			bpf_map_update_elem(tuples, &i, &tuple, BPF_ANY);
@@ -158,7 +158,7 @@ private:
 		bpf_test_run_opts run{.sz = sizeof run,
 				      .data_in = frame.data(),
 				      .data_size_in = sizeof frame,
-				      .repeat = run_count};
+				      .repeat = static_cast<int>(std::max(key_count, 2 * usual_key_count))};
 		const int program =
 			bpf_program__fd(bpf_object__find_program_by_name(object_.get(), "lookup"));
 		if (bpf_prog_test_run_opts(program, &run) != 0 || run.retval != XDP_DROP)
@@ -169,12 +169,6 @@ private:
 	std::unique_ptr<bpf_object, decltype(&bpf_object__close)> object_;
 };
 
-void publish_in_odd_half(const policy::CompiledPolicy &compiled, dataplane::Corridor &corridor)
-{
-	for (int half = 0; half < 2; half++)
-		must(corridor.publish(compiled, corridor.generation() + 1));
-}
-
 // The peer: the same policy as a decision diagram, where that fits the same maps.
 void time_diagram(const FilterPolicy &filters, dataplane::Corridor &corridor, const Lookup &lookup)
 {
@@ -182,14 +176,15 @@ void time_diagram(const FilterPolicy &filters, dataplane::Corridor &corridor, co
 		policy::compile(filters.policy(), {}, {.shape = {.diagram_nodes = sizes.policy_nodes}});
 	if (!diagram || diagram->root() == NW_REF_FOREST)
 		return;
-	publish_in_odd_half(*diagram, corridor);
+	must(corridor.publish(*diagram, 3));
 	figures << R"(, "diagram_ns": )" << lookup.net_ns(diagram->root(), usual_key_count)
 		<< R"(, "diagram_bytes": )"
 		<< diagram->nodes().size_bytes() + diagram->decisions().size_bytes();
 }
 
-void time_ipv6(const FilterPolicy &filters, dataplane::Corridor &corridor, Lookup &lookup,
-	       std::size_t packet_count)
+// Returns the root of the policy.
+std::uint32_t prepare_ipv6(const FilterPolicy &filters, dataplane::Corridor &corridor, Lookup &lookup,
+			   std::size_t packet_count)
 {
 	const Family family{{{32}}};
 	const model::Policy policy = family.embedding->of(filters.policy());
@@ -197,10 +192,24 @@ void time_ipv6(const FilterPolicy &filters, dataplane::Corridor &corridor, Looku
 	const policy::CompiledPolicy compiled = must(policy::compile(policy, {}, {}));
 	figures << family.key("compile_s") << cpu_s() - start_s << family.key("bytes")
 		<< compiled.nodes().size_bytes() + compiled.decisions().size_bytes();
-	publish_in_odd_half(compiled, corridor);
+	must(corridor.publish(compiled, 2));
 	check(filters, compiled, corridor, packet_count, family);
 	lookup.ask_about(filters, family);
-	figures << family.key("ns") << lookup.net_ns(compiled.root(), usual_key_count);
+	return compiled.root();
+}
+
+// The families take turns, so that a change in the machine's speed affects both.
+void time_families(const Lookup &ipv4, std::uint32_t ipv4_root, const Lookup &ipv6, std::uint32_t ipv6_root)
+{
+	std::array<long, round_count> ipv4_ns{}, ipv6_ns{};
+	for (int turn = 0; turn < round_count; turn++) {
+		ipv4_ns[turn] = ipv4.net_ns(ipv4_root, usual_key_count);
+		ipv6_ns[turn] = ipv6.net_ns(ipv6_root, usual_key_count);
+	}
+	std::ranges::sort(ipv4_ns);
+	std::ranges::sort(ipv6_ns);
+	figures << R"(, "ns_)" << usual_key_count << R"(": )" << ipv4_ns[round_count / 2]
+		<< R"(, "ipv6_ns": )" << ipv6_ns[round_count / 2];
 }
 
 void run(std::span<char *> words)
@@ -219,10 +228,13 @@ void run(std::span<char *> words)
 	check(filters, compiled, made.corridor(), std::stoul(words[2]), {});
 	Lookup lookup(words[1], made);
 	lookup.ask_about(filters, {});
-	for (const std::uint32_t key_count : {64u, usual_key_count, run_count})
+	for (const std::uint32_t key_count : {64u, run_count})
 		figures << R"(, "ns_)" << key_count << R"(": )" << lookup.net_ns(compiled.root(), key_count);
+	Lookup ipv6(words[1], made);
+	const std::uint32_t ipv6_root =
+		prepare_ipv6(filters, made.corridor(), ipv6, std::stoul(words[2]) / 4);
+	time_families(lookup, compiled.root(), ipv6, ipv6_root);
 	time_diagram(filters, made.corridor(), lookup);
-	time_ipv6(filters, made.corridor(), lookup, std::stoul(words[2]) / 4);
 	figures << "}\n";
 	std::cout << figures.str();
 }
