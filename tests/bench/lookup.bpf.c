@@ -14,8 +14,9 @@ struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(max_entries, 1 << 17);
 SEC("xdp")
 int lookup(struct xdp_md *ctx)
 {
-	__u32 *word = (void *)(long)ctx->data;
-	if ((void *)(word + 4) > (void *)(long)ctx->data_end)
+	// NOLINTNEXTLINE(performance-no-int-to-ptr): the verifier turns these two fields into pointers.
+	__u32 *word = (void *)(long)ctx->data, *end = (void *)(long)ctx->data_end;
+	if (word + 4 > end)
 		return XDP_ABORTED;
 	const __u32 index = word[0]++ & word[1];
 	const struct nw_question *next = nw_env_element(&questions, index);
@@ -31,4 +32,4 @@ int lookup(struct xdp_md *ctx)
 	return XDP_DROP;
 }
 
-char _license[] SEC("license") = "Dual BSD/GPL";
+char nw_license[] SEC("license") = "Dual BSD/GPL";

@@ -158,7 +158,7 @@ private:
 		bpf_test_run_opts run{.sz = sizeof run,
 				      .data_in = frame.data(),
 				      .data_size_in = sizeof frame,
-				      .repeat = static_cast<int>(std::max(key_count, 2 * usual_key_count))};
+				      .repeat = run_count};
 		const int program =
 			bpf_program__fd(bpf_object__find_program_by_name(object_.get(), "lookup"));
 		if (bpf_prog_test_run_opts(program, &run) != 0 || run.retval != XDP_DROP)
@@ -201,15 +201,16 @@ std::uint32_t prepare_ipv6(const FilterPolicy &filters, dataplane::Corridor &cor
 // The families take turns, so that a change in the machine's speed affects both.
 void time_families(const Lookup &ipv4, std::uint32_t ipv4_root, const Lookup &ipv6, std::uint32_t ipv6_root)
 {
-	std::array<long, round_count> ipv4_ns{}, ipv6_ns{};
-	for (int turn = 0; turn < round_count; turn++) {
+	constexpr int turn_count = 3;
+	std::array<long, turn_count> ipv4_ns{}, ipv6_ns{};
+	for (int turn = 0; turn < turn_count; turn++) {
 		ipv4_ns[turn] = ipv4.net_ns(ipv4_root, usual_key_count);
 		ipv6_ns[turn] = ipv6.net_ns(ipv6_root, usual_key_count);
 	}
 	std::ranges::sort(ipv4_ns);
 	std::ranges::sort(ipv6_ns);
-	figures << R"(, "ns_)" << usual_key_count << R"(": )" << ipv4_ns[round_count / 2]
-		<< R"(, "ipv6_ns": )" << ipv6_ns[round_count / 2];
+	figures << R"(, "ns_)" << usual_key_count << R"(": )" << ipv4_ns[turn_count / 2] << R"(, "ipv6_ns": )"
+		<< ipv6_ns[turn_count / 2];
 }
 
 void run(std::span<char *> words)
