@@ -3,7 +3,7 @@
 #pragma once
 
 #include "abi/nat.h"
-#include "passage.h"
+#include "evaluate.h"
 #include "path/fair_share.h"
 #include "path/limit.h"
 
@@ -15,13 +15,26 @@ enum {
 	NW_REJECTS_PER_SECOND = 1000, // per CPU, with a burst of one second
 };
 
+// Returns the group whose fair share a packet with this decision uses.
+NW_STEP __u16 nw_group_of(const struct nw_config *config, __u32 generation, __u32 index)
+{
+	const struct nw_decision *decision = nw_decision_of(config, generation, index);
+	if (decision)
+		return decision->group;
+	return NW_IS_INBOUND_DECISION(index) ? NW_INBOUND_GROUP : NW_NO_GROUP;
+}
+
 // Returns whether a packet may enter a slow path that is under pressure. Records a refusal for the poller.
-NW_ENV_GLOBAL int nw_admit_contended(const struct nw_address *source, __u32 use, __u64 group, __u32 headroom)
+NW_ENV_GLOBAL int nw_admit_contended(const struct nw_address *source, __u32 use, __u64 decided,
+				     __u32 headroom)
 {
 	const struct nw_config *config = nw_env_config();
 	struct nw_slow_path *path = nw_env_slow_path();
 	if (!source || !config || !path)
 		return false;
+	const __u64 group = use == NW_BUCKET_ASIDE
+				    ? (__u16)NW_PUNT_GROUP
+				    : nw_group_of(config, (__u32)(decided >> 32), (__u32)decided);
 	struct nw_source_usage *slot = nw_source_usage_of(path, source, config->hash_seed);
 	if (nw_take_share(path, &slot->usage, group, headroom))
 		return true;
@@ -34,8 +47,10 @@ NW_ENV_GLOBAL int nw_admit_contended(const struct nw_address *source, __u32 use,
 	return false;
 }
 
-// `use` is an nw_bucket_use.
-NW_ENV_GLOBAL int nw_admit_source(const struct nw_address *source, __u32 use, __u32 group, __u32 queue_frames)
+// `use` is an nw_bucket_use. `decided` has the generation in its upper half and the decision in its lower
+// half.
+NW_ENV_GLOBAL int nw_admit_source(const struct nw_address *source, __u32 use, __u64 decided,
+				  __u32 queue_frames)
 {
 	const struct nw_config *config = nw_env_config();
 	__u64 *bucket = nw_env_bucket((enum nw_bucket_use)use);
@@ -43,7 +58,9 @@ NW_ENV_GLOBAL int nw_admit_source(const struct nw_address *source, __u32 use, __
 		return false;
 	const __u32 second_ns = 1000000000;
 	const __u32 burst_ns = use == NW_BUCKET_REJECTS ? second_ns : config->miss_burst_ns;
-	const __u64 now_ns = nw_env_now_ns();
+	__u64 now_ns = nw_env_jiffy_ns(); // The exact clock is slow, and matters only when tokens are scarce.
+	if (*bucket + burst_ns - burst_ns / 8 > now_ns)
+		now_ns = nw_env_now_ns();
 	const struct nw_nat_config *nat = nw_env_nat();
 	struct nw_slow_path *path = nat && nat->limits.has_fair_shares ? nw_env_slow_path() : 0;
 	if (path) {
@@ -51,7 +68,7 @@ NW_ENV_GLOBAL int nw_admit_source(const struct nw_address *source, __u32 use, __
 		const __u32 of_rate = nw_rate_headroom(*bucket, now_ns, burst_ns);
 		const __u32 of_queue = is_queued ? nw_queue_headroom(path, queue_frames) : of_rate;
 		const __u32 headroom = of_rate < of_queue ? of_rate : of_queue;
-		if (headroom < NW_HEADROOM_PRESSURE && !nw_admit_contended(source, use, group, headroom))
+		if (headroom < NW_HEADROOM_PRESSURE && !nw_admit_contended(source, use, decided, headroom))
 			return false;
 		if (is_queued)
 			__sync_fetch_and_add(&path->enqueued_packets, 1);
@@ -62,17 +79,19 @@ NW_ENV_GLOBAL int nw_admit_source(const struct nw_address *source, __u32 use, __
 			     burst_ns);
 }
 
-NW_STEP bool nw_admit(const struct nw_passage *passage, enum nw_bucket_use use, __u32 group)
+NW_STEP bool nw_admit(const struct nw_passage *passage, const struct nw_tuple *tuple, enum nw_bucket_use use)
 {
 	const bool is_large = NW_IS_TC && passage->packet.frame_bytes > NW_LARGE_FRAME_BYTES;
-	return nw_admit_source(&passage->packet.tuple.source, use, group,
+	return nw_admit_source(&tuple->source, use,
+			       use == NW_BUCKET_ASIDE ? 0
+						      : (__u64)passage->generation << 32 | passage->decision,
 			       is_large ? NW_QUEUE_LARGE_FRAMES : NW_QUEUE_FRAMES);
 }
 
 // Punts a packet that XDP cannot finish to the poller. Returns `verdict` if the packet is not admitted.
 NW_STEP enum nw_verdict nw_punt(const struct nw_passage *passage, enum nw_verdict verdict)
 {
-	return !passage->is_dry_run && nw_admit(passage, NW_BUCKET_ASIDE, NW_PUNT_GROUP)
+	return !passage->is_dry_run && nw_admit(passage, &passage->packet.tuple, NW_BUCKET_ASIDE)
 		       ? NW_VERDICT_handed_to_poller
 		       : verdict;
 }

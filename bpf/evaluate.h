@@ -19,16 +19,6 @@ NW_STEP const struct nw_decision *nw_decision_of(const struct nw_config *config,
 	return nw_env_decision(decision + (generation & 1) * config->policy_decision_limit);
 }
 
-// Returns the group whose fair share a packet with this decision uses.
-NW_ENV_GLOBAL __u32 nw_group_of(__u32 generation, __u32 index)
-{
-	const struct nw_config *config = nw_env_config();
-	const struct nw_decision *decision = config ? nw_decision_of(config, generation, index) : 0;
-	if (decision)
-		return decision->group;
-	return NW_IS_INBOUND_DECISION(index) ? NW_INBOUND_GROUP : NW_NO_GROUP;
-}
-
 // Fails closed: a missing generation, node or decision gives dropped_no_policy. The generation is read once,
 // so a packet never sees two policies. With NW_INSPECT_TLS, no rule has decided yet: the packet is allowed,
 // and the caller must see to it that the connection is inspected.

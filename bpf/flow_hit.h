@@ -135,7 +135,7 @@ NW_STEP void nw_stamp(const struct nw_packet *packet, struct nw_flow_line *share
 	__u8 seen = nw_seen_after(seen_before, packet->tcp_flags);
 	if (seen != seen_before)
 		nw_store(&shared->seen, seen);
-	__u16 tick = nw_env_tick();
+	__u16 tick = nw_tick_of(nw_env_jiffy_ns());
 	if (tick != nw_load(&shared->last_seen_ticks))
 		nw_store(&shared->last_seen_ticks, tick);
 	__u64 traffic = nw_load(&shared->traffic);

@@ -24,10 +24,22 @@ NW_STEP enum nw_verdict nw_may_begin(const struct nw_packet *packet)
 	return nw_is_spent(packet) ? NW_VERDICT_dropped_ttl : NW_VERDICT_handed_to_poller;
 }
 
+NW_STEP bool nw_is_policy_denial(enum nw_verdict verdict)
+{
+	return verdict >= NW_VERDICT_denied_by_rule && verdict <= NW_VERDICT_denied_by_default;
+}
+
 NW_STEP bool nw_is_rejected(const struct nw_passage *passage, enum nw_verdict verdict)
 {
-	return verdict >= NW_VERDICT_denied_by_rule && verdict <= NW_VERDICT_denied_by_default &&
+	return nw_is_policy_denial(verdict) && nw_gateway_of(passage->generation, NW_GATEWAY_REJECTS) &&
 	       nw_rejects(passage->generation, passage->decision);
+}
+
+NW_STEP bool nw_is_tuple_blocked(const struct nw_config *config, const struct nw_tuple *tuple)
+{
+	const __u32 source = config->has_blocks;
+	return source &&
+	       (nw_env_is_blocked(&tuple->destination, source) || nw_env_is_blocked(&tuple->source, source));
 }
 
 // Returns forwarded_in_xdp if the egress policy allows a packet without a flow. The policy also decides who
@@ -108,9 +120,8 @@ NW_STEP enum nw_verdict nw_handle_miss(struct nw_passage *passage)
 		return verdict;
 	if (!NW_ENV_POLICY_MAY_MOVE || !passage->was_evaluated)
 		nw_report_audit(passage, &packet->tuple, verdict);
-	return nw_admit(passage, NW_BUCKET_MISSES, nw_group_of(passage->generation, passage->decision))
-		       ? NW_VERDICT_handed_to_poller
-		       : NW_VERDICT_dropped_poller_busy;
+	return nw_admit(passage, &passage->packet.tuple, NW_BUCKET_MISSES) ? NW_VERDICT_handed_to_poller
+									   : NW_VERDICT_dropped_poller_busy;
 }
 
 // Only the first fragment has ports, so the poller remembers it. The poller also parses IP options. A packet

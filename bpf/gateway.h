@@ -4,7 +4,6 @@
 
 #include "tables.h"
 #include "inbound.h"
-#include "own.h"
 
 // Returns null unless the policy of this generation has all of `flags`.
 NW_STEP const struct nw_gateway_policy *nw_gateway_of(__u32 generation, __u32 flags)

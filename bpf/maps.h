@@ -273,17 +273,22 @@ NW_ENV_GLOBAL int nw_env_is_blocked(const struct nw_address *address, __u32 sour
 	return until_ns && *until_ns > nw_env_now_coarse_ns();
 }
 
-// The jiffy in which the clock was last read, above the tick that it showed; one word, for all CPUs.
-static volatile __u64 nw_last_tick;
+// The jiffy in which any CPU has last read the clock, and what it showed.
+static volatile struct {
+	__u64 jiffy, now_ns;
+} nw_last_clock;
 
-// The verifier turns bpf_jiffies64 into a load, so the clock costs a call once in a jiffy, not for each
-// packet.
-NW_ENV __u16 nw_env_tick(void)
+// The coarse clock, read once in a jiffy. The verifier turns bpf_jiffies64 into a load, so this costs no
+// call.
+NW_ENV __u64 nw_env_jiffy_ns(void)
 {
-	__u64 jiffy = bpf_jiffies64() << 16, last = nw_last_tick;
-	if ((last ^ jiffy) >> 16)
-		nw_last_tick = last = jiffy | nw_tick_of(nw_env_now_coarse_ns());
-	return (__u16)last;
+	const __u64 jiffy = bpf_jiffies64();
+	if (__builtin_expect(jiffy != nw_last_clock.jiffy, 0)) {
+		nw_last_clock.now_ns = nw_env_now_coarse_ns();
+		nw_publish(&nw_last_clock.jiffy, jiffy);
+	}
+	nw_rmb();
+	return nw_last_clock.now_ns;
 }
 
 // A full ring loses the event; verdict counters do not depend on it.

@@ -6,7 +6,8 @@
 // (shared/design findings: option b').
 #include "maps.h"
 #include "abi/version.h"
-#include "short_path.h"
+#include "short_hit.h"
+#include "short_miss.h"
 #include "pipeline.h"
 #include "frame_ring.h"
 #include "capture.h"
@@ -96,41 +97,58 @@ static __always_inline struct nw_cursor nw_frame_of(struct xdp_md *ctx)
 	return frame;
 }
 
-static __always_inline __u64 nw_send_short(struct xdp_md *ctx, bool is_ipv6)
+// Returns the XDP action, or NW_SHORT_DECLINED. `miss_hash` is set if the packet has no flow entry.
+static __always_inline int nw_run_short_path(struct xdp_md *ctx, const struct nw_plain *plain,
+					     __u32 *miss_hash)
 {
-	const struct nw_cursor frame = nw_frame_of(ctx);
-	const __u32 frame_bytes = nw_bytes_left(frame);
-	const __u64 result = nw_run_short_path(frame, nw_port_index, is_ipv6);
-	if (!(result & NW_SHORT_FORWARDED))
-		return result;
-	enum nw_verdict verdict = NW_VERDICT_forwarded_in_xdp;
-	const __u32 action = nw_send((__u32)result, &verdict);
-	nw_env_count(verdict, frame_bytes);
-	return NW_SHORT_FORWARDED | action;
-}
-
-// These are calls, so that their variables do not add to the stack frame of the general pipeline.
-NW_ENV_GLOBAL __u64 nw_send_short_ipv4(struct xdp_md *ctx)
-{
-	return nw_send_short(ctx, false);
-}
-
-NW_ENV_GLOBAL __u64 nw_send_short_ipv6(struct xdp_md *ctx)
-{
-	return nw_send_short(ctx, true);
-}
-
-// Returns the result of the short path, with the XDP action in place of the egress port.
-static __always_inline __u64 nw_try_short_path(struct xdp_md *ctx)
-{
-	struct nw_cursor frame = {(void *)(long)ctx->data, (void *)(long)ctx->data_end};
-	const struct nw_wire_ethernet *ethernet = nw_take_as(nw_wire_ethernet, &frame);
-	if (NW_CAPTURES || !nw_has_short_path || nw_is_dry_run || !ethernet)
+	if (nw_rarely(nw_plain_ports(plain) + NW_UDP_BYTES > plain->frame.end))
 		return NW_SHORT_DECLINED;
-	if (ethernet->ethertype_be == NW_BE16(NW_ETHERTYPE_IPV4))
-		return nw_send_short_ipv4(ctx);
+	const struct nw_packet packet = nw_read_plain(plain);
+	if (!nw_is_plain(&packet))
+		return NW_SHORT_DECLINED;
+	struct nw_passage passage = {.flow_hash = nw_flow_hash(&packet.tuple, plain->config->hash_seed)};
+	struct nw_entry_view entry = {};
+	const enum nw_read read = nw_find_in_place(plain, passage.flow_hash, ctx->rx_queue_index, &entry);
+	enum nw_verdict verdict = NW_VERDICT_forwarded_in_xdp;
+	int action = XDP_DROP;
+	if (read == NW_READ_stable) {
+		const int port = nw_handle_short_hit(plain, entry);
+		if (nw_rarely(port == NW_SHORT_DECLINED))
+			return NW_SHORT_DECLINED;
+		action = nw_send(port, &verdict);
+	} else {
+		// While the table grows, the entry may still be in the slot that the old mask gave it.
+		if (nw_rarely(read != NW_READ_unused || nw_load(&plain->config->flows_move)))
+			return NW_SHORT_DECLINED;
+		nw_store(miss_hash, passage.flow_hash); // This keeps it out of the registers.
+		verdict = nw_handle_short_miss(plain, &passage);
+		if (nw_rarely(verdict == NW_UNDECIDED))
+			return NW_SHORT_DECLINED;
+		if (verdict == NW_VERDICT_handed_to_poller)
+			action = nw_hand_over(ctx, &passage, plain->frame_bytes, &verdict);
+	}
+	nw_env_count(verdict, plain->frame_bytes);
+	return action & 0xff;
+}
+
+// The short path is compiled once for each family.
+static __always_inline int nw_try_short_path(struct xdp_md *ctx, __u32 *miss_hash)
+{
+	const struct nw_config *config = nw_env_config();
+	if (nw_rarely(NW_CAPTURES || !nw_has_short_path || nw_is_dry_run || !config))
+		return NW_SHORT_DECLINED;
+	struct nw_cursor frame = nw_frame_of(ctx);
+	struct nw_plain plain = {frame, nw_bytes_left(frame), false, config,
+				 &config->port[nw_port_index % NW_PORT_LIMIT]};
+	__asm__("" : "+r"(plain.port)); // The compiler would compute the pointer again for each use.
+	const struct nw_wire_ethernet *ethernet = (void *)frame.position;
+	if (nw_rarely(nw_plain_ports(&plain) + NW_UDP_BYTES > frame.end))
+		return NW_SHORT_DECLINED;
+	if (!nw_rarely(ethernet->ethertype_be != NW_BE16(NW_ETHERTYPE_IPV4)))
+		return nw_run_short_path(ctx, &plain, miss_hash);
+	plain.is_ipv6 = true;
 	if (nw_has_ipv6 && ethernet->ethertype_be == NW_BE16(NW_ETHERTYPE_IPV6))
-		return nw_send_short_ipv6(ctx);
+		return nw_run_short_path(ctx, &plain, miss_hash);
 	return NW_SHORT_DECLINED;
 }
 
@@ -138,15 +156,18 @@ SEC("xdp")
 int xsk_def_prog(struct xdp_md *ctx)
 {
 	nw_capture_begin(ctx, nw_port_index);
-	const __u64 result = nw_try_short_path(ctx);
-	if (result & NW_SHORT_FORWARDED)
-		return (int)result;
+	__u32 miss_hash;
+	nw_store(&miss_hash, 0);
+	const int result = nw_try_short_path(ctx, &miss_hash);
+	if (!nw_rarely(result == NW_SHORT_DECLINED))
+		return result;
+	__asm__ __volatile__("" ::: "memory"); // The general pipeline keeps no value of the short path alive.
 	const struct nw_cursor frame = nw_frame_of(ctx);
 	const __u32 frame_bytes = nw_bytes_left(frame);
 	struct nw_passage passage;
 	passage.context = ctx;
 	enum nw_verdict verdict =
-		nw_run_pipeline(frame, nw_port_index, nw_is_dry_run, (__u32)result, &passage);
+		nw_run_pipeline(frame, nw_port_index, nw_is_dry_run, nw_load(&miss_hash), &passage);
 	if (nw_is_dry_run)
 		return nw_report_dry_run(ctx, &passage, verdict);
 

@@ -88,6 +88,14 @@ NW_ENV_GLOBAL int nw_is_own_ipv6(const struct nw_tuple *tuple)
 	return false;
 }
 
+NW_STEP bool nw_is_own_ipv4(const struct nw_config *config, __be32 address_be)
+{
+	for (int i = 0; i < NW_OWN_ADDRESS_LIMIT && i < config->own_address_count; i++)
+		if (config->own_address_be[i] == address_be)
+			return true;
+	return false;
+}
+
 // Whether the destination is an address of this host, in either family.
 NW_ENV_GLOBAL int nw_is_for_host(const struct nw_tuple *tuple)
 {
@@ -96,8 +104,5 @@ NW_ENV_GLOBAL int nw_is_for_host(const struct nw_tuple *tuple)
 		return false;
 	if (nw_is_ipv6_address(&tuple->destination))
 		return nw_is_own_ipv6(tuple);
-	for (int i = 0; i < NW_OWN_ADDRESS_LIMIT && i < config->own_address_count; i++)
-		if (config->own_address_be[i] == tuple->destination.word_be[3])
-			return true;
-	return false;
+	return nw_is_own_ipv4(config, tuple->destination.word_be[3]);
 }

@@ -39,9 +39,7 @@ NW_STEP bool nw_needs_reply(const struct nw_passage *passage, enum nw_verdict ve
 NW_STEP bool nw_check_blocks(const struct nw_passage *passage)
 {
 	const struct nw_packet *packet = &passage->packet;
-	__u32 source = passage->config->has_blocks;
-	if (!source || !(nw_env_is_blocked(&packet->tuple.destination, source) ||
-			 nw_env_is_blocked(&packet->tuple.source, source)))
+	if (!nw_is_tuple_blocked(passage->config, &packet->tuple))
 		return false;
 	if (!passage->is_dry_run && passage->port->side != NW_SIDE_OUTSIDE)
 		nw_report_blocked(&packet->tuple, packet->icmp_type << 8 | packet->icmp_code);
@@ -115,7 +113,7 @@ NW_STEP enum nw_verdict nw_run_pipeline(struct nw_cursor frame, __u32 ingress, b
 			return nw_punt(passage, NW_VERDICT_dropped_poller_busy);
 		verdict = nw_handle_miss(passage);
 		if (nw_is_rejected(passage, verdict) &&
-		    nw_admit(passage, NW_BUCKET_REJECTS, nw_group_of(passage->generation, passage->decision)))
+		    nw_admit(passage, &passage->packet.tuple, NW_BUCKET_REJECTS))
 			return NW_VERDICT_handed_to_poller;
 		if (verdict == NW_VERDICT_dropped_no_proxy) // The poller would open a flow for the decision.
 			passage->decision = NW_NO_DECISION;

@@ -46,7 +46,7 @@ NW_ENV_CALL void nw_emit_event(const struct nw_denial_key *key, const struct nw_
 NW_STEP void nw_count_and_sample(const struct nw_config *config, const struct nw_denial_key *key,
 				 const struct nw_tuple *tuple, __u32 line)
 {
-	__u64 now_ns = nw_env_now_coarse_ns(); // One read of the cheap clock: this is hot in a flood.
+	__u64 now_ns = nw_env_jiffy_ns();
 	nw_count(key, &tuple->source, config->hash_seed, (__u32)(now_ns >> NW_TICK_SHIFT));
 	__u64 *bucket = nw_env_bucket(NW_BUCKET_EVENTS);
 	if (!bucket || !nw_take_token(bucket, now_ns, config->event_interval_ns, config->event_burst_ns))

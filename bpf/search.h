@@ -4,11 +4,15 @@
 
 #include "path/flow.h"
 
-// Copies a line that another CPU may be writing.
-NW_ENV_GLOBAL int nw_read_line(__u32 index, struct nw_flow_line *line)
+// Returns an nw_read for one entry, which another CPU may be writing. NW_READ_stable means that it matches.
+NW_ENV_GLOBAL int nw_compare_entry(__u32 index, const struct nw_tuple *tuple)
 {
+	const struct nw_config *config = nw_env_config();
 	const struct nw_flow_line *shared = nw_env_flow_line(index);
-	return shared && line ? nw_read_sequenced(shared, line, NW_LINE_WORDS) : NW_READ_busy;
+	struct nw_flow_line line;
+	const enum nw_read read =
+		config && shared && tuple ? nw_read_sequenced(shared, &line, NW_LINE_WORDS) : NW_READ_busy;
+	return read != NW_READ_stable || nw_line_matches(&line, tuple, config) ? read : NW_READ_other;
 }
 
 // Where the line that serves this tuple lies: an index, or why there is none.
@@ -18,19 +22,15 @@ NW_ENV_GLOBAL int nw_read_line(__u32 index, struct nw_flow_line *line)
 // Looks at the lines that a lookup visits; `index` is its hash.
 NW_ENV_GLOBAL __u32 nw_probe(const struct nw_tuple *tuple, __u32 index, __u32 mask)
 {
-	const struct nw_config *config = nw_env_config();
-	if (!config || !tuple)
-		return NW_LINE_BUSY;
-	struct nw_flow_line line = {};
 	__u32 outcome = NW_LINE_UNUSED;
-	for (__u32 i = 0; i < NW_FLOW_PROBE_LINES; i++, index++) {
+	for (__u32 i = 0; i < nw_probe_limit(mask); i++, index++) {
 		index &= mask;
-		int read = nw_read_line(index, &line);
+		int read = nw_compare_entry(index, tuple);
 		if (read == NW_READ_unused)
 			return outcome;
 		if (read == NW_READ_busy)
 			outcome = NW_LINE_BUSY;
-		else if (nw_line_matches(&line, tuple, config))
+		else if (read == NW_READ_stable)
 			return index;
 	}
 	return outcome;

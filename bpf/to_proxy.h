@@ -53,7 +53,6 @@ NW_STEP enum nw_verdict nw_pass_to_proxy(const struct nw_passage *passage)
 		return NW_VERDICT_dropped_no_proxy;
 	if (passage->is_dry_run)
 		return NW_VERDICT_passed_to_proxy;
-	return nw_admit(passage, NW_BUCKET_PROXY, nw_group_of(passage->generation, passage->decision))
-		       ? NW_VERDICT_passed_to_proxy
-		       : NW_VERDICT_dropped_poller_busy;
+	return nw_admit(passage, &passage->packet.tuple, NW_BUCKET_PROXY) ? NW_VERDICT_passed_to_proxy
+									  : NW_VERDICT_dropped_poller_busy;
 }

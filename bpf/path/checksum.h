@@ -13,19 +13,22 @@ NW_STEP __u32 nw_changed16(__be16 old_be, __be16 new_be)
 	return (__u32)(__u16)~old_be + new_be;
 }
 
+// Folds a sum below 2^48 as Linux does: only 0 gives 0. The factor is (2^64 - 1) / 0xffff, so the top 16 bits
+// of the product are the sum modulo 0xffff.
+NW_STEP __u16 nw_fold(__u64 sum)
+{
+	return (__u16)(sum * 0x0001000100010001ull >> 48);
+}
+
 NW_STEP __u32 nw_changed32(__be32 old_be, __be32 new_be)
 {
-	return nw_changed16((__be16)old_be, (__be16)new_be) +
-	       nw_changed16((__be16)(old_be >> 16), (__be16)(new_be >> 16));
+	return nw_fold((__u64)~old_be + new_be);
 }
 
 // `change` is a sum of at most 2^15 calls above.
 NW_STEP __be16 nw_checksum_after(__be16 checksum_be, __u32 change)
 {
-	__u32 sum = (__u32)(__u16)~checksum_be + (change & 0xffff) + (change >> 16);
-	sum = (sum & 0xffff) + (sum >> 16);
-	sum = (sum & 0xffff) + (sum >> 16);
-	return (__be16)~sum;
+	return (__be16)~nw_fold((__u64)(__u16)~checksum_be + change);
 }
 
 // RFC 768: 0 means "no checksum" and stays; a computed 0 is sent as 0xffff.

@@ -151,3 +151,13 @@ TEST_CASE("a UDP checksum that comes out as zero is sent as all ones")
 {
 	CHECK(nw_udp_checksum_after(NW_BE16(0x0001), nw_changed16(0, NW_BE16(0x0001))) == 0xffff);
 }
+
+TEST_CASE("a folded sum equals the end-around carry of RFC 1071")
+{
+	constexpr std::array<std::uint64_t, 7> words = {0, 1, 2, 0x7fff, 0x8000, 0xfffe, 0xffff};
+	for (const std::uint64_t high : words)
+		for (const std::uint64_t middle : words)
+			for (const std::uint64_t low : words)
+				CHECK(nw_fold(high << 32 | middle << 16 | low) ==
+				      full_sum(nullptr, 0, static_cast<std::uint32_t>(high + middle + low)));
+}

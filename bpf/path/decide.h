@@ -27,7 +27,11 @@ NW_STEP void nw_decide_fields(const struct nw_tuple *tuple, __u8 type, __u8 code
 NW_STEP __u32 nw_decide_step(const struct nw_policy_node *node, __u32 field, const __u32 *values)
 {
 	__u64 value = values[field & (NW_FIELD_COUNT - 1)], offset = 0; // in bytes
+	// Most nodes have at most four slices, and need only the last two steps.
+	const bool is_small = node->key[3] == node->key[NW_NODE_SLICES - 1];
 	for (__u64 step = sizeof(node->key) / 2; step >= sizeof(node->key[0]); step /= 2) {
+		if (is_small && step > 2 * sizeof(node->key[0]))
+			continue;
 		__u64 key = *(const __u32 *)((const __u8 *)node->key + offset + step);
 		__s64 reaches_key = (__s64)(key - value - 1) >> 63;
 		__asm__("" : "+r"(reaches_key)); // keep the compiler from turning the sign bit into a branch

@@ -2,16 +2,23 @@
 // Step 2 of the corridor: which line of the flow table a packet belongs to.
 //
 // Callers own the probe loop, because they own the memory: slots (hash + i) & mask for i <
-// NW_FLOW_PROBE_LINES, until a line matches or one was never used.
+// nw_probe_limit(mask), until a line matches or one was never used.
 #pragma once
 
 #include "abi/config.h"
 #include "abi/flow.h"
+#include "abi/flow_load.h"
 #include "abi/flow_role.h"
 #include "path/line.h"
 
 // 64-bit words of a line that identify and describe the flow; the rest (traffic) only XDP needs.
 enum { NW_LINE_WORDS = 7 };
+
+// Returns how many entries a lookup or an insertion visits at most.
+NW_STEP __u32 nw_probe_limit(__u32 mask)
+{
+	return NW_FLOW_PROBE_LINES * (mask < NW_LARGE_TABLE_ENTRIES - 1 ? 1 : 6);
+}
 
 NW_STEP bool nw_same_address(const struct nw_address *a, const struct nw_address *b)
 {

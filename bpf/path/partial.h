@@ -10,13 +10,6 @@
 #include "path/checksum.h"
 #include "path/parse.h"
 
-// Folded as Linux does: 0xffff, never 0.
-NW_STEP __u16 nw_fold(__u32 sum)
-{
-	sum = (sum & 0xffff) + (sum >> 16);
-	return (__u16)((sum & 0xffff) + (sum >> 16));
-}
-
 // RFC 9293 §3.1, RFC 768, RFC 8200 §8.1: addresses, protocol, bytes of layer 4. In wire order, as every sum
 // here.
 NW_STEP __u16 nw_pseudo_sum(const struct nw_packet *packet, __u32 bytes)
@@ -25,12 +18,10 @@ NW_STEP __u16 nw_pseudo_sum(const struct nw_packet *packet, __u32 bytes)
 		__u64 wide = NW_BE16(packet->tuple.protocol) + NW_BE16(bytes);
 		for (int i = 0; i < 4; i++)
 			wide += (__u64)packet->tuple.source.word_be[i] + packet->tuple.destination.word_be[i];
-		return nw_fold((__u32)(wide & 0xffff) + (__u32)(wide >> 16));
+		return nw_fold(wide);
 	}
 	const struct nw_wire_ipv4 *ip = packet->ip;
-	__u32 sum = (ip->source_be & 0xffff) + (ip->source_be >> 16) + (ip->destination_be & 0xffff) +
-		    (ip->destination_be >> 16);
-	return nw_fold(sum + NW_BE16(ip->protocol) + NW_BE16(bytes));
+	return nw_fold((__u64)ip->source_be + ip->destination_be + NW_BE16(ip->protocol) + NW_BE16(bytes));
 }
 
 // What the checksum of TCP or UDP covers beside the pseudo header.

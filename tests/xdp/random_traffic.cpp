@@ -38,7 +38,6 @@ RandomTraffic::RandomTraffic(std::uint64_t seed) : random_(seed)
 	config.flow_line_mask = random_.pick<__u32>({entry_count / 2 - 1, entry_count - 1});
 	config.flows_move = config.flow_line_mask == entry_count - 1 && random_.chance(20);
 	config.hash_seed = random_.bits();
-	config.policy_node_limit = config.policy_decision_limit = 1;
 	config.has_blocks = random_.chance(30) ? NW_BLOCKS_IN_TRIE : NW_BLOCKS_NONE;
 	config.external_count = 2;
 	config.external[0] = any_address(false);
@@ -49,8 +48,11 @@ RandomTraffic::RandomTraffic(std::uint64_t seed) : random_(seed)
 		.side = random_.pick<__u8>({NW_SIDE_INSIDE, NW_SIDE_OUTSIDE, NW_SIDE_BOTH, NW_SIDE_BOTH}),
 		.meets_partial = random_.chance(50)};
 	std::ranges::copy(port_mac, config.port[0].mac);
-	active = {.generation = 2, .root = {NW_REF(NW_FIELD_DECISION, 0)}, .sets_version = random_.below(2)};
-	decision.verdict = random_.pick<__u8>({NW_VERDICT_forwarded_in_xdp, NW_VERDICT_denied_by_rule});
+	config.own_address_count = random_.chance(30);
+	config.own_address_be[0] = any_address(false).word_be[3];
+	ipv6.own_address_count = random_.chance(50);
+	ipv6.own_address[0] = any_address(true);
+	choose_policy();
 	blocked_be = any_address(false).word_be[3];
 	std::ranges::generate(hops, [this] { return any_hop(); });
 	tags.fill(NW_TAG_UNUSED);
@@ -58,13 +60,35 @@ RandomTraffic::RandomTraffic(std::uint64_t seed) : random_(seed)
 		const nw_flow_line entry = any_entry();
 		tuples_.push_back(nw_is_inbound(&entry) ? nw_inbound_tuple(&entry, &config)
 							: nw_outbound_tuple(&entry));
-		if (random_.chance(90))
+		if (random_.chance(80))
 			insert(entry, tuples_.back());
 	}
 	const unsigned unknown_percent = random_.pick<unsigned>({0, 0, 30, 100});
 	for (std::uint8_t &tag : tags)
 		if (random_.chance(unknown_percent))
 			tag = NW_TAG_UNKNOWN;
+}
+
+void RandomTraffic::choose_policy()
+{
+	config.policy_node_limit = config.policy_decision_limit = 1;
+	families.root = NW_REF(NW_FIELD_DECISION, 0);
+	active = {.generation = 2,
+		  .root = {random_.chance(70) ? NW_REF(NW_FIELD_FAMILIES, 0) : families.root},
+		  .sets_version = random_.below(2)};
+	decision = {.verdict = random_.chance(50)
+				       ? __u8{NW_VERDICT_forwarded_in_xdp}
+				       : random_.pick<__u8>(
+						 {NW_VERDICT_denied_by_rule, NW_VERDICT_denied_by_rule,
+						  NW_VERDICT_denied_by_default, NW_VERDICT_dropped_east_west,
+						  NW_VERDICT_passed_to_kernel}),
+		    .flags = random_.pick<__u8>(
+			    {0, 0, NW_DECISION_RAW_DENY, NW_DECISION_AUDIT_DENY, NW_DECISION_NEEDS_PROXY}),
+		    .group = 1,
+		    .rule = 2,
+		    .audit_group = 3,
+		    .audit_rule = 4};
+	rejects = random_.chance(25);
 }
 
 nw_next_hop RandomTraffic::any_hop()
@@ -145,15 +169,15 @@ Frame RandomTraffic::segment_of(const nw_tuple &tuple)
 	const __be16 checksum_be =
 		random_.chance(85) ? static_cast<__be16>(random_.bits())
 				   : random_.pick<__be16>({0, 0xffff, partial_checksum(tuple, bytes)});
+	const auto other_flags = random_.pick<std::uint64_t>({NW_SEEN_SYN, NW_SEEN_SYN, random_.bits()});
 	Frame segment;
 	if (is_tcp)
-		append(segment,
-		       nw_wire_tcp{.source_be = tuple.source_port_be,
-				   .destination_be = tuple.destination_port_be,
-				   .words_and_reserved = 5 << 4,
-				   .flags = static_cast<__u8>(random_.chance(96) ? random_.below(4) << 3
-										 : random_.bits()),
-				   .checksum_be = checksum_be});
+		append(segment, nw_wire_tcp{.source_be = tuple.source_port_be,
+					    .destination_be = tuple.destination_port_be,
+					    .words_and_reserved = 5 << 4,
+					    .flags = static_cast<__u8>(
+						    random_.chance(88) ? random_.below(4) << 3 : other_flags),
+					    .checksum_be = checksum_be});
 	else
 		append(segment, nw_wire_udp{tuple.source_port_be, tuple.destination_port_be, NW_BE16(bytes),
 					    checksum_be});
@@ -187,7 +211,13 @@ Frame RandomTraffic::frame_of(const nw_tuple &tuple)
 // The IPv4 checksum is computed after most changes, so that it does not hide them.
 Frame RandomTraffic::next_frame()
 {
-	Frame frame = frame_of(random_.pick(tuples_));
+	nw_tuple tuple = random_.pick(tuples_);
+	if (random_.chance(3)) { // a link-local, multicast or loopback address
+		nw_address &address = random_.chance(50) ? tuple.source : tuple.destination;
+		address.word_be[nw_is_ipv6_address(&address) ? 0 : 3] =
+			NW_BE32(random_.pick<__u32>({0xfe800000, 0xff020000, 0xe0000001, 0x7f000001}));
+	}
+	Frame frame = frame_of(tuple);
 	const auto change_byte = [&] {
 		std::uint8_t &byte = frame[random_.below(std::min(frame.size(), headers_limit_bytes))];
 		byte = static_cast<std::uint8_t>(random_.pick<std::uint64_t>(

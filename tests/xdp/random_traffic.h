@@ -2,7 +2,9 @@
 #pragma once
 
 #include "abi/config.h"
+#include "abi/families.h"
 #include "abi/flow_tag.h"
+#include "abi/ipv6.h"
 #include "abi/policy.h"
 #include "properties/random.h"
 
@@ -22,13 +24,17 @@ public:
 
 	nw_config config{};
 	nw_policy_active active{};
-	nw_decision decision{}; // The policy decides this for every IPv4 packet.
+	nw_ipv6_config ipv6{.is_enabled = 1};
+	nw_families families{}; // policy node 0
+	nw_decision decision{}; // The policy decides this for every packet of its families.
+	bool rejects = false;
 	__be32 blocked_be = 0;
 	std::array<nw_next_hop, 16> hops{};
 	std::array<nw_flow_line, entry_count> entries{};
 	std::array<std::uint8_t, entry_count> tags{};
 
 private:
+	void choose_policy();
 	[[nodiscard]] nw_next_hop any_hop();
 	[[nodiscard]] nw_address any_address(bool is_ipv6);
 	[[nodiscard]] nw_flow_line any_entry();

@@ -8,9 +8,11 @@
 #include "random_traffic.h"
 
 #include "abi/block.h"
-#include "abi/ipv6.h"
+#include "abi/event.h"
+#include "abi/gateway.h"
 #include "abi/verdict.h"
 #include "neuwerk.skel.h"
+#include "path/limit.h"
 
 #include <bpf/bpf.h>
 #include <doctest/doctest.h>
@@ -18,6 +20,7 @@
 
 #include <bit>
 #include <memory>
+#include <utility>
 
 namespace {
 
@@ -25,6 +28,7 @@ using namespace neuwerk;
 using xdp_test::Frame, xdp_test::RandomTraffic;
 
 constexpr std::size_t frames_per_round = 1000, segment_entries = RandomTraffic::entry_count / 2;
+constexpr __u32 reject_node = 1;
 
 // One loaded program with maps of its own.
 class Program {
@@ -38,6 +42,7 @@ public:
 		bpf_program__set_flags(object_->progs.xsk_def_prog,
 				       is_multi_buffer ? BPF_F_XDP_HAS_FRAGS : 0);
 		bpf_map__set_max_entries(object_->maps.flow_table, segment_entries);
+		bpf_map__set_max_entries(object_->maps.policy_nodes, 2);
 		LIBBPF_OPTS(bpf_map_create_opts, options, .map_flags = BPF_F_MMAPABLE);
 		second_segment_ = Fd(bpf_map_create(BPF_MAP_TYPE_ARRAY, nullptr, sizeof(__u32),
 						    sizeof(nw_flow_line), segment_entries, &options));
@@ -45,7 +50,10 @@ public:
 		REQUIRE(bpf_object__load(object_->obj) == 0);
 		for (__u32 segment = 0; segment < 2; segment++)
 			write(object_->maps.flow_segments, segment, segment_of(segment * segment_entries));
-		write(object_->maps.ipv6_config, 0U, nw_ipv6_config{.is_enabled = 1});
+		write(object_->maps.policy_nodes, reject_node, std::array<__u8, sizeof(nw_policy_node)>{1});
+		ring_.reset(
+			ring_buffer__new(bpf_map__fd(object_->maps.events), append_event, &events_, nullptr));
+		REQUIRE(ring_);
 	}
 
 	void install(const RandomTraffic &traffic)
@@ -53,6 +61,15 @@ public:
 		write(object_->maps.config, 0U, traffic.config);
 		write(object_->maps.policy_active, 0U, traffic.active);
 		write(object_->maps.policy_decisions, 0U, traffic.decision);
+		write(object_->maps.policy_nodes, 0U, traffic.families);
+		write(object_->maps.ipv6_config, 0U, traffic.ipv6);
+		write(object_->maps.gateway_policy, 0U,
+		      nw_gateway_policy{.generation = traffic.active.generation,
+					.flags = traffic.rejects ? __u32{NW_GATEWAY_REJECTS} : 0,
+					.reject_node = reject_node});
+		// A full bucket has a reject for each frame of the round, so no result depends on the time.
+		const std::vector<__u64> full_buckets(static_cast<std::size_t>(libbpf_num_possible_cpus()));
+		write(object_->maps.buckets, __u32{NW_BUCKET_REJECTS}, full_buckets.front());
 		for (nw_block_key key{};
 		     bpf_map_get_next_key(bpf_map__fd(object_->maps.blocks), nullptr, &key) == 0;)
 			REQUIRE(bpf_map_delete_elem(bpf_map__fd(object_->maps.blocks), &key) == 0);
@@ -104,7 +121,23 @@ public:
 		return sum;
 	}
 
+	// Returns the events since the last call, without their times. No rate limit is set, so each packet
+	// that counts for a finding has one.
+	[[nodiscard]] Frame take_events()
+	{
+		REQUIRE(ring_buffer__consume(ring_.get()) >= 0);
+		return std::exchange(events_, {});
+	}
+
 private:
+	static int append_event(void *events, void *event, std::size_t bytes)
+	{
+		static_assert(offsetof(nw_event, time_ns) == 0);
+		std::copy_n(static_cast<const __u8 *>(event) + sizeof(nw_event::time_ns),
+			    bytes - sizeof(nw_event::time_ns),
+			    std::back_inserter(*static_cast<Frame *>(events)));
+		return 0;
+	}
 	[[nodiscard]] int segment_of(std::size_t index) const
 	{
 		return index < segment_entries ? bpf_map__fd(object_->maps.flow_table)
@@ -118,9 +151,12 @@ private:
 	std::unique_ptr<neuwerk_bpf, void (*)(neuwerk_bpf *)> object_{neuwerk_bpf__open(),
 								      neuwerk_bpf__destroy};
 	Fd second_segment_;
+	Frame events_;
+	std::unique_ptr<ring_buffer, void (*)(ring_buffer *)> ring_{nullptr, ring_buffer__free};
 };
 
-void compare_round(std::uint64_t seed, Program &both, Program &general)
+// Returns whether the round had events.
+bool compare_round(std::uint64_t seed, Program &both, Program &general)
 {
 	CAPTURE(seed);
 	RandomTraffic traffic(seed);
@@ -140,11 +176,14 @@ void compare_round(std::uint64_t seed, Program &both, Program &general)
 		REQUIRE((both.entry(index, traffic.entries.at(index)) ==
 			 general.entry(index, traffic.entries.at(index))));
 	}
+	const Frame events = both.take_events();
+	REQUIRE((events == general.take_events()));
+	return !events.empty();
 }
 
 } // namespace
 
-TEST_CASE("the short path gives the same action, bytes, counters and flow entries as the general pipeline")
+TEST_CASE("the short path gives the same action, bytes, counters, events and entries as the general pipeline")
 {
 	libbpf_set_print(nullptr);
 	const std::uint64_t round_count = secure_getenv("NW_SOAK") ? 5000 : 100;
@@ -152,9 +191,11 @@ TEST_CASE("the short path gives the same action, bytes, counters and flow entrie
 	for (const bool is_multi_buffer : {false, true}) {
 		Program both(true, is_multi_buffer), general(false, is_multi_buffer);
 		const std::uint64_t first = properties::seed_of_the_run();
+		std::uint64_t rounds_with_events = 0;
 		for (std::uint64_t seed = first; seed < first + 2 * round_count; seed++)
 			if ((seed % 2 == 1) == is_multi_buffer)
-				compare_round(seed, both, general);
+				rounds_with_events += compare_round(seed, both, general);
+		CHECK(rounds_with_events > round_count / 4);
 		const __u64 forwarded = both.counted(NW_VERDICT_forwarded_in_xdp).first;
 		CHECK(forwarded > frame_count / 10);
 		for (const nw_verdict verdict :

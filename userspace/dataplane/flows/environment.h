@@ -171,9 +171,9 @@ NW_ENV __u64 nw_env_now_coarse_ns()
 	return neuwerk::dataplane::environment->now_ns;
 }
 
-NW_ENV __u16 nw_env_tick()
+NW_ENV __u64 nw_env_jiffy_ns()
 {
-	return nw_tick_of(nw_env_now_coarse_ns());
+	return nw_env_now_coarse_ns();
 }
 
 // What is for this host itself ends in XDP; a frame of it that came here all the same is dropped.

@@ -4,6 +4,7 @@
 #include "dataplane/flows/environment.h"
 
 #include "evaluate.h"
+#include "path/flow.h"
 
 #include <algorithm>
 
