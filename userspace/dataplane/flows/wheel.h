@@ -3,10 +3,14 @@
 //
 // One entry per line; the same entry serves a live line's next check and a dead line's reclamation. An entry
 // may fire early (a due time beyond the horizon is cut to it), never before its due time otherwise.
+//
+// An entry is one byte that names its slot. Each slot has a bitmap of the blocks that may hold its entries,
+// so entries that are due together come in the order of their memory.
 #pragma once
 
 #include "dataplane/flows/zeroed_array.h"
 
+#include <array>
 #include <cstdint>
 #include <optional>
 
@@ -15,7 +19,7 @@ namespace neuwerk::dataplane {
 class Wheel {
 public:
 	static constexpr int slot_shift = 26;            // one slot is 2^26 ns, about 67 ms
-	static constexpr std::uint32_t slot_count = 256; // horizon: about 17 s
+	static constexpr std::uint32_t slot_count = 255; // horizon: about 17 s
 	static constexpr std::uint64_t horizon_ns = std::uint64_t{slot_count - 1} << slot_shift;
 
 	// For entries 0 to entry_count - 1; none is scheduled. Memory is touched only where entries are used.
@@ -28,7 +32,7 @@ public:
 	void move(std::uint32_t from, std::uint32_t to); // `to` is due when `from` was
 	void prefetch(std::uint32_t entry) const
 	{
-		__builtin_prefetch(&links_[slot_count + 1 + entry], 1);
+		__builtin_prefetch(&marks_[entry], 1);
 	}
 
 	// Takes one entry that is due off the wheel.
@@ -38,18 +42,25 @@ public:
 	[[nodiscard]] std::optional<std::uint64_t> next_due_ns() const;
 
 private:
-	struct Link {
-		std::uint32_t next; // node numbers; 0: not on the wheel
-		std::uint32_t previous;
-	};
-	// Nodes: 1 to slot_count are the list heads, entry e is node slot_count + 1 + e.
-	[[nodiscard]] static std::uint32_t head_of(std::uint64_t slot)
-	{
-		return 1 + static_cast<std::uint32_t>(slot % slot_count);
-	}
-	void unlink(std::uint32_t node);
+	using Mark = std::uint8_t; // 0: not scheduled; otherwise the slot, from 1
+	static constexpr std::uint32_t block_entries = 256, word_entries = 64 * block_entries;
+	using BlockBits = std::array<std::uint64_t, slot_count + 1>; // of 64 blocks, by mark
 
-	ZeroedArray<Link> links_;
+	[[nodiscard]] static Mark mark_of(std::uint64_t slot)
+	{
+		return static_cast<Mark>(1 + slot % slot_count);
+	}
+	[[nodiscard]] static std::size_t words_for(std::uint32_t entry_count)
+	{
+		return entry_count / word_entries + 1;
+	}
+	void set(std::uint32_t entry, Mark mark);
+	[[nodiscard]] std::uint32_t find(Mark mark);
+
+	std::size_t word_count_, next_word_ = 0;
+	ZeroedArray<Mark> marks_;
+	ZeroedArray<BlockBits> blocks_;
+	std::array<std::uint32_t, slot_count + 1> counts_{}; // by mark
 	std::uint64_t slot_; // the slot that take() looks at; everything before it is empty
 };
 

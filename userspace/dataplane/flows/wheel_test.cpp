@@ -67,3 +67,21 @@ TEST_CASE("an entry that is due already is handed out at once")
 	wheel.schedule(1, start_ns);
 	CHECK(wheel.take(start_ns + 1'000'000'000) == 1);
 }
+
+TEST_CASE("entries that move into a grown wheel keep their due times")
+{
+	constexpr std::uint32_t count = 50'000;
+	Wheel wheel(count, start_ns, 2 * count);
+	const auto due_ns = [](std::uint32_t entry) { return start_ns + entry % count % 199 * slot_ns; };
+	for (std::uint32_t entry = 0; entry < count; entry++)
+		wheel.schedule(entry, due_ns(entry));
+	REQUIRE(wheel.grow(2 * count));
+	for (std::uint32_t entry = 1; entry < count; entry += 2)
+		wheel.move(entry, count + entry);
+
+	std::uint32_t on_time = 0;
+	for (std::uint64_t now_ns = start_ns; wheel.next_due_ns(); now_ns += slot_ns)
+		while (const auto entry = wheel.take(now_ns))
+			on_time += now_ns - due_ns(*entry) <= slot_ns && *entry % 2 == *entry / count;
+	CHECK(on_time == count);
+}
