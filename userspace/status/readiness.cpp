@@ -1,6 +1,7 @@
 // Evaluates and renders the checks of /ready.
 #include "status/readiness.h"
 
+#include "abi/flow_load.h"
 #include "base/text.h"
 #include "component/metrics_page.h"
 
@@ -17,15 +18,12 @@ constexpr std::string_view dataplane_check_names[] = {"dataplane_running", "data
 						      "dns_allowlist",     "service_plane",    "draining",
 						      "xdp_attached",      "next_hop"};
 
-// An open-addressed table with 16 probes refuses flows now and then from about here on.
-constexpr std::uint64_t crowded_percent = 60;
-
 Check flow_table_headroom(const HealthInputs &inputs)
 {
 	const std::uint64_t percent =
 		inputs.flow_lines == 0 ? 0 : inputs.flow_lines_used * 100 / inputs.flow_lines;
 	return {.name = "flow_table_headroom",
-		.ok = percent < crowded_percent,
+		.ok = percent < NW_TABLE_FULL_PERCENT(inputs.flow_lines),
 		.detail = text(inputs.flow_lines_used, " of ", inputs.flow_lines, " entries in use (",
 			       percent, " %)"),
 		.gating = false};

@@ -22,6 +22,16 @@ HealthInputs all_well()
 
 } // namespace
 
+TEST_CASE("a large flow table that has not doubled yet still has headroom")
+{
+	HealthInputs inputs = all_well();
+	inputs.flow_lines = 8'388'608;
+	inputs.flow_lines_used = 5'600'000;
+	CHECK(checks_of(inputs).back().ok);
+	inputs.flow_lines_used = 5'900'000;
+	CHECK_FALSE(checks_of(inputs).back().ok);
+}
+
 TEST_CASE("a node is ready when every gating check is ok, in the fixed order")
 {
 	const auto checks = checks_of(all_well());

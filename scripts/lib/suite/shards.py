@@ -83,7 +83,7 @@ SHARDS = [
     Stage("soak-kernel", Soak(["qemu_virtio", "qemu_inspection"]), 8, ("bpf/", "userspace/dataplane/", "tests/qemu/")),
     Stage("soak-kernel-proxy", Soak(["qemu_proxy"], packages="clients"), 12,
           ("bpf/steer", "bpf/to_proxy", "userspace/service_plane/", "tests/qemu/", "tests/service/")),
-    Stage("soak-xdp", Soak(["short_path_test"]), 3, ("bpf/", "tests/xdp/")),
+    Stage("soak-xdp", Soak(["short_path_test", "flows_test"]), 3, ("bpf/", "tests/xdp/", "userspace/dataplane/flows/")),
     Stage("soak-fairness", Soak(["e2e_fairness"]), 7, ("bpf/", "userspace/dataplane/")),
     Stage("soak-capture", Soak(["capture_packets", "capture_members", "capture_rules"]), 2,
           ("bpf/capture", "userspace/capture/", "cli/capture/", "tests/capture/")),

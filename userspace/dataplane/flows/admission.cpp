@@ -1,6 +1,7 @@
 // Applies fair shares and explicit limits to the flow table and the external ports.
 #include "dataplane/flows/admission.h"
 
+#include "abi/flow_load.h"
 #include "dataplane/flows/flow_state.h"
 #include "path/flow.h"
 #include "path/parse.h"
@@ -11,9 +12,9 @@ namespace neuwerk::dataplane {
 
 namespace {
 
-// The part of the entries that flows may fill. Beyond the first value, a probe may find no free entry. A
-// table that is about to double accepts that risk.
-constexpr std::uint64_t usable_percent = 64, usable_percent_while_growing = 80;
+// Flows may fill the table and then its reserve, in which a probe may find no free entry. A table that is
+// about to double accepts more of that risk.
+constexpr std::uint64_t reserve_percent = 4, usable_percent_while_growing = 80;
 constexpr std::uint32_t sampled_entries = 32, sampled_ports = 16, scan_limit_entries = 16'384;
 constexpr std::uint64_t search_pause_ns = 1'000'000;
 constexpr std::uint32_t answer_grace_ms = 1000; // The answer to a younger flow may be on its way.
@@ -21,6 +22,11 @@ constexpr std::uint32_t answer_grace_ms = 1000; // The answer to a younger flow 
 FlowOwner owner_of(const nw_flow_line &flow, std::uint16_t group)
 {
 	return {flow.zone & NW_FLOW_INBOUND ? flow.remote : flow.inside, group};
+}
+
+std::uint64_t usable_percent(std::uint64_t entries)
+{
+	return NW_TABLE_FULL_PERCENT(entries) + reserve_percent;
 }
 
 } // namespace
@@ -91,7 +97,7 @@ std::uint64_t Admission::table_capacity() const
 {
 	const std::uint64_t entries = deps_.table.size();
 	const bool can_grow = deps_.slow_path && 2 * entries <= nw_load(&deps_.slow_path->flow_lines_max);
-	return entries * (can_grow ? usable_percent_while_growing : usable_percent) / 200;
+	return entries * (can_grow ? usable_percent_while_growing : usable_percent(entries)) / 200;
 }
 
 std::uint64_t Admission::resting_flows(std::uint64_t now_ns) const
@@ -298,7 +304,7 @@ std::vector<nw_event> Admission::advance(std::uint64_t now_ns)
 		std::max(deps_.table.size(),
 			 deps_.slow_path ? std::bit_floor(nw_load(&deps_.slow_path->flow_lines_max)) : 0);
 	const std::uint64_t limit = settings_.limits.flows ? settings_.limits.flows : UINT64_MAX;
-	return report_.advance(flows_, std::min(entries * usable_percent / 200, limit), now_ns);
+	return report_.advance(flows_, std::min(entries * usable_percent(entries) / 200, limit), now_ns);
 }
 
 void Admission::prefetch(const nw_flow_line &flow) const

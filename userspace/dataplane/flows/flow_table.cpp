@@ -5,6 +5,7 @@
 #include "path/line.h"
 #include "path/track.h"
 
+#include <algorithm>
 #include <atomic>
 #include <bit>
 #include <cstddef>
@@ -21,8 +22,10 @@ constexpr std::uint8_t judged_word = offsetof(nw_flow_line, external) / sizeof(s
 
 constexpr __u8 seen_moved = 0x40; // on a dead line; XDP never sets it
 
-// Rule 3 resets at most this many lines per call.
+// Rule 3 goes back at most this many lines per call.
 constexpr int reclaim_limit_lines = 256;
+// It stops where a probe covers this many further entries. Deleting that probe's entry resumes the work.
+constexpr int reclaim_reach_limit = 8;
 constexpr std::uint32_t fill_limit_tags = 4096; // per call, so that packets do not wait
 
 std::uint32_t identity_word(const nw_flow_line &line)
@@ -104,7 +107,7 @@ std::optional<FlowTable::Found> FlowTable::find(const nw_tuple &tuple) const
 
 bool FlowTable::is_in_place(std::uint32_t index, const nw_tuple &tuple, std::uint32_t home) const
 {
-	if (((index - home) & mask()) >= NW_FLOW_PROBE_LINES)
+	if (((index - home) & mask()) >= nw_probe_limit(mask()))
 		return false;
 	return home <= index || find(tuple, home, mask()); // around the end, the half and the whole differ
 }
@@ -112,7 +115,7 @@ bool FlowTable::is_in_place(std::uint32_t index, const nw_tuple &tuple, std::uin
 std::optional<FlowTable::Found> FlowTable::find(const nw_tuple &tuple, std::uint32_t home,
 						std::uint32_t mask) const
 {
-	for (std::uint32_t i = 0; i < NW_FLOW_PROBE_LINES; i++) {
+	for (std::uint32_t i = 0; i < nw_probe_limit(mask); i++) {
 		const std::uint32_t index = (home + i) & mask;
 		Found found{.index = index, .line = {}};
 		const nw_read outcome = nw_read_sequenced(&lines_[index], &found.line, NW_LINE_WORDS);
@@ -147,7 +150,7 @@ std::optional<std::uint32_t> FlowTable::publish(const nw_flow_line &line, std::u
 {
 	const nw_tuple tuple = tuple_of(line);
 	const std::uint32_t hash = nw_flow_hash(&tuple, config_.hash_seed);
-	for (std::uint32_t i = 0; i < NW_FLOW_PROBE_LINES; i++) {
+	for (std::uint32_t i = 0; i < nw_probe_limit(mask()); i++) {
 		const std::uint32_t index = (hash + i) & mask();
 		auto sequence = word_at<std::uint32_t>(lines_[index], 0);
 		std::uint32_t before = sequence.load(std::memory_order_acquire);
@@ -228,20 +231,41 @@ bool FlowTable::is_half_written(std::uint32_t index) const
 	return word_at<std::uint32_t>(lines_[index], 0).load(std::memory_order_acquire) & 1;
 }
 
+// After a change of the SNAT address, an inbound entry has another tuple, and may get its own back. Its
+// distance then counts as the longest one.
+std::optional<int> FlowTable::distance_from_home(std::uint32_t index) const
+{
+	const auto line = read(index);
+	if (!line)
+		return {};
+	return static_cast<int>(
+		std::min((index - home_of(tuple_of(*line))) & mask(), nw_probe_limit(mask())));
+}
+
 std::optional<std::uint32_t> FlowTable::reclaim(std::uint32_t index, std::uint64_t now_ns)
 {
-	if (word_at<std::uint32_t>(lines_[(index + 1) & mask()], 0).load(std::memory_order_acquire) != 0)
-		return {}; // the line behind it will take this one along
-	for (int i = 0; i < reclaim_limit_lines; i++) {
+	int reach = -1; // How far before `index` the probes of later entries begin. Negative: none passes it.
+	for (std::uint32_t ahead = 1; ahead < nw_probe_limit(mask()) && reach < reclaim_reach_limit;
+	     ahead++) {
+		const std::uint32_t later = (index + ahead) & mask();
+		if (nw_load(&lines_[later].sequence) == 0)
+			break;
+		reach = std::max(reach, distance_from_home(later).value_or(0) - static_cast<int>(ahead));
+	}
+	bool has_reset = false;
+	for (int i = 0; i < reclaim_limit_lines; i++, reach--, index = (index - 1) & mask()) {
 		auto sequence = word_at<std::uint32_t>(lines_[index], 0);
 		const std::uint32_t before = sequence.load(std::memory_order_acquire);
-		if (before == 0 || !is_reusable(index, before, now_ns))
+		if (before == 0 || reach >= reclaim_reach_limit)
 			return {};
+		reach = std::max(reach, distance_from_home(index).value_or(reach));
+		if (reach >= 0 || !is_reusable(index, before, now_ns))
+			continue;
 		sequence.store(0, std::memory_order_release);
 		tags_.set(index, NW_TAG_UNUSED);
-		index = (index - 1) & mask();
+		has_reset = true;
 	}
-	return index;
+	return has_reset && is_reusable(index, 1, now_ns) ? std::optional(index) : std::nullopt;
 }
 
 void FlowTable::fill_tags()

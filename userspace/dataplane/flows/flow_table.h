@@ -1,7 +1,7 @@
 // The flow table as the poller sees it: finding, publishing and burying lines that XDP reads at the same
 // time.
 //
-// Open addressing over `lines`: slots (hash + i) & mask for i < NW_FLOW_PROBE_LINES.
+// Open addressing over `lines`: slots (hash + i) & mask for i < nw_probe_limit(mask).
 //   sequence 0     never used; ends every probe
 //   odd            being written
 //   even, DEAD     was in use; probes pass over it, `last_seen_ticks` is when it died
@@ -12,9 +12,8 @@
 //  2. A dead line is reused only when more than two ticks old. An XDP CPU that matched the line just before
 //  it
 //     died may still stamp XDP's words; it runs with preemption off, so it has finished long before.
-//  3. A dead line becomes "never used" again only when more than two ticks old (rule 2) and when the slot
-//     behind it was never used: every probe that passes it would end one slot later anyway, so no live line
-//     becomes unreachable. Doing this backwards from the end of a run shortens the run.
+//  3. A dead line becomes "never used" again only when more than two ticks old (rule 2) and when no probe for
+//     a live line passes it. Lines inside a run qualify too, or dead lines would fill a busy table.
 //  4. A never-used slot starts at a sequence that this process has not used before, so a reader that slept
 //     through death, rule 3 and reuse does not meet the number that it remembers.
 //  5. While lines move after the table has doubled, rule 3 rests: two masks have their runs in it.
@@ -97,6 +96,7 @@ public:
 	void prefetch(std::uint32_t index) const
 	{
 		__builtin_prefetch(&lines_[index & mask()], 1);
+		tags_.prefetch(index & mask());
 	}
 
 	[[nodiscard]] bool is_dead(std::uint32_t index) const;
@@ -133,6 +133,7 @@ private:
 						std::uint32_t mask) const;
 	[[nodiscard]] bool is_reusable(std::uint32_t index, std::uint32_t sequence,
 				       std::uint64_t now_ns) const;
+	[[nodiscard]] std::optional<int> distance_from_home(std::uint32_t index) const;
 	void write(std::uint32_t index, const LineStores &stores);
 
 	std::span<nw_flow_line> lines_;

@@ -26,6 +26,12 @@ public:
 			nw_publish(&tags_[slot], tag);
 	}
 
+	void prefetch(std::uint32_t slot) const
+	{
+		if (slot < tags_.size())
+			__builtin_prefetch(&tags_[slot], 1);
+	}
+
 	// Sets up to `limit` tags that may be unknown to `tag_of(slot)`.
 	void fill(std::uint32_t slot_count, std::uint32_t limit, const auto &tag_of)
 	{

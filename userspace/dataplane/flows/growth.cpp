@@ -18,11 +18,19 @@ namespace neuwerk::dataplane {
 
 namespace {
 
-constexpr std::uint64_t growing_percent = 50; // of the lines; from 60 on a new one may find no place
 constexpr std::uint32_t lines_per_round = 2048, lines_per_burst = 64;
 // Before the first line moves and behind the last: for searches that are under way.
 constexpr std::uint64_t pause_ns = 20'000'000;
 constexpr std::uint64_t retry_ns = 10'000'000'000;
+
+// Returns the number of used entries at which a table asks to double. A large table takes flows up to 75 %
+// while it waits. The headroom below that is for the flows that begin until it has grown.
+std::uint64_t growth_threshold(std::uint64_t size)
+{
+	constexpr std::uint64_t headroom_entries = 1 << 19;
+	return size < NW_LARGE_TABLE_ENTRIES ? size / 2
+					     : std::min(size * 67 / 100, size * 75 / 100 - headroom_entries);
+}
 
 } // namespace
 
@@ -35,7 +43,7 @@ void Tracker::grow(std::uint64_t now_ns)
 		return move_lines(now_ns);
 	const std::uint32_t size = table_.size();
 	if (size == table_.most_size() ||
-	    2 * active_flows_.load(std::memory_order_relaxed) * 100 < size * growing_percent)
+	    2 * active_flows_.load(std::memory_order_relaxed) < growth_threshold(size))
 		return;
 	const auto bits = static_cast<__u8>(std::bit_width(size));
 	if (nw_load(&config->flow_bits_made) >= bits)
