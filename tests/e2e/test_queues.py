@@ -2,9 +2,12 @@
 import contextlib
 import ctypes
 import mmap
+import os
 import socket
 import struct
 import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from appliance import Appliance, LiveTest, eventually, main
 from hosts import FAR, Host, TcpServer, answer_lines, ask
@@ -100,6 +103,32 @@ class Queues:
                 outside.sendto(bytes(4000), outside.recvfrom(100)[1])
                 return len(inside.recv(5000))
         self.assertEqual(set(self.until_every_queue_received(fetch)), {4000})
+
+    def second_worker_cpu_ns(self):
+        return sum(int((task / "schedstat").read_text().split()[0]) for task in Path(f"/proc/{self.appliance.poller_pid()}/task").iterdir()
+                   if (task / "comm").read_text() == "nw-worker-1\n")
+
+    def test_workers_give_distinct_ports_to_clients_that_use_the_same_ones(self):
+        if len(os.sched_getaffinity(0)) < 2:
+            self.skipTest("a second worker needs a second core")
+        client, server = self.appliance.client, (FAR, PORT + 2)
+        sources = [f"10.0.0.{last}" for last in range(40, 44)]
+        for source in sources:
+            client.run("ip", "address", "add", f"{source}/24", "dev", "eth0", check=True)
+            client.run("ping", "-c", "1", "-w", "20", "-I", source, FAR, check=True)
+        cpu_ns, external_ports = self.second_worker_cpu_ns(), set()
+        with self.appliance.internet.socket(socket.SOCK_DGRAM, server) as outside, ThreadPoolExecutor(len(sources)) as pool:
+            for first in range(10_000, 10_200, 20):
+                with contextlib.ExitStack() as stack:
+                    ends = [stack.enter_context(client.socket(socket.SOCK_DGRAM, (source, port)))
+                            for port in range(first, first + 20) for source in sources]
+                    for _ in pool.map(lambda end: end.sendto(repr(end.getsockname()).encode(), server), ends):
+                        payload, sender = outside.recvfrom(100)
+                        external_ports.add(sender[1])
+                        outside.sendto(payload, sender)
+                    self.assertEqual([end.recv(100).decode() for end in ends], [repr(end.getsockname()) for end in ends])
+        self.assertEqual(len(external_ports), 200 * len(sources))
+        self.assertGreater(self.second_worker_cpu_ns(), cpu_ns)
 
 
 class TwoArm(Queues, LiveTest):

@@ -53,6 +53,7 @@ struct DataPorts::Device {
 	std::uint32_t first_queue;
 	std::uint16_t queue_count;
 	bool may_use_zero_copy;
+	std::uint32_t worker_count = 1; // Queue i belongs to worker i % worker_count.
 };
 
 namespace {
@@ -69,7 +70,7 @@ static_assert(poller_device_limit == RTE_MAX_ETHPORTS);
 // For frames that wait for a neighbour or a first fragment, for bursts, and for the fragments of one frame.
 constexpr unsigned jumbo_buffers = 511;
 constexpr std::uint16_t jumbo_buffer_bytes = RTE_PKTMBUF_HEADROOM + NW_ETHERNET_BYTES + NW_MTU_MAX_BYTES;
-// A queue's fill ring is always full; the rest are frames in our hands. The first queue also sends.
+// A queue's fill ring is always full; the rest are frames in our hands. A worker's first queue also sends.
 constexpr unsigned cached_buffers = 256;
 constexpr unsigned queue_buffers = ring_entries + 1536, send_buffers = ring_entries;
 // Buffers, rings and the library's own needs. Only without huge pages.
@@ -89,12 +90,18 @@ std::uint64_t huge_page_mib(std::string_view kind)
 	return 2 * pages;
 }
 
-// "(0,1,5)": where this process may run.
-std::string allowed_cores()
+cpu_set_t affinity()
 {
 	cpu_set_t allowed;
 	CPU_ZERO(&allowed);
 	sched_getaffinity(0, sizeof(allowed), &allowed);
+	return allowed;
+}
+
+// "(0,1,5)": where this process may run.
+std::string allowed_cores()
+{
+	const cpu_set_t allowed = affinity();
 	std::string list;
 	for (int core = 0; core < CPU_SETSIZE; core++)
 		if (CPU_ISSET(core, &allowed))
@@ -103,8 +110,11 @@ std::string allowed_cores()
 }
 
 Result<std::vector<Device>> plan_devices(std::span<const std::string> interfaces,
-					 std::span<const std::uint8_t> flags)
+					 std::span<const std::uint8_t> flags, int core)
 {
+	const cpu_set_t allowed = affinity();
+	auto worker_count =
+		std::clamp<std::uint32_t>(core >= 0 ? 1 : CPU_COUNT(&allowed), 1, DataPorts::worker_limit);
 	std::vector<Device> devices;
 	for (std::size_t port = 0; port < interfaces.size(); port++) {
 		if (interfaces[port].empty() || flags[port] & NW_PORT_GENERIC)
@@ -114,6 +124,7 @@ Result<std::vector<Device>> plan_devices(std::span<const std::string> interfaces
 			return fail(ErrorKind::invalid_argument,
 				    text("interface ", interfaces[port], ": receives on ", queues.count,
 					 " queues, ", +NW_QUEUE_LIMIT, " are served: fewer by `ethtool -L`"));
+		worker_count = std::clamp(queues.count, 1u, worker_count);
 		const std::uint32_t step = queues.is_combined ? queues.count : 1;
 		for (std::uint32_t first = 0; first < queues.count; first += step)
 			devices.push_back({static_cast<std::uint8_t>(port), interfaces[port], first,
@@ -124,6 +135,8 @@ Result<std::vector<Device>> plan_devices(std::span<const std::string> interfaces
 		return fail(ErrorKind::invalid_argument,
 			    text("the ports receive on ", devices.size(), " queues in all, DPDK takes ",
 				 RTE_MAX_ETHPORTS, " that are not combined: fewer by `ethtool -L … rx`"));
+	for (Device &device : devices)
+		device.worker_count = worker_count;
 	return devices;
 }
 
@@ -132,11 +145,11 @@ std::size_t memory_mib(std::span<const Device> devices)
 	std::size_t mib = base_memory_mib;
 	for (const Device &device : devices)
 		mib += device.queue_count * queue_memory_mib +
-		       (device.first_queue == 0 ? send_memory_mib : 0);
+		       (device.first_queue == 0 ? device.worker_count * send_memory_mib : 0);
 	return mib;
 }
 
-// One worker, on its core or wherever the process may run; DPDK's number of it is 0 either way.
+// The first worker, on its core or wherever the process may run; DPDK's number of it is 0 either way.
 std::vector<std::string> library_arguments(std::span<const Device> devices, int core)
 {
 	const std::size_t mib = memory_mib(devices);
@@ -219,10 +232,11 @@ rte_mempool *create_pool(const std::string &name, unsigned buffers)
 	return pool;
 }
 
-Result<rte_mempool *> make_pool(const std::string &interface, std::uint32_t queue)
+Result<rte_mempool *> make_pool(const Device &device, std::uint32_t queue)
 {
-	rte_mempool *pool =
-		create_pool(text(interface, ' ', queue), queue_buffers + (queue == 0 ? send_buffers : 0));
+	const std::string &interface = device.interface;
+	rte_mempool *pool = create_pool(text(interface, ' ', queue),
+					queue_buffers + (queue < device.worker_count ? send_buffers : 0));
 	if (!pool)
 		return fail(ErrorKind::resource_exhausted,
 			    text("interface ", interface, ": no memory for the packet buffers of queue ",
@@ -241,8 +255,7 @@ void touch_pools(std::span<const Device> devices)
 	std::vector<rte_mempool *> pools;
 	for (const Device &device : devices)
 		for (std::uint32_t index = 0; index < device.queue_count; index++)
-			pools.push_back(
-				make_pool(device.interface, device.first_queue + index).value_or(nullptr));
+			pools.push_back(make_pool(device, device.first_queue + index).value_or(nullptr));
 	std::ranges::for_each(pools, rte_mempool_free);
 }
 
@@ -292,9 +305,10 @@ Result<std::uint16_t> add_device(const Device &device)
 {
 	const std::string name = text("net_af_xdp", rte_eth_dev_count_avail()); // none is ever removed
 	// With zero copy, some drivers allocate and copy each packet that XDP redirects to another port.
-	const std::string arguments =
-		text("iface=", device.interface, ",start_queue=", device.first_queue,
-		     ",queue_count=", device.queue_count, device.may_use_zero_copy ? "" : ",force_copy=1");
+	// Without it, busy polling only costs a system call for each look at an empty queue.
+	const std::string arguments = text("iface=", device.interface, ",start_queue=", device.first_queue,
+					   ",queue_count=", device.queue_count,
+					   device.may_use_zero_copy ? "" : ",force_copy=1,busy_budget=0");
 	const rte_eth_conf configuration{};
 	std::uint16_t id = 0;
 	if (rte_vdev_init(name.c_str(), arguments.c_str()) == 0 &&
@@ -309,12 +323,14 @@ Result<std::uint16_t> add_device(const Device &device)
 Result<bool> bind_queue(const Device &device, std::uint16_t id, std::uint16_t index,
 			std::vector<int> &sockets)
 {
-	const auto pool = make_pool(device.interface, device.first_queue + index);
+	const auto pool = make_pool(device, device.first_queue + index);
 	if (!pool)
 		return tl::unexpected(pool.error());
 	if (rte_eth_rx_queue_setup(id, index, ring_entries, SOCKET_ID_ANY, nullptr, *pool) == 0 &&
 	    rte_eth_tx_queue_setup(id, index, ring_entries, SOCKET_ID_ANY, nullptr) == 0) {
-		sockets = find_sockets();
+		for (const int each : find_sockets())
+			if (std::ranges::find(sockets, each) == sockets.end())
+				sockets.push_back(each);
 		return true;
 	}
 	close_all_but(sockets);
@@ -362,50 +378,57 @@ void Packet::drop() const
 	rte_pktmbuf_free(buffer);
 }
 
-Result<DataPorts> DataPorts::start(std::span<const std::string> interfaces, const nw_config &config, int core,
-				   const std::string &run, const std::function<Result<>()> &await_turn)
+Result<std::vector<DataPorts>> DataPorts::start(std::span<const std::string> interfaces,
+						const nw_config &config, int core, const std::string &run,
+						const std::function<Result<>()> &await_turn)
 {
 	std::vector<std::uint8_t> flags;
 	for (std::size_t i = 0; i < interfaces.size(); i++)
 		flags.push_back(config.port[i].flags);
-	const auto devices = plan_devices(interfaces, flags);
+	const auto devices = plan_devices(interfaces, flags, core);
 	if (!devices)
 		return tl::unexpected(devices.error());
 	const auto started = await_turn ? start_in_turn(*devices, core, run, await_turn)
 					: start_library(*devices, core, run);
 	if (!started)
 		return tl::unexpected(started.error());
-	DataPorts ports;
-	ports.ports_.resize(interfaces.size());
-	ports.jumbo_pool_ =
+	rte_mempool *jumbo_pool =
 		rte_pktmbuf_pool_create("jumbo", jumbo_buffers, 0, 0, jumbo_buffer_bytes, SOCKET_ID_ANY);
-	if (!ports.jumbo_pool_)
+	if (!jumbo_pool)
 		return fail(ErrorKind::resource_exhausted,
 			    text("no memory for packet buffers: ", rte_strerror(rte_errno)));
+	std::vector<DataPorts> workers(devices->empty() ? 1 : devices->front().worker_count);
+	for (DataPorts &worker : workers) {
+		worker.ports_.resize(interfaces.size());
+		worker.jumbo_pool_ = jumbo_pool;
+	}
+	std::vector<int> sockets;
 	for (const Device &device : *devices)
-		if (auto served = ports.serve(device); !served)
+		if (auto served = serve(device, workers, sockets); !served)
 			return tl::unexpected(served.error());
-	log::info(text(ports.sockets_.size(), " AF_XDP sockets, ",
-		       std::ranges::count_if(ports.sockets_, is_zero_copy), " of them with zero copy"));
+	log::info(text(sockets.size(), " AF_XDP sockets, ", std::ranges::count_if(sockets, is_zero_copy),
+		       " of them with zero copy; workers: ", workers.size()));
 	std::vector<WatchedPort> watched;
 	for (std::size_t i = 0; i < interfaces.size(); i++) {
-		Port &port = ports.ports_[i];
-		port.queued.reserve(burst);
 		if (interfaces[i].empty())
 			continue;
-		auto socket = PacketSocket::open(config.port[i].ifindex);
-		if (!socket)
-			return tl::unexpected(socket.error());
-		port.socket = std::move(*socket);
-		watched.push_back({interfaces[i], static_cast<std::uint32_t>(port.queues.size()), flags[i],
-				   &config.port[i]});
+		std::size_t queue_count = 0;
+		for (DataPorts &worker : workers) {
+			auto socket = PacketSocket::open(config.port[i].ifindex);
+			if (!socket)
+				return tl::unexpected(socket.error());
+			worker.ports_[i].socket = std::move(*socket);
+			queue_count += worker.ports_[i].queues.size();
+		}
+		watched.push_back(
+			{interfaces[i], static_cast<std::uint32_t>(queue_count), flags[i], &config.port[i]});
 	}
 	if (auto watching = watch_ports(std::move(watched)); !watching)
 		return tl::unexpected(watching.error());
-	return ports;
+	return workers;
 }
 
-Result<> DataPorts::serve(Device device)
+Result<> DataPorts::serve(Device device, std::span<DataPorts> workers, std::vector<int> &sockets)
 {
 	const auto give_up = std::chrono::steady_clock::now() + bind_patience;
 	for (auto pause = bind_pause;; pause *= 2) {
@@ -413,13 +436,15 @@ Result<> DataPorts::serve(Device device)
 		if (!id)
 			return tl::unexpected(id.error());
 		std::uint16_t bound = 0;
-		for (bool is_free = true; is_free && bound < device.queue_count; bound += is_free) {
-			const auto outcome = bind_queue(device, *id, bound, sockets_);
+		for (; bound < device.queue_count; bound++) {
+			const auto outcome = bind_queue(device, *id, bound, sockets);
 			if (!outcome)
 				return tl::unexpected(outcome.error());
-			is_free = *outcome;
-			if (is_free)
-				ports_[device.port].queues.push_back({*id, bound});
+			if (!*outcome)
+				break;
+			DataPorts &worker = workers[(device.first_queue + bound) % workers.size()];
+			worker.ports_[device.port].queues.push_back({*id, bound});
+			worker.sockets_.push_back(sockets.back());
 		}
 		if (bound > 0 && rte_eth_dev_start(*id) != 0)
 			return fail(ErrorKind::unavailable,
@@ -453,8 +478,10 @@ std::size_t DataPorts::receive(std::uint8_t port, std::span<Packet, burst> packe
 		count += rte_eth_rx_burst(queue.device, queue.index, buffers + count,
 					  static_cast<std::uint16_t>(burst - count));
 	}
-	for (std::size_t i = 0; i < count; i++)
+	for (std::size_t i = 0; i < count; i++) {
 		packets[i].buffer = buffers[i];
+		packets[i].prefetch();
+	}
 	return count;
 }
 
@@ -469,9 +496,13 @@ Packet DataPorts::allocate(std::size_t bytes, const nw_handoff &handoff) const
 	return packet;
 }
 
-bool DataPorts::queue(std::uint8_t port, Packet packet)
+void DataPorts::queue(std::uint8_t port, Packet packet)
 {
 	ports_[port].queued.push_back(packet.buffer);
+}
+
+bool DataPorts::is_full(std::uint8_t port) const
+{
 	return ports_[port].queued.size() == burst;
 }
 

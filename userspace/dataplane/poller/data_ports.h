@@ -43,9 +43,11 @@ struct Flushed {
 	Traffic refused; // the transmit ring was full
 };
 
+// The queues of all data ports that one worker serves.
 class DataPorts {
 public:
 	static constexpr std::size_t burst = 64;
+	static constexpr std::size_t worker_limit = 4; // More would only wait for the flow state.
 
 	// One socket for each queue on which an interface receives, adopted by the XDP program that is
 	// attached there (its XSKMAP then holds the socket). `core` pins the packet thread; -1: wherever the
@@ -54,18 +56,19 @@ public:
 	// is a port that is missing: nothing arrives there, and what should leave there is refused.
 	// `config` has one port for each interface. A generic port gets no AF_XDP socket.
 	// What comes before `await_turn` can be done while another poller has the queues.
-	[[nodiscard]] static Result<DataPorts> start(std::span<const std::string> interfaces,
-						     const nw_config &config, int core,
-						     const std::string &run,
-						     const std::function<Result<>()> &await_turn = {});
+	// Returns one element for each worker. A worker needs a core, and a queue on each native port.
+	[[nodiscard]] static Result<std::vector<DataPorts>>
+	start(std::span<const std::string> interfaces, const nw_config &config, int core,
+	      const std::string &run, const std::function<Result<>()> &await_turn = {});
 
 	// Fills `packets` with what has arrived on any queue; how many.
 	[[nodiscard]] std::size_t receive(std::uint8_t port, std::span<Packet, burst> packets);
 	// A frame of this length with any content, for one from abi/frame_ring.h. It has no buffer when there
 	// is none left, or when the length exceeds that of the largest MTU.
 	[[nodiscard]] Packet allocate(std::size_t bytes, const nw_handoff &handoff) const;
-	// Appends to what flush() sends. True: it is time to flush this port.
-	[[nodiscard]] bool queue(std::uint8_t port, Packet packet);
+	// Appends to what flush() sends. The port must not be full.
+	void queue(std::uint8_t port, Packet packet);
+	[[nodiscard]] bool is_full(std::uint8_t port) const;
 	[[nodiscard]] Flushed flush(std::uint8_t port);
 
 	// The sockets, for poll() and statistics.
@@ -85,7 +88,8 @@ private:
 		PacketSocket socket;            // for frames that the queues cannot take
 	};
 	// Binds its queues, and waits for those that are busy.
-	[[nodiscard]] Result<> serve(Device device);
+	[[nodiscard]] static Result<> serve(Device device, std::span<DataPorts> workers,
+					    std::vector<int> &sockets);
 
 	std::vector<Port> ports_;
 	std::vector<int> sockets_;

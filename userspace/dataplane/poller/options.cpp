@@ -16,7 +16,7 @@ std::optional<Options> parse_options(int argc, char **argv, int &exit_code)
 		     "neuwerk-dataplane");
 	app.add_option("--bpffs", options.bpffs, "directory of the pinned maps")->capture_default_str();
 	app.add_option("--run", options.run, "directory for the lock file and socket")->capture_default_str();
-	app.add_option("--core", options.core, "pin the packet thread to this core")
+	app.add_option("--core", options.core, "run one worker, pinned to this core")
 		->check(CLI::Range(0, 1023));
 	app.add_option("--log-level", level, "debug, info, warning or error")->capture_default_str();
 	app.add_flag("--standby", options.is_standby,

@@ -1,4 +1,4 @@
-// The loop of the packet thread.
+// The steps of a worker's loop.
 #include "dataplane/poller/packet_loop.h"
 
 #include "dataplane/flows/pieces.h"
@@ -6,13 +6,11 @@
 
 #include <algorithm>
 #include <array>
-#include <ctime>
 
 namespace neuwerk::dataplane {
 
 namespace {
 
-constexpr int empty_rounds_before_sleep = 32;
 constexpr int looks_per_round = 64;
 // Under load: kernel notifications are read this often. Asleep: they wake us.
 constexpr std::uint64_t rare_ns = 10'000'000;
@@ -20,75 +18,41 @@ constexpr std::uint64_t tidy_ns = 1'000'000'000;
 // The ring buffer keeps frames while no poller runs. Their senders have long given up on them.
 constexpr std::uint64_t copied_frame_age_max_ns = 2'000'000'000;
 
-std::uint64_t now_monotonic_ns()
-{
-	timespec now{};
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return static_cast<std::uint64_t>(now.tv_sec) * 1'000'000'000 +
-	       static_cast<std::uint64_t>(now.tv_nsec);
-}
-
-// Tells XDP the length of the queue. `enqueued` was read before the round. Frames that the kernel has lost
-// are written off when the queue is empty.
-void publish_progress(nw_slow_path &path, std::uint32_t enqueued, std::size_t received, std::uint64_t now_ns)
-{
-	const std::uint32_t length = nw_load(&path.enqueued_packets) - path.dequeued_packets;
-	const std::uint32_t dequeued =
-		received == 0 ? enqueued : path.dequeued_packets + std::min<std::uint32_t>(received, length);
-	if (dequeued != path.dequeued_packets)
-		nw_store(&path.dequeued_packets, dequeued);
-	if (const auto ticks = static_cast<std::uint32_t>(now_ns >> NW_TICK_SHIFT);
-	    ticks != path.polled_ticks)
-		nw_store(&path.polled_ticks, ticks);
-}
-
 } // namespace
 
 PacketLoop::PacketLoop(const LoopParts &parts) : parts_(parts) {}
 
-void PacketLoop::run(const std::atomic<bool> &stop)
+void PacketLoop::serve(DataPorts &ports, std::uint8_t port, std::span<const Packet> packets)
 {
-	int empty_rounds = 0;
-	nw_slow_path &slow_path = *parts_.maps.memory().slow_path;
-	while (!stop.load(std::memory_order_relaxed)) {
-		const std::uint64_t now_ns = now_monotonic_ns();
-		const std::uint32_t enqueued = nw_load(&slow_path.enqueued_packets);
-		std::size_t received = 0;
-		for (std::uint8_t port = 0; port < parts_.port_count; port++)
-			received += serve(port, now_ns);
-		received += parts_.maps.read_frames(DataPorts::burst,
-						    [this, now_ns](const auto &record, auto frame) {
-							    serve_copied(record, frame, now_ns);
-						    });
-		publish_progress(slow_path, enqueued, received, now_ns);
-		parts_.maps.read_events();
-		parts_.tracker.advance(now_ns, looks_per_round);
-		serve_inspector(now_ns);
-		if (now_ns >= next_rare_ns_)
-			serve_rarely(now_ns);
-		for (std::uint8_t port = 0; port < parts_.port_count; port++)
-			flush(port);
-		parts_.subscribers.flush();
-		empty_rounds = received ? 0 : empty_rounds + 1;
-		if (empty_rounds > empty_rounds_before_sleep) {
-			sleep_until_needed(now_ns);
-			empty_rounds = 0;
-			next_rare_ns_ = 0;
-		}
-	}
+	ports_ = &ports;
+	const std::uint64_t now_ns = now_monotonic_ns();
+	for (const Packet &packet : packets)
+		parts_.tracker.expect(packet.frame(), port);
+	for (const Packet &packet : packets)
+		handle(port, packet, now_ns, now_ns);
 }
 
-std::size_t PacketLoop::serve(std::uint8_t port, std::uint64_t now_ns)
+void PacketLoop::advance(DataPorts &ports, std::uint64_t now_ns)
 {
-	std::array<Packet, DataPorts::burst> packets;
-	const std::size_t count = parts_.ports.receive(port, packets);
-	for (std::size_t i = 0; i < count; i++)
-		packets[i].prefetch();
-	for (std::size_t i = 0; i < count; i++)
-		parts_.tracker.expect(packets[i].frame(), port);
-	for (std::size_t i = 0; i < count; i++)
-		handle(port, packets[i], now_ns, now_ns);
-	return count;
+	ports_ = &ports;
+	parts_.tracker.advance(now_ns, looks_per_round);
+	serve_inspector(now_ns);
+	parts_.subscribers.flush();
+}
+
+std::size_t PacketLoop::serve_background(DataPorts &ports)
+{
+	ports_ = &ports;
+	const std::uint64_t now_ns = now_monotonic_ns();
+	const std::size_t received =
+		parts_.maps.read_frames(DataPorts::burst, [this, now_ns](const auto &record, auto frame) {
+			serve_copied(record, frame, now_ns);
+		});
+	parts_.maps.read_events();
+	if (now_ns >= next_rare_ns_)
+		serve_rarely(now_ns);
+	advance(ports, now_ns);
+	return received;
 }
 
 // A frame from the ring buffer. Each segment of a merged packet is handled as if it had arrived alone.
@@ -100,7 +64,7 @@ void PacketLoop::serve_copied(const nw_frame_record &record, std::span<const std
 	const auto merged = MergedFrame::parse(frame, record.segment_bytes);
 	for (std::size_t i = 0; i < (merged ? merged->count() : 1); i++) {
 		const std::size_t bytes = merged ? merged->frame_bytes(i) : frame.size();
-		const Packet packet = parts_.ports.allocate(bytes, record.handoff);
+		const Packet packet = ports_->allocate(bytes, record.handoff);
 		if (!packet.buffer) {
 			const bool fits = bytes <= std::size_t{NW_ETHERNET_BYTES} + NW_MTU_MAX_BYTES;
 			count(fits ? NW_VERDICT_dropped_poller_busy : NW_VERDICT_dropped_too_big, {1, bytes});
@@ -151,9 +115,8 @@ void PacketLoop::serve_inspector(std::uint64_t now_ns)
 			count(frame.verdict, traffic);
 			continue;
 		}
-		const Packet packet = frame.port < parts_.port_count
-					      ? parts_.ports.allocate(frame.bytes.size(), {})
-					      : Packet{};
+		const Packet packet =
+			frame.port < parts_.port_count ? ports_->allocate(frame.bytes.size(), {}) : Packet{};
 		if (!packet.buffer) {
 			count(NW_VERDICT_dropped_poller_busy, traffic);
 			continue;
@@ -163,7 +126,7 @@ void PacketLoop::serve_inspector(std::uint64_t now_ns)
 			handle(frame.port, packet, now_ns, now_ns);
 		} else {
 			parts_.tap.generated(frame.bytes, frame.port, now_ns);
-			flush(frame.port);
+			flush(*ports_, frame.port);
 			send_uncounted(frame.port, {&packet, 1});
 		}
 	}
@@ -173,8 +136,15 @@ void PacketLoop::forward(Packet packet, const Outcome &outcome)
 {
 	if (outcome.piece_bytes != 0)
 		return forward_in_pieces(packet, outcome);
-	if (parts_.ports.queue(outcome.egress_port, packet))
-		flush(outcome.egress_port);
+	queue(outcome.egress_port, packet);
+}
+
+// A whole burst stays queued, so that the worker sends it after it has released the lock.
+void PacketLoop::queue(std::uint8_t port, Packet packet)
+{
+	if (ports_->is_full(port))
+		flush(*ports_, port);
+	ports_->queue(port, packet);
 }
 
 // The packet becomes the first piece, and the only one that is counted.
@@ -194,8 +164,8 @@ void PacketLoop::forward_in_pieces(Packet packet, const Outcome &outcome)
 	const std::size_t first_bytes = pieces.frame_bytes(0);
 	pieces.write(0, packet.frame().first(first_bytes));
 	(void)packet.resize(first_bytes); // it was longer
-	(void)parts_.ports.queue(outcome.egress_port, packet);
-	flush(outcome.egress_port);
+	queue(outcome.egress_port, packet);
+	flush(*ports_, outcome.egress_port);
 	send_uncounted(outcome.egress_port, {others.data(), made});
 }
 
@@ -206,7 +176,7 @@ bool PacketLoop::answer(std::uint8_t port, Packet packet, const IcmpError &error
 		return false;
 	write_answer(packet.frame(), error);
 	parts_.tap.generated(packet.frame(), port, now_monotonic_ns());
-	flush(port);
+	flush(*ports_, port);
 	send_uncounted(port, {&packet, 1});
 	return true;
 }
@@ -214,15 +184,23 @@ bool PacketLoop::answer(std::uint8_t port, Packet packet, const IcmpError &error
 // Frames beyond those that arrived, of which each is counted once. The port has nothing else queued.
 void PacketLoop::send_uncounted(std::uint8_t port, std::span<const Packet> packets)
 {
-	for (const Packet &packet : packets)
-		if (parts_.ports.queue(port, packet))
-			(void)parts_.ports.flush(port);
-	(void)parts_.ports.flush(port);
+	for (const Packet &packet : packets) {
+		if (ports_->is_full(port))
+			(void)ports_->flush(port);
+		ports_->queue(port, packet);
+	}
+	(void)ports_->flush(port);
 }
 
-void PacketLoop::flush(std::uint8_t port)
+void PacketLoop::flush(DataPorts &ports) const
 {
-	const Flushed flushed = parts_.ports.flush(port);
+	for (std::uint8_t port = 0; port < parts_.port_count; port++)
+		flush(ports, port);
+}
+
+void PacketLoop::flush(DataPorts &ports, std::uint8_t port) const
+{
+	const Flushed flushed = ports.flush(port);
 	count(NW_VERDICT_forwarded_by_poller, flushed.sent);
 	count(NW_VERDICT_dropped_poller_busy, flushed.refused);
 }
@@ -269,24 +247,25 @@ void PacketLoop::serve_rarely(std::uint64_t now_ns)
 	}
 }
 
-void PacketLoop::sleep_until_needed(std::uint64_t now_ns)
+std::uint64_t PacketLoop::next_due_ns() const
 {
-	std::uint64_t until_ns = now_ns + tidy_ns;
-	if (const auto due_ns = parts_.tracker.next_due_ns(); due_ns && *due_ns < until_ns)
-		until_ns = *due_ns;
-	until_ns = std::min({until_ns, parts_.inspector.next_due_ns(), parts_.tracker.usage().due_ns()});
-	if (until_ns > now_ns)
-		parts_.sleep.wait(until_ns - now_ns);
+	return std::min({now_monotonic_ns() + tidy_ns, parts_.tracker.next_due_ns().value_or(UINT64_MAX),
+			 parts_.inspector.next_due_ns(), parts_.tracker.usage().due_ns()});
 }
 
-// The map is read by others meanwhile; this thread is its only writer.
-void PacketLoop::count(nw_verdict verdict, Traffic traffic)
+void PacketLoop::after_sleep(const Sleep &sleep)
+{
+	if (std::ranges::any_of(parts_.netlink.fds(), [&](int fd) { return sleep.was_woken_by(fd); }))
+		next_rare_ns_ = 0;
+}
+
+void PacketLoop::count(nw_verdict verdict, Traffic traffic) const
 {
 	if (traffic.packets == 0)
 		return;
 	nw_verdict_count &place = parts_.maps.verdicts()[verdict];
-	__atomic_store_n(&place.packets, place.packets + traffic.packets, __ATOMIC_RELAXED);
-	__atomic_store_n(&place.bytes, place.bytes + traffic.bytes, __ATOMIC_RELAXED);
+	__atomic_fetch_add(&place.packets, traffic.packets, __ATOMIC_RELAXED);
+	__atomic_fetch_add(&place.bytes, traffic.bytes, __ATOMIC_RELAXED);
 }
 
 } // namespace neuwerk::dataplane

@@ -1,5 +1,5 @@
-// The packet thread: frames from the ports through the tracker and out again, and everything that it does on
-// the side. It never waits for another thread, and when there is nothing to do it sleeps.
+// The steps of a worker's loop (workers.h): frames from the ports through the tracker and out again, and the
+// work beside them. One worker at a time calls them, with its own queues. Only flush() needs no lock.
 #pragma once
 
 #include "abi/verdict.h"
@@ -15,7 +15,6 @@
 #include "dataplane/poller/sleep.h"
 #include "dataplane/poller/subscribers.h"
 
-#include <atomic>
 #include <cstdint>
 #include <span>
 
@@ -23,13 +22,11 @@ namespace neuwerk::dataplane {
 
 struct LoopParts {
 	Maps &maps;
-	DataPorts &ports;
 	Tracker &tracker;
 	Inspector &inspector;
 	NextHopTable &next_hops;
 	Netlink &netlink;
 	Subscribers &subscribers;
-	Sleep &sleep;
 	PacketTap &tap;
 	std::uint8_t port_count;
 };
@@ -38,11 +35,16 @@ class PacketLoop {
 public:
 	explicit PacketLoop(const LoopParts &parts);
 
-	// Until `stop` is set (and the sleep woken).
-	void run(const std::atomic<bool> &stop);
+	void serve(DataPorts &ports, std::uint8_t port, std::span<const Packet> packets);
+	void advance(DataPorts &ports, std::uint64_t now_ns); // runs the timers of flows and inspections
+	void flush(DataPorts &ports) const;
+	[[nodiscard]] std::uint64_t next_due_ns() const;
+
+	// Only the first worker calls these two. The result is the number of frames from the ring buffer.
+	[[nodiscard]] std::size_t serve_background(DataPorts &ports);
+	void after_sleep(const Sleep &sleep);
 
 private:
-	[[nodiscard]] std::size_t serve(std::uint8_t port, std::uint64_t now_ns);
 	void serve_copied(const nw_frame_record &record, std::span<const std::uint8_t> frame,
 			  std::uint64_t now_ns);
 	// `since_ns`: when the packet arrived.
@@ -50,16 +52,17 @@ private:
 	void forward(Packet packet, const Outcome &outcome);
 	void forward_in_pieces(Packet packet, const Outcome &outcome);
 	[[nodiscard]] bool answer(std::uint8_t port, Packet packet, const IcmpError &error);
-	void flush(std::uint8_t port);
+	void queue(std::uint8_t port, Packet packet);
+	void flush(DataPorts &ports, std::uint8_t port) const;
 	void send_uncounted(std::uint8_t port, std::span<const Packet> packets);
 	void serve_inspector(std::uint64_t now_ns);
 	void serve_held(std::uint64_t now_ns);
 	void serve_early(const EarlyFragments::Datagram &datagram, std::uint64_t now_ns);
 	void serve_rarely(std::uint64_t now_ns);
-	void sleep_until_needed(std::uint64_t now_ns);
-	void count(nw_verdict verdict, Traffic traffic);
+	void count(nw_verdict verdict, Traffic traffic) const;
 
 	LoopParts parts_;
+	DataPorts *ports_ = nullptr; // of the calling worker
 	HeldFrames held_;
 	EarlyFragments early_;
 	std::uint64_t resolved_before_ = 0;

@@ -11,12 +11,12 @@
 #include "dataplane/poller/netlink.h"
 #include "dataplane/poller/next_hops.h"
 #include "dataplane/poller/options.h"
-#include "dataplane/poller/packet_loop.h"
 #include "dataplane/poller/privileges.h"
 #include "dataplane/poller/random_source.h"
 #include "dataplane/poller/service.h"
 #include "dataplane/poller/sleep.h"
 #include "dataplane/poller/subscribers.h"
+#include "dataplane/poller/workers.h"
 
 #include <fcntl.h>
 #include <net/if.h>
@@ -29,7 +29,7 @@
 #include <cerrno>
 #include <csignal>
 #include <cstring>
-#include <ctime>
+#include <utility>
 
 using namespace neuwerk;
 using namespace neuwerk::dataplane;
@@ -104,16 +104,22 @@ Result<Interfaces> find_interfaces(const nw_config &config)
 	return found;
 }
 
-std::uint64_t now_monotonic_ns()
+// Each worker waits for its sockets, and the first one also for `fds`.
+Result<std::vector<Sleep>> sleeps_of(std::span<const DataPorts> ports, std::vector<int> fds)
 {
-	timespec now{};
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return static_cast<std::uint64_t>(now.tv_sec) * 1'000'000'000 +
-	       static_cast<std::uint64_t>(now.tv_nsec);
+	std::vector<Sleep> sleeps;
+	for (const DataPorts &each : ports) {
+		fds.insert(fds.end(), each.sockets().begin(), each.sockets().end());
+		auto sleep = Sleep::over(std::exchange(fds, {}));
+		if (!sleep)
+			return tl::unexpected(sleep.error());
+		sleeps.push_back(std::move(*sleep));
+	}
+	return sleeps;
 }
 
 // Everything from here on runs without a privilege.
-Result<> poll_until_stopped(const Options &options, Maps &maps, DataPorts &ports, Netlink &netlink,
+Result<> poll_until_stopped(const Options &options, Maps &maps, std::span<DataPorts> ports, Netlink &netlink,
 			    const Interfaces &interfaces)
 {
 	const nw_config &config = *maps.memory().config;
@@ -135,21 +141,19 @@ Result<> poll_until_stopped(const Options &options, Maps &maps, DataPorts &ports
 
 	if (auto started = subscribers.start(); !started)
 		return started;
-	std::vector<int> fds(ports.sockets().begin(), ports.sockets().end());
+	std::vector<int> fds;
+	for (const DataPorts &each : ports)
+		fds.insert(fds.end(), each.sockets().begin(), each.sockets().end());
 	auto service =
 		Service::start(options.run + "/dataplane.sock", {&config, &tracker, &next_hops, &subscribers,
 								 fds, interfaces.names, maps.memory()});
 	if (!service)
 		return tl::unexpected(service.error());
-	fds.push_back(maps.events_fd());
-	fds.push_back(maps.frames_fd());
-	fds.push_back(verdicts.wake_fd());
-	for (const int fd : netlink.fds())
-		fds.push_back(fd);
-	auto sleep = Sleep::over(fds);
-	if (!sleep)
-		return tl::unexpected(sleep.error());
-	sleep_to_wake = &*sleep;
+	auto sleeps = sleeps_of(ports, {maps.events_fd(), maps.frames_fd(), verdicts.wake_fd(),
+					netlink.fds()[0], netlink.fds()[1]});
+	if (!sleeps)
+		return tl::unexpected(sleeps.error());
+	sleep_to_wake = &sleeps->front();
 	log::info(text("serving ", interfaces.names.size(), " ports; took over ",
 		       tracker.status().adopted_flows, " flows"));
 
@@ -159,9 +163,9 @@ Result<> poll_until_stopped(const Options &options, Maps &maps, DataPorts &ports
 		if (!stop_requested.exchange(true))
 			log::info("a data port was recreated: another poller has to take over");
 	});
-	PacketLoop loop({maps, ports, tracker, inspector, next_hops, netlink, subscribers, *sleep, tap,
-			 config.port_count});
-	loop.run(stop_requested);
+	Workers workers({maps, tracker, inspector, next_hops, netlink, subscribers, tap, config.port_count},
+			ports, *sleeps);
+	workers.run(stop_requested);
 	clear_flow_tags(maps.memory().tags);
 
 	sleep_to_wake = nullptr;

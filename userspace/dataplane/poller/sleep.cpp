@@ -4,11 +4,21 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <ctime>
 #include <string>
 
 namespace neuwerk::dataplane {
+
+std::uint64_t now_monotonic_ns()
+{
+	timespec now{};
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	return static_cast<std::uint64_t>(now.tv_sec) * 1'000'000'000 +
+	       static_cast<std::uint64_t>(now.tv_nsec);
+}
 
 Result<Sleep> Sleep::over(std::span<const int> fds)
 {
@@ -34,6 +44,12 @@ void Sleep::wait(std::optional<std::uint64_t> nanoseconds)
 	std::uint64_t count = 0;
 	if (polled_.back().revents & POLLIN)
 		(void)!read(wake_.get(), &count, sizeof(count));
+}
+
+bool Sleep::was_woken_by(int fd) const
+{
+	return std::ranges::any_of(polled_,
+				   [&](const pollfd &each) { return each.fd == fd && each.revents; });
 }
 
 void Sleep::wake() const

@@ -1,4 +1,4 @@
-// How the packet thread sleeps when there is nothing to do: in poll() on everything that can wake it.
+// How a worker sleeps when there is nothing to do: in poll() on everything that can wake it.
 #pragma once
 
 #include "base/fd.h"
@@ -13,6 +13,8 @@
 
 namespace neuwerk::dataplane {
 
+[[nodiscard]] std::uint64_t now_monotonic_ns();
+
 class Sleep {
 public:
 	// `fds` wake it when they are readable.
@@ -20,6 +22,7 @@ public:
 
 	// Until one of them is readable, wake() is called, or `nanoseconds` are over (empty: no limit).
 	void wait(std::optional<std::uint64_t> nanoseconds);
+	[[nodiscard]] bool was_woken_by(int fd) const;
 
 	// From any thread, and from a signal handler.
 	void wake() const;

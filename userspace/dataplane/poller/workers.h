@@ -1,0 +1,43 @@
+// Runs the poller's workers. Each worker is a thread with receive and transmit queues of its own.
+//
+// Workers receive and send in parallel. They take turns with the flow and NAT state, one burst at a time. The
+// first worker also waits for timers, ring buffers and netlink. A worker without packets sleeps.
+#pragma once
+
+#include "dataplane/poller/packet_loop.h"
+#include "dataplane/poller/sleep.h"
+#include "dataplane/poller/ticket_lock.h"
+
+#include <atomic>
+
+namespace neuwerk::dataplane {
+
+class Workers {
+public:
+	// `ports` and `sleeps` have one element for each worker.
+	Workers(const LoopParts &parts, std::span<DataPorts> ports, std::span<Sleep> sleeps);
+
+	// The calling thread is the first worker. Returns when `stop` is set and that worker is woken.
+	void run(const std::atomic<bool> &stop);
+
+private:
+	void work(std::size_t worker, const std::atomic<bool> &stop);
+	[[nodiscard]] std::size_t run_round(std::size_t worker);
+	void advance_for_first(DataPorts &ports);
+	void sleep(std::size_t worker);
+	void publish_progress(std::size_t received);
+	void write_off_lost_frames();
+
+	std::span<DataPorts> ports_;
+	std::span<Sleep> sleeps_;
+	std::uint8_t port_count_;
+	std::atomic<std::size_t> awake_count_;
+
+	TicketLock lock_; // guards the members below
+	PacketLoop loop_;
+	nw_slow_path &slow_path_;
+	std::vector<pollfd> queues_;     // of all workers
+	std::uint64_t first_due_ns_ = 0; // when the first worker's sleep ends; 0: it is awake
+};
+
+} // namespace neuwerk::dataplane
