@@ -18,7 +18,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 PRODUCT = ("neuwerkd", "neuwerk-dataplane", "neuwerkctl")
-WITHOUT_PEERS = {"dataplane": ["--only", "neuwerk"], "dns": ["--no-peers"], "api": [], "flows": [], "rules": [], "edits": [], "connections": []}
+WITHOUT_PEERS = {"dataplane": ["--only", "neuwerk"], "dns": ["--no-peers"], "api": [], "flows": [], "rules": [], "edits": [], "connections": [],
+                 "tcp": []}
 CONFIDENCE = 0.9
 
 

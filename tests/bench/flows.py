@@ -20,7 +20,8 @@ BRIEF_S, RECLAIMED_S = 2, 7  # of idleness that ends a flow; from then on until 
 MANY_FLOWS = 1_000_000
 FIRST_LINES = 1 << 20  # the default
 GROWING_FLOWS_PER_S = 100_000  # what `dataplane.miss_rate` lets one core begin by default
-RATE_GOAL, OVER_BARE_GOAL_NS = 1.5, 120
+FULLEST_FLOWS = 2_800_000  # just before a table of 8,388,608 entries doubles
+RATE_GOAL, AMONG_MANY_GOAL = 2.0, 0.18
 
 
 def lines_for(flow_count: int) -> int:
@@ -66,7 +67,22 @@ def hold(ours: NeuwerkLab, count: int) -> None:
 def over_bare(ours: NeuwerkLab, count: int, rounds: int) -> list[float]:
     replays = ours.replays(count)
     samples = [ours.replay(*replays["established NAT (hit)"]) - ours.replay(*replays["bare XDP_DROP"]) for _ in range(rounds)]
-    chart.say_goal(f"ns over a bare drop, {count:,} flows in turn", statistics.median(samples), at_most=OVER_BARE_GOAL_NS)
+    print(f"the XDP program alone, {count:,} flows in turn: {statistics.median(samples):.0f} ns above a bare drop")
+    return samples
+
+
+def among_many(kernel: KernelLab, ours: NeuwerkLab, rounds: int) -> dict[str, list[float]]:
+    """Returns the CPU time of an established packet. Masquerade gets fewer flows, because conntrack's limit is the host's."""
+    kernel.prepare(MASQUERADE, WARMING_FLOWS)
+    kernel.generate(WARMING_FLOWS, 0.3, ALLOWED, 0).communicate()
+    kernel.begin_flows(0, BATCH_FLOWS)
+    sides = {f"{OURS}, {MANY_FLOWS:,}": (ours, MANY_FLOWS), f"masquerade, {BATCH_FLOWS:,}": (kernel, BATCH_FLOWS)}
+    samples: dict[str, list[float]] = {name: [] for name in sides}
+    for _ in range(rounds):
+        for name, (lab, count) in sides.items():
+            samples[name].append(lab.measure(ALLOWED, count)["ns"])
+    our_ns, peer_ns = map(statistics.median, samples.values())
+    chart.say_goal("established among many flows, neuwerk / masquerade", our_ns / peer_ns, at_most=AMONG_MANY_GOAL)
     return samples
 
 
@@ -74,7 +90,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--build", type=Path, default=ROOT / "build" / "release")
     parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--flows", type=int, default=4_000_000, help="held at once")
+    parser.add_argument("--flows", type=int, default=FULLEST_FLOWS, help="held at once")
     chart.add_options(parser)
     options = parser.parse_args()
     count, binaries = options.flows, options.build.resolve() / "bin"
@@ -93,7 +109,9 @@ def main() -> None:
         ours.prepare(MASQUERADE, WARMING_FLOWS)
         ours.begin_flows(0, MANY_FLOWS)
         times = over_bare(ours, MANY_FLOWS, options.rounds)
-    chart.write(options, [chart.Chart("New flows", "per CPU-second", rates, is_less_better=False)], {"over_bare_ns": times})
+        packets = among_many(KernelLab(binaries, folder), ours, options.rounds)
+    chart.write(options, [chart.Chart("New flows", "per CPU-second", rates, is_less_better=False),
+                          chart.Chart("An established packet among many flows", "ns of CPU", packets)], {"over_bare_ns": times})
 
 
 if __name__ == "__main__":

@@ -1,8 +1,11 @@
 """Copies of the three-host topology in which CPU time per packet is measured: one with the appliance, one with the plain kernel."""
 import contextlib
+import ctypes
 import json
+import mmap
 import os
 import shutil
+import signal
 import subprocess
 import sys
 import time
@@ -17,6 +20,8 @@ GENERATOR_CORE, DEVICE_CORE = 0, 1
 SINK_PRIORITY, DEVICE_PRIORITY, GENERATOR_PRIORITY = 50, 40, 10  # real-time
 GENTLE_FLOWS_PER_S = 10_000  # NW_BENCH_GENTLE_PAUSE_NS
 STRAGGLER_POLLS = 100
+REPLAY_PACKETS = 1_000_000
+DEQUEUED_WORD, ENQUEUED_WORD = 2, 16  # of struct nw_slow_path
 GATEWAY_MAC = "02:00:00:00:01:01"
 
 
@@ -200,11 +205,25 @@ class NeuwerkLab(Lab):
             "first packet (miss, to the poller)": (pin, UNMET, flows),
         }
 
+    @contextlib.contextmanager
+    def empty_queue(self) -> Iterator[None]:
+        """Counts replayed packets as dequeued in advance. None reaches the poller, so XDP would refuse them as a backlog."""
+        descriptor = ctypes.CDLL("libbpf.so.1").bpf_obj_get(bytes(self.folder / "bpffs/neuwerk/slow_path"))
+        with contextlib.ExitStack() as stack:
+            if descriptor >= 0:  # Earlier releases do not have the map.
+                stack.callback(os.close, descriptor)
+                os.kill(int(self.poller[0]), signal.SIGSTOP)
+                stack.callback(os.kill, int(self.poller[0]), signal.SIGCONT)
+                with mmap.mmap(descriptor, mmap.PAGESIZE) as memory, memoryview(memory).cast("I") as words:
+                    words[DEQUEUED_WORD] = (words[ENQUEUED_WORD] + REPLAY_PACKETS) % 2**32
+            yield
+
     def replay(self, pin: Path, destination: str, flows: int) -> int:
         """ns per run."""
-        nanoseconds, _ = run(*inside(self.appliance, "taskset", "-c", DEVICE_CORE, self.binaries / "nw_bench",
-                                     "replay", self.binaries.parent / "bpf", pin, "inside", 1_000_000, destination,
-                                     GATEWAY_MAC, flows)).split()
+        with self.empty_queue() if destination == UNMET else contextlib.nullcontext():
+            nanoseconds, _ = run(*inside(self.appliance, "taskset", "-c", DEVICE_CORE, self.binaries / "nw_bench",
+                                         "replay", self.binaries.parent / "bpf", pin, "inside", REPLAY_PACKETS, destination,
+                                         GATEWAY_MAC, flows)).split()
         return int(nanoseconds)
 
 

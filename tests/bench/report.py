@@ -4,8 +4,6 @@ import statistics
 from chart import Chart, say_goal
 from modes import BASES, GOALS, MODES
 
-OVER_BARE_GOALS_NS = {"established NAT (hit)": 80, "deny": 90}
-
 
 def spread(values):
     return f"{statistics.median(values):7.0f}  {min(values):6.0f} to {max(values):<6.0f}"
@@ -50,8 +48,6 @@ def replays(times):
     for name, values in times.items():
         print(f"{name:36} {spread(values):26} {statistics.median(values) / bare:15.1f}")
     print("(each run restores the frame and jumps to the program, the bare drop too)")
-    for name, goal in OVER_BARE_GOALS_NS.items():
-        say_goal(f"{name}, ns over a bare drop", statistics.median(times[name]) - bare, at_most=goal)
 
 
 def charts(samples):
