@@ -27,33 +27,6 @@ int choose_protocol(SSL *, const unsigned char **out, unsigned char *out_bytes, 
 	return found == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_ALERT_FATAL;
 }
 
-// Returns the list in a ClientHello extension, without its two length bytes.
-std::string_view extension_list(SSL *ssl, unsigned type)
-{
-	const unsigned char *data = nullptr;
-	std::size_t bytes = 0;
-	if (SSL_client_hello_get0_ext(ssl, type, &data, &bytes) != 1 || bytes < 2)
-		return {};
-	return {reinterpret_cast<const char *>(data) + 2, bytes - 2};
-}
-
-// OpenSSL 3.0 needs milliseconds for a P-384 or P-521 key exchange, and the thread's other connections wait
-// meanwhile. A client that starts with one of them and also supports X25519 is asked for that instead.
-int avoid_slow_groups(SSL *ssl, int *, void *)
-{
-	constexpr std::string_view p384("\0\x18", 2), p521("\0\x19", 2), x25519("\0\x1d", 2);
-	const std::string_view shares = extension_list(ssl, TLSEXT_TYPE_key_share);
-	if (!shares.starts_with(p384) && !shares.starts_with(p521))
-		return SSL_CLIENT_HELLO_SUCCESS;
-	const std::string_view groups = extension_list(ssl, TLSEXT_TYPE_supported_groups);
-	for (std::size_t at = 0; at < groups.size(); at += 2)
-		if (groups.substr(at, 2) == x25519) {
-			SSL_set1_groups_list(ssl, "X25519");
-			break;
-		}
-	return SSL_CLIENT_HELLO_SUCCESS;
-}
-
 tl::unexpected<Error> refused(const std::string &path, const error_code &error)
 {
 	return fail(ErrorKind::invalid_argument, text("http certificate: ", path, ": ", error.message()));
@@ -71,7 +44,6 @@ Result<TlsContext> make_tls_context(const std::string &certificate_path, const s
 	SSL_CTX_set_mode(raw, SSL_MODE_RELEASE_BUFFERS);
 	SSL_CTX_set_session_cache_mode(raw, SSL_SESS_CACHE_OFF);
 	SSL_CTX_set_alpn_select_cb(raw, choose_protocol, nullptr);
-	SSL_CTX_set_client_hello_cb(raw, avoid_slow_groups, nullptr);
 	error_code error;
 	(void)context->use_certificate_chain_file(certificate_path, error);
 	if (error)

@@ -45,7 +45,7 @@ long negotiated_group(SSL_CTX *server_context, const char *groups)
 
 } // namespace
 
-TEST_CASE("a slow key exchange is used only with a client that lacks X25519")
+TEST_CASE("the key exchange is the client's first choice")
 {
 	const auto ca = crypto::create_ca("test", {0, 4'000'000'000});
 	REQUIRE(ca);
@@ -55,9 +55,9 @@ TEST_CASE("a slow key exchange is used only with a client that lacks X25519")
 	const auto context = api::make_tls_context(path, path);
 	REQUIRE(context);
 	SSL_CTX *server = (*context)->native_handle();
-	CHECK(negotiated_group(server, "P-384:P-256:X25519") == NID_X25519);
-	CHECK(negotiated_group(server, "P-521:X25519") == NID_X25519);
-	CHECK(negotiated_group(server, "P-384") == NID_secp384r1);
+	CHECK(negotiated_group(server, "P-384:P-256:X25519") == NID_secp384r1);
+	CHECK(negotiated_group(server, "P-521:X25519") == NID_secp521r1);
+	CHECK(negotiated_group(server, "X25519:P-384") == NID_X25519);
 	CHECK(negotiated_group(server, "P-256:X25519") == NID_X9_62_prime256v1);
 }
 
