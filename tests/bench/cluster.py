@@ -3,9 +3,8 @@
 
 Durable 256-byte writes by 1, 16 and 64 clients (wrk, TLS to the leader, mTLS between the peers, on both); the time from
 the loss of the leader to the next committed write; and from the acknowledged PUT of a policy to the first packet that
-passes by it, on each node. Rounds are interleaved; the median counts. Each round includes the TLS handshakes of its clients.
-With --stress-minutes also: elections that nothing
-but busy processors caused.
+passes by it, on each node. Rounds are interleaved; the median counts. Writes begin when all connections are open.
+With --stress-minutes also: elections that nothing but busy processors caused.
 """
 import argparse
 import base64
@@ -28,6 +27,7 @@ from wrk import goal, wrk  # noqa: E402
 CLIENT_COUNTS = (1, 16, 64)
 ACCOUNT_COUNT = 4 * max(CLIENT_COUNTS)  # no client writes to the account of another
 VALUE_BYTES = 256
+CONNECT_S = 2  # for the TLS handshakes before each round
 WRITES_GOALS = {1: 1.3, 64: 3.0}  # clients: times the writes of etcd
 P99_GOALS = {64: 0.8}  # clients: times the p99 of etcd
 FAILOVER_GOAL_S, ENFORCED_GOAL_MS = 0.5, 50.0
@@ -120,11 +120,11 @@ class Etcd:
                                                 and status.get("leader") == status["header"]["member_id"]), None),
                                   "etcd has a leader")
 
-    def write(self, seconds, clients):
+    def write(self, seconds, clients, **more):
         value = base64.b64encode(random.randbytes(VALUE_BYTES)).decode()
         key = base64.b64encode(b"bench").decode()
         return wrk(beside(self._cluster), f"https://{self._leader.address}:{ETCD_CLIENT_PORT}/v3/kv/put", seconds, clients,
-                   method="POST", path="/v3/kv/put", body_form=f'{{"key":"{key}","value":"{value}"}}')
+                   method="POST", path="/v3/kv/put", body_form=f'{{"key":"{key}","value":"{value}"}}', **more)
 
 
 def writes(cluster, directory, rounds, seconds):
@@ -135,7 +135,7 @@ def writes(cluster, directory, rounds, seconds):
             results = {side.name: [] for side in (ours, etcd)}
             for _ in range(rounds):
                 for side in (ours, etcd):
-                    results[side.name].append(side.write(seconds, clients))
+                    results[side.name].append(side.write(seconds, clients, connect_s=CONNECT_S))
             for name, each in results.items():
                 middle = {key: statistics.median(one[key] for one in each) for key in ("per_s", "p50_us", "p99_us")}
                 numbers[f"{name}_{clients}"] = middle
