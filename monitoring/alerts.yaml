@@ -33,17 +33,11 @@ groups:
           summary: The flow table is at least 60% full.
           description: The table cannot grow. Check free memory and dataplane.flow_lines_max.
 
-      # While fewer than five sources are refused, fair shares protect the rest, and NeuwerkSourceThrottled fires.
       - alert: NeuwerkCapacityDrops
         expr: |
           sum without (stage) (
             rate(dp_drops_total{job="neuwerk", reason=~"dropped_table_full|dropped_no_port|dropped_poller_busy|ring_full"}[2m])
           ) > 0
-          unless count without (resource, source, source_group) (
-            label_replace(dp_admission_throttled_packets{job="neuwerk", resource="flows"}, "reason", "dropped_table_full", "", "")
-            or label_replace(dp_admission_throttled_packets{job="neuwerk", resource="ports"}, "reason", "dropped_no_port", "", "")
-            or label_replace(dp_admission_throttled_packets{job="neuwerk", resource="rate"}, "reason", "dropped_poller_busy", "", "")
-          ) < 5
         for: 5m
         labels: {severity: critical}
         annotations:

@@ -79,29 +79,8 @@ tests:
     input_series:
       - series: dp_drops_total{job="neuwerk", instance="failing", stage="poller", reason="dropped_no_port"}
         values: 0x4 60+60x9 600x9
+      # One refused source can be a whole site, for example behind another NAT.
       - series: dp_admission_throttled_packets{job="neuwerk", instance="failing", resource="ports", source="10.0.0.1"}
-        values: 50x24
-      - series: dp_admission_throttled_packets{job="neuwerk", instance="failing", resource="ports", source="10.0.0.2"}
-        values: 50x24
-      - series: dp_admission_throttled_packets{job="neuwerk", instance="failing", resource="ports", source="10.0.0.3"}
-        values: 50x24
-      - series: dp_admission_throttled_packets{job="neuwerk", instance="failing", resource="ports", source="10.0.0.4"}
-        values: 50x24
-      - series: dp_admission_throttled_packets{job="neuwerk", instance="failing", resource="ports", source="10.0.0.5"}
-        values: 50x24
-      - series: dp_admission_throttled_packets{job="neuwerk", instance="failing", resource="rate", source="10.0.0.1"}
-        values: 50x24
-      - series: dp_drops_total{job="neuwerk", instance="fair", stage="poller", reason="dropped_table_full"}
-        values: 0+900x24
-      - series: dp_admission_throttled_packets{job="neuwerk", instance="fair", resource="flows", source="10.0.0.1"}
-        values: 50x24
-      - series: dp_drops_total{job="neuwerk", instance="fair", stage="poller", reason="dropped_no_port"}
-        values: 0+900x24
-      - series: dp_admission_throttled_packets{job="neuwerk", instance="fair", resource="ports", source="10.0.0.1"}
-        values: 50x24
-      - series: dp_drops_total{job="neuwerk", instance="fair", stage="poller", reason="dropped_poller_busy"}
-        values: 0+900x24
-      - series: dp_admission_throttled_packets{job="neuwerk", instance="fair", resource="rate", source="10.0.0.1"}
         values: 50x24
       - series: dp_drops_total{job="neuwerk", instance="brief", stage="ring", reason="ring_full"}
         values: 0x4 900x19

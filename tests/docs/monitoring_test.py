@@ -32,7 +32,7 @@ class Files(unittest.TestCase):
         for query in all_queries():
             for _, labels in SELECTOR.findall(query):
                 self.assertRegex(labels, r"\bjob\b", query)
-            rest = re.sub(r'"[^"]*"', "", GROUPING.sub("", SELECTOR.sub("", query)))
+            rest = GROUPING.sub("", SELECTOR.sub("", query))
             self.assertNotRegex(rest, r"\b(?!(?:and|or|unless)\b)[a-z]\w*\b(?!\s*\()", f"a metric without labels in {query}")
 
 

@@ -177,9 +177,7 @@ class Operations(unittest.TestCase):
         # A failure reason has no series until it occurs.
         documented = re.search(r"^\| `dns_queries_total`.*", (ROOT / "docs/reference/metrics.md").read_text(), re.MULTILINE)
         exported["dns_queries_total"].update(("reason", word) for word in re.findall(r"`(\w+)`", documented[0]))
-        # Neither has a throttled source. tests/e2e/test_admission.py checks its labels.
-        exported["dp_admission_throttled_packets"] |= exported["dp_admission_refused_packets_total"] | {("source", ""), ("source_group", "")}
-        for query in (side for whole in all_queries() for side in whole.split(" unless ")):
+        for query in all_queries():
             grouped = set(re.findall(r"\w+", " ".join(GROUPING.findall(query)))) - {"job", "instance"}
             for metric, labels in SELECTOR.findall(query):
                 with self.subTest(query):
