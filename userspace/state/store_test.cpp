@@ -1,4 +1,5 @@
 // The Store as its users see it: what was written is read, in order, once, and again after a restart.
+#include "state/recent_records.h"
 #include "state/temporary_store.h"
 #include "storage/storage.h"
 
@@ -358,7 +359,14 @@ TEST_CASE("a record that is damaged while the Store runs is refused by its reade
 {
 	TemporaryStore store;
 	REQUIRE(write(store, {put("k/1", "v"), put("k/2", "v")}));
-	store.reopen(); // a record that was just written is read from memory
+	SUBCASE("it was written before the start")
+	{
+		store.reopen();
+	}
+	SUBCASE("it was just written, and is too large for the cache")
+	{
+		REQUIRE(write(store, {put("k/1", std::string(RecentRecords::record_limit_bytes, 'v'))}));
+	}
 	auto other = storage::Database::open({.path = store.directory() + "/state.db"});
 	REQUIRE(other->execute("UPDATE kv SET value = 'other' WHERE key = CAST('k/1' AS BLOB)"));
 	const auto damaged = store->get("k/1");
@@ -367,6 +375,31 @@ TEST_CASE("a record that is damaged while the Store runs is refused by its reade
 	CHECK(damaged.error().what.find("state.db: the checksum of record k/1") != std::string::npos);
 	CHECK_FALSE(store->list("k/"));
 	CHECK(value_of(store, "k/2") == "v");
+}
+
+TEST_CASE("damage to a record that was just written reaches no reader, in the cache or after it")
+{
+	TemporaryStore store;
+	REQUIRE(write(store, {put("k/1", "v")}));
+	auto other = storage::Database::open({.path = store.directory() + "/state.db"});
+	REQUIRE(other->execute("UPDATE kv SET value = 'other' WHERE key = CAST('k/1' AS BLOB)"));
+	CHECK(value_of(store, "k/1") == "v");
+	SUBCASE("a list reads the disk")
+	{
+		CHECK_FALSE(store->list("k/"));
+	}
+	SUBCASE("other writes replace it in the cache")
+	{
+		for (std::size_t count = 0; count < RecentRecords::limit_count;) {
+			std::vector<Operation> puts;
+			while (puts.size() < 32)
+				puts.push_back(put("other/" + std::to_string(count++), "v"));
+			REQUIRE(write(store, puts));
+		}
+		const auto damaged = store->get("k/1");
+		REQUIRE_FALSE(damaged);
+		CHECK(damaged.error().kind == ErrorKind::corrupt);
+	}
 }
 
 TEST_CASE("a second Store on the same directory is refused")
