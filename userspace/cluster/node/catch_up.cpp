@@ -9,8 +9,9 @@ void catch_up(const CatchUp &steps)
 {
 	constexpr Duration period = 20ms;
 	std::future<bool> answer = steps.ask();
-	Duration waited{}, leaderless{};
-	while (waited < catch_up_timeout && leaderless < steps.leader_timeout) {
+	const Instant start = steps.now();
+	Instant now = start, leader_seen = start;
+	while (now - start < catch_up_timeout && now - leader_seen < steps.leader_timeout) {
 		if (answer.wait_for(0s) == std::future_status::ready) {
 			if (answer.get())
 				return;
@@ -18,8 +19,9 @@ void catch_up(const CatchUp &steps)
 		}
 		if (!steps.wait(period))
 			return;
-		waited += period;
-		leaderless = steps.knows_leader() ? Duration{} : leaderless + period;
+		now = steps.now();
+		if (steps.knows_leader())
+			leader_seen = now;
 	}
 }
 

@@ -16,7 +16,8 @@ struct CatchUp {
 	std::function<std::future<bool>()> ask;
 	std::function<bool()> knows_leader;
 	std::function<bool(Duration)> wait; // false: the process stops
-	Duration leader_timeout;            // The wait ends after this long without a leader.
+	std::function<Instant()> now;
+	Duration leader_timeout; // The wait ends after this long without a leader.
 };
 
 void catch_up(const CatchUp &steps);

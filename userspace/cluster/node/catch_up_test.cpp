@@ -27,6 +27,7 @@ struct Start {
 					  meanwhile();
 					  return waited < stops_after;
 				  },
+			  .now = [this] { return Instant() + waited; },
 			  .leader_timeout = 2s});
 	}
 };
@@ -50,6 +51,14 @@ TEST_CASE("a member that starts asks again until everything is here, as long as 
 TEST_CASE("what never comes holds a start up for half a minute")
 {
 	Start start;
+	start.run();
+	CHECK(start.waited == catch_up_timeout);
+}
+
+TEST_CASE("slow steps do not extend the timeout of a start")
+{
+	Start start;
+	start.meanwhile = [&] { start.waited += 30ms; };
 	start.run();
 	CHECK(start.waited == catch_up_timeout);
 }

@@ -159,6 +159,7 @@ void ClusterNode::catch_up()
 	daemon::catch_up({.ask = start_read_barrier,
 			  .knows_leader = [this] { return store().status().leader != 0; },
 			  .wait = wait,
+			  .now = [this] { return context_.clock.now(); },
 			  .leader_timeout = std::max(leader_timeout_min,
 						     timing_of(context_.config.cluster->profile).election)});
 }
