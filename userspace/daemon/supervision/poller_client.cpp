@@ -34,14 +34,6 @@ tl::unexpected<Error> error_of(const grpc::Status &status, const std::string &so
 	return fail(kind_of_grpc_code(status.error_code()), text("the poller: ", status.error_message()));
 }
 
-// A poller of an earlier release has no backlog, and sends no position.
-void take_start(const grpc::ClientContext &context, EventPosition &position)
-{
-	const auto &metadata = context.GetServerInitialMetadata();
-	if (const auto sent = metadata.find(dataplane::position_key); sent != metadata.end())
-		position.set(parse_number({sent->second.data(), sent->second.size()}, INT64_MAX).value_or(0));
-}
-
 } // namespace
 
 struct PollerClient::State {
@@ -73,7 +65,9 @@ struct PollerClient::State {
 		const auto stream = ((*stub).*call)(&context, v1::WatchRequest{});
 		if (position) {
 			stream->WaitForInitialMetadata();
-			take_start(context, *position);
+			// A poller of an earlier release has no backlog, and sends no position.
+			if (const auto start = dataplane::position_in(context.GetServerInitialMetadata()))
+				position->set(*start);
 		}
 		for (Message message; stream->Read(&message);)
 			take(message);
@@ -164,8 +158,7 @@ void PollerClient::watch_batches(std::function<void(v1::EventBatch &)> take)
 		EventPosition position(state->socket);
 		const auto take_and_advance = [&](v1::EventBatch &batch) {
 			take(batch);
-			position.set(position.get() + batch.lost() +
-				     batch.records().size() / sizeof(dataplane::EventRecord));
+			position.set(position.get() + batch.lost() + dataplane::count_of(batch));
 		};
 		do
 			(void)state->watch_once<v1::EventBatch>(&v1::Dataplane::Stub::WatchBatches,

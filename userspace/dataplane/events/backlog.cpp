@@ -6,26 +6,39 @@
 
 namespace neuwerk::dataplane {
 
-void Backlog::push(const EventRecord &record, const model::FlowDetails &details)
+void Backlog::push(std::uint64_t lost, std::string_view records, std::string_view details)
 {
-	if (entries_.size() == limit_count_)
-		entries_.pop_front();
-	entries_.push_back({next_++, record, details});
+	const std::size_t count = records.size() / sizeof(EventRecord);
+	const std::scoped_lock lock(mutex_);
+	next_ += lost;
+	if (count == 0)
+		return;
+	if (chunks_.empty() || chunks_.back().end != next_ ||
+	    chunks_.back().records.size() + records.size() > batch_limit_count * sizeof(EventRecord))
+		chunks_.push_back({next_, next_});
+	chunks_.back().records += records;
+	chunks_.back().details += details;
+	chunks_.back().end = next_ += count;
+	for (count_ += count; count_ > limit_count_;) {
+		Chunk &oldest = chunks_.front();
+		const auto dropped = std::min<std::size_t>(count_ - limit_count_, oldest.end - oldest.begin);
+		count_ -= dropped;
+		oldest.begin += dropped;
+		if (oldest.begin == oldest.end)
+			chunks_.pop_front();
+	}
+	added_.notify_all();
 }
 
 void Backlog::add(const v1::EventBatch &batch)
 {
-	const std::scoped_lock lock(mutex_);
-	next_ += batch.lost();
-	for_each_record(batch, std::bind_front(&Backlog::push, this));
-	added_.notify_all();
+	push(batch.lost(), batch.records(), batch.flow_details());
 }
 
 void Backlog::add(const EventRecord &record, const model::FlowDetails &details)
 {
-	const std::scoped_lock lock(mutex_);
-	push(record, details);
-	added_.notify_all();
+	push(0, {reinterpret_cast<const char *>(&record), sizeof record},
+	     {reinterpret_cast<const char *>(&details), sizeof details});
 }
 
 std::uint64_t Backlog::resume(std::uint64_t position)
@@ -33,7 +46,7 @@ std::uint64_t Backlog::resume(std::uint64_t position)
 	const std::scoped_lock lock(mutex_);
 	limit_count_ = event_limit_count;
 	if (position == 0)
-		return entries_.empty() ? next_ : entries_.front().position;
+		return chunks_.empty() ? next_ : chunks_.front().begin;
 	return position < first_ || position > next_ ? first_ : position;
 }
 
@@ -44,19 +57,20 @@ v1::EventBatch Backlog::read(std::uint64_t &position, std::chrono::milliseconds 
 	v1::EventBatch batch;
 	std::unique_lock lock(mutex_);
 	if (!added_.wait_for(lock, timeout,
-			     [&] { return !entries_.empty() && entries_.back().position >= position; }))
+			     [&] { return !chunks_.empty() && chunks_.back().end > position; }))
 		return batch;
 	if (next_ - position < batch_limit_count) {
 		lock.unlock();
 		std::this_thread::sleep_for(batching_delay);
 		lock.lock();
 	}
-	auto entry = std::ranges::lower_bound(entries_, position, {}, &Entry::position);
-	for (std::size_t count = 0; count < batch_limit_count && entry != entries_.end(); count++, ++entry) {
-		append(batch, entry->record, {}, entry->details);
-		batch.set_lost(batch.lost() + entry->position - position);
-		position = entry->position + 1;
-	}
+	const Chunk &chunk = *std::ranges::upper_bound(chunks_, position, {}, &Chunk::end);
+	const std::size_t count = chunk.end - std::max(position, chunk.begin);
+	batch.set_records(chunk.records.substr(chunk.records.size() - count * sizeof(EventRecord)));
+	batch.set_flow_details(
+		chunk.details.substr(chunk.details.size() - count * sizeof(model::FlowDetails)));
+	batch.set_lost(chunk.end - count - position);
+	position = chunk.end;
 	return batch;
 }
 

@@ -17,6 +17,19 @@ namespace neuwerk::dataplane {
 // The gRPC metadata of WatchBatches. A reader sends its position, or 0. The reply has the stream's start.
 inline constexpr const char *position_key = "neuwerk-position";
 
+[[nodiscard]] std::optional<std::uint64_t> position_in(const auto &metadata)
+{
+	const auto sent = metadata.find(position_key);
+	if (sent == metadata.end())
+		return std::nullopt;
+	return parse_number({sent->second.data(), sent->second.size()}, INT64_MAX).value_or(0);
+}
+
+[[nodiscard]] inline std::size_t count_of(const v1::EventBatch &batch)
+{
+	return batch.records().size() / sizeof(EventRecord);
+}
+
 // Safe from every thread. It keeps no server names.
 class Backlog {
 public:
@@ -24,7 +37,7 @@ public:
 	static constexpr std::size_t unread_limit_count = 4096; // until the first reader comes
 	static constexpr std::size_t batch_limit_count = 1024;
 
-	void add(const v1::EventBatch &batch);
+	void add(const v1::EventBatch &batch); // made by append()
 	void add(const EventRecord &record, const model::FlowDetails &details = {});
 
 	// Returns where a reader starts. One without a position starts at the oldest event, and has lost
@@ -37,11 +50,10 @@ public:
 	bool serve(auto &context, auto &writer, const auto &is_stopping)
 	{
 		constexpr std::chrono::milliseconds cancel_check_period(200);
-		const auto sent = context.client_metadata().find(position_key);
-		if (sent == context.client_metadata().end())
+		const auto sent = position_in(context.client_metadata());
+		if (!sent)
 			return false;
-		std::uint64_t position = resume(
-			parse_number({sent->second.data(), sent->second.size()}, INT64_MAX).value_or(0));
+		std::uint64_t position = resume(*sent);
 		context.AddInitialMetadata(position_key, std::to_string(position));
 		writer.SendInitialMetadata();
 		while (!is_stopping && !context.IsCancelled())
@@ -52,20 +64,20 @@ public:
 	}
 
 private:
-	struct Entry {
-		std::uint64_t position;
-		EventRecord record;
-		model::FlowDetails details;
+	// Consecutive events in the encoding of a batch, so that adding and reading only copy bytes.
+	struct Chunk {
+		std::uint64_t begin, end; // positions; `begin` advances when events are dropped
+		std::string records = {}, details = {};
 	};
-	void push(const EventRecord &record, const model::FlowDetails &details);
+	void push(std::uint64_t lost, std::string_view records, std::string_view details);
 
 	const std::uint64_t first_ =
 		std::chrono::nanoseconds(std::chrono::steady_clock::now().time_since_epoch()).count();
 	std::mutex mutex_; // for the members below
 	std::condition_variable added_;
-	std::deque<Entry> entries_;
+	std::deque<Chunk> chunks_; // none is empty
 	std::uint64_t next_ = first_;
-	std::size_t limit_count_ = unread_limit_count;
+	std::size_t count_ = 0, limit_count_ = unread_limit_count;
 };
 
 } // namespace neuwerk::dataplane

@@ -9,22 +9,25 @@ namespace {
 
 struct BacklogReader {
 	Backlog backlog;
-	std::uint64_t added = 0, position = 0, lost = 0;
+	std::uint32_t added = 0;
+	std::uint64_t position = 0, lost = 0;
 	std::vector<std::uint64_t> seen;
 
 	void add(std::size_t count)
 	{
-		for (std::size_t i = 0; i < count; i++)
-			backlog.add(EventRecord{{.time_ns = added++}});
+		for (std::size_t i = 0; i < count; i++, added++)
+			backlog.add(EventRecord{{.time_ns = added}}, {.age_ms = added});
 	}
 	void reconnect()
 	{
 		position = backlog.resume(position);
 		for (v1::EventBatch batch; !(batch = backlog.read(position, {})).records().empty();
 		     lost += batch.lost())
-			for_each_record(batch, [&](const EventRecord &record, const model::FlowDetails &) {
-				seen.push_back(record.event.time_ns);
-			});
+			for_each_record(batch,
+					[&](const EventRecord &record, const model::FlowDetails &details) {
+						CHECK(details.age_ms == record.event.time_ns);
+						seen.push_back(record.event.time_ns);
+					});
 	}
 };
 
@@ -66,6 +69,30 @@ TEST_CASE_FIXTURE(BacklogReader, "early events count as lost only for the reader
 	position = 1;
 	reconnect();
 	CHECK(lost == 3);
+}
+
+TEST_CASE_FIXTURE(BacklogReader, "a reader resumes at any position in batches with losses between them")
+{
+	const std::uint64_t first = backlog.resume(0);
+	std::vector<std::uint64_t> kept;
+	for (const auto &[gap, count] : {std::pair(0, 3), {0, 2}, {4, 0}, {0, 1024}, {0, 1}, {2, 5}}) {
+		v1::EventBatch batch;
+		batch.set_lost(gap);
+		added += gap;
+		for (int i = 0; i < count; i++, added++) {
+			append(batch, {{.time_ns = added}}, {}, {.age_ms = added});
+			kept.push_back(added);
+		}
+		backlog.add(batch);
+	}
+	for (const std::uint64_t start : {0, 4, 5, 7, 9, 500, 1033, 1035, 1040, 1041}) {
+		position = first + start;
+		lost = 0;
+		seen.clear();
+		reconnect();
+		CHECK(seen == std::vector(std::ranges::lower_bound(kept, start), kept.end()));
+		CHECK(start + seen.size() + lost == added);
+	}
 }
 
 } // namespace neuwerk::dataplane

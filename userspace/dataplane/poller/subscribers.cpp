@@ -15,11 +15,6 @@ namespace {
 // After a delivery the reader lets events gather: woken for each, it would cost more than their flows.
 constexpr auto gathering_time = std::chrono::milliseconds(2);
 
-std::size_t count_of(const v1::EventBatch &batch)
-{
-	return batch.records().size() / sizeof(EventRecord);
-}
-
 } // namespace
 
 Subscribers::Subscribers()
