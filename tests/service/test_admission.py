@@ -2,6 +2,7 @@
 import contextlib
 import json
 import signal
+import ssl
 
 from lab import CLIENT6, FAR6, HTTP, HTTPS, NAME, RESET, ServiceTest, intercept, request
 from origins import CHUNK
@@ -104,6 +105,38 @@ class ProxyAdmission(ServiceTest):
             return False
         for _ in range(2 * len(PROXY_PORTS)):
             eventually(is_served, "a free port", self.patience_s)
+
+
+class SharedRange(ServiceTest):
+    name = "proxy-range"
+
+    def connect_directly(self, port):
+        connection = self.enterContext(self.client.connect((FAR, HTTPS), (CLIENT, port)))
+        connection.settimeout(self.patience_s)
+        return self.enterContext(ssl.create_default_context(cafile=self.root.path).wrap_socket(connection, server_hostname=NAME))
+
+    def snat_port_count(self):
+        return sum(pool["ports_per_remote"] for pool in self.appliance.ctl("nat", "show")["pools"])
+
+    def test_the_proxy_avoids_the_ports_of_earlier_flows_and_returns_its_ports_when_it_stops(self):
+        direct = rule("direct", "allow", proto="tcp", src_ports=["20000-20063"])
+        earlier = [self.connect_directly(port) for port in range(20056, 20062)]  # six of the proxy's eight
+        self.appliance.stop()
+        self.appliance.config["dataplane"]["nat"] = {"ports": "20000-20063"}
+        self.appliance.start()
+        self.enforce(direct, intercept("all"))
+        eventually(lambda: self.metric("proxy_up"), "the proxy serves", self.patience_s)
+        self.assertEqual(self.snat_port_count(), 56)
+        with self.connect() as first, self.connect() as second:
+            self.assertEqual([request(each)[0] for each in (first, second, *earlier)], [200] * 8)
+            seen = self.appliance.internet.run("ss", "-Htn", "state", "established").stdout.splitlines()
+            self.assertCountEqual([int(line.rpartition(":")[2]) for line in seen], range(20056, 20064))
+        self.enforce(direct)
+        eventually(lambda: self.snat_port_count() == 64, "SNAT has the whole range", 3 * self.patience_s)
+        self.assertEqual(self.proxy_pid(), 0)
+        with self.client.connect((FAR, HTTP), (CLIENT, 20063)) as connection:
+            request(connection)
+            self.assertIn(":20063", self.appliance.internet.run("ss", "-Htn", "sport", HTTP).stdout)
 
 
 if __name__ == "__main__":

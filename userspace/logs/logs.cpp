@@ -3,6 +3,7 @@
 
 #include "base/host_name.h"
 #include "base/log.h"
+#include "daemon/config/proxy_socket.h"
 #include "daemon/supervision/event_position.h"
 #include "dns/dns.h"
 #include "logs/admin_log.h"
@@ -26,11 +27,6 @@ std::string logged_hostname(const LogsConfig &config)
 	if (!config.hostname.empty())
 		return config.hostname;
 	return uname(&system) == 0 ? parse_host_name(system.nodename).value_or("-") : "-";
-}
-
-std::string proxy_socket_of(const Config &config)
-{
-	return config.paths.run + "/proxy.sock";
 }
 
 void log_query(logs::Router &router, const names::AnsweredQuery &query)

@@ -35,6 +35,8 @@ struct Settings {
 	// The source ports of IPv4 connections. With a count of 0 the kernel chooses, as it does for IPv6.
 	std::uint16_t first_source_port = 0, source_port_count = 0;
 	std::uint16_t kernel_port_count = UINT16_MAX;
+	// Excludes some of the source ports. It is called from every thread, and may be empty.
+	std::function<bool(const Endpoint &source, const Endpoint &server)> is_used_by_snat = {};
 };
 
 // The longest network that contains an address decides.

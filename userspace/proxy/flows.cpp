@@ -23,6 +23,7 @@ void Flow::start(int socket)
 	flows_.deps_.record(record_);
 	const std::scoped_lock lock(flows_.mutex_);
 	flows_.open_[socket] = this;
+	flows_.quotas_.bind(claim_, record_.external.port);
 }
 
 FlowRecord Flow::read(nw_end_reason end) const
@@ -93,15 +94,26 @@ std::size_t Flows::client_count() const
 	return clients_.total();
 }
 
+std::uint64_t Flows::pool_of(const Address &source, const Endpoint &server) const
+{
+	using dataplane::fingerprint_of;
+	return fingerprint_of(seed_, model::to_abi(source),
+			      fingerprint_of(seed_, model::to_abi(server.address), server.port));
+}
+
+bool Flows::uses_port(const Endpoint &source, const Endpoint &server)
+{
+	const std::scoped_lock lock(mutex_);
+	quotas_.expire(now_ns());
+	return quotas_.is_bound(pool_of(source.address, server), source.port);
+}
+
 Result<std::unique_ptr<Flow>> Flows::admit(const model::Packet &packet, const FlowRule &rule,
 					   const Address &source, const Settings &settings)
 {
-	using dataplane::fingerprint_of;
 	const bool is_ipv4 = packet.destination.is_ipv4();
-	const std::uint64_t server =
-		fingerprint_of(seed_, model::to_abi(packet.destination), packet.destination_port);
 	const Claim claim{{model::to_abi(packet.source), rule.group},
-			  fingerprint_of(seed_, model::to_abi(source), server),
+			  pool_of(source, {packet.destination, packet.destination_port}),
 			  is_ipv4 && settings.source_port_count != 0 ? settings.source_port_count
 								     : settings.kernel_port_count,
 			  is_ipv4};

@@ -1,6 +1,7 @@
 // Admits the proxy's connections, and reports each connection to a server as a flow of its client.
 #pragma once
 
+#include "dataplane/flows/flow_rules.h"
 #include "proxy/engine.h"
 #include "proxy/quotas.h"
 #include "proxy/tcp_traffic.h"
@@ -10,11 +11,7 @@
 
 namespace neuwerk::proxy {
 
-struct FlowRule {
-	std::uint32_t generation;
-	std::uint16_t group;
-	std::uint32_t rule;
-};
+using dataplane::FlowRule;
 
 struct FlowRecord {
 	model::Packet packet; // the client's first one
@@ -43,7 +40,7 @@ private:
 	[[nodiscard]] FlowRecord read(nw_end_reason end) const;
 
 	Flows &flows_;
-	const Claim claim_;
+	Claim claim_;
 	FlowRecord record_; // constant after start()
 	int socket_ = -1;
 };
@@ -62,6 +59,9 @@ public:
 	[[nodiscard]] Result<std::unique_ptr<Flow>> admit(const model::Packet &packet, const FlowRule &rule,
 							  const Address &source, const Settings &settings);
 
+	// Whether a flow has this source port, or has just left it in TIME-WAIT.
+	[[nodiscard]] bool uses_port(const Endpoint &source, const Endpoint &server);
+
 	// Visits the open flows until `take` returns false. It may block.
 	void list(const std::function<bool(const FlowRecord &)> &take) const;
 	void report_shutdown(); // as the end of all open flows
@@ -76,6 +76,7 @@ public:
 private:
 	friend class Flow;
 	[[nodiscard]] std::uint64_t now_ns() const;
+	[[nodiscard]] std::uint64_t pool_of(const Address &source, const Endpoint &server) const;
 	void count_refusal(dataplane::Resource resource, const model::Packet &packet, std::uint16_t group);
 
 	const Dependencies &deps_;

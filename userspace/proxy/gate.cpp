@@ -46,11 +46,13 @@ Result<> Gate::connect(const Settings &settings)
 	const Source source = source_for(packet_.source, packet_.destination, worker_.shared.dependencies);
 	if (!source)
 		return tl::unexpected(source.error());
-	const FlowRule rule{selected_->generation, last_decision_.group, last_decision_.rule};
+	const FlowRule rule{.generation = selected_->generation,
+			    .rule = last_decision_.rule,
+			    .group = last_decision_.group};
 	auto flow = worker_.shared.flows.admit(packet_, rule, source->value_or(Address()), settings);
 	if (!flow)
 		return tl::unexpected(flow.error());
-	return server_.connect(destination(), source, settings, std::move(*flow));
+	return server_.connect(destination(), source, settings, worker_.shared.flows, std::move(*flow));
 }
 
 void Gate::set_destination(const Endpoint &destination, std::string resolved_name)
@@ -192,7 +194,9 @@ std::optional<Refusal> Gate::conclude(const Verdict &verdict, Exchange *exchange
 	if (Flow *flow = server_.flow()) {
 		flow->is_denied = verdict.step != Step::allow;
 		if (!flow->is_denied)
-			flow->rule = {selected.generation, verdict.decision.group, verdict.decision.rule};
+			flow->rule = {.generation = selected.generation,
+				      .rule = verdict.decision.rule,
+				      .group = verdict.decision.group};
 	}
 	if (verdict.step == Step::deny) {
 		report(verdict, exchange);

@@ -26,10 +26,12 @@ bool Peer::adopt(Fd connected)
 	return socket_.open(loop_, std::move(connected), on_ready_);
 }
 
-Result<> Peer::connect(const Endpoint &server, const Source &source, const Settings &settings,
+Result<> Peer::connect(const Endpoint &server, const Source &source, const Settings &settings, Flows &flows,
 		       std::unique_ptr<Flow> flow)
 {
-	Result<Fd> fd = start_connect(server, source, settings);
+	Result<Fd> fd = start_connect(server, source, settings, [&](std::uint16_t port) {
+		return flows.uses_port({source->value_or(Address()), port}, server);
+	});
 	if (!fd)
 		return tl::unexpected(fd.error());
 	if (!adopt(std::move(*fd)))

@@ -17,7 +17,7 @@ public:
 	[[nodiscard]] bool adopt(Fd connected);
 	// Bytes that are written meanwhile wait for the connection.
 	[[nodiscard]] Result<> connect(const Endpoint &server, const Source &source, const Settings &settings,
-				       std::unique_ptr<Flow> flow = nullptr);
+				       Flows &flows, std::unique_ptr<Flow> flow = nullptr);
 	[[nodiscard]] Flow *flow() const
 	{
 		return flow_.get();

@@ -24,8 +24,8 @@ public:
 		if (is_forbidden_destination(address, configuration->settings()))
 			return fail_with("the proxy never connects to this address");
 		worker_.counts.probes.add();
-		if (const Result<> started =
-			    server_.connect({address, port}, source, configuration->settings());
+		if (const Result<> started = server_.connect({address, port}, source,
+							     configuration->settings(), worker_.shared.flows);
 		    !started)
 			return fail_with(started.error().what);
 		server_.start_tls(configuration->stream_for_probe(server_, name));

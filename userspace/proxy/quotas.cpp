@@ -9,12 +9,24 @@ bool has_room(const dataplane::Share &share, std::uint64_t used, std::uint64_t c
 	return limits.has_fair_shares ? share.may_take(used, capacity) : used < capacity;
 }
 
+void Quotas::bind(Claim &claim, std::uint16_t port)
+{
+	claim.port = port;
+	bound_.emplace(claim.pool, port);
+}
+
+void Quotas::free_port(const Claim &claim)
+{
+	ports_.remove(claim.pool, claim.owner);
+	bound_.erase({claim.pool, claim.port});
+}
+
 void Quotas::expire(std::uint64_t now_ns)
 {
 	while (!holds_.empty() && (holds_.front().until_ns <= now_ns || holds_.size() >= hold_limit_count)) {
 		const Claim &claim = holds_.front().claim;
 		if (holds_.front().is_port)
-			ports_.remove(claim.pool, claim.owner);
+			free_port(claim);
 		else
 			recent_.remove(claim.owner);
 		holds_.pop_front();
@@ -58,7 +70,7 @@ void Quotas::release(const Claim &claim, bool is_in_time_wait, std::uint64_t now
 	if (is_in_time_wait)
 		holds_.push_back({claim, now_ns + hold_ns, true});
 	else
-		ports_.remove(claim.pool, claim.owner);
+		free_port(claim);
 }
 
 } // namespace neuwerk::proxy

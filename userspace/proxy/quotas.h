@@ -5,6 +5,7 @@
 
 #include <deque>
 #include <optional>
+#include <set>
 
 namespace neuwerk::proxy {
 
@@ -14,6 +15,7 @@ struct Claim {
 	std::uint64_t pool; // a fingerprint of the source address and the server's endpoint
 	std::uint32_t pool_port_count;
 	bool is_translated;
+	std::uint16_t port = 0; // set by bind()
 };
 
 // For one thread.
@@ -29,6 +31,14 @@ public:
 	[[nodiscard]] std::optional<dataplane::Resource>
 	take(const Claim &claim, const nw_admission_limits &limits, std::uint64_t now_ns);
 	void release(const Claim &claim, bool is_in_time_wait, std::uint64_t now_ns);
+	void expire(std::uint64_t now_ns); // take() and release() also do this.
+
+	// Remembers the source port of a taken claim for as long as the claim counts towards its pool.
+	void bind(Claim &claim, std::uint16_t port);
+	[[nodiscard]] bool is_bound(std::uint64_t pool, std::uint16_t port) const
+	{
+		return bound_.contains({pool, port});
+	}
 
 	[[nodiscard]] const dataplane::FlowUsage &open() const
 	{
@@ -41,11 +51,12 @@ private:
 		std::uint64_t until_ns;
 		bool is_port; // otherwise an entry of recent_
 	};
-	void expire(std::uint64_t now_ns);
+	void free_port(const Claim &claim);
 
 	// A token bucket ends with its owner's last entry, so `recent_` has the rates.
 	dataplane::FlowUsage open_, recent_;
 	dataplane::PortUsage ports_;
+	std::set<std::pair<std::uint64_t, std::uint16_t>> bound_;
 	std::uint64_t translated_count_ = 0;
 	std::deque<Hold> holds_;
 };

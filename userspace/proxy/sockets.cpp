@@ -19,7 +19,6 @@ namespace neuwerk::proxy {
 namespace {
 
 constexpr int keepalive_idle_s = 240, keepalive_interval_s = 30, keepalive_probe_count = 4;
-constexpr std::uint32_t port_attempt_limit_count = 512;
 
 constexpr Network unusable_networks[] = {
 	{ipv4(0), 8},
@@ -71,11 +70,13 @@ std::optional<Endpoint> endpoint_by(decltype(getsockname) *query, int fd)
 			ntohs(found.any.sa_family == AF_INET ? found.v4.sin_port : found.v6.sin6_port)};
 }
 
+// A conflict means that another port may work.
 tl::unexpected<Error> connect_failure(std::string_view call, bool may_lack_ports = false)
 {
 	const int error = errno;
-	const bool is_exhausted = error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM ||
-				  error == EADDRINUSE || (may_lack_ports && error == EADDRNOTAVAIL);
+	if (error == EADDRINUSE || (may_lack_ports && error == EADDRNOTAVAIL))
+		return fail(ErrorKind::conflict, "the port is in use");
+	const bool is_exhausted = error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM;
 	return fail(is_exhausted ? ErrorKind::resource_exhausted : ErrorKind::unavailable,
 		    text(call, ": ", std::generic_category().message(error)));
 }
@@ -105,6 +106,16 @@ Result<Fd> connect_from(const std::optional<Address> &source, std::uint16_t port
 	return fd;
 }
 
+bool is_port_conflict(const Result<Fd> &fd)
+{
+	return !fd && fd.error().kind == ErrorKind::conflict;
+}
+
+Result<Fd> no_free_port()
+{
+	return fail(ErrorKind::resource_exhausted, "connect: no source port is free towards this server");
+}
+
 } // namespace
 
 bool is_forbidden_destination(const Address &address, const Settings &settings)
@@ -124,27 +135,34 @@ Source source_for(const Address &client, const Address &server, const Dependenci
 }
 
 // The kernel refuses a port that is in use towards this server. Random steps avoid long runs of such ports.
-Result<Fd> start_connect(const Endpoint &server, const Source &wanted, const Settings &settings)
+Result<Fd> start_connect(const Endpoint &server, const Source &wanted, const Settings &settings,
+			 const std::function<bool(std::uint16_t)> &is_in_use)
 {
 	if (!wanted)
 		return tl::unexpected(wanted.error());
 	const auto &configured = server.address.is_ipv4() ? settings.source_ipv4 : settings.source_ipv6;
 	const auto &source = *wanted ? *wanted : configured;
 	const std::uint32_t count = settings.source_port_count;
-	if (count == 0 || !server.address.is_ipv4())
-		return connect_from(source, 0, server, settings.egress_device);
+	if (count == 0 || !server.address.is_ipv4()) {
+		Result<Fd> fd = connect_from(source, 0, server, settings.egress_device);
+		return is_port_conflict(fd) ? no_free_port() : std::move(fd);
+	}
 	const std::uint32_t start = arc4random_uniform(count);
 	std::uint32_t step = arc4random_uniform(count);
 	while (std::gcd(step, count) != 1)
 		step++;
-	for (std::uint32_t attempt = 1;; attempt++) {
-		const auto port = static_cast<std::uint16_t>(settings.first_source_port +
-							     (start + attempt * step) % count);
-		Result<Fd> fd = connect_from(source.value_or(ipv4(0)), port, server, settings.egress_device);
-		if (fd || fd.error().kind != ErrorKind::resource_exhausted ||
-		    attempt == std::min(count, port_attempt_limit_count))
+	for (std::uint32_t i = 0, attempts = 0; i < count && attempts < port_attempt_limit_count; i++) {
+		const auto port =
+			static_cast<std::uint16_t>(settings.first_source_port + (start + i * step) % count);
+		const Endpoint local{source.value_or(ipv4(0)), port};
+		if (is_in_use(port) || (settings.is_used_by_snat && settings.is_used_by_snat(local, server)))
+			continue;
+		attempts++;
+		Result<Fd> fd = connect_from(local.address, port, server, settings.egress_device);
+		if (!is_port_conflict(fd))
 			return fd;
 	}
+	return no_free_port();
 }
 
 void prepare_socket(int fd)

@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "cluster/enrolment/enrolment.h"
 #include "daemon/config/proxy_ports.h"
+#include "daemon/config/proxy_socket.h"
 #include "service_plane/proxy_config.h"
 
 #include <sched.h>
@@ -69,7 +70,7 @@ ProxyLaunch proxy_launch_of(const Config &config, const Facts &facts)
 		}
 	command.insert(command.end(),
 		       {"--log-level", std::string(log::name(config.log_level)), "--tag", tag});
-	return {PollerProcess(std::move(command), paths.run + "/proxy.lock", paths.run + "/proxy.sock"),
+	return {PollerProcess(std::move(command), paths.run + "/proxy.lock", proxy_socket_of(config)),
 		binary_version.empty() ? "" : tag};
 }
 

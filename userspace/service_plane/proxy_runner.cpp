@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/text.h"
+#include "daemon/config/proxy_socket.h"
 #include "daemon/host/host.h"
 
 namespace neuwerk::daemon {
@@ -14,7 +15,7 @@ constexpr Duration first_check_pause = std::chrono::milliseconds(10); // after a
 } // namespace
 
 ProxyRunner::ProxyRunner(Dependencies dependencies, steering::Steering steering)
-    : deps_(std::move(dependencies)), steering_(std::move(steering)),
+    : deps_(std::move(dependencies)), steering_(std::move(steering)), ports_(deps_.config),
       launch_(proxy_launch_of(deps_.config, {})),
       is_active_(steering_.is_installed() || launch_.process.lock_is_held()), state_{.is_needed = is_active_},
       thread_([this](const std::stop_token &stop) { run(stop); })
@@ -108,7 +109,7 @@ void ProxyRunner::run(const std::stop_token &stop)
 		state_ = std::move(next);
 		changed_.notify_all();
 		const auto has_work = [this] { return is_check_due_ || answers_.answers_size() != 0; };
-		if (is_active_)
+		if (is_active_ || ports_.has_ports())
 			changed_.wait_for(lock, stop, due - deps_.clock.now(), has_work);
 		else
 			changed_.wait(lock, stop, has_work);
@@ -123,6 +124,7 @@ void ProxyRunner::check(State &state, const std::optional<v1::ProxySigner> &sign
 	if (state.is_needed && !is_active_)
 		answered_ = now;
 	is_active_ |= state.is_needed;
+	ports_.set(is_active_);
 	if (!is_active_)
 		return;
 	if (!supervisor_) {
@@ -167,7 +169,7 @@ Result<> ProxyRunner::supervise(State &state, const std::optional<v1::ProxySigne
 	const std::uint64_t earlier_restarts = supervisor_->restart_count();
 	supervisor_->tick();
 	if (!client_)
-		client_.emplace(deps_.config.paths.run + "/proxy.sock");
+		client_.emplace(proxy_socket_of(deps_.config));
 	if (may_watch_)
 		client_->watch(deps_.on_batch);
 	auto status = client_->status();

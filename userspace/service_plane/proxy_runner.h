@@ -4,6 +4,7 @@
 // and the steering is removed. Both outlive neuwerkd, and the next one adopts them.
 #pragma once
 
+#include "service_plane/port_reservation.h"
 #include "service_plane/proxy_client.h"
 #include "service_plane/proxy_launch.h"
 #include "service_plane/steering/fallback.h"
@@ -68,6 +69,7 @@ private:
 	// Only the thread uses these.
 	steering::Steering steering_;
 	std::unique_ptr<steering::FallbackListener> fallback_;
+	PortReservation ports_;
 	ProxyLaunch launch_;
 	std::optional<Supervisor> supervisor_;
 	std::optional<ProxyClient> client_;

@@ -3,12 +3,14 @@
 #include "base/files.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "dataplane/flow_lines.h"
 #include "dataplane/maps/maps.h"
 #include "inspection/live/live_policy.h"
 #include "inspection/verdicts/verdicts.h"
 #include "proxy/flows.h"
 #include "service_plane/process/confinement.h"
 #include "service_plane/process/control_server.h"
+#include "service_plane/process/snat_flows.h"
 #include "service_plane/steering/listeners.h"
 #include "set_tables/set_file.h"
 
@@ -103,6 +105,17 @@ dataplane::DataplaneMemory open_memory(const std::string &bpffs, std::vector<dat
 	return memory;
 }
 
+// SNAT never uses the host's own ports, so a proxy on those needs no flow table.
+SnatFlows open_snat_flows(const Options &options, const nw_config &config, std::vector<dataplane::Map> &owner)
+{
+	SnatFlows::Segments segments;
+	for (std::size_t count = 0; options.source_port_count != 0 && count >> config.flow_bits_made == 0;
+	     count += segments.back().size())
+		segments.push_back(map_for_reading<nw_flow_line>(
+			text(options.bpffs, '/', dataplane::segment_name(segments.size())), owner));
+	return {config, std::move(segments), options.first_source_port, options.source_port_count};
+}
+
 std::vector<Fd> listen_explicitly(const Options &options)
 {
 	std::vector<Fd> all;
@@ -113,13 +126,14 @@ std::vector<Fd> listen_explicitly(const Options &options)
 }
 
 // A connection needs two descriptors. The fair shares must apply before those run out.
-Settings settings_of(const Options &options, std::vector<std::string> upstream_ca)
+Settings settings_of(const Options &options, std::vector<std::string> upstream_ca, const SnatFlows &snat)
 {
 	constexpr std::size_t other_descriptor_count = 512; // for probes, listeners and threads
 	Settings settings{.upstream_ca_pem = std::move(upstream_ca),
 			  .first_source_port = options.first_source_port,
 			  .source_port_count = options.source_port_count,
-			  .kernel_port_count = NW_HOST_PORT_COUNT};
+			  .kernel_port_count = NW_HOST_PORT_COUNT,
+			  .is_used_by_snat = std::bind_front(&SnatFlows::holds, &snat)};
 	const auto descriptors = static_cast<std::size_t>(sysconf(_SC_OPEN_MAX));
 	const std::size_t usable = descriptors - std::min(descriptors / 2, other_descriptor_count);
 	settings.connection_limit_count = std::min(settings.connection_limit_count, usable / 2);
@@ -148,6 +162,7 @@ void report_throttled(Flows &flows, dataplane::Backlog &backlog, Outbox &outbox)
 	const sets::SetFile set_file = sets::SetFile::open_for_reading(options.run);
 	const dataplane::DataplaneMemory memory = open_memory(options.bpffs, maps, set_file.tables());
 	const inspection::LivePolicy policy(memory, inspection::TrustAnchors::of_system(upstream_ca));
+	SnatFlows snat = open_snat_flows(options, *memory.config, maps);
 	const SystemClock clock;
 	Outbox outbox(clock, set_file.tables());
 	dataplane::Backlog backlog;
@@ -165,7 +180,7 @@ void report_throttled(Flows &flows, dataplane::Backlog &backlog, Outbox &outbox)
 			       .outbox = outbox,
 			       .backlog = backlog,
 			       .tag = options.tag,
-			       .settings = settings_of(options, upstream_ca),
+			       .settings = settings_of(options, upstream_ca, snat),
 			       .transparent_listeners = required(
 				       steering::listen_transparently(options.bpffs, NW_LISTENER_PROXY)),
 			       .explicit_listeners = listen_explicitly(options)});
@@ -181,6 +196,7 @@ void report_throttled(Flows &flows, dataplane::Backlog &backlog, Outbox &outbox)
 	control.enable();
 	for (const timespec period{1, 0}; sigtimedwait(&stop_signals, nullptr, &period) < 0;) {
 		outbox.expire_queries();
+		snat.forget_ended();
 		report_throttled(engine.flows(), backlog, outbox);
 	}
 	engine.flows().report_shutdown();
