@@ -104,6 +104,15 @@ class Queues:
                 return len(inside.recv(5000))
         self.assertEqual(set(self.until_every_queue_received(fetch)), {4000})
 
+    def restart_with_transmit_queues(self, count):
+        appliance = self.appliance
+        appliance.stop()
+        appliance.uninstall()
+        eventually(lambda: all(appliance.gate.run("ethtool", "-L", interface, "tx", count).returncode == 0 for interface in appliance.interfaces),
+                   "queues that the poller has released")
+        appliance.start()
+        appliance.warm_up()
+
     def second_worker_cpu_ns(self):
         return sum(int((task / "schedstat").read_text().split()[0]) for task in Path(f"/proc/{self.appliance.poller_pid()}/task").iterdir()
                    if (task / "comm").read_text() == "nw-worker-1\n")
@@ -111,6 +120,7 @@ class Queues:
     def test_workers_give_distinct_ports_to_clients_that_use_the_same_ones(self):
         if len(os.sched_getaffinity(0)) < 2:
             self.skipTest("a second worker needs a second core")
+        self.restart_with_transmit_queues(2)
         client, server = self.appliance.client, (FAR, PORT + 2)
         sources = [f"10.0.0.{last}" for last in range(40, 44)]
         for source in sources:
@@ -133,6 +143,11 @@ class Queues:
 
 class TwoArm(Queues, LiveTest):
     form = "two-arm"
+
+    def test_no_worker_sends_on_a_queue_that_only_receives(self):
+        self.addCleanup(self.restart_with_transmit_queues, 2)
+        self.restart_with_transmit_queues(1)
+        self.test_what_the_poller_gets_from_outside_comes_on_every_queue_too()
 
     def test_the_largest_mtu_passes_as_a_first_packet(self):
         for host, interface in self.ends:

@@ -79,9 +79,10 @@ TEST_CASE("entries that move into a grown wheel keep their due times")
 	for (std::uint32_t entry = 1; entry < count; entry += 2)
 		wheel.move(entry, count + entry);
 
-	std::uint32_t on_time = 0;
+	std::uint32_t on_time = 0, taken = 0;
 	for (std::uint64_t now_ns = start_ns; wheel.next_due_ns(); now_ns += slot_ns)
-		while (const auto entry = wheel.take(now_ns))
+		for (; const auto entry = wheel.take(now_ns); taken++)
 			on_time += now_ns - due_ns(*entry) <= slot_ns && *entry % 2 == *entry / count;
 	CHECK(on_time == count);
+	CHECK(taken == count);
 }

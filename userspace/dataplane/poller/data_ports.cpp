@@ -124,7 +124,7 @@ Result<std::vector<Device>> plan_devices(std::span<const std::string> interfaces
 			return fail(ErrorKind::invalid_argument,
 				    text("interface ", interfaces[port], ": receives on ", queues.count,
 					 " queues, ", +NW_QUEUE_LIMIT, " are served: fewer by `ethtool -L`"));
-		worker_count = std::clamp(queues.count, 1u, worker_count);
+		worker_count = std::clamp(std::min(queues.count, queues.transmit_count), 1u, worker_count);
 		const std::uint32_t step = queues.is_combined ? queues.count : 1;
 		for (std::uint32_t first = 0; first < queues.count; first += step)
 			devices.push_back({static_cast<std::uint8_t>(port), interfaces[port], first,

@@ -56,7 +56,7 @@ public:
 	// is a port that is missing: nothing arrives there, and what should leave there is refused.
 	// `config` has one port for each interface. A generic port gets no AF_XDP socket.
 	// What comes before `await_turn` can be done while another poller has the queues.
-	// Returns one element for each worker. A worker needs a core, and a queue on each native port.
+	// Returns one element for each worker. A worker needs a core, and a queue pair on each native port.
 	[[nodiscard]] static Result<std::vector<DataPorts>>
 	start(std::span<const std::string> interfaces, const nw_config &config, int core,
 	      const std::string &run, const std::function<Result<>()> &await_turn = {});
