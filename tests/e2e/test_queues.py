@@ -149,10 +149,24 @@ class TwoArm(Queues, LiveTest):
         self.restart_with_transmit_queues(1)
         self.test_what_the_poller_gets_from_outside_comes_on_every_queue_too()
 
-    def test_the_largest_mtu_passes_as_a_first_packet(self):
+    def use_largest_mtu(self):
         for host, interface in self.ends:
             host.run("ip", "link", "set", interface, "mtu", MTU_MAX_BYTES, check=True)
             self.addCleanup(host.run, "ip", "link", "set", interface, "mtu", 1500)
+
+    def test_every_buffer_of_every_worker_can_send_the_largest_frame(self):
+        """Fragments all pass the poller. Each worker gets more of them than it has buffers."""
+        self.use_largest_mtu()
+        self.restart_with_transmit_queues(2)
+        with self.appliance.internet.socket(socket.SOCK_DGRAM, ("0.0.0.0", PORT + 3)) as outside:
+            for address in MORE_ADDRESSES * 2:
+                with self.appliance.client.socket(socket.SOCK_DGRAM) as inside:
+                    for _ in range(30):
+                        inside.sendto(bytes(58_000), (address, PORT + 3))
+                        self.assertEqual(len(outside.recv(65_536)), 58_000)
+
+    def test_the_largest_mtu_passes_as_a_first_packet(self):
+        self.use_largest_mtu()
         ping = ["ping", "-c", "1", "-W", "1", "-M", "do", "-s", MTU_MAX_BYTES - 28, FAR]
         eventually(lambda: self.appliance.client.run(*ping).returncode == 0, "an answer to a ping of this size")
 

@@ -12,6 +12,8 @@
 //  7. `queue_count` is for queues that `ethtool` counts as combined; others take one device each.
 //  8. An attempt to bind that failed leaves its socket open, and its device with a fill ring that goes
 //     on where it was, so that frames would share a buffer. The next attempt takes a new device.
+//  9. Buffers begin at a page boundary, but the registered length counts from the pool's unaligned start. The
+//     last buffer therefore ends outside, and the kernel silently skips a long frame that is sent from it.
 #include "dataplane/poller/data_ports.h"
 
 #include "abi/config.h"
@@ -212,6 +214,16 @@ Result<> start_library(std::span<const Device> devices, int core, const std::str
 	return {};
 }
 
+// Takes the buffer with the highest address out of the pool for good (trap 9).
+void withhold_last_buffer(rte_mempool *pool)
+{
+	std::vector<void *> buffers(pool->size);
+	if (rte_mempool_generic_get(pool, buffers.data(), pool->size, nullptr) != 0)
+		return;
+	std::ranges::sort(buffers);
+	rte_mempool_generic_put(pool, buffers.data(), pool->size - 1, nullptr);
+}
+
 // Buffers of exactly buffer_bytes each, which the usual function would spread over memory channels.
 rte_mempool *create_pool(const std::string &name, unsigned buffers)
 {
@@ -229,6 +241,7 @@ rte_mempool *create_pool(const std::string &name, unsigned buffers)
 		return nullptr;
 	}
 	rte_mempool_obj_iter(pool, rte_pktmbuf_init, nullptr);
+	withhold_last_buffer(pool);
 	return pool;
 }
 
