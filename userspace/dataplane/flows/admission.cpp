@@ -124,6 +124,19 @@ nw_verdict Admission::admit(const Request &request)
 	return NW_UNDECIDED;
 }
 
+bool Admission::is_near_limit(const nw_flow_line &flow, std::uint16_t group) const
+{
+	if (flow.protocol != NW_PROTOCOL_TCP)
+		return false;
+	const nw_admission_limits &limits = settings_.limits;
+	const FlowOwner owner = owner_of(flow, group);
+	return (limits.flows_per_source && 2 * flows_.share_of(owner).source >= limits.flows_per_source) ||
+	       (limits.flows_per_group && 2 * flows_.share_of(owner).group >= limits.flows_per_group) ||
+	       (limits.ports_per_source && flow.external != NW_NOT_TRANSLATED &&
+		2 * port_usage_.share_of(deps_.ports.remote_of(flow), owner).source >=
+			limits.ports_per_source);
+}
+
 // An eviction refills the reserve for later flows. This flow does not depend on it.
 bool Admission::fits(const Request &request, std::uint64_t used, std::uint64_t resting,
 		     std::uint64_t capacity)

@@ -45,6 +45,10 @@ public:
 	void remove(std::uint32_t inbound, const nw_flow_line &flow, std::uint64_t now_ns);
 	void regroup(std::uint32_t inbound, const nw_flow_line &flow, std::uint16_t group);
 
+	// Returns whether the owner of a TCP flow has used half of an explicit limit. Its closed flows then
+	// end early.
+	[[nodiscard]] bool is_near_limit(const nw_flow_line &flow, std::uint16_t group) const;
+
 	// Returns the events about throttled sources.
 	[[nodiscard]] std::vector<nw_event> advance(std::uint64_t now_ns);
 	void prefetch(const nw_flow_line &flow) const;

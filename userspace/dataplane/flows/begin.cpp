@@ -94,6 +94,8 @@ Outcome Tracker::open(Visit &visit, FlowTable::Found &flow, const FlowRule &rule
 		return {verdict};
 	}
 	admission_.add(pair->inbound, line, rule.group, visit.now_ns);
+	if (admission_.is_near_limit(line, rule.group))
+		wheel_.schedule(pair->outbound, visit.now_ns + tick_ns);
 	if (!(line.kind & NW_LINE_UNREPORTED)) { // Otherwise no rule has decided yet.
 		nw_event event = flow_event(NW_EVENT_flow_started, line, pair->outbound, visit.now_ns);
 		event.generation = rule.generation;

@@ -186,11 +186,14 @@ void Tracker::look_at_flow(Pair pair, const nw_flow_line &out, std::uint64_t now
 	const std::uint32_t limit_ticks = idle_limit_ticks(memory_.config->timeouts, out, in.seen);
 	const bool is_crowded = active_flows_.load(std::memory_order_relaxed) * 100 >
 				table_.size() / std::uint64_t{2} * crowded_percent;
-	if (idle_ticks >= limit_ticks || (is_crowded && gives_way(out, in, now_ticks)))
+	const bool should_end_early = (out.seen | in.seen) & (NW_SEEN_FIN | NW_SEEN_RST) &&
+				      admission_.is_near_limit(out, notes_.account(pair.inbound).group);
+	if (idle_ticks >= limit_ticks || ((is_crowded || should_end_early) && gives_way(out, in, now_ticks)))
 		return end(pair, out, reason_of(out, in.seen), now_ns);
 	const std::uint64_t deadline_ns = ((now_ns >> NW_TICK_SHIFT) - idle_ticks + limit_ticks)
 					  << NW_TICK_SHIFT;
-	wheel_.schedule(pair.outbound, std::min(deadline_ns, now_ns + longest_look_ns));
+	wheel_.schedule(pair.outbound,
+			std::min(deadline_ns, now_ns + (should_end_early ? tick_ns : longest_look_ns)));
 }
 
 // Returns true for as long after a policy change as it takes to look at every flow.

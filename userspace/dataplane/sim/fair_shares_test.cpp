@@ -78,6 +78,30 @@ TEST_CASE("a scanner loses unanswered flows to a client that needs more than the
 	}
 }
 
+TEST_CASE("closed connections make way for a client near its limit, and open ones stay")
+{
+	for (const auto &limits : {nw_admission_limits{.flows_per_group = 10},
+				   {.flows_per_source = 10},
+				   {.ports_per_source = 10}}) {
+		Site site({.limits = limits});
+		site.apply(site_policy());
+		const auto exchange = [&](std::uint16_t port, std::uint8_t flags) {
+			const Delivery sent = site.send({.source_port = port,
+							 .destination_port = 123,
+							 .protocol = NW_PROTOCOL_TCP,
+							 .tcp_flags = flags});
+			return sent.is_forwarded &&
+			       site.send(reply_to(sent.frame, flags | NW_SEEN_ACK)).is_forwarded;
+		};
+		REQUIRE((exchange(2000, NW_SEEN_SYN) && exchange(2000, NW_SEEN_ACK)));
+		for (std::uint16_t port = 2001; port < 2040; port++) {
+			REQUIRE((exchange(port, NW_SEEN_SYN) && exchange(port, NW_SEEN_FIN | NW_SEEN_ACK)));
+			site.sim.advance(second_ns);
+		}
+		CHECK(exchange(2000, NW_SEEN_ACK));
+	}
+}
+
 TEST_CASE("each explicit limit refuses the flows beyond it")
 {
 	struct Row {
