@@ -4,7 +4,7 @@ import json
 import signal
 import ssl
 
-from lab import CLIENT6, FAR6, HTTP, HTTPS, NAME, RESET, ServiceTest, intercept, request
+from lab import CLIENT6, FAR6, HTTP, HTTPS, NAME, RESET, ServiceTest, document, intercept, request
 from origins import CHUNK
 
 from appliance import eventually, main, rule
@@ -92,6 +92,12 @@ class ProxyAdmission(ServiceTest):
             request(connection)
             end(connection)
             self.logged(kind="flow_ended", source_address=CLIENT6, source_port=port, reason=reason, rule_name="all")
+
+    def test_policy_diff_counts_the_proxied_connections_that_would_end(self):
+        request(self.dial(HTTP))
+        for name, ending in ((NAME, 0), ("other.example", 1)):
+            policy = document(intercept("all"), rule("renamed", "allow", hosts=[name], dst_ports=[HTTP]))
+            self.assertEqual(self.appliance.ctl("policy", "diff", "-", input=json.dumps(policy))["flows"]["ending"], ending)
 
     def test_stopping_the_proxy_ends_its_flows(self):
         request(connection := self.dial(HTTP))

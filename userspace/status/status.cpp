@@ -7,6 +7,7 @@
 #include "blocklist/blocklist.h"
 #include "component/metrics_page.h"
 #include "component/registry.h"
+#include "daemon/config/proxy_socket.h"
 #include "daemon/diagnosis/metrics.h"
 #include "daemon/host/gateway_probe.h"
 #include "daemon/host/host.h"
@@ -60,7 +61,8 @@ Status::Status(Context &context, PolicyComponent &policy, ClusterNode &cluster, 
 	       [this] { return support_archive(context_, cluster_, observer_->finding_count().value_or(0)); },
 	       &dns, [&context] { return data_port_lease_expiry_s(context.config); },
 	       [&sets](const Address &client) { return sets.selectors().workload_of(client); }}),
-      queries_(monitor_, context.clock, &dns, &sets), traffic_(context, monitor_, dns, dns.query_tap())
+      queries_(monitor_, context.clock, &dns, &sets, proxy_socket_of(context.config)),
+      traffic_(context, monitor_, dns, dns.query_tap())
 {
 	dns.on_denial(std::bind_front(&Status::on_denied_query, this));
 	dns.query_tap().on_query = std::bind_front(&Status::on_answered_query, this);
