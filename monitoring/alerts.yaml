@@ -26,7 +26,10 @@ groups:
           description: Read journalctl -u neuwerkd.
 
       - alert: NeuwerkFlowTableFilling
-        expr: dp_flow_table_utilization_ratio{job="neuwerk"} >= 0.6
+        expr: |
+          dp_flow_table_utilization_ratio{job="neuwerk"} >= 0.7
+          or dp_flow_table_utilization_ratio{job="neuwerk"} >= 0.6
+          unless sum without (worker) (dp_flow_table_capacity{job="neuwerk"}) >= 4194304
         for: 10m
         labels: {severity: warning}
         annotations:
