@@ -153,13 +153,12 @@ std::optional<std::uint32_t> FlowTable::publish(const nw_flow_line &line, std::u
 	for (std::uint32_t i = 0; i < nw_probe_limit(mask()); i++) {
 		const std::uint32_t index = (hash + i) & mask();
 		auto sequence = word_at<std::uint32_t>(lines_[index], 0);
-		std::uint32_t before = sequence.load(std::memory_order_acquire);
+		const std::uint32_t before = sequence.load(std::memory_order_acquire);
 		if (!is_reusable(index, before, now_ns))
 			continue;
 		tags_.set(index, nw_tag_of(hash));
 		const std::uint32_t odd = before == 0 ? fresh_sequence_ : before + 1;
-		if (!sequence.compare_exchange_strong(before, odd, std::memory_order_acq_rel))
-			continue; // another worker claimed it
+		sequence.store(odd, std::memory_order_release);
 		if (before == 0)
 			fresh_sequence_ += 2;
 		write(index, stores_to_publish(line, odd));

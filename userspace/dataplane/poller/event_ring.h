@@ -31,6 +31,9 @@ public:
 			return false;
 		}
 		(*events_)[head % capacity] = std::move(event);
+		const QueuedEvent &next = (*events_)[(head + 1) % capacity];
+		__builtin_prefetch(&next.server_name, 1);
+		__builtin_prefetch(&next.details, 1);
 		head_.store(head + 1, std::memory_order_release);
 		return true;
 	}
@@ -44,6 +47,11 @@ public:
 		QueuedEvent event = std::move((*events_)[tail % capacity]);
 		tail_.store(tail + 1, std::memory_order_release);
 		return event;
+	}
+
+	[[nodiscard]] std::size_t size() const
+	{
+		return head_.load(std::memory_order_relaxed) - tail_.load(std::memory_order_relaxed);
 	}
 
 	// From any thread.

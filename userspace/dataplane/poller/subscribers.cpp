@@ -13,7 +13,8 @@ namespace neuwerk::dataplane {
 namespace {
 
 // After a delivery the reader lets events gather: woken for each, it would cost more than their flows.
-constexpr auto gathering_time = std::chrono::milliseconds(2);
+constexpr auto gathering_time = std::chrono::milliseconds(2), busy_gathering_time = 4 * gathering_time;
+constexpr std::size_t busy_event_count = 64; // since the previous pause
 
 } // namespace
 
@@ -86,10 +87,14 @@ void Subscribers::flush()
 
 void Subscribers::distribute()
 {
-	while (!stopping_) {
+	for (std::size_t delivered = 0; !stopping_;) {
 		if (const std::size_t count = deliver(); count > 0) {
-			if (count < batch_limit_count)
-				std::this_thread::sleep_for(gathering_time);
+			delivered += count;
+			if (count < batch_limit_count) {
+				std::this_thread::sleep_for(
+					delivered < busy_event_count ? gathering_time : busy_gathering_time);
+				delivered = 0;
+			}
 			continue;
 		}
 		reader_sleeps_ = true;
@@ -107,6 +112,9 @@ void Subscribers::distribute()
 std::size_t Subscribers::deliver()
 {
 	v1::EventBatch batch;
+	const std::size_t expected = std::min<std::size_t>(ring_.size(), batch_limit_count);
+	batch.mutable_records()->reserve(expected * sizeof(EventRecord));
+	batch.mutable_flow_details()->reserve(expected * sizeof(model::FlowDetails));
 	std::size_t count = 0;
 	for (; count < batch_limit_count; count++) {
 		const auto event = ring_.pop();
