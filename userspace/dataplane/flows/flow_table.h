@@ -8,7 +8,7 @@
 //   even           live
 //
 // Rules that keep a concurrent XDP reader right:
-//  1. A slot is claimed by compare-and-swap of its sequence to odd; every word is then a release store.
+//  1. One thread at a time writes. It first makes the sequence odd; every word is then a release store.
 //  2. A dead line is reused only when more than two ticks old. An XDP CPU that matched the line just before
 //  it
 //     died may still stamp XDP's words; it runs with preemption off, so it has finished long before.

@@ -71,7 +71,7 @@ Outcome Tracker::pass(Visit &visit, const nw_handoff *handoff)
 	switch (nw_find_entry(&passage, &line, &shared, &index)) {
 	case NW_READ_stable:
 		return follow(visit, line, index);
-	case NW_READ_busy: // another worker is at it
+	case NW_READ_busy:
 		return {NW_VERDICT_dropped_poller_busy};
 	default:
 		return meet(visit, handoff);
