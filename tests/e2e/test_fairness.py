@@ -70,7 +70,9 @@ class OneClient(unittest.TestCase):
         self.site = self.enterContext(Site("fairness", policy=policy, flow_lines=1 << 20, flow_lines_max=FLOW_LINES_MAX))
 
     def start_flood(self, protocol, port):
-        return self.enterContext(self.site.flooding(protocol, *self.sources, server_every=8, rate=RATE, seconds=SECONDS, port=port))
+        flood = self.enterContext(self.site.flooding(protocol, *self.sources, server_every=8, rate=RATE, seconds=SECONDS, port=port))
+        os.setpriority(os.PRIO_PROCESS, flood.pid, -20)  # The generator needs most of a core.
+        return flood
 
     def report(self, flood, result):
         sent, seconds = map(float, flood.communicate()[0].split())
