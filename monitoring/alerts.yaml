@@ -25,11 +25,12 @@ groups:
           summary: The poller restarts repeatedly. New connections fail during each restart.
           description: Read journalctl -u neuwerkd.
 
+      # Only a large table holds more than 1048576 flows, and it is full at 70%.
       - alert: NeuwerkFlowTableFilling
         expr: |
           dp_flow_table_utilization_ratio{job="neuwerk"} >= 0.7
           or dp_flow_table_utilization_ratio{job="neuwerk"} >= 0.6
-          unless sum without (worker) (dp_flow_table_capacity{job="neuwerk"}) >= 4194304
+          unless dp_active_flows{job="neuwerk"} > 1048576
         for: 10m
         labels: {severity: warning}
         annotations:

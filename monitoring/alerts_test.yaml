@@ -66,8 +66,8 @@ tests:
         values: 0.59x4 0.6x9 0.59x11
       - series: dp_flow_table_utilization_ratio{job="neuwerk", instance="large"}
         values: 0.69x26
-      - series: dp_flow_table_capacity{job="neuwerk", instance="large", worker="0"}
-        values: 4194304x26
+      - series: dp_active_flows{job="neuwerk", instance="large"}
+        values: 1447000x26
     alert_rule_test:
       - {alertname: NeuwerkFlowTableFilling, eval_time: 14m, exp_alerts: []}
       - alertname: NeuwerkFlowTableFilling
