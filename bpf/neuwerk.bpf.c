@@ -157,7 +157,8 @@ int xsk_def_prog(struct xdp_md *ctx)
 {
 	nw_capture_begin(ctx, nw_port_index);
 	__u32 miss_hash;
-	nw_store(&miss_hash, 0);
+	if (!NW_CAPTURES) // That variant has no short path, and no stack space for the hash.
+		nw_store(&miss_hash, 0);
 	const int result = nw_try_short_path(ctx, &miss_hash);
 	if (!nw_rarely(result == NW_SHORT_DECLINED))
 		return result;
@@ -166,8 +167,8 @@ int xsk_def_prog(struct xdp_md *ctx)
 	const __u32 frame_bytes = nw_bytes_left(frame);
 	struct nw_passage passage;
 	passage.context = ctx;
-	enum nw_verdict verdict =
-		nw_run_pipeline(frame, nw_port_index, nw_is_dry_run, nw_load(&miss_hash), &passage);
+	enum nw_verdict verdict = nw_run_pipeline(frame, nw_port_index, nw_is_dry_run,
+						  NW_CAPTURES ? 0 : nw_load(&miss_hash), &passage);
 	if (nw_is_dry_run)
 		return nw_report_dry_run(ctx, &passage, verdict);
 
