@@ -101,8 +101,8 @@ def write(options: argparse.Namespace, charts: Sequence[Chart], more: Mapping[st
     """`undrawn` goes only into the JSON, for a comparison of two builds."""
     command = command_of(sys.argv)
     if options.json:
-        whole = {"command": command, "machine": machine(), "charts": [dataclasses.asdict(chart) for chart in charts],
-                 "undrawn": [dataclasses.asdict(chart) for chart in undrawn], **(more or {})}
+        whole = {"command": command, "machine": machine(), "charts": [vars(chart) for chart in charts],
+                 "undrawn": [vars(chart) for chart in undrawn], **(more or {})}
         options.json.write_text(json.dumps(whole, indent=1))
     if options.svg:
         options.svg.write_text(svg(charts, ["Bars are medians; whiskers show the minimum and maximum.", f"{command} · {machine()}"]))
