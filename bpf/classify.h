@@ -7,7 +7,7 @@
 #include "abi/families.h"
 #include "abi/forest.h"
 #include "abi/handoff.h"
-#include "abi/range_index.h"
+#include "ipv6_numbers.h"
 #include "path/address_set.h"
 #include "path/decide.h"
 #include "path/parse.h"
@@ -59,141 +59,23 @@ NW_STEP const struct nw_node_words *nw_words_at(const struct nw_question *questi
 	return (const struct nw_node_words *)nw_asked_node(question, word / NW_NODE_WORDS);
 }
 
-// 1 where the address is less than the key, else 0: the borrow of a subtraction, without a branch.
-NW_STEP __u64 nw_is_below(__u64 high, __u64 low, const __u64 *key)
-{
-	__u64 borrow = ((~low & key[1]) | (~(low ^ key[1]) & (low - key[1]))) >> 63;
-	return ((~high & key[0]) | (~(high ^ key[0]) & (high - key[0] - borrow))) >> 63;
-}
-
-// The number of an IPv6 address among nw_ranges; 0 where the table ends too soon.
-NW_ENV_GLOBAL __u32 nw_number_of(const struct nw_question *question, __u64 high, __u64 low, __u32 first_node,
-				 __u32 last)
-{
-	__u32 index = 0;
-	for (int shift = NW_RANGE_BITS * (NW_RANGE_LEVELS - 1); shift >= 0; shift -= NW_RANGE_BITS) {
-		__u32 last_here = last >> shift;
-		if (!last_here)
-			continue;
-		const struct nw_node_words *node =
-			question ? nw_words_at(question, (first_node + index) * NW_NODE_WORDS) : 0;
-		if (!node)
-			return 0;
-		__u64 word = 0;
-		for (__u64 step = NW_NODE_WORDS / 2; step >= 2; step /= 2) {
-			__u64 middle = word + step;
-			__asm__("" : "+r"(middle)); // keeps the mask, which the verifier of Linux 6.1 needs
-			__u64 below = nw_is_below(high, low, &node->word[middle & (NW_NODE_WORDS - 2)]);
-			__asm__("" : "+r"(below)); // or the compiler makes a branch of it
-			word += step & (below - 1);
-		}
-		index = index << NW_RANGE_BITS | (__u32)word / 2;
-		index = index < last_here ? index : last_here;
-		first_node += (last_here >> NW_RANGE_BITS) + 1;
-	}
-	return NW_IPV6_FIRST + index;
-}
-
-NW_STEP __u32 nw_number_in(const struct nw_question *question, const struct nw_ranges *ranges,
-			   const struct nw_address *address)
-{
-	const nw_word *word = (const nw_word *)address->word_be;
-	return nw_number_of(question, __builtin_bswap64(word[0]), __builtin_bswap64(word[1]),
-			    ranges->first_node, ranges->last);
-}
-
-// Compares two numbers below 2^63 without a branch.
-NW_STEP __u64 nw_is_less(__u64 a, __u64 b)
-{
-	return (a - b) >> 63;
-}
-
-// Returns how many of the first 15 keys are less than `offset`. The first round loads both cache lines at
-// once.
-NW_STEP __u32 nw_search_keys(const struct nw_node_words *keys, __u64 offset)
-{
-	if (offset > NW_INDEX_OFFSET_MAX)
-		offset = NW_INDEX_OFFSET_MAX;
-	__u64 quarter = nw_is_less(keys->word[3], offset) + nw_is_less(keys->word[7], offset) +
-			nw_is_less(keys->word[11], offset);
-	const nw_word *key = (const nw_word *)keys + 4 * quarter;
-	return (__u32)(4 * quarter + nw_is_less(key[0], offset) + nw_is_less(key[1], offset) +
-		       nw_is_less(key[2], offset));
-}
-
-NW_STEP __u32 nw_radix_position(__u64 value, __u64 base, __u32 operand)
-{
-	if (value < base)
-		return 0;
-	__u64 position = (value - base) >> (operand & ((1 << NW_INDEX_SHIFT_BITS) - 1));
-	__u32 last = operand >> NW_INDEX_SHIFT_BITS;
-	return position < last ? (__u32)position + 1 : last;
-}
-
-// Returns the number of an IPv6 address from the range index, or 0 if the index does not have it. `value` is
-// the upper half of the address.
-NW_ENV_GLOBAL __u32 nw_search_index(const struct nw_question *question, const struct nw_index_step *step,
-				    __u64 value, __u64 low_be)
-{
-	if (!question || !step)
-		return 0;
-	const volatile __u64 spilled_low_be = low_be; // leaves the registers to what every step needs
-	for (int i = 0; i < NW_INDEX_STEP_LIMIT; i++) {
-		__u32 code = step->code, next;
-		if (__builtin_expect(code & NW_INDEX_LOW_HALF, 0))
-			value = __builtin_bswap64(spilled_low_be);
-		if (code & NW_INDEX_RADIX) {
-			next = nw_radix_position(value, step->base, code >> NW_INDEX_FLAG_BITS);
-		} else {
-			const void *keys = code & NW_INDEX_SEARCH
-						   ? nw_asked_node(question, code >> NW_INDEX_FLAG_BITS)
-						   : 0;
-			if (!keys)
-				return 0;
-			next = nw_search_keys((const struct nw_node_words *)keys, value - step->base);
-		}
-		next += step->first;
-		if (step->code & NW_INDEX_FINAL)
-			return next;
-		step = (const struct nw_index_step *)nw_asked_node(question, next / NW_INDEX_STEPS_PER_NODE);
-		if (!step)
-			return 0;
-		step += next % NW_INDEX_STEPS_PER_NODE;
-	}
-	return 0;
-}
-
-NW_STEP __u32 nw_indexed_number(const struct nw_question *question, const struct nw_index_step *root,
-				const struct nw_ranges *ranges, const struct nw_address *address)
-{
-	const nw_word *half_be = (const nw_word *)address->word_be;
-	__u32 number = nw_search_index(question, root, __builtin_bswap64(half_be[0]), half_be[1]);
-	return number ? number : nw_number_in(question, ranges, address);
-}
-
 // Puts numbers in the place of IPv6 addresses, and an alias in the place of a source that has one. The answer
-// is the root for nw_classify, or `root` itself where the table ends too soon.
+// is the root for nw_classify, or a reference to NW_FIELD_FAMILIES where the table ends too soon.
 NW_ENV_GLOBAL __u32 nw_enter_families(struct nw_question *question, const struct nw_tuple *tuple, __u32 root)
 {
 	const struct nw_families *families =
 		question ? (const struct nw_families *)nw_asked_node(question, NW_REF_INDEX(root)) : 0;
+	const __u32 failed = NW_REF(NW_FIELD_FAMILIES, 0);
 	if (!families || !tuple)
-		return root;
+		return failed;
 	__u32 *value = question->value;
-	if (nw_is_ipv6_address(&tuple->source)) {
-		const struct nw_index_roots *roots = (const struct nw_index_roots *)families->zero;
-		value[NW_FIELD_SOURCE] =
-			nw_indexed_number(question, &roots->source, &families->source, &tuple->source);
-		value[NW_FIELD_DESTINATION] = nw_indexed_number(question, &roots->destination,
-								&families->destination, &tuple->destination);
-		if (!value[NW_FIELD_SOURCE] || !value[NW_FIELD_DESTINATION])
-			return root;
-	}
+	if (nw_is_ipv6_address(&tuple->source) && !nw_number_addresses(question, families, tuple))
+		return failed;
 	if (!families->aliases)
 		return families->root;
 	__u32 alias = nw_descend(question, families->aliases, &tuple->source);
 	if (alias == NW_NO_DECISION)
-		return root;
+		return failed;
 	if (alias)
 		value[NW_FIELD_SOURCE] =
 			alias |

@@ -14,6 +14,7 @@ enum {
 	NW_INDEX_SHIFT_BITS = 6,
 	NW_INDEX_FLAG_BITS = 4,
 };
+#define NW_INDEX_FLAGS(code) ((code) % (1u << NW_INDEX_FLAG_BITS))
 #define NW_INDEX_OFFSET_MAX 0x7fffffffffffffffull
 
 // The flags of a step. With neither NW_INDEX_RADIX nor NW_INDEX_SEARCH, the B-tree has the answer.

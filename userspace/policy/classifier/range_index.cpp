@@ -12,7 +12,7 @@ namespace neuwerk::policy {
 
 namespace {
 
-constexpr std::size_t segments_per_position = 3; // of a radix step, on average
+constexpr std::size_t segments_per_position = 2; // of a radix step, on average
 constexpr std::size_t position_limit_count = 1u << 20;
 constexpr std::size_t outlier_limit_count = 8; // at each end; they must not stretch a radix step
 

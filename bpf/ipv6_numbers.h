@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
+// Finds the range numbers of a packet's IPv6 addresses, in the range index or else in the B-trees. Like
+// classify.h, it needs nw_asked_node to be defined first.
+#pragma once
+
+#include "abi/forest.h"
+#include "abi/range_index.h"
+#include "path/parse.h"
+#include "path/question.h"
+
+// 1 where the address is less than the key, else 0: the borrow of a subtraction, without a branch.
+NW_STEP __u64 nw_is_below(__u64 high, __u64 low, const __u64 *key)
+{
+	__u64 borrow = ((~low & key[1]) | (~(low ^ key[1]) & (low - key[1]))) >> 63;
+	return ((~high & key[0]) | (~(high ^ key[0]) & (high - key[0] - borrow))) >> 63;
+}
+
+// The number of an IPv6 address among nw_ranges; 0 where the table ends too soon.
+NW_ENV_GLOBAL __u32 nw_number_of(const struct nw_question *question, __u64 high, __u64 low, __u32 first_node,
+				 __u32 last)
+{
+	__u32 index = 0;
+	for (int shift = NW_RANGE_BITS * (NW_RANGE_LEVELS - 1); shift >= 0; shift -= NW_RANGE_BITS) {
+		__u32 last_here = last >> shift;
+		if (!last_here)
+			continue;
+		const struct nw_node_words *node =
+			question ? (const struct nw_node_words *)nw_asked_node(question, first_node + index)
+				 : 0;
+		if (!node)
+			return 0;
+		__u64 word = 0;
+		for (__u64 step = NW_NODE_WORDS / 2; step >= 2; step /= 2) {
+			__u64 middle = word + step;
+			__asm__("" : "+r"(middle)); // keeps the mask, which the verifier of Linux 6.1 needs
+			__u64 below = nw_is_below(high, low, &node->word[middle & (NW_NODE_WORDS - 2)]);
+			__asm__("" : "+r"(below)); // or the compiler makes a branch of it
+			word += step & (below - 1);
+		}
+		index = index << NW_RANGE_BITS | (__u32)word / 2;
+		index = index < last_here ? index : last_here;
+		first_node += (last_here >> NW_RANGE_BITS) + 1;
+	}
+	return NW_IPV6_FIRST + index;
+}
+
+NW_STEP __u32 nw_number_in(const struct nw_question *question, const struct nw_ranges *ranges,
+			   const struct nw_address *address)
+{
+	const nw_word *word = (const nw_word *)address->word_be;
+	return nw_number_of(question, __builtin_bswap64(word[0]), __builtin_bswap64(word[1]),
+			    ranges->first_node, ranges->last);
+}
+
+// Compares two numbers below 2^63 without a branch.
+NW_STEP __u64 nw_is_less(__u64 a, __u64 b)
+{
+	return (a - b) >> 63;
+}
+
+// Returns how many of the first 15 keys are less than `offset`. The first round loads both cache lines at
+// once.
+NW_STEP __u32 nw_search_keys(const struct nw_node_words *keys, __u64 offset)
+{
+	if (offset > NW_INDEX_OFFSET_MAX)
+		offset = NW_INDEX_OFFSET_MAX;
+	__u64 quarter = nw_is_less(keys->word[3], offset) + nw_is_less(keys->word[7], offset) +
+			nw_is_less(keys->word[11], offset);
+	const nw_word *key = (const nw_word *)keys + 4 * quarter;
+	return (__u32)(4 * quarter + nw_is_less(key[0], offset) + nw_is_less(key[1], offset) +
+		       nw_is_less(key[2], offset));
+}
+
+NW_STEP __u32 nw_radix_position(__u64 value, __u64 base, __u32 operand)
+{
+	if (__builtin_expect(value < base, 0))
+		return 0;
+	__u64 position = (value - base) >> (operand & ((1 << NW_INDEX_SHIFT_BITS) - 1));
+	__u32 last = operand >> NW_INDEX_SHIFT_BITS;
+	return __builtin_expect(position < last, 1) ? (__u32)position + 1 : last;
+}
+
+NW_STEP const struct nw_index_step *nw_step_at(const struct nw_question *question, __u32 index)
+{
+	const struct nw_index_step *steps =
+		(const struct nw_index_step *)nw_asked_node(question, index / NW_INDEX_STEPS_PER_NODE);
+	return steps ? steps + index % NW_INDEX_STEPS_PER_NODE : 0;
+}
+
+// Returns the number of an IPv6 address from the range index, or 0 if the index does not have it. `value` is
+// the upper half of the address.
+NW_ENV_GLOBAL __u32 nw_search_index(const struct nw_question *question, const struct nw_index_step *step,
+				    __u64 value, __u64 low_be)
+{
+	if (!question)
+		return 0;
+	const volatile __u64 spilled_low_be = low_be; // leaves the registers to what every step needs
+	for (int i = 0; step && i < NW_INDEX_STEP_LIMIT; i++) {
+		__u32 code = step->code, next;
+		if (__builtin_expect(code & NW_INDEX_LOW_HALF, 0))
+			value = __builtin_bswap64(spilled_low_be);
+		if (code & NW_INDEX_RADIX) {
+			next = nw_radix_position(value, step->base, code >> NW_INDEX_FLAG_BITS);
+		} else {
+			const void *keys = code & NW_INDEX_SEARCH
+						   ? nw_asked_node(question, code >> NW_INDEX_FLAG_BITS)
+						   : 0;
+			if (!keys)
+				return 0;
+			next = nw_search_keys((const struct nw_node_words *)keys, value - step->base);
+		}
+		next += step->first;
+		if (step->code & NW_INDEX_FINAL)
+			return next;
+		step = nw_step_at(question, next);
+	}
+	return 0;
+}
+
+// Without `volatile`, the compiler assembles the word from two loads.
+NW_STEP __u64 nw_upper_half(const struct nw_address *address)
+{
+	return __builtin_bswap64(*(const volatile nw_word *)address->word_be);
+}
+
+// Follows the radix steps on the upper half of an address. Returns the first other step, or null.
+NW_STEP const struct nw_index_step *nw_follow_radix(const struct nw_question *question,
+						    const struct nw_index_step *step,
+						    const struct nw_address *address)
+{
+	const __u64 value = nw_upper_half(address);
+#pragma nounroll
+	for (int i = 0; i < NW_INDEX_STEP_LIMIT && NW_INDEX_FLAGS(step->code) == NW_INDEX_RADIX; i++) {
+		step = nw_step_at(
+			question,
+			step->first + nw_radix_position(value, step->base, step->code >> NW_INDEX_FLAG_BITS));
+		if (!step)
+			break;
+	}
+	return step;
+}
+
+// Returns the number of an address from `step` on, or 0. Most searches have only one node of keys left.
+NW_STEP __u32 nw_finish_search(const struct nw_question *question, const struct nw_index_step *step,
+			       const struct nw_address *address)
+{
+	if (NW_INDEX_FLAGS(step->code) == (NW_INDEX_RADIX | NW_INDEX_FINAL))
+		return step->first + nw_radix_position(nw_upper_half(address), step->base,
+						       step->code >> NW_INDEX_FLAG_BITS);
+	if (__builtin_expect(NW_INDEX_FLAGS(step->code) != (NW_INDEX_SEARCH | NW_INDEX_FINAL), 0))
+		return nw_search_index(question, step, nw_upper_half(address),
+				       ((const nw_word *)address->word_be)[1]);
+	const void *keys = nw_asked_node(question, step->code >> NW_INDEX_FLAG_BITS);
+	return keys ? step->first + nw_search_keys((const struct nw_node_words *)keys,
+						   nw_upper_half(address) - step->base)
+		    : 0;
+}
+
+// Numbers both addresses, and returns whether it could. The two searches among keys come last and have no
+// branch, so the processor overlaps their cache misses.
+NW_STEP bool nw_number_addresses(struct nw_question *question, const struct nw_families *families,
+				 const struct nw_tuple *tuple)
+{
+	const struct nw_index_roots *roots = (const struct nw_index_roots *)families->zero;
+	const struct nw_index_step *source = nw_follow_radix(question, &roots->source, &tuple->source);
+	if (!source)
+		return false;
+	const struct nw_index_step *destination =
+		nw_follow_radix(question, &roots->destination, &tuple->destination);
+	if (!destination)
+		return false;
+	__u32 *value = question->value;
+	value[NW_FIELD_SOURCE] = nw_finish_search(question, source, &tuple->source);
+	value[NW_FIELD_DESTINATION] = nw_finish_search(question, destination, &tuple->destination);
+	if (__builtin_expect(!value[NW_FIELD_SOURCE], 0))
+		value[NW_FIELD_SOURCE] = nw_number_in(question, &families->source, &tuple->source);
+	if (__builtin_expect(!value[NW_FIELD_DESTINATION], 0))
+		value[NW_FIELD_DESTINATION] =
+			nw_number_in(question, &families->destination, &tuple->destination);
+	return value[NW_FIELD_SOURCE] && value[NW_FIELD_DESTINATION];
+}
