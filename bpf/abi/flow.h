@@ -81,7 +81,7 @@ static_assert(__builtin_offsetof(struct nw_flow_line, judged_generation) == 52, 
 static_assert(__builtin_offsetof(struct nw_flow_line, traffic) == 56, "pinned layout");
 
 enum {
-	NW_FLOW_PROBE_LINES = 64, // lines that a lookup or an insertion visits at most
+	NW_FLOW_PROBE_LINES = 64, // the probe limit of a small table; see nw_probe_limit
 	NW_FLOW_SEGMENTS = 256,
 	NW_FLOW_LINES_MAX = 1 << 26,
 	NW_TICK_SHIFT = 30, // one tick is 2^30 ns of CLOCK_MONOTONIC, about 1.07 s

@@ -215,13 +215,14 @@ Result<> start_library(std::span<const Device> devices, int core, const std::str
 }
 
 // Takes the buffer with the highest address out of the pool for good (trap 9).
-void withhold_last_buffer(rte_mempool *pool)
+bool withhold_last_buffer(rte_mempool *pool)
 {
 	std::vector<void *> buffers(pool->size);
 	if (rte_mempool_generic_get(pool, buffers.data(), pool->size, nullptr) != 0)
-		return;
+		return false;
 	std::ranges::sort(buffers);
 	rte_mempool_generic_put(pool, buffers.data(), pool->size - 1, nullptr);
+	return true;
 }
 
 // Buffers of exactly buffer_bytes each, which the usual function would spread over memory channels.
@@ -241,8 +242,10 @@ rte_mempool *create_pool(const std::string &name, unsigned buffers)
 		return nullptr;
 	}
 	rte_mempool_obj_iter(pool, rte_pktmbuf_init, nullptr);
-	withhold_last_buffer(pool);
-	return pool;
+	if (withhold_last_buffer(pool))
+		return pool;
+	rte_mempool_free(pool);
+	return nullptr;
 }
 
 Result<rte_mempool *> make_pool(const Device &device, std::uint32_t queue)
