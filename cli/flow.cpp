@@ -144,7 +144,7 @@ std::vector<Command> flow_commands()
 			      .value = "STATE",
 			      .help = "Filter by state",
 			      .choices = {"new", "syn_sent", "syn_received", "established", "half_closed",
-					  "closing"},
+					  "closing", "proxied"},
 			      .repeated = true},
 			     filter("--rule", "GROUP/RULE",
 				    "Filter by the rule or group that allows the flow"),

@@ -4,7 +4,7 @@ import json
 import signal
 import ssl
 
-from lab import CLIENT6, FAR6, HTTP, HTTPS, NAME, RESET, ServiceTest, document, intercept, request
+from lab import CLIENT6, FAR6, HTTP, HTTPS, NAME, RESET, ServiceTest, document, intercept, request, tls_rule
 from origins import CHUNK
 
 from appliance import eventually, main, rule
@@ -104,13 +104,43 @@ class ProxyAdmission(ServiceTest):
         self.kill(self.proxy_pid(), signal.SIGTERM)
         self.logged(kind="flow_ended", source_port=connection.getsockname()[1], reason="shutdown", rule_name="site")
 
-    def test_the_ports_of_closed_connections_are_reused_before_time_wait_ends(self):
-        def is_served():
-            with contextlib.suppress(*RESET), self.dial(HTTP) as connection:
-                return request(connection)[0] == 200
-            return False
-        for _ in range(2 * len(PROXY_PORTS)):
-            eventually(is_served, "a free port", self.patience_s)
+    def test_flow_list_shows_and_filters_proxied_connections(self):
+        ports = {}
+        for name, connection in (("site", self.dial(HTTP)), ("all", self.connect())):
+            request(connection)
+            ports[name] = connection.getsockname()[1]
+
+        def listed(*words):
+            return {each["rule_name"]: each["inside_port"] for each in self.appliance.ctl("flow", "list", *words) if each["state"] == "proxied"}
+        self.assertEqual(listed(), ports)
+        for words in (("--port", str(HTTP)), ("--rule", "apps/site")):
+            self.assertEqual(listed(*words), {"site": ports["site"]}, words)
+        for words in (("--state", "established"), ("--proto", "udp"), ("--address", NEIGHBOUR)):
+            self.assertEqual(listed(*words), {}, words)
+        flow, = self.appliance.ctl("flow", "list", "--state", "proxied", "--limit", "1")
+        self.assertEqual((flow["hostname"], flow["external_address"]), (NAME, APPLIANCE))
+        self.assertIn(flow["external_port"], PROXY_PORTS)
+
+    def assert_serves_many_short_connections(self, connect):
+        for _ in range(5 * len(PROXY_PORTS)):
+            with connect() as connection:
+                self.assertEqual(request(connection)[0], 200)
+
+    def test_short_http_connections_do_not_exhaust_the_ports(self):
+        self.assert_serves_many_short_connections(lambda: self.dial(HTTP))
+
+    def test_a_server_without_tcp_timestamps_does_not_exhaust_the_ports(self):
+        def set_timestamps(value):
+            self.appliance.internet.run("sysctl", "-qw", f"net.ipv4.tcp_timestamps={value}", check=True)
+        set_timestamps(0)
+        self.addCleanup(set_timestamps, 1)
+        self.assert_serves_many_short_connections(lambda: self.dial(HTTP))
+        self.assert_serves_many_short_connections(self.connect)
+
+    def test_short_relayed_connections_do_not_exhaust_the_ports(self):
+        self.enforce(tls_rule("bypass", sni=[NAME]), intercept("all"))
+        context = ssl.create_default_context(cafile=self.root.path)
+        self.assert_serves_many_short_connections(lambda: context.wrap_socket(self.dial(), server_hostname=NAME))
 
 
 class SharedRange(ServiceTest):

@@ -15,6 +15,11 @@ Flow::Flow(Flows &flows, const model::Packet &packet, const FlowRule &first_rule
 {
 }
 
+void Flow::name_server(std::string name)
+{
+	record_.server_name = std::move(name);
+}
+
 void Flow::start(int socket)
 {
 	socket_ = socket;
@@ -24,6 +29,15 @@ void Flow::start(int socket)
 	const std::scoped_lock lock(flows_.mutex_);
 	flows_.open_[socket] = this;
 	flows_.quotas_.bind(claim_, record_.external.port);
+}
+
+// Without TCP timestamps, the kernel does not reuse a port in TIME-WAIT, which lasts a minute.
+bool Flow::must_avoid_time_wait() const
+{
+	if (!traffic_of(socket_, record_.packet.destination.is_ipv4()).has_timestamps)
+		return true;
+	const std::scoped_lock lock(flows_.mutex_);
+	return flows_.quotas_.is_short_of_ports(claim_);
 }
 
 FlowRecord Flow::read(nw_end_reason end) const
@@ -112,11 +126,12 @@ Result<std::unique_ptr<Flow>> Flows::admit(const model::Packet &packet, const Fl
 					   const Address &source, const Settings &settings)
 {
 	const bool is_ipv4 = packet.destination.is_ipv4();
+	const bool picks_port = is_ipv4 && settings.source_port_count != 0;
 	const Claim claim{{model::to_abi(packet.source), rule.group},
 			  pool_of(source, {packet.destination, packet.destination_port}),
-			  is_ipv4 && settings.source_port_count != 0 ? settings.source_port_count
-								     : settings.kernel_port_count,
-			  is_ipv4};
+			  picks_port ? settings.source_port_count : settings.kernel_port_count,
+			  is_ipv4,
+			  picks_port};
 	const std::scoped_lock lock(mutex_);
 	const auto lacking = quotas_.take(claim, deps_.limits(), now_ns());
 	if (!lacking)

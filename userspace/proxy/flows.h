@@ -20,6 +20,7 @@ struct FlowRecord {
 	Instant started = {};
 	TcpTraffic traffic = {};
 	nw_end_reason end = NW_END_none;
+	std::string server_name = {}; // of the first request or of the ClientHello
 };
 
 // An admitted connection to a server. Its destructor reports the end, so its socket must still be open.
@@ -29,7 +30,11 @@ public:
 	Flow(const Flow &) = delete;
 	~Flow();
 
+	void name_server(std::string name); // before start()
 	void start(int socket);
+
+	// Whether its port in TIME-WAIT could keep other connections from the server.
+	[[nodiscard]] bool must_avoid_time_wait() const;
 
 	// The owner keeps these current.
 	FlowRule rule;

@@ -52,6 +52,7 @@ Result<> Gate::connect(const Settings &settings)
 	auto flow = worker_.shared.flows.admit(packet_, rule, source->value_or(Address()), settings);
 	if (!flow)
 		return tl::unexpected(flow.error());
+	(*flow)->name_server(connection().name);
 	return server_.connect(destination(), source, settings, worker_.shared.flows, std::move(*flow));
 }
 

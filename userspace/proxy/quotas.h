@@ -15,7 +15,8 @@ struct Claim {
 	std::uint64_t pool; // a fingerprint of the source address and the server's endpoint
 	std::uint32_t pool_port_count;
 	bool is_translated;
-	std::uint16_t port = 0; // set by bind()
+	bool picks_port = false; // The proxy binds the port, so the kernel reuses it in TIME-WAIT at once.
+	std::uint16_t port = 0;  // set by bind()
 };
 
 // For one thread.
@@ -32,6 +33,9 @@ public:
 	take(const Claim &claim, const nw_admission_limits &limits, std::uint64_t now_ns);
 	void release(const Claim &claim, bool is_in_time_wait, std::uint64_t now_ns);
 	void expire(std::uint64_t now_ns); // take() and release() also do this.
+
+	// Whether more than half of the ports of its pool are in use.
+	[[nodiscard]] bool is_short_of_ports(const Claim &claim) const;
 
 	// Remembers the source port of a taken claim for as long as the claim counts towards its pool.
 	void bind(Claim &claim, std::uint16_t port);
@@ -52,6 +56,9 @@ private:
 		bool is_port; // otherwise an entry of recent_
 	};
 	void free_port(const Claim &claim);
+	void end_oldest(std::deque<Hold> &holds);
+	[[nodiscard]] std::optional<dataplane::Resource>
+	lacking_port(const Claim &claim, const nw_admission_limits &limits) const;
 
 	// A token bucket ends with its owner's last entry, so `recent_` has the rates.
 	dataplane::FlowUsage open_, recent_;
@@ -59,6 +66,7 @@ private:
 	std::set<std::pair<std::uint64_t, std::uint16_t>> bound_;
 	std::uint64_t translated_count_ = 0;
 	std::deque<Hold> holds_;
+	std::deque<Hold> reusable_; // the ports of claims with picks_port; they end early in a shortage
 };
 
 [[nodiscard]] bool has_room(const dataplane::Share &share, std::uint64_t used, std::uint64_t capacity,

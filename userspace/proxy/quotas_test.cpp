@@ -49,6 +49,22 @@ TEST_CASE_FIXTURE(QuotaSite, "a port in TIME-WAIT counts for its client until th
 	CHECK(fill(claim(1)) == 1);
 }
 
+TEST_CASE_FIXTURE(QuotaSite, "a port that the proxy picks is reused in TIME-WAIT when no other is free")
+{
+	Claim picked = claim(1);
+	picked.picks_port = true;
+	limits.has_fair_shares = 0;
+	REQUIRE(fill(picked) == 320);
+	for (std::uint16_t port = 1; port <= 3; port++) {
+		quotas.bind(picked, port);
+		quotas.release(picked, true, now_ns);
+	}
+	CHECK_FALSE(quotas.take(picked, limits, now_ns));
+	CHECK_FALSE(quotas.is_bound(picked.pool, 1));
+	CHECK(quotas.is_bound(picked.pool, 2));
+	CHECK(fill(picked) == 2);
+}
+
 TEST_CASE_FIXTURE(QuotaSite, "each limit holds exactly in the proxy")
 {
 	limits = {.flows = 12,

@@ -170,7 +170,9 @@ void Session::finish(End end)
 	if (end == End::reset)
 		return;
 	client_.shut(end);
-	server_.shut(End::clean);
+	const bool is_server_idle = bridge_ && bridge_->is_server_idle();
+	if (!is_server_idle || !server_.skip_time_wait())
+		server_.shut(End::clean);
 }
 
 // A close with unread bytes sends a reset, which may overtake the response. So the client is read to its end.

@@ -25,8 +25,9 @@ FlowNames::Names FlowNames::of(const v1::Flow &flow) const
 		: !name_rules_ ? policy::walk(*tables_, *packet)
 			       : names::walk(*tables_, name_rules_->rules, *packet, found.hostname);
 	if (decision.verdict == NW_VERDICT_forwarded_in_xdp) {
-		found.group = tables_->group_name(model::Decider::of(decision));
-		found.rule = tables_->rule_name(model::Decider::of(decision));
+		found.decider = model::Decider::of(decision);
+		found.group = tables_->group_name(*found.decider);
+		found.rule = tables_->rule_name(*found.decider);
 	}
 	return found;
 }

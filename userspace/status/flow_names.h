@@ -15,6 +15,7 @@ public:
 	struct Names {
 		std::string hostname;
 		std::string_view group, rule;
+		std::optional<model::Decider> decider = {};
 	};
 	[[nodiscard]] Names of(const v1::Flow &flow) const;
 

@@ -4,6 +4,7 @@
 #include "base/address.h"
 #include "base/text.h"
 #include "daemon/diagnosis/event_streams.h"
+#include "dataplane/events/flow_filter.h"
 #include "model/verdicts.h"
 #include "proto/message_json.h"
 #include "status/admission_report.h"
@@ -161,6 +162,18 @@ Result<v1::ListFlowsRequest> flow_request_of(const api::FlowFilter &filter, Node
 	return question;
 }
 
+// The poller has filtered its own flows by rule, but the proxy has not.
+bool has_wanted_rule(const v1::ListFlowsRequest &question, const v1::Flow &flow,
+		     const FlowNames::Names &names)
+{
+	if (question.deciders().empty() || flow.state() != dataplane::proxied_state)
+		return true;
+	return names.decider && std::ranges::any_of(question.deciders(), [&](const v1::Decider &wanted) {
+		       return wanted.group() == names.decider->group &&
+			      (wanted.is_whole_group() || wanted.rule() == names.decider->rule);
+	       });
+}
+
 // Returns null for a poller of a release without admission.
 json::value admission_of(const v1::StatusReply &poller, const NodeMonitor &node)
 {
@@ -251,9 +264,12 @@ Result<std::string> NodeReports::flows(const api::FlowFilter &filter)
 			return tl::unexpected(question.error());
 		std::string out = "[";
 		const FlowNames flow_names(deps_.node, deps_.dns);
+		std::uint32_t count = 0;
 		const auto listed = deps_.node.poller().list_flows(*question, [&](const v1::Flow &flow) {
-			out += text(out.size() > 1 ? "," : "", v1::to_json(flow));
 			const FlowNames::Names found = flow_names.of(flow);
+			if (!has_wanted_rule(*question, flow, found))
+				return true;
+			out += text(out.size() > 1 ? "," : "", v1::to_json(flow));
 			out.back() = ','; // The names join the same object.
 			out.append(json::serialize(json::object{
 					   {"hostname", found.hostname},
@@ -262,7 +278,7 @@ Result<std::string> NodeReports::flows(const api::FlowFilter &filter)
 					   {"workload", deps_.workload_of(parse_address(flow.inside_address())
 										  .value_or(Address()))}}),
 				   1);
-			return true;
+			return ++count != question->limit();
 		});
 		if (listed)
 			return out + "]";

@@ -9,19 +9,6 @@
 
 namespace neuwerk::daemon {
 
-namespace {
-
-void add_ending_flows(EndingFlows &sum, const EndingFlows &more)
-{
-	sum.active += more.active;
-	sum.judged += more.judged;
-	sum.ending += more.ending;
-	sum.examples.insert(sum.examples.end(), more.examples.begin(), more.examples.end());
-	sum.examples.resize(std::min(sum.examples.size(), ending_example_limit_count));
-}
-
-} // namespace
-
 Result<std::string> NodePolicyQueries::explain(const std::string &request)
 {
 	return explain_packet(node_, dns_, request, sets_);
@@ -50,12 +37,6 @@ Result<std::string> NodePolicyQueries::diff_policies(const std::string &from, co
 					     packet, name);
 	};
 	auto flows = count_ending_flows(node_.poller(), clock_, then->compiled, now->compiled, walk);
-	if (flows && !proxy_socket_.empty()) { // The proxy runs only while a rule needs it.
-		PollerClient proxy(proxy_socket_);
-		add_ending_flows(*flows,
-				 count_ending_flows(proxy, clock_, then->compiled, now->compiled, walk)
-					 .value_or(EndingFlows()));
-	}
 	if (flows && dns_)
 		for (auto &[packet, hostname] : flows->examples)
 			if (hostname.empty())

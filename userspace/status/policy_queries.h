@@ -11,8 +11,8 @@ class NamedSets;
 class NodePolicyQueries : public api::PolicyQueries {
 public:
 	NodePolicyQueries(NodeMonitor &node, const Clock &clock, const NameLookup *dns,
-			  const NamedSets *sets = nullptr, std::string proxy_socket = {})
-	    : node_(node), clock_(clock), dns_(dns), sets_(sets), proxy_socket_(std::move(proxy_socket))
+			  const NamedSets *sets = nullptr)
+	    : node_(node), clock_(clock), dns_(dns), sets_(sets)
 	{
 	}
 
@@ -25,7 +25,6 @@ private:
 	const Clock &clock_;
 	const NameLookup *dns_;
 	const NamedSets *sets_;
-	std::string proxy_socket_; // may be empty
 };
 
 } // namespace neuwerk::daemon

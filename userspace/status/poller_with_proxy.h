@@ -1,17 +1,22 @@
-// Adds the heaviest and the throttled sources of the proxy to the status of the poller.
+// Adds the proxy's connections, and its heaviest and throttled sources, to what the poller reports.
 #pragma once
 
 #include "daemon/supervision/poller_client.h"
+#include "dataplane/events/flow_filter.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <mutex>
 
 namespace neuwerk::daemon {
 
-// Safe from every thread. It never waits for the proxy.
+// Safe from every thread. status() never waits for the proxy.
 class PollerWithProxy final : public PollerLink {
 public:
-	explicit PollerWithProxy(PollerLink &poller) : poller_(poller) {}
+	PollerWithProxy(PollerLink &poller, std::string proxy_socket)
+	    : poller_(poller), proxy_socket_(std::move(proxy_socket))
+	{
+	}
 
 	void set_proxy(v1::AdmissionStatus status)
 	{
@@ -32,15 +37,39 @@ public:
 		return reply;
 	}
 
+	// The limit and the deciders of `question` do not apply to proxied connections, which come last.
 	[[nodiscard]] Result<> list_flows(const v1::ListFlowsRequest &question,
 					  const std::function<bool(const v1::Flow &)> &take) override
 	{
-		return poller_.list_flows(question, take);
+		bool wants_more = true;
+		const Result<> listed = poller_.list_flows(
+			question, [&](const v1::Flow &flow) { return wants_more = take(flow); });
+		const auto &states = question.states();
+		if (!listed || !wants_more ||
+		    (!states.empty() && std::ranges::count(states, dataplane::proxied_state) == 0))
+			return listed;
+		return list_proxied(question, take);
 	}
 
 private:
 	static constexpr int list_limit_count = 10;
 	using List = google::protobuf::RepeatedPtrField<v1::FlowUsage>;
+
+	// A proxy that is not running has no connections.
+	[[nodiscard]] Result<> list_proxied(v1::ListFlowsRequest question,
+					    const std::function<bool(const v1::Flow &)> &take) const
+	{
+		if (std::error_code ignored; !std::filesystem::exists(proxy_socket_, ignored))
+			return {};
+		PollerClient proxy(proxy_socket_);
+		if (!proxy.status())
+			return {};
+		question.clear_states();
+		if (!proxy.list_flows(question, take))
+			return fail(ErrorKind::unavailable,
+				    "the proxy stopped while it listed its connections: try again");
+		return {};
+	}
 
 	static void merge(List &all, const List &more, auto key)
 	{
@@ -61,6 +90,7 @@ private:
 	}
 
 	PollerLink &poller_;
+	const std::string proxy_socket_;
 	std::mutex mutex_;
 	v1::AdmissionStatus proxy_;
 };

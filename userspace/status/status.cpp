@@ -55,14 +55,14 @@ Status::Status(Context &context, PolicyComponent &policy, ClusterNode &cluster, 
     : context_(context), policy_(policy), cluster_(cluster), fabric_(fabric), leaderless_(leaderless),
       blocklist_(blocklist), dns_(dns), sets_(sets),
       poller_(std::make_unique<PollerClient>(poller_socket_of(context.config))),
-      with_proxy_(std::make_unique<PollerWithProxy>(*poller_)), monitor_(monitor_dependencies()),
+      with_proxy_(std::make_unique<PollerWithProxy>(*poller_, proxy_socket_of(context.config))),
+      monitor_(monitor_dependencies()),
       reports_(
 	      {monitor_, observer_, context.clock,
 	       [this] { return support_archive(context_, cluster_, observer_->finding_count().value_or(0)); },
 	       &dns, [&context] { return data_port_lease_expiry_s(context.config); },
 	       [&sets](const Address &client) { return sets.selectors().workload_of(client); }}),
-      queries_(monitor_, context.clock, &dns, &sets, proxy_socket_of(context.config)),
-      traffic_(context, monitor_, dns, dns.query_tap())
+      queries_(monitor_, context.clock, &dns, &sets), traffic_(context, monitor_, dns, dns.query_tap())
 {
 	dns.on_denial(std::bind_front(&Status::on_denied_query, this));
 	dns.query_tap().on_query = std::bind_front(&Status::on_answered_query, this);

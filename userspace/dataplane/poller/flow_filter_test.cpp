@@ -1,5 +1,5 @@
 // Which flows a question takes: one of each kind, all kinds.
-#include "dataplane/poller/flow_filter.h"
+#include "dataplane/events/flow_filter.h"
 
 #include "dataplane/flows/test_world.h"
 #include "dataplane/poller/flow_judge.h"

@@ -8,7 +8,7 @@
 #include "dataplane/flows/flow_state.h"
 #include "dataplane/poller/admission_status.h"
 #include "dataplane/poller/data_ports.h"
-#include "dataplane/poller/flow_filter.h"
+#include "dataplane/events/flow_filter.h"
 #include "dataplane/poller/flow_judge.h"
 
 #include "path/flow.h"
@@ -59,6 +59,7 @@ std::vector<std::string> state_texts()
 	std::vector<std::string> texts;
 	for (int state = 0; state < NW_STATE_COUNT; state++)
 		texts.push_back(state_text(static_cast<nw_flow_state>(state)));
+	texts.emplace_back(proxied_state); // a valid filter, which no entry of the table matches
 	return texts;
 }
 

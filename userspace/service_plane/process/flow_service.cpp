@@ -1,6 +1,7 @@
 // Describes a proxied connection like a translated flow. Records of IPv6 flows have no external endpoint.
 #include "service_plane/process/flow_service.h"
 
+#include "dataplane/events/flow_filter.h"
 #include "dataplane/poller/admission_status.h"
 #include "proxy/flows.h"
 
@@ -27,6 +28,11 @@ v1::Flow message_of(const FlowRecord &flow)
 {
 	v1::Flow message;
 	message.set_protocol("tcp");
+	message.set_state(dataplane::proxied_state);
+	message.set_direction("outbound");
+	message.set_server_name(flow.server_name);
+	message.set_generation(flow.rule.generation);
+	message.set_idle_seconds(flow.traffic.idle_ms / 1000);
 	message.set_inside_address(format_address(flow.packet.source));
 	message.set_inside_port(flow.packet.source_port);
 	message.set_remote_address(format_address(flow.packet.destination));
@@ -52,10 +58,22 @@ public:
 		return grpc::Status::OK;
 	}
 
-	grpc::Status ListFlows(grpc::ServerContext *, const v1::ListFlowsRequest *,
+	// It applies the filters by address, port and protocol. The caller applies the others.
+	grpc::Status ListFlows(grpc::ServerContext *, const v1::ListFlowsRequest *request,
 			       grpc::ServerWriter<v1::Flow> *writer) override
 	{
-		flows_.list([&](const FlowRecord &flow) { return writer->Write(message_of(flow)); });
+		const auto filter = dataplane::FlowFilter::read(*request, {});
+		if (!filter)
+			return {grpc::StatusCode::INVALID_ARGUMENT, filter.error().what};
+		flows_.list([&](const FlowRecord &flow) {
+			const model::Packet &first = flow.packet;
+			const Endpoint inside{first.source, first.source_port};
+			return !filter->takes(first.protocol,
+					      {inside,
+					       {first.destination, first.destination_port},
+					       first.source.is_ipv4() ? flow.external : inside}) ||
+			       writer->Write(message_of(flow));
+		});
 		return grpc::Status::OK;
 	}
 

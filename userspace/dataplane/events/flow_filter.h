@@ -1,5 +1,5 @@
-// Which flows a ListFlows asks for: looked at in the line itself, so that a full table is gone through in a
-// moment.
+// Selects the flows that a ListFlows request asks for. It reads flow entries in place, so a full table is
+// searched quickly.
 #pragma once
 
 #include "abi/config.h"
@@ -15,13 +15,18 @@
 
 namespace neuwerk::dataplane {
 
+// The state of every connection through the proxy.
+inline constexpr const char *proxied_state = "proxied";
+
 class FlowFilter {
 public:
 	// `states`: the name of each nw_flow_state. Fails with invalid_argument, naming the value.
 	[[nodiscard]] static Result<FlowFilter> read(const v1::ListFlowsRequest &request,
 						     std::span<const std::string> states);
 
-	// By addresses, ports and protocol; of an outbound line.
+	// By addresses, ports and protocol. `ends` are the inside, the remote and the external endpoint.
+	[[nodiscard]] bool takes(std::uint8_t protocol, std::initializer_list<Endpoint> ends) const;
+	// The same for an outbound entry.
 	[[nodiscard]] bool takes(const nw_flow_line &out, const nw_config &config) const;
 	// Indexes of `states`.
 	[[nodiscard]] bool takes_state(std::size_t state) const
@@ -30,8 +35,8 @@ public:
 	}
 
 private:
-	[[nodiscard]] bool has_network(const nw_address &address) const;
-	[[nodiscard]] bool has_port(__be16 port_be) const;
+	[[nodiscard]] bool has_network(const Address &address) const;
+	[[nodiscard]] bool has_port(std::uint16_t port) const;
 
 	std::vector<Network> networks_;
 	std::vector<v1::PortRange> ports_;

@@ -1,5 +1,5 @@
-// Which flows a ListFlows asks for.
-#include "dataplane/poller/flow_filter.h"
+// Parses the filters of a ListFlows request, and compares flows with them.
+#include "dataplane/events/flow_filter.h"
 
 #include "base/text.h"
 
@@ -35,29 +35,36 @@ Result<FlowFilter> FlowFilter::read(const v1::ListFlowsRequest &request, std::sp
 	return filter;
 }
 
-bool FlowFilter::has_network(const nw_address &address) const
+bool FlowFilter::has_network(const Address &address) const
 {
-	const Address host = model::from_abi(address);
-	return std::ranges::any_of(networks_, [&](const Network &network) { return network.contains(host); });
+	return std::ranges::any_of(networks_,
+				   [&](const Network &network) { return network.contains(address); });
 }
 
-bool FlowFilter::has_port(__be16 port_be) const
+bool FlowFilter::has_port(std::uint16_t port) const
 {
-	const std::uint32_t port = NW_HOST16(port_be);
 	return std::ranges::any_of(ports_, [&](const v1::PortRange &range) {
 		return port >= range.first() && port <= range.last();
 	});
 }
 
+bool FlowFilter::takes(std::uint8_t protocol, std::initializer_list<Endpoint> ends) const
+{
+	if (!protocols_.empty() && std::ranges::find(protocols_, protocol) == protocols_.end())
+		return false;
+	return (ports_.empty() ||
+		std::ranges::any_of(ends, [&](const Endpoint &end) { return has_port(end.port); })) &&
+	       (networks_.empty() ||
+		std::ranges::any_of(ends, [&](const Endpoint &end) { return has_network(end.address); }));
+}
+
 bool FlowFilter::takes(const nw_flow_line &out, const nw_config &config) const
 {
-	if (!protocols_.empty() && std::ranges::find(protocols_, out.protocol) == protocols_.end())
-		return false;
-	if (!ports_.empty() && !has_port(out.remote_port_be) && !has_port(out.inside_port_be) &&
-	    !has_port(out.external_port_be))
-		return false;
-	return networks_.empty() || has_network(out.remote) || has_network(out.inside) ||
-	       (out.external != NW_NOT_TRANSLATED && has_network(nw_external_address(&out, &config)));
+	const nw_address external =
+		out.external == NW_NOT_TRANSLATED ? out.inside : nw_external_address(&out, &config);
+	return takes(out.protocol, {{model::from_abi(out.inside), NW_HOST16(out.inside_port_be)},
+				    {model::from_abi(out.remote), NW_HOST16(out.remote_port_be)},
+				    {model::from_abi(external), NW_HOST16(out.external_port_be)}});
 }
 
 } // namespace neuwerk::dataplane
