@@ -137,10 +137,15 @@ class ProxyAdmission(ServiceTest):
         self.assert_serves_many_short_connections(lambda: self.dial(HTTP))
         self.assert_serves_many_short_connections(self.connect)
 
-    def test_short_relayed_connections_do_not_exhaust_the_ports(self):
+    def test_the_ports_of_closed_relayed_connections_are_reused_at_once(self):
         self.enforce(tls_rule("bypass", sni=[NAME]), intercept("all"))
         context = ssl.create_default_context(cafile=self.root.path)
-        self.assert_serves_many_short_connections(lambda: context.wrap_socket(self.dial(), server_hostname=NAME))
+        for _ in range(3):
+            with contextlib.ExitStack() as stack:
+                for _ in range(30):  # all that a lone client gets
+                    self.assertEqual(request(stack.enter_context(context.wrap_socket(self.dial(), server_hostname=NAME)))[0], 200)
+                self.assertEqual(len(self.appliance.ctl("flow", "list", "--state", "proxied")), 30)
+            eventually(lambda: not self.appliance.ctl("flow", "list", "--state", "proxied"), "the proxy has closed them")
 
 
 class SharedRange(ServiceTest):
