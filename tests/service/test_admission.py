@@ -122,11 +122,11 @@ class ProxyAdmission(ServiceTest):
         self.assertIn(flow["external_port"], PROXY_PORTS)
 
     def assert_serves_many_short_connections(self, connect):
-        for _ in range(5 * len(PROXY_PORTS)):
+        for _ in range(2 * len(PROXY_PORTS)):
             with connect() as connection:
                 self.assertEqual(request(connection)[0], 200)
 
-    def test_short_http_connections_do_not_exhaust_the_ports(self):
+    def test_the_ports_of_closed_connections_are_reused_before_time_wait_ends(self):
         self.assert_serves_many_short_connections(lambda: self.dial(HTTP))
 
     def test_a_server_without_tcp_timestamps_does_not_exhaust_the_ports(self):
@@ -136,16 +136,9 @@ class ProxyAdmission(ServiceTest):
         self.addCleanup(set_timestamps, 1)
         self.assert_serves_many_short_connections(lambda: self.dial(HTTP))
         self.assert_serves_many_short_connections(self.connect)
-
-    def test_the_ports_of_closed_relayed_connections_are_reused_at_once(self):
         self.enforce(tls_rule("bypass", sni=[NAME]), intercept("all"))
-        context = ssl.create_default_context(cafile=self.root.path)
-        for _ in range(3):
-            with contextlib.ExitStack() as stack:
-                for _ in range(30):  # all that a lone client gets
-                    self.assertEqual(request(stack.enter_context(context.wrap_socket(self.dial(), server_hostname=NAME)))[0], 200)
-                self.assertEqual(len(self.appliance.ctl("flow", "list", "--state", "proxied")), 30)
-            eventually(lambda: not self.appliance.ctl("flow", "list", "--state", "proxied"), "the proxy has closed them")
+        self.assert_serves_many_short_connections(lambda: self.connect(trust=self.root))
+        eventually(lambda: not self.appliance.internet.run("ss", "-Htn", "state", "last-ack").stdout, "each FIN is acknowledged")
 
 
 class SharedRange(ServiceTest):

@@ -31,15 +31,6 @@ void Flow::start(int socket)
 	flows_.quotas_.bind(claim_, record_.external.port);
 }
 
-// Without TCP timestamps, the kernel does not reuse a port in TIME-WAIT, which lasts a minute.
-bool Flow::must_avoid_time_wait() const
-{
-	if (!traffic_of(socket_, record_.packet.destination.is_ipv4()).has_timestamps)
-		return true;
-	const std::scoped_lock lock(flows_.mutex_);
-	return flows_.quotas_.is_short_of_ports(claim_);
-}
-
 FlowRecord Flow::read(nw_end_reason end) const
 {
 	FlowRecord record = record_;
@@ -51,7 +42,7 @@ FlowRecord Flow::read(nw_end_reason end) const
 Flow::~Flow()
 {
 	std::unique_lock lock(flows_.mutex_);
-	flows_.quotas_.release(claim_, is_orderly && has_closed_first, flows_.now_ns());
+	flows_.quotas_.release(claim_);
 	if (flows_.open_.erase(socket_) == 0)
 		return;
 	lock.unlock();
@@ -118,7 +109,6 @@ std::uint64_t Flows::pool_of(const Address &source, const Endpoint &server) cons
 bool Flows::uses_port(const Endpoint &source, const Endpoint &server)
 {
 	const std::scoped_lock lock(mutex_);
-	quotas_.expire(now_ns());
 	return quotas_.is_bound(pool_of(source.address, server), source.port);
 }
 
@@ -126,12 +116,11 @@ Result<std::unique_ptr<Flow>> Flows::admit(const model::Packet &packet, const Fl
 					   const Address &source, const Settings &settings)
 {
 	const bool is_ipv4 = packet.destination.is_ipv4();
-	const bool picks_port = is_ipv4 && settings.source_port_count != 0;
 	const Claim claim{{model::to_abi(packet.source), rule.group},
 			  pool_of(source, {packet.destination, packet.destination_port}),
-			  picks_port ? settings.source_port_count : settings.kernel_port_count,
-			  is_ipv4,
-			  picks_port};
+			  is_ipv4 && settings.source_port_count != 0 ? settings.source_port_count
+								     : settings.kernel_port_count,
+			  is_ipv4};
 	const std::scoped_lock lock(mutex_);
 	const auto lacking = quotas_.take(claim, deps_.limits(), now_ns());
 	if (!lacking)

@@ -33,12 +33,9 @@ public:
 	void name_server(std::string name); // before start()
 	void start(int socket);
 
-	// Whether its port in TIME-WAIT could keep other connections from the server.
-	[[nodiscard]] bool must_avoid_time_wait() const;
-
 	// The owner keeps these current.
 	FlowRule rule;
-	bool is_denied = false, is_orderly = false, has_closed_first = false;
+	bool is_denied = false, is_orderly = false;
 
 private:
 	friend class Flows;
@@ -64,7 +61,7 @@ public:
 	[[nodiscard]] Result<std::unique_ptr<Flow>> admit(const model::Packet &packet, const FlowRule &rule,
 							  const Address &source, const Settings &settings);
 
-	// Whether a flow has this source port, or has just left it in TIME-WAIT.
+	// Whether a flow has this source port.
 	[[nodiscard]] bool uses_port(const Endpoint &source, const Endpoint &server);
 
 	// Visits the open flows until `take` returns false. It may block.

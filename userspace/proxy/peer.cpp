@@ -177,14 +177,6 @@ void Peer::shut(End end)
 		tls_->write_close_notify();
 }
 
-// Only the side that closes first enters TIME-WAIT.
-bool Peer::skip_time_wait()
-{
-	skips_time_wait_ =
-		flow_ && !is_connecting_ && !is_shut_ && !tcp_end_ && flow_->must_avoid_time_wait();
-	return skips_time_wait_;
-}
-
 bool Peer::flush()
 {
 	encrypt();
@@ -193,8 +185,6 @@ bool Peer::flush()
 	if (is_shut_ && unsent_.empty() && is_open() && !is_connecting_ &&
 	    !std::exchange(has_sent_fin_, true)) {
 		shutdown(socket_.fd(), SHUT_WR);
-		if (flow_)
-			flow_->has_closed_first = !tcp_end_;
 		return true;
 	}
 	return count != 0;
@@ -209,11 +199,10 @@ bool Peer::has_left_kernel() const
 
 void Peer::close(bool is_orderly)
 {
-	if (is_orderly && is_open() && !skips_time_wait_)
+	if (is_orderly && is_open())
 		allow_orderly_close(socket_.fd());
 	if (flow_) {
 		flow_->is_orderly = is_orderly && tcp_end_ != End::reset;
-		flow_->has_closed_first |= !tcp_end_ && !skips_time_wait_;
 		flow_.reset();
 	}
 	socket_.close();
@@ -222,7 +211,7 @@ void Peer::close(bool is_orderly)
 	plain_ = {};
 	unsent_ = {};
 	tcp_end_.reset();
-	is_connecting_ = has_ended_ = is_broken_ = is_shut_ = has_sent_fin_ = skips_time_wait_ = false;
+	is_connecting_ = has_ended_ = is_broken_ = is_shut_ = has_sent_fin_ = false;
 }
 
 void Peer::trim()

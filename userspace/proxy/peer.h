@@ -59,9 +59,6 @@ public:
 	}
 	// Sends a FIN after the queued bytes. With End::clean, TLS's close_notify precedes it.
 	void shut(End end);
-	// Makes close() send a reset if source ports are scarce, and returns whether it will. Call it instead
-	// of shut(), when the other side needs no further byte.
-	[[nodiscard]] bool skip_time_wait();
 	// Returns whether it got further.
 	bool flush();
 	[[nodiscard]] bool is_broken() const
@@ -95,7 +92,7 @@ private:
 	std::optional<End> tcp_end_;
 	unsigned receives_left_ = 0; // in this call, so that records without data cannot keep the thread
 	bool is_connecting_ = false, has_ended_ = false, is_broken_ = false;
-	bool is_shut_ = false, has_sent_fin_ = false, skips_time_wait_ = false;
+	bool is_shut_ = false, has_sent_fin_ = false;
 };
 
 } // namespace neuwerk::proxy

@@ -15,44 +15,12 @@ void Quotas::bind(Claim &claim, std::uint16_t port)
 	bound_.emplace(claim.pool, port);
 }
 
-void Quotas::free_port(const Claim &claim)
-{
-	ports_.remove(claim.pool, claim.owner);
-	bound_.erase({claim.pool, claim.port});
-}
-
-void Quotas::end_oldest(std::deque<Hold> &holds)
-{
-	const Claim &claim = holds.front().claim;
-	if (holds.front().is_port)
-		free_port(claim);
-	else
-		recent_.remove(claim.owner);
-	holds.pop_front();
-}
-
 void Quotas::expire(std::uint64_t now_ns)
 {
-	for (std::deque<Hold> *holds : {&holds_, &reusable_})
-		while (!holds->empty() &&
-		       (holds->front().until_ns <= now_ns || holds->size() >= hold_limit_count))
-			end_oldest(*holds);
-}
-
-bool Quotas::is_short_of_ports(const Claim &claim) const
-{
-	return ports_.share_of(claim.pool, claim.owner).total > claim.pool_port_count / 2;
-}
-
-std::optional<dataplane::Resource> Quotas::lacking_port(const Claim &claim,
-							const nw_admission_limits &limits) const
-{
-	const dataplane::Share ports = ports_.share_of(claim.pool, claim.owner);
-	if (claim.is_translated && limits.ports_per_source != 0 && ports.source >= limits.ports_per_source)
-		return dataplane::Resource::limit;
-	if (!has_room(ports, ports.total, claim.pool_port_count, limits))
-		return dataplane::Resource::ports;
-	return std::nullopt;
+	while (!holds_.empty() && (holds_.front().until_ns <= now_ns || holds_.size() >= hold_limit_count)) {
+		recent_.remove(holds_.front().owner);
+		holds_.pop_front();
+	}
 }
 
 std::optional<dataplane::Resource> Quotas::take(const Claim &claim, const nw_admission_limits &limits,
@@ -61,37 +29,35 @@ std::optional<dataplane::Resource> Quotas::take(const Claim &claim, const nw_adm
 	expire(now_ns);
 	const nw_admission_limits rates{.new_flows_per_source_s = limits.new_flows_per_source_s,
 					.new_flows_per_group_s = limits.new_flows_per_group_s};
+	const dataplane::Share ports = ports_.share_of(claim.pool, claim.owner);
 	const auto exceeds = [&](std::uint64_t used, std::uint32_t limit) {
 		return limit != 0 && !has_room(open_.share_of(claim.owner), used, limit, limits);
 	};
 	if (open_.is_over_limit(claim.owner, limits, now_ns) ||
 	    recent_.is_over_limit(claim.owner, rates, now_ns) || exceeds(open_.total(), limits.flows))
 		return dataplane::Resource::limit;
-	if (claim.is_translated && exceeds(translated_count_, limits.translated_flows))
+	if (claim.is_translated &&
+	    (exceeds(translated_count_, limits.translated_flows) ||
+	     (limits.ports_per_source != 0 && ports.source >= limits.ports_per_source)))
 		return dataplane::Resource::limit;
-	while (claim.picks_port && !reusable_.empty() && lacking_port(claim, limits))
-		end_oldest(reusable_);
-	if (const auto lacking = lacking_port(claim, limits))
-		return lacking;
+	if (!has_room(ports, ports.total, claim.pool_port_count, limits))
+		return dataplane::Resource::ports;
 	open_.add(claim.owner);
 	ports_.add(claim.pool, claim.owner);
 	translated_count_ += claim.is_translated ? 1 : 0;
 	if (rates.new_flows_per_source_s != 0 || rates.new_flows_per_group_s != 0) {
 		recent_.add(claim.owner, rates, now_ns);
-		holds_.push_back({claim, now_ns + hold_ns, false});
+		holds_.push_back({claim.owner, now_ns + hold_ns});
 	}
 	return std::nullopt;
 }
 
-void Quotas::release(const Claim &claim, bool is_in_time_wait, std::uint64_t now_ns)
+void Quotas::release(const Claim &claim)
 {
-	expire(now_ns);
 	open_.remove(claim.owner);
 	translated_count_ -= claim.is_translated ? 1 : 0;
-	if (is_in_time_wait)
-		(claim.picks_port ? reusable_ : holds_).push_back({claim, now_ns + hold_ns, true});
-	else
-		free_port(claim);
+	ports_.remove(claim.pool, claim.owner);
+	bound_.erase({claim.pool, claim.port});
 }
 
 } // namespace neuwerk::proxy

@@ -15,14 +15,13 @@ struct Claim {
 	std::uint64_t pool; // a fingerprint of the source address and the server's endpoint
 	std::uint32_t pool_port_count;
 	bool is_translated;
-	bool picks_port = false; // The proxy binds the port, so the kernel reuses it in TIME-WAIT at once.
-	std::uint16_t port = 0;  // set by bind()
+	std::uint16_t port = 0; // set by bind()
 };
 
 // For one thread.
 class Quotas {
 public:
-	// The kernel reuses a port in TIME-WAIT after this time, and a rate limit forgets a connection.
+	// A rate limit forgets a connection after this time.
 	static constexpr std::uint64_t hold_ns = 1'000'000'000;
 	static constexpr std::size_t hold_limit_count = 65536; // Beyond it, the oldest ends early.
 
@@ -31,13 +30,9 @@ public:
 	// Counts the connection, or returns the resource that refuses it.
 	[[nodiscard]] std::optional<dataplane::Resource>
 	take(const Claim &claim, const nw_admission_limits &limits, std::uint64_t now_ns);
-	void release(const Claim &claim, bool is_in_time_wait, std::uint64_t now_ns);
-	void expire(std::uint64_t now_ns); // take() and release() also do this.
+	void release(const Claim &claim);
 
-	// Whether more than half of the ports of its pool are in use.
-	[[nodiscard]] bool is_short_of_ports(const Claim &claim) const;
-
-	// Remembers the source port of a taken claim for as long as the claim counts towards its pool.
+	// Remembers the source port of a taken claim until its release.
 	void bind(Claim &claim, std::uint16_t port);
 	[[nodiscard]] bool is_bound(std::uint64_t pool, std::uint16_t port) const
 	{
@@ -51,22 +46,17 @@ public:
 
 private:
 	struct Hold {
-		Claim claim;
+		dataplane::FlowOwner owner;
 		std::uint64_t until_ns;
-		bool is_port; // otherwise an entry of recent_
 	};
-	void free_port(const Claim &claim);
-	void end_oldest(std::deque<Hold> &holds);
-	[[nodiscard]] std::optional<dataplane::Resource>
-	lacking_port(const Claim &claim, const nw_admission_limits &limits) const;
+	void expire(std::uint64_t now_ns);
 
 	// A token bucket ends with its owner's last entry, so `recent_` has the rates.
 	dataplane::FlowUsage open_, recent_;
 	dataplane::PortUsage ports_;
 	std::set<std::pair<std::uint64_t, std::uint16_t>> bound_;
 	std::uint64_t translated_count_ = 0;
-	std::deque<Hold> holds_;
-	std::deque<Hold> reusable_; // the ports of claims with picks_port; they end early in a shortage
+	std::deque<Hold> holds_; // the entries of recent_
 };
 
 [[nodiscard]] bool has_room(const dataplane::Share &share, std::uint64_t used, std::uint64_t capacity,

@@ -39,30 +39,11 @@ TEST_CASE_FIXTURE(QuotaSite, "a client of the proxy leaves ports to its group, a
 	CHECK(fill(claim(1, 0, 2)) == 320);
 }
 
-TEST_CASE_FIXTURE(QuotaSite, "a port in TIME-WAIT counts for its client until the kernel can reuse it")
+TEST_CASE_FIXTURE(QuotaSite, "the port of a closed connection is free at once")
 {
 	fill(claim(1));
-	quotas.release(claim(1), true, now_ns);
-	quotas.release(claim(1), false, now_ns);
+	quotas.release(claim(1));
 	CHECK(fill(claim(1)) == 1);
-	now_ns += Quotas::hold_ns;
-	CHECK(fill(claim(1)) == 1);
-}
-
-TEST_CASE_FIXTURE(QuotaSite, "a port that the proxy picks is reused in TIME-WAIT when no other is free")
-{
-	Claim picked = claim(1);
-	picked.picks_port = true;
-	limits.has_fair_shares = 0;
-	REQUIRE(fill(picked) == 320);
-	for (std::uint16_t port = 1; port <= 3; port++) {
-		quotas.bind(picked, port);
-		quotas.release(picked, true, now_ns);
-	}
-	CHECK_FALSE(quotas.take(picked, limits, now_ns));
-	CHECK_FALSE(quotas.is_bound(picked.pool, 1));
-	CHECK(quotas.is_bound(picked.pool, 2));
-	CHECK(fill(picked) == 2);
 }
 
 TEST_CASE_FIXTURE(QuotaSite, "each limit holds exactly in the proxy")
@@ -87,7 +68,7 @@ TEST_CASE_FIXTURE(QuotaSite, "closing its connections does not reset the rate li
 	limits.new_flows_per_source_s = 4;
 	REQUIRE(fill(claim(1)) == 4);
 	for (int i = 0; i < 4; i++)
-		quotas.release(claim(1), false, now_ns);
+		quotas.release(claim(1));
 	CHECK(fill(claim(1)) == 0);
 	CHECK(fill(claim(2)) == 4);
 	now_ns += Quotas::hold_ns / 2;

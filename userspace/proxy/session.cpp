@@ -170,9 +170,15 @@ void Session::finish(End end)
 	if (end == End::reset)
 		return;
 	client_.shut(end);
-	const bool is_server_idle = bridge_ && bridge_->is_server_idle();
-	if (!is_server_idle || !server_.skip_time_wait())
-		server_.shut(End::clean);
+	server_.shut(End::clean);
+}
+
+// The host keeps few sockets in TIME-WAIT, so only an open socket is sure to acknowledge the server's FIN.
+// A server that sends more data is not waited for.
+bool Session::awaits_server_close()
+{
+	return !server_.is_connecting() && server_.read(worker_.read_space()).bytes.empty() &&
+	       !server_.has_ended();
 }
 
 // A close with unread bytes sends a reset, which may overtake the response. So the client is read to its end.
@@ -190,13 +196,13 @@ bool Session::step_closing()
 	bool has_moved = !client_.read(worker_.read_space()).bytes.empty();
 	has_moved |= server_.flush();
 	has_moved |= client_.flush();
-	if (server_.queued_bytes() == 0 || !server_.is_open()) {
+	if (!server_.is_open() || (server_.queued_bytes() == 0 && !awaits_server_close())) {
 		server_.close(true);
 		connect_deadline_.reset();
 	}
-	if (client_.queued_bytes() != 0 || server_.is_open())
+	if (client_.queued_bytes() != 0 || server_.queued_bytes() != 0)
 		return has_moved;
-	if (client_.has_ended())
+	if (client_.has_ended() && !server_.is_open())
 		close(true);
 	else if (!deadline_)
 		deadline_ = now() + linger_timeout;

@@ -4,7 +4,7 @@
 //  2. probing: only if a rule needs the server's certificate.
 //  3. server_handshake, client_handshake: only to intercept.
 //  4. bridging: a Bridge relays, or forwards HTTP. The explicit port begins here, and CONNECT leads to 1.
-//  5. closing: deliver what is queued, and wait for the client's close.
+//  5. closing: deliver what is queued, and wait for both peers to close.
 //
 // session.cpp has the I/O and the timeouts, session_opening.cpp phases 1 to 3, and session_judge.cpp the
 // requests.
@@ -62,6 +62,7 @@ private:
 	bool poll_connect();
 	bool pump(Side from);
 	bool step_closing();
+	[[nodiscard]] bool awaits_server_close();
 	void on_deadline();
 	void fail(inspection::Reason reason, std::string detail = {});
 	void close(bool is_orderly);

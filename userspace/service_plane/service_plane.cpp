@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "base/timestamps.h"
 #include "blocklist/blocklist.h"
+#include "daemon/config/proxy_ports.h"
 #include "daemon/host/host.h"
 #include "dns/dns.h"
 #include "inspection/reason.h"
@@ -25,11 +26,18 @@ constexpr Duration proxy_start_timeout = std::chrono::seconds(5); // A policy wr
 constexpr Duration proxy_stop_step = std::chrono::milliseconds(20);
 constexpr int proxy_stop_step_count = 250;
 
-// The host has 4,096 source ports, which TIME_WAIT would use up for one busy server.
-void reuse_time_wait_ports(const Context &context)
+// TIME-WAIT would use up the proxy's source ports for one busy server. The kernel reuses such a port only
+// with TCP timestamps, so their number is limited too. Beyond that limit, a closed socket is freed at once.
+void limit_time_wait(const Context &context)
 {
+	constexpr int time_wait_part = 4;
+	const int own_count = proxy_ports_of(context.config.dataplane).count;
+	const int socket_count = (own_count != 0 ? own_count : NW_HOST_PORT_COUNT) / time_wait_part;
 	HostBefore before(context.files, context.config.paths.state, false);
-	if (const auto changed = before.change("/proc/sys/net/ipv4/tcp_tw_reuse", "1"); !changed)
+	const auto changed = before.change("/proc/sys/net/ipv4/tcp_tw_reuse", "1").and_then([&](bool) {
+		return before.change("/proc/sys/net/ipv4/tcp_max_tw_buckets", text(socket_count));
+	});
+	if (!changed)
 		log::warning("the proxy may run out of source ports: " + changed.error().what);
 }
 
@@ -129,7 +137,7 @@ void ServicePlane::require(bool is_needed_by_policy)
 		return;
 	runner_->require(is_needed);
 	if (is_needed && !was_needed)
-		reuse_time_wait_ports(context_);
+		limit_time_wait(context_);
 }
 
 // A committed policy is enforced even if the proxy does not start. Its connections are then reset.

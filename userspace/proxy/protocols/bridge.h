@@ -109,11 +109,6 @@ public:
 	// Applies timeouts and frees unused buffers. Call it about once a second.
 	virtual void sweep() {}
 	[[nodiscard]] virtual std::size_t held_bytes() const = 0;
-	// Whether the server is known to have answered everything that it was sent.
-	[[nodiscard]] virtual bool is_server_idle() const
-	{
-		return false;
-	}
 };
 
 // Passes bytes on unchanged. It must receive the client's bytes from the first one on, those of `first` too.

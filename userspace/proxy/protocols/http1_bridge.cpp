@@ -125,12 +125,6 @@ public:
 		return input_[client_side].size() + input_[server_side].size();
 	}
 
-	[[nodiscard]] bool is_server_idle() const override
-	{
-		return response_ == Stage::idle ||
-		       (request_ == Stage::done && response_ == Stage::done && !is_upgraded_);
-	}
-
 private:
 	// A request goes from `head` to `done`. A response is `idle` until its request is admitted.
 	enum class Stage { idle, head, admission, body, done };

@@ -26,10 +26,6 @@ public:
 	void recheck() override;
 	void sweep() override;
 	[[nodiscard]] std::size_t held_bytes() const override;
-	[[nodiscard]] bool is_server_idle() const override
-	{
-		return streams_[client_side].empty() && streams_[server_side].empty();
-	}
 
 private:
 	struct Callbacks;

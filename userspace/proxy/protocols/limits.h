@@ -27,6 +27,6 @@ inline constexpr auto next_address_delay = std::chrono::seconds(5);
 inline constexpr auto resolve_timeout = std::chrono::seconds(15);
 inline constexpr auto idle_timeout = std::chrono::minutes(15);  // of HTTP without a running request
 inline constexpr auto stall_timeout = std::chrono::minutes(15); // with unsent bytes, or after a half-close
-inline constexpr auto linger_timeout = std::chrono::seconds(5); // for the client's close after ours
+inline constexpr auto linger_timeout = std::chrono::seconds(5); // for a peer's close after ours
 
 } // namespace neuwerk::proxy
