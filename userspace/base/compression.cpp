@@ -5,18 +5,21 @@
 
 #include <zstd.h>
 
+#include <memory>
 #include <new>
 
 namespace neuwerk::zstd {
 
 std::string compress(std::string_view bytes, Level level)
 {
-	std::string frame(ZSTD_compressBound(bytes.size()), '\0');
-	const std::size_t count = ZSTD_compress(frame.data(), frame.size(), bytes.data(), bytes.size(),
-						static_cast<int>(level));
+	// Uninitialised, so that the part which zstd does not write takes no memory.
+	const std::size_t bound_bytes = ZSTD_compressBound(bytes.size());
+	const auto frame = std::make_unique_for_overwrite<char[]>(bound_bytes);
+	const std::size_t count =
+		ZSTD_compress(frame.get(), bound_bytes, bytes.data(), bytes.size(), static_cast<int>(level));
 	if (ZSTD_isError(count))
 		throw std::bad_alloc(); // The buffer fits the worst case, so only an allocation can fail.
-	return frame.substr(0, count);  // The copy releases the unused capacity.
+	return {frame.get(), count};
 }
 
 Result<std::string> decompress(std::string_view frame, std::size_t size_bytes)

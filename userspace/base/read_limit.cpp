@@ -20,10 +20,11 @@ Result<std::string> read_to_end(int fd, std::string_view name, std::size_t limit
 							      " bytes: is this the right file?"));
 	};
 	struct stat status {};
-	if (fstat(fd, &status) == 0 && S_ISREG(status.st_mode) &&
-	    std::cmp_greater(status.st_size, limit_bytes))
+	const bool is_regular = fstat(fd, &status) == 0 && S_ISREG(status.st_mode);
+	if (is_regular && std::cmp_greater(status.st_size, limit_bytes))
 		return too_large();
 	std::string content;
+	content.reserve(is_regular ? static_cast<std::size_t>(status.st_size) : 0);
 	std::array<char, 65536> chunk;
 	for (;;) {
 		const ssize_t count = read(fd, chunk.data(), chunk.size());

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <cstdio>
+#include <cstring>
 #include <utility>
 
 namespace neuwerk {
@@ -94,10 +95,23 @@ bool is_text(unsigned char ascii)
 	return ascii >= 0x20 || ascii == '\t' || ascii == '\n' || ascii == '\r';
 }
 
+// Whether the text starts with eight bytes from 0x20 to 0x7f. A smaller byte borrows and sets its top bit.
+bool starts_with_plain_word(std::string_view text)
+{
+	std::uint64_t word = 0;
+	if (text.size() >= sizeof word)
+		std::memcpy(&word, text.data(), sizeof word);
+	return ((word | (word - 0x2020'2020'2020'2020)) & 0x8080'8080'8080'8080) == 0;
+}
+
 // Offset of the first byte that is no text, or npos.
 std::size_t first_non_text(std::string_view text)
 {
 	for (std::size_t i = 0; i < text.size();) {
+		if (starts_with_plain_word(text.substr(i))) {
+			i += sizeof(std::uint64_t);
+			continue;
+		}
 		const auto lead = static_cast<unsigned char>(text[i]);
 		const std::size_t bytes = lead >= 0x80    ? first_character(text.substr(i)).bytes
 					  : is_text(lead) ? 1

@@ -83,3 +83,16 @@ TEST_CASE("what only looks like a blank or a quote is named with its line")
 	CHECK(lookalike_in(text, 3).empty());
 	CHECK(lookalike_in(text, 9).empty());
 }
+
+TEST_CASE("a byte that is not text is found at every position of a long line")
+{
+	std::string converted;
+	for (std::size_t at = 2; at < 24; at++)
+		for (int byte = 0; byte < 256; byte++) {
+			std::string line(24, ' ');
+			line[at] = static_cast<char>(byte);
+			const bool is_text =
+				(byte >= 0x20 && byte < 0x80) || byte == '\t' || byte == '\n' || byte == '\r';
+			CHECK(utf8_of(line, converted).has_value() == is_text);
+		}
+}
