@@ -24,11 +24,12 @@ using Boxes = std::vector<Box>; // by order
 
 [[nodiscard]] inline bool covers(const Ranges &outer, const Ranges &inner)
 {
-	bool is_inside = true;
-	for (std::size_t field = 0; field < NW_FIELD_COUNT; field++)
-		is_inside &=
-			outer[field].first <= inner[field].first && inner[field].last <= outer[field].last;
-	return is_inside;
+	unsigned beyond_count = 0; // A sum needs no branch, which would be unpredictable here.
+	for (std::size_t field = 0; field < NW_FIELD_COUNT; field++) {
+		beyond_count += inner[field].first < outer[field].first;
+		beyond_count += inner[field].last > outer[field].last;
+	}
+	return beyond_count == 0;
 }
 
 [[nodiscard]] inline bool overlap(const Ranges &a, const Ranges &b)

@@ -11,6 +11,8 @@
 #include "policy/classifier/entries.h"
 #include "policy/classifier/work_bound.h"
 
+#include <boost/sort/pdqsort/pdqsort.hpp>
+
 #include <algorithm>
 #include <numeric>
 #include <utility>
@@ -111,6 +113,8 @@ std::uint32_t Builder::build(std::size_t field, const List &list)
 		return known->second;
 	const model::GroupNumber group = main_group(list);
 	work_.charge(group, list.size() * units_per_stored_index);
+	if (work_.is_spent())
+		return 0;
 	if (field == NW_FIELD_COUNT) {
 		const std::uint32_t ref = build_set_tests(list);
 		return done_[field].emplace(list, ref).first->second;
@@ -196,7 +200,8 @@ std::vector<Event> Builder::events_of(std::size_t field, const List &list, Bitma
 				events.push_back({interval.last + 1, start, end - start, false});
 		}
 	}
-	std::sort(events.begin(), events.end(), [](const Event &a, const Event &b) { return a.key < b.key; });
+	boost::sort::pdqsort_branchless(events.begin(), events.end(),
+					[](const Event &a, const Event &b) { return a.key < b.key; });
 	return events;
 }
 

@@ -5,6 +5,8 @@
 // inside it stands right behind the part outside. Sets that are apart or nested end as one range each.
 #include "policy/classifier/forest.h"
 
+#include <boost/sort/pdqsort/pdqsort.hpp>
+
 #include <numeric>
 #include <ranges>
 
@@ -26,7 +28,7 @@ public:
 				if (interval.last < max)
 					starts.push_back(interval.last + 1);
 			}
-		std::ranges::sort(starts);
+		boost::sort::pdqsort(starts.begin(), starts.end());
 		starts.erase(std::ranges::unique(starts).begin(), starts.end());
 	}
 
@@ -80,11 +82,13 @@ std::optional<Classes> classes_of(const std::vector<Intervals> &sets, std::uint3
 {
 	const Stretches stretches(sets, max);
 	std::vector<std::size_t> widths(sets.size());
-	for (std::size_t set = 0; set < sets.size(); set++)
+	for (std::size_t set = 0, membership_count = 0; set < sets.size(); set++) {
 		for (const Interval &interval : sets[set])
 			widths[set] += stretches.within(interval).size();
-	if (std::reduce(widths.begin(), widths.end()) > membership_limit_count)
-		return std::nullopt;
+		membership_count += widths[set];
+		if (membership_count > membership_limit_count)
+			return std::nullopt;
+	}
 	std::vector<std::uint32_t> widest_first(sets.size());
 	std::iota(widest_first.begin(), widest_first.end(), 0u);
 	std::ranges::stable_sort(widest_first, std::greater(),

@@ -2,9 +2,13 @@
 // is bounded before the first one is made. Below a cut, boxes shrink to what the way there has left of them.
 #include "policy/classifier/forest.h"
 
+#include <boost/unordered/unordered_flat_map.hpp>
+
 #include <bit>
 #include <cmath>
 #include <cstring>
+#include <string_view>
+#include <utility>
 
 namespace neuwerk::policy {
 
@@ -162,12 +166,26 @@ private:
 // Of equal boxes the first one decides.
 void drop_equal(Boxes &boxes, std::vector<Hiding> &hidings)
 {
-	std::ranges::stable_sort(boxes, {}, &Box::range);
-	for (std::size_t i = 1; i < boxes.size(); i++)
-		if (boxes[i].range == boxes[i - 1].range)
-			hidings.push_back({boxes[i - 1].order, boxes[i].order});
-	boxes.erase(std::ranges::unique(boxes, {}, &Box::range).begin(), boxes.end());
-	std::ranges::stable_sort(boxes, {}, &Box::order);
+	const auto bytes_of = [](const Box &box) {
+		return std::string_view(reinterpret_cast<const char *>(&box.range), sizeof box.range);
+	};
+	const auto hash = [&](std::uint32_t at) {
+		return std::hash<std::string_view>()(bytes_of(boxes[at]));
+	};
+	const auto equal = [&](std::uint32_t a, std::uint32_t b) { return boxes[a].range == boxes[b].range; };
+	// From the position of a kept box to the order of the last box with its ranges.
+	boost::unordered_flat_map<std::uint32_t, std::uint32_t, decltype(hash), decltype(equal)> last_orders(
+		boxes.size(), hash, equal);
+	std::uint32_t count = 0;
+	for (const Box box : boxes) {
+		boxes[count] = box;
+		const auto [last, is_new] = last_orders.try_emplace(count, box.order);
+		if (is_new)
+			count++;
+		else
+			hidings.push_back({std::exchange(last->second, box.order), box.order});
+	}
+	boxes.resize(count);
 }
 
 } // namespace

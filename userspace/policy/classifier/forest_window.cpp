@@ -6,6 +6,7 @@
 
 #include <bit>
 #include <cmath>
+#include <numeric>
 #include <utility>
 
 namespace neuwerk::policy {
@@ -50,24 +51,27 @@ std::span<const double> small_child_costs()
 class Chooser {
 public:
 	Chooser(std::span<const Box> boxes, double allowance)
-	    : boxes_(boxes), allowance_(allowance), best_score_(log2_of(boxes.size()) - least_gain)
+	    : boxes_(boxes), allowance_(static_cast<std::size_t>(allowance)),
+	      best_score_(log2_of(boxes.size()) - least_gain)
 	{
 	}
 
 	// Windows begin and end at a bit in which the boxes differ, and hold no bit that is known.
 	void try_field(std::uint32_t field, std::uint32_t known)
 	{
+		if (best_score_ <= 1)
+			return;
+		collect_runs(field);
 		std::uint32_t varying = 0, bounded = 0;
-		const std::uint32_t any = boxes_.front().range[field].first;
-		for (const Box &box : boxes_) {
-			const Interval range = box.range[field];
+		const std::uint32_t any = unsorted_.front().range.first;
+		for (const auto &[range, count] : unsorted_) {
 			varying |= (range.first ^ any) | (range.last ^ any);
 			bounded |= range.first | ~range.last;
 		}
 		const std::uint32_t useful = varying & bounded & ~known;
-		if (useful == 0 || best_score_ <= 1)
+		if (useful == 0 || unsorted_.size() == 1) // No window parts equal ranges.
 			return;
-		sort_by_span(field);
+		sort_by_span();
 		const auto widest = std::min<std::uint32_t>(NW_CUT_WIDTH_MAX, std::bit_width(boxes_.size()));
 		for (std::uint32_t tops = useful; tops != 0 && best_score_ > 1; tops &= tops - 1) {
 			const std::uint32_t end = static_cast<std::uint32_t>(std::countr_zero(tops)) + 1;
@@ -93,46 +97,69 @@ private:
 		std::size_t boxes = 0, copies = 0;
 	};
 
-	// A counting sort by the number of bits in last - first.
-	void sort_by_span(std::uint32_t field)
+	// Neighbouring boxes with the same range. The boxes of one entry differ only where it has a list.
+	struct Run {
+		Interval range;
+		std::uint32_t count;
+	};
+
+	void collect_runs(std::uint32_t field)
 	{
-		const auto bits_of = [](Interval range) { return std::bit_width(range.last - range.first); };
-		span_ends_ = {};
+		unsorted_.clear();
+		unsorted_.reserve(boxes_.size());
 		for (const Box &box : boxes_)
-			span_ends_[bits_of(box.range[field])]++;
-		std::uint32_t count = 0;
-		for (std::uint32_t &end : span_ends_)
-			count += std::exchange(end, count);
-		ranges_.resize(count);
-		for (const Box &box : boxes_)
-			ranges_[span_ends_[bits_of(box.range[field])]++] = box.range[field];
+			if (!unsorted_.empty() && unsorted_.back().range == box.range[field])
+				unsorted_.back().count++;
+			else
+				unsorted_.push_back({box.range[field], 1});
 	}
 
-	// Each of the other ranges reaches more than 2^bits children, or all of them.
-	[[nodiscard]] std::span<const Interval> narrow_ranges(const Window &window, std::uint32_t bits) const
+	// A counting sort by the number of bits in last - first.
+	void sort_by_span()
 	{
-		return {ranges_.data(), span_ends_[window.shift + bits]};
+		const auto bits_of = [](Interval range) { return std::bit_width(range.last - range.first); };
+		span_ends_ = box_ends_ = {};
+		for (const auto &[range, count] : unsorted_) {
+			span_ends_[bits_of(range)]++;
+			box_ends_[bits_of(range)] += count;
+		}
+		std::partial_sum(box_ends_.begin(), box_ends_.end(), box_ends_.begin());
+		std::exclusive_scan(span_ends_.begin(), span_ends_.end(), span_ends_.begin(), 0u);
+		runs_.resize(unsorted_.size());
+		for (const Run &run : unsorted_)
+			runs_[span_ends_[bits_of(run.range)]++] = run;
+	}
+
+	// Each of the other runs reaches more than 2^bits children, or all of them.
+	[[nodiscard]] std::span<const Run> narrow_runs(const Window &window, std::uint32_t bits) const
+	{
+		return {runs_.data(), span_ends_[window.shift + bits]};
+	}
+
+	// Counts the boxes of those other runs.
+	[[nodiscard]] std::size_t wide_count(const Window &window, std::uint32_t bits) const
+	{
+		return boxes_.size() - box_ends_[window.shift + bits];
 	}
 
 	// The boxes that reach the most children leave first.
-	Kept limit_copies(Window &window) const
+	Kept limit_copies(Window &window)
 	{
-		std::array<Kept, NW_CUT_WIDTH_MAX + 1> by_reach{};
-		const std::span<const Interval> narrow = narrow_ranges(window, window.width);
-		const std::size_t wide_count = ranges_.size() - narrow.size();
-		by_reach[window.width] = {wide_count, wide_count << window.width};
-		for (const Interval range : narrow) {
+		const std::size_t wide = wide_count(window, window.width);
+		by_reach_[window.width] = {wide, wide << window.width};
+		for (const auto &[range, count] : narrow_runs(window, window.width)) {
 			const std::uint32_t reach = window.reach(range);
-			Kept &those = by_reach[std::bit_width(reach - 1)];
-			those.boxes++;
-			those.copies += reach;
+			Kept &those = by_reach_[std::bit_width(reach - 1)];
+			those.boxes += count;
+			those.copies += std::size_t{reach} * count;
 		}
-		Kept kept = by_reach[0];
+		Kept kept = std::exchange(by_reach_[0], {}), sum = kept;
 		for (std::uint32_t bits = 1; bits <= window.width; bits++) {
-			if (static_cast<double>(kept.copies + by_reach[bits].copies) > allowance_)
-				break;
-			kept = {kept.boxes + by_reach[bits].boxes, kept.copies + by_reach[bits].copies};
-			window.copy_limit = 1u << bits;
+			const Kept more = std::exchange(by_reach_[bits], {});
+			sum = {sum.boxes + more.boxes, sum.copies + more.copies};
+			const bool fits = sum.copies <= allowance_;
+			kept = {fits ? sum.boxes : kept.boxes, fits ? sum.copies : kept.copies};
+			window.copy_limit <<= fits ? 1 : 0;
 		}
 		return kept;
 	}
@@ -142,17 +169,15 @@ private:
 	{
 		const std::uint32_t count = window.child_count();
 		steps_.assign(count, 0);
-		const std::span<const Interval> narrow =
-			narrow_ranges(window, std::countr_zero(window.copy_limit));
 		auto size = static_cast<std::uint32_t>(
-			window.copy_limit == count ? ranges_.size() - narrow.size() : 0);
-		for (const Interval range : narrow) {
-			const std::uint32_t reach = window.reach(range);
-			const std::uint32_t stays = reach <= window.copy_limit;
-			const std::uint32_t first = window.child_of(range.first);
-			steps_[first] += stays;
-			steps_[(first + reach) & (count - 1)] -= stays;
-			size += stays & (first + reach) >> window.width;
+			window.copy_limit == count ? wide_count(window, window.width) : 0);
+		for (const Run &run : narrow_runs(window, std::countr_zero(window.copy_limit))) {
+			const std::uint32_t reach = window.reach(run.range);
+			const std::uint32_t staying = run.count * (reach <= window.copy_limit);
+			const std::uint32_t first = window.child_of(run.range.first);
+			steps_[first] += staying;
+			steps_[(first + reach) & (count - 1)] -= staying;
+			size += staying * ((first + reach) >> window.width);
 		}
 		const std::span<const double> costs = small_child_costs();
 		double sum = 0;
@@ -163,14 +188,26 @@ private:
 		return sum;
 	}
 
-	// Whether the boxes that reach every child are enough to make the window lose.
+	// Whether the boxes that must leave are enough to make the window lose. It reads no range: a span
+	// with `bits` bits above the shift reaches more than 2^(bits - 1) children.
 	[[nodiscard]] bool has_too_many_wide(const Window &window) const
 	{
-		const std::size_t wide_count = ranges_.size() - narrow_ranges(window, window.width).size();
-		if (static_cast<double>(wide_count << window.width) <= allowance_)
-			return wide_count == ranges_.size();
-		return static_cast<double>(wide_count) * (log2_of(ranges_.size()) + price_of_leaving - 1) >=
-		       static_cast<double>(ranges_.size()) * (best_score_ - 1 + rounding_margin);
+		std::size_t leaving = wide_count(window, window.width);
+		if (leaving == boxes_.size())
+			return true;
+		if (leaving << window.width <= allowance_)
+			leaving = 0;
+		std::size_t copies = boxes_.size() - wide_count(window, 0);
+		for (std::uint32_t bits = 1; bits < window.width; bits++) {
+			copies += (wide_count(window, bits - 1) - wide_count(window, bits)) *
+				  ((std::size_t{1} << (bits - 1)) + 1);
+			if (copies > allowance_) { // `copy_limit` is at most 2^bits
+				leaving = wide_count(window, bits);
+				break;
+			}
+		}
+		return static_cast<double>(leaving) * (log2_of(boxes_.size()) + price_of_leaving - 1) >=
+		       static_cast<double>(boxes_.size()) * (best_score_ - 1 + rounding_margin);
 	}
 
 	void score(Window window)
@@ -197,11 +234,13 @@ private:
 	}
 
 	std::span<const Box> boxes_;
-	double allowance_;
+	std::size_t allowance_;
 	double best_score_;
 	Window best_;
-	std::vector<Interval> ranges_;              // of the field that is tried
-	std::array<std::uint32_t, 33> span_ends_{}; // in `ranges_`, by the bits of the span
+	std::vector<Run> unsorted_, runs_;                  // of the field that is tried
+	std::array<std::uint32_t, 33> span_ends_{};         // in `runs_`, by the bits of the span
+	std::array<std::uint32_t, 33> box_ends_{};          // the same, counted in boxes
+	std::array<Kept, NW_CUT_WIDTH_MAX + 1> by_reach_{}; // limit_copies() leaves it empty
 	std::vector<std::uint32_t> steps_; // by how much a child is larger than the one before, modulo 2^32
 };
 

@@ -13,6 +13,7 @@
 
 #include "policy/classifier/bitmap.h"
 
+#include <boost/sort/pdqsort/pdqsort.hpp>
 #include <boost/unordered/unordered_flat_set.hpp>
 
 #include <algorithm>
@@ -176,7 +177,7 @@ private:
 				if (interval.last < field_max[field])
 					events.push_back(std::uint64_t{interval.last + 1} << 32 | at << 1);
 			}
-		std::ranges::stable_sort(events);
+		boost::sort::pdqsort(events.begin(), events.end());
 		return events;
 	}
 
