@@ -70,6 +70,11 @@ struct RuleChange {
 	model::Rule rule;
 };
 [[nodiscard]] Result<RuleChange> read_change(const model::Policy &policy, const RuleEdit &edit);
+// Leaves room for added rules, because growing a large group takes several times as long as an edit.
+[[nodiscard]] constexpr std::size_t rule_capacity_for(std::size_t rule_count)
+{
+	return rule_count + rule_count / 16;
+}
 // Returns the change that takes it back.
 RuleChange apply(model::Policy &policy, RuleChange change);
 

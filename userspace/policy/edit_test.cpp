@@ -115,3 +115,17 @@ TEST_CASE("the size of a stored text is never too small")
 	size.add(std::string(std::size_t{1} << 22, ','));
 	CHECK_FALSE(size.is_within_limits());
 }
+
+TEST_CASE("adding a rule to a large group does not reallocate its rules")
+{
+	std::string rules;
+	for (int i = 0; i < 1024; i++)
+		rules += text(i ? "," : "", R"({"id":"r)", i, R"(","action":"deny","match":{}})");
+	const std::string list = R"({"id":"g","mode":"enforce","sources":{"cidrs":["10.0.0.0/8"]},"rules":[)";
+	model::Policy policy =
+		policy::parse(text(R"({"source_groups":[)", list, rules, "]}]}"), policy::Syntax::json)
+			.value();
+	const model::Rule *first = policy.source_groups[0].rules.data();
+	policy::apply(policy, {.places = {.group = 0, .from = {}, .to = 1}, .rule = {}});
+	CHECK(policy.source_groups[0].rules.data() == first);
+}

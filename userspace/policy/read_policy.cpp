@@ -2,6 +2,7 @@
 #include "policy/read.h"
 
 #include "base/text.h"
+#include "policy/edit.h"
 #include "policy/grant_sets.h"
 
 #include <algorithm>
@@ -69,7 +70,8 @@ model::SourceGroup read_group(Reading &reading, const Node &node, const Path &pa
 	if (const Node *sources = object.find_required("sources"))
 		group.sources = read_sources(reading, *sources, object.path("sources"));
 	if (const Node *rules = member(node, "rules"))
-		group.rules.reserve(std::min(rules->items().size(), reserved_rule_limit_count));
+		group.rules.reserve(
+			rule_capacity_for(std::min(rules->items().size(), reserved_rule_limit_count)));
 	object.each("rules", [&](const Node &item, const Path &at) {
 		group.rules.push_back(read_rule(reading, item, at, group.rules.size(), {group.mode, strict}));
 	});
