@@ -15,6 +15,7 @@ namespace {
 
 // The unused capacity of a text this large is never touched, so it takes no memory. A copy would.
 constexpr std::size_t mapped_text_bytes = 1 << 20;
+constexpr std::size_t growth_limit = 3; // of a usual document; a text that outgrows it is copied
 
 std::size_t count_of(const Node &node)
 {
@@ -54,17 +55,20 @@ void complete(const Node &node, Kind kind, Materialised &out)
 	out.value_count++;
 	out.json += '{';
 	bool is_first = true;
-	const auto add_key = [&](std::string_view name) {
-		out.json += std::exchange(is_first, false) ? "" : ",";
-		append_json(name, out.json);
-		out.json += ':';
+	const auto separate = [&] {
+		if (!std::exchange(is_first, false))
+			out.json += ',';
 	};
+	const MemberFinder members(node);
 	for (const Key &key : keys_of(kind)) {
-		const Node *written = member(node, key.name);
+		const Node *written = members.find(key.name);
 		const bool is_absent = !written || written->kind() == Node::Kind::null;
 		if (is_absent && (key.absent == Absent::stays || key.absent == Absent::gone))
 			continue;
-		add_key(key.name);
+		separate();
+		out.json += '"'; // No key of the language needs an escape.
+		out.json += key.name;
+		out.json += "\":";
 		out.value_count += is_absent;
 		if (is_absent)
 			out.json += key.absent == Absent::list     ? "[]"
@@ -75,7 +79,9 @@ void complete(const Node &node, Kind kind, Materialised &out)
 	}
 	for (std::size_t i = 0; i < node.keys().size(); i++)
 		if (node.keys()[i].text().starts_with(note_prefix)) {
-			add_key(node.keys()[i].text());
+			separate();
+			append_json(node.keys()[i].text(), out.json);
+			out.json += ':';
 			copy(node.items()[i], out);
 		}
 	out.json += '}';
@@ -124,8 +130,9 @@ std::size_t stored_value_count(const Node &node, Kind kind)
 			count += stored_value_count(item, kind);
 		return count;
 	}
+	const MemberFinder members(node);
 	for (const Key &key : keys_of(kind)) {
-		const Node *written = member(node, key.name);
+		const Node *written = members.find(key.name);
 		if (written && written->kind() != Node::Kind::null)
 			count += stored_value_count(*written, key.inside);
 		else
@@ -141,11 +148,13 @@ std::string materialised_rule(const Node &rule)
 	return out.json;
 }
 
-Materialised materialised(Node tree, const model::Policy &policy)
+Materialised materialised(Node tree, const model::Policy &policy, std::size_t written_bytes)
 {
 	set_if_absent(tree, "default_policy",
 		      policy.default_policy == model::Action::allow ? "allow" : "deny");
 	Materialised out;
+	if (written_bytes >= mapped_text_bytes)
+		out.json.reserve(growth_limit * written_bytes);
 	complete(tree, Kind::document, out);
 	if (out.json.size() < mapped_text_bytes)
 		out.json.shrink_to_fit();

@@ -26,8 +26,9 @@ struct Materialised {
 
 // Compact JSON of a valid document, from which `policy` was read. spec/http-api §5.3: an absent list becomes
 // [], an absent value null; keys that mean nothing are dropped, notes (x-…) stay. Keys that only we have
-// (tests, match_dns_binding) appear where the author wrote them.
-[[nodiscard]] Materialised materialised(Node document, const model::Policy &policy);
+// (tests, match_dns_binding) appear where the author wrote them. `written_bytes` sizes the buffer.
+[[nodiscard]] Materialised materialised(Node document, const model::Policy &policy,
+					std::size_t written_bytes = 0);
 [[nodiscard]] std::string materialised_rule(const Node &rule);
 
 } // namespace neuwerk::policy

@@ -80,7 +80,7 @@ Result<Accepted> accept(std::string_view document, Syntax syntax, const Terms &t
 	if (reading.failed())
 		return tl::unexpected(reading.error());
 	accepted.warnings = reading.take_warnings();
-	auto [stored, value_count] = materialised(std::move(*tree), accepted.policy);
+	auto [stored, value_count] = materialised(std::move(*tree), accepted.policy, document.size());
 	if (stored.size() > stored_limit_bytes || value_count > node_limit) // nobody could read it again
 		return fail(ErrorKind::invalid_argument,
 			    text("E_JSON: with every optional key, as it is stored, the document has ",

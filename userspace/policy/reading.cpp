@@ -162,7 +162,7 @@ bool Object::check_empty(std::span<const std::string_view> filled)
 
 const Node *Object::member(std::string_view key) const
 {
-	return policy::member(node_, key);
+	return members_.find(key);
 }
 
 const Node *Object::find(std::string_view key)

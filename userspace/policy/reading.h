@@ -132,6 +132,7 @@ private:
 
 	Reading &reading_;
 	const Node &node_;
+	MemberFinder members_{node_};
 	const Path &path_;
 	std::span<const Key> known_;
 	bool has_failed_before_;

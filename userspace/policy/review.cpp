@@ -8,10 +8,11 @@
 #include "model/order.h"
 #include "policy/regex/regex.h"
 
+#include <boost/unordered/unordered_flat_map.hpp>
+
 #include <algorithm>
 #include <numeric>
 #include <string_view>
-#include <unordered_map>
 #include <vector>
 
 namespace neuwerk::policy {
@@ -97,7 +98,8 @@ void review_match(Reading &reading, const Path &path, const model::Match &match)
 // Explain, events and audit could not tell them apart.
 void review_rule_ids(Reading &reading, const Path &rules, const model::SourceGroup &group)
 {
-	std::unordered_map<std::string_view, std::size_t> first;
+	boost::unordered_flat_map<std::string_view, std::size_t, std::hash<std::string_view>> first;
+	first.reserve(group.rules.size());
 	for (std::size_t i = 0; i < group.rules.size(); i++) {
 		const auto [at, is_new] = first.try_emplace(group.rules[i].id, i);
 		const Path rule(rules, i);

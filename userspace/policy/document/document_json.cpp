@@ -227,10 +227,13 @@ Result<Node> read_json(std::string_view bytes)
 void append_json(std::string_view text, std::string &out)
 {
 	const auto needs_escape = [](unsigned char c) { return c < ' ' || c == '"' || c == '\\'; };
-	if (std::ranges::any_of(text, needs_escape))
+	if (std::ranges::any_of(text, needs_escape)) {
 		out += json::serialize(json::string_view(text.data(), text.size()));
-	else
-		out.append(1, '"').append(text).append(1, '"');
+		return;
+	}
+	out += '"';
+	out += text;
+	out += '"';
 }
 
 void append_json(const Node &node, std::string &out)

@@ -13,6 +13,16 @@ namespace neuwerk::policy {
 namespace {
 
 constexpr std::string_view merge_key = "<<";
+constexpr std::size_t compared_key_limit_count = 16; // Comparing all pairs is faster than sorting up to here.
+
+bool are_keys_distinct(std::span<const Node> members)
+{
+	for (std::size_t i = 2; i < members.size(); i += 2)
+		for (std::size_t earlier = 0; earlier < i; earlier += 2)
+			if (members[earlier].text() == members[i].text())
+				return false;
+	return true;
+}
 
 // The positions of the keys that repeat an earlier key, in ascending order. Keys and values alternate in
 // `members`. Sorting takes O(n log n) also for keys that were chosen to collide; the hash only speeds it up.
@@ -22,7 +32,7 @@ std::vector<std::uint32_t> repeated_keys(std::span<const Node> members)
 		std::uint32_t hash, position;
 	};
 	std::vector<std::uint32_t> repeated;
-	if (members.size() <= 2)
+	if (members.size() <= 2 * compared_key_limit_count && are_keys_distinct(members))
 		return repeated;
 	std::vector<Entry> entries;
 	entries.reserve(members.size() / 2);
@@ -123,7 +133,10 @@ bool TreeBuilder::append_merged(const Node &source)
 void TreeBuilder::key(std::string_view name, std::uint32_t line)
 {
 	text_bytes_ += name.size(); // checked with its value
-	pending_.push_back(Node::of_text(name));
+	Node &recent = recent_keys_[std::hash<std::string_view>()(name) % recent_keys_.size()];
+	if (recent.kind() != Node::Kind::text || recent.text() != name)
+		recent = Node::of_text(name);
+	pending_.push_back(recent);
 	pending_.back().set_line(line);
 }
 

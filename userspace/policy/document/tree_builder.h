@@ -3,6 +3,7 @@
 
 #include "policy/node/node.h"
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -51,6 +52,7 @@ private:
 	bool merges_;
 	std::vector<Open> open_;    // from the outermost inwards
 	std::vector<Node> pending_; // the children of all open nodes; keys and values alternate in an object
+	std::array<Node, 64> recent_keys_; // by hash; equal keys share their text
 	std::size_t value_count_ = 0;
 	std::size_t merged_count_ = 0;
 	std::size_t text_bytes_ = 0;

@@ -91,37 +91,9 @@ void Node::release() noexcept
 	::operator delete(content_.block);
 }
 
-std::span<const Node> Node::children() const
-{
-	if (!head_.has_block || (head_.kind != Kind::array && head_.kind != Kind::object))
-		return {};
-	return {reinterpret_cast<const Node *>(content_.block + 1), content_.block->size};
-}
-
 std::int64_t Node::integer() const
 {
 	return head_.kind == Kind::integer || head_.kind == Kind::boolean ? content_.integer : 0;
-}
-
-std::string_view Node::text() const
-{
-	if (head_.kind != Kind::text && head_.kind != Kind::real)
-		return "";
-	if (!head_.has_block)
-		return {content_.short_text, head_.short_text_bytes};
-	return {reinterpret_cast<const char *>(content_.block + 1), content_.block->size};
-}
-
-std::span<const Node> Node::items() const
-{
-	const std::span<const Node> all = children();
-	return head_.kind == Kind::object ? all.last(all.size() / 2) : all;
-}
-
-std::span<const Node> Node::keys() const
-{
-	const std::span<const Node> all = children();
-	return all.first(head_.kind == Kind::object ? all.size() / 2 : 0);
 }
 
 const Node *member(const Node &object, std::string_view key)

@@ -101,8 +101,59 @@ private:
 	Content content_{};
 };
 
+inline std::span<const Node> Node::children() const
+{
+	if (!head_.has_block || (head_.kind != Kind::array && head_.kind != Kind::object))
+		return {};
+	return {reinterpret_cast<const Node *>(content_.block + 1), content_.block->size};
+}
+
+inline std::string_view Node::text() const
+{
+	if (head_.kind != Kind::text && head_.kind != Kind::real)
+		return "";
+	if (!head_.has_block)
+		return {content_.short_text, head_.short_text_bytes};
+	return {reinterpret_cast<const char *>(content_.block + 1), content_.block->size};
+}
+
+inline std::span<const Node> Node::items() const
+{
+	const std::span<const Node> all = children();
+	return head_.kind == Kind::object ? all.last(all.size() / 2) : all;
+}
+
+inline std::span<const Node> Node::keys() const
+{
+	const std::span<const Node> all = children();
+	return all.first(head_.kind == Kind::object ? all.size() / 2 : 0);
+}
+
 // The value of a key; nullptr if the object has no such key, or the node is no object.
 [[nodiscard]] const Node *member(const Node &object, std::string_view key);
+// The same for many keys of one object, most of which are absent. The object must outlive it.
+class MemberFinder {
+public:
+	explicit MemberFinder(const Node &object) : object_(object)
+	{
+		for (const Node &key : object.keys())
+			present_ |= bit_of(key.text());
+	}
+	[[nodiscard]] const Node *find(std::string_view key) const
+	{
+		return present_ & bit_of(key) ? member(object_, key) : nullptr;
+	}
+
+private:
+	static std::uint64_t bit_of(std::string_view key)
+	{
+		return std::uint64_t{1}
+		       << (key.empty() ? 0 : (7 * key.size() + key.front() + key.back()) % 64);
+	}
+
+	const Node &object_;
+	std::uint64_t present_ = 0;
+};
 // Copies of an object in which the key has this value, or is absent. A new key goes last.
 [[nodiscard]] Node with_member(const Node &object, std::string_view key, Node value);
 [[nodiscard]] Node without_member(const Node &object, std::string_view key);
