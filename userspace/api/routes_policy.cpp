@@ -94,14 +94,17 @@ Response answer(Result<std::string> result)
 	return result ? Response{.body = std::move(*result)} : error_response(result.error());
 }
 
-// The stored document, with the headers of the write.
-Response answer(const Result<PolicyWritten> &written)
+// The stored document, which it takes out of `written`, with the headers of the write.
+Response written_response(PolicyWritten &written)
 {
-	if (!written)
-		return error_response(written.error());
-	Response response{.body = written->record.document};
-	add_outcome(*written, response);
+	Response response{.body = std::move(written.record.document)};
+	add_outcome(written, response);
 	return response;
+}
+
+Response answer(Result<PolicyWritten> written)
+{
+	return written ? written_response(*written) : error_response(written.error());
 }
 
 // Whether a write would read the document of a question, too: comparisons and tests take it as a record.
@@ -146,10 +149,11 @@ Response put_policy(Services &services, const Call &call)
 		return error_response(write.error());
 	if (const auto known = check_integrations(services.store, write->document, write->is_yaml); !known)
 		return error_response(known.error());
-	const auto written = services.policies.write_policy(*write);
-	Response response = answer(written);
-	if (written)
-		add_laggards(services, call, *written, response);
+	auto written = services.policies.write_policy(*write);
+	if (!written)
+		return error_response(written.error());
+	Response response = written_response(*written);
+	add_laggards(services, call, *written, response);
 	return response;
 }
 

@@ -65,8 +65,8 @@ Result<> PolicyController::start(const Config &config, Facts facts)
 	if (!*copy)
 		return {};
 	auto policy = policy::parse(**copy, policy::Syntax::json);
-	const auto published =
-		policy ? publish(*policy, config_.policy, facts_, origin()) : tl::unexpected(policy.error());
+	const auto published = policy ? publish(std::move(*policy), config_.policy, facts_, origin())
+				      : tl::unexpected(policy.error());
 	if (!published) {
 		log::error(text(parts_.copy.path(), ": ", published.error().what,
 				"; the pinned policy stays active until the records are read"));
@@ -100,7 +100,7 @@ Result<> PolicyController::open_repository(PolicyRepository &repository)
 		enforced_revision_ = state_.record.revision;
 		if (auto exact = effective_policy(state_.record, config_.policy);
 		    exact && exact->default_mode == model::Mode::enforce) {
-			enforced_ = std::move(*exact);
+			enforced_.emplace(std::move(*exact));
 			return {};
 		}
 	}
@@ -177,7 +177,7 @@ Result<> PolicyController::surroundings_changed(Facts facts)
 	if (!same_networks)
 		fill_count_++; // a policy that waits for its commit was compiled for the old ones
 	if (!same_networks && enforced_)
-		if (auto published = publish(*enforced_, config_.policy, facts,
+		if (auto published = publish(enforced_->get(), config_.policy, facts,
 					     parts_.generations.origin(parts_.enforcer.generation()));
 		    !published)
 			return published;
@@ -191,7 +191,7 @@ Result<> PolicyController::resolvers_changed(policy::Resolvers resolvers)
 		return {};
 	fill_count_++;
 	std::swap(resolvers, resolvers_);
-	auto published = enforced_ ? publish(*enforced_, config_.policy, facts_,
+	auto published = enforced_ ? publish(enforced_->get(), config_.policy, facts_,
 					     parts_.generations.origin(parts_.enforcer.generation()))
 				   : Result<>();
 	if (!published)
@@ -204,7 +204,7 @@ Result<> PolicyController::sets_changed()
 	if (!enforced_)
 		return {};
 	fill_count_++;
-	return publish(*enforced_, config_.policy, facts_,
+	return publish(enforced_->get(), config_.policy, facts_,
 		       parts_.generations.origin(parts_.enforcer.generation()));
 }
 
@@ -281,10 +281,13 @@ void PolicyController::repository_changed()
 	if (committing_ && now->record == *committing_)
 		return; // record() is about to hear of it, too
 	// In a leaderless cluster the winner of a conflict can take the number of the loser, or a lower one.
-	if (const PolicyRecord &next = now->record;
-	    next.revision <= state_.record.revision && next.delta.base == 0 &&
-	    (next.document != state_.record.document || next.mode != state_.record.mode))
+	const PolicyRecord &next = now->record;
+	if (next.revision <= state_.record.revision && next.delta.base == 0 &&
+	    (state_.record.delta.base != 0 || !is_current_document(next.document) ||
+	     next.mode != state_.record.mode)) {
 		enforced_revision_ = 0;
+		summary_.reset();
+	}
 	const bool is_enforced = now->record.revision == enforced_revision_;
 	state_ = std::move(*now);
 	confirmation_retry_ = {};
@@ -335,16 +338,16 @@ std::function<Result<>()> PolicyController::copying() const
 	const std::uint32_t generation = parts_.enforcer.generation();
 	return [&parts = parts_, repository = repository_, record = state_.record, config = config_.policy,
 		generation]() -> Result<> {
-		const auto effect = [&](const PolicyRecord &whole) {
-			return document_of_effect(whole, config);
-		};
-		const bool is_verbatim = record.mode == "enforce" && !record.document.empty();
-		const auto copy = is_verbatim               ? Result<std::string>()
-				  : record.document.empty() ? repository->at(record.revision).and_then(effect)
-							    : effect(record);
+		const auto loaded =
+			record.document.empty() ? repository->at(record.revision) : PolicyRecord();
+		if (!loaded)
+			return tl::unexpected(loaded.error());
+		const PolicyRecord &whole = record.document.empty() ? *loaded : record;
+		const bool is_verbatim = whole.mode == "enforce";
+		const auto copy = is_verbatim ? Result<std::string>() : document_of_effect(whole, config);
 		auto done = copy ? repository->make_durable() : tl::unexpected(copy.error());
 		if (done)
-			done = parts.copy.replace(is_verbatim ? record.document : *copy);
+			done = parts.copy.replace(is_verbatim ? whole.document : *copy);
 		if (done)
 			done = parts.copy.mark(generation, parts.generations.origin(generation));
 		return done;
@@ -390,14 +393,16 @@ Result<> PolicyController::activate()
 {
 	if (follow_edits())
 		return {};
-	auto effective =
-		load_document().and_then([&] { return effective_policy(state_.record, config_.policy); });
+	auto effective = load_document().and_then([&] {
+		make_room_for(state_.record.document);
+		return effective_policy(state_.record, config_.policy);
+	});
 	if (!effective)
 		return in_context(text("policy revision ", state_.record.revision), effective.error());
 	if (auto arrived = sets_.check_lists(*effective); !arrived)
 		return arrived;
 	(void)sets_.prepare(*effective);
-	if (auto published = publish(*effective, config_.policy, facts_, origin()); !published)
+	if (auto published = publish(std::move(*effective), config_.policy, facts_, origin()); !published)
 		return published;
 	log::info(text("policy revision ", enforced_revision_, " is active as generation ",
 		       parts_.enforcer.generation()));
@@ -428,8 +433,8 @@ void PolicyController::wait_for_activation(const Error &error)
 }
 
 // Compiles and puts in force.
-Result<> PolicyController::publish(const model::Policy &effective, const PolicyConfig &config,
-				   const Facts &facts, PolicyOrigin origin)
+Result<> PolicyController::publish(model::Policy effective, const PolicyConfig &config, const Facts &facts,
+				   PolicyOrigin origin)
 {
 	const auto compiled = compile(effective, config, facts);
 	if (!compiled)
@@ -437,7 +442,7 @@ Result<> PolicyController::publish(const model::Policy &effective, const PolicyC
 	const std::uint32_t generation = parts_.enforcer.generation() + 1;
 	if (auto filled = fill(*compiled, generation, surroundings(config, facts)); !filled)
 		return filled;
-	return put_in_force(effective, *compiled, generation, std::move(origin));
+	return put_in_force(std::move(effective), *compiled, generation, std::move(origin));
 }
 
 Result<> PolicyController::fill(const policy::CompiledPolicy &compiled, std::uint32_t generation,
@@ -453,7 +458,7 @@ Result<> PolicyController::put_in_force(model::Policy effective, const policy::C
 {
 	if (auto switched = switch_to(&effective, compiled, generation, std::move(origin)); !switched)
 		return switched;
-	enforced_ = std::move(effective);
+	enforced_.emplace(std::move(effective));
 	enforced_tables_.emplace(compiled);
 	return {};
 }

@@ -12,6 +12,7 @@
 #include "daemon/config/config.h"
 #include "daemon/control/enforcer.h"
 #include "daemon/control/generations.h"
+#include "daemon/control/packable_policy.h"
 #include "daemon/control/policy_file_cache.h"
 #include "daemon/control/policy_repository.h"
 #include "daemon/host/surroundings.h"
@@ -197,6 +198,12 @@ private:
 		std::string stored;
 		std::vector<std::string> warnings;
 	};
+	// What is known of a large document without loading it.
+	struct DocumentSummary {
+		std::uint64_t revision;
+		std::size_t hash;
+		policy::StoredSize size;
+	};
 	struct Retry {
 		Duration pause = first_retry;
 		Instant due{};
@@ -210,7 +217,7 @@ private:
 	[[nodiscard]] Result<> check_standing(const PolicyWrite &write) const;
 	[[nodiscard]] PolicyRecord successor(const PolicyWrite &write, std::string stored) const;
 	[[nodiscard]] Result<PolicyWritten> apply(const PolicyWrite &write, const PolicyConfig &config);
-	[[nodiscard]] Result<PolicyWritten> commit(const PolicyRecord &next, Prepared prepared,
+	[[nodiscard]] Result<PolicyWritten> commit(PolicyRecord next, Prepared prepared,
 						   const PolicyConfig &config,
 						   const std::optional<Confirmation> &confirmation);
 	[[nodiscard]] Result<> renew(const model::Policy &effective, const PolicyConfig &config);
@@ -223,6 +230,13 @@ private:
 	[[nodiscard]] std::optional<Confirmation> asked_confirmation(const PolicyWrite &write) const;
 	[[nodiscard]] Result<PolicyRecord> record_at(std::uint64_t revision) const;
 	[[nodiscard]] Result<PolicyWritten> write_back(const PolicyRecord &next);
+
+	// policy_controller_memory.cpp
+	[[nodiscard]] Result<> load_document();
+	void unload_large_document();
+	void make_room_for(std::string_view document);
+	[[nodiscard]] bool is_current_document(std::string_view document);
+	[[nodiscard]] Result<policy::StoredSize> stored_size();
 
 	// policy_controller_edit.cpp
 	struct PreparedEdit;
@@ -237,7 +251,6 @@ private:
 					    PolicyOrigin origin);
 	[[nodiscard]] bool follow_edits();
 	void compile_anew();
-	[[nodiscard]] Result<> load_document();
 	[[nodiscard]] bool is_in_force() const // the record that stands
 	{
 		return !pending_ && enforced_revision_ == state_.record.revision;
@@ -251,7 +264,7 @@ private:
 					 const policy::CompiledPolicy &compiled, std::uint32_t generation,
 					 PolicyOrigin origin);
 	[[nodiscard]] policy::Budget budget() const;
-	[[nodiscard]] Result<> publish(const model::Policy &effective, const PolicyConfig &config,
+	[[nodiscard]] Result<> publish(model::Policy effective, const PolicyConfig &config,
 				       const Facts &facts, PolicyOrigin origin);
 	[[nodiscard]] Result<> put_in_force(model::Policy effective, const policy::CompiledPolicy &compiled,
 					    std::uint32_t generation, PolicyOrigin origin);
@@ -308,9 +321,10 @@ private:
 	policy::Surroundings filled_for_;        // those of the inactive half
 	PolicyRepository *repository_ = nullptr; // until open_repository
 	PolicyState state_; // what the repository says; for its document see load_document()
+	std::optional<DocumentSummary> summary_;
 	const PolicyRecord *committing_ = nullptr; // what record() waits for
 	std::uint64_t fill_count_ = 0; // of the inactive half, and of what makes its content useless
-	std::optional<model::Policy> enforced_;
+	std::optional<PackablePolicy> enforced_;
 	std::optional<policy::Editor> enforced_tables_;
 	Instant compile_due_{};
 	bool is_compiling_ = false, is_copying_ = false; // aside

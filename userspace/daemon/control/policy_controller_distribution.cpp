@@ -78,11 +78,7 @@ Result<PolicyWritten> PolicyController::take_back(std::uint64_t revision, const 
 
 std::size_t PolicyController::rule_count() const
 {
-	std::size_t count = 0;
-	if (enforced_)
-		for (const model::SourceGroup &group : enforced_->source_groups)
-			count += group.rules.size();
-	return count;
+	return enforced_ ? enforced_->rule_count() : 0;
 }
 
 } // namespace neuwerk::daemon

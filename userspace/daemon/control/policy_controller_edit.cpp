@@ -46,16 +46,6 @@ bool means_the_same(const model::Policy &policy, const policy::RuleChange &chang
 
 } // namespace
 
-Result<> PolicyController::load_document()
-{
-	if (!state_.record.document.empty())
-		return {};
-	return repository_->at(state_.record.revision).map([&](PolicyRecord &&record) {
-		state_.record.document = std::move(record.document);
-		state_.record.yaml = std::move(record.yaml);
-	});
-}
-
 Result<PolicyWritten> PolicyController::edit(const PolicyWrite &asked, const api::RuleTarget &target)
 {
 	PolicyWrite write = asked;
@@ -65,7 +55,7 @@ Result<PolicyWritten> PolicyController::edit(const PolicyWrite &asked, const api
 		write.message =
 			text(target.is_removed ? "deleted" : "set", " rule ", target.group, '/', target.rule);
 	const model::Policy *known =
-		is_in_force() && enforced_ && write.mode == "enforce" ? &*enforced_ : nullptr;
+		is_in_force() && enforced_ && write.mode == "enforce" ? &enforced_->get() : nullptr;
 	if (auto ready = check_standing(write).and_then([&] { return known ? Result<>() : load_document(); });
 	    !ready)
 		return tl::unexpected(ready.error());
@@ -116,7 +106,7 @@ Result<PolicyWritten> PolicyController::edit_document(const PolicyWrite &write, 
 				     .generation = parts_.enforcer.generation(),
 				     .warnings = {}};
 	// Without its last hosts rule, the policy must not fall back to the first-group order.
-	if (enforced_ && policy::has_packet_order(*enforced_) &&
+	if (enforced_ && policy::has_packet_order(enforced_->get()) &&
 	    document->find(R"("dns_order":)") == std::string::npos)
 		document->insert(1, R"("dns_order":"packet",)");
 	const LargeWork work(document->size());
@@ -130,12 +120,13 @@ Result<PolicyController::PreparedEdit> PolicyController::prepare_edit(const poli
 {
 	if (!enforced_ || !enforced_tables_)
 		return fail(ErrorKind::unavailable, "no policy is active");
-	auto change = policy::read_change(*enforced_, edit);
+	auto change = policy::read_change(enforced_->get(), edit);
 	if (!change)
 		return tl::unexpected(change.error());
-	return enforced_tables_->after(*enforced_, *change, budget()).map([&](policy::Editor::Step &&step) {
-		return PreparedEdit{std::move(*change), std::move(step)};
-	});
+	return enforced_tables_->after(enforced_->get(), *change, budget())
+		.map([&](policy::Editor::Step &&step) {
+			return PreparedEdit{std::move(*change), std::move(step)};
+		});
 }
 
 // None: it is time for a whole document, or a member of the cluster needs one.
@@ -146,16 +137,13 @@ std::optional<api::PolicyDelta> PolicyController::delta_of(const policy::RuleEdi
 	if (base == 0 || before.revision - base >= PolicyRepository::edit_limit_count ||
 	    !repository_->takes_edits())
 		return std::nullopt;
-	policy::StoredSize size{before.delta.bytes, before.delta.values};
-	if (before.delta.base == 0) {
-		if (!load_document())
-			return std::nullopt;
-		size.add(before.document);
-	}
-	size.add(edit.rule);
-	if (!size.is_within_limits())
+	auto size = stored_size();
+	if (!size)
 		return std::nullopt;
-	return api::PolicyDelta{base, size.bytes, size.values, policy::to_json(edit)};
+	size->add(edit.rule);
+	if (!size->is_within_limits())
+		return std::nullopt;
+	return api::PolicyDelta{base, size->bytes, size->values, policy::to_json(edit)};
 }
 
 // As commit().
@@ -166,7 +154,7 @@ Result<PolicyWritten> PolicyController::commit_edit(const PolicyWrite &write, ap
 	PolicyRecord next = successor(write, {});
 	next.delta = std::move(delta);
 	// NOLINTNEXTLINE(bugprone-unchecked-optional-access): see prepare_edit()
-	auto warnings = inherited_test_warnings(*enforced_, prepared.step.editor.compiled());
+	auto warnings = inherited_test_warnings(enforced_->get(), prepared.step.editor.compiled());
 	const std::uint32_t generation = parts_.enforcer.generation() + 1;
 	if (auto filled =
 		    fill(prepared.step.editor.compiled(), generation, surroundings(config_.policy, facts_));
@@ -189,8 +177,8 @@ Result<PolicyWritten> PolicyController::commit_edit(const PolicyWrite &write, ap
 // The tables are in the inactive half, and `enforced_` is what they were changed from.
 Result<> PolicyController::put_in_force(PreparedEdit prepared, std::uint32_t generation, PolicyOrigin origin)
 {
-	model::Policy &effective =
-		*enforced_; // NOLINT(bugprone-unchecked-optional-access): see prepare_edit()
+	// NOLINTNEXTLINE(bugprone-unchecked-optional-access): see prepare_edit()
+	model::Policy &effective = enforced_->get();
 	policy::RuleChange back = policy::apply(effective, std::move(prepared.change));
 	const policy::Editor &editor = prepared.step.editor;
 	if (auto switched = switch_to(prepared.step.keeps_names ? nullptr : &effective,

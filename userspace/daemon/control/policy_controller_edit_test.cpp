@@ -75,9 +75,32 @@ TEST_CASE_FIXTURE(Edits, "a document that is unloaded during a write is still co
 	REQUIRE(write('{' + padded));
 	CHECK(write('{' + padded).value().unchanged);
 	CHECK_FALSE(write("{"));
-	CHECK(control->standing().document.size() > padded.size());
+	CHECK(control->standing().document.empty());
 	REQUIRE(write(R"({"x-owner":"alice",)" + padded));
 	CHECK(write(allow_all).value().record.document.find("alice") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(Edits, "a policy stays enforced and editable after a large successor was refused")
+{
+	const std::string pad = text(R"("x-pad":")", std::string(4 << 20, 'x'), R"(",)");
+	REQUIRE(write(large_policy(pad)));
+	pass(1);
+	CHECK(copy->load().value() == records.at(2).value().document);
+	CHECK_FALSE(write(large_policy(pad + R"("unknown":1,)")));
+	CHECK(control->rule_count() == 700);
+	const auto edited = set("r5", allowing);
+	REQUIRE(edited);
+	CHECK(edited->record.delta.base == 2);
+	CHECK(edited->record.delta.bytes > records.at(2).value().document.size());
+	CHECK(is_open());
+}
+
+TEST_CASE_FIXTURE(Edits, "confirming a large policy does not compile it again")
+{
+	REQUIRE(write(large_policy(text(R"("x-pad":")", std::string(4 << 20, 'x'), R"(",)")), 60));
+	const std::uint32_t generation = enforcer.generation();
+	REQUIRE(control->confirm("alice"));
+	CHECK(enforcer.generation() == generation);
 }
 
 TEST_CASE_FIXTURE(Edits,

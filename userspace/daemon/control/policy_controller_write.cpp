@@ -94,15 +94,6 @@ bool takes_name(const PolicyWrite &write, const PolicyRecord &standing)
 	return write.name && standing.name && !same_name(*write.name, *standing.name);
 }
 
-// Frees a large document while its successor needs the memory; load_document() reads it again. A repository
-// without edits may give a revision's number to another document, so there the document stays.
-void unload_large_document(PolicyRecord &record, const PolicyRepository &repository)
-{
-	constexpr std::size_t large_bytes = 4 << 20;
-	if (record.document.size() >= large_bytes && repository.takes_edits())
-		std::string().swap(record.document);
-}
-
 } // namespace
 
 Result<PolicyWritten> PolicyController::write(const PolicyWrite &write)
@@ -111,7 +102,6 @@ Result<PolicyWritten> PolicyController::write(const PolicyWrite &write)
 	auto written = once(write.request, [&]() -> Result<PolicyWritten> {
 		if (write.target)
 			return edit(write, *write.target);
-		(void)load_document(); // a new one must get in, whatever became of the old one
 		return apply(write, config_.policy);
 	});
 	return written ? awaited(std::move(*written), write.wait_required) : written;
@@ -339,16 +329,18 @@ Result<PolicyWritten> PolicyController::apply(const PolicyWrite &write, const Po
 {
 	if (const auto standing = check_standing(write); !standing)
 		return tl::unexpected(standing.error());
+	if (is_from_program(write))
+		(void)load_document(); // a new one must get in, whatever became of the old one
 	if (!is_from_program(write) || !completed_document(write.document, state_.record.document))
-		unload_large_document(state_.record, *repository_);
+		unload_large_document();
+	make_room_for(write.document);
 	auto prepared = prepare(write, config);
-	(void)load_document(); // as in write()
 	if (!prepared)
 		return tl::unexpected(prepared.error());
 	PolicyRecord next = successor(write, std::move(prepared->stored));
 	if (repository_->takes_hosts())
 		next.yaml = yaml_of(write);
-	const bool means_the_same = state_.record.revision != 0 && next.document == state_.record.document &&
+	const bool means_the_same = state_.record.revision != 0 && is_current_document(next.document) &&
 				    next.mode == state_.record.mode;
 	// What stands gets another name; anything else may be a second policy that somebody wants beside it.
 	if (takes_name(write, state_.record) && !means_the_same)
@@ -357,7 +349,7 @@ Result<PolicyWritten> PolicyController::apply(const PolicyWrite &write, const Po
 					 (next.yaml + state_.record.yaml).find('#') != std::string::npos;
 	const bool is_same = means_the_same && !may_change_comments && next.name == state_.record.name;
 	if (!is_same || write.confirm_s)
-		return commit(next, std::move(*prepared), config, asked_confirmation(write));
+		return commit(std::move(next), std::move(*prepared), config, asked_confirmation(write));
 	if (const auto renewed = renew(prepared->effective, config); !renewed)
 		return tl::unexpected(renewed.error());
 	return PolicyWritten{.record = state_.record,
@@ -379,7 +371,7 @@ Result<> PolicyController::renew(const model::Policy &effective, const PolicyCon
 
 // The inactive half first, then the record, then the flip. While the commit was waited for, the half may have
 // been taken for other networks, or for what another node wrote.
-Result<PolicyWritten> PolicyController::commit(const PolicyRecord &next, Prepared prepared,
+Result<PolicyWritten> PolicyController::commit(PolicyRecord next, Prepared prepared,
 					       const PolicyConfig &config,
 					       const std::optional<Confirmation> &confirmation)
 {
@@ -396,8 +388,9 @@ Result<PolicyWritten> PolicyController::commit(const PolicyRecord &next, Prepare
 		flip(std::move(prepared.effective), prepared.compiled, generation, {next.revision, next.id});
 	else if (is_reconfigured || is_pending(next.revision))
 		enforce();
-	return PolicyWritten{.record = next,
-			     .activation_pending = is_pending(next.revision),
+	const bool activation_pending = is_pending(next.revision);
+	return PolicyWritten{.record = std::move(next),
+			     .activation_pending = activation_pending,
 			     .generation = parts_.enforcer.generation(),
 			     .warnings = std::move(prepared.warnings)};
 }
@@ -406,22 +399,22 @@ Result<PolicyWritten> PolicyController::commit(const PolicyRecord &next, Prepare
 // same.
 Result<> PolicyController::record(const PolicyRecord &next, const std::optional<Confirmation> &confirmation)
 {
-	unload_large_document(state_.record, *repository_);
+	unload_large_document();
 	const PolicyState before = state_;
 	committing_ = &next;
 	auto committed = wait_for([&] { return repository_->commit(before, next, confirmation); });
 	committing_ = nullptr;
 	if (!committed) {
-		if (!next.document.empty())
-			(void)load_document();
 		repository_changed();
 		return is_recorded(next) ? Result<>{} : committed;
 	}
-	if (state_.version_key == before.version_key) // otherwise another node has written after it
-		state_ = {.record = next,
-			  .confirmation = confirmation,
-			  .version_key = before.version_key + 1,
-			  .confirmation_key = confirmation ? before.confirmation_key + 1 : 0};
+	if (state_.version_key != before.version_key) // another node has written after it
+		return {};
+	state_ = {.record = next,
+		  .confirmation = confirmation,
+		  .version_key = before.version_key + 1,
+		  .confirmation_key = confirmation ? before.confirmation_key + 1 : 0};
+	unload_large_document();
 	return {};
 }
 
@@ -519,12 +512,13 @@ Result<PolicyWritten> PolicyController::go_back(std::uint64_t revision, const st
 	write.mode = old->mode;
 	if (write.message.empty())
 		write.message = text("back to revision ", revision);
+	make_room_for(write.document);
 	auto prepared = prepare(write, config_.policy);
 	if (!prepared)
 		return in_context(text("policy revision ", revision), prepared.error());
 	PolicyRecord next = returning(*old, write.author, write.message, write.source);
 	next.request = request;
-	return commit(next, std::move(*prepared), config_.policy, std::nullopt);
+	return commit(std::move(next), std::move(*prepared), config_.policy, std::nullopt);
 }
 
 Result<> PolicyController::confirm(const std::string &author, const std::string &request)
