@@ -28,16 +28,20 @@ bool has_audited_default(const model::SourceGroup &group)
 	return group.mode == model::Mode::audit && group.default_action == model::Action::deny;
 }
 
-// Rules keep their priority, so those that stay keep their order.
-bool remove_audited_denies(model::Policy &policy)
+bool has_audited_deny(const model::SourceGroup &group)
 {
-	bool has_any = false;
+	return has_audited_default(group) || std::ranges::any_of(group.rules, is_audited_deny);
+}
+
+// Rules keep their priority, so those that stay keep their order.
+model::Policy without_audited_denies(model::Policy policy)
+{
 	for (model::SourceGroup &group : policy.source_groups) {
-		has_any |= std::erase_if(group.rules, is_audited_deny) > 0 || has_audited_default(group);
+		std::erase_if(group.rules, is_audited_deny);
 		if (has_audited_default(group))
 			group.default_action.reset();
 	}
-	return has_any;
+	return policy;
 }
 
 std::string name_of(const CompiledPolicy &policy, const nw_decision &decision)
@@ -62,10 +66,9 @@ std::string packet_words(const model::Packet &packet)
 std::vector<Warning> opened_by_audit(const model::Policy &policy, const CompiledPolicy &compiled,
 				     const Compile &compile)
 {
-	model::Policy enforced = policy;
-	if (!remove_audited_denies(enforced))
+	if (std::ranges::none_of(policy.source_groups, has_audited_deny))
 		return {};
-	const auto without = compile(enforced);
+	const auto without = compile(without_audited_denies(policy));
 	if (!without) // larger than the policy itself: nothing can be said
 		return {};
 	struct Opened {
