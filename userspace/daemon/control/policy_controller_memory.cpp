@@ -2,6 +2,8 @@
 // are packed while a large successor is parsed and compiled.
 #include "daemon/control/policy_controller.h"
 
+#include "base/heap.h"
+
 #include <functional>
 #include <utility>
 
@@ -43,8 +45,10 @@ void PolicyController::unload_large_document()
 
 void PolicyController::make_room_for(std::string_view document)
 {
-	if (enforced_ && document.size() >= large_document_bytes)
-		enforced_->pack();
+	if (!enforced_ || document.size() < large_document_bytes)
+		return;
+	enforced_->pack();
+	give_back_after_refusal(document.size()); // Here it returns the memory of the rules.
 }
 
 // The current document is loaded when this returns true. One that cannot be read equals no other.

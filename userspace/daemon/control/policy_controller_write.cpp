@@ -29,6 +29,7 @@ namespace neuwerk::daemon {
 namespace {
 
 constexpr std::int64_t ms_per_s = 1000;
+constexpr std::size_t packed_from_bytes = 4 << 20;
 
 constexpr std::string_view not_stored = "the policy was not stored and is not enforced";
 constexpr std::string_view perhaps_stored = "it is not known yet whether the policy was stored; if it was, "
@@ -379,13 +380,17 @@ Result<PolicyWritten> PolicyController::commit(PolicyRecord next, Prepared prepa
 	if (auto filled = fill(prepared.compiled, generation, surroundings(config, facts_)); !filled)
 		return tl::unexpected(filled.error());
 	const std::uint64_t filled_by_us = fill_count_;
+	PackablePolicy effective(std::move(prepared.effective));
+	if (next.document.size() >= packed_from_bytes) // The store makes copies of the document.
+		effective.pack();
+	give_back_after_refusal(next.document.size());
 	if (auto recorded = record_asked(next, confirmation); !recorded)
 		return tl::unexpected(recorded.error());
 	log_test_warnings(next.revision, prepared.warnings);
 	const bool is_reconfigured = config != config_.policy;
 	config_.policy = config;
 	if (fill_count_ == filled_by_us)
-		flip(std::move(prepared.effective), prepared.compiled, generation, {next.revision, next.id});
+		flip(std::move(effective.get()), prepared.compiled, generation, {next.revision, next.id});
 	else if (is_reconfigured || is_pending(next.revision))
 		enforce();
 	const bool activation_pending = is_pending(next.revision);
