@@ -35,7 +35,7 @@ void expect_free_memory()
 	calls_left = calls_until_freed;
 }
 
-void give_back_after_refusal(std::size_t text_bytes)
+void give_back_if_large(std::size_t text_bytes)
 {
 	if (text_bytes >= large_refusal_bytes)
 		malloc_trim(0);

@@ -35,7 +35,7 @@ private:
 
 // Gives freed memory back at once if a text of this size was large. Each thread allocates from an arena of
 // its own, so without this the memory of several refused requests in a row would add up.
-void give_back_after_refusal(std::size_t text_bytes);
+void give_back_if_large(std::size_t text_bytes);
 
 // Call it several times a second: gives back what was expected, once everybody has had the time to free it.
 void give_back_free_memory();

@@ -278,7 +278,7 @@ Response Router::handle(const Decision &decision, const Request &request)
 		Response response = decision.route->handle(
 			Call{request, decision.subject, decision.parameters, decision.is_local});
 		if (response.status >= 400)
-			give_back_after_refusal(request.body.size());
+			give_back_if_large(request.body.size());
 		return response;
 	} catch (const std::exception &error) {
 		log::error(text("api: ", decision.name, ": a handler threw: ", error.what()));

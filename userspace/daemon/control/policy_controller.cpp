@@ -2,6 +2,7 @@
 #include "daemon/control/policy_controller.h"
 
 #include "base/error_cause.h"
+#include "base/heap.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "crypto/crypto.h"
@@ -151,7 +152,7 @@ Result<PolicyWritten> PolicyController::reload(const Config &fresh)
 		return written ? written : in_context(fresh.policy.file, written.error());
 	}
 	const auto effective =
-		load_document().and_then([&] { return effective_policy(state_.record, fresh.policy); });
+		document_.load().and_then([&] { return effective_policy(state_.record, fresh.policy); });
 	if (!effective)
 		return tl::unexpected(effective.error());
 	if (const auto published = publish(*effective, fresh.policy, facts_, origin()); !published)
@@ -283,10 +284,10 @@ void PolicyController::repository_changed()
 	// In a leaderless cluster the winner of a conflict can take the number of the loser, or a lower one.
 	const PolicyRecord &next = now->record;
 	if (next.revision <= state_.record.revision && next.delta.base == 0 &&
-	    (state_.record.delta.base != 0 || !is_current_document(next.document) ||
+	    (state_.record.delta.base != 0 || !document_.equals(next.document) ||
 	     next.mode != state_.record.mode)) {
 		enforced_revision_ = 0;
-		summary_.reset();
+		document_.forget_summary();
 	}
 	const bool is_enforced = now->record.revision == enforced_revision_;
 	state_ = std::move(*now);
@@ -393,7 +394,7 @@ Result<> PolicyController::activate()
 {
 	if (follow_edits())
 		return {};
-	auto effective = load_document().and_then([&] {
+	auto effective = document_.load().and_then([&] {
 		make_room_for(state_.record.document);
 		return effective_policy(state_.record, config_.policy);
 	});
@@ -430,6 +431,15 @@ void PolicyController::wait_for_activation(const Error &error)
 	last_error_ = error.what;
 	log::error(text("policy revision ", pending_->revision, " is committed but not enforced (attempt ",
 			pending_->attempt_count, "): ", error.what));
+}
+
+// Packs the active rules before a large successor is parsed.
+void PolicyController::make_room_for(std::string_view document)
+{
+	if (!enforced_ || document.size() < large_document_bytes)
+		return;
+	enforced_->pack();
+	give_back_if_large(document.size());
 }
 
 // Compiles and puts in force.

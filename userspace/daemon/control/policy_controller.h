@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "daemon/config/config.h"
+#include "daemon/control/current_document.h"
 #include "daemon/control/enforcer.h"
 #include "daemon/control/generations.h"
 #include "daemon/control/packable_policy.h"
@@ -198,12 +199,6 @@ private:
 		std::string stored;
 		std::vector<std::string> warnings;
 	};
-	// What is known of a large document without loading it.
-	struct DocumentSummary {
-		std::uint64_t revision;
-		std::size_t hash;
-		policy::StoredSize size;
-	};
 	struct Retry {
 		Duration pause = first_retry;
 		Instant due{};
@@ -231,13 +226,6 @@ private:
 	[[nodiscard]] Result<PolicyRecord> record_at(std::uint64_t revision) const;
 	[[nodiscard]] Result<PolicyWritten> write_back(const PolicyRecord &next);
 
-	// policy_controller_memory.cpp
-	[[nodiscard]] Result<> load_document();
-	void unload_large_document();
-	void make_room_for(std::string_view document);
-	[[nodiscard]] bool is_current_document(std::string_view document);
-	[[nodiscard]] Result<policy::StoredSize> stored_size();
-
 	// policy_controller_edit.cpp
 	struct PreparedEdit;
 	[[nodiscard]] Result<PolicyWritten> edit(const PolicyWrite &write, const api::RuleTarget &target);
@@ -264,6 +252,7 @@ private:
 					 const policy::CompiledPolicy &compiled, std::uint32_t generation,
 					 PolicyOrigin origin);
 	[[nodiscard]] policy::Budget budget() const;
+	void make_room_for(std::string_view document);
 	[[nodiscard]] Result<> publish(model::Policy effective, const PolicyConfig &config,
 				       const Facts &facts, PolicyOrigin origin);
 	[[nodiscard]] Result<> put_in_force(model::Policy effective, const policy::CompiledPolicy &compiled,
@@ -320,8 +309,8 @@ private:
 	policy::Resolvers resolvers_;
 	policy::Surroundings filled_for_;        // those of the inactive half
 	PolicyRepository *repository_ = nullptr; // until open_repository
-	PolicyState state_; // what the repository says; for its document see load_document()
-	std::optional<DocumentSummary> summary_;
+	PolicyState state_; // what the repository says; a large document is loaded on demand
+	CurrentDocument document_{state_.record, repository_};
 	const PolicyRecord *committing_ = nullptr; // what record() waits for
 	std::uint64_t fill_count_ = 0; // of the inactive half, and of what makes its content useless
 	std::optional<PackablePolicy> enforced_;

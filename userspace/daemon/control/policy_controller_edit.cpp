@@ -56,7 +56,8 @@ Result<PolicyWritten> PolicyController::edit(const PolicyWrite &asked, const api
 			text(target.is_removed ? "deleted" : "set", " rule ", target.group, '/', target.rule);
 	const model::Policy *known =
 		is_in_force() && enforced_ && write.mode == "enforce" ? &enforced_->get() : nullptr;
-	if (auto ready = check_standing(write).and_then([&] { return known ? Result<>() : load_document(); });
+	if (auto ready =
+		    check_standing(write).and_then([&] { return known ? Result<>() : document_.load(); });
 	    !ready)
 		return tl::unexpected(ready.error());
 	const auto accepted = known ? policy::accept_edit(*known, request_of(asked, target))
@@ -96,7 +97,7 @@ Result<PolicyWritten> PolicyController::edit(const PolicyWrite &asked, const api
 
 Result<PolicyWritten> PolicyController::edit_document(const PolicyWrite &write, const policy::RuleEdit &edit)
 {
-	auto document = load_document().and_then(
+	auto document = document_.load().and_then(
 		[&] { return policy::edited(state_.record.document, std::span(&edit, 1)); });
 	if (!document)
 		return tl::unexpected(document.error());
@@ -137,7 +138,7 @@ std::optional<api::PolicyDelta> PolicyController::delta_of(const policy::RuleEdi
 	if (base == 0 || before.revision - base >= PolicyRepository::edit_limit_count ||
 	    !repository_->takes_edits())
 		return std::nullopt;
-	auto size = stored_size();
+	auto size = document_.stored_size();
 	if (!size)
 		return std::nullopt;
 	size->add(edit.rule);

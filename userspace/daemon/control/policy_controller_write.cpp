@@ -29,7 +29,6 @@ namespace neuwerk::daemon {
 namespace {
 
 constexpr std::int64_t ms_per_s = 1000;
-constexpr std::size_t packed_from_bytes = 4 << 20;
 
 constexpr std::string_view not_stored = "the policy was not stored and is not enforced";
 constexpr std::string_view perhaps_stored = "it is not known yet whether the policy was stored; if it was, "
@@ -201,7 +200,7 @@ Result<PolicyController::Prepared> PolicyController::prepare(const PolicyWrite &
 				       terms(write, config));
 	if (!accepted)
 		return tl::unexpected(accepted.error());
-	give_back_after_refusal(write.document.size()); // Here it returns the memory of the parse tree.
+	give_back_if_large(write.document.size()); // the memory of the parse tree
 	if (repository_ && policy::uses_sets(accepted->policy) && !repository_->takes_sets())
 		return fail(ErrorKind::conflict,
 			    "upgrade the remaining members first: they do not know sets, "
@@ -331,9 +330,9 @@ Result<PolicyWritten> PolicyController::apply(const PolicyWrite &write, const Po
 	if (const auto standing = check_standing(write); !standing)
 		return tl::unexpected(standing.error());
 	if (is_from_program(write))
-		(void)load_document(); // a new one must get in, whatever became of the old one
+		(void)document_.load(); // a new one must get in, whatever became of the old one
 	if (!is_from_program(write) || !completed_document(write.document, state_.record.document))
-		unload_large_document();
+		document_.unload_if_large();
 	make_room_for(write.document);
 	auto prepared = prepare(write, config);
 	if (!prepared)
@@ -341,7 +340,7 @@ Result<PolicyWritten> PolicyController::apply(const PolicyWrite &write, const Po
 	PolicyRecord next = successor(write, std::move(prepared->stored));
 	if (repository_->takes_hosts())
 		next.yaml = yaml_of(write);
-	const bool means_the_same = state_.record.revision != 0 && is_current_document(next.document) &&
+	const bool means_the_same = state_.record.revision != 0 && document_.equals(next.document) &&
 				    next.mode == state_.record.mode;
 	// What stands gets another name; anything else may be a second policy that somebody wants beside it.
 	if (takes_name(write, state_.record) && !means_the_same)
@@ -381,9 +380,9 @@ Result<PolicyWritten> PolicyController::commit(PolicyRecord next, Prepared prepa
 		return tl::unexpected(filled.error());
 	const std::uint64_t filled_by_us = fill_count_;
 	PackablePolicy effective(std::move(prepared.effective));
-	if (next.document.size() >= packed_from_bytes) // The store makes copies of the document.
+	if (next.document.size() >= large_document_bytes) // The store makes copies of the document.
 		effective.pack();
-	give_back_after_refusal(next.document.size());
+	give_back_if_large(next.document.size());
 	if (auto recorded = record_asked(next, confirmation); !recorded)
 		return tl::unexpected(recorded.error());
 	log_test_warnings(next.revision, prepared.warnings);
@@ -404,7 +403,7 @@ Result<PolicyWritten> PolicyController::commit(PolicyRecord next, Prepared prepa
 // same.
 Result<> PolicyController::record(const PolicyRecord &next, const std::optional<Confirmation> &confirmation)
 {
-	unload_large_document();
+	document_.unload_if_large();
 	const PolicyState before = state_;
 	committing_ = &next;
 	auto committed = wait_for([&] { return repository_->commit(before, next, confirmation); });
@@ -419,7 +418,7 @@ Result<> PolicyController::record(const PolicyRecord &next, const std::optional<
 		  .confirmation = confirmation,
 		  .version_key = before.version_key + 1,
 		  .confirmation_key = confirmation ? before.confirmation_key + 1 : 0};
-	unload_large_document();
+	document_.unload_if_large();
 	return {};
 }
 
