@@ -44,8 +44,10 @@ set(control ${daemon}/control)
 add_library(nw_appliance_simulator STATIC
 	${control}/completed_document.cpp
 	${control}/effective_policy.cpp
+	${control}/current_document.cpp
 	${control}/failing_tests.cpp
 	${control}/generations.cpp
+	${control}/packable_policy.cpp
 	${control}/policy_checks.cpp
 	${control}/policy_controller.cpp
 	${control}/policy_controller_edit.cpp
