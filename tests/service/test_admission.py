@@ -103,6 +103,7 @@ class ProxyAdmission(ServiceTest):
         request(connection := self.dial(HTTP))
         self.kill(self.proxy_pid(), signal.SIGTERM)
         self.logged(kind="flow_ended", source_port=connection.getsockname()[1], reason="shutdown", rule_name="site")
+        eventually(lambda: self.curl(f"http://{NAME}/", "--fail").returncode == 0, "the next proxy serves", self.patience_s)
 
     def test_flow_list_shows_and_filters_proxied_connections(self):
         ports = {}
