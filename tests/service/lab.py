@@ -185,6 +185,10 @@ class ServiceTest(LiveTest):
     def readiness(self):
         return next(each for each in json.loads(self.appliance.http("/ready")[1])["checks"] if each["name"] == "service_plane")
 
+    def listed_table_flows(self):
+        """The output of `flow list` without the connections of the proxy."""
+        return "\n".join(line for line in self.appliance.ctl_run("flow", "list", check=True).stdout.splitlines() if " proxied " not in line)
+
     def proxy_pid(self):
         """0 while none runs."""
         for pid in subprocess.check_output(["ip", "netns", "pids", self.appliance.gate.namespace], text=True).split():

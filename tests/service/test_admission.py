@@ -101,8 +101,9 @@ class ProxyAdmission(ServiceTest):
 
     def test_stopping_the_proxy_ends_its_flows(self):
         request(connection := self.dial(HTTP))
-        self.kill(self.proxy_pid(), signal.SIGTERM)
+        self.kill(stopped := self.proxy_pid(), signal.SIGTERM)
         self.logged(kind="flow_ended", source_port=connection.getsockname()[1], reason="shutdown", rule_name="site")
+        eventually(lambda: self.proxy_pid() not in (0, stopped), "the next proxy starts", self.patience_s)
         eventually(lambda: self.curl(f"http://{NAME}/", "--fail").returncode == 0, "the next proxy serves", self.patience_s)
 
     def test_flow_list_shows_and_filters_proxied_connections(self):

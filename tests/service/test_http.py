@@ -62,7 +62,7 @@ class HostCheck(ExpiringGrants, ServiceTest):
 
     def test_tls_on_another_port_stays_in_xdp(self):
         self.assertEqual(request(self.connect(trust=self.root))[0], 200)
-        self.assertIn(f"{FAR}:{HTTPS}", self.appliance.ctl_run("flow", "list").stdout)
+        self.assertIn(f"{FAR}:{HTTPS}", self.listed_table_flows())
 
     def test_a_syn_with_ip_options_does_not_get_around_the_proxy(self):
         before = self.appliance.count("dropped_uninspectable", "poller")

@@ -30,7 +30,7 @@ class Steering:
             self.assertEqual(request(connection, "/docs/a"), (200, f"hello {source}".encode()))
             self.assertEqual(connection.getpeername()[:2], (address, 443))
         self.assertGreater(self.appliance.count("passed_to_proxy"), 0)
-        self.assertNotIn(f"{FAR}:443", self.appliance.ctl_run("flow", "list").stdout)
+        self.assertNotIn(f"{FAR}:443", self.listed_table_flows())
 
     def test_a_download_passes_a_router_with_a_small_mtu(self):
         """The router sends its ICMP errors to the server's address, and the proxy's socket must get them."""
@@ -188,7 +188,7 @@ class TwoArms(Steering, Refusals, ServiceTest):
         self.enforce(DOCS, rule("plain", "allow", proto="tcp", dst_ports=[80]))
         before = self.appliance.count("passed_to_proxy")
         self.assertEqual(request(self.dial(80), "/bytes/4"), (200, CHUNK * 4))
-        self.assertIn(f"{FAR}:80", self.appliance.ctl_run("flow", "list").stdout)
+        self.assertIn(f"{FAR}:80", self.listed_table_flows())
         self.assertLess(self.appliance.count("passed_to_proxy") - before, 10)  # Earlier cases are still closing.
 
 

@@ -85,7 +85,7 @@ class Recovery(ServiceTest):
             self.resolve(name, kind)
             with self.dial(HTTP, address) as connection:
                 self.assertEqual(request(connection, host=name)[0], 200)
-                self.assertNotIn(f":{HTTP} ", self.appliance.ctl_run("flow", "list").stdout)
+                self.assertNotIn(f":{HTTP} ", self.listed_table_flows())
                 eventually(is_in_use, "the grant is in use", 10)
             eventually(lambda: not is_in_use(), "the grant is unused")
 

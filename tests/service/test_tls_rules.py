@@ -326,7 +326,8 @@ class TwoArms(EveryForm, ServiceTest):
                     connection = self.dial(HTTPS, address)
                     connection.sendall(data)
                     connection.recv(1)
-        self.assert_reset(self.dial(BANNER))
+        with self.assertRaises(ConnectionResetError):  # On a busy machine, the reset can arrive before connect() returns.
+            self.dial(BANNER).recv(1)
         self.finding(finding_type="tls_deny", reason="unreadable_handshake")
 
     def test_a_deny_by_name_leaves_other_names_and_protocols_alone(self):
