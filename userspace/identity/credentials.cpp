@@ -21,10 +21,8 @@ std::optional<std::string_view> bearer_token(std::string_view authorization)
 	const std::size_t end = written.find_first_of(blanks);
 	if (end == std::string_view::npos || lower(written.substr(0, end)) != "bearer")
 		return std::nullopt;
-	std::string_view token = trimmed(written.substr(end));
-	for (const char blank : blanks) // find_first_of() would call memchr() for each byte of the token.
-		token = token.substr(0, token.find(blank));
-	return token;
+	const std::string_view rest = trimmed(written.substr(end));
+	return rest.substr(0, rest.find_first_of(blanks));
 }
 
 // The first pair of that name; nullopt where there is none or it is empty (a browser after logout).
