@@ -21,8 +21,10 @@ std::optional<std::string_view> bearer_token(std::string_view authorization)
 	const std::size_t end = written.find_first_of(blanks);
 	if (end == std::string_view::npos || lower(written.substr(0, end)) != "bearer")
 		return std::nullopt;
-	const std::string_view rest = trimmed(written.substr(end));
-	return rest.substr(0, rest.find_first_of(blanks));
+	std::string_view token = trimmed(written.substr(end));
+	for (const char blank : blanks) // find_first_of() would call memchr() for each byte of the token.
+		token = token.substr(0, token.find(blank));
+	return token;
 }
 
 // The first pair of that name; nullopt where there is none or it is empty (a browser after logout).
