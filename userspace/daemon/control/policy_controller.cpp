@@ -53,10 +53,10 @@ Result<> PolicyController::start(const Config &config, Facts facts)
 		return {}; // its cache is signed, the copy is not
 
 	const std::uint32_t pinned = parts_.enforcer.generation();
-	if (parts_.copy.is_older_than(pinned))
-		return {}; // The last process ended between a swap and its copy, so the pinned policy is
-			   // newer.
+	const bool is_copy_stale = parts_.copy.is_older_than(pinned);
 	const auto pinned_origin = parts_.copy.take_mark(pinned);
+	if (is_copy_stale)
+		return {}; // The last process ended between a swap and its copy.
 	const auto copy = parts_.copy.load();
 	if (!copy) {
 		log::error(text("policy copy: ", copy.error().what,
@@ -74,6 +74,8 @@ Result<> PolicyController::start(const Config &config, Facts facts)
 		return {};
 	}
 	enforced_copy_ = crypto::sha256(**copy);
+	// If this fails, the next start keeps the pinned policy.
+	(void)parts_.copy.mark(PolicyFileCache::any_generation, {});
 	if (pinned_origin) {
 		// Denials that nobody has read yet name group and rule by their places in the document, which
 		// are the same whatever networks it is compiled for.
@@ -86,6 +88,11 @@ Result<> PolicyController::start(const Config &config, Facts facts)
 
 Result<> PolicyController::open_repository(PolicyRepository &repository)
 {
+	if (!repository_ && !enforced_copy_.empty()) { // The next generation may enforce another policy.
+		const std::uint32_t generation = parts_.enforcer.generation();
+		(void)parts_.copy.take_mark(generation); // A removal also works on a full disk.
+		(void)parts_.copy.mark(generation, {});
+	}
 	repository_ = &repository;
 	auto state = repository.read();
 	if (!state)

@@ -65,7 +65,9 @@ Result<> PolicyFileCache::mark(std::uint32_t generation, const PolicyOrigin &ori
 bool PolicyFileCache::is_older_than(std::uint32_t generation) const
 {
 	std::uint32_t marked = 0;
-	return std::istringstream(files_.read(mark_path_).value_or("")) >> marked && marked < generation;
+	const bool is_marked = std::istringstream(files_.read(mark_path_).value_or("")) >> marked &&
+			       (marked == generation || marked == any_generation);
+	return generation != 0 && !is_marked;
 }
 
 std::optional<PolicyOrigin> PolicyFileCache::take_mark(std::uint32_t generation)

@@ -31,10 +31,13 @@ public:
 	// says that it could not be put back.
 	[[nodiscard]] Result<> replace(std::string_view document);
 
+	// For a process without open records: every generation that it publishes enforces the copy.
+	static constexpr std::uint32_t any_generation = 0;
+
 	// `generation` enforces the copy.
 	[[nodiscard]] Result<> mark(std::uint32_t generation, const PolicyOrigin &origin);
 
-	// Returns whether the copy was written for a generation before this one.
+	// Returns whether the pinned generation may enforce a later policy. Only a mark rules that out.
 	[[nodiscard]] bool is_older_than(std::uint32_t generation) const;
 
 	// Where the copy comes from; nullopt: it may be another policy that `generation` enforces. Says it
