@@ -4,7 +4,7 @@ from pathlib import Path
 
 from appliance import ALLOW_ALL, Appliance, LiveTest, eventually, main, measured, policy_of, rule
 
-RULE_COUNT = 12_000
+RULE_COUNT = 24_000
 KEPT_MIB = 16  # names of its rules for events that are under way, and what the allocator cannot free
 
 
