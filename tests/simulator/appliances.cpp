@@ -85,11 +85,12 @@ Appliance::Order Appliances::next_order()
 			if (const auto back = control.roll_back(revision - 1, "alice", ""))
 				ledger_.on_acknowledged(back->record.revision, back->record.document);
 		};
-	daemon::PolicyWrite write{
-		.document = marked_document(++last_mark_), .author = "alice", .message = ""};
+	daemon::PolicyWrite write{.author = "alice", .message = ""};
 	if (order <= 3)
 		write.confirm_s = 1 + cluster_.random.below(3);
-	return [this, write = std::move(write)](PolicyController &control) {
+	return [this, write = std::move(write),
+		document = marked_document(++last_mark_)](PolicyController &control) mutable {
+		write.document = document;
 		const auto written = control.write(write);
 		cluster_.trace.say("operator hears of ", mark_of(write.document), ": ",
 				   written ? text("revision ", written->record.revision)

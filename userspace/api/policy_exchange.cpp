@@ -103,7 +103,7 @@ Response document_response(std::string json, bool as_yaml)
 	return {.body = std::move(*yaml), .content_type = "application/yaml"};
 }
 
-Result<> check_integrations(const state::Store &store, const std::string &document, bool is_yaml,
+Result<> check_integrations(const state::Store &store, std::string_view document, bool is_yaml,
 			    IfInvalid if_invalid)
 {
 	// Most documents have no Kubernetes source or feed; those are read once, by whoever enforces them.

@@ -32,8 +32,8 @@ inline constexpr std::uint64_t any_revision = INT64_MAX;
 // passes: whoever reads it says why. With `refuse_large`, a large one is refused here, so that it is not read
 // twice.
 enum class IfInvalid { pass, refuse_large };
-[[nodiscard]] Result<> check_integrations(const state::Store &store, const std::string &document,
-					  bool is_yaml, IfInvalid if_invalid = IfInvalid::refuse_large);
+[[nodiscard]] Result<> check_integrations(const state::Store &store, std::string_view document, bool is_yaml,
+					  IfInvalid if_invalid = IfInvalid::refuse_large);
 // Rolls back to a revision, unless it names an integration or a feed that no longer exists.
 [[nodiscard]] Result<PolicyWritten> roll_back_checked(Services &services, const Call &call,
 						      std::uint64_t revision, const std::string &message);

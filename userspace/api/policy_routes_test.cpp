@@ -20,6 +20,7 @@ public:
 	PolicyWritten outcome;
 	std::optional<Error> refusal;
 	std::optional<PolicyWrite> written;
+	std::string written_text;
 	std::pair<std::string, std::string> compared;
 	std::string asked, tested, confirmed_by, reset_id;
 	std::string request; // of the last confirmation or reset
@@ -32,6 +33,8 @@ public:
 	Result<PolicyWritten> write_policy(const PolicyWrite &write) override
 	{
 		written = write;
+		written_text = write.document;
+		written->document = written_text;
 		if (refusal)
 			return tl::unexpected(*refusal);
 		outcome.record = record;

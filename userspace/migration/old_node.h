@@ -182,7 +182,7 @@ public:
 					if (write.document.find("dns_hostname") != std::string::npos)
 						return fail(ErrorKind::invalid_argument,
 							    "dns_hostname: not enforced");
-					return write.document;
+					return std::string(write.document);
 				},
 				.standing = [this]() -> Result<api::PolicyRecord> {
 					const auto record = store->get("policy/state");

@@ -92,8 +92,7 @@ struct Bench : ControllerFixture {
 	}
 	Result<PolicyWritten> put(std::string_view document)
 	{
-		return policies->write_policy(
-			{.document = std::string(document), .author = "alice", .message = {}});
+		return policies->write_policy({.document = document, .author = "alice", .message = {}});
 	}
 	json::value ask(const std::string &protocol, int port)
 	{

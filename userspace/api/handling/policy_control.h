@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace neuwerk::api {
@@ -46,7 +47,7 @@ struct RuleTarget {
 };
 
 struct PolicyWrite {
-	std::string document;
+	std::string_view document; // The caller owns the text, which can be very large.
 	bool is_yaml = false;
 	bool is_by_hand = false; // JSON of a person or a generator, see policy::Writer; YAML always is
 	std::string author;

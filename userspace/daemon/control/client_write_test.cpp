@@ -16,7 +16,7 @@ constexpr std::string_view with_tests =
 
 PolicyWrite named(std::string_view document, std::string name)
 {
-	PolicyWrite write{.document = std::string(document), .author = "terraform", .message = {}};
+	PolicyWrite write{.document = document, .author = "terraform", .message = {}};
 	write.name = std::move(name);
 	return write;
 }

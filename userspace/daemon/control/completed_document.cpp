@@ -69,7 +69,7 @@ bool is_ours(const Member &member)
 
 } // namespace
 
-std::optional<CompletedDocument> completed_document(const std::string &sent, std::string_view standing)
+std::optional<CompletedDocument> completed_document(std::string_view sent, std::string_view standing)
 {
 	const auto ours = top_of(standing, is_ours);
 	if (!ours || ours->members.empty())
@@ -80,7 +80,7 @@ std::optional<CompletedDocument> completed_document(const std::string &sent, std
 	const auto top = top_of(sent, [&](const Member &member) { return our_keys.contains(member.key); });
 	if (!top)
 		return std::nullopt; // what is wrong with it, its reader says
-	CompletedDocument completed{sent, {}};
+	CompletedDocument completed{std::string(sent), {}};
 	std::string added;
 	const auto keep = [&](const Member &member) {
 		completed.kept.emplace_back(member.key.substr(1, member.key.size() - 2));

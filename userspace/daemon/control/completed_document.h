@@ -15,7 +15,7 @@ struct CompletedDocument {
 
 // What `standing` has at its top and published clients do not know (tests, match_dns_binding, notes), where
 // `sent` has no such key, or null. nullopt: nothing is missing, or `sent` is no JSON object.
-[[nodiscard]] std::optional<CompletedDocument> completed_document(const std::string &sent,
+[[nodiscard]] std::optional<CompletedDocument> completed_document(std::string_view sent,
 								  std::string_view standing);
 
 } // namespace neuwerk::daemon

@@ -123,15 +123,16 @@ Result<> PolicyController::take_over()
 	if (!copy)
 		return in_context("policy copy", copy.error());
 	PolicyWrite write{.document = {}, .author = our_name, .message = {}};
+	Result<std::string> document;
 	if (*copy) {
 		write.document = **copy;
 		write.source = "import";
 		write.message = text("taken over from ", parts_.copy.path());
 	} else if (!config_.policy.file.empty()) {
-		auto document = parts_.files.read(config_.policy.file);
+		document = parts_.files.read(config_.policy.file);
 		if (!document)
 			return in_context("policy.file", document.error());
-		write.document = std::move(*document);
+		write.document = *document;
 		write.is_yaml = policy::syntax_of(write.document) == policy::Syntax::yaml;
 		write.source = "init";
 		write.message = text("first start with ", config_.policy.file);
@@ -148,10 +149,10 @@ Result<PolicyWritten> PolicyController::reload(const Config &fresh)
 {
 	if (!fresh.policy.file.empty()) {
 		PolicyWrite write{.document = {}, .author = our_name, .message = {}};
-		auto document = parts_.files.read(fresh.policy.file);
+		const auto document = parts_.files.read(fresh.policy.file);
 		if (!document)
 			return in_context("policy.file", document.error());
-		write.document = std::move(*document);
+		write.document = *document;
 		write.is_yaml = policy::syntax_of(write.document) == policy::Syntax::yaml;
 		write.source = "file";
 		write.message = text("reload of ", fresh.policy.file);

@@ -112,7 +112,7 @@ Result<PolicyWritten> PolicyController::edit_document(const PolicyWrite &write, 
 		document->insert(1, R"("dns_order":"packet",)");
 	const LargeWork work(document->size());
 	PolicyWrite whole = write;
-	whole.document = std::move(*document);
+	whole.document = *document;
 	whole.is_yaml = whole.is_by_hand = false;
 	return apply(whole, config_.policy);
 }

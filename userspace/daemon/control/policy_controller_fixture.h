@@ -67,7 +67,7 @@ struct ControllerFixture {
 	Result<PolicyWritten> write(std::string_view document,
 				    std::optional<std::int64_t> confirm_s = std::nullopt)
 	{
-		PolicyWrite write{.document = std::string(document), .author = "alice", .message = "why"};
+		PolicyWrite write{.document = document, .author = "alice", .message = "why"};
 		write.confirm_s = confirm_s;
 		return control->write(write);
 	}

@@ -207,8 +207,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "a write without a name takes the name and 
 TEST_CASE_FIXTURE(ControllerFixture, "a policy write that is asked for again is answered, not done again")
 {
 	start();
-	PolicyWrite asked{
-		.document = std::string(allow_all), .author = "alice", .message = {}, .request = "r1"};
+	PolicyWrite asked{.document = allow_all, .author = "alice", .message = {}, .request = "r1"};
 	asked.expected_revision = 0;
 	const auto first = control->write(asked);
 	REQUIRE(first);
@@ -286,8 +285,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "what returns because nobody confirmed it i
 {
 	start();
 	REQUIRE(write(allow_all));
-	PolicyWrite asked{
-		.document = std::string(deny_all), .author = "alice", .message = {}, .request = "r1"};
+	PolicyWrite asked{.document = deny_all, .author = "alice", .message = {}, .request = "r1"};
 	asked.confirm_s = 60;
 	REQUIRE(control->write(asked));
 	pass(60);
