@@ -60,13 +60,13 @@ NW_STEP const struct nw_node_words *nw_words_at(const struct nw_question *questi
 }
 
 // Puts numbers in the place of IPv6 addresses, and an alias in the place of a source that has one. The answer
-// is the root for nw_classify, or a reference to NW_FIELD_FAMILIES where the table ends too soon.
-NW_ENV_GLOBAL __u32 nw_enter_families(struct nw_question *question, const struct nw_tuple *tuple, __u32 root)
+// is the root below, or a reference to NW_FIELD_FAMILIES where the table ends too soon.
+NW_STEP __u32 nw_enter_families(struct nw_question *question, const struct nw_tuple *tuple, __u32 root)
 {
 	const struct nw_families *families =
-		question ? (const struct nw_families *)nw_asked_node(question, NW_REF_INDEX(root)) : 0;
+		(const struct nw_families *)nw_asked_node(question, NW_REF_INDEX(root));
 	const __u32 failed = NW_REF(NW_FIELD_FAMILIES, 0);
-	if (!families || !tuple)
+	if (!families)
 		return failed;
 	__u32 *value = question->value;
 	if (nw_is_ipv6_address(&tuple->source) && !nw_number_addresses(question, families, tuple))
@@ -155,9 +155,9 @@ NW_STEP __u32 nw_earlier(const struct nw_question *question, __u32 index, __u32 
 
 // The first pass up to where grants are asked: what the diagram beside the trees decides. `order` is that of
 // the trees. Decision 0 has no order: it stands for a diagram that need not be asked.
-NW_ENV_GLOBAL __u32 nw_enter_forest(struct nw_question *question, const struct nw_address *destination)
+NW_STEP __u32 nw_enter_forest(struct nw_question *question, const struct nw_address *destination)
 {
-	const struct nw_forest *forest = question ? (const struct nw_forest *)nw_asked_node(question, 0) : 0;
+	const struct nw_forest *forest = (const struct nw_forest *)nw_asked_node(question, 0);
 	if (!forest)
 		return NW_NO_DECISION;
 	if (forest->pass[NW_PASS_FIRST].edits) {
@@ -179,6 +179,18 @@ NW_ENV_GLOBAL __u32 nw_enter_forest(struct nw_question *question, const struct n
 	return nw_descend(question, forest->pass[NW_PASS_FIRST].rest, destination);
 }
 
+// Runs the first pass from any root. The families and the forest share this call, because some mitigations of
+// speculative execution make each return a mispredicted branch.
+NW_ENV_GLOBAL __u32 nw_first_pass(struct nw_question *question, __u32 root, const struct nw_tuple *tuple)
+{
+	if (!question || !tuple)
+		return NW_NO_DECISION;
+	if (NW_REF_FIELD(root) == NW_FIELD_FAMILIES)
+		root = nw_enter_families(question, tuple, root);
+	return root == NW_REF_FOREST ? nw_enter_forest(question, &tuple->destination)
+				     : nw_descend(question, root, &tuple->destination);
+}
+
 NW_ENV_GLOBAL __u32 nw_audit_pass(const struct nw_question *question, const struct nw_address *destination)
 {
 	const struct nw_forest *forest = question ? (const struct nw_forest *)nw_asked_node(question, 0) : 0;
@@ -196,14 +208,14 @@ NW_ENV_GLOBAL __u32 nw_audit_pass(const struct nw_question *question, const stru
 // Linux 6.1 the stack has no room for that.
 NW_STEP __u32 nw_classify(struct nw_question *question, __u32 root, const struct nw_tuple *tuple)
 {
-	__u32 index = root == NW_REF_FOREST ? nw_enter_forest(question, &tuple->destination)
-					    : nw_descend(question, root, &tuple->destination);
+	__u32 index = NW_REF_FIELD(root) < NW_FIELD_COUNT ? nw_descend(question, root, &tuple->destination)
+							  : nw_first_pass(question, root, tuple);
 	const struct nw_decision *decision = nw_asked_decision(question, index);
 	if (decision && decision->flags & NW_DECISION_HAS_GRANTS) {
 		question->inspection = nw_asked_inspection(question, index, tuple);
 		index = nw_asked_grants(question, index, tuple);
 	}
-	if (root != NW_REF_FOREST)
+	if (!question->order) // Only a forest sets it.
 		return index;
 	index = nw_earlier(question, index, question->order);
 	decision = index == NW_ORDER_NONE ? 0 : nw_asked_decision(question, index);

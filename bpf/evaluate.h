@@ -43,13 +43,8 @@ NW_STEP enum nw_verdict nw_walk_policy(struct nw_passage *passage, const struct 
 	nw_decide_fields(tuple, type, code, question.value);
 	passage->asked_port_be = NW_BE16((__u16)question.value[NW_FIELD_SERVICE]);
 	__u32 root = nw_load(&active->root[nw_below_64(bank) & 1]);
-	if (NW_REF_FIELD(root) == NW_FIELD_FAMILIES) {
-		root = nw_enter_families(&question, tuple, root);
-		if (NW_REF_FIELD(root) == NW_FIELD_FAMILIES)
-			return NW_VERDICT_dropped_no_policy;
-	} else if (nw_is_ipv6_address(&tuple->source)) { // The policy has no IPv6 source.
-		return NW_VERDICT_dropped_external_source;
-	}
+	if (NW_REF_FIELD(root) != NW_FIELD_FAMILIES && nw_is_ipv6_address(&tuple->source))
+		return NW_VERDICT_dropped_external_source; // The policy has no IPv6 source.
 	passage->decision = nw_classify(&question, root, tuple);
 	passage->audit = question.audit;
 	const struct nw_decision *decision = nw_decision_of(passage->config, generation, passage->decision);

@@ -117,10 +117,11 @@ NW_ENV_GLOBAL __u32 nw_search_index(const struct nw_question *question, const st
 	return 0;
 }
 
-// Without `volatile`, the compiler assembles the word from two loads.
+// Without the variable, the compiler assembles the word from two loads.
 NW_STEP __u64 nw_upper_half(const struct nw_address *address)
 {
-	return __builtin_bswap64(*(const volatile nw_word *)address->word_be);
+	const nw_word *word = (const nw_word *)address->word_be;
+	return __builtin_bswap64(*word);
 }
 
 // Follows the radix steps on the upper half of an address. Returns the first other step, or null.

@@ -25,9 +25,7 @@ int lookup(struct xdp_md *ctx)
 		return XDP_ABORTED;
 	struct nw_question question = *next;
 	const struct nw_tuple tuple = *next_tuple; // The pipeline has it on the stack too.
-	__u32 root = word[2];
-	if (NW_REF_FIELD(root) == NW_FIELD_FAMILIES)
-		root = nw_enter_families(&question, &tuple, root);
+	const __u32 root = word[2];
 	word[3] = root ? nw_classify(&question, root, &tuple) : question.value[0];
 	return XDP_DROP;
 }

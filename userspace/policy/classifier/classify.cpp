@@ -132,15 +132,10 @@ std::vector<nw_decision> reachable_decisions(const TableView &tables, const mode
 	const IsGranted nothing;
 	Question question{{}, tables, nothing};
 	nw_decide_fields(&tuple, packet.icmp_type, packet.icmp_code, question.value);
-	std::uint32_t root = tables.root;
-	if (NW_REF_FIELD(root) == NW_FIELD_FAMILIES)
-		root = nw_enter_families(&question, &tuple, root);
-	else if (!packet.source.is_ipv4())
+	if (NW_REF_FIELD(tables.root) != NW_FIELD_FAMILIES && !packet.source.is_ipv4())
 		return {{NW_VERDICT_dropped_external_source, 0, NW_NO_GROUP, NW_NO_RULE, NW_NO_GROUP, 0,
 			 NW_NO_RULE}};
-	if (NW_REF_FIELD(root) == NW_FIELD_FAMILIES)
-		return {};
-	const nw_decision *last = nw_asked_decision(&question, nw_classify(&question, root, &tuple));
+	const nw_decision *last = nw_asked_decision(&question, nw_classify(&question, tables.root, &tuple));
 	if (!last)
 		return {};
 	std::vector<nw_decision> reachable;
