@@ -65,7 +65,7 @@ Response policy_telemetry(Services &services, Reports &reports, const Call &call
 Response stats_response(std::string body)
 {
 	return {.body = std::move(body),
-		.headers = {{"X-Neuwerk-Warning", "pending_tls is always 0: TLS rules are not implemented"}}};
+		.headers = {{"X-Neuwerk-Warning", "pending_tls is always 0: only final verdicts count"}}};
 }
 
 Response stats(Services &services, Reports &reports)
