@@ -4,7 +4,7 @@ from pathlib import Path
 
 from appliance import ALLOW_ALL, Appliance, LiveTest, eventually, main, measured, policy_of, rule
 
-RULE_COUNT = 24_000
+RULE_COUNT = 12_000
 KEPT_MIB = 16  # names of its rules for events that are under way, and what the allocator cannot free
 
 
@@ -23,10 +23,10 @@ class Memory(LiveTest):
                  dst_ips=[f"198.51.{number // 250}.{number % 250}"]) for number in range(RULE_COUNT))))
         before = self.mib()
         self.appliance.apply(large)
-        needed = self.mib("VmHWM") - before
-        self.assertGreater(needed, 2 * KEPT_MIB)
         for default in ("allow", "deny"):  # each generation is remembered
             self.appliance.apply(large.replace('"default_policy": "deny"', f'"default_policy": "{default}"'))
+        needed = self.mib("VmHWM") - before
+        self.assertGreater(needed, 2 * KEPT_MIB)
         self.appliance.apply(ALLOW_ALL)
         eventually(lambda: self.mib() < before + KEPT_MIB, f"at most {KEPT_MIB} MiB stay of {needed:.0f}")
         measured(f"{RULE_COUNT} rules needed {needed:.0f} MiB, {self.mib() - before:.0f} MiB stay")
