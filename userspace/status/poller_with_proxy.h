@@ -42,7 +42,7 @@ public:
 					  const std::function<bool(const v1::Flow &)> &take) override
 	{
 		bool wants_more = true;
-		const Result<> listed = poller_.list_flows(
+		Result<> listed = poller_.list_flows(
 			question, [&](const v1::Flow &flow) { return wants_more = take(flow); });
 		const auto &states = question.states();
 		if (!listed || !wants_more ||
