@@ -71,6 +71,31 @@ NW_STEP __u32 nw_search_keys(const struct nw_node_words *keys, __u64 offset)
 		       nw_is_less(key[2], offset));
 }
 
+// Returns the number that a step with short keys gives to `value`, or 0 if the table ends too soon.
+NW_STEP __u32 nw_search_short_keys(const struct nw_question *question, const struct nw_index_step *step,
+				   __u64 value)
+{
+	const struct nw_short_keys *keys = (const struct nw_short_keys *)nw_asked_node(
+		question, step->code >> NW_INDEX_FLAG_BITS >> NW_INDEX_SHIFT_BITS);
+	if (!keys)
+		return 0;
+	if (__builtin_expect(value < step->base, 0))
+		return step->first;
+	__u64 offset =
+		(value - step->base) >> (step->code >> NW_INDEX_FLAG_BITS & ((1 << NW_INDEX_SHIFT_BITS) - 1));
+	if (offset > NW_INDEX_SHORT_KEY_MAX)
+		offset = NW_INDEX_SHORT_KEY_MAX;
+	__asm__("" : "+r"(offset)); // With a known range, the compiler turns each comparison into a branch.
+	const __u32 *key = keys->key;
+	const __u64 quarter =
+		nw_is_less(key[7], offset) + nw_is_less(key[15], offset) + nw_is_less(key[23], offset);
+	key += 8 * quarter;
+	const __u64 half = nw_is_less(key[3], offset);
+	key += 4 * half;
+	return step->first + (__u32)(8 * quarter + 4 * half + nw_is_less(key[0], offset) +
+				     nw_is_less(key[1], offset) + nw_is_less(key[2], offset));
+}
+
 NW_STEP __u32 nw_radix_position(__u64 value, __u64 base, __u32 operand)
 {
 	if (__builtin_expect(value < base, 0))
@@ -80,11 +105,15 @@ NW_STEP __u32 nw_radix_position(__u64 value, __u64 base, __u32 operand)
 	return __builtin_expect(position < last, 1) ? (__u32)position + 1 : last;
 }
 
-NW_STEP const struct nw_index_step *nw_step_at(const struct nw_question *question, __u32 index)
+NW_STEP bool nw_find_step(const struct nw_question *question, __u32 index, const struct nw_index_step **step)
 {
 	const struct nw_index_step *steps =
 		(const struct nw_index_step *)nw_asked_node(question, index / NW_INDEX_STEPS_PER_NODE);
-	return steps ? steps + index % NW_INDEX_STEPS_PER_NODE : 0;
+	if (!steps)
+		return false;
+	__asm__ volatile("" : "+r"(steps)); // The verifier needs the test before the addition.
+	*step = steps + index % NW_INDEX_STEPS_PER_NODE;
+	return true;
 }
 
 // Returns the number of an IPv6 address from the range index, or 0 if the index does not have it. `value` is
@@ -92,27 +121,28 @@ NW_STEP const struct nw_index_step *nw_step_at(const struct nw_question *questio
 NW_ENV_GLOBAL __u32 nw_search_index(const struct nw_question *question, const struct nw_index_step *step,
 				    __u64 value, __u64 low_be)
 {
-	if (!question)
+	if (!question || !step)
 		return 0;
 	const volatile __u64 spilled_low_be = low_be; // leaves the registers to what every step needs
-	for (int i = 0; step && i < NW_INDEX_STEP_LIMIT; i++) {
+	for (int i = 0; i < NW_INDEX_STEP_LIMIT; i++) {
 		__u32 code = step->code, next;
 		if (__builtin_expect(code & NW_INDEX_LOW_HALF, 0))
 			value = __builtin_bswap64(spilled_low_be);
 		if (code & NW_INDEX_RADIX) {
 			next = nw_radix_position(value, step->base, code >> NW_INDEX_FLAG_BITS);
-		} else {
-			const void *keys = code & NW_INDEX_SEARCH
-						   ? nw_asked_node(question, code >> NW_INDEX_FLAG_BITS)
-						   : 0;
+		} else if (code & NW_INDEX_SEARCH) {
+			const void *keys = nw_asked_node(question, code >> NW_INDEX_FLAG_BITS);
 			if (!keys)
 				return 0;
 			next = nw_search_keys((const struct nw_node_words *)keys, value - step->base);
+		} else {
+			return code & NW_INDEX_FINAL ? nw_search_short_keys(question, step, value) : 0;
 		}
 		next += step->first;
 		if (step->code & NW_INDEX_FINAL)
 			return next;
-		step = nw_step_at(question, next);
+		if (!nw_find_step(question, next, &step))
+			break;
 	}
 	return 0;
 }
@@ -124,27 +154,26 @@ NW_STEP __u64 nw_upper_half(const struct nw_address *address)
 	return __builtin_bswap64(*word);
 }
 
-// Follows the radix steps on the upper half of an address. Returns the first other step, or null.
-NW_STEP const struct nw_index_step *nw_follow_radix(const struct nw_question *question,
-						    const struct nw_index_step *step,
-						    const struct nw_address *address)
+NW_STEP bool nw_is_upper_radix(const struct nw_index_step *step)
 {
-	const __u64 value = nw_upper_half(address);
-#pragma nounroll
-	for (int i = 0; i < NW_INDEX_STEP_LIMIT && NW_INDEX_FLAGS(step->code) == NW_INDEX_RADIX; i++) {
-		step = nw_step_at(
-			question,
-			step->first + nw_radix_position(value, step->base, step->code >> NW_INDEX_FLAG_BITS));
-		if (!step)
-			break;
-	}
-	return step;
+	return NW_INDEX_FLAGS(step->code) == NW_INDEX_RADIX;
+}
+
+// Takes one radix step on the upper half of an address. Returns false if the table ends too soon.
+NW_STEP bool nw_follow_radix(const struct nw_question *question, const struct nw_index_step **step,
+			     const struct nw_address *address)
+{
+	const __u32 next = (*step)->first + nw_radix_position(nw_upper_half(address), (*step)->base,
+							      (*step)->code >> NW_INDEX_FLAG_BITS);
+	return nw_find_step(question, next, step);
 }
 
 // Returns the number of an address from `step` on, or 0. Most searches have only one node of keys left.
 NW_STEP __u32 nw_finish_search(const struct nw_question *question, const struct nw_index_step *step,
 			       const struct nw_address *address)
 {
+	if (__builtin_expect(NW_INDEX_FLAGS(step->code) == NW_INDEX_FINAL, 1))
+		return nw_search_short_keys(question, step, nw_upper_half(address));
 	if (NW_INDEX_FLAGS(step->code) == (NW_INDEX_RADIX | NW_INDEX_FINAL))
 		return step->first + nw_radix_position(nw_upper_half(address), step->base,
 						       step->code >> NW_INDEX_FLAG_BITS);
@@ -157,19 +186,22 @@ NW_STEP __u32 nw_finish_search(const struct nw_question *question, const struct 
 		    : 0;
 }
 
-// Numbers both addresses, and returns whether it could. The two searches among keys come last and have no
-// branch, so the processor overlaps their cache misses.
+// Numbers both addresses, and returns whether it could. The two searches advance together, so the
+// processor overlaps their cache misses.
 NW_STEP bool nw_number_addresses(struct nw_question *question, const struct nw_families *families,
 				 const struct nw_tuple *tuple)
 {
 	const struct nw_index_roots *roots = (const struct nw_index_roots *)families->zero;
-	const struct nw_index_step *source = nw_follow_radix(question, &roots->source, &tuple->source);
-	if (!source)
-		return false;
-	const struct nw_index_step *destination =
-		nw_follow_radix(question, &roots->destination, &tuple->destination);
-	if (!destination)
-		return false;
+	const struct nw_index_step *source = &roots->source, *destination = &roots->destination;
+#pragma nounroll
+	for (int i = 0;
+	     i < NW_INDEX_STEP_LIMIT && (nw_is_upper_radix(source) || nw_is_upper_radix(destination)); i++) {
+		if (nw_is_upper_radix(source) && !nw_follow_radix(question, &source, &tuple->source))
+			return false;
+		if (nw_is_upper_radix(destination) &&
+		    !nw_follow_radix(question, &destination, &tuple->destination))
+			return false;
+	}
 	__u32 *value = question->value;
 	value[NW_FIELD_SOURCE] = nw_finish_search(question, source, &tuple->source);
 	value[NW_FIELD_DESTINATION] = nw_finish_search(question, destination, &tuple->destination);

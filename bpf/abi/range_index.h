@@ -13,11 +13,14 @@ enum {
 	NW_INDEX_STEPS_PER_NODE = 8,
 	NW_INDEX_SHIFT_BITS = 6,
 	NW_INDEX_FLAG_BITS = 4,
+	NW_INDEX_SHORT_KEYS = 32,
 };
 #define NW_INDEX_FLAGS(code) ((code) % (1u << NW_INDEX_FLAG_BITS))
 #define NW_INDEX_OFFSET_MAX 0x7fffffffffffffffull
+#define NW_INDEX_SHORT_KEY_MAX 0xffffffffu
 
-// The flags of a step. With neither NW_INDEX_RADIX nor NW_INDEX_SEARCH, the B-tree has the answer.
+// The flags of a step. With neither NW_INDEX_RADIX nor NW_INDEX_SEARCH, a final step searches
+// nw_short_keys. For any other such step, and in releases without short keys, the B-tree has the answer.
 enum {
 	// The operand is last << NW_INDEX_SHIFT_BITS | shift. A value below `base` has position 0. Any other
 	// has position 1 + (offset >> shift), but at most `last`.
@@ -38,6 +41,13 @@ struct nw_index_step {
 } __attribute__((may_alias));
 static_assert(sizeof(struct nw_index_step) * NW_INDEX_STEPS_PER_NODE == sizeof(struct nw_policy_node),
 	      "pinned layout");
+
+// The step's operand is node << NW_INDEX_SHIFT_BITS | shift. A value below `base` has position 0. Key i is
+// the last offset >> shift that has position i.
+struct nw_short_keys {
+	__u32 key[NW_INDEX_SHORT_KEYS];
+} __attribute__((may_alias));
+static_assert(sizeof(struct nw_short_keys) == sizeof(struct nw_policy_node), "pinned layout");
 
 // The first steps. They lie in nw_families::zero.
 struct nw_index_roots {

@@ -1,4 +1,4 @@
-// Divides the ranges by radix steps until at most 16 are left, which one node of keys tells apart.
+// Divides the ranges by radix steps until one node of keys tells the remaining ones apart.
 #include "policy/classifier/range_index.h"
 
 #include "abi/forest.h"
@@ -7,14 +7,16 @@
 #include <algorithm>
 #include <bit>
 #include <cstring>
+#include <optional>
 
 namespace neuwerk::policy {
 
 namespace {
 
-constexpr std::size_t segments_per_position = 2; // of a radix step, on average
+constexpr std::size_t segments_per_position = 4; // of a radix step, on average
 constexpr std::size_t position_limit_count = 1u << 20;
-constexpr std::size_t outlier_limit_count = 8; // at each end; they must not stretch a radix step
+constexpr std::size_t outlier_limit_count = 14; // at each end; they must not stretch a radix step
+constexpr std::size_t addressable_node_count = 1u << (32 - NW_INDEX_FLAG_BITS - NW_INDEX_SHIFT_BITS);
 
 struct RangeStart {
 	std::uint64_t high, low;
@@ -55,6 +57,33 @@ bool is_searchable(Segments segments, std::uint64_t least)
 	       std::max(segments.back().key, least) - least <= NW_INDEX_OFFSET_MAX;
 }
 
+// A short key counts from `base` in units of 2^shift.
+struct KeyScale {
+	std::uint64_t base;
+	unsigned shift;
+};
+
+// Returns nullopt unless one node of short keys can number the segments.
+std::optional<KeyScale> short_key_scale(Segments segments, std::uint64_t least)
+{
+	if (segments.size() < 2 || segments.size() > NW_INDEX_SHORT_KEYS ||
+	    std::ranges::any_of(segments, &Segment::inner_count))
+		return std::nullopt;
+	std::uint64_t bits = 0;
+	for (const Segment &segment : segments.subspan(1))
+		bits |= segment.key;
+	const unsigned shift = std::countr_zero(bits);
+	const std::uint64_t last = segments.back().key >> shift;
+	const std::uint64_t width = std::min<std::uint64_t>(last - (least >> shift), NW_INDEX_SHORT_KEY_MAX);
+	const std::uint64_t base = (last - width) << shift;
+	return base < segments[1].key ? std::optional(KeyScale{base, shift}) : std::nullopt;
+}
+
+bool fits_one_node(Segments segments, std::uint64_t least)
+{
+	return is_searchable(segments, least) || short_key_scale(segments, least);
+}
+
 class IndexBuilder {
 public:
 	IndexBuilder(std::span<const RangeStart> starts, std::vector<nw_policy_node> &nodes)
@@ -78,6 +107,11 @@ public:
 				return {base, number,
 					radix_code(segments.size() - 1, std::countr_zero(width)) |
 						NW_INDEX_FINAL};
+		}
+		if (const auto scale = short_key_scale(segments, least)) {
+			const __u32 operand =
+				add_short_keys(segments, *scale) << NW_INDEX_SHIFT_BITS | scale->shift;
+			return {scale->base, number, operand << NW_INDEX_FLAG_BITS | NW_INDEX_FINAL};
 		}
 		if (!is_searchable(segments, least))
 			return build_radix(segments, least, depth);
@@ -104,7 +138,7 @@ private:
 	// Adjacent positions share their next step as long as one node holds all of their keys.
 	nw_index_step build_radix(Segments segments, std::uint64_t least, int depth)
 	{
-		const std::size_t outliers = std::min(outlier_limit_count, segments.size() / NW_NODE_WORDS);
+		const std::size_t outliers = std::min(outlier_limit_count, segments.size() / 4);
 		const std::uint64_t base = segments[1 + outliers].key;
 		const std::uint64_t width = segments[segments.size() - 1 - outliers].key - base;
 		const std::size_t position_count =
@@ -126,7 +160,7 @@ private:
 		while (steps.size() <= last) {
 			const std::size_t from = steps.size();
 			std::size_t to = from;
-			while (to < last && is_searchable(within(from, to + 1), start_of(from)))
+			while (to < last && fits_one_node(within(from, to + 1), start_of(from)))
 				to++;
 			steps.resize(to + 1, build(within(from, to), start_of(from), depth + 1));
 		}
@@ -139,6 +173,17 @@ private:
 		keys.fill(NW_INDEX_OFFSET_MAX);
 		for (std::size_t i = 1; i < segments.size(); i++)
 			keys[i - 1] = segments[i].key - least - 1;
+		nodes_.push_back(std::bit_cast<nw_policy_node>(keys));
+		return static_cast<__u32>(nodes_.size() - 1);
+	}
+
+	__u32 add_short_keys(Segments segments, KeyScale scale)
+	{
+		std::array<std::uint32_t, NW_INDEX_SHORT_KEYS> keys{};
+		keys.fill(NW_INDEX_SHORT_KEY_MAX);
+		for (std::size_t i = 1; i < segments.size(); i++)
+			keys[i - 1] =
+				static_cast<std::uint32_t>((segments[i].key - scale.base - 1) >> scale.shift);
 		nodes_.push_back(std::bit_cast<nw_policy_node>(keys));
 		return static_cast<__u32>(nodes_.size() - 1);
 	}
@@ -166,7 +211,7 @@ nw_index_step index_of(const nw_ranges &tree, std::size_t tree_node_count, std::
 			    std::span(starts).size_bytes());
 	const std::size_t old_size = nodes.size();
 	const nw_index_step root = IndexBuilder(starts, nodes).build(upper_segments(starts), 0, 0);
-	if (nodes.size() <= node_limit)
+	if (nodes.size() <= std::min(node_limit, addressable_node_count))
 		return root;
 	nodes.resize(old_size);
 	return {};

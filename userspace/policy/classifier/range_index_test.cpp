@@ -1,6 +1,8 @@
 // Tests that the range index and the B-trees give every address the same number.
 #include "policy/classifier/range_index.h"
 
+#include "abi/range_index.h"
+
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -26,24 +28,30 @@ struct Prefixes {
 		std::mt19937_64 random(seed);
 		const auto any = [&] { return Bits{random()} << 64 | random(); };
 		const std::array sites{Bits{0}, ~Bits{0}, any(), any()};
-		std::vector<Network> networks;
 		while (networks.size() < count) {
 			const Bits inside = sites[random() % sites.size()] ^ any() >> random() % 4 * 40;
 			const auto length = static_cast<std::uint8_t>(1 + random() % 128);
-			const Bits size = Bits{1} << (128 - length), first = inside & -size;
-			networks.push_back({address_of(first), length});
-			for (const Bits each :
-			     {first - 1, first, inside, first + size - 1, first + size, any()})
-				if (!address_of(each).is_ipv4())
-					probes.push_back(address_of(each));
+			add(inside, length, any());
 		}
-		entries.families = {policy::Ipv6Ranges(networks),
-				    policy::Ipv6Ranges(std::span(networks).first(count / 2))};
+	}
+	Prefixes() = default;
+
+	void add(Bits inside, std::uint8_t length, Bits other_probe)
+	{
+		const Bits size = Bits{1} << (128 - length), first = inside & -size;
+		networks.push_back({address_of(first), length});
+		for (const Bits each :
+		     {first - 1, first, inside, first + size - 1, first + size, other_probe})
+			if (!address_of(each).is_ipv4())
+				probes.push_back(address_of(each));
 	}
 
 	[[nodiscard]] policy::Classifier compile(decltype(policy::diagram_of) &compiler,
 						 policy::Budget budget = {}) const
 	{
+		policy::Entries entries{.entries = {{.group = NW_NO_GROUP}}};
+		entries.families = {policy::Ipv6Ranges(networks),
+				    policy::Ipv6Ranges(std::span(networks).first(networks.size() / 2))};
 		policy::Work work;
 		return compiler(entries, budget, work).value();
 	}
@@ -55,7 +63,7 @@ struct Prefixes {
 		});
 	}
 
-	policy::Entries entries{.entries = {{.group = NW_NO_GROUP}}};
+	std::vector<Network> networks;
 	std::vector<Address> probes;
 };
 
@@ -75,6 +83,38 @@ TEST_CASE("the range index numbers addresses as the B-trees do, and almost never
 		fallback_count += prefixes.count_differences(plain, indexed);
 	}
 	CHECK(fallback_count < probe_count / 20);
+}
+
+TEST_CASE("the range index is exact where short keys reach their largest count and value")
+{
+	for (const std::uint8_t length : {40, 64, 100, 128})
+		for (std::uint64_t distance = 0xfffffffb; distance <= 0x100000001; distance++)
+			for (unsigned count = 1; count <= NW_INDEX_SHORT_KEYS; count++) {
+				const Bits site = Bits{0x20} << 120, unit = Bits{1} << (128 - length);
+				Prefixes prefixes;
+				for (unsigned i = 1; i <= count; i++)
+					prefixes.add(site + i * unit, length, site + i * (unit << 32));
+				prefixes.add(site + distance * unit, length, 0);
+				REQUIRE(prefixes.count_differences(prefixes.compile(policy::diagram_of),
+								   prefixes.compile(policy::classifier_of)) ==
+					0);
+			}
+}
+
+// The flags must stay NW_INDEX_FINAL alone: that sends a release without short keys to the B-tree.
+TEST_CASE("short keys keep their pinned format")
+{
+	Prefixes prefixes;
+	for (const std::uint64_t site : {0x20010db80001, 0x20010db80005})
+		prefixes.add(Bits{site} << 80, 48, 0);
+	const policy::Classifier indexed = prefixes.compile(policy::classifier_of);
+	const std::uint32_t head = NW_REF_INDEX(indexed.families);
+	const auto families = std::bit_cast<nw_families>(indexed.nodes[head]);
+	const std::array step{0x00070000u, 0x20000db8u, 0xf0000000u, (head + 1) << 10 | 0x108};
+	CHECK(std::ranges::equal(std::span(families.zero).first(step.size()), step));
+	const auto node = std::bit_cast<nw_short_keys>(indexed.nodes.at(head + 1));
+	const std::array keys{0xfffffff9u, 0xfffffffau, 0xfffffffdu, 0xfffffffeu, 0xffffffffu};
+	CHECK(std::ranges::equal(std::span(node.key).first(keys.size()), keys));
 }
 
 TEST_CASE("a reader that ignores the range index finds the tables unchanged")
