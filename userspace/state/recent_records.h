@@ -6,8 +6,8 @@
 
 #include "state/state.h"
 
-#include <map>
 #include <mutex>
+#include <unordered_map>
 
 namespace neuwerk::state {
 
@@ -27,7 +27,10 @@ public:
 	void publish();
 
 private:
-	using ByKey = std::map<std::string, Record, std::less<>>;
+	struct KeyHash : std::hash<std::string_view> {
+		using is_transparent = void;
+	};
+	using ByKey = std::unordered_map<std::string, Record, KeyHash, std::equal_to<>>;
 
 	ByKey staged_; // the writer's
 	mutable std::mutex mutex_;

@@ -40,8 +40,10 @@ void Watchers::tell(const std::vector<Change> &changes)
 		for (const Change &change : changes)
 			if (change.key.starts_with(registration->prefix))
 				wanted.push_back(change);
+		if (wanted.empty())
+			continue;
 		const std::lock_guard lock(registration->calling);
-		if (!wanted.empty() && !registration->ended)
+		if (!registration->ended)
 			registration->watcher(wanted);
 	}
 }

@@ -396,14 +396,22 @@ Result<Statement> Database::prepare(std::string_view sql)
 	return statement;
 }
 
+Result<> Database::run_cached(Statement &statement, std::string_view sql)
+{
+	if (!statement.statement_)
+		if (auto prepared = prepare_all({{statement, sql}}); !prepared)
+			return prepared;
+	return statement.run();
+}
+
 Result<> Database::begin()
 {
-	return execute("BEGIN IMMEDIATE");
+	return run_cached(begin_, "BEGIN IMMEDIATE");
 }
 
 Result<> Database::commit()
 {
-	return execute("COMMIT");
+	return run_cached(commit_, "COMMIT");
 }
 
 void Database::rollback()

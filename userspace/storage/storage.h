@@ -131,8 +131,10 @@ private:
 		void operator()(sqlite3 *database) const;
 	};
 	[[nodiscard]] static Result<Database> open_over(const Options &options, const std::string &vfs);
+	[[nodiscard]] Result<> run_cached(Statement &statement, std::string_view sql);
 	std::unique_ptr<int> wal_pages_; // outlives the connection, which writes it
 	std::unique_ptr<sqlite3, Close> database_;
+	Statement begin_, commit_; // prepared at their first use
 	std::string path_;
 	std::string vfs_;
 };
