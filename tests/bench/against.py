@@ -19,7 +19,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 PRODUCT = ("neuwerkd", "neuwerk-dataplane", "neuwerkctl")
 WITHOUT_PEERS = {"dataplane": ["--only", "neuwerk"], "dns": ["--no-peers"], "api": [], "flows": [], "rules": [], "edits": [], "connections": [],
-                 "tcp": []}
+                 "tcp": [], "cluster": ["--kills", "0", "--policies", "0"]}
 CONFIDENCE = 0.9
 
 
