@@ -105,8 +105,10 @@ void Link::renew()
 	if (!stream_)
 		return; // the next one is a new one anyway
 	leave();
-	if (!greeted_)
+	if (!greeted_) {
+		is_dial_cancelled_ = true;
 		stream_->abort(); // it carries nothing yet
+	}
 	pump();
 }
 
@@ -362,7 +364,7 @@ void Link::ended(const StreamEnd &end)
 		cutter_.reset();
 		if (retired_)
 			dropped_ += backlog_.clear();
-		if (closing_ && end.code == stream_ok) {
+		if (std::exchange(is_dial_cancelled_, false) || (closing_ && end.code == stream_ok)) {
 			timer_.ended(hub_.now());
 		} else {
 			break_off(end);

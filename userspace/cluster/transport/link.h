@@ -69,6 +69,7 @@ private:
 	std::optional<Cutter> cutter_;
 	v1::RaftFrame frame_; // under way
 	bool wants_ping_ = false;
+	bool is_dial_cancelled_ = false; // by renew(), so the end of the stream is no failure
 	std::uint64_t ping_ = 0;
 	Instant pinged_at_{};
 

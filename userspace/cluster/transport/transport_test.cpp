@@ -311,6 +311,22 @@ TEST_CASE("certificates are renewed while messages flow, and none is lost")
 	CHECK(b.unreachable == 0);
 }
 
+TEST_CASE("a renewal during a connection attempt does not report the peer as unreachable")
+{
+	Node a{{.self = 1}};
+	Node b{{.self = 2}};
+	Relay relay(b.link().endpoint().port);
+	relay.stall(true);
+	a.link().set_peers({{2, relayed(relay)}});
+	REQUIRE(a.eventually([&] { return relay.connections() > 0; }));
+	a.write_identity();
+	REQUIRE(a.link().reload());
+	relay.stall(false);
+	REQUIRE(a.eventually([&] { return a.status_of(2).connected; }));
+	CHECK(a.unreachable == 0);
+	CHECK(errors_of(a.status_of(2), PeerError::transport) == 0);
+}
+
 TEST_CASE("a member that renewed asks its peers to dial again, and they do not wait for the end of the old "
 	  "stream")
 {
