@@ -22,6 +22,8 @@ PROGRAM = "clang-tidy-22"  # older ones look through the headers of the system, 
 CONFIG = Path(".clang-tidy")
 REMEMBERED_LIMIT = 20_000  # versions of files, the newest
 INCLUDE_FOLDERS = [Path(name) for name in ("userspace", "bpf", "cli", "tests", ".")]
+# Lists the precompiled headers, which the build includes in every C++ file. cmake/precompiled.cmake writes it.
+PRECOMPILED_HEADERS = Path("build/dev/CMakeFiles/nw_headers.dir/headers.hxx")
 # The headers directly in bpf/ need the environment of a program, and this program includes them all.
 BPF_PROGRAM = Path("bpf/generic.bpf.c")
 BPF_FLAGS = ["-target", "bpf", "-xc", "-std=gnu2x", "-w", "-DNW_CAPTURES", "-D__TARGET_ARCH_x86", f"-I/usr/include/{os.uname().machine}-linux-gnu"]
@@ -98,6 +100,9 @@ def check(root: Path, flags: list[str], linted: set[Path], batch: list[Path]) ->
         return {Finding(str(path), line, what) for path, line, _, what in said if path in linted}
     if half := len(batch) // 2:  # their names may clash
         return check(root, flags, linted, batch[:half]) | check(root, flags, linted, batch[half:])
+    precompiled = root / PRECOMPILED_HEADERS  # They are slow to parse, so only a file that fails without them gets them.
+    if precompiled.exists() and str(precompiled) not in flags:
+        return check(root, [*flags, "-include", str(precompiled)], linted, batch)
     errors = (f"{path}:{line}: {what}" for path, line, level, what in said if level == "error")
     return {Finding(str(batch[0]), 0, f"clang-tidy cannot read it: {next(errors, done.stderr.strip())}")}
 

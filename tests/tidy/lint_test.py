@@ -57,6 +57,11 @@ class Lint(unittest.TestCase):
     def test_files_whose_names_clash_are_read_apart(self) -> None:
         self.assertEqual(self.lint({"cli/a.cpp": "int main() {}\n", "cli/b.cpp": "int main() {}\n"}), {})
 
+    def test_a_file_that_relies_on_the_precompiled_headers_is_linted_alone(self) -> None:
+        text = "inline double half(int count) { return 1.0 * (std::max(count, 1) / 2); }\n"
+        found = self.lint({"build/dev/CMakeFiles/nw_headers.dir/headers.hxx": "#include <algorithm>\n", "cli/a.cpp": text})
+        self.assertIn("bugprone-integer-division", found["cli/a.cpp"])
+
     def test_an_older_file_that_is_gone_leaves_the_list(self) -> None:
         self.assertEqual(self.lint({".lintignore": "cli/a.cpp"}), {".lintignore": "cli/a.cpp is gone: remove this line"})
 
