@@ -81,8 +81,7 @@ NW_STEP __u32 nw_search_short_keys(const struct nw_question *question, const str
 		return 0;
 	if (__builtin_expect(value < step->base, 0))
 		return step->first;
-	__u64 offset =
-		(value - step->base) >> (step->code >> NW_INDEX_FLAG_BITS & ((1 << NW_INDEX_SHIFT_BITS) - 1));
+	__u64 offset = (value - step->base) >> NW_INDEX_SHIFT(step->code >> NW_INDEX_FLAG_BITS);
 	if (offset > NW_INDEX_SHORT_KEY_MAX)
 		offset = NW_INDEX_SHORT_KEY_MAX;
 	__asm__("" : "+r"(offset)); // With a known range, the compiler turns each comparison into a branch.
@@ -100,7 +99,7 @@ NW_STEP __u32 nw_radix_position(__u64 value, __u64 base, __u32 operand)
 {
 	if (__builtin_expect(value < base, 0))
 		return 0;
-	__u64 position = (value - base) >> (operand & ((1 << NW_INDEX_SHIFT_BITS) - 1));
+	__u64 position = (value - base) >> NW_INDEX_SHIFT(operand);
 	__u32 last = operand >> NW_INDEX_SHIFT_BITS;
 	return __builtin_expect(position < last, 1) ? (__u32)position + 1 : last;
 }

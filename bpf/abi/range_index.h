@@ -16,6 +16,7 @@ enum {
 	NW_INDEX_SHORT_KEYS = 32,
 };
 #define NW_INDEX_FLAGS(code) ((code) % (1u << NW_INDEX_FLAG_BITS))
+#define NW_INDEX_SHIFT(operand) ((operand) % (1u << NW_INDEX_SHIFT_BITS))
 #define NW_INDEX_OFFSET_MAX 0x7fffffffffffffffull
 #define NW_INDEX_SHORT_KEY_MAX 0xffffffffu
 
