@@ -18,7 +18,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 PRODUCT = ("neuwerkd", "neuwerk-dataplane", "neuwerkctl")
-WITHOUT_PEERS = {"dataplane": ["--only", "neuwerk"], "dns": ["--no-peers"], "api": [], "flows": [], "rules": [], "edits": [], "connections": [],
+TOPIC_OPTIONS = {"dataplane": ["--only", "neuwerk"], "dns": ["--no-peers"], "api": [], "flows": [], "rules": [], "edits": [], "connections": [],
                  "tcp": [], "cluster": ["--kills", "0", "--policies", "0"]}
 CONFIDENCE = 0.9
 
@@ -73,7 +73,7 @@ def run_once(topic: str, build: Path, more: Sequence[str]) -> dict[Row, float]:
     result = build / "result.json"
     result.unlink(missing_ok=True)
     done = subprocess.run([sys.executable, "-B", str(Path(__file__).with_name(f"{topic}.py")), "--build", str(build), "--json", str(result),
-                           "--rounds", "1", *WITHOUT_PEERS[topic], *more], capture_output=True, text=True, check=False)
+                           "--rounds", "1", *TOPIC_OPTIONS[topic], *more], capture_output=True, text=True, check=False)
     if not result.exists():  # A missed goal also gives an exit code.
         sys.exit(f"bench: the run of {build.name} failed:\n{done.stdout}{done.stderr}")
     whole = json.loads(result.read_text())
@@ -83,7 +83,7 @@ def run_once(topic: str, build: Path, more: Sequence[str]) -> dict[Row, float]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, allow_abbrev=False)
-    parser.add_argument("topic", choices=WITHOUT_PEERS)
+    parser.add_argument("topic", choices=TOPIC_OPTIONS)
     parser.add_argument("--against", required=True, help="a commit, or the folder of its release build")
     parser.add_argument("--build", type=Path, default=ROOT / "build" / "release")
     parser.add_argument("--pairs", type=int, default=8)
