@@ -44,7 +44,8 @@ class Queues:
 
     @classmethod
     def make(cls):
-        return Appliance(f"queues-{cls.form}", cls.form)
+        # A fast machine sends fragments faster than the default rate limit admits them.
+        return Appliance(f"queues-{cls.form}", cls.form, miss_rate={"per_second": 10_000_000, "burst": 1_000_000})
 
     @classmethod
     def setUpClass(cls):
