@@ -81,6 +81,8 @@ TEST_CASE_FIXTURE(PortChoice,
 
 TEST_CASE_FIXTURE(PortChoice, "no other port is tried when descriptors have run out")
 {
+	// This comes first because UBSan opens a pipe when it first checks a virtual call on a type.
+	const std::string reason = std::generic_category().message(EMFILE);
 	rlimit before{};
 	REQUIRE(getrlimit(RLIMIT_NOFILE, &before) == 0);
 	const rlimit none{0, before.rlim_max};
@@ -89,6 +91,7 @@ TEST_CASE_FIXTURE(PortChoice, "no other port is tried when descriptors have run 
 	setrlimit(RLIMIT_NOFILE, &before);
 	REQUIRE_FALSE(refused);
 	CHECK(refused.error().kind == ErrorKind::resource_exhausted);
+	CHECK(refused.error().what.ends_with(reason));
 	CHECK(attempts == 1);
 }
 
