@@ -180,10 +180,11 @@ Result<ForwardedReply> Member::State::hop_once(consensus::NodeId node, const For
 				*store, [this](consensus::NodeId each) { return is_connected(each); },
 				options.store.timing.election);
 		});
-		return std::make_shared<LeaderCalls::Call>(calls, node, [&is_given_up, give_up] {
+		const auto cancel = [&is_given_up, give_up] {
 			is_given_up = true;
 			give_up();
-		});
+		};
+		return std::make_shared<LeaderCalls::Call>(calls, node, request.is_retryable, cancel);
 	};
 	ForwardingTimes times;
 	if (!is_connected(node))

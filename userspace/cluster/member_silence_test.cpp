@@ -10,8 +10,7 @@ using namespace neuwerk::cluster;
 
 TEST_SUITE_BEGIN("silent members" * doctest::skip(testing::is_under_tsan));
 
-TEST_CASE("what a leader does not answer is given up soon after another one leads; what is meant for that "
-	  "node is not")
+TEST_CASE("a leadership transfer cancels only the retryable requests for the leader")
 {
 	std::atomic<int> arrived = 0;
 	std::atomic<bool> may_answer = false;
@@ -34,8 +33,8 @@ TEST_CASE("what a leader does not answer is given up soon after another one lead
 	}
 	lab.await_voters(3);
 	const int old = lab.leader(), other = old % 3 + 1;
-	const auto ask = [&](ForwardedHeaders headers) {
-		return std::async(std::launch::async, [&, headers = std::move(headers)] {
+	const auto ask = [&](ForwardedHeaders headers, bool is_retryable) {
+		return std::async(std::launch::async, [&, is_retryable, headers = std::move(headers)] {
 			return lab.members[other]->forward(lab.id(old), {.method = "PUT",
 									 .path = "/",
 									 .query = {},
@@ -43,21 +42,25 @@ TEST_CASE("what a leader does not answer is given up soon after another one lead
 									 .body = {},
 									 .peer = {},
 									 .is_local = false,
-									 .from = {}});
+									 .from = {},
+									 .is_retryable = is_retryable});
 		});
 	};
-	auto to_leader = ask({{std::string(forwarding_leader_mark), "1"}});
-	auto to_node = ask({});
-	Lab::await([&] { return arrived == 2; });
+	const ForwardedHeaders for_leader{{std::string(forwarding_leader_mark), "1"}};
+	auto to_leader = ask(for_leader, true);
+	auto not_retryable = ask(for_leader, false);
+	auto to_node = ask({}, true);
+	Lab::await([&] { return arrived == 3; });
 	REQUIRE(lab.members[old]->store().consensus().transfer_leadership(0));
 	const auto given_up = to_leader.get();
 	REQUIRE_FALSE(given_up);
 	CHECK(given_up.error().kind == ErrorKind::unavailable);
 	CHECK(given_up.error().what.find("is unknown") != std::string::npos);
 	may_answer = true;
-	const auto answered = to_node.get();
-	REQUIRE_MESSAGE(answered, answered.error().what);
-	CHECK(answered->body == "late");
+	for (const auto &answered : {to_node.get(), not_retryable.get()}) {
+		REQUIRE_MESSAGE(answered, answered.error().what);
+		CHECK(answered->body == "late");
+	}
 }
 
 TEST_SUITE_END();

@@ -17,7 +17,8 @@ namespace neuwerk::api {
 struct PassedRequest {
 	std::string method; // as sent, "HEAD"
 	Request request;
-	bool is_local = false; // it came by the Unix socket of the node that passes it on
+	bool is_local = false;     // it came by the Unix socket of the node that passes it on
+	bool is_retryable = false; // the sender may repeat it at the next leader
 };
 
 // Where this node stands, from memory.

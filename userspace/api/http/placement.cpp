@@ -92,7 +92,10 @@ bool is_repeatable(const Request &request)
 
 PassedRequest passed_request(const Head &head)
 {
-	PassedRequest passed{.method = head.method_name, .request = head.request, .is_local = head.is_local};
+	PassedRequest passed{.method = head.method_name,
+			     .request = head.request,
+			     .is_local = head.is_local,
+			     .is_retryable = is_repeatable(head.request)};
 	Headers &headers = passed.request.headers;
 	const std::vector<std::string> named = named_by_connection(headers);
 	std::erase_if(headers, [&](const auto &header) {

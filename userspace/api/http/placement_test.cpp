@@ -313,6 +313,18 @@ TEST_CASE("a write whose outcome is unknown goes to the next leader if its key k
 	CHECK(node.ask("PUT", "/api/v1/fresh", {{"Idempotency-Key", "k"}}).status == 409);
 }
 
+TEST_CASE("only reads and writes with a key are forwarded as retryable")
+{
+	Node node;
+	node.cluster.follow(node_b);
+	node.cluster.peers[node_b] = [](const PassedRequest &passed) {
+		return Response{.body = passed.is_retryable ? "retryable" : "once"};
+	};
+	CHECK(node.ask("GET", "/api/v1/fresh").body == "retryable");
+	CHECK(node.ask("PUT", "/api/v1/fresh", {{"Idempotency-Key", "k"}}).body == "retryable");
+	CHECK(node.ask("PUT", "/api/v1/fresh").body == "once");
+}
+
 TEST_CASE("what a leader had not taken when it fell silent goes to the next one, whatever it asks for")
 {
 	Node node;

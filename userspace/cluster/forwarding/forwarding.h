@@ -70,6 +70,7 @@ struct ForwardedRequest {
 	std::string peer;      // address of the client; where none is named, the service puts "node <from>"
 	bool is_local = false; // the client came by the Unix socket: the passing node vouches for it
 	std::string from;      // node id that passes it on; set by the service from the certificate
+	bool is_retryable = false; // the sender may repeat it at the next leader; not transmitted
 };
 
 // A reply that does not end: server-sent events. As api::StreamSource.

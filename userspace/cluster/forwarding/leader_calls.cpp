@@ -19,7 +19,6 @@ LeaderCalls::LeaderCalls(Surroundings surroundings)
 {
 }
 
-// An engine that runs has answered by then whatever it was given: consensus/engine_hand_over.cpp.
 LeaderCalls::LeaderCalls(state::Store &store, std::function<bool(consensus::NodeId)> is_heard,
 			 Duration election_timeout)
     : LeaderCalls({.leader = [&store] { return store.status().leader; },
@@ -38,8 +37,9 @@ LeaderCalls::~LeaderCalls()
 	thread_.join();
 }
 
-LeaderCalls::Call::Call(LeaderCalls &calls, consensus::NodeId node, std::function<void()> give_up)
-    : calls_(calls), node_(node), give_up_(std::move(give_up))
+LeaderCalls::Call::Call(LeaderCalls &calls, consensus::NodeId node, bool is_retryable,
+			std::function<void()> give_up)
+    : calls_(calls), node_(node), is_retryable_(is_retryable), give_up_(std::move(give_up))
 {
 	const std::scoped_lock lock(calls_.mutex_);
 	place_ = calls_.calls_.insert(calls_.calls_.end(), this);
@@ -67,7 +67,9 @@ void LeaderCalls::look()
 		if (!call->until_)
 			call->until_ = now + surroundings_.patience;
 		const bool is_late = now >= *call->until_, is_silent = !surroundings_.is_heard(call->node_);
-		if (leader == 0 ? is_late && is_silent : is_late || is_silent)
+		// Without a retry, cancelling would only replace a late response with an unknown outcome.
+		const bool should_retry = is_late && call->is_retryable_;
+		if (leader == 0 ? is_late && is_silent : should_retry || is_silent)
 			std::exchange(call->give_up_, nullptr)();
 	}
 }

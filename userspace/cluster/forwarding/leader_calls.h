@@ -1,8 +1,8 @@
-// Requests that another member was given because it led: given up once it does no longer.
+// Cancels forwarded requests whose target has lost leadership.
 //
-//                       it is silent        it is heard
-//   another one leads   at once             after a moment: it may have handed over, and answer
-//   nobody does         after that moment   never: it answers by itself
+//                   the target is silent   the target is connected
+//   new leader      immediately            after the timeout, if the request can be retried
+//   no leader yet   after the timeout      never
 #pragma once
 
 #include "base/clock.h"
@@ -23,7 +23,7 @@ public:
 	struct Surroundings {
 		std::function<consensus::NodeId()> leader;            // as this node knows it; 0: nobody
 		std::function<bool(consensus::NodeId node)> is_heard; // now
-		Duration patience;                                    // the moment
+		Duration patience;                                    // the timeout
 	};
 	explicit LeaderCalls(Surroundings surroundings);
 	LeaderCalls(state::Store &store, std::function<bool(consensus::NodeId node)> is_heard,
@@ -34,7 +34,8 @@ public:
 	// It must not block and not touch this.
 	class Call {
 	public:
-		Call(LeaderCalls &calls, consensus::NodeId node, std::function<void()> give_up);
+		Call(LeaderCalls &calls, consensus::NodeId node, bool is_retryable,
+		     std::function<void()> give_up);
 		~Call();
 		Call(const Call &) = delete;
 		Call &operator=(const Call &) = delete;
@@ -43,6 +44,7 @@ public:
 		friend class LeaderCalls;
 		LeaderCalls &calls_;
 		const consensus::NodeId node_;
+		const bool is_retryable_;
 		std::function<void()> give_up_; // empty: it has run
 		std::optional<Instant> until_;  // set while the node does not lead
 		std::list<Call *>::iterator place_;

@@ -10,6 +10,8 @@ using namespace neuwerk::cluster;
 
 namespace {
 
+constexpr bool retryable = true;
+
 // Node 1 is this one; the requests go to 2.
 struct Members {
 	std::atomic<consensus::NodeId> leader = 2;
@@ -48,14 +50,14 @@ struct Members {
 TEST_CASE("a request to a leader that is silent is given up when another one leads, not before")
 {
 	Members members(std::chrono::hours(1));
-	const LeaderCalls::Call call(members.calls, 2, members.give_up());
+	const LeaderCalls::Call call(members.calls, 2, retryable, members.give_up());
 	members.is_heard = false;
 	members.leader = 0; // it may come back
 	members.await_looks(3);
 	CHECK(members.given_up == 0);
 	members.leader = 3;
 	members.await_end();
-	const LeaderCalls::Call late(members.calls, 2, members.give_up());
+	const LeaderCalls::Call late(members.calls, 2, retryable, members.give_up());
 	while (members.given_up < 2)
 		std::this_thread::yield();
 }
@@ -64,7 +66,7 @@ TEST_CASE("an old leader that is heard has a moment for its answer, and no more"
 {
 	for (const bool has_ended : {false, true}) {
 		Members members(has_ended ? Duration::zero() : std::chrono::hours(1));
-		const LeaderCalls::Call call(members.calls, 2, members.give_up());
+		const LeaderCalls::Call call(members.calls, 2, retryable, members.give_up());
 		members.leader = 3;
 		if (has_ended)
 			members.await_end();
@@ -74,10 +76,22 @@ TEST_CASE("an old leader that is heard has a moment for its answer, and no more"
 	}
 }
 
+TEST_CASE("a request that cannot be retried waits while the old leader is connected")
+{
+	Members members(Duration::zero());
+	const LeaderCalls::Call call(members.calls, 2, !retryable, members.give_up());
+	members.leader = 3;
+	while (members.looks < 3 && members.given_up == 0)
+		std::this_thread::yield();
+	CHECK(members.given_up == 0);
+	members.is_heard = false;
+	members.await_end();
+}
+
 TEST_CASE("where nobody leads, a silent leader is given up after that moment, and one that is heard never")
 {
 	Members members(Duration::zero());
-	const LeaderCalls::Call call(members.calls, 2, members.give_up());
+	const LeaderCalls::Call call(members.calls, 2, retryable, members.give_up());
 	members.leader = 0;
 	members.await_looks(3);
 	CHECK(members.given_up == 0);
@@ -89,9 +103,9 @@ TEST_CASE("a request that has ended is not given up any more")
 {
 	Members members(std::chrono::hours(1));
 	{
-		const LeaderCalls::Call call(members.calls, 2, members.give_up());
+		const LeaderCalls::Call call(members.calls, 2, retryable, members.give_up());
 	}
-	const LeaderCalls::Call other(members.calls, 3, members.give_up());
+	const LeaderCalls::Call other(members.calls, 3, retryable, members.give_up());
 	members.is_heard = false; // and 2 leads
 	members.await_end();
 	CHECK(members.given_up == 1);

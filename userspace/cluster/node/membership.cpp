@@ -416,6 +416,7 @@ Result<api::Response> Membership::pass(const std::string &node_id, const api::Pa
 	request.body = passed.request.body;
 	request.peer = passed.request.peer;
 	request.is_local = passed.is_local;
+	request.is_retryable = passed.is_retryable;
 	auto reply = member_->forward(node_id, request);
 	if (!reply)
 		return tl::unexpected(reply.error());
