@@ -6,6 +6,7 @@
 #include "base/error_cause.h"
 #include "base/node_endpoint.h"
 #include "base/text.h"
+#include "consensus/patience.h"
 #include "daemon/config/config_cluster_keys.h"
 #include "daemon/config/config_distribution.h"
 #include "daemon/config/config_sections.h"
@@ -215,6 +216,8 @@ consensus::Timing timing_of(ClusterProfile profile)
 	const int factor = profile == ClusterProfile::wan ? 3 : 1;
 	timing.heartbeat = milliseconds(500) * factor;
 	timing.election = milliseconds(2000) * factor;
+	// With these profiles, a leader change alone can exceed the default timeout.
+	timing.answer += consensus::patience_without_leader * timing.election;
 	return timing;
 }
 

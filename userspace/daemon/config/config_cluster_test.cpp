@@ -218,6 +218,9 @@ TEST_CASE("a profile is a heartbeat and an election timeout")
 	CHECK(timing_of(ClusterProfile::reference).election == milliseconds(2000));
 	CHECK(timing_of(ClusterProfile::wan).heartbeat == milliseconds(1500));
 	CHECK(timing_of(ClusterProfile::wan).election == milliseconds(6000));
+	CHECK(timing_of(ClusterProfile::lan).answer == milliseconds(5000));
+	CHECK(timing_of(ClusterProfile::reference).answer == milliseconds(11'000));
+	CHECK(timing_of(ClusterProfile::wan).answer == milliseconds(23'000));
 }
 
 TEST_CASE("a flag wins over its key, in either spelling")
