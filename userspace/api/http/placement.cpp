@@ -77,8 +77,8 @@ bool is_lost(const Response &response)
 	return response.status >= 502 && response.status <= 504;
 }
 
-// Nothing happens twice, at whichever leader: a name counts only if it is passed on.
-bool is_repeatable(const Request &request)
+// Returns whether a second attempt has no second effect. An idempotency key counts only if it is forwarded.
+bool is_retryable(const Request &request)
 {
 	static constexpr std::string_view name_header = "idempotency-key";
 	if (is_read(request))
@@ -95,7 +95,7 @@ PassedRequest passed_request(const Head &head)
 	PassedRequest passed{.method = head.method_name,
 			     .request = head.request,
 			     .is_local = head.is_local,
-			     .is_retryable = is_repeatable(head.request)};
+			     .is_retryable = is_retryable(head.request)};
 	Headers &headers = passed.request.headers;
 	const std::vector<std::string> named = named_by_connection(headers);
 	std::erase_if(headers, [&](const auto &header) {
@@ -201,7 +201,7 @@ Response Placing::handle_or(const Router::Decision &decision, const Head &head, 
 	Standing standing = cluster_->standing();
 	if (wish->is_local || standing.leads) {
 		Response response = handle_from(*wish, decision, head.request);
-		if (wish->is_local || !goes_on || !is_lost(response) || !is_repeatable(head.request))
+		if (wish->is_local || !goes_on || !is_lost(response) || !is_retryable(head.request))
 			return response;
 		standing = cluster_->standing();
 		if (standing.leads)
@@ -285,7 +285,7 @@ Response Placing::elsewhere(const Wish &wish, Standing standing, const Router::D
 			continue;
 		}
 		Response answer = passed ? std::move(*passed) : error_response(502, passed.error().what);
-		if (!is_lost(answer) || !is_repeatable(head.request))
+		if (!is_lost(answer) || !is_retryable(head.request))
 			return answer;
 		lost = std::move(answer);
 	}

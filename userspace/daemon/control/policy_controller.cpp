@@ -53,7 +53,7 @@ Result<> PolicyController::start(const Config &config, Facts facts)
 		return {}; // its cache is signed, the copy is not
 
 	const std::uint32_t pinned = parts_.enforcer.generation();
-	const bool is_copy_stale = parts_.copy.is_older_than(pinned);
+	const bool is_copy_stale = parts_.copy.may_be_older_than(pinned);
 	const auto pinned_origin = parts_.copy.take_mark(pinned);
 	if (is_copy_stale)
 		return {}; // The last process ended between a swap and its copy.

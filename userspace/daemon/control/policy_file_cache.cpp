@@ -62,7 +62,7 @@ Result<> PolicyFileCache::mark(std::uint32_t generation, const PolicyOrigin &ori
 				      origin.policy_id, '\n'));
 }
 
-bool PolicyFileCache::is_older_than(std::uint32_t generation) const
+bool PolicyFileCache::may_be_older_than(std::uint32_t generation) const
 {
 	std::uint32_t marked = 0;
 	const bool is_marked = std::istringstream(files_.read(mark_path_).value_or("")) >> marked &&

@@ -38,7 +38,7 @@ public:
 	[[nodiscard]] Result<> mark(std::uint32_t generation, const PolicyOrigin &origin);
 
 	// Returns whether the pinned generation may enforce a later policy. Only a mark rules that out.
-	[[nodiscard]] bool is_older_than(std::uint32_t generation) const;
+	[[nodiscard]] bool may_be_older_than(std::uint32_t generation) const;
 
 	// Where the copy comes from; nullopt: it may be another policy that `generation` enforces. Says it
 	// once: new maps count their generations from 1 again.

@@ -166,8 +166,8 @@ TEST_CASE("the mark of the copy answers once, whole, and for its own generation"
 	PolicyFileCache store(files, "/s");
 	const PolicyOrigin origin{.revision = 5, .policy_id = "p", .since_ms = 9};
 	REQUIRE(store.mark(7, origin));
-	CHECK(store.is_older_than(8));
-	CHECK_FALSE(store.is_older_than(7));
+	CHECK(store.may_be_older_than(8));
+	CHECK_FALSE(store.may_be_older_than(7));
 	const auto taken = store.take_mark(7);
 	REQUIRE(taken);
 	CHECK(taken->revision == 5);
