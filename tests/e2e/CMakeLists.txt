@@ -11,4 +11,4 @@ set_property(TEST e2e_flood APPEND PROPERTY ENVIRONMENT NW_SEES_KERNEL_THREADS=1
 
 add_executable(nw_flood flood.cpp)
 add_dependencies(live_programs nw_flood)
-nw_timing(e2e_fairness)
+nw_timing(e2e_fairness e2e_first_burst)

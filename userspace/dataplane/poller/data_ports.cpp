@@ -19,6 +19,7 @@
 #include "abi/config.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "dataplane/poller/held_frames.h"
 #include "dataplane/poller/port_watch.h"
 #include "dataplane/receive_queues.h"
 #include "path/packet.h"
@@ -70,7 +71,7 @@ static_assert(buffer_bytes >= socket_frame_bytes + XDP_PACKET_HEADROOM + RTE_PKT
 	      "the largest frame of an AF_XDP socket fits");
 static_assert(poller_device_limit == RTE_MAX_ETHPORTS);
 // For frames that wait for a neighbour or a first fragment, for bursts, and for the fragments of one frame.
-constexpr unsigned jumbo_buffers = 511;
+constexpr unsigned jumbo_buffers = HeldFrames::limit + 448;
 constexpr std::uint16_t jumbo_buffer_bytes = RTE_PKTMBUF_HEADROOM + NW_ETHERNET_BYTES + NW_MTU_MAX_BYTES;
 // A queue's fill ring is always full; the rest are frames in our hands. A worker's first queue also sends.
 constexpr unsigned cached_buffers = 256;

@@ -1,17 +1,19 @@
-// First packets whose neighbour is being resolved: a few wait, so that a new client's first SYN or ping is
-// not lost (spec/dataplane §2.12; RFC 1122 §2.3.2.2 asks for at least one).
+// Holds first packets while their next hop is resolved, so that a new client's first burst is not lost.
 #pragma once
 
+#include "abi/config.h"
 #include "dataplane/poller/data_ports.h"
 
+#include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 namespace neuwerk::dataplane {
 
 class HeldFrames {
 public:
-	static constexpr std::size_t limit = 64, limit_per_hop = 3;
+	static constexpr std::size_t limit = 256; // Linux queues about as many for one neighbour.
 	static constexpr std::uint64_t patience_ns = 2'000'000'000;
 
 	struct Held {
@@ -23,19 +25,19 @@ public:
 
 	HeldFrames()
 	{
-		frames_.reserve(limit);
+		frames_.reserve(limit + 1);
 	}
 
-	// False: there is no room for it.
-	[[nodiscard]] bool hold(const Held &frame)
+	// Returns the frame to drop if the queue was full. That is the oldest frame of the next hop with the
+	// most frames, so a flood to a silent host cannot keep other hosts out.
+	[[nodiscard]] std::optional<Held> hold(const Held &frame)
 	{
-		std::size_t same = 0;
-		for (const Held &held : frames_)
-			same += held.hop == frame.hop;
-		if (frames_.size() == limit || same >= limit_per_hop)
-			return false;
 		frames_.push_back(frame);
-		return true;
+		count_by_hop_[frame.hop]++;
+		if (frames_.size() <= limit)
+			return std::nullopt;
+		const auto count_of_hop = [this](const Held &held) { return count_by_hop_[held.hop]; };
+		return take(std::ranges::max_element(frames_, {}, count_of_hop));
 	}
 
 	[[nodiscard]] bool is_empty() const
@@ -48,9 +50,7 @@ public:
 	}
 	[[nodiscard]] Held take_oldest()
 	{
-		const Held oldest = frames_.front();
-		frames_.erase(frames_.begin());
-		return oldest;
+		return take(frames_.begin());
 	}
 	[[nodiscard]] std::size_t count() const
 	{
@@ -58,7 +58,16 @@ public:
 	}
 
 private:
+	Held take(std::vector<Held>::iterator position)
+	{
+		const Held frame = *position;
+		frames_.erase(position);
+		count_by_hop_[frame.hop]--;
+		return frame;
+	}
+
 	std::vector<Held> frames_; // oldest first
+	std::vector<std::uint16_t> count_by_hop_ = std::vector<std::uint16_t>(NW_NEXT_HOP_LIMIT);
 };
 
 } // namespace neuwerk::dataplane

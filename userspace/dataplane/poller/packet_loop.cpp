@@ -94,9 +94,11 @@ void PacketLoop::handle(std::uint8_t port, Packet packet, std::uint64_t since_ns
 	if (outcome.verdict == NW_VERDICT_dropped_fragment &&
 	    early_.hold(packet, packet.frame(), port, since_ns))
 		return;
-	if (outcome.verdict == NW_VERDICT_dropped_no_next_hop && outcome.awaited_hop != 0 &&
-	    held_.hold({packet, since_ns, outcome.awaited_hop, port}))
+	if (outcome.verdict == NW_VERDICT_dropped_no_next_hop && outcome.awaited_hop != 0) {
+		if (const auto evicted = held_.hold({packet, since_ns, outcome.awaited_hop, port}))
+			drop_held(*evicted, now_ns);
 		return;
+	}
 	parts_.tap.end(packet.frame(), outcome.verdict);
 	count(outcome.verdict, {1, packet.frame().size()});
 	if (outcome.answer.type == 0 || !answer(port, packet, outcome.answer))
@@ -214,6 +216,13 @@ void PacketLoop::serve_held(std::uint64_t now_ns)
 	}
 }
 
+void PacketLoop::drop_held(const HeldFrames::Held &frame, std::uint64_t now_ns) const
+{
+	parts_.tap.dropped(frame.packet.frame(), frame.port, NW_VERDICT_dropped_no_next_hop, now_ns);
+	count(NW_VERDICT_dropped_no_next_hop, {1, frame.packet.frame().size()});
+	frame.packet.drop();
+}
+
 // Their first fragment has left: they follow it.
 void PacketLoop::serve_early(const EarlyFragments::Datagram &datagram, std::uint64_t now_ns)
 {
@@ -230,12 +239,8 @@ void PacketLoop::serve_rarely(std::uint64_t now_ns)
 		resolved_before_ = parts_.next_hops.resolved_count();
 		serve_held(now_ns);
 	}
-	while (!held_.is_empty() && now_ns - held_.oldest().since_ns > HeldFrames::patience_ns) {
-		const HeldFrames::Held frame = held_.take_oldest();
-		parts_.tap.dropped(frame.packet.frame(), frame.port, NW_VERDICT_dropped_no_next_hop, now_ns);
-		count(NW_VERDICT_dropped_no_next_hop, {1, frame.packet.frame().size()});
-		frame.packet.drop();
-	}
+	while (!held_.is_empty() && now_ns - held_.oldest().since_ns > HeldFrames::patience_ns)
+		drop_held(held_.take_oldest(), now_ns);
 	while (const auto late = early_.take_expired(now_ns)) {
 		parts_.tap.dropped(late->packet.frame(), late->port, NW_VERDICT_dropped_fragment, now_ns);
 		count(NW_VERDICT_dropped_fragment, {1, late->packet.frame().size()});

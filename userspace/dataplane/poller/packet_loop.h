@@ -57,6 +57,7 @@ private:
 	void send_uncounted(std::uint8_t port, std::span<const Packet> packets);
 	void serve_inspector(std::uint64_t now_ns);
 	void serve_held(std::uint64_t now_ns);
+	void drop_held(const HeldFrames::Held &frame, std::uint64_t now_ns) const;
 	void serve_early(const EarlyFragments::Datagram &datagram, std::uint64_t now_ns);
 	void serve_rarely(std::uint64_t now_ns);
 	void count(nw_verdict verdict, Traffic traffic) const;
