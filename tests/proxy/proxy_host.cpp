@@ -237,10 +237,12 @@ private:
 	std::string forward(const Endpoint &destination)
 	{
 		auto [listener, port] = listen_on_loopback(destination.address.is_ipv4());
-		std::thread([this, destination, fd = std::move(listener)] {
+		acceptors_.emplace_back([this, destination,
+					 fd = std::move(listener)](const std::stop_token &stop) {
+			const std::stop_callback interrupt(stop, [&fd] { shutdown(fd.get(), SHUT_RD); });
 			while (Fd client{accept(fd.get(), nullptr, nullptr)})
 				engine_.serve(std::move(client), destination);
-		}).detach();
+		});
 		return text(port);
 	}
 
@@ -289,6 +291,7 @@ private:
 	std::shared_ptr<const Loaded> loaded_;
 	std::map<std::string, std::vector<Address>> names_;
 	proxy::Engine engine_;
+	std::vector<std::jthread> acceptors_; // They call the engine, so they must end first.
 };
 
 } // namespace
