@@ -1,4 +1,4 @@
-# Neuwerk: an egress firewall and NAT appliance. Each room builds one library; see LAYERS for who may use whom.
+# Neuwerk: an egress firewall and NAT appliance. Each module builds one library; LAYERS lists their dependencies.
 cmake_minimum_required(VERSION 3.25)
 project(neuwerk VERSION 0.1.0 LANGUAGES C CXX)
 
@@ -40,24 +40,25 @@ if(NW_FUZZ)
 	add_link_options(-fsanitize=address,undefined)
 endif()
 
+# The packages that several modules use. A module finds the others itself.
+find_package(Boost 1.81 REQUIRED COMPONENTS json)
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+foreach(package CLI11 OpenSSL PkgConfig Protobuf Threads)
+	find_package(${package} REQUIRED)
+endforeach()
+
 include(cmake/precompiled.cmake)
 include(cmake/headers.cmake)
 include(cmake/unity.cmake)
-include(cmake/rooms.cmake)
+include(cmake/modules.cmake)
 include(cmake/live_tests.cmake)
 include(cmake/cargo.cmake)
 enable_testing()
 
-add_subdirectory(bpf)
-file(GLOB modules CONFIGURE_DEPENDS userspace/*/CMakeLists.txt)
-foreach(module ${modules})
-	get_filename_component(module ${module} DIRECTORY)
-	add_subdirectory(${module})
-endforeach()
-foreach(room proto cli tests)
-	if(EXISTS ${CMAKE_SOURCE_DIR}/${room}/CMakeLists.txt)
-		add_subdirectory(${room})
-	endif()
+file(GLOB_RECURSE modules CONFIGURE_DEPENDS userspace/CMakeLists.txt cli/CMakeLists.txt)
+list(TRANSFORM modules REPLACE "/CMakeLists.txt$" "")
+foreach(folder bpf proto ${modules} tests)
+	add_subdirectory(${folder})
 endforeach()
 if(NOT NW_FUZZ)
 	include(cmake/install.cmake)

@@ -1,7 +1,7 @@
 // neuwerkctl events: what happens, as it happens.
 #include "base/address.h"
 #include "base/text.h"
-#include "hosts/syntax/entry.h"
+#include "policy/hosts/syntax/entry.h"
 #include "nouns.h"
 
 namespace neuwerk::cli {

@@ -3,7 +3,7 @@
 
 #include "base/spelling.h"
 #include "base/text.h"
-#include "crypto/crypto.h"
+#include "base/crypto/crypto.h"
 
 namespace neuwerk::cli {
 

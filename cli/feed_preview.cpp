@@ -4,7 +4,7 @@
 #include "base/address.h"
 #include "base/text.h"
 #include "base/timestamps.h"
-#include "feed_formats/feed_formats.h"
+#include "policy/sets/formats/feed_formats.h"
 
 #include <algorithm>
 

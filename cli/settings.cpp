@@ -3,7 +3,7 @@
 
 #include "base/text.h"
 #include "client/client.h"
-#include "records/node_settings.h"
+#include "store/records/node_settings.h"
 
 #include <algorithm>
 #include <cctype>

@@ -20,7 +20,7 @@ directory = "@crates@"
 ]])
 
 	set(patterns)
-	foreach(crate cmake/rust userspace/consensus/raft_core userspace/consensus/raft_core/rand-shim userspace/fabric/swim_core)
+	foreach(crate cmake/rust userspace/store/consensus/raft_core userspace/store/consensus/raft_core/rand-shim userspace/cluster/fabric/swim_core)
 		list(APPEND patterns ${crate}/Cargo.* ${crate}/src/*.rs)
 	endforeach()
 	file(GLOB sources CONFIGURE_DEPENDS ${patterns})

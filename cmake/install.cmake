@@ -1,7 +1,6 @@
 # What `cmake --install` puts where: programs, units, manual pages, completions, documentation, a sample configuration.
 include(GNUInstallDirs)
 find_program(GO_MD2MAN go-md2man REQUIRED)
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 install(CODE "
 	foreach(file bin/neuwerkd bin/neuwerk-dataplane bin/neuwerk-proxy man/neuwerkctl.1 completions/neuwerkctl.bash)

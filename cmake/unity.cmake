@@ -1,6 +1,5 @@
 # Unity builds: the files of a room are compiled in batches, because most of what a file costs is its headers.
 option(NW_UNITY "compile the files of a room in batches, instead of each by itself" OFF)
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 # A wrapper in the PATH, such as that of pyenv, takes longer to start than the script takes to run.
 execute_process(COMMAND ${Python3_EXECUTABLE} -c "import sys; print(sys.executable)"
 	OUTPUT_VARIABLE nw_python OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)

@@ -1,2 +1,2 @@
 # The command `neuwerkctl capture`.
-nw_room(cli_capture LINK nw_cli_session)
+nw_module(cli_capture LINK nw_cli_session)

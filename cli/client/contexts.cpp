@@ -3,9 +3,9 @@
 
 #include "base/text.h"
 #include "client/client.h"
-#include "yaml/parser.h"
-#include "yaml/quoting.h"
-#include "yaml/tree.h"
+#include "base/yaml/parser.h"
+#include "base/yaml/quoting.h"
+#include "base/yaml/tree.h"
 
 #include <filesystem>
 

@@ -4,7 +4,7 @@
 #include "base/address.h"
 #include "base/text.h"
 #include "client/protocols.h"
-#include "hosts/hosts.h"
+#include "policy/hosts/hosts.h"
 
 #include <algorithm>
 

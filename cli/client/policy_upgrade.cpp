@@ -5,9 +5,9 @@
 #include "base/spelling.h"
 #include "base/syntax_fault.h"
 #include "base/text.h"
-#include "hosts/syntax/entry.h"
-#include "hosts/syntax/regex_entries.h"
-#include "yaml/parser.h"
+#include "policy/hosts/syntax/entry.h"
+#include "policy/hosts/syntax/regex_entries.h"
+#include "base/yaml/parser.h"
 
 #include <sys/stat.h>
 #include <unistd.h>

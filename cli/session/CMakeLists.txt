@@ -1,2 +1,2 @@
-# One run of neuwerkctl: its connection and its output.
-nw_room(cli_session LINK nw_cli_parser)
+# One run of neuwerkctl, with its connection and its output.
+nw_module(cli_session LINK nw_cli_parser)

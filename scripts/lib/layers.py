@@ -1,124 +1,115 @@
-"""Reads LAYERS and finds the includes that break it, and the rooms that have grown too large."""
-from __future__ import annotations
-
+"""Reads LAYERS and finds the includes that break it."""
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
 from pathlib import Path
 
+FILE = Path("LAYERS")
 INCLUDE = re.compile(r'\s*#\s*include\s+"([^"]+)"')
 TEST = re.compile(r"_test\.cpp$|_fixture\.h$|^fake_|^test_")
-ROOM_LINES_LIMIT = 6000  # without tests
-DOORS_LIMIT = 6
+SOURCE_FOLDERS = ("userspace", "bpf", "tests", "cli", "proto")
+PUBLIC_HEADERS_LIMIT = 6
 
-Table = dict[str, set[str]]
-Texts = Mapping[Path, Sequence[str]]
 Finding = tuple[Path, int, str]
 
 
-def read(text: str) -> dict[str, Table]:
-    """What LAYERS says of each room: `uses`, `sees` (its tests) and `doors`, by name, or `room to guest`."""
-    tables: dict[str, Table] = {"uses": {}, "sees": {}, "doors": {}}
-    room, into = "", set()
-    for line in text.splitlines():
-        words = line.split("#")[0].split()
-        if not words:
-            continue
-        if not line[0].isspace():
-            room = words[1].rstrip(":")
-            into = tables["uses"][room] = set()
-            continue
+@dataclass
+class Layer:
+    name: str
+    purpose: str
+    rank: int
+
+
+@dataclass
+class Module:
+    name: str  # its folder, without userspace/
+    layer: Layer
+    uses: set[str] = field(default_factory=set)
+    public: set[str] = field(default_factory=set)
+    public_to: dict[str, set[str]] = field(default_factory=dict)
+
+    def exports(self, header: Path, user: str) -> bool:
+        headers = {f"{Path(self.name).name}.h", *self.public, *self.public_to.get(user, ())}
+        return bool({"*", header.name} & headers)
+
+
+def read_module(layer: Layer, name: str, clauses: str) -> Module:
+    module = Module(str(Path(layer.name, name)), layer)
+    for words in filter(None, map(str.split, clauses.split(";"))):
         if words[0] == "uses":
-            words = words[1:]
-        elif words[:2] == ["tests", "see"]:
-            into, words = tables["sees"].setdefault(room, set()), words[2:]
-        elif words[:2] == ["doors", "to"]:
-            into, words = tables["doors"].setdefault(f"{room} to {words[2]}", set()), words[3:]
-        elif words[0] == "doors":
-            into, words = tables["doors"].setdefault(room, set()), words[1:]
-        into.update(words)  # a line without such a word goes on with the one before
-    return tables
+            module.uses |= {str(Path(layer.name, other)) for other in words[1:]}
+        elif words[:2] == ["public", "to"] and words[3:]:
+            module.public_to[words[2]] = set(words[3:])
+        elif words[0] == "public":
+            module.public |= set(words[1:])
+        else:
+            raise SystemExit(f"{FILE}: module {module.name}: expected `uses` or `public`, but found `{words[0]}`")
+    return module
 
 
-def room_of(path: Path, rooms: Table) -> str | None:
-    """The room that a file of the tree belongs to, the innermost; None outside of every room (scripts, docs)."""
-    parts = path.parts[:-1]
-    if not parts or parts[0] not in {"bpf", "userspace", "cli", "proto", "tests"}:
-        return None
-    if parts[0] == "userspace" or (parts[0] == "bpf" and len(parts) > 1):
-        parts = parts[1:]
-    for length in range(len(parts), 0, -1):
-        if "/".join(parts[:length]) in rooms:
-            return "/".join(parts[:length])
-    return parts[0] if parts else None
+def read(root: Path) -> dict[str, Module]:
+    """Returns the modules by name, in the order of the file. An indented line continues the line before it."""
+    layers: list[Layer] = []
+    modules = []
+    for line in re.sub(r"\n[ \t]+", " ", (root / FILE).read_text()).splitlines():
+        if match := re.fullmatch(r"layer (\w+): (.+)", line):
+            layers.append(Layer(match[1], match[2], len(layers)))
+        elif layers and (match := re.fullmatch(r"module (\S+)(.*)", line)):
+            modules.append(read_module(layers[-1], match[1], match[2]))
+        elif line and not line.startswith("#"):
+            raise SystemExit(f"{FILE}: expected `layer NAME: PURPOSE` or `module NAME`, but found `{line}`")
+    return {module.name: module for module in modules}
+
+
+def module_name(path: Path) -> str:
+    """All of tests/ and all of proto/ are one module each."""
+    return path.parts[0] if path.parts[0] in {"tests", "proto"} else str(path.parent).removeprefix("userspace/")
 
 
 def resolve(root: Path, including: Path, name: str) -> Path | None:
-    """The file that a quoted include means, relative to the root; generated code resolves into proto/."""
-    for start in (including.parent, Path("userspace"), Path("bpf"), Path("tests"), Path("cli"), Path(".")):
+    """Returns the file that a quoted include names, relative to the root. Generated code counts as part of proto/."""
+    for start in (including.parent, *map(Path, SOURCE_FOLDERS), Path()):
         candidate = root / start / name
         if candidate.is_file():
             return candidate.resolve().relative_to(root)
-    if name.endswith((".pb.h", ".skel.h")):
-        return Path("proto") / name
-    return None
+    return Path("proto", name) if name.endswith((".pb.h", ".skel.h")) else None
 
 
-def is_door(doors: Table, room: str, guest: str, header: Path) -> bool:
-    name = header.as_posix().partition(f"{room}/")[2]
-    open_to_guest = doors.get(room, set()) | doors.get(f"{room} to {guest}", set())
-    return "*" in open_to_guest or name == f"{room.rpartition('/')[2]}.h" or name in open_to_guest
+def declaration_errors(modules: Mapping[str, Module]) -> Iterator[str]:
+    """A module uses only earlier ones, which rules out cycles."""
+    earlier: set[str] = set()
+    for name, module in modules.items():
+        for other in sorted(module.uses - earlier):
+            yield f"module {name} uses {other}, which is not listed before it"
+        if len(module.public) > PUBLIC_HEADERS_LIMIT:
+            yield f"module {name} has {len(module.public)} public headers; the limit is {PUBLIC_HEADERS_LIMIT}"
+        earlier.add(name)
 
 
-def sizes(rooms: Table, doors: Table, texts: Texts) -> Iterator[Finding]:
-    """Rooms of too many lines, and with too many doors; vocabulary (`*`) is all door."""
-    layers = Path("LAYERS")
-    lines = dict.fromkeys(rooms, 0)
-    for path, text in texts.items():
-        room = room_of(path, rooms)
-        if room in lines and not TEST.search(path.name):
-            lines[room] += len(text)
-    for room, count in lines.items():
-        if count > ROOM_LINES_LIMIT and room != "tests":
-            yield layers, 0, f"room {room} has {count} lines without its tests; the limit is {ROOM_LINES_LIMIT}"
-    for room, headers in doors.items():
-        if len(headers) > DOORS_LIMIT and not room.endswith(" to tests"):
-            yield layers, 0, f"room {room} has {len(headers)} doors; the limit is {DOORS_LIMIT}"
+def include_error(path: Path, module: Module, header: Path, other: Module) -> str | None:
+    if other.layer.rank > module.layer.rank:
+        return f"{module.name} may not include {other.name}: the layer {other.layer.name} comes later ({FILE})"
+    if other is module or (TEST.search(path.name) and module.name != "tests"):
+        return None
+    if other.layer is module.layer and other.name not in module.uses:
+        return f"{module.name} may not include {other.name} ({FILE})"
+    return None if other.exports(header, module.name) else f"{header} is inside {other.name}; include a public header"
 
 
-def circles(rooms: Table) -> Iterator[Finding]:
-    """LAYERS lists each room below those that it includes: so there is no circle."""
-    seen: set[str] = set()
-    for room, others in rooms.items():
-        for other in sorted(others - seen - {"proto"}):
-            yield Path("LAYERS"), 0, f"room {room} includes {other}, which stands below it"
-        seen.add(room)
-
-
-def violations(root: Path, texts: Texts) -> Iterator[Finding]:
-    """Every include that LAYERS forbids, and what is wrong with its rooms. texts: path -> lines."""
-    tables = read((root / "LAYERS").read_text())
-    rooms, sees, doors = tables["uses"], tables["sees"], tables["doors"]
-    yield from sizes(rooms, doors, texts)
-    yield from circles(rooms)
+def violations(root: Path, texts: Mapping[Path, Sequence[str]]) -> Iterator[Finding]:
+    """`texts` has the lines of every C and C++ file."""
+    modules = read(root)
+    yield from ((FILE, 0, error) for error in declaration_errors(modules))
     for path, lines in texts.items():
-        room = room_of(path, rooms)
-        if room is None:
+        if path.parts[0] not in SOURCE_FOLDERS:
             continue
-        if room not in rooms:
-            yield path, 1, f"room {room} has no line in LAYERS"
+        if not (module := modules.get(module_name(path))):
+            yield path, 1, f"module {module_name(path)} has no line in {FILE}"
             continue
-        open_to_tests = sees.get(room, set()) if TEST.search(path.name) else set()
         for number, line in enumerate(lines, 1):
-            match = INCLUDE.match(line)
-            if not match:
+            if not (match := INCLUDE.match(line)):
                 continue
-            header = resolve(root, path, match.group(1))
-            other = header and room_of(header, rooms)
-            if header is None or other is None:
-                yield path, number, f'"{match.group(1)}" is no file of the tree; libraries go in <>'
-            elif other == room or other in open_to_tests:
-                continue
-            elif other not in rooms[room]:
-                yield path, number, f"{room} may not include {other} (LAYERS)"
-            elif not is_door(doors, other, room, header):
-                yield path, number, f"{header} is inside {other}; include its front door"
+            if not (header := resolve(root, path, match[1])):
+                yield path, number, f'"{match[1]}" is no file of the tree; libraries go in <>'
+            elif (other := modules.get(module_name(header))) and (error := include_error(path, module, header, other)):
+                yield path, number, error

@@ -3,8 +3,6 @@
 if(NW_FUZZ)
 	return()
 endif()
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
-find_package(Boost 1.81 REQUIRED COMPONENTS json)
 
 add_executable(nw_api_host api_host_main.cpp pretended_appliance.cpp)
 nw_precompiled(nw_api_host nw_headers)

@@ -3,8 +3,8 @@
 
 #include "base/text.h"
 #include "base/timestamps.h"
-#include "crypto/crypto.h"
-#include "identity/identity.h"
+#include "base/crypto/crypto.h"
+#include "store/identity/identity.h"
 #include "policy/policy.h"
 
 namespace neuwerk::api {

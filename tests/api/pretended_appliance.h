@@ -2,8 +2,8 @@
 // everything that packets would have to tell is empty.
 #pragma once
 
-#include "status/status_routes.h"
-#include "state/state.h"
+#include "features/status/status_routes.h"
+#include "store/state/state.h"
 
 #include <atomic>
 #include <functional>

@@ -2,7 +2,7 @@
 #include "api/route_fixture.h"
 #include "daemon/daemon_fixture.h"
 #include "base/text.h"
-#include "records/node_settings.h"
+#include "store/records/node_settings.h"
 
 #include <map>
 

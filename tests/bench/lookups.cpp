@@ -3,7 +3,7 @@
 //   nw_lookups LOOKUP.bpf.o PACKETS [RULES] < FILTERS     with RULES: random filters; prints one line of
 //   JSON
 #include "abi/forest.h"
-#include "model/abi_address.h"
+#include "policy/model/abi_address.h"
 #include "path/decide.h"
 #include "path/question.h"
 #include "properties/embedding.h"

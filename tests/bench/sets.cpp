@@ -1,5 +1,5 @@
 // Loads the prefixes from stdin into a real address set and into an LPM trie, and prints timings as JSON.
-#include "address_sets/set_store.h"
+#include "controller/sets/addresses/set_store.h"
 #include "base/address.h"
 #include "xdp/private_corridor.h"
 

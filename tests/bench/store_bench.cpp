@@ -4,7 +4,7 @@
 // One line each: NAME VALUE UNIT. scripts/bench compares them in one run: absolute figures mean little.
 #include "base/fd.h"
 #include "base/temporary_directory.h"
-#include "state/state.h"
+#include "store/state/state.h"
 
 #include <fcntl.h>
 

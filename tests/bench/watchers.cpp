@@ -5,7 +5,7 @@
 //
 // Prints "connected" whenever all are, and "pushed BYTES" whenever all have got one more value.
 #include "base/text.h"
-#include "distribution/stream/stream.h"
+#include "cluster/distribution/stream/stream.h"
 #include "proto/grpc_tuning.h"
 
 #include "neuwerk/v1/distribution.grpc.pb.h"

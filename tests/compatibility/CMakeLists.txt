@@ -1,5 +1,4 @@
 # What a release offered by name is offered by this tree, too.
 if(NOT NW_FUZZ)
-	find_package(Python3 REQUIRED COMPONENTS Interpreter)
 	add_test(NAME promises_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_promises.py)
 endif()

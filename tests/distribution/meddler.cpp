@@ -2,8 +2,8 @@
 // and does to each bundle what a file says: flip, cut, forge, replay; anything else: nothing.
 //
 //   nw_meddler BIND PARENT CERTIFICATE KEY CA FILE      until it is killed
-#include "crypto/crypto.h"
-#include "distribution/stream/stream.h"
+#include "base/crypto/crypto.h"
+#include "cluster/distribution/stream/stream.h"
 
 #include "neuwerk/v1/distribution.grpc.pb.h"
 

@@ -3,7 +3,7 @@
 //
 //   nw_swarm COUNT VERSION CERTIFICATE KEY CA ADDRESS…      until it is killed; prints each new error once
 #include "base/text.h"
-#include "distribution/stream/stream.h"
+#include "cluster/distribution/stream/stream.h"
 #include "memory_disk.h"
 
 #include <unistd.h>

@@ -6,8 +6,8 @@
 #pragma once
 
 #include "base/text.h"
-#include "crypto/crypto.h"
-#include "distribution/distribution.h"
+#include "base/crypto/crypto.h"
+#include "cluster/distribution/distribution.h"
 #include "memory_disk.h"
 
 #include <doctest/doctest.h>

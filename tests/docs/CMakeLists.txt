@@ -2,7 +2,6 @@
 if(NW_FUZZ)
 	return()
 endif()
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 add_test(NAME pages_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/pages_test.py)
 add_test(NAME monitoring_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/monitoring_test.py)

@@ -2,7 +2,6 @@
 if(NW_FUZZ)
 	return()
 endif()
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 nw_live_programs(e2e)
 nw_timing(e2e_closing e2e_cluster_faults e2e_cluster_silence e2e_flood e2e_idle e2e_links e2e_ready e2e_start e2e_streams)

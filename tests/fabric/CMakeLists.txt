@@ -2,7 +2,6 @@
 if(NW_FUZZ)
 	return()
 endif()
-find_package(OpenSSL REQUIRED)
 nw_test(fabric_simulator_test
 	SOURCES world.cpp duties_test.cpp events_test.cpp keys_test.cpp maps_test.cpp scale_test.cpp security_test.cpp
 	LINK nw_fabric OpenSSL::Crypto)
@@ -10,6 +9,5 @@ nw_test(fabric_simulator_test
 add_executable(nw_fabric_member member.cpp)
 nw_precompiled(nw_fabric_member nw_headers)
 target_link_libraries(nw_fabric_member PRIVATE nw_fabric_sockets)
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 nw_live_programs(fabric)
 nw_start_first(fabric_appliances fabric_state)

@@ -3,7 +3,7 @@
 
 #include "world.h"
 
-#include "fabric/messenger.h"
+#include "cluster/fabric/messenger.h"
 
 namespace neuwerk::fabric {
 

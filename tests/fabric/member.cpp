@@ -3,8 +3,8 @@
 // nw_fabric_member KEY_FILE SHARED_KEY udp|tcp ENDPOINT [SEED…]
 //
 //   emit TOPIC SUBJECT · put KEY VALUE · get KEY · status
-#include "fabric/keys.h"
-#include "fabric/sockets/sockets.h"
+#include "cluster/fabric/keys.h"
+#include "cluster/fabric/sockets/sockets.h"
 
 #include "base/address.h"
 #include "base/text.h"

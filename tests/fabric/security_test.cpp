@@ -1,8 +1,8 @@
 // What somebody on the wire, and somebody with the shared key, cannot do.
 #include "insider.h"
 
-#include "fabric/keys.h"
-#include "fabric/replicated_map.h"
+#include "cluster/fabric/keys.h"
+#include "cluster/fabric/replicated_map.h"
 
 #include <doctest/doctest.h>
 

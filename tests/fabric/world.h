@@ -1,7 +1,7 @@
 // Whole members, keys and all, on a network that loses, splits and stands still: one thread, one seed.
 #pragma once
 
-#include "fabric/fabric.h"
+#include "cluster/fabric/fabric.h"
 
 #include <deque>
 #include <functional>

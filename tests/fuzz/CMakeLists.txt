@@ -21,7 +21,6 @@ function(nw_fuzz name)
 	add_dependencies(fuzzers ${name}_fuzz)
 endfunction()
 
-find_package(OpenSSL REQUIRED)
 nw_fuzz(path)
 nw_fuzz(policy LINK nw_policy)
 nw_fuzz(dns LINK nw_names)
@@ -32,18 +31,18 @@ nw_fuzz(url_path LINK nw_inspection)
 nw_fuzz(handshake LINK nw_tls)
 nw_fuzz(fabric SOURCES ../fabric/world.cpp LINK nw_fabric OpenSSL::Crypto)
 # The files that read the configuration, not the whole daemon: gRPC and Beast would be built for nothing.
-file(GLOB config_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/userspace/daemon/config/*.cpp)
+file(GLOB config_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/userspace/controller/config/*.cpp)
 list(FILTER config_sources EXCLUDE REGEX "_test\\.cpp$")
-set(config_parts blocklist/blocklist_config cluster/enrolment/join_seeds dns/dns_config)
+set(config_parts features/blocklist/blocklist_config cluster/enrolment/join_seeds features/dns/dns_config)
 list(TRANSFORM config_parts REPLACE "(.+)" "${CMAKE_SOURCE_DIR}/userspace/\\1.cpp")
 nw_fuzz(config SOURCES ${config_sources} ${config_parts} LINK nw_policy nw_crypto nw_fabric nw_lookup nw_yaml)
 # What lies between a socket and a handler; neither TLS nor the Store.
 set(http_parts api/handling/body api/http/http api/http/request_reader api/http/response_writer api/http/router
-	api/http/placement api/http/ui_page api/http/uri identity/credentials)
+	api/http/placement api/http/ui_page api/http/uri store/identity/credentials)
 list(TRANSFORM http_parts REPLACE "(.+)" "${CMAKE_SOURCE_DIR}/userspace/\\1.cpp")
 nw_fuzz(http SOURCES ${http_parts} LINK nw_base boost_json)
 # Tokens and keys without the Store that keeps them.
-set(jwt_parts identity/token identity/keyset identity/credentials)
+set(jwt_parts store/identity/token store/identity/keyset store/identity/credentials)
 list(TRANSFORM jwt_parts REPLACE "(.+)" "${CMAKE_SOURCE_DIR}/userspace/\\1.cpp")
 nw_fuzz(jwt SOURCES ${jwt_parts} LINK nw_crypto)
 # What a stranger sends to the join listener, without gRPC and the Store.
@@ -51,13 +50,12 @@ set(join_parts pki/bootstrap_tokens pki/framing pki/roles enrolment/join_protoco
 list(TRANSFORM join_parts REPLACE "(.+)" "${CMAKE_SOURCE_DIR}/userspace/cluster/\\1.cpp")
 nw_fuzz(join SOURCES ${join_parts} LINK nw_crypto)
 # The members' frames without gRPC: only the messages are generated.
-find_package(Protobuf REQUIRED)
 set(raft_proto ${CMAKE_SOURCE_DIR}/proto/neuwerk/v1/raft.proto)
 set(raft_code ${CMAKE_CURRENT_BINARY_DIR}/neuwerk/v1/raft.pb.cc)
 add_custom_command(OUTPUT ${raft_code}
 	COMMAND protobuf::protoc -I${CMAKE_SOURCE_DIR}/proto --cpp_out=${CMAKE_CURRENT_BINARY_DIR} ${raft_proto}
 	DEPENDS ${raft_proto})
-set(frame_parts cluster/transport/codec cluster/transport/pieces consensus/message)
+set(frame_parts cluster/raft/transport/codec cluster/raft/transport/pieces store/consensus/message)
 list(TRANSFORM frame_parts REPLACE "(.+)" "${CMAKE_SOURCE_DIR}/userspace/\\1.cpp")
 nw_fuzz(frame SOURCES ${frame_parts} ${raft_code} LINK nw_base protobuf::libprotobuf)
 target_include_directories(frame_fuzz SYSTEM PRIVATE ${CMAKE_CURRENT_BINARY_DIR})

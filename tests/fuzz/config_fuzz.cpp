@@ -1,7 +1,7 @@
 // Any bytes as config.yaml: what is refused names a key or a line, what is accepted keeps its own rules.
-#include "blocklist/blocklist.h"
-#include "daemon/config/section.h"
-#include "dns/dns_config.h"
+#include "features/blocklist/blocklist.h"
+#include "controller/config/section.h"
+#include "features/dns/dns_config.h"
 
 #include <cstdint>
 #include <cstdlib>

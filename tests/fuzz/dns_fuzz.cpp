@@ -2,8 +2,8 @@
 // leaves without its grant, and nothing stays behind.
 //
 // An input is steps: a byte that says what happens, a byte of length, and so many bytes.
-#include "dns/proxy/answer.h"
-#include "dns/proxy/test_world.h"
+#include "features/dns/proxy/answer.h"
+#include "features/dns/proxy/test_world.h"
 
 #include <cstdlib>
 

@@ -1,7 +1,7 @@
 // Reads any bytes as a list. Each entry of the result must be valid, and cover no private address.
-#include "feed_formats/feed_formats.h"
+#include "policy/sets/formats/feed_formats.h"
 
-#include "hosts/syntax/entry.h"
+#include "policy/hosts/syntax/entry.h"
 
 #include <cstdint>
 #include <cstdlib>

@@ -2,8 +2,8 @@
 // stream, and a message that is taken survives another trip over the wire.
 //
 // Byte 0 chooses; the rest is as each function says.
-#include "cluster/transport/codec.h"
-#include "cluster/transport/pieces.h"
+#include "cluster/raft/transport/codec.h"
+#include "cluster/raft/transport/pieces.h"
 
 #include <cstdint>
 #include <cstdlib>

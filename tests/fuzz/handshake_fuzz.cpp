@@ -1,6 +1,6 @@
 // Reads any bytes as each side of a TLS handshake. Reassembly in any order must give the same bytes, and a
 // complete result must not change when more bytes follow.
-#include "tls/handshake.h"
+#include "base/tls/handshake.h"
 
 #include <cstdlib>
 

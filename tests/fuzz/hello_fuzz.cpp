@@ -1,6 +1,6 @@
 // Any bytes as the beginning of TLS, as frames of QUIC and as its packets; a name does not depend on where
 // the bytes are cut.
-#include "tls/tls.h"
+#include "base/tls/tls.h"
 
 #include <cstdlib>
 

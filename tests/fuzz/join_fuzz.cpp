@@ -7,8 +7,8 @@
 #include "cluster/enrolment/join_protocol.h"
 #include "cluster/pki/bootstrap_tokens.h"
 #include "cluster/pki/framing.h"
-#include "crypto/crypto.h"
-#include "crypto/pki.h"
+#include "base/crypto/crypto.h"
+#include "base/crypto/pki.h"
 
 #include <cstdint>
 #include <cstdlib>

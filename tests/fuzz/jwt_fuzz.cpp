@@ -3,10 +3,10 @@
 //
 // Byte 0 chooses; the rest is text. Ed25519 signs the same bytes alike every time, so "signed" can be checked
 // by signing again.
-#include "crypto/crypto.h"
-#include "identity/identity.h"
-#include "identity/keyset.h"
-#include "identity/token.h"
+#include "base/crypto/crypto.h"
+#include "store/identity/identity.h"
+#include "store/identity/keyset.h"
+#include "store/identity/token.h"
 
 #include <cstdint>
 #include <cstdlib>

@@ -1,5 +1,5 @@
 // Any bytes as the target of a request. A path that rules may match is one that normalising leaves as it is.
-#include "inspection/http.h"
+#include "policy/inspection/http.h"
 
 #include <cstdint>
 #include <cstdlib>

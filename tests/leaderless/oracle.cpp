@@ -1,7 +1,7 @@
 // States the promises of leaderless replication in terms of which writes each writer had received.
 #include "oracle.h"
 
-#include "leaderless/history.h"
+#include "cluster/leaderless/history.h"
 
 #include <algorithm>
 

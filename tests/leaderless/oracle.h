@@ -1,7 +1,7 @@
 // Records every write of a simulation, and checks the outcome without using version vectors or timestamps.
 #pragma once
 
-#include "leaderless/replica.h"
+#include "cluster/leaderless/replica.h"
 
 #include <bitset>
 

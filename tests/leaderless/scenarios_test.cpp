@@ -1,7 +1,7 @@
 // Replays single situations, most of them from bug reports about other replicated stores.
 #include "world.h"
 
-#include "leaderless/history.h"
+#include "cluster/leaderless/history.h"
 
 #include <doctest/doctest.h>
 

@@ -2,7 +2,7 @@
 #include "world.h"
 
 #include "base/text.h"
-#include "leaderless/history.h"
+#include "cluster/leaderless/history.h"
 
 #include <algorithm>
 

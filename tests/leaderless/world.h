@@ -3,7 +3,7 @@
 
 #include "oracle.h"
 
-#include "leaderless/replicator.h"
+#include "cluster/leaderless/replicator.h"
 
 #include <deque>
 #include <random>

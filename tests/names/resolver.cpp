@@ -1,7 +1,7 @@
 // nw_resolver serve ADDRESS PORT: answers N.anything with the Nth address of 100.64.0.0/10.
 // nw_resolver rounds PROXY FIRST COUNT SUFFIX: resolves N.SUFFIX and connects at once; prints how many were
 // reached, lost their first packet, and had no answer. Nobody listens there: a reset shows that the SYN came.
-#include "dns/proxy/test_world.h"
+#include "features/dns/proxy/test_world.h"
 
 #include "base/fd.h"
 

@@ -14,7 +14,6 @@ add_executable(neuwerk-sim sim_main.cpp)
 target_link_libraries(neuwerk-sim PRIVATE nw_packets)
 
 # Needs root, BPF and network namespaces; label `live`.
-find_package(PkgConfig REQUIRED)
 pkg_check_modules(LIBBPF REQUIRED IMPORTED_TARGET libbpf)
 nw_live_doctest(live_test SOURCES live_test.cpp live_appliance.cpp live_hosts.cpp local_api.cpp
 	LINK nw_packets nw_proto PkgConfig::LIBBPF)

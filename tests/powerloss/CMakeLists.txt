@@ -2,7 +2,6 @@
 if(NW_FUZZ)
 	return()
 endif()
-find_package(PkgConfig REQUIRED)
 pkg_check_modules(sqlite REQUIRED IMPORTED_TARGET sqlite3)
 add_library(nw_power_disk STATIC file_content.cpp power_disk.cpp power_disk_vfs.cpp)
 nw_precompiled(nw_power_disk nw_headers)

@@ -1,7 +1,7 @@
 // kill -9 at any moment, on a real disk: every write that was acknowledged is there, once.
 #include "base/fd.h"
 #include "properties/random.h"
-#include "state/state.h"
+#include "store/state/state.h"
 
 #include <doctest/doctest.h>
 #include <fcntl.h>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "properties/random.h"
-#include "state/state.h"
+#include "store/state/state.h"
 
 #include <map>
 #include <string>

@@ -3,7 +3,7 @@
 // One line per acknowledged write to standard output, its number; numbers go on where the Store left off.
 // The first line is "open N": the highest number that it found.
 #include "base/log.h"
-#include "state/state.h"
+#include "store/state/state.h"
 
 #include <unistd.h>
 

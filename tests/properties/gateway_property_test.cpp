@@ -1,7 +1,7 @@
 // Compares what a policy writes into a bank and into nw_gateway_policy with the oracle.
 #include "abi/gateway.h"
 #include "abi/verdict.h"
-#include "model/abi_address.h"
+#include "policy/model/abi_address.h"
 #include "path/address_set.h"
 #include "path/question.h"
 #include "properties/edits.h"

@@ -2,7 +2,7 @@
 #include "properties/generate.h"
 
 #include "abi/verdict.h"
-#include "model/gateway_traits.h"
+#include "policy/model/gateway_traits.h"
 #include "properties/oracle.h"
 #include "properties/random.h"
 #include "properties/random_policy.h"

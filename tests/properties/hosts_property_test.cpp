@@ -1,11 +1,11 @@
 // Compares random policies with hosts against a plain model: the DNS answer, the packets, explain and tests.
 #include "dataplane/flows/test_world.h"
-#include "dns/rules/connection.h"
-#include "dns/proxy/test_world.h"
+#include "policy/dns/connection.h"
+#include "features/dns/proxy/test_world.h"
 #include "properties/generate.h"
 #include "properties/random.h"
 #include "properties/shapes.h"
-#include "tls/test_hellos.h"
+#include "base/tls/test_hellos.h"
 
 #include <doctest/doctest.h>
 

@@ -3,12 +3,12 @@
 // The content changes several times, and the policy is compiled again only if a set asks for that.
 #include "base/address.h"
 #include "base/networks.h"
-#include "named_sets/test_tables.h"
+#include "controller/sets/named/test_tables.h"
 #include "properties/generate.h"
 #include "properties/oracle.h"
 #include "properties/random.h"
 #include "properties/shapes.h"
-#include "set_lists/test_lists.h"
+#include "policy/sets/lists/test_lists.h"
 
 #include <doctest/doctest.h>
 

@@ -5,9 +5,9 @@
 #include "evaluate.h"
 
 #include "base/text.h"
-#include "dns/rules/connection.h"
-#include "inspection/live/live_policy.h"
-#include "model/abi_address.h"
+#include "policy/dns/connection.h"
+#include "proxy/live_policy/live_policy.h"
+#include "policy/model/abi_address.h"
 
 #include <doctest/doctest.h>
 

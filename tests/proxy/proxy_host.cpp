@@ -14,7 +14,7 @@
 #include "base/address.h"
 #include "base/files.h"
 #include "base/text.h"
-#include "hosts/hosts.h"
+#include "policy/hosts/hosts.h"
 #include "policy/grant_sets.h"
 #include "policy/policy.h"
 #include "policy/tls_image.h"

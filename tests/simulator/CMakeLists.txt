@@ -39,8 +39,8 @@ nw_test(directed_test SOURCES duties_test.cpp forgetting_test.cpp stories_test.c
 
 # Clusters of appliances: records, policy and what enforces it, too. Of the daemon only what decides about policies:
 # the rest would bring gRPC into every fork of a seed and every link of a mutant.
-set(daemon ${CMAKE_SOURCE_DIR}/userspace/daemon)
-set(control ${daemon}/control)
+set(controller ${CMAKE_SOURCE_DIR}/userspace/controller)
+set(control ${controller}/policy)
 add_library(nw_appliance_simulator STATIC
 	${control}/completed_document.cpp
 	${control}/effective_policy.cpp
@@ -54,14 +54,14 @@ add_library(nw_appliance_simulator STATIC
 	${control}/policy_controller_write.cpp
 	${control}/policy_file_cache.cpp
 	${control}/policy_records.cpp
-	${daemon}/config/config_dataplane.cpp
-	${daemon}/config/config_nat.cpp
-	${daemon}/config/config_host_services.cpp
-	${daemon}/config/config_page.cpp
-	${daemon}/config/config_reader.cpp
-	${daemon}/config/config_toml.cpp
-	${daemon}/host/address_conflicts.cpp
-	${daemon}/host/surroundings.cpp
+	${controller}/config/config_dataplane.cpp
+	${controller}/config/config_nat.cpp
+	${controller}/config/config_host_services.cpp
+	${controller}/config/config_page.cpp
+	${controller}/config/config_reader.cpp
+	${controller}/config/config_toml.cpp
+	${controller}/host/address_conflicts.cpp
+	${controller}/host/surroundings.cpp
 	appliance.cpp
 	appliances.cpp
 	policy_ledger.cpp

@@ -7,9 +7,9 @@
 // Orders run one after the other, as in daemon/control/policy_writer.h; their thread is a Strand.
 #pragma once
 
-#include "daemon/control/fake_test_parts.h"
-#include "daemon/control/policy_controller.h"
-#include "daemon/control/policy_records.h"
+#include "controller/policy/fake_test_parts.h"
+#include "controller/policy/policy_controller.h"
+#include "controller/policy/policy_records.h"
 #include "simulator/cluster.h"
 #include "simulator/policy_ledger.h"
 #include "simulator/store_machine.h"

@@ -1,7 +1,7 @@
 // What a simulated cluster replicates: registers, whatever keeps them. This is where the simulators differ.
 #pragma once
 
-#include "consensus/consensus.h"
+#include "store/consensus/consensus.h"
 #include "simulator/history.h"
 
 #include <optional>

@@ -20,7 +20,7 @@ foreach(script ${scripts})
 		DEPENDS mutate ${script} ${CMAKE_SOURCE_DIR}/${file}
 		VERBATIM)
 	set(subject nw_mutant_consensus)
-	if(file MATCHES "^userspace/(state|daemon)/")
+	if(file MATCHES "^userspace/(store/state|controller)/")
 		set(subject nw_mutant_cluster)
 	endif()
 	add_executable(mutant-${name} EXCLUDE_FROM_ALL ${mutated})

@@ -1,7 +1,7 @@
 // One machine of a simulated cluster: a disk that loses power, a state machine, a driver, and its deaths.
 #pragma once
 
-#include "consensus/driver.h"
+#include "store/consensus/driver.h"
 #include "powerloss/power_disk.h"
 #include "simulator/recollection.h"
 #include "simulator/software.h"

@@ -6,7 +6,7 @@
 
 #include "policy/policy.h"
 #include "simulator/witness.h"
-#include "state/state.h"
+#include "store/state/state.h"
 
 #include <cstdint>
 #include <map>

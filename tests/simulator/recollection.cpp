@@ -15,7 +15,7 @@ namespace {
 constexpr const char *lives_path = "/lives", *memories_path = "/peers-lives", *marker_path = "/set-back";
 // What is no new life may wait this long; a minute in the product, whose clusters live longer.
 constexpr Duration save_period = std::chrono::seconds(1);
-// In election timeouts, as in userspace/cluster.
+// In election timeouts, as in userspace/cluster/raft.
 constexpr int quiet_timeouts = 2, present_timeouts = 3;
 
 } // namespace

@@ -1,11 +1,12 @@
 // What a simulated member remembers of the others, and what it makes of what they remember of it.
 //
-// The rules are consensus/lives.h and consensus/way_back.h; this does what userspace/cluster does with them
-// over real streams (life_keeper.cpp, member_return.cpp): the files, the times, and who is there.
+// The rules are store/consensus/lives.h and store/consensus/way_back.h; this does what userspace/cluster/raft
+// does with them over real streams (life_keeper.cpp, member_return.cpp): the files, the times, and who is
+// there.
 #pragma once
 
 #include "base/clock.h"
-#include "consensus/way_back.h"
+#include "store/consensus/way_back.h"
 #include "powerloss/power_disk.h"
 
 #include <map>

@@ -2,7 +2,7 @@
 #include "simulator/register_machine.h"
 
 #include "base/text.h"
-#include "crypto/crypto.h"
+#include "base/crypto/crypto.h"
 
 #include <array>
 

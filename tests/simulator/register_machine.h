@@ -6,7 +6,7 @@
 
 #include "powerloss/power_disk.h"
 #include "simulator/machine.h"
-#include "storage/storage.h"
+#include "base/storage/storage.h"
 
 #include <memory>
 

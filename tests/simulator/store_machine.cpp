@@ -2,7 +2,7 @@
 #include "simulator/store_machine.h"
 
 #include "base/text.h"
-#include "state/command.h"
+#include "store/state/command.h"
 
 #include <cstdint>
 #include <cstdlib>

@@ -7,7 +7,7 @@
 
 #include "powerloss/power_disk.h"
 #include "simulator/machine.h"
-#include "state/state.h"
+#include "store/state/state.h"
 
 #include <functional>
 #include <memory>

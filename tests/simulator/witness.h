@@ -4,7 +4,7 @@
 // says, what it applies, and what is still there after a restart.
 #pragma once
 
-#include "consensus/consensus.h"
+#include "store/consensus/consensus.h"
 
 #include <map>
 #include <string>

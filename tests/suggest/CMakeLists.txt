@@ -2,5 +2,4 @@
 if(NW_FUZZ)
 	return()
 endif()
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 nw_live_programs(suggest)

@@ -1,6 +1,5 @@
 # scripts/tidy is a test of everything else; this is its own.
 if(NOT NW_FUZZ)
-	find_package(Python3 REQUIRED COMPONENTS Interpreter)
 	add_test(NAME tidy_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tidy_test.py)
 	add_test(NAME lint_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/lint_test.py)
 endif()

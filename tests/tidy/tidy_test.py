@@ -62,7 +62,7 @@ class Tidy(unittest.TestCase):
         self.expect("userspace/api/api.h:3: userspace/policy/inner.h is inside policy")
 
     def test_a_door_may_open_to_one_room_only(self):
-        self.change("LAYERS", " tls_image.h transfer.h\n", " tls_image.h transfer.h\n\tdoors to tests inner.h\n")
+        self.change("LAYERS", " tls_image.h transfer.h\n", " tls_image.h transfer.h;\n\tpublic to tests inner.h\n")
         self.write("tests/some_test.cpp", '// Something.\n#include "policy/inner.h"\n')
         self.assertEqual(self.tidy()[0], 0)
         self.write("userspace/api/api.h", HEADER + '#include "policy/inner.h"\n')
@@ -70,8 +70,8 @@ class Tidy(unittest.TestCase):
 
     def test_a_folder_in_a_room_is_a_room(self):
         self.write("userspace/cluster/pki/names.h", HEADER)
-        self.write("userspace/cluster/cluster.h", HEADER + '#include "cluster/pki/names.h"\n')
-        self.expect("userspace/cluster/cluster.h:3: userspace/cluster/pki/names.h is inside cluster/pki")
+        self.write("userspace/cluster/raft/raft.h", HEADER + '#include "cluster/pki/names.h"\n')
+        self.expect("userspace/cluster/raft/raft.h:3: userspace/cluster/pki/names.h is inside cluster/pki")
 
     def test_tests_may_see_more(self):
         include = HEADER + '#include "cluster/enrolment/inner.h"\n'
@@ -81,18 +81,25 @@ class Tidy(unittest.TestCase):
         self.write("userspace/cluster/pki/pki.h", include)
         self.expect("userspace/cluster/pki/pki.h:3: cluster/pki may not include cluster/enrolment")
 
-    def test_a_room_has_at_most_6000_lines(self):
-        for number in range(11):
-            self.write(f"userspace/model/part_{number}.h", HEADER + "int x;\n" * 550)
-        self.expect("LAYERS: room model has 6072 lines")
+    def test_not_even_a_test_includes_a_later_layer(self):
+        self.write("userspace/base/base_test.cpp", '// Something.\n#include "policy/policy.h"\n')
+        self.expect("userspace/base/base_test.cpp:2: base may not include policy: the layer policy comes later")
 
-    def test_a_room_has_at_most_six_doors(self):
-        self.change("LAYERS", " tls_image.h transfer.h\n", " tls_image.h transfer.h a.h\n")
-        self.expect("LAYERS: room policy has 7 doors")
+    def test_a_new_folder_needs_a_line(self):
+        self.write("userspace/policy/new/new.h", HEADER)
+        self.expect("userspace/policy/new/new.h:1: module policy/new has no line in LAYERS")
 
-    def test_no_arrow_leads_down(self):
-        self.change("LAYERS", "room model: ", "room model:\n\tuses policy\nroom other: ")
-        self.expect("LAYERS: room model includes policy, which stands below it")
+    def test_a_module_has_at_most_six_public_headers(self):
+        self.change("LAYERS", " tls_image.h transfer.h\n", " tls_image.h transfer.h a.h b.h\n")
+        self.expect("LAYERS: module policy has 7 public headers")
+
+    def test_a_module_uses_only_earlier_ones(self):
+        self.change("LAYERS", "module model ", "module model uses .; ")
+        self.expect("LAYERS: module policy/model uses policy, which is not listed before it")
+
+    def test_a_misspelled_keyword_is_named(self):
+        self.change("LAYERS", "module model ", "module model use hosts; ")
+        self.expect("LAYERS: module policy/model: expected `uses` or `public`, but found `use`")
 
     def test_a_quoted_include_is_a_file_of_the_tree(self):
         self.write("userspace/base/base.h", HEADER + '#include "nowhere.h"\n')

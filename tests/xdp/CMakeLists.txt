@@ -2,7 +2,6 @@
 if(NW_FUZZ)
 	return()
 endif()
-find_package(PkgConfig REQUIRED)
 pkg_check_modules(LIBBPF REQUIRED IMPORTED_TARGET libbpf)
 add_library(nw_private_corridor STATIC private_corridor.cpp)
 nw_precompiled(nw_private_corridor nw_headers)

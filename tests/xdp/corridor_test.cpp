@@ -3,7 +3,7 @@
 
 #include "abi/version.h"
 #include "dataplane/publish/frame.h"
-#include "model/policy.h"
+#include "policy/model/policy.h"
 #include "path/packet.h"
 #include "policy/policy.h"
 

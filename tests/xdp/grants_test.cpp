@@ -2,7 +2,7 @@
 // which rules have names, and random sets that hold each destination.
 #include "private_corridor.h"
 
-#include "dns/proxy/grant_table.h"
+#include "features/dns/proxy/grant_table.h"
 #include "path/grant.h"
 #include "policy/grant_sets.h"
 #include "properties/generate.h"

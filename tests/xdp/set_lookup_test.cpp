@@ -2,11 +2,11 @@
 #include "private_corridor.h"
 
 #include "abi/block.h"
-#include "address_sets/set_store.h"
+#include "controller/sets/addresses/set_store.h"
 #include "dataplane/flows/flow_table.h"
 #include "dataplane/maps/maps.h"
 #include "dataplane/publish/frame.h"
-#include "model/abi_address.h"
+#include "policy/model/abi_address.h"
 #include "path/parse.h"
 #include "policy/policy.h"
 

@@ -5,7 +5,7 @@
 #include "api/all_routes.h"
 #include "api/handling/fake_appliance.h"
 #include "api/remembered_answers.h"
-#include "state/temporary_store.h"
+#include "store/state/temporary_store.h"
 
 #include <boost/json.hpp>
 #include <doctest/doctest.h>

@@ -1,7 +1,7 @@
 // The level of every member's log over its routes.
 #include "api/route_fixture.h"
 
-#include "records/records.h"
+#include "store/records/records.h"
 
 namespace neuwerk::api {
 

@@ -8,7 +8,7 @@
 #include "base/printable.h"
 #include "base/text.h"
 #include "policy/policy.h"
-#include "records/records.h"
+#include "store/records/records.h"
 
 #include <algorithm>
 #include <utility>

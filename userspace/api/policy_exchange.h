@@ -3,7 +3,7 @@
 
 #include "api/handling/services.h"
 #include "api/http/http.h"
-#include "state/state.h"
+#include "store/state/state.h"
 
 #include <string>
 #include <string_view>

@@ -4,8 +4,8 @@
 #include "api/handling/handling.h"
 #include "base/error_cause.h"
 #include "base/text.h"
-#include "records/records.h"
-#include "state/session.h"
+#include "store/records/records.h"
+#include "store/state/session.h"
 
 #include <boost/json.hpp>
 

@@ -5,7 +5,7 @@
 #include "api/integrations/integration_record.h"
 #include "api/integrations/sso_provider.h"
 #include "api/integrations/threat_silence.h"
-#include "identity/login_limiter.h"
+#include "store/identity/login_limiter.h"
 #include "policy/policy.h"
 
 #include <boost/json.hpp>

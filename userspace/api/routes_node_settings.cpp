@@ -1,4 +1,4 @@
-// Routes: the settings that every node obeys, three for each row of records/node_settings.h.
+// Routes: the settings that every node obeys, three for each row of store/records/node_settings.h.
 #include "api/all_routes.h"
 #include "api/handling/handling.h"
 #include "api/handling/settings_records.h"

@@ -4,7 +4,7 @@
 #include "base/spelling.h"
 #include "base/text.h"
 #include "base/timestamps.h"
-#include "records/records.h"
+#include "store/records/records.h"
 
 #include <boost/json.hpp>
 

@@ -2,7 +2,7 @@
 #include "api/all_routes.h"
 #include "api/handling/handling.h"
 #include "api/handling/settings_records.h"
-#include "records/records.h"
+#include "store/records/records.h"
 
 #include <boost/json.hpp>
 

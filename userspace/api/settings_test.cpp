@@ -2,7 +2,7 @@
 #include "api/route_fixture.h"
 
 #include "api/handling/settings_records.h"
-#include "records/records.h"
+#include "store/records/records.h"
 
 namespace neuwerk::api {
 

@@ -1,8 +1,6 @@
-# neuwerkd: its command line, its start sequence and its list of components.
-foreach(room config host setup supervision control preview recovery backup diagnosis policy_file ports listeners)
-	add_subdirectory(${room})
-endforeach()
-nw_room(daemon LINK nw_components nw_setup nw_dataplane)
+# The command line, the start sequence and the list of components.
+nw_paths(config_test.cpp NW_PACKAGED_CONFIG=userspace/packaging/config.yaml)
+nw_module(daemon LINK nw_components nw_setup nw_dataplane)
 target_compile_definitions(nw_daemon PRIVATE NW_VERSION="${PROJECT_VERSION}")
 nw_threads(daemon_test)
 

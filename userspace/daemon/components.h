@@ -1,8 +1,8 @@
 // Creates the components of neuwerkd, and lists their config sections.
 #pragma once
 
-#include "component/context.h"
-#include "daemon/config/config.h"
+#include "controller/component/context.h"
+#include "controller/config/config.h"
 
 namespace neuwerk::daemon {
 

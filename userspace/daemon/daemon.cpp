@@ -5,7 +5,7 @@
 #include "base/text.h"
 #include "daemon/listeners/listeners.h"
 #include "daemon/start_failures.h"
-#include "daemon/supervision/notify.h"
+#include "controller/supervision/notify.h"
 
 #include <csignal>
 

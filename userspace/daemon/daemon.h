@@ -1,7 +1,7 @@
 // Starts the components, reports the progress to systemd, and stops them at SIGTERM.
 #pragma once
 
-#include "component/registry.h"
+#include "controller/component/registry.h"
 #include "daemon/components.h"
 
 #include <thread>

@@ -4,8 +4,8 @@
 #include "api/api.h"
 #include "daemon/daemon.h"
 #include "daemon/idle_enforcer.h"
-#include "daemon/supervision/notify.h"
-#include "daemon/supervision/standing_poller.h"
+#include "controller/supervision/notify.h"
+#include "controller/supervision/standing_poller.h"
 
 namespace neuwerk::daemon {
 

@@ -1,7 +1,7 @@
 // The enforcer of a node without data ports: policies are compiled and counted, and meet no packet.
 #pragma once
 
-#include "daemon/control/policy_controller.h"
+#include "controller/policy/policy_controller.h"
 
 #include <atomic>
 

@@ -1,8 +1,8 @@
 // What the program neuwerkd does, verb by verb, for its main.
 #pragma once
 
-#include "daemon/config/config.h"
-#include "daemon/recovery/restore.h"
+#include "controller/config/config.h"
+#include "controller/recovery/restore.h"
 #include "daemon/setup/setup.h"
 
 #include <string>

@@ -1,7 +1,7 @@
 // The program neuwerkd: its command line.
 #include "base/error_codes.h"
-#include "cluster/transport/transport.h"
-#include "daemon/config/config.h"
+#include "cluster/raft/transport/transport.h"
+#include "controller/config/config.h"
 #include "daemon/neuwerkd.h"
 
 #include <CLI/CLI.hpp>

@@ -5,13 +5,13 @@
 #include "base/error_codes.h"
 #include "base/text.h"
 #include "daemon/components.h"
-#include "daemon/config/policy_file_check.h"
-#include "daemon/config/section.h"
-#include "daemon/host/host.h"
-#include "daemon/recovery/joining.h"
-#include "daemon/recovery/offline.h"
+#include "controller/config/policy_file_check.h"
+#include "controller/config/section.h"
+#include "controller/host/host.h"
+#include "controller/recovery/joining.h"
+#include "controller/recovery/offline.h"
 #include "dataplane/nic/plan.h"
-#include "login/link_login.h"
+#include "features/login/link_login.h"
 
 #include <unistd.h>
 

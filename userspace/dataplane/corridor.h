@@ -17,7 +17,7 @@
 #include "base/result.h"
 #include "dataplane/host_services.h"
 #include "dataplane/shared_memory.h"
-#include "model/packet.h"
+#include "policy/model/packet.h"
 
 #include <array>
 #include <cstddef>

@@ -3,7 +3,7 @@
 
 #include "abi/config.h"
 #include "abi/nat.h"
-#include "model/abi_address.h"
+#include "policy/model/abi_address.h"
 
 #include <algorithm>
 #include <array>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "abi/host_rules.h"
-#include "model/abi_address.h"
+#include "policy/model/abi_address.h"
 
 #include <algorithm>
 #include <atomic>

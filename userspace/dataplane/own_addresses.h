@@ -3,7 +3,7 @@
 
 #include "abi/config.h"
 #include "abi/ipv6.h"
-#include "model/abi_address.h"
+#include "policy/model/abi_address.h"
 
 #include <algorithm>
 #include <span>

@@ -1,15 +1,5 @@
-# Policy: documents in, judgements out. Each library below is seen by one source file only.
-add_compile_options($<$<CONFIG:Release>:-O3>)
-find_package(Boost 1.81 REQUIRED COMPONENTS json)
-find_package(OpenSSL REQUIRED)
-find_package(PkgConfig REQUIRED)
+# Parses, validates and compiles policy documents.
+# Each library below is seen by one source file only.
 nw_paths(gateway_test.cpp NW_GATEWAY_POLICY=tests/compatibility/policy-level-5.yaml)
 nw_paths(manual_test.cpp NW_POLICY_PAGE=docs/reference/policy.md)
-add_subdirectory(classifier)
-add_subdirectory(document)
-add_subdirectory(gateway)
-add_subdirectory(language)
-add_subdirectory(node)
-add_subdirectory(regex)
-add_subdirectory(sets)
-nw_room(policy LINK nw_classifier nw_policy_document nw_policy_gateway nw_policy_language nw_policy_sets nw_node nw_model nw_host_syntax nw_base Boost::json nw_yaml nw_regex OpenSSL::Crypto)
+nw_module(policy LINK nw_classifier nw_policy_document nw_policy_gateway nw_policy_language nw_policy_sets nw_node nw_model nw_host_syntax nw_base Boost::json nw_yaml nw_regex OpenSSL::Crypto)

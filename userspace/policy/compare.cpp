@@ -7,8 +7,8 @@
 
 #include "base/text.h"
 #include "policy/changed_fields.h"
-#include "model/gateway_traits.h"
-#include "model/order.h"
+#include "policy/model/gateway_traits.h"
+#include "policy/model/order.h"
 
 #include <algorithm>
 #include <map>

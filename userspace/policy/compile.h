@@ -1,7 +1,7 @@
 // What a compiled policy consists of.
 #pragma once
 
-#include "model/gateway_traits.h"
+#include "policy/model/gateway_traits.h"
 #include "policy/edit.h"
 #include "policy/gateway/gateway.h"
 

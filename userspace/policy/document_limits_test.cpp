@@ -4,7 +4,7 @@
 #include "base/text.h"
 #include "policy/materialise.h"
 #include "policy/policy.h"
-#include "yaml/parser.h"
+#include "base/yaml/parser.h"
 
 #include <doctest/doctest.h>
 

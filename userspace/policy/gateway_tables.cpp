@@ -4,7 +4,7 @@
 
 #include "abi/forest.h"
 #include "base/text.h"
-#include "model/abi_address.h"
+#include "policy/model/abi_address.h"
 #include "policy/grant_sets.h"
 
 #include <bit>

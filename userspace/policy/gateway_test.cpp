@@ -2,7 +2,7 @@
 #include "abi/gateway.h"
 #include "base/address.h"
 #include "base/text.h"
-#include "model/abi_address.h"
+#include "policy/model/abi_address.h"
 #include "policy/grant_sets.h"
 #include "policy/transfer.h"
 

@@ -1,7 +1,7 @@
 // The grant sets of a group (abi/grant.h): which rules have one, and a packet whose destination is in some.
 #pragma once
 
-#include "model/order.h"
+#include "policy/model/order.h"
 #include "policy/policy.h"
 
 namespace neuwerk::policy {

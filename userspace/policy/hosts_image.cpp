@@ -1,7 +1,7 @@
 // Places a policy's TLS rules and the index of its hosts at the end of a bank, for the poller and the proxy.
-#include "hosts/hosts.h"
+#include "policy/hosts/hosts.h"
 #include "policy/compile.h"
-#include "model/bank_tail.h"
+#include "policy/model/bank_tail.h"
 #include "policy/grant_sets.h"
 #include "policy/tls_image.h"
 

@@ -1,7 +1,7 @@
 // What is kept of a document: its own spelling with every optional key there.
 #pragma once
 
-#include "model/policy.h"
+#include "policy/model/policy.h"
 #include "policy/document/document.h"
 #include "policy/language/language.h"
 

@@ -7,8 +7,8 @@
 
 #include "abi/policy.h"
 #include "base/result.h"
-#include "model/decider.h"
-#include "model/policy.h"
+#include "policy/model/decider.h"
+#include "policy/model/policy.h"
 #include "policy/classifier/classifier.h"
 #include "policy/language/language.h"
 #include "policy/resolvers.h"

@@ -1,7 +1,7 @@
 // From the neutral tree to model values: one function per kind of object. Errors go to the Reading.
 #pragma once
 
-#include "model/policy.h"
+#include "policy/model/policy.h"
 #include "policy/reading.h"
 
 #include <string>

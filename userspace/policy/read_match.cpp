@@ -3,7 +3,7 @@
 
 #include "base/address.h"
 #include "base/text.h"
-#include "hosts/syntax/entry.h"
+#include "policy/hosts/syntax/entry.h"
 #include "policy/regex/regex.h"
 
 #include <algorithm>

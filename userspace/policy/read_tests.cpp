@@ -5,8 +5,8 @@
 #include "base/address.h"
 #include "base/spelling.h"
 #include "base/text.h"
-#include "hosts/syntax/entry.h"
-#include "hosts/syntax/url.h"
+#include "policy/hosts/syntax/entry.h"
+#include "policy/hosts/syntax/url.h"
 #include "path/packet.h"
 
 #include <algorithm>

@@ -3,9 +3,9 @@
 
 #include "base/address.h"
 #include "base/text.h"
-#include "hosts/syntax/regex_entries.h"
+#include "policy/hosts/syntax/regex_entries.h"
 #include "policy/compile.h"
-#include "model/order.h"
+#include "policy/model/order.h"
 #include "policy/regex/regex.h"
 
 #include <boost/unordered/unordered_flat_map.hpp>

@@ -1,7 +1,7 @@
 // What is legal but probably not meant.
 #pragma once
 
-#include "model/policy.h"
+#include "policy/model/policy.h"
 #include "policy/reading.h"
 
 namespace neuwerk::policy {

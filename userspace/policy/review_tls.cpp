@@ -2,8 +2,8 @@
 #include "policy/review.h"
 
 #include "base/text.h"
-#include "hosts/syntax/url.h"
-#include "model/rule_traits.h"
+#include "policy/hosts/syntax/url.h"
+#include "policy/model/rule_traits.h"
 #include "path/packet.h"
 #include "policy/document/document.h"
 #include "policy/grant_sets.h"

@@ -3,7 +3,7 @@
 
 #include "base/address.h"
 #include "base/text.h"
-#include "model/verdicts.h"
+#include "policy/model/verdicts.h"
 
 namespace neuwerk::policy {
 

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "base/result.h"
-#include "model/policy.h"
+#include "policy/model/policy.h"
 
 #include <string>
 #include <string_view>

@@ -6,7 +6,7 @@
 #include "abi/nat.h"
 #include "base/clock.h"
 #include "base/fd.h"
-#include "inspection/inspection.h"
+#include "policy/inspection/inspection.h"
 
 #include <array>
 #include <functional>

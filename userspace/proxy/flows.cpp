@@ -1,7 +1,7 @@
 // Keeps the quotas and the list of open flows under one lock.
 #include "proxy/flows.h"
 
-#include "model/abi_address.h"
+#include "policy/model/abi_address.h"
 #include "proxy/sockets.h"
 
 #include <netinet/in.h>

@@ -1,7 +1,7 @@
 // Makes the certificates that intercepted clients see, and keeps the recent ones.
 #pragma once
 
-#include "inspection/openssl.h"
+#include "policy/inspection/openssl.h"
 
 #include <list>
 #include <mutex>

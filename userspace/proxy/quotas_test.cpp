@@ -1,7 +1,7 @@
 // Tests the shares and limits of the proxy. It opens no socket.
 #include "proxy/quotas.h"
 
-#include "model/abi_address.h"
+#include "policy/model/abi_address.h"
 #include "proxy/flows.h"
 
 #include <doctest/doctest.h>

@@ -68,11 +68,12 @@ def in_generic_mode(*tests: str) -> Action:
 
 
 CODE = ("bpf/", "userspace/", "cli/", "proto/", "cmake/")
-RAFT = ("userspace/consensus/", "userspace/state/", "userspace/cluster/", "userspace/storage/")
+RAFT = ("userspace/store/consensus/", "userspace/store/state/", "userspace/cluster/raft/", "userspace/cluster/pki/",
+        "userspace/cluster/enrolment/", "userspace/controller/modes/raft/", "userspace/base/storage/")
 PACKAGING = ("userspace/packaging/", "vm-images/", "scripts/package", "cmake/install", "tests/images/")
 PARSERS = ("tests/fuzz/", "bpf/path/", *(f"userspace/{module}/" for module in (
-    "base", "yaml", "policy", "feed_formats", "dns", "tls", "inspection", "proxy/protocols", "fabric", "identity", "cluster",
-    "api/http", "api/handling", "daemon/config")))
+    "base", "policy", "features/dns", "proxy/protocols", "store/identity", "cluster",
+    "api/http", "api/handling", "controller/config")))
 
 TIDY = Stage("tidy", command("scripts/tidy"), 1)
 SHARDS = [
@@ -82,11 +83,11 @@ SHARDS = [
     Stage("fuzz", fuzzing.fuzz, 4, PARSERS),
     Stage("soak-kernel", Soak(["qemu_virtio", "qemu_inspection"]), 8, ("bpf/", "userspace/dataplane/", "tests/qemu/")),
     Stage("soak-kernel-proxy", Soak(["qemu_proxy"], packages="clients"), 12,
-          ("bpf/steer", "bpf/to_proxy", "userspace/service_plane/", "tests/qemu/", "tests/service/")),
+          ("bpf/steer", "bpf/to_proxy", "userspace/features/service_plane/", "tests/qemu/", "tests/service/")),
     Stage("soak-xdp", Soak(["short_path_test", "flows_test"]), 3, ("bpf/", "tests/xdp/", "userspace/dataplane/flows/")),
     Stage("soak-fairness", Soak(["e2e_fairness"]), 7, ("bpf/", "userspace/dataplane/")),
     Stage("soak-capture", Soak(["capture_packets", "capture_members", "capture_rules"]), 2,
-          ("bpf/capture", "userspace/capture/", "cli/capture/", "tests/capture/")),
+          ("bpf/capture", "userspace/features/capture/", "cli/capture/", "tests/capture/")),
     Stage("soak-cards", Soak(["qemu_cards"], packages="image-test"), 8, ("bpf/", "userspace/dataplane/", "tests/qemu/")),
     Stage("generic", in_generic_mode("e2e_both_forms", "e2e_closing", "e2e_fragments", "e2e_ipv6", "e2e_path", "e2e_links",
                                      "service_interception", "service_tls_rules"), 4,
@@ -97,29 +98,29 @@ SHARDS = [
     Stage("soak-raft", Soak(["simulator_test", "cluster_simulator_test", "powerloss_test"]), 20,
           (*RAFT, "tests/simulator/", "tests/powerloss/")),
     Stage("soak-cluster", Soak(["e2e_cluster_nights", "e2e_cluster_changes"]), 30, RAFT, is_idle=True),
-    Stage("soak-appliance", Soak(["e2e_links", "e2e_start"]), 10, ("userspace/daemon/host/", "userspace/daemon/supervision/")),
+    Stage("soak-appliance", Soak(["e2e_links", "e2e_start"]), 10, ("userspace/controller/host/", "userspace/controller/supervision/")),
     # Its limit on CPU time is a promise about the release.
     Stage("soak-bodies", Soak(["e2e_hostile_bodies"], "release", "product"), 5,
-          ("userspace/api/", "userspace/yaml/", "userspace/policy/node/")),
-    Stage("soak-dns", Soak(["names_test", "names_lifetime", "hosts_property_test"]), 10, ("userspace/dns/",)),
+          ("userspace/api/", "userspace/base/yaml/", "userspace/policy/node/")),
+    Stage("soak-dns", Soak(["names_test", "names_lifetime", "hosts_property_test"]), 10, ("userspace/features/dns/",)),
     Stage("soak-proxy", Soak(["service_http", "service_real_clients", "engine_bounds", "engine_http2"], packages="clients"), 10,
-          ("userspace/proxy/", "tests/proxy/", "userspace/service_plane/", "tests/service/")),
+          ("userspace/proxy/", "tests/proxy/", "userspace/features/service_plane/", "tests/service/")),
     Stage("soak-protocols", Soak(["service_protocols"], packages="clients"), 4,
-          ("userspace/proxy/", "userspace/service_plane/", "tests/service/")),
+          ("userspace/proxy/", "userspace/features/service_plane/", "tests/service/")),
     Stage("soak-console", Soak(["console_pages", "console_cluster", "console_feeds", "console_scale"], "release", "product"), 9,
           ("console/", "tests/console/")),
     Stage("soak-clients", Soak(["names_real_clients", "service_data_plane"], packages="clients"), 5,
-          ("userspace/dns/", "tests/names/", "userspace/interception_ca/")),
+          ("userspace/features/dns/", "tests/names/", "userspace/features/interception_ca/")),
     Stage("soak-distribution", Soak(["fleet_simulator_test", "e2e_distribution_outage", "e2e_distribution_scale"]), 5,
-          ("userspace/distribution/",)),
+          ("userspace/cluster/distribution/",)),
     Stage("soak-kubernetes", Soak(["sets_kubernetes"], "release", "product", "kubernetes"), 8,
-          ("userspace/kubernetes/", "userspace/named_sets/", "tests/sets/")),
-    Stage("soak-suggest", Soak(["suggest_routes"]), 3, ("userspace/suggest/", "userspace/usage/")),
-    Stage("soak-leaderless", Soak(["leaderless_simulator_test"]), 3, ("userspace/leaderless/",)),
-    Stage("soak-gossip", Soak(["fabric_simulator_test"]), 20, ("userspace/fabric/",)),
-    Stage("soak-logins", Soak(["fabric_shared_logins", "fabric_restrictions"]), 5, ("userspace/fabric/node/", "userspace/sessions/")),
+          ("userspace/features/kubernetes/", "userspace/controller/sets/named/", "tests/sets/")),
+    Stage("soak-suggest", Soak(["suggest_routes"]), 3, ("userspace/features/suggest/", "userspace/telemetry/usage/")),
+    Stage("soak-leaderless", Soak(["leaderless_simulator_test"]), 3, ("userspace/cluster/leaderless/",)),
+    Stage("soak-gossip", Soak(["fabric_simulator_test"]), 20, ("userspace/cluster/fabric/",)),
+    Stage("soak-logins", Soak(["fabric_shared_logins", "fabric_restrictions"]), 5, ("userspace/controller/modes/fabric/", "userspace/features/sessions/")),
     Stage("soak-kernel-volume", Soak(["qemu_proxy_volume"], packages="clients"), 15),
-    Stage("soak-fabric", Soak(["fabric_state"]), 75, ("userspace/fabric/", "userspace/sessions/", "userspace/blocklist/"), is_idle=True),
+    Stage("soak-fabric", Soak(["fabric_state"]), 75, ("userspace/cluster/fabric/", "userspace/features/sessions/", "userspace/features/blocklist/"), is_idle=True),
     Stage("images-packages", images("images_debian_packages", "images_packages"), 10, PACKAGING),
     Stage("images-appliance", images("images_single", "images_same_bytes", "images_cluster"), 20, PACKAGING),
     Stage("images-platforms", images("images_formats", "images_platforms"), 20, (*PACKAGING, "userspace/dataplane/publish/")),

@@ -1,3 +1,3 @@
-# userspace/state/records_image.cpp: nobody is told what an installed image has changed
+# userspace/store/state/records_image.cpp: nobody is told what an installed image has changed
 # found: 6 seeds
 s/^\tif (!changes->empty())/\tif (false)/

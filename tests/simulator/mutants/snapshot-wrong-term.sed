@@ -1,3 +1,3 @@
-# userspace/consensus/driver.cpp: a snapshot message names the current term
+# userspace/store/consensus/driver.cpp: a snapshot message names the current term
 # found: 12 seeds
 s/return SnapshotInfo{image->index, image->term,/return SnapshotInfo{image->index, hard.term,/

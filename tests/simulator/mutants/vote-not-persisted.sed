@@ -1,3 +1,3 @@
-# userspace/consensus/driver.cpp: the vote stays in memory
+# userspace/store/consensus/driver.cpp: the vote stays in memory
 # found: directed_test, 12 seeds
 s/^\thard = next;$/&\n\thard.vote = 0;/

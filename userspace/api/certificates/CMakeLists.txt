@@ -1,3 +1,3 @@
-# The certificates of the HTTPS listener and their CA.
-nw_room(certificates LINK nw_handling TEST_LINK nw_api)
+# Certificates of the HTTPS listener.
+nw_module(certificates LINK nw_handling TEST_LINK nw_api)
 nw_threads(certificates_test)

@@ -2,9 +2,9 @@
 #pragma once
 
 #include "base/files.h"
-#include "crypto/crypto.h"
-#include "records/records.h"
-#include "state/state.h"
+#include "base/crypto/crypto.h"
+#include "store/records/records.h"
+#include "store/state/state.h"
 
 #include <optional>
 #include <string>

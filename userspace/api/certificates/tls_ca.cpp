@@ -5,7 +5,7 @@
 #include "api/certificates/tls_dates.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "crypto/pki.h"
+#include "base/crypto/pki.h"
 
 #include <utility>
 

@@ -5,7 +5,7 @@
 // leaf's dates are looked at as long as the server runs.
 #pragma once
 
-#include "crypto/crypto.h"
+#include "base/crypto/crypto.h"
 
 #include <cstdint>
 #include <optional>

@@ -3,9 +3,9 @@
 
 #include "api/certificates/tls_material.h"
 #include "base/temporary_directory.h"
-#include "crypto/pki.h"
-#include "records/records.h"
-#include "state/temporary_store.h"
+#include "base/crypto/pki.h"
+#include "store/records/records.h"
+#include "store/state/temporary_store.h"
 
 #include <doctest/doctest.h>
 

@@ -13,7 +13,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/timestamps.h"
-#include "crypto/pki.h"
+#include "base/crypto/pki.h"
 #include "base/address.h"
 
 #include <algorithm>

@@ -4,7 +4,7 @@
 #include "api/handling/written_uuid.h"
 #include "base/address.h"
 #include "base/text.h"
-#include "hosts/syntax/entry.h"
+#include "policy/hosts/syntax/entry.h"
 
 #include <algorithm>
 #include <charconv>

@@ -3,7 +3,7 @@
 
 #include "api/http/http.h"
 #include "base/address.h"
-#include "model/packet.h"
+#include "policy/model/packet.h"
 
 #include <cstdint>
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/result.h"
-#include "state/session.h"
+#include "store/state/session.h"
 
 #include <functional>
 #include <mutex>

@@ -5,9 +5,9 @@
 #include "api/http/cluster.h"
 #include "api/http/routes.h"
 #include "base/address.h"
-#include "crypto/crypto.h"
-#include "identity/identity.h"
-#include "state/state.h"
+#include "base/crypto/crypto.h"
+#include "store/identity/identity.h"
+#include "store/state/state.h"
 
 #include <string>
 

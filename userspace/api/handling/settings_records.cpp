@@ -3,7 +3,7 @@
 
 #include "api/handling/body.h"
 #include "api/handling/records.h"
-#include "records/records.h"
+#include "store/records/records.h"
 
 #include <boost/json.hpp>
 

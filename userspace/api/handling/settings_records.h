@@ -2,8 +2,8 @@
 #pragma once
 
 #include "base/result.h"
-#include "state/state.h"
-#include "records/node_settings.h"
+#include "store/state/state.h"
+#include "store/records/node_settings.h"
 
 #include <cstdint>
 #include <optional>

@@ -1,7 +1,7 @@
 // One form of a UUID for every way to write it.
 #include "api/handling/written_uuid.h"
 
-#include "crypto/crypto.h"
+#include "base/crypto/crypto.h"
 
 namespace neuwerk::api {
 

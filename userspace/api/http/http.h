@@ -4,7 +4,7 @@
 #include "base/error_codes.h"
 #include "base/fd.h"
 #include "base/result.h"
-#include "identity/identity.h"
+#include "store/identity/identity.h"
 
 #include <cstdint>
 #include <functional>

@@ -6,7 +6,7 @@
 #include "api/http/cluster.h"
 #include "api/http/routes.h"
 #include "base/address.h"
-#include "identity/identity.h"
+#include "store/identity/identity.h"
 
 #include <chrono>
 #include <cstdint>

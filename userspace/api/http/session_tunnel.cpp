@@ -2,7 +2,7 @@
 #include "api/http/session.h"
 
 #include "base/text.h"
-#include "tunnel/tunnel.h"
+#include "base/websocket/tunnel.h"
 
 namespace neuwerk::api {
 

@@ -1,6 +1,6 @@
 // A WebSocket from tunnel::dial to the server, with a socket at either end.
 #include "api/http/server_fixture.h"
-#include "tunnel/tunnel.h"
+#include "base/websocket/tunnel.h"
 
 #include <doctest/doctest.h>
 

@@ -2,7 +2,7 @@
 #include "api/http/tls_context.h"
 
 #include "base/temporary_directory.h"
-#include "crypto/pki.h"
+#include "base/crypto/pki.h"
 
 #include <doctest/doctest.h>
 #include <openssl/ssl.h>

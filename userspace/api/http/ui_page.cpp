@@ -1,6 +1,6 @@
 // Serves the web console at every path that no route has. The page chooses its view from the path.
 #include "api/http/router.h"
-#include "console/console.h"
+#include "api/console/console.h"
 
 #include <algorithm>
 

@@ -5,8 +5,8 @@
 #pragma once
 
 #include "base/result.h"
-#include "crypto/crypto.h"
-#include "state/state.h"
+#include "base/crypto/crypto.h"
+#include "store/state/state.h"
 
 #include <cstdint>
 #include <optional>

@@ -4,7 +4,7 @@
 #include "api/integrations/integrations.h"
 #include "base/text.h"
 #include "base/timestamps.h"
-#include "records/records.h"
+#include "store/records/records.h"
 
 namespace neuwerk::api {
 

@@ -9,7 +9,7 @@
 #include "base/text.h"
 #include "base/timestamps.h"
 #include "base/typing_errors.h"
-#include "records/records.h"
+#include "store/records/records.h"
 
 #include <boost/json.hpp>
 

@@ -6,7 +6,7 @@
 #include "api/integrations/threat_silence.h"
 #include "api/members/fan_out.h"
 #include "base/text.h"
-#include "records/records.h"
+#include "store/records/records.h"
 
 #include <boost/json.hpp>
 

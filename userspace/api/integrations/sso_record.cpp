@@ -2,7 +2,7 @@
 #include "api/handling/handling.h"
 #include "api/integrations/sso_fields.h"
 #include "base/text.h"
-#include "records/records.h"
+#include "store/records/records.h"
 
 #include <boost/json.hpp>
 

@@ -2,7 +2,7 @@
 #include "api/integrations/sso_fixture.h"
 
 #include "api/integrations/sso_provider.h"
-#include "records/records.h"
+#include "store/records/records.h"
 
 #include <thread>
 

@@ -6,7 +6,7 @@
 #include "base/json_fields.h"
 #include "base/spelling.h"
 #include "base/text.h"
-#include "records/records.h"
+#include "store/records/records.h"
 
 #include <algorithm>
 #include <charconv>

@@ -3,7 +3,7 @@
 
 #include "api/http/http.h"
 #include "policy/regex/regex.h"
-#include "state/state.h"
+#include "store/state/state.h"
 
 #include <array>
 #include <map>

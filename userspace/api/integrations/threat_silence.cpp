@@ -6,7 +6,7 @@
 #include "base/address.h"
 #include "base/text.h"
 #include "policy/regex/regex.h"
-#include "records/records.h"
+#include "store/records/records.h"
 #include "base/json_fields.h"
 
 #include <boost/json.hpp>

@@ -5,7 +5,7 @@
 #include "api/integrations/threat_silence.h"
 #include "api/route_fixture.h"
 #include "base/text.h"
-#include "records/records.h"
+#include "store/records/records.h"
 
 #include <thread>
 

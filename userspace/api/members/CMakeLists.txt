@@ -1,3 +1,3 @@
-# Questions to every member of a cluster, and one answer to them.
-nw_room(members LINK nw_handling nw_observe TEST_LINK nw_api)
+# Queries all members and merges their responses.
+nw_module(members LINK nw_handling nw_observe TEST_LINK nw_api)
 nw_threads(members_test)

@@ -6,7 +6,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/timestamps.h"
-#include "observe/archive.h"
+#include "telemetry/findings/archive.h"
 
 #include <boost/json.hpp>
 

@@ -4,7 +4,7 @@
 #include "api/handling/handling.h"
 #include "base/text.h"
 #include "base/timestamps.h"
-#include "identity/identity.h"
+#include "store/identity/identity.h"
 
 #include <boost/json/value.hpp>
 

@@ -2,7 +2,7 @@
 #include "api/members/merges.h"
 
 #include "base/text.h"
-#include "observe/finding.h"
+#include "telemetry/findings/finding.h"
 
 #include <boost/json.hpp>
 

@@ -4,8 +4,8 @@
 #include "base/text.h"
 #include "cluster/enrolment/join_attempt.h"
 #include "cluster/pki/fake_leader_records.h"
-#include "crypto/crypto.h"
-#include "crypto/pki.h"
+#include "base/crypto/crypto.h"
+#include "base/crypto/pki.h"
 
 #include <doctest/doctest.h>
 

@@ -4,8 +4,8 @@
 #include "base/node_endpoint.h"
 #include "base/text.h"
 #include "cluster/pki/pki.h"
-#include "crypto/crypto.h"
-#include "crypto/pki.h"
+#include "base/crypto/crypto.h"
+#include "base/crypto/pki.h"
 
 namespace neuwerk::cluster {
 

@@ -19,7 +19,7 @@
 
 #include "base/result.h"
 #include "cluster/pki/pki.h"
-#include "crypto/seal.h"
+#include "base/crypto/seal.h"
 
 #include <cstdint>
 #include <string>

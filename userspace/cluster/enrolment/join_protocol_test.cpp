@@ -3,7 +3,7 @@
 
 #include "cluster/enrolment/enrolment_fixture.h"
 #include "cluster/pki/framing.h"
-#include "crypto/seal.h"
+#include "base/crypto/seal.h"
 
 using namespace neuwerk;
 using namespace neuwerk::cluster;

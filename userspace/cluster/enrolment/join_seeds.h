@@ -3,7 +3,7 @@
 
 #include "base/result.h"
 #include "cluster/pki/pki.h"
-#include "resolver/resolver.h"
+#include "base/resolver/resolver.h"
 
 #include <chrono>
 #include <cstdint>

@@ -7,7 +7,7 @@
 #include "cluster/enrolment/join_admission.h"
 #include "cluster/pki/authority.h"
 #include "cluster/pki/pki.h"
-#include "crypto/crypto.h"
+#include "base/crypto/crypto.h"
 
 #include <algorithm>
 #include <mutex>

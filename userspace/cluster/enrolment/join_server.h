@@ -18,7 +18,7 @@
 #include "cluster/enrolment/join_protocol.h"
 #include "cluster/pki/authority.h"
 #include "cluster/pki/pki.h"
-#include "state/state.h"
+#include "store/state/state.h"
 
 #include <cstdint>
 #include <functional>

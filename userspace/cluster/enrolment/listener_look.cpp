@@ -2,7 +2,7 @@
 #include "cluster/enrolment/join_seeds.h"
 
 #include "base/text.h"
-#include "crypto/crypto.h"
+#include "base/crypto/crypto.h"
 
 #include <grpcpp/grpcpp.h>
 #include <grpcpp/security/tls_credentials_options.h>

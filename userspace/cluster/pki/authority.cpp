@@ -3,7 +3,7 @@
 
 #include "base/address.h"
 #include "base/text.h"
-#include "crypto/seal.h"
+#include "base/crypto/seal.h"
 
 namespace neuwerk::cluster {
 

@@ -5,8 +5,8 @@
 #include "base/syntax_fault.h"
 #include "base/text.h"
 #include "base/timestamps.h"
-#include "crypto/crypto.h"
-#include "crypto/seal.h"
+#include "base/crypto/crypto.h"
+#include "base/crypto/seal.h"
 #include "base/json_fields.h"
 
 #include <boost/json.hpp>

@@ -5,8 +5,8 @@
 #include "base/text.h"
 #include "cluster/pki/cluster_ca.h"
 #include "cluster/pki/roles.h"
-#include "crypto/pki.h"
-#include "crypto/seal.h"
+#include "base/crypto/pki.h"
+#include "base/crypto/seal.h"
 
 #include <algorithm>
 #include <map>

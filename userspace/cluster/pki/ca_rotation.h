@@ -11,7 +11,7 @@
 #include "cluster/pki/node_identity.h"
 #include "cluster/pki/node_records.h"
 #include "cluster/pki/sealed_records.h"
-#include "state/state.h"
+#include "store/state/state.h"
 
 #include <cstdint>
 #include <optional>

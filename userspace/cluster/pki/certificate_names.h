@@ -4,7 +4,7 @@
 
 #include "base/result.h"
 #include "cluster/pki/roles.h"
-#include "crypto/pki.h"
+#include "base/crypto/pki.h"
 
 #include <cstdint>
 #include <string>

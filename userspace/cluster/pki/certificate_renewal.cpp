@@ -4,7 +4,7 @@
 #include "base/node_endpoint.h"
 #include "base/text.h"
 #include "cluster/pki/certificate_names.h"
-#include "crypto/crypto.h"
+#include "base/crypto/crypto.h"
 
 #include <algorithm>
 

@@ -5,7 +5,7 @@
 #include "base/result.h"
 #include "cluster/pki/cluster_ca.h"
 #include "cluster/pki/node_records.h"
-#include "crypto/pki.h"
+#include "base/crypto/pki.h"
 
 #include <cstdint>
 #include <string>

@@ -3,7 +3,7 @@
 
 #include "base/node_endpoint.h"
 #include "base/text.h"
-#include "crypto/crypto.h"
+#include "base/crypto/crypto.h"
 
 #include <algorithm>
 #include <cstdlib>

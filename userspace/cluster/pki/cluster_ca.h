@@ -7,8 +7,8 @@
 #include "cluster/pki/node_identity.h"
 #include "cluster/pki/node_records.h"
 #include "cluster/pki/sealed_records.h"
-#include "crypto/pki.h"
-#include "state/state.h"
+#include "base/crypto/pki.h"
+#include "store/state/state.h"
 
 #include <cstdint>
 #include <optional>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/result.h"
-#include "state/state.h"
+#include "store/state/state.h"
 
 #include <memory>
 #include <optional>

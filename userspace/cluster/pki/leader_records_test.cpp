@@ -2,7 +2,7 @@
 #include "cluster/pki/leader_records.h"
 
 #include "cluster/enrolment/enrolment_fixture.h"
-#include "state/temporary_store.h"
+#include "store/state/temporary_store.h"
 
 using namespace neuwerk;
 using namespace neuwerk::cluster;

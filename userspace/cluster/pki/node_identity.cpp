@@ -7,7 +7,7 @@
 #include "base/timestamps.h"
 #include "cluster/pki/certificate_names.h"
 #include "cluster/pki/framing.h"
-#include "crypto/pki.h"
+#include "base/crypto/pki.h"
 
 #include <sys/stat.h>
 

@@ -5,7 +5,7 @@
 #include "base/timestamps.h"
 #include "cluster/pki/cluster_ca.h"
 #include "cluster/pki/test_files.h"
-#include "crypto/crypto.h"
+#include "base/crypto/crypto.h"
 
 #include <doctest/doctest.h>
 

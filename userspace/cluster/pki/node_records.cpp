@@ -6,7 +6,7 @@
 #include "base/node_endpoint.h"
 #include "base/text.h"
 #include "cluster/pki/revocations.h"
-#include "crypto/crypto.h"
+#include "base/crypto/crypto.h"
 
 #include <algorithm>
 

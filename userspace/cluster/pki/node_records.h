@@ -9,7 +9,7 @@
 
 #include "base/result.h"
 #include "cluster/pki/roles.h"
-#include "state/state.h"
+#include "store/state/state.h"
 
 #include <cstdint>
 #include <optional>

@@ -4,11 +4,11 @@
 //   a role: bootstrap token that allows it ─► join request ─► certificate ─► record of the node
 //
 // Specification: spec/cluster.md §2.2 to §2.5, §3.3, §3.4.4. Where records lie in the Store is said in
-// records/records.h.
+// store/records/records.h.
 #pragma once
 
-#include "records/records.h"
-#include "state/state.h"
+#include "store/records/records.h"
+#include "store/state/state.h"
 
 #include <cstdint>
 #include <optional>

@@ -4,9 +4,9 @@
 #include "base/json_fields.h"
 #include "base/text.h"
 #include "cluster/pki/framing.h"
-#include "crypto/crypto.h"
-#include "crypto/pki.h"
-#include "crypto/seal.h"
+#include "base/crypto/crypto.h"
+#include "base/crypto/pki.h"
+#include "base/crypto/seal.h"
 
 #include <algorithm>
 

@@ -9,7 +9,7 @@
 
 #include "base/result.h"
 #include "cluster/pki/bootstrap_tokens.h"
-#include "state/state.h"
+#include "store/state/state.h"
 
 #include <cstdint>
 #include <string>

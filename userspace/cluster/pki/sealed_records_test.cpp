@@ -5,9 +5,9 @@
 #include "base/text.h"
 #include "cluster/pki/framing.h"
 #include "cluster/pki/roles.h"
-#include "crypto/crypto.h"
-#include "crypto/pki.h"
-#include "crypto/seal.h"
+#include "base/crypto/crypto.h"
+#include "base/crypto/pki.h"
+#include "base/crypto/seal.h"
 
 #include <doctest/doctest.h>
 

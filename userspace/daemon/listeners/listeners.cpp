@@ -3,16 +3,16 @@
 
 #include "base/log_level.h"
 #include "base/text.h"
-#include "component/registry.h"
-#include "daemon/host/host.h"
+#include "controller/component/registry.h"
+#include "controller/host/host.h"
 #include "daemon/listeners/metrics_listener.h"
 #include "daemon/listeners/start_listener.h"
-#include "distribution/node/distribution_node.h"
-#include "distribution/node/distribution_routes.h"
-#include "leaderless/node/leaderless_node.h"
-#include "logs/logs.h"
-#include "sessions/sessions.h"
-#include "status/status.h"
+#include "controller/modes/distribution/distribution_node.h"
+#include "controller/modes/distribution/distribution_routes.h"
+#include "controller/modes/leaderless/leaderless_node.h"
+#include "features/logs/logs.h"
+#include "features/sessions/sessions.h"
+#include "features/status/status.h"
 
 #include <cmath>
 

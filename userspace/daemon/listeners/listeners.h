@@ -2,7 +2,7 @@
 #pragma once
 
 #include "api/api.h"
-#include "cluster/node/cluster_node.h"
+#include "controller/modes/raft/cluster_node.h"
 
 namespace neuwerk::daemon {
 

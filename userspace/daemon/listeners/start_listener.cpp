@@ -3,7 +3,7 @@
 
 #include "base/log.h"
 #include "base/text.h"
-#include "component/startup.h"
+#include "controller/component/startup.h"
 
 namespace neuwerk::daemon {
 

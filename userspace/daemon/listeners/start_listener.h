@@ -2,7 +2,7 @@
 #pragma once
 
 #include "api/http/server.h"
-#include "status/node_monitor.h"
+#include "features/status/node_monitor.h"
 
 namespace neuwerk::daemon {
 

@@ -4,9 +4,9 @@
 #include "base/fd.h"
 #include "base/temporary_directory.h"
 #include "base/text.h"
-#include "daemon/control/policy_controller_fixture.h"
-#include "daemon/host/fake_routes.h"
-#include "daemon/recovery/replacement.h"
+#include "controller/policy/policy_controller_fixture.h"
+#include "controller/host/fake_routes.h"
+#include "controller/recovery/replacement.h"
 
 #include <sys/socket.h>
 #include <sys/un.h>

@@ -1,2 +1,2 @@
-# The component that maintains the data ports and the poller.
+# Keeps the data ports configured and the poller running.
 nw_component(ports LINK nw_status)

@@ -4,7 +4,7 @@
 // and is announced to the neighbours. A replaced device gets a new poller, because its sockets are gone.
 #pragma once
 
-#include "daemon/control/policy_controller.h"
+#include "controller/policy/policy_controller.h"
 
 #include <array>
 #include <functional>

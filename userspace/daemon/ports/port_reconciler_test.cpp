@@ -1,7 +1,7 @@
 // What becomes of ports that change, with a corridor, a policy and a kernel in memory.
 #include "daemon/ports/port_reconciler.h"
 
-#include "daemon/control/policy_controller_fixture.h"
+#include "controller/policy/policy_controller_fixture.h"
 
 #include <doctest/doctest.h>
 

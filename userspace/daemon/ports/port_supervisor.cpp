@@ -2,10 +2,10 @@
 #include "daemon/ports/port_supervisor.h"
 
 #include "base/log.h"
-#include "daemon/host/gateway_probe.h"
-#include "daemon/host/host.h"
-#include "daemon/supervision/standing_poller.h"
-#include "status/status.h"
+#include "controller/host/gateway_probe.h"
+#include "controller/host/host.h"
+#include "controller/supervision/standing_poller.h"
+#include "features/status/status.h"
 
 #include <csignal>
 #include <utility>

@@ -1,8 +1,8 @@
 // Keeps the data ports configured and the poller running. It does not wait for the store.
 #pragma once
 
-#include "daemon/control/policy_component.h"
-#include "daemon/host/netlink.h"
+#include "controller/policy/policy_component.h"
+#include "controller/host/netlink.h"
 #include "daemon/ports/port_reconciler.h"
 
 namespace neuwerk::daemon {

@@ -1,2 +1,2 @@
-# The first config.yaml of a host, from its interfaces and a few answers.
-nw_room(setup LINK nw_host)
+# Generates a host's initial config.yaml.
+nw_module(setup LINK nw_host)

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/files.h"
-#include "daemon/host/lockout.h"
+#include "controller/host/lockout.h"
 #include "dataplane/nic/plan.h"
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 // The interfaces and sockets of this host, as a setup needs them.
 #include "base/address.h"
 #include "base/text.h"
-#include "daemon/host/netlink.h"
+#include "controller/host/netlink.h"
 #include "daemon/setup/setup.h"
 
 #include <net/if.h>

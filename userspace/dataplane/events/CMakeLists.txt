@@ -1,2 +1,2 @@
-# Events on their way from the poller to neuwerkd.
-nw_room(events LINK nw_base nw_proto)
+# Encodes the events and filters the flow lists that the poller and the proxy send to neuwerkd.
+nw_module(events LINK nw_base nw_proto)

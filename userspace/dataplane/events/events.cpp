@@ -2,9 +2,9 @@
 #include "dataplane/events/events.h"
 
 #include "base/address.h"
-#include "inspection/reason.h"
-#include "model/abi_address.h"
-#include "model/verdicts.h"
+#include "policy/inspection/reason.h"
+#include "policy/model/abi_address.h"
+#include "policy/model/verdicts.h"
 #include "path/packet.h"
 
 #include <arpa/inet.h>

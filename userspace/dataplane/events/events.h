@@ -7,7 +7,7 @@
 #include "abi/denial.h"
 #include "abi/event.h"
 #include "base/ip.h"
-#include "model/flow_details.h"
+#include "policy/model/flow_details.h"
 #include "neuwerk/v1/dataplane.pb.h"
 
 #include <cstdint>

@@ -4,7 +4,7 @@
 #include "base/text.h"
 
 #include "path/flow.h"
-#include "model/abi_address.h"
+#include "policy/model/abi_address.h"
 
 #include <algorithm>
 

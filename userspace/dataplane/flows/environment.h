@@ -8,7 +8,7 @@
 #include "dataplane/flows/tracker.h"
 
 #include "host_socket.h"
-#include "model/abi_address.h"
+#include "policy/model/abi_address.h"
 #include "path/grant.h"
 #include "path/limit.h"
 #include "path/track.h"

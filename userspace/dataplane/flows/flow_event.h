@@ -6,7 +6,7 @@
 #include "abi/flow.h"
 #include "abi/policy.h"
 #include "abi/verdict.h"
-#include "model/flow_details.h"
+#include "policy/model/flow_details.h"
 
 #include <cstdint>
 

@@ -1,7 +1,7 @@
 // Reads the headers of both families.
 #include "dataplane/flows/fragment.h"
 
-#include "model/abi_address.h"
+#include "policy/model/abi_address.h"
 #include "path/options.h"
 
 namespace neuwerk::dataplane {

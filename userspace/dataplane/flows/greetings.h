@@ -5,7 +5,7 @@
 #pragma once
 
 #include "path/parse.h"
-#include "tls/tls.h"
+#include "base/tls/tls.h"
 
 #include <list>
 #include <unordered_map>

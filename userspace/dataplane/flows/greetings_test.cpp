@@ -2,7 +2,7 @@
 #include "dataplane/flows/greetings.h"
 
 #include "dataplane/flows/test_world.h"
-#include "tls/test_hellos.h"
+#include "base/tls/test_hellos.h"
 
 #include <doctest/doctest.h>
 

@@ -3,7 +3,7 @@
 
 #include "dataplane/flows/flow_event.h"
 #include "dataplane/flows/visit.h"
-#include "model/bank_tail.h"
+#include "policy/model/bank_tail.h"
 
 namespace neuwerk::dataplane {
 

@@ -6,7 +6,7 @@
 #include "dataplane/flows/flow_state.h"
 #include "dataplane/flows/inspection.h"
 
-#include "model/abi_address.h"
+#include "policy/model/abi_address.h"
 #include "path/flow.h"
 #include "path/parse.h"
 #include "path/track.h"

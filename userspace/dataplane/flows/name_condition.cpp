@@ -2,7 +2,7 @@
 #include "dataplane/flows/name_condition.h"
 
 #include "dataplane/flows/visit.h"
-#include "model/bank_tail.h"
+#include "policy/model/bank_tail.h"
 
 #include <algorithm>
 

@@ -31,8 +31,8 @@
 #include "dataplane/flows/ports.h"
 #include "dataplane/flows/sweep.h"
 #include "dataplane/flows/wheel.h"
-#include "model/flow_details.h"
-#include "set_tables/set_tables.h"
+#include "policy/model/flow_details.h"
+#include "policy/sets/tables/set_tables.h"
 
 #include <atomic>
 #include <cstddef>

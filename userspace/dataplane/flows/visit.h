@@ -5,7 +5,7 @@
 #include "dataplane/flows/tracker.h"
 
 #include "pipeline.h"
-#include "model/abi_address.h"
+#include "policy/model/abi_address.h"
 
 namespace neuwerk::dataplane {
 

@@ -1,2 +1,3 @@
-# Applies TLS rules in the poller. It uses the enums of inspection/, and links none of its X.509 code.
-nw_room(inspector LINK nw_flows nw_tls)
+# Holds the handshakes of flows under TLS rules, and applies the proxy's verdicts.
+# It uses the enums of inspection/, and links none of its X.509 code.
+nw_module(inspector LINK nw_flows nw_tls)

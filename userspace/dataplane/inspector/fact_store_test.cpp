@@ -3,7 +3,7 @@
 
 #include "base/temporary_directory.h"
 #include "path/parse.h"
-#include "tls/test_hellos.h"
+#include "base/tls/test_hellos.h"
 
 #include <doctest/doctest.h>
 

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "abi/flow.h"
-#include "inspection/inspection.h"
+#include "policy/inspection/inspection.h"
 
 #include <optional>
 
@@ -23,7 +23,7 @@ struct TlsFacts {
 	bool is_granted = false;    // as in Selection::is_granted()
 	std::int64_t allowed_s = 0; // Unix time of its verdict; its certificate need only be valid then
 	std::string name = {};
-	std::string chain = {}; // a certificate_list (tls/handshake.h)
+	std::string chain = {}; // a certificate_list (base/tls/handshake.h)
 
 	bool operator==(const TlsFacts &) const = default;
 };

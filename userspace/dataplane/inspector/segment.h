@@ -3,7 +3,7 @@
 
 #include "dataplane/flows/fragment.h"
 #include "path/parse.h"
-#include "tls/handshake.h"
+#include "base/tls/handshake.h"
 
 #include <memory>
 

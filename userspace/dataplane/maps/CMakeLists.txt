@@ -1,4 +1,3 @@
-# The table of pinned maps, which neuwerkd and the poller share.
-find_package(PkgConfig REQUIRED)
+# The table of pinned maps, which neuwerkd and the poller open.
 pkg_check_modules(LIBBPF REQUIRED IMPORTED_TARGET libbpf)
-nw_room(maps LINK nw_base PkgConfig::LIBBPF)
+nw_module(maps LINK nw_base PkgConfig::LIBBPF)

@@ -1,7 +1,7 @@
 // Implements link_facts.h with the netlink family "netdev" for XDP, and rtnetlink for the rest.
 #include "dataplane/nic/link_facts.h"
 
-#include "netlink/tables.h"
+#include "base/netlink/tables.h"
 
 #include <arpa/inet.h>
 #include <linux/genetlink.h>

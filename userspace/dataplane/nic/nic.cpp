@@ -4,7 +4,7 @@
 #include "base/fd.h"
 #include "base/text.h"
 #include "dataplane/nic/link_facts.h"
-#include "netlink/tables.h"
+#include "base/netlink/tables.h"
 
 #include <linux/ethtool.h>
 #include <linux/sockios.h>

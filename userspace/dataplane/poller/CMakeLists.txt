@@ -1,15 +1,13 @@
-# The poller's adapters (one library's header per file) and the program neuwerk-dataplane.
-find_package(PkgConfig REQUIRED)
+# The DPDK process that handles new flows and the rest of the slow path.
 pkg_check_modules(LIBBPF REQUIRED IMPORTED_TARGET libbpf)
 pkg_check_modules(LIBXDP REQUIRED IMPORTED_TARGET libxdp)
 pkg_check_modules(PSX REQUIRED libpsx libcap)
 pkg_check_modules(DPDK REQUIRED libdpdk)
-find_package(CLI11 REQUIRED)
 
 # For another processor than the precompiled headers. C++20 deprecates how DPDK's headers use volatile.
 set_source_files_properties(data_ports.cpp PROPERTIES
 	COMPILE_OPTIONS "${DPDK_CFLAGS};-Wno-deprecated" SKIP_PRECOMPILE_HEADERS ON)
-nw_room(poller
+nw_module(poller
 	LINK nw_base nw_events nw_flows nw_inspector nw_maps nw_tap nw_proto PkgConfig::LIBBPF nw_netlink CLI11::CLI11
 	TEST_LINK nw_flows)
 

@@ -3,7 +3,7 @@
 
 #include "base/address.h"
 #include "dataplane/admission/usage_report.h"
-#include "model/abi_address.h"
+#include "policy/model/abi_address.h"
 #include "neuwerk/v1/dataplane.pb.h"
 #include "path/packet.h"
 

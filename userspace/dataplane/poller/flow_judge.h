@@ -2,7 +2,7 @@
 #pragma once
 
 #include "dataplane/flows/tracker.h"
-#include "model/decider.h"
+#include "policy/model/decider.h"
 #include "neuwerk/v1/dataplane.pb.h"
 
 #include <cstdint>

@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "dataplane/flow_lines.h"
 #include "dataplane/maps/maps.h"
-#include "set_tables/set_file.h"
+#include "policy/sets/tables/set_file.h"
 
 #include <bpf/libbpf.h>
 

@@ -2,7 +2,7 @@
 #include "dataplane/poller/neighbour_helper.h"
 
 #include "dataplane/poller/privileges.h"
-#include "netlink/tables.h"
+#include "base/netlink/tables.h"
 
 #include <sys/prctl.h>
 #include <sys/socket.h>

@@ -2,7 +2,7 @@
 #include "dataplane/poller/netlink.h"
 
 #include "dataplane/poller/neighbour_helper.h"
-#include "netlink/tables.h"
+#include "base/netlink/tables.h"
 
 #include <net/if.h>
 #include <sys/socket.h>

@@ -1,7 +1,7 @@
 // The next-hop array over a span of entries: pure bookkeeping; the kernel is behind an interface.
 #include "dataplane/poller/next_hops.h"
 
-#include "model/abi_address.h"
+#include "policy/model/abi_address.h"
 #include "path/line.h"
 
 #include <algorithm>

@@ -15,7 +15,7 @@
 #include "path/track.h"
 
 #include "neuwerk/v1/dataplane.grpc.pb.h"
-#include "model/abi_address.h"
+#include "policy/model/abi_address.h"
 
 #include <grpcpp/grpcpp.h>
 #include <sys/stat.h>

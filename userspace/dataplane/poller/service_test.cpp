@@ -2,7 +2,7 @@
 #include "dataplane/poller/service.h"
 
 #include "dataplane/flows/test_world.h"
-#include "model/decider.h"
+#include "policy/model/decider.h"
 #include "neuwerk/v1/dataplane.grpc.pb.h"
 
 #include <doctest/doctest.h>

@@ -3,8 +3,8 @@
 
 #include "dataplane/flows/external_address.h"
 #include "dataplane/publish/set_map.h"
-#include "model/abi_address.h"
-#include "set_tables/search.h"
+#include "policy/model/abi_address.h"
+#include "policy/sets/tables/search.h"
 
 namespace neuwerk::dataplane {
 

@@ -22,7 +22,7 @@
 #include "dataplane/publish/program.h"
 #include "dataplane/publish/set_map.h"
 #include "policy/policy.h"
-#include "model/abi_address.h"
+#include "policy/model/abi_address.h"
 
 #include <bpf/bpf.h>
 #include <bpf/libbpf.h>

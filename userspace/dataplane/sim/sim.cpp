@@ -10,7 +10,7 @@
 #include "policy/policy.h"
 
 #include "pipeline.h"
-#include "model/abi_address.h"
+#include "policy/model/abi_address.h"
 
 #include <algorithm>
 #include <array>

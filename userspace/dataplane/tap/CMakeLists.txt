@@ -1,2 +1,2 @@
 # Carries captured packets from XDP and the poller to neuwerkd.
-nw_room(tap LINK nw_base)
+nw_module(tap LINK nw_base)

@@ -1,2 +1,3 @@
-# Ordered entries become the tables of the maps. Its tests go through policy/: it is what gives entries a meaning.
-nw_room(classifier LINK nw_model nw_base nw_set_tables)
+# Compiles ordered entries into a decision diagram or a forest of cut trees.
+# Its tests go through policy/: it is what gives entries a meaning.
+nw_module(classifier LINK nw_model nw_base nw_set_tables)

@@ -3,9 +3,9 @@
 #pragma once
 
 #include "base/result.h"
-#include "model/packet.h"
+#include "policy/model/packet.h"
 #include "policy/classifier/entries.h"
-#include "set_tables/set_tables.h"
+#include "policy/sets/tables/set_tables.h"
 
 #include <functional>
 #include <span>

@@ -2,7 +2,7 @@
 #include "policy/classifier/compile.h"
 
 #include "abi/verdict.h"
-#include "model/abi_address.h"
+#include "policy/model/abi_address.h"
 #include "path/inspect.h"
 #include "path/question.h"
 

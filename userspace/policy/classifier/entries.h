@@ -2,7 +2,7 @@
 // §2.4).
 #pragma once
 
-#include "model/decider.h"
+#include "policy/model/decider.h"
 #include "policy/classifier/ipv6_ranges.h"
 
 #include <array>

@@ -6,8 +6,8 @@
 #include "base/saved_text.h"
 #include "base/text.h"
 #include "policy/document/tree_builder.h"
-#include "yaml/parser.h"
-#include "yaml/quoting.h"
+#include "base/yaml/parser.h"
+#include "base/yaml/quoting.h"
 
 #include <algorithm>
 #include <charconv>

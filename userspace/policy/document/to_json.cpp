@@ -4,7 +4,7 @@
 #include "base/address.h"
 #include "base/text.h"
 #include "base/timestamps.h"
-#include "model/gateway_traits.h"
+#include "policy/model/gateway_traits.h"
 #include "policy/document/document.h"
 
 #include <concepts>

@@ -1,7 +1,7 @@
 // Turns a policy into the tree of its normalised document.
 #pragma once
 
-#include "model/policy.h"
+#include "policy/model/policy.h"
 #include "policy/node/node.h"
 
 namespace neuwerk::policy {

@@ -1,2 +1,3 @@
-# Compiles what lies beside the main classifier. Its tests go through policy/.
-nw_room(policy_gateway LINK nw_classifier nw_model nw_base)
+# Compiles inbound rules and the source ranges of NAT pools.
+# Its tests go through policy/.
+nw_module(policy_gateway LINK nw_classifier nw_model nw_base)

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "abi/gateway.h"
-#include "model/policy.h"
+#include "policy/model/policy.h"
 #include "policy/classifier/classifier.h"
 
 namespace neuwerk::policy {

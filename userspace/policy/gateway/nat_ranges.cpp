@@ -2,7 +2,7 @@
 #include "policy/gateway/gateway.h"
 
 #include "base/text.h"
-#include "model/order.h"
+#include "policy/model/order.h"
 
 namespace neuwerk::policy {
 

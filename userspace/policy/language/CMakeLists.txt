@@ -1,2 +1,2 @@
 # The table of the keys of a policy document.
-nw_room(policy_language LINK nw_base)
+nw_module(policy_language LINK nw_base)

@@ -1,2 +1,2 @@
-# The values of a policy document.
-nw_room(node)
+# Compact document tree for policies, 16 bytes per value.
+nw_module(node)

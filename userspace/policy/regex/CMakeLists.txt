@@ -1,3 +1,3 @@
-# Checks and matches the regular expressions of a policy with RE2.
+# Checks and matches the regular expressions of a policy.
 pkg_check_modules(re2 REQUIRED IMPORTED_TARGET re2)
-nw_room(regex LINK PkgConfig::re2)
+nw_module(regex LINK PkgConfig::re2)

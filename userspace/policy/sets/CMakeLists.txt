@@ -1,2 +1,3 @@
-# Replaces the sets of a policy by what the compiler understands. Its tests go through policy/.
-nw_room(policy_sets LINK nw_model nw_set_tables)
+# Replaces the named sets of a policy with networks, hostnames and references to address sets.
+# Its tests go through policy/.
+nw_module(policy_sets LINK nw_model nw_set_tables)

@@ -4,8 +4,8 @@
 #include "base/networks.h"
 #include "base/syntax_fault.h"
 #include "base/text.h"
-#include "model/order.h"
-#include "model/rule_traits.h"
+#include "policy/model/order.h"
+#include "policy/model/rule_traits.h"
 #include "path/packet.h"
 #include "policy/sets/aliases.h"
 

@@ -7,8 +7,8 @@
 #pragma once
 
 #include "base/result.h"
-#include "model/policy.h"
-#include "set_tables/set_tables.h"
+#include "policy/model/policy.h"
+#include "policy/sets/tables/set_tables.h"
 
 #include <functional>
 #include <map>

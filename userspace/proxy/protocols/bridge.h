@@ -4,7 +4,7 @@
 #pragma once
 
 #include "base/clock.h"
-#include "inspection/reason.h"
+#include "policy/inspection/reason.h"
 #include "proxy/protocols/message.h"
 
 #include <memory>

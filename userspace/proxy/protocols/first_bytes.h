@@ -1,8 +1,8 @@
 // Tells from the first bytes of a client whether it speaks TLS, HTTP or another protocol.
 #pragma once
 
-#include "inspection/inspection.h"
-#include "tls/tls.h"
+#include "policy/inspection/inspection.h"
+#include "base/tls/tls.h"
 
 namespace neuwerk::proxy {
 

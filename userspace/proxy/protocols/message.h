@@ -3,7 +3,7 @@
 
 #include "base/ip.h"
 #include "base/result.h"
-#include "inspection/http.h"
+#include "policy/inspection/http.h"
 
 #include <vector>
 

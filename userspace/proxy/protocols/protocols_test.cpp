@@ -1,7 +1,7 @@
 // Tests the framing checks, the hosts of requests, the classification of first bytes, and the relay's watch.
 #include "proxy/protocols/first_bytes.h"
 #include "proxy/protocols/test_bridge.h"
-#include "tls/test_hellos.h"
+#include "base/tls/test_hellos.h"
 
 #include <doctest/doctest.h>
 

@@ -1,0 +1,3 @@
+# Looks up addresses and SRV records for the node's own connections.
+pkg_check_modules(cares REQUIRED IMPORTED_TARGET libcares)
+nw_module(lookup LINK nw_base PkgConfig::cares)

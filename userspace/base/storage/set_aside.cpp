@@ -1,0 +1,30 @@
+// A database that is of no use any more gets out of the way.
+#include "base/storage/storage.h"
+
+#include "base/files.h"
+#include "base/text.h"
+#include "base/timestamps.h"
+
+#include <unistd.h>
+
+namespace neuwerk::storage {
+
+// The database last: with its name still there, a crash in between is repeated, and no WAL is left for a new
+// one to take for its own.
+Result<std::string> set_aside(const std::string &path, std::int64_t now_ms)
+{
+	SystemFiles files;
+	const std::string first = text(path, ".aside-", format_basic_time(now_ms / 1000));
+	std::string aside = first;
+	for (int number = 2; access(aside.c_str(), F_OK) == 0; number++)
+		aside = text(first, '-', number);
+	for (const char *part : {"-wal", "-shm", ""})
+		if (auto moved = files.rename(path + part, aside + part);
+		    !moved && moved.error().kind != ErrorKind::not_found)
+			return tl::unexpected(moved.error());
+	if (auto synced = files.sync_directory(directory_of(path)); !synced)
+		return tl::unexpected(synced.error());
+	return aside;
+}
+
+} // namespace neuwerk::storage

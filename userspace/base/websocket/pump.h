@@ -1,0 +1,13 @@
+// The client's side of the WebSocket, once its carrier stands.
+#pragma once
+
+#include "base/websocket/tunnel.h"
+
+namespace neuwerk::tunnel {
+
+inline constexpr std::chrono::seconds handshake_limit{3};
+
+void upgrade(boost::asio::io_context &io, std::unique_ptr<Carrier> carrier, const std::string &authority,
+	     const std::string &target, Fd inner);
+
+} // namespace neuwerk::tunnel

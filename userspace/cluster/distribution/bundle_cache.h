@@ -1,0 +1,52 @@
+// What a data plane keeps on disk, so that it starts without any control plane.
+//
+//   config.yaml, config.compiled   the parts of the bundle in force
+//   config.meta.json               its signed manifest
+//   history/1 … history/3          the bundles before it, the newest first
+//   signing_key, directives        what its parents have told it
+//   signing_key.previous           the key of the bundles from before a key change
+//   trust, control_planes          see trust_list.h
+//   baseline                       see denial_meter.h
+//
+// The bundle in force enters the history before its files are replaced, so a crash at any point leaves it
+// or its successor. Nothing that is read is believed: the caller checks it like a bundle from the network.
+#pragma once
+
+#include "base/files.h"
+#include "cluster/distribution/bundle.h"
+
+#include <string>
+
+namespace neuwerk::distribution {
+
+class BundleCache {
+public:
+	static constexpr int history_count = 3;
+
+	// `directory` and its history/ exist.
+	BundleCache(Files &files, std::string directory) : files_(files), directory_(std::move(directory)) {}
+
+	// `age`: 0 to history_count. Fails with not_found where there is none.
+	[[nodiscard]] Result<v1::SignedBundle> load(int age) const;
+	[[nodiscard]] std::string path_of(int age) const;
+	// `before`: the last bundle that was loaded or saved whole; null: none. May be repeated.
+	[[nodiscard]] Result<> save(const Bundle &bundle, const Bundle *before, std::int64_t now_ms);
+
+	[[nodiscard]] Result<std::string> signing_key() const; // empty: none is pinned
+	[[nodiscard]] std::string previous_signing_key() const;
+	[[nodiscard]] Result<> pin_signing_key(std::string_view key);
+	[[nodiscard]] v1::Directives directives() const;
+	[[nodiscard]] Result<> save_directives(const v1::Directives &directives);
+	[[nodiscard]] std::string read_file(std::string_view name) const; // empty: missing or unreadable
+	[[nodiscard]] Result<> write_file(std::string_view name, std::string_view content);
+
+private:
+	[[nodiscard]] Result<v1::SignedBundle> load_current() const;
+	[[nodiscard]] Result<> add_to_history(const Bundle &bundle);
+	[[nodiscard]] Result<> write_if_changed(const std::string &path, std::string_view content);
+
+	Files &files_;
+	std::string directory_;
+};
+
+} // namespace neuwerk::distribution

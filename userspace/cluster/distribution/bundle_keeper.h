@@ -1,0 +1,87 @@
+// The bundle that a data plane has in force: whatever comes from the network or the cache passes here.
+//
+//   signature ─► not older ─► not expired ─► digests ─► enforce ─► cache
+#pragma once
+
+#include "cluster/distribution/bundle_cache.h"
+
+#include <functional>
+#include <memory>
+#include <string>
+
+namespace neuwerk::distribution {
+
+// All or nothing: after an error the policy of before is in force.
+using Enforce = std::function<Result<>(const v1::Manifest &, const Content &)>;
+
+class BundleKeeper {
+public:
+	// `signing_key` empty: the one that is pinned in the cache, or will be.
+	BundleKeeper(BundleCache cache, std::string signing_key)
+	    : cache_(std::move(cache)), key_(std::move(signing_key)), is_key_configured_(!key_.empty())
+	{
+	}
+
+	// Enforces the newest generation of the cache that is sound, however old it is.
+	void restore(const Enforce &enforce);
+	// `new_key`, unless it is empty, verifies the bundle and then replaces the pinned key. It never
+	// replaces a configured key.
+	[[nodiscard]] Checked<> adopt(v1::SignedBundle wire, const std::string &new_key, std::int64_t now_ms,
+				      const Enforce &enforce);
+	void direct(const v1::Directives &directives);
+	// Writes what the cache lacks. A full disk keeps no policy from being enforced.
+	void save(std::int64_t now_ms);
+
+	[[nodiscard]] const std::shared_ptr<const Bundle> &in_force() const
+	{
+		return in_force_;
+	}
+	// Returns the bundle that the active one replaces in a staged roll-out, if this node has it.
+	[[nodiscard]] const std::shared_ptr<const Bundle> &stable() const
+	{
+		return stable_;
+	}
+	[[nodiscard]] const std::string &key() const
+	{
+		return key_;
+	}
+	[[nodiscard]] bool is_key_configured() const
+	{
+		return is_key_configured_;
+	}
+	// After a key change, the cached bundle stays active until one with the new signature arrives.
+	[[nodiscard]] bool has_former_signature() const
+	{
+		return has_former_signature_;
+	}
+	[[nodiscard]] BundleCache &cache()
+	{
+		return cache_;
+	}
+	[[nodiscard]] const v1::Directives &directives() const
+	{
+		return directives_;
+	}
+	// What is wrong with the cache; empty: nothing.
+	[[nodiscard]] const std::string &cache_error() const
+	{
+		return write_error_.empty() ? read_error_ : write_error_;
+	}
+
+private:
+	[[nodiscard]] Checked<> restore_one(const v1::SignedBundle &wire, const Enforce &enforce);
+	[[nodiscard]] std::shared_ptr<const Bundle> find_bundle(std::uint64_t hash) const;
+	[[nodiscard]] Checked<> check_age(const v1::Manifest &manifest, std::int64_t now_ms) const;
+	[[nodiscard]] Checked<> put_in_force(Bundle bundle, const Enforce &enforce);
+
+	BundleCache cache_;
+	std::string key_;
+	bool is_key_configured_, has_former_signature_ = false;
+	v1::Release floor_; // the newest that was ever in force, as far as the cache shows
+	std::shared_ptr<const Bundle> in_force_, saved_, stable_;
+	v1::Directives directives_;
+	bool are_directives_saved_ = true;
+	std::string read_error_, write_error_;
+};
+
+} // namespace neuwerk::distribution

@@ -1,0 +1,311 @@
+// The life of a stream at its parent: Connect, reports, its end.
+#include "cluster/distribution/distributor.h"
+
+#include "base/text.h"
+
+#include <utility>
+
+namespace neuwerk::distribution {
+
+namespace {
+
+constexpr Duration sweep_period = std::chrono::seconds(1);
+constexpr std::size_t said_limit_bytes = fleet_node_limit_bytes * 3 / 4; // the rest is its parent's
+
+} // namespace
+
+Distributor::Distributor(const Clock &clock, AdmissionRules rules, DistributorLimits limits)
+    : clock_(clock), rules_(std::move(rules)), limits_(limits)
+{
+}
+
+Distributor::StreamId Distributor::opened(Downlink &link, PeerCertificate peer)
+{
+	const std::scoped_lock lock(mutex_);
+	const StreamId id = ++last_id_;
+	Stream &stream =
+		streams_[id] = {.id = id, .link = &link, .peer = std::move(peer), .since = clock_.now()};
+	if (streams_.size() > limits_.stream_count)
+		end(stream, {StatusCode::resource_exhausted, text("this node serves ", limits_.stream_count,
+								  " streams, which is its limit")});
+	return id;
+}
+
+void Distributor::received(StreamId id, v1::NodeMessage message)
+{
+	const std::scoped_lock lock(mutex_);
+	const auto found = streams_.find(id);
+	if (found == streams_.end())
+		return;
+	Stream &stream = found->second;
+	const bool is_first = stream.node_id.empty();
+	if (is_first != message.has_connect())
+		end(stream,
+		    {StatusCode::invalid_argument, is_first ? "first message must be ConnectRequest"
+							    : "only the first message is a ConnectRequest"});
+	else if (message.has_observations())
+		keep_observations(stream, *message.mutable_observations());
+	else if (message.has_lost_trust())
+		keep_lost_trust(*message.mutable_lost_trust());
+	else if (message.has_intermediate_request())
+		keep_request(stream, *message.mutable_intermediate_request());
+	else if (!message.has_behind() && message.ByteSizeLong() > said_limit_bytes)
+		end(stream, {StatusCode::invalid_argument,
+			     text("a report has at most ", said_limit_bytes, " bytes")});
+	else if (message.has_connect())
+		connect(stream, *message.mutable_connect());
+	else if (message.has_lists_report())
+		lists_.take_report(id, message.lists_report());
+	else if (message.has_heartbeat())
+		take_report(stream, *message.mutable_heartbeat(), false);
+	else if (message.has_answer())
+		take_report(stream, *message.mutable_answer(), true);
+	else if (message.has_behind() && fleet_.at(stream.node_id).node().is_relay())
+		for (v1::FleetNode &node : *message.mutable_behind()->mutable_nodes())
+			fleet_.relayed(std::move(node), stream.node_id, clock_.now());
+	pump();
+}
+
+void Distributor::connect(Stream &stream, v1::Connect &connect)
+{
+	const std::string node_id = connect.node().node_id();
+	auto refused = check_revocation(welcome_.directives(), stream.peer, node_id);
+	if (!refused)
+		refused = check_identity(rules_, stream.peer, connect.node(),
+					 fleet_.find(node_id, clock_.now()));
+	if (refused && refused->code == StatusCode::already_exists)
+		streams_.at(by_node_.at(node_id)).rival = std::make_unique<v1::NodeFacts>(connect.node());
+	if (refused)
+		return end(stream, *refused); // whoever that is, it changes nothing about the node
+	if (const auto old = by_node_.find(node_id); old != by_node_.end())
+		end(streams_.at(old->second), {StatusCode::aborted, "this node has opened another stream"});
+	v1::FleetNode *node = fleet_.heard(node_id, clock_.now());
+	if (!node)
+		return end(stream, {StatusCode::resource_exhausted, "the table of nodes is full"});
+	node->mutable_node()->Swap(connect.mutable_node());
+	node->mutable_report()->Swap(connect.mutable_report());
+	node->set_serial(stream.peer.serial);
+	*node->mutable_certificate() = stream.peer.validity;
+	node->clear_clone();
+	node->set_is_bound(!stream.peer.node_id.empty());
+	node->set_is_open(true);
+	node->clear_has_left();
+	node->clear_rejection();
+	node->clear_via();
+	stream.node_id = node_id;
+	by_node_[node_id] = stream.id;
+
+	refused = check_version(rules_, node->node().version());
+	if (!refused)
+		refused = check_depth(welcome_.depth(), node->node().is_relay());
+	if (refused)
+		return end(stream, *refused);
+	send_welcome(stream);
+	send_trust(stream);
+	*connect.mutable_node() = node->node();
+	lists_.add(stream.id, connect, [link = stream.link](Frame frame) { link->send(std::move(frame)); });
+	enqueue(stream, newcomers_);
+}
+
+void Distributor::take_report(Stream &stream, v1::Report &report, bool is_answer)
+{
+	v1::FleetNode &node = *fleet_.heard(stream.node_id, clock_.now());
+	if (const auto rival = std::exchange(stream.rival, nullptr))
+		fleet_.note_clone(*rival, clock_.now());
+	// The node cannot know which release a forged or replaced bundle stood for.
+	if (report.has_refusal())
+		*report.mutable_refusal()->mutable_release() =
+			is_answer ? node.sent() : node.report().refusal().release();
+	node.mutable_report()->Swap(&report);
+	if (is_answer && stream.push == Stream::Push::unanswered)
+		answered(stream);
+}
+
+// A node reports for itself, and a relay also for the nodes behind it.
+void Distributor::keep_observations(const Stream &stream, v1::Observations &observations)
+{
+	const std::string &id = observations.node_id();
+	if (fleet_.contains(id) && root_of(fleet_.at(id)) == stream.node_id)
+		observations_.put(std::move(observations), clock_.now());
+}
+
+void Distributor::keep_lost_trust(v1::SignedTrustList &trust)
+{
+	if (lost_trust_.size() < limits_.lost_trust_count &&
+	    std::ranges::count(lost_trust_, trust.signature(), &v1::SignedTrustList::signature) == 0)
+		lost_trust_.push_back(std::move(trust));
+}
+
+// Lists would pile up behind a bundle on a slow link, so such a stream gets the list after its answer.
+void Distributor::send_trust(Stream &stream)
+{
+	if (!stream.node_id.empty() && stream.push != Stream::Push::unanswered && stream.trust != trust_)
+		stream.link->send(stream.trust = trust_);
+}
+
+void Distributor::offer_trust(const v1::SignedTrustList &trust)
+{
+	v1::ControlMessage message;
+	*message.mutable_trust() = trust;
+	const std::scoped_lock lock(mutex_);
+	trust_ = std::make_shared<const std::string>(message.SerializeAsString());
+	for (auto &[id, stream] : streams_)
+		send_trust(stream);
+}
+
+void Distributor::offer_lists(SignedLists lists)
+{
+	const std::scoped_lock lock(mutex_);
+	lists_.offer(std::move(lists));
+}
+
+void Distributor::send_welcome(Stream &stream)
+{
+	v1::ControlMessage message;
+	v1::Welcome &welcome = *message.mutable_welcome();
+	welcome.set_depth(welcome_.depth());
+	welcome.set_is_cut_off(welcome_.is_cut_off());
+	welcome.set_signing_key(welcome_.signing_key());
+	welcome.set_adopts(welcome_.adopts());
+	welcome.set_finding_limit(std::min(welcome_.finding_limit(), finding_limit_));
+	if (announced_ca_)
+		welcome.mutable_interception_ca()->set_fingerprint(*announced_ca_);
+	welcome.set_offers_lists(true);
+	welcome.set_has_bundle(offer_.newest != nullptr);
+	if (fleet_.at(stream.node_id).node().is_relay())
+		*welcome.mutable_directives() = welcome_.directives();
+	else if (std::ranges::binary_search(welcome_.directives().drained(), stream.node_id))
+		welcome.mutable_directives()->add_drained(stream.node_id);
+	auto frame = std::make_shared<const std::string>(message.SerializeAsString());
+	if (const std::uint64_t hash = hash_of(*frame); std::exchange(stream.welcome_hash, hash) != hash)
+		stream.link->send(std::move(frame));
+}
+
+void Distributor::welcome_with(v1::Welcome welcome)
+{
+	const std::scoped_lock lock(mutex_);
+	if (welcome.SerializeAsString() == welcome_.SerializeAsString())
+		return;
+	welcome_ = std::move(welcome);
+	// A control plane watches Kubernetes itself, also without a leader.
+	lists_.set_current(sets::ListKind::feed, !welcome_.is_cut_off());
+	lists_.set_current(sets::ListKind::scope, !welcome_.is_cut_off() || welcome_.depth() == 0);
+	for (auto next = streams_.begin(); next != streams_.end();) {
+		Stream &stream = next++->second;
+		if (const auto revoked = check_revocation(welcome_.directives(), stream.peer, stream.node_id))
+			end(stream, *revoked);
+		else if (!stream.node_id.empty())
+			send_welcome(stream);
+	}
+}
+
+void Distributor::end(Stream &stream, const Status &status)
+{
+	numbers_.rejections[name_of(status.code)]++;
+	if (!stream.node_id.empty())
+		fleet_.edit(stream.node_id).set_rejection(status.what);
+	stream.link->close(status);
+	forget(stream);
+}
+
+void Distributor::forget(Stream &stream)
+{
+	settle(stream);
+	lists_.remove(stream.id);
+	if (by_node_.erase(stream.node_id) != 0)
+		fleet_.closed(stream.node_id, clock_.now());
+	streams_.erase(StreamId{stream.id});
+}
+
+void Distributor::closed(StreamId id)
+{
+	const std::scoped_lock lock(mutex_);
+	if (const auto found = streams_.find(id); found != streams_.end())
+		forget(found->second);
+}
+
+void Distributor::tick()
+{
+	const std::scoped_lock lock(mutex_);
+	lists_.tick();
+	activate_offer();
+	if (const Instant now = clock_.now(); now >= sweep_due_)
+		sweep(now);
+	pump();
+}
+
+void Distributor::sweep(Instant now)
+{
+	sweep_due_ = now + sweep_period;
+	const std::uint32_t finding_limit = finding_limit_for(fleet_.size());
+	const bool has_new_limit = std::exchange(finding_limit_, finding_limit) != finding_limit;
+	for (auto next = streams_.begin(); next != streams_.end();) {
+		Stream &stream = next++->second;
+		if (has_new_limit && !stream.node_id.empty())
+			send_welcome(stream);
+		const Duration waited = now - stream.since;
+		if (waited >= limits_.window_patience)
+			window_bytes_ -= std::exchange(stream.window_bytes, 0);
+		if (stream.node_id.empty() && waited >= limits_.connect_patience)
+			end(stream, {StatusCode::deadline_exceeded, "no ConnectRequest came"});
+		else if (stream.push == Stream::Push::unanswered && waited >= limits_.answer_patience)
+			end(stream, {StatusCode::deadline_exceeded, "the last bundle was never answered"});
+		else if (stream.retry_at && now >= *stream.retry_at)
+			enqueue(stream, newcomers_);
+	}
+	for (auto *queue : {&queue_, &newcomers_})
+		std::erase_if(*queue, [&](StreamId id) { return !streams_.contains(id); });
+	fleet_.forget_old(now);
+	observations_.keep_only(fleet_);
+}
+
+v1::Fleet Distributor::fleet(std::optional<ObservedPart> part) const
+{
+	const std::scoped_lock lock(mutex_);
+	v1::Fleet fleet = fleet_.all(clock_.now());
+	if (part)
+		observations_.copy_to(fleet, *part, clock_.now());
+	return fleet;
+}
+
+void Distributor::forget_node(const std::string &node_id)
+{
+	const std::scoped_lock lock(mutex_);
+	fleet_.forget_if_stale(node_id, clock_.now());
+}
+
+DistributorNumbers Distributor::numbers() const
+{
+	const std::scoped_lock lock(mutex_);
+	DistributorNumbers numbers = numbers_;
+	numbers.streams = by_node_.size();
+	numbers.stale_nodes = fleet_.stale_count(clock_.now());
+	return numbers;
+}
+
+v1::Fleet Distributor::take_news()
+{
+	const std::scoped_lock lock(mutex_);
+	return fleet_.take_news(clock_.now());
+}
+
+void Distributor::make_all_news()
+{
+	const std::scoped_lock lock(mutex_);
+	fleet_.make_all_news();
+	observations_.mark_all_updated();
+}
+
+std::optional<v1::Observations> Distributor::take_observations()
+{
+	const std::scoped_lock lock(mutex_);
+	return observations_.take_update(clock_.now());
+}
+
+std::vector<v1::SignedTrustList> Distributor::take_lost_trust()
+{
+	const std::scoped_lock lock(mutex_);
+	return std::exchange(lost_trust_, {});
+}
+
+} // namespace neuwerk::distribution

@@ -1,0 +1,74 @@
+// The data planes that a parent has heard of, directly or through relays.
+#pragma once
+
+#include "cluster/distribution/protocol.h"
+
+#include "neuwerk/v1/distribution.pb.h"
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+namespace neuwerk::distribution {
+
+inline constexpr std::uint64_t stale_heartbeat_count = 3;
+[[nodiscard]] bool is_stale(const v1::FleetNode &node);
+// The node whose release this one gets: itself, or its topmost relay.
+[[nodiscard]] const std::string &root_of(const v1::FleetNode &node);
+// Of what several parents say about a node the latest stays. Sorts by node id. Marks clones.
+void keep_latest(v1::Fleet &fleet);
+
+class FleetTable {
+public:
+	static constexpr std::size_t node_limit_count = 100'000;
+	static constexpr Duration memory = std::chrono::hours(24);        // of a node that is not heard
+	static constexpr Duration clone_memory = std::chrono::minutes(2); // a refused clone retries sooner
+
+	// For the caller to fill in. Null: the table is full of nodes with open streams.
+	[[nodiscard]] v1::FleetNode *heard(const std::string &node_id, Instant now);
+	// Both of a node with an open stream, which is never forgotten.
+	[[nodiscard]] v1::FleetNode &edit(const std::string &node_id);
+	[[nodiscard]] const v1::FleetNode &at(const std::string &node_id) const;
+	void closed(const std::string &node_id, Instant now);
+	void relayed(v1::FleetNode node, const std::string &relay, Instant now);
+	void forget_old(Instant now);
+	void forget_if_stale(const std::string &node_id, Instant now);
+	void note_clone(const v1::NodeFacts &clone, Instant now); // of a node in the table
+
+	[[nodiscard]] bool contains(const std::string &node_id) const
+	{
+		return rows_.contains(node_id);
+	}
+	[[nodiscard]] std::size_t size() const
+	{
+		return rows_.size();
+	}
+	[[nodiscard]] std::optional<v1::FleetNode> find(const std::string &node_id, Instant now) const;
+	[[nodiscard]] v1::Fleet all(Instant now) const;
+	[[nodiscard]] std::size_t stale_count(Instant now) const;
+	// What a relay has to tell its parent: at most behind_batch_count nodes.
+	[[nodiscard]] v1::Fleet take_news(Instant now);
+	void make_all_news();
+
+private:
+	struct Row {
+		v1::FleetNode node;
+		Instant heard;
+		std::string clone; // its hostname
+		Instant clone_seen;
+
+		[[nodiscard]] bool has_stream() const
+		{
+			return node.is_open() && node.via().empty();
+		}
+		[[nodiscard]] v1::FleetNode at(Instant now) const;
+	};
+	void forget_heard_before(Instant time);
+
+	std::map<std::string, Row> rows_;
+	std::set<std::string> news_;
+	std::string told_last_; // news go round, so that every node has its turn
+};
+
+} // namespace neuwerk::distribution

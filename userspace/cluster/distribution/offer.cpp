@@ -1,0 +1,32 @@
+// Which form of a bundle a node needs.
+#include "cluster/distribution/offer.h"
+
+namespace neuwerk::distribution {
+
+Payload::Payload(const Bundle &bundle) : manifest_(bundle.manifest)
+{
+	v1::ControlMessage message;
+	const auto frame = [&] { return std::make_shared<const std::string>(message.SerializeAsString()); };
+	*message.mutable_bundle() = bundle.wire;
+	with_compiled_ = frame();
+	message.mutable_bundle()->clear_compiled();
+	with_document_ = bundle.wire.compiled().empty() ? with_compiled_ : frame();
+	message.mutable_bundle()->clear_document();
+	manifest_only_ = frame();
+}
+
+Frame Payload::frame_for(const v1::FleetNode &node) const
+{
+	const v1::Report &report = node.report();
+	const auto age = order(manifest_.release(), report.release());
+	if (age < 0)
+		return nullptr;
+	if (report.release().hash() != manifest_.release().hash())
+		return node.node().compiled_for() == manifest_.compiled_for() ? with_compiled_
+									      : with_document_;
+	// What a relay passes on must not expire while the policy stands.
+	const bool renews = node.node().is_relay() && manifest_.valid_until_ms() > report.valid_until_ms();
+	return age > 0 || renews ? manifest_only_ : nullptr;
+}
+
+} // namespace neuwerk::distribution

@@ -1,0 +1,2 @@
+# Distribution transport over gRPC and mutual TLS.
+nw_module(stream LINK nw_distribution)

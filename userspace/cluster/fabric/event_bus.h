@@ -1,0 +1,46 @@
+// Events: signed entries of two logs, one for guarded topics and one for the rest, so that no flood of these
+// pushes a revocation out. Each is delivered at least once.
+#pragma once
+
+#include "cluster/fabric/replication.h"
+
+namespace neuwerk::fabric {
+
+class EventBus {
+public:
+	EventBus(Context &context, Replication &replication);
+
+	[[nodiscard]] Result<> emit(const Event &event);
+	void restore(std::string_view record);
+
+	// Events wait for those before them until then.
+	[[nodiscard]] Instant deadline() const
+	{
+		return release_due_;
+	}
+	void release_held();
+
+private:
+	struct Log {
+		Replication::Replica *replica = nullptr;
+		std::uint64_t stream = 0, sequence = 0; // of what we emit
+	};
+	struct Stream {
+		std::uint64_t next = 1;
+		std::map<std::uint64_t, Event> held;
+	};
+
+	[[nodiscard]] Log &log_of(std::string_view topic);
+	[[nodiscard]] Result<> check(const Event &event) const;
+	[[nodiscard]] bool admit(const Log &log, const wire::Entry &entry);
+	void deliver(Stream &stream, std::uint64_t sequence, Event &&event);
+
+	Context &context_;
+	Replication &replication_;
+	Log guarded_, custom_;
+	std::map<std::pair<NodeId, std::uint64_t>, Stream> streams_;
+	std::size_t held_count_ = 0;
+	Instant release_due_ = Instant::max();
+};
+
+} // namespace neuwerk::fabric

@@ -1,0 +1,96 @@
+// One member's copy of a map in which the last writer wins: the higher stamp, then the higher origin.
+//
+// 1. An entry that is deleted or has expired stays, without its value, until the map's longest life is over.
+// 2. A map that is full raises its horizon: all that was written until then goes, and is not taken again.
+//
+// So a deletion never goes before what it has deleted.
+#pragma once
+
+#include "cluster/fabric/context.h"
+
+#include <array>
+#include <set>
+#include <unordered_map>
+
+namespace neuwerk::fabric {
+
+// Of a hybrid logical clock: milliseconds of the wall clock, then 16 bits that count.
+using Stamp = std::uint64_t;
+
+[[nodiscard]] constexpr Stamp stamp_at(std::int64_t wall_ms)
+{
+	return wall_ms < 0 ? 0 : static_cast<Stamp>(wall_ms) << 16;
+}
+
+[[nodiscard]] constexpr std::int64_t wall_ms_of(Stamp stamp)
+{
+	return static_cast<std::int64_t>(stamp >> 16);
+}
+
+class ReplicatedMap {
+public:
+	static constexpr std::size_t bucket_count = 256;
+	struct Entry {
+		std::string value;
+		Stamp stamp;
+		NodeId origin;
+		std::int64_t expires_ms;     // 0: it has no value
+		std::uint64_t version;       // a hash of key, stamp and origin
+		std::int64_t expired_ms = 0; // the end that it had, once that has come
+	};
+	using Bucket = std::unordered_map<std::string, Entry>;
+	using Slot = Bucket::value_type;
+
+	explicit ReplicatedMap(MapSettings settings) : settings_(std::move(settings)) {}
+	ReplicatedMap(const ReplicatedMap &) = delete; // it points into itself
+
+	[[nodiscard]] bool is_news(const wire::Entry &entry, std::int64_t wall_ms) const;
+	void store(const wire::Entry &entry); // that is news
+	void expire(std::int64_t wall_ms);
+	void raise_horizon(Stamp horizon);
+	// For a clock that was ahead.
+	void take_back(NodeId origin, Stamp after);
+
+	[[nodiscard]] const Slot *find(const std::string &key) const;
+	[[nodiscard]] static wire::Entry to_wire(const Slot &slot);
+
+	[[nodiscard]] const MapSettings &settings() const
+	{
+		return settings_;
+	}
+	[[nodiscard]] Stamp horizon() const
+	{
+		return horizon_;
+	}
+	[[nodiscard]] const Bucket &bucket(std::size_t index) const
+	{
+		return buckets_.at(index);
+	}
+	// XOR of the versions in a bucket, and in all.
+	[[nodiscard]] std::uint64_t digest(std::size_t index) const
+	{
+		return digests_.at(index);
+	}
+	[[nodiscard]] std::uint64_t sum() const
+	{
+		return sum_;
+	}
+
+private:
+	void erase(Slot &slot);
+	void take_back_expiries(std::int64_t wall_ms);
+	void erase_until(Stamp stamp);
+	[[nodiscard]] Stamp end_of_life(std::int64_t wall_ms) const;
+
+	MapSettings settings_;
+	std::array<Bucket, bucket_count> buckets_;
+	std::array<std::uint64_t, bucket_count> digests_{};
+	std::uint64_t sum_ = 0;
+	std::set<std::pair<Stamp, Slot *>> by_stamp_;
+	std::set<std::pair<std::int64_t, Slot *>> by_expiry_; // those with a value
+	std::size_t bytes_ = 0;                               // of keys and values
+	Stamp horizon_ = 0;
+	std::int64_t last_expired_ms_ = 0;
+};
+
+} // namespace neuwerk::fabric

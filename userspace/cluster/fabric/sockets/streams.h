@@ -1,0 +1,77 @@
+// Frames, each behind four bytes of length, over TLS 1.3 with a pre-shared key and a fresh key exchange.
+// Streams are dialled when needed and end when idle; what one held when it broke is lost.
+//
+// A member's gates are dialled one after the other, without waiting long for any (as RFC 8305 does with
+// addresses). The first stream that opens takes what waits, and its gate is dialled first for a while.
+#pragma once
+
+#include "cluster/fabric/sockets/sockets.h"
+
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/ssl/context.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include <functional>
+#include <list>
+#include <map>
+#include <optional>
+
+namespace neuwerk::fabric {
+
+class Streams {
+public:
+	struct Parts {
+		std::function<std::optional<std::string>(KeyId)> find_key;
+		std::function<std::vector<Gate>(const Endpoint &member, bool is_bulk)> find_gates;
+		std::function<void(const Route &, std::string_view frame)> receive;
+	};
+	// To one member, each has a stream of its own.
+	struct Lane {
+		KeyId key;
+		bool is_bulk;
+		bool operator==(const Lane &) const = default;
+	};
+
+	Streams(boost::asio::io_context &io, std::string_view fabric, Parts parts);
+
+	void
+	accept_from(boost::asio::ip::tcp::acceptor acceptor); // the first has the address that we dial from
+	void adopt(Fd socket);
+	void serve(); // accepts from now on, and ends what is overdue
+	void send(const Route &route, Lane lane, std::string_view frame);
+	[[nodiscard]] bool is_writing() const;
+
+private:
+	class Stream;
+	struct Acceptor {
+		boost::asio::ip::tcp::acceptor socket;
+		bool is_accepting = false;
+	};
+	struct Detour { // a gate that opened when a better one did not
+		Endpoint member;
+		Gate gate;
+		Instant until;
+	};
+
+	void accept(Acceptor &acceptor);
+	Stream &add(boost::asio::ip::tcp::socket socket, const Endpoint &endpoint, std::optional<Lane> lane);
+	[[nodiscard]] std::vector<std::shared_ptr<Stream>> dialled(const Endpoint &member, Lane lane) const;
+	// The first of `gates` that can be; null: none.
+	Stream *dial(const Endpoint &member, Lane lane, std::vector<Gate> gates);
+	[[nodiscard]] std::optional<boost::asio::ip::tcp::socket> socket_for(const Gate &gate);
+	void prefer(Stream &opened);
+
+	boost::asio::io_context &io_;
+	const std::string websocket_target_;
+	const Parts parts_;
+	boost::asio::ssl::context tls_;
+	std::list<Acceptor> acceptors_;
+	boost::asio::steady_timer sweeper_;
+	Address own_address_;
+	std::uint64_t last_connection_ = 0;
+	std::map<std::uint64_t, std::shared_ptr<Stream>> streams_;
+	std::vector<Detour> detours_;
+};
+
+} // namespace neuwerk::fabric

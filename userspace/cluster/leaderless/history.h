@@ -1,0 +1,22 @@
+// Arranges the revisions of the policy in one history, which is the same at every member.
+#pragma once
+
+#include "cluster/leaderless/version.h"
+
+#include <set>
+
+namespace neuwerk::leaderless {
+
+inline constexpr std::size_t history_limit_count = 50;
+inline constexpr std::size_t conflict_limit_count = 32; // that one revision passes on to the next
+
+// Sorts the revisions, oldest first, and keeps the newest ones. Unacknowledged conflicts and the fallback of
+// an unconfirmed revision stay at any age. The functions below take the result.
+void sort_and_trim_history(Versions &revisions, Bug bug);
+
+// Returns the revision numbers, which increase strictly.
+[[nodiscard]] std::vector<std::uint64_t> numbers_of(const Versions &history);
+// Returns Revision::id of those that lost to a concurrent revision with another document, newest first.
+[[nodiscard]] std::vector<Id> conflicts_of(const Versions &history);
+
+} // namespace neuwerk::leaderless

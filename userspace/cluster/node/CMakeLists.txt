@@ -1,2 +1,0 @@
-# The component that owns this node's store, standalone or as a cluster member.
-nw_component(cluster_node LINK nw_control nw_recovery nw_diagnosis nw_migration)

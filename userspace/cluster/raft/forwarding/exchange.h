@@ -1,0 +1,123 @@
+// One call to another member's hop service, on a completion queue of its own, so that every step has a
+// deadline; for the adapters of this room only.
+#pragma once
+
+#include "cluster/raft/forwarding/messages.h"
+
+#include "neuwerk/v1/hop.grpc.pb.h"
+
+#include <grpcpp/grpcpp.h>
+
+#include <atomic>
+#include <chrono>
+#include <memory>
+
+namespace neuwerk::cluster {
+
+// Monotonic, so that a step of the wall clock does not time out a request.
+using ForwardingDeadline = gpr_timespec;
+
+[[nodiscard]] inline ForwardingDeadline within(std::chrono::milliseconds patience)
+{
+	return gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
+			    gpr_time_from_millis(patience.count(), GPR_TIMESPAN));
+}
+
+// One step at a time, on one thread; let_go() from any.
+class ForwardingExchange {
+public:
+	explicit ForwardingExchange(const std::shared_ptr<grpc::ChannelInterface> &peer)
+	    : stub_(v1::Hop::NewStub(peer))
+	{
+	}
+	~ForwardingExchange()
+	{
+		context_.TryCancel();
+		queue_.Shutdown();
+		void *tag = nullptr;
+		bool ok = false;
+		while (queue_.Next(&tag, &ok)) {
+		}
+	}
+	ForwardingExchange(const ForwardingExchange &) = delete;
+	ForwardingExchange &operator=(const ForwardingExchange &) = delete;
+
+	// Ends when the peer is connected and has the call's head. Late: nobody was there until the deadline.
+	[[nodiscard]] bool open(ForwardingDeadline deadline)
+	{
+		pieces_ = stub_->AsyncPass(&context_, &queue_, this);
+		if (is_let_go_) // gRPC forgets a TryCancel() that came before the call
+			context_.TryCancel();
+		return step_ends(deadline);
+	}
+	[[nodiscard]] bool write(const v1::HopRequestPiece &piece, ForwardingDeadline deadline)
+	{
+		pieces_->Write(piece, this);
+		return step_ends(deadline);
+	}
+	// The piece that makes the request whole is for a peer that has begun to take it: a listener that is
+	// being replaced drops calls without a word, and what it dropped has to be told from what it did.
+	[[nodiscard]] bool write_last(const v1::HopRequestPiece &piece, ForwardingDeadline deadline)
+	{
+		pieces_->ReadInitialMetadata(this);
+		if (!step_ends(deadline) ||
+		    !context_.GetServerInitialMetadata().contains(
+			    {forwarding_taken_mark.data(), forwarding_taken_mark.size()}))
+			return false;
+		is_whole_ = true; // before it is written: one that fails may have arrived
+		pieces_->WriteLast(piece, grpc::WriteOptions(), this);
+		return step_ends(deadline);
+	}
+	[[nodiscard]] bool read(v1::HopReplyPiece &piece, ForwardingDeadline deadline)
+	{
+		pieces_->Read(&piece, this);
+		return step_ends(deadline);
+	}
+	// After a step failed: why. OK: the peer said all that it had to.
+	[[nodiscard]] grpc::Status finish(ForwardingDeadline deadline)
+	{
+		grpc::Status status;
+		pieces_->Finish(&status, this);
+		(void)step_ends(deadline);
+		return status;
+	}
+	void let_go()
+	{
+		is_let_go_ = true;
+		context_.TryCancel();
+	}
+	[[nodiscard]] bool is_late() const
+	{
+		return is_late_;
+	}
+	// After it ended with `code`: whether the peer did nothing with it, and another call may be tried.
+	[[nodiscard]] bool was_left_alone(grpc::StatusCode code) const
+	{
+		return !is_late_ && !is_whole_ &&
+		       (code == grpc::StatusCode::CANCELLED || code == grpc::StatusCode::UNAVAILABLE);
+	}
+
+private:
+	bool step_ends(ForwardingDeadline deadline)
+	{
+		void *tag = nullptr;
+		bool ok = false;
+		if (queue_.AsyncNext(&tag, &ok, deadline) == grpc::CompletionQueue::TIMEOUT) {
+			is_late_ = true;
+			context_.TryCancel();
+			(void)queue_.Next(&tag, &ok); // a cancelled step ends at once
+			return false;
+		}
+		return ok;
+	}
+
+	const std::unique_ptr<v1::Hop::Stub> stub_; // keeps the channel
+	grpc::CompletionQueue queue_;
+	grpc::ClientContext context_;
+	std::unique_ptr<grpc::ClientAsyncReaderWriter<v1::HopRequestPiece, v1::HopReplyPiece>> pieces_;
+	std::atomic<bool> is_let_go_ = false;
+	bool is_late_ = false;
+	bool is_whole_ = false; // the peer may have all of the request
+};
+
+} // namespace neuwerk::cluster

@@ -1,0 +1,65 @@
+// Cancels forwarded requests whose target has lost leadership.
+//
+//                   the target is silent   the target is connected
+//   new leader      immediately            after the timeout, if the request can be retried
+//   no leader yet   after the timeout      never
+#pragma once
+
+#include "base/clock.h"
+#include "store/state/state.h"
+
+#include <condition_variable>
+#include <functional>
+#include <list>
+#include <mutex>
+#include <optional>
+#include <thread>
+
+namespace neuwerk::cluster {
+
+// One thread looks after all of them, and sleeps while there are none. Safe from every thread.
+class LeaderCalls {
+public:
+	struct Surroundings {
+		std::function<consensus::NodeId()> leader;            // as this node knows it; 0: nobody
+		std::function<bool(consensus::NodeId node)> is_heard; // now
+		Duration patience;                                    // the timeout
+	};
+	explicit LeaderCalls(Surroundings surroundings);
+	LeaderCalls(state::Store &store, std::function<bool(consensus::NodeId node)> is_heard,
+		    Duration election_timeout);
+	~LeaderCalls(); // after the last Call
+
+	// Calls `give_up` once at most, on a thread of its own; once this is gone it neither runs nor will.
+	// It must not block and not touch this.
+	class Call {
+	public:
+		Call(LeaderCalls &calls, consensus::NodeId node, bool is_retryable,
+		     std::function<void()> give_up);
+		~Call();
+		Call(const Call &) = delete;
+		Call &operator=(const Call &) = delete;
+
+	private:
+		friend class LeaderCalls;
+		LeaderCalls &calls_;
+		const consensus::NodeId node_;
+		const bool is_retryable_;
+		std::function<void()> give_up_; // empty: it has run
+		std::optional<Instant> until_;  // set while the node does not lead
+		std::list<Call *>::iterator place_;
+	};
+
+private:
+	void run();
+	void look();
+
+	const Surroundings surroundings_;
+	std::mutex mutex_; // over what follows
+	std::condition_variable changed_;
+	std::list<Call *> calls_;
+	bool is_idle_ = false, stopping_ = false;
+	std::thread thread_;
+};
+
+} // namespace neuwerk::cluster

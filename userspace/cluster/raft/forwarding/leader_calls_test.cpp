@@ -1,0 +1,112 @@
+// When a request to a leader of before is given up, and when it is not.
+#include "cluster/raft/forwarding/leader_calls.h"
+
+#include <doctest/doctest.h>
+
+#include <atomic>
+
+using namespace neuwerk;
+using namespace neuwerk::cluster;
+
+namespace {
+
+constexpr bool retryable = true;
+
+// Node 1 is this one; the requests go to 2.
+struct Members {
+	std::atomic<consensus::NodeId> leader = 2;
+	std::atomic<bool> is_heard = true;
+	std::atomic<int> looks = 0, given_up = 0;
+	LeaderCalls calls;
+
+	explicit Members(Duration patience)
+	    : calls({.leader = [this] { return leader.load(); },
+		     .is_heard =
+			     [this](consensus::NodeId) {
+				     looks++;
+				     return is_heard.load();
+			     },
+		     .patience = patience})
+	{
+	}
+	void await_looks(int count) const
+	{
+		while (looks < count)
+			std::this_thread::yield();
+	}
+	void await_end() const
+	{
+		while (given_up == 0)
+			std::this_thread::yield();
+	}
+	[[nodiscard]] auto give_up()
+	{
+		return [this] { given_up++; };
+	}
+};
+
+} // namespace
+
+TEST_CASE("a request to a leader that is silent is given up when another one leads, not before")
+{
+	Members members(std::chrono::hours(1));
+	const LeaderCalls::Call call(members.calls, 2, retryable, members.give_up());
+	members.is_heard = false;
+	members.leader = 0; // it may come back
+	members.await_looks(3);
+	CHECK(members.given_up == 0);
+	members.leader = 3;
+	members.await_end();
+	const LeaderCalls::Call late(members.calls, 2, retryable, members.give_up());
+	while (members.given_up < 2)
+		std::this_thread::yield();
+}
+
+TEST_CASE("an old leader that is heard has a moment for its answer, and no more")
+{
+	for (const bool has_ended : {false, true}) {
+		Members members(has_ended ? Duration::zero() : std::chrono::hours(1));
+		const LeaderCalls::Call call(members.calls, 2, retryable, members.give_up());
+		members.leader = 3;
+		if (has_ended)
+			members.await_end();
+		else
+			members.await_looks(3);
+		CHECK(members.given_up == has_ended);
+	}
+}
+
+TEST_CASE("a request that cannot be retried waits while the old leader is connected")
+{
+	Members members(Duration::zero());
+	const LeaderCalls::Call call(members.calls, 2, !retryable, members.give_up());
+	members.leader = 3;
+	while (members.looks < 3 && members.given_up == 0)
+		std::this_thread::yield();
+	CHECK(members.given_up == 0);
+	members.is_heard = false;
+	members.await_end();
+}
+
+TEST_CASE("where nobody leads, a silent leader is given up after that moment, and one that is heard never")
+{
+	Members members(Duration::zero());
+	const LeaderCalls::Call call(members.calls, 2, retryable, members.give_up());
+	members.leader = 0;
+	members.await_looks(3);
+	CHECK(members.given_up == 0);
+	members.is_heard = false;
+	members.await_end();
+}
+
+TEST_CASE("a request that has ended is not given up any more")
+{
+	Members members(std::chrono::hours(1));
+	{
+		const LeaderCalls::Call call(members.calls, 2, retryable, members.give_up());
+	}
+	const LeaderCalls::Call other(members.calls, 3, retryable, members.give_up());
+	members.is_heard = false; // and 2 leads
+	members.await_end();
+	CHECK(members.given_up == 1);
+}

@@ -1,0 +1,130 @@
+// A stream that another member sends: a thread reads it ahead, up to a bound, until one side lets go.
+#include "cluster/raft/forwarding/passed_stream.h"
+
+#include "cluster/raft/forwarding/exchange.h"
+
+#include <condition_variable>
+#include <mutex>
+#include <thread>
+
+namespace neuwerk::cluster {
+
+namespace {
+
+// What reader and owner of a stream share; the reader may outlive the owner by a moment.
+struct Passing {
+	explicit Passing(std::unique_ptr<ForwardingExchange> given,
+			 std::chrono::milliseconds silence_patience)
+	    : call(std::move(given)), silence(silence_patience)
+	{
+	}
+
+	void read();
+	bool keep(const std::string &data); // false: let go of
+
+	const std::unique_ptr<ForwardingExchange> call;
+	const std::chrono::milliseconds silence;
+	std::mutex mutex; // over what follows
+	std::condition_variable taken;
+	std::string ready;
+	bool has_ended = false, is_let_go = false;
+	std::function<void()> wake;
+};
+
+bool Passing::keep(const std::string &data)
+{
+	std::function<void()> ring;
+	{
+		std::unique_lock lock(mutex);
+		taken.wait(lock, [&] {
+			return is_let_go || ready.empty() ||
+			       ready.size() + data.size() <= forwarding_stream_bytes;
+		});
+		if (is_let_go)
+			return false;
+		ready += data;
+		ring = wake;
+	}
+	if (ring)
+		ring();
+	return true;
+}
+
+void Passing::read()
+{
+	v1::HopReplyPiece piece;
+	while (call->read(piece, within(silence)) && piece.data().size() <= forwarding_piece_bytes)
+		if (!piece.data().empty() && !keep(piece.data()))
+			break;
+	call->let_go();
+	(void)call->finish(within(silence));
+	std::function<void()> ring;
+	{
+		const std::scoped_lock lock(mutex);
+		has_ended = true;
+		ring = wake;
+	}
+	if (ring)
+		ring();
+}
+
+class PassedStream final : public ForwardedStream {
+public:
+	explicit PassedStream(std::shared_ptr<Passing> passing)
+	    : passing_(std::move(passing)), reader_([passing = passing_] { passing->read(); })
+	{
+	}
+	~PassedStream() override
+	{
+		{
+			const std::scoped_lock lock(passing_->mutex);
+			passing_->is_let_go = true;
+			passing_->wake = nullptr;
+		}
+		passing_->call->let_go();
+		passing_->taken.notify_all();
+		if (reader_.get_id() == std::this_thread::get_id()) // the last owner went in wake()
+			reader_.detach();
+		else
+			reader_.join();
+	}
+	PassedStream(const PassedStream &) = delete;
+	PassedStream &operator=(const PassedStream &) = delete;
+
+	[[nodiscard]] std::string take() override
+	{
+		const std::scoped_lock lock(passing_->mutex);
+		passing_->taken.notify_all();
+		return std::exchange(passing_->ready, {});
+	}
+	[[nodiscard]] bool ended() const override
+	{
+		const std::scoped_lock lock(passing_->mutex);
+		return passing_->has_ended;
+	}
+	void on_ready(std::function<void()> wake) override
+	{
+		bool is_now = false;
+		{
+			const std::scoped_lock lock(passing_->mutex);
+			passing_->wake = wake;
+			is_now = passing_->has_ended || !passing_->ready.empty();
+		}
+		if (is_now && wake)
+			wake();
+	}
+
+private:
+	const std::shared_ptr<Passing> passing_;
+	std::thread reader_;
+};
+
+} // namespace
+
+std::shared_ptr<ForwardedStream> pass_stream_on(std::unique_ptr<ForwardingExchange> exchange,
+						std::chrono::milliseconds silence)
+{
+	return std::make_shared<PassedStream>(std::make_shared<Passing>(std::move(exchange), silence));
+}
+
+} // namespace neuwerk::cluster

@@ -1,0 +1,232 @@
+// From tickets and the configuration to the next change.
+#include "cluster/raft/learner_promotion.h"
+
+#include "base/text.h"
+
+#include <algorithm>
+
+namespace neuwerk::cluster {
+
+namespace {
+
+using consensus::Configuration;
+using consensus::MemberChange;
+using consensus::NodeId;
+
+bool is_member(const NodeRecord &node)
+{
+	return node.role == Role::voter && node.status != NodeStatus::removed;
+}
+
+// A former life of `node` under another node id: the machine lost its disk and came back to its address.
+// null: its own, or of a node that has moved away since and is somebody else.
+const NodeRecord *former_self(const Situation &now, const NodeRecord &node, NodeId old)
+{
+	const NodeRecord *former = now.find(old);
+	const bool is_other = former && is_member(*former) && former->node_id != node.node_id;
+	return is_other && is_same_endpoint(former->endpoint, node.endpoint) ? former : nullptr;
+}
+
+// Whom the ticket names and who lives all the same, elsewhere.
+bool is_spared(const Situation &now, const NodeRecord &node, NodeId old)
+{
+	const NodeRecord *other = now.find(old);
+	return other && is_member(*other) && !former_self(now, node, old);
+}
+
+// Whoever was heard a moment ago may only be on its way to another address.
+bool awaits_silence(const Situation &now, const NodeRecord &node)
+{
+	return std::ranges::any_of(node.replaces_raft_ids, [&](NodeId old) {
+		return former_self(now, node, old) && now.heard.contains(old);
+	});
+}
+
+// Wiped again before its ticket was used up: the next life is on its way, and this one has none any more.
+bool has_successor(const Situation &now, const NodeRecord &node)
+{
+	return std::ranges::any_of(now.nodes, [&](const NodeRecord &next) {
+		const auto &before = next.replaces_raft_ids;
+		return is_member(next) && now.reachable.contains(next.raft_id) &&
+		       std::ranges::find(before, node.raft_id) != before.end() &&
+		       former_self(now, next, node.raft_id);
+	});
+}
+
+std::vector<MemberChange> farewell(const Situation &now, const NodeRecord &node)
+{
+	std::vector<MemberChange> change;
+	for (const NodeId old : node.replaces_raft_ids)
+		if (now.status.configuration.holds(old) && !is_spared(now, node, old))
+			change.push_back({MemberChange::Kind::remove, old});
+	return change;
+}
+
+// Its former lives go in the change in which it becomes a voter.
+PromotionStep promotion(const Situation &now, const NodeRecord &node)
+{
+	PromotionStep step{.change = farewell(now, node), .activate = {}};
+	step.change.insert(step.change.begin(), {MemberChange::Kind::add_voter, node.raft_id});
+	for (const NodeId old : node.replaces_raft_ids)
+		if (const NodeRecord *former = former_self(now, node, old))
+			step.words = text("node ", node.node_id, " takes the place of node ", former->node_id,
+					  ", which is silent and had its address ", former->endpoint);
+	return step;
+}
+
+// Its own former place is always its: an operator may have set more voters than are desired.
+bool has_room(const Situation &now, const NodeRecord &node, std::size_t desired_voters)
+{
+	const Configuration &members = now.status.configuration;
+	return members.voters.size() < desired_voters ||
+	       std::ranges::any_of(node.replaces_raft_ids, [&](NodeId old) {
+		       return votes(members, old) && !is_spared(now, node, old);
+	       });
+}
+
+// A ticket is used up once its node's former lives are gone: a plan may have made it a voter without them.
+PromotionStep use_up(const Situation &now, const NodeRecord &node, std::size_t place)
+{
+	if (node.status != NodeStatus::pending || awaits_silence(now, node))
+		return {};
+	PromotionStep step{.change = farewell(now, node), .activate = {}};
+	if (!step.change.empty())
+		return step;
+	step.activate = place;
+	for (const NodeId old : node.replaces_raft_ids) {
+		if (const NodeRecord *former = former_self(now, node, old))
+			step.evict.push_back(static_cast<std::size_t>(former - now.nodes.data()));
+		else if (is_spared(now, node, old))
+			step.spare.push_back(old);
+	}
+	return step;
+}
+
+// A ticket on its way, or a standby that finds room.
+PromotionStep step_of(const Situation &now, std::size_t place, std::size_t desired_voters)
+{
+	const Configuration &members = now.status.configuration;
+	const NodeRecord &node = now.nodes[place];
+	if (votes(members, node.raft_id))
+		return use_up(now, node, place);
+	// An active node outside was never there, or a restored Store names it: it has to join.
+	if (!learns(members, node.raft_id)) {
+		if (node.status == NodeStatus::pending)
+			return {.change = {{MemberChange::Kind::add_learner, node.raft_id}}, .activate = {}};
+		return {};
+	}
+	if (!now.has_caught_up(node.raft_id) || awaits_silence(now, node))
+		return {};
+	if (has_room(now, node, desired_voters))
+		return promotion(now, node);
+	return use_up(now, node, place); // it stands by
+}
+
+// A voter that is lost gives its vote to a standby, in one change. It stands by from then on: whoever comes
+// back votes again when there is room.
+PromotionStep relieve(const Situation &now)
+{
+	const Configuration &members = now.status.configuration;
+	const auto heir = std::ranges::find_if(now.nodes, [&](const NodeRecord &node) {
+		return is_member(node) && node.status == NodeStatus::active &&
+		       learns(members, node.raft_id) && now.has_caught_up(node.raft_id);
+	});
+	const auto lost = std::ranges::find_if(members.voters, [&](NodeId voter) {
+		return now.lost.contains(voter) && !now.reachable.contains(voter);
+	});
+	if (heir == now.nodes.end() || lost == members.voters.end() || !now.has_majority(members.voters))
+		return {};
+	return {.change = {{MemberChange::Kind::add_voter, heir->raft_id},
+			   {MemberChange::Kind::add_learner, *lost}},
+		.activate = {},
+		.words = text(name_of_member(now, heir->raft_id), " votes instead of ",
+			      name_of_member(now, *lost),
+			      ", which was unreachable for too long and is now a standby")};
+}
+
+bool is_idle(const PromotionStep &step)
+{
+	return step.change.empty() && !step.activate;
+}
+
+} // namespace
+
+bool learns(const Configuration &members, NodeId node)
+{
+	return std::ranges::find(members.learners, node) != members.learners.end();
+}
+
+bool votes(const Configuration &members, NodeId node)
+{
+	return std::ranges::find(members.voters, node) != members.voters.end();
+}
+
+const NodeRecord *Situation::find(std::string_view node_id) const
+{
+	const auto found = std::ranges::find(nodes, node_id, &NodeRecord::node_id);
+	return found == nodes.end() ? nullptr : &*found;
+}
+
+const NodeRecord *Situation::find(NodeId raft_id) const
+{
+	const auto found = std::ranges::find(nodes, raft_id, &NodeRecord::raft_id);
+	return found == nodes.end() ? nullptr : &*found;
+}
+
+const NodeRecord *Situation::find_any_life(NodeId raft_id) const
+{
+	if (const NodeRecord *node = find(raft_id))
+		return node;
+	const auto found = std::ranges::find_if(nodes, [raft_id](const NodeRecord &node) {
+		const auto &before = node.replaces_raft_ids;
+		return std::ranges::find(before, raft_id) != before.end();
+	});
+	return found == nodes.end() ? nullptr : &*found;
+}
+
+// By what it has: a leader without writes keeps a learner that just got its image in the state probe.
+bool Situation::has_caught_up(NodeId node) const
+{
+	return reachable.contains(node) &&
+	       std::ranges::any_of(status.members, [&](const consensus::Status::Member &member) {
+		       return member.node == node && member.progress.matched != 0 &&
+			      member.progress.matched + caught_up_entries >= status.last_index;
+	       });
+}
+
+bool Situation::has_majority(const std::vector<NodeId> &voters) const
+{
+	const auto heard =
+		std::ranges::count_if(voters, [this](NodeId node) { return reachable.contains(node); });
+	return static_cast<std::size_t>(heard) > voters.size() / 2;
+}
+
+std::string name_of_member(const Situation &now, NodeId member)
+{
+	const NodeRecord *node = now.find_any_life(member);
+	return node ? text("node ", node->node_id, " (", node->endpoint, ')') : text("raft id ", member);
+}
+
+PromotionStep next_step(const Situation &now, std::size_t desired_voters, bool has_plan)
+{
+	const Configuration &members = now.status.configuration;
+	if (now.status.role != consensus::Role::leader || !members.outgoing.empty())
+		return {};
+	for (std::size_t i = 0; i < now.nodes.size(); i++) {
+		if (!is_member(now.nodes[i]) || has_successor(now, now.nodes[i]))
+			continue;
+		const PromotionStep step = step_of(now, i, desired_voters);
+		if (!is_idle(step) && (!has_plan || step.activate))
+			return step;
+	}
+	if (has_plan)
+		return {};
+	// Who was evicted votes no more, however that eviction began.
+	for (const NodeRecord &node : now.nodes)
+		if (node.status == NodeStatus::removed && members.holds(node.raft_id) &&
+		    node.raft_id != now.status.self)
+			return {.change = {{MemberChange::Kind::remove, node.raft_id}}, .activate = {}};
+	return relieve(now);
+}
+
+} // namespace neuwerk::cluster

@@ -1,0 +1,227 @@
+// Lives on disk, and the two questions of a greeting.
+#include "cluster/raft/life_keeper.h"
+
+#include "base/log.h"
+#include "base/text.h"
+#include "base/crypto/crypto.h"
+
+#include <algorithm>
+#include <cstring>
+#include <utility>
+
+namespace neuwerk::cluster {
+
+using consensus::NodeId;
+
+namespace {
+
+constexpr mode_t private_mode = 0600;
+
+std::uint64_t random_mark()
+{
+	std::uint64_t mark = 0;
+	const std::string bytes = crypto::random_bytes(sizeof mark);
+	std::memcpy(&mark, bytes.data(), sizeof mark);
+	return mark;
+}
+
+} // namespace
+
+LifeKeeper::LifeKeeper(Parts parts)
+    : parts_(std::move(parts)), memories_path_(parts_.directory + "/peers-lives")
+{
+	begin_life();
+	load_memories();
+	const auto marked = load_set_back(parts_.files, parts_.directory);
+	has_forgotten_ = marked && marked->raft_id == parts_.self;
+	if (has_forgotten_)
+		fault_ = marked->why;
+	else if (auto removed = remove_set_back(parts_.files, parts_.directory); !removed) // of an id before
+		log::warning(removed.error().what);
+}
+
+void LifeKeeper::begin_life()
+{
+	auto lives = load_lives(parts_.files, parts_.directory);
+	if (!lives)
+		log::warning(text(lives.error().what, ": the start history of this member is reset"));
+	lives_ = lives.value_or(consensus::Lives());
+	consensus::Lives next = lives_;
+	next.begin(random_mark());
+	if (const auto saved = save_lives(parts_.files, parts_.directory, next); saved)
+		lives_ = std::move(next);
+	else
+		log::warning(text("this start is not counted: ", saved.error().what));
+}
+
+void LifeKeeper::load_memories()
+{
+	const auto content = parts_.files.read(memories_path_);
+	if (!content)
+		return;
+	auto memories = consensus::Memories::decode(*content);
+	if (memories)
+		memories_ = std::move(*memories);
+	else
+		log::warning(text(memories_path_, ": ", memories.error().what,
+				  ": what this node remembered of the others is gone"));
+}
+
+std::string LifeKeeper::fault() const
+{
+	const std::lock_guard lock(mutex_);
+	return fault_;
+}
+
+void LifeKeeper::forget(const std::string &why)
+{
+	const std::lock_guard lock(mutex_);
+	forget_locked(why);
+}
+
+// Without its marker a next start would find out again.
+void LifeKeeper::forget_locked(const std::string &why)
+{
+	if (!fault_.empty())
+		return;
+	fault_ = why;
+	has_forgotten_ = true;
+	log::error(text("this node was set back to an older state of its disk: ", why,
+			"; its vote does not count any more"));
+	if (const auto saved = save_set_back(parts_.files, parts_.directory, {parts_.self, why}); !saved)
+		log::warning(saved.error().what);
+}
+
+Result<> LifeKeeper::count_again()
+{
+	const std::lock_guard lock(mutex_);
+	if (auto removed = remove_set_back(parts_.files, parts_.directory); !removed)
+		return removed;
+	fault_.clear();
+	has_forgotten_ = false;
+	return {};
+}
+
+consensus::Standing LifeKeeper::own() const
+{
+	consensus::Standing standing = parts_.log();
+	const std::lock_guard lock(mutex_);
+	standing.life = lives_.newest();
+	standing.has_forgotten = has_forgotten_;
+	return standing;
+}
+
+consensus::Remembered LifeKeeper::remembered(NodeId peer) const
+{
+	const std::lock_guard lock(mutex_);
+	return memories_.of(peer);
+}
+
+Result<> LifeKeeper::judge(NodeId peer, const consensus::Remembered &of_us)
+{
+	const consensus::Standing own = parts_.log();
+	const std::lock_guard lock(mutex_);
+	judges_.insert(peer);
+	calls_.erase(peer);
+	if (!fault_.empty())
+		return {};
+	const auto forgotten = consensus::has_forgotten(lives_, own, of_us);
+	if (!forgotten)
+		return {};
+	forget_locked(text(*forgotten, ", by what member ", peer, " knows"));
+	return fail(ErrorKind::corrupt,
+		    text("node ", parts_.self, " was set back to an older state of its disk: ", *forgotten));
+}
+
+void LifeKeeper::called_otherwise(NodeId peer, Instant now)
+{
+	const std::lock_guard lock(mutex_);
+	// Who knows this node by its right name, too, looks for a former self of this machine, as this node
+	// may.
+	if (peer == parts_.self || judges_.contains(peer))
+		return;
+	Calls &calls = calls_.try_emplace(peer, Calls{now, now}).first->second;
+	if (now - calls.last >= call_pause)
+		calls.first = now;
+	calls.last = now;
+}
+
+bool LifeKeeper::has_lasted(const Calls &calls, Instant now)
+{
+	return now - calls.last < call_pause && calls.last - calls.first >= replaced_after;
+}
+
+bool LifeKeeper::is_replaced(const std::vector<NodeId> &voters, Instant now) const
+{
+	const std::lock_guard lock(mutex_);
+	std::size_t others = 0, callers = 0;
+	for (const NodeId voter : voters) {
+		const auto calls = calls_.find(voter);
+		others += voter != parts_.self;
+		callers += calls != calls_.end() && has_lasted(calls->second, now);
+	}
+	return callers != 0 && (callers == others || 2 * callers > voters.size());
+}
+
+bool LifeKeeper::is_called_otherwise(Instant now) const
+{
+	const std::lock_guard lock(mutex_);
+	return std::ranges::any_of(calls_, [now](const auto &each) { return has_lasted(each.second, now); });
+}
+
+consensus::Voice LifeKeeper::voice(const consensus::Configuration &members, bool is_late, Instant now) const
+{
+	const auto others = present(now);
+	const std::lock_guard lock(mutex_);
+	return consensus::voice_of_start(parts_.self, members, others, judges_, is_late);
+}
+
+void LifeKeeper::heard(NodeId peer, const consensus::Standing &told, Instant now)
+{
+	const std::lock_guard lock(mutex_);
+	heard_[peer] = {told, now};
+	has_new_life_ |= memories_.follow(peer, told);
+	has_news_ = true;
+}
+
+void LifeKeeper::heard_leader(NodeId peer, consensus::Term term, Instant now)
+{
+	const std::lock_guard lock(mutex_);
+	Heard &heard = heard_[peer];
+	heard.at = now;
+	if (heard.standing.life.number == 0) // it tells nothing itself
+		heard.standing = {.term = term, .leader = peer, .voters = {peer}};
+}
+
+std::vector<consensus::Present> LifeKeeper::present(Instant now) const
+{
+	std::vector<consensus::Present> present;
+	const std::lock_guard lock(mutex_);
+	for (const auto &[node, heard] : heard_)
+		if (now - heard.at < present_timeouts * parts_.election_timeout)
+			present.push_back({node, heard.standing});
+	return present;
+}
+
+Result<> LifeKeeper::save(Instant now, bool at_end, const std::function<bool(NodeId)> &is_member)
+{
+	std::string bytes;
+	{
+		const std::lock_guard lock(mutex_);
+		if (!has_new_life_ && !(has_news_ && (at_end || now - saved_ >= save_period)))
+			return {};
+		memories_.keep_only(is_member);
+		std::erase_if(heard_, [&](const auto &each) { return !is_member(each.first); });
+		bytes = memories_.encode();
+		has_new_life_ = has_news_ = false;
+		saved_ = now;
+	}
+	auto saved = write_whole(parts_.files, memories_path_, bytes, private_mode);
+	if (saved)
+		return saved;
+	const std::lock_guard lock(mutex_);
+	has_news_ = true; // a minute later
+	return saved;
+}
+
+} // namespace neuwerk::cluster

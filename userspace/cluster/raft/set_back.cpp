@@ -1,0 +1,102 @@
+// Small files that say which starts a member has had, and that it has forgotten some.
+#include "cluster/raft/set_back.h"
+
+#include "base/log.h"
+#include "base/text.h"
+
+#include <sstream>
+
+namespace neuwerk::cluster {
+
+namespace {
+
+constexpr mode_t private_mode = 0600;
+
+std::string marker_of(const std::string &data_directory)
+{
+	return data_directory + "/set-back";
+}
+
+std::string lives_of(const std::string &data_directory)
+{
+	return data_directory + "/lives";
+}
+
+} // namespace
+
+std::optional<SetBack> load_set_back(Files &files, const std::string &data_directory)
+{
+	const auto content = files.read(marker_of(data_directory));
+	if (!content)
+		return std::nullopt;
+	std::istringstream words(*content);
+	SetBack found;
+	if (!(words >> found.raft_id) || !std::getline(words >> std::ws, found.why))
+		return std::nullopt;
+	return found;
+}
+
+Result<> save_set_back(Files &files, const std::string &data_directory, const SetBack &found)
+{
+	return write_whole(files, marker_of(data_directory), text(found.raft_id, ' ', found.why, '\n'),
+			   private_mode);
+}
+
+Result<> remove_set_back(Files &files, const std::string &data_directory)
+{
+	if (!files.read(marker_of(data_directory)))
+		return {};
+	auto removed = files.remove(marker_of(data_directory));
+	return removed ? files.sync_directory(data_directory) : removed;
+}
+
+Result<consensus::Lives> load_lives(Files &files, const std::string &data_directory)
+{
+	const std::string path = lives_of(data_directory);
+	const auto content = files.read(path);
+	if (!content && content.error().kind == ErrorKind::not_found)
+		return consensus::Lives();
+	if (!content)
+		return tl::unexpected(content.error());
+	auto lives = consensus::Lives::decode(*content);
+	return lives ? lives : fail(ErrorKind::corrupt, text(path, ": ", lives.error().what));
+}
+
+Result<> save_lives(Files &files, const std::string &data_directory, const consensus::Lives &lives)
+{
+	return write_whole(files, lives_of(data_directory), lives.encode(), private_mode);
+}
+
+Result<> remember_in_boot(Files &files, const std::string &data_directory, const std::string &path,
+			  consensus::NodeId raft_id)
+{
+	const auto lives = load_lives(files, data_directory);
+	if (!lives)
+		return tl::unexpected(lives.error());
+	const consensus::Life life = lives->newest();
+	return write_whole(files, path, text(raft_id, ' ', life.number, ' ', life.mark, '\n'), private_mode);
+}
+
+// What was remembered has done its work once the marker is there.
+Result<> compare_with_boot(Files &files, const std::string &data_directory, const std::string &path)
+{
+	const auto content = files.read(path);
+	if (!content)
+		return {}; // the first start since the machine booted
+	std::istringstream words(*content);
+	SetBack found;
+	consensus::Life life;
+	if (!(words >> found.raft_id >> life.number >> life.mark))
+		return {};
+	const auto lives = load_lives(files, data_directory);
+	if (lives && lives->knows(life))
+		return {};
+	found.why = text("since this machine booted it had its start ", life.number,
+			 ", which its disk knows nothing of");
+	auto done = make_directories(data_directory);
+	if (done)
+		done = save_set_back(files, data_directory, found);
+	return done ? files.remove(path) : done;
+}
+
+} // namespace neuwerk::cluster

@@ -1,0 +1,73 @@
+// Brings snapshot images to one peer, one at a time, on a stream of their own that is resumed when it breaks.
+#pragma once
+
+#include "cluster/raft/transport/hub.h"
+#include "cluster/raft/transport/stream.h"
+
+namespace neuwerk::cluster {
+
+class SnapshotSender;
+
+// Opens an InstallImage stream to "host:port" and makes `sender` its user.
+using DialImage = std::function<void(const std::string &endpoint, std::shared_ptr<SnapshotSender> sender)>;
+
+class SnapshotSender final : public StreamUser<v1::ImageChunk, v1::ImageProgress>,
+			     public std::enable_shared_from_this<SnapshotSender> {
+public:
+	// Parts on their way; the receiver says for each that it has it.
+	static constexpr std::uint64_t window_chunks = 4;
+
+	SnapshotSender(Hub &hub, DialImage dial, consensus::NodeId node, std::string endpoint);
+
+	void send(consensus::Message message); // instead of an earlier one
+	void tick(Instant now);
+	void move_to(std::string endpoint);     // from the next stream on
+	void abort();                           // the image at hand does not arrive; nor does a later one
+	[[nodiscard]] bool is_finished() const; // aborted, and the stream is gone
+	[[nodiscard]] std::uint64_t images_sent() const;
+
+	void opened(Stream<v1::ImageChunk> &stream) override;
+	void arrived(v1::ImageProgress &progress) override;
+	void written() override;
+	void drained() override {}
+	void ended(const StreamEnd &end) override;
+
+private:
+	struct Job {
+		std::string message; // RaftMessage
+		std::string token;
+		std::shared_ptr<ImageFile> image; // null: not opened yet
+		Instant progressed;               // then it was begun, or the receiver had more than before
+		std::uint64_t have_bytes = 0;     // the most that the receiver ever had
+	};
+
+	void open(std::uint64_t number, const std::string &token); // the worker's; so is read()
+	void read(std::uint64_t number, std::uint64_t session, const std::shared_ptr<ImageFile> &image,
+		  std::uint64_t offset);
+	void pump(); // mutex held
+	// Ends the job; the caller reports what it returns, without the mutex.
+	[[nodiscard]] bool finish(bool arrived, std::string_view why);
+
+	Hub &hub_;
+	const DialImage dial_;
+	const consensus::NodeId node_;
+
+	mutable std::mutex mutex_; // over what follows
+	std::string endpoint_;
+	bool aborted_ = false;
+	std::optional<Job> job_;
+	std::uint64_t number_ = 0; // of the job
+	Instant dial_at_{};
+	Duration pause_;
+	std::uint64_t images_sent_ = 0;
+
+	// The stream, and what belongs to it.
+	Stream<v1::ImageChunk> *stream_ = nullptr;
+	bool dialling_ = false;
+	std::uint64_t session_ = 0, stream_number_ = 0; // counts streams; the job that this one carries
+	bool greeted_ = false, writing_ = false, reading_ = false, closing_ = false;
+	std::uint64_t confirmed_bytes_ = 0, next_offset_ = 0;
+	v1::ImageChunk chunk_; // under way
+};
+
+} // namespace neuwerk::cluster

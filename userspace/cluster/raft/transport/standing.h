@@ -1,0 +1,16 @@
+// What members tell of themselves and remember of each other, as it travels.
+#pragma once
+
+#include "store/consensus/lives.h"
+
+#include "neuwerk/v1/raft.pb.h"
+
+namespace neuwerk::cluster {
+
+void put_standing(const consensus::Standing &standing, v1::RaftStanding &out);
+[[nodiscard]] consensus::Standing standing_of(const v1::RaftStanding &told);
+
+void put_remembered(const consensus::Remembered &remembered, v1::RaftStanding &out);
+[[nodiscard]] consensus::Remembered remembered_of(const v1::RaftStanding &told);
+
+} // namespace neuwerk::cluster

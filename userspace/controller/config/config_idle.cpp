@@ -1,0 +1,109 @@
+// Keys of the reference product that have nothing to do in this build (spec/http-api §10.3): its files are
+// valid here, and each such key is checked and warned about.
+#include "controller/config/config_sections.h"
+
+#include "base/text.h"
+
+#include <algorithm>
+#include <initializer_list>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+constexpr std::uint32_t thread_limit_count = 1024;
+constexpr std::uint32_t period_limit_s = 86'400;
+
+struct IdleKey {
+	std::string_view path, why;
+};
+constexpr std::string_view own_threads = "neuwerkd chooses its thread count automatically";
+constexpr std::string_view no_polling = "Kubernetes sources follow a watch, without polling";
+constexpr std::string_view no_cloud = "this build has no cloud integration";
+constexpr std::string_view no_proxy = "Neuwerk is not an HTTP proxy: it filters packets on dataplane.ports";
+constexpr IdleKey idle_keys[] = {
+	{"runtime.controlplane_worker_threads", own_threads},
+	{"runtime.http_worker_threads", own_threads},
+	{"runtime.kubernetes.reconcile_interval_secs", no_polling},
+	{"dataplane.admission.max_pending_tls_flows", "the number of waiting TLS flows has a fixed limit"},
+	{"integration.route_name", no_cloud},
+	{"integration.cluster_name", no_cloud},
+	{"integration.drain_timeout_secs", no_cloud},
+	{"integration.reconcile_interval_secs", no_cloud},
+	{"integration.membership.auto_evict_terminating", no_cloud},
+	{"integration.membership.stale_after_secs", no_cloud},
+	{"listeners", no_proxy},
+	{"routes", no_proxy},
+	{"backends", no_proxy},
+};
+
+// `ours` is the one value that this build can do; of `others` it knows what they mean.
+void read_only_choice(ConfigReader &section, std::string_view key, std::string_view ours,
+		      std::initializer_list<std::string_view> others, std::string_view why)
+{
+	section.scalar(key, [&](const std::string &written) -> Result<> {
+		if (written == ours)
+			return {};
+		if (std::ranges::find(others, written) != others.end())
+			return refuse(text('\'', written, "': ", why, ": only ", ours));
+		return refuse(text('\'', written, "' is not ", ours));
+	});
+}
+
+void read_number(ConfigReader &section, std::string_view key, std::uint32_t min, std::uint32_t max)
+{
+	std::uint32_t unused = 0;
+	section.number(key, unused, min, max);
+}
+
+} // namespace
+
+void read_idle_bootstrap(ConfigReader &bootstrap)
+{
+	read_only_choice(bootstrap, "cloud_provider", "none", {"aws", "azure", "gcp"}, no_cloud);
+	read_only_choice(bootstrap, "data_plane_mode", "dpdk", {"tun", "tap"},
+			 "packets are always processed by XDP and DPDK");
+}
+
+void read_idle_sections(ConfigReader &top, Config &config)
+{
+	for (const char *key : {"listeners", "routes", "backends"})
+		top.pass_over(key);
+	top.section("runtime", [&](ConfigReader &runtime) {
+		read_number(runtime, "controlplane_worker_threads", 1, thread_limit_count);
+		read_number(runtime, "http_worker_threads", 1, thread_limit_count);
+		runtime.section("kubernetes", [&](ConfigReader &kubernetes) {
+			read_number(kubernetes, "reconcile_interval_secs", 1, period_limit_s);
+			kubernetes.number("stale_grace_secs", config.kubernetes_grace_s, 0, period_limit_s);
+		});
+	});
+}
+
+void read_idle_integration(ConfigReader &integration)
+{
+	std::string unused;
+	read_only_choice(integration, "mode", "none", {"aws-asg", "azure-vmss", "gcp-mig"}, no_cloud);
+	integration.string("route_name", unused);
+	integration.string("cluster_name", unused);
+	read_number(integration, "drain_timeout_secs", 1, period_limit_s);
+	read_number(integration, "reconcile_interval_secs", 1, period_limit_s);
+}
+
+void read_idle_membership(ConfigReader &membership)
+{
+	bool unused = false;
+	membership.boolean("auto_evict_terminating", unused);
+	read_number(membership, "stale_after_secs", 0, period_limit_s);
+}
+
+std::vector<std::string> idle_warnings(const ConfigReader::Written &written)
+{
+	std::vector<std::string> warnings;
+	for (const IdleKey &key : idle_keys)
+		if (const auto found = written.find(std::string(key.path)); found != written.end())
+			warnings.push_back(
+				text(key.path, " has no effect (line ", found->second, "): ", key.why));
+	return warnings;
+}
+
+} // namespace neuwerk::daemon

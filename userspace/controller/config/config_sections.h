@@ -1,0 +1,51 @@
+// The parts of config.yaml that more than one source file reads. Inside this room only.
+#pragma once
+
+#include "controller/config/section.h"
+
+#include <functional>
+#include <string>
+#include <vector>
+
+namespace neuwerk::daemon {
+
+// A configuration, and which keys the file gave.
+struct ReadConfig {
+	Config config;
+	ConfigReader::Written written;
+};
+// As parse_config.
+[[nodiscard]] Result<ReadConfig> read_all(std::string_view yaml, const ClusterFlags &flags,
+					  ConfigSections sections);
+
+void read_dataplane(ConfigReader &dataplane, DataplaneConfig &out);
+void read_nat_and_admission(ConfigReader &dataplane, DataplaneConfig &out);
+void explain_nat_and_admission(ConfigPage &page, const DataplaneConfig &config);
+void read_host_services(ConfigReader &dataplane, DataplaneConfig &out); // after the ports and `ipv6`
+void add_host_service_warnings(Config &config);
+[[nodiscard]] Result<> read_side(const std::string &written, nw_side &out);
+
+// http, metrics, api, storage: everything about who may talk to us and how much.
+void read_listeners(ConfigReader &top, Config &out);
+
+// cluster and integration. Whether this node is a member, and of what, is settled when everything else is
+// read: it takes the flags and the paths of `out`. Fails with the name of the key or flag at fault.
+using SettleCluster = std::function<Result<>(Config &out)>;
+[[nodiscard]] SettleCluster read_cluster(ConfigReader &top, std::string &zone);
+
+// Keys that this build reads and has nothing to do with, of sections that also have others, and whole
+// sections.
+void read_idle_bootstrap(ConfigReader &bootstrap);
+void read_idle_integration(ConfigReader &integration);
+void read_idle_membership(ConfigReader &membership);
+void read_idle_sections(ConfigReader &top, Config &config); // and the one key of `runtime` that has an effect
+// A line for each of them that the file gives.
+[[nodiscard]] std::vector<std::string> idle_warnings(const ConfigReader::Written &written);
+
+// An absolute path without a trailing slash.
+[[nodiscard]] Result<std::string> parse_path(const std::string &written);
+
+// Fails when `written` cannot be the name of a network interface.
+[[nodiscard]] Result<> read_interface(const std::string &written, std::string &out);
+
+} // namespace neuwerk::daemon

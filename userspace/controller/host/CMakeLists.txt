@@ -1,0 +1,2 @@
+# The host's interfaces, addresses, routes and kernel settings.
+nw_module(host LINK nw_config nw_nic nw_netlink TEST_LINK nw_control)

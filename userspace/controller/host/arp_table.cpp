@@ -1,0 +1,71 @@
+// Implements ArpTable on the kernel's neighbour tables.
+#include "controller/host/arp_table.h"
+
+#include "base/netlink/tables.h"
+
+namespace neuwerk::daemon {
+
+namespace {
+
+ArpEntry arp_entry_of(const std::optional<netlink::Neighbour> &found)
+{
+	if (!found)
+		return {};
+	return {.exists = true,
+		.is_fixed = found->is_fixed(),
+		.has_mac = found->is_usable(),
+		.is_resolving = (found->state & NUD_INCOMPLETE) != 0,
+		.is_probed = (found->state & NUD_PROBE) != 0,
+		.confirmed_ago = found->confirmed_ago ? Duration(*found->confirmed_ago) : Duration::max()};
+}
+
+class KernelArpTable final : public ArpTable {
+public:
+	Result<ArpEntry> look(std::uint32_t interface_index, Address address) override
+	{
+		return netlink::Socket::open().map([&](netlink::Socket socket) {
+			return arp_entry_of(netlink::NeighbourEntry{socket, interface_index, address}.read());
+		});
+	}
+
+	// The kernel asks at once when an entry enters one of these states, and only then: every second
+	// otherwise.
+	void ask(std::uint32_t interface_index, Address address, bool by_broadcast) override
+	{
+		auto socket = netlink::Socket::open();
+		if (!socket)
+			return;
+		const netlink::NeighbourEntry entry{*socket, interface_index, address};
+		const ArpEntry now = arp_entry_of(entry.read());
+		if (now.is_fixed)
+			return;
+		if (now.has_mac && !by_broadcast) {
+			if (now.is_probed)
+				entry.set_state(NUD_STALE);
+			entry.set_state(NUD_PROBE);
+		} else if (now.has_mac || now.is_resolving) {
+			entry.set_state(NUD_FAILED);
+		}
+		entry.manage(now.exists ? NLM_F_REPLACE : NLM_F_CREATE | NLM_F_EXCL);
+	}
+
+	// The kernel asks for its own address, from that address: that is an announcement.
+	void announce(std::uint32_t interface_index, Address own_address) override
+	{
+		if (auto socket = netlink::Socket::open()) {
+			const netlink::NeighbourEntry entry{*socket, interface_index, own_address};
+			if (entry.create_and_solicit())
+				entry.remove();
+		}
+	}
+};
+
+} // namespace
+
+ArpTable &kernel_arp_table()
+{
+	static KernelArpTable table; // holds nothing
+	return table;
+}
+
+} // namespace neuwerk::daemon

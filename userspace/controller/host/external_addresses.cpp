@@ -1,0 +1,107 @@
+// Adds the configured external addresses to the outside port, and removes them again.
+#include "controller/host/host.h"
+
+#include "base/log.h"
+#include "base/text.h"
+#include "controller/host/netlink.h"
+
+#include <algorithm>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+// HostBefore has one of three values for each address.
+constexpr std::string_view key_prefix = "address:";
+constexpr const char *owned_by_host = "own";
+constexpr const char *added_by_us = "created";
+constexpr const char *probably_added = "added"; // It is removed only by an uninstall that still lists it.
+
+std::string key_of_address(const Address &address)
+{
+	return text(key_prefix, format_address(address));
+}
+
+bool port_has(const PortFacts &port, const Address &address)
+{
+	return std::ranges::count(port.addresses, address, &PortAddress::address) != 0;
+}
+
+std::vector<Address> stale_addresses(const DataplaneConfig &config, const HostBefore &before)
+{
+	const std::vector<Address> wanted = configured_external_addresses(config);
+	std::vector<Address> stale;
+	for (const auto &[key, value] : before.all()) {
+		if (!key.starts_with(key_prefix) || value != added_by_us)
+			continue;
+		const auto address = parse_ipv4(key.substr(key_prefix.size()));
+		if (address && std::ranges::count(wanted, *address) == 0)
+			stale.push_back(*address);
+	}
+	return stale;
+}
+
+} // namespace
+
+Result<> ensure_snat_address(const DataplaneConfig &config, const Facts &facts)
+{
+	for (const Address &address : configured_external_addresses(config)) {
+		const PortFacts &outside = facts_of_outside(config, facts);
+		if (outside.index == 0 || port_has(outside, address))
+			continue;
+		log::info(text("adding the SNAT address ", format_address(address), "/32 to ",
+			       outside.interface));
+		if (auto added = add_host_address(outside.index, address); !added)
+			return added;
+	}
+	return {};
+}
+
+void remember_snat_address(const DataplaneConfig &config, const Facts &facts, bool has_served,
+			   HostBefore &before)
+{
+	for (const Address &address : configured_external_addresses(config)) {
+		// The first release added its single address without a record.
+		const bool is_unsure = has_served && config.snat_addresses == std::vector{address};
+		if (port_has(facts_of_outside(config, facts), address))
+			before.remember(key_of_address(address), is_unsure ? probably_added : owned_by_host);
+		else
+			before.remember(key_of_address(address), added_by_us);
+	}
+}
+
+Result<> remove_stale_snat_addresses(const DataplaneConfig &config, const Facts &facts, HostBefore &before)
+{
+	if (config.ports.empty())
+		return {};
+	const PortFacts &outside = facts_of_outside(config, facts);
+	for (const Address &address : stale_addresses(config, before)) {
+		if (port_has(outside, address)) {
+			log::info(text("removing the former SNAT address ", format_address(address), " from ",
+				       outside.interface));
+			if (auto removed = remove_host_address(outside.index, address); !removed)
+				return removed;
+		}
+		if (auto forgotten = before.forget(key_of_address(address)); !forgotten)
+			return forgotten;
+	}
+	return {};
+}
+
+Result<> remove_snat_address(const DataplaneConfig &config, const Facts &facts, const HostBefore &before)
+{
+	if (config.ports.empty())
+		return {};
+	const PortFacts &outside = facts_of_outside(config, facts);
+	std::vector<Address> addresses = stale_addresses(config, before);
+	std::ranges::copy(configured_external_addresses(config), std::back_inserter(addresses));
+	for (const Address &address : addresses) {
+		if (outside.index == 0 || before.recall(key_of_address(address)) == owned_by_host)
+			continue;
+		if (auto removed = remove_host_address(outside.index, address); !removed)
+			return removed;
+	}
+	return {};
+}
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,54 @@
+// For tests of this room: a routing table and neighbours in memory.
+#pragma once
+
+#include "controller/host/routes.h"
+
+#include <map>
+#include <optional>
+#include <set>
+
+namespace neuwerk::daemon {
+
+// As two_ports() of fake_test_parts.h is connected: 10.0.0.0/24 by in0, the rest by out0 to 203.0.113.9.
+class FakeRoutes final : public Routes {
+public:
+	static constexpr Address gateway_address = ipv4(0xcb007109);
+
+	std::optional<Route> to_inside = Route{"in0", 2, {}};
+	std::optional<Route> elsewhere = Route{"out0", 3, gateway_address};
+	std::map<std::uint32_t, Address> gateways; // ifindex → of a route to some network there
+	std::map<std::uint32_t, Address> defaults; // the same of default routes, in force or not
+	NeighbourState gateway = NeighbourState::usable;
+	std::optional<Route> elsewhere_ipv6;
+	NeighbourState ipv6_gateway = NeighbourState::usable;
+	std::set<Address> kept; // neighbours that the kernel was asked for
+
+	Result<std::optional<Route>> to(Address destination) override
+	{
+		if (!destination.is_ipv4())
+			return elsewhere_ipv6;
+		return destination.to_ipv4() >> 8 == 0x0a0000 ? to_inside : elsewhere;
+	}
+	Result<std::optional<Address>> gateway_on(std::uint32_t interface_index, bool with_default,
+						  IpFamily family) override
+	{
+		if (family == IpFamily::ipv6)
+			return std::nullopt;
+		if (const auto entry = gateways.find(interface_index); entry != gateways.end())
+			return entry->second;
+		if (const auto entry = defaults.find(interface_index);
+		    with_default && entry != defaults.end())
+			return entry->second;
+		return std::nullopt;
+	}
+	Result<NeighbourState> neighbour(std::uint32_t, Address address) override
+	{
+		return address.is_ipv4() ? gateway : ipv6_gateway;
+	}
+	void keep_resolved(std::uint32_t, Address address) override
+	{
+		kept.insert(address);
+	}
+};
+
+} // namespace neuwerk::daemon

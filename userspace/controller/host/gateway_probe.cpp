@@ -1,0 +1,51 @@
+// Questions to gateways, and what their silence means.
+#include "controller/host/gateway_probe.h"
+
+#include <algorithm>
+
+namespace neuwerk::daemon {
+
+GatewayProbe::Gateway &GatewayProbe::find(std::uint32_t interface_index, Address address)
+{
+	const auto known = std::ranges::find_if(gateways_, [&](const Gateway &gateway) {
+		return gateway.interface_index == interface_index && gateway.address == address;
+	});
+	if (known != gateways_.end())
+		return *known;
+	Gateway &place = gateways_[oldest_++ % gateway_limit];
+	place = {.interface_index = interface_index, .address = address};
+	return place;
+}
+
+Result<NeighbourState> GatewayProbe::neighbour(std::uint32_t interface_index, Address address)
+{
+	const auto entry = arp_.look(interface_index, address);
+	if (!entry)
+		return tl::unexpected(entry.error());
+	if (entry->is_fixed)
+		return NeighbourState::usable;
+	const std::scoped_lock lock(mutex_);
+	Gateway &gateway = find(interface_index, address);
+	const Instant now = now_();
+	const bool is_answered = gateway.asked == Instant{} || entry->confirmed_ago <= now - gateway.asked;
+	if (is_answered)
+		gateway.asked = {};
+	const bool is_silent = !is_answered && now - gateway.asked >= patience;
+	if (now >= gateway.next) {
+		arp_.ask(interface_index, address, is_silent);
+		if (is_answered)
+			gateway.asked = now;
+		gateway.next = now + (is_answered ? period : pause);
+	}
+	if (is_silent)
+		return NeighbourState::failed;
+	return entry->has_mac ? NeighbourState::usable : NeighbourState::resolving;
+}
+
+Routes &probed_routes()
+{
+	static GatewayProbe probe(kernel_routes(), kernel_arp_table(), std::chrono::steady_clock::now);
+	return probe;
+}
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,60 @@
+// What neuwerkd does to its host beside the corridor: lock, directories, settings, the SNAT address.
+#pragma once
+
+#include "base/fd.h"
+#include "base/result.h"
+#include "controller/config/config.h"
+#include "controller/host/forwarding.h"
+#include "controller/host/host_before.h"
+#include "controller/host/surroundings.h"
+
+#include <string>
+
+namespace neuwerk::daemon {
+
+// Held until the Fd closes. Fails with conflict, naming the holder's pid, when another neuwerkd has it.
+[[nodiscard]] Result<Fd> lock_instance(const std::string &path);
+
+// Whether the state directory shows that some neuwerkd, maybe an earlier version, has served on this host.
+[[nodiscard]] bool has_served(const Config &config);
+
+// Uses the current address of the management interface. Fails with unavailable while it has none.
+[[nodiscard]] Result<Listeners> find_listeners(const Config &config);
+
+// In this network namespace: ip_forward 0, because a detached program must not leave a router behind that
+// translates nothing, and for the host's own connections a range of ports that SNAT never uses.
+[[nodiscard]] Result<> change_settings(HostBefore &before);
+// Of a data port, at every start and whenever the port was made anew: the kernel answers ARP on it only for
+// the addresses that stand on it, so that nobody outside learns of an inside one, and tells neighbours of a
+// new MAC. A port that does not exist has none.
+[[nodiscard]] Result<> change_port_settings(HostBefore &before, const std::string &interface);
+// The offloads, queues and MTU that the dataplane changes. A driver that refuses an old value gets a warning.
+void remember_nic_setting(HostBefore &before, const dataplane::NicSetting &old);
+void restore_nic_settings(const HostBefore &before);
+// Switches off redirects on a port with clients, and router advertisements on an inside port. The settings
+// protect the host while no program is attached.
+[[nodiscard]] Result<> ignore_client_routers(HostBefore &before, const dataplane::PortSpec &port);
+// Removes the routes through a gateway on this port that came from router advertisements, and logs each. It
+// walks the IPv6 routing table. has_advertised_default_route() costs one lookup.
+[[nodiscard]] Result<> remove_advertised_routes(const PortFacts &port);
+[[nodiscard]] bool has_advertised_default_route(const PortFacts &port);
+// The range that the host had: "32768 60999".
+[[nodiscard]] std::string own_ports_of(const HostBefore &before);
+
+[[nodiscard]] Result<Facts> facts_of(const DataplaneConfig &config);
+
+// Puts each configured external address on the outside port as /32, so that the kernel answers ARP for it.
+// The addresses stay when neuwerkd ends, because XDP keeps translating.
+[[nodiscard]] Result<> ensure_snat_address(const DataplaneConfig &config, const Facts &facts);
+
+// Records which of these addresses the host already has. Call it before ensure_snat_address.
+void remember_snat_address(const DataplaneConfig &config, const Facts &facts, bool has_served,
+			   HostBefore &before);
+// Removes the addresses that neuwerkd added and that the configuration no longer has.
+[[nodiscard]] Result<> remove_stale_snat_addresses(const DataplaneConfig &config, const Facts &facts,
+						   HostBefore &before);
+// Removes all addresses that neuwerkd added.
+[[nodiscard]] Result<> remove_snat_address(const DataplaneConfig &config, const Facts &facts,
+					   const HostBefore &before);
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,128 @@
+// The memory of a host's own settings.
+#include "controller/host/host_before.h"
+
+#include "base/fd.h"
+#include "base/log.h"
+#include "base/text.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <sstream>
+#include <utility>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+// As the kernel takes it: no newline, one space where it prints a tab.
+std::string value_of(std::string content)
+{
+	std::ranges::replace(content, '\t', ' ');
+	while (content.ends_with('\n') || content.ends_with(' '))
+		content.pop_back();
+	return content;
+}
+
+} // namespace
+
+Result<> write_note(Files &files, const std::string &path, const std::string &content)
+{
+	return write_whole(files, path, content);
+}
+
+Result<> write_setting(const std::string &path, const std::string &content)
+{
+	const Fd file(open(path.c_str(), O_WRONLY | O_CLOEXEC));
+	if (!file || write(file.get(), content.data(), content.size()) != std::ssize(content))
+		return tl::unexpected(system_error("write", path, errno));
+	return {};
+}
+
+HostBefore::HostBefore(Files &files, const std::string &state_directory, bool is_late, WriteSetting write)
+    : files_(files), path_(state_directory + "/host-before"), is_late_(is_late), write_(std::move(write))
+{
+	std::istringstream lines(files_.read(path_).value_or(""));
+	for (std::string line; std::getline(lines, line);)
+		if (const auto space = line.find(' '); space != std::string::npos && !line.starts_with('#'))
+			values_.emplace(line.substr(0, space), line.substr(space + 1));
+}
+
+Result<bool> HostBefore::change(const std::string &path, const std::string &content)
+{
+	const auto now = files_.read(path);
+	if (!now)
+		return tl::unexpected(now.error());
+	const std::string value = value_of(*now);
+	const bool is_so = value == content;
+	if (!is_so || !is_late_)
+		remember(path, value);
+	if (is_so)
+		return false;
+	if (const auto written = write_(path, content); !written)
+		return tl::unexpected(written.error());
+	return true;
+}
+
+void HostBefore::remember(const std::string &key, const std::string &value)
+{
+	if (!values_.emplace(key, value).second)
+		return;
+	if (const auto written = save(); !written)
+		log::warning(text("neuwerkd uninstall will not put back ", key, " (", value,
+				  "): ", written.error().what));
+}
+
+Result<> HostBefore::forget(const std::string &key)
+{
+	return values_.erase(key) == 0 ? Result<>() : save();
+}
+
+Result<> HostBefore::save() const
+{
+	std::string content = "# What `neuwerkd uninstall` puts back.\n";
+	for (const auto &[name, before] : values_)
+		content += text(name, ' ', before, '\n');
+	return write_note(files_, path_, content);
+}
+
+Result<bool> HostBefore::restore(const std::string &path)
+{
+	const auto found = values_.find(path);
+	if (found == values_.end())
+		return false;
+	if (const auto written = write_(path, found->second); !written)
+		return tl::unexpected(written.error());
+	log::info(text("put back ", path, ": ", found->second));
+	values_.erase(found);
+	return save().map([] { return true; });
+}
+
+std::string HostBefore::recall(const std::string &key) const
+{
+	const auto found = values_.find(key);
+	return found == values_.end() ? std::string() : found->second;
+}
+
+Result<bool> HostBefore::restore()
+{
+	for (const auto &[path, before] : values_) {
+		if (!path.starts_with('/'))
+			continue;
+		const auto now = files_.read(path);
+		if (now ? value_of(*now) == before : now.error().kind == ErrorKind::not_found)
+			continue; // or the interface that it belonged to is gone
+		if (const auto written = write_(path, before); !written)
+			return tl::unexpected(written.error());
+		log::info(text("put back ", path, ": ", before));
+	}
+	const bool had_any = !values_.empty();
+	values_.clear();
+	if (auto removed = files_.remove(path_); !removed)
+		return tl::unexpected(removed.error());
+	return had_any;
+}
+
+} // namespace neuwerk::daemon

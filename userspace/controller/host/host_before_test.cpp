@@ -1,0 +1,131 @@
+// What uninstall puts back.
+#include "controller/host/host_before.h"
+
+#include "controller/policy/fake_test_parts.h"
+#include "controller/host/host.h"
+
+#include <doctest/doctest.h>
+
+using namespace neuwerk;
+using namespace neuwerk::daemon;
+
+namespace {
+
+const std::string forward = "/proc/sys/net/ipv4/ip_forward";
+const std::string range = "/proc/sys/net/ipv4/ip_local_port_range";
+
+// A router as it comes, with a directory for us.
+struct Host {
+	FakeFiles files;
+	Host()
+	{
+		files.content[forward] = "1\n";
+		files.content[range] = "32768\t60999\n";
+	}
+	HostBefore before(bool is_late = false)
+	{
+		return {files, "/state", is_late,
+			[this](const std::string &path, const std::string &content) {
+				files.content[path] = content + '\n';
+				return Result<>{};
+			}};
+	}
+};
+
+} // namespace
+
+TEST_CASE("the first value counts, over starts and over whoever changed it meanwhile")
+{
+	Host host;
+	REQUIRE(host.before().change(forward, "0"));
+	REQUIRE(host.before().change(range, "28672 32767"));
+	CHECK(host.files.content[forward] == "0\n");
+	host.files.content[range] = "1024\t65535\n";
+	REQUIRE(host.before().change(range, "28672 32767"));
+
+	CHECK(host.before().restore().value());
+	CHECK(host.files.content[forward] == "1\n");
+	CHECK(host.files.content[range] == "32768 60999\n");
+	CHECK_FALSE(host.before().restore().value());
+}
+
+TEST_CASE("a host that never forwarded does not begin to, though somebody tried while we ran")
+{
+	Host host;
+	host.files.content[forward] = "0\n";
+	REQUIRE(host.before().change(forward, "0"));
+	host.files.content[forward] = "1\n";
+	REQUIRE(host.before().change(forward, "0"));
+	REQUIRE(host.before().restore());
+	CHECK(host.files.content[forward] == "0\n");
+}
+
+TEST_CASE("what an earlier version may have changed is not taken for the host's own")
+{
+	Host host;
+	host.files.content[forward] = "0\n";
+	REQUIRE(host.before(true).change(forward, "0"));
+	host.files.content[forward] = "1\n"; // the next boot, by sysctl.d
+	REQUIRE(host.before(true).change(forward, "0"));
+	REQUIRE(host.before(true).restore());
+	CHECK(host.files.content[forward] == "1\n");
+}
+
+TEST_CASE("a start that was killed after it wrote the note and before the change loses nothing")
+{
+	Host host;
+	HostBefore killed(host.files, "/state", false, [](const std::string &, const std::string &) {
+		return Result<>(fail(ErrorKind::internal, "killed"));
+	});
+	CHECK_FALSE(killed.change(forward, "0"));
+	REQUIRE(host.before().change(forward, "0"));
+	REQUIRE(host.before().restore());
+	CHECK(host.files.content[forward] == "1\n");
+}
+
+TEST_CASE("a full disk keeps nobody from closing the way")
+{
+	Host host;
+	host.files.disk_is_full = true;
+	REQUIRE(host.before().change(forward, "0"));
+	CHECK(host.files.content[forward] == "0\n");
+}
+
+TEST_CASE("a port answers ARP for its own addresses only, also when it is made anew, and gives that back")
+{
+	Host host;
+	const std::string folder = "/proc/sys/net/ipv4/conf/", ignore = "/arp_ignore";
+	const auto make = [&](const std::string &interface) {
+		for (const char *name : {"/arp_ignore", "/arp_announce", "/arp_notify"})
+			host.files.content[folder + interface + name] = "0\n";
+	};
+	make("eth0");
+	make("eth1");
+	for (const char *interface : {"eth0", "eth1", "late0"}) {
+		HostBefore before = host.before();
+		REQUIRE(change_port_settings(before, interface));
+	}
+	CHECK(host.files.content[folder + "eth1" + ignore] == "1\n");
+
+	make("eth1"); // the driver was loaded again
+	HostBefore before = host.before();
+	REQUIRE(change_port_settings(before, "eth1"));
+	CHECK(host.files.content[folder + "eth1" + ignore] == "1\n");
+
+	std::erase_if(host.files.content,
+		      [](const auto &file) { return file.first.find("/eth0/") != std::string::npos; });
+	CHECK(before.restore().value());
+	CHECK(host.files.content[folder + "eth1" + ignore] == "0\n");
+	CHECK_FALSE(host.files.content.contains(folder + "eth0" + ignore));
+}
+
+TEST_CASE("one setting is put back once, and the others stay remembered")
+{
+	Host host;
+	REQUIRE(host.before().change(forward, "0"));
+	REQUIRE(host.before().change(range, "28672 32767"));
+	CHECK(host.before().restore(forward).value());
+	CHECK(host.files.content[forward] == "1\n");
+	CHECK_FALSE(host.before().restore(forward).value());
+	CHECK(host.before().recall(range) == "32768 60999");
+}

@@ -1,0 +1,178 @@
+// Reads the state of the data ports from the kernel, and changes their addresses.
+#include "controller/host/netlink.h"
+
+#include "base/files.h"
+#include "base/text.h"
+#include "dataplane/nic/attachments.h"
+#include "controller/host/routes.h"
+#include "base/netlink/tables.h"
+
+#include <net/if.h>
+
+#include <linux/if.h> // It must follow net/if.h.
+
+#include <algorithm>
+#include <cerrno>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+constexpr int drain_limit_datagrams = 4096; // The socket stays readable if more are queued.
+
+// Each request names one interface, so other interfaces cost nothing. AddressWatch reports a change between
+// two requests.
+Result<> read_link(PortFacts &port)
+{
+	const auto parse = [&](const netlink::Message &message) {
+		const auto link = message.body<ifinfomsg>();
+		const auto attributes = message.attributes<ifinfomsg>();
+		const netlink::Attributes xdp{attributes.payload(IFLA_XDP)};
+		port.index = static_cast<std::uint32_t>(link.ifi_index);
+		port.up = (link.ifi_flags & IFF_UP) != 0;
+		port.has_carrier = (link.ifi_flags & IFF_LOWER_UP) != 0;
+		port.mtu = attributes.u32(IFLA_MTU);
+		port.mac = attributes.get<netlink::Mac>(IFLA_ADDRESS).value_or(port.mac);
+		port.has_xdp = xdp.get<std::uint8_t>(IFLA_XDP_ATTACHED).value_or(XDP_ATTACHED_NONE) !=
+			       XDP_ATTACHED_NONE;
+	};
+	const auto error = netlink::ask(netlink::link_request(RTM_GETLINK, port.interface), parse);
+	if (!error)
+		return tl::unexpected(error.error());
+	if (*error != 0 && *error != ENODEV && *error != ERANGE) // ERANGE: longer than any name can be
+		return tl::unexpected(system_error("netlink: link", port.interface, *error));
+	port.has_xdp = port.has_xdp || (port.index != 0 && dataplane::tc_program_id(port.index) != 0);
+	return {};
+}
+
+Result<> read_addresses(PortFacts &port, std::uint8_t family)
+{
+	auto &addresses = family == AF_INET ? port.addresses : port.ipv6_addresses;
+	return netlink::list_addresses(port.index, family).map([&](const auto &listed) {
+		for (const netlink::InterfaceAddress &each : listed)
+			addresses.push_back({each.address, each.prefix_length, each.is_global});
+	});
+}
+
+// Without a route the kernel has an error, and the port no gateway.
+Result<> read_gateway(PortFacts &port, IpFamily family)
+{
+	const auto request = netlink::route_lookup(internet_address(family)).put(RTA_OIF, port.index);
+	const auto error = netlink::ask(request, [&](const netlink::Message &route) {
+		if (const auto hop = netlink::next_hop_of(route))
+			(family == IpFamily::ipv4 ? port.gateway : port.ipv6_gateway) = hop->gateway;
+	});
+	return error ? Result<>{} : tl::unexpected(error.error());
+}
+
+// Only routes show what a port without an IPv4 address carries. The tables are walked only if the default
+// routes do not tell.
+Result<> read_routes(PortFacts &port, bool with_ipv6)
+{
+	if (auto read = read_gateway(port, IpFamily::ipv4); !read)
+		return read;
+	if (std::ranges::any_of(port.addresses, &PortAddress::global))
+		return {};
+	port.is_unnumbered = !port.gateway.is_ipv4();
+	if (!port.is_unnumbered) {
+		const auto gateway = kernel_routes().gateway_on(port.index, true, IpFamily::ipv4);
+		if (!gateway)
+			return tl::unexpected(gateway.error());
+		// Unspecified: a multipath route or a nexthop object.
+		port.is_unnumbered = *gateway && (!(*gateway)->is_ipv4() || (*gateway)->is_unspecified());
+	}
+	if (!with_ipv6)
+		return {};
+	if (auto read = read_gateway(port, IpFamily::ipv6); !read)
+		return read;
+	port.has_ipv6_route = !port.ipv6_gateway.is_unspecified();
+	if (port.has_ipv6_route)
+		return {};
+	const auto gateway = kernel_routes().gateway_on(port.index, true, IpFamily::ipv6);
+	if (!gateway)
+		return tl::unexpected(gateway.error());
+	port.has_ipv6_route = gateway->has_value();
+	return {};
+}
+
+netlink::Request address_request(std::uint16_t type, std::uint16_t flags, std::uint32_t index,
+				 Address address)
+{
+	const ifaddrmsg body{.ifa_family = AF_INET,
+			     .ifa_prefixlen = 32,
+			     .ifa_scope = RT_SCOPE_UNIVERSE,
+			     .ifa_index = index};
+	return netlink::Request(type, flags, body).put(IFA_LOCAL, address).put(IFA_ADDRESS, address);
+}
+
+} // namespace
+
+Result<Facts> read_facts(const std::vector<std::string> &interfaces, bool with_ipv6)
+{
+	Facts facts;
+	for (const std::string &name : interfaces) {
+		PortFacts port{.interface = name,
+			       .index = 0,
+			       .mtu = 0,
+			       .up = false,
+			       .has_xdp = false,
+			       .addresses = {}};
+		if (auto link = read_link(port); !link)
+			return tl::unexpected(link.error());
+		if (port.index != 0) {
+			if (auto addresses = read_addresses(port, AF_INET); !addresses)
+				return tl::unexpected(addresses.error());
+			if (auto addresses = with_ipv6 ? read_addresses(port, AF_INET6) : Result<>();
+			    !addresses)
+				return tl::unexpected(addresses.error());
+			if (auto routes = read_routes(port, with_ipv6); !routes)
+				return tl::unexpected(routes.error());
+		}
+		facts.push_back(std::move(port));
+	}
+	return facts;
+}
+
+std::int64_t read_lease_expiry_s(const std::vector<std::string> &interfaces, std::int64_t now_s)
+{
+	std::optional<std::uint32_t> shortest_s;
+	for (const std::string &name : interfaces) {
+		const std::uint32_t index = if_nametoindex(name.c_str());
+		if (index == 0)
+			continue;
+		if (const auto addresses = netlink::list_addresses(index, AF_INET))
+			for (const netlink::InterfaceAddress &each : *addresses)
+				if (each.is_global && each.lifetime_s)
+					shortest_s =
+						std::min(*each.lifetime_s, shortest_s.value_or(UINT32_MAX));
+	}
+	return shortest_s ? now_s + *shortest_s : 0;
+}
+
+Result<> add_host_address(std::uint32_t interface_index, Address address)
+{
+	const auto request =
+		address_request(RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, interface_index, address);
+	return netlink::change(request, {EEXIST}, "add address", format_address(address)).map([](bool) {});
+}
+
+Result<> remove_host_address(std::uint32_t interface_index, Address address)
+{
+	const auto request = address_request(RTM_DELADDR, 0, interface_index, address);
+	return netlink::change(request, {EADDRNOTAVAIL, ENODEV}, "remove address", format_address(address))
+		.map([](bool) {});
+}
+
+Result<AddressWatch> AddressWatch::open()
+{
+	return netlink::Socket::open(NETLINK_ROUTE, RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR)
+		.map([](netlink::Socket socket) { return AddressWatch(std::move(socket)); });
+}
+
+void AddressWatch::drain()
+{
+	socket_.drain(
+		drain_limit_datagrams); // Lost notifications do no harm: the caller reads everything again.
+}
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,43 @@
+// The kernel's view of network interfaces: read, watched, and the SNAT address added.
+#pragma once
+
+#include "base/result.h"
+#include "controller/host/surroundings.h"
+#include "base/netlink/netlink.h"
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace neuwerk::daemon {
+
+// One entry per name, in that order; an interface that does not exist has index 0.
+[[nodiscard]] Result<Facts> read_facts(const std::vector<std::string> &interfaces, bool with_ipv6 = false);
+
+// Returns the Unix time at which the first DHCP lease on these interfaces ends, or 0 if there is none. A DHCP
+// client gives the kernel the lease time as the lifetime of the IPv4 address.
+[[nodiscard]] std::int64_t read_lease_expiry_s(const std::vector<std::string> &interfaces,
+					       std::int64_t now_s);
+
+// `address` (host byte order) as /32 on the interface. Fails with forbidden without CAP_NET_ADMIN.
+[[nodiscard]] Result<> add_host_address(std::uint32_t interface_index,
+					Address address); // there already: fine
+[[nodiscard]] Result<> remove_host_address(std::uint32_t interface_index,
+					   Address address); // absent: fine
+
+// Readable whenever a link or an address of this network namespace changed.
+class AddressWatch {
+public:
+	[[nodiscard]] static Result<AddressWatch> open();
+	[[nodiscard]] int fd() const
+	{
+		return socket_.fd();
+	}
+	void drain(); // forgets what was reported: the caller reads the facts anew
+
+private:
+	explicit AddressWatch(netlink::Socket socket) : socket_(std::move(socket)) {}
+	netlink::Socket socket_;
+};
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,113 @@
+// The way of a packet that the policy lets pass: what would keep it all the same.
+#include "controller/host/packet_way.h"
+
+#include "controller/policy/fake_test_parts.h"
+#include "controller/host/fake_routes.h"
+
+#include <doctest/doctest.h>
+
+using namespace neuwerk;
+using namespace neuwerk::daemon;
+
+namespace {
+
+struct Bench {
+	Config config = two_arm();
+	Facts facts = two_ports();
+	FakeRoutes routes;
+	GatewayWatch watch;
+	model::Packet question{.source = ipv4(0x0a000005),
+			       .destination = ipv4(0xc6336407), // 198.51.100.7
+			       .protocol = 6,
+			       .source_port = 0,
+			       .destination_port = 443};
+
+	PacketWay walk()
+	{
+		const Grounds grounds{config.dataplane, facts, routes, watch};
+		auto way = way_in(question, grounds);
+		REQUIRE(way);
+		if (!way->stop)
+			way = way_through(question, grounds, std::move(*way));
+		REQUIRE(way);
+		return *way;
+	}
+	std::string stopped(nw_verdict verdict)
+	{
+		const PacketWay way = walk();
+		REQUIRE(way.stop);
+		CHECK(way.stop->verdict == verdict);
+		return way.stop->why;
+	}
+};
+
+} // namespace
+
+TEST_CASE_FIXTURE(Bench, "a packet that passes is told with its ports, its gateway and its new source")
+{
+	const PacketWay way = walk();
+	CHECK_FALSE(way.stop);
+	CHECK(way.ingress == "in0");
+	CHECK(way.egress == "out0");
+	CHECK(way.gateway == "203.0.113.9");
+	CHECK(way.external_address == "203.0.113.1");
+	config.dataplane.snat_mode = NW_SNAT_NONE;
+	routes.elsewhere->gateway = {};
+	CHECK(walk().external_address.empty());
+	CHECK(walk().gateway.empty());
+}
+
+TEST_CASE_FIXTURE(Bench, "a port without our program gives its packets to the host, which forwards none")
+{
+	facts[0].has_xdp = false;
+	CHECK(stopped(NW_VERDICT_passed_to_kernel) ==
+	      "no XDP program on in0: its packets go to the kernel, which does not forward them");
+}
+
+TEST_CASE_FIXTURE(Bench, "a packet without a next hop is dropped, and why is said")
+{
+	routes.gateway = NeighbourState::failed;
+	CHECK(stopped(NW_VERDICT_dropped_no_next_hop) == "gateway 203.0.113.9 does not answer ARP on out0");
+	routes.elsewhere->gateway = {};
+	CHECK(stopped(NW_VERDICT_dropped_no_next_hop) == "198.51.100.7 does not answer ARP on out0");
+	routes.elsewhere = Route{"eth0", 9, ipv4(0x0a090001)};
+	CHECK(stopped(NW_VERDICT_dropped_no_next_hop) ==
+	      "the route to 198.51.100.7 leaves by eth0, which is not a data port");
+	routes.elsewhere.reset();
+	CHECK(stopped(NW_VERDICT_dropped_no_next_hop) == "no route to 198.51.100.7");
+}
+
+TEST_CASE_FIXTURE(Bench,
+		  "a gateway that /ready knows to be silent is silent here too, while it is asked again")
+{
+	(void)watch.is_silent(*routes.elsewhere, NeighbourState::failed, {});
+	routes.gateway = NeighbourState::resolving;
+	CHECK(stopped(NW_VERDICT_dropped_no_next_hop) == "gateway 203.0.113.9 does not answer ARP on out0");
+	routes.gateway = NeighbourState::usable;
+	CHECK_FALSE(walk().stop);
+}
+
+TEST_CASE_FIXTURE(Bench,
+		  "a packet that would turn back inside, or whose answer would not find back, is dropped")
+{
+	routes.elsewhere = Route{"in0", 2, ipv4(0x0a000009)};
+	CHECK(stopped(NW_VERDICT_dropped_east_west) == "the route to 198.51.100.7 uses the inside port in0");
+	routes.elsewhere = Route{"out0", 3, FakeRoutes::gateway_address};
+	question.source = ipv4(0x0a090909);
+	CHECK(stopped(NW_VERDICT_dropped_wrong_side) ==
+	      "no inside port has a route to 10.9.9.9: replies could not be delivered");
+}
+
+TEST_CASE_FIXTURE(Bench, "links that are down and a missing address to translate to keep a packet")
+{
+	facts[1].has_carrier = false;
+	CHECK(stopped(NW_VERDICT_dropped_no_next_hop) ==
+	      "interface out0 has no carrier: check the cable or virtual link");
+	facts = two_ports();
+	facts[0].has_carrier = false;
+	CHECK(stopped(NW_VERDICT_dropped_no_next_hop) ==
+	      "interface in0 has no carrier: check the cable or virtual link");
+	facts = two_ports();
+	facts[1].addresses.clear();
+	CHECK(stopped(NW_VERDICT_dropped_no_snat_address) == "no SNAT address on out0 yet");
+}

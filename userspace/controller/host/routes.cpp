@@ -1,0 +1,86 @@
+// Implements Routes on the kernel's tables.
+#include "controller/host/routes.h"
+
+#include "base/netlink/tables.h"
+
+#include <net/if.h>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+// The kernel probes a neighbour for 3 s before it gives up. `ip neigh flush` sets NUD_FAILED at once.
+constexpr auto probe_time_min = std::chrono::seconds(2);
+
+class KernelRoutes final : public Routes {
+public:
+	Result<std::optional<Route>> to(Address destination) override
+	{
+		std::optional<Route> found;
+		const auto parse = [&](const netlink::Message &route) {
+			const auto hop = netlink::next_hop_of(route);
+			if (std::array<char, IF_NAMESIZE> name{};
+			    hop && if_indextoname(hop->ifindex, name.data()))
+				found = {name.data(), hop->ifindex, hop->gateway};
+		};
+		return netlink::ask(netlink::route_lookup(destination), parse).map([&](int) {
+			return found;
+		});
+	}
+
+	// Host routes do not count, because DHCP clients add them for DNS and time servers.
+	Result<std::optional<Address>> gateway_on(std::uint32_t interface_index, bool with_default,
+						  IpFamily family) override
+	{
+		const std::uint8_t wanted = family == IpFamily::ipv4 ? AF_INET : AF_INET6;
+		const int host_length = family == IpFamily::ipv4 ? 32 : 128;
+		std::optional<Address> gateway;
+		bool is_found = false;
+		const auto parse = [&](const netlink::Message &message) {
+			const auto route = message.body<rtmsg>();
+			// A kernel without IPv6 lists the other families instead.
+			if (route.rtm_family != wanted || route.rtm_dst_len == host_length ||
+			    (route.rtm_dst_len == 0 && !with_default))
+				return;
+			const auto hop = netlink::next_hop_of(message);
+			is_found = hop && (!hop->gateway.is_unspecified() || hop->ifindex == 0);
+			if (is_found)
+				gateway = hop->gateway;
+		};
+		return netlink::dump_matching(netlink::route_dump(interface_index, wanted), parse, is_found)
+			.map([&](int) { return gateway; });
+	}
+
+	Result<NeighbourState> neighbour(std::uint32_t interface_index, Address address) override
+	{
+		return netlink::Socket::open().map([&](netlink::Socket socket) {
+			const auto entry = netlink::NeighbourEntry{socket, interface_index, address}.read();
+			if (!entry || entry->state == NUD_NONE)
+				return NeighbourState::unknown;
+			if (entry->state & NUD_FAILED)
+				return entry->confirmed_ago.value_or(probe_time_min) < probe_time_min
+					       ? NeighbourState::unknown
+					       : NeighbourState::failed;
+			return entry->state & NUD_INCOMPLETE ? NeighbourState::resolving
+							     : NeighbourState::usable;
+		});
+	}
+
+	// Without the privilege, only the poller resolves the neighbour.
+	void keep_resolved(std::uint32_t interface_index, Address address) override
+	{
+		if (auto socket = netlink::Socket::open())
+			netlink::NeighbourEntry{*socket, interface_index, address}.manage(NLM_F_CREATE |
+											  NLM_F_REPLACE);
+	}
+};
+
+} // namespace
+
+Routes &kernel_routes()
+{
+	static KernelRoutes routes; // holds nothing
+	return routes;
+}
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,191 @@
+// The way out of the outside port: what counts as one, and a gateway that comes and goes.
+#include "controller/host/way_out.h"
+
+#include "base/address.h"
+#include "controller/policy/fake_test_parts.h"
+#include "controller/host/fake_routes.h"
+
+#include <doctest/doctest.h>
+
+using namespace neuwerk;
+using namespace neuwerk::daemon;
+using namespace std::chrono_literals;
+
+namespace {
+
+struct Bench {
+	Config config = two_arm();
+	Facts facts = two_ports();
+	FakeRoutes routes;
+	GatewayWatch watch;
+	ManualClock clock;
+
+	WayOut look()
+	{
+		const auto way = way_out(config.dataplane, facts, routes, watch, clock.now());
+		REQUIRE(way);
+		CHECK(way->fault.empty() != way->detail.empty());
+		return *way;
+	}
+	std::string fault()
+	{
+		return look().fault;
+	}
+};
+
+const PortAddress inside_ipv6{parse_address("2001:db8:1::1").value(), 64, true};
+const Route ipv6_route{"out0", 3, parse_address("fe80::9").value()};
+
+struct DualStack : Bench {
+	DualStack()
+	{
+		config.dataplane.ipv6 = true;
+		facts[0].ipv6_addresses = {inside_ipv6};
+		routes.elsewhere_ipv6 = ipv6_route;
+	}
+};
+
+} // namespace
+
+TEST_CASE_FIXTURE(Bench, "packets leave by the outside port to a gateway, or to neighbours of their own")
+{
+	CHECK(look().detail == "by out0 to gateway 203.0.113.9");
+	routes.elsewhere->gateway = {};
+	routes.gateway = NeighbourState::failed; // of whom? there is none
+	CHECK(look().detail == "by out0");
+}
+
+TEST_CASE_FIXTURE(Bench, "without a route out there is no next hop, and the advice is a command")
+{
+	routes.elsewhere.reset();
+	CHECK(fault() == "no default route on out0: ip route add default via GATEWAY dev out0");
+	facts[1].up = false;
+	CHECK(fault() == "nothing leaves: interface out0 is down");
+}
+
+TEST_CASE_FIXTURE(Bench, "a default route by another interface wins over ours, and is named")
+{
+	routes.elsewhere = Route{"eth0", 9, ipv4(0x0a090001)};
+	routes.defaults = {{3, FakeRoutes::gateway_address}}; // with a higher metric
+	CHECK(fault() == "outbound traffic is routed through eth0, not through out0: give the default route "
+			 "on out0 the lowest metric");
+	routes.gateways = {
+		{3, FakeRoutes::gateway_address}}; // but some network is served, and that was meant
+	CHECK(look().detail == "by out0 to gateway 203.0.113.9");
+}
+
+TEST_CASE_FIXTURE(Bench, "a black hole or a network of documentation addresses hides no default route")
+{
+	routes.elsewhere.reset();
+	routes.defaults = {{3, FakeRoutes::gateway_address}};
+	CHECK(look().detail == "by out0 to gateway 203.0.113.9");
+	routes.elsewhere = Route{"mgmt", 9, {}};
+	CHECK(look().detail == "by out0 to gateway 203.0.113.9");
+	routes.defaults = {{2, ipv4(0x0a000009)}};
+	CHECK(fault().starts_with("no default route on out0")); // inside is no way out
+}
+
+TEST_CASE_FIXTURE(Bench,
+		  "a gateway is silent from the first failure until it answers, also while it is asked again")
+{
+	constexpr const char *silent = "gateway 203.0.113.9 does not answer ARP on out0: check that the "
+				       "gateway is up and on this network";
+	for (const auto state :
+	     {NeighbourState::unknown, NeighbourState::resolving, NeighbourState::usable}) {
+		routes.gateway = state;
+		CHECK(fault().empty());
+	}
+	routes.gateway = NeighbourState::failed;
+	CHECK(fault() == silent);
+	for (const auto state :
+	     {NeighbourState::resolving, NeighbourState::failed, NeighbourState::unknown}) {
+		routes.gateway = state;
+		clock.advance(1s);
+		CHECK(fault() == silent);
+	}
+	routes.gateway = NeighbourState::usable;
+	CHECK(fault().empty());
+	routes.gateway = NeighbourState::resolving;
+	CHECK(fault().empty());
+}
+
+TEST_CASE_FIXTURE(Bench, "who looks only while a gateway is being asked sees its silence all the same")
+{
+	CHECK(fault().empty());
+	routes.gateway = NeighbourState::resolving;
+	clock.advance(GatewayWatch::patience - 1s);
+	CHECK(fault().empty());
+	clock.advance(1s);
+	CHECK_FALSE(fault().empty());
+	routes.elsewhere->gateway = ipv4(0xcb00710a); // another one is met without prejudice
+	CHECK(fault().empty());
+}
+
+TEST_CASE_FIXTURE(Bench, "the kernel is asked for a gateway that it does not know, and for no other")
+{
+	CHECK(look().fault.empty());
+	CHECK(routes.kept.empty());
+	routes.gateway = NeighbourState::unknown;
+	CHECK(look().fault.empty()); // a link without any traffic
+	CHECK(routes.kept == std::set{FakeRoutes::gateway_address});
+	routes.kept.clear();
+	routes.gateway = NeighbourState::failed; // for good, when nobody asks again
+	(void)look();
+	CHECK(routes.kept == std::set{FakeRoutes::gateway_address});
+}
+
+TEST_CASE("the kernel's own tables can be asked: nothing leaves by loopback, and nobody is asked for there")
+{
+	Routes &routes = kernel_routes();
+	const auto here = routes.to(ipv4(0x7f000001));
+	REQUIRE(here);
+	CHECK_FALSE(*here);
+	const auto gateway = routes.gateway_on(1, true, IpFamily::ipv4);
+	REQUIRE(gateway);
+	CHECK_FALSE(*gateway);
+	CHECK(routes.neighbour(1, ipv4(0xc0000201)) == NeighbourState::unknown);
+}
+
+TEST_CASE_FIXTURE(DualStack, "a missing IPv6 route is a warning until there has been one")
+{
+	routes.elsewhere_ipv6.reset();
+	CHECK(look().is_warning);
+	routes.elsewhere_ipv6 = ipv6_route;
+	CHECK(look().detail == "by out0 to gateway 203.0.113.9; IPv6 by out0 to gateway fe80::9");
+	CHECK_FALSE(look().is_warning);
+	routes.elsewhere_ipv6.reset();
+	CHECK(fault() == "no IPv6 default route on out0: ip -6 route add default via GATEWAY dev out0");
+	routes.elsewhere_ipv6 = Route{"mgmt", 9, ipv6_route.gateway};
+	CHECK(fault().starts_with("outbound IPv6 traffic is routed through mgmt"));
+}
+
+TEST_CASE_FIXTURE(DualStack, "a silent IPv6 gateway is a fault only with IPv6 clients")
+{
+	routes.ipv6_gateway = NeighbourState::failed;
+	CHECK(fault().starts_with("gateway fe80::9 does not answer neighbour discovery on out0"));
+	routes.ipv6_gateway = NeighbourState::resolving; // the look at the IPv4 gateway has reset nothing
+	CHECK_FALSE(fault().empty());
+	facts[0].ipv6_addresses.clear();
+	CHECK(look().is_warning);
+	config.dataplane.ipv6 = false;
+	CHECK(look().detail == "by out0 to gateway 203.0.113.9");
+}
+
+TEST_CASE_FIXTURE(DualStack, "with an IPv6-only side, IPv6 needs a route and IPv4 does not")
+{
+	routes.elsewhere.reset();
+	CHECK(fault().starts_with("no default route"));
+	SUBCASE("inside")
+	{
+		facts[0].addresses.clear();
+		CHECK(look().detail == "IPv6 by out0 to gateway fe80::9");
+	}
+	SUBCASE("outside")
+	{
+		facts[1].addresses.clear();
+		facts[1].has_ipv6_route = true;
+		CHECK(look().detail.ends_with("IPv4 is not forwarded: the outside is IPv6-only"));
+	}
+	routes.elsewhere_ipv6.reset();
+	CHECK(fault().starts_with("no IPv6 default route"));
+}

@@ -1,0 +1,80 @@
+// settings/*.json: performance mode, threat intelligence and its silences.
+#include "controller/migration/plan.h"
+
+#include "api/handling/settings_records.h"
+#include "api/integrations/threat_silence.h"
+#include "base/text.h"
+#include "store/records/records.h"
+
+#include <utility>
+
+namespace neuwerk::migration {
+
+namespace {
+
+Result<> read_performance_mode(Reading &reading)
+{
+	const auto file = reading.directory.object("settings/performance-mode.json");
+	if (!file)
+		return tl::unexpected(file.error());
+	if (!*file)
+		return {};
+	const json::value *enabled = (*file)->content.if_contains("enabled");
+	if (!enabled || !enabled->is_bool())
+		return damaged((*file)->path, "enabled: neither true nor false");
+	reading.plan.items.push_back({std::string(records::key::performance_mode),
+				      enabled->get_bool() ? "1" : "0", (*file)->path});
+	return {};
+}
+
+Result<> read_threat_intel(Reading &reading)
+{
+	const auto file = reading.directory.object("settings/threat-intel.json");
+	if (!file)
+		return tl::unexpected(file.error());
+	if (!*file)
+		return {};
+	const auto settings = api::threat_intel_of(json::serialize((*file)->content));
+	if (!settings)
+		return damaged((*file)->path, settings.error().what);
+	reading.plan.items.push_back(
+		{std::string(records::key::threat_intel), api::record_of(*settings), (*file)->path});
+	return {};
+}
+
+Result<> read_silences(Reading &reading)
+{
+	const auto file = reading.directory.object("settings/threat-intel-silences.json");
+	if (!file)
+		return tl::unexpected(file.error());
+	if (!*file)
+		return {};
+	const json::value *items = (*file)->content.if_contains("items");
+	if (!items || !items->is_array())
+		return damaged((*file)->path, "no list 'items': restore it from a backup");
+	std::optional<std::string> list;
+	for (const json::value &item : items->get_array()) {
+		const std::string entry = json::serialize(item);
+		if (const auto silence = api::read_silence(entry); !silence)
+			return damaged((*file)->path, text(silence.error().what, ": ", entry));
+		auto longer = api::append_silence(list, entry);
+		if (!longer)
+			return damaged((*file)->path, longer.error().what);
+		list = std::move(*longer);
+	}
+	if (list)
+		reading.plan.items.push_back(
+			{std::string(records::key::threat_silences), std::move(*list), (*file)->path});
+	return {};
+}
+
+} // namespace
+
+Result<> read_settings(Reading &reading)
+{
+	return read_performance_mode(reading)
+		.and_then([&] { return read_threat_intel(reading); })
+		.and_then([&] { return read_silences(reading); });
+}
+
+} // namespace neuwerk::migration

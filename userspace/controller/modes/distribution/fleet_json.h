@@ -1,0 +1,23 @@
+// Renders the responses of the distribution routes.
+#pragma once
+
+#include "controller/modes/distribution/control_plane.h"
+
+#include <boost/json/object.hpp>
+
+#include <string>
+
+namespace neuwerk::daemon {
+
+inline constexpr std::size_t missing_limit_count = 100; // nodes that a progress names; it counts all
+
+[[nodiscard]] std::string nodes_json(const v1::Fleet &fleet, const Published &now, std::int64_t now_ms);
+[[nodiscard]] boost::json::object progress_object(const FleetStatus &status, std::int64_t now_ms);
+[[nodiscard]] std::string hash_json(const Published &now, const std::string &signing_key);
+[[nodiscard]] std::string status_json(const std::string &node_id,
+				      const distribution::SubscriberStatus &status);
+
+// Why the last bundle or the cache is not as it should be; empty: they are.
+[[nodiscard]] std::string reload_error_of(const v1::Report &report);
+
+} // namespace neuwerk::daemon

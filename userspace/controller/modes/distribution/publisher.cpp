@@ -1,0 +1,217 @@
+// Builds a control plane's offer from the records.
+#include "controller/modes/distribution/publisher.h"
+
+#include "base/heap.h"
+#include "base/timestamps.h"
+#include "controller/modes/distribution/trust_records.h"
+#include "controller/sets/named/named_sets.h"
+#include "store/records/records.h"
+
+#include <utility>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+void warn_of_two_sources(const Published &now)
+{
+	constexpr std::int64_t near_ms = 60'000;
+	const auto [first, second] = std::minmax(now.record.source, now.previous.source);
+	if (first == "admin-api" && second == "file" &&
+	    now.release.created_ms() - now.release_of(now.previous).created_ms() < near_ms)
+		log::warning(
+			text("distribution: revision ", now.record.revision, " (", now.record.source,
+			     ") replaced one of ", now.previous.source,
+			     " within a minute: let either policy.file or the API be the source of truth"));
+}
+
+} // namespace
+
+Publisher::Publisher(const ControlPlaneDependencies &deps, FleetRecords &records)
+    : deps_(deps), records_(records),
+      tls_(tls_paths_of(deps.config.publication->tls, deps.config.cluster->data_directory)),
+      listener_(deps.config.publication->listener, tls_, deps.clock, deps.version)
+{
+	for (const std::string_view prefix :
+	     {records::key::policy_version, records::key::distribution, records::key::revoked,
+	      records::key::signing_keys, records::key::accounts, records::key::tokens,
+	      records::key::revocations})
+		watches_.push_back(
+			deps.store.watch(std::string(prefix), [this](const auto &) { has_changes_ = true; }));
+	welcome_.set_finding_limit(distribution::finding_limit_for(0));
+	read_certificate();
+	thread_.start(StreamListener::tick_period, [this] { tick(); });
+}
+
+std::string Publisher::fault() const
+{
+	return joined_faults({fault_.get(), listener_.fault(), certificate_fault_.get()});
+}
+
+std::string Publisher::warning() const
+{
+	return joined_faults({certificate_warning(tls_, deps_.now_ms()), role_warning_.get()});
+}
+
+// While the files are unreadable, the listener keeps the certificate that it has.
+void Publisher::read_certificate()
+{
+	certificate_due_ = deps_.clock.now() + certificate_period;
+	const auto identity = distribution::read_identity(tls_);
+	if (!identity)
+		return;
+	if (std::exchange(tls_key_, identity->public_key) != identity->public_key)
+		has_changes_ = true;
+	role_warning_.set(identity->is_of_data_plane
+				  ? tls_.certificate + " names a data plane (urn:neuwerk:node:ID), so new "
+						       "data planes need signing_key"
+				  : "");
+	const std::int64_t until_s = identity->validity.until_s();
+	certificate_fault_.set(deps_.now_ms() / 1000 <= until_s
+				       ? ""
+				       : text(tls_.certificate, " ended at ", format_time_s(until_s),
+					      ": no data plane can connect until you replace it"));
+}
+
+void Publisher::tick()
+{
+	const Instant now = deps_.clock.now();
+	const std::int64_t until_ms = (deps_.now_ms() / day_ms + validity_days + 1) * day_ms;
+	if (std::exchange(valid_until_ms_, until_ms) != until_ms)
+		has_changes_ = true;
+	if (now >= certificate_due_)
+		read_certificate();
+	if (now >= publish_due_ && has_changes_.exchange(false)) {
+		const auto published = publish();
+		fault_.set(published);
+		publish_due_ =
+			now + (published ? distribution::DistributorLimits().coalescing : retry_period);
+		if (!published)
+			has_changes_ = true;
+	}
+	if (welcome_.signing_key().empty())
+		return; // No data plane is admitted before the revocations are known.
+	if (!deps_.cluster.standing().leader.empty() && fault_.get().empty())
+		cut_off_at_ = now + leader_timeout;
+	welcome_.set_is_cut_off(now >= cut_off_at_);
+	listener_.distributor.welcome_with(welcome_);
+	publish_lists();
+	listener_.tick();
+}
+
+void Publisher::publish_lists()
+{
+	for (const sets::ListKind kind : sets::list_kinds) {
+		auto &[offered, until] = offered_lists_[kind];
+		sets::Lists lists = deps_.sets.lists(kind);
+		if (!deps_.sets.is_complete(kind) || (lists == offered && deps_.clock.now() < until))
+			continue;
+		if (auto signed_lists = distribution::sign_lists(kind, lists, deps_.now_ms(), private_key_)) {
+			listener_.distributor.offer_lists(std::move(*signed_lists));
+			offered = std::move(lists);
+			until = deps_.clock.now() + lists_signature_period;
+		}
+	}
+}
+
+Result<crypto::SigningKey> Publisher::signing_key()
+{
+	auto key = records_.signing_key();
+	if (key || key.error().kind != ErrorKind::not_found || deps_.cluster.standing().leader.empty())
+		return key;
+	return records_.create_signing_key().and_then([&] { return records_.signing_key(); });
+}
+
+Result<> Publisher::publish_trust(const crypto::SigningKey &key)
+{
+	auto list = read_trust_list(deps_.store);
+	if (!list)
+		return tl::unexpected(list.error());
+	list->set_epoch(deps_.epoch);
+	list->set_valid_until_ms(valid_until_ms_);
+	list->set_control_plane_key(tls_key_);
+	std::string content = list->SerializeAsString();
+	if (content == trust_)
+		return {};
+	list->set_index(deps_.store.applied_index());
+	return distribution::sign_trust_list(*list, key.private_pkcs8)
+		.map([&](const v1::SignedTrustList &wire) {
+			listener_.distributor.offer_trust(wire);
+			trust_ = std::move(content);
+		});
+}
+
+Result<> Publisher::publish()
+{
+	const auto key = signing_key();
+	if (!key)
+		return tl::unexpected(key.error());
+	auto directives = records_.directives();
+	if (!directives)
+		return tl::unexpected(directives.error());
+	if (auto offered = publish_trust(*key); !offered) // A node still receives its own revocation.
+		return offered;
+	private_key_ = key->private_pkcs8;
+	welcome_.set_signing_key(key->public_key);
+	*welcome_.mutable_directives() = std::move(*directives);
+	listener_.distributor.welcome_with(welcome_); // A revoked node must not get the offer.
+
+	const auto now = records_.published();
+	if (!now)
+		return tl::unexpected(now.error());
+	welcome_.set_adopts(now->adopts);
+	listener_.distributor.welcome_with(welcome_);
+	const auto stable = now->is_rolling_out() ? payload_of(*now, now->previous, *key) : SharedPayload();
+	const auto newest = payload_of(*now, now->record, *key,
+				       stable && *stable ? (*stable)->manifest().release().hash() : 0);
+	if (!newest || !stable)
+		return tl::unexpected(newest ? stable.error() : newest.error());
+	if (offer_.newest && offer_.newest->manifest().release().version() != now->record.revision) {
+		warn_of_two_sources(*now);
+		if (offer_.audience.percent < 100 && !now->is_rolling_out())
+			log::warning(text("distribution: revision ", now->record.revision, " (",
+					  now->record.source,
+					  ") ends the roll-out and goes to all data planes"));
+	}
+	offer_ = {*newest, now->audience(), *stable};
+	publish_lists(); // A data plane gets the members of a new scope before the policy that needs them.
+	listener_.distributor.offer(offer_);
+	return {};
+}
+
+Result<Publisher::SharedPayload> Publisher::payload_of(const Published &now, const PolicyRecord &record,
+						       const crypto::SigningKey &key,
+						       std::uint64_t stable_hash)
+{
+	if (record.revision == 0)
+		return nullptr;
+	v1::Manifest manifest;
+	*manifest.mutable_release() = now.release_of(record);
+	for (const SharedPayload &made : {offer_.newest, offer_.stable})
+		if (made && distribution::order(made->manifest().release(), manifest.release()) == 0 &&
+		    made->manifest().valid_until_ms() == valid_until_ms_)
+			return made;
+	auto document = records_.document_of(record.revision);
+	if (!document)
+		return tl::unexpected(document.error());
+	const LargeWork work(document->size());
+	auto tables = deps_.policies.with_controller(
+		[&](PolicyController &controller) -> Result<PolicyController::Tables> {
+			return controller.tables_of(record.revision);
+		});
+	if (!tables)
+		return tl::unexpected(tables.error());
+	manifest.set_cluster_id(deps_.cluster_id);
+	manifest.set_valid_until_ms(valid_until_ms_);
+	manifest.set_compiled_for(tables->format);
+	manifest.set_source(record.source);
+	manifest.set_stable_hash(stable_hash);
+	manifest.set_policy_id(record.id);
+	return distribution::sign_bundle(std::move(manifest),
+					 {std::move(*document), std::move(tables->bytes)}, key.private_pkcs8)
+		.map([](const distribution::Bundle &bundle) {
+			return std::make_shared<const distribution::Payload>(bundle);
+		});
+}
+
+} // namespace neuwerk::daemon

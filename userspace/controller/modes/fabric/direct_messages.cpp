@@ -1,0 +1,177 @@
+// Matches each response to its request by id, member and fabric, and runs handlers on bounded worker pools.
+#include "controller/modes/fabric/direct_messages.h"
+
+#include "base/error_codes.h"
+
+#include <boost/asio/post.hpp>
+#include <boost/asio/thread_pool.hpp>
+#include <google/protobuf/unknown_field_set.h>
+
+#include <algorithm>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+// An older release appends a request that it does not know to its answer. Parsed as a whole, that looks like
+// a new request.
+bool parse_direct(std::string_view bytes, DirectMessages::Message &message)
+{
+	const auto size = static_cast<int>(bytes.size());
+	if (!message.ParseFromArray(bytes.data(), size))
+		return false;
+	message.DiscardUnknownFields();
+	if (google::protobuf::UnknownFieldSet fields;
+	    !message.has_answer() && fields.ParseFromArray(bytes.data(), size))
+		for (int index = 0; index < fields.field_count(); index++)
+			if (const auto &field = fields.field(index);
+			    field.number() == DirectMessages::Message::kAnswerFieldNumber &&
+			    field.type() == google::protobuf::UnknownField::TYPE_LENGTH_DELIMITED)
+				return message.mutable_answer()->ParseFromString(field.length_delimited());
+	return true;
+}
+
+} // namespace
+
+class DirectMessages::Workers {
+public:
+	static constexpr std::size_t request_limit_count = 64, task_limit_count = 65'536;
+
+	explicit Workers(std::size_t thread_count) : pool_(thread_count) {}
+
+	// Drops the task if `limit_count` tasks are unfinished.
+	void post(std::size_t limit_count, std::function<void()> task)
+	{
+		if (unfinished_count_ >= limit_count)
+			return;
+		unfinished_count_++;
+		boost::asio::post(pool_, [this, task = std::move(task)] {
+			task();
+			unfinished_count_--;
+		});
+	}
+	void stop()
+	{
+		pool_.stop();
+		pool_.join();
+	}
+
+private:
+	std::atomic<std::size_t> unfinished_count_ = 0;
+	boost::asio::thread_pool pool_;
+};
+
+DirectMessages::DirectMessages()
+{
+	add_handler(Message::KIND_NOT_SET, [](Link &, fabric::NodeId, const Message &) {
+		return response_of(
+			fail(ErrorKind::invalid_argument, "this release does not know the question"));
+	});
+}
+
+void DirectMessages::add_handler(Message::KindCase kind, Handler handler, std::size_t own_thread_count)
+{
+	handlers_.emplace(kind, Registration{std::move(handler), own_thread_count});
+}
+
+void DirectMessages::start()
+{
+	shared_workers_ = std::make_shared<Workers>(1);
+	for (auto &[kind, each] : handlers_)
+		each.workers = each.own_thread_count == 0 ? shared_workers_
+							  : std::make_shared<Workers>(each.own_thread_count);
+}
+
+void DirectMessages::stop()
+{
+	for (auto &[kind, each] : handlers_)
+		if (each.workers)
+			each.workers->stop();
+}
+
+void DirectMessages::post(std::function<void()> task)
+{
+	shared_workers_->post(Workers::task_limit_count, std::move(task));
+}
+
+void DirectMessages::receive(Link &link, fabric::NodeId from, std::string_view bytes)
+{
+	Message message;
+	if (!parse_direct(bytes, message))
+		return;
+	if (message.has_answer())
+		return complete(link, from, message);
+	const Registration &found = handlers_.at(
+		handlers_.contains(message.kind_case()) ? message.kind_case() : Message::KIND_NOT_SET);
+	auto respond = [&found, &link, from, message = std::move(message)]() mutable {
+		Response response = found.handler(link, from, message);
+		*message.mutable_answer() = std::move(response);
+		(void)link.call([&](fabric::Fabric &own) {
+			return own.send_direct(from, message.SerializeAsString());
+		});
+	};
+	found.workers->post(Workers::request_limit_count, std::move(respond));
+}
+
+DirectMessages::Responses DirectMessages::request(const Link &link,
+						  const std::vector<fabric::NodeId> &members, Message message,
+						  Duration timeout, Until until)
+{
+	Pending pending{link, members, Responses(members.size())};
+	std::unique_lock lock(mutex_);
+	message.set_id(++last_id_);
+	pending_[message.id()] = &pending;
+	lock.unlock();
+	const std::string bytes = message.SerializeAsString();
+	for (const fabric::NodeId member : members) {
+		if (const auto sent =
+			    link.call([&](fabric::Fabric &own) { return own.send_direct(member, bytes); });
+		    !sent) {
+			*message.mutable_answer() = response_of(tl::unexpected(sent.error()));
+			message.mutable_answer()->set_status(
+				sent.error().kind == ErrorKind::unavailable ? 502 : 413);
+			complete(link, member, message);
+		}
+	}
+	const auto is_success = [](const std::optional<Response> &response) {
+		return response && response->status() == 200;
+	};
+	lock.lock();
+	completed_.wait_for(lock, timeout, [&] {
+		return is_cancelled_ ||
+		       std::ranges::all_of(pending.responses, &std::optional<Response>::has_value) ||
+		       (until == Until::first_success && std::ranges::any_of(pending.responses, is_success));
+	});
+	pending_.erase(message.id());
+	return std::move(pending.responses);
+}
+
+void DirectMessages::complete(const Link &link, fabric::NodeId from, const Message &response)
+{
+	const std::lock_guard lock(mutex_);
+	const auto found = pending_.find(response.id());
+	if (found == pending_.end() || &found->second->link != &link)
+		return;
+	Pending &pending = *found->second;
+	for (std::size_t i = 0; i < pending.members.size(); i++)
+		if (pending.members[i] == from)
+			pending.responses[i] = response.answer();
+	completed_.notify_all();
+}
+
+void DirectMessages::cancel_requests()
+{
+	const std::lock_guard lock(mutex_);
+	is_cancelled_ = true;
+	completed_.notify_all();
+}
+
+DirectMessages::Response DirectMessages::response_of(const Result<std::string> &body)
+{
+	Response response;
+	response.set_status(body ? 200 : codes_of(body.error().kind).http_status);
+	response.set_body(body ? *body : body.error().what);
+	return response;
+}
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,47 @@
+// Finds the seeds of a fabric and this member's advertised address. While DNS fails, its last answers remain
+// valid. Use it from one thread.
+#pragma once
+
+#include "controller/config/config.h"
+#include "cluster/fabric/sockets/sockets.h"
+#include "base/resolver/resolver.h"
+
+#include <map>
+
+namespace neuwerk::daemon {
+
+class Discovery {
+public:
+	static constexpr std::size_t seed_limit_count = 256;
+
+	struct Place {
+		Endpoint endpoint;
+		std::optional<fabric::Gate> websocket;
+		bool operator==(const Place &) const = default;
+	};
+
+	Discovery(const FabricConfig &config, std::stop_token stop)
+	    : config_(config), resolver_{config.dns_server, std::move(stop)}
+	{
+	}
+
+	// Looks up every name, and returns the first error.
+	[[nodiscard]] Result<> poll();
+	[[nodiscard]] std::vector<fabric::Gate> seeds() const;
+	// Keeps the previous address while it is valid.
+	[[nodiscard]] Result<Place> own_place();
+
+private:
+	[[nodiscard]] std::vector<FabricAddress> peers() const;
+	[[nodiscard]] std::vector<Address> addresses_of(const std::string &host) const; // the best first
+	[[nodiscard]] Result<Endpoint> own_endpoint(const FabricAddress &named) const;
+	[[nodiscard]] Result<Endpoint> own_endpoint(const Endpoint &bind) const;
+
+	const FabricConfig &config_;
+	const resolver::Resolver resolver_;
+	std::map<std::string, std::vector<resolver::ServiceTarget>> services_;
+	std::map<std::string, std::vector<Address>> hosts_;
+	std::optional<Address> own_address_;
+};
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,190 @@
+// Serves the routes of a leaderless cluster, and adds the number of copies to the answer of each write.
+#include "controller/modes/leaderless/leaderless_node.h"
+
+#include "base/printable.h"
+#include "base/text.h"
+#include "controller/modes/leaderless/replication_thread.h"
+#include "store/records/records.h"
+
+namespace neuwerk::daemon {
+
+namespace {
+
+// The short wait lets a client behind a load balancer read its own write at the next member.
+constexpr Duration short_wait = std::chrono::seconds(2), required_wait = std::chrono::seconds(10);
+constexpr std::size_t named_member_limit_count = 8;
+
+// clang-format off
+constexpr std::string_view records_schema = R"({"type": "object", "properties": {
+"mode": {"type": "string", "enum": ["leaderless", "separate"]}, "fabric": {"type": "string"},
+"digest": {"type": "string", "description": "equal at members that have the same records"},
+"members": {"type": "array", "items": {"type": "object", "properties": {"id": {"type": "string"}, "name": {"type": "string"},
+"endpoint": {"type": "string"}, "self": {"type": "boolean"}, "up": {"type": "boolean"}, "current": {"type": "boolean"},
+"fault": {"type": "string"}}}},
+"conflicts": {"type": "array", "items": {"type": "object", "properties": {"revision": {"type": "integer"},
+"node": {"type": "string"}, "author": {"type": "string"}, "time": {"type": "string"}, "message": {"type": "string"}}}},
+"held_writes": {"type": "integer"}, "warnings": {"type": "array", "items": {"type": "string"}}}})";
+// clang-format on
+
+using Changes = Result<std::vector<state::Operation>>;
+
+Changes acknowledge_conflicts(const RecordsStatus &status, const api::Call &call)
+{
+	if (status.conflicts.empty())
+		return fail(ErrorKind::not_found, "there is no policy conflict to acknowledge");
+	std::vector<state::Operation> changes;
+	changes.reserve(status.conflicts.size());
+	for (const leaderless::Conflict &conflict : status.conflicts)
+		changes.push_back(state::put(text(records::key::acknowledged_conflicts, conflict.id),
+					     call.subject.sub));
+	return changes;
+}
+
+Changes forget_member(const RecordsStatus &status, const api::Call &call)
+{
+	const std::string &name = call.parameters.at(0);
+	std::vector<RecordsMember> named = status.members;
+	std::erase_if(named, [&](const RecordsMember &member) {
+		return name != member.id && name != member.name && name != member.endpoint;
+	});
+	if (named.empty())
+		return fail(ErrorKind::not_found,
+			    text("no member has the name, id or address '", printable(name), '\''));
+	if (named.size() > 1)
+		return fail(ErrorKind::conflict,
+			    text("several members match '", printable(name), "': use the id"));
+	if (named[0].is_up || named[0].is_self)
+		return fail(ErrorKind::conflict,
+			    text("member ", printable(named[0].label()), " is up: stop it first"));
+	return std::vector{state::erase(text(records::key::leaderless_members, named[0].id))};
+}
+
+Result<> check_write(const api::Call &call, const Link *link)
+{
+	if (const std::string wait = call.query_value("wait").value_or("all");
+	    wait != "all" && wait != "required")
+		return fail(ErrorKind::invalid_argument,
+			    text("wait: '", printable(wait), "' is not required or all"));
+	// A clone has left the fabric, and resetting its identity sets its store aside.
+	if (const Link::View view = link ? link->view() : Link::View(); view.status.has_stopped)
+		return fail(ErrorKind::conflict, "this write would reach no other member: " + view.fault);
+	return {};
+}
+
+api::Response no_content(const auto &result)
+{
+	return result ? api::Response{.status = 204} : api::error_response(result.error());
+}
+
+} // namespace
+
+void LeaderlessNode::add_routes(api::Routes &routes, api::Services &)
+{
+	using api::Method;
+	const auto add = [&](Method method, std::string_view path, std::string_view summary,
+			     std::function<api::Response(const api::Call &)> handle) {
+		const bool reads = method == Method::get;
+		routes.push_back({.method = method,
+				  .path = path,
+				  .access = reads ? api::Access::view : api::Access::admin,
+				  .reads = api::Reads::no_body,
+				  .documentation = {.tag = "Fabric",
+						    .summary = summary,
+						    .response = reads ? records_schema : "",
+						    .success = reads ? 200 : 204},
+				  .handle = std::move(handle)});
+	};
+	const auto writing = [this](Changes (*changes_of)(const RecordsStatus &, const api::Call &)) {
+		return [this, changes_of](const api::Call &call) {
+			return no_content(status().and_then([&](const RecordsStatus &now) {
+							  return changes_of(now, call);
+						  })
+						  .and_then([&](std::vector<state::Operation> &&changes) {
+							  return cluster_.store().write(
+								  {std::move(changes), call.subject.sub});
+						  }));
+		};
+	};
+	add(Method::get, "/api/v1/cluster/records", "Get the members and conflicts of a leaderless cluster",
+	    [this](const api::Call &) {
+		    const auto now = status();
+		    return now ? api::Response{.body = now->json()} : api::error_response(now.error());
+	    });
+	add(Method::post, "/api/v1/cluster/merge",
+	    "Join a separate node with the other members of its fabric",
+	    [this](const api::Call &) { return no_content(merge()); });
+	add(Method::post, "/api/v1/cluster/acknowledge",
+	    "Acknowledge the policy conflicts of a leaderless cluster", writing(acknowledge_conflicts));
+	add(Method::erase, "/api/v1/cluster/records/members/{name}",
+	    "Stop counting a member of a leaderless cluster that is gone", writing(forget_member));
+}
+
+void LeaderlessNode::report_replication(api::Routes &routes) const
+{
+	for (api::Route &route : routes) {
+		// The routes that a Raft cluster passes to its leader are those that write records.
+		const bool writes =
+			(route.placement == api::Placement::leader && !route.path.ends_with("-previews")) ||
+			route.path.starts_with("/api/v1/cluster/");
+		if (mode_ == Mode::off || route.method == api::Method::get || route.quick ||
+		    route.documentation.response_type != "application/json")
+			continue;
+		route.handle = [this, writes, handle = std::move(route.handle)](const api::Call &call) {
+			if (const auto allowed =
+				    writes ? check_write(call,
+							 fabric_.links()
+								 .find(context_.config.gossip.records_fabric)
+								 .value_or(nullptr))
+					   : Result<>();
+			    !allowed)
+				return api::error_response(allowed.error());
+			api::Response response = handle(call);
+			const bool is_asked =
+				!call.subject.sub.empty() && call.query_value("wait") == "required";
+			if (response.status < 300 && (writes || is_asked))
+				await_members(call, response);
+			return response;
+		};
+	}
+}
+
+void LeaderlessNode::await_members(const api::Call &call, api::Response &response) const
+{
+	if (mode_ != Mode::joined) {
+		const auto members = fabric_.links().find(status()->fabric).map(&Link::members);
+		response.headers.emplace_back("X-Neuwerk-Replicas",
+					      text("1/", members && !members->empty() ? members->size() : 1));
+		response.headers.emplace_back("X-Neuwerk-Pending-At",
+					      "the other nodes: " + status()->separation);
+		response.status = call.query_value("wait") == "required" ? 202 : response.status;
+		return;
+	}
+	const bool is_required = call.query_value("wait") == "required";
+	const std::uint64_t sequence = replication_->status().sequence;
+	const auto is_everywhere = [&](const RecordsStatus &now) {
+		return std::ranges::all_of(now.members, [&](const RecordsMember &member) {
+			return member.obstacle(sequence).empty() || (!is_required && !member.peer);
+		});
+	};
+	const RecordsStatus now =
+		replication_->await(is_required ? required_wait : short_wait, is_everywhere);
+	response.headers.emplace_back("X-Neuwerk-Replicas",
+				      text(now.copy_count(sequence), '/', now.members.size()));
+	std::size_t pending_count = 0;
+	for (const RecordsMember &member : now.members)
+		if (const std::string obstacle = member.obstacle(sequence);
+		    !obstacle.empty() && pending_count++ < named_member_limit_count)
+			response.headers.emplace_back("X-Neuwerk-Pending-At",
+						      printable_ascii(text(member.label(), ": ", obstacle)));
+	if (const auto link = fabric_.links().find(now.fabric); link && now.members.size() == 1)
+		if (const Link::View view = (*link)->view(); view.is_alone || !view.fault.empty()) {
+			response.headers.emplace_back("X-Neuwerk-Pending-At",
+						      "its peers: none has answered yet");
+			pending_count++;
+		}
+	// An error would hide the body, which may be the only copy of a new token.
+	if (is_required && pending_count != 0)
+		response.status = 202;
+}
+
+} // namespace neuwerk::daemon

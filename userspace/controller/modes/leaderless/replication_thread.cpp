@@ -1,0 +1,243 @@
+// Feeds writes, messages and time to the replicator, and publishes its status after each of them.
+#include "controller/modes/leaderless/replication_thread.h"
+
+#include "base/log.h"
+#include "base/text.h"
+#include "store/records/records.h"
+
+#include <boost/asio/ip/host_name.hpp>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+constexpr Duration tick_period = std::chrono::milliseconds(250);
+constexpr Duration expiry_period = std::chrono::minutes(1);
+constexpr std::size_t write_queue_limit_count = 4096;
+constexpr std::size_t message_queue_limit_count = 256; // The sender repeats a dropped message.
+constexpr std::string_view compiling = "it is compiling the policy";
+
+} // namespace
+
+ReplicationThread::ReplicationThread(Context &context, PolicyComponent &policy, ClusterNode &cluster,
+				     FabricNode &fabric)
+    : context_(context), policy_(policy), store_(cluster.store()), links_(fabric.links()),
+      versions_(store_, cluster.sealing(), *this,
+		context.config.gossip.node_name.empty() ? boost::asio::ip::host_name()
+							: context.config.gossip.node_name),
+      replicator_(*this, versions_, versions_.replica()), status_{context.config.gossip.records_fabric}
+{
+	loop_.every(tick_period, [this] { tick(); });
+	loop_.every(expiry_period, [this] { (void)versions_.replica().remove_expired(); });
+	thread_ = std::jthread([this] {
+		loop_.run();
+		loop_.close();
+	});
+}
+
+ReplicationThread::~ReplicationThread()
+{
+	stop();
+}
+
+// A write after this has no version. The next start imports it.
+void ReplicationThread::stop()
+{
+	if (!thread_.joinable())
+		return;
+	cancel_waits();
+	loop_.stop();
+	thread_.join();
+	store_.intercept({});
+}
+
+Result<> ReplicationThread::mark_joined()
+{
+	const std::string key(records::key::leaderless_joined);
+	if (store_.get(key).value_or(std::nullopt))
+		return {};
+	return versions_.write({{state::put(key, context_.config.gossip.records_fabric)}, "neuwerkd"})
+		.map([](state::Index) {});
+}
+
+Result<> ReplicationThread::join(bool is_merge)
+{
+	return loop_.call([&]() -> Result<> {
+		if (is_joined_)
+			return {};
+		store_.intercept(std::bind_front(&ReplicationThread::intercept, this));
+		auto joined = versions_.load();
+		has_shared_defaults_ = is_merge || !versions_.replica().table().empty();
+		if (joined && has_shared_defaults_)
+			joined = versions_.import_unversioned(is_merge);
+		if (joined)
+			joined = mark_joined();
+		is_joined_ = joined.has_value();
+		if (!joined)
+			store_.intercept({});
+		tick();
+		return joined;
+	});
+}
+
+Result<> ReplicationThread::share_defaults()
+{
+	return loop_.call([this]() -> Result<> {
+		if (has_shared_defaults_)
+			return {};
+		return versions_.import_unversioned(false).map([this] {
+			has_shared_defaults_ = true;
+			tick();
+		});
+	});
+}
+
+void ReplicationThread::intercept(state::Write write, const consensus::Done &done)
+{
+	if (!leaderless::is_shared(write))
+		return store_.commit(write, done);
+	if (queued_write_count_ >= write_queue_limit_count)
+		return done(fail(ErrorKind::resource_exhausted, "write: too many writes are waiting"));
+	queued_write_count_++;
+	const bool is_queued = loop_.post([this, write = std::move(write), done]() mutable {
+		queued_write_count_--;
+		if (!is_joined_)
+			return store_.commit(write, done);
+		const bool changes_roster =
+			write.operations.front().key.starts_with(records::key::leaderless_members);
+		auto written = versions_.write(std::move(write));
+		if (changes_roster)
+			refresh_members();
+		publish(); // before the answer, which waits for this sequence
+		done(std::move(written));
+	});
+	if (!is_queued)
+		done(fail(ErrorKind::unavailable, "neuwerkd is shutting down"));
+}
+
+void ReplicationThread::receive(leaderless::Id from, std::string message)
+{
+	if (queued_message_count_ >= message_queue_limit_count)
+		return;
+	queued_message_count_++;
+	(void)loop_.post([this, from, message = std::move(message)] {
+		queued_message_count_--;
+		if (!is_joined_)
+			return;
+		if (!roster_.peers().contains(from))
+			refresh_members();
+		replicator_.receive(from, message);
+		publish();
+	});
+}
+
+void ReplicationThread::refresh_members()
+{
+	roster_.refresh(links_.find(context_.config.gossip.records_fabric).value_or(nullptr), store_);
+	replicator_.set_peers(roster_.peers());
+}
+
+void ReplicationThread::tick()
+{
+	if (!is_joined_)
+		return;
+	refresh_members();
+	// The next tick repeats what fails here.
+	if (auto changes = roster_.registration();
+	    versions_.load() && has_shared_defaults_ && !changes.empty())
+		(void)versions_.write({std::move(changes), "neuwerkd"});
+	if (!policy_fault_.empty())
+		check_enforcement();
+	publish();
+	std::vector<std::string> warnings = status().warnings();
+	for (const std::string &warning : warnings)
+		if (std::ranges::count(logged_, warning) == 0 && !warning.ends_with(compiling))
+			log::warning("records: " + warning);
+	logged_ = std::move(warnings);
+}
+
+// Lets the controller enforce the stored policy, and gets the outcome for the other members.
+void ReplicationThread::check_enforcement()
+{
+	if (std::exchange(is_checking_policy_, true))
+		return;
+	(void)context_.loop.post([this, count = versions_.policy_change_count()] {
+		policy_.controller().repository_changed();
+		const PolicyStatus policy = policy_.controller().status();
+		const std::string error = policy.pending ? policy.pending->last_error : policy.unread;
+		(void)loop_.post([this, count, error] {
+			is_checking_policy_ = false;
+			checked_policy_count_ = count;
+			policy_fault_ = error.empty() ? "" : "it does not enforce the policy: " + error;
+			publish();
+		});
+	});
+}
+
+void ReplicationThread::publish()
+{
+	(void)versions_.keep_displaced_policy(); // repeated until it succeeds
+	const bool is_compiling = checked_policy_count_ != versions_.policy_change_count();
+	replicator_.set_fault(is_compiling ? std::string(compiling) : policy_fault_);
+	replicator_.tick();
+	if (checked_policy_count_ != versions_.policy_change_count())
+		check_enforcement();
+
+	const leaderless::Replica &replica = versions_.replica();
+	// Only this thread writes status_, so it may read it without the lock.
+	auto conflicts = status_.sequence == replica.sequence() ? status_.conflicts : versions_.conflicts();
+	const std::lock_guard lock(mutex_);
+	status_.sequence = replica.sequence();
+	status_.digest = replica.digest();
+	status_.record_count = replica.table().size();
+	status_.members = roster_.members(replicator_.peers());
+	status_.conflicts = std::move(conflicts);
+	changed_.notify_all();
+}
+
+RecordsStatus ReplicationThread::status() const
+{
+	const std::lock_guard lock(mutex_);
+	return status_;
+}
+
+RecordsStatus ReplicationThread::await(Duration timeout,
+				       const std::function<bool(const RecordsStatus &)> &is_reached) const
+{
+	std::unique_lock lock(mutex_);
+	changed_.wait_for(lock, timeout, [&] { return is_cancelled_ || is_reached(status_); });
+	return status_;
+}
+
+void ReplicationThread::cancel_waits()
+{
+	const std::lock_guard lock(mutex_);
+	is_cancelled_ = true;
+	changed_.notify_all();
+}
+
+Instant ReplicationThread::now() const
+{
+	return context_.clock.now();
+}
+
+std::int64_t ReplicationThread::now_ms() const
+{
+	return context_.now_ms();
+}
+
+leaderless::Id ReplicationThread::random_id()
+{
+	return leaderless::hash_of(crypto::random_bytes(sizeof(leaderless::Id)));
+}
+
+void ReplicationThread::send(leaderless::Id member, std::string message)
+{
+	DirectMessages::Message direct;
+	direct.set_records(std::move(message));
+	(void)links_.call(context_.config.gossip.records_fabric, [&](fabric::Fabric &own) {
+		return own.send_direct(member, direct.SerializeAsString());
+	});
+}
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,31 @@
+// Lists the members of a leaderless cluster. Each has a record, so it still counts while it is down.
+#pragma once
+
+#include "controller/modes/fabric/fabric_node.h"
+#include "controller/modes/leaderless/records_status.h"
+
+namespace neuwerk::daemon {
+
+class Roster {
+public:
+	// `link` is null before the node has joined its fabrics.
+	void refresh(const Link *link, const state::Store &store);
+
+	// Returns the other members that are up and trusted with records.
+	[[nodiscard]] const std::set<leaderless::Id> &peers() const
+	{
+		return peers_;
+	}
+	[[nodiscard]] std::vector<RecordsMember>
+	members(const std::map<leaderless::Id, leaderless::PeerStatus> &replication) const;
+	// Returns the changes that record this node, in place of an earlier installation of it. Usually none.
+	[[nodiscard]] std::vector<state::Operation> registration() const;
+
+private:
+	std::map<std::string, std::string> recorded_; // by id
+	std::map<std::string, RecordsMember> members_;
+	std::set<leaderless::Id> peers_;
+	std::string own_id_;
+};
+
+} // namespace neuwerk::daemon

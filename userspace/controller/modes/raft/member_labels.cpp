@@ -1,0 +1,75 @@
+// Collects the labels of all members that answer. This needs no leader.
+#include "controller/modes/raft/member_labels.h"
+
+#include "api/members/fan_out.h"
+#include "controller/modes/raft/cluster_routes.h"
+
+#include <boost/asio/ip/host_name.hpp>
+#include <boost/json.hpp>
+
+namespace neuwerk::api {
+
+namespace {
+
+constexpr std::string_view labels_path = "/api/v1/cluster/labels";
+constexpr std::string_view labels_schema = R"({"type": "object", "properties": {
+"items": {"type": "array", "items": {"type": "object", "properties": {"uuid": {"type": "string"},
+"name": {"type": "string"}, "zone": {"type": "string"}, "version": {"type": "string"}}}},
+"partial": {"type": "boolean"}, "node_errors": {"type": "array", "items": {"type": "object"}},
+"nodes_queried": {"type": "integer"}, "nodes_responded": {"type": "integer"}}})";
+
+class LabelList final : public Merge {
+public:
+	Result<> add(const boost::json::array &items) override
+	{
+		all_.insert(all_.end(), items.begin(), items.end());
+		return {};
+	}
+	[[nodiscard]] std::string items() const override
+	{
+		return boost::json::serialize(all_);
+	}
+
+private:
+	boost::json::array all_;
+};
+
+Response list_labels(Services &services, const MemberLabels &own, const Call &call)
+{
+	if (!services.cluster)
+		return error_response(503, no_membership);
+	const auto items = services.cluster->state().map([&](const ClusterState &state) {
+		const boost::json::object labels{
+			{"uuid", state.self},
+			{"name", own.name.empty() ? boost::asio::ip::host_name() : own.name},
+			{"zone", own.zone},
+			{"version", own.version}};
+		return "[" + boost::json::serialize(labels) + "]";
+	});
+	if (asks_one_node(services, call))
+		return one_node_envelope(items);
+	Request local = call.request;
+	local.query = "consistency=local"; // Each member answers only for itself.
+	LabelList list;
+	return fan_out(services, {local, call.subject, {}, call.is_local}, labels_path, items, list);
+}
+
+} // namespace
+
+Route member_labels_route(Services &services, MemberLabels own)
+{
+	return {.method = Method::get,
+		.path = labels_path,
+		.access = Access::view,
+		.reads = Reads::no_body,
+		.documentation =
+			{.tag = "Diagnostics",
+			 .summary =
+				 "List the name, zone and version of each member; 503 on a standalone node",
+			 .response = labels_schema},
+		.handle = [&services, own = std::move(own)](const Call &call) {
+			return list_labels(services, own, call);
+		}};
+}
+
+} // namespace neuwerk::api

@@ -1,0 +1,150 @@
+// Writes of clients that know less of a policy than we do: keys that they leave out, names that they change.
+#include "controller/policy/policy_controller.h"
+
+#include "controller/policy/policy_controller_fixture.h"
+
+#include <doctest/doctest.h>
+
+using namespace neuwerk;
+using namespace neuwerk::daemon;
+
+namespace {
+
+constexpr std::string_view with_tests =
+	R"({"default_policy":"allow","source_groups":[],"tests":[{"name":"dns","from":"10.0.0.5","to":"198.51.100.7",)"
+	R"("proto":"udp","dport":53,"expect":"allow"}]})";
+
+PolicyWrite named(std::string_view document, std::string name)
+{
+	PolicyWrite write{.document = document, .author = "terraform", .message = {}};
+	write.name = std::move(name);
+	return write;
+}
+
+} // namespace
+
+TEST_CASE_FIXTURE(ControllerFixture,
+		  "a client that does not know the tests keeps them; one that says so ends them")
+{
+	start();
+	REQUIRE(write(with_tests));
+	const auto again = write(allow_all);
+	REQUIRE(again);
+	CHECK(again->unchanged);
+	CHECK(again->record.document == with_tests);
+
+	const auto closed = write(deny_all);
+	REQUIRE(closed);
+	CHECK(closed->record.document.find(R"("name":"dns")") != std::string::npos);
+	REQUIRE(closed->warnings.size() == 1);
+	CHECK(closed->warnings[0].starts_with("inherited policy test 'dns' fails: expected allow, but "));
+	CHECK_FALSE(is_open());
+
+	REQUIRE(write(R"({"default_policy":"deny","source_groups":[],"tests":[]})"));
+	REQUIRE(write(allow_all));
+	CHECK(repository.state.record.document.find("expect") == std::string::npos);
+}
+
+TEST_CASE_FIXTURE(ControllerFixture,
+		  "a failing test that the client sent itself is not blamed on the policy that stands")
+{
+	start();
+	REQUIRE(write(with_tests));
+	std::string sent(with_tests);
+	sent.replace(sent.find("allow"), 5, "deny");
+	const auto refused = write(sent);
+	REQUIRE_FALSE(refused);
+	CHECK(refused.error().what.find("revision") == std::string::npos);
+}
+
+TEST_CASE_FIXTURE(ControllerFixture, "YAML says all of a policy, and so does a reset")
+{
+	start();
+	REQUIRE(write(with_tests));
+	PolicyWrite file{.document = "default_policy: deny\nsource_groups: []\n", .is_yaml = true};
+	REQUIRE(control->write(file));
+	CHECK(repository.state.record.document == deny_all);
+
+	const auto created = control->write(named(with_tests, "edge"));
+	REQUIRE(created);
+	REQUIRE(control->reset(created->record.id, "terraform"));
+	CHECK(repository.state.record.document == deny_all);
+}
+
+TEST_CASE_FIXTURE(ControllerFixture, "the policy is renamed without a moment in which everything is denied")
+{
+	start();
+	const auto old = control->write(named(allow_all, "edge"));
+	REQUIRE(old);
+	const auto renamed = control->write(named(allow_all, "border"));
+	REQUIRE(renamed);
+	CHECK(renamed->record.name == "border");
+	CHECK(renamed->record.id != old->record.id);
+	// Who creates the new one first deletes the old one then.
+	CHECK(control->reset(old->record.id, "terraform").error().kind == ErrorKind::not_found);
+	CHECK(is_open());
+	for (const policy::CompiledPolicy &each : enforcer.published)
+		CHECK((&each == &enforcer.published.front() ||
+		       policy::walk(each, {inside, outside, 17, 1, 53, 0, 0}).verdict ==
+			       NW_VERDICT_forwarded_in_xdp));
+}
+
+TEST_CASE_FIXTURE(ControllerFixture,
+		  "another policy under another name does not overwrite the one that stands")
+{
+	start();
+	REQUIRE(control->write(named(allow_all, "edge")));
+	PolicyWrite other = named(deny_all, "border");
+	const auto check = [&] {
+		const auto refused = control->write(other);
+		REQUIRE_FALSE(refused);
+		CHECK(refused.error().kind == ErrorKind::conflict);
+		CHECK(refused.error().what == "policy name already exists: edge");
+		CHECK(repository.state.record.name == "edge");
+		CHECK(is_open());
+	};
+	check();
+	other.document = allow_all;
+	other.mode = "audit";
+	check();
+}
+
+TEST_CASE_FIXTURE(ControllerFixture,
+		  "hosts are refused while a member would ignore them, and their order outlives them")
+{
+	constexpr std::string_view with_hosts =
+		R"({"source_groups":[{"id":"g","mode":"enforce","sources":{"ips":["10.0.0.5"]},)"
+		R"("rules":[{"id":"r","action":"allow","match":{"hosts":["example.com"]}}]}]})";
+	start();
+	repository.has_older_member = true;
+	const auto refused = write(with_hosts);
+	REQUIRE_FALSE(refused);
+	CHECK(refused.error().what.starts_with("upgrade the remaining members first"));
+	CHECK(write(allow_all));
+	repository.has_older_member = false;
+	CHECK(write(with_hosts));
+	REQUIRE(control->write({.target = api::RuleTarget{"g", "r", {}, true}}));
+	CHECK(policy::parse(repository.state.record.document, policy::Syntax::json)
+		      .value()
+		      .asks_packet_order);
+}
+
+TEST_CASE_FIXTURE(ControllerFixture, "policy.dns_binding changes new documents, and no stored one")
+{
+	constexpr std::string_view loose =
+		R"({"source_groups":[{"id":"g","mode":"enforce","sources":{"ips":["10.0.0.5"]},"rules":[)"
+		R"({"id":"r","action":"allow","match":{"dns_hostname":"^a$","dst_cidrs":["0.0.0.0/0"]}}]}]})";
+	start();
+	REQUIRE(write(loose));
+	Config strict = two_arm();
+	strict.policy.binds_strictly = true;
+	restart(strict);
+	CHECK(is_open());
+	REQUIRE(control->write({.document = R"({"action":"deny","match":{"proto":47}})",
+				.target = api::RuleTarget{"g", "gre"}}));
+	CHECK(is_open());
+	REQUIRE(write(loose));
+	CHECK_FALSE(is_open());
+	REQUIRE(control->roll_back(1, "alice", "", ""));
+	CHECK(is_open());
+}

@@ -1,0 +1,70 @@
+// Tests the writes of policies with gateway features: older members, older clients, and the configuration.
+#include "controller/policy/ending_flows.h"
+#include "controller/policy/policy_controller_fixture.h"
+
+#include <doctest/doctest.h>
+
+using namespace neuwerk;
+using namespace neuwerk::daemon;
+
+namespace {
+
+constexpr std::string_view ssh_forward =
+	R"({"inbound":[{"id":"ssh","from":["any"],"proto":"tcp","ports":[22],"forward_to":"10.0.0.5:2222"}]})";
+
+} // namespace
+
+TEST_CASE_FIXTURE(ControllerFixture, "gateway features are refused until every member knows them")
+{
+	start();
+	repository.knows_gateway = false;
+	REQUIRE(write(R"({"source_groups":[{"id":"g","mode":"enforce","sources":{"ips":["10.0.0.5"]}}]})"));
+	const auto is_refused = [](const Result<PolicyWritten> &written) {
+		return !written && written.error().what.starts_with("upgrade the remaining members");
+	};
+	CHECK(is_refused(write(ssh_forward)));
+	CHECK(is_refused(write(R"({"default_policy":"reject"})")));
+	for (const char *rule :
+	     {R"({"action":"reject","match":{}})", R"({"action":"allow","match":{"internal":true}})",
+	      R"({"action":"allow","match":{"proto":"esp"}})"})
+		CHECK(is_refused(control->write({.document = rule, .target = api::RuleTarget{"g", "r"}})));
+}
+
+TEST_CASE_FIXTURE(ControllerFixture,
+		  "a client that omits inbound keeps the rules, and an empty list removes them")
+{
+	start();
+	REQUIRE(write(ssh_forward));
+	CHECK(write(allow_all).value().record.document.find("forward_to") != std::string::npos);
+	CHECK(write(R"({"inbound":[]})").value().record.document.find("forward_to") == std::string::npos);
+}
+
+TEST_CASE_FIXTURE(ControllerFixture, "a write warns of a forwarded host service and of a missing NAT group")
+{
+	Config config = two_arm();
+	config.dataplane.host_services = {{.protocol = 6, .port = 22}};
+	config.policy.nat_groups = {"mail"};
+	start(config);
+	const std::vector<std::string> warnings = write(ssh_forward).value().warnings;
+	REQUIRE(warnings.size() == 2);
+	CHECK(warnings[0].find("group 'mail'") != std::string::npos);
+	CHECK(warnings[1].starts_with("inbound[0]: port 22 is in dataplane.host_services"));
+}
+
+TEST_CASE("a forwarded flow is evaluated by its public address and port")
+{
+	v1::Flow flow;
+	flow.set_direction("inbound");
+	flow.set_protocol("tcp");
+	flow.set_inside_address("10.0.0.5");
+	flow.set_inside_port(2222);
+	flow.set_remote_address("192.0.2.1");
+	flow.set_external_address("203.0.113.1");
+	flow.set_external_port(22);
+	const auto compiled =
+		policy::compile(policy::parse(ssh_forward, policy::Syntax::json).value(), {}, {});
+	const model::Packet first = first_packet_of(flow).value_or(model::Packet());
+	CHECK(first.source == ipv4(0xc0000201));
+	CHECK(policy::is_inbound_rule(
+		inbound_decision(compiled.value(), flow, first).value_or(nw_decision())));
+}

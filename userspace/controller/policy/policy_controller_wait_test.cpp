@@ -1,0 +1,108 @@
+// What happens while a policy write waits for the records, and what its author is told.
+#include "controller/policy/policy_controller_fixture.h"
+
+using namespace neuwerk;
+using namespace neuwerk::daemon;
+
+TEST_CASE_FIXTURE(ControllerFixture,
+		  "a policy is in force for the addresses that changed while it was committed")
+{
+	start();
+	SUBCASE("under an earlier policy") {}
+	SUBCASE("while none is in force yet")
+	{
+		REQUIRE(write(deny_all));
+		enforcer.flip_fails = true;
+		restart();
+		enforcer.flip_fails = false;
+	}
+	Facts facts = two_ports();
+	facts[0].addresses.push_back({ipv4(0xac100001), 16, true}); // a second inside network
+	repository.meanwhile = [&] { REQUIRE(control->surroundings_changed(facts)); };
+	const auto written = write(allow_all);
+	REQUIRE(written);
+	CHECK_FALSE(written->activation_pending);
+	CHECK(verdict_of(ipv4(0xac100009), outside) == NW_VERDICT_handed_to_poller);
+}
+
+TEST_CASE_FIXTURE(ControllerFixture, "a write that hears of its commit before the answer is enforced once")
+{
+	start();
+	repository.afterwards = [this] { control->repository_changed(); };
+	const auto written = write(allow_all, 60);
+	REQUIRE(written);
+	CHECK(written->generation == 2);
+	CHECK(enforcer.current == 2);
+	CHECK(control->status().enforced_revision == 1);
+	CHECK(control->confirm("alice"));
+}
+
+TEST_CASE_FIXTURE(ControllerFixture, "what another node writes before a commit is answered stays in force")
+{
+	start();
+	repository.afterwards = [this] {
+		write_elsewhere(deny_all);
+		control->repository_changed();
+	};
+	const auto written = write(allow_all);
+	REQUIRE(written);
+	CHECK(written->record.revision == 1);
+	CHECK_FALSE(written->activation_pending);
+	CHECK(control->status().enforced_revision == 2);
+	CHECK_FALSE(is_open());
+}
+
+TEST_CASE_FIXTURE(ControllerFixture,
+		  "an earlier policy that is tried again during a commit does not take its place")
+{
+	start();
+	enforcer.flip_fails = true;
+	REQUIRE(write(allow_all));
+	repository.meanwhile = [this] {
+		clock.advance(PolicyController::first_retry);
+		control->retry();
+		enforcer.flip_fails = false;
+	};
+	REQUIRE(write(deny_all));
+	CHECK_FALSE(is_open());
+	CHECK(control->status().enforced_revision == 2);
+}
+
+TEST_CASE_FIXTURE(ControllerFixture, "a repetition that loses against its own first try has its success")
+{
+	start();
+	const PolicyWrite write{.document = allow_all, .author = "alice", .message = {}, .request = "first"};
+	repository.meanwhile = [&] {
+		write_elsewhere(allow_all, Confirmation{1, 0, now_ms + 60'000}, "first");
+	};
+	const auto written = control->write(write);
+	REQUIRE(written);
+	CHECK(written->record == repository.state.record);
+	CHECK(control->status().enforced_revision == 1);
+
+	const PolicyState before = repository.state;
+	repository.meanwhile = [&] {
+		PolicyRecord confirmed = before.record;
+		confirmed.confirm_request = "second";
+		confirmed.confirm_time = confirmed.time;
+		REQUIRE(repository.confirm(before, confirmed, "alice"));
+	};
+	CHECK(control->confirm("alice", "second"));
+}
+
+TEST_CASE_FIXTURE(ControllerFixture, "nobody is told that a write has failed which may still be stored")
+{
+	start();
+	repository.is_silent = true;
+	const auto unanswered = write(allow_all);
+	REQUIRE_FALSE(unanswered);
+	CHECK(unanswered.error().kind == ErrorKind::unavailable);
+	CHECK(unanswered.error().what ==
+	      "it is not known yet whether the policy was stored; if it was, it will be enforced, and policy "
+	      "status shows it: write: no majority answered in time");
+	CHECK_FALSE(is_open());
+	repository.is_silent = false;
+	write_elsewhere(allow_all); // it was
+	control->repository_changed();
+	CHECK(is_open());
+}

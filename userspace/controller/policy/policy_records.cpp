@@ -1,0 +1,412 @@
+// The policy, its history and the pending confirmation in the Store, JSON by JSON.
+#include "controller/policy/policy_records.h"
+
+#include "base/address.h"
+#include "base/json_fields.h"
+#include "base/text.h"
+#include "store/records/records.h"
+#include "store/state/session.h"
+
+#include <boost/json.hpp>
+
+#include <algorithm>
+#include <cstdio>
+#include <set>
+#include <utility>
+
+namespace neuwerk::daemon {
+
+namespace json = boost::json;
+
+namespace {
+
+const std::string version_key(records::key::policy_version);
+const std::string state_key(records::key::policy_state);
+const std::string confirm_key(records::key::policy_confirmation);
+constexpr std::string_view history_prefix = records::key::policy_history;
+constexpr std::string_view document_prefix = records::key::policy_documents;
+
+std::string edits_prefix(std::uint64_t base)
+{
+	return numbered(records::key::policy_edits, base) + '/';
+}
+
+// Returns the prefix of the revision's document and YAML if a leaderless cluster has stored them.
+std::string leaderless_content_of(const state::Store &store, std::uint64_t revision)
+{
+	const auto stored = store.get(numbered(history_prefix, revision)).value_or(std::nullopt);
+	const auto fields = stored ? json_fields::object_of(stored->value) : std::nullopt;
+	const auto version =
+		fields ? json_fields::text_member(*fields, leaderless_version_field) : std::nullopt;
+	return version ? text(records::key::leaderless_contents, *version, '/') : "";
+}
+
+// Each leaderless member records its own feature level, which also counts while it is down. The releases
+// that recorded none have at least the level of `hosts`.
+bool all_members_know(const state::Store &store, std::uint32_t level)
+{
+	if (!store.is_intercepted())
+		return store.permits(level);
+	const auto members = store.list(records::key::leaderless_members);
+	return members && std::ranges::all_of(*members, [&](const state::Record &member) {
+		       const auto fields = json_fields::object_of(member.value).value_or(json::object());
+		       return json_fields::integer_member(fields, "feature_level")
+				      .value_or(state::policy_hosts_version) >= level;
+	       });
+}
+
+std::uint64_t base_of(const PolicyRecord &record)
+{
+	return record.delta.base != 0 ? record.delta.base : record.revision;
+}
+
+std::string to_json(const PolicyRecord &record)
+{
+	json::object object{
+		{"revision", record.revision},
+		{"id", record.id},
+		{"created_at", record.created_at},
+		{"name", record.name ? json::value(*record.name) : json::value()},
+		{"mode", record.mode},
+		{"author", record.author},
+		{"message", record.message},
+		{"source", record.source},
+		{"time", record.time},
+		{"request", record.request},
+		{"confirm_request", record.confirm_request},
+		{"confirm_time", record.confirm_time},
+		{"rollout", record.rollout},
+	};
+	if (const api::PolicyDelta &delta = record.delta; delta.base != 0)
+		object["delta"] = {{"base", delta.base}, {"bytes", delta.bytes}, {"values", delta.values}};
+	return json::serialize(object);
+}
+
+tl::unexpected<Error> damaged(const std::string &key, std::string_view why)
+{
+	return fail(ErrorKind::corrupt, text("record ", key, ": damaged: ", why));
+}
+
+std::string text_at(const json::object &object, std::string_view key)
+{
+	return std::string(object.at(key).as_string());
+}
+
+// Of keys that older records have not.
+std::string text_or_none(const json::object &object, std::string_view key)
+{
+	return object.contains(key) ? text_at(object, key) : std::string();
+}
+
+// Boost.JSON throws on a missing key or another type: both mean that this is not what we wrote.
+Result<PolicyRecord> record_of(const std::string &key, std::string_view value)
+{
+	try {
+		const json::value tree = json::parse(value);
+		const json::object &object = tree.as_object();
+		PolicyRecord record{.revision = object.at("revision").to_number<std::uint64_t>(),
+				    .id = text_at(object, "id"),
+				    .created_at = text_at(object, "created_at"),
+				    .name = std::nullopt,
+				    .mode = text_at(object, "mode"),
+				    .document = {},
+				    .author = text_at(object, "author"),
+				    .message = text_at(object, "message"),
+				    .source = text_at(object, "source"),
+				    .time = text_at(object, "time"),
+				    .request = text_or_none(object, "request"),
+				    .confirm_request = text_or_none(object, "confirm_request"),
+				    .confirm_time = text_or_none(object, "confirm_time"),
+				    .rollout = text_or_none(object, "rollout")};
+		if (!object.at("name").is_null())
+			record.name = text_at(object, "name");
+		if (const json::value *delta = object.if_contains("delta"))
+			record.delta = {delta->at("base").to_number<std::uint64_t>(),
+					delta->at("bytes").to_number<std::uint64_t>(),
+					delta->at("values").to_number<std::uint64_t>(),
+					{}};
+		return record;
+	} catch (const std::exception &error) {
+		return damaged(key, error.what());
+	}
+}
+
+Result<Confirmation> confirmation_of(std::string_view value)
+{
+	try {
+		const json::value tree = json::parse(value);
+		return Confirmation{.revision = tree.at("revision").to_number<std::uint64_t>(),
+				    .previous_revision =
+					    tree.at("previous_revision").to_number<std::uint64_t>(),
+				    .deadline_ms = tree.at("deadline_ms").to_number<std::int64_t>()};
+	} catch (const std::exception &error) {
+		return damaged(confirm_key, error.what());
+	}
+}
+
+std::string to_json(const Confirmation &confirmation)
+{
+	return json::serialize(json::object{{"revision", confirmation.revision},
+					    {"previous_revision", confirmation.previous_revision},
+					    {"deadline_ms", confirmation.deadline_ms}});
+}
+
+} // namespace
+
+std::string numbered(std::string_view prefix, std::uint64_t revision)
+{
+	char digits[21];
+	std::snprintf(digits, sizeof digits, "%020llu", static_cast<unsigned long long>(revision));
+	return text(prefix, digits);
+}
+
+// In a leaderless cluster a number can pass to another revision between two reads.
+Result<PolicyState> PolicyRecords::read() const
+{
+	return state::optimistically("policy", [this]() -> Result<std::optional<PolicyState>> {
+		auto found = head();
+		if (!found)
+			return tl::unexpected(found.error());
+		const auto added = found->record.revision == 0 ? Result<>() : add_document(found->record);
+		if (store_.is_intercepted() && head().value_or(*found).version_key != found->version_key)
+			return std::nullopt;
+		return added.map([&] { return std::optional(std::move(*found)); });
+	});
+}
+
+Result<PolicyState> PolicyRecords::head() const
+{
+	PolicyState state;
+	const auto version = store_.get(version_key);
+	if (!version)
+		return tl::unexpected(version.error());
+	if (!*version) {
+		state.record.id = nil_uuid;
+		state.record.document = first_document;
+		return state;
+	}
+	state.version_key = (*version)->revision;
+	const auto stored = store_.get(state_key);
+	if (!stored)
+		return tl::unexpected(stored.error());
+	if (!*stored)
+		return damaged(state_key, "it is missing, but policy/version is there");
+	auto record = record_of(state_key, (*stored)->value);
+	if (!record)
+		return tl::unexpected(record.error());
+	state.record = std::move(*record);
+	if (auto added = add_edit(state.record); !added)
+		return tl::unexpected(added.error());
+	const auto confirmation = store_.get(confirm_key);
+	if (!confirmation)
+		return tl::unexpected(confirmation.error());
+	if (*confirmation) {
+		const auto pending = confirmation_of((*confirmation)->value);
+		if (!pending)
+			return tl::unexpected(pending.error());
+		state.confirmation = *pending;
+		state.confirmation_key = (*confirmation)->revision;
+	}
+	return state;
+}
+
+Result<std::string> PolicyRecords::value_at(const std::string &key) const
+{
+	auto stored = store_.get(key);
+	if (!stored)
+		return tl::unexpected(stored.error());
+	if (!*stored)
+		return damaged(key, "it is missing");
+	return std::move((*stored)->value);
+}
+
+Result<> PolicyRecords::add_edit(PolicyRecord &record) const
+{
+	if (record.delta.base == 0)
+		return {};
+	return value_at(numbered(edits_prefix(record.delta.base), record.revision))
+		.map([&](std::string &&edit) { record.delta.edit = std::move(edit); });
+}
+
+Result<> PolicyRecords::add_document(PolicyRecord &record) const
+{
+	const std::string shared = leaderless_content_of(store_, record.revision);
+	const std::string key =
+		shared.empty() ? numbered(document_prefix, base_of(record)) : shared + "document";
+	auto yaml = store_.get(shared.empty() ? numbered(records::key::policy_yaml, record.revision)
+					      : shared + "yaml");
+	if (!yaml)
+		return tl::unexpected(yaml.error());
+	record.yaml = std::move(*yaml).value_or(state::Record()).value;
+	auto document = value_at(key);
+	if (document && record.delta.base != 0) {
+		const auto since = edits(record, record.delta.base);
+		if (!since)
+			return tl::unexpected(since.error());
+		document = policy::edited(*document, *since);
+		if (!document)
+			return damaged(key, document.error().what);
+	}
+	return std::move(document).map([&](std::string &&whole) { record.document = std::move(whole); });
+}
+
+Result<std::vector<policy::RuleEdit>> PolicyRecords::edits(const PolicyRecord &record,
+							   std::uint64_t after) const
+{
+	std::vector<policy::RuleEdit> found;
+	for (std::uint64_t revision = after + 1; revision <= record.revision; revision++) {
+		const std::string key = numbered(edits_prefix(record.delta.base), revision);
+		const auto stored = value_at(key);
+		if (!stored)
+			return tl::unexpected(stored.error());
+		auto edit = policy::edit_of(*stored);
+		if (!edit)
+			return damaged(key, edit.error().what);
+		found.push_back(std::move(*edit));
+	}
+	return found;
+}
+
+bool PolicyRecords::takes_gateway() const
+{
+	return all_members_know(store_, state::policy_gateway_version);
+}
+
+bool PolicyRecords::takes_sets() const
+{
+	return all_members_know(store_, state::policy_sets_version);
+}
+
+bool PolicyRecords::takes_hosts() const
+{
+	return store_.permits(state::policy_hosts_version);
+}
+
+bool PolicyRecords::takes_edits() const
+{
+	// A leaderless cluster replicates whole documents, because the base of an edit may lose a conflict.
+	return !store_.is_intercepted() && store_.permits(state::policy_edits_version);
+}
+
+Result<std::vector<PolicyRecord>> PolicyRecords::history() const
+{
+	const auto stored = store_.list(history_prefix);
+	if (!stored)
+		return tl::unexpected(stored.error());
+	std::vector<PolicyRecord> records;
+	for (auto entry = stored->rbegin(); entry != stored->rend(); ++entry) {
+		auto record = record_of(entry->key, entry->value);
+		if (!record)
+			return tl::unexpected(record.error());
+		records.push_back(std::move(*record));
+	}
+	return records;
+}
+
+Result<PolicyRecord> PolicyRecords::at(std::uint64_t revision) const
+{
+	const std::string key = numbered(history_prefix, revision);
+	const auto stored = store_.get(key);
+	if (!stored)
+		return tl::unexpected(stored.error());
+	if (!*stored)
+		return fail(ErrorKind::not_found,
+			    text("policy revision ", revision, ": not in the history, which holds the last ",
+				 history_limit_count));
+	auto record = record_of(key, (*stored)->value);
+	if (!record)
+		return record;
+	if (auto added = add_edit(*record).and_then([&] { return add_document(*record); }); !added)
+		return tl::unexpected(added.error());
+	return record;
+}
+
+// `needed` stays, however old: a missing confirmation brings it back. A document and the edits on top of it
+// go with the last revision that is made of them.
+Result<> PolicyRecords::forget_old(const PolicyRecord &next, std::uint64_t needed,
+				   std::vector<state::Operation> &operations) const
+{
+	const auto stored = store_.list(history_prefix);
+	if (!stored)
+		return tl::unexpected(stored.error());
+	std::set<std::uint64_t> unneeded, bases = {base_of(next)};
+	for (const state::Record &entry : *stored) {
+		const auto revision = parse_number(entry.key.substr(history_prefix.size()), INT64_MAX);
+		if (!revision)
+			continue;
+		// A damaged one must not keep a new policy out.
+		const std::uint64_t base = record_of(entry.key, entry.value).map(base_of).value_or(*revision);
+		const bool stays = *revision == needed || *revision + history_limit_count > next.revision;
+		(stays ? bases : unneeded).insert(base);
+		if (!stays)
+			operations.push_back(state::erase(entry.key));
+	}
+	for (const std::uint64_t base : unneeded)
+		if (!bases.contains(base)) {
+			operations.push_back(state::erase(numbered(document_prefix, base)));
+			operations.push_back(state::erase(numbered(records::key::policy_yaml, base)));
+			operations.push_back(state::collect(edits_prefix(base), INT64_MAX));
+		}
+	return {};
+}
+
+Result<std::vector<state::Operation>>
+PolicyRecords::changes(const PolicyState &before, const PolicyRecord &next,
+		       const std::optional<Confirmation> &confirmation) const
+{
+	const std::string record = to_json(next);
+	std::vector<state::Operation> operations = {
+		state::require(version_key, before.version_key),
+		state::require(confirm_key, before.confirmation_key),
+		state::put(version_key, std::to_string(next.revision)),
+		state::put(state_key, record),
+		state::put(numbered(history_prefix, next.revision), record),
+	};
+	// An initializer list would copy the document once more.
+	operations.push_back(next.delta.base == 0
+				     ? state::put(numbered(document_prefix, next.revision), next.document)
+				     : state::put(numbered(edits_prefix(next.delta.base), next.revision),
+						  next.delta.edit));
+	if (!next.yaml.empty())
+		operations.push_back(
+			state::put(numbered(records::key::policy_yaml, next.revision), next.yaml));
+	if (confirmation)
+		operations.push_back(state::put(confirm_key, to_json(*confirmation)));
+	else if (before.confirmation)
+		operations.push_back(state::erase(confirm_key));
+	const std::uint64_t needed = confirmation ? confirmation->previous_revision : 0;
+	if (auto chosen = forget_old(next, needed, operations); !chosen)
+		return tl::unexpected(chosen.error());
+	return operations;
+}
+
+Result<> PolicyRecords::commit(const PolicyState &before, const PolicyRecord &next,
+			       const std::optional<Confirmation> &confirmation)
+{
+	auto operations = changes(before, next, confirmation);
+	if (!operations)
+		return tl::unexpected(operations.error());
+	const auto written = store_.write({.operations = std::move(*operations), .actor = next.author});
+	return written ? Result<>{} : tl::unexpected(written.error());
+}
+
+Result<> PolicyRecords::make_durable()
+{
+	return store_.consensus().make_durable();
+}
+
+// The revision of confirm_key alone would not do: it begins anew with every confirmation that is waited for.
+Result<> PolicyRecords::confirm(const PolicyState &before, const PolicyRecord &confirmed,
+				const std::string &actor)
+{
+	const std::string record = to_json(confirmed);
+	const auto written = store_.write(
+		{.operations = {state::require(version_key, before.version_key),
+				state::require(confirm_key, before.confirmation_key),
+				state::erase(confirm_key), state::put(state_key, record),
+				state::put(numbered(history_prefix, confirmed.revision), record)},
+		 .actor = actor});
+	return written ? Result<>{} : tl::unexpected(written.error());
+}
+
+} // namespace neuwerk::daemon

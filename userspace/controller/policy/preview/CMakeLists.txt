@@ -1,0 +1,2 @@
+# Reports what a policy would change, and whether its tests pass.
+nw_module(preview LINK nw_control Boost::json)

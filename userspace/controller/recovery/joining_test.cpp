@@ -1,0 +1,290 @@
+// An appliance that was in use is told to join: whose records count, and what is left of the others.
+#include "controller/recovery/joining.h"
+
+#include "base/fd.h"
+#include "base/temporary_directory.h"
+#include "base/text.h"
+#include "cluster/pki/test_sanitizers.h"
+#include "cluster/raft/transport/transport.h"
+#include "controller/recovery/offline.h"
+#include "controller/recovery/own_records.h"
+
+#include <doctest/doctest.h>
+
+#include <netinet/in.h>
+#include <sys/socket.h>
+
+#include <ctime>
+#include <filesystem>
+
+using namespace neuwerk;
+using namespace neuwerk::daemon;
+
+namespace {
+
+[[maybe_unused]] const bool tls_1_3_only =
+	(cluster::allow_only_tls_1_3(), true); // before any test starts a thread
+
+std::uint16_t free_port()
+{
+	const Fd descriptor(socket(AF_INET, SOCK_STREAM, 0));
+	sockaddr_in address{};
+	address.sin_family = AF_INET;
+	address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+	socklen_t bytes = sizeof address;
+	REQUIRE(bind(descriptor.get(), reinterpret_cast<const sockaddr *>(&address), bytes) == 0);
+	REQUIRE(getsockname(descriptor.get(), reinterpret_cast<sockaddr *>(&address), &bytes) == 0);
+	return ntohs(address.sin_port);
+}
+
+std::int64_t now_ms()
+{
+	return std::time(nullptr) * 1000;
+}
+
+// A machine with a state directory of its own; all have the same token.
+struct Machine {
+	TemporaryDirectory directory;
+	SystemFiles files;
+	Config config;
+	std::vector<std::string> said;
+
+	explicit Machine(std::vector<std::string> seeds = {})
+	{
+		config.paths.state = directory.path();
+		ClusterConfig cluster;
+		cluster.bind = {ipv4(0x7f000001), free_port()};
+		cluster.join_bind = Endpoint{ipv4(0x7f000001), free_port()};
+		cluster.advertise = format_endpoint(cluster.bind);
+		cluster.join_seeds = std::move(seeds);
+		cluster.data_directory = directory / "cluster";
+		cluster.node_id_path = directory / "node_id";
+		cluster.token_path = directory / "bootstrap-token";
+		config.cluster = cluster;
+		const std::string token =
+			text(R"({"tokens":[{"kid":"k1","token":"hex:)", std::string(64, '7'), R"("}]})");
+		REQUIRE(write_whole(files, cluster.token_path, token));
+	}
+	[[nodiscard]] state::Options store() const
+	{
+		state::Options options{.directory = directory / "store", .synced = false};
+		options.limits.free_bytes_min = 0;
+		return options;
+	}
+	// It ran alone; `keys` is what somebody did.
+	void stand_alone(const std::vector<std::string> &keys = {})
+	{
+		const auto own = state::Store::open(store());
+		REQUIRE(own);
+		for (const std::string &key : keys)
+			REQUIRE((*own)->write({{state::put(key, "12")}, "somebody"}));
+	}
+	[[nodiscard]] cluster::MemberOptions options(const ClusterConfig &cluster) const
+	{
+		cluster::MemberOptions options;
+		options.data_directory = cluster.data_directory;
+		options.node_id_path = cluster.node_id_path;
+		options.token_path = cluster.token_path;
+		options.bind = cluster.bind;
+		options.join_bind = join_bind_of(cluster);
+		options.advertise = cluster.advertise;
+		options.seeds = cluster.join_seeds;
+		options.store = store();
+		options.now_ms = now_ms;
+		options.wait = [](std::chrono::milliseconds) { return true; };
+		options.min_voters = 1;
+		return options;
+	}
+	Joining joining(SeedLook look = cluster::look_at_listener)
+	{
+		return Joining({.files = files,
+				.config = config,
+				.store = store(),
+				.now_ms = now_ms,
+				.wait = [](std::chrono::milliseconds) { return true; },
+				.on_waiting = [this](std::string_view line) { said.emplace_back(line); },
+				.look = std::move(look)});
+	}
+	Result<std::unique_ptr<cluster::Member>> start(SeedLook look = cluster::look_at_listener)
+	{
+		Joining join = joining(std::move(look));
+		const auto settled = join.settle();
+		if (!settled)
+			return tl::unexpected(settled.error());
+		auto member = cluster::Member::start(options(*settled), files);
+		if (member)
+			join.finish();
+		return member;
+	}
+	[[nodiscard]] std::vector<std::string> set_aside() const
+	{
+		std::vector<std::string> names;
+		for (const auto &entry : std::filesystem::directory_iterator(directory.path()))
+			if (const std::string name = entry.path().filename();
+			    name.find(".before-join-") != std::string::npos)
+				names.push_back(name);
+		return names;
+	}
+};
+
+struct Seed : Machine {
+	std::unique_ptr<cluster::Member> member;
+
+	Seed()
+	{
+		auto started = start();
+		REQUIRE_MESSAGE(started, (started ? "" : started.error().what));
+		member = std::move(*started);
+	}
+	[[nodiscard]] std::string address() const
+	{
+		return text("127.0.0.1:", member->join_port());
+	}
+	[[nodiscard]] const std::string &cluster_id() const
+	{
+		return member->identity().cluster_id;
+	}
+	// What a look at any listener shows: the ports of these tests are no neighbours.
+	[[nodiscard]] SeedLook look() const
+	{
+		return [this](const std::string &) {
+			return cluster::look_at_listener(format_endpoint(member->endpoint()));
+		};
+	}
+};
+
+void await_records(const cluster::Member &member)
+{
+	while (!member.has_records())
+		std::this_thread::yield();
+}
+
+} // namespace
+
+// gRPC is not built with TSan: what it hands from thread to thread looks like a race.
+TEST_SUITE_BEGIN("joining" * doctest::skip(cluster::testing::is_under_tsan));
+
+TEST_CASE("an appliance that was only switched on joins, and its few records are set aside")
+{
+	const Seed seed;
+	Machine machine({seed.address()});
+	machine.stand_alone();
+	const auto member = machine.start();
+	REQUIRE_MESSAGE(member, (member ? "" : member.error().what));
+	CHECK((*member)->identity().cluster_id == seed.cluster_id());
+	await_records(**member);
+	const auto aside = machine.set_aside();
+	REQUIRE(aside.size() == 1);
+	CHECK(look_at_own_records({.directory = machine.directory / aside[0], .synced = false})->has_value());
+}
+
+TEST_CASE("one with records is told what is there, and nothing is changed")
+{
+	const Seed seed;
+	Machine machine({seed.address()});
+	machine.stand_alone({"policy/version", "auth/service-accounts/item/a"});
+	const auto refused = machine.start();
+	REQUIRE_FALSE(refused);
+	CHECK(refused.error().kind == ErrorKind::invalid_argument);
+	for (const char *words :
+	     {"a policy of revision 12, 1 account", "take-over cluster", "take-over mine"})
+		CHECK_MESSAGE(refused.error().what.find(words) != std::string::npos, refused.error().what);
+	CHECK(machine.set_aside().empty());
+	CHECK((*look_at_own_records(machine.store()))->made == "a policy of revision 12, 1 account");
+}
+
+TEST_CASE("a choice is carried out once")
+{
+	const Seed seed;
+	Machine machine({seed.address()});
+	machine.stand_alone({"policy/version"});
+	REQUIRE(choose_take_over(machine.files, machine.config, TakeOver::cluster));
+	{
+		const auto member = machine.start();
+		REQUIRE_MESSAGE(member, (member ? "" : member.error().what));
+		CHECK((*member)->identity().cluster_id == seed.cluster_id());
+		await_records(**member);
+	}
+	CHECK(machine.set_aside().size() == 1);
+	CHECK_FALSE(std::filesystem::exists(take_over_path_of(machine.config)));
+	const auto again = machine.start();
+	REQUIRE(again);
+	CHECK(machine.set_aside().size() == 1);
+}
+
+TEST_CASE("who keeps his own records founds a cluster with them, whatever seed is configured")
+{
+	const Seed seed;
+	Machine machine({seed.address()});
+	machine.stand_alone({"policy/version"});
+	REQUIRE(choose_take_over(machine.files, machine.config, TakeOver::mine));
+	const auto member = machine.start();
+	REQUIRE_MESSAGE(member, (member ? "" : member.error().what));
+	CHECK((*member)->identity().cluster_id != seed.cluster_id());
+	CHECK((*member)->store().get("policy/version")->has_value());
+	CHECK(std::filesystem::exists(stays_apart_path_of(*machine.config.cluster)));
+}
+
+TEST_CASE("a cluster that refuses the newcomer leaves it what it was")
+{
+	const Seed seed;
+	Machine machine({seed.address()});
+	machine.stand_alone({"policy/version"});
+	REQUIRE(choose_take_over(machine.files, machine.config, TakeOver::cluster));
+	REQUIRE(write_whole(machine.files, machine.config.cluster->token_path,
+			    R"({"tokens":[{"kid":"k1","token":"hex:00"}]})"));
+	const auto refused = machine.start();
+	REQUIRE_FALSE(refused);
+	CHECK(refused.error().kind == ErrorKind::unauthenticated);
+	CHECK(machine.set_aside().empty());
+	CHECK((*look_at_own_records(machine.store()))->made == "a policy of revision 12");
+}
+
+TEST_CASE("a seed that was forgotten and added later: an untouched founder joins, one with records goes on")
+{
+	const Seed seed;
+	Machine untouched, used;
+	for (Machine *machine : {&untouched, &used}) {
+		const auto founded = machine->start();
+		REQUIRE(founded);
+		if (machine == &used)
+			REQUIRE((*founded)->store().write(
+				{{state::put("policy/version", "12")}, "somebody"}));
+		while (!machine->files.read(machine->directory / "cluster/members")) // it knows itself by now
+			std::this_thread::yield();
+		machine->config.cluster->join_seeds = {seed.address()};
+	}
+	const auto joined = untouched.start(seed.look());
+	REQUIRE_MESSAGE(joined, (joined ? "" : joined.error().what));
+	CHECK((*joined)->identity().cluster_id == seed.cluster_id());
+	CHECK(untouched.set_aside().size() == 2);
+
+	{
+		const auto stayed = used.start(seed.look());
+		REQUIRE(stayed);
+		CHECK((*stayed)->identity().cluster_id != seed.cluster_id());
+	}
+	REQUIRE(choose_take_over(used.files, used.config, TakeOver::cluster));
+	const auto left = used.start(seed.look());
+	REQUIRE_MESSAGE(left, (left ? "" : left.error().what));
+	CHECK((*left)->identity().cluster_id == seed.cluster_id());
+}
+
+TEST_CASE("a seed that is silent moves nobody out of its own cluster")
+{
+	Machine machine;
+	std::string cluster_id;
+	{
+		const auto founded = machine.start();
+		REQUIRE(founded);
+		cluster_id = (*founded)->identity().cluster_id;
+	}
+	machine.config.cluster->join_seeds = {"127.0.0.1:1"};
+	REQUIRE(choose_take_over(machine.files, machine.config, TakeOver::cluster));
+	const auto member = machine.start();
+	REQUIRE(member);
+	CHECK((*member)->identity().cluster_id == cluster_id);
+	CHECK(std::filesystem::exists(take_over_path_of(machine.config))); // for a start that finds the seed
+}
+
+TEST_SUITE_END();

@@ -1,0 +1,104 @@
+// One cluster or two: what is said, and whether /ready says no by it.
+#include "controller/recovery/seed_watch.h"
+
+#include <doctest/doctest.h>
+
+using namespace neuwerk;
+using namespace neuwerk::daemon;
+
+namespace {
+
+cluster::NodeSubject member_of(std::string cluster_id, std::uint64_t epoch = 1)
+{
+	return {.cluster_id = std::move(cluster_id),
+		.node_id = "n",
+		.role = cluster::Role::voter,
+		.epoch = epoch};
+}
+
+const OwnCluster alone{.cluster_id = "mine", .epoch = 5, .is_alone = true, .made = "3 accounts"};
+
+Rift judged(const OwnCluster &own, cluster::NodeSubject member)
+{
+	return judge_seed(own, {.seed = "10.0.0.1:9601", .member = std::move(member)});
+}
+
+} // namespace
+
+TEST_CASE("a seed of the same cluster and epoch is what is meant")
+{
+	CHECK(judged(alone, member_of("mine", 5)).what.empty());
+}
+
+TEST_CASE("a node that is alone in a cluster of its own is not ready, and says what each choice keeps")
+{
+	const Rift rift = judged(alone, member_of("theirs"));
+	CHECK(rift.is_fault);
+	CHECK_FALSE(rift.may_join);
+	for (const char *words : {"10.0.0.1:9601 belongs to cluster theirs", "alone in cluster mine",
+				  "3 accounts", "take-over cluster", "take-over mine"})
+		CHECK_MESSAGE(rift.what.find(words) != std::string::npos, rift.what);
+}
+
+TEST_CASE("where nobody made anything there is nothing to choose")
+{
+	OwnCluster untouched = alone;
+	untouched.made.clear();
+	CHECK(judged(untouched, member_of("theirs")).may_join);
+	untouched.stays_apart = true;
+	CHECK_FALSE(judged(untouched, member_of("theirs")).may_join);
+}
+
+TEST_CASE("whoever was told to stay apart is ready and goes on warning")
+{
+	OwnCluster apart = alone;
+	apart.stays_apart = true;
+	const Rift rift = judged(apart, member_of("theirs"));
+	CHECK_FALSE(rift.is_fault);
+	CHECK(rift.what.find("take-over cluster") != std::string::npos);
+}
+
+TEST_CASE("a wrong seed takes no cluster of several out of service")
+{
+	OwnCluster several = alone;
+	several.is_alone = false;
+	const Rift rift = judged(several, member_of("theirs"));
+	CHECK_FALSE(rift.is_fault);
+	CHECK(rift.what.find("belongs to another cluster, theirs: correct it") != std::string::npos);
+}
+
+TEST_CASE("after a restore whoever is in the older epoch is the one to come anew")
+{
+	const Rift restored = judged(alone, member_of("mine", 1));
+	CHECK_FALSE(restored.is_fault);
+	CHECK(restored.what.find("on that node, run `neuwerkctl node reset-identity`") != std::string::npos);
+	const Rift left_behind = judged(alone, member_of("mine", 9));
+	CHECK(left_behind.is_fault);
+	CHECK_FALSE(left_behind.may_join);
+	CHECK(left_behind.what.find("on this node, run `neuwerkctl node reset-identity`") !=
+	      std::string::npos);
+}
+
+TEST_CASE("the watch asks the port before the seed's, passes over who is silent, and ends while it looks")
+{
+	std::vector<std::string> looked;
+	std::mutex mutex;
+	SeedWatch watch({.seeds =
+				 [] {
+					 return std::vector<std::string>{"a:9601", "b:9601", "c:9601"};
+				 },
+			 .own = [] { return alone; },
+			 .made = [] { return std::string("a policy of revision 2"); },
+			 .look = [&](const std::string &listener) -> Result<cluster::NodeSubject> {
+				 const std::lock_guard lock(mutex);
+				 looked.push_back(listener);
+				 if (listener == "b:9600")
+					 return member_of("theirs");
+				 return fail(ErrorKind::unavailable, "silent");
+			 }});
+	while (watch.rift().what.empty())
+		std::this_thread::yield();
+	CHECK(watch.rift().what.find("a policy of revision 2") != std::string::npos);
+	const std::lock_guard lock(mutex);
+	CHECK(looked == std::vector<std::string>{"a:9600", "b:9600"});
+}

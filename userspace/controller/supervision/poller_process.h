@@ -1,0 +1,41 @@
+// The poller as a real process: spawned without our descriptors, in its own process group, found by its lock.
+#pragma once
+
+#include "controller/config/config.h"
+#include "controller/supervision/supervise.h"
+
+#include <string>
+#include <vector>
+
+namespace neuwerk::daemon {
+
+class PollerProcess final : public Launcher {
+public:
+	// `command` is the program and its arguments; `lock` the file that it holds with flock while it
+	// lives; `socket` the one that it serves.
+	PollerProcess(std::vector<std::string> command, std::string lock, std::string socket);
+
+	[[nodiscard]] Result<pid_t> launch() override;
+	[[nodiscard]] std::optional<std::string> reap(pid_t pid) override;
+	void signal(pid_t pid, int number) override;
+	[[nodiscard]] bool lock_is_held() override;
+	[[nodiscard]] std::optional<pid_t> holder() override;
+
+	// A standby gets ready while another poller serves, and then stops itself. The next launch()
+	// continues it if it has come so far; otherwise it is killed, and a poller is started as ever.
+	void launch_standby();
+	[[nodiscard]] bool is_standby_starting() const;
+
+private:
+	[[nodiscard]] int standby_state() const; // si_code of waitid(2); 0: it runs
+
+	pid_t standby_ = 0;
+	std::vector<std::string> command_;
+	std::string lock_;
+	std::string socket_;
+};
+
+// The poller that the configuration describes.
+[[nodiscard]] PollerProcess poller_of(const Config &config);
+
+} // namespace neuwerk::daemon

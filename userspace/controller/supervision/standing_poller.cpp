@@ -1,0 +1,102 @@
+// Whether the poller of an earlier neuwerkd may stay.
+#include "controller/supervision/standing_poller.h"
+
+#include "base/log.h"
+#include "base/text.h"
+
+#include <sys/stat.h>
+
+#include <csignal>
+#include <filesystem>
+#include <utility>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+constexpr Duration end_period = std::chrono::milliseconds(5);
+constexpr Duration care_period = std::chrono::milliseconds(20);
+constexpr mode_t note_mode = 0644;
+
+// Changes with every installation.
+std::string file_identity(const std::filesystem::path &path)
+{
+	struct stat file {};
+	if (stat(path.c_str(), &file) != 0)
+		return "absent";
+	return text(file.st_dev, ':', file.st_ino, ':', file.st_mtim.tv_sec, '.', file.st_mtim.tv_nsec);
+}
+
+std::string note_of(const Config &config, const Facts &facts)
+{
+	std::error_code code;
+	const std::filesystem::path self = std::filesystem::read_symlink("/proc/self/exe", code);
+	const std::string &poller = config.dataplane.poller_binary;
+	std::string note = text("neuwerkd ", file_identity(self), "\npoller ",
+				file_identity(poller.empty() ? self.parent_path() / "neuwerk-dataplane"
+							     : std::filesystem::path(poller)),
+				"\nlog ", log::name(config.log_level), "\npins ", config.paths.bpffs, '\n');
+	for (std::size_t i = 0; i < facts.size(); i++) {
+		const dataplane::PortSpec &port = config.dataplane.ports[i];
+		note += text("port ", port.interface, ' ', facts[i].index, ' ', int{port.side}, ' ',
+			     mode_name(port.mode), ' ', int{port.zero_copy}, '\n');
+	}
+	return note;
+}
+
+} // namespace
+
+StandingPoller::StandingPoller(Files &files, const Clock &clock, const Config &config, const Facts &facts)
+    : process(poller_of(config)), supervisor(process, clock), files_(files), clock_(clock),
+      note_path_(config.paths.run + "/poller-for"), note_(note_of(config, facts))
+{
+	std::error_code code;
+	fits_ = files_.read(note_path_).value_or("") == note_ &&
+		std::filesystem::exists(config.paths.bpffs + "/config", code);
+}
+
+void StandingPoller::begin()
+{
+	if (!fits_) {
+		(void)files_.remove(note_path_); // what is pinned changes from here on
+		return;
+	}
+	supervisor.tick();
+	care_ = std::jthread([this](const std::stop_token &enough) {
+		for (; !enough.stop_requested(); std::this_thread::sleep_for(care_period))
+			supervisor.tick();
+	});
+}
+
+void StandingPoller::take_over(const std::function<bool(Duration)> &wait)
+{
+	care_ = {}; // joined
+	if (fits_)
+		return;
+	const bool has_standby = process.holder().has_value();
+	if (has_standby)
+		process.launch_standby();
+	for (const Instant end = clock_.now() + Supervisor::patience;
+	     process.is_standby_starting() && clock_.now() < end;)
+		if (!wait(end_period))
+			return;
+	const Instant patience_end = clock_.now() + Supervisor::patience;
+	for (bool is_told = false; process.lock_is_held();) {
+		const auto pid = process.holder(); // none while it starts
+		const bool is_late = clock_.now() >= patience_end;
+		if (pid && (!is_told || is_late))
+			process.signal(*pid, is_late ? SIGKILL : SIGTERM);
+		if (pid && !std::exchange(is_told, true))
+			log::info(text("the poller (pid ", *pid,
+				       ") is of another version or for other ports: it is replaced"));
+		if ((is_late && !pid) || !wait(end_period))
+			return;
+	}
+	if (has_standby)
+		supervisor.tick(); // from here on it is renewed if its ports change
+	if (const auto written = write_whole(files_, note_path_, note_, note_mode); !written)
+		log::warning(text("the next start will replace the poller: ", written.error().what));
+	fits_ = true;
+}
+
+} // namespace neuwerk::daemon

@@ -1,2 +1,0 @@
-# The component that runs this node as a control plane or a data plane.
-nw_component(distribution_node LINK nw_stream nw_cluster_node nw_named_sets)

@@ -1,0 +1,48 @@
+// Tests the headers of the backup route, and its parameter `consistency`.
+#include "features/backup/backup_route.h"
+
+#include "api/route_fixture.h"
+
+using namespace neuwerk;
+using namespace neuwerk::api;
+
+namespace {
+
+constexpr std::string_view path = "/api/v1/cluster/backup";
+
+class Piece final : public StreamSource {
+public:
+	std::string take() override
+	{
+		return std::exchange(piece_, {});
+	}
+	bool ended() const override
+	{
+		return piece_.empty();
+	}
+	void on_ready(std::function<void()>) override {}
+
+private:
+	std::string piece_ = "archive";
+};
+
+Result<daemon::Download> take_without_leader(bool is_local)
+{
+	if (!is_local)
+		return fail(ErrorKind::unavailable, "no leader");
+	return daemon::Download{.content = std::make_shared<Piece>(), .bytes = 7};
+}
+
+} // namespace
+
+TEST_CASE("a backup names its size, and is taken without a majority only for who asks for that")
+{
+	RouteFixture bench(
+		[](Routes &routes, Services &) { daemon::add_backup_route(routes, take_without_leader); });
+	const Answer answer = bench.send(Method::post, std::string(path) + "?consistency=local");
+	CHECK(answer.status == 200);
+	CHECK(answer.content_type == "application/x-tar");
+	CHECK(answer.header("x-neuwerk-archive-bytes") == "7");
+	CHECK(bench.send(Method::post, path).status == 503);
+	CHECK(bench.send(Method::post, std::string(path) + "?consistency=old").status == 400);
+}

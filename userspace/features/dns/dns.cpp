@@ -1,0 +1,170 @@
+// Starts and stops the parts of the DNS component, and carries the grants into each new policy.
+#include "features/dns/dns.h"
+
+#include "controller/sets/addresses/address_sets.h"
+#include "base/text.h"
+#include "controller/component/metrics_page.h"
+#include "controller/config/section.h"
+#include "controller/policy/policy_component.h"
+#include "controller/supervision/notify.h"
+#include "features/dns/views.h"
+#include "controller/modes/fabric/fabric_node.h"
+
+#include <algorithm>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+constexpr Duration address_period = std::chrono::milliseconds(500);
+
+} // namespace
+
+const ConfigSection Dns::config_section{read_dns, explain_dns, [](const Config &config) {
+						return names::check_upstream_ca(config.of<DnsConfig>().proxy);
+					}};
+
+Dns::Dns(Context &context, PolicyComponent &policy, AddressSets &sets, FabricNode &fabric)
+    : context_(context), policy_(policy), sets_(sets), fabric_(fabric),
+      config_(context.config.of<DnsConfig>()),
+      sharing_(fabric.links(), config_.fabric, context.config.gossip.zone), server_(context.config)
+{
+}
+
+Result<> Dns::start(Phase phase)
+{
+	if (phase == Phase::restore)
+		restore();
+	if (phase == Phase::enforce && is_on()) {
+		follow_addresses();
+		context_.loop.every(address_period, [this] { follow_addresses(); });
+	}
+	return {};
+}
+
+void Dns::restore()
+{
+	const dataplane::SharedMemory memory = context_.enforcer.shared_memory();
+	grants_.emplace(names::Grants::Options{context_.clock, memory.grants, memory.hash_seed,
+					       config_.idle_s, config_.refresh_s, config_.sweep_period_s});
+	if (is_on())
+		maintenance_.emplace(context_, *grants_, sharing_, server_).restore();
+	else if (!context_.notify.take_sockets().empty())
+		context_.notify.keep_sockets({});
+	// This cannot fail, because no policy is published yet.
+	(void)policy_.controller().resolvers_changed(read_dns_addresses(context_.config).resolvers);
+}
+
+void Dns::follow_addresses()
+{
+	DnsAddresses addresses = read_dns_addresses(context_.config);
+	server_.listen(addresses.listeners, [this] {
+		return names::Service::Dependencies{
+			config_.proxy,
+			*grants_,
+			on_denial_,
+			[this] { maintenance_->flush_updates(); },
+			context_.notify.take_sockets(),
+			[this](const std::vector<int> &sockets) { context_.notify.keep_sockets(sockets); },
+			&tap_};
+	});
+	maintenance_->start();
+	context_.startup.pending.report(
+		"dns", policy_.controller().resolvers_changed(std::move(addresses.resolvers)));
+}
+
+void Dns::stop()
+{
+	server_.stop();
+	if (maintenance_)
+		maintenance_->stop();
+}
+
+Result<> Dns::swap_policy(const PolicySwap &swap, const std::function<Result<>()> &activate)
+{
+	if (!grants_)
+		return activate();
+	if (!swap.policy) {
+		names::GrantPolicy same = *grants_->policy();
+		same.generation = swap.generation;
+		return grants_->swap_policy(std::move(same), activate);
+	}
+	std::array<std::vector<Network>, 2> closed;
+	for (const bool allows_private : {false, true}) {
+		closed[allows_private] =
+			names::protected_networks(swap.compile_context.internal, allows_private);
+		std::ranges::copy(config_.protected_networks, std::back_inserter(closed[allows_private]));
+	}
+	const bool has_strict_rules = policy::has_rule(
+		*swap.policy, [](const model::Rule &rule) { return rule.strict_dns_binding; });
+	return grants_->swap_policy(
+		{names::NameRules(*swap.policy, {swap.compile_context.internal, config_.site_resolvers,
+						 sets_.file().tables()}),
+		 closed[config_.allows_private_answers], swap.generation,
+		 (has_strict_rules && config_.resolvers.checks_server_names) ||
+			 policy::has_rule(*swap.policy, policy::has_tls),
+		 context_.config.dataplane.ipv6, config_.proxy.domains, closed},
+		activate);
+}
+
+void Dns::on_denial(std::function<void(const names::Denial &)> handler)
+{
+	on_denial_ = [earlier = std::move(on_denial_),
+		      added = std::move(handler)](const names::Denial &denial) {
+		earlier(denial);
+		added(denial);
+	};
+}
+
+void Dns::on_denied_packet(const Address &destination)
+{
+	if (is_on() && grants_)
+		grants_->on_denied_packet(destination);
+}
+
+void Dns::resolve(const names::Question &question, const Address &client, const DnsServer::Resolved &done)
+{
+	server_.resolve(question, client, done);
+}
+
+std::vector<Endpoint> Dns::listeners() const
+{
+	return read_dns_addresses(context_.config).listeners;
+}
+
+void Dns::add_routes(std::vector<api::Route> &routes, api::Services &)
+{
+	add_dns_routes(routes, *this, sets_, context_.now_ms);
+}
+
+void Dns::add_checks(Checks &checks) const
+{
+	Check check{"dns_allowlist", true, "no DNS proxy: dns.upstreams is not set"};
+	if (!is_on()) {
+		const auto active = grants_ ? grants_->policy() : nullptr;
+		check.is_warning = active && !context_.config.dataplane.ports.empty() &&
+				   active->rules.has_hostname_rules();
+		if (check.is_warning)
+			check.detail += ", so hostname rules open no addresses on this node";
+	} else if (const auto listeners = server_.listeners()) {
+		check.detail = "serving " + *listeners;
+		for (const std::string &warning : maintenance_->warnings()) {
+			check.is_warning = true;
+			check.detail += "; " + warning;
+		}
+	} else {
+		check.ok = false;
+		check.detail = listeners.error().what;
+	}
+	set_check(checks, std::move(check));
+}
+
+void Dns::add_metrics(MetricsPage &page) const
+{
+	add_dns_metrics(page, counts(), grants_ ? grants_->counts() : names::Grants::Counts());
+	if (context_.startup.is_serving && fabric_.has_any())
+		page.counter("dns_shared_grants_refused_total", sharing_.refused_count(),
+			     "Batches of grants without an accepted signer");
+}
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,71 @@
+// Runs the DNS proxy and its grants as a component. docs/internals/names.md describes the design.
+#pragma once
+
+#include "controller/component/component.h"
+#include "features/dns/grant_maintenance.h"
+#include "features/dns/name_lookup.h"
+
+namespace neuwerk::daemon {
+
+class AddressSets;
+class FabricNode;
+class PolicyComponent;
+struct ConfigSection;
+
+// Without dns.upstreams there is no proxy, and the component only keeps the map `grants` empty.
+class Dns final : public Component, public NameLookup {
+public:
+	using Dependencies = Needs<PolicyComponent, AddressSets, FabricNode>;
+	static const ConfigSection config_section;
+
+	Dns(Context &context, PolicyComponent &policy, AddressSets &sets, FabricNode &fabric);
+
+	[[nodiscard]] Result<> start(Phase phase) override;
+	void stop() override; // answers the pending queries, then saves the grants
+	void add_routes(std::vector<api::Route> &routes, api::Services &services) override;
+	void add_checks(Checks &checks) const override;
+	void add_metrics(MetricsPage &page) const override;
+	[[nodiscard]] Result<> swap_policy(const PolicySwap &swap,
+					   const std::function<Result<>()> &activate) override;
+
+	// Call this before the start. `handler` runs on the proxy's thread.
+	void on_denial(std::function<void(const names::Denial &)> handler);
+	// Resolves the expired names of this address again. Safe from every thread.
+	void on_denied_packet(const Address &destination);
+	// Resolves a name for a client, as if that client had asked. Safe from every thread.
+	void resolve(const names::Question &question, const Address &client, const DnsServer::Resolved &done);
+	// Returns the endpoints on which the proxy should listen now. Safe from every thread.
+	[[nodiscard]] std::vector<Endpoint> listeners() const;
+	[[nodiscard]] names::QueryTap &query_tap()
+	{
+		return tap_;
+	}
+
+	[[nodiscard]] bool is_on() const override;
+	[[nodiscard]] std::shared_ptr<const names::GrantPolicy> active_rules() const override;
+	[[nodiscard]] std::string name_of(const Address &address) const override;
+	[[nodiscard]] names::Counts counts() const override;
+	[[nodiscard]] Result<names::Probe> probe(const names::Question &question,
+						 const Address &client) const override;
+	[[nodiscard]] GrantList grants(const GrantFilter &filter) const override;
+	[[nodiscard]] std::vector<names::Grant> expired_grants(const Address &address,
+							       const Address &client) const override;
+
+private:
+	void restore();
+	void follow_addresses();
+
+	Context &context_;
+	PolicyComponent &policy_;
+	AddressSets &sets_;
+	const FabricNode &fabric_;
+	const DnsConfig &config_;
+	std::function<void(const names::Denial &)> on_denial_ = [](const names::Denial &) {};
+	names::QueryTap tap_;
+	std::optional<names::Grants> grants_; // from the phase `restore` on
+	GrantSharing sharing_;
+	DnsServer server_;
+	std::optional<GrantMaintenance> maintenance_; // only with a proxy
+};
+
+} // namespace neuwerk::daemon

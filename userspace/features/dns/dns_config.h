@@ -1,0 +1,31 @@
+// Defines the section `dns` of config.yaml.
+#pragma once
+
+#include "features/dns/proxy/settings.h"
+#include "policy/resolvers.h"
+
+#include <optional>
+
+namespace neuwerk::daemon {
+
+class ConfigPage;
+class ConfigReader;
+struct Config;
+
+struct DnsConfig {
+	static constexpr std::uint16_t port = 53;
+
+	names::Settings proxy;      // no upstreams: there is none
+	std::vector<Endpoint> bind; // empty: the addresses of the inside ports and the management interface
+	std::vector<Address> targets;
+	policy::Resolvers resolvers{.checks_server_names = true}; // without the addresses of this host
+	std::uint32_t idle_s = 420, sweep_period_s = 30, refresh_s = 86'400;
+	bool allows_private_answers = false;
+	std::vector<Network> protected_networks, site_resolvers;
+	std::string fabric; // empty: grants are not shared
+};
+
+void read_dns(ConfigReader &top, Config &config);
+void explain_dns(ConfigPage &page, const Config &config);
+
+} // namespace neuwerk::daemon

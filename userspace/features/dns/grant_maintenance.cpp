@@ -1,0 +1,188 @@
+// Restores the saved grants, and runs the periodic work on them.
+#include "features/dns/grant_maintenance.h"
+
+#include "base/log.h"
+#include "controller/component/context.h"
+#include "controller/policy/enforcer.h"
+#include "base/netlink/netlink.h"
+
+#include <linux/inet_diag.h>
+#include <linux/sock_diag.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+
+#include <algorithm>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Duration exchange_period = 100ms, refresh_period = 500ms, eviction_warning_time = 10min;
+constexpr std::size_t refreshes_per_period = 50;
+constexpr Duration restored_timeout = 60s; // The store may hold a newer policy that allows a restored grant.
+
+std::string boot_id_of(Files &files)
+{
+	const std::string id = files.read("/proc/sys/kernel/random/boot_id").value_or("unknown");
+	return id.substr(0, id.find('\n'));
+}
+
+// A connection through neuwerk-proxy has no flow entry. It is a socket of this host whose local address is
+// the server's.
+std::vector<names::Contact> open_contacts(const dataplane::SharedMemory &memory)
+{
+	std::vector<names::Contact> contacts = names::contacts_in(memory.flow_lines());
+	const auto add = [&](const netlink::Message &message) {
+		const auto found = message.body<inet_diag_msg>();
+		const std::size_t bytes = found.idiag_family == AF_INET ? sizeof(in_addr) : sizeof(in6_addr);
+		contacts.push_back(
+			{netlink::address_of({reinterpret_cast<const char *>(found.id.idiag_src), bytes}),
+			 netlink::address_of({reinterpret_cast<const char *>(found.id.idiag_dst), bytes})});
+	};
+	if (auto kernel = netlink::Socket::open(NETLINK_SOCK_DIAG))
+		for (const std::uint8_t family : {AF_INET, AF_INET6})
+			kernel->ask({SOCK_DIAG_BY_FAMILY, NLM_F_DUMP,
+				     inet_diag_req_v2{.sdiag_family = family,
+						      .sdiag_protocol = IPPROTO_TCP,
+						      .idiag_states = 1u << TCP_ESTABLISHED}},
+				    add);
+	std::ranges::sort(contacts);
+	contacts.erase(std::ranges::unique(contacts).begin(), contacts.end());
+	return contacts;
+}
+
+} // namespace
+
+std::int64_t wall_lead_s(const Context &context)
+{
+	return (std::chrono::milliseconds(context.now_ms()) - context.clock.now().time_since_epoch()) / 1s;
+}
+
+GrantMaintenance::GrantMaintenance(const Context &context, names::Grants &grants, GrantSharing &sharing,
+				   DnsServer &server)
+    : context_(context), memory_(context.enforcer.shared_memory()), grants_(grants), sharing_(sharing),
+      server_(server), journal_({context.files, context.config.paths.run, context.config.paths.state,
+				 boot_id_of(context.files), [&context] { return wall_lead_s(context); }})
+{
+}
+
+void GrantMaintenance::restore()
+{
+	std::vector<names::Grant> saved = journal_.load();
+	if (saved.empty())
+		return;
+	const auto contacts = open_contacts(memory_);
+	const auto expired =
+		std::ranges::stable_partition(saved, [&, now_s = grants_.now_s()](const names::Grant &grant) {
+			return grant.until_s >= now_s || !grant.target.empty() ||
+			       std::ranges::binary_search(contacts, grant.address, {},
+							  &names::Contact::remote);
+		});
+	grants_.remember_expired({expired.begin(), expired.end()});
+	saved.erase(expired.begin(), expired.end());
+	// The other members lack these grants if the fabric is new. Half of the queue stays free for new
+	// answers.
+	sharing_.enqueue(
+		std::span(saved).first(std::min(saved.size(), GrantSharing::unsent_limit_count / 2)));
+	grants_.adopt(std::move(saved), restored_timeout);
+}
+
+void GrantMaintenance::start()
+{
+	if (!grants_.policy())
+		return;
+	std::call_once(started_, [this] {
+		note_saved(journal_.save(grants_, false));
+		thread_ = std::jthread([this](const std::stop_token &stop) { run(stop); });
+	});
+}
+
+void GrantMaintenance::stop()
+{
+	std::call_once(started_, [] {}); // A later start() must do nothing.
+	thread_ = {};
+}
+
+std::vector<std::string> GrantMaintenance::warnings() const
+{
+	const std::string problems = server_.upstream_problems().value_or("");
+	const std::lock_guard lock(mutex_);
+	std::vector all{problems, file_fault_, eviction_warning_};
+	std::erase(all, "");
+	return all;
+}
+
+void GrantMaintenance::note_saved(const Result<> &saved)
+{
+	const std::string fault = saved ? "" : "a restart may forget grants: " + saved.error().what;
+	const std::lock_guard lock(mutex_);
+	if (std::exchange(file_fault_, fault) != fault && !saved)
+		log::warning("dns: " + fault);
+}
+
+void GrantMaintenance::flush_updates()
+{
+	std::vector<names::Grant> updates = grants_.take_updates();
+	if (updates.empty())
+		return;
+	if (const auto written = journal_.append(updates); !written)
+		note_saved(written);
+	std::erase_if(updates, std::not_fn(&names::Grant::is_own));
+	sharing_.enqueue(updates);
+}
+
+void GrantMaintenance::log_problems()
+{
+	std::string problems = server_.upstream_problems().value_or(logged_problems_);
+	if (problems != logged_problems_)
+		problems.empty() ? log::info("dns: all upstreams answer again")
+				 : log::warning("dns: " + problems);
+	logged_problems_ = std::move(problems);
+
+	const std::uint64_t evicted_count = grants_.counts().evicted;
+	const std::lock_guard lock(mutex_);
+	if (std::exchange(evicted_count_, evicted_count) != evicted_count) {
+		evicted_at_ = context_.clock.now();
+		if (std::exchange(
+			    eviction_warning_,
+			    "grants were evicted, because the table or the address list of a name is full")
+			    .empty())
+			log::warning("dns: " + eviction_warning_);
+	} else if (context_.clock.now() > evicted_at_ + eviction_warning_time) {
+		eviction_warning_.clear();
+	}
+}
+
+void GrantMaintenance::run(const std::stop_token &stop)
+{
+	const auto &config = context_.config.of<DnsConfig>();
+	std::condition_variable_any timer;
+	const Duration sweep_period = std::chrono::seconds(config.sweep_period_s);
+	Instant refresh_due{}, sweep_due = context_.clock.now() + sweep_period;
+	for (bool is_last = false; !is_last;) {
+		std::unique_lock lock(mutex_);
+		timer.wait_for(lock, stop, config.fabric.empty() ? refresh_period : exchange_period,
+			       [] { return false; });
+		lock.unlock();
+		is_last = stop.stop_requested();
+		flush_updates();
+		sharing_.exchange(grants_, wall_lead_s(context_));
+		flush_updates(); // saves the received grants
+		if (context_.clock.now() >= refresh_due) {
+			refresh_due = context_.clock.now() + refresh_period;
+			server_.refresh(grants_.take_refreshes(refreshes_per_period));
+			log_problems();
+		}
+		if (context_.clock.now() < sweep_due && !is_last)
+			continue;
+		sweep_due = context_.clock.now() + sweep_period;
+		grants_.sweep(grants_.counts().by_group.empty() ? std::vector<names::Contact>()
+								: open_contacts(memory_));
+		flush_updates();
+		note_saved(journal_.save(grants_, is_last));
+	}
+}
+
+} // namespace neuwerk::daemon

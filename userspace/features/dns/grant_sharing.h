@@ -1,0 +1,44 @@
+// Shares grants with the other members of this zone, through a replicated map of the fabric `dns.fabric`.
+#pragma once
+
+#include "features/dns/proxy/grants.h"
+
+#include <deque>
+
+namespace neuwerk::daemon {
+
+class Links;
+
+// Safe from every thread, but only one may call exchange().
+class GrantSharing {
+public:
+	static constexpr std::size_t unsent_limit_count = 1 << 16;
+
+	// With an empty fabric name it shares nothing.
+	GrantSharing(Links &links, std::string fabric, const std::string &zone);
+
+	void enqueue(std::span<const names::Grant> grants);
+	// Adopts the received grants, and sends the queued ones. `lead_s` converts their times to Unix time.
+	void exchange(names::Grants &grants, std::int64_t lead_s);
+	// Counts the batches without a valid signature of an accepted signer.
+	[[nodiscard]] std::uint64_t refused_count() const
+	{
+		return refused_count_;
+	}
+
+private:
+	void on_batch(const std::string &batch);
+	[[nodiscard]] std::vector<std::string> take_verified();
+	void send_queued(std::int64_t now_s, std::int64_t lead_s);
+	[[nodiscard]] Result<> send(const std::string &grants, Duration lifetime);
+
+	Links &links_;
+	const std::string fabric_, map_;
+	std::atomic<std::uint64_t> refused_count_ = 0;
+	std::mutex mutex_;
+	std::deque<names::Grant> unsent_;
+	std::vector<std::string> unread_;
+	std::size_t unread_bytes_ = 0;
+};
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,219 @@
+// Adds grants from answers, from files and fabric members, and from the index of the previous policy.
+#include "features/dns/proxy/grant_index.h"
+
+#include "features/dns/proxy/answer.h"
+
+#include <utility>
+
+namespace neuwerk::names {
+
+GrantIndex::GrantIndex(std::shared_ptr<const GrantPolicy> policy, const Grants::Options &options,
+		       Refresher &refresher)
+    : policy_(std::move(policy)), options_(options), table_(*policy_, options),
+      aliases_(policy_->rules, table_), expiry_(policy_->rules, options, table_, aliases_, refresher)
+{
+}
+
+void GrantIndex::touch(Host &host)
+{
+	host.last_use = ++table_.use_count;
+	if (is_handing_over_)
+		changed_.emplace(host.group, host.name());
+}
+
+Result<> GrantIndex::bind(const Grants::Answered &answered, std::int64_t now_s)
+{
+	const std::vector<model::GroupNumber> &others = answered.verdict.other_groups;
+	bool is_new = false;
+	for (std::size_t index = 0; index <= others.size(); index++) {
+		expiry_.evict_if_full();
+		Host *host = table_.find_or_add(index == 0 ? answered.verdict.group : others[index - 1],
+						answered.name);
+		if (!host)
+			continue;
+		const auto recorded = record(*host, answered, now_s);
+		const bool has_effect = *host->membership != Membership();
+		table_.drop_if_empty(*host);
+		if (!recorded && has_effect)
+			return tl::unexpected(recorded.error());
+		is_new |= recorded.value_or(false);
+	}
+	if (is_new && table_.target_count != 0)
+		spread(answered, now_s);
+	return {};
+}
+
+Result<bool> GrantIndex::record(Host &host, const Grants::Answered &answered, std::int64_t now_s)
+{
+	touch(host);
+	bool is_new = aliases_.record(host, answered, now_s);
+	const std::string_view asked = answered.asked_target.empty() ? answered.name : answered.asked_target;
+	HostAddress entry{.address = {},
+			  .owner_hash = owner_hash_of(
+				  answered.aliases.empty() ? asked : answered.aliases.back().target),
+			  .answered_s = now_s,
+			  .ttl_end_s = now_s + answered.ttl_s,
+			  .until_s = now_s + std::max(answered.ttl_s, Grants::ttl_floor_s) + options_.idle_s,
+			  .used_s = now_s};
+	expiry_.evict_addresses(host, answered.addresses);
+	for (const Address &address : answered.addresses) {
+		entry.address = address;
+		auto merged = table_.merge(host, entry, true);
+		if (!merged)
+			return merged;
+		is_new |= *merged;
+	}
+	return is_new;
+}
+
+// These times may come from another clock, so none may exceed what an answer could give.
+bool GrantIndex::adopt(const Grant &grant, std::int64_t now_s)
+{
+	expiry_.evict_if_full();
+	const model::GroupNumber group = policy_->rules.group_named(grant.group);
+	const bool is_ungrouped =
+		policy_->rules.has_packet_order() && grant.group == policy_->rules.group_name(NW_NO_GROUP);
+	Host *host = group != NW_NO_GROUP || is_ungrouped ? table_.find_or_add(group, grant.name) : nullptr;
+	if (!host)
+		return false;
+	touch(*host);
+	const std::int64_t answered_s = std::min(grant.answered_s, now_s);
+	const std::int64_t until_s = std::min(grant.until_s, now_s + ttl_limit_s + options_.idle_s);
+	if (grant.target.empty()) {
+		expiry_.evict_addresses(*host, {&grant.address, 1});
+		(void)table_.merge(*host,
+				   {grant.address, grant.is_in_use, 0, answered_s,
+				    std::min(grant.ttl_end_s, now_s + ttl_limit_s), until_s,
+				    std::max(grant.used_s, answered_s)},
+				   false);
+	} else if (aliases_.add_target(*host, {grant.target, answered_s, until_s}, false)) {
+		table_.update_membership(*host);
+	}
+	table_.drop_if_empty(*host);
+	return true;
+}
+
+GrantIndex::Handover GrantIndex::begin_handover()
+{
+	is_handing_over_ = true;
+	Handover all{policy_, {}, table_.use_count, expiry_.evicted_count};
+	table_.for_each([&](const Host &host) { all.hosts.push_back(host.clone()); });
+	return all;
+}
+
+GrantIndex::Handover GrantIndex::end_handover()
+{
+	is_handing_over_ = false;
+	Handover rest{policy_, {}, table_.use_count, expiry_.evicted_count};
+	for (const auto &[group, name] : std::exchange(changed_, {}))
+		if (const Host *host = table_.find(group, name))
+			rest.hosts.push_back(host->clone());
+	return rest;
+}
+
+// Clients keep their grants when their group is renamed, split or merged, as far as the rules of
+// their new group allow it.
+void GrantIndex::take_over(const Handover &before)
+{
+	table_.use_count = before.use_count;
+	expiry_.evicted_count = before.evicted_count;
+	if (before.hosts.empty())
+		return;
+	table_.reserve(before.hosts.size());
+	const NameRules &then = before.policy->rules, &now = policy_->rules;
+	const auto successors = now.successors(then);
+	for (const bool is_moved : {false, true})
+		for (const Host::Pointer &copy : before.hosts) {
+			const Host &old = *copy;
+			const model::GroupNumber was = old.group;
+			const model::GroupNumber same =
+				was == NW_NO_GROUP ? was : now.group_named(then.group_name(was));
+			if (!is_moved && (same != NW_NO_GROUP || was == NW_NO_GROUP))
+				carry(old, same, false);
+			if (!is_moved)
+				continue;
+			std::vector<model::GroupNumber> groups = now.heirs(then, was, old.name());
+			if (was != NW_NO_GROUP)
+				std::ranges::copy(successors[model::index_of_group(was)],
+						  std::back_inserter(groups));
+			for (const model::GroupNumber group : groups)
+				if (group != same && !table_.is_filled(FillLevel::after_eviction))
+					carry(old, group, true);
+		}
+}
+
+void GrantIndex::carry(const Host &old, model::GroupNumber group, bool is_update)
+{
+	Host *host = table_.find_or_add(group, old.name());
+	if (!host)
+		return;
+	host->last_use = std::max(host->last_use, old.last_use);
+	for (AliasTarget target : old.targets()) {
+		target.reported_s = is_update ? Second() : target.reported_s;
+		aliases_.add_target(*host, target, false);
+	}
+	if (!old.targets().empty())
+		table_.update_membership(*host);
+	for (HostAddress entry : old.addresses()) {
+		entry.reported_s = is_update ? Second() : entry.reported_s;
+		(void)table_.merge(*host, entry, false);
+	}
+	table_.drop_if_empty(*host);
+}
+
+// Records the rest of the answer for the other origins of each name in its chain.
+void GrantIndex::spread(const Grants::Answered &answered, std::int64_t now_s)
+{
+	Grants::Answered rest = answered;
+	if (rest.asked_target.empty())
+		rest.asked_target = answered.name;
+	for (;;) {
+		for (Host *host : aliases_.origins(rest.asked_target, now_s)) {
+			// A dns_hostname needs words for each name, so many buckets behind one target would
+			// multiply.
+			if (rest.aliases.size() != answered.aliases.size() &&
+			    !host->membership->pattern_sets.empty())
+				continue;
+			(void)record(*host, rest, now_s);
+		}
+		if (rest.aliases.empty())
+			return;
+		rest.asked_target = rest.aliases.front().target;
+		rest.aliases = rest.aliases.subspan(1);
+	}
+}
+
+std::vector<std::string> GrantIndex::origins_of(std::string_view target, const Address &client,
+						std::int64_t now_s) const
+{
+	std::vector<std::string> names;
+	for (const Host *host : aliases_.origins(target, now_s))
+		if (policy_->rules.holds(host->group, client) || policy_->rules.is_site_resolver(client))
+			names.emplace_back(host->name());
+	return names;
+}
+
+void GrantIndex::for_each(const std::function<void(Grant)> &visit, const std::optional<Address> &address,
+			  std::string_view name) const
+{
+	table_.for_each([&](const Host &host) {
+		if (!name.empty() && name != host.name())
+			return;
+		for (const AliasTarget &target : host.targets())
+			if (!address)
+				visit(table_.grant_of(host, target));
+		for (const HostAddress &entry : host.addresses())
+			if (!address || *address == entry.address)
+				visit(table_.grant_of(host, entry));
+	});
+}
+
+Grants::Counts GrantIndex::counts() const
+{
+	Grants::Counts counts{.by_group = {}, .evicted = expiry_.evicted_count};
+	for (const auto &[group, size] : table_.group_sizes())
+		counts.by_group.emplace_back(policy_->rules.group_name(group), size);
+	return counts;
+}
+
+} // namespace neuwerk::names

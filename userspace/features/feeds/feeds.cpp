@@ -1,0 +1,207 @@
+// Connects the repository, the loader and the scheduler, and reads the section `feeds` of config.yaml.
+#include "features/feeds/feeds.h"
+
+#include "features/blocklist/blocklist.h"
+#include "controller/component/metrics_page.h"
+#include "controller/config/section.h"
+#include "controller/modes/distribution/distribution_node.h"
+#include "features/feeds/routes.h"
+#include "store/records/records.h"
+
+namespace neuwerk::daemon {
+
+namespace {
+
+constexpr std::uint32_t timeout_limit_s = 3600;
+
+void read_feeds(ConfigReader &top, Config &config)
+{
+	auto &out = config.of<FeedsConfig>();
+	top.section("feeds", [&](ConfigReader &section) {
+		section.scalar("proxy", [&](const std::string &written) -> Result<> {
+			const auto url = api::parse_url(written);
+			if (!url || url->host.empty() || (url->scheme != "http" && url->scheme != "https"))
+				return refuse("expected a URL such as http://proxy.example.com:3128");
+			out.proxy = written;
+			return {};
+		});
+		read_path(section, "ca_file", out.ca_file);
+		section.number("timeout_secs", out.timeout_s, 1, timeout_limit_s);
+	});
+}
+
+void explain_feeds(ConfigPage &page, const Config &config)
+{
+	const auto &values = config.of<FeedsConfig>();
+	page.line("feeds.proxy",
+		  yaml_or_null(values.proxy.empty() ? "" : feeds::Definition{{}, values.proxy}.source()));
+	page.line("feeds.ca_file", yaml_or_null(values.ca_file));
+	page.line("feeds.timeout_secs", text(values.timeout_s));
+}
+
+Result<> check_feeds(const Config &config)
+{
+	const std::string &path = config.of<FeedsConfig>().ca_file;
+	const auto read = path.empty() ? "" : SystemFiles().read(path);
+	return read ? Result<>() : refuse("feeds.ca_file: " + read.error().what);
+}
+
+} // namespace
+
+const ConfigSection Feeds::config_section{read_feeds, explain_feeds, check_feeds};
+
+Result<> Feeds::start(Phase phase)
+{
+	if (phase == Phase::records && !repository_)
+		open();
+	if (phase == Phase::serve && loader_) {
+		load(); // what a member has received while it caught up
+		thread_.start(tick_period, [this] { tick(); });
+	}
+	return {};
+}
+
+// The store of a data plane has no feeds. Its lists come from the control plane.
+void Feeds::open()
+{
+	const auto never_blocked = [this] {
+		std::vector<Network> networks;
+		for (const Exemption &exemption : blocklist_.exemptions())
+			networks.push_back(exemption.network);
+		return networks;
+	};
+	repository_.emplace(feeds::Repository::Dependencies{
+		cluster_.store(), cluster_.sealing(), cluster_.node_id(), context_.now_ms, never_blocked,
+		[this](const std::string &feed, const feeds::Summary &size) {
+			return sets_.feeds()->check_size(feed, size.network_count, size.name_count);
+		},
+		[this](const std::string &feed) { return loader_ ? loader_->load(feed) : Result<>(); }});
+	if (context_.config.subscription)
+		return;
+	scheduler_.emplace(*repository_, cluster_.node_id(), [this] { return download_options(); });
+	for (const std::string_view prefix : {records::key::feed_definitions, records::key::feed_statuses})
+		watches_.push_back(cluster_.store().watch(std::string(prefix), [this](const auto &) {
+			has_changes_ = true;
+			wake();
+		}));
+	loader_.emplace(cluster_.store(), sets_, [this] { wake(); }).load_changed();
+}
+
+void Feeds::stop()
+{
+	watches_.clear();
+	thread_.stop();
+	scheduler_.reset();
+}
+
+void Feeds::wake()
+{
+	if (!is_woken_.exchange(true))
+		(void)thread_.loop.post([this] { tick(); });
+}
+
+void Feeds::load()
+{
+	feeds::Loader &loader = loader_.value();
+	loader.load_changed();
+	if (std::ranges::all_of(loader.errors(),
+				[&](const auto &each) { return sets_.feeds()->states.contains(each.first); }))
+		sets_.mark_complete(sets::ListKind::feed);
+}
+
+void Feeds::tick()
+{
+	is_woken_ = false;
+	if (!loader_ || !scheduler_ || !repository_)
+		return;
+	load();
+	if (has_changes_.exchange(false)) {
+		auto all = repository_->list();
+		const std::scoped_lock lock(mutex_);
+		if (all)
+			recent_ = std::make_shared<const std::vector<feeds::StoredFeed>>(std::move(*all));
+		else
+			has_changes_ = true;
+	}
+	if (!cluster_.cluster() || cluster_.cluster()->standing().leads)
+		scheduler_->start_due(*recent(), context_.now_ms(), cluster_.store().is_intercepted());
+}
+
+std::shared_ptr<const std::vector<feeds::StoredFeed>> Feeds::recent() const
+{
+	const std::scoped_lock lock(mutex_);
+	return recent_;
+}
+
+feeds::DownloadOptions Feeds::download_options() const
+{
+	const auto &values = context_.config.of<FeedsConfig>();
+	feeds::DownloadOptions options{values.proxy, {}, values.timeout_s};
+	if (values.ca_file.empty())
+		return options;
+	if (const auto own = context_.files.read(values.ca_file))
+		options.ca_pem = text(*own, '\n',
+				      context_.files.read("/etc/ssl/certs/ca-certificates.crt").value_or(""));
+	else
+		options.fetch = [error = own.error()](const api::OutboundRequest &) {
+			return fail(error.kind, "feeds.ca_file: " + error.what);
+		};
+	return options;
+}
+
+bool Feeds::is_policy_provisional() const
+{
+	return cluster_.store().get(records::key::policy_confirmation).value_or(std::nullopt) ||
+	       distribution_.is_rolling_out();
+}
+
+void Feeds::add_routes(api::Routes &routes, api::Services &)
+{
+	feeds::add_feed_routes(routes,
+			       {repository_, sets_, context_.now_ms, [this] { return download_options(); },
+				context_.config.subscription.has_value(),
+				[this] { return is_policy_provisional(); }});
+}
+
+// All nodes would fail together, so a fault is only a warning.
+void Feeds::add_checks(Checks &checks) const
+{
+	const auto all = recent();
+	Check check{"feeds", true, {}};
+	const auto errors = loader_ && context_.startup.is_serving ? loader_->errors()
+								   : std::map<std::string, std::string>();
+	for (const auto &[definition, status, revision] : *all)
+		if (const std::string problem = errors.contains(definition.name) ? errors.at(definition.name)
+										 : feeds::problem_of(status);
+		    !problem.empty())
+			check.detail +=
+				text(check.detail.empty() ? "" : "; ", definition.name, ": ", problem);
+	check.is_warning = !check.detail.empty();
+	if (!check.is_warning)
+		check.detail = "all feeds are current";
+	if (!all->empty())
+		set_check(checks, std::move(check));
+}
+
+void Feeds::add_metrics(MetricsPage &page) const
+{
+	const auto all = recent();
+	const auto add = [&](std::string_view name, std::string_view help, const auto &value_of) {
+		page.family(name, MetricType::gauge, help);
+		for (const feeds::StoredFeed &feed : *all)
+			page.add(static_cast<double>(value_of(feed.status)),
+				 {{"feed", feed.definition.name}});
+	};
+	using feeds::Status;
+	add("feed_entries", "Networks and hostnames in the enforced version of a feed",
+	    [](const Status &status) { return status.enforced.network_count + status.enforced.name_count; });
+	add("feed_last_success_timestamp_seconds",
+	    "When the enforced version was last known to be current; 0: never",
+	    [](const Status &status) { return status.succeeded_ms / 1000; });
+	add("feed_failures", "Failed downloads in a row",
+	    [](const Status &status) { return status.failure_count; });
+	add("feed_held", "1 while a version awaits approval",
+	    [](const Status &status) { return !status.hold_reason.empty(); });
+}
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,34 @@
+// Hands the stored entries of feeds to NamedSets whenever their records change.
+#pragma once
+
+#include "controller/sets/named/named_sets.h"
+#include "store/state/state.h"
+
+namespace neuwerk::feeds {
+
+// Safe from every thread.
+class Loader {
+public:
+	// `on_change` runs on the store's thread, and should have load_changed() called soon.
+	Loader(state::Store &store, daemon::NamedSets &sets, const std::function<void()> &on_change);
+
+	// A feed whose records cannot be read keeps its entries.
+	[[nodiscard]] Result<> load(const std::string &feed);
+	void load_changed();                                             // and those that have failed
+	[[nodiscard]] std::map<std::string, std::string> errors() const; // by feed
+
+private:
+	void note_change(std::string_view key);
+	[[nodiscard]] Result<sets::SharedList> read(const std::string &feed,
+						    const sets::SharedList &known) const;
+
+	state::Store &store_;
+	daemon::NamedSets &sets_;
+	std::mutex load_mutex_;
+	mutable std::mutex mutex_; // for the next two members
+	std::set<std::string> changed_;
+	std::map<std::string, std::string> errors_;
+	std::vector<std::shared_ptr<state::Store::Watch>> watches_;
+};
+
+} // namespace neuwerk::feeds

@@ -1,0 +1,50 @@
+// Sends a data plane's counters and findings to its parent, and shows their sums on a control plane.
+#pragma once
+
+#include "controller/modes/distribution/distribution_node.h"
+#include "features/fleet_reports/fleet_totals.h"
+#include "features/fleet_reports/lost_names.h"
+
+namespace neuwerk::daemon {
+
+class Dns;
+class Status;
+class Threats;
+
+class FleetReports final : public Component {
+public:
+	static constexpr Duration tick_period = std::chrono::milliseconds(250);
+	static constexpr Duration report_period_min =
+		std::chrono::seconds(1); // otherwise the heartbeat interval
+
+	using Dependencies = Needs<DistributionNode, Dns, Status, Threats>;
+	FleetReports(Context &context, DistributionNode &distribution, Dns &dns, Status &status,
+		     Threats &threats);
+
+	Result<> start(Phase phase) override;
+	void stop() override;
+	void add_routes(api::Routes &routes, api::Services &services) override; // extends routes of Status
+	Result<> swap_policy(const PolicySwap &swap, const std::function<Result<>()> &activate) override;
+
+	// Returns the findings of all data planes, unmerged. It may block, and is empty on a node without
+	// any.
+	[[nodiscard]] std::vector<observe::Finding> findings(const api::FindingFilter &filter) const;
+
+private:
+	[[nodiscard]] const ControlPlane *control_plane() const; // null: no member serves data planes
+	void add_dns_vitals(distribution::Vitals &vitals) const;
+	[[nodiscard]] Result<v1::Observations> read_observations(std::uint32_t finding_limit);
+	void tick();
+
+	Context &context_;
+	DistributionNode &distribution_;
+	Dns &dns_;
+	Status &status_;
+	const Threats &threats_;
+	LostNames lost_names_;
+	std::atomic<std::uint64_t> denied_queries_ = 0;
+	Instant report_due_{};
+	std::optional<LoopThread> thread_; // last: it uses the rest
+};
+
+} // namespace neuwerk::daemon

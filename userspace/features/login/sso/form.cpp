@@ -1,0 +1,50 @@
+// Escapes every byte except the unreserved characters of RFC 3986.
+#include "features/login/sso/form.h"
+
+#include "base/spelling.h"
+#include "base/text.h"
+
+#include <algorithm>
+
+namespace neuwerk::sso {
+
+std::string percent_encoded(std::string_view bytes)
+{
+	constexpr std::string_view digits = "0123456789ABCDEF";
+	std::string encoded;
+	for (const char character : bytes) {
+		const auto byte = static_cast<unsigned char>(character);
+		if (is_plain_name({&character, 1}) || character == '.' || character == '~')
+			encoded += character;
+		else
+			encoded += {'%', digits[byte / 16], digits[byte % 16]};
+	}
+	return encoded;
+}
+
+std::string form_encoded(const Form &form)
+{
+	std::string encoded;
+	for (const auto &[name, value] : form)
+		encoded += text(encoded.empty() ? "" : "&", name, '=', percent_encoded(value));
+	return encoded;
+}
+
+std::string with_query(std::string_view url, const Form &form)
+{
+	return text(url, url.find('?') == std::string_view::npos ? '?' : '&', form_encoded(form));
+}
+
+std::vector<std::string> split_list(std::string_view list, char separator)
+{
+	std::vector<std::string> items;
+	while (!list.empty()) {
+		const std::string_view item = list.substr(0, list.find(separator));
+		list.remove_prefix(std::min(list.size(), item.size() + 1));
+		if (!is_blank(item))
+			items.emplace_back(trimmed(item));
+	}
+	return items;
+}
+
+} // namespace neuwerk::sso

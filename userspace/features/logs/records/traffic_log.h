@@ -1,0 +1,39 @@
+// Turns the poller's events, the denial counts and the open flows into records.
+#pragma once
+
+#include "dataplane/events/events.h"
+#include "features/logs/records/denial_merger.h"
+#include "features/logs/records/flow_meter.h"
+#include "features/logs/records/router.h"
+
+namespace neuwerk::logs {
+
+// Logs a denied connection or request. The event already has the names of its group and rule.
+void log_tls_denial(Router &router, const v1::Event &event);
+
+// Each of the three functions may have its own thread, and on_batch() several.
+class TrafficLog {
+public:
+	// `add_names` sets the group name, the rule name and the hostname.
+	TrafficLog(Router &router, std::function<void(v1::Event &)> add_names);
+
+	void on_batch(const v1::EventBatch &batch);
+	void end_denial_round(std::uint64_t overflow_packets);
+	void on_open_flow(const v1::Flow &flow, std::chrono::milliseconds active_timeout);
+
+	DenialMerger denials;
+	FlowMeter meter;
+	// Older samples of denials come from a backlog, and aggregates have covered their packets.
+	std::uint64_t samples_since_ns = 0;
+
+private:
+	void export_flow(const dataplane::EventRecord &record, const model::FlowDetails &details,
+			 std::int64_t time_ms);
+	void log_throttled(v1::Event event, std::int64_t time_ms);
+	void log_flow_end(v1::Event event, std::int64_t time_ms);
+
+	Router &router_;
+	const std::function<void(v1::Event &)> add_names_;
+};
+
+} // namespace neuwerk::logs

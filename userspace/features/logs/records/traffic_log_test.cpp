@@ -1,0 +1,112 @@
+// Tests the text of records, and measures their cost.
+#include "features/logs/records/traffic_log.h"
+
+#include "abi/verdict.h"
+#include "base/files.h"
+#include "base/temporary_directory.h"
+#include "features/logs/outputs/test_collector.h"
+#include "features/logs/records/json_line.h"
+#include "policy/model/abi_address.h"
+
+#include <ctime>
+
+using namespace neuwerk;
+using namespace neuwerk::logs;
+
+namespace {
+
+struct Logging {
+	explicit Logging(const OutputSettings &settings)
+	{
+		router.add(settings, clock);
+		router.outputs[0].start();
+	}
+	void flush()
+	{
+		REQUIRE(eventually([&] { return router.outputs[0].status().queued == 0; }));
+	}
+	SystemClock clock;
+	Router router{"fw1"};
+	TrafficLog traffic{router, [](v1::Event &event) { event.set_rule_name("web"); }};
+};
+
+v1::EventBatch batch_of(std::uint8_t kind, std::uint8_t protocol, int count = 1)
+{
+	v1::EventBatch batch;
+	const nw_event event{.source = model::to_abi(ipv4(0x0a000002)),
+			     .destination = model::to_abi(ipv4(0xc633640a)),
+			     .kind = kind,
+			     .protocol = protocol};
+	while (count-- > 0)
+		dataplane::append(batch, {event, 10, 1000, 20, 20'000}, {},
+				  {htonl(0xc0000201), NW_FLOW_INBOUND, 1500});
+	return batch;
+}
+
+} // namespace
+
+TEST_CASE("a client's text cannot forge a member or a line")
+{
+	JsonLine line("denied", Severity::info, 1050, "fw1");
+	line.add("a", "\",\"b\":\\\n\x1b\xff");
+	line.add("empty", "");
+	line.add("long", std::string(255, 'x') + "üx");
+	CHECK(line.finish().body == R"({"time":"1970-01-01T00:00:01.050Z","node":"fw1","kind":"denied",)"
+				    R"("a":"\",\"b\":\\\n\u001b\ufffd","long":")" +
+					    std::string(255, 'x') + R"(\ufffd"})");
+}
+
+TEST_CASE("an output gets only its topics, and a tunnel's record has a protocol name and no ports")
+{
+	const TemporaryDirectory directory;
+	Logging logging({.type = OutputType::file, .topics = topic::flows, .path = directory / "log"});
+	logging.traffic.on_batch(batch_of(NW_EVENT_flow_started, IPPROTO_ESP));
+	logging.traffic.on_batch(batch_of(NW_EVENT_flow_ended, IPPROTO_ESP));
+	log_tls_denial(logging.router, {});
+	logging.flush();
+	const std::string lines = SystemFiles().read(directory / "log").value();
+	CHECK(lines.substr(lines.find("\"kind")) ==
+	      R"("kind":"flow_ended","direction":"inbound","protocol":"esp","source_address":"10.0.0.2",)"
+	      R"("destination_address":"198.51.100.10","external_address":"192.0.2.1","rule_name":"web",)"
+	      R"("generation":0,"reason":"none","duration_ms":1500,"packets_out":10,"bytes_out":1000,)"
+	      R"("packets_in":20,"bytes_in":20000})"
+	      "\n");
+}
+
+TEST_CASE("a throttled source is logged without a count")
+{
+	const TemporaryDirectory directory;
+	Logging logging({.type = OutputType::file, .path = directory / "log"});
+	v1::EventBatch batch;
+	dataplane::append(batch, {{.source = model::to_abi(ipv4(0x0a000002)),
+				   .kind = NW_EVENT_throttled,
+				   .verdict = NW_VERDICT_dropped_poller_busy}});
+	logging.traffic.on_batch(batch);
+	logging.flush();
+	const std::string line = SystemFiles().read(directory / "log").value();
+	CHECK(line.find(R"("throttled","verdict":"dropped_poller_busy","source_address":"10.0.0.2","rule)") !=
+	      std::string::npos);
+}
+
+TEST_CASE("records per CPU-second" * doctest::skip())
+{
+	const TemporaryDirectory directory;
+	const TestCollector collector(SOCK_DGRAM);
+	const v1::EventBatch batch = batch_of(NW_EVENT_flow_ended, IPPROTO_TCP, 10'000);
+	for (const OutputType type : {OutputType::file, OutputType::syslog, OutputType::ipfix}) {
+		Logging logging({.type = type,
+				 .topics = topic::flows,
+				 .path = directory / "log",
+				 .address = collector.settings.address});
+		const std::clock_t start = std::clock();
+		for (int round = 0; round < 20; round++) {
+			logging.traffic.on_batch(batch);
+			logging.flush();
+		}
+		const OutputStatus status = logging.router.outputs[0].status();
+		const auto rate =
+			status.sent * CLOCKS_PER_SEC / static_cast<std::uint64_t>(std::clock() - start);
+		CHECK(status.lost == 0);
+		MESSAGE(std::string(type_names.at(static_cast<std::size_t>(type))), ": ", rate);
+	}
+}

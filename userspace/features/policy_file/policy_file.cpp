@@ -1,0 +1,144 @@
+// Compares policy.file with the current revision.
+#include "features/policy_file/policy_file.h"
+
+#include "base/log.h"
+#include "base/text.h"
+#include "base/timestamps.h"
+
+#include <sys/stat.h>
+
+#include <utility>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+std::string digest_line(std::string_view content)
+{
+	return crypto::to_hex(crypto::sha256(content)) + '\n';
+}
+
+bool is_from_a_file(const PolicyRecord &record)
+{
+	return record.source == "init" || record.source == "file";
+}
+
+// Returns the document as a write would store it.
+Result<std::string> stored_form(const std::string &file, const PolicyConfig &config)
+{
+	const model::Action fallback = config.default_allow ? model::Action::allow : model::Action::deny;
+	return policy::accept(file, policy::syntax_of(file),
+			      {.default_if_absent = fallback, .binds_strictly = config.binds_strictly})
+		.map([](policy::Accepted &&accepted) { return std::move(accepted.stored); });
+}
+
+} // namespace
+
+PolicyFile::PolicyFile(Context &context, PolicyComponent &policy, ClusterNode &cluster)
+    : context_(context), policy_(policy), cluster_(cluster)
+{
+	policy.on_reload([this] { compare(false); });
+}
+
+Result<> PolicyFile::start(Phase phase)
+{
+	if (phase != Phase::catch_up || context_.config.policy.file.empty() || context_.config.subscription)
+		return {};
+	context_.loop.every(retry_period, [this] {
+		const bool may_be_resolved =
+			!warning_.empty() && compared_revision_ != policy_.controller().standing().revision;
+		if ((awaits_leader_ || may_be_resolved) && !std::exchange(is_comparing_, true))
+			policy_.policies().writer().post([this] { compare(awaits_leader_); });
+	});
+	return policy_.policies().writer().call([this] {
+		compare(true);
+		return Result<>();
+	});
+}
+
+void PolicyFile::compare(bool may_load)
+{
+	const std::string path = policy_.controller().config().policy.file;
+	const auto loaded = path.empty() ? Result<>() : load_if_edited(may_load);
+	is_comparing_ = false;
+	awaits_leader_ = may_load && !loaded && loaded.error().kind == ErrorKind::unavailable;
+	compared_revision_ = policy_.controller().standing().revision;
+	const std::string warning =
+		loaded ? "" : text("policy.file ", path, " was not loaded: ", loaded.error().what);
+	if (std::exchange(warning_, warning) != warning && !loaded)
+		log::warning(warning);
+}
+
+Result<> PolicyFile::load_if_edited(bool may_load)
+{
+	const Config config = policy_.controller().config();
+	const auto file = context_.files.read(config.policy.file);
+	if (!file)
+		return tl::unexpected(file.error());
+	const std::string digest_path = config.paths.state + "/policy-file.digest";
+	const std::string digests = context_.files.read(digest_path).value_or("");
+	if (digests.starts_with(digest_line(*file)))
+		return {};
+	const auto document = stored_form(*file, config.policy);
+	const auto current = policy_.policies().policy();
+	if (!document || !current)
+		return tl::unexpected(document ? current.error() : document.error());
+	const bool is_its_source = is_from_a_file(*current) &&
+				   (is_only_writer() || digests.ends_with(digest_line(current->document)));
+	if (*document != current->document &&
+	    (is_its_source || !digests.empty() || !is_superseded(*document, *current))) {
+		if (!may_load || !is_its_source)
+			return fail(ErrorKind::conflict,
+				    text("it differs from revision ", current->revision, ", which came from ",
+					 is_from_a_file(*current) ? "another file" : current->source,
+					 "; a reload would replace that revision with the file"));
+		if (cluster_.cluster() && cluster_.cluster()->standing().leader.empty())
+			return fail(ErrorKind::unavailable, "the cluster has no leader yet");
+		const auto written = policy_.controller().write(
+			{.document = *file,
+			 .is_yaml = policy::syntax_of(*file) == policy::Syntax::yaml,
+			 .author = "neuwerkd",
+			 .message = "restart with an edited " + config.policy.file,
+			 .source = "file",
+			 .expected_revision = current->revision});
+		if (!written)
+			return tl::unexpected(written.error());
+		for (const std::string &warning : written->warnings)
+			log::warning(warning);
+	}
+	if (const auto saved =
+		    write_whole(context_.files, digest_path, digest_line(*file) + digest_line(*document));
+	    !saved)
+		log::warning("policy.file: " + saved.error().what);
+	return {};
+}
+
+// Without a digest, as after an upgrade, a file counts as unedited if it is older than the current revision
+// or is the last file in the history.
+bool PolicyFile::is_superseded(const std::string &document, const PolicyRecord &current) const
+{
+	struct stat file {};
+	if (stat(policy_.controller().config().policy.file.c_str(), &file) == 0 &&
+	    file.st_mtime < parse_time_ms(current.time).value_or(0) / 1000)
+		return true;
+	const auto history = policy_.policies().policy_history().value_or(std::vector<PolicyRecord>());
+	const auto last = std::ranges::find_if(history, is_from_a_file);
+	return last != history.end() &&
+	       policy_.policies().policy_at(last->revision).value_or(PolicyRecord()).document == document;
+}
+
+bool PolicyFile::is_only_writer() const
+{
+	if (!cluster_.cluster())
+		return context_.config.gossip.records_fabric.empty();
+	const auto state = cluster_.cluster()->state();
+	return state && state->nodes.size() == 1;
+}
+
+void PolicyFile::add_checks(Checks &checks) const
+{
+	if (!warning_.empty())
+		checks.push_back({.name = "policy_file", .ok = true, .detail = warning_, .is_warning = true});
+}
+
+} // namespace neuwerk::daemon

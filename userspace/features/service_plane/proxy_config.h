@@ -1,0 +1,32 @@
+// Reads the sections `proxy` and `tls_intercept` of config.yaml, and tells which policies need the proxy.
+#pragma once
+
+#include "controller/config/section.h"
+#include "policy/model/policy.h"
+
+namespace neuwerk::daemon {
+
+struct ProxyConfig {
+	std::uint16_t port = 0; // of the explicit proxy; 0: off
+	std::vector<std::uint16_t> http_ports = {80};
+	bool answers_forbidden = false;
+	bool verifies_upstream = true;
+	std::string upstream_ca;   // a file; empty: only the system's CAs
+	std::uint32_t threads = 0; // 0: one per CPU
+	std::string binary;        // empty: neuwerk-proxy next to neuwerkd
+};
+
+// An explicit port is added to dataplane.host_services.
+void read_proxy(ConfigReader &top, Config &config);
+void explain_proxy(ConfigPage &page, const Config &config);
+[[nodiscard]] Result<> check_proxy(const Config &config);
+
+struct ProxyUse {
+	bool needs_proxy = false;
+	bool intercepts = false;
+};
+// `checks_names` is dns.check_server_names. Without it, a rule with hosts does not check the Host.
+[[nodiscard]] ProxyUse proxy_use_of(const model::Policy &policy, const ProxyConfig &config,
+				    bool checks_names);
+
+} // namespace neuwerk::daemon

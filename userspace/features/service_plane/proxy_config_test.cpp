@@ -1,0 +1,85 @@
+// Tests the keys of the proxy, and which policies need it.
+#include "features/service_plane/proxy_config.h"
+
+#include <doctest/doctest.h>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+const ConfigSection proxy_section{read_proxy, explain_proxy};
+const ConfigSection *const proxy_sections[] = {&proxy_section};
+constexpr const char *two_arms =
+	"version: 1\ndataplane: {ports: [{interface: a, side: inside}, {interface: b, side: outside}]}\n";
+constexpr const char *one_arm = "version: 1\ndataplane: {ports: [{interface: a, side: both}]}\n";
+
+Result<Config> config_with(const std::string &keys, const char *ports = two_arms)
+{
+	return parse_config(ports + keys, {}, proxy_sections);
+}
+
+bool needs_proxy(const model::Match &match, const ProxyConfig &config = {}, bool checks_names = true)
+{
+	model::Policy policy{};
+	policy.source_groups.emplace_back().rules.emplace_back().match = match;
+	return proxy_use_of(policy, config, checks_names).needs_proxy;
+}
+
+} // namespace
+
+TEST_CASE("by default there is no explicit port, and the Host is checked on port 80")
+{
+	const Config config = config_with("").value();
+	CHECK(config.dataplane.host_services.empty());
+	CHECK(config.of<ProxyConfig>().http_ports == std::vector<std::uint16_t>{80});
+	CHECK(config_with("proxy: {http_ports: []}").value().of<ProxyConfig>().http_ports.empty());
+}
+
+TEST_CASE("the explicit port is a host service of the inside, also after config explain")
+{
+	const std::string page =
+		explain_config(std::string(two_arms) + "proxy: {port: 3128}", {}, proxy_sections).value();
+	const Config config = config_with(page, "").value();
+	REQUIRE(config.dataplane.host_services.size() == 1);
+	CHECK(format_host_service(config.dataplane.host_services[0]) ==
+	      "{proto: tcp, port: 3128, side: inside}");
+}
+
+TEST_CASE("on a one-arm port the explicit port needs the internal networks")
+{
+	CHECK(config_with("proxy: {port: 3128}", one_arm).error().what.find("policy.internal_cidr") !=
+	      std::string::npos);
+	const Config config =
+		config_with("proxy: {port: 3128}\npolicy: {internal_cidr: 10.0.0.0/8}", one_arm).value();
+	CHECK(config.dataplane.host_services.at(0).sources == config.policy.internal);
+}
+
+TEST_CASE("wrong values of the proxy are refused")
+{
+	for (const char *keys :
+	     {"proxy: {port: 0}", "proxy: {http_ports: [65536]}", "proxy: {deny_response: 403}",
+	      "proxy: {upstream_ca: relative}", "tls_intercept: {upstream_verify: no}"})
+		CHECK_MESSAGE(!config_with(keys), keys);
+}
+
+TEST_CASE("the keys of the earlier implementation are accepted with warnings")
+{
+	const Config config = config_with("tls_intercept: {upstream_verify: insecure, io_timeout_secs: 3, "
+					  "h2: {pool_shards: 1}}")
+				      .value();
+	CHECK(!config.of<ProxyConfig>().verifies_upstream);
+	CHECK(config.warnings.size() == 3);
+}
+
+TEST_CASE("a policy needs the proxy for TLS rules, and for hosts on an HTTP port")
+{
+	CHECK(!needs_proxy({.destination_ports = {{80, 80}}}));
+	CHECK(needs_proxy({.tls = Indirect(model::Tls())}));
+	CHECK(needs_proxy({.hosts = {"a.test"}}));
+	CHECK(needs_proxy({.destination_ports = {{79, 80}}, .hosts = {"a.test"}}));
+	CHECK(!needs_proxy({.destination_ports = {{443, 443}}, .hosts = {"a.test"}}));
+	CHECK(!needs_proxy({.hosts = {"a.test"}}, {.http_ports = {}}));
+	CHECK(!needs_proxy({.hosts = {"a.test"}}, {}, false));
+}
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,101 @@
+// Builds the arguments of neuwerk-proxy, and chooses the source of its connections.
+#include "features/service_plane/proxy_launch.h"
+
+#include "base/text.h"
+#include "cluster/enrolment/enrolment.h"
+#include "controller/config/proxy_ports.h"
+#include "controller/config/proxy_socket.h"
+#include "features/service_plane/proxy_config.h"
+
+#include <sched.h>
+#include <sys/stat.h>
+
+#include <filesystem>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+// Changes when the file is replaced or written. Empty: it does not exist.
+std::string version_of_file(const std::string &path)
+{
+	struct stat file {};
+	if (stat(path.c_str(), &file) != 0)
+		return "";
+	return text(file.st_ino, ':', file.st_mtim.tv_sec, '.', file.st_mtim.tv_nsec);
+}
+
+std::string proxy_binary_of(const ProxyConfig &proxy)
+{
+	std::error_code code;
+	if (!proxy.binary.empty())
+		return proxy.binary;
+	return std::filesystem::read_symlink("/proc/self/exe", code).parent_path() / "neuwerk-proxy";
+}
+
+std::uint32_t thread_count_of(const ProxyConfig &proxy)
+{
+	cpu_set_t cpus{};
+	if (proxy.threads != 0 || sched_getaffinity(0, sizeof cpus, &cpus) != 0)
+		return std::max(proxy.threads, 1U);
+	return static_cast<std::uint32_t>(CPU_COUNT(&cpus));
+}
+
+} // namespace
+
+ProxyLaunch proxy_launch_of(const Config &config, const Facts &facts)
+{
+	const auto &proxy = config.of<ProxyConfig>();
+	const PathsConfig &paths = config.paths;
+	std::vector<std::string> command{
+		proxy_binary_of(proxy),      "--bpffs", paths.bpffs, "--run", paths.run, "--threads",
+		text(thread_count_of(proxy))};
+	const std::string binary_version = version_of_file(command.front());
+	std::string tag = text(binary_version, ',', version_of_file(paths.bpffs + "/proxy_listeners"), ',',
+			       proxy.threads, ',', proxy.port, ',', version_of_file(proxy.upstream_ca), ',',
+			       version_of_file(paths.bpffs + "/nat_config"));
+	if (!proxy.upstream_ca.empty())
+		command.insert(command.end(), {"--upstream-ca", proxy.upstream_ca});
+	if (const auto [first, count] = proxy_ports_of(config.dataplane); count != 0) {
+		command.insert(command.end(),
+			       {"--first-source-port", text(first), "--source-ports", text(count)});
+		tag += text(',', first, '+', count);
+	}
+	if (proxy.port != 0)
+		command.insert(command.end(), {"--port", text(proxy.port)});
+	for (std::size_t i = 0; proxy.port != 0 && i < facts.size(); i++)
+		if (config.dataplane.ports[i].side != NW_SIDE_OUTSIDE && facts[i].index != 0) {
+			command.insert(command.end(), {"--interface", facts[i].interface});
+			tag += text(',', facts[i].index);
+		}
+	command.insert(command.end(),
+		       {"--log-level", std::string(log::name(config.log_level)), "--tag", tag});
+	return {PollerProcess(std::move(command), paths.run + "/proxy.lock", proxy_socket_of(config)),
+		binary_version.empty() ? "" : tag};
+}
+
+v1::ProxySettings proxy_settings_of(const Config &config, const Facts &facts)
+{
+	const auto &proxy = config.of<ProxyConfig>();
+	v1::ProxySettings settings;
+	settings.set_verifies_upstream(proxy.verifies_upstream);
+	settings.set_answers_forbidden(proxy.answers_forbidden);
+	settings.set_egress_device(outside_port(config.dataplane).interface);
+	if (const auto dataplane = settings_of(config.dataplane, facts);
+	    dataplane && !dataplane->external.empty())
+		settings.set_source_ipv4(format_address(dataplane->external.front()));
+	for (std::string &address : cluster::addresses_of_this_host())
+		settings.add_own_addresses(std::move(address));
+	return settings;
+}
+
+std::vector<std::string> inside_ports_of(const Config &config)
+{
+	std::vector<std::string> names;
+	for (const dataplane::PortSpec &port : config.dataplane.ports)
+		if (port.side != NW_SIDE_OUTSIDE)
+			names.push_back(port.interface);
+	return names;
+}
+
+} // namespace neuwerk::daemon

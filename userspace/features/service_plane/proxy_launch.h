@@ -1,0 +1,22 @@
+// Derives the proxy's command line and settings from the configuration and the host.
+#pragma once
+
+#include "controller/supervision/poller_process.h"
+#include "controller/host/surroundings.h"
+#include "neuwerk/v1/proxy.pb.h"
+
+namespace neuwerk::daemon {
+
+struct ProxyLaunch {
+	PollerProcess process;
+	// A running proxy with another tag has another binary, other arguments or other maps. Empty: the
+	// binary is missing.
+	std::string tag;
+};
+
+[[nodiscard]] ProxyLaunch proxy_launch_of(const Config &config, const Facts &facts);
+// The result has no signer.
+[[nodiscard]] v1::ProxySettings proxy_settings_of(const Config &config, const Facts &facts);
+[[nodiscard]] std::vector<std::string> inside_ports_of(const Config &config);
+
+} // namespace neuwerk::daemon

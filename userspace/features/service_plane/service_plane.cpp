@@ -1,0 +1,268 @@
+// Connects the proxy with the policy, the interception CA, the DNS proxy and the findings.
+#include "features/service_plane/service_plane.h"
+
+#include "base/log.h"
+#include "base/printable.h"
+#include "base/text.h"
+#include "base/timestamps.h"
+#include "features/blocklist/blocklist.h"
+#include "controller/config/proxy_ports.h"
+#include "controller/host/host.h"
+#include "features/dns/dns.h"
+#include "policy/inspection/reason.h"
+#include "features/interception_ca/interception_ca.h"
+#include "features/service_plane/proxy_config.h"
+#include "features/service_plane/proxy_metrics.h"
+#include "features/service_plane/proxy_runner.h"
+#include "features/status/status.h"
+
+#include <csignal>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+constexpr Duration proxy_start_timeout = std::chrono::seconds(5); // A policy write waits this long.
+constexpr Duration proxy_stop_step = std::chrono::milliseconds(20);
+constexpr int proxy_stop_step_count = 250;
+
+// TIME-WAIT would use up the proxy's source ports for one busy server. The kernel reuses such a port only
+// with TCP timestamps, so their number is limited too. Beyond that limit, a closed socket is freed at once.
+void limit_time_wait(const Context &context)
+{
+	constexpr int time_wait_part = 4;
+	const int own_count = proxy_ports_of(context.config.dataplane).count;
+	const int socket_count = (own_count != 0 ? own_count : NW_HOST_PORT_COUNT) / time_wait_part;
+	HostBefore before(context.files, context.config.paths.state, false);
+	const auto changed = before.change("/proc/sys/net/ipv4/tcp_tw_reuse", "1").and_then([&](bool) {
+		return before.change("/proc/sys/net/ipv4/tcp_max_tw_buckets", text(socket_count));
+	});
+	if (!changed)
+		log::warning("the proxy may run out of source ports: " + changed.error().what);
+}
+
+v1::ProxyAnswer answer_of(std::uint64_t id, const Result<names::Probe> &result)
+{
+	v1::ProxyAnswer answer;
+	answer.set_id(id);
+	if (!result) {
+		answer.set_error(result.error().what);
+	} else if (!result->policy) {
+		answer.set_error(result->why);
+	} else if (!result->is_allowed()) {
+		answer.set_is_denied(result->reason != names::Reason::rate_limited &&
+				     result->reason != names::Reason::parse_error);
+		answer.set_error(printable(result->explanation()));
+	} else if (result->addresses.empty()) {
+		answer.set_error(printable(text("the name has no address: ", result->response,
+						result->why.empty() ? "" : ", ", result->why)));
+	} else {
+		for (const Address &address : result->addresses)
+			answer.add_addresses(format_address(address));
+	}
+	return answer;
+}
+
+v1::ProxyBlocks blocks_of(std::span<const Blocklist::Entry> entries)
+{
+	v1::ProxyBlocks blocks;
+	for (const auto &[network, until] : entries) {
+		v1::ProxyBlock &block = *blocks.add_blocks();
+		block.set_network(format_network(network));
+		block.set_until_ns(std::chrono::nanoseconds(until.time_since_epoch()).count());
+	}
+	return blocks;
+}
+
+} // namespace
+
+const ConfigSection ServicePlane::config_section{read_proxy, explain_proxy, check_proxy};
+
+ServicePlane::ServicePlane(Context &context, PolicyComponent &policy, InterceptionCa &ca, Dns &dns,
+			   Status &status, Blocklist &blocklist)
+    : context_(context), ca_(ca), dns_(dns), status_(status), blocklist_(blocklist)
+{
+	ca.on_change([this](const SigningMaterial &material) {
+		v1::ProxySigner signer;
+		signer.set_chain_pem(material.chain_pem);
+		signer.set_key_pem(material.key_pem);
+		if (runner_)
+			runner_->set_signer(std::move(signer));
+	});
+	policy.policies().warn_after_writes([this] {
+		std::vector<std::string> warnings{fault(), ca_problem()};
+		std::erase(warnings, "");
+		return warnings;
+	});
+}
+
+ServicePlane::~ServicePlane() = default;
+
+Result<> ServicePlane::start(Phase phase)
+{
+	const Config &config = context_.config;
+	if (phase == Phase::enforce && runner_) // The DNS proxy can now answer the queries that have waited.
+		runner_->begin_watching();
+	if (phase != Phase::restore || config.dataplane.ports.empty())
+		return {};
+	auto steering = steering::Steering::open(config.paths.bpffs, config.of<ProxyConfig>().http_ports);
+	if (!steering) {
+		start_fault_ = steering.error().what;
+		return {};
+	}
+	runner_ = std::make_unique<ProxyRunner>(
+		ProxyRunner::Dependencies{config, context_.clock, [this] { return dns_.listeners(); },
+					  std::bind_front(&ServicePlane::on_batch, this),
+					  std::bind_front(&ServicePlane::on_reset, this),
+					  std::bind_front(&Status::set_proxy_admission, &status_)},
+		std::move(*steering));
+	blocklist_.on_change([this](std::span<const Blocklist::Entry> entries) {
+		runner_->set_blocks(blocks_of(entries));
+	});
+	require(runner_->state().is_needed);
+	return {};
+}
+
+void ServicePlane::stop()
+{
+	if (runner_)
+		runner_->stop();
+}
+
+void ServicePlane::require(bool is_needed_by_policy)
+{
+	const bool is_needed = is_needed_by_policy || context_.config.of<ProxyConfig>().port != 0;
+	const bool was_needed = is_needed_.exchange(is_needed);
+	if (!runner_)
+		return;
+	runner_->require(is_needed);
+	if (is_needed && !was_needed)
+		limit_time_wait(context_);
+}
+
+// A committed policy is enforced even if the proxy does not start. Its connections are then reset.
+Result<> ServicePlane::swap_policy(const PolicySwap &swap, const std::function<Result<>()> &activate)
+{
+	if (!swap.policy)
+		return activate();
+	const ProxyUse use = proxy_use_of(*swap.policy, context_.config.of<ProxyConfig>(),
+					  swap.compile_context.resolvers.checks_server_names);
+	const bool was_needed = is_needed_;
+	if (use.needs_proxy && !was_needed) {
+		require(true);
+		if (runner_ && context_.startup.is_serving)
+			runner_->await_serving(proxy_start_timeout);
+	}
+	Result<> activated = activate();
+	require(activated ? use.needs_proxy : was_needed);
+	if (activated)
+		intercepts_ = use.intercepts;
+	return activated;
+}
+
+void ServicePlane::on_batch(v1::ProxyBatch &batch)
+{
+	for (const v1::ProxyQuery &query : batch.queries())
+		resolve(query);
+	if (!context_.startup.is_serving)
+		return;
+	for (v1::Event &event : *batch.mutable_events())
+		status_.on_event(std::move(event), 1);
+	for (v1::Event &event : *batch.mutable_watched())
+		status_.on_contact(std::move(event), 1);
+	for (const v1::ProxyHits &hits : batch.hits()) {
+		v1::Event event;
+		event.set_generation(hits.generation());
+		event.set_group(hits.group());
+		event.set_rule(hits.rule());
+		status_.on_proxied(std::move(event), hits.count());
+	}
+}
+
+void ServicePlane::on_reset(const Endpoint &client, const Endpoint &destination)
+{
+	reset_count_++;
+	if (!context_.startup.is_serving)
+		return;
+	const inspection::ReasonRow &reason = inspection::row_of(inspection::Reason::no_proxy);
+	v1::Event event;
+	event.set_kind("tls_denied");
+	event.set_verdict("dropped_no_proxy");
+	event.set_time(format_time(unix_ms()));
+	event.set_generation(context_.enforcer.generation());
+	event.set_group(NW_NO_GROUP);
+	event.set_rule(NW_NO_RULE);
+	event.set_protocol("tcp");
+	event.set_source_address(format_address(client.address));
+	event.set_source_port(client.port);
+	event.set_destination_address(format_address(destination.address));
+	event.set_destination_port(destination.port);
+	event.set_reason(std::string(reason.name));
+	event.set_detail(std::string(reason.why));
+	status_.on_event(std::move(event), 1);
+}
+
+// The policy evaluates a connection within one address family, so only the client's is resolved.
+void ServicePlane::resolve(const v1::ProxyQuery &query)
+{
+	const Address client = parse_address(query.client()).value_or(Address());
+	dns_.resolve({query.name(), client.is_ipv4()}, client,
+		     [this, id = query.id()](const Result<names::Probe> &result) {
+			     runner_->answer(answer_of(id, result));
+		     });
+}
+
+std::string ServicePlane::fault() const
+{
+	const std::string cause = !is_needed_ ? "" : runner_ ? runner_->state().fault : start_fault_;
+	return cause.empty() ? ""
+			     : "the proxy is not serving, so the connections that need it fail: " + cause;
+}
+
+std::string ServicePlane::ca_problem() const
+{
+	if (!intercepts_)
+		return "";
+	if (const auto material = ca_.material(); material && material->chain_pem.empty())
+		return "a rule intercepts, but there is no valid interception CA, so its connections are "
+		       "reset";
+	const std::string refusal = runner_ ? runner_->state().ca_fault : "";
+	return refusal.empty() ? "" : "the proxy cannot use the interception CA: " + refusal;
+}
+
+// A missing CA affects every node alike, so it must not take them all out of a load balancer.
+void ServicePlane::add_checks(Checks &checks) const
+{
+	Check check{"service_plane", true, fault()};
+	check.ok = check.detail.empty();
+	if (check.ok)
+		check.detail = ca_problem();
+	check.is_warning = check.ok && !check.detail.empty();
+	if (check.detail.empty())
+		check.detail = is_needed_ && runner_
+				       ? text("the proxy has ", runner_->state().status.open_connections(),
+					      " open connections")
+				       : "the proxy is not needed";
+	set_check(checks, std::move(check));
+}
+
+void ServicePlane::add_metrics(MetricsPage &page) const
+{
+	const ProxyRunner::State state = runner_ ? runner_->state() : ProxyRunner::State();
+	add_proxy_metrics(page, state.status, {state.fault.empty(), state.restart_count, reset_count_});
+}
+
+Result<> uninstall_service_plane(const Config &config)
+{
+	PollerProcess process = proxy_launch_of(config, {}).process;
+	for (int i = 0; i < proxy_stop_step_count && process.lock_is_held(); i++) {
+		if (const auto pid = process.holder()) // A proxy that is still starting has none yet.
+			process.signal(*pid, i < proxy_stop_step_count / 2 ? SIGTERM : SIGKILL);
+		std::this_thread::sleep_for(proxy_stop_step);
+	}
+	if (process.lock_is_held())
+		return fail(ErrorKind::unavailable, "the proxy is still running: stop neuwerk-proxy first");
+	return steering::uninstall(config.paths.bpffs);
+}
+
+} // namespace neuwerk::daemon

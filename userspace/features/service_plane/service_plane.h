@@ -1,0 +1,66 @@
+// Runs the service plane as a component: the process neuwerk-proxy, and the steering that feeds it.
+#pragma once
+
+#include "controller/component/context.h"
+
+#include <atomic>
+#include <memory>
+
+namespace neuwerk {
+struct Endpoint;
+}
+namespace neuwerk::v1 {
+class ProxyBatch;
+class ProxyQuery;
+} // namespace neuwerk::v1
+
+namespace neuwerk::daemon {
+
+class Blocklist;
+class Dns;
+class InterceptionCa;
+class PolicyComponent;
+class ProxyRunner;
+class Status;
+struct ConfigSection;
+
+// Nothing runs or is installed until the policy or proxy.port needs it.
+class ServicePlane final : public Component {
+public:
+	using Dependencies = Needs<PolicyComponent, InterceptionCa, Dns, Status, Blocklist>;
+	static const ConfigSection config_section;
+
+	ServicePlane(Context &context, PolicyComponent &policy, InterceptionCa &ca, Dns &dns, Status &status,
+		     Blocklist &blocklist);
+	~ServicePlane() override;
+
+	[[nodiscard]] Result<> start(Phase phase) override;
+	void stop() override;
+	void add_checks(Checks &checks) const override;
+	void add_metrics(MetricsPage &page) const override;
+	[[nodiscard]] Result<> swap_policy(const PolicySwap &swap,
+					   const std::function<Result<>()> &activate) override;
+
+private:
+	void require(bool is_needed_by_policy);
+	void on_batch(v1::ProxyBatch &batch);
+	void on_reset(const Endpoint &client, const Endpoint &destination);
+	void resolve(const v1::ProxyQuery &query);
+	[[nodiscard]] std::string fault() const;      // why a needed proxy does not serve
+	[[nodiscard]] std::string ca_problem() const; // why a rule that intercepts cannot
+
+	Context &context_;
+	InterceptionCa &ca_;
+	Dns &dns_;
+	Status &status_;
+	Blocklist &blocklist_;
+	std::unique_ptr<ProxyRunner> runner_; // from the phase `restore` on, on a node with data ports
+	std::string start_fault_;             // why a node with data ports has no runner
+	std::atomic<bool> is_needed_ = false, intercepts_ = false;
+	std::atomic<std::uint64_t> reset_count_ = 0;
+};
+
+// Stops the proxy and removes the steering, for `neuwerkd uninstall`.
+[[nodiscard]] Result<> uninstall_service_plane(const Config &config);
+
+} // namespace neuwerk::daemon

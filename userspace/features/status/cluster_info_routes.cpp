@@ -1,0 +1,102 @@
+// Combines the state of the Raft cluster and of the fabrics for `cluster info`.
+#include "features/status/cluster_info_routes.h"
+
+#include "api/members/cluster_view.h"
+#include "api/members/picture_feed.h"
+#include "base/timestamps.h"
+#include "controller/modes/raft/cluster_routes.h"
+
+#include <boost/json.hpp>
+
+namespace neuwerk::api {
+
+namespace json = boost::json;
+
+namespace {
+
+constexpr std::string_view info_schema =
+	R"({"anyOf": [{"allOf": [{"$ref": "#/components/schemas/ClusterInfo"}, {"type": "object", "properties": {
+"losses_survived": {"type": "integer", "description": "further voters that may be lost, whichever they are, and writes go on"}
+}, "required": ["losses_survived"]}]},
+{"type": "object", "description": "with fabrics, as GET /api/v1/fabrics has them; without a Store in common `nodes` is empty",
+"properties": {"records": {"type": "object", "description": "as GET /api/v1/cluster/records has it"},
+"fabrics": {"type": "array", "items": {"type": "object"}}}, "required": ["fabrics"]}]})";
+
+Result<std::string> info(Services &services, const daemon::FabricNode *fabric,
+			 const daemon::LeaderlessNode *leaderless)
+{
+	json::object info{{"generated_at", format_time(services.now_ms())},
+			  {"nodes", json::array()},
+			  {"warnings", json::array()}};
+	if (services.cluster) {
+		const auto state = services.cluster->state();
+		if (!state)
+			return tl::unexpected(state.error());
+		info = info_of(*state, services.now_ms());
+	}
+	info["external_url"] = services.external_url;
+	if (fabric) {
+		const daemon::FabricStatus status = fabric->status();
+		info["fabrics"] = fabrics_json(status);
+		for (const std::string &warning : status.warnings)
+			info["warnings"].as_array().emplace_back(warning);
+	}
+	if (leaderless)
+		if (const auto shared = leaderless->status()) {
+			info["records"] = json::parse(shared->json());
+			for (const std::string &warning : shared->warnings())
+				info["warnings"].as_array().emplace_back(warning);
+		}
+	return json::serialize(info);
+}
+
+Response show_info(Services &services, const daemon::FabricNode *fabric,
+		   const daemon::LeaderlessNode *leaderless)
+{
+	auto shown = info(services, fabric, leaderless);
+	return shown ? Response{.body = std::move(*shown)} : error_response(shown.error());
+}
+
+std::shared_ptr<PictureFeed> info_feed(Services &services, const daemon::FabricNode *fabric,
+				       const daemon::LeaderlessNode *leaderless)
+{
+	if (!services.cluster && !fabric)
+		return nullptr;
+	return std::make_shared<PictureFeed>([&services, fabric, leaderless] {
+		auto shown = info(services, fabric, leaderless);
+		return shown ? std::move(*shown)
+			     : json::serialize(json::object{{"error", shown.error().what}});
+	});
+}
+
+} // namespace
+
+void add_cluster_info_routes(Routes &routes, Services &services, const daemon::FabricNode *fabric,
+			     const daemon::LeaderlessNode *leaderless)
+{
+	const auto add_view = [&](std::string_view path, Documentation about,
+				  std::function<Response(const Call &)> handle) {
+		about.tag = "Diagnostics";
+		if (!services.cluster && !fabric)
+			handle = [](const Call &) { return error_response(503, no_membership); };
+		routes.push_back({Method::get, path, Access::view, Reads::no_body, Placement::here,
+				  std::move(about), std::move(handle)});
+	};
+	add_view("/api/v1/cluster/info",
+		 {.summary = "Get this node's view of the cluster, even without a leader; 503 on a "
+			     "standalone node",
+		  .response = info_schema},
+		 [&services, fabric, leaderless](const Call &) {
+			 return show_info(services, fabric, leaderless);
+		 });
+	add_view("/api/v1/cluster/info/stream",
+		 {.summary = "Stream this node's view of the cluster as server-sent events, one per second",
+		  .response_type = "text/event-stream"},
+		 [feed = info_feed(services, fabric, leaderless)](const Call &) {
+			 return Response{.content_type = "text/event-stream",
+					 .headers = {{"cache-control", "no-cache"}},
+					 .stream = feed->watch()};
+		 });
+}
+
+} // namespace neuwerk::api

@@ -1,0 +1,86 @@
+// Drains the denial counts and writes the findings.
+#include "features/status/finding_collector.h"
+
+#include "base/log.h"
+#include "dataplane/events/events.h"
+#include "features/status/node_monitor.h"
+#include "features/status/traffic_recorder.h"
+#include "policy/model/abi_address.h"
+
+#include <utility>
+
+namespace neuwerk::daemon {
+
+FindingCollector::FindingCollector(Dependencies deps) : deps_(std::move(deps)) {}
+
+FindingCollector::~FindingCollector()
+{
+	stop();
+}
+
+void FindingCollector::start()
+{
+	thread_ = std::thread([this] { run(); });
+}
+
+void FindingCollector::stop()
+{
+	{
+		const std::scoped_lock lock(mutex_);
+		stopping_ = true;
+	}
+	stopped_.notify_all();
+	if (thread_.joinable())
+		thread_.join();
+}
+
+void FindingCollector::run()
+{
+	std::unique_lock lock(mutex_);
+	for (;;) {
+		const bool is_last = stopped_.wait_for(lock, period, [this] { return stopping_; });
+		lock.unlock();
+		round();
+		if (deps_.traffic)
+			deps_.traffic->tick(is_last);
+		lock.lock();
+		if (is_last)
+			return;
+	}
+}
+
+void FindingCollector::round()
+{
+	const std::uint64_t overflow_packets =
+		deps_.enforcer.drain_denials([this](const nw_denial &denial, std::uint32_t packet_count) {
+			if (deps_.tap.on_counted)
+				deps_.tap.on_counted(denial, packet_count);
+			v1::Event event = dataplane::event_of(denial);
+			name_event(event, deps_.generations);
+			deps_.observer.on_denied(event, packet_count);
+			if (deps_.on_contact && event.kind() != "audited") // That flow has a start.
+				deps_.on_contact(event, packet_count);
+			if (deps_.traffic)
+				deps_.traffic->on_denied_packets(event, packet_count);
+			if (deps_.on_denied && denial.key.verdict != NW_VERDICT_dropped_blocked)
+				deps_.on_denied(model::from_abi(denial.key.destination));
+		});
+	uncounted_packets_ += overflow_packets;
+	if (deps_.tap.on_round)
+		deps_.tap.on_round(overflow_packets);
+	v1::ListFlowsRequest question;
+	question.set_limit(observe::Observer::tapped_limit_count);
+	if (deps_.observer.is_tapped())
+		(void)deps_.poller.list_flows(question, [this](const v1::Flow &flow) {
+			deps_.observer.on_flow(flow);
+			return true;
+		}); // no poller: no flow moves
+	const auto flushed = deps_.observer.flush();
+	// The same fault is logged once, not once a second.
+	std::string error = flushed ? "" : flushed.error().what;
+	if (!error.empty() && error != last_error_)
+		log::error(error);
+	last_error_ = std::move(error);
+}
+
+} // namespace neuwerk::daemon

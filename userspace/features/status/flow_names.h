@@ -1,0 +1,28 @@
+// Finds the hostname of a flow, and the rule of the active policy that allows it.
+#pragma once
+
+#include "features/dns/name_lookup.h"
+#include "features/status/node_monitor.h"
+
+namespace neuwerk::daemon {
+
+// Keeps the policy that was active at its construction. Do not construct it on the control thread.
+class FlowNames {
+public:
+	FlowNames(NodeMonitor &node, const NameLookup *dns);
+
+	// A name is empty if it is not known. The views live as long as this object.
+	struct Names {
+		std::string hostname;
+		std::string_view group, rule;
+		std::optional<model::Decider> decider = {};
+	};
+	[[nodiscard]] Names of(const v1::Flow &flow) const;
+
+private:
+	const NameLookup *dns_;
+	std::optional<policy::CompiledPolicy> tables_;
+	std::shared_ptr<const names::GrantPolicy> name_rules_; // of the same generation, or null
+};
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,291 @@
+// Passes events from the poller and the DNS proxy to the counters, the findings and the event streams.
+#include "features/status/status.h"
+
+#include "features/status/poller_with_proxy.h"
+#include "base/text.h"
+#include "base/timestamps.h"
+#include "features/blocklist/blocklist.h"
+#include "controller/component/metrics_page.h"
+#include "controller/component/registry.h"
+#include "controller/config/proxy_socket.h"
+#include "controller/diagnosis/metrics.h"
+#include "controller/host/gateway_probe.h"
+#include "controller/host/host.h"
+#include "controller/host/netlink.h"
+#include "controller/supervision/standing_poller.h"
+#include "features/dns/dns.h"
+#include "controller/sets/named/named_sets.h"
+#include "store/records/records.h"
+#include "features/status/cluster_info_routes.h"
+#include "features/status/support_archive.h"
+
+namespace neuwerk::daemon {
+
+namespace {
+
+constexpr std::uint32_t dumped_flow_limit_count = 1000;
+
+std::int64_t data_port_lease_expiry_s(const Config &config)
+{
+	std::vector<std::string> interfaces;
+	for (const dataplane::PortSpec &port : config.dataplane.ports)
+		interfaces.push_back(port.interface);
+	return read_lease_expiry_s(interfaces, unix_ms() / 1000);
+}
+
+v1::Event event_of_query(const names::Denial &denial, std::int64_t now_ms)
+{
+	v1::Event event;
+	event.set_kind(denial.is_audited ? "dns_audited" : "dns_denied");
+	event.set_time(format_time(now_ms));
+	event.set_generation(denial.generation);
+	event.set_group(NW_NO_GROUP);
+	event.set_rule(NW_NO_RULE);
+	event.set_group_name(std::string(denial.group));
+	event.set_rule_name(std::string(denial.rule));
+	event.set_source_address(format_address(denial.client));
+	event.set_hostname(denial.name.empty() ? "." : std::string(denial.name));
+	return event;
+}
+
+} // namespace
+
+Status::Status(Context &context, PolicyComponent &policy, ClusterNode &cluster, FabricNode &fabric,
+	       LeaderlessNode &leaderless, Blocklist &blocklist, Dns &dns, NamedSets &sets)
+    : context_(context), policy_(policy), cluster_(cluster), fabric_(fabric), leaderless_(leaderless),
+      blocklist_(blocklist), dns_(dns), sets_(sets),
+      poller_(std::make_unique<PollerClient>(poller_socket_of(context.config))),
+      with_proxy_(std::make_unique<PollerWithProxy>(*poller_, proxy_socket_of(context.config))),
+      monitor_(monitor_dependencies()),
+      reports_(
+	      {monitor_, observer_, context.clock,
+	       [this] { return support_archive(context_, cluster_, observer_->finding_count().value_or(0)); },
+	       &dns, [&context] { return data_port_lease_expiry_s(context.config); },
+	       [&sets](const Address &client) { return sets.selectors().workload_of(client); }}),
+      queries_(monitor_, context.clock, &dns, &sets), traffic_(context, monitor_, dns, dns.query_tap())
+{
+	dns.on_denial(std::bind_front(&Status::on_denied_query, this));
+	dns.query_tap().on_query = std::bind_front(&Status::on_answered_query, this);
+}
+
+Status::~Status()
+{
+	poller_.reset(); // Its thread calls on_event(), which uses later members.
+}
+
+NodeMonitor::Dependencies Status::monitor_dependencies()
+{
+	const auto component_metrics = [this] {
+		MetricsPage page;
+		context_.registry.each(&Component::add_metrics, page);
+		return page.text();
+	};
+	return {.loop = context_.loop,
+		.control = policy_.controller(),
+		.enforcer = context_.enforcer,
+		.generations = policy_.generations(),
+		.poller = *with_proxy_,
+		.events = events_,
+		.read_facts = [this] { return facts_of(context_.config.dataplane); },
+		.poller_restarts = [this] { return context_.poller.supervisor.restart_count(); },
+		.add_numbers = [this](Numbers &numbers) { add_numbers(numbers); },
+		.cluster = [this] { return cluster_.cluster_health(); },
+		.policy_counts = [this] { return policy_.policies().counts(); },
+		.storage = [this] { return storage_health(); },
+		.routes = probed_routes(),
+		.has_ports = !context_.config.dataplane.ports.empty(),
+		.add_checks =
+			[this](Checks &checks) { context_.registry.each(&Component::add_checks, checks); },
+		.more_metrics = component_metrics,
+		.block_of = std::bind_front(&Status::block_of, this)};
+}
+
+Result<> Status::start(Phase phase)
+{
+	if (phase == Phase::records)
+		open_findings();
+	if (phase != Phase::serve)
+		return {};
+	const auto wanted_events = [this] {
+		return events_.is_read() || observer_->is_tapped() ? dataplane::FlowEvents::each
+								   : dataplane::FlowEvents::counted;
+	};
+	if (!context_.config.dataplane.ports.empty())
+		poller_->watch(wanted_events, std::bind_front(&Status::on_event, this),
+			       [tables = sets_.tables()](const Address &destination) {
+				       return tables.is_watched(destination);
+			       });
+	traffic_.start();
+	collector_->start();
+	return {};
+}
+
+void Status::open_findings()
+{
+	const auto policy_of = [this](std::uint32_t generation) {
+		PolicyOrigin origin = policy_.generations().origin(generation);
+		return std::tuple(origin.revision, std::move(origin.policy_id),
+				  origin.since_ms == 0 ? "" : format_time(origin.since_ms));
+	};
+	observer_ = observe::Observer::open(
+		{.directory = context_.config.paths.state,
+		 .node_id = cluster_.node_id(),
+		 .now_ms = unix_ms,
+		 .policy_of = policy_of,
+		 .name_of = std::bind_front(&Dns::name_of, &dns_),
+		 .workload_of = std::bind_front(&sets::SelectorSets::workload_of, &sets_.selectors())});
+	cluster_.follow_setting(records::key::performance_mode,
+				[this](const auto &value) { observer_->record_findings(value != "0"); });
+	collector_.emplace(
+		FindingCollector::Dependencies{*observer_, context_.enforcer, policy_.generations(), *poller_,
+					       std::bind_front(&Dns::on_denied_packet, &dns_), &traffic_,
+					       std::bind_front(&Status::on_contact, this), denial_tap_});
+}
+
+void Status::drain()
+{
+	monitor_.drain();
+}
+
+void Status::stop()
+{
+	if (collector_)
+		collector_->stop();
+}
+
+void Status::add_routes(api::Routes &routes, api::Services &services)
+{
+	api::add_status_routes(routes, services, reports_);
+	add_traffic_routes(routes, other_members(services), traffic_);
+	api::add_cluster_info_routes(routes, services, fabric_.has_any() ? &fabric_ : nullptr, &leaderless_);
+}
+
+void Status::add_support_files(std::vector<SupportFile> &files)
+{
+	const auto add = [&](std::string_view name, std::function<Result<std::string>()> read) {
+		files.push_back({text("system/http/", name), std::move(read)});
+	};
+	add("metrics.prom", [this] { return monitor_.answer_http("/metrics").body; });
+	add("ready.json", [this, is_ready = false]() mutable { return reports_.readiness(false, is_ready); });
+	add("status.json", [this] { return reports_.node_status(); });
+	add("stats.json", [this] { return reports_.stats(); });
+	add("counters.json", [this] { return reports_.counters(); });
+	add("nat.json", [this] { return reports_.nat(); });
+	add("flows.json", [this] { return reports_.flows({.limit = dumped_flow_limit_count}); });
+}
+
+void Status::on_event(v1::Event event, std::uint64_t count)
+{
+	name_event(event, policy_.generations());
+	monitor_.on_event(event, count);
+	tally_.on_event(event, count);
+	traffic_.on_event(event, count);
+	observer_->on_event(event, count);
+	// Other denials are only samples here. The collector has their counts.
+	if (event.kind() == "flow_started" || event.kind() == "tls_denied" || event.kind() == "name_mismatch")
+		on_contact(event, count);
+	if (denial_tap_.on_tls && (event.kind() == "tls_denied" || event.kind() == "name_mismatch"))
+		denial_tap_.on_tls(event);
+	if (events_.is_read())
+		event.set_hostname(
+			dns_.name_of(parse_address(event.destination_address()).value_or(Address())));
+	events_.publish(event);
+}
+
+void Status::on_contact(v1::Event event, std::uint64_t count)
+{
+	const sets::SetTables tables = sets_.tables();
+	if (!on_watched_ ||
+	    !(tables.is_watched(event.server_name()) ||
+	      tables.is_watched(parse_address(event.destination_address()).value_or(Address()))))
+		return;
+	name_event(event, policy_.generations());
+	on_watched_(event, count);
+}
+
+void Status::set_proxy_admission(v1::AdmissionStatus status)
+{
+	with_proxy_->set_proxy(std::move(status));
+}
+
+void Status::on_proxied(v1::Event rule, std::uint64_t count)
+{
+	rule.set_kind("proxied");
+	name_event(rule, policy_.generations());
+	traffic_.on_event(rule, count);
+	observer_->on_event(rule, count);
+}
+
+void Status::on_denied_query(const names::Denial &denial)
+{
+	traffic_.on_denied_query(denial);
+	if (context_.startup.is_serving)
+		observer_->on_name_denied({denial.name, denial.group, denial.rule, denial.client, denial.type,
+					   denial.generation, denial.is_audited});
+	if (events_.is_read())
+		events_.publish(event_of_query(denial, context_.now_ms()));
+}
+
+void Status::on_answered_query(const names::AnsweredQuery &query)
+{
+	traffic_.queries.add(query, context_.now_ms());
+	if (context_.startup.is_serving)
+		observer_->on_answer({query.origin.empty() ? query.name : query.origin, query.group,
+				      query.rule, query.client, query.type, query.generation,
+				      query.is_audited},
+				     query.addresses);
+}
+
+OtherMembers Status::other_members(api::Services &services) const
+{
+	return {services, fabric_, context_.config.gossip.records_fabric};
+}
+
+std::optional<Restriction> Status::block_of(const model::Packet &packet) const
+{
+	const auto is_exempt = [&](const Address &address) {
+		return std::ranges::any_of(blocklist_.exemptions(), [&](const Exemption &each) {
+			return each.network.contains(address);
+		});
+	};
+	std::optional<Restriction> narrowest;
+	std::uint8_t length = 0;
+	for (const Restriction &block : blocklist_.active_blocks()) {
+		const Network network = parse_network(block.subject).value();
+		for (const Address &address : {packet.source, packet.destination})
+			if (network.length > length && network.contains(address) && !is_exempt(address)) {
+				narrowest = block;
+				length = network.length;
+			}
+	}
+	return narrowest;
+}
+
+void Status::add_metrics(MetricsPage &page) const
+{
+	if (context_.startup.is_serving)
+		traffic_.add_metrics(page);
+}
+
+void Status::add_numbers(Numbers &numbers) const
+{
+	numbers.dhcp_lease_expiry_s = data_port_lease_expiry_s(context_.config);
+	if (!context_.startup.is_serving)
+		return;
+	cluster_.add_numbers(numbers);
+	numbers.audit = {.findings = observer_->finding_count().value_or(0),
+			 .lost = observer_->lost_count(),
+			 .uncounted = collector_->uncounted_packets(),
+			 .transactions = observer_->transaction_count()};
+	numbers.tally = tally_.snapshot();
+}
+
+StorageHealth Status::storage_health() const
+{
+	StorageHealth health = cluster_.storage_health();
+	if (const std::string audit = health.is_open ? observer_->missing() : ""; !audit.empty())
+		health.pending_tasks += text(health.pending_tasks.empty() ? "" : "; ", "audit: ", audit);
+	return health;
+}
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,110 @@
+// Reports the readiness, metrics, events and findings of this node, including those of all other components.
+#pragma once
+
+#include "controller/modes/raft/cluster_node.h"
+#include "controller/diagnosis/tally.h"
+#include "features/status/finding_collector.h"
+#include "features/status/node_reports.h"
+#include "features/status/policy_queries.h"
+#include "features/status/traffic_routes.h"
+
+namespace neuwerk::daemon {
+
+class Blocklist;
+class Dns;
+class FabricNode;
+class LeaderlessNode;
+class NamedSets;
+class PollerWithProxy;
+
+class Status final : public Component {
+public:
+	using Dependencies =
+		Needs<PolicyComponent, ClusterNode, FabricNode, LeaderlessNode, Blocklist, Dns, NamedSets>;
+	Status(Context &context, PolicyComponent &policy, ClusterNode &cluster, FabricNode &fabric,
+	       LeaderlessNode &leaderless, Blocklist &blocklist, Dns &dns, NamedSets &sets);
+	~Status() override;
+
+	Result<> start(Phase phase) override;
+	void drain() override;
+	void stop() override;
+	void add_routes(api::Routes &routes, api::Services &services) override;
+	void add_metrics(MetricsPage &page) const override;
+	void add_support_files(std::vector<SupportFile> &files) override;
+
+	[[nodiscard]] NodeMonitor &monitor()
+	{
+		return monitor_;
+	}
+	[[nodiscard]] api::Reports &reports()
+	{
+		return reports_;
+	}
+	[[nodiscard]] Tally &tally()
+	{
+		return tally_;
+	}
+	[[nodiscard]] api::PolicyQueries &policy_queries()
+	{
+		return queries_;
+	}
+	[[nodiscard]] TrafficRecorder &traffic()
+	{
+		return traffic_;
+	}
+	[[nodiscard]] observe::Observer *observer() // null before the phase `records`
+	{
+		return observer_.get();
+	}
+	[[nodiscard]] OtherMembers other_members(api::Services &services) const;
+	// Returns the narrowest temporary block that covers an address of the packet.
+	[[nodiscard]] std::optional<Restriction> block_of(const model::Packet &packet) const;
+	// These two are safe from every thread once the node serves.
+	void on_event(v1::Event event, std::uint64_t count);
+	// Counts connections that the proxy has allowed. `rule` has only the generation, group and rule.
+	void on_proxied(v1::Event rule, std::uint64_t count);
+	// Replaces what the proxy adds to the reports on admission. Safe from every thread.
+	void set_proxy_admission(v1::AdmissionStatus status);
+	// Takes a connection or a denial that may be to an entry of a threat feed.
+	void on_contact(v1::Event event, std::uint64_t count);
+	// `handler` gets those that are. Call this before the start.
+	void on_watched(std::function<void(const v1::Event &, std::uint64_t count)> handler)
+	{
+		on_watched_ = std::move(handler);
+	}
+	[[nodiscard]] DenialTap &denial_tap() // Set its callbacks before the start.
+	{
+		return denial_tap_;
+	}
+
+private:
+	[[nodiscard]] NodeMonitor::Dependencies monitor_dependencies();
+	void open_findings();
+	void on_denied_query(const names::Denial &denial);
+	void on_answered_query(const names::AnsweredQuery &query);
+	void add_numbers(Numbers &numbers) const;
+	[[nodiscard]] StorageHealth storage_health() const;
+
+	Context &context_;
+	PolicyComponent &policy_;
+	ClusterNode &cluster_;
+	FabricNode &fabric_;
+	LeaderlessNode &leaderless_;
+	Blocklist &blocklist_;
+	Dns &dns_;
+	const NamedSets &sets_;
+	std::function<void(const v1::Event &, std::uint64_t)> on_watched_;
+	DenialTap denial_tap_;
+	EventHub events_;
+	Tally tally_;
+	std::unique_ptr<observe::Observer> observer_;
+	std::unique_ptr<PollerClient> poller_;
+	std::unique_ptr<PollerWithProxy> with_proxy_;
+	NodeMonitor monitor_;
+	NodeReports reports_;
+	NodePolicyQueries queries_;
+	TrafficRecorder traffic_;
+	std::optional<FindingCollector> collector_;
+};
+
+} // namespace neuwerk::daemon

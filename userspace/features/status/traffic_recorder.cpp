@@ -1,0 +1,175 @@
+// Decides which events count as a hit of a rule, and saves the counts in the file rule-hits.
+#include "features/status/traffic_recorder.h"
+
+#include "base/address.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "controller/component/metrics_page.h"
+#include "policy/model/verdicts.h"
+#include "features/status/flow_names.h"
+
+namespace neuwerk::daemon {
+
+TrafficRecorder::TrafficRecorder(Context &context, NodeMonitor &node, const NameLookup &dns,
+				 names::QueryTap &tap)
+    : queries(tap, context.clock), context_(context), node_(node), dns_(dns), tap_(tap)
+{
+	// A flow counts for the first rule that has its address. Another rule may be the one that allows its
+	// name.
+	tap.on_rule_used = [this](std::string_view group, std::string_view rule) {
+		rules_.count(group, rule, 0, now_s());
+	};
+}
+
+std::int64_t TrafficRecorder::now_s() const
+{
+	return context_.now_ms() / 1000;
+}
+
+std::string TrafficRecorder::file_path() const
+{
+	return context_.config.paths.state + "/rule-hits";
+}
+
+void TrafficRecorder::start()
+{
+	if (auto saved = context_.files.read(file_path()).and_then(usage::decode))
+		rules_.restore(std::move(*saved));
+	else if (saved.error().kind != ErrorKind::not_found)
+		log::warning(text(file_path(), ": ", saved.error().what, "; rule hit counts start at zero"));
+	sample();
+	context_.loop.every(std::chrono::seconds(1), [this] { sample(); });
+}
+
+void TrafficRecorder::sample()
+{
+	const std::int64_t time_s = now_s();
+	if (!history.is_sample_due(time_s))
+		return;
+	usage::TrafficCounts totals{.new_flows = node_.flows_opened()};
+	for (const auto &stage : {context_.enforcer.xdp_verdicts(), context_.enforcer.poller_verdicts()})
+		for (std::size_t verdict = 0; verdict < stage.size(); verdict++) {
+			totals.packets[verdict] += stage[verdict].packets;
+			if (model::verdict_fate(verdict) == "forward")
+				totals.allowed_bytes += stage[verdict].bytes;
+		}
+	history.sample(totals, time_s);
+	queries.tick();
+	tap_.period++;
+}
+
+void TrafficRecorder::update_rules()
+{
+	rules_.update([this] { return node_.active_policy(); }, now_s());
+}
+
+usage::RuleCounts TrafficRecorder::rule_counts()
+{
+	update_rules();
+	return rules_.counts();
+}
+
+void TrafficRecorder::tick(bool is_last)
+{
+	update_rules();
+	const std::uint64_t version = rules_.version();
+	if (version == saved_version_ || (!is_last && context_.clock.now() < save_due_))
+		return;
+	const usage::RuleCounts counts = rules_.counts();
+	save_due_ = context_.clock.now() + save_pause + std::chrono::milliseconds(counts.rows.size());
+	const auto saved = write_whole(context_.files, file_path(), usage::encode(counts));
+	if (saved)
+		saved_version_ = version;
+	else if (!has_save_failed_)
+		log::warning("rule hit counts are not saved: " + saved.error().what);
+	has_save_failed_ = !saved;
+}
+
+void TrafficRecorder::on_event(const v1::Event &event, std::uint64_t count)
+{
+	if (event.reason() == "hairpin_target") // The client's flow has been counted.
+		return;
+	const bool is_tls_denial = event.kind() == "tls_denied";
+	if (event.kind() == "flow_started" || event.kind() == "proxied" ||
+	    (is_tls_denial && event.verdict() != "forwarded_by_poller")) // That one also starts a flow.
+		rules_.count(event.group_name(), event.rule_name(), count, now_s());
+	if (event.kind() != "name_mismatch" && !is_tls_denial)
+		return;
+	rules_.count(event.group_name(), event.rule_name(), 0, now_s()); // Its flow has been counted.
+	if (event.verdict() == "forwarded_by_poller" || event.verdict() == "passed_to_proxy") // audited
+		return;
+	denied_destinations.add(
+		event.server_name().empty() ? event.destination_address() : event.server_name(), 1, now_s());
+	denied_clients.add(event.source_address(), 1, now_s());
+}
+
+void TrafficRecorder::on_denied_packets(const v1::Event &last, std::uint64_t count)
+{
+	if (last.kind() == "audited") { // Its flow counts for the rule that lets it pass.
+		rules_.count(last.group_name(), last.rule_name(), 0, now_s());
+		queries.on_audited_traffic();
+	}
+	if (last.kind() != "denied" && last.kind() != "flow_denied")
+		return;
+	rules_.count(last.group_name(), last.rule_name(), count, now_s());
+	const std::string name = dns_.name_of(parse_address(last.destination_address()).value_or(Address()));
+	denied_destinations.add(name.empty() ? last.destination_address() : name, count, now_s());
+	denied_clients.add(last.source_address(), count, now_s());
+}
+
+void TrafficRecorder::on_denied_query(const names::Denial &denial)
+{
+	const std::int64_t time_s = now_s();
+	rules_.count(denial.group, denial.rule, denial.is_audited ? 0 : 1, time_s);
+	if (denial.is_audited)
+		return queries.on_audited_traffic();
+	denied_destinations.add(std::string(denial.name.empty() ? "." : denial.name), 1, time_s);
+	denied_clients.add(format_address(denial.client), 1, time_s);
+}
+
+void TrafficRecorder::note_open_flows()
+{
+	if (!context_.startup.is_serving || !node_.poller().status())
+		return;
+	const FlowNames flow_names(node_, &dns_);
+	(void)node_.poller().list_flows({}, [&, time_s = now_s()](const v1::Flow &flow) {
+		const FlowNames::Names found = flow_names.of(flow);
+		rules_.count(found.group, found.rule, 0, time_s - flow.idle_seconds());
+		return true;
+	});
+}
+
+void TrafficRecorder::add_metrics(MetricsPage &page) const
+{
+	struct Series {
+		std::string_view group, rule;
+		usage::RuleCount count;
+	};
+	const usage::RuleCounts counts = rules_.counts();
+	const auto active = node_.active_policy().second;
+	std::vector<Series> all;
+	if (active)
+		usage::for_each_rule(*active, [&](std::string_view group, std::string_view rule) {
+			all.push_back({group, rule, counts.of(usage::rule_key(group, rule))});
+		});
+	const auto rank = [](const Series &series) { return std::pair(series.count.hits, series.count.key); };
+	std::vector<Series> shown(std::min(all.size(), metric_rule_limit_count));
+	std::ranges::partial_sort_copy(all, shown, std::greater(), rank, rank);
+	page.gauge("neuwerk_rules_without_series", static_cast<double>(all.size() - shown.size()),
+		   "Rules that the per-rule metrics omit");
+	shown.erase(std::ranges::unique(shown, {}, rank).begin(), shown.end()); // Rules may share an id.
+	const auto add_series = [&](auto field) {
+		for (const Series &series : shown)
+			page.add(static_cast<double>(series.count.*field),
+				 {{"source_group", std::string(series.group)},
+				  {"rule", std::string(series.rule)}});
+	};
+	page.family("neuwerk_rule_hits_total", MetricType::counter,
+		    "New flows, denied packets and denied DNS queries by rule");
+	add_series(&usage::RuleCount::hits);
+	page.family("neuwerk_rule_last_used_timestamp_seconds", MetricType::gauge,
+		    "Unix time of the last use of a rule, or 0");
+	add_series(&usage::RuleCount::last_used_s);
+}
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,63 @@
+// Describes and evaluates one connection.
+#include "features/suggest/plan.h"
+
+#include "abi/verdict.h"
+#include "base/address.h"
+#include "base/text.h"
+#include "policy/dns/connection.h"
+#include "path/packet.h"
+
+namespace neuwerk::suggest {
+
+bool Connection::has_address() const
+{
+	return packet.destination != model::placeholder_for(packet.source);
+}
+
+bool Connection::has_ports() const
+{
+	return packet.protocol == NW_PROTOCOL_TCP || packet.protocol == NW_PROTOCOL_UDP;
+}
+
+std::string Connection::destination() const
+{
+	return hostname.empty() ? format_address(packet.destination) : hostname;
+}
+
+std::string Connection::description() const
+{
+	return text(destination(), ' ', format_protocol(packet.protocol),
+		    has_ports() ? text('/', packet.destination_port) : "");
+}
+
+nw_decision Evaluator::decide(const Connection &connection) const
+{
+	return connection.hostname.empty()
+		       ? policy::walk(compiled, connection.packet)
+		       : names::walk(compiled, name_rules, connection.packet, connection.hostname);
+}
+
+bool Evaluator::allows(const Connection &connection) const
+{
+	const nw_decision decision = decide(connection);
+	return decision.verdict == NW_VERDICT_forwarded_in_xdp && !(decision.flags & NW_DECISION_RAW_DENY) &&
+	       (connection.hostname.empty() ||
+		!name_rules.evaluate(connection.packet.source, connection.hostname).denies);
+}
+
+bool Evaluator::resolves_every_name(const Address &client) const
+{
+	const names::NameVerdict verdict = name_rules.evaluate(client, "unlisted.invalid");
+	const model::Rule *rule = rule_at({verdict.group, verdict.rule});
+	return !verdict.denies && !verdict.is_by_name && rule && rule->match != model::Match();
+}
+
+const model::Rule *Evaluator::rule_at(model::Decider decider) const
+{
+	const std::size_t group = model::index_of_group(decider.group);
+	if (group >= policy.source_groups.size() || decider.rule >= policy.source_groups[group].rules.size())
+		return nullptr;
+	return &policy.source_groups[group].rules[decider.rule];
+}
+
+} // namespace neuwerk::suggest

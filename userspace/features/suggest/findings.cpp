@@ -1,0 +1,208 @@
+// Joins the findings of DNS queries and of packets into the connections that clients wanted.
+#include "features/suggest/findings.h"
+
+#include "base/address.h"
+#include "base/text.h"
+#include "policy/hosts/syntax/entry.h"
+#include "telemetry/findings/finding.h"
+#include "path/packet.h"
+
+namespace neuwerk::suggest {
+
+namespace {
+
+using observe::Finding;
+
+// The clients choose these names. A wildcard among them must not become part of a rule.
+bool is_hostname(const std::string &name)
+{
+	return !name.empty() && hosts::looks_like_name(name) && hosts::parse_name(name) == name;
+}
+
+// Returns one for each sampled client. The first has the whole count.
+std::vector<Connection> connections_of(const Finding &finding)
+{
+	std::vector<Connection> all;
+	for (const std::string &sample : finding.sample_src_ips) {
+		const Address client = parse_address(sample).value_or(Address());
+		auto address = parse_address(finding.dst_ip.value_or(finding.resolved_ip));
+		if (!address || address->is_ipv4() != client.is_ipv4())
+			address = model::placeholder_for(client);
+		const auto protocol = static_cast<std::uint8_t>(finding.proto.value_or(NW_PROTOCOL_TCP));
+		all.push_back(
+			{{client, *address, protocol, assumed_source_port,
+			  static_cast<std::uint16_t>(
+				  finding.dst_port.value_or(finding.proto ? 0 : assumed_port)),
+			  static_cast<std::uint8_t>(finding.icmp_type.value_or(nw_echo_request(protocol)))},
+			 finding.hostname.value_or(finding.sni.value_or(finding.fqdn.value_or(""))),
+			 finding.audited,
+			 all.empty() ? finding.count : 0,
+			 finding.last_seen_s});
+	}
+	return all;
+}
+
+class Learner {
+public:
+	Learner(const Evaluator &current, const Options &options) : current_(current), options_(options) {}
+
+	Plan run(const std::vector<Finding> &findings, const IsSiteResolver &is_site_resolver)
+	{
+		std::map<const Finding *, Connection> threats; // The first connection has the whole count.
+		const auto for_each = [&](bool wants_queries, const auto &visit) {
+			for (const Finding &finding : findings)
+				if ((finding.type == "dns_deny") == wants_queries)
+					for (Connection &connection : connections_of(finding)) {
+						if (finding.rule == model::threat_rule_id)
+							threats.emplace(&finding, connection);
+						else
+							visit(finding, connection);
+					}
+		};
+		for_each(true, [&](const Finding &, const Connection &query) {
+			queried_.emplace(is_site_resolver(query.packet.source) ? every_group
+									       : verdict_of(query).group,
+					 query.hostname);
+		});
+		for_each(false, std::bind_front(&Learner::add_packet, this));
+		for_each(true, [&](const Finding &finding, Connection &query) {
+			const names::NameVerdict verdict = verdict_of(query);
+			if (verdict.denies && !is_site_resolver(query.packet.source) &&
+			    !connected_.contains({verdict.group, query.hostname}))
+				add_query(finding, query);
+		});
+		for (const auto &[finding, connection] : threats)
+			skip(*finding, connection, "a threat feed lists it");
+		plan_rules(current_, connections_, options_, plan_);
+		return std::move(plan_);
+	}
+
+private:
+	static constexpr model::GroupNumber every_group = UINT32_MAX;
+	// Bounds the search for address rules that cover a resolved name.
+	static constexpr std::size_t search_limit_count = 20'000'000;
+
+	[[nodiscard]] names::NameVerdict verdict_of(const Connection &connection) const
+	{
+		return current_.name_rules.evaluate(connection.packet.source, connection.hostname);
+	}
+
+	void skip(const Finding &finding, const Connection &connection, std::string reason)
+	{
+		if (options_.group.empty() || options_.group == finding.source_group)
+			plan_.skipped[{std::move(reason), finding.source_group,
+				       finding.hostname.value_or(connection.destination())}] +=
+				connection.count;
+	}
+
+	void add_packet(const Finding &finding, Connection &connection)
+	{
+		if (options_.includes_denied && finding.source_group == "default" &&
+		    finding.sample_src_ips.size() == observe::source_sample_count)
+			plan_.notes.insert("A finding lists only some of its clients, so other groups may "
+					   "need the same rules.");
+		const bool has_name = is_hostname(connection.hostname);
+		if (!finding.reason.empty() && finding.reason != "policy")
+			return skip(finding, connection, "no rule denied it: " + finding.reason);
+		if (finding.type == "tls_deny" && !has_name)
+			return skip(finding, connection, "the TLS server name is unreadable");
+		// A rule for a name that only another group resolved would not open the address for this
+		// group.
+		const names::NameVerdict verdict = verdict_of(connection);
+		const bool was_resolved = !verdict.denies ||
+					  queried_.contains({verdict.group, connection.hostname}) ||
+					  queried_.contains({every_group, connection.hostname});
+		if (finding.type == "tls_deny" && !was_resolved)
+			return skip(finding, connection, "the client did not resolve this TLS server name");
+		if (!has_name || !was_resolved)
+			connection.hostname.clear();
+		connected_.emplace(verdict.group, connection.hostname);
+		connections_.push_back(connection);
+	}
+
+	// Handles a name that has no finding of a packet.
+	void add_query(const Finding &finding, Connection &query)
+	{
+		constexpr std::array<std::uint32_t, 3> address_types{1, 28, 65}; // A, AAAA, HTTPS
+		if (!is_hostname(query.hostname))
+			return skip(finding, query, "not a hostname");
+		if (query.is_audited ? !query.has_address()
+				     : std::ranges::count(address_types, finding.query_type.value_or(0)) == 0)
+			return skip(finding, query, "a DNS query that led to no address");
+		if (find_allowed_service(query)) {
+			keep_allowed_network(query);
+		} else {
+			if (query.is_audited)
+				return skip(finding, query, "resolved, but no connection was recorded");
+			if (options_.includes_denied)
+				plan_.notes.insert(text(
+					"A denied DNS query shows no port, so its rule assumes TCP port ",
+					assumed_port, '.'));
+		}
+		connections_.push_back(query);
+	}
+
+	// The owner of the name could otherwise point it to an address that no rule allows today.
+	void keep_allowed_network(Connection &query)
+	{
+		if (const model::Rule *rule =
+			    current_.rule_at(model::Decider::of(current_.decide({query.packet}))))
+			for (const Network &network : rule->match.destinations)
+				if (network.contains(query.packet.destination))
+					query.network = format_network(network);
+		if (query.is_audited)
+			plan_.notes.insert("A new rule before an allow rule only lets its names resolve. "
+					   "Neuwerk does not know whether clients connected to them.");
+	}
+
+	// A connection that an address or port rule allows leaves no finding, but its name must resolve. A
+	// rule for the name and such a service opens no further packets.
+	bool find_allowed_service(Connection &query)
+	{
+		const auto passes = [&](std::uint8_t protocol, std::uint16_t port) {
+			Connection trial{query.packet};
+			trial.packet.protocol = protocol;
+			trial.packet.destination_port = port;
+			const bool is_allowed = trial.has_ports() && current_.allows(trial);
+			if (is_allowed)
+				query.packet = trial.packet;
+			return is_allowed;
+		};
+		if (std::ranges::any_of(web_ports, std::bind_front(passes, NW_PROTOCOL_TCP)))
+			return true;
+		const auto covers = [&](const Network &network) {
+			return network.contains(query.packet.destination);
+		};
+		for (const model::SourceGroup &group : current_.policy.source_groups)
+			for (const model::Rule &rule : group.rules) {
+				const model::Match &match = rule.match;
+				if (searched_count_ += 1 + match.destinations.size();
+				    searched_count_ > search_limit_count)
+					return false;
+				if (std::ranges::any_of(match.destinations, covers) &&
+				    passes(match.protocol.value_or(NW_PROTOCOL_TCP),
+					   match.destination_ports.empty()
+						   ? assumed_port
+						   : match.destination_ports.front().first))
+					return true;
+			}
+		return false;
+	}
+
+	const Evaluator &current_;
+	const Options &options_;
+	std::set<std::pair<model::GroupNumber, std::string>> queried_, connected_;
+	std::vector<Connection> connections_;
+	std::size_t searched_count_ = 0;
+	Plan plan_;
+};
+
+} // namespace
+
+Plan plan_from_findings(const Evaluator &current, const std::vector<Finding> &findings,
+			const Options &options, const IsSiteResolver &is_site_resolver)
+{
+	return Learner(current, options).run(findings, is_site_resolver);
+}
+
+} // namespace neuwerk::suggest

@@ -1,0 +1,2 @@
+# Serves suggestions, proposals, the rule table and diagnostics for editors.
+nw_component(suggest_node LINK nw_suggest nw_status)

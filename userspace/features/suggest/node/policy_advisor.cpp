@@ -1,0 +1,199 @@
+// Declares the routes of the component, and implements the rule table and the diagnostics.
+#include "features/suggest/node/policy_advisor.h"
+
+#include "api/policy_exchange.h"
+#include "base/heap.h"
+#include "features/status/query_reader.h"
+#include "features/status/traffic_routes.h"
+#include "features/suggest/diagnostics.h"
+#include "features/suggest/node/responses.h"
+#include "features/suggest/node/proposal_routes.h"
+
+namespace neuwerk::daemon {
+
+namespace {
+
+constexpr std::size_t diagnostic_limit_count = 200, rule_page_limit_count = 10'000;
+
+// clang-format off
+constexpr std::string_view rule_usage_schema = R"({"type": "object", "properties": {"group": {"type": "string"},
+"rule": {"type": "string"}, "action": {"type": "string"}, "mode": {"type": "string"}, "match": {"type": "object"},
+"line": {"type": ["integer", "null"]}, "hits": {"type": "integer"}, "last_used": {"type": ["integer", "null"]},
+"counted_since": {"type": ["integer", "null"]}, "expires": {"type": ["string", "null"]}}})";
+constexpr std::string_view rule_page_schema = NW_ENVELOPE_SCHEMA R"("revision": {"type": "integer"},
+"total": {"type": "integer"}, "notes": {"type": "array", "items": {"type": "string"}},
+"items": {"type": "array", "items": {"$ref": "#/components/schemas/RuleUsage"}}}})";
+constexpr std::string_view lint_schema = R"({"type": "object", "properties": {"valid": {"type": "boolean"},
+"total": {"type": "integer"}, "diagnostics": {"type": "array", "items": {"type": "object", "properties": {
+"severity": {"type": "string", "enum": ["error", "warning"]}, "message": {"type": "string"},
+"path": {"type": ["string", "null"]}, "line": {"type": ["integer", "null"]}, "column": {"type": ["integer", "null"]}}}}}})";
+constexpr std::string_view connection_schema = R"({"type": "object", "properties": {"source": {"type": "string"},
+"destination": {"type": "string", "description": "an address or a hostname"}, "hostname": {"type": ["string", "null"]},
+"protocol": {"type": ["string", "null"]}, "destination_port": {"type": ["integer", "null"], "minimum": 0, "maximum": 65535},
+"scope": {"type": "string", "enum": ["group", "client"]}, "document": {"type": ["string", "null"]}},
+"required": ["source", "destination"]})";
+constexpr std::string_view proposal_schema = NW_ENVELOPE_SCHEMA R"("revision": {"type": "integer"},
+"document": {"type": "string"}, "tests": {"type": "array", "items": {"type": "string"}},
+"rules": {"type": "array", "items": {"type": "object", "properties": {"group": {"type": "string"}, "id": {"type": "string"},
+"before": {"type": ["string", "null"]}, "yaml": {"type": "string"}, "line": {"type": "integer"}, "count": {"type": "integer"},
+"clients": {"type": "array", "items": {"type": "string"}}, "last_seen": {"type": "integer"}}}},
+"notes": {"type": "array", "items": {"type": "string"}}, "skipped_total": {"type": "integer"},
+"skipped": {"type": "array", "items": {"type": "object", "properties": {"group": {"type": "string"},
+"destination": {"type": "string"}, "count": {"type": "integer"}, "reason": {"type": "string"}}}},
+"unused": {"type": "array", "items": {"$ref": "#/components/schemas/RuleUsage"}}, "unused_total": {"type": "integer"},
+"since": {"type": "integer"}}})";
+// clang-format on
+
+api::Response lint_policy(api::Services &services, const api::Call &call)
+{
+	const std::string &document = call.request.body;
+	const bool is_yaml =
+		api::sends_yaml(call.request) || policy::syntax_of(document) == policy::Syntax::yaml;
+	const auto review = services.policies.validate_policy(document, is_yaml, true);
+	if (!review && review.error().kind != ErrorKind::invalid_argument)
+		return api::error_response(review.error());
+	api::PolicyReview messages = review ? *review : api::PolicyReview{{}, {review.error().what}};
+	if (const auto known =
+		    api::check_integrations(services.store, document, is_yaml, api::IfInvalid::pass);
+	    review && !known)
+		messages.not_enforceable.push_back(known.error().what);
+	std::vector<suggest::Diagnostic> diagnostics;
+	for (const bool is_error : {true, false})
+		for (const std::string &message : is_error ? messages.not_enforceable : messages.warnings)
+			if (diagnostics.size() < diagnostic_limit_count)
+				diagnostics.push_back({is_error, message});
+	suggest::locate(document, diagnostics);
+	boost::json::array items;
+	for (const suggest::Diagnostic &each : diagnostics)
+		items.push_back({{"severity", each.is_error ? "error" : "warning"},
+				 {"message", each.message},
+				 {"path", null_if_unset(each.path)},
+				 {"line", null_if_unset(each.line)},
+				 {"column", null_if_unset(each.column)}});
+	return {.body = boost::json::serialize(boost::json::object{
+			{"valid", messages.not_enforceable.empty()},
+			{"total", messages.not_enforceable.size() + messages.warnings.size()},
+			{"diagnostics", std::move(items)}})};
+}
+
+} // namespace
+
+Result<> PolicyAdvisor::start(Phase phase)
+{
+	if (phase == Phase::serve)
+		context_.loop.every(index_lifetime, [this] {
+			const std::unique_lock lock(index_mutex_, std::try_to_lock);
+			if (lock && context_.clock.now() - index_used_ >= index_lifetime)
+				index_.reset();
+		});
+	return {};
+}
+
+Result<std::shared_ptr<const RuleIndex>> PolicyAdvisor::rule_index(api::Services &services)
+{
+	const std::scoped_lock lock(index_mutex_);
+	index_used_ = context_.clock.now();
+	std::string status = services.policies.policy_status();
+	if (index_ && status == indexed_status_)
+		return index_;
+	return services.policies.policy().map([&](const api::PolicyRecord &record) {
+		const LargeWork work(record.document.size());
+		index_ = std::make_shared<const RuleIndex>(record);
+		indexed_status_ = std::move(status);
+		return index_;
+	});
+}
+
+api::Response PolicyAdvisor::list_rules(api::Services &services, const api::Call &call)
+{
+	QueryReader query(call);
+	const std::int64_t since_s = query.number("since", 0);
+	const RuleIndex::Query wanted{
+		query.text("group"),
+		query.text("rule"),
+		query.text("search"),
+		query.flag("unused") ? std::optional(since_s) : std::nullopt,
+		static_cast<RuleIndex::Order>(query.choice("sort", {"position", "hits", "last_used"})),
+		static_cast<std::size_t>(query.number("offset", 0)),
+		query.limit(200, rule_page_limit_count)};
+	if (query.refusal)
+		return *query.refusal;
+	return json_response(rule_page(services, call, wanted));
+}
+
+Result<boost::json::object> PolicyAdvisor::rule_page(api::Services &services, const api::Call &call,
+						     const RuleIndex::Query &wanted)
+{
+	const auto index = rule_index(services);
+	if (const auto known =
+		    index.and_then([&](const auto &rules) { return rules->check_group(wanted.group); });
+	    !known)
+		return tl::unexpected(known.error());
+	auto all = cluster_rule_counts(status_.other_members(services), call, status_.traffic(),
+				       wanted.unused_since_s.has_value());
+	if (!all)
+		return tl::unexpected(all.error());
+	boost::json::object &response = all->envelope;
+	const bool is_control_plane = context_.config.publication.has_value();
+	const bool is_complete = response["partial"] == false && !is_control_plane;
+	RuleIndex::Page page = wanted.unused_since_s && !is_complete ? RuleIndex::Page()
+								     : (*index)->page(wanted, all->counts);
+	boost::json::array &notes = response["notes"].emplace_array();
+	if (!is_complete)
+		notes.emplace_back(is_control_plane ? "Each data plane counts its own rule hits, so a "
+						      "control plane lists no rule as unused."
+						    : "The rule hits of some members are missing, so no rule "
+						      "is listed as unused.");
+	response["revision"] = (*index)->revision;
+	response["total"] = page.total;
+	response["items"] = std::move(page.items);
+	return std::move(response);
+}
+
+void PolicyAdvisor::add_routes(api::Routes &routes, api::Services &services)
+{
+	ProposalDependencies deps{services, status_, dns_,
+				  std::bind_front(&PolicyAdvisor::rule_page, this, std::ref(services))};
+	for (const api::Route &route : routes) // A later route replaces an earlier one.
+		if (route.path == "/api/v1/audit/findings")
+			deps.list_findings = route.handle;
+	// Each of these requests compiles the policy twice on the control thread.
+	const auto one_at_a_time = [&](auto handle) {
+		return [this, deps, handle](const api::Call &call) {
+			const std::unique_lock lock(proposal_mutex_, proposal_wait);
+			return lock ? handle(deps, call)
+				    : api::error_response(503,
+							  "another suggestion is being computed: try again");
+		};
+	};
+	const auto add = [&](std::string_view path, auto handle, api::Documentation documentation) {
+		const bool has_body = !documentation.request.empty();
+		documentation.tag = "Policies";
+		routes.push_back({.method = has_body ? api::Method::post : api::Method::get,
+				  .path = path,
+				  .access = has_body ? api::Access::token : api::Access::user,
+				  .reads = has_body ? api::Reads::policy_body : api::Reads::no_body,
+				  .documentation = std::move(documentation),
+				  .handle = std::move(handle)});
+	};
+	add("/api/v1/policy/rules", std::bind_front(&PolicyAdvisor::list_rules, this, std::ref(services)),
+	    {.summary = "List the rules with their hits and last use",
+	     .response = rule_page_schema,
+	     .query = {"group", "rule", "search", "unused", "since", "sort", "offset", "limit"},
+	     .schemas = {{"RuleUsage", rule_usage_schema}}});
+	add("/api/v1/policy/lint", std::bind_front(lint_policy, std::ref(services)),
+	    {.summary = "List the errors and warnings of a document with their lines",
+	     .request = "#Policy",
+	     .response = lint_schema});
+	add("/api/v1/policy/suggestions", one_at_a_time(suggest_rules),
+	    {.summary = "Suggest rules from findings, and list unused rules",
+	     .response = "#PolicyProposal",
+	     .query = {"since", "group", "denied", "only"},
+	     .schemas = {{"PolicyProposal", proposal_schema}}});
+	add("/api/v1/policy/propose", one_at_a_time(propose_rule),
+	    {.summary = "Propose a rule that allows one connection",
+	     .request = connection_schema,
+	     .response = "#PolicyProposal"});
+}
+
+} // namespace neuwerk::daemon

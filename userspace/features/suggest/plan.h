@@ -1,0 +1,86 @@
+// Plans the narrowest allow rules for a set of connections, and their places in a policy.
+#pragma once
+
+#include "policy/dns/rules.h"
+
+#include <map>
+#include <set>
+
+namespace neuwerk::suggest {
+
+inline constexpr std::size_t rule_limit_count = 1000; // of one plan; the busiest rules stay
+inline constexpr std::size_t port_limit_count = 16;   // More ports of one destination look like a scan.
+inline constexpr std::uint16_t assumed_port = 443;    // for a name of which only a denied query is known
+inline constexpr std::uint16_t assumed_source_port = 49152; // as in a policy test
+inline constexpr std::array<std::uint16_t, 2> web_ports{443, 80};
+
+struct Connection {
+	model::Packet packet; // An unknown destination is model::placeholder_for() the source.
+	std::string hostname = {};
+	bool is_audited = false;
+	std::uint64_t count = 0;
+	std::int64_t last_seen_s = 0;
+	std::string network = {}; // If set, the rule for the hostname opens no address outside it.
+
+	[[nodiscard]] bool has_address() const;
+	[[nodiscard]] bool has_ports() const;
+	[[nodiscard]] std::string destination() const; // the hostname, or else the address
+	[[nodiscard]] std::string description() const; // "example.com tcp/443"
+};
+
+// Evaluates connections with the compiler and the lookup that enforce a policy.
+struct Evaluator {
+	model::Policy policy;
+	policy::CompiledPolicy compiled;
+	names::NameRules name_rules{policy, compiled};
+
+	[[nodiscard]] nw_decision decide(const Connection &connection) const; // the packet alone
+	// Returns whether the query and the packet would pass without audit mode.
+	[[nodiscard]] bool allows(const Connection &connection) const;
+	// Returns whether the client resolves every name only because none of its groups allows by name.
+	[[nodiscard]] bool resolves_every_name(const Address &client) const;
+	[[nodiscard]] const model::Rule *rule_at(model::Decider decider) const; // null for a default
+};
+
+// Indices follow the document. The size of a list means its end.
+struct Place {
+	std::size_t group = 0, before = 0;
+	std::optional<Address> new_group_for = {}; // The rule goes into a new group before `group`.
+
+	auto operator<=>(const Place &) const = default;
+};
+
+struct NewRule {
+	Place place;
+	std::string group, id;
+	std::string before; // the id of the next rule, or empty
+	std::set<std::string> destinations;
+	std::set<std::uint16_t> ports;
+	std::vector<Connection> connections; // of one protocol and network; all have a hostname, or none has
+	std::uint64_t count = 0;
+};
+
+struct Skipped {
+	std::string reason, group, destination;
+
+	auto operator<=>(const Skipped &) const = default;
+};
+
+struct Plan {
+	std::vector<NewRule> rules;
+	std::map<Skipped, std::uint64_t> skipped; // with the count of the findings
+	std::set<std::string> notes;
+};
+
+struct Options {
+	std::string group = {};        // empty: all groups
+	bool includes_denied = false;  // enforced defaults, and deny rules in audit mode
+	bool overrides_denies = false; // An enforced deny rule may get an exception.
+	bool is_for_client = false;    // and not for its whole group
+};
+
+// Adds rules to `plan`. Connections that the policy already allows are ignored.
+void plan_rules(const Evaluator &current, const std::vector<Connection> &connections, const Options &options,
+		Plan &plan);
+
+} // namespace neuwerk::suggest

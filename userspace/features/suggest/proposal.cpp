@@ -1,0 +1,146 @@
+// Edits the text of a policy, reads it again, and checks that only the planned rules are new.
+#include "features/suggest/proposal.h"
+
+#include "base/text.h"
+#include "policy/dns/connection.h"
+#include "policy/language/language.h"
+#include "features/suggest/diagnostics.h"
+#include "features/suggest/rule_text.h"
+
+namespace neuwerk::suggest {
+
+namespace {
+
+// Priorities shift with an insertion. Only the order that they give must stay.
+template <typename Item>
+void sort_by_priority(std::vector<Item> &items)
+{
+	if (!std::ranges::is_sorted(items, {}, &Item::priority))
+		std::ranges::stable_sort(items, {}, &Item::priority);
+	for (Item &item : items)
+		item.priority = 0;
+}
+
+model::Policy without_rules(model::Policy policy, const std::vector<NewRule> &rules)
+{
+	std::set<std::string_view> new_groups;
+	std::set<std::pair<std::string_view, std::string_view>> new_rules;
+	for (const NewRule &rule : rules) {
+		new_rules.emplace(rule.group, rule.id);
+		if (rule.place.new_group_for)
+			new_groups.insert(rule.group);
+	}
+	std::erase_if(policy.source_groups,
+		      [&](const model::SourceGroup &group) { return new_groups.contains(group.id); });
+	for (model::SourceGroup &group : policy.source_groups) {
+		std::erase_if(group.rules, [&](const model::Rule &rule) {
+			return new_rules.contains({group.id, rule.id});
+		});
+		sort_by_priority(group.rules);
+	}
+	sort_by_priority(policy.source_groups);
+	return policy;
+}
+
+void add_tests(const Evaluator &next, const NewRule &rule, Proposal &proposal)
+{
+	std::set<std::string> tested;
+	for (const Connection &connection : rule.connections) {
+		if (!next.allows(connection)) {
+			proposal.allows_all = false;
+			proposal.notes.insert(text("The rule ", rule.group, '/', rule.id,
+						   " does not take effect for ", connection.description(),
+						   '.'));
+			return;
+		}
+		if (tested.size() == tests_per_rule_count ||
+		    next.policy.tests.size() + proposal.tests.size() >= policy::test_limit_count ||
+		    !tested.insert(connection.description()).second)
+			continue;
+		const auto decider = model::Decider::of(next.decide(connection));
+		const std::string_view id = next.compiled.rule_name(decider);
+		proposal.tests.push_back(test_yaml(
+			connection, text(next.compiled.group_name(decider), id.empty() ? "" : "/", id)));
+	}
+}
+
+void note_side_effects(const Evaluator &current, const Evaluator &next, const std::vector<NewRule> &rules,
+		       std::set<std::string> &notes)
+{
+	for (const NewRule &rule : rules)
+		if (const Address &client = rule.connections.front().packet.source;
+		    current.resolves_every_name(client) && !next.resolves_every_name(client))
+			notes.insert(text("This is the first hostname rule of group ", rule.group,
+					  ". In enforce mode, names without a rule then stop resolving."));
+	if (current.name_rules.has_packet_order() != next.name_rules.has_packet_order() &&
+	    (current.name_rules.has_hostname_rules() || current.policy.source_groups.size() > 1))
+		notes.insert("The first `hosts` rule sets dns_order to packet for all groups. Check the "
+			     "effect with `neuwerkctl policy diff`.");
+	const auto results = names::run_all_tests(next.policy, next.compiled);
+	if (const auto failed = std::ranges::find(results, false, &policy::TestResult::passed);
+	    failed != results.end())
+		notes.insert(text("The existing test '", failed->name,
+				  "' fails, so the document cannot be applied yet: ", failed->what, '.'));
+}
+
+Result<Proposal> edit_source(const std::string &source, const Evaluator &current,
+			     const std::vector<NewRule> &rules, const Load &load)
+{
+	const auto with_rules = yaml::insert_items(source, insertions_of(current.policy, rules));
+	const auto next = with_rules.and_then(load);
+	if (!next)
+		return fail(ErrorKind::conflict, "the new rules do not fit the policy: " + next.error().what);
+	if (without_rules(next->policy, rules) != without_rules(current.policy, {}))
+		return fail(ErrorKind::conflict, "a new rule would reorder a list in which only some items "
+						 "have a `priority`: give one to all or none");
+	Proposal proposal;
+	for (const NewRule &rule : rules) {
+		proposal.rules.push_back(rule_yaml(current.policy, rule));
+		add_tests(*next, rule, proposal);
+	}
+	note_side_effects(current, *next, rules, proposal.notes);
+	auto document = yaml::insert_items(*with_rules, {{"", "tests", SIZE_MAX, proposal.tests}});
+	const auto tested = document.and_then(
+		[](const std::string &written) { return policy::parse(written, policy::Syntax::yaml); });
+	if (!tested || tested->tests.size() != next->policy.tests.size() + proposal.tests.size())
+		return fail(ErrorKind::conflict, "the new tests do not fit the policy");
+	proposal.document = std::move(*document);
+	const RuleLines lines(proposal.document);
+	for (const NewRule &rule : rules) {
+		const std::size_t group = model::index_of_group(next->name_rules.group_named(rule.group));
+		const std::vector<model::Rule> &all = next->policy.source_groups.at(group).rules;
+		proposal.lines.push_back(lines.of(
+			group, static_cast<std::size_t>(std::ranges::find(all, rule.id, &model::Rule::id) -
+							all.begin())));
+	}
+	return proposal;
+}
+
+} // namespace
+
+Result<std::string> expanded_yaml(const std::string &document, model::Action default_policy)
+{
+	return policy::accept(document, policy::syntax_of(document),
+			      {.default_if_absent = default_policy, .writer = policy::Writer::record})
+		.and_then([](const policy::Accepted &accepted) { return policy::to_yaml(accepted.stored); });
+}
+
+Result<Proposal> write_proposal(const std::string &source, const Evaluator &current,
+				const std::vector<NewRule> &rules, const Load &load)
+{
+	if (rules.empty())
+		return Proposal{source};
+	auto proposal = edit_source(source, current, rules, load);
+	if (proposal)
+		return proposal;
+	proposal = expanded_yaml(source, current.policy.default_policy)
+			   .and_then([&](const std::string &expanded) {
+				   return edit_source(expanded, current, rules, load);
+			   });
+	if (proposal)
+		proposal->notes.insert("The document was rewritten without its comments, because a list "
+				       "cannot be extended in place. A YAML anchor may share it.");
+	return proposal;
+}
+
+} // namespace neuwerk::suggest

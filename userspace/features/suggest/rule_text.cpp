@@ -1,0 +1,102 @@
+// Writes rules, groups and tests in the flow style of YAML.
+#include "features/suggest/rule_text.h"
+
+#include "base/address.h"
+#include "base/text.h"
+#include "path/packet.h"
+#include "base/yaml/quoting.h"
+
+namespace neuwerk::suggest {
+
+namespace {
+
+// A word with a letter first and a dot, or with two dots, is neither a number nor a keyword.
+std::string yaml_word(std::string_view word)
+{
+	const bool is_plain =
+		yaml::is_plain_word(word) && std::ranges::count(word, '.') >= (word.front() >= 'a' ? 1 : 2);
+	return is_plain ? std::string(word) : yaml::double_quoted(word);
+}
+
+std::string flow_list(const auto &items, const auto &render)
+{
+	std::string list;
+	for (const auto &item : items)
+		list += text(list.empty() ? "" : ", ", render(item));
+	return text('[', list, ']');
+}
+
+// The default priority is the position, and equal priorities follow the document.
+template <typename Item>
+std::string priority_key(const std::vector<Item> &items, std::size_t before, bool is_explicit)
+{
+	if (before < items.size())
+		return is_explicit || items[before].priority != before
+			       ? text(", priority: ", items[before].priority)
+			       : "";
+	const auto last = std::ranges::max_element(items, {}, &Item::priority);
+	return last != items.end() && last->priority >= items.size() ? text(", priority: ", last->priority)
+								     : "";
+}
+
+} // namespace
+
+std::string rule_yaml(const model::Policy &policy, const NewRule &rule)
+{
+	std::string priority;
+	if (const Place &place = rule.place; !place.new_group_for) {
+		const std::vector<model::Rule> &rules = policy.source_groups[place.group].rules;
+		priority = priority_key(rules, place.before,
+					place.before < rules.size() &&
+						!rules[place.before].priority_is_place.is_so);
+	}
+	const Connection &first = rule.connections.front();
+	const std::string service =
+		first.has_ports()
+			? "dst_ports: " + flow_list(rule.ports, std::identity())
+			: text("icmp_types: [", nw_echo_request(first.packet.protocol), "], icmp_codes: [0]");
+	return text("{id: ", yaml_word(rule.id), priority, ", action: allow, match: {",
+		    first.hostname.empty() ? "dst_ips: " : "hosts: ", flow_list(rule.destinations, yaml_word),
+		    first.network.empty() ? "" : text(", dst_cidrs: [", yaml_word(first.network), ']'),
+		    ", proto: ", format_protocol(first.packet.protocol), ", ", service, "}}");
+}
+
+std::string test_yaml(const Connection &connection, const std::string &decider)
+{
+	const model::Packet &packet = connection.packet;
+	return text("{from: ", yaml_word(format_address(packet.source)),
+		    ", to: ", yaml_word(connection.destination()),
+		    !connection.hostname.empty() && connection.has_address()
+			    ? ", address: " + yaml_word(format_address(packet.destination))
+			    : "",
+		    ", proto: ", format_protocol(packet.protocol),
+		    connection.has_ports() ? text(", dport: ", packet.destination_port) : "",
+		    ", expect: allow, rule: ", yaml_word(decider), '}');
+}
+
+std::vector<yaml::Insertion> insertions_of(const model::Policy &policy, const std::vector<NewRule> &rules)
+{
+	std::map<std::pair<Place, std::string>, std::vector<std::string>> by_place;
+	for (const NewRule &rule : rules)
+		by_place[{rule.place, rule.group}].push_back(rule_yaml(policy, rule));
+	std::vector<yaml::Insertion> insertions;
+	std::map<std::size_t, std::vector<std::string>> new_groups;
+	for (const auto &[key, lines] : by_place) {
+		const auto &[place, group] = key;
+		if (place.new_group_for)
+			new_groups[place.group].push_back(
+				text("{id: ", yaml_word(group),
+				     priority_key(policy.source_groups, place.group, false),
+				     ", mode: enforce, sources: {ips: [",
+				     yaml_word(format_address(*place.new_group_for)),
+				     "]}, rules: ", flow_list(lines, std::identity()), '}'));
+		else
+			insertions.push_back(
+				{text("source_groups[", place.group, ']'), "rules", place.before, lines});
+	}
+	for (const auto &[before, lines] : new_groups)
+		insertions.push_back({"", "source_groups", before, lines});
+	return insertions;
+}
+
+} // namespace neuwerk::suggest

@@ -1,0 +1,226 @@
+// Checks which rules come from findings, where they go, and that they open nothing else.
+#include "features/suggest/findings.h"
+#include "features/suggest/proposal.h"
+
+#include "base/address.h"
+#include "base/text.h"
+
+#include <doctest/doctest.h>
+
+namespace neuwerk::suggest {
+
+namespace {
+
+using Findings = std::vector<observe::Finding>;
+using Lines = std::vector<std::string>;
+
+Result<Evaluator> load_for_test(const std::string &document)
+{
+	return policy::parse(document, policy::Syntax::yaml, model::Action::deny, policy::Writer::person)
+		.map([](const model::Policy &read) {
+			return Evaluator{
+				read,
+				policy::compile(read, {{parse_network("10.0.0.0/8").value()}}, {}).value()};
+		});
+}
+
+std::string apps(std::string_view mode, std::string_view rules = "[]")
+{
+	return text(
+		"# Our policy\nsource_groups:\n  - id: apps\n    mode: ", mode,
+		"\n    sources: {cidrs: [10.0.0.0/24, 'fd00::/64']}\n    default_action: deny\n    rules: ",
+		rules, '\n');
+}
+
+observe::Finding lookup(const std::string &name)
+{
+	return {.type = "dns_deny",
+		.source_group = "apps",
+		.hostname = name,
+		.query_type = 1,
+		.count = 1,
+		.sample_src_ips = {"10.0.0.2"},
+		.audited = true,
+		.resolved_ip = "192.0.2.1"};
+}
+
+observe::Finding packet(const std::string &name, std::uint32_t port, const std::string &address = "192.0.2.1",
+			const std::string &client = "10.0.0.2")
+{
+	return {.type = "l4_deny",
+		.source_group = "apps",
+		.dst_ip = address,
+		.fqdn = name,
+		.dst_port = port,
+		.proto = 6,
+		.count = 1,
+		.sample_src_ips = {client},
+		.audited = true};
+}
+
+struct Outcome {
+	Outcome(const std::string &source, const Findings &findings, const Options &options = {})
+	{
+		const Evaluator current = load_for_test(source).value();
+		plan = plan_from_findings(current, findings, options, [](const Address &) { return false; });
+		const auto written = write_proposal(source, current, plan.rules, load_for_test);
+		proposal = written ? *written : Proposal{.notes = {written.error().what}};
+		CHECK(proposal.allows_all);
+	}
+
+	[[nodiscard]] bool allows(const std::string &name, std::uint16_t port,
+				  const char *client = "10.0.0.2") const
+	{
+		return load_for_test(proposal.document)
+			.value()
+			.allows({{parse_address(client).value(), ipv4(0xc0000201), 6, 50000, port}, name});
+	}
+	[[nodiscard]] bool mentions(std::string_view words) const
+	{
+		std::string all;
+		for (const auto &notes : {plan.notes, proposal.notes})
+			for (const std::string &note : notes)
+				all += note;
+		for (const auto &[skipped, count] : plan.skipped)
+			all += skipped.reason;
+		return all.find(words) != std::string::npos;
+	}
+
+	Plan plan;
+	Proposal proposal;
+};
+
+} // namespace
+
+TEST_CASE("names share a rule only if they use the same ports, and a second run adds nothing")
+{
+	const Findings findings{lookup("a.shop.test"),
+				packet("a.shop.test", 443),
+				lookup("b.shop.test"),
+				packet("b.shop.test", 443),
+				lookup("git.shop.test"),
+				packet("git.shop.test", 22),
+				packet("", 5432, "2001:db8::1", "fd00::2"),
+				lookup("idle.test")};
+	const Outcome first(apps("audit"), findings);
+	CHECK(first.proposal.lines == std::vector<std::size_t>{8, 9, 10});
+	CHECK(first.proposal.rules.at(1) == "{id: shop.test-tcp-443, action: allow, match: {hosts: "
+					    "[a.shop.test, b.shop.test], proto: tcp, dst_ports: [443]}}");
+	CHECK(first.proposal.tests.size() == 4);
+	CHECK(first.proposal.document.starts_with("# Our policy\n"));
+	CHECK(first.allows("git.shop.test", 22));
+	for (const char *closed : {"git.shop.test", "c.shop.test", "idle.test", ""})
+		CHECK(!first.allows(closed, 443));
+	CHECK(Outcome(first.proposal.document, findings).proposal.document == first.proposal.document);
+}
+
+TEST_CASE("without traffic the document stays as it is")
+{
+	CHECK(Outcome(apps("audit"), {}).proposal.document == apps("audit"));
+}
+
+TEST_CASE("a client cannot write a wildcard, YAML or a port scan into the policy")
+{
+	Findings findings;
+	for (const char *name : {"*.shop.test", "*", ".shop.test", "a], x: [b", ""})
+		findings.insert(findings.end(), {lookup(name), packet(name, 443)});
+	findings.push_back(packet("resolved-by-another-group.test", 443));
+	for (std::uint32_t port = 1; port <= port_limit_count + 1; port++)
+		findings.push_back(packet("", port, "192.0.2.9"));
+	const Outcome outcome(apps("audit"), findings);
+	CHECK(outcome.proposal.rules == Lines{"{id: 192.0.2.1-tcp-443, action: allow, match: {dst_ips: "
+					      "[192.0.2.1], proto: tcp, dst_ports: [443]}}"});
+	CHECK(outcome.mentions("a scan"));
+}
+
+TEST_CASE("a name whose connection an address rule allows still resolves in enforce mode")
+{
+	const Outcome outcome(apps("audit", "[{id: db, action: allow, match: {dst_ips: [192.0.2.1], proto: "
+					    "tcp, dst_ports: [5432]}}]"),
+			      {lookup("db.test")});
+	CHECK(outcome.allows("db.test", 5432));
+	CHECK(!outcome.allows("db.test", 443));
+	CHECK(!load_for_test(outcome.proposal.document)
+		       .value()
+		       .allows({{ipv4(0x0a000002), ipv4(0xc0000202), 6, 50000, 5432}, "db.test"}));
+}
+
+TEST_CASE("an enforced denial becomes a rule only on request, and goes before every rule that denies it")
+{
+	const std::string source =
+		apps("enforce", "[{id: name, priority: 9, action: deny, match: {hosts: [.ads.test]}}, "
+				"{id: net, priority: 0, action: deny, match: {dst_cidrs: [192.0.2.0/24]}}]");
+	Findings findings{lookup("a.ads.test")};
+	findings[0].audited = false;
+	CHECK(Outcome(apps("enforce"), findings).mentions("--denied"));
+	CHECK(Outcome(apps("enforce", "[{id: rest, action: deny, match: {}}]"), findings,
+		      {.includes_denied = true})
+		      .allows("a.ads.test", 443));
+	CHECK(Outcome(source, findings, {.includes_denied = true}).plan.rules.empty());
+	for (const bool is_for_client : {false, true}) {
+		const Outcome outcome(source, findings, {"", true, true, is_for_client});
+		CHECK(outcome.mentions("exception"));
+		CHECK(outcome.allows("a.ads.test", 443));
+		CHECK(!outcome.allows("b.ads.test", 443));
+		CHECK(outcome.allows("a.ads.test", 443, "10.0.0.3") != is_for_client);
+	}
+}
+
+TEST_CASE("a list that an anchor shares does not give the new rule to another group")
+{
+	const Outcome outcome(
+		apps("audit", "&shared [{id: ntp, action: allow, match: {proto: udp, dst_ports: [123]}}]") +
+			"  - {id: guests, mode: enforce, sources: {cidrs: [10.1.0.0/24]}, rules: *shared}\n",
+		{packet("", 22)});
+	CHECK(outcome.allows("", 22));
+	CHECK(!outcome.allows("", 22, "10.1.0.2"));
+	CHECK(outcome.mentions("without its comments"));
+}
+
+TEST_CASE("an insertion that would reorder the existing rules is refused")
+{
+	CHECK(Outcome(apps("audit", "[{id: a, action: deny, match: {dst_ports: [22]}}, {id: b, priority: 0, "
+				    "action: allow, match: {}}]"),
+		      {packet("", 22)}, {.includes_denied = true})
+		      .mentions("reorder"));
+}
+
+TEST_CASE("a client without a group gets one, and internal traffic gets no rule")
+{
+	const Outcome outcome(
+		"default_policy: deny\n",
+		{packet("", 22), packet("", 80, "192.0.2.1", "10.0.0.3"), packet("", 22, "10.9.0.1")});
+	CHECK(outcome.allows("", 22));
+	CHECK(!outcome.allows("", 80));
+	CHECK(outcome.mentions("both internal"));
+}
+
+TEST_CASE("a new rule does not stop the names of unaudited web traffic from resolving")
+{
+	const auto with_open_port = [](int port) {
+		return Outcome(
+			apps("audit", text("[{id: open, action: allow, match: {dst_ports: [", port, "]}}]")) +
+				"dns_order: packet\n",
+			{packet("git.test", 22)});
+	};
+	CHECK(with_open_port(443).allows("any.test", 443));
+	CHECK(with_open_port(443).allows("git.test", 22));
+	CHECK(with_open_port(123).mentions("stop resolving"));
+}
+
+TEST_CASE("a deny rule of an audited group gets no exception by default")
+{
+	const std::string source = apps("audit", "[{id: no-mail, action: deny, match: {dst_ports: [25]}}]");
+	CHECK(!Outcome(source, {packet("", 25)}).allows("", 25));
+	CHECK(Outcome(source, {packet("", 25)}, {.includes_denied = true}).allows("", 25));
+}
+
+TEST_CASE("unrelated owners do not share a rule")
+{
+	Findings findings{packet("", 443, "192.0.2.7"), packet("", 443, "192.0.2.8")};
+	for (const char *name : {"one.co.uk", "www.one.co.uk", "two.co.uk", "a.github.io", "b.github.io"})
+		findings.insert(findings.end(), {lookup(name), packet(name, 443)});
+	CHECK(Outcome(apps("audit"), findings).plan.rules.size() == 6);
+}
+
+} // namespace neuwerk::suggest

@@ -1,2 +1,0 @@
-# Downloads, checks and stores feeds.
-nw_component(feeds LINK nw_named_sets nw_feed_formats nw_cluster_node nw_blocklist nw_distribution_node)

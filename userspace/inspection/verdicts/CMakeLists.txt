@@ -1,3 +1,0 @@
-# Answers the poller's questions. Its tests run the tracker, the inspector and the evaluator together.
-nw_room(verdicts LINK nw_inspection nw_inspector TEST_LINK nw_live_policy nw_crypto)
-nw_threads(verdicts_test)

@@ -1,2 +1,0 @@
-# The component that runs a node in a leaderless cluster.
-nw_component(leaderless_node LINK nw_leaderless_store nw_cluster_node nw_fabric_node)

@@ -1,2 +1,0 @@
-# Plain values that rooms and processes speak about.
-nw_room(model LINK nw_base)

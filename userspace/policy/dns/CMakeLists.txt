@@ -1,0 +1,2 @@
+# Evaluates hostnames against a policy.
+nw_module(name_rules LINK nw_policy nw_inspection)

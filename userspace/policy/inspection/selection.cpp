@@ -1,0 +1,270 @@
+// Goes through the rules of one connection, up to the first that matches.
+//
+//  1. A rule in mode metadata matches the ClientHello and the certificate. If it needs a certificate that
+//     is invalid or hidden, the connection is denied, whatever rules follow.
+//  2. A rule in mode intercept matches requests. A connection that reaches one is intercepted.
+//  3. A request that has missed an intercepting allow rule goes on to later rules, but no default allows
+//     it. Otherwise the rule would restrict nothing in a policy whose default is allow.
+#include "policy/inspection/rule.h"
+
+#include "abi/grant.h"
+#include "abi/verdict.h"
+#include "policy/model/decider.h"
+#include "path/inspect.h"
+
+#include <algorithm>
+
+namespace neuwerk::inspection {
+
+namespace {
+
+using Step = Verdict::Step;
+using Handshake = Server::Handshake;
+
+constexpr std::uint16_t https_port = 443;
+
+Verdict verdict_of(const nw_decision &decision)
+{
+	const bool allows = decision.verdict == NW_VERDICT_forwarded_in_xdp;
+	return {allows ? Step::allow : Step::deny,
+		!allows || decision.flags & NW_DECISION_RAW_DENY ? Reason::policy : Reason::none, decision};
+}
+
+// The rule denies, whatever its action is.
+Verdict refusal(nw_decision decision, const Rules::Rule &rule, Reason reason, std::string detail = {})
+{
+	decision.flags |= NW_DECISION_RAW_DENY;
+	decision.verdict = rule.is_audited            ? NW_VERDICT_forwarded_in_xdp
+			   : reason == Reason::policy ? NW_VERDICT_denied_by_rule
+						      : NW_VERDICT_dropped_uninspectable;
+	return {rule.is_audited ? Step::allow : Step::deny, reason, decision, false, std::move(detail)};
+}
+
+Verdict without_policy()
+{
+	return {Step::deny,
+		Reason::no_policy,
+		{NW_VERDICT_dropped_no_policy, 0, NW_NO_GROUP, NW_NO_RULE, NW_NO_GROUP, 0, NW_NO_RULE}};
+}
+
+bool intercepts(const Rules::Rule &rule)
+{
+	return rule.matchers->tls().mode == model::TlsMode::intercept;
+}
+
+// Returns nullopt if the rule does not match.
+std::optional<Verdict> by_certificate(const nw_decision &decision, const Rules::Rule &rule,
+				      const Server &server)
+{
+	const model::Uninspectable if_hidden = rule.matchers->tls().tls13_uninspectable;
+	const bool is_hidden = server.handshake == Handshake::hidden || server.handshake == Handshake::probed;
+	if (server.handshake == Handshake::unseen)
+		return Verdict{Step::needs_certificate, Reason::none, decision};
+	if (server.handshake == Handshake::assumed || (is_hidden && if_hidden == model::Uninspectable::allow))
+		return verdict_of(decision);
+	if (is_hidden && if_hidden == model::Uninspectable::deny)
+		return refusal(decision, rule, Reason::certificate_hidden);
+	if (server.handshake == Handshake::hidden)
+		return Verdict{Step::needs_probe, Reason::none, decision};
+	if (!server.certificate)
+		return refusal(decision, rule, is_hidden ? Reason::probe_failed : Reason::bad_certificate);
+	if (std::string problem = server.certificate->problem(rule.anchors, server.now_s); !problem.empty())
+		return refusal(decision, rule, Reason::bad_certificate, std::move(problem));
+	if (!rule.matchers->matches_certificate(*server.certificate))
+		return std::nullopt;
+	return verdict_of(decision);
+}
+
+std::optional<Verdict> by_metadata(const nw_decision &decision, const Rules::Rule &rule,
+				   const Connection &connection, const Server &server)
+{
+	const model::Tls &tls = rule.matchers->tls();
+	if (!tls.sni && !model::needs_certificate(tls)) // `tls: {}` matches every TCP connection.
+		return verdict_of(decision);
+	// A rule in audit mode would allow the connection, so an unreadable name must not get its benefit.
+	if (connection.protocol == Protocol::unreadable && rule.denies && !rule.is_audited)
+		return refusal(decision, rule, Reason::unreadable_handshake);
+	if (connection.protocol != Protocol::tls || !rule.matchers->matches_server_name(connection.name))
+		return std::nullopt;
+	return model::needs_certificate(tls) ? by_certificate(decision, rule, server) : verdict_of(decision);
+}
+
+// Without a server name, only the request tells the host. An allow rule opens no cleartext on port 443.
+bool may_intercept(const Rules::Rule &rule, const Connection &connection)
+{
+	if (connection.protocol == Protocol::http && !rule.denies &&
+	    connection.packet.destination_port == https_port)
+		return false;
+	return connection.name.empty() || rule.matchers->matches_host(connection.name);
+}
+
+// Decodes the path once, and only for a rule that has one.
+class LazyPath {
+public:
+	explicit LazyPath(std::string_view target) : target_(target) {}
+
+	const std::optional<std::string> &get()
+	{
+		if (!std::exchange(is_decoded_, true))
+			path_ = decoded_path(target_);
+		return path_;
+	}
+
+private:
+	std::string_view target_;
+	bool is_decoded_ = false;
+	std::optional<std::string> path_;
+};
+
+struct Exchange {
+	const Request &request;
+	const Headers *response;
+	LazyPath path;
+	bool needs_response = false;
+};
+
+std::optional<Verdict> by_exchange(const nw_decision &decision, const Rules::Rule &rule, Exchange &exchange)
+{
+	const Matchers &matchers = *rule.matchers;
+	// Some servers end the query at a fragment, and some do not.
+	if (matchers.has_query() && exchange.request.target.find('#') != std::string_view::npos) {
+		if (rule.is_audited)
+			return std::nullopt;
+		return refusal(decision, rule, Reason::bad_path, "the target has a fragment");
+	}
+	if (!matchers.matches_request(exchange.request, !rule.denies))
+		return std::nullopt;
+	if (matchers.has_path()) {
+		const std::optional<std::string> &path = exchange.path.get();
+		if (!path && rule.is_audited) // Its refusal would be an allow.
+			return std::nullopt;
+		if (!path)
+			return refusal(decision, rule, Reason::bad_path);
+		if (!matchers.matches_path(*path))
+			return std::nullopt;
+	}
+	if (matchers.has_response() && exchange.response &&
+	    !matchers.matches_response(*exchange.response, !rule.denies))
+		return std::nullopt;
+	if (matchers.has_response() && !exchange.response) {
+		exchange.needs_response = true;
+		if (rule.denies) // Only a later rule can allow the request.
+			return std::nullopt;
+	}
+	return verdict_of(decision);
+}
+
+} // namespace
+
+Selection::Selection(std::shared_ptr<const Rules> rules, Connection connection,
+		     std::vector<nw_decision> reachable, const Applies &applies, std::uint32_t generation)
+    : rules_(std::move(rules)), connection_(std::move(connection)), generation_(generation)
+{
+	const auto is_selected = [&](const nw_decision &each) {
+		const bool has_names = !nw_needs_no_grant(&each) || each.flags & NW_DECISION_DENIES_NAME;
+		return each.grant_set == 0 || !has_names || applies(each);
+	};
+	const auto has_tls = [](const nw_decision &each) { return (each.flags & NW_DECISION_HAS_TLS) != 0; };
+	const auto end = std::ranges::find_if(
+		reachable, [&](const nw_decision &each) { return !has_tls(each) && is_selected(each); });
+	if (end == reachable.end()) // The tables are damaged.
+		return;
+	const nw_decision last = *end;
+	reachable.erase(end, reachable.end());
+	for (const nw_decision &decision : reachable) {
+		if (!has_tls(decision) || !is_selected(decision))
+			continue;
+		const Rules::Rule *rule = rules_ ? rules_->find(decision) : nullptr;
+		if (!rule || !rule->matchers) {
+			candidates_.clear();
+			return;
+		}
+		candidates_.push_back({decision, rule});
+	}
+	candidates_.push_back({last, nullptr});
+}
+
+Verdict Selection::evaluate(const Server &server) const
+{
+	const Candidate *missed = nullptr;
+	for (const Candidate &each : candidates_) {
+		const auto &[decision, rule] = each;
+		if (!rule && missed && model::Decider::of(decision).rule == NW_NO_RULE &&
+		    decision.verdict == NW_VERDICT_forwarded_in_xdp)
+			return refusal(missed->decision, *missed->rule, Reason::policy,
+				       "the connection is not HTTP");
+		if (!rule)
+			return verdict_of(decision);
+		if (!intercepts(*rule)) {
+			if (auto verdict = by_metadata(decision, *rule, connection_, server))
+				return std::move(*verdict);
+		} else if (connection_.protocol == Protocol::unreadable && !rule->is_audited) {
+			return refusal(decision, *rule, Reason::unreadable_handshake);
+		} else if (connection_.protocol == Protocol::tls || connection_.protocol == Protocol::http) {
+			if (may_intercept(*rule, connection_))
+				return {Step::intercept, Reason::none, decision};
+		} else if (!missed && !rule->denies) {
+			missed = &each;
+		}
+	}
+	return without_policy();
+}
+
+Verdict Selection::evaluate(const Server &server, const Request &request, const Headers *response) const
+{
+	Exchange exchange{request, response, LazyPath(request.target)};
+	const Candidate *missed = nullptr;
+	for (const Candidate &each : candidates_) {
+		const auto &[decision, rule] = each;
+		std::optional<Verdict> verdict;
+		if (!rule) {
+			verdict = verdict_of(decision);
+			if (missed && model::Decider::of(decision).rule == NW_NO_RULE &&
+			    verdict->reason == Reason::none)
+				verdict = refusal(missed->decision, *missed->rule, Reason::policy,
+						  "the request does not match this rule");
+		} else if (!intercepts(*rule)) {
+			verdict = by_metadata(decision, *rule, connection_, server);
+		} else if (may_intercept(*rule, connection_)) {
+			verdict = by_exchange(decision, *rule, exchange);
+			missed = missed || rule->denies ? missed : &each;
+		}
+		if (verdict) {
+			verdict->needs_response = exchange.needs_response && verdict->step == Step::allow;
+			return std::move(*verdict);
+		}
+	}
+	return without_policy();
+}
+
+Verdict Selection::best_case(const Server &server) const
+{
+	for (const auto &[decision, rule] : candidates_) {
+		if (!rule)
+			return verdict_of(decision);
+		if (!intercepts(*rule)) {
+			if (auto verdict = by_metadata(decision, *rule, connection_, server))
+				return std::move(*verdict);
+		} else if (decision.verdict == NW_VERDICT_forwarded_in_xdp &&
+			   may_intercept(*rule, connection_)) {
+			return verdict_of(decision);
+		}
+	}
+	return without_policy();
+}
+
+std::string Selection::name_of(const Verdict &verdict) const
+{
+	return rules_ ? rules_->name_of(verdict.decision) : "";
+}
+
+bool Selection::is_granted() const
+{
+	return std::ranges::any_of(candidates_, [](const Candidate &each) {
+		// A loose grant holds for any server name, so it proves nothing about this one.
+		return each.decision.grant_set != 0 && each.decision.grant_set != NW_GRANT_SET_LOOSE &&
+		       !nw_needs_no_grant(&each.decision) && !(each.decision.flags & NW_DECISION_DENIES_NAME);
+	});
+}
+
+} // namespace neuwerk::inspection

@@ -1,0 +1,2 @@
+# Data types for policies and packets.
+nw_module(model LINK nw_base)

@@ -1,0 +1,24 @@
+// Answers the questions about a rule that several reviews of a policy ask.
+#pragma once
+
+#include "policy/model/policy.h"
+
+#include <algorithm>
+
+namespace neuwerk::model {
+
+[[nodiscard]] inline bool intercepts(const Rule &rule)
+{
+	return rule.match.tls && rule.match.tls->mode == TlsMode::intercept;
+}
+
+// A rule without destination ports covers every port.
+[[nodiscard]] inline bool covers_port(const Match &match, std::uint16_t port)
+{
+	return match.destination_ports.empty() ||
+	       std::ranges::any_of(match.destination_ports, [port](const PortRange &range) {
+		       return range.first <= port && port <= range.last;
+	       });
+}
+
+} // namespace neuwerk::model

@@ -1,0 +1,212 @@
+// Implements the proxy's gRPC service on a synchronous server.
+#include "proxy/process/control_server.h"
+
+#include "base/address.h"
+#include "base/log.h"
+#include "base/text.h"
+
+#include "neuwerk/v1/proxy.grpc.pb.h"
+
+#include <grpcpp/grpcpp.h>
+#include <sys/stat.h>
+
+#include <atomic>
+
+namespace neuwerk::proxy {
+
+namespace {
+
+constexpr Duration batch_period = std::chrono::milliseconds(100);
+
+void add_counters(const Counters &counters, v1::ProxyStatus &status)
+{
+	status.set_open_connections(counters.open_connections);
+	status.set_intercepted(counters.intercepted);
+	status.set_relayed(counters.relayed);
+	status.set_plain_http(counters.plain_http);
+	status.set_allowed_requests(counters.allowed_requests);
+	status.set_denied_requests(counters.denied_requests);
+	status.set_bytes_to_servers(counters.bytes_to_servers);
+	status.set_bytes_to_clients(counters.bytes_to_clients);
+	status.set_leaves_made(counters.leaves_made);
+	status.set_probes(counters.probes);
+	for (const std::uint64_t count : counters.refusals)
+		status.add_refusals(count);
+}
+
+Settings updated(Settings settings, const v1::ProxySettings &wanted)
+{
+	if (wanted.has_signer()) {
+		settings.ca_chain_pem = wanted.signer().chain_pem();
+		settings.ca_key_pem = wanted.signer().key_pem();
+	}
+	settings.verifies_upstream = wanted.verifies_upstream();
+	settings.answers_forbidden = wanted.answers_forbidden();
+	settings.egress_device = wanted.egress_device();
+	const auto source = parse_address(wanted.source_ipv4());
+	settings.source_ipv4 = source ? std::optional(*source) : std::nullopt;
+	settings.own_addresses.clear();
+	for (const std::string &written : wanted.own_addresses())
+		if (const auto address = parse_address(written))
+			settings.own_addresses.push_back(*address);
+	return settings;
+}
+
+} // namespace
+
+class ControlServer::Service final : public v1::Proxy::Service {
+public:
+	explicit Service(Dependencies dependencies) : deps_(std::move(dependencies))
+	{
+		settings_ = deps_.settings;
+		flow_service = make_flow_service(deps_.engine.flows(), deps_.backlog);
+	}
+
+	grpc::Status Configure(grpc::ServerContext *context, const v1::ProxySettings *wanted,
+			       v1::ProxyStatus *status) override
+	{
+		is_enabled.wait(false);
+		if (const auto configured = configure(*wanted); !configured)
+			return {grpc::StatusCode::INVALID_ARGUMENT, configured.error().what};
+		return Status(context, nullptr, status);
+	}
+
+	grpc::Status SetBlocks(grpc::ServerContext *context, const v1::ProxyBlocks *wanted,
+			       v1::ProxyStatus *status) override
+	{
+		std::vector<Block> blocks;
+		for (const v1::ProxyBlock &block : wanted->blocks())
+			if (const auto network = parse_network(block.network()))
+				blocks.push_back(
+					{*network, Instant(std::chrono::nanoseconds(block.until_ns()))});
+		deps_.engine.set_blocks(blocks);
+		return Status(context, nullptr, status);
+	}
+
+	grpc::Status Status(grpc::ServerContext *, const v1::ProxyStatusRequest *,
+			    v1::ProxyStatus *status) override
+	{
+		status->set_pid(static_cast<std::uint64_t>(getpid()));
+		status->set_tag(deps_.tag);
+		status->set_events_lost(deps_.outbox.lost_count());
+		add_counters(deps_.engine.counters(), *status);
+		status->set_is_configured(is_configured_);
+		status->set_has_ca(has_ca_);
+		return grpc::Status::OK;
+	}
+
+	grpc::Status Watch(grpc::ServerContext *context, const v1::ProxyWatchRequest *,
+			   grpc::ServerWriter<v1::ProxyBatch> *writer) override
+	{
+		const std::uint64_t reader = ++reader_count_;
+		deps_.outbox.repeat_queries();
+		while (reader == reader_count_ && !context->IsCancelled())
+			if (const v1::ProxyBatch batch = deps_.outbox.take(batch_period);
+			    batch.ByteSizeLong() != 0 && !writer->Write(batch))
+				break;
+		return grpc::Status::OK;
+	}
+
+	grpc::Status Answer(grpc::ServerContext *, const v1::ProxyAnswers *answers,
+			    v1::ProxyAnswered *) override
+	{
+		for (const v1::ProxyAnswer &answer : answers->answers())
+			deps_.outbox.answer(answer);
+		return grpc::Status::OK;
+	}
+
+	void await_settings() const
+	{
+		is_configured_.wait(false);
+	}
+
+	std::atomic<bool> is_enabled = false;
+	std::unique_ptr<grpc::Service> flow_service;
+	std::unique_ptr<grpc::Server> server;
+
+private:
+	// Loading the system's CAs is slow. If a call times out on a busy host, its retry must not do it
+	// again.
+	Result<> configure(const v1::ProxySettings &wanted)
+	{
+		const std::scoped_lock lock(mutex_);
+		if (std::string request = wanted.SerializeAsString();
+		    request != last_request_ || !is_configured_) {
+			last_outcome_ = apply(wanted);
+			last_request_ = std::move(request);
+		}
+		return last_outcome_;
+	}
+
+	Result<> apply(const v1::ProxySettings &wanted)
+	{
+		Settings settings = updated(settings_, wanted);
+		Result<> outcome = deps_.engine.configure(settings);
+		if (!outcome) { // A CA that does not load must not stop the rules that need none.
+			settings.ca_chain_pem = settings.ca_key_pem = "";
+			if (!deps_.engine.configure(settings))
+				return outcome;
+		}
+		settings_ = std::move(settings);
+		has_ca_ = !settings_.ca_chain_pem.empty();
+		if (!is_configured_.exchange(true)) {
+			is_configured_.notify_all();
+			deps_.engine.listen(ListenerKind::transparent,
+					    std::move(deps_.transparent_listeners));
+			deps_.engine.listen(ListenerKind::explicit_proxy,
+					    std::move(deps_.explicit_listeners));
+			log::info("serving");
+		}
+		return outcome;
+	}
+
+	Dependencies deps_;
+	std::atomic<std::uint64_t> reader_count_ = 0;
+	std::atomic<bool> is_configured_ = false, has_ca_ = false;
+	std::mutex mutex_; // for the members below
+	Settings settings_;
+	std::string last_request_;
+	Result<> last_outcome_;
+};
+
+ControlServer::ControlServer(Dependencies dependencies)
+    : service_(std::make_unique<Service>(std::move(dependencies)))
+{
+}
+
+ControlServer::~ControlServer()
+{
+	if (service_->server)
+		service_->server->Shutdown(std::chrono::system_clock::now());
+}
+
+Result<> ControlServer::listen(const std::string &socket)
+{
+	unlink(socket.c_str());
+	const mode_t mask = umask(0177);
+	grpc::ServerBuilder builder;
+	builder.SetSyncServerOption(grpc::ServerBuilder::NUM_CQS, 1);
+	builder.SetSyncServerOption(grpc::ServerBuilder::MAX_POLLERS, 2);
+	builder.AddListeningPort("unix:" + socket, grpc::InsecureServerCredentials());
+	builder.RegisterService(service_.get());
+	builder.RegisterService(service_->flow_service.get());
+	service_->server = builder.BuildAndStart();
+	umask(mask);
+	if (!service_->server)
+		return fail(ErrorKind::unavailable,
+			    text("cannot listen on ", socket, ": its directory is missing or read-only"));
+	return {};
+}
+
+void ControlServer::await_settings() const
+{
+	service_->await_settings();
+}
+
+void ControlServer::enable()
+{
+	service_->is_enabled = true;
+	service_->is_enabled.notify_all();
+}
+
+} // namespace neuwerk::proxy

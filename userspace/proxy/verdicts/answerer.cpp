@@ -1,0 +1,117 @@
+// Reduces the steps of the evaluator to those that the poller can follow.
+#include "proxy/verdicts/answerer.h"
+
+#include "abi/verdict.h"
+#include "policy/model/abi_address.h"
+#include "path/packet.h"
+#include "base/tls/handshake.h"
+
+namespace neuwerk::inspection {
+
+namespace {
+
+using dataplane::TlsAnswer;
+using Step = Verdict::Step;
+
+Connection connection_of(const dataplane::TlsQuestion &question)
+{
+	const nw_tuple &tuple = question.tuple;
+	return {{.source = model::from_abi(tuple.source),
+		 .destination = model::from_abi(tuple.destination),
+		 .protocol = tuple.protocol,
+		 .source_port = NW_HOST16(tuple.source_port_be),
+		 .destination_port = NW_HOST16(tuple.destination_port_be)},
+		question.facts.protocol,
+		question.facts.protocol == Protocol::tls ? question.facts.name : ""};
+}
+
+// The rule needs something that the poller has not seen and cannot get any more.
+Verdict not_inspected(nw_decision decision)
+{
+	decision.verdict = NW_VERDICT_dropped_uninspectable;
+	return {Step::deny, Reason::not_inspected, decision};
+}
+
+} // namespace
+
+Answerer::Certificate Answerer::certificate_of(const std::string &chain)
+{
+	if (const auto known = index_.find(chain); known != index_.end()) {
+		chains_.splice(chains_.begin(), chains_, known->second);
+		return known->second->second;
+	}
+	Certificate certificate = ServerCertificate::read(tls::split_chain(chain)).value_or(nullptr);
+	if (!certificate)
+		return nullptr;
+	chains_.emplace_front(chain, certificate);
+	index_.emplace(chains_.front().first, chains_.begin());
+	for (cached_bytes_ += chain.size(); cached_bytes_ > cache_limit_bytes; chains_.pop_back()) {
+		cached_bytes_ -= chains_.back().first.size();
+		index_.erase(chains_.back().first);
+	}
+	return certificate;
+}
+
+// An unreadable hello matches every deny by name and no allow by name, so if it passes, every name does. A
+// hello without a name shows whether a certificate would matter.
+TlsAnswer Answerer::answer_unknown(Connection connection, TlsAnswer answer) const
+{
+	connection.name.clear();
+	for (const Protocol protocol : {Protocol::tls, Protocol::other, Protocol::unreadable}) {
+		connection.protocol = protocol;
+		const Selection selection = sources_.select(connection, false);
+		answer.generation = selection.generation();
+		answer.verdict = selection.evaluate();
+		if (answer.verdict.step != Step::allow) {
+			answer.verdict = not_inspected(answer.verdict.decision);
+			break;
+		}
+	}
+	return answer;
+}
+
+void Answerer::answer(const dataplane::TlsQuestion &question, std::int64_t now_s, const Done &done)
+{
+	const dataplane::TlsFacts &facts = question.facts;
+	const Connection connection = connection_of(question);
+	TlsAnswer answer{.id = question.id, .tuple = question.tuple, .now_s = now_s};
+	if (!facts.is_known)
+		return done(answer_unknown(connection, std::move(answer)));
+	const Selection selection = sources_.select(connection, facts.is_granted);
+	answer.generation = selection.generation();
+	answer.is_granted = selection.is_granted();
+	Verdict &verdict = answer.verdict = selection.evaluate();
+	if (verdict.step ==
+	    Step::needs_certificate) { // Most policies need no chain, so it is parsed only now.
+		Server server{facts.handshake, certificate_of(facts.chain), now_s};
+		verdict = selection.evaluate(server);
+		if (verdict.reason == Reason::bad_certificate && question.is_recheck &&
+		    facts.allowed_s != 0) {
+			server.now_s =
+				facts.allowed_s; // A certificate that has expired since then ends nothing.
+			verdict = selection.evaluate(server);
+		}
+	}
+	if (verdict.step == Step::needs_probe)
+		return sources_.probe(
+			connection, [answer, selection, done](const Certificate &probed) mutable {
+				answer.verdict =
+					selection.evaluate({Server::Handshake::probed, probed, answer.now_s});
+				if (answer.verdict.step == Step::intercept)
+					answer.verdict = not_inspected(answer.verdict.decision);
+				if (probed)
+					answer.probed_chain = tls::join_chain(probed->chain_der);
+				done(answer);
+			});
+	if (verdict.step == Step::intercept ||
+	    (verdict.step == Step::needs_certificate && question.is_recheck))
+		verdict = not_inspected(verdict.decision);
+	if (verdict.reason == Reason::policy && connection.protocol == Protocol::unreadable)
+		verdict.reason = Reason::unreadable_handshake;
+	if (verdict.reason == Reason::policy && connection.protocol == Protocol::other &&
+	    verdict.detail.empty())
+		verdict.detail = "the connection is not TLS";
+	done(answer);
+}
+
+} // namespace neuwerk::inspection

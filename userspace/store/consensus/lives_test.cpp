@@ -1,0 +1,129 @@
+// Who was set back is found out by what others remember, and nobody else is.
+#include "store/consensus/lives.h"
+
+#include <doctest/doctest.h>
+
+using namespace neuwerk;
+using namespace neuwerk::consensus;
+
+namespace {
+
+// A member, and what a peer of it keeps.
+struct Pair {
+	Lives lives;
+	Standing standing{.term = 3, .commit = 100, .last_index = 105, .last_term = 3};
+	Memories peer;
+	static constexpr NodeId node = 7;
+
+	void start(std::uint64_t mark)
+	{
+		lives.begin(mark);
+		standing.life = lives.newest();
+	}
+	std::optional<std::string> judge() const
+	{
+		return has_forgotten(lives, standing, peer.of(node));
+	}
+	// Both greet each other.
+	bool meet()
+	{
+		return !judge() && (peer.follow(node, standing), true);
+	}
+};
+
+} // namespace
+
+TEST_CASE("a member that only restarts is never taken for one that has forgotten")
+{
+	Pair pair;
+	CHECK_FALSE(pair.judge()); // nobody has heard of it
+	for (std::uint64_t start = 1; start < 2 * Lives::limit_count; start++) {
+		pair.start(start * 11);
+		REQUIRE(pair.meet());
+		pair.standing.commit = pair.standing.last_index += 3;
+		pair.peer.follow(pair.node, pair.standing);
+	}
+	pair.start(1);
+	pair.start(2); // the peer was away meanwhile
+	CHECK(pair.meet());
+	CHECK(pair.peer.of(pair.node).life == pair.lives.newest());
+}
+
+TEST_CASE("a start that the disk does not know gives a member away, also one of the same number")
+{
+	Pair pair;
+	pair.start(1);
+	REQUIRE(pair.meet());
+	const Lives snapshot = pair.lives;
+	pair.start(2);
+	REQUIRE(pair.meet());
+
+	pair.lives = snapshot;
+	CHECK(pair.judge()->find("start 2") != std::string::npos);
+	pair.start(3); // number 2 again, under another mark
+	CHECK(pair.lives.newest().number == 2);
+	CHECK_FALSE(pair.meet());
+	pair.start(4);
+	CHECK_FALSE(pair.meet());
+	// What is remembered stays until it goes on: a crash in between loses no evidence.
+	CHECK(pair.peer.of(pair.node).life == Life{2, 2});
+}
+
+TEST_CASE("a snapshot of a running machine gives itself away by what was agreed on, or by the term")
+{
+	Pair pair;
+	pair.start(1);
+	REQUIRE(pair.meet());
+	const Pair snapshot = pair;
+	pair.standing.commit = 106;
+	pair.standing.last_index = 110;
+	pair.peer.follow(pair.node, pair.standing);
+	pair.lives = snapshot.lives;
+	pair.standing = snapshot.standing;
+	CHECK(pair.judge()->find("entry 106") != std::string::npos);
+
+	pair.standing.last_index = 106;
+	CHECK_FALSE(pair.judge());
+	pair.standing.term = 2; // a vote may be gone
+	CHECK(pair.judge()->find("term 3") != std::string::npos);
+}
+
+TEST_CASE("who has forgotten, or says nothing, is not followed")
+{
+	Memories memories;
+	CHECK(memories.follow(7, {.life = {5, 55}, .term = 4, .commit = 90}));
+	CHECK_FALSE(memories.follow(7, {.term = 9, .commit = 99}));
+	CHECK_FALSE(memories.follow(7, {.life = {1, 1}, .term = 9, .commit = 99, .has_forgotten = true}));
+	CHECK(memories.of(7) == Remembered{{5, 55}, 4, 90});
+	// All voters agreed that it goes on with less.
+	CHECK(memories.follow(7, {.life = {2, 22}, .term = 6, .commit = 40}));
+	CHECK(memories.of(7) == Remembered{{2, 22}, 6, 40});
+}
+
+TEST_CASE("lives and memories come back from their files, and nothing else does")
+{
+	Lives lives;
+	for (std::uint64_t mark = 1; mark <= Lives::limit_count + 9; mark++)
+		lives.begin(mark);
+	const auto again = Lives::decode(lives.encode());
+	REQUIRE(again);
+	CHECK(again->newest() == lives.newest());
+	CHECK_FALSE(again->knows({lives.newest().number, 1}));
+	CHECK(again->knows({1, 999})); // too old to be judged
+	Memories memories;
+	memories.follow(7, {.life = {5, ~std::uint64_t{0}}, .term = 4, .commit = 90});
+	memories.follow(8, {.life = {6, 66}, .term = 4, .commit = 91});
+	auto remembered = Memories::decode(memories.encode());
+	REQUIRE(remembered);
+	CHECK(remembered->of(7) == memories.of(7));
+	remembered->keep_only([](NodeId node) { return node == 7; });
+	CHECK(remembered->of(8) == Remembered{});
+
+	for (const char *bytes :
+	     {"", "lives", "lives 1\n1", "lives 1\n1 2", "lives 1\n1 2 3\n", "lives 1\n1 x\n",
+	      "lives 1\n0 2\n", "lives 1\n1 2\n3 4\n", "lives 2\n1 2\n"}) {
+		CAPTURE(bytes);
+		CHECK_FALSE(Lives::decode(bytes));
+		CHECK_FALSE(Memories::decode(bytes));
+	}
+}

@@ -1,0 +1,181 @@
+// When a member that has forgotten waits, for whom it speaks, and when it is another one.
+#include "store/consensus/way_back.h"
+
+#include <algorithm>
+#include <set>
+#include <tuple>
+
+namespace neuwerk::consensus {
+
+namespace {
+
+bool is_about_votes(MessageKind kind)
+{
+	switch (kind) {
+	case MessageKind::request_vote:
+	case MessageKind::request_vote_response:
+	case MessageKind::request_pre_vote:
+	case MessageKind::request_pre_vote_response:
+	case MessageKind::timeout_now:
+		return true;
+	default:
+		return false;
+	}
+}
+
+// Such a vote may have been given already, and be forgotten.
+bool is_vote_until(Term term, const Message &message)
+{
+	return message.term <= term && (message.kind == MessageKind::request_vote ||
+					message.kind == MessageKind::request_vote_response);
+}
+
+bool asks_for_votes(MessageKind kind)
+{
+	return kind == MessageKind::request_vote || kind == MessageKind::request_pre_vote;
+}
+
+bool votes(NodeId node, const Standing &standing)
+{
+	return std::ranges::find(standing.voters, node) != standing.voters.end();
+}
+
+// A learner goes on taking a leader for one that is long gone.
+bool is_led(const Present &other)
+{
+	return other.standing.leader != 0 && votes(other.node, other.standing);
+}
+
+// Each configuration that one of them has may name somebody whom the others do not know.
+std::vector<NodeId> missing_of(NodeId self, const Standing &own, const std::vector<Present> &others)
+{
+	std::set<NodeId> voters(own.voters.begin(), own.voters.end());
+	for (const Present &other : others)
+		voters.insert(other.standing.voters.begin(), other.standing.voters.end());
+	voters.erase(self);
+	for (const Present &other : others)
+		if (other.standing.last_index != 0) // an older version says nothing about itself
+			voters.erase(other.node);
+	return {voters.begin(), voters.end()};
+}
+
+// The same for everybody who sees the same. 0: none of them votes.
+NodeId furthest_of(NodeId self, const Standing &own, const std::vector<Present> &others)
+{
+	using Rank = std::tuple<Term, Index, bool, NodeId>;
+	const auto rank = [](NodeId node, const Standing &standing) {
+		return votes(node, standing)
+			       ? Rank(standing.last_term, standing.last_index, !standing.has_forgotten, node)
+			       : Rank();
+	};
+	Rank best = rank(self, own);
+	for (const Present &other : others)
+		best = std::max(best, rank(other.node, other.standing));
+	return std::get<3>(best);
+}
+
+bool is_majority(const std::vector<NodeId> &voters, NodeId self, const std::set<NodeId> &judges)
+{
+	const auto count = std::ranges::count_if(
+		voters, [&](NodeId voter) { return voter == self || judges.contains(voter); });
+	return 2 * static_cast<std::size_t>(count) > voters.size();
+}
+
+} // namespace
+
+// Its own configuration may be old, and nobody of it be left.
+Voice voice_of_start(NodeId self, const Configuration &own, const std::vector<Present> &others,
+		     const std::set<NodeId> &judges, bool is_late)
+{
+	if (own.voters.empty())
+		return {}; // it joins, and has nothing to forget
+	const bool has_majority = (is_majority(own.voters, self, judges) &&
+				   (own.outgoing.empty() || is_majority(own.outgoing, self, judges))) ||
+				  std::ranges::any_of(others, [&](const Present &other) {
+					  return votes(other.node, other.standing) &&
+						 is_majority(other.standing.voters, self, judges);
+				  });
+	if (!has_majority)
+		return {Voice::Reach::nobody};
+	const auto has_judged = [&](NodeId voter) { return voter == self || judges.contains(voter); };
+	const bool are_all =
+		std::ranges::all_of(own.voters, has_judged) && std::ranges::all_of(own.outgoing, has_judged);
+	return {are_all || is_late ? Voice::Reach::all : Voice::Reach::all_but_votes};
+}
+
+bool Voice::takes(const Message &message) const
+{
+	switch (reach) {
+	case Reach::all:
+		return true;
+	case Reach::all_but_votes:
+		return !is_about_votes(message.kind);
+	case Reach::only:
+		return !is_vote_until(after_term, message) &&
+		       (whom == message.to ||
+			(whom == message.from && message.kind != MessageKind::timeout_now));
+	case Reach::nobody:
+		return false;
+	}
+	return false;
+}
+
+bool Voice::sends(const Message &message) const
+{
+	switch (reach) {
+	case Reach::all:
+		return true;
+	case Reach::all_but_votes:
+		return !is_about_votes(message.kind);
+	case Reach::only:
+		return !is_vote_until(after_term, message) &&
+		       (whom == message.from || (whom == message.to && !asks_for_votes(message.kind)));
+	case Reach::nobody:
+		return false;
+	}
+	return false;
+}
+
+bool WayBack::follows_heeded(const Standing &own) const
+{
+	return own.leader == heeded_ && own.term != 0 && own.commit_term == own.term;
+}
+
+WayBack::Advice WayBack::look(const Standing &own, const std::vector<Present> &others, Instant now)
+{
+	using Step = Advice::Step;
+	if (heeded_ != 0 && follows_heeded(own))
+		return {Step::go_on, heeded_, {}};
+	const auto led = std::ranges::find_if(others, [this](const Present &other) {
+		return is_led(other) && other.standing.leader != self_ && other.standing.leader != heeded_;
+	});
+	if (led != others.end()) {
+		heeded_ = 0;
+		leaderless_since_.reset();
+		const Standing &theirs = led->standing;
+		if (leader_ != theirs.leader || term_ != theirs.term)
+			since_ = now;
+		leader_ = theirs.leader;
+		term_ = theirs.term;
+		const bool is_sure = now - since_ >= led_timeouts * election_timeout_;
+		return {is_sure ? Step::join_anew : Step::wait, leader_, {}};
+	}
+	leader_ = 0;
+	auto missing = missing_of(self_, own, others);
+	if (heeded_ != 0 && missing.empty() && now < heeds_until_)
+		return {Step::heed, heeded_, {}, after_term_};
+	if (heeded_ != 0 || !leaderless_since_)
+		leaderless_since_ = now;
+	heeded_ = 0;
+	const int patience = others.empty() ? alone_timeouts : leaderless_timeouts;
+	if (!missing.empty() || now - *leaderless_since_ < patience * election_timeout_)
+		return {Step::wait, 0, std::move(missing)};
+	heeded_ = furthest_of(self_, own, others);
+	heeds_until_ = now + election_timeouts * election_timeout_;
+	after_term_ = own.term;
+	for (const Present &other : others)
+		after_term_ = std::max(after_term_, other.standing.term);
+	return {Step::heed, heeded_, {}, after_term_};
+}
+
+} // namespace neuwerk::consensus

@@ -1,0 +1,177 @@
+// A member that has forgotten is silent until the others are led without it, or all of them are there.
+#include "store/consensus/way_back.h"
+
+#include <doctest/doctest.h>
+
+using namespace neuwerk;
+using namespace neuwerk::consensus;
+using namespace std::chrono_literals;
+using Step = WayBack::Advice::Step;
+
+namespace {
+
+constexpr Duration election = 400ms;
+const std::vector<NodeId> three{1, 2, 3};
+
+Standing at(Term term, Index last, NodeId leader = 0)
+{
+	return {.term = term, .last_index = last, .last_term = term, .leader = leader, .voters = three};
+}
+
+// Node 1 has forgotten.
+struct Forgetful {
+	WayBack way{1, election};
+	Standing own = at(4, 50);
+	std::vector<Present> others;
+	Instant now{};
+
+	WayBack::Advice pass(int timeouts)
+	{
+		for (int i = 0; i < 4 * timeouts; i++) {
+			(void)way.look(own, others, now);
+			now += election / 4;
+		}
+		return way.look(own, others, now);
+	}
+};
+
+} // namespace
+
+TEST_CASE("it waits for every voter, also for one that only others know")
+{
+	Forgetful node;
+	node.others = {{2, at(4, 60)}};
+	auto advice = node.pass(100);
+	CHECK(advice.step == Step::wait);
+	CHECK(advice.missing == std::vector<NodeId>{3});
+	node.others = {{2, at(4, 60)}, {3, at(4, 60)}};
+	node.others[0].standing.voters = {1, 2, 4};
+	advice = node.pass(100);
+	CHECK(advice.step == Step::wait);
+	CHECK(advice.missing == std::vector<NodeId>{4});
+	node.others = {{2, at(4, 60)}, {3, {}}}; // an older version, which says nothing
+	CHECK(node.pass(100).missing == std::vector<NodeId>{3});
+}
+
+TEST_CASE("with all voters there and no leader it speaks for whoever is furthest, until that one leads")
+{
+	Forgetful node;
+	node.others = {{2, at(4, 60)}, {3, at(5, 55)}};
+	CHECK(node.pass(1).step == Step::wait); // somebody may be elected right now
+	auto advice = node.pass(2);
+	CHECK(advice.step == Step::heed);
+	CHECK(advice.leader == 3);
+	CHECK(advice.after_term == 5);
+	// Others hear the new leader first.
+	node.others = {{2, at(6, 55, 3)}, {3, at(6, 56, 3)}};
+	CHECK(node.pass(1).step == Step::heed);
+	node.own = at(6, 56, 3);
+	node.own.commit = 55;
+	node.own.commit_term = 5; // it follows, but does not have everything yet
+	CHECK(node.pass(1).step == Step::heed);
+	node.own.commit = 56;
+	node.own.commit_term = 6;
+	CHECK(node.pass(0).step == Step::go_on);
+}
+
+TEST_CASE("it leads itself when nobody has more, and gives up when it is not elected")
+{
+	Forgetful node;
+	node.others = {{2, at(4, 40)}, {3, at(3, 99)}};
+	CHECK(node.pass(3).leader == 1);
+	auto advice = node.pass(WayBack::election_timeouts - 2);
+	CHECK(advice.step == Step::heed);
+	CHECK(node.pass(1).step == Step::wait);
+	// Among equals one who remembers everything, and all choose the same.
+	node.others = {{2, at(4, 50)}, {3, at(4, 50)}};
+	node.others[1].standing.has_forgotten = node.own.has_forgotten = true;
+	CHECK(node.pass(3).leader == 2);
+	node.others.pop_back();
+	CHECK(node.pass(0).step == Step::wait);
+}
+
+TEST_CASE("where the others are led without it, it joins anew; a leader that needs it is none")
+{
+	Forgetful node;
+	node.others = {{2, at(5, 60, 3)}, {3, at(5, 60, 3)}};
+	CHECK(node.pass(WayBack::led_timeouts - 1).step == Step::wait);
+	node.others = {{2, at(5, 60)}, {3, at(5, 60)}}; // it stepped down
+	CHECK(node.pass(1).step == Step::wait);
+	node.others = {{2, at(6, 60, 2)}, {3, at(6, 60, 2)}};
+	CHECK(node.pass(WayBack::led_timeouts - 1).step == Step::wait);
+	const auto advice = node.pass(2);
+	CHECK(advice.step == Step::join_anew);
+	CHECK(advice.leader == 2);
+}
+
+TEST_CASE("who is alone goes on by itself, unless somebody turns up from later")
+{
+	Forgetful node;
+	node.own = at(4, 50, 1);
+	node.own.voters = {1};
+	node.own.commit_term = 4;
+	CHECK(node.pass(WayBack::alone_timeouts - 1).step == Step::wait);
+	Forgetful other = node;
+	CHECK(node.pass(2).step == Step::go_on);
+	other.others = {{2, at(6, 90, 2)}};
+	CHECK(other.pass(WayBack::led_timeouts + 1).step == Step::join_anew);
+}
+
+TEST_CASE("a start says nothing before a majority has told what it remembers, and votes when all have or it "
+	  "is late")
+{
+	using Reach = Voice::Reach;
+	const Configuration five{.voters = {1, 2, 3, 4, 5}};
+	const auto reach = [](const Configuration &members, const std::set<NodeId> &judges,
+			      bool is_late = false, const std::vector<Present> &others = {}) {
+		return voice_of_start(1, members, others, judges, is_late).reach;
+	};
+	CHECK(reach(five, {2}, true) == Reach::nobody);
+	CHECK(reach(five, {2, 3}) == Reach::all_but_votes);
+	CHECK(reach(five, {2, 3}, true) == Reach::all);
+	CHECK(reach(five, {2, 3, 4, 5}) == Reach::all);
+	CHECK(reach({}, {}) == Reach::all);
+	CHECK(reach({.voters = {1}}, {}) == Reach::all);
+	CHECK(reach({.voters = {1, 6, 7}, .outgoing = {1, 2, 3}}, {2, 3}, true) == Reach::nobody);
+	CHECK(reach({.voters = {1, 6, 7}, .outgoing = {1, 2, 3}}, {2, 6}) == Reach::all_but_votes);
+	CHECK(reach({.voters = {2, 3, 4}}, {2}) == Reach::nobody); // it only learns
+	// All that it knew are gone; those of now say so.
+	const Present later{8, {.last_index = 9, .voters = {1, 8, 9}}};
+	CHECK(reach(five, {8}, true, {later}) == Reach::all);
+}
+
+TEST_CASE("what a learner says of a leader does not count")
+{
+	Forgetful node;
+	node.others = {{2, at(4, 60)}, {3, at(4, 60)}, {4, at(4, 99, 9)}};
+	const auto advice = node.pass(3);
+	CHECK(advice.step == Step::heed);
+	CHECK(advice.leader == 3);
+}
+
+TEST_CASE("a voice that does not count is neither heard nor raised")
+{
+	const auto message = [](MessageKind kind, NodeId from, NodeId to) {
+		return Message{.kind = kind, .from = from, .to = to, .term = 1};
+	};
+	const auto vote = message(MessageKind::request_vote, 2, 1),
+		   grant = message(MessageKind::request_vote_response, 1, 2);
+	const auto append = message(MessageKind::append, 2, 1),
+		   told = message(MessageKind::append_response, 1, 2);
+	const auto ask = message(MessageKind::request_pre_vote, 1, 2);
+	using Reach = Voice::Reach;
+	CHECK((Voice{}.takes(vote) && Voice{}.sends(grant)));
+	const Voice start{Reach::all_but_votes}, mute{Reach::nobody}, for_two{Reach::only, 2},
+		for_three{Reach::only, 3}, for_itself{Reach::only, 1};
+	CHECK((start.takes(append) && start.sends(told) && !start.takes(vote) && !start.sends(ask)));
+	CHECK_FALSE((mute.takes(append) || mute.sends(told) || mute.takes(vote) || mute.sends(grant)));
+	CHECK((for_two.takes(vote) && for_two.sends(grant) && for_two.takes(append) && !for_two.sends(ask)));
+	CHECK_FALSE((for_three.takes(vote) || for_three.sends(grant) || for_three.takes(append)));
+	CHECK((for_itself.sends(ask) && for_itself.takes(vote)));
+	// A vote of an earlier term may have been given already.
+	const Voice later{Reach::only, 2, 7};
+	Message of_seven = vote, of_eight = vote;
+	of_seven.term = 7;
+	of_eight.term = 8;
+	CHECK((later.takes(of_eight) && !later.takes(of_seven)));
+}

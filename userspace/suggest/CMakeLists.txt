@@ -1,3 +1,0 @@
-# Turns findings into rules, and writes them into a policy document.
-nw_room(suggest LINK nw_policy nw_name_rules nw_yaml nw_observe)
-add_subdirectory(node)

@@ -1,0 +1,412 @@
+// The observer: what arrives is summed up in memory under one lock, and written in one transaction under
+// another.
+#include "telemetry/findings/observe.h"
+
+#include "base/address.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "telemetry/findings/audit_store.h"
+#include "telemetry/findings/client_lookups.h"
+#include "telemetry/findings/finding.h"
+#include "telemetry/findings/wiretap.h"
+
+#include <atomic>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <unordered_map>
+#include <utility>
+
+namespace neuwerk::observe {
+
+namespace {
+
+constexpr std::int64_t hour_ms = 3'600'000;
+
+using Pending = std::unordered_map<std::string, Finding>; // by dedup key
+using Hits = std::map<std::pair<std::string, std::int64_t>, std::uint64_t>;
+
+bool is_denial(const std::string &kind)
+{
+	return kind == "denied" || kind == "audited" || kind == "flow_denied" || kind == "no_port" ||
+	       kind == "table_full";
+}
+
+std::string type_of(const v1::Event &event)
+{
+	if (event.verdict() == "dropped_blocked")
+		return "blocked";
+	if (event.kind() == "no_port")
+		return "nat_exhausted";
+	if (event.kind() == "name_mismatch" || event.kind() == "tls_denied")
+		return "tls_deny";
+	if (event.kind() == "table_full")
+		return "admission_deny";
+	return event.protocol().starts_with("icmp") ? "icmp_deny" : "l4_deny";
+}
+
+} // namespace
+
+struct Observer::State {
+	explicit State(const Options &given)
+	    : options(given), path(given.directory + "/audit.db"), wiretap(given.node_id, given.name_of)
+	{
+	}
+
+	Options options;
+	std::string path;
+	Wiretap wiretap;
+	ClientLookups lookups;
+	std::mutex pending_mutex;
+	Pending pending;
+	Hits hits;
+	std::mutex store_mutex; // taken before pending_mutex where both are
+	std::optional<AuditStore> store;
+	std::string missing;     // why there is none
+	bool is_damaged = false; // a question met a bad page
+	std::atomic<bool> records_findings = true;
+	std::atomic<std::uint64_t> lost = 0;
+	std::atomic<std::uint64_t> transactions = 0;
+
+	[[nodiscard]] Finding finding_of(const v1::Event &event, std::uint64_t count,
+					 std::int64_t now_s) const;
+	void add(const Finding &finding);
+	[[nodiscard]] Finding finding_of(const NameDenial &denial) const;
+	void add_packets(const v1::Event &event, std::uint64_t count, std::int64_t now_s);
+	void hit(const std::string &group, std::uint64_t count, std::int64_t now_ms);
+
+	// With store_mutex held.
+	[[nodiscard]] Result<> ensure_store();
+	[[nodiscard]] Result<> set_aside(const Error &damage);
+	void note(ErrorKind kind)
+	{
+		is_damaged = is_damaged || kind == ErrorKind::corrupt;
+	}
+	template <typename Question>
+	[[nodiscard]] auto ask(const Question &question) -> decltype(question(*store))
+	{
+		const std::scoped_lock lock(store_mutex);
+		if (!store)
+			return fail(ErrorKind::unavailable, missing);
+		auto answer = question(*store);
+		if (!answer)
+			note(answer.error().kind);
+		return answer;
+	}
+};
+
+// Under a name that tells its time: what is readable of it is the administrator's.
+Result<> Observer::State::set_aside(const Error &damage)
+{
+	store.reset();
+	is_damaged = false;
+	const auto aside = storage::set_aside(path, options.now_ms());
+	if (!aside)
+		return tl::unexpected(aside.error());
+	log::warning(text(damage.what, ": set aside as ", *aside, "; findings and telemetry start empty"));
+	return {};
+}
+
+Result<> Observer::State::ensure_store()
+{
+	if (store)
+		return {};
+	auto opened = AuditStore::open(path, options.audit_limit_bytes);
+	const bool is_of_no_use =
+		!opened && (opened.error().kind == ErrorKind::corrupt ||
+			    opened.error().kind == ErrorKind::conflict); // a newer version's
+	if (is_of_no_use) {
+		const auto aside = set_aside(opened.error());
+		opened = aside ? AuditStore::open(path, options.audit_limit_bytes)
+			       : tl::unexpected(aside.error());
+	}
+	missing = opened ? "" : opened.error().what;
+	if (!opened)
+		return tl::unexpected(opened.error());
+	store.emplace(std::move(*opened));
+	return {};
+}
+
+// The address of a pod may soon belong to another one, so the name is recorded now.
+static std::vector<std::string> workloads_of(const Options &options, const Address &client)
+{
+	std::string workload = options.workload_of ? options.workload_of(client) : "";
+	return workload.empty() ? std::vector<std::string>() : std::vector{std::move(workload)};
+}
+
+Finding Observer::State::finding_of(const v1::Event &event, std::uint64_t count, std::int64_t now_s) const
+{
+	Finding finding{};
+	finding.type = type_of(event);
+	if (options.policy_of)
+		std::tie(finding.revision, finding.policy_id, finding.enforced_since) =
+			options.policy_of(event.generation());
+	finding.source_group = event.group_name();
+	finding.dst_ip = event.destination_address();
+	if (finding.type == "icmp_deny" ||
+	    (finding.type == "blocked" && event.protocol().starts_with("icmp"))) {
+		finding.icmp_type = event.icmp_type();
+		finding.icmp_code = event.icmp_code();
+	} else {
+		finding.dst_port = event.destination_port();
+	}
+	finding.proto = parse_protocol(event.protocol()).value_or(0);
+	finding.first_seen_s = finding.last_seen_s = now_s;
+	finding.count = count;
+	finding.node_ids = {options.node_id};
+	finding.rule = event.rule_name();
+	finding.sample_src_ips = {event.source_address()};
+	finding.sample_workloads =
+		workloads_of(options, parse_address(event.source_address()).value_or(Address()));
+	finding.audited = event.kind() == "audited" || event.verdict() == "forwarded_by_poller" ||
+			  event.verdict() == "passed_to_proxy";
+	if (event.kind() == "tls_denied") {
+		finding.reason = event.reason();
+		const std::string request =
+			text(event.method(), event.path().empty() ? "" : " ", event.path());
+		finding.detail =
+			text(request, request.empty() || event.detail().empty() ? "" : ": ", event.detail());
+	}
+	if (!event.server_name().empty())
+		finding.sni = event.server_name();
+	// A denied or unreadable server name must not appear under the allowed name of its address.
+	if (finding.type == "tls_deny" && (!finding.sni || !finding.audited))
+		return finding;
+	if (const auto address = parse_address(event.destination_address()); address && options.name_of)
+		if (std::string name = options.name_of(*address); !name.empty())
+			finding.fqdn = std::move(name);
+	return finding;
+}
+
+// A key that does not fit any more is lost; a known one never is.
+void Observer::State::add(const Finding &finding)
+{
+	const std::string key = dedup_key(finding);
+	const std::scoped_lock lock(pending_mutex);
+	if (const auto known = pending.find(key); known != pending.end())
+		merge(known->second, finding);
+	else if (pending.size() < pending_limit_count)
+		pending.emplace(key, finding);
+	else
+		lost += finding.count;
+}
+
+// An audited connection gets a finding for each name for which its client may have opened it.
+void Observer::State::add_packets(const v1::Event &event, std::uint64_t count, std::int64_t now_s)
+{
+	Finding finding = finding_of(event, count, now_s);
+	if (event.kind() != "audited")
+		return add(finding);
+	const ClientLookups::Connection connection{
+		parse_address(event.source_address()).value_or(Address()),
+		parse_address(event.destination_address()).value_or(Address()),
+		*finding.proto << 16 | event.destination_port()};
+	lookups.watch(connection.client);
+	// A sample has the time of its packet. A count follows up to a second later, and takes the sample's
+	// name.
+	std::vector<std::string> names;
+	if (event.time_ns() != 0)
+		names = lookups.names_for(connection, Instant(std::chrono::nanoseconds(event.time_ns())));
+	else if (std::string name = lookups.likely_name_for(connection, std::chrono::steady_clock::now());
+		 !name.empty())
+		names.push_back(std::move(name));
+	if (names.empty())
+		add(finding);
+	for (std::string &name : names) {
+		finding.fqdn = std::move(name);
+		add(finding);
+	}
+}
+
+void Observer::State::hit(const std::string &group, std::uint64_t count, std::int64_t now_ms)
+{
+	const std::pair key{group, now_ms / hour_ms};
+	const std::scoped_lock lock(pending_mutex);
+	if (const auto known = hits.find(key); known != hits.end())
+		known->second += count;
+	else if (hits.size() < group_limit_count)
+		hits.emplace(key, count);
+	else
+		lost += count;
+}
+
+Observer::Observer(std::unique_ptr<State> state) : state_(std::move(state)) {}
+
+std::unique_ptr<Observer> Observer::open(const Options &options)
+{
+	auto state = std::make_unique<State>(options);
+	(void)state->ensure_store(); // missing() says why not
+	return std::unique_ptr<Observer>(new Observer(std::move(state)));
+}
+
+Observer::~Observer()
+{
+	(void)flush(); // nobody is left to hear that it failed
+}
+
+void Observer::on_event(const v1::Event &event, std::uint64_t count)
+{
+	const std::int64_t now_ms = state_->options.now_ms();
+	if (event.kind() == "flow_started") {
+		state_->hit(event.group_name(), count, now_ms);
+		state_->wiretap.flow_started(event, now_ms);
+	} else if (event.kind() == "flow_ended") {
+		state_->wiretap.flow_ended(event, now_ms);
+	} else if (event.kind() == "proxied") {
+		state_->hit(event.group_name(), count, now_ms);
+	} else if (!state_->records_findings) {
+		return;
+	} else if (event.kind() == "name_mismatch" || event.kind() == "tls_denied") {
+		state_->add(state_->finding_of(event, 1, now_ms / 1000));
+	} else if (is_denial(event.kind())) {
+		// Only adds a source to a finding that on_denied counts, within the same second or so.
+		state_->add_packets(event, 0, now_ms / 1000);
+	}
+}
+
+void Observer::on_denied(const v1::Event &last, std::uint64_t packet_count)
+{
+	const std::int64_t now_ms = state_->options.now_ms();
+	if (state_->records_findings)
+		state_->add_packets(last, packet_count, now_ms / 1000);
+	if (last.verdict() == "dropped_blocked") // No source group has decided on it.
+		return;
+	if (last.kind() == "denied" ||
+	    last.kind() == "flow_denied") // an audited packet began a flow: its hit
+		state_->hit(last.group_name(), packet_count, now_ms);
+}
+
+Finding Observer::State::finding_of(const NameDenial &denial) const
+{
+	Finding finding{.type = "dns_deny",
+			.source_group = std::string(denial.group),
+			.hostname = std::string(denial.name),
+			.query_type = denial.query_type,
+			.count = 1,
+			.node_ids = {options.node_id},
+			.rule = std::string(denial.rule),
+			.sample_src_ips = {format_address(denial.client)},
+			.audited = denial.is_audited,
+			.sample_workloads = workloads_of(options, denial.client)};
+	finding.first_seen_s = finding.last_seen_s = options.now_ms() / 1000;
+	if (options.policy_of)
+		std::tie(finding.revision, finding.policy_id, finding.enforced_since) =
+			options.policy_of(denial.generation);
+	return finding;
+}
+
+void Observer::on_name_denied(const NameDenial &denial)
+{
+	if (state_->records_findings)
+		state_->add(state_->finding_of(denial));
+}
+
+void Observer::on_answer(const NameDenial &query, std::span<const Address> addresses)
+{
+	if (!state_->records_findings || addresses.empty())
+		return;
+	if (query.is_audited)
+		state_->lookups.watch(query.client);
+	const Instant now = std::chrono::steady_clock::now(); // the clock of Event.time_ns
+	for (const Address &address : addresses)
+		state_->lookups.add(query.client, address, query.name, now);
+	if (!query.is_audited || addresses.front().is_ipv4() != query.client.is_ipv4())
+		return;
+	Finding finding = state_->finding_of(query);
+	finding.count = 0;
+	finding.resolved_ip = format_address(addresses.front());
+	state_->add(finding);
+}
+
+void Observer::record_findings(bool is_on)
+{
+	state_->records_findings = is_on;
+}
+
+void Observer::on_flow(const v1::Flow &flow)
+{
+	state_->wiretap.flow_stands(flow, state_->options.now_ms());
+}
+
+bool Observer::is_tapped() const
+{
+	return state_->wiretap.is_tapped();
+}
+
+std::shared_ptr<Observer::WiretapFeed> Observer::tap()
+{
+	return state_->wiretap.tap();
+}
+
+Result<> Observer::flush()
+{
+	const std::scoped_lock store_lock(state_->store_mutex);
+	if (state_->is_damaged)
+		if (auto aside = state_->set_aside({ErrorKind::corrupt, state_->path + ": a damaged page"});
+		    !aside)
+			return aside;
+	if (auto opened = state_->ensure_store(); !opened)
+		return opened;
+	Pending pending;
+	Hits hits;
+	{
+		const std::scoped_lock lock(state_->pending_mutex);
+		pending.swap(state_->pending);
+		hits.swap(state_->hits);
+	}
+	if (pending.empty() && hits.empty())
+		return {};
+	std::vector<Finding> findings;
+	findings.reserve(pending.size());
+	for (auto &[key, finding] : pending)
+		findings.push_back(std::move(finding));
+	std::vector<HourlyHits> hourly;
+	for (const auto &[key, count] : hits)
+		hourly.push_back({.group = key.first, .hour = key.second, .count = count});
+	const std::int64_t hour = state_->options.now_ms() / hour_ms;
+	auto written = state_->store->write(findings, hourly, hour - telemetry_hours + 1);
+	if (written) {
+		state_->transactions++;
+		return {};
+	}
+	state_->note(written.error().kind);
+	for (const Finding &finding : findings)
+		state_->add(finding);
+	const std::scoped_lock lock(state_->pending_mutex);
+	for (const auto &[key, count] : hits)
+		state_->hits[key] += count;
+	return written;
+}
+
+std::string Observer::missing() const
+{
+	const std::scoped_lock lock(state_->store_mutex);
+	return state_->missing;
+}
+
+Result<std::vector<Finding>> Observer::findings(const FindingQuery &query) const
+{
+	return state_->ask([&](AuditStore &store) { return store.findings(query); });
+}
+
+Result<std::vector<GroupHits>> Observer::telemetry() const
+{
+	return state_->ask([&](AuditStore &store) { return store.hits(state_->options.now_ms() / hour_ms); });
+}
+
+Result<std::uint64_t> Observer::finding_count() const
+{
+	return state_->ask([](AuditStore &store) { return store.finding_count(); });
+}
+
+std::uint64_t Observer::lost_count() const
+{
+	return state_->lost;
+}
+
+std::uint64_t Observer::transaction_count() const
+{
+	return state_->transactions;
+}
+
+} // namespace neuwerk::observe

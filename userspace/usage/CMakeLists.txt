@@ -1,2 +1,0 @@
-# Rule hit counts, traffic history and the ranking of denials.
-nw_room(usage LINK nw_policy)
