@@ -12,14 +12,6 @@ option(NW_COVERAGE "instrument for gcov" OFF)
 set(NW_SANITIZE "" CACHE STRING "sanitizers for the whole build, for example address,undefined")
 
 add_compile_options(-Wall -Wextra -Wno-missing-field-initializers)
-# Compiles in half the time of -O2 -g; a report still names file and line. What is measured is a release.
-string(REPLACE "-O2 -g" "-O1 -g1" CMAKE_CXX_FLAGS_RELWITHDEBINFO "${CMAKE_CXX_FLAGS_RELWITHDEBINFO}")
-# -O3 takes a fifth longer. The rooms that compute, dataplane and policy, ask for it themselves.
-string(REPLACE "-O3" "-O2" CMAKE_CXX_FLAGS_RELEASE "${CMAKE_CXX_FLAGS_RELEASE}")
-if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-	# At -O1 GCC 12 warns of what cannot happen inside std::string and std::optional; a release has these warnings.
-	string(APPEND CMAKE_CXX_FLAGS_RELWITHDEBINFO " -Wno-array-bounds -Wno-maybe-uninitialized -Wno-stringop-overread")
-endif()
 add_link_options(-Wl,-z,relro,-z,now)
 if(NW_SANITIZE)
 	add_compile_options(-fsanitize=${NW_SANITIZE} -fno-sanitize-recover=undefined -fno-omit-frame-pointer)
@@ -47,6 +39,7 @@ foreach(package CLI11 OpenSSL PkgConfig Protobuf Threads)
 	find_package(${package} REQUIRED)
 endforeach()
 
+include(cmake/optimisation.cmake)
 include(cmake/precompiled.cmake)
 include(cmake/headers.cmake)
 include(cmake/unity.cmake)

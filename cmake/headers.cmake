@@ -15,5 +15,10 @@ add_library(nw_doctest STATIC ${CMAKE_BINARY_DIR}/headers.cpp ${CMAKE_SOURCE_DIR
 target_link_libraries(nw_doctest PUBLIC doctest::doctest)
 target_compile_options(nw_doctest PUBLIC -O0) # Optimising the many CHECKs of a test costs more time than it saves.
 nw_precompile(nw_headers ${headers})
+if(NW_QUICK_BUILD)
+	add_library(nw_optimised_headers STATIC ${CMAKE_BINARY_DIR}/headers.cpp)
+	target_compile_options(nw_optimised_headers PRIVATE -O1)
+	nw_precompile(nw_optimised_headers ${headers})
+endif()
 nw_precompile(nw_doctest ${headers} <doctest/doctest.h>)
 set_source_files_properties(${CMAKE_SOURCE_DIR}/tests/doctest_main.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
