@@ -6,6 +6,7 @@ set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS ON) # the packet path is written in GNU C and included by C++
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+set(nw_include_folders ${CMAKE_SOURCE_DIR}/userspace ${CMAKE_SOURCE_DIR}/bpf ${CMAKE_SOURCE_DIR})
 
 option(NW_FUZZ "build only the libFuzzer targets and what they need" OFF)
 option(NW_COVERAGE "instrument for gcov" OFF)
@@ -16,7 +17,7 @@ add_link_options(-Wl,-z,relro,-z,now)
 if(NW_SANITIZE)
 	add_compile_options(-fsanitize=${NW_SANITIZE} -fno-sanitize-recover=undefined -fno-omit-frame-pointer)
 	add_link_options(-fsanitize=${NW_SANITIZE})
-	# GCC defines these by itself, but takes ten times as long for each file.
+	# GCC defines these automatically, but takes ten times as long for each file.
 	if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND NW_SANITIZE MATCHES address)
 		add_compile_definitions(__SANITIZE_ADDRESS__)
 	elseif(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
@@ -35,7 +36,7 @@ endif()
 # The packages that several modules use. A module finds the others itself.
 find_package(Boost 1.81 REQUIRED COMPONENTS json)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
-foreach(package CLI11 OpenSSL PkgConfig Protobuf Threads)
+foreach(package CLI11 doctest OpenSSL PkgConfig Protobuf Threads)
 	find_package(${package} REQUIRED)
 endforeach()
 

@@ -1,7 +1,10 @@
-# How a room is built: one static library from its .cpp files, one test program from its *_test.cpp files.
+# Builds a module: one static library from its .cpp files, and one test program from its *_test.cpp files.
+add_library(nw_doctest STATIC ${CMAKE_SOURCE_DIR}/tests/doctest_main.cpp)
+target_link_libraries(nw_doctest PUBLIC doctest::doctest)
+target_compile_options(nw_doctest PRIVATE -O0)
 
-# nw_module(NAME [LINK lib…]): the library nw_NAME and, where tests stand beside the code, NAME_test. With BY_FILE each
-# source file has an object of its own: programs with seeded bugs put theirs in its place.
+# nw_module(NAME [LINK lib…]): adds the library nw_NAME, and NAME_test if the folder has tests. With BY_FILE each source
+# file has its own object, which a mutant program can replace.
 function(nw_module name)
 	cmake_parse_arguments(module "BY_FILE" "" "LINK;TEST_LINK" ${ARGN})
 	file(GLOB sources CONFIGURE_DEPENDS *.cpp)
@@ -18,7 +21,7 @@ function(nw_module name)
 		add_library(nw_${name} INTERFACE)
 		set(scope INTERFACE)
 	endif()
-	target_include_directories(nw_${name} ${scope} ${CMAKE_SOURCE_DIR}/userspace ${CMAKE_SOURCE_DIR}/bpf)
+	target_include_directories(nw_${name} ${scope} ${nw_include_folders})
 	target_link_libraries(nw_${name} ${scope} ${module_LINK})
 	if(tests AND NOT NW_FUZZ)
 		nw_test(${name}_test SOURCES ${tests} LINK nw_${name} ${module_TEST_LINK})
@@ -37,8 +40,8 @@ function(nw_doctest_program name)
 	cmake_parse_arguments(test "" "" "SOURCES;LINK" ${ARGN})
 	nw_unity(test_SOURCES ${name})
 	add_executable(${name} ${test_SOURCES})
-	nw_precompiled(${name} nw_doctest)
-	target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR}/userspace ${CMAKE_SOURCE_DIR}/bpf)
+	nw_precompiled_for_folder(${name} test_headers)
+	target_include_directories(${name} PRIVATE ${nw_include_folders})
 	target_link_libraries(${name} PRIVATE nw_doctest ${test_LINK})
 endfunction()
 
@@ -60,8 +63,8 @@ function(nw_threads)
 	endforeach()
 endfunction()
 
-# nw_paths(FILE NAME=path…): paths of the checkout for one source file, before its room. Where a whole target knew them,
-# ccache would compile all of it again in the next checkout.
+# nw_paths(FILE NAME=path…): defines paths of the checkout for one source file. Call it before nw_module. A definition for
+# the whole target would make ccache compile all of it again in another checkout.
 function(nw_paths file)
 	foreach(pair ${ARGN})
 		string(REPLACE "=" ";" pair ${pair})
@@ -69,9 +72,4 @@ function(nw_paths file)
 		list(GET pair 1 path)
 		set_property(SOURCE ${file} APPEND PROPERTY COMPILE_DEFINITIONS ${name}="${CMAKE_SOURCE_DIR}/${path}")
 	endforeach()
-endfunction()
-
-# nw_precompiled(TARGET FROM): the headers that nearly every file includes are parsed once, by FROM.
-function(nw_precompiled target from)
-	target_precompile_headers(${target} REUSE_FROM ${from})
 endfunction()

@@ -1,11 +1,33 @@
-# Unity builds: the files of a room are compiled in batches, because most of what a file costs is its headers.
-option(NW_UNITY "compile the files of a room in batches, instead of each by itself" OFF)
+# Compiles the files of a module in batches (a unity build), because headers take most of a file's compile time.
+option(NW_UNITY "compile the files of a module in batches" OFF)
 # A wrapper in the PATH, such as that of pyenv, takes longer to start than the script takes to run.
 execute_process(COMMAND ${Python3_EXECUTABLE} -c "import sys; print(sys.executable)"
 	OUTPUT_VARIABLE nw_python OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
 
+# nw_unity_batches(LIST FOLDER): runs unity.py, unless FOLDER has its result for files with the same content.
+function(nw_unity_batches list folder)
+	set(script ${CMAKE_SOURCE_DIR}/scripts/lib/unity.py)
+	set(key)
+	foreach(file ${script} ${${list}})
+		file(MD5 ${file} digest)
+		string(MD5 key "${key}${file}${digest}")
+	endforeach()
+	set(batches)
+	if(EXISTS ${folder}/batches)
+		file(READ ${folder}/batches batches)
+	endif()
+	list(POP_FRONT batches stored_key)
+	if(NOT stored_key STREQUAL key)
+		execute_process(COMMAND ${nw_python} -BS ${script} ${folder} ${${list}}
+			OUTPUT_VARIABLE batches OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+		string(REPLACE "\n" ";" batches "${batches}")
+		file(WRITE ${folder}/batches "${key};${batches}")
+	endif()
+	set(${list} ${batches} PARENT_SCOPE)
+endfunction()
+
 # nw_unity(LIST NAME): replaces the source files in the list variable by batches of them. A file with options or
-# definitions of its own stays by itself: they have to be set before.
+# definitions of its own is compiled separately. Set those before this call.
 function(nw_unity list name)
 	if(NOT NW_UNITY)
 		return()
@@ -22,10 +44,9 @@ function(nw_unity list name)
 			list(APPEND together ${file})
 		endif()
 	endforeach()
-	execute_process(
-		COMMAND ${nw_python} -BS ${CMAKE_SOURCE_DIR}/scripts/lib/unity.py
-			${CMAKE_CURRENT_BINARY_DIR}/unity/${name} ${together}
-		OUTPUT_VARIABLE batches OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
-	string(REPLACE "\n" ";" batches "${batches}")
-	set(${list} ${alone} ${batches} PARENT_SCOPE)
+	list(LENGTH together count)
+	if(count GREATER 1)
+		nw_unity_batches(together ${CMAKE_CURRENT_BINARY_DIR}/unity/${name})
+	endif()
+	set(${list} ${alone} ${together} PARENT_SCOPE)
 endfunction()

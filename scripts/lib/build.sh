@@ -1,10 +1,5 @@
 # Configures and builds a preset with a progress line; source it in the root of the checkout.
 
-# What one checkout has compiled serves every other one, such as a worktree or the clone that CI makes: paths below its
-# root are relative for ccache. The rest lets it keep what is compiled with precompiled headers (cmake/precompiled.cmake).
-export CCACHE_BASEDIR=$PWD CCACHE_NOHASHDIR=1 CCACHE_MAXSIZE=${CCACHE_MAXSIZE:-15G}
-export CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_PCH_EXTSUM=1
-
 # Reads ninja's lines: one changing line on a terminal, else a line for each tenth of the steps.
 nw_build_progress() {
 	local preset=$1 line tenth last=-1

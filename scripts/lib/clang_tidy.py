@@ -22,7 +22,7 @@ PROGRAM = "clang-tidy-22"  # older ones look through the headers of the system, 
 CONFIG = Path(".clang-tidy")
 REMEMBERED_LIMIT = 20_000  # versions of files, the newest
 INCLUDE_FOLDERS = [Path(name) for name in ("userspace", "bpf", "cli", "tests", ".")]
-# Lists the precompiled headers, which the build includes in every C++ file. cmake/precompiled.cmake writes it.
+# Lists the precompiled headers, which the build includes in every C++ file. cmake/headers.cmake writes it.
 PRECOMPILED_HEADERS = Path("build/dev/CMakeFiles/nw_headers.dir/headers.hxx")
 # The headers directly in bpf/ need the environment of a program, and this program includes them all.
 BPF_PROGRAM = Path("bpf/generic.bpf.c")

@@ -18,18 +18,19 @@ UNNAMED = re.compile(r"^namespace \{$(.*?)^\} // namespace$", re.MULTILINE | re.
 # At the left margin, behind a first word or before a sign.
 DECLARED = re.compile(r"^(?![\s}/#)])(?:(?:struct|class|enum class|enum|union) (\w+)|.*?\b([A-Za-z_]\w*)\s*(?:[(={;\[]|$))",
                       re.MULTILINE)
+NOT_CODE = re.compile(r"""R"(\w*)\(.*?\)\1"|//[^\n]*|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\])'""", re.DOTALL)  # literals, comments
 WORD = re.compile(r"(?<![\w.:>])[A-Za-z_]\w*")
 
 
 class Source(NamedTuple):
-    """What decides whom a file can share a batch with."""
+    """The names that decide which files can share a batch."""
     own: set[str]  # names that it declares for itself
     words: set[str]  # that it uses, its own too
 
 
 def read(text: str) -> Source:
     own = {first or second for inside in UNNAMED.findall(text) for first, second in DECLARED.findall(inside)}
-    return Source(own, set(WORD.findall(text)) | own)
+    return Source(own, set(WORD.findall(NOT_CODE.sub(" ", text))) | own)
 
 
 def batches_of(sources: dict[str, Source]) -> list[list[str]]:
@@ -41,7 +42,7 @@ def batches_of(sources: dict[str, Source]) -> list[list[str]]:
             return len(batch) < FILES_MAX and not any(
                 source.own & sources[other].words or source.words & sources[other].own for other in batch)
 
-        # The order in which this file likes the batches does not depend on the other files.
+        # The order in which this file tries the batches does not depend on the other files.
         ranks = [hashlib.sha256(f"{Path(file).name} {number}".encode()).digest() for number in range(len(batches))]
         order = sorted(range(len(batches)), key=ranks.__getitem__)
         fitting = [batches[number] for number in order if fits(batches[number])]

@@ -9,5 +9,6 @@ nw_timing(e2e_closing e2e_cluster_faults e2e_cluster_silence e2e_flood e2e_idle 
 set_property(TEST e2e_flood APPEND PROPERTY ENVIRONMENT NW_SEES_KERNEL_THREADS=1)
 
 add_executable(nw_flood flood.cpp)
+nw_optimised(nw_flood)
 add_dependencies(live_programs nw_flood)
 nw_timing(e2e_fairness e2e_first_burst)

@@ -1,6 +1,6 @@
 # Properties: what must hold for every policy and every packet; drawn at random, by seed.
 add_library(nw_properties STATIC edits.cpp embedding.cpp filters.cpp oracle.cpp random_policy.cpp generate.cpp)
-nw_precompiled(nw_properties nw_headers)
+nw_optimised(nw_properties)
 target_include_directories(nw_properties PUBLIC ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(nw_properties PUBLIC nw_policy)
 
