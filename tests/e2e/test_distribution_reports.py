@@ -84,6 +84,12 @@ class Reports(FleetTest):
         eventually(lambda: control.count("denied_by_default", "data_planes") == 8, "the counters arrive", PATIENCE_S)
         self.assertGreaterEqual(control.get("/api/v1/stats")["data_planes"]["packets"]["deny"], 8)
         eventually(lambda: "clients" in str(control.get("/api/v1/policy/telemetry")["items"]), "the hits arrive", PATIENCE_S)
+
+        def rule_hits(node) -> int:
+            return sum(each["hits"] for each in node.get("/api/v1/policy/rules")["items"])
+
+        eventually(lambda: rule_hits(control) == rule_hits(relay) + rule_hits(leaf) >= 2, "the rule hits add up", PATIENCE_S)
+        self.assertTrue(control.get("/api/v1/traffic/history")["partial"])
         leaf.stop()
         eventually(lambda: has_findings("dst_port=9", both, partial=True), "the answer is partial", PATIENCE_S)
 

@@ -37,8 +37,19 @@ class Raft(ClusterTest):
         eventually(lambda: sum(step["new_flows"] for step in api(idle, "traffic/history")["items"]) == 4, "the history adds up", TIMEOUT_S)
         eventually(lambda: any(each["count"] >= 2 for each in api(idle, "traffic/denied")["items"]), "the denials add up", TIMEOUT_S)
         self.assertEqual(api(idle, "traffic/denied?consistency=local")["items"], [])
+
+        def denials(node, query=""):
+            answer = api(node, f"audit/findings?dst_port=25{query}")
+            return [len(each["node_ids"]) for each in answer["items"]], answer["nodes_responded"], answer["partial"]
+        eventually(lambda: all(denials(node) == ([2], 3, False) for node in self.nodes), "all list the same findings", TIMEOUT_S)
+        self.assertEqual(denials(idle, "&consistency=local"), ([], 1, False))
+        for path in ("threats/findings", "policy/telemetry"):
+            eventually(lambda path=path: api(idle, path)["nodes_responded"] == 3, f"{path} covers all", TIMEOUT_S)
         busy[0].stop()
         eventually(lambda: suggested() == ([f"{FAR}-tcp-8002"], [], True), "no rule is called unused", TIMEOUT_S)
+        idle.stop()
+        idle.start()
+        eventually(lambda: denials(idle) == ([1], 2, True), "the member is still missed after a restart", TIMEOUT_S)
 
 
 class Leaderless(Raft):

@@ -4,6 +4,7 @@
 #include "api/all_routes.h"
 #include "api/handling/fake_appliance.h"
 #include "api/http/router.h"
+#include "api/members/raft_peers.h"
 #include "api/remembered_answers.h"
 #include "store/state/temporary_store.h"
 
@@ -65,6 +66,8 @@ public:
 		services_ =
 			std::unique_ptr<Services>(new Services{store(), *identity_, *appliance_, *appliance_,
 							       sealing, now(), "", "", 1 << 20, cluster});
+		if (cluster)
+			services_->peers.push_back(std::make_shared<RaftPeers>(*cluster));
 		Routes routes;
 		add_routes(routes, *services_);
 		if (std::ranges::any_of(routes, [](const Route &route) { return bool(route.change); }))

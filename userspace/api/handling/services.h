@@ -13,6 +13,7 @@
 
 namespace neuwerk::api {
 
+class Peers;
 struct ThreatQuery;
 
 // All of it outlives the server.
@@ -34,9 +35,8 @@ struct Services {
 		return "[]";
 	};
 	std::function<std::string()> threat_feeds = [] { return R"({"snapshot_version":0,"feeds":[]})"; };
-	// Adds the findings of data planes to those of the members.
-	std::function<Response(Response, const Call &)> add_fleet_threats =
-		[](Response members, const Call &) { return members; };
+	// Each active cluster mode adds its nodes in Component::add_routes().
+	std::vector<std::shared_ptr<Peers>> peers = {};
 };
 
 } // namespace neuwerk::api

@@ -4,7 +4,7 @@
 #include "api/integrations/integrations.h"
 #include "api/integrations/threat_query.h"
 #include "api/integrations/threat_silence.h"
-#include "api/members/fan_out.h"
+#include "api/members/peer_queries.h"
 #include "base/text.h"
 #include "store/records/records.h"
 
@@ -28,14 +28,14 @@ Response findings(Services &services, const Call &call, bool is_of_all)
 	const auto query = threat_query(services.store, call);
 	if (!query)
 		return error_response(query.error());
-	constexpr std::string_view enabled = R"(,"disabled":false)";
 	const std::string own = services.threat_findings(*query);
-	if (is_of_all && !asks_one_node(services, call))
-		return services.add_fleet_threats(fan_out(services, call, "/api/v1/threats/findings/local",
-							  own, *merge_threats(query->limit), enabled),
-						  call);
-	Response response = one_node_envelope(own);
-	response.body.insert(response.body.size() - 1, enabled);
+	const Report report{Report::Kind::threats, "/api/v1/threats/findings/local", call.request.query,
+			    query->limit};
+	Response response = is_of_all
+				    ? merged_report(services, call, report, own, *merge_threats(query->limit))
+				    : own_report(own);
+	if (response.status == 200)
+		response.body.insert(response.body.size() - 1, R"(,"disabled":false)");
 	return response;
 }
 

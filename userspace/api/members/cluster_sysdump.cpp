@@ -60,7 +60,7 @@ std::vector<NodeDump> gather(Services &services, const Call &call, const Cluster
 				dump_of(node, own ? Result<Response>(Response{.body = std::move(*own)})
 						  : tl::unexpected(own.error())));
 		}
-	PassedRequest question = question_of(call, "POST", "/api/v1/support/sysdump/node");
+	PassedRequest question = request_as_caller(call, "POST", "/api/v1/support/sysdump/node");
 	question.request.headers.emplace_back(sysdump_header, "1");
 	auto answers = ask_members(*services.cluster, others, question);
 	for (std::size_t i = 0; i < answers.size(); i++)

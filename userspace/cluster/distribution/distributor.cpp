@@ -171,6 +171,7 @@ void Distributor::send_welcome(Stream &stream)
 	if (announced_ca_)
 		welcome.mutable_interception_ca()->set_fingerprint(*announced_ca_);
 	welcome.set_offers_lists(true);
+	welcome.set_accepts_rule_hits(true);
 	welcome.set_has_bundle(offer_.newest != nullptr);
 	if (fleet_.at(stream.node_id).node().is_relay())
 		*welcome.mutable_directives() = welcome_.directives();

@@ -56,16 +56,19 @@ v1::Observations ObservationTable::Row::at(Instant now) const
 
 void ObservationTable::put(v1::Observations observations, Instant now)
 {
-	const std::size_t list_bytes = observations.findings().json().size() +
-				       observations.group_hits().json().size() +
-				       observations.threats().json().size();
+	const std::size_t list_bytes =
+		observations.findings().json().size() + observations.group_hits().json().size() +
+		observations.threats().json().size() + observations.rule_hits().json().size();
 	if (observations.ByteSizeLong() - list_bytes > fleet_node_limit_bytes ||
 	    std::cmp_greater(observations.age_ms(), in_ms(FleetTable::memory)))
 		return;
 	Row &row = rows_[observations.node_id()];
 	bytes_ -= std::exchange(row.bytes, 0);
-	for (v1::PackedItems *items : {observations.mutable_group_hits(), observations.mutable_threats(),
-				       observations.mutable_findings()}) {
+	std::vector lists{observations.mutable_group_hits(), observations.mutable_threats(),
+			  observations.mutable_findings()};
+	if (observations.has_rule_hits()) // An earlier release sends none.
+		lists.push_back(observations.mutable_rule_hits());
+	for (v1::PackedItems *items : lists) {
 		const std::size_t bytes = std::max<std::size_t>(items->bytes(), items->json().size());
 		if (bytes > items_limit_bytes || bytes_ + row.bytes + bytes > observations_limit_bytes)
 			*items = pack_items(fail(ErrorKind::resource_exhausted,
@@ -106,6 +109,8 @@ void ObservationTable::copy_to(v1::Fleet &fleet, ObservedPart part, Instant now)
 			copy.clear_group_hits();
 		if (part != ObservedPart::threats)
 			copy.clear_threats();
+		if (part != ObservedPart::rule_hits)
+			copy.clear_rule_hits();
 	}
 }
 

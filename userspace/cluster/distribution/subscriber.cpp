@@ -193,6 +193,8 @@ void Subscriber::send_observations(Instant now)
 	const auto send = [this](v1::Observations observations) {
 		if (!welcome_->offers_lists()) // An older parent would drop the whole message for its size.
 			observations.clear_threats();
+		if (!welcome_->accepts_rule_hits())
+			observations.clear_rule_hits();
 		v1::NodeMessage message;
 		*message.mutable_observations() = std::move(observations);
 		parts_.uplink.send(std::move(message));

@@ -1,15 +1,17 @@
 // Implements the routes of captures, and the thread that advances the current one.
 #include "features/capture/capture.h"
 
+#include "api/members/peer_queries.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "features/capture/other_node.h"
 #include "features/capture/rule_names.h"
 #include "features/capture/session.h"
 #include "controller/policy/policy_component.h"
 #include "dataplane/tap/poller_ring.h"
 
 #include <boost/json.hpp>
+
+#include <unistd.h>
 
 namespace neuwerk::daemon {
 
@@ -41,12 +43,16 @@ constexpr std::string_view summary_schema = R"({"type": "object", "properties": 
 // clang-format on
 constexpr const char *pcapng_type = "application/x-pcapng";
 
+std::string own_node_name(const Config &config)
+{
+	std::array<char, 256> host{};
+	(void)gethostname(host.data(), host.size() - 1);
+	return config.gossip.node_name.empty() ? host.data() : config.gossip.node_name;
+}
+
 } // namespace
 
-Capture::Capture(Context &context, PolicyComponent &policy, FabricNode &fabric)
-    : context_(context), policy_(policy), fabric_(fabric)
-{
-}
+Capture::Capture(Context &context, PolicyComponent &policy) : context_(context), policy_(policy) {}
 
 Capture::~Capture() = default;
 
@@ -67,7 +73,8 @@ void Capture::add_routes(api::Routes &routes, api::Services &services)
 	const auto add = [&](api::Method method, std::string_view path, auto handle,
 			     const api::Documentation &about) {
 		const auto answer = [this, &services, handle](const api::Call &call) {
-			if (auto remote = capture::ask_other_node(call, services, fabric_, context_.config))
+			if (auto remote = api::forward_to_named_node(services, call,
+								     own_node_name(context_.config)))
 				return std::move(*remote);
 			auto response = (this->*handle)(call);
 			return response ? std::move(*response) : api::error_response(response.error());
@@ -142,8 +149,8 @@ Result<std::unique_ptr<capture::Session>> Capture::open_session(const capture::R
 		});
 	if (!opened)
 		return tl::unexpected(opened.error());
-	const capture::Recorder::Origin origin{context_.version, capture::own_node_name(context_.config),
-					       now_ns(), nanoseconds_of(std::chrono::system_clock::now())};
+	const capture::Recorder::Origin origin{context_.version, own_node_name(context_.config), now_ns(),
+					       nanoseconds_of(std::chrono::system_clock::now())};
 	return std::make_unique<capture::Session>(request, origin, std::move(rings), std::move(names));
 }
 

@@ -17,16 +17,15 @@ struct Request;
 
 namespace neuwerk::daemon {
 
-class FabricNode;
 class PolicyComponent;
 
 class Capture final : public Component {
 public:
-	using Dependencies = Needs<PolicyComponent, FabricNode>;
+	using Dependencies = Needs<PolicyComponent>;
 	static constexpr std::chrono::milliseconds drain_period{10}, poll_timeout{250};
 	static constexpr std::uint64_t kept_s = 60; // of an ended capture, after its last read
 
-	Capture(Context &context, PolicyComponent &policy, FabricNode &fabric);
+	Capture(Context &context, PolicyComponent &policy);
 	~Capture() override;
 
 	void drain() override;
@@ -45,7 +44,6 @@ private:
 
 	Context &context_;
 	PolicyComponent &policy_;
-	FabricNode &fabric_;
 	std::atomic<bool> is_draining_ = false;
 	std::mutex start_mutex_; // for the thread; it is locked before mutex_
 	std::mutex mutex_;       // for the next three members

@@ -1,9 +1,8 @@
 // Connects the DNS proxy and the status reports to the distribution stream.
 #include "features/fleet_reports/fleet_reports.h"
 
-#include "api/members/fan_out.h"
-#include "base/json_fields.h"
 #include "features/dns/dns.h"
+#include "features/fleet_reports/data_plane_peers.h"
 #include "features/status/status.h"
 #include "features/threats/threats.h"
 
@@ -98,6 +97,7 @@ Result<v1::Observations> FleetReports::read_observations(std::uint32_t finding_l
 	observations.set_denied_queries(denied_queries_);
 	*observations.mutable_findings() = newest_findings(status_.reports(), finding_limit);
 	*observations.mutable_group_hits() = distribution::pack_items(status_.reports().policy_telemetry());
+	*observations.mutable_rule_hits() = distribution::pack_items(rule_hit_items(status_.traffic()));
 	if (const auto found = threats_.findings({.limit = finding_limit}); !found.empty())
 		*observations.mutable_threats() = distribution::pack_items(boost::json::serialize(found));
 	return observations;
@@ -118,59 +118,10 @@ void FleetReports::tick()
 		subscription.report_observations(std::move(*read));
 }
 
-const ControlPlane *FleetReports::control_plane() const
+void FleetReports::add_routes(api::Routes &, api::Services &services)
 {
-	const ControlPlane *plane = distribution_.control_plane();
-	return plane && !plane->public_key().empty() ? plane : nullptr;
-}
-
-std::vector<observe::Finding> FleetReports::findings(const api::FindingFilter &filter) const
-{
-	const ControlPlane *plane = control_plane();
-	return plane ? FleetTotals(plane->gather(distribution::ObservedPart::findings)).findings(filter)
-		     : std::vector<observe::Finding>();
-}
-
-void FleetReports::add_routes(api::Routes &routes, api::Services &services)
-{
-	using Part = distribution::ObservedPart;
-	using Body = boost::json::object;
-	using Add = std::function<void(FleetTotals &, Body &, const api::Call &)>;
-	const auto with_fleet = [this, &services](Part part, const Add &add) {
-		return [this, &services, part, add](api::Response response, const api::Call &call) {
-			const ControlPlane *plane =
-				response.status == 200 && !api::asks_one_node(services, call)
-					? control_plane()
-					: nullptr;
-			if (auto body = plane ? json_fields::object_of(response.body) : std::nullopt) {
-				FleetTotals totals(plane->gather(part));
-				add(totals, *body, call);
-				response.body = boost::json::serialize(*body);
-			}
-			return response;
-		};
-	};
-	const auto extend = [&](std::string_view path, Part part, const Add &add) {
-		const auto route = std::ranges::find(routes, path, &api::Route::path);
-		if (route != routes.end() && distribution_.control_plane())
-			route->handle = [add_fleet = with_fleet(part, add), own = std::move(route->handle)](
-						const api::Call &call) { return add_fleet(own(call), call); };
-	};
-	extend("/api/v1/audit/findings", Part::findings,
-	       [](FleetTotals &totals, Body &body, const api::Call &call) {
-		       totals.add_findings(body, api::finding_filter(call).value_or(api::FindingFilter()));
-	       });
-	services.add_fleet_threats = with_fleet(
-		Part::threats, [&services](FleetTotals &totals, Body &body, const api::Call &call) {
-			if (const auto query = api::threat_query(services.store, call))
-				totals.add_threats(body, *query);
-		});
-	extend("/api/v1/policy/telemetry", Part::group_hits,
-	       [](FleetTotals &totals, Body &body, const api::Call &) { totals.add_group_hits(body); });
-	extend("/api/v1/counters", Part::counters,
-	       [](FleetTotals &totals, Body &body, const api::Call &) { totals.add_counters(body); });
-	extend("/api/v1/stats", Part::counters,
-	       [](FleetTotals &totals, Body &body, const api::Call &) { totals.add_stats(body); });
+	if (const ControlPlane *plane = distribution_.control_plane())
+		services.peers.push_back(std::make_shared<DataPlanePeers>(*plane, services.store));
 }
 
 } // namespace neuwerk::daemon

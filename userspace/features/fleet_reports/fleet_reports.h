@@ -2,7 +2,6 @@
 #pragma once
 
 #include "controller/modes/distribution/distribution_node.h"
-#include "features/fleet_reports/fleet_totals.h"
 #include "features/fleet_reports/lost_names.h"
 
 namespace neuwerk::daemon {
@@ -23,15 +22,10 @@ public:
 
 	Result<> start(Phase phase) override;
 	void stop() override;
-	void add_routes(api::Routes &routes, api::Services &services) override; // extends routes of Status
+	void add_routes(api::Routes &routes, api::Services &services) override;
 	Result<> swap_policy(const PolicySwap &swap, const std::function<Result<>()> &activate) override;
 
-	// Returns the findings of all data planes, unmerged. It may block, and is empty on a node without
-	// any.
-	[[nodiscard]] std::vector<observe::Finding> findings(const api::FindingFilter &filter) const;
-
 private:
-	[[nodiscard]] const ControlPlane *control_plane() const; // null: no member serves data planes
 	void add_dns_vitals(distribution::Vitals &vitals) const;
 	[[nodiscard]] Result<v1::Observations> read_observations(std::uint32_t finding_limit);
 	void tick();

@@ -1,11 +1,8 @@
 // Sums the observations of data planes, and renders them as JSON.
 #include "features/fleet_reports/fleet_totals.h"
 
-#include "api/members/fan_out.h"
-#include "base/json_fields.h"
+#include "api/members/peer_queries.h"
 #include "policy/model/verdicts.h"
-#include "telemetry/findings/finding.h"
-#include "features/threats/finding_table.h"
 
 namespace neuwerk::daemon {
 
@@ -19,6 +16,28 @@ json::array &array_in(json::object &body, std::string_view key)
 	return value.is_array() ? value.get_array() : value.emplace_array();
 }
 
+v1::PackedItems packed_list(const v1::Observations &node, distribution::ObservedPart part)
+{
+	using Part = distribution::ObservedPart;
+	switch (part) {
+	case Part::findings:
+		return node.findings();
+	case Part::group_hits:
+		return node.group_hits();
+	case Part::threats:
+		return node.threats();
+	case Part::rule_hits:
+		return node.has_rule_hits()
+			       ? node.rule_hits()
+			       : distribution::pack_items(
+					 fail(ErrorKind::unavailable,
+					      "it or its parent needs an upgrade to report rule hits"));
+	case Part::counters:
+		break;
+	}
+	return {};
+}
+
 } // namespace
 
 FleetTotals::FleetTotals(GatheredFleet all) : all_(std::move(all))
@@ -28,99 +47,53 @@ FleetTotals::FleetTotals(GatheredFleet all) : all_(std::move(all))
 		if (auto &kept = newest[each.node_id()]; !kept || each.age_ms() < kept->age_ms())
 			kept = &each;
 	if (!all_.gap.empty())
-		errors_["(control plane)"] = all_.gap;
+		nodes_.push_back({"(control plane)", api::NodeReport::State::no_node, all_.gap});
 	for (const v1::FleetNode &node : all_.fleet.nodes()) {
 		if (node.is_revoked() || !node.node().has_data_ports())
 			continue;
-		const std::string &id = node.node().node_id();
-		const v1::Observations *observations = newest[id];
-		queried_count_++;
+		api::NodeReport report{node.node().node_id(), api::NodeReport::State::failed};
+		const v1::Observations *observations = newest[node.node().node_id()];
 		if (observations)
-			latest_.push_back(observations);
+			latest_[report.node_id] = observations;
 		if (distribution::is_stale(node)) {
-			errors_[id] = text("the data plane is not connected",
-					   observations ? "; its last report is included" : "");
+			report.error = text("the data plane is not connected",
+					    observations ? "; its last report is included" : "");
 		} else if (!observations) {
-			errors_[id] =
+			report.error =
 				"the data plane has sent no report yet, or it or its parent needs an upgrade";
 		} else {
-			responded_count_++;
+			report.state = api::NodeReport::State::responded;
 			active_flows_ += node.report().active_connections();
 		}
+		nodes_.push_back(std::move(report));
 	}
+	std::ranges::sort(nodes_, {}, &api::NodeReport::node_id);
 }
 
-json::array FleetTotals::items_of(const std::string &node_id, const v1::PackedItems &items)
+std::vector<api::NodeReport> FleetTotals::reports(distribution::ObservedPart part) const
 {
-	if (!items.gap().empty())
-		errors_.try_emplace(node_id, items.gap());
-	json::error_code error;
-	json::value parsed = json::parse(distribution::unpack_items(items).value_or(""), error);
-	if (parsed.is_array())
-		return std::move(parsed.get_array());
-	errors_[node_id] = "its report is damaged";
-	return {};
-}
-
-std::vector<observe::Finding> FleetTotals::findings(const api::FindingFilter &filter)
-{
-	const observe::FindingQuery query{filter.policy_ids, filter.types,   filter.source_groups,
-					  filter.since_s,    filter.until_s, filter.limit,
-					  filter.sources,    filter.names,   filter.ports};
-	std::vector<observe::Finding> found;
-	for (const v1::Observations *node : latest_)
-		for (const json::value &item : items_of(node->node_id(), node->findings())) {
-			auto finding = observe::finding_of_json(json::serialize(item));
-			if (!finding)
-				errors_[node->node_id()] = "its report has a damaged finding";
-			else if (observe::matches(*finding, query))
-				found.emplace_back(std::move(*finding)).node_ids = {node->node_id()};
-		}
-	return found;
-}
-
-void FleetTotals::add_findings(json::object &body, const api::FindingFilter &filter)
-{
-	const auto merge = api::merge_findings(filter.limit);
-	// Neither call can fail, because this process has rendered the items.
-	(void)merge->add(array_in(body, "items"));
-	for (const observe::Finding &finding : findings(filter))
-		(void)merge->add(json::array(1, json::parse(observe::to_json(finding))));
-	body["items"] = json::parse(merge->items());
-	add_coverage(body);
-}
-
-// A data plane knows neither the threshold nor the silences, so they apply here.
-void FleetTotals::add_threats(json::object &body, const api::ThreatQuery &query)
-{
-	const auto merge = api::merge_threats(query.limit);
-	(void)merge->add(array_in(body, "items"));
-	for (const v1::Observations *node : latest_) {
-		json::array items = threats::select(items_of(node->node_id(), node->threats()), query);
-		for (json::value &item : items)
-			item.get_object()["sample_node_ids"] = json::array{node->node_id()};
-		if (const auto added = items.empty() ? Result<>() : merge->add(items); !added)
-			errors_[node->node_id()] = added.error().what;
+	std::vector<api::NodeReport> nodes = nodes_;
+	for (api::NodeReport &node : nodes) {
+		const auto latest = latest_.find(node.node_id);
+		if (latest == latest_.end())
+			continue;
+		const v1::PackedItems items = packed_list(*latest->second, part);
+		if (node.error.empty())
+			node.error = items.gap();
+		json::error_code error;
+		json::value parsed = json::parse(distribution::unpack_items(items).value_or(""), error);
+		if (parsed.is_array())
+			node.items = std::move(parsed.get_array());
+		else
+			node.error = "its report is damaged";
 	}
-	body["items"] = json::parse(merge->items());
-	add_coverage(body);
-}
-
-void FleetTotals::add_group_hits(json::object &body)
-{
-	const auto merge = api::merge_telemetry();
-	(void)merge->add(array_in(body, "items"));
-	for (const v1::Observations *node : latest_)
-		if (const auto added = merge->add(items_of(node->node_id(), node->group_hits())); !added)
-			errors_[node->node_id()] = added.error().what;
-	body["items"] = json::parse(merge->items());
-	add_coverage(body);
+	return nodes;
 }
 
 dataplane::VerdictCounts FleetTotals::verdicts() const
 {
 	dataplane::VerdictCounts sums{};
-	for (const v1::Observations *node : latest_)
+	for (const auto &[id, node] : latest_)
 		for (const auto &verdict : node->verdicts())
 			if (verdict.number() < sums.size()) {
 				sums[verdict.number()].packets += verdict.packets();
@@ -155,7 +128,7 @@ void FleetTotals::add_stats(json::object &body) const
 		fate.bytes += sums[i].bytes;
 	}
 	std::uint64_t allowed_queries = 0, denied_queries = 0;
-	for (const v1::Observations *node : latest_) {
+	for (const auto &[id, node] : latest_) {
 		allowed_queries += node->allowed_queries();
 		denied_queries += node->denied_queries();
 	}
@@ -170,15 +143,8 @@ void FleetTotals::add_stats(json::object &body) const
 
 void FleetTotals::add_coverage(json::object &body) const
 {
-	json::array &errors = array_in(body, "node_errors");
-	for (const auto &[id, error] : errors_)
-		if (errors.size() < error_limit_count)
-			errors.push_back({{"node_id", id}, {"error", error}});
-	const bool is_partial = !errors.empty();
-	body["partial"] = is_partial;
-	for (const auto &[key, count] :
-	     {std::pair("nodes_queried", queried_count_), {"nodes_responded", responded_count_}})
-		body[key] = json_fields::integer_member(body, key).value_or(0) + count;
+	for (const auto &[key, value] : api::coverage_of(nodes_))
+		body[key] = value;
 }
 
 } // namespace neuwerk::daemon

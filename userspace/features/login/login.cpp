@@ -6,8 +6,8 @@
 
 namespace neuwerk::daemon {
 
-Login::Login(Context &context, ClusterNode &cluster, FabricNode &fabric, Sessions &sessions)
-    : cluster_(cluster), login_(sessions, fabric.router()), links_(context, login_), sso_(context, login_)
+Login::Login(Context &context, ClusterNode &cluster, Sessions &sessions)
+    : cluster_(cluster), login_(sessions), links_(context, login_), sso_(context, login_)
 {
 	sessions.on_login([this] {
 		if (has_store_)

@@ -8,12 +8,11 @@
 namespace neuwerk::daemon {
 
 class ClusterNode;
-class FabricNode;
 
 class Login final : public Component {
 public:
-	using Dependencies = Needs<ClusterNode, FabricNode, Sessions>;
-	Login(Context &context, ClusterNode &cluster, FabricNode &fabric, Sessions &sessions);
+	using Dependencies = Needs<ClusterNode, Sessions>;
+	Login(Context &context, ClusterNode &cluster, Sessions &sessions);
 
 	[[nodiscard]] Result<> start(Phase phase) override;
 	void add_routes(api::Routes &routes, api::Services &services) override;

@@ -1,4 +1,4 @@
-// Reaches other members through Raft's forwarding, or through the fabric whose key they trust.
+// Starts sessions, and forwards login requests without the headers that other members do not need.
 #include "features/login/login_context.h"
 
 #include "features/sessions/sessions.h"
@@ -25,7 +25,7 @@ Result<api::Response> LoginContext::begin_session(api::Services &services, ident
 }
 
 std::optional<api::Response> LoginContext::ask_members(api::Services &services, api::Request request,
-						       const IsFinal &is_final)
+						       const api::Peers::IsFinal &is_final)
 {
 	if (request.header(login_host_header))
 		return std::nullopt;
@@ -37,19 +37,10 @@ std::optional<api::Response> LoginContext::ask_members(api::Services &services, 
 		if (const auto value = request.header(name))
 			headers.emplace_back(name, *value);
 	request.headers = std::move(headers);
-	const std::string method = request.method == api::Method::get ? "GET" : "POST";
-	for (const std::string &peer : router_.peer_ids())
-		if (auto response = router_.forward(peer, method, request); response && is_final(*response))
+	const api::PassedRequest passed{request.method == api::Method::get ? "GET" : "POST", request};
+	for (const auto &peers : services.peers)
+		if (auto response = peers->send_until(passed, is_final))
 			return response;
-	const auto raft = services.cluster ? services.cluster->state().value_or(api::ClusterState())
-					   : api::ClusterState();
-	for (const api::ClusterNode &node : raft.nodes) {
-		if (node.is_self || !node.connected)
-			continue;
-		if (auto response = services.cluster->pass(node.node_id, {method, request});
-		    response && is_final(*response))
-			return std::move(*response);
-	}
 	return std::nullopt;
 }
 

@@ -1,18 +1,18 @@
 // Provides what all login methods need: a new session, and the other members of the cluster.
 #pragma once
 
+#include "api/handling/peers.h"
 #include "api/handling/services.h"
 #include "features/login/concurrency_limit.h"
 
 namespace neuwerk::daemon {
 
-class RequestRouter;
 class Sessions;
 
 // Safe from every thread.
 class LoginContext {
 public:
-	LoginContext(Sessions &sessions, RequestRouter &router) : sessions_(sessions), router_(router) {}
+	explicit LoginContext(Sessions &sessions) : sessions_(sessions) {}
 
 	// Returns the session cookie, and the body of whoami. A logout revokes the session.
 	[[nodiscard]] Result<api::Response> begin_session(api::Services &services,
@@ -20,15 +20,13 @@ public:
 
 	// Sends the request to one member after another, and returns the first response that is final.
 	// A request that came from another member is not sent on.
-	using IsFinal = std::function<bool(const api::Response &)>;
 	std::optional<api::Response> ask_members(api::Services &services, api::Request request,
-						 const IsFinal &is_final);
+						 const api::Peers::IsFinal &is_final);
 
 private:
 	static constexpr std::size_t asking_limit_count = 16;
 
 	Sessions &sessions_;
-	RequestRouter &router_;
 	ConcurrencyLimit asking_{asking_limit_count};
 };
 

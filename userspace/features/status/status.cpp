@@ -156,7 +156,7 @@ void Status::stop()
 void Status::add_routes(api::Routes &routes, api::Services &services)
 {
 	api::add_status_routes(routes, services, reports_);
-	add_traffic_routes(routes, other_members(services), traffic_);
+	add_traffic_routes(routes, services, traffic_);
 	api::add_cluster_info_routes(routes, services, fabric_.has_any() ? &fabric_ : nullptr, &leaderless_);
 }
 
@@ -234,11 +234,6 @@ void Status::on_answered_query(const names::AnsweredQuery &query)
 				      query.rule, query.client, query.type, query.generation,
 				      query.is_audited},
 				     query.addresses);
-}
-
-OtherMembers Status::other_members(api::Services &services) const
-{
-	return {services, fabric_, context_.config.gossip.records_fabric};
 }
 
 std::optional<Restriction> Status::block_of(const model::Packet &packet) const

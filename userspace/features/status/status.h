@@ -56,7 +56,6 @@ public:
 	{
 		return observer_.get();
 	}
-	[[nodiscard]] OtherMembers other_members(api::Services &services) const;
 	// Returns the narrowest temporary block that covers an address of the packet.
 	[[nodiscard]] std::optional<Restriction> block_of(const model::Packet &packet) const;
 	// These two are safe from every thread once the node serves.

@@ -5,6 +5,7 @@
 #include "api/members/cluster_sysdump.h"
 #include "api/members/cluster_view.h"
 #include "api/members/fan_out.h"
+#include "api/members/peer_queries.h"
 #include "api/members/stream_merger.h"
 #include "base/text.h"
 
@@ -39,27 +40,20 @@ Response readiness(Reports &reports, bool dataplane_only)
 	return {.status = is_ready ? 200 : 503, .body = std::move(checks)};
 }
 
-Response audit_findings(Services &services, Reports &reports, const Call &call, bool is_of_all)
-{
-	if (auto closed = gate(services, "audit"))
-		return *closed;
-	const auto filter = finding_filter(call);
-	if (!filter)
-		return error_response(filter.error());
-	const auto own = reports.audit_findings(*filter);
-	if (!is_of_all || asks_one_node(services, call))
-		return one_node_envelope(own);
-	const auto merge = merge_findings(filter->limit);
-	return fan_out(services, call, "/api/v1/audit/findings/local", own, *merge);
-}
-
 Response policy_telemetry(Services &services, Reports &reports, const Call &call, bool is_of_all)
 {
 	const auto own = reports.policy_telemetry();
-	if (!is_of_all || asks_one_node(services, call))
-		return one_node_envelope(own);
-	const auto merge = merge_telemetry();
-	return fan_out(services, call, "/api/v1/policy/telemetry/local", own, *merge);
+	const Report report{Report::Kind::group_hits, "/api/v1/policy/telemetry/local", call.request.query};
+	return is_of_all ? merged_report(services, call, report, own, *merge_telemetry()) : own_report(own);
+}
+
+Response counters(Services &services, Reports &reports, const Call &call)
+{
+	return as_json(reports.counters().map([&](const std::string &own) {
+		boost::json::value body = boost::json::parse(own);
+		add_peer_totals(services, call, Totals::counters, body.as_object());
+		return boost::json::serialize(body);
+	}));
 }
 
 Response stats_response(std::string body)
@@ -68,7 +62,7 @@ Response stats_response(std::string body)
 		.headers = {{"X-Neuwerk-Warning", "pending_tls is always 0: only final verdicts count"}}};
 }
 
-Response stats(Services &services, Reports &reports)
+Response stats(Services &services, Reports &reports, const Call &call)
 {
 	auto stats = reports.stats_object();
 	if (!stats)
@@ -79,6 +73,7 @@ Response stats(Services &services, Reports &reports)
 			return error_response(state.error());
 		(*stats)["cluster"] = stats_of(*state);
 	}
+	add_peer_totals(services, call, Totals::stats, *stats);
 	return stats_response(boost::json::serialize(*stats));
 }
 
@@ -125,9 +120,9 @@ Response wiretap(Services &services, Reports &reports, const Call &call, StreamM
 	if (!wanted)
 		return error_response(wanted.error());
 	auto own = reports.wiretap(*wanted);
-	if (!own || !merger || asks_one_node(services, call))
+	if (!own || !merger || wants_only_this_node(call))
 		return as_stream(std::move(own));
-	PassedRequest question = question_of(call, "GET", call.request.path);
+	PassedRequest question = request_as_caller(call, "GET", call.request.path);
 	question.request.query = text(call.request.query, call.request.query.empty() ? "" : "&",
 				      "consistency=local"); // the last one counts
 	return as_stream(merger->merge(std::move(*own),
@@ -183,7 +178,7 @@ void add_numbers(Routes &routes, Services &services, Reports &reports)
 {
 	routes.push_back(get("/api/v1/stats", Access::user,
 			     about("Get node statistics, cached for up to 1 s", "#Stats"),
-			     [&](const Call &) { return stats(services, reports); }));
+			     [&](const Call &call) { return stats(services, reports, call); }));
 	routes.back().placement = Placement::leader;
 	routes.back().recall = [&]() -> std::optional<Response> {
 		auto recent = reports.recent_stats();
@@ -196,7 +191,7 @@ void add_numbers(Routes &routes, Services &services, Reports &reports)
 			     [&](const Call &) { return as_json(reports.node_status()); }));
 	routes.push_back(get("/api/v1/counters", Access::user,
 			     about("Get packet and byte counters by stage and verdict", "#Counters"),
-			     [&](const Call &) { return as_json(reports.counters()); }));
+			     [&](const Call &call) { return counters(services, reports, call); }));
 	routes.push_back(get("/api/v1/nat", Access::user,
 			     about("List SNAT addresses and their flow counts", "#Nat"),
 			     [&](const Call &) { return as_json(reports.nat()); }));
@@ -280,6 +275,20 @@ void add_sysdump(Routes &routes, Services &services, Reports &reports)
 }
 
 } // namespace
+
+Response audit_findings(Services &services, Reports &reports, const Call &call, bool is_of_all)
+{
+	if (auto closed = gate(services, "audit"))
+		return *closed;
+	const auto filter = finding_filter(call);
+	if (!filter)
+		return error_response(filter.error());
+	const auto own = reports.audit_findings(*filter);
+	const Report report{Report::Kind::findings, "/api/v1/audit/findings/local", call.request.query,
+			    filter->limit};
+	return is_of_all ? merged_report(services, call, report, own, *merge_findings(filter->limit))
+			 : own_report(own);
+}
 
 void add_status_routes(Routes &routes, Services &services, Reports &reports)
 {

@@ -34,5 +34,7 @@ public:
 };
 
 void add_status_routes(Routes &routes, Services &services, Reports &reports);
+// Handles GET /audit/findings, for all nodes or for this one.
+[[nodiscard]] Response audit_findings(Services &services, Reports &reports, const Call &call, bool is_of_all);
 
 } // namespace neuwerk::api

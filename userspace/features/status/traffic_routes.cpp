@@ -1,7 +1,6 @@
 // Renders what TrafficRecorder has recorded, together with the same answer of each other cluster member.
 #include "features/status/traffic_routes.h"
 
-#include "api/members/fan_out.h"
 #include "base/text.h"
 #include "policy/model/verdicts.h"
 #include "telemetry/findings/finding.h"
@@ -42,6 +41,11 @@ api::Response with_items(Result<json::object> envelope, json::array items)
 	return {.body = json::serialize(*envelope)};
 }
 
+api::Report traffic_report(const api::Call &call, std::string_view query)
+{
+	return {api::Report::Kind::traffic, call.request.path, text(query, "&consistency=local")};
+}
+
 std::size_t read_range(QueryReader &query)
 {
 	std::vector<std::string_view> choices;
@@ -78,7 +82,7 @@ json::object step_json(std::int64_t time_s, const usage::TrafficCounts &counts)
 		{"verdicts", std::move(verdicts)}};
 }
 
-api::Response traffic_history(const OtherMembers &members, TrafficRecorder &recorder, const api::Call &call)
+api::Response traffic_history(api::Services &services, TrafficRecorder &recorder, const api::Call &call)
 {
 	QueryReader query(call);
 	const std::size_t range = read_range(query);
@@ -94,7 +98,7 @@ api::Response traffic_history(const OtherMembers &members, TrafficRecorder &reco
 			if (const json::value *packets = verdicts.if_contains(model::verdict_name(verdict)))
 				step.packets[verdict] += packets->to_number<std::uint64_t>();
 	};
-	auto envelope = members.ask(call, call.request.path, call.request.query, add);
+	auto envelope = api::visit_peer_items(services, call, traffic_report(call, call.request.query), add);
 	if (envelope)
 		(*envelope)["step_s"] = usage::ranges[range].step_s;
 	json::array items;
@@ -103,7 +107,7 @@ api::Response traffic_history(const OtherMembers &members, TrafficRecorder &reco
 	return with_items(std::move(envelope), std::move(items));
 }
 
-api::Response top_denied(const OtherMembers &members, TrafficRecorder &recorder, const api::Call &call)
+api::Response top_denied(api::Services &services, TrafficRecorder &recorder, const api::Call &call)
 {
 	using usage::Ranking;
 	QueryReader query(call);
@@ -114,14 +118,15 @@ api::Response top_denied(const OtherMembers &members, TrafficRecorder &recorder,
 	std::map<std::string, Ranking::Counts> by_kind;
 	for (const auto &[kind, ranking] :
 	     {std::pair{"destination", &recorder.denied_destinations}, {"client", &recorder.denied_clients}})
-		for (const auto &[name, count] : ranking->top(range, members.services.now_ms() / 1000))
+		for (const auto &[name, count] : ranking->top(range, services.now_ms() / 1000))
 			by_kind[kind][name] = count;
 	const auto add = [&](const json::value &item) {
 		by_kind[std::string(item.at("kind").as_string())][std::string(item.at("name").as_string())] +=
 			item.at("count").to_number<std::uint64_t>();
 	};
-	auto envelope = members.ask(call, call.request.path,
-				    text("range=", range.name, "&limit=", Ranking::kept_count), add);
+	auto envelope = api::visit_peer_items(
+		services, call,
+		traffic_report(call, text("range=", range.name, "&limit=", Ranking::kept_count)), add);
 	json::array items;
 	for (const auto &[kind, counts] : by_kind)
 		for (const auto &[name, count] : Ranking::top_of(counts, limit))
@@ -129,7 +134,7 @@ api::Response top_denied(const OtherMembers &members, TrafficRecorder &recorder,
 	return with_items(std::move(envelope), std::move(items));
 }
 
-api::Response dns_queries(const OtherMembers &members, TrafficRecorder &recorder, const api::Call &call)
+api::Response dns_queries(api::Services &services, TrafficRecorder &recorder, const api::Call &call)
 {
 	QueryReader query(call);
 	QueryLog::Filter filter{
@@ -145,7 +150,7 @@ api::Response dns_queries(const OtherMembers &members, TrafficRecorder &recorder
 		by_time.emplace(item.at("time_ms").as_int64(), item);
 	};
 	std::ranges::for_each(recorder.queries.read(filter), add);
-	auto envelope = members.ask(call, call.request.path, call.request.query, add);
+	auto envelope = api::visit_peer_items(services, call, traffic_report(call, call.request.query), add);
 	json::array items;
 	for (auto &[time_ms, item] : by_time)
 		if (items.size() < filter.limit)
@@ -153,20 +158,25 @@ api::Response dns_queries(const OtherMembers &members, TrafficRecorder &recorder
 	return with_items(std::move(envelope), std::move(items));
 }
 
-api::Response local_rule_hits(const OtherMembers &, TrafficRecorder &recorder, const api::Call &call)
+api::Response local_rule_hits(api::Services &, TrafficRecorder &recorder, const api::Call &call)
 {
 	if (call.query_value("open_flows") == "true")
 		recorder.note_open_flows();
-	json::array items;
-	for (const usage::RuleCount &count : recorder.rule_counts().rows)
-		if (count.last_used_s != 0)
-			items.push_back({count.key, count.hits, count.last_used_s});
-	return api::one_node_envelope(json::serialize(items));
+	return api::own_report(rule_hit_items(recorder));
 }
 
 } // namespace
 
-Result<ClusterRuleCounts> cluster_rule_counts(const OtherMembers &members, const api::Call &call,
+std::string rule_hit_items(TrafficRecorder &recorder)
+{
+	json::array items;
+	for (const usage::RuleCount &count : recorder.rule_counts().rows)
+		if (count.last_used_s != 0)
+			items.push_back({count.key, count.hits, count.last_used_s});
+	return json::serialize(items);
+}
+
+Result<ClusterRuleCounts> cluster_rule_counts(api::Services &services, const api::Call &call,
 					      TrafficRecorder &recorder, bool checks_open_flows)
 {
 	if (checks_open_flows)
@@ -176,14 +186,14 @@ Result<ClusterRuleCounts> cluster_rule_counts(const OtherMembers &members, const
 		counts.add({item.at(0).to_number<usage::RuleKey>(), item.at(1).to_number<std::uint64_t>(),
 			    item.at(2).as_int64()});
 	};
-	return members
-		.ask(call, rule_hits_path, checks_open_flows ? "open_flows=true" : "open_flows=false", add)
-		.map([&](json::object &&envelope) {
-			return ClusterRuleCounts{std::move(counts), std::move(envelope)};
-		});
+	const api::Report report{api::Report::Kind::rule_hits, std::string(rule_hits_path),
+				 checks_open_flows ? "open_flows=true" : "open_flows=false"};
+	return api::visit_peer_items(services, call, report, add).map([&](json::object &&envelope) {
+		return ClusterRuleCounts{std::move(counts), std::move(envelope)};
+	});
 }
 
-void add_traffic_routes(api::Routes &routes, const OtherMembers &members, TrafficRecorder &recorder)
+void add_traffic_routes(api::Routes &routes, api::Services &services, TrafficRecorder &recorder)
 {
 	const auto add = [&](std::string_view path, auto handle, api::Documentation documentation) {
 		documentation.tag = "Diagnostics";
@@ -192,7 +202,7 @@ void add_traffic_routes(api::Routes &routes, const OtherMembers &members, Traffi
 				  .access = api::Access::user,
 				  .reads = api::Reads::no_body,
 				  .documentation = std::move(documentation),
-				  .handle = std::bind_front(handle, members, std::ref(recorder))});
+				  .handle = std::bind_front(handle, std::ref(services), std::ref(recorder))});
 	};
 	add("/api/v1/traffic/history", traffic_history,
 	    {.summary = "Get recent packet counts by verdict",

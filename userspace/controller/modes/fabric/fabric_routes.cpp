@@ -7,6 +7,7 @@
 #include "base/timestamps.h"
 #include "controller/component/context.h"
 #include "cluster/fabric/keys.h"
+#include "controller/modes/fabric/fabric_peers.h"
 
 #include <boost/json.hpp>
 
@@ -129,8 +130,10 @@ Response open_tunnel(const Links &links, const Call &call)
 
 } // namespace
 
-void FabricNode::add_routes(api::Routes &routes, api::Services &)
+void FabricNode::add_routes(api::Routes &routes, api::Services &services)
 {
+	services.peers.push_back(std::make_shared<FabricPeers>(
+		router(), services.identity, !context_.config.gossip.records_fabric.empty()));
 	const auto add = [&](Method method, std::string_view path, Access access, api::Documentation about,
 			     std::function<Response(const Call &)> handle) {
 		about.tag = "Fabric";

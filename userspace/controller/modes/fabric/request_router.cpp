@@ -59,6 +59,16 @@ Result<std::optional<fabric::NodeId>> member_named(const Link &link, std::string
 	return found.front() == members.front().node ? std::nullopt : std::optional(found.front());
 }
 
+api::Response routed_response(fabric::NodeId node, const std::optional<DirectMessages::Response> &answer)
+{
+	if (!answer)
+		return api::error_response(504, text("member ", fabric::name_of_node(node),
+						     " has not answered: the request may have taken effect"));
+	if (answer->content_type().empty() || answer->status() < 200 || answer->status() > 599)
+		return api::error_response(answer->status() == 413 ? 413 : 502, printable(answer->body()));
+	return {answer->status(), answer->body(), printable(answer->content_type()), headers_of(*answer)};
+}
+
 std::string own_id_in(const Link *link)
 {
 	const auto id = [](fabric::Fabric &own) -> Result<std::string> {
@@ -119,8 +129,25 @@ std::optional<api::Response> RequestRouter::forward(std::string_view id, const s
 	if (link && !request.peer.starts_with(routed_peer_prefix))
 		for (const fabric::NodeId node : key_trusted_peers())
 			if (fabric::name_of_node(node) == id)
-				return send({link, node}, {method, request});
+				return std::move(send(*link, {node}, {method, request}).front());
 	return std::nullopt;
+}
+
+std::map<std::string, api::Response> RequestRouter::forward_to_all(const std::vector<std::string> &ids,
+								   const api::PassedRequest &passed)
+{
+	const Link *link = key_trusted_link();
+	std::vector<fabric::NodeId> nodes = key_trusted_peers();
+	std::erase_if(nodes, [&](fabric::NodeId node) {
+		return std::ranges::count(ids, fabric::name_of_node(node)) == 0;
+	});
+	if (!link || nodes.empty())
+		return {};
+	std::vector<api::Response> responses = send(*link, nodes, passed);
+	std::map<std::string, api::Response> by_id;
+	for (std::size_t i = 0; i < nodes.size(); i++)
+		by_id.emplace(fabric::name_of_node(nodes[i]), std::move(responses[i]));
+	return by_id;
 }
 
 auto RequestRouter::destination_named(std::string_view name) const -> Result<std::optional<Destination>>
@@ -177,7 +204,8 @@ api::Response RequestRouter::route(const api::PassedRequest &passed)
 		return api::error_response(destination.error());
 	if (!*destination)
 		return api::error_response(503, "the node that has the session has just left: try again");
-	api::Response response = send(**destination, passed);
+	api::Response response =
+		std::move(send(*(*destination)->link, {(*destination)->node}, passed).front());
 	// An untrusted member can own a session, but must not serve a page under this node's name.
 	std::erase_if(response.headers, [](const auto &header) {
 		return std::ranges::count(relayed_headers, lower(header.first)) == 0;
@@ -188,7 +216,8 @@ api::Response RequestRouter::route(const api::PassedRequest &passed)
 	return response;
 }
 
-api::Response RequestRouter::send(const Destination &to, const api::PassedRequest &passed)
+std::vector<api::Response> RequestRouter::send(const Link &link, const std::vector<fabric::NodeId> &nodes,
+					       const api::PassedRequest &passed)
 {
 	v1::gossip::Direct message;
 	v1::gossip::Request &request = *message.mutable_request();
@@ -197,21 +226,18 @@ api::Response RequestRouter::send(const Destination &to, const api::PassedReques
 	request.set_query(passed.request.query);
 	request.set_body(passed.request.body);
 	copy_headers(passed.request.headers, request);
-	const bool has_room = routing_count_++ < routing_limit_count;
-	const auto answer =
-		has_room ? messages_.request(*to.link, {to.node}, std::move(message), routing_timeout).front()
-			 : std::nullopt;
+	std::vector<api::Response> responses;
+	if (routing_count_++ < routing_limit_count)
+		std::ranges::transform(nodes,
+				       messages_.request(link, nodes, std::move(message), routing_timeout),
+				       std::back_inserter(responses), routed_response);
+	else
+		responses.assign(
+			nodes.size(),
+			api::error_response(503, text("too many requests wait for other members: at most ",
+						      routing_limit_count, " at a time")));
 	routing_count_--;
-	if (!answer)
-		return has_room ? api::error_response(
-					  504, text("member ", fabric::name_of_node(to.node),
-						    " has not answered: the request may have taken effect"))
-				: api::error_response(
-					  503, text("too many requests wait for other members: at most ",
-						    routing_limit_count, " at a time"));
-	if (answer->content_type().empty() || answer->status() < 200 || answer->status() > 599)
-		return api::error_response(answer->status() == 413 ? 413 : 502, printable(answer->body()));
-	return {answer->status(), answer->body(), printable(answer->content_type()), headers_of(*answer)};
+	return responses;
 }
 
 api::Headers RequestRouter::own_header() const

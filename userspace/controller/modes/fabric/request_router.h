@@ -8,13 +8,14 @@
 // The receiver checks the credentials itself, and never routes the request again.
 #pragma once
 
+#include "api/handling/peers.h"
 #include "api/http/server.h"
 #include "controller/modes/fabric/direct_messages.h"
 #include "controller/modes/fabric/links.h"
 
 namespace neuwerk::daemon {
 
-inline constexpr std::string_view node_header = "x-neuwerk-node";
+using api::node_header;
 
 // Safe from every thread, except set_locator().
 class RequestRouter {
@@ -43,13 +44,16 @@ public:
 	// Returns the header that routes a request to this node, or none if routing is off.
 	[[nodiscard]] api::Headers own_header() const;
 
-	// These three concern the members that trust the same shared key.
+	// These four concern the members that trust the same shared key.
 	[[nodiscard]] std::string own_id() const;                // empty: this node trusts no key
 	[[nodiscard]] std::vector<std::string> peer_ids() const; // of those that are up
 	// Returns that member's unfiltered response. Returns nullopt if the caller must handle the request
 	// itself: the id names no peer that is up, or another member has routed the request here.
 	[[nodiscard]] std::optional<api::Response> forward(std::string_view id, const std::string &method,
 							   const api::Request &request);
+	// Sends the request to those of the members that are up, in parallel. Returns their responses by id.
+	[[nodiscard]] std::map<std::string, api::Response> forward_to_all(const std::vector<std::string> &ids,
+									  const api::PassedRequest &passed);
 
 private:
 	struct Destination {
@@ -60,7 +64,8 @@ private:
 	[[nodiscard]] std::vector<fabric::NodeId> key_trusted_peers() const;
 	[[nodiscard]] Result<std::optional<Destination>> destination_named(std::string_view name) const;
 	[[nodiscard]] Result<std::optional<Destination>> destination_of(const api::Request &request) const;
-	[[nodiscard]] api::Response send(const Destination &to, const api::PassedRequest &passed);
+	[[nodiscard]] std::vector<api::Response>
+	send(const Link &link, const std::vector<fabric::NodeId> &nodes, const api::PassedRequest &passed);
 	[[nodiscard]] DirectMessages::Response handle(const Link &link, fabric::NodeId from,
 						      const v1::gossip::Request &request);
 

@@ -1,8 +1,12 @@
 // Serves the routes of a leaderless cluster, and adds the number of copies to the answer of each write.
 #include "controller/modes/leaderless/leaderless_node.h"
 
+#include "api/handling/services.h"
 #include "base/printable.h"
 #include "base/text.h"
+#include "controller/modes/fabric/fabric_node.h"
+#include "controller/modes/fabric/fabric_peers.h"
+#include "controller/modes/leaderless/leaderless_peers.h"
 #include "controller/modes/leaderless/replication_thread.h"
 #include "store/records/records.h"
 
@@ -78,8 +82,15 @@ api::Response no_content(const auto &result)
 
 } // namespace
 
-void LeaderlessNode::add_routes(api::Routes &routes, api::Services &)
+void LeaderlessNode::add_routes(api::Routes &routes, api::Services &services)
 {
+	const auto send = [this, &services](const api::Call &call, const std::vector<std::string> &ids,
+					    api::PassedRequest passed) {
+		return add_local_token(services.identity, call, passed).map([&] {
+			return fabric_.router().forward_to_all(ids, passed);
+		});
+	};
+	services.peers.push_back(std::make_shared<LeaderlessPeers>([this] { return status(); }, send));
 	using api::Method;
 	const auto add = [&](Method method, std::string_view path, std::string_view summary,
 			     std::function<api::Response(const api::Call &)> handle) {

@@ -1,6 +1,7 @@
 // Opens the records, and passes their changes to the policy controller and the settings.
 #include "controller/modes/raft/cluster_node.h"
 
+#include "api/members/raft_peers.h"
 #include "base/disk_space.h"
 #include "base/text.h"
 #include "controller/modes/raft/catch_up.h"
@@ -58,6 +59,8 @@ void ClusterNode::stop()
 
 void ClusterNode::add_routes(api::Routes &routes, api::Services &services)
 {
+	if (services.cluster)
+		services.peers.push_back(std::make_shared<api::RaftPeers>(*services.cluster));
 	api::add_cluster_routes(routes, services);
 	const auto &gossip = context_.config.gossip;
 	routes.push_back(

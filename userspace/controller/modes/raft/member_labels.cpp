@@ -1,7 +1,8 @@
 // Collects the labels of all members that answer. This needs no leader.
 #include "controller/modes/raft/member_labels.h"
 
-#include "api/members/fan_out.h"
+#include "api/members/peer_queries.h"
+#include "api/members/raft_peers.h"
 #include "controller/modes/raft/cluster_routes.h"
 
 #include <boost/asio/ip/host_name.hpp>
@@ -11,7 +12,6 @@ namespace neuwerk::api {
 
 namespace {
 
-constexpr std::string_view labels_path = "/api/v1/cluster/labels";
 constexpr std::string_view labels_schema = R"({"type": "object", "properties": {
 "items": {"type": "array", "items": {"type": "object", "properties": {"uuid": {"type": "string"},
 "name": {"type": "string"}, "zone": {"type": "string"}, "version": {"type": "string"}}}},
@@ -46,12 +46,10 @@ Response list_labels(Services &services, const MemberLabels &own, const Call &ca
 			{"version", own.version}};
 		return "[" + boost::json::serialize(labels) + "]";
 	});
-	if (asks_one_node(services, call))
-		return one_node_envelope(items);
-	Request local = call.request;
-	local.query = "consistency=local"; // Each member answers only for itself.
 	LabelList list;
-	return fan_out(services, {local, call.subject, {}, call.is_local}, labels_path, items, list);
+	return merged_report(services, call,
+			     {Report::Kind::raft_labels, std::string(labels_path), "consistency=local"},
+			     items, list);
 }
 
 } // namespace

@@ -129,8 +129,7 @@ Result<boost::json::object> PolicyAdvisor::rule_page(api::Services &services, co
 		    index.and_then([&](const auto &rules) { return rules->check_group(wanted.group); });
 	    !known)
 		return tl::unexpected(known.error());
-	auto all = cluster_rule_counts(status_.other_members(services), call, status_.traffic(),
-				       wanted.unused_since_s.has_value());
+	auto all = cluster_rule_counts(services, call, status_.traffic(), wanted.unused_since_s.has_value());
 	if (!all)
 		return tl::unexpected(all.error());
 	boost::json::object &response = all->envelope;
@@ -140,7 +139,7 @@ Result<boost::json::object> PolicyAdvisor::rule_page(api::Services &services, co
 								     : (*index)->page(wanted, all->counts);
 	boost::json::array &notes = response["notes"].emplace_array();
 	if (!is_complete)
-		notes.emplace_back(is_control_plane ? "Each data plane counts its own rule hits, so a "
+		notes.emplace_back(is_control_plane ? "Data planes do not report their open flows, so a "
 						      "control plane lists no rule as unused."
 						    : "The rule hits of some members are missing, so no rule "
 						      "is listed as unused.");
@@ -154,9 +153,6 @@ void PolicyAdvisor::add_routes(api::Routes &routes, api::Services &services)
 {
 	ProposalDependencies deps{services, status_, dns_,
 				  std::bind_front(&PolicyAdvisor::rule_page, this, std::ref(services))};
-	for (const api::Route &route : routes) // A later route replaces an earlier one.
-		if (route.path == "/api/v1/audit/findings")
-			deps.list_findings = route.handle;
 	// Each of these requests compiles the policy twice on the control thread.
 	const auto one_at_a_time = [&](auto handle) {
 		return [this, deps, handle](const api::Call &call) {

@@ -23,8 +23,7 @@ namespace json = boost::json;
 constexpr std::int64_t default_window_s = std::int64_t{7} * 86'400;
 // Of each type. The route returns fewer than this node can read from its own database.
 constexpr std::uint32_t listed_finding_limit_count = 10'000, own_finding_limit_count = 100'000;
-constexpr std::uint32_t routed_finding_limit_count = 2000; // fit into one message of a fabric
-constexpr std::size_t listed_limit_count = 1000;           // skipped destinations, and unused rules
+constexpr std::size_t listed_limit_count = 1000; // skipped destinations, and unused rules
 
 Result<suggest::Evaluator> load_policy(const ProposalDependencies &deps, const std::string &document)
 {
@@ -138,34 +137,13 @@ std::string findings_query(const std::string &type, std::int64_t since_s, std::u
 	return text("finding_type=", type, "&since=", since_s, "&limit=", limit);
 }
 
-// GET /audit/findings describes only one member of a leaderless cluster.
-Result<> collect_routed_findings(const OtherMembers &members, const api::Call &call, const std::string &type,
-				 std::int64_t since_s, Evidence &evidence)
-{
-	std::size_t count = 0;
-	const auto add = [&](const json::value &item) {
-		evidence.findings.push_back(observe::finding_of_json(json::serialize(item)).value());
-		if (++count == routed_finding_limit_count)
-			evidence.notes.insert(text("Each other member sends only its newest ", count,
-						   " findings of a type. Ask those members, too."));
-	};
-	return members
-		.ask(call, "/api/v1/audit/findings/local",
-		     findings_query(type, since_s, routed_finding_limit_count), add)
-		.map([&](const json::object &envelope) { evidence.add_errors(envelope); });
-}
-
 Result<> collect_findings(const ProposalDependencies &deps, const api::Call &call, const std::string &type,
 			  std::int64_t since_s, Evidence &evidence)
 {
-	if (const OtherMembers members = deps.status.other_members(deps.services);
-	    !members.records_fabric.empty())
-		if (auto routed = collect_routed_findings(members, call, type, since_s, evidence); !routed)
-			return routed;
 	api::Request request = call.request;
-	request.path = "/api/v1/audit/findings";
 	request.query += '&' + findings_query(type, since_s, listed_finding_limit_count);
-	const api::Response response = deps.list_findings({request, call.subject, {}, call.is_local});
+	const api::Response response = api::audit_findings(deps.services, deps.status.reports(),
+							   {request, call.subject, {}, call.is_local}, true);
 	const json::object envelope = json::parse(response.body).as_object();
 	if (response.status != 200)
 		return fail(ErrorKind::unavailable, std::string(envelope.at("error").as_string()));

@@ -12,8 +12,6 @@ struct ProposalDependencies {
 	Status &status;
 	const NameLookup &dns;
 	std::function<Result<boost::json::object>(const api::Call &, const RuleIndex::Query &)> rule_page;
-	// The handler of GET /audit/findings, which also collects the findings of members and data planes.
-	std::function<api::Response(const api::Call &)> list_findings = {};
 };
 
 [[nodiscard]] api::Response suggest_rules(const ProposalDependencies &deps, const api::Call &call);
