@@ -1,7 +1,9 @@
 """Tests the runner behind scripts/test, with the real ctest over small shell commands."""
 import contextlib
 import io
+import itertools
 import os
+import random
 import subprocess
 import sys
 import tempfile
@@ -13,7 +15,7 @@ from unittest import mock
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "scripts" / "lib"))
 import changes  # noqa: E402
-from suite import runner, sanitizers, shards, stages  # noqa: E402
+from suite import rotation, runner, sanitizers, shards, stages  # noqa: E402
 from suite.commands import Commands, DeadlineReached  # noqa: E402
 from suite.report import Report  # noqa: E402
 from suite.runner import Batch, Program, Runner  # noqa: E402
@@ -123,6 +125,26 @@ class Running(InFolder):
         self.assertRegex(self.summary(), "busy .*ok\nidle-broken .*FAILED\nidle-waits .*ok\nboth .*FAILED")
         self.assertEqual((both.minutes, self.summary().splitlines()[-1]), (2, "2 passed, 1 failed"))
 
+    def test_a_case_without_its_counterpart_fails_only_in_ci(self):
+        for is_ci in (False, True):
+            self.runner.report = Report(skips_fail=is_ci)
+            self.runner.test(self.batch(slow=UNITTEST, alone=UNITTEST.replace("an hour", "needs kube-apiserver")))
+            self.assertEqual(self.runner.report.failed, int(is_ci))
+            self.assertIn("needs kube-apiserver", self.summary())
+
+    def test_only_a_shard_that_passed_or_had_a_whole_turn_counts_as_run(self):
+        def cut_off(runner):
+            runner.commands.deadline = time.time() + 300
+            raise DeadlineReached
+
+        listed = [Stage("passes", lambda each: each.check("true"), 1), Stage("fails", lambda each: each.check("false"), 1),
+                  Stage("endless", cut_off, 1), Stage("late", cut_off, 1), Stage("left-out", print, 10)]
+        self.runner.commands.deadline = time.time() + 3600
+        with mock.patch.object(rotation, "HISTORY", self.folder / "history"), mock.patch.object(stages, "SHARDS", listed):
+            self.assertEqual(rotation.last_runs(), {})
+            stages.run(self.runner, listed)
+            self.assertEqual(set(rotation.last_runs()), {"passes", "endless"})
+
     def test_a_sanitizer_report_is_a_failure(self):
         (self.folder / "report.neuwerkd.7").write_text("==7==ERROR\nSUMMARY: AddressSanitizer: 8 byte(s) leaked\n")
         sanitizers.add_reports(self.runner, self.folder)
@@ -140,14 +162,40 @@ class Selection(unittest.TestCase):
     def test_shards_with_changed_paths_come_first_and_every_shard_gets_its_turn(self):
         a, b, c, d = listed = [Stage(name, print, 1, (f"{name}/",)) for name in "abcd"]
         changed = {Path("b/x.cpp"), Path("d/y.cpp"), Path("README.md")}
-        self.assertEqual(shards.in_rotation(listed, changed, 0), [b, d, a, c])
-        self.assertEqual(shards.in_rotation(listed, changed, 1), [b, d, c, a])
-        self.assertEqual([shards.in_rotation(listed, set(), turn)[0] for turn in range(4)], listed)
+        self.assertEqual(rotation.changed_first(listed, changed, 0), [b, d, a, c])
+        self.assertEqual(rotation.changed_first(listed, changed, 1), [b, d, c, a])
+        self.assertEqual([rotation.changed_first(listed, set(), turn)[0] for turn in range(4)], listed)
 
     def test_every_path_of_a_shard_exists(self):
         for shard in shards.SHARDS:
             for prefix in shard.paths:
                 self.assertTrue(any(ROOT.glob(f"{prefix}*")), (shard.name, prefix))
+
+
+class Rotation(unittest.TestCase):
+    """Simulates 25 CI runs in which every path has changed."""
+
+    def never_started(self, turns, spare_minutes, keeps_machine):
+        changed, last_run = {Path(f"{prefix}x") for shard in shards.SHARDS for prefix in shard.paths}, {}
+        for number, turn in enumerate(turns, 1):
+            left = spare_minutes
+            for shard in rotation.ci_order(shards.SHARDS, changed, last_run if keeps_machine else {}, turn):
+                if shard.minutes <= left:
+                    left -= shard.minutes
+                    last_run[shard.name] = number
+        return [shard.name for shard in shards.SHARDS if shard.name not in last_run]
+
+    def test_every_shard_starts_on_one_machine_whatever_the_commit_counts(self):
+        for seed, spare_minutes in itertools.product(range(5), (20, 45)):
+            turns = sorted(random.Random(seed).sample(range(1000), 25))
+            self.assertEqual(self.never_started(turns, spare_minutes, keeps_machine=True), [], seed)
+
+    def test_every_shard_starts_if_each_commit_gets_a_new_machine(self):
+        for first in (0, 7, 1234):
+            self.assertEqual(self.never_started(range(first, first + 25), 32, keeps_machine=False), [], first)
+
+    def test_no_shard_takes_much_more_than_ten_minutes(self):
+        self.assertEqual([shard.name for shard in shards.SHARDS if shard.minutes > 12], [])
 
 
 class Changes(InFolder):

@@ -5,6 +5,7 @@
 
 #include <doctest/doctest.h>
 
+#include <cstdio>
 #include <cstdlib>
 
 namespace neuwerk::simulator {
@@ -28,8 +29,12 @@ struct Harvest {
 #else
 	constexpr std::uint64_t slowness = 1;
 #endif
-	Harvest harvest{.sum = {}, .seeds = seeds / slowness};
-	for (std::uint64_t seed = 1; seed <= harvest.seeds; seed++) {
+	unsigned part = 1, part_count = 1; // NW_PART=2/3 runs the second third of the seeds.
+	if (const char *wanted = std::getenv("NW_PART"))
+		REQUIRE(std::sscanf(wanted, "%u/%u", &part, &part_count) == 2);
+	REQUIRE((part >= 1 && part <= part_count));
+	Harvest harvest{.sum = {}, .seeds = seeds / slowness / part_count};
+	for (std::uint64_t seed = (part - 1) * harvest.seeds + 1; seed <= part * harvest.seeds; seed++) {
 		const Plan plan{.flags = usual_flags()[seed % usual_flags().size()],
 				.steps = steps,
 				.simulator = &simulator};

@@ -13,12 +13,12 @@ from .report import Report
 from .runner import Runner
 
 DESCRIPTION = """Builds and tests Neuwerk. Without a stage it runs `functional`: every functional test, once.
-`full` runs the second tier: tidy and the stages below it. `rotation` runs those below it in the order of CI.
-The first word of a name, such as `asan`, selects all stages that start with it."""
+`full` runs the second tier: tidy and the stages below it. `rotation` runs the shards among them in the order of CI.
+The first words of a name, such as `asan` or `soak-raft`, select all stages that start with them."""
 
 
 def arguments() -> argparse.Namespace:
-    listing = "".join(f"\n  {stage.name:18} {stage.minutes:3}" for stage in stages.STAGES)
+    listing = "".join(f"\n  {stage.name:20} {stage.minutes:3}" for stage in stages.STAGES)
     parser = argparse.ArgumentParser("scripts/test", description=DESCRIPTION,
                                      epilog=f"stages, and their minutes on two cores once they are built:{listing}",
                                      formatter_class=argparse.RawDescriptionHelpFormatter)

@@ -6,7 +6,8 @@ from pathlib import Path
 
 from .commands import ROOT
 
-KERNELS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "neuwerk" / "kernels"
+CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "neuwerk"
+KERNELS = CACHE / "kernels"
 
 
 def obstacle_to_live_tests() -> str:

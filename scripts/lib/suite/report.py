@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 SLOWEST_SHOWN = 10
 FINDINGS_SHOWN = 6  # of one program
+MISSING_COUNTERPART = "needs "  # starts the reason of a case that lacks a program or a kernel
 DOCTEST = re.compile(r"\[doctest\] test cases:\s*\d+ \|\s*(\d+) passed \|\s*(\d+) failed")
 UNITTEST = re.compile(r"^Ran (\d+) tests? in .*\n+(?:OK|FAILED)(?: \((.*)\))?", re.MULTILINE)
 SKIPPED_CASE = re.compile(r"^(?:.* \.\.\. )?skipped ['\"](.*)['\"]$", re.MULTILINE)
@@ -45,7 +46,7 @@ def findings_in(junit: Path) -> Iterator[str]:
 
 
 class Report:
-    """With `skips_fail`, a test program that this machine cannot run counts as a failure."""
+    """With `skips_fail`, a test that this machine cannot run counts as a failure."""
 
     def __init__(self, skips_fail: bool) -> None:
         self.skips_fail = skips_fail
@@ -83,7 +84,10 @@ class Report:
             self.failed += max(counts.failed, int(status == "fail"))
             self.seconds[f"{name} ({junit.stem})"] = float(case.get("time") or 0)
             for reason in SKIPPED_CASE.findall(output):
-                self.skipped[reason].append(f"a case of {name}")
+                if reason.startswith(MISSING_COUNTERPART):
+                    self.skip_program(f"a case of {name}", reason)
+                else:
+                    self.skipped[reason].append(f"a case of {name}")
 
     def _add_program_not_run(self, name: str, case: Xml.Element, output: str) -> None:
         """ctest has one status for a program that skips itself and for one that it cannot start."""

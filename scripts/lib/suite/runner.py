@@ -63,16 +63,16 @@ class Runner:
         self.commands, self.report, self.obstacles = commands, report, obstacles
         self._configured: set[str] = set()  # presets
 
-    def _require(self, step: str, *words: object) -> None:
+    def require(self, step: str, *words: object) -> None:
         if not self.commands.run(*words):
             raise StageFailed(f"{step} failed")
 
     def install(self, group: str) -> None:
-        self._require(f"scripts/install-deps {group}", "scripts/install-deps", group)
+        self.require(f"scripts/install-deps {group}", "scripts/install-deps", group)
         self._configured.clear()  # The installation may have upgraded headers.
 
     def build(self, preset: str, *targets: str) -> None:
-        self._require(f"the build of preset {preset}", "env", f"NW_IS_CONFIGURED={'1' * (preset in self._configured)}",
+        self.require(f"the build of preset {preset}", "env", f"NW_IS_CONFIGURED={'1' * (preset in self._configured)}",
                       "bash", "-uo", "pipefail", "-c", '. scripts/lib/build.sh; nw_build "$@"', "build", preset, *targets)
         self._configured.add(preset)
 

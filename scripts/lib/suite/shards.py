@@ -1,75 +1,24 @@
-"""Lists the shards of the second tier, and puts them in the order in which CI runs them."""
-from collections.abc import Callable, Collection, Sequence
-from contextlib import AbstractContextManager
-from dataclasses import dataclass
-from pathlib import Path
+"""Lists the shards of the second tier. Each takes about ten minutes at most, so that CI can give it a turn."""
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from . import first_tier, fuzzing, sanitizers
-from .runner import Batch, Runner
-
-Action = Callable[[Runner], None]
+from .actions import Action, Soak, command, doctest_cases, images, in_generic_mode, raft_mutants, rolling_upgrade
 
 
 class Stage(NamedTuple):
     name: str
     action: Action
     minutes: int  # on two cores, when ccache has the build
-    paths: Sequence[str] = ()  # A change below one of these prefixes moves the shard to the front in CI.
+    paths: Sequence[str] = ()  # A change below one of these prefixes moves the shard forward in CI.
     is_idle: bool = False  # It mostly waits, so `full` runs it beside the other shards. Its action is a Soak.
-
-
-def command(*words: str) -> Action:
-    def action(runner: Runner) -> None:
-        runner.install("offline")
-        runner.check(*words)
-    return action
-
-
-@dataclass(frozen=True)
-class Soak:
-    """An action that runs the tests with their long counts."""
-    tests: Sequence[str]
-    preset: str = "dev"
-    target: str = "all"
-    packages: str = "offline"  # a further group of scripts/install-deps
-
-    def running(self, runner: Runner) -> AbstractContextManager[None]:
-        """Installs and builds what the tests need. They run in the background of a `with` block."""
-        first_tier.install(runner)
-        if programs := runner.named(self.preset, self.tests):
-            runner.install(self.packages)
-            runner.build(self.preset, self.target)
-        return runner.testing(Batch(f"soak-{self.tests[0]}", self.preset, programs, environment={"NW_SOAK": "1"}))
-
-    def __call__(self, runner: Runner) -> None:
-        with self.running(runner):
-            pass
-
-
-def images(*tests: str) -> Action:
-    """The tests boot the packages and images of a release in QEMU. They share the images, so they run in turn."""
-    def action(runner: Runner) -> None:
-        first_tier.install(runner)
-        if programs := runner.named("release", tests):
-            runner.install("image-test")
-            runner.build("release", "product")
-            runner.test(Batch("images", "release", programs, jobs=1))
-    return action
-
-
-def in_generic_mode(*tests: str) -> Action:
-    def action(runner: Runner) -> None:
-        first_tier.install(runner)
-        if programs := runner.named("dev", tests):
-            runner.build("dev", "live_programs")
-            runner.test(Batch("generic", "dev", programs, environment={"NW_PORT_MODE": "generic"}))
-    return action
 
 
 CODE = ("bpf/", "userspace/", "cli/", "proto/", "cmake/")
 RAFT = ("userspace/store/consensus/", "userspace/store/state/", "userspace/cluster/raft/", "userspace/cluster/pki/",
         "userspace/cluster/enrolment/", "userspace/controller/modes/raft/", "userspace/base/storage/")
+FABRIC = ("userspace/cluster/fabric/", "userspace/controller/modes/fabric/", "userspace/features/sessions/", "userspace/features/blocklist/")
+SIMULATORS = ["simulator_test", "cluster_simulator_test"]
 PACKAGING = ("userspace/packaging/", "vm-images/", "scripts/package", "cmake/install", "tests/images/")
 PARSERS = ("tests/fuzz/", "bpf/path/", *(f"userspace/{module}/" for module in (
     "base", "policy", "features/dns", "proxy/protocols", "store/identity", "cluster",
@@ -79,7 +28,11 @@ TIDY = Stage("tidy", command("scripts/tidy"), 1)
 SHARDS = [
     Stage("asan-unit", sanitizers.asan_unit, 9, CODE),
     Stage("asan-live", sanitizers.asan_live, 3, CODE),
-    Stage("tsan", sanitizers.tsan, 3, ("userspace/",)),
+    Stage("tsan-unit", sanitizers.tsan_unit, 3, ("userspace/",)),
+    Stage("tsan-proxy", sanitizers.tsan_proxy, 3, ("userspace/proxy/", "userspace/policy/inspection/")),
+    Stage("tsan-poller", sanitizers.tsan_poller, 3, ("userspace/dataplane/",)),
+    Stage("variants", first_tier.variants, 8, (*CODE, "tests/")),
+    Stage("upgrade", rolling_upgrade, 4, CODE),
     Stage("fuzz", fuzzing.fuzz, 4, PARSERS),
     Stage("soak-kernel", Soak(["qemu_virtio", "qemu_inspection"]), 8, ("bpf/", "userspace/dataplane/", "tests/qemu/")),
     Stage("soak-kernel-proxy", Soak(["qemu_proxy"], packages="clients"), 12,
@@ -94,15 +47,16 @@ SHARDS = [
           ("bpf/", "userspace/dataplane/")),
     Stage("mutants-policy", command("tests/properties/run-mutants"), 6, ("userspace/policy/", "tests/properties/")),
     Stage("mutants-nat", command("tests/properties/run-mutants", "--nat"), 6, ("userspace/dataplane/flows/",)),
-    Stage("mutants-raft", command("tests/simulator/run-mutants"), 15, (*RAFT, "tests/simulator/")),
-    Stage("soak-raft", Soak(["simulator_test", "cluster_simulator_test", "powerloss_test"]), 20,
-          (*RAFT, "tests/simulator/", "tests/powerloss/")),
-    Stage("soak-cluster", Soak(["e2e_cluster_nights", "e2e_cluster_changes"]), 30, RAFT, is_idle=True),
+    *(Stage(f"mutants-raft-{part}", raft_mutants(part, 2), 10, (*RAFT, "tests/simulator/")) for part in (1, 2)),
+    *(Stage(f"soak-raft-{part}", Soak(SIMULATORS, "release", " ".join(SIMULATORS), environment={"NW_PART": f"{part}/2"}), 10,
+            (*RAFT, "tests/simulator/")) for part in (1, 2)),
+    Stage("soak-raft-powerloss", Soak(["powerloss_test"], "release", "powerloss_test"), 5, (*RAFT, "tests/powerloss/")),
+    Stage("soak-cluster", Soak(["e2e_cluster_nights", "e2e_cluster_changes"], environment={"NW_ROUNDS": "50"}), 10, RAFT),
     Stage("soak-appliance", Soak(["e2e_links", "e2e_start"]), 10, ("userspace/controller/host/", "userspace/controller/supervision/")),
     # Its limit on CPU time is a promise about the release.
     Stage("soak-bodies", Soak(["e2e_hostile_bodies"], "release", "product"), 5,
           ("userspace/api/", "userspace/base/yaml/", "userspace/policy/node/")),
-    Stage("soak-dns", Soak(["names_test", "names_lifetime", "hosts_property_test"]), 10, ("userspace/features/dns/",)),
+    Stage("soak-dns", Soak(["names_test", "names_lifetime", "hosts_property_test"]), 10, ("userspace/features/dns/", "userspace/policy/dns/")),
     Stage("soak-proxy", Soak(["service_http", "service_real_clients", "engine_bounds", "engine_http2"], packages="clients"), 10,
           ("userspace/proxy/", "tests/proxy/", "userspace/features/service_plane/", "tests/service/")),
     Stage("soak-protocols", Soak(["service_protocols"], packages="clients"), 4,
@@ -112,24 +66,27 @@ SHARDS = [
     Stage("soak-clients", Soak(["names_real_clients", "service_data_plane"], packages="clients"), 5,
           ("userspace/features/dns/", "tests/names/", "userspace/features/interception_ca/")),
     Stage("soak-distribution", Soak(["fleet_simulator_test", "e2e_distribution_outage", "e2e_distribution_scale"]), 5,
-          ("userspace/cluster/distribution/",)),
+          ("userspace/cluster/distribution/", "userspace/controller/modes/distribution/")),
     Stage("soak-kubernetes", Soak(["sets_kubernetes"], "release", "product", "kubernetes"), 8,
           ("userspace/features/kubernetes/", "userspace/controller/sets/named/", "tests/sets/")),
     Stage("soak-suggest", Soak(["suggest_routes"]), 3, ("userspace/features/suggest/", "userspace/telemetry/usage/")),
-    Stage("soak-leaderless", Soak(["leaderless_simulator_test"]), 3, ("userspace/cluster/leaderless/",)),
-    Stage("soak-gossip", Soak(["fabric_simulator_test"]), 20, ("userspace/cluster/fabric/",)),
+    Stage("soak-leaderless", Soak(["leaderless_simulator_test"], "release", "leaderless_simulator_test"), 3, ("userspace/cluster/leaderless/",)),
+    Stage("soak-gossip-scale", doctest_cases("fabric_simulator_test", "--test-case=members start*"), 10, FABRIC[:1]),
+    Stage("soak-gossip-faults", doctest_cases("fabric_simulator_test", "--test-case-exclude=members start*"), 10, FABRIC[:1]),
     Stage("soak-logins", Soak(["fabric_shared_logins", "fabric_restrictions"]), 5, ("userspace/controller/modes/fabric/", "userspace/features/sessions/")),
-    Stage("soak-kernel-volume", Soak(["qemu_proxy_volume"], packages="clients"), 15),
-    Stage("soak-fabric", Soak(["fabric_state"]), 75, ("userspace/cluster/fabric/", "userspace/features/sessions/", "userspace/features/blocklist/"), is_idle=True),
+    *(Stage(f"soak-kernel-volume-{part}", Soak(["qemu_proxy_volume"], packages="clients", environment={"NW_PART": f"{part}/2"}), 10)
+      for part in (1, 2)),
+    Stage("soak-fabric-split", Soak(["fabric_state"], environment={"NW_CASES": "Caches.*"}), 11, FABRIC),
+    Stage("soak-fabric-loss", Soak(["fabric_state"], environment={"NW_CASES": "Loss.*", "NW_LOSS_SECONDS": "540"}), 10, FABRIC),
     Stage("images-packages", images("images_debian_packages", "images_packages"), 10, PACKAGING),
-    Stage("images-appliance", images("images_single", "images_same_bytes", "images_cluster"), 20, PACKAGING),
-    Stage("images-platforms", images("images_formats", "images_platforms"), 20, (*PACKAGING, "userspace/dataplane/publish/")),
+    Stage("images-appliance", images("images_single"), 10, PACKAGING),
+    Stage("images-cluster", images("images_cluster"), 8, PACKAGING),
+    Stage("images-formats", images("images_formats", "images_same_bytes"), 8, PACKAGING),
+    *(Stage(f"images-platforms-{part}", images("images_platforms", part=f"{part}/2"), 10, (*PACKAGING, "userspace/dataplane/publish/"))
+      for part in (1, 2)),
 ]
-
-
-def in_rotation(shards: Sequence[Stage], changed: Collection[Path], turn: int) -> list[Stage]:
-    """The shards whose paths changed come first, in their order. The others start at another one in every turn."""
-    touched = [shard for shard in shards if any(str(path).startswith(tuple(shard.paths)) for path in changed)]
-    others = [shard for shard in shards if shard not in touched]
-    first = turn % len(others) if others else 0
-    return touched + others[first:] + others[:first]
+# The tests of soak-cluster and soak-fabric-loss at their full length, which no CI run has the time for.
+ENDURANCE = [
+    Stage("endurance-cluster", Soak(["e2e_cluster_nights"]), 35, is_idle=True),
+    Stage("endurance-fabric", Soak(["fabric_state"], environment={"NW_CASES": "Loss.*"}), 62, is_idle=True),
+]

@@ -5,23 +5,24 @@ from collections.abc import Iterator, Sequence
 
 import changes
 
-from . import first_tier
+from . import first_tier, rotation
+from .actions import Soak
 from .commands import ROOT, DeadlineReached
 from .report import clock
 from .runner import Runner, StageFailed
-from .shards import SHARDS, TIDY, Soak, Stage, in_rotation
+from .shards import ENDURANCE, SHARDS, TIDY, Stage
 
 FIRST_TIER = Stage("functional", first_tier.functional, 12)
-STAGES = [FIRST_TIER, Stage("unit", first_tier.unit, 4), Stage("live", first_tier.live, 10), TIDY, *SHARDS]
+STAGES = [FIRST_TIER, Stage("unit", first_tier.unit, 4), Stage("live", first_tier.live, 10), TIDY, *SHARDS, *ENDURANCE]
 
 
 def selected_by(word: str) -> list[Stage]:
     """`asan` selects asan-unit and asan-live. An unknown word selects nothing."""
     if word == "full":
-        return [overlapped("full", [TIDY, *SHARDS])]
+        return [overlapped("full", [TIDY, *SHARDS, *ENDURANCE])]
     if word == "rotation":
-        return in_rotation(SHARDS, changes.recent(ROOT), changes.commit_count(ROOT))
-    return [stage for stage in STAGES if word in (stage.name, stage.name.partition("-")[0])]
+        return rotation.ci_order(SHARDS, changes.recent(ROOT), rotation.last_runs(), changes.commit_count(ROOT))
+    return [stage for stage in STAGES if stage.name == word] or [stage for stage in STAGES if stage.name.startswith(f"{word}-")]
 
 
 def outcome_of(runner: Runner, stage: Stage) -> str:
@@ -36,14 +37,19 @@ def outcome_of(runner: Runner, stage: Stage) -> str:
         runner.report.fail(f"{stage.name}: {failure}")
     except DeadlineReached:
         outcome = "cut off at the deadline"
-    return outcome if runner.report.failed == failed_before else "FAILED"
+    if runner.report.failed != failed_before:
+        return "FAILED"
+    # A shard that was cut off stays overdue, unless it had a whole turn: it would otherwise block the others for good.
+    if stage in SHARDS and (outcome == "ok" or (seconds_left or 0) >= rotation.OVERDUE_MINUTES * 60):
+        rotation.record_run(stage)
+    return outcome
 
 
 def run(runner: Runner, stages: Sequence[Stage]) -> None:
     for stage in stages:
         start = time.monotonic()
         outcome = outcome_of(runner, stage)
-        runner.report.stages.append(f"{stage.name:18} {clock(time.monotonic() - start):>8}  {outcome}")
+        runner.report.stages.append(f"{stage.name:20} {clock(time.monotonic() - start):>8}  {outcome}")
         print("==", runner.report.stages[-1])
 
 

@@ -1,0 +1,85 @@
+"""Defines the kinds of action that the shards of the second tier consist of."""
+import re
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import AbstractContextManager
+from dataclasses import dataclass, field
+
+from . import first_tier
+from .commands import BUILD, ROOT
+from .runner import Batch, Runner
+
+Action = Callable[[Runner], None]
+LAST_RELEASE = "40464886"
+
+
+def command(*words: str) -> Action:
+    def action(runner: Runner) -> None:
+        runner.install("offline")
+        runner.check(*words)
+    return action
+
+
+@dataclass(frozen=True)
+class Soak:
+    """An action that runs the tests with their long counts."""
+    tests: Sequence[str]
+    preset: str = "dev"
+    targets: str = "all"
+    packages: str = "offline"  # a further group of scripts/install-deps
+    environment: Mapping[str, str] = field(default_factory=dict)
+
+    def running(self, runner: Runner) -> AbstractContextManager[None]:
+        """Installs and builds what the tests need. They run in the background of a `with` block."""
+        first_tier.install(runner)
+        if programs := runner.named(self.preset, self.tests):
+            runner.install(self.packages)
+            runner.build(self.preset, *self.targets.split())
+        name = re.sub(r"\W", "-", " ".join(["soak", self.tests[0], *self.environment.values()]))
+        return runner.testing(Batch(name, self.preset, programs, environment={"NW_SOAK": "1", **self.environment}))
+
+    def __call__(self, runner: Runner) -> None:
+        with self.running(runner):
+            pass
+
+
+def images(*tests: str, part: str = "1/1") -> Action:
+    """The tests boot the packages and images of a release in QEMU. They share the images, so they run in turn."""
+    def action(runner: Runner) -> None:
+        first_tier.install(runner)
+        if programs := runner.named("release", tests):
+            runner.install("image-test")
+            runner.build("release", "product")
+            runner.test(Batch("images", "release", programs, jobs=1, environment={"NW_PART": part}))
+    return action
+
+
+def in_generic_mode(*tests: str) -> Action:
+    def action(runner: Runner) -> None:
+        first_tier.install(runner)
+        if programs := runner.named("dev", tests):
+            runner.build("dev", "live_programs")
+            runner.test(Batch("generic", "dev", programs, environment={"NW_PORT_MODE": "generic"}))
+    return action
+
+
+def doctest_cases(program: str, selection: str) -> Action:
+    """Runs some cases of a program from a release build, with their long counts."""
+    def action(runner: Runner) -> None:
+        runner.install("offline")
+        runner.build("release", program)
+        runner.check("env", "NW_SOAK=1", f"build/release/bin/{program}", selection)
+    return action
+
+
+def raft_mutants(part: int, part_count: int) -> Action:
+    names = sorted(script.stem for script in ROOT.glob("tests/simulator/mutants/*.sed"))
+    return command("tests/simulator/run-mutants", *names[part - 1::part_count])
+
+
+def rolling_upgrade(runner: Runner) -> None:
+    first_tier.install(runner)
+    if programs := runner.named("dev", ["names_upgrade"]):
+        runner.require(f"the build of release {LAST_RELEASE}", "scripts/build", LAST_RELEASE)
+        runner.build("dev", "live_programs")
+        previous = BUILD / "against" / LAST_RELEASE / "build/release/bin"
+        runner.test(Batch("upgrade", "dev", programs, environment={"NW_PREVIOUS_BIN_DIR": str(previous)}))

@@ -1,0 +1,46 @@
+"""Puts the shards in the order in which CI runs them, and records when each one last ran on this machine."""
+import contextlib
+import itertools
+from collections.abc import Collection, Mapping, Sequence
+from pathlib import Path
+
+from .machine import CACHE
+from .shards import Stage
+
+OVERDUE_MINUTES = 20  # at the start of a rotation, for the shards that ran least recently
+HISTORY = CACHE / "shards"  # The modification time of each empty file is that shard's last run.
+
+
+def last_runs() -> dict[str, float]:
+    return {path.name: path.stat().st_mtime for path in HISTORY.glob("*")}
+
+
+def record_run(shard: Stage) -> None:
+    with contextlib.suppress(OSError):  # Without a history, the commit count decides.
+        HISTORY.mkdir(parents=True, exist_ok=True)
+        (HISTORY / shard.name).touch()
+
+
+def start_minutes(shards: Sequence[Stage]) -> list[int]:
+    return list(itertools.accumulate((shard.minutes for shard in shards[:-1]), initial=0))
+
+
+def overdue(shards: Sequence[Stage], last_run: Mapping[str, float], turn: int) -> list[Stage]:
+    """Returns the shards that ran least recently. Among those that never ran, each turn starts OVERDUE_MINUTES further on."""
+    offset = turn * OVERDUE_MINUTES % sum(shard.minutes for shard in shards)
+    first = sum(start < offset for start in start_minutes(shards))
+    by_age = sorted([*shards[first:], *shards[:first]], key=lambda shard: last_run.get(shard.name, 0))
+    return by_age[:sum(start < OVERDUE_MINUTES for start in start_minutes(by_age))]
+
+
+def changed_first(shards: Sequence[Stage], changed: Collection[Path], turn: int) -> list[Stage]:
+    """The shards whose paths changed come first, in their order. The others start at another one in every turn."""
+    touched = [shard for shard in shards if any(str(path).startswith(tuple(shard.paths)) for path in changed)]
+    others = [shard for shard in shards if shard not in touched]
+    first = turn % len(others) if others else 0
+    return touched + others[first:] + others[:first]
+
+
+def ci_order(shards: Sequence[Stage], changed: Collection[Path], last_run: Mapping[str, float], turn: int) -> list[Stage]:
+    first = overdue(shards, last_run, turn)
+    return first + changed_first([shard for shard in shards if shard not in first], changed, turn)
