@@ -1,4 +1,4 @@
-# The gRPC contracts as a library: generated into the build directory.
+# Builds the gRPC interfaces as a library. The code is generated into the build directory.
 pkg_check_modules(GRPC REQUIRED IMPORTED_TARGET grpc++)
 find_program(GRPC_CPP_PLUGIN grpc_cpp_plugin REQUIRED)
 

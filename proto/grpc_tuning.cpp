@@ -1,4 +1,4 @@
-// What thousands of connections need from Abseil and OpenSSL, for which gRPC has no argument.
+// Tunes Abseil and OpenSSL for thousands of connections. gRPC has no channel argument for these settings.
 #include "proto/grpc_tuning.h"
 
 #include <absl/synchronization/mutex.h>
@@ -17,7 +17,7 @@ void release_idle_buffers(void *connection, void *, CRYPTO_EX_DATA *, int, long,
 
 void tune_grpc()
 {
-	// Debian builds Abseil with its search for deadlocks: each lock then looks through all mutexes.
+	// Debian builds Abseil with deadlock detection, which makes each lock operation search all mutexes.
 	absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
 	// OpenSSL calls it for each new connection, which otherwise keeps two buffers of 16 KiB.
 	(void)SSL_get_ex_new_index(0, nullptr, release_idle_buffers, nullptr, nullptr);

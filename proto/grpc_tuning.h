@@ -1,9 +1,9 @@
-// Settings of the libraries below gRPC that hold for a whole process.
+// Applies process-wide settings to the libraries that gRPC uses.
 #pragma once
 
 namespace neuwerk {
 
-// Once, before the first connection.
+// Call this once, before the first connection.
 void tune_grpc();
 
 } // namespace neuwerk

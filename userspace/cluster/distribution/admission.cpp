@@ -1,4 +1,4 @@
-// The checks of a Connect.
+// Implements the checks of a Connect message.
 #include "cluster/distribution/admission.h"
 
 #include "base/address.h"
@@ -13,7 +13,7 @@ struct Series {
 	std::uint64_t major, minor;
 };
 
-// Of "1.4", "1.4.2", "v1.4.2-rc1".
+// Accepts "1.4", "1.4.2" and "v1.4.2-rc1".
 std::optional<Series> series_of(std::string_view version)
 {
 	if (version.starts_with('v'))

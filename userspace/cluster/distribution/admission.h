@@ -1,5 +1,5 @@
-// Whom a parent serves. In this order: revocation, the node id of the certificate, a second instance, the
-// version, the depth of relays. TLS has checked the certificate itself before.
+// Decides whether a parent accepts a data plane. The checks run in this order: revocation, the certificate's
+// node id, a duplicate instance, the version, the relay depth. TLS has already verified the certificate.
 #pragma once
 
 #include "cluster/distribution/protocol.h"
@@ -23,10 +23,10 @@ struct AdmissionRules {
 	bool requires_node_uri = false;
 };
 
-// Each says why not; nullopt: nothing speaks against it.
+// Each check returns the reason for a rejection, or nullopt if it passes.
 [[nodiscard]] std::optional<Status> check_revocation(const v1::Directives &directives,
 						     const PeerCertificate &peer, const std::string &node_id);
-// `known`: what the fleet says under this node id.
+// `known` is the fleet table's entry for this node id.
 [[nodiscard]] std::optional<Status> check_identity(const AdmissionRules &rules, const PeerCertificate &peer,
 						   const v1::NodeFacts &node,
 						   const std::optional<v1::FleetNode> &known);

@@ -1,4 +1,4 @@
-// Signing, checking and packing bundles; the only file that knows xxHash and zstd here.
+// Signs, verifies and compresses bundles. No other file of this module uses xxHash or zstd.
 #include "cluster/distribution/bundle.h"
 
 #include "base/compression.h"
@@ -88,7 +88,7 @@ Result<Bundle> sign_bundle(v1::Manifest manifest, const Content &content, std::s
 	if (!content.compiled.empty() && content.compiled.size() <= part_limit_bytes)
 		wire.set_compiled(packed(content.compiled));
 	if (wire.ByteSizeLong() > bundle_limit_bytes)
-		wire.clear_compiled(); // data planes can do without
+		wire.clear_compiled(); // data planes can compile the document
 	if (wire.compiled().empty())
 		manifest.clear_compiled_for();
 	else

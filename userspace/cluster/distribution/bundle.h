@@ -1,4 +1,5 @@
-// A revision of the policy as it travels and is cached: a signed manifest, and the parts that it names.
+// Defines the bundle, in which a policy revision is sent and cached: a signed manifest and the parts that it
+// lists.
 #pragma once
 
 #include "base/result.h"
@@ -17,7 +18,7 @@ inline constexpr std::uint32_t bundle_format = 1;
 inline constexpr std::size_t part_limit_bytes = std::size_t{128} << 20;  // unpacked
 inline constexpr std::size_t bundle_limit_bytes = std::size_t{64} << 20; // on the wire
 
-// Why a data plane does not take a bundle.
+// The reasons for which a data plane refuses a bundle.
 namespace code {
 inline constexpr std::string_view bad_signature = "bad_signature", unknown_key = "unknown_key",
 				  unknown_format = "unknown_format", hash_mismatch = "hash_mismatch",
@@ -42,7 +43,7 @@ struct Content {
 	std::string compiled; // empty: the data plane compiles
 };
 
-// `manifest` is what `wire` says under a good signature.
+// `manifest` is the parsed manifest of `wire`, whose signature is valid.
 struct Bundle {
 	v1::Manifest manifest;
 	v1::SignedBundle wire;
@@ -51,7 +52,7 @@ struct Bundle {
 // Fills in format, digests and hash. Fails with resource_exhausted beyond the limits.
 [[nodiscard]] Result<Bundle> sign_bundle(v1::Manifest manifest, const Content &content,
 					 std::string_view private_key);
-// Nothing of a bundle is parsed or unpacked before this.
+// Call this before parsing or unpacking any part of a bundle.
 [[nodiscard]] Checked<Bundle> verify_bundle(v1::SignedBundle wire, std::string_view public_key);
 [[nodiscard]] Checked<Content> unpack_bundle(const Bundle &bundle);
 

@@ -1,4 +1,4 @@
-// The files of a data plane's cache.
+// Reads and writes the files of a data plane's cache.
 #include "cluster/distribution/bundle_cache.h"
 
 #include "base/json_fields.h"
@@ -15,7 +15,7 @@ constexpr const char *meta_file = "/config.meta.json", *compiled_file = "/config
 		     *key_file = "/signing_key", *directives_file = "/directives";
 constexpr std::string_view previous_key_file = "signing_key.previous";
 
-// Only manifest and signature are read again; the rest is for people.
+// Only the manifest and the signature are read back. The other fields are for operators.
 std::string meta_of(const Bundle &bundle, std::int64_t now_ms)
 {
 	const v1::Release &release = bundle.manifest.release();
@@ -75,7 +75,7 @@ Result<> BundleCache::add_to_history(const Bundle &bundle)
 	if (newest == bytes)
 		return {};
 	for (int age = history_count; newest && age > 1;
-	     age--) // without one, an earlier attempt has made room
+	     age--) // without `newest`, an earlier attempt has already shifted the history
 		if (auto moved = files_.rename(path_of(age - 1), path_of(age));
 		    !moved && moved.error().kind != ErrorKind::not_found)
 			return moved;

@@ -1,15 +1,15 @@
-// What a data plane keeps on disk, so that it starts without any control plane.
+// Keeps a data plane's state on disk, so that it can start without a control plane.
 //
-//   config.yaml, config.compiled   the parts of the bundle in force
+//   config.yaml, config.compiled   the parts of the active bundle
 //   config.meta.json               its signed manifest
-//   history/1 … history/3          the bundles before it, the newest first
-//   signing_key, directives        what its parents have told it
+//   history/1 … history/3          the previous bundles, the newest first
+//   signing_key, directives        as received from the node's parents
 //   signing_key.previous           the key of the bundles from before a key change
 //   trust, control_planes          see trust_list.h
 //   baseline                       see denial_meter.h
 //
-// The bundle in force enters the history before its files are replaced, so a crash at any point leaves it
-// or its successor. Nothing that is read is believed: the caller checks it like a bundle from the network.
+// The active bundle enters the history before its files are replaced, so a crash at any point leaves it or
+// its successor. Cached data is not trusted: the caller verifies it like a bundle from the network.
 #pragma once
 
 #include "base/files.h"
@@ -29,7 +29,7 @@ public:
 	// `age`: 0 to history_count. Fails with not_found where there is none.
 	[[nodiscard]] Result<v1::SignedBundle> load(int age) const;
 	[[nodiscard]] std::string path_of(int age) const;
-	// `before`: the last bundle that was loaded or saved whole; null: none. May be repeated.
+	// `before` is the last bundle that was completely loaded or saved, or null. The call may be repeated.
 	[[nodiscard]] Result<> save(const Bundle &bundle, const Bundle *before, std::int64_t now_ms);
 
 	[[nodiscard]] Result<std::string> signing_key() const; // empty: none is pinned

@@ -1,4 +1,4 @@
-// Which bundle a data plane believes.
+// Decides which bundles a data plane accepts.
 #include "cluster/distribution/bundle_keeper.h"
 
 #include "base/text.h"

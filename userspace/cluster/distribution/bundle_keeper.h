@@ -1,4 +1,4 @@
-// The bundle that a data plane has in force: whatever comes from the network or the cache passes here.
+// Manages a data plane's active bundle. Bundles from the network and from the cache both pass through it.
 //
 //   signature ─► not older ─► not expired ─► digests ─► enforce ─► cache
 #pragma once
@@ -11,25 +11,25 @@
 
 namespace neuwerk::distribution {
 
-// All or nothing: after an error the policy of before is in force.
+// Must be atomic: after an error, the previous policy is still active.
 using Enforce = std::function<Result<>(const v1::Manifest &, const Content &)>;
 
 class BundleKeeper {
 public:
-	// `signing_key` empty: the one that is pinned in the cache, or will be.
+	// An empty `signing_key` selects the key that is pinned in the cache, now or later.
 	BundleKeeper(BundleCache cache, std::string signing_key)
 	    : cache_(std::move(cache)), key_(std::move(signing_key)), is_key_configured_(!key_.empty())
 	{
 	}
 
-	// Enforces the newest generation of the cache that is sound, however old it is.
+	// Enforces the newest valid bundle in the cache, however old it is.
 	void restore(const Enforce &enforce);
 	// `new_key`, unless it is empty, verifies the bundle and then replaces the pinned key. It never
 	// replaces a configured key.
 	[[nodiscard]] Checked<> adopt(v1::SignedBundle wire, const std::string &new_key, std::int64_t now_ms,
 				      const Enforce &enforce);
 	void direct(const v1::Directives &directives);
-	// Writes what the cache lacks. A full disk keeps no policy from being enforced.
+	// Writes unsaved changes to the cache. A full disk does not prevent a policy from being enforced.
 	void save(std::int64_t now_ms);
 
 	[[nodiscard]] const std::shared_ptr<const Bundle> &in_force() const
@@ -62,7 +62,7 @@ public:
 	{
 		return directives_;
 	}
-	// What is wrong with the cache; empty: nothing.
+	// Returns an empty string if the cache has no error.
 	[[nodiscard]] const std::string &cache_error() const
 	{
 		return write_error_.empty() ? read_error_ : write_error_;
@@ -77,7 +77,7 @@ private:
 	BundleCache cache_;
 	std::string key_;
 	bool is_key_configured_, has_former_signature_ = false;
-	v1::Release floor_; // the newest that was ever in force, as far as the cache shows
+	v1::Release floor_; // the newest release that was ever active, according to the cache
 	std::shared_ptr<const Bundle> in_force_, saved_, stable_;
 	v1::Directives directives_;
 	bool are_directives_saved_ = true;

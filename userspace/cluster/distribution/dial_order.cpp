@@ -1,4 +1,4 @@
-// Rounds and pauses of a data plane's attempts to connect.
+// Implements the rounds and the backoff of a data plane's connection attempts.
 #include "cluster/distribution/dial_order.h"
 
 #include "base/text.h"

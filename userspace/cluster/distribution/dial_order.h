@@ -1,5 +1,5 @@
-// Whom a data plane dials next, and when. A round asks every parent in rendezvous order without a pause;
-// between rounds it waits for a random part of a ceiling that doubles (full jitter).
+// Decides which parent a data plane dials next, and when. A round tries every parent in rendezvous order
+// without a pause. Rounds are separated by exponential backoff with full jitter.
 #pragma once
 
 #include "base/clock.h"
@@ -25,7 +25,7 @@ using RankOf = std::function<ServiceRank(const std::string &address)>;
 							   const std::string &node_id, const RankOf &rank_of);
 
 struct DialOptions {
-	std::function<std::vector<std::string>()> parents; // asked for each round: DNS may have changed
+	std::function<std::vector<std::string>()> parents; // called for each round: DNS may have changed
 	std::vector<std::string> neighbours = {};
 	Duration retry_interval = std::chrono::seconds(5);
 	std::uint32_t seed = 1;
@@ -35,8 +35,8 @@ struct DialOptions {
 class DialOrder {
 public:
 	static constexpr Duration longest_pause = std::chrono::seconds(60);
-	static constexpr int longest_pause_intervals = 12; // and no more than so many of retry_interval
-	static constexpr Duration stable_stream = std::chrono::seconds(60); // then the ceiling begins anew
+	static constexpr int longest_pause_intervals = 12; // a second cap, in multiples of retry_interval
+	static constexpr Duration stable_stream = std::chrono::seconds(60); // then the backoff is reset
 	static constexpr Duration failover_spread = std::chrono::milliseconds(1500); // to another parent
 
 	struct Target {
@@ -46,7 +46,8 @@ public:
 
 	DialOrder(std::string node_id, DialOptions options);
 
-	// While there is no stream; nullopt: not yet. Neighbours are asked only by a node without a bundle.
+	// Call this while there is no stream. Returns nullopt if no attempt is due. Only a node without a
+	// bundle dials neighbours.
 	[[nodiscard]] std::optional<Target> next(Instant now, bool has_bundle);
 	void failed(Instant now);
 	void lost(const std::string &address, Duration lasted, Instant now);
@@ -68,9 +69,9 @@ private:
 	std::string node_id_;
 	DialOptions options_;
 	std::minstd_rand random_;
-	std::vector<Target> round_; // those that are left
+	std::vector<Target> round_; // the remaining targets
 	std::size_t parent_count_ = 0;
-	std::string lost_; // the next round begins behind it
+	std::string lost_; // the next round starts after this address
 	bool is_passing_over_ = false;
 	Duration ceiling_;
 	Instant due_ = Instant::min();

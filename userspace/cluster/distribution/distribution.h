@@ -1,9 +1,9 @@
-// Front door of distribution/: signed policy from control planes to data planes. No sockets and no threads:
-// stream/ carries the messages, or the simulator does.
+// Delivers signed policy from control planes to data planes. This module has no sockets or threads: stream/
+// or the simulator carries the messages.
 //
-//   sign_bundle ─► Distributor ══ stream ══► Subscriber ─► in force ─► BundleCache
+//   sign_bundle ─► Distributor ══ stream ══► Subscriber ─► enforce ─► BundleCache
 //                  admission, fleet              └─► a relay's Distributor ══► …
-//   rollout: who gets a revision when, and when it is taken back
+//   rollout: decides when each node gets a revision, and when to roll it back
 #pragma once
 
 #include "cluster/distribution/bundle.h"

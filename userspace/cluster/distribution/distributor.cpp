@@ -1,4 +1,4 @@
-// The life of a stream at its parent: Connect, reports, its end.
+// Handles the parent's side of a stream: Connect, reports and closing.
 #include "cluster/distribution/distributor.h"
 
 #include "base/text.h"
@@ -10,7 +10,7 @@ namespace neuwerk::distribution {
 namespace {
 
 constexpr Duration sweep_period = std::chrono::seconds(1);
-constexpr std::size_t said_limit_bytes = fleet_node_limit_bytes * 3 / 4; // the rest is its parent's
+constexpr std::size_t said_limit_bytes = fleet_node_limit_bytes * 3 / 4; // the parent adds the rest
 
 } // namespace
 
@@ -76,7 +76,7 @@ void Distributor::connect(Stream &stream, v1::Connect &connect)
 	if (refused && refused->code == StatusCode::already_exists)
 		streams_.at(by_node_.at(node_id)).rival = std::make_unique<v1::NodeFacts>(connect.node());
 	if (refused)
-		return end(stream, *refused); // whoever that is, it changes nothing about the node
+		return end(stream, *refused); // an unverified peer must not change the node's entry
 	if (const auto old = by_node_.find(node_id); old != by_node_.end())
 		end(streams_.at(old->second), {StatusCode::aborted, "this node has opened another stream"});
 	v1::FleetNode *node = fleet_.heard(node_id, clock_.now());
@@ -112,7 +112,7 @@ void Distributor::take_report(Stream &stream, v1::Report &report, bool is_answer
 	v1::FleetNode &node = *fleet_.heard(stream.node_id, clock_.now());
 	if (const auto rival = std::exchange(stream.rival, nullptr))
 		fleet_.note_clone(*rival, clock_.now());
-	// The node cannot know which release a forged or replaced bundle stood for.
+	// The node cannot know the release of a forged or replaced bundle.
 	if (report.has_refusal())
 		*report.mutable_refusal()->mutable_release() =
 			is_answer ? node.sent() : node.report().refusal().release();

@@ -1,5 +1,5 @@
-// The serving end of the streams, of a control plane or a relay: admits data planes, gives each the bundle
-// that it should have, and knows what each reports.
+// Serves the streams of a control plane or a relay. It admits data planes, sends each the right bundle, and
+// keeps their reports.
 #pragma once
 
 #include "base/clock.h"
@@ -18,7 +18,7 @@
 
 namespace neuwerk::distribution {
 
-// The way to one data plane. Neither call blocks, or calls the Distributor.
+// The connection to one data plane. Neither call blocks, or calls the Distributor.
 class Downlink {
 public:
 	virtual ~Downlink() = default;
@@ -32,13 +32,13 @@ struct DistributorLimits {
 	std::size_t intermediate_request_count = 20'000, intermediate_request_bytes = 1024;
 	Duration coalescing = std::chrono::milliseconds(200); // between two offers that are pushed
 	std::uint32_t newcomers_per_second = 200;             // bundles for nodes that connect without one
-	// TLS makes a copy of a frame for each stream: so much is under way at a time. A node that does not
-	// answer counts for window_patience.
+	// TLS copies a frame for each stream, so this limits the bytes in flight. An unanswered bundle
+	// occupies the window for at most window_patience.
 	std::size_t window_bytes = std::size_t{32} << 20;
 	Duration window_patience = std::chrono::seconds(2);
 	Duration connect_patience = std::chrono::seconds(10);
 	Duration answer_patience = std::chrono::minutes(30);
-	// A refused bundle is sent again, since the cause may pass; the pause doubles.
+	// A refused bundle is sent again, because the cause may be temporary. The delay doubles.
 	Duration first_retry = std::chrono::seconds(30), longest_retry = std::chrono::hours(1);
 };
 
@@ -58,13 +58,13 @@ public:
 
 	Distributor(const Clock &clock, AdmissionRules rules, DistributorLimits limits = {});
 
-	// `link` is used until it is told to close, or until closed().
+	// The Distributor uses `link` until it closes the link, or until closed() is called.
 	[[nodiscard]] StreamId opened(Downlink &link, PeerCertificate peer);
 	void received(StreamId id, v1::NodeMessage message);
 	void closed(StreamId id);
 
 	void offer(Offer offer);
-	// What every data plane is told; who is revoked by it loses its stream.
+	// Sets the Welcome for all data planes, and closes the streams of the nodes that it revokes.
 	void welcome_with(v1::Welcome welcome);
 	void offer_trust(const v1::SignedTrustList &trust);
 	void offer_lists(SignedLists lists);
@@ -91,12 +91,12 @@ private:
 		StreamId id;
 		Downlink *link;
 		PeerCertificate peer;
-		Instant since;       // it was opened, or its last bundle was sent
+		Instant since;       // when it was opened, or when its last bundle was sent
 		std::string node_id; // empty: no Connect yet
 		enum class Push { idle, queued, unanswered } push = Push::idle;
 		std::size_t window_bytes = 0;
 		std::uint64_t welcome_hash = 0;
-		std::optional<Instant> retry_at; // it has not taken the last bundle
+		std::optional<Instant> retry_at; // the node has not adopted the last bundle
 		Duration retry_pause{};
 		Frame trust = {}; // the last list that it was sent
 		// A second process claimed the node id. It is a clone if this stream reports again.
@@ -128,7 +128,7 @@ private:
 	const Clock &clock_;
 	const AdmissionRules rules_;
 	const DistributorLimits limits_;
-	mutable std::mutex mutex_; // over what follows
+	mutable std::mutex mutex_; // guards the members below
 	StreamId last_id_ = 0;
 	std::map<StreamId, Stream> streams_;
 	std::unordered_map<std::string, StreamId> by_node_;
@@ -143,7 +143,7 @@ private:
 	std::deque<std::string> request_order_;
 	v1::Welcome welcome_;
 	Offer offer_, next_offer_;
-	std::deque<StreamId> queue_, newcomers_; // each sweep takes out those that have ended
+	std::deque<StreamId> queue_, newcomers_; // each sweep removes the streams that have ended
 	std::size_t window_bytes_ = 0;
 	Instant offer_due_ = Instant::min(), newcomer_due_ = Instant::min(), sweep_due_ = Instant::min();
 	std::optional<Instant> pushing_since_;

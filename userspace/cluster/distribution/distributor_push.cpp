@@ -1,7 +1,7 @@
-// Who is sent a bundle when. The queues hold streams, not bundles: what a node gets is chosen when its turn
-// comes, so the latest wins.
+// Schedules the sending of bundles. The queues hold streams. A node's bundle is chosen when its stream is
+// dequeued, so the latest bundle wins.
 //
-//   idle ─ lacks something ─► queued ─ room in the window ─► unanswered ─ ACK or NACK ─► idle
+//   idle ─ out of date ─► queued ─ space in the window ─► unanswered ─ ACK or NACK ─► idle
 #include "cluster/distribution/distributor.h"
 
 #include <utility>
@@ -56,7 +56,7 @@ void Distributor::pump()
 	while (!queue_.empty() && has_room())
 		(void)send_next(queue_);
 	const Instant now = clock_.now();
-	newcomer_due_ = std::max(newcomer_due_, now - second); // a token bucket that saves up one second
+	newcomer_due_ = std::max(newcomer_due_, now - second); // a token bucket with a burst of one second
 	while (!newcomers_.empty() && has_room() && newcomer_due_ < now)
 		if (send_next(newcomers_))
 			newcomer_due_ += second / limits_.newcomers_per_second;
@@ -90,7 +90,7 @@ bool Distributor::send_next(std::deque<StreamId> &queue)
 	return true;
 }
 
-// Also after an ACK the same release waits for its retry: no answer of a node makes its parent spin.
+// The retry delay for the same release also applies after an ACK, so no answer can cause a busy loop.
 void Distributor::answered(Stream &stream)
 {
 	const v1::Report &report = fleet_.at(stream.node_id).report();

@@ -1,4 +1,4 @@
-// Who was heard when; whether a node is stale is computed when somebody asks.
+// Records when each node last reported. Staleness is computed on demand.
 #include "cluster/distribution/fleet.h"
 
 #include <tuple>
@@ -17,7 +17,7 @@ std::string clone_name(const v1::NodeFacts &clone)
 	return is_node_id(clone.hostname()) ? clone.hostname() : "unknown";
 }
 
-// Two processes ran at the same time if each was heard after the other had started. That excludes a reboot.
+// Two processes ran at the same time if each reported after the other had started. That excludes a reboot.
 bool are_clones(const v1::FleetNode &a, const v1::FleetNode &b)
 {
 	constexpr std::uint64_t delay_margin_ms = 2'000;
@@ -75,7 +75,7 @@ v1::FleetNode *FleetTable::heard(const std::string &node_id, Instant now)
 {
 	const auto is_full = [&] { return rows_.size() >= node_limit_count && !rows_.contains(node_id); };
 	if (is_full())
-		forget_heard_before(Instant::max()); // memories keep nobody out
+		forget_heard_before(Instant::max()); // old entries must not lock out a new node
 	if (is_full())
 		return nullptr;
 	rows_[node_id].heard = now;
@@ -93,7 +93,7 @@ const v1::FleetNode &FleetTable::at(const std::string &node_id) const
 	return rows_.at(node_id).node;
 }
 
-// A stream that the keepalive ends says nothing that the silence before it has not said.
+// If the keepalive ends a stream, the node counts as silent and not as having left.
 void FleetTable::closed(const std::string &node_id, Instant now)
 {
 	v1::FleetNode &node = edit(node_id);
@@ -121,7 +121,7 @@ void FleetTable::relayed(v1::FleetNode node, const std::string &relay, Instant n
 		return;
 	}
 	node.set_via(relay);
-	node.set_is_bound(false); // hearsay locks nobody out
+	node.set_is_bound(false); // a relay's claim must not lock out a node
 	node.clear_is_awaited();
 	node.clear_is_revoked();
 	node.clear_key_mismatch();

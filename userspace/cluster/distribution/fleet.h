@@ -1,4 +1,4 @@
-// The data planes that a parent has heard of, directly or through relays.
+// Tracks the data planes that report to a parent, directly or through relays.
 #pragma once
 
 #include "cluster/distribution/protocol.h"
@@ -16,18 +16,19 @@ inline constexpr std::uint64_t stale_heartbeat_count = 3;
 [[nodiscard]] bool is_stale(const v1::FleetNode &node);
 // The node whose release this one gets: itself, or its topmost relay.
 [[nodiscard]] const std::string &root_of(const v1::FleetNode &node);
-// Of what several parents say about a node the latest stays. Sorts by node id. Marks clones.
+// Keeps the latest entry for a node that several parents report. Sorts by node id. Marks clones.
 void keep_latest(v1::Fleet &fleet);
 
 class FleetTable {
 public:
 	static constexpr std::size_t node_limit_count = 100'000;
-	static constexpr Duration memory = std::chrono::hours(24);        // of a node that is not heard
+	static constexpr Duration memory = std::chrono::hours(24);        // retention of a silent node
 	static constexpr Duration clone_memory = std::chrono::minutes(2); // a refused clone retries sooner
 
-	// For the caller to fill in. Null: the table is full of nodes with open streams.
+	// Returns the entry for the caller to fill in, or null if the table is full of nodes with open
+	// streams.
 	[[nodiscard]] v1::FleetNode *heard(const std::string &node_id, Instant now);
-	// Both of a node with an open stream, which is never forgotten.
+	// Both require a node with an open stream. Such a node is never evicted.
 	[[nodiscard]] v1::FleetNode &edit(const std::string &node_id);
 	[[nodiscard]] const v1::FleetNode &at(const std::string &node_id) const;
 	void closed(const std::string &node_id, Instant now);
@@ -47,7 +48,7 @@ public:
 	[[nodiscard]] std::optional<v1::FleetNode> find(const std::string &node_id, Instant now) const;
 	[[nodiscard]] v1::Fleet all(Instant now) const;
 	[[nodiscard]] std::size_t stale_count(Instant now) const;
-	// What a relay has to tell its parent: at most behind_batch_count nodes.
+	// Returns a relay's pending updates for its parent: at most behind_batch_count nodes.
 	[[nodiscard]] v1::Fleet take_news(Instant now);
 	void make_all_news();
 
@@ -68,7 +69,7 @@ private:
 
 	std::map<std::string, Row> rows_;
 	std::set<std::string> news_;
-	std::string told_last_; // news go round, so that every node has its turn
+	std::string told_last_; // updates are sent round-robin, so no node starves
 };
 
 } // namespace neuwerk::distribution

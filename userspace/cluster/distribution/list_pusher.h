@@ -20,7 +20,7 @@ public:
 	explicit ListPusher(const Clock &clock) : clock_(clock) {}
 
 	void offer(SignedLists lists);
-	// It is sent what it lacks at once, before its first bundle, if the window has space.
+	// Sends the node its missing lists at once, before its first bundle, if the window has space.
 	void add(StreamId id, const v1::Connect &connect, Send send);
 	void remove(StreamId id);
 	void take_report(StreamId id, const v1::ListsReport &report);

@@ -54,7 +54,7 @@ private:
 	std::map<std::string, Frame> frames_;                  // by base digest
 };
 
-// Where a data plane keeps its lists.
+// Gives access to the lists that a data plane stores.
 struct ListStore {
 	std::function<sets::Lists(sets::ListKind)> read = {}; // empty: the node takes no lists
 	std::function<void(const SignedLists &)> replace = {};

@@ -1,4 +1,4 @@
-// Which form of a bundle a node needs.
+// Selects the form of a bundle that a node needs.
 #include "cluster/distribution/offer.h"
 
 namespace neuwerk::distribution {
@@ -24,7 +24,7 @@ Frame Payload::frame_for(const v1::FleetNode &node) const
 	if (report.release().hash() != manifest_.release().hash())
 		return node.node().compiled_for() == manifest_.compiled_for() ? with_compiled_
 									      : with_document_;
-	// What a relay passes on must not expire while the policy stands.
+	// A relay's bundle must not expire while the policy is current.
 	const bool renews = node.node().is_relay() && manifest_.valid_until_ms() > report.valid_until_ms();
 	return age > 0 || renews ? manifest_only_ : nullptr;
 }

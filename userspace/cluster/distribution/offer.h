@@ -1,4 +1,4 @@
-// What a parent has for its data planes, serialised once for all of them.
+// Holds the bundles that a parent offers, serialised once for all its data planes.
 #pragma once
 
 #include "cluster/distribution/bundle.h"
@@ -20,7 +20,7 @@ public:
 	{
 		return manifest_;
 	}
-	// Without what the node has or cannot use. Null: it has this bundle, or a newer one.
+	// Omits the parts that the node has or cannot use. Returns null if it has this bundle or a newer one.
 	[[nodiscard]] Frame frame_for(const v1::FleetNode &node) const;
 
 private:
@@ -28,7 +28,7 @@ private:
 	Frame manifest_only_, with_document_, with_compiled_;
 };
 
-// A part of the fleet. Who is in a wave is in every larger one.
+// A subset of the fleet. A node in one wave is also in every larger wave.
 struct Audience {
 	std::set<std::string> canaries;
 	std::uint32_t percent = 100;

@@ -1,4 +1,4 @@
-// What both ends of a stream agree on beside its messages.
+// Defines the limits and status codes that both ends of a stream share.
 #pragma once
 
 #include "base/clock.h"
@@ -19,7 +19,7 @@ inline constexpr std::size_t node_id_limit_bytes = 128;
 inline constexpr std::size_t fleet_node_limit_bytes = 4096; // all that is kept about one node
 inline constexpr std::size_t behind_batch_count = 250;      // nodes in one message of a relay
 
-// Which releases of the program a parent serves.
+// Selects the software versions that a parent serves.
 enum class SkewPolicy { same_minor, n_minus_1 };
 
 // The numbers are gRPC's.
@@ -35,7 +35,7 @@ enum class StatusCode {
 	unavailable = 14,
 };
 
-// How a stream ends.
+// The final status of a stream.
 struct Status {
 	StatusCode code;
 	std::string what;

@@ -1,4 +1,4 @@
-// When a stage of a roll-out is passed, and when it has failed.
+// Decides whether a stage of a roll-out has passed or failed.
 #include "cluster/distribution/rollout.h"
 
 #include "base/text.h"
@@ -11,11 +11,11 @@ namespace neuwerk::distribution {
 
 namespace {
 
-// Of the nodes that a stage is for.
+// Sums up the nodes of one stage.
 struct Tally {
 	std::vector<std::string> refusing, unconfirmed; // a sentence each
 	bool is_soaking = false, is_canary_soaking = false;
-	bool has_witness = false; // somebody has enforced it for the whole soak
+	bool has_witness = false; // some node has enforced it for the whole soak
 	double denied = 0, denied_expected = 0, denied_queries = 0, denied_queries_expected = 0;
 	std::vector<std::string> lost_names;    // a sentence each
 	std::map<std::string, double> evidence; // of each node, including the nodes behind it
@@ -69,7 +69,7 @@ Tally tally_of(const v1::RolloutPlan &plan, const Audience &audience, const v1::
 				tally.has_witness = true;
 		} else if (delivery.kind == Delivery::Kind::pending || is_canary || was_touched) {
 			tally.unconfirmed.push_back(text(id, ": ", delivery.why));
-		} // who was away before says nothing about the revision
+		} // a node that was already offline is no evidence about the revision
 	}
 	for (const std::string &id : unseen)
 		tally.unconfirmed.push_back(id + ": no control plane hears it");
@@ -203,11 +203,11 @@ StageVerdict judge_stage(const v1::RolloutPlan &plan, std::uint32_t stage, const
 		if (tally.unconfirmed.size() + tally.refusing.size() > plan.max_failures())
 			return {Kind::go_back, "not confirmed by " + first_of(tally.unconfirmed)};
 	}
-	// In a large fleet somebody has always just restarted.
+	// In a large fleet, some node has always just restarted.
 	if (watched < soak || tally.is_canary_soaking ||
 	    (tally.is_soaking && !(is_late && tally.has_witness)))
 		return {Kind::wait, "soaking"};
-	// A leader that has just started hears nobody yet, and no news is not good news.
+	// A leader that has just started has no reports yet, which must not count as success.
 	if (std::ranges::all_of(fleet.nodes(), is_stale))
 		return {Kind::wait, "no data plane is heard"};
 	if (const std::string idle = missing_evidence(plan, stage, tally, fleet);

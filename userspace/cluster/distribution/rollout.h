@@ -1,5 +1,5 @@
-// A revision that reaches the fleet in stages: the canaries, then each wave. Pure: the leader asks what the
-// fleet says of a stage, and writes down the answer.
+// Rolls out a revision in stages: the canaries, then each wave. The functions are pure. The leader uses them
+// to evaluate a stage against the fleet's reports, and stores the result.
 #pragma once
 
 #include "cluster/distribution/fleet.h"
@@ -10,14 +10,14 @@
 namespace neuwerk::distribution {
 
 inline constexpr int canary_limit_count = 256, wave_limit_count = 16;
-// So many denied packets beyond the allowance are noise: a fleet that denied none may deny a few.
+// This many denials beyond the allowance count as noise, so a fleet that denied nothing may deny a few.
 inline constexpr std::uint64_t denied_noise_count = 100, denied_query_noise_count = 20;
 // A canary must allow so many packets or DNS queries under the revision.
 inline constexpr std::uint64_t evidence_min_count = 10;
 
-// With every default; without canaries and waves.
+// Returns a plan with all defaults, and without canaries or waves.
 [[nodiscard]] v1::RolloutPlan default_plan();
-// Adds the last wave where it is missing. Fails with invalid_argument, also for a canary that cannot tell.
+// Adds the last wave if it is missing. Fails with invalid_argument, also for an unsuitable canary.
 [[nodiscard]] Result<v1::RolloutPlan> checked_plan(v1::RolloutPlan plan, const v1::Fleet &fleet);
 
 // Stages count from 0; at stage_count() the roll-out is over.
@@ -33,7 +33,7 @@ struct StageVerdict {
 [[nodiscard]] StageVerdict judge_stage(const v1::RolloutPlan &plan, std::uint32_t stage,
 				       const v1::Release &release, const v1::Fleet &fleet, Duration watched);
 
-// Where a node stands with the newest release.
+// The delivery state of the newest release on one node.
 struct Delivery {
 	enum class Kind { applied, pending, held, refused, stale, ahead } kind;
 	std::string why; // empty: applied

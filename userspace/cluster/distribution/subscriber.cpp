@@ -1,4 +1,4 @@
-// The life of a stream at its data plane.
+// Handles the data plane's side of a stream.
 #include "cluster/distribution/subscriber.h"
 
 #include "base/printable.h"
@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::string_view baseline_file = "baseline";
 
-// In ASCII: protobuf refuses a whole message for one broken character.
+// Returns ASCII, because protobuf rejects a whole message for one invalid UTF-8 character.
 std::string clipped(const std::string &detail, std::size_t limit_bytes = Subscriber::detail_limit_bytes)
 {
 	return printable_ascii(detail.substr(0, limit_bytes));
@@ -178,7 +178,7 @@ void Subscriber::speak(Instant now)
 	const int news_count = news.behind().nodes_size();
 	if (news_count != 0)
 		parts_.uplink.send(std::move(news));
-	// The parent drops the observations and requests of a node that it has not heard of yet.
+	// The parent drops the observations and requests of a node that it does not know yet.
 	if (std::cmp_greater_equal(news_count, behind_batch_count))
 		return;
 	if (status_.finding_limit != 0)
@@ -262,7 +262,8 @@ void Subscriber::welcomed(v1::Welcome welcome)
 			leave("it has no policy either");
 		return;
 	}
-	// Its depth may have grown since it accepted: this also ends a ring of relays.
+	// The parent's depth may have grown since it accepted the stream. This check also breaks a relay
+	// loop.
 	if (const auto too_deep = check_depth(welcome.depth(), parts_.node.is_relay()))
 		return leave(too_deep->what);
 	if (welcome.is_cut_off() && !welcome.has_bundle() && !parts_.keeper.in_force())

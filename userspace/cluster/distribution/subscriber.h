@@ -1,5 +1,5 @@
-// A data plane's end of the stream: keeps one open to a parent, adopts bundles, reports. With a Distributor
-// of its own it is a relay, and passes on the bundle that it enforces.
+// Keeps a data plane's stream to a parent open, adopts bundles, and sends reports. With its own Distributor
+// it is a relay, and passes on the bundle that it enforces.
 #pragma once
 
 #include "cluster/distribution/bundle_keeper.h"
@@ -15,7 +15,7 @@
 
 namespace neuwerk::distribution {
 
-// The way to one parent at a time. No call blocks, or calls the Subscriber.
+// The connection to one parent at a time. No call blocks, or calls the Subscriber.
 class Uplink {
 public:
 	virtual ~Uplink() = default;
@@ -27,7 +27,7 @@ public:
 	[[nodiscard]] virtual std::string parent_key() const = 0;
 };
 
-// What an Uplink delivers to.
+// Receives the messages and the final status of an Uplink.
 class UplinkUser {
 public:
 	virtual ~UplinkUser() = default;
@@ -45,8 +45,8 @@ struct Vitals {
 struct SubscriberStatus {
 	std::string address; // of the stream, or of the last attempt
 	bool is_connected = false;
-	std::optional<Instant> cut_off_since; // since then no newer policy would have come
-	std::string last_error;               // of the stream; empty while it stands
+	std::optional<Instant> cut_off_since; // since when the node cannot receive a newer policy
+	std::string last_error;               // of the stream; empty while it is connected
 	bool is_about_certificates = false;   // describes last_error
 	bool has_foreign_parent = false;      // The parent signs with a key that this node does not trust.
 	std::uint32_t finding_limit = 0;      // 0: the parent accepts no observations
@@ -64,10 +64,10 @@ struct SubscriberStatus {
 class Subscriber final : public UplinkUser {
 public:
 	static constexpr Duration dial_patience = std::chrono::seconds(10);
-	// With a parent that is cut off itself, before another one is tried; an election is over long before.
+	// How long the node stays with a parent that is itself cut off. An election takes much less time.
 	static constexpr Duration cut_off_patience = std::chrono::seconds(60);
 	static constexpr Duration distrust_patience =
-		std::chrono::seconds(10); // with one whose bundle was unsound
+		std::chrono::seconds(10); // likewise for a parent that sent an invalid bundle
 	// A list with lost revocations is returned again for so long, in case the parent fails to store them.
 	static constexpr Duration lost_trust_repeat = std::chrono::hours(1);
 	static constexpr Duration save_retry = std::chrono::seconds(5);
@@ -91,7 +91,7 @@ public:
 		Distributor *relay = nullptr;
 		ListStore lists = {};
 	};
-	// Enforces what the cache holds; dials from the first tick on.
+	// Enforces the cached bundle. Dialling starts with the first tick.
 	explicit Subscriber(Parts parts);
 
 	void received(v1::ControlMessage message) override;

@@ -1,4 +1,4 @@
-// Front door of cluster/enrolment/: how a machine becomes a member, both halves of it.
+// Implements both sides of the protocol by which a machine joins a cluster.
 //
 //   joiner: join_seeds ─► join_attempt ─► join_client ──►  listener: join_listener ─► join_server ─► a ticket
 #pragma once

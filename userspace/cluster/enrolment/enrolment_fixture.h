@@ -1,4 +1,4 @@
-// A cluster of one voter in memory, and joiners for it: what tests of enrolment begin with.
+// Provides an in-memory cluster of one voter, and joiners, for the enrolment tests.
 #pragma once
 
 #include "base/text.h"
@@ -46,7 +46,7 @@ struct TestCluster {
 		restart();
 	}
 
-	// A new process, or a new leader: what is not in the records is forgotten.
+	// Simulates a new process or a new leader: only the store's content survives.
 	void restart()
 	{
 		server = std::make_unique<JoinServer>(JoinSurroundings{

@@ -1,4 +1,4 @@
-// Duplicate ids, new lives of known nodes, and a full cluster.
+// Handles duplicate node ids, new incarnations of known nodes, and a full cluster.
 #include "cluster/enrolment/join_admission.h"
 
 #include "base/text.h"
@@ -28,8 +28,8 @@ tl::expected<Admission, JoinRefusal> admit_anew(const Applicant &applicant, cons
 		return refuse(JoinStatus::already_exists,
 			      text("node id ", known.node_id, " is in use at ", known.endpoint,
 				   ": was this machine cloned? `neuwerkctl node reset-identity` here"));
-	// Nobody speaks for a pending ticket yet: its process may have died before it saved its key. At the
-	// address of a silent node it is that machine, which lost its key.
+	// A pending ticket accepts another key, because its process may have died before saving the first
+	// one. A request from the address of a silent node counts as that machine after the loss of its key.
 	if (!is_retry && !is_same_key && known.status == NodeStatus::active &&
 	    !is_same_endpoint(known.endpoint, applicant.endpoint))
 		return refuse(JoinStatus::already_exists,
@@ -41,7 +41,7 @@ tl::expected<Admission, JoinRefusal> admit_anew(const Applicant &applicant, cons
 		return refuse(JoinStatus::failed_precondition,
 			      text("node ", known.node_id, " is a ", name_of(known.role), ", not a ",
 				   name_of(applicant.role), ": remove it from the cluster first"));
-	// A member that lost its certificate, or the others theirs, joins no second time.
+	// A member that only needs new certificates does not count as a second join.
 	const bool is_known = is_same_key && known.raft_id == applicant.raft_id;
 	Admission admission{known.status, known.replaces_raft_ids, is_retry || is_known, std::nullopt};
 	if (known.raft_id != applicant.raft_id) {
@@ -126,7 +126,7 @@ tl::expected<Admission, JoinRefusal> admit(const Applicant &applicant, const std
 	if (!formers)
 		return tl::unexpected(formers.error());
 	std::vector<std::uint64_t> &replaced = admission.replaces_raft_ids;
-	if (admission.status == NodeStatus::pending) // a member that only moved takes nobody's place
+	if (admission.status == NodeStatus::pending) // a member that only moved replaces no other node
 		for (const std::uint64_t raft_id : *formers)
 			if (std::ranges::find(replaced, raft_id) == replaced.end())
 				replaced.push_back(raft_id);

@@ -1,4 +1,5 @@
-// Whether a node id may join, given what the cluster knows about it: rules 8 and 9 of join_server.h, pure.
+// Decides from the node records whether a node id may join. These pure functions implement rules 8 and 9 of
+// join_server.h.
 #pragma once
 
 #include "cluster/enrolment/join_server.h"
@@ -10,7 +11,7 @@
 
 namespace neuwerk::cluster {
 
-// Who asks, after the CSR was read.
+// Describes the joining node, after its CSR was parsed.
 struct Applicant {
 	std::string node_id;
 	std::string instance_id;
@@ -23,21 +24,21 @@ struct Applicant {
 struct Admission {
 	NodeStatus status;                            // of the record to be written
 	std::vector<std::uint64_t> replaces_raft_ids; // ditto
-	bool is_retry; // by the process or the member that the record is of: no new use of a token
+	bool is_retry; // the recorded process or member asks again, which does not count as a token use
 	std::optional<std::string> superseded_serial; // to be revoked: of a certificate for another key
 };
 
-// A machine that lost its whole disk comes back as a stranger to the address that it had. Its former selves
-// are the nodes recorded there: their raft ids, and those that they replaced. Fails where one of them
-// answers: two machines were given one address.
+// A machine that lost its disk returns with a new identity at its old address. This returns the raft ids of
+// the nodes recorded at that address, and the ids that they replaced. It fails if one of them is alive,
+// because two machines then share an address.
 [[nodiscard]] tl::expected<std::vector<std::uint64_t>, JoinRefusal>
 former_selves(const Applicant &applicant, const std::vector<NodeRecord> &nodes,
 	      const std::function<bool(const NodeRecord &)> &is_alive);
 
-// For who comes back after its removal, be it an operator's or by a newcomer at its address.
+// For a node that returns after an operator removed it, or after a new node at its address replaced it.
 [[nodiscard]] JoinRefusal refusal_of_removed(const std::string &node_id,
 					     const std::vector<NodeRecord> &nodes);
-// For a raft id that was given up: where its node is a member under another one, its disk was set back.
+// For a retired raft id. If the node is a member under another raft id, its disk was rolled back.
 [[nodiscard]] JoinRefusal refusal_of_retired(const Applicant &applicant,
 					     const std::vector<NodeRecord> &nodes);
 

@@ -1,4 +1,4 @@
-// Machines that lost their disk: whose place they take, and who tells them apart from two at one address.
+// Tests which node a machine replaces after losing its disk, and the detection of an address conflict.
 #include "cluster/enrolment/enrolment_fixture.h"
 
 #include "cluster/pki/revocations.h"
@@ -8,7 +8,7 @@ using namespace neuwerk::cluster;
 
 namespace {
 
-// An active member, and the machine that it was with an empty disk.
+// Provides an active member, and the same machine with an empty disk.
 struct Wiped : TestCluster {
 	const Joiner before = joiner();
 	const std::uint64_t old_raft_id;
@@ -24,14 +24,14 @@ struct Wiped : TestCluster {
 
 } // namespace
 
-TEST_CASE("a stranger at the address of a silent node names it as its former self")
+TEST_CASE("a new node at the address of a silent node is recorded as its replacement")
 {
 	Wiped cluster;
 	Joiner after = Wiped::joiner();
 	REQUIRE(cluster.join(after));
 	CHECK(cluster.node(after.node_id).status == NodeStatus::pending);
 	CHECK(cluster.node(after.node_id).replaces_raft_ids == std::vector{cluster.old_raft_id});
-	CHECK(cluster.node(cluster.before.node_id).status == NodeStatus::active); // until the newcomer is
+	CHECK(cluster.node(cluster.before.node_id).status == NodeStatus::active); // until replaced
 	REQUIRE(cluster.join(after));                                             // its first answer was lost
 	CHECK(cluster.node(after.node_id).replaces_raft_ids == std::vector{cluster.old_raft_id});
 
@@ -44,7 +44,7 @@ TEST_CASE("a stranger at the address of a silent node names it as its former sel
 	CHECK(cluster.node(plane.node_id).replaces_raft_ids.empty());
 }
 
-TEST_CASE("a machine that was wiped twice names both of its lives")
+TEST_CASE("a machine that was wiped twice replaces both earlier identities")
 {
 	Wiped cluster;
 	const Joiner second = Wiped::joiner(), third = Wiped::joiner();
@@ -57,7 +57,7 @@ TEST_CASE("a machine that was wiped twice names both of its lives")
 	CHECK(named == lives);
 }
 
-TEST_CASE("an address where another node answers is refused, however it is spelt, and nobody is replaced")
+TEST_CASE("the address of a live node is refused in any spelling, and no node is replaced")
 {
 	TestCluster cluster;
 	Joiner first = TestCluster::joiner();
@@ -75,7 +75,7 @@ TEST_CASE("an address where another node answers is refused, however it is spelt
 	CHECK_FALSE(cluster.records->records.contains(node_key(second.node_id)));
 }
 
-TEST_CASE("a member that moved to the address of a silent one takes nobody's place")
+TEST_CASE("a member that moved to the address of a silent one does not replace it")
 {
 	Wiped cluster;
 	Joiner moved = Wiped::joiner();
@@ -89,7 +89,7 @@ TEST_CASE("a member that moved to the address of a silent one takes nobody's pla
 	CHECK(cluster.node(moved.node_id).replaces_raft_ids.empty());
 }
 
-TEST_CASE("a machine that lost its key begins a new life at its own address, unless it is alive")
+TEST_CASE("a machine that lost its key rejoins at its own address, unless the node is still alive")
 {
 	Wiped cluster;
 	const std::string serial = cluster.node(cluster.before.node_id).serial;
@@ -131,7 +131,7 @@ TEST_CASE(
 	CHECK(cluster.join(joiner_at(1), "another"));
 }
 
-TEST_CASE("with the newcomer's activation its former self is evicted; who moved away meanwhile is not")
+TEST_CASE("activating a replacement evicts the old node, unless that node has moved meanwhile")
 {
 	Wiped cluster;
 	const Joiner after = Wiped::joiner();

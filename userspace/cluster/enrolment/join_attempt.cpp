@@ -1,4 +1,4 @@
-// Building requests, believing answers, and patience.
+// Builds join requests, verifies replies, and retries with backoff.
 #include "cluster/enrolment/join_attempt.h"
 
 #include "base/node_endpoint.h"
@@ -17,8 +17,8 @@ tl::unexpected<Error> not_ours(std::string_view why)
 	return fail(ErrorKind::corrupt, text("join reply: the certificate is not the one asked for: ", why));
 }
 
-// unauthenticated: this node is not let in until a person does something about it. What is left may pass:
-// clocks are set, a release is installed, a place becomes free.
+// unauthenticated means that the node cannot join until an operator acts. The other refusals may be
+// temporary: a clock gets set, a release gets installed, or a slot becomes free.
 ErrorKind kind_of(JoinStatus status)
 {
 	switch (status) {
@@ -65,18 +65,18 @@ Result<> check_certificate(const Joiner &joiner, const JoinPayload &payload, std
 	return {};
 }
 
-// One round; nullopt where no seed was reached.
+// The result of one round. `outcome` is nullopt if no seed was reached.
 struct Round {
 	std::optional<Result<Enrolment>> outcome;
 	bool is_stopped = false;
-	std::string unreachable; // the last seed's words
+	std::string unreachable; // the last seed's error
 };
 
 Result<Round> ask_all(const Joiner &joiner, const std::vector<std::string> &seeds, const JoinMeans &means)
 {
 	Round round;
 	for (const auto &seed : seeds) {
-		// A silent seed takes seconds: whoever wants to stop does not wait for all of them.
+		// A silent seed takes seconds, so check for a stop request between seeds.
 		round.is_stopped = &seed != &seeds.front() && !means.wait(std::chrono::milliseconds(0));
 		if (round.is_stopped)
 			break;
@@ -174,7 +174,8 @@ Result<Enrolment> enrol(const Joiner &joiner, const std::vector<std::string> &se
 			return std::move(*round->outcome);
 		means.report(round->outcome ? round->outcome->error().what
 					    : text(no_seed_answers, round->unreachable));
-		// The delay of a refusal grows with the refusals, whatever time passed waiting for a seed.
+		// The delay after a refusal depends on the number of refusals, not on rounds without a
+		// reachable seed.
 		const auto delay = round->outcome ? join_delay(refusals, means.random_permille())
 						  : std::min(join_delay(rounds, means.random_permille()),
 							     join_longest_waiting);

@@ -1,4 +1,5 @@
-// The joiner's half of enrolment: one request and what comes back, and how often and whom to ask. Pure.
+// Implements the joiner's side of enrolment without I/O: one request and its reply, and the retries over all
+// seeds.
 #pragma once
 
 #include "cluster/enrolment/join_protocol.h"
@@ -58,16 +59,16 @@ private:
 	std::string client_private_key_;
 };
 
-// A round asks every seed in turn until one enrols the node. Between rounds:
-// 250 ms × 2^(n-1), at most 8 s, plus up to 250 ms. So many refused rounds and it is over. Seeds that are not
-// reached or have no leader are asked for ever (F23), and after 2 s at most: an election takes less. That is
-// a tenth of what a seed allows one address.
+// A round tries each seed until one enrols the node. The delay between rounds is 250 ms × 2^(n-1), at most 8
+// s, plus up to 250 ms. The joiner gives up after this many refused rounds. Seeds that are unreachable or
+// have no leader are retried indefinitely, at least every 2 s, because an election takes less. That is a
+// tenth of a seed's rate limit for one address.
 inline constexpr unsigned join_attempt_limit_count = 8;
 inline constexpr std::chrono::milliseconds join_first_delay{250};
 inline constexpr std::chrono::milliseconds join_longest_delay{8000};
 inline constexpr std::chrono::milliseconds join_longest_waiting{2000}; // jitter included
 inline constexpr std::chrono::milliseconds join_jitter{250};
-inline constexpr std::string_view no_seed_answers = "join: no seed answers: "; // begins such a report
+inline constexpr std::string_view no_seed_answers = "join: no seed answers: "; // a report prefix
 // After the n-th round, n from 1. `jitter_permille`: 0 to 1000 of join_jitter.
 [[nodiscard]] std::chrono::milliseconds join_delay(unsigned round, unsigned jitter_permille);
 
@@ -79,9 +80,9 @@ struct JoinMeans {
 	std::function<unsigned()> random_permille;    // 0 to 1000
 	std::function<void(std::string_view)> report; // one line for each round that failed
 };
-// Blocks in `call` and `wait` only. Fails with the kind and words of the last refusal, with unavailable
-// when `wait` said stop before there was one, with invalid_argument without seeds or for what
-// JoinAttempt::begin refuses.
+// Blocks only in `call` and `wait`. Fails with the kind and message of the last refusal, or with unavailable
+// if `wait` returned false before any refusal. Fails with invalid_argument if there are no seeds or
+// JoinAttempt::begin fails.
 [[nodiscard]] Result<Enrolment> enrol(const Joiner &joiner, const std::vector<std::string> &seeds,
 				      const JoinMeans &means);
 

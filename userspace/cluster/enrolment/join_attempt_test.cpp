@@ -1,4 +1,4 @@
-// The joiner's side: what it believes, whom it asks how often, and when it gives up.
+// Tests the joiner's side: reply verification, the order and pace of retries, and giving up.
 #include "cluster/enrolment/join_attempt.h"
 
 #include "cluster/enrolment/enrolment_fixture.h"
@@ -17,7 +17,7 @@ JoinAnswer refusal(JoinStatus status, std::string what = "refused")
 	return tl::unexpected(JoinRefusal{status, std::move(what)});
 }
 
-// Seeds that answer as the test says, a clock that runs while the joiner waits.
+// Provides scripted seeds, and a clock that advances while the joiner waits.
 struct Campaign {
 	TestCluster cluster;
 	Joiner joiner = TestCluster::joiner();
@@ -158,7 +158,7 @@ TEST_CASE("a seed that knows no leader yet is asked again within two seconds, ho
 	CHECK(*std::ranges::max_element(campaign.waits) == join_longest_waiting);
 }
 
-TEST_CASE("what only a person can mend is told from what may pass")
+TEST_CASE("refusals that need an operator are distinguished from temporary ones")
 {
 	const std::pair<JoinStatus, ErrorKind> expected[] = {
 		{JoinStatus::permission_denied, ErrorKind::unauthenticated},
@@ -186,7 +186,7 @@ TEST_CASE("a lost answer costs nothing: the same process is enrolled by its next
 	CHECK(campaign.cluster.node(campaign.joiner.node_id).status == NodeStatus::pending);
 }
 
-TEST_CASE("a joiner that is told to stop gives up at once")
+TEST_CASE("a joiner gives up at once on a stop request")
 {
 	Campaign campaign;
 	campaign.stop_after_waits = 3;
@@ -204,7 +204,7 @@ TEST_CASE("a joiner that is told to stop gives up at once")
 	CHECK(campaign.run({}).error().kind == ErrorKind::invalid_argument);
 }
 
-TEST_CASE("an answer is believed only with our key, node, role and raft id, and under the CA that came along")
+TEST_CASE("a reply is accepted only with our key, node, role and raft id, and under the enclosed CA")
 {
 	const TestCluster cluster;
 	const Joiner joiner = TestCluster::joiner();

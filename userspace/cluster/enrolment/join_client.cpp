@@ -1,4 +1,4 @@
-// Calls over gRPC; a channel lives for one call, so that no back-off of the last one is waited for.
+// Makes the gRPC calls. Each call uses a new channel, so it never waits for an earlier channel's backoff.
 #include "cluster/enrolment/join_client.h"
 
 #include "base/text.h"

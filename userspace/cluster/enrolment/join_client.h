@@ -1,4 +1,4 @@
-// The joiner's call and the follower's: one request to one address over gRPC, with the patience of §2.3.
+// Sends one join request to one address over gRPC, for a joiner or a forwarding follower.
 #pragma once
 
 #include "cluster/enrolment/join_server.h"
@@ -16,11 +16,11 @@ namespace neuwerk::cluster {
 inline constexpr std::chrono::milliseconds join_connect_patience{3000};
 inline constexpr std::chrono::milliseconds join_call_patience{5000};
 
-// To the join listener at `address`, "192.0.2.7:9601" or a name that the resolver knows. Blocks for at most
-// both patiences; unavailable when nobody is there or answers in time.
+// Calls the join listener at `address`: "192.0.2.7:9601" or a resolvable name. Blocks for at most the sum of
+// both timeouts. Returns unavailable if the connection fails or the reply is late.
 [[nodiscard]] JoinAnswer call_join(const std::string &address, const JoinRequest &request);
 
-// To the leader over its mTLS channel, within join_call_patience.
+// Calls the leader over its mTLS channel, within join_call_patience.
 [[nodiscard]] JoinAnswer forward_join(const std::shared_ptr<grpc::ChannelInterface> &leader,
 				      const JoinRequest &request, const std::string &source);
 

@@ -1,4 +1,4 @@
-// Token buckets and remembered nonces.
+// Implements the token buckets and the nonce cache.
 #include "cluster/enrolment/join_limits.h"
 
 #include <algorithm>

@@ -1,5 +1,5 @@
-// What keeps the join listener from being hammered or replayed: a token bucket per source address and
-// a memory of nonces, both of bounded size. Not thread-safe; time is the caller's.
+// Protects the join listener against floods and replays, with a token bucket per source address and a nonce
+// cache. Both are bounded. Not thread-safe. The caller supplies the time.
 #pragma once
 
 #include "base/clock.h"
@@ -13,16 +13,16 @@
 
 namespace neuwerk::cluster {
 
-// §3.3: 5 requests per second and source, bursts of 20.
+// Each source may send 5 requests per second, in bursts of 20.
 inline constexpr double join_rate_per_s = 5;
 inline constexpr double join_burst_count = 20;
-// Sources remembered at once. A flood from more of them forgets the one that was silent longest: its burst
-// starts anew, which is what a flood could have had from fresh addresses anyhow.
+// The maximum number of tracked sources. Beyond it, the least recently seen source is evicted and regains its
+// burst. A flood could get the same from fresh addresses anyway.
 inline constexpr std::size_t join_source_limit_count = 4096;
 
 class JoinRateLimit {
 public:
-	// Whether this request of `source` may be looked at; it counts.
+	// Counts a request from `source`, and returns whether it may be processed.
 	[[nodiscard]] bool admit(std::string_view source, Instant now);
 	[[nodiscard]] std::size_t source_count() const
 	{
@@ -39,15 +39,15 @@ private:
 	std::unordered_map<std::string_view, std::list<Source>::iterator> sources_; // keys live in the list
 };
 
-// How long a nonce is remembered: twice the timestamp window, so that nothing outlives the memory of it.
+// A nonce is kept for twice the timestamp window, so a request expires before its nonce is dropped.
 inline constexpr std::int64_t nonce_memory_ms = 600'000;
-// Only requests with a good HMAC get here: who can fill it has the token.
+// Only requests with a valid HMAC add a nonce, so filling the cache requires the token.
 inline constexpr std::size_t nonce_limit_count = 65'536;
 
 class NonceMemory {
 public:
 	enum class Outcome { fresh, seen, full };
-	// Remembers a fresh one. `now_ms` is monotonic.
+	// Records the nonce if it is fresh. `now_ms` is monotonic.
 	[[nodiscard]] Outcome take(std::string_view nonce, std::int64_t now_ms);
 
 private:

@@ -1,4 +1,4 @@
-// Rates and memories have their bounds, and forget in time.
+// Tests the bounds and the expiry of the rate limiter and the nonce cache.
 #include "cluster/enrolment/join_limits.h"
 
 #include "base/text.h"
@@ -22,7 +22,7 @@ TEST_CASE("a silent source regains its burst and no more")
 	CHECK_FALSE(limit.admit("a", now));
 }
 
-TEST_CASE("asking while refused does not push the next admission away")
+TEST_CASE("refused requests do not delay the next admission")
 {
 	JoinRateLimit limit;
 	Instant now{};
@@ -37,7 +37,7 @@ TEST_CASE("asking while refused does not push the next admission away")
 	CHECK(admitted <= 50);
 }
 
-TEST_CASE("the table of sources is bounded; the longest silent one is forgotten")
+TEST_CASE("the table of sources is bounded and evicts the least recently seen one")
 {
 	JoinRateLimit limit;
 	Instant now{};
@@ -46,7 +46,7 @@ TEST_CASE("the table of sources is bounded; the longest silent one is forgotten"
 	for (std::size_t i = 0; i < 2 * join_source_limit_count; i++) {
 		now += 1us;
 		CHECK(limit.admit(text("source ", i), now));
-		CHECK_FALSE(limit.admit("noisy", now)); // never silent: never forgotten
+		CHECK_FALSE(limit.admit("noisy", now)); // always recent, so never evicted
 		REQUIRE(limit.source_count() <= join_source_limit_count);
 	}
 }
@@ -61,7 +61,7 @@ TEST_CASE("a nonce is remembered for ten minutes")
 	CHECK(memory.take("b", nonce_memory_ms + 1) == NonceMemory::Outcome::seen);
 }
 
-TEST_CASE("a full memory refuses instead of forgetting too early")
+TEST_CASE("a full nonce cache refuses instead of evicting early")
 {
 	NonceMemory memory;
 	for (std::size_t i = 0; i < nonce_limit_count; i++)

@@ -1,4 +1,4 @@
-// Both services over gRPC's synchronous server.
+// Implements both services on gRPC's synchronous server.
 #include "cluster/enrolment/join_listener.h"
 
 #include "base/text.h"
@@ -100,7 +100,7 @@ Result<std::unique_ptr<JoinListener>> JoinListener::open(const std::string &bind
 	builder.SetMaxReceiveMessageSize(join_message_limit_bytes);
 	builder.SetSyncServerOption(grpc::ServerBuilder::NUM_CQS, 1);
 	builder.SetSyncServerOption(grpc::ServerBuilder::MAX_POLLERS, 1);
-	// Two processes on one port would answer by turns.
+	// With SO_REUSEPORT, a second process could share the port and take some of the requests.
 	builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
 	builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, streams_per_connection_limit_count);
 	builder.AddChannelArgument(GRPC_ARG_MAX_CONNECTION_IDLE_MS,

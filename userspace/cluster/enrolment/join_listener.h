@@ -1,5 +1,5 @@
-// The join listener (N-16, N-17): plaintext gRPC where nothing but Join answers; and the service by which
-// nodes pass joins on to their leader, on the cluster listener.
+// Provides the join listener, a plaintext gRPC server that serves only Join. Also provides the service on the
+// cluster listener through which nodes forward joins to the leader.
 #pragma once
 
 #include "base/result.h"
@@ -17,13 +17,13 @@ class Service;
 
 namespace neuwerk::cluster {
 
-// Requests that are looked at simultaneously; more wait in their connections.
+// The maximum number of concurrent requests. Further requests wait in their connections.
 inline constexpr int join_thread_limit_count = 8;
-// What all connections together may hold in memory.
+// The memory limit for all connections together.
 inline constexpr std::size_t join_memory_limit_bytes = std::size_t{32} << 20;
 // A connection without a request is closed after this.
 inline constexpr std::chrono::milliseconds join_idle_limit{10'000};
-// A request under way may end when the listener stops.
+// The grace period for running requests when the listener stops.
 inline constexpr std::chrono::milliseconds join_stop_patience{500};
 
 // Called on the listener's threads, several at once. `source` is an address without port.
@@ -44,14 +44,14 @@ private:
 	std::unique_ptr<State> state_;
 };
 
-// To be registered with the server of the cluster listener before that starts, and to outlive it.
-// `authorise` gets the PEM of the certificate that the handshake verified (empty: none) and refuses all but
-// voters; its error is the answer.
+// Register the service with the cluster listener's server before that starts. It must outlive the server.
+// `authorise` gets the PEM of the verified peer certificate (empty: none) and must accept only voters. Its
+// error is returned to the peer.
 [[nodiscard]] std::shared_ptr<grpc::Service>
 make_join_forwarding(JoinHandler handler,
 		     std::function<Result<>(const std::string &certificate_pem)> authorise);
 
-// "ipv4:192.0.2.7:40000" and "ipv6:%5B2001:db8::7%5D:40000" as gRPC names its peers: the address alone.
+// Extracts the address from a gRPC peer name: "ipv4:192.0.2.7:40000" or "ipv6:%5B2001:db8::7%5D:40000".
 [[nodiscard]] std::string source_of_peer(const std::string &peer);
 
 } // namespace neuwerk::cluster

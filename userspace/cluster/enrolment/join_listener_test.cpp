@@ -1,4 +1,4 @@
-// Enrolment over sockets: the listener answers Join and nothing else, from whom it knows by address.
+// Tests enrolment over sockets: the listener serves only Join, and knows the caller's address.
 #include "cluster/enrolment/join_listener.h"
 
 #include "cluster/enrolment/enrolment_fixture.h"
@@ -75,7 +75,7 @@ TEST_CASE("every status of a refusal arrives as it was sent")
 	}
 }
 
-TEST_CASE("nobody there is unavailable")
+TEST_CASE("an address without a listener is unavailable")
 {
 	std::string address;
 	{
@@ -160,7 +160,7 @@ TEST_CASE("gRPC's names of peers are reduced to their addresses")
 	CHECK(source_of_peer("unix:") == "unix:");
 }
 
-TEST_CASE("a request survives its message, field by field")
+TEST_CASE("every field of a request survives the protobuf round trip")
 {
 	const TestCluster cluster;
 	const JoinRequest request = cluster.attempt(TestCluster::joiner()).request();

@@ -1,4 +1,4 @@
-// The one table between our words and gRPC's.
+// Maps join messages and statuses to those of gRPC.
 #include "cluster/enrolment/join_messages.h"
 
 namespace neuwerk::cluster {

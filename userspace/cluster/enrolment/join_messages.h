@@ -1,4 +1,4 @@
-// Join requests, replies and refusals as gRPC carries them; for the adapters of this room only.
+// Converts join requests, replies and refusals to and from gRPC. This header is private to the module.
 #pragma once
 
 #include "cluster/enrolment/join_server.h"
@@ -12,7 +12,7 @@ namespace neuwerk::cluster {
 // The leader sets this trailer when it refuses the member that forwarded a join, and not the joining node.
 inline constexpr const char *forwarder_refused_trailer = "x-forwarder-refused";
 
-// What a listener reads of one message: a request is a tenth of it.
+// The largest message that a listener reads. A request needs a tenth of it.
 inline constexpr int join_message_limit_bytes = 65'536;
 
 [[nodiscard]] JoinRequest request_of(const v1::JoinRequest &message);
@@ -20,8 +20,7 @@ inline constexpr int join_message_limit_bytes = 65'536;
 void fill(v1::JoinReply &message, const JoinReply &reply);
 
 [[nodiscard]] grpc::Status status_of(const JoinRefusal &refusal);
-// `status` and `message` are what a call came back with. What gRPC itself says when nobody is there is
-// unavailable.
+// Converts the result of a call. gRPC's own connection errors become unavailable.
 [[nodiscard]] JoinAnswer answer_of(const grpc::Status &status, const v1::JoinReply &message);
 
 } // namespace neuwerk::cluster

@@ -1,4 +1,4 @@
-// Checking, hashing, sealing and opening of join messages.
+// Validates, hashes, encrypts and decrypts join messages.
 #include "cluster/enrolment/join_protocol.h"
 
 #include "base/node_endpoint.h"

@@ -1,15 +1,14 @@
-// Enrolment on the wire, version 2 (§2.3 upgraded as §3.3): what both ends compute alike. Pure.
+// Defines version 2 of the join protocol, as pure functions that both ends share.
 //
 //   joiner ─ JoinRequest ─► any node: identity, CSR, an ephemeral X25519 key, HMAC under a bootstrap token
 //   joiner ◄─ JoinReply ─── the server's ephemeral key, and certificate, CA and members, encrypted
 //
-// The payload's key needs the token and one of the two ephemeral private keys: a recording stays closed to
-// who learns the token later (forward secrecy), and who has no token learns nothing and forges nothing.
+// The payload key needs the token and one of the two ephemeral private keys. Learning the token later does
+// not decrypt a recording (forward secrecy). Without the token, an attacker can neither decrypt nor forge.
 //
-//   M          = LP(node id, 16 bytes) | LP(endpoint) | LP(nonce) | LP(csr) | LP(kid) | LP(role) |
-//   LP(version)
-//                | LP(feature level) | LP(instance id, 16 bytes) | LP(incarnation) | LP(client_x25519)
-//                | LP(timestamp_ms)                                       numbers: 8 bytes, big-endian
+//   M          = LP(node id, 16 bytes) | LP(endpoint) | LP(nonce) | LP(csr) | LP(kid) | LP(role)
+//                | LP(version) | LP(feature level) | LP(instance id, 16 bytes) | LP(incarnation)
+//                | LP(client_x25519) | LP(timestamp_ms)                   numbers: 8 bytes, big-endian
 //   psk_hmac   = HMAC-SHA256(token, request context | M)
 //   T          = transcript context | M | LP(psk_hmac) | LP(server_x25519)
 //   key        = HKDF-SHA256(ikm LP(token) | X25519 secret, salt SHA-256(T), info key context), 32 bytes
@@ -56,8 +55,8 @@ struct JoinReply {
 	std::string server_x25519;
 };
 
-// A request whose every field has the right form, but for its CSR: that is read only for who has the token.
-// The strings are canonical: ids and host in lower case, an address as inet_ntop(3) writes it.
+// A request whose fields are well-formed. The CSR is excluded: it is parsed only after the token check. The
+// strings are canonical: ids and host in lower case, an address as inet_ntop(3) writes it.
 struct CheckedRequest {
 	std::string node_id;
 	std::string instance_id;
@@ -67,11 +66,11 @@ struct CheckedRequest {
 // Fails with invalid_argument; `what` names the field. It does not look at version and HMAC.
 [[nodiscard]] Result<CheckedRequest> check_request(const JoinRequest &request);
 
-// M. `request` has passed check_request().
+// Returns M, as defined above. `request` must have passed check_request().
 [[nodiscard]] std::string join_message_of(const JoinRequest &request);
 [[nodiscard]] std::string request_hmac(std::string_view token, std::string_view message);
 
-// What the joiner learns.
+// A member, as the reply describes it to the joiner.
 struct KnownMember {
 	std::string node_id;
 	std::uint64_t raft_id;
@@ -88,12 +87,12 @@ struct JoinPayload {
 [[nodiscard]] std::string encode(const JoinPayload &payload);
 [[nodiscard]] Result<JoinPayload> decode_payload(std::string_view bytes); // invalid_argument
 
-// The server's half. Fails with invalid_argument for an X25519 key of small order.
+// Runs on the server. Fails with invalid_argument for an X25519 key of small order.
 [[nodiscard]] Result<JoinReply> seal_reply(const JoinRequest &request, std::string_view token,
 					   const crypto::AgreementKey &server_key,
 					   const JoinPayload &payload);
-// The joiner's half: the HMAC first, then decryption. Fails with unauthenticated: the answer is not from a
-// node that knows the token, or not to this request.
+// Runs on the joiner: verifies the HMAC, then decrypts. Fails with unauthenticated if the sender does not
+// know the token, or the reply belongs to another request.
 [[nodiscard]] Result<JoinPayload> open_reply(const JoinRequest &request, std::string_view token,
 					     std::string_view client_private_key, const JoinReply &reply);
 

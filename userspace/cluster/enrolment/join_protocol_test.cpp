@@ -1,4 +1,4 @@
-// The wire's promises: an answer opens for who asked and has the token; a recording and the token do not.
+// Tests that only the requester can decrypt a reply, and that a recording plus the token is not enough.
 #include "cluster/enrolment/join_protocol.h"
 
 #include "cluster/enrolment/enrolment_fixture.h"
@@ -35,7 +35,7 @@ struct Exchange {
 
 } // namespace
 
-TEST_CASE("frames are lengths of eight bytes, big-endian, and lies about them are seen")
+TEST_CASE("frames have an eight-byte big-endian length, and a wrong length is detected")
 {
 	CHECK(framed("ab") == std::string("\0\0\0\0\0\0\0\2ab", 10));
 	const std::string joined = framed("") + framed("abc");
@@ -59,7 +59,7 @@ TEST_CASE("a payload survives its encoding, and what is cut or overlong does not
 	CHECK(encode(*decoded) == bytes);
 	CHECK(decoded->raft_id == payload.raft_id);
 	CHECK(decoded->members[0].endpoint == "192.0.2.1:9600");
-	// Without its member it is whole again.
+	// A payload that is cut just before its member is valid.
 	const std::size_t without_members = encode({"certificate", "ca", payload.cluster_id, 1, {}}).size();
 	for (std::size_t i = 0; i < bytes.size(); i++) {
 		CAPTURE(i);
@@ -82,7 +82,7 @@ TEST_CASE("the joiner opens its answer with the token and its ephemeral key")
 TEST_CASE("a recording of request and answer does not open with the token alone: forward secrecy")
 {
 	const Exchange exchange;
-	// Whoever learns the token later passes the HMAC, and lacks both ephemeral private keys.
+	// An attacker who learns the token later passes the HMAC, but lacks both ephemeral private keys.
 	for (int i = 0; i < 3; i++)
 		CHECK_FALSE(open_reply(exchange.request, token, crypto::generate_agreement_key().private_key,
 				       exchange.reply));
@@ -97,7 +97,7 @@ TEST_CASE("a recording of request and answer does not open with the token alone:
 		CHECK_FALSE(crypto::aead_open(key, exchange.reply.payload_nonce, transcript,
 					      exchange.reply.encrypted_payload));
 	}
-	// The same derivation with the secret opens: the guesses above failed for want of it alone.
+	// The same derivation works with the secret, so the guesses above failed only because they lacked it.
 	const std::string shared =
 		crypto::agree(exchange.server.private_key, exchange.request.client_x25519).value();
 	const std::string key = crypto::hkdf_sha256(crypto::sha256(transcript), framed(token) + shared,

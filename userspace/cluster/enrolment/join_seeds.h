@@ -1,4 +1,4 @@
-// Whom a joiner asks: addresses as they are configured, and names that DNS unfolds into several (RFC 2782).
+// Resolves a joiner's seeds: configured addresses, and DNS SRV names that expand to several (RFC 2782).
 #pragma once
 
 #include "base/result.h"
@@ -31,25 +31,25 @@ using ServiceLookup = std::function<Result<std::vector<ServiceTarget>>(const std
 [[nodiscard]] Result<std::vector<std::string>> unfold_seeds(const std::vector<std::string> &configured,
 							    const ServiceLookup &look_up);
 
-// Addresses that a name stands for, as inet_ntop(3) writes them; none: it is unknown.
+// Returns the addresses of a name as inet_ntop(3) writes them, or none for an unknown name.
 using HostLookup = std::function<std::vector<std::string>(const std::string &host)>;
-// The system's resolver; an address stands for itself.
+// Uses the system's resolver. An address literal resolves to itself.
 [[nodiscard]] std::vector<std::string> look_up_host(const std::string &host);
 [[nodiscard]] std::vector<std::string> addresses_of_this_host();
-// Without those that lead to the join listener of this host itself, which has `port`: nobody joins by asking
-// himself, and a list that is the same on every node names each of them.
+// Removes the seeds that point to this host's own join listener on `port`. A node cannot join through itself,
+// and a seed list that all nodes share includes each of them.
 [[nodiscard]] std::vector<std::string> without_own(const std::vector<std::string> &seeds, std::uint16_t port,
 						   const std::vector<std::string> &own_addresses,
 						   const HostLookup &look_up);
 
-// The neighbouring port of the same host: a cluster listener has the one before its join listener's, unless
-// configured otherwise.
+// Both return the adjacent port on the same host. By default, the cluster port is the join port minus one.
 [[nodiscard]] std::string cluster_listener_of(const std::string &seed);
 [[nodiscard]] std::string join_listener_of(const std::string &cluster_listener);
 
 inline constexpr std::chrono::milliseconds listener_look_patience{1000};
-// Whose cluster listener answers at `address`, by the certificate that it shows. Nobody vouches for that: it
-// is good for a hint, never for trust. Blocks for at most the patience; unavailable: there is none.
+// Identifies the cluster listener at `address` by its certificate. The certificate is not verified, so use
+// the result only as a hint. Blocks for at most the timeout above. Fails with unavailable if there is no such
+// listener.
 [[nodiscard]] Result<NodeSubject> look_at_listener(const std::string &address);
 
 } // namespace neuwerk::cluster

@@ -36,7 +36,7 @@ TEST_CASE("seeds are addresses and names, with the join port where they have non
 	}
 }
 
-TEST_CASE("a service name unfolds in order of priority, then weight, and one that fails leaves the others")
+TEST_CASE("a service name expands by priority, then weight, and a failed one does not affect the others")
 {
 	const auto lookup = [](const std::string &name) -> Result<std::vector<ServiceTarget>> {
 		if (name == "_down._tcp.x")
@@ -68,7 +68,7 @@ TEST_CASE("a node leaves itself out of a list that is the same everywhere, by ad
 	CHECK(std::ranges::find(own, "127.0.0.1") != own.end());
 }
 
-TEST_CASE("the two listeners of a node are neighbours")
+TEST_CASE("the two listeners of a node use adjacent ports")
 {
 	CHECK(join_listener_of("[2001:db8::1]:9600") == "[2001:db8::1]:9601");
 	CHECK(cluster_listener_of("fw1:9601") == "fw1:9600");

@@ -1,4 +1,4 @@
-// The steps of join_server.h, one function each; the first that refuses ends the walk.
+// Implements each step of join_server.h as one function. The first refusal ends the processing.
 #include "cluster/enrolment/join_server.h"
 
 #include "base/address.h"
@@ -25,7 +25,7 @@ tl::unexpected<JoinRefusal> refuse(JoinStatus status, std::string what)
 	return tl::unexpected(JoinRefusal{status, std::move(what)});
 }
 
-// What goes wrong in our own house: the joiner may try again where that can help.
+// Converts a server-side error. The joiner may retry if the error can be temporary.
 tl::unexpected<JoinRefusal> refuse_for(const Error &error)
 {
 	const bool may_pass = error.kind == ErrorKind::unavailable || error.kind == ErrorKind::conflict ||
@@ -44,7 +44,7 @@ std::string lower(std::string name)
 	return name;
 }
 
-// What a stranger sent, fit for one line of a log.
+// Sanitises untrusted input for one log line.
 std::string shown(std::string_view sent)
 {
 	return printable_ascii(sent.substr(0, shown_limit_bytes));
@@ -60,7 +60,7 @@ std::int64_t monotonic_ms(Instant instant)
 struct JoinServer::State {
 	using Walk = tl::expected<void, JoinRefusal>;
 
-	// One request on its way; filled step by step.
+	// The state of one request, which the steps fill in.
 	struct Visit {
 		const JoinRequest &request;
 		const std::string &source;
@@ -75,7 +75,7 @@ struct JoinServer::State {
 		std::vector<NodeRecord> nodes{};
 		std::uint64_t node_revision = 0;
 		std::vector<state::Operation> operations{};
-		std::string hidden{}; // why, where the joiner is not told
+		std::string hidden{}; // a reason that the joiner must not see
 	};
 
 	JoinSurroundings with;
@@ -108,7 +108,7 @@ struct JoinServer::State {
 				      "the answering node cannot use its bootstrap token file: see its log");
 		}
 		const auto *token = tokens->find(visit.request.kid);
-		// Also for an unknown kid, so that the time does not tell.
+		// The HMAC is also computed for an unknown kid, to avoid a timing side channel.
 		const std::string expected =
 			request_hmac(token ? token->secret : "none", join_message_of(visit.request));
 		const bool is_genuine = crypto::equal_in_constant_time(expected, visit.request.psk_hmac);
@@ -158,8 +158,9 @@ struct JoinServer::State {
 		if (*taken)
 			return refuse(JoinStatus::unauthenticated, "this request was sent before");
 		visit.operations.push_back(state::require(key, 0));
-		// Swept first: the Store's clock may be behind, and this one has to stay. And nothing by a
-		// clock that is ahead: it would take what leaders before this one still need.
+		// Sweep before the put: the Store's clock may be behind, and the new nonce must survive. Use
+		// the earlier time, because a fast clock would delete still-needed nonces of previous
+		// leaders.
 		visit.operations.push_back(
 			state::collect(std::string(key::join_nonces),
 				       std::min(visit.now.unix_ms, visit.now.agreed_ms()) - nonce_memory_ms));
@@ -200,7 +201,7 @@ struct JoinServer::State {
 		return {};
 	}
 
-	// Everything that the Store says about this node and cluster, for the rules of join_admission.h.
+	// Reads the node and cluster records, and applies the rules of join_admission.h.
 	Walk check_admission(Visit &visit) const
 	{
 		const auto cluster_id = with.records->get(key::cluster_id);
@@ -303,7 +304,7 @@ struct JoinServer::State {
 		return payload;
 	}
 
-	// Signs, seals and only then commits: an answer that cannot be made leaves nothing behind.
+	// Commits only after signing and encrypting, so a failure to build the reply changes nothing.
 	JoinAnswer enrol(Visit &visit) const
 	{
 		auto authority = open_authority(*with.records, with.root_key);
@@ -398,7 +399,7 @@ JoinAnswer JoinServer::answer(const JoinRequest &request, const std::string &sou
 {
 	{
 		const std::scoped_lock lock(state_->mutex);
-		// Unreported: who floods the listener shall not flood the log as well.
+		// This refusal is not reported, so that a request flood cannot flood the log.
 		if (!state_->rate.admit(source, now.monotonic))
 			return refuse(JoinStatus::resource_exhausted,
 				      text("too many joins from ", source, ": try again later"));

@@ -1,5 +1,4 @@
-// What the leader answers to who wants to join: every rule of join_server.h, and that a refusal leaves
-// nothing behind.
+// Tests every rule of join_server.h, and that a refusal leaves the store unchanged.
 #include "cluster/enrolment/join_server.h"
 
 #include "base/text.h"
@@ -11,7 +10,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// The request with its HMAC made right again after a change.
+// Recomputes the HMAC of a modified request.
 JoinRequest resigned(JoinRequest request, const BootstrapToken &token = test_token())
 {
 	request.psk_hmac = request_hmac(token.secret, join_message_of(request));
@@ -79,7 +78,7 @@ TEST_CASE("a data plane is active at once and gets no copy of the root key")
 	CHECK(cluster.records->value(text(key::node_root_keys, joiner.node_id)).empty());
 }
 
-TEST_CASE("unknown kid, token out of its time and wrong secret are refused with one and the same text")
+TEST_CASE("an unknown kid, a token outside its validity and a wrong secret get the same error text")
 {
 	TestCluster cluster;
 	Joiner unknown = cluster.joiner();
@@ -152,7 +151,7 @@ TEST_CASE("a nonce outlives the sweep of its own transaction, also when the Stor
 	      JoinStatus::unauthenticated);
 }
 
-TEST_CASE("also a request that was refused is answered once")
+TEST_CASE("a refused request cannot be replayed either")
 {
 	TestCluster cluster;
 	cluster.tokens.tokens[0].roles = {Role::relay};
@@ -237,7 +236,7 @@ TEST_CASE("a signed request with a client key of small order is refused and leav
 	CHECK(cluster.records->write_count == 0);
 }
 
-TEST_CASE("a request of another version is a failed precondition that says which is spoken")
+TEST_CASE("a request of another version is a failed precondition that names the supported version")
 {
 	TestCluster cluster;
 	JoinRequest request = cluster.attempt(cluster.joiner()).request();
@@ -248,7 +247,7 @@ TEST_CASE("a request of another version is a failed precondition that says which
 	CHECK(answer.error().what.find("speaks version 2") != std::string::npos);
 }
 
-TEST_CASE("a node that knows less than the cluster's feature level may not join")
+TEST_CASE("a node below the cluster's feature level may not join")
 {
 	TestCluster cluster;
 	REQUIRE(cluster.records->write(
@@ -262,7 +261,7 @@ TEST_CASE("a node that knows less than the cluster's feature level may not join"
 	CHECK(cluster.server->answer(resigned(newer), "192.0.2.2", cluster.now));
 }
 
-TEST_CASE("clocks may differ by five minutes; a clock that was never set is not asked")
+TEST_CASE("clocks may differ by five minutes; a clock that was never set is not checked")
 {
 	TestCluster cluster;
 	const auto with_timestamp = [&](std::int64_t timestamp_ms) {
@@ -283,7 +282,7 @@ TEST_CASE("clocks may differ by five minutes; a clock that was never set is not 
 	CHECK(with_timestamp(test_now_ms));
 }
 
-TEST_CASE("a leader whose clock is a day behind judges tokens and joiners by the members' time (F7)")
+TEST_CASE("a leader whose clock is a day behind checks tokens and joiners against the members' time")
 {
 	constexpr std::int64_t day_ms = 86'400'000;
 	TestCluster cluster;
@@ -298,7 +297,7 @@ TEST_CASE("a leader whose clock is a day behind judges tokens and joiners by the
 	CHECK(late.error().status == JoinStatus::unauthenticated);
 	token.valid_until_ms = test_now_ms;
 	CHECK(cluster.server->answer(honest, "a", cluster.now));
-	// The records are of the leader's time: the next join sweeps no nonce that is needed.
+	// The records carry the leader's time, so the next join sweeps no nonce that is still needed.
 	CHECK(cluster.server->answer(next, "a", cluster.now));
 	cluster.restart();
 	CHECK(cluster.server->answer(honest, "a", cluster.now).error().status == JoinStatus::unauthenticated);
@@ -318,7 +317,7 @@ TEST_CASE("a new leader whose clock is ahead sweeps no nonce that is still neede
 	CHECK(cluster.server->answer(honest, "a", cluster.now).error().status == JoinStatus::unauthenticated);
 }
 
-TEST_CASE("a leader whose clock would date certificates into the future lets nobody in, and says why")
+TEST_CASE("a leader whose clock would date certificates into the future refuses joins, and says why")
 {
 	constexpr std::int64_t three_days_ms = std::int64_t{3} * 86'400'000;
 	TestCluster cluster;
@@ -435,7 +434,7 @@ TEST_CASE("a dead node comes back with its key, not with another")
 	CHECK(cluster.node(original.node_id).replaces_raft_ids.empty());
 }
 
-TEST_CASE("a node that lost its store joins as another Raft member and replaces its former self")
+TEST_CASE("a node that lost its store joins under a new raft id that replaces the old one")
 {
 	TestCluster cluster;
 	const Joiner original = cluster.joiner();
@@ -461,7 +460,7 @@ TEST_CASE("a node that lost its store joins as another Raft member and replaces 
 	CHECK(answer.error().status == JoinStatus::forgotten);
 }
 
-TEST_CASE("a ticket that was never used goes to who comes again, and the certificate before is revoked")
+TEST_CASE("an unused ticket goes to the next request, and the earlier certificate is revoked")
 {
 	TestCluster cluster;
 	const Joiner first = cluster.joiner();
@@ -534,7 +533,7 @@ TEST_CASE("a follower passes the request on as it is, once")
 	CHECK(forwarded.error().status == JoinStatus::unavailable);
 }
 
-TEST_CASE("without a quorum the joiner is told to try again, and a faster rival is not overwritten")
+TEST_CASE("without a quorum the joiner gets a retryable error, and a concurrent join is not overwritten")
 {
 	TestCluster cluster;
 	cluster.records->failing = Error{ErrorKind::unavailable, "no quorum"};
@@ -550,7 +549,7 @@ TEST_CASE("without a quorum the joiner is told to try again, and a faster rival 
 	CHECK(cluster.records->value(node_key(joiner.node_id)) == "rival");
 }
 
-TEST_CASE("what a stranger sends becomes one line of the log")
+TEST_CASE("input from an unknown peer is sanitised to one log line")
 {
 	TestCluster cluster;
 	JoinRequest request = cluster.attempt(TestCluster::joiner()).request();
@@ -586,7 +585,7 @@ TEST_CASE("a node whose token file is unusable says so without its details")
 	CHECK(cluster.events.back().detail == "bootstrap token: /etc/x: mode 0644");
 }
 
-TEST_CASE("uses of a token are counted, and nonces forgotten once nobody could replay them")
+TEST_CASE("uses of a token are counted, and nonces are deleted once they cannot be replayed")
 {
 	TestCluster cluster;
 	for (int i = 0; i < 3; i++)

@@ -1,4 +1,4 @@
-// Who answers as a cluster listener: a handshake that ends as soon as the other side's certificate is here.
+// Identifies a cluster listener with a TLS handshake that ends as soon as the peer's certificate arrives.
 #include "cluster/enrolment/join_seeds.h"
 
 #include "base/text.h"
@@ -57,7 +57,7 @@ private:
 
 std::shared_ptr<grpc::ChannelCredentials> credentials(const std::shared_ptr<Seen> &seen)
 {
-	// gRPC wants some CA, also where none is asked; that of the system may be missing.
+	// gRPC requires a CA even without verification, and the system's CA bundle may be missing.
 	static const auto nobody = crypto::create_ca("nobody", crypto::for_ever);
 	if (!nobody)
 		return nullptr;

@@ -1,4 +1,4 @@
-// Which seeds are this host itself, and the two listeners that lie beside each other.
+// Finds the seeds that point to this host, and converts between the join port and the cluster port.
 #include "cluster/enrolment/join_seeds.h"
 
 #include "base/node_endpoint.h"

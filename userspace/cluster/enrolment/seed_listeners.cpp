@@ -1,4 +1,4 @@
-// The wrong one of two neighbouring ports.
+// Detects a seed that names the cluster port instead of the adjacent join port.
 #include "cluster/enrolment/seed_listeners.h"
 
 #include "base/text.h"

@@ -1,4 +1,4 @@
-// Calls seeds for a joiner, and notices those whose port is the one beside the join listener's.
+// Calls seeds for a joiner, and detects those that point to a cluster listener instead of a join listener.
 #pragma once
 
 #include "cluster/enrolment/join_seeds.h"
@@ -17,13 +17,11 @@ public:
 	using Look = std::function<Result<NodeSubject>(const std::string &address)>;
 	SeedListeners(Call call, Look look) : call_(std::move(call)), look_(std::move(look)) {}
 
-	// As `call`; where nobody takes joins, but a cluster listener is there, the refusal names the right
-	// port.
+	// Wraps `call`. If the seed is a cluster listener, the refusal names the right port.
 	[[nodiscard]] JoinAnswer call(const std::string &seed, const JoinRequest &request);
-	// Every one of `seeds` was found to be a cluster listener when it was called last: no time mends
-	// that.
+	// Whether each of `seeds` was a cluster listener at its last call. Waiting does not fix that.
 	[[nodiscard]] bool are_wrong(const std::vector<std::string> &seeds) const;
-	// For an operator, about `seeds` that are.
+	// Returns advice for the operator about such seeds.
 	[[nodiscard]] static std::string remedy(const std::vector<std::string> &seeds);
 
 private:

@@ -1,4 +1,4 @@
-// A seed whose port is the neighbour of the right one.
+// Tests seeds that name the cluster port instead of the join port.
 #include "cluster/enrolment/seed_listeners.h"
 
 #include <doctest/doctest.h>
@@ -15,7 +15,7 @@ JoinAnswer silent(const std::string &, const JoinRequest &)
 
 } // namespace
 
-TEST_CASE("a cluster listener is called one, with the port that is meant")
+TEST_CASE("the error identifies a cluster listener and names the join port")
 {
 	bool is_listener = true;
 	SeedListeners doors(silent, [&](const std::string &) -> Result<NodeSubject> {
@@ -32,12 +32,12 @@ TEST_CASE("a cluster listener is called one, with the port that is meant")
 	CHECK(doors.are_wrong({seeds[0]}));
 	CHECK_FALSE(doors.are_wrong(seeds));
 
-	is_listener = false; // somebody moved it meanwhile
+	is_listener = false; // the listener has moved meanwhile
 	CHECK(doors.call(seeds[0], {}).error().what == "no connection");
 	CHECK_FALSE(doors.are_wrong({seeds[0]}));
 }
 
-TEST_CASE("who answers is not looked at")
+TEST_CASE("a seed that answers is not probed")
 {
 	SeedListeners doors(
 		[](const std::string &, const JoinRequest &) -> JoinAnswer {

@@ -1,4 +1,4 @@
-# Gossip protocol for membership, maps and events, without sockets or threads.
+# Implements the gossip protocol for membership, maps and events, without sockets or threads.
 pkg_check_modules(xxhash REQUIRED IMPORTED_TARGET libxxhash)
 
 # Apart from nw_proto: these messages need no gRPC, and the fuzzer builds without it.

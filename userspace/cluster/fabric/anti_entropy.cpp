@@ -1,5 +1,5 @@
-// Finds and mends the difference between two copies of a map. Nobody keeps state: a lost message ends the
-// exchange, and the next round begins another.
+// Finds and repairs the differences between two replicas of a map. The exchange is stateless: a lost message
+// ends it, and the next round starts another.
 //
 // 1. A → B  Summary: one sum for each map.
 // 2. B → A  Digests of all buckets, if the sums differ.
@@ -14,7 +14,7 @@ namespace neuwerk::fabric {
 namespace {
 
 constexpr int versions_limit_count = 16'384; // of one message, and one bucket more
-// After it, a member that has met nobody who knows better takes what it has for all there is.
+// A member that finds no better-informed peer within this time considers itself caught up.
 constexpr Duration patience = std::chrono::seconds(10);
 
 wire::Message answer_of(const Replication::Replica &replica)
@@ -45,7 +45,8 @@ wire::Message Replication::summary(const Replica *only) const
 		map.set_name(name);
 		map.set_sum(replica->map.sum());
 		map.set_horizon(replica->map.horizon());
-		// Who is not is answered, and answers say the time: perhaps this machine has only slept.
+		// A member that is not caught up always gets a reply, and replies carry the time. That helps
+		// if this machine was only suspended.
 		map.set_is_caught_up(replica->is_caught_up && !is_clock_off());
 	}
 	return message;
@@ -81,7 +82,8 @@ void Replication::receive(const Replica &replica, const wire::Digests &theirs)
 		return;
 	}
 	stir();
-	// From anywhere: entries that one side refuses must not keep the same others out of every answer.
+	// Start at a random bucket, so that entries that one side refuses cannot starve the same others each
+	// time.
 	const std::size_t first = context_.random.below(ReplicatedMap::bucket_count);
 	std::vector<std::uint32_t> differing;
 	for (std::size_t step = 0; step < ReplicatedMap::bucket_count; step++) {

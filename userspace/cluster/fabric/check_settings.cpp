@@ -1,4 +1,4 @@
-// Each refusal names the fabric, the setting and its limit.
+// Validates fabric settings. Each error names the fabric, the setting and its limit.
 #include "cluster/fabric/check_settings.h"
 #include "cluster/fabric/keys.h"
 

@@ -1,4 +1,4 @@
-// What settings must keep to before a fabric starts.
+// Validates the settings before a fabric starts.
 #pragma once
 
 #include "cluster/fabric/types.h"

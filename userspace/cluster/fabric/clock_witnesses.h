@@ -1,4 +1,4 @@
-// What the members heard last say of our wall clock.
+// Compares the local wall clock with the times that other members have recently reported.
 #pragma once
 
 #include "cluster/fabric/types.h"
@@ -21,7 +21,7 @@ public:
 			heard_.pop_front();
 	}
 
-	// Words come with comparisons of maps, so they are forgotten at the pace of those.
+	// Samples arrive with anti-entropy rounds, so they expire by rounds too.
 	void age()
 	{
 		++round_;
@@ -33,7 +33,7 @@ public:
 		return count().against > 0;
 	}
 
-	// Of two that disagree, neither knows who is wrong.
+	// One dissenting peer is not enough, because either of two clocks could be wrong.
 	[[nodiscard]] bool say_it_is_off() const
 	{
 		const Votes votes = count();

@@ -1,4 +1,4 @@
-// Signatures that hold for one purpose in one fabric.
+// Creates and verifies signatures that are bound to one purpose and one fabric.
 #include "cluster/fabric/context.h"
 #include "cluster/fabric/keys.h"
 
@@ -31,7 +31,7 @@ wire::Signed sign_for(std::string_view fabric, std::string_view label, std::stri
 {
 	wire::Signed message;
 	const std::string bytes = signed_bytes(label, fabric, body);
-	// Fabric::start() has tried the key.
+	// Fabric::start() has validated the key.
 	message.set_signature(crypto::sign(key.private_pkcs8, bytes).value());
 	message.set_public_key(key.public_key);
 	message.set_body(std::move(body));

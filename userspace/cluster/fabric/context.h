@@ -1,4 +1,4 @@
-// What all parts of one fabric share: settings, host, counters, chance, and the node's signature.
+// Holds the shared state of one fabric: settings, host, counters, the random generator and the signing key.
 #pragma once
 
 #include "cluster/fabric/numbers.h"
@@ -18,7 +18,7 @@ namespace wire = v1::fabric;
 struct Context {
 	Context(Settings given, Host &its_host, Listener &its_listener);
 
-	// `label` keeps what is signed as one thing from passing for another.
+	// `label` provides domain separation: a signature for one purpose is invalid for another.
 	[[nodiscard]] wire::Signed sign(std::string_view label, std::string body, const NodeKey &key) const;
 	[[nodiscard]] wire::Signed sign(std::string_view label, std::string body) const
 	{

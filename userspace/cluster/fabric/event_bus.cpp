@@ -1,4 +1,4 @@
-// Who may emit what, and the order of delivery.
+// Authorises events and delivers them in order.
 #include "cluster/fabric/event_bus.h"
 #include "cluster/fabric/keys.h"
 #include "cluster/fabric/signed_event.h"
@@ -11,11 +11,11 @@ namespace {
 
 constexpr std::string_view event_label = "event";
 constexpr std::chrono::milliseconds retention = event_retention;
-constexpr std::size_t retained_count = 10'000; // of each log; also how many wait for others
+constexpr std::size_t retained_count = 10'000; // per log; also limits the events held for reordering
 constexpr std::size_t stream_limit_count = 4 * member_limit_count;
 constexpr Duration gap_patience = std::chrono::seconds(2);
 
-// All of it follows from what is signed: nobody else can delete an event, or make it young again.
+// Every field derives from signed data, so no other member can delete an event or extend its lifetime.
 wire::Entry entry_of(const wire::Event &event, const wire::Signed &message)
 {
 	wire::Entry entry;
@@ -76,7 +76,7 @@ bool is_genuine_event(std::string_view fabric, const std::string &record)
 
 EventBus::EventBus(Context &context, Replication &replication) : context_(context), replication_(replication)
 {
-	// No name of a map of the settings has a slash.
+	// Configured map names cannot contain a slash, so these cannot collide.
 	for (const auto &[log, name] : {std::pair{&guarded_, "/events"}, {&custom_, "/custom"}}) {
 		log->stream = context.random.next();
 		log->replica = &replication.add(

@@ -1,5 +1,5 @@
-// Events: signed entries of two logs, one for guarded topics and one for the rest, so that no flood of these
-// pushes a revocation out. Each is delivered at least once.
+// Replicates events as signed log entries, and delivers each at least once. Guarded topics have their own
+// log, so a flood of other events cannot evict a revocation.
 #pragma once
 
 #include "cluster/fabric/replication.h"
@@ -13,7 +13,7 @@ public:
 	[[nodiscard]] Result<> emit(const Event &event);
 	void restore(std::string_view record);
 
-	// Events wait for those before them until then.
+	// Out-of-order events wait for their predecessors until this time.
 	[[nodiscard]] Instant deadline() const
 	{
 		return release_due_;

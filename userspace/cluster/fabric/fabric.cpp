@@ -65,8 +65,8 @@ void Fabric::Parts::receive(NodeId from, std::string_view plain)
 		replication.receive(from, *message);
 }
 
-// A record that outranks ours is of our own past, from before the disk was set back, and we go on above it
-// (F7). If the same process outranks us again, it lives: the younger of the two stops (F8).
+// A record that outranks ours normally predates a disk rollback, and we continue with a higher generation. If
+// the same process outranks us again, it is a running duplicate, and the younger of the two stops.
 void Fabric::Parts::meet_rival(const wire::NodeRecord &rival)
 {
 	const wire::NodeRecord &own = sessions.own_record();
@@ -97,7 +97,7 @@ void Fabric::Parts::notice_catching_up()
 {
 	if (is_caught_up || !replication.is_caught_up())
 		return;
-	events.release_held(); // what they wait for is older than the logs
+	events.release_held(); // their predecessors are older than the logs
 	is_caught_up = true;
 }
 

@@ -1,7 +1,7 @@
-// Front door of fabric/: one member of one fabric, without sockets, threads or a clock of its own.
+// Implements one member of a gossip fabric, without its own sockets, threads or clock.
 //
-// The host hands in frames, and calls tick() at deadline(), which any other call may move. One thread at a
-// time. docs/internals/fabric.md describes the protocol.
+// The host passes in frames, and calls tick() at deadline(), which any other call may move. Use it from one
+// thread at a time. docs/internals/fabric.md describes the protocol.
 #pragma once
 
 #include "cluster/fabric/types.h"
@@ -21,29 +21,30 @@ public:
 	~Fabric();
 
 	void receive(const Route &from, std::string_view frame);
-	void tick(); // after all that waits in the sockets was received
+	void tick(); // call it after draining the sockets
 	[[nodiscard]] Instant deadline() const;
-	// Tells a few members, who tell the rest. It takes part in nothing afterwards.
+	// Notifies a few members, which notify the rest. The member is inactive afterwards.
 	void leave();
 
-	// A write is in this member's memory when it returns, and with the others once they are reached.
+	// A write is in local memory when the call returns. Other members get it once they are reachable.
 	[[nodiscard]] Result<> put(std::string_view map, std::string key, std::string value,
 				   std::chrono::milliseconds life);
 	[[nodiscard]] Result<> erase(std::string_view map, std::string key);
-	void push(); // what was written, now instead of within 50 ms
+	void push(); // sends pending writes now instead of within 50 ms
 	// Fails with not_found: no such map, or no such key.
 	[[nodiscard]] Result<std::string> get(std::string_view map, const std::string &key) const;
 	[[nodiscard]] Result<> emit(const Event &event);
-	// An event of an earlier life of this member, as if another member had brought it.
+	// Loads an event that this member saved before a restart, as if a peer had sent it.
 	void restore(std::string_view record);
-	// To one member that is up, by stream; it is lost if that breaks. Fails with unavailable otherwise.
+	// Sends by stream, so the message is lost if the stream breaks. Fails with unavailable unless the
+	// member is up.
 	[[nodiscard]] Result<> send_direct(NodeId to, std::string message);
 
-	// In place of those of the settings; new ones are asked at once.
+	// Replaces the configured seeds. New seeds are contacted at once.
 	void set_seeds(std::vector<Endpoint> seeds);
 	void set_about(std::string about); // at most about_limit_bytes
 
-	// This member's ring. A rotation is: add on all, use on all, remove on all.
+	// These change the local key ring. To rotate a key: add on all members, use on all, remove on all.
 	[[nodiscard]] Result<KeyId> add_key(std::string_view shared_key);
 	[[nodiscard]] Result<> use_key(KeyId id);    // conflict: a member that is up lacks it
 	[[nodiscard]] Result<> remove_key(KeyId id); // conflict: it is the primary
@@ -59,7 +60,7 @@ private:
 	std::unique_ptr<Parts> parts_;
 };
 
-// Of a frame that the fabric has sent.
+// `frame` must be one that the fabric has sent.
 [[nodiscard]] KeyId key_id_of(std::string_view frame);
 
 } // namespace neuwerk::fabric

@@ -1,4 +1,4 @@
-// The key schedule, and the sealing of frames.
+// Derives keys, and encrypts and decrypts frames.
 #include "cluster/fabric/frame.h"
 #include "cluster/fabric/numbers.h"
 

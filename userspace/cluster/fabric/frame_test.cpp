@@ -1,4 +1,4 @@
-// The key schedule against vectors made with Python's hmac and cryptography, and the replay window.
+// Tests the key schedule against vectors from Python's hmac and cryptography, and tests the replay window.
 #include "cluster/fabric/frame.h"
 
 #include "base/crypto/crypto.h"

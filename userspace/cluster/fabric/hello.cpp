@@ -1,6 +1,7 @@
-// Hellos: which records are believed, and what the sender is answered.
+// Verifies the node records in hellos, and builds the replies.
 //
-// Whoever has the shared key can forge a hello but not the record in it, so nothing else in it is relied on.
+// Any holder of the shared key can forge a hello but not the signed record in it, so only the record is
+// trusted.
 #include "cluster/fabric/keys.h"
 #include "base/printable.h"
 #include "cluster/fabric/sessions.h"
@@ -16,7 +17,7 @@ constexpr std::string_view record_label = "record";
 constexpr std::size_t record_limit_bytes = 1024; // it fits a datagram
 constexpr Duration renewal_pause = std::chrono::seconds(10);
 constexpr std::size_t refusal_limit_bytes = 256;
-constexpr std::size_t remembered_hello_count = 4096; // an older one that comes again changes nothing either
+constexpr std::size_t remembered_hello_count = 4096; // replaying an older hello is harmless too
 
 std::uint64_t fingerprint_of(const wire::Signed &message)
 {
@@ -33,7 +34,7 @@ std::string_view major_and_minor(std::string_view release)
 	return release.substr(0, release.find('.', release.find('.') + 1));
 }
 
-// For the log of a member that has no reason to trust it.
+// Sanitises a peer's untrusted text for the log.
 std::string shown_refusal(std::string_view said)
 {
 	return printable(said.substr(0, refusal_limit_bytes));
@@ -107,7 +108,7 @@ Sessions::Arrival Sessions::outranked_by(const wire::Signed &message) const
 	return {.kind = Arrival::Kind::outranked, .rival = record->fields};
 }
 
-// False: the record is refused, and `answer` says why if its sender can mend that.
+// Returns false if the record is refused. `answer` then gives the reason, if the sender can fix it.
 bool Sessions::adopt(Peer &peer, const wire::Hello &hello, wire::Hello &answer)
 {
 	Record &held = peer.record;
@@ -151,7 +152,7 @@ Sessions::Arrival Sessions::receive_hello(const Route &route, const FabricKey &k
 			{Notice::Kind::refused, hello.from(), shown_refusal(hello.refusal())});
 		return {};
 	}
-	if (hello.from() == context_.node) // our own address among the seeds, or a twin
+	if (hello.from() == context_.node) // our own address among the seeds, or a duplicate node
 		return outranked_by(hello.record());
 	Peer *peer = peer_for(hello.from());
 	wire::Hello answer;

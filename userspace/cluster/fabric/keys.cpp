@@ -16,7 +16,7 @@ namespace neuwerk::fabric {
 
 namespace {
 
-// Each rejoin takes a generation too, and is not written down.
+// Each rejoin also uses up a generation, without a write to disk.
 constexpr std::uint32_t generations_per_start = 1024;
 
 Result<NodeKey> read_node_key(const std::string &content, const std::string &path)

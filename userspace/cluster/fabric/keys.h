@@ -1,4 +1,4 @@
-// Keys as an operator has them: the shared key as text, the node's key as a file.
+// Loads the keys that an operator manages: the shared key as text, and the node key as a file.
 #pragma once
 
 #include "cluster/fabric/types.h"
@@ -20,8 +20,8 @@ inline constexpr std::string_view example_key_warning =
 	"INSECURE: its key is the public example from knot's manual, so anyone can join. "
 	"The fabric shares no records and no logins: replace the key with one from `neuwerkctl genkey`";
 
-// Makes the file (mode 0600) where there is none, and raises its generation on the disk before it returns.
-// A disk that takes no write does not keep a known node from starting: others tell it its last generation.
+// Creates the file (mode 0600) if it is missing, and raises its generation on disk before returning. A known
+// node also starts with an unwritable disk, because its peers send it its last generation.
 [[nodiscard]] Result<NodeKey> start_node_key(Files &files, const std::string &path);
 
 [[nodiscard]] bool is_pair(const NodeKey &key);

@@ -1,4 +1,4 @@
-// Shared keys as people write them, and the node's key file through crashes and full disks.
+// Tests the text forms of shared keys, and the node key file after crashes and with a full disk.
 #include "cluster/fabric/keys.h"
 
 #include "base/temporary_directory.h"
@@ -17,7 +17,7 @@ TEST_CASE("a shared key is read in each of its forms, and refused when it is sho
 		CHECK(parse_shared_key(form) == key);
 	CHECK(parse_shared_key(std::string(64, 'A')) == std::string(32, '\xaa'));
 	const std::string shorter = key.substr(1);
-	// The last is what `openssl rand -hex 16` prints: 32 characters, but 16 bytes of chance.
+	// The last is what `openssl rand -hex 16` prints: 32 characters, but 16 bytes of entropy.
 	for (const std::string &form : {shorter, crypto::to_hex(shorter), crypto::to_base64(shorter),
 					std::string(), crypto::to_hex(key.substr(16))}) {
 		CAPTURE(form);
@@ -37,12 +37,12 @@ TEST_CASE("the node's key stays, and its generation grows with every start")
 	using std::filesystem::perms;
 	CHECK(std::filesystem::status(path).permissions() == (perms::owner_read | perms::owner_write));
 
-	SUBCASE("a file that a crash left empty is made anew")
+	SUBCASE("a file that a crash left empty is recreated")
 	{
 		REQUIRE(files.write_synced(path, ""));
 		CHECK(start_node_key(files, path).value().public_key != first.public_key);
 	}
-	SUBCASE("a damaged one is left for a person")
+	SUBCASE("a damaged file is left for the operator")
 	{
 		const std::string damaged =
 			crypto::to_base64(std::string(32, 'x')) + files.read(path).value().substr(44);

@@ -1,4 +1,5 @@
-// The adapter of swim_core.h, and the duties that need no look inside it: F4 to F6, F9, F11.
+// Wraps swim_core.h, and implements the duties that need no access to its internals: F4 to F6, F9 and F11 of
+// docs/internals/fabric.md.
 #include "cluster/fabric/membership.h"
 #include "cluster/fabric/swim_core/swim_core.h"
 
@@ -11,7 +12,7 @@ using namespace std::chrono_literals;
 namespace {
 
 constexpr std::size_t broadcast_limit_bytes = 1200; // a larger one would never leave the core
-constexpr std::size_t broadcast_limit_count = 200;  // each packet costs a look at all that wait
+constexpr std::size_t broadcast_limit_count = 200;  // each packet scans all queued broadcasts
 constexpr Duration first_seed_pause = 1s, longest_seed_pause = 10s, seed_period = 30s;
 constexpr std::size_t seeds_asked_alone_count = 3;
 constexpr unsigned joining_exchange_count = 3;
@@ -137,7 +138,7 @@ void Membership::look_for_seeds()
 	seed_pause_ = std::min(2 * seed_pause_, longest_seed_pause);
 	if (!context_.settings.does(Duty::seeds) && exchanges_due_ == 0)
 		return;
-	// A seed that is up lives on our island: it can show us no other.
+	// A seed that is up is in our partition, so it cannot reveal another partition.
 	const auto is_up = [this](const Endpoint &seed) {
 		return std::ranges::count(up_, seed, &Recipient::endpoint) > 0;
 	};

@@ -1,4 +1,4 @@
-// Who is alive: drives the SWIM core, and keeps looking for seeds.
+// Tracks which members are alive. It drives the SWIM core and keeps contacting seeds.
 #pragma once
 
 #include "cluster/fabric/messenger.h"
@@ -14,7 +14,7 @@ class Membership {
 public:
 	Membership(Context &context, Sessions &sessions, Messenger &messenger);
 
-	// Called while the core is at rest: they may broadcast.
+	// These callbacks run outside the core, so they may broadcast.
 	std::function<void(std::string_view data)> on_broadcast;
 	std::function<void(const Recipient &member)> on_up;
 	std::function<void()> on_change; // of any member, ourselves included
@@ -26,7 +26,8 @@ public:
 	void tick();
 	[[nodiscard]] Instant deadline() const;
 
-	// A hint: a member in some thousands misses it. False: too large, too many wait, or nobody is there.
+	// Best effort: about one member in several thousand misses it. Returns false if the data is too
+	// large, the queue is full, or no member is up.
 	[[nodiscard]] bool broadcast(std::string_view data);
 	void overtake(std::uint32_t generation);
 	void leave();
@@ -55,7 +56,7 @@ private:
 	bool has_news_to_push_ = false;
 	std::vector<Recipient> up_;
 
-	std::vector<Endpoint> seeds_; // but ourselves
+	std::vector<Endpoint> seeds_; // excluding this member
 	std::size_t next_seed_ = 0;
 	Instant seeds_due_;
 	Duration seed_pause_{};

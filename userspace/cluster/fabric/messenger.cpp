@@ -1,4 +1,4 @@
-// The first byte of what a frame holds says what follows; zstd packs large messages.
+// Encodes frame payloads. The first byte gives the type, and large messages are compressed with zstd.
 #include "cluster/fabric/messenger.h"
 
 #include "base/compression.h"
@@ -10,7 +10,7 @@ namespace {
 
 constexpr char packet_mark = 0, message_mark = 1, compressed_mark = 2;
 constexpr std::size_t compressed_from_bytes = 256;
-// Loss alone seldom makes as many.
+// Packet loss alone rarely causes this many late acks in a row.
 constexpr unsigned late_acks_of_one = 2, late_acks_of_all = 4;
 
 std::string pack(const wire::Message &message, bool compresses)

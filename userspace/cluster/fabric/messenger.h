@@ -1,8 +1,8 @@
-// Chooses the way of each message, and packs it. In this order:
+// Encodes each message, and chooses between datagram and stream in this order:
 //
-// 1. An answer takes the way of its question.
-// 2. What does not fit a datagram goes by stream.
-// 3. So does all but pings, while only second pings are answered: by that member, or by everybody.
+// 1. A reply uses the route of its request.
+// 2. A message that does not fit a datagram goes by stream.
+// 3. Everything except pings goes by stream while that member, or every member, answers only second pings.
 #pragma once
 
 #include "cluster/fabric/sessions.h"
@@ -20,7 +20,7 @@ class Messenger {
 public:
 	Messenger(Context &context, Sessions &sessions) : context_(context), sessions_(sessions) {}
 
-	// A packet of SWIM or a message; nothing: it is malformed.
+	// A SWIM packet or a message. monostate means malformed.
 	using Content = std::variant<std::monostate, std::string_view, wire::Message>;
 	[[nodiscard]] static Content unpack(std::string_view plain);
 
@@ -30,11 +30,11 @@ public:
 	void answer(wire::Message message, bool is_compressible = false);
 	void greet(const Recipient &to);
 
-	// Around the handling of what has arrived.
+	// Call these before and after handling a received message.
 	void begin_question(NodeId from, const Route &route);
 	void end_question();
 
-	void note_ack(); // the question is the first answer to a ping
+	void note_ack(); // the received message is the first answer to a ping
 	void forget(NodeId node);
 	[[nodiscard]] std::optional<bool> answers_datagrams(NodeId node) const; // nullopt: not known yet
 

@@ -1,4 +1,4 @@
-// Numbers as big-endian bytes, and a random source that does the same on every platform.
+// Provides big-endian conversion, and a random generator that behaves the same on every platform.
 #pragma once
 
 #include "base/clock.h"
@@ -18,7 +18,7 @@ namespace neuwerk::fabric {
 	return out;
 }
 
-// Of the first eight bytes at most.
+// Reads at most the first eight bytes.
 [[nodiscard]] inline std::uint64_t number_of(std::string_view bytes)
 {
 	std::uint64_t number = 0;
@@ -43,7 +43,7 @@ public:
 	{
 		return Duration(static_cast<Duration::rep>(below(static_cast<std::size_t>(time.count()))));
 	}
-	// Within a quarter of it.
+	// Returns `time` with up to 25 % of jitter in either direction.
 	Duration about(Duration time)
 	{
 		return time * 3 / 4 + up_to(time / 2);

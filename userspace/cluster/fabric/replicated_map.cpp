@@ -1,4 +1,4 @@
-// Entries by key, by stamp and by expiry; XXH3 gives buckets and versions.
+// Indexes the entries by key, by stamp and by expiry. XXH3 computes buckets and versions.
 #include "cluster/fabric/replicated_map.h"
 
 #include <xxhash.h>
@@ -84,7 +84,8 @@ void ReplicatedMap::raise_horizon(Stamp horizon)
 	erase_until(horizon_);
 }
 
-// A clock that was ahead has dropped values that the others still have: they bring what we lack altogether.
+// A clock that was ahead has expired values that peers still have. Erasing those tombstones lets anti-entropy
+// restore the values.
 void ReplicatedMap::take_back_expiries(std::int64_t wall_ms)
 {
 	last_expired_ms_ = wall_ms;

@@ -1,9 +1,9 @@
-// One member's copy of a map in which the last writer wins: the higher stamp, then the higher origin.
+// Holds one replica of a last-writer-wins map. The higher stamp wins, then the higher origin.
 //
-// 1. An entry that is deleted or has expired stays, without its value, until the map's longest life is over.
-// 2. A map that is full raises its horizon: all that was written until then goes, and is not taken again.
+// 1. A deleted or expired entry remains as a tombstone until the map's maximum lifetime has passed.
+// 2. A full map raises its horizon. Entries written up to the horizon are dropped and never accepted again.
 //
-// So a deletion never goes before what it has deleted.
+// A tombstone therefore never disappears before the entry that it deleted.
 #pragma once
 
 #include "cluster/fabric/context.h"
@@ -14,7 +14,7 @@
 
 namespace neuwerk::fabric {
 
-// Of a hybrid logical clock: milliseconds of the wall clock, then 16 bits that count.
+// A hybrid logical clock value: wall clock milliseconds, then a 16-bit counter.
 using Stamp = std::uint64_t;
 
 [[nodiscard]] constexpr Stamp stamp_at(std::int64_t wall_ms)
@@ -36,7 +36,7 @@ public:
 		NodeId origin;
 		std::int64_t expires_ms;     // 0: it has no value
 		std::uint64_t version;       // a hash of key, stamp and origin
-		std::int64_t expired_ms = 0; // the end that it had, once that has come
+		std::int64_t expired_ms = 0; // its former expiry time, once it has expired
 	};
 	using Bucket = std::unordered_map<std::string, Entry>;
 	using Slot = Bucket::value_type;
@@ -45,10 +45,10 @@ public:
 	ReplicatedMap(const ReplicatedMap &) = delete; // it points into itself
 
 	[[nodiscard]] bool is_news(const wire::Entry &entry, std::int64_t wall_ms) const;
-	void store(const wire::Entry &entry); // that is news
+	void store(const wire::Entry &entry); // requires is_news()
 	void expire(std::int64_t wall_ms);
 	void raise_horizon(Stamp horizon);
-	// For a clock that was ahead.
+	// Undoes the writes of a node whose clock was ahead.
 	void take_back(NodeId origin, Stamp after);
 
 	[[nodiscard]] const Slot *find(const std::string &key) const;

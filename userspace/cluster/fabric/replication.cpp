@@ -1,4 +1,4 @@
-// Writes, the guard against wrong clocks, and the push of what is new.
+// Implements writes, the protection against wrong clocks, and the pushing of updates.
 #include "cluster/fabric/replication.h"
 #include "cluster/fabric/keys.h"
 
@@ -14,12 +14,13 @@ namespace {
 
 constexpr Duration round_period = 1s;
 constexpr Duration round_pause_after_news = 100ms;
-// Longer than a member can be out of reach without being declared down: its return stirs everybody.
+// Longer than a member can be unreachable without being declared down. The return of a down member restarts
+// frequent comparisons on all members.
 constexpr Duration unrest = 30s;
 constexpr Duration quiet_comparison_period = 30s;
 constexpr Duration push_pause = 50ms;
 constexpr std::size_t unpushed_limit_count = 10'000; // of one map; anti-entropy takes the rest
-constexpr std::size_t rushing_count = 4;             // of all members, to one that comes up
+constexpr std::size_t rushing_count = 4;             // how many members send a summary to one that comes up
 
 wire::Message entries_of(const ReplicatedMap &map)
 {
@@ -68,10 +69,10 @@ Stamp Replication::latest_believable() const
 	return stamp_at(context_.host.wall_ms() + clock_lead_limit_ms);
 }
 
-// What we wrote with a clock that was ahead would win, hours later, over what was written since.
+// Writes made while our clock was ahead would override newer writes for hours.
 void Replication::notice_clock_set_back()
 {
-	// Twice the lead: a stamp that we believed may lie at its very end.
+	// Allow twice the lead, because an accepted stamp may already be at the limit.
 	if (wall_ms_of(last_stamp_) <= context_.host.wall_ms() + 2 * clock_lead_limit_ms)
 		return;
 	last_stamp_ = latest_believable();
@@ -124,7 +125,8 @@ void Replication::spread(Replica &replica, const wire::Entry &entry)
 	if (replica.gate) {
 		wire::Message message = entries_of(replica.map);
 		*message.mutable_entries()->add_entries() = entry;
-		// Pushed as well: whom the first wave of a broadcast misses waits 200 ms for the next.
+		// The entry is pushed too, because a member that misses a broadcast's first wave waits 200 ms
+		// for the next.
 		if (membership_.broadcast(message.entries().SerializeAsString()) &&
 		    !context_.settings.does(Duty::broadcast_push))
 			return;
@@ -147,7 +149,7 @@ void Replication::receive_broadcast(std::string_view data)
 void Replication::receive(NodeId from, const wire::Message &message)
 {
 	witnesses_.hear(from, message.wall_ms());
-	// Not its older entries either: they are as much too young.
+	// This also rejects the sender's older entries, whose stamps are ahead by the same amount.
 	if (message.wall_ms() > context_.host.wall_ms() + clock_lead_limit_ms) {
 		++context_.counters.ahead_of_clock;
 		return;

@@ -1,5 +1,5 @@
-// Keeps maps alike on all members. What is new is pushed to a few, who pass it on once; anti-entropy with one
-// member a second repairs what that missed. While nothing happens, the comparisons are rare.
+// Replicates maps to all members. An update is pushed to a few members, which forward it once. Anti-entropy
+// with one member per second repairs the gaps. It runs less often while nothing changes.
 #pragma once
 
 #include "cluster/fabric/clock_witnesses.h"
@@ -10,12 +10,12 @@ namespace neuwerk::fabric {
 
 class Replication {
 public:
-	// Is shown every entry that is news; false: it is refused.
+	// Called for every new entry. Returning false rejects the entry.
 	using Gate = std::function<bool(const wire::Entry &)>;
 	struct Replica {
 		ReplicatedMap map;
-		// With one the map is a log: entries are broadcast, and nobody's horizon but our own takes
-		// any away.
+		// With a gate the map is a log: entries are broadcast, and only the local horizon removes
+		// them.
 		Gate gate;
 		bool is_caught_up;
 		Instant patience_ends;
@@ -27,13 +27,14 @@ public:
 	Replica &add(const MapSettings &settings, Gate gate = {});
 	[[nodiscard]] Replica *find(std::string_view name) const;
 
-	// Above all that was seen. Fails with unavailable while the others say that our clock is off.
+	// Returns a stamp above all seen so far. Fails with unavailable while peers report that our clock is
+	// wrong.
 	[[nodiscard]] Result<Stamp> next_stamp(Stamp at_least = 0);
 	void write(Replica &replica, const wire::Entry &entry);
-	bool take(Replica &replica, const wire::Entry &entry); // of somebody else; false: no news, or refused
+	bool take(Replica &replica, const wire::Entry &entry); // from a peer; false: not new, or refused
 
 	void receive(NodeId from, const wire::Message &message);
-	void push(); // what is new, now
+	void push(); // sends pending updates now
 	void tick();
 	[[nodiscard]] Instant deadline() const
 	{
@@ -55,7 +56,7 @@ private:
 	void receive(Replica &replica, const wire::Entries &entries);
 	[[nodiscard]] std::vector<Recipient> some_of(std::vector<Recipient> chosen);
 	void run_round();
-	void stir(); // copies may differ
+	void stir(); // notes that replicas may differ
 	[[nodiscard]] bool is_comparison_due();
 
 	// anti_entropy.cpp

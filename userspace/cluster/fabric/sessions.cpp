@@ -1,4 +1,4 @@
-// Frames between two members that hold each other's records.
+// Sends and receives frames between two members that hold each other's records.
 #include "cluster/fabric/sessions.h"
 
 #include "base/crypto/seal.h"
@@ -212,11 +212,11 @@ void Sessions::describe(Member &member) const
 
 Sessions::Peer *Sessions::peer_for(NodeId node)
 {
-	// Rumours fill half of it at most: who says hello finds room.
+	// Members known from gossip fill at most half of the table, which leaves space for hellos.
 	if (peers_.size() >= 2 * member_limit_count && !peers_.contains(node))
 		return nullptr;
 	const auto [found, is_new] = peers_.try_emplace(node);
-	if (is_new) // it may have been forgotten, and have the same keys again
+	if (is_new) // an evicted peer may return with the same keys
 		found->second.counter = sealed_count_;
 	found->second.last_use = context_.host.now();
 	return &found->second;

@@ -1,10 +1,10 @@
-// An authenticated channel to each member: hellos exchange signed records, and frames go under the keys of
-// the pair.
+// Provides an authenticated channel to each member. Hellos exchange signed records, and frames are encrypted
+// with pairwise keys.
 //
-// 1. Every start draws a session key, so nothing recorded earlier opens, and no nonce comes twice.
-// 2. Who sends to a member says hello too, until that member has shown that it holds the current record.
-// 3. Without the member's own record a message waits for its hello.
-// 4. If a member has seen counters that we have yet to use, our memory was set back: a new session begins.
+// 1. Every start generates a session key, so earlier recordings do not decrypt and no nonce repeats.
+// 2. A sender also sends hellos until the receiver confirms that it holds the current record.
+// 3. If the receiver's record is unknown, a message waits for the receiver's hello.
+// 4. A peer that has seen counters that we have not used yet reveals a memory rollback. A new session starts.
 #pragma once
 
 #include "cluster/fabric/context.h"
@@ -22,14 +22,14 @@ namespace neuwerk::fabric {
 
 class Sessions {
 public:
-	// What a frame has brought; often nothing.
+	// The result of receiving a frame, which is often nothing.
 	struct Arrival {
 		enum class Kind {
 			nothing,
 			message,
-			seed,      // `from` has answered as one
+			seed,      // `from` has answered as a seed
 			outranked, // others hold `rival`, a record of our node that is not ours
-			renewed,   // the session: greet everybody
+			renewed,   // a new session has started: send hellos to all members
 		};
 		Kind kind = Kind::nothing;
 		NodeId from = 0;
@@ -47,12 +47,12 @@ public:
 	void doubt(NodeId node); // it may have restarted
 	void note_source(NodeId node, const Route &route);
 
-	// Each signs a new record: greet everybody afterwards.
+	// Each signs a new record. Send hellos to all members afterwards.
 	void set_generation(std::uint32_t generation);
 	void set_keys(std::vector<FabricKey> keys);
 	void set_about(std::string about);
 
-	// Drops those who are no members and have been silent for a minute.
+	// Drops the peers that are not members and have been silent for a minute.
 	void forget_strangers(const std::function<bool(NodeId)> &is_member);
 
 	[[nodiscard]] const std::vector<FabricKey> &keys() const
@@ -64,7 +64,7 @@ public:
 	{
 		return own_.fields;
 	}
-	void describe(Member &member) const; // by its record
+	void describe(Member &member) const; // from its record
 	[[nodiscard]] bool shares_zone(NodeId node) const;
 
 private:
@@ -88,7 +88,7 @@ private:
 		std::uint64_t counter = 0;
 		ReplayWindow window;
 		std::vector<Waiting> waiting;
-		std::array<Instant, 2> next_hello{}; // by way
+		std::array<Instant, 2> next_hello{}; // for datagrams and for streams
 		Instant last_use;
 		std::optional<Instant> last_heard;
 		std::optional<Address> source;

@@ -1,4 +1,5 @@
-// The words of a fabric: members, routes, settings, events, and the host that gives it time and sockets.
+// Defines the types of a fabric: members, routes, settings, events, and the host that provides time and
+// sockets.
 #pragma once
 
 #include "base/clock.h"
@@ -37,7 +38,8 @@ struct Route {
 	std::uint64_t connection = 0; // the host's name for a stream that is open; 0: any to the endpoint
 };
 
-// What makes SWIM fit for real networks. Each has a test that fails without it.
+// The additions that SWIM needs on real networks, numbered as in docs/internals/fabric.md. Each has a test
+// that fails without it.
 enum class Duty {
 	refutations,      // F1
 	second_ping,      // F2
@@ -56,14 +58,14 @@ enum class Duty {
 
 struct MapSettings {
 	std::string name;
-	// No entry lives longer, and a deletion is remembered as long: nothing deleted comes back, however
-	// long a member was away. The same on every member.
+	// The maximum lifetime of entries and tombstones. A deleted entry never returns, however long a
+	// member was offline. It must be the same on every member.
 	std::chrono::milliseconds longest_life = std::chrono::hours(24);
-	// Beyond either, what was written longest ago goes, on every member.
+	// Beyond either limit, every member evicts the oldest writes.
 	std::size_t limit_count = 100'000;
 	std::size_t limit_bytes = 64 << 20;
-	bool is_secret = false; // never compressed: the size of a frame would tell of its content
-	// Only members of this one's zone have it: they alone are told, and a start does not wait for it.
+	bool is_secret = false; // never compressed, because the frame size would leak content
+	// The map is replicated only within this member's zone, and startup does not wait for it.
 	bool is_zonal = false;
 };
 
@@ -101,7 +103,7 @@ struct Member {
 	std::uint32_t generation = 0;
 	Endpoint endpoint;
 	MemberState state = MemberState::alive;
-	// From its signed record; empty until it has said hello.
+	// From its signed record; empty until its hello arrives.
 	std::string public_key, name, zone, release, about;
 	std::vector<KeyId> key_ids;            // the primary first
 	std::optional<Duration> silence;       // since its last frame
@@ -118,7 +120,7 @@ struct Event {
 	std::string record;      // as it was signed, for Fabric::restore()
 };
 
-// Whoever has the shared key may emit the others.
+// Any holder of the shared key may emit the unguarded topics.
 [[nodiscard]] inline bool is_guarded(std::string_view topic)
 {
 	return !topic.starts_with("custom.") && topic != "session.revoked";
@@ -130,7 +132,7 @@ struct Notice {
 		down,
 		renamed,   // restarted, or back after it was declared down
 		rejoined,  // this member was declared down, and goes on
-		refused,   // a member by us, or we by it
+		refused,   // we refused a member, or it refused us
 		duplicate, // another process has our node key; see Status::has_stopped
 	};
 	Kind kind;
@@ -141,13 +143,13 @@ struct Notice {
 struct Counters {
 	std::uint64_t malformed = 0;
 	std::uint64_t foreign = 0;        // of another fabric, or under a key that is not in the ring
-	std::uint64_t unknown_sender = 0; // it has not said hello to this process
+	std::uint64_t unknown_sender = 0; // this process has no hello from it
 	std::uint64_t unauthentic = 0;
 	std::uint64_t replayed = 0;
 	std::uint64_t refused_records = 0;
 	std::uint64_t refused_entries = 0;
 	std::uint64_t ahead_of_clock = 0; // messages and entries
-	std::uint64_t unsent = 0;         // waited for a hello in vain
+	std::uint64_t unsent = 0;         // dropped while waiting for a hello
 };
 
 struct Status {
@@ -155,27 +157,27 @@ struct Status {
 	std::uint32_t generation = 0;
 	std::size_t up_count = 0;  // others
 	bool is_caught_up = false; // it has the entries and events of the time before its start
-	bool is_clock_off = false; // by the word of most others; it writes nothing then
-	bool has_stopped = false;  // it left, or gave way to an older process with its node key
+	bool is_clock_off = false; // according to most peers; the member then writes nothing
+	bool has_stopped = false;  // it left, or yielded to an older process with its node key
 	Counters counters;
 };
 
-// Is called in the middle of the fabric's work, and must not call it.
+// The fabric is not reentrant, so these callbacks must not call it.
 class Listener {
 public:
 	virtual ~Listener() = default;
 	virtual void on_notice(const Notice &) {}
 	virtual void on_record(std::string_view /*about*/) {} // of another member
-	// Ours too. In the order of their origin, unless one is missing for seconds.
+	// Includes local events. Each origin's events arrive in order, unless one is missing for seconds.
 	virtual void on_event(const Event &) {}
 	virtual void on_direct(NodeId /*from*/, std::string_view /*message*/) {}
-	// What another member has written; an empty value: deleted.
+	// Reports another member's write. An empty value is a deletion.
 	virtual void on_entry(std::string_view /*map*/, const std::string & /*value*/) {}
-	// Of guarded topics.
+	// Called for guarded topics.
 	[[nodiscard]] virtual bool may_emit(std::string_view topic, std::string_view public_key) const = 0;
 };
 
-// Time, chance and the network.
+// Provides time, randomness and the network.
 class Host : public Clock {
 public:
 	[[nodiscard]] virtual std::int64_t wall_ms() const = 0;

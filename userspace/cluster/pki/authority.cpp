@@ -1,4 +1,4 @@
-// ca/cert, ca/key and the root key that opens it.
+// Reads ca/cert, and decrypts ca/key with the root key.
 #include "cluster/pki/authority.h"
 
 #include "base/address.h"

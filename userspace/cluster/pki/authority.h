@@ -1,4 +1,4 @@
-// What signing takes, taken from the Store for the time of one signature.
+// Loads the CA's signing material from the Store for one signature.
 #pragma once
 
 #include "cluster/pki/cluster_ca.h"
@@ -8,12 +8,12 @@
 
 namespace neuwerk::cluster {
 
-// The CA's private key is overwritten when it goes.
+// The destructor wipes the CA's private key.
 struct Authority {
 	RootKey root;
 	crypto::Issued ca;
 	std::uint64_t epoch; // of the cluster: certificates name it
-	// For the transaction that a certificate is recorded in: the CA still signs.
+	// A precondition for the transaction that records a certificate: this CA is still the signer.
 	state::Operation unchanged;
 
 	~Authority();

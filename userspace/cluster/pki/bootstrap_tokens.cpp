@@ -1,4 +1,4 @@
-// Reading the bootstrap-token file: every way to get it wrong has its own message.
+// Parses the bootstrap-token file, with a specific message for each kind of mistake.
 #include "cluster/pki/bootstrap_tokens.h"
 
 #include "base/saved_text.h"

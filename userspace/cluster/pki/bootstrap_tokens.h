@@ -1,11 +1,11 @@
-// The bootstrap-token file (§2.2, §3.3): the secrets that newcomers prove themselves with, and that open the
-// cluster root key after a disaster. Read anew on every use; nothing here is kept in the Store.
+// Reads the bootstrap-token file. Tokens authenticate joining nodes, and decrypt the cluster root key in
+// disaster recovery. The file is reread on every use, and the Store holds none of it.
 //
-//   {"tokens": [{"kid": "2026-q3", "token": "hex:…" or "b64:…", "valid_from": RFC 3339, "valid_until": RFC
-//   3339,
+//   {"tokens": [{"kid": "2026-q3", "token": "hex:…" or "b64:…",
+//                "valid_from": RFC 3339, "valid_until": RFC 3339,
 //                "roles": ["voter", "data_plane", "relay"], "max_uses": 3}]}
 //
-// Only kid and token are required. Any token opens old seals, whatever its dates; only joining asks for them.
+// Only kid and token are required. The dates restrict joining only; a token decrypts regardless of them.
 #pragma once
 
 #include "base/files.h"
@@ -40,7 +40,7 @@ struct BootstrapToken {
 
 struct BootstrapTokens {
 	std::vector<BootstrapToken> tokens; // as in the file
-	// What is legal but probably not meant: unknown fields, short tokens. For the log.
+	// Valid but suspicious content, for the log: unknown fields and short tokens.
 	std::vector<std::string> warnings;
 
 	[[nodiscard]] const BootstrapToken *find(std::string_view kid) const; // null: none

@@ -1,4 +1,4 @@
-// The bootstrap-token file: every error row of §2.2, validity, and which token is current.
+// Tests the bootstrap-token file: every parse error, validity, and which token is current.
 #include "cluster/pki/bootstrap_tokens.h"
 
 #include "base/text.h"
@@ -126,7 +126,7 @@ TEST_CASE("the file has bounds: tokens, kid")
 		text(R"({"kid":")", std::string(kid_limit_bytes + 1, 'k'), R"(","token":"hex:00"})"))));
 }
 
-TEST_CASE("what is legal but probably not meant is told")
+TEST_CASE("valid but suspicious content produces a warning")
 {
 	const auto tokens =
 		parse_bootstrap_tokens(file_of(R"({"kid":"a","token":"hex:00","valid_untill":"x"})"));

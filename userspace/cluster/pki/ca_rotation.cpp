@@ -1,4 +1,4 @@
-// How far a rotation is, and what takes it further.
+// Determines the phase of a CA rotation, and plans its next step.
 #include "cluster/pki/ca_rotation.h"
 
 #include "base/json_fields.h"
@@ -95,7 +95,7 @@ CaReport report_of(const TlsFiles &tls)
 	const auto own = crypto::certificate_facts(tls.certificate_pem);
 	for (const std::string &ca : certificates_in(tls.ca_pem)) {
 		report.trusts.push_back(fingerprint_of(ca));
-		// Within its life: whether it has ended is another question.
+		// Check the signature within the certificate's lifetime. Expiry is checked separately.
 		if (own && crypto::check_signed_by(tls.certificate_pem, ca, own->leaf.validity.until_s - 1))
 			report.issuer = report.trusts.back();
 	}

@@ -1,4 +1,4 @@
-// When to renew, how long to wait after a failure, and what to believe of an answer.
+// Schedules renewals, backs off after failures, and verifies the new certificate.
 #include "cluster/pki/certificate_keeper.h"
 
 #include "base/log.h"
@@ -49,7 +49,7 @@ Result<crypto::CertificateFacts> CertificateKeeper::check(const RenewedCertifica
 	if (!subject || !old || subject->node_id != old->node_id || subject->cluster_id != old->cluster_id ||
 	    subject->role != old->role || subject->epoch != old->epoch)
 		return not_ours("it names another node, cluster, epoch or role");
-	// Within its life, not now: this node's clock may be wrong.
+	// Check at a time within the certificate's lifetime, because this node's clock may be wrong.
 	if (auto checked = crypto::check_signed_by(renewed.certificate_pem, renewed.ca_pem,
 						   facts->leaf.validity.until_s - 1);
 	    !checked)
@@ -80,7 +80,7 @@ Result<> CertificateKeeper::renew(const AskForCertificate &ask)
 	return {};
 }
 
-// Within its life: whether it has ended is another question.
+// Checks the signature within the certificate's lifetime. Expiry is checked separately.
 bool CertificateKeeper::is_signed_by(std::string_view ca_pem) const
 {
 	return crypto::check_signed_by(tls_.certificate_pem, ca_pem, facts_.leaf.validity.until_s - 1)
@@ -102,7 +102,8 @@ bool CertificateKeeper::follows(const std::string &ca_pem, const std::string &se
 Result<> CertificateKeeper::follow(const std::string &ca_pem, const std::string &serial)
 {
 	const std::scoped_lock renewing(renewing_);
-	// A certificate of none of them would be refused by its own node: the renewal brings the CAs along.
+	// If none of the new CAs has signed our certificate, this node would reject it. In that case the
+	// renewal installs the CAs.
 	if (tls_.ca_pem != ca_pem && is_signed_by(ca_pem)) {
 		TlsFiles next{tls_.key_pem, tls_.certificate_pem, ca_pem};
 		if (auto used = means_.use(next); !used)
@@ -145,7 +146,7 @@ bool CertificateKeeper::is_hastened() const
 	return due_s_ == 0;
 }
 
-// No pause outlasts a certificate that still counts.
+// Shortens `pause` so that the next attempt comes before a still valid certificate expires.
 Duration CertificateKeeper::within_life(Duration pause) const
 {
 	const std::int64_t left_s = ends_s() - means_.now_s();
@@ -160,7 +161,8 @@ void CertificateKeeper::look(Instant now)
 	if (!is_due() || (next && now < *next))
 		return;
 	const auto renewed = renew();
-	// Otherwise this clock is wrong, or the life so short that each one is due at once: no haste.
+	// A new certificate is due at once if this clock is wrong or the lifetime is very short. Back off
+	// then.
 	const bool has_helped = renewed && !is_due();
 	next_ = now + (has_helped ? renewal_first_pause : within_life(pause_));
 	next_if_hastened_ = renewed ? now + renewal_first_pause : next_;

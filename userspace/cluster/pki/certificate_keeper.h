@@ -1,4 +1,4 @@
-// Keeps a node's own certificate from running out: asks for the next one in time, checks it, has it used.
+// Renews a node's own certificate before it expires: requests the next one, verifies it and installs it.
 #pragma once
 
 #include "base/clock.h"
@@ -14,43 +14,44 @@
 
 namespace neuwerk::cluster {
 
-// Between attempts: doubled after each that fails; also the least time between two that go well.
+// The delay between attempts doubles after each failure. The first is also the minimum between two renewals.
 inline constexpr Duration renewal_first_pause = std::chrono::seconds(1);
 inline constexpr Duration renewal_longest_pause = std::chrono::seconds(60);
 inline constexpr Duration renewal_log_period = std::chrono::seconds(60); // of a failure that lasts
 
-// Who signs; `tls` is what this node has.
+// Gets `csr` signed. `tls` holds this node's current files.
 using AskForCertificate =
 	std::function<Result<RenewedCertificate>(const TlsFiles &tls, const std::string &csr)>;
 
 struct CertificateMeans {
-	AskForCertificate ask; // the leader, by whatever way
-	// Saves them; from then on handshakes show them.
+	AskForCertificate ask; // calls the leader, locally or remotely
+	// Saves the files and uses them for new handshakes.
 	std::function<Result<>(const TlsFiles &tls)> use;
 	std::function<std::int64_t()> now_s; // Unix time
 	std::string endpoint = {};           // where this node is reached, "host:port"; empty: as before
 };
 
-// Safe from every thread but for look(), which is one thread's.
+// Safe from every thread, except that only one thread may call look().
 class CertificateKeeper {
 public:
-	// Fails with the words of crypto::certificate_facts().
+	// Fails with the error of crypto::certificate_facts().
 	[[nodiscard]] static Result<std::unique_ptr<CertificateKeeper>> make(TlsFiles tls,
 									     CertificateMeans means);
 
-	// Now, whether it is due or not. Fails as `ask` and `use`, and with corrupt for an answer that is not
-	// what was asked for: another key, node, cluster or role, or not signed by the CA that came along.
+	// Renews now, whether or not it is due. Fails like `ask` and `use`. Fails with corrupt if the new
+	// certificate has another key, node, cluster or role, or is not signed by the enclosed CA.
 	[[nodiscard]] Result<> renew()
 	{
 		return renew(means_.ask);
 	}
 	[[nodiscard]] Result<> renew(const AskForCertificate &ask);
-	// Renews when two thirds of the life are over (renewal_due_s) or when it is yet to begin: a clock was
-	// wrong. Again after a pause where that failed or did not help; after hasten() only where it failed.
+	// Renews after two thirds of the lifetime (renewal_due_s), or if a wrong clock left the certificate
+	// not yet valid. Backs off if a renewal failed or did not help. After hasten(), only a failure causes
+	// backoff.
 	void look(Instant now);
-	// What the cluster's records say: which CAs count, the one that signs first, and the serial of this
-	// node's certificate. The CAs are put to use at once; a certificate that is not of the one that
-	// signs, or that the records do not know, is renewed at the next look. Fails as `use`.
+	// Applies the cluster's records: the trusted CAs, with the signer first, and the serial of this
+	// node's certificate. The CAs are used at once. The next look() renews a certificate with another
+	// issuer or serial. Fails like `use`.
 	[[nodiscard]] Result<> follow(const std::string &ca_pem, const std::string &serial);
 	[[nodiscard]] bool follows(const std::string &ca_pem, const std::string &serial);
 	void hasten();                                               // the next renewal is due now
@@ -68,15 +69,15 @@ private:
 	[[nodiscard]] bool is_current(std::string_view ca_pem, std::string_view serial) const;
 
 	const CertificateMeans means_;
-	std::mutex renewing_; // one renewal at a time; over the next two
+	std::mutex renewing_; // serialises renewals; guards the next two members
 	TlsFiles tls_;
 	crypto::CertificateFacts facts_;
 
-	mutable std::mutex mutex_; // over what follows
+	mutable std::mutex mutex_; // guards the members below
 	std::int64_t due_s_;
 	crypto::Validity validity_;
 
-	// Of look().
+	// Only look() uses these.
 	std::optional<Instant> next_, next_if_hastened_, logged_;
 	Duration pause_ = renewal_first_pause;
 };

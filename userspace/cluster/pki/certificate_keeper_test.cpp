@@ -1,4 +1,4 @@
-// When a node renews, how long it waits after failures, and what it believes; clocks are the test's own.
+// Tests renewal times, backoff after failures, and the verification of new certificates, with fake clocks.
 #include "cluster/pki/certificate_keeper.h"
 
 #include "cluster/enrolment/enrolment_fixture.h"
@@ -9,7 +9,7 @@ using namespace neuwerk::cluster;
 
 namespace {
 
-// The seed of a cluster, renewing by its own records.
+// The first node of a cluster, which renews from its own store.
 struct Seed {
 	TestCluster cluster;
 	std::int64_t now_s = test_now_ms / 1000;
@@ -101,7 +101,7 @@ TEST_CASE("what fails is tried again after pauses that double up to their bound"
 	CHECK(seed.used.size() == 1);
 }
 
-TEST_CASE("a certificate that is yet to begin is renewed, in no haste where that does not help")
+TEST_CASE("a certificate that is not yet valid is renewed, with backoff if that does not help")
 {
 	constexpr std::int64_t year_s = std::int64_t{365} * 86'400;
 	Seed seed;
@@ -120,7 +120,7 @@ TEST_CASE("a certificate that is yet to begin is renewed, in no haste where that
 	CHECK(seed.asked < 2 + 20);
 }
 
-TEST_CASE("a certificate of the shortest life is renewed long before it ends, and at once for another CA")
+TEST_CASE("a certificate with the shortest lifetime is renewed early, and at once for another CA")
 {
 	Seed seed;
 	seed.life_s = 60; // each is due at once: it begins five minutes before it is issued
@@ -138,7 +138,7 @@ TEST_CASE("a certificate of the shortest life is renewed long before it ends, an
 	CHECK(seed.asked == asked + 1);
 }
 
-TEST_CASE("haste does not shorten the pauses after failures")
+TEST_CASE("hasten() does not shorten the backoff after failures")
 {
 	Seed seed;
 	seed.failing = Error{ErrorKind::unavailable, "no leader"};
@@ -158,7 +158,7 @@ TEST_CASE("an operator may renew at any time")
 	CHECK(seed.keeper->renew().error().what == "no leader");
 }
 
-TEST_CASE("CAs are put to use as the records say, and a certificate of the one that leaves is renewed")
+TEST_CASE("the recorded CAs are used, and a certificate from the outgoing CA is renewed")
 {
 	Seed seed;
 	const std::string old_ca = seed.cluster.founding->tls.ca_pem;
@@ -180,7 +180,7 @@ TEST_CASE("CAs are put to use as the records say, and a certificate of the one t
 	CHECK_FALSE(seed.keeper->follows(new_ca + old_ca, serial));
 	seed.keeper->look(seed.now);
 	CHECK(seed.asked == 1);
-	// Its own certificate would count no more: this waits for the renewal.
+	// The node's own certificate would become untrusted, so this change waits for the renewal.
 	const std::size_t used_count = seed.used.size();
 	REQUIRE(seed.keeper->follow(new_ca, serial));
 	CHECK(seed.used.size() == used_count);
@@ -195,7 +195,7 @@ TEST_CASE("a certificate whose serial the records do not know is renewed")
 	CHECK(seed.used.size() == 1);
 }
 
-TEST_CASE("a certificate of another key, of another node or of nobody's CA is not put to use")
+TEST_CASE("a certificate for another key or node, or from an unknown CA, is not used")
 {
 	Seed seed;
 	const auto &tls = seed.cluster.founding->tls;

@@ -1,4 +1,4 @@
-// The names of a node certificate, written and read in one place.
+// Writes and parses the names in a node certificate.
 #include "cluster/pki/certificate_names.h"
 
 #include "base/address.h"

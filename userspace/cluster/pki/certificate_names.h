@@ -1,4 +1,4 @@
-// What a node certificate says in its names: cluster (O), role (OU), node (CN and one URI), epoch (another
+// Defines the names in a node certificate: cluster (O), role (OU), node (CN and one URI), epoch (another
 // URI).
 #pragma once
 

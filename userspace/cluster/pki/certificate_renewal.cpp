@@ -1,4 +1,4 @@
-// The rule of two thirds, and its answer.
+// Computes when a renewal is due, and plans the leader's response.
 #include "cluster/pki/certificate_renewal.h"
 
 #include "base/node_endpoint.h"
@@ -21,7 +21,7 @@ std::vector<std::string> names_for(const crypto::CertificateFacts &certificate, 
 {
 	std::vector<std::string> names = certificate.leaf.names;
 	if (is_named_by(certificate, endpoint))
-		return names; // also where the endpoint is none
+		return names; // also for an empty or invalid endpoint
 	names.resize(std::min(names.size(), name_limit_count - 1));
 	names.insert(names.begin(), parse_node_endpoint(endpoint)->host);
 	return names;
@@ -70,7 +70,7 @@ Result<Renewal> plan_renewal(const crypto::Issued &ca, const crypto::Certificate
 	if (request->public_key != node->public_key)
 		return fail(ErrorKind::invalid_argument,
 			    "certificate renewal: the request is by another key");
-	// A voter may say where it has moved to: it has the root key, hence the CA's.
+	// A voter may request new names after a move, because the root key gives it the CA's key anyway.
 	const bool may_move = node->role == Role::voter && request->names.size() <= name_limit_count;
 	for (const auto &name : request->names)
 		if (!may_move && std::ranges::find(peer.leaf.names, name) == peer.leaf.names.end())

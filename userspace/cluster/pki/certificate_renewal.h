@@ -1,5 +1,5 @@
-// When a node asks for its next certificate, and what the leader does then (§3.3): over mTLS, long before the
-// old one ends. The key stays: so does the copy of the root key that is sealed to it.
+// Defines when a node renews its certificate, and how the leader responds. Renewal runs over mTLS, long
+// before expiry. The node keeps its key, so its encrypted copy of the root key stays valid.
 #pragma once
 
 #include "base/result.h"
@@ -14,18 +14,18 @@
 
 namespace neuwerk::cluster {
 
-// Unix time: two thirds of the certificate's life ± 10 %, drawn from its serial number, so that a restart
-// does not draw anew and a cluster founded at once does not renew at once.
+// Returns the Unix time at two thirds of the lifetime ± 10 %. The jitter keeps nodes that were created
+// together from renewing together. It derives from the serial number, so a restart does not change it.
 [[nodiscard]] std::int64_t renewal_due_s(const crypto::CertificateFacts &facts);
 
-// Readiness (F13): from 14 days before the end.
+// A certificate counts as expiring soon from 14 days before its end.
 inline constexpr std::int64_t expiry_warning_s = std::int64_t{14} * 86'400;
 enum class CertificateHealth { good, expires_soon, expired };
 [[nodiscard]] CertificateHealth health_of(const crypto::CertificateFacts &facts, std::int64_t now_s);
 
-// Whether peers take the certificate from whoever answers at this endpoint ("host:port").
+// Whether peers accept the certificate from a server at this endpoint ("host:port").
 [[nodiscard]] bool is_named_by(const crypto::CertificateFacts &certificate, std::string_view endpoint);
-// What the next one has to name: as before, and that. The oldest of a node that moved often are forgotten.
+// names_for() returns the current names plus the endpoint's host. Beyond this limit it drops the oldest.
 inline constexpr std::size_t name_limit_count = 8;
 [[nodiscard]] std::vector<std::string> names_for(const crypto::CertificateFacts &certificate,
 						 std::string_view endpoint);
@@ -34,9 +34,9 @@ struct Renewal {
 	std::string certificate_pem;
 	std::vector<state::Operation> operations; // to be committed before the certificate is handed out
 };
-// `peer`: the certificate that the TLS handshake verified. `record`: of its node. Fails with forbidden for
-// a node that was removed, another role or key than the record's, or revoked; with invalid_argument for a CSR
-// by another key, or with names that the old certificate does not have, but for a voter.
+// `peer` is the certificate that the TLS handshake verified, and `record` is its node's record. Fails with
+// forbidden if the node was removed or revoked, or if its role or key differs from the record. Fails with
+// invalid_argument if the CSR has another key, or if a non-voter requests new names.
 [[nodiscard]] Result<Renewal> plan_renewal(const crypto::Issued &ca, const crypto::CertificateFacts &peer,
 					   const state::Record &record, bool is_revoked, std::string_view csr,
 					   std::int64_t now_s, std::int64_t life_s = node_certificate_life_s);

@@ -1,4 +1,4 @@
-// Renewal as a rule over the records, and as a gRPC service.
+// Implements certificate renewal on the store, and its gRPC service.
 #include "cluster/pki/certificate_service.h"
 
 #include "base/error_codes.h"
@@ -102,7 +102,8 @@ Result<RenewedCertificate> issue_own_certificate(LeaderRecords &records,
 	const auto own = crypto::certificate_facts(own_certificate_pem);
 	if (!own)
 		return tl::unexpected(own.error());
-	// One that is yet to begin: this clock may be behind, and the others have to take the next one, too.
+	// If the old certificate is not yet valid, this clock may be behind. Keep the old expiry, so that
+	// peers accept the new one too.
 	const auto &validity = own->leaf.validity;
 	const std::int64_t own_s =
 		validity.from_s > now_s ? validity.until_s - now_s : std::min(life_s, own_life_s);

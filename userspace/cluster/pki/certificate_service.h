@@ -1,4 +1,5 @@
-// Renewing certificates over mTLS: any member asks the leader, which signs and records in one go (§3.3).
+// Renews certificates over mTLS. A member calls the leader, which signs and records the certificate in one
+// step.
 #pragma once
 
 #include "base/result.h"
@@ -24,8 +25,8 @@ struct RenewedCertificate {
 	std::string ca_pem; // may be another than before: a rotation is under way
 };
 
-// What the leader does. `peer_certificate_pem` was verified by the handshake. Fails as plan_renewal() and
-// open_authority(), with not_found for a node that has no record, with unavailable without a quorum or when
+// Runs on the leader. The handshake must have verified `peer_certificate_pem`. Fails like plan_renewal() and
+// open_authority(), with not_found for a node without a record, and with unavailable without a quorum or if
 // the record changed meanwhile.
 [[nodiscard]] Result<RenewedCertificate> renew_certificate(LeaderRecords &records,
 							   const std::function<Result<RootKey>()> &root_key,
@@ -33,11 +34,11 @@ struct RenewedCertificate {
 							   std::string_view csr, std::int64_t now_s,
 							   std::int64_t life_s = node_certificate_life_s);
 
-// Where every certificate of the cluster has ended, nobody can lead and nobody can sign (F13). A voter holds
-// the root key, hence the CA's: by its own records it issues itself a certificate that lasts until there is a
-// leader who records another. Same rules and errors as above; nothing is written. A node that was removed
-// without knowing it gets one, too: the others know the removal and refuse it.
-// At most; where the old one is yet to begin, until that ends.
+// If all certificates have expired, the cluster can elect no leader to renew them. A voter holds the root key
+// and thus the CA's key, so it issues itself a temporary certificate from its local store. The rules and
+// errors above apply, but nothing is written. A node that is unaware of its removal gets one too, but its
+// peers reject it.
+// own_life_s is the maximum lifetime. If the old certificate is not yet valid, the new one keeps its expiry.
 inline constexpr std::int64_t own_life_s = 86'400;
 [[nodiscard]] Result<RenewedCertificate>
 issue_own_certificate(LeaderRecords &records, const std::function<Result<RootKey>()> &root_key,
@@ -47,11 +48,11 @@ issue_own_certificate(LeaderRecords &records, const std::function<Result<RootKey
 // Called on the server's threads, several at once.
 using RenewalHandler = std::function<Result<RenewedCertificate>(const std::string &peer_certificate_pem,
 								const std::string &csr)>;
-// To be registered with the server of the cluster listener before that starts, and to outlive it. A peer
-// without a certificate is refused here.
+// Register the service with the cluster listener's server before that starts. It must outlive the server. It
+// refuses a peer without a certificate.
 [[nodiscard]] std::shared_ptr<grpc::Service> make_certificate_service(RenewalHandler handler);
 
-// What a member calls, over its mTLS channel to the leader, within renewal_patience.
+// Calls the leader over a member's mTLS channel, within renewal_patience.
 [[nodiscard]] Result<RenewedCertificate> call_renewal(const std::shared_ptr<grpc::ChannelInterface> &leader,
 						      const std::string &csr);
 

@@ -1,4 +1,4 @@
-// Renewal over a connection that both ends authenticate, as on the cluster listener.
+// Tests renewal over mutual TLS, as on the cluster listener.
 #include "cluster/pki/certificate_service.h"
 
 #include "cluster/enrolment/enrolment_fixture.h"
@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::int64_t seconds_later = 1000;
 
-// gRPC judges certificates by the real clock.
+// gRPC validates certificates against the real clock.
 std::int64_t real_now_ms()
 {
 	return std::chrono::duration_cast<std::chrono::milliseconds>(
@@ -94,7 +94,7 @@ TEST_CASE("a member renews over mTLS, and the cluster knows the new serial")
 				      connected.cluster.now.unix_ms / 1000 + seconds_later));
 }
 
-TEST_CASE("whoever was removed is refused, and a peer without a certificate does not get through")
+TEST_CASE("a removed node and a peer without a certificate are refused")
 {
 	Connected connected;
 	const auto eviction = plan_eviction(
@@ -116,8 +116,7 @@ TEST_CASE("whoever was removed is refused, and a peer without a certificate does
 	CHECK(bare.error().kind == ErrorKind::unauthenticated);
 }
 
-TEST_CASE("a voter whose certificate ended issues itself one from its own records, unless they say it was "
-	  "removed")
+TEST_CASE("a voter with an expired certificate issues its own, unless its store says it was removed")
 {
 	TestCluster cluster;
 	const auto root_key = [&] { return Result<RootKey>(cluster.founding->root); };
@@ -129,7 +128,7 @@ TEST_CASE("a voter whose certificate ended issues itself one from its own record
 	CHECK(crypto::not_after(own->certificate_pem) == later_s + own_life_s);
 	CHECK(crypto::check_signed_by(own->certificate_pem, tls.ca_pem, later_s));
 	CHECK(cluster.records->write_count == 0);
-	// By a clock that is far behind, the old one is yet to begin: no new one is shorter.
+	// With a clock far behind, the old certificate is not yet valid. The new one must not expire earlier.
 	const std::int64_t early_s = test_now_ms / 1000 - 10 * 86'400;
 	const auto early =
 		issue_own_certificate(*cluster.records, root_key, tls.certificate_pem, csr, early_s);

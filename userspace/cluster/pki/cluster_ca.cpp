@@ -1,4 +1,4 @@
-// Making, opening and using the cluster's certificate authority.
+// Creates, decrypts and uses the cluster's certificate authority.
 #include "cluster/pki/cluster_ca.h"
 
 #include "base/node_endpoint.h"
@@ -22,8 +22,7 @@ state::Operation first(std::string_view key)
 std::int64_t backdate_of(std::int64_t life_s)
 {
 	constexpr std::int64_t longest_s = std::int64_t{2} * 86'400;
-	constexpr std::int64_t share =
-		45; // 2 of 90 days: renewals are due by the share of the life that is over
+	constexpr std::int64_t share = 45; // 2 of 90 days; proportional, because the renewal time is too
 	return std::clamp(life_s / share, certificate_backdate_s, longest_s);
 }
 
@@ -32,7 +31,7 @@ Result<> check_dating_clock(const std::vector<std::int64_t> &ahead_ms, std::int6
 	std::vector<std::int64_t> distances_ms = ahead_ms;
 	distances_ms.push_back(0); // its own
 	std::ranges::sort(distances_ms, {}, [](std::int64_t each) { return std::abs(each); });
-	// With this one and those that are nearer, a majority.
+	// This clock and all closer ones form a majority.
 	const std::int64_t behind_s = distances_ms[distances_ms.size() / 2] / 1000;
 	if (std::abs(behind_s) <= backdate_of(life_s))
 		return {};

@@ -1,4 +1,5 @@
-// The cluster's certificate authority: made by the seed, sealed in the Store, used by whoever leads.
+// Manages the cluster's certificate authority. The first node creates it, the Store holds its encrypted key,
+// and the leader signs with it.
 #pragma once
 
 #include "base/result.h"
@@ -20,18 +21,18 @@ namespace neuwerk::cluster {
 
 inline constexpr std::int64_t ca_life_s = std::int64_t{3650} * 86'400;
 inline constexpr std::int64_t node_certificate_life_s = std::int64_t{90} * 86'400;
-// Certificates begin this much earlier, by their life: the clock of the peer that reads one may be behind, by
-// a day where they last long enough (spec/cluster.md F7).
+// Certificates are backdated by at least this much, because a peer's clock may be behind. backdate_of() grows
+// with the lifetime, so a long-lived certificate tolerates a clock that is a day behind.
 inline constexpr std::int64_t certificate_backdate_s = 300;
 [[nodiscard]] std::int64_t backdate_of(std::int64_t life_s);
 // A clock before 2025 was never set.
 inline constexpr std::int64_t sane_clock_ms = 1'735'689'600'000;
-// Whether most members, the one that dates it included, would take a certificate; `ahead_ms`: how far the
-// clocks of the others are ahead of its own. Fails with unavailable: a clock has to be set, or another one
-// leads.
+// Checks that a majority, including this node, would accept a certificate dated by this node's clock.
+// `ahead_ms` has the offsets of the other clocks. Fails with unavailable until the clock is set or the leader
+// changes.
 [[nodiscard]] Result<> check_dating_clock(const std::vector<std::int64_t> &ahead_ms, std::int64_t life_s);
 
-// Whatever the clock that makes it: members take it at once, and it lasts.
+// The CA is valid at once and for years, even if this node's clock is wrong.
 [[nodiscard]] Result<crypto::Issued> create_cluster_ca(std::string_view cluster_id, std::int64_t now_s);
 // From the records ca/cert and ca/key. Fails with corrupt, "cluster CA: key mismatch", when the key is not
 // the certificate's. During a rotation ca/cert holds several: the first signs.
@@ -44,15 +45,15 @@ inline constexpr std::int64_t sane_clock_ms = 1'735'689'600'000;
 					       std::string_view public_key, std::int64_t now_s,
 					       std::int64_t life_s = node_certificate_life_s);
 
-// What the seed does once (§2.1 step 6): a new cluster with itself as the only voter. The operations require
-// that the Store holds no cluster yet; the files are saved after they are committed.
+// Describes the first node, which creates a cluster with itself as the only voter. The resulting operations
+// require that the Store holds no cluster yet. Save the TLS files after committing them.
 struct Founder {
 	std::string node_id;
 	std::uint64_t incarnation;
 	std::string instance_id;
 	std::string endpoint;
 	std::string key_pem; // of the node
-	// What its Store was sealed with before; nullopt: a random one.
+	// The key that already encrypts its Store's secrets; nullopt: generate one.
 	std::optional<RootKey> root_key = std::nullopt;
 	std::int64_t certificate_life_s = node_certificate_life_s;
 };

@@ -1,4 +1,4 @@
-// Founding, certificates, their renewal and revocation, and the records that go with them.
+// Tests cluster creation, the issuing, renewal and revocation of certificates, and their records.
 #include "cluster/pki/cluster_ca.h"
 
 #include "base/node_endpoint.h"
@@ -47,7 +47,7 @@ struct EnrolledNode {
 
 } // namespace
 
-TEST_CASE("the seed founds a cluster of one voter, and every secret in its records is sealed")
+TEST_CASE("the seed creates a cluster of one voter, and every secret in its records is sealed")
 {
 	const TestCluster cluster;
 	const auto &founding = *cluster.founding;
@@ -68,7 +68,7 @@ TEST_CASE("the seed founds a cluster of one voter, and every secret in its recor
 	CHECK(by_token->bytes() == founding.root.bytes());
 }
 
-TEST_CASE("a second cluster is not founded over the first")
+TEST_CASE("a second cluster cannot be created over the first")
 {
 	const TestCluster cluster;
 	const auto again = found_cluster({crypto::random_uuid(), 1, crypto::random_uuid(), "192.0.2.9:9600",
@@ -106,7 +106,7 @@ TEST_CASE("a node certificate never outlives its CA, and an expired CA signs not
 	CHECK_FALSE(certify_node(ca, subject, {"a"}, public_key, now_s + ca_life_s));
 }
 
-TEST_CASE("a CA counts at once and for years, whatever the clock that made it")
+TEST_CASE("a CA is valid at once and for years, even if it was created with a wrong clock")
 {
 	for (const std::int64_t made_s : {std::int64_t{0}, now_s, now_s + 400 * day_s}) {
 		const auto ca = create_cluster_ca(crypto::random_uuid(), made_s).value();
@@ -120,7 +120,7 @@ TEST_CASE("a CA counts at once and for years, whatever the clock that made it")
 	}
 }
 
-TEST_CASE("a clock may date certificates while a majority would take them")
+TEST_CASE("a clock may date certificates while a majority would accept them")
 {
 	constexpr std::int64_t day_ms = day_s * 1000;
 	constexpr std::int64_t life_s = node_certificate_life_s;
@@ -129,7 +129,7 @@ TEST_CASE("a clock may date certificates while a majority would take them")
 	CHECK(check_dating_clock({0, 365 * day_ms}, life_s));
 	CHECK(check_dating_clock({365 * day_ms, -day_ms}, life_s));
 	CHECK_FALSE(check_dating_clock({365 * day_ms, 365 * day_ms}, life_s));
-	// Of two clocks, nobody knows whose is right.
+	// With only two clocks, either could be wrong.
 	const auto torn = check_dating_clock({-3 * day_ms}, life_s);
 	REQUIRE_FALSE(torn);
 	CHECK(torn.error().what.starts_with("the leader's clock is 259200 s ahead of the other members'"));
@@ -164,7 +164,7 @@ TEST_CASE("the names of a node certificate must agree with one another")
 	CHECK_FALSE(read([](crypto::Leaf &leaf) { leaf.uris.clear(); }));
 }
 
-TEST_CASE("certificates are renewed after two thirds of their life, give or take ten percent")
+TEST_CASE("certificates are renewed after two thirds of their lifetime, give or take ten percent")
 {
 	crypto::CertificateFacts facts;
 	facts.leaf.validity = {0, 90 * 86'400};
@@ -187,7 +187,7 @@ TEST_CASE("certificates are renewed after two thirds of their life, give or take
 	CHECK(health_of(facts, 90 * 86'400 + 1) == CertificateHealth::expired);
 }
 
-TEST_CASE("a certificate counts for a clock that is a day behind, and a short one is not due at once")
+TEST_CASE("a certificate is valid for a clock that is a day behind, and a short one is not due at once")
 {
 	const std::string cluster_id = crypto::random_uuid();
 	const auto ca = create_cluster_ca(cluster_id, now_s).value();

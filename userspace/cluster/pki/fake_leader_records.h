@@ -1,4 +1,4 @@
-// Records in memory with the Store's rules, for tests of enrolment.
+// Emulates the Store in memory for the enrolment tests.
 #pragma once
 
 #include "cluster/pki/leader_records.h"
@@ -11,7 +11,7 @@ class FakeLeaderRecords final : public LeaderRecords {
 public:
 	std::map<std::string, state::Record, std::less<>> records;
 	std::int64_t now_ms = 0; // the leader's clock
-	// Once per write, before it is looked at: somebody else is faster.
+	// Runs once before the next write, to simulate a concurrent writer.
 	std::function<void()> before_write;
 	std::optional<Error> failing; // every call fails with it
 	int write_count = 0;          // that were committed

@@ -1,4 +1,4 @@
-// Length-prefixed fields.
+// Encodes and decodes length-prefixed fields.
 #include "cluster/pki/framing.h"
 
 namespace neuwerk::cluster {

@@ -1,4 +1,5 @@
-// LP(x) of §2.3: an 8-byte big-endian length, then the bytes; how fields are joined before they are hashed.
+// Joins fields unambiguously before they are hashed. LP(x) is an 8-byte big-endian length, then the bytes of
+// x.
 #pragma once
 
 #include <cstdint>

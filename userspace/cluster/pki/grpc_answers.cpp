@@ -1,4 +1,4 @@
-// Peers and errors between gRPC and this room.
+// Reads gRPC peer certificates, and converts errors to gRPC statuses.
 #include "cluster/pki/grpc_answers.h"
 
 #include "base/error_codes.h"

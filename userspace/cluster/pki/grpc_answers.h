@@ -1,5 +1,5 @@
-// What every service on the cluster listener does: read whom it talks to, and turn our errors into gRPC's;
-// for the adapters of this room only.
+// Helps the gRPC services on the cluster listener to read the peer's certificate and to convert errors. Only
+// gRPC adapters include it.
 #pragma once
 
 #include "base/result.h"

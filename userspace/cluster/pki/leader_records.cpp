@@ -1,4 +1,4 @@
-// LeaderRecords over state::Store.
+// Implements LeaderRecords on state::Store.
 #include "cluster/pki/leader_records.h"
 
 namespace neuwerk::cluster {

@@ -1,4 +1,4 @@
-// The Store as whoever leads reads and writes it.
+// Defines the interface through which the leader reads and writes the Store.
 #pragma once
 
 #include "base/result.h"
@@ -20,9 +20,8 @@ public:
 	[[nodiscard]] virtual Result<> write(state::Write write) = 0;
 };
 
-// The node's own Store. Reads are local: it is asked on the leader only, and what it writes is guarded by
-// every revision that was looked at, so a leader that was deposed without knowing it commits nothing. `store`
-// outlives it.
+// Wraps the node's own Store, which must outlive the result. Use it only on the leader. Reads are local, but
+// writes require every revision that was read, so a deposed leader commits nothing.
 [[nodiscard]] std::shared_ptr<LeaderRecords> leader_records_of(state::Store &store);
 
 } // namespace neuwerk::cluster

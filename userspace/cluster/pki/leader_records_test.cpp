@@ -1,4 +1,4 @@
-// Enrolment over a real Store: founding, joining, replay, eviction, and that a restart forgets none of it.
+// Tests enrolment on a real Store: cluster creation, joining, replay and eviction, across restarts.
 #include "cluster/pki/leader_records.h"
 
 #include "cluster/enrolment/enrolment_fixture.h"
@@ -38,7 +38,7 @@ std::unique_ptr<JoinServer> server_over(state::Store &store, const std::string &
 
 } // namespace
 
-TEST_CASE("a cluster is founded in a Store once, takes a node in and throws it out, across restarts")
+TEST_CASE("a cluster is created in a Store once, then admits and evicts a node, across restarts")
 {
 	state::TemporaryStore store({.now_ms = [] { return test_now_ms; }});
 	const std::string seed_id = crypto::random_uuid();

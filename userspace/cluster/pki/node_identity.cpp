@@ -1,4 +1,4 @@
-// node_id, incarnation and tls/: reading, making, checking and forgetting them.
+// Reads, creates, checks and resets node_id, incarnation and tls/.
 #include "cluster/pki/node_identity.h"
 
 #include "base/address.h"
@@ -22,7 +22,7 @@ constexpr mode_t private_mode = 0600;
 constexpr mode_t public_mode = 0644;
 constexpr int resets_per_second_limit_count = 100;
 
-// RFC 9562 §5.4: random, and of its variant.
+// Checks the version and the variant of a random UUID (RFC 9562 §5.4).
 bool is_version_4(std::string_view canonical)
 {
 	return canonical[14] == '4' && std::string_view("89ab").find(canonical[19]) != std::string_view::npos;

@@ -1,4 +1,4 @@
-// The identity files in a directory of their own, with disks that fail at every step.
+// Tests the identity files in a temporary directory, with a disk failure at every step.
 #include "cluster/pki/node_identity.h"
 
 #include "base/files.h"
@@ -33,7 +33,7 @@ TlsFiles tls_of(const std::string &about, std::int64_t from_s = now_s)
 
 } // namespace
 
-TEST_CASE("the first start draws a version 4 UUID that later starts find, readable by its owner alone")
+TEST_CASE("the first start generates a version 4 UUID that later starts find, readable only by its owner")
 {
 	const TestDirectory directory;
 	SystemFiles files;
@@ -71,7 +71,7 @@ TEST_CASE("a node id file with anything else is an error that leaves it alone")
 	}
 }
 
-TEST_CASE("whichever step of writing fails, the old file stands and no leftover stays")
+TEST_CASE("a failure at any step of a write keeps the old file and leaves no temporary file")
 {
 	const TestDirectory directory;
 	const std::string path = directory.write("file", "old");
@@ -91,7 +91,7 @@ TEST_CASE("whichever step of writing fails, the old file stands and no leftover 
 	}
 }
 
-TEST_CASE("an incarnation is kept, begun anew on demand, and never 0")
+TEST_CASE("an incarnation is kept, replaced on demand, and never 0")
 {
 	const TestDirectory directory;
 	SystemFiles files;
@@ -157,7 +157,7 @@ TEST_CASE("a certificate beside the key of another is corrupt")
 	CHECK(loaded.error().kind == ErrorKind::corrupt);
 }
 
-TEST_CASE("an enrolled node knows its cluster and raft id; otherwise the reason is told")
+TEST_CASE("an enrolled node knows its cluster and raft id; otherwise the error gives the reason")
 {
 	const TlsFiles tls = tls_of(node_id);
 	const auto enrolled = check_enrolled(tls, node_id, 7, now_s);
@@ -174,7 +174,7 @@ TEST_CASE("an enrolled node knows its cluster and raft id; otherwise the reason 
 	CHECK_FALSE(check_enrolled(foreign, node_id, 7, now_s));
 }
 
-TEST_CASE("resetting the identity forgets who this was, sets the store aside, and may be repeated")
+TEST_CASE("resetting the identity deletes its files, renames the store, and may be repeated")
 {
 	const TestDirectory directory;
 	SystemFiles files;

@@ -1,4 +1,4 @@
-// Node records as JSON, and the transactions that move them on.
+// Converts node records to and from JSON, and plans the transactions that change their status.
 #include "cluster/pki/node_records.h"
 
 #include "base/address.h"

@@ -1,10 +1,11 @@
-// cluster/nodes/<uuid>: what the cluster knows about a node, from its join ticket to its removal.
+// Defines cluster/nodes/<uuid>, the record of a node from its join to its removal. A pending record is called
+// a join ticket.
 //
 //   (none) ─ join answered ─► pending ─ member of the Raft configuration ─► active ─ evicted ─► removed
 //
-// Certificate and ticket are one transaction, so nobody holds a certificate that no record names. Data planes
-// and relays are active at once: no membership follows. A removed node's record stays: its id does not
-// return.
+// One transaction records the certificate and the ticket, so every certificate has a record. Data planes and
+// relays are active at once, because they are not Raft members. A removed node's record stays, so its id
+// cannot be reused.
 #pragma once
 
 #include "base/result.h"
@@ -33,12 +34,12 @@ struct NodeRecord {
 	std::string serial;       // of the newest certificate
 	std::int64_t not_after_s; // of that certificate
 	std::string instance_id;  // of the process that joined
-	std::string kid;          // it joined with; empty: it founded the cluster
+	std::string kid;          // of the token that it joined with; empty: it created the cluster
 	std::int64_t joined_ms;
-	// The raft ids of its lives before, also of those that other records name (former_selves() in
-	// join_admission.h): to be taken out of the configuration and retired.
+	// The raft ids of its earlier incarnations, including those in other records (former_selves() in
+	// join_admission.h). They must be removed from the configuration and retired.
 	std::vector<std::uint64_t> replaces_raft_ids = {};
-	std::string join_endpoint = {}; // of its join listener, as it tells once it is a member
+	std::string join_endpoint = {}; // of its join listener; reported once it is a member
 };
 
 [[nodiscard]] std::string node_key(std::string_view node_id);
@@ -48,16 +49,16 @@ struct NodeRecord {
 // Of every record below key::nodes; fails with the first that is corrupt.
 [[nodiscard]] Result<std::vector<NodeRecord>> node_records_of(const std::vector<state::Record> &records);
 
-// Whether two nodes are advertised at one place, however it is spelt: only one of them can answer there.
+// Whether two advertised endpoints are equal in any spelling. Only one node can answer at an endpoint.
 [[nodiscard]] bool is_same_endpoint(std::string_view one, std::string_view other);
 
-// Who goes, and who does not, with the activation of the node that came to their address.
+// The nodes that are evicted or kept when the node that took over their address is activated.
 struct Formers {
 	std::vector<state::Record> evicted = {};
-	std::vector<std::uint64_t> spared = {}; // raft ids in its ticket: they live elsewhere
+	std::vector<std::uint64_t> spared = {}; // raft ids in its ticket whose nodes have moved elsewhere
 };
-// The ticket is used: its raft id is in the configuration, and those that it replaced are retired. `record`
-// is what the Store holds. Fails with conflict when the record is of another raft id or removed.
+// Activates a node whose raft id is now in the configuration, and retires the ids that it replaced. `record`
+// is its current record. Fails with conflict if the record has another raft id or is removed.
 [[nodiscard]] Result<std::vector<state::Operation>> plan_activation(const state::Record &record,
 								    std::uint64_t raft_id,
 								    std::int64_t now_ms,
@@ -68,7 +69,7 @@ struct Formers {
 [[nodiscard]] Result<std::vector<state::Operation>>
 plan_eviction(const state::Record &record, std::string_view reason, std::int64_t now_ms,
 	      const std::vector<std::uint64_t> &spared = {});
-// Those that nodes have now, but for removed ones.
+// Returns the current raft ids of the nodes that are not removed.
 [[nodiscard]] std::vector<std::uint64_t> raft_ids_of(const std::vector<NodeRecord> &nodes);
 
 } // namespace neuwerk::cluster

@@ -1,8 +1,8 @@
-// Front door of cluster/pki/: who a node is, who certifies it, and what is sealed to whom.
+// Manages node identities, certificates and the cluster's encrypted secrets.
 //
-//   node_identity ─► who this machine is            bootstrap_tokens ─► what a newcomer proves itself with
-//   node_records ─► what the cluster knows of it    cluster_ca ─► who is certified, for how long
-//   sealed_records ─► secrets that the Store holds  revocations ─► whose certificate counts no more
+//   node_identity ─► this machine's identity     bootstrap_tokens ─► credentials of joining nodes
+//   node_records ─► the record of each node      cluster_ca ─► issuing of certificates
+//   sealed_records ─► secrets in the Store       revocations ─► revoked certificates
 #pragma once
 
 #include "cluster/pki/bootstrap_tokens.h"

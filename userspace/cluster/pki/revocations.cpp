@@ -1,4 +1,4 @@
-// Revocation records, and the set that handshakes ask.
+// Implements revocation records, and the in-memory set that handshakes check.
 #include "cluster/pki/revocations.h"
 
 #include "base/json_fields.h"

@@ -1,4 +1,4 @@
-// cluster/crl/<serial>: certificates that count no more although they have not expired.
+// Defines cluster/crl/<serial>, the records of certificates that were revoked before their expiry.
 #pragma once
 
 #include "base/result.h"

@@ -1,4 +1,4 @@
-// The names of the roles.
+// Converts roles to and from their names.
 #include "cluster/pki/roles.h"
 
 namespace neuwerk::cluster {

@@ -1,10 +1,8 @@
-// What members agree on before anything else: which roles there are, how many may vote, and which commands of
-// the log a release understands.
+// Defines the node roles, the maximum number of voters, and the feature level of this release.
 //
 //   a role: bootstrap token that allows it ─► join request ─► certificate ─► record of the node
 //
-// Specification: spec/cluster.md §2.2 to §2.5, §3.3, §3.4.4. Where records lie in the Store is said in
-// store/records/records.h.
+// store/records/records.h lists the keys of the records.
 #pragma once
 
 #include "store/records/records.h"
@@ -17,7 +15,7 @@
 
 namespace neuwerk::cluster {
 
-// What a certificate allows on the main listener (§3.3 "Authorisation").
+// The role in a certificate determines which services the node may use on the main listener.
 enum class Role {
 	voter,      // Raft and the Store, minting tokens
 	data_plane, // Distribution and its own status
@@ -27,11 +25,11 @@ enum class Role {
 [[nodiscard]] std::string_view name_of(Role role);
 [[nodiscard]] std::optional<Role> role_of(std::string_view name);
 
-// Each voter more makes every write wait for more disks; seven bear three losses.
+// More voters make every write wait for more disks. Seven voters tolerate three failures.
 inline constexpr std::uint32_t voter_limit_count = 7;
 
-// What a process of this version understands of the commands in the log; the cluster's own level
-// (`cluster/feature_level`) is the lowest of its members.
+// The highest version of log commands that this release understands. The cluster's level
+// (`cluster/feature_level`) is the lowest among its members.
 inline constexpr std::uint32_t feature_level = state::command_version;
 
 namespace key = records::key;

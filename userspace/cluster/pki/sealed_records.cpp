@@ -1,4 +1,4 @@
-// Sealing and unsealing of records and of the root key's copies.
+// Encrypts and decrypts records and the copies of the root key.
 #include "cluster/pki/sealed_records.h"
 
 #include "base/json_fields.h"

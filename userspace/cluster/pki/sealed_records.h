@@ -1,10 +1,9 @@
-// Secrets in the Store (§3.3 "Sealing"): records under the cluster root key, and the copies of that key.
+// Encrypts secrets in the Store under the cluster root key, and manages the encrypted copies of that key.
 //
 //   cluster/crk/<node>      one per voter, sealed to the key of its certificate
 //   cluster/crk_kid/<kid>   one per bootstrap token, for a disaster that leaves only the token file
-//   any other secret        AES-256-GCM under HKDF(root key, key path); bound to its key path and revision,
-//   so
-//                           that neither another record's seal nor an older one can be put in its place
+//   any other secret        AES-256-GCM under HKDF(root key, key path), bound to its key path and revision,
+//                           so neither another record's ciphertext nor an older one can replace it
 #pragma once
 
 #include "base/result.h"
@@ -20,7 +19,7 @@ namespace neuwerk::cluster {
 
 inline constexpr std::size_t root_key_bytes = 32;
 
-// Overwritten when it goes.
+// The destructor wipes the key.
 class RootKey {
 public:
 	[[nodiscard]] static RootKey random();
@@ -44,7 +43,7 @@ private:
 				      std::string_view secret);
 // Fails with corrupt: another root key, record or revision, or altered bytes.
 [[nodiscard]] Result<std::string> open_record(const RootKey &root, const state::Record &record);
-// Writes a secret over `revision` (0: there is none yet) and over nothing else: a seal is bound to the
+// Writes a secret only if the record is at `revision` (0: absent), because the ciphertext is bound to the
 // revision that it gets.
 [[nodiscard]] std::vector<state::Operation> put_sealed(const RootKey &root, std::string_view key,
 						       std::uint64_t revision, std::string_view secret);
@@ -63,17 +62,17 @@ private:
 // (the secret behind a kid was changed). Copies of kids that the file does not hold stay. `copies`: the
 // records below key::token_root_keys. A token that cannot enrol a voter gets no first copy if another can.
 struct Reseal {
-	std::vector<state::Operation> operations; // each guarded by the revision that was looked at
+	std::vector<state::Operation> operations; // each guarded by the revision that was read
 	std::vector<std::string> sealed_kids;
 	std::vector<std::string> kept_kids; // whose copy is good already
 };
 [[nodiscard]] Reseal plan_reseal(const RootKey &root, const BootstrapTokens &tokens,
 				 const std::vector<state::Record> &copies);
 
-// `neuwerkctl cluster token drop <kid>`: after it the kid may leave the file. `records`: the copies, and
-// every other record that may name a kid (envelopes of a migrated reference). Fails with not_found: it has no
-// copy; with conflict while it is in use: it is the current token, another record names it, or no other token
-// of the file opens a copy.
+// Plans `neuwerkctl cluster token drop <kid>`, after which the kid may be removed from the file. `records`
+// has the copies and all other records that may name a kid (envelopes migrated from the earlier Rust
+// implementation). Fails with not_found if the kid has no copy. Fails with conflict if it is the current
+// token, another record names it, or no other token in the file decrypts a copy.
 [[nodiscard]] Result<std::vector<state::Operation>> plan_drop(const BootstrapTokens &tokens,
 							      std::string_view kid,
 							      const std::vector<state::Record> &records,

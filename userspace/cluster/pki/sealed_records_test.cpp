@@ -1,4 +1,4 @@
-// Seals open in their own place alone, and tokens are rotated without locking anybody out.
+// Tests that a ciphertext is bound to its record, and that token rotation never loses the root key.
 #include "cluster/pki/sealed_records.h"
 
 #include "base/json_fields.h"
@@ -29,7 +29,7 @@ BootstrapToken token(std::string kid, char fill = 't')
 	return {std::move(kid), std::string(32, fill), {}, {}, {}, {}};
 }
 
-// What the Store holds after the operations.
+// Returns the Store's content after the operations.
 std::vector<state::Record> applied(std::vector<state::Record> records,
 				   const std::vector<state::Operation> &operations)
 {
@@ -106,7 +106,7 @@ TEST_CASE("a sealed record with any byte altered does not open")
 		CHECK(open_record(root, record("k", nonsense)).error().kind == ErrorKind::corrupt);
 }
 
-TEST_CASE("a secret is written over the revision that was looked at, sealed for the next")
+TEST_CASE("a secret is written over the revision that was read, and is sealed for the next one")
 {
 	const RootKey root = RootKey::random();
 	const auto operations = put_sealed(root, "k", 4, "secret");
@@ -163,7 +163,7 @@ TEST_CASE("a bootstrap token is rotated: add, reseal, drop; the new one alone op
 	CHECK(root_key_of_token(file.tokens[1], copies[0].value)->bytes() == root.bytes());
 }
 
-TEST_CASE("a secret that was changed under its kid is sealed anew, with a guard")
+TEST_CASE("a token whose secret has changed gets a new copy, guarded by the revision")
 {
 	const RootKey root = RootKey::random();
 	const auto copies = applied({}, plan_reseal(root, {{token("k")}, {}}, {}).operations);
@@ -173,7 +173,7 @@ TEST_CASE("a secret that was changed under its kid is sealed anew, with a guard"
 	CHECK(reseal.operations[0].revision == 1);
 }
 
-TEST_CASE("a kid in use is not dropped, and the reason is told")
+TEST_CASE("a kid in use is not dropped, and the error gives the reason")
 {
 	const RootKey root = RootKey::random();
 	const BootstrapTokens file{{token("a"), token("b", 'b')}, {}}; // b is current

@@ -1,4 +1,4 @@
-// A directory that goes away with the test, and files that fail when they are told to.
+// Provides a temporary directory for tests, and files with injected failures.
 #pragma once
 
 #include "base/files.h"

@@ -1,4 +1,4 @@
-// Which sanitizer a test runs under, where that decides whether it can be judged.
+// Detects the sanitizers under which some tests cannot give a valid result.
 #pragma once
 
 namespace neuwerk::cluster::testing {

@@ -1,4 +1,4 @@
-# Member lifecycle and membership changes.
+# Implements the lifecycle of Raft members and membership changes.
 nw_module(cluster LINK nw_transport nw_enrolment nw_forwarding Boost::json)
 nw_threads(cluster_test)
 if(TARGET cluster_test)

@@ -1,4 +1,4 @@
-// What the leader tells about the losses that are survived, and what the others make of it.
+// Publishes the failure tolerance on the leader, and reads it on the other members.
 #include "cluster/raft/administration.h"
 
 #include "base/text.h"
@@ -23,7 +23,7 @@ void Administration::tell_margin(const Situation &now)
 	const consensus::Status &status = now.status;
 	if (status.members.size() < 2 || !status.accepts_writes ||
 	    !now.has_majority(status.configuration.voters))
-		return; // nobody to tell, or no way to
+		return; // there is no other member, or the record cannot be written
 	const ToldMargin next{.leader = status.self, .term = status.term, .margin = margin_of(now)};
 	if (told_ && told_->term == next.term && told_->margin == next.margin)
 		return;
@@ -39,8 +39,8 @@ void Administration::tell_margin(const Situation &now)
 		improved_ = instant;
 }
 
-// A learner keeps a leader that it does not hear any more; and what a node has from before it was cut off, or
-// down, is old until it has caught up.
+// A learner keeps its leader even after losing contact. A node that was partitioned or down has a stale
+// record until it has caught up.
 void Administration::follow(const consensus::Status &status, const std::vector<PeerStatus> &peers)
 {
 	if (leads(status))
@@ -63,7 +63,7 @@ void Administration::follow(const consensus::Status &status, const std::vector<P
 	followed_ = {.leader = leader, .term = status.term, .since = parts_.clock()};
 }
 
-// nullopt: that leader tells nothing.
+// Returns nullopt if this leader publishes no failure tolerance.
 std::optional<Margin> Administration::told_margin(const consensus::Status &status) const
 {
 	Margin unknown{0, "one more loss may stop writes: the leader has not told yet who keeps up"};

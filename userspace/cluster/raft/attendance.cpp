@@ -1,4 +1,4 @@
-// Absences add up from look to look.
+// Accumulates each member's silent and unreachable time between polls.
 #include "cluster/raft/attendance.h"
 
 #include <algorithm>

@@ -1,4 +1,5 @@
-// Whom the leader hears and reaches, and for how long not: what one look at the links cannot tell.
+// Tracks on the leader for how long each member has been silent or unreachable. A single poll of the links
+// does not show that.
 #pragma once
 
 #include "base/clock.h"
@@ -11,18 +12,18 @@
 
 namespace neuwerk::cluster {
 
-// A machine that is alive says something within so long, also when the leader does not reach it: without a
-// leader it asks for votes.
+// A live member sends a message within this time, even if the leader cannot reach it: without a leader, it
+// requests votes.
 inline constexpr Duration silence_min = std::chrono::seconds(5);
-// A voter that was not reached for so long gives its vote to a standby.
+// A voter that has been unreachable for this long loses its vote to a standby.
 inline constexpr Duration lost_after = std::chrono::minutes(5);
-// Times between two looks count up to this: a leader that was frozen itself knows nothing of the others.
+// The time between two polls counts only up to this limit, because a paused leader has observed nothing.
 inline constexpr Duration look_longest = std::chrono::seconds(1);
 
-// Begins anew with every term in which this node leads. Safe from every thread.
+// Resets with every term in which this node leads. Safe from every thread.
 class Attendance {
 public:
-	// Several times a second, by whoever looks after the members.
+	// The membership administration calls this several times a second.
 	void look(const consensus::Status &status, const std::vector<PeerStatus> &peers, Instant now);
 	void add_to(Situation &now) const;
 
@@ -32,11 +33,11 @@ private:
 		std::uint64_t received = 0; // messages
 	};
 
-	mutable std::mutex mutex_; // over what follows
+	mutable std::mutex mutex_; // guards the members below
 	consensus::Term term_ = 0; // 0: this node does not lead
 	Instant looked_{};
 	std::map<consensus::NodeId, Absence> absences_;
-	// The end of the log at two looks, a second apart: the older one is what everybody has who keeps up.
+	// The last log index at two polls, a second apart. Every member that keeps up has the older one.
 	consensus::Index due_ = 0, next_due_ = 0;
 	Instant next_due_since_{};
 };

@@ -1,4 +1,4 @@
-// Absence as the leader counts it.
+// Tests how the leader measures the time for which members are silent or unreachable.
 #include "cluster/raft/attendance.h"
 
 #include <doctest/doctest.h>
@@ -52,7 +52,7 @@ struct Watch {
 
 } // namespace
 
-TEST_CASE("who is out of reach is silent after seconds and lost after minutes, and found when it is back")
+TEST_CASE("an unreachable member is silent after seconds, lost after minutes, and recovers on return")
 {
 	Watch watch;
 	watch.peers[1].connected = false;
@@ -66,12 +66,12 @@ TEST_CASE("who is out of reach is silent after seconds and lost after minutes, a
 	watch.peers[1].connected = true;
 	watch.pass(milliseconds(200));
 	CHECK(watch.now().lost.empty());
-	watch.peers[1].connected = false; // a link that comes and goes begins anew
+	watch.peers[1].connected = false; // a reconnection restarts the count
 	watch.pass(lost_after - seconds(1));
 	CHECK(watch.now().lost.empty());
 }
 
-TEST_CASE("who is heard and not reached is not silent: it may have another address by now")
+TEST_CASE("an unreachable member that still sends is not silent: it may have a new address")
 {
 	Watch watch;
 	watch.peers[1].connected = false;
@@ -83,7 +83,7 @@ TEST_CASE("who is heard and not reached is not silent: it may have another addre
 	CHECK(watch.now().lost.contains(3)); // its vote is no use to a leader that does not reach it
 }
 
-TEST_CASE("a leader that was just elected, or that was frozen, knows nothing against anybody")
+TEST_CASE("a leader that was just elected or was paused counts no absence for that time")
 {
 	Watch watch;
 	watch.peers[1].connected = false;
@@ -113,7 +113,7 @@ TEST_CASE("a leader that was just elected, or that was frozen, knows nothing aga
 	CHECK(watch.now().lost.empty());
 }
 
-TEST_CASE("whoever keeps up has what the log had a second ago")
+TEST_CASE("a member that keeps up has the entries that the log had a second ago")
 {
 	Watch watch;
 	CHECK(watch.now().due == 10);

@@ -1,4 +1,5 @@
-// Clusters whose first boot had no clock, or a wrong one; gRPC judges certificates by the real one.
+// Tests clusters whose first boot had an unset or wrong clock. gRPC validates certificates against the real
+// one.
 #include "cluster/raft/member_fixture.h"
 
 #include "cluster/pki/test_sanitizers.h"
@@ -8,7 +9,7 @@ using namespace neuwerk::cluster;
 
 TEST_SUITE_BEGIN("members" * doctest::skip(testing::is_under_tsan));
 
-TEST_CASE("a cluster that was founded in 1970 or in 2040 is one for others once the clock is right")
+TEST_CASE("a cluster that was created in 1970 or in 2040 accepts members once the clock is right")
 {
 	constexpr std::int64_t day_s = 86'400;
 	for (const std::int64_t founded_s : {std::int64_t{60}, std::int64_t{2'208'988'800}}) {

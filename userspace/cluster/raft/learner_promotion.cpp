@@ -1,4 +1,4 @@
-// From tickets and the configuration to the next change.
+// Computes the next membership change from the join tickets and the Raft configuration.
 #include "cluster/raft/learner_promotion.h"
 
 #include "base/text.h"
@@ -18,8 +18,8 @@ bool is_member(const NodeRecord &node)
 	return node.role == Role::voter && node.status != NodeStatus::removed;
 }
 
-// A former life of `node` under another node id: the machine lost its disk and came back to its address.
-// null: its own, or of a node that has moved away since and is somebody else.
+// Returns the record of `node`'s predecessor under another node id: the machine lost its disk and returned at
+// its address. Returns null if `old` belongs to `node` itself, or to a node that has since moved.
 const NodeRecord *former_self(const Situation &now, const NodeRecord &node, NodeId old)
 {
 	const NodeRecord *former = now.find(old);
@@ -27,14 +27,14 @@ const NodeRecord *former_self(const Situation &now, const NodeRecord &node, Node
 	return is_other && is_same_endpoint(former->endpoint, node.endpoint) ? former : nullptr;
 }
 
-// Whom the ticket names and who lives all the same, elsewhere.
+// Whether the ticket names a node that is still a member at another address.
 bool is_spared(const Situation &now, const NodeRecord &node, NodeId old)
 {
 	const NodeRecord *other = now.find(old);
 	return other && is_member(*other) && !former_self(now, node, old);
 }
 
-// Whoever was heard a moment ago may only be on its way to another address.
+// A predecessor that has sent a message recently may only be moving to another address.
 bool awaits_silence(const Situation &now, const NodeRecord &node)
 {
 	return std::ranges::any_of(node.replaces_raft_ids, [&](NodeId old) {
@@ -42,7 +42,8 @@ bool awaits_silence(const Situation &now, const NodeRecord &node)
 	});
 }
 
-// Wiped again before its ticket was used up: the next life is on its way, and this one has none any more.
+// Whether the machine was wiped again before activation. Its next incarnation is joining, and this one is
+// gone.
 bool has_successor(const Situation &now, const NodeRecord &node)
 {
 	return std::ranges::any_of(now.nodes, [&](const NodeRecord &next) {
@@ -62,7 +63,7 @@ std::vector<MemberChange> farewell(const Situation &now, const NodeRecord &node)
 	return change;
 }
 
-// Its former lives go in the change in which it becomes a voter.
+// The change that makes the node a voter also removes its predecessors.
 PromotionStep promotion(const Situation &now, const NodeRecord &node)
 {
 	PromotionStep step{.change = farewell(now, node), .activate = {}};
@@ -74,7 +75,7 @@ PromotionStep promotion(const Situation &now, const NodeRecord &node)
 	return step;
 }
 
-// Its own former place is always its: an operator may have set more voters than are desired.
+// A node always gets its predecessor's vote, even if an operator has set more voters than are desired.
 bool has_room(const Situation &now, const NodeRecord &node, std::size_t desired_voters)
 {
 	const Configuration &members = now.status.configuration;
@@ -84,7 +85,7 @@ bool has_room(const Situation &now, const NodeRecord &node, std::size_t desired_
 	       });
 }
 
-// A ticket is used up once its node's former lives are gone: a plan may have made it a voter without them.
+// A node is activated once its predecessors are removed. A plan may have promoted it without removing them.
 PromotionStep use_up(const Situation &now, const NodeRecord &node, std::size_t place)
 {
 	if (node.status != NodeStatus::pending || awaits_silence(now, node))
@@ -102,14 +103,15 @@ PromotionStep use_up(const Situation &now, const NodeRecord &node, std::size_t p
 	return step;
 }
 
-// A ticket on its way, or a standby that finds room.
+// Returns the next step for a pending node, or for a standby when a voter slot is free.
 PromotionStep step_of(const Situation &now, std::size_t place, std::size_t desired_voters)
 {
 	const Configuration &members = now.status.configuration;
 	const NodeRecord &node = now.nodes[place];
 	if (votes(members, node.raft_id))
 		return use_up(now, node, place);
-	// An active node outside was never there, or a restored Store names it: it has to join.
+	// An active node outside the configuration was never in it, or comes from a restored Store. It has to
+	// join.
 	if (!learns(members, node.raft_id)) {
 		if (node.status == NodeStatus::pending)
 			return {.change = {{MemberChange::Kind::add_learner, node.raft_id}}, .activate = {}};
@@ -119,11 +121,11 @@ PromotionStep step_of(const Situation &now, std::size_t place, std::size_t desir
 		return {};
 	if (has_room(now, node, desired_voters))
 		return promotion(now, node);
-	return use_up(now, node, place); // it stands by
+	return use_up(now, node, place); // it becomes a standby
 }
 
-// A voter that is lost gives its vote to a standby, in one change. It stands by from then on: whoever comes
-// back votes again when there is room.
+// Swaps a lost voter and a standby in one change. If the lost node returns, it votes again once a slot is
+// free.
 PromotionStep relieve(const Situation &now)
 {
 	const Configuration &members = now.status.configuration;
@@ -184,7 +186,7 @@ const NodeRecord *Situation::find_any_life(NodeId raft_id) const
 	return found == nodes.end() ? nullptr : &*found;
 }
 
-// By what it has: a leader without writes keeps a learner that just got its image in the state probe.
+// Uses the match index, because an idle leader keeps a learner in the probe state after a snapshot.
 bool Situation::has_caught_up(NodeId node) const
 {
 	return reachable.contains(node) &&
@@ -221,7 +223,7 @@ PromotionStep next_step(const Situation &now, std::size_t desired_voters, bool h
 	}
 	if (has_plan)
 		return {};
-	// Who was evicted votes no more, however that eviction began.
+	// Remove evicted nodes from the configuration, however the eviction began.
 	for (const NodeRecord &node : now.nodes)
 		if (node.status == NodeStatus::removed && members.holds(node.raft_id) &&
 		    node.raft_id != now.status.self)

@@ -1,4 +1,4 @@
-// Votes of machines that are gone: taken by whoever came to their address, or by a standby.
+// Tests how the vote of a lost machine passes to a new node at its address, or to a standby.
 #include "cluster/raft/learner_promotion.h"
 
 #include "base/text.h"
@@ -58,14 +58,13 @@ struct Three : Situation {
 
 } // namespace
 
-TEST_CASE(
-	"a wiped machine takes its former self's vote in one change, and its record goes with the activation")
+TEST_CASE("a wiped machine takes its predecessor's vote in one change, and activation evicts that node")
 {
 	Three now;
 	now.wipe();
 	now.heard = {3}; // a moment ago
 	CHECK(now.next().change.empty());
-	CHECK_FALSE(now.next().activate); // nor does it stand by: it would have no claim any more
+	CHECK_FALSE(now.next().activate); // as a standby it would lose its claim to the vote
 	now.heard.clear();
 	CHECK(now.next().change == Change{{add_voter, 4}, {drop, 3}});
 	CHECK(now.next().words.starts_with("node n4 takes the place of node n3"));
@@ -77,7 +76,7 @@ TEST_CASE(
 	CHECK(last.spare.empty());
 }
 
-TEST_CASE("a former self that had no vote goes, too, and gives none")
+TEST_CASE("a predecessor without a vote is removed too, and passes on no vote")
 {
 	Three now;
 	now.wipe();
@@ -90,7 +89,7 @@ TEST_CASE("a former self that had no vote goes, too, and gives none")
 	CHECK(now.next().evict == std::vector<std::size_t>{2});
 }
 
-TEST_CASE("a machine that was wiped twice votes once, and both of its former selves go")
+TEST_CASE("a machine that was wiped twice gets one vote, and both predecessors are removed")
 {
 	Three now;
 	now.wipe();
@@ -104,11 +103,11 @@ TEST_CASE("a machine that was wiped twice votes once, and both of its former sel
 	now.status.configuration.learners = {4, 5};
 	CHECK(now.next().change == Change{{add_voter, 5}, {drop, 3}, {drop, 4}});
 	now.status.configuration = {.voters = {1, 2, 5}};
-	CHECK(now.next().activate == std::size_t{4}); // and the pending one does not learn again
+	CHECK(now.next().activate == std::size_t{4}); // and the pending one is not added as a learner again
 	CHECK(now.next().evict == std::vector<std::size_t>{2, 3});
 }
 
-TEST_CASE("of two newcomers at one address the one that answers there is served")
+TEST_CASE("of two joining nodes at one address, the reachable one is served")
 {
 	Three now;
 	now.wipe();
@@ -120,7 +119,7 @@ TEST_CASE("of two newcomers at one address the one that answers there is served"
 	CHECK(now.next().change == Change{{add_voter, 4}, {drop, 3}});
 }
 
-TEST_CASE("who has moved to another address meanwhile is somebody else, and keeps vote and raft id")
+TEST_CASE("a node that has moved to another address is not replaced, and keeps its vote and raft id")
 {
 	Three now;
 	now.wipe();
@@ -129,12 +128,12 @@ TEST_CASE("who has moved to another address meanwhile is somebody else, and keep
 	now.heard = {1, 2, 3, 4};
 	const PromotionStep step = now.next();
 	CHECK(step.change.empty());
-	CHECK(step.activate == std::size_t{3}); // it stands by
+	CHECK(step.activate == std::size_t{3}); // it becomes a standby
 	CHECK(step.evict.empty());
 	CHECK(step.spare == std::vector<NodeId>{3});
 }
 
-TEST_CASE("a standby takes the vote of a voter that is lost, which stands by from then on")
+TEST_CASE("a standby takes the vote of a lost voter, which becomes a standby")
 {
 	Three now;
 	CHECK(now.next().change.empty());
@@ -142,14 +141,14 @@ TEST_CASE("a standby takes the vote of a voter that is lost, which stands by fro
 	CHECK(now.next().change == Change{{add_voter, 4}, {add_learner, 3}});
 	CHECK(now.next().words.starts_with(
 		"node n4 (192.0.2.4:9600) votes instead of node n3 (192.0.2.3:9600)"));
-	CHECK(now.next(true).change.empty()); // a plan stands
+	CHECK(now.next(true).change.empty()); // a plan is in progress
 	now.status.configuration.outgoing = {1, 2, 3};
 	CHECK(now.next().change.empty());
 
 	now.status.configuration = {.voters = {1, 2, 4}, .learners = {3}};
 	CHECK(now.next().change.empty());
 	now.lost.clear();
-	now.reachable.insert(3); // it is back, and there is no room
+	now.reachable.insert(3); // it is back, but no voter slot is free
 	CHECK(now.next().change.empty());
 	now.nodes[1].status = NodeStatus::removed;
 	now.status.configuration.voters = {1, 4};

@@ -1,4 +1,4 @@
-// Tickets, learners and standbys: what the leader does next by itself.
+// Tests the leader's automatic steps for join tickets, learners and standbys.
 #include "cluster/raft/learner_promotion.h"
 
 #include "base/text.h"
@@ -35,7 +35,7 @@ NodeRecord node(NodeId raft_id, NodeStatus status)
 
 } // namespace
 
-TEST_CASE("a ticket's node becomes a learner, then a voter in its former life's place, then is active")
+TEST_CASE("a pending node becomes a learner, then replaces its predecessor as a voter, then is active")
 {
 	Situation now{.status = {.self = 1, .role = consensus::Role::leader, .last_index = 1000},
 		      .nodes = {node(9, NodeStatus::pending)},
@@ -49,7 +49,7 @@ TEST_CASE("a ticket's node becomes a learner, then a voter in its former life's 
 	CHECK(change().empty()); // it lacks too much
 	now.status.members[0].progress.matched = 0;
 	now.status.last_index = 20;
-	CHECK(change().empty()); // it was never heard of
+	CHECK(change().empty()); // it has never replied
 	now.status.last_index = 1000;
 	now.status.members[0].progress.matched = 1000 - caught_up_entries - 1;
 	CHECK(change().empty());
@@ -69,7 +69,7 @@ TEST_CASE("a ticket's node becomes a learner, then a voter in its former life's 
 	CHECK_FALSE(next_step(now, wanted, false).activate);
 }
 
-TEST_CASE("who was evicted goes from the configuration; who is active and outside has to join")
+TEST_CASE("an evicted node leaves the configuration; an active node outside it has to join")
 {
 	Situation now{.status = {.self = 1, .role = consensus::Role::leader},
 		      .nodes = {node(9, NodeStatus::removed), node(8, NodeStatus::active)},
@@ -83,7 +83,7 @@ TEST_CASE("who was evicted goes from the configuration; who is active and outsid
 	CHECK(next_step(now, wanted, false).change == Change{{drop, 9}});
 }
 
-TEST_CASE("a fourth node stands by, and votes once one of three was evicted")
+TEST_CASE("a fourth node is a standby, and votes once one of three was evicted")
 {
 	Situation now{.status = {.self = 1, .role = consensus::Role::leader, .last_index = 10},
 		      .nodes = {node(3, NodeStatus::active), node(4, NodeStatus::pending)},
@@ -100,7 +100,7 @@ TEST_CASE("a fourth node stands by, and votes once one of three was evicted")
 	CHECK(next_step(now, wanted, false).change == Change{{add_voter, 4}});
 }
 
-TEST_CASE("who lost its disk votes again, although an operator has set more voters than are desired")
+TEST_CASE("a node that lost its disk votes again, even if there are more voters than desired")
 {
 	Situation now{.status = {.self = 1, .role = consensus::Role::leader, .last_index = 10},
 		      .nodes = {node(9, NodeStatus::pending)},
@@ -111,7 +111,7 @@ TEST_CASE("who lost its disk votes again, although an operator has set more vote
 	CHECK(next_step(now, wanted, false).change == Change{{add_voter, 9}, {drop, 5}});
 }
 
-TEST_CASE("the keeper fills up to the voters that are desired; further nodes stand by until there is room")
+TEST_CASE("the leader promotes up to the desired number of voters; further nodes wait as standbys")
 {
 	Situation now;
 	const auto next = [&now](bool has_plan) { return next_step(now, voter_limit_count, has_plan); };
@@ -125,23 +125,23 @@ TEST_CASE("the keeper fills up to the voters that are desired; further nodes sta
 	}
 	now.status.configuration = {.voters = {1, 2, 3, 4, 5, 6}, .learners = {7, 8}};
 	CHECK(next(false).change == Change{{add_voter, 7}});
-	CHECK(next(true).change.empty()); // a plan stands
+	CHECK(next(true).change.empty()); // a plan is in progress
 	now.reachable.erase(7);
-	CHECK(next(false).change == Change{{add_voter, 8}}); // not to one that nobody reaches
+	CHECK(next(false).change == Change{{add_voter, 8}}); // an unreachable node is skipped
 	now.reachable.insert(7);
 	now.status.configuration = {.voters = {1, 2, 3, 4, 5, 6, 7}, .learners = {8}};
 	CHECK(next(true).activate == std::size_t{6});
 	now.nodes[6].status = NodeStatus::active;
 	CHECK(next(false).change.empty());
 	CHECK(next(false).activate == std::size_t{7});
-	now.nodes[7].replaces_raft_ids = {20}; // that learned, too
+	now.nodes[7].replaces_raft_ids = {20}; // also a learner
 	now.status.configuration.learners = {8, 20};
 	CHECK(next(false).change == Change{{drop, 20}});
 	CHECK_FALSE(next(false).activate);
 	now.nodes[7].status = NodeStatus::active;
 	now.status.configuration.learners = {8};
 	CHECK_FALSE(next(false).activate);
-	now.nodes[7].replaces_raft_ids = {2}; // it takes its own former place
+	now.nodes[7].replaces_raft_ids = {2}; // it replaces its predecessor
 	CHECK(next(false).change == Change{{add_voter, 8}, {drop, 2}});
 	now.nodes[7].replaces_raft_ids.clear();
 	now.nodes[2].status = NodeStatus::removed; // evicted

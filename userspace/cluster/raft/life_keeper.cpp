@@ -1,4 +1,4 @@
-// Lives on disk, and the two questions of a greeting.
+// Persists the start histories, and checks a peer's hello for a disk rollback or a replaced raft id.
 #include "cluster/raft/life_keeper.h"
 
 #include "base/log.h"
@@ -36,7 +36,7 @@ LifeKeeper::LifeKeeper(Parts parts)
 	has_forgotten_ = marked && marked->raft_id == parts_.self;
 	if (has_forgotten_)
 		fault_ = marked->why;
-	else if (auto removed = remove_set_back(parts_.files, parts_.directory); !removed) // of an id before
+	else if (auto removed = remove_set_back(parts_.files, parts_.directory); !removed) // of an older id
 		log::warning(removed.error().what);
 }
 
@@ -79,7 +79,7 @@ void LifeKeeper::forget(const std::string &why)
 	forget_locked(why);
 }
 
-// Without its marker a next start would find out again.
+// If the marker cannot be saved, the next start detects the rollback again.
 void LifeKeeper::forget_locked(const std::string &why)
 {
 	if (!fault_.empty())
@@ -136,8 +136,8 @@ Result<> LifeKeeper::judge(NodeId peer, const consensus::Remembered &of_us)
 void LifeKeeper::called_otherwise(NodeId peer, Instant now)
 {
 	const std::lock_guard lock(mutex_);
-	// Who knows this node by its right name, too, looks for a former self of this machine, as this node
-	// may.
+	// A peer that also uses this node's current raft id is only dialling a predecessor at this address.
+	// This node may do that too.
 	if (peer == parts_.self || judges_.contains(peer))
 		return;
 	Calls &calls = calls_.try_emplace(peer, Calls{now, now}).first->second;
@@ -189,7 +189,7 @@ void LifeKeeper::heard_leader(NodeId peer, consensus::Term term, Instant now)
 	const std::lock_guard lock(mutex_);
 	Heard &heard = heard_[peer];
 	heard.at = now;
-	if (heard.standing.life.number == 0) // it tells nothing itself
+	if (heard.standing.life.number == 0) // an older release reports no Raft state
 		heard.standing = {.term = term, .leader = peer, .voters = {peer}};
 }
 
@@ -220,7 +220,7 @@ Result<> LifeKeeper::save(Instant now, bool at_end, const std::function<bool(Nod
 	if (saved)
 		return saved;
 	const std::lock_guard lock(mutex_);
-	has_news_ = true; // a minute later
+	has_news_ = true; // retry a minute later
 	return saved;
 }
 

@@ -1,5 +1,5 @@
-// What a member knows of its own starts and of the others', in files and in memory, and whether it has
-// forgotten.
+// Keeps the start histories of a member and its peers, on disk and in memory, and detects a rollback of the
+// member's disk.
 #pragma once
 
 #include "base/clock.h"
@@ -18,10 +18,12 @@ namespace neuwerk::cluster {
 // Safe from every thread.
 class LifeKeeper {
 public:
-	static constexpr Duration save_period = std::chrono::minutes(1); // of what is no new life
-	// A member that was not heard for so many election timeouts is not there.
+	// A peer's new start is saved at once.
+	static constexpr Duration save_period = std::chrono::minutes(1);
+	// A member that has been silent for this many election timeouts counts as absent.
 	static constexpr int present_timeouts = 3;
-	// So long others go on calling it otherwise; they dial every second.
+	// How long peers must keep addressing this node by another raft id, and the gap that resets the
+	// count. They dial every second.
 	static constexpr Duration replaced_after = std::chrono::seconds(5),
 				  call_pause = std::chrono::seconds(3);
 
@@ -30,31 +32,32 @@ public:
 		std::string directory; // the member's data directory
 		consensus::NodeId self = 0;
 		Duration election_timeout{};
-		std::function<consensus::Standing()> log; // how this node's log stands
+		std::function<consensus::Standing()> log; // returns the state of this node's log
 	};
-	// Begins this node's next life, which is on the disk on return. Where the disk takes nothing, the
-	// last one goes on: then a copy from before this start is not told from it.
+	// Records a new start, which is durable on return. If the disk is unwritable, the previous start id
+	// stays in use, and a rollback to before this start cannot be detected by it.
 	explicit LifeKeeper(Parts parts);
 
-	// This node: its voice does not count then.
+	// Whether this node's disk was rolled back. Its votes and acknowledgements do not count then.
 	[[nodiscard]] bool has_forgotten() const
 	{
 		return has_forgotten_;
 	}
-	[[nodiscard]] std::string fault() const; // how that came out
-	void forget(const std::string &why);     // it was found out that it has forgotten
+	[[nodiscard]] std::string fault() const; // how the rollback was detected
+	void forget(const std::string &why);     // marks this node as rolled back
 	[[nodiscard]] Result<> count_again();
 
 	[[nodiscard]] consensus::Standing own() const;
 	[[nodiscard]] consensus::Remembered remembered(consensus::NodeId peer) const;
-	// What a peer remembers of this node. Fails with corrupt where that comes as news.
+	// Checks a peer's record of this node. Fails with corrupt if it reveals a rollback that was not yet
+	// known.
 	[[nodiscard]] Result<> judge(consensus::NodeId peer, const consensus::Remembered &of_us);
-	// A peer greets another raft id here. One that lags behind does for a moment, after this node joined
-	// anew; all others go on doing so when its disk was set back to before that.
+	// Notes that a peer's hello was addressed to another raft id. A lagging peer does that briefly after
+	// this node has rejoined. All peers keep doing it if the disk was rolled back to before the rejoin.
 	void called_otherwise(consensus::NodeId peer, Instant now);
 	[[nodiscard]] bool is_replaced(const std::vector<consensus::NodeId> &voters, Instant now) const;
-	[[nodiscard]] bool is_called_otherwise(Instant now) const; // by anybody, for so long
-	// For whom this node speaks by now, after a start.
+	[[nodiscard]] bool is_called_otherwise(Instant now) const; // by any peer, for replaced_after
+	// Returns the message filter that currently applies after a start.
 	[[nodiscard]] consensus::Voice voice(const consensus::Configuration &members, bool is_late,
 					     Instant now) const;
 
@@ -63,7 +66,7 @@ public:
 	void heard_leader(consensus::NodeId peer, consensus::Term term, Instant now);
 	[[nodiscard]] std::vector<consensus::Present> present(Instant now) const;
 
-	// What has to be on the disk by now; at_end: all.
+	// Saves the changes that are due, or all of them if `at_end` is set.
 	[[nodiscard]] Result<> save(Instant now, bool at_end,
 				    const std::function<bool(consensus::NodeId)> &is_member);
 
@@ -78,7 +81,7 @@ private:
 
 	const Parts parts_;
 	const std::string memories_path_;
-	mutable std::mutex mutex_; // over what follows
+	mutable std::mutex mutex_; // guards the members below
 	consensus::Lives lives_;
 	consensus::Memories memories_;
 	std::map<consensus::NodeId, Heard> heard_; // members only
@@ -87,7 +90,7 @@ private:
 		Instant first, last;
 	};
 	static bool has_lasted(const Calls &calls, Instant now);
-	std::map<consensus::NodeId, Calls> calls_; // otherwise; members only
+	std::map<consensus::NodeId, Calls> calls_; // hellos for another raft id; members only
 	std::string fault_;
 	std::atomic<bool> has_forgotten_ = false; // fault_ is not empty
 	bool has_news_ = false, has_new_life_ = false;

@@ -1,4 +1,4 @@
-// Counting the voters that a majority could do without.
+// Counts the voters that can fail without loss of quorum.
 #include "cluster/raft/loss_margin.h"
 
 #include "base/json_fields.h"
@@ -13,7 +13,7 @@ namespace {
 
 using consensus::NodeId;
 
-// Why this voter is not there when another one is lost; empty: it is.
+// Returns why this voter would not count towards a quorum, or an empty string if it would.
 std::string absence_of(const Situation &now, NodeId voter)
 {
 	const consensus::Status &status = now.status;
@@ -24,7 +24,7 @@ std::string absence_of(const Situation &now, NodeId voter)
 		return "is gone";
 	if (now.set_back.contains(voter))
 		return "was set back to an older state of its disk";
-	if (now.unheard.contains(voter)) // what the leader knows of its log is from before its start
+	if (now.unheard.contains(voter)) // the leader's view of its log predates its start
 		return "has just started";
 	if (status.role != consensus::Role::leader)
 		return "";

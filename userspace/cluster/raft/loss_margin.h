@@ -1,8 +1,9 @@
-// How many voters may still be lost before nothing can be written, and who is missing where that is none.
+// Computes the failure tolerance: how many more voters may fail before writes stop. If it is zero, a warning
+// names the missing voters.
 //
-//   the leader sees who keeps up ─► record cluster/margin, when it changes ─► every member says the same
+//   the leader sees which voters keep up ─► record cluster/margin, on change ─► all members report the same
 //
-// Decision 25 says why it is a record.
+// docs/internals/decisions/0025-failure-tolerance-record.md explains why it is a record.
 #pragma once
 
 #include "cluster/raft/learner_promotion.h"
@@ -17,15 +18,15 @@ namespace neuwerk::cluster {
 
 struct Margin {
 	std::size_t losses = 0; // of further voters, whichever they are, the leader included
-	std::string warning; // where that is none: "one more loss stops writes: node … votes and is gone"
+	std::string warning; // set if `losses` is 0: "one more loss stops writes: node … votes and is gone"
 
 	bool operator==(const Margin &) const = default;
 };
-// On the leader exact: a voter counts that is reached and keeps up. Elsewhere who is reached counts. Without
-// a leader there is none. Pure.
+// Pure. On the leader the result is exact: a voter counts if it is reachable and keeps up. On other members
+// every reachable voter counts. Without a leader the tolerance is zero.
 [[nodiscard]] Margin margin_of(const Situation &now);
 
-// As the leader of a term has told it.
+// The failure tolerance as the leader of a term has published it.
 struct ToldMargin {
 	consensus::NodeId leader = 0;
 	consensus::Term term = 0;

@@ -1,4 +1,4 @@
-// What a cluster survives, whichever voter is lost next.
+// Tests the failure tolerance, which must hold whichever voter fails next.
 #include "cluster/raft/loss_margin.h"
 
 #include "base/text.h"
@@ -13,7 +13,7 @@ using consensus::NodeId;
 
 namespace {
 
-// `count` voters, of which 1 leads; all are there and have everything.
+// Returns `count` reachable, up-to-date voters. Node 1 leads.
 Situation voters(NodeId count)
 {
 	Situation now;
@@ -53,7 +53,7 @@ Situation without(Situation now, std::initializer_list<NodeId> gone)
 
 } // namespace
 
-TEST_CASE("so many voters may be lost as a majority can do without, of those that are there")
+TEST_CASE("the failure tolerance is the number of available voters beyond a majority")
 {
 	const std::size_t whole[] = {0, 0, 0, 1, 1, 2, 2, 3}; // by the number of voters
 	for (NodeId count = 1; count < std::size(whole); count++) {
@@ -68,7 +68,7 @@ TEST_CASE("so many voters may be lost as a majority can do without, of those tha
 	CHECK(margin_of(without(voters(5), {2, 3, 4})).losses == 0);
 }
 
-TEST_CASE("where no loss is survived the words say who is missing, and how")
+TEST_CASE("with zero tolerance, the warning says which voters are missing and why")
 {
 	CHECK(margin_of(without(voters(3), {3})).warning ==
 	      "one more loss stops writes: node n3 (h3:9600) votes and is gone");
@@ -81,7 +81,7 @@ TEST_CASE("where no loss is survived the words say who is missing, and how")
 	CHECK(margin_of(voters(2)).warning == "one more loss stops writes: both voters are needed");
 }
 
-TEST_CASE("a standby saves nobody, and a voter that lacks entries or takes none does not, either")
+TEST_CASE("standbys, lagging voters and voters that accept no writes do not count")
 {
 	Situation now = voters(3);
 	SUBCASE("a standby in place of a voter")
@@ -93,7 +93,7 @@ TEST_CASE("a standby saves nobody, and a voter that lacks entries or takes none 
 	{
 		now.status.members[1].progress.matched = 99;
 	}
-	SUBCASE("one that this leader has not heard yet")
+	SUBCASE("one that has not replied to this leader yet")
 	{
 		now.due = 0;
 		now.status.members[1].progress.matched = 0;
@@ -115,7 +115,7 @@ TEST_CASE("a standby saves nobody, and a voter that lacks entries or takes none 
 	CHECK(margin_of(now).warning.starts_with("one more loss stops writes: "));
 }
 
-TEST_CASE("without a leader nothing is survived, whoever is there")
+TEST_CASE("without a leader the tolerance is zero, however many voters are reachable")
 {
 	Situation now = voters(3);
 	now.status.role = consensus::Role::follower;
@@ -127,7 +127,7 @@ TEST_CASE("without a leader nothing is survived, whoever is there")
 	      "(h3:9600) votes and is gone");
 }
 
-TEST_CASE("what a leader has told is read as it was written, and rubbish is refused")
+TEST_CASE("the published tolerance survives a round trip, and an invalid record is refused")
 {
 	const ToldMargin told{.leader = UINT64_MAX, .term = 7, .margin = {0, "one \"more\""}};
 	const auto read = told_margin_of({.key = std::string(key::margin), .value = to_json(told)});
@@ -138,7 +138,7 @@ TEST_CASE("what a leader has told is read as it was written, and rubbish is refu
 	CHECK_FALSE(told_margin_of({.key = std::string(key::margin), .value = "{}"}));
 }
 
-TEST_CASE("a voter that was set back does not count, although it answers and its log was whole")
+TEST_CASE("a rolled-back voter does not count, although it answers and its log was complete")
 {
 	Situation now = voters(3);
 	now.set_back = {3};
@@ -146,7 +146,7 @@ TEST_CASE("a voter that was set back does not count, although it answers and its
 	CHECK(margin_of(now).warning.ends_with("votes and was set back to an older state of its disk"));
 }
 
-TEST_CASE("a voter that has just started does not count by what it had before")
+TEST_CASE("a voter that has just started does not count by its earlier progress")
 {
 	Situation now = voters(3);
 	now.unheard = {3};

@@ -1,4 +1,4 @@
-// What real members say about the losses that they survive.
+// Tests the failure tolerance that real members report.
 #include "cluster/raft/member_fixture.h"
 
 #include "base/text.h"
@@ -10,7 +10,7 @@ using namespace neuwerk::cluster;
 
 TEST_SUITE_BEGIN("members" * doctest::skip(testing::is_under_tsan));
 
-TEST_CASE("leader and followers agree on what is survived, and on who is missing")
+TEST_CASE("leader and followers agree on the failure tolerance and on the missing voters")
 {
 	Lab lab;
 	lab.must_start(1);

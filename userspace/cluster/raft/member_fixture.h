@@ -1,4 +1,4 @@
-// Whole members on loopback, for tests.
+// Runs complete members on loopback, for tests.
 #pragma once
 
 #include "base/temporary_directory.h"
@@ -171,8 +171,8 @@ public:
 						       .from = {}});
 	}
 
-	// Ends the member, and its certificate with it, as after months without power: gRPC judges by the
-	// real clock.
+	// Stops the member and gives it an expired certificate, as after months without power. A fake clock
+	// would not do, because gRPC uses the real one.
 	void end_with_certificate(int number)
 	{
 		const std::string path = directory + "/" + std::to_string(number) + "/cluster/tls";
@@ -197,13 +197,13 @@ public:
 		return next++ % 10'000 + 20'000;
 	}
 
-	const TemporaryDirectory temporary; // goes last
+	const TemporaryDirectory temporary; // destroyed last
 	const std::string &directory = temporary.path();
 	SystemFiles files;
-	std::string host = "127.0.0.1"; // that members advertise which start from now on
+	std::string host = "127.0.0.1"; // advertised by members that start from now on
 	std::map<int, std::uint16_t> ports, join_ports;
-	std::atomic<std::int64_t> ahead_s = 0; // of the members' clocks; gRPC judges by the real one
-	std::atomic<int> late = 0;             // whose clock is a day behind the others'; 0: nobody's
+	std::atomic<std::int64_t> ahead_s = 0; // of the members' clocks; gRPC uses the real one
+	std::atomic<int> late = 0;             // the member whose clock is a day behind; 0: none
 	std::function<std::int64_t(const std::vector<std::int64_t> &)> clock_correction_ms;
 	std::int64_t certificate_life_s = node_certificate_life_s; // of members that start from now on
 	std::optional<RootKey> root_key;

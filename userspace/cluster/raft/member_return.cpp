@@ -1,4 +1,4 @@
-// For whom this node speaks: after each start, and once it has forgotten what it did
+// Sets this member's Raft message filter after each start and after a disk rollback
 // (store/consensus/way_back.h).
 #include "cluster/raft/member_state.h"
 
@@ -42,8 +42,8 @@ void Member::State::raise_voice()
 	speak(lives->voice(store->status().configuration, now >= voice_by, now));
 }
 
-// The only voter has the record of every member there is. Who shows a certificate of this cluster and has
-// none may be from later than these records: it is heard, so that it can say what it remembers of this node.
+// A sole voter normally has every member's record. A peer with a cluster certificate but no record may have
+// joined after the state on this disk. It is admitted, so that its hello can reveal a rollback.
 Result<consensus::NodeId> Member::State::introduce(const std::string &certificate_pem,
 						   consensus::NodeId claimed) const
 {
@@ -82,8 +82,8 @@ void Member::State::look_at_past()
 	keep_memories(false);
 }
 
-// A peer that lags behind is among these records. One that the only voter has no record of is from later, and
-// so is the name by which it calls.
+// A lagging peer has a record in this store. If the sole voter has no record of the peer, the peer is newer
+// than this store, and so is the raft id that it uses for this node.
 void Member::State::called_otherwise(consensus::NodeId peer)
 {
 	const auto node_id = directory->node_id_of(peer);
@@ -94,7 +94,7 @@ void Member::State::called_otherwise(consensus::NodeId peer)
 	lives->called_otherwise(peer, steady_clock::now());
 }
 
-// A leader said so, by its records, or a member that is newer than these.
+// Called when a leader, or a member that is newer than this store, shows that this raft id is retired.
 void Member::State::forget_retired(const std::string &why)
 {
 	is_retired = true;
@@ -133,8 +133,8 @@ std::string Member::State::describe(const consensus::WayBack::Advice &advice) co
 		    names, ": ", last_resort);
 }
 
-// Corrupt: the others are led without this node, which joins them anew. Until then its records stay in their
-// place: they may be the newest that are left.
+// Fails with corrupt if the other members have a leader without this node, which must then rejoin. Until then
+// its store stays in place, because it may be the newest one left.
 Result<> Member::State::find_way_back()
 {
 	using Step = consensus::WayBack::Advice::Step;

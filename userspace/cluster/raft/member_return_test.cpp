@@ -1,4 +1,4 @@
-// Members whose disks are set back: alone, together, and while the only one that knows more is away.
+// Tests disk rollbacks of one member, of several, and while the only up-to-date member is offline.
 #include "cluster/raft/member_fixture.h"
 
 #include "cluster/raft/set_back.h"
@@ -32,7 +32,7 @@ struct Site : Lab {
 		std::filesystem::remove_all(to);
 		std::filesystem::copy(from, to, std::filesystem::copy_options::recursive);
 	}
-	// It stops for it. When this returns, the others know of its next start.
+	// Stops the member for the copy. On return, the other members know of its next start.
 	void take_snapshot(int number)
 	{
 		const NodeId raft_id = members[number]->identity().raft_id;
@@ -54,8 +54,8 @@ struct Site : Lab {
 		members.erase(number);
 		copy(home(number) + ".snapshot", home(number));
 	}
-	// Starts all of them side by side, again and again until none is marked: neuwerkd begins anew by
-	// itself.
+	// Starts the members in parallel, and repeats that until none has a rollback marker, as neuwerkd
+	// does.
 	void start_all(const std::vector<int> &numbers)
 	{
 		std::map<int, std::future<Result<std::unique_ptr<Member>>>> starting;
@@ -83,7 +83,7 @@ struct Site : Lab {
 
 TEST_SUITE_BEGIN("members" * doctest::skip(testing::is_under_tsan));
 
-TEST_CASE("a member that was set back is told so by its peers, and becomes another one with all records")
+TEST_CASE("a member learns of its rollback from its peers, and rejoins under a new id with all records")
 {
 	Site site;
 	site.take_snapshot(2);
@@ -104,7 +104,7 @@ TEST_CASE("a member that was set back is told so by its peers, and becomes anoth
 	CHECK(std::filesystem::exists(site.home(2)));
 }
 
-TEST_CASE("without the only one that has an acknowledged write nobody leads, and with it nothing is lost")
+TEST_CASE("no leader is elected until the only member with an acknowledged write returns with it")
 {
 	Site site;
 	site.take_snapshot(2);
@@ -133,7 +133,7 @@ TEST_CASE("without the only one that has an acknowledged write nobody leads, and
 	site.must_write(2, "after");
 }
 
-TEST_CASE("two of three that were set back go on with what the third one has")
+TEST_CASE("two rolled-back members of three continue with the data of the third")
 {
 	Site site;
 	site.take_snapshot(1);
@@ -155,7 +155,7 @@ TEST_CASE("two of three that were set back go on with what the third one has")
 	CHECK_FALSE((site.is_marked(1) || site.is_marked(2)));
 }
 
-TEST_CASE("a member that is set back to the same snapshot twice joins anew twice")
+TEST_CASE("a member that is rolled back to the same snapshot twice rejoins twice")
 {
 	Site site;
 	site.take_snapshot(2);

@@ -1,4 +1,4 @@
-// Members whose leader leads no longer while requests are on their way to it.
+// Tests forwarded requests that are in flight when the leader changes.
 #include "cluster/raft/forwarding/to_leader.h"
 
 #include "cluster/raft/member_fixture.h"

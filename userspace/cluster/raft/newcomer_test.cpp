@@ -1,5 +1,5 @@
-// Newcomers that meet the wrong port, an address that nobody reaches, and each other: whole members on
-// loopback.
+// Tests joining nodes with a wrong port, an unreachable address, or each other as seeds, using complete
+// members on loopback.
 #include "cluster/enrolment/join_seeds.h"
 
 #include "base/text.h"
@@ -11,7 +11,7 @@ using namespace neuwerk::cluster;
 
 TEST_SUITE_BEGIN("members" * doctest::skip(testing::is_under_tsan));
 
-TEST_CASE("a cluster listener shows whose it is to anybody, a join listener is none")
+TEST_CASE("any client can identify a cluster listener, and a join listener is not taken for one")
 {
 	Lab lab;
 	lab.must_start(1);
@@ -36,7 +36,7 @@ TEST_CASE("a joiner whose only seed is a cluster listener gives up at once and n
 	CHECK(refused.error().what.find(join_listener_of(wrong)) != std::string::npos);
 }
 
-TEST_CASE("a node whose only seed is itself founds nothing; beside others it leaves itself out")
+TEST_CASE("a node whose only seed is itself creates no cluster; with other seeds it skips itself")
 {
 	Lab lab;
 	const auto alone = lab.options(2, {});
@@ -50,8 +50,7 @@ TEST_CASE("a node whose only seed is itself founds nothing; beside others it lea
 	CHECK(lab.members[2]->identity().cluster_id == lab.members[1]->identity().cluster_id);
 }
 
-TEST_CASE("a newcomer that told an unreachable address learns why nobody comes, and is heard under the right "
-	  "one")
+TEST_CASE("a joining node learns that its advertised address is unreachable, and joins with the right one")
 {
 	Lab lab;
 	lab.must_start(1);
@@ -98,7 +97,7 @@ TEST_CASE("a joining node gets the records from a new leader that its join reply
 	CHECK(lab.members[3]->raft_id_of(lab.id(2)));
 }
 
-TEST_CASE("who waits for records in vain is told by a member why it does not come")
+TEST_CASE("a node that waits for records learns from a member why that member cannot connect")
 {
 	Lab lab;
 	std::string answer;

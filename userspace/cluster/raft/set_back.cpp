@@ -1,4 +1,4 @@
-// Small files that say which starts a member has had, and that it has forgotten some.
+// Reads and writes the files with a member's start history and its rollback marker.
 #include "cluster/raft/set_back.h"
 
 #include "base/log.h"
@@ -77,7 +77,7 @@ Result<> remember_in_boot(Files &files, const std::string &data_directory, const
 	return write_whole(files, path, text(raft_id, ' ', life.number, ' ', life.mark, '\n'), private_mode);
 }
 
-// What was remembered has done its work once the marker is there.
+// The start id in the run directory is no longer needed once the marker exists.
 Result<> compare_with_boot(Files &files, const std::string &data_directory, const std::string &path)
 {
 	const auto content = files.read(path);

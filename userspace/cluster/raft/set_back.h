@@ -1,11 +1,9 @@
-// The marker of a member whose disk was set back to an older state, and what the running system knows of it.
+// Manages the files that detect and mark a rollback of a member's disk.
 //
-//   <data directory>/lives      every start of this member, store/consensus/lives.h
-//   <data directory>/set-back   which raft id has forgotten, and how that came out; there until its voice
-//   counts again,
-//                               or it is another one
-//   <run directory>/life        the newest start since the machine booted: a copy of old files does not
-//   change it
+//   <data directory>/lives      the member's start history; see store/consensus/lives.h
+//   <data directory>/set-back   the raft id that was rolled back, and how that was detected; it exists until
+//                               the member has recovered or has a new raft id
+//   <run directory>/life        the latest start id since boot; restoring old files does not change it
 #pragma once
 
 #include "base/files.h"
@@ -18,7 +16,7 @@ namespace neuwerk::cluster {
 
 struct SetBack {
 	consensus::NodeId raft_id = 0;
-	std::string why; // in words
+	std::string why; // for the operator
 
 	bool operator==(const SetBack &) const = default;
 };
@@ -28,15 +26,15 @@ struct SetBack {
 [[nodiscard]] Result<> save_set_back(Files &files, const std::string &data_directory, const SetBack &found);
 [[nodiscard]] Result<> remove_set_back(Files &files, const std::string &data_directory);
 
-// Empty where there are none yet; fails with corrupt for what nobody wrote.
+// Returns an empty history if there is no file yet. Fails with corrupt for malformed content.
 [[nodiscard]] Result<consensus::Lives> load_lives(Files &files, const std::string &data_directory);
 [[nodiscard]] Result<> save_lives(Files &files, const std::string &data_directory,
 				  const consensus::Lives &lives);
 
-// `path`: on a file system that a reboot empties. Once a member runs:
+// Call this once the member runs. `path` must be on a file system that a reboot empties.
 [[nodiscard]] Result<> remember_in_boot(Files &files, const std::string &data_directory,
 					const std::string &path, consensus::NodeId raft_id);
-// Before its next start: marks it where its disk does not know what was remembered.
+// Call this before a start. It writes the marker if the start history lacks the start id in `path`.
 [[nodiscard]] Result<> compare_with_boot(Files &files, const std::string &data_directory,
 					 const std::string &path);
 

@@ -1,4 +1,4 @@
-// What a member keeps of its starts, on its disk and in the running system.
+// Tests a member's start history, on its disk and in the run directory.
 #include "cluster/raft/set_back.h"
 
 #include "cluster/raft/life_keeper.h"
@@ -38,7 +38,7 @@ struct Disk {
 
 } // namespace
 
-TEST_CASE("each start is another life; a disk that takes nothing goes on with the last")
+TEST_CASE("each start gets a new start id; with an unwritable disk the previous one stays in use")
 {
 	Disk disk;
 	CHECK(disk.start().own().life.number == 1);
@@ -75,7 +75,7 @@ TEST_CASE("a copy of old files is noticed without any peer, once, and only in th
 	CHECK_FALSE(load_set_back(disk.files, disk.data()));
 }
 
-TEST_CASE("the mark of an earlier raft id means nothing to the next one")
+TEST_CASE("the rollback marker of an earlier raft id does not affect the next one")
 {
 	Disk disk;
 	(void)disk.start();
@@ -84,7 +84,7 @@ TEST_CASE("the mark of an earlier raft id means nothing to the next one")
 	CHECK_FALSE(load_set_back(disk.files, disk.data()));
 }
 
-TEST_CASE("a greeting tells a node that it has forgotten; that is news once, and stays")
+TEST_CASE("a peer's hello reveals a rollback, which is reported once and persists")
 {
 	Disk disk;
 	auto lives = disk.start();
@@ -97,7 +97,7 @@ TEST_CASE("a greeting tells a node that it has forgotten; that is news once, and
 	CHECK(disk.start().has_forgotten());
 }
 
-TEST_CASE("what is remembered of others survives: a new life at once, the rest within a minute")
+TEST_CASE("the state of peers is saved: a new start id at once, the rest within a minute")
 {
 	Disk disk;
 	const auto all = [](NodeId) { return true; };
@@ -118,8 +118,7 @@ TEST_CASE("what is remembered of others survives: a new life at once, the rest w
 	CHECK(lives.present(now + std::chrono::seconds(2)).empty());
 }
 
-TEST_CASE(
-	"a node that all others go on calling otherwise has been replaced; one that lags behind says nothing")
+TEST_CASE("a node is replaced if all peers keep using another raft id, but not if one lagging peer does")
 {
 	Disk disk;
 	auto lives = disk.start();
@@ -130,7 +129,7 @@ TEST_CASE(
 			for (const NodeId each : peers)
 				lives.called_otherwise(each, now);
 	};
-	call({self}, 20); // a machine that took the place of its former self
+	call({self}, 20); // a machine that dials its own predecessor
 	CHECK_FALSE(lives.is_called_otherwise(now));
 	CHECK_FALSE(lives.is_replaced({self, peer}, now));
 	call({peer}, 5);
@@ -142,9 +141,9 @@ TEST_CASE(
 	CHECK_FALSE(lives.is_replaced(three, now));
 	call({peer, 9}, 1);
 	CHECK(lives.is_replaced(three, now));
-	CHECK(lives.judge(9, {})); // now it knows better
+	CHECK(lives.judge(9, {})); // 9 now uses the right raft id
 	CHECK_FALSE(lives.is_replaced(three, now));
-	call({peer, 9}, 20); // 9 looks for who was at this address before
+	call({peer, 9}, 20); // 9 dials the previous node at this address
 	CHECK_FALSE(lives.is_replaced(three, now));
 	CHECK(lives.is_replaced({self, peer}, now));
 	now += LifeKeeper::call_pause;

@@ -1,4 +1,4 @@
-// What other members say about the way to a newcomer that hears nobody.
+// Asks other members why they cannot reach a joining node that receives no messages.
 #include "cluster/raft/member_entry.h"
 
 #include "base/text.h"
@@ -20,7 +20,7 @@ using namespace std::chrono_literals;
 constexpr ForwardingTimes patience{.connect = 1000ms, .head = 2000ms, .silence = 1000ms};
 constexpr std::size_t asked_limit_count = 3;
 
-// The line of `node_id` in a member's list; null: it has none.
+// Returns the entry for `node_id` in a member's node list, or null.
 const json::object *find_node(const json::value &info, std::string_view node_id)
 {
 	const auto *object = info.if_object();

@@ -1,4 +1,4 @@
-// Counting lives, remembering those of others, and comparing the two.
+// Keeps a member's start history and its records of peers, and compares the two.
 #include "store/consensus/lives.h"
 
 #include "base/text.h"
@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::string_view lives_title = "lives 1\n", memories_title = "memories 1\n";
 
-// Lines of numbers, as many in each as `columns`; a name and a version stand above them.
+// Parses lines of `columns` numbers, below a title line with a name and a version.
 Result<std::vector<std::vector<std::uint64_t>>> read_table(std::string_view bytes, std::string_view title,
 							   std::size_t columns)
 {
@@ -107,7 +107,7 @@ bool Memories::follow(NodeId node, const Standing &told)
 		memory.commit = std::max(memory.commit, told.commit);
 		return false;
 	}
-	// What it says counts from here on, also where it is less than before: all have agreed on that.
+	// A new start replaces the record even with lower values, because all voters have agreed on them.
 	memory = {told.life, told.term, told.commit};
 	return true;
 }

@@ -1,12 +1,10 @@
-// How a member whose disk was set back to an older state is found out: its lives, and what its peers
-// remember.
+// Detects a rollback of a member's disk, by comparing its start history with its peers' records of it.
 //
-//   start ─► Lives::begin, durable ─► each hello: "this is how I stand, this is what I remember of you"
-//                                     ─► has_forgotten()?  no: peers remember the new life (Memories::follow)
-//                                                          yes: its voice ends here, see way_back.h
+//   start ─► Lives::begin, durable ─► peers exchange their Raft state and their record of each other
+//         ─► has_forgotten()?  no: peers record the new start (Memories::follow)
+//                              yes: the member stops taking part; see way_back.h
 //
-// Each node judges itself alone, with what the others remember; nobody is judged by another. Pure: no clock,
-// no files, no randomness.
+// Each node checks only itself, never another node. The code uses no clock, files or randomness.
 #pragma once
 
 #include "store/consensus/message.h"
@@ -21,30 +19,31 @@
 
 namespace neuwerk::consensus {
 
-// One start of a member. Two starts from one snapshot have the same number, hence the mark.
+// Identifies one start of a member. Two starts from one disk snapshot have the same number but different
+// marks.
 struct Life {
-	std::uint64_t number = 0; // from 1; 0: not told, which says nothing
+	std::uint64_t number = 0; // from 1; 0: not reported
 	std::uint64_t mark = 0;   // random
 
 	bool operator==(const Life &) const = default;
 };
 
-// What a member tells of itself. Of its log only what is durable: no crash takes any of it back.
+// The Raft state that a member reports. It covers only the durable log, so no crash can undo it.
 struct Standing {
 	Life life;
 	Term term = 0;
 	Index commit = 0;           // at most last_index
-	Term commit_term = 0;       // of the entry there; told to nobody
+	Term commit_term = 0;       // of the entry there; not sent to peers
 	Index last_index = 0;       // of its log
 	Term last_term = 0;         // of the entry there
-	NodeId leader = 0;          // whom it takes for the leader, perhaps itself; 0: nobody
-	std::vector<NodeId> voters; // all who decide in its configuration
-	bool has_forgotten = false; // it knows, and its voice does not count
+	NodeId leader = 0;          // the leader that it knows, possibly itself; 0: none
+	std::vector<NodeId> voters; // all voters of its configuration
+	bool has_forgotten = false; // it has detected its disk rollback, and its vote does not count
 
 	bool operator==(const Standing &) const = default;
 };
 
-// What one member remembers of another.
+// One member's record of a peer's last reported state.
 struct Remembered {
 	Life life;
 	Term term = 0;
@@ -53,15 +52,14 @@ struct Remembered {
 	bool operator==(const Remembered &) const = default;
 };
 
-// A member's own. Belongs into a file that is durable before anything of the new life leaves the node.
+// A member's own start history. It must be durable before the node sends anything after a start.
 class Lives {
 public:
-	static constexpr std::size_t limit_count =
-		256; // older ones cannot be judged any more, and say nothing
+	static constexpr std::size_t limit_count = 256; // older starts cannot be checked
 
 	void begin(std::uint64_t mark);
 	[[nodiscard]] Life newest() const; // number 0: none yet
-	// Whether this node has lived it, as far as it is kept.
+	// Whether the history contains this start. Also true for a start that is too old to check.
 	[[nodiscard]] bool knows(const Life &life) const;
 
 	[[nodiscard]] std::string encode() const;
@@ -71,14 +69,15 @@ private:
 	std::deque<Life> lives_; // oldest first, numbers without a gap
 };
 
-// Of all the others. A new life belongs on the disk soon, the rest may wait a minute.
+// The last reported state of all peers. Save a new start id promptly; other changes may wait a minute.
 class Memories {
 public:
-	static constexpr std::size_t limit_count = 256; // members; beyond, nobody new is remembered
+	static constexpr std::size_t limit_count = 256; // further members are not recorded
 
 	[[nodiscard]] Remembered of(NodeId node) const;
-	// What a node tells that has judged itself by our memory and goes on. Whoever has forgotten, is a
-	// clone, or has not heard yet what we remember, never gets here. True: it is another life.
+	// Records the state of a peer that has checked itself against our record. It does not apply to a peer
+	// that was rolled back, is a clone, or has not received our record yet. Returns true for a new start
+	// id.
 	bool follow(NodeId node, const Standing &told);
 	// Raft ids are never used again.
 	void keep_only(const std::function<bool(NodeId)> &is_member);
@@ -90,8 +89,8 @@ private:
 	std::map<NodeId, Remembered> memories_;
 };
 
-// Why a node that has these lives and stands so must have forgotten what it once did, by what a peer
-// remembers of it; nullopt: nothing speaks for it.
+// Compares a node's start history and Raft state with a peer's record of it. Returns the evidence of a disk
+// rollback, or nullopt if there is none.
 [[nodiscard]] std::optional<std::string> has_forgotten(const Lives &lives, const Standing &own,
 						       const Remembered &remembered);
 

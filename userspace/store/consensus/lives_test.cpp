@@ -1,4 +1,4 @@
-// Who was set back is found out by what others remember, and nobody else is.
+// Tests that the records of peers reveal a disk rollback, without false positives.
 #include "store/consensus/lives.h"
 
 #include <doctest/doctest.h>
@@ -8,7 +8,7 @@ using namespace neuwerk::consensus;
 
 namespace {
 
-// A member, and what a peer of it keeps.
+// A member, and one peer's record of it.
 struct Pair {
 	Lives lives;
 	Standing standing{.term = 3, .commit = 100, .last_index = 105, .last_term = 3};
@@ -24,7 +24,7 @@ struct Pair {
 	{
 		return has_forgotten(lives, standing, peer.of(node));
 	}
-	// Both greet each other.
+	// Simulates an exchange of hellos.
 	bool meet()
 	{
 		return !judge() && (peer.follow(node, standing), true);
@@ -33,10 +33,10 @@ struct Pair {
 
 } // namespace
 
-TEST_CASE("a member that only restarts is never taken for one that has forgotten")
+TEST_CASE("a restart is never mistaken for a disk rollback")
 {
 	Pair pair;
-	CHECK_FALSE(pair.judge()); // nobody has heard of it
+	CHECK_FALSE(pair.judge()); // the peer has no record of it
 	for (std::uint64_t start = 1; start < 2 * Lives::limit_count; start++) {
 		pair.start(start * 11);
 		REQUIRE(pair.meet());
@@ -49,7 +49,7 @@ TEST_CASE("a member that only restarts is never taken for one that has forgotten
 	CHECK(pair.peer.of(pair.node).life == pair.lives.newest());
 }
 
-TEST_CASE("a start that the disk does not know gives a member away, also one of the same number")
+TEST_CASE("a start id that the disk lacks reveals a rollback, even with the same number")
 {
 	Pair pair;
 	pair.start(1);
@@ -65,11 +65,11 @@ TEST_CASE("a start that the disk does not know gives a member away, also one of 
 	CHECK_FALSE(pair.meet());
 	pair.start(4);
 	CHECK_FALSE(pair.meet());
-	// What is remembered stays until it goes on: a crash in between loses no evidence.
+	// The peer keeps its record until the member has recovered, so a crash in between loses no evidence.
 	CHECK(pair.peer.of(pair.node).life == Life{2, 2});
 }
 
-TEST_CASE("a snapshot of a running machine gives itself away by what was agreed on, or by the term")
+TEST_CASE("the commit index or the term reveals a restored snapshot of a running machine")
 {
 	Pair pair;
 	pair.start(1);
@@ -88,19 +88,19 @@ TEST_CASE("a snapshot of a running machine gives itself away by what was agreed 
 	CHECK(pair.judge()->find("term 3") != std::string::npos);
 }
 
-TEST_CASE("who has forgotten, or says nothing, is not followed")
+TEST_CASE("the state of a peer that was rolled back or reports no start id is not recorded")
 {
 	Memories memories;
 	CHECK(memories.follow(7, {.life = {5, 55}, .term = 4, .commit = 90}));
 	CHECK_FALSE(memories.follow(7, {.term = 9, .commit = 99}));
 	CHECK_FALSE(memories.follow(7, {.life = {1, 1}, .term = 9, .commit = 99, .has_forgotten = true}));
 	CHECK(memories.of(7) == Remembered{{5, 55}, 4, 90});
-	// All voters agreed that it goes on with less.
+	// All voters have agreed that it continues with a shorter log.
 	CHECK(memories.follow(7, {.life = {2, 22}, .term = 6, .commit = 40}));
 	CHECK(memories.of(7) == Remembered{{2, 22}, 6, 40});
 }
 
-TEST_CASE("lives and memories come back from their files, and nothing else does")
+TEST_CASE("start histories and peer records survive a round trip, and malformed files are refused")
 {
 	Lives lives;
 	for (std::uint64_t mark = 1; mark <= Lives::limit_count + 9; mark++)
@@ -109,7 +109,7 @@ TEST_CASE("lives and memories come back from their files, and nothing else does"
 	REQUIRE(again);
 	CHECK(again->newest() == lives.newest());
 	CHECK_FALSE(again->knows({lives.newest().number, 1}));
-	CHECK(again->knows({1, 999})); // too old to be judged
+	CHECK(again->knows({1, 999})); // too old to check
 	Memories memories;
 	memories.follow(7, {.life = {5, ~std::uint64_t{0}}, .term = 4, .commit = 90});
 	memories.follow(8, {.life = {6, 66}, .term = 4, .commit = 91});

@@ -1,4 +1,4 @@
-// How long whoever asks waits while nobody leads.
+// Defines how long a request waits while there is no leader.
 #pragma once
 
 namespace neuwerk::consensus {

@@ -1,4 +1,5 @@
-// When a leader proves that this node has forgotten what it confirmed, or holds what the cluster gave up.
+// Detects from a leader's messages that this node has lost acknowledged entries, or holds entries that the
+// cluster has discarded.
 #pragma once
 
 #include "store/consensus/message.h"
@@ -7,10 +8,10 @@
 
 namespace neuwerk::consensus {
 
-// Once a node has confirmed entries, its leader commits up to them in every heartbeat, and no later leader's
-// log contradicts what is committed here. A message that does either is refused; that it goes on is the
-// proof: so many of them, over so long, from one leader in one term, while nothing that a leader says fits. A
-// single message of a broken or hostile member is none.
+// A leader's heartbeats commit only entries that this node has acknowledged, and no later leader's log
+// contradicts committed entries. A message that conflicts with the local log in either way is refused. One
+// such message may come from a faulty or hostile member. Proof takes `message_count` of them over
+// `election_timeouts`, from one leader in one term, with no consistent leader message in between.
 class Refutation {
 public:
 	static constexpr std::uint32_t message_count = 5;
@@ -24,7 +25,7 @@ public:
 	{
 		ticks_++;
 	}
-	// Of the current term or a later one.
+	// `message` must be of the current term or a later one.
 	void refuted(const Message &message, const std::string &why)
 	{
 		if (leader_ != message.from || term_ != message.term)

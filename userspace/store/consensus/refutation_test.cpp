@@ -1,4 +1,4 @@
-// One message that does not fit proves nothing; a leader that goes on saying so does.
+// Tests that only repeated conflicting messages from a leader prove that the local log is stale.
 #include "store/consensus/refutation.h"
 
 #include <doctest/doctest.h>
@@ -24,7 +24,7 @@ struct Heard {
 
 } // namespace
 
-TEST_CASE("a leader refutes this node when it goes on for a second, not by a burst")
+TEST_CASE("conflicting messages are proof when they continue for a second, but not in a burst")
 {
 	Heard heard;
 	heard.refuted(12);
@@ -38,7 +38,7 @@ TEST_CASE("a leader refutes this node when it goes on for a second, not by a bur
 	CHECK(burst.refutation.proof().empty());
 }
 
-TEST_CASE("a message that fits, another leader or another term begin the count anew")
+TEST_CASE("a consistent message, another leader or another term resets the count")
 {
 	Heard heard;
 	heard.refuted(12);

@@ -1,4 +1,4 @@
-// When a member that has forgotten waits, for whom it speaks, and when it is another one.
+// Decides whether a rolled-back member waits, supports one candidate, or rejoins under a new raft id.
 #include "store/consensus/way_back.h"
 
 #include <algorithm>
@@ -23,7 +23,7 @@ bool is_about_votes(MessageKind kind)
 	}
 }
 
-// Such a vote may have been given already, and be forgotten.
+// The member may have cast such a vote before the rollback.
 bool is_vote_until(Term term, const Message &message)
 {
 	return message.term <= term && (message.kind == MessageKind::request_vote ||
@@ -40,13 +40,13 @@ bool votes(NodeId node, const Standing &standing)
 	return std::ranges::find(standing.voters, node) != standing.voters.end();
 }
 
-// A learner goes on taking a leader for one that is long gone.
+// Only voters count, because a learner keeps reporting a leader that is long gone.
 bool is_led(const Present &other)
 {
 	return other.standing.leader != 0 && votes(other.node, other.standing);
 }
 
-// Each configuration that one of them has may name somebody whom the others do not know.
+// Each member's configuration may name a voter that the other members do not know.
 std::vector<NodeId> missing_of(NodeId self, const Standing &own, const std::vector<Present> &others)
 {
 	std::set<NodeId> voters(own.voters.begin(), own.voters.end());
@@ -54,12 +54,13 @@ std::vector<NodeId> missing_of(NodeId self, const Standing &own, const std::vect
 		voters.insert(other.standing.voters.begin(), other.standing.voters.end());
 	voters.erase(self);
 	for (const Present &other : others)
-		if (other.standing.last_index != 0) // an older version says nothing about itself
+		if (other.standing.last_index != 0) // an older release reports no Raft state
 			voters.erase(other.node);
 	return {voters.begin(), voters.end()};
 }
 
-// The same for everybody who sees the same. 0: none of them votes.
+// Returns the voter with the most up-to-date log, or 0 if none votes. Equal inputs give the same choice on
+// every member.
 NodeId furthest_of(NodeId self, const Standing &own, const std::vector<Present> &others)
 {
 	using Rank = std::tuple<Term, Index, bool, NodeId>;
@@ -83,12 +84,12 @@ bool is_majority(const std::vector<NodeId> &voters, NodeId self, const std::set<
 
 } // namespace
 
-// Its own configuration may be old, and nobody of it be left.
+// The node's own configuration may be so old that none of its members is left.
 Voice voice_of_start(NodeId self, const Configuration &own, const std::vector<Present> &others,
 		     const std::set<NodeId> &judges, bool is_late)
 {
 	if (own.voters.empty())
-		return {}; // it joins, and has nothing to forget
+		return {}; // a joining node has no state to lose
 	const bool has_majority = (is_majority(own.voters, self, judges) &&
 				   (own.outgoing.empty() || is_majority(own.outgoing, self, judges))) ||
 				  std::ranges::any_of(others, [&](const Present &other) {

@@ -1,15 +1,14 @@
-// What a member does that has forgotten acknowledgements and votes, until its voice counts again.
+// Recovers a member whose disk rollback has lost acknowledgements and votes. The member first blocks all Raft
+// messages. Then:
 //
-//   forgotten ─► Voice: nobody ─► the others are led without it ─────────────────────► join_anew, as another
-//   id
-//                             ─► nobody leads, and every voter is there: together they
-//                                know all that is left to know; whoever has the longest
-//                                log shall lead ─► Voice: only that one ─► it leads ─► go_on
-//                             ─► nobody leads, somebody is missing: wait; the missing one may know more
+// 1. If the other members have a leader without it, it rejoins under a new raft id (join_anew).
+// 2. If there is no leader and every voter is reachable, the voters hold all remaining data. The member
+//    supports only the one with the most up-to-date log, and resumes once that one leads (go_on).
+// 3. If there is no leader and a voter is missing, it waits, because that voter may have newer entries.
 //
-// A node that did not forget needs none of this: it votes as always. So a majority that was not set back
-// elects a leader by itself, who has every acknowledged entry; without one, only a vote of all can find them.
-// Pure: time is the caller's.
+// A node without a rollback votes as usual. A majority of such nodes therefore elects a leader that has every
+// acknowledged entry. Without that majority, only comparing all voters can find those entries. The code does
+// no I/O, and the caller supplies the time.
 #pragma once
 
 #include "base/clock.h"
@@ -20,17 +19,17 @@
 
 namespace neuwerk::consensus {
 
-// Which messages count. What does not is neither taken nor sent.
+// Filters Raft messages. A filtered message is neither accepted nor sent.
 struct Voice {
 	enum class Reach {
 		all,
 		all_but_votes,
-		only, // that one leader to be, `whom`; itself: everything
+		only, // only the chosen candidate `whom`; all messages if that is this node
 		nobody
 	};
 	Reach reach = Reach::all;
 	NodeId whom = 0;
-	Term after_term = 0; // only: votes count in newer terms alone, up to here one may be forgotten
+	Term after_term = 0; // with `only`: votes count only in later terms, because earlier ones may be lost
 
 	[[nodiscard]] bool takes(const Message &message) const;
 	[[nodiscard]] bool sends(const Message &message) const;
@@ -38,38 +37,37 @@ struct Voice {
 	bool operator==(const Voice &) const = default;
 };
 
-// How one that can be reached stands: heard within the last election timeout.
+// The Raft state of a peer that has reported recently.
 struct Present {
 	NodeId node;
 	Standing standing;
 };
 
-// Of a node that has just started, and does not know yet whether it has forgotten anything: `judges` have
-// said what they remember of it. Less than a majority, itself among them, neither elects nor commits: until
-// then it says nothing, however long that takes. Until all have, or `is_late`, it takes no part in elections.
+// Returns the filter for a node that has just started and cannot yet rule out a rollback. `judges` are the
+// peers that have sent their record of it. The node sends nothing until they and the node form a majority,
+// since a minority could neither elect nor commit anyway. It stays out of elections until all have reported,
+// or `is_late` is set.
 [[nodiscard]] Voice voice_of_start(NodeId self, const Configuration &own, const std::vector<Present> &others,
 				   const std::set<NodeId> &judges, bool is_late);
 
 class WayBack {
 public:
-	// In election timeouts. A leader that only this node's silence keeps from a majority steps down after
-	// two.
-	static constexpr int led_timeouts = 6;        // then the others are led without this node
-	static constexpr int leaderless_timeouts = 2; // then all of them may ask the furthest one
-	static constexpr int alone_timeouts =
-		10; // the same where nobody else is known: later members may turn up
-	static constexpr int election_timeouts = 20; // that one has, to win
+	// In election timeouts. A leader that needs this silent node for its majority steps down after two.
+	static constexpr int led_timeouts = 6;        // then the leader evidently works without this node
+	static constexpr int leaderless_timeouts = 2; // then the voters may choose the most up-to-date one
+	static constexpr int alone_timeouts = 10;    // the same without known peers; newer members may appear
+	static constexpr int election_timeouts = 20; // the time that the chosen candidate has to win
 
 	WayBack(NodeId self, Duration election_timeout) : self_(self), election_timeout_(election_timeout) {}
 
 	struct Advice {
 		enum class Step { wait, heed, join_anew, go_on };
 		Step step = Step::wait;
-		NodeId leader = 0;           // heed: whom, perhaps itself; otherwise who leads the others
+		NodeId leader = 0; // heed: the candidate, possibly this node; otherwise the others' leader
 		std::vector<NodeId> missing; // wait: the voters whom it waits for
 		Term after_term = 0;         // heed: the newest term that any of them knows
 	};
-	// To be asked several times in an election timeout.
+	// Call this several times per election timeout.
 	[[nodiscard]] Advice look(const Standing &own, const std::vector<Present> &others, Instant now);
 
 private:
@@ -77,10 +75,10 @@ private:
 
 	const NodeId self_;
 	const Duration election_timeout_;
-	NodeId heeded_ = 0; // 0: nobody
+	NodeId heeded_ = 0; // the supported candidate; 0: none
 	Instant heeds_until_{};
 	Term after_term_ = 0;
-	// Who leads the others, in which term, since when.
+	// The leader of the other members, its term, and since when it has led.
 	NodeId leader_ = 0;
 	Term term_ = 0;
 	Instant since_{};

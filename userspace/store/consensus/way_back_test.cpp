@@ -1,4 +1,5 @@
-// A member that has forgotten is silent until the others are led without it, or all of them are there.
+// Tests that a rolled-back member stays silent until the others have a leader without it, or all voters are
+// reachable.
 #include "store/consensus/way_back.h"
 
 #include <doctest/doctest.h>
@@ -18,7 +19,7 @@ Standing at(Term term, Index last, NodeId leader = 0)
 	return {.term = term, .last_index = last, .last_term = term, .leader = leader, .voters = three};
 }
 
-// Node 1 has forgotten.
+// Node 1 has had a disk rollback.
 struct Forgetful {
 	WayBack way{1, election};
 	Standing own = at(4, 50);
@@ -49,20 +50,20 @@ TEST_CASE("it waits for every voter, also for one that only others know")
 	advice = node.pass(100);
 	CHECK(advice.step == Step::wait);
 	CHECK(advice.missing == std::vector<NodeId>{4});
-	node.others = {{2, at(4, 60)}, {3, {}}}; // an older version, which says nothing
+	node.others = {{2, at(4, 60)}, {3, {}}}; // an older release, which reports no state
 	CHECK(node.pass(100).missing == std::vector<NodeId>{3});
 }
 
-TEST_CASE("with all voters there and no leader it speaks for whoever is furthest, until that one leads")
+TEST_CASE("with all voters reachable and no leader, it supports the most up-to-date one until that leads")
 {
 	Forgetful node;
 	node.others = {{2, at(4, 60)}, {3, at(5, 55)}};
-	CHECK(node.pass(1).step == Step::wait); // somebody may be elected right now
+	CHECK(node.pass(1).step == Step::wait); // an election may be in progress
 	auto advice = node.pass(2);
 	CHECK(advice.step == Step::heed);
 	CHECK(advice.leader == 3);
 	CHECK(advice.after_term == 5);
-	// Others hear the new leader first.
+	// The other members learn of the new leader first.
 	node.others = {{2, at(6, 55, 3)}, {3, at(6, 56, 3)}};
 	CHECK(node.pass(1).step == Step::heed);
 	node.own = at(6, 56, 3);
@@ -74,7 +75,7 @@ TEST_CASE("with all voters there and no leader it speaks for whoever is furthest
 	CHECK(node.pass(0).step == Step::go_on);
 }
 
-TEST_CASE("it leads itself when nobody has more, and gives up when it is not elected")
+TEST_CASE("it becomes the candidate if no log is newer, and gives up if it is not elected")
 {
 	Forgetful node;
 	node.others = {{2, at(4, 40)}, {3, at(3, 99)}};
@@ -82,7 +83,7 @@ TEST_CASE("it leads itself when nobody has more, and gives up when it is not ele
 	auto advice = node.pass(WayBack::election_timeouts - 2);
 	CHECK(advice.step == Step::heed);
 	CHECK(node.pass(1).step == Step::wait);
-	// Among equals one who remembers everything, and all choose the same.
+	// Among equal logs, a member without a rollback wins, and all members choose the same one.
 	node.others = {{2, at(4, 50)}, {3, at(4, 50)}};
 	node.others[1].standing.has_forgotten = node.own.has_forgotten = true;
 	CHECK(node.pass(3).leader == 2);
@@ -90,7 +91,7 @@ TEST_CASE("it leads itself when nobody has more, and gives up when it is not ele
 	CHECK(node.pass(0).step == Step::wait);
 }
 
-TEST_CASE("where the others are led without it, it joins anew; a leader that needs it is none")
+TEST_CASE("it rejoins if the others keep a leader without it, but not if the leader needs it")
 {
 	Forgetful node;
 	node.others = {{2, at(5, 60, 3)}, {3, at(5, 60, 3)}};
@@ -104,7 +105,7 @@ TEST_CASE("where the others are led without it, it joins anew; a leader that nee
 	CHECK(advice.leader == 2);
 }
 
-TEST_CASE("who is alone goes on by itself, unless somebody turns up from later")
+TEST_CASE("a sole member resumes automatically, unless a newer member appears")
 {
 	Forgetful node;
 	node.own = at(4, 50, 1);
@@ -117,8 +118,7 @@ TEST_CASE("who is alone goes on by itself, unless somebody turns up from later")
 	CHECK(other.pass(WayBack::led_timeouts + 1).step == Step::join_anew);
 }
 
-TEST_CASE("a start says nothing before a majority has told what it remembers, and votes when all have or it "
-	  "is late")
+TEST_CASE("a started node is silent until a majority has reported, and votes when all have or it is late")
 {
 	using Reach = Voice::Reach;
 	const Configuration five{.voters = {1, 2, 3, 4, 5}};
@@ -134,13 +134,13 @@ TEST_CASE("a start says nothing before a majority has told what it remembers, an
 	CHECK(reach({.voters = {1}}, {}) == Reach::all);
 	CHECK(reach({.voters = {1, 6, 7}, .outgoing = {1, 2, 3}}, {2, 3}, true) == Reach::nobody);
 	CHECK(reach({.voters = {1, 6, 7}, .outgoing = {1, 2, 3}}, {2, 6}) == Reach::all_but_votes);
-	CHECK(reach({.voters = {2, 3, 4}}, {2}) == Reach::nobody); // it only learns
-	// All that it knew are gone; those of now say so.
+	CHECK(reach({.voters = {2, 3, 4}}, {2}) == Reach::nobody); // it is a learner
+	// All members that it knew are gone, as the current members report.
 	const Present later{8, {.last_index = 9, .voters = {1, 8, 9}}};
 	CHECK(reach(five, {8}, true, {later}) == Reach::all);
 }
 
-TEST_CASE("what a learner says of a leader does not count")
+TEST_CASE("a learner's report of a leader is ignored")
 {
 	Forgetful node;
 	node.others = {{2, at(4, 60)}, {3, at(4, 60)}, {4, at(4, 99, 9)}};
@@ -149,7 +149,7 @@ TEST_CASE("what a learner says of a leader does not count")
 	CHECK(advice.leader == 3);
 }
 
-TEST_CASE("a voice that does not count is neither heard nor raised")
+TEST_CASE("filtered messages are neither accepted nor sent")
 {
 	const auto message = [](MessageKind kind, NodeId from, NodeId to) {
 		return Message{.kind = kind, .from = from, .to = to, .term = 1};

@@ -1,3 +1,3 @@
-# The table of all replicated record types.
+# Defines the table of all replicated record types.
 nw_paths(records_test.cpp NW_RECORDS_PAGE=docs/internals/records.md)
 nw_module(records LINK nw_base)

@@ -1,7 +1,8 @@
-// The settings that every node obeys: one of a few words each, for good or for a while.
+// Lists the settings that apply to every node. Each has a fixed set of values, and is set permanently or
+// temporarily.
 //
-// A row here is the record, its three routes and its verb of neuwerkctl. What a node does about it stands in
-// controller/policy/followed_settings.cpp.
+// A row defines the record, its three routes and its neuwerkctl command.
+// controller/policy/followed_settings.cpp applies the settings on a node.
 #pragma once
 
 #include "store/records/records.h"
@@ -12,9 +13,9 @@
 namespace neuwerk::records {
 
 struct NodeSetting {
-	std::string_view name;  // in its routes, and its verb
+	std::string_view name;  // in its routes and its command
 	std::string_view key;   // of its record; that of a new one lies below key::node_settings
-	std::string_view field; // that has the word, in the record and in bodies
+	std::string_view field; // that holds the value, in the record and in bodies
 	std::vector<std::string_view> choices;
 	std::string_view what; // for help texts, behind "Show" and "Change"
 };

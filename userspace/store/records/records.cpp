@@ -1,4 +1,4 @@
-// What other releases wrote stays; and the table as the manual shows it.
+// Preserves the JSON fields of other releases, and renders the table of records for the documentation.
 #include "store/records/records.h"
 
 #include "base/json_scan.h"

@@ -1,7 +1,7 @@
-// Front door of records/: everything that the members of a cluster keep alike, in one table.
+// Lists every kind of record that the members of a cluster replicate.
 //
-// Who adds a record adds its key and its line here. Archives for support, take-overs, migrations and
-// docs/internals/records.md read this table; what it does not know is shown to nobody.
+// A new kind needs a key and a row here. Support archives, take-overs, migrations and
+// docs/internals/records.md use this table. A record that it does not list is never shown.
 #pragma once
 
 #include <array>
@@ -10,10 +10,10 @@
 
 namespace neuwerk::records {
 
-// Where they lie in the Store. A key that ends with a slash has one record for each name below it.
+// The keys in the Store. A key that ends with a slash is a prefix, with one record for each name.
 namespace key {
 
-inline constexpr std::string_view policy = "policy/"; // of everything about it
+inline constexpr std::string_view policy = "policy/"; // prefix of all policy records
 inline constexpr std::string_view policy_version = "policy/version";
 inline constexpr std::string_view policy_state = "policy/state";
 inline constexpr std::string_view policy_confirmation = "policy/confirm";
@@ -22,9 +22,9 @@ inline constexpr std::string_view policy_documents = "policy/document/"; // ditt
 inline constexpr std::string_view policy_yaml = "policy/yaml/";          // ditto
 inline constexpr std::string_view policy_edits = "policy/edit/"; // + revision of a document, "/", revision
 
-inline constexpr std::string_view authentication = "auth/"; // of everything that decides who is let in
+inline constexpr std::string_view authentication = "auth/"; // prefix of all authentication records
 inline constexpr std::string_view signing_keys = "auth/api_keys";
-inline constexpr std::string_view service_accounts = "auth/service-accounts/"; // of everything about them
+inline constexpr std::string_view service_accounts = "auth/service-accounts/"; // their common prefix
 inline constexpr std::string_view accounts = "auth/service-accounts/item/";    // + UUID
 inline constexpr std::string_view tokens = "auth/service-accounts/tokens/item/";
 inline constexpr std::string_view token_uses = "auth/service-accounts/tokens/used/";
@@ -44,12 +44,12 @@ inline constexpr std::string_view feed_parts = "feeds/part/";       // + name, "
 inline constexpr std::string_view secrets = "secrets/"; // + name
 
 inline constexpr std::string_view performance_mode = "settings/performance_mode/enabled";
-inline constexpr std::string_view settings = "settings/"; // of every one of them
+inline constexpr std::string_view settings = "settings/"; // prefix of all settings
 inline constexpr std::string_view log_level = "settings/log_level";
 inline constexpr std::string_view node_settings = "settings/node/"; // + name: see node_settings.h
 inline constexpr std::string_view threat_intel = "settings/threat_intel/config";
 inline constexpr std::string_view threat_silences = "settings/threat_intel/silences";
-inline constexpr std::string_view intercept_ca = "settings/tls_intercept/"; // of the six that follow
+inline constexpr std::string_view intercept_ca = "settings/tls_intercept/"; // prefix of the next six
 inline constexpr std::string_view intercept_ca_certificate = "settings/tls_intercept/ca_cert_pem";
 inline constexpr std::string_view intercept_ca_key = "settings/tls_intercept/ca_key_envelope";
 inline constexpr std::string_view next_intercept_ca = "settings/tls_intercept/next_cert_pem";
@@ -78,9 +78,9 @@ inline constexpr std::string_view ca_key = "ca/key";
 inline constexpr std::string_view ca_next_key = "ca/next_key"; // of a CA that does not sign yet
 inline constexpr std::string_view ca_rotation = "ca/rotation";
 inline constexpr std::string_view ca_reports = "ca/reports/";    // + node UUID
-inline constexpr std::string_view ca_envelopes = "ca/envelope/"; // of a migrated reference
+inline constexpr std::string_view ca_envelopes = "ca/envelope/"; // from the earlier Rust implementation
 
-inline constexpr std::string_view distribution = "distribution/"; // of everything about data planes
+inline constexpr std::string_view distribution = "distribution/"; // prefix of the records about data planes
 inline constexpr std::string_view bundle_key = "distribution/key/envelope";
 inline constexpr std::string_view bundle_public_key = "distribution/key/public";
 inline constexpr std::string_view rollout_stage = "distribution/rollout";
@@ -103,7 +103,7 @@ inline constexpr std::string_view answers = "requests/"; // + digest of caller a
 } // namespace key
 
 enum class Form {
-	json,   // written anew each time
+	json,   // replaced completely by each write
 	edited, // JSON, too: members that only a newer release knows stay when an older one edits it
 	text,
 	number, // decimal
@@ -114,18 +114,18 @@ enum class Form {
 };
 
 enum class Maker {
-	person,   // somebody asked for it: counted where two sets of records compete
-	neuwerkd, // by itself, or beside what somebody asked for
+	person,   // requested by a user; counted when two stores compete
+	neuwerkd, // written automatically, or as a side effect of a request
 };
 
 struct Kind {
 	std::string_view key;
-	std::string_view what; // one of them, as people call it
+	std::string_view what; // the display name of one record
 	Form form;
 	Maker maker;
-	bool is_shown;    // in an archive for support, but for members that speak of secrets
-	bool is_migrated; // a take-over from the earlier implementation leaves none that it does not have
-	std::string_view follower; // what acts on every node when one changes; empty: read when it is needed
+	bool is_shown;    // included in a support archive, except for secret JSON fields
+	bool is_migrated; // a migration deletes those that the earlier Rust implementation does not have
+	std::string_view follower; // reacts to a change on every node; empty: read on demand
 };
 
 inline constexpr std::string_view policy_controller = "policy controller";
@@ -213,7 +213,7 @@ inline constexpr std::array kinds = {
 };
 // clang-format on
 
-// Of the record under `key`; null: nothing here writes such a one.
+// Returns null for a key that this release never writes.
 [[nodiscard]] constexpr const Kind *kind_of(std::string_view key)
 {
 	for (const Kind &kind : kinds)
@@ -222,8 +222,8 @@ inline constexpr std::array kinds = {
 	return nullptr;
 }
 
-// `after` with the members of `before` that it lacks: whoever wrote it knows all of its own, so they are of
-// another release. Both are JSON objects; anything else stays as it is.
+// Returns `after` plus the fields that only `before` has. A writer emits all fields that it knows, so those
+// come from another release. If either is not a JSON object, `after` is returned unchanged.
 [[nodiscard]] std::string with_unknown(std::string_view before, std::string after);
 
 // The rows of docs/internals/records.md.

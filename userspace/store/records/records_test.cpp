@@ -1,4 +1,4 @@
-// The table of records: without doubles, and as the manual has it.
+// Tests that the table of records has no duplicates and matches the documentation.
 #include "store/records/records.h"
 
 #include <doctest/doctest.h>

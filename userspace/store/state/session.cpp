@@ -1,4 +1,4 @@
-// A transaction that grows: what was written so far, as an overlay over the records.
+// Implements a transaction as an overlay of pending writes on the store.
 #include "store/state/session.h"
 
 #include "store/state/records.h"
@@ -37,8 +37,8 @@ Result<std::uint64_t> Transaction::revision_of(const std::string &key) const
 	return *record ? (*record)->revision : 0;
 }
 
-// As apply does it: all requirements first, then all changes. What is required of a key that is changed here
-// already was seen to hold when it was looked at first, and is asked for again by the commit.
+// Like apply, this checks all requirements before it makes any change. For a key that the transaction has
+// already changed, the commit rechecks the requirement from the first access.
 Result<Index> Transaction::write(std::vector<Operation> operations)
 {
 	std::vector<Operation> added;

@@ -1,9 +1,8 @@
-// In whose name records are changed, and in which transaction: what a request hands to everything that writes
-// for it.
+// Carries the actor and the transaction of a request to all code that writes records for it.
 //
-//   Session session(store, actor);    each write() is a transaction of its own
+//   Session session(store, actor);    each write() is its own transaction
 //   Transaction all(store, actor);    write() adds to it, get() and list() show it, nothing is stored yet
-//   all.commit({put(…)});             all of it and more, or nothing
+//   all.commit({put(…)});             stores those writes and the given ones atomically
 #pragma once
 
 #include "base/text.h"
@@ -31,7 +30,7 @@ public:
 	{
 		return actor_;
 	}
-	// As those of the Store.
+	// These behave like the Store's methods.
 	[[nodiscard]] virtual Result<std::optional<Record>> get(std::string_view key) const;
 	[[nodiscard]] virtual Result<std::vector<Record>> list(std::string_view prefix) const;
 	[[nodiscard]] virtual Result<Index> write(std::vector<Operation> operations);
@@ -41,7 +40,7 @@ protected:
 	std::string actor_;
 };
 
-// For one thread. A write says what it would have said, but survives nothing before the commit.
+// For one thread. write() returns the errors that the Store would, but nothing is durable before commit().
 class Transaction final : public Session {
 public:
 	using Session::Session;
@@ -53,8 +52,8 @@ public:
 	[[nodiscard]] Result<std::optional<Record>> get(std::string_view key) const override;
 	[[nodiscard]] Result<std::vector<Record>> list(std::string_view prefix) const override;
 	[[nodiscard]] Result<Index> write(std::vector<Operation> operations) override;
-	// Once, as the last call. conflict: somebody else changed meanwhile what the writes had looked at;
-	// nothing was written.
+	// Call this once, as the last call. Fails with conflict, and writes nothing, if another writer has
+	// changed a record that the writes require.
 	[[nodiscard]] Result<Index> commit(std::vector<Operation> more);
 
 private:
@@ -72,9 +71,9 @@ private:
 // A writer that loses to others this many times in a row gives up with conflict.
 inline constexpr int attempt_limit_count = 64;
 
-// Runs `attempt` until it answers. It reads, decides and writes, and answers nullopt where somebody else was
-// faster (see unless_lost), as Result<std::optional<Answer>>. `what` is changed: for the message when this
-// never ends.
+// Retries `attempt` until it returns an answer. An attempt reads, decides and writes. It returns
+// Result<std::optional<Answer>>, with nullopt after a write conflict (see unless_lost). `what` names the
+// changed object in the error at the retry limit.
 template <typename Attempt>
 [[nodiscard]] auto optimistically(std::string_view what, const Attempt &attempt)
 	-> Result<typename std::invoke_result_t<Attempt>::value_type::value_type>
@@ -100,7 +99,7 @@ template <typename Answer>
 	return tl::unexpected(written.error());
 }
 
-// For attempts that have no answer but that they are done.
+// For attempts that return no value.
 [[nodiscard]] inline Result<> until_done(std::string_view what,
 					 const std::function<Result<std::optional<bool>>()> &attempt)
 {

@@ -1,4 +1,4 @@
-// Transactions: seen by who writes them, by nobody else, and done together or not at all.
+// Tests that transactions are isolated and atomic, and read their own writes.
 #include "store/state/session.h"
 #include "store/state/temporary_store.h"
 
@@ -62,7 +62,7 @@ TEST_CASE_FIXTURE(Bench, "a transaction sees what it writes, and all others do a
 	CHECK(written("c") == "at once");
 }
 
-TEST_CASE_FIXTURE(Bench, "a second write stands on the first")
+TEST_CASE_FIXTURE(Bench, "a second write builds on the first")
 {
 	REQUIRE(write({put("a", "one")}));
 	Transaction mine(*store, "test");
@@ -73,7 +73,7 @@ TEST_CASE_FIXTURE(Bench, "a second write stands on the first")
 	CHECK(written("a") == "three");
 }
 
-TEST_CASE_FIXTURE(Bench, "a requirement that does not hold is refused at once, in the words of the records")
+TEST_CASE_FIXTURE(Bench, "a failed requirement is refused at once, with the Store's error message")
 {
 	REQUIRE(write({put("a", "one")}));
 	const auto refusal = write({require("a", 0), put("a", "two")});
@@ -85,7 +85,7 @@ TEST_CASE_FIXTURE(Bench, "a requirement that does not hold is refused at once, i
 	CHECK(mine.is_empty());
 }
 
-TEST_CASE_FIXTURE(Bench, "what somebody else changed before the commit makes it fail as a whole")
+TEST_CASE_FIXTURE(Bench, "a concurrent change before the commit fails the whole transaction")
 {
 	REQUIRE(write({put("a", "one")}));
 	Transaction mine(*store, "test");
@@ -98,7 +98,7 @@ TEST_CASE_FIXTURE(Bench, "what somebody else changed before the commit makes it 
 	CHECK(written("c") == "-");
 }
 
-TEST_CASE_FIXTURE(Bench, "writes that are not committed never were")
+TEST_CASE_FIXTURE(Bench, "uncommitted writes have no effect")
 {
 	{
 		Transaction mine(*store, "test");

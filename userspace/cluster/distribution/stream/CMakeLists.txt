@@ -1,2 +1,2 @@
-# Distribution transport over gRPC and mutual TLS.
+# Carries the distribution protocol over gRPC and mutual TLS.
 nw_module(stream LINK nw_distribution)

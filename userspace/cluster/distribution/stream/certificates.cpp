@@ -1,4 +1,4 @@
-// Certificates of both ends of a stream.
+// Reads the certificates of both ends of a stream.
 #include "cluster/distribution/stream/certificates.h"
 
 #include "base/text.h"

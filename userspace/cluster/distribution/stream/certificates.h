@@ -1,4 +1,4 @@
-// What the other end of a stream has shown. Inside this room only.
+// Inspects the peer certificate of a stream. This header is private to the module.
 #pragma once
 
 #include "base/crypto/pki.h"

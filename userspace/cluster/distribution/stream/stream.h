@@ -1,5 +1,5 @@
-// Front door of distribution/stream/: Distribution.Stream over gRPC's callback API and mutual TLS. No thread
-// per stream, and no type of gRPC beyond this room.
+// Implements Distribution.Stream with gRPC's callback API and mutual TLS. It needs no thread per stream, and
+// exposes no gRPC type.
 #pragma once
 
 #include "base/address.h"
@@ -11,7 +11,7 @@
 
 namespace neuwerk::distribution {
 
-// PEM files. They may be replaced at any time: new connections use what is there.
+// PEM files. They may be replaced at any time: new connections use the current content.
 struct TlsPaths {
 	std::string certificate, key, ca;
 };
@@ -23,7 +23,7 @@ struct TlsIdentity {
 	std::string public_key;
 	bool is_of_data_plane = false; // or of a relay
 };
-// Fails with the name of the file that is missing, is no PEM or does not belong to the other.
+// The error names the file that is missing, is not PEM, or does not match the others.
 [[nodiscard]] Result<TlsIdentity> read_identity(const TlsPaths &paths);
 
 class StreamServer {

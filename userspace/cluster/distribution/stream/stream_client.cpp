@@ -1,5 +1,5 @@
-// A data plane's connection: a channel for each attempt, since when to try again is DialOrder's business.
-// gRPC's threads only post to the loop; the next message is read when the last one is dealt with.
+// Connects a data plane to its parent. Each attempt uses a new channel, because DialOrder controls retries.
+// gRPC's threads only post to the loop. The next message is read after the previous one has been handled.
 #include "base/grpc_message.h"
 #include "base/text.h"
 #include "cluster/distribution/stream/certificates.h"
@@ -35,7 +35,7 @@ std::shared_ptr<grpc::Channel> channel_to(const std::string &address, const TlsI
 					 grpc::SslCredentials({tls.ca, tls.key, tls.certificate}), arguments);
 }
 
-// gRPC's words for a failed connection, without their preamble and with what they usually mean.
+// Strips the preamble from gRPC's connection error, and adds the likely cause.
 Status explained(const grpc::Status &status)
 {
 	const std::string message = status.error_message();
@@ -51,7 +51,7 @@ Status explained(const grpc::Status &status)
 // Held (AddHold) for as long as the loop may start something on it.
 class DialledStream final : public grpc::ClientBidiReactor<v1::NodeMessage, v1::ControlMessage> {
 public:
-	// `wake` has look() called on the loop.
+	// `wake` schedules look() on the loop.
 	DialledStream(const std::string &address, const TlsIdentity &tls, std::function<void()> wake)
 	    : stub_(v1::Distribution::NewStub(channel_to(address, tls))), wake_(std::move(wake))
 	{
@@ -84,7 +84,7 @@ public:
 		const std::scoped_lock lock(mutex_);
 		return !outbox_.empty();
 	}
-	// Reading goes on from here.
+	// Also starts the next read.
 	[[nodiscard]] std::optional<v1::ControlMessage> take_message()
 	{
 		const std::scoped_lock lock(mutex_);
@@ -149,7 +149,7 @@ private:
 	const std::unique_ptr<v1::Distribution::Stub> stub_;
 	const std::function<void()> wake_;
 	grpc::ClientContext context_;
-	mutable std::mutex mutex_; // over what follows
+	mutable std::mutex mutex_; // guards the members below
 	std::condition_variable done_;
 	v1::ControlMessage incoming_;
 	std::list<v1::NodeMessage> outbox_; // the first is being written
@@ -196,7 +196,7 @@ public:
 	}
 
 private:
-	// May be woken by a stream that is gone: then there is nothing.
+	// A stream that no longer exists may cause a spurious call, which does nothing.
 	void look()
 	{
 		if (auto message = stream_ ? stream_->take_message() : std::nullopt)
@@ -207,12 +207,12 @@ private:
 		}
 	}
 
-	const grpc::CompletionQueue library_; // or gRPC would end and begin its threads with each attempt
+	const grpc::CompletionQueue library_; // keeps gRPC from restarting its threads for each attempt
 	const TlsPaths tls_;
 	EventLoop &loop_;
 	UplinkUser *user_ = nullptr;
 	std::unique_ptr<DialledStream> stream_;
-	std::optional<Status> failure_; // of an attempt that came to no stream
+	std::optional<Status> failure_; // of an attempt that opened no stream
 };
 
 } // namespace

@@ -1,4 +1,5 @@
-// The listener of a control plane or a relay. Frames are written as raw slices, so all streams share one.
+// Implements the listener of a control plane or a relay. Frames are written as raw slices, so all streams
+// share one copy.
 #include "base/text.h"
 #include "cluster/distribution/stream/certificates.h"
 #include "cluster/distribution/stream/stream.h"
@@ -32,7 +33,7 @@ grpc::ByteBuffer shared_buffer(Frame frame)
 	return {&slice, 1};
 }
 
-// Exactly one Finish ends it, whatever happens.
+// Every path ends the stream with exactly one Finish.
 class ServedStream final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>,
 			   public Downlink {
 public:
@@ -106,7 +107,7 @@ private:
 	Distributor &distributor_;
 	Distributor::StreamId id_ = 0;
 	grpc::ByteBuffer incoming_;
-	std::mutex mutex_;                    // over what follows
+	std::mutex mutex_;                    // guards the members below
 	std::list<grpc::ByteBuffer> backlog_; // the first is being written
 	bool is_finished_ = false;
 };
@@ -123,7 +124,7 @@ std::shared_ptr<grpc::ServerCredentials> watched_credentials(const TlsPaths &tls
 	return experimental::TlsServerCredentials(options);
 }
 
-// A stream is a descriptor, and systemd's soft limit is 1,024.
+// Each stream needs a file descriptor, and systemd's soft limit is 1,024.
 void allow_all_descriptors()
 {
 	if (rlimit files{}; getrlimit(RLIMIT_NOFILE, &files) == 0) {
@@ -151,7 +152,7 @@ public:
 			{GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1},
 			{GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0},
 			{GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, client_ping_min_ms},
-			{GRPC_ARG_HTTP2_BDP_PROBE, 0}, // little comes this way
+			{GRPC_ARG_HTTP2_BDP_PROBE, 0}, // inbound traffic is small
 			{GRPC_ARG_ENABLE_CHANNELZ, 0},
 			{GRPC_ARG_TSI_MAX_FRAME_SIZE, tls_record_bytes},
 		};

@@ -1,3 +1,3 @@
-# Fabric transport, with UDP datagrams and TLS streams over TCP or WebSocket.
+# Carries fabric frames in UDP datagrams, and in TLS streams over TCP or WebSocket.
 nw_module(fabric_sockets LINK nw_fabric nw_tunnel OpenSSL::SSL)
 nw_threads(fabric_sockets_test)

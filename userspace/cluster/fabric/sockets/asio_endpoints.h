@@ -1,4 +1,4 @@
-// Our endpoints as Asio's, and back.
+// Converts endpoints to and from those of Asio.
 #pragma once
 
 #include "base/ip.h"

@@ -1,4 +1,5 @@
-// An entry is words: whether UDP and TCP are taken, the data port, and endpoint and host for WebSockets.
+// Encodes a member's transports as text: whether it accepts UDP and TCP, its data port, and its WebSocket
+// endpoint and host.
 #include "cluster/fabric/sockets/gates.h"
 
 #include "base/address.h"

@@ -1,6 +1,7 @@
-// By which gates a member is reached. Each says so in a replicated map, under its endpoint.
+// Tracks the transports by which each member is reachable. Members publish them in a replicated map, keyed by
+// endpoint.
 //
-// Nobody signs that: a wrong entry keeps frames from arriving, but opens none.
+// The entries are unsigned. A wrong entry can prevent delivery, but cannot expose the content of frames.
 #pragma once
 
 #include "cluster/fabric/sockets/sockets.h"
@@ -15,16 +16,16 @@ public:
 
 	Gates(Sockets own, const Settings &settings);
 
-	void publish(Fabric &fabric, Instant now); // unless the map has it, and will for long
+	void publish(Fabric &fabric, Instant now); // unless the map has an entry that is far from expiry
 	void set_seeds(std::vector<Gate> seeds)
 	{
 		seeds_ = std::move(seeds);
 	}
 
 	using Entry = Transports;
-	// Of a member that has said nothing: as a seed is configured, else like this one.
+	// For a member without an entry, this uses its seed configuration, or else this member's transports.
 	[[nodiscard]] Entry of(const Fabric &fabric, const Endpoint &member) const;
-	// The best first.
+	// Returns the preferred target first.
 	[[nodiscard]] std::vector<Gate> to_dial(const Fabric &fabric, const Endpoint &member,
 						bool is_bulk) const;
 

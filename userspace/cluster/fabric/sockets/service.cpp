@@ -1,4 +1,4 @@
-// The host of a real member: system clocks, a UDP socket, a timer and the thread that waits for them.
+// Implements the production Host: system clocks, a UDP socket, a timer and an event loop thread.
 #include "cluster/fabric/sockets/asio_endpoints.h"
 #include "cluster/fabric/sockets/gates.h"
 #include "cluster/fabric/sockets/streams.h"
@@ -20,7 +20,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr std::size_t datagram_batch_count = 256; // then timers and streams have their turn
+constexpr std::size_t datagram_batch_count = 256; // then timers and streams get to run
 constexpr Duration farewell_limit = 500ms;
 constexpr Duration publishing_period = 10s;
 constexpr int port_attempt_count = 16; // a port that is free for TCP may be taken for UDP
@@ -43,8 +43,7 @@ public:
 
 	[[nodiscard]] std::string random_bytes(std::size_t count) override
 	{
-		// From the kernel, which learns that a virtual machine was restored; OpenSSL's generator does
-		// not.
+		// The kernel reseeds its generator when a virtual machine is restored. OpenSSL does not.
 		std::string bytes(count, '\0');
 		if (getentropy(bytes.data(), count) != 0)
 			std::abort();
@@ -196,7 +195,7 @@ private:
 			if (failure)
 				return;
 			timer_due_ = Instant::max();
-			read_datagrams(); // an answer that has come is not missed
+			read_datagrams(); // a reply that has arrived must not count as a timeout
 			fabric_->tick();
 			set_timer();
 		});

@@ -1,4 +1,4 @@
-// Members on the loopback interface: both ways, strangers at the door, and leaving.
+// Tests members on the loopback interface: datagrams and streams, unknown peers, and leaving.
 #include "cluster/fabric/sockets/sockets.h"
 
 #include "base/crypto/crypto.h"
@@ -72,12 +72,12 @@ private:
 
 public:
 	Settings settings;
-	std::unique_ptr<Service> service; // last: it calls the rest until it has gone
+	std::unique_ptr<Service> service; // last, because it uses the other members until it is destroyed
 };
 
 } // namespace
 
-TEST_CASE("two members meet, tell each other an event and part, with and without UDP")
+TEST_CASE("two members connect, exchange an event and leave, with and without UDP")
 {
 	for (const bool uses_datagrams : {true, false}) {
 		CAPTURE(uses_datagrams);
@@ -102,7 +102,7 @@ TEST_CASE("a port that is taken is named")
 	CHECK(second.error().what.ends_with("Address already in use"));
 }
 
-TEST_CASE("strangers that connect and say nothing keep no member out")
+TEST_CASE("idle connections from unknown peers do not lock out a member")
 {
 	Running seed;
 	const sockaddr_in door{AF_INET, htons(seed.settings.endpoint.port), {htonl(INADDR_LOOPBACK)}};

@@ -1,4 +1,4 @@
-// Front door of fabric/sockets/: a member of a fabric with a thread of its own, over UDP, TCP and WebSocket.
+// Runs a fabric member on its own thread, over UDP, TCP and WebSocket.
 #pragma once
 
 #include "cluster/fabric/fabric.h"
@@ -10,7 +10,7 @@
 
 namespace neuwerk::fabric {
 
-// Where a member takes streams.
+// An address at which a member accepts streams.
 struct Gate {
 	Endpoint endpoint;
 	std::string host = {}; // for SNI and Host: it is an HTTPS server that takes WebSockets; empty: TCP
@@ -30,9 +30,9 @@ inline constexpr std::string_view websocket_path = "/cluster"; // with ?fabric=N
 struct Sockets {
 	// For UDP and TCP; port 0 takes any that is free, for the endpoint of the settings too.
 	std::optional<Endpoint> bind;
-	std::optional<Endpoint> data_bind = {}; // TCP, for what would hold up pings
-	std::optional<Gate> websocket = {};     // as others reach whoever calls open_stream()
-	bool is_strict = false;                 // dials only ways of a kind that it has itself
+	std::optional<Endpoint> data_bind = {}; // TCP, for bulk data that would delay pings
+	std::optional<Gate> websocket = {};     // the public address of the server that calls open_stream()
+	bool is_strict = false;                 // dials only the transports that it offers itself
 };
 
 class Service {
@@ -57,10 +57,11 @@ public:
 	// Call it inside a task.
 	[[nodiscard]] Transports transports_of(const Endpoint &member) const;
 
-	// From any thread, and none waits.
+	// These are safe from every thread and do not block.
 	void post(std::function<void(Fabric &)> task);
 	void set_seeds(std::vector<Gate> seeds);
-	// One end of a stream that is taken as if it had come by TCP.
+	// Returns one end of a local stream. The service treats the other end like an accepted TCP
+	// connection.
 	[[nodiscard]] Result<Fd> open_stream();
 
 private:

@@ -1,4 +1,4 @@
-// The adapter of Asio's TLS streams and of OpenSSL's pre-shared keys.
+// Implements the streams with Asio's TLS and OpenSSL's pre-shared keys.
 #include "cluster/fabric/sockets/streams.h"
 #include "cluster/fabric/sockets/asio_endpoints.h"
 
@@ -23,16 +23,17 @@ using Failure = boost::system::error_code;
 
 namespace {
 
-// Of each kind: strangers, who never get beyond the handshake, displace only each other.
+// The limits are separate, so unknown peers, which never finish the handshake, displace only each other.
 constexpr std::size_t open_limit_count = 256, opening_limit_count = 64;
 constexpr std::size_t queue_limit_bytes = 4 * frame_limit_bytes;
 constexpr Duration handshake_limit = 3s;
-// Who dialled hangs up first: it knows that nothing is on its way.
+// The dialling side closes first, because it knows that nothing is in flight.
 constexpr Duration dialled_idle_limit = 40s, accepted_idle_limit = 60s;
 constexpr Duration sweep_period = 500ms;
-// After a split, a new stream is there sooner than TCP's next attempt on the old one.
+// After a partition, a new stream connects sooner than TCP retransmits on the old one.
 constexpr int unacknowledged_limit_ms = 5000;
-constexpr int unacknowledged_beside_websocket_ms = 2000; // within a suspicion: the other way may be open
+// Shorter than a suspicion, because the WebSocket may still work.
+constexpr int unacknowledged_beside_websocket_ms = 2000;
 constexpr Duration next_gate_pause = 150ms, detour_life = 10min;
 
 } // namespace
@@ -46,7 +47,7 @@ public:
 		SSL_set_ex_data(tls_.native_handle(), own_index(), this);
 	}
 
-	// `step` of this stream once an operation has succeeded.
+	// Returns a completion handler that runs `step` on success, and otherwise closes the stream.
 	auto then(void (Stream::*step)())
 	{
 		return [self = shared_from_this(), step](Failure failure, auto...) {
@@ -254,7 +255,7 @@ void Streams::serve()
 		if (now - stream->last_use > (stream->is_open ? idle_limit : handshake_limit))
 			stream->close();
 		else if (stream->is_open &&
-			 stream->lane) // The member's gates can arrive after it was dialled.
+			 stream->lane) // The member's transports can arrive after it was dialled.
 			stream->limit_unacknowledged(parts_.find_gates(stream->route.endpoint, false));
 	}
 	std::erase_if(detours_, [&](const Detour &detour) { return detour.until < now; });
@@ -320,7 +321,7 @@ std::optional<Tcp::socket> Streams::socket_for(const Gate &gate)
 					  gate.host, websocket_target_);
 		return inner ? std::optional(Tcp::socket(io_, Tcp::v4(), inner->release())) : std::nullopt;
 	}
-	// From the address that others know, where a firewall between us looks at it.
+	// Bind to the advertised address, because a firewall between the members may check it.
 	Tcp::socket socket(io_);
 	const Tcp::endpoint own(to_asio(own_address_), 0);
 	Failure failure;

@@ -1,8 +1,8 @@
-// Frames, each behind four bytes of length, over TLS 1.3 with a pre-shared key and a fresh key exchange.
-// Streams are dialled when needed and end when idle; what one held when it broke is lost.
+// Sends frames with a four-byte length prefix over TLS 1.3, with a pre-shared key and a fresh key exchange.
+// Streams are dialled on demand and closed when idle. A stream that breaks loses its queued frames.
 //
-// A member's gates are dialled one after the other, without waiting long for any (as RFC 8305 does with
-// addresses). The first stream that opens takes what waits, and its gate is dialled first for a while.
+// A member's targets are dialled with short staggered delays, as in Happy Eyeballs (RFC 8305). The first
+// stream that opens takes the queued frames, and its target is preferred for a while.
 #pragma once
 
 #include "cluster/fabric/sockets/sockets.h"
@@ -26,7 +26,7 @@ public:
 		std::function<std::vector<Gate>(const Endpoint &member, bool is_bulk)> find_gates;
 		std::function<void(const Route &, std::string_view frame)> receive;
 	};
-	// To one member, each has a stream of its own.
+	// Each lane to a member has its own stream.
 	struct Lane {
 		KeyId key;
 		bool is_bulk;
@@ -38,7 +38,7 @@ public:
 	void
 	accept_from(boost::asio::ip::tcp::acceptor acceptor); // the first has the address that we dial from
 	void adopt(Fd socket);
-	void serve(); // accepts from now on, and ends what is overdue
+	void serve(); // starts accepting, and closes streams that time out
 	void send(const Route &route, Lane lane, std::string_view frame);
 	[[nodiscard]] bool is_writing() const;
 
@@ -48,7 +48,7 @@ private:
 		boost::asio::ip::tcp::acceptor socket;
 		bool is_accepting = false;
 	};
-	struct Detour { // a gate that opened when a better one did not
+	struct Detour { // a target that connected when a preferred one did not
 		Endpoint member;
 		Gate gate;
 		Instant until;
@@ -57,7 +57,7 @@ private:
 	void accept(Acceptor &acceptor);
 	Stream &add(boost::asio::ip::tcp::socket socket, const Endpoint &endpoint, std::optional<Lane> lane);
 	[[nodiscard]] std::vector<std::shared_ptr<Stream>> dialled(const Endpoint &member, Lane lane) const;
-	// The first of `gates` that can be; null: none.
+	// Dials the first usable one of `gates`. Returns null if there is none.
 	Stream *dial(const Endpoint &member, Lane lane, std::vector<Gate> gates);
 	[[nodiscard]] std::optional<boost::asio::ip::tcp::socket> socket_for(const Gate &gate);
 	void prefer(Stream &opened);

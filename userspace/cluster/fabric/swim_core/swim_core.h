@@ -1,7 +1,8 @@
-// The C ABI of SWIM, the protocol that knows who is alive: time and packets go in, outputs are polled.
+// Defines the C ABI of the SWIM membership protocol. The caller supplies time and packets, and polls the
+// outputs.
 //
-// It has no clock, socket or thread, and calls nobody. One core belongs to one thread at a time. Whoever
-// feeds it has authenticated the sender. F1 to F12 are the duties of docs/internals/fabric.md.
+// The core has no clock, socket, thread or callback. One core belongs to one thread at a time. The caller
+// must authenticate the sender of each input. F1 to F12 are the duties of docs/internals/fabric.md.
 #pragma once
 
 #include <stdbool.h>
@@ -14,8 +15,8 @@ extern "C" {
 
 struct nw_swim;
 
-// Two are the same if node and generation are. One that was declared down stays so: its node goes on with the
-// next generation.
+// Identities are equal if node and generation are. An identity that was declared down stays down, and its
+// node continues with the next generation.
 struct nw_swim_identity {
 	uint64_t node;
 	uint32_t generation;
@@ -25,7 +26,7 @@ struct nw_swim_identity {
 
 struct nw_swim_settings {
 	uint64_t seed;
-	uint32_t member_limit;     // F12: rumours of more are ignored; those that are down count
+	uint32_t member_limit;     // F12: gossip about further members is ignored; down members count
 	bool honours_refutations;  // F1
 	bool repeats_pings;        // F2
 	bool discounts_standstill; // F3
@@ -42,8 +43,8 @@ enum nw_swim_kind {
 	NW_SWIM_BROADCAST,   // `data` came with a packet, maybe again; only nw_swim_broadcast() passes it on
 	NW_SWIM_UP,
 	NW_SWIM_DOWN,
-	NW_SWIM_RENAMED,  // `who` has a new generation, and is up or down as before unless that follows
-	NW_SWIM_REJOINED, // so has this member, because it was declared down
+	NW_SWIM_RENAMED,  // `who` has a new generation; a change of state is a separate output
+	NW_SWIM_REJOINED, // this member has a new generation, because it was declared down
 };
 
 struct nw_swim_output {
@@ -69,7 +70,7 @@ bool nw_swim_receive(struct nw_swim *core, uint64_t now_us, uint64_t from, const
 bool nw_swim_merge(struct nw_swim *core, uint64_t now_us, const uint8_t *list, size_t bytes);
 void nw_swim_tick(struct nw_swim *core, uint64_t now_us);
 void nw_swim_announce(struct nw_swim *core, const struct nw_swim_identity *to);
-// Goes on as the generation after `generation`, unless it is beyond that already.
+// Continues with the generation after `generation`, unless its own is already higher.
 void nw_swim_overtake(struct nw_swim *core, uint32_t generation);
 // Queues it for the gossip; nw_swim_push() sends what is queued to a few members now.
 void nw_swim_broadcast(struct nw_swim *core, const uint8_t *data, size_t bytes);
@@ -84,7 +85,8 @@ struct nw_swim_identity nw_swim_self(const struct nw_swim *core);
 size_t nw_swim_queued_broadcasts(const struct nw_swim *core);
 // All others, in no order; returns their number, of which at most `room` are written.
 size_t nw_swim_members(const struct nw_swim *core, struct nw_swim_member *members, size_t room);
-// What `reader` gives to nw_swim_merge(): who is up, and what is known of the reader. Until the next call.
+// Returns the list that `reader` passes to nw_swim_merge(): the members that are up, and the reader's own
+// state. It is valid until the next call.
 const uint8_t *nw_swim_list(struct nw_swim *core, uint64_t reader, size_t *bytes);
 
 #ifdef __cplusplus

@@ -1,4 +1,4 @@
-// The side that passes a request on: what it sends, and what it makes of the answer.
+// Implements the client side of forwarding: sends the request and interprets the reply.
 #include "cluster/raft/forwarding/to_leader.h"
 
 #include "base/text.h"
@@ -33,7 +33,7 @@ ForwardedReply late(milliseconds patience)
 bool send(ForwardingExchange &call, v1::HopRequestHead head, std::string_view body,
 	  ForwardingDeadline deadline)
 {
-	v1::HopRequestPiece next; // goes once another one follows, or as the last
+	v1::HopRequestPiece next; // sent when another chunk follows, or as the last one
 	*next.mutable_head() = std::move(head);
 	return for_each_piece(body,
 			      [&](std::string_view part) {
@@ -92,14 +92,14 @@ Result<ForwardedReply> forward_watched(const std::shared_ptr<grpc::ChannelInterf
 				 " bytes with a head of ", head_bytes, "; ", forwarding_request_bytes,
 				 " and ", forwarding_head_bytes, " are the limits"));
 	auto call = std::make_unique<ForwardingExchange>(peer);
-	// Goes before the call does.
+	// Must be destroyed before the call.
 	const auto watching = watch ? watch([raw = call.get()] { raw->let_go(); }) : nullptr;
 	const bool is_open = call->open(within(times.connect));
 	if (call->is_late())
 		return unavailable(text("no connection to the peer within ", times.connect.count(), " ms"));
 	const ForwardingDeadline deadline = within(times.head);
 	v1::HopReplyPiece piece;
-	// A peer that refuses says so while it is still being written to: then its words are what counts.
+	// A peer may refuse during the send. Its status then matters more than the write error.
 	(void)(is_open && send(*call, std::move(head), request.body, deadline));
 	const bool is_answered = !call->is_late() && call->read(piece, deadline);
 	if (call->is_late())

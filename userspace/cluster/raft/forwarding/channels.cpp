@@ -1,4 +1,4 @@
-// Which connections are good for another request.
+// Decides which pooled connections can be reused.
 #include "cluster/raft/forwarding/channels.h"
 
 #include <algorithm>

@@ -1,5 +1,4 @@
-// Connections to other members that requests go over: kept for a moment, so that not each pays for a
-// handshake.
+// Pools the connections to other members briefly, so that not every forwarded request needs a handshake.
 #pragma once
 
 #include "base/clock.h"
@@ -38,12 +37,12 @@ public:
 		std::uint64_t generation;
 	};
 	[[nodiscard]] Lease take(consensus::NodeId node, Instant now);
-	// After a request that went well: whatever failed is not used again.
+	// Call this only after a successful request, so that a failed connection is never reused.
 	void give_back(Lease lease, Instant now);
 	void drop_idle(Instant now);
-	// Certificates changed, or members did: nothing of before is used again.
+	// Invalidates all connections, after a change of certificates or members.
 	void clear();
-	// Who looks after requests that go to a node because it leads; `make` is called for the first one.
+	// Returns the tracker of the requests to the leader. The first call creates it with `make`.
 	[[nodiscard]] LeaderCalls &leader_calls(const std::function<std::unique_ptr<LeaderCalls>()> &make);
 
 private:
@@ -52,7 +51,7 @@ private:
 		Instant since;
 	};
 	const std::function<Channel(consensus::NodeId)> open_;
-	std::mutex mutex_;       // over what follows
+	std::mutex mutex_;       // guards the members below
 	std::vector<Idle> idle_; // the oldest first
 	std::uint64_t generation_ = 0;
 	std::once_flag is_made_;

@@ -1,4 +1,4 @@
-// Which connections are used again, by a clock of the test's own.
+// Tests the reuse of connections, with a fake clock.
 #include "cluster/raft/forwarding/channels.h"
 
 #include "cluster/pki/test_sanitizers.h"
@@ -58,7 +58,7 @@ TEST_CASE("a connection that was idle too long, or is older than the certificate
 	CHECK(pool.opened == 4);
 }
 
-TEST_CASE("no more connections wait than the bound says")
+TEST_CASE("the number of idle connections is bounded")
 {
 	Pool pool;
 	std::vector<ForwardingChannels::Lease> leases;

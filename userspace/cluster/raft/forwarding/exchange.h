@@ -1,5 +1,5 @@
-// One call to another member's hop service, on a completion queue of its own, so that every step has a
-// deadline; for the adapters of this room only.
+// Wraps one call to another member's forwarding service. It has its own completion queue, so every step can
+// have a deadline. This header is private to the module.
 #pragma once
 
 #include "cluster/raft/forwarding/messages.h"
@@ -42,7 +42,8 @@ public:
 	ForwardingExchange(const ForwardingExchange &) = delete;
 	ForwardingExchange &operator=(const ForwardingExchange &) = delete;
 
-	// Ends when the peer is connected and has the call's head. Late: nobody was there until the deadline.
+	// Returns once the peer is connected and has the call's headers. is_late() reports a connection
+	// timeout.
 	[[nodiscard]] bool open(ForwardingDeadline deadline)
 	{
 		pieces_ = stub_->AsyncPass(&context_, &queue_, this);
@@ -55,8 +56,9 @@ public:
 		pieces_->Write(piece, this);
 		return step_ends(deadline);
 	}
-	// The piece that makes the request whole is for a peer that has begun to take it: a listener that is
-	// being replaced drops calls without a word, and what it dropped has to be told from what it did.
+	// Sends the last chunk only after the peer has acknowledged the call. A listener that is being
+	// replaced drops calls silently, and the caller must distinguish a dropped request from an executed
+	// one.
 	[[nodiscard]] bool write_last(const v1::HopRequestPiece &piece, ForwardingDeadline deadline)
 	{
 		pieces_->ReadInitialMetadata(this);
@@ -64,7 +66,7 @@ public:
 		    !context_.GetServerInitialMetadata().contains(
 			    {forwarding_taken_mark.data(), forwarding_taken_mark.size()}))
 			return false;
-		is_whole_ = true; // before it is written: one that fails may have arrived
+		is_whole_ = true; // set first, because a failed write may still have arrived
 		pieces_->WriteLast(piece, grpc::WriteOptions(), this);
 		return step_ends(deadline);
 	}
@@ -73,7 +75,7 @@ public:
 		pieces_->Read(&piece, this);
 		return step_ends(deadline);
 	}
-	// After a step failed: why. OK: the peer said all that it had to.
+	// Returns the reason for a failed step. OK means that the peer has ended the stream normally.
 	[[nodiscard]] grpc::Status finish(ForwardingDeadline deadline)
 	{
 		grpc::Status status;
@@ -90,7 +92,7 @@ public:
 	{
 		return is_late_;
 	}
-	// After it ended with `code`: whether the peer did nothing with it, and another call may be tried.
+	// Whether a call that ended with `code` was certainly not executed, and may be retried.
 	[[nodiscard]] bool was_left_alone(grpc::StatusCode code) const
 	{
 		return !is_late_ && !is_whole_ &&

@@ -1,21 +1,21 @@
-// A request to the API that another member answers, carried over the cluster listener (mTLS).
+// Forwards an API request to another member over the cluster listener (mTLS).
 //
 //   forward()                                make_forwarding_service()
-//   head, body in pieces, but the last ─────►
+//   head, all body chunks but the last ─────►
 //                                      ◄───── taken: a thread reads them
-//   the last piece (no body: the head) ─────► the handler runs
+//   the last chunk (no body: the head) ─────► the handler runs
 //                                      ◄───── ForwardedReply, or its stream
 //
-// The handler runs because everything that the head announced is here, never because a read ended: gRPC ends
-// reads alike for a caller that has finished, a lost connection and a cancelled call. So the caller knows
-// what a call that is lost has done:
+// The handler runs once all bytes that the head announced have arrived. The end of the stream never triggers
+// it, because gRPC reports a finished caller, a lost connection and a cancelled call alike. The caller
+// therefore knows the outcome of a lost call:
 //
-//   before `taken` arrived, sent or not       nothing: it may be given again, whatever it asks for
-//   `taken` is here, the last piece unsent    nothing: the same
-//   from the first byte of the last piece on  unknown, also where sending it failed: given again only if a
-//                                             repetition does nothing (a read, or an Idempotency-Key)
+//   before `taken` has arrived                not executed: any request may be retried
+//   after `taken`, before the last chunk      the same
+//   from the first byte of the last chunk on  unknown, even if the send failed: retry only an idempotent
+//                                             request (a read, or one with an Idempotency-Key)
 //
-// The peer's certificate was judged by the handshake and by `authorise`: only voters pass requests on.
+// The handshake and `authorise` verify the peer's certificate. Only voters may forward requests.
 #pragma once
 
 #include "base/result.h"
@@ -39,17 +39,17 @@ inline constexpr std::size_t forwarding_piece_bytes = std::size_t{256} << 10;
 inline constexpr std::size_t forwarding_head_bytes = forwarding_piece_bytes;   // everything but the body
 inline constexpr std::size_t forwarding_request_bytes = std::size_t{40} << 20; // head and body
 inline constexpr std::size_t forwarding_reply_bytes = std::size_t{256} << 20;  // without a stream: a sysdump
-inline constexpr std::size_t forwarding_stream_bytes = std::size_t{1} << 20; // of a stream that nobody takes
-// At once on one service; beyond them RESOURCE_EXHAUSTED. A call holds a thread, a stream as long as it
-// lasts.
+inline constexpr std::size_t forwarding_stream_bytes = std::size_t{1} << 20;   // read-ahead of a stream
+// The limit of concurrent calls per service; further calls get RESOURCE_EXHAUSTED. Each call holds a thread,
+// and a stream does so until it ends.
 inline constexpr std::size_t forwarding_call_count = 256;
 inline constexpr std::size_t forwarding_memory_bytes = std::size_t{512} << 20; // requests of all calls
 inline constexpr std::chrono::milliseconds forwarding_connect_patience{3000};
 inline constexpr std::chrono::milliseconds forwarding_patience{30'000}; // until the head of the reply
-// Between two pieces after the head; a stream without events sends an empty piece every forwarding_pulse.
+// The timeout between two chunks after the head. An idle stream sends an empty chunk every forwarding_pulse.
 inline constexpr std::chrono::milliseconds forwarding_silence_patience{15'000};
 inline constexpr std::chrono::milliseconds forwarding_pulse{5000};
-// For one piece that the passing node does not take: its client is slow, or it is gone.
+// The timeout for writing one chunk. It expires if the forwarding node is gone or its client is slow.
 inline constexpr std::chrono::milliseconds forwarding_write_patience{60'000};
 
 // Tests shorten them.
@@ -68,8 +68,8 @@ struct ForwardedRequest {
 	ForwardedHeaders headers;
 	std::string body;
 	std::string peer;      // address of the client; where none is named, the service puts "node <from>"
-	bool is_local = false; // the client came by the Unix socket: the passing node vouches for it
-	std::string from;      // node id that passes it on; set by the service from the certificate
+	bool is_local = false; // the forwarding node asserts that the client used its Unix socket
+	std::string from;      // id of the forwarding node; the service sets it from the certificate
 	bool is_retryable = false; // the sender may repeat it at the next leader; not transmitted
 };
 
@@ -92,20 +92,20 @@ struct ForwardedReply {
 
 // Called on the server's threads, several at once; may block.
 using ForwardingHandler = std::function<ForwardedReply(const ForwardedRequest &)>;
-// To be registered with the server of the cluster listener before that starts, and to outlive it.
-// `authorise` gets the PEM of the certificate that the handshake verified (empty: none) and answers the node
-// id. The handler is called with whole requests only. A reply's stream is let go of within a moment when the
-// passing node does so, falls silent or is gone.
+// Register the service with the cluster listener's server before that starts. It must outlive the server.
+// `authorise` gets the PEM of the verified peer certificate (empty: none) and returns the node id. The
+// handler gets only complete requests. A reply's stream is released soon after the forwarding node releases
+// it, stops responding or disconnects.
 [[nodiscard]] std::shared_ptr<grpc::Service>
 make_forwarding_service(ForwardingHandler handler,
 			std::function<Result<std::string>(const std::string &certificate_pem)> authorise,
 			ForwardingTimes times = {});
 
-// Blocks until the head and, without a stream, the whole body is here. A reply's stream ends when its last
-// owner lets go; a thread of its own reads it until then, at most forwarding_stream_bytes ahead. Fails with
-// unavailable, naming the peer's fault, with invalid_argument for a request that is too large, with conflict
-// where the peer did nothing with it: it may be given again, over a new connection. A peer that does not
-// answer in time is a reply of status 504, whatever it did.
+// Blocks until the reply's head has arrived and, without a stream, its whole body. A dedicated thread reads a
+// stream at most forwarding_stream_bytes ahead, until its last owner releases it. Fails with unavailable and
+// the peer's error, or with invalid_argument if the request is too large. Fails with conflict if the request
+// was not executed and may be retried on a new connection. A reply timeout returns status 504, and the
+// outcome is unknown.
 [[nodiscard]] Result<ForwardedReply> forward(const std::shared_ptr<grpc::ChannelInterface> &peer,
 					     const ForwardedRequest &request, ForwardingTimes times = {});
 

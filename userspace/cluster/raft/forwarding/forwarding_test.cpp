@@ -1,4 +1,4 @@
-// Requests passed on over a connection that both ends authenticate, as on the cluster listener.
+// Tests request forwarding over mutual TLS, as on the cluster listener.
 #include "cluster/pki/certificate_service.h"
 
 #include "cluster/raft/forwarding/peer_fixture.h"
@@ -83,7 +83,7 @@ TEST_CASE("a policy of 32 MiB goes there and comes back whole, several at once")
 	CHECK(whole == 2);
 }
 
-TEST_CASE("a reply that is none, and a peer that answers nobody, are the peer's fault")
+TEST_CASE("an invalid reply and a peer without the service are reported as errors of the peer")
 {
 	const ForwardingPeer odd([](const ForwardedRequest &) { return ForwardedReply{}; });
 	const auto reply = odd.pass(get("/x"));
@@ -121,7 +121,7 @@ TEST_CASE("what is too large is refused before anything is sent, and names its l
 	CHECK_FALSE(was_asked);
 }
 
-TEST_CASE("a peer that does not answer in time is a 504, and one that nobody answers for did nothing with it")
+TEST_CASE("a reply timeout is a 504, and a request to an absent peer counts as not executed")
 {
 	std::atomic<bool> may_end = false;
 	const ForwardingPeer member([&](const ForwardedRequest &) {
@@ -140,8 +140,7 @@ TEST_CASE("a peer that does not answer in time is a 504, and one that nobody ans
 	CHECK(nobody.error().kind == ErrorKind::conflict);
 }
 
-TEST_CASE("a call that is given up ends at once: before it was whole the peer did nothing, after that nobody "
-	  "knows")
+TEST_CASE("a cancelled call ends at once; its outcome is unknown only if the request was complete")
 {
 	const ForwardingWatch at_once = [](const std::function<void()> &give_up) {
 		give_up();
@@ -157,7 +156,7 @@ TEST_CASE("a call that is given up ends at once: before it was whole the peer di
 	REQUIRE_FALSE(unsent);
 	CHECK(unsent.error().kind == ErrorKind::conflict);
 
-	// A node that stands still: its kernel takes the connection, and nobody answers.
+	// A paused node: its kernel accepts the connection, but the process does not answer.
 	Relay relay(static_cast<std::uint16_t>(member.port));
 	relay.stall(true);
 	std::jthread giving_up;
@@ -189,7 +188,7 @@ TEST_CASE("a call that is given up ends at once: before it was whole the peer di
 }
 
 // As when a member renews its certificate.
-TEST_CASE("while listeners are replaced, each request is answered once or was left alone and is given again")
+TEST_CASE("while listeners are replaced, each request is answered once, or is not executed and retried")
 {
 	constexpr int replacement_count = 20, passing_count = 2;
 	std::atomic<int> handled = 0, answered = 0, lost = 0;
@@ -224,7 +223,7 @@ TEST_CASE("while listeners are replaced, each request is answered once or was le
 	CHECK(handled == answered);
 }
 
-TEST_CASE("a peer that does not say that it takes a request never gets the whole of it")
+TEST_CASE("a peer that does not acknowledge a call never gets the complete request")
 {
 	struct Silent final : v1::Hop::Service {
 		std::atomic<bool> has_whole = false;
@@ -263,7 +262,7 @@ TEST_CASE("a peer that does not say that it takes a request never gets the whole
 	CHECK_FALSE(silent.has_whole);
 }
 
-TEST_CASE("wherever a connection is cut, a request that was left alone has not been done and never will be")
+TEST_CASE("wherever a connection is cut, a request that is reported as not executed never runs")
 {
 	constexpr std::uint64_t step_bytes = 64;
 	std::mutex mutex;
@@ -290,7 +289,7 @@ TEST_CASE("wherever a connection is cut, a request that was left alone has not b
 		CHECK_MESSAGE(!done.contains(path), path);
 }
 
-TEST_CASE("a node that was removed passes nothing on, nor does a peer without a certificate")
+TEST_CASE("neither a removed node nor a peer without a certificate can forward requests")
 {
 	std::atomic<bool> was_asked = false;
 	ForwardingPeer member([&](const ForwardedRequest &) {
@@ -348,7 +347,7 @@ TEST_CASE("a request that is cut off, too long or without a head never reaches t
 	CHECK(was_asked);
 }
 
-TEST_CASE("a request is whole when all that its head announced is here, also where the stream goes on")
+TEST_CASE("a request is complete once the announced bytes have arrived, even if the stream stays open")
 {
 	const ForwardingPeer member([](const ForwardedRequest &request) { return answer(request.body); });
 	grpc::ClientContext context;

@@ -1,4 +1,4 @@
-// Who waits for a leader of before, and when that has lasted long enough.
+// Tracks the requests that wait for a former leader, and times them out.
 #include "cluster/raft/forwarding/leader_calls.h"
 
 #include "store/consensus/patience.h"
@@ -9,7 +9,7 @@ namespace neuwerk::cluster {
 
 namespace {
 
-// While there are requests. Most have their answer before the first look.
+// The poll interval while there are requests. Most are answered before the first poll.
 constexpr Duration look_period = std::chrono::milliseconds(20);
 
 } // namespace

@@ -17,12 +17,12 @@
 
 namespace neuwerk::cluster {
 
-// One thread looks after all of them, and sleeps while there are none. Safe from every thread.
+// One thread monitors all calls, and sleeps while there are none. Safe from every thread.
 class LeaderCalls {
 public:
 	struct Surroundings {
-		std::function<consensus::NodeId()> leader;            // as this node knows it; 0: nobody
-		std::function<bool(consensus::NodeId node)> is_heard; // now
+		std::function<consensus::NodeId()> leader;            // as this node knows it; 0: none
+		std::function<bool(consensus::NodeId node)> is_heard; // whether the node is connected now
 		Duration patience;                                    // the timeout
 	};
 	explicit LeaderCalls(Surroundings surroundings);
@@ -30,8 +30,8 @@ public:
 		    Duration election_timeout);
 	~LeaderCalls(); // after the last Call
 
-	// Calls `give_up` once at most, on a thread of its own; once this is gone it neither runs nor will.
-	// It must not block and not touch this.
+	// Calls `give_up` at most once, on the monitoring thread, and never after the Call is destroyed.
+	// `give_up` must not block or use this object.
 	class Call {
 	public:
 		Call(LeaderCalls &calls, consensus::NodeId node, bool is_retryable,
@@ -55,7 +55,7 @@ private:
 	void look();
 
 	const Surroundings surroundings_;
-	std::mutex mutex_; // over what follows
+	std::mutex mutex_; // guards the members below
 	std::condition_variable changed_;
 	std::list<Call *> calls_;
 	bool is_idle_ = false, stopping_ = false;

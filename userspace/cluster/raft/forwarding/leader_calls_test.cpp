@@ -1,4 +1,4 @@
-// When a request to a leader of before is given up, and when it is not.
+// Tests when a request to a former leader is cancelled.
 #include "cluster/raft/forwarding/leader_calls.h"
 
 #include <doctest/doctest.h>
@@ -47,7 +47,7 @@ struct Members {
 
 } // namespace
 
-TEST_CASE("a request to a leader that is silent is given up when another one leads, not before")
+TEST_CASE("a request to a silent leader is cancelled when another node leads, not before")
 {
 	Members members(std::chrono::hours(1));
 	const LeaderCalls::Call call(members.calls, 2, retryable, members.give_up());
@@ -62,7 +62,7 @@ TEST_CASE("a request to a leader that is silent is given up when another one lea
 		std::this_thread::yield();
 }
 
-TEST_CASE("an old leader that is heard has a moment for its answer, and no more")
+TEST_CASE("a former leader that is connected may answer until the timeout")
 {
 	for (const bool has_ended : {false, true}) {
 		Members members(has_ended ? Duration::zero() : std::chrono::hours(1));
@@ -88,7 +88,7 @@ TEST_CASE("a request that cannot be retried waits while the old leader is connec
 	members.await_end();
 }
 
-TEST_CASE("where nobody leads, a silent leader is given up after that moment, and one that is heard never")
+TEST_CASE("without a new leader, only a request to a silent leader is cancelled after the timeout")
 {
 	Members members(Duration::zero());
 	const LeaderCalls::Call call(members.calls, 2, retryable, members.give_up());
@@ -99,7 +99,7 @@ TEST_CASE("where nobody leads, a silent leader is given up after that moment, an
 	members.await_end();
 }
 
-TEST_CASE("a request that has ended is not given up any more")
+TEST_CASE("a request that has ended is not cancelled")
 {
 	Members members(std::chrono::hours(1));
 	{

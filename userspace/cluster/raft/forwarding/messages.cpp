@@ -1,4 +1,4 @@
-// Requests and replies to messages and back.
+// Converts requests and replies to and from protobuf messages.
 #include "cluster/raft/forwarding/messages.h"
 
 #include "base/text.h"

@@ -1,4 +1,5 @@
-// Heads of passed requests and of their replies as gRPC carries them; for the adapters of this room only.
+// Converts the heads of forwarded requests and replies to and from gRPC. This header is private to the
+// module.
 #pragma once
 
 #include "cluster/raft/forwarding/forwarding.h"
@@ -10,8 +11,8 @@
 
 namespace neuwerk::cluster {
 
-// Initial metadata of the peer: it has begun to take the request. The caller does not send the last piece of
-// one before that, so a call that fails without it did nothing.
+// The peer acknowledges a call with this initial metadata. The caller waits for it before sending the last
+// chunk, so a call that fails without it was not executed.
 inline constexpr std::string_view forwarding_taken_mark = "neuwerk-taken";
 
 [[nodiscard]] v1::HopRequestHead head_of(const ForwardedRequest &request);
@@ -19,11 +20,11 @@ inline constexpr std::string_view forwarding_taken_mark = "neuwerk-taken";
 [[nodiscard]] v1::HopReplyHead head_of(const ForwardedReply &reply);
 [[nodiscard]] ForwardedReply reply_of(const v1::HopReplyHead &head); // without body and stream
 
-// Appends a piece to a body that is to be `announced` bytes long. Fails with invalid_argument: a piece that
-// is too large, or one too many.
+// Appends a chunk to a body of `announced` bytes. Fails with invalid_argument if the chunk is too large or
+// exceeds that size.
 [[nodiscard]] Result<> append_piece(std::string &body, std::string_view piece, std::size_t announced);
 
-// Calls `send` with each piece of `bytes`, until one returns false: then it does, too.
+// Calls `send` with each chunk of `bytes`. Returns false as soon as a call does.
 template <typename Send>
 [[nodiscard]] bool for_each_piece(std::string_view bytes, const Send &send)
 {

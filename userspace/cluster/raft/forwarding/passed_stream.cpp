@@ -1,4 +1,4 @@
-// A stream that another member sends: a thread reads it ahead, up to a bound, until one side lets go.
+// Reads another member's event stream on a thread, with bounded read-ahead, until one side closes it.
 #include "cluster/raft/forwarding/passed_stream.h"
 
 #include "cluster/raft/forwarding/exchange.h"
@@ -11,7 +11,7 @@ namespace neuwerk::cluster {
 
 namespace {
 
-// What reader and owner of a stream share; the reader may outlive the owner by a moment.
+// The state that a stream's reader and owner share. The reader may briefly outlive the owner.
 struct Passing {
 	explicit Passing(std::unique_ptr<ForwardingExchange> given,
 			 std::chrono::milliseconds silence_patience)
@@ -20,11 +20,11 @@ struct Passing {
 	}
 
 	void read();
-	bool keep(const std::string &data); // false: let go of
+	bool keep(const std::string &data); // false: the owner has released the stream
 
 	const std::unique_ptr<ForwardingExchange> call;
 	const std::chrono::milliseconds silence;
-	std::mutex mutex; // over what follows
+	std::mutex mutex; // guards the members below
 	std::condition_variable taken;
 	std::string ready;
 	bool has_ended = false, is_let_go = false;
@@ -83,7 +83,7 @@ public:
 		}
 		passing_->call->let_go();
 		passing_->taken.notify_all();
-		if (reader_.get_id() == std::this_thread::get_id()) // the last owner went in wake()
+		if (reader_.get_id() == std::this_thread::get_id()) // wake() has released the last owner
 			reader_.detach();
 		else
 			reader_.join();

@@ -1,4 +1,4 @@
-// The rest of a reply whose head said that events follow; for the adapters of this room only.
+// Receives the events of a streaming reply. This header is private to the module.
 #pragma once
 
 #include "cluster/raft/forwarding/forwarding.h"
@@ -10,7 +10,8 @@ namespace neuwerk::cluster {
 
 class ForwardingExchange;
 
-// `exchange` has read the head. Ends when the peer says so, is silent for `silence`, or is gone.
+// `exchange` has read the head. The stream ends when the peer closes it, is silent for `silence`, or
+// disconnects.
 [[nodiscard]] std::shared_ptr<ForwardedStream> pass_stream_on(std::unique_ptr<ForwardingExchange> exchange,
 							      std::chrono::milliseconds silence);
 

@@ -1,4 +1,4 @@
-// Two members that are connected as on the cluster listener, for tests of requests that are passed on.
+// Connects two members as the cluster listener does, for the forwarding tests.
 #pragma once
 
 #include "cluster/enrolment/enrolment_fixture.h"
@@ -13,7 +13,7 @@ namespace neuwerk::cluster {
 
 inline constexpr std::chrono::milliseconds soon{20}; // a deadline that is meant to pass
 
-// gRPC judges certificates by the real clock.
+// gRPC validates certificates against the real clock.
 inline std::int64_t real_now_ms()
 {
 	return std::chrono::duration_cast<std::chrono::milliseconds>(
@@ -53,7 +53,7 @@ struct ForwardingPeer {
 		server->Shutdown(std::chrono::system_clock::now());
 	}
 
-	[[nodiscard]] std::unique_ptr<grpc::Server> listen() // beside the one that does, if any
+	[[nodiscard]] std::unique_ptr<grpc::Server> listen() // in addition to any running server
 	{
 		grpc::SslServerCredentialsOptions options(
 			GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_AND_VERIFY);

@@ -1,4 +1,5 @@
-// The side that answers: on a thread of gRPC's synchronous server per call, since handlers block.
+// Implements the server side of forwarding. Handlers block, so each call has a thread of gRPC's synchronous
+// server.
 #include "cluster/raft/forwarding/to_leader.h"
 
 #include "base/text.h"
@@ -18,12 +19,12 @@ namespace neuwerk::cluster {
 
 namespace {
 
-// How soon a stream without events notices that nobody listens any more.
+// How often an idle stream checks whether its caller is gone.
 constexpr std::chrono::milliseconds look_period{100};
 
 using Pieces = grpc::ServerReaderWriter<v1::HopReplyPiece, v1::HopRequestPiece>;
 
-// What all calls take together.
+// Limits the number and the memory of all concurrent calls.
 class Room {
 public:
 	class Place {
@@ -67,7 +68,7 @@ private:
 	std::size_t calls_ = 0, bytes_ = 0;
 };
 
-// Rung by a stream that has something, from any thread, also after the call is over.
+// Signals that a stream has data. Safe from every thread, also after the call has ended.
 class Bell {
 public:
 	void ring()
@@ -116,14 +117,15 @@ public:
 				     " requests are passed on to this node already")};
 		const auto taken_at = std::chrono::steady_clock::now();
 		context->AddInitialMetadata(std::string(forwarding_taken_mark), "");
-		pieces->SendInitialMetadata(); // the caller waits for it before it sends the last piece
+		pieces->SendInitialMetadata(); // the caller waits for it before it sends the last chunk
 		auto request = receive(*context, *pieces, *place);
 		if (!request)
 			return status_of(request.error());
-		if (context->IsCancelled()) // while this node stood still, say: the client has its error
+		// For example while this node was paused; the client has its error.
+		if (context->IsCancelled())
 			return gone();
 		request->from = std::move(*from);
-		if (request->peer.empty()) // neuwerkctl on that node: whatever is audited names somebody
+		if (request->peer.empty()) // neuwerkctl on that node; the audit log needs a source
 			request->peer = text("node ", request->from);
 		if (learn_leader_ && is_for_leader(*request) &&
 		    std::chrono::steady_clock::now() - taken_at > forwarding_fresh_limit)
@@ -157,8 +159,8 @@ private:
 	ForwardingWatchdog watchdog_;
 };
 
-// Whole is what its head announced. That no more comes says nothing: a lost connection and the watchdog end
-// reads, too.
+// A request is complete when it has the announced size. The end of the stream proves nothing, because a lost
+// connection and the watchdog also end reads.
 Result<ForwardedRequest> ForwardingService::receive(grpc::ServerContext &context, Pieces &pieces,
 						    Room::Place &place)
 {

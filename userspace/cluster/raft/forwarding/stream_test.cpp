@@ -1,4 +1,4 @@
-// Streams that are passed on: events, ends, and letting go from either side.
+// Tests forwarded streams: events, their end, and cancellation from either side.
 #include "cluster/raft/forwarding/peer_fixture.h"
 
 #include "cluster/pki/test_sanitizers.h"
@@ -15,7 +15,7 @@ using std::chrono::milliseconds;
 
 namespace {
 
-// Events that a test says one by one.
+// A stream whose events the test supplies one by one.
 class Told final : public ForwardedStream {
 public:
 	void say(std::string event)
@@ -101,7 +101,7 @@ std::string take_all(ForwardedStream &stream, std::size_t bytes)
 
 TEST_SUITE_BEGIN("forwarded streams" * doctest::skip(testing::is_under_tsan));
 
-TEST_CASE("events come as they are said, and the end of the source is the end of the stream")
+TEST_CASE("events arrive as they are produced, and the stream ends with its source")
 {
 	const auto told = std::make_shared<Told>();
 	told->say("first\n\n");
@@ -125,7 +125,7 @@ TEST_CASE("events come as they are said, and the end of the source is the end of
 	CHECK(reply->stream->take() == "last");
 }
 
-TEST_CASE("whoever lets go of a stream ends its source on the other node")
+TEST_CASE("releasing a stream ends its source on the other node")
 {
 	std::weak_ptr<Told> source;
 	const ForwardingPeer member([&](const ForwardedRequest &) {
@@ -142,7 +142,7 @@ TEST_CASE("whoever lets go of a stream ends its source on the other node")
 	await([&] { return source.expired(); });
 }
 
-TEST_CASE("an owner may let go of a stream while it is being woken")
+TEST_CASE("an owner may release a stream while it is being woken")
 {
 	const auto told = std::make_shared<Told>();
 	const ForwardingPeer member([&](const ForwardedRequest &) { return streaming(told); });
@@ -151,10 +151,10 @@ TEST_CASE("an owner may let go of a stream while it is being woken")
 	const auto owner = std::make_shared<std::shared_ptr<ForwardedStream>>(std::move(reply->stream));
 	(*owner)->on_ready([owner] { owner->reset(); });
 	told->say("now");
-	await([&] { return told.use_count() == 1; }); // the other node has let go of it, too
+	await([&] { return told.use_count() == 1; }); // the other node has released it too
 }
 
-TEST_CASE("a stream that nobody takes is read ahead no further than its bound")
+TEST_CASE("the read-ahead of an unconsumed stream is bounded")
 {
 	std::atomic<std::size_t> given_bytes = 0;
 	const ForwardingPeer member(

@@ -1,5 +1,5 @@
-// What is different about a request that is passed on because the other node leads: it may be given up, and
-// one that took long to arrive may have been; for the adapters of this room only.
+// Extends forwarding for requests to the leader. The sender may cancel such a request, so one that arrives
+// late may already be cancelled. Only the forwarding adapters include this header.
 #pragma once
 
 #include "cluster/raft/forwarding/forwarding.h"
@@ -11,21 +11,21 @@
 
 namespace neuwerk::cluster {
 
-// A request with this header is for whoever leads; one without it is for that very node
+// A request with this header is for the current leader. Without it, it is for the addressed node
 // (api/http/placement.h).
 inline constexpr std::string_view forwarding_leader_mark = "x-neuwerk-hop";
 [[nodiscard]] bool is_for_leader(const ForwardedRequest &request);
 
-// Called with what gives the call up; that may be used from any thread, until what this returns is let go of.
-// A call that was given up fails as one whose connection was lost.
+// Receives a function that cancels the call. Any thread may use it until the returned handle is released. A
+// cancelled call fails like one whose connection was lost.
 using ForwardingWatch = std::function<std::shared_ptr<void>(std::function<void()> give_up)>;
 // As forward() of forwarding.h.
 [[nodiscard]] Result<ForwardedReply> forward_watched(const std::shared_ptr<grpc::ChannelInterface> &peer,
 						     const ForwardedRequest &request, ForwardingTimes times,
 						     const ForwardingWatch &watch);
 
-// A request for the leader that took longer than this from the moment at which it was taken until it was
-// whole may have been given up and given to the next one: this node stood still, say.
+// If a request for the leader takes longer than this from acknowledgement to its last chunk, it may have been
+// cancelled and sent to the next leader. That happens when this node is paused, for example.
 inline constexpr std::chrono::milliseconds forwarding_fresh_limit{250};
 // As make_forwarding_service() of forwarding.h. `learn_leader` is called before the handler gets such a
 // request; it may block.

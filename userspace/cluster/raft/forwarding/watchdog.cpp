@@ -1,4 +1,4 @@
-// Deadlines in their order, and who waits for the first.
+// Keeps the deadlines in order, and runs the thread that waits for the earliest.
 #include "cluster/raft/forwarding/watchdog.h"
 
 #include <utility>

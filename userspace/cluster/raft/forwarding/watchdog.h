@@ -1,4 +1,4 @@
-// Ends what takes too long: gRPC's synchronous server waits for ever for a peer that is gone.
+// Times out calls, because gRPC's synchronous server waits indefinitely for a peer that is gone.
 #pragma once
 
 #include "base/clock.h"
@@ -17,8 +17,8 @@ public:
 	ForwardingWatchdog();
 	~ForwardingWatchdog(); // after the last Watch
 
-	// Calls `expire` on the watchdog's thread unless it goes before `patience` is over; once it is gone,
-	// `expire` neither runs nor will. `expire` must not block and not touch this.
+	// Calls `expire` on the watchdog's thread after `patience`, but never after the Watch is destroyed.
+	// `expire` must not block or use this object.
 	class Watch {
 	public:
 		Watch(ForwardingWatchdog &dog, Duration patience, std::function<void()> expire);
@@ -34,10 +34,10 @@ public:
 private:
 	void run();
 
-	std::mutex mutex_; // over what follows
+	std::mutex mutex_; // guards the members below
 	std::condition_variable changed_;
-	std::multimap<Instant, std::function<void()>> watched_; // by the end; empty function: it has expired
-	Instant awaited_ = Instant::max();                      // by the thread; what ends earlier wakes it
+	std::multimap<Instant, std::function<void()>> watched_; // by deadline; empty function: expired
+	Instant awaited_ = Instant::max(); // the thread's deadline; an earlier one wakes it
 	bool stopping_ = false;
 	std::thread thread_;
 };

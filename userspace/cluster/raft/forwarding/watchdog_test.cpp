@@ -1,4 +1,4 @@
-// What is watched expires once, and not after it is gone.
+// Tests that a watch expires once, and never after it is destroyed.
 #include "cluster/raft/forwarding/watchdog.h"
 
 #include <doctest/doctest.h>
@@ -9,7 +9,7 @@
 using namespace neuwerk;
 using namespace neuwerk::cluster;
 
-TEST_CASE("what takes too long expires, the earliest first; what ended before does not")
+TEST_CASE("watches expire in the order of their deadlines, unless they are destroyed first")
 {
 	std::atomic<int> expired = 0, others = 0;
 	{

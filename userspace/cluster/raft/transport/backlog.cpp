@@ -1,4 +1,4 @@
-// The bounded backlog: two queues, so that the oldest append is found without searching.
+// Implements the backlog as two queues, so that the oldest append is found without searching.
 #include "cluster/raft/transport/backlog.h"
 
 #include <utility>

@@ -1,5 +1,5 @@
-// What waits for a peer: bounded in bytes; when it is full the oldest append messages go, Raft sends them
-// again.
+// Queues the messages for a peer, up to a byte limit. A full queue drops the oldest appends, which Raft
+// resends.
 #pragma once
 
 #include <cstdint>
@@ -11,13 +11,13 @@ namespace neuwerk::cluster {
 
 class Backlog {
 public:
-	// What one message costs beside its bytes, so that many tiny ones are bounded, too.
+	// The cost of one message in addition to its bytes, so that many tiny ones are bounded too.
 	static constexpr std::size_t overhead_bytes = 128;
 
 	explicit Backlog(std::size_t limit_bytes);
 
-	// Takes the message in and returns how many others went for it: appends first, oldest first, then the
-	// rest. The newest always stays, also where it alone is larger than the limit.
+	// Adds the message and returns how many others were dropped: the oldest appends first, then the rest.
+	// The newest message always stays, even if it alone exceeds the limit.
 	[[nodiscard]] std::size_t push(std::string message, bool is_append);
 
 	[[nodiscard]] std::optional<std::string> pop(); // the oldest

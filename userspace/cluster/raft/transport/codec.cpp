@@ -1,4 +1,4 @@
-// RaftMessage (protobuf) as the wire form of consensus::Message.
+// Uses the protobuf RaftMessage as the wire format of consensus::Message.
 #include "cluster/raft/transport/codec.h"
 
 #include "base/text.h"

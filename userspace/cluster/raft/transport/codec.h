@@ -1,4 +1,4 @@
-// consensus::Message to the bytes of a RaftMessage and back.
+// Converts a consensus::Message to and from a serialised RaftMessage.
 #pragma once
 
 #include "store/consensus/message.h"
@@ -10,8 +10,8 @@ namespace neuwerk::cluster {
 
 [[nodiscard]] std::string encode_message(consensus::Message message);
 
-// Fails with invalid_argument, naming the field, for what is no RaftMessage or does not fit into a Message.
-// Whether the message makes sense is for consensus::validate.
+// Fails with invalid_argument, naming the field, if the bytes are no RaftMessage or do not fit a Message.
+// consensus::validate checks the semantics.
 [[nodiscard]] Result<consensus::Message> decode_message(std::string_view bytes);
 
 } // namespace neuwerk::cluster

@@ -1,4 +1,4 @@
-// The times of one outgoing stream.
+// Implements the timers of one outgoing stream.
 #include "cluster/raft/transport/connection_timer.h"
 
 #include <algorithm>

@@ -1,5 +1,4 @@
-// When to dial a peer, when to ping it, when to take it for dead: the times of one outgoing stream, nothing
-// else.
+// Decides when one outgoing stream dials its peer, pings it, and times out.
 //
 //   resting ──due──► dialling ──hello──► up
 //      ▲                │ no hello          │ no frame for one election timeout, or the stream broke
@@ -21,24 +20,24 @@ public:
 	explicit ConnectionTimer(Duration election_timeout);
 
 	enum class Action { none, dial, ping, give_up };
-	// What has to happen now. give_up: cancel the stream; broken() has to follow, and until then it is
-	// said again.
+	// Returns the action that is due. give_up means cancel the stream, and repeats until broken() is
+	// called.
 	[[nodiscard]] Action due(Instant now) const;
 
 	void dialled(Instant now);
 	void came_up(Instant now); // the peer's hello arrived
 	void heard(Instant now);   // any frame
 	void pinged(Instant now);
-	void broken(Instant now); // the pauses grow: 25 ms, 50 ms … 1 s; after a stream that came up from the
-				  // start
-	void ended(Instant now); // as agreed: the next one follows at once
-	void hurry(Instant now); // the peer was heard of otherwise: do not wait any longer
+	void broken(Instant now); // backs off 25 ms, 50 ms … 1 s; a stream that came up resets that
+	void ended(Instant now);  // a graceful end: redial at once
+	void hurry(Instant now);  // the peer is known to be up: skip the backoff
 
 	[[nodiscard]] bool is_up() const
 	{
 		return state_ == State::up;
 	}
-	// Down without a break for longer than an election timeout: what waits is stale.
+	// Whether the stream has been down for longer than an election timeout, which makes queued messages
+	// stale.
 	[[nodiscard]] bool is_long_down(Instant now) const;
 
 private:

@@ -1,4 +1,4 @@
-// Streams over gRPC's callback API: no thread per stream, no gRPC type beyond this file.
+// Implements the streams with gRPC's callback API. It needs no thread per stream, and exposes no gRPC type.
 #include "cluster/raft/transport/grpc_streams.h"
 
 #include "base/fd.h"
@@ -29,8 +29,8 @@ constexpr int frame_limit_bytes = 2 << 20;
 constexpr int streams_per_connection = 4; // a peer opens one
 constexpr std::chrono::milliseconds cancel_timeout{100};
 
-// Of connections for requests: one that is quiet for so long is tried, and given up without an answer. A
-// request to a node that the network has lost must not wait for all of its patience.
+// The keepalive interval and timeout of request connections. A request to an unreachable node must not wait
+// for its full timeout.
 constexpr Duration quiet_limit = std::chrono::seconds(1), sign_of_life_limit = std::chrono::seconds(4);
 
 // gRPC 1.51 has no setter for the lowest TLS version. This is a suite of TLS 1.2 that an endpoint with
@@ -269,14 +269,14 @@ int milliseconds(Duration duration)
 grpc::ChannelArguments channel_arguments()
 {
 	grpc::ChannelArguments arguments;
-	// One attempt per channel: when to try again is ConnectionTimer's business, and gRPC's pauses grow to
+	// Each channel makes one attempt. ConnectionTimer controls retries, because gRPC's backoff grows to
 	// 120 s.
 	arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
 	arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, milliseconds(ConnectionTimer::longest_pause));
 	arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, milliseconds(ConnectionTimer::longest_pause));
 	arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, milliseconds(ConnectionTimer::longest_dial));
 	arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
-	arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0); // a stream is not repeated behind our back
+	arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0); // gRPC must not replay a stream
 	arguments.SetMaxReceiveMessageSize(frame_limit_bytes);
 	return arguments;
 }
@@ -376,7 +376,7 @@ Result<> check_address_is_free(Endpoint bind_to)
 	const Fd probe(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
 	if (!probe)
 		return tl::unexpected(system_error("cluster listener: socket", name, errno));
-	const int on = 1; // what lingers in TIME_WAIT is in nobody's way
+	const int on = 1; // ignore sockets in TIME_WAIT
 	(void)setsockopt(probe.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
 	sockaddr_in address{};
 	address.sin_family = AF_INET;
@@ -411,8 +411,8 @@ public:
 		builder.SetMaxReceiveMessageSize(frame_limit_bytes);
 		builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, streams_per_connection);
 		builder.AddChannelArgument(GRPC_ARG_MAX_CONNECTION_IDLE_MS, milliseconds(idle_connection));
-		// No limit for members' signs of life (request_channel_arguments): gRPC's is one in five
-		// minutes.
+		// Do not limit members' keepalive pings (request_channel_arguments). gRPC's default allows
+		// one in five minutes.
 		builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PING_STRIKES, 0);
 		builder.RegisterService(&service_);
 		for (const auto &service : services_)

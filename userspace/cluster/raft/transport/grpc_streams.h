@@ -1,5 +1,4 @@
-// The only maker of streams: gRPC over mutual TLS, dialling and listening; its types stay in
-// grpc_streams.cpp.
+// Dials and accepts all streams, with gRPC over mutual TLS. The gRPC types stay in grpc_streams.cpp.
 #pragma once
 
 #include "base/address.h"
@@ -18,15 +17,15 @@ struct Identity {
 	std::string certificate, key, ca;
 };
 
-// Counts streams, so that nobody leaves before the last one, and buries their connections: gRPC's threads end
-// with the last connection of the process, so none may be destroyed on one of them.
+// Counts streams, so that shutdown can wait for the last one, and defers the destruction of their
+// connections. gRPC's threads end with the last connection of the process, so they must not destroy one.
 class LiveStreams {
 public:
 	void enter();
 	void
-	leave(std::shared_ptr<void> connection); // of the stream, whose last owner the caller is; or null
+	leave(std::shared_ptr<void> connection); // the last reference to the stream's connection, or null
 	void bury();                             // not on a thread of gRPC
-	void wait_for_none();                    // then buries
+	void wait_for_none();                    // then destroys the connections
 
 private:
 	std::mutex mutex_;
@@ -35,8 +34,8 @@ private:
 	std::vector<std::shared_ptr<void>> connections_;
 };
 
-// Each stream gets a connection of its own: an image does not stand in the way of heartbeats, and a stream
-// that follows a renewal makes a new handshake.
+// Each stream gets its own connection. A snapshot therefore does not delay heartbeats, and a stream after a
+// certificate renewal makes a new handshake.
 class Dialer {
 public:
 	virtual ~Dialer() = default;
@@ -53,12 +52,12 @@ class Listener {
 public:
 	virtual ~Listener() = default; // as close() with no time left
 	[[nodiscard]] virtual Endpoint endpoint() const = 0;
-	// Takes nothing new, waits for its streams to end, and cuts them after `within`.
+	// Stops accepting, waits for its streams to end, and aborts them after `within`.
 	virtual void close(Duration within) = 0;
 
-	// Several may listen on one address, so that a certificate is replaced without a gap; `is_first`
-	// checks that nobody else does. Fails with unavailable for the address, invalid_argument for the
-	// certificate.
+	// Several listeners may share one address, so that a certificate is replaced without a gap. With
+	// `is_first`, open() checks that the address is free. It fails with unavailable for the address, and
+	// with invalid_argument for the certificate.
 	struct Inbound {
 		InboundStreams &streams;
 		InboundSnapshots &snapshots;

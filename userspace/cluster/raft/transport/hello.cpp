@@ -1,4 +1,4 @@
-// What must agree before two members talk.
+// Checks that the hellos of two members are compatible.
 #include "cluster/raft/transport/hello.h"
 
 #include "base/text.h"

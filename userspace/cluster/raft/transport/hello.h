@@ -1,4 +1,4 @@
-// The first frame of a stream: who speaks to whom, in which cluster, in which version.
+// Defines the first frame of a stream, which names the sender, the receiver, the cluster and the version.
 #pragma once
 
 #include "base/result.h"
@@ -17,9 +17,9 @@ struct Hello {
 	consensus::Term term;
 };
 
-// Whether `theirs` answers to `ours`. `certified`: whom the peer's certificate names. Fails with conflict and
-// names the first thing that differs, with both values. Terms and feature levels may differ, and protocol
-// versions by one.
+// Checks that `theirs` matches `ours`. `certified` is the raft id of the peer's certificate. Fails with
+// conflict and names the first difference, with both values. Terms and feature levels may differ, and
+// protocol versions may differ by one.
 [[nodiscard]] Result<> check_hello(const Hello &theirs, const Hello &ours, consensus::NodeId certified);
 
 } // namespace neuwerk::cluster

@@ -1,4 +1,4 @@
-// Who may talk with this node, and what is known of each.
+// Authorises peers and keeps their state.
 #include "cluster/raft/transport/hub.h"
 
 #include "base/text.h"
@@ -80,7 +80,8 @@ Result<consensus::NodeId> Hub::greet(const std::string &certificate_pem, const v
 		return fail(ErrorKind::forbidden,
 			    text("the certificate is that of ", *certified, ", not of ", expected));
 	if (auto fits = check_hello(hello_of(hello), hello_of(hello_to(*certified)), *certified); !fits) {
-		// A member that takes this node for another one remembers no life of it, but a name.
+		// A member that addresses another raft id has no start id for this node. Report that raft id
+		// instead.
 		if (hello.cluster_id() == options.cluster_id && hello.from() == *certified &&
 		    hello.to() != options.self && events.on_greeting)
 			(void)events.on_greeting(*certified, {.life = {.number = 0, .mark = hello.to()}});

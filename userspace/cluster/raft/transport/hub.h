@@ -1,4 +1,4 @@
-// What every stream of a transport needs of it: options, callbacks, time, what is known of each node.
+// Holds the state that all streams of a transport share: options, callbacks, the clock and per-peer data.
 #pragma once
 
 #include "cluster/raft/transport/hello.h"
@@ -14,10 +14,10 @@
 
 namespace neuwerk::cluster {
 
-// A larger part of an image is refused before it is unpacked.
+// A larger snapshot chunk is refused before it is unpacked.
 inline constexpr std::size_t image_chunk_limit_bytes = std::size_t{1} << 20;
 
-// What a peer is told of an error that ended its stream.
+// Converts an error to the status that the peer receives.
 [[nodiscard]] StreamEnd end_of(const Error &error);
 
 class InboundStream;
@@ -38,12 +38,12 @@ public:
 	const TransportOptions options;
 	const TransportEvents events;
 	const std::shared_ptr<const Clock> clock;
-	const std::string instance;                      // what every hello of this process says
+	const std::string instance;                      // identifies this process in every hello
 	std::function<void(consensus::NodeId)> heard_of; // a node said hello: a good moment to dial it
-	std::atomic<consensus::Term> term = 0;           // newest that this node spoke in
+	std::atomic<consensus::Term> term = 0;           // the newest in which this node has sent a message
 	std::atomic<std::uint64_t> take_back_count = 0;  // Transport::take_back()
 
-	ImageStore images; // the worker's alone
+	ImageStore images; // only the worker uses it
 	Worker worker;
 
 	[[nodiscard]] Instant now() const
@@ -53,29 +53,29 @@ public:
 	[[nodiscard]] std::int64_t wall_clock_ms() const; // Unix time
 	[[nodiscard]] v1::RaftHello hello_to(consensus::NodeId node) const;
 
-	// Whether the hello of a stream's other side fits what its certificate says; whose it is then. Fails
-	// with forbidden (the certificate, not a member) or conflict (the hello). `expected`: whom we
-	// dialled, 0: the peer dialled us.
+	// Checks the peer's hello against its certificate, and returns its raft id. Fails with forbidden (a
+	// bad certificate, or not a member) or conflict (the hello). `expected` is the node that we dialled,
+	// or 0 if the peer dialled us.
 	[[nodiscard]] Result<consensus::NodeId> greet(const std::string &certificate_pem,
 						      const v1::RaftHello &hello,
 						      consensus::NodeId expected) const;
 
-	// After greet(), before any message of the pair counts: whether this node has forgotten what the peer
-	// remembers of it.
+	// Checks whether the peer's record of this node reveals a disk rollback. Call it after greet(),
+	// before any message is exchanged.
 	[[nodiscard]] Result<> check_past(consensus::NodeId peer, const v1::RaftHello &hello);
 	void tell_standing(v1::RaftFrame &frame) const;
 	void take_standing(consensus::NodeId peer, const v1::RaftFrame &frame) const;
 
-	// Of a node that was greeted; stays for the life of the transport.
+	// For a node whose hello was accepted. The result lives as long as the transport.
 	[[nodiscard]] InboundPeer &inbound_peer(consensus::NodeId node);
 
-	// Which process answers at the node's own endpoint, while a stream to it stands; empty: none does.
-	// Another one with the same certificate is a clone: it would take the place of the original's stream.
+	// Records the process that answers at the node's endpoint while a stream to it is open; empty: none.
+	// Another process with the same certificate is a clone, and would displace the original's stream.
 	void set_resident(consensus::NodeId node, std::string instance);
 	[[nodiscard]] Result<> check_no_clone(consensus::NodeId node, const std::string &instance);
 
-	// Whether a line of the log says something new: not the same within refusal_pause. An evicted node
-	// keeps dialling, and a stranger may do so on purpose.
+	// Returns false if the same line was logged within refusal_pause. An evicted node keeps dialling, and
+	// an unknown peer may do so on purpose.
 	[[nodiscard]] bool is_news(const std::string &line);
 
 private:

@@ -1,4 +1,4 @@
-// Staged images on disk.
+// Stages incoming snapshots on disk.
 #include "cluster/raft/transport/images.h"
 
 #include "base/compression.h"

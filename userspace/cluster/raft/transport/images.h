@@ -1,4 +1,4 @@
-// Images that arrive in parts: staged as files, resumed after a break, checked against their SHA-256.
+// Stages incoming Raft snapshots as files, resumes interrupted transfers, and verifies their SHA-256.
 #pragma once
 
 #include "base/clock.h"
@@ -15,14 +15,14 @@
 
 namespace neuwerk::cluster {
 
-// For one thread. One image per sender at a time: the newest stream of a sender has it.
+// For one thread. Each sender has one snapshot at a time, which belongs to its newest stream.
 class ImageStore {
 public:
 	struct Options {
 		std::string directory;
 		std::uint64_t image_bytes_max;
-		std::uint64_t free_bytes_min; // stays free beside the image
-		Duration keep;                // without a write; then a part is removed
+		std::uint64_t free_bytes_min; // must stay free in addition to the snapshot
+		Duration keep;                // a partial file is removed after this time without a write
 		std::function<std::optional<std::uint64_t>(const std::string &directory)> free_bytes;
 	};
 
@@ -30,22 +30,22 @@ public:
 	[[nodiscard]] static Result<ImageStore> open(Options options);
 
 	struct Begun {
-		std::uint64_t ticket;     // what write() and finish() want; void when the sender begins again
-		std::uint64_t have_bytes; // go on from here
+		std::uint64_t ticket;     // for write() and finish(); invalid once the sender begins again
+		std::uint64_t have_bytes; // the offset at which to resume
 	};
-	// `token`: SHA-256 of the image. Fails with invalid_argument (size, token) or resource_exhausted,
-	// naming the directory and what is missing.
+	// `token` is the snapshot's SHA-256. Fails with invalid_argument (size, token), or with
+	// resource_exhausted, naming the directory and the missing space.
 	[[nodiscard]] Result<Begun> begin(consensus::NodeId sender, std::string_view token,
 					  std::uint64_t image_bytes, Instant now);
 
-	// The bytes behind what is there; how many are there now. Fails with conflict when the sender began
-	// again, invalid_argument for another offset or too many bytes, resource_exhausted for a full disk.
+	// Appends the bytes and returns the new size. Fails with conflict if the sender began again, with
+	// invalid_argument for a wrong offset or too many bytes, and with resource_exhausted for a full disk.
 	[[nodiscard]] Result<std::uint64_t> write(std::uint64_t ticket, std::uint64_t offset,
 						  std::string_view bytes, Instant now);
 
-	// The path of the complete file, on disk and the caller's from now on. Fails with corrupt, and
-	// forgets the image, when its SHA-256 is another; with invalid_argument when bytes are missing (they
-	// may follow).
+	// Returns the path of the complete, durable file, which the caller now owns. A wrong SHA-256 discards
+	// the snapshot and fails with corrupt. Missing bytes fail with invalid_argument, and may still
+	// follow.
 	[[nodiscard]] Result<std::string> finish(std::uint64_t ticket);
 
 	void forget_abandoned(Instant now);
@@ -81,7 +81,7 @@ struct ImageFile {
 // Exactly `count` bytes; fails with corrupt when the file ends before.
 [[nodiscard]] Result<std::string> read_image(const ImageFile &image, std::uint64_t offset, std::size_t count);
 
-// zstd where it helps; otherwise the bytes as they are, which their length says.
+// Compresses with zstd if that saves space. An unchanged length means uncompressed.
 [[nodiscard]] std::string pack(std::string bytes);
 // Fails with corrupt when it does not give exactly `unpacked_bytes`.
 [[nodiscard]] Result<std::string> unpack(std::string packed, std::size_t unpacked_bytes);

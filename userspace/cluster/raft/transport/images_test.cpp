@@ -1,4 +1,4 @@
-// Snapshot images between members: whole, resumed, refused, and never in the way of heartbeats.
+// Tests snapshot transfers: completion, resumption, refusal, and that they never delay heartbeats.
 #include "cluster/raft/transport/transport_fixture.h"
 
 #include "cluster/raft/transport/relay_fixture.h"
@@ -48,7 +48,7 @@ std::size_t files_in(const std::string &directory)
 
 using Outcomes = std::vector<std::pair<NodeId, bool>>;
 
-// Sends it and waits for the verdict at the sender.
+// Sends the snapshot and waits for the sender's result.
 bool arrives(Node &sender, const std::string &token)
 {
 	const std::size_t before = sender.snapshots_sent().size();
@@ -61,7 +61,7 @@ bool arrives(Node &sender, const std::string &token)
 
 TEST_SUITE_BEGIN("transport images" * doctest::skip(is_under_tsan));
 
-TEST_CASE("an image of 40 MiB arrives before its message, and heartbeats pass it")
+TEST_CASE("a snapshot of 40 MiB arrives before its message, and heartbeats overtake it")
 {
 	Node a{{.self = 1}};
 	Node b{{.self = 2}};
@@ -81,7 +81,7 @@ TEST_CASE("an image of 40 MiB arrives before its message, and heartbeats pass it
 	CHECK(files_in(b.path("staging")) == 1);
 }
 
-TEST_CASE("an image goes on where its stream broke")
+TEST_CASE("a snapshot resumes where its stream broke")
 {
 	Node a{{.self = 1}};
 	Node b{{.self = 2}};
@@ -93,12 +93,12 @@ TEST_CASE("an image goes on where its stream broke")
 	CHECK(arrives(a, token));
 	REQUIRE(b.arrived().size() == 1);
 	CHECK((SystemFiles().read(b.arrived()[0].path) == large_image()));
-	CHECK(relay.connections() >= 3); // messages, the image twice
+	CHECK(relay.connections() >= 3); // one for messages, two for the snapshot
 	CHECK(relay.bytes() < large_bytes * 3 / 2);
 	CHECK((a.snapshots_sent() == Outcomes{{2, true}}));
 }
 
-TEST_CASE("an image with one bit flipped is refused, reported and removed")
+TEST_CASE("a snapshot with one bit flipped is refused, reported and removed")
 {
 	Node a{{.self = 1}};
 	Node b{{.self = 2}};
@@ -116,7 +116,7 @@ TEST_CASE("an image with one bit flipped is refused, reported and removed")
 	CHECK((SystemFiles().read(b.arrived().at(0).path) == image));
 }
 
-TEST_CASE("an image that the receiver has no room for, or the sender does not have, is reported")
+TEST_CASE("a snapshot that the receiver has no space for, or the sender does not have, is reported")
 {
 	Node a{{.self = 1}};
 	Node b{{.self = 2, .free_bytes = 1000}};
@@ -124,7 +124,7 @@ TEST_CASE("an image that the receiver has no room for, or the sender does not ha
 	connect(a, 1, b, 2);
 	CHECK_FALSE(arrives(a, token)); // there is no file
 	offer(a, token, "image");
-	CHECK_FALSE(arrives(a, token)); // there is no room
+	CHECK_FALSE(arrives(a, token)); // there is no space
 	CHECK(b.arrived().empty());
 	Message to_nobody = snapshot(token);
 	to_nobody.to = 9;
@@ -133,7 +133,7 @@ TEST_CASE("an image that the receiver has no room for, or the sender does not ha
 	CHECK((a.snapshots_sent().back() == std::pair(NodeId{9}, false)));
 }
 
-TEST_CASE("an image for a peer that stays away is given up and reported once")
+TEST_CASE("a snapshot for a peer that stays offline is abandoned and reported once")
 {
 	Node a{{.self = 1}};
 	const std::string token = crypto::sha256("image");
@@ -147,7 +147,7 @@ TEST_CASE("an image for a peer that stays away is given up and reported once")
 	CHECK((a.snapshots_sent() == Outcomes{{2, false}}));
 }
 
-TEST_CASE("an image whose stream stalls is resumed on another one")
+TEST_CASE("a snapshot whose stream stalls is resumed on another one")
 {
 	Node a{{.self = 1}};
 	Node b{{.self = 2}};
@@ -163,7 +163,7 @@ TEST_CASE("an image whose stream stalls is resumed on another one")
 	relay.stall(true);
 	const std::size_t connections = relay.connections();
 	a.clock->advance(TransportLimits{}.image_stall);
-	// eventually() lets 1 ms pass with each look: far below image_patience, also on a slow machine.
+	// eventually() advances 1 ms per poll, which stays far below image_patience even on a slow machine.
 	REQUIRE(a.eventually([&] { return relay.connections() > connections; })); // the relay still accepts
 	relay.stall(false);
 	REQUIRE(a.eventually([&] { return !a.snapshots_sent().empty(); }));
@@ -180,12 +180,12 @@ TEST_CASE("a newer snapshot takes the place of one that is under way")
 	offer(a, token, large_image());
 	offer(a, newer, "newer");
 	connect(a, 1, b, 2);
-	SUBCASE("before anybody was dialled")
+	SUBCASE("before the peer was dialled")
 	{
 		a.link().send(snapshot(token));
 		a.link().send(snapshot(newer, 2));
 	}
-	SUBCASE("while it is looked at who takes the old one")
+	SUBCASE("while the receiver of the old one is being identified")
 	{
 		a.hesitates = true;
 		a.link().send(snapshot(token));
@@ -199,7 +199,7 @@ TEST_CASE("a newer snapshot takes the place of one that is under way")
 	CHECK(b.arrived()[0].message == snapshot(newer, 2));
 }
 
-TEST_CASE("an image of a node that may not speak is refused, also one whose message makes no sense")
+TEST_CASE("a snapshot from an unauthorised node is refused, as is one with an invalid message")
 {
 	Node a{{.self = 1}};
 	Node b{{.self = 2}};

@@ -1,4 +1,4 @@
-// Receiving images.
+// Receives Raft snapshots.
 #include "cluster/raft/transport/inbound_snapshot.h"
 
 #include "base/log.h"
@@ -131,7 +131,8 @@ void InboundSnapshot::finish()
 		return end({stream_permission_denied, "its sender is not a member any more"});
 	auto path = hub_.images.finish(ticket_);
 	if (!path) {
-		// A stream that broke looks like one that ended: what is there stays, to be resumed.
+		// A broken stream looks like a finished one. Keep the partial file, so that the transfer can
+		// resume.
 		if (path.error().kind != ErrorKind::invalid_argument)
 			return end(end_of(path.error()));
 		return end({stream_aborted, path.error().what});

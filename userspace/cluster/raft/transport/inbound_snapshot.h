@@ -1,4 +1,4 @@
-// The receiving side of one InstallImage stream: stages the image, then hands the message over.
+// Receives one InstallImage stream: stages the snapshot, then delivers its message.
 #pragma once
 
 #include "cluster/raft/transport/hub.h"
@@ -15,7 +15,7 @@ class InboundSnapshot final : public StreamUser<v1::ImageProgress, v1::ImageChun
 public:
 	InboundSnapshot(Hub &hub, InboundSnapshots &streams);
 
-	void abort(consensus::NodeId node); // when it is this node's; 0: whosever it is
+	void abort(consensus::NodeId node); // if the stream is from `node`; 0: from any node
 	void tick(Instant now);
 
 	void opened(Stream<v1::ImageProgress> &stream) override;
@@ -27,7 +27,7 @@ public:
 private:
 	[[nodiscard]] Result<> take_head(const v1::ImageHead &head);
 	[[nodiscard]] Result<> take_part(v1::ImagePart &part);
-	void begin(std::uint64_t image_bytes); // the worker's; so is the rest
+	void begin(std::uint64_t image_bytes); // this and the following run on the worker
 	void write(std::uint64_t offset, std::string packed, std::uint32_t unpacked_bytes);
 	void finish();
 	void go_on(Result<std::uint64_t> have_bytes);
@@ -37,14 +37,14 @@ private:
 	InboundSnapshots &streams_;
 	InboundPeer *inbound_peer_ = nullptr; // set: the head was taken
 	consensus::Message message_;          // of the head
-	std::uint64_t ticket_ = 0;            // the worker's
+	std::uint64_t ticket_ = 0;            // only the worker uses it
 
-	mutable std::mutex mutex_; // over what follows
+	mutable std::mutex mutex_; // guards the members below
 	Stream<v1::ImageProgress> *stream_ = nullptr;
 	consensus::NodeId node_ = 0;
 	bool writing_ = false;
-	std::optional<std::uint64_t> progress_bytes_; // to be said when the write under way is done
-	v1::ImageProgress frame_;                     // under way
+	std::optional<std::uint64_t> progress_bytes_; // to be sent after the current write
+	v1::ImageProgress frame_;                     // being written
 	Instant heard_;
 };
 

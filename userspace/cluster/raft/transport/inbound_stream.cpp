@@ -1,4 +1,4 @@
-// Incoming Exchange streams.
+// Handles incoming Exchange streams.
 #include "cluster/raft/transport/inbound_stream.h"
 
 #include "base/log.h"
@@ -9,7 +9,7 @@ namespace neuwerk::cluster {
 
 namespace {
 
-// The dialling side gives up earlier; this is for those that vanished.
+// The dialling side times out earlier. This timeout covers peers that have vanished.
 constexpr int timeouts_of_silence = 4;
 
 // At most so many bytes, and no half character of UTF-8 at the end.

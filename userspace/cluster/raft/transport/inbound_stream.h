@@ -1,4 +1,4 @@
-// The incoming side of one Exchange stream: who it is, then its messages, checked and in order.
+// Receives one Exchange stream: identifies the peer, then validates and delivers its messages in order.
 #pragma once
 
 #include "cluster/raft/transport/hub.h"
@@ -17,7 +17,7 @@ public:
 	InboundStream(Hub &hub, InboundStreams &streams);
 
 	void leave();                       // asks the peer to dial again
-	void abort(consensus::NodeId node); // when it is this node's; 0: whosever it is
+	void abort(consensus::NodeId node); // if the stream is from `node`; 0: from any node
 	void tick(Instant now);
 
 	void opened(Stream<v1::RaftFrame> &stream) override;
@@ -37,16 +37,16 @@ private:
 
 	Hub &hub_;
 	InboundStreams &streams_;
-	Assembler assembler_;                 // arrived() alone; so with the next
-	InboundPeer *inbound_peer_ = nullptr; // set: greeted
+	Assembler assembler_;                 // only arrived() uses this and the following
+	InboundPeer *inbound_peer_ = nullptr; // set once the hello is accepted
 	bool warned_ = false;                 // of a refused message
 
-	mutable std::mutex mutex_; // over what follows
+	mutable std::mutex mutex_; // guards the members below
 	Stream<v1::RaftFrame> *stream_ = nullptr;
 	consensus::NodeId node_ = 0;
 	bool writing_ = false, wants_leave_ = false, wants_hello_ = false, refused_ = false;
 	std::uint64_t pong_ = 0;
-	v1::RaftFrame frame_; // under way
+	v1::RaftFrame frame_; // being written
 	Instant heard_;
 };
 

@@ -1,4 +1,4 @@
-// The outgoing stream to a peer.
+// Implements the outgoing stream to a peer.
 #include "cluster/raft/transport/link.h"
 
 #include "base/grpc_message.h"
@@ -11,7 +11,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr std::size_t piece_overhead_bytes = 48; // of a piece beside its body, at most
+constexpr std::size_t piece_overhead_bytes = 48; // the maximum per chunk, excluding its body
 
 milliseconds since_zero(Instant instant)
 {
@@ -206,7 +206,7 @@ void Link::opened(Stream<v1::RaftFrame> &stream)
 
 void Link::arrived(v1::RaftFrame &frame)
 {
-	std::string certificate; // stays empty once it was looked at
+	std::string certificate; // stays empty once it has been checked
 	bool is_hello = false;
 	{
 		const std::scoped_lock lock(mutex_);
@@ -214,8 +214,8 @@ void Link::arrived(v1::RaftFrame &frame)
 		if (is_hello)
 			certificate = stream_->peer_certificate();
 	}
-	// The peer's hello comes first: nothing of ours goes to somebody else, nor before this node knows
-	// whether it has forgotten something.
+	// Check the peer's hello before sending any message. It may reveal a wrong peer, or a rollback of
+	// this node's disk.
 	if (is_hello) {
 		auto greeted = hub_.greet(certificate, frame.hello(), node_);
 		if (auto sound = greeted ? hub_.check_past(node_, frame.hello()) : Result<>{}; !sound)
@@ -299,7 +299,7 @@ void Link::pump()
 	}
 }
 
-// Half a message cannot be taken back but with its stream.
+// A partly sent message can be withdrawn only by aborting its stream.
 void Link::take_back()
 {
 	const std::uint64_t count = hub_.take_back_count;

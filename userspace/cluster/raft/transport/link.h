@@ -1,4 +1,4 @@
-// The outgoing side towards one peer: keeps one stream to it and sends what waits, in order.
+// Keeps one outgoing stream to a peer, and sends the queued messages in order.
 #pragma once
 
 #include "cluster/raft/transport/backlog.h"
@@ -23,7 +23,7 @@ public:
 	void tick(Instant now); // dials, pings and gives up when it is time
 
 	void renew();                           // a new stream follows this one
-	void move_to(std::string endpoint);     // renew, there
+	void move_to(std::string endpoint);     // like renew(), to a new endpoint
 	void hurry();                           // the peer is there: dial now
 	void retire();                          // ends when everything is sent
 	void abort();                           // ends now
@@ -39,10 +39,10 @@ public:
 private:
 	void greet(const Result<consensus::NodeId> &greeted, const v1::RaftHello &hello);
 	[[nodiscard]] std::optional<Duration> take_pong(const v1::RaftFrame &frame);
-	void pump(); // mutex held; so with the rest
+	void pump(); // this and the following need the mutex
 	void leave();
-	void limit_stay(); // of the stream that stands
-	bool fill_frame(); // false: there is nothing to say
+	void limit_stay(); // sets a deadline for the current stream to end
+	bool fill_frame(); // false: there is nothing to send
 	void add_piece(const Piece &piece);
 	void take_back();
 	void break_off(const StreamEnd &end);
@@ -51,11 +51,11 @@ private:
 	const DialExchange dial_;
 	const consensus::NodeId node_;
 
-	mutable std::mutex mutex_; // over what follows
+	mutable std::mutex mutex_; // guards the members below
 	std::string endpoint_;
 	Backlog backlog_;
 	ConnectionTimer timer_;
-	std::uint64_t take_back_count_; // of the hub, as it was followed here
+	std::uint64_t take_back_count_; // the hub's value that this link last applied
 	bool retired_ = false, aborted_ = false;
 
 	// The stream, and what belongs to it.
@@ -64,10 +64,10 @@ private:
 	std::string greeted_instance_, answered_instance_; // of the last hello, and at the last pong
 	bool greeted_ = false, writing_ = false, leaving_ = false, closing_ = false, gave_up_ = false;
 	std::string refusal_;             // why we ended it
-	std::optional<Instant> leave_by_; // leaving_: then it is cut
+	std::optional<Instant> leave_by_; // with leaving_: when the stream is aborted
 	std::uint64_t messages_ = 0;
 	std::optional<Cutter> cutter_;
-	v1::RaftFrame frame_; // under way
+	v1::RaftFrame frame_; // being written
 	bool wants_ping_ = false;
 	bool is_dial_cancelled_ = false; // by renew(), so the end of the stream is no failure
 	std::uint64_t ping_ = 0;

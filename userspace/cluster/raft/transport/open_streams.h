@@ -1,4 +1,4 @@
-// The streams of one kind that are open towards this node, bounded; each stream keeps its own user alive.
+// Tracks a bounded set of incoming streams of one kind. Each stream keeps its own user alive.
 #pragma once
 
 #include "store/consensus/message.h"

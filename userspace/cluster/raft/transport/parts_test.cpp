@@ -1,4 +1,5 @@
-// The parts of the members' link that need no socket: pieces, backlog, times, hello, codec, staged images.
+// Tests the transport's parts that need no socket: chunks, backlog, timers, hello, codec and staged
+// snapshots.
 #include "cluster/raft/transport/backlog.h"
 
 #include "base/files.h"
@@ -23,7 +24,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// What the Assembler makes of all pieces of `bytes`, cut every `piece_bytes`.
+// Splits `bytes` into chunks of `piece_bytes`, and returns the Assembler's result.
 std::string through(Assembler &assembler, std::uint64_t number, std::string bytes, std::size_t piece_bytes)
 {
 	Cutter cutter(number, std::move(bytes));
@@ -61,7 +62,7 @@ ImageStore::Options options_of(const Directory &directory, std::uint64_t free_by
 
 } // namespace
 
-TEST_CASE("a message comes out of its pieces as it went in, whatever their size")
+TEST_CASE("a message is reassembled unchanged for any chunk size")
 {
 	for (const std::size_t piece_bytes : {1, 7, 100, 1000}) {
 		CAPTURE(piece_bytes);
@@ -72,7 +73,7 @@ TEST_CASE("a message comes out of its pieces as it went in, whatever their size"
 	}
 }
 
-TEST_CASE("a piece that does not follow ends the stream")
+TEST_CASE("a chunk out of sequence ends the stream")
 {
 	const struct {
 		const char *what;
@@ -97,7 +98,7 @@ TEST_CASE("a piece that does not follow ends the stream")
 	}
 }
 
-TEST_CASE("a message beyond the limit is refused at its first piece")
+TEST_CASE("a message beyond the limit is refused at its first chunk")
 {
 	Assembler assembler(10);
 	CHECK(!assembler.add(sealed({1, 11, 0, "a", 0})));
@@ -160,7 +161,7 @@ TEST_CASE("a peer is pinged four times in an election timeout and given up after
 	CHECK(timer.due(clock.now()) == ConnectionTimer::Action::give_up);
 }
 
-TEST_CASE("pauses between dials grow to one second and begin anew after a stream that came up")
+TEST_CASE("the dial backoff grows to one second and resets after a stream that came up")
 {
 	ManualClock clock;
 	ConnectionTimer timer(400ms);
@@ -184,7 +185,7 @@ TEST_CASE("pauses between dials grow to one second and begin anew after a stream
 	CHECK(timer.due(clock.now()) == ConnectionTimer::Action::dial);
 }
 
-TEST_CASE("a dial without an answer is given up, and a sign of life ends the pause")
+TEST_CASE("an unanswered dial times out, and contact from the peer ends the backoff")
 {
 	ManualClock clock;
 	ConnectionTimer timer(400ms);
@@ -199,7 +200,7 @@ TEST_CASE("a dial without an answer is given up, and a sign of life ends the pau
 	CHECK(timer.due(clock.now()) == ConnectionTimer::Action::dial);
 }
 
-TEST_CASE("what waits grows stale when the peer is away for an election timeout, not in a change of streams")
+TEST_CASE("queued messages go stale after an election timeout offline, but not in a change of streams")
 {
 	ManualClock clock;
 	ConnectionTimer timer(400ms);
@@ -219,7 +220,7 @@ TEST_CASE("what waits grows stale when the peer is away for an election timeout,
 	CHECK(!timer.is_long_down(clock.now()));
 }
 
-TEST_CASE("a hello that differs says in what, and levels may differ")
+TEST_CASE("an incompatible hello names the difference, and feature levels may differ")
 {
 	const Hello ours{1, 1, "11111111-1111-4111-8111-111111111111", 7, 8, 3};
 	const Hello theirs{1, 2, ours.cluster_id, 8, 7, 99};
@@ -271,7 +272,7 @@ TEST_CASE("bytes that are no message are refused, as are kinds beyond a byte")
 	CHECK(!decode_message(std::string("\x7a\x03\x1a\x01\x01", 5))); // a configuration of one byte
 }
 
-TEST_CASE("an image arrives in parts and is resumed where it stopped")
+TEST_CASE("a snapshot arrives in parts and is resumed where it stopped")
 {
 	const Directory directory;
 	auto store = ImageStore::open(options_of(directory)).value();
@@ -300,7 +301,7 @@ TEST_CASE("an image arrives in parts and is resumed where it stopped")
 	CHECK(SystemFiles().read(*path) == image); // it is not ours any more
 }
 
-TEST_CASE("an image with another SHA-256 is refused and gone")
+TEST_CASE("a snapshot with a wrong SHA-256 is refused and removed")
 {
 	const Directory directory;
 	auto store = ImageStore::open(options_of(directory)).value();
@@ -310,7 +311,7 @@ TEST_CASE("an image with another SHA-256 is refused and gone")
 	CHECK(directory.files() == 0);
 }
 
-TEST_CASE("an image that does not fit on the disk is refused before its first byte")
+TEST_CASE("a snapshot that does not fit on the disk is refused before its first byte")
 {
 	const Directory directory;
 	auto store = ImageStore::open(options_of(directory, 699)).value();
@@ -323,7 +324,7 @@ TEST_CASE("an image that does not fit on the disk is refused before its first by
 	CHECK(!store.begin(4, "short", 10, Instant{}));
 }
 
-TEST_CASE("abandoned parts go: after their time, for the sender's next image, and at the start")
+TEST_CASE("abandoned parts are removed after a timeout, for the sender's next snapshot, and at startup")
 {
 	const Directory directory;
 	ManualClock clock;
@@ -347,7 +348,7 @@ TEST_CASE("abandoned parts go: after their time, for the sender's next image, an
 	CHECK(directory.files() == 0);
 }
 
-TEST_CASE("packed bytes come back whole, and a lie about their size is found")
+TEST_CASE("packed bytes survive a round trip, and a wrong size is detected")
 {
 	const std::string plain(100000, 'a');
 	const std::string noise = crypto::random_bytes(1000);

@@ -1,5 +1,5 @@
-// What members tell each other of their past, and that nothing leaves a node which has just learnt that it
-// has forgotten.
+// Tests the exchange of Raft state between members, and that a node sends nothing once it detects its disk
+// rollback.
 #include "cluster/raft/transport/transport_fixture.h"
 
 #include "cluster/raft/transport/standing.h"
@@ -12,7 +12,7 @@ using consensus::Standing;
 
 TEST_SUITE_BEGIN("transport" * doctest::skip(is_under_tsan));
 
-TEST_CASE("members greet with what they remember, and tell with each ping how they stand")
+TEST_CASE("a hello carries the receiver's last known state, and each ping carries the sender's state")
 {
 	const Standing standing{.life = {3, ~std::uint64_t{5}},
 				.term = 4,
@@ -49,7 +49,7 @@ TEST_CASE("members greet with what they remember, and tell with each ping how th
 	}
 }
 
-TEST_CASE("who learns from a greeting that it has forgotten takes back what it has not said yet")
+TEST_CASE("a node that learns of its rollback from a hello discards its unsent messages")
 {
 	std::atomic<int> greetings = 0;
 	const auto forgets = [&](TransportEvents &events) {
@@ -63,7 +63,7 @@ TEST_CASE("who learns from a greeting that it has forgotten takes back what it h
 	Node b{{.self = 2}};
 	Node c{{.self = 3}};
 	a.link().set_peers({{2, b.endpoint()}, {3, "127.0.0.1:1"}});
-	a.link().send(heartbeat(1, 3, 1)); // waits for somebody who is not there yet
+	a.link().send(heartbeat(1, 3, 1)); // queued for a peer that is not up yet
 	a.link().send(heartbeat(1, 2, 1));
 	REQUIRE(a.eventually([&] { return a.status_of(2).connected; }));
 	a.link().set_peers({{2, b.endpoint()}, {3, c.endpoint()}});

@@ -1,4 +1,4 @@
-// Cutting messages into pieces and putting them together.
+// Splits messages into chunks and reassembles them.
 #include "cluster/raft/transport/pieces.h"
 
 #include "base/crc32c.h"

@@ -1,7 +1,8 @@
-// Cuts a message into pieces that fit into a frame, and puts them together again: pure, bounded, checked.
+// Splits a message into chunks that fit a frame, and reassembles them with size and CRC checks. It does no
+// I/O.
 //
-// The numbers are those of RaftPiece (proto/neuwerk/v1/raft.proto). A stream keeps the order, so a piece that
-// is not the next one means a peer that is broken: nothing is searched for, the stream ends.
+// The fields are those of RaftPiece (proto/neuwerk/v1/raft.proto). A stream preserves order, so a chunk out
+// of sequence means a faulty peer, and the stream ends.
 #pragma once
 
 #include "base/result.h"
@@ -44,12 +45,12 @@ private:
 
 class Assembler {
 public:
-	// A message that claims more than `message_bytes_max` is refused at its first piece; memory grows
-	// with what arrived, not with what was claimed.
+	// A message that claims more than `message_bytes_max` is refused at its first chunk. Memory grows
+	// with the received bytes, not with the claimed size.
 	explicit Assembler(std::size_t message_bytes_max);
 
-	// A whole message, or nullopt while more of it is to come. Fails with corrupt (the CRC) or
-	// invalid_argument (not the piece that had to follow, too large); the Assembler is of no use then.
+	// Returns a complete message, or nullopt if more chunks follow. Fails with corrupt (the CRC) or
+	// invalid_argument (out of sequence, too large). The Assembler is unusable after a failure.
 	[[nodiscard]] Result<std::optional<std::string>> add(const Piece &piece);
 
 private:

@@ -1,4 +1,4 @@
-// A TCP relay between two transports that tests can stall and cut.
+// Provides a TCP relay between two transports, which tests can stall and cut.
 #pragma once
 
 #include "base/fd.h"
@@ -61,7 +61,7 @@ public:
 			for (const Fd &side : pair)
 				shutdown(side.get(), SHUT_RDWR);
 	}
-	// From here on a stall soon leaves the sender in the middle of a write, as on a thin line.
+	// Shrinks the buffers, so that a stall soon blocks the sender in a write, as on a slow link.
 	void narrow()
 	{
 		is_narrow_ = true;
@@ -162,7 +162,7 @@ private:
 	std::atomic<std::uint64_t> bytes_ = 0, cut_at_ = 0;
 	std::atomic<std::size_t> connections_ = 0;
 	std::atomic<bool> is_narrow_ = false;
-	std::mutex mutex_; // over what follows
+	std::mutex mutex_; // guards the members below
 	std::condition_variable changed_;
 	bool stalled_ = false;
 	std::list<std::array<Fd, 2>> pairs_;

@@ -1,4 +1,4 @@
-// Sending images.
+// Sends Raft snapshots.
 #include "cluster/raft/transport/snapshot_sender.h"
 
 #include "base/log.h"
@@ -12,7 +12,7 @@ namespace neuwerk::cluster {
 
 namespace {
 
-// The receiver would say the same again.
+// Whether a retry would get the same error.
 bool is_final(int code)
 {
 	return code == stream_invalid_argument || code == stream_permission_denied ||
@@ -78,7 +78,7 @@ void SnapshotSender::tick(Instant now)
 				stream_->abort();
 		} else if (stream_) {
 			if (quiet >= hub_.options.limits.image_stall && now >= dial_at_) {
-				dial_at_ = now + hub_.options.limits.image_stall; // the next stream's turn
+				dial_at_ = now + hub_.options.limits.image_stall; // restarts the timeout
 				stream_->abort();
 			}
 		} else if (!dialling_ && now >= dial_at_) {
@@ -109,7 +109,7 @@ void SnapshotSender::abort()
 		if (stream_)
 			stream_->abort();
 	}
-	// Not on the caller's thread: it may hold what on_snapshot_sent wants.
+	// Report on the worker, because the caller may hold a lock that on_snapshot_sent needs.
 	if (report)
 		hub_.worker.post([self = shared_from_this()] {
 			self->hub_.events.on_snapshot_sent(self->node_, false);

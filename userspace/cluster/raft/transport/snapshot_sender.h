@@ -1,4 +1,4 @@
-// Brings snapshot images to one peer, one at a time, on a stream of their own that is resumed when it breaks.
+// Sends snapshots to one peer, one at a time, on a separate stream. An interrupted transfer is resumed.
 #pragma once
 
 #include "cluster/raft/transport/hub.h"
@@ -14,7 +14,7 @@ using DialImage = std::function<void(const std::string &endpoint, std::shared_pt
 class SnapshotSender final : public StreamUser<v1::ImageChunk, v1::ImageProgress>,
 			     public std::enable_shared_from_this<SnapshotSender> {
 public:
-	// Parts on their way; the receiver says for each that it has it.
+	// The maximum number of chunks in flight. The receiver acknowledges each one.
 	static constexpr std::uint64_t window_chunks = 4;
 
 	SnapshotSender(Hub &hub, DialImage dial, consensus::NodeId node, std::string endpoint);
@@ -22,7 +22,7 @@ public:
 	void send(consensus::Message message); // instead of an earlier one
 	void tick(Instant now);
 	void move_to(std::string endpoint);     // from the next stream on
-	void abort();                           // the image at hand does not arrive; nor does a later one
+	void abort();                           // cancels the current snapshot and all later ones
 	[[nodiscard]] bool is_finished() const; // aborted, and the stream is gone
 	[[nodiscard]] std::uint64_t images_sent() const;
 
@@ -37,11 +37,11 @@ private:
 		std::string message; // RaftMessage
 		std::string token;
 		std::shared_ptr<ImageFile> image; // null: not opened yet
-		Instant progressed;               // then it was begun, or the receiver had more than before
+		Instant progressed;               // when the job began or the receiver last made progress
 		std::uint64_t have_bytes = 0;     // the most that the receiver ever had
 	};
 
-	void open(std::uint64_t number, const std::string &token); // the worker's; so is read()
+	void open(std::uint64_t number, const std::string &token); // this and read() run on the worker
 	void read(std::uint64_t number, std::uint64_t session, const std::shared_ptr<ImageFile> &image,
 		  std::uint64_t offset);
 	void pump(); // mutex held
@@ -52,7 +52,7 @@ private:
 	const DialImage dial_;
 	const consensus::NodeId node_;
 
-	mutable std::mutex mutex_; // over what follows
+	mutable std::mutex mutex_; // guards the members below
 	std::string endpoint_;
 	bool aborted_ = false;
 	std::optional<Job> job_;
@@ -67,7 +67,7 @@ private:
 	std::uint64_t session_ = 0, stream_number_ = 0; // counts streams; the job that this one carries
 	bool greeted_ = false, writing_ = false, reading_ = false, closing_ = false;
 	std::uint64_t confirmed_bytes_ = 0, next_offset_ = 0;
-	v1::ImageChunk chunk_; // under way
+	v1::ImageChunk chunk_; // being written
 };
 
 } // namespace neuwerk::cluster

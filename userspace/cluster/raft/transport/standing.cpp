@@ -1,4 +1,4 @@
-// Standings to messages and back; what a peer sends is cut to what a member can have.
+// Converts Raft state to and from protobuf, and truncates a peer's voter list to the member limit.
 #include "cluster/raft/transport/standing.h"
 
 #include <algorithm>

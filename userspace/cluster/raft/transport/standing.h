@@ -1,4 +1,4 @@
-// What members tell of themselves and remember of each other, as it travels.
+// Converts a member's Raft state, and its record of a peer, to and from the wire format.
 #pragma once
 
 #include "store/consensus/lives.h"

@@ -1,4 +1,4 @@
-// What a stream looks like to its user: frames in, frames out, an end. transport_grpc is the only maker.
+// Defines the interface between a bidirectional stream and its user. Only grpc_streams.cpp creates streams.
 #pragma once
 
 #include "base/result.h"
@@ -7,7 +7,7 @@
 
 namespace neuwerk::cluster {
 
-// The numbers of google.rpc.Code that we say or tell apart.
+// The values of google.rpc.Code that the transport sends or distinguishes.
 enum StreamCode : int {
 	stream_ok = 0,
 	stream_cancelled = 1,
@@ -36,7 +36,8 @@ public:
 	virtual void write(const Out &frame) = 0;
 	// One at a time: arrived() follows, or drained().
 	virtual void read() = 0;
-	// The dialling side has nothing more to say (`end` is not sent); the other side ends the stream.
+	// On the dialling side this ends the writes, and `end` is not sent. On the other side it ends the
+	// stream.
 	virtual void close(const StreamEnd &end) = 0;
 	// Ends the stream at once, without regard to what is under way.
 	virtual void abort() = 0;
@@ -52,8 +53,8 @@ public:
 	virtual void opened(Stream<Out> &stream) = 0; // the first call; has to ask for the first read
 	virtual void arrived(In &frame) = 0;
 	virtual void written() = 0;
-	// No frame follows. The answering side has to close() the stream now or soon, the dialling side
-	// learns the end by itself.
+	// No frame follows. The answering side must close() the stream soon. The dialling side gets ended()
+	// automatically.
 	virtual void drained() = 0;
 	virtual void ended(const StreamEnd &end) = 0; // the last call
 };

@@ -1,5 +1,4 @@
-// What the cluster listener lets in, seen from outside with openssl: TLS 1.3 with a certificate, nothing
-// else.
+// Tests with openssl that the cluster listener accepts only TLS 1.3 with a client certificate.
 #include "cluster/pki/certificate_service.h"
 
 #include "cluster/raft/transport/transport_fixture.h"
@@ -54,12 +53,13 @@ TEST_CASE("the cluster listener speaks TLS 1.3 and nothing older, also with a ce
 	CHECK(has(older, "no peer certificate available"));
 }
 
-TEST_CASE("a client without a certificate is sent away in the handshake, as is one of another CA")
+TEST_CASE("the handshake rejects a client without a certificate, and one with that of another CA")
 {
 	const Node node;
 	const crypto::Issued stranger = crypto::create_ca("Another CA", ten_minutes()).value();
 	const Node other{{.self = 2, .ca = &stranger}};
-	// gRPC closes without an alert. A listener that had let them in would have greeted them.
+	// gRPC closes without an alert. A listener that had accepted the client would have sent HTTP/2
+	// frames.
 	const std::string_view stream_zero("\0\0\0\0", 4); // in each of the first frames of HTTP/2
 	for (const std::string &certificate : {std::string(), certificate_of(other)}) {
 		const std::string refused = s_client(node, certificate + "-tls1_3 -ign_eof");

@@ -1,4 +1,4 @@
-// The members' link: links, senders and the listener under one clock.
+// Implements the Raft transport: drives the links, the snapshot senders and the listener from one clock.
 #include "cluster/raft/transport/transport.h"
 
 #include "base/files.h"
@@ -18,7 +18,7 @@ namespace {
 constexpr int ticks_per_timeout = 16;
 constexpr Duration shortest_tick = std::chrono::milliseconds(5);
 constexpr Duration longest_tick = std::chrono::milliseconds(50);
-constexpr int patiences_to_keep = 2; // of image_patience: a part that nobody goes on with
+constexpr int patiences_to_keep = 2; // an abandoned part is kept for this multiple of image_patience
 
 struct Peer {
 	std::shared_ptr<Link> link;
@@ -98,7 +98,7 @@ private:
 	[[nodiscard]] Peer make_peer(NodeId node, const std::string &endpoint);
 	[[nodiscard]] std::optional<Peer> find(NodeId node) const;
 	[[nodiscard]] Result<std::unique_ptr<Listener>> listen(const Identity &identity, bool is_first);
-	[[nodiscard]] std::vector<Peer> everybody(); // forgets those that are finished
+	[[nodiscard]] std::vector<Peer> everybody(); // also drops the finished peers
 	void hurry(NodeId node);
 	void run();
 
@@ -109,11 +109,11 @@ private:
 	std::unique_ptr<Dialer> dialer_;
 	Endpoint endpoint_{};
 
-	std::mutex renewing_; // reload() and stop(), one after the other; over the next two
+	std::mutex renewing_; // serialises reload() and stop(); guards the next two members
 	std::unique_ptr<Listener> listener_;
-	std::thread closing_; // the listener before
+	std::thread closing_; // closes the previous listener
 
-	mutable std::mutex mutex_; // over what follows
+	mutable std::mutex mutex_; // guards the members below
 	std::condition_variable stopped_;
 	bool stopping_ = false;
 	std::map<NodeId, Peer> peers_;
@@ -296,7 +296,7 @@ void GrpcTransport::hurry(NodeId node)
 		peer->link->hurry();
 }
 
-// Everything that happens because time passes, on one thread.
+// Runs all timers on one thread.
 void GrpcTransport::run()
 {
 	const Duration pause =

@@ -1,4 +1,5 @@
-// Nodes for tests of the members' link: a CA, certificates, transports on loopback, what they were told.
+// Provides nodes for the transport tests: a CA, certificates, transports on loopback, and their recorded
+// events.
 #pragma once
 
 #include "base/files.h"
@@ -28,7 +29,7 @@ inline const bool tls_1_3_only = (allow_only_tls_1_3(), true); // before any tes
 
 inline const std::string cluster_id = "6c1a4a0e-4a8f-4f5e-9d0c-2f2d3c1b0a99";
 
-// Moves when a test says so, and a little while it waits: never faster than the world's.
+// Advances on request, and slightly while a test waits, but then never faster than real time.
 class SharedClock final : public Clock {
 public:
 	[[nodiscard]] Instant now() const override
@@ -89,7 +90,7 @@ struct Setup {
 	TransportLimits limits{};
 	std::int64_t clock_ms = 0; // its wall clock, beside the monotonic one of the test
 	std::function<PolicyReport()> policy = {};
-	std::function<void(TransportEvents &)> more = {}; // changes them
+	std::function<void(TransportEvents &)> more = {}; // modifies the callbacks
 };
 
 class Node {
@@ -211,7 +212,7 @@ public:
 	std::shared_ptr<SharedClock> clock = std::make_shared<SharedClock>();
 	std::atomic<std::size_t> unreachable = 0, round_trips = 0;
 	std::atomic<NodeId> stranger = 0;    // not a member
-	std::atomic<bool> hesitates = false; // whoever has to be identified waits
+	std::atomic<bool> hesitates = false; // blocks identify()
 	std::atomic<bool> is_hesitating = false;
 	std::map<std::string, std::string> images; // token → path; before the start
 	struct Arrived {
@@ -289,7 +290,7 @@ private:
 
 	Setup setup_;
 	std::filesystem::path directory_;
-	std::mutex mutex_; // over what follows
+	std::mutex mutex_; // guards the members below
 	std::condition_variable changed_;
 	std::vector<Message> received_;
 	std::vector<Arrived> arrived_;

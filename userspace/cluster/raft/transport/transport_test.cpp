@@ -1,4 +1,4 @@
-// Members that talk over loopback: order, bounds, refusals, peers that go and come, certificates that change.
+// Tests the transport on loopback: order, limits, refusals, reconnection and certificate changes.
 #include "cluster/raft/transport/transport_fixture.h"
 
 #include "cluster/raft/transport/relay_fixture.h"
@@ -54,7 +54,7 @@ TEST_CASE("three members keep a stream for each ordered pair")
 	const std::map<NodeId, std::string> all = {
 		{1, nodes[0].endpoint()}, {2, nodes[1].endpoint()}, {3, nodes[2].endpoint()}};
 	for (Node &node : nodes)
-		node.link().set_peers(all); // itself included: that one is nobody to dial
+		node.link().set_peers(all); // includes the node itself, which is not dialled
 	constexpr consensus::Index count = 500;
 	for (consensus::Index number = 1; number <= count; number++)
 		for (NodeId from : {1, 2, 3})
@@ -115,7 +115,7 @@ TEST_CASE("the backlog of a peer that does not read stays within its bound, its 
 	CHECK(received[received.size() - 5] == count - 4); // the newest are there
 }
 
-TEST_CASE("who does not belong is refused with a reason, in either direction")
+TEST_CASE("a peer that does not belong to the cluster is refused with a reason, in either direction")
 {
 	const crypto::Issued stranger = crypto::create_ca("Test CA", ten_minutes()).value();
 	const struct {
@@ -186,11 +186,11 @@ TEST_CASE("a clone is refused while the original answers, which keeps its stream
 	original.link().send(heartbeat(1, 2, 7));
 	REQUIRE(b.eventually([&] { return !b.received().empty(); }));
 	CHECK(b.received_from(1) == numbers(7, 7));
-	original.stop(); // a node that lives elsewhere now looks the same
+	original.stop(); // a node that has moved looks the same
 	CHECK(clone.eventually([&] { return clone.status_of(2).connected; }));
 }
 
-TEST_CASE("a peer is heard again after the late hello of an abandoned stream has displaced its stream")
+TEST_CASE("delivery resumes after the late hello of an abandoned stream has displaced a peer's stream")
 {
 	Node a{{.self = 1}};
 	Node b{{.self = 2}};
@@ -206,7 +206,7 @@ TEST_CASE("a peer is heard again after the late hello of an abandoned stream has
 	}));
 }
 
-TEST_CASE("nothing is said to a member that answers in another one's place")
+TEST_CASE("nothing is sent to a member that answers at another member's endpoint")
 {
 	Node a{{.self = 1}};
 	Node impostor{{.self = 3}};
@@ -237,7 +237,7 @@ TEST_CASE("a peer that comes back is reached again")
 	CHECK(errors_of(a.status_of(2), PeerError::transport) > 0);
 }
 
-TEST_CASE("what waits for a peer that is away for an election timeout is dropped")
+TEST_CASE("the queued messages are dropped when a peer is offline for an election timeout")
 {
 	Node a{{.self = 1}};
 	a.link().set_peers({{2, "127.0.0.1:1"}});
@@ -264,7 +264,7 @@ TEST_CASE(
 	CHECK(a.status_of(2).round_trip);
 	CHECK(a.status_of(2).round_trips.count > 0);
 	REQUIRE(a.status_of(2).clock_ahead);
-	CHECK(*a.status_of(2).clock_ahead <= 1h); // b's own time stands still
+	CHECK(*a.status_of(2).clock_ahead <= 1h); // b's clock does not advance
 	CHECK(*a.status_of(2).clock_ahead > 50min);
 	relay.stall(true);
 	a.clock->advance(30s);
@@ -378,7 +378,7 @@ TEST_CASE("two feature levels work in one cluster and know of each other")
 	CHECK(b.status_of(1).feature_level == 1);
 }
 
-TEST_CASE("a member tells the others how far it enforces the policy, as far as it is short")
+TEST_CASE("a member reports its enforced policy revision to its peers, and a long fault is truncated")
 {
 	const std::string umlauts = [] {
 		std::string words = "x";
@@ -397,7 +397,7 @@ TEST_CASE("a member tells the others how far it enforces the policy, as far as i
 	CHECK_FALSE(b.status_of(1).policy);
 }
 
-TEST_CASE("a message that makes no sense is refused and counted, the next one is taken")
+TEST_CASE("an invalid message is refused and counted, and the next one is accepted")
 {
 	Node a{{.self = 1}};
 	Node b{{.self = 2}};
@@ -424,11 +424,11 @@ TEST_CASE("an evicted node's streams end at once in both directions")
 	REQUIRE(a.eventually([&] { return a.unreachable > 0; }));
 	REQUIRE(a.eventually([&] { return errors_of(a.status_of(2), PeerError::remote) > 0; }));
 	CHECK_FALSE(a.status_of(2).connected);
-	b.link().send(heartbeat(2, 1, 1)); // to nobody
+	b.link().send(heartbeat(2, 1, 1)); // no longer a peer
 	CHECK(a.received().empty());
 }
 
-TEST_CASE("a peer that is taken off the list still gets what waited for it")
+TEST_CASE("a peer that is removed from the list still gets its queued messages")
 {
 	Node a{{.self = 1}};
 	Node b{{.self = 2}};

@@ -1,4 +1,4 @@
-// The thread for work on disk.
+// Implements the thread for disk I/O.
 #include "cluster/raft/transport/worker.h"
 
 namespace neuwerk::cluster {

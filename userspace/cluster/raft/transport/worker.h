@@ -1,4 +1,4 @@
-// One thread for work on disk, so that the threads that carry heartbeats never wait for it.
+// Runs disk I/O on one thread, so that the threads that carry heartbeats never wait for the disk.
 #pragma once
 
 #include <condition_variable>
@@ -9,13 +9,13 @@
 
 namespace neuwerk::cluster {
 
-// The queue is bounded by its users: each image stream has at most one task in it.
+// The queue is bounded by its users: each snapshot stream has at most one task in it.
 class Worker {
 public:
 	Worker();
 	~Worker(); // stops
 
-	void post(std::function<void()> task); // after stop(): forgotten
+	void post(std::function<void()> task); // ignored after stop()
 	void stop();                           // finishes what is queued
 
 private:

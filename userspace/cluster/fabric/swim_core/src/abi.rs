@@ -1,4 +1,4 @@
-//! The functions of swim_core.h. Where they are unsafe, the caller keeps to what is said there.
+//! Implements the functions of swim_core.h. That header states the preconditions of the unsafe ones.
 use crate::{
     engine::{Engine, Settings},
     identity::Identity,

@@ -1,4 +1,4 @@
-//! Headers and member records as bytes, all numbers big-endian.
+//! Encodes headers and member records. All numbers are big-endian.
 //!
 //! identity: node 8, generation 4, port 2, length of the address 1, address 4 or 16
 //! header:   kind 1, probe number 1, sender, its incarnation 2, node 8 and generation 4 of the receiver,
@@ -98,7 +98,7 @@ pub fn put_member(to: &mut impl BufMut, member: &Member<Identity>) -> Result<(),
     )
 }
 
-/// What the engine and the codec inside foca both know.
+/// State that the engine shares with the codec inside foca.
 pub struct Roster {
     pub me: Identity,
     pub nodes: HashSet<u64>,
@@ -108,7 +108,7 @@ pub struct Roster {
 }
 
 impl Roster {
-    /// foca cannot be told to skip a record, but it ignores that we are alive.
+    /// foca cannot skip a record. An unwanted one is replaced by "we are alive", which foca ignores.
     pub fn take_member(&mut self, from: &mut impl Buf) -> Result<Member<Identity>, Malformed> {
         let who = take_identity(from)?;
         let incarnation = u16::from_be_bytes(take(from)?);

@@ -1,4 +1,4 @@
-//! foca with its settings, and the duties that need its timers and records.
+//! Configures foca, and implements the duties that need its timers and records.
 use crate::{
     codec::{put_member, take_header, Codec, Roster},
     identity::Identity,
@@ -40,7 +40,7 @@ fn config_for(member_count: usize) -> Config {
         probe_period: Duration::from_secs(1),
         probe_rtt: Duration::from_millis(500),
         num_indirect_probes: count(3),
-        // With the usual 4 log10(n), one refutation in 50 is not heard at 30 members and 10 % loss.
+        // With the usual 4 log10(n), one refutation in 50 is lost at 30 members and 10 % loss.
         max_transmissions: NonZeroU8::new(15).expect("above 0"),
         suspect_to_down_after: Duration::from_secs(4).mul_f64((member_count as f64).log10().max(1.0)),
         remove_down_after: Duration::from_secs(24 * 3600),
@@ -55,7 +55,7 @@ fn config_for(member_count: usize) -> Config {
 pub struct Engine {
     pub foca: Foca<Identity, Codec, SmallRng, Outputs>,
     pub outbox: Outbox,
-    pub lent: Vec<u8>, // what the caller was last given a pointer to
+    pub lent: Vec<u8>, // the buffer that the caller last got a pointer to
     roster: Rc<RefCell<Roster>>,
     settings: Settings,
     configured_count: usize,
@@ -119,8 +119,8 @@ impl Engine {
         is_well_formed
     }
 
-    /// Who is down stays out: each joiner would remember them for another day, and after a split one side
-    /// would bury the living of the other.
+    /// Omits down members other than the reader. Each joiner would remember them for another day, and after a
+    /// partition one side would mark the other side's live members as down.
     pub fn list(&self, reader: u64) -> Vec<u8> {
         let me = Member::alive(*self.foca.identity());
         let is_told =
@@ -136,7 +136,7 @@ impl Engine {
         self.advance(now_us);
         while let Some(timer) = self.outbox.take_due() {
             match &timer {
-                // foca would tell a member that refuted in time that it is down.
+                // foca would send a down notice to a member that has refuted the suspicion in time.
                 Timer::ChangeSuspectToDown {
                     member_id,
                     incarnation,
@@ -156,7 +156,7 @@ impl Engine {
                 _ => {}
             }
             let forgets = matches!(timer, Timer::RemoveDown(_));
-            // Its errors say that timers came in another order than it set them, which it has put right.
+            // An error only reports that timers fired out of order, which foca has already corrected.
             let _ = self.foca.handle_timer(timer, &mut self.outbox);
             if forgets {
                 let nodes = self.foca.iter_membership_state().map(|member| member.id().node);
@@ -177,7 +177,7 @@ impl Engine {
         self.outbox.outputs.push(Kind::Rejoined, next, &[]);
     }
 
-    /// If timers are long overdue it is we who stood still, and nobody is to be accused for that time.
+    /// Long overdue timers mean that this process was paused, so no member is suspected for that time.
     fn advance(&mut self, now_us: u64) {
         let late_us = now_us.saturating_sub(self.outbox.deadline_us());
         if self.settings.discounts_standstill && late_us > STANDSTILL_US {

@@ -1,4 +1,4 @@
-//! Who a member is: a node in one of its generations.
+//! Defines a member's identity: a node id and a generation.
 
 #[repr(C)]
 #[derive(Clone, Copy, Debug, Default)]

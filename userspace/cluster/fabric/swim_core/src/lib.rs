@@ -1,7 +1,7 @@
-//! foca behind the C ABI of swim_core.h, where every function and field is documented.
+//! Wraps foca in the C ABI of swim_core.h, which documents every function and field.
 //!
-//! abi: the functions of the header · engine: foca and what it has to be kept from · outbox: its timers and outputs ·
-//! codec: packets · identity: who a member is.
+//! abi: the functions of the header · engine: foca and its workarounds · outbox: timers and outputs ·
+//! codec: packets · identity: member identities.
 #![deny(unsafe_op_in_unsafe_fn)]
 
 mod abi;

@@ -1,4 +1,4 @@
-//! What foca asks for: timers, packets and notices, kept until they are due or polled.
+//! Queues foca's timers, packets and notices until they are due or polled.
 use crate::{codec::take_header, identity::Identity};
 use foca::{BroadcastHandler, Invalidates, Message, Notification, Runtime, Timer};
 use std::{
@@ -51,7 +51,7 @@ pub struct Outbox {
     pub now_us: u64,
     pub outputs: Outputs,
     pub ping: Option<Ping>,
-    timers: BTreeMap<(u64, u64), Timer<Identity>>, // by time, then in the order of their making
+    timers: BTreeMap<(u64, u64), Timer<Identity>>, // by time, then in order of creation
     timer_count: u64,
 }
 
@@ -119,7 +119,7 @@ impl Invalidates for Distinct {
     }
 }
 
-/// Only the caller can tell what is new and genuine: foca queues what the caller gives it, nothing else.
+/// Only the caller can decide what is new and authentic, so foca queues only the caller's broadcasts.
 impl BroadcastHandler<Identity> for Outputs {
     type Key = Distinct;
     type Error = Infallible;

@@ -1,4 +1,4 @@
-//! The structs of raft_core.h as Rust has them: same order, same types. Read there what they mean.
+//! Mirrors the structs of raft_core.h, with the same order and types. That header documents them.
 use std::{ffi::c_void, ptr, slice};
 
 #[repr(C)]

@@ -1,19 +1,19 @@
-//! What of a peer's message is not believed, because raft-rs would abort over it or remember nonsense.
+//! Rejects peer messages that would make raft-rs abort or corrupt its state.
 //!
-//! message.rs refuses what contradicts itself; here is what contradicts this node. A member of the cluster that is
-//! broken, or not ours any more, may be wrong in every field, and must not end this process.
+//! message.rs rejects messages that contradict themselves; this file rejects those that contradict this node.
+//! A faulty or compromised member may be wrong in every field, and must not crash this process.
 use crate::abi::{self, Outcome};
 use raft::eraftpb::{Message, MessageType};
 use raft::{Raft, StateRole, INVALID_ID, INVALID_INDEX};
 
-/// No term and no index gets here in the life of a cluster; what adds to one cannot overflow, and SQLite's 64 bits
-/// with a sign hold it.
+/// No real term or index reaches this limit. Additions below it cannot overflow, and it fits SQLite's signed
+/// 64-bit integers.
 const NUMBER_MAX: u64 = 1 << 62;
 
-/// Ok, or why not: Malformed, or Dropped for a request that somebody else should have got.
+/// Fails with Malformed, or with Dropped for a request that only the leader may handle.
 pub fn admit(raft: &Raft<abi::Storage>, message: &Message) -> Result<(), (Outcome, String)> {
     if is_request(message) && raft.state != StateRole::Leader {
-        // It would be sent on, and two nodes that take each other for the leader would do so for ever.
+        // raft-rs would forward it, and two nodes that regard each other as the leader would loop for ever.
         return Err((Outcome::Dropped, "this node does not lead".to_string()));
     }
     check(raft, message).map_err(|why| (Outcome::Malformed, why))
@@ -60,7 +60,7 @@ fn check(raft: &Raft<abi::Storage>, message: &Message) -> Result<(), String> {
     }
 }
 
-/// Numbers that no node of ours sends.
+/// Rejects numbers that no correct node sends.
 fn check_numbers(message: &Message) -> Result<(), String> {
     let snapshot = message.get_snapshot().get_metadata();
     let numbers = [

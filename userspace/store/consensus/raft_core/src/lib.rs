@@ -1,7 +1,7 @@
-//! raft-rs behind the C ABI of raft_core.h, where every function and field is documented.
+//! Wraps raft-rs in the C ABI of raft_core.h, which documents every function and field.
 //!
-//! abi: the structs of the header · node: a node and its inputs · admission: which messages of peers are believed ·
-//! ready: what a node wants done · message, membership: values in and out · storage: the host's log as raft-rs sees it ·
+//! abi: the structs of the header · node: a node and its inputs · admission: validation of peer messages ·
+//! ready: a node's pending work · message, membership: conversions · storage: the host's log for raft-rs ·
 //! report: errors, log lines and panics.
 #![deny(unsafe_op_in_unsafe_fn)]
 

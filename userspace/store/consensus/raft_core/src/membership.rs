@@ -1,4 +1,4 @@
-//! Who is a member: a configuration as bytes, a change of it, and when it takes effect.
+//! Encodes Raft configurations, and proposes and applies membership changes.
 use crate::abi::{self, Bytes, Outcome};
 use crate::node::{inside, Node};
 use crate::report::{outcome_of, refuse, required};
@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 const WORD_BYTES: usize = 8;
 
-/// As raft_core.h describes it; no bytes when nobody is a member.
+/// Uses the format of raft_core.h. A configuration without members has no bytes.
 pub fn encode(configuration: &ConfState) -> Vec<u8> {
     let lists = [
         &configuration.voters,
@@ -85,7 +85,7 @@ pub fn decode(bytes: &[u8]) -> Result<ConfState, String> {
     Ok(configuration)
 }
 
-/// The invariants of raft-rs (confchange/changer.rs, check_invariants), and that somebody votes.
+/// Checks the invariants of raft-rs (confchange/changer.rs, check_invariants), and that there is a voter.
 fn check(configuration: &ConfState) -> Result<(), String> {
     let voters: BTreeSet<_> = configuration.voters.iter().collect();
     let outgoing: BTreeSet<_> = configuration.voters_outgoing.iter().collect();

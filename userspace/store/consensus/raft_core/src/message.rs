@@ -1,6 +1,6 @@
-//! Entries, snapshots and messages between the structs of the header and those of raft-rs.
+//! Converts entries, snapshots and messages between the structs of the header and those of raft-rs.
 //!
-//! Inwards everything is copied and checked for what would make raft-rs abort; outwards everything is lent.
+//! Inputs are copied, and checked for values that would make raft-rs abort. Outputs are borrowed.
 use crate::{abi, abi::Bytes, membership};
 use raft::eraftpb::{ConfState, Entry, EntryType, Message, MessageType, Snapshot};
 

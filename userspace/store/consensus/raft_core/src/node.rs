@@ -1,4 +1,4 @@
-//! One node: its life, its inputs and what can be asked about it.
+//! Creates and frees a Raft node, and implements its inputs and queries.
 use crate::abi::{self, Bytes, Outcome};
 use crate::admission::admit;
 use crate::message::{command, message_in};
@@ -18,7 +18,7 @@ pub struct Node {
 }
 
 impl Node {
-    /// Inputs in the middle of a turn would be lost or break raft-rs.
+    /// Inputs between take_ready and advance_append would be lost or break raft-rs.
     pub fn assert_between_turns(&self) {
         assert!(
             self.under_way.is_none(),
@@ -30,7 +30,7 @@ impl Node {
 /// Runs `work` with the node's random generator and its listener as those of this thread.
 ///
 /// # Safety
-/// `node` is null or a node that nobody else uses meanwhile. Null panics.
+/// `node` is null, or the caller has exclusive access to it. Null panics.
 pub unsafe fn inside<R>(node: *mut Node, work: impl FnOnce(&mut Node) -> R) -> R {
     let node = unsafe { required(node, "node") };
     let listener_before = replace_current(node.listener);
@@ -197,7 +197,7 @@ pub unsafe extern "C" fn nw_raft_read_index(node: *mut Node, context: Bytes) -> 
         inside(node, |node| {
             node.assert_between_turns();
             let raft = &node.raw.raft;
-            // raft-rs drops these without a word.
+            // raft-rs drops these silently.
             if raft.state == StateRole::Leader && !raft.commit_to_current_term() {
                 return refuse(Outcome::Dropped, "read: nothing is committed in this term yet");
             }

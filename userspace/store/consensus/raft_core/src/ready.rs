@@ -1,4 +1,4 @@
-//! What a node wants done: the Ready of raft-rs, kept here and lent to the host as flat arrays.
+//! Holds a node's pending work, the Ready of raft-rs, and lends it to the host as flat arrays.
 use crate::message::{configuration_of, entry_out, message_out, snapshot_out};
 use crate::node::{inside, role_of, Node};
 use crate::{abi, abi::Bytes};
@@ -76,7 +76,7 @@ impl Outbox {
             flat.has_commit = 1;
             flat.commit = commit;
         }
-        // They rest on what was persisted a moment ago.
+        // These messages depend on the state that was just persisted.
         self.messages = light.take_messages();
         self.committed = light.take_committed_entries();
         self.entries.clear();

@@ -1,9 +1,9 @@
-//! How the core speaks: an outcome with its words, a line of its log, and the last words of a panic.
+//! Reports the core's errors, log lines and panics to the host.
 use crate::abi::{Bytes, LogLine, Outcome, Storage};
 use raft::Error;
 use std::{cell::Cell, cell::RefCell, ffi::c_void, fmt::Write, panic, sync::Once};
 
-/// Where lines go: the log callback and its context.
+/// The log callback and its context.
 #[derive(Clone, Copy)]
 pub struct Listener {
     line: LogLine,
@@ -30,21 +30,21 @@ impl Listener {
 }
 
 thread_local!(static LAST_ERROR: RefCell<String> = RefCell::new(String::new()));
-// Of the node that this thread is inside of; a panic reports there.
+// The listener of the node that this thread is running. A panic is reported to it.
 thread_local!(static CURRENT: Cell<Option<Listener>> = Cell::new(None));
 
-/// Sets to whom a panic of this thread is reported and returns who it was before.
+/// Sets the listener for this thread's panics, and returns the previous one.
 pub fn replace_current(listener: Option<Listener>) -> Option<Listener> {
     CURRENT.with(|current| current.replace(listener))
 }
 
-/// An outcome other than Ok: its words are kept for nw_raft_last_error.
+/// Returns a failed outcome, and keeps its message for nw_raft_last_error.
 pub fn refuse(outcome: Outcome, why: impl Into<String>) -> Outcome {
     LAST_ERROR.with(|last| *last.borrow_mut() = why.into());
     outcome
 }
 
-/// What raft-rs answered, as an outcome.
+/// Converts a result of raft-rs to an outcome.
 pub fn outcome_of(result: raft::Result<()>) -> Outcome {
     let error = match result {
         Ok(()) => return Outcome::Ok,
@@ -99,7 +99,7 @@ pub fn logger_of(storage: &Storage) -> slog::Logger {
     }
 }
 
-/// From now on a panic tells the listener before it aborts the process; without one it tells standard error.
+/// Reports later panics to the listener, or else to standard error, before the process aborts.
 pub fn install_panic_hook() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
@@ -114,7 +114,7 @@ pub fn install_panic_hook() {
 /// For a pointer of the host that must not be null.
 ///
 /// # Safety
-/// `pointer` is null or points to a T that nobody else uses during 'a.
+/// `pointer` is null, or points to a T to which the caller has exclusive access during 'a.
 pub unsafe fn required<'a, T>(pointer: *mut T, what: &str) -> &'a mut T {
     unsafe { pointer.as_mut() }.unwrap_or_else(|| panic!("{what}: a null pointer"))
 }

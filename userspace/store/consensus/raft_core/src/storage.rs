@@ -1,7 +1,7 @@
-//! The host's log and state, through its callbacks, as raft-rs wants to see them.
+//! Implements the Storage of raft-rs on the host's callbacks.
 //!
-//! A storage that fails is never papered over: the process ends here (fail-stop), because raft-rs would in places take
-//! any error for "compacted" and carry on.
+//! A storage failure ends the process (fail-stop), because raft-rs would in places treat any error as
+//! "compacted" and continue.
 use crate::{abi, abi::Bytes, membership, message};
 use raft::eraftpb::{ConfState, Entry, HardState, Snapshot};
 use raft::{Error, GetEntriesContext, RaftState, Result, Storage, StorageError};

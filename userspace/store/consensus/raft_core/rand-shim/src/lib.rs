@@ -1,7 +1,8 @@
-//! The one call that raft-rs makes into `rand`, `thread_rng().gen_range(low..high)`, from a state that the caller owns.
+//! Implements the one call that raft-rs makes into `rand`, `thread_rng().gen_range(low..high)`, on a state
+//! that the caller owns.
 //!
-//! SplitMix64 (Steele, Lea, Flood 2014): every state is a good one, so any seed will do. Election timeouts need to
-//! differ between nodes, not to be unpredictable.
+//! It uses SplitMix64 (Steele, Lea, Flood 2014), which accepts any seed. Election timeouts need to differ
+//! between nodes, not to be unpredictable.
 use std::{cell::Cell, ops::Range};
 
 thread_local!(static STATE: Cell<u64> = Cell::new(0));
