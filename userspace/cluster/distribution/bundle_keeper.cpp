@@ -6,7 +6,7 @@
 
 namespace neuwerk::distribution {
 
-void BundleKeeper::restore(const Enforce &enforce)
+void BundleManager::restore(const Enforce &enforce)
 {
 	const auto note = [&](const std::string &error) {
 		if (read_error_.empty())
@@ -17,7 +17,7 @@ void BundleKeeper::restore(const Enforce &enforce)
 		key_ = cache_.signing_key()
 			       .or_else([&](const Error &error) { note(error.what); })
 			       .value_or("");
-	for (int age = 0; age <= BundleCache::history_count && !in_force_; age++) {
+	for (int age = 0; age <= BundleCache::history_count && !active_; age++) {
 		const auto wire = cache_.load(age);
 		if (!wire) {
 			if (wire.error().kind != ErrorKind::not_found)
@@ -31,12 +31,12 @@ void BundleKeeper::restore(const Enforce &enforce)
 	if (has_former_signature_)
 		note("the cached policy is signed by a former key; it stays active until a parent sends "
 		     "another");
-	saved_ = in_force_;
+	saved_ = active_;
 }
 
-std::shared_ptr<const Bundle> BundleKeeper::find_bundle(std::uint64_t hash) const
+std::shared_ptr<const Bundle> BundleManager::find_bundle(std::uint64_t hash) const
 {
-	for (const auto &held : {in_force_, stable_})
+	for (const auto &held : {active_, stable_})
 		if (held && held->manifest.release().hash() == hash)
 			return held;
 	for (int age = 1; age <= BundleCache::history_count; age++)
@@ -46,7 +46,7 @@ std::shared_ptr<const Bundle> BundleKeeper::find_bundle(std::uint64_t hash) cons
 	return nullptr;
 }
 
-Checked<> BundleKeeper::restore_one(const v1::SignedBundle &wire, const Enforce &enforce)
+Checked<> BundleManager::restore_one(const v1::SignedBundle &wire, const Enforce &enforce)
 {
 	auto bundle = verify_bundle(wire, key_);
 	const bool is_former = !bundle;
@@ -61,10 +61,10 @@ Checked<> BundleKeeper::restore_one(const v1::SignedBundle &wire, const Enforce 
 		floor_ = bundle->manifest.release();
 	if (!bundle->wire.compiled().empty() && !unpack_bundle(*bundle))
 		bundle->wire.clear_compiled(); // the document is enough
-	return put_in_force(std::move(*bundle), enforce).map([&] { has_former_signature_ = is_former; });
+	return activate(std::move(*bundle), enforce).map([&] { has_former_signature_ = is_former; });
 }
 
-Checked<> BundleKeeper::check_age(const v1::Manifest &manifest, std::int64_t now_ms) const
+Checked<> BundleManager::check_age(const v1::Manifest &manifest, std::int64_t now_ms) const
 {
 	const v1::Release &release = manifest.release();
 	if (order(release, floor_) < 0)
@@ -79,38 +79,38 @@ Checked<> BundleKeeper::check_age(const v1::Manifest &manifest, std::int64_t now
 	return {};
 }
 
-Checked<> BundleKeeper::put_in_force(Bundle bundle, const Enforce &enforce)
+Checked<> BundleManager::activate(Bundle bundle, const Enforce &enforce)
 {
 	const auto content = unpack_bundle(bundle);
 	if (!content)
 		return tl::unexpected(content.error());
 	const v1::Release &release = bundle.manifest.release();
-	const bool is_renewal = in_force_ && order(release, in_force_->manifest.release()) == 0 &&
-				release.hash() == in_force_->manifest.release().hash();
+	const bool is_renewal = active_ && order(release, active_->manifest.release()) == 0 &&
+				release.hash() == active_->manifest.release().hash();
 	if (!is_renewal)
 		if (const auto enforced = enforce(bundle.manifest, *content); !enforced)
 			return refusal(code::not_loadable, enforced.error().what);
 	stable_ = bundle.manifest.stable_hash() != 0 ? find_bundle(bundle.manifest.stable_hash()) : nullptr;
-	in_force_ = std::make_shared<const Bundle>(std::move(bundle));
+	active_ = std::make_shared<const Bundle>(std::move(bundle));
 	return {};
 }
 
-Checked<> BundleKeeper::adopt(v1::SignedBundle wire, const std::string &new_key, std::int64_t now_ms,
-			      const Enforce &enforce)
+Checked<> BundleManager::adopt(v1::SignedBundle wire, const std::string &new_key, std::int64_t now_ms,
+			       const Enforce &enforce)
 {
 	const std::string key = new_key.empty() || is_key_configured_ ? key_ : new_key;
 	auto bundle = verify_bundle(std::move(wire), key);
 	if (!bundle)
 		return tl::unexpected(bundle.error());
-	if (bundle->wire.document().empty() && in_force_) {
-		bundle->wire.set_document(in_force_->wire.document());
-		if (bundle->manifest.compiled().sha256() == in_force_->manifest.compiled().sha256())
-			bundle->wire.set_compiled(in_force_->wire.compiled());
+	if (bundle->wire.document().empty() && active_) {
+		bundle->wire.set_document(active_->wire.document());
+		if (bundle->manifest.compiled().sha256() == active_->manifest.compiled().sha256())
+			bundle->wire.set_compiled(active_->wire.compiled());
 	}
 	const v1::Release release = bundle->manifest.release();
 	auto adopted = check_age(bundle->manifest, now_ms);
 	if (adopted)
-		adopted = put_in_force(std::move(*bundle), enforce);
+		adopted = activate(std::move(*bundle), enforce);
 	if (!adopted) {
 		*adopted.error().mutable_release() = release;
 		return adopted;
@@ -121,20 +121,20 @@ Checked<> BundleKeeper::adopt(v1::SignedBundle wire, const std::string &new_key,
 	return {};
 }
 
-void BundleKeeper::direct(const v1::Directives &directives)
+void BundleManager::direct(const v1::Directives &directives)
 {
 	are_directives_saved_ &= directives.SerializeAsString() == directives_.SerializeAsString();
 	directives_ = directives;
 }
 
-void BundleKeeper::save(std::int64_t now_ms)
+void BundleManager::save(std::int64_t now_ms)
 {
 	Result<> written;
-	if (saved_ != in_force_) {
+	if (saved_ != active_) {
 		written = cache_.pin_signing_key(key_).and_then(
-			[&] { return cache_.save(*in_force_, saved_.get(), now_ms); });
+			[&] { return cache_.save(*active_, saved_.get(), now_ms); });
 		if (written) {
-			saved_ = in_force_;
+			saved_ = active_;
 			read_error_.clear();
 		}
 	}

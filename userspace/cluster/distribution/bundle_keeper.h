@@ -14,10 +14,10 @@ namespace neuwerk::distribution {
 // Must be atomic: after an error, the previous policy is still active.
 using Enforce = std::function<Result<>(const v1::Manifest &, const Content &)>;
 
-class BundleKeeper {
+class BundleManager {
 public:
 	// An empty `signing_key` selects the key that is pinned in the cache, now or later.
-	BundleKeeper(BundleCache cache, std::string signing_key)
+	BundleManager(BundleCache cache, std::string signing_key)
 	    : cache_(std::move(cache)), key_(std::move(signing_key)), is_key_configured_(!key_.empty())
 	{
 	}
@@ -32,9 +32,9 @@ public:
 	// Writes unsaved changes to the cache. A full disk does not prevent a policy from being enforced.
 	void save(std::int64_t now_ms);
 
-	[[nodiscard]] const std::shared_ptr<const Bundle> &in_force() const
+	[[nodiscard]] const std::shared_ptr<const Bundle> &active_bundle() const
 	{
-		return in_force_;
+		return active_;
 	}
 	// Returns the bundle that the active one replaces in a staged roll-out, if this node has it.
 	[[nodiscard]] const std::shared_ptr<const Bundle> &stable() const
@@ -72,13 +72,13 @@ private:
 	[[nodiscard]] Checked<> restore_one(const v1::SignedBundle &wire, const Enforce &enforce);
 	[[nodiscard]] std::shared_ptr<const Bundle> find_bundle(std::uint64_t hash) const;
 	[[nodiscard]] Checked<> check_age(const v1::Manifest &manifest, std::int64_t now_ms) const;
-	[[nodiscard]] Checked<> put_in_force(Bundle bundle, const Enforce &enforce);
+	[[nodiscard]] Checked<> activate(Bundle bundle, const Enforce &enforce);
 
 	BundleCache cache_;
 	std::string key_;
 	bool is_key_configured_, has_former_signature_ = false;
 	v1::Release floor_; // the newest release that was ever active, according to the cache
-	std::shared_ptr<const Bundle> in_force_, saved_, stable_;
+	std::shared_ptr<const Bundle> active_, saved_, stable_;
 	v1::Directives directives_;
 	bool are_directives_saved_ = true;
 	std::string read_error_, write_error_;

@@ -104,7 +104,7 @@ void Distributor::connect(Stream &stream, v1::Connect &connect)
 	send_trust(stream);
 	*connect.mutable_node() = node->node();
 	lists_.add(stream.id, connect, [link = stream.link](Frame frame) { link->send(std::move(frame)); });
-	enqueue(stream, newcomers_);
+	enqueue(stream, new_nodes_);
 }
 
 void Distributor::take_report(Stream &stream, v1::Report &report, bool is_answer)
@@ -245,16 +245,16 @@ void Distributor::sweep(Instant now)
 		if (has_new_limit && !stream.node_id.empty())
 			send_welcome(stream);
 		const Duration waited = now - stream.since;
-		if (waited >= limits_.window_patience)
+		if (waited >= limits_.window_timeout)
 			window_bytes_ -= std::exchange(stream.window_bytes, 0);
-		if (stream.node_id.empty() && waited >= limits_.connect_patience)
+		if (stream.node_id.empty() && waited >= limits_.connect_timeout)
 			end(stream, {StatusCode::deadline_exceeded, "no ConnectRequest came"});
 		else if (stream.push == Stream::Push::unanswered && waited >= limits_.answer_patience)
 			end(stream, {StatusCode::deadline_exceeded, "the last bundle was never answered"});
 		else if (stream.retry_at && now >= *stream.retry_at)
-			enqueue(stream, newcomers_);
+			enqueue(stream, new_nodes_);
 	}
-	for (auto *queue : {&queue_, &newcomers_})
+	for (auto *queue : {&queue_, &new_nodes_})
 		std::erase_if(*queue, [&](StreamId id) { return !streams_.contains(id); });
 	fleet_.forget_old(now);
 	observations_.keep_only(fleet_);

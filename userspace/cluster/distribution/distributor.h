@@ -33,10 +33,10 @@ struct DistributorLimits {
 	Duration coalescing = std::chrono::milliseconds(200); // between two offers that are pushed
 	std::uint32_t newcomers_per_second = 200;             // bundles for nodes that connect without one
 	// TLS copies a frame for each stream, so this limits the bytes in flight. An unanswered bundle
-	// occupies the window for at most window_patience.
+	// occupies the window for at most window_timeout.
 	std::size_t window_bytes = std::size_t{32} << 20;
-	Duration window_patience = std::chrono::seconds(2);
-	Duration connect_patience = std::chrono::seconds(10);
+	Duration window_timeout = std::chrono::seconds(2);
+	Duration connect_timeout = std::chrono::seconds(10);
 	Duration answer_patience = std::chrono::minutes(30);
 	// A refused bundle is sent again, because the cause may be temporary. The delay doubles.
 	Duration first_retry = std::chrono::seconds(30), longest_retry = std::chrono::hours(1);
@@ -143,9 +143,9 @@ private:
 	std::deque<std::string> request_order_;
 	v1::Welcome welcome_;
 	Offer offer_, next_offer_;
-	std::deque<StreamId> queue_, newcomers_; // each sweep removes the streams that have ended
+	std::deque<StreamId> queue_, new_nodes_; // each sweep removes the streams that have ended
 	std::size_t window_bytes_ = 0;
-	Instant offer_due_ = Instant::min(), newcomer_due_ = Instant::min(), sweep_due_ = Instant::min();
+	Instant offer_due_ = Instant::min(), new_node_due_ = Instant::min(), sweep_due_ = Instant::min();
 	std::optional<Instant> pushing_since_;
 	DistributorNumbers numbers_;
 };

@@ -56,10 +56,10 @@ void Distributor::pump()
 	while (!queue_.empty() && has_room())
 		(void)send_next(queue_);
 	const Instant now = clock_.now();
-	newcomer_due_ = std::max(newcomer_due_, now - second); // a token bucket with a burst of one second
-	while (!newcomers_.empty() && has_room() && newcomer_due_ < now)
-		if (send_next(newcomers_))
-			newcomer_due_ += second / limits_.newcomers_per_second;
+	new_node_due_ = std::max(new_node_due_, now - second); // a token bucket with a burst of one second
+	while (!new_nodes_.empty() && has_room() && new_node_due_ < now)
+		if (send_next(new_nodes_))
+			new_node_due_ += second / limits_.newcomers_per_second;
 }
 
 bool Distributor::send_next(std::deque<StreamId> &queue)

@@ -84,7 +84,7 @@ v1::FleetNode *FleetTable::heard(const std::string &node_id, Instant now)
 
 v1::FleetNode &FleetTable::edit(const std::string &node_id)
 {
-	news_.insert(node_id);
+	updated_.insert(node_id);
 	return rows_.at(node_id).node;
 }
 
@@ -127,7 +127,7 @@ void FleetTable::relayed(v1::FleetNode node, const std::string &relay, Instant n
 	node.clear_key_mismatch();
 	rows_[id].node = std::move(node);
 	rows_[id].heard = heard;
-	news_.insert(id);
+	updated_.insert(id);
 }
 
 void FleetTable::note_clone(const v1::NodeFacts &clone, Instant now)
@@ -142,7 +142,7 @@ void FleetTable::forget_if_stale(const std::string &node_id, Instant now)
 	const auto found = rows_.find(node_id);
 	if (found == rows_.end() || found->second.has_stream() || !is_stale(found->second.at(now)))
 		return;
-	news_.erase(node_id);
+	updated_.erase(node_id);
 	rows_.erase(found);
 }
 
@@ -151,7 +151,7 @@ void FleetTable::forget_heard_before(Instant time)
 	std::erase_if(rows_, [&](const auto &entry) {
 		const bool goes = !entry.second.has_stream() && entry.second.heard < time;
 		if (goes)
-			news_.erase(entry.first);
+			updated_.erase(entry.first);
 		return goes;
 	});
 }
@@ -185,10 +185,11 @@ std::size_t FleetTable::stale_count(Instant now) const
 v1::Fleet FleetTable::take_news(Instant now)
 {
 	v1::Fleet fleet;
-	for (std::size_t count = 0; count < behind_batch_count && !news_.empty(); count++) {
-		const auto next = news_.upper_bound(told_last_);
-		told_last_ = std::move(news_.extract(next == news_.end() ? news_.begin() : next).value());
-		*fleet.add_nodes() = rows_.at(told_last_).at(now);
+	for (std::size_t count = 0; count < behind_batch_count && !updated_.empty(); count++) {
+		const auto next = updated_.upper_bound(last_sent_);
+		last_sent_ =
+			std::move(updated_.extract(next == updated_.end() ? updated_.begin() : next).value());
+		*fleet.add_nodes() = rows_.at(last_sent_).at(now);
 	}
 	return fleet;
 }
@@ -196,7 +197,7 @@ v1::Fleet FleetTable::take_news(Instant now)
 void FleetTable::make_all_news()
 {
 	for (const auto &[id, row] : rows_)
-		news_.insert(id);
+		updated_.insert(id);
 }
 
 } // namespace neuwerk::distribution

@@ -68,8 +68,8 @@ private:
 	void forget_heard_before(Instant time);
 
 	std::map<std::string, Row> rows_;
-	std::set<std::string> news_;
-	std::string told_last_; // updates are sent round-robin, so no node starves
+	std::set<std::string> updated_;
+	std::string last_sent_; // updates are sent round-robin, so no node starves
 };
 
 } // namespace neuwerk::distribution

@@ -20,19 +20,19 @@ std::string clipped(const std::string &detail, std::size_t limit_bytes = Subscri
 
 } // namespace
 
-Subscriber::Subscriber(Parts parts)
-    : parts_(std::move(parts)), order_(parts_.node.node_id(), parts_.dial), trust_(parts_.keeper.cache()),
-      started_(parts_.clock.now())
+Subscriber::Subscriber(Parts deps)
+    : deps_(std::move(deps)), order_(deps_.node.node_id(), deps_.dial), trust_(deps_.keeper.cache()),
+      started_(deps_.clock.now())
 {
-	parts_.node.set_is_relay(parts_.relay != nullptr);
-	status_.cut_off_since = parts_.clock.now();
-	parts_.keeper.restore(metered());
-	if (v1::TrafficBaseline saved; saved.ParseFromString(parts_.keeper.cache().read_file(baseline_file)))
+	deps_.node.set_is_relay(deps_.relay != nullptr);
+	status_.cut_off_since = deps_.clock.now();
+	deps_.keeper.restore(metered());
+	if (v1::TrafficBaseline saved; saved.ParseFromString(deps_.keeper.cache().read_file(baseline_file)))
 		denials_.restore(saved);
 	is_baseline_saved_ = true;
-	trust_.restore(parts_.keeper.key());
+	trust_.restore(deps_.keeper.key());
 	status_.trust = trust_.list();
-	status_.report.set_cache_error(clipped(parts_.keeper.cache_error()));
+	status_.report.set_cache_error(clipped(deps_.keeper.cache_error()));
 	fresh_report();
 	pass_on_welcome();
 	pass_on_bundle();
@@ -41,9 +41,9 @@ Subscriber::Subscriber(Parts parts)
 Enforce Subscriber::metered()
 {
 	return [this](const v1::Manifest &manifest, const Content &content) {
-		return parts_.enforce(manifest, content).map([&] {
-			in_force_since_ = parts_.clock.now();
-			denials_.changed(in_force_since_, parts_.vitals().traffic, manifest);
+		return deps_.enforce(manifest, content).map([&] {
+			active_since_ = deps_.clock.now();
+			denials_.changed(active_since_, deps_.vitals().traffic, manifest);
 			is_baseline_saved_ = false;
 			status_.report.clear_traffic();
 		});
@@ -53,39 +53,39 @@ Enforce Subscriber::metered()
 v1::Report Subscriber::fresh_report()
 {
 	v1::Report &report = status_.report;
-	const Instant now = parts_.clock.now();
-	const Vitals vitals = parts_.vitals();
-	status_.active = parts_.keeper.in_force();
-	status_.stable = parts_.keeper.stable();
+	const Instant now = deps_.clock.now();
+	const Vitals vitals = deps_.vitals();
+	status_.active = deps_.keeper.active_bundle();
+	status_.stable = deps_.keeper.stable();
 	if (const auto &bundle = status_.active) {
 		*report.mutable_release() = bundle->manifest.release();
 		report.set_valid_until_ms(bundle->manifest.valid_until_ms());
-		report.set_in_force_ms(in_ms(now - in_force_since_));
+		report.set_in_force_ms(in_ms(now - active_since_));
 	}
 	denials_.sample(now, vitals.traffic);
 	denials_.fill(report);
 	report.set_uptime_ms(in_ms(now - started_));
-	report.set_signing_key(parts_.keeper.key());
-	report.set_is_key_configured(parts_.keeper.is_key_configured());
+	report.set_signing_key(deps_.keeper.key());
+	report.set_is_key_configured(deps_.keeper.is_key_configured());
 	report.set_is_adoptable(is_adoptable());
 	report.set_hostname_fault(clipped(vitals.hostname_fault, remark_limit_bytes));
 	*report.mutable_certificate() = vitals.certificate;
 	report.set_rules(vitals.rules);
 	report.set_active_connections(vitals.active_connections);
 	report.set_is_draining(
-		std::ranges::binary_search(parts_.keeper.directives().drained(), parts_.node.node_id()));
-	heartbeat_due_ = now + std::chrono::milliseconds(parts_.node.heartbeat_ms());
+		std::ranges::binary_search(deps_.keeper.directives().drained(), deps_.node.node_id()));
+	heartbeat_due_ = now + std::chrono::milliseconds(deps_.node.heartbeat_ms());
 	v1::Report sent = report;
-	if (parts_.keeper.has_former_signature()) // The versions of two signers cannot be compared.
+	if (deps_.keeper.has_former_signature()) // The versions of two signers cannot be compared.
 		sent.clear_release();
 	return sent;
 }
 
 void Subscriber::report_observations(v1::Observations observations)
 {
-	observations.set_node_id(parts_.node.node_id());
+	observations.set_node_id(deps_.node.node_id());
 	if (!observations_ || observations_->SerializeAsString() != observations.SerializeAsString())
-		observations_due_ = parts_.clock.now();
+		observations_due_ = deps_.clock.now();
 	observations_ = std::move(observations);
 }
 
@@ -94,13 +94,13 @@ void Subscriber::report_lost_name(const v1::Release &release, const std::string 
 	if (order(release, status_.report.release()) != 0)
 		return;
 	status_.report.mutable_traffic()->set_lost_name(clipped(name, remark_limit_bytes));
-	heartbeat_due_ = parts_.clock.now();
+	heartbeat_due_ = deps_.clock.now();
 }
 
 void Subscriber::request_intermediate(const std::string &request)
 {
 	v1::IntermediateRequest own;
-	own.set_node_id(parts_.node.node_id());
+	own.set_node_id(deps_.node.node_id());
 	own.set_request(request);
 	send_request(std::move(own));
 }
@@ -111,21 +111,21 @@ void Subscriber::send_request(v1::IntermediateRequest request)
 		return;
 	v1::NodeMessage message;
 	*message.mutable_intermediate_request() = std::move(request);
-	parts_.uplink.send(std::move(message));
+	deps_.uplink.send(std::move(message));
 }
 
 void Subscriber::report_interception(const std::string &ca_fingerprint, const std::string &fault)
 {
 	status_.report.set_interception_ca(clipped(ca_fingerprint, remark_limit_bytes));
 	status_.report.set_interception_fault(clipped(fault, interception_fault_limit_bytes));
-	heartbeat_due_ = parts_.clock.now();
+	heartbeat_due_ = deps_.clock.now();
 }
 
 void Subscriber::tick()
 {
-	const Instant now = parts_.clock.now();
+	const Instant now = deps_.clock.now();
 	if (denials_.wants_sample(now))
-		denials_.sample(now, parts_.vitals().traffic);
+		denials_.sample(now, deps_.vitals().traffic);
 	if (now >= save_due_)
 		save();
 	if (deferred_ && now >= deferred_due_)
@@ -133,34 +133,34 @@ void Subscriber::tick()
 	if (target_ && !welcome_ && now - dialled_ >= dial_patience)
 		leave("no answer");
 	else if (welcome_ && !target_->is_neighbour && status_.cut_off_since && order_.has_choice() &&
-		 now - std::max(dialled_, *status_.cut_off_since) >= cut_off_patience)
+		 now - std::max(dialled_, *status_.cut_off_since) >= cut_off_timeout)
 		leave("it is cut off from the cluster");
-	else if (distrusted_since_ && order_.has_choice() && now - *distrusted_since_ >= distrust_patience)
+	else if (distrusted_since_ && order_.has_choice() && now - *distrusted_since_ >= distrust_timeout)
 		leave("its bundle was refused");
 	if (!target_)
 		dial(now);
-	else if (welcome_ && !parts_.uplink.is_congested())
+	else if (welcome_ && !deps_.uplink.is_congested())
 		speak(now);
 }
 
 void Subscriber::dial(Instant now)
 {
-	target_ = order_.next(now, parts_.keeper.in_force() != nullptr);
+	target_ = order_.next(now, deps_.keeper.active_bundle() != nullptr);
 	if (!target_)
 		return;
-	dialled_ = parts_.clock.now(); // DNS may have taken long
+	dialled_ = deps_.clock.now(); // DNS may have taken long
 	observations_due_ = now;
 	if (!target_->is_neighbour)
 		status_.address = target_->address;
 	v1::NodeMessage message;
-	*message.mutable_connect()->mutable_node() = parts_.node;
+	*message.mutable_connect()->mutable_node() = deps_.node;
 	*message.mutable_connect()->mutable_report() = fresh_report();
 	if (!target_->is_neighbour)
 		lists_.describe(*message.mutable_connect());
-	parts_.uplink.dial(target_->address);
-	parts_.uplink.send(std::move(message));
-	if (parts_.relay)
-		parts_.relay->make_all_news();
+	deps_.uplink.dial(target_->address);
+	deps_.uplink.send(std::move(message));
+	if (deps_.relay)
+		deps_.relay->make_all_news();
 }
 
 void Subscriber::speak(Instant now)
@@ -168,23 +168,23 @@ void Subscriber::speak(Instant now)
 	if (now >= heartbeat_due_) {
 		v1::NodeMessage message;
 		*message.mutable_heartbeat() = fresh_report();
-		parts_.uplink.send(std::move(message));
+		deps_.uplink.send(std::move(message));
 	}
 	if (auto changed = welcome_->offers_lists() ? lists_.own_change() : std::nullopt)
 		send_lists_report(std::move(*changed));
-	v1::NodeMessage news;
-	if (parts_.relay)
-		*news.mutable_behind() = parts_.relay->take_news();
-	const int news_count = news.behind().nodes_size();
-	if (news_count != 0)
-		parts_.uplink.send(std::move(news));
+	v1::NodeMessage updates;
+	if (deps_.relay)
+		*updates.mutable_behind() = deps_.relay->take_news();
+	const int update_count = updates.behind().nodes_size();
+	if (update_count != 0)
+		deps_.uplink.send(std::move(updates));
 	// The parent drops the observations and requests of a node that it does not know yet.
-	if (std::cmp_greater_equal(news_count, behind_batch_count))
+	if (std::cmp_greater_equal(update_count, behind_batch_count))
 		return;
 	if (status_.finding_limit != 0)
 		send_observations(now);
-	for (int count = 0; parts_.relay && count < relayed_requests_count; count++)
-		if (auto request = parts_.relay->take_intermediate_request())
+	for (int count = 0; deps_.relay && count < relayed_requests_count; count++)
+		if (auto request = deps_.relay->take_intermediate_request())
 			send_request(std::move(*request));
 }
 
@@ -197,14 +197,14 @@ void Subscriber::send_observations(Instant now)
 			observations.clear_rule_hits();
 		v1::NodeMessage message;
 		*message.mutable_observations() = std::move(observations);
-		parts_.uplink.send(std::move(message));
+		deps_.uplink.send(std::move(message));
 	};
 	if (observations_ && now >= observations_due_) {
 		observations_due_ = now + observations_repeat;
 		send(*observations_);
 	}
-	for (int count = 0; parts_.relay && count < relayed_observations_count; count++) {
-		auto relayed = parts_.relay->take_observations();
+	for (int count = 0; deps_.relay && count < relayed_observations_count; count++) {
+		auto relayed = deps_.relay->take_observations();
 		if (!relayed)
 			break;
 		send(std::move(*relayed));
@@ -225,22 +225,22 @@ void Subscriber::received(v1::ControlMessage message)
 		take(std::move(*message.mutable_bundle()));
 	else if (message.has_lists() && status_.is_connected)
 		take_lists(message.lists());
-	else if (is_intermediate && message.intermediate().node_id() == parts_.node.node_id())
+	else if (is_intermediate && message.intermediate().node_id() == deps_.node.node_id())
 		status_.intermediate = std::make_shared<const v1::IntermediateAnswer>(message.intermediate());
-	else if (is_intermediate && parts_.relay)
-		parts_.relay->send_intermediate(message.intermediate());
+	else if (is_intermediate && deps_.relay)
+		deps_.relay->send_intermediate(message.intermediate());
 }
 
 // A node without a key trusts the same one as for its first bundle.
 void Subscriber::take_lists(const v1::ListsUpdate &update)
 {
-	const std::string &key = parts_.keeper.key().empty() ? welcome_->signing_key() : parts_.keeper.key();
-	auto taken = lists_.take(update, key, trust_.is_control_plane(parts_.uplink.parent_key()));
+	const std::string &key = deps_.keeper.key().empty() ? welcome_->signing_key() : deps_.keeper.key();
+	auto taken = lists_.take(update, key, trust_.is_control_plane(deps_.uplink.parent_key()));
 	const bool is_forged = !taken && taken.error().kind == ErrorKind::corrupt && !key.empty();
 	status_.lists_error = is_forged ? taken.error().what : "";
 	send_lists_report(lists_.report(update.kind(), !taken));
-	if (taken && parts_.relay)
-		parts_.relay->offer_lists(std::move(*taken));
+	if (taken && deps_.relay)
+		deps_.relay->offer_lists(std::move(*taken));
 	if (deferred_)
 		take(*deferred_);
 }
@@ -249,7 +249,7 @@ void Subscriber::send_lists_report(v1::ListsReport report)
 {
 	v1::NodeMessage message;
 	*message.mutable_lists_report() = std::move(report);
-	parts_.uplink.send(std::move(message));
+	deps_.uplink.send(std::move(message));
 }
 
 void Subscriber::welcomed(v1::Welcome welcome)
@@ -264,9 +264,9 @@ void Subscriber::welcomed(v1::Welcome welcome)
 	}
 	// The parent's depth may have grown since it accepted the stream. This check also breaks a relay
 	// loop.
-	if (const auto too_deep = check_depth(welcome.depth(), parts_.node.is_relay()))
+	if (const auto too_deep = check_depth(welcome.depth(), deps_.node.is_relay()))
 		return leave(too_deep->what);
-	if (welcome.is_cut_off() && !welcome.has_bundle() && !parts_.keeper.in_force())
+	if (welcome.is_cut_off() && !welcome.has_bundle() && !deps_.keeper.active_bundle())
 		return leave("it has no policy, and is cut off from the cluster");
 	depth_ = welcome.depth() + 1;
 	status_.is_connected = true;
@@ -281,7 +281,7 @@ void Subscriber::welcomed(v1::Welcome welcome)
 // A parent that is cut off or newly installed may know less than this node, so its directives are ignored.
 void Subscriber::apply_welcome()
 {
-	const std::string &ours = parts_.keeper.key(), &theirs = welcome_->signing_key();
+	const std::string &ours = deps_.keeper.key(), &theirs = welcome_->signing_key();
 	status_.has_foreign_parent = !ours.empty() && !theirs.empty() && ours != theirs;
 	status_.has_current_scopes =
 		!status_.has_foreign_parent && (!welcome_->is_cut_off() || welcome_->depth() == 0);
@@ -290,11 +290,11 @@ void Subscriber::apply_welcome()
 		status_.interception_ca = welcome_->interception_ca().fingerprint();
 	if (!welcome_->is_cut_off() && !status_.has_foreign_parent) {
 		status_.cut_off_since.reset();
-		parts_.keeper.direct(welcome_->directives());
+		deps_.keeper.direct(welcome_->directives());
 	} else if (!status_.cut_off_since) {
-		status_.cut_off_since = parts_.clock.now();
+		status_.cut_off_since = deps_.clock.now();
 	}
-	heartbeat_due_ = parts_.clock.now();
+	heartbeat_due_ = deps_.clock.now();
 	apply_trust();
 	pass_on_welcome();
 }
@@ -302,40 +302,40 @@ void Subscriber::apply_welcome()
 void Subscriber::apply_trust()
 {
 	auto list = offered_trust_ && !status_.cut_off_since
-			    ? verify_trust_list(*offered_trust_, parts_.keeper.key())
+			    ? verify_trust_list(*offered_trust_, deps_.keeper.key())
 			    : std::nullopt;
 	if (!list)
 		return;
 	// Only a control plane may go back to an older list, as it does after a restore.
-	const std::string sender = parts_.uplink.parent_key();
+	const std::string sender = deps_.uplink.parent_key();
 	if (trust_.is_newer_than(*list) && !trust_.is_control_plane(sender))
 		return;
 	if (trust_.list() && has_lost_revocations(*trust_.list(), *list)) {
 		lost_trust_ = trust_.wire();
-		lost_trust_until_ = parts_.clock.now() + lost_trust_repeat;
+		lost_trust_until_ = deps_.clock.now() + lost_trust_repeat;
 	}
-	if (parts_.clock.now() < lost_trust_until_) {
+	if (deps_.clock.now() < lost_trust_until_) {
 		v1::NodeMessage message;
 		*message.mutable_lost_trust() = lost_trust_;
-		parts_.uplink.send(std::move(message));
+		deps_.uplink.send(std::move(message));
 	}
 	trust_.replace(*std::exchange(offered_trust_, std::nullopt), std::move(*list));
 	status_.trust = trust_.list();
-	if (parts_.relay)
-		parts_.relay->offer_trust(trust_.wire());
+	if (deps_.relay)
+		deps_.relay->offer_trust(trust_.wire());
 }
 
 // The CA also certifies relays and data planes. Only a signed trust list shows which TLS key belongs to a
 // control plane.
 bool Subscriber::is_adoptable() const
 {
-	return status_.has_foreign_parent && !parts_.keeper.is_key_configured() &&
-	       trust_.is_control_plane(parts_.uplink.parent_key());
+	return status_.has_foreign_parent && !deps_.keeper.is_key_configured() &&
+	       trust_.is_control_plane(deps_.uplink.parent_key());
 }
 
 void Subscriber::take(v1::SignedBundle wire)
 {
-	const bool takes_key = parts_.keeper.key().empty() || (welcome_->adopts() && is_adoptable());
+	const bool takes_key = deps_.keeper.key().empty() || (welcome_->adopts() && is_adoptable());
 	deferred_.reset();
 	status_.deferral.clear();
 	const auto enforce = [this](const v1::Manifest &manifest, const Content &content) {
@@ -344,10 +344,10 @@ void Subscriber::take(v1::SignedBundle wire)
 		});
 	};
 	auto adopted =
-		parts_.keeper.adopt(wire, takes_key ? welcome_->signing_key() : "", parts_.now_ms(), enforce);
+		deps_.keeper.adopt(wire, takes_key ? welcome_->signing_key() : "", deps_.now_ms(), enforce);
 	if (!status_.deferral.empty() && !target_->is_neighbour) { // A refusal would abort a roll-out.
 		deferred_ = std::move(wire);
-		deferred_due_ = parts_.clock.now() + deferral_retry;
+		deferred_due_ = deps_.clock.now() + deferral_retry;
 		return;
 	}
 	status_.deferral.clear();
@@ -365,11 +365,11 @@ void Subscriber::take(v1::SignedBundle wire)
 		adopted.error().set_detail(clipped(adopted.error().detail()));
 		*status_.report.mutable_refusal() = adopted.error();
 		if (adopted.error().code() != code::not_loadable)
-			distrusted_since_ = parts_.clock.now();
+			distrusted_since_ = deps_.clock.now();
 	}
 	v1::NodeMessage message;
 	*message.mutable_answer() = fresh_report();
-	parts_.uplink.send(std::move(message));
+	deps_.uplink.send(std::move(message));
 	if (target_->is_neighbour)
 		leave("a neighbour is asked for one bundle only");
 }
@@ -378,25 +378,25 @@ void Subscriber::save()
 {
 	Result<> written = trust_.save();
 	if (written && !is_baseline_saved_)
-		written = parts_.keeper.cache()
+		written = deps_.keeper.cache()
 				  .write_file(baseline_file, denials_.baseline().SerializeAsString())
 				  .map([this] { is_baseline_saved_ = true; });
-	parts_.keeper.save(parts_.now_ms());
-	const std::string &error = parts_.keeper.cache_error();
+	deps_.keeper.save(deps_.now_ms());
+	const std::string &error = deps_.keeper.cache_error();
 	status_.report.set_cache_error(clipped(written || !error.empty() ? error : written.error().what));
-	save_due_ = parts_.clock.now() + save_retry;
+	save_due_ = deps_.clock.now() + save_retry;
 }
 
 void Subscriber::leave(const std::string &why)
 {
-	parts_.uplink.hang_up();
+	deps_.uplink.hang_up();
 	ended({StatusCode::unavailable, why});
 	order_.pass_over();
 }
 
 void Subscriber::ended(const Status &status)
 {
-	const Instant now = parts_.clock.now();
+	const Instant now = deps_.clock.now();
 	if (!target_->is_neighbour) {
 		status_.last_error = clipped(text(name_of(status.code), ": ", status.what));
 		status_.is_about_certificates = status.is_about_certificates;
@@ -422,21 +422,21 @@ void Subscriber::ended(const Status &status)
 
 void Subscriber::pass_on_bundle()
 {
-	if (const auto &bundle = parts_.keeper.in_force(); bundle && parts_.relay)
-		parts_.relay->offer({std::make_shared<const Payload>(*bundle)});
+	if (const auto &bundle = deps_.keeper.active_bundle(); bundle && deps_.relay)
+		deps_.relay->offer({std::make_shared<const Payload>(*bundle)});
 }
 
 void Subscriber::pass_on_welcome()
 {
-	if (!parts_.relay)
+	if (!deps_.relay)
 		return;
 	v1::Welcome welcome;
 	welcome.set_depth(depth_);
 	welcome.set_finding_limit(status_.finding_limit);
 	welcome.set_is_cut_off(status_.cut_off_since.has_value());
-	*welcome.mutable_directives() = parts_.keeper.directives();
-	parts_.relay->welcome_with(std::move(welcome));
-	parts_.relay->announce_ca(status_.interception_ca);
+	*welcome.mutable_directives() = deps_.keeper.directives();
+	deps_.relay->welcome_with(std::move(welcome));
+	deps_.relay->announce_ca(status_.interception_ca);
 }
 
 } // namespace neuwerk::distribution

@@ -55,7 +55,7 @@ struct SubscriberStatus {
 	std::string deferral; // why the last bundle is neither enforced nor refused yet
 	v1::Report report;
 	std::shared_ptr<const v1::TrustList> trust;
-	std::shared_ptr<const Bundle> active, stable; // see BundleKeeper
+	std::shared_ptr<const Bundle> active, stable; // see BundleManager
 	std::optional<std::string> interception_ca;   // as Distributor::announce_ca() has it at the parent
 	std::shared_ptr<const v1::IntermediateAnswer> intermediate; // the last answer for this node
 };
@@ -65,8 +65,8 @@ class Subscriber final : public UplinkUser {
 public:
 	static constexpr Duration dial_patience = std::chrono::seconds(10);
 	// How long the node stays with a parent that is itself cut off. An election takes much less time.
-	static constexpr Duration cut_off_patience = std::chrono::seconds(60);
-	static constexpr Duration distrust_patience =
+	static constexpr Duration cut_off_timeout = std::chrono::seconds(60);
+	static constexpr Duration distrust_timeout =
 		std::chrono::seconds(10); // likewise for a parent that sent an invalid bundle
 	// A list with lost revocations is returned again for so long, in case the parent fails to store them.
 	static constexpr Duration lost_trust_repeat = std::chrono::hours(1);
@@ -82,7 +82,7 @@ public:
 	struct Parts {
 		v1::NodeFacts node;
 		DialOptions dial;
-		BundleKeeper keeper;
+		BundleManager keeper;
 		Uplink &uplink;
 		const Clock &clock;
 		std::function<std::int64_t()> now_ms; // Unix time
@@ -92,7 +92,7 @@ public:
 		ListStore lists = {};
 	};
 	// Enforces the cached bundle. Dialling starts with the first tick.
-	explicit Subscriber(Parts parts);
+	explicit Subscriber(Parts deps);
 
 	void received(v1::ControlMessage message) override;
 	void ended(const Status &status) override;
@@ -130,11 +130,11 @@ private:
 	void pass_on_welcome();
 	v1::Report fresh_report();
 
-	Parts parts_;
+	Parts deps_;
 	DialOrder order_;
 	DenialMeter denials_;
 	TrustCache trust_;
-	ListReceiver lists_{parts_.lists};
+	ListReceiver lists_{deps_.lists};
 	std::optional<v1::SignedTrustList> offered_trust_; // It waits until its signer is trusted.
 	std::optional<v1::SignedBundle> deferred_; // It waits for its lists, and is not answered meanwhile.
 	Instant deferred_due_{};
@@ -147,7 +147,7 @@ private:
 	std::optional<v1::Welcome> welcome_;      // once that is accepted
 	std::optional<Instant> distrusted_since_;
 	std::uint32_t depth_ = 1;
-	Instant started_, observations_due_, dialled_, in_force_since_, heartbeat_due_, save_due_;
+	Instant started_, observations_due_, dialled_, active_since_, heartbeat_due_, save_due_;
 };
 
 } // namespace neuwerk::distribution

@@ -19,8 +19,8 @@ bool is_control_plane(const NodeRecord &node)
 	return node.role == Role::voter && node.status != NodeStatus::removed;
 }
 
-tl::expected<Admission, JoinRefusal> admit_anew(const Applicant &applicant, const NodeRecord &known,
-						const std::function<bool(const NodeRecord &)> &is_alive)
+tl::expected<Admission, JoinRefusal> admit_again(const Applicant &applicant, const NodeRecord &known,
+						 const std::function<bool(const NodeRecord &)> &is_alive)
 {
 	const bool is_retry = known.instance_id == applicant.instance_id;
 	const bool is_same_key = known.public_key == applicant.public_key;
@@ -113,7 +113,7 @@ tl::expected<Admission, JoinRefusal> admit(const Applicant &applicant, const std
 	if (known != nodes.end()) {
 		if (known->status == NodeStatus::removed)
 			return tl::unexpected(refusal_of_removed(known->node_id, nodes));
-		auto again = admit_anew(applicant, *known, is_alive);
+		auto again = admit_again(applicant, *known, is_alive);
 		if (!again)
 			return again;
 		admission = std::move(*again);

@@ -43,7 +43,7 @@ JoinAnswer call_join(const std::string &address, const JoinRequest &request)
 			JoinRefusal{JoinStatus::unavailable, text("no connection to ", address, " within ",
 								  join_connect_patience.count(), " ms")});
 	grpc::ClientContext context;
-	context.set_deadline(std::chrono::system_clock::now() + join_call_patience);
+	context.set_deadline(std::chrono::system_clock::now() + join_call_timeout);
 	v1::JoinReply reply;
 	const auto status = v1::Join::NewStub(channel)->Join(&context, message_of(request), &reply);
 	return answer_of(status, reply);
@@ -53,7 +53,7 @@ JoinAnswer forward_join(const std::shared_ptr<grpc::ChannelInterface> &leader, c
 			const std::string &source)
 {
 	grpc::ClientContext context;
-	context.set_deadline(std::chrono::system_clock::now() + join_call_patience);
+	context.set_deadline(std::chrono::system_clock::now() + join_call_timeout);
 	v1::ForwardedJoin forwarded;
 	*forwarded.mutable_request() = message_of(request);
 	forwarded.set_source(source);

@@ -87,7 +87,7 @@ JoinListener::JoinListener(std::unique_ptr<State> state) : state_(std::move(stat
 
 JoinListener::~JoinListener()
 {
-	state_->server->Shutdown(std::chrono::system_clock::now() + join_stop_patience);
+	state_->server->Shutdown(std::chrono::system_clock::now() + join_stop_timeout);
 }
 
 Result<std::unique_ptr<JoinListener>> JoinListener::open(const std::string &bind, JoinHandler handler)

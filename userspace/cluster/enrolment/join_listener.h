@@ -24,7 +24,7 @@ inline constexpr std::size_t join_memory_limit_bytes = std::size_t{32} << 20;
 // A connection without a request is closed after this.
 inline constexpr std::chrono::milliseconds join_idle_limit{10'000};
 // The grace period for running requests when the listener stops.
-inline constexpr std::chrono::milliseconds join_stop_patience{500};
+inline constexpr std::chrono::milliseconds join_stop_timeout{500};
 
 // Called on the listener's threads, several at once. `source` is an address without port.
 using JoinHandler = std::function<JoinAnswer(const JoinRequest &, const std::string &source)>;

@@ -46,7 +46,7 @@ using HostLookup = std::function<std::vector<std::string>(const std::string &hos
 [[nodiscard]] std::string cluster_listener_of(const std::string &seed);
 [[nodiscard]] std::string join_listener_of(const std::string &cluster_listener);
 
-inline constexpr std::chrono::milliseconds listener_look_patience{1000};
+inline constexpr std::chrono::milliseconds listener_probe_timeout{1000};
 // Identifies the cluster listener at `address` by its certificate. The certificate is not verified, so use
 // the result only as a hint. Blocks for at most the timeout above. Fails with unavailable if there is no such
 // listener.

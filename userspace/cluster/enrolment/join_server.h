@@ -92,7 +92,7 @@ struct JoinSurroundings {
 // Safe from every thread.
 class JoinServer {
 public:
-	explicit JoinServer(JoinSurroundings surroundings);
+	explicit JoinServer(JoinSurroundings deps);
 	~JoinServer();
 
 	// For requests from the join listener. `source` without port.

@@ -563,7 +563,7 @@ TEST_CASE("input from an unknown peer is sanitised to one log line")
 TEST_CASE("a node whose token file is unusable says so without its details")
 {
 	TestCluster cluster;
-	auto surroundings = JoinSurroundings{
+	auto deps = JoinSurroundings{
 		.records = cluster.records,
 		.tokens =
 			[] {
@@ -576,7 +576,7 @@ TEST_CASE("a node whose token file is unusable says so without its details")
 		.is_alive = nullptr,
 		.on_event = [&](const JoinEvent &event) { cluster.events.push_back(event); },
 	};
-	JoinServer server(std::move(surroundings));
+	JoinServer server(std::move(deps));
 	const auto answer =
 		server.answer(cluster.attempt(cluster.joiner()).request(), "192.0.2.2", cluster.now);
 	REQUIRE_FALSE(answer);

@@ -94,7 +94,7 @@ Result<NodeSubject> look_at_listener(const std::string &address)
 	arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
 	arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
 	const auto channel = grpc::CreateCustomChannel(address, how, arguments);
-	connect(*channel, std::chrono::system_clock::now() + listener_look_patience);
+	connect(*channel, std::chrono::system_clock::now() + listener_probe_timeout);
 	const std::string certificate_pem = seen->take();
 	if (certificate_pem.empty())
 		return fail(ErrorKind::unavailable, text(address, ": no cluster listener answers there"));

@@ -18,28 +18,28 @@ JoinAnswer silent(const std::string &, const JoinRequest &)
 TEST_CASE("the error identifies a cluster listener and names the join port")
 {
 	bool is_listener = true;
-	SeedListeners doors(silent, [&](const std::string &) -> Result<NodeSubject> {
+	SeedListeners listeners(silent, [&](const std::string &) -> Result<NodeSubject> {
 		if (!is_listener)
 			return fail(ErrorKind::unavailable, "nobody");
 		return NodeSubject{.cluster_id = "c", .node_id = "n", .role = Role::voter};
 	});
 	const std::vector<std::string> seeds = {"10.0.0.1:9600", "10.0.0.2:9601"};
-	const auto answer = doors.call(seeds[0], {});
+	const auto answer = listeners.call(seeds[0], {});
 	REQUIRE_FALSE(answer);
 	CHECK(answer.error().status == JoinStatus::unavailable); // the next seed is asked
 	CHECK(answer.error().what.starts_with("10.0.0.1:9600 is a cluster listener"));
 	CHECK(answer.error().what.find("the join listener is 10.0.0.1:9601") != std::string::npos);
-	CHECK(doors.are_wrong({seeds[0]}));
-	CHECK_FALSE(doors.are_wrong(seeds));
+	CHECK(listeners.are_wrong({seeds[0]}));
+	CHECK_FALSE(listeners.are_wrong(seeds));
 
 	is_listener = false; // the listener has moved meanwhile
-	CHECK(doors.call(seeds[0], {}).error().what == "no connection");
-	CHECK_FALSE(doors.are_wrong({seeds[0]}));
+	CHECK(listeners.call(seeds[0], {}).error().what == "no connection");
+	CHECK_FALSE(listeners.are_wrong({seeds[0]}));
 }
 
 TEST_CASE("a seed that answers is not probed")
 {
-	SeedListeners doors(
+	SeedListeners listeners(
 		[](const std::string &, const JoinRequest &) -> JoinAnswer {
 			return tl::unexpected(JoinRefusal{JoinStatus::unauthenticated, "no"});
 		},
@@ -47,5 +47,5 @@ TEST_CASE("a seed that answers is not probed")
 			FAIL("looked");
 			return fail(ErrorKind::internal, "");
 		});
-	CHECK(doors.call("10.0.0.1:9601", {}).error().what == "no");
+	CHECK(listeners.call("10.0.0.1:9601", {}).error().what == "no");
 }

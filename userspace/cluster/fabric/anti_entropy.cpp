@@ -15,7 +15,7 @@ namespace {
 
 constexpr int versions_limit_count = 16'384; // of one message, and one bucket more
 // A member that finds no better-informed peer within this time considers itself caught up.
-constexpr Duration patience = std::chrono::seconds(10);
+constexpr Duration catch_up_timeout = std::chrono::seconds(10);
 
 wire::Message answer_of(const Replication::Replica &replica)
 {
@@ -28,9 +28,9 @@ wire::Message answer_of(const Replication::Replica &replica)
 
 } // namespace
 
-void Replication::renew_patience(Replica &replica) const
+void Replication::extend_catch_up_deadline(Replica &replica) const
 {
-	replica.patience_ends = context_.host.now() + patience;
+	replica.catch_up_deadline = context_.host.now() + catch_up_timeout;
 }
 
 wire::Message Replication::summary(const Replica *only) const
@@ -54,7 +54,7 @@ wire::Message Replication::summary(const Replica *only) const
 
 void Replication::receive(Replica &replica, const wire::Summary::Map &theirs)
 {
-	if (!replica.gate && theirs.horizon() <= latest_believable()) {
+	if (!replica.gate && theirs.horizon() <= latest_plausible()) {
 		replica.map.raise_horizon(theirs.horizon());
 		last_stamp_ = std::max(last_stamp_, theirs.horizon());
 	}
@@ -65,9 +65,9 @@ void Replication::receive(Replica &replica, const wire::Summary::Map &theirs)
 			messenger_.answer(answer_of(replica));
 		return;
 	}
-	stir();
+	note_activity();
 	if (theirs.is_caught_up())
-		renew_patience(replica);
+		extend_catch_up_deadline(replica);
 	wire::Message message;
 	message.mutable_digests()->set_map(theirs.name());
 	for (std::size_t index = 0; index < ReplicatedMap::bucket_count; index++)
@@ -81,7 +81,7 @@ void Replication::receive(const Replica &replica, const wire::Digests &theirs)
 		++context_.counters.malformed;
 		return;
 	}
-	stir();
+	note_activity();
 	// Start at a random bucket, so that entries that one side refuses cannot starve the same others each
 	// time.
 	const std::size_t first = context_.random.below(ReplicatedMap::bucket_count);

@@ -13,7 +13,7 @@ namespace neuwerk::fabric {
 namespace {
 
 constexpr std::size_t map_limit_count = 64;
-constexpr std::chrono::days life_limit{366};
+constexpr std::chrono::days lifetime_limit{366};
 
 std::string fault_of_maps(const std::vector<MapSettings> &maps)
 {
@@ -27,9 +27,9 @@ std::string fault_of_maps(const std::vector<MapSettings> &maps)
 				    " bytes and no slash");
 		if (!names.insert(map.name).second)
 			return text("map ", map.name, ": it is there twice");
-		if (map.longest_life.count() <= 0 || map.longest_life > life_limit)
+		if (map.longest_life.count() <= 0 || map.longest_life > lifetime_limit)
 			return text("map ", map.name, ": the longest life lies between 1 ms and ",
-				    life_limit.count(), " days");
+				    lifetime_limit.count(), " days");
 		if (map.limit_count == 0 || map.limit_bytes < key_limit_bytes + value_limit_bytes)
 			return text("map ", map.name, ": its limits leave no room for one entry");
 	}

@@ -13,7 +13,7 @@ constexpr std::string_view event_label = "event";
 constexpr std::chrono::milliseconds retention = event_retention;
 constexpr std::size_t retained_count = 10'000; // per log; also limits the events held for reordering
 constexpr std::size_t stream_limit_count = 4 * member_limit_count;
-constexpr Duration gap_patience = std::chrono::seconds(2);
+constexpr Duration gap_timeout = std::chrono::seconds(2);
 
 // Every field derives from signed data, so no other member can delete an event or extend its lifetime.
 wire::Entry entry_of(const wire::Event &event, const wire::Signed &message)
@@ -170,8 +170,8 @@ void EventBus::deliver(Stream &stream, std::uint64_t sequence, Event &&event)
 		--held_count_;
 		context_.listener.on_event(first.mapped());
 	}
-	release_due_ = held_count_ == 0 ? Instant::max()
-					: std::min(release_due_, context_.host.now() + gap_patience);
+	release_due_ =
+		held_count_ == 0 ? Instant::max() : std::min(release_due_, context_.host.now() + gap_timeout);
 }
 
 void EventBus::release_held()

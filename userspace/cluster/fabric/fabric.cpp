@@ -18,8 +18,8 @@ constexpr Duration sweep_period = std::chrono::minutes(1);
 
 } // namespace
 
-struct Fabric::Parts {
-	Parts(Settings settings, Host &host, Listener &listener)
+struct Fabric::Impl {
+	Impl(Settings settings, Host &host, Listener &listener)
 	    : context(std::move(settings), host, listener), sweep_due(host.now() + sweep_period)
 	{
 	}
@@ -49,7 +49,7 @@ struct Fabric::Parts {
 	bool has_stopped = false;
 };
 
-void Fabric::Parts::receive(NodeId from, std::string_view plain)
+void Fabric::Impl::receive(NodeId from, std::string_view plain)
 {
 	const Messenger::Content content = Messenger::unpack(plain);
 	const auto *message = std::get_if<wire::Message>(&content);
@@ -67,7 +67,7 @@ void Fabric::Parts::receive(NodeId from, std::string_view plain)
 
 // A record that outranks ours normally predates a disk rollback, and we continue with a higher generation. If
 // the same process outranks us again, it is a running duplicate, and the younger of the two stops.
-void Fabric::Parts::meet_rival(const wire::NodeRecord &rival)
+void Fabric::Impl::meet_rival(const wire::NodeRecord &rival)
 {
 	const wire::NodeRecord &own = sessions.own_record();
 	if (std::exchange(last_rival, rival.session_key()) == rival.session_key() &&
@@ -87,13 +87,13 @@ void Fabric::Parts::meet_rival(const wire::NodeRecord &rival)
 	greet_all();
 }
 
-void Fabric::Parts::greet_all()
+void Fabric::Impl::greet_all()
 {
 	for (const Recipient &member : membership.up())
 		messenger.greet(member);
 }
 
-void Fabric::Parts::notice_catching_up()
+void Fabric::Impl::notice_catching_up()
 {
 	if (is_caught_up || !replication.is_caught_up())
 		return;
@@ -101,17 +101,17 @@ void Fabric::Parts::notice_catching_up()
 	is_caught_up = true;
 }
 
-void Fabric::Parts::sweep()
+void Fabric::Impl::sweep()
 {
 	sweep_due = context.host.now() + sweep_period;
 	std::unordered_set<NodeId> known;
 	for (const Member &member : membership.others())
 		known.insert(member.node);
-	sessions.forget_strangers([&](NodeId node) { return known.contains(node); });
+	sessions.drop_unknown_peers([&](NodeId node) { return known.contains(node); });
 	greet_all();
 }
 
-Result<Replication::Replica *> Fabric::Parts::replica_of(std::string_view map) const
+Result<Replication::Replica *> Fabric::Impl::replica_of(std::string_view map) const
 {
 	Replication::Replica *replica = replication.find(map);
 	if (!replica || replica->gate)
@@ -119,8 +119,8 @@ Result<Replication::Replica *> Fabric::Parts::replica_of(std::string_view map) c
 	return replica;
 }
 
-Result<> Fabric::Parts::write(std::string_view map, std::string key, std::string value,
-			      std::optional<std::chrono::milliseconds> life)
+Result<> Fabric::Impl::write(std::string_view map, std::string key, std::string value,
+			     std::optional<std::chrono::milliseconds> life)
 {
 	const auto replica = replica_of(map);
 	if (!replica)
@@ -151,16 +151,16 @@ Result<> Fabric::Parts::write(std::string_view map, std::string key, std::string
 Result<Fabric> Fabric::start(Settings settings, Host &host, Listener &listener)
 {
 	return check_settings(settings).map(
-		[&] { return Fabric(std::make_unique<Parts>(std::move(settings), host, listener)); });
+		[&] { return Fabric(std::make_unique<Impl>(std::move(settings), host, listener)); });
 }
 
-Fabric::Fabric(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
+Fabric::Fabric(std::unique_ptr<Impl> parts) : impl_(std::move(parts)) {}
 Fabric::Fabric(Fabric &&) noexcept = default;
 Fabric::~Fabric() = default;
 
 void Fabric::receive(const Route &from, std::string_view frame)
 {
-	Parts &parts = *parts_;
+	Impl &parts = *impl_;
 	if (parts.has_stopped)
 		return;
 	const Sessions::Arrival arrival = parts.sessions.receive(from, frame);
@@ -180,7 +180,7 @@ void Fabric::receive(const Route &from, std::string_view frame)
 
 void Fabric::tick()
 {
-	Parts &parts = *parts_;
+	Impl &parts = *impl_;
 	if (parts.has_stopped)
 		return;
 	parts.membership.tick();
@@ -194,7 +194,7 @@ void Fabric::tick()
 
 Instant Fabric::deadline() const
 {
-	const Parts &parts = *parts_;
+	const Impl &parts = *impl_;
 	if (parts.has_stopped)
 		return Instant::max();
 	return std::min({parts.membership.deadline(), parts.replication.deadline(), parts.events.deadline(),
@@ -203,141 +203,139 @@ Instant Fabric::deadline() const
 
 void Fabric::leave()
 {
-	if (std::exchange(parts_->has_stopped, true))
+	if (std::exchange(impl_->has_stopped, true))
 		return;
-	parts_->replication.push();
-	parts_->membership.leave();
+	impl_->replication.push();
+	impl_->membership.leave();
 }
 
 Result<> Fabric::put(std::string_view map, std::string key, std::string value, std::chrono::milliseconds life)
 {
-	return parts_->write(map, std::move(key), std::move(value), life);
+	return impl_->write(map, std::move(key), std::move(value), life);
 }
 
 Result<> Fabric::erase(std::string_view map, std::string key)
 {
-	return parts_->write(map, std::move(key), "", std::nullopt);
+	return impl_->write(map, std::move(key), "", std::nullopt);
 }
 
 void Fabric::push()
 {
-	parts_->replication.push();
+	impl_->replication.push();
 }
 
 Result<std::string> Fabric::get(std::string_view map, const std::string &key) const
 {
-	return parts_->replica_of(map).and_then(
+	return impl_->replica_of(map).and_then(
 		[&](const Replication::Replica *replica) -> Result<std::string> {
 			const auto *slot = replica->map.find(key);
-			if (!slot || slot->second.expires_ms <= parts_->context.host.wall_ms())
-				return parts_->refuse(ErrorKind::not_found,
-						      text("map ", map, ": no such key"));
+			if (!slot || slot->second.expires_ms <= impl_->context.host.wall_ms())
+				return impl_->refuse(ErrorKind::not_found,
+						     text("map ", map, ": no such key"));
 			return slot->second.value;
 		});
 }
 
 Result<> Fabric::emit(const Event &event)
 {
-	if (parts_->has_stopped)
-		return parts_->refuse(ErrorKind::unavailable, "this node has left it");
-	return parts_->events.emit(event);
+	if (impl_->has_stopped)
+		return impl_->refuse(ErrorKind::unavailable, "this node has left it");
+	return impl_->events.emit(event);
 }
 
 void Fabric::restore(std::string_view record)
 {
-	parts_->events.restore(record);
+	impl_->events.restore(record);
 }
 
 Result<> Fabric::send_direct(NodeId to, std::string message)
 {
-	const auto &up = parts_->membership.up();
+	const auto &up = impl_->membership.up();
 	const auto member = std::ranges::find(up, to, &Recipient::node);
-	if (member == up.end() || parts_->has_stopped)
-		return parts_->refuse(ErrorKind::unavailable,
-				      text("member ", name_of_node(to), " is not up"));
+	if (member == up.end() || impl_->has_stopped)
+		return impl_->refuse(ErrorKind::unavailable, text("member ", name_of_node(to), " is not up"));
 	if (message.size() > direct_limit_bytes)
-		return parts_->refuse(
+		return impl_->refuse(
 			ErrorKind::resource_exhausted,
 			text("a message has ", message.size(), " bytes, the limit is ", direct_limit_bytes));
-	parts_->messenger.send_direct(*member, std::move(message));
+	impl_->messenger.send_direct(*member, std::move(message));
 	return {};
 }
 
 void Fabric::set_seeds(std::vector<Endpoint> seeds)
 {
-	parts_->membership.set_seeds(std::move(seeds));
+	impl_->membership.set_seeds(std::move(seeds));
 }
 
 void Fabric::set_about(std::string about)
 {
-	parts_->sessions.set_about(std::move(about));
-	parts_->greet_all();
+	impl_->sessions.set_about(std::move(about));
+	impl_->greet_all();
 }
 
 Result<KeyId> Fabric::add_key(std::string_view shared_key)
 {
 	if (shared_key.size() != shared_key_bytes)
-		return parts_->refuse(ErrorKind::invalid_argument,
-				      text("a shared key has ", shared_key_bytes, " bytes"));
-	const FabricKey key(shared_key, parts_->context.settings.fabric);
-	if (const FabricKey *held = parts_->sessions.key_by(key.id)) {
+		return impl_->refuse(ErrorKind::invalid_argument,
+				     text("a shared key has ", shared_key_bytes, " bytes"));
+	const FabricKey key(shared_key, impl_->context.settings.fabric);
+	if (const FabricKey *held = impl_->sessions.key_by(key.id)) {
 		if (held->secret != key.secret)
-			return parts_->refuse(
-				ErrorKind::conflict,
-				text("key ", name_of_key(key.id), " names another one: draw a new key"));
+			return impl_->refuse(ErrorKind::conflict, text("key ", name_of_key(key.id),
+								       " names another one: draw a new key"));
 		return key.id;
 	}
-	auto keys = parts_->sessions.keys();
+	auto keys = impl_->sessions.keys();
 	if (keys.size() == shared_key_limit_count)
-		return parts_->refuse(ErrorKind::resource_exhausted,
-				      text("its ring has ", keys.size(), " keys: remove one first"));
+		return impl_->refuse(ErrorKind::resource_exhausted,
+				     text("its ring has ", keys.size(), " keys: remove one first"));
 	keys.push_back(key);
-	parts_->sessions.set_keys(std::move(keys));
-	parts_->greet_all();
+	impl_->sessions.set_keys(std::move(keys));
+	impl_->greet_all();
 	return key.id;
 }
 
 Result<> Fabric::use_key(KeyId id)
 {
-	auto keys = parts_->sessions.keys();
+	auto keys = impl_->sessions.keys();
 	const auto key = std::ranges::find(keys, id, &FabricKey::id);
 	if (key == keys.end())
-		return parts_->refuse(ErrorKind::not_found,
-				      text("key ", name_of_key(id), " is not in its ring"));
+		return impl_->refuse(ErrorKind::not_found,
+				     text("key ", name_of_key(id), " is not in its ring"));
 	for (const Member &member : members())
 		if (member.state != MemberState::down && std::ranges::count(member.key_ids, id) == 0)
-			return parts_->refuse(ErrorKind::conflict,
-					      text("the member at ", format_endpoint(member.endpoint),
-						   " lacks key ", name_of_key(id), ": add it there first"));
+			return impl_->refuse(ErrorKind::conflict,
+					     text("the member at ", format_endpoint(member.endpoint),
+						  " lacks key ", name_of_key(id), ": add it there first"));
 	std::rotate(keys.begin(), key, key + 1);
-	parts_->sessions.set_keys(std::move(keys));
-	parts_->greet_all();
+	impl_->sessions.set_keys(std::move(keys));
+	impl_->greet_all();
 	return {};
 }
 
 Result<> Fabric::remove_key(KeyId id)
 {
-	auto keys = parts_->sessions.keys();
+	auto keys = impl_->sessions.keys();
 	if (keys.front().id == id)
-		return parts_->refuse(ErrorKind::conflict,
-				      text("key ", name_of_key(id), " is the primary: use another first"));
+		return impl_->refuse(ErrorKind::conflict,
+				     text("key ", name_of_key(id), " is the primary: use another first"));
 	if (std::erase_if(keys, [&](const FabricKey &key) { return key.id == id; }) == 0)
-		return parts_->refuse(ErrorKind::not_found,
-				      text("key ", name_of_key(id), " is not in its ring"));
-	parts_->sessions.set_keys(std::move(keys));
-	parts_->greet_all();
+		return impl_->refuse(ErrorKind::not_found,
+				     text("key ", name_of_key(id), " is not in its ring"));
+	impl_->sessions.set_keys(std::move(keys));
+	impl_->greet_all();
 	return {};
 }
 
 std::optional<std::string> Fabric::stream_key(KeyId id) const
 {
-	const FabricKey *key = parts_->sessions.key_by(id);
+	const FabricKey *key = impl_->sessions.key_by(id);
 	return key ? std::optional(key->stream_key()) : std::nullopt;
 }
 
 std::vector<Member> Fabric::members() const
 {
-	const Parts &parts = *parts_;
+	const Impl &parts = *impl_;
 	std::vector<Member> members = parts.membership.others();
 	members.insert(members.begin(),
 		       {parts.context.node, parts.membership.generation(), parts.context.settings.endpoint,
@@ -351,7 +349,7 @@ std::vector<Member> Fabric::members() const
 
 Status Fabric::status() const
 {
-	const Parts &parts = *parts_;
+	const Impl &parts = *impl_;
 	return {parts.context.node,
 		parts.membership.generation(),
 		parts.has_stopped ? 0 : parts.membership.up().size(),

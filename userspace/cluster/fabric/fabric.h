@@ -55,9 +55,9 @@ public:
 	[[nodiscard]] Status status() const;
 
 private:
-	struct Parts;
-	explicit Fabric(std::unique_ptr<Parts> parts);
-	std::unique_ptr<Parts> parts_;
+	struct Impl;
+	explicit Fabric(std::unique_ptr<Impl> parts);
+	std::unique_ptr<Impl> impl_;
 };
 
 // `frame` must be one that the fabric has sent.

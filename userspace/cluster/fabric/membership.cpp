@@ -179,7 +179,7 @@ bool Membership::broadcast(std::string_view data)
 	    nw_swim_queued_broadcasts(core_.get()) >= broadcast_limit_count)
 		return false;
 	nw_swim_broadcast(core_.get(), data_of(data), data.size());
-	has_news_to_push_ = context_.settings.does(Duty::broadcast_push);
+	has_updates_to_push_ = context_.settings.does(Duty::broadcast_push);
 	drain();
 	return true;
 }
@@ -205,7 +205,7 @@ void Membership::drain()
 	for (nw_swim_output output{};;) {
 		if (nw_swim_poll(core_.get(), &output))
 			note(output, recipient_of(output.who));
-		else if (std::exchange(has_news_to_push_, false))
+		else if (std::exchange(has_updates_to_push_, false))
 			nw_swim_push(core_.get());
 		else
 			break;

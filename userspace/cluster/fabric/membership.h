@@ -53,7 +53,7 @@ private:
 	Messenger &messenger_;
 	std::unique_ptr<nw_swim, void (*)(nw_swim *)> core_;
 	bool is_draining_ = false;
-	bool has_news_to_push_ = false;
+	bool has_updates_to_push_ = false;
 	std::vector<Recipient> up_;
 
 	std::vector<Endpoint> seeds_; // excluding this member

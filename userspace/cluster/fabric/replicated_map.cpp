@@ -31,7 +31,7 @@ Stamp ReplicatedMap::end_of_life(std::int64_t wall_ms) const
 	return stamp_at(wall_ms - settings_.longest_life.count() + 1);
 }
 
-bool ReplicatedMap::is_news(const wire::Entry &entry, std::int64_t wall_ms) const
+bool ReplicatedMap::is_update(const wire::Entry &entry, std::int64_t wall_ms) const
 {
 	if (entry.stamp() <= std::max(horizon_, end_of_life(wall_ms)))
 		return false;

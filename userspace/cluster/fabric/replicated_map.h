@@ -44,8 +44,8 @@ public:
 	explicit ReplicatedMap(MapSettings settings) : settings_(std::move(settings)) {}
 	ReplicatedMap(const ReplicatedMap &) = delete; // it points into itself
 
-	[[nodiscard]] bool is_news(const wire::Entry &entry, std::int64_t wall_ms) const;
-	void store(const wire::Entry &entry); // requires is_news()
+	[[nodiscard]] bool is_update(const wire::Entry &entry, std::int64_t wall_ms) const;
+	void store(const wire::Entry &entry); // requires is_update()
 	void expire(std::int64_t wall_ms);
 	void raise_horizon(Stamp horizon);
 	// Undoes the writes of a node whose clock was ahead.

@@ -13,10 +13,10 @@ using namespace std::chrono_literals;
 namespace {
 
 constexpr Duration round_period = 1s;
-constexpr Duration round_pause_after_news = 100ms;
+constexpr Duration round_pause_after_update = 100ms;
 // Longer than a member can be unreachable without being declared down. The return of a down member restarts
 // frequent comparisons on all members.
-constexpr Duration unrest = 30s;
+constexpr Duration active_period = 30s;
 constexpr Duration quiet_comparison_period = 30s;
 constexpr Duration push_pause = 50ms;
 constexpr std::size_t unpushed_limit_count = 10'000; // of one map; anti-entropy takes the rest
@@ -36,7 +36,7 @@ Replication::Replication(Context &context, Messenger &messenger, Membership &mem
       round_due_(context.host.now() + context.random.up_to(round_period))
 {
 	membership.on_broadcast = [this](std::string_view data) { receive_broadcast(data); };
-	membership.on_change = [this] { stir(); };
+	membership.on_change = [this] { note_activity(); };
 	membership.on_up = [this](const Recipient &member) {
 		if (context_.random.below(membership_.up().size()) < rushing_count)
 			messenger_.send(member, summary());
@@ -49,7 +49,7 @@ Replication::Replica &Replication::add(const MapSettings &settings, Gate gate)
 {
 	auto &replica = replicas_[settings.name];
 	replica.reset(new Replica{ReplicatedMap(settings), std::move(gate), settings.is_zonal, {}, {}});
-	renew_patience(*replica);
+	extend_catch_up_deadline(*replica);
 	return *replica;
 }
 
@@ -64,7 +64,7 @@ bool Replication::is_caught_up() const
 	return std::ranges::all_of(replicas_, [](const auto &pair) { return pair.second->is_caught_up; });
 }
 
-Stamp Replication::latest_believable() const
+Stamp Replication::latest_plausible() const
 {
 	return stamp_at(context_.host.wall_ms() + clock_lead_limit_ms);
 }
@@ -75,7 +75,7 @@ void Replication::notice_clock_set_back()
 	// Allow twice the lead, because an accepted stamp may already be at the limit.
 	if (wall_ms_of(last_stamp_) <= context_.host.wall_ms() + 2 * clock_lead_limit_ms)
 		return;
-	last_stamp_ = latest_believable();
+	last_stamp_ = latest_plausible();
 	for (auto &[name, replica] : replicas_)
 		for (const NodeId origin : {context_.node, node_of(context_.event_key().public_key)})
 			replica->map.take_back(origin, last_stamp_);
@@ -83,7 +83,7 @@ void Replication::notice_clock_set_back()
 
 Result<Stamp> Replication::next_stamp(Stamp at_least)
 {
-	if (is_clock_off() || at_least > latest_believable())
+	if (is_clock_off() || at_least > latest_plausible())
 		return fail(ErrorKind::unavailable,
 			    text("fabric ", context_.settings.fabric,
 				 ": this node's clock differs from the others' by more than ",
@@ -102,11 +102,11 @@ void Replication::write(Replica &replica, const wire::Entry &entry)
 
 bool Replication::take(Replica &replica, const wire::Entry &entry)
 {
-	if (entry.stamp() > latest_believable()) {
+	if (entry.stamp() > latest_plausible()) {
 		++context_.counters.ahead_of_clock;
 		return false;
 	}
-	if (!replica.map.is_news(entry, context_.host.wall_ms()))
+	if (!replica.map.is_update(entry, context_.host.wall_ms()))
 		return false;
 	if (entry.key().size() > key_limit_bytes || entry.value().size() > value_limit_bytes ||
 	    (replica.gate && !replica.gate(entry))) {
@@ -185,10 +185,10 @@ void Replication::receive(Replica &replica, const wire::Entries &entries)
 	if (entries.reason() == wire::Entries::REST && entries.is_caught_up())
 		replica.is_caught_up = true;
 	if (has_learnt && entries.reason() == wire::Entries::PART) {
-		renew_patience(replica);
+		extend_catch_up_deadline(replica);
 		messenger_.answer(summary(&replica));
 	} else if (has_learnt && !is_push) {
-		round_due_ = std::min(round_due_, context_.host.now() + round_pause_after_news);
+		round_due_ = std::min(round_due_, context_.host.now() + round_pause_after_update);
 	}
 }
 
@@ -226,9 +226,9 @@ void Replication::push()
 	}
 }
 
-void Replication::stir()
+void Replication::note_activity()
 {
-	quiet_from_ = context_.host.now() + unrest;
+	quiet_from_ = context_.host.now() + active_period;
 }
 
 bool Replication::is_comparison_due()
@@ -238,7 +238,7 @@ bool Replication::is_comparison_due()
 		state = std::rotl(state, 1) + replica->map.sum() + replica->map.horizon();
 	if (std::exchange(state_of_last_round_, state) != state || !is_caught_up() ||
 	    witnesses_.any_disagrees())
-		stir();
+		note_activity();
 	const Instant now = context_.host.now();
 	return now < quiet_from_ || now >= last_comparison_ + quiet_comparison_period;
 }
@@ -250,7 +250,7 @@ void Replication::run_round()
 	notice_clock_set_back();
 	for (auto &[name, replica] : replicas_) {
 		replica->map.expire(context_.host.wall_ms());
-		if (!replica->is_caught_up && now >= replica->patience_ends && !witnesses_.all_disagree())
+		if (!replica->is_caught_up && now >= replica->catch_up_deadline && !witnesses_.all_disagree())
 			replica->is_caught_up = true;
 	}
 	if (!is_comparison_due())

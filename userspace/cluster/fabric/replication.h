@@ -18,7 +18,7 @@ public:
 		// them.
 		Gate gate;
 		bool is_caught_up;
-		Instant patience_ends;
+		Instant catch_up_deadline;
 		std::set<std::string> unpushed; // keys
 	};
 
@@ -49,14 +49,14 @@ public:
 
 private:
 	// replication.cpp
-	[[nodiscard]] Stamp latest_believable() const;
+	[[nodiscard]] Stamp latest_plausible() const;
 	void notice_clock_set_back();
 	void spread(Replica &replica, const wire::Entry &entry);
 	void receive_broadcast(std::string_view data);
 	void receive(Replica &replica, const wire::Entries &entries);
 	[[nodiscard]] std::vector<Recipient> some_of(std::vector<Recipient> chosen);
 	void run_round();
-	void stir(); // notes that replicas may differ
+	void note_activity(); // notes that replicas may differ
 	[[nodiscard]] bool is_comparison_due();
 
 	// anti_entropy.cpp
@@ -66,7 +66,7 @@ private:
 	void receive(const Replica &replica, const wire::Versions &theirs);
 	void send_versions(const Replica &replica, const std::vector<std::uint32_t> &buckets,
 			   wire::Versions versions);
-	void renew_patience(Replica &replica) const;
+	void extend_catch_up_deadline(Replica &replica) const;
 
 	static constexpr std::size_t entries_limit_bytes = 1 << 20; // of one message, and one entry more
 

@@ -14,7 +14,7 @@ namespace {
 constexpr std::size_t waiting_limit_count = 4; // of one member
 constexpr std::size_t waiting_limit_bytes = 8 << 20;
 constexpr Duration hello_pause = 200ms;
-constexpr Duration stranger_life = 1min;
+constexpr Duration unknown_peer_retention = 1min;
 
 } // namespace
 
@@ -175,10 +175,11 @@ void Sessions::set_about(std::string about)
 	sign_record();
 }
 
-void Sessions::forget_strangers(const std::function<bool(NodeId)> &is_member)
+void Sessions::drop_unknown_peers(const std::function<bool(NodeId)> &is_member)
 {
 	std::erase_if(peers_, [&](const auto &pair) {
-		if (context_.host.now() - pair.second.last_use < stranger_life || is_member(pair.first))
+		if (context_.host.now() - pair.second.last_use < unknown_peer_retention ||
+		    is_member(pair.first))
 			return false;
 		for (const Waiting &waiting : pair.second.waiting)
 			waiting_bytes_ -= waiting.plain.size();

@@ -53,7 +53,7 @@ public:
 	void set_about(std::string about);
 
 	// Drops the peers that are not members and have been silent for a minute.
-	void forget_strangers(const std::function<bool(NodeId)> &is_member);
+	void drop_unknown_peers(const std::function<bool(NodeId)> &is_member);
 
 	[[nodiscard]] const std::vector<FabricKey> &keys() const
 	{

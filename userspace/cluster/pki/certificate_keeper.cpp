@@ -22,13 +22,13 @@ tl::unexpected<Error> not_ours(std::string_view why)
 
 } // namespace
 
-CertificateKeeper::CertificateKeeper(TlsFiles tls, crypto::CertificateFacts facts, CertificateMeans means)
-    : means_(std::move(means)), tls_(std::move(tls)), facts_(std::move(facts)), due_s_(renewal_due_s(facts_)),
-      validity_(facts_.leaf.validity)
+CertificateKeeper::CertificateKeeper(TlsFiles tls, crypto::CertificateFacts facts, RenewalCallbacks means)
+    : callbacks_(std::move(means)), tls_(std::move(tls)), facts_(std::move(facts)),
+      due_s_(renewal_due_s(facts_)), validity_(facts_.leaf.validity)
 {
 }
 
-Result<std::unique_ptr<CertificateKeeper>> CertificateKeeper::make(TlsFiles tls, CertificateMeans means)
+Result<std::unique_ptr<CertificateKeeper>> CertificateKeeper::make(TlsFiles tls, RenewalCallbacks means)
 {
 	auto facts = crypto::certificate_facts(tls.certificate_pem);
 	if (!facts)
@@ -60,7 +60,7 @@ Result<crypto::CertificateFacts> CertificateKeeper::check(const RenewedCertifica
 Result<> CertificateKeeper::renew(const AskForCertificate &ask)
 {
 	const std::scoped_lock renewing(renewing_);
-	const auto csr = crypto::create_request(tls_.key_pem, names_for(facts_, means_.endpoint));
+	const auto csr = crypto::create_request(tls_.key_pem, names_for(facts_, callbacks_.endpoint));
 	if (!csr)
 		return tl::unexpected(csr.error());
 	auto renewed = ask(tls_, *csr);
@@ -70,7 +70,7 @@ Result<> CertificateKeeper::renew(const AskForCertificate &ask)
 	if (!facts)
 		return tl::unexpected(std::move(facts.error()));
 	TlsFiles next{tls_.key_pem, std::move(renewed->certificate_pem), std::move(renewed->ca_pem)};
-	if (auto used = means_.use(next); !used)
+	if (auto used = callbacks_.use(next); !used)
 		return used;
 	tls_ = std::move(next);
 	facts_ = std::move(*facts);
@@ -106,7 +106,7 @@ Result<> CertificateKeeper::follow(const std::string &ca_pem, const std::string 
 	// renewal installs the CAs.
 	if (tls_.ca_pem != ca_pem && is_signed_by(ca_pem)) {
 		TlsFiles next{tls_.key_pem, tls_.certificate_pem, ca_pem};
-		if (auto used = means_.use(next); !used)
+		if (auto used = callbacks_.use(next); !used)
 			return used;
 		tls_ = std::move(next);
 	}
@@ -135,7 +135,7 @@ TlsFiles CertificateKeeper::files()
 
 bool CertificateKeeper::is_due() const
 {
-	const std::int64_t now_s = means_.now_s();
+	const std::int64_t now_s = callbacks_.now_s();
 	const std::scoped_lock lock(mutex_);
 	return now_s < validity_.from_s || now_s >= due_s_;
 }
@@ -147,9 +147,9 @@ bool CertificateKeeper::is_hastened() const
 }
 
 // Shortens `pause` so that the next attempt comes before a still valid certificate expires.
-Duration CertificateKeeper::within_life(Duration pause) const
+Duration CertificateKeeper::within_lifetime(Duration pause) const
 {
-	const std::int64_t left_s = ends_s() - means_.now_s();
+	const std::int64_t left_s = ends_s() - callbacks_.now_s();
 	if (left_s <= 0 || left_s / 2 >= std::chrono::ceil<std::chrono::seconds>(pause).count())
 		return pause;
 	return std::max<Duration>(renewal_first_pause, std::chrono::seconds(left_s / 2));
@@ -164,7 +164,7 @@ void CertificateKeeper::look(Instant now)
 	// A new certificate is due at once if this clock is wrong or the lifetime is very short. Back off
 	// then.
 	const bool has_helped = renewed && !is_due();
-	next_ = now + (has_helped ? renewal_first_pause : within_life(pause_));
+	next_ = now + (has_helped ? renewal_first_pause : within_lifetime(pause_));
 	next_if_hastened_ = renewed ? now + renewal_first_pause : next_;
 	pause_ = has_helped ? renewal_first_pause : std::min(2 * pause_, renewal_longest_pause);
 	if (renewed) {

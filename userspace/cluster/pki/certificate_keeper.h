@@ -23,7 +23,7 @@ inline constexpr Duration renewal_log_period = std::chrono::seconds(60); // of a
 using AskForCertificate =
 	std::function<Result<RenewedCertificate>(const TlsFiles &tls, const std::string &csr)>;
 
-struct CertificateMeans {
+struct RenewalCallbacks {
 	AskForCertificate ask; // calls the leader, locally or remotely
 	// Saves the files and uses them for new handshakes.
 	std::function<Result<>(const TlsFiles &tls)> use;
@@ -36,13 +36,13 @@ class CertificateKeeper {
 public:
 	// Fails with the error of crypto::certificate_facts().
 	[[nodiscard]] static Result<std::unique_ptr<CertificateKeeper>> make(TlsFiles tls,
-									     CertificateMeans means);
+									     RenewalCallbacks means);
 
 	// Renews now, whether or not it is due. Fails like `ask` and `use`. Fails with corrupt if the new
 	// certificate has another key, node, cluster or role, or is not signed by the enclosed CA.
 	[[nodiscard]] Result<> renew()
 	{
-		return renew(means_.ask);
+		return renew(callbacks_.ask);
 	}
 	[[nodiscard]] Result<> renew(const AskForCertificate &ask);
 	// Renews after two thirds of the lifetime (renewal_due_s), or if a wrong clock left the certificate
@@ -60,15 +60,15 @@ public:
 	[[nodiscard]] std::int64_t ends_s() const; // Unix time
 
 private:
-	CertificateKeeper(TlsFiles tls, crypto::CertificateFacts facts, CertificateMeans means);
+	CertificateKeeper(TlsFiles tls, crypto::CertificateFacts facts, RenewalCallbacks means);
 	[[nodiscard]] Result<crypto::CertificateFacts> check(const RenewedCertificate &renewed) const;
 	[[nodiscard]] bool is_signed_by(std::string_view ca_pem) const;
 	[[nodiscard]] bool is_due() const;
 	[[nodiscard]] bool is_hastened() const;
-	[[nodiscard]] Duration within_life(Duration pause) const;
+	[[nodiscard]] Duration within_lifetime(Duration pause) const;
 	[[nodiscard]] bool is_current(std::string_view ca_pem, std::string_view serial) const;
 
-	const CertificateMeans means_;
+	const RenewalCallbacks callbacks_;
 	std::mutex renewing_; // serialises renewals; guards the next two members
 	TlsFiles tls_;
 	crypto::CertificateFacts facts_;

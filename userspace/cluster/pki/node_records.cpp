@@ -28,7 +28,7 @@ state::Operation retire(std::uint64_t raft_id, std::string_view node_id, std::in
 			  json_fields::Writer().set("node_id", node_id).set("retired_ms", now_ms).json());
 }
 
-void retire_lives_before(const NodeRecord &node, const std::vector<std::uint64_t> &spared,
+void retire_predecessors(const NodeRecord &node, const std::vector<std::uint64_t> &spared,
 			 std::int64_t now_ms, std::vector<state::Operation> &operations)
 {
 	for (const std::uint64_t before : node.replaces_raft_ids)
@@ -162,7 +162,7 @@ Result<std::vector<state::Operation>> plan_activation(const state::Record &recor
 				 name_of(node->status), " record, ", node->raft_id,
 				 ": it has since rejoined or been removed"));
 	std::vector<state::Operation> operations{state::require(record.key, record.revision)};
-	retire_lives_before(*node, formers.spared, now_ms, operations);
+	retire_predecessors(*node, formers.spared, now_ms, operations);
 	for (const state::Record &former : formers.evicted) {
 		const auto eviction = plan_eviction(
 			former, text("replaced by node ", node->node_id, ", which joined at its address"),
@@ -190,7 +190,7 @@ Result<std::vector<state::Operation>> plan_eviction(const state::Record &record,
 		revoke({node->serial, node->node_id, std::string(reason), now_ms, node->not_after_s}),
 		state::erase(text(key::node_root_keys, node->node_id)),
 	};
-	retire_lives_before(*node, spared, now_ms, operations);
+	retire_predecessors(*node, spared, now_ms, operations);
 	node->status = NodeStatus::removed;
 	operations.push_back(state::put(record.key, to_json(*node)));
 	return operations;

@@ -20,7 +20,7 @@ bool is_member(const NodeRecord &node)
 
 // Returns the record of `node`'s predecessor under another node id: the machine lost its disk and returned at
 // its address. Returns null if `old` belongs to `node` itself, or to a node that has since moved.
-const NodeRecord *former_self(const Situation &now, const NodeRecord &node, NodeId old)
+const NodeRecord *predecessor_of(const Situation &now, const NodeRecord &node, NodeId old)
 {
 	const NodeRecord *former = now.find(old);
 	const bool is_other = former && is_member(*former) && former->node_id != node.node_id;
@@ -31,14 +31,14 @@ const NodeRecord *former_self(const Situation &now, const NodeRecord &node, Node
 bool is_spared(const Situation &now, const NodeRecord &node, NodeId old)
 {
 	const NodeRecord *other = now.find(old);
-	return other && is_member(*other) && !former_self(now, node, old);
+	return other && is_member(*other) && !predecessor_of(now, node, old);
 }
 
 // A predecessor that has sent a message recently may only be moving to another address.
 bool awaits_silence(const Situation &now, const NodeRecord &node)
 {
 	return std::ranges::any_of(node.replaces_raft_ids, [&](NodeId old) {
-		return former_self(now, node, old) && now.heard.contains(old);
+		return predecessor_of(now, node, old) && now.heard.contains(old);
 	});
 }
 
@@ -50,11 +50,11 @@ bool has_successor(const Situation &now, const NodeRecord &node)
 		const auto &before = next.replaces_raft_ids;
 		return is_member(next) && now.reachable.contains(next.raft_id) &&
 		       std::ranges::find(before, node.raft_id) != before.end() &&
-		       former_self(now, next, node.raft_id);
+		       predecessor_of(now, next, node.raft_id);
 	});
 }
 
-std::vector<MemberChange> farewell(const Situation &now, const NodeRecord &node)
+std::vector<MemberChange> predecessor_removals(const Situation &now, const NodeRecord &node)
 {
 	std::vector<MemberChange> change;
 	for (const NodeId old : node.replaces_raft_ids)
@@ -66,10 +66,10 @@ std::vector<MemberChange> farewell(const Situation &now, const NodeRecord &node)
 // The change that makes the node a voter also removes its predecessors.
 PromotionStep promotion(const Situation &now, const NodeRecord &node)
 {
-	PromotionStep step{.change = farewell(now, node), .activate = {}};
+	PromotionStep step{.change = predecessor_removals(now, node), .activate = {}};
 	step.change.insert(step.change.begin(), {MemberChange::Kind::add_voter, node.raft_id});
 	for (const NodeId old : node.replaces_raft_ids)
-		if (const NodeRecord *former = former_self(now, node, old))
+		if (const NodeRecord *former = predecessor_of(now, node, old))
 			step.words = text("node ", node.node_id, " takes the place of node ", former->node_id,
 					  ", which is silent and had its address ", former->endpoint);
 	return step;
@@ -90,12 +90,12 @@ PromotionStep use_up(const Situation &now, const NodeRecord &node, std::size_t p
 {
 	if (node.status != NodeStatus::pending || awaits_silence(now, node))
 		return {};
-	PromotionStep step{.change = farewell(now, node), .activate = {}};
+	PromotionStep step{.change = predecessor_removals(now, node), .activate = {}};
 	if (!step.change.empty())
 		return step;
 	step.activate = place;
 	for (const NodeId old : node.replaces_raft_ids) {
-		if (const NodeRecord *former = former_self(now, node, old))
+		if (const NodeRecord *former = predecessor_of(now, node, old))
 			step.evict.push_back(static_cast<std::size_t>(former - now.nodes.data()));
 		else if (is_spared(now, node, old))
 			step.spare.push_back(old);

@@ -28,15 +28,16 @@ std::uint64_t random_mark()
 } // namespace
 
 LifeKeeper::LifeKeeper(Parts parts)
-    : parts_(std::move(parts)), memories_path_(parts_.directory + "/peers-lives")
+    : parts_(std::move(parts)), peer_states_path_(parts_.directory + "/peers-lives")
 {
 	begin_life();
-	load_memories();
+	load_peer_states();
 	const auto marked = load_set_back(parts_.files, parts_.directory);
 	has_forgotten_ = marked && marked->raft_id == parts_.self;
 	if (has_forgotten_)
 		fault_ = marked->why;
-	else if (auto removed = remove_set_back(parts_.files, parts_.directory); !removed) // of an older id
+	else if (auto removed = remove_rollback_marker(parts_.files, parts_.directory);
+		 !removed) // of an older id
 		log::warning(removed.error().what);
 }
 
@@ -48,22 +49,22 @@ void LifeKeeper::begin_life()
 	lives_ = lives.value_or(consensus::Lives());
 	consensus::Lives next = lives_;
 	next.begin(random_mark());
-	if (const auto saved = save_lives(parts_.files, parts_.directory, next); saved)
+	if (const auto saved = save_start_history(parts_.files, parts_.directory, next); saved)
 		lives_ = std::move(next);
 	else
 		log::warning(text("this start is not counted: ", saved.error().what));
 }
 
-void LifeKeeper::load_memories()
+void LifeKeeper::load_peer_states()
 {
-	const auto content = parts_.files.read(memories_path_);
+	const auto content = parts_.files.read(peer_states_path_);
 	if (!content)
 		return;
 	auto memories = consensus::Memories::decode(*content);
 	if (memories)
 		memories_ = std::move(*memories);
 	else
-		log::warning(text(memories_path_, ": ", memories.error().what,
+		log::warning(text(peer_states_path_, ": ", memories.error().what,
 				  ": what this node remembered of the others is gone"));
 }
 
@@ -88,14 +89,15 @@ void LifeKeeper::forget_locked(const std::string &why)
 	has_forgotten_ = true;
 	log::error(text("this node was set back to an older state of its disk: ", why,
 			"; its vote does not count any more"));
-	if (const auto saved = save_set_back(parts_.files, parts_.directory, {parts_.self, why}); !saved)
+	if (const auto saved = save_rollback_marker(parts_.files, parts_.directory, {parts_.self, why});
+	    !saved)
 		log::warning(saved.error().what);
 }
 
 Result<> LifeKeeper::count_again()
 {
 	const std::lock_guard lock(mutex_);
-	if (auto removed = remove_set_back(parts_.files, parts_.directory); !removed)
+	if (auto removed = remove_rollback_marker(parts_.files, parts_.directory); !removed)
 		return removed;
 	fault_.clear();
 	has_forgotten_ = false;
@@ -180,11 +182,11 @@ void LifeKeeper::heard(NodeId peer, const consensus::Standing &told, Instant now
 {
 	const std::lock_guard lock(mutex_);
 	heard_[peer] = {told, now};
-	has_new_life_ |= memories_.follow(peer, told);
+	has_new_start_ |= memories_.follow(peer, told);
 	has_news_ = true;
 }
 
-void LifeKeeper::heard_leader(NodeId peer, consensus::Term term, Instant now)
+void LifeKeeper::note_leader(NodeId peer, consensus::Term term, Instant now)
 {
 	const std::lock_guard lock(mutex_);
 	Heard &heard = heard_[peer];
@@ -208,15 +210,15 @@ Result<> LifeKeeper::save(Instant now, bool at_end, const std::function<bool(Nod
 	std::string bytes;
 	{
 		const std::lock_guard lock(mutex_);
-		if (!has_new_life_ && !(has_news_ && (at_end || now - saved_ >= save_period)))
+		if (!has_new_start_ && !(has_news_ && (at_end || now - saved_ >= save_period)))
 			return {};
 		memories_.keep_only(is_member);
 		std::erase_if(heard_, [&](const auto &each) { return !is_member(each.first); });
 		bytes = memories_.encode();
-		has_new_life_ = has_news_ = false;
+		has_new_start_ = has_news_ = false;
 		saved_ = now;
 	}
-	auto saved = write_whole(parts_.files, memories_path_, bytes, private_mode);
+	auto saved = write_whole(parts_.files, peer_states_path_, bytes, private_mode);
 	if (saved)
 		return saved;
 	const std::lock_guard lock(mutex_);

@@ -18,7 +18,7 @@ namespace neuwerk::cluster {
 // Safe from every thread.
 class LifeKeeper {
 public:
-	// A peer's new start is saved at once.
+	// For ordinary changes. A peer's new start is saved at once.
 	static constexpr Duration save_period = std::chrono::minutes(1);
 	// A member that has been silent for this many election timeouts counts as absent.
 	static constexpr int present_timeouts = 3;
@@ -63,7 +63,7 @@ public:
 
 	void heard(consensus::NodeId peer, const consensus::Standing &told, Instant now);
 	// An append or a heartbeat, which also older versions send.
-	void heard_leader(consensus::NodeId peer, consensus::Term term, Instant now);
+	void note_leader(consensus::NodeId peer, consensus::Term term, Instant now);
 	[[nodiscard]] std::vector<consensus::Present> present(Instant now) const;
 
 	// Saves the changes that are due, or all of them if `at_end` is set.
@@ -76,11 +76,11 @@ private:
 		Instant at;
 	};
 	void begin_life();
-	void load_memories();
+	void load_peer_states();
 	void forget_locked(const std::string &why);
 
 	const Parts parts_;
-	const std::string memories_path_;
+	const std::string peer_states_path_;
 	mutable std::mutex mutex_; // guards the members below
 	consensus::Lives lives_;
 	consensus::Memories memories_;
@@ -93,7 +93,7 @@ private:
 	std::map<consensus::NodeId, Calls> calls_; // hellos for another raft id; members only
 	std::string fault_;
 	std::atomic<bool> has_forgotten_ = false; // fault_ is not empty
-	bool has_news_ = false, has_new_life_ = false;
+	bool has_news_ = false, has_new_start_ = false;
 	Instant saved_{};
 };
 

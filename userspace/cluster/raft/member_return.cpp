@@ -66,7 +66,7 @@ void Member::State::look_at(const consensus::Message &message)
 {
 	using consensus::MessageKind;
 	if (message.kind == MessageKind::append || message.kind == MessageKind::heartbeat)
-		lives->heard_leader(message.from, message.term, steady_clock::now());
+		lives->note_leader(message.from, message.term, steady_clock::now());
 }
 
 void Member::State::look_at_past()

@@ -36,13 +36,13 @@ std::optional<SetBack> load_set_back(Files &files, const std::string &data_direc
 	return found;
 }
 
-Result<> save_set_back(Files &files, const std::string &data_directory, const SetBack &found)
+Result<> save_rollback_marker(Files &files, const std::string &data_directory, const SetBack &found)
 {
 	return write_whole(files, marker_of(data_directory), text(found.raft_id, ' ', found.why, '\n'),
 			   private_mode);
 }
 
-Result<> remove_set_back(Files &files, const std::string &data_directory)
+Result<> remove_rollback_marker(Files &files, const std::string &data_directory)
 {
 	if (!files.read(marker_of(data_directory)))
 		return {};
@@ -62,7 +62,7 @@ Result<consensus::Lives> load_lives(Files &files, const std::string &data_direct
 	return lives ? lives : fail(ErrorKind::corrupt, text(path, ": ", lives.error().what));
 }
 
-Result<> save_lives(Files &files, const std::string &data_directory, const consensus::Lives &lives)
+Result<> save_start_history(Files &files, const std::string &data_directory, const consensus::Lives &lives)
 {
 	return write_whole(files, lives_of(data_directory), lives.encode(), private_mode);
 }
@@ -95,7 +95,7 @@ Result<> compare_with_boot(Files &files, const std::string &data_directory, cons
 			 ", which its disk knows nothing of");
 	auto done = make_directories(data_directory);
 	if (done)
-		done = save_set_back(files, data_directory, found);
+		done = save_rollback_marker(files, data_directory, found);
 	return done ? files.remove(path) : done;
 }
 

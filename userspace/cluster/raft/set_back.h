@@ -23,13 +23,14 @@ struct SetBack {
 
 // nullopt: there is none, or none that can be read.
 [[nodiscard]] std::optional<SetBack> load_set_back(Files &files, const std::string &data_directory);
-[[nodiscard]] Result<> save_set_back(Files &files, const std::string &data_directory, const SetBack &found);
-[[nodiscard]] Result<> remove_set_back(Files &files, const std::string &data_directory);
+[[nodiscard]] Result<> save_rollback_marker(Files &files, const std::string &data_directory,
+					    const SetBack &found);
+[[nodiscard]] Result<> remove_rollback_marker(Files &files, const std::string &data_directory);
 
 // Returns an empty history if there is no file yet. Fails with corrupt for malformed content.
 [[nodiscard]] Result<consensus::Lives> load_lives(Files &files, const std::string &data_directory);
-[[nodiscard]] Result<> save_lives(Files &files, const std::string &data_directory,
-				  const consensus::Lives &lives);
+[[nodiscard]] Result<> save_start_history(Files &files, const std::string &data_directory,
+					  const consensus::Lives &lives);
 
 // Call this once the member runs. `path` must be on a file system that a reboot empties.
 [[nodiscard]] Result<> remember_in_boot(Files &files, const std::string &data_directory,

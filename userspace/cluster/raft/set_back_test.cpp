@@ -79,7 +79,7 @@ TEST_CASE("the rollback marker of an earlier raft id does not affect the next on
 {
 	Disk disk;
 	(void)disk.start();
-	REQUIRE(save_set_back(disk.files, disk.data(), {self + 1, "why"}));
+	REQUIRE(save_rollback_marker(disk.files, disk.data(), {self + 1, "why"}));
 	CHECK_FALSE(disk.start().has_forgotten());
 	CHECK_FALSE(load_set_back(disk.files, disk.data()));
 }

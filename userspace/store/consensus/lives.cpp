@@ -10,7 +10,7 @@ namespace neuwerk::consensus {
 
 namespace {
 
-constexpr std::string_view lives_title = "lives 1\n", memories_title = "memories 1\n";
+constexpr std::string_view start_history_title = "lives 1\n", peer_states_title = "memories 1\n";
 
 // Parses lines of `columns` numbers, below a title line with a name and a version.
 Result<std::vector<std::vector<std::uint64_t>>> read_table(std::string_view bytes, std::string_view title,
@@ -64,7 +64,7 @@ bool Lives::knows(const Life &life) const
 
 std::string Lives::encode() const
 {
-	std::string bytes(lives_title);
+	std::string bytes(start_history_title);
 	for (const Life &life : lives_)
 		bytes += text(life.number, ' ', life.mark, '\n');
 	return bytes;
@@ -72,7 +72,7 @@ std::string Lives::encode() const
 
 Result<Lives> Lives::decode(std::string_view bytes)
 {
-	const auto table = read_table(bytes, lives_title, 2);
+	const auto table = read_table(bytes, start_history_title, 2);
 	if (!table)
 		return tl::unexpected(table.error());
 	Lives lives;
@@ -119,7 +119,7 @@ void Memories::keep_only(const std::function<bool(NodeId)> &is_member)
 
 std::string Memories::encode() const
 {
-	std::string bytes(memories_title);
+	std::string bytes(peer_states_title);
 	for (const auto &[node, memory] : memories_)
 		bytes += text(node, ' ', memory.life.number, ' ', memory.life.mark, ' ', memory.term, ' ',
 			      memory.commit, '\n');
@@ -128,7 +128,7 @@ std::string Memories::encode() const
 
 Result<Memories> Memories::decode(std::string_view bytes)
 {
-	const auto table = read_table(bytes, memories_title, 5);
+	const auto table = read_table(bytes, peer_states_title, 5);
 	if (!table)
 		return tl::unexpected(table.error());
 	Memories memories;

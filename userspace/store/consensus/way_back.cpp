@@ -75,10 +75,10 @@ NodeId furthest_of(NodeId self, const Standing &own, const std::vector<Present> 
 	return std::get<3>(best);
 }
 
-bool is_majority(const std::vector<NodeId> &voters, NodeId self, const std::set<NodeId> &judges)
+bool is_majority(const std::vector<NodeId> &voters, NodeId self, const std::set<NodeId> &reporters)
 {
 	const auto count = std::ranges::count_if(
-		voters, [&](NodeId voter) { return voter == self || judges.contains(voter); });
+		voters, [&](NodeId voter) { return voter == self || reporters.contains(voter); });
 	return 2 * static_cast<std::size_t>(count) > voters.size();
 }
 
@@ -86,19 +86,19 @@ bool is_majority(const std::vector<NodeId> &voters, NodeId self, const std::set<
 
 // The node's own configuration may be so old that none of its members is left.
 Voice voice_of_start(NodeId self, const Configuration &own, const std::vector<Present> &others,
-		     const std::set<NodeId> &judges, bool is_late)
+		     const std::set<NodeId> &reporters, bool is_late)
 {
 	if (own.voters.empty())
 		return {}; // a joining node has no state to lose
-	const bool has_majority = (is_majority(own.voters, self, judges) &&
-				   (own.outgoing.empty() || is_majority(own.outgoing, self, judges))) ||
+	const bool has_majority = (is_majority(own.voters, self, reporters) &&
+				   (own.outgoing.empty() || is_majority(own.outgoing, self, reporters))) ||
 				  std::ranges::any_of(others, [&](const Present &other) {
 					  return votes(other.node, other.standing) &&
-						 is_majority(other.standing.voters, self, judges);
+						 is_majority(other.standing.voters, self, reporters);
 				  });
 	if (!has_majority)
 		return {Voice::Reach::nobody};
-	const auto has_judged = [&](NodeId voter) { return voter == self || judges.contains(voter); };
+	const auto has_judged = [&](NodeId voter) { return voter == self || reporters.contains(voter); };
 	const bool are_all =
 		std::ranges::all_of(own.voters, has_judged) && std::ranges::all_of(own.outgoing, has_judged);
 	return {are_all || is_late ? Voice::Reach::all : Voice::Reach::all_but_votes};
@@ -137,21 +137,21 @@ bool Voice::sends(const Message &message) const
 	return false;
 }
 
-bool WayBack::follows_heeded(const Standing &own) const
+bool WayBack::follows_candidate(const Standing &own) const
 {
-	return own.leader == heeded_ && own.term != 0 && own.commit_term == own.term;
+	return own.leader == candidate_ && own.term != 0 && own.commit_term == own.term;
 }
 
 WayBack::Advice WayBack::look(const Standing &own, const std::vector<Present> &others, Instant now)
 {
 	using Step = Advice::Step;
-	if (heeded_ != 0 && follows_heeded(own))
-		return {Step::go_on, heeded_, {}};
+	if (candidate_ != 0 && follows_candidate(own))
+		return {Step::go_on, candidate_, {}};
 	const auto led = std::ranges::find_if(others, [this](const Present &other) {
-		return is_led(other) && other.standing.leader != self_ && other.standing.leader != heeded_;
+		return is_led(other) && other.standing.leader != self_ && other.standing.leader != candidate_;
 	});
 	if (led != others.end()) {
-		heeded_ = 0;
+		candidate_ = 0;
 		leaderless_since_.reset();
 		const Standing &theirs = led->standing;
 		if (leader_ != theirs.leader || term_ != theirs.term)
@@ -163,20 +163,20 @@ WayBack::Advice WayBack::look(const Standing &own, const std::vector<Present> &o
 	}
 	leader_ = 0;
 	auto missing = missing_of(self_, own, others);
-	if (heeded_ != 0 && missing.empty() && now < heeds_until_)
-		return {Step::heed, heeded_, {}, after_term_};
-	if (heeded_ != 0 || !leaderless_since_)
+	if (candidate_ != 0 && missing.empty() && now < candidate_until_)
+		return {Step::heed, candidate_, {}, after_term_};
+	if (candidate_ != 0 || !leaderless_since_)
 		leaderless_since_ = now;
-	heeded_ = 0;
+	candidate_ = 0;
 	const int patience = others.empty() ? alone_timeouts : leaderless_timeouts;
 	if (!missing.empty() || now - *leaderless_since_ < patience * election_timeout_)
 		return {Step::wait, 0, std::move(missing)};
-	heeded_ = furthest_of(self_, own, others);
-	heeds_until_ = now + election_timeouts * election_timeout_;
+	candidate_ = furthest_of(self_, own, others);
+	candidate_until_ = now + election_timeouts * election_timeout_;
 	after_term_ = own.term;
 	for (const Present &other : others)
 		after_term_ = std::max(after_term_, other.standing.term);
-	return {Step::heed, heeded_, {}, after_term_};
+	return {Step::heed, candidate_, {}, after_term_};
 }
 
 } // namespace neuwerk::consensus

@@ -43,12 +43,12 @@ struct Present {
 	Standing standing;
 };
 
-// Returns the filter for a node that has just started and cannot yet rule out a rollback. `judges` are the
+// Returns the filter for a node that has just started and cannot yet rule out a rollback. `reporters` are the
 // peers that have sent their record of it. The node sends nothing until they and the node form a majority,
 // since a minority could neither elect nor commit anyway. It stays out of elections until all have reported,
 // or `is_late` is set.
 [[nodiscard]] Voice voice_of_start(NodeId self, const Configuration &own, const std::vector<Present> &others,
-				   const std::set<NodeId> &judges, bool is_late);
+				   const std::set<NodeId> &reporters, bool is_late);
 
 class WayBack {
 public:
@@ -71,12 +71,12 @@ public:
 	[[nodiscard]] Advice look(const Standing &own, const std::vector<Present> &others, Instant now);
 
 private:
-	[[nodiscard]] bool follows_heeded(const Standing &own) const;
+	[[nodiscard]] bool follows_candidate(const Standing &own) const;
 
 	const NodeId self_;
 	const Duration election_timeout_;
-	NodeId heeded_ = 0; // the supported candidate; 0: none
-	Instant heeds_until_{};
+	NodeId candidate_ = 0; // the supported candidate; 0: none
+	Instant candidate_until_{};
 	Term after_term_ = 0;
 	// The leader of the other members, its term, and since when it has led.
 	NodeId leader_ = 0;

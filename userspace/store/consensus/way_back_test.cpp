@@ -20,7 +20,7 @@ Standing at(Term term, Index last, NodeId leader = 0)
 }
 
 // Node 1 has had a disk rollback.
-struct Forgetful {
+struct RolledBackNode {
 	WayBack way{1, election};
 	Standing own = at(4, 50);
 	std::vector<Present> others;
@@ -40,7 +40,7 @@ struct Forgetful {
 
 TEST_CASE("it waits for every voter, also for one that only others know")
 {
-	Forgetful node;
+	RolledBackNode node;
 	node.others = {{2, at(4, 60)}};
 	auto advice = node.pass(100);
 	CHECK(advice.step == Step::wait);
@@ -56,7 +56,7 @@ TEST_CASE("it waits for every voter, also for one that only others know")
 
 TEST_CASE("with all voters reachable and no leader, it supports the most up-to-date one until that leads")
 {
-	Forgetful node;
+	RolledBackNode node;
 	node.others = {{2, at(4, 60)}, {3, at(5, 55)}};
 	CHECK(node.pass(1).step == Step::wait); // an election may be in progress
 	auto advice = node.pass(2);
@@ -77,7 +77,7 @@ TEST_CASE("with all voters reachable and no leader, it supports the most up-to-d
 
 TEST_CASE("it becomes the candidate if no log is newer, and gives up if it is not elected")
 {
-	Forgetful node;
+	RolledBackNode node;
 	node.others = {{2, at(4, 40)}, {3, at(3, 99)}};
 	CHECK(node.pass(3).leader == 1);
 	auto advice = node.pass(WayBack::election_timeouts - 2);
@@ -93,7 +93,7 @@ TEST_CASE("it becomes the candidate if no log is newer, and gives up if it is no
 
 TEST_CASE("it rejoins if the others keep a leader without it, but not if the leader needs it")
 {
-	Forgetful node;
+	RolledBackNode node;
 	node.others = {{2, at(5, 60, 3)}, {3, at(5, 60, 3)}};
 	CHECK(node.pass(WayBack::led_timeouts - 1).step == Step::wait);
 	node.others = {{2, at(5, 60)}, {3, at(5, 60)}}; // it stepped down
@@ -107,12 +107,12 @@ TEST_CASE("it rejoins if the others keep a leader without it, but not if the lea
 
 TEST_CASE("a sole member resumes automatically, unless a newer member appears")
 {
-	Forgetful node;
+	RolledBackNode node;
 	node.own = at(4, 50, 1);
 	node.own.voters = {1};
 	node.own.commit_term = 4;
 	CHECK(node.pass(WayBack::alone_timeouts - 1).step == Step::wait);
-	Forgetful other = node;
+	RolledBackNode other = node;
 	CHECK(node.pass(2).step == Step::go_on);
 	other.others = {{2, at(6, 90, 2)}};
 	CHECK(other.pass(WayBack::led_timeouts + 1).step == Step::join_anew);
@@ -122,9 +122,9 @@ TEST_CASE("a started node is silent until a majority has reported, and votes whe
 {
 	using Reach = Voice::Reach;
 	const Configuration five{.voters = {1, 2, 3, 4, 5}};
-	const auto reach = [](const Configuration &members, const std::set<NodeId> &judges,
+	const auto reach = [](const Configuration &members, const std::set<NodeId> &reporters,
 			      bool is_late = false, const std::vector<Present> &others = {}) {
-		return voice_of_start(1, members, others, judges, is_late).reach;
+		return voice_of_start(1, members, others, reporters, is_late).reach;
 	};
 	CHECK(reach(five, {2}, true) == Reach::nobody);
 	CHECK(reach(five, {2, 3}) == Reach::all_but_votes);
@@ -142,7 +142,7 @@ TEST_CASE("a started node is silent until a majority has reported, and votes whe
 
 TEST_CASE("a learner's report of a leader is ignored")
 {
-	Forgetful node;
+	RolledBackNode node;
 	node.others = {{2, at(4, 60)}, {3, at(4, 60)}, {4, at(4, 99, 9)}};
 	const auto advice = node.pass(3);
 	CHECK(advice.step == Step::heed);

@@ -17,7 +17,7 @@ namespace neuwerk::distribution {
 namespace {
 
 constexpr std::size_t outbox_limit_count = 64; // messages for a parent that does not read
-constexpr int keepalive_ms = 10'000, keepalive_patience_ms = 3'000;
+constexpr int keepalive_ms = 10'000, keepalive_timeout_ms = 3'000;
 constexpr int manifest_room_bytes = 1 << 20;
 
 std::shared_ptr<grpc::Channel> channel_to(const std::string &address, const TlsIdentity &tls)
@@ -28,7 +28,7 @@ std::shared_ptr<grpc::Channel> channel_to(const std::string &address, const TlsI
 	arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
 	arguments.SetInt(GRPC_ARG_SERVICE_CONFIG_DISABLE_RESOLUTION, 1);
 	arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, keepalive_ms);
-	arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, keepalive_patience_ms);
+	arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, keepalive_timeout_ms);
 	arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
 	arguments.SetMaxReceiveMessageSize(bundle_limit_bytes + manifest_room_bytes);
 	return grpc::CreateCustomChannel("dns:///" + address,

@@ -19,7 +19,7 @@ namespace {
 
 constexpr std::size_t backlog_limit_count = 64; // frames for a node that does not read
 constexpr int node_message_limit_bytes = 2 * behind_batch_count * fleet_node_limit_bytes;
-constexpr int ping_patience_ms = 5'000, client_ping_min_ms = 5'000;
+constexpr int ping_timeout_ms = 5'000, client_ping_min_ms = 5'000;
 constexpr int without_stream_ms = 20'000; // a handshake, or a connection that opens none
 constexpr unsigned certificate_period_s = 1;
 constexpr int tls_record_bytes = 4096; // each connection has three buffers that fill up to it
@@ -148,7 +148,7 @@ public:
 			{GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS, without_stream_ms},
 			{GRPC_ARG_MAX_CONNECTION_IDLE_MS, without_stream_ms},
 			{GRPC_ARG_KEEPALIVE_TIME_MS, in_ms(server_keepalive)},
-			{GRPC_ARG_KEEPALIVE_TIMEOUT_MS, ping_patience_ms},
+			{GRPC_ARG_KEEPALIVE_TIMEOUT_MS, ping_timeout_ms},
 			{GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1},
 			{GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0},
 			{GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, client_ping_min_ms},

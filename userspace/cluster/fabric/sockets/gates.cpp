@@ -12,7 +12,7 @@ namespace neuwerk::fabric {
 
 namespace {
 
-constexpr std::chrono::hours entry_life{24};
+constexpr std::chrono::hours entry_lifetime{24};
 
 std::string value_of(const Sockets &own, bool uses_datagrams)
 {
@@ -25,20 +25,20 @@ std::string value_of(const Sockets &own, bool uses_datagrams)
 
 } // namespace
 
-Gates::Gates(Sockets own, const Settings &settings)
+TransportDirectory::TransportDirectory(Sockets own, const Settings &settings)
     : own_(std::move(own)), key_(format_endpoint(settings.endpoint)),
       value_(value_of(own_, settings.uses_datagrams))
 {
 }
 
-void Gates::publish(Fabric &fabric, Instant now)
+void TransportDirectory::publish(Fabric &fabric, Instant now)
 {
 	if ((now >= renewal_due_ || fabric.get(map_name, key_) != value_) &&
-	    fabric.put(map_name, key_, value_, entry_life))
-		renewal_due_ = now + entry_life / 4;
+	    fabric.put(map_name, key_, value_, entry_lifetime))
+		renewal_due_ = now + entry_lifetime / 4;
 }
 
-Gates::Entry Gates::of(const Fabric &fabric, const Endpoint &member) const
+TransportDirectory::Entry TransportDirectory::of(const Fabric &fabric, const Endpoint &member) const
 {
 	Entry entry;
 	if (const auto said = fabric.get(map_name, format_endpoint(member))) {
@@ -55,18 +55,19 @@ Gates::Entry Gates::of(const Fabric &fabric, const Endpoint &member) const
 	return {false, false, 0, seed == seeds_.end() ? Gate{member, format_address(member.address)} : *seed};
 }
 
-std::vector<Gate> Gates::to_dial(const Fabric &fabric, const Endpoint &member, bool is_bulk) const
+std::vector<Gate> TransportDirectory::to_dial(const Fabric &fabric, const Endpoint &member,
+					      bool is_bulk) const
 {
 	const Entry entry = of(fabric, member);
-	std::vector<Gate> gates;
+	std::vector<Gate> targets;
 	if (entry.takes_tcp && (own_.bind || !own_.is_strict)) {
 		if (is_bulk && entry.data_port != 0)
-			gates.push_back({{member.address, entry.data_port}});
-		gates.push_back({member});
+			targets.push_back({{member.address, entry.data_port}});
+		targets.push_back({member});
 	}
 	if (entry.websocket && (own_.websocket || !own_.is_strict))
-		gates.push_back(*entry.websocket);
-	return gates;
+		targets.push_back(*entry.websocket);
+	return targets;
 }
 
 } // namespace neuwerk::fabric

@@ -10,11 +10,11 @@
 
 namespace neuwerk::fabric {
 
-class Gates {
+class TransportDirectory {
 public:
 	static constexpr std::string_view map_name = "gates";
 
-	Gates(Sockets own, const Settings &settings);
+	TransportDirectory(Sockets own, const Settings &settings);
 
 	void publish(Fabric &fabric, Instant now); // unless the map has an entry that is far from expiry
 	void set_seeds(std::vector<Gate> seeds)

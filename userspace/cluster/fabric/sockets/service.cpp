@@ -21,7 +21,7 @@ using namespace std::chrono_literals;
 namespace {
 
 constexpr std::size_t datagram_batch_count = 256; // then timers and streams get to run
-constexpr Duration farewell_limit = 500ms;
+constexpr Duration leave_timeout = 500ms;
 constexpr Duration publishing_period = 10s;
 constexpr int port_attempt_count = 16; // a port that is free for TCP may be taken for UDP
 
@@ -52,9 +52,9 @@ public:
 
 	void send(const Route &route, std::string frame) override
 	{
-		if (route.way == Way::stream || !gates_->of(*fabric_, route.endpoint).takes_datagrams) {
+		if (route.way == Way::stream || !directory_->of(*fabric_, route.endpoint).takes_datagrams) {
 			const bool is_bulk = frame.size() > datagram_limit_bytes &&
-					     gates_->of(*fabric_, route.endpoint).data_port != 0;
+					     directory_->of(*fabric_, route.endpoint).data_port != 0;
 			return streams_.send(route, {key_id_of(frame), is_bulk}, frame);
 		}
 		boost::system::error_code lost; // as any datagram may be
@@ -83,13 +83,13 @@ public:
 		}
 	}
 
-	explicit Loop(std::string_view fabric) : streams_(io_, fabric, stream_parts()) {}
+	explicit Loop(std::string_view fabric) : streams_(io_, fabric, stream_callbacks()) {}
 
-	void start(Fabric fabric, Gates gates)
+	void start(Fabric fabric, TransportDirectory targets)
 	{
 		fabric_.emplace(std::move(fabric));
-		gates_.emplace(std::move(gates));
-		publish_gates();
+		directory_.emplace(std::move(targets));
+		publish_transports();
 		streams_.serve();
 		if (udp_.is_open())
 			await_datagrams();
@@ -109,13 +109,13 @@ public:
 	{
 		std::vector<Endpoint> endpoints;
 		std::ranges::transform(seeds, std::back_inserter(endpoints), &Gate::endpoint);
-		gates_->set_seeds(std::move(seeds));
+		directory_->set_seeds(std::move(seeds));
 		fabric_->set_seeds(std::move(endpoints));
 	}
 
 	[[nodiscard]] Transports transports_of(const Endpoint &member) const
 	{
-		return gates_->of(*fabric_, member);
+		return directory_->of(*fabric_, member);
 	}
 
 	void adopt(Fd stream)
@@ -129,18 +129,18 @@ public:
 		thread_.join();
 		io_.restart();
 		fabric_->leave();
-		for (const Instant end = now() + farewell_limit;
+		for (const Instant end = now() + leave_timeout;
 		     streams_.is_writing() && io_.run_one_until(end);) {
 		}
 	}
 
 private:
-	Streams::Parts stream_parts()
+	Streams::Callbacks stream_callbacks()
 	{
 		return {.find_key = [this](KeyId id) { return fabric_->stream_key(id); },
-			.find_gates =
+			.find_targets =
 				[this](const Endpoint &member, bool is_bulk) {
-					return gates_->to_dial(*fabric_, member, is_bulk);
+					return directory_->to_dial(*fabric_, member, is_bulk);
 				},
 			.receive =
 				[this](const Route &from, std::string_view frame) {
@@ -149,14 +149,14 @@ private:
 				}};
 	}
 
-	void publish_gates()
+	void publish_transports()
 	{
-		gates_->publish(*fabric_, now());
+		directory_->publish(*fabric_, now());
 		set_timer();
 		publisher_.expires_after(publishing_period);
 		publisher_.async_wait([this](boost::system::error_code failure) {
 			if (!failure)
-				publish_gates();
+				publish_transports();
 		});
 	}
 
@@ -206,7 +206,7 @@ private:
 	asio::steady_timer timer_{io_}, publisher_{io_};
 	Instant timer_due_ = Instant::max();
 	Streams streams_;
-	std::optional<Gates> gates_;
+	std::optional<TransportDirectory> directory_;
 	std::optional<Fabric> fabric_;
 	std::thread thread_;
 };
@@ -226,14 +226,14 @@ Result<std::unique_ptr<Service>> Service::start(Settings settings, const Sockets
 		if (is_main && (*bind)->port == 0)
 			settings.endpoint.port = *port;
 	}
-	settings.maps.push_back({.name = std::string(Gates::map_name),
+	settings.maps.push_back({.name = std::string(TransportDirectory::map_name),
 				 .limit_count = 2 * member_limit_count,
 				 .limit_bytes = 1 << 20});
-	Gates gates(sockets, settings);
+	TransportDirectory targets(sockets, settings);
 	auto fabric = Fabric::start(std::move(settings), *loop, listener);
 	if (!fabric)
 		return tl::unexpected(fabric.error());
-	loop->start(std::move(*fabric), std::move(gates));
+	loop->start(std::move(*fabric), std::move(targets));
 	return std::unique_ptr<Service>(new Service(std::move(loop)));
 }
 

@@ -106,16 +106,16 @@ TEST_CASE("idle connections from unknown peers do not lock out a member")
 {
 	Running seed;
 	const sockaddr_in door{AF_INET, htons(seed.settings.endpoint.port), {htonl(INADDR_LOOPBACK)}};
-	std::vector<int> strangers(200);
-	for (int &fd : strangers) {
+	std::vector<int> unknown_peers(200);
+	for (int &fd : unknown_peers) {
 		fd = socket(AF_INET, SOCK_STREAM, 0);
 		REQUIRE(connect(fd, reinterpret_cast<const sockaddr *>(&door), sizeof door) == 0);
 	}
 	Running joiner({seed.settings.endpoint});
 	CHECK(joiner.hears("up"));
 	char byte = 0;
-	CHECK(recv(strangers[0], &byte, 1, MSG_DONTWAIT) == 0); // it was displaced
-	for (const int fd : strangers)
+	CHECK(recv(unknown_peers[0], &byte, 1, MSG_DONTWAIT) == 0); // it was displaced
+	for (const int fd : unknown_peers)
 		close(fd);
 }
 

@@ -34,7 +34,7 @@ constexpr Duration sweep_period = 500ms;
 constexpr int unacknowledged_limit_ms = 5000;
 // Shorter than a suspicion, because the WebSocket may still work.
 constexpr int unacknowledged_beside_websocket_ms = 2000;
-constexpr Duration next_gate_pause = 150ms, detour_life = 10min;
+constexpr Duration next_target_pause = 150ms, detour_lifetime = 10min;
 
 } // namespace
 
@@ -59,16 +59,16 @@ public:
 
 	void open()
 	{
-		if (!further_gates.empty()) {
-			pause_.expires_after(next_gate_pause);
+		if (!further_targets.empty()) {
+			pause_.expires_after(next_target_pause);
 			pause_.async_wait([self = shared_from_this()](Failure failure) {
 				if (!failure)
 					self->dial_next();
 			});
 		}
-		if (lane && gate.host.empty())
+		if (lane && target.host.empty())
 			tls_.lowest_layer().async_connect(
-				{to_asio(gate.endpoint.address), gate.endpoint.port},
+				{to_asio(target.endpoint.address), target.endpoint.port},
 				then(&Stream::shake_hands));
 		else
 			shake_hands();
@@ -106,9 +106,9 @@ public:
 		return !queued_.empty() || !writing_.empty();
 	}
 
-	void limit_unacknowledged(const std::vector<Gate> &gates)
+	void limit_unacknowledged(const std::vector<Gate> &targets)
 	{
-		const bool has_websocket = !gates.empty() && !gates.back().host.empty();
+		const bool has_websocket = !targets.empty() && !targets.back().host.empty();
 		const int limit_ms =
 			has_websocket ? unacknowledged_beside_websocket_ms : unacknowledged_limit_ms;
 		if (std::exchange(unacknowledged_limit_ms_, limit_ms) != limit_ms)
@@ -127,7 +127,7 @@ public:
 	{
 		const auto id = parse_number(name, UINT32_MAX);
 		const auto found =
-			id ? of(ssl).owner_.parts_.find_key(static_cast<KeyId>(*id)) : std::nullopt;
+			id ? of(ssl).owner_.callbacks_.find_key(static_cast<KeyId>(*id)) : std::nullopt;
 		if (!found || found->size() > room)
 			return 0;
 		std::ranges::copy(*found, key);
@@ -136,8 +136,8 @@ public:
 
 	const Route route;
 	const std::optional<Lane> lane; // nullopt: it was accepted
-	Gate gate;
-	std::vector<Gate> further_gates;
+	Gate target;
+	std::vector<Gate> further_targets;
 	bool is_open = false;
 	Instant last_use = std::chrono::steady_clock::now();
 
@@ -156,12 +156,12 @@ private:
 	void dial_next()
 	{
 		if (lane)
-			owner_.dial(route.endpoint, *lane, std::exchange(further_gates, {}));
+			owner_.dial(route.endpoint, *lane, std::exchange(further_targets, {}));
 	}
 
 	void shake_hands()
 	{
-		limit_unacknowledged(further_gates);
+		limit_unacknowledged(further_targets);
 		const int fd = tls_.lowest_layer().native_handle(), yes = 1;
 		setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
 		if (lane) // no certificate is trusted: a server without the key fails here
@@ -173,7 +173,7 @@ private:
 	void begin()
 	{
 		is_open = true;
-		further_gates.clear();
+		further_targets.clear();
 		owner_.prefer(*this);
 		read_length();
 		write();
@@ -210,7 +210,7 @@ private:
 	void hand_over()
 	{
 		last_use = std::chrono::steady_clock::now();
-		owner_.parts_.receive(route, std::exchange(reading_, {}));
+		owner_.callbacks_.receive(route, std::exchange(reading_, {}));
 		read_length();
 	}
 
@@ -222,8 +222,8 @@ private:
 	std::string reading_, writing_, queued_;
 };
 
-Streams::Streams(asio::io_context &io, std::string_view fabric, Parts parts)
-    : io_(io), websocket_target_(text(websocket_path, "?fabric=", fabric)), parts_(std::move(parts)),
+Streams::Streams(asio::io_context &io, std::string_view fabric, Callbacks callbacks)
+    : io_(io), websocket_target_(text(websocket_path, "?fabric=", fabric)), callbacks_(std::move(callbacks)),
       tls_(asio::ssl::context::tlsv13), sweeper_(io)
 {
 	SSL_CTX *context = tls_.native_handle();
@@ -256,7 +256,7 @@ void Streams::serve()
 			stream->close();
 		else if (stream->is_open &&
 			 stream->lane) // The member's transports can arrive after it was dialled.
-			stream->limit_unacknowledged(parts_.find_gates(stream->route.endpoint, false));
+			stream->limit_unacknowledged(callbacks_.find_targets(stream->route.endpoint, false));
 	}
 	std::erase_if(detours_, [&](const Detour &detour) { return detour.until < now; });
 	for (Acceptor &acceptor : acceptors_)
@@ -293,7 +293,7 @@ Streams::Stream &Streams::add(Tcp::socket socket, const Endpoint &endpoint, std:
 		if (kind.size() < limit_count)
 			return;
 		Stream &oldest = *std::ranges::min(kind, {}, &Stream::last_use);
-		oldest.further_gates.clear();
+		oldest.further_targets.clear();
 		oldest.close();
 	};
 	make_room(open_limit_count, [](const Stream &stream) { return stream.is_open; });
@@ -314,11 +314,11 @@ std::vector<std::shared_ptr<Streams::Stream>> Streams::dialled(const Endpoint &m
 	return found;
 }
 
-std::optional<Tcp::socket> Streams::socket_for(const Gate &gate)
+std::optional<Tcp::socket> Streams::socket_for(const Gate &target)
 {
-	if (!gate.host.empty()) {
-		auto inner = tunnel::dial(io_, {to_asio(gate.endpoint.address), gate.endpoint.port},
-					  gate.host, websocket_target_);
+	if (!target.host.empty()) {
+		auto inner = tunnel::dial(io_, {to_asio(target.endpoint.address), target.endpoint.port},
+					  target.host, websocket_target_);
 		return inner ? std::optional(Tcp::socket(io_, Tcp::v4(), inner->release())) : std::nullopt;
 	}
 	// Bind to the advertised address, because a firewall between the members may check it.
@@ -331,15 +331,15 @@ std::optional<Tcp::socket> Streams::socket_for(const Gate &gate)
 	return socket;
 }
 
-Streams::Stream *Streams::dial(const Endpoint &member, Lane lane, std::vector<Gate> gates)
+Streams::Stream *Streams::dial(const Endpoint &member, Lane lane, std::vector<Gate> targets)
 {
-	for (auto gate = gates.begin(); gate != gates.end(); ++gate) {
-		auto socket = socket_for(*gate);
+	for (auto target = targets.begin(); target != targets.end(); ++target) {
+		auto socket = socket_for(*target);
 		if (!socket)
 			continue;
 		Stream &stream = add(std::move(*socket), member, lane);
-		stream.gate = *gate;
-		stream.further_gates.assign(gate + 1, gates.end());
+		stream.target = *target;
+		stream.further_targets.assign(target + 1, targets.end());
 		stream.open();
 		return &stream;
 	}
@@ -355,14 +355,16 @@ void Streams::prefer(Stream &opened)
 		if (rival->is_open)
 			continue;
 		opened.take_queue_of(*rival);
-		rival->further_gates.clear();
+		rival->further_targets.clear();
 		rival->close();
 	}
 	const auto known = std::ranges::find(detours_, member, &Detour::member);
-	if (known != detours_.end() && opened.gate.host.empty())
+	if (known != detours_.end() && opened.target.host.empty())
 		detours_.erase(known);
-	else if (known == detours_.end() && !opened.gate.host.empty() && detours_.size() < member_limit_count)
-		detours_.push_back({member, opened.gate, std::chrono::steady_clock::now() + detour_life});
+	else if (known == detours_.end() && !opened.target.host.empty() &&
+		 detours_.size() < member_limit_count)
+		detours_.push_back(
+			{member, opened.target, std::chrono::steady_clock::now() + detour_lifetime});
 }
 
 void Streams::send(const Route &route, Lane lane, std::string_view frame)
@@ -374,11 +376,12 @@ void Streams::send(const Route &route, Lane lane, std::string_view frame)
 	}
 	if (const auto found = dialled(route.endpoint, lane); !found.empty())
 		return found.front()->send(frame);
-	std::vector<Gate> gates = parts_.find_gates(route.endpoint, lane.is_bulk);
+	std::vector<Gate> targets = callbacks_.find_targets(route.endpoint, lane.is_bulk);
 	if (const auto detour = std::ranges::find(detours_, route.endpoint, &Detour::member);
 	    detour != detours_.end())
-		std::ranges::stable_partition(gates, [&](const Gate &gate) { return gate == detour->gate; });
-	if (Stream *stream = dial(route.endpoint, lane, std::move(gates)))
+		std::ranges::stable_partition(targets,
+					      [&](const Gate &target) { return target == detour->target; });
+	if (Stream *stream = dial(route.endpoint, lane, std::move(targets)))
 		stream->send(frame);
 }
 

@@ -21,9 +21,9 @@ namespace neuwerk::fabric {
 
 class Streams {
 public:
-	struct Parts {
+	struct Callbacks {
 		std::function<std::optional<std::string>(KeyId)> find_key;
-		std::function<std::vector<Gate>(const Endpoint &member, bool is_bulk)> find_gates;
+		std::function<std::vector<Gate>(const Endpoint &member, bool is_bulk)> find_targets;
 		std::function<void(const Route &, std::string_view frame)> receive;
 	};
 	// Each lane to a member has its own stream.
@@ -33,7 +33,7 @@ public:
 		bool operator==(const Lane &) const = default;
 	};
 
-	Streams(boost::asio::io_context &io, std::string_view fabric, Parts parts);
+	Streams(boost::asio::io_context &io, std::string_view fabric, Callbacks callbacks);
 
 	void
 	accept_from(boost::asio::ip::tcp::acceptor acceptor); // the first has the address that we dial from
@@ -50,21 +50,21 @@ private:
 	};
 	struct Detour { // a target that connected when a preferred one did not
 		Endpoint member;
-		Gate gate;
+		Gate target;
 		Instant until;
 	};
 
 	void accept(Acceptor &acceptor);
 	Stream &add(boost::asio::ip::tcp::socket socket, const Endpoint &endpoint, std::optional<Lane> lane);
 	[[nodiscard]] std::vector<std::shared_ptr<Stream>> dialled(const Endpoint &member, Lane lane) const;
-	// Dials the first usable one of `gates`. Returns null if there is none.
-	Stream *dial(const Endpoint &member, Lane lane, std::vector<Gate> gates);
-	[[nodiscard]] std::optional<boost::asio::ip::tcp::socket> socket_for(const Gate &gate);
+	// Dials the first usable one of `targets`. Returns null if there is none.
+	Stream *dial(const Endpoint &member, Lane lane, std::vector<Gate> targets);
+	[[nodiscard]] std::optional<boost::asio::ip::tcp::socket> socket_for(const Gate &target);
 	void prefer(Stream &opened);
 
 	boost::asio::io_context &io_;
 	const std::string websocket_target_;
-	const Parts parts_;
+	const Callbacks callbacks_;
 	boost::asio::ssl::context tls_;
 	std::list<Acceptor> acceptors_;
 	boost::asio::steady_timer sweeper_;

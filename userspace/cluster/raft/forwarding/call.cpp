@@ -19,14 +19,14 @@ tl::unexpected<Error> unavailable(std::string_view why)
 	return fail(ErrorKind::unavailable, text("forwarding: ", why));
 }
 
-ForwardedReply late(milliseconds patience)
+ForwardedReply late(milliseconds timeout)
 {
 	return {.status = 504,
 		.content_type = "application/json",
 		.headers = {},
 		.body = text(
 			R"({"error":"the node that this request was passed on to did not answer within )",
-			patience.count(), R"( ms"})"),
+			timeout.count(), R"( ms"})"),
 		.stream = nullptr};
 }
 
@@ -35,7 +35,7 @@ bool send(ForwardingExchange &call, v1::HopRequestHead head, std::string_view bo
 {
 	v1::HopRequestPiece next; // sent when another chunk follows, or as the last one
 	*next.mutable_head() = std::move(head);
-	return for_each_piece(body,
+	return for_each_chunk(body,
 			      [&](std::string_view part) {
 				      const bool is_sent = call.write(next, deadline);
 				      next.clear_head();
@@ -63,7 +63,7 @@ Result<ForwardedReply> receive_body(ForwardingExchange &call, ForwardedReply rep
 					forwarding_reply_bytes, " is the limit"));
 	v1::HopReplyPiece piece;
 	while (call.read(piece, within(silence)))
-		if (auto appended = append_piece(reply.body, piece.data(), body_bytes); !appended)
+		if (auto appended = append_chunk(reply.body, piece.data(), body_bytes); !appended)
 			return unavailable(text("the peer's reply: ", appended.error().what));
 	if (call.is_late())
 		return unavailable(text("the peer fell silent in its reply for ", silence.count(), " ms"));

@@ -17,10 +17,10 @@ namespace neuwerk::cluster {
 // Monotonic, so that a step of the wall clock does not time out a request.
 using ForwardingDeadline = gpr_timespec;
 
-[[nodiscard]] inline ForwardingDeadline within(std::chrono::milliseconds patience)
+[[nodiscard]] inline ForwardingDeadline within(std::chrono::milliseconds timeout)
 {
 	return gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
-			    gpr_time_from_millis(patience.count(), GPR_TIMESPAN));
+			    gpr_time_from_millis(timeout.count(), GPR_TIMESPAN));
 }
 
 // One step at a time, on one thread; let_go() from any.
@@ -46,14 +46,14 @@ public:
 	// timeout.
 	[[nodiscard]] bool open(ForwardingDeadline deadline)
 	{
-		pieces_ = stub_->AsyncPass(&context_, &queue_, this);
+		chunks_ = stub_->AsyncPass(&context_, &queue_, this);
 		if (is_let_go_) // gRPC forgets a TryCancel() that came before the call
 			context_.TryCancel();
 		return step_ends(deadline);
 	}
 	[[nodiscard]] bool write(const v1::HopRequestPiece &piece, ForwardingDeadline deadline)
 	{
-		pieces_->Write(piece, this);
+		chunks_->Write(piece, this);
 		return step_ends(deadline);
 	}
 	// Sends the last chunk only after the peer has acknowledged the call. A listener that is being
@@ -61,25 +61,25 @@ public:
 	// one.
 	[[nodiscard]] bool write_last(const v1::HopRequestPiece &piece, ForwardingDeadline deadline)
 	{
-		pieces_->ReadInitialMetadata(this);
+		chunks_->ReadInitialMetadata(this);
 		if (!step_ends(deadline) ||
 		    !context_.GetServerInitialMetadata().contains(
 			    {forwarding_taken_mark.data(), forwarding_taken_mark.size()}))
 			return false;
 		is_whole_ = true; // set first, because a failed write may still have arrived
-		pieces_->WriteLast(piece, grpc::WriteOptions(), this);
+		chunks_->WriteLast(piece, grpc::WriteOptions(), this);
 		return step_ends(deadline);
 	}
 	[[nodiscard]] bool read(v1::HopReplyPiece &piece, ForwardingDeadline deadline)
 	{
-		pieces_->Read(&piece, this);
+		chunks_->Read(&piece, this);
 		return step_ends(deadline);
 	}
 	// Returns the reason for a failed step. OK means that the peer has ended the stream normally.
 	[[nodiscard]] grpc::Status finish(ForwardingDeadline deadline)
 	{
 		grpc::Status status;
-		pieces_->Finish(&status, this);
+		chunks_->Finish(&status, this);
 		(void)step_ends(deadline);
 		return status;
 	}
@@ -116,7 +116,7 @@ private:
 	const std::unique_ptr<v1::Hop::Stub> stub_; // keeps the channel
 	grpc::CompletionQueue queue_;
 	grpc::ClientContext context_;
-	std::unique_ptr<grpc::ClientAsyncReaderWriter<v1::HopRequestPiece, v1::HopReplyPiece>> pieces_;
+	std::unique_ptr<grpc::ClientAsyncReaderWriter<v1::HopRequestPiece, v1::HopReplyPiece>> chunks_;
 	std::atomic<bool> is_let_go_ = false;
 	bool is_late_ = false;
 	bool is_whole_ = false; // the peer may have all of the request

@@ -35,8 +35,8 @@ class Service;
 
 namespace neuwerk::cluster {
 
-inline constexpr std::size_t forwarding_piece_bytes = std::size_t{256} << 10;
-inline constexpr std::size_t forwarding_head_bytes = forwarding_piece_bytes;   // everything but the body
+inline constexpr std::size_t forwarding_chunk_bytes = std::size_t{256} << 10;
+inline constexpr std::size_t forwarding_head_bytes = forwarding_chunk_bytes;   // everything but the body
 inline constexpr std::size_t forwarding_request_bytes = std::size_t{40} << 20; // head and body
 inline constexpr std::size_t forwarding_reply_bytes = std::size_t{256} << 20;  // without a stream: a sysdump
 inline constexpr std::size_t forwarding_stream_bytes = std::size_t{1} << 20;   // read-ahead of a stream

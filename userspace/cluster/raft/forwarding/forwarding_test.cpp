@@ -252,7 +252,7 @@ TEST_CASE("a peer that does not acknowledge a call never gets the complete reque
 	const auto channel =
 		grpc::CreateChannel(text("127.0.0.1:", port), grpc::InsecureChannelCredentials());
 	ForwardedRequest request = get("/x");
-	for (const std::size_t body_bytes : {std::size_t{0}, std::size_t{1}, 2 * forwarding_piece_bytes}) {
+	for (const std::size_t body_bytes : {std::size_t{0}, std::size_t{1}, 2 * forwarding_chunk_bytes}) {
 		request.body.resize(body_bytes);
 		const auto reply = forward(channel, request, {.head = soon});
 		REQUIRE_MESSAGE(reply, reply.error().what);
@@ -339,7 +339,7 @@ TEST_CASE("a request that is cut off, too long or without a head never reaches t
 	CHECK(ended_with(2, "x", true).error_code() == refused);
 	CHECK(ended_with(1, "xy", true).error_code() == refused);
 	CHECK(ended_with(forwarding_request_bytes, "x", true).error_code() == refused);
-	CHECK(ended_with(forwarding_piece_bytes + 1, std::string(forwarding_piece_bytes + 1, 'x'), true)
+	CHECK(ended_with(forwarding_chunk_bytes + 1, std::string(forwarding_chunk_bytes + 1, 'x'), true)
 		      .error_code() == refused);
 	CHECK(ended_with(0, "", false).error_message() == "forwarding: the request has no head");
 	CHECK_FALSE(was_asked);

@@ -14,16 +14,13 @@ constexpr Duration look_period = std::chrono::milliseconds(20);
 
 } // namespace
 
-LeaderCalls::LeaderCalls(Surroundings surroundings)
-    : surroundings_(std::move(surroundings)), thread_([this] { run(); })
-{
-}
+LeaderCalls::LeaderCalls(Dependencies deps) : deps_(std::move(deps)), thread_([this] { run(); }) {}
 
 LeaderCalls::LeaderCalls(state::Store &store, std::function<bool(consensus::NodeId)> is_heard,
 			 Duration election_timeout)
     : LeaderCalls({.leader = [&store] { return store.status().leader; },
 		   .is_heard = std::move(is_heard),
-		   .patience = consensus::patience_without_leader * election_timeout})
+		   .timeout = consensus::patience_without_leader * election_timeout})
 {
 }
 
@@ -56,7 +53,7 @@ LeaderCalls::Call::~Call()
 void LeaderCalls::look()
 {
 	const Instant now = std::chrono::steady_clock::now();
-	const consensus::NodeId leader = surroundings_.leader();
+	const consensus::NodeId leader = deps_.leader();
 	for (Call *call : calls_) {
 		if (!call->give_up_)
 			continue;
@@ -65,8 +62,8 @@ void LeaderCalls::look()
 			continue;
 		}
 		if (!call->until_)
-			call->until_ = now + surroundings_.patience;
-		const bool is_late = now >= *call->until_, is_silent = !surroundings_.is_heard(call->node_);
+			call->until_ = now + deps_.timeout;
+		const bool is_late = now >= *call->until_, is_silent = !deps_.is_heard(call->node_);
 		// Without a retry, cancelling would only replace a late response with an unknown outcome.
 		const bool should_retry = is_late && call->is_retryable_;
 		if (leader == 0 ? is_late && is_silent : should_retry || is_silent)

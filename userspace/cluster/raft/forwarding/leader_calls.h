@@ -20,12 +20,12 @@ namespace neuwerk::cluster {
 // One thread monitors all calls, and sleeps while there are none. Safe from every thread.
 class LeaderCalls {
 public:
-	struct Surroundings {
+	struct Dependencies {
 		std::function<consensus::NodeId()> leader;            // as this node knows it; 0: none
 		std::function<bool(consensus::NodeId node)> is_heard; // whether the node is connected now
-		Duration patience;                                    // the timeout
+		Duration timeout;                                     // the timeout
 	};
-	explicit LeaderCalls(Surroundings surroundings);
+	explicit LeaderCalls(Dependencies deps);
 	LeaderCalls(state::Store &store, std::function<bool(consensus::NodeId node)> is_heard,
 		    Duration election_timeout);
 	~LeaderCalls(); // after the last Call
@@ -54,7 +54,7 @@ private:
 	void run();
 	void look();
 
-	const Surroundings surroundings_;
+	const Dependencies deps_;
 	std::mutex mutex_; // guards the members below
 	std::condition_variable changed_;
 	std::list<Call *> calls_;

@@ -19,14 +19,14 @@ struct Members {
 	std::atomic<int> looks = 0, given_up = 0;
 	LeaderCalls calls;
 
-	explicit Members(Duration patience)
+	explicit Members(Duration timeout)
 	    : calls({.leader = [this] { return leader.load(); },
 		     .is_heard =
 			     [this](consensus::NodeId) {
 				     looks++;
 				     return is_heard.load();
 			     },
-		     .patience = patience})
+		     .timeout = timeout})
 	{
 	}
 	void await_looks(int count) const

@@ -73,11 +73,11 @@ ForwardedReply reply_of(const v1::HopReplyHead &head)
 		.stream = nullptr};
 }
 
-Result<> append_piece(std::string &body, std::string_view piece, std::size_t announced)
+Result<> append_chunk(std::string &body, std::string_view piece, std::size_t announced)
 {
-	if (piece.size() > forwarding_piece_bytes)
+	if (piece.size() > forwarding_chunk_bytes)
 		return fail(ErrorKind::invalid_argument,
-			    text("forwarding: a piece of ", piece.size(), " bytes; ", forwarding_piece_bytes,
+			    text("forwarding: a piece of ", piece.size(), " bytes; ", forwarding_chunk_bytes,
 				 " is the limit"));
 	if (piece.size() > announced - body.size())
 		return fail(ErrorKind::invalid_argument, text("forwarding: the body is larger than the ",

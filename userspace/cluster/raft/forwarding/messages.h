@@ -22,14 +22,14 @@ inline constexpr std::string_view forwarding_taken_mark = "neuwerk-taken";
 
 // Appends a chunk to a body of `announced` bytes. Fails with invalid_argument if the chunk is too large or
 // exceeds that size.
-[[nodiscard]] Result<> append_piece(std::string &body, std::string_view piece, std::size_t announced);
+[[nodiscard]] Result<> append_chunk(std::string &body, std::string_view piece, std::size_t announced);
 
 // Calls `send` with each chunk of `bytes`. Returns false as soon as a call does.
 template <typename Send>
-[[nodiscard]] bool for_each_piece(std::string_view bytes, const Send &send)
+[[nodiscard]] bool for_each_chunk(std::string_view bytes, const Send &send)
 {
-	for (; !bytes.empty(); bytes.remove_prefix(std::min(bytes.size(), forwarding_piece_bytes)))
-		if (!send(bytes.substr(0, forwarding_piece_bytes)))
+	for (; !bytes.empty(); bytes.remove_prefix(std::min(bytes.size(), forwarding_chunk_bytes)))
+		if (!send(bytes.substr(0, forwarding_chunk_bytes)))
 			return false;
 	return true;
 }

@@ -13,9 +13,8 @@ namespace {
 
 // The state that a stream's reader and owner share. The reader may briefly outlive the owner.
 struct Passing {
-	explicit Passing(std::unique_ptr<ForwardingExchange> given,
-			 std::chrono::milliseconds silence_patience)
-	    : call(std::move(given)), silence(silence_patience)
+	explicit Passing(std::unique_ptr<ForwardingExchange> given, std::chrono::milliseconds silence_timeout)
+	    : call(std::move(given)), silence(silence_timeout)
 	{
 	}
 
@@ -53,7 +52,7 @@ bool Passing::keep(const std::string &data)
 void Passing::read()
 {
 	v1::HopReplyPiece piece;
-	while (call->read(piece, within(silence)) && piece.data().size() <= forwarding_piece_bytes)
+	while (call->read(piece, within(silence)) && piece.data().size() <= forwarding_chunk_bytes)
 		if (!piece.data().empty() && !keep(piece.data()))
 			break;
 	call->let_go();

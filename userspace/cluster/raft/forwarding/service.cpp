@@ -22,35 +22,35 @@ namespace {
 // How often an idle stream checks whether its caller is gone.
 constexpr std::chrono::milliseconds look_period{100};
 
-using Pieces = grpc::ServerReaderWriter<v1::HopReplyPiece, v1::HopRequestPiece>;
+using ChunkStream = grpc::ServerReaderWriter<v1::HopReplyPiece, v1::HopRequestPiece>;
 
 // Limits the number and the memory of all concurrent calls.
-class Room {
+class CallBudget {
 public:
 	class Place {
 	public:
-		explicit Place(Room &room) : room_(room) {}
+		explicit Place(CallBudget &budget) : budget_(budget) {}
 		~Place()
 		{
-			const std::scoped_lock lock(room_.mutex_);
-			room_.calls_--;
-			room_.bytes_ -= bytes_;
+			const std::scoped_lock lock(budget_.mutex_);
+			budget_.calls_--;
+			budget_.bytes_ -= bytes_;
 		}
 		Place(const Place &) = delete;
 		Place &operator=(const Place &) = delete;
 
 		[[nodiscard]] bool grow(std::size_t bytes)
 		{
-			const std::scoped_lock lock(room_.mutex_);
-			if (bytes > forwarding_memory_bytes - room_.bytes_)
+			const std::scoped_lock lock(budget_.mutex_);
+			if (bytes > forwarding_memory_bytes - budget_.bytes_)
 				return false;
-			room_.bytes_ += bytes;
+			budget_.bytes_ += bytes;
 			bytes_ += bytes;
 			return true;
 		}
 
 	private:
-		Room &room_;
+		CallBudget &budget_;
 		std::size_t bytes_ = 0;
 	};
 
@@ -69,7 +69,7 @@ private:
 };
 
 // Signals that a stream has data. Safe from every thread, also after the call has ended.
-class Bell {
+class ReadySignal {
 public:
 	void ring()
 	{
@@ -105,12 +105,12 @@ public:
 	{
 	}
 
-	grpc::Status Pass(grpc::ServerContext *context, Pieces *pieces) override
+	grpc::Status Pass(grpc::ServerContext *context, ChunkStream *pieces) override
 	{
 		auto from = authorise_(peer_certificate_of(*context));
 		if (!from)
 			return status_of(from.error());
-		const auto place = room_.enter();
+		const auto place = budget_.enter();
 		if (!place)
 			return {grpc::StatusCode::RESOURCE_EXHAUSTED,
 				text("forwarding: ", forwarding_call_count,
@@ -134,17 +134,18 @@ public:
 	}
 
 private:
-	Result<ForwardedRequest> receive(grpc::ServerContext &context, Pieces &pieces, Room::Place &place);
-	grpc::Status send(grpc::ServerContext &context, Pieces &pieces, const ForwardedReply &reply);
-	grpc::Status send_stream(grpc::ServerContext &context, Pieces &pieces, ForwardedStream &stream);
-	bool write(grpc::ServerContext &context, Pieces &pieces, const v1::HopReplyPiece &piece)
+	Result<ForwardedRequest> receive(grpc::ServerContext &context, ChunkStream &pieces,
+					 CallBudget::Place &place);
+	grpc::Status send(grpc::ServerContext &context, ChunkStream &pieces, const ForwardedReply &reply);
+	grpc::Status send_stream(grpc::ServerContext &context, ChunkStream &pieces, ForwardedStream &stream);
+	bool write(grpc::ServerContext &context, ChunkStream &pieces, const v1::HopReplyPiece &piece)
 	{
 		const ForwardingWatchdog::Watch watch(watchdog_, times_.write, [&] { context.TryCancel(); });
 		return pieces.Write(piece);
 	}
-	bool write_all(grpc::ServerContext &context, Pieces &pieces, std::string_view bytes)
+	bool write_all(grpc::ServerContext &context, ChunkStream &pieces, std::string_view bytes)
 	{
-		return for_each_piece(bytes, [&](std::string_view part) {
+		return for_each_chunk(bytes, [&](std::string_view part) {
 			v1::HopReplyPiece piece;
 			piece.set_data(part.data(), part.size());
 			return write(context, pieces, piece);
@@ -155,14 +156,14 @@ private:
 	const std::function<Result<std::string>(const std::string &)> authorise_;
 	const ForwardingTimes times_;
 	const std::function<void()> learn_leader_;
-	Room room_;
+	CallBudget budget_;
 	ForwardingWatchdog watchdog_;
 };
 
 // A request is complete when it has the announced size. The end of the stream proves nothing, because a lost
 // connection and the watchdog also end reads.
-Result<ForwardedRequest> ForwardingService::receive(grpc::ServerContext &context, Pieces &pieces,
-						    Room::Place &place)
+Result<ForwardedRequest> ForwardingService::receive(grpc::ServerContext &context, ChunkStream &pieces,
+						    CallBudget::Place &place)
 {
 	const ForwardingWatchdog::Watch watch(watchdog_, times_.head, [&] { context.TryCancel(); });
 	v1::HopRequestPiece piece;
@@ -184,7 +185,7 @@ Result<ForwardedRequest> ForwardingService::receive(grpc::ServerContext &context
 				 forwarding_memory_bytes, " bytes already"));
 	ForwardedRequest request = request_of(piece.head());
 	for (;;) {
-		if (auto appended = append_piece(request.body, piece.data(), body_bytes); !appended)
+		if (auto appended = append_chunk(request.body, piece.data(), body_bytes); !appended)
 			return tl::unexpected(appended.error());
 		if (request.body.size() == body_bytes)
 			return request;
@@ -195,7 +196,7 @@ Result<ForwardedRequest> ForwardingService::receive(grpc::ServerContext &context
 	}
 }
 
-grpc::Status ForwardingService::send(grpc::ServerContext &context, Pieces &pieces,
+grpc::Status ForwardingService::send(grpc::ServerContext &context, ChunkStream &pieces,
 				     const ForwardedReply &reply)
 {
 	v1::HopReplyPiece piece;
@@ -215,11 +216,11 @@ grpc::Status ForwardingService::send(grpc::ServerContext &context, Pieces &piece
 	return write_all(context, pieces, reply.body) ? grpc::Status::OK : gone();
 }
 
-grpc::Status ForwardingService::send_stream(grpc::ServerContext &context, Pieces &pieces,
+grpc::Status ForwardingService::send_stream(grpc::ServerContext &context, ChunkStream &pieces,
 					    ForwardedStream &stream)
 {
-	const auto bell = std::make_shared<Bell>();
-	stream.on_ready([bell] { bell->ring(); });
+	const auto ready_signal = std::make_shared<ReadySignal>();
+	stream.on_ready([ready_signal] { ready_signal->ring(); });
 	auto spoke = std::chrono::steady_clock::now();
 	while (!context.IsCancelled()) {
 		const bool is_last = stream.ended();
@@ -233,7 +234,7 @@ grpc::Status ForwardingService::send_stream(grpc::ServerContext &context, Pieces
 		if (is_due || !ready.empty())
 			spoke = now;
 		if (ready.empty())
-			bell->wait(std::min(look_period, times_.pulse));
+			ready_signal->wait(std::min(look_period, times_.pulse));
 	}
 	return gone();
 }

@@ -16,7 +16,7 @@ using std::chrono::milliseconds;
 namespace {
 
 // A stream whose events the test supplies one by one.
-class Told final : public ForwardedStream {
+class ScriptedStream final : public ForwardedStream {
 public:
 	void say(std::string event)
 	{
@@ -103,9 +103,9 @@ TEST_SUITE_BEGIN("forwarded streams" * doctest::skip(testing::is_under_tsan));
 
 TEST_CASE("events arrive as they are produced, and the stream ends with its source")
 {
-	const auto told = std::make_shared<Told>();
-	told->say("first\n\n");
-	const ForwardingPeer member([&](const ForwardedRequest &) { return streaming(told); });
+	const auto scripted = std::make_shared<ScriptedStream>();
+	scripted->say("first\n\n");
+	const ForwardingPeer member([&](const ForwardedRequest &) { return streaming(scripted); });
 	const auto reply = member.pass(get("/stream"));
 	REQUIRE_MESSAGE(reply, reply.error().what);
 	REQUIRE(reply->stream);
@@ -114,25 +114,25 @@ TEST_CASE("events arrive as they are produced, and the stream ends with its sour
 	std::atomic<int> woken = 0;
 	reply->stream->on_ready([&] { woken++; });
 	CHECK(woken == 0);
-	told->say(std::string(forwarding_piece_bytes * 2 + 1, 'e'));
-	CHECK(take_all(*reply->stream, forwarding_piece_bytes * 2 + 1).size() ==
-	      forwarding_piece_bytes * 2 + 1);
+	scripted->say(std::string(forwarding_chunk_bytes * 2 + 1, 'e'));
+	CHECK(take_all(*reply->stream, forwarding_chunk_bytes * 2 + 1).size() ==
+	      forwarding_chunk_bytes * 2 + 1);
 	CHECK(woken >= 1);
 	CHECK_FALSE(reply->stream->ended());
-	told->say("last");
-	told->end();
+	scripted->say("last");
+	scripted->end();
 	await([&] { return reply->stream->ended(); });
 	CHECK(reply->stream->take() == "last");
 }
 
 TEST_CASE("releasing a stream ends its source on the other node")
 {
-	std::weak_ptr<Told> source;
+	std::weak_ptr<ScriptedStream> source;
 	const ForwardingPeer member([&](const ForwardedRequest &) {
-		const auto told = std::make_shared<Told>();
-		told->say("one");
-		source = told;
-		return streaming(told);
+		const auto scripted = std::make_shared<ScriptedStream>();
+		scripted->say("one");
+		source = scripted;
+		return streaming(scripted);
 	});
 	auto reply = member.pass(get("/stream"));
 	REQUIRE(reply);
@@ -144,14 +144,14 @@ TEST_CASE("releasing a stream ends its source on the other node")
 
 TEST_CASE("an owner may release a stream while it is being woken")
 {
-	const auto told = std::make_shared<Told>();
-	const ForwardingPeer member([&](const ForwardedRequest &) { return streaming(told); });
+	const auto scripted = std::make_shared<ScriptedStream>();
+	const ForwardingPeer member([&](const ForwardedRequest &) { return streaming(scripted); });
 	auto reply = member.pass(get("/stream"));
 	REQUIRE(reply);
 	const auto owner = std::make_shared<std::shared_ptr<ForwardedStream>>(std::move(reply->stream));
 	(*owner)->on_ready([owner] { owner->reset(); });
-	told->say("now");
-	await([&] { return told.use_count() == 1; }); // the other node has released it too
+	scripted->say("now");
+	await([&] { return scripted.use_count() == 1; }); // the other node has released it too
 }
 
 TEST_CASE("the read-ahead of an unconsumed stream is bounded")
@@ -161,7 +161,7 @@ TEST_CASE("the read-ahead of an unconsumed stream is bounded")
 		[&](const ForwardedRequest &) { return streaming(std::make_shared<Flood>(given_bytes)); });
 	const auto reply = member.pass(get("/stream"));
 	REQUIRE(reply);
-	await([&] { return given_bytes > forwarding_stream_bytes + forwarding_piece_bytes; });
+	await([&] { return given_bytes > forwarding_stream_bytes + forwarding_chunk_bytes; });
 	for (std::size_t taken = 0; taken < 4 * forwarding_stream_bytes;) {
 		const std::string ready = reply->stream->take();
 		CHECK(ready.size() <= forwarding_stream_bytes);
@@ -171,8 +171,8 @@ TEST_CASE("the read-ahead of an unconsumed stream is bounded")
 
 TEST_CASE("a stream ends when the other node stops, and when it falls silent")
 {
-	const auto told = std::make_shared<Told>();
-	ForwardingPeer member([&](const ForwardedRequest &) { return streaming(told); },
+	const auto scripted = std::make_shared<ScriptedStream>();
+	ForwardingPeer member([&](const ForwardedRequest &) { return streaming(scripted); },
 			      {.pulse = std::chrono::hours(1)});
 	const auto silent = member.pass(get("/stream"), {.silence = soon});
 	REQUIRE(silent);
@@ -186,8 +186,8 @@ TEST_CASE("a stream ends when the other node stops, and when it falls silent")
 
 TEST_CASE("a stream without events shows that it is alive")
 {
-	const auto told = std::make_shared<Told>();
-	const ForwardingPeer member([&](const ForwardedRequest &) { return streaming(told); },
+	const auto scripted = std::make_shared<ScriptedStream>();
+	const ForwardingPeer member([&](const ForwardedRequest &) { return streaming(scripted); },
 				    {.pulse = milliseconds(1)});
 	grpc::ClientContext context;
 	const auto stub = v1::Hop::NewStub(member.channel);

@@ -17,11 +17,11 @@ ForwardingWatchdog::~ForwardingWatchdog()
 	thread_.join();
 }
 
-ForwardingWatchdog::Watch::Watch(ForwardingWatchdog &dog, Duration patience, std::function<void()> expire)
+ForwardingWatchdog::Watch::Watch(ForwardingWatchdog &dog, Duration timeout, std::function<void()> expire)
     : dog_(dog)
 {
 	const std::scoped_lock lock(dog_.mutex_);
-	place_ = dog_.watched_.emplace(std::chrono::steady_clock::now() + patience, std::move(expire));
+	place_ = dog_.watched_.emplace(std::chrono::steady_clock::now() + timeout, std::move(expire));
 	if (place_->first < dog_.awaited_)
 		dog_.changed_.notify_all();
 }

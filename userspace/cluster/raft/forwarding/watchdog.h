@@ -17,11 +17,11 @@ public:
 	ForwardingWatchdog();
 	~ForwardingWatchdog(); // after the last Watch
 
-	// Calls `expire` on the watchdog's thread after `patience`, but never after the Watch is destroyed.
+	// Calls `expire` on the watchdog's thread after `timeout`, but never after the Watch is destroyed.
 	// `expire` must not block or use this object.
 	class Watch {
 	public:
-		Watch(ForwardingWatchdog &dog, Duration patience, std::function<void()> expire);
+		Watch(ForwardingWatchdog &dog, Duration timeout, std::function<void()> expire);
 		~Watch();
 		Watch(const Watch &) = delete;
 		Watch &operator=(const Watch &) = delete;

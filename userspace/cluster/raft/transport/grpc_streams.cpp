@@ -470,7 +470,7 @@ void LiveStreams::leave(std::shared_ptr<void> connection)
 	changed_.notify_all(); // with the mutex: the waiting one may destroy this
 }
 
-void LiveStreams::bury()
+void LiveStreams::destroy_connections()
 {
 	std::vector<std::shared_ptr<void>> connections;
 	const std::scoped_lock lock(mutex_);
@@ -483,7 +483,7 @@ void LiveStreams::wait_for_none()
 		std::unique_lock lock(mutex_);
 		changed_.wait(lock, [&] { return count_ == 0; });
 	}
-	bury();
+	destroy_connections();
 }
 
 std::unique_ptr<Dialer> Dialer::make(const Identity &identity, LiveStreams &live)

@@ -24,7 +24,7 @@ public:
 	void enter();
 	void
 	leave(std::shared_ptr<void> connection); // the last reference to the stream's connection, or null
-	void bury();                             // not on a thread of gRPC
+	void destroy_connections();              // not on a thread of gRPC
 	void wait_for_none();                    // then destroys the connections
 
 private:

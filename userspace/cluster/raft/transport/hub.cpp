@@ -37,10 +37,10 @@ StreamEnd end_of(const Error &error)
 	}
 }
 
-Hub::Hub(TransportOptions given, TransportEvents given_events, ImageStore given_images)
+Hub::Hub(TransportOptions given, TransportEvents given_events, SnapshotStaging given_staging)
     : options(std::move(given)), events(std::move(given_events)),
       clock(options.clock ? options.clock : std::make_shared<SystemClock>()), instance(crypto::random_uuid()),
-      images(std::move(given_images))
+      images(std::move(given_staging))
 {
 }
 
@@ -102,16 +102,16 @@ Result<> Hub::check_past(consensus::NodeId peer, const v1::RaftHello &hello)
 	return sound;
 }
 
-void Hub::tell_standing(v1::RaftFrame &frame) const
+void Hub::add_raft_state(v1::RaftFrame &frame) const
 {
 	if (events.standing)
-		put_standing(events.standing(), *frame.mutable_standing());
+		put_raft_state(events.standing(), *frame.mutable_standing());
 }
 
-void Hub::take_standing(consensus::NodeId peer, const v1::RaftFrame &frame) const
+void Hub::receive_raft_state(consensus::NodeId peer, const v1::RaftFrame &frame) const
 {
 	if (events.on_standing && frame.has_standing())
-		events.on_standing(peer, standing_of(frame.standing()));
+		events.on_standing(peer, raft_state_of(frame.standing()));
 }
 
 InboundPeer &Hub::inbound_peer(consensus::NodeId node)
@@ -138,7 +138,7 @@ Result<> Hub::check_no_clone(consensus::NodeId node, const std::string &caller)
 			 "reset-identity` makes it another one"));
 }
 
-bool Hub::is_news(const std::string &line)
+bool Hub::should_log(const std::string &line)
 {
 	const std::scoped_lock lock(mutex_);
 	std::erase_if(refusals_, [&](const auto &said) { return now() - said.second >= refusal_pause; });

@@ -15,7 +15,7 @@
 namespace neuwerk::cluster {
 
 // A larger snapshot chunk is refused before it is unpacked.
-inline constexpr std::size_t image_chunk_limit_bytes = std::size_t{1} << 20;
+inline constexpr std::size_t snapshot_chunk_limit_bytes = std::size_t{1} << 20;
 
 // Converts an error to the status that the peer receives.
 [[nodiscard]] StreamEnd end_of(const Error &error);
@@ -26,24 +26,24 @@ class InboundStream;
 struct InboundPeer {
 	std::mutex delivering;
 	InboundStream *current = nullptr; // under delivering
-	std::atomic<std::uint64_t> received = 0, refused = 0, images_received = 0;
+	std::atomic<std::uint64_t> received = 0, refused = 0, received_snapshots = 0;
 	std::atomic<std::uint32_t> feature_level = 0;
 	std::atomic<consensus::Term> term = 0;
 };
 
 class Hub {
 public:
-	Hub(TransportOptions options, TransportEvents events, ImageStore images);
+	Hub(TransportOptions options, TransportEvents events, SnapshotStaging images);
 
 	const TransportOptions options;
 	const TransportEvents events;
 	const std::shared_ptr<const Clock> clock;
-	const std::string instance;                      // identifies this process in every hello
-	std::function<void(consensus::NodeId)> heard_of; // a node said hello: a good moment to dial it
-	std::atomic<consensus::Term> term = 0;           // the newest in which this node has sent a message
-	std::atomic<std::uint64_t> take_back_count = 0;  // Transport::take_back()
+	const std::string instance;                          // identifies this process in every hello
+	std::function<void(consensus::NodeId)> on_peer_seen; // a node said hello: a good moment to dial it
+	std::atomic<consensus::Term> term = 0;          // the newest in which this node has sent a message
+	std::atomic<std::uint64_t> take_back_count = 0; // Transport::take_back()
 
-	ImageStore images; // only the worker uses it
+	SnapshotStaging images; // only the worker uses it
 	Worker worker;
 
 	[[nodiscard]] Instant now() const
@@ -63,8 +63,8 @@ public:
 	// Checks whether the peer's record of this node reveals a disk rollback. Call it after greet(),
 	// before any message is exchanged.
 	[[nodiscard]] Result<> check_past(consensus::NodeId peer, const v1::RaftHello &hello);
-	void tell_standing(v1::RaftFrame &frame) const;
-	void take_standing(consensus::NodeId peer, const v1::RaftFrame &frame) const;
+	void add_raft_state(v1::RaftFrame &frame) const;
+	void receive_raft_state(consensus::NodeId peer, const v1::RaftFrame &frame) const;
 
 	// For a node whose hello was accepted. The result lives as long as the transport.
 	[[nodiscard]] InboundPeer &inbound_peer(consensus::NodeId node);
@@ -76,7 +76,7 @@ public:
 
 	// Returns false if the same line was logged within refusal_pause. An evicted node keeps dialling, and
 	// an unknown peer may do so on purpose.
-	[[nodiscard]] bool is_news(const std::string &line);
+	[[nodiscard]] bool should_log(const std::string &line);
 
 private:
 	static constexpr Duration refusal_pause = std::chrono::minutes(1);

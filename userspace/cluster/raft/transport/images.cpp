@@ -37,9 +37,9 @@ Result<> write_all(const Fd &file, const std::string &path, std::uint64_t offset
 
 } // namespace
 
-ImageStore::ImageStore(Options options) : options_(std::move(options)) {}
+SnapshotStaging::SnapshotStaging(Options options) : options_(std::move(options)) {}
 
-Result<ImageStore> ImageStore::open(Options options)
+Result<SnapshotStaging> SnapshotStaging::open(Options options)
 {
 	if (!options.free_bytes)
 		options.free_bytes = free_bytes_of;
@@ -52,18 +52,19 @@ Result<ImageStore> ImageStore::open(Options options)
 		std::filesystem::remove_all(entry.path(), failed);
 	if (failed)
 		return tl::unexpected(system_error("empty", options.directory, failed.value()));
-	return ImageStore(std::move(options));
+	return SnapshotStaging(std::move(options));
 }
 
-Result<ImageStore::Begun> ImageStore::begin(consensus::NodeId sender, std::string_view token,
-					    std::uint64_t image_bytes, Instant now)
+Result<SnapshotStaging::Begun> SnapshotStaging::begin(consensus::NodeId sender, std::string_view token,
+						      std::uint64_t image_bytes, Instant now)
 {
 	if (token.size() != token_bytes)
 		return fail(ErrorKind::invalid_argument, text("image of ", sender, ": its token has ",
 							      token.size(), " bytes, not ", token_bytes));
-	if (image_bytes == 0 || image_bytes > options_.image_bytes_max)
-		return fail(ErrorKind::invalid_argument, text("image of ", sender, ": ", image_bytes,
-							      " bytes, not 1 to ", options_.image_bytes_max));
+	if (image_bytes == 0 || image_bytes > options_.snapshot_bytes_max)
+		return fail(ErrorKind::invalid_argument,
+			    text("image of ", sender, ": ", image_bytes, " bytes, not 1 to ",
+				 options_.snapshot_bytes_max));
 	auto found = parts_.find(sender);
 	const bool goes_on = found != parts_.end() && found->second.token == token &&
 			     found->second.image_bytes == image_bytes;
@@ -86,7 +87,7 @@ Result<ImageStore::Begun> ImageStore::begin(consensus::NodeId sender, std::strin
 	return Begun{ticket, 0};
 }
 
-Result<> ImageStore::has_room(std::uint64_t bytes) const
+Result<> SnapshotStaging::has_room(std::uint64_t bytes) const
 {
 	const auto free = options_.free_bytes(options_.directory);
 	if (free && *free < bytes + options_.free_bytes_min)
@@ -96,7 +97,7 @@ Result<> ImageStore::has_room(std::uint64_t bytes) const
 	return {};
 }
 
-Result<> ImageStore::create(Part &part, consensus::NodeId sender) const
+Result<> SnapshotStaging::create(Part &part, consensus::NodeId sender) const
 {
 	// The ticket keeps it apart from a file that was handed over before and has the same token.
 	part.path = text(options_.directory, "/", sender, "-", part.ticket, "-", crypto::to_hex(part.token),
@@ -107,7 +108,7 @@ Result<> ImageStore::create(Part &part, consensus::NodeId sender) const
 	return {};
 }
 
-Result<ImageStore::Parts::iterator> ImageStore::find(std::uint64_t ticket)
+Result<SnapshotStaging::Parts::iterator> SnapshotStaging::find(std::uint64_t ticket)
 {
 	for (auto part = parts_.begin(); part != parts_.end(); ++part)
 		if (part->second.ticket == ticket)
@@ -115,8 +116,8 @@ Result<ImageStore::Parts::iterator> ImageStore::find(std::uint64_t ticket)
 	return fail(ErrorKind::conflict, "image: its sender began again, or it was abandoned");
 }
 
-Result<std::uint64_t> ImageStore::write(std::uint64_t ticket, std::uint64_t offset, std::string_view bytes,
-					Instant now)
+Result<std::uint64_t> SnapshotStaging::write(std::uint64_t ticket, std::uint64_t offset,
+					     std::string_view bytes, Instant now)
 {
 	const auto found = find(ticket);
 	if (!found)
@@ -135,7 +136,7 @@ Result<std::uint64_t> ImageStore::write(std::uint64_t ticket, std::uint64_t offs
 	return part.have_bytes;
 }
 
-Result<std::string> ImageStore::finish(std::uint64_t ticket)
+Result<std::string> SnapshotStaging::finish(std::uint64_t ticket)
 {
 	const auto found = find(ticket);
 	if (!found)
@@ -161,7 +162,7 @@ Result<std::string> ImageStore::finish(std::uint64_t ticket)
 	return path;
 }
 
-void ImageStore::forget_abandoned(Instant now)
+void SnapshotStaging::forget_abandoned(Instant now)
 {
 	for (auto part = parts_.begin(); part != parts_.end();) {
 		const auto candidate = part++;
@@ -170,15 +171,15 @@ void ImageStore::forget_abandoned(Instant now)
 	}
 }
 
-void ImageStore::remove(Parts::iterator part)
+void SnapshotStaging::remove(Parts::iterator part)
 {
 	(void)unlink(part->second.path.c_str()); // what stays is swept at the next start
 	parts_.erase(part);
 }
 
-Result<ImageFile> open_image(const std::string &path)
+Result<SnapshotFile> open_snapshot(const std::string &path)
 {
-	ImageFile image{Fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC)), 0};
+	SnapshotFile image{Fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC)), 0};
 	struct stat facts {};
 	if (!image.file || fstat(image.file.get(), &facts) != 0)
 		return tl::unexpected(system_error("open", path, errno));
@@ -188,7 +189,7 @@ Result<ImageFile> open_image(const std::string &path)
 	return image;
 }
 
-Result<std::string> read_image(const ImageFile &image, std::uint64_t offset, std::size_t count)
+Result<std::string> read_snapshot(const SnapshotFile &image, std::uint64_t offset, std::size_t count)
 {
 	std::string bytes(count, '\0');
 	std::size_t done = 0;

@@ -16,18 +16,18 @@
 namespace neuwerk::cluster {
 
 // For one thread. Each sender has one snapshot at a time, which belongs to its newest stream.
-class ImageStore {
+class SnapshotStaging {
 public:
 	struct Options {
 		std::string directory;
-		std::uint64_t image_bytes_max;
+		std::uint64_t snapshot_bytes_max;
 		std::uint64_t free_bytes_min; // must stay free in addition to the snapshot
 		Duration keep;                // a partial file is removed after this time without a write
 		std::function<std::optional<std::uint64_t>(const std::string &directory)> free_bytes;
 	};
 
 	// Creates the directory (0700) or empties it of what an earlier process left.
-	[[nodiscard]] static Result<ImageStore> open(Options options);
+	[[nodiscard]] static Result<SnapshotStaging> open(Options options);
 
 	struct Begun {
 		std::uint64_t ticket;     // for write() and finish(); invalid once the sender begins again
@@ -61,7 +61,7 @@ private:
 	};
 	using Parts = std::map<consensus::NodeId, Part>;
 
-	explicit ImageStore(Options options);
+	explicit SnapshotStaging(Options options);
 	[[nodiscard]] Result<> has_room(std::uint64_t bytes) const;
 	[[nodiscard]] Result<> create(Part &part, consensus::NodeId sender) const;
 	[[nodiscard]] Result<Parts::iterator> find(std::uint64_t ticket);
@@ -73,13 +73,14 @@ private:
 };
 
 // A file that is only read: opened, its size known.
-struct ImageFile {
+struct SnapshotFile {
 	Fd file;
 	std::uint64_t bytes;
 };
-[[nodiscard]] Result<ImageFile> open_image(const std::string &path);
+[[nodiscard]] Result<SnapshotFile> open_snapshot(const std::string &path);
 // Exactly `count` bytes; fails with corrupt when the file ends before.
-[[nodiscard]] Result<std::string> read_image(const ImageFile &image, std::uint64_t offset, std::size_t count);
+[[nodiscard]] Result<std::string> read_snapshot(const SnapshotFile &image, std::uint64_t offset,
+						std::size_t count);
 
 // Compresses with zstd if that saves space. An unchanged length means uncompressed.
 [[nodiscard]] std::string pack(std::string bytes);

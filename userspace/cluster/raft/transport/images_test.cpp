@@ -12,7 +12,7 @@ namespace {
 constexpr std::size_t large_bytes = std::size_t{40} << 20;
 
 // Noise, so that zstd does not shrink it.
-const std::string &large_image()
+const std::string &large_snapshot()
 {
 	static const std::string image = crypto::random_bytes(large_bytes);
 	return image;
@@ -65,8 +65,8 @@ TEST_CASE("a snapshot of 40 MiB arrives before its message, and heartbeats overt
 {
 	Node a{{.self = 1}};
 	Node b{{.self = 2}};
-	const std::string token = crypto::sha256(large_image());
-	offer(a, token, large_image());
+	const std::string token = crypto::sha256(large_snapshot());
+	offer(a, token, large_snapshot());
 	connect(a, 1, b, 2);
 	a.link().send(snapshot(token));
 	a.link().send(heartbeat(1, 2, 1));
@@ -74,10 +74,10 @@ TEST_CASE("a snapshot of 40 MiB arrives before its message, and heartbeats overt
 	CHECK((a.snapshots_sent() == Outcomes{{2, true}}));
 	REQUIRE(b.arrived().size() == 1);
 	CHECK(b.arrived()[0].message == snapshot(token));
-	CHECK((SystemFiles().read(b.arrived()[0].path) == large_image()));
+	CHECK((SystemFiles().read(b.arrived()[0].path) == large_snapshot()));
 	CHECK(b.eventually([&] { return b.received_from(1) == numbers(1, 1); }));
-	CHECK(a.status_of(2).images_sent == 1);
-	CHECK(b.status_of(1).images_received == 1);
+	CHECK(a.status_of(2).sent_snapshots == 1);
+	CHECK(b.status_of(1).received_snapshots == 1);
 	CHECK(files_in(b.path("staging")) == 1);
 }
 
@@ -85,14 +85,14 @@ TEST_CASE("a snapshot resumes where its stream broke")
 {
 	Node a{{.self = 1}};
 	Node b{{.self = 2}};
-	const std::string token = crypto::sha256(large_image());
-	offer(a, token, large_image());
+	const std::string token = crypto::sha256(large_snapshot());
+	offer(a, token, large_snapshot());
 	Relay relay(b.link().endpoint().port);
 	a.link().set_peers({{2, "127.0.0.1:" + std::to_string(relay.port())}});
 	relay.cut_once_after(large_bytes * 3 / 4);
 	CHECK(arrives(a, token));
 	REQUIRE(b.arrived().size() == 1);
-	CHECK((SystemFiles().read(b.arrived()[0].path) == large_image()));
+	CHECK((SystemFiles().read(b.arrived()[0].path) == large_snapshot()));
 	CHECK(relay.connections() >= 3); // one for messages, two for the snapshot
 	CHECK(relay.bytes() < large_bytes * 3 / 2);
 	CHECK((a.snapshots_sent() == Outcomes{{2, true}}));
@@ -142,7 +142,7 @@ TEST_CASE("a snapshot for a peer that stays offline is abandoned and reported on
 	a.link().send(snapshot(token));
 	REQUIRE(a.eventually([&] { return a.unreachable > 0; }));
 	CHECK(a.snapshots_sent().empty());
-	a.clock->advance(TransportLimits{}.image_patience);
+	a.clock->advance(TransportLimits{}.snapshot_timeout);
 	REQUIRE(a.eventually([&] { return !a.snapshots_sent().empty(); }));
 	CHECK((a.snapshots_sent() == Outcomes{{2, false}}));
 }
@@ -162,8 +162,8 @@ TEST_CASE("a snapshot whose stream stalls is resumed on another one")
 	REQUIRE(a.eventually([&] { return relay.bytes() > (4 << 20); }));
 	relay.stall(true);
 	const std::size_t connections = relay.connections();
-	a.clock->advance(TransportLimits{}.image_stall);
-	// eventually() advances 1 ms per poll, which stays far below image_patience even on a slow machine.
+	a.clock->advance(TransportLimits{}.snapshot_stall);
+	// eventually() advances 1 ms per poll, which stays far below snapshot_timeout even on a slow machine.
 	REQUIRE(a.eventually([&] { return relay.connections() > connections; })); // the relay still accepts
 	relay.stall(false);
 	REQUIRE(a.eventually([&] { return !a.snapshots_sent().empty(); }));
@@ -175,9 +175,9 @@ TEST_CASE("a newer snapshot takes the place of one that is under way")
 {
 	Node a{{.self = 1}};
 	Node b{{.self = 2}};
-	const std::string token = crypto::sha256(large_image());
+	const std::string token = crypto::sha256(large_snapshot());
 	const std::string newer = crypto::sha256("newer");
-	offer(a, token, large_image());
+	offer(a, token, large_snapshot());
 	offer(a, newer, "newer");
 	connect(a, 1, b, 2);
 	SUBCASE("before the peer was dialled")

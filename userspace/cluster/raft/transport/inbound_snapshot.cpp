@@ -59,9 +59,10 @@ Result<> InboundSnapshot::take_head(const v1::ImageHead &head)
 
 Result<> InboundSnapshot::take_part(v1::ImagePart &part)
 {
-	if (part.unpacked_bytes() == 0 || part.unpacked_bytes() > image_chunk_limit_bytes)
-		return fail(ErrorKind::invalid_argument, text("image: a part of ", part.unpacked_bytes(),
-							      " bytes, not 1 to ", image_chunk_limit_bytes));
+	if (part.unpacked_bytes() == 0 || part.unpacked_bytes() > snapshot_chunk_limit_bytes)
+		return fail(ErrorKind::invalid_argument,
+			    text("image: a part of ", part.unpacked_bytes(), " bytes, not 1 to ",
+				 snapshot_chunk_limit_bytes));
 	hub_.worker.post([self = shared_from_this(), offset = part.offset(),
 			  packed = std::move(*part.mutable_body()),
 			  unpacked_bytes = part.unpacked_bytes()]() mutable {
@@ -137,7 +138,7 @@ void InboundSnapshot::finish()
 			return end(end_of(path.error()));
 		return end({stream_aborted, path.error().what});
 	}
-	inbound_peer_->images_received++;
+	inbound_peer_->received_snapshots++;
 	hub_.events.on_message(std::move(message_), std::move(*path));
 	end({});
 }
@@ -163,7 +164,7 @@ void InboundSnapshot::abort(consensus::NodeId node)
 void InboundSnapshot::tick(Instant now)
 {
 	const std::scoped_lock lock(mutex_);
-	if (stream_ && now - heard_ >= hub_.options.limits.image_patience)
+	if (stream_ && now - heard_ >= hub_.options.limits.snapshot_timeout)
 		stream_->abort();
 }
 

@@ -71,13 +71,13 @@ Result<> InboundStream::greet(const v1::RaftFrame &frame)
 		const std::scoped_lock lock(inbound_peer_->delivering);
 		inbound_peer_->current = this;
 	}
-	hub_.heard_of(*greeted);
+	hub_.on_peer_seen(*greeted);
 	return {};
 }
 
 Result<> InboundStream::take(const v1::RaftFrame &frame)
 {
-	if (auto current = take_standing(frame); !current)
+	if (auto current = receive_raft_state(frame); !current)
 		return current;
 	for (const v1::RaftPiece &piece : frame.pieces()) {
 		auto message = assembler_.add(
@@ -92,13 +92,13 @@ Result<> InboundStream::take(const v1::RaftFrame &frame)
 
 // After a stall, the hello of an abandoned stream can be read later than that of its successor. The successor
 // must then end, or it would answer pings for ever and deliver nothing.
-Result<> InboundStream::take_standing(const v1::RaftFrame &frame)
+Result<> InboundStream::receive_raft_state(const v1::RaftFrame &frame)
 {
 	const std::scoped_lock lock(inbound_peer_->delivering);
 	if (inbound_peer_->current != this)
 		return fail(ErrorKind::conflict, "another stream of the same node has replaced it");
 	if (frame.has_standing())
-		hub_.take_standing(node_, frame);
+		hub_.receive_raft_state(node_, frame);
 	return {};
 }
 
@@ -128,7 +128,7 @@ void InboundStream::deliver(std::string_view bytes)
 void InboundStream::refuse(const Error &error)
 {
 	if (const std::string line = text("cluster: a stream that came in is refused: ", error.what);
-	    hub_.is_news(line))
+	    hub_.should_log(line))
 		log::warning(line);
 	const std::scoped_lock lock(mutex_);
 	refused_ = true;
@@ -155,7 +155,7 @@ void InboundStream::pump()
 	frame_.set_pong(pong_);
 	if (pong_ != 0) {
 		frame_.set_clock_ms(hub_.wall_clock_ms());
-		hub_.tell_standing(frame_);
+		hub_.add_raft_state(frame_);
 		add_policy();
 	}
 	wants_hello_ = wants_leave_ = false;

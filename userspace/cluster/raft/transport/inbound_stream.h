@@ -29,7 +29,7 @@ public:
 private:
 	[[nodiscard]] Result<> greet(const v1::RaftFrame &frame);
 	[[nodiscard]] Result<> take(const v1::RaftFrame &frame);
-	[[nodiscard]] Result<> take_standing(const v1::RaftFrame &frame); // fails on a replaced stream
+	[[nodiscard]] Result<> receive_raft_state(const v1::RaftFrame &frame); // fails on a replaced stream
 	void deliver(std::string_view bytes);
 	void pump();       // mutex held
 	void add_policy(); // ditto

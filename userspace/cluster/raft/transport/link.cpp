@@ -11,7 +11,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr std::size_t piece_overhead_bytes = 48; // the maximum per chunk, excluding its body
+constexpr std::size_t chunk_overhead_bytes = 48; // the maximum per chunk, excluding its body
 
 milliseconds since_zero(Instant instant)
 {
@@ -222,7 +222,7 @@ void Link::arrived(v1::RaftFrame &frame)
 			greeted = tl::unexpected(std::move(sound.error()));
 		greet(greeted, frame.hello());
 	} else {
-		hub_.take_standing(node_, frame);
+		hub_.receive_raft_state(node_, frame);
 	}
 	std::optional<Duration> round_trip;
 	{
@@ -317,21 +317,21 @@ bool Link::fill_frame()
 	if (wants_ping_) {
 		frame_.set_ping(++ping_);
 		pinged_at_ = hub_.now();
-		hub_.tell_standing(frame_);
+		hub_.add_raft_state(frame_);
 		wants_ping_ = false;
 		has_content = true;
 	}
 	std::size_t room_bytes = hub_.options.limits.piece_bytes;
-	while (room_bytes > piece_overhead_bytes) {
+	while (room_bytes > chunk_overhead_bytes) {
 		if (!cutter_) {
 			auto message = leaving_ && !retired_ ? std::nullopt : backlog_.pop();
 			if (!message)
 				break;
 			cutter_.emplace(++messages_, std::move(*message));
 		}
-		const Piece piece = cutter_->next(room_bytes - piece_overhead_bytes);
-		add_piece(piece);
-		room_bytes -= piece.body.size() + piece_overhead_bytes;
+		const Piece piece = cutter_->next(room_bytes - chunk_overhead_bytes);
+		add_chunk(piece);
+		room_bytes -= piece.body.size() + chunk_overhead_bytes;
 		has_content = true;
 		if (cutter_->is_done()) {
 			cutter_.reset();
@@ -341,7 +341,7 @@ bool Link::fill_frame()
 	return has_content;
 }
 
-void Link::add_piece(const Piece &piece)
+void Link::add_chunk(const Piece &piece)
 {
 	v1::RaftPiece &added = *frame_.add_pieces();
 	added.set_message(piece.message);

@@ -43,7 +43,7 @@ private:
 	void leave();
 	void limit_stay(); // sets a deadline for the current stream to end
 	bool fill_frame(); // false: there is nothing to send
-	void add_piece(const Piece &piece);
+	void add_chunk(const Piece &piece);
 	void take_back();
 	void break_off(const StreamEnd &end);
 

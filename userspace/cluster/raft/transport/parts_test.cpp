@@ -54,7 +54,7 @@ struct Directory : TemporaryDirectory {
 	}
 };
 
-ImageStore::Options options_of(const Directory &directory, std::uint64_t free_bytes = 1 << 20)
+SnapshotStaging::Options options_of(const Directory &directory, std::uint64_t free_bytes = 1 << 20)
 {
 	return {directory.path(), 1000, 100, 60s,
 		[free_bytes](const std::string &) { return std::optional(free_bytes); }};
@@ -275,7 +275,7 @@ TEST_CASE("bytes that are no message are refused, as are kinds beyond a byte")
 TEST_CASE("a snapshot arrives in parts and is resumed where it stopped")
 {
 	const Directory directory;
-	auto store = ImageStore::open(options_of(directory)).value();
+	auto store = SnapshotStaging::open(options_of(directory)).value();
 	const std::string image = crypto::random_bytes(600);
 	const std::string token = crypto::sha256(image);
 
@@ -304,7 +304,7 @@ TEST_CASE("a snapshot arrives in parts and is resumed where it stopped")
 TEST_CASE("a snapshot with a wrong SHA-256 is refused and removed")
 {
 	const Directory directory;
-	auto store = ImageStore::open(options_of(directory)).value();
+	auto store = SnapshotStaging::open(options_of(directory)).value();
 	const auto begun = store.begin(3, crypto::sha256("image"), 5, Instant{}).value();
 	REQUIRE(store.write(begun.ticket, 0, "imagf", Instant{}));
 	CHECK(store.finish(begun.ticket).error().kind == ErrorKind::corrupt);
@@ -314,7 +314,7 @@ TEST_CASE("a snapshot with a wrong SHA-256 is refused and removed")
 TEST_CASE("a snapshot that does not fit on the disk is refused before its first byte")
 {
 	const Directory directory;
-	auto store = ImageStore::open(options_of(directory, 699)).value();
+	auto store = SnapshotStaging::open(options_of(directory, 699)).value();
 	const auto begun = store.begin(3, crypto::sha256("x"), 600, Instant{});
 	REQUIRE(!begun);
 	CHECK(begun.error().kind == ErrorKind::resource_exhausted);
@@ -329,7 +329,7 @@ TEST_CASE("abandoned parts are removed after a timeout, for the sender's next sn
 	const Directory directory;
 	ManualClock clock;
 	{
-		auto store = ImageStore::open(options_of(directory)).value();
+		auto store = SnapshotStaging::open(options_of(directory)).value();
 		(void)store.begin(3, crypto::sha256("a"), 100, clock.now());
 		(void)store.begin(3, crypto::sha256("b"), 100, clock.now());
 		CHECK(directory.files() == 1);
@@ -344,7 +344,7 @@ TEST_CASE("abandoned parts are removed after a timeout, for the sender's next sn
 		CHECK(directory.files() == 1);
 	}
 	CHECK(directory.files() == 1);
-	REQUIRE(ImageStore::open(options_of(directory)));
+	REQUIRE(SnapshotStaging::open(options_of(directory)));
 	CHECK(directory.files() == 0);
 }
 

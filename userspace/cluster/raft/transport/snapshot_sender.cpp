@@ -22,7 +22,7 @@ bool is_final(int code)
 
 } // namespace
 
-SnapshotSender::SnapshotSender(Hub &hub, DialImage dial, consensus::NodeId node, std::string endpoint)
+SnapshotSender::SnapshotSender(Hub &hub, DialSnapshot dial, consensus::NodeId node, std::string endpoint)
     : hub_(hub), dial_(std::move(dial)), node_(node), endpoint_(std::move(endpoint)),
       pause_(ConnectionTimer::first_pause)
 {
@@ -48,14 +48,14 @@ void SnapshotSender::send(consensus::Message message)
 void SnapshotSender::open(std::uint64_t number, const std::string &token)
 {
 	auto path = hub_.events.image_of(token);
-	auto image = path ? open_image(*path) : Result<ImageFile>(tl::unexpected(path.error()));
+	auto image = path ? open_snapshot(*path) : Result<SnapshotFile>(tl::unexpected(path.error()));
 	bool report = false;
 	{
 		const std::scoped_lock lock(mutex_);
 		if (!job_ || number != number_)
 			return;
 		if (image && !aborted_)
-			job_->image = std::make_shared<ImageFile>(std::move(*image));
+			job_->image = std::make_shared<SnapshotFile>(std::move(*image));
 		else
 			report = finish(false, image ? "the peer was closed" : image.error().what);
 	}
@@ -72,18 +72,18 @@ void SnapshotSender::tick(Instant now)
 		if (!job_ || !job_->image)
 			return;
 		const Duration quiet = now - job_->progressed;
-		if (quiet >= hub_.options.limits.image_patience) {
+		if (quiet >= hub_.options.limits.snapshot_timeout) {
 			report = finish(false, "no progress for too long");
 			if (stream_)
 				stream_->abort();
 		} else if (stream_) {
-			if (quiet >= hub_.options.limits.image_stall && now >= dial_at_) {
-				dial_at_ = now + hub_.options.limits.image_stall; // restarts the timeout
+			if (quiet >= hub_.options.limits.snapshot_stall && now >= dial_at_) {
+				dial_at_ = now + hub_.options.limits.snapshot_stall; // restarts the timeout
 				stream_->abort();
 			}
 		} else if (!dialling_ && now >= dial_at_) {
 			dialling_ = true;
-			dial_at_ = now + hub_.options.limits.image_stall;
+			dial_at_ = now + hub_.options.limits.snapshot_stall;
 			endpoint = endpoint_;
 		}
 	}
@@ -122,16 +122,16 @@ bool SnapshotSender::is_finished() const
 	return aborted_ && !stream_ && !dialling_;
 }
 
-std::uint64_t SnapshotSender::images_sent() const
+std::uint64_t SnapshotSender::sent_snapshots() const
 {
 	const std::scoped_lock lock(mutex_);
-	return images_sent_;
+	return sent_snapshots_;
 }
 
 bool SnapshotSender::finish(bool arrived, std::string_view why)
 {
 	if (arrived)
-		images_sent_++;
+		sent_snapshots_++;
 	else
 		log::warning(text("cluster: image for peer ", node_, " at ", endpoint_, ": ", why));
 	job_.reset();
@@ -205,7 +205,7 @@ void SnapshotSender::pump()
 		stream_->close({});
 		return;
 	}
-	const std::uint64_t window_bytes = window_chunks * hub_.options.limits.image_chunk_bytes;
+	const std::uint64_t window_bytes = window_chunks * hub_.options.limits.snapshot_chunk_bytes;
 	if (next_offset_ >= confirmed_bytes_ + window_bytes)
 		return;
 	reading_ = true;
@@ -215,11 +215,11 @@ void SnapshotSender::pump()
 }
 
 void SnapshotSender::read(std::uint64_t number, std::uint64_t session,
-			  const std::shared_ptr<ImageFile> &image, std::uint64_t offset)
+			  const std::shared_ptr<SnapshotFile> &image, std::uint64_t offset)
 {
 	const std::uint64_t count =
-		std::min<std::uint64_t>(hub_.options.limits.image_chunk_bytes, image->bytes - offset);
-	auto bytes = read_image(*image, offset, count);
+		std::min<std::uint64_t>(hub_.options.limits.snapshot_chunk_bytes, image->bytes - offset);
+	auto bytes = read_snapshot(*image, offset, count);
 	std::string packed = bytes ? pack(std::move(*bytes)) : std::string();
 	bool report = false;
 	{

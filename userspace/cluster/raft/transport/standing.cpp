@@ -5,7 +5,7 @@
 
 namespace neuwerk::cluster {
 
-void put_standing(const consensus::Standing &standing, v1::RaftStanding &out)
+void put_raft_state(const consensus::Standing &standing, v1::RaftStanding &out)
 {
 	out.set_life(standing.life.number);
 	out.set_life_mark(standing.life.mark);
@@ -19,7 +19,7 @@ void put_standing(const consensus::Standing &standing, v1::RaftStanding &out)
 	out.set_has_forgotten(standing.has_forgotten);
 }
 
-consensus::Standing standing_of(const v1::RaftStanding &told)
+consensus::Standing raft_state_of(const v1::RaftStanding &told)
 {
 	consensus::Standing standing{.life = {told.life(), told.life_mark()},
 				     .term = told.term(),

@@ -7,8 +7,8 @@
 
 namespace neuwerk::cluster {
 
-void put_standing(const consensus::Standing &standing, v1::RaftStanding &out);
-[[nodiscard]] consensus::Standing standing_of(const v1::RaftStanding &told);
+void put_raft_state(const consensus::Standing &standing, v1::RaftStanding &out);
+[[nodiscard]] consensus::Standing raft_state_of(const v1::RaftStanding &told);
 
 void put_remembered(const consensus::Remembered &remembered, v1::RaftStanding &out);
 [[nodiscard]] consensus::Remembered remembered_of(const v1::RaftStanding &told);

@@ -27,7 +27,7 @@ struct StreamEnd {
 	std::string what; // for people
 };
 
-// Lives until ended() of its user returns; calls come from any thread before that.
+// Valid until ended() of its user returns; calls come from any thread before that.
 template <typename Out>
 class Stream {
 public:

@@ -99,7 +99,7 @@ TEST_CASE("a listener without the ban on older TLS does not start")
 	TransportOptions options = node.options();
 	options.bind.port = 0;
 	options.staging_directory = node.path("other");
-	// NOLINTNEXTLINE(concurrency-mt-unsafe): nobody reads it meanwhile
+	// NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread reads it meanwhile
 	REQUIRE(unsetenv("GRPC_SSL_CIPHER_SUITES") == 0);
 	const auto started = Transport::start(options, {});
 	allow_only_tls_1_3();

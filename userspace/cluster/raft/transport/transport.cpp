@@ -18,7 +18,7 @@ namespace {
 constexpr int ticks_per_timeout = 16;
 constexpr Duration shortest_tick = std::chrono::milliseconds(5);
 constexpr Duration longest_tick = std::chrono::milliseconds(50);
-constexpr int patiences_to_keep = 2; // an abandoned part is kept for this multiple of image_patience
+constexpr int timeouts_to_keep = 2; // an abandoned part is kept for this multiple of snapshot_timeout
 
 struct Peer {
 	std::shared_ptr<Link> link;
@@ -56,19 +56,19 @@ Result<> check(const TransportOptions &options)
 		return refuse(text("cluster id '", options.cluster_id, "' is no UUID"));
 	if (options.election_timeout <= Duration::zero())
 		return refuse("the election timeout is not positive");
-	if (limits.piece_bytes < 1024 || limits.piece_bytes > image_chunk_limit_bytes)
+	if (limits.piece_bytes < 1024 || limits.piece_bytes > snapshot_chunk_limit_bytes)
 		return refuse("piece_bytes is not 1 KiB to 1 MiB");
-	if (limits.image_chunk_bytes == 0 || limits.image_chunk_bytes > image_chunk_limit_bytes)
+	if (limits.snapshot_chunk_bytes == 0 || limits.snapshot_chunk_bytes > snapshot_chunk_limit_bytes)
 		return refuse("image_chunk_bytes is not 1 byte to 1 MiB");
 	return {};
 }
 
 class GrpcTransport final : public Transport {
 public:
-	GrpcTransport(TransportOptions options, TransportEvents events, ImageStore images)
+	GrpcTransport(TransportOptions options, TransportEvents events, SnapshotStaging images)
 	    : hub_(std::move(options), std::move(events), std::move(images)), streams_(hub_), snapshots_(hub_)
 	{
-		hub_.heard_of = [this](NodeId node) { hurry(node); };
+		hub_.on_peer_seen = [this](NodeId node) { hurry(node); };
 	}
 	~GrpcTransport() override
 	{
@@ -98,7 +98,7 @@ private:
 	[[nodiscard]] Peer make_peer(NodeId node, const std::string &endpoint);
 	[[nodiscard]] std::optional<Peer> find(NodeId node) const;
 	[[nodiscard]] Result<std::unique_ptr<Listener>> listen(const Identity &identity, bool is_first);
-	[[nodiscard]] std::vector<Peer> everybody(); // also drops the finished peers
+	[[nodiscard]] std::vector<Peer> all_peers(); // also drops the finished peers
 	void hurry(NodeId node);
 	void run();
 
@@ -249,7 +249,7 @@ Result<> GrpcTransport::reload()
 		const std::unique_ptr<Listener> owned(old);
 		owned->close(within);
 	});
-	for (const Peer &peer : everybody())
+	for (const Peer &peer : all_peers())
 		peer.link->renew();
 	return {};
 }
@@ -271,14 +271,14 @@ std::vector<PeerStatus> GrpcTransport::peers() const
 		status.term = inbound_peer.term;
 		status.received = inbound_peer.received;
 		status.refused = inbound_peer.refused;
-		status.images_received = inbound_peer.images_received;
-		status.images_sent = peer.sender->images_sent();
+		status.received_snapshots = inbound_peer.received_snapshots;
+		status.sent_snapshots = peer.sender->sent_snapshots();
 		all.push_back(std::move(status));
 	}
 	return all;
 }
 
-std::vector<Peer> GrpcTransport::everybody()
+std::vector<Peer> GrpcTransport::all_peers()
 {
 	const std::scoped_lock lock(mutex_);
 	std::erase_if(parting_, [](const Peer &peer) {
@@ -305,14 +305,14 @@ void GrpcTransport::run()
 	while (!stopped_.wait_for(lock, pause, [&] { return stopping_; })) {
 		lock.unlock();
 		const Instant now = hub_.now();
-		for (const Peer &peer : everybody()) {
+		for (const Peer &peer : all_peers()) {
 			peer.link->tick(now);
 			peer.sender->tick(now);
 		}
 		streams_.for_each([&](InboundStream &stream) { stream.tick(now); });
 		snapshots_.for_each([&](InboundSnapshot &stream) { stream.tick(now); });
 		hub_.worker.post([this, now] { hub_.images.forget_abandoned(now); });
-		live_.bury();
+		live_.destroy_connections();
 		lock.lock();
 	}
 }
@@ -327,7 +327,7 @@ void GrpcTransport::stop()
 	if (clockwork_.joinable())
 		clockwork_.join();
 	const std::scoped_lock renewing(renewing_);
-	for (const Peer &peer : everybody()) {
+	for (const Peer &peer : all_peers()) {
 		peer.link->abort();
 		peer.sender->abort();
 	}
@@ -346,9 +346,9 @@ Result<std::unique_ptr<Transport>> Transport::start(TransportOptions options, Tr
 {
 	if (auto checked = check(options); !checked)
 		return tl::unexpected(std::move(checked.error()));
-	auto images = ImageStore::open(
+	auto images = SnapshotStaging::open(
 		{options.staging_directory, options.limits.image_bytes, options.limits.free_bytes_min,
-		 patiences_to_keep * options.limits.image_patience, options.free_bytes});
+		 timeouts_to_keep * options.limits.snapshot_timeout, options.free_bytes});
 	if (!images)
 		return tl::unexpected(std::move(images.error()));
 	auto transport =

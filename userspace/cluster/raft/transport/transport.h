@@ -32,11 +32,11 @@ struct TransportLimits {
 	std::size_t backlog_bytes = std::size_t{8} << 20; // per peer; then the oldest appends are dropped
 	std::size_t piece_bytes = std::size_t{256} << 10; // of messages, in one frame
 	std::size_t message_bytes = std::size_t{16} << 20;
-	std::size_t image_chunk_bytes = std::size_t{1} << 20; // at most 1 MiB
+	std::size_t snapshot_chunk_bytes = std::size_t{1} << 20; // at most 1 MiB
 	std::uint64_t image_bytes = std::uint64_t{4} << 30;
 	std::uint64_t free_bytes_min = std::uint64_t{256} << 20; // must stay free beside a staged snapshot
-	Duration image_stall = std::chrono::seconds(5);          // without progress: dial again, resume
-	Duration image_patience = std::chrono::seconds(30);      // without progress: the transfer fails
+	Duration snapshot_stall = std::chrono::seconds(5);       // without progress: dial again, resume
+	Duration snapshot_timeout = std::chrono::seconds(30);    // without progress: the transfer fails
 	Duration replace_within = std::chrono::seconds(5);       // streams under an old certificate
 	Duration idle_connection = std::chrono::seconds(3);      // without a stream: closed
 };
@@ -117,7 +117,7 @@ struct PeerStatus {
 	consensus::Term term;            // of its last hello
 	std::uint64_t sent, dropped;     // messages
 	std::uint64_t received, refused; // messages; refused: decode or validate failed
-	std::uint64_t images_sent, images_received;
+	std::uint64_t sent_snapshots, received_snapshots;
 	std::array<std::uint64_t, peer_error_kinds> errors;
 	std::optional<Duration> round_trip; // the newest
 	consensus::WriteTimes round_trips;  // all of them, in the buckets of the writes of the log

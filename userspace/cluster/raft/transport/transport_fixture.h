@@ -197,8 +197,8 @@ public:
 	template <typename Holds>
 	[[nodiscard]] bool eventually(const Holds &holds)
 	{
-		constexpr auto patience = 120s;
-		const auto deadline = std::chrono::steady_clock::now() + patience;
+		constexpr auto timeout = 120s;
+		const auto deadline = std::chrono::steady_clock::now() + timeout;
 		while (!holds()) {
 			if (std::chrono::steady_clock::now() > deadline)
 				return false;

@@ -477,7 +477,7 @@ TEST_CASE("a second transport on the same address is refused, as are options tha
 	      "cluster transport: the election timeout is not positive");
 	CHECK(refusal([](TransportOptions &o) { o.limits.piece_bytes = 0; }) ==
 	      "cluster transport: piece_bytes is not 1 KiB to 1 MiB");
-	CHECK(refusal([](TransportOptions &o) { o.limits.image_chunk_bytes = 2 << 20; }) ==
+	CHECK(refusal([](TransportOptions &o) { o.limits.snapshot_chunk_bytes = 2 << 20; }) ==
 	      "cluster transport: image_chunk_bytes is not 1 byte to 1 MiB");
 	CHECK(refusal([](TransportOptions &o) { o.key_path += ".gone"; }).find("node.key.gone") !=
 	      std::string::npos);

@@ -123,10 +123,10 @@ impl Engine {
     /// partition one side would mark the other side's live members as down.
     pub fn list(&self, reader: u64) -> Vec<u8> {
         let me = Member::alive(*self.foca.identity());
-        let is_told =
+        let is_listed =
             |member: &&Member<Identity>| member.state() != State::Down || member.id().node == reader;
         let mut list = Vec::new();
-        for member in self.foca.iter_membership_state().filter(is_told).chain([&me]) {
+        for member in self.foca.iter_membership_state().filter(is_listed).chain([&me]) {
             put_member(&mut list, member).expect("a vector has room");
         }
         list
