@@ -94,14 +94,14 @@ NW_ENV_GLOBAL int nw_capture_select(NW_CONTEXT *context)
 NW_ENV_GLOBAL __u32 nw_capture_search(const struct nw_tuple *tuple, __u32 hash)
 {
 	const struct nw_config *config = nw_env_config();
-	return config && tuple ? nw_search(config, tuple, hash) : NW_LINE_UNUSED;
+	return config && tuple ? nw_search(config, tuple, hash) : NW_SLOT_UNUSED;
 }
 
 NW_ENV_GLOBAL int nw_capture_flow(__u32 index)
 {
 	struct nw_capture_record *record = nw_env_element(&capture_scratch, 0);
 	const struct nw_config *config = nw_env_config();
-	const struct nw_flow_line *line = index < NW_LINE_BUSY ? nw_env_flow_line(index) : nullptr;
+	const struct nw_flow_line *line = index < NW_SLOT_BUSY ? nw_env_flow_line(index) : nullptr;
 	if (record && config && line) {
 		record->tuple.protocol = line->protocol;
 		nw_capture_note_flow(record, line, config);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
-// From the fields of a packet to the index of its decision, through a diagram or a forest. XDP, the poller
-// and policy/ compile this same file. Who includes it says before it where the tables lie: nw_asked_node,
-// nw_asked_decision, nw_asked_grants, nw_asked_inspection and nw_asked_membership.
+// Maps the fields of a packet to the index of its decision, through a diagram or a forest. XDP, the poller
+// and policy/ all compile this file. Each first defines the table accessors nw_table_node, nw_table_decision,
+// nw_table_grants, nw_table_inspection and nw_table_membership.
 #pragma once
 
 #include "abi/families.h"
@@ -18,7 +18,7 @@
 NW_ENV_GLOBAL __u32 nw_test_sets(const struct nw_question *question, __u32 reference,
 				 const struct nw_set_membership *membership)
 {
-	const struct nw_policy_node *node = question ? nw_asked_node(question, NW_REF_INDEX(reference)) : 0;
+	const struct nw_policy_node *node = question ? nw_table_node(question, NW_REF_INDEX(reference)) : 0;
 	if (!node)
 		return 0;
 	for (int i = 0; membership && i < NW_NODE_SET_TESTS; i++)
@@ -39,13 +39,13 @@ NW_ENV_GLOBAL __u32 nw_descend(const struct nw_question *question, __u32 referen
 		__u32 field = NW_REF_FIELD(reference);
 		if (field >= NW_FIELD_SETS)
 			break;
-		const struct nw_policy_node *node = nw_asked_node(question, NW_REF_INDEX(reference));
+		const struct nw_policy_node *node = nw_table_node(question, NW_REF_INDEX(reference));
 		if (!node)
 			break;
 		reference = nw_decide_step(node, field, question->value);
 	}
 	if (NW_REF_FIELD(reference) == NW_FIELD_SETS) {
-		const struct nw_set_membership *membership = nw_asked_membership(question, address);
+		const struct nw_set_membership *membership = nw_table_membership(question, address);
 		for (int step = 0; step < NW_SET_STEPS_MAX && NW_REF_FIELD(reference) == NW_FIELD_SETS;
 		     step++)
 			reference = nw_test_sets(question, reference, membership);
@@ -53,18 +53,18 @@ NW_ENV_GLOBAL __u32 nw_descend(const struct nw_question *question, __u32 referen
 	return NW_REF_FIELD(reference) == NW_FIELD_DECISION ? NW_REF_INDEX(reference) : NW_NO_DECISION;
 }
 
-// The node in which a word lies.
+// Returns the node that contains a word.
 NW_STEP const struct nw_node_words *nw_words_at(const struct nw_question *question, __u32 word)
 {
-	return (const struct nw_node_words *)nw_asked_node(question, word / NW_NODE_WORDS);
+	return (const struct nw_node_words *)nw_table_node(question, word / NW_NODE_WORDS);
 }
 
-// Puts numbers in the place of IPv6 addresses, and an alias in the place of a source that has one. The answer
-// is the root below, or a reference to NW_FIELD_FAMILIES where the table ends too soon.
+// Replaces IPv6 addresses by their numbers, and the source by its alias if it has one. Returns the next root,
+// or a reference to NW_FIELD_FAMILIES if the table is truncated.
 NW_STEP __u32 nw_enter_families(struct nw_question *question, const struct nw_tuple *tuple, __u32 root)
 {
 	const struct nw_families *families =
-		(const struct nw_families *)nw_asked_node(question, NW_REF_INDEX(root));
+		(const struct nw_families *)nw_table_node(question, NW_REF_INDEX(root));
 	const __u32 failed = NW_REF(NW_FIELD_FAMILIES, 0);
 	if (!families)
 		return failed;
@@ -83,7 +83,7 @@ NW_STEP __u32 nw_enter_families(struct nw_question *question, const struct nw_tu
 	return families->root;
 }
 
-// One branch for all eight bounds: which of them fails is as good as random.
+// All eight bounds share one branch, because the CPU cannot predict which of them fails.
 NW_STEP bool nw_box_holds(const struct nw_box *box, const struct nw_question *question, __u64 lanes)
 {
 	__u64 source = (__u64)box->source_span - (question->value[NW_FIELD_SOURCE] - box->source);
@@ -93,8 +93,8 @@ NW_STEP bool nw_box_holds(const struct nw_box *box, const struct nw_question *qu
 	return !((source | destination) >> 63 | (~inside & NW_LANE_GUARDS));
 }
 
-// The order of the first box that holds the packet, if it is less than `best`, and above it the trees that
-// are still to be asked.
+// Returns the order of the first box that contains the packet, if it is less than `best`. The upper bits
+// select the trees that remain to be searched.
 NW_ENV_GLOBAL __u64 nw_search_tree(const struct nw_question *question, __u64 cut, __u32 best)
 {
 	const __u64 nothing = 0xffffffffull << 32 | best;
@@ -126,7 +126,7 @@ NW_ENV_GLOBAL __u64 nw_search_tree(const struct nw_question *question, __u64 cut
 	return nothing;
 }
 
-// The least order among the boxes of one pass that hold the packet, and `edited` unless that is 0.
+// Returns the lowest order among the matching boxes of one pass and `edited`, which is ignored if 0.
 NW_STEP __u32 nw_search_trees(const struct nw_question *question, const struct nw_forest *forest,
 			      enum nw_pass pass, __u32 edited)
 {
@@ -144,20 +144,20 @@ NW_STEP __u32 nw_search_trees(const struct nw_question *question, const struct n
 	return best;
 }
 
-// The order of a decision of the diagram beside the trees, unless `best` is less.
+// Returns the order of a decision from the forest's diagram, or `best` if that is lower.
 NW_STEP __u32 nw_earlier(const struct nw_question *question, __u32 index, __u32 best)
 {
-	const struct nw_decision *decision = nw_asked_decision(question, index);
+	const struct nw_decision *decision = nw_table_decision(question, index);
 	if (!decision)
 		return 0;
 	return decision->audit_rule < best ? decision->audit_rule : best;
 }
 
-// The first pass up to where grants are asked: what the diagram beside the trees decides. `order` is that of
-// the trees. Decision 0 has no order: it stands for a diagram that need not be asked.
+// Runs the first pass up to the grant lookup, and returns the decision of the forest's diagram. `order` is
+// set from the trees. Decision 0 has no order, and means that the diagram need not be searched.
 NW_STEP __u32 nw_enter_forest(struct nw_question *question, const struct nw_address *destination)
 {
-	const struct nw_forest *forest = (const struct nw_forest *)nw_asked_node(question, 0);
+	const struct nw_forest *forest = (const struct nw_forest *)nw_table_node(question, 0);
 	if (!forest)
 		return NW_NO_DECISION;
 	if (forest->pass[NW_PASS_FIRST].edits) {
@@ -193,7 +193,7 @@ NW_ENV_GLOBAL __u32 nw_first_pass(struct nw_question *question, __u32 root, cons
 
 NW_ENV_GLOBAL __u32 nw_audit_pass(const struct nw_question *question, const struct nw_address *destination)
 {
-	const struct nw_forest *forest = question ? (const struct nw_forest *)nw_asked_node(question, 0) : 0;
+	const struct nw_forest *forest = question ? (const struct nw_forest *)nw_table_node(question, 0) : 0;
 	if (!forest)
 		return 0;
 	__u32 best = nw_search_trees(question, forest, NW_PASS_AUDIT, question->audit);
@@ -204,21 +204,21 @@ NW_ENV_GLOBAL __u32 nw_audit_pass(const struct nw_question *question, const stru
 	return best == NW_ORDER_NONE ? 0 : best;
 }
 
-// The index of the decision, or NW_NO_DECISION. Grants are asked from here and not from the calls above: on
-// Linux 6.1 the stack has no room for that.
+// Returns the index of the decision, or NW_NO_DECISION. Grants are looked up here, because Linux 6.1 has no
+// stack space for that in the functions above.
 NW_STEP __u32 nw_classify(struct nw_question *question, __u32 root, const struct nw_tuple *tuple)
 {
 	__u32 index = NW_REF_FIELD(root) < NW_FIELD_COUNT ? nw_descend(question, root, &tuple->destination)
 							  : nw_first_pass(question, root, tuple);
-	const struct nw_decision *decision = nw_asked_decision(question, index);
+	const struct nw_decision *decision = nw_table_decision(question, index);
 	if (decision && decision->flags & NW_DECISION_HAS_GRANTS) {
-		question->inspection = nw_asked_inspection(question, index, tuple);
-		index = nw_asked_grants(question, index, tuple);
+		question->inspection = nw_table_inspection(question, index, tuple);
+		index = nw_table_grants(question, index, tuple);
 	}
 	if (!question->order) // Only a forest sets it.
 		return index;
 	index = nw_earlier(question, index, question->order);
-	decision = index == NW_ORDER_NONE ? 0 : nw_asked_decision(question, index);
+	decision = index == NW_ORDER_NONE ? 0 : nw_table_decision(question, index);
 	if (!decision)
 		return NW_NO_DECISION;
 	if (decision->flags & NW_DECISION_ASKS_AUDIT)

@@ -62,8 +62,8 @@ NW_STEP enum nw_read nw_find_entry(struct nw_passage *passage, struct nw_flow_li
 			outcome = NW_READ_busy;
 	}
 	*index = nw_search(passage->config, &passage->packet.tuple, passage->flow_hash);
-	if (*index >= NW_LINE_BUSY)
-		return *index == NW_LINE_BUSY ? NW_READ_busy : outcome;
+	if (*index >= NW_SLOT_BUSY)
+		return *index == NW_SLOT_BUSY ? NW_READ_busy : outcome;
 	enum nw_read read = nw_read_entry(passage, *index, line, found);
 	if (read != NW_READ_other)
 		return read;
@@ -73,7 +73,7 @@ NW_STEP enum nw_read nw_find_entry(struct nw_passage *passage, struct nw_flow_li
 // Returns whether the tuple has an entry, or may have one.
 NW_STEP bool nw_has_entry(const struct nw_config *config, const struct nw_tuple *tuple)
 {
-	return nw_search(config, tuple, nw_flow_hash(tuple, config->hash_seed)) != NW_LINE_UNUSED;
+	return nw_search(config, tuple, nw_flow_hash(tuple, config->hash_seed)) != NW_SLOT_UNUSED;
 }
 
 // Returns whether an ICMP error quotes a packet of a flow. The error then belongs to that flow.

@@ -33,8 +33,8 @@ NW_ENV_GLOBAL int nw_rejects(__u32 generation, __u64 decision)
 }
 
 // Behind SNAT, no inside IPv4 address is reachable directly.
-NW_ENV_GLOBAL __u32 nw_ask_inbound(struct nw_question *question, const struct nw_address *source,
-				   const struct nw_address *destination, __u32 generation)
+NW_ENV_GLOBAL __u32 nw_lookup_inbound(struct nw_question *question, const struct nw_address *source,
+				      const struct nw_address *destination, __u32 generation)
 {
 	const struct nw_gateway_policy *gateway = nw_gateway_of(generation, NW_GATEWAY_INBOUND);
 	const struct nw_config *config = gateway ? nw_env_config() : 0;
@@ -54,7 +54,7 @@ NW_STEP __u32 nw_find_inbound_rule(const struct nw_address *source, const struct
 				   __u32 service, enum nw_inbound_kind kind, __u32 generation)
 {
 	struct nw_question question = {.value = {0, 0, service, kind}};
-	return nw_ask_inbound(&question, source, destination, generation);
+	return nw_lookup_inbound(&question, source, destination, generation);
 }
 
 // Of ICMP, only an echo request can start a flow.

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
-// The search for a decision that a grant puts in the place of another (abi/policy.h). It goes from the few
-// sets that hold an address to their decisions, so its cost does not grow with the number of rules.
+// Finds the decision that replaces another one because of a DNS grant (abi/policy.h). The search starts from
+// the few sets that contain the address, so its cost does not grow with the number of rules.
 #pragma once
 
 #include "abi/policy.h"
 #include "path/grant.h"
 
-enum { NW_GRANT_SEARCH_STEPS = 24 }; // halvings: more decisions than a half holds
+enum { NW_GRANT_SEARCH_STEPS = 24 }; // of a binary search; enough for all decisions of a bank
 
-// The slot of a word within its half; NW_GRANT_SLOTS if the word is absent.
+// Returns the slot of a word within its bank, or NW_GRANT_SLOTS if the word is absent.
 NW_ENV_GLOBAL __u32 nw_find_word(__u64 wanted, __u32 first_slot, __u64 seed)
 {
 	__u32 slot = nw_grant_home(wanted, seed);
@@ -26,7 +26,7 @@ NW_ENV_GLOBAL __u32 nw_find_word(__u64 wanted, __u32 first_slot, __u64 seed)
 
 // The destination as grants hold it. An unknown IPv6 address gets a number that no grant has. The second hash
 // keeps a client from finding a collision by trying the addresses of a /64.
-NW_ENV_GLOBAL __u32 nw_grant_address(const struct nw_tuple *tuple, __u32 half)
+NW_ENV_GLOBAL __u32 nw_grant_address(const struct nw_tuple *tuple, __u32 bank)
 {
 	const struct nw_config *config = nw_env_config();
 	if (!tuple || !config)
@@ -34,15 +34,16 @@ NW_ENV_GLOBAL __u32 nw_grant_address(const struct nw_tuple *tuple, __u32 half)
 	if (!nw_is_ipv6_address(&tuple->destination))
 		return NW_HOST32(tuple->destination.word_be[3]);
 	__u64 seed = config->hash_seed;
-	__u32 first_slot = half ? NW_GRANT_SLOTS : 0;
+	__u32 first_slot = bank ? NW_GRANT_SLOTS : 0;
 	__u32 slot = nw_find_word(nw_ipv6_word(&tuple->destination, ~seed), first_slot, seed);
 	if (slot != NW_GRANT_SLOTS)
 		slot = nw_find_word(nw_ipv6_word(&tuple->destination, seed), first_slot, seed);
 	return NW_GRANT_IPV6_FIRST + slot;
 }
 
-// The first decision from `first` on that is of another group, or of this set or a later one; `end`: none.
-// `wanted` is the lower half of a word. Twice the index, and one more where it is of exactly this set.
+// Finds the first decision from `first` on that has another group, or this set or a later one; otherwise
+// `end`. `wanted` is the lower 32 bits of a word. Returns twice the index, plus 1 if the decision has exactly
+// this set.
 NW_ENV_GLOBAL __u32 nw_seek_set(__u32 first, __u32 end, __u32 wanted)
 {
 	for (int i = 0; i < NW_GRANT_SEARCH_STEPS && first < end; i++) {
@@ -59,7 +60,7 @@ NW_ENV_GLOBAL __u32 nw_seek_set(__u32 first, __u32 end, __u32 wanted)
 	return 2 * first;
 }
 
-// The first of one group's decisions whose set holds the address; `end`: none. `key` is a word of any set.
+// Returns the group's first decision whose set contains the address, or `end`. `key` is a word of any set.
 NW_ENV_GLOBAL __u32 nw_seek_grant(__u32 first, __u32 end, __u64 key, __u32 home)
 {
 	for (__u32 i = 0; i < NW_GRANT_PROBE_SLOTS; i++) {
@@ -78,14 +79,14 @@ NW_ENV_GLOBAL __u32 nw_seek_grant(__u32 first, __u32 end, __u64 key, __u32 home)
 	return end;
 }
 
-// What decides in the place of `head`, which has NW_DECISION_HAS_GRANTS: perhaps itself. Both count from the
-// beginning of their half.
-NW_ENV_GLOBAL __u32 nw_granted(__u32 head, __u32 half, __u32 address)
+// Returns the decision that replaces `head`, or `head` itself, which has NW_DECISION_HAS_GRANTS. Both indexes
+// are relative to their bank.
+NW_ENV_GLOBAL __u32 nw_granted(__u32 head, __u32 bank, __u32 address)
 {
 	const struct nw_config *config = nw_env_config();
 	if (!config)
 		return head;
-	__u32 base = half ? config->policy_decision_limit : 0;
+	__u32 base = bank ? config->policy_decision_limit : 0;
 	const struct nw_decision *link = nw_env_decision(base + head + 1);
 	if (!link)
 		return head;
@@ -98,8 +99,8 @@ NW_ENV_GLOBAL __u32 nw_granted(__u32 head, __u32 half, __u32 address)
 		__u32 end =
 			(nw_seek_set(first, base + link->audit_rule, (__u32)key) + 1) / 2; // of this group
 		__u32 found = nw_seek_grant(
-			first, end, key, nw_grant_home(key, config->hash_seed) | (half ? NW_GRANT_SLOTS : 0));
-		found = nw_env_first_denial(first, found, key, half ? NW_GRANT_SLOTS : 0);
+			first, end, key, nw_grant_home(key, config->hash_seed) | (bank ? NW_GRANT_SLOTS : 0));
+		found = nw_env_first_denial(first, found, key, bank ? NW_GRANT_SLOTS : 0);
 		if (found < end)
 			return found - base;
 		first = end;

@@ -9,13 +9,12 @@
 #include "path/quote.h"
 #include "path/track.h"
 
-// Whether a packet for an own address answers what this host itself sent. Nothing that waits for strangers
-// becomes reachable by it:
-//  1. who is inside does not answer for the outside: not to an SNAT address
-//  2. an echo reply: the kernel delivers it to the socket that sent the request, and sends no response
-//  3. an ICMP error: what the quoted packet's answer would be
-//  4. TCP, but no SYN alone: there is a connection of exactly this tuple
-//  5. UDP: there is a socket that is connected to exactly this remote, or the configuration awaits the answer
+// Returns whether a packet for a local address is a reply to this host. No rule exposes a listener:
+//  1. A packet from inside to an SNAT address is never a reply.
+//  2. An echo reply passes. The kernel gives it to the socket of the request, and sends no response.
+//  3. An ICMP error is treated like a reply to the packet that it quotes.
+//  4. TCP other than a bare SYN needs a connection with exactly this tuple.
+//  5. UDP needs a socket that is connected to this remote, or a configuration that admits the reply.
 NW_ENV_CALL bool nw_answers_host(const struct nw_passage *passage)
 {
 	const struct nw_packet *packet = &passage->packet;
@@ -40,8 +39,8 @@ NW_ENV_CALL bool nw_answers_host(const struct nw_passage *passage)
 							      passage->port->side, NW_HOST_REPLY);
 }
 
-// A packet for this host itself: a configured service, an answer, or nothing. NW_UNDECIDED: not for this
-// host.
+// Admits a packet to this host if it is for a configured service or is a reply. Returns NW_UNDECIDED if the
+// packet has another destination.
 NW_STEP enum nw_verdict nw_own_address(const struct nw_passage *passage)
 {
 	const struct nw_packet *packet = &passage->packet;

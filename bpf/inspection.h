@@ -35,10 +35,10 @@ NW_ENV_GLOBAL __u32 nw_granted_inspection(__u32 first, __u32 end, __u64 key, __u
 }
 
 // Returns the enum nw_inspection of the decisions that come before `head`. `order` is as in nw_precedes.
-NW_ENV_GLOBAL __u32 nw_inspection_before(__u32 head, __u32 half, __u32 address, __u32 order)
+NW_ENV_GLOBAL __u32 nw_inspection_before(__u32 head, __u32 bank, __u32 address, __u32 order)
 {
 	const struct nw_config *config = nw_env_config();
-	__u32 base = half && config ? config->policy_decision_limit : 0;
+	__u32 base = bank && config ? config->policy_decision_limit : 0;
 	const struct nw_decision *link = nw_env_decision(base + head + 1);
 	if (!config || !link)
 		return NW_INSPECT_TLS;
@@ -57,7 +57,7 @@ NW_ENV_GLOBAL __u32 nw_inspection_before(__u32 head, __u32 half, __u32 address, 
 			break;
 		__u64 key = nw_grant_word(address, decision->group, NW_GRANT_SET_LOOSE);
 		__u32 end = (nw_seek_set(first, base + link->audit_rule, (__u32)key) + 1) / 2;
-		__u32 home = nw_grant_home(key, config->hash_seed) | (half ? NW_GRANT_SLOTS : 0);
+		__u32 home = nw_grant_home(key, config->hash_seed) | (bank ? NW_GRANT_SLOTS : 0);
 		inspection |= nw_granted_inspection(first, end, key, home, order);
 		first = end;
 	}

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
 // Finds the range numbers of a packet's IPv6 addresses, in the range index or else in the B-trees. Like
-// classify.h, it needs nw_asked_node to be defined first.
+// classify.h, it needs nw_table_node to be defined first.
 #pragma once
 
 #include "abi/forest.h"
@@ -15,7 +15,7 @@ NW_STEP __u64 nw_is_below(__u64 high, __u64 low, const __u64 *key)
 	return ((~high & key[0]) | (~(high ^ key[0]) & (high - key[0] - borrow))) >> 63;
 }
 
-// The number of an IPv6 address among nw_ranges; 0 where the table ends too soon.
+// Returns the number of an IPv6 address in nw_ranges, or 0 if the table is truncated.
 NW_ENV_GLOBAL __u32 nw_number_of(const struct nw_question *question, __u64 high, __u64 low, __u32 first_node,
 				 __u32 last)
 {
@@ -25,7 +25,7 @@ NW_ENV_GLOBAL __u32 nw_number_of(const struct nw_question *question, __u64 high,
 		if (!last_here)
 			continue;
 		const struct nw_node_words *node =
-			question ? (const struct nw_node_words *)nw_asked_node(question, first_node + index)
+			question ? (const struct nw_node_words *)nw_table_node(question, first_node + index)
 				 : 0;
 		if (!node)
 			return 0;
@@ -75,7 +75,7 @@ NW_STEP __u32 nw_search_keys(const struct nw_node_words *keys, __u64 offset)
 NW_STEP __u32 nw_search_short_keys(const struct nw_question *question, const struct nw_index_step *step,
 				   __u64 value)
 {
-	const struct nw_short_keys *keys = (const struct nw_short_keys *)nw_asked_node(
+	const struct nw_short_keys *keys = (const struct nw_short_keys *)nw_table_node(
 		question, step->code >> NW_INDEX_FLAG_BITS >> NW_INDEX_SHIFT_BITS);
 	if (!keys)
 		return 0;
@@ -107,7 +107,7 @@ NW_STEP __u32 nw_radix_position(__u64 value, __u64 base, __u32 operand)
 NW_STEP bool nw_find_step(const struct nw_question *question, __u32 index, const struct nw_index_step **step)
 {
 	const struct nw_index_step *steps =
-		(const struct nw_index_step *)nw_asked_node(question, index / NW_INDEX_STEPS_PER_NODE);
+		(const struct nw_index_step *)nw_table_node(question, index / NW_INDEX_STEPS_PER_NODE);
 	if (!steps)
 		return false;
 	__asm__ volatile("" : "+r"(steps)); // The verifier needs the test before the addition.
@@ -130,7 +130,7 @@ NW_ENV_GLOBAL __u32 nw_search_index(const struct nw_question *question, const st
 		if (code & NW_INDEX_RADIX) {
 			next = nw_radix_position(value, step->base, code >> NW_INDEX_FLAG_BITS);
 		} else if (code & NW_INDEX_SEARCH) {
-			const void *keys = nw_asked_node(question, code >> NW_INDEX_FLAG_BITS);
+			const void *keys = nw_table_node(question, code >> NW_INDEX_FLAG_BITS);
 			if (!keys)
 				return 0;
 			next = nw_search_keys((const struct nw_node_words *)keys, value - step->base);
@@ -179,7 +179,7 @@ NW_STEP __u32 nw_finish_search(const struct nw_question *question, const struct 
 	if (__builtin_expect(NW_INDEX_FLAGS(step->code) != (NW_INDEX_SEARCH | NW_INDEX_FINAL), 0))
 		return nw_search_index(question, step, nw_upper_half(address),
 				       ((const nw_word *)address->word_be)[1]);
-	const void *keys = nw_asked_node(question, step->code >> NW_INDEX_FLAG_BITS);
+	const void *keys = nw_table_node(question, step->code >> NW_INDEX_FLAG_BITS);
 	return keys ? step->first + nw_search_keys((const struct nw_node_words *)keys,
 						   nw_upper_half(address) - step->base)
 		    : 0;

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
-// The XDP program: walks the corridor, counts the verdict, and does with the frame what the verdict says.
+// Implements the XDP program, which runs the packet pipeline, counts the verdict and applies it.
 //
 // Three names are a convention of libxdp 1.3, by which DPDK's net_af_xdp adopts this program instead of
-// loading its own: the function xsk_def_prog, the BTF variable xsk_prog_version and the map xsks_map
-// (shared/design findings: option b').
+// loading its own: the function xsk_def_prog, the BTF variable xsk_prog_version and the map xsks_map.
 #include "maps.h"
 #include "abi/version.h"
 #include "short_hit.h"
@@ -15,8 +14,7 @@
 const volatile __u32 nw_abi_version = NW_ABI_VERSION;
 const volatile __u32 nw_port_index; // which nw_config.port this instance serves
 const volatile bool nw_is_dry_run;  // explain and tests: no flow, no counter, no event, but a report
-// Not every kernel lets XDP programs call bpf_xdp_adjust_meta: where this is false, the verifier never meets
-// it.
+// Some kernels refuse bpf_xdp_adjust_meta. If this is false, the verifier never reaches that call.
 const volatile bool nw_has_metadata;
 const volatile bool nw_is_multi_buffer;       // the port has a jumbo MTU, so a frame may have several buffers
 const volatile bool nw_has_short_path = true; // false only in the test that compares both paths
@@ -69,7 +67,7 @@ static __always_inline int nw_hand_over(struct xdp_md *ctx, const struct nw_pass
 	return action;
 }
 
-// A dry run's frame goes nowhere: the report is put before its first byte.
+// A dry run does not forward the frame. It prepends the report to it.
 static __always_inline int nw_report_dry_run(struct xdp_md *ctx, const struct nw_passage *passage,
 					     enum nw_verdict verdict)
 {

@@ -99,7 +99,7 @@ NW_STEP enum nw_verdict nw_run_pipeline(struct nw_cursor frame, __u32 ingress, b
 			return NW_VERDICT_handed_to_poller;
 		// Any datagram of a merged UDP packet may be a QUIC Initial.
 		if (line.kind & NW_LINE_BY_NAME &&
-		    (nw_may_greet(&passage->packet, &line) ||
+		    (nw_may_carry_hello(&passage->packet, &line) ||
 		     (NW_IS_TC && passage->segment_bytes && passage->packet.udp)))
 			return nw_punt(passage, NW_VERDICT_dropped_poller_busy);
 		verdict = nw_handle_hit(passage, &line, shared, index);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
-// The search for the line of a flow as a call, where it is not among the first of its probe sequence.
+// Searches for a flow entry that is not at the start of its probe sequence. The search is not inlined.
 #pragma once
 
 #include "path/flow.h"
@@ -15,35 +15,35 @@ NW_ENV_GLOBAL int nw_compare_entry(__u32 index, const struct nw_tuple *tuple)
 	return read != NW_READ_stable || nw_line_matches(&line, tuple, config) ? read : NW_READ_other;
 }
 
-// Where the line that serves this tuple lies: an index, or why there is none.
-#define NW_LINE_UNUSED 0xffffffffu
-#define NW_LINE_BUSY 0xfffffffeu // one that may be it is being written at this moment
+// A search returns the index of the tuple's entry, or one of these.
+#define NW_SLOT_UNUSED 0xffffffffu
+#define NW_SLOT_BUSY 0xfffffffeu // a possible match is being written
 
-// Looks at the lines that a lookup visits; `index` is its hash.
+// Searches one probe sequence. `index` is the hash of the tuple.
 NW_ENV_GLOBAL __u32 nw_probe(const struct nw_tuple *tuple, __u32 index, __u32 mask)
 {
-	__u32 outcome = NW_LINE_UNUSED;
+	__u32 outcome = NW_SLOT_UNUSED;
 	for (__u32 i = 0; i < nw_probe_limit(mask); i++, index++) {
 		index &= mask;
 		int read = nw_compare_entry(index, tuple);
 		if (read == NW_READ_unused)
 			return outcome;
 		if (read == NW_READ_busy)
-			outcome = NW_LINE_BUSY;
+			outcome = NW_SLOT_BUSY;
 		else if (read == NW_READ_stable)
 			return index;
 	}
 	return outcome;
 }
 
-// A line that moves is at its new place before it leaves the old one, so the old one is asked first.
+// A moving entry is published in its new slot before the old one is deleted, so the old one is read first.
 NW_STEP __u32 nw_search(const struct nw_config *config, const struct nw_tuple *tuple, __u32 hash)
 {
 	__u32 mask = nw_load(&config->flow_line_mask); // first: the poller doubles it last
 	nw_rmb();
 	if (nw_load(&config->flows_move)) {
 		__u32 index = nw_probe(tuple, hash, mask >> 1);
-		if (index != NW_LINE_UNUSED)
+		if (index != NW_SLOT_UNUSED)
 			return index;
 	}
 	return nw_probe(tuple, hash, mask);

@@ -62,7 +62,7 @@ NW_STEP int nw_forward_in_place(const struct nw_plain *plain, struct nw_packet *
 	if (nw_rarely(!nw_validate_plain(plain, packet) ||
 		      packet->tcp_flags & (NW_SEEN_SYN | NW_SEEN_FIN | NW_SEEN_RST)) ||
 	    (plain->port->meets_partial && nw_rarely(nw_may_be_partial(packet))) ||
-	    (nw_rarely(line->kind & NW_LINE_BY_NAME) && nw_may_greet(packet, line)))
+	    (nw_rarely(line->kind & NW_LINE_BY_NAME) && nw_may_carry_hello(packet, line)))
 		return NW_SHORT_DECLINED;
 	const struct nw_next_hop *hop = nw_env_next_hop(line->next_hop);
 	if (nw_rarely(!hop))

@@ -31,8 +31,8 @@ NW_STEP bool nw_is_steering(void)
 }
 
 // Returns whether a TCP segment or an ICMP error belongs to a connection that the proxy has accepted. The
-// policy is not asked about these: the proxy ends what a new policy denies, and keeps a connection whose DNS
-// grant has expired.
+// policy is not evaluated for these: the proxy ends what a new policy denies, and keeps a connection whose
+// DNS grant has expired.
 NW_ENV_CALL bool nw_has_proxy_socket(const struct nw_passage *passage)
 {
 	const struct nw_packet *packet = &passage->packet;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
-// A policy of both families as it lies in `policy_nodes`: a search gives each IPv6 address a number, and one
-// diagram or forest judges those numbers and IPv4 addresses alike.
+// Defines a dual-stack policy in `policy_nodes`. A search maps each IPv6 address to a number, and one diagram
+// or forest classifies both these numbers and IPv4 addresses.
 //
-// The prefixes of a policy cut the addresses of IPv6 into ranges. Range i has the number NW_IPV6_FIRST + i,
-// which no IPv4 packet has that is judged: 240.0.0.0/4 is martian.
+// The prefixes of a policy cut the IPv6 address space into ranges. Range i has the number NW_IPV6_FIRST + i.
+// No classified IPv4 packet has such an address, because 240.0.0.0/4 is martian.
 #pragma once
 
 #include "policy.h"
@@ -17,8 +17,8 @@ enum {
 	NW_RANGE_LEVELS = 8,
 };
 
-// A B-tree without references: its levels lie one behind the other, the top one first. Each holds every
-// eighth address of the one below it, and ends with addresses of all ones. A single range needs no node.
+// An implicit B-tree, stored level by level from the top. Each level holds every eighth address of the level
+// below, and is padded with addresses of all ones. A single range needs no node.
 struct nw_ranges {
 	__u32 first_node;
 	__u32 last; // the index of the last range
@@ -31,6 +31,6 @@ struct nw_families {
 	// the source and tests its sets. A decision is 0 or the lower 28 bits of the alias's number.
 	__u32 aliases;
 	__u32 zero[NW_NODE_SLICES - 6];
-	__u32 ref[NW_NODE_SLICES]; // all ones: whoever takes this for a node of a diagram drops
+	__u32 ref[NW_NODE_SLICES]; // all ones, so a reader that expects a diagram node drops
 } __attribute__((may_alias));
 static_assert(sizeof(struct nw_families) == sizeof(struct nw_policy_node), "it takes the place of one");

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
-// A large policy as it lies in `policy_nodes`: cut trees whose leaves hold a few boxes in the order of
-// evaluation.
+// Defines a large policy in `policy_nodes`: cut trees whose leaves hold a few boxes in evaluation order.
 //
-// A box is a range of each field. Its order is the index of its decision: of all boxes that hold a packet,
-// the least order decides. Decision 0 drops, and is the answer wherever a table ends too soon.
-// What no tree holds lies in a diagram (abi/policy.h) whose decisions say their order in `audit_rule`.
+// A box has one range for each field. Its order is the index of its decision. Of all boxes that contain a
+// packet, the one with the lowest order decides. Decision 0 drops, and is also the result for a truncated
+// table. Rules that are in no tree are in a diagram (abi/policy.h), whose decisions store their order in
+// `audit_rule`.
 #pragma once
 
 #include "policy.h"
 
-// The root of such a half. Whoever knows diagrams alone finds no such decision, and drops.
+// The root of a bank with a forest. A program without forest support finds no such decision, and drops.
 #define NW_REF_FOREST NW_REF(NW_FIELD_DECISION, 0x0fffffffu)
 
 enum {
@@ -18,24 +18,24 @@ enum {
 	NW_LEAF_BOXES = 8,
 	NW_CUT_WIDTH_MAX = 15,
 	NW_ORDER_NONE = (1 << 21) - 1,
-	NW_NODE_WORDS = sizeof(struct nw_policy_node) / 8, // trees count the half in words of 8 bytes
+	NW_NODE_WORDS = sizeof(struct nw_policy_node) / 8, // trees address the bank in 8-byte words
 	NW_BOX_WORDS = 4,
 };
 
-// The second pass holds what the audit-only pass looks at.
+// The second pass holds the rules of the audit-only pass.
 enum nw_pass { NW_PASS_FIRST, NW_PASS_AUDIT, NW_PASS_COUNT };
 
 // Node 0. Node 1 + pass holds the roots of that pass.
 struct nw_forest {
-	// Where the field is long lists, a diagram over it: the index of its "decision" stands for the value.
-	// 0: the value stands for itself.
+	// For a field with long lists, a diagram whose "decision" index replaces the field's value. With 0,
+	// the value is used directly.
 	__u32 classes[NW_FIELD_COUNT];
 	struct {
 		__u32 trees;      // a bit for each one
 		__u32 rest;       // a reference
 		__u32 rest_least; // the least order in it, or NW_ORDER_NONE
-		// A diagram over the values themselves, of rules that changed since the trees were grown: the
-		// index of its "decision" is an order, or 0. 0: there is none.
+		// A diagram over the raw values, for the rules that changed since the trees were built. Its
+		// "decision" index is an order, or 0. The field is 0 if there is no such diagram.
 		__u32 edits;
 	} pass[NW_PASS_COUNT];
 } __attribute__((may_alias));

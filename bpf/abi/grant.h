@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
-// Addresses that DNS answers have opened, the map `grants`: a hash table of words, probed linearly.
+// Defines the map `grants`, a hash table with linear probing of the addresses that DNS answers allow.
 //
-// Each half belongs to that half of the policy, so both change with one flip. neuwerkd alone writes, a whole
-// word at a time, and moves none. A word is one of
+// Each bank belongs to the same bank of the policy, so one swap changes both. neuwerkd is the only writer. It
+// writes whole words and never moves one. A word is one of
 //
 //	address << 32 | group << 16 | set     the sources of the group may reach the address by this grant set
 //	0xf << 60 | hash of that and a name   and it was answered for this name
@@ -21,10 +21,10 @@
 #define NW_GRANT_IPV6_FIRST 0xe0000000u
 
 enum {
-	NW_GRANT_SLOTS = 1 << 20,    // of one half
+	NW_GRANT_SLOTS = 1 << 20,    // per bank
 	NW_GRANT_PROBE_SLOTS = 256,  // that a lookup or an insertion visits at most
 	NW_GRANT_UNUSED = 0,         // ends a probe
-	NW_GRANT_ERASED = 1,         // a probe goes on
-	NW_GRANT_GROUPS_MAX = 32,    // whose grants one packet may meet; the compiler refuses more
+	NW_GRANT_ERASED = 1,         // a probe continues
+	NW_GRANT_GROUPS_MAX = 32,    // with grants for one packet; the compiler refuses more
 	NW_GRANT_SET_LOOSE = 0xffff, // a group's last set. The others count from 1, one for each strict rule
 };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
-// What IPv6 needs beside `config` and `next_hops`, whose layouts have room for IPv4 alone.
+// Defines the IPv6 additions to `config` and `next_hops`, whose layouts hold only IPv4.
 //
 // neuwerkd writes the map `ipv6_config`. The poller writes `ipv6_neighbours`: the address of each next hop
 // whose `address_be` is 0, under the same index.

@@ -28,7 +28,7 @@ struct nw_proxy_config {
 static_assert(sizeof(struct nw_proxy_config) == 808, "pinned layout");
 
 // The keys of the sockmap `proxy_listeners` for IPv4. Those for IPv6 are one higher. A closed socket leaves
-// the map by itself.
+// the map automatically.
 enum nw_listener_slot {
 	NW_LISTENER_PROXY = 0,
 	NW_LISTENER_FALLBACK = 2, // neuwerkd's, which resets each connection

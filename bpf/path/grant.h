@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
-// The words of abi/grant.h, where each one lies, and which packets may name their server.
+// Builds and hashes the words of abi/grant.h, and recognises packets that may carry a server name.
 #pragma once
 
 #include "abi/grant.h"
@@ -25,7 +25,7 @@ NW_STEP __u64 nw_grant_mix(__u64 hash, __u64 value)
 	return hash ^ hash >> 32;
 }
 
-// Where a probe begins: the same slot for all sets of an address and a group.
+// Returns the first slot of a probe, which is the same for all sets of an address and a group.
 NW_STEP __u32 nw_grant_home(__u64 word, __u64 seed)
 {
 	return (__u32)nw_grant_mix(seed, word >> 16) & (NW_GRANT_SLOTS - 1);
@@ -57,9 +57,9 @@ NW_STEP __u64 nw_ipv6_word(const struct nw_address *address, __u64 seed)
 			     nw_grant_mix(seed, (__u64)part[0] << 32 | part[1]));
 }
 
-// Of a line with NW_LINE_BY_NAME: whether the packet begins a connection, may carry its ClientHello, or
-// follows one that was denied. While TLS rules hold a flow, this is true of every packet.
-NW_STEP bool nw_may_greet(const struct nw_packet *packet, const struct nw_flow_line *line)
+// For an entry with NW_LINE_BY_NAME, returns whether the packet begins a connection, may carry its
+// ClientHello, or follows one that was denied. While TLS rules hold a flow, this is true of every packet.
+NW_STEP bool nw_may_carry_hello(const struct nw_packet *packet, const struct nw_flow_line *line)
 {
 	if (packet->tcp)
 		return packet->tcp_flags & NW_SEEN_SYN || (line->kind & NW_LINE_HELD) == NW_LINE_HELD ||

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
-// Tells from the flags of a decision what must be read of a TCP connection.
+// Derives from the flags of a decision what must be read of a TCP connection.
 #pragma once
 
 #include "abi/policy.h"

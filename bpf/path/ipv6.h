@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
-// What nw_parse has called dropped_ipv6, read on where IPv6 is forwarded. The verdicts are those of IPv4:
+// Parses the IPv6 packets that nw_parse reports as dropped_ipv6, if IPv6 forwarding is enabled. The verdicts
+// are those of IPv4:
 //  1. a multicast listener query, DHCPv6 towards a client     passed_to_kernel
 //  2. a fragment                                              dropped_fragment
 //  3. other extension headers                                 dropped_ip_options (path/options.h)
@@ -11,7 +12,7 @@ enum {
 	NW_HEADER_HOP_BY_HOP = 0, // RFC 8200 §4
 	NW_HEADER_ROUTING = 43,
 	NW_HEADER_FRAGMENT = 44,
-	NW_HEADER_NONE = 59, // the protocol of a packet whose own is not known yet
+	NW_HEADER_NONE = 59, // also used while the protocol is unknown
 	NW_HEADER_DESTINATION = 60,
 	NW_HEADER_UNIT_BYTES = 8,
 	NW_IPV6_FRAGMENT_MORE = 1,        // of place_be
@@ -31,7 +32,7 @@ static_assert(sizeof(struct nw_wire_fragment) == NW_HEADER_UNIT_BYTES, "RFC 8200
 // The headers that are not read yet.
 struct nw_chain {
 	struct nw_cursor cursor;
-	__u32 bytes; // that the datagram has left
+	__u32 bytes; // remaining in the datagram
 	__u8 next;
 };
 
@@ -55,13 +56,13 @@ NW_STEP bool nw_is_link_local(const struct nw_address *address)
 	return (address->word_be[0] & NW_BE32(0xffc00000)) == NW_BE32(0xfe800000);
 }
 
-// RFC 4291 §2.5.6: it may be for this host, but goes no further.
+// A link-local packet may be for this host, but is never forwarded (RFC 4291 §2.5.6).
 NW_STEP bool nw_stays_on_link(const struct nw_tuple *tuple)
 {
 	return nw_is_link_local(&tuple->source) || nw_is_link_local(&tuple->destination);
 }
 
-// One that is first and last at once is a whole packet (RFC 6946).
+// An atomic fragment, which is both first and last, is a whole packet (RFC 6946).
 NW_STEP const struct nw_wire_fragment *nw_take_fragment_header(struct nw_chain *chain,
 							       struct nw_packet *packet)
 {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
-// Link control messages on each side, with IPv6 forwarding on and off.
+// Tests link control messages on each side, with IPv6 forwarding on and off.
 #include "path/link_control.h"
 
 #include <doctest/doctest.h>

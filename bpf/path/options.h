@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
-// IPv4 options and the extension headers of IPv6, which hardly any packet has: XDP leaves them to the poller.
+// Checks IPv4 options and IPv6 extension headers. They are rare, so XDP punts such packets to the poller.
 #pragma once
 
 #include "path/ipv6.h"
@@ -46,8 +46,8 @@ NW_STEP bool nw_is_good_option(const __u8 *option)
 	}
 }
 
-// Whether a router may carry them (RFC 791 §3.1). A packet that chooses its own way would leave the one that
-// policy was asked about (RFC 7126 §4.3, §4.4); broken options mean something else to everybody.
+// Returns whether a router may forward these options (RFC 791 §3.1). Source routing would bypass the route
+// that the policy evaluated (RFC 7126 §4.3, §4.4). Hosts disagree on the meaning of malformed options.
 NW_STEP bool nw_has_good_options(struct nw_cursor options)
 {
 	int route_count = 0, timestamp_count = 0; // RFC 791 allows one of each.
@@ -68,7 +68,7 @@ NW_STEP bool nw_has_good_options(struct nw_cursor options)
 	return true;
 }
 
-// Steps over the options for each hop and for the destination. False: they are cut short, or too many.
+// Skips hop-by-hop and destination options. Returns false if they are truncated or too many.
 NW_STEP bool nw_skip_options(struct nw_chain *chain, int *count)
 {
 	while (chain->next == NW_HEADER_DESTINATION || (chain->next == NW_HEADER_HOP_BY_HOP && *count == 0)) {
@@ -101,8 +101,8 @@ NW_STEP enum nw_verdict nw_look_at_headers(struct nw_packet *packet)
 	return nw_take_last_header(&chain, packet);
 }
 
-// For a packet that nw_parse called dropped_ip_options: what it would have called it without them, or why it
-// ends here.
+// Takes a packet that nw_parse reported as dropped_ip_options. Returns the verdict that the packet would get
+// without options, or the reason to drop it.
 NW_STEP enum nw_verdict nw_look_at_options(struct nw_packet *packet)
 {
 	if (packet->is_ipv6)

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
-// Checksums that a sender left to hardware which its packet never met: containers and virtual machines on the
-// same host.
+// Completes offloaded checksums that no hardware has filled in, as in packets from containers and virtual
+// machines on the same host.
 //
-// The field then holds the sum of the pseudo header alone, not its complement (CHECKSUM_PARTIAL of Linux).
-// Nothing else in the packet tells, and one complete checksum in 65,536 has that value too: only the whole
-// segment says which it is. XDP recognises the candidates, user space completes them.
+// The field then holds only the uncomplemented sum of the pseudo header (CHECKSUM_PARTIAL of Linux). The
+// packet has no other mark, and one complete checksum in 65,536 has the same value. Only the sum of the whole
+// segment distinguishes them. XDP recognises the candidates, and user space completes them.
 #pragma once
 
 #include "path/checksum.h"
@@ -32,7 +32,7 @@ NW_STEP __u32 nw_segment_bytes(const struct nw_packet *packet)
 	return packet->ip_bytes - (__u32)((const __u8 *)packet->tcp - (const __u8 *)packet->ip);
 }
 
-// Whether the checksum of a TCP or UDP packet may have been left undone.
+// Returns whether the checksum of a TCP or UDP packet may be partial.
 NW_STEP bool nw_may_be_partial(const struct nw_packet *packet)
 {
 	__be16 checksum_be;
@@ -46,8 +46,8 @@ NW_STEP bool nw_may_be_partial(const struct nw_packet *packet)
 }
 
 #ifndef __bpf__
-// Completes the checksum if it was left undone: true. The packet is no fragment. One that is complete adds up
-// to 0xffff with its pseudo header, and stays.
+// Completes a partial checksum and returns true. The packet must not be a fragment. A complete checksum adds
+// up to 0xffff with its pseudo header, and is not changed.
 NW_STEP bool nw_complete_checksum(struct nw_packet *packet)
 {
 	if (!nw_may_be_partial(packet))

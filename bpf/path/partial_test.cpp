@@ -1,4 +1,4 @@
-// Checksums that their sender left to hardware: which are completed, and which only look so.
+// Tests that partial checksums are completed, and that complete ones are left unchanged.
 #include "path/partial.h"
 
 #include <doctest/doctest.h>
@@ -37,7 +37,7 @@ struct Sent {
 		return *reinterpret_cast<__be16 *>(packet.tcp ? &packet.tcp->checksum_be
 							      : &packet.udp->checksum_be);
 	}
-	// By the definition (RFC 1071), byte by byte and in no hurry.
+	// Computes the checksum byte by byte, as RFC 1071 defines it.
 	[[nodiscard]] std::uint16_t right() const
 	{
 		const std::size_t field = packet.tcp ? 34 + 16 : 34 + 6;
@@ -49,7 +49,7 @@ struct Sent {
 			sum = (sum & 0xffff) + (sum >> 16);
 		return static_cast<std::uint16_t>(~sum);
 	}
-	void leave_undone() const
+	void leave_partial() const
 	{
 		checksum() = nw_pseudo_sum(&packet, nw_segment_bytes(&packet));
 	}
@@ -71,20 +71,20 @@ Bytes udp(const Bytes &data)
 
 } // namespace
 
-TEST_CASE("a checksum that was left undone is completed, whatever the length")
+TEST_CASE("a partial checksum is completed at every length")
 {
 	for (const Bytes &data : {Bytes{}, Bytes{7}, Bytes{1, 2, 3}, Bytes(100, 0xff)})
 		for (const Sent &sent : {Sent(6, tcp(data)), Sent(17, udp(data))}) {
 			CAPTURE(data.size());
 			Sent own(sent.frame[23], Bytes(sent.frame.begin() + 34, sent.frame.end()));
-			own.leave_undone();
+			own.leave_partial();
 			CHECK(nw_may_be_partial(&own.packet));
 			CHECK(nw_complete_checksum(&own.packet));
 			CHECK(NW_HOST16(own.checksum()) == own.right());
 		}
 }
 
-TEST_CASE("a complete checksum stays, also the one in 65,536 that looks undone")
+TEST_CASE("a complete checksum is unchanged, even the one in 65,536 that looks partial")
 {
 	int lookalikes = 0;
 	for (unsigned filler = 0; filler < 0x10000; filler++) {
@@ -111,12 +111,12 @@ TEST_CASE("UDP without a checksum has none afterwards, and a computed 0 is sent 
 	const std::uint16_t filler = zero.right(); // with it the sum is 0xffff, its complement 0
 	Sent sent(17, udp({static_cast<std::uint8_t>(filler >> 8), static_cast<std::uint8_t>(filler)}));
 	REQUIRE(sent.right() == 0);
-	sent.leave_undone();
+	sent.leave_partial();
 	CHECK(nw_complete_checksum(&sent.packet));
 	CHECK(sent.checksum() == 0xffff);
 }
 
-TEST_CASE("ICMP has no pseudo header, so nobody can have left it there")
+TEST_CASE("an ICMP checksum is never partial, because ICMP has no pseudo header")
 {
 	Sent echo(1, {8, 0, 0, 0, 0, 1, 0, 1});
 	CHECK_FALSE(nw_may_be_partial(&echo.packet));

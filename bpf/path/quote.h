@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
-// What an ICMP error is about: it quotes the beginning of the packet that did not arrive.
+// Parses and translates the start of the original packet, which an ICMP error quotes.
 #pragma once
 
 #include "abi/config.h"
@@ -18,8 +18,8 @@ enum {
 	NW_QUOTED_PING_BYTES = 6, // up to and including the identifier
 };
 
-// Whether a packet is an error that hosts still act upon. Others are obsolete (source quench, RFC 6633) or
-// no business of a remote (redirect). The type of what is no ICMP is 0.
+// Returns whether a packet is an ICMP error that hosts act on. Source quench is obsolete (RFC 6633), and a
+// redirect is valid only on its link. Packets of other protocols have type 0.
 NW_STEP bool nw_is_icmp_error(const struct nw_packet *packet)
 {
 	if (packet->is_ipv6)
@@ -29,7 +29,7 @@ NW_STEP bool nw_is_icmp_error(const struct nw_packet *packet)
 	       packet->icmp_type == NW_ICMP_PARAMETER_PROBLEM;
 }
 
-// A ping's answer has the identifier on the other side.
+// In the tuple of an echo reply, the identifier is the other port.
 NW_STEP void nw_answer_ping(const struct nw_wire_icmp *quoted, struct nw_tuple *answer)
 {
 	if (quoted->type == nw_echo_request(answer->protocol))
@@ -38,7 +38,7 @@ NW_STEP void nw_answer_ping(const struct nw_wire_icmp *quoted, struct nw_tuple *
 		answer->source_port_be = quoted->identifier_be;
 }
 
-// The addresses and the protocol of an answer to a quoted header, which the cursor steps over.
+// Skips a quoted header, and sets the addresses and the protocol that a reply to it would have.
 NW_STEP bool nw_take_quoted_ipv4(struct nw_cursor *cursor, struct nw_tuple *answer)
 {
 	const struct nw_wire_ipv4 *ip = nw_take_as(nw_wire_ipv4, cursor);
@@ -54,7 +54,7 @@ NW_STEP bool nw_take_quoted_ipv4(struct nw_cursor *cursor, struct nw_tuple *answ
 	return true;
 }
 
-// Of extension headers only that of a first fragment: it is what a narrow link complains about.
+// The only accepted extension header is that of a first fragment, which a link with a small MTU reports.
 NW_STEP bool nw_take_quoted_ipv6(struct nw_cursor *cursor, struct nw_tuple *answer)
 {
 	const struct nw_wire_ipv6 *ip = nw_take_as(nw_wire_ipv6, cursor);
@@ -72,8 +72,8 @@ NW_STEP bool nw_take_quoted_ipv6(struct nw_cursor *cursor, struct nw_tuple *answ
 	return answer->protocol != NW_PROTOCOL_ICMP;
 }
 
-// Fills `answer` with the tuple that an answer to the quoted packet would have. False: no error, truncated,
-// or about a packet that the error's receiver never sent.
+// Fills `answer` with the tuple of a reply to the quoted packet. Returns false if the packet is not an error,
+// is truncated, or quotes a packet that its receiver did not send.
 NW_STEP bool nw_quoted_answer(const struct nw_packet *packet, struct nw_tuple *answer)
 {
 	if (!packet->icmp || !nw_is_icmp_error(packet))
@@ -100,9 +100,9 @@ NW_STEP bool nw_quoted_answer(const struct nw_packet *packet, struct nw_tuple *a
 	return ports;
 }
 
-// The quoted layer 4, of which at least the ports (or the identifier) are there: one of them becomes
-// `port_be`, and the checksum follows, if the quote reaches that far. `change` is that of the quoted address;
-// the answer is what the error's own checksum has to follow.
+// Sets one quoted port, or the ICMP identifier, to `port_be`. The quote must include the ports. Its layer 4
+// checksum is updated if present. `change` is the checksum delta of the quoted address. Returns the delta for
+// the error's own checksum.
 NW_STEP __u32 nw_translate_quoted_ports(struct nw_cursor quote, __u8 protocol, bool is_source, __be16 port_be,
 					__u32 change)
 {
@@ -117,7 +117,7 @@ NW_STEP __u32 nw_translate_quoted_ports(struct nw_cursor quote, __u8 protocol, b
 		icmp->checksum_be = nw_checksum_after(checksum_be, change);
 		return change + nw_changed16(checksum_be, icmp->checksum_be);
 	}
-	struct nw_wire_udp *udp = (struct nw_wire_udp *)quote.position; // its ports stand where TCP's do
+	struct nw_wire_udp *udp = (struct nw_wire_udp *)quote.position; // TCP has the same port offsets
 	__u32 moved = nw_changed16(is_source ? udp->source_be : udp->destination_be, port_be);
 	if (is_source)
 		udp->source_be = port_be;
@@ -137,10 +137,10 @@ NW_STEP __u32 nw_translate_quoted_ports(struct nw_cursor quote, __u8 protocol, b
 	return moved;
 }
 
-// Makes an ICMP error speak of the packet that its receiver knows: outside that has the external address and
-// port, inside the client's own. `line` is the one of the answer to the quoted packet, so it serves the
-// direction in which the error travels; nw_quoted_answer has accepted the packet, with its `end` where the
-// datagram ends.
+// Applies NAT to an ICMP error, so that it quotes the packet as its receiver sent it: with the external
+// address and port outside, and with the client's inside. `line` is the entry for replies to the quoted
+// packet, which travel in the direction of the error. nw_quoted_answer must have accepted the packet, and its
+// `end` must be the end of the datagram.
 NW_STEP void nw_translate_error(struct nw_packet *packet, const struct nw_flow_line *line,
 				const struct nw_config *config)
 {
@@ -157,7 +157,7 @@ NW_STEP void nw_translate_error(struct nw_packet *packet, const struct nw_flow_l
 	if (inbound)
 		ip->destination_be = address_be;
 	else
-		ip->source_be = address_be; // whoever inside says it: a router there may have a small link
+		ip->source_be = address_be; // for any inside sender, such as a router with a small MTU
 
 	struct nw_wire_ipv4 *quoted = (struct nw_wire_ipv4 *)(packet->icmp + 1);
 	change = nw_changed32(inbound ? quoted->source_be : quoted->destination_be, address_be);

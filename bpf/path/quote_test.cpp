@@ -1,4 +1,4 @@
-// Which packet an ICMP error is about.
+// Tests the parsing of the packet that an ICMP error quotes.
 #include "path/quote.h"
 #include "path/test_frame.h"
 
@@ -47,7 +47,7 @@ Bytes quoted(std::uint8_t protocol, std::uint8_t version_and_words = 0x45)
 		10};
 }
 
-// The tuple of the answer, or none, when a router says `type` about `quote` to 203.0.113.1.
+// Returns the reply tuple, if any, for an error of `type` that quotes `quote` and is sent to 203.0.113.1.
 std::optional<nw_tuple> answer(std::uint8_t type, const Bytes &quote)
 {
 	const auto total = static_cast<std::uint8_t>(28 + quote.size());
@@ -63,7 +63,7 @@ std::optional<nw_tuple> answer(std::uint8_t type, const Bytes &quote)
 
 } // namespace
 
-TEST_CASE("an ICMP error is about the answer to the packet that it quotes")
+TEST_CASE("an ICMP error yields the reply tuple of the quoted packet")
 {
 	for (const std::uint8_t type : {3, 11, 12}) {
 		const auto tuple = answer(type, quoted(NW_PROTOCOL_TCP) + ports);
@@ -79,7 +79,7 @@ TEST_CASE("an ICMP error is about the answer to the packet that it quotes")
 	CHECK(with_options->source_port_be == NW_BE16(443));
 }
 
-TEST_CASE("what is no error, quotes too little or speaks of another sender is about nothing")
+TEST_CASE("a non-error, a short quote or a quote of another sender yields no tuple")
 {
 	const Bytes quote = quoted(NW_PROTOCOL_TCP) + ports;
 	CHECK_FALSE(answer(5, quote)); // a redirect
@@ -95,7 +95,7 @@ TEST_CASE("what is no error, quotes too little or speaks of another sender is ab
 	CHECK_FALSE(answer(3, foreign));
 }
 
-TEST_CASE("an error about a ping is about the side that has its identifier")
+TEST_CASE("an error about a ping puts the identifier on the correct side of the tuple")
 {
 	const Bytes request = {8, 0, 0x12, 0x34, 0, 77}, reply = {0, 0, 0x12, 0x34, 0, 78};
 	const auto about_request = answer(11, quoted(NW_PROTOCOL_ICMP) + request);

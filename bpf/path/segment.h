@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
-// How large a TCP segment both ends may send: what the way between them carries (MSS clamping).
+// Clamps the TCP MSS to the MTU of the path.
 //
-// Each end says in its SYN what it can receive, and knows nothing of a narrower link behind us. The one who
-// does can say so for it, and no segment is ever lost to it.
+// Each end announces in its SYN what it can receive, and does not know of a smaller MTU beyond this node.
+// Lowering the option prevents segments that such a link would drop.
 #pragma once
 
 #include "path/checksum.h"
@@ -14,7 +14,7 @@ enum {
 	NW_TCP_OPTION_MSS = 2,
 	NW_TCP_OPTION_MSS_BYTES = 4,
 	NW_TCP_OPTIONS_MAX_BYTES = 40,
-	NW_WAY_MIN_BYTES = 68, // RFC 791 §3.2: what every link carries
+	NW_PATH_MTU_MIN_BYTES = 68, // the minimum MTU (RFC 791 §3.2)
 };
 
 // The length of the largest IP packet on the wire. `segment_bytes` is the payload of each segment of a merged
@@ -37,19 +37,18 @@ NW_STEP void nw_lower_mss(struct nw_wire_tcp *tcp, __u8 *option, __u32 at, __u16
 	option[2] = (__u8)(mss >> 8);
 	option[3] = (__u8)mss;
 	__be16 before_be = NW_BE16(before), mss_be = NW_BE16(mss);
-	// Behind an odd number of bytes the two belong to different words of the checksum (RFC 1071 §2 B).
+	// At an odd offset, the two bytes belong to different words of the checksum (RFC 1071 §2 B).
 	__u32 change = at & 1 ? nw_changed16(__builtin_bswap16(before_be), __builtin_bswap16(mss_be))
 			      : nw_changed16(before_be, mss_be);
 	tcp->checksum_be = nw_checksum_after(tcp->checksum_be, change);
 }
 
-// For a packet with SYN. `way_bytes` is the smallest MTU on the way. False: the option is not among the first
-// `steps`, and may be behind them. RFC 9293 §3.7.1: the size does not count the options that segments will
-// have.
-NW_STEP bool nw_clamp_mss(struct nw_packet *packet, __u32 way_bytes, int steps)
+// The packet has SYN set. `mtu_bytes` is the smallest MTU on the path. Returns false if the MSS is not among
+// the first `steps` options and may follow them. The MSS does not account for TCP options (RFC 9293 §3.7.1).
+NW_STEP bool nw_clamp_mss(struct nw_packet *packet, __u32 mtu_bytes, int steps)
 {
 	struct nw_wire_tcp *tcp = packet->tcp;
-	if (!tcp || way_bytes < NW_WAY_MIN_BYTES)
+	if (!tcp || mtu_bytes < NW_PATH_MTU_MIN_BYTES)
 		return true;
 	__u32 header_bytes = (tcp->words_and_reserved >> 4) * 4u;
 	__u32 ip_header_bytes = packet->is_ipv6 ? NW_IPV6_BYTES : NW_IPV4_MIN_BYTES;
@@ -62,7 +61,7 @@ NW_STEP bool nw_clamp_mss(struct nw_packet *packet, __u32 way_bytes, int steps)
 			return true;
 		if (option[0] == NW_TCP_OPTION_MSS && option[1] == NW_TCP_OPTION_MSS_BYTES) {
 			nw_lower_mss(tcp, option, at,
-				     (__u16)(way_bytes - ip_header_bytes - NW_TCP_MIN_BYTES));
+				     (__u16)(mtu_bytes - ip_header_bytes - NW_TCP_MIN_BYTES));
 			return true;
 		}
 		if (option[0] == NW_TCP_OPTION_NOTHING)

@@ -1,4 +1,4 @@
-// What becomes of the MSS option of a SYN.
+// Tests the clamping of the MSS option of a SYN.
 #include "path/segment.h"
 
 #include <doctest/doctest.h>
@@ -11,7 +11,7 @@ namespace {
 
 using Bytes = std::vector<std::uint8_t>;
 
-// A TCP header with these options, cut off behind them, in a datagram of nobody.
+// A TCP header with these options, without a payload or addresses.
 struct Segment {
 	explicit Segment(const Bytes &options) : bytes(NW_TCP_MIN_BYTES)
 	{
@@ -22,12 +22,12 @@ struct Segment {
 		std::memcpy(&bytes[16], &checksum_be, 2);
 	}
 
-	Bytes after(std::uint32_t way_bytes)
+	Bytes after(std::uint32_t mtu_bytes)
 	{
 		nw_packet packet{};
 		packet.tcp = reinterpret_cast<nw_wire_tcp *>(bytes.data());
 		packet.end = bytes.data() + bytes.size();
-		CHECK(nw_clamp_mss(&packet, way_bytes, NW_TCP_OPTIONS_MAX_BYTES));
+		CHECK(nw_clamp_mss(&packet, mtu_bytes, NW_TCP_OPTIONS_MAX_BYTES));
 		CHECK(nw_checksum_of(bytes.data(), static_cast<__u32>(bytes.size())) == 0);
 		return {bytes.begin() + NW_TCP_MIN_BYTES, bytes.end()};
 	}
@@ -37,7 +37,7 @@ struct Segment {
 
 } // namespace
 
-TEST_CASE("a segment size that the way does not carry is lowered, a smaller one stays")
+TEST_CASE("an MSS above the path MTU is lowered, and a smaller one is kept")
 {
 	CHECK(Segment({2, 4, 0x05, 0xb4}).after(1492) == Bytes{2, 4, 0x05, 0xac}); // 1460 to 1452
 	CHECK(Segment({2, 4, 0x05, 0xac}).after(1492) == Bytes{2, 4, 0x05, 0xac});
@@ -45,7 +45,7 @@ TEST_CASE("a segment size that the way does not carry is lowered, a smaller one 
 	CHECK(Segment({2, 4, 0xff, 0xff}).after(1492) == Bytes{2, 4, 0x05, 0xac});
 }
 
-TEST_CASE("the option is found behind others, at an odd place too")
+TEST_CASE("the MSS option is found after other options, also at an odd offset")
 {
 	CHECK(Segment({1, 2, 4, 0x23, 0x28, 1, 1, 0}).after(1500) == Bytes{1, 2, 4, 0x05, 0xb4, 1, 1, 0});
 	CHECK(Segment({4, 2, 2, 4, 0x23, 0x28, 0, 0}).after(1500) == Bytes{4, 2, 2, 4, 0x05, 0xb4, 0, 0});
@@ -57,7 +57,7 @@ TEST_CASE("the option is found behind others, at an odd place too")
 	CHECK(Segment(last).after(1500) == lowered);
 }
 
-TEST_CASE("options that say nothing of it, or nonsense, stay as they are")
+TEST_CASE("unrelated and malformed options are unchanged")
 {
 	for (const Bytes &options : std::initializer_list<Bytes>{
 		     {},
@@ -69,10 +69,10 @@ TEST_CASE("options that say nothing of it, or nonsense, stay as they are")
 		     {1, 1, 2, 4},                      // cut off
 	     })
 		CHECK(Segment(options).after(1492) == options);
-	CHECK(Segment({2, 4, 0x05, 0xb4}).after(0) == Bytes{2, 4, 0x05, 0xb4}); // no way is known
+	CHECK(Segment({2, 4, 0x05, 0xb4}).after(0) == Bytes{2, 4, 0x05, 0xb4}); // unknown MTU
 }
 
-TEST_CASE("who looks at few options says when there are more")
+TEST_CASE("a bounded search reports that more options follow")
 {
 	Segment first({2, 4, 0x23, 0x28, 1, 1, 1, 0}), second({1, 1, 1, 1, 2, 4, 0x23, 0x28}), none({});
 	const auto is_done = [](Segment &segment) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
-// Frames that tests write down byte by byte, without reckoning the checksum of the IPv4 header.
+// Fills in the IPv4 header checksum of frames that tests write byte by byte.
 #pragma once
 
 #include "path/checksum.h"
@@ -10,7 +10,7 @@
 #include <cstring>
 #include <vector>
 
-// Makes a header checksum of 0000 right; leaves every other one, and what is no IPv4 frame, as it is.
+// Replaces a header checksum of 0000 by the correct one. Other checksums and non-IPv4 frames are unchanged.
 inline void fill_ip_checksum(std::vector<std::uint8_t> &frame)
 {
 	constexpr std::size_t ip = NW_ETHERNET_BYTES, checksum = ip + 10;

@@ -1,4 +1,4 @@
-// The OpenAPI document describes every route, and what it says is well-formed.
+// Checks that the OpenAPI document is well-formed and describes every route.
 #include "api/route_fixture.h"
 #include "daemon/daemon_fixture.h"
 
@@ -58,7 +58,7 @@ const std::set<std::string_view> known_tags{
 
 } // namespace
 
-TEST_CASE("every route is documented: tag, summary, and what it takes and gives")
+TEST_CASE("every route is documented: tag, summary, and request and response")
 {
 	const Table table;
 	for (const Route &route : table.routes) {
@@ -75,7 +75,7 @@ TEST_CASE("every route is documented: tag, summary, and what it takes and gives"
 	}
 }
 
-TEST_CASE("no route stands twice")
+TEST_CASE("no route is registered twice")
 {
 	const Table table;
 	std::set<std::pair<std::string, Method>> seen;
@@ -85,7 +85,7 @@ TEST_CASE("no route stands twice")
 	}
 }
 
-TEST_CASE("the document is served, has every route of HTTPS, and each reference leads somewhere")
+TEST_CASE("the document is served, has every HTTPS route, and each reference resolves")
 {
 	Table table;
 	const Answer answer = table.bench->get("/api/v1/openapi.json");
@@ -142,7 +142,7 @@ TEST_CASE("every operation has a name of its own, made of method and path")
 	for (const Route &route : table.routes)
 		route_count += route.access != Access::local;
 	CHECK(ids.size() == route_count);
-	// Generated clients are called by them: a change breaks their callers.
+	// Generated clients name their methods after these ids, so a change breaks their callers.
 	for (const char *id : {"getPolicy", "putPolicy", "getPoliciesByName", "deletePoliciesById",
 			       "putServiceAccountsById", "deleteServiceAccountsByIdTokensByTokenId",
 			       "getHealth", "postSettingsTlsInterceptCaGenerate", "getOpenapiJson"}) {
@@ -172,7 +172,7 @@ TEST_CASE("an enum holds words of one spelling, and nothing else")
 	}
 }
 
-TEST_CASE("an undocumented route shows: its schema does not parse, its parameters are printed")
+TEST_CASE("an undocumented route is visible: its schema does not parse, its parameters are printed")
 {
 	Routes routes;
 	routes.push_back(

@@ -1,4 +1,4 @@
-// docs/reference/api.md lists every route, word for word, and no other.
+// Checks that docs/reference/api.md lists exactly the existing routes, with the same text.
 #include "api/route_fixture.h"
 #include "daemon/daemon_fixture.h"
 
@@ -29,7 +29,7 @@ std::string_view name_of(Method method)
 	return "";
 }
 
-// Who may call it, in the words of the page.
+// Returns the permitted caller, as the page names it.
 std::string_view caller_of(const Route &route)
 {
 	switch (route.access) {

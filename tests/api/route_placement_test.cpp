@@ -86,7 +86,7 @@ std::map<Placement, std::vector<std::string_view>> expected_places()
 			"GET /api/v1/policy/status", "GET /api/v1/policy/telemetry/local", "POST /api/v1/policy/diff",
 			"POST /api/v1/policy/explain", "POST /api/v1/policy/test", "POST /api/v1/policy/validate",
 			"GET /api/v1/threats/findings/local", "POST /api/v1/support/sysdump/node",
-			// There is one policy: these find nothing anywhere.
+			// There is only one policy, so these find nothing on any member.
 			"GET /api/v1/policies", "POST /api/v1/policies", "PUT /api/v1/policies", "PATCH /api/v1/policies",
 			"DELETE /api/v1/policies", "GET /api/v1/policies/{id}", "POST /api/v1/policies/{id}",
 			"PUT /api/v1/policies/{id}", "PATCH /api/v1/policies/{id}", "POST /api/v1/policies/by-name/{name}",
@@ -97,7 +97,7 @@ std::map<Placement, std::vector<std::string_view>> expected_places()
 
 } // namespace
 
-TEST_CASE("every route says who answers it")
+TEST_CASE("every route declares which member answers it")
 {
 	using enum Placement;
 	auto places = places_of_node_settings();
@@ -114,7 +114,7 @@ TEST_CASE("every route says who answers it")
 			text(methods[static_cast<std::size_t>(route.method)], " ", route.path);
 		CAPTURE(name);
 		const auto place = places.find(name);
-		REQUIRE(place != places.end()); // a new route: say here who answers it
+		REQUIRE(place != places.end()); // add a new route to the lists above
 		CHECK(place->second == route.placement);
 	}
 	routes.clear();

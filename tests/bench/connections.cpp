@@ -1,10 +1,10 @@
-// Short TCP connections for scripts/bench connections: a server that closes first, and clients that count.
+// Makes short TCP connections for `scripts/bench connections`. The server closes first.
 //
 //	nw_connections serve PORT
 //	nw_connections connect ADDRESS PORT COUNT AT_ONCE SOURCE…
 //
-// `connect` opens COUNT connections, AT_ONCE at a time, from the sources in turn; each sends a question and
-// reads to the end of the answer. It prints what became of them as one line of JSON.
+// `connect` opens COUNT connections, AT_ONCE at a time, from the sources in turn; each sends a request and
+// reads to the end of the response. It prints the outcomes as one line of JSON.
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <sys/epoll.h>
@@ -29,7 +29,7 @@ using Clock = std::chrono::steady_clock;
 constexpr std::string_view question = "GET / HTTP/1.0\r\n\r\n";
 constexpr std::string_view answer = "HTTP/1.0 200 OK\r\nContent-Length: 5\r\n\r\nhello";
 constexpr int events_at_once = 256;
-constexpr auto patience = std::chrono::seconds(20);         // a connection that takes longer has failed
+constexpr auto timeout = std::chrono::seconds(20);          // a connection that takes longer has failed
 constexpr auto late_after = std::chrono::milliseconds(900); // it needed a second SYN
 
 [[noreturn]] void die(const char *what)
@@ -174,7 +174,7 @@ private:
 		swept_ = Clock::now();
 		for (std::size_t one = 0; one < connections_.size(); one++)
 			if (connections_[one].begun != Clock::time_point{} &&
-			    swept_ - connections_[one].begun > patience)
+			    swept_ - connections_[one].begun > timeout)
 				end(static_cast<int>(one), false);
 	}
 

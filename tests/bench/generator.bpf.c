@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
-// Sends frames of many flows, round robin, as fast as the device takes them, without a system call for any.
+// Sends frames of many flows, round robin, as fast as the device takes them and without system calls.
 //
-//   wheel ── rim      a veth pair: what is sent out of `rim` arrives at `wheel`, where this program runs. A
-//   few
-//     │               frames go round for ever; at each turn a copy of each leaves for the device.
+//   wheel ── rim      A veth pair. Frames sent on `rim` arrive at `wheel`, where this program runs.
+//     │               A few frames circulate, and each round sends a copy of each to the device.
 //     └── copies ──▶ the device under test
 //
-// The device sees frames as another interface's XDP program redirects them (ndo_xdp_xmit), not socket
-// buffers, whose conversion would cost it more than any work of ours. A device that cannot keep up would
-// refuse frames; so none leaves while NW_BENCH_BACKLOG are under way: the device is always busy and never
-// refuses.
+// The device gets redirected XDP frames (ndo_xdp_xmit), because converting socket buffers would cost more
+// than the measured work. At most NW_BENCH_BACKLOG frames are in flight, so the device is always busy and
+// never refuses one.
 #include "frame.h"
 
 #include <linux/bpf.h>
@@ -47,7 +45,7 @@ int count_taken(struct bpf_raw_tracepoint_args *context)
 	return 0;
 }
 
-// One core turns the wheel.
+// Only one core runs this function.
 static bool is_time_to_send(struct nw_bench_settings *set)
 {
 	static __u64 next_ns;
@@ -65,7 +63,7 @@ static bool is_time_to_send(struct nw_bench_settings *set)
 		return true;
 	}
 	if (!set->is_once && ++refused == NW_BENCH_PATIENCE) {
-		set->sent = *taken; // some got lost on the way, or the device stands still
+		set->sent = *taken; // frames were lost, or the device has stalled
 		refused = 0;
 	}
 	return false;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
-// The classifier alone, on the maps of a corridor: each run asks about the next of a list of packets.
+// Runs only the classifier on the pinned maps. Each run looks up the next packet of a list.
 #include "maps.h"
 #include "tables.h"
 
@@ -10,7 +10,7 @@ struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(max_entries, 1 << 17);
 	 __type(key, __u32); __type(value, struct nw_tuple); } tuples SEC(".maps");
 // clang-format on
 
-// The frame: which question is next, a mask for that, the root, and room for the answer.
+// The frame holds the index of the next lookup, a mask for that index, the root and the result.
 SEC("xdp")
 int lookup(struct xdp_md *ctx)
 {

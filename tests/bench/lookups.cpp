@@ -1,7 +1,8 @@
-// For scripts/bench classifier: compiles one list of filters, holds XDP against the list, times lookups.
+// Compiles a list of filters, checks XDP against it and times lookups, for `scripts/bench classifier`.
 //
-//   nw_lookups LOOKUP.bpf.o PACKETS [RULES] < FILTERS     with RULES: random filters; prints one line of
-//   JSON
+//   nw_lookups LOOKUP.bpf.o PACKETS [RULES] < FILTERS
+//
+// With RULES, it generates random filters. It prints one line of JSON.
 #include "abi/forest.h"
 #include "policy/model/abi_address.h"
 #include "path/decide.h"
@@ -27,10 +28,10 @@ using properties::FilterPolicy;
 
 constexpr int round_count = 9;
 constexpr std::uint32_t usual_key_count = 4096;
-constexpr std::uint32_t run_count = 1u << 17; // and as many questions
+constexpr std::uint32_t run_count = 1u << 17; // also the number of lookups
 constexpr dataplane::Sizes sizes{.flow_lines = 1024};
 
-std::ostringstream figures; // said at the end: the corridor logs in between
+std::ostringstream figures; // printed at the end, because the dataplane logs in between
 
 // The filters as they are, or with their bits in the third and fourth group of IPv6 addresses.
 struct Family {
@@ -73,7 +74,7 @@ long status_mib(std::string_view key)
 policy::CompiledPolicy timed_compile(const model::Policy &policy)
 {
 	malloc_trim(0);
-	std::ofstream("/proc/self/clear_refs") << "5"; // the peak begins anew
+	std::ofstream("/proc/self/clear_refs") << "5"; // resets the peak
 	const long before_mib = status_mib("VmRSS:");
 	const double start_s = cpu_s();
 	const policy::CompiledPolicy compiled = must(policy::compile(policy, {}, {}));
@@ -86,7 +87,7 @@ policy::CompiledPolicy timed_compile(const model::Policy &policy)
 	return compiled;
 }
 
-// Packets that end before policy is asked, such as those from martians, are asked in user space alone.
+// Packets that XDP drops before the policy, such as martians, are evaluated only in user space.
 void check(const FilterPolicy &filters, const policy::CompiledPolicy &compiled, dataplane::Corridor &corridor,
 	   std::size_t packet_count, const Family &family)
 {
@@ -119,7 +120,7 @@ public:
 	}
 
 	// IPv4 uses the bank of the odd generations, and IPv6 the other one.
-	void ask_about(const FilterPolicy &filters, const Family &family)
+	void prepare_lookups(const FilterPolicy &filters, const Family &family)
 	{
 		properties::Random random(3);
 		const int map = bpf_object__find_map_fd_by_name(object_.get(), "questions");
@@ -140,7 +141,7 @@ public:
 		}
 	}
 
-	// Of the best round, less the same run without a lookup.
+	// Returns the time of the best round, minus that of a run without a lookup.
 	[[nodiscard]] long net_ns(std::uint32_t root, std::uint32_t key_count) const
 	{
 		long with = LONG_MAX, without = LONG_MAX;
@@ -169,7 +170,7 @@ private:
 	std::unique_ptr<bpf_object, decltype(&bpf_object__close)> object_;
 };
 
-// The peer: the same policy as a decision diagram, where that fits the same maps.
+// For comparison, times the same policy as a decision diagram, if that fits the maps.
 void time_diagram(const FilterPolicy &filters, dataplane::Corridor &corridor, const Lookup &lookup)
 {
 	const auto diagram =
@@ -194,7 +195,7 @@ std::uint32_t prepare_ipv6(const FilterPolicy &filters, dataplane::Corridor &cor
 		<< compiled.nodes().size_bytes() + compiled.decisions().size_bytes();
 	must(corridor.publish(compiled, 2));
 	check(filters, compiled, corridor, packet_count, family);
-	lookup.ask_about(filters, family);
+	lookup.prepare_lookups(filters, family);
 	return compiled.root();
 }
 
@@ -228,7 +229,7 @@ void run(std::span<char *> words)
 	must(made.corridor().publish(compiled, 1));
 	check(filters, compiled, made.corridor(), std::stoul(words[2]), {});
 	Lookup lookup(words[1], made);
-	lookup.ask_about(filters, {});
+	lookup.prepare_lookups(filters, {});
 	for (const std::uint32_t key_count : {64u, run_count})
 		figures << R"(, "ns_)" << key_count << R"(": )" << lookup.net_ns(compiled.root(), key_count);
 	Lookup ipv6(words[1], made);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
-// Where benchmark frames end: a counting sink at the server, and the cheapest possible drop as the yardstick.
+// Counts benchmark frames at the server, and provides the cheapest possible drop as a baseline.
 #include "path/packet.h"
 
 #include <linux/bpf.h>

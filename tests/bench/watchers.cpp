@@ -1,5 +1,5 @@
-// Many streams that do no more than receive, so that a benchmark measures their server: of the Distribution
-// plane, or watches of etcd on the key "policy". Each has its own connection and a data plane's pauses.
+// Opens many receive-only streams to benchmark their server: distribution streams, or etcd watches on the key
+// "policy". Each has its own connection and a data plane's backoff.
 //
 //   nw_watchers neuwerk|etcd COUNT VERSION CERTIFICATE KEY CA ADDRESS
 //

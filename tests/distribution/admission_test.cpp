@@ -1,4 +1,4 @@
-// Who gets a stream, and what the control planes know of each data plane.
+// Tests the admission of streams, and the control planes' status of each data plane.
 #include "world.h"
 
 using namespace neuwerk;
@@ -139,8 +139,7 @@ TEST_CASE("a silent node is stale after three heartbeats and not before; one tha
 	CHECK(world.fleet().nodes().empty());
 }
 
-TEST_CASE("pauses between attempts grow from 5 s to 60 s with full jitter, and begin anew after a stable "
-	  "stream")
+TEST_CASE("the retry backoff grows from 5 s to 60 s with full jitter, and resets after a stable stream")
 {
 	World world;
 	Machine &parent = world.add("cp");
@@ -190,7 +189,7 @@ TEST_CASE("an election goes unnoticed; a control plane that stays cut off is lef
 	cut_off.set_is_cut_off(true);
 	world[first].distributor->welcome_with(cut_off);
 	world.run(50s);
-	world.tell_control_planes();
+	world.update_control_planes();
 	world.run(5min);
 	CHECK(node.dials.size() == 1);
 	CHECK(world.listed("dp").bundles_sent() == 1);

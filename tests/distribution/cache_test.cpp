@@ -1,4 +1,4 @@
-// A data plane that starts without any control plane.
+// Tests a data plane that starts without any control plane.
 #include "world.h"
 
 using namespace neuwerk;
@@ -25,7 +25,7 @@ struct Cached {
 
 } // namespace
 
-TEST_CASE_FIXTURE(Cached, "each damaged generation gives way to the one before, three times")
+TEST_CASE_FIXTURE(Cached, "each damaged generation falls back to the previous one, three times")
 {
 	parent.kill();
 	CHECK(version_after_restart() == 5);
@@ -82,13 +82,13 @@ TEST_CASE_FIXTURE(Cached,
 TEST_CASE_FIXTURE(Cached, "a node that drains still does after a restart")
 {
 	world.welcome.mutable_directives()->add_drained("dp");
-	world.tell_control_planes();
+	world.update_control_planes();
 	world.run(1s);
 	CHECK(world.listed("dp").report().is_draining());
 	node.restart();
 	CHECK(node.status().report.is_draining());
 	world.welcome.clear_directives();
-	world.tell_control_planes();
+	world.update_control_planes();
 	world.run(1s);
 	CHECK_FALSE(node.status().report.is_draining());
 }

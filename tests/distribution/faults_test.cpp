@@ -1,4 +1,4 @@
-// Random faults under random changes: the rules of world.h hold throughout, and afterwards all agree.
+// Injects random faults and changes. The invariants of world.h must hold, and all nodes must converge.
 #include "world.h"
 
 using namespace neuwerk;

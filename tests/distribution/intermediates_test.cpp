@@ -92,7 +92,7 @@ TEST_CASE_FIXTURE(RelayedFleet,
 	ask("far", "for far");
 	world.run(2s);
 	world.welcome.mutable_directives()->add_revoked("far");
-	world.tell_control_planes();
+	world.update_control_planes();
 	CHECK(answer_all() == 0);
 }
 

@@ -1,5 +1,5 @@
-// A man in the middle with a good certificate, or a relay that has gone bad: passes one stream on at a time,
-// and does to each bundle what a file says: flip, cut, forge, replay; anything else: nothing.
+// Acts as a faulty relay with a valid certificate, for one stream at a time. FILE names the change to each
+// bundle: flip, cut, forge or replay. Any other content leaves the bundles unchanged.
 //
 //   nw_meddler BIND PARENT CERTIFICATE KEY CA FILE      until it is killed
 #include "base/crypto/crypto.h"
@@ -25,18 +25,18 @@ struct Meddler final : v1::Distribution::Service {
 	void meddle(v1::SignedBundle &wire)
 	{
 		first = first.value_or(wire);
-		const std::string deed = SystemFiles().read(orders).value_or("");
+		const std::string action = SystemFiles().read(orders).value_or("");
 		v1::Manifest manifest;
 		manifest.ParseFromString(wire.manifest());
-		if (deed == "flip")
+		if (action == "flip")
 			wire.mutable_document()->at(wire.document().size() / 2) ^= 1;
-		else if (deed == "cut")
+		else if (action == "cut")
 			wire.mutable_document()->resize(wire.document().size() / 2);
-		else if (deed == "forge") // every hash is right
+		else if (action == "forge") // every hash is right
 			wire = sign_bundle(manifest, {"default_policy: allow\nsource_groups: []\n"},
 					   crypto::generate_signing_key().private_pkcs8)
 				       ->wire;
-		else if (deed == "replay")
+		else if (action == "replay")
 			wire = *first;
 	}
 

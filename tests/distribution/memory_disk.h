@@ -1,4 +1,4 @@
-// The disk of a simulated data plane.
+// Simulates the disk of a data plane.
 #pragma once
 
 #include "base/files.h"

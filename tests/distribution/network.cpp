@@ -1,5 +1,4 @@
-// Streams of the simulator: in order, each with a delay of its own, until one end closes or a cable is
-// pulled.
+// Simulates ordered streams, each with its own delay, until one end closes or is unplugged.
 #include "world.h"
 
 namespace neuwerk::distribution {

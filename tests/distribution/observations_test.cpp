@@ -35,7 +35,7 @@ TEST_CASE("observations pass two relays, only to a parent that asks, and again a
 	leaf.subscriber->report_observations(observations_of("", "[1]"));
 	CHECK(received() == "");
 	world.welcome.set_finding_limit(50);
-	world.tell_control_planes();
+	world.update_control_planes();
 	CHECK(received() == "leaf[1]");
 	CHECK(leaf.status().finding_limit == 50);
 	leaf.subscriber->report_observations(observations_of("", "[2]"));

@@ -1,4 +1,4 @@
-// What is sent to whom, and what a data plane refuses.
+// Tests which bundles each node receives, and which a data plane refuses.
 #include "world.h"
 
 using namespace neuwerk;
@@ -21,7 +21,7 @@ struct Pair {
 
 } // namespace
 
-TEST_CASE_FIXTURE(Pair, "a change is in force within a second, and no node is sent what it has")
+TEST_CASE_FIXTURE(Pair, "a change is enforced within a second, and no node is sent what it has")
 {
 	const Machine &other = world.add("other", {.parents = {"cp"}, .compiled_for = "other networks"});
 	world.publish();
@@ -35,7 +35,7 @@ TEST_CASE_FIXTURE(Pair, "a change is in force within a second, and no node is se
 	world.run(1min);
 	CHECK(parent.distributor->numbers().streams == 2);
 	CHECK(parent.distributor->numbers().bytes_sent == 0);
-	world.publish({}, world.documents[world.release.hash()]); // the world objects to a document
+	world.publish({}, world.documents[world.release.hash()]); // the simulator fails on a resent document
 	CHECK(world.converges(1s));
 }
 
@@ -57,7 +57,7 @@ TEST_CASE("of 50 changes in 200 ms each node enforces the first and the last")
 		CHECK(node.enforce_count <= 2);
 }
 
-TEST_CASE_FIXTURE(Pair, "whatever is done to a bundle on its way, the policy before stays")
+TEST_CASE_FIXTURE(Pair, "a bundle that is altered in transit leaves the previous policy active")
 {
 	const crypto::SigningKey forger = crypto::generate_signing_key();
 	const std::pair<const char *, std::function<void(v1::SignedBundle &)>> attacks[] = {
@@ -105,7 +105,7 @@ TEST_CASE_FIXTURE(Pair, "what a node cannot load is tried ever more rarely, and 
 	CHECK(world.converges(1s));
 }
 
-TEST_CASE_FIXTURE(Pair, "an expired bundle is not adopted, but one that is in force never expires")
+TEST_CASE_FIXTURE(Pair, "an expired bundle is not adopted, but an enforced one never expires")
 {
 	node.clock_error_ms = in_ms(31 * 24h);
 	node.restart();
@@ -117,7 +117,7 @@ TEST_CASE_FIXTURE(Pair, "an expired bundle is not adopted, but one that is in fo
 	CHECK(world.converges(1min));
 }
 
-TEST_CASE_FIXTURE(Pair, "a control plane that was set back is followed only with a mark or in a new epoch")
+TEST_CASE_FIXTURE(Pair, "a control plane that was rolled back is followed only with a mark or in a new epoch")
 {
 	world.release.set_version(8);
 	const Bundle ninth = world.publish();

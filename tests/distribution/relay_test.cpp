@@ -1,4 +1,4 @@
-// Data planes behind relays.
+// Tests data planes behind relays.
 #include "world.h"
 
 using namespace neuwerk;
@@ -23,7 +23,7 @@ struct Site {
 
 } // namespace
 
-TEST_CASE_FIXTURE(Site, "a node whose relay falls silent is at the other one within 15 s")
+TEST_CASE_FIXTURE(Site, "a node whose relay falls silent fails over to the other one within 15 s")
 {
 	const std::string first = node.status().address;
 	CHECK(world.listed("dp").via() == first);
@@ -49,7 +49,7 @@ TEST_CASE_FIXTURE(Site, "a relay that alters bundles is refused, and left for th
 	CHECK(world.converges(12s));
 }
 
-TEST_CASE_FIXTURE(Site, "two relays may stand in a row, and no third")
+TEST_CASE_FIXTURE(Site, "a chain may have two relays, but not three")
 {
 	world.add("second", {.parents = {"left"}, .is_relay = true, .knows_key = true});
 	world.add_many(600, {.parents = {"second"}, .knows_key = true});
@@ -64,7 +64,7 @@ TEST_CASE_FIXTURE(Site, "two relays may stand in a row, and no third")
 	CHECK(world.listed("dp599").via() == "left");
 }
 
-TEST_CASE_FIXTURE(Site, "relays that name each other find back to the control plane")
+TEST_CASE_FIXTURE(Site, "relays that name each other reconnect to the control plane")
 {
 	left.setup.parents = {"cp", "right"};
 	right.setup.parents = {"cp", "left"};
@@ -92,7 +92,7 @@ TEST_CASE_FIXTURE(Site, "a relay cannot introduce the signing key")
 TEST_CASE_FIXTURE(Site, "relays refuse a revoked node, also after a restart without a control plane")
 {
 	world.welcome.mutable_directives()->add_revoked("dp");
-	world.tell_control_planes();
+	world.update_control_planes();
 	world.run(1s);
 	CHECK_FALSE(node.status().is_connected);
 	control_plane.kill();
@@ -102,13 +102,13 @@ TEST_CASE_FIXTURE(Site, "relays refuse a revoked node, also after a restart with
 	CHECK(node.status().last_error == "PERMISSION_DENIED: node dp is revoked");
 }
 
-TEST_CASE_FIXTURE(Site, "relays alone get a bundle that was signed anew, so that they can serve new nodes")
+TEST_CASE_FIXTURE(Site, "only relays get a re-signed bundle, so that they can serve new nodes")
 {
 	v1::Manifest manifest = world.offer.newest->manifest();
 	manifest.set_valid_until_ms(world.now_ms() + in_ms(90 * 24h));
 	world.offer.newest = std::make_shared<const Payload>(
 		*sign_bundle(manifest, {world.documents[world.release.hash()]}, world.key.private_pkcs8));
-	world.tell_control_planes();
+	world.update_control_planes();
 	world.run(1s);
 	world.add("later", {.parents = {"left"}, .knows_key = true}).clock_error_ms = in_ms(60 * 24h);
 	CHECK(world.converges(1s));

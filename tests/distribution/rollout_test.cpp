@@ -1,4 +1,4 @@
-// Roll-outs in stages, judged by what simulated data planes report.
+// Tests staged roll-outs, which depend on the reports of simulated data planes.
 #include "world.h"
 
 using namespace neuwerk;
@@ -32,13 +32,13 @@ struct Staged {
 				node.enforced.version() == 2 ? denied_by_new_per_s : 10;
 		world.run(1s);
 	}
-	// Why it was stopped; empty: it has reached everybody.
+	// Returns why the roll-out stopped, or the empty string if it reached all nodes.
 	std::string roll_out()
 	{
 		world.publish(audience_of(plan, 0));
 		for (std::uint32_t stage = 0; stage < stage_count(plan); stage++) {
 			world.offer.audience = audience_of(plan, stage);
-			world.tell_control_planes();
+			world.update_control_planes();
 			StageVerdict verdict{Kind::wait};
 			for (Duration watched{}; verdict.kind == Kind::wait && watched < 10min;
 			     watched += 1s, pass_second())
@@ -55,7 +55,8 @@ struct Staged {
 
 } // namespace
 
-TEST_CASE_FIXTURE(Staged, "canary, wave, all: each after its soak, and who was away before holds nobody up")
+TEST_CASE_FIXTURE(
+	Staged, "canary, wave and all follow each soak, and a node that was already offline delays no stage")
 {
 	world["dp3"].kill();
 	world.run(1s);
@@ -71,7 +72,7 @@ TEST_CASE_FIXTURE(Staged, "canary, wave, all: each after its soak, and who was a
 	CHECK(in_ms(world.clock.now() - begin) <= 220'000);
 }
 
-TEST_CASE_FIXTURE(Staged, "a refusal stops it, unless so many are borne")
+TEST_CASE_FIXTURE(Staged, "a refusal stops the roll-out, unless the plan tolerates that many")
 {
 	world["dp7"].unloadable_version = 2;
 	SUBCASE("none")
@@ -86,7 +87,7 @@ TEST_CASE_FIXTURE(Staged, "a refusal stops it, unless so many are borne")
 	}
 }
 
-TEST_CASE_FIXTURE(Staged, "a rise of denied packets stops it, unless that is meant")
+TEST_CASE_FIXTURE(Staged, "a rise of denied packets stops the roll-out, unless it is expected")
 {
 	denied_by_new_per_s = 25;
 	SUBCASE("by default")
@@ -95,28 +96,28 @@ TEST_CASE_FIXTURE(Staged, "a rise of denied packets stops it, unless that is mea
 		      std::string::npos);
 		CHECK(reached == std::vector<long>{1});
 	}
-	SUBCASE("meant")
+	SUBCASE("expected")
 	{
 		plan.set_max_denied_percent(0);
 		CHECK(roll_out() == "");
 	}
 }
 
-TEST_CASE_FIXTURE(Staged, "a canary that falls silent stops it, also just before the soak is over")
+TEST_CASE_FIXTURE(Staged, "a canary that falls silent stops the roll-out, also just before the soak is over")
 {
 	world.after(55s, [&] { world["dp7"].unplug(); });
 	CHECK(roll_out() == "not confirmed by dp7: silent since it took the revision");
 	CHECK(reached == std::vector<long>{1});
 }
 
-TEST_CASE_FIXTURE(Staged, "a node that dies of the bundle stops it")
+TEST_CASE_FIXTURE(Staged, "a node that crashes on the bundle stops the roll-out")
 {
 	Machine &node = world["dp50"];
 	node.meddle = [&](v1::ControlMessage &) { node.unplug(); };
 	CHECK(roll_out().starts_with("not confirmed by dp50: not heard for "));
 }
 
-TEST_CASE_FIXTURE(Staged, "no stage is passed while nobody is heard")
+TEST_CASE_FIXTURE(Staged, "no stage completes while no node reports")
 {
 	plan.clear_canaries();
 	world["cp"].unplug();

@@ -1,4 +1,4 @@
-// Many data planes in one process, each with a connection of its own: they check bundles, and enforce
+// Runs many data planes in one process, each with a connection of its own: they check bundles, and enforce
 // nothing.
 //
 //   nw_swarm COUNT VERSION CERTIFICATE KEY CA ADDRESS…      until it is killed; prints each new error once
@@ -55,7 +55,7 @@ int main(int count, char **given)
 		for (std::size_t left = members.size(); left > 0 && clock.now() < end; left--) {
 			Member &member = members[turn++ % members.size()];
 			member.subscriber->tick();
-			member.disk.files.clear(); // nobody restarts
+			member.disk.files.clear(); // no node restarts
 			if (const std::string &error = member.subscriber->status().last_error;
 			    errors.insert(error).second)
 				std::cerr << error << '\n';

@@ -1,4 +1,4 @@
-// Machines and time of the simulator.
+// Implements the machines and the clock of the simulator.
 #include "world.h"
 
 namespace neuwerk::distribution {
@@ -8,7 +8,7 @@ void Machine::start()
 	if (setup.parents.empty() || setup.is_relay)
 		distributor.emplace(world.clock, AdmissionRules{setup.version, setup.skew}, world.limits);
 	if (setup.parents.empty())
-		return world.tell_control_planes();
+		return world.update_control_planes();
 	v1::NodeFacts node;
 	node.set_node_id(setup.node_id);
 	node.set_version(setup.version);
@@ -79,11 +79,11 @@ Bundle World::publish(const Audience &audience, std::string document)
 	release = bundle.manifest.release();
 	documents[release.hash()] = document;
 	offer = {std::make_shared<const Payload>(bundle), audience, offer.newest};
-	tell_control_planes();
+	update_control_planes();
 	return bundle;
 }
 
-void World::tell_control_planes()
+void World::update_control_planes()
 {
 	welcome.set_signing_key(key.public_key);
 	for (auto &[name, machine] : machines)

@@ -1,8 +1,8 @@
-// Control planes, relays and data planes in one thread under a virtual clock, with the real protocol code,
-// signatures and caches. Only network, disks and enforcement are made up.
+// Simulates control planes, relays and data planes on one thread with a virtual clock. The protocol code,
+// signatures and caches are real. The network, disks and enforcement are simulated.
 //
-// Whatever a test does, it fails when a node enforces what nobody published or goes back to an older release,
-// and when a parent sends a second bundle before the answer, or a document to a node that has it.
+// Every test fails if a node enforces an unpublished policy or returns to an older release. It also fails if
+// a parent sends a second bundle before the acknowledgement, or a document that the node already has.
 #pragma once
 
 #include "base/text.h"
@@ -42,7 +42,7 @@ public:
 	}
 
 	void start();
-	void kill();   // its peers hear of it at once
+	void kill();   // its peers notice at once
 	void unplug(); // they notice by their keepalives
 	void restart()
 	{
@@ -74,9 +74,9 @@ public:
 	std::uint64_t unloadable_version = 0;
 	std::int64_t clock_error_ms = 0;
 	Traffic traffic;
-	std::function<void(v1::ControlMessage &)> meddle; // with what comes in
+	std::function<void(v1::ControlMessage &)> meddle; // alters incoming messages
 
-	// What it did.
+	// Recorded behaviour.
 	v1::Release enforced;
 	int enforce_count = 0;
 	bool got_tables = false;
@@ -109,13 +109,13 @@ public:
 		return machines.at(name);
 	}
 
-	// The next version, from every control plane. `document` empty: a new one.
+	// Publishes the next version from every control plane. An empty `document` generates a new one.
 	Bundle publish(const Audience &audience = {}, std::string document = {});
-	void tell_control_planes(); // of `offer` and `welcome`
+	void update_control_planes(); // of `offer` and `welcome`
 
 	void after(Duration delay, std::function<void()> event);
 	void run(Duration time);
-	// False: not within `limit`.
+	// Returns whether the condition becomes true within `limit`.
 	[[nodiscard]] bool within(Duration limit, const std::function<bool()> &holds);
 	[[nodiscard]] bool converges(Duration limit); // every data plane that runs enforces `release`
 

@@ -1,4 +1,4 @@
-// What a kernel with `nohz_full=` says: membarrier(2) is refused to this process and its children.
+// Makes membarrier(2) fail for this process and its children, as on a kernel with `nohz_full=`.
 #include <errno.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>

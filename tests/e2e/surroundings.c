@@ -1,4 +1,4 @@
-// What surroundings.py preloads into a neuwerkd: another wall clock, and a disk that takes its time.
+// Shifts the wall clock and slows the disk of a neuwerkd, into which surroundings.py preloads it.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>

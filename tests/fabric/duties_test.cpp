@@ -1,4 +1,5 @@
-// Each duty F1 to F12: a situation that ends well with all of them, and badly without that one alone.
+// Tests the duties F1 to F12 of docs/internals/fabric.md. Each scenario passes with all duties, and fails
+// without its own.
 #include "insider.h"
 
 #include "base/text.h"
@@ -24,7 +25,7 @@ void check_duty(Duty duty, std::size_t member_count, const std::function<bool(Wo
 	}
 }
 
-bool nobody_died(const World &world)
+bool all_survived(const World &world)
 {
 	return world.count(Kind::down) == 0 && world.count(Kind::rejoined) == 0;
 }
@@ -44,14 +45,14 @@ bool gets_event(World &world, Duration limit)
 
 } // namespace
 
-TEST_CASE("F1: who refutes a suspicion in time keeps its identity")
+TEST_CASE("F1: a member that refutes a suspicion in time keeps its identity")
 {
 	check_duty(Duty::refutations, 5, [](World &world) {
 		for (int round = 0; round < 5; round++) {
 			world[4].paused_until = world.now + 3s;
 			world.run(20s);
 		}
-		return nobody_died(world);
+		return all_survived(world);
 	});
 }
 
@@ -62,11 +63,11 @@ TEST_CASE("F2: a member without UDP stays alive")
 			return way == Way::datagram && (from == 7 || to == 7);
 		};
 		world.run(3min);
-		return nobody_died(world);
+		return all_survived(world);
 	});
 }
 
-TEST_CASE("F3: members that stand still again and again bury none of the healthy")
+TEST_CASE("F3: members that stall repeatedly declare no healthy member down")
 {
 	check_duty(Duty::standstill, 16, [](World &world) {
 		for (int round = 0; round < 60; round++) {
@@ -80,7 +81,7 @@ TEST_CASE("F3: members that stand still again and again bury none of the healthy
 	});
 }
 
-TEST_CASE("F4: two that lost each other meet again, and so do islands that know nothing of each other")
+TEST_CASE("F4: two members that lost contact reconnect, and so do partitions that do not know each other")
 {
 	check_duty(Duty::seeds, 2, [](World &world) {
 		world.split(1);
@@ -99,7 +100,7 @@ TEST_CASE("F4: two that lost each other meet again, and so do islands that know 
 	});
 }
 
-TEST_CASE("F5: a joiner knows everybody at once")
+TEST_CASE("F5: a joining node learns all members at once")
 {
 	check_duty(Duty::state_exchange, 70, [](World &world) {
 		world.run(20s);
@@ -110,7 +111,7 @@ TEST_CASE("F5: a joiner knows everybody at once")
 	});
 }
 
-TEST_CASE("F6: who was declared down asks a seed at once what it has missed")
+TEST_CASE("F6: a member that was declared down resynchronises with a seed at once")
 {
 	check_duty(Duty::rejoin, 5, [](World &world) {
 		world.run(1min);
@@ -126,7 +127,7 @@ TEST_CASE("F6: who was declared down asks a seed at once what it has missed")
 	});
 }
 
-TEST_CASE("F7: a node whose disk was set back goes on above its past")
+TEST_CASE("F7: a node continues with a higher generation after a disk rollback")
 {
 	check_duty(Duty::generation, 5, [](World &world) {
 		const NodeKey backup = world[4].settings.node_key;
@@ -143,7 +144,7 @@ TEST_CASE("F7: a node whose disk was set back goes on above its past")
 	});
 }
 
-TEST_CASE("F8: a clone says so and stops, and the original goes on")
+TEST_CASE("F8: a clone reports itself and stops, and the original continues")
 {
 	for (const std::uint32_t starts_of_clone : {0, 1, 2}) // behind the original, level with it, ahead
 		check_duty(Duty::twins, 5, [&](World &world) {
@@ -180,7 +181,7 @@ TEST_CASE("F10: an event reaches a member that missed its broadcast")
 	});
 }
 
-TEST_CASE("F11: a quick restart is told as one, not as a death")
+TEST_CASE("F11: a quick restart is reported as a restart, not as a failure")
 {
 	check_duty(Duty::renames, 5, [](World &world) {
 		world[4].settings.zone = "moved";

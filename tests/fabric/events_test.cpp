@@ -1,4 +1,4 @@
-// Events: order, replay before a member is caught up, and who may emit them.
+// Tests the order of events, their replay during catch-up, and the permission to emit them.
 #include "world.h"
 
 #include "base/text.h"
@@ -49,7 +49,7 @@ TEST_CASE("a member that was off has the events of that time before it is caught
 	CHECK(has_in_order(world[2], 50));
 }
 
-TEST_CASE("two that start together do not take each other's emptiness for the truth")
+TEST_CASE("two members that start together do not trust each other's empty state")
 {
 	World world(3);
 	REQUIRE(world.form());
@@ -63,7 +63,7 @@ TEST_CASE("two that start together do not take each other's emptiness for the tr
 	CHECK(!world[1].status().is_caught_up);
 }
 
-TEST_CASE("an event is held for two seconds at most by one before it that is lost for good")
+TEST_CASE("a permanently lost event delays the next one by at most two seconds")
 {
 	World world(2);
 	REQUIRE(world.form());

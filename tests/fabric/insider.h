@@ -1,4 +1,4 @@
-// A machine of the simulator that has the shared key and a node key of its own, and says what it likes.
+// Simulates a machine that has the shared key and its own node key, and sends arbitrary messages.
 #pragma once
 
 #include "world.h"
@@ -29,7 +29,7 @@ struct Insider {
 		tell(victim, message);
 	}
 
-	// As SWIM writes it, at an address where nobody is.
+	// Returns an identity in SWIM's encoding, with an unused address.
 	[[nodiscard]] static std::string identity(NodeId node, std::uint32_t generation)
 	{
 		return big_endian(node) + big_endian(generation, 4) + big_endian(9, 2) + '\4' +

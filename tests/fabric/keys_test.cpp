@@ -1,4 +1,4 @@
-// Who gets into a fabric, and the rotation of its shared key.
+// Tests the admission to a fabric, and the rotation of its shared key.
 #include "world.h"
 
 #include "base/text.h"
@@ -34,7 +34,7 @@ TEST_CASE("another key, another fabric and another release stay outside")
 	CHECK(world[5].last_reason == world[0].last_reason);
 }
 
-TEST_CASE("the key is rotated under events and loss: nobody dies, nothing is lost, the old key is gone")
+TEST_CASE("the key is rotated under events and loss: no member fails, nothing is lost, the old key is gone")
 {
 	World world(5);
 	REQUIRE(world.form());

@@ -1,4 +1,4 @@
-// Replicated maps through splits, absences, full maps and wrong clocks.
+// Tests replicated maps with partitions, offline members, full maps and wrong clocks.
 #include "world.h"
 
 #include "base/text.h"
@@ -19,7 +19,7 @@ bool all_read(const World &world, const std::string &key, const std::optional<st
 
 } // namespace
 
-TEST_CASE("a write reaches everybody within a quarter of a second, and ends with its life")
+TEST_CASE("a write reaches all members within a quarter of a second, and expires after its lifetime")
 {
 	World world(10);
 	REQUIRE(world.form());
@@ -80,8 +80,8 @@ TEST_CASE("what was deleted or has expired does not come back with a member that
 	}
 }
 
-TEST_CASE(
-	"a full map loses its oldest entries, the same everywhere, and forgets no deletion before its victim")
+TEST_CASE("a full map loses its oldest entries, the same everywhere, and keeps a tombstone as long as its "
+	  "entry")
 {
 	World world(4);
 	world.change_all([](Settings &settings) { settings.maps[0].limit_count = 100; });
@@ -133,7 +133,7 @@ TEST_CASE("a joiner that cannot fetch what others have never says that it is cau
 	CHECK(!world[3].status().is_caught_up);
 }
 
-TEST_CASE("a write in a quiet fabric reaches a member that missed its push, whenever it hears again")
+TEST_CASE("a write in a quiet fabric reaches a member that missed its push, once it is reachable again")
 {
 	for (const Duration deafness : {1s, 4s, 8s, 45s}) {
 		CAPTURE(deafness.count());
@@ -149,7 +149,7 @@ TEST_CASE("a write in a quiet fabric reaches a member that missed its push, when
 	}
 }
 
-TEST_CASE("a clock that jumps in a quiet fabric is found out at once")
+TEST_CASE("a clock that jumps in a quiet fabric is detected at once")
 {
 	World world(3);
 	REQUIRE(world.form());
@@ -164,7 +164,7 @@ TEST_CASE("a clock that jumps in a quiet fabric is found out at once")
 	}) <= 10s);
 }
 
-TEST_CASE("a clock that is two hours ahead overrules nobody, then or later")
+TEST_CASE("a clock that is two hours ahead overrules no other write, then or later")
 {
 	World world(3);
 	REQUIRE(world.form());

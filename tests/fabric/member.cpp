@@ -1,4 +1,4 @@
-// A member of a fabric as a program: commands on standard input, a line each; it leaves at their end.
+// Runs a fabric member that reads one command per line from standard input, and leaves at its end.
 //
 // nw_fabric_member KEY_FILE SHARED_KEY udp|tcp ENDPOINT [SEED…]
 //

@@ -1,4 +1,4 @@
-// The figures of membership: joining, dying, splitting, idling and loss. NW_SOAK has the large counts.
+// Measures membership during joins, failures, partitions, idling and loss. NW_SOAK uses larger clusters.
 #include "world.h"
 
 #include <doctest/doctest.h>
@@ -15,7 +15,7 @@ double seconds_until_whole(World &world)
 
 } // namespace
 
-TEST_CASE("members start, idle, are told, join, leave, die and split within their limits")
+TEST_CASE("members start, idle, get updates, join, leave, die and split within their limits")
 {
 	for (const std::size_t count :
 	     is_soak() ? std::vector<std::size_t>{10, 100, 500, 1000} : std::vector<std::size_t>{10, 30}) {
@@ -77,7 +77,7 @@ TEST_CASE("loss kills no healthy member")
 	}
 }
 
-TEST_CASE("after random kills, restarts, splits and standstills all are whole and alike")
+TEST_CASE("all members converge after random kills, restarts, partitions and stalls")
 {
 	for (std::uint64_t seed = 1; seed <= (is_soak() ? 200 : 5); seed++) {
 		CAPTURE(seed);
@@ -123,9 +123,9 @@ TEST_CASE("a member that is down is forgotten after a day")
 	CHECK(world[0]->members().size() == 1);
 }
 
-TEST_CASE("a member that is set back to a snapshot of its memory is heard again before it is declared down")
+TEST_CASE("a member that is restored from a memory snapshot is accepted again before it is declared down")
 {
-	// The same seed makes the same member twice; the one of the past is wired into the present.
+	// The same seed creates the same member twice. The earlier copy is connected to the current world.
 	World past(4), present(4);
 	REQUIRE(past.form());
 	REQUIRE(present.form());

@@ -1,4 +1,4 @@
-// What somebody on the wire, and somebody with the shared key, cannot do.
+// Tests the protection against an attacker on the network, and against one with the shared key.
 #include "insider.h"
 
 #include "cluster/fabric/keys.h"
@@ -17,7 +17,7 @@ struct Captured {
 	std::string frame;
 };
 
-// All that the first of three is sent while they form and write.
+// Records the frames that the first of three members receives while they join and write.
 std::vector<Captured> capture(World &world)
 {
 	std::vector<Captured> frames;
@@ -73,7 +73,7 @@ TEST_CASE("frames show nothing; replayed, cut or altered they are refused and co
 	CHECK(world[0].status().counters.replayed == frames.size());
 }
 
-TEST_CASE("a recording teaches a restarted member nothing")
+TEST_CASE("a restarted member ignores replayed frames")
 {
 	World world(3);
 	const std::vector<Captured> frames = capture(world);
@@ -86,7 +86,7 @@ TEST_CASE("a recording teaches a restarted member nothing")
 	CHECK(world[0].status().counters.unauthentic > 0);
 }
 
-TEST_CASE("a member cannot speak for another")
+TEST_CASE("a member cannot impersonate another")
 {
 	World world(2);
 	REQUIRE(world.form());
@@ -139,7 +139,7 @@ TEST_CASE("a member cannot speak for another")
 	CHECK(world.count(Notice::Kind::renamed) + world.count(Notice::Kind::down) == 0);
 }
 
-TEST_CASE("nobody forges, deletes or crowds out an event")
+TEST_CASE("no member forges, deletes or crowds out an event")
 {
 	World world(2);
 	world.first_guest = 2;

@@ -1,4 +1,4 @@
-// The event queue, the network and the machines of the simulator.
+// Implements the event queue, the network and the machines of the simulator.
 #include "world.h"
 
 #include "base/text.h"
@@ -21,7 +21,7 @@ Endpoint endpoint_of(std::size_t index)
 	return {ipv4(first_address + static_cast<std::uint32_t>(index)), 9450};
 }
 
-// From the seed, for node ids break ties.
+// The key is derived from the seed, because node ids break ties.
 NodeKey node_key_of(const std::string &secret)
 {
 	using namespace std::string_literals;

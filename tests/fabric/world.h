@@ -1,4 +1,4 @@
-// Whole members, keys and all, on a network that loses, splits and stands still: one thread, one seed.
+// Simulates complete members with real keys under loss, partitions and stalls, on one thread from one seed.
 #pragma once
 
 #include "cluster/fabric/fabric.h"
@@ -66,14 +66,14 @@ public:
 	}
 	Machine &add(); // with the shared settings of the first
 	void change_all(const std::function<void(Settings &)> &change);
-	// Starts all within a second; false: they did not get whole and caught up.
+	// Starts all members within a second. Returns false unless they all find each other and catch up.
 	[[nodiscard]] bool form();
 
 	void run(Duration time);
-	// Looks every 10 ms; Duration::max(): not within the limit.
+	// Polls every 10 ms. Returns Duration::max() on a timeout.
 	Duration run_until(const std::function<bool()> &holds, Duration limit = 2min);
-	[[nodiscard]] bool all(const std::function<bool(const Machine &)> &holds) const; // that run
-	[[nodiscard]] bool is_whole() const; // each that runs counts the others that do
+	[[nodiscard]] bool all(const std::function<bool(const Machine &)> &holds) const; // if running
+	[[nodiscard]] bool is_whole() const; // each running member sees all others that run
 	[[nodiscard]] std::size_t count(Notice::Kind kind) const;
 	void split(std::size_t first_of_other_side);
 	void heal();

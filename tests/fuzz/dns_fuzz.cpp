@@ -1,7 +1,7 @@
-// Any bytes from clients and upstreams, in any order: every query gets one well-formed reply, no address
-// leaves without its grant, and nothing stays behind.
+// Fuzzes the DNS proxy with bytes from clients and upstreams in any order. Every query must get one
+// well-formed reply, every returned address must have a grant, and no state may leak.
 //
-// An input is steps: a byte that says what happens, a byte of length, and so many bytes.
+// An input is a sequence of steps. Each has an action byte, a length byte and that many bytes.
 #include "features/dns/proxy/answer.h"
 #include "features/dns/proxy/test_world.h"
 

@@ -1,7 +1,7 @@
-// Any bytes as a frame of a stranger, and as all that somebody with the shared key can seal: nothing crashes,
-// a stranger's frame is refused, and the member still works.
+// Fuzzes frames from an unknown peer, and payloads that are encrypted with the shared key. The member must
+// not crash, must refuse the unknown peer's frames, and must keep working.
 //
-// Byte 0 chooses. The same two members hear many inputs, so a finding may need those before it.
+// Byte 0 selects the case. The same two members receive many inputs, so a finding may depend on earlier ones.
 #include "../fabric/insider.h"
 
 #include <cstdlib>
@@ -70,10 +70,10 @@ void deliver(Scene &scene, std::uint8_t choice, const std::string &bytes)
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t *bytes, std::size_t count)
 {
 	static std::optional<Scene> scene;
-	static unsigned heard_count = 0;
+	static unsigned received_count = 0;
 	if (count == 0)
 		return 0;
-	if (heard_count++ % inputs_per_world == 0)
+	if (received_count++ % inputs_per_world == 0)
 		scene.emplace();
 	deliver(*scene, bytes[0], std::string(bytes + 1, bytes + count));
 	scene->world.run(50ms);

@@ -1,4 +1,4 @@
-// Any bytes as the two directions of a proxied connection. The byte 0xff changes the direction.
+// Fuzzes the two directions of a proxied connection. The byte 0xff changes the direction.
 //
 // For HTTP/1: what the server gets does not depend on how the bytes are cut, the proxy forwards its own
 // output unchanged, and no request passes as another protocol. For HTTP/2 and the relay: nothing crashes.

@@ -18,8 +18,8 @@ void check_client(ClientHello (*read)(std::string_view), std::string_view bytes)
 {
 	const ClientHello hello = read(bytes);
 	require(hello.end_bytes <= bytes.size());
-	if (hello.greeting.kind == Greeting::Kind::named)
-		require(read(bytes.substr(0, hello.end_bytes)).greeting.name == hello.greeting.name);
+	if (hello.parsed.kind == ParsedHello::Kind::named)
+		require(read(bytes.substr(0, hello.end_bytes)).parsed.name == hello.parsed.name);
 }
 
 } // namespace

@@ -1,5 +1,5 @@
-// Any bytes as the beginning of TLS, as frames of QUIC and as its packets; a name does not depend on where
-// the bytes are cut.
+// Fuzzes the start of a TLS stream, QUIC frames and QUIC packets. The server name must not depend on how the
+// bytes are split.
 #include "base/tls/tls.h"
 
 #include <cstdlib>

@@ -1,4 +1,4 @@
-// Any bytes as the target of a request. A path that rules may match is one that normalising leaves as it is.
+// Fuzzes the target of a request. A path that rules may match must be unchanged by normalisation.
 #include "policy/inspection/http.h"
 
 #include <cstdint>

@@ -1,6 +1,10 @@
-// nw_resolver serve ADDRESS PORT: answers N.anything with the Nth address of 100.64.0.0/10.
-// nw_resolver rounds PROXY FIRST COUNT SUFFIX: resolves N.SUFFIX and connects at once; prints how many were
-// reached, lost their first packet, and had no answer. Nobody listens there: a reset shows that the SYN came.
+// Provides a DNS server and a client for tests of grants.
+//
+// `nw_resolver serve ADDRESS PORT` answers N.anything with the Nth address of 100.64.0.0/10.
+//
+// `nw_resolver rounds PROXY FIRST COUNT SUFFIX` resolves N.SUFFIX and connects at once. It prints how many
+// were reached, lost their first packet, and had no answer. The port is closed, so a reset shows that the SYN
+// arrived.
 #include "features/dns/proxy/test_world.h"
 
 #include "base/fd.h"
@@ -19,7 +23,7 @@ namespace {
 
 constexpr std::uint32_t first_address = 0x64400000, address_count = 1 << 22;
 constexpr unsigned batch_count = 64, client_count = 4;
-constexpr int patience_ms = 900; // a SYN is sent again after a second
+constexpr int timeout_ms = 900; // a SYN is sent again after a second
 
 sockaddr address_at(Address address, std::uint64_t port)
 {
@@ -72,7 +76,7 @@ Ending resolve_and_connect(const Fd &proxy, std::uint32_t number, const std::str
 	const std::string asked = test::query(text(number, '.', suffix), type::a, false);
 	std::array<char, 512> buffer{};
 	pollfd wanted{proxy.get(), POLLIN, 0};
-	if (send(proxy.get(), asked.data(), asked.size(), 0) < 0 || poll(&wanted, 1, 10 * patience_ms) != 1)
+	if (send(proxy.get(), asked.data(), asked.size(), 0) < 0 || poll(&wanted, 1, 10 * timeout_ms) != 1)
 		return unanswered;
 	const std::string_view reply(
 		buffer.data(),
@@ -84,7 +88,7 @@ Ending resolve_and_connect(const Fd &proxy, std::uint32_t number, const std::str
 					   9);
 	wanted = {connection.get(), POLLOUT, 0};
 	return (connect(connection.get(), &server, sizeof server) != 0 && errno == ECONNREFUSED) ||
-			       poll(&wanted, 1, patience_ms) == 1
+			       poll(&wanted, 1, timeout_ms) == 1
 		       ? reached
 		       : lost;
 }

@@ -1,5 +1,5 @@
-// Datagrams cut at random places, their pieces in random order with garbage between them, in both directions:
-// what comes out is what went in, and nothing of what policy denies.
+// Sends randomly fragmented datagrams in both directions, in random order and mixed with garbage. Allowed
+// datagrams must arrive intact, and no fragment of a denied one may pass.
 //
 // A failure prints its seed; NW_SEED=<that seed> starts with it.
 #include "appliance.h"
@@ -33,7 +33,7 @@ constexpr const char *document =
 	"allow, match: {proto: udp, dst_ports: [53]}}]}]\n";
 
 struct Datagram {
-	std::uint32_t number; // stands in each 4 bytes of its payload
+	std::uint32_t number; // repeated in every 4 bytes of its payload
 	PacketText packet;
 	Bytes frame;          // whole
 	bool is_sound = true; // no garbage contradicts it
@@ -78,7 +78,7 @@ Datagram datagram_of(std::uint32_t number, const PacketText &packet, Side from)
 }
 
 // Bytes [begin, end) behind the IP header.
-Bytes piece_of(const Datagram &datagram, std::size_t begin, std::size_t end)
+Bytes fragment_of(const Datagram &datagram, std::size_t begin, std::size_t end)
 {
 	const auto at = [&](std::size_t place) { return datagram.frame.begin() + static_cast<long>(place); };
 	Bytes piece(at(0), at(headers));
@@ -88,7 +88,7 @@ Bytes piece_of(const Datagram &datagram, std::size_t begin, std::size_t end)
 	return piece;
 }
 
-// The first piece has a payload, so that it says whose it is.
+// The first fragment includes some payload, which identifies its datagram.
 void cut(Random &random, const Datagram &datagram, std::vector<Bytes> &pieces)
 {
 	const std::size_t bytes = datagram.frame.size() - headers;
@@ -98,13 +98,13 @@ void cut(Random &random, const Datagram &datagram, std::vector<Bytes> &pieces)
 		const std::size_t most = std::min(most_bytes, (bytes - begin - 1) / 8 * 8);
 		const std::size_t end =
 			begin + std::max<std::size_t>(begin ? 8 : 16, random.below(most / 8 + 1) * 8UL);
-		pieces.push_back(piece_of(datagram, begin, end));
+		pieces.push_back(fragment_of(datagram, begin, end));
 		begin = end;
 	}
-	pieces.push_back(piece_of(datagram, begin, bytes));
+	pieces.push_back(fragment_of(datagram, begin, bytes));
 }
 
-// Pieces of datagrams that do not exist, and such that contradict one that does.
+// Adds fragments of nonexistent datagrams, and fragments that contradict an existing one.
 void add_garbage(Random &random, std::vector<Datagram> &datagrams, std::vector<Bytes> &pieces, Side from)
 {
 	for (std::uint32_t left = random.below(6); left > 0; left--) {
@@ -117,11 +117,11 @@ void add_garbage(Random &random, std::vector<Datagram> &datagrams, std::vector<B
 		packet.payload_bytes = 1400;
 		const std::size_t begin = 8 + random.below(100) * 8UL,
 				  end = begin + 8 + random.below(60) * 8UL;
-		pieces.push_back(piece_of(datagram_of(garbage, packet, from), begin, end));
+		pieces.push_back(fragment_of(datagram_of(garbage, packet, from), begin, end));
 	}
 }
 
-// What left. Pieces that overtook their first one wait for it, as they do in the poller.
+// Returns the forwarded frames. Early fragments wait for their first fragment, as in the poller.
 std::vector<Bytes> pass(Appliance &appliance, Side from, const std::vector<Bytes> &pieces)
 {
 	std::vector<Bytes> left, early;
@@ -142,7 +142,7 @@ std::vector<Bytes> pass(Appliance &appliance, Side from, const std::vector<Bytes
 	return left;
 }
 
-// The pieces of each datagram by their place, under the number in their payload.
+// Groups the fragments by the datagram number in their payload, and sorts them by offset.
 std::map<std::uint32_t, std::map<std::size_t, Bytes>> sorted(const std::vector<Bytes> &frames)
 {
 	std::map<std::uint32_t, std::map<std::size_t, Bytes>> datagrams;
@@ -155,7 +155,7 @@ std::map<std::uint32_t, std::map<std::size_t, Bytes>> sorted(const std::vector<B
 	return datagrams;
 }
 
-// What a receiver puts together, as a line: it shows a wrong address, port, size or checksum.
+// Returns the reassembled datagram as text, which shows a wrong address, port, size or checksum.
 std::string line_of_whole(const std::map<std::size_t, Bytes> &pieces)
 {
 	if (pieces.empty())
@@ -209,7 +209,7 @@ PacketText udp(const std::string &ends, std::uint32_t identification, std::size_
 
 } // namespace
 
-TEST_CASE("whatever the order of their pieces, datagrams arrive as they were sent, and denied ones never")
+TEST_CASE("whatever the order of their fragments, datagrams arrive as they were sent, and denied ones never")
 {
 	const std::uint64_t first = properties::seed_of_the_run();
 	for (std::uint64_t seed = first; seed < first + scenario_count; seed++) {

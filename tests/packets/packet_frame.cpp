@@ -1,4 +1,4 @@
-// Packets between fields and bytes.
+// Converts packets between fields and bytes.
 #include "packet_text.h"
 
 #include "path/packet.h"
@@ -57,7 +57,7 @@ std::uint8_t payload_byte(std::size_t position)
 	return static_cast<std::uint8_t>(position * 7 + 1);
 }
 
-// Where the checksum stands behind the IP header; 0: there is none.
+// Returns the offset of the checksum after the IP header, or 0 if there is none.
 std::size_t checksum_at(const PacketText &packet)
 {
 	if (packet.offset_bytes || !packet.has_checksum)

@@ -1,4 +1,4 @@
-// Packets as lines: what is written is what a frame says again, and a checksum that is wrong shows.
+// Tests that packets round-trip between text and frames, and that the text shows wrong checksums.
 #include "packet_text.h"
 
 #include "path/packet.h"
@@ -57,7 +57,7 @@ TEST_CASE("a quote holds what an error of 576 bytes can")
 	CHECK(frame.size() == NW_ETHERNET_BYTES + 576);
 }
 
-TEST_CASE("a wrong checksum shows where it is, in a quote too, of which only a part is there")
+TEST_CASE("a wrong checksum is shown at its layer, also in a truncated quote")
 {
 	const std::string error = "198.51.100.1 203.0.113.1 icmp 3/3 about ";
 	const std::string about = "203.0.113.1:5001 198.51.100.10:9 udp payload 700";
@@ -84,7 +84,7 @@ TEST_CASE("a packet may be wrong on purpose")
 	      "10.0.0.2:1 198.51.100.10:2 udp BAD CHECKSUM");
 }
 
-TEST_CASE("names stand in a quote as outside of it")
+TEST_CASE("names work inside a quote as they do outside")
 {
 	const std::string line = "198.51.100.1 203.0.113.1 icmp 3/3 about 203.0.113.1:$p 198.51.100.10:9 udp "
 				 "id $i";
@@ -95,7 +95,7 @@ TEST_CASE("names stand in a quote as outside of it")
 	CHECK(line_of(*read_packet(line), names) == line_of(frame));
 }
 
-TEST_CASE("a line that means nothing is refused with the words that are wrong")
+TEST_CASE("an invalid line is refused, and the error names the wrong words")
 {
 	const struct {
 		const char *line, *words;

@@ -101,14 +101,14 @@ TEST_CASE("what a deleted rule hid among thousands decides again")
 			editor = step ? step->editor
 				      : policy::Editor(policy::compile(policy, {}, budget).value());
 		}
-		const policy::CompiledPolicy anew = policy::compile(policy, {}, budget).value();
+		const policy::CompiledPolicy recompiled = policy::compile(policy, {}, budget).value();
 		for (int i = 0; i < 20'000; i++) {
 			const model::Packet packet = filters.packet_on_edges(random);
 			const auto name_in = [&](const policy::CompiledPolicy &tables) {
 				return tables.rule_name(model::Decider::of(policy::walk(tables, packet)));
 			};
-			wrong += name_in(editor.compiled()) != name_in(anew) ? 1 : 0;
-			changed += name_in(before) != name_in(anew) ? 1 : 0;
+			wrong += name_in(editor.compiled()) != name_in(recompiled) ? 1 : 0;
+			changed += name_in(before) != name_in(recompiled) ? 1 : 0;
 		}
 	}
 	CHECK(wrong == 0);

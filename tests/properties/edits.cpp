@@ -9,7 +9,7 @@ namespace neuwerk::properties {
 
 namespace {
 
-// A document cannot say every rule of a model: ports of a protocol that has none, for one.
+// A document cannot express every rule of a model, such as ports for a protocol without ports.
 std::string stored_form(model::Policy policy)
 {
 	const auto accepted = [](const model::Policy &whole) {

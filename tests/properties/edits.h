@@ -1,4 +1,4 @@
-// A policy whose rules change one by one, at random: as text, as a model and as tables.
+// Applies random single-rule edits to a policy's text, model and tables.
 #pragma once
 
 #include "policy/edit.h"
@@ -11,10 +11,11 @@ class RandomEdits {
 public:
 	RandomEdits(std::uint64_t seed, Universe universe); // one seed in four: of both families
 
-	// Adds, changes, moves or deletes a rule. Nothing: it took a whole compilation, or there is no group.
+	// Adds, changes, moves or deletes a rule. Returns nothing if that needed a full compilation, or if
+	// there is no group.
 	std::optional<policy::Editor::Step> step();
 
-	Scenario scenario;    // for its surroundings and packets; those of the new rules are among them
+	Scenario scenario;    // for its compile context and packets; those of the new rules are among them
 	std::string stored;   // changed as text
 	model::Policy policy; // changed as a model
 	std::optional<policy::Editor> editor;
@@ -28,7 +29,7 @@ private:
 
 	Random random_;
 	policy::Budget budget_;
-	std::uint32_t placed_percent_; // of the rules: their place is their priority
+	std::uint32_t placed_percent_; // of the rules have their position as their priority
 	std::vector<std::string> spare_rules_;
 	int added_count_ = 0;
 };

@@ -1,4 +1,4 @@
-// Addresses are written byte by byte, to owe nothing to the compiler's ranges.
+// Writes addresses byte by byte, independently of the compiler's range code.
 #include "properties/embedding.h"
 
 #include "abi/families.h"

@@ -1,4 +1,4 @@
-// Makes policies and packets of IPv6 from those of IPv4: the 32 bits stand at an offset in 2001:db8::.
+// Derives IPv6 policies and packets from IPv4 ones, by embedding the 32 bits at an offset in 2001:db8::.
 #pragma once
 
 #include "properties/generate.h"
@@ -15,7 +15,7 @@ struct Embedding {
 	[[nodiscard]] model::Packet of(model::Packet packet, Random &random) const;
 };
 
-// Each prefix is kept, embedded or both; each packet one of the two. The oracle is asked anew.
+// Each prefix is kept, embedded or both. Each packet is kept or embedded. The oracle runs again.
 [[nodiscard]] Scenario in_both_families(Scenario scenario);
 
 } // namespace neuwerk::properties

@@ -1,4 +1,4 @@
-// Policies of IPv4 and IPv6 at once: what they decide, and what is said about two of them.
+// Tests the decisions and the comparison of dual-stack policies.
 #include "abi/verdict.h"
 #include "policy/grant_sets.h"
 #include "policy/transfer.h"
@@ -54,7 +54,7 @@ TEST_CASE("a policy of both families decides every packet as the oracle does, on
 	CHECK(std::ranges::min(of_ipv6) > 10'000);
 }
 
-TEST_CASE("thousands of overlapping filters decide alike wherever their bits stand in IPv6")
+TEST_CASE("thousands of overlapping filters decide alike at every offset in an IPv6 address")
 {
 	properties::Random random(properties::seed_of_the_run());
 	const properties::FilterPolicy filters(properties::random_filters(random, 3000));

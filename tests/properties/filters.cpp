@@ -1,4 +1,4 @@
-// Reads and invents filters, groups them into a policy, and judges packets by the list itself.
+// Reads and generates filters, groups them into a policy, and evaluates packets by the list itself.
 #include "properties/filters.h"
 
 #include "abi/verdict.h"
@@ -29,14 +29,14 @@ bool has_ports(std::uint8_t protocol)
 	return protocol == NW_PROTOCOL_TCP || protocol == NW_PROTOCOL_UDP;
 }
 
-bool meet(Interval a, Interval b)
+bool overlap(Interval a, Interval b)
 {
 	return a.first <= b.last && b.first <= a.last;
 }
 
 bool holds(Interval range, std::uint32_t value)
 {
-	return meet(range, {value, value});
+	return overlap(range, {value, value});
 }
 
 bool holds(const Filter &filter, const model::Packet &packet)
@@ -48,11 +48,11 @@ bool holds(const Filter &filter, const model::Packet &packet)
 	       holds(filter.destination_ports, packet.destination_port);
 }
 
-bool meet_but_for_sources(const Filter &a, const Filter &b)
+bool overlap_ignoring_sources(const Filter &a, const Filter &b)
 {
-	return meet(a.destination_ports, b.destination_ports) && meet(a.source_ports, b.source_ports) &&
+	return overlap(a.destination_ports, b.destination_ports) && overlap(a.source_ports, b.source_ports) &&
 	       (!a.protocol || !b.protocol || a.protocol == b.protocol) &&
-	       meet(range_of(a.destination), range_of(b.destination));
+	       overlap(range_of(a.destination), range_of(b.destination));
 }
 
 std::vector<model::PortRange> selector_of(Interval ports)
@@ -167,10 +167,10 @@ FilterPolicy::FilterPolicy(std::vector<Filter> filters) : filters_(std::move(fil
 		const Interval source = range_of(filter.source);
 		std::size_t &group = last_group.try_emplace(source, sources.size()).first->second;
 		const auto is_in_the_way = [&](std::uint32_t other) {
-			return meet_but_for_sources(filters_[other], filter);
+			return overlap_ignoring_sources(filters_[other], filter);
 		};
 		for (std::size_t later = group + 1; later < sources.size(); later++)
-			if (meet(sources[later], source) &&
+			if (overlap(sources[later], source) &&
 			    std::ranges::any_of(members_[later], is_in_the_way)) {
 				group = sources.size();
 				break;

@@ -1,4 +1,4 @@
-// Long ordered lists of filters as firewalls have them: as a policy, and judged one after the other.
+// Converts long firewall filter lists to policies, and evaluates them linearly for comparison.
 #pragma once
 
 #include "base/result.h"
@@ -21,7 +21,8 @@ struct Filter {
 // The format of ClassBench. Ports count only where the protocol may have some.
 [[nodiscard]] Result<std::vector<Filter>> read_filters(std::istream &lines);
 
-// Nested networks and wide rules among narrow ones: what a decision diagram grows with as a product.
+// Generates nested networks and wide rules among narrow ones, which make a decision diagram grow
+// multiplicatively.
 [[nodiscard]] std::vector<Filter> random_filters(Random &random, std::size_t count);
 
 // Even filters allow, odd ones deny. A filter joins the last group of its source unless a later group holds
@@ -39,7 +40,8 @@ public:
 		return filters_.size();
 	}
 
-	// Whether the first filter that holds the packet has made this decision, or none has and no rule.
+	// Returns whether the decision is that of the first matching filter, or names no rule if none
+	// matches.
 	[[nodiscard]] bool is_right(const model::Packet &packet, const nw_decision &decision) const;
 
 	[[nodiscard]] model::Packet packet_inside(Random &random) const;
@@ -53,7 +55,7 @@ private:
 	std::vector<Filter> filters_;
 	model::Policy policy_{};
 	std::vector<std::vector<std::uint32_t>> members_; // filters by group and rule
-	// Each filter stands in one of these lists: by the first bits of an address, if it has that many.
+	// Each filter is in one of these lists: by the first bits of an address, if it has that many.
 	Shelves by_source_, by_destination_;
 	std::vector<std::uint32_t> wide_;
 };

@@ -1,5 +1,5 @@
-// Forests of thousands of overlapping rules decide as the list does; what is said about a forest is what is
-// said about the diagram of the same policy.
+// Checks that forests of thousands of overlapping rules decide as the list does, and that analysing a forest
+// gives the same results as analysing the diagram of the same policy.
 #include "abi/forest.h"
 #include "abi/verdict.h"
 #include "base/text.h"
@@ -100,7 +100,7 @@ TEST_CASE("the shapes of the tests are what they claim to be")
 					   properties::shapes.at(shape));
 		};
 		REQUIRE(as(0).root() != NW_REF_FOREST);
-		if (as(1).root() != NW_REF_FOREST) // it asks nothing
+		if (as(1).root() != NW_REF_FOREST) // the policy tests no field
 			continue;
 		with_classes += std::ranges::any_of(head_of(as(2)).classes, std::identity()) ? 1 : 0;
 		const nw_forest head = head_of(as(3));

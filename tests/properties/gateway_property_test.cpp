@@ -22,17 +22,17 @@ struct InboundQuestion : nw_question {
 	std::span<const nw_policy_node> nodes;
 };
 
-const nw_policy_node *nw_asked_node(const nw_question *question, __u32 index)
+const nw_policy_node *nw_table_node(const nw_question *question, __u32 index)
 {
 	const auto &nodes = static_cast<const InboundQuestion *>(question)->nodes;
 	return index < nodes.size() ? &nodes[index] : nullptr;
 }
 
 // The inbound diagram needs none of these four.
-constexpr auto nw_asked_decision = [](auto...) -> const nw_decision * { return nullptr; };
-constexpr auto nw_asked_membership = [](auto...) -> const nw_set_membership * { return nullptr; };
-constexpr auto nw_asked_grants = [](auto...) { return 0u; };
-constexpr auto nw_asked_inspection = nw_asked_grants;
+constexpr auto nw_table_decision = [](auto...) -> const nw_decision * { return nullptr; };
+constexpr auto nw_table_membership = [](auto...) -> const nw_set_membership * { return nullptr; };
+constexpr auto nw_table_grants = [](auto...) { return 0u; };
+constexpr auto nw_table_inspection = nw_table_grants;
 
 } // namespace
 

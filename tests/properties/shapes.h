@@ -1,4 +1,4 @@
-// Budgets under which a small policy becomes each of the things that a large one may become.
+// Defines budgets that compile a small policy into each form that a large one can have.
 #pragma once
 
 #include "policy/policy.h"

@@ -1,5 +1,5 @@
-// A typing error in a policy is refused, or lets no packet through that the policy denies: one random slip
-// for each of many random policies.
+// A typing error in a policy is refused, or lets no packet through that the policy denies. The test puts one
+// random error into each of many random policies.
 //
 // A failure prints its seed; NW_SEED=<that seed> starts with it.
 #include "properties/random_policy.h"
@@ -35,7 +35,7 @@ std::vector<std::size_t> letters_of(const std::string &document)
 	return places;
 }
 
-// What people call a key who know other firewalls; "" when none of these keys is in the document.
+// Replaces a key by its name in other firewalls. Returns "" if the document has no such key.
 std::string with_synonym(properties::Random &random, std::string document)
 {
 	const std::vector<std::pair<std::string, std::vector<std::string>>> synonyms = {
@@ -51,7 +51,7 @@ std::string with_synonym(properties::Random &random, std::string document)
 		{"rules:", {"rule:", "policies:"}},
 		{"match:", {"matches:", "when:"}},
 	};
-	std::vector<std::pair<std::size_t, std::size_t>> found; // place, which key
+	std::vector<std::pair<std::size_t, std::size_t>> found; // offset and key index
 	for (std::size_t k = 0; k < synonyms.size(); k++)
 		for (std::size_t at = 0; (at = document.find(synonyms[k].first, at)) != std::string::npos;
 		     at++)
@@ -64,7 +64,7 @@ std::string with_synonym(properties::Random &random, std::string document)
 }
 
 // Drops, doubles or swaps one letter, or calls a key by another name.
-std::string with_slip(properties::Random &random, std::string document)
+std::string with_typo(properties::Random &random, std::string document)
 {
 	const std::size_t at = random.pick(letters_of(document));
 	switch (random.below(4)) {
@@ -99,7 +99,7 @@ std::size_t opened_count(const model::Policy &meant, const model::Policy &typed,
 
 } // namespace
 
-TEST_CASE("no typing error makes a policy wider in silence")
+TEST_CASE("no typing error silently widens a policy")
 {
 	std::size_t refused_count = 0, harmless_count = 0;
 	const std::uint64_t first = properties::seed_of_the_run();
@@ -113,7 +113,7 @@ TEST_CASE("no typing error makes a policy wider in silence")
 		REQUIRE_MESSAGE(meant, (meant ? "" : meant.error().what));
 		std::string slipped;
 		while (slipped.empty() || slipped == *document)
-			slipped = with_slip(random, *document);
+			slipped = with_typo(random, *document);
 		const auto typed = policy::accept(slipped, policy::Syntax::yaml, {});
 		if (!typed) {
 			refused_count++;

@@ -1,5 +1,5 @@
-// With grants too, XDP and the compiled policy decide every packet as the oracle does: random policies in
-// which rules have names, and random sets that hold each destination.
+// Checks that XDP and the compiled policy agree with the oracle, for random policies with hostname rules and
+// random grants for each destination.
 #include "private_corridor.h"
 
 #include "features/dns/proxy/grant_table.h"

@@ -1,4 +1,4 @@
-// What this host asked for comes back through the real XDP program, and nothing else does.
+// Checks that the real XDP program passes replies to this host's own traffic, and nothing else.
 #include "private_corridor.h"
 
 #include "packets/packet_text.h"
@@ -22,7 +22,7 @@ using xdp_test::PrivateCorridor;
 constexpr dataplane::Sizes small{.flow_lines = 1024, .policy_nodes = 4096, .policy_decisions = 4096};
 constexpr int passed = 2, dropped = 1; // XDP_PASS, XDP_DROP
 constexpr const char *own = "100.64.255.254";
-constexpr const char *remote = "100.64.0.7"; // stands on lo, so that connections to it come about
+constexpr const char *remote = "100.64.0.7"; // assigned to lo, so that connections to it succeed
 
 sockaddr_in address_of(const char *host, std::uint16_t port)
 {
@@ -54,7 +54,7 @@ std::vector<std::uint8_t> frame_of(const std::string &line, const packets::Mac &
 	return *packets::frame_of(*packet, {}, mac, {0x02, 0, 0, 0, 0, 9});
 }
 
-// An appliance whose own addresses can talk to each other, and what its two programs make of a packet.
+// An appliance whose local addresses can reach each other. It runs packets through its two programs.
 struct Gate {
 	PrivateCorridor corridor;
 	Fd inside, outside;
@@ -87,7 +87,7 @@ struct Gate {
 		const auto frame = frame_of(line, xdp_test::inside_mac);
 		return PrivateCorridor::run(inside, std::as_bytes(std::span(frame)));
 	}
-	// An ICMP error from a router on the way, about a packet of ours.
+	// Injects a router's ICMP error about a packet that this host has sent.
 	[[nodiscard]] int arrives_about(const std::string &ours, const std::string &type) const
 	{
 		auto frame = frame_of("192.0.2.1 100.64.255.254 icmp " + type + " payload 28",

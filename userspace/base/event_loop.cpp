@@ -1,4 +1,4 @@
-// The loop over Boost.Asio.
+// Implements the event loop with Boost.Asio.
 #include "base/event_loop.h"
 
 #include <boost/asio/io_context.hpp>
@@ -77,7 +77,7 @@ struct EventLoop::State {
 	std::list<Readable> readables;
 	std::list<Signal> signals;
 	std::list<Ticker> tickers;
-	std::list<asio::steady_timer> delays; // as many as were asked for: a handful
+	std::list<asio::steady_timer> delays; // one for each call of after(), which are few
 	std::mutex turn;
 	std::mutex mutex;
 	bool closed = false; // under mutex
@@ -154,7 +154,7 @@ void EventLoop::close()
 		const std::scoped_lock lock(state_->mutex);
 		state_->closed = true;
 	}
-	// Posted before the flag: their callers wait for an answer.
+	// Run the tasks that were posted before the flag was set, because their callers are waiting.
 	state_->context.restart();
 	state_->context.poll();
 }

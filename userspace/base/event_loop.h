@@ -1,4 +1,4 @@
-// One task after the other on one thread. Everything that changes control state runs on the control thread.
+// Runs tasks one at a time on one thread. Everything that changes control state runs on the control thread.
 #pragma once
 
 #include "base/clock.h"
@@ -22,20 +22,20 @@ public:
 	void on_signal(int number, std::function<void()> task);
 	void every(Duration period, std::function<void()> task);
 
-	// Once, on the loop; before run() or from a task of the loop.
+	// Runs `task` once on the loop. Call it before run() or from a task of the loop.
 	void after(Duration delay, std::function<void()> task);
 
-	// Lets tasks run for as long, on the caller's thread; before run() only. False: stop() was called.
+	// Runs tasks on the caller's thread for this long, only before run(). Returns false after stop().
 	[[nodiscard]] bool run_for(Duration time);
 	void run();  // until stop()
 	void stop(); // from any thread
-	// After run(): runs what still waits, refuses everything later.
+	// Runs the queued tasks and refuses new ones. Call it after run().
 	void close();
 
 	// From any thread; false: the loop is closed and will not run it.
 	[[nodiscard]] bool post(std::function<void()> task);
 
-	// No task runs while it is locked: for another thread that works in place of this one.
+	// No task runs while this mutex is locked, so another thread can act in place of the loop.
 	[[nodiscard]] std::mutex &turn();
 
 	// Runs `question`, a callable that returns a Result, on the loop and waits for its answer. Fails with

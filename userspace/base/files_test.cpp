@@ -1,4 +1,5 @@
-// Small files are whole, closed to others and have the name they should have, whatever stood there before.
+// Checks that small files are written completely, privately and under the right name, whatever existed
+// before.
 #include "base/files.h"
 
 #include "base/temporary_directory.h"
@@ -20,7 +21,7 @@ mode_t mode_of(const std::string &path)
 	return found.st_mode & 07777;
 }
 
-// Says which mode a file has when it gets its name.
+// Records the mode of a file at the time of its rename.
 class WatchedFiles final : public Files {
 public:
 	mode_t mode_at_rename = 0;
@@ -79,7 +80,7 @@ TEST_CASE("a file has its mode when it gets its name, whatever a crash left besi
 	CHECK(mode_of(path) == 0600);
 }
 
-TEST_CASE("what a crash left of a file is told from what somebody wrote")
+TEST_CASE("a temporary file from a crash is distinguished from a user's file")
 {
 	CHECK(holds_nothing(""));
 	CHECK(holds_nothing("\n"));

@@ -1,4 +1,4 @@
-// Over glibc's allocator; the heap is the process's, and so is what is expected of it.
+// Implements heap.h with glibc's allocator. The state is global, like the heap.
 #include "base/heap.h"
 
 #include <malloc.h>
@@ -10,8 +10,8 @@ namespace neuwerk {
 namespace {
 
 constexpr int large_text_bytes = 1 << 20;
-constexpr int small_write_bytes = 32 << 20; // more than one needs
-constexpr int calls_until_freed = 5;        // the answer of the write is on its way as well
+constexpr int small_write_bytes = 32 << 20; // more than a small policy write needs
+constexpr int calls_until_freed = 5;        // leaves time to send the response too
 
 // Above the size of an ordinary body, so that a client without a token cannot make the daemon trim.
 constexpr std::size_t large_refusal_bytes = 4 << 20;
@@ -20,8 +20,9 @@ std::atomic<int> calls_left = 0;
 
 } // namespace
 
-// A threshold of its own keeps glibc from raising it each time a larger text is freed. The other one would
-// stay at 128 KiB then, and every small write shrink the heap and grow it again: 0.5 ms of 5.
+// An explicit mmap threshold keeps glibc from raising it whenever a larger block is freed. The trim threshold
+// would then stay at 128 KiB, and each small write would spend 0.5 of its 5 ms shrinking and growing the
+// heap.
 void prepare_heap()
 {
 	// NOLINTNEXTLINE(concurrency-mt-unsafe): a thread may see it late

@@ -1,21 +1,22 @@
-// What a large policy needed goes back to the system when a smaller one follows.
+// Returns the memory of a large policy to the operating system when a smaller policy replaces it.
 //
-// The allocator keeps what is freed in pieces: after 100,000 rules that were hundreds of MiB for good. Giving
-// it back takes up to a quarter of a second, so it is done where a large policy came or went, and after the
-// answer.
+// The allocator keeps freed memory that is fragmented, which is hundreds of MiB after 100,000 rules. Trimming
+// takes up to 250 ms, so it happens only when a large policy is loaded or replaced, and after the response.
 #pragma once
 
 #include <cstddef>
 
 namespace neuwerk {
 
-// From now on large texts go back as soon as they are freed. Call it once, before there are many threads.
+// Makes the allocator release large blocks as soon as they are freed. Call it once, before most threads
+// start.
 void prepare_heap();
 
-// Something large is being freed, on whatever thread.
+// Schedules a trim, because something large is being freed. Any thread may call this.
 void expect_free_memory();
 
-// While it lives, a text of this size is worked on. What that needed is expected when it ends.
+// Marks the scope in which a text of this size is processed. If the text is large, the destructor schedules a
+// trim.
 class LargeWork {
 public:
 	explicit LargeWork(std::size_t text_bytes) : is_large_(text_bytes >= large_text_bytes) {}
@@ -37,7 +38,7 @@ private:
 // its own, so without this the memory of several refused requests in a row would add up.
 void give_back_if_large(std::size_t text_bytes);
 
-// Call it several times a second: gives back what was expected, once everybody has had the time to free it.
+// Runs a scheduled trim after a delay in which the memory is freed. Call it several times a second.
 void give_back_free_memory();
 
 } // namespace neuwerk

@@ -1,4 +1,4 @@
-// A name of DNS as a person writes it.
+// Parses a DNS name from user input.
 #pragma once
 
 #include "base/result.h"
@@ -6,7 +6,7 @@
 
 namespace neuwerk {
 
-// In lower case, without a last dot.
+// Returns the name in lower case, without a trailing dot.
 [[nodiscard]] inline Result<std::string> parse_host_name(std::string_view written)
 {
 	constexpr std::size_t limit_bytes = 253;

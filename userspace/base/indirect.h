@@ -1,4 +1,4 @@
-// An optional value that lies on the heap: for a large one that is rarely there.
+// Stores an optional value on the heap, which suits large values that are rarely set.
 #pragma once
 
 #include <memory>

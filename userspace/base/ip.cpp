@@ -1,4 +1,4 @@
-// Which network an address lies in.
+// Implements the address classes and prefix matching of ip.h.
 #include "base/ip.h"
 
 #include "base/networks.h"

@@ -1,4 +1,4 @@
-// Addresses, networks and endpoints of either version of IP, as values. address.h reads and writes them.
+// Defines value types for IPv4 and IPv6 addresses, networks and endpoints. address.h parses and formats them.
 #pragma once
 
 #include <array>
@@ -28,8 +28,8 @@ public:
 	{
 		return is_ipv4() ? 32 : 128;
 	}
-	// In host byte order. Whoever serves IPv4 alone refuses other addresses at its door: a part of one
-	// must never be taken for an IPv4 address.
+	// The result is in host byte order. IPv4-only code must reject IPv6 addresses on input, so that a
+	// part of one is never used as an IPv4 address.
 	[[nodiscard]] constexpr std::uint32_t to_ipv4() const
 	{
 		if (!is_ipv4())
@@ -70,9 +70,9 @@ struct Network {
 	Address address;         // host bits are zero
 	std::uint8_t length = 0; // up to address.bit_count()
 
-	// The one of that length in which `member` lies.
+	// Returns the network of this prefix length that contains `member`.
 	[[nodiscard]] static Network around(const Address &member, std::uint8_t length);
-	// Never one of the other version: ::/0 has no IPv4 address.
+	// Returns false for the other IP version, so ::/0 contains no IPv4 address.
 	[[nodiscard]] bool contains(const Address &other) const;
 
 	bool operator==(const Network &) const = default;

@@ -1,4 +1,4 @@
-// Addresses of both versions: their text, their networks, their kinds.
+// Tests the text form, the networks and the classes of IPv4 and IPv6 addresses.
 #include "base/address.h"
 
 #include <doctest/doctest.h>

@@ -15,7 +15,7 @@
 
 namespace neuwerk::json_fields {
 
-// An object, or nullopt for everything else that text can be.
+// Returns nullopt unless the text is a JSON object.
 [[nodiscard]] inline std::optional<boost::json::object> object_of(std::string_view text)
 {
 	boost::system::error_code error;

@@ -1,4 +1,4 @@
-// The walk: strings, nesting, and everything else up to what ends it.
+// Finds the end of JSON strings, nested values and literals.
 #include "base/json_scan.h"
 
 #include <algorithm>

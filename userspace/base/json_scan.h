@@ -1,5 +1,4 @@
-// Walks over JSON without making values of it. Of text that no parser has looked at it may make nonsense, but
-// it stays within it.
+// Scans JSON without building values. For invalid JSON the results are meaningless, but stay within the text.
 #pragma once
 
 #include <cstddef>
@@ -8,8 +7,7 @@
 
 namespace neuwerk {
 
-inline constexpr std::string_view byte_order_mark =
-	"\xef\xbb\xbf"; // UTF-8, as editors of Windows begin a file
+inline constexpr std::string_view byte_order_mark = "\xef\xbb\xbf"; // UTF-8; Windows editors write it
 
 class JsonScan {
 public:
@@ -18,11 +16,11 @@ public:
 	{
 	}
 
-	// The next character that is no space, and past it. NUL at the end.
+	// Consumes and returns the next character that is not white space, or NUL at the end.
 	char next();
-	// The value that begins here, as it stands.
+	// Returns the raw text of the next value.
 	std::string_view value();
-	// How many bytes are behind us.
+	// Returns the number of consumed bytes.
 	[[nodiscard]] std::size_t position() const
 	{
 		return at_;
@@ -36,7 +34,7 @@ private:
 	std::size_t at_;
 };
 
-// A value without the spaces between its parts; everything else stays as it was written.
+// Removes the white space between tokens, and changes nothing else.
 [[nodiscard]] std::string without_spaces(std::string_view value);
 
 } // namespace neuwerk

@@ -1,4 +1,4 @@
-// The log of the gRPC library; the only file of this room that knows it.
+// Installs the log function of gRPC. No other file of this module uses that library.
 #include "base/log_grpc.h"
 
 #include "base/log.h"
@@ -15,7 +15,7 @@ namespace neuwerk::log {
 
 namespace {
 
-// Of GPR_ASSERT, which ends the process after it.
+// GPR_ASSERT logs this before it aborts the process.
 constexpr std::string_view assertion = "assertion failed";
 
 void take_line(gpr_log_func_args *line)

@@ -1,11 +1,10 @@
-// Not a front door: log.cpp calls it, so that every program with our log has no other beside it.
+// Redirects gRPC's log into ours. Only log.cpp includes this private header.
 #pragma once
 
 namespace neuwerk::log {
 
-// In a program that speaks gRPC: what the library would write to standard error, in its own format, comes to
-// write(). Everything that an operator can do something about is said by whoever made the call; the rest is
-// for debugging.
+// Sends gRPC's messages to write() instead of standard error, if the program links gRPC. They serve only for
+// debugging, because the caller of an RPC reports the errors that an operator can act on.
 void adopt_grpc();
 
 } // namespace neuwerk::log

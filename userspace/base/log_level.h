@@ -1,4 +1,4 @@
-// Level and format of the log while a process runs.
+// Changes the level and the format of the log at run time.
 #pragma once
 
 #include "base/log.h"
@@ -7,13 +7,13 @@
 
 namespace neuwerk::log {
 
-// Instead of the one that the log was opened with; nullopt: that one again. Safe from every thread.
+// Overrides the initial log level. nullopt restores it. Thread-safe.
 void use_level(std::optional<Level> level);
 
-// "plain" or "json"; empty: what the environment says. Safe from every thread.
+// Takes "plain" or "json". With an empty format, the environment decides. Thread-safe.
 void use_format(std::string_view format);
 
-// Whether a line of this level is written: asked before a busy thread makes one.
+// Returns whether this level is logged, so that a busy thread can skip formatting a line.
 [[nodiscard]] bool is_written(Level level);
 
 } // namespace neuwerk::log

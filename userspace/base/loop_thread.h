@@ -20,7 +20,7 @@ public:
 		loop.every(period, task);
 		thread_ = std::jthread([this] { loop.run(); });
 	}
-	// Waits for the task that is under way; no other one runs.
+	// Waits for the running task, and runs no further one.
 	void stop()
 	{
 		loop.stop();

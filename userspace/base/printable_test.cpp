@@ -24,7 +24,7 @@ TEST_CASE("ordinary text in any script is unchanged, and so is text that was esc
 		CHECK(printable(words) == words);
 }
 
-TEST_CASE("a byte that is not UTF-8 is escaped by itself")
+TEST_CASE("a byte that is not UTF-8 is escaped individually")
 {
 	CHECK(printable("caf\xe9 é") == "caf\\ufffd é");
 	CHECK(printable("\x9b") == "\\ufffd");                       // CSI for a terminal in Latin-1

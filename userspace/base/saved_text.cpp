@@ -1,4 +1,4 @@
-// Brings the encodings of saved files to UTF-8, and names what cannot be text or only looks like it.
+// Converts text files to UTF-8, and reports invalid bytes and lookalike characters.
 #include "base/saved_text.h"
 
 #include "base/text.h"
@@ -16,7 +16,7 @@ namespace {
 
 constexpr std::string_view utf8_mark = "\xef\xbb\xbf";
 constexpr std::uint32_t rune_max = 0x10ffff;
-constexpr std::uint32_t replacement = 0xfffd; // of a surrogate without its other half
+constexpr std::uint32_t replacement = 0xfffd; // for an unpaired surrogate
 
 bool is_surrogate(std::uint32_t rune)
 {
@@ -38,15 +38,15 @@ void append_utf8(std::string &out, std::uint32_t rune)
 		out += static_cast<char>(0x80 | (rune >> (6 * i) & 0x3f));
 }
 
-// How many bytes a unit has, and whether its first byte is the lowest.
+// The size and the byte order of a code unit.
 struct Units {
 	std::size_t bytes = 1;
 	bool little = false;
 	std::size_t mark_bytes = 0;
 };
 
-// The mark decides; without one the zero bytes around the first letter do, which is ASCII in every file of
-// ours.
+// Uses the byte-order mark, or else the zero bytes around the first character, which is ASCII in all our
+// files.
 Units units_of(std::string_view bytes)
 {
 	using namespace std::string_view_literals;
@@ -177,7 +177,7 @@ Result<std::string_view> utf8_of(std::string_view bytes, std::string &converted)
 	}
 	if (const std::size_t offset = first_non_text(text); offset != std::string_view::npos)
 		return fail(ErrorKind::invalid_argument, fault_of(text, offset));
-	// Lines that end as on an old Mac are one line for every parser.
+	// The parsers do not recognise a lone carriage return (classic Mac OS) as a line break.
 	if (text.find('\r') == std::string_view::npos || text.find('\n') != std::string_view::npos)
 		return text;
 	std::string lines(text);

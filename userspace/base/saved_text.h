@@ -1,5 +1,4 @@
-// Text as people save it: with a byte-order mark, as UTF-16 from Windows, with blanks that only look like
-// blanks.
+// Decodes text files as editors save them: with a byte-order mark, as UTF-16, or with lookalike spaces.
 #pragma once
 
 #include "base/result.h"
@@ -10,20 +9,21 @@
 
 namespace neuwerk {
 
-// The same text as UTF-8 without a mark, in lines that \n ends: a view of `bytes`, or of `converted`, which
-// must outlive it. UTF-16 and UTF-32 are known by their mark or by their zero bytes. Fails with
-// invalid_argument and the place of a byte that is no text: a legacy code page, a binary file.
+// Converts the text to UTF-8 without a byte-order mark, with lines that end in \n. The result is a view of
+// `bytes`, or of `converted`, which must outlive it. UTF-16 and UTF-32 are detected by their mark or their
+// zero bytes. Fails with invalid_argument and the position of an invalid byte, as in a legacy code page or a
+// binary file.
 [[nodiscard]] Result<std::string_view> utf8_of(std::string_view bytes, std::string &converted);
 
-// By its first character, whatever the encoding: an object, or a comment, which JSON has not. Else it is
-// YAML.
+// Returns whether the first character, in any encoding, starts an object or a JSON-style comment (which is
+// invalid JSON). Any other text is YAML.
 [[nodiscard]] bool looks_like_json(std::string_view bytes);
 
 // "line 3, column 14" of a byte offset; columns count bytes from 1.
 [[nodiscard]] std::string place_of(std::string_view text, std::size_t offset);
 
-// What in this line (from 1) looks like a blank or a quote and is none, such as "a no-break space (U+00A0) in
-// column 5: type a blank instead"; "" when there is nothing.
+// Describes a character in this line (from 1) that only looks like a space or a quote, such as "a no-break
+// space (U+00A0) in column 5: type a blank instead". Returns "" if there is none.
 [[nodiscard]] std::string lookalike_in(std::string_view text, std::size_t line);
 
 } // namespace neuwerk

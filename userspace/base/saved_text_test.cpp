@@ -1,4 +1,4 @@
-// The encodings that Windows, spreadsheets and editors save, and what is named instead of guessed.
+// Tests the encodings that Windows, spreadsheets and editors write, and the errors for invalid text.
 #include "base/saved_text.h"
 
 #include <doctest/doctest.h>
@@ -44,7 +44,7 @@ TEST_CASE("every encoding with a byte-order mark is the same text")
 	CHECK(read("\0\0\xfe\xff"s + saved(sample32, false)) == sample);
 }
 
-TEST_CASE("lines that end as on an old Mac are lines")
+TEST_CASE("a lone carriage return ends a line")
 {
 	CHECK(read("a: 1\rb: 2\r") == "a: 1\nb: 2\n");
 	CHECK(read("a: 1\r\nb: 2\r\n") == "a: 1\r\nb: 2\r\n");
@@ -58,7 +58,7 @@ TEST_CASE("UTF-16 without a mark is known by its zero bytes")
 	CHECK(read("a") == "a");
 }
 
-TEST_CASE("a byte that is no text is named with its place")
+TEST_CASE("an invalid byte is reported with its position")
 {
 	CHECK(read("a: 1\nb: \xfc\n") == "line 2, column 4: byte 0xfc is not UTF-8: the file is in a legacy "
 					 "code page such as Windows-1252; "
@@ -68,14 +68,14 @@ TEST_CASE("a byte that is no text is named with its place")
 		CHECK(read(bad).find("is not UTF-8") != std::string::npos);
 }
 
-TEST_CASE("half a surrogate pair becomes the replacement character, not a fault of memory")
+TEST_CASE("an unpaired surrogate becomes the replacement character without a memory error")
 {
 	CHECK(read("\xff\xfe\x3d\xd8") == "\ufffd");
 	CHECK(read("\xff\xfe\x3d\xd8"
 		   "a\0"s) == "\ufffda");
 }
 
-TEST_CASE("what only looks like a blank or a quote is named with its line")
+TEST_CASE("a lookalike space or quote is reported with its line")
 {
 	const std::string text = "a: 1\nb:\u00a0\u201c2\u201d\nc: 3";
 	CHECK(lookalike_in(text, 2) == "line 2 holds a no-break space (U+00A0): type a blank instead");

@@ -1,4 +1,4 @@
-// How texts are spelled: surrounding blanks and ASCII case.
+// Trims white space and converts ASCII case.
 #pragma once
 
 #include <concepts>
@@ -19,7 +19,7 @@ inline constexpr std::string_view blanks = " \t\r\n\f\v";
 	return written.substr(first, written.find_last_not_of(blanks) - first + 1);
 }
 
-// None is blank. Only what is one counts: a literal would do for either.
+// nullopt gives an empty view. The constraint keeps a call with a string literal unambiguous.
 template <std::same_as<std::optional<std::string>> Optional>
 [[nodiscard]] std::string_view trimmed(const Optional &written)
 {
@@ -33,7 +33,7 @@ std::string_view trimmed(Optional &&) = delete; // the view would outlive its te
 	return trimmed(written).empty();
 }
 
-// ASCII letters in lower case; everything else as it stands.
+// Converts ASCII letters to lower case, and keeps all other bytes.
 [[nodiscard]] inline std::string lower(std::string_view written)
 {
 	std::string out(written);
@@ -43,7 +43,7 @@ std::string_view trimmed(Optional &&) = delete; // the view would outlive its te
 	return out;
 }
 
-// Of what becomes the name of a file, a role or a part of a URL.
+// The rule for names that are used in file names, roles or URLs.
 inline constexpr std::string_view plain_name_rule = "1 to 48 letters, digits, '-' and '_'";
 [[nodiscard]] constexpr bool is_plain_name(std::string_view name)
 {

@@ -1,4 +1,4 @@
-// Blanks and case in texts.
+// Tests trimming and case conversion.
 #include "base/spelling.h"
 
 #include <doctest/doctest.h>

@@ -1,4 +1,4 @@
-// Finds what a person sees at the place where a parser gave up.
+// Describes the text at the position of a syntax error.
 #include "base/syntax_fault.h"
 
 #include "base/printable.h"
@@ -20,8 +20,8 @@ std::string_view line_at(std::string_view document, std::size_t offset)
 	return line;
 }
 
-// What looks like a blank or a quote and is none, behind a semicolon: in that line, or in the one before,
-// which a parser then takes for one with it.
+// Describes a lookalike space or quote, after a semicolon. It also checks the previous line, which a parser
+// may have joined with this one.
 std::string lookalike_words(std::string_view document, std::size_t line)
 {
 	std::string found = lookalike_in(document, line);
@@ -30,7 +30,7 @@ std::string lookalike_words(std::string_view document, std::size_t line)
 	return found.empty() ? found : "; " + found;
 }
 
-// "" unless the line is none of the document's own syntax.
+// Explains a stray Markdown fence. Returns "" for other lines.
 std::string_view foreign_line(std::string_view line)
 {
 	if (line.starts_with("```"))

@@ -1,5 +1,4 @@
-// Where a YAML or JSON document stops being one, in words of whoever typed it: the parsers speak of their
-// grammar.
+// Rewrites YAML and JSON syntax errors for the author of the document, without the parsers' grammar terms.
 #pragma once
 
 #include <cstddef>
@@ -8,8 +7,8 @@
 
 namespace neuwerk {
 
-// Text for a message: quoted, shortened, without control characters.
-// An object: beside a function, a std::string would find std::quoted, and prefer it.
+// Quotes and shortens text for a message, without control characters. It is a function object, because
+// argument-dependent lookup would prefer std::quoted to a function.
 inline constexpr struct Quoted {
 	[[nodiscard]] std::string operator()(std::string_view value) const;
 } quoted;

@@ -1,4 +1,4 @@
-// RFC 3339 §5.6 as Unix time, and back.
+// Converts between RFC 3339 §5.6 and Unix time.
 #include "base/timestamps.h"
 
 #include <array>
@@ -10,7 +10,7 @@ namespace neuwerk {
 
 namespace {
 
-// Takes `count` digits off the front; -1: they are not there.
+// Consumes `count` digits. Returns -1 if they are missing.
 int take_digits(std::string_view &text, std::size_t count)
 {
 	if (text.size() < count)
@@ -80,7 +80,7 @@ std::optional<std::int64_t> parse_time_ms(std::string_view text)
 	const int month_number = take_digits(text, 2);
 	is_good = is_good && take_one_of(text, "-");
 	const int day_number = take_digits(text, 2);
-	is_good = is_good && take_one_of(text, "tT "); // RFC 3339 lets a blank stand for the T
+	is_good = is_good && take_one_of(text, "tT "); // RFC 3339 allows a space instead of the T
 	const int hour = take_digits(text, 2);
 	is_good = is_good && take_one_of(text, ":");
 	const int minute = take_digits(text, 2);

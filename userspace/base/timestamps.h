@@ -1,4 +1,4 @@
-// Times as records and people write them: RFC 3339.
+// Formats and parses RFC 3339 timestamps.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ namespace neuwerk {
 // "20270115T080000Z": for names of files.
 [[nodiscard]] std::string format_basic_time(std::int64_t unix_s);
 
-// A date-time with any offset, fractions cut to milliseconds: Unix time. nullopt: something else.
+// Returns the Unix time of a date-time with any offset, truncated to milliseconds, or nullopt if invalid.
 [[nodiscard]] std::optional<std::int64_t> parse_time_ms(std::string_view text);
 
 } // namespace neuwerk

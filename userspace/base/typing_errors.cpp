@@ -1,4 +1,4 @@
-// How far a word is from the one that was meant.
+// Implements the optimal string alignment distance.
 #include "base/typing_errors.h"
 
 #include <algorithm>

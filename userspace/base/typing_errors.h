@@ -1,4 +1,4 @@
-// How far a word is from the one that was meant.
+// Computes the edit distance between two words.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// What counts as one typing error.
+// Tests the edit distance.
 #include "base/typing_errors.h"
 
 #include <doctest/doctest.h>

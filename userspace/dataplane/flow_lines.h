@@ -1,4 +1,4 @@
-// The segments of the flow table (abi/flow.h) one behind the other, as the poller and neuwerkd read them.
+// Maps the segments of the flow table (abi/flow.h) into contiguous memory, for the poller and neuwerkd.
 #pragma once
 
 #include "abi/flow.h"
@@ -13,7 +13,7 @@
 
 namespace neuwerk::dataplane {
 
-// The name of its pin.
+// Returns the name under which a segment is pinned.
 [[nodiscard]] inline std::string segment_name(std::uint32_t segment)
 {
 	return segment == 0 ? "flow_table" : "flow_table_" + std::to_string(segment);
@@ -27,8 +27,8 @@ namespace neuwerk::dataplane {
 // One thread appends, any may read.
 class FlowLines {
 public:
-	explicit FlowLines(std::uint32_t segment_lines)
-	    : segment_lines_(segment_lines),
+	explicit FlowLines(std::uint32_t segment_entries)
+	    : segment_entries_(segment_entries),
 	      start_(mmap(nullptr, most_bytes(), PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0))
 	{
 	}
@@ -42,16 +42,16 @@ public:
 
 	[[nodiscard]] std::uint32_t next_segment() const
 	{
-		return count_ / segment_lines_;
+		return count_ / segment_entries_;
 	}
-	// The map of next_segment(). False: errno says why.
+	// `map` is the map of next_segment(). Returns false and sets errno on failure.
 	[[nodiscard]] bool append(int map)
 	{
 		if (start_ == MAP_FAILED || count_ == room().size() ||
-		    mmap(&room()[count_], segment_lines_ * sizeof(nw_flow_line), PROT_READ | PROT_WRITE,
+		    mmap(&room()[count_], segment_entries_ * sizeof(nw_flow_line), PROT_READ | PROT_WRITE,
 			 MAP_SHARED | MAP_FIXED, map, 0) == MAP_FAILED)
 			return false;
-		count_ += segment_lines_;
+		count_ += segment_entries_;
 		return true;
 	}
 
@@ -59,18 +59,18 @@ public:
 	{
 		return room().first(count_);
 	}
-	[[nodiscard]] std::span<nw_flow_line> room() const // with those that are not there yet
+	[[nodiscard]] std::span<nw_flow_line> room() const // includes the entries that are not mapped yet
 	{
-		return {static_cast<nw_flow_line *>(start_), most_flow_lines(segment_lines_)};
+		return {static_cast<nw_flow_line *>(start_), most_flow_lines(segment_entries_)};
 	}
 
 private:
 	[[nodiscard]] std::size_t most_bytes() const
 	{
-		return most_flow_lines(segment_lines_) * sizeof(nw_flow_line);
+		return most_flow_lines(segment_entries_) * sizeof(nw_flow_line);
 	}
 
-	std::uint32_t segment_lines_;
+	std::uint32_t segment_entries_;
 	void *start_;
 	std::atomic<std::uint32_t> count_ = 0;
 };

@@ -77,8 +77,8 @@ inline void add_host_rules(const HostService &service, nw_host_bank &bank)
 	       });
 }
 
-// The services must fit. They change at most once in the life of neuwerkd, so no packet still reads the bank
-// that this function overwrites.
+// The services must fit. They change at most once per run of neuwerkd, so no packet still reads the bank that
+// this function overwrites.
 inline void set_host_services(std::span<const HostService> services, nw_config &config, nw_host_rules &rules)
 {
 	nw_host_bank bank{};

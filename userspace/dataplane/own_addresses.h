@@ -1,4 +1,4 @@
-// The addresses of the data ports on their way into the maps, each to those of its family.
+// Writes the addresses of the data ports into the maps of their IP version.
 #pragma once
 
 #include "abi/config.h"
@@ -10,7 +10,7 @@
 
 namespace neuwerk::dataplane {
 
-// False: one family has too many, and nothing is written.
+// Returns false and writes nothing if one family has too many addresses.
 [[nodiscard]] inline bool set_own_addresses(std::span<const Address> addresses, nw_config &config,
 					    nw_ipv6_config &ipv6)
 {

@@ -1,5 +1,4 @@
-// On how many queues an interface receives: the poller needs a socket on each, whatever else the driver calls
-// them.
+// Counts the receive queues of an interface, combined or not. The poller needs a socket on each.
 #pragma once
 
 #include "base/fd.h"
@@ -27,7 +26,7 @@ struct ReceiveQueues {
 // DPDK's limit on devices. A port with combined queues takes one, and any other port one for each queue.
 inline constexpr std::uint32_t poller_device_limit = 32;
 
-// Asks the driver; one that does not answer (a bond, vmxnet3) has as many as the kernel lists.
+// Queries the driver. If that fails (a bond, vmxnet3), counts the queues that the kernel lists.
 [[nodiscard]] inline ReceiveQueues receive_queues(const std::string &interface)
 {
 	ethtool_channels channels{};

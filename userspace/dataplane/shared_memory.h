@@ -30,7 +30,7 @@ public:
 
 // It is empty on a node without data ports.
 struct SharedMemory {
-	std::span<__u64> grants; // both halves of abi/grant.h
+	std::span<__u64> grants; // both banks of abi/grant.h
 	std::uint64_t hash_seed = 0;
 	using Lines = std::span<const nw_flow_line>;
 	std::function<Lines()> flow_lines = [] { return Lines(); }; // the table grows

@@ -1,5 +1,4 @@
-// What changed inside a rule or a group that two policies share: both are written as a document writes them,
-// and the trees are compared, so that no field can be forgotten here.
+// Serialises both versions of a rule or group and compares the document trees, so that no field is missed.
 #include "policy/changed_fields.h"
 
 #include "base/text.h"

@@ -1,4 +1,4 @@
-// What changed inside a rule or a group that two policies share.
+// Lists the changed fields of a rule or group that two policies share.
 #pragma once
 
 #include "policy/policy.h"
@@ -8,8 +8,8 @@
 
 namespace neuwerk::policy {
 
-// Appends the fields that differ, up to field_change_limit of them in `out`. Priorities are places, not
-// content; so are the rules of a group.
+// Appends the fields that differ, up to field_change_limit of them in `out`. Priorities and the rules of a
+// group are not compared.
 void add_changed_fields(const model::Rule &from, const model::Rule &to, const std::string &path,
 			std::vector<FieldChange> &out);
 void add_changed_fields(const model::SourceGroup &from, const model::SourceGroup &to, const std::string &path,

@@ -1,8 +1,8 @@
-// Another door of policy/: one rule changes, and neither the document is read nor a tree grown.
+// Changes one rule without parsing the whole document or rebuilding the trees.
 //
-//   RuleRequest ──► accept_edit ──► RuleEdit ─┬─► edited: the stored document with it
-//                                             └─► read_change ──► Editor::after ──► the tables; apply ──► the
-//                                             model
+//   RuleRequest ──► accept_edit ──► RuleEdit ─┬─► edited: the new stored document
+//                                             └─► read_change ─┬─► Editor::after: the new tables
+//                                                              └─► apply: the new model
 #pragma once
 
 #include "policy/policy.h"
@@ -11,12 +11,12 @@
 
 namespace neuwerk::policy {
 
-// By places in the document.
+// Locates an edit by positions in the document.
 struct RulePlaces {
 	std::uint32_t group = 0;
-	std::optional<std::uint32_t> from, to; // of the rule that goes, and of the one that comes
+	std::optional<std::uint32_t> from, to; // of the removed rule and of the added rule
 
-	// The place that another rule of the group gets.
+	// Returns the new position of another rule of the group.
 	[[nodiscard]] std::uint32_t after(std::uint32_t rule) const
 	{
 		rule -= from && rule > *from ? 1 : 0;
@@ -30,16 +30,16 @@ struct RulePlaces {
 
 struct RuleEdit {
 	RulePlaces places;
-	std::string rule; // that comes, as it stands in a stored document
+	std::string rule; // the added rule, in its stored form
 };
 [[nodiscard]] std::string to_json(const RuleEdit &edit);
 [[nodiscard]] Result<RuleEdit> edit_of(std::string_view json);
 
-// By ids, as somebody asks for it.
+// A requested edit, which names groups and rules by id.
 struct RuleRequest {
 	std::string_view group, rule;
-	std::optional<std::string_view> text;   // none: the rule goes
-	std::optional<std::string_view> before; // none: where it stood, or else behind the last one
+	std::optional<std::string_view> text;   // none: delete the rule
+	std::optional<std::string_view> before; // none: keep its position, or append a new rule
 	Syntax syntax = Syntax::json;
 	Writer writer = Writer::person;
 };
@@ -48,16 +48,16 @@ struct AcceptedEdit {
 	std::vector<Warning> warnings;
 };
 // not_found: no such group or rule; conflict: several rules have the id; invalid_argument: as accept().
-// An outline does for `policy`.
+// `policy` may be an outline.
 [[nodiscard]] Result<AcceptedEdit> accept_edit(const model::Policy &policy, const RuleRequest &request);
 
-// Of stored documents, several times faster than parse().
+// These take stored documents, and are several times faster than parse().
 [[nodiscard]] model::Policy outline_of(std::string_view stored); // ids, and binds_strictly
 [[nodiscard]] Result<std::string> stored_rule(std::string_view stored, std::string_view group,
 					      std::string_view rule);
 [[nodiscard]] Result<std::string> edited(std::string_view stored, std::span<const RuleEdit> edits);
 
-// At least as much as a stored text has. Within the limits, it can be read again.
+// An upper bound of the size of a stored text. A text within the limits can be parsed again.
 struct StoredSize {
 	std::uint64_t bytes = 0, values = 0;
 
@@ -75,14 +75,14 @@ struct RuleChange {
 {
 	return rule_count + rule_count / 16;
 }
-// Returns the change that takes it back.
+// Returns the inverse change.
 RuleChange apply(model::Policy &policy, RuleChange change);
 
 [[nodiscard]] Warning unreached_warning(std::size_t group, std::size_t rule, std::string_view id);
 
 class Draft;
 
-// A compiled policy with what it takes to change it. Immutable and cheap to share.
+// Holds a compiled policy and the state for editing it. It is immutable and cheap to share.
 class Editor {
 public:
 	explicit Editor(CompiledPolicy compiled) : base_(compiled), compiled_(std::move(compiled)) {}
@@ -95,10 +95,11 @@ public:
 	{
 		return draft_ != nullptr;
 	}
-	[[nodiscard]] bool takes_edits() const; // a forest that was compiled here, with room to spare
+	[[nodiscard]] bool takes_edits() const; // true for a locally compiled forest with spare capacity
 
 	struct Step;
-	// `policy` is what compiled() means. Fails where it takes compile(), which may refuse it, too.
+	// `policy` is the source of compiled(). Fails if the change needs compile(), which may also reject
+	// it.
 	[[nodiscard]] Result<Step> after(const model::Policy &policy, const RuleChange &change,
 					 Budget budget) const;
 
@@ -109,8 +110,8 @@ private:
 
 struct Editor::Step {
 	Editor editor;
-	bool keeps_names;  // what the policy says about names is the same
-	bool is_unreached; // the rule that comes
+	bool keeps_names;  // the hostname rules are unchanged
+	bool is_unreached; // of the added rule
 };
 
 } // namespace neuwerk::policy

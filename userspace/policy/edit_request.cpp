@@ -1,4 +1,4 @@
-// From what somebody asks about one rule to an edit, and from an edit to the model.
+// Converts a request for one rule to an edit, and applies an edit to the model.
 #include "policy/edit.h"
 
 #include "base/text.h"
@@ -90,7 +90,7 @@ Result<AcceptedEdit> accept_edit(const model::Policy &policy, const RuleRequest 
 		return tl::unexpected(reading.error());
 	review_rule(reading, top, rule);
 	AcceptedEdit accepted{{*places, materialised_rule(*tree)}, reading.take_warnings()};
-	// As deep as it will stand in the document.
+	// Check the rule at the nesting depth that it will have in the document.
 	if (const auto again = read_json(text("[[[[", accepted.edit.rule, "]]]]")); !again)
 		return fail(ErrorKind::invalid_argument,
 			    text("E_JSON: within the document: ", again.error().what));

@@ -1,4 +1,4 @@
-// What somebody may ask about one rule, and what becomes of the stored text.
+// Tests single-rule edit requests, and their effect on the stored text.
 #include "policy/edit.h"
 
 #include "base/text.h"

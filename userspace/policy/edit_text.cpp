@@ -1,4 +1,4 @@
-// Rules in the text of a stored document: found, taken out and put in, while all other bytes stay.
+// Finds, removes and inserts rules in the text of a stored document, and keeps all other bytes.
 #include "policy/edit.h"
 
 #include "base/address.h"
@@ -144,7 +144,7 @@ Result<std::string> edited(std::string_view stored, std::span<const RuleEdit> ed
 	return out;
 }
 
-// Each value but the outermost stands behind a comma or a bracket.
+// Each value except the outermost follows a comma or a bracket.
 void StoredSize::add(std::string_view json)
 {
 	std::uint32_t count = 1;

@@ -1,4 +1,4 @@
-// A change of one rule becomes a change of the entries that compile_entries.cpp has put in order.
+// Translates a change of one rule into a change of the ordered entries from compile_entries.cpp.
 #include "policy/edit.h"
 
 #include "abi/forest.h"
@@ -12,7 +12,7 @@ namespace neuwerk::policy {
 
 namespace {
 
-using Rank = std::pair<std::uint32_t, std::size_t>; // priority and place: the less is evaluated first
+using Rank = std::pair<std::uint32_t, std::size_t>; // priority and position; the lower is evaluated first
 
 tl::unexpected<Error> needs_compiler(const char *why)
 {
@@ -25,7 +25,7 @@ Rank rank_after(const model::SourceGroup &group, std::uint32_t rule, const RuleP
 	return {group.rules[rule].priority_is_place.is_so ? place : group.rules[rule].priority, place};
 }
 
-// Rules that have their place for a priority may overtake those that have a number.
+// A rule whose priority defaults to its position may overtake a rule with an explicit priority.
 bool others_keep_order(const model::SourceGroup &group, const RulePlaces &places)
 {
 	const auto differ = [](const model::Rule &a, const model::Rule &b) {
@@ -80,7 +80,7 @@ Result<Entries> entries_of(const model::SourceGroup &group, const RuleChange &ch
 	return all;
 }
 
-// The first index at which it does not hold any more.
+// Returns the first index for which `holds` is false.
 std::size_t first_not(std::size_t begin, std::size_t end, const auto &holds)
 {
 	while (begin < end)
@@ -91,14 +91,15 @@ std::size_t first_not(std::size_t begin, std::size_t end, const auto &holds)
 	return begin;
 }
 
-// Among the entries: of the rule that goes, and of the first one behind the rule that comes.
+// The entry indices of the removed rule, and of the first rule after the added one.
 struct Indices {
 	std::optional<std::size_t> old;
 	std::size_t next = 0;
 };
 
-// Also gives the other rules of the group their new places.
-Indices make_way(Draft &draft, const model::Policy &policy, const RuleChange &change, bool has_tunnels)
+// Also updates the positions of the other rules of the group.
+Indices reposition_rules(Draft &draft, const model::Policy &policy, const RuleChange &change,
+			 bool has_tunnels)
 {
 	const RulePlaces &places = change.places;
 	const model::SourceGroup &group = policy.source_groups[places.group];
@@ -169,7 +170,7 @@ Result<Editor::Step> Editor::after(const model::Policy &policy, const RuleChange
 
 	const auto draft =
 		draft_ ? std::make_shared<Draft>(*draft_) : std::make_shared<Draft>(base_.classifier());
-	auto [gone, index] = make_way(*draft, policy, change, gateway.has_tunnels);
+	auto [gone, index] = reposition_rules(*draft, policy, change, gateway.has_tunnels);
 	index -= gone && *gone < index ? 1 : 0;
 	if (gone == index && !coming->entries.empty()) {
 		draft->replace(index, coming->entries.front(), *coming);

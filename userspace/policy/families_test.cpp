@@ -1,4 +1,4 @@
-// What a document means that names IPv6.
+// Tests policy documents that use IPv6.
 #include "abi/verdict.h"
 #include "base/address.h"
 #include "base/text.h"
@@ -23,8 +23,9 @@ Result<policy::Accepted> accepted(std::string_view sources, std::string_view rul
 		policy::Syntax::yaml, {});
 }
 
-struct Judge {
-	Judge(std::string_view sources, std::string_view rules, const policy::Surroundings &surroundings = {})
+struct Evaluator {
+	Evaluator(std::string_view sources, std::string_view rules,
+		  const policy::Surroundings &surroundings = {})
 	    : document(accepted(sources, rules).value().policy),
 	      compiled(policy::compile(document, surroundings, {}).value())
 	{
@@ -49,9 +50,9 @@ struct Judge {
 TEST_CASE("an IPv6 address is never taken for the IPv4 address that it ends in")
 {
 	const char *rule = "{id: r, action: allow, match: {dst_cidrs: [198.51.100.10, 0.0.0.0/0]}}";
-	CHECK(Judge("0.0.0.0/0", rule).verdict("fd00::10.0.0.2", server) ==
+	CHECK(Evaluator("0.0.0.0/0", rule).verdict("fd00::10.0.0.2", server) ==
 	      NW_VERDICT_dropped_external_source);
-	const Judge both(dual, rule);
+	const Evaluator both(dual, rule);
 	CHECK(both.verdict("10.0.0.2", "198.51.100.10") == NW_VERDICT_forwarded_in_xdp);
 	CHECK(both.verdict(client, server) == NW_VERDICT_denied_by_default);
 	CHECK(both.verdict("10.0.0.2", server) == NW_VERDICT_dropped_martian);
@@ -61,56 +62,57 @@ TEST_CASE("an IPv6 address is never taken for the IPv4 address that it ends in")
 TEST_CASE("a rule that no packet of its group's family fits allows nothing, and is named")
 {
 	const char *to_ipv6 = "{id: r, action: allow, match: {dst_cidrs: ['::/0']}}";
-	CHECK(Judge("10.0.0.0/8", to_ipv6).verdict("10.0.0.2", "198.51.100.10") ==
+	CHECK(Evaluator("10.0.0.0/8", to_ipv6).verdict("10.0.0.2", "198.51.100.10") ==
 	      NW_VERDICT_denied_by_default);
 	const policy::Surroundings inside{{parse_network("fd00::/8").value()}};
-	for (const Judge &judge :
-	     {Judge("10.0.0.0/8", to_ipv6), Judge("10.0.0.0/8", to_ipv6, inside),
-	      Judge("'fd00::/64'", "{id: r, action: allow, match: {dst_ips: [192.0.2.1]}}"),
-	      Judge("'fd00::/64'", "{id: r, action: allow, match: {proto: icmp, icmp_types: [8]}}")})
-		CHECK(policy::unreached(judge.document, judge.compiled).size() == 1);
+	for (const Evaluator &evaluator :
+	     {Evaluator("10.0.0.0/8", to_ipv6), Evaluator("10.0.0.0/8", to_ipv6, inside),
+	      Evaluator("'fd00::/64'", "{id: r, action: allow, match: {dst_ips: [192.0.2.1]}}"),
+	      Evaluator("'fd00::/64'", "{id: r, action: allow, match: {proto: icmp, icmp_types: [8]}}")})
+		CHECK(policy::unreached(evaluator.document, evaluator.compiled).size() == 1);
 }
 
 TEST_CASE("the types of a rule are those of ICMPv6 only where it says so")
 {
-	const Judge judge(dual, "{id: a, action: allow, match: {proto: ICMPv6, icmp_types: [128]}}, "
-				"{id: b, action: allow, match: {icmp_types: [8]}}");
-	CHECK(judge.verdict(client, server, icmpv6, 128) == NW_VERDICT_forwarded_in_xdp);
-	CHECK(judge.verdict(client, server, icmpv6, 8) == NW_VERDICT_denied_by_default);
-	CHECK(judge.verdict(client, server, icmp, 8) == NW_VERDICT_dropped_protocol);
-	CHECK(Judge(dual, "{id: a, action: deny, match: {proto: icmpv6}}")
+	const Evaluator evaluator(dual, "{id: a, action: allow, match: {proto: ICMPv6, icmp_types: [128]}}, "
+					"{id: b, action: allow, match: {icmp_types: [8]}}");
+	CHECK(evaluator.verdict(client, server, icmpv6, 128) == NW_VERDICT_forwarded_in_xdp);
+	CHECK(evaluator.verdict(client, server, icmpv6, 8) == NW_VERDICT_denied_by_default);
+	CHECK(evaluator.verdict(client, server, icmp, 8) == NW_VERDICT_dropped_protocol);
+	CHECK(Evaluator(dual, "{id: a, action: deny, match: {proto: icmpv6}}")
 		      .verdict(client, server, icmpv6, 128) == NW_VERDICT_denied_by_rule);
 }
 
 TEST_CASE("names open addresses, and resolvers are closed, in both families")
 {
-	const Judge names(dual, "{id: a, action: allow, match: {dns_hostname: '^a$'}}, "
-				"{id: b, action: allow, match_dns_binding: strict, match: {dns_hostname: "
-				"'^b$', proto: tcp}}");
+	const Evaluator names(dual, "{id: a, action: allow, match: {dns_hostname: '^a$'}}, "
+				    "{id: b, action: allow, match_dns_binding: strict, match: {dns_hostname: "
+				    "'^b$', proto: tcp}}");
 	CHECK(names.verdict("10.0.0.2", "198.51.100.10") == NW_VERDICT_forwarded_in_xdp);
 	CHECK(names.verdict(client, server) == NW_VERDICT_forwarded_in_xdp);
 	policy::Surroundings closed;
 	closed.resolvers.closes_dns = true;
 	closed.resolvers.closed_doh = {parse_network("2001:db8:53::/48").value()};
 	const char *all = "{id: r, action: allow, match: {}}";
-	CHECK(Judge(dual, all, closed).verdict(client, server, udp, 53) == NW_VERDICT_dropped_other_resolver);
-	CHECK(Judge(dual, all, closed).verdict(client, "2001:db8:53::1") ==
+	CHECK(Evaluator(dual, all, closed).verdict(client, server, udp, 53) ==
 	      NW_VERDICT_dropped_other_resolver);
-	CHECK(Judge(dual, all, closed).verdict(client, server) == NW_VERDICT_forwarded_in_xdp);
-	CHECK(Judge("10.0.0.0/8", all, closed).verdict("10.0.0.2", "198.51.100.10") ==
+	CHECK(Evaluator(dual, all, closed).verdict(client, "2001:db8:53::1") ==
+	      NW_VERDICT_dropped_other_resolver);
+	CHECK(Evaluator(dual, all, closed).verdict(client, server) == NW_VERDICT_forwarded_in_xdp);
+	CHECK(Evaluator("10.0.0.0/8", all, closed).verdict("10.0.0.2", "198.51.100.10") ==
 	      NW_VERDICT_forwarded_in_xdp);
 }
 
-TEST_CASE("a difference in IPv6 is shown by a packet that a reader takes for a real one")
+TEST_CASE("a difference in IPv6 is shown by a realistic packet")
 {
-	const Judge from("'fd00::/64'", ""),
+	const Evaluator from("'fd00::/64'", ""),
 		to("'fd00::/64'", "{id: r, action: allow, match: {dst_cidrs: ['2001:db8:4::/48']}}");
 	const model::Packet shown = policy::disagree(from.compiled, to.compiled, 10).examples.at(0).query;
 	CHECK(text(format_address(shown.source), ' ', format_address(shown.destination), ' ',
 		   shown.protocol) == "fd00::1 2001:db8:4::1 6");
 }
 
-TEST_CASE("slips with IPv6 are named")
+TEST_CASE("mistakes with IPv6 are reported")
 {
 	const auto refusal = [](std::string_view sources, std::string_view more = "") {
 		const auto read = accepted(sources, "", more);

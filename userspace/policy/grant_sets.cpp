@@ -1,4 +1,4 @@
-// The compiler and the DNS proxy number sets alike.
+// Numbers the grant sets, for both the compiler and the DNS proxy.
 #include "policy/grant_sets.h"
 
 namespace neuwerk::policy {
@@ -13,7 +13,7 @@ bool has_grant_set(const model::Rule &rule)
 	return rule.strict_dns_binding || has_tls(rule);
 }
 
-// A rule without other selectors stands behind those that have some, as the loose set does.
+// A rule without other selectors comes after those that have some, as the loose set does.
 std::vector<std::uint32_t> strict_rules_of(const model::SourceGroup &group)
 {
 	std::vector<std::uint32_t> found;

@@ -1,4 +1,4 @@
-// The grant sets of a group (abi/grant.h): which rules have one, and a packet whose destination is in some.
+// Assigns grant sets (abi/grant.h) to the rules of a group, and evaluates packets to granted destinations.
 #pragma once
 
 #include "policy/model/order.h"

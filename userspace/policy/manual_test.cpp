@@ -1,5 +1,5 @@
-// docs/reference/policy.md names every key of the language and no other, and each of its examples is a
-// policy.
+// Checks that docs/reference/policy.md lists exactly the keys of the language, and that its examples are
+// valid.
 #include "base/text.h"
 #include "policy/language/language.h"
 #include "policy/policy.h"
@@ -22,7 +22,7 @@ std::string page()
 	return {std::istreambuf_iterator<char>(file), {}};
 }
 
-// What stands between `open` and `close`, each time.
+// Returns each text between `open` and `close`.
 std::vector<std::string> pieces(std::string_view words, std::string_view open, std::string_view close)
 {
 	std::vector<std::string> out;

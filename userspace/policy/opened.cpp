@@ -69,13 +69,13 @@ std::vector<Warning> opened_by_audit(const model::Policy &policy, const Compiled
 	if (std::ranges::none_of(policy.source_groups, has_audited_deny))
 		return {};
 	const auto without = compile(without_audited_denies(policy));
-	if (!without) // larger than the policy itself: nothing can be said
+	if (!without) // it exceeds the limits, so nothing is reported
 		return {};
 	struct Opened {
 		std::vector<std::string> names;
 		model::Packet example;
 	};
-	std::map<std::string, Opened> opened; // by what opens
+	std::map<std::string, Opened> opened; // by the audited deny
 	for (const auto &[query, from, to] : disagree(compiled, *without, pair_limit_count).examples) {
 		// Two denies by name usually cover different names.
 		const bool denies = to.verdict != NW_VERDICT_forwarded_in_xdp &&

@@ -1,4 +1,4 @@
-// What becomes of DNS before any group of a policy is asked.
+// Defines how DNS packets are handled before any group of the policy is evaluated.
 #pragma once
 
 #include "base/ip.h"
@@ -8,7 +8,7 @@
 namespace neuwerk::policy {
 
 struct Resolvers {
-	std::vector<Address> own = {}, forwarded = {}; // port 53 is the proxy's; it passes
+	std::vector<Address> own = {}, forwarded = {}; // port 53 is proxied, or forwarded
 	bool closes_dns = false, closes_dot = false;
 	std::vector<Network> closed_doh = {};
 	bool checks_server_names = false;

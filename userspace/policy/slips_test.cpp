@@ -1,4 +1,4 @@
-// Slips of whoever writes a policy: none makes it wider, empty or another one in silence.
+// Checks that no mistake of an author silently widens, empties or changes a policy.
 #include "policy/policy.h"
 
 #include "base/text.h"
@@ -75,7 +75,7 @@ TEST_CASE("an unknown key is refused with its path, its line and the key that wa
 		       "did you mean default_policy? (line 1)"));
 }
 
-TEST_CASE("what is no part of the syntax is named")
+TEST_CASE("text that is not part of the syntax is reported")
 {
 	CHECK(contains(refusal("```yaml\ndefault_policy: deny\n```\n"), "this line is Markdown"));
 	CHECK(contains(refusal("default_policy:\u00a0deny\nsource_groups: []\n"),
@@ -95,7 +95,7 @@ TEST_CASE("a misspelt key explains the key that is missing")
 		       "E_JSON: source_groups[0].sources: missing"));
 }
 
-TEST_CASE("a rule cannot be switched off by a key that nobody reads")
+TEST_CASE("a rule cannot be switched off by an unknown key")
 {
 	CHECK(contains(refusal(with_rule("enabled: false, match: {proto: tcp}")),
 		       "delete it or comment it out"));
@@ -152,7 +152,7 @@ TEST_CASE("a selector that is there and empty is refused, as it would match ever
 	CHECK(refusal(with_match("")) == "accepted");
 }
 
-TEST_CASE("programs that always send every key are taken, and told which rules allow every destination")
+TEST_CASE("programs that always send every key are accepted, and warned which rules allow every destination")
 {
 	const std::string document =
 		R"({"default_policy": "deny", "source_groups": [{"id": "g", "mode": "enforce", "sources": {"ips": ["10.0.0.1"]},
@@ -164,7 +164,7 @@ TEST_CASE("programs that always send every key are taken, and told which rules a
 	CHECK(found[0] == "source_groups: an empty list of destinations allows every address: 'partner'");
 }
 
-TEST_CASE("what the appliance gives out can be written again, by hand too")
+TEST_CASE("an exported policy can be written back, by hand too")
 {
 	const auto accepted = policy::accept(with_match("proto: tcp, dst_ports: [443]"), Syntax::yaml, {});
 	REQUIRE(accepted);
@@ -172,7 +172,7 @@ TEST_CASE("what the appliance gives out can be written again, by hand too")
 	CHECK(refusal(*policy::to_yaml(accepted->stored)) == "accepted");
 }
 
-TEST_CASE("a document of somebody else is no policy")
+TEST_CASE("a document of another application is refused")
 {
 	CHECK(contains(refusal("apiVersion: v1\nkind: NetworkPolicy\nspec: {}"), "a Kubernetes object"));
 	CHECK(contains(refusal("version: 1\ndataplane: {snat: none}"), "the configuration of neuwerkd"));

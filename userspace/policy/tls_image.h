@@ -1,7 +1,7 @@
 // Writes and reads the part of a policy that the proxy needs beside the compiled tables.
 //
 // The image lies in the same bank as the tables, so both change with one swap. It is a policy document with
-// every group, but only the rules that have match.tls or deny. A rule's priority is its place in the group.
+// every group, but only the rules that have match.tls or deny. A rule's priority is its index in the group.
 #pragma once
 
 #include "base/result.h"

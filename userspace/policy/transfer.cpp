@@ -1,4 +1,4 @@
-// Compiled tables as bytes: a head, the nodes, the decisions. Names come from the document.
+// Serialises compiled tables as a header, the nodes and the decisions. Names come from the document.
 #include "policy/transfer.h"
 
 #include "abi/version.h"
@@ -34,8 +34,8 @@ std::vector<Item> take_items(std::string_view &bytes, std::size_t count)
 	return items;
 }
 
-// Releases that know one page of groups must not take the tables: they would judge names by a wrong group.
-// In the tables of a release without tunnels, `any` allows ESP and GRE, so these have a mark too.
+// Releases that know one page of groups must not take the tables: they would evaluate names with the wrong
+// group. In the tables of a release without tunnels, `any` allows ESP and GRE, so these have a mark too.
 std::string tail_for(std::size_t group_count, bool has_tunnels)
 {
 	return text(group_count > model::groups_per_page ? "pages" : "", has_tunnels ? "tunnels" : "");

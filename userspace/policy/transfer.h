@@ -1,4 +1,4 @@
-// Another door of policy/: a policy on its way from one machine to another.
+// Exports and imports compiled policies, for the transfer between nodes.
 #pragma once
 
 #include "policy/policy.h"
@@ -10,19 +10,19 @@
 
 namespace neuwerk::policy {
 
-// Tables mean the same wherever this text is the same.
+// Nodes with the same format string can use each other's tables.
 [[nodiscard]] std::string tables_format(const Surroundings &surroundings);
 [[nodiscard]] std::string export_tables(const CompiledPolicy &compiled);
-// `tables` are those of `policy`, from somebody who is trusted. Fails where they do not fit.
+// `tables` must be compiled from `policy` and come from a trusted source. Fails if they do not fit.
 [[nodiscard]] Result<CompiledPolicy> import_tables(const model::Policy &policy, std::string_view tables,
 						   Budget budget);
 
 struct Stripped {
-	std::string problem;           // why the rest is no valid policy from a person; empty if it is one
-	std::vector<std::string> keys; // that were there
+	std::string problem;           // why the rest is invalid as user input; empty if it is valid
+	std::vector<std::string> keys; // that were removed
 	std::string json;              // the rest; empty without `keys`
 };
-// Takes keys from the top of a document. One that cannot be read has none.
+// Removes top-level keys from a document. An unparsable document counts as having none.
 [[nodiscard]] Stripped strip(std::string_view document, Syntax syntax,
 			     std::span<const std::string_view> keys);
 

@@ -1,4 +1,4 @@
-// Asks the policy about one connection and its requests, and reports the answers.
+// Evaluates the policy for one connection and its requests, and reports the verdicts.
 #pragma once
 
 #include "proxy/peer.h"

@@ -1,4 +1,4 @@
-// Runs the tasks of one thread, and tells when its sockets are ready.
+// Runs the tasks of one thread, and reports when its sockets are ready.
 #pragma once
 
 #include "base/clock.h"

@@ -59,7 +59,7 @@ public:
 	}
 	// Sends a FIN after the queued bytes. With End::clean, TLS's close_notify precedes it.
 	void shut(End end);
-	// Returns whether it got further.
+	// Returns whether it has made progress.
 	bool flush();
 	[[nodiscard]] bool is_broken() const
 	{

@@ -15,7 +15,7 @@
 
 namespace neuwerk::proxy {
 
-class Session final : public Task, Transport, Judge {
+class Session final : public Task, Transport, RequestPolicy {
 public:
 	// Without a destination, the client has connected to the explicit port.
 	static void serve(Worker &worker, Fd client, const std::optional<Endpoint> &destination);
@@ -55,7 +55,7 @@ private:
 	[[nodiscard]] bool allows_any_upgrade(Exchange &exchange) override;
 	[[nodiscard]] bool answers_refusals() const override;
 
-	// The functions that return bool tell whether they got further.
+	// A bool result means that the function has made progress.
 	void start(Fd client, const std::optional<Endpoint> &destination);
 	void enter(Phase phase, std::optional<Duration> timeout = std::nullopt);
 	bool step();
@@ -68,7 +68,7 @@ private:
 	void close(bool is_orderly);
 
 	bool read_first_bytes();
-	bool relay_server_greeting();
+	bool relay_server_banner();
 	void watch_silence();
 	[[nodiscard]] bool allows_other();
 	void classify(inspection::Protocol protocol);
@@ -97,7 +97,7 @@ private:
 	Instant phase_since_, active_at_;
 	End ending_ = End::clean;
 	bool is_counted_ = false, is_explicit_ = false, is_relayed_ = false, is_run_posted_ = false;
-	bool is_watching_silence_ = false, hears_greeting_ = false, awaits_probe_ = false,
+	bool is_watching_silence_ = false, awaits_banner_ = false, awaits_probe_ = false,
 	     offers_tls13_ = false;
 	bool was_active_ = false;                            // since the last sweep
 	bool has_spoken_[2] = {};                            // in the bridge, by Side

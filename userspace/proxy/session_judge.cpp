@@ -77,9 +77,9 @@ bool Session::answers_refusals() const
 
 void Session::on_new_policy()
 {
-	if (phase_ == Phase::first_bytes && hears_greeting_ && !allows_other()) {
+	if (phase_ == Phase::first_bytes && awaits_banner_ && !allows_other()) {
 		// If the server has not spoken, nothing has passed, and the first bytes may still be allowed.
-		hears_greeting_ = false;
+		awaits_banner_ = false;
 		deadline_ = now() + head_timeout;
 		if (has_spoken_[server_side] && gate_.conclude(gate_.evaluate()))
 			reset();

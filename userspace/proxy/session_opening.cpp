@@ -37,7 +37,7 @@ bool Session::read_first_bytes()
 	} else {
 		if (!bytes.empty())
 			watch_silence();
-		return relay_server_greeting() || !bytes.empty();
+		return relay_server_banner() || !bytes.empty();
 	}
 	return true;
 }
@@ -61,7 +61,7 @@ void Session::on_silence()
 		return;
 	if (first_->bytes().empty()) {
 		deadline_.reset(); // Some clients only listen.
-		hears_greeting_ = true;
+		awaits_banner_ = true;
 		connect();
 	} else {
 		classify(inspection::Protocol::other);
@@ -69,9 +69,9 @@ void Session::on_silence()
 	run();
 }
 
-bool Session::relay_server_greeting()
+bool Session::relay_server_banner()
 {
-	if (!hears_greeting_ || client_.queued_bytes() >= queue_limit_bytes)
+	if (!awaits_banner_ || client_.queued_bytes() >= queue_limit_bytes)
 		return false;
 	const auto [bytes, end] = server_.read(worker_.read_space());
 	if (!bytes.empty() && gate_.conclude(gate_.evaluate())) {

@@ -34,7 +34,7 @@ constexpr std::string_view second_answer = "c00c 0021 0001 0000003c 000a 0014 00
 
 } // namespace
 
-TEST_CASE("an answer of DNS is read: ports, priorities, compressed names, aliases on the way")
+TEST_CASE("an SRV answer is parsed: ports, priorities, compressed names and aliases")
 {
 	const auto targets = read_service_answer(message_with("0002", text(first_answer, second_answer)));
 	REQUIRE(targets);

@@ -1,4 +1,4 @@
-// A database that is of no use any more gets out of the way.
+// Renames an unusable database, so that a new one can be created.
 #include "base/storage/storage.h"
 
 #include "base/files.h"
@@ -9,8 +9,8 @@
 
 namespace neuwerk::storage {
 
-// The database last: with its name still there, a crash in between is repeated, and no WAL is left for a new
-// one to take for its own.
+// The database file is renamed last. After a crash the renaming is therefore repeated, and a new database
+// never finds the old WAL.
 Result<std::string> set_aside(const std::string &path, std::int64_t now_ms)
 {
 	SystemFiles files;

@@ -34,7 +34,7 @@ private:
 };
 
 struct ClientHello {
-	Greeting greeting;
+	ParsedHello parsed;
 	// The records before this offset were read: those of a complete hello, or those that precede an
 	// incomplete second hello.
 	std::size_t end_bytes = 0;

@@ -26,23 +26,23 @@ TEST_CASE("a first hello ends with its record, and nothing may share that record
 {
 	const std::string hello = client_hello("a.test"), message = handshake(name_extension("a.test"));
 	const ClientHello read = read_first_hello(hello + "more");
-	CHECK(read.greeting.name == "a.test");
+	CHECK(read.parsed.name == "a.test");
 	CHECK(read.end_bytes == hello.size());
 	for (std::size_t size = 0; size < hello.size(); size++)
-		REQUIRE(read_first_hello(hello.substr(0, size)).greeting.kind == Greeting::Kind::incomplete);
-	CHECK(read_first_hello(record(message + message)).greeting.kind == Greeting::Kind::unreadable);
-	CHECK(read_first_hello(record("\1" + number(65 << 10, 3))).greeting.kind ==
-	      Greeting::Kind::unreadable);
-	CHECK(read_first_hello("GET / HTTP/1.1").greeting.is_other_protocol);
-	CHECK(!read_first_hello(record(handshake(""))).greeting.is_other_protocol);
+		REQUIRE(read_first_hello(hello.substr(0, size)).parsed.kind == ParsedHello::Kind::incomplete);
+	CHECK(read_first_hello(record(message + message)).parsed.kind == ParsedHello::Kind::unreadable);
+	CHECK(read_first_hello(record("\1" + number(65 << 10, 3))).parsed.kind ==
+	      ParsedHello::Kind::unreadable);
+	CHECK(read_first_hello("GET / HTTP/1.1").parsed.is_other_protocol);
+	CHECK(!read_first_hello(record(handshake(""))).parsed.is_other_protocol);
 }
 
 TEST_CASE("ChangeCipherSpec and early data may precede a second hello")
 {
 	const std::string skipped = record("\1", 20) + record("early", 23);
 	CHECK(read_second_hello(skipped + "\x17\3").end_bytes == skipped.size());
-	CHECK(read_second_hello(skipped + client_hello("b.test")).greeting.name == "b.test");
-	CHECK(read_second_hello("GET /").greeting.kind == Greeting::Kind::unreadable);
+	CHECK(read_second_hello(skipped + client_hello("b.test")).parsed.name == "b.test");
+	CHECK(read_second_hello("GET /").parsed.kind == ParsedHello::Kind::unreadable);
 }
 
 TEST_CASE("the server's flight shows a certificate only in a full TLS 1.2 handshake")

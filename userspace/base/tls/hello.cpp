@@ -1,4 +1,4 @@
-// RFC 8446 §5.1 (records), §4.1.2 (ClientHello), RFC 6066 §3 (server_name).
+// Parses TLS records (RFC 8446 §5.1), the ClientHello (§4.1.2) and its server_name (RFC 6066 §3).
 #include "base/tls/tls.h"
 
 #include "base/host_name.h"
@@ -11,13 +11,13 @@ namespace neuwerk::tls {
 
 namespace {
 
-using Kind = Greeting::Kind;
+using Kind = ParsedHello::Kind;
 
 constexpr unsigned first_record_type = 20, handshake_record = 22, last_record_type = 24, major_version = 3;
 constexpr unsigned client_hello = 1, server_name_extension = 0, host_name = 0;
 constexpr std::size_t version_and_random_bytes = 34;
 
-Greeting name_in(std::string_view extension)
+ParsedHello name_in(std::string_view extension)
 {
 	Reader list{Reader{extension}.vector(2)};
 	const bool is_host = list.number(1) == host_name;
@@ -26,11 +26,11 @@ Greeting name_in(std::string_view extension)
 	    colon != written.npos && written[colon] == ':')
 		written = written.substr(0, colon); // Some clients append the port.
 	const auto name = parse_host_name(written);
-	return is_host && list.rest.empty() && name ? Greeting{Kind::named, *name}
-						    : Greeting{Kind::unreadable};
+	return is_host && list.rest.empty() && name ? ParsedHello{Kind::named, *name}
+						    : ParsedHello{Kind::unreadable};
 }
 
-Greeting greeting_of(std::string_view handshake)
+ParsedHello parse_hello_body(std::string_view handshake)
 {
 	Reader message{handshake};
 	const auto type = message.number(1);
@@ -44,14 +44,15 @@ Greeting greeting_of(std::string_view handshake)
 	body.vector(2); // cipher suites
 	body.vector(1); // compression
 	Reader extensions{body.rest.empty() ? std::string_view() : body.vector(2)};
-	Greeting found{Kind::nameless};
+	ParsedHello found{Kind::nameless};
 	while (!extensions.rest.empty()) {
 		const auto kind = extensions.number(2);
 		const std::string_view content = extensions.vector(2);
 		if (kind == server_name_extension)
-			found = found.kind == Kind::nameless ? name_in(content) : Greeting{Kind::unreadable};
+			found = found.kind == Kind::nameless ? name_in(content)
+							     : ParsedHello{Kind::unreadable};
 	}
-	return body.is_cut || extensions.is_cut ? Greeting{Kind::unreadable} : found;
+	return body.is_cut || extensions.is_cut ? ParsedHello{Kind::unreadable} : found;
 }
 
 bool may_begin_record(Reader bytes)
@@ -110,7 +111,7 @@ ClientHello read_hello_records(std::string_view stream, bool is_second)
 		if (hello_bytes > Hello::limit_bytes || handshake.size() > hello_bytes)
 			return {{Kind::unreadable}};
 		if (handshake.size() == hello_bytes)
-			return {records.is_cut ? Greeting{Kind::unreadable} : greeting_of(handshake),
+			return {records.is_cut ? ParsedHello{Kind::unreadable} : parse_hello_body(handshake),
 				end_bytes};
 	}
 	const bool is_too_long = stream.size() - skipped_bytes > 2 * Hello::limit_bytes;
@@ -147,19 +148,19 @@ void Hello::add(std::uint64_t offset, std::string_view bytes)
 		whole_bytes_++;
 }
 
-Greeting Hello::concluded(Greeting read) const
+ParsedHello Hello::concluded(ParsedHello read) const
 {
 	if (is_contradicted_ || (read.kind == Kind::incomplete && whole_bytes_ == limit_bytes))
 		return {Kind::unreadable};
 	return read;
 }
 
-Greeting Hello::read_handshake() const
+ParsedHello Hello::read_handshake() const
 {
-	return concluded(greeting_of(std::string_view(bytes_).substr(0, whole_bytes_)));
+	return concluded(parse_hello_body(std::string_view(bytes_).substr(0, whole_bytes_)));
 }
 
-Greeting Hello::read_records() const
+ParsedHello Hello::read_records() const
 {
 	Reader records{std::string_view(bytes_).substr(0, whole_bytes_)};
 	if (const auto kind = other_protocol(records))
@@ -172,9 +173,9 @@ Greeting Hello::read_records() const
 		if (!is_interrupted)
 			handshake += records.vector(2);
 	}
-	const Greeting read = greeting_of(handshake);
+	const ParsedHello read = parse_hello_body(handshake);
 	const bool is_hidden = is_interrupted && read.kind == Kind::incomplete && whole_bytes_ > 1;
-	return concluded(is_hidden ? Greeting{Kind::unreadable} : read);
+	return concluded(is_hidden ? ParsedHello{Kind::unreadable} : read);
 }
 
 } // namespace neuwerk::tls

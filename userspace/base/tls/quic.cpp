@@ -1,5 +1,5 @@
-// Initial packets: RFC 9000 §17.2 and §19, RFC 9001 §5, RFC 9369 §3. Their keys follow from the connection
-// id.
+// Decrypts QUIC Initial packets (RFC 9000 §17.2 and §19, RFC 9001 §5, RFC 9369 §3). Their keys are derived
+// from the connection id.
 #include "base/tls/reader.h"
 #include "base/tls/tls.h"
 
@@ -96,7 +96,7 @@ std::optional<QuicPacket> take_quic_packet(std::string_view &datagram)
 	packet.is_version_2 = version == version_2;
 	packet.is_initial = (first >> 4 & 3) == (packet.is_version_2 ? 1 : 0);
 	packet.connection_id = reader.vector(1);
-	reader.vector(1); // of its source
+	reader.vector(1); // source connection id
 	if (packet.is_initial)
 		reader.bytes(reader.varint()); // token
 	const std::uint64_t length = reader.varint();

@@ -1,4 +1,4 @@
-// Numbers and runs of bytes off the front of a message. Past its end everything is 0 or empty.
+// Reads numbers and byte strings from the front of a message. Reads past its end return 0 or nothing.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +8,7 @@ namespace neuwerk::tls {
 
 struct Reader {
 	std::string_view rest;
-	bool is_cut = false; // something was asked for that is not there
+	bool is_cut = false; // a read went past the end
 
 	std::string_view bytes(std::uint64_t count)
 	{
@@ -24,7 +24,7 @@ struct Reader {
 			value = value << 8 | static_cast<std::uint8_t>(byte);
 		return value;
 	}
-	// RFC 8446 §3.4: behind its length.
+	// Reads a length-prefixed vector (RFC 8446 §3.4).
 	std::string_view vector(std::size_t length_size)
 	{
 		return bytes(number(length_size));

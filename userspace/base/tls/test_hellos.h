@@ -1,4 +1,4 @@
-// Hellos for tests, and Initial packets under the keys that RFC 9001 A.1 and RFC 9369 A.1 publish.
+// Builds ClientHellos for tests, and Initial packets with the keys of RFC 9001 A.1 and RFC 9369 A.1.
 #pragma once
 
 #include "base/text.h"
@@ -35,7 +35,7 @@ inline std::string name_extension(const std::string &name)
 	return number(0, 2) + sized(sized(number(0, 1) + sized(name, 2), 2), 2);
 }
 
-// Its extensions stand behind a key share that fills a packet.
+// The extensions follow a key share that fills a packet.
 inline std::string handshake(const std::string &extensions)
 {
 	const std::string key_share = number(51, 2) + sized(std::string(1300, 'k'), 2);
@@ -110,7 +110,7 @@ inline std::string initial(const std::string &frames, bool is_version_2 = false,
 	const std::string mask_key =
 		unhex(is_version_2 ? "45b95e15235d6f45a6b19cbcb0294ba9" : "9f50449e04a0e810283a1e9933adedd2");
 	std::string nonce = unhex(is_version_2 ? "91f73e2351d8fa91660e909f" : "fa044b2f42a3fd3b46fb255c");
-	nonce.back() ^= 2; // its number
+	nonce.back() ^= 2; // the packet number
 	const std::string header = unhex(is_version_2 ? "d36b3343cf" : "c300000001") + sized(id, 1) +
 				   number(0, 2) + number(0x4000 | (frames.size() + 20), 2) + number(2, 4);
 	std::string packet = header + encrypt(EVP_aes_128_gcm(), key, nonce, header, frames);

@@ -1,4 +1,4 @@
-// Front door of tls/: the server name in a ClientHello, from the bytes of TCP or the Initial packets of QUIC.
+// Extracts the server name of a ClientHello from a TCP stream or from QUIC Initial packets.
 #pragma once
 
 #include <cstddef>
@@ -10,29 +10,29 @@
 
 namespace neuwerk::tls {
 
-struct Greeting {
+struct ParsedHello {
 	enum class Kind {
 		incomplete,
 		nameless, // no TLS, or a ClientHello without a server name
 		named,
-		unreadable, // it begins as TLS does, and a server might make more of it than we do
+		unreadable, // starts like TLS but cannot be parsed; a server might still accept it
 	};
 	Kind kind;
 	std::string name = {};          // lower case, without a last dot; letters, digits, '-', '_' and '.'
 	bool is_other_protocol = false; // with `nameless`
 };
 
-// The first bytes of a stream, which come in any order.
+// Reassembles the first bytes of a stream, which arrive in any order.
 class Hello {
 public:
-	static constexpr std::size_t limit_bytes = 16 << 10; // what lies beyond is ignored
+	static constexpr std::size_t limit_bytes = 16 << 10; // later bytes are ignored
 
 	void add(std::uint64_t offset, std::string_view bytes);
-	[[nodiscard]] Greeting read_records() const;   // TCP
-	[[nodiscard]] Greeting read_handshake() const; // QUIC
+	[[nodiscard]] ParsedHello read_records() const;   // TCP
+	[[nodiscard]] ParsedHello read_handshake() const; // QUIC
 
 private:
-	[[nodiscard]] Greeting concluded(Greeting read) const;
+	[[nodiscard]] ParsedHello concluded(ParsedHello read) const;
 
 	std::string bytes_;
 	std::vector<bool> has_;
@@ -42,16 +42,16 @@ private:
 
 // One packet with a long header, of QUIC version 1 or 2.
 struct QuicPacket {
-	std::string_view bytes, connection_id; // that of its destination
+	std::string_view bytes, connection_id; // the destination connection id
 	std::size_t number_offset;
 	bool is_initial, is_version_2;
 };
-// Takes it off the front of a datagram; nullopt: there is none.
+// Consumes the first packet of a datagram. Returns nullopt if there is none.
 [[nodiscard]] std::optional<QuicPacket> take_quic_packet(std::string_view &datagram);
 
 // The frames of a client's Initial packet. `first_id` is the connection id of the first one that it sent.
 [[nodiscard]] std::optional<std::string> open_initial(const QuicPacket &packet, std::string_view first_id);
-// False: there is a frame that no Initial packet may have.
+// Returns false for a frame that is not allowed in an Initial packet.
 [[nodiscard]] bool add_crypto_frames(std::string_view frames, Hello &hello);
 
 } // namespace neuwerk::tls

@@ -1,4 +1,5 @@
-// The server name is found however the hello is cut, and what could hide it is not taken for "no name".
+// Checks that the server name is found however the hello is split, and that a hidden name does not count as
+// absent.
 #include "base/tls/tls.h"
 
 #include "base/tls/test_hellos.h"
@@ -7,11 +8,11 @@
 
 namespace neuwerk::tls::test {
 
-using Kind = Greeting::Kind;
+using Kind = ParsedHello::Kind;
 
 namespace {
 
-Greeting read_whole(const std::string &bytes)
+ParsedHello read_whole(const std::string &bytes)
 {
 	Hello hello;
 	hello.add(0, bytes);
@@ -65,7 +66,7 @@ TEST_CASE("a port after the server name is ignored")
 	CHECK(read_whole(record(handshake(name_extension("a.example:443")))).name == "a.example");
 }
 
-TEST_CASE("what a server might read otherwise is unreadable")
+TEST_CASE("a hello that a server might parse differently is unreadable")
 {
 	const std::string good = name_extension("a.example"), whole = handshake(good);
 	for (const std::string &bytes :

@@ -1,4 +1,5 @@
-// TCP and TLS to an HTTPS server. Its certificate is not looked at: it may be a proxy's, and guards nothing.
+// Connects to an HTTPS server. Its certificate is not verified, because it may be a proxy's and the tunnelled
+// protocol does the authentication.
 #include "base/files.h"
 #include "base/text.h"
 #include "base/websocket/pump.h"
@@ -45,7 +46,7 @@ public:
 	Tls tls;
 };
 
-// Whatever fails lets go of it, and so closes `inner`.
+// Any failure releases this object, which closes `inner`.
 struct Dialling : std::enable_shared_from_this<Dialling> {
 	Dialling(boost::asio::io_context &its_io, Fd its_inner) : io(its_io), inner(std::move(its_inner)) {}
 

@@ -1,4 +1,4 @@
-// The adapter of Beast's WebSocket: handshakes, and one read and one write at a time in each direction.
+// Wraps Beast's WebSocket. After the handshake, each direction has one read or write pending at a time.
 #include "base/websocket/pump.h"
 
 #include <boost/asio/local/stream_protocol.hpp>
@@ -16,7 +16,7 @@ using Failure = boost::system::error_code;
 
 constexpr std::size_t chunk_bytes = 16 << 10;
 
-// A Carrier as Beast wants its next layer.
+// Adapts a Carrier to Beast's next-layer interface.
 class Layer {
 public:
 	using executor_type = asio::io_context::executor_type;

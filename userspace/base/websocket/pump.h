@@ -1,4 +1,4 @@
-// The client's side of the WebSocket, once its carrier stands.
+// Starts the client side of a WebSocket on an established connection.
 #pragma once
 
 #include "base/websocket/tunnel.h"

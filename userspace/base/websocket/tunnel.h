@@ -1,5 +1,5 @@
-// Front door of tunnel/: the bytes of a local socket through a WebSocket (RFC 6455), both ways, until either
-// ends. It authenticates nobody: what runs inside does. Each call is for the thread of its io_context.
+// Tunnels a local socket through a WebSocket (RFC 6455) in both directions, until either side closes. The
+// tunnelled protocol must do the authentication. Call each function on the thread of its io_context.
 #pragma once
 
 #include "base/fd.h"
@@ -25,10 +25,10 @@ public:
 	virtual void close() = 0;
 };
 
-// Answers a request for an upgrade, whose line and header are `head`; 400 if it is none.
+// Answers an upgrade request, whose request line and headers are `head`. Any other request gets a 400.
 void accept(boost::asio::io_context &io, std::unique_ptr<Carrier> carrier, std::string_view head, Fd inner);
 
-// The near end of a tunnel to an HTTPS server, at once; it is closed if none comes about.
+// Returns the local end of a tunnel to an HTTPS server without waiting. It is closed if connecting fails.
 [[nodiscard]] Result<Fd> dial(boost::asio::io_context &io, const boost::asio::ip::tcp::endpoint &server,
 			      const std::string &host, const std::string &target);
 

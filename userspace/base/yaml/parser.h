@@ -14,7 +14,7 @@
 
 namespace neuwerk::yaml {
 
-// Distinct anchor names in one document. Whoever keeps the anchors enforces it.
+// Distinct anchor names in one document. The caller that stores the anchors enforces it.
 inline constexpr std::size_t anchor_limit_count = 250'000;
 
 // Keys, values and aliases as they are written. libyaml reads about four million of them in a second.

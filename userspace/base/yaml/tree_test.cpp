@@ -1,4 +1,4 @@
-// Tests the YAML that libyaml alone would refuse or misread, the places in messages, and the limits.
+// Tests the YAML that libyaml alone would refuse or misread, the positions in messages, and the limits.
 #include "base/yaml/tree.h"
 
 #include "base/text.h"

@@ -67,7 +67,7 @@ void UsageReport::read_slow_path(std::uint64_t now_ns)
 		const nw_source_usage slot = slow_path_->source[i];
 		const auto packets = static_cast<std::int32_t>(
 			slot.refused_packets - std::exchange(read_refusals_[i], slot.refused_packets));
-		if (packets > 0) // A lost update can set a counter back.
+		if (packets > 0) // A lost update can decrease a counter.
 			count_refusal(Resource::rate,
 				      {{.source = slot.address},
 				       slot.group == NW_PUNT_GROUP ? NW_NO_GROUP

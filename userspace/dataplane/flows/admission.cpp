@@ -17,7 +17,7 @@ namespace {
 constexpr std::uint64_t reserve_percent = 4, usable_percent_while_growing = 80;
 constexpr std::uint32_t sampled_entries = 32, sampled_ports = 16, scan_limit_entries = 16'384;
 constexpr std::uint64_t search_pause_ns = 1'000'000;
-constexpr std::uint32_t answer_grace_ms = 1000; // The answer to a younger flow may be on its way.
+constexpr std::uint32_t answer_grace_ms = 1000; // The reply to a younger flow may be in transit.
 
 FlowOwner owner_of(const nw_flow_line &flow, std::uint16_t group)
 {

@@ -1,5 +1,4 @@
-// How a flow begins: next hops for both directions, an external port, both lines, then the first packet
-// follows.
+// Opens a flow: finds both next hops and an external port, publishes both entries, and forwards the packet.
 #include "dataplane/flows/external_address.h"
 #include "dataplane/flows/flow_event.h"
 #include "dataplane/flows/flow_plan.h"
@@ -110,8 +109,8 @@ Outcome Tracker::open(Visit &visit, FlowTable::Found &flow, const FlowRule &rule
 	return {NW_UNDECIDED};
 }
 
-// Both directions must have somewhere to go before anything is remembered of the flow. This is also the
-// strict reverse path check (RFC 3704 §2.2): each host must be routed on its own side.
+// Both directions need a next hop before any state is stored. This is also the strict reverse path check (RFC
+// 3704 §2.2): each host must be routed on its own side.
 Outcome Tracker::choose_route(Visit &visit, const nw_flow_line &line, Route &route)
 {
 	const bool is_inbound = line.zone & NW_FLOW_INBOUND, is_hairpin = line.zone & NW_FLOW_HAIRPIN;
@@ -177,9 +176,9 @@ void Tracker::track(Pair pair, std::uint64_t now_ns)
 	active_flows_.store(active_flows_.load(std::memory_order_relaxed) + 1, std::memory_order_relaxed);
 }
 
-// Inbound first: it claims the external port, and nothing of the flow can leave before the outbound line is
-// there, so no answer finds the way back missing. A crash in between leaves a line without partner: adoption
-// buries it.
+// The inbound entry is published first, and claims the external port. No packet leaves before the outbound
+// entry exists, so every reply finds its entry. A crash in between leaves an unpaired entry, which adoption
+// deletes.
 std::optional<Tracker::Pair> Tracker::publish(const nw_flow_line &flow, const Route &route,
 					      std::uint64_t now_ns)
 {

@@ -1,4 +1,4 @@
-// How TCP connections end and make room: resets that nobody believes, ports that serve again.
+// Tests the end of TCP connections, including stray resets and the reuse of ports.
 #include "dataplane/flows/tracker.h"
 
 #include "dataplane/flows/test_world.h"
@@ -16,7 +16,7 @@ namespace {
 constexpr std::uint8_t syn = NW_SEEN_SYN, ack = NW_SEEN_ACK, fin = NW_SEEN_FIN | NW_SEEN_ACK,
 		       rst = NW_SEEN_RST;
 
-// One client's port and the port that stands for it outside.
+// One client port and its external port.
 struct Connection {
 	World *world = nullptr;
 	std::uint32_t host = client;
@@ -81,7 +81,8 @@ TEST_CASE("a stray RST leaves an idle connection four minutes, however short tcp
 		world.wait_s(238);
 		CHECK(world.live_lines() == 2);
 
-		// It was alive: a question and its answer, and it may rest as long as any other.
+		// Traffic in both directions shows that the connection is alive, and restores its idle
+		// timeout.
 		CHECK((from_client ? connection.receives(ack) : connection.sends(ack)));
 		world.wait_s(200);
 		CHECK((from_client ? connection.sends(ack) : connection.receives(ack)));
@@ -129,8 +130,7 @@ TEST_CASE("a client that uses its port again gets through at once, and past a se
 	CHECK(connection.outside == before);
 	CHECK(connection.closes(true));
 
-	// The server takes the SYN for an old one and says where it stands; the client resets that, and asks
-	// again.
+	// The server treats the SYN as old and sends an ACK. The client resets that, and repeats its SYN.
 	CHECK(connection.sends(syn));
 	CHECK(connection.receives(ack));
 	CHECK(connection.sends(rst));
@@ -183,7 +183,7 @@ TEST_CASE("90000 short connections of five clients to one server get a port each
 	CHECK(world.events.count(NW_EVENT_no_port) == 0);
 }
 
-TEST_CASE("without a port that anybody gives up the next flow is refused, and gets one that closes")
+TEST_CASE("a new flow is refused while no port can be reclaimed, and gets the next port that closes")
 {
 	World world(1 << 18);
 	std::vector<Connection> open;
@@ -197,7 +197,7 @@ TEST_CASE("without a port that anybody gives up the next flow is refused, and ge
 
 	Connection &ended = open[31000];
 	REQUIRE(ended.closes(false));
-	CHECK_FALSE(late.sends(syn)); // its last packet may still be on its way
+	CHECK_FALSE(late.sends(syn)); // its last packet may still be in transit
 	world.now_ns += 4 * second_ns;
 	int tries = 1;
 	while (!late.sends(syn) && tries < 300)

@@ -24,8 +24,8 @@ namespace neuwerk::dataplane {
 // Returns the port forward that the active policy has for a packet to an external address.
 [[nodiscard]] std::optional<FlowRule> forward_of(const DataplaneMemory &memory, const nw_tuple &tuple);
 
-// Returns who decides on a flow in the active policy, or nothing if only a TLS rule can. Any thread may call
-// this.
+// Returns the rule that decides on a flow in the active policy, or nothing if only a TLS rule can. Any thread
+// may call this.
 [[nodiscard]] std::optional<FlowRule> rule_of(const DataplaneMemory &memory, const nw_flow_line &flow);
 
 } // namespace neuwerk::dataplane

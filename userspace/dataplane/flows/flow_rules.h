@@ -1,4 +1,4 @@
-// Remembers which rule allowed each inspected flow, because its addresses and ports do not tell.
+// Remembers which rule allowed each inspected flow, because its addresses and ports do not determine it.
 #pragma once
 
 #include <cstdint>

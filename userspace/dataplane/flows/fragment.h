@@ -1,4 +1,4 @@
-// What the header of a fragment says, in IPv4 (RFC 791 §3.1) and in IPv6 (RFC 8200 §4.5).
+// Parses the fragment fields of IPv4 (RFC 791 §3.1) and IPv6 (RFC 8200 §4.5).
 #pragma once
 
 #include "base/ip.h"
@@ -12,7 +12,7 @@ namespace neuwerk::dataplane {
 struct DatagramId {
 	Address source, destination;
 	std::uint32_t identification_be = 0;
-	std::uint8_t protocol = 0; // IPv6 has none here: only its first fragment counts for that
+	std::uint8_t protocol = 0; // 0 for IPv6, where only the first fragment's protocol counts
 
 	bool operator==(const DatagramId &) const = default;
 };
@@ -23,7 +23,7 @@ struct Fragment {
 	bool is_last;
 };
 
-// None: a whole packet, or a frame that ends too soon.
+// Returns nothing for an unfragmented packet or a truncated frame.
 [[nodiscard]] std::optional<Fragment> fragment_in(std::span<const std::uint8_t> frame);
 
 } // namespace neuwerk::dataplane

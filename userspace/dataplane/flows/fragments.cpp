@@ -1,4 +1,4 @@
-// What is remembered of datagrams in pieces.
+// Keeps the ports and the received ranges of each fragmented datagram.
 #include "dataplane/flows/fragments.h"
 
 #include "path/checksum.h"
@@ -47,7 +47,7 @@ nw_verdict Fragments::complete(nw_packet &packet, std::uint64_t now_ns)
 	if (verdict == NW_UNDECIDED)
 		datagram.name(packet);
 	if (datagram.end != 0 && datagram.units == datagram.end)
-		datagram.protocol = 0; // all have come, and the identification may come again
+		datagram.protocol = 0; // complete, so the identification may be reused
 	return verdict;
 }
 
@@ -66,7 +66,7 @@ Fragments::Datagram &Fragments::place_of(const Fragment &fragment, const nw_pack
 
 bool Fragments::Datagram::is_over(std::uint64_t now_ns) const
 {
-	return protocol == 0 || now_ns - last_ns > (is_spoilt ? spoilt_ns : patience_ns);
+	return protocol == 0 || now_ns - last_ns > (is_invalid ? invalid_timeout_ns : timeout_ns);
 }
 
 bool Fragments::Datagram::is_of(const Fragment &fragment, const nw_packet &packet) const
@@ -83,8 +83,8 @@ void Fragments::Datagram::begin(const Fragment &fragment, const nw_packet &packe
 	protocol = packet.tuple.protocol;
 	icmp_type = packet.icmp_type;
 	icmp_code = packet.icmp_code;
-	is_spoilt = false;
-	end = units = piece_count = 0;
+	is_invalid = false;
+	end = units = fragment_count = 0;
 }
 
 bool Fragments::Datagram::begins_like(const nw_packet &packet) const
@@ -103,11 +103,11 @@ void Fragments::Datagram::name(nw_packet &packet) const
 	packet.tuple.destination_port_be = destination_port_be;
 }
 
-bool Fragments::Datagram::has_room_for(Piece piece, bool is_last) const
+bool Fragments::Datagram::is_consistent_with(Extent piece, bool is_last) const
 {
 	if (end != 0 && (is_last ? piece.end != end : piece.end >= end))
 		return false;
-	return std::ranges::none_of(std::span(pieces).first(piece_count), [&](const Piece &other) {
+	return std::ranges::none_of(std::span(pieces).first(fragment_count), [&](const Extent &other) {
 		const bool is_beyond_end = is_last && end == 0 && other.end >= piece.end;
 		const bool overlaps = other.begin < piece.end && piece.begin < other.end;
 		return is_beyond_end || (overlaps && other != piece);
@@ -117,21 +117,21 @@ bool Fragments::Datagram::has_room_for(Piece piece, bool is_last) const
 nw_verdict Fragments::Datagram::add(const Fragment &fragment, const nw_packet &packet, std::uint64_t now_ns)
 {
 	const auto first = static_cast<std::uint16_t>(fragment.offset_bytes / 8);
-	const Piece piece{first, static_cast<std::uint16_t>(first + (fragment.bytes + 7) / 8)};
+	const Extent piece{first, static_cast<std::uint16_t>(first + (fragment.bytes + 7) / 8)};
 	const bool is_last = fragment.is_last;
-	if (is_spoilt)
+	if (is_invalid)
 		return NW_VERDICT_dropped_fragment_overlap;
-	if (!has_room_for(piece, is_last) || (first == 0 && !begins_like(packet))) {
-		is_spoilt = true;
+	if (!is_consistent_with(piece, is_last) || (first == 0 && !begins_like(packet))) {
+		is_invalid = true;
 		last_ns = now_ns;
 		return NW_VERDICT_dropped_fragment_overlap;
 	}
-	const std::span known = std::span(pieces).first(piece_count);
+	const std::span known = std::span(pieces).first(fragment_count);
 	if (std::ranges::find(known, piece) != known.end())
 		return NW_UNDECIDED;
-	if (piece_count == piece_limit)
+	if (fragment_count == piece_limit)
 		return NW_VERDICT_dropped_fragment;
-	pieces[piece_count++] = piece;
+	pieces[fragment_count++] = piece;
 	units += piece.end - piece.begin;
 	end = is_last ? piece.end : end;
 	last_ns = now_ns;

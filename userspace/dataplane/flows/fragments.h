@@ -1,14 +1,13 @@
-// Datagrams in pieces (RFC 791 §3.2, RFC 8200 §4.5). A later fragment has no ports, so it gets those of its
-// first one and goes the way that this one went: what policy denies to one it denies to all.
+// Tracks fragmented datagrams (RFC 791 §3.2, RFC 8200 §4.5). A later fragment has no ports, so it gets those
+// of the first fragment, and therefore the same route and policy verdict.
 //
-//  1. nobody knows its first one (yet)                  dropped_fragment; poller/early_fragments.h may hold
-//  it
-//  2. it overlaps another one in part, or there are two ends or two beginnings: it and whatever comes after
-//     it of the datagram                                 dropped_fragment_overlap
-//  3. the same place once more: a duplicate, and passes as one of a whole packet would
+//  1. If the first fragment is unknown, the verdict is dropped_fragment. poller/early_fragments.h may hold
+//     the packet.
+//  2. A partial overlap, or a conflicting first or last fragment, gives dropped_fragment_overlap. So do all
+//     further fragments of that datagram.
+//  3. An exact duplicate passes, like a duplicate of an unfragmented packet.
 //
-// RFC 5722 asks that for IPv6, and its reason holds for IPv4: nobody sends overlapping fragments for a good
-// purpose.
+// RFC 5722 requires this for IPv6. It suits IPv4 too, because overlapping fragments have no legitimate use.
 #pragma once
 
 #include "abi/verdict.h"
@@ -25,62 +24,62 @@ namespace neuwerk::dataplane {
 
 class Fragments {
 public:
-	// Datagrams under way. They share places by sender, so that a flood of one sender costs itself and
-	// few others. Where no place is free, the datagram that was silent longest gives its own.
+	// Incomplete datagrams are grouped by sender, so a flood affects its sender and few others. In a full
+	// group, the datagram that has been idle longest is evicted.
 	static constexpr std::size_t sender_groups = 64, datagrams_per_group = 16;
-	// Of one datagram: 65,535 bytes over a link of 576 are 119.
+	// Per datagram. 65,535 bytes need 119 fragments at an MTU of 576.
 	static constexpr std::size_t piece_limit = 128;
-	// Since the last new piece. Senders send all at once, and identifications of a busy one come round in
-	// seconds (RFC 4963): who remembers longer mixes datagrams up.
-	static constexpr std::uint64_t patience_ns = 2'000'000'000;
+	// Counts from the last new fragment. Senders send all fragments at once, and a busy sender reuses an
+	// identification within seconds (RFC 4963), so a longer timeout would mix up datagrams.
+	static constexpr std::uint64_t timeout_ns = 2'000'000'000;
 	// As long as Linux waits for the rest of a datagram.
-	static constexpr std::uint64_t spoilt_ns = 30'000'000'000;
+	static constexpr std::uint64_t invalid_timeout_ns = 30'000'000'000;
 
 	// `seed` is a secret.
 	explicit Fragments(std::uint64_t seed = 0);
 
-	// What nw_parse called dropped_fragment. NW_UNDECIDED: the tuple is complete now, and the fragment
-	// goes the way of a whole packet.
+	// Takes a packet that nw_parse reported as dropped_fragment. NW_UNDECIDED means that its tuple is now
+	// complete, and that it is handled like an unfragmented packet.
 	[[nodiscard]] nw_verdict complete(nw_packet &packet, std::uint64_t now_ns);
 
-	// Two clients behind one address may send the same identification to one remote, which would put
-	// their pieces together (RFC 6864 §5.3). So a piece that was translated, or a packet that will be cut
-	// into some, gets one that tells its client apart. Once per packet.
+	// Rewrites the IP identification by client, in a translated fragment or a packet that will be
+	// fragmented. Otherwise two clients behind one address could use the same identification, and the
+	// remote would mix their fragments (RFC 6864 §5.3). Call it once per packet.
 	void keep_apart(nw_packet &packet) const;
 
 private:
-	struct Piece { // in units of 8 bytes, the end rounded up
+	struct Extent { // in units of 8 bytes, the end rounded up
 		std::uint16_t begin;
 		std::uint16_t end;
-		bool operator==(const Piece &) const = default;
+		bool operator==(const Extent &) const = default;
 	};
 	struct Datagram {
 		DatagramId id;
 		std::uint16_t zone;
 		std::uint16_t source_port_be;
 		std::uint16_t destination_port_be;
-		std::uint8_t protocol; // 0: this place is free
+		std::uint8_t protocol; // 0: this slot is free
 		std::uint8_t icmp_type;
 		std::uint8_t icmp_code;
-		bool is_spoilt;
-		std::uint16_t end;   // of the last piece, in units; 0: it has not come
-		std::uint16_t units; // that have come
-		std::uint16_t piece_count;
+		bool is_invalid;
+		std::uint16_t end;   // of the last fragment, in units; 0: not received yet
+		std::uint16_t units; // received so far
+		std::uint16_t fragment_count;
 		std::uint64_t last_ns;
-		std::array<Piece, piece_limit> pieces;
+		std::array<Extent, piece_limit> pieces;
 
 		[[nodiscard]] bool is_over(std::uint64_t now_ns) const;
 		[[nodiscard]] bool is_of(const Fragment &fragment, const nw_packet &packet) const;
 		void begin(const Fragment &fragment, const nw_packet &packet);
 		[[nodiscard]] bool begins_like(const nw_packet &packet) const;
-		// Whether a piece may stand beside those that have come.
-		[[nodiscard]] bool has_room_for(Piece piece, bool is_last) const;
+		// Returns whether a fragment is consistent with those received so far.
+		[[nodiscard]] bool is_consistent_with(Extent piece, bool is_last) const;
 		[[nodiscard]] nw_verdict add(const Fragment &fragment, const nw_packet &packet,
 					     std::uint64_t now_ns);
 		void name(nw_packet &packet) const;
 	};
 
-	// Where this fragment's datagram stands, or where it can begin.
+	// Returns the slot of this fragment's datagram, or a slot for a new one.
 	[[nodiscard]] Datagram &place_of(const Fragment &fragment, const nw_packet &packet,
 					 std::uint64_t now_ns);
 	[[nodiscard]] std::uint32_t mixed(const nw_address &address) const;

@@ -1,4 +1,4 @@
-// Datagrams in pieces: what passes is what was sent, and nothing that policy denies.
+// Checks that fragmented datagrams pass intact, and that no fragment of a denied one passes.
 #include "dataplane/flows/fragments.h"
 #include "dataplane/flows/test_world.h"
 
@@ -21,7 +21,7 @@ using namespace neuwerk::dataplane::test;
 using Bytes = std::vector<std::uint8_t>;
 
 // Bytes [begin, end) behind the IP header of a whole frame, as a fragment of its own.
-Bytes piece_of(const Bytes &whole, std::uint16_t identification, std::size_t begin, std::size_t end)
+Bytes fragment_of(const Bytes &whole, std::uint16_t identification, std::size_t begin, std::size_t end)
 {
 	constexpr std::size_t headers = NW_ETHERNET_BYTES + NW_IPV4_MIN_BYTES;
 	Bytes piece(whole.begin(), whole.begin() + headers);
@@ -54,14 +54,14 @@ struct Sender {
 
 	std::string send(std::size_t begin, std::size_t end)
 	{
-		Bytes piece = piece_of(whole, identification, begin, end);
+		Bytes piece = fragment_of(whole, identification, begin, end);
 		return name_of(world.arrive(piece, inside_port).verdict);
 	}
 };
 
 } // namespace
 
-TEST_CASE("the pieces of a datagram go the way of its first one")
+TEST_CASE("the fragments of a datagram are handled like its first fragment")
 {
 	Sender sender;
 	CHECK(sender.send(0, 1480) == "forwarded");
@@ -72,18 +72,18 @@ TEST_CASE("the pieces of a datagram go the way of its first one")
 		      "it was complete, so this belongs to another one");
 }
 
-TEST_CASE("a later piece without a first one is unmatched, and so it is after two seconds of silence")
+TEST_CASE("a later fragment without a first one is unmatched, and so it is after two seconds of silence")
 {
 	Sender sender;
 	CHECK(sender.send(1480, 2960) == "unmatched");
 	CHECK(sender.send(0, 1480) == "forwarded");
-	sender.world.now_ns += Fragments::patience_ns;
+	sender.world.now_ns += Fragments::timeout_ns;
 	CHECK(sender.send(1480, 2960) == "forwarded");
-	sender.world.now_ns += Fragments::patience_ns + 1;
+	sender.world.now_ns += Fragments::timeout_ns + 1;
 	CHECK(sender.send(2960, 4000) == "unmatched");
 }
 
-TEST_CASE("a duplicate passes and spoils nothing")
+TEST_CASE("a duplicate fragment passes and does not invalidate its datagram")
 {
 	Sender sender;
 	for (int i = 0; i < 2; i++) {
@@ -104,7 +104,7 @@ TEST_CASE("an identification may come again as soon as its datagram is complete"
 	CHECK(sender.world.live_lines() == 4);
 }
 
-TEST_CASE("pieces that contradict each other take their datagram with them")
+TEST_CASE("conflicting fragments invalidate their datagram")
 {
 	const struct {
 		const char *what;
@@ -124,12 +124,12 @@ TEST_CASE("pieces that contradict each other take their datagram with them")
 		CHECK(sender.send(row.begin, row.end) == "overlap");
 		CHECK(sender.send(1480, 2000) == "overlap");
 		CHECK(sender.send(0, 1480) == "overlap");
-		sender.world.now_ns += Fragments::spoilt_ns + 1;
+		sender.world.now_ns += Fragments::invalid_timeout_ns + 1;
 		CHECK(sender.send(0, 1480) == "forwarded");
 	}
 }
 
-TEST_CASE("two ends contradict each other, and so does a piece behind the end")
+TEST_CASE("two last fragments conflict, and so does a fragment beyond the end")
 {
 	for (const std::size_t size : {3000, 5000}) {
 		Sender sender;
@@ -141,7 +141,7 @@ TEST_CASE("two ends contradict each other, and so does a piece behind the end")
 	}
 }
 
-TEST_CASE("a second beginning with another port is no way around policy")
+TEST_CASE("a second first fragment with another port does not bypass the policy")
 {
 	Sender sender;
 	CHECK(sender.send(0, 1480) == "forwarded");
@@ -150,7 +150,7 @@ TEST_CASE("a second beginning with another port is no way around policy")
 	CHECK(sender.send(1480, 4000) == "overlap");
 }
 
-TEST_CASE("what policy denies to the first piece it denies to the others")
+TEST_CASE("a policy denial of the first fragment applies to the others")
 {
 	for (const std::uint8_t protocol : {NW_PROTOCOL_UDP, NW_PROTOCOL_TCP, NW_PROTOCOL_ICMP}) {
 		Sender sender;
@@ -163,7 +163,7 @@ TEST_CASE("what policy denies to the first piece it denies to the others")
 	}
 }
 
-TEST_CASE("a piece that is none has no place")
+TEST_CASE("a malformed fragment is not tracked")
 {
 	Sender sender;
 	CHECK(sender.send(0, 1479) == "malformed");
@@ -177,7 +177,7 @@ TEST_CASE("a flood of one sender costs another one nothing")
 {
 	Sender sender;
 	Fragments fragments(1);
-	const auto meet = [&](Bytes piece) {
+	const auto handle = [&](Bytes piece) {
 		nw_packet packet;
 		REQUIRE(nw_parse({piece.data(), piece.data() + piece.size()},
 				 sender.world.config->port[0].mac, 0,
@@ -185,17 +185,17 @@ TEST_CASE("a flood of one sender costs another one nothing")
 		return fragments.complete(packet, sender.world.now_ns);
 	};
 	const Bytes flood = bytes_of({.source = client + 1, .payload_bytes = 3992});
-	CHECK(meet(piece_of(sender.whole, 7, 0, 1480)) == NW_UNDECIDED);
+	CHECK(handle(fragment_of(sender.whole, 7, 0, 1480)) == NW_UNDECIDED);
 	for (int i = 0; i < 100'000; i++)
-		CHECK(meet(piece_of(flood, static_cast<std::uint16_t>(i), 0, 1480)) == NW_UNDECIDED);
-	CHECK(meet(piece_of(sender.whole, 7, 1480, 4000)) == NW_UNDECIDED);
+		CHECK(handle(fragment_of(flood, static_cast<std::uint16_t>(i), 0, 1480)) == NW_UNDECIDED);
+	CHECK(handle(fragment_of(sender.whole, 7, 1480, 4000)) == NW_UNDECIDED);
 	// Of the flood itself the newest are known.
-	CHECK(meet(piece_of(flood, static_cast<std::uint16_t>(99'999), 1480, 4000)) == NW_UNDECIDED);
-	CHECK(meet(piece_of(flood, static_cast<std::uint16_t>(99'900), 1480, 4000)) ==
+	CHECK(handle(fragment_of(flood, static_cast<std::uint16_t>(99'999), 1480, 4000)) == NW_UNDECIDED);
+	CHECK(handle(fragment_of(flood, static_cast<std::uint16_t>(99'900), 1480, 4000)) ==
 	      NW_VERDICT_dropped_fragment);
 }
 
-TEST_CASE("more pieces than a datagram can have are not remembered")
+TEST_CASE("more fragments than a datagram can have are not remembered")
 {
 	Sender sender;
 	std::size_t passed = 0;
@@ -208,7 +208,7 @@ TEST_CASE("two clients that send one identification to one remote stay apart")
 {
 	Fragments fragments(0x1234567890abcdef);
 	const auto leave_as = [&](std::uint32_t source, std::size_t begin, std::size_t end) {
-		Bytes piece = piece_of(bytes_of({.source = source, .payload_bytes = 3992}), 7, begin, end);
+		Bytes piece = fragment_of(bytes_of({.source = source, .payload_bytes = 3992}), 7, begin, end);
 		nw_packet packet;
 		World world;
 		REQUIRE(nw_parse({piece.data(), piece.data() + piece.size()}, world.config->port[0].mac, 0,

@@ -1,4 +1,4 @@
-// Segments and Initial packets, put together by flow.
+// Reassembles TCP segments and QUIC Initial packets for each flow.
 #include "dataplane/flows/greetings.h"
 
 #include "path/grant.h"
@@ -9,7 +9,7 @@ namespace neuwerk::dataplane {
 
 namespace {
 
-using Kind = tls::Greeting::Kind;
+using Kind = tls::ParsedHello::Kind;
 
 bool is_fragment(const nw_packet &packet)
 {
@@ -30,7 +30,7 @@ std::string_view payload_of(const nw_packet &packet)
 
 } // namespace
 
-std::optional<tls::Greeting> Greetings::read(std::uint32_t line, const nw_packet &packet)
+std::optional<tls::ParsedHello> Greetings::read(std::uint32_t line, const nw_packet &packet)
 {
 	if (packet.tcp)
 		return read_segment(line, packet);
@@ -38,20 +38,20 @@ std::optional<tls::Greeting> Greetings::read(std::uint32_t line, const nw_packet
 		return {{Kind::incomplete}};
 	std::string_view datagram = payload_of(packet);
 	if (is_fragment(packet)) { // RFC 9000 §14 forbids it
-		const bool may_greet = datagram.empty() || datagram[0] & NW_QUIC_LONG_HEADER;
-		return {{may_greet ? Kind::unreadable : Kind::incomplete}};
+		const bool may_carry_hello = datagram.empty() || datagram[0] & NW_QUIC_LONG_HEADER;
+		return {{may_carry_hello ? Kind::unreadable : Kind::incomplete}};
 	}
-	tls::Greeting found{Kind::incomplete};
+	tls::ParsedHello found{Kind::incomplete};
 	while (const auto quic = tls::take_quic_packet(datagram))
 		if (auto read =
-			    quic->is_initial ? read_initial(line, *quic) : tls::Greeting{Kind::incomplete};
+			    quic->is_initial ? read_initial(line, *quic) : tls::ParsedHello{Kind::incomplete};
 		    read.kind != Kind::incomplete)
 			found = found.kind == Kind::incomplete ? std::move(read)
-							       : tls::Greeting{Kind::unreadable};
+							       : tls::ParsedHello{Kind::unreadable};
 	return found;
 }
 
-std::optional<tls::Greeting> Greetings::read_segment(std::uint32_t line, const nw_packet &packet)
+std::optional<tls::ParsedHello> Greetings::read_segment(std::uint32_t line, const nw_packet &packet)
 {
 	const bool is_syn = packet.tcp_flags & NW_SEEN_SYN;
 	const std::uint32_t sequence = NW_HOST32(packet.tcp->sequence_be) + is_syn;
@@ -77,12 +77,12 @@ std::optional<tls::Greeting> Greetings::read_segment(std::uint32_t line, const n
 }
 
 // Once the server has answered, packets carry its connection id and still have the keys of the first one.
-tls::Greeting Greetings::read_initial(std::uint32_t line, const tls::QuicPacket &packet)
+tls::ParsedHello Greetings::read_initial(std::uint32_t line, const tls::QuicPacket &packet)
 {
 	Flow &flow = flows_[line];
 	if (flow.is_unreadable)
 		return {Kind::unreadable};
-	if (packet.connection_id == flow.greeted_id)
+	if (packet.connection_id == flow.last_read_id)
 		return {Kind::incomplete};
 	std::optional<std::string> frames;
 	const auto known = std::ranges::find_if(flow.partials, [&](Partials::iterator each) {
@@ -94,11 +94,11 @@ tls::Greeting Greetings::read_initial(std::uint32_t line, const tls::QuicPacket 
 	if (!frames)
 		return {Kind::incomplete};
 	const auto partial = is_new ? begin_partial(line, packet.connection_id) : *known;
-	tls::Greeting read = tls::add_crypto_frames(*frames, partial->hello) && !flow.is_unreadable
-				     ? partial->hello.read_handshake()
-				     : tls::Greeting{Kind::unreadable};
+	tls::ParsedHello read = tls::add_crypto_frames(*frames, partial->hello) && !flow.is_unreadable
+					? partial->hello.read_handshake()
+					: tls::ParsedHello{Kind::unreadable};
 	if (read.kind != Kind::incomplete) {
-		flow.greeted_id = partial->connection_id;
+		flow.last_read_id = partial->connection_id;
 		end_partial(partial);
 	}
 	return read;

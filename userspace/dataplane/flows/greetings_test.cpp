@@ -1,4 +1,4 @@
-// Hellos of many flows at once: bounded, and never lost without the flow knowing it.
+// Tests the reassembly of many concurrent hellos. Memory is bounded, and an eviction is recorded in its flow.
 #include "dataplane/flows/greetings.h"
 
 #include "dataplane/flows/test_world.h"
@@ -10,7 +10,7 @@ namespace neuwerk::dataplane::test {
 
 namespace {
 
-using GreetingKind = tls::Greeting::Kind;
+using HelloKind = tls::ParsedHello::Kind;
 namespace hellos = tls::test;
 
 // "incomplete", "unreadable", "nameless", "later", or the name. Without a sequence number it is UDP.
@@ -27,9 +27,9 @@ std::string greet(Greetings &greetings, std::uint32_t line, const std::string &p
 		packet.tcp->sequence_be = NW_BE32(*sequence);
 	const auto read = greetings.read(line, packet);
 	constexpr const char *kinds[] = {"incomplete", "nameless", "", "unreadable"};
-	return !read                               ? "later"
-	       : read->kind == GreetingKind::named ? read->name
-						   : kinds[static_cast<int>(read->kind)];
+	return !read                            ? "later"
+	       : read->kind == HelloKind::named ? read->name
+						: kinds[static_cast<int>(read->kind)];
 }
 
 std::string whole_hello()
@@ -39,7 +39,7 @@ std::string whole_hello()
 
 } // namespace
 
-TEST_CASE("segments are put together across the end of the sequence numbers, anew after each SYN")
+TEST_CASE("segments are reassembled across a sequence number wrap, and each SYN restarts the reassembly")
 {
 	const std::string bytes = hellos::record(whole_hello());
 	Greetings greetings;
@@ -54,7 +54,7 @@ TEST_CASE("segments are put together across the end of the sequence numbers, ane
 	CHECK(greet(greetings, 3, bytes, 5, NW_SEEN_SYN) == "a.example");
 }
 
-TEST_CASE("a flow whose half hello had to give way is unreadable, not nameless")
+TEST_CASE("a flow whose partial hello was evicted is unreadable, not nameless")
 {
 	const std::string bytes = hellos::record(whole_hello());
 	Greetings greetings;

@@ -1,13 +1,14 @@
-// The table doubles under traffic.
+// Doubles the flow table while it carries traffic.
 //
-//  1. flow_bits_wanted   the poller asks, when the table begins to fill
-//  2. flow_bits_made     neuwerkd has added the segments
-//  3. flows_move, then the doubled mask: searches ask both places, new lines go to the new one
-//  4. half of the lines move, some in each round: published there, then buried here
-//  5. flows_move ends
+//  1. The poller sets flow_bits_wanted when the table begins to fill.
+//  2. neuwerkd adds the segments and sets flow_bits_made.
+//  3. The poller sets flows_move and then doubles the mask. Searches read the old and the new slot, and new
+//     entries go to the new one.
+//  4. Half of the entries move, some in each round. Each is published in its new slot and then deleted.
+//  5. The poller clears flows_move.
 //
-// A poller that takes over in between goes on at 3 or 4; of a line that stands twice it keeps the new one.
-// What XDP notes in a line between its copy and its burial is lost: the count and the flags of a packet.
+// A restarted poller resumes at step 3 or 4, and keeps the new copy of a duplicated entry. If XDP updates an
+// entry between the copy and the deletion, the count and the flags of that packet are lost.
 #include "dataplane/flows/tracker.h"
 
 #include "path/flow.h"
@@ -18,8 +19,8 @@ namespace neuwerk::dataplane {
 
 namespace {
 
-constexpr std::uint32_t lines_per_round = 2048, lines_per_burst = 64;
-// Before the first line moves and behind the last: for searches that are under way.
+constexpr std::uint32_t entries_per_round = 2048, entries_per_burst = 64;
+// Lets running searches finish, before the first entry moves and after the last.
 constexpr std::uint64_t pause_ns = 20'000'000;
 constexpr std::uint64_t retry_ns = 10'000'000'000;
 
@@ -74,8 +75,9 @@ void Tracker::move_lines(std::uint64_t now_ns)
 		growth_ = {};
 		return;
 	}
-	for (const std::uint32_t stop = std::min(end, growth_.next + lines_per_round); growth_.next < stop;) {
-		std::array<std::uint32_t, lines_per_burst> moving;
+	for (const std::uint32_t stop = std::min(end, growth_.next + entries_per_round);
+	     growth_.next < stop;) {
+		std::array<std::uint32_t, entries_per_burst> moving;
 		std::size_t count = 0;
 		for (; growth_.next < stop && count < moving.size(); growth_.next++) {
 			const auto line = table_.read(growth_.next);
@@ -96,14 +98,15 @@ void Tracker::move_lines(std::uint64_t now_ns)
 		growth_.due_ns = now_ns + pause_ns;
 }
 
-// A line that nobody finds where it is stays there, until its flow is ended: the SNAT address has changed.
+// After a change of the SNAT address, lookups may no longer find an entry. It stays in its slot until its
+// flow ends.
 bool Tracker::move(std::uint32_t index, std::uint64_t now_ns)
 {
 	auto line = table_.read(index);
 	const auto found = line ? table_.find(table_.tuple_of(*line)) : std::nullopt;
 	if (!found || found->index != index)
 		return true;
-	line = table_.read(index); // as late as can be
+	line = table_.read(index); // as late as possible
 	const auto place = line ? table_.publish(*line, now_ns) : std::nullopt;
 	if (!place)
 		return false;

@@ -1,4 +1,4 @@
-// The table doubles while flows begin, send and end.
+// Tests the doubling of the flow table while flows begin, send and end.
 #include "dataplane/flows/test_world.h"
 
 #include <doctest/doctest.h>
@@ -10,12 +10,12 @@ using namespace neuwerk::dataplane::test;
 
 namespace {
 
-constexpr std::uint32_t first_lines = 1024, most_lines = 16384;
+constexpr std::uint32_t initial_entries = 1024, max_entries = 16384;
 
 struct Growing : World {
-	Growing() : World(most_lines)
+	Growing() : World(max_entries)
 	{
-		config->flow_line_mask = first_lines - 1;
+		config->flow_line_mask = initial_entries - 1;
 		config->flow_bits_made = 10;
 		restart();
 	}
@@ -80,7 +80,7 @@ TEST_CASE("no flow notices that the table doubles, and each ends in time with al
 		REQUIRE(world.working_flows() == world.flow_count);
 		sent += world.flow_count;
 	}
-	CHECK(world.tracker->table().size() == most_lines);
+	CHECK(world.tracker->table().size() == max_entries);
 	CHECK(turns_with_moves > 12);
 	world.wait_s(280);
 	CHECK(world.live_lines() == 2 * world.flow_count);
@@ -105,27 +105,27 @@ TEST_CASE("runs around the end of a crowded table survive its doubling")
 		world.wait_s(1);
 		world.turn();
 		world.wait_s(1);
-		REQUIRE(world.tracker->table().size() == 2 * first_lines);
+		REQUIRE(world.tracker->table().size() == 2 * initial_entries);
 		REQUIRE(world.config->flows_move == 0);
 		REQUIRE(world.working_flows() == world.flow_count);
 	}
 }
 
-TEST_CASE("a poller that takes over while lines move keeps every flow once")
+TEST_CASE("a poller that takes over while entries move keeps every flow once")
 {
 	Growing world;
-	world.config->flow_line_mask = most_lines / 2 - 1;
+	world.config->flow_line_mask = max_entries / 2 - 1;
 	world.restart();
 	world.begin_flows(2100);
 	while (std::cmp_equal(world.used_lines(), 2 * world.flow_count))
 		world.turn();
 	REQUIRE(world.config->flows_move == 1);
-	// Its predecessor died between the publication and the burial of one.
+	// The previous poller died between publishing a moved entry and deleting its old copy.
 	FlowTable table(world.lines, *world.config, 1);
-	for (std::uint32_t index = most_lines / 4; std::cmp_equal(world.live_lines(), 2 * world.flow_count);
+	for (std::uint32_t index = max_entries / 4; std::cmp_equal(world.live_lines(), 2 * world.flow_count);
 	     index++)
 		if (const auto line = table.read(index);
-		    line && table.home_of(table.tuple_of(*line)) >= most_lines / 2)
+		    line && table.home_of(table.tuple_of(*line)) >= max_entries / 2)
 			REQUIRE(table.publish(*line, world.now_ns));
 	world.restart();
 	CHECK(world.tracker->status().adopted_flows == world.flow_count);
@@ -135,7 +135,7 @@ TEST_CASE("a poller that takes over while lines move keeps every flow once")
 	CHECK(world.working_flows() == world.flow_count);
 }
 
-TEST_CASE("the table stays as it is while it is not made, or cannot be mapped")
+TEST_CASE("the table keeps its size while new segments are missing or cannot be mapped")
 {
 	Growing world;
 	world.begin_flows(255);
@@ -147,13 +147,13 @@ TEST_CASE("the table stays as it is while it is not made, or cannot be mapped")
 	world.can_map = false;
 	world.turn();
 	world.wait_s(1);
-	CHECK(world.tracker->table().size() == first_lines);
+	CHECK(world.tracker->table().size() == initial_entries);
 	world.can_map = true;
 	world.wait_s(11);
-	CHECK(world.tracker->table().size() == 2 * first_lines);
+	CHECK(world.tracker->table().size() == 2 * initial_entries);
 }
 
-TEST_CASE("totals beyond the counters of a line move with it")
+TEST_CASE("totals beyond the counters of an entry move with it")
 {
 	FlowNotes notes(4, 8);
 	constexpr std::uint64_t gib = 1ull << 30, packet = 1ull << NW_TRAFFIC_BYTES_BITS;

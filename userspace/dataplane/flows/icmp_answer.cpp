@@ -1,4 +1,4 @@
-// When a sender is told, and the frame that tells it.
+// Decides when to send an ICMP error, and writes its frame.
 #include "dataplane/flows/icmp_answer.h"
 
 #include "dataplane/flows/inspection.h"
@@ -12,7 +12,7 @@ namespace neuwerk::dataplane {
 
 namespace {
 
-// As many as help anybody; a flood of packets that end here is not answered with another one.
+// The rate limit keeps a flood of dropped packets from causing a flood of errors.
 constexpr std::uint32_t answer_interval_ns = 1'000'000, answer_burst_ns = 200'000'000;
 
 constexpr std::uint8_t port_unreachable = 3, fragmentation_needed = 4, prohibited = 13;
@@ -74,8 +74,8 @@ void write_ipv6_answer(std::span<std::uint8_t> datagram, nw_wire_icmp icmp, cons
 	std::memcpy(ip.destination, &datagram[ipv6_header_bytes + offsetof(nw_wire_ipv6, source)],
 		    sizeof(ip.destination));
 	std::memcpy(datagram.data(), &ip, sizeof(ip));
-	// The pseudo header: its addresses stand right before the message, and the field holds the rest for
-	// now.
+	// The addresses of the pseudo header directly precede the message. The field temporarily holds the
+	// rest.
 	icmp.checksum_be = nw_fold(ip.payload_bytes_be + NW_BE16(NW_PROTOCOL_ICMPV6));
 	std::memcpy(&datagram[NW_IPV6_BYTES], &icmp, sizeof(icmp));
 	const std::span covered = datagram.subspan(offsetof(nw_wire_ipv6, source));
@@ -85,8 +85,8 @@ void write_ipv6_answer(std::span<std::uint8_t> datagram, nw_wire_icmp icmp, cons
 
 } // namespace
 
-// RFC 1812 §4.3.2.7: never about an ICMP error, a later fragment or what went to a group. nw_parse has let
-// none of the last pass, and the kernel names no source towards a group.
+// No error is sent for an ICMP error, a later fragment or a multicast (RFC 1812 §4.3.2.7). nw_parse has
+// already rejected multicasts, and the kernel selects no source address towards a group.
 IcmpError Tracker::answer_to(Visit &visit, nw_verdict verdict)
 {
 	const nw_packet &packet = visit.passage.packet;
@@ -112,7 +112,7 @@ IcmpError Tracker::answer_to(Visit &visit, nw_verdict verdict)
 	const Address destination = model::from_abi(packet.tuple.destination);
 	error.source = next_hops_.source_towards(model::from_abi(packet.tuple.source));
 	if (verdict == NW_VERDICT_dropped_own_address && !error.source.is_unspecified())
-		error.source = destination; // who was asked answers, as any host does
+		error.source = destination; // a host replies from the address that was contacted
 	if (verdict == NW_VERDICT_dropped_too_big)
 		error.mtu_bytes =
 			bytes_towards(visit.next_hop ? visit.next_hop : next_hops_.resolve(destination));
@@ -121,7 +121,7 @@ IcmpError Tracker::answer_to(Visit &visit, nw_verdict verdict)
 	return is_complete ? error : IcmpError{};
 }
 
-// A port that has both sides says nothing; policy knows who is a client.
+// On a port that serves both sides, the policy determines whether the source is a client.
 bool Tracker::comes_from_inside(Visit &visit)
 {
 	nw_passage passage = visit.passage;

@@ -1,5 +1,4 @@
-// ICMP errors of our own: what the sender of a packet is told that ends here (RFC 792, RFC 1812 §4.3, RFC
-// 4443).
+// Builds the ICMP errors that this node sends for dropped packets (RFC 792, RFC 1812 §4.3, RFC 4443).
 #pragma once
 
 #include "base/ip.h"
@@ -11,16 +10,17 @@
 namespace neuwerk::dataplane {
 
 struct IcmpError {
-	std::uint8_t type = 0; // 0: the sender is told nothing
+	std::uint8_t type = 0; // 0: no error is sent
 	std::uint8_t code = 0;
 	std::uint16_t mtu_bytes = 0; // with "fragmentation needed"
-	Address source = {};         // who says it
+	Address source = {};         // of the error
 };
 
-// How long the frame becomes that answers `frame`.
+// Returns the length of the error frame for `frame`.
 [[nodiscard]] std::size_t answer_bytes(std::span<const std::uint8_t> frame);
 
-// Turns a frame, made answer_bytes() long, into the error about itself, back to the neighbour that sent it.
+// Rewrites a frame into its ICMP error, addressed to the neighbour that sent it. The caller first resizes the
+// frame to answer_bytes().
 void write_answer(std::span<std::uint8_t> frame, const IcmpError &error);
 
 } // namespace neuwerk::dataplane

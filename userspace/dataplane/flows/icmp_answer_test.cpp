@@ -1,4 +1,4 @@
-// Who is told that a packet ended here, and what.
+// Tests which dropped packets get an ICMP error, and the content of that error.
 #include "dataplane/flows/icmp_answer.h"
 
 #include "dataplane/flows/icmp_test_frames.h"
@@ -46,7 +46,7 @@ struct Gate {
 
 } // namespace
 
-TEST_CASE("a sender learns where its packet ended, from the address that it knows us by")
+TEST_CASE("the sender of a dropped packet gets an ICMP error from the local address that faces it")
 {
 	const struct {
 		const char *what;
@@ -124,7 +124,7 @@ TEST_CASE("a packet of a known flow is answered like a first one, in both direct
 	CHECK(outcome.answer.source == ipv4(external));
 }
 
-TEST_CASE("nobody is told about an error, a later fragment, a stranger's probe or what policy denied")
+TEST_CASE("no ICMP error is sent for an error, a later fragment, an outside probe or a policy denial")
 {
 	const auto answer = [](Gate &gate, Bytes frame, std::uint8_t port, nw_verdict verdict) {
 		const Outcome outcome = gate.world.arrive(frame, port);
@@ -153,7 +153,7 @@ TEST_CASE("nobody is told about an error, a later fragment, a stranger's probe o
 	      0);
 }
 
-TEST_CASE("on a port that has both sides, policy knows who is inside")
+TEST_CASE("on a port that serves both sides, the policy determines which sources are inside")
 {
 	Gate gate;
 	gate.world.config->port[inside_port].side = NW_SIDE_BOTH;

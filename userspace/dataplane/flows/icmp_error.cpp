@@ -1,9 +1,8 @@
-// ICMP errors of others about packets of flows.
+// Forwards the ICMP errors that other hosts send about the packets of a flow.
 //
-// An error belongs to the flow whose packet it quotes: it needs no rule of its own, and ends with the flow.
-// Who allows a connection wants it to work; without "fragmentation needed" uploads hang, and no operator
-// thinks of a rule for it until they do. It can tell the other side nothing that the flow's own packets could
-// not.
+// An error belongs to the flow whose packet it quotes. It needs no rule, and passes only while the flow
+// exists. Without "fragmentation needed", uploads on an allowed connection would hang, and operators rarely
+// write a rule for it. An error can carry no data that the flow's own packets could not.
 #include "dataplane/flows/hairpin.h"
 #include "dataplane/flows/visit.h"
 
@@ -11,7 +10,7 @@ namespace neuwerk::dataplane {
 
 namespace {
 
-// RFC 5508 REQ-3: the error as a whole, and the header that it quotes, which some routers leave unfilled.
+// Checks the error and its quoted header (RFC 5508 REQ-3). Some routers leave the quoted checksum unset.
 bool checksums_hold(const nw_packet &packet)
 {
 	const auto *icmp = reinterpret_cast<const __u8 *>(packet.icmp);
@@ -26,7 +25,7 @@ bool checksums_hold(const nw_packet &packet)
 
 } // namespace
 
-// RFC 5508 REQ-4 and REQ-5. Empty: it is none, or about no flow.
+// Implements RFC 5508 REQ-4 and REQ-5. Returns nothing unless the packet is an error about a flow.
 std::optional<Outcome> Tracker::carry_error(Visit &visit)
 {
 	nw_packet &packet = visit.passage.packet;

@@ -1,4 +1,4 @@
-// ICMP errors about packets of flows, both ways through the poller's core.
+// Tests how the poller forwards ICMP errors about flows, in both directions.
 #include "dataplane/flows/icmp_test_frames.h"
 
 #include <doctest/doctest.h>
@@ -39,7 +39,7 @@ struct Talk {
 	Bytes sent_inside, sent_outside, reply_outside, reply_inside;
 };
 
-// But for the time to live and, with it, the header's checksum.
+// Ignores the TTL and the header checksum.
 Bytes comparable(Bytes datagram, std::size_t bytes)
 {
 	datagram.resize(std::min(bytes, datagram.size()));
@@ -108,7 +108,7 @@ TEST_CASE("without SNAT an error passes as it is")
 	CHECK(look(error).checksums_hold);
 }
 
-TEST_CASE("an error about no flow, or from the wrong side, goes nowhere")
+TEST_CASE("an error about no flow, or from the wrong side, is dropped")
 {
 	Talk talk(NW_PROTOCOL_UDP);
 	const auto arrive = [&](Bytes error, std::uint8_t port) {
@@ -128,7 +128,7 @@ TEST_CASE("an error about no flow, or from the wrong side, goes nowhere")
 	      NW_VERDICT_dropped_own_address); // a redirect
 }
 
-TEST_CASE("an error that contradicts itself is dropped, a header that a router left unfilled is no reason to")
+TEST_CASE("an inconsistent error is dropped, but an unset checksum in the quoted header is accepted")
 {
 	Talk talk(NW_PROTOCOL_UDP);
 	Bytes error = error_about(talk.sent_outside, router, external, outside_port);

@@ -1,4 +1,4 @@
-// ICMP errors as frames, for tests.
+// Builds ICMP error frames for tests.
 #pragma once
 
 #include "dataplane/flows/test_world.h"
@@ -14,7 +14,7 @@ namespace neuwerk::dataplane::test {
 
 using Bytes = std::vector<std::uint8_t>;
 
-constexpr std::uint32_t router = 0xc0000201; // 192.0.2.1, somewhere on the way
+constexpr std::uint32_t router = 0xc0000201; // 192.0.2.1, a router on the path
 
 constexpr std::uint16_t dont_fragment = 0x4000; // of the fragment field
 
@@ -46,7 +46,7 @@ inline void seal_icmp(Bytes &frame)
 	icmp[3] = checksum & 0xff;
 }
 
-// What `from` says to `to` about a datagram, of which it quotes `quoted_bytes` at most.
+// Builds an error from `from` to `to` that quotes at most `quoted_bytes` of the datagram.
 inline Bytes error_about(const Bytes &datagram, std::uint32_t from, std::uint32_t to, std::uint8_t port,
 			 std::size_t quoted_bytes = 28, std::uint8_t type = NW_ICMP_UNREACHABLE)
 {

@@ -39,7 +39,7 @@ public:
 	virtual void on_end(const nw_tuple &tuple) = 0;
 };
 
-// Who decided on a connection, and why.
+// The rule that decided on a connection, and the reason.
 struct TlsDecision {
 	nw_decision decision = {.group = NW_NO_GROUP, .rule = NW_NO_RULE};
 	std::uint32_t generation = 0;
@@ -80,7 +80,7 @@ public:
 	// Evaluates a flow that reaches no TLS rule. `name` may be empty.
 	[[nodiscard]] std::optional<TlsDecision> denial_of(const TcpFlow &flow, std::string_view name) const;
 
-	// Notes who has decided on the flow last, for flow lists and for its flow_ended event.
+	// Notes which rule has decided on the flow last, for flow lists and for its flow_ended event.
 	void set_rule(const TcpFlow &flow, const std::optional<TlsDecision> &decided);
 	void report_started(const TcpFlow &flow, const TlsDecision &allow, std::uint64_t now_ns);
 	// Reports nothing unless a rule in audit mode would have denied the connection.

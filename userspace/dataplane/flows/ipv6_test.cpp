@@ -1,4 +1,4 @@
-// Frames of IPv6 in the poller: headers, fragments, errors.
+// Tests IPv6 headers, fragments and errors in the poller.
 #include "dataplane/flows/test_world.h"
 
 #include "abi/families.h"
@@ -126,7 +126,7 @@ TEST_CASE("IPv6 is routed beside SNAT, and nothing but answers comes in")
 	CHECK(gate.send(answer, outside_port) == NW_VERDICT_dropped_ipv6);
 }
 
-TEST_CASE("addresses that no router forwards, among them those that would be a flow of IPv4")
+TEST_CASE("martian addresses are dropped, including those that would match an IPv4 flow")
 {
 	Gate gate;
 	for (const char *bad : {"::", "::1", "::ffff:10.0.0.5", "ff02::1", "fe80::1", "febf::1"}) {
@@ -170,7 +170,7 @@ TEST_CASE("extension headers are walked to the ports, or end the packet")
 	}
 }
 
-TEST_CASE("later fragments go the way of their first one, unless they overlap")
+TEST_CASE("later fragments are handled like their first one, unless they overlap")
 {
 	Gate gate;
 	const auto send = [&](const Bytes &payload) {
@@ -185,10 +185,10 @@ TEST_CASE("later fragments go the way of their first one, unless they overlap")
 	CHECK(send(piece(options, 8, false) + tail + tail) == NW_VERDICT_dropped_fragment_overlap);
 }
 
-TEST_CASE("a sender is told what is too big, and where its hops end")
+TEST_CASE("a sender gets Packet Too Big and Time Exceeded errors")
 {
 	Gate gate;
-	const auto told = [&](const Bytes &whole) {
+	const auto error_for = [&](const Bytes &whole) {
 		CHECK(gate.send(whole) != passes);
 		gate.frame.resize(answer_bytes(gate.frame));
 		write_answer(gate.frame, gate.outcome.answer);
@@ -199,8 +199,8 @@ TEST_CASE("a sender is told what is too big, and where its hops end")
 		CHECK(std::equal(answer.begin() + 48, answer.end(), whole.begin()));
 		return Bytes{answer[40], answer[41], answer[46], answer[47]};
 	};
-	CHECK(told(packet(near, far, udp, datagram(1, 2, 1353))) == Bytes{2, 0} + two(1400));
-	CHECK(told(packet(near, far, udp, datagram(1, 2, 3), 1)) == Bytes{3, 0, 0, 0});
+	CHECK(error_for(packet(near, far, udp, datagram(1, 2, 1353))) == Bytes{2, 0} + two(1400));
+	CHECK(error_for(packet(near, far, udp, datagram(1, 2, 3), 1)) == Bytes{3, 0, 0, 0});
 	CHECK(gate.send(packet(near, far, udp, datagram(1, 2, 1352))) == passes);
 }
 
@@ -219,7 +219,7 @@ TEST_CASE("an error about a packet of a flow passes with that flow")
 	CHECK(gate.send(broken, outside_port) == NW_VERDICT_dropped_malformed);
 }
 
-TEST_CASE("a SYN of IPv6 offers 60 bytes less than its way carries")
+TEST_CASE("the MSS of an IPv6 SYN is clamped to 60 bytes below the path MTU")
 {
 	Gate gate;
 	const Bytes syn = two(40000) + two(443) + Bytes(8, 0) +

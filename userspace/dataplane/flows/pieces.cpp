@@ -1,4 +1,4 @@
-// Splitting a datagram.
+// Writes the fragments of an IPv4 datagram.
 #include "dataplane/flows/pieces.h"
 
 #include "path/checksum.h"
@@ -24,22 +24,22 @@ Pieces::Pieces(std::span<const std::uint8_t> whole, std::uint16_t piece_bytes) :
 {
 	std::memcpy(&ip_, whole.data() + NW_ETHERNET_BYTES, sizeof(ip_));
 	data_bytes_ = NW_HOST16(ip_.total_bytes_be) - std::size_t{NW_IPV4_MIN_BYTES};
-	piece_bytes_ = std::max(piece_bytes - NW_IPV4_MIN_BYTES, 8) / 8 * 8UL; // offsets count in 8 bytes
+	fragment_bytes_ = std::max(piece_bytes - NW_IPV4_MIN_BYTES, 8) / 8 * 8UL; // offsets count in 8 bytes
 }
 
 std::size_t Pieces::count() const
 {
-	return (data_bytes_ + piece_bytes_ - 1) / piece_bytes_;
+	return (data_bytes_ + fragment_bytes_ - 1) / fragment_bytes_;
 }
 
 std::size_t Pieces::frame_bytes(std::size_t number) const
 {
-	return headers_bytes + std::min(piece_bytes_, data_bytes_ - number * piece_bytes_);
+	return headers_bytes + std::min(fragment_bytes_, data_bytes_ - number * fragment_bytes_);
 }
 
 void Pieces::write(std::size_t number, std::span<std::uint8_t> frame) const
 {
-	const std::size_t first = number * piece_bytes_;
+	const std::size_t first = number * fragment_bytes_;
 	nw_wire_ipv4 ip = ip_;
 	ip.total_bytes_be = NW_BE16(static_cast<std::uint16_t>(frame.size() - NW_ETHERNET_BYTES));
 	ip.fragment_be = NW_BE16(static_cast<std::uint16_t>(NW_HOST16(ip_.fragment_be) + first / 8));

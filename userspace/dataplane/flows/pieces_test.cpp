@@ -1,4 +1,4 @@
-// Datagrams in pieces, and put together again.
+// Tests IPv4 fragmentation by reassembling its output.
 #include "dataplane/flows/pieces.h"
 
 #include "dataplane/flows/icmp_test_frames.h"
@@ -29,7 +29,7 @@ std::uint16_t fragment_field(const Bytes &frame)
 
 } // namespace
 
-TEST_CASE("the pieces fit, follow each other and make up the datagram")
+TEST_CASE("the fragments fit, follow each other and make up the datagram")
 {
 	Bytes whole = bytes_of({.payload_bytes = 1872});
 	for (std::size_t i = 50; i < whole.size(); i++)
@@ -51,7 +51,7 @@ TEST_CASE("the pieces fit, follow each other and make up the datagram")
 	}
 }
 
-TEST_CASE("a fragment that is split again keeps its place and its followers")
+TEST_CASE("a fragment that is split again keeps its offset and its More Fragments flag")
 {
 	Bytes whole = bytes_of({.payload_bytes = 1472});
 	whole[NW_ETHERNET_BYTES + 6] = 0x20; // more, at 8 * 100
@@ -62,7 +62,7 @@ TEST_CASE("a fragment that is split again keeps its place and its followers")
 	CHECK(fragment_field(pieces[1]) == (0x2000 | (100 + 976 / 8)));
 }
 
-TEST_CASE("a datagram that is too long for its way is split unless its sender forbids it")
+TEST_CASE("a datagram that exceeds the MTU of its route is split unless its sender forbids it")
 {
 	World world;
 	world.hops[outside_hop].mtu_bytes = 1400;

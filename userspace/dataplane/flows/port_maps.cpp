@@ -1,4 +1,4 @@
-// One bit per port, searched 64 at a time.
+// Stores one bit for each port, and searches 64 bits at a time.
 #include "dataplane/flows/port_maps.h"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
-// Which external ports are taken towards remotes that have many flows, so that a free one is found at once.
+// Keeps bitmaps of the external ports in use towards busy remotes, so that a free port is found quickly.
 //
-// A hint, not the truth: the flow table decides, and what it contradicts is corrected here. Only a remote
-// with thousands of flows has a map; with fewer, nearly every port that one tries is free.
+// A bitmap is only a hint, and is corrected when the flow table contradicts it. Only a remote with thousands
+// of flows has one. With fewer flows, nearly every candidate port is free.
 #pragma once
 
 #include "abi/config.h"
@@ -16,7 +16,7 @@
 namespace neuwerk::dataplane {
 
 inline constexpr std::uint16_t first_external_port = 1024;
-// All above but those from which this host itself speaks.
+// All ports from first_external_port up, except this host's ephemeral ports.
 inline constexpr std::uint32_t external_port_count = 65536 - first_external_port - NW_HOST_PORT_COUNT;
 
 [[nodiscard]] constexpr bool is_port_of_host(std::uint32_t port)
@@ -24,7 +24,7 @@ inline constexpr std::uint32_t external_port_count = 65536 - first_external_port
 	return port >= NW_HOST_PORT_FIRST && port < NW_HOST_PORT_FIRST + NW_HOST_PORT_COUNT;
 }
 
-// The ports that flows may have, by their index, and back. Empty: no flow may have it.
+// These convert between an external port and its index. A port that flows may not use has no index.
 [[nodiscard]] constexpr std::uint16_t port_at(std::uint32_t index)
 {
 	const std::uint32_t port = first_external_port + index;
@@ -59,12 +59,12 @@ class PortMap {
 public:
 	void set(std::uint32_t index, bool is_taken);
 
-	// The first index from `from` on, around the end if need be, that is free or taken; empty: none is.
+	// Returns the next free or taken index from `from` on, wrapping around, or nothing if there is none.
 	[[nodiscard]] std::optional<std::uint32_t> next(std::uint32_t from, bool is_taken) const;
 	[[nodiscard]] std::optional<std::uint32_t> next_free(std::uint32_t from, PortSpan span) const;
 
-	// Where the search for a port that somebody gives up goes on, and how many ports in a row it looked
-	// at in vain in `walk_tick`.
+	// The position of the search for a reclaimable port, and its number of consecutive misses in
+	// `walk_tick`.
 	std::uint32_t hand;
 	std::uint32_t walked;
 	std::uint16_t walk_tick;
@@ -80,7 +80,7 @@ class PortMaps {
 public:
 	explicit PortMaps(std::uint32_t count);
 
-	// A number from 1 on of an empty map; 0: all are in use.
+	// Returns the number of an empty map, from 1, or 0 if all are in use.
 	[[nodiscard]] std::uint32_t open();
 	void close(std::uint32_t number);
 	[[nodiscard]] PortMap &operator[](std::uint32_t number)

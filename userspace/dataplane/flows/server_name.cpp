@@ -84,7 +84,7 @@ bool Tracker::allows_nameless(Visit &visit, const nw_flow_line &line)
 	return false;
 }
 
-// NW_UNDECIDED: the packet goes on.
+// Returns NW_UNDECIDED if the packet may be forwarded.
 nw_verdict Tracker::check_server_name(Visit &visit, const nw_flow_line &line, std::uint32_t index)
 {
 	const nw_packet &packet = visit.passage.packet;
@@ -97,20 +97,20 @@ nw_verdict Tracker::check_server_name(Visit &visit, const nw_flow_line &line, st
 	}
 	if (line.kind & NW_LINE_NAME_DENIED) // It was reported already.
 		return NW_VERDICT_denied_by_server_name;
-	const auto greeting = greetings_.read(index, packet);
-	if (!greeting)
+	const auto parsed = greetings_.read(index, packet);
+	if (!parsed)
 		return NW_VERDICT_dropped_poller_busy;
-	if (greeting->kind == tls::Greeting::Kind::incomplete)
+	if (parsed->kind == tls::ParsedHello::Kind::incomplete)
 		return NW_UNDECIDED;
-	const bool is_nameless = greeting->kind == tls::Greeting::Kind::nameless;
-	if (is_nameless ? allows_nameless(visit, line) : may_name(visit, line, index, greeting->name)) {
+	const bool is_nameless = parsed->kind == tls::ParsedHello::Kind::nameless;
+	if (is_nameless ? allows_nameless(visit, line) : may_name(visit, line, index, parsed->name)) {
 		if (is_tcp) {
-			table_.set_kind(index, NW_LINE_BY_NAME |
-						       (greeting->is_other_protocol ? NW_LINE_NOT_TLS : 0));
+			table_.set_kind(index,
+					NW_LINE_BY_NAME | (parsed->is_other_protocol ? NW_LINE_NOT_TLS : 0));
 			greetings_.forget(index);
 		}
-		if (!greeting->name.empty())
-			names_.remember(index, greeting->name);
+		if (!parsed->name.empty())
+			names_.remember(index, parsed->name);
 		return NW_UNDECIDED;
 	}
 	// The packet is already translated, so it cannot be answered directly.

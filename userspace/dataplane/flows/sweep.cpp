@@ -1,4 +1,4 @@
-// When a sweep over the flow table begins, and how far it is.
+// Starts sweeps over the flow table, and tracks their progress.
 #include "dataplane/flows/sweep.h"
 
 #include <algorithm>
@@ -7,7 +7,7 @@
 namespace neuwerk::dataplane {
 
 Sweep::Sweep(const nw_config &config, std::uint32_t line_count)
-    : config_(config), line_count_(line_count), next_(line_count)
+    : config_(config), entry_count_(line_count), next_(line_count)
 {
 	std::copy(std::begin(config.external), std::end(config.external), external_.begin());
 }
@@ -29,7 +29,7 @@ Sweep::Lines Sweep::step(std::uint32_t route_epoch, std::uint64_t now_ns)
 		route_epoch_ = route_epoch;
 	if (!is_running())
 		return {};
-	const Lines lines{next_, std::min(next_ + lines_per_step, line_count_)};
+	const Lines lines{next_, std::min(next_ + lines_per_step, entry_count_)};
 	next_ = lines.end;
 	if (!is_running())
 		rest_until_ns_ = now_ns + 9 * (now_ns - begun_ns_);

@@ -1,7 +1,7 @@
-// When every flow has to be looked at now, and not at its turn: after the SNAT address or a route changed.
+// Schedules a check of all flows, ahead of their timers, after the SNAT address or a route has changed.
 //
-// A changed address starts at once. Changes of routes may come without end (a router that speaks BGP), so
-// after a sweep for one there is a rest that keeps sweeping below a tenth of the time.
+// An address change starts a sweep at once. Routes may change constantly, as with BGP, so a pause after each
+// sweep for routes keeps sweeping below a tenth of the time.
 #pragma once
 
 #include "abi/config.h"
@@ -22,16 +22,16 @@ public:
 		std::uint32_t begin = 0;
 		std::uint32_t end = 0;
 	};
-	// Those to look at in this round; none while nothing has changed.
+	// Returns the entries to check in this round. The range is empty if nothing has changed.
 	[[nodiscard]] Lines step(std::uint32_t route_epoch, std::uint64_t now_ns);
 	void grow(std::uint32_t line_count)
 	{
 		next_ = is_running() ? next_ : line_count;
-		line_count_ = line_count;
+		entry_count_ = line_count;
 	}
 	[[nodiscard]] bool is_running() const
 	{
-		return next_ != line_count_;
+		return next_ != entry_count_;
 	}
 
 	// Returns the external address that this index had before its last change.
@@ -43,10 +43,10 @@ public:
 private:
 	std::array<__be32, NW_EXTERNAL_LIMIT> former_be_{};
 	const nw_config &config_;
-	std::uint32_t line_count_;
-	std::uint32_t next_; // line_count_: it is over
+	std::uint32_t entry_count_;
+	std::uint32_t next_; // equals entry_count_ when the sweep has ended
 	std::array<nw_address, NW_EXTERNAL_LIMIT> external_;
-	std::optional<std::uint32_t> route_epoch_; // empty: of the first step
+	std::optional<std::uint32_t> route_epoch_; // empty before the first step
 	std::uint64_t begun_ns_ = 0;
 	std::uint64_t rest_until_ns_ = 0;
 };

@@ -1,4 +1,4 @@
-// When all flows are looked at at once, and how often at most.
+// Tests when a sweep of all flows starts, and its rate limit.
 #include "dataplane/flows/sweep.h"
 
 #include "path/flow.h"
@@ -18,7 +18,7 @@ struct Fixture {
 	std::uint64_t now_ns = 1'000 * ms;
 	Sweep sweep{config, line_count};
 
-	// Steps of 1 ms until it is over; how many lines that were.
+	// Runs a sweep to its end in steps of 1 ms, and returns the number of visited entries.
 	std::uint32_t run(std::uint32_t epoch)
 	{
 		std::uint32_t count = 0, next = 0;
@@ -41,7 +41,7 @@ TEST_CASE_FIXTURE(Fixture, "nothing is swept while neither address nor routes ch
 		CHECK(run(7) == 0);
 }
 
-TEST_CASE_FIXTURE(Fixture, "a changed address or route is followed by one look at every line")
+TEST_CASE_FIXTURE(Fixture, "a changed address or route causes one check of every entry")
 {
 	CHECK(run(1) == 0);
 	CHECK(run(2) == line_count);
@@ -51,7 +51,7 @@ TEST_CASE_FIXTURE(Fixture, "a changed address or route is followed by one look a
 	CHECK(run(2) == 0);
 }
 
-TEST_CASE_FIXTURE(Fixture, "an address that changes during a sweep begins it anew")
+TEST_CASE_FIXTURE(Fixture, "an address that changes during a sweep restarts it")
 {
 	CHECK(run(1) == 0);
 	(void)sweep.step(2, now_ns);
@@ -78,7 +78,7 @@ TEST_CASE_FIXTURE(
 	CHECK(lines.end == Sweep::lines_per_step);
 }
 
-TEST_CASE_FIXTURE(Fixture, "a route that changes during the rest is followed after it")
+TEST_CASE_FIXTURE(Fixture, "a route change during the pause causes a sweep after it")
 {
 	CHECK(run(1) == 0);
 	CHECK(run(2) == line_count);

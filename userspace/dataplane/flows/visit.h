@@ -1,4 +1,5 @@
-// One frame in the tracker. Only the files that implement Tracker::handle include this, behind environment.h.
+// Defines the tracker's context for one packet. Only the files that implement Tracker::handle include it,
+// after environment.h.
 #pragma once
 
 #include "dataplane/flows/environment.h"

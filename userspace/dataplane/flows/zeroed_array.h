@@ -1,4 +1,4 @@
-// A table of zero bytes that takes memory only where it is used, and grows where it stands.
+// Provides a zero-filled array that takes memory only for used pages, and grows in place.
 #pragma once
 
 #include <sys/mman.h>
@@ -8,11 +8,11 @@
 
 namespace neuwerk::dataplane {
 
-// Not in huge pages: the first flows would wait for one page each, until the rings overflow.
+// It avoids huge pages, because their page faults would delay the first flows until the rings overflow.
 template <typename Item>
 class ZeroedArray {
 public:
-	// Throws where there is no memory: it is made at start only.
+	// Throws if memory is exhausted. Arrays are constructed only at startup.
 	ZeroedArray(std::size_t count, std::size_t most_count)
 	    : most_bytes_((most_count + 1) * sizeof(Item)),
 	      start_(mmap(nullptr, most_bytes_, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0))
@@ -27,7 +27,7 @@ public:
 	ZeroedArray(const ZeroedArray &) = delete;
 	ZeroedArray &operator=(const ZeroedArray &) = delete;
 
-	// False: there is no memory.
+	// Returns false if memory is exhausted.
 	[[nodiscard]] bool grow(std::size_t count)
 	{
 		return mprotect(start_, count * sizeof(Item), PROT_READ | PROT_WRITE) == 0;

@@ -9,7 +9,7 @@ namespace neuwerk::dataplane {
 struct InspectorContext {
 	FlowAccess &flows;
 	VerdictLink &link;
-	FactStore &store;
+	MetadataStore &store;
 	Resets &resets;
 	std::vector<InspectorFrame> &frames;
 	std::uint64_t last_question_id = 0;
@@ -20,9 +20,9 @@ struct InspectorContext {
 		frames.push_back({InspectorFrame::Fate::released, segment.port, segment.frame()});
 	}
 	// The kind of a flow that XDP forwards.
-	[[nodiscard]] static unsigned allowed_kind(const TlsFacts &facts)
+	[[nodiscard]] static unsigned allowed_kind(const TlsMetadata &metadata)
 	{
-		return NW_LINE_ALLOWED | (facts.is_granted ? NW_LINE_GRANTED : 0);
+		return NW_LINE_ALLOWED | (metadata.is_granted ? NW_LINE_GRANTED : 0);
 	}
 };
 

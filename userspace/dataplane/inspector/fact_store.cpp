@@ -1,4 +1,4 @@
-// Reads and writes the slots and blobs. A failed write loses facts only if the poller restarts.
+// Reads and writes the slots and blobs. A failed write loses metadata only if the poller restarts.
 #include "dataplane/inspector/fact_store.h"
 
 #include <fcntl.h>
@@ -40,7 +40,7 @@ void write_blob(const std::string &path, const std::string &bytes)
 } // namespace
 
 // In host byte order. A slot with another magic is free.
-struct FactStore::Slot {
+struct MetadataStore::Slot {
 	std::uint32_t magic;
 	std::uint8_t protocol, handshake, is_granted, name_bytes;
 	nw_tuple tuple;
@@ -49,8 +49,8 @@ struct FactStore::Slot {
 	char name[64];
 };
 
-FactStore::FactStore(std::string directory, std::uint64_t seed,
-		     const std::function<bool(const nw_tuple &)> &is_open)
+MetadataStore::MetadataStore(std::string directory, std::uint64_t seed,
+			     const std::function<bool(const nw_tuple &)> &is_open)
     : directory_(std::move(directory)), flows_(0, TupleHash{seed})
 {
 	static_assert(sizeof(Slot) == 128, "the next release reads it");
@@ -62,12 +62,12 @@ FactStore::FactStore(std::string directory, std::uint64_t seed,
 		load(is_open);
 }
 
-std::string FactStore::path_of(std::uint32_t blob_number) const
+std::string MetadataStore::path_of(std::uint32_t blob_number) const
 {
 	return directory_ + "/" + std::to_string(blob_number);
 }
 
-void FactStore::load(const std::function<bool(const nw_tuple &)> &is_open)
+void MetadataStore::load(const std::function<bool(const nw_tuple &)> &is_open)
 {
 	std::map<std::uint32_t, Blob> loaded;
 	std::vector<Slot> slots(page_bytes);
@@ -97,7 +97,7 @@ void FactStore::load(const std::function<bool(const nw_tuple &)> &is_open)
 			unlink(each->path().c_str());
 }
 
-void FactStore::adopt(const Slot &slot, std::uint32_t index, std::map<std::uint32_t, Blob> &loaded)
+void MetadataStore::adopt(const Slot &slot, std::uint32_t index, std::map<std::uint32_t, Blob> &loaded)
 {
 	const auto blob_of = [&](std::uint32_t number) -> Blob {
 		const auto [place, is_new] = loaded.try_emplace(number);
@@ -112,25 +112,25 @@ void FactStore::adopt(const Slot &slot, std::uint32_t index, std::map<std::uint3
 			(*blob)->second.flow_count++;
 		return blob;
 	};
-	TlsFacts facts{true,
-		       static_cast<inspection::Protocol>(slot.protocol),
-		       static_cast<TlsFacts::Handshake>(slot.handshake),
-		       slot.is_granted != 0,
-		       slot.allowed_s,
-		       {slot.name, std::min<std::size_t>(slot.name_bytes, sizeof slot.name)}};
-	if (flows_.contains(slot.tuple) || facts.protocol > inspection::Protocol::unreadable ||
-	    facts.handshake > TlsFacts::Handshake::probed)
+	TlsMetadata metadata{true,
+			     static_cast<inspection::Protocol>(slot.protocol),
+			     static_cast<TlsMetadata::Handshake>(slot.handshake),
+			     slot.is_granted != 0,
+			     slot.allowed_s,
+			     {slot.name, std::min<std::size_t>(slot.name_bytes, sizeof slot.name)}};
+	if (flows_.contains(slot.tuple) || metadata.protocol > inspection::Protocol::unreadable ||
+	    metadata.handshake > TlsMetadata::Handshake::probed)
 		return;
 	const Blob long_name = blob_of(slot.name_blob), chain = blob_of(slot.chain_blob);
 	if (long_name)
-		facts.name = (*long_name)->first;
+		metadata.name = (*long_name)->first;
 	if (slot.chain_blob && !chain)
-		facts.handshake = TlsFacts::Handshake::unseen;
-	facts.is_known = !slot.name_blob || long_name;
-	flows_.emplace(slot.tuple, Flow{std::move(facts), long_name, chain, index, {}});
+		metadata.handshake = TlsMetadata::Handshake::unseen;
+	metadata.is_known = !slot.name_blob || long_name;
+	flows_.emplace(slot.tuple, Flow{std::move(metadata), long_name, chain, index, {}});
 }
 
-FactStore::Blob FactStore::hold(const std::string &bytes, std::size_t limit_bytes)
+MetadataStore::Blob MetadataStore::hold(const std::string &bytes, std::size_t limit_bytes)
 {
 	auto blob = blobs_.find(bytes);
 	if (blob == blobs_.end()) {
@@ -146,7 +146,7 @@ FactStore::Blob FactStore::hold(const std::string &bytes, std::size_t limit_byte
 	return blob;
 }
 
-void FactStore::release(Blob blob)
+void MetadataStore::release(Blob blob)
 {
 	if (!blob || --(*blob)->second.flow_count > 0)
 		return;
@@ -156,47 +156,48 @@ void FactStore::release(Blob blob)
 	blobs_.erase(*blob);
 }
 
-void FactStore::write(std::uint32_t index, const Slot &slot)
+void MetadataStore::write(std::uint32_t index, const Slot &slot)
 {
 	if (file_)
 		(void)!pwrite(file_.get(), &slot, sizeof slot, static_cast<off_t>(index * sizeof slot));
 }
 
-void FactStore::put(const nw_tuple &tuple, const TlsFacts &facts, bool needs_chain, Progress progress)
+void MetadataStore::put(const nw_tuple &tuple, const TlsMetadata &metadata, bool needs_chain,
+			Progress progress)
 {
 	erase(tuple);
 	if (flows_.size() >= flow_limit_count)
 		return;
 	if (free_slots_.empty())
 		free_slots_.push_back(slot_count_++);
-	Flow flow{{facts.is_known, facts.protocol, facts.handshake, facts.is_granted, facts.allowed_s,
-		   facts.name},
+	Flow flow{{metadata.is_known, metadata.protocol, metadata.handshake, metadata.is_granted,
+		   metadata.allowed_s, metadata.name},
 		  {},
-		  hold(facts.chain, blob_limit_bytes / (needs_chain ? 1 : 2)),
+		  hold(metadata.chain, blob_limit_bytes / (needs_chain ? 1 : 2)),
 		  free_slots_.back(),
 		  progress};
 	free_slots_.pop_back();
-	if (!flow.chain && !facts.chain.empty())
-		flow.facts.handshake = facts.handshake == TlsFacts::Handshake::probed
-					       ? TlsFacts::Handshake::hidden
-					       : TlsFacts::Handshake::unseen;
+	if (!flow.chain && !metadata.chain.empty())
+		flow.metadata.handshake = metadata.handshake == TlsMetadata::Handshake::probed
+						  ? TlsMetadata::Handshake::hidden
+						  : TlsMetadata::Handshake::unseen;
 	Slot slot{.magic = slot_magic,
-		  .protocol = static_cast<std::uint8_t>(facts.protocol),
-		  .handshake = static_cast<std::uint8_t>(flow.facts.handshake),
-		  .is_granted = facts.is_granted,
+		  .protocol = static_cast<std::uint8_t>(metadata.protocol),
+		  .handshake = static_cast<std::uint8_t>(flow.metadata.handshake),
+		  .is_granted = metadata.is_granted,
 		  .tuple = tuple,
-		  .allowed_s = facts.allowed_s,
+		  .allowed_s = metadata.allowed_s,
 		  .chain_blob = flow.chain ? (*flow.chain)->second.number : 0};
-	if (facts.name.size() <= sizeof slot.name)
-		slot.name_bytes = static_cast<std::uint8_t>(facts.name.copy(slot.name, sizeof slot.name));
-	else if (flow.long_name = hold(facts.name, blob_limit_bytes / 2); flow.long_name)
+	if (metadata.name.size() <= sizeof slot.name)
+		slot.name_bytes = static_cast<std::uint8_t>(metadata.name.copy(slot.name, sizeof slot.name));
+	else if (flow.long_name = hold(metadata.name, blob_limit_bytes / 2); flow.long_name)
 		slot.name_blob = (*flow.long_name)->second.number;
-	if (facts.is_known && (slot.name_bytes == facts.name.size() || flow.long_name))
+	if (metadata.is_known && (slot.name_bytes == metadata.name.size() || flow.long_name))
 		write(flow.slot, slot);
 	flows_.emplace(tuple, std::move(flow));
 }
 
-void FactStore::erase(const nw_tuple &tuple)
+void MetadataStore::erase(const nw_tuple &tuple)
 {
 	const auto node = flows_.extract(tuple);
 	if (!node)
@@ -207,18 +208,18 @@ void FactStore::erase(const nw_tuple &tuple)
 	release(node.mapped().chain);
 }
 
-TlsFacts FactStore::facts_of(const nw_tuple &tuple) const
+TlsMetadata MetadataStore::facts_of(const nw_tuple &tuple) const
 {
 	const auto flow = flows_.find(tuple);
 	if (flow == flows_.end())
 		return {};
-	TlsFacts facts = flow->second.facts;
+	TlsMetadata metadata = flow->second.metadata;
 	if (flow->second.chain)
-		facts.chain = (*flow->second.chain)->first;
-	return facts;
+		metadata.chain = (*flow->second.chain)->first;
+	return metadata;
 }
 
-FactStore::Progress *FactStore::progress_of(const nw_tuple &tuple)
+MetadataStore::Progress *MetadataStore::progress_of(const nw_tuple &tuple)
 {
 	const auto flow = flows_.find(tuple);
 	return flow == flows_.end() ? nullptr : &flow->second.progress;

@@ -14,7 +14,7 @@
 
 namespace neuwerk::dataplane {
 
-class FactStore {
+class MetadataStore {
 public:
 	// Beyond these limits, a flow or its chain counts as unknown after a policy change.
 	static constexpr std::size_t flow_limit_count = 1 << 20;
@@ -28,13 +28,13 @@ public:
 	};
 
 	// Loads the flows for which `is_open` returns true. An empty `directory` keeps nothing in files.
-	FactStore(std::string directory, std::uint64_t seed,
-		  const std::function<bool(const nw_tuple &)> &is_open);
+	MetadataStore(std::string directory, std::uint64_t seed,
+		      const std::function<bool(const nw_tuple &)> &is_open);
 
 	// A chain that no rule has asked for may use only half of blob_limit_bytes.
-	void put(const nw_tuple &tuple, const TlsFacts &facts, bool needs_chain, Progress progress);
+	void put(const nw_tuple &tuple, const TlsMetadata &metadata, bool needs_chain, Progress progress);
 	void erase(const nw_tuple &tuple);
-	[[nodiscard]] TlsFacts facts_of(const nw_tuple &tuple) const;
+	[[nodiscard]] TlsMetadata facts_of(const nw_tuple &tuple) const;
 	[[nodiscard]] Progress *progress_of(const nw_tuple &tuple); // null if the flow is unknown
 
 private:
@@ -45,7 +45,7 @@ private:
 	using Blobs = std::map<std::string, BlobUse>;
 	using Blob = std::optional<Blobs::iterator>;
 	struct Flow {
-		TlsFacts facts; // without the chain
+		TlsMetadata metadata; // without the chain
 		Blob long_name, chain;
 		std::uint32_t slot;
 		Progress progress;

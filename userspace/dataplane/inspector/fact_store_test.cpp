@@ -1,4 +1,4 @@
-// Tests the files of the fact store, which the poller of the next release must read.
+// Tests the files of the metadata store, which the poller of the next release must read.
 #include "dataplane/inspector/fact_store.h"
 
 #include "base/temporary_directory.h"
@@ -29,8 +29,8 @@ bool is_any(const nw_tuple &)
 	return true;
 }
 
-const TlsFacts stored_facts{
-	true,   inspection::Protocol::tls, TlsFacts::Handshake::visible, true, 1'800'000'000, "a.test",
+const TlsMetadata stored_metadata{
+	true,   inspection::Protocol::tls, TlsMetadata::Handshake::visible, true, 1'800'000'000, "a.test",
 	"chain"};
 
 } // namespace
@@ -45,10 +45,10 @@ TEST_CASE("a slot of format 1 is read") // Never change these bytes.
 				    "00d2496b000000000000000007000000")
 		<< "a.test" << std::string(58, '\0');
 	std::ofstream(directory / "7") << "chain";
-	CHECK(FactStore(directory.path(), 1, is_any).facts_of(tuple_with(40000)) == stored_facts);
+	CHECK(MetadataStore(directory.path(), 1, is_any).facts_of(tuple_with(40000)) == stored_metadata);
 	std::filesystem::remove(directory / "7");
-	CHECK(FactStore(directory.path(), 1, is_any).facts_of(tuple_with(40000)).handshake ==
-	      TlsFacts::Handshake::unseen);
+	CHECK(MetadataStore(directory.path(), 1, is_any).facts_of(tuple_with(40000)).handshake ==
+	      TlsMetadata::Handshake::unseen);
 }
 
 TEST_CASE("flows share a chain, and what no open flow uses is removed")
@@ -58,31 +58,31 @@ TEST_CASE("flows share a chain, and what no open flow uses is removed")
 		return std::distance(std::filesystem::directory_iterator(directory.path()), {});
 	};
 	{
-		FactStore store(directory.path(), 1, is_any);
+		MetadataStore store(directory.path(), 1, is_any);
 		for (std::uint16_t port = 1; port <= 3; port++)
-			store.put(tuple_with(port), stored_facts, true, {});
+			store.put(tuple_with(port), stored_metadata, true, {});
 		store.erase(tuple_with(2));
 		CHECK(file_count() == 2);
 	}
-	CHECK(!FactStore(directory.path(), 1, is_any).facts_of(tuple_with(2)).is_known);
-	CHECK(FactStore(directory.path(), 1, is_any).facts_of(tuple_with(3)) == stored_facts);
-	const FactStore emptied(directory.path(), 1, [](const nw_tuple &) { return false; });
+	CHECK(!MetadataStore(directory.path(), 1, is_any).facts_of(tuple_with(2)).is_known);
+	CHECK(MetadataStore(directory.path(), 1, is_any).facts_of(tuple_with(3)) == stored_metadata);
+	const MetadataStore emptied(directory.path(), 1, [](const nw_tuple &) { return false; });
 	CHECK(file_count() == 1);
-	CHECK(!FactStore(directory.path(), 1, is_any).facts_of(tuple_with(3)).is_known);
+	CHECK(!MetadataStore(directory.path(), 1, is_any).facts_of(tuple_with(3)).is_known);
 }
 
 TEST_CASE("chains that no rule has asked for leave space for the others")
 {
-	FactStore store("", 1, is_any);
-	TlsFacts facts = stored_facts;
+	MetadataStore store("", 1, is_any);
+	TlsMetadata metadata = stored_metadata;
 	constexpr std::size_t chain_bytes = 64 << 10;
-	constexpr std::uint16_t count = FactStore::blob_limit_bytes / 2 / chain_bytes;
+	constexpr std::uint16_t count = MetadataStore::blob_limit_bytes / 2 / chain_bytes;
 	for (std::uint16_t port = 0; port <= count + 1; port++) {
-		facts.chain = std::to_string(port) + std::string(chain_bytes - 10, 'c');
-		store.put(tuple_with(port), facts, port > count, {});
+		metadata.chain = std::to_string(port) + std::string(chain_bytes - 10, 'c');
+		store.put(tuple_with(port), metadata, port > count, {});
 	}
-	CHECK(store.facts_of(tuple_with(count)).handshake == TlsFacts::Handshake::unseen);
-	CHECK(store.facts_of(tuple_with(count + 1)) == facts);
+	CHECK(store.facts_of(tuple_with(count)).handshake == TlsMetadata::Handshake::unseen);
+	CHECK(store.facts_of(tuple_with(count + 1)) == metadata);
 }
 
 } // namespace neuwerk::dataplane

@@ -8,7 +8,7 @@ namespace neuwerk::dataplane {
 namespace {
 
 using inspection::Protocol;
-using HelloKind = tls::Greeting::Kind;
+using HelloKind = tls::ParsedHello::Kind;
 
 constexpr std::int64_t everything = INT64_MAX;
 constexpr auto stream_end = static_cast<std::int64_t>(tls::Stream::limit_bytes);
@@ -139,15 +139,14 @@ void Handshake::read_first_bytes()
 		phase_ = Phase::done;
 		return;
 	}
-	const auto [greeting, end_bytes] = tls::read_first_hello(client_.prefix());
-	if (greeting.kind == HelloKind::incomplete)
+	const auto [parsed, end_bytes] = tls::read_first_hello(client_.prefix());
+	if (parsed.kind == HelloKind::incomplete)
 		return;
-	if (greeting.kind == HelloKind::unreadable)
+	if (parsed.kind == HelloKind::unreadable)
 		return ask(Topic::unreadable);
-	facts_.protocol = greeting.is_other_protocol ? Protocol::other : Protocol::tls;
-	facts_.name = greeting.name;
-	read_end_ =
-		static_cast<std::int64_t>(greeting.is_other_protocol ? client_.prefix().size() : end_bytes);
+	metadata_.protocol = parsed.is_other_protocol ? Protocol::other : Protocol::tls;
+	metadata_.name = parsed.name;
+	read_end_ = static_cast<std::int64_t>(parsed.is_other_protocol ? client_.prefix().size() : end_bytes);
 	ask(Topic::first_bytes);
 }
 
@@ -161,9 +160,9 @@ void Handshake::read_server_flight(std::uint64_t now_ns)
 		flight = {Kind::unreadable};
 	if (flight.kind == Kind::incomplete)
 		return;
-	facts_.handshake =
-		flight.kind == Kind::hidden ? TlsFacts::Handshake::hidden : TlsFacts::Handshake::visible;
-	facts_.chain = std::move(flight.chain);
+	metadata_.handshake = flight.kind == Kind::hidden ? TlsMetadata::Handshake::hidden
+							  : TlsMetadata::Handshake::visible;
+	metadata_.chain = std::move(flight.chain);
 	if (needs_certificate_)
 		ask(Topic::certificate);
 	else
@@ -172,11 +171,11 @@ void Handshake::read_server_flight(std::uint64_t now_ns)
 
 void Handshake::read_second_hello(std::uint64_t now_ns)
 {
-	const auto [greeting, end_bytes] =
+	const auto [parsed, end_bytes] =
 		tls::read_second_hello(client_.prefix().substr(static_cast<std::size_t>(read_end_)));
-	const bool is_complete = greeting.kind != HelloKind::incomplete;
-	if (is_complete && (greeting.kind == HelloKind::unreadable || greeting.name != facts_.name)) {
-		facts_.name = greeting.name.empty() ? facts_.name : greeting.name; // for the report
+	const bool is_complete = parsed.kind != HelloKind::incomplete;
+	if (is_complete && (parsed.kind == HelloKind::unreadable || parsed.name != metadata_.name)) {
+		metadata_.name = parsed.name.empty() ? metadata_.name : parsed.name; // for the report
 		return ask(Topic::unreadable);
 	}
 	read_end_ += static_cast<std::int64_t>(end_bytes);
@@ -202,7 +201,7 @@ void Handshake::ask(Topic topic)
 	topic_ = topic;
 	question_count_++;
 	if (topic == Topic::unreadable) {
-		facts_.protocol = Protocol::unreadable;
+		metadata_.protocol = Protocol::unreadable;
 		released_end_ = 0;
 		released_.clear();
 	}
@@ -235,10 +234,10 @@ void Handshake::on_answer(const TlsAnswer &answer, std::uint64_t now_ns)
 {
 	const Topic topic = std::exchange(topic_, Topic::none);
 	if (topic != Topic::banner) // A grant for another protocol says nothing about a later name.
-		answer.complete(facts_);
+		answer.complete(metadata_);
 	// The server spoke while the client's bytes were in question, so its bytes need their own verdict.
-	if (topic == Topic::first_bytes && facts_.protocol == Protocol::tls && !server_held_.empty()) {
-		facts_ = {.is_known = true};
+	if (topic == Topic::first_bytes && metadata_.protocol == Protocol::tls && !server_held_.empty()) {
+		metadata_ = {.is_known = true};
 		return ask(Topic::banner);
 	}
 	may_server_speak_ = true;
@@ -248,7 +247,7 @@ void Handshake::on_answer(const TlsAnswer &answer, std::uint64_t now_ns)
 	}
 	if (topic == Topic::unreadable) {
 		phase_ = Phase::done;
-	} else if (topic == Topic::first_bytes && facts_.protocol == Protocol::tls) {
+	} else if (topic == Topic::first_bytes && metadata_.protocol == Protocol::tls) {
 		needs_certificate_ = answer.verdict.step == inspection::Verdict::Step::needs_certificate;
 		enter(Phase::server_flight, now_ns);
 		release_until(read_end_);
@@ -294,14 +293,14 @@ bool Handshake::has_timed_out() const
 	return has_timed_out_;
 }
 
-const TlsFacts &Handshake::facts() const
+const TlsMetadata &Handshake::metadata() const
 {
-	return facts_;
+	return metadata_;
 }
 
 std::size_t Handshake::memory_bytes() const
 {
-	return client_.memory_bytes() + server_.memory_bytes() + held_bytes_ + facts_.chain.size() +
+	return client_.memory_bytes() + server_.memory_bytes() + held_bytes_ + metadata_.chain.size() +
 	       (client_held_.size() + server_held_.size()) * sizeof(Segment);
 }
 

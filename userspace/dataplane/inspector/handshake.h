@@ -3,8 +3,7 @@
 //  1. first_bytes   The client's payload is held until it is a ClientHello or another protocol. If the server
 //                   speaks first, its payload is held until the policy allows other protocols.
 //  2. server_flight The hello is released, and later bytes are held until the ServerHello and, in TLS 1.2,
-//  the
-//                   Certificate have been read.
+//                   the Certificate have been read.
 //  3. second_hello  After a HelloRetryRequest, the second hello must have the same name. Then 2 again.
 //  4. delivery      The connection is allowed. Until the server acknowledges the bytes that were read, a
 //                   retransmission could still replace them.
@@ -44,7 +43,7 @@ public:
 	[[nodiscard]] std::vector<Segment> take_held();
 	[[nodiscard]] bool is_done() const;
 	[[nodiscard]] bool has_timed_out() const;
-	[[nodiscard]] const TlsFacts &facts() const;
+	[[nodiscard]] const TlsMetadata &metadata() const;
 	[[nodiscard]] std::size_t memory_bytes() const;
 
 	struct Sequences { // that each side is expected to send next
@@ -83,7 +82,7 @@ private:
 	std::uint32_t question_count_ = 0;
 	bool may_server_speak_ = false, needs_certificate_ = false, has_second_hello_ = false;
 	bool has_timed_out_ = false;
-	TlsFacts facts_{.is_known = true};
+	TlsMetadata metadata_{.is_known = true};
 };
 
 } // namespace neuwerk::dataplane

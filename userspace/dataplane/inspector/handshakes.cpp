@@ -86,11 +86,11 @@ void Handshakes::settle(const TcpFlow &flow, Entry &entry, std::uint64_t now_ns)
 	for (const Segment &segment : handshake.take_released())
 		context_.release(segment);
 	if (handshake.is_done()) {
-		const TlsFacts &facts = handshake.facts();
-		context_.store.put(tuple, facts, entry.needed_certificate,
+		const TlsMetadata &metadata = handshake.metadata();
+		context_.store.put(tuple, metadata, entry.needed_certificate,
 				   {entry.policy_version, entry.syn_ack_sequence});
-		context_.flows.set_name(flow, facts.name);
-		context_.flows.set_kind(flow, InspectorContext::allowed_kind(facts));
+		context_.flows.set_name(flow, metadata.name);
+		context_.flows.set_kind(flow, InspectorContext::allowed_kind(metadata));
 		context_.needs_sweep |= entry.policy_version != context_.flows.policy_version();
 		return forget(tuple);
 	}
@@ -113,7 +113,7 @@ void Handshakes::deny(const TcpFlow &flow, Entry &entry, const TlsDecision &deni
 					   static_cast<nw_verdict>(denial.decision.verdict)});
 	// A connection that one end has given up is no finding.
 	if (static_cast<Reason>(denial.reason) != Reason::timeout || !flow.is_closed())
-		context_.flows.report_denied(flow, denial, entry.handshake.facts().name, now_ns);
+		context_.flows.report_denied(flow, denial, entry.handshake.metadata().name, now_ns);
 	context_.resets.begin(flow, entry.handshake.sequences(), now_ns);
 	forget(flow.tuple());
 }
@@ -126,17 +126,18 @@ bool Handshakes::on_answer(const TlsAnswer &answer, std::uint64_t now_ns)
 	if (found == entries_.end() || found->second.question_id != answer.id || !flow)
 		return false;
 	Entry &entry = found->second;
-	const TlsFacts &facts = entry.handshake.facts();
+	const TlsMetadata &metadata = entry.handshake.metadata();
 	TlsDecision decided = decision_of(answer);
 	entry.question_id = 0;
 	context_.flows.set_rule(*flow, decided);
 	if (answer.verdict.step == Step::allow) {
 		context_.flows.report_started(*flow, decided, now_ns);
-		if (!std::exchange(entry.was_allowed, true) || facts.protocol != inspection::Protocol::other)
-			context_.flows.report_audited(*flow, decided, facts.name, now_ns);
+		if (!std::exchange(entry.was_allowed, true) ||
+		    metadata.protocol != inspection::Protocol::other)
+			context_.flows.report_audited(*flow, decided, metadata.name, now_ns);
 	} else if (answer.verdict.step == Step::needs_certificate &&
-		   facts.protocol == inspection::Protocol::tls &&
-		   facts.handshake == TlsFacts::Handshake::unseen) {
+		   metadata.protocol == inspection::Protocol::tls &&
+		   metadata.handshake == TlsMetadata::Handshake::unseen) {
 		entry.needed_certificate = true;
 	} else {
 		if (entry.handshake.has_timed_out())
@@ -171,7 +172,7 @@ void Handshakes::send_questions(std::uint64_t now_ns)
 		const std::uint64_t id = ++context_.last_question_id;
 		entry.policy_version = context_.flows.policy_version();
 		last_sent_ =
-			context_.link.send({id, unsent_.front(), false, entry.handshake.facts()}, now_ns);
+			context_.link.send({id, unsent_.front(), false, entry.handshake.metadata()}, now_ns);
 		if (last_sent_ != VerdictLink::Sent::yes) {
 			next_send_ns_ = now_ns + resend_interval_ns;
 			return;

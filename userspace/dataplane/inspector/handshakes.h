@@ -43,7 +43,7 @@ private:
 		std::uint64_t question_id = 0; // 0: not sent
 		std::uint64_t asked_ns = 0;
 		std::uint32_t policy_version = 0;                   // when the last question was sent
-		std::optional<std::uint32_t> syn_ack_sequence = {}; // as in FactStore::Progress
+		std::optional<std::uint32_t> syn_ack_sequence = {}; // as in MetadataStore::Progress
 		bool was_allowed = false, needed_certificate = false;
 	};
 	struct Usage {

@@ -6,12 +6,12 @@
 
 namespace neuwerk::dataplane {
 
-class Inspector::Parts final : public FlowInspector {
+class Inspector::Impl final : public FlowInspector {
 public:
 	static constexpr int answers_per_round = 64;
 	static constexpr std::uint64_t idle_receive_interval_ns = 1'000'000; // to notice a disconnect
 
-	Parts(Tracker &tracker, VerdictLink &link, const std::string &directory)
+	Impl(Tracker &tracker, VerdictLink &link, const std::string &directory)
 	    : flows(tracker),
 	      store(directory, flows.config().hash_seed,
 		    [this](const nw_tuple &tuple) {
@@ -36,7 +36,7 @@ public:
 
 	FlowAccess flows;
 	std::vector<InspectorFrame> frames;
-	FactStore store;
+	MetadataStore store;
 	Resets resets{flows, frames};
 	InspectorContext context;
 	Handshakes handshakes{context};
@@ -50,7 +50,7 @@ private:
 	std::uint64_t disconnect_count_ = 0, next_receive_ns_ = 0;
 };
 
-void Inspector::Parts::adopt(std::uint64_t now_ns)
+void Inspector::Impl::adopt(std::uint64_t now_ns)
 {
 	for (std::uint32_t index = 0; flows.has_flows() && index < flows.entry_count(); index++) {
 		const auto flow = flows.at(index);
@@ -64,8 +64,8 @@ void Inspector::Parts::adopt(std::uint64_t now_ns)
 	}
 }
 
-nw_verdict Inspector::Parts::inspect(const TcpFlow &flow, bool is_inbound, const nw_packet &packet,
-				     std::uint8_t port, std::uint64_t now_ns)
+nw_verdict Inspector::Impl::inspect(const TcpFlow &flow, bool is_inbound, const nw_packet &packet,
+				    std::uint8_t port, std::uint64_t now_ns)
 {
 	rechecks.has_inspected_flows = true;
 	if (flow.is(NW_LINE_RESETTING)) {
@@ -97,9 +97,9 @@ nw_verdict Inspector::Parts::inspect(const TcpFlow &flow, bool is_inbound, const
 }
 
 // A SYN passes without its payload. The client sends that again after the SYN-ACK (RFC 7413 §4.2.2).
-nw_verdict Inspector::Parts::on_syn(const TcpFlow &flow, const nw_packet &packet, std::uint8_t port)
+nw_verdict Inspector::Impl::on_syn(const TcpFlow &flow, const nw_packet &packet, std::uint8_t port)
 {
-	if (FactStore::Progress *progress = store.progress_of(flow.tuple()))
+	if (MetadataStore::Progress *progress = store.progress_of(flow.tuple()))
 		progress->syn_ack_sequence.reset();
 	handshakes.on_syn(flow.tuple());
 	const Segment syn = Segment::of(packet, port);
@@ -112,22 +112,22 @@ nw_verdict Inspector::Parts::on_syn(const TcpFlow &flow, const nw_packet &packet
 }
 
 // Returns false for a duplicate.
-bool Inspector::Parts::begins_connection(const TcpFlow &flow, const Segment &syn_ack)
+bool Inspector::Impl::begins_connection(const TcpFlow &flow, const Segment &syn_ack)
 {
 	if (const Handshake *handshake = handshakes.find(flow.tuple()))
 		return !handshake->began_with(syn_ack);
-	const FactStore::Progress *progress = store.progress_of(flow.tuple());
+	const MetadataStore::Progress *progress = store.progress_of(flow.tuple());
 	return flow.is(NW_LINE_HELD) || !progress || progress->syn_ack_sequence != syn_ack.sequence();
 }
 
-void Inspector::Parts::reset_unknown(const TcpFlow &flow, std::uint64_t now_ns)
+void Inspector::Impl::reset_unknown(const TcpFlow &flow, std::uint64_t now_ns)
 {
 	if (!flow.is_closed())
 		flows.report_denied(flow, refusal_for(inspection::Reason::not_inspected), "", now_ns);
 	resets.begin(flow, std::nullopt, now_ns);
 }
 
-void Inspector::Parts::take_over(const TcpFlow &flow, std::uint64_t now_ns)
+void Inspector::Impl::take_over(const TcpFlow &flow, std::uint64_t now_ns)
 {
 	const auto client_first = flows.stop_name_check(flow);
 	if (!(flow.in.seen & NW_SEEN_PACKET) && (client_first || !flow.is(NW_LINE_AWAITS_HELLO)))
@@ -138,7 +138,7 @@ void Inspector::Parts::take_over(const TcpFlow &flow, std::uint64_t now_ns)
 		reset_unknown(flow, now_ns);
 }
 
-void Inspector::Parts::on_denied(const TcpFlow &flow, std::uint64_t now_ns)
+void Inspector::Impl::on_denied(const TcpFlow &flow, std::uint64_t now_ns)
 {
 	if (flow.is(NW_LINE_RESETTING))
 		return;
@@ -146,14 +146,14 @@ void Inspector::Parts::on_denied(const TcpFlow &flow, std::uint64_t now_ns)
 	resets.begin(flow, std::nullopt, now_ns);
 }
 
-void Inspector::Parts::on_end(const nw_tuple &tuple)
+void Inspector::Impl::on_end(const nw_tuple &tuple)
 {
 	handshakes.forget(tuple);
 	rechecks.forget(tuple);
 	store.erase(tuple);
 }
 
-void Inspector::Parts::receive(std::uint64_t now_ns)
+void Inspector::Impl::receive(std::uint64_t now_ns)
 {
 	if (!handshakes.is_empty() || rechecks.is_asking() || now_ns >= next_receive_ns_) {
 		next_receive_ns_ = now_ns + idle_receive_interval_ns;
@@ -173,36 +173,36 @@ void Inspector::Parts::receive(std::uint64_t now_ns)
 }
 
 Inspector::Inspector(Tracker &tracker, VerdictLink &link, const std::string &directory, std::uint64_t now_ns)
-    : parts_(std::make_unique<Parts>(tracker, link, directory))
+    : impl_(std::make_unique<Impl>(tracker, link, directory))
 {
-	parts_->flows.attach(parts_.get());
-	parts_->adopt(now_ns);
+	impl_->flows.attach(impl_.get());
+	impl_->adopt(now_ns);
 }
 
 Inspector::~Inspector()
 {
-	parts_->flows.attach(nullptr);
+	impl_->flows.attach(nullptr);
 }
 
 void Inspector::advance(std::uint64_t now_ns)
 {
-	parts_->receive(now_ns);
-	parts_->handshakes.advance(now_ns);
-	parts_->rechecks.advance(now_ns);
-	parts_->resets.advance(now_ns);
+	impl_->receive(now_ns);
+	impl_->handshakes.advance(now_ns);
+	impl_->rechecks.advance(now_ns);
+	impl_->resets.advance(now_ns);
 }
 
 std::uint64_t Inspector::next_due_ns() const
 {
-	if (!parts_->frames.empty())
+	if (!impl_->frames.empty())
 		return 0;
-	return std::min({parts_->handshakes.next_due_ns(), parts_->rechecks.next_due_ns(),
-			 parts_->resets.next_due_ns()});
+	return std::min({impl_->handshakes.next_due_ns(), impl_->rechecks.next_due_ns(),
+			 impl_->resets.next_due_ns()});
 }
 
 std::vector<InspectorFrame> Inspector::take_frames()
 {
-	return std::exchange(parts_->frames, {});
+	return std::exchange(impl_->frames, {});
 }
 
 } // namespace neuwerk::dataplane

@@ -37,8 +37,8 @@ public:
 	[[nodiscard]] std::vector<InspectorFrame> take_frames();
 
 private:
-	class Parts;
-	std::unique_ptr<Parts> parts_;
+	class Impl;
+	std::unique_ptr<Impl> impl_;
 };
 
 } // namespace neuwerk::dataplane

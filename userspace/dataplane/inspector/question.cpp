@@ -58,30 +58,30 @@ bool split_message(std::string_view message, std::uint32_t magic, Header &header
 
 } // namespace
 
-void TlsAnswer::complete(TlsFacts &facts) const
+void TlsAnswer::complete(TlsMetadata &metadata) const
 {
-	facts.is_granted |= is_granted;
-	if (facts.allowed_s == 0 || !probed_chain.empty())
-		facts.allowed_s = now_s;
+	metadata.is_granted |= is_granted;
+	if (metadata.allowed_s == 0 || !probed_chain.empty())
+		metadata.allowed_s = now_s;
 	if (!probed_chain.empty()) {
-		facts.handshake = TlsFacts::Handshake::probed;
-		facts.chain = probed_chain;
+		metadata.handshake = TlsMetadata::Handshake::probed;
+		metadata.chain = probed_chain;
 	}
 }
 
 std::string encode(const TlsQuestion &question)
 {
-	const TlsFacts &facts = question.facts;
+	const TlsMetadata &metadata = question.metadata;
 	return join_message(QuestionHeader{.magic = question_magic,
 					   .id = question.id,
 					   .tuple = question.tuple,
-					   .allowed_s = facts.allowed_s,
+					   .allowed_s = metadata.allowed_s,
 					   .is_recheck = question.is_recheck,
-					   .is_known = facts.is_known,
-					   .protocol = static_cast<std::uint8_t>(facts.protocol),
-					   .handshake = static_cast<std::uint8_t>(facts.handshake),
-					   .is_granted = facts.is_granted},
-			    facts.name, facts.chain);
+					   .is_known = metadata.is_known,
+					   .protocol = static_cast<std::uint8_t>(metadata.protocol),
+					   .handshake = static_cast<std::uint8_t>(metadata.handshake),
+					   .is_granted = metadata.is_granted},
+			    metadata.name, metadata.chain);
 }
 
 std::string encode(const TlsAnswer &answer)
@@ -102,18 +102,18 @@ std::string encode(const TlsAnswer &answer)
 std::optional<TlsQuestion> decode_question(std::string_view message)
 {
 	QuestionHeader header{};
-	TlsFacts facts;
-	if (!split_message(message, question_magic, header, facts.name, facts.chain))
+	TlsMetadata metadata;
+	if (!split_message(message, question_magic, header, metadata.name, metadata.chain))
 		return {};
-	facts.is_known = header.is_known != 0;
-	facts.protocol = static_cast<inspection::Protocol>(header.protocol);
-	facts.handshake = static_cast<TlsFacts::Handshake>(header.handshake);
-	facts.is_granted = header.is_granted != 0;
-	facts.allowed_s = header.allowed_s;
-	if (facts.protocol > inspection::Protocol::unreadable ||
-	    facts.handshake > TlsFacts::Handshake::probed)
+	metadata.is_known = header.is_known != 0;
+	metadata.protocol = static_cast<inspection::Protocol>(header.protocol);
+	metadata.handshake = static_cast<TlsMetadata::Handshake>(header.handshake);
+	metadata.is_granted = header.is_granted != 0;
+	metadata.allowed_s = header.allowed_s;
+	if (metadata.protocol > inspection::Protocol::unreadable ||
+	    metadata.handshake > TlsMetadata::Handshake::probed)
 		return {};
-	return TlsQuestion{header.id, header.tuple, header.is_recheck != 0, std::move(facts)};
+	return TlsQuestion{header.id, header.tuple, header.is_recheck != 0, std::move(metadata)};
 }
 
 std::optional<TlsAnswer> decode_answer(std::string_view message)

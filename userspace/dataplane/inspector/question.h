@@ -14,7 +14,7 @@ inline constexpr std::string_view verdict_socket_name = "verdicts.sock"; // in t
 inline constexpr std::size_t verdict_message_limit_bytes = 72 << 10;
 
 // What the policy needs to know of a connection besides its addresses and ports.
-struct TlsFacts {
+struct TlsMetadata {
 	using Handshake = inspection::Server::Handshake;
 
 	bool is_known = false; // false: its first bytes were not seen, and the other members mean nothing
@@ -25,14 +25,14 @@ struct TlsFacts {
 	std::string name = {};
 	std::string chain = {}; // a certificate_list (base/tls/handshake.h)
 
-	bool operator==(const TlsFacts &) const = default;
+	bool operator==(const TlsMetadata &) const = default;
 };
 
 struct TlsQuestion {
 	std::uint64_t id = 0;
 	nw_tuple tuple = {};
 	bool is_recheck = false; // The connection is open, so nothing more can be learnt about it.
-	TlsFacts facts = {};
+	TlsMetadata metadata = {};
 };
 
 struct TlsAnswer {
@@ -45,7 +45,7 @@ struct TlsAnswer {
 	std::string probed_chain = {}; // if the verdict needed a probe
 
 	// Adds what the proxy has found out.
-	void complete(TlsFacts &facts) const;
+	void complete(TlsMetadata &metadata) const;
 };
 
 [[nodiscard]] std::string encode(const TlsQuestion &question);

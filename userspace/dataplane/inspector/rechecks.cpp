@@ -78,7 +78,7 @@ bool Rechecks::visit(const TcpFlow &flow, std::uint64_t now_ns)
 		return true;
 	const nw_tuple tuple = flow.tuple();
 	has_inspected_flows |= flow.is(NW_LINE_INSPECTED);
-	const FactStore::Progress *progress = context_.store.progress_of(tuple);
+	const MetadataStore::Progress *progress = context_.store.progress_of(tuple);
 	// This is read first, so a flow never counts as checked under a policy that came during the check.
 	const std::uint32_t version = context_.flows.policy_version();
 	if (flow.is(NW_LINE_HELD) || questions_.contains(tuple) ||
@@ -101,11 +101,11 @@ bool Rechecks::visit(const TcpFlow &flow, std::uint64_t now_ns)
 // The flow began before TLS rules applied to it. The check of its server name may have left a result.
 void Rechecks::mark_inspected(const TcpFlow &flow)
 {
-	TlsFacts facts{.name = context_.flows.name_of(flow)};
-	facts.is_known = !facts.name.empty() || flow.is(NW_LINE_NOT_TLS);
-	if (!facts.name.empty())
-		facts.protocol = inspection::Protocol::tls;
-	context_.store.put(flow.tuple(), facts, false, {});
+	TlsMetadata metadata{.name = context_.flows.name_of(flow)};
+	metadata.is_known = !metadata.name.empty() || flow.is(NW_LINE_NOT_TLS);
+	if (!metadata.name.empty())
+		metadata.protocol = inspection::Protocol::tls;
+	context_.store.put(flow.tuple(), metadata, false, {});
 	context_.flows.set_kind(flow, NW_LINE_ALLOWED);
 }
 
@@ -116,7 +116,7 @@ bool Rechecks::recheck(const TcpFlow &flow, bool reaches_tls_rule, std::uint32_t
 	const nw_tuple tuple = flow.tuple();
 	const TlsQuestion question{++context_.last_question_id, tuple, true, context_.store.facts_of(tuple)};
 	// Only the proxy's evaluator can do without a grant that has expired.
-	if (reaches_tls_rule || question.facts.is_granted) {
+	if (reaches_tls_rule || question.metadata.is_granted) {
 		const std::uint64_t since_ns = waiting_since_ns_ ? waiting_since_ns_ : now_ns;
 		const Sent sent = now_ns >= since_ns + outage_limit_ns ? Sent::no_proxy
 				  : questions_.size() < question_limit_count
@@ -138,11 +138,11 @@ bool Rechecks::recheck(const TcpFlow &flow, bool reaches_tls_rule, std::uint32_t
 			return true;
 		}
 	}
-	const auto denial = context_.flows.denial_of(flow, question.facts.name);
+	const auto denial = context_.flows.denial_of(flow, question.metadata.name);
 	context_.flows.set_rule(flow, denial);
 	if (denial)
 		deny(flow, *denial, now_ns);
-	else if (FactStore::Progress *progress = context_.store.progress_of(tuple))
+	else if (MetadataStore::Progress *progress = context_.store.progress_of(tuple))
 		progress->policy_version = version;
 	return true;
 }
@@ -162,16 +162,16 @@ void Rechecks::on_answer(const TlsAnswer &answer, std::uint64_t now_ns)
 	if (answer.verdict.step != inspection::Verdict::Step::allow)
 		return deny(*flow, decision_of(answer), now_ns);
 	context_.needs_sweep |= version != context_.flows.policy_version();
-	FactStore::Progress *progress = context_.store.progress_of(answer.tuple);
+	MetadataStore::Progress *progress = context_.store.progress_of(answer.tuple);
 	if (!progress)
 		return;
 	progress->policy_version = version;
 	if (answer.probed_chain.empty() && (!answer.is_granted || flow->is(NW_LINE_GRANTED)))
 		return;
-	TlsFacts facts = context_.store.facts_of(answer.tuple);
-	answer.complete(facts);
-	context_.store.put(answer.tuple, facts, true, *progress);
-	context_.flows.set_kind(*flow, InspectorContext::allowed_kind(facts));
+	TlsMetadata metadata = context_.store.facts_of(answer.tuple);
+	answer.complete(metadata);
+	context_.store.put(answer.tuple, metadata, true, *progress);
+	context_.flows.set_kind(*flow, InspectorContext::allowed_kind(metadata));
 }
 
 void Rechecks::deny(const TcpFlow &flow, const TlsDecision &denial, std::uint64_t now_ns)

@@ -14,7 +14,7 @@ namespace neuwerk::dataplane {
 
 namespace {
 
-// linux/netdev.h, which Debian 12 has not.
+// From linux/netdev.h, which Debian 12 lacks.
 constexpr std::uint8_t netdev_get_device = 1;
 constexpr std::uint16_t netdev_ifindex = 1, netdev_xdp_features = 3;
 constexpr std::uint64_t feature_redirect = 1 << 1, feature_transmit = 1 << 2; // enum netdev_xdp_act

@@ -257,7 +257,7 @@ Result<> write_setting(const NicSetting &setting)
 			 error ? std::strerror(error) : "the driver keeps the old value"));
 }
 
-bool meets_partial_checksums(const Nic &nic)
+bool receives_partial_checksums(const Nic &nic)
 {
 	return nic.driver == "veth" || nic.driver == "virtio_net" || nic.driver == "tun";
 }

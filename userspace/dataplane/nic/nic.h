@@ -67,8 +67,8 @@ struct Nic {
 // Fails with not_found if the interface is missing. Fails also if the driver keeps the old value.
 [[nodiscard]] Result<> write_setting(const NicSetting &setting);
 
-// Whether packets may arrive whose sender left the checksum to hardware: from this host, or from a virtual
-// machine beside this one. A cable brings none.
-[[nodiscard]] bool meets_partial_checksums(const Nic &nic);
+// Returns whether packets with partial checksums can arrive, from this host or from a virtual machine on the
+// same hypervisor. A physical link never delivers them.
+[[nodiscard]] bool receives_partial_checksums(const Nic &nic);
 
 } // namespace neuwerk::dataplane

@@ -1,5 +1,5 @@
-// Fragments that overtook the first one of their datagram, which alone has ports: they wait for it, since
-// packets change places on any network (RFC 4787 REQ-14).
+// Holds fragments that arrive before the first fragment of their datagram, which alone has the ports. Any
+// network can reorder packets (RFC 4787 REQ-14).
 #pragma once
 
 #include "dataplane/flows/fragment.h"
@@ -17,14 +17,14 @@ namespace neuwerk::dataplane {
 
 class EarlyFragments {
 public:
-	static constexpr std::size_t limit = 64; // 65,535 bytes over Ethernet are 45
-	static constexpr std::uint64_t patience_ns = 500'000'000;
+	static constexpr std::size_t limit = 64; // 65,535 bytes need 45 fragments on Ethernet
+	static constexpr std::uint64_t timeout_ns = 500'000'000;
 
 	using Datagram = DatagramId;
 	struct Held {
 		Packet packet;
 		std::uint64_t since_ns;
-		std::uint8_t port; // where it came in
+		std::uint8_t port; // the ingress port
 		Datagram datagram;
 	};
 
@@ -33,8 +33,8 @@ public:
 		held_.reserve(limit);
 	}
 
-	// The datagram that this frame begins, if others wait for it. To be asked before the frame is
-	// rewritten.
+	// Returns the datagram that this frame begins, if held fragments wait for it. Call it before the
+	// frame is rewritten.
 	[[nodiscard]] std::optional<Datagram> awaited(std::span<const std::uint8_t> frame) const
 	{
 		const auto fragment = held_.empty() ? std::nullopt : fragment_in(frame);
@@ -45,7 +45,7 @@ public:
 		return is_awaited ? std::optional(datagram) : std::nullopt;
 	}
 
-	// `frame` is the packet's. False: there is no room for it.
+	// `frame` belongs to `packet`. Returns false if there is no space for it.
 	[[nodiscard]] bool hold(Packet packet, std::span<const std::uint8_t> frame, std::uint8_t port,
 				std::uint64_t since_ns)
 	{
@@ -56,15 +56,15 @@ public:
 		return true;
 	}
 
-	// The oldest one of a datagram.
+	// Removes the oldest fragment of a datagram.
 	[[nodiscard]] std::optional<Held> take(const Datagram &datagram)
 	{
 		return take_at(std::ranges::find(held_, datagram, &Held::datagram));
 	}
-	// One that has waited too long.
+	// Removes a fragment that has timed out.
 	[[nodiscard]] std::optional<Held> take_expired(std::uint64_t now_ns)
 	{
-		const bool is_due = !held_.empty() && now_ns - held_.front().since_ns > patience_ns;
+		const bool is_due = !held_.empty() && now_ns - held_.front().since_ns > timeout_ns;
 		return take_at(is_due ? held_.begin() : held_.end());
 	}
 	[[nodiscard]] std::size_t count() const

@@ -1,4 +1,4 @@
-// Fragments that wait for their first one. Packets are only carried around here, so numbers do for them.
+// Tests fragments that wait for their first fragment. Packets are opaque here, so numbers represent them.
 #include "dataplane/poller/early_fragments.h"
 
 #include <doctest/doctest.h>
@@ -48,15 +48,15 @@ TEST_CASE("a first fragment finds those that came before it, in their order")
 	CHECK(early.count() == 1);
 }
 
-TEST_CASE("who waits too long, and whoever comes when all places are taken, does not get one")
+TEST_CASE("a held fragment expires, and a full queue refuses further fragments")
 {
 	EarlyFragments early;
 	for (std::size_t i = 0; i < EarlyFragments::limit; i++)
 		CHECK(early.hold(packet(i), frame_of(7, later), 0, i));
 	CHECK_FALSE(early.hold(packet(99), frame_of(7, later), 0, 99));
 
-	CHECK_FALSE(early.take_expired(EarlyFragments::patience_ns));
-	CHECK(early.take_expired(EarlyFragments::patience_ns + 1)->packet.buffer == packet(0).buffer);
-	CHECK_FALSE(early.take_expired(EarlyFragments::patience_ns + 1));
+	CHECK_FALSE(early.take_expired(EarlyFragments::timeout_ns));
+	CHECK(early.take_expired(EarlyFragments::timeout_ns + 1)->packet.buffer == packet(0).buffer);
+	CHECK_FALSE(early.take_expired(EarlyFragments::timeout_ns + 1));
 	CHECK(early.hold(packet(99), frame_of(7, later), 0, 99));
 }

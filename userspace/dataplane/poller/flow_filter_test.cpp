@@ -1,4 +1,4 @@
-// Which flows a question takes: one of each kind, all kinds.
+// Tests the flow filter. A flow must match one value of each kind of criterion.
 #include "dataplane/events/flow_filter.h"
 
 #include "dataplane/flows/test_world.h"
@@ -84,7 +84,7 @@ TEST_CASE("a flow is found by any of its addresses and ports, and by its protoco
 	CHECK_FALSE(filter(request).takes(routed, *world.config));
 }
 
-TEST_CASE("a state is one of those that flows are in, under each of its numbers")
+TEST_CASE("a state filter takes only existing flow states, and matches each number of a state")
 {
 	v1::ListFlowsRequest request;
 	CHECK(filter(request).takes_state(0));
@@ -103,7 +103,7 @@ TEST_CASE("a state is one of those that flows are in, under each of its numbers"
 	CHECK_FALSE(FlowFilter::read(request, states));
 }
 
-TEST_CASE("a flow is found by the rule that lets it pass today, until another policy is in force")
+TEST_CASE("a flow is found by the rule that currently allows it, until another policy is active")
 {
 	World world;
 	const DataplaneMemory memory{world.config.get(), &world.active, world.nodes,

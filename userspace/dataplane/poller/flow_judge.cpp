@@ -1,4 +1,4 @@
-// What lets a flow pass by the policy in force: the corridor is asked, as for a packet of the flow.
+// Finds the rule of a flow by evaluating the active policy, as for one of its packets.
 #include "dataplane/poller/flow_judge.h"
 
 #include "dataplane/flows/flow_plan.h"

@@ -1,4 +1,4 @@
-// What lets a flow pass by the policy in force, for a ListFlows that asks for the flows of a rule.
+// Filters the flows of a ListFlows request by the rule that allows them in the active policy.
 #pragma once
 
 #include "dataplane/flows/tracker.h"
@@ -10,15 +10,15 @@
 
 namespace neuwerk::dataplane {
 
-// For one thread and one question.
+// Serves one request on one thread.
 class FlowJudge {
 public:
 	FlowJudge(const DataplaneMemory &memory, const v1::ListFlowsRequest &request);
 
-	// Everything, when the question names no decider. `tls_rule` is the rule that allowed an inspected
-	// flow.
+	// Accepts every flow if the request names no decider. `tls_rule` is the rule that allowed an
+	// inspected flow.
 	[[nodiscard]] bool takes(const nw_flow_line &out, const std::optional<FlowRule> &tls_rule = {});
-	// Another generation than that of the question decided.
+	// Returns whether a flow was evaluated with another policy generation than the request's.
 	[[nodiscard]] bool is_outdated() const
 	{
 		return is_outdated_;

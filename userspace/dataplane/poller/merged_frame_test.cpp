@@ -23,7 +23,7 @@ void append16(Octets &to, std::size_t number)
 	to.insert(to.end(), {static_cast<std::uint8_t>(number >> 8), static_cast<std::uint8_t>(number)});
 }
 
-// The checksums are left undone. TCP has 12 bytes of options.
+// The checksums are partial. TCP has 12 bytes of options.
 Octets merged_packet(bool is_ipv6, std::uint8_t protocol, const Octets &payload)
 {
 	Octets transport = {0x80, 0, 1, 0xbb};

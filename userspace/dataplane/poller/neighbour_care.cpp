@@ -1,11 +1,10 @@
-// What the next-hop table does about ports and neighbours that changed or are silent.
+// Updates the next-hop table when ports or neighbours change or stop responding.
 //
-// A neighbour that the kernel has no MAC for is missed:
-//  1. its last MAC stays in use for trust_ns; most losses are over by then (a flush, a lease, a short
-//  silence)
-//  2. it is asked for at once (50 ms later while that MAC is in use), then after pauses that double up to
-//  longest_pause_ns, for as long as flows use it
-//  3. when the kernel has a MAC, that counts from then on
+// If the kernel has no MAC for a neighbour:
+//  1. The last MAC stays in use for trust_ns, which covers most flushes, lease changes and short outages.
+//  2. The neighbour is solicited at once, or after 50 ms if that MAC is in use. While flows use it, retries
+//     follow at intervals that double up to longest_pause_ns.
+//  3. As soon as the kernel has a MAC, that one is used.
 #include "dataplane/poller/next_hops.h"
 
 #include <algorithm>
@@ -19,10 +18,10 @@ namespace {
 
 constexpr std::size_t reads_per_look = 256;
 constexpr std::uint64_t ns_per_s = 1'000'000'000;
-// neuwerkd hears of an address when we do, and writes what follows from it a little later, which wakes
-// nobody.
+// neuwerkd is notified of an address together with the poller. It updates the maps a little later, which does
+// not wake the poller.
 constexpr std::uint64_t address_settles_ns = ns_per_s;
-constexpr std::uint64_t price_ns = ns_per_s / NextHopTable::asks_per_second; // of a question to a host
+constexpr std::uint64_t price_ns = ns_per_s / NextHopTable::asks_per_second; // of one solicitation
 constexpr std::uint64_t never = std::numeric_limits<std::uint64_t>::max();
 // A route may lead to a neighbour that is not resolved yet: flows follow it when it is.
 constexpr std::uint64_t route_settles_ns = 5 * ns_per_s;
@@ -78,8 +77,8 @@ void NextHopTable::look()
 		kernel_.wake_at(next_ns);
 }
 
-// Its neighbours are in doubt with it: the kernel forgets them with the carrier or the last address, and asks
-// for nobody while it has none.
+// A link change also affects the neighbours. The kernel deletes them when the link loses its carrier or its
+// last address, and solicits none until that returns.
 void NextHopTable::read_link(PortState &port)
 {
 	Link now = kernel_.link(port.ifindex).value_or(Link{port.link.mac, port.link.mtu_bytes, false});
@@ -135,14 +134,14 @@ void NextHopTable::lose(std::uint16_t index)
 	Use &use = uses_[index];
 	if (use.lost_ns == 0) {
 		use.lost_ns = kernel_.now_ns();
-		// A MAC that is in use has time: `ip neigh flush` goes on until it finds no entry.
+		// Wait while the MAC is in use, because `ip neigh flush` repeats until it finds no entry.
 		use.next_ask_ns = hops_[index].mtu_bytes != 0 ? use.lost_ns + first_pause_ns : 0;
 	}
 	if (!std::exchange(use.is_missed, true))
 		missed_.push_back(index);
 }
 
-// A packet wants to go there. It is asked for here: nobody may look for a while.
+// Solicits a neighbour for a packet right away, because the next periodic check may be far off.
 void NextHopTable::want(std::uint16_t index)
 {
 	uses_[index].asks_left = asks_without_flow;
@@ -152,7 +151,7 @@ void NextHopTable::want(std::uint16_t index)
 		kernel_.wake_at(next_ns);
 }
 
-// False: it is not missed any more, or by nobody. `next_ns` moves forward to when it wants care again.
+// Returns false if the neighbour is resolved or unused. Lowers `next_ns` to the time of its next check.
 bool NextHopTable::care_for(std::uint16_t index, std::uint64_t now_ns, std::uint64_t &next_ns)
 {
 	Use &use = uses_[index];
@@ -175,7 +174,7 @@ bool NextHopTable::care_for(std::uint16_t index, std::uint64_t now_ns, std::uint
 	if (now_ns >= use.next_ask_ns && may_ask(use, now_ns)) {
 		use.asks_left -= use.asks_left != 0;
 		use.pause_ns = std::clamp(2 * use.pause_ns, first_pause_ns, longest_pause_ns);
-		// In a crowd everybody has a turn.
+		// With many unresolved neighbours, the interval grows so that each is solicited.
 		use.next_ask_ns =
 			now_ns + std::max(use.pause_ns, use.is_gateway ? 0 : missed_.size() * price_ns);
 		kernel_.manage(neighbour_of(index));

@@ -1,4 +1,4 @@
-// Watching the queues of ports with a thread that sleeps.
+// Polls the queues of the ports on a background thread.
 #include "dataplane/poller/port_watch.h"
 
 #include "base/error_codes.h"
@@ -51,7 +51,7 @@ void *watch(void *given)
 
 } // namespace
 
-// Not std::thread: libpsx, which takes the privileges away, knows only threads that our own calls made.
+// This avoids std::thread, because libpsx drops the privileges only of threads that our own calls create.
 Result<> watch_ports(std::vector<WatchedPort> ports)
 {
 	auto watched = std::make_unique<std::vector<WatchedPort>>(std::move(ports));
@@ -59,7 +59,7 @@ Result<> watch_ports(std::vector<WatchedPort> ports)
 	if (const int error = pthread_create(&thread, nullptr, watch, watched.get()); error != 0)
 		return fail(ErrorKind::resource_exhausted, text("cannot start a thread to watch the ports: ",
 								std::generic_category().message(error)));
-	(void)watched.release(); // the thread's
+	(void)watched.release(); // the thread owns it
 	pthread_detach(thread);
 	return {};
 }

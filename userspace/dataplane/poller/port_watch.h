@@ -1,4 +1,4 @@
-// Ports that get more receive queues or another mode while they are served.
+// Detects ports whose receive queues or mode change while the poller serves them.
 #pragma once
 
 #include "abi/config.h"
@@ -17,9 +17,9 @@ struct WatchedPort {
 	const nw_port *entry;
 };
 
-// Looks at them once a second, in a thread of its own that lives as long as the process. When a port receives
-// on more queues than before (`ethtool -L`) or has other flags, the process ends, with a line that says why:
-// only a new one may open more sockets. Its supervisor starts it, and flows go on meanwhile.
+// Checks the ports once a second on a background thread, until the process exits. If a port gains receive
+// queues (`ethtool -L`) or its flags change, the process logs the reason and exits, because only a new
+// process may open sockets. The supervisor restarts it, and established flows continue meanwhile.
 [[nodiscard]] Result<> watch_ports(std::vector<WatchedPort> ports);
 
 } // namespace neuwerk::dataplane

@@ -1,4 +1,4 @@
-// The door of the poller over its real socket: one flow is found among many, before the limit counts.
+// Tests the poller's service over its real socket. Filters must apply before the limit.
 #include "dataplane/poller/service.h"
 
 #include "dataplane/flows/test_world.h"

@@ -1,4 +1,4 @@
-// Implements the loop of a worker, and tells XDP the length of the workers' queues.
+// Implements the loop of a worker, and publishes the length of the workers' queues to XDP.
 #include "dataplane/poller/workers.h"
 
 #include "base/text.h"

@@ -1,4 +1,4 @@
-// The trie over libbpf: what is new goes in before what is old goes out.
+// Updates the trie with libbpf. New entries are added before old ones are deleted.
 #include "dataplane/publish/blocks.h"
 
 #include "abi/block.h"
@@ -14,7 +14,7 @@ namespace neuwerk::dataplane {
 
 namespace {
 
-// An end is worked out anew each time, from two clocks.
+// Each call computes the expiry again from two clocks, so equal expiries differ slightly.
 constexpr std::int64_t same_end_ns = 100'000'000;
 
 tl::unexpected<Error> unwritten()
@@ -47,7 +47,7 @@ Result<> BlockWriter::write(const PinnedMaps &maps, std::span<const Block> block
 					: 0;
 	std::atomic_ref(maps.config.as<nw_config>()->has_blocks)
 		.store(blocks.empty() ? NW_BLOCKS_NONE : NW_BLOCKS_IN_SET);
-	// The narrow ones first: no exempt address meets the block around it meanwhile.
+	// Longer prefixes come first, so that an exempt address never matches the block around it.
 	for (auto entry = wanted.rbegin(); entry != wanted.rend(); ++entry) {
 		const nw_block_key key{entry->first.first, entry->first.second};
 		if (const auto held = outdated.extract(entry->first);
@@ -56,7 +56,7 @@ Result<> BlockWriter::write(const PinnedMaps &maps, std::span<const Block> block
 		else if (bpf_map_update_elem(fd, &key, &entry->second, BPF_ANY) != 0)
 			return unwritten();
 	}
-	for (const auto &[prefix, until_ns] : outdated) // the wide ones first
+	for (const auto &[prefix, until_ns] : outdated) // shorter prefixes first
 		if (const nw_block_key key{prefix.first, prefix.second}; bpf_map_delete_elem(fd, &key) != 0)
 			return unwritten();
 	written_ = std::move(wanted);

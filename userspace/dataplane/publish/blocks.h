@@ -10,7 +10,7 @@ namespace neuwerk::dataplane {
 
 class BlockWriter {
 public:
-	// As Corridor::set_blocks. Asks the kernel only for what differs from the call before.
+	// Implements Corridor::set_blocks. It writes only the changes since the previous call.
 	[[nodiscard]] Result<> write(const PinnedMaps &maps, std::span<const Block> blocks);
 
 private:

@@ -1,4 +1,4 @@
-// A segment is pinned, then entered in `flow_segments`; it counts when flow_bits_made says so.
+// Pins each segment and adds it to `flow_segments`. A segment is valid once flow_bits_made includes it.
 #include "dataplane/publish/flow_segments.h"
 
 #include "base/log.h"
@@ -19,7 +19,7 @@ namespace {
 // Of the available memory, a doubling takes a third at most: the poller needs some, and so does a policy.
 constexpr std::uint64_t spare_factor = 3;
 
-// Where the kernel does not say, it refuses by itself what it has not.
+// If the kernel does not report available memory, an excessive allocation simply fails.
 std::uint64_t available_bytes()
 {
 	std::ifstream info("/proc/meminfo");
@@ -57,7 +57,7 @@ Result<> FlowSegments::open()
 	return {};
 }
 
-// Each update waits for the programs that run: one that changes nothing is left out.
+// Each update waits for running BPF programs, so an update that changes nothing is skipped.
 Result<> FlowSegments::add(int segment)
 {
 	const std::uint32_t number = lines_.next_segment();

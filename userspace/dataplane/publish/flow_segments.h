@@ -1,4 +1,4 @@
-// The memory of the flow table: neuwerkd makes as many segments as the poller asks for (flows/growth.cpp).
+// Allocates the flow table segments that the poller requests from neuwerkd (flows/growth.cpp).
 #pragma once
 
 #include "dataplane/flow_lines.h"
@@ -12,11 +12,11 @@ class FlowSegments {
 public:
 	static constexpr int calls_between_tries = 100; // after a failure
 
-	// `maps` outlive it.
+	// `maps` must outlive this object.
 	FlowSegments(std::string directory, const PinnedMaps &maps, const Sizes &sizes);
-	[[nodiscard]] Result<> open(); // what is there; before a program meets packets
+	[[nodiscard]] Result<> open(); // opens the existing segments; call it before attaching
 
-	// Returns at once: clearing the memory takes a thread a second for each GiB.
+	// Does not block. A background thread clears the memory, which takes a second for each GiB.
 	void tend();
 
 	[[nodiscard]] std::span<const nw_flow_line> lines() const; // those in use; from any thread
@@ -32,7 +32,7 @@ private:
 	FlowLines lines_;
 	int calls_left_ = 0;
 	bool has_failed_ = false;
-	std::future<Result<>> doubling_; // last: it uses the rest
+	std::future<Result<>> doubling_; // last, because it uses the other members
 };
 
 } // namespace neuwerk::dataplane

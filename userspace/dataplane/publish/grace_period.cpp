@@ -1,4 +1,4 @@
-// RCU grace periods from user space.
+// Waits for an RCU grace period from user space.
 #include "dataplane/publish/grace_period.h"
 
 #include "base/fd.h"
@@ -16,32 +16,30 @@ namespace neuwerk::dataplane {
 
 namespace {
 
-// While it lives, the kernel ends RCU grace periods at once (with an interrupt to each CPU) instead of within
-// two scheduler ticks: 0.1 ms instead of 8 ms, measured. Where the file cannot be written, it does not
-// matter.
-class HurriedGracePeriods {
+// Expedites RCU grace periods during its lifetime. The kernel then interrupts each CPU instead of waiting two
+// scheduler ticks, which takes 0.1 ms instead of 8 ms. A failure to write the setting is ignored.
+class ExpeditedGracePeriods {
 public:
-	HurriedGracePeriods() : file_(open("/sys/kernel/rcu_expedited", O_RDWR | O_CLOEXEC))
+	ExpeditedGracePeriods() : file_(open("/sys/kernel/rcu_expedited", O_RDWR | O_CLOEXEC))
 	{
 		char was = 0;
 		is_ours_ = file_ && pread(file_.get(), &was, 1, 0) == 1 && was == '0' &&
 			   pwrite(file_.get(), "1", 1, 0) == 1;
 	}
-	~HurriedGracePeriods()
+	~ExpeditedGracePeriods()
 	{
 		if (is_ours_ && pwrite(file_.get(), "0", 1, 0) != 1)
-			is_ours_ = false; // stays on: costs other writers' interrupts, harms nothing
+			is_ours_ = false; // It stays on, which only costs interrupts.
 	}
-	HurriedGracePeriods(const HurriedGracePeriods &) = delete;
-	HurriedGracePeriods &operator=(const HurriedGracePeriods &) = delete;
+	ExpeditedGracePeriods(const ExpeditedGracePeriods &) = delete;
+	ExpeditedGracePeriods &operator=(const ExpeditedGracePeriods &) = delete;
 
 private:
 	Fd file_;
 	bool is_ours_ = false;
 };
 
-// Whoever exchanges a map within a map gets back from the kernel when no program can hold the old one any
-// more.
+// An update of a map-in-map returns only when no program can still hold the old inner map.
 Result<> exchange_a_map()
 {
 	const Fd inner(bpf_map_create(BPF_MAP_TYPE_ARRAY, "nw_grace_inner", 4, 4, 1, nullptr));
@@ -59,7 +57,7 @@ Result<> exchange_a_map()
 
 Result<> wait_for_readers()
 {
-	const HurriedGracePeriods hurried;
+	const ExpeditedGracePeriods expedited;
 	if (syscall(__NR_membarrier, MEMBARRIER_CMD_GLOBAL, 0, 0) == 0)
 		return {};
 	return exchange_a_map(); // with `nohz_full=` the kernel refuses membarrier

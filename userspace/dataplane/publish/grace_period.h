@@ -1,4 +1,4 @@
-// Waiting for the readers of a map.
+// Waits for the readers of a BPF map.
 #pragma once
 
 #include "base/result.h"

@@ -19,7 +19,7 @@ namespace neuwerk::dataplane {
 
 namespace {
 
-// XDP compares it with the destination of every frame meanwhile: it is written by as few stores as there are.
+// XDP reads the MAC for every frame meanwhile, so it is written with as few stores as possible.
 void set_mac(nw_port &entry, const std::array<std::uint8_t, 6> &mac)
 {
 	if (std::memcmp(entry.mac, mac.data(), mac.size()) == 0)
@@ -40,7 +40,7 @@ std::uint8_t flags_of(const PortSpec &port, bool is_generic)
 	return port.zero_copy ? NW_PORT_ZERO_COPY : 0;
 }
 
-// The kernel empties the place of a device that is gone.
+// The kernel clears the devmap slot of a device that is removed.
 Result<> set_redirect_target(const PinnedMaps &maps, std::uint32_t port, const std::string &name,
 			     std::uint32_t interface)
 {
@@ -203,7 +203,7 @@ Result<bool> Port::apply(const PortPlan &plan, bool is_generic, const PinnedMaps
 	if (auto changed = change_settings(plan, is_generic); !changed)
 		return refused(changed.error(), is_generic);
 	entry.mtu_bytes = static_cast<std::uint16_t>(nic_->mtu_bytes);
-	entry.meets_partial = meets_partial_checksums(*nic_);
+	entry.meets_partial = receives_partial_checksums(*nic_);
 	entry.native_failed = !nic_->native_failure.empty();
 	set_mac(entry, nic_->mac);
 	const ProgramKind native = plan.is_multi_buffer ? ProgramKind::multi_buffer : ProgramKind::native;

@@ -78,7 +78,7 @@ TEST_CASE("a scanner loses unanswered flows to a client that needs more than the
 	}
 }
 
-TEST_CASE("closed connections make way for a client near its limit, and open ones stay")
+TEST_CASE("closed connections are evicted for a client near its limit, and open ones stay")
 {
 	for (const auto &limits : {nw_admission_limits{.flows_per_group = 10},
 				   {.flows_per_source = 10},

@@ -9,12 +9,12 @@
 
 namespace neuwerk::dataplane::test {
 
-// What became of a packet.
+// The outcome of one packet.
 struct Delivery {
 	nw_verdict verdict; // the last one
 	bool is_forwarded = false;
 	std::uint8_t port = 0;
-	Frame frame = {}; // as it has left
+	Frame frame = {}; // as it was sent on
 	std::vector<std::uint8_t> bytes = {};
 	std::vector<Made> answers = {};
 };

@@ -10,32 +10,32 @@ namespace {
 
 constexpr std::string_view path = "/api/v1/cluster/backup";
 
-class Piece final : public StreamSource {
+class SingleChunk final : public StreamSource {
 public:
 	std::string take() override
 	{
-		return std::exchange(piece_, {});
+		return std::exchange(chunk_, {});
 	}
 	bool ended() const override
 	{
-		return piece_.empty();
+		return chunk_.empty();
 	}
 	void on_ready(std::function<void()>) override {}
 
 private:
-	std::string piece_ = "archive";
+	std::string chunk_ = "archive";
 };
 
 Result<daemon::Download> take_without_leader(bool is_local)
 {
 	if (!is_local)
 		return fail(ErrorKind::unavailable, "no leader");
-	return daemon::Download{.content = std::make_shared<Piece>(), .bytes = 7};
+	return daemon::Download{.content = std::make_shared<SingleChunk>(), .bytes = 7};
 }
 
 } // namespace
 
-TEST_CASE("a backup names its size, and is taken without a majority only for who asks for that")
+TEST_CASE("a backup names its size, and is taken without a majority only on request")
 {
 	RouteFixture bench(
 		[](Routes &routes, Services &) { daemon::add_backup_route(routes, take_without_leader); });

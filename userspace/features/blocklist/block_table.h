@@ -29,8 +29,8 @@ struct Exemption {
 	return wide.length <= narrow.length && wide.contains(narrow.address);
 }
 
-// Takes the active blocks. Several nodes may have filled the last places at once: twice the limit is
-// taken, the newest first.
+// Takes the active blocks, newest first, up to twice the limit. Several nodes may have reached the limit
+// concurrently.
 [[nodiscard]] std::vector<dataplane::Block>
 block_table(std::vector<Restriction> blocks, const std::vector<Exemption> &exemptions, std::int64_t now_ms);
 

@@ -15,10 +15,11 @@ namespace {
 
 constexpr std::int64_t start_ms = 1'800'000'000'000;
 
-Restriction restriction(std::string_view name, std::string subject, std::int64_t at_ms, std::int64_t life_ms)
+Restriction restriction(std::string_view name, std::string subject, std::int64_t at_ms,
+			std::int64_t lifetime_ms)
 {
 	return {std::string(name), std::move(subject), static_cast<std::uint64_t>(start_ms + at_ms) << 16,
-		start_ms + at_ms, start_ms + at_ms + life_ms};
+		start_ms + at_ms, start_ms + at_ms + lifetime_ms};
 }
 
 Restrictions with_all_kinds()
@@ -42,7 +43,7 @@ std::int64_t remaining_by(const std::vector<dataplane::Block> &table, const Addr
 
 } // namespace
 
-TEST_CASE("in whichever order events come, the last word on a block counts and a revocation never shrinks")
+TEST_CASE("in any order of events, the latest event of a block wins and a revocation never shrinks")
 {
 	std::array events{restriction(topic::block, "192.0.2.1", 0, 90'000),
 			  restriction(topic::unblock, "192.0.2.1/32", 1, 0),

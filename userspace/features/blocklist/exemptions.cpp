@@ -22,7 +22,7 @@ void add_interfaces(std::vector<Exemption> &to, const Config &config)
 	std::vector<std::string> names;
 	std::ranges::transform(config.dataplane.ports, std::back_inserter(names),
 			       &dataplane::PortSpec::interface);
-	// The clients of a data port can be blocked, whoever else sits among them.
+	// The clients on a data port can be blocked, even if management shares their network.
 	const bool has_own_port = !config.management_interface.empty() &&
 				  std::ranges::count(names, config.management_interface) == 0;
 	if (has_own_port)

@@ -1,4 +1,4 @@
-// Asks the dry run about flows, and caches its answers.
+// Evaluates flows with the dry run, and caches the results.
 #include "features/capture/rule_names.h"
 
 #include "abi/gateway.h"

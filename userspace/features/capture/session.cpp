@@ -1,4 +1,4 @@
-// Implements the life of a capture over injected rings and time.
+// Implements the lifecycle of a capture over injected rings and time.
 #include "features/capture/session.h"
 
 #include <algorithm>

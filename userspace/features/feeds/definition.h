@@ -1,4 +1,4 @@
-// Reads what an operator says about a feed, and stores it with its secrets sealed.
+// Parses the definition of a feed, and stores it with its secrets encrypted.
 #pragma once
 
 #include "base/crypto/crypto.h"

@@ -13,7 +13,7 @@ struct DownloadOptions {
 	std::function<Result<api::OutboundResponse>(const api::OutboundRequest &)> fetch = api::fetch;
 };
 
-// What the server has said about a version, so that it need not send that again.
+// The HTTP cache validators of a version, for conditional requests.
 struct Validators {
 	std::string etag = {}, last_modified = {};
 };

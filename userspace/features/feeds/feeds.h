@@ -1,4 +1,4 @@
-// Runs the feeds of a node with records: it loads their entries, and on one node it downloads them.
+// Runs the feeds of a node with a store: it loads their entries, and on one node it downloads them.
 #pragma once
 
 #include "base/loop_thread.h"

@@ -1,5 +1,6 @@
-// Also makes lists of two facts, so that data planes get them: threat intelligence is disabled, and a feed is
-// empty because its downloads have failed. A policy waits for a feed that has no list.
+// Loads the lists of feeds. Two states are also encoded as lists, so that data planes receive them: threat
+// intelligence is disabled, and a feed is empty because its downloads have failed. A policy waits for a feed
+// that has no list.
 #include "features/feeds/loader.h"
 
 #include "api/handling/settings_records.h"
@@ -74,7 +75,7 @@ Result<> Loader::load(const std::string &feed)
 	else
 		errors_[feed] = list.error().what;
 	lock.unlock();
-	if (!list && known && known->digest == unread_list()->digest) // Its first entries are on their way.
+	if (!list && known && known->digest == unread_list()->digest) // Its first entries are still loading.
 		(void)sets_.put(sets::ListKind::feed, {{feed, nullptr}});
 	return list.and_then([&](const sets::SharedList &now) {
 		const bool is_same = now && known ? now->digest == known->digest : now == known;

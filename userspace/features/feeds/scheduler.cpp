@@ -10,10 +10,10 @@ namespace neuwerk::feeds {
 std::int64_t Scheduler::leaderless_delay_ms(const StoredFeed &feed, const std::string &node_id)
 {
 	const Status &status = feed.status;
-	const std::uint32_t draw = crc32c(text(node_id, feed.definition.name, status.failure_count));
+	const std::uint32_t jitter = crc32c(text(node_id, feed.definition.name, status.failure_count));
 	if (status.failure_count != 0 && !status.is_downloading && status.requested_ms == 0)
-		return draw % retry_spread_ms;
-	return status.node_id == node_id ? 0 : takeover_ms + draw % takeover_ms;
+		return jitter % retry_spread_ms;
+	return status.node_id == node_id ? 0 : takeover_ms + jitter % takeover_ms;
 }
 
 Scheduler::~Scheduler()

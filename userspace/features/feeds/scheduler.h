@@ -16,7 +16,7 @@ public:
 	// In a leaderless cluster, another member takes over a feed that it has seen due for one to two times
 	// this.
 	static constexpr std::int64_t takeover_ms = 120'000;
-	// After a failure, each member waits a random part of this, so that another one gets a turn.
+	// After a failure, each member waits a random part of this, so that another one can try.
 	static constexpr std::int64_t retry_spread_ms = 60'000;
 
 	Scheduler(Repository &repository, std::string node_id, std::function<DownloadOptions()> options)

@@ -18,7 +18,7 @@ using api::Response;
 
 namespace {
 
-constexpr std::int64_t generated_life_s = 3650 * day_s;
+constexpr std::int64_t generated_lifetime_s = 3650 * day_s;
 constexpr std::string_view generated_name = "Neuwerk DPI Root CA";
 
 enum class Target { active, next };
@@ -152,8 +152,8 @@ Response CaHandlers::generate(Target target, state::Session &session) const
 	const std::string name = target == Target::next
 					 ? text(generated_name, ' ', format_basic_time(now_s()))
 					 : std::string(generated_name);
-	const auto ca =
-		crypto::create_ca(name, {.from_s = now_s() - day_s, .until_s = now_s() + generated_life_s});
+	const auto ca = crypto::create_ca(
+		name, {.from_s = now_s() - day_s, .until_s = now_s() + generated_lifetime_s});
 	if (!ca)
 		return api::error_response(ca.error());
 	return store(target, {std::string(trimmed(ca->certificate_pem)), ca->key_pem}, session);

@@ -265,7 +265,7 @@ TEST_CASE("half a CA is an error")
 		CHECK(bench.get(path).status == 500);
 		CHECK(bench.get(path).error() == "tls intercept ca material is incomplete");
 		CHECK(bench.get(text(path, "/cert")).status == 500);
-		CHECK(bench.send(Method::post, text(path, "/generate")).status == 200); // mends it
+		CHECK(bench.send(Method::post, text(path, "/generate")).status == 200); // repairs it
 		CHECK(bench.get(path).status == 200);
 	}
 }

@@ -70,7 +70,7 @@ private:
 	void follow_store();
 	void read_store();
 	void serve_data_planes(distribution::Distributor &distributor);
-	void follow_parent(Subscription &subscription, interception::IntermediateKeeper &keeper);
+	void follow_parent(Subscription &subscription, interception::IntermediateRenewer &renewer);
 	void publish(CaState state);
 
 	Context &context_;
@@ -102,11 +102,11 @@ void InterceptionCa::Worker::start(Phase phase)
 		return;
 	if (Subscription *subscription = distribution_.subscription();
 	    subscription && context_.config.subscription) {
-		const auto keeper = std::make_shared<interception::IntermediateKeeper>(
+		const auto renewer = std::make_shared<interception::IntermediateRenewer>(
 			context_.files, context_.clock,
 			context_.config.subscription->cache_directory + "/interception.key");
 		thread_.start(ca_tick_period,
-			      [this, subscription, keeper] { follow_parent(*subscription, *keeper); });
+			      [this, subscription, renewer] { follow_parent(*subscription, *renewer); });
 		is_started_ = true;
 	} else if (phase == Phase::connect) {
 		watch_ =
@@ -190,15 +190,15 @@ void InterceptionCa::Worker::serve_data_planes(distribution::Distributor &distri
 }
 
 void InterceptionCa::Worker::follow_parent(Subscription &subscription,
-					   interception::IntermediateKeeper &keeper)
+					   interception::IntermediateRenewer &renewer)
 {
 	const distribution::SubscriberStatus status = subscription.status();
 	if (status.intermediate && std::exchange(last_answer_, status.intermediate) != status.intermediate)
-		keeper.receive(*status.intermediate, now_s());
-	if (auto request = keeper.tick({status.interception_ca, status.cut_off_since.has_value()}, now_s()))
+		renewer.receive(*status.intermediate, now_s());
+	if (auto request = renewer.tick({status.interception_ca, status.cut_off_since.has_value()}, now_s()))
 		subscription.request_intermediate(std::move(*request));
-	const auto &held = keeper.held();
-	const std::string warning = keeper.warning(now_s());
+	const auto &held = renewer.held();
+	const std::string warning = renewer.warning(now_s());
 	const std::pair report(held ? held->ca_fingerprint : "", warning);
 	if (std::exchange(last_report_, report) != report)
 		subscription.report_interception(report.first, report.second);

@@ -34,7 +34,8 @@ Result<std::string> sign_request(const Authority &ca, const v1::IntermediateRequ
 			("Neuwerk data plane " + request.node_id()).substr(0, common_name_limit_bytes);
 		return crypto::issue_intermediate(
 			{ca.chain.front().pem, ca.key_pem}, facts.public_key, name,
-			{now_s - backdating_s, std::min(now_s + intermediate_life_s, ca.validity().until_s)});
+			{now_s - backdating_s,
+			 std::min(now_s + intermediate_lifetime_s, ca.validity().until_s)});
 	};
 	return ca.check_valid_at(now_s)
 		.and_then([&] { return ca.check_allows_intermediates(); })
@@ -43,7 +44,7 @@ Result<std::string> sign_request(const Authority &ca, const v1::IntermediateRequ
 		.map([&](const std::string &pem) { return pem + pem_of_chain(ca); });
 }
 
-IntermediateKeeper::IntermediateKeeper(Files &files, const Clock &clock, std::string path)
+IntermediateRenewer::IntermediateRenewer(Files &files, const Clock &clock, std::string path)
     : files_(files), clock_(clock), path_(std::move(path))
 {
 	if (const auto loaded = load(); !loaded && loaded.error().kind != ErrorKind::not_found) {
@@ -52,7 +53,7 @@ IntermediateKeeper::IntermediateKeeper(Files &files, const Clock &clock, std::st
 	}
 }
 
-Result<> IntermediateKeeper::load()
+Result<> IntermediateRenewer::load()
 {
 	const auto saved = files_.read(path_);
 	if (!saved)
@@ -70,7 +71,7 @@ Result<> IntermediateKeeper::load()
 		});
 }
 
-void IntermediateKeeper::save()
+void IntermediateRenewer::save()
 {
 	const auto saved = held_ ? write_whole(files_, path_,
 					       json_fields::Writer()
@@ -85,14 +86,14 @@ void IntermediateKeeper::save()
 	save_due_ = saved ? Instant::max() : clock_.now() + first_pause;
 }
 
-bool IntermediateKeeper::is_due(std::int64_t now_s) const
+bool IntermediateRenewer::is_due(std::int64_t now_s) const
 {
 	return !held_ || held_->ca_fingerprint != wanted_ || !held_->authority.check_valid_at(now_s) ||
 	       now_s >=
 		       held_->authority.chain.front().validity.from_s + backdating_s + intermediate_renewal_s;
 }
 
-std::optional<std::string> IntermediateKeeper::tick(const Parent &parent, std::int64_t now_s)
+std::optional<std::string> IntermediateRenewer::tick(const Parent &parent, std::int64_t now_s)
 {
 	const Instant now = clock_.now();
 	if (now >= save_due_)
@@ -133,7 +134,7 @@ std::optional<std::string> IntermediateKeeper::tick(const Parent &parent, std::i
 	return std::nullopt;
 }
 
-void IntermediateKeeper::receive(const v1::IntermediateAnswer &answer, std::int64_t now_s)
+void IntermediateRenewer::receive(const v1::IntermediateAnswer &answer, std::int64_t now_s)
 {
 	if (pending_key_pem_.empty() || answer.ca_fingerprint() != wanted_)
 		return;
@@ -156,7 +157,7 @@ void IntermediateKeeper::receive(const v1::IntermediateAnswer &answer, std::int6
 	save();
 }
 
-std::string IntermediateKeeper::warning(std::int64_t now_s) const
+std::string IntermediateRenewer::warning(std::int64_t now_s) const
 {
 	const std::string cause = refusal_.empty() ? "no control plane has signed one" : refusal_;
 	if (!held_)
@@ -171,7 +172,7 @@ std::string IntermediateKeeper::warning(std::int64_t now_s) const
 	if (until_s - now_s >= intermediate_warning_s)
 		return save_error_;
 	const bool ends_with_ca =
-		until_s < authority.chain.front().validity.from_s + backdating_s + intermediate_life_s;
+		until_s < authority.chain.front().validity.from_s + backdating_s + intermediate_lifetime_s;
 	return ends_with_ca ? authority.expiry_warning(now_s)
 			    : text("the intermediate CA expires at ", format_time_s(until_s),
 				   ", and there is no new one: ", cause);

@@ -10,7 +10,7 @@
 namespace neuwerk::interception {
 
 // A data plane therefore intercepts for at least six days without a control plane.
-inline constexpr std::int64_t intermediate_life_s = 7 * day_s;
+inline constexpr std::int64_t intermediate_lifetime_s = 7 * day_s;
 inline constexpr std::int64_t intermediate_renewal_s = day_s;
 inline constexpr std::int64_t intermediate_warning_s = 4 * day_s; // before it expires
 inline constexpr std::int64_t backdating_s = day_s;               // for clients whose clock is behind
@@ -26,14 +26,14 @@ struct Parent {
 };
 
 // For one thread.
-class IntermediateKeeper {
+class IntermediateRenewer {
 public:
 	static constexpr Duration first_pause = std::chrono::seconds(5),
 				  longest_pause = std::chrono::minutes(5);
 	static constexpr std::int64_t file_format = 1;
 
 	// Loads the intermediate that was saved at `path`.
-	IntermediateKeeper(Files &files, const Clock &clock, std::string path);
+	IntermediateRenewer(Files &files, const Clock &clock, std::string path);
 
 	// Returns a certification request if one should be sent now.
 	[[nodiscard]] std::optional<std::string> tick(const Parent &parent, std::int64_t now_s);

@@ -1,4 +1,4 @@
-// Tests the life of a data plane's intermediate under a manual clock.
+// Tests the lifecycle of a data plane's intermediate under a manual clock.
 #include "features/interception_ca/intermediates.h"
 
 #include "base/temporary_directory.h"
@@ -15,14 +15,14 @@ namespace {
 constexpr std::int64_t start_s = 1'800'000'000;
 
 struct DataPlane {
-	static Authority root(std::int64_t life_s = 3650 * day_s)
+	static Authority root(std::int64_t lifetime_s = 3650 * day_s)
 	{
-		const auto made = crypto::create_ca("Root", {start_s - day_s, start_s + life_s}).value();
+		const auto made = crypto::create_ca("Root", {start_s - day_s, start_s + lifetime_s}).value();
 		return Authority::read(made.certificate_pem, made.key_pem).value();
 	}
 	void restart()
 	{
-		keeper = std::make_unique<IntermediateKeeper>(files, clock, path);
+		renewer = std::make_unique<IntermediateRenewer>(files, clock, path);
 	}
 	void pass(std::int64_t time_s)
 	{
@@ -46,19 +46,19 @@ struct DataPlane {
 	// Returns whether the data plane asked.
 	bool talk(const std::string &name = "one", bool is_cut_off = false)
 	{
-		const auto csr = keeper->tick({name, is_cut_off}, now_s);
+		const auto csr = renewer->tick({name, is_cut_off}, now_s);
 		if (csr)
-			keeper->receive(answer_to(*csr, name), now_s);
+			renewer->receive(answer_to(*csr, name), now_s);
 		return csr.has_value();
 	}
 	[[nodiscard]] std::string key() const
 	{
-		const auto &held = keeper->held();
+		const auto &held = renewer->held();
 		return held && held->authority.check_valid_at(now_s) ? held->authority.key_pem : "";
 	}
 	[[nodiscard]] bool warns_of(std::string_view words) const
 	{
-		return keeper->warning(now_s).find(words) != std::string::npos;
+		return renewer->warning(now_s).find(words) != std::string::npos;
 	}
 
 	TemporaryDirectory directory;
@@ -67,7 +67,8 @@ struct DataPlane {
 	ManualClock clock;
 	std::int64_t now_s = start_s, control_plane_ahead_s = 0;
 	Authority ca = root();
-	std::unique_ptr<IntermediateKeeper> keeper = std::make_unique<IntermediateKeeper>(files, clock, path);
+	std::unique_ptr<IntermediateRenewer> renewer =
+		std::make_unique<IntermediateRenewer>(files, clock, path);
 };
 
 } // namespace
@@ -75,7 +76,7 @@ struct DataPlane {
 TEST_CASE_FIXTURE(DataPlane, "an intermediate has its own key, signs no further CA, and is renewed daily")
 {
 	REQUIRE(talk());
-	const Authority held = keeper->held().value_or(IntermediateKeeper::Held{"", ca}).authority;
+	const Authority held = renewer->held().value_or(IntermediateRenewer::Held{"", ca}).authority;
 	CHECK(held.key_pem != ca.key_pem);
 	CHECK(held.served_chain_pem() == held.chain.front().pem);
 	CHECK(crypto::check_signed_by(held.chain.front().pem, ca.chain.front().pem, now_s));
@@ -87,7 +88,7 @@ TEST_CASE_FIXTURE(DataPlane, "an intermediate has its own key, signs no further 
 	pass(1);
 	CHECK(talk());
 	CHECK(key() != held.key_pem);
-	CHECK(keeper->warning(now_s).empty());
+	CHECK(renewer->warning(now_s).empty());
 }
 
 TEST_CASE_FIXTURE(DataPlane, "without a control plane it lasts six days across restarts, and warns before")
@@ -97,8 +98,8 @@ TEST_CASE_FIXTURE(DataPlane, "without a control plane it lasts six days across r
 	CHECK(std::filesystem::status(path).permissions() == std::filesystem::perms(0600));
 	pass(day_s); // The control plane fails just before the renewal.
 	restart();
-	CHECK_FALSE(keeper->tick({}, now_s));
-	CHECK(keeper->warning(now_s).empty());
+	CHECK_FALSE(renewer->tick({}, now_s));
+	CHECK(renewer->warning(now_s).empty());
 	pass(6 * day_s);
 	restart();
 	CHECK(key() == first);
@@ -114,13 +115,13 @@ TEST_CASE_FIXTURE(DataPlane, "after a change of the CA the old intermediate serv
 {
 	REQUIRE(talk());
 	const std::string first = key();
-	const std::string csr = keeper->tick({"two"}, now_s).value_or("");
-	keeper->receive(answer_to(csr, "one"), now_s); // from a member that lags
+	const std::string csr = renewer->tick({"two"}, now_s).value_or("");
+	renewer->receive(answer_to(csr, "one"), now_s); // from a member that lags
 	CHECK(key() == first);
 	CHECK(warns_of("no intermediate of the active CA"));
-	keeper->receive(answer_to(csr, "two"), now_s);
+	renewer->receive(answer_to(csr, "two"), now_s);
 	CHECK(key() != first);
-	CHECK(keeper->warning(now_s).empty());
+	CHECK(renewer->warning(now_s).empty());
 }
 
 TEST_CASE_FIXTURE(DataPlane, "only a parent that is not cut off can replace or delete a valid intermediate")
@@ -135,7 +136,7 @@ TEST_CASE_FIXTURE(DataPlane, "only a parent that is not cut off can replace or d
 	CHECK_FALSE(talk(""));
 	CHECK(key().empty());
 	CHECK_FALSE(std::filesystem::exists(path));
-	CHECK(keeper->warning(now_s).empty());
+	CHECK(renewer->warning(now_s).empty());
 }
 
 TEST_CASE_FIXTURE(DataPlane, "a refused or useless answer is reported, and the requests slow down")
@@ -161,9 +162,9 @@ TEST_CASE_FIXTURE(DataPlane, "a refused or useless answer is reported, and the r
 
 TEST_CASE_FIXTURE(DataPlane, "a certificate for another key is not taken")
 {
-	REQUIRE(keeper->tick({"one"}, now_s));
+	REQUIRE(renewer->tick({"one"}, now_s));
 	const std::string other = crypto::generate_private_key(crypto::KeyType::p256);
-	keeper->receive(answer_to(crypto::create_request(other, {}).value(), "one"), now_s);
+	renewer->receive(answer_to(crypto::create_request(other, {}).value(), "one"), now_s);
 	CHECK(key().empty());
 	CHECK(warns_of("does not match the private key"));
 	CHECK(answer_to("not a request", "one").chain_pem().empty());

@@ -1,4 +1,4 @@
-// Certificates and keys of a CA for tests, made by OpenSSL; they protect nothing.
+// Provides CA certificates and keys for tests, generated with OpenSSL. They are not secret.
 #pragma once
 
 #include <string_view>

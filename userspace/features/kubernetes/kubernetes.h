@@ -1,6 +1,6 @@
 // Runs a watcher for each Kubernetes scope of the policy.
 //
-// Every node with records watches on its own, so a pod needs no Raft write and no leader. A data plane has no
+// Every node with a store watches on its own, so a pod needs no Raft write and no leader. A data plane has no
 // token, and gets the members from its control plane.
 #pragma once
 

@@ -11,7 +11,7 @@
 
 namespace neuwerk::daemon {
 
-TEST_CASE("a login link expires after ten minutes, and when the clock is set back")
+TEST_CASE("a login link expires after ten minutes, and when the clock steps backwards")
 {
 	const TemporaryDirectory directory;
 	SystemFiles files;

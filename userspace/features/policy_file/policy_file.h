@@ -18,7 +18,7 @@ public:
 	void add_checks(Checks &checks) const override;
 
 private:
-	// These run on the policy writer, in the turn of the control thread.
+	// These run on the policy writer, with the lock of the control thread held.
 	void compare(bool may_load);
 	[[nodiscard]] Result<> load_if_edited(bool may_load);
 	[[nodiscard]] bool is_superseded(const std::string &document, const PolicyRecord &current) const;

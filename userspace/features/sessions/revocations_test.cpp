@@ -26,7 +26,7 @@ struct RevocationFixture : EventLogFixture {
 	}
 };
 
-// A real engine that reports itself as a follower. It delays one proposal, as the way to a leader does.
+// A real engine that reports itself as a follower. It delays one proposal, as forwarding to a leader does.
 class FollowerEngine final : public consensus::ConsensusEngine {
 public:
 	explicit FollowerEngine(std::unique_ptr<ConsensusEngine> engine) : engine_(std::move(engine)) {}

@@ -34,7 +34,7 @@ std::int64_t monotonic_ms()
 	return duration_cast<milliseconds>(steady_clock::now().time_since_epoch()).count();
 }
 
-// Trimmed first, then one "Bearer " taken off: "Bearer " alone is the token "Bearer".
+// Trims the value and then removes one "Bearer " prefix, so "Bearer " alone is the token "Bearer".
 Result<std::string> presented_token(const api::Request &request)
 {
 	std::string written;

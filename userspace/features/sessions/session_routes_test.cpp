@@ -133,7 +133,7 @@ TEST_CASE("without a readable key set a login is the server's fault")
 	CHECK(outcome_of(session.log_in("a.b.c")) == "500 missing api auth keyset");
 }
 
-TEST_CASE("logout clears the cookie and asks nobody")
+TEST_CASE("logout clears the cookie without authentication")
 {
 	Session session;
 	session.subject = {};

@@ -1,4 +1,4 @@
-// A set of small numbers that finds its next member without looking at empty stretches one by one.
+// Provides a two-level bitmap, which skips empty words when it searches for the next member.
 #pragma once
 
 #include <algorithm>

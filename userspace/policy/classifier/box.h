@@ -1,4 +1,5 @@
-// What cut trees are made of (abi/forest.h): a range of each field, and the window that a node looks through.
+// Defines the elements of cut trees (abi/forest.h). A box has a range for each field, and a window is the bit
+// range on which a node branches.
 #pragma once
 
 #include "abi/forest.h"
@@ -17,7 +18,7 @@ using Ranges = std::array<Interval, NW_FIELD_COUNT>;
 struct Box {
 	Ranges range;
 	std::uint32_t order;
-	std::uint32_t place = 0; // in the list that the tree is grown from
+	std::uint32_t place = 0; // index in the tree's input list
 };
 
 using Boxes = std::vector<Box>; // by order
@@ -40,7 +41,7 @@ using Boxes = std::vector<Box>; // by order
 	return meet;
 }
 
-// Visits the boxes of an entry while `visit` says true. False: it was stopped.
+// Visits the boxes of an entry. Stops and returns false as soon as `visit` returns false.
 bool each_box(const auto &set, auto &&visit)
 {
 	for (const Interval source : set(NW_FIELD_SOURCE))
@@ -71,7 +72,7 @@ struct Window {
 	{
 		return value >> shift & (child_count() - 1);
 	}
-	// How many children a range reaches: those from the child of its first value on, round the end.
+	// Returns how many children a range covers, from the child of its first value on, wrapping around.
 	[[nodiscard]] std::uint32_t reach(Interval range) const
 	{
 		return std::min((range.last >> shift) - (range.first >> shift), child_count() - 1) + 1;
@@ -80,8 +81,8 @@ struct Window {
 
 using FieldBits = std::array<std::uint32_t, NW_FIELD_COUNT>;
 
-// The window that parts the boxes best, with at most `allowance` copies, among the bits that are not `known`.
-// No window: none helps.
+// Returns the window that separates the boxes best, with at most `allowance` copies, among the bits that are
+// not `known`. Its width is 0 if no window helps.
 [[nodiscard]] Window choose_window(std::span<const Box> boxes, const FieldBits &known, double allowance);
 
 } // namespace neuwerk::policy

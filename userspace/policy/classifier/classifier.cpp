@@ -18,7 +18,7 @@ constexpr std::uint64_t work_per_small_node = 2048; // what a diagram may cost b
 // A few large policies fit as a diagram alone: those with many overlapping ranges, or in small maps.
 Result<Classifier> compile_either(const Entries &entries, Budget budget, Work &work)
 {
-	if (work.is_spent()) // it has cut the entries short
+	if (work.is_spent()) // the entries are truncated
 		return compile_diagram(entries, budget, work);
 	Budget small = budget;
 	small.nodes = std::min(budget.nodes, budget.shape.diagram_nodes);
@@ -122,7 +122,7 @@ Result<Classifier> compile_with(decltype(compile_diagram) &compiler, Entries ent
 		return too_many;
 	budget.nodes -= static_cast<std::uint32_t>(range_nodes);
 	auto classifier = compiler(entries, budget, work);
-	if (!classifier) // it has named what the ranges left of the nodes
+	if (!classifier) // its error has only the nodes that the ranges left
 		return classifier.error().cause == ErrorCause::too_many_nodes ? too_many : classifier;
 	if (range_nodes != 0)
 		add_families(entries.families, *aliases, *classifier);

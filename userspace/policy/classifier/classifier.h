@@ -1,5 +1,4 @@
-// The front door of policy/classifier/: ordered entries in, the tables of the maps out. It knows no
-// documents.
+// Compiles ordered entries into the lookup tables of the BPF maps. It does not depend on policy documents.
 #pragma once
 
 #include "base/result.h"
@@ -12,7 +11,7 @@
 
 namespace neuwerk::policy {
 
-// What a policy becomes; with other values, tests make forests of small policies.
+// The thresholds for the form of a classifier. Tests change them to get forests from small policies.
 struct Shape {
 	std::uint32_t diagram_nodes = 512; // a policy that needs more is a forest, if it can be
 	std::uint32_t trees = 16;
@@ -25,14 +24,14 @@ struct Budget {
 	Shape shape = {};
 };
 
-// Orders of two entries: trees lack the second one somewhere, because the first one covers it there.
+// The orders of two entries. The trees omit a part of the second one, because the first one shadows it.
 struct Hiding {
 	std::uint32_t by, hidden;
 
 	auto operator<=>(const Hiding &) const = default;
 };
 
-// What a forest does not show, and draft.h needs.
+// Metadata that draft.h needs and the tables of a forest lack.
 struct ForestNotes {
 	std::vector<Hiding> hidings;     // ascending
 	std::vector<std::uint32_t> rest; // orders in the diagrams beside the trees
@@ -46,18 +45,18 @@ struct Classifier {
 	std::vector<nw_decision> decisions;
 	std::uint32_t root = 0;
 	std::uint32_t families = 0; // the reference of a nw_families before that root; 0: IPv4 alone
-	Entries entries;            // what it was compiled from; none where another node did that, or a draft
+	Entries entries;            // its input; empty if another node or a draft has compiled it
 	ForestNotes notes;
 	sets::SetTables sets = {}; // the content of the address sets that it tests
 };
 
-// Fails with what it would need, as words: "more than 1024 nodes".
+// An error names the exceeded limit, such as "more than 1024 nodes".
 [[nodiscard]] Result<Classifier> classifier_of(Entries entries, Budget budget, Work &work);
 
 // The same, but never a forest.
 [[nodiscard]] Result<Classifier> diagram_of(Entries entries, Budget budget, Work &work);
 
-// Indices of decisions, as bpf/classify.h answers.
+// The decision indices that bpf/classify.h returns.
 struct Ruling {
 	std::uint32_t decision, audit;
 	std::uint32_t inspection = 0; // enum nw_inspection, of the decisions behind a link
@@ -67,7 +66,7 @@ using IsGranted = std::function<bool(std::uint16_t group, std::uint16_t set)>;
 // Without `packet`, the destination is in no address set.
 [[nodiscard]] Ruling classify(const Classifier &classifier, const Values &values, const IsGranted &is_granted,
 			      const model::Packet *packet = nullptr);
-// Of a packet whose addresses are of one family, and of one that the classifier knows.
+// Both addresses must have the same family, which the classifier must support.
 [[nodiscard]] Values values_of(const Classifier &classifier, const model::Packet &packet);
 [[nodiscard]] nw_decision decision_at(std::span<const nw_decision> decisions, Ruling ruling);
 
@@ -83,11 +82,12 @@ struct TableView {
 [[nodiscard]] std::vector<nw_decision> reachable_decisions(const TableView &tables,
 							   const model::Packet &packet);
 
-// Those of the entries that decide some packet, and perhaps of one that hundreds of others hide together.
+// Returns the decisions of the entries that decide some packet. It may include an entry that only hundreds of
+// others together shadow.
 [[nodiscard]] std::vector<nw_decision> decisions_in_use(const Classifier &classifier);
 
-// Packets whose fate differs, one for each pair of decisions. Exact: `complete` and no example means that no
-// packet is treated differently. Not complete: gave up at a limit of work or at `example_limit`.
+// Lists packets with different outcomes, one for each pair of decisions. A `complete` result without examples
+// proves that there is none. A result is incomplete if the search reached its work limit or `example_limit`.
 struct Disagreement {
 	struct Example {
 		model::Packet query;

@@ -1,4 +1,4 @@
-// bpf/classify.h, over tables that lie in no map.
+// Runs bpf/classify.h on tables in ordinary memory.
 #include "policy/classifier/compile.h"
 
 #include "abi/verdict.h"
@@ -15,7 +15,7 @@ using Decisions = std::span<const nw_decision>;
 struct Question : nw_question {
 	neuwerk::policy::TableView tables;
 	const neuwerk::policy::IsGranted &is_granted;
-	mutable Decisions linked = {}; // the decisions before the head that the search has met
+	mutable Decisions linked = {}; // the decisions linked before the head that was found
 	mutable std::optional<nw_set_membership> membership = {};
 };
 
@@ -30,19 +30,19 @@ Decisions linked_to(Decisions decisions, std::uint32_t head)
 	return decisions.subspan(link.rule, link.audit_rule - link.rule);
 }
 
-const nw_policy_node *nw_asked_node(const nw_question *question, __u32 index)
+const nw_policy_node *nw_table_node(const nw_question *question, __u32 index)
 {
 	const auto &nodes = static_cast<const Question *>(question)->tables.nodes;
 	return index < nodes.size() ? &nodes[index] : nullptr;
 }
 
-const nw_decision *nw_asked_decision(const nw_question *question, __u32 index)
+const nw_decision *nw_table_decision(const nw_question *question, __u32 index)
 {
 	const auto &decisions = static_cast<const Question *>(question)->tables.decisions;
 	return index < decisions.size() ? &decisions[index] : nullptr;
 }
 
-__u32 nw_asked_grants(const nw_question *question, __u32 head, const nw_tuple *)
+__u32 nw_table_grants(const nw_question *question, __u32 head, const nw_tuple *)
 {
 	const auto &asked = *static_cast<const Question *>(question);
 	asked.linked = linked_to(asked.tables.decisions, head);
@@ -54,10 +54,10 @@ __u32 nw_asked_grants(const nw_question *question, __u32 head, const nw_tuple *)
 	return head;
 }
 
-__u32 nw_asked_inspection(const nw_question *question, __u32 head, const nw_tuple *)
+__u32 nw_table_inspection(const nw_question *question, __u32 head, const nw_tuple *)
 {
 	const auto &asked = *static_cast<const Question *>(question);
-	const nw_decision *link = nw_asked_decision(question, head + 1);
+	const nw_decision *link = nw_table_decision(question, head + 1);
 	if (!link || !(link->flags & NW_LINK_HAS_TLS))
 		return 0;
 	__u32 inspection = 0;
@@ -69,7 +69,7 @@ __u32 nw_asked_inspection(const nw_question *question, __u32 head, const nw_tupl
 	return inspection;
 }
 
-const nw_set_membership *nw_asked_membership(const nw_question *question, const nw_address *address)
+const nw_set_membership *nw_table_membership(const nw_question *question, const nw_address *address)
 {
 	const auto &asked = *static_cast<const Question *>(question);
 	return &asked.membership.emplace(asked.tables.sets.sets_of(neuwerk::model::from_abi(*address)));
@@ -135,7 +135,7 @@ std::vector<nw_decision> reachable_decisions(const TableView &tables, const mode
 	if (NW_REF_FIELD(tables.root) != NW_FIELD_FAMILIES && !packet.source.is_ipv4())
 		return {{NW_VERDICT_dropped_external_source, 0, NW_NO_GROUP, NW_NO_RULE, NW_NO_GROUP, 0,
 			 NW_NO_RULE}};
-	const nw_decision *last = nw_asked_decision(&question, nw_classify(&question, tables.root, &tuple));
+	const nw_decision *last = nw_table_decision(&question, nw_classify(&question, tables.root, &tuple));
 	if (!last)
 		return {};
 	std::vector<nw_decision> reachable;

@@ -1,4 +1,4 @@
-// The two ways from entries to tables, and what both use.
+// Declares the diagram compiler, the forest compiler and their shared functions.
 #pragma once
 
 #include "policy/classifier/classifier.h"
@@ -6,7 +6,7 @@
 
 namespace neuwerk::policy {
 
-// Without the entries.
+// The result does not include the entries.
 [[nodiscard]] Result<Classifier> compile_diagram(const Entries &entries, Budget budget, Work &work);
 [[nodiscard]] Result<Classifier> compile_forest(const Entries &entries, Budget budget, Work &work);
 
@@ -16,10 +16,10 @@ namespace neuwerk::policy {
 
 [[nodiscard]] nw_decision with_audit_deny(nw_decision decision, const nw_decision &denying);
 
-// The decisions that a grant puts before that of this reference.
+// Returns the grant-dependent decisions that precede the decision of this reference.
 [[nodiscard]] std::span<const nw_decision> granted_before(const Classifier &classifier, std::uint32_t ref);
 
-// Of two diagrams. Its examples have the numbers of their addresses, as IPv4.
+// Compares two diagrams. The examples hold address numbers in the form of IPv4 addresses.
 [[nodiscard]] Disagreement disagree_by_nodes(const Classifier &from, const Classifier &to,
 					     std::size_t example_limit, const Outcomes &outcomes);
 [[nodiscard]] std::uint32_t outcome_of(const Outcome &outcome, const nw_decision &decision);

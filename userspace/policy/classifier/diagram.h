@@ -1,4 +1,4 @@
-// Nodes and decisions in the making: equal ones are stored once, and the budget is kept.
+// Collects the nodes and decisions of a diagram, deduplicates them and enforces the budget.
 #pragma once
 
 #include "abi/policy.h"
@@ -23,7 +23,7 @@ struct Slice {
 
 class Diagram {
 public:
-	// Behind what the tables hold already.
+	// Appends to the existing tables.
 	explicit Diagram(Budget budget, std::vector<nw_policy_node> nodes = {},
 			 std::vector<nw_decision> decisions = {})
 	    : budget_(budget), nodes_(std::move(nodes)), depths_(nodes_.size()),
@@ -37,7 +37,7 @@ public:
 	// The reference of a search for the first set that contains the address. Each key is the id of a set.
 	[[nodiscard]] std::uint32_t add_set_tests(std::span<const Slice> tests, std::uint32_t otherwise);
 	[[nodiscard]] std::uint32_t add_decision(const nw_decision &decision);
-	// One that holds unless one of `granted` does.
+	// Adds a decision that applies unless one of `granted` does.
 	[[nodiscard]] std::uint32_t add_decision(nw_decision head, const std::vector<nw_decision> &granted);
 
 	// Why the diagram cannot be used, if so. References made after that mean nothing.

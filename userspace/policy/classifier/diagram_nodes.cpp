@@ -1,8 +1,8 @@
 // Stores nodes and decisions once each and cuts long searches into trees of nodes.
 //
-// Where a search is cut depends on the keys near the cut, not on how many slices stand before it: two
-// searches that differ in one slice then share all nodes but those around it. Rules without a destination
-// among many rules with one would otherwise copy their whole search for each destination.
+// Where a search is cut depends on the keys near the cut, not on how many slices precede it: two searches
+// that differ in one slice then share all nodes but those around it. Rules without a destination among many
+// rules with one would otherwise copy their whole search for each destination.
 #include "policy/classifier/diagram.h"
 
 #include "abi/grant.h"

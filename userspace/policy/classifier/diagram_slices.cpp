@@ -1,9 +1,8 @@
-// An ordered first match becomes a decision diagram (abi/policy.h).
+// Compiles a first-match list into a decision diagram (abi/policy.h).
 //
-// Field by field, from the list of entries that still can match: sweep over the boundaries of their sets; in
-// each slice the list shrinks to the entries that hold it, and ends behind the first that nothing can keep
-// from matching any more. Equal lists are compiled once per field. What a list means, and so what the diagram
-// decides, is exactly what evaluation in order would decide.
+// For each field, the builder sweeps over the set boundaries of the entries that can still match. In each
+// slice, the list shrinks to the entries that contain the slice, and ends at the first one that is certain to
+// match. Equal lists are compiled once per field. The diagram decides exactly as evaluation in order would.
 #include "policy/classifier/compile.h"
 
 #include "policy/classifier/bitmap.h"
@@ -92,7 +91,7 @@ private:
 	const Entries &all_;
 	Diagram &diagram_;
 	Work &work_;
-	// What each list has become, by the field that it was compiled for.
+	// Caches the compiled reference of each list, by field.
 	std::array<boost::unordered_flat_map<List, std::uint32_t, ListHash>, NW_FIELD_COUNT + 1> done_;
 	// The same for the list of one entry, which is by far the most frequent; 0: not yet (a decision is
 	// never 0).
@@ -103,7 +102,7 @@ std::uint32_t Builder::build(std::size_t field, const List &list)
 {
 	if (is_stopped())
 		return 0;
-	if (list.size() == 1) // it matches for certain, whatever is left to ask
+	if (list.size() == 1) // it matches regardless of the remaining fields
 		return outcome_of(list.front() & ~is_member);
 	if (field == NW_FIELD_COUNT &&
 	    std::ranges::none_of(list, [&](std::uint32_t index) { return untested_set(index); }))
@@ -205,8 +204,8 @@ std::vector<Event> Builder::events_of(std::size_t field, const List &list, Bitma
 	return events;
 }
 
-// The entries that still count: up to the first that matches for certain; behind it only audit rules, which
-// the second pass looks for, up to the first of those that matches for certain.
+// Keeps the entries up to the first certain match. After it, keeps only the audit rules for the second pass,
+// up to their first certain match.
 void Builder::narrow(std::size_t next_field, const List &list, const Bitmap &held, List &out) const
 {
 	out.clear();
@@ -241,7 +240,7 @@ nw_decision Builder::decide(const List &list) const
 	return last.audit_denies ? with_audit_deny(decision, last.decision) : decision;
 }
 
-// Entries that need a grant stand first. Where one in audit mode decides, the second pass would stop at it.
+// Entries that need a grant come first. Where one in audit mode decides, the second pass would stop at it.
 std::uint32_t Builder::conclude(const List &list)
 {
 	const auto certain = std::ranges::find_if(
@@ -262,7 +261,7 @@ std::uint32_t Builder::outcome_of(std::uint32_t index)
 	return alone_[index];
 }
 
-// The group with the longest run of entries: the one to name when this list is too much.
+// Returns the group with the longest run of entries, which the error names if this list is too complex.
 model::GroupNumber Builder::main_group(const List &list) const
 {
 	model::GroupNumber longest = NW_NO_GROUP;

@@ -1,7 +1,7 @@
 // Finds packets that two compiled policies treat differently, by walking both diagrams at once.
 //
 // A pair of references is visited once per field and class of protocol: what lies below it does not depend on
-// the way to it, because each step takes a whole field at a time. So a walk without an example is a proof.
+// the path to it, because each step takes a whole field at a time. So a walk without an example is a proof.
 #include "policy/classifier/compile.h"
 
 #include "abi/verdict.h"
@@ -90,7 +90,7 @@ std::optional<std::uint32_t> service_in(Range range, Ports ports)
 	return std::nullopt;
 }
 
-// A value that a reader takes for a real one, if the range holds it.
+// Returns a realistic example value if the range contains one.
 std::uint32_t usual_value(nw_field field, Range range)
 {
 	constexpr std::uint32_t usual_source = 0x0a000001;      // 10.0.0.1
@@ -164,7 +164,7 @@ private:
 		path_[field] = before;
 	}
 
-	// Goes on below one slice, with a packet of each class that the slice holds.
+	// Descends into one slice, with a packet of each class that the slice contains.
 	void step(nw_field field, Range range, std::uint32_t from, std::uint32_t to, Ports ports)
 	{
 		if (field == NW_FIELD_SERVICE) {
@@ -196,7 +196,7 @@ private:
 	void compare(std::uint32_t from, std::uint32_t to)
 	{
 		nw_decision then = from_.decisions[NW_REF_INDEX(from)], now = to_.decisions[NW_REF_INDEX(to)];
-		if (are_alike(then, now)) { // and with a destination that every name has opened?
+		if (are_alike(then, now)) { // compare again as if the destination had every grant
 			const auto before = granted_before(from_, from), after = granted_before(to_, to);
 			then = before.empty() ? then : before.front();
 			now = after.empty() ? now : after.front();
@@ -213,7 +213,7 @@ private:
 		const auto [known, is_new] = reported_.try_emplace({from, to}, examples_.size());
 		if (is_new)
 			examples_.push_back({example(), then, now});
-		else if (examples_[known->second].query.protocol == 0) // it comes first, and nobody sends it
+		else if (examples_[known->second].query.protocol == 0) // found first, but unrealistic
 			examples_[known->second].query = example();
 	}
 
@@ -243,7 +243,7 @@ private:
 	bool is_in_doubt_ = false;               // some grants may be treated differently
 	std::array<Range, NW_FIELD_COUNT> path_; // what the packet has in each field so far
 	std::array<std::unordered_set<std::uint64_t>, 4> seen_;
-	std::map<std::pair<std::uint32_t, std::uint32_t>, std::size_t> reported_; // places in examples_
+	std::map<std::pair<std::uint32_t, std::uint32_t>, std::size_t> reported_; // indices into examples_
 	std::vector<Disagreement::Example> examples_;
 };
 

@@ -110,7 +110,7 @@ Entries within(const Entries &all, const Region &region, Work &work)
 {
 	constexpr std::uint32_t unknown = ~0u, apart = ~1u;
 	Entries part{.entries = {}, .sets = {}, .has_audit_rules = all.has_audit_rules};
-	std::array<std::vector<std::uint32_t>, NW_FIELD_COUNT> cut; // what each set has become
+	std::array<std::vector<std::uint32_t>, NW_FIELD_COUNT> cut; // the index of each clipped set
 	for (std::size_t field = 0; field < NW_FIELD_COUNT; field++) {
 		cut[field].assign(all.sets[field].size(), unknown);
 		part.sets[field] = {all.sets[field][full_set], complement(region[field], field_max[field])};
@@ -175,7 +175,7 @@ public:
 	{
 	}
 
-	// Whether all of the regions were seen to their end.
+	// Returns whether all regions were compared completely.
 	bool look_at(std::span<const Region> regions)
 	{
 		Work work(attempt_units);
@@ -223,7 +223,7 @@ Disagreement disagree_by_regions(const Entries &then, const Entries &now, std::s
 	return {std::move(comparison.examples), is_complete};
 }
 
-// The same decisions, by the numbers of finer ranges.
+// Returns equivalent entries that use the numbers of finer ranges.
 Entries renumbered(Entries all, const Families &finer)
 {
 	for (Intervals &set : all.sets[NW_FIELD_SOURCE])

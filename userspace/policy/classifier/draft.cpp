@@ -1,4 +1,4 @@
-// Tables of a draft: those of its base, renumbered, and a diagram of the changes behind them.
+// Builds the tables of a draft: it renumbers those of the base, and appends a diagram of the changes.
 #include "policy/classifier/draft.h"
 
 #include "policy/classifier/forest.h"
@@ -61,7 +61,7 @@ public:
 	}
 
 private:
-	// Their decisions say nothing but their order.
+	// The decisions of the result contain only their order.
 	[[nodiscard]] Entries edits_of(nw_pass pass) const
 	{
 		Entries edits;
@@ -174,8 +174,8 @@ private:
 
 	const Draft &draft_;
 	const Classifier &base_;
-	std::vector<std::uint32_t> orders_; // by those of the base; 0: gone
-	std::vector<std::uint32_t> edited_; // orders that the trees may not know
+	std::vector<std::uint32_t> orders_; // by order in the base; 0: removed
+	std::vector<std::uint32_t> edited_; // orders that may be missing from the trees
 	bool is_renumbered_ = false;
 	nw_forest head_ = {};
 	Classifier out_;

@@ -1,7 +1,7 @@
-// The entries of a forest while some of them change, and tables for them without growing a tree.
+// Edits the entries of a forest, and produces tables without rebuilding the trees.
 //
-// The trees stay those of the base. Boxes of an entry that is gone hold nothing any more, the others get
-// their new orders. What is new, and what a gone entry hid, lies in a small diagram that is asked first.
+// The trees of the base are reused. The boxes of a removed entry are emptied, and the others are renumbered.
+// New entries, and those that a removed entry shadowed, go into a small diagram that is searched first.
 #pragma once
 
 #include "policy/classifier/classifier.h"
@@ -31,7 +31,7 @@ public:
 	}
 	[[nodiscard]] const Intervals &set(std::size_t field, std::uint32_t number) const;
 
-	// The entry has its sets in `of`, and needs no grant. The last one holds every packet, and stays.
+	// The entry has its sets in `of`, and must need no grant. The final catch-all entry must stay last.
 	void insert(std::size_t index, Entry entry, const Entries &of);
 	void replace(std::size_t index, const Entry &entry, const Entries &of);
 	void erase(std::size_t index);
@@ -40,8 +40,8 @@ public:
 		places_[index].rule_word = word;
 	}
 
-	// Fails where it takes a whole compilation: an entry of the diagram beside the trees is gone, or the
-	// changes are too much for their diagram or for the budget.
+	// Fails if a full compilation is needed: an entry of the forest's diagram was removed, or the changes
+	// exceed the small diagram or the budget.
 	[[nodiscard]] Result<Classifier> compile(Budget budget) const;
 
 	// As decisions_in_use() finds it; `compiled` is of this draft.
@@ -49,14 +49,14 @@ public:
 
 private:
 	struct Place {
-		std::uint32_t entry;      // of the base, or behind them of added_
+		std::uint32_t entry;      // index into the base's entries, followed by added_
 		std::uint32_t base_order; // of its boxes in the trees; 0: it has none
 		std::uint32_t rule_word;
 	};
 	class Patcher;
 
 	const Classifier *base_;
-	Entries added_; // numbers of sets go on behind those of the base
+	Entries added_; // its set numbers continue after those of the base
 	std::vector<Place> places_;
 };
 

@@ -1,5 +1,4 @@
-// A policy as one ordered list: the first entry whose four sets hold the packet decides (spec/dataplane
-// §2.4).
+// Represents a policy as one ordered list. The first entry whose four sets contain the packet decides.
 #pragma once
 
 #include "policy/model/decider.h"
@@ -24,7 +23,7 @@ struct Entry {
 	// Whether the audit-only second pass stops here, and what it then finds.
 	bool in_audit_pass;
 	bool audit_denies;
-	model::GroupNumber group; // NW_NO_GROUP for what stands around the groups
+	model::GroupNumber group; // NW_NO_GROUP for the entries before and after the groups
 	bool is_audited = false;
 	std::uint16_t address_set = 0; // must contain the address; 0: none has to
 

@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::size_t boxes_per_entry = 4; // on average; with more, lists become classes
 constexpr std::size_t copies_per_box = 3;
-constexpr std::size_t lists_per_free_box = 64; // boxes that lists may be where classes do not help
+constexpr std::size_t lists_per_free_box = 64; // the box allowance of lists where classes do not help
 constexpr std::size_t words_per_box = 6;       // with its share of the cuts
 constexpr std::size_t head_node_count = 1 + NW_PASS_COUNT;
 
@@ -51,7 +51,7 @@ public:
 					    text("more than ", budget_.nodes, " nodes"),
 					    ErrorCause::too_many_nodes);
 		std::vector<nw_policy_node> nodes((words_.size() + NW_NODE_WORDS - 1) / NW_NODE_WORDS);
-		// A diagram of their own: no node of theirs may stand for one of the rest.
+		// Classes get a separate diagram, because they must share no node with the main one.
 		Diagram of_classes(budget_, std::move(nodes));
 		for (std::size_t field = 0; field < NW_FIELD_COUNT; field++)
 			if (classes_[field])
@@ -93,8 +93,8 @@ private:
 		return static_cast<double>(all_.entries.size() * boxes_per_entry + budget_.shape.free_boxes);
 	}
 
-	// What the nodes that are left can hold.
-	[[nodiscard]] std::size_t box_room() const
+	// Returns how many boxes fit into the remaining nodes.
+	[[nodiscard]] std::size_t box_capacity() const
 	{
 		const std::size_t words = std::size_t{budget_.nodes} * NW_NODE_WORDS;
 		return (words - std::min(words, words_.size())) / words_per_box;
@@ -117,16 +117,17 @@ private:
 		}
 	}
 
-	// The most boxes that one entry may be, so that all of them together keep the limit.
+	// Returns the most boxes that one entry may expand to, so that the total stays within the limit.
 	[[nodiscard]] double largest_product() const
 	{
 		std::vector<double> counts;
 		for (const Entry &entry : all_.entries)
 			counts.push_back(box_count_of(entry, sets_));
 		std::ranges::sort(counts);
-		const double limit = usual_box_count() +
-				     static_cast<double>(std::min(
-					     box_room() / 2, budget_.shape.free_boxes * lists_per_free_box));
+		const double limit =
+			usual_box_count() +
+			static_cast<double>(
+				std::min(box_capacity() / 2, budget_.shape.free_boxes * lists_per_free_box));
 		double sum = 0;
 		for (const double count : counts) {
 			sum += count;
@@ -158,7 +159,7 @@ private:
 		}
 		const std::size_t copy_limit =
 			std::min(boxes.size() * copies_per_box + budget_.shape.free_boxes,
-				 box_room() - std::min(box_room(), boxes.size()));
+				 box_capacity() - std::min(box_capacity(), boxes.size()));
 		const auto trees = grow_trees(std::move(boxes), budget_.shape.trees, copy_limit,
 					      std::size_t{budget_.nodes} * NW_NODE_WORDS, words_);
 		for (const Box &box : trees.left)

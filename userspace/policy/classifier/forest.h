@@ -1,4 +1,4 @@
-// The parts of a forest in the making (abi/forest.h).
+// Declares the steps that build a forest (abi/forest.h).
 #pragma once
 
 #include "abi/verdict.h"
@@ -9,20 +9,20 @@
 
 namespace neuwerk::policy {
 
-using Words = std::vector<__u64>; // a half of `policy_nodes`
+using Words = std::vector<__u64>; // a bank of `policy_nodes`
 
 struct Trees {
 	std::vector<__u64> roots;
-	Boxes left; // that none of them holds everywhere
+	Boxes left; // that no tree holds completely
 	std::vector<Hiding> hidings;
-	bool fit = true; // false: they would end behind the limit of words, with these boxes left
+	bool fit = true; // false: the trees exceed the word limit, with these boxes left
 };
 
 // Appends at most `tree_limit` trees to `words`, with at most `copy_limit` boxes more than were given.
 [[nodiscard]] Trees grow_trees(Boxes boxes, std::size_t tree_limit, std::size_t copy_limit,
 			       std::size_t word_limit, Words &words);
 
-// Tells each box which later trees may hold an earlier box for one of its packets.
+// Marks in each box which later trees may hold an earlier box for one of its packets.
 void mark_needed_trees(std::span<const __u64> roots, Words &words);
 
 [[nodiscard]] inline nw_box stored_form(const Box &box)
@@ -65,7 +65,7 @@ struct Classes {
 	std::vector<Slice> slices;   // from values to numbers, as references to decisions
 	std::vector<Intervals> sets; // as numbers
 };
-// Nothing: the sets overlap in too many ways.
+// Returns nothing if the sets overlap in too many ways.
 [[nodiscard]] std::optional<Classes> classes_of(const std::vector<Intervals> &sets, std::uint32_t max);
 
 } // namespace neuwerk::policy

@@ -1,8 +1,8 @@
 // Numbers the values of a field by the sets that hold them, so that a long list is one range and not a factor
 // of the number of boxes.
 //
-// All values begin in one class. Each set, the widest first, splits the classes that it meets, and the part
-// inside it stands right behind the part outside. Sets that are apart or nested end as one range each.
+// All values begin in one class. Each set, the widest first, splits the classes that it intersects, and the
+// part inside it directly follows the part outside. Sets that are disjoint or nested end as one range each.
 #include "policy/classifier/forest.h"
 
 #include <boost/sort/pdqsort/pdqsort.hpp>
@@ -42,7 +42,7 @@ public:
 	std::vector<std::uint32_t> starts;
 };
 
-// Of each stretch, counted from 0 without a gap.
+// Returns the class number of each stretch. The numbers are consecutive from 0.
 std::vector<std::uint32_t> numbers_of(const Stretches &stretches, std::span<const Intervals> sets,
 				      std::span<const std::uint32_t> widest_first)
 {

@@ -9,7 +9,7 @@ namespace neuwerk::policy {
 
 namespace {
 
-constexpr int step_limit_count = 200; // for one box in one tree; behind it the tree counts as needed
+constexpr int step_limit_count = 200; // for one box in one tree; beyond it the tree counts as needed
 
 Box box_at(const Words &words, std::size_t word)
 {
@@ -26,7 +26,7 @@ Box box_at(const Words &words, std::size_t word)
 		static_cast<std::uint32_t>(stored.high >> NW_LANE_BITS)};
 }
 
-bool meets_earlier(const Words &words, __u64 cut, const Box &box, int &steps)
+bool overlaps_earlier(const Words &words, __u64 cut, const Box &box, int &steps)
 {
 	if (NW_CUT_LEAST(cut) >= box.order)
 		return false;
@@ -45,7 +45,7 @@ bool meets_earlier(const Words &words, __u64 cut, const Box &box, int &steps)
 		return true;
 	for (std::uint32_t i = 0; i < window.reach(range); i++) {
 		const std::uint32_t child = (window.child_of(range.first) + i) & (window.child_count() - 1);
-		if (meets_earlier(words, words[NW_CUT_FIRST(cut) + child], box, steps))
+		if (overlaps_earlier(words, words[NW_CUT_FIRST(cut) + child], box, steps))
 			return true;
 	}
 	return false;
@@ -62,7 +62,7 @@ void mark_below(__u64 cut, std::span<const __u64> roots, std::size_t tree, Words
 		const std::size_t word = NW_CUT_FIRST(cut) + i * NW_BOX_WORDS;
 		const Box box = box_at(words, word);
 		for (std::size_t later = tree + 1; later < roots.size(); later++)
-			if (int steps = step_limit_count; meets_earlier(words, roots[later], box, steps))
+			if (int steps = step_limit_count; overlaps_earlier(words, roots[later], box, steps))
 				words[word + offsetof(nw_box, low) / sizeof(__u64)] |=
 					__u64{1} << (NW_LANE_BITS + later);
 	}

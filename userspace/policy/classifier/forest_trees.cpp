@@ -1,5 +1,5 @@
 // Grows cut trees. A box that a window would copy too often is left to the next tree, so the number of copies
-// is bounded before the first one is made. Below a cut, boxes shrink to what the way there has left of them.
+// is bounded before the first one is made. Below a cut, boxes are clipped to the region of their child.
 #include "policy/classifier/forest.h"
 
 #include <boost/unordered/unordered_flat_map.hpp>
@@ -20,7 +20,7 @@ constexpr std::size_t hiding_limit_count = 32; // of boxes that are compared wit
 constexpr std::size_t crowded_leaf_count = 4;  // what a leaf keeps of a list that is too long for it
 constexpr __u64 empty_leaf = NW_CUT(0, NW_ORDER_NONE, 0, 0, 0);
 
-// The bits that all packets have which come to a node.
+// The bits that are common to all packets that reach a node.
 struct Region {
 	FieldBits known = {}, value = {};
 	unsigned level = 0;
@@ -38,7 +38,7 @@ std::uint64_t first_in(std::uint64_t from, std::uint64_t known, std::uint64_t va
 	return (((from | below | known) + 1) & ~known) | value;
 }
 
-// False: nothing is left of it.
+// Returns false if the range becomes empty.
 bool shrink(Interval &range, std::uint32_t known, std::uint32_t value)
 {
 	const std::uint64_t first = first_in(range.first, known, value);
@@ -87,7 +87,7 @@ public:
 		return window.width == 0 ? add_leaf(boxes) : add_cut(boxes, window, region, allowance);
 	}
 
-	std::vector<bool> is_left; // by place
+	std::vector<bool> is_left; // by Box::place
 	std::size_t stored_count = 0;
 
 private:

@@ -69,7 +69,7 @@ public:
 			bounded |= range.first | ~range.last;
 		}
 		const std::uint32_t useful = varying & bounded & ~known;
-		if (useful == 0 || unsorted_.size() == 1) // No window parts equal ranges.
+		if (useful == 0 || unsorted_.size() == 1) // No window separates equal ranges.
 			return;
 		sort_by_span();
 		const auto widest = std::min<std::uint32_t>(NW_CUT_WIDTH_MAX, std::bit_width(boxes_.size()));

@@ -1,4 +1,4 @@
-// Finds the entries of a forest that earlier ones hide.
+// Finds the entries of a forest that earlier ones shadow.
 #include "policy/classifier/box.h"
 #include "policy/classifier/draft.h"
 
@@ -10,8 +10,8 @@ constexpr std::size_t probe_limit_count = 512;    // for one entry
 constexpr std::size_t probes_per_entry_count = 8; // on average, beyond those of a few entries
 constexpr std::size_t spare_probe_count = 256 * probe_limit_count;
 
-// Asks a forest about a corner of an entry. If an earlier one answers, its box is taken away, and the same is
-// done with the pieces that are left.
+// Looks up a corner of an entry in the forest. If an earlier entry matches, its box is subtracted, and the
+// remaining boxes are probed in the same way.
 class Probe {
 public:
 	Probe(const Classifier &compiled, const Draft &entries)
@@ -20,7 +20,7 @@ public:
 	{
 	}
 
-	// True is certain.
+	// It has no false positives.
 	bool is_hidden(std::uint32_t order)
 	{
 		const Entry entry = all_[order - 1];

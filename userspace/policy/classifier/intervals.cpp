@@ -1,4 +1,4 @@
-// Sets of field values as sorted intervals.
+// Converts field values to sorted intervals, and combines them.
 #include "policy/classifier/intervals.h"
 
 #include "base/address.h"

@@ -1,4 +1,4 @@
-// Sets of numbers as ordered intervals.
+// Represents sets of numbers as sorted intervals.
 #pragma once
 
 #include "base/ip.h"
@@ -20,6 +20,6 @@ using Intervals = std::vector<Interval>;
 [[nodiscard]] Intervals merged(Intervals intervals);
 [[nodiscard]] Intervals intersection(const Intervals &a, const Intervals &b);
 [[nodiscard]] Intervals complement(const Intervals &intervals, std::uint32_t max);
-[[nodiscard]] Intervals intervals_of(const std::vector<Network> &prefixes); // of those of IPv4
+[[nodiscard]] Intervals intervals_of(const std::vector<Network> &prefixes); // only of the IPv4 prefixes
 
 } // namespace neuwerk::policy

@@ -1,4 +1,4 @@
-// Ranges as a sorted list of their first addresses.
+// Stores the ranges as a sorted list of their first addresses.
 #include "policy/classifier/ipv6_ranges.h"
 
 #include <algorithm>
@@ -20,7 +20,7 @@ Key key_of(const Address &address)
 	return {__builtin_bswap64(high), __builtin_bswap64(low)};
 }
 
-// The first address behind it, unless it reaches the end.
+// Returns the first address after the prefix, or nothing at the end of the address space.
 std::optional<Key> end_of(const Network &prefix)
 {
 	if (prefix.length == 0)
@@ -93,7 +93,7 @@ Intervals Ipv6Ranges::renumbered(Intervals set, const Ipv6Ranges &finer) const
 	return set;
 }
 
-// One that a reader takes for a real one, if the range holds it.
+// Returns a realistic example address if the range contains one.
 Address Ipv6Ranges::example_of(std::uint32_t number) const
 {
 	if (empty() || number < NW_IPV6_FIRST)

@@ -1,4 +1,4 @@
-// The ranges into which prefixes cut the addresses of IPv6, and the numbers that stand for them in one field
+// Cuts the IPv6 address space into ranges at prefix boundaries, and numbers the ranges of one field
 // (abi/families.h).
 #pragma once
 
@@ -14,7 +14,7 @@ inline const Intervals ipv4_numbers = {{0, NW_IPV6_FIRST - 1}}, ipv6_numbers = {
 
 class Ipv6Ranges {
 public:
-	Ipv6Ranges() = default; // of a policy for IPv4 alone: all numbers are its addresses
+	Ipv6Ranges() = default; // for an IPv4-only policy, in which every number is an address
 	explicit Ipv6Ranges(std::span<const Network> prefixes);
 	Ipv6Ranges(const Ipv6Ranges &a, const Ipv6Ranges &b); // with the cuts of both
 
@@ -22,7 +22,7 @@ public:
 	{
 		return starts_.empty();
 	}
-	// Whether each is a run of ranges, as intervals_of() needs it.
+	// Returns whether each prefix consists of whole ranges, which intervals_of() requires.
 	[[nodiscard]] bool fits(std::span<const Network> prefixes) const;
 	[[nodiscard]] Intervals intervals_of(const std::vector<Network> &prefixes) const; // of both families
 	[[nodiscard]] Intervals renumbered(Intervals set, const Ipv6Ranges &finer) const;

@@ -1,4 +1,4 @@
-// The table of the policy language. scripts/tidy --fix copies its words into docs/reference/policy.md.
+// Holds the table of the policy language. scripts/tidy --fix copies its text into docs/reference/policy.md.
 #include "policy/language/language.h"
 
 #include <array>
@@ -171,7 +171,7 @@ constexpr Key keys[] = {
 };
 // clang-format on
 
-// Where the keys of each kind begin and end: readers ask for every object of a document.
+// Indexes the keys of each kind, because readers look them up for every object of a document.
 struct Places {
 	std::array<std::size_t, static_cast<std::size_t>(inbound) + 1> first{}, end{};
 

@@ -1,8 +1,8 @@
-// The policy language: every object of a document with its keys, in one table (language.cpp).
+// Describes the policy language in one table of all objects and their keys (language.cpp).
 //
-// What readers take, what the normal form has, what the JSON schemas allow (schema.cpp) and what
-// docs/reference/policy.md says come from it. A new key is a row there, a line in a reader (read_*.cpp) and
-// one in to_json.cpp.
+// The table determines the accepted keys, the normal form, the JSON schemas (schema.cpp) and
+// docs/reference/policy.md. A new key needs a row in it, a line in a reader (read_*.cpp) and one in
+// to_json.cpp.
 #pragma once
 
 #include <span>
@@ -86,13 +86,13 @@ enum class Value {
 	nothing,
 };
 
-// What the normal form has where the author wrote nothing.
+// How the normal form represents an omitted key.
 enum class Absent {
 	null,
 	list,
 	object,
 	stays, // the key is left out there, too
-	gone,  // it has no meaning any more: null is taken, and dropped
+	gone,  // obsolete: null is accepted and dropped
 };
 
 struct Key {
@@ -102,16 +102,15 @@ struct Key {
 	bool is_required;
 	Value value;
 	Kind inside; // of `object`, `objects` and of texts that may be an object instead
-	// For people, in Markdown.
+	// Documentation, in Markdown.
 	std::string_view fallback, meaning;
 };
 
 struct ObjectKind {
 	Kind kind;
-	std::string_view
-		shown; // what stands before its keys in the manual; several places: blanks between them
+	std::string_view shown;       // its key prefixes in the manual, separated by spaces
 	std::string_view schema;      // name of its JSON schema
-	std::string_view description; // of that
+	std::string_view description; // of the schema
 	bool may_be_empty;
 };
 
@@ -128,7 +127,7 @@ struct NamedSchema {
 };
 
 // One for each kind of object and of value; "Policy" is the document. They refer to each other as
-// "#/components/schemas/NAME". NamedPolicy is what the legacy routes take: groups may do without a mode.
+// "#/components/schemas/NAME". NamedPolicy is what the legacy routes take: groups may omit the mode.
 [[nodiscard]] std::vector<NamedSchema> schemas();
 
 } // namespace neuwerk::policy

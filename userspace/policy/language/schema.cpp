@@ -1,5 +1,5 @@
-// JSON Schema from the table of the language: what it forbids is refused, and what it allows is read
-// (tests/api/test_contract.py holds it against the server). Rules between several keys are in descriptions.
+// Generates JSON Schema from the language table. tests/api/test_contract.py checks that the server accepts
+// and rejects the same documents. Constraints between several keys appear only in descriptions.
 #include "policy/language/language.h"
 
 #include "base/text.h"
@@ -18,7 +18,7 @@ struct ValueSchema {
 	std::string_view json;
 };
 
-// Some words count in any case, which an enum cannot say: those are patterns.
+// Case-insensitive values are patterns, because an enum cannot express them.
 // clang-format off
 constexpr ValueSchema value_schemas[] = {
 	{Value::action, "`allow`, `deny` or `reject`", "PolicyAction", R"({"type": "string", "pattern": "^([Aa][Ll][Ll][Oo][Ww]|[Dd][Ee][Nn][Yy]|[Rr][Ee][Jj][Ee][Cc][Tt])$", "description": "allow, deny or reject, in any case", "examples": ["allow", "deny", "reject"]})"},
@@ -70,7 +70,7 @@ std::string reference(std::string_view name)
 	return text(R"({"$ref": "#/components/schemas/)", name, R"("})");
 }
 
-// Of a group that legacy routes take, too: it may do without a mode.
+// The legacy routes have their own group schema, in which the mode is optional.
 std::string schema_name(Kind kind, bool is_named)
 {
 	const auto found = std::ranges::find(object_kinds(), kind, &ObjectKind::kind);
@@ -78,7 +78,7 @@ std::string schema_name(Kind kind, bool is_named)
 	return text(is_named && has_two ? "Named" : "", found->schema);
 }
 
-// Markdown without its marks: links lose their target, code its quotes.
+// Converts Markdown to plain text by removing link targets and backticks.
 std::string plain(std::string_view markdown)
 {
 	std::string out;
@@ -91,7 +91,7 @@ std::string plain(std::string_view markdown)
 	return out;
 }
 
-// Null is as good as an absent key, but for lists: there it is no list.
+// Null is equivalent to an absent key, except that it is invalid for a list.
 std::string schema_of(const Key &key, bool is_named)
 {
 	if (key.value == Value::objects)
@@ -115,7 +115,7 @@ std::string schema_of(const ObjectKind &object, bool is_named)
 	std::string properties, required;
 	for (const Key &key : keys_of(object.kind)) {
 		std::string schema = schema_of(key, is_named);
-		schema.back() = ','; // its brace comes again behind the description
+		schema.back() = ','; // the closing brace follows the description
 		properties += text(properties.empty() ? "" : ",\n", '"', key.name, R"(": )", schema,
 				   R"( "description": ")", plain(key.meaning), R"("})");
 		if (key.is_required && !(is_named && key.value == Value::mode))

@@ -1,5 +1,4 @@
-// Finds what the author of an unknown key probably meant: another word of the field, another spelling, a
-// slip.
+// Suggests the intended key for a synonym, another spelling or a typing error.
 #include "policy/language/unknown_key.h"
 
 #include "base/spelling.h"
@@ -84,7 +83,7 @@ constexpr Synonym synonyms[] = {
 	{"sources", "from"},
 };
 
-// Without case and without what joins words: dstPorts, dst-ports and dst_ports are one.
+// Removes case and separators, so that dstPorts, dst-ports and dst_ports are equal.
 std::string plain(std::string_view key)
 {
 	std::string out = lower(key);
@@ -92,20 +91,20 @@ std::string plain(std::string_view key)
 	return out;
 }
 
-// A short key has to be nearer: everything is near to `id`.
+// A short key needs a smaller edit distance, or every short word would match `id`.
 std::string_view nearest(std::string_view word, const std::vector<std::string_view> &known)
 {
-	constexpr std::size_t letters_per_slip = 3, slips_max = 2, longest_key = 32;
+	constexpr std::size_t letters_per_typo = 3, typos_max = 2, longest_key = 32;
 	std::string_view best;
-	std::size_t best_distance = slips_max + 1;
+	std::size_t best_distance = typos_max + 1;
 	if (word.size() > longest_key)
 		return best;
 	for (const std::string_view key : known) {
 		const std::string candidate = plain(key);
-		const std::size_t slips = typing_errors(word, candidate);
-		if (slips < best_distance && slips <= candidate.size() / letters_per_slip) {
+		const std::size_t typos = typing_errors(word, candidate);
+		if (typos < best_distance && typos <= candidate.size() / letters_per_typo) {
 			best = key;
-			best_distance = slips;
+			best_distance = typos;
 		}
 	}
 	return best;

@@ -1,4 +1,4 @@
-// What to say about keys of a document that nobody knows.
+// Writes the error message for unknown keys of a document.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// An address on its way into the pinned maps, and out of them.
+// Converts addresses to and from their form in the pinned maps.
 #pragma once
 
 #include "abi/flow.h"

@@ -1,8 +1,8 @@
-// Who decided, as the maps say it (abi/policy.h) and as the document does.
+// Converts the deciding group and rule between the maps (abi/policy.h) and the document.
 //
-// The maps have 16 bits for a group, less two values that name none. So groups lie in pages of 65,534, and
-// the page is folded into the upper byte of the word for the rule, which no rule needs. The first page
-// changes no bit.
+// The maps have 16 bits for a group, of which two values are reserved. Groups are therefore numbered in pages
+// of 65,534, and the page is folded into the unused upper byte of the rule word. The first page changes no
+// bit.
 #pragma once
 
 #include "abi/policy.h"
@@ -19,7 +19,7 @@ inline constexpr std::size_t group_limit_count = 250'000;
 // The page above the 16 bits of the maps; or NW_NO_GROUP, or NW_TARGET_GROUP.
 using GroupNumber = std::uint32_t;
 
-// From and to the place in the document. What names no group lies behind every place.
+// These convert from and to the index in the document. A reserved number maps beyond every valid index.
 [[nodiscard]] constexpr GroupNumber group_number_at(std::size_t index)
 {
 	return static_cast<GroupNumber>(index / groups_per_page << 16 | index % groups_per_page);
@@ -32,7 +32,7 @@ using GroupNumber = std::uint32_t;
 
 struct Decider {
 	GroupNumber group;
-	std::uint32_t rule; // its place in the group, NW_NO_RULE or NW_GRANT_RULE
+	std::uint32_t rule; // its index in the group, NW_NO_RULE or NW_GRANT_RULE
 
 	[[nodiscard]] static constexpr Decider of_words(std::uint16_t group_word, std::uint32_t rule_word)
 	{

@@ -1,4 +1,4 @@
-// Tells which rules and policies use rejects, internal traffic, tunnel protocols or inbound rules.
+// Determines which rules and policies use rejects, internal traffic, tunnel protocols or inbound rules.
 #pragma once
 
 #include "policy/model/policy.h"

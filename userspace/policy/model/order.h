@@ -1,4 +1,4 @@
-// Groups or rules in the order of evaluation.
+// Sorts groups or rules into evaluation order.
 #pragma once
 
 #include <algorithm>

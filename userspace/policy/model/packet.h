@@ -1,4 +1,4 @@
-// The packet that somebody asks about: explain, a policy's tests, a diff's examples, a filter.
+// Describes a packet to evaluate, for `explain`, policy tests, diff examples and filters.
 #pragma once
 
 #include "base/ip.h"
@@ -14,7 +14,7 @@ namespace neuwerk::model {
 				: Address({0x2d, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1});
 }
 
-// The first of a flow, as it arrives on an inside port.
+// The first packet of a flow, as it arrives on an inside port.
 struct Packet {
 	Address source;
 	Address destination;

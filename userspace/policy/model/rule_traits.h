@@ -1,4 +1,4 @@
-// Answers the questions about a rule that several reviews of a policy ask.
+// Provides the rule predicates that several policy reviews share.
 #pragma once
 
 #include "policy/model/policy.h"

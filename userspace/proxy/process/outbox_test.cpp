@@ -1,4 +1,4 @@
-// Tests what the proxy tells neuwerkd, and the bounds of its queues.
+// Tests what the proxy sends to neuwerkd, and the bounds of its queues.
 #include "proxy/process/outbox.h"
 
 #include "abi/verdict.h"
@@ -65,7 +65,7 @@ TEST_CASE_FIXTURE(Fixture, "a path with invalid UTF-8 and control characters doe
 	CHECK(received.events(0).path().size() < 2 * Outbox::text_limit_bytes);
 }
 
-TEST_CASE_FIXTURE(Fixture, "events beyond the limit are counted, and the next event tells of them")
+TEST_CASE_FIXTURE(Fixture, "events beyond the limit are counted, and the next event reports them")
 {
 	for (int i = 0; i < Outbox::event_limit_count + 5; i++)
 		report(Step::deny, Reason::policy);

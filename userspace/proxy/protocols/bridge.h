@@ -1,6 +1,6 @@
 // Declares the bridges, which turn the bytes of one side of a connection into bytes for the other side.
 //
-// A bridge has no socket, clock or policy. It gets them from a Transport and a Judge.
+// A bridge has no socket, clock or policy. It gets them from a Transport and a RequestPolicy.
 #pragma once
 
 #include "base/clock.h"
@@ -60,7 +60,7 @@ struct Exchange {
 	Resource resource;
 	bool has_response = false; // `response` is the complete, final head.
 
-	// The judge keeps these.
+	// The RequestPolicy maintains these.
 	std::shared_ptr<Selected> selected;
 	bool needs_response = false, is_audit_reported = false;
 };
@@ -79,9 +79,9 @@ struct Admission {
 };
 
 // Every refusal that it returns has been reported.
-class Judge {
+class RequestPolicy {
 public:
-	virtual ~Judge() = default;
+	virtual ~RequestPolicy() = default;
 	// Only requests on the explicit port can be pending. The server is written to only after an
 	// admission.
 	[[nodiscard]] virtual Admission admit(Exchange &exchange) = 0;
@@ -112,9 +112,11 @@ public:
 };
 
 // Passes bytes on unchanged. It must receive the client's bytes from the first one on, those of `first` too.
-[[nodiscard]] std::unique_ptr<Bridge> make_relay(Transport &transport, Judge &judge, const FirstBytes &first);
+[[nodiscard]] std::unique_ptr<Bridge> make_relay(Transport &transport, RequestPolicy &policy,
+						 const FirstBytes &first);
 // With `is_explicit`, the client addresses a proxy: it sends CONNECT or absolute URLs.
-[[nodiscard]] std::unique_ptr<Bridge> make_http1_bridge(Transport &transport, Judge &judge, bool is_explicit);
-[[nodiscard]] std::unique_ptr<Bridge> make_http2_bridge(Transport &transport, Judge &judge);
+[[nodiscard]] std::unique_ptr<Bridge> make_http1_bridge(Transport &transport, RequestPolicy &policy,
+							bool is_explicit);
+[[nodiscard]] std::unique_ptr<Bridge> make_http2_bridge(Transport &transport, RequestPolicy &policy);
 
 } // namespace neuwerk::proxy

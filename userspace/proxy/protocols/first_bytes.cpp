@@ -172,16 +172,16 @@ void FirstBytes::add(std::string_view bytes)
 
 std::optional<Protocol> FirstBytes::classify_records()
 {
-	using Kind = tls::Greeting::Kind;
-	tls::Greeting greeting = records_.read_records();
-	if (greeting.kind == Kind::incomplete)
+	using Kind = tls::ParsedHello::Kind;
+	tls::ParsedHello parsed = records_.read_records();
+	if (parsed.kind == Kind::incomplete)
 		return std::nullopt;
-	if (greeting.kind == Kind::unreadable)
+	if (parsed.kind == Kind::unreadable)
 		return Protocol::unreadable;
 	const Protocol found = read_client_hello(bytes_, hello_);
 	if (found == Protocol::tls)
-		hello_.name = std::move(greeting.name);
-	return found == Protocol::other && greeting.kind == Kind::named ? Protocol::unreadable : found;
+		hello_.name = std::move(parsed.name);
+	return found == Protocol::other && parsed.kind == Kind::named ? Protocol::unreadable : found;
 }
 
 bool FirstBytes::may_be_other() const

@@ -1,4 +1,4 @@
-// Tells from the first bytes of a client whether it speaks TLS, HTTP or another protocol.
+// Detects from the first bytes of a client whether it speaks TLS, HTTP or another protocol.
 #pragma once
 
 #include "policy/inspection/inspection.h"

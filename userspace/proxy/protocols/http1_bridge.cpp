@@ -57,8 +57,8 @@ void remove_upgrade(Fields &fields)
 
 class Http1Bridge final : public Bridge {
 public:
-	Http1Bridge(Transport &transport, Judge &judge, bool is_explicit)
-	    : transport_(transport), judge_(judge), is_explicit_(is_explicit), waits_since_(transport.now())
+	Http1Bridge(Transport &transport, RequestPolicy &policy, bool is_explicit)
+	    : transport_(transport), policy_(policy), is_explicit_(is_explicit), waits_since_(transport.now())
 	{
 	}
 
@@ -102,7 +102,7 @@ public:
 	{
 		if (response_ == Stage::idle)
 			return;
-		if (const auto refusal = judge_.recheck(exchange_))
+		if (const auto refusal = policy_.recheck(exchange_))
 			answer(*refusal);
 	}
 
@@ -195,7 +195,7 @@ private:
 
 	bool admit(std::string_view &input)
 	{
-		const Admission admission = judge_.admit(exchange_);
+		const Admission admission = policy_.admit(exchange_);
 		if (admission.refusal)
 			answer(*admission.refusal);
 		if (admission.refusal || admission.is_pending)
@@ -222,7 +222,7 @@ private:
 	bool may_upgrade()
 	{
 		return upgrade_ == "websocket" ||
-		       (!may_carry_requests(upgrade_) && judge_.allows_any_upgrade(exchange_));
+		       (!may_carry_requests(upgrade_) && policy_.allows_any_upgrade(exchange_));
 	}
 
 	bool read_response(std::string_view &input)
@@ -260,7 +260,7 @@ private:
 			return refuse(Reason::bad_response,
 				      "the server switched to a protocol that was not offered");
 		exchange_.has_response = true;
-		if (const auto refusal = judge_.check_response(exchange_)) {
+		if (const auto refusal = policy_.check_response(exchange_)) {
 			answer(*refusal);
 			return false;
 		}
@@ -315,14 +315,14 @@ private:
 
 	bool refuse(Reason reason, std::string detail)
 	{
-		answer(judge_.refuse(reason, std::move(detail),
-				     request_ == Stage::head ? nullptr : &exchange_));
+		answer(policy_.refuse(reason, std::move(detail),
+				      request_ == Stage::head ? nullptr : &exchange_));
 		return false;
 	}
 
 	void answer(const Refusal &refusal)
 	{
-		if (!judge_.answers_refusals() || response_ == Stage::body || response_ == Stage::done)
+		if (!policy_.answers_refusals() || response_ == Stage::body || response_ == Stage::done)
 			return reset();
 		const std::string body = refusal.body();
 		transport_.output(client_side)
@@ -346,7 +346,7 @@ private:
 	}
 
 	Transport &transport_;
-	Judge &judge_;
+	RequestPolicy &policy_;
 	const bool is_explicit_;
 	Http1Reader requests_{client_side}, responses_{server_side};
 	Buffer input_[2];
@@ -361,9 +361,9 @@ private:
 
 } // namespace
 
-std::unique_ptr<Bridge> make_http1_bridge(Transport &transport, Judge &judge, bool is_explicit)
+std::unique_ptr<Bridge> make_http1_bridge(Transport &transport, RequestPolicy &policy, bool is_explicit)
 {
-	return std::make_unique<Http1Bridge>(transport, judge, is_explicit);
+	return std::make_unique<Http1Bridge>(transport, policy, is_explicit);
 }
 
 } // namespace neuwerk::proxy

@@ -75,14 +75,14 @@ struct Http2Bridge::Callbacks {
 		return self.is_over_ ? NGHTTP2_ERR_CALLBACK_FAILURE : 0;
 	}
 
-	// nghttp2 resets the stream or ends the session by itself.
+	// nghttp2 resets the stream or ends the session automatically.
 	static int on_invalid_frame(nghttp2_session *session, const nghttp2_frame *, int error, void *user)
 	{
 		const auto [self, side] = Callbacks(session, user);
 		if (side == client_side)
 			self.head_since_.reset();
 		if (error == NGHTTP2_ERR_HTTP_HEADER || error == NGHTTP2_ERR_HTTP_MESSAGING)
-			self.judge_.refuse(malformed_by(side), nghttp2_strerror(error), nullptr);
+			self.policy_.refuse(malformed_by(side), nghttp2_strerror(error), nullptr);
 		return 0;
 	}
 
@@ -90,7 +90,7 @@ struct Http2Bridge::Callbacks {
 	{
 		const auto [self, side] = Callbacks(session, user);
 		if (frame->hd.type == NGHTTP2_GOAWAY && frame->goaway.error_code != NGHTTP2_NO_ERROR)
-			self.judge_.refuse(
+			self.policy_.refuse(
 				malformed_by(side),
 				text("HTTP/2 error ", nghttp2_http2_strerror(frame->goaway.error_code)),
 				nullptr);
@@ -102,7 +102,7 @@ struct Http2Bridge::Callbacks {
 	static int on_close(nghttp2_session *session, std::int32_t id, std::uint32_t error, void *user)
 	{
 		const auto [self, side] = Callbacks(session, user);
-		if (side == client_side) // nghttp2 does not tell the end of a closed stream's header block.
+		if (side == client_side) // nghttp2 does not report the end of a closed stream's header block.
 			self.head_since_.reset();
 		if (const auto entry = self.streams_[side].extract(id))
 			self.on_closed(side, *entry.mapped(), error);
@@ -138,9 +138,9 @@ const nghttp2_data_provider *Http2Bridge::body_provider(bool has_body)
 	return has_body ? &provider : nullptr;
 }
 
-Http2Bridge::Http2Bridge(Transport &transport, Judge &judge)
-    : transport_(transport), judge_(judge), resets_forgiven_at_(transport.now()), active_at_(transport.now()),
-      head_since_(transport.now()) // for the preface
+Http2Bridge::Http2Bridge(Transport &transport, RequestPolicy &policy)
+    : transport_(transport), policy_(policy), resets_forgiven_at_(transport.now()),
+      active_at_(transport.now()), head_since_(transport.now()) // for the preface
 {
 	nghttp2_session_callbacks *callbacks = nullptr;
 	nghttp2_option *option = nullptr;
@@ -199,7 +199,7 @@ void Http2Bridge::receive(Side from, std::string_view bytes)
 	const ssize_t result = nghttp2_session_mem_recv(
 		sessions_[from], reinterpret_cast<const std::uint8_t *>(bytes.data()), bytes.size());
 	if (result == NGHTTP2_ERR_BAD_CLIENT_MAGIC) {
-		judge_.refuse(inspection::Reason::bad_request, "the HTTP/2 preface is invalid", nullptr);
+		policy_.refuse(inspection::Reason::bad_request, "the HTTP/2 preface is invalid", nullptr);
 		return receive_end(client_side, End::clean);
 	}
 	if (result == NGHTTP2_ERR_FLOODED || result == NGHTTP2_ERR_TOO_MANY_CONTINUATIONS)
@@ -299,7 +299,7 @@ void Http2Bridge::recheck()
 	for (const Side side : both_sides)
 		for (const auto &[id, stream] : streams_[side])
 			if (stream->is_admitted)
-				if (const auto refusal = judge_.recheck(stream->exchange))
+				if (const auto refusal = policy_.recheck(stream->exchange))
 					refuse(*stream, *refusal);
 }
 
@@ -355,13 +355,13 @@ void Http2Bridge::fail(inspection::Reason reason, std::string detail)
 {
 	if (std::exchange(is_over_, true))
 		return;
-	judge_.refuse(reason, std::move(detail), nullptr);
+	policy_.refuse(reason, std::move(detail), nullptr);
 	transport_.reset();
 }
 
-std::unique_ptr<Bridge> make_http2_bridge(Transport &transport, Judge &judge)
+std::unique_ptr<Bridge> make_http2_bridge(Transport &transport, RequestPolicy &policy)
 {
-	return std::make_unique<Http2Bridge>(transport, judge);
+	return std::make_unique<Http2Bridge>(transport, policy);
 }
 
 } // namespace neuwerk::proxy

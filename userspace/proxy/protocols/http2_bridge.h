@@ -1,7 +1,8 @@
 // Pairs each HTTP/2 stream of the client with one stream to the server.
 //
 // A receive window opens only for bytes that have left on the other side, so the windows bound the memory.
-// http2_bridge.cpp has the connection and nghttp2's callbacks, and http2_streams.cpp the life of a stream.
+// http2_bridge.cpp has the connection and nghttp2's callbacks, and http2_streams.cpp the lifecycle of a
+// stream.
 #pragma once
 
 #include "proxy/protocols/bridge.h"
@@ -16,7 +17,7 @@ namespace neuwerk::proxy {
 
 class Http2Bridge final : public Bridge {
 public:
-	Http2Bridge(Transport &transport, Judge &judge);
+	Http2Bridge(Transport &transport, RequestPolicy &policy);
 	~Http2Bridge() override;
 
 	void receive(Side from, std::string_view bytes) override;
@@ -34,7 +35,7 @@ private:
 	struct Half {
 		std::int32_t id = 0; // 0: it was never opened
 		Fields trailers;
-		std::vector<std::size_t> never_indexed; // places in the header block being read
+		std::vector<std::size_t> never_indexed; // positions in the header block being read
 		Buffer data;
 		bool has_head = false, has_ended = false;
 		bool is_forwarded = false; // The end of the message has left on the other side.
@@ -80,7 +81,7 @@ private:
 	[[nodiscard]] static const nghttp2_data_provider *body_provider(bool has_body);
 
 	Transport &transport_;
-	Judge &judge_;
+	RequestPolicy &policy_;
 	nghttp2_session *sessions_[2] = {};
 	std::size_t all_heads_bytes_ = 0;
 	std::unordered_map<std::int32_t, std::shared_ptr<Stream>> streams_[2];

@@ -50,10 +50,10 @@ void Http2Bridge::add_field(Side from, Stream &stream, inspection::Header field,
 	Fields &fields = half.has_head ? half.trailers : head.fields;
 	const std::size_t size = field.name.size() + field.value.size() + Fields::overhead_bytes;
 	if (fields.size_bytes() + size > head_limit_bytes)
-		return refuse(stream, judge_.refuse(from == client_side ? inspection::Reason::bad_request
-									: inspection::Reason::bad_response,
-						    "the head is too large",
-						    stream.is_admitted ? &stream.exchange : nullptr));
+		return refuse(stream, policy_.refuse(from == client_side ? inspection::Reason::bad_request
+									 : inspection::Reason::bad_response,
+						     "the head is too large",
+						     stream.is_admitted ? &stream.exchange : nullptr));
 	stream.heads_bytes += size;
 	all_heads_bytes_ += size;
 	if (all_heads_bytes_ > all_heads_limit_bytes)
@@ -86,8 +86,8 @@ void Http2Bridge::on_stream_frame(Side from, Stream &stream, const nghttp2_frame
 	if (frame.hd.type == NGHTTP2_HEADERS && !half.has_head)
 		return from == client_side ? forward_request(stream) : forward_response(stream);
 	if (from == client_side && half.trailers.find("host"))
-		return refuse(stream, judge_.refuse(inspection::Reason::bad_request,
-						    "the trailers contain host", &stream.exchange));
+		return refuse(stream, policy_.refuse(inspection::Reason::bad_request,
+						     "the trailers contain host", &stream.exchange));
 	nghttp2_session_resume_data(sessions_[opposite(from)], other.id);
 }
 
@@ -106,10 +106,10 @@ void Http2Bridge::forward_request(Stream &stream)
 		resource = neuwerk::fail(ErrorKind::invalid_argument,
 					 "CONNECT and URLs are not accepted in HTTP/2");
 	if (!resource)
-		return refuse(stream,
-			      judge_.refuse(inspection::Reason::bad_request, resource.error().what, nullptr));
+		return refuse(stream, policy_.refuse(inspection::Reason::bad_request, resource.error().what,
+						     nullptr));
 	exchange.resource = std::move(*resource);
-	if (const auto refusal = judge_.admit(exchange).refusal)
+	if (const auto refusal = policy_.admit(exchange).refusal)
 		return refuse(stream, *refusal);
 	const auto pairs = pairs_of(request.fields, client);
 	const std::int32_t id =
@@ -139,7 +139,7 @@ void Http2Bridge::forward_response(Stream &stream)
 		return response.fields.clear();
 	}
 	exchange.has_response = true;
-	if (const auto refusal = judge_.check_response(exchange))
+	if (const auto refusal = policy_.check_response(exchange))
 		return refuse(stream, *refusal);
 	server.has_head = true;
 	const auto pairs = pairs_of(response.fields, server);
@@ -215,7 +215,8 @@ void Http2Bridge::refuse(Stream &stream, const Refusal &refusal)
 	auto &[client, server] = stream.halves;
 	stream.is_admitted = false;
 	cancel(server_side, stream, NGHTTP2_CANCEL);
-	const bool answers = judge_.answers_refusals() || refusal.reason == inspection::Reason::host_mismatch;
+	const bool answers =
+		policy_.answers_refusals() || refusal.reason == inspection::Reason::host_mismatch;
 	if (!answers || server.has_head || client.is_gone)
 		return cancel(client_side, stream, NGHTTP2_CANCEL);
 	const std::string body = refusal.body();

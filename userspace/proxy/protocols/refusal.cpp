@@ -1,4 +1,4 @@
-// Words the response to a refused request.
+// Builds the response to a refused request.
 #include "proxy/protocols/bridge.h"
 
 #include "base/text.h"

@@ -19,8 +19,8 @@ constexpr std::string_view retry_random = "\xcf\x21\xad\x74\xe5\x9a\x61\x11";
 
 class Relay final : public Bridge {
 public:
-	Relay(Transport &transport, Judge &judge, const FirstBytes &first)
-	    : transport_(transport), judge_(judge), name_(first.hello().name)
+	Relay(Transport &transport, RequestPolicy &policy, const FirstBytes &first)
+	    : transport_(transport), policy_(policy), name_(first.hello().name)
 	{
 		if (first.protocol() == inspection::Protocol::tls) {
 			watch_ = Watch::server_hello;
@@ -68,7 +68,7 @@ private:
 
 	void refuse(inspection::Reason reason, std::string detail)
 	{
-		judge_.refuse(reason, std::move(detail), nullptr);
+		policy_.refuse(reason, std::move(detail), nullptr);
 		transport_.reset();
 	}
 
@@ -136,7 +136,7 @@ private:
 	}
 
 	Transport &transport_;
-	Judge &judge_;
+	RequestPolicy &policy_;
 	Watch watch_ = Watch::nothing;
 	FirstLine line_;
 	std::string name_, server_hello_;
@@ -147,9 +147,9 @@ private:
 
 } // namespace
 
-std::unique_ptr<Bridge> make_relay(Transport &transport, Judge &judge, const FirstBytes &first)
+std::unique_ptr<Bridge> make_relay(Transport &transport, RequestPolicy &policy, const FirstBytes &first)
 {
-	return std::make_unique<Relay>(transport, judge, first);
+	return std::make_unique<Relay>(transport, policy, first);
 }
 
 } // namespace neuwerk::proxy

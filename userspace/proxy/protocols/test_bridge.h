@@ -1,4 +1,5 @@
-// Connects a bridge to two strings and a judge that denies paths under /denied. Tests and fuzzers use it.
+// Connects a bridge to two strings and a RequestPolicy that denies paths under /denied. Tests and fuzzers use
+// it.
 #pragma once
 
 #include "proxy/protocols/bridge.h"
@@ -18,7 +19,7 @@ struct StringSink final : Sink {
 	std::string bytes;
 };
 
-struct World final : Transport, Judge {
+struct World final : Transport, RequestPolicy {
 	// Returns false once the bridge has ended the connection.
 	bool feed(Bridge &bridge, Side from, std::string_view bytes, std::size_t piece_bytes = SIZE_MAX)
 	{

@@ -21,8 +21,8 @@ Connection connection_of(const dataplane::TlsQuestion &question)
 		 .protocol = tuple.protocol,
 		 .source_port = NW_HOST16(tuple.source_port_be),
 		 .destination_port = NW_HOST16(tuple.destination_port_be)},
-		question.facts.protocol,
-		question.facts.protocol == Protocol::tls ? question.facts.name : ""};
+		question.metadata.protocol,
+		question.metadata.protocol == Protocol::tls ? question.metadata.name : ""};
 }
 
 // The rule needs something that the poller has not seen and cannot get any more.
@@ -72,23 +72,23 @@ TlsAnswer Answerer::answer_unknown(Connection connection, TlsAnswer answer) cons
 
 void Answerer::answer(const dataplane::TlsQuestion &question, std::int64_t now_s, const Done &done)
 {
-	const dataplane::TlsFacts &facts = question.facts;
+	const dataplane::TlsMetadata &metadata = question.metadata;
 	const Connection connection = connection_of(question);
 	TlsAnswer answer{.id = question.id, .tuple = question.tuple, .now_s = now_s};
-	if (!facts.is_known)
+	if (!metadata.is_known)
 		return done(answer_unknown(connection, std::move(answer)));
-	const Selection selection = sources_.select(connection, facts.is_granted);
+	const Selection selection = sources_.select(connection, metadata.is_granted);
 	answer.generation = selection.generation();
 	answer.is_granted = selection.is_granted();
 	Verdict &verdict = answer.verdict = selection.evaluate();
 	if (verdict.step ==
 	    Step::needs_certificate) { // Most policies need no chain, so it is parsed only now.
-		Server server{facts.handshake, certificate_of(facts.chain), now_s};
+		Server server{metadata.handshake, certificate_of(metadata.chain), now_s};
 		verdict = selection.evaluate(server);
 		if (verdict.reason == Reason::bad_certificate && question.is_recheck &&
-		    facts.allowed_s != 0) {
+		    metadata.allowed_s != 0) {
 			server.now_s =
-				facts.allowed_s; // A certificate that has expired since then ends nothing.
+				metadata.allowed_s; // A certificate that has expired since then ends nothing.
 			verdict = selection.evaluate(server);
 		}
 	}

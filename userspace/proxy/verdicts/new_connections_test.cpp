@@ -196,7 +196,7 @@ TEST_CASE("a banner does not end the inspection, and a download does")
 
 TEST_CASE("a certificate rule releases the hello, and holds what follows until it has the certificate")
 {
-	const ServerIdentity identity("good.test"), stranger("good.test");
+	const ServerIdentity identity("good.test"), untrusted("good.test");
 	const auto outcome = [&](const std::string &tls, const std::string &flight) {
 		Gate gate({tls_rule("cert", "allow", tls + ", " + identity.anchors)});
 		Peers peers(gate);
@@ -208,7 +208,7 @@ TEST_CASE("a certificate rule releases the hello, and holds what follows until i
 	};
 	CHECK(outcome("server_san: [good.test]", identity.flight()) == "started cert");
 	CHECK(outcome("server_san: [other.test]", identity.flight()) == "denied - policy good.test");
-	CHECK(outcome("server_san: [good.test]", stranger.flight()) ==
+	CHECK(outcome("server_san: [good.test]", untrusted.flight()) ==
 	      "denied cert bad_certificate good.test");
 	CHECK(outcome("server_san: [good.test]", "HTTP/1.1 400") == "denied cert bad_certificate good.test");
 	CHECK(outcome("server_san: [good.test]", tls13_flight) == "denied cert certificate_hidden good.test");

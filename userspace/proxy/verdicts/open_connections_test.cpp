@@ -121,7 +121,7 @@ TEST_CASE("a policy without TLS rules needs no proxy for the connections that we
 		CHECK(change(gate, {"{id: no, action: deny, match: {hosts: [good.test]}}", allow_any}) ==
 		      Texts{"denied no policy good.test"});
 	}
-	SUBCASE("a deny that XDP meets first")
+	SUBCASE("a deny that XDP applies first")
 	{
 		gate.apply({"{id: no, action: deny, match: {proto: tcp}}"});
 		CHECK(!peers.runs_in_xdp());

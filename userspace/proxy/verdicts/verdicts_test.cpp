@@ -35,8 +35,8 @@ TEST_CASE("the link gets every answer without blocking, and reconnects after a r
 						 },
 						 {}};
 	TlsQuestion question{
-		.facts = {.is_known = true, .protocol = inspection::Protocol::tls, .name = "a.test"}};
-	question.facts.chain.assign(64 << 10, 'c');
+		.metadata = {.is_known = true, .protocol = inspection::Protocol::tls, .name = "a.test"}};
+	question.metadata.chain.assign(64 << 10, 'c');
 	std::uint64_t now_ns = 0;
 	for (std::uint64_t round = 1; round <= 2; round++) {
 		CHECK(link.send(question, now_ns += SocketLink::reconnect_interval_ns) == Sent::no_proxy);

@@ -33,7 +33,7 @@ std::string_view bytes_of(const ldns_rr *record, std::size_t field)
 		     : std::string_view();
 }
 
-// Key, length, value, as options of EDNS and parameters of a service are.
+// Iterates over key-length-value items, as in EDNS options and SVCB parameters.
 template <typename Take>
 void for_each_option(std::string_view options, const Take &take)
 {
@@ -44,7 +44,7 @@ void for_each_option(std::string_view options, const Take &take)
 	}
 }
 
-// Whether anything was taken out.
+// Returns whether anything was removed.
 bool strip_parameters(ldns_rr *record, bool strips_ech)
 {
 	const auto goes = [&](std::uint16_t key) {
@@ -191,7 +191,7 @@ bool add_address(std::string_view bytes, std::uint32_t ttl_s, const Filter &filt
 	return true;
 }
 
-// Whether a client may get it.
+// Returns whether a client may receive the record.
 bool take_address(const ldns_rr *record, const Filter &filter, Answer &answer)
 {
 	const std::string_view bytes = bytes_of(record, 0);
@@ -211,7 +211,7 @@ void note_domain_alias(const ldns_rr *record, Answer &answer)
 		answer.domain_aliases.push_back(std::move(alias));
 }
 
-// Whether all stayed as it was.
+// Returns whether the answers are unchanged.
 bool filter_answers(std::vector<Record> &answers, const ldns_rdf *name, unsigned asked_type,
 		    const Filter &filter, Answer &answer)
 {
@@ -252,8 +252,8 @@ void read_opt(const ldns_rr *opt, Answer &answer)
 	});
 }
 
-// RFC 2308 §5: "there is none" lives as long as its SOA says, and without one not at all.
-std::uint32_t life_of(std::vector<Record> &answers, std::vector<Record> &authorities, Rcode rcode)
+// A negative answer is cached for the TTL of its SOA, and not at all without one (RFC 2308 §5).
+std::uint32_t lifetime_of(std::vector<Record> &answers, std::vector<Record> &authorities, Rcode rcode)
 {
 	bool is_bounded = !answers.empty() && rcode == Rcode::ok;
 	std::uint32_t lifetime_s = ttl_limit_s;
@@ -315,7 +315,7 @@ std::optional<Answer> answer_of(const std::string &question, std::uint16_t flags
 			kind = number_at(bytes_of(record.get(), 0), 0); // the type that it covers
 		return kind != LDNS_RR_TYPE_SOA && kind != LDNS_RR_TYPE_NSEC && kind != LDNS_RR_TYPE_NSEC3;
 	});
-	answer.lifetime_s = life_of(answers, authorities, answer.rcode);
+	answer.lifetime_s = lifetime_of(answers, authorities, answer.rcode);
 	const unsigned authentic = is_whole ? flags & flag::authentic : 0;
 	std::string head;
 	add_numbers(head, {0,
@@ -446,7 +446,7 @@ void write_answer(std::string &out, const Query &query, const Answer &answer, co
 	set_number(out, 0, query.id);
 	set_number(out, 2, flags);
 	std::ranges::copy(query.question, out.begin() + header_bytes);
-	for (const std::size_t offset : answer.ttl_offsets) // no TTL needs its upper half
+	for (const std::size_t offset : answer.ttl_offsets) // every TTL fits the lower 16 bits
 		set_number(out, offset + 2,
 			   delivery.is_stale ? own_ttl_s : number_at(out, offset + 2) - delivery.age_s);
 	add_edns(out, query, error);

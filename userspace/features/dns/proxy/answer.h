@@ -1,9 +1,9 @@
-// Reduces an upstream's answer to what a client may get. Every remaining address will be granted:
+// Filters an upstream's answer for the client. Every remaining address will be granted.
 //
-//  1. of the answers, only records on the CNAME chain of the question stay
-//  2. addresses in a protected network or of a type that was not asked for, and the address hints of SVCB and
-//  HTTPS go
-//  3. the authority section keeps its SOA and what DNSSEC needs, the additional section goes whole
+//  1. The answer section keeps only the records on the CNAME chain of the question.
+//  2. Addresses in a protected network or of an unrequested type are removed, and so are the address hints
+//     of SVCB and HTTPS.
+//  3. The authority section keeps its SOA and DNSSEC records. The additional section is removed.
 #pragma once
 
 #include "features/dns/proxy/grants.h"
@@ -29,7 +29,7 @@ struct Answer {
 	std::uint32_t lifetime_s = 0; // in a cache
 	std::vector<Address> addresses;
 	std::uint32_t address_ttl_s = 0;          // the longest
-	std::optional<Address> protected_address; // one that was taken out
+	std::optional<Address> protected_address; // an address that was removed
 	std::optional<ExtendedError> error;       // the upstream's
 	std::vector<Alias> aliases;               // the CNAME chain of the question
 	std::vector<DomainAlias> domain_aliases;

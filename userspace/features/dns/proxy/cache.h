@@ -12,19 +12,19 @@ namespace neuwerk::names {
 
 class Cache {
 public:
-	// Beyond `limit_bytes`, what was asked for longest ago goes.
+	// Beyond `limit_bytes`, the least recently used entries are evicted.
 	Cache(std::size_t limit_bytes, std::uint32_t stale_s) : limit_bytes_(limit_bytes), stale_s_(stale_s)
 	{
 	}
 
 	struct Found {
-		const Answer *answer = nullptr; // until the next change; null: none
+		const Answer *answer = nullptr; // valid until the next change; null: a miss
 		std::uint32_t age_s = 0;
 		bool is_stale = false;
 		Grants::Receipt *receipt = nullptr;
 	};
 	[[nodiscard]] Found find(std::string_view key, Instant now);
-	void put(const std::string &key, Answer answer, Instant now); // in place of what was there
+	void put(const std::string &key, Answer answer, Instant now); // replaces an existing entry
 	void clear();
 
 	[[nodiscard]] std::size_t size() const
@@ -41,7 +41,7 @@ private:
 
 		[[nodiscard]] std::size_t bytes() const;
 	};
-	using Entries = std::list<Entry>; // the last asked for first
+	using Entries = std::list<Entry>; // most recently used first
 	void erase(Entries::iterator entry);
 
 	std::size_t limit_bytes_, bytes_ = 0;

@@ -54,7 +54,7 @@ public:
 	};
 	explicit Forwarder(Dependencies deps);
 
-	[[nodiscard]] bool ask(Waiter waiter, UpstreamSet upstreams); // false: too many wait
+	[[nodiscard]] bool ask(Waiter waiter, UpstreamSet upstreams); // false: too many queries are waiting
 	void receive(ChannelId channel, std::string_view message);
 	void on_broken(ChannelId channel);
 	void tick();
@@ -84,7 +84,7 @@ private:
 		Instant sent;
 		std::string question; // in the case that was sent
 	};
-	// It outlives its outcome while attempts are open: their answers show that an upstream lives.
+	// It outis up its outcome while attempts are open: their answers show that an upstream lives.
 	struct Exchange {
 		Outcome outcome;
 		Instant begun, end;
@@ -141,7 +141,7 @@ private:
 	const Duration timeout_;
 	std::vector<Health> upstreams_;
 	Exchanges exchanges_;
-	boost::unordered_flat_map<std::string_view, Exchanges::iterator> by_key_; // those that are not over
+	boost::unordered_flat_map<std::string_view, Exchanges::iterator> by_key_; // the unfinished exchanges
 	Timers timers_;
 	std::unordered_map<ChannelId, Channel> channels_;
 	ChannelId last_channel_ = 0;

@@ -46,7 +46,7 @@ ChannelId Forwarder::channel_for(std::size_t upstream, bool is_stream)
 	return current;
 }
 
-// It takes no more questions, and is closed with its last answer.
+// A retired channel takes no new queries, and closes after its last answer.
 void Forwarder::retire(ChannelId channel)
 {
 	const Channel &state = channels_.at(channel);

@@ -49,14 +49,14 @@ void GrantTable::remove(std::uint64_t word)
 	}
 }
 
-// An erased slot is unused again when no word lies behind it whose probe passes it. So lookups are as short
-// after a month as on the first day.
+// Marks an erased slot as unused if no probe for a later word passes it. This keeps lookups from getting
+// longer over time.
 void GrantTable::clear_erased(std::uint32_t around)
 {
 	std::uint32_t length = 0;
 	while (length < 2 * NW_GRANT_PROBE_SLOTS && at(around + length) != NW_GRANT_UNUSED)
 		length++;
-	// Slots before this one that probes pass. Of a run that goes on, anything may.
+	// The number of earlier slots that probes pass. If the run continues, probes may pass all of them.
 	std::uint32_t passed = at(around + length) == NW_GRANT_UNUSED ? 0 : NW_GRANT_PROBE_SLOTS;
 	while (length-- > 0) {
 		const std::uint32_t index = around + length;

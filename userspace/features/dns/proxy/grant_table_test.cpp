@@ -1,4 +1,4 @@
-// A full table that is written for a long time finds all that it has, and keeps its unused slots.
+// Checks that a full table still finds all words after long churn, and keeps its unused slots.
 #include "features/dns/proxy/grant_table.h"
 
 #include "features/dns/proxy/test_world.h"

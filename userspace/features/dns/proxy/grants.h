@@ -51,8 +51,8 @@ struct GrantPolicy {
 		       needs_server_names == other.needs_server_names;
 	}
 };
-// Addresses that no name opens: loopback and link-local ones and `own`, unless `allows_private`; always those
-// that are no destination.
+// Returns the networks that no DNS answer may grant. Invalid destinations are always included. Loopback,
+// link-local and `own` are included unless `allows_private`.
 [[nodiscard]] std::vector<Network> protected_networks(std::vector<Network> own, bool allows_private);
 
 struct Question {
@@ -141,7 +141,7 @@ public:
 	[[nodiscard]] std::vector<Grant> list(const std::optional<Address> &address = {},
 					      std::string_view name = {}) const;
 	[[nodiscard]] std::string
-	name_of(const Address &address) const; // that was answered last; empty: none
+	name_of(const Address &address) const; // the most recently answered name, or empty
 	struct Counts {
 		std::vector<std::pair<std::string, std::size_t>> by_group;
 		std::uint64_t carried = 0, evicted = 0; // since the start
@@ -159,11 +159,11 @@ private:
 	std::atomic<bool> has_updates_ = false, is_stalled_ = false;
 	std::atomic<std::uint64_t> version_ = 1; // Whatever may remove a grant increments it under mutex_.
 
-	std::mutex handover_mutex_; // before the next: no sweep while a new index is filled
+	std::mutex handover_mutex_; // locked before the next mutex; blocks sweeps while an index is filled
 	mutable std::timed_mutex mutex_;
 	std::unique_ptr<Refresher> refresher_;
 	std::unique_ptr<GrantIndex> index_;
-	std::vector<std::pair<Instant, Grant>> waiting_; // until
+	std::vector<std::pair<Instant, Grant>> waiting_; // each with its deadline
 	std::uint64_t carried_count_ = 0;
 };
 

@@ -148,7 +148,7 @@ void HostTable::remove(Host &host, std::size_t index)
 	group_sizes_[host.group]--;
 }
 
-// The new words are added before the old ones are removed, so that no packet meets a gap.
+// The new words are added before the old ones are removed, so that no packet sees a gap.
 void HostTable::update_membership(Host &host)
 {
 	std::vector<std::string_view> targets;

@@ -1,8 +1,8 @@
 // Saves grants in files, for the next neuwerkd and the next boot.
 //
-//   <run>/grants.log   every update, before its answer leaves: memory, so it waits for no disk
-//   <run>/grants       all of them, when the log has grown
-//   <state>/grants     the same, now and then and at a stop
+//   <run>/grants.log   every update, before its answer is sent; in memory, so there is no disk wait
+//   <run>/grants       all grants, when the log has grown
+//   <state>/grants     the same, periodically and at shutdown
 #pragma once
 
 #include "base/fd.h"
@@ -11,12 +11,12 @@
 
 namespace neuwerk::names {
 
-// One record with its checksum, as files and members get it.
+// Appends one record with its checksum, for files and for other members.
 void encode(const Grant &grant, std::string &out);
-// Takes one off the front; nullopt: the end, or damage.
+// Consumes one record. Returns nullopt at the end or for a damaged record.
 [[nodiscard]] std::optional<Grant> decode(std::string_view &bytes);
 
-// append() may be called beside the others, which are for one thread.
+// append() may run concurrently with the other functions, which must share one thread.
 class Journal {
 public:
 	static constexpr int format = 1;
@@ -28,10 +28,11 @@ public:
 	};
 	explicit Journal(Options options) : options_(std::move(options)) {}
 
-	// Also grants that are over. A file is read up to its first damage.
+	// The result includes expired grants. A file is read up to its first damaged record.
 	[[nodiscard]] std::vector<Grant> load() const;
 	[[nodiscard]] Result<> append(const std::vector<Grant> &updates);
-	// Whatever is due; `is_last`: all of it. The first call comes before any append.
+	// Writes the files that are due, or all of them with `is_last`. Call it once before the first
+	// append().
 	[[nodiscard]] Result<> save(const Grants &grants, bool is_last);
 
 private:

@@ -65,7 +65,7 @@ TEST_CASE("after a reboot the copy on disk counts, by the wall clock")
 	CHECK(loaded[0].until_s == 420);
 }
 
-TEST_CASE("a disk that takes nothing is named, tried again, and costs a restart no grant")
+TEST_CASE("a failing disk is reported and retried, and a restart loses no grant")
 {
 	Disks disks;
 	disks.learn("a.example");

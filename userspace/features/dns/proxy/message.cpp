@@ -1,4 +1,4 @@
-// A query is a header, one question and at most an OPT record.
+// Parses queries, which have a header, one question and at most an OPT record, and writes replies.
 #include "features/dns/proxy/message.h"
 
 #include <algorithm>

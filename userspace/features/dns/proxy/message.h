@@ -43,12 +43,12 @@ struct ExtendedError {
 struct Query {
 	std::uint16_t id = 0, flags = 0, type = 0, klass = 0;
 	std::string question; // as it was sent; empty: it cannot be read
-	// Of its answer: the question in lower case, and a byte for the bits DO and CD.
+	// The cache key: the question in lower case, and a byte for the bits DO and CD.
 	std::string key;
-	// Lower case, without a last dot. Bytes that no host name has stand as \DDD, a dot within a label
-	// too.
+	// In lower case, without a trailing dot. Bytes that are invalid in hostnames, and dots within a
+	// label, are escaped as \DDD.
 	std::string name;
-	std::optional<std::uint16_t> edns_bytes; // that it takes by UDP
+	std::optional<std::uint16_t> edns_bytes; // the client's UDP payload size
 	bool wants_dnssec = false;
 	Rcode fault = Rcode::ok;
 };
@@ -64,21 +64,21 @@ void add_numbers(std::string &bytes, std::initializer_list<std::uint32_t> number
 
 // The first question; empty: there is none, or its name is compressed.
 [[nodiscard]] std::string_view question_of(std::string_view message);
-void fold(std::string &question); // its name to lower case
+void fold(std::string &question); // converts its name to lower case
 
 void spell(std::string_view question, std::string &name); // as Query::name, from a name in wire format
 // A query of the proxy itself. Its fault is set if the name cannot be encoded.
 [[nodiscard]] Query own_query(std::string_view name, std::uint16_t type);
 
-// False: it is no query, and gets no answer.
+// Returns false if the message is not a query. It then gets no reply.
 [[nodiscard]] bool read_query(std::string_view message, Query &query);
 
-// Without answers. One that says "no such name" or "no such record" is remembered for own_ttl_s.
+// Writes a reply without answer records. Clients may cache NXDOMAIN and NODATA for own_ttl_s.
 void write_refusal(std::string &out, const Query &query, Rcode rcode, const ExtendedError *error = nullptr);
-// Ends a reply: its OPT record, if the query had one.
+// Appends an OPT record to a reply if the query had one.
 void add_edns(std::string &out, const Query &query, const ExtendedError *error, Rcode rcode = Rcode::ok);
 
-// For an upstream. `key` is that of a Query; `question` spells it.
+// Writes a query for an upstream. `key` is a Query::key, and `question` has the letter case to send.
 void write_query(std::string &out, std::uint16_t id, std::string_view question, std::string_view key);
 
 } // namespace neuwerk::names

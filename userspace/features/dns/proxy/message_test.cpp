@@ -1,4 +1,4 @@
-// Queries that are not what they should be, and answers that say more than they were asked.
+// Tests malformed queries, and answers with unrequested records.
 #include "features/dns/proxy/answer.h"
 
 #include "features/dns/proxy/test_world.h"

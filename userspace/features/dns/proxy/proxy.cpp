@@ -97,7 +97,7 @@ private:
 	Cache cache_;
 	RateLimit rate_;
 	Counts counts_;
-	Query query_; // these two for their memory
+	Query query_; // these two are members to reuse their buffers
 	std::string reply_;
 };
 

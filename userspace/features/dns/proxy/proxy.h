@@ -15,7 +15,7 @@
 
 namespace neuwerk::names {
 
-// How a query ended; the first one alone is an allow.
+// The outcomes of a query. Only the first one is an allow.
 // clang-format off
 #define NW_DNS_REASONS(X) \
 	X(policy_allow) X(policy_deny) X(parse_error) X(unsupported_src_ip) X(policy_unavailable) X(upstream_error) \
@@ -80,7 +80,7 @@ struct Probe {
 
 class Proxy {
 public:
-	struct Dependencies { // they outlive it
+	struct Dependencies { // must outlive the proxy
 		const Settings &settings;
 		Grants &grants;
 		Wire &wire;
@@ -90,7 +90,7 @@ public:
 	explicit Proxy(Dependencies deps);
 	~Proxy();
 
-	// Whether a reply has come, or will.
+	// Returns whether a reply was sent or will be sent.
 	bool receive(const Client &client, std::string_view message);
 	void receive(ChannelId channel, std::string_view message);
 	// Resolves the name as if the client had asked. It creates no grant or finding.

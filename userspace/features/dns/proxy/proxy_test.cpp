@@ -22,7 +22,7 @@ TEST_CASE("an address passes before its reply leaves, also when that comes from 
 	CHECK(world.sent.empty());
 }
 
-TEST_CASE("a denied name reaches no upstream, and is told who denies it")
+TEST_CASE("a denied name reaches no upstream, and the reply names the rule")
 {
 	for (const auto &[setting, rcode] : {std::pair(DenyAnswer::nxdomain, Rcode::nxdomain),
 					     {DenyAnswer::refused, Rcode::refused},
@@ -38,7 +38,7 @@ TEST_CASE("a denied name reaches no upstream, and is told who denies it")
 	}
 }
 
-TEST_CASE("a policy that comes while the upstream is asked decides")
+TEST_CASE("a policy that is activated during the upstream query decides")
 {
 	World world;
 	world.ask(query("a.example"));

@@ -12,7 +12,7 @@ namespace neuwerk::names {
 
 class RateLimit {
 public:
-	// Twice as many may come at once. 0: any number.
+	// The burst is twice the rate. 0 means no limit.
 	RateLimit(std::uint32_t per_second, std::uint64_t seed)
 	    : interval_(per_second ? Duration(std::chrono::seconds(1)) / per_second : Duration()),
 	      seed_(seed), full_at_(per_second ? bucket_count : 0)

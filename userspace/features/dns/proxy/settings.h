@@ -16,7 +16,7 @@ using UpstreamSet = std::uint64_t; // one bit for each index into Settings::upst
 
 struct Upstream {
 	Endpoint endpoint;
-	std::string tls_name = {}; // that its certificate has; empty: no TLS
+	std::string tls_name = {}; // expected in its certificate; empty: no TLS
 };
 
 struct Domain { // with its subdomains
@@ -36,11 +36,11 @@ struct Settings {
 	std::string upstream_ca; // a PEM file; empty: the system's
 	bool randomizes_case = true;
 	DenyAnswer deny_answer = DenyAnswer::nxdomain;
-	std::uint32_t client_queries_per_second = 500; // twice as many at once; 0: any number
+	std::uint32_t client_queries_per_second = 500; // the burst is twice this; 0: no limit
 	std::uint32_t cache_mib = 32;                  // 0: no cache
 	std::uint32_t serve_stale_s = 30;
 	bool strips_ech = false;
-	std::vector<std::string> closed_names; // denied to everybody, with all names below them
+	std::vector<std::string> closed_names; // denied to all clients, including subdomains
 	std::vector<Domain> domains = {};
 
 	[[nodiscard]] UpstreamSet default_upstreams() const

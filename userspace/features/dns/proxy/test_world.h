@@ -134,7 +134,7 @@ struct World : Wire {
 					 {closed, protected_networks({}, true)}};
 		(void)grants.swap_policy(policy, [] { return Result<>(); });
 	}
-	// As XDP would find it.
+	// Looks the grant up as XDP does.
 	[[nodiscard]] bool is_granted(Address address, std::uint16_t number = 0,
 				      std::uint16_t set = NW_GRANT_SET_LOOSE) const
 	{
@@ -154,7 +154,7 @@ struct World : Wire {
 	{
 		proxy->receive(to.channel, response(to.message, answers, flags));
 	}
-	// The reply.
+	// Returns the reply.
 	std::string resolve(const std::string &name, Address address, std::uint32_t ttl_s = 300,
 			    Address from = app)
 	{

@@ -24,13 +24,13 @@ struct Client {
 	Role role = Role::client;
 };
 
-using ChannelId = std::uint64_t; // a connected socket, of the proxy's naming
+using ChannelId = std::uint64_t; // the proxy's id for a connected socket
 
 class Wire : public Clock {
 public:
 	virtual void reply(const Client &client, std::string_view message) = 0;
 
-	// `upstream` is an index into the settings. One that cannot be opened breaks later.
+	// `upstream` is an index into the settings. A failure to open is reported later, as a broken channel.
 	virtual void open(ChannelId channel, std::size_t upstream, bool is_stream) = 0;
 	virtual void send(ChannelId channel, std::string_view message) = 0;
 	virtual void close(ChannelId channel) = 0;

@@ -44,7 +44,7 @@ Client SocketAddress::client() const
 		.scope = v6.sin6_scope_id};
 }
 
-// An address may come later, or go away for a moment.
+// The address need not exist yet, and may disappear briefly.
 Result<Fd> bound_socket(const Endpoint &endpoint, int type)
 {
 	SocketAddress address(endpoint);

@@ -76,10 +76,10 @@ private:
 	Events events_;
 	bool is_reading_ = true, is_connected_ = false;
 	std::vector<Waiting> waiting_;
-	std::string bytes_; // theirs
+	std::string bytes_; // the payloads of the queued datagrams
 };
 
-// One batch, and then the other sockets have their turn.
+// Reads only one batch, so that other sockets are not starved.
 void Datagrams::read()
 {
 	static thread_local const auto batch = std::make_unique<ReceiveBatch>();
@@ -99,7 +99,7 @@ void Datagrams::read()
 		wait();
 }
 
-// What the kernel does not take is lost, as it might be on the way.
+// Datagrams that the kernel refuses are dropped, which UDP permits.
 void Datagrams::flush()
 {
 	std::array<iovec, batch_count> parts;

@@ -23,7 +23,7 @@ public:
 	struct Events {
 		std::function<bool(const Client &from, std::string_view message)>
 			on_message;             // true: it will be answered
-		std::function<void()> on_pause; // nothing more has come
+		std::function<void()> on_pause; // no further message is waiting
 		std::function<void(const std::string &why)> on_broken;
 	};
 

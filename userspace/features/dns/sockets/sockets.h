@@ -18,12 +18,12 @@ public:
 	struct Dependencies {
 		Settings settings;
 		Grants &grants;
-		// On the service's thread, as the next.
+		// The callbacks run on the service's thread.
 		std::function<void(const Denial &)> on_denial;
 		std::function<void()> before_replies;
 		// Listeners of an earlier process, with the queries that wait in them.
 		std::vector<Fd> inherited = {};
-		// The listeners are these now.
+		// Receives the current listeners after a change.
 		std::function<void(const std::vector<int> &)> on_listeners = {};
 		QueryTap *tap = nullptr;
 	};
@@ -32,8 +32,8 @@ public:
 	// Takes no more queries, and answers those that it has taken.
 	~Service();
 
-	// UDP and TCP on these and no others. An error names the first that cannot be had; the rest is
-	// served.
+	// Listens on exactly these endpoints, with UDP and TCP. An error names the first one that cannot be
+	// bound, and the others are still served.
 	[[nodiscard]] Result<> listen(const std::vector<Endpoint> &endpoints);
 
 	// As in Proxy. The future is ready when the upstreams have answered or timed out.

@@ -42,7 +42,7 @@ public:
 	{
 		queued_ += std::exchange(unflushed_, {});
 		if (queued_.size() > (client_.is_stream ? client_backlog_bytes : upstream_backlog_bytes))
-			idle_.expires_at(Instant::min()); // it does not read
+			idle_.expires_at(Instant::min()); // the peer does not read
 		write();
 	}
 	void stop_reading() override {} // No later process inherits a connection.
@@ -66,7 +66,7 @@ private:
 	std::optional<asio::ssl::context> context_;
 	std::optional<asio::ssl::stream<Tcp::socket &>> tls_;
 	asio::steady_timer idle_;
-	const Client client_; // is_stream: it is one that we serve
+	const Client client_; // is_stream: this is an accepted connection
 	Events events_;
 	Instant last_message_ = std::chrono::steady_clock::now();
 	std::array<char, read_bytes> chunk_{};
@@ -131,7 +131,7 @@ void Stream::begin()
 	write();
 }
 
-// A client that has ended its half still gets its answers.
+// A client that has half-closed the connection still gets its answers.
 void Stream::read()
 {
 	auto done = [this, self = shared_from_this()](const ErrorCode &error, std::size_t count) {

@@ -17,7 +17,7 @@ inline constexpr std::size_t name_limit_count = 2'500'000; // of all sets togeth
 // One thread at a time may write nodes, and one may write names.
 class SetFile {
 public:
-	// Whoever comes first creates the file.
+	// The first process that opens the file creates it.
 	[[nodiscard]] static Result<SetFile> open(const std::string &run_directory, bool is_writer = true);
 	// Logs a failure and returns empty tables, so that a full disk does not stop a policy without sets.
 	[[nodiscard]] static SetFile open_for_reading(const std::string &run_directory);
