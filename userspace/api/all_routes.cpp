@@ -1,4 +1,4 @@
-// The whole table of routes, noun by noun.
+// Builds the route table from the routes of each resource.
 #include "api/all_routes.h"
 
 #include "api/remembered_answers.h"

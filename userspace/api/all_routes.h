@@ -1,4 +1,4 @@
-// What each noun adds to the table of routes; one routes_*.cpp per line.
+// Declares the functions that add each resource to the route table. Each has its own routes_*.cpp.
 #pragma once
 
 #include "api/api.h"
@@ -9,16 +9,16 @@ namespace neuwerk::api {
 // clang-format off
 void add_service_accounts_routes(Routes &routes, Services &services);  // service accounts and their tokens
 void add_keys_routes(Routes &routes, Services &services);              // the signing keys (local socket)
-void add_policy_routes(Routes &routes, Services &services);            // the policy singleton and everything about it
-void add_policy_rule_routes(Routes &routes, Services &services);       // one rule of it
+void add_policy_routes(Routes &routes, Services &services);            // the policy and its revisions
+void add_policy_rule_routes(Routes &routes, Services &services);       // single rules of the policy
 void add_legacy_policy_routes(Routes &routes, Services &services);     // the routes that the published Terraform provider calls
 void add_settings_routes(Routes &routes, Services &services);          // performance mode and threat-intel settings
-void add_node_settings_routes(Routes &routes, Services &services);     // the settings that every node obeys
+void add_node_settings_routes(Routes &routes, Services &services);     // the settings that apply to every node
 void add_secrets_routes(Routes &routes, Services &services);           // secrets that a configuration refers to
-void add_limits_routes(Routes &routes, Services &services);            // the bounds that a client may meet
+void add_limits_routes(Routes &routes, Services &services);            // the limits that a client can reach
 // clang-format on
 
-// GET /api/v1/openapi.json, of all routes so far and itself.
+// Adds GET /api/v1/openapi.json, which describes itself and all routes added so far.
 void add_openapi_route(Routes &routes);
 
 } // namespace neuwerk::api

@@ -1,5 +1,4 @@
-// For tests of the routes of identity: handlers called directly, as any subject, without a router before
-// them.
+// Lets tests call the handlers of the identity routes directly, as any subject and without a router.
 #pragma once
 
 #include "api/all_routes.h"
@@ -34,7 +33,7 @@ public:
 			remember_answers(routes, *services_);
 	}
 
-	// `path` is the template, as the table has it.
+	// `path` is the template from the route table.
 	Response call(Method method, std::string_view path, std::string_view body = "",
 		      std::vector<std::string> parameters = {})
 	{
@@ -77,7 +76,7 @@ private:
 	return parsed.get_array();
 }
 
-// "404 token not found"; of a success the status alone.
+// Returns, for example, "404 token not found". For a success it returns only the status.
 [[nodiscard]] inline std::string outcome_of(const Response &response)
 {
 	std::string status = std::to_string(response.status);

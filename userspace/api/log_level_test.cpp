@@ -1,4 +1,4 @@
-// The level of every member's log over its routes.
+// Tests the routes for the cluster-wide log level.
 #include "api/route_fixture.h"
 
 #include "store/records/records.h"
@@ -17,7 +17,7 @@ const json::value none = json::parse(R"({"level":null,"expires_at":null})");
 
 } // namespace
 
-TEST_CASE("the log level is each member's own until somebody sets it, and again when it is deleted")
+TEST_CASE("each member uses its own log level until the setting is written, and after it is deleted")
 {
 	LogLevelRoutes bench;
 	CHECK(bench.get(path).tree() == none);
@@ -28,7 +28,7 @@ TEST_CASE("the log level is each member's own until somebody sets it, and again 
 	CHECK(bench.get(path).tree() == none);
 }
 
-TEST_CASE("a log level with an end says when, and is none afterwards")
+TEST_CASE("a temporary log level reports its expiry, and is unset afterwards")
 {
 	LogLevelRoutes bench;
 	const Answer put = bench.send(Method::put, path, R"({"level":"warning","ttl_secs":900})");
@@ -39,7 +39,7 @@ TEST_CASE("a log level with an end says when, and is none afterwards")
 	CHECK(bench.get(path).tree() == none);
 }
 
-TEST_CASE("a log level is one of four words, and its end within a month")
+TEST_CASE("a log level has one of four values, and its expiry is within a month")
 {
 	LogLevelRoutes bench;
 	check_refusals(bench, Method::put, path,

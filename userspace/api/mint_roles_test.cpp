@@ -1,4 +1,4 @@
-// The roles that a token for a person may have: a misspelt one makes none.
+// Tests that minting a personal token refuses a misspelt role.
 #include "api/handler_fixture.h"
 
 using namespace neuwerk;

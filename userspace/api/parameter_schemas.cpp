@@ -1,5 +1,5 @@
-// Two tables: parameters of queries, parameters of paths. An array is a key that may be repeated: any of its
-// values.
+// Defines the schemas of query and path parameters. An array is a repeatable key, and any of its values
+// matches.
 #include "api/schemas.h"
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// For tests of routes: a temporary Store, the routes of one noun, and requests that go through the router.
+// Provides route tests with a temporary store, the routes of one resource, and a router.
 #pragma once
 
 #include "api/all_routes.h"
@@ -35,7 +35,7 @@ struct Answer {
 		CHECK_MESSAGE(!error, "not JSON: ", body);
 		return value;
 	}
-	// The message of an error, "" of a success.
+	// Returns the error message, or "" for a success.
 	[[nodiscard]] std::string error() const
 	{
 		return status < 400 ? std::string() : std::string(tree().at("error").as_string());
@@ -49,7 +49,7 @@ struct Answer {
 	}
 };
 
-// One appliance with the routes of one noun; every caller is admin "tester".
+// One appliance with the routes of one resource. Every caller is the admin "tester".
 class RouteFixture {
 public:
 	explicit RouteFixture(void (*add_routes)(Routes &, Services &))
@@ -85,7 +85,7 @@ public:
 		return {response.status, std::move(response.body), std::move(response.headers),
 			std::move(response.content_type)};
 	}
-	// Of a GET that answers a stream; nullptr where it does not.
+	// Sends a GET and returns its stream, or nullptr if the response has none.
 	std::shared_ptr<StreamSource> stream(std::string_view target)
 	{
 		return handle(Method::get, target, "", {}).stream;
@@ -99,7 +99,7 @@ public:
 	{
 		return *store_;
 	}
-	// Every record of the Store as one text: what a thief of the disk would read.
+	// Concatenates all records, to show what a stolen disk would reveal.
 	[[nodiscard]] std::string everything_stored()
 	{
 		std::string all;
@@ -145,7 +145,7 @@ private:
 	std::unique_ptr<Router> router_;
 };
 
-// Requests that must be refused, with the documented words.
+// A request that must be refused with the documented message.
 struct Refusal {
 	std::string_view body;
 	int status;

@@ -1,4 +1,4 @@
-// Routes: the signing keys and tokens for people, over the local socket only (spec/http-api §3.3).
+// Serves the routes for signing keys and personal tokens, on the local socket only.
 #include "api/all_routes.h"
 #include "api/handling/handling.h"
 #include "base/log.h"
@@ -62,7 +62,7 @@ Response retire(Identity &identity, const Call &call, state::Session &session)
 	return retired ? Response{.status = 204} : error_response(retired.error());
 }
 
-// A role that nobody knows would make a token that may only read, without a word.
+// An unknown role would silently result in a read-only token.
 Result<> check_roles(const std::vector<std::string> &roles)
 {
 	for (const std::string &role : roles) {
@@ -110,7 +110,7 @@ Response mint(Services &services, const Call &call)
 	const auto token = services.identity.mint(*request);
 	if (!token)
 		return error_response(token.error());
-	// Nothing is written, so no record says who did it (spec/cluster.md §3.3).
+	// Minting writes no record, so this log line is the audit trail.
 	log::info(text("auth: ", call.subject.sub, " at ", call.request.peer, " minted a token: ",
 		       json::serialize(json::object{{"sub", request->sub},
 						    {"roles", json::value_from(request->roles)}})));
@@ -157,7 +157,7 @@ void add_keys_routes(Routes &routes, Services &services)
 		 .path = "/api/v1/local/tokens",
 		 .access = Access::local,
 		 .reads = Reads::json_body,
-		 .placement = Placement::here, // it signs with what every node has, and writes nothing
+		 .placement = Placement::here, // every node has the signing key, and nothing is written
 		 .documentation = {.tag = tag,
 				   .summary = "Mint a token; without roles it is read-only",
 				   .request = request_schema,

@@ -1,8 +1,7 @@
-// Routes that the published Terraform provider calls for neuwerk_policy, on the singleton (spec/http-api
-// §5.4).
+// Serves the routes that the published Terraform provider calls for neuwerk_policy.
 //
-// The provider knows one policy per name; the one that we have carries the name of whoever wrote it last
-// through these routes, and loses it with the next PUT /policy.
+// The provider expects one policy per name, but Neuwerk has a single policy. That policy has the name from
+// the last write through these routes. The next PUT /policy clears the name.
 #include "api/all_routes.h"
 #include "api/handling/handling.h"
 #include "api/policy_exchange.h"
@@ -32,7 +31,7 @@ bool same_name(std::string_view a, std::string_view b)
 	return lower(trimmed(a)) == lower(trimmed(b));
 }
 
-// The document goes in as it was stored: its numbers and the order of its keys stay.
+// Embeds the stored document verbatim, which preserves its numbers and key order.
 std::string body_of(const PolicyRecord &record)
 {
 	json::object head{{"id", record.id}, {"created_at", record.created_at}};
@@ -104,7 +103,7 @@ Response erase(Services &services, const Call &call)
 	return reset ? Response{.status = 204} : error_response(reset.error());
 }
 
-// There is one policy: these never found anything since.
+// These routes always answer 404, because there is only one policy.
 Response nothing(Services &, const Call &)
 {
 	return {.status = 404};

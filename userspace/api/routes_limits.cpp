@@ -1,4 +1,4 @@
-// Routes: the bounds that a client may meet. docs/reference/limits.md has all, with what happens beyond them.
+// Serves the limits that a client can reach. docs/reference/limits.md lists all limits and their effects.
 #include "api/handling/diagnostics_query.h"
 
 #include "api/all_routes.h"

@@ -1,4 +1,4 @@
-// Routes: the settings that every node obeys, three for each row of store/records/node_settings.h.
+// Serves the settings that apply to every node. Each row of store/records/node_settings.h gets three routes.
 #include "api/all_routes.h"
 #include "api/handling/handling.h"
 #include "api/handling/settings_records.h"
@@ -15,7 +15,7 @@ namespace {
 
 using records::NodeSetting;
 
-// What routes point to.
+// Owns the strings that the routes' views point to.
 struct SettingTexts {
 	explicit SettingTexts(const NodeSetting &of)
 	    : setting(of), path(text("/api/v1/settings/", of.name)), show(text("Show ", of.what)),

@@ -1,4 +1,4 @@
-// Routes: the policy singleton and everything about it (spec/http-api §5.3).
+// Serves the routes that read, write, compare and test the policy and its revisions.
 #include "api/all_routes.h"
 #include "api/handling/handling.h"
 #include "api/policy_exchange.h"
@@ -107,7 +107,7 @@ Response answer(Result<PolicyWritten> written)
 	return written ? written_response(*written) : error_response(written.error());
 }
 
-// Whether a write would read the document of a question, too: comparisons and tests take it as a record.
+// Checks that a write would also parse this document. Comparisons and tests parse it as a stored record.
 Result<> check_sent(const Request &request)
 {
 	const policy::Syntax syntax =
@@ -191,7 +191,7 @@ Result<std::string> standing_document(Services &services)
 	return std::move(record->document);
 }
 
-// One side of a comparison: a revision, a document, a document as text; absent: what stands.
+// Returns one side of a comparison: a revision, a document, or its text. The default is the current policy.
 Result<std::string> side_of(Services &services, const Body &body, std::string_view key)
 {
 	auto written = body.json_or_none(key);
@@ -234,7 +234,7 @@ Response diff(Services &services, const Call &call)
 		return error_response(to.error());
 	Response response = answer(services.queries.diff_policies(from->document, *to));
 	if (response.status == 200)
-		add_revision(*from, response); // that it was compared with
+		add_revision(*from, response); // the base of the comparison
 	return response;
 }
 
@@ -264,7 +264,7 @@ Response history_entry(Services &services, const Call &call)
 	const auto record = services.policies.policy_at(*revision);
 	if (!record)
 		return error_response(record.error());
-	// The document goes in as it was stored: its numbers and their order stay.
+	// Embeds the stored document verbatim, which preserves its numbers and key order.
 	std::string body = json::serialize(object_of(*record));
 	body.back() = ',';
 	return record_response(call, *record, text(body, "\"document\":", record->document, '}'));
@@ -303,7 +303,7 @@ void add_policy_routes(Routes &routes, Services &services)
 			     Documentation documentation,
 			     std::function<Response(Services &, const Call &)> handle) {
 		documentation.tag = tag;
-		// What this node answers by itself is a question, with a document or a packet for a body.
+		// A POST that this node handles locally is a read-only query about a document or a packet.
 		const bool asks = method == Method::post && placement == Placement::here;
 		routes.push_back({.method = method,
 				  .path = path,

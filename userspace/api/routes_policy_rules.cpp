@@ -1,4 +1,4 @@
-// Routes: one rule of the policy.
+// Serves the routes for a single rule of the policy.
 #include "api/all_routes.h"
 #include "api/handling/handling.h"
 #include "api/policy_exchange.h"

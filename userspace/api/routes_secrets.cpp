@@ -1,4 +1,5 @@
-// Routes: secrets that a configuration refers to as <secrets.NAME>. They are sealed, and no route shows one.
+// Manages the secrets that a configuration refers to as <secrets.NAME>. They are sealed, and no route returns
+// their values.
 #include "api/all_routes.h"
 #include "api/handling/handling.h"
 #include "base/spelling.h"

@@ -1,4 +1,4 @@
-// Routes: service accounts and their tokens (spec/http-api §5.6, §12.2).
+// Serves the routes for service accounts and their tokens.
 #include "api/all_routes.h"
 #include "api/handling/handling.h"
 #include "base/text.h"
@@ -87,7 +87,7 @@ Result<std::string> account_id(const Call &call)
 	return std::move(*id);
 }
 
-// 400 for the id and 404 come before any error of the body (spec/http-api §2.1).
+// An invalid id (400) and a missing account (404) take precedence over errors in the body.
 Result<Account> account_of(const Identity &identity, const Call &call)
 {
 	const auto id = account_id(call);
@@ -110,8 +110,8 @@ Result<AccountFields> read_fields(const Call &call)
 	return read;
 }
 
-// Names need not be unique, so that Terraform can replace an account before it removes the old one; but a
-// person who did not mean it should hear of it. One line, however many there are.
+// Names need not be unique, so that Terraform can create a replacement before it removes the old account. A
+// duplicate may be a mistake, so the response has one warning for any number of duplicates.
 Response answer_named(const Identity &identity, const Result<Account> &written)
 {
 	Response response = answer(written);
@@ -148,7 +148,7 @@ Result<Account> update(Identity &identity, const Call &call, state::Session &ses
 	const auto fields = read_fields(call);
 	if (fields)
 		return identity.update_account(*id, *fields, session);
-	if (auto account = identity.account(*id); !account) // that there is none is said first
+	if (auto account = identity.account(*id); !account) // a missing account is reported first
 		return account;
 	return tl::unexpected(fields.error());
 }
@@ -169,7 +169,7 @@ Result<> disable(Identity &identity, const Call &call, state::Session &session)
 	return identity.disable_account(*id, session);
 }
 
-// An event does not change the token's record. This asks what a request with the token would be asked.
+// An event does not change the token's record. This runs the same check as a request with the token.
 bool is_revoked_by_event(const Services &services, const TokenMeta &token)
 {
 	identity::Subject subject;
@@ -267,7 +267,7 @@ void add_account_routes(Routes &routes, Identity &identity)
 				  const bool is_renamed = before && written && before->name != written->name;
 				  return is_renamed ? answer_named(identity, written) : answer(written);
 			  }});
-	// The published Terraform provider updates with an empty id: it names the account by its name.
+	// The published Terraform provider updates with an empty id, and identifies the account by name.
 	routes.push_back({.method = Method::put,
 			  .path = "/api/v1/service-accounts/",
 			  .access = Access::user,

@@ -1,4 +1,4 @@
-// Routes: performance mode and threat-intel settings, spec/http-api §5.10 and §5.11.
+// Serves the routes for the performance mode and the threat-intel settings.
 #include "api/all_routes.h"
 #include "api/handling/handling.h"
 #include "api/handling/settings_records.h"
@@ -49,7 +49,7 @@ Response show(const ThreatIntel &settings)
 						     {"source", source_of(settings.is_set)}})};
 }
 
-// Keys that are absent keep what stands; feeds and enrichment cannot be changed here.
+// An absent key keeps its current value. Feeds and enrichment cannot be changed here.
 Result<ThreatIntel> change_threat_intel(Document &document, const Call &call, state::Session &session)
 {
 	ThreatIntel after;

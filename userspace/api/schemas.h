@@ -1,4 +1,4 @@
-// The parts of the OpenAPI document that stand in files of their own.
+// Declares the parts of the OpenAPI document that have their own source files.
 #pragma once
 
 #include "api/http/routes.h"
@@ -7,8 +7,8 @@
 
 namespace neuwerk::api {
 
-// What is said of the values of parameters; a name means the same on every route. Members of a Parameter
-// Object beside its name and place, as JSON without braces. A name that is not known here is a text.
+// Both return the members of an OpenAPI Parameter Object except `name` and `in`, as JSON without braces. A
+// name means the same on every route. An unknown name is described as a string.
 [[nodiscard]] std::string_view parameter_of_query(std::string_view name);
 [[nodiscard]] std::string_view parameter_of_path(std::string_view name);
 

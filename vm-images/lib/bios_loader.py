@@ -8,7 +8,7 @@ SECTOR_BYTES = 512
 BOOT_CODE_BYTES = 440  # the partition table follows
 # Offsets of GRUB's include/grub/i386/pc/boot.h.
 CORE_SECTOR_AT, DRIVE_CHECK_AT = 0x5C, 0x66
-BLOCK_LIST_AT = SECTOR_BYTES - 12  # in the first sector of the core: where the rest of it lies; its length is there already
+BLOCK_LIST_AT = SECTOR_BYTES - 12  # in the core's first sector: the position of the rest; its length is already set
 
 
 def install(disk: Path, boot: bytearray, core: bytearray, sector: int) -> None:

@@ -1,10 +1,10 @@
-# A bootable disk from a tree of files, without loop device or mount. For vm-images/build, whose variables it reads.
+# Builds a bootable disk from a file tree, without a loop device or mount. It reads the variables of vm-images/build.
 # shellcheck disable=SC2154
 
 # In MiB. The root is last, so that it can grow.
 disk_mib=2048 bios_at=1 efi_at=2 root_at=18
 
-# uuid_for WORD: the same for the same build, and another for each other one.
+# uuid_for WORD: prints a UUID that is reproducible for one build and differs between builds.
 uuid_for() {
 	echo "$name $SOURCE_DATE_EPOCH $1" | sha256sum | sed -E 's/(.{8})(.{4}).(.{3}).(.{3})(.{12}).*/\1-\2-4\3-8\4-\5/'
 }
@@ -20,7 +20,7 @@ make_root_file_system() {
 	export E2FSPROGS_FAKE_TIME=$SOURCE_DATE_EPOCH
 	mke2fs -q -t ext4 -b 4096 -m 1 -L appliance -U "$(uuid_for root)" -E "hash_seed=$(uuid_for hash)" -d "$1" "$2" \
 		$((disk_mib - root_at - 1))M >/dev/null
-	# It has copied the times at which the tree was unpacked.
+	# The file system has copied the times at which the tree was unpacked.
 	used=$(dumpe2fs -h "$2" 2>/dev/null | awk '/^Inode count:/ { all = $3 } /^Free inodes:/ { print all - $3 }')
 	for inode in 2 $(seq 11 "$used"); do
 		echo "set_inode_field <$inode> atime @$SOURCE_DATE_EPOCH"

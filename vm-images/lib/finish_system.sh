@@ -1,10 +1,10 @@
 #!/bin/sh
-# Runs inside the new system, with what it needs in /tmp/given: makes an appliance of it, and no machine in particular.
+# Turns the new system into an appliance without a machine identity. It runs inside it, with its inputs in /tmp/given.
 set -eu
 cd /
 tar --no-overwrite-dir --keep-directory-symlink -xf /tmp/given/overlay.tar
 systemctl enable systemd-networkd.service
-# Nothing changes or loads the appliance behind its operator's back.
+# No background job may change the appliance or put load on it.
 systemctl mask apt-daily.timer apt-daily-upgrade.timer e2scrub_all.timer e2scrub_reap.service man-db.timer
 if ls /tmp/given/*.deb >/dev/null 2>&1; then
 	dpkg --install /tmp/given/*.deb
@@ -17,7 +17,7 @@ fi
 rm etc/initramfs-tools/conf.d/while-building
 update-initramfs -u -k all
 
-# Both loaders find the root by its label, and there grub.cfg.
+# Both boot loaders find the root file system by its label, and read grub.cfg from it.
 cat >/tmp/given/early.cfg <<'END'
 search.fs_label appliance root
 set prefix=($root)/boot/grub

@@ -1,4 +1,4 @@
-# The files of the image: Debian, our packages, overlay/. For vm-images/build, whose variables it reads.
+# Builds the image's file tree from Debian, our packages and overlay/. It reads the variables of vm-images/build.
 # shellcheck disable=SC2154
 
 # make_root_tree DIRECTORY
@@ -7,7 +7,7 @@ make_root_tree() {
 	wanted=$(grep -v '^#' "$here/packages.txt" | tr '\n' ' ')
 	mkdir "$given"
 	cp "$here/lib/finish_system.sh" "$given/"
-	# Whatever modes the checkout has.
+	# The result must not depend on the file modes of the checkout.
 	tar -C "$here/overlay" --owner=0 --group=0 --mode=u=rwX,go=rX -cf "$given/overlay.tar" .
 	for deb in "${debs[@]}"; do
 		cp "$deb" "$given/"
@@ -15,7 +15,7 @@ make_root_tree() {
 	done
 	# The initramfs is built once with all disk drivers (MODULES=most), by finish_system.sh. The earlier ones stay empty.
 	# The index of man-db would differ between builds.
-	# Through an archive: there mmdebstrap clamps the times.
+	# The tree goes through an archive, because mmdebstrap clamps the timestamps there.
 	# shellcheck disable=SC2016 # $1 is the hook's
 	mmdebstrap --mode=root --variant=minbase --architectures=amd64 --format=tar --include="$wanted" \
 		--dpkgopt='path-exclude=/usr/share/locale/*' \

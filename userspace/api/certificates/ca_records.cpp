@@ -1,4 +1,4 @@
-// CAs from files to records.
+// Reads a CA from files and converts it to records.
 #include "api/certificates/ca_records.h"
 
 #include "base/text.h"

@@ -1,4 +1,4 @@
-// The two CAs that the API keeps, of its own certificates and of TLS interception: as files and as records.
+// Reads the HTTPS CA or the TLS interception CA from files, and converts it to records.
 #pragma once
 
 #include "base/files.h"
@@ -20,17 +20,17 @@ struct CaKeys {
 inline constexpr CaKeys http_ca{records::key::http_ca_certificate, records::key::http_ca_key};
 inline constexpr CaKeys intercept_ca{records::key::intercept_ca_certificate, records::key::intercept_ca_key};
 
-// Absent: nullopt.
+// Returns nullopt if the file does not exist.
 [[nodiscard]] Result<std::optional<std::string>> read_if_there(Files &files, const std::string &path);
 
-// The key raw DER, as the earlier implementation writes it, or PEM. nullopt: neither file is there. Fails
-// with invalid_argument for one without the other and for two that are no CA, in either case naming them;
-// `what` stands before it, "http tls".
+// The key is PEM, or raw DER as the earlier Rust implementation writes it. Returns nullopt if neither file
+// exists. Fails with invalid_argument, naming the files, if one is missing or they do not form a CA. `what`
+// is the prefix of the error, such as "http tls".
 [[nodiscard]] Result<std::optional<crypto::Issued>> read_ca(Files &files, std::string_view what,
 							    const std::string &certificate_path,
 							    const std::string &key_path);
 
-// Two puts. Fails when the key is none.
+// Returns two put operations. Fails if the key is invalid.
 [[nodiscard]] Result<std::vector<state::Operation>> ca_records(CaKeys keys, const crypto::Issued &ca,
 							       const crypto::SealingKey &sealing);
 

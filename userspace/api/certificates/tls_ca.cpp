@@ -1,4 +1,4 @@
-// Finding, making, redating and publishing the CA of the HTTPS certificates (spec/http-api §1.2).
+// Finds, creates, reissues and publishes the CA of the HTTPS certificates.
 #include "api/certificates/tls_ca.h"
 
 #include "api/certificates/ca_records.h"
@@ -60,7 +60,7 @@ Result<std::string> HttpCa::redate(const state::Record &certificate)
 	if (!ca)
 		return tl::unexpected(ca.error());
 	if (!*ca)
-		return certificate.value; // its key is not there yet
+		return certificate.value; // its key is not stored yet
 	auto redated = crypto::redate_ca(**ca, crypto::for_ever);
 	if (!redated)
 		return tl::unexpected(std::move(redated.error()));
@@ -68,7 +68,7 @@ Result<std::string> HttpCa::redate(const state::Record &certificate)
 					    state::put(certificate.key, redated->certificate_pem)},
 					   own_actor});
 	if (!written && written.error().kind == ErrorKind::conflict)
-		return certificate.value; // another member was faster: at the next look
+		return certificate.value; // another member wrote first; the next check reads its result
 	if (!written)
 		return tl::unexpected(written.error());
 	log::warning(text("http tls: the CA was dated by a wrong clock, or ends soon: ", material_.ca_path,
@@ -106,7 +106,7 @@ Result<crypto::Issued> HttpCa::find_or_create(bool begins_anew)
 		log::info(text("http tls: imported the CA of ", material_.ca_key_path,
 			       "; the file is not read again"));
 	} else {
-		// A name of its own: clients may trust the CAs of several appliances.
+		// The name is unique, because clients may trust the CAs of several appliances.
 		auto made = crypto::create_ca(text(own_name, crypto::to_hex(crypto::random_bytes(4))),
 					      crypto::for_ever);
 		if (!made)

@@ -1,4 +1,4 @@
-// The CA of the HTTPS certificates: in the records, its key sealed; ca.crt is what clients get.
+// Manages the CA of the HTTPS certificates. The store holds it with a sealed key, and clients get ca.crt.
 #pragma once
 
 #include "api/certificates/tls_material.h"
@@ -17,15 +17,15 @@ public:
 	{
 	}
 
-	// What the records say, PEM; nullopt: nothing yet. One of ours whose dates a wrong clock has spoilt
-	// gets others first, and keeps its name and key.
+	// Returns the stored certificate as PEM, or nullopt. If a wrong clock gave a generated CA bad dates,
+	// the CA is first reissued with the same name and key.
 	[[nodiscard]] Result<std::optional<std::string>> certificate();
-	// From the records, else the files, else a new one. `begins_anew`: also where a ca.crt is there whose
-	// key nobody has.
+	// Takes the CA from the store, or else from the files, or else creates one. With `begins_anew`, it
+	// also creates one if ca.crt exists but its key is lost.
 	[[nodiscard]] Result<crypto::Issued> find_or_create(bool begins_anew = false);
-	// Into the records, where the files hold certificate and key.
+	// Stores the CA if the files hold both certificate and key.
 	[[nodiscard]] Result<> import();
-	// Makes ca.crt say what the records say.
+	// Writes the stored certificate to ca.crt.
 	[[nodiscard]] Result<> publish(const std::string &certificate);
 
 private:

@@ -1,16 +1,15 @@
-// The dates of certificates, for clocks that are right and for those that are not.
+// Computes certificate dates that tolerate a wrong clock.
 #include "api/certificates/tls_dates.h"
 
 #include <algorithm>
 
 namespace neuwerk::api {
 
-// 1. A clock that was never set: from its earliest possible time on, as long as clients allow. Theirs are
-// right.
-// 2. The old leaf is yet to begin. Either it was dated by a clock that was ahead, or this one is behind: the
-// new
-//    one serves in both cases, now and as long as the old one would.
-// 3. Otherwise: its usual life.
+// 1. The clock was never set: the leaf starts at the earliest possible time, and lasts as long as clients
+//    allow. Their clocks are assumed to be right.
+// 2. The old leaf is not valid yet: either the clock was ahead then, or it is behind now. The new leaf covers
+//    both cases, from now until the old one would expire.
+// 3. Otherwise the leaf gets the usual lifetime.
 crypto::Validity leaf_validity(std::int64_t now_s, const std::optional<crypto::Validity> &before)
 {
 	const std::int64_t from_s = std::max(now_s, set_clock_s) - leaf_backdate_s;

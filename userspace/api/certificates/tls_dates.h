@@ -1,8 +1,7 @@
-// When the certificates of the HTTPS listener begin and end, and when they are renewed. Pure: no clock, no
-// files.
+// Computes the validity periods and renewal times of the HTTPS certificates. It reads no clock and no file.
 //
-// A clock may be wrong: at the first boot without a battery, later too. Hence the CA has no end, and the
-// leaf's dates are looked at as long as the server runs.
+// The clock can be wrong at any time, for example at the first boot without a battery. The CA therefore never
+// expires, and the server checks the leaf's dates periodically.
 #pragma once
 
 #include "base/crypto/crypto.h"
@@ -13,18 +12,18 @@
 namespace neuwerk::api {
 
 inline constexpr std::int64_t day_s = 86'400;
-// Renewed when a third of it is left.
+// A leaf is renewed when a third of its lifetime is left.
 inline constexpr std::int64_t leaf_life_s = 90 * day_s;
-// Clients of Apple refuse one that lasts longer than 825 days.
+// Apple clients refuse a leaf that is valid for more than 825 days.
 inline constexpr std::int64_t leaf_longest_s = 820 * day_s;
 // The clock of a client may be behind.
 inline constexpr std::int64_t leaf_backdate_s = 2 * day_s;
-// A CA with less than this before it gets new dates.
+// A CA with less remaining validity is reissued.
 inline constexpr std::int64_t ca_reserve_s = 825 * day_s;
-// A clock before 2025 was never set: nothing is concluded from it.
+// A clock before 2025 was never set, so it is not trusted.
 inline constexpr std::int64_t set_clock_s = 1'735'689'600;
 
-// `before`: of the leaf that it replaces.
+// `before` is the validity of the leaf that is being replaced.
 [[nodiscard]] crypto::Validity leaf_validity(std::int64_t now_s,
 					     const std::optional<crypto::Validity> &before = std::nullopt);
 [[nodiscard]] bool is_leaf_due(const crypto::Validity &leaf, std::int64_t now_s);

@@ -1,4 +1,4 @@
-// Clocks that are right, behind, ahead and without a battery; time is a number here.
+// Tests certificate dates with injected clocks that are right, behind, ahead or unset.
 #include "api/certificates/tls_dates.h"
 
 #include <doctest/doctest.h>
@@ -38,8 +38,7 @@ TEST_CASE("no leaf lasts longer than any client allows, whatever the clock says"
 				now_s, crypto::Validity{now_s + before_s, now_s + before_s + 20 * year_s});
 			CHECK(leaf.until_s - leaf.from_s <= 825 * day_s);
 			CHECK(leaf.until_s > leaf.from_s);
-			CHECK_FALSE(
-				is_leaf_due(leaf, now_s)); // it has helped: no second one at the next look
+			CHECK_FALSE(is_leaf_due(leaf, now_s)); // the next check does not renew it again
 		}
 }
 
@@ -49,12 +48,11 @@ TEST_CASE("a first boot in 1970 or 2000 makes a leaf for clients whose clocks ar
 		const auto leaf = leaf_validity(boot_s);
 		CHECK(is_good_at(leaf, set_clock_s + year_s));
 		CHECK_FALSE(is_leaf_due(leaf, boot_s + day_s));
-		CHECK(is_leaf_due(leaf, today_s)); // a short one once the clock is set
+		CHECK(is_leaf_due(leaf, today_s)); // the usual lifetime applies once the clock is set
 	}
 }
 
-TEST_CASE("a leaf of a clock that was ahead is renewed at once; a clock that is behind costs no client its "
-	  "access")
+TEST_CASE("a leaf from a clock that was ahead is renewed at once; a slow clock locks no client out")
 {
 	const auto of_2036 = leaf_validity(today_s + 10 * year_s);
 	CHECK(is_leaf_due(of_2036, today_s));
@@ -65,11 +63,11 @@ TEST_CASE("a leaf of a clock that was ahead is renewed at once; a clock that is 
 	const auto meanwhile = leaf_validity(behind_s, good);
 	CHECK(is_good_at(meanwhile, behind_s));
 	CHECK(is_good_at(meanwhile, today_s + 80 * day_s));
-	// Without a battery nothing is concluded.
+	// An unset clock triggers no renewal.
 	CHECK_FALSE(is_leaf_due(good, 60));
 }
 
-TEST_CASE("a leaf of 20 years is due, and a CA whose dates a clock has spoilt; one without an end never is")
+TEST_CASE("a 20-year leaf and a CA with bad dates are due for renewal; a CA without expiry never is")
 {
 	CHECK(is_leaf_due({today_s - day_s, today_s + 20 * year_s}, today_s));
 	CHECK(is_ca_due({-day_s, 20 * year_s}, today_s));

@@ -1,4 +1,4 @@
-// For tests: a directory of HTTPS certificates, a Store for their CA, and the openssl program as a client.
+// Provides tests with a directory of HTTPS certificates, a store for their CA, and openssl as a client.
 #pragma once
 
 #include "api/certificates/tls_material.h"

@@ -1,8 +1,7 @@
-// Certificates of the HTTPS listener: found, made and renewed (spec/http-api §1.2).
+// Loads, creates and renews the certificate files that the HTTPS listener and its clients read.
 //
-// The directory holds what the listener and its clients read. Order of a first start: CA into the Store,
-// node.key, node.crt, ca.crt; whatever a crash leaves of that, the next start completes. A renewal replaces
-// node.crt alone: the key stays, so that the two fit at every moment.
+// A first start writes the CA to the store, and then node.key, node.crt and ca.crt. After a crash, the next
+// start completes the sequence. A renewal replaces only node.crt, so key and certificate always match.
 #include "api/certificates/tls_material.h"
 
 #include "api/certificates/ca_records.h"
@@ -29,10 +28,10 @@ constexpr const char *leaf_name = "neuwerk";
 constexpr mode_t public_mode = 0644;
 constexpr mode_t secret_mode = 0600;
 constexpr std::int64_t expiry_warning_s = 30 * day_s;
-// How long the certificates lasted that neuwerkd made before their serial numbers told it.
+// Identifies the certificates that neuwerkd generated before it marked them in the serial number.
 constexpr std::int64_t earlier_life_s = 20 * 365 * day_s + day_s;
 
-// Without blanks and repetitions, in their order.
+// Removes blanks and duplicates, and keeps the order.
 std::vector<std::string> distinct(const std::vector<std::string> &names)
 {
 	std::vector<std::string> out;
@@ -45,7 +44,7 @@ std::vector<std::string> distinct(const std::vector<std::string> &names)
 	return out;
 }
 
-// As certificates spell it.
+// Returns the name in the form that certificates use.
 std::string canonical(const std::string &name)
 {
 	const auto address = parse_address(name);
@@ -57,7 +56,7 @@ bool are_same(const std::vector<std::string> &names, const std::vector<std::stri
 	return std::ranges::is_permutation(names, others, {}, canonical, canonical);
 }
 
-// A crash or a full disk left nothing of it, or its beginning.
+// Returns whether a crash or a full disk left the file empty or truncated.
 bool is_cut_off(const std::string &pem)
 {
 	const std::size_t begin = pem.find("-----BEGIN ");
@@ -99,7 +98,7 @@ Result<> TlsDirectory::set_aside(const std::string &path, const char *suffix, st
 	});
 }
 
-// Half a file serves nobody. One in a place of the operator's choice is his to mend.
+// A truncated file is unusable. If the operator configured its path, the operator must fix it.
 Result<std::optional<std::string>> TlsDirectory::read_whole(const std::string &path)
 {
 	auto content = read_if_there(files_, path);
@@ -121,7 +120,7 @@ Result<> TlsDirectory::certify(const std::string &key, const crypto::Certificate
 		return fail(ErrorKind::invalid_argument,
 			    "http tls: no address or name for the certificate: set http.tls_san");
 	const auto old = before ? std::optional(before->leaf.validity) : std::nullopt;
-	// Clients trust a CA whose key is lost as long as there is a leaf by it.
+	// A CA whose key is lost is kept until its leaf expires, because clients trust it.
 	const auto ca = ca_.find_or_create(old && options_.now_s >= old->until_s);
 	if (!ca)
 		return tl::unexpected(ca.error());
@@ -134,7 +133,7 @@ Result<> TlsDirectory::certify(const std::string &key, const crypto::Certificate
 	});
 }
 
-// A key that is there gets a certificate: an operator may bring his for it later.
+// Reuses an existing key, because an operator may install a certificate for it later.
 Result<> TlsDirectory::begin(std::optional<std::string> key)
 {
 	if (key && !crypto::public_key_of(*key)) {
@@ -150,8 +149,8 @@ Result<> TlsDirectory::begin(std::optional<std::string> key)
 	});
 }
 
-// Where it is due, is for other names or another key, or where the records have another CA: this node stood
-// alone before it joined a cluster, and its clients trust the cluster's from now on.
+// Renews the leaf if it is due, if its names or key differ, or if the store has another CA. The CA changes
+// when a standalone node joins a cluster, and clients then trust the cluster's CA.
 Result<> TlsDirectory::renew_own(const std::string &certificate, const std::string &key)
 {
 	const auto facts = crypto::certificate_facts(certificate);
@@ -175,7 +174,7 @@ Result<> TlsDirectory::renew_own(const std::string &certificate, const std::stri
 	return renewed;
 }
 
-// Used as it is. What is missing beside it is added.
+// Keeps an operator's certificate unchanged, and adds the missing files.
 Result<> TlsDirectory::keep_operators(const std::string &certificate)
 {
 	const auto end_s = crypto::not_after(certificate);
@@ -228,7 +227,7 @@ Result<TlsMaterial> TlsDirectory::prepare()
 		done = keep_operators(**certificate);
 	if (!done)
 		return tl::unexpected(done.error());
-	// The one that is there serves until it can be renewed.
+	// The existing certificate stays in use until it can be renewed.
 	if (const auto renewed = renew(); !renewed)
 		log::warning(text("http tls: ", material_.certificate_path,
 				  ": not renewed yet: ", renewed.error().what));
@@ -239,7 +238,7 @@ Result<> TlsDirectory::renew()
 {
 	const auto certificate = files_.read(material_.certificate_path);
 	const auto key = files_.read(material_.key_path);
-	// Somebody may be about to replace them.
+	// An operator may be replacing the files.
 	if (!certificate || !key || !is_own_leaf(*certificate) || !crypto::public_key_of(*key))
 		return {};
 	return renew_own(*certificate, *key);

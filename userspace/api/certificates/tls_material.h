@@ -1,4 +1,4 @@
-// The certificates of the HTTPS listener: made, kept as records, and renewed in time.
+// Creates, stores and renews the certificates of the HTTPS listener.
 #pragma once
 
 #include "base/result.h"
@@ -11,11 +11,11 @@
 
 namespace neuwerk::api {
 
-// http-tls/ as spec §1.2: what is missing or cut off is created, and a certificate that neuwerkd made is
-// renewed where that is due. `names`: SANs in their order.
+// The files of http-tls/. prepare_tls() creates those that are missing or truncated, and renews a generated
+// certificate when it is due. TlsOptions::names lists the SANs in order.
 struct TlsMaterial {
 	std::string certificate_path, key_path, ca_path;
-	std::string ca_key_path; // an operator's, or an earlier implementation's
+	std::string ca_key_path; // from an operator or the earlier Rust implementation
 };
 struct TlsOptions {
 	std::string directory;
@@ -23,13 +23,13 @@ struct TlsOptions {
 	std::vector<std::string> names;
 	std::int64_t now_s;
 };
-[[nodiscard]] TlsMaterial tls_material_of(const TlsOptions &options); // where it lies, there or not
+[[nodiscard]] TlsMaterial tls_material_of(const TlsOptions &options); // The files need not exist.
 // Whether prepare_tls() made this certificate, PEM; otherwise an operator installed it.
 [[nodiscard]] bool is_own_leaf(const std::string &certificate_pem);
 [[nodiscard]] Result<TlsMaterial> prepare_tls(const TlsOptions &options, state::Store &store,
 					      const crypto::SealingKey &sealing);
-// While a server runs, as often as one likes: renews a certificate that neuwerkd made before a third of its
-// life is left, and at once when a clock turns out to have been wrong. Everything else stays as it is.
+// Renews a generated certificate when a third of its lifetime is left, and at once if its dates came from a
+// wrong clock. It changes nothing else, so a running server can call it repeatedly.
 [[nodiscard]] Result<> renew_tls(const TlsOptions &options, state::Store &store,
 				 const crypto::SealingKey &sealing);
 

@@ -1,4 +1,4 @@
-// What a start finds in http-tls/ and what it leaves there (spec/http-api §1.2).
+// Tests how a start creates, keeps and repairs the files in http-tls/.
 #include "api/certificates/tls_fixture.h"
 
 #include <filesystem>
@@ -26,7 +26,7 @@ TEST_CASE("a first start makes a CA and a leaf that verifies through ca.crt only
 		CHECK(entry.path().extension() != ".new");
 }
 
-TEST_CASE("each name stands once in the certificate, in the order of the configuration")
+TEST_CASE("each name appears once in the certificate, in the order of the configuration")
 {
 	Site site;
 	REQUIRE(site.prepare());
@@ -34,7 +34,7 @@ TEST_CASE("each name stands once in the certificate, in the order of the configu
 	CHECK_MESSAGE(shown.find(" IP Address:192.0.2.7, DNS:fw.example.net\n") != std::string::npos, shown);
 }
 
-TEST_CASE("the CA's key lies sealed in the store, and nowhere in clear")
+TEST_CASE("the CA key is sealed in the store, and never saved in plaintext")
 {
 	Site site;
 	REQUIRE(site.prepare());
@@ -47,7 +47,7 @@ TEST_CASE("the CA's key lies sealed in the store, and nowhere in clear")
 		CHECK(record.value.find(*der) == std::string::npos);
 }
 
-TEST_CASE("a second start changes nothing but the mode of the key, or names that are others now")
+TEST_CASE("a second start only fixes the mode of the key and applies changed names")
 {
 	Site site;
 	site.options.names = {"FW.example.net", "2001:DB8::7"};
@@ -65,7 +65,7 @@ TEST_CASE("a second start changes nothing but the mode of the key, or names that
 	CHECK(site.content("node.key") == key);
 }
 
-TEST_CASE("a lost ca.crt comes back from the store")
+TEST_CASE("a lost ca.crt is restored from the store")
 {
 	Site site;
 	REQUIRE(site.prepare());
@@ -76,14 +76,14 @@ TEST_CASE("a lost ca.crt comes back from the store")
 	CHECK(site.mode("ca.crt") == 0644);
 }
 
-TEST_CASE("who stood alone and joined a cluster gets a leaf by its CA, also after a start that was cut off")
+TEST_CASE("a node that joins a cluster gets a leaf from its CA, also after an interrupted start")
 {
 	Site site, cluster;
 	REQUIRE(site.prepare());
 	REQUIRE(cluster.prepare());
 	const auto join = [&] { return prepare_tls(site.options, *cluster.store, sealing); };
 	const std::string certificate = site.content("node.crt");
-	std::filesystem::create_directory(site.path("node.crt.new")); // none can be written
+	std::filesystem::create_directory(site.path("node.crt.new")); // makes the write fail
 	REQUIRE(join());
 	CHECK(site.content("node.crt") == certificate); // the old one serves meanwhile
 	std::filesystem::remove(site.path("node.crt.new"));
@@ -112,7 +112,7 @@ TEST_CASE("an operator's own leaf stays when the node joins a cluster with anoth
 	CHECK(site.content("ca.crt") == ca.certificate_pem);
 }
 
-TEST_CASE("a key without a certificate gets one, a certificate without its key is set aside; the CA stays")
+TEST_CASE("a key without a certificate gets one, a certificate without its key is renamed; the CA stays")
 {
 	for (const std::string lost : {"node.crt", "node.key"}) {
 		CAPTURE(lost);
@@ -131,7 +131,7 @@ TEST_CASE("a key without a certificate gets one, a certificate without its key i
 	}
 }
 
-TEST_CASE("what a crash left empty or half is made anew, by the same CA")
+TEST_CASE("an empty or truncated file is recreated with the same CA")
 {
 	for (const std::string name : {"node.crt", "node.key", "ca.crt"})
 		for (const bool is_half : {false, true}) {
@@ -148,7 +148,7 @@ TEST_CASE("what a crash left empty or half is made anew, by the same CA")
 		}
 }
 
-TEST_CASE("half a certificate in a place of the operator's own is his to mend")
+TEST_CASE("a truncated certificate at a configured path is left for the operator to fix")
 {
 	Site site, other;
 	REQUIRE(other.prepare());
@@ -162,7 +162,7 @@ TEST_CASE("half a certificate in a place of the operator's own is his to mend")
 	CHECK(other.content("node.crt") == "-----BEGIN CERTIFICATE-----\nMIIB");
 }
 
-TEST_CASE("a CA of the reference is imported, key in DER or PEM, and its file is never written")
+TEST_CASE("a CA of the Rust implementation is imported with a DER or PEM key, and its file is unchanged")
 {
 	for (const bool is_pem : {false, true}) {
 		CAPTURE(is_pem);
@@ -194,7 +194,7 @@ TEST_CASE("a drop-in directory with a leaf is used as it is, and its CA is impor
 	CHECK(site.has_stored_ca());
 }
 
-TEST_CASE("a leaf with a foreign ca.crt, whose key nobody has, still serves")
+TEST_CASE("a leaf with a foreign ca.crt and no CA key is still used")
 {
 	Site site;
 	const auto ca = make_ca(site, "theirs");
@@ -208,7 +208,7 @@ TEST_CASE("a leaf with a foreign ca.crt, whose key nobody has, still serves")
 	CHECK(site.content("ca.crt") == ca.certificate_pem);
 }
 
-TEST_CASE("without a leaf, a CA of which half is missing or does not fit stops the start")
+TEST_CASE("without a leaf, an incomplete or mismatched CA fails the start")
 {
 	const auto refusal = [](const auto &write) {
 		Site site;
@@ -236,7 +236,7 @@ TEST_CASE("without a leaf, a CA of which half is missing or does not fit stops t
 	      }).find("ca.key: private key: DER: ") != std::string::npos);
 }
 
-TEST_CASE("another secret.key stops the making of a leaf, and names the record")
+TEST_CASE("with another secret.key no leaf is issued, and the error names the record")
 {
 	Site site;
 	REQUIRE(site.prepare());

@@ -1,5 +1,5 @@
-// Certificates over years and wrong clocks: the appliance's time is a number here, that of its clients
-// (openssl and curl) is the real one.
+// Tests certificate renewal over years and with wrong clocks. The appliance's time is injected, and its
+// clients (openssl and curl) use the real time.
 #include "api/certificates/tls_fixture.h"
 
 #include "api/certificates/ca_records.h"
@@ -21,7 +21,7 @@ crypto::Validity validity_of(const std::string &pem)
 	return crypto::certificate_facts(pem).value().leaf.validity;
 }
 
-// As the first release left it at `made_s`: CA and leaf of 20 years.
+// Installs a CA and a leaf of 20 years, as the first release created them at `made_s`.
 crypto::Issued install_earlier(Site &site, std::int64_t made_s)
 {
 	const auto ca = crypto::create_ca("Neuwerk API CA 0a1b2c3d", {made_s - day_s, made_s + 20 * year_s});
@@ -38,7 +38,7 @@ crypto::Issued install_earlier(Site &site, std::int64_t made_s)
 
 } // namespace
 
-TEST_CASE("a leaf is renewed while the server runs, before a third of its life is left, and keeps its key")
+TEST_CASE("a running server renews a leaf with a third of its lifetime left, and keeps the key")
 {
 	Site site;
 	REQUIRE(site.prepare());
@@ -69,7 +69,7 @@ TEST_CASE("the release's certificates of 20 years are renewed under the CA that 
 	CHECK(site.content("ca.crt") == ca.certificate_pem);
 	CHECK(site.verifies("-verify_hostname fw.example.net"));
 
-	// One whose serial number does not tell it yet.
+	// This leaf's serial number does not mark it as generated.
 	const std::string key = site.content("node.key"), old = site.sign_elsewhere(ca, key, 20 * 365 + 1);
 	CHECK(is_own_leaf(old));
 	site.write("node.crt", old);
@@ -77,8 +77,7 @@ TEST_CASE("the release's certificates of 20 years are renewed under the CA that 
 	CHECK(site.content("node.crt") != old);
 }
 
-TEST_CASE("a release that was first booted in 2000 gets a CA that is good, with the name and the key of the "
-	  "old one")
+TEST_CASE("a CA from a first boot in 2000 is reissued with valid dates and the same name and key")
 {
 	Site site;
 	const auto ca = install_earlier(site, empty_battery_s);
@@ -90,17 +89,17 @@ TEST_CASE("a release that was first booted in 2000 gets a CA that is good, with 
 	const auto before = crypto::certificate_facts(ca.certificate_pem).value();
 	CHECK(now.public_key == before.public_key);
 	CHECK(now.leaf.common_name == before.leaf.common_name);
-	// Who trusts the old file and does not judge its dates loses nothing.
+	// A client that trusts the old file and ignores its dates keeps working.
 	site.write("ca.crt", ca.certificate_pem);
 	CHECK(site.verifies("-no_check_time"));
 }
 
-TEST_CASE("an operator's certificate is never replaced: not when it ends, and not when it looks like ours")
+TEST_CASE("an operator's certificate is never replaced, even if it expires or resembles a generated one")
 {
 	Site site;
 	REQUIRE(site.prepare());
 	const auto theirs = make_ca(site, "theirs");
-	const std::string key = site.content("node.key"); // he had ours signed by his CA
+	const std::string key = site.content("node.key"); // the operator's CA certifies the generated key
 	for (const int days : {1, 90, 92, 365}) {
 		const std::string leaf = site.sign_elsewhere(theirs, key, days);
 		site.write("node.crt", leaf);
@@ -111,14 +110,14 @@ TEST_CASE("an operator's certificate is never replaced: not when it ends, and no
 			CHECK(site.content("node.crt") == leaf);
 		}
 	}
-	// He is about to install another.
+	// The operator is about to install another certificate.
 	std::filesystem::remove(site.path("node.crt"));
 	REQUIRE(site.renew());
 	CHECK(site.content("node.crt").empty());
 	CHECK(site.content("node.key") == key);
 }
 
-TEST_CASE("while its CA cannot be read a leaf serves on, and the fault is told")
+TEST_CASE("a leaf stays in use while its CA is unreadable, and the error is reported")
 {
 	Site site;
 	REQUIRE(site.prepare());
@@ -132,7 +131,7 @@ TEST_CASE("while its CA cannot be read a leaf serves on, and the fault is told")
 	CHECK(site.content("node.crt") == leaf);
 }
 
-TEST_CASE("a CA whose key is lost stays as long as there is a leaf by it, then another begins")
+TEST_CASE("a CA whose key is lost is kept until its leaf expires, and is then replaced")
 {
 	Site site, fresh;
 	REQUIRE(site.prepare());
@@ -189,12 +188,12 @@ TEST_CASE("after a first boot in 2000 curl is answered, and again once the clock
 	now_s = std::time(nullptr);
 	await([&] { return site.content("node.crt") != first; });
 	const int seen = looks;
-	await([&] { return looks > seen + 1; }); // the look that renewed it has read it
+	await([&] { return looks > seen + 1; }); // the check that renewed it has also loaded it
 	CHECK(validity_of(site.content("node.crt")).until_s > now_s + 80 * day_s);
 	CHECK(curl());
-	CHECK(open.ask(get("/api/v1/quick")).status == 200); // nobody was cut off
+	CHECK(open.ask(get("/api/v1/quick")).status == 200); // the open connection survives
 
-	// What somebody installs is taken, too, and what is no certificate is not.
+	// An installed certificate is loaded too, but an invalid file is not.
 	bench.issue("installed");
 	std::unique_lock installation(installing);
 	std::filesystem::copy_file(bench.directory / "node.key", site.path("node.key"),

@@ -1,5 +1,5 @@
-// Reading a JSON body: Boost.JSON checks the text once, a scan finds the members of the root, and only what
-// is asked for becomes a value. A document inside a body so costs no tree.
+// Reads a JSON body lazily. Boost.JSON validates the text once, a scan finds the members of the root, and
+// only requested members are parsed. A document inside a body therefore needs no tree.
 #include "api/handling/body.h"
 
 #include "base/json_scan.h"
@@ -22,7 +22,7 @@ struct Body::Tree {
 		std::string_view raw; // of the value, in `text`
 	};
 	std::string text;
-	std::vector<Member> members; // in order, twice what stands twice
+	std::vector<Member> members; // in order, including duplicates
 };
 
 namespace {
@@ -66,7 +66,7 @@ struct Ignore {
 	// clang-format on
 };
 
-// Strings and numbers only: what is asked for by value is never deep.
+// Parses one requested value. Such values are never deeply nested.
 json::value small_value(std::string_view raw)
 {
 	json::error_code error;
@@ -126,7 +126,7 @@ Result<std::optional<std::string_view>> find(const Body::Tree &tree, std::string
 	return found->raw;
 }
 
-// What `convert` makes of the text of the member; nullopt where it is absent or null.
+// Applies `convert` to the text of the member. Returns nullopt if it is absent or null.
 template <typename Convert>
 auto with_value(const Body::Tree &tree, std::string_view key, Convert convert)
 	-> std::invoke_result_t<Convert, std::string_view>
@@ -174,7 +174,7 @@ Result<Body> Body::parse(std::string_view json_text)
 	JsonScan scan(tree->text);
 	if (scan.next() != '{')
 		return invalid("expected an object at the root");
-	// An empty object has no member; after each one stands ',' or the end.
+	// An empty object has no member. Each member is followed by ',' or the end.
 	if (JsonScan ahead = scan; ahead.next() != '}') {
 		do {
 			if (tree->members.size() == member_limit_count)

@@ -13,8 +13,8 @@
 
 namespace neuwerk::api {
 
-// An object. Every error is invalid_argument "invalid json: <detail>". Absent and null are the same. A key
-// that is asked for and stands twice is an error; unknown keys are ignored, and may nest to depth 128.
+// A JSON object. Every error is invalid_argument "invalid json: <detail>". Absent and null are the same.
+// Reading a duplicate key is an error. Unknown keys are ignored, and may nest to depth 128.
 class Body {
 public:
 	[[nodiscard]] static Result<Body> parse(std::string_view json); // the root must be an object

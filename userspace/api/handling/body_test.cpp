@@ -1,4 +1,4 @@
-// The body reader against spec/http-api §2.2: what it refuses, and what it must take.
+// Tests which JSON bodies the body reader accepts and refuses.
 #include "api/handling/body.h"
 
 #include <doctest/doctest.h>
@@ -46,7 +46,7 @@ TEST_CASE("a body that is no JSON object is refused with the stable prefix")
 	CHECK(error_of("[true]") == "invalid json: expected an object at the root");
 }
 
-TEST_CASE("bytes that are not UTF-8 are refused wherever they stand")
+TEST_CASE("bytes that are not UTF-8 are refused at any position")
 {
 	CHECK(error_of("{\"a\":\"\xff\"}").starts_with("invalid json: "));
 	CHECK(error_of("{\"\xc3\x28\":1}").starts_with("invalid json: "));
@@ -62,7 +62,7 @@ TEST_CASE("unknown keys may nest to depth 128 and no deeper")
 	CHECK(error_of(nested(1'000'000)) == "invalid json: nested deeper than 128 levels");
 }
 
-TEST_CASE("a key that is asked for must not stand twice; others may")
+TEST_CASE("a duplicate key is an error only if it is read")
 {
 	const Body body = parsed(R"({"name":"a","n\u0061me":"b","other":1,"other":2,"role":"admin"})");
 	CHECK(body.text("name").error().what == "invalid json: name: duplicate key");
@@ -86,7 +86,7 @@ TEST_CASE("absent and null are the same")
 	}
 }
 
-TEST_CASE("a value of another type is refused, naming the key and what stands there")
+TEST_CASE("a value of another type is refused, and the error names the key and the actual type")
 {
 	const Body body = parsed(R"({"t":"x","n":5,"b":true,"o":{},"l":["a",1],"d":1.5,"e":1e3,
 		"big":9223372036854775808,"max":9223372036854775807,"min":-9223372036854775808})");
@@ -117,7 +117,7 @@ TEST_CASE("a document inside a body keeps its spelling and loses its spaces")
 	CHECK(body.json_or_none("t") == "\" \"");
 }
 
-TEST_CASE("escapes and empty things are read as they are written")
+TEST_CASE("escapes and empty values are read correctly")
 {
 	const Body body = parsed(R"({"":"empty key","a":"\"\\\/\b\f\n\r\t\u0041","e":"","l":[]})");
 	CHECK(body.text("") == "empty key");

@@ -1,4 +1,4 @@
-// Query keys of findings and flows, with the words of spec/http-api §5.8.
+// Parses the query parameters for findings and flows.
 #include "api/handling/diagnostics_query.h"
 
 #include "api/handling/written_uuid.h"
@@ -14,7 +14,7 @@ namespace neuwerk::api {
 
 namespace {
 
-// The last two are ours.
+// The types from "nat_exhausted" on are additions to the API of the earlier Rust implementation.
 constexpr std::string_view finding_types[] = {"dns_deny", "l4_deny",       "tls_deny",       "icmp_deny",
 					      "auth_sso", "nat_exhausted", "admission_deny", "blocked"};
 
@@ -45,7 +45,7 @@ Result<std::optional<Number>> number_of(const Call &call, std::string_view key)
 	return number;
 }
 
-// Far more than any client means is the maximum, so read wide and clamp.
+// Parses 64 bits and clamps, so that a very large limit means the maximum.
 Result<std::uint32_t> limit_of(const Call &call, std::uint32_t otherwise, std::uint32_t max)
 {
 	const auto limit = number_of<std::uint64_t>(call, "limit");
@@ -60,7 +60,7 @@ tl::unexpected<Error> refused(std::string_view key, std::string_view value, std:
 	return fail(ErrorKind::invalid_argument, text("invalid ", key, " value: ", value, ": ", why));
 }
 
-// "10.0.0.7" or "10.0.0.7/24"; host bits are allowed, as everybody types them.
+// Parses "10.0.0.7" or "10.0.0.7/24". Host bits are allowed, because users often type them.
 Result<Network> network_of(const std::string &value)
 {
 	return parse_address_and_length(value).map(

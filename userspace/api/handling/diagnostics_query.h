@@ -1,4 +1,4 @@
-// What diagnostics routes read from a query: filters of findings and of the wiretap, limits.
+// Parses the query parameters of the diagnostics routes: limits and filters for findings, flows and wiretap.
 #pragma once
 
 #include "api/http/http.h"
@@ -24,12 +24,12 @@ struct FindingFilter {
 
 // A flow must match one item of each list that is not empty.
 struct FlowFilter {
-	std::uint32_t limit = 0;                                         // of those that pass; 0: all
+	std::uint32_t limit = 0;                                         // of matching flows; 0: all
 	std::vector<Network> networks = {};                              // inside, remote or external address
 	std::vector<std::pair<std::uint16_t, std::uint16_t>> ports = {}; // first to last, of either end
 	std::vector<std::uint8_t> protocols = {};
 	std::vector<std::string> states = {};
-	std::vector<std::string> rules = {}; // "group/rule" that lets them pass, or "group"
+	std::vector<std::string> rules = {}; // the "group/rule" or "group" that allows the flow
 };
 
 // A flow report as the filters of the wiretap see it.
@@ -46,7 +46,7 @@ using WiretapFilter = std::function<bool(const WiretapFlow &)>; // safe from eve
 
 // 1 to 10000, 500 by default.
 [[nodiscard]] Result<std::uint32_t> finding_limit(const Call &call);
-// The limit is 1 to flow_limit_max; what is outside is brought inside.
+// Clamps the limit to the range from 1 to flow_limit_max.
 [[nodiscard]] Result<FlowFilter> flow_filter(const Call &call);
 
 } // namespace neuwerk::api

@@ -1,4 +1,4 @@
-// An appliance for tests of routes: refuses everything; a test overrides what it needs.
+// Provides a fake appliance for route tests. It refuses every call that a test does not override.
 #pragma once
 
 #include "api/handling/policy_control.h"

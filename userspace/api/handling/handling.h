@@ -1,4 +1,4 @@
-// Front door of api/handling/: what a handler has at hand, from the fields of a body to the records.
+// Includes the helpers for route handlers, such as body parsing and access to records.
 #pragma once
 
 #include "api/handling/body.h"

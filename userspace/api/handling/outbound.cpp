@@ -1,4 +1,4 @@
-// HTTP requests to others and their URLs, over libcurl.
+// Implements outbound HTTP requests and URL parsing with libcurl.
 #include "api/handling/outbound.h"
 
 #include "api/handling/written_uuid.h"
@@ -52,8 +52,7 @@ std::string part_of(CURLU *url, CURLUPart part)
 	return lower(text.get());
 }
 
-// The scheme of "mailto:x", which libcurl, made for URLs with "//", does not read. Empty: none. RFC 3986
-// §3.1.
+// Returns the scheme (RFC 3986 §3.1), or "". libcurl cannot parse a URL without "//", such as "mailto:x".
 std::string_view scheme_of(std::string_view text)
 {
 	const std::size_t colon = text.find(':');

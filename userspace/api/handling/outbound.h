@@ -1,4 +1,4 @@
-// What the API asks of other servers over HTTP, and how addresses of other servers are written.
+// Sends HTTP requests to other servers, and parses their URLs.
 #pragma once
 
 #include "base/result.h"
@@ -33,11 +33,11 @@ struct OutboundRequest {
 	std::size_t limit_bytes = std::size_t{1} << 20; // of the body, after decompression
 	bool accepts_compression = false;
 	long redirect_limit_count = 0; // An https URL never leads to http.
-	std::string proxy = {};        // empty: as the environment says
+	std::string proxy = {};        // empty: taken from the environment
 	// Gets the body of a response with status 200 as it arrives, instead of `body`. False ends the
 	// transfer.
 	std::function<bool(std::string_view)> on_data = {};
-	std::function<bool()> is_cancelled = {}; // asked about once a second
+	std::function<bool()> is_cancelled = {}; // polled about once a second
 };
 struct OutboundResponse {
 	int status;

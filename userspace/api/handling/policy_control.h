@@ -1,5 +1,5 @@
-// The policy as the API asks for it; daemon/control/ answers. Every call is safe from every thread and may
-// block.
+// Declares the API's interface to the policy. controller/policy/ implements it. Every call is safe from every
+// thread and may block.
 #pragma once
 
 #include "base/result.h"
@@ -12,7 +12,7 @@
 
 namespace neuwerk::api {
 
-// Of a revision that is stored as the change of one rule to the revision before.
+// Describes a revision that is stored as an edit of one rule in the previous revision.
 struct PolicyDelta {
 	std::uint64_t base = 0;              // the last revision whose document is stored; 0: this one's is
 	std::uint64_t bytes = 0, values = 0; // policy::StoredSize of that document and all edits since
@@ -26,13 +26,13 @@ struct PolicyRecord {
 	std::string id;             // UUID; nil by default
 	std::string created_at;     // RFC 3339
 	std::optional<std::string> name;
-	std::string mode = "enforce";        // disabled, audit, enforce: of the legacy shim (§5.4)
+	std::string mode = "enforce";        // disabled, audit or enforce; for the legacy policy routes
 	std::string document;                // JSON, every optional key materialised, spelling kept
 	std::string author, message, source; // source: admin-api, file, init, rollback, confirm-timeout
 	std::string time;                    // RFC 3339, of this revision
 	std::string request = {};            // PolicyWrite::request
-	std::string confirm_request = {};    // the same of its confirmation
-	std::string confirm_time = {};       // RFC 3339; empty: nobody had to confirm it, or has
+	std::string confirm_request = {};    // the same for its confirmation
+	std::string confirm_time = {};       // RFC 3339; empty: not confirmed, or no confirmation was needed
 	std::string rollout = {};            // PolicyWrite::rollout
 	PolicyDelta delta = {};
 	std::string yaml = {}; // the document as it was written, in UTF-8; empty if that is not known
@@ -49,28 +49,28 @@ struct RuleTarget {
 struct PolicyWrite {
 	std::string_view document; // The caller owns the text, which can be very large.
 	bool is_yaml = false;
-	bool is_by_hand = false; // JSON of a person or a generator, see policy::Writer; YAML always is
+	bool is_by_hand = false; // JSON from a person or a generator (policy::Writer); implied by YAML
 	std::string author;
 	std::string message;
 	std::string source = "admin-api";
 	std::optional<std::int64_t> confirm_s;          // 1 to 86400
-	std::optional<std::uint64_t> expected_revision; // conflict when another one stands
+	std::optional<std::uint64_t> expected_revision; // conflict if the current revision differs
 	bool wait_required = false;
-	// The name of the client's request, see remembered_answers.h: a write of the same name that was done
-	// within answer_memory_ms is answered, and not done again. Empty: it has none.
+	// Identifies the client's request; see remembered_answers.h. A repetition within answer_memory_ms
+	// gets the earlier result and writes nothing. Empty: the request has no id.
 	std::string request = {};
-	std::string rollout = {};              // in which stages data planes get it, JSON; empty: all at once
+	std::string rollout = {}; // JSON: the roll-out stages for data planes; empty: all at once
 	std::optional<RuleTarget> target = {}; // `document` is this one rule; all else stays
-	// The legacy shim only.
+	// Only the legacy policy routes set these.
 	std::optional<std::string> name;
 	std::string mode = "enforce";
 	std::optional<std::string> default_group_mode; // a group without mode gets it
 };
 
 struct PolicyWritten {
-	PolicyRecord record;             // after the change of one rule perhaps without its document
+	PolicyRecord record;             // may lack its document after an edit of one rule
 	bool activation_pending = false; // committed, but not enforced within 2 s
-	bool unchanged = false;          // the document stood already: no new revision
+	bool unchanged = false;          // the document was already current: no new revision
 	std::uint32_t generation = 0;    // enforced, unless pending
 	std::vector<std::string> warnings;
 };
@@ -96,7 +96,7 @@ public:
 			 const std::string &request) = 0; // PolicyWrite::request
 	[[nodiscard]] virtual Result<> confirm_policy(const std::string &author,
 						      const std::string &request) = 0;
-	// Named singleton → default document, name cleared. not_found: the id is another one.
+	// Restores the default document and clears the name. Fails with not_found for another id.
 	[[nodiscard]] virtual Result<> reset_policy(const std::string &id, const std::string &author,
 						    const std::string &request) = 0;
 	[[nodiscard]] virtual std::string policy_status() = 0; // JSON

@@ -1,4 +1,4 @@
-// Optimistic read–change–write on the Store.
+// Implements optimistic read-modify-write on the store.
 #include "api/handling/records.h"
 
 #include "base/text.h"

@@ -1,4 +1,4 @@
-// Records that are read, changed and written back as a whole, without losing anybody's update.
+// Updates whole records by read-modify-write, without losing concurrent updates.
 #pragma once
 
 #include "base/result.h"
@@ -12,8 +12,8 @@
 
 namespace neuwerk::api {
 
-// From the value that stands (nullopt: no record) to the one that shall stand. An error ends the rewrite with
-// nothing written. Called again whenever somebody else was faster.
+// Maps the current value (nullopt: no record) to the new one. After an error nothing is written. It is called
+// again after each conflict with another writer.
 using Change = std::function<Result<std::string>(const std::optional<std::string> &current)>;
 
 [[nodiscard]] Result<> rewrite(state::Session &session, const std::string &key, const Change &change);
@@ -28,10 +28,10 @@ public:
 private:
 	state::Store &store_;
 	std::string key_;
-	std::mutex turn_; // writers of this node queue here instead of losing to each other
+	std::mutex turn_; // serialises this node's writers, which avoids conflicts between them
 };
 
-// "record settings/x: damaged: <why>": what is stored is not what this program writes.
+// Returns the error "record settings/x: damaged: <why>" for a record with an unexpected format.
 [[nodiscard]] Error damaged(std::string_view key, std::string_view why);
 
 } // namespace neuwerk::api

@@ -1,4 +1,4 @@
-// Everything that handlers work on.
+// Bundles the dependencies of route handlers.
 #pragma once
 
 #include "api/handling/policy_control.h"

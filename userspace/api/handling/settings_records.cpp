@@ -1,4 +1,4 @@
-// Single-record settings as the Store holds them.
+// Encodes and decodes the settings that are single records.
 #include "api/handling/settings_records.h"
 
 #include "api/handling/body.h"

@@ -1,4 +1,4 @@
-// The settings that are single records, for the routes that serve them and for those that obey them.
+// Reads and encodes the settings that are single records, for their routes and the code that applies them.
 #pragma once
 
 #include "base/result.h"
@@ -12,7 +12,7 @@
 
 namespace neuwerk::api {
 
-// Where a setting comes from; null in JSON as long as nobody has set it (spec/http-api §5.10, §5.11).
+// The source of a setting. Responses show null instead until the setting is written.
 inline constexpr std::string_view setting_source = "local";
 
 struct PerformanceMode {
@@ -28,7 +28,7 @@ struct ThreatIntel {
 };
 [[nodiscard]] Result<ThreatIntel> read_threat_intel(const state::Store &store);
 
-// What was chosen of a setting that every node obeys, whatever its configuration says.
+// The stored value of a setting that overrides the configuration of every node.
 struct Choice {
 	std::string word = {};                     // empty: not set
 	std::optional<std::int64_t> until_ms = {}; // Unix time
@@ -42,11 +42,11 @@ inline constexpr std::int64_t choice_longest_s = 2'592'000; // 30 days
 [[nodiscard]] Result<Choice> choice_of(const records::NodeSetting &setting, std::string_view record);
 [[nodiscard]] std::string record_of(const records::NodeSetting &setting, const Choice &choice);
 
-// What the record says; for those who change it.
+// These two decode and encode the record, for updates.
 [[nodiscard]] Result<ThreatIntel> threat_intel_of(std::string_view record);
 [[nodiscard]] std::string record_of(const ThreatIntel &settings);
 
-// The feeds of the reference, in its order.
+// The feeds of the earlier Rust implementation, in its order.
 inline constexpr std::string_view threat_feeds[] = {"threatfox", "urlhaus", "spamhaus_drop"};
 inline constexpr int feed_refresh_interval_s = 3600;
 

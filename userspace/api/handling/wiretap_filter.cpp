@@ -1,4 +1,4 @@
-// The filters of the wiretap as one question about a flow; the only file of this room that sees RE2.
+// Compiles the wiretap filters into one predicate on a flow. No other file of this module uses RE2.
 #include "api/handling/diagnostics_query.h"
 
 #include "api/handling/written_uuid.h"
@@ -33,7 +33,7 @@ tl::unexpected<Error> refused(std::string_view key, std::string_view value, std:
 	return fail(ErrorKind::invalid_argument, text("invalid ", key, " value: ", value, ": ", why));
 }
 
-// "10.0.0.0/8" or "10.0.0.7"; host bits are allowed, as everybody types them.
+// Parses "10.0.0.0/8" or "10.0.0.7". Host bits are allowed, because users often type them.
 Result<Network> read_network(std::string_view key, std::string_view value)
 {
 	const auto host = parse_address_and_length(value.substr(0, value.find('/')));

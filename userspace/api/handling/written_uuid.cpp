@@ -1,4 +1,4 @@
-// One form of a UUID for every way to write it.
+// Converts each accepted form of a UUID to the canonical one.
 #include "api/handling/written_uuid.h"
 
 #include "base/crypto/crypto.h"
@@ -20,7 +20,7 @@ std::optional<std::string> parse_uuid(std::string_view text)
 		digits.erase(0, urn_prefix.size());
 	else if (digits.size() > 2 && digits.front() == '{' && digits.back() == '}')
 		digits = digits.substr(1, digits.size() - 2);
-	// Now without anything around it: canonical_uuid alone would take a prefix within braces.
+	// Only digits and hyphens may remain. canonical_uuid alone would accept a prefix within braces.
 	if (digits.size() != uuid_digit_count && digits.size() != uuid_digit_count + uuid_hyphen_count)
 		return std::nullopt;
 	return crypto::canonical_uuid(digits);

@@ -1,4 +1,4 @@
-// A UUID in the forms that a request may write it in.
+// Parses a UUID in the forms that a request may use.
 #pragma once
 
 #include "base/spelling.h"
@@ -9,8 +9,8 @@
 
 namespace neuwerk::api {
 
-// As a path may write it (spec/http-api §2.1): hyphenated, 32 hex digits, in braces, or as urn:uuid:, in any
-// case. The answer is lower-case and hyphenated; nullopt: not a UUID.
+// Accepts a UUID with hyphens, as 32 hex digits, in braces, or as urn:uuid:, in any letter case. Returns it
+// in lower case with hyphens, or nullopt if it is invalid.
 [[nodiscard]] std::optional<std::string> parse_uuid(std::string_view text);
 
 } // namespace neuwerk::api

@@ -1,4 +1,4 @@
-// UUIDs in texts of a request.
+// Tests the parsing of UUIDs in requests.
 #include "api/handling/written_uuid.h"
 
 #include <doctest/doctest.h>
@@ -15,7 +15,7 @@ TEST_CASE("a UUID is read in every common form and written in one")
 	CHECK(parse_uuid("urn:uuid:0f8fad5b-d9cb-469f-a165-70867728950e") == uuid);
 }
 
-TEST_CASE("what is not a UUID is refused")
+TEST_CASE("an invalid UUID is refused")
 {
 	CHECK(!parse_uuid(""));
 	CHECK(!parse_uuid("{}"));

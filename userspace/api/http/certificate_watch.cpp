@@ -1,4 +1,5 @@
-// A look at two files, and a new SSL_CTX where they changed. Connections that are open keep theirs.
+// Polls the certificate and key files, and creates a new SSL_CTX when they change. Open connections keep the
+// old one.
 #include "api/http/certificate_watch.h"
 
 #include "api/http/tls_context.h"

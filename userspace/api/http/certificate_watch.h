@@ -1,5 +1,4 @@
-// Keeps the certificate of a running server current: has it renewed in time, and takes files that somebody
-// changed.
+// Renews the certificate of a running server in time, and reloads its files when they change.
 #pragma once
 
 #include "api/http/transport.h"
@@ -14,28 +13,28 @@ namespace neuwerk::api {
 // Safe from every thread.
 class CertificateWatch {
 public:
-	// `renew`: replaces the files where that is due; empty: nobody does.
+	// `renew` replaces the files when a renewal is due. It may be empty.
 	CertificateWatch(std::string certificate_path, std::string key_path, std::function<Result<>()> renew)
 	    : certificate_path_(std::move(certificate_path)), key_path_(std::move(key_path)),
 	      renew_(std::move(renew))
 	{
 	}
 
-	// What new connections get; null before read() succeeded.
+	// Returns the context for new connections, or null until read() has succeeded.
 	[[nodiscard]] TlsContext current() const;
-	// Reads the files; after an error the certificate from before stays.
+	// Reads the files. After an error the previous certificate stays in use.
 	[[nodiscard]] Result<> read();
-	// Renews, and reads the files if they are others than those read last. A fault is logged once.
+	// Renews the certificate if due, and reloads the files if they changed. Each error is logged once.
 	void look();
 
 private:
-	[[nodiscard]] std::string content() const; // of both files; empty: one is not there
+	[[nodiscard]] std::string content() const; // of both files; empty if one is missing
 
 	const std::string certificate_path_, key_path_;
 	const std::function<Result<>()> renew_;
-	std::mutex reading_; // one at a time; over the next two
+	std::mutex reading_; // serialises reads, and guards the next two members
 	std::string read_, said_;
-	mutable std::mutex mutex_; // over the next one
+	mutable std::mutex mutex_; // guards current_
 	TlsContext current_;
 };
 

@@ -1,4 +1,4 @@
-// Two servers of one cluster: what a client of the follower gets is what the leader says.
+// Tests with two servers that a follower's client receives the leader's response.
 #include "api/http/fake_cluster.h"
 
 #include "api/http/server_fixture.h"
@@ -8,7 +8,7 @@ using namespace neuwerk::api;
 
 namespace {
 
-// a leads, b follows it. Every route is the leader's.
+// a leads and b follows. Every route is placed on the leader.
 struct Pair {
 	ServerFixture a, b;
 	FakeCluster of_a, of_b;
@@ -26,7 +26,7 @@ struct Pair {
 	}
 	~Pair()
 	{
-		b.server.reset(); // it may still ask a
+		b.server.reset(); // it may still be forwarding to a
 	}
 };
 
@@ -42,7 +42,7 @@ PassedRequest passed(std::string_view method, std::string_view path, Headers hea
 
 } // namespace
 
-TEST_CASE("a client of a follower is answered by the leader, who asks again who it is")
+TEST_CASE("the leader answers a follower's client, and authenticates it again")
 {
 	Pair pair;
 	TestClient client = pair.b.client();
@@ -56,7 +56,7 @@ TEST_CASE("a client of a follower is answered by the leader, who asks again who 
 	CHECK(pair.a.server->answer(passed("GET", "/api/v1/auth/who")).status == 401);
 }
 
-TEST_CASE("a follower refuses whom it does not know without asking the leader")
+TEST_CASE("a follower refuses an unauthenticated client without contacting the leader")
 {
 	Pair pair;
 	TestClient client = pair.b.client();
@@ -66,7 +66,7 @@ TEST_CASE("a follower refuses whom it does not know without asking the leader")
 	CHECK(pair.of_b.passed().empty());
 }
 
-TEST_CASE("what a follower has at hand is not what the leader says")
+TEST_CASE("a follower does not answer a route of the leader from its cache")
 {
 	Pair pair;
 	pair.b.is_at_hand = true;
@@ -81,7 +81,7 @@ TEST_CASE("what a follower has at hand is not what the leader says")
 	CHECK(own.of_b.passed().empty());
 }
 
-TEST_CASE("root of a follower is root of the leader")
+TEST_CASE("the local root of a follower is also root on the leader")
 {
 	Pair pair;
 	TestClient client(pair.b.options.unix_socket);
@@ -90,7 +90,7 @@ TEST_CASE("root of a follower is root of the leader")
 	CHECK(pair.a.server->answer(passed("GET", "/api/v1/local")).status == 404);
 }
 
-TEST_CASE("HEAD is passed on as HEAD and its body stays away")
+TEST_CASE("HEAD is forwarded as HEAD, and its response has no body")
 {
 	Pair pair;
 	TestClient client = pair.b.client();
@@ -116,7 +116,7 @@ TEST_CASE("a stream of the leader comes through the follower and ends with it")
 	pair.a.feed->await_release();
 }
 
-TEST_CASE("a hop header from outside is no hop: it is neither believed nor passed on")
+TEST_CASE("a client's hop header is neither trusted nor forwarded")
 {
 	Pair pair;
 	TestClient client = pair.b.client();
@@ -132,7 +132,7 @@ TEST_CASE("a hop header from outside is no hop: it is neither believed nor passe
 	CHECK(count == 1);
 }
 
-TEST_CASE("a member that does not lead refuses what is passed on to it")
+TEST_CASE("a member that does not lead refuses a forwarded request")
 {
 	Pair pair;
 	CHECK(pair.b.server->answer(passed("GET", "/api/v1/quick")).status == 508);
@@ -142,7 +142,7 @@ TEST_CASE("a member that does not lead refuses what is passed on to it")
 	CHECK(pair.of_b.passed().empty());
 }
 
-TEST_CASE("what is passed on is refused as any other request is")
+TEST_CASE("a forwarded request gets the same checks as any other")
 {
 	Pair pair;
 	CHECK(pair.a.server->answer(passed("GET", "/api/v1/unknown")).status == 404);
@@ -161,7 +161,7 @@ TEST_CASE("what is passed on is refused as any other request is")
 	}
 }
 
-TEST_CASE("every answer of a member carries its index, even to what is no request; a standalone one has none")
+TEST_CASE("a member sends its index in every response, even to malformed input; a standalone node does not")
 {
 	Pair pair(Placement::here);
 	TestClient client = pair.b.client();

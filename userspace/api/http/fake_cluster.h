@@ -1,4 +1,4 @@
-// For tests: a cluster of as many nodes as the test says, whose peers are functions.
+// Provides a fake cluster of any size for tests. Its peers are functions.
 #pragma once
 
 #include "api/http/cluster.h"
@@ -15,13 +15,14 @@ inline const std::string node_a = "00000000-0000-0000-0000-00000000000a"; // 10
 inline const std::string node_b = "00000000-0000-0000-0000-00000000000b"; // 11
 inline const std::string node_c = "00000000-0000-0000-0000-00000000000c"; // 12
 
-// The fields are the test's until requests run.
+// A test may change the fields while no request runs.
 class FakeCluster final : public Cluster {
 public:
 	using Peer = std::function<Result<Response>(const PassedRequest &)>;
 
 	Standing stands;
-	std::function<Standing(const std::string &last)> elected; // while somebody waits; none: nobody is
+	// Runs while a request waits for a leader. If it is empty, no leader is elected.
+	std::function<Standing(const std::string &last)> elected;
 	bool has_majority = true;
 	std::map<std::string, Peer> peers; // without one: unavailable
 	ClusterState view;
@@ -41,7 +42,7 @@ public:
 		const std::lock_guard lock(mutex_);
 		return passed_;
 	}
-	[[nodiscard]] std::vector<std::string> asked() const // of the verbs below
+	[[nodiscard]] std::vector<std::string> asked() const // the recorded calls of the functions below
 	{
 		const std::lock_guard lock(mutex_);
 		return asked_;
@@ -115,7 +116,7 @@ public:
 		return administered;
 	}
 
-	// Three voters, of which a leads and this is the node; c is two entries behind.
+	// Sets up three voters. This node is the leader a, and c is two entries behind.
 	void lead()
 	{
 		stands = {.leads = true, .leader = node_a, .index = 40};

@@ -1,4 +1,4 @@
-// What handlers ask of a request, and how an error becomes a response.
+// Implements the accessors of a request, and converts errors to responses.
 #include "api/http/http.h"
 
 #include "api/http/uri.h"
@@ -70,7 +70,7 @@ Response error_response(int status, std::string_view what, ErrorCause cause)
 	for (const auto &[known, code] : api_error_codes)
 		if (known == cause)
 			response.headers.emplace_back(error_code_header, code);
-	// A message may quote what a client sent; the body is UTF-8 all the same.
+	// A message may quote a client's input, but the body must be UTF-8.
 	std::string clean(what);
 	if (!is_utf8(clean))
 		std::replace_if(

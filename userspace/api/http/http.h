@@ -1,4 +1,4 @@
-// One HTTP exchange as handlers see it: a request in, a response out; nothing of Beast.
+// Defines HTTP requests and responses for handlers, without exposing Beast.
 #pragma once
 
 #include "base/error_codes.h"
@@ -19,14 +19,14 @@ namespace neuwerk::api {
 
 enum class Method { get, put, post, patch, erase };
 
-// The answer of a handler whose body does not end: a server-sent event stream (spec §7).
+// The source of a streamed response body, such as server-sent events.
 class StreamSource {
 public:
 	virtual ~StreamSource() = default;
-	// Whatever is ready, as bytes of the body; empty: nothing now. Called on the server's thread.
+	// Returns the body bytes that are ready, which may be none. It runs on the server's thread.
 	[[nodiscard]] virtual std::string take() = 0;
 	[[nodiscard]] virtual bool ended() const = 0;
-	// The server asks to be woken (from any thread, cheaply) when take() has something or the end came.
+	// The source calls `wake` when it has data or has ended. `wake` is cheap and safe from every thread.
 	virtual void on_ready(std::function<void()> wake) = 0;
 };
 
@@ -36,9 +36,9 @@ struct Response {
 	int status = 200;
 	std::string body;
 	std::string content_type = "application/json"; // ignored without a body
-	Headers headers;                               // more of them; win over the house's own
+	Headers headers;                               // additional headers; they override the defaults
 	std::shared_ptr<StreamSource> stream;          // instead of a body
-	std::shared_ptr<Fd> tunnel = {};               // instead of all else: its bytes go on by WebSocket
+	std::shared_ptr<Fd> tunnel = {};               // replaces all else: a WebSocket relays this socket
 };
 
 struct Request {
@@ -56,13 +56,13 @@ struct Request {
 // Names of header fields are compared without case (ASCII).
 [[nodiscard]] bool equal_names(std::string_view a, std::string_view b);
 
-// What a handler gets: the request and what the router found out about it.
+// The argument of a handler: the request and the results of routing.
 struct Call {
 	const Request &request;
 	identity::Subject subject;           // empty sub on open routes
 	std::vector<std::string> parameters; // of the path, percent-decoded, in order
-	bool is_local = false; // came by a Unix socket, of this node or of the one that passes it on
-	// Decoded values of a query key, in order of appearance (spec §5.8: repeated keys are OR).
+	bool is_local = false; // It arrived on the Unix socket of this node or of the forwarding node.
+	// Returns the decoded values of a query key in order. Filters combine repeated keys with OR.
 	[[nodiscard]] std::vector<std::string> query_values(std::string_view key) const;
 	[[nodiscard]] std::optional<std::string> query_value(std::string_view key) const; // the last one
 };
@@ -71,14 +71,15 @@ struct Call {
 [[nodiscard]] Response error_response(const Error &error);
 [[nodiscard]] Response error_response(int status, std::string_view what, ErrorCause cause = {});
 
-// A log, a metric: called once per exchange, from any thread. `route` is the template ("/api/v1/…/{id}"),
-// "/ui" for the fallback, "unmatched" for an unknown path of the API, "malformed" for what is no request.
+// Reported once per exchange, from any thread, for logs and metrics. `route` is the template
+// ("/api/v1/…/{id}"), "/ui" for the console, "unmatched" for an unknown API path, or "malformed" for an
+// invalid request.
 struct Exchange {
 	std::string_view method, route;
 	int status;
 	double seconds;
 };
-// outcome and reason of http_auth_total (spec §3.5).
+// The labels `outcome` and `reason` of the metric http_auth_total.
 struct AuthOutcome {
 	std::string_view outcome, reason;
 	// Both are set if a known caller may not make this change.

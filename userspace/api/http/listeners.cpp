@@ -1,4 +1,4 @@
-// Binding, accepting and closing.
+// Binds and closes the listeners, and accepts their connections.
 #include "api/http/listeners.h"
 
 #include "base/address.h"
@@ -23,7 +23,7 @@ using Local = asio::local::stream_protocol;
 
 namespace {
 
-// Whether somebody answers at `path`.
+// Returns whether a process listens at `path`.
 bool is_served(const std::string &path)
 {
 	asio::io_context context;
@@ -106,7 +106,7 @@ Result<> Listeners::open_unix(const std::string &path)
 	if (error)
 		return refused(error.message());
 	unix_path_ = path;
-	// Before listen(): nobody can connect while the mode is not yet 0600.
+	// Set the mode before listen(), so that no client can connect until it is 0600.
 	if (chmod(path.c_str(), S_IRUSR | S_IWUSR) != 0)
 		return tl::unexpected(system_error("api socket", path, errno));
 	(void)unix_.listen(asio::socket_base::max_listen_connections, error);
@@ -137,7 +137,7 @@ Loop &Listeners::next_loop()
 	return *loops_[next_++ % loops_.size()];
 }
 
-// A full server closes what comes; the log says it once per time that it is full.
+// A full server closes new connections. It logs once each time it becomes full.
 bool Listeners::has_room(std::size_t reserve_count)
 {
 	const bool is_full = host_.connection_count.load() >= host_.limits.connection_count + reserve_count;

@@ -1,4 +1,4 @@
-// The two doors of the server: TCP for HTTPS, and the Unix socket of this machine's administrator.
+// Runs the server's two listeners: TCP for HTTPS, and the Unix socket for the local administrator.
 #pragma once
 
 #include "api/http/session.h"
@@ -15,7 +15,7 @@
 
 namespace neuwerk::api {
 
-// Accepts on the first loop's thread and hands the connections round.
+// Accepts connections on the first loop's thread, and distributes them over the loops.
 class Listeners {
 public:
 	static constexpr std::size_t local_reserve_count =
@@ -46,7 +46,7 @@ private:
 	boost::asio::ip::tcp::acceptor tcp_;
 	boost::asio::local::stream_protocol::acceptor unix_;
 	boost::asio::steady_timer tcp_retry_, unix_retry_;
-	std::string unix_path_; // ours to remove
+	std::string unix_path_; // removed by close()
 	std::uint16_t port_ = 0;
 	std::size_t next_ = 0;
 	bool was_full_ = false;

@@ -1,4 +1,4 @@
-// Placing a request: here, with the leader, or here for want of one.
+// Handles a request locally, forwards it to the leader, or answers it without a leader.
 #include "api/http/placement.h"
 
 #include "base/error_cause.h"
@@ -22,7 +22,7 @@ constexpr std::string_view leader_header = "x-cluster-leader";
 constexpr std::string_view retry_after_header = "retry-after";
 constexpr std::string_view retry_after_s = "1";
 
-// Of one connection (RFC 9110 §7.6.1), and what only we may say.
+// The hop-by-hop headers (RFC 9110 §7.6.1), and those that only a member may set.
 constexpr std::array<std::string_view, 12> own_headers{"host",
 						       "content-length",
 						       "connection",
@@ -42,7 +42,7 @@ bool has_header(const Headers &headers, std::string_view name)
 				   [&](const auto &header) { return equal_names(header.first, name); });
 }
 
-// Names of headers that the client's Connection header declares its own.
+// Returns the headers that the client's Connection header declares as hop-by-hop.
 std::vector<std::string> named_by_connection(const Headers &headers)
 {
 	std::vector<std::string> names;
@@ -71,7 +71,7 @@ bool is_read(const Request &request)
 	return request.method == Method::get;
 }
 
-// An answer that leaves open what happened.
+// Returns whether the response leaves the outcome of the request unknown.
 bool is_lost(const Response &response)
 {
 	return response.status >= 502 && response.status <= 504;
@@ -147,7 +147,7 @@ Result<Placing::Wish> Placing::wish_of(const Request &request)
 	return wish;
 }
 
-// A read shows at least the index of before it, a write is in the one after it.
+// A read reports the applied index from before the handler ran, and a write the index after it.
 Response Placing::handle(const Router::Decision &decision, const Request &request) const
 {
 	const std::uint64_t before = cluster_->applied_index();
@@ -169,7 +169,8 @@ Response Placing::handle_from(const Wish &wish, const Router::Decision &decision
 	if (wish.index && !cluster_->wait_for(*wish.index))
 		return later(text("index ", *wish.index, " is not applied on this node, which is at ",
 				  cluster_->applied_index()));
-	// A leader that is cut off learns it an election timeout later: another one may have been written to.
+	// A partitioned leader steps down only after an election timeout. A new leader may have committed
+	// writes by then.
 	if (is_read(request) && !wish.is_local && !cluster_->confirm_leadership())
 		return without_leader(wish, decision, request);
 	return handle(decision, request);
@@ -213,7 +214,7 @@ Response Placing::handle_or(const Router::Decision &decision, const Head &head, 
 Response Placing::answer(const Router::Decision &decision, const Head &head) const
 {
 	return handle_or(decision, head, true, [&](const Wish &wish, const Standing &standing) {
-		// Whoever names an index wants nothing newer: this node may have it.
+		// A client that names an index needs nothing newer, so this node may be able to answer.
 		if (wish.index && decision.route->placement == Placement::leader_or_stale &&
 		    cluster_->wait_for(*wish.index))
 			return handle(decision, head.request);
@@ -221,7 +222,7 @@ Response Placing::answer(const Router::Decision &decision, const Head &head) con
 	});
 }
 
-// While leadership changes hands: the request waits for the next leader instead of being refused.
+// During a leadership change, the request waits for the next leader instead of being refused.
 Standing Placing::next_standing(const std::string &last) const
 {
 	const Place place{passing_count_};
@@ -242,7 +243,7 @@ Result<Response> Placing::pass(const std::string &node_id, const Head &head) con
 	return cluster_->pass(node_id, passed_request(head));
 }
 
-// The client goes there itself (spec/cluster §3.9). Only the leader knows where its API is.
+// Answers 421 with the leader's address, which the client then contacts. Only the leader knows that address.
 Response Placing::misdirected(const Wish &wish, const std::string &leader, const Router::Decision &decision,
 			      const Request &request) const
 {
@@ -263,8 +264,8 @@ Response Placing::elsewhere(const Wish &wish, Standing standing, const Router::D
 			    const Head &head) const
 {
 	const bool may_be_old = decision.route->placement == Placement::leader_or_stale;
-	std::optional<Response> lost; // an answer that leaves open what happened
-	std::string asked;            // "": nobody yet
+	std::optional<Response> lost; // a response with an unknown outcome
+	std::string asked;            // the last leader tried; "": none
 	for (int attempt = 0; attempt < pass_attempt_count; attempt++) {
 		if (attempt > 0)
 			standing = cluster_->standing();
@@ -289,7 +290,7 @@ Response Placing::elsewhere(const Wish &wish, Standing standing, const Router::D
 			return answer;
 		lost = std::move(answer);
 	}
-	// A leader that died is known as the leader until the next election (F1): reads go on.
+	// A dead leader remains the known leader until the next election. Stale reads must work meanwhile.
 	if (lost && (!may_be_old || lost->status == 503))
 		return std::move(*lost);
 	return without_leader(wish, decision, head.request);

@@ -1,13 +1,12 @@
-// Who answers a request in a cluster, spec/http-api §4.1, spec/cluster §3.4.5 and §3.9.
+// Decides which cluster member answers a request that the router has admitted. The first rule applies:
 //
-//   not refused ─► placed here ──────────────────────────────────► handle
-//                  this node leads ─► a read: still? ─ yes ──────► handle
-//                  a leader is known ─► pass it on ─► its answer, or 502; api.routing off: 421
-//                  otherwise: may the answer be old? ─ yes ──────► handle, X-Cluster-Stale: true
-//                                                    ─ no ───────► wait a moment for the next leader,
-//                                                                  then 503, Retry-After: 1
+// 1. The route has Placement::here: this node handles it.
+// 2. This node leads: it handles the request. Before a read it confirms its leadership.
+// 3. A leader is known: the request is forwarded, or fails with 502. With api.routing off, the answer is 421.
+// 4. The route allows a stale answer: this node handles it, and sets X-Cluster-Stale: true.
+// 5. The request waits briefly for the next leader, and then fails with 503 and Retry-After: 1.
 //
-// A request that was passed on once is handled or refused, never passed on again.
+// A forwarded request is handled or refused, and never forwarded again.
 #pragma once
 
 #include "api/http/router.h"
@@ -20,19 +19,19 @@
 
 namespace neuwerk::api {
 
-// A request that a leader did nothing with is given once more if another one is known: it leads no longer, or
-// fell silent before it had taken the request. So is one whose outcome is unknown, where a repetition does
-// nothing: a read, or a write with an Idempotency-Key.
+// A request is retried once at a new leader if the old one did not process it, because it had lost the
+// leadership or became unreachable first. A request with an unknown outcome is retried only if it is
+// idempotent: a read, or a write with an Idempotency-Key.
 inline constexpr int pass_attempt_count = 2;
 
-// What a node answers that was passed a request which it would have to pass on (508 Loop Detected, RFC 5842).
+// The status for a forwarded request that would need forwarding again (Loop Detected, RFC 5842).
 inline constexpr int passed_twice_status = 508;
 
 // Safe from every thread.
 class Placing {
 public:
-	// nullptr: standalone. `pass_limit_count`: requests that may wait for the leader at a time. They hold
-	// workers, of which some must be left for what is this node's own.
+	// `cluster` is null on a standalone node. At most `pass_limit_count` requests wait for the leader at
+	// a time, because each occupies a worker and local routes need some too.
 	explicit Placing(Cluster *cluster,
 			 std::size_t pass_limit_count = pass_limit_of(ServerLimits{}.worker_count),
 			 bool passes_requests = true)
@@ -44,23 +43,23 @@ public:
 		return std::max<std::size_t>(1, worker_count * 3 / 4);
 	}
 
-	// Whether the route is this node's own, so that it may answer on the I/O thread.
+	// Returns whether this node always handles the route, so that it may answer on the I/O thread.
 	[[nodiscard]] bool is_here(const Router::Match &match) const;
-	// A client's request that the router did not refuse. Blocks.
+	// Answers a client's request that the router has admitted. It blocks.
 	[[nodiscard]] Response answer(const Router::Decision &decision, const Head &head) const;
-	// The same of a request that another member passed on.
+	// Does the same for a request that another member has forwarded.
 	[[nodiscard]] Response answer_passed(const Router::Decision &decision, const Head &head) const;
-	// X-Cluster-Index, unless whoever served has put its own.
+	// Adds X-Cluster-Index, unless the node that handled the request has set it.
 	void stamp(Response &response) const;
 
 private:
-	struct Wish {                               // of the client, about how new the answer has to be
+	struct Wish {                               // the freshness that the client requires
 		bool is_local = false;              // ?consistency=local
 		std::optional<std::uint64_t> index; // X-Cluster-Min-Index
 	};
 	[[nodiscard]] static Result<Wish> wish_of(const Request &request);
-	// Handles what is for this node to handle; anything else is `otherwise`'s. So is, where it `goes_on`,
-	// what this node began as the leader and lost with its office, if a repetition does nothing.
+	// Handles the request if this node is responsible, and otherwise calls `otherwise`. With `goes_on`,
+	// it also calls `otherwise` if this node loses the leadership during an idempotent request.
 	template <typename Otherwise>
 	[[nodiscard]] Response handle_or(const Router::Decision &decision, const Head &head, bool goes_on,
 					 const Otherwise &otherwise) const;
@@ -72,7 +71,7 @@ private:
 	[[nodiscard]] Response elsewhere(const Wish &wish, Standing standing,
 					 const Router::Decision &decision, const Head &head) const;
 
-	struct Place { // of a request that waits for the leader
+	struct Place { // counts a request while it waits for the leader
 		std::atomic<std::size_t> &count;
 		const std::size_t before = count++;
 		~Place()
@@ -92,9 +91,9 @@ private:
 	mutable std::atomic<std::size_t> passing_count_ = 0;
 };
 
-// The request as it goes to another member: without what belongs to the connection it came by, and marked.
+// Prepares a request for another member: it drops the hop-by-hop headers and marks it as forwarded.
 [[nodiscard]] PassedRequest passed_request(const Head &head);
-// As the router gets it on the other side.
+// Converts a forwarded request for the receiver's router.
 [[nodiscard]] Head head_of(PassedRequest passed);
 
 } // namespace neuwerk::api

@@ -1,4 +1,4 @@
-// Who answers in a cluster: which routes the leader answers, what is passed on, and what happens without one.
+// Tests which requests are forwarded to the leader, and what happens without a leader.
 #include "api/http/placement.h"
 
 #include "api/http/fake_cluster.h"
@@ -85,7 +85,7 @@ std::optional<std::string> find(const Headers &headers, std::string_view name)
 
 } // namespace
 
-TEST_CASE("standalone, every request is this node's and no header tells of a cluster")
+TEST_CASE("a standalone node handles every request and sends no cluster header")
 {
 	const Node node;
 	const Placing alone(nullptr);
@@ -113,7 +113,7 @@ TEST_CASE("the leader answers itself, with its applied index")
 	CHECK(node.cluster.passed().empty());
 }
 
-TEST_CASE("a write's index is the one after it, a read's the one before it")
+TEST_CASE("a write reports the index after it, and a read the index before it")
 {
 	Node node;
 	node.cluster.lead();
@@ -131,7 +131,7 @@ TEST_CASE("a write's index is the one after it, a read's the one before it")
 		   "x-cluster-index") == "42");
 }
 
-TEST_CASE("a follower passes the whole request on and brings the answer back word for word")
+TEST_CASE("a follower forwards the whole request and returns the response unchanged")
 {
 	Node node;
 	node.cluster.follow(node_b);
@@ -173,7 +173,7 @@ TEST_CASE("a follower passes the whole request on and brings the answer back wor
 					 {"x-neuwerk-hop", "1"}});
 }
 
-TEST_CASE("what is this node's own is never passed on")
+TEST_CASE("a request for a local route is never forwarded")
 {
 	Node node;
 	node.cluster.follow(node_b);
@@ -181,7 +181,7 @@ TEST_CASE("what is this node's own is never passed on")
 	CHECK(node.cluster.passed().empty());
 }
 
-TEST_CASE("without a leader, writes and fresh reads are refused and other reads may be old")
+TEST_CASE("without a leader, writes and fresh reads are refused and other reads may be stale")
 {
 	Node node;
 	node.cluster.follow("");
@@ -199,7 +199,7 @@ TEST_CASE("without a leader, writes and fresh reads are refused and other reads 
 	CHECK(node.cluster.passed().empty());
 }
 
-TEST_CASE("a leader that is cut off answers no fresh read: another one may have been written to")
+TEST_CASE("a partitioned leader answers no fresh read, because a new leader may have committed writes")
 {
 	Node node;
 	node.cluster.lead();
@@ -211,7 +211,7 @@ TEST_CASE("a leader that is cut off answers no fresh read: another one may have 
 	CHECK(node.ask_as_member("GET", "/api/v1/fresh").status == 503);
 }
 
-TEST_CASE("a leader that cannot be reached is a 502, but reads that may be old go on")
+TEST_CASE("an unreachable leader causes 502, but reads that may be stale still work")
 {
 	Node node;
 	node.cluster.follow(node_b);
@@ -225,7 +225,7 @@ TEST_CASE("a leader that cannot be reached is a 502, but reads that may be old g
 	CHECK(node.ask("GET", "/api/v1/old").header("x-cluster-stale") == "true");
 }
 
-TEST_CASE("a leader that leads no longer is asked once; the next one gets the request")
+TEST_CASE("a former leader is tried once, and then the next leader gets the request")
 {
 	Node node;
 	node.cluster.follow(node_b);
@@ -236,7 +236,7 @@ TEST_CASE("a leader that leads no longer is asked once; the next one gets the re
 	node.cluster.peers[node_c] = [](const PassedRequest &) { return Response{.body = "c's"}; };
 	CHECK(node.ask("PUT", "/api/v1/fresh").body == "c's");
 
-	node.cluster.follow(node_b); // and now it hears of no other
+	node.cluster.follow(node_b); // this time no other leader becomes known
 	node.answer_as_leader(error_response(passed_twice_status, ""));
 	const Answer refused = node.ask("PUT", "/api/v1/fresh");
 	CHECK(refused.status == 503);
@@ -250,7 +250,7 @@ TEST_CASE("a leader that leads no longer is asked once; the next one gets the re
 	CHECK(node.ask("PUT", "/api/v1/fresh").body == "here: /api/v1/fresh {}");
 }
 
-TEST_CASE("while leadership changes hands a request waits for the next leader; one that may be old does not")
+TEST_CASE("during a leadership change a request waits for the next leader, unless it may be stale")
 {
 	Node node;
 	std::vector<std::string> waited_after;
@@ -264,7 +264,7 @@ TEST_CASE("while leadership changes hands a request waits for the next leader; o
 	for (const char *method : {"GET", "PUT"}) {
 		node.cluster.follow("");
 		CHECK(node.ask(method, "/api/v1/fresh").body == "c's");
-		node.cluster.follow(node_b); // which has given its office away
+		node.cluster.follow(node_b); // which has transferred the leadership
 		CHECK(node.ask(method, "/api/v1/fresh").body == "c's");
 		node.cluster.follow("");
 		CHECK(node.ask_as_member(method, "/api/v1/fresh").status == passed_twice_status);
@@ -284,7 +284,7 @@ TEST_CASE("while leadership changes hands a request waits for the next leader; o
 	CHECK(node.ask_as_member("PUT", "/api/v1/fresh").status == 200);
 }
 
-TEST_CASE("a write whose outcome is unknown goes to the next leader if its key keeps it from happening twice")
+TEST_CASE("a write with an unknown outcome is retried at the next leader if it has an idempotency key")
 {
 	Node node;
 	const auto lose = [&](int status) {
@@ -300,7 +300,7 @@ TEST_CASE("a write whose outcome is unknown goes to the next leader if its key k
 	for (const int status : {0, 502, 503, 504}) {
 		lose(status);
 		CHECK(node.ask("PUT", "/api/v1/fresh", {{"Idempotency-Key", "k"}}).body == "c's");
-		lose(status); // a key that stays behind keeps nothing from happening twice
+		lose(status); // a key that is not forwarded does not prevent a duplicate
 		CHECK(node.ask("PUT", "/api/v1/fresh",
 			       {{"Idempotency-Key", "k"}, {"Connection", "close, idempotency-key"}})
 			      .status == (status == 0 ? 502 : status));
@@ -325,7 +325,7 @@ TEST_CASE("only reads and writes with a key are forwarded as retryable")
 	CHECK(node.ask("PUT", "/api/v1/fresh").body == "once");
 }
 
-TEST_CASE("what a leader had not taken when it fell silent goes to the next one, whatever it asks for")
+TEST_CASE("any request that an unreachable leader had not accepted goes to the next leader")
 {
 	Node node;
 	node.cluster.follow(node_b);
@@ -336,7 +336,7 @@ TEST_CASE("what a leader had not taken when it fell silent goes to the next one,
 	node.cluster.peers[node_c] = [](const PassedRequest &) { return Response{.body = "c's"}; };
 	CHECK(node.ask("PUT", "/api/v1/fresh").body == "c's");
 
-	node.cluster.follow(node_b); // and now it hears of no other
+	node.cluster.follow(node_b); // this time no other leader becomes known
 	node.cluster.peers[node_b] = [&](const PassedRequest &) -> Result<Response> {
 		return fail(ErrorKind::conflict, "it did nothing");
 	};
@@ -345,7 +345,7 @@ TEST_CASE("what a leader had not taken when it fell silent goes to the next one,
 	CHECK(refused.header("retry-after") == "1");
 }
 
-TEST_CASE("a leader that loses its office over a request passes it on if a repetition does nothing")
+TEST_CASE("a node that loses the leadership during an idempotent request forwards it")
 {
 	Node node;
 	node.cluster.peers[node_b] = [](const PassedRequest &) { return Response{.body = "b's"}; };
@@ -372,13 +372,13 @@ TEST_CASE("a leader that loses its office over a request passes it on if a repet
 		CHECK(unknown.status == 503);
 		CHECK(unknown.header("retry-after") == "1");
 		CHECK(ask("PUT", {{"Idempotency-Key", "k"}}, true).status ==
-		      503); // the passing node repeats it
+		      503); // the forwarding node retries it
 	}
 	status = 409;
 	CHECK(ask("PUT", {{"Idempotency-Key", "k"}}).status == 409);
 }
 
-TEST_CASE("where nothing is passed on, the client is told where the leader is")
+TEST_CASE("with forwarding off, the client receives the leader's address")
 {
 	FakeCluster cluster;
 	const Placing placing(&cluster, 1, false);
@@ -407,7 +407,7 @@ TEST_CASE("where nothing is passed on, the client is told where the leader is")
 	CHECK(ask("PUT", "/api/v1/fresh").status == 200);
 }
 
-TEST_CASE("leaders that send a request in circles end it after two attempts")
+TEST_CASE("a forwarding loop ends after two attempts")
 {
 	Node node;
 	node.cluster.follow(node_b);
@@ -423,7 +423,7 @@ TEST_CASE("leaders that send a request in circles end it after two attempts")
 	CHECK(node.cluster.passed().size() == pass_attempt_count);
 }
 
-TEST_CASE("a request that was passed on is never passed on again, whatever its headers say")
+TEST_CASE("a forwarded request is never forwarded again, regardless of its headers")
 {
 	Node node;
 	node.cluster.follow(node_b);
@@ -438,7 +438,7 @@ TEST_CASE("a request that was passed on is never passed on again, whatever its h
 	CHECK(node.cluster.passed().empty());
 	node.cluster.lead();
 	CHECK(node.ask_as_member("PUT", "/api/v1/fresh").status == 200);
-	// From outside the header is nothing: the request goes its way.
+	// The header has no effect when a client sends it.
 	node.cluster.follow(node_b);
 	CHECK(node.ask("PUT", "/api/v1/fresh", {{"X-Neuwerk-Hop", "1"}}).body == "b's");
 }
@@ -459,7 +459,7 @@ TEST_CASE("consistency=local is answered here, for GETs alone")
 	CHECK(node.ask("GET", "/api/v1/fresh?consistency=local").status == 200);
 }
 
-TEST_CASE("X-Cluster-Min-Index is waited for here, then asked of the leader")
+TEST_CASE("a request with X-Cluster-Min-Index waits locally, and then goes to the leader")
 {
 	Node node;
 	node.cluster.follow(node_b);
@@ -473,7 +473,7 @@ TEST_CASE("X-Cluster-Min-Index is waited for here, then asked of the leader")
 	CHECK(node.ask("GET", "/api/v1/old?consistency=local", at_least("41")).error() ==
 	      "index 41 is not applied on this node, which is at 40");
 	node.cluster.follow("");
-	CHECK(node.ask("GET", "/api/v1/old", at_least("41")).status == 503); // old is not what was asked for
+	CHECK(node.ask("GET", "/api/v1/old", at_least("41")).status == 503); // a stale answer is not allowed
 	node.cluster.lead();
 	CHECK(node.ask("GET", "/api/v1/fresh", at_least("40")).status == 200);
 	CHECK(node.ask("GET", "/api/v1/fresh", at_least("41")).status == 503);
@@ -502,13 +502,13 @@ TEST_CASE("a leader that does not answer holds a bounded number of workers")
 	Response inner;
 	cluster.peers[node_b] = [&](const PassedRequest &) {
 		if (cluster.passed().size() == 1)
-			inner = ask(); // while this one is under way
+			inner = ask(); // while the outer request is in progress
 		return Response{.body = "b's"};
 	};
 	CHECK(ask().body == "b's");
 	CHECK(inner.status == 503);
 	CHECK(find(inner.headers, "retry-after") == "1");
-	CHECK(ask().body == "b's"); // its place is free again
+	CHECK(ask().body == "b's"); // its slot is free again
 	CHECK(Placing::pass_limit_of(64) == 48);
 	CHECK(Placing::pass_limit_of(1) == 1);
 }

@@ -1,4 +1,4 @@
-// The reader of requests over Beast's incremental parser; no socket, so that tests and fuzzing feed it bytes.
+// Reads requests with Beast's incremental parser. It uses no socket, so tests and fuzzers can feed it bytes.
 #include "api/http/request_reader.h"
 
 #include "api/http/uri.h"
@@ -16,7 +16,7 @@ namespace http = beast::http;
 
 namespace {
 
-// A chunk's line with its extensions, or the trailer: what Beast holds back until it is whole.
+// Limits a chunk's size line with its extensions, and the trailer. Beast buffers each until it is complete.
 constexpr std::size_t chunk_line_limit_bytes = 16 << 10;
 
 RequestReader::Failure too_large(std::size_t limit_bytes)
@@ -86,7 +86,7 @@ private:
 	void on_field_impl(http::field, beast::string_view name, beast::string_view value,
 			   beast::error_code &) override
 	{
-		if (!is_header_complete_) // a trailer is not worth believing (RFC 9110 §6.5.1)
+		if (!is_header_complete_) // trailers are not trusted (RFC 9110 §6.5.1)
 			head.request.headers.emplace_back(name, value);
 	}
 	void on_header_impl(beast::error_code &error) override
@@ -141,7 +141,7 @@ RequestReader::RequestReader(std::size_t header_limit_bytes, bool needs_host)
 
 RequestReader::~RequestReader() = default;
 
-// One call of the parser after the other until it wants more or is where it shall be.
+// Calls the parser until it needs more input or has completed the header or body.
 RequestReader::Step RequestReader::read(std::string &input)
 {
 	beast::error_code error;
@@ -156,7 +156,7 @@ RequestReader::Step RequestReader::read(std::string &input)
 	input.erase(0, used);
 	if (is_head)
 		header_bytes_ += used;
-	// Beast limits what it holds back, not the sum of many fields that come one by one.
+	// Beast limits its buffer, but not the total size of fields that arrive one by one.
 	const bool is_header_too_large =
 		error == http::error::header_limit || header_bytes_ > header_limit_bytes_ ||
 		(is_head && header_bytes_ + input.size() > header_limit_bytes_ && !parser_->is_header_done());

@@ -1,4 +1,4 @@
-// Bytes of a connection → requests, one after the other. The parser is Beast's; the limits are ours.
+// Parses the bytes of a connection into requests. It adds limits to Beast's parser.
 #pragma once
 
 #include "api/http/router.h"
@@ -10,11 +10,11 @@
 
 namespace neuwerk::api {
 
-// Reads one request; for the next one, a new reader. What follows a request stays in the input.
+// Each reader reads one request. The bytes after that request stay in the input.
 class RequestReader {
 public:
 	enum class Step {
-		more,   // all of the input is understood so far: bring more
+		more,   // the input is valid but incomplete
 		ready,  // the header, then the body, is complete
 		failed, // see failure()
 	};
@@ -27,7 +27,7 @@ public:
 	explicit RequestReader(std::size_t header_limit_bytes, bool needs_host = true);
 	~RequestReader();
 
-	// Takes from the front of `input` what it has read.
+	// Removes the parsed bytes from the front of `input`.
 	[[nodiscard]] Step read_head(std::string &input);
 
 	// After read_head was ready.

@@ -1,4 +1,4 @@
-// The reader of requests, fed byte by byte and all at once.
+// Tests the request reader with input that arrives byte by byte and all at once.
 #include "api/http/request_reader.h"
 
 #include <doctest/doctest.h>
@@ -45,7 +45,7 @@ Outcome read(std::string_view bytes, std::size_t part_bytes)
 	return outcome;
 }
 
-// The same in both ways of arriving.
+// Checks that both input sizes give the same outcome.
 Outcome read(std::string_view bytes)
 {
 	const Outcome whole = read(bytes, bytes.size()), parts = read(bytes, 1);
@@ -96,7 +96,7 @@ TEST_CASE("a body above the limit is 413, however it is announced")
 		      .status == 413);
 }
 
-TEST_CASE("what is no HTTP is 400")
+TEST_CASE("malformed HTTP gets 400")
 {
 	const std::string head = "PUT / HTTP/1.1\r\nHost: x\r\n";
 	for (const std::string &bytes : std::vector<std::string>{
@@ -121,14 +121,14 @@ TEST_CASE("what is no HTTP is 400")
 	}
 }
 
-TEST_CASE("a line that ends without a carriage return is no line")
+TEST_CASE("a line ending without a carriage return is not accepted")
 {
 	const std::string_view bytes = "GET / HTTP/1.1\nHost: x\n\n";
 	CHECK(read(bytes, bytes.size()).status == 400);
 	CHECK(read(bytes, 1).step == Step::more); // until the deadline of a header
 }
 
-TEST_CASE("a transfer encoding or an expectation that we do not have is refused")
+TEST_CASE("an unsupported transfer encoding or expectation is refused")
 {
 	CHECK(read("PUT / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: gzip, chunked\r\n\r\n").status == 501);
 	CHECK(read("PUT / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: gzip\r\n\r\n").status == 501);
@@ -159,14 +159,14 @@ TEST_CASE("a header above its limit is 431, also when it comes field by field")
 	CHECK(reader.failure().status == 431);
 }
 
-TEST_CASE("a chunk's line or a trailer without an end does not grow for ever")
+TEST_CASE("an unterminated chunk size line or trailer is limited")
 {
 	const std::string head = "PUT / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n";
 	CHECK(read(head + "1;" + std::string(20'000, 'a'), 1000).status == 400);
 	CHECK(read(head + "0\r\n" + "A: " + std::string(20'000, 'a'), 1000).status == 400);
 }
 
-TEST_CASE("connections stay open as the versions say")
+TEST_CASE("keep-alive follows the rules of the HTTP version")
 {
 	CHECK(!read("GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n").keep_alive);
 	CHECK(!read("GET / HTTP/1.0\r\n\r\n").keep_alive);

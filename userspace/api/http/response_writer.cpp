@@ -32,7 +32,7 @@ constexpr std::string_view ui_content_policy =
 	"data:; "
 	"connect-src 'self'; object-src 'none'; frame-ancestors 'none'; base-uri 'self'; form-action 'self'";
 
-// Of now; formatted once per second and thread.
+// Returns the current date. Each thread formats it once per second.
 std::string_view date()
 {
 	thread_local std::time_t written = 0;

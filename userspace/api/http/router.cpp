@@ -1,4 +1,4 @@
-// The router: a table of path templates, and the order in which a request is refused.
+// Matches requests against a table of path templates, and runs the checks that can refuse them.
 #include "api/http/router.h"
 
 #include "base/heap.h"
@@ -236,7 +236,7 @@ std::optional<Response> Router::authorise(const Match &match, const Head &head,
 					  identity::Subject &subject) const
 {
 	if (head.is_local) {
-		subject.sub = "local:root"; // the file's mode has asked already
+		subject.sub = "local:root"; // the socket's file mode has already restricted access
 		subject.roles = {"admin"};
 		return std::nullopt;
 	}

@@ -1,6 +1,6 @@
-// From a request to the route that answers it, or to the refusal (spec/http-api §2.1, §3.1).
+// Finds the route for a request, or refuses it. The checks run in this order:
 //
-//   raw path ─► route ─► who are you (401) ─► may you (403) ─► which method (405) ─► parameters (400)
+//   raw path ─► route ─► authentication (401) ─► authorisation (403) ─► method (405) ─► parameters (400)
 #pragma once
 
 #include "api/http/server.h"
@@ -14,15 +14,15 @@
 
 namespace neuwerk::api {
 
-// A request line and header, as the router judges them: before the body is read.
+// The request line and headers, which the router checks before the body is read.
 struct Head {
 	Request request;              // without its body
-	std::optional<Method> method; // nullopt: none that a route may have; HEAD is get
+	std::optional<Method> method; // nullopt: unsupported; HEAD is get
 	std::string method_name;      // as sent, "HEAD"
 	bool is_local = false;        // came by the Unix socket
 };
 
-// nullopt: none that a route may have; HEAD is get. Names are compared with case.
+// Returns nullopt for an unsupported method. HEAD is get. Names are case-sensitive.
 [[nodiscard]] std::optional<Method> method_named(std::string_view name);
 
 struct RouterOptions {
@@ -46,30 +46,30 @@ public:
 		std::vector<std::string_view> parameters; // raw
 		bool may_wait = false;                    // for the caller's session
 	};
-	// Costs under a microsecond and asks nobody.
+	// Looks only at the route table, and takes under a microsecond.
 	[[nodiscard]] Match match_here(const Head &head) const;
-	// That, or a route to the node that has the request's state.
+	// Returns match_here(), or a route to the node that has the request's state.
 	[[nodiscard]] Match match(const Head &head) const;
 
 	struct Decision {
 		const Route *route = nullptr;    // called when there is no refusal
 		std::string_view name;           // for Exchange::route
-		std::optional<Response> refusal; // the answer, whatever the body says
+		std::optional<Response> refusal; // the response, regardless of the body
 		identity::Subject subject;
 		std::vector<std::string> parameters; // decoded
-		bool is_local = false;               // as the head has it
+		bool is_local = false;               // Head::is_local
 		std::size_t body_limit_bytes;
 	};
 	// May read the store (the key set is looked up for every request).
 	[[nodiscard]] Decision decide(const Match &match, const Head &head) const;
 
-	// Calls the route. What a handler throws is a bug of ours: 500, and a line in the log.
+	// Calls the route's handler. An exception is a bug: it is logged and answered with 500.
 	[[nodiscard]] static Response handle(const Decision &decision, const Request &request);
 
 	// False where handle() may block.
 	[[nodiscard]] static bool is_quick(const Match &match);
-	// Whether decide() is for the I/O thread: for a token that was seen before it answers from memory,
-	// for a new one it costs less than a handshake.
+	// Returns whether decide() may run on the I/O thread. It checks a known token from memory, and a new
+	// token costs less than a TLS handshake.
 	[[nodiscard]] static bool decides_at_once(const Match &match);
 
 	~Router();
@@ -88,7 +88,7 @@ private:
 	std::vector<std::vector<Path>> paths_; // by number of segments; literals before parameters
 };
 
-// What answers where no route does: the page of the UI (spec §2.1, §2.5).
+// Serves the web console for a path that no route has.
 [[nodiscard]] Response ui_response(const Head &head);
 
 } // namespace neuwerk::api

@@ -1,4 +1,4 @@
-// The router: which route answers, and in which order a request is refused (spec/http-api §2.1, §3.1).
+// Tests which route the router selects, and the order of its checks.
 #include "api/http/router.h"
 
 #include "api/http/uri.h"
@@ -54,7 +54,7 @@ Routes table()
 	return routes;
 }
 
-// "admin" and "reader" are the tokens that hold.
+// "admin" and "reader" are the valid tokens.
 Result<identity::Subject> authenticate(const identity::Credentials &credentials)
 {
 	if (!credentials.authorization)
@@ -146,7 +146,7 @@ TEST_CASE("401 comes before 403, 403 before 405, and 405 before a bad parameter"
 	CHECK(bench.status("DELETE", "/api/v1/things/%ff", "admin") == 405);
 	CHECK(bench.status("GET", "/api/v1/things/%ff") == 401);
 	CHECK(bench.status("GET", "/api/v1/things/%ff", "reader") == 400);
-	CHECK(bench.status("PUT", "/health") == 405); // open: nobody is asked
+	CHECK(bench.status("PUT", "/health") == 405); // an open route needs no token
 }
 
 TEST_CASE("a reader reads, an admin writes, and Access::admin asks for the role whatever the method")
@@ -161,7 +161,7 @@ TEST_CASE("a reader reads, an admin writes, and Access::admin asks for the role 
 	CHECK(bench.status("GET", "/api/v1/dump", "admin") == 200);
 }
 
-TEST_CASE("a question that needs a body takes a token, but no role; other methods there change something")
+TEST_CASE("a query with a body needs a token but no role; other methods on its path count as writes")
 {
 	Bench bench;
 	CHECK(bench.status("POST", "/api/v1/question") == 401);
@@ -170,7 +170,7 @@ TEST_CASE("a question that needs a body takes a token, but no role; other method
 	CHECK(bench.status("PUT", "/api/v1/question", "reader") == 403);
 }
 
-TEST_CASE("the cluster is seen by admins and by whoever has the role for it")
+TEST_CASE("viewing the cluster needs the role admin or cluster.view")
 {
 	Bench bench;
 	CHECK(bench.status("GET", "/api/v1/cluster", "viewer") == 200);
@@ -179,7 +179,7 @@ TEST_CASE("the cluster is seen by admins and by whoever has the role for it")
 	CHECK(bench.status("GET", "/api/v1/dump", "viewer") == 403);
 }
 
-TEST_CASE("a server that is closed says why, whoever asks for whatever")
+TEST_CASE("a closed server gives its reason to every caller on every route")
 {
 	const Router router({}, {.authenticate = authenticate, .closed = "no records"});
 	for (const char *path : {"/api/v1/things", "/api/v1/nothing"}) {
@@ -191,7 +191,7 @@ TEST_CASE("a server that is closed says why, whoever asks for whatever")
 	}
 }
 
-TEST_CASE("a wrong method names the right ones")
+TEST_CASE("a 405 lists the allowed methods")
 {
 	Bench bench;
 	const auto decision = bench.decide("DELETE", "/api/v1/things", "admin");
@@ -225,7 +225,7 @@ TEST_CASE("a parameter or a query that is not UTF-8 is a 400 that says where")
 	CHECK(bench.status("GET", "/api/v1/things?a=%c3%a9", "admin") == 200);
 }
 
-TEST_CASE("an unknown path of the API is 404 for everybody; elsewhere the page answers")
+TEST_CASE("an unknown API path is 404 for every caller, and other paths serve the console")
 {
 	Bench bench;
 	for (const char *path : {"/api/v1/nothing", "/api/v1/things/a/b", "/api/v1/health", "/health/x",
@@ -268,7 +268,7 @@ TEST_CASE("local routes do not exist for others, and the local peer is admin wit
 	CHECK(bench.outcomes.empty());
 }
 
-TEST_CASE("what authentication found is counted once per protected request")
+TEST_CASE("the authentication outcome is counted once per protected request")
 {
 	Bench bench;
 	for (const char *token : {"", "Basic x", "forged", "broken", "reader", "admin"})
@@ -280,7 +280,7 @@ TEST_CASE("what authentication found is counted once per protected request")
 	CHECK(bench.body("GET", "/api/v1/things", "forged") == R"({"error":"invalid jwt signature"})");
 }
 
-TEST_CASE("each route has the limit of what it reads")
+TEST_CASE("the body limit depends on the route")
 {
 	Bench bench;
 	CHECK(bench.decide("POST", "/api/v1/things", "admin").body_limit_bytes == 10);
@@ -288,7 +288,7 @@ TEST_CASE("each route has the limit of what it reads")
 	CHECK(bench.decide("PUT", "/nowhere").body_limit_bytes == 10);
 }
 
-TEST_CASE("a handler that throws is a 500 and nothing worse")
+TEST_CASE("an exception in a handler causes only a 500")
 {
 	Bench bench;
 	const Head head = bench.head("GET", "/api/v1/boom");
@@ -327,7 +327,7 @@ TEST_CASE("targets are split, absolute forms lose their host")
 		CHECK(!split_target(target));
 }
 
-TEST_CASE("UTF-8 is what RFC 3629 says")
+TEST_CASE("UTF-8 validation follows RFC 3629")
 {
 	for (const char *good : {"", "a", "\xc2\x80", "\xed\x9f\xbf", "\xee\x80\x80", "\xf4\x8f\xbf\xbf"})
 		CHECK(is_utf8(good));
@@ -337,7 +337,7 @@ TEST_CASE("UTF-8 is what RFC 3629 says")
 		CHECK(!is_utf8(bad));
 }
 
-TEST_CASE("an error is JSON, even where its message quotes what is no text")
+TEST_CASE("an error is valid JSON even if its message quotes invalid UTF-8")
 {
 	CHECK(error_response({ErrorKind::conflict, "a \"b\"\n"}).body == R"({"error":"a \"b\"\n"})");
 	CHECK(error_response({ErrorKind::conflict, "x"}).status == 409);

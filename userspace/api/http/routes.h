@@ -1,4 +1,4 @@
-// The one table of routes: the server serves from it, the OpenAPI document is printed from it.
+// Defines the route table, from which the server dispatches requests and generates the OpenAPI document.
 #pragma once
 
 #include "api/http/http.h"
@@ -14,23 +14,22 @@ class Session;
 namespace neuwerk::api {
 
 enum class Access {
-	open,  // nobody is asked who they are
-	user,  // any valid token for GET and HEAD; role admin for everything else (spec §3.1)
-	token, // any valid token, whatever the method: a question that needs a body and changes nothing
+	open,  // no authentication
+	user,  // any valid token for GET and HEAD; role admin for everything else
+	token, // any valid token, whatever the method: for read-only queries that need a body
 	admin, // role admin, whatever the method
-	view,  // role admin or cluster.view (spec/cluster.md §3.8)
+	view,  // role admin or cluster.view
 	local, // the Unix socket only: 404 elsewhere
 };
 
 inline constexpr std::string_view cluster_view = "cluster.view";
 inline constexpr std::string_view cache_role = "cache."; // followed by the name of a cache
 
-// Who answers in a cluster (spec/http-api §4.1, spec/cluster §3.4.5). GETs with ?consistency=local: this
-// node.
+// Selects the cluster member that answers. This node answers every GET with ?consistency=local.
 enum class Placement {
-	here,            // what is this node's own, or the same everywhere
-	leader,          // writes of records, and reads that must not be old; 503 while no leader is known
-	leader_or_stale, // other reads of records: from this node, X-Cluster-Stale, while no leader answers
+	here,            // data that is local, or the same on every node
+	leader,          // writes of records, and reads that must not be stale; 503 without a leader
+	leader_or_stale, // other reads of records; without a leader this node answers, with X-Cluster-Stale
 };
 
 enum class Reads { no_body, json_body, policy_body }; // 2 MiB; policy_body: api.policy_body_max_mib
@@ -40,7 +39,7 @@ struct Schema {
 	std::string_view json; // JSON Schema
 };
 
-// What OpenAPI says of a route. `request` and `response` are JSON Schemas as text, or names of
+// Describes a route for OpenAPI. `request` and `response` are JSON Schemas as text, or names in
 // "#/components/schemas/…" written as "#Name"; empty: none.
 struct Documentation {
 	std::string_view
@@ -67,10 +66,10 @@ struct Route {
 	std::function<Response(const Call &)> handle;
 	// Answers from memory in microseconds: runs on the I/O thread, unless it is placed elsewhere.
 	bool quick = false;
-	// The answer that is at hand from a moment ago: asked first, on the I/O thread, in microseconds.
-	// nullopt: `handle` is called.
+	// Returns a recently cached response. It runs first, on the I/O thread, and must take only
+	// microseconds. If it returns nullopt, `handle` is called.
 	std::function<std::optional<Response>()> recall = nullptr;
-	// Instead of `handle`, where records are changed: all of it through the session
+	// Replaces `handle` on a route that changes records. All writes must use the session
 	// (remembered_answers.h).
 	std::function<Response(const Call &, state::Session &)> change = nullptr;
 };

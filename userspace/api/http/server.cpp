@@ -1,4 +1,4 @@
-// The server: listeners, I/O threads, workers, and how all of them stop.
+// Starts and stops the server's listeners, I/O threads and workers.
 #include "api/http/server.h"
 
 #include "api/http/certificate_watch.h"
@@ -46,9 +46,8 @@ RouterOptions router_options(const ServerOptions &options, Authenticate authenti
 	return router;
 }
 
-// A connection is a descriptor, and the process needs more of them: for the Store, BPF maps, logs. Where
-// systemd allows only 1,024, idle clients would starve those: the limit is raised, or else fewer connections
-// are taken.
+// Raises the descriptor limit, or else lowers the connection limit. With systemd's default of 1,024, idle
+// clients would otherwise use up the descriptors that the store, BPF maps and logs need.
 ServerOptions fitted(ServerOptions options)
 {
 	rlimit files{};
@@ -111,7 +110,7 @@ struct Server::State {
 		certificate_timer.emplace(loops.front()->context);
 	}
 
-	// On the first loop's thread; the look itself reads files, and may write.
+	// Runs on the first loop's thread. The check reads and may write files, so it runs on a worker.
 	void watch_certificate()
 	{
 		certificate_timer->expires_after(options.limits.certificate);
@@ -222,7 +221,7 @@ void Server::stop()
 		if (&loop == state_->loops.front().get())
 			state_->listeners->close();
 		loop.is_draining = true;
-		const auto sessions = loop.sessions; // closing takes them out
+		const auto sessions = loop.sessions; // a copy, because closing removes them
 		for (const auto &session : sessions)
 			session->drain();
 	});
@@ -234,7 +233,7 @@ void Server::stop()
 	}
 	state_->workers.stop();
 	state_->on_every_loop([](Loop &loop) {
-		const auto sessions = loop.sessions; // closing takes them out
+		const auto sessions = loop.sessions; // a copy, because closing removes them
 		for (const auto &session : sessions)
 			session->close();
 	});

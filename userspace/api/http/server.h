@@ -1,4 +1,4 @@
-// Front door of api/http/: the HTTPS listener and the local Unix socket, both serving one table of routes.
+// Serves one route table on the HTTPS listener and the local Unix socket.
 //
 //   accept ─► TLS ─► read (limits) ─► route ─► authenticate ─► authorise ─► handle on a worker ─► write
 #pragma once
@@ -17,7 +17,7 @@
 
 namespace neuwerk::api {
 
-// What one server accepts. Tests shorten the times.
+// The limits of a server. Tests shorten the timeouts.
 struct ServerLimits {
 	std::size_t body_bytes = 2'097'152;
 	std::size_t policy_body_bytes = std::size_t{32} << 20; // routes that read a policy
@@ -25,7 +25,7 @@ struct ServerLimits {
 	std::size_t connection_count = 4096; // the Unix socket may have 64 more
 	std::size_t stream_count = 64;
 	std::size_t worker_count = 64;            // writes wait for their fsync here, together
-	std::size_t linger_bytes = 64 << 20;      // thrown away of a body that nobody wants
+	std::size_t linger_bytes = 64 << 20;      // the most that is discarded of an unwanted body
 	std::chrono::milliseconds header{10'000}; // TLS handshake; header from its first byte: slow loris
 	std::chrono::milliseconds body{60'000};
 	std::chrono::milliseconds idle{75'000};  // between requests of one connection
@@ -33,18 +33,18 @@ struct ServerLimits {
 	std::chrono::milliseconds linger{5'000};
 	std::chrono::milliseconds stream_comment{15'000}; // ": keep-alive" on a silent stream
 	std::chrono::milliseconds stop{1'000};
-	std::chrono::milliseconds certificate{10'000}; // between looks at it
+	std::chrono::milliseconds certificate{10'000}; // between checks of the certificate
 };
 
-// Who is asking; Identity::authenticate.
+// Identifies the caller; see Identity::authenticate.
 using Authenticate = std::function<Result<identity::Subject>(const identity::Credentials &)>;
 
-// Of the state that a request needs.
+// The location of the state that a request needs.
 enum class Whereabouts { here, soon_here, elsewhere };
 
 struct StateRouting {
-	std::function<Whereabouts(const Request &)> locate; // on the I/O thread; empty: all is here
-	std::function<Response(PassedRequest)> route;       // what is elsewhere; on a worker
+	std::function<Whereabouts(const Request &)> locate; // on the I/O thread; empty: always here
+	std::function<Response(PassedRequest)> route;       // handles `elsewhere`, on a worker
 };
 
 struct ServerOptions {
@@ -55,9 +55,9 @@ struct ServerOptions {
 	std::function<void(const Exchange &)> on_exchange;
 	std::function<void(const AuthOutcome &)> on_auth;
 	Cluster *cluster = nullptr;  // nullptr: standalone; outlives the server
-	bool passes_requests = true; // false: what the leader answers is 421 elsewhere, with its address
-	std::string closed = {};     // why every request to the API is a 503; empty: it is not
-	// Replaces the certificate's files where that is due (renew_tls()); called at each look, on a worker.
+	bool passes_requests = true; // false: a follower answers 421 with the leader's address
+	std::string closed = {};     // if not empty, every API request gets 503 with this reason
+	// Replaces the certificate's files when due (renew_tls()). Each check calls it on a worker.
 	std::function<Result<>()> renew_certificate = {};
 	bool is_plain = false; // `bind` speaks HTTP without TLS
 	StateRouting routing = {};
@@ -75,13 +75,13 @@ public:
 	[[nodiscard]] static Result<std::unique_ptr<Server>> start(const ServerOptions &options,
 								   Routes routes, Authenticate authenticate);
 	[[nodiscard]] std::uint16_t port() const;
-	// At once, without waiting for the next look. New connections get the new certificate, those that are
-	// open go on; after an error the old one stays.
+	// Reloads the certificate without waiting for the next check. Open connections keep the old one.
+	// After an error the old one stays in use.
 	[[nodiscard]] Result<> reload_certificate();
-	// A request that another member passed on: decided and handled here, on the caller's thread, and
-	// never passed on again (508).
+	// Authorises and handles a request that another member has forwarded, on the caller's thread. It
+	// answers 508 instead of forwarding the request again.
 	[[nodiscard]] Response answer(PassedRequest passed);
-	// The same of one that was routed here for its state: it may go on to the leader.
+	// Does the same for a request that was routed here for its state, but may forward it to the leader.
 	[[nodiscard]] Response answer_routed(PassedRequest passed);
 	// Closes the listeners, lets exchanges finish for at most 1 s, joins the threads.
 	void stop();

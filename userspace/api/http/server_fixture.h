@@ -1,4 +1,4 @@
-// For tests of the server: a certificate, a small table of routes, and a server on a free port.
+// Provides tests with a certificate, a small route table and a server on a free port.
 #pragma once
 
 #include "api/http/server.h"
@@ -14,7 +14,7 @@
 
 namespace neuwerk::api {
 
-// A door that handlers wait at and tests open.
+// Blocks handlers until the test opens it.
 class Gate {
 public:
 	void open()
@@ -23,14 +23,14 @@ public:
 		is_open_ = true;
 		changed_.notify_all();
 	}
-	void pass() // what a handler calls
+	void pass() // called by a handler
 	{
 		std::unique_lock lock(mutex_);
 		waiting_count_++;
 		changed_.notify_all();
 		changed_.wait(lock, [&] { return is_open_; });
 	}
-	void await(int count) // until so many have come
+	void await(int count) // waits until `count` handlers have arrived
 	{
 		std::unique_lock lock(mutex_);
 		changed_.wait(lock, [&] { return waiting_count_ >= count; });
@@ -50,7 +50,7 @@ public:
 		std::mutex mutex;
 		std::condition_variable changed;
 		std::string pending;
-		std::string endless; // given again and again
+		std::string endless; // returned repeatedly
 		bool is_ended = false, is_released = false;
 		std::size_t taken_bytes = 0;
 		std::function<void()> wake;

@@ -1,4 +1,4 @@
-// What the server does to clients that are slow, many or gone; streams; and how it stops.
+// Tests the server's timeouts, connection limits, streams and shutdown.
 #include "api/http/server_fixture.h"
 
 #include <doctest/doctest.h>
@@ -13,7 +13,7 @@ using namespace neuwerk;
 using namespace neuwerk::api;
 using std::chrono::milliseconds;
 
-TEST_CASE("a client that sends its header drop by drop gets 408")
+TEST_CASE("a client that sends its header too slowly gets 408")
 {
 	ServerFixture bench;
 	bench.options.limits.header = milliseconds(100);
@@ -46,7 +46,7 @@ TEST_CASE("a body has a deadline of its own, and so has an idle connection")
 	CHECK(idle.ends());
 }
 
-TEST_CASE("above the limit a new connection is closed; the local socket still has room")
+TEST_CASE("above the limit a new connection is closed, but the local socket still accepts")
 {
 	ServerFixture bench;
 	bench.options.limits.connection_count = 2;
@@ -59,7 +59,7 @@ TEST_CASE("above the limit a new connection is closed; the local socket still ha
 	CHECK(second.ask(get("/api/v1/quick")).status == 200);
 }
 
-TEST_CASE("1,000 idle connections stay served, and a newcomer is")
+TEST_CASE("1,000 idle connections stay usable, and a new client is served")
 {
 	constexpr rlim_t needed = 2'300; // both ends are in this process
 	rlimit files{};
@@ -98,7 +98,7 @@ TEST_CASE("connections leave descriptors to the rest of the process")
 	REQUIRE(setrlimit(RLIMIT_NOFILE, &before) == 0);
 }
 
-TEST_CASE("a client that resets in the middle harms nobody")
+TEST_CASE("a connection reset during an exchange does not affect other clients")
 {
 	ServerFixture bench;
 	bench.start();
@@ -119,7 +119,7 @@ TEST_CASE("a client that resets in the middle harms nobody")
 	CHECK(bench.client().ask(get("/api/v1/quick")).status == 200);
 }
 
-TEST_CASE("a stream is chunked, comes as it is said, and ends with its source")
+TEST_CASE("a stream is chunked, is sent without delay, and ends with its source")
 {
 	ServerFixture bench;
 	bench.start();
@@ -144,7 +144,7 @@ TEST_CASE("a stream is chunked, comes as it is said, and ends with its source")
 	bench.feed->await_release();
 }
 
-TEST_CASE("a silent stream says that it lives; HTTP/1.0 gets it without chunks; HEAD gets the header")
+TEST_CASE("an idle stream sends keep-alives; HTTP/1.0 gets no chunks; HEAD gets only the header")
 {
 	ServerFixture bench;
 	bench.options.limits.stream_comment = milliseconds(20);
@@ -162,7 +162,7 @@ TEST_CASE("a silent stream says that it lives; HTTP/1.0 gets it without chunks; 
 	CHECK(head.ask(get("/api/v1/quick")).status == 200);
 }
 
-TEST_CASE("streams are counted: above their limit is 503, and one that ended makes room")
+TEST_CASE("a stream above the limit gets 503, and a stream that ends frees its slot")
 {
 	ServerFixture bench;
 	bench.options.limits.stream_count = 1;
@@ -181,7 +181,7 @@ TEST_CASE("streams are counted: above their limit is 503, and one that ended mak
 	CHECK(again.status == 200);
 }
 
-TEST_CASE("a peer that does not read its stream is not read ahead for, and is dropped")
+TEST_CASE("a peer that does not read its stream causes no read-ahead, and is dropped")
 {
 	ServerFixture bench;
 	bench.options.limits.write = milliseconds(200);
@@ -194,7 +194,7 @@ TEST_CASE("a peer that does not read its stream is not read ahead for, and is dr
 	CHECK(bench.feed->taken_bytes < (32u << 20)); // what the kernel's buffers hold
 }
 
-TEST_CASE("without an address the local socket answers alone, and nobody misses a certificate")
+TEST_CASE("without an address only the local socket is served, and no certificate is needed")
 {
 	ServerFixture bench;
 	bench.options.bind.reset();
@@ -222,7 +222,7 @@ TEST_CASE("the local socket: mode 0600, root is admin without a token, nothing l
 	CHECK(stat(bench.options.unix_socket.c_str(), &found) != 0);
 }
 
-TEST_CASE("a socket file that somebody left is replaced; one that is served, or is none, is not")
+TEST_CASE("a stale socket file is replaced, but a live socket or a regular file is not")
 {
 	ServerFixture bench;
 	{
@@ -310,7 +310,7 @@ TEST_CASE("stop does not wait for a client that does not read")
 	bench.feed->await_release();
 }
 
-TEST_CASE("TLS: http/1.1 by ALPN, nothing below 1.2, and the certificate can change under way")
+TEST_CASE("TLS: http/1.1 by ALPN, nothing below 1.2, and the certificate can change at runtime")
 {
 	ServerFixture bench;
 	bench.start();

@@ -1,4 +1,4 @@
-// The server's exchanges over real sockets: headers, framing, limits and refusals (spec/http-api §2).
+// Tests the server's headers, framing, limits and refusals over real sockets.
 #include "api/http/server_fixture.h"
 
 #include <doctest/doctest.h>
@@ -37,7 +37,7 @@ TEST_CASE("every response carries the security headers, errors and the page too"
 	CHECK(client.ask("NONSENSE\r\n\r\n").headers.at("x-frame-options") == "DENY");
 }
 
-TEST_CASE("an answer at hand waits for no worker; a stranger gets none")
+TEST_CASE("a cached response needs no worker, but still needs authentication")
 {
 	ServerFixture bench;
 	bench.options.limits.worker_count = 1;
@@ -94,7 +94,7 @@ TEST_CASE("pipelined requests are answered in their order, slow ones too")
 	CHECK(client.ends());
 }
 
-TEST_CASE("while workers are busy, quick routes answer; the rest waits its turn")
+TEST_CASE("while workers are busy, quick routes answer and other requests wait")
 {
 	ServerFixture bench;
 	bench.options.limits.worker_count = 2;
@@ -112,7 +112,7 @@ TEST_CASE("while workers are busy, quick routes answer; the rest waits its turn"
 	CHECK(third.reply().body == "3");
 }
 
-TEST_CASE("bodies: chunked, of length 0, ignored by who needs none, waited for by 100-continue")
+TEST_CASE("a body can be chunked, empty, ignored by the route, or sent after 100 Continue")
 {
 	ServerFixture bench;
 	TestClient client = bench.start().client();
@@ -130,7 +130,7 @@ TEST_CASE("bodies: chunked, of length 0, ignored by who needs none, waited for b
 	CHECK(client.ask(post("/api/v1/echo", "[]", "Expect: 100-continue\r\n")).body == "[]");
 }
 
-TEST_CASE("2 MiB is the limit of a body, the policy's is its own, and above is 413")
+TEST_CASE("a body above 2 MiB gets 413, and the policy has its own limit")
 {
 	ServerFixture bench;
 	bench.options.limits.policy_body_bytes = 3 << 20;
@@ -157,7 +157,7 @@ TEST_CASE("2 MiB is the limit of a body, the policy's is its own, and above is 4
 	for (int i = 0; i < 33; i++)
 		(void)chunked.send("10000\r\n" + std::string(0x10000, 'c') + "\r\n");
 	CHECK(chunked.reply().status == 413);
-	// Announced and waited for: the client learns it before it sends a byte.
+	// With Expect: 100-continue, the client gets the error before it sends the body.
 	TestClient waiting = bench.client();
 	CHECK(waiting.ask("POST /api/v1/echo HTTP/1.1\r\nHost: x\r\nContent-Length: 3000000\r\nExpect: "
 			  "100-continue\r\n\r\n")
@@ -198,7 +198,7 @@ TEST_CASE("a request that is refused before its body is read keeps its status an
 	CHECK(waiting.ends());
 }
 
-TEST_CASE("what is no HTTP gets an answer that says why, and the end")
+TEST_CASE("malformed HTTP gets a response with the reason, and the connection closes")
 {
 	ServerFixture bench;
 	bench.start();
@@ -221,7 +221,7 @@ TEST_CASE("what is no HTTP gets an answer that says why, and the end")
 	CHECK(bench.exchanges.at(0) == "OTHER malformed 400");
 }
 
-TEST_CASE("HTTP/1.0 is served and closed unless it asks to stay")
+TEST_CASE("HTTP/1.0 is served, and closed unless it requests keep-alive")
 {
 	ServerFixture bench;
 	bench.start();

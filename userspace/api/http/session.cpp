@@ -1,4 +1,4 @@
-// The life of a connection, up to its responses.
+// Reads the requests of a connection, dispatches them and writes the responses.
 #include "api/http/session.h"
 
 #include "base/text.h"
@@ -15,7 +15,7 @@ using std::chrono::steady_clock;
 
 namespace {
 
-constexpr std::size_t small_body_bytes = 64 << 10;  // goes out with its header
+constexpr std::size_t small_body_bytes = 64 << 10;  // written together with its header
 constexpr std::size_t write_part_bytes = 256 << 10; // of a larger one, per deadline
 
 } // namespace
@@ -143,7 +143,7 @@ void Session::on_head()
 	});
 }
 
-// On a worker; the loop's thread leaves request and decision alone until it is called back.
+// Runs on a worker. The loop's thread does not touch the request or the decision until the callback.
 void Session::decide_on_worker()
 {
 	decision_ = host_.router.decide(match_, reader_->head());
@@ -153,7 +153,7 @@ void Session::decide_on_worker()
 		post_to_loop(&Session::on_decision);
 }
 
-// The body mostly comes with the header: then the loop is not asked in between.
+// The body usually arrives with the header. Parsing it here saves a round trip to the loop.
 bool Session::has_read_body()
 {
 	const auto bytes = reader_->content_length();
@@ -168,7 +168,7 @@ void Session::on_decision()
 	const bool is_refused = decision_->refusal.has_value();
 	if (reader_->is_complete())
 		return is_refused ? respond(std::move(*decision_->refusal), false) : handle();
-	// The client waits for leave to send: it gets the refusal instead, and the body never comes.
+	// A client that waits for 100 Continue gets the refusal instead, and never sends the body.
 	if (is_refused && reader_->expects_continue())
 		return respond(std::move(*decision_->refusal), true);
 	const bool is_wanted = !is_refused && decision_->route->reads != Reads::no_body;
@@ -176,7 +176,7 @@ void Session::on_decision()
 	phase_ = Phase::body;
 	arm(host_.limits.body);
 	const bool is_too_large =
-		reader_->content_length().value_or(0) > decision_->body_limit_bytes; // read_body says so
+		reader_->content_length().value_or(0) > decision_->body_limit_bytes; // read_body reports it
 	if (!reader_->expects_continue() || !input_.empty() || is_too_large)
 		return read_body();
 	output_ = "HTTP/1.1 100 Continue\r\n\r\n";
@@ -304,7 +304,7 @@ void Session::report(int status)
 	const bool is_request = decision_.has_value();
 	const std::chrono::duration<double> took = steady_clock::now() - started_;
 	const Head &head = reader_->head();
-	// Anybody may invent methods; a metric must not grow with them.
+	// Clients can send arbitrary methods, which must not add labels to a metric.
 	const std::string_view method = head.method ? std::string_view(head.method_name) : "OTHER";
 	host_.on_exchange({method, is_request ? decision_->name : "malformed", status,
 			   is_request ? took.count() : 0.0});

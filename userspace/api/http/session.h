@@ -1,4 +1,4 @@
-// One connection: it reads a request, has it decided and handled, writes the answer, and again.
+// Serves one connection: it reads each request, routes and handles it, and writes the response.
 //
 //   handshake ─► idle ─► head ─► decide ─► body ─► handle ─► write ─► idle
 //                                   │ refused, body unread       └─► stream, or tunnel
@@ -27,7 +27,7 @@ namespace neuwerk::api {
 
 class Session;
 
-// What all sessions of a server share. Outlives them.
+// The state that all sessions of a server share. It outlives them.
 struct Host {
 	const Router &router;
 	const Placing &placing;
@@ -64,17 +64,17 @@ private:
 	bool is_posted_ = false;
 };
 
-// Lives on its loop's thread; kept alive by what it waits for.
+// Runs on its loop's thread. Its pending operations keep it alive.
 class Session : public std::enable_shared_from_this<Session> {
 public:
 	Session(Host &host, Loop &loop, std::unique_ptr<Transport> transport, bool is_local,
 		std::string peer);
 	~Session();
 	void start();
-	// The server stops: what is idle ends now, an exchange with its answer.
+	// For shutdown: closes an idle connection now, and a busy one after its response.
 	void drain();
 	void close();
-	void pump(); // the stream may have something
+	void pump(); // the stream may have data
 
 private:
 	enum class Phase { handshake, idle, head, body, handling, writing, streaming, tunnelling, lingering };
@@ -93,7 +93,7 @@ private:
 	void handle_on_worker();
 	void on_handled();
 	void refuse(const RequestReader::Failure &failure);
-	// `unread`: a body may still be on its way, so the connection cannot serve another request.
+	// `unread`: the body may still be arriving, so the connection cannot serve another request.
 	void respond(Response response, bool unread);
 	void write_rest();
 	void on_written();
@@ -129,7 +129,7 @@ private:
 	bool is_late_ = false; // the deadline of a read has passed: answer 408
 
 	std::array<char, 16 << 10> chunk_; // of one read
-	std::string input_;                // read, not yet understood
+	std::string input_;                // received but not parsed yet
 	std::optional<RequestReader> reader_;
 	Router::Match match_;
 	std::optional<Router::Decision> decision_;
@@ -138,7 +138,7 @@ private:
 	Response response_;
 	Framing framing_;
 	bool is_unread_ = false;
-	std::string output_;      // under way
+	std::string output_;      // being written
 	std::size_t body_at_ = 0; // of response_.body: written so far
 	std::size_t lingered_bytes_ = 0;
 

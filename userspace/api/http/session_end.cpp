@@ -1,4 +1,4 @@
-// The part of a session that ends things: deadlines, and a connection's last moments.
+// Handles the deadlines of a session, and closes its connection.
 #include "api/http/session.h"
 
 #include <utility>
@@ -36,7 +36,7 @@ void Session::linger()
 				 });
 }
 
-// A deadline that moves later costs nothing: the timer looks again when it fires.
+// Extending a deadline costs nothing, because the timer checks it again when it fires.
 void Session::arm(std::chrono::milliseconds after)
 {
 	deadline_ = steady_clock::now() + after;

@@ -1,4 +1,4 @@
-// The part of a session that writes a stream: as much as the peer takes, a comment when there is nothing.
+// Writes a streamed response as fast as the peer reads it, and sends a keep-alive comment while it is idle.
 #include "api/http/session.h"
 
 #include "base/text.h"
@@ -54,7 +54,7 @@ void Session::start_stream()
 	write_stream({}, &Session::pump);
 }
 
-// Nothing more is expected of the peer; its end is the stream's end.
+// Reads only to detect that the peer has closed, which ends the stream.
 void Session::watch_peer()
 {
 	transport_->read_some(chunk_.data(), chunk_.size(),
@@ -72,7 +72,7 @@ void Session::pump()
 {
 	if (is_closed_ || is_writing_ || phase_ != Phase::streaming)
 		return;
-	waker_->rearm(); // before take(): what comes after it wakes again
+	waker_->rearm(); // before take(), so that later data causes another wake-up
 	const bool is_last = response_.stream->ended() || loop_.is_draining;
 	std::string bytes = response_.stream->take();
 	if (!bytes.empty())
@@ -82,8 +82,8 @@ void Session::pump()
 	arm(host_.limits.stream_comment);
 }
 
-// What is in output_ already goes first. One write at a time: a peer that does not read makes the source
-// drop.
+// Appends to output_. Only one write is pending at a time, so the source drops data if the peer does not
+// read.
 void Session::write_stream(const std::string &bytes, Step next)
 {
 	if (!bytes.empty())
@@ -109,7 +109,7 @@ void Session::end_stream()
 	host_.stream_count--;
 	is_unread_ = false;
 	phase_ = Phase::writing;
-	transport_->cancel(); // watch_peer ends; what lingering reads is its own
+	transport_->cancel(); // ends watch_peer, because lingering starts its own read
 	write_stream({}, &Session::finish);
 }
 

@@ -1,4 +1,4 @@
-// The part of a session that hands its connection to a WebSocket.
+// Upgrades the connection of a session to a WebSocket.
 #include "api/http/session.h"
 
 #include "base/text.h"
@@ -27,7 +27,7 @@ private:
 	std::shared_ptr<Session> session_;
 };
 
-// It has no deadline: who holds the other end closes what is idle.
+// A tunnel has no deadline. The owner of the other end closes it when it is idle.
 void Session::start_tunnel()
 {
 	std::string head = text(reader_->head().method_name, " / HTTP/1.1\r\n");

@@ -1,4 +1,4 @@
-// A WebSocket from tunnel::dial to the server, with a socket at either end.
+// Tests a WebSocket from tunnel::dial to the server, with a socket at either end.
 #include "api/http/server_fixture.h"
 #include "base/websocket/tunnel.h"
 
@@ -41,7 +41,7 @@ struct TunnelBench {
 	std::jthread dialler;
 };
 
-// Fewer: it has ended.
+// Returns fewer bytes if the connection has ended.
 std::string read_bytes(const Fd &from, std::size_t count)
 {
 	std::string bytes(count, '\0');

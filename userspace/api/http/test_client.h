@@ -1,4 +1,4 @@
-// For tests: a client that sends exactly the bytes it is given, over TLS or over the Unix socket.
+// Provides a test client that sends exactly the given bytes, over TLS or the Unix socket.
 #pragma once
 
 #include "base/fd.h"
@@ -28,8 +28,8 @@ struct Reply {
 	std::string body;
 };
 
-// OpenSSL writes to sockets without MSG_NOSIGNAL. Only the thread of the client is spared: a server that lets
-// SIGPIPE happen still ends the test.
+// OpenSSL writes to sockets without MSG_NOSIGNAL. This blocks SIGPIPE only on the client's thread, so a
+// SIGPIPE in the server still ends the test.
 class NoBrokenPipe {
 public:
 	NoBrokenPipe()
@@ -91,7 +91,7 @@ public:
 		return ::send(fd_.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL) ==
 		       static_cast<ssize_t>(bytes.size());
 	}
-	// Empty: the end.
+	// Returns an empty string at the end of the connection.
 	std::string receive()
 	{
 		const NoBrokenPipe guard; // reading may write: alerts
@@ -196,7 +196,7 @@ private:
 	std::unique_ptr<SSL_CTX, Free> context_;
 	std::unique_ptr<SSL, Free> tls_; // none: the Unix socket
 	bool is_connected_ = false;
-	std::string pending_; // received, not yet asked for
+	std::string pending_; // received but not consumed yet
 };
 
 } // namespace neuwerk::api

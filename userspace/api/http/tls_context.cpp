@@ -1,4 +1,4 @@
-// One SSL_CTX from two PEM files.
+// Creates an SSL_CTX from two PEM files.
 #include "api/http/tls_context.h"
 
 #include "base/text.h"
@@ -14,7 +14,7 @@ using boost::system::error_code;
 
 namespace {
 
-// ALPN: http/1.1 where it is offered. A client that offers only others could not talk to us: RFC 7301 §3.2.
+// Selects http/1.1 by ALPN. A client that offers only other protocols is refused (RFC 7301 §3.2).
 int choose_protocol(SSL *, const unsigned char **out, unsigned char *out_bytes, const unsigned char *in,
 		    unsigned int in_bytes, void *)
 {
@@ -40,7 +40,7 @@ Result<TlsContext> make_tls_context(const std::string &certificate_path, const s
 	SSL_CTX *raw = context->native_handle();
 	SSL_CTX_set_min_proto_version(raw, TLS1_2_VERSION);
 	SSL_CTX_set_options(raw, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
-	// Idle connections give their buffers back; sessions resume by ticket, not from a cache of ours.
+	// Idle connections release their buffers. Sessions resume by ticket, without a server-side cache.
 	SSL_CTX_set_mode(raw, SSL_MODE_RELEASE_BUFFERS);
 	SSL_CTX_set_session_cache_mode(raw, SSL_SESS_CACHE_OFF);
 	SSL_CTX_set_alpn_select_cb(raw, choose_protocol, nullptr);

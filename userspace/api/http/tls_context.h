@@ -1,4 +1,4 @@
-// The server's side of TLS: versions, ALPN and the certificate (spec/http-api §1.1).
+// Configures the server's TLS versions, ALPN and certificate.
 #pragma once
 
 #include "api/http/transport.h"

@@ -1,4 +1,4 @@
-// Certificates of the listener in the forms in which people save them.
+// Tests the listener's key exchange, and the certificate file formats that it accepts.
 #include "api/http/tls_context.h"
 
 #include "base/temporary_directory.h"

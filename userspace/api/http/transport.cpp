@@ -1,4 +1,4 @@
-// The two transports over Asio.
+// Implements the TLS and plain transports with Asio.
 #include "api/http/transport.h"
 
 #include <boost/asio/buffer.hpp>

@@ -1,4 +1,4 @@
-// A connection's bytes: TLS over TCP, or a socket as it is. Asio and OpenSSL stay behind it.
+// Transfers the bytes of a connection, over TLS or a plain socket. It wraps Asio and OpenSSL.
 #pragma once
 
 #include <boost/asio/io_context.hpp>
@@ -16,9 +16,9 @@ using TcpSocket = boost::asio::ip::tcp::socket;
 using LocalSocket = boost::asio::local::stream_protocol::socket;
 using TlsContext = std::shared_ptr<boost::asio::ssl::context>;
 
-// Used on the thread of the socket's io_context only. One read and one write may be under way at a time.
-// `Done` is called later, never from within; bytes handed in live until then. A peer that is gone is an
-// error, never a signal.
+// Use it only on the thread of the socket's io_context. One read and one write may be pending at a time.
+// `Done` is always called asynchronously, and buffers must live until then. A closed peer causes an error,
+// never a signal.
 class Transport {
 public:
 	using Done = std::function<void(boost::system::error_code, std::size_t bytes)>;
@@ -27,11 +27,11 @@ public:
 	virtual void handshake(Done done) = 0;
 	virtual void read_some(char *to, std::size_t limit_bytes, Done done) = 0;
 	virtual void write(std::string_view bytes, Done done) = 0; // all of them
-	// Says that nothing more comes: close_notify, then FIN.
+	// Ends the output with close_notify and then FIN.
 	virtual void finish(Done done) = 0;
-	// Reads below TLS, after finish(): bytes that nobody wants.
+	// Reads unwanted bytes below the TLS layer, after finish().
 	virtual void discard_some(char *to, std::size_t limit_bytes, Done done) = 0;
-	virtual void cancel() = 0; // what is under way ends with operation_aborted
+	virtual void cancel() = 0; // pending operations end with operation_aborted
 	virtual void close() = 0;
 };
 

@@ -1,4 +1,4 @@
-// Splitting and decoding of request targets.
+// Splits and decodes request targets.
 #include "api/http/uri.h"
 
 #include "base/text.h"

@@ -1,4 +1,4 @@
-// The pieces of a request target: splitting, percent-decoding (RFC 3986 §2.1) and UTF-8.
+// Splits request targets, percent-decodes them (RFC 3986 §2.1) and validates UTF-8.
 #pragma once
 
 #include <optional>
@@ -15,7 +15,7 @@ struct Target {
 // Origin form ("/a?b"), absolute form ("https://host/a?b") and "*" (RFC 9112 §3.2); nullopt for the rest.
 [[nodiscard]] std::optional<Target> split_target(std::string_view target);
 
-// What is no escape ("%zz") stays as it stands. The bytes may be anything.
+// An invalid escape ("%zz") stays unchanged. The result may contain any byte.
 [[nodiscard]] std::string decode_percent(std::string_view raw);
 // The same for query strings, where '+' is a space (WHATWG URL §5.1).
 [[nodiscard]] std::string decode_form(std::string_view raw);

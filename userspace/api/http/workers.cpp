@@ -1,4 +1,4 @@
-// The pool of worker threads.
+// Implements the pool of worker threads.
 #include "api/http/workers.h"
 
 #include <utility>
@@ -21,7 +21,7 @@ void Workers::post(std::function<void()> job)
 		}
 	}
 	if (sleeper)
-		sem_post(sleeper); // outside: who wakes up does not meet the lock at once
+		sem_post(sleeper); // outside the lock, so that the woken thread does not block on it
 }
 
 void Workers::run()
@@ -34,7 +34,7 @@ void Workers::run()
 			idle_.push_back(&wake);
 			lock.unlock();
 			while (sem_wait(&wake) != 0)
-				; // a signal came
+				; // interrupted by a signal
 			lock.lock();
 			continue;
 		}
@@ -42,7 +42,7 @@ void Workers::run()
 		jobs_.pop_front();
 		lock.unlock();
 		job();
-		job = nullptr; // what it holds is released before the next one is waited for
+		job = nullptr; // releases its captures before waiting for the next job
 		lock.lock();
 	}
 	sem_destroy(&wake);

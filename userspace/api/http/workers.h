@@ -1,4 +1,4 @@
-// Threads for handlers that block: started when needed, never more than a bound.
+// Runs blocking handlers on a bounded pool of threads, which start on demand.
 #pragma once
 
 #include <semaphore.h>

@@ -1,4 +1,4 @@
-// Integrations in the Store.
+// Encodes, decodes and looks up the records of integrations.
 #include "api/integrations/integration_record.h"
 
 #include "api/handling/handling.h"

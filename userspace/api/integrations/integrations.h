@@ -1,4 +1,4 @@
-// Front door of api/integrations/: what each system that an appliance works with adds to the table of routes.
+// Declares the routes for external systems: SSO providers, Kubernetes and threat intelligence.
 #pragma once
 
 #include "api/handling/services.h"

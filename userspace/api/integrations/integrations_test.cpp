@@ -1,4 +1,4 @@
-// Kubernetes integrations over their routes, spec/http-api §5.5.
+// Tests the routes for Kubernetes integrations.
 #include "api/integrations/integration_record.h"
 
 #include "api/route_fixture.h"
@@ -31,7 +31,7 @@ struct Integrations : RouteFixture {
 
 } // namespace
 
-TEST_CASE("an integration that was created is answered, listed and found, without its token")
+TEST_CASE("a new integration is returned, listed and found, without its token")
 {
 	Integrations bench;
 	const Answer created = bench.send(Method::post, all, body());
@@ -56,7 +56,7 @@ TEST_CASE("before the first integration the list is an empty array")
 	CHECK(bench.get(all).body == "[]");
 }
 
-TEST_CASE("the token lies sealed in the store and opens with the key of the appliance")
+TEST_CASE("the token is sealed in the store with the key of the appliance")
 {
 	Integrations bench;
 	REQUIRE(bench.send(Method::post, all, body({{"service_account_token", " secret-token\n"}})).status ==
@@ -101,7 +101,7 @@ TEST_CASE("the list is ordered by creation, also within one second")
 	CHECK(list.at(2).at("name") == "a");
 }
 
-TEST_CASE("what is wrong with a new integration is said in the documented words and order")
+TEST_CASE("an invalid new integration gets the documented errors in the documented order")
 {
 	Integrations bench;
 	const std::string https = "api_server_url must use https (http is allowed only for loopback test "
@@ -130,7 +130,7 @@ TEST_CASE("what is wrong with a new integration is said in the documented words 
 	CHECK(bench.get(all).body == "[]");
 }
 
-TEST_CASE("plain http is fine towards this machine itself")
+TEST_CASE("plain http is allowed for loopback")
 {
 	Integrations bench;
 	int number = 0;
@@ -141,7 +141,7 @@ TEST_CASE("plain http is fine towards this machine itself")
 			      .status == 200);
 }
 
-TEST_CASE("a name is taken, whatever its case")
+TEST_CASE("names are unique regardless of letter case")
 {
 	Integrations bench;
 	REQUIRE(bench.send(Method::post, all, body()).status == 200);
@@ -172,7 +172,7 @@ TEST_CASE("an update replaces address, CA and token, and nothing else")
 	CHECK(crypto::unseal(bench.sealing, found->integration.token_envelope) == "new-token");
 }
 
-TEST_CASE("an update judges the body before it looks for the name")
+TEST_CASE("an update validates the body before it looks up the name")
 {
 	Integrations bench;
 	check_refusals(bench, Method::put, "/api/v1/integrations/nobody",
@@ -183,7 +183,7 @@ TEST_CASE("an update judges the body before it looks for the name")
 			{body(), 404, "integration not found"}});
 }
 
-TEST_CASE("what was deleted is gone, and its name is free again")
+TEST_CASE("a deleted integration is gone, and its name is free again")
 {
 	Integrations bench;
 	const json::value first = bench.send(Method::post, all, body()).tree();

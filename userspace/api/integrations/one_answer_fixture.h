@@ -1,4 +1,4 @@
-// For tests: a plain HTTP server on the loopback that gives one answer and closes.
+// Provides tests with a plain HTTP server on loopback that sends one response and closes.
 #pragma once
 
 #include "base/fd.h"
@@ -17,7 +17,7 @@ namespace neuwerk::api {
 
 class OneAnswerServer {
 public:
-	// `answer`: the bytes that follow a request, "" to close without a word.
+	// `answer` is sent after a request. If it is empty, the server only closes the connection.
 	explicit OneAnswerServer(std::string answer) : answer_(std::move(answer))
 	{
 		listener_ = Fd(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));

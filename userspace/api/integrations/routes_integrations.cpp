@@ -1,4 +1,4 @@
-// Routes: Kubernetes integrations, spec/http-api §5.5.
+// Serves the routes that manage Kubernetes integrations.
 #include "api/handling/handling.h"
 #include "api/integrations/integration_record.h"
 #include "api/integrations/integrations.h"
@@ -10,7 +10,7 @@ namespace neuwerk::api {
 
 namespace {
 
-// What both POST and PUT bring. Texts are judged without surrounding blanks and kept as they were sent.
+// The fields of both POST and PUT. They are validated without surrounding blanks, and stored verbatim.
 struct Connection {
 	std::string api_server_url, ca_cert_pem, service_account_token;
 };
@@ -22,7 +22,7 @@ void read_connection(Fields &fields, Connection &into)
 	fields.required("service_account_token", into.service_account_token);
 }
 
-// In the order of the spec.
+// The order of the checks is part of the API, because a client sees only the first error.
 Result<> check_connection(const Connection &connection)
 {
 	const auto refuse = [](std::string_view why) {
@@ -105,7 +105,7 @@ Result<Integration> create(Services &services, const Call &call, state::Session 
 	return integration;
 }
 
-// The body is judged before the name is looked up (spec/http-api §2.1).
+// The body is validated before the name is looked up, so 400 takes precedence over 404.
 Result<Integration> update(Services &services, const Call &call, state::Session &session)
 {
 	Connection connection;
@@ -136,7 +136,7 @@ Result<Integration> update(Services &services, const Call &call, state::Session 
 	return after;
 }
 
-// An update between look-up and deletion is no reason to keep the record: look again.
+// Retries if the record is updated between the lookup and the deletion.
 Response remove(Services &services, const Call &call, state::Session &session)
 {
 	const std::string &name = call.parameters.at(0);

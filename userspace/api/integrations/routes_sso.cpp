@@ -101,7 +101,7 @@ Result<SsoProvider> create(Services &services, const Call &call, state::Session 
 	return provider;
 }
 
-// A provider that does not exist is told before the body is looked at.
+// A missing provider is reported before the body is validated.
 Result<SsoProvider> update(Services &services, const Call &call, state::Session &session)
 {
 	const auto id = id_of(call);

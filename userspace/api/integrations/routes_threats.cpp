@@ -1,4 +1,4 @@
-// Routes: threat findings, silences and the status of threat feeds.
+// Serves the routes for threat findings, silences and the status of threat feeds.
 #include "api/handling/handling.h"
 #include "api/handling/settings_records.h"
 #include "api/integrations/integrations.h"

@@ -1,4 +1,4 @@
-// The fields of an SSO provider by their JSON names: one table for requests, records and answers.
+// Maps JSON names to the fields of an SSO provider, for requests, records and responses.
 #pragma once
 
 #include "api/handling/handling.h"

@@ -1,4 +1,4 @@
-// For tests of SSO providers: the routes, bodies of requests, and what they answer.
+// Provides the routes, request bodies and helpers for tests of SSO providers.
 #pragma once
 
 #include "api/route_fixture.h"

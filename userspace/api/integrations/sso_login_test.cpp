@@ -12,7 +12,7 @@ TEST_CASE("the test of a provider asks its authorization endpoint")
 	struct Row {
 		std::string answer;
 		bool is_ok;
-		std::string_view details; // ends with '*': the beginning
+		std::string_view details; // a trailing '*' matches a prefix
 	};
 	for (const Row &row : {Row{"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nhi", true,
 				   "provider authorization endpoint reachable"},

@@ -1,4 +1,4 @@
-// What requests say about an SSO provider: reading, patching, judging.
+// Parses, patches and validates the settings of an SSO provider.
 #include "api/integrations/sso_provider.h"
 
 #include "api/handling/handling.h"
@@ -24,7 +24,7 @@ void drop_blank(std::optional<std::string> &value)
 		value.reset();
 }
 
-// What POST and PUT have in common. Blank URLs and claims become none.
+// Reads the fields that POST and PUT share. Blank URLs and claims become nullopt.
 void read_common(Fields &fields, SsoProvider &provider)
 {
 	fields.optional("enabled", provider.is_enabled);
@@ -46,7 +46,7 @@ void read_common(Fields &fields, SsoProvider &provider)
 		drop_blank(provider.*member);
 }
 
-// A list that is sent takes the place of the old one, without blank items and blanks around the others.
+// A list in the request replaces the old one. Its items are trimmed, and blank items are dropped.
 void replace_lists(Fields &fields, SsoProvider &provider)
 {
 	for (const auto &[key, member] : sso_lists) {

@@ -15,13 +15,13 @@
 
 namespace neuwerk::api {
 
-// Creations at the same moment may exceed it by one each.
+// Concurrent creations may exceed it by one each.
 inline constexpr std::size_t sso_provider_limit_count = 256;
 inline constexpr std::int64_t sso_session_ttl_max_s = 2'592'000; // 30 days
 inline constexpr std::string_view client_secret_basic = "client_secret_basic";
 inline constexpr std::string_view client_secret_post = "client_secret_post";
 
-// Texts are kept as the client sent them: Terraform compares. Blanks around them are for the login to skip.
+// Strings are stored verbatim, because Terraform compares them. The login trims surrounding blanks.
 struct SsoProvider {
 	std::string id; // UUID
 	std::string created_at, updated_at;
@@ -52,8 +52,8 @@ struct SsoProvider {
 // The body of POST; id and times are left empty.
 [[nodiscard]] Result<SsoProvider> read_new_provider(std::string_view body, const crypto::SealingKey &sealing);
 
-// The body of PUT, a patch: absent keys keep what stands, "" clears URLs and claims, blank required texts are
-// ignored, lists are replaced.
+// Applies the body of PUT as a patch. An absent key keeps its value, and "" clears a URL or claim. A blank
+// required string is ignored. Lists are replaced.
 [[nodiscard]] Result<SsoProvider> patch_provider(SsoProvider provider, std::string_view body,
 						 const crypto::SealingKey &sealing);
 
@@ -63,7 +63,7 @@ struct SsoProvider {
 [[nodiscard]] std::string record_of(const SsoProvider &provider);
 [[nodiscard]] std::string view_of(const SsoProvider &provider); // never the secret
 
-// By display order, name in any case, id.
+// Sorted by display order, then by name without regard to case, then by id.
 [[nodiscard]] Result<std::vector<SsoProvider>> sso_providers(const state::Store &store);
 // Fails with not_found "sso provider not found".
 [[nodiscard]] Result<SsoProvider> find_sso_provider(const state::Store &store, std::string_view id);

@@ -1,4 +1,4 @@
-// SSO providers in the Store and in answers.
+// Encodes SSO providers for the store and for responses, and reads them from the store.
 #include "api/handling/handling.h"
 #include "api/integrations/sso_fields.h"
 #include "base/text.h"

@@ -1,4 +1,4 @@
-// SSO providers that are created, listed and kept, spec/http-api §5.14.
+// Tests how SSO providers are created, listed and stored.
 #include "api/integrations/sso_fixture.h"
 
 #include "api/integrations/sso_provider.h"
@@ -20,7 +20,7 @@ TEST_CASE("a new provider has the documented defaults and never shows its secret
 	CHECK(created.at("id").as_string().size() == 36);
 }
 
-TEST_CASE("what a client sets comes back unchanged")
+TEST_CASE("the fields that a client sets are returned unchanged")
 {
 	Sso bench;
 	const json::object created = bench.create(full_provider);
@@ -31,7 +31,7 @@ TEST_CASE("what a client sets comes back unchanged")
 	CHECK(bench.get(Sso::path(created)).tree() == created);
 }
 
-TEST_CASE("blank optional texts of a new provider are none, and null is absent")
+TEST_CASE("blank optional strings of a new provider are unset, and null means absent")
 {
 	Sso bench;
 	const json::object created = bench.create({{"issuer_url", " "},
@@ -48,7 +48,7 @@ TEST_CASE("blank optional texts of a new provider are none, and null is absent")
 	CHECK(created.at("scopes") == json::array{"openid"});
 }
 
-TEST_CASE("the client secret lies sealed in the store")
+TEST_CASE("the client secret is sealed in the store")
 {
 	Sso bench;
 	const json::object created = bench.create();
@@ -62,7 +62,7 @@ TEST_CASE("the client secret lies sealed in the store")
 	      "another");
 }
 
-TEST_CASE("what is wrong with a new provider is said in the documented words and order")
+TEST_CASE("an invalid new provider gets the documented errors in the documented order")
 {
 	Sso bench;
 	check_refusals(
@@ -113,9 +113,7 @@ TEST_CASE("every URL of a provider is absolute and safe to call")
 	}
 }
 
-TEST_CASE("providers are ordered by number, then by name in any case; the login page is offered none that "
-	  "cannot log "
-	  "in")
+TEST_CASE("providers are sorted by number, then by name in any case; the login page gets only usable ones")
 {
 	Sso bench;
 	bench.create({{"name", "b"}});

@@ -1,4 +1,4 @@
-// SSO providers that are found, changed and deleted, spec/http-api §5.14.
+// Tests how SSO providers are found, changed and deleted.
 #include "api/integrations/sso_fixture.h"
 
 #include <thread>
@@ -39,7 +39,7 @@ TEST_CASE("an update with blank texts clears URLs and claims and keeps what is r
 	CHECK(bench.patch(expected, {{"scopes", json::array{" a ", "", "b"}}}).tree() == expected);
 }
 
-TEST_CASE("an update judges the values that would stand afterwards and then changes nothing")
+TEST_CASE("an update validates the resulting values, and changes nothing if they are invalid")
 {
 	Sso bench;
 	const json::object before = bench.create();
@@ -54,7 +54,7 @@ TEST_CASE("an update judges the values that would stand afterwards and then chan
 	CHECK(bench.get(Sso::path(before)).tree() == before);
 }
 
-TEST_CASE("a provider that does not exist is told before the body is looked at")
+TEST_CASE("a missing provider is reported before the body is validated")
 {
 	Sso bench;
 	const std::string unknown = text(all_providers, "/", nobody),

@@ -20,7 +20,7 @@ struct QueryChoice {
 	std::vector<std::string_view> values;
 };
 
-// In any case; blank values are ignored.
+// Values are case-insensitive, and blank values are ignored.
 const std::vector<QueryChoice> &choices()
 {
 	static const std::vector<QueryChoice> all{{"indicator_type", {"hostname", "ip"}},

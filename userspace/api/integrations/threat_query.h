@@ -37,7 +37,7 @@ struct ThreatQuery {
 
 // Returns the query without a filter, which has the stored threshold and silences.
 [[nodiscard]] Result<ThreatQuery> stored_threat_query(const state::Store &store);
-// Fails with invalid_argument for a value that is none of its parameter.
+// Fails with invalid_argument for an invalid parameter value.
 [[nodiscard]] Result<ThreatQuery> threat_query(const state::Store &store, const Call &call);
 
 } // namespace neuwerk::api

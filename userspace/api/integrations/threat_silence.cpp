@@ -1,4 +1,4 @@
-// Silences: reading one, keeping them in a list.
+// Parses a silence, and edits the list of silences.
 #include "api/integrations/threat_silence.h"
 
 #include "api/handling/handling.h"

@@ -1,4 +1,4 @@
-// Threat silences: what an operator does not want to hear of again, spec/http-api §5.10.
+// Parses and stores silences, with which an operator suppresses threat findings.
 #pragma once
 
 #include "base/result.h"
@@ -10,7 +10,7 @@
 
 namespace neuwerk::api {
 
-// The whole list is one record, written anew with each change.
+// The whole list is one record, which each change rewrites.
 inline constexpr std::size_t silences_limit_bytes = std::size_t{1} << 20;
 
 struct Silence {
@@ -26,7 +26,7 @@ struct Silence {
 // Reads and normalises the body of POST /threats/silences; id, time and author are left empty.
 [[nodiscard]] Result<Silence> read_silence(std::string_view body);
 
-// An entry of the list, as it is answered and stored.
+// Returns a list entry, for both responses and the record.
 [[nodiscard]] std::string json_of(const Silence &silence);
 
 // `list`: {"items":[…]}, the record and the answer of GET alike; nullopt: none yet. `entry`: json_of().

@@ -1,4 +1,4 @@
-// Threat findings, silences and feeds over their routes, spec/http-api §5.10.
+// Tests the routes for threat findings, silences and feeds.
 #include "api/handling/records.h"
 
 #include "api/handling/settings_records.h"
@@ -26,7 +26,7 @@ struct Threats : RouteFixture {
 
 } // namespace
 
-TEST_CASE("a silence is answered, listed in order and lifted")
+TEST_CASE("a silence is returned, listed in order and deleted")
 {
 	Threats bench;
 	CHECK(bench.get(silences).body == R"({"items":[]})");
@@ -78,7 +78,7 @@ TEST_CASE("the same silence may be made twice")
 	CHECK(bench.get(silences).tree().at("items").as_array().size() == 2);
 }
 
-TEST_CASE("what is wrong with a silence is said in the documented words")
+TEST_CASE("an invalid silence gets the documented error")
 {
 	Threats bench;
 	check_refusals(
@@ -106,7 +106,7 @@ TEST_CASE("what is wrong with a silence is said in the documented words")
 	CHECK(bench.get(silences).body == no_silences);
 }
 
-TEST_CASE("a list of silences that is full says how to go on")
+TEST_CASE("the error for a full list of silences says what to do")
 {
 	Threats bench;
 	const std::string reason(silences_limit_bytes / 2, 'r');
@@ -140,9 +140,9 @@ TEST_CASE("16 clients that silence 5 indicators each leave 80")
 	CHECK(bench.get(silences).tree().at("items").as_array().size() == 80);
 }
 
-TEST_CASE("two lists of silences that do not know of each other lose nothing")
+TEST_CASE("two independent writers of the silence list lose no update")
 {
-	Threats bench; // two nodes of a cluster: no lock of one process helps
+	Threats bench; // like two nodes of a cluster, which share no lock
 	Document one(bench.store(), "x"), other(bench.store(), "x");
 	state::Session session(bench.store(), "test");
 	std::vector<int> failures(8, 0);
@@ -167,7 +167,7 @@ TEST_CASE("a writer that always loses gives up with a conflict")
 	int attempts = 0;
 	state::Session session(bench.store(), "test");
 	const auto result = rewrite(session, "x", [&](const auto &) -> Result<std::string> {
-		bench.put_record("x", text(++attempts)); // somebody else is faster
+		bench.put_record("x", text(++attempts)); // another writer commits first
 		return "mine";
 	});
 	REQUIRE(!result);
@@ -226,7 +226,7 @@ TEST_CASE("a query of findings may repeat keys and leave them blank")
 		      .status == 200);
 }
 
-TEST_CASE("a query of findings that makes no sense names the parameter and the value")
+TEST_CASE("the error for an invalid query of findings names the parameter and the value")
 {
 	Threats bench;
 	for (const std::string_view parameter :
@@ -239,7 +239,7 @@ TEST_CASE("a query of findings that makes no sense names the parameter and the v
 	CHECK(bench.get(text(findings, "?severity=low&severity=x")).status == 400);
 }
 
-TEST_CASE("a baseline feed that nobody has added is disabled")
+TEST_CASE("a baseline feed that was not added is disabled")
 {
 	Threats bench;
 	const auto feed = [](std::string_view name) {

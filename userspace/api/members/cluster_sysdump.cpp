@@ -1,4 +1,4 @@
-// Gathers the archives of all members into one, and says who failed.
+// Combines the archives of all members, and lists the members that failed.
 #include "api/members/cluster_sysdump.h"
 
 #include "api/members/cluster_view.h"
@@ -20,7 +20,7 @@ namespace json = boost::json;
 
 namespace {
 
-// What one node has to give.
+// The result from one node.
 struct NodeDump {
 	const ClusterNode *node;
 	std::string archive; // a tar.gz

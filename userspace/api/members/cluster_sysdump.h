@@ -1,4 +1,4 @@
-// The archive of every node for support, spec/http-api §8.
+// Collects the support archives of all members.
 #pragma once
 
 #include "api/handling/services.h"
@@ -9,14 +9,14 @@
 
 namespace neuwerk::api {
 
-// Without it a node gives its archive to nobody: "1".
+// A node serves its archive only if this header is "1".
 inline constexpr std::string_view sysdump_header = "x-neuwerk-cluster-sysdump-fanout";
 
-// What a member says of its cluster, under the names of §8: summary/cluster.json in its own archive,
-// cluster/membership.json in the one of all. `now_ms`: Unix time.
+// Returns a member's view of its cluster. It is summary/cluster.json in the member's archive, and
+// cluster/membership.json in the combined one. `now_ms`: Unix time.
 [[nodiscard]] std::string cluster_summary(const ClusterState &state, std::int64_t now_ms);
 
-// On the leader: its own archive and those that the others answer, in one. Blocks.
+// Runs on the leader, and combines its archive with those of the other members. It blocks.
 [[nodiscard]] Response cluster_sysdump(Services &services, const Call &call,
 				       const std::function<Result<std::string>()> &own_archive);
 

@@ -1,4 +1,4 @@
-// Members, numbers and everything else of a cluster, as JSON.
+// Renders the members, statistics and details of a cluster as JSON.
 #include "api/members/cluster_view.h"
 
 #include "api/handling/handling.h"
@@ -41,7 +41,7 @@ bool is_leader(const ClusterNode &node)
 // How far a node is behind the leader, in entries; nullopt where only the leader knows.
 struct Progress {
 	std::optional<std::uint64_t> matched, lag;
-	bool connected; // what a lost node had says nothing about what it has
+	bool connected; // The progress of a disconnected node may be outdated.
 	[[nodiscard]] bool is_caught_up() const
 	{
 		return connected && lag == 0U;
@@ -66,8 +66,8 @@ void add_progress(json::object &to, const Progress &progress)
 	to["caught_up"] = progress.is_caught_up();
 }
 
-// Whether it is a voter that has what was acknowledged, but for a little. Of the others only the leader knows
-// it: elsewhere who is connected counts.
+// Returns whether the node is a connected voter within the lag limit. Only the leader knows the lag of other
+// nodes, so a follower counts every connected voter.
 bool is_replica(const ClusterNode &node, const ClusterState &state)
 {
 	const auto matched = progress_of(node, state).matched;
@@ -75,7 +75,7 @@ bool is_replica(const ClusterNode &node, const ClusterState &state)
 	       (!matched || *matched + state.lag_limit_entries >= state.commit_index);
 }
 
-// Where no loss is survived two replicas still have every record.
+// With a failure tolerance of 0, two replicas still have every record.
 json::value availability_of(const ClusterState &state)
 {
 	if (state.losses_survived != 0)
@@ -120,7 +120,7 @@ std::string decimal_node_id(std::string_view node_id)
 	const auto uuid = parse_uuid(node_id);
 	if (!uuid)
 		return std::string(node_id);
-	std::string digits = "0"; // the least one first, as numbers
+	std::string digits = "0"; // digit values, not characters; the least significant first
 	digits.front() = 0;
 	for (const char hex : *uuid) {
 		if (hex == '-')

@@ -1,5 +1,4 @@
-// The cluster as the API shows it: members (spec/http-api §5.13), stats.cluster (§5.7), cluster info
-// (spec/cluster §3.8).
+// Renders the cluster state for the API: the member list, stats.cluster and cluster info.
 #pragma once
 
 #include "api/http/cluster.h"
@@ -13,8 +12,8 @@
 
 namespace neuwerk::api {
 
-// A node id as cluster endpoints write it: the decimal number of the UUID's 128 bits (spec/http-api §4.2).
-// What is no UUID stays as it is.
+// Returns the UUID's 128 bits as a decimal number, the form that the cluster routes use. Other text is
+// returned unchanged.
 [[nodiscard]] std::string decimal_node_id(std::string_view node_id);
 
 [[nodiscard]] boost::json::array members_of(const ClusterState &state);

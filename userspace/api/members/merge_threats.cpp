@@ -1,4 +1,4 @@
-// Merging threat findings: their key and how each field adds up stand in spec/http-api §5.10.
+// Merges the threat findings that have the same indicator, layer, source and group.
 #include "api/members/merges.h"
 
 #include "api/handling/handling.h"
@@ -20,7 +20,7 @@ namespace {
 
 constexpr std::array<std::string_view, 4> severities{"low", "medium", "high", "critical"};
 
-constexpr std::size_t source_sample_count = 8; // from which no further node adds its samples
+constexpr std::size_t source_sample_count = 8; // with this many, further nodes add no samples
 
 std::string_view view(const json::value &text)
 {
@@ -79,7 +79,7 @@ public:
 	Result<> add(const json::array &items) override
 	{
 		try {
-			auto merged = findings_; // an item that is none leaves everything as it was
+			auto merged = findings_; // a copy, so that an invalid item changes nothing
 			for (const json::value &item : items) {
 				const json::object &finding = item.as_object();
 				const auto [place, is_new] = merged.try_emplace(key_of(finding), finding);
@@ -113,7 +113,7 @@ public:
 	}
 
 private:
-	// Throws where merge() or items() would: whatever is kept has what they read.
+	// Throws if merge() or items() would, so that every kept finding has the fields that they read.
 	static void check(const json::object &finding)
 	{
 		json::object twice = finding;

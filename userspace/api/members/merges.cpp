@@ -1,4 +1,4 @@
-// Merging audit findings and telemetry; what they are is observe's.
+// Merges audit findings and telemetry. telemetry/findings/ defines their types.
 #include "api/members/merges.h"
 
 #include "base/text.h"
@@ -54,7 +54,7 @@ public:
 
 private:
 	const std::uint32_t limit_count_;
-	std::map<std::string, observe::Finding> findings_; // by dedup key: equal ones stand in its order
+	std::map<std::string, observe::Finding> findings_; // by dedup key, which also breaks ties
 };
 
 class Telemetry final : public Merge {

@@ -1,4 +1,4 @@
-// The thread that draws, and the streams that show what it drew last.
+// Renders snapshots on one thread, and gives each stream the newest one.
 #include "api/members/picture_feed.h"
 
 #include "base/text.h"
@@ -37,7 +37,7 @@ public:
 
 private:
 	std::mutex mutex_;
-	std::string event_; // that nobody has taken yet
+	std::string event_; // not taken yet
 	std::function<void()> wake_;
 };
 

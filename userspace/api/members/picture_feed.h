@@ -1,4 +1,4 @@
-// One picture, drawn again and again, as server-sent events: whoever watches gets the newest, none is kept.
+// Sends periodic status snapshots as server-sent events. A subscriber gets only the newest one.
 #pragma once
 
 #include "api/http/http.h"
@@ -19,15 +19,16 @@ inline constexpr std::chrono::milliseconds picture_interval{1000};
 
 class PictureStream;
 
-// Safe from every thread. As many streams as the server allows.
+// Safe from every thread. The server limits the number of streams.
 class PictureFeed {
 public:
-	// `draw`: a picture on one line; called on the feed's thread, while somebody watches. May block.
+	// `draw` returns a snapshot as one line. It runs on the feed's thread while there are subscribers,
+	// and may block.
 	explicit PictureFeed(std::function<std::string()> draw,
 			     std::chrono::milliseconds interval = picture_interval);
-	~PictureFeed(); // waits for the picture under way
+	~PictureFeed(); // waits for the snapshot in progress
 
-	// The first picture comes at once.
+	// The first snapshot is sent at once.
 	[[nodiscard]] std::shared_ptr<StreamSource> watch();
 
 private:

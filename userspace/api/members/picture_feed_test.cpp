@@ -1,4 +1,4 @@
-// Whoever watches sees the newest picture, at once and again.
+// Tests that a subscriber receives the newest snapshot, at once and then periodically.
 #include "api/members/picture_feed.h"
 
 #include <doctest/doctest.h>
@@ -40,7 +40,7 @@ struct Bench {
 
 } // namespace
 
-TEST_CASE_FIXTURE(Bench, "a watcher is shown a picture at once, then newer ones, never one twice")
+TEST_CASE_FIXTURE(Bench, "a subscriber gets a snapshot at once, then newer ones, never one twice")
 {
 	const auto stream = feed.watch();
 	const std::string first = next(*stream);
@@ -50,7 +50,7 @@ TEST_CASE_FIXTURE(Bench, "a watcher is shown a picture at once, then newer ones,
 	CHECK_FALSE(stream->ended());
 }
 
-TEST_CASE_FIXTURE(Bench, "who comes late or takes seldom gets the newest picture alone")
+TEST_CASE_FIXTURE(Bench, "a late or slow subscriber gets only the newest snapshot")
 {
 	const auto slow = feed.watch();
 	await(5);
@@ -59,7 +59,7 @@ TEST_CASE_FIXTURE(Bench, "who comes late or takes seldom gets the newest picture
 	CHECK(seen != "data: picture 1\n\n");
 }
 
-TEST_CASE_FIXTURE(Bench, "the server of a stream is woken for its pictures")
+TEST_CASE_FIXTURE(Bench, "a new snapshot wakes the server of a stream")
 {
 	std::atomic<int> wake_count = 0;
 	const auto stream = feed.watch();

@@ -1,4 +1,4 @@
-// Merging event streams, and the thread that keeps the members' streams coming.
+// Merges event streams, and runs the thread that subscribes to the members.
 #include "api/members/stream_merger.h"
 
 #include <boost/json.hpp>
@@ -33,7 +33,7 @@ public:
 
 	std::string take() override
 	{
-		std::vector<Member> broken; // let go of without the lock
+		std::vector<Member> broken; // destroyed outside the lock
 		const std::lock_guard lock(mutex_);
 		std::string out = std::exchange(notices_, "");
 		out += own_->take();
@@ -86,7 +86,7 @@ public:
 			members_.push_back({node_id, std::move(stream), {}, false});
 			wake = wake_;
 		}
-		if (wake) // it may have had something before it was asked to wake
+		if (wake) // the stream may have had data before on_ready() was called
 			wake();
 	}
 	void lack(const std::string &node_id, std::string_view reason)
@@ -174,7 +174,7 @@ void StreamMerger::run(const std::stop_token &stop)
 	}
 }
 
-// A node that nobody reaches is tried once per round, not once per stream.
+// An unreachable node is tried once per round, not once per stream.
 void StreamMerger::subscribe(const std::vector<std::shared_ptr<MergedStream>> &streams,
 			     const std::stop_token &stop) const
 {

@@ -1,11 +1,7 @@
-// One event stream out of those of all members, spec/http-api §7: whole events, in the order they come in.
+// Merges the event streams of all members into one. Events stay whole, in their order of arrival.
 //
-//   this node's stream ──┐
-//   a member's stream ───┼─► one stream ─► the client
-//   `gap`: one is missing┘
-//        ▲ one thread subscribes to whoever is missing, and again when a stream has broken off
-//
-// A member that dies takes its own flows away and nobody else's.
+// One thread subscribes to each missing member, and resubscribes when a stream breaks. A `gap` event reports
+// the missing member to the client. The failure of a member does not affect the events of the others.
 #pragma once
 
 #include "api/http/http.h"
@@ -24,21 +20,21 @@
 namespace neuwerk::api {
 
 inline constexpr std::chrono::milliseconds subscribe_interval{1000};
-// Of one member; more without an end is no event: its stream counts as broken off.
+// A member's stream counts as broken if an incomplete event exceeds this size.
 inline constexpr std::size_t unfinished_event_bytes = std::size_t{64} << 10;
 
 class MergedStream;
 
-// Safe from every thread. As many streams as the server allows.
+// Safe from every thread. The server limits the number of streams.
 class StreamMerger {
 public:
-	// unavailable: nobody reaches that node now. Other errors are this caller's own. May block.
+	// May block. Fails with unavailable if the node is unreachable. Other errors affect only this caller.
 	using Subscribe = std::function<Result<std::shared_ptr<StreamSource>>(const std::string &node_id)>;
 
-	// `members`: ids of the nodes that are wanted besides this one, now. May block.
+	// `members` returns the current ids of the other nodes to subscribe to. It may block.
 	explicit StreamMerger(std::function<std::vector<std::string>()> members,
 			      std::chrono::milliseconds interval = subscribe_interval);
-	~StreamMerger(); // waits for a subscription under way
+	~StreamMerger(); // waits for a subscription in progress
 
 	// Ends with `own`. Event `gap`, {"node_id","reason"}: from now on that node's events are missing.
 	[[nodiscard]] std::shared_ptr<StreamSource> merge(std::shared_ptr<StreamSource> own,

@@ -1,4 +1,4 @@
-// Streams of several nodes as one: no event is cut, a gap is told, and a node that comes back is heard again.
+// Tests that a merged stream keeps events whole, reports gaps and resubscribes to a member that returns.
 #include "api/members/stream_merger.h"
 
 #include "api/http/server_fixture.h"
@@ -10,7 +10,7 @@ namespace {
 
 using Feed = FedStream::Feed;
 
-// This node and member "b". The rounds of the merger follow each other at once.
+// Sets up this node and member "b". The merger runs its rounds without a pause.
 struct Bench {
 	std::shared_ptr<Feed> own = std::make_shared<Feed>();
 	std::mutex mutex;
@@ -55,7 +55,7 @@ struct Bench {
 		REQUIRE(changed.wait_for(lock, std::chrono::seconds(20),
 					 [&] { return attempt_count >= count; }));
 	}
-	// Takes until the text is there: as the server does, on each wake.
+	// Calls take() on each wake-up, as the server does, until the text has arrived.
 	std::string take_until(StreamSource &stream, std::string_view what)
 	{
 		std::string all;
@@ -78,7 +78,7 @@ struct Bench {
 
 } // namespace
 
-TEST_CASE("events of a member stand between this node's, never inside one")
+TEST_CASE("a member's events appear between this node's, never inside one")
 {
 	Bench bench;
 	const auto stream = bench.open();
@@ -90,7 +90,7 @@ TEST_CASE("events of a member stand between this node's, never inside one")
 	CHECK(bench.take_until(*stream, "b\n\n") == "event: flow\ndata: b\n\n");
 }
 
-TEST_CASE("a member whose stream breaks off is a gap, and is heard again when it is back")
+TEST_CASE("a broken member stream causes a gap, and resumes when the member returns")
 {
 	Bench bench;
 	const auto stream = bench.open();
@@ -103,7 +103,7 @@ TEST_CASE("a member whose stream breaks off is a gap, and is heard again when it
 	CHECK_FALSE(stream->ended());
 }
 
-TEST_CASE("a member that nobody reaches is one gap, however often it is tried")
+TEST_CASE("an unreachable member causes one gap, however often it is tried")
 {
 	Bench bench;
 	bench.refusal = Error{ErrorKind::unavailable, "no route"};
@@ -120,7 +120,7 @@ TEST_CASE("a member that nobody reaches is one gap, however often it is tried")
 	CHECK(bench.take_until(*stream, "back\n\n") == "data: back\n\n");
 }
 
-TEST_CASE("what never ends is no event: that stream is let go of")
+TEST_CASE("a stream with an oversized incomplete event is dropped")
 {
 	Bench bench;
 	const auto stream = bench.open();
@@ -130,7 +130,7 @@ TEST_CASE("what never ends is no event: that stream is let go of")
 	b->await_release();
 }
 
-TEST_CASE("the merged stream ends with this node's, and lets the members' go")
+TEST_CASE("the merged stream ends with this node's stream, and releases those of the members")
 {
 	Bench bench;
 	auto stream = bench.open();

@@ -28,8 +28,8 @@ public:
 		});
 	}
 
-	// The kernel asks at once when an entry enters one of these states, and only then: every second
-	// otherwise.
+	// The kernel sends a request at once only when an entry enters one of these states. Otherwise it
+	// sends one every second.
 	void ask(std::uint32_t interface_index, Address address, bool by_broadcast) override
 	{
 		auto socket = netlink::Socket::open();
@@ -49,7 +49,7 @@ public:
 		entry.manage(now.exists ? NLM_F_REPLACE : NLM_F_CREATE | NLM_F_EXCL);
 	}
 
-	// The kernel asks for its own address, from that address: that is an announcement.
+	// An announcement is a request whose sender and target are both the local address.
 	void announce(std::uint32_t interface_index, Address own_address) override
 	{
 		if (auto socket = netlink::Socket::open()) {
@@ -64,7 +64,7 @@ public:
 
 ArpTable &kernel_arp_table()
 {
-	static KernelArpTable table; // holds nothing
+	static KernelArpTable table; // stateless
 	return table;
 }
 

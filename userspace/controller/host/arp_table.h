@@ -1,4 +1,4 @@
-// What the kernel has of one neighbour, and how to have it asked. IPv6 uses neighbour discovery.
+// Reads the kernel's neighbour entries, and triggers ARP requests. IPv6 uses neighbour discovery.
 #pragma once
 
 #include "base/clock.h"
@@ -11,11 +11,11 @@ namespace neuwerk::daemon {
 
 struct ArpEntry {
 	bool exists = false;
-	bool is_fixed = false;                    // set by hand, or on a link without ARP: nobody asks
-	bool has_mac = false;                     // and uses it
-	bool is_resolving = false;                // asked by broadcast, not answered yet
-	bool is_probed = false;                   // asked at its MAC, not answered yet
-	Duration confirmed_ago = Duration::max(); // since it was last known to be there
+	bool is_fixed = false;                    // static, or on a link without ARP: never probed
+	bool has_mac = false;                     // the kernel knows and uses its MAC
+	bool is_resolving = false;                // a broadcast request is pending
+	bool is_probed = false;                   // a unicast probe is pending
+	Duration confirmed_ago = Duration::max(); // since it was last known to be reachable
 };
 
 class ArpTable {
@@ -23,17 +23,17 @@ public:
 	virtual ~ArpTable() = default;
 	[[nodiscard]] virtual Result<ArpEntry> look(std::uint32_t interface_index, Address address) = 0;
 
-	// Now, whatever was asked before; the kernel keeps the neighbour resolved from then on. Without
-	// `by_broadcast` only who has the known MAC hears it, and that stays in use meanwhile. An entry that
-	// was set by hand stays as it is.
+	// Sends a request now, even if one is pending. The kernel keeps the neighbour resolved from then on.
+	// Without `by_broadcast`, the request goes to the known MAC, which stays in use meanwhile. A static
+	// entry is not changed.
 	virtual void ask(std::uint32_t interface_index, Address address, bool by_broadcast) = 0;
 
-	// Tells everybody on the link which MAC an address of this host has now (RFC 5227 §2.3): who
-	// remembers another one would go on sending there for up to a minute.
+	// Announces the current MAC of a local address on the link (RFC 5227 §2.3). Neighbours would
+	// otherwise use a stale MAC for up to a minute.
 	virtual void announce(std::uint32_t interface_index, Address own_address) = 0;
 };
 
-// Of this network namespace.
+// Returns the table of this network namespace.
 [[nodiscard]] ArpTable &kernel_arp_table();
 
 } // namespace neuwerk::daemon

@@ -1,4 +1,4 @@
-// For tests of this room: a routing table and neighbours in memory.
+// Provides an in-memory routing table and neighbours for tests.
 #pragma once
 
 #include "controller/host/routes.h"
@@ -9,19 +9,19 @@
 
 namespace neuwerk::daemon {
 
-// As two_ports() of fake_test_parts.h is connected: 10.0.0.0/24 by in0, the rest by out0 to 203.0.113.9.
+// Matches two_ports() of fake_test_parts.h: 10.0.0.0/24 is on in0, and the rest is via 203.0.113.9 on out0.
 class FakeRoutes final : public Routes {
 public:
 	static constexpr Address gateway_address = ipv4(0xcb007109);
 
 	std::optional<Route> to_inside = Route{"in0", 2, {}};
 	std::optional<Route> elsewhere = Route{"out0", 3, gateway_address};
-	std::map<std::uint32_t, Address> gateways; // ifindex → of a route to some network there
-	std::map<std::uint32_t, Address> defaults; // the same of default routes, in force or not
+	std::map<std::uint32_t, Address> gateways; // by ifindex, for non-default routes
+	std::map<std::uint32_t, Address> defaults; // the same for default routes, preferred or not
 	NeighbourState gateway = NeighbourState::usable;
 	std::optional<Route> elsewhere_ipv6;
 	NeighbourState ipv6_gateway = NeighbourState::usable;
-	std::set<Address> kept; // neighbours that the kernel was asked for
+	std::set<Address> kept; // the arguments of keep_resolved()
 
 	Result<std::optional<Route>> to(Address destination) override
 	{

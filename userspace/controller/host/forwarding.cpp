@@ -1,4 +1,4 @@
-// Routing rules over netlink.
+// Adds and removes the routing rules over netlink.
 #include "controller/host/forwarding.h"
 
 #include "base/netlink/tables.h"

@@ -1,22 +1,23 @@
-// Keeps the kernel from forwarding anything past XDP, whatever net.ipv4.ip_forward says.
+// Keeps the kernel from forwarding packets past XDP, regardless of net.ipv4.ip_forward. Each IP family gets
+// two routing rules, after those of the local table (0) and of VRFs (1000):
 //
-// Two routing rules for each version of IP, behind those of the local table (0) and of VRFs (1000):
-//   1001: not iif lo lookup local      what came in for this host still reaches it
-//   1002: not iif lo blackhole         the rest ends here; what the host sends itself comes from lo
-// They stand from the first start until `neuwerkd uninstall`: while neuwerkd is stopped, while its
-// configuration is wrong, and when somebody switches forwarding on. neuwerk-closed.service sets them at boot,
-// before the network is up.
+//   1001: not iif lo lookup local    packets for this host still reach it
+//   1002: not iif lo blackhole       drops the rest; the host's own packets come from lo
+//
+// The rules exist from the first start until `neuwerkd uninstall`. They also apply while neuwerkd is stopped
+// or misconfigured, and if forwarding is switched on. neuwerk-closed.service adds them at boot, before the
+// network is up.
 #pragma once
 
 #include "base/result.h"
 
 namespace neuwerk::daemon {
 
-// There already: fine. Fails with forbidden without CAP_NET_ADMIN; a kernel without policy routing has
-// ip_forward alone.
+// Succeeds if the rules exist. Fails with forbidden without CAP_NET_ADMIN. A kernel without policy routing
+// relies on ip_forward alone.
 [[nodiscard]] Result<> close_forwarding();
 
-// Whether there was a rule of ours.
+// Removes the rules, and returns whether there were any.
 [[nodiscard]] Result<bool> open_forwarding();
 
 } // namespace neuwerk::daemon

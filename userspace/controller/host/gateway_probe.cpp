@@ -1,4 +1,4 @@
-// Questions to gateways, and what their silence means.
+// Probes gateways, and derives their state from the replies.
 #include "controller/host/gateway_probe.h"
 
 #include <algorithm>

@@ -1,9 +1,8 @@
-// Notices within a second that a gateway has gone silent, or that it is back: the kernel alone takes up to a
-// minute, and says that it is there meanwhile.
+// Detects within a second that a gateway has failed or recovered. The kernel alone takes up to a minute, and
+// reports a failed gateway as reachable meanwhile.
 //
-// Stands in front of the kernel's routes. A gateway whose state is asked for here is itself asked by ARP, at
-// its MAC; when it is silent, then by broadcast, because another device may have its address now. Safe from
-// every thread.
+// It wraps the kernel's routes. Each gateway whose state is queried gets unicast ARP probes. A silent gateway
+// gets broadcast probes, because another device may have taken its address. Safe from every thread.
 #pragma once
 
 #include "controller/host/arp_table.h"
@@ -19,7 +18,7 @@ class GatewayProbe final : public Routes {
 public:
 	static constexpr Duration period = std::chrono::milliseconds(300);   // while it answers
 	static constexpr Duration pause = std::chrono::milliseconds(150);    // while it does not
-	static constexpr Duration patience = std::chrono::milliseconds(400); // then it is silent
+	static constexpr Duration patience = std::chrono::milliseconds(400); // then it counts as failed
 	static constexpr std::size_t gateway_limit = 16;                     // the oldest is forgotten
 
 	GatewayProbe(Routes &routes, ArpTable &arp, std::function<Instant()> now)
@@ -43,8 +42,8 @@ private:
 	struct Gateway {
 		std::uint32_t interface_index = 0;
 		Address address;
-		Instant asked{}; // the first question that is not answered; zero: none
-		Instant next{};  // question
+		Instant asked{}; // the time of the first unanswered probe; zero: none
+		Instant next{};  // the time of the next probe
 	};
 	[[nodiscard]] Gateway &find(std::uint32_t interface_index, Address address);
 
@@ -56,7 +55,7 @@ private:
 	std::size_t oldest_ = 0;
 };
 
-// Over the tables of this network namespace.
+// Returns a GatewayProbe for this network namespace.
 [[nodiscard]] Routes &probed_routes();
 
 } // namespace neuwerk::daemon

@@ -1,5 +1,4 @@
-// How soon a gateway counts as silent, and what it is asked meanwhile, with an ARP table made of a few
-// values.
+// Tests with a fake ARP table how a gateway is probed, and how soon its failure is detected.
 #include "controller/host/gateway_probe.h"
 
 #include "controller/host/fake_routes.h"
@@ -17,7 +16,7 @@ namespace {
 constexpr std::uint32_t port = 3;
 constexpr Address gateway = FakeRoutes::gateway_address;
 
-// Who is there answers at once.
+// A reachable neighbour answers at once.
 struct FakeArpTable final : ArpTable {
 	explicit FakeArpTable(const ManualClock &clock) : clock_(clock) {}
 	Result<ArpEntry> look(std::uint32_t, Address) override
@@ -64,7 +63,7 @@ struct Fixture {
 	{
 		return probe.neighbour(port, gateway).value();
 	}
-	// Looked at every 50 ms; how long it took to say `wanted`.
+	// Polls every 50 ms, and returns the time until the state is `wanted`.
 	Duration until(NeighbourState wanted)
 	{
 		Duration took{};
@@ -83,9 +82,9 @@ struct Fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(Fixture, "a gateway that answers is asked a few times a second, at its MAC")
+TEST_CASE_FIXTURE(Fixture, "a reachable gateway is probed by unicast a few times a second")
 {
-	CHECK(state() == NeighbourState::resolving); // of the first look
+	CHECK(state() == NeighbourState::resolving); // at the first query
 	CHECK(state() == NeighbourState::usable);
 	arp.questions = arp.broadcasts = 0;
 	pass(10s);
@@ -105,8 +104,7 @@ TEST_CASE_FIXTURE(Fixture, "a gateway that goes silent is noticed within a secon
 	CHECK(until(NeighbourState::usable) <= GatewayProbe::pause + 50ms);
 }
 
-TEST_CASE_FIXTURE(Fixture,
-		  "a silent gateway is looked for by broadcast: another device may have its address now")
+TEST_CASE_FIXTURE(Fixture, "a silent gateway is probed by broadcast, because its MAC may have changed")
 {
 	pass(10s);
 	arp.is_there = false;
@@ -116,7 +114,7 @@ TEST_CASE_FIXTURE(Fixture,
 	CHECK(arp.broadcasts >= 4);
 }
 
-TEST_CASE_FIXTURE(Fixture, "an entry that was set by hand is used and never asked for")
+TEST_CASE_FIXTURE(Fixture, "a static entry is used and never probed")
 {
 	arp.entry = {.exists = true, .is_fixed = true, .has_mac = true};
 	arp.is_there = false;
@@ -125,7 +123,7 @@ TEST_CASE_FIXTURE(Fixture, "an entry that was set by hand is used and never aske
 	CHECK(arp.questions == 0);
 }
 
-TEST_CASE_FIXTURE(Fixture, "nobody looked for a while: an old answer to an old question is no silence")
+TEST_CASE_FIXTURE(Fixture, "after a pause in polling, an old reply does not count as a failure")
 {
 	pass(1s);
 	clock.advance(1h);

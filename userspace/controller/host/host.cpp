@@ -1,4 +1,4 @@
-// What neuwerkd does to its host beside the corridor.
+// Takes the instance lock, and changes and restores the host's kernel and NIC settings.
 #include "controller/host/host.h"
 
 #include "base/files.h"
@@ -39,7 +39,7 @@ Result<Fd> lock_instance(const std::string &path)
 		return fail(ErrorKind::conflict, text("another neuwerkd is already running: ", path,
 						      " is held by pid ", holder ? *holder : "unknown"));
 	}
-	// For whoever comes second. A full disk keeps nobody from starting.
+	// A second instance reports this pid. A full disk must not prevent the start.
 	const std::string pid = std::to_string(getpid());
 	if (ftruncate(file.get(), 0) == 0)
 		(void)!pwrite(file.get(), pid.data(), pid.size(), 0);
@@ -70,7 +70,7 @@ Result<> change_settings(HostBefore &before)
 		log::info("set net.ipv4.ip_forward to 0: packets are forwarded by XDP, never by the kernel");
 	const std::string range =
 		text(int{NW_HOST_PORT_FIRST}, ' ', NW_HOST_PORT_FIRST + NW_HOST_PORT_COUNT - 1);
-	// Who starts us without privilege is told later.
+	// A later step reports missing privileges.
 	if (const auto changed = before.change(own_ports, range);
 	    !changed && changed.error().kind != ErrorKind::forbidden)
 		log::warning(text("source ports of this host may collide with SNAT ports: "

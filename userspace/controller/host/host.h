@@ -1,4 +1,4 @@
-// What neuwerkd does to its host beside the corridor: lock, directories, settings, the SNAT address.
+// Prepares the host for neuwerkd: the instance lock, directories, kernel settings and SNAT addresses.
 #pragma once
 
 #include "base/fd.h"
@@ -21,12 +21,12 @@ namespace neuwerk::daemon {
 // Uses the current address of the management interface. Fails with unavailable while it has none.
 [[nodiscard]] Result<Listeners> find_listeners(const Config &config);
 
-// In this network namespace: ip_forward 0, because a detached program must not leave a router behind that
-// translates nothing, and for the host's own connections a range of ports that SNAT never uses.
+// Sets ip_forward to 0 in this network namespace, so that the host does not route without NAT when the
+// program is detached. It also gives the host's own connections a port range that SNAT never uses.
 [[nodiscard]] Result<> change_settings(HostBefore &before);
-// Of a data port, at every start and whenever the port was made anew: the kernel answers ARP on it only for
-// the addresses that stand on it, so that nobody outside learns of an inside one, and tells neighbours of a
-// new MAC. A port that does not exist has none.
+// Configures a data port. Call it at every start, and when the port was recreated. The kernel then answers
+// ARP only for the port's own addresses, which hides inside addresses from the outside. It also announces a
+// new MAC to neighbours. A missing port is skipped.
 [[nodiscard]] Result<> change_port_settings(HostBefore &before, const std::string &interface);
 // The offloads, queues and MTU that the dataplane changes. A driver that refuses an old value gets a warning.
 void remember_nic_setting(HostBefore &before, const dataplane::NicSetting &old);
@@ -38,7 +38,7 @@ void restore_nic_settings(const HostBefore &before);
 // walks the IPv6 routing table. has_advertised_default_route() costs one lookup.
 [[nodiscard]] Result<> remove_advertised_routes(const PortFacts &port);
 [[nodiscard]] bool has_advertised_default_route(const PortFacts &port);
-// The range that the host had: "32768 60999".
+// Returns the host's original ephemeral port range, such as "32768 60999".
 [[nodiscard]] std::string own_ports_of(const HostBefore &before);
 
 [[nodiscard]] Result<Facts> facts_of(const DataplaneConfig &config);

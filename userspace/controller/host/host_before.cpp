@@ -1,4 +1,4 @@
-// The memory of a host's own settings.
+// Saves and restores the host's original settings.
 #include "controller/host/host_before.h"
 
 #include "base/fd.h"
@@ -17,7 +17,7 @@ namespace neuwerk::daemon {
 
 namespace {
 
-// As the kernel takes it: no newline, one space where it prints a tab.
+// Normalises a sysctl value: it drops the trailing newline and replaces tabs with spaces.
 std::string value_of(std::string content)
 {
 	std::ranges::replace(content, '\t', ' ');

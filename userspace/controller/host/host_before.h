@@ -1,8 +1,8 @@
-// What this host was like before neuwerkd changed it, so that `neuwerkd uninstall` can put it back:
-// <state>/host-before, a line "KEY VALUE" each.
+// Records the host's original settings, so that `neuwerkd uninstall` can restore them. <state>/host-before
+// has one line "KEY VALUE" for each.
 //
-// The first value counts, over restarts, upgrades and starts that were killed: it is on disk before the
-// change.
+// The first recorded value is kept across restarts, upgrades and crashes. It is on disk before the setting
+// changes.
 #pragma once
 
 #include "base/files.h"
@@ -13,26 +13,25 @@
 
 namespace neuwerk::daemon {
 
-// Temporary file, fsync, rename, fsync of the directory: after an error `path` is what it was.
+// Writes atomically: temporary file, fsync, rename, directory fsync. After an error `path` is unchanged.
 [[nodiscard]] Result<> write_note(Files &files, const std::string &path, const std::string &content);
 
-// Writes to a file of /proc/sys or /sys, which knows neither truncation nor fsync.
+// Writes to a file in /proc/sys or /sys, which supports neither truncation nor fsync.
 using WriteSetting = std::function<Result<>(const std::string &path, const std::string &content)>;
 [[nodiscard]] Result<> write_setting(const std::string &path, const std::string &content);
 
 class HostBefore {
 public:
-	// `is_late`: an earlier version, which wrote nothing down, has changed this host already. What is as
-	// we want it may then be its work, and is not remembered as the host's own.
+	// `is_late`: an earlier version has changed this host without recording it. A setting that already
+	// has the wanted value may then be its work, and is not recorded as the original.
 	HostBefore(Files &files, const std::string &state_directory, bool is_late,
 		   WriteSetting write = write_setting);
 
-	// Gives a setting this content, after remembering what it had; whether it had another one. Fails when
-	// it cannot be read or written. A full disk is a warning: a host that cannot remember is protected
-	// too.
+	// Records the old value, writes `content`, and returns whether they differ. Fails if the setting
+	// cannot be read or written. A full disk causes only a warning, so that the host is still protected.
 	[[nodiscard]] Result<bool> change(const std::string &path, const std::string &content);
 
-	// Remembers a fact that is no setting; later calls for the same key change nothing.
+	// Records a value that is not a kernel setting. Later calls for the same key change nothing.
 	void remember(const std::string &key, const std::string &value);
 	[[nodiscard]] std::string recall(const std::string &key) const; // empty: nothing
 	[[nodiscard]] Result<> forget(const std::string &key);
@@ -42,8 +41,8 @@ public:
 		return values_;
 	}
 
-	// Puts every file back that still exists and forgets everything. Whether there was anything; fails
-	// with the first file that cannot be written, and remembers all then.
+	// Restores every file that still exists, clears the record, and returns whether it had entries. Fails
+	// at the first file that cannot be written, and then keeps all entries.
 	[[nodiscard]] Result<bool> restore();
 	// Puts one setting back and forgets it. Returns whether it was remembered.
 	[[nodiscard]] Result<bool> restore(const std::string &path);

@@ -1,4 +1,4 @@
-// What uninstall puts back.
+// Tests which host settings an uninstall restores.
 #include "controller/host/host_before.h"
 
 #include "controller/policy/fake_test_parts.h"
@@ -14,7 +14,7 @@ namespace {
 const std::string forward = "/proc/sys/net/ipv4/ip_forward";
 const std::string range = "/proc/sys/net/ipv4/ip_local_port_range";
 
-// A router as it comes, with a directory for us.
+// A host with a router's settings and a state directory.
 struct Host {
 	FakeFiles files;
 	Host()
@@ -34,7 +34,7 @@ struct Host {
 
 } // namespace
 
-TEST_CASE("the first value counts, over starts and over whoever changed it meanwhile")
+TEST_CASE("the first recorded value is kept across restarts and external changes")
 {
 	Host host;
 	REQUIRE(host.before().change(forward, "0"));
@@ -49,7 +49,7 @@ TEST_CASE("the first value counts, over starts and over whoever changed it meanw
 	CHECK_FALSE(host.before().restore().value());
 }
 
-TEST_CASE("a host that never forwarded does not begin to, though somebody tried while we ran")
+TEST_CASE("uninstall leaves forwarding off if it was off originally, even if it was enabled meanwhile")
 {
 	Host host;
 	host.files.content[forward] = "0\n";
@@ -60,7 +60,7 @@ TEST_CASE("a host that never forwarded does not begin to, though somebody tried 
 	CHECK(host.files.content[forward] == "0\n");
 }
 
-TEST_CASE("what an earlier version may have changed is not taken for the host's own")
+TEST_CASE("a value that an earlier version may have set is not recorded as the original")
 {
 	Host host;
 	host.files.content[forward] = "0\n";
@@ -71,7 +71,7 @@ TEST_CASE("what an earlier version may have changed is not taken for the host's 
 	CHECK(host.files.content[forward] == "1\n");
 }
 
-TEST_CASE("a start that was killed after it wrote the note and before the change loses nothing")
+TEST_CASE("a crash between recording and changing a setting loses nothing")
 {
 	Host host;
 	HostBefore killed(host.files, "/state", false, [](const std::string &, const std::string &) {
@@ -83,7 +83,7 @@ TEST_CASE("a start that was killed after it wrote the note and before the change
 	CHECK(host.files.content[forward] == "1\n");
 }
 
-TEST_CASE("a full disk keeps nobody from closing the way")
+TEST_CASE("a full disk does not prevent disabling forwarding")
 {
 	Host host;
 	host.files.disk_is_full = true;
@@ -91,7 +91,7 @@ TEST_CASE("a full disk keeps nobody from closing the way")
 	CHECK(host.files.content[forward] == "0\n");
 }
 
-TEST_CASE("a port answers ARP for its own addresses only, also when it is made anew, and gives that back")
+TEST_CASE("a port answers ARP only for its own addresses, also when recreated, until it is restored")
 {
 	Host host;
 	const std::string folder = "/proc/sys/net/ipv4/conf/", ignore = "/arp_ignore";
@@ -119,7 +119,7 @@ TEST_CASE("a port answers ARP for its own addresses only, also when it is made a
 	CHECK_FALSE(host.files.content.contains(folder + "eth0" + ignore));
 }
 
-TEST_CASE("one setting is put back once, and the others stay remembered")
+TEST_CASE("one setting is restored once, and the others stay recorded")
 {
 	Host host;
 	REQUIRE(host.before().change(forward, "0"));

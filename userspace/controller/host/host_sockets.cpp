@@ -1,4 +1,4 @@
-// /proc/net and getifaddrs(3), read into plain values.
+// Parses /proc/net and the result of getifaddrs(3).
 #include "controller/host/host_sockets.h"
 
 #include "base/text.h"
@@ -40,7 +40,7 @@ struct Place {
 	std::uint16_t port;
 };
 
-// "0100007F:0035": 32-bit words as they lie in memory, then the port as people write it.
+// Parses "0100007F:0035": the address as 32-bit words in memory order, then the port as a hex number.
 std::optional<Place> read_place(std::string_view word)
 {
 	const auto colon = word.find(':');
@@ -141,7 +141,7 @@ std::string program_of(std::uint64_t inode)
 	for (const auto &process : fs::directory_iterator("/proc", code)) {
 		if (!read_number<int>(process.path().filename().string(), 10))
 			continue;
-		std::error_code gone; // it may end while we look
+		std::error_code gone; // the process may exit during the scan
 		for (fs::directory_iterator file(process.path() / "fd", gone), end; !gone && file != end;
 		     file.increment(gone)) {
 			std::error_code closed;

@@ -1,4 +1,4 @@
-// Who talks to this host, and where: its sockets as /proc/net shows them, and its addresses.
+// Lists this host's addresses, and its sockets from /proc/net.
 #pragma once
 
 #include "base/files.h"
@@ -14,9 +14,9 @@ namespace neuwerk::daemon {
 // Addresses are text, as inet_ntop(3) writes them; an IPv4 address inside an IPv6 socket is an IPv4 address.
 struct HostSocket {
 	std::uint8_t protocol; // IPPROTO_TCP or IPPROTO_UDP
-	std::string address;   // "0.0.0.0", "::": every one of the host
+	std::string address;   // "0.0.0.0" or "::": all local addresses
 	std::uint16_t port;
-	std::string peer; // "198.51.100.7"; empty: it waits for anybody
+	std::string peer; // "198.51.100.7"; empty for a listening socket
 	std::uint64_t inode;
 
 	bool operator==(const HostSocket &) const = default;
@@ -33,21 +33,20 @@ struct HostView {
 	std::vector<HostSocket> sockets;
 	std::vector<HostAddress>
 		addresses; // of interfaces that are up and have a carrier; no loopback, no link-local
-	std::uint16_t first_own_port =
-		32768; // net.ipv4.ip_local_port_range: the kernel's choice for who asks for
-	std::uint16_t last_own_port = 60999; // no port
+	std::uint16_t first_own_port = 32768; // the start of net.ipv4.ip_local_port_range
+	std::uint16_t last_own_port = 60999;  // its end
 	// The interface of the route to a peer, or "" if there is none. May be unset.
 	std::function<std::string(const std::string &peer)> interface_towards = {};
 };
 
-// One of /proc/net/{tcp,tcp6,udp,udp6}. Connections that are beginning or ending are left out.
+// Parses one of /proc/net/{tcp,tcp6,udp,udp6}. It omits connections that are opening or closing.
 [[nodiscard]] std::vector<HostSocket> parse_sockets(std::uint8_t protocol, std::string_view table);
 
-// Of this process's network namespace. `own_ports`: "32768 60999", what net.ipv4.ip_local_port_range was when
-// the sockets were opened; empty: the kernel's default.
+// Reads this process's network namespace. `own_ports` is net.ipv4.ip_local_port_range from when the sockets
+// were opened, such as "32768 60999"; empty: the kernel's default.
 [[nodiscard]] Result<HostView> view_host(Files &files, const std::string &own_ports);
 
-// The name of the program that has this socket; empty when nobody is found who has it.
+// Returns the name of the program that owns this socket, or "" if none is found.
 [[nodiscard]] std::string program_of(std::uint64_t inode);
 
 } // namespace neuwerk::daemon

@@ -1,4 +1,4 @@
-// The question whether somebody is cut off.
+// Finds the services and sessions that attaching XDP would cut off.
 #include "controller/host/lockout.h"
 
 #include "base/address.h"
@@ -44,7 +44,7 @@ bool admits(const RestrictedService &entry, const std::string &interface, const 
 	       (entry.sources.empty() || std::ranges::any_of(entry.sources, contains_peer));
 }
 
-// Bridges and cables of containers and virtual machines: no person comes that way.
+// Matches the bridges and virtual links of containers and VMs, which operators do not connect through.
 bool is_indoors(const std::string &interface)
 {
 	constexpr std::array prefixes = {"docker", "br-", "virbr",   "lxcbr", "lxdbr", "incusbr",
@@ -63,9 +63,8 @@ bool is_wildcard(const std::string &address)
 	return address == "0.0.0.0" || address == "::";
 }
 
-// UDP that is no service: the kernel chose the port, or it is for DHCP, whose answers pass, or for multicast,
-// which passes no data port whatever the configuration says. Nor is the TCP of LLMNR, on which
-// systemd-resolved listens: who comes there has asked by multicast before.
+// Ignores UDP sockets on ephemeral ports, DHCP clients, whose replies pass, and multicast, which never passes
+// a data port. It also ignores systemd-resolved's TCP listener for LLMNR, whose clients need multicast first.
 bool is_no_service(const HostView &host, const HostSocket &socket)
 {
 	constexpr std::uint16_t llmnr = 5355;
@@ -111,7 +110,7 @@ private:
 			add(socket);
 	}
 
-	// What this host began itself comes back through XDP.
+	// XDP admits the replies to connections that this host opened.
 	void look_at_session(const HostSocket &socket)
 	{
 		const auto service = std::ranges::find_if(host_.sockets, [&](const HostSocket &other) {
@@ -197,7 +196,7 @@ dataplane::HostService entry_for(const Loss &loss, const DataPorts &ports)
 	return entry;
 }
 
-// The whole list: it replaces the one that is there.
+// Returns the whole list, because it replaces the configured one.
 std::string services_line(const DataplaneConfig &config, const std::vector<Loss> &losses)
 {
 	std::vector<dataplane::HostService> services = config.host_services;
@@ -321,7 +320,7 @@ Result<> LockoutGuard::ask(const Config &config, const HostView &host,
 	if (now == settled)
 		return {};
 	std::vector<Loss> losses = losses_of(host, now, config.management_interface, config.dataplane.ipv6);
-	if (!settled.interfaces.empty()) // who was out of reach before loses nothing
+	if (!settled.interfaces.empty()) // a client without earlier access loses nothing
 		for (const Loss &old : losses_of(host, settled, config.management_interface))
 			remove_earlier_losses(losses, old, settled, now);
 	if (losses.empty())

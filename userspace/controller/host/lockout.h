@@ -1,8 +1,8 @@
-// Who would lose this host when XDP takes the data ports, before it does.
+// Detects, before XDP is attached, which clients would lose access to this host. On a data port, only
+// dataplane.host_services reaches the host.
 //
-// On a data port only dataplane.host_services reaches the host. That is asked once for each host, not at each
-// boot: <state>/data-ports remembers with which ports and services it went well, or was wanted. Other ones
-// are a new question. Pure, but for the note.
+// The check is not repeated at each boot. <state>/data-ports records the ports and services that passed it or
+// that the operator accepted. A change of them is checked again. That file is the only I/O.
 #pragma once
 
 #include "base/files.h"
@@ -24,7 +24,7 @@ struct RestrictedService {
 	bool operator==(const RestrictedService &) const = default;
 };
 
-// What of a configuration decides who reaches this host.
+// The part of the configuration that controls access to this host.
 struct DataPorts {
 	std::vector<std::string> interfaces;
 	std::vector<std::string> services; // "tcp 22", "icmp": open on every port to every source
@@ -39,16 +39,16 @@ struct Loss {
 	std::uint16_t port;
 	bool is_ipv6; // a host service keeps it only where IPv6 is forwarded
 	std::uint64_t inode;
-	std::vector<std::string> peers;           // who is connected at this moment
+	std::vector<std::string> peers;           // currently connected
 	std::vector<std::string> interfaces = {}; // the data ports on which their packets arrive
 
 	bool operator==(const Loss &) const = default;
 };
 
-// Services that people reach through a data port: because one is connected that way now, because the service
-// listens on an address there, or because the host has no other interface to reach it by. `management`: the
-// interface that the configuration calls so; empty: every other one counts, bridges of containers aside.
-// Without `admits_ipv6`, no host service keeps a session over IPv6.
+// Returns the services that depend on a data port: a peer is connected through one, the service listens on
+// its address, or the host has no other interface. `management` is the configured management interface. If it
+// is empty, every other interface counts except container bridges. Without `admits_ipv6`, no host service
+// keeps a session over IPv6.
 [[nodiscard]] std::vector<Loss> losses_of(const HostView &host, const DataPorts &ports,
 					  const std::string &management, bool admits_ipv6 = true);
 
@@ -57,14 +57,15 @@ public:
 	// `has_served`: the state directory shows that neuwerkd ran on this host.
 	LockoutGuard(Files &files, const std::string &state_directory, bool has_served);
 
-	// Fails with invalid_argument, in one line that has what to add to the configuration, when somebody
-	// would be cut off whom nobody has given up yet. `program_of` names who has a socket.
+	// Fails with invalid_argument if a client would lose access and that loss was not accepted before.
+	// The one-line error shows what to add to the configuration. `program_of` names the owner of a
+	// socket.
 	[[nodiscard]] Result<> ask(const Config &config, const HostView &host,
 				   const std::function<std::string(std::uint64_t inode)> &program_of) const;
 
-	// XDP serves these ports: the answer holds from now on.
+	// Records these ports and services as accepted. Call it once XDP is attached.
 	void remember(const DataplaneConfig &config);
-	// The host is nobody's again: the next start asks.
+	// Clears the record, so that the next start checks again.
 	void forget();
 
 private:

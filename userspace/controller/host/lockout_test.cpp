@@ -1,4 +1,4 @@
-// Who is cut off by a start, and how often that is asked.
+// Tests which clients a start would lock out, and when the check is repeated.
 #include "controller/host/lockout.h"
 
 #include "controller/policy/fake_test_parts.h"
@@ -85,7 +85,7 @@ TEST_CASE("the kernel's tables are read, IPv4 inside IPv6 as IPv4")
 	CHECK(parse_sockets(IPPROTO_TCP, "nonsense\n\n 0: 0:0 0:0\n").empty());
 }
 
-TEST_CASE("sshd on every address is no loss while people come in by another port")
+TEST_CASE("sshd on all addresses is not a loss if another interface reaches it")
 {
 	CHECK(lost_ports(host_with({listener(22)}, true)).empty());
 	CHECK(lost_ports(host_with({listener(22, "192.0.2.2")}, true)).empty());
@@ -93,7 +93,7 @@ TEST_CASE("sshd on every address is no loss while people come in by another port
 	CHECK(lost_ports(host_with({listener(22)}, false)) == Ports{22});
 }
 
-TEST_CASE("whoever is connected through a data port loses it, whatever other ways there are")
+TEST_CASE("a session through a data port is a loss, even if other interfaces exist")
 {
 	const HostView host = host_with({listener(22), session(22, outside, person)}, true);
 	CHECK(lost_ports(host) == Ports{22});
@@ -103,7 +103,7 @@ TEST_CASE("whoever is connected through a data port loses it, whatever other way
 	CHECK(lost_ports(host_with({listener(22, outside)}, true)) == Ports{22});
 }
 
-TEST_CASE("what this host began itself goes on, and what never came through a data port is not asked for")
+TEST_CASE("outgoing connections and sockets that use no data port are not losses")
 {
 	CHECK(lost_ports(host_with({session(40000, outside, "198.51.100.10")}, false)).empty());
 	CHECK(lost_ports(host_with({listener(631, "127.0.0.1"), listener(631, "::1")}, false)).empty());
@@ -120,20 +120,20 @@ TEST_CASE("a service that is in use over both families is a loss in each of them
 		CHECK(loss.peers == std::vector<std::string>{loss.is_ipv6 ? "2001:db8::7" : person});
 }
 
-TEST_CASE("of UDP only services count: no client, no DHCP, no multicast")
+TEST_CASE("only UDP services count, not clients, DHCP or multicast")
 {
 	const auto udp = [](std::uint16_t port) { return listener(port, "0.0.0.0", IPPROTO_UDP); };
 	CHECK(lost_ports(host_with({udp(68), udp(5353), udp(45000), udp(30000), udp(161)}, false)) ==
 	      Ports{161});
 }
 
-TEST_CASE("systemd-resolved keeps no host from starting")
+TEST_CASE("systemd-resolved does not prevent a start")
 {
 	CHECK(lost_ports(host_with({listener(5355), listener(5355, "::", IPPROTO_UDP), listener(5353)},
 				   false)) == Ports{5353});
 }
 
-TEST_CASE("a bridge of containers is no way in, unless the configuration says that it is")
+TEST_CASE("a container bridge counts as management access only if it is configured as such")
 {
 	HostView host = host_with({listener(22)}, false);
 	host.addresses.push_back({"docker0", "172.17.0.1"});
@@ -144,7 +144,7 @@ TEST_CASE("a bridge of containers is no way in, unless the configuration says th
 	CHECK(lost_ports(host, "eth9") == Ports{22});
 }
 
-TEST_CASE("the refusal has the line that helps, and with it the start is silent")
+TEST_CASE("the error suggests a configuration line with which the check passes")
 {
 	FakeFiles files;
 	Config config = two_arm();
@@ -184,7 +184,7 @@ TEST_CASE("a host service keeps a session over IPv6 only if IPv6 is on")
 	CHECK(ask());
 }
 
-TEST_CASE("an answer holds for its ports and services; who is newly cut off by a change is asked for")
+TEST_CASE("accepted ports and services are not checked again, but new losses from a change are")
 {
 	FakeFiles files;
 	Config config = two_arm();
@@ -205,8 +205,7 @@ TEST_CASE("an answer holds for its ports and services; who is newly cut off by a
 	CHECK(refused.error().what.find("tcp 80") == std::string::npos);
 }
 
-TEST_CASE(
-	"an appliance that an earlier version served comes back without a question, but not after uninstall")
+TEST_CASE("a host that ran an earlier version skips the check, except after an uninstall")
 {
 	FakeFiles files;
 	const HostView host = host_with({listener(22)}, false);
@@ -215,7 +214,7 @@ TEST_CASE(
 	CHECK(guard.ask(two_arm(), host, sshd));
 	files.disk_is_full = true;
 	guard.remember(two_arm().dataplane);
-	CHECK(guard.ask(two_arm(), host, sshd)); // not remembered, and no reason to stay away
+	CHECK(guard.ask(two_arm(), host, sshd)); // the failure to record it does not prevent the start
 	files.disk_is_full = false;
 	guard.remember(two_arm().dataplane);
 	guard.forget();

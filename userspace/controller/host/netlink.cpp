@@ -54,7 +54,7 @@ Result<> read_addresses(PortFacts &port, std::uint8_t family)
 	});
 }
 
-// Without a route the kernel has an error, and the port no gateway.
+// Without a route, the kernel returns an error and the port has no gateway.
 Result<> read_gateway(PortFacts &port, IpFamily family)
 {
 	const auto request = netlink::route_lookup(internet_address(family)).put(RTA_OIF, port.index);
@@ -66,7 +66,7 @@ Result<> read_gateway(PortFacts &port, IpFamily family)
 }
 
 // Only routes show what a port without an IPv4 address carries. The tables are walked only if the default
-// routes do not tell.
+// routes are inconclusive.
 Result<> read_routes(PortFacts &port, bool with_ipv6)
 {
 	if (auto read = read_gateway(port, IpFamily::ipv4); !read)

@@ -1,4 +1,4 @@
-// The kernel's view of network interfaces: read, watched, and the SNAT address added.
+// Reads and watches network interfaces over netlink, and adds and removes SNAT addresses.
 #pragma once
 
 #include "base/result.h"
@@ -21,9 +21,9 @@ namespace neuwerk::daemon {
 
 // `address` (host byte order) as /32 on the interface. Fails with forbidden without CAP_NET_ADMIN.
 [[nodiscard]] Result<> add_host_address(std::uint32_t interface_index,
-					Address address); // there already: fine
+					Address address); // succeeds if it exists
 [[nodiscard]] Result<> remove_host_address(std::uint32_t interface_index,
-					   Address address); // absent: fine
+					   Address address); // succeeds if it is absent
 
 // Readable whenever a link or an address of this network namespace changed.
 class AddressWatch {
@@ -33,7 +33,7 @@ public:
 	{
 		return socket_.fd();
 	}
-	void drain(); // forgets what was reported: the caller reads the facts anew
+	void drain(); // discards the notifications; the caller then calls read_facts() again
 
 private:
 	explicit AddressWatch(netlink::Socket socket) : socket_(std::move(socket)) {}

@@ -1,4 +1,4 @@
-// The way of a packet that the policy lets pass, from the kernel's tables.
+// Derives the route of an allowed packet from the kernel's tables.
 #include "controller/host/packet_way.h"
 
 #include "base/address.h"
@@ -24,7 +24,7 @@ const PortFacts *port_towards(const Address &address, const Grounds &grounds)
 	return route && *route ? port_of(grounds.facts, (*route)->index) : nullptr;
 }
 
-// Both the gateway of a route and, without one, the destination itself.
+// Checks the route's gateway, or the destination if there is no gateway.
 Result<bool> is_silent(const Route &way, Address destination, const Grounds &grounds)
 {
 	const auto state =

@@ -1,5 +1,4 @@
-// What becomes of a packet that the policy lets pass: the ports, routes and addresses on its way, as they are
-// now.
+// Predicts how an allowed packet is forwarded, from the current ports, routes and addresses.
 #pragma once
 
 #include "controller/host/surroundings.h"
@@ -13,13 +12,13 @@ namespace neuwerk::daemon {
 struct PacketWay {
 	struct Stop {
 		nw_verdict verdict;
-		std::string why; // for an operator, with the names of this case
+		std::string why; // for an operator; names the ports and addresses
 	};
-	std::string ingress;          // port that it comes in by; empty: none reaches its source
-	std::string egress;           // port that it leaves by; empty: none
+	std::string ingress;          // the ingress port; empty: no port reaches the source
+	std::string egress;           // the egress port; empty: none
 	std::string gateway;          // empty with an egress: the destination itself is the neighbour
-	std::string external_address; // its source from there on; empty: as it is, or not known yet
-	std::optional<Stop> stop;     // nullopt: nothing is known that would keep it
+	std::string external_address; // the source after SNAT; empty: unchanged, or not known yet
+	std::optional<Stop> stop;     // nullopt: no known reason for a drop
 };
 
 struct Grounds {
@@ -34,11 +33,12 @@ struct Grounds {
 [[nodiscard]] std::optional<std::uint32_t> host_ingress(const model::Packet &question,
 							const Grounds &grounds);
 
-// Where it comes in. Stops it where no program of ours would see it, whatever the policy says.
+// Finds the ingress port. It sets `stop` if no Neuwerk program would see the packet, regardless of the
+// policy.
 [[nodiscard]] Result<PacketWay> way_in(const model::Packet &question, const Grounds &grounds);
 
-// Where it goes on from there; in the order in which the poller asks (dataplane/flows/tracker.cpp), so that
-// the verdict is the one that is counted.
+// Adds the egress port and next hop. The checks run in the poller's order (dataplane/flows/tracker.cpp), so
+// the verdict matches the one that is counted.
 [[nodiscard]] Result<PacketWay> way_through(const model::Packet &question, const Grounds &grounds,
 					    PacketWay way);
 

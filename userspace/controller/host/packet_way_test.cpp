@@ -1,4 +1,4 @@
-// The way of a packet that the policy lets pass: what would keep it all the same.
+// Tests the predicted route of an allowed packet, and the reasons why it can still be dropped.
 #include "controller/host/packet_way.h"
 
 #include "controller/policy/fake_test_parts.h"
@@ -43,7 +43,7 @@ struct Bench {
 
 } // namespace
 
-TEST_CASE_FIXTURE(Bench, "a packet that passes is told with its ports, its gateway and its new source")
+TEST_CASE_FIXTURE(Bench, "a forwarded packet is reported with its ports, gateway and new source")
 {
 	const PacketWay way = walk();
 	CHECK_FALSE(way.stop);
@@ -64,7 +64,7 @@ TEST_CASE_FIXTURE(Bench, "a port without our program gives its packets to the ho
 	      "no XDP program on in0: its packets go to the kernel, which does not forward them");
 }
 
-TEST_CASE_FIXTURE(Bench, "a packet without a next hop is dropped, and why is said")
+TEST_CASE_FIXTURE(Bench, "a packet without a next hop is dropped with a reason")
 {
 	routes.gateway = NeighbourState::failed;
 	CHECK(stopped(NW_VERDICT_dropped_no_next_hop) == "gateway 203.0.113.9 does not answer ARP on out0");
@@ -77,8 +77,7 @@ TEST_CASE_FIXTURE(Bench, "a packet without a next hop is dropped, and why is sai
 	CHECK(stopped(NW_VERDICT_dropped_no_next_hop) == "no route to 198.51.100.7");
 }
 
-TEST_CASE_FIXTURE(Bench,
-		  "a gateway that /ready knows to be silent is silent here too, while it is asked again")
+TEST_CASE_FIXTURE(Bench, "a gateway that failed /ready also counts as silent while it is probed again")
 {
 	(void)watch.is_silent(*routes.elsewhere, NeighbourState::failed, {});
 	routes.gateway = NeighbourState::resolving;
@@ -87,8 +86,7 @@ TEST_CASE_FIXTURE(Bench,
 	CHECK_FALSE(walk().stop);
 }
 
-TEST_CASE_FIXTURE(Bench,
-		  "a packet that would turn back inside, or whose answer would not find back, is dropped")
+TEST_CASE_FIXTURE(Bench, "a packet that is routed back inside, or has no return route, is dropped")
 {
 	routes.elsewhere = Route{"in0", 2, ipv4(0x0a000009)};
 	CHECK(stopped(NW_VERDICT_dropped_east_west) == "the route to 198.51.100.7 uses the inside port in0");
@@ -98,7 +96,7 @@ TEST_CASE_FIXTURE(Bench,
 	      "no inside port has a route to 10.9.9.9: replies could not be delivered");
 }
 
-TEST_CASE_FIXTURE(Bench, "links that are down and a missing address to translate to keep a packet")
+TEST_CASE_FIXTURE(Bench, "a link that is down or a missing SNAT address stops a packet")
 {
 	facts[1].has_carrier = false;
 	CHECK(stopped(NW_VERDICT_dropped_no_next_hop) ==

@@ -79,7 +79,7 @@ public:
 
 Routes &kernel_routes()
 {
-	static KernelRoutes routes; // holds nothing
+	static KernelRoutes routes; // stateless
 	return routes;
 }
 

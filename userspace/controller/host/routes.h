@@ -1,5 +1,4 @@
-// What the kernel knows of the way to an address: its routes and neighbours. Questions about its tables send
-// no packet.
+// Queries the kernel's routes and neighbours. A lookup sends no packet.
 #pragma once
 
 #include "base/result.h"
@@ -23,7 +22,7 @@ enum class IpFamily : std::uint8_t { ipv4, ipv6 };
 }
 
 struct Route {
-	std::string interface; // that packets leave by
+	std::string interface; // the egress interface
 	std::uint32_t index;   // of that interface
 	Address gateway;       // unspecified: the destination itself is the neighbour
 
@@ -31,34 +30,33 @@ struct Route {
 };
 
 enum class NeighbourState {
-	unknown,   // nobody has asked for it lately
-	resolving, // asked, not answered yet
-	usable,    // stale counts: the kernel asks again when it matters
-	failed,    // asked in vain
+	unknown,   // no recent request
+	resolving, // a request is pending
+	usable,    // includes stale entries, which the kernel probes on use
+	failed,    // the requests got no answer
 };
 
 class Routes {
 public:
 	virtual ~Routes() = default;
 
-	// nullopt: nowhere, or to this host itself.
+	// Returns nullopt if the destination is unreachable or local.
 	[[nodiscard]] virtual Result<std::optional<Route>> to(Address destination) = 0;
 
-	// The gateway of the first route on this interface that leads further than the networks it is
-	// connected to; 0: several share the way. nullopt: there is no such route. `with_default`: the
-	// default route counts.
+	// Returns the gateway of the first route on this interface that leads beyond its connected networks,
+	// or nullopt. It is unspecified for a multipath route. `with_default` includes the default route.
 	[[nodiscard]] virtual Result<std::optional<Address>>
 	gateway_on(std::uint32_t interface_index, bool with_default, IpFamily family) = 0;
 
 	[[nodiscard]] virtual Result<NeighbourState> neighbour(std::uint32_t interface_index,
 							       Address address) = 0;
 
-	// Has the kernel resolve a neighbour that it does not know, and keep it so; in the words of the
-	// poller (dataplane/poller/neighbour_helper.cpp), so that neither takes back what the other wants.
+	// Makes the kernel resolve an unknown neighbour and keep it resolved. It sends the same request as
+	// the poller (dataplane/poller/neighbour_helper.cpp), so that neither undoes the other's.
 	virtual void keep_resolved(std::uint32_t interface_index, Address address) = 0;
 };
 
-// Of this network namespace.
+// Returns the routes of this network namespace.
 [[nodiscard]] Routes &kernel_routes();
 
 } // namespace neuwerk::daemon

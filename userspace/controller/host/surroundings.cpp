@@ -1,4 +1,4 @@
-// From the kernel's view of the data ports to settings, internal networks and readiness.
+// Derives the settings, internal networks and readiness from the state of the data ports.
 #include "controller/host/surroundings.h"
 
 #include "base/text.h"
@@ -55,7 +55,7 @@ void add_pools(const DataplaneConfig &config, const Facts &facts, dataplane::Set
 	add(NW_NAT_POOL_LIMIT - 1, config.nat.inbound_addresses);
 }
 
-bool connects(const PortAddress &address) // a /32 (SNAT, loopback style) connects nobody
+bool connects(const PortAddress &address) // a /32, as for SNAT, has no connected network
 {
 	return address.global && address.length < address.address.bit_count();
 }

@@ -1,4 +1,5 @@
-// What the kernel says about the data ports, and what follows from it for the dataplane and the policy. Pure.
+// Defines the kernel's state of the data ports, and derives the dataplane settings and the policy's compile
+// context from it. It does no I/O.
 #pragma once
 
 #include "controller/config/config.h"
@@ -31,12 +32,12 @@ struct PortFacts {
 	bool up;
 	bool has_xdp;                       // some XDP program or our tc program is attached
 	std::vector<PortAddress> addresses; // in the kernel's order: the first is the primary one
-	bool has_carrier = true;            // somebody is at the other end of the cable
+	bool has_carrier = true;            // the link has a carrier
 	std::array<std::uint8_t, 6> mac = {};
-	Address gateway; // of the route into the world by this port; unspecified: none
-	// That it had before they all went away: see remember_networks().
+	Address gateway; // of the route to the internet on this port; unspecified: none
+	// The last addresses of a port that has lost all of them; see remember_networks().
 	std::vector<PortAddress> former_addresses = {};
-	// The same two of IPv6, where that is forwarded.
+	// The same two lists for IPv6, if it is forwarded.
 	std::vector<PortAddress> ipv6_addresses = {}, former_ipv6_addresses = {};
 	// The rest is read only for a port without a global IPv4 address.
 	bool is_unnumbered = false;  // an IPv4 route uses it with an IPv6 gateway (RFC 8950)
@@ -52,8 +53,8 @@ using Facts = std::vector<PortFacts>;
 // Fails with resource_exhausted when the ports carry more addresses than the maps hold.
 [[nodiscard]] Result<dataplane::Settings> settings_of(const DataplaneConfig &config, const Facts &facts);
 
-// A port whose addresses are away for a moment (a lease that is renewed, a driver that is loaded again) stays
-// connected to the networks that it had: what is internal does not become the internet meanwhile.
+// A port keeps its former networks while it has no address, for example during a lease renewal or a driver
+// reload. Internal addresses would otherwise count as the internet meanwhile.
 void remember_networks(Facts &now, const Facts &before);
 
 // The configured internal networks; for a family without any, the networks that the inside ports are
@@ -66,7 +67,7 @@ void remember_networks(Facts &now, const Facts &before);
 // nullptr: no data port has this ifindex.
 [[nodiscard]] const PortFacts *port_of(const Facts &facts, std::uint32_t index);
 
-// Whether that is a data port with an outside.
+// Returns whether the ifindex belongs to an outside or one-arm data port.
 [[nodiscard]] bool may_leave_by(const DataplaneConfig &config, const Facts &facts, std::uint32_t index);
 
 // Whether the port carries IPv6 and no IPv4. A port that has lost its IPv4 network is not IPv6-only.
@@ -78,10 +79,10 @@ void remember_networks(Facts &now, const Facts &before);
 // Whether all ports of this side, one-arm ports included, are IPv6-only.
 [[nodiscard]] bool is_ipv6_only(const DataplaneConfig &config, const Facts &facts, nw_side side);
 
-// Why no packet passes this link: "interface in0 is down"; empty: they can.
+// Returns why the link carries no packets, such as "interface in0 is down", or "" if it works.
 [[nodiscard]] std::string link_fault(const PortFacts &port);
 
-// Empty: the dataplane has what it needs. Otherwise what is missing, for an operator.
+// Describes for an operator what the dataplane lacks. Returns "" if it lacks nothing.
 [[nodiscard]] std::string missing_of(const DataplaneConfig &config, const Facts &facts);
 
 // "none", "auto 203.0.113.9", "auto (no address yet)", "static 203.0.113.9"

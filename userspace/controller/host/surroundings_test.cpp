@@ -1,4 +1,4 @@
-// What follows from the addresses of the data ports.
+// Tests the settings and internal networks that are derived from the addresses of the data ports.
 #include "controller/host/surroundings.h"
 
 #include "controller/policy/fake_test_parts.h"
@@ -23,7 +23,7 @@ TEST_CASE("snat auto translates to the first global address of the outside port"
 	CHECK(describe_snat(two_arm().dataplane, facts) == "auto 203.0.113.1");
 }
 
-TEST_CASE("snat auto without an address leaves nothing out, and says so")
+TEST_CASE("snat auto without an address has no external address, and reports that")
 {
 	Facts facts = two_ports();
 	facts[1].addresses.clear();
@@ -57,18 +57,18 @@ TEST_CASE("a one-arm port translates to its address in the gateway's network, in
 	const auto external = [&] { return settings_of(config.dataplane, facts)->external; };
 	facts[0].addresses = {inside, outside}; // the lease was renewed
 	CHECK(external() == std::vector<Address>{outside.address});
-	facts[0].addresses = {inside}; // it is away
+	facts[0].addresses = {inside}; // the outside address is gone
 	CHECK(external().empty());
 	CHECK(missing_of(config.dataplane, facts) == "interface data has no SNAT address yet");
 	facts[0].addresses = {
-		{ipv4(0x0a000001), 32, true}}; // a cloud's: one address, the gateway is on the link
+		{ipv4(0x0a000001), 32, true}}; // as in a cloud: one address and an on-link gateway
 	CHECK(external() == std::vector<Address>{ipv4(0x0a000001)});
 	facts[0].addresses = {inside, outside};
-	facts[0].gateway = {}; // no way into the world: the first one, as ever
+	facts[0].gateway = {}; // without a default route, the first address is used
 	CHECK(external() == std::vector<Address>{inside.address});
 }
 
-TEST_CASE("more addresses than the program can hold are an error, not a cut")
+TEST_CASE("too many addresses for the program cause an error instead of truncation")
 {
 	Facts facts = two_ports();
 	for (std::uint32_t i = 0; i < NW_OWN_ADDRESS_LIMIT; i++)
@@ -89,7 +89,7 @@ TEST_CASE("without internal_cidr the networks of the inside ports are internal, 
 	CHECK(surroundings_of(configured, facts).internal == std::vector<Network>{{ipv4(0xac100000), 12}});
 }
 
-TEST_CASE("what the dataplane misses is named")
+TEST_CASE("missing prerequisites of the dataplane are named")
 {
 	const DataplaneConfig config = two_arm().dataplane;
 	CHECK(missing_of(config, two_ports()).empty());
@@ -110,7 +110,7 @@ TEST_CASE("what the dataplane misses is named")
 	      "interface out0 has no carrier: check the cable or virtual link");
 }
 
-TEST_CASE("the kernel is asked for real: loopback has 127.0.0.1, and a missing interface has index 0")
+TEST_CASE("the real kernel reports 127.0.0.1 on loopback, and index 0 for a missing interface")
 {
 	const auto facts = read_facts({"lo", "no-such-if", "a-name-longer-than-any-interface-has"});
 	REQUIRE(facts);
@@ -128,7 +128,7 @@ TEST_CASE("the kernel is asked for real: loopback has 127.0.0.1, and a missing i
 	CHECK(AddressWatch::open());
 }
 
-TEST_CASE("each family has its own internal networks, and keeps them while its addresses are away")
+TEST_CASE("each family has its own internal networks, and keeps them while it has no address")
 {
 	Config config;
 	config.dataplane.ports = {{"in", NW_SIDE_INSIDE}, {"out", NW_SIDE_OUTSIDE}};

@@ -1,4 +1,4 @@
-// The route out of the outside port and its gateway, judged without flapping.
+// Checks the egress route and its gateway, and keeps the result from flapping.
 #include "controller/host/way_out.h"
 
 #include "base/address.h"
@@ -24,8 +24,8 @@ Result<Search> search(const DataplaneConfig &config, const Facts &facts, Routes 
 		return tl::unexpected(route.error());
 	if (*route && may_leave_by(config, facts, (*route)->index))
 		return Search{std::move(*route), {}};
-	// Documentation addresses may be a black hole, or the network of another interface: then the default
-	// route counts as it stands.
+	// The documentation address may be blackholed, or be in another interface's network. The default
+	// route is then read from the table.
 	const bool is_unknown = !*route || (*route)->gateway.is_unspecified();
 	for (const PortFacts &port : facts) {
 		if (!may_leave_by(config, facts, port.index))

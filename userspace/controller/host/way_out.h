@@ -1,4 +1,4 @@
-// Whether packets that may leave have somewhere to go: the route out of the outside port, and its gateway.
+// Checks that the outside port has an egress route and a reachable gateway.
 #pragma once
 
 #include "base/clock.h"
@@ -13,22 +13,23 @@
 
 namespace neuwerk::daemon {
 
-// A gateway that is asked for without an answer is at times `failed` and at times `resolving`. What is silent
-// stays so until it answers:
+// The state of an unresponsive gateway alternates between `failed` and `resolving`. This class reports the
+// gateway as silent until it answers:
 //
-//   1. usable                 it answers
-//   2. failed                 silent
-//   3. resolving, unknown     as before; of a new gateway: it answers, for up to `patience`
+//   1. usable      not silent
+//   2. failed      silent
+//   3. resolving   unchanged, until `patience` has passed since it last answered or was first seen
+//   4. unknown     unchanged
 //
 // It watches one route for each family. Safe from every thread.
 class GatewayWatch {
 public:
 	static constexpr Duration patience = std::chrono::seconds(10);
 
-	// What a look at this gateway says; another one than last time is met without prejudice.
+	// Records the gateway's state and returns the result. A change of the route resets the history.
 	[[nodiscard]] bool is_silent(const Route &way, NeighbourState state, Instant now,
 				     IpFamily family = IpFamily::ipv4);
-	// What the last look at it said; false: nobody has looked.
+	// Returns the last result for this route, or false if there is none.
 	[[nodiscard]] bool was_silent(const Route &way) const;
 
 	void note_ipv6_route()
@@ -42,9 +43,9 @@ public:
 
 private:
 	struct Watched {
-		Route way{}; // of the last look
+		Route way{}; // of the last check
 		bool is_silent = false;
-		Instant answered{}; // or met, if it never did
+		Instant answered{}; // or when it was first seen, if it never answered
 	};
 	mutable std::mutex mutex_;
 	std::array<Watched, 2> watched_{}; // by IpFamily
@@ -52,22 +53,23 @@ private:
 };
 
 struct WayOut {
-	std::string fault;       // for an operator; empty: packets have somewhere to go
+	std::string fault;       // for an operator; empty: the route is usable
 	std::string detail;      // "by out0 to gateway 203.0.113.9"
-	bool is_warning = false; // `detail` names a family that has no way out
+	bool is_warning = false; // `detail` names a family without a usable route
 };
 
 // "ARP" or "neighbour discovery".
 [[nodiscard]] const char *resolution_protocol(const Address &neighbour);
 
-// Fresh from the kernel, at the same cost however many routes there are. A gateway that nobody has asked for
-// is asked for: without traffic nobody else would notice that it is back.
+// Queries the kernel, at a cost that does not depend on the number of routes. It triggers the resolution of
+// an unresolved gateway, because without traffic its recovery would go unnoticed.
 //
 // With dataplane.ipv6, the first rule that applies decides:
-//   1. One side is IPv6-only, and there are IPv6 clients: IPv6 must have a way out.
-//   2. IPv4 has no way out: a fault.
-//   3. IPv6 has no way out, there are IPv6 clients, and IPv6 has had a route since the start: a fault.
-//   4. IPv6 has no way out: a warning. The site may use IPv6 only between connected networks, or not yet.
+//   1. One side is IPv6-only, and there are IPv6 clients: IPv6 must have a usable route.
+//   2. IPv4 has no usable route: a fault.
+//   3. IPv6 has no usable route, there are IPv6 clients, and IPv6 has had a route since the start: a fault.
+//   4. IPv6 has no usable route: a warning. The site may use IPv6 only between connected networks, or not
+//      yet.
 [[nodiscard]] Result<WayOut> way_out(const DataplaneConfig &config, const Facts &facts, Routes &routes,
 				     GatewayWatch &watch, Instant now);
 

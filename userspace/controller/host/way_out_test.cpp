@@ -1,4 +1,4 @@
-// The way out of the outside port: what counts as one, and a gateway that comes and goes.
+// Tests which egress routes are usable, and how the failure and recovery of a gateway are reported.
 #include "controller/host/way_out.h"
 
 #include "base/address.h"
@@ -47,15 +47,15 @@ struct DualStack : Bench {
 
 } // namespace
 
-TEST_CASE_FIXTURE(Bench, "packets leave by the outside port to a gateway, or to neighbours of their own")
+TEST_CASE_FIXTURE(Bench, "packets leave by the outside port to a gateway or to on-link destinations")
 {
 	CHECK(look().detail == "by out0 to gateway 203.0.113.9");
 	routes.elsewhere->gateway = {};
-	routes.gateway = NeighbourState::failed; // of whom? there is none
+	routes.gateway = NeighbourState::failed; // no effect, because the route has no gateway
 	CHECK(look().detail == "by out0");
 }
 
-TEST_CASE_FIXTURE(Bench, "without a route out there is no next hop, and the advice is a command")
+TEST_CASE_FIXTURE(Bench, "without an egress route there is no next hop, and a command is suggested")
 {
 	routes.elsewhere.reset();
 	CHECK(fault() == "no default route on out0: ip route add default via GATEWAY dev out0");
@@ -70,7 +70,7 @@ TEST_CASE_FIXTURE(Bench, "a default route by another interface wins over ours, a
 	CHECK(fault() == "outbound traffic is routed through eth0, not through out0: give the default route "
 			 "on out0 the lowest metric");
 	routes.gateways = {
-		{3, FakeRoutes::gateway_address}}; // but some network is served, and that was meant
+		{3, FakeRoutes::gateway_address}}; // a route to a specific network counts as intended
 	CHECK(look().detail == "by out0 to gateway 203.0.113.9");
 }
 
@@ -82,11 +82,10 @@ TEST_CASE_FIXTURE(Bench, "a black hole or a network of documentation addresses h
 	routes.elsewhere = Route{"mgmt", 9, {}};
 	CHECK(look().detail == "by out0 to gateway 203.0.113.9");
 	routes.defaults = {{2, ipv4(0x0a000009)}};
-	CHECK(fault().starts_with("no default route on out0")); // inside is no way out
+	CHECK(fault().starts_with("no default route on out0")); // an inside route does not count
 }
 
-TEST_CASE_FIXTURE(Bench,
-		  "a gateway is silent from the first failure until it answers, also while it is asked again")
+TEST_CASE_FIXTURE(Bench, "a gateway is silent from the first failure until it answers, also during probes")
 {
 	constexpr const char *silent = "gateway 203.0.113.9 does not answer ARP on out0: check that the "
 				       "gateway is up and on this network";
@@ -109,7 +108,7 @@ TEST_CASE_FIXTURE(Bench,
 	CHECK(fault().empty());
 }
 
-TEST_CASE_FIXTURE(Bench, "who looks only while a gateway is being asked sees its silence all the same")
+TEST_CASE_FIXTURE(Bench, "a gateway that is only ever seen resolving also becomes silent")
 {
 	CHECK(fault().empty());
 	routes.gateway = NeighbourState::resolving;
@@ -117,11 +116,11 @@ TEST_CASE_FIXTURE(Bench, "who looks only while a gateway is being asked sees its
 	CHECK(fault().empty());
 	clock.advance(1s);
 	CHECK_FALSE(fault().empty());
-	routes.elsewhere->gateway = ipv4(0xcb00710a); // another one is met without prejudice
+	routes.elsewhere->gateway = ipv4(0xcb00710a); // a new gateway resets the history
 	CHECK(fault().empty());
 }
 
-TEST_CASE_FIXTURE(Bench, "the kernel is asked for a gateway that it does not know, and for no other")
+TEST_CASE_FIXTURE(Bench, "the kernel is asked to resolve only an unresolved gateway")
 {
 	CHECK(look().fault.empty());
 	CHECK(routes.kept.empty());
@@ -129,12 +128,12 @@ TEST_CASE_FIXTURE(Bench, "the kernel is asked for a gateway that it does not kno
 	CHECK(look().fault.empty()); // a link without any traffic
 	CHECK(routes.kept == std::set{FakeRoutes::gateway_address});
 	routes.kept.clear();
-	routes.gateway = NeighbourState::failed; // for good, when nobody asks again
+	routes.gateway = NeighbourState::failed; // permanent unless it is probed again
 	(void)look();
 	CHECK(routes.kept == std::set{FakeRoutes::gateway_address});
 }
 
-TEST_CASE("the kernel's own tables can be asked: nothing leaves by loopback, and nobody is asked for there")
+TEST_CASE("the real kernel tables have no egress route and no neighbour on loopback")
 {
 	Routes &routes = kernel_routes();
 	const auto here = routes.to(ipv4(0x7f000001));
@@ -163,7 +162,7 @@ TEST_CASE_FIXTURE(DualStack, "a silent IPv6 gateway is a fault only with IPv6 cl
 {
 	routes.ipv6_gateway = NeighbourState::failed;
 	CHECK(fault().starts_with("gateway fe80::9 does not answer neighbour discovery on out0"));
-	routes.ipv6_gateway = NeighbourState::resolving; // the look at the IPv4 gateway has reset nothing
+	routes.ipv6_gateway = NeighbourState::resolving; // the IPv4 check has reset nothing
 	CHECK_FALSE(fault().empty());
 	facts[0].ipv6_addresses.clear();
 	CHECK(look().is_warning);

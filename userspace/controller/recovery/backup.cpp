@@ -1,4 +1,4 @@
-// A copy of the records, framed as an archive and read from a file that is gone already.
+// Streams a copy of the store as an archive, from a file that is already unlinked.
 #include "controller/recovery/backup.h"
 
 #include "base/files.h"
@@ -18,7 +18,7 @@ namespace {
 
 constexpr std::size_t piece_bytes = std::size_t{256} << 10; // of the archive, in memory at a time
 
-// The turn of one backup; the next may begin when it goes.
+// Reserves the only backup slot until it is destroyed.
 class Turn {
 public:
 	explicit Turn(std::shared_ptr<std::atomic<bool>> taken)
@@ -61,7 +61,7 @@ public:
 		if (count <= 0) {
 			log::error(text("backup: reading the copy: ",
 					system_error("read", "records", errno).what));
-			offset_ = records_bytes_; // the client counts, and misses the rest
+			offset_ = records_bytes_; // the client detects the short download
 			frame_.tail.clear();
 			return {};
 		}
@@ -73,14 +73,14 @@ public:
 	{
 		return frame_.head.empty() && offset_ == records_bytes_ && frame_.tail.empty();
 	}
-	void on_ready(std::function<void()>) override {} // it always is
+	void on_ready(std::function<void()>) override {} // always ready
 
 private:
 	const Turn turn_;
 	BackupFrame frame_;
 	const Fd records_;
 	const std::uint64_t records_bytes_;
-	std::uint64_t offset_ = 0; // of the next piece in the records
+	std::uint64_t offset_ = 0; // of the next chunk in the records
 };
 
 Result<> check_room(const std::string &directory, std::uint64_t needed_bytes)
@@ -107,7 +107,7 @@ Result<Download> Backups::take(state::Store &store, BackupFacts facts, const clu
 		return tl::unexpected(room.error());
 	const std::string path = directory_ + "/backup.db";
 	SystemFiles files;
-	if (auto removed = files.remove(path); !removed) // of a process that was killed
+	if (auto removed = files.remove(path); !removed) // left by a killed process
 		return tl::unexpected(removed.error());
 	if (auto copied = store.backup_to(path); !copied)
 		return tl::unexpected(copied.error());

@@ -1,4 +1,4 @@
-// Backups of a node that serves: a consistent copy of its records, which leaves piece by piece.
+// Takes a backup of a running node: it makes a consistent copy of the store and streams it in chunks.
 #pragma once
 
 #include "api/http/http.h"
@@ -17,16 +17,16 @@ struct Download {
 	std::uint64_t bytes;
 };
 
-// One at a time: each holds a copy of the records on the disk until it is fetched or given up.
+// Allows one backup at a time, because each keeps a copy of the store on disk until its download ends.
 class Backups {
 public:
-	// `directory`: of the copies; that many bytes stay free on its disk.
+	// `directory` holds the copies. At least `free_bytes_min` stay free on its disk.
 	Backups(std::string directory, std::uint64_t free_bytes_min)
 	    : directory_(std::move(directory)), free_bytes_min_(free_bytes_min)
 	{
 	}
-	// Index and term of `facts` are the copy's. Fails with unavailable while another one is fetched, with
-	// resource_exhausted where the disk has no room for a copy.
+	// Sets the index and term of `facts` from the copy. Fails with unavailable during another download,
+	// and with resource_exhausted if the disk has no space for a copy.
 	[[nodiscard]] Result<Download> take(state::Store &store, BackupFacts facts,
 					    const cluster::RootKey &root, const RootKeyCopies &copies,
 					    std::int64_t now_ms);

@@ -1,4 +1,4 @@
-// The bytes of a backup, written and read in one place.
+// Encodes and decodes the format of backup archives.
 #include "controller/recovery/backup_archive.h"
 
 #include "base/text.h"
@@ -87,7 +87,7 @@ bool is_zero(std::string_view bytes)
 	return bytes.find_first_not_of('\0') == std::string_view::npos;
 }
 
-// The parts of an archive in their order.
+// Reads the parts of an archive in order.
 class Parts {
 public:
 	explicit Parts(std::string_view archive) : rest_(archive) {}
@@ -179,7 +179,7 @@ BackupFacts facts_of(const json::object &manifest)
 		.blocks = blocks && blocks->is_array() ? json::serialize(*blocks) : ""};
 }
 
-// Its checksum fits: whatever does not read was written by another version.
+// The checksum has matched, so a manifest that does not parse comes from another version.
 Result<json::object> read_manifest(std::string_view manifest)
 {
 	boost::system::error_code failed;

@@ -1,13 +1,12 @@
-// A backup as a file: a tar that any tool lists, and that is read back only if every byte is as it was
-// written.
+// Writes and reads backup archives. An archive is a standard tar file, and any changed byte makes it invalid.
 //
-//   manifest.json   format, what it is of, and size and SHA-256 of the parts after the seal
+//   manifest.json   format, origin, and size and SHA-256 of the parts after the seal
 //   manifest.seal   SHA-256 of manifest and HMAC, and the HMAC of the manifest under the root key
 //   root-key.json   the root key, one copy per bootstrap token
 //   state.db        the records, as Store::backup_to() copies them
 //
-// The SHA-256 tells an accident, the HMAC a forger. Without one of the tokens no secret opens; what is no
-// secret (policy, names of accounts) can be read by anybody who has the file.
+// The SHA-256 detects corruption, and the HMAC detects forgery. Decrypting the secrets needs one of the
+// tokens. The other data, such as the policy and account names, is not encrypted.
 #pragma once
 
 #include "base/result.h"
@@ -36,7 +35,7 @@ struct BackupFacts {
 // Copies of the root key by kid, as cluster::root_key_for_token() makes them.
 using RootKeyCopies = std::map<std::string, std::string>;
 
-// What comes before the records in the file, and behind them.
+// The bytes of the archive before and after the records.
 struct BackupFrame {
 	std::string head, tail;
 };
@@ -50,10 +49,11 @@ struct Backup {
 	std::string_view manifest, seal, records;
 	RootKeyCopies copies;
 };
-// Fails with corrupt for a file that is torn or altered, with invalid_argument for one that is no backup, or
-// of a newer format; `what` names the part.
+// Fails with corrupt for a truncated or altered file, and with invalid_argument for a file that is not a
+// backup or has a newer format. The error names the part.
 [[nodiscard]] Result<Backup> read_backup(std::string_view archive);
-// Fails with forbidden: no token opens it (their kids are named), or somebody without the root key wrote it.
+// Fails with forbidden if no token decrypts it (the error names the kids), or if it was written without the
+// root key.
 [[nodiscard]] Result<cluster::RootKey> open_backup(const Backup &backup,
 						   const cluster::BootstrapTokens &tokens);
 

@@ -1,4 +1,4 @@
-// A backup is read back as it was written, or not at all.
+// Tests that a backup is either read back unchanged or refused.
 #include "controller/recovery/backup_archive.h"
 
 #include "base/crypto/crypto.h"
@@ -43,7 +43,7 @@ struct Archive {
 	}
 };
 
-// As a later version may write it: another format, and a seal that fits.
+// Simulates a later version: another format number with a valid seal.
 std::string with_format(std::string bytes, char format)
 {
 	constexpr std::size_t head_bytes = 512, digest_digits = 64;
@@ -62,7 +62,7 @@ std::string refusal_of(std::string_view archive)
 
 } // namespace
 
-TEST_CASE("a backup is read back with its facts, and a token of the file opens it")
+TEST_CASE("a backup is read back with its metadata, and a token from the file decrypts it")
 {
 	const Archive archive;
 	const auto backup = read_backup(archive.bytes);
@@ -77,7 +77,7 @@ TEST_CASE("a backup is read back with its facts, and a token of the file opens i
 	CHECK(root->bytes() == archive.root.bytes());
 }
 
-TEST_CASE("one altered byte, wherever it is, refuses the whole")
+TEST_CASE("one altered byte at any position invalidates the archive")
 {
 	const Archive archive;
 	for (std::size_t i = 0; i < archive.bytes.size(); i++) {
@@ -89,7 +89,7 @@ TEST_CASE("one altered byte, wherever it is, refuses the whole")
 	CHECK(refusal_of(archive.bytes + '\0').find("altered") != std::string::npos);
 }
 
-TEST_CASE("a torn archive is refused at every length, and said to be torn")
+TEST_CASE("a truncated archive of any length is refused and reported as truncated")
 {
 	const Archive archive;
 	for (std::size_t bytes = 0; bytes < archive.bytes.size(); bytes++)
@@ -100,7 +100,7 @@ TEST_CASE("a torn archive is refused at every length, and said to be torn")
 	CHECK(refusal_of("PK").find("not a backup file") != std::string::npos);
 }
 
-TEST_CASE("the wrong token file does not open it, and the refusal names whose secret is missing")
+TEST_CASE("the wrong token file does not decrypt a backup, and the error names the missing token")
 {
 	const Archive archive;
 	const auto wrong = archive.open({{token_of("k1", 'x'), token_of("k2", 't')}, {}});
@@ -109,7 +109,7 @@ TEST_CASE("the wrong token file does not open it, and the refusal names whose se
 	CHECK(wrong.error().what.ends_with("it needs the secret of k1"));
 }
 
-TEST_CASE("who lacks the root key writes no backup of this cluster")
+TEST_CASE("a backup that was written without the root key is refused")
 {
 	const Archive archive;
 	const cluster::RootKey strange = cluster::RootKey::random();
@@ -124,7 +124,7 @@ TEST_CASE("who lacks the root key writes no backup of this cluster")
 	CHECK(opened.error().what.find("was not written by a node of this cluster") != std::string::npos);
 }
 
-TEST_CASE("a newer format is named before anything else of it is looked at")
+TEST_CASE("a newer format is reported before the rest is parsed")
 {
 	CHECK(refusal_of(with_format(Archive().bytes, '1')).empty());
 	CHECK(refusal_of(with_format(Archive().bytes, '2')) ==

@@ -1,4 +1,4 @@
-// exec of the program that runs.
+// Executes the running program again.
 #include "controller/recovery/begin_anew.h"
 
 #include "base/files.h"
@@ -15,7 +15,7 @@ namespace neuwerk::daemon {
 
 namespace {
 
-// Strings that end with a zero byte each, as exec wants them.
+// Splits NUL-terminated strings into the pointer array that exec needs.
 std::vector<char *> pointers_into(std::string &strings)
 {
 	std::vector<char *> pointers;
@@ -27,7 +27,7 @@ std::vector<char *> pointers_into(std::string &strings)
 	return pointers;
 }
 
-// By its name, so that it keeps it in `ps`; a file that an upgrade has removed, by what is left of it.
+// Returns the program's path, which keeps its name in `ps`, or /proc/self/exe if an upgrade removed the file.
 std::string own_program()
 {
 	std::string path(4096, '\0');
@@ -43,7 +43,7 @@ Error begin_anew()
 	SystemFiles files;
 	auto arguments = files.read("/proc/self/cmdline");
 	auto environment =
-		files.read("/proc/self/environ"); // as systemd gave it, with the variables that were taken
+		files.read("/proc/self/environ"); // the original, including variables that were unset since
 	if (!arguments || !environment)
 		return arguments ? environment.error() : arguments.error();
 	const std::string program = own_program();

@@ -1,13 +1,13 @@
-// neuwerkd in its own place: the same process with the same arguments, and nothing of what it had in memory.
+// Restarts neuwerkd with exec, which keeps its process id and arguments.
 #pragma once
 
 #include "base/result.h"
 
 namespace neuwerk::daemon {
 
-// Whoever started this process sees no end of it, and needs to be no supervisor. Standard input, output and
-// errors stay; every other descriptor is closed, and with them locks, listeners and files. The poller runs
-// on. Returns only when it fails.
+// The parent sees no exit, so no supervisor is needed. Standard input, output and error stay open. All other
+// descriptors are closed, which releases locks, listeners and files. The poller keeps running. Returns only
+// on failure.
 [[nodiscard]] Error begin_anew();
 
 } // namespace neuwerk::daemon

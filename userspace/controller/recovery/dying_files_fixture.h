@@ -1,5 +1,4 @@
-// Files on a real disk that refuse a change, or stop changing as a machine does that loses its power; for
-// tests.
+// Wraps real files for tests, and fails one change, or all changes after a simulated power loss.
 #pragma once
 
 #include "base/files.h"
@@ -9,8 +8,8 @@ namespace neuwerk::daemon {
 class DyingFiles final : public Files {
 public:
 	int changes = 0;           // so far, from 0
-	int refused_at = -1;       // this one alone
-	int dead_from = 1'000'000; // this one and all after it
+	int refused_at = -1;       // only this change fails
+	int dead_from = 1'000'000; // this change and all later ones fail
 
 	[[nodiscard]] Result<std::string> read(const std::string &path) override
 	{

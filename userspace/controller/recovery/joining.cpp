@@ -1,4 +1,4 @@
-// Settling whose records count, and joining beside what is there.
+// Chooses between this node's store and the cluster's, and joins in a staging directory.
 #include "controller/recovery/joining.h"
 
 #include "base/log.h"
@@ -30,7 +30,7 @@ tl::unexpected<Error> ask_for_choice(const std::string &store, const std::string
 			 "them, which the other nodes join. Then start neuwerkd"));
 }
 
-// A policy of before that was taken over once is not taken over again.
+// Copies the marker, so that an old policy is not imported a second time.
 Result<> keep_marker(Files &files, const std::string &from, const std::string &to)
 {
 	const auto marker = files.read(from);
@@ -107,7 +107,7 @@ Result<ClusterConfig> Joining::settle()
 		return cluster;
 	const auto own = look_at_own_records(parts_.store);
 	if (!own)
-		return cluster; // whoever opens them says what is wrong, and what helps
+		return cluster; // opening the store reports the error and its fix
 	if (!*own) {
 		if (choice_ == TakeOver::mine)
 			cluster.join_seeds.clear();
@@ -134,7 +134,7 @@ Result<ClusterConfig> Joining::settle_standalone(ClusterConfig cluster, const st
 	return join_instead(std::move(cluster));
 }
 
-// Only a seed that answers shows that it is of another cluster: until one does this node is what it was.
+// Only a reachable seed can reveal another cluster. Until then this node stays in its own.
 Result<ClusterConfig> Joining::settle_alone(ClusterConfig cluster, const OwnCluster &own)
 {
 	const auto stranger = find_stranger(other_seeds_of(cluster), own, parts_.look);
@@ -156,7 +156,8 @@ Result<ClusterConfig> Joining::join_instead(ClusterConfig cluster)
 	cluster::MemberOptions joining = options();
 	joining.data_directory = beside;
 	joining.store.directory = beside + "/none";
-	// Of an attempt that was cut off, maybe at another cluster: asked again, under the same key.
+	// An interrupted attempt may have left a certificate, possibly from another cluster. The node enrols
+	// again with the same key.
 	auto done = parts_.files.remove(beside + "/tls/node.crt");
 	if (!done)
 		return tl::unexpected(done.error());

@@ -1,14 +1,14 @@
-// What a member's start settles before its records are opened: whose records count where it has some of its
-// own and is told to join, and, while it waits for those of the cluster, whether anybody reaches it.
+// Decides, before a member opens its store, whether it keeps its own records or takes the cluster's. While
+// the member waits for the cluster's records, this also checks that the cluster can reach it.
 //
-//   no seed is configured                        ─► it founds, or is a member: nothing to settle
-//   it knows other members                       ─► it is one, or on its way back: the same
-//   no records yet                               ─► it joins
-//   records that nobody but neuwerkd made        ─► it joins; they are set aside
-//   records of a person, it stood alone          ─► refused, until that person chooses (take_over.h)
-//   records of a person, alone in its own cluster  ─► it goes on there and says so (seed_watch.h)
+//   no seed is configured                      ─► it creates a cluster or is a member: nothing to decide
+//   it knows other members                     ─► it is a member or is rejoining: nothing to decide
+//   no records yet                             ─► it joins
+//   only records that neuwerkd generated       ─► it joins, and the old store is renamed
+//   user records on a standalone node          ─► the start fails until the operator chooses (take_over.h)
+//   user records in a single-node cluster      ─► it stays there and reports the mismatch (seed_watch.h)
 //
-// It is let in first, and only then are records set aside: whoever is refused is what he was.
+// The old store is renamed only after the cluster has admitted the node, so a refused node is unchanged.
 #pragma once
 
 #include "base/clock.h"
@@ -41,12 +41,13 @@ public:
 	};
 	explicit Joining(Parts parts);
 
-	// Blocks while it joins in the place of what it was. The configuration to open the membership with.
-	// invalid_argument: a person has to choose, or to correct it; otherwise as Member::start.
+	// Returns the configuration for opening the membership. It blocks during a join that replaces the
+	// store. Fails with invalid_argument if the operator must choose or fix the configuration, and
+	// otherwise as Member::start.
 	[[nodiscard]] Result<ClusterConfig> settle();
-	// The membership is open: a choice is used up.
+	// Deletes the take-over choice. Call it once the membership is open.
 	void finish();
-	// Called again and again while the cluster's records are waited for; blocks for seconds now and then.
+	// Call it repeatedly while waiting for the cluster's records. Some calls block for seconds.
 	void ask_whether_heard(Instant now);
 
 private:
@@ -63,13 +64,13 @@ private:
 	std::optional<Instant> question_due_;
 };
 
-// What the configuration says of a member; the rest is for the caller.
+// Returns the options that come from the configuration. The caller sets the rest.
 [[nodiscard]] cluster::MemberOptions member_options_of(const ClusterConfig &config);
-// Where it is remembered that a person wants this node's own cluster, whatever seeds are configured.
+// Returns the path of the marker that keeps this node in its own cluster, regardless of its seeds.
 [[nodiscard]] std::string stays_apart_path_of(const ClusterConfig &cluster);
-// A person wants this node's own cluster: remembered, and the choice is used up.
+// Writes that marker, and deletes the take-over choice.
 [[nodiscard]] Result<> stay_apart(Files &files, const Config &config);
-// Its seeds as DNS has them now, without this node itself; none where DNS does not answer. Blocks.
+// Resolves the seeds and omits this node. Returns none if DNS fails. It blocks.
 [[nodiscard]] std::vector<std::string> other_seeds_of(const ClusterConfig &cluster);
 
 } // namespace neuwerk::daemon

@@ -1,4 +1,4 @@
-// An appliance that was in use is told to join: whose records count, and what is left of the others.
+// Tests which store a used appliance keeps when it joins a cluster, and what happens to the other.
 #include "controller/recovery/joining.h"
 
 #include "base/fd.h"
@@ -71,7 +71,7 @@ struct Machine {
 		options.limits.free_bytes_min = 0;
 		return options;
 	}
-	// It ran alone; `keys` is what somebody did.
+	// Creates the store of a standalone node. `keys` are the records that a user wrote.
 	void stand_alone(const std::vector<std::string> &keys = {})
 	{
 		const auto own = state::Store::open(store());
@@ -144,7 +144,7 @@ struct Seed : Machine {
 	{
 		return member->identity().cluster_id;
 	}
-	// What a look at any listener shows: the ports of these tests are no neighbours.
+	// Probes this member for any address, because the ports of these tests are not consecutive.
 	[[nodiscard]] SeedLook look() const
 	{
 		return [this](const std::string &) {
@@ -164,7 +164,7 @@ void await_records(const cluster::Member &member)
 // gRPC is not built with TSan: what it hands from thread to thread looks like a race.
 TEST_SUITE_BEGIN("joining" * doctest::skip(cluster::testing::is_under_tsan));
 
-TEST_CASE("an appliance that was only switched on joins, and its few records are set aside")
+TEST_CASE("an unused appliance joins, and its store is renamed")
 {
 	const Seed seed;
 	Machine machine({seed.address()});
@@ -178,7 +178,7 @@ TEST_CASE("an appliance that was only switched on joins, and its few records are
 	CHECK(look_at_own_records({.directory = machine.directory / aside[0], .synced = false})->has_value());
 }
 
-TEST_CASE("one with records is told what is there, and nothing is changed")
+TEST_CASE("an appliance with user records reports them, and changes nothing")
 {
 	const Seed seed;
 	Machine machine({seed.address()});
@@ -193,7 +193,7 @@ TEST_CASE("one with records is told what is there, and nothing is changed")
 	CHECK((*look_at_own_records(machine.store()))->made == "a policy of revision 12, 1 account");
 }
 
-TEST_CASE("a choice is carried out once")
+TEST_CASE("a take-over choice is applied once")
 {
 	const Seed seed;
 	Machine machine({seed.address()});
@@ -212,7 +212,7 @@ TEST_CASE("a choice is carried out once")
 	CHECK(machine.set_aside().size() == 1);
 }
 
-TEST_CASE("who keeps his own records founds a cluster with them, whatever seed is configured")
+TEST_CASE("a node that keeps its records creates a cluster with them, regardless of the seed")
 {
 	const Seed seed;
 	Machine machine({seed.address()});
@@ -225,7 +225,7 @@ TEST_CASE("who keeps his own records founds a cluster with them, whatever seed i
 	CHECK(std::filesystem::exists(stays_apart_path_of(*machine.config.cluster)));
 }
 
-TEST_CASE("a cluster that refuses the newcomer leaves it what it was")
+TEST_CASE("a node that the cluster refuses is unchanged")
 {
 	const Seed seed;
 	Machine machine({seed.address()});
@@ -240,7 +240,7 @@ TEST_CASE("a cluster that refuses the newcomer leaves it what it was")
 	CHECK((*look_at_own_records(machine.store()))->made == "a policy of revision 12");
 }
 
-TEST_CASE("a seed that was forgotten and added later: an untouched founder joins, one with records goes on")
+TEST_CASE("after a seed is added, an unused single-node cluster joins, and one with records stays")
 {
 	const Seed seed;
 	Machine untouched, used;
@@ -250,7 +250,8 @@ TEST_CASE("a seed that was forgotten and added later: an untouched founder joins
 		if (machine == &used)
 			REQUIRE((*founded)->store().write(
 				{{state::put("policy/version", "12")}, "somebody"}));
-		while (!machine->files.read(machine->directory / "cluster/members")) // it knows itself by now
+		// Wait for the member list.
+		while (!machine->files.read(machine->directory / "cluster/members"))
 			std::this_thread::yield();
 		machine->config.cluster->join_seeds = {seed.address()};
 	}
@@ -270,7 +271,7 @@ TEST_CASE("a seed that was forgotten and added later: an untouched founder joins
 	CHECK((*left)->identity().cluster_id == seed.cluster_id());
 }
 
-TEST_CASE("a seed that is silent moves nobody out of its own cluster")
+TEST_CASE("a node stays in its own cluster while the seed is unreachable")
 {
 	Machine machine;
 	std::string cluster_id;

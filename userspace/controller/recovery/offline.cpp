@@ -1,4 +1,4 @@
-// The bootstrap-token file, extended, and what a node's identity consists of.
+// Edits the bootstrap token file, and lists and resets the files of a node's identity.
 #include "controller/recovery/offline.h"
 
 #include "api/api.h"
@@ -20,7 +20,7 @@ namespace {
 
 constexpr std::size_t token_bytes = 32;
 
-// The file as JSON, with fields that only others know; checked before by the parser of the cluster.
+// Validates the file with the cluster's parser, and returns it as JSON so that unknown fields are kept.
 Result<json::object> read_tokens(Files &files, const std::string &path)
 {
 	const auto content = files.read(path);
@@ -125,11 +125,12 @@ Result<std::string> forget_identity(Files &files, const Config &config)
 							     .ca_path = config.http.ca_path,
 							     .names = {},
 							     .now_s = 0});
-	// The certificate last: it says whose the others are.
+	// The certificate comes last, because it shows that neuwerkd generated the other files.
 	if (const auto leaf = files.read(https.certificate_path); leaf && api::is_own_leaf(*leaf)) {
 		for (const std::string &path : {https.ca_path, https.key_path, https.certificate_path})
 			paths.other_files.push_back(path);
-		// An earlier implementation's: alone it would be taken for half of an operator's CA.
+		// This key is from the earlier Rust implementation. Without its certificate it would look
+		// like an operator's incomplete CA.
 		if (const auto moved = files.rename(https.ca_key_path, https.ca_key_path + ".before-reset");
 		    !moved && moved.error().kind != ErrorKind::not_found)
 			return tl::unexpected(moved.error());

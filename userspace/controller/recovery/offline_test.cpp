@@ -1,4 +1,4 @@
-// Bootstrap tokens that are added to a file, and what a node forgets when it becomes another.
+// Tests edits of the bootstrap token file, and the reset of a node's identity.
 #include "controller/recovery/offline.h"
 
 #include "api/api.h"
@@ -102,7 +102,7 @@ TEST_CASE("a token is removed from the file, but never the last one")
 	CHECK(left.front().kid == "new");
 }
 
-TEST_CASE("a kid that stands there, an open file and a wrong one are refused, and nothing changes")
+TEST_CASE("a duplicate kid, loose file permissions and an invalid file are refused, and nothing changes")
 {
 	const TemporaryDirectory directory;
 	SystemFiles files;
@@ -121,7 +121,7 @@ TEST_CASE("a kid that stands there, an open file and a wrong one are refused, an
 	CHECK(content_of(path) == "{}");
 }
 
-TEST_CASE("the identity of a node lies where its configuration says")
+TEST_CASE("the paths of a node's identity follow its configuration")
 {
 	const std::string head = "version: 1\nbootstrap: {data_interface: eth1}\npaths: {state: /s}\n";
 	const auto standalone = parse_config(head);
@@ -140,7 +140,7 @@ TEST_CASE("the identity of a node lies where its configuration says")
 	CHECK(token_path_of(*member) == "/t");
 }
 
-TEST_CASE("a machine that becomes another node forgets its HTTPS certificate, but no operator's")
+TEST_CASE("an identity reset removes a generated HTTPS certificate, but not an operator's")
 {
 	const TemporaryDirectory directory;
 	SystemFiles files;

@@ -1,4 +1,4 @@
-// Reading and drawing <state>/node_id.
+// Reads or generates <state>/node_id.
 #include "controller/recovery/own_node_id.h"
 
 #include "base/log.h"

@@ -1,4 +1,4 @@
-// The UUID of a node that stands alone: <state>/node_id.
+// Keeps the UUID of a standalone node in <state>/node_id.
 #pragma once
 
 #include "base/files.h"
@@ -7,8 +7,8 @@
 
 namespace neuwerk::daemon {
 
-// Drawn at the first start, and anew where a crash left nothing of it or only its beginning: nothing but
-// findings and names in lists refer to it. Fails with corrupt for anything else that is no UUID.
+// Generates the id at the first start, and again if a crash left the file empty or truncated. That is safe,
+// because only findings and display names refer to it. Fails with corrupt for other invalid content.
 [[nodiscard]] Result<std::string> load_or_draw_node_id(Files &files, const std::string &path);
 
 } // namespace neuwerk::daemon

@@ -1,4 +1,4 @@
-// The id of a node stays, and a crash costs it at most a new one.
+// Tests that a node keeps its id, and generates a new one if a crash damaged the file.
 #include "controller/recovery/own_node_id.h"
 
 #include "base/temporary_directory.h"
@@ -9,7 +9,7 @@
 using namespace neuwerk;
 using namespace neuwerk::daemon;
 
-TEST_CASE("a node draws its id once, and again where a crash left nothing or half of it")
+TEST_CASE("a node generates its id once, and again if the file is empty or truncated")
 {
 	const TemporaryDirectory directory;
 	SystemFiles files;
@@ -29,7 +29,7 @@ TEST_CASE("a node draws its id once, and again where a crash left nothing or hal
 	}
 }
 
-TEST_CASE("what somebody wrote there is refused and stays")
+TEST_CASE("other invalid content is refused and left unchanged")
 {
 	const TemporaryDirectory directory;
 	SystemFiles files;

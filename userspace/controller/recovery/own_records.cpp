@@ -1,4 +1,4 @@
-// Records by who made them: what is not known to be neuwerkd's own is a person's.
+// Classifies records by origin. A record counts as a user's unless neuwerkd is known to generate it.
 #include "controller/recovery/own_records.h"
 
 #include "base/address.h"
@@ -39,7 +39,7 @@ private:
 std::string words_for(const std::vector<state::Record> &records, std::size_t other_node_count)
 {
 	Words words;
-	std::map<std::string_view, std::size_t> counts; // by what they are called
+	std::map<std::string_view, std::size_t> counts; // by display name
 	std::size_t other_count = 0;
 	for (const state::Record &record : records) {
 		const records::Kind *kind = records::kind_of(record.key);
@@ -59,7 +59,7 @@ std::string words_for(const std::vector<state::Record> &records, std::size_t oth
 	return words.take();
 }
 
-// One that cannot be read counts: better one too many.
+// An unreadable record counts too, because overcounting is safer.
 std::size_t count_other_nodes(const std::vector<state::Record> &records)
 {
 	const auto count = std::ranges::count_if(records, [](const state::Record &record) {

@@ -1,4 +1,4 @@
-// What the records of this node say that a person made: whoever joins a cluster brings none of it.
+// Summarises the records that users created on this node. A node does not take them into a cluster it joins.
 #pragma once
 
 #include "store/state/state.h"
@@ -10,14 +10,14 @@
 namespace neuwerk::daemon {
 
 struct OwnRecords {
-	std::string cluster_id; // empty: this node stood alone
+	std::string cluster_id; // empty: this node was standalone
 	std::uint64_t epoch = 1;
-	// "a policy of revision 12, 3 accounts"; empty: nothing but what neuwerkd makes by itself.
+	// For example "a policy of revision 12, 3 accounts". Empty if neuwerkd generated all records.
 	std::string made;
 };
 
 [[nodiscard]] Result<OwnRecords> read_own_records(const state::Store &store);
-// The same of a Store that nobody has open; nullopt: there is none.
+// Does the same for a store that is not open. Returns nullopt if there is no store.
 [[nodiscard]] Result<std::optional<OwnRecords>> look_at_own_records(const state::Options &options);
 
 } // namespace neuwerk::daemon

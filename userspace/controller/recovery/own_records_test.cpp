@@ -1,4 +1,4 @@
-// What counts as made by a person, in the words that a refusal has.
+// Tests which records count as a user's, and how an error summarises them.
 #include "controller/recovery/own_records.h"
 
 #include "base/text.h"
@@ -28,7 +28,7 @@ void put(state::TemporaryStore &store, std::string key, std::string value = "{}"
 
 } // namespace
 
-TEST_CASE("an appliance that was only switched on has nothing of a person")
+TEST_CASE("an unused appliance has no user records")
 {
 	state::TemporaryStore store;
 	CHECK(made_in(store).empty());
@@ -40,7 +40,7 @@ TEST_CASE("an appliance that was only switched on has nothing of a person")
 	CHECK(made_in(store).empty());
 }
 
-TEST_CASE("what a person made is counted in words, and what is not known counts, too")
+TEST_CASE("user records are counted by kind, and unknown records count too")
 {
 	state::TemporaryStore store;
 	put(store, "policy/version", "12");
@@ -55,7 +55,7 @@ TEST_CASE("what a person made is counted in words, and what is not known counts,
 	CHECK(made_in(store) == "a policy of revision 12, 3 accounts, 1 token, 1 setting, 1 other record");
 }
 
-TEST_CASE("signing keys that somebody changed are a person's")
+TEST_CASE("changed signing keys count as user records")
 {
 	state::TemporaryStore store;
 	put(store, "auth/api_keys");
@@ -64,7 +64,7 @@ TEST_CASE("signing keys that somebody changed are a person's")
 	CHECK(made_in(store) == "signing keys that were changed");
 }
 
-TEST_CASE("a store that nobody has open is looked at and left as it was")
+TEST_CASE("a closed store is inspected without changing it")
 {
 	state::TemporaryStore store;
 	put(store, "cluster/id", "of-one");

@@ -1,7 +1,9 @@
-// Front door of daemon/recovery/: what becomes of a node's records besides being written.
+// Includes the recovery helpers: self-restart, the node id, the summary of user records, and atomic file
+// replacement. The rest of the module is in:
 //
-//   backup, restore ─► they leave, and come back     joining, take_over ─► whose count when a node joins
-//   offline ─► what neuwerkctl does without neuwerkd  here: how files are replaced whole, and begun anew
+//   backup.h, restore.h      export and import the store
+//   joining.h, take_over.h   choose the store when a node joins a cluster
+//   offline.h                serves the neuwerkctl commands that need no neuwerkd
 #pragma once
 
 #include "controller/recovery/begin_anew.h"

@@ -1,4 +1,4 @@
-// A plan on disk, and renames that may be repeated from wherever they ended.
+// Writes a plan to disk, and executes it with renames that can resume after an interruption.
 #include "controller/recovery/replacement.h"
 
 #include "base/text.h"
@@ -25,7 +25,7 @@ std::string successor_of(const std::string &path)
 	return text(path, successor_suffix);
 }
 
-// Also a file or directory of the same filesystem that is mounted there.
+// Also detects a bind mount from the same filesystem.
 bool is_mount_point(const std::string &path)
 {
 	struct statx found {};
@@ -34,7 +34,7 @@ bool is_mount_point(const std::string &path)
 	       (found.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
 }
 
-// Before the first change.
+// Runs before the first change.
 Result<> check_movable(const Replacement &replacement)
 {
 	for (const auto *paths : {&replacement.replaced, &replacement.dropped})
@@ -52,7 +52,7 @@ Result<> check_movable(const Replacement &replacement)
 	return {};
 }
 
-// What is done already is not done again: each path is in one of three states, and moves on from there.
+// Skips completed steps: each path is in one of three states, and continues from there.
 Result<> carry_out(Files &files, const Replacement &replacement, Moves &moves)
 {
 	const auto move = [&](const std::string &from, const std::string &to) {
@@ -141,13 +141,13 @@ Result<> replace_together(Files &files, const std::string &plan_path, const Repl
 	for (const std::string &path : replacement.replaced)
 		if (auto synced = files.sync_directory(directory_of(path)); !synced)
 			return synced;
-	const auto plan_before = files.read(plan_path); // of one that nobody can finish
+	const auto plan_before = files.read(plan_path); // of a replacement that cannot be completed
 	Moves moves;
 	auto done = write_whole(files, plan_path, written(replacement));
 	if (done)
 		done = carry_out(files, replacement, moves);
 	if (done) {
-		(void)forget(files, plan_path); // what is left of it does nothing at the next start
+		(void)forget(files, plan_path); // a leftover plan has no effect at the next start
 		return {};
 	}
 	const auto undone = undo(files, moves).and_then([&] {

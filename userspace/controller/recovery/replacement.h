@@ -1,10 +1,9 @@
-// Several files and directories take their places together: all of them or none, whenever the machine stops.
+// Replaces several files and directories atomically, even across a crash.
 //
-//   each successor lies ready beside its place ─► the plan is written ─► the old ones aside, the new ones in
-//   ─► the plan goes
+//   stage the new files ─► write the plan ─► rename the old files, then the new ones ─► delete the plan
 //
-// Before the plan is there, everything is as it was. From then on it is carried out, by whoever finds it. No
-// step is more than a rename within a directory, which every filesystem can do.
+// Nothing changes until the plan exists. After that, any process that finds the plan completes it. Each step
+// is a rename within one directory, which every filesystem supports.
 #pragma once
 
 #include "base/files.h"
@@ -18,21 +17,21 @@ namespace neuwerk::daemon {
 inline constexpr std::string_view successor_suffix = ".restoring";
 
 struct Replacement {
-	std::string aside;                 // what is there is renamed to its path and this; never deleted
-	std::vector<std::string> replaced; // their successors lie at the path and successor_suffix
-	std::vector<std::string> dropped;  // set aside without a successor, where they are there
+	std::string aside;                 // the suffix for the old files, which are never deleted
+	std::vector<std::string> replaced; // each new file is at the path plus successor_suffix
+	std::vector<std::string> dropped;  // renamed without a replacement, if they exist
 };
 
-// After an error everything is as it was; where even that fails, `what` says that the next start carries the
-// plan out. Fails with conflict for what cannot be renamed: a mount point, or a name that is taken.
+// Rolls back after an error. If the rollback fails too, the error says that the next start completes the
+// plan. Fails with conflict if a path is a mount point or its new name is taken.
 [[nodiscard]] Result<> replace_together(Files &files, const std::string &plan_path,
 					const Replacement &replacement);
 
-// What a crash cut off is carried out; false: nothing was. Fails with corrupt when a part is missing or the
-// plan does not read.
+// Completes an interrupted replacement, and returns false if there was none. Fails with corrupt if a file is
+// missing or the plan is unreadable.
 [[nodiscard]] Result<bool> finish_replacement(Files &files, const std::string &plan_path);
 
-// There, be it a link that leads nowhere.
+// Returns whether the path exists. A dangling symbolic link counts.
 [[nodiscard]] bool is_there(const std::string &path);
 
 } // namespace neuwerk::daemon

@@ -1,4 +1,4 @@
-// Old or new, never a mixture, wherever it stops.
+// Tests that an interrupted replacement leaves all old files or all new files.
 #include "controller/recovery/replacement.h"
 
 #include "base/temporary_directory.h"
@@ -14,7 +14,7 @@ using namespace neuwerk::daemon;
 
 namespace {
 
-// A key, a directory of records that it fits, and a file that means nothing to what comes.
+// Holds a key, a matching directory of records, and a file that has no replacement.
 struct Place {
 	const TemporaryDirectory directory;
 	SystemFiles files;
@@ -52,7 +52,7 @@ struct Place {
 
 } // namespace
 
-TEST_CASE("successors take their places, and what was there is set aside")
+TEST_CASE("the new files are installed, and the old ones are renamed")
 {
 	Place place;
 	REQUIRE(replace_together(place.files, place.plan, place.replacement));
@@ -78,7 +78,7 @@ TEST_CASE("a machine that stops at any step finds everything old, or everything 
 		DyingFiles dying;
 		dying.dead_from = death;
 		const bool is_done = replace_together(dying, place.plan, place.replacement).has_value();
-		// Once more at each step of the next start.
+		// Crash again at each step of the next start.
 		for (int again = 0; again < 20; again++) {
 			DyingFiles next;
 			next.dead_from = again;
@@ -118,7 +118,7 @@ TEST_CASE("a step that the filesystem refuses leaves everything as it was")
 	}
 }
 
-TEST_CASE("what cannot be renamed is found before the first change")
+TEST_CASE("a path that cannot be renamed is detected before the first change")
 {
 	Place place;
 	Replacement mounted = place.replacement;
@@ -134,7 +134,7 @@ TEST_CASE("what cannot be renamed is found before the first change")
 	CHECK_FALSE(is_there(place.plan));
 }
 
-TEST_CASE("a plan that does not read, or whose parts are gone, is told and stays")
+TEST_CASE("an unreadable plan, or one with missing files, is reported and kept")
 {
 	Place place;
 	for (const std::string plan :

@@ -1,4 +1,4 @@
-// A copy of the records is made ready beside the node's files, and only then takes their place.
+// Stages a copy of the store next to the node's files, and then replaces them.
 #include "controller/recovery/restore.h"
 
 #include "base/log.h"
@@ -20,14 +20,14 @@ namespace neuwerk::daemon {
 
 namespace {
 
-// It is in the directory of the store, so that both take their place together.
+// It is in the store's directory, so that one rename installs both.
 constexpr const char *blocks_file = "/restored-blocks.json";
 constexpr const char *readmission_warning =
 	"warning: a data plane that was revoked after these records were saved is admitted until another "
 	"data plane returns its revocation: check `neuwerkctl nodes list`, and repeat `neuwerkctl nodes "
 	"revoke` where needed\n";
 
-// One run; its steps in their order.
+// Runs the steps of one restore.
 class Restorer {
 public:
 	Restorer(Files &files, const Config &config, const Restoration &wanted, std::int64_t now_ms)
@@ -91,7 +91,7 @@ public:
 		return done ? Result<std::string>(found + *done) : done;
 	}
 
-	// Nothing of an attempt that ended early, this one or one before.
+	// Removes the leftovers of this or an earlier incomplete attempt.
 	void sweep() const
 	{
 		std::error_code unimportant;
@@ -119,8 +119,8 @@ private:
 		return {};
 	}
 
-	// What makes the node a member and is not replaced is set aside. The marker of a migration stays:
-	// another one would replace what is restored.
+	// Also renames the membership files that have no replacement. The migration marker stays, because a
+	// second migration would overwrite the restored records.
 	[[nodiscard]] Result<> take_places(std::vector<std::string> replaced)
 	{
 		if (auto synced = files_.sync_directory(staging_); !synced)
@@ -203,7 +203,7 @@ private:
 	const std::int64_t now_ms_;
 	const cluster::IdentityPaths paths_;
 	const std::string secret_path_;
-	const std::string staging_; // the records, until they take their place
+	const std::string staging_; // holds the new store until it is installed
 };
 
 } // namespace
@@ -233,7 +233,7 @@ Result<std::string> restore(Files &files, const Config &config, const Restoratio
 	if (wanted.only_check)
 		return wanted.archive.empty() ? check_own_records(files, config)
 					      : check_archive(files, wanted.archive, token_path_of(config));
-	// One that is beyond repair is what `set_aside` is for.
+	// `set_aside` also overrides an interrupted restore that cannot be completed.
 	if (const auto before = check_restored(config); !before && !wanted.set_aside)
 		return tl::unexpected(before.error());
 	Restorer restorer(files, config, wanted, now_ms);

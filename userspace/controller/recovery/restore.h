@@ -1,10 +1,10 @@
-// Records come back: from a backup, or from what the last node of a lost cluster still holds. Files only; no
-// neuwerkd may run.
+// Restores the store from a backup, or from the last surviving node of a cluster. It works only on files, and
+// neuwerkd must not be running.
 //
-//   read and check everything ─► make all of it ready beside its place ─► let it take its place, together
+//   read and check everything ─► stage the new files ─► replace the old files atomically
 //
-// Whatever is refused has changed nothing. A crash leaves what was there before, or what is restored: once
-// that is decided, the next start of neuwerkd finishes it (replacement.h).
+// A refused restore changes nothing. A crash leaves either the old state or the restored one. Once the plan
+// is written, the next start of neuwerkd completes it (replacement.h).
 #pragma once
 
 #include "base/files.h"
@@ -17,25 +17,25 @@ namespace neuwerk::daemon {
 
 struct Restoration {
 	std::string archive;     // path; empty: from this node's own records
-	bool set_aside = false;  // what this node has is renamed, never deleted; otherwise it refuses
+	bool set_aside = false;  // renames an existing store; without it, such a store is an error
 	bool only_check = false; // see restore_check.h: changes nothing, and a neuwerkd may run
 };
 
-// What was done, or found, for people. Fails with conflict where this node has records or the configuration
-// is for another kind of node, and with what read_backup() and open_backup() say.
+// Returns a report for the operator. Fails with conflict if this node has records or is configured as another
+// kind of node, and with the errors of read_backup() and open_backup().
 [[nodiscard]] Result<std::string> restore(Files &files, const Config &config, const Restoration &wanted,
 					  std::int64_t now_ms);
 
 // restore() leaves the blocks of a backup in this file, and the next start imports and removes it.
 [[nodiscard]] std::string restored_blocks_path(const Config &config);
 
-// `neuwerkd restore --check`, beside a neuwerkd that runs, too; a backup needs no configuration where `flags`
-// name the token file. Returns an exit code and prints what it found.
+// Implements `neuwerkd restore --check`, which also works while neuwerkd runs. Checking a backup needs no
+// configuration if `flags` name the token file. Prints the result and returns an exit code.
 [[nodiscard]] int check_restoration(const std::string &config_path, const ClusterFlags &flags,
 				    ConfigSections sections, const Restoration &wanted);
 
-// Finishes a restoration that was cut off; neuwerkd must not use the files yet. Corrupt: it cannot be, and
-// what is there may not fit together.
+// Completes an interrupted restore. Call it before neuwerkd uses the files. Fails with corrupt if that is
+// impossible; the files may then be inconsistent.
 [[nodiscard]] Result<> check_restored(const Config &config);
 
 } // namespace neuwerk::daemon

@@ -1,7 +1,7 @@
-// Looking at a backup, or at records that another process may be writing.
+// Inspects a backup, or a store that another process may be writing.
 //
-// A copy of files that SQLite writes is whole if the WAL was copied after its database and was not begun anew
-// meanwhile: whatever a checkpoint moves during the copy stands in the WAL, too.
+// A copy of a live SQLite database is consistent if the WAL was copied after the database and was not reset
+// meanwhile. Every page that a checkpoint moves during the copy is then also in the WAL.
 #include "controller/recovery/restore_check.h"
 
 #include "base/printable.h"
@@ -27,11 +27,11 @@ namespace neuwerk::daemon {
 
 namespace {
 
-// A checkpoint comes every few thousand writes: one that meets a copy is rare, three are not met in a row.
+// A checkpoint runs every few thousand writes. It rarely overlaps a copy, so three attempts are enough.
 constexpr int copy_limit_count = 3;
 constexpr std::size_t wal_header_bytes = 32; // with its salts, which are new in each WAL
 
-// A directory for one copy, which goes with it. What a look that was cut off has left there goes first.
+// A temporary directory for one copy. It first removes the leftovers of an interrupted check.
 class CopyPlace {
 public:
 	[[nodiscard]] static Result<CopyPlace> take(const std::string &path)
@@ -55,7 +55,7 @@ public:
 		if (lock_)
 			std::filesystem::remove_all(path_, unimportant);
 	}
-	// Where nothing is yet.
+	// Returns a path that does not exist yet.
 	[[nodiscard]] std::string fresh() const
 	{
 		std::error_code unimportant;
@@ -94,7 +94,7 @@ Result<std::string> place_for(std::uint64_t bytes, const Config &config)
 			 config.paths.run, " has enough free space"));
 }
 
-// Another one: a WAL was begun anew.
+// The result changes when a WAL is reset.
 std::string wal_headers_of(const std::string &store)
 {
 	std::string headers;
@@ -108,7 +108,8 @@ std::string wal_headers_of(const std::string &store)
 	return headers;
 }
 
-// The other process may also have compacted its log between the two files: that looks damaged, once.
+// The other process may also compact its log between the two files. That copy looks damaged, so it is
+// retried.
 Result<state::CopyEnd> end_of(const std::string &store, const CopyPlace &place)
 {
 	for (int copies = 1;; copies++) {

@@ -1,4 +1,4 @@
-// What a restoration would begin from: looked at, and nothing changed. A neuwerkd may run beside it.
+// Inspects the source of a restore without changing it. neuwerkd may be running.
 #pragma once
 
 #include "base/files.h"
@@ -11,7 +11,7 @@
 
 namespace neuwerk::daemon {
 
-// A backup that is whole, and the tokens of this host that open it.
+// A verified backup, and this host's tokens that decrypt it.
 struct OpenedBackup {
 	Mapping file;
 	Backup backup; // views into `file`
@@ -19,18 +19,18 @@ struct OpenedBackup {
 	cluster::RootKey root;
 	std::string description; // a line
 };
-// Fails with what read_backup(), load_bootstrap_tokens() and open_backup() say.
+// Fails with the errors of read_backup(), load_bootstrap_tokens() and open_backup().
 [[nodiscard]] Result<OpenedBackup> open_archive(Files &files, const std::string &archive,
 						const std::string &token_path);
 [[nodiscard]] Result<std::string> check_archive(Files &files, const std::string &archive,
 						const std::string &token_path);
 
-// The key that opens the records of this node, PEM. conflict: it holds none of a cluster.
+// Returns the PEM key that decrypts this node's records. Fails with conflict without a cluster's records.
 [[nodiscard]] Result<std::string> key_of_own_records(Files &files, const Config &config);
 // "the last entry of this node is of term 7, index 4711"
 [[nodiscard]] std::string describe(const state::CopyEnd &end);
-// The last entry of this node, from a copy that is thrown away. The copy is made where it leaves the room
-// that neuwerkd needs to write, under paths.state or else paths.run; resource_exhausted: nowhere.
+// Describes this node's last entry, using a temporary copy of the store under paths.state or else paths.run.
+// The copy must leave neuwerkd enough space to write. Fails with resource_exhausted if neither has that.
 [[nodiscard]] Result<std::string> check_own_records(Files &files, const Config &config);
 
 } // namespace neuwerk::daemon

@@ -1,4 +1,4 @@
-// From a node that serves to a file, and from the file to another host.
+// Tests the backup of a running node and its restore on another host.
 #include "controller/recovery/restore.h"
 
 #include "base/temporary_directory.h"
@@ -35,7 +35,7 @@ struct World {
 	state::TemporaryStore store;
 	const cluster::RootKey root = cluster::RootKey::random();
 	const std::string node_key = crypto::generate_private_key(crypto::KeyType::p256);
-	std::string cluster_id; // empty: it stands alone
+	std::string cluster_id; // empty: standalone
 
 	World()
 	{
@@ -91,7 +91,7 @@ struct World {
 			wanted.archive = archive;
 		return daemon::restore(files, config(is_member), wanted, now_ms);
 	}
-	// The records on the host, opened by the key that it has.
+	// Reads the secret from the host's store, and decrypts it with `key`.
 	[[nodiscard]] std::string secret(const cluster::RootKey &key) const
 	{
 		const auto restored = state::Store::open({.directory = host + "/store"});
@@ -110,7 +110,7 @@ struct World {
 
 } // namespace
 
-TEST_CASE("a cluster comes back on new hardware with the token file alone, in a new epoch")
+TEST_CASE("a cluster is restored on new hardware with only the token file, in a new epoch")
 {
 	World world;
 	world.found();
@@ -133,7 +133,7 @@ TEST_CASE("a cluster comes back on new hardware with the token file alone, in a 
 	CHECK(world.secret(world.root) == "open sesame");
 }
 
-TEST_CASE("an appliance that stood alone comes back with its secret.key")
+TEST_CASE("a standalone appliance is restored with its secret.key")
 {
 	World world;
 	world.back_up();
@@ -144,7 +144,7 @@ TEST_CASE("an appliance that stood alone comes back with its secret.key")
 	CHECK(world.secret(*cluster::RootKey::of(key->secret)) == "open sesame");
 }
 
-TEST_CASE("a host that has records keeps them, and gives way only when it is told to")
+TEST_CASE("existing records are replaced only with --set-aside")
 {
 	World world;
 	world.back_up();
@@ -165,7 +165,7 @@ TEST_CASE("a host that has records keeps them, and gives way only when it is tol
 	CHECK(std::filesystem::exists(world.host + "/store.before-restore-20270115T080000Z/state.db"));
 }
 
-TEST_CASE("a restoration that was cut off is not taken for a whole one")
+TEST_CASE("an interrupted restore is not mistaken for a complete one")
 {
 	World world;
 	world.back_up();
@@ -179,7 +179,7 @@ TEST_CASE("a restoration that was cut off is not taken for a whole one")
 	CHECK(check_restored(world.config(false)));
 }
 
-TEST_CASE("wherever a restoration is cut off, the next start has whole records and the key that opens them")
+TEST_CASE("after a restore is interrupted at any step, the next start has a whole store and its key")
 {
 	World old, fresh;
 	old.back_up();
@@ -211,7 +211,7 @@ TEST_CASE("wherever a restoration is cut off, the next start has whole records a
 	CHECK(new_count > 3);
 }
 
-TEST_CASE("what is refused has changed nothing")
+TEST_CASE("a refused restore changes nothing")
 {
 	World world;
 	world.found();
@@ -234,7 +234,7 @@ TEST_CASE("what is refused has changed nothing")
 	refuse(true, "the file is truncated");
 }
 
-TEST_CASE("the last node of a lost cluster goes on alone from its own records, when it is told to")
+TEST_CASE("on request, the last node of a lost cluster continues alone from its own records")
 {
 	World world;
 	world.found();
@@ -258,7 +258,7 @@ TEST_CASE("the last node of a lost cluster goes on alone from its own records, w
 	CHECK(restored->find("the only voter of epoch 1800000180 ") != std::string::npos);
 	CHECK(world.secret(world.root) == "open sesame");
 
-	// Cut off before its last step, the certificate, it can be done once more.
+	// A restore that was interrupted before its last step, the certificate, can be repeated.
 	REQUIRE(world.files.remove(world.host + "/cluster/tls/node.crt"));
 	const auto repeated = from_state({.set_aside = true});
 	REQUIRE_MESSAGE(repeated, (repeated ? "" : repeated.error().what));
@@ -266,7 +266,7 @@ TEST_CASE("the last node of a lost cluster goes on alone from its own records, w
 	CHECK(world.secret(world.root) == "open sesame");
 }
 
-TEST_CASE("how far a node is, and whether a backup opens, is told while its neuwerkd goes on writing")
+TEST_CASE("a node's last entry and a backup can be checked while neuwerkd writes")
 {
 	World world;
 	world.found();
@@ -300,7 +300,7 @@ TEST_CASE("how far a node is, and whether a backup opens, is told while its neuw
 	CHECK(world.names() == before);
 }
 
-TEST_CASE("a look at the records leaves neuwerkd its room, and one that was cut off leaves nothing for ever")
+TEST_CASE("a check leaves neuwerkd enough disk space, and removes the leftovers of an interrupted check")
 {
 	World world;
 	world.found();
@@ -319,7 +319,7 @@ TEST_CASE("a look at the records leaves neuwerkd its room, and one that was cut 
 	CHECK(full.error().kind == ErrorKind::resource_exhausted);
 }
 
-TEST_CASE("two restorations of one backup are two epochs, and repeat no migration")
+TEST_CASE("two restores of one backup get different epochs, and repeat no migration")
 {
 	World world;
 	world.found();
@@ -335,7 +335,7 @@ TEST_CASE("two restorations of one backup are two epochs, and repeat no migratio
 	CHECK(world.files.read(marker));
 }
 
-TEST_CASE("backups are taken one after the other, and none where the disk has no room")
+TEST_CASE("backups run one at a time, and are refused without enough disk space")
 {
 	World world;
 	{

@@ -1,4 +1,4 @@
-// Two clusters where one was meant: who has to do what about it.
+// Detects a cluster id or epoch mismatch with a seed, and describes the fix.
 #include "controller/recovery/seed_watch.h"
 
 #include "base/text.h"

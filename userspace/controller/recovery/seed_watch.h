@@ -1,5 +1,5 @@
-// Looks at who answers behind the seeds of a node that is a member already: one of another cluster means that
-// two stand side by side where one was meant.
+// Probes the seeds of a member. A seed in another cluster means that two clusters exist where the operator
+// intended one.
 #pragma once
 
 #include "base/clock.h"
@@ -18,53 +18,51 @@
 namespace neuwerk::daemon {
 
 struct SeenSeed {
-	std::string seed; // as configured, or as DNS has it
+	std::string seed; // as configured, or from DNS
 	cluster::NodeSubject member;
 };
 
-// This node, as its seeds are compared with it.
+// The state of this node that is compared with its seeds.
 struct OwnCluster {
 	std::string cluster_id;
 	std::uint64_t epoch = 1;
 	bool is_alone = false;    // no other node belongs to it
-	bool stays_apart = false; // a person said so: `neuwerkctl node take-over mine`
+	bool stays_apart = false; // set by `neuwerkctl node take-over mine`
 	std::string made;         // see own_records.h
 };
 
 struct Rift {
-	std::string what;        // for an operator; empty: one cluster
-	bool is_fault = false;   // /ready says no: this node may not be where it was meant to be
+	std::string what;        // for an operator; empty: no mismatch
+	bool is_fault = false;   // /ready fails, because this node may be in the wrong cluster
 	bool has_choice = false; // `neuwerkctl node take-over` decides
-	bool may_join = false;   // nothing of a person would be set aside: nobody has to be asked
+	bool may_join = false;   // there are no user records, so the node joins automatically
 };
 
 [[nodiscard]] bool is_same_cluster(const OwnCluster &own, const cluster::NodeSubject &member);
-//   the same cluster, the same epoch                no rift
-//   the same, but one of the two was restored       whoever is in the older epoch has to come anew
-//   another, and this node is alone in its own      a fault, or, where a person made nothing, a reason to
-//   join another, and this node is one of several        a warning: one wrong line must not take down a
-//   cluster
+// Compares this node with a seed:
+//   1. Same cluster and epoch: no mismatch.
+//   2. Same cluster, but one of the two was restored: the node in the older epoch must rejoin.
+//   3. Another cluster, and this node has no peers: a fault. Without user records, the node may join.
+//   4. Another cluster, and this node has peers: a warning, so that one wrong seed cannot stop a cluster.
 [[nodiscard]] Rift judge_seed(const OwnCluster &own, const SeenSeed &seen);
 
 using SeedLook = std::function<Result<cluster::NodeSubject>(const std::string &cluster_listener)>;
-// The first of `seeds` behind which another cluster, or another epoch, answers; nullopt: none of those that
-// do.
+// Returns the first reachable seed that is in another cluster or epoch, or nullopt.
 [[nodiscard]] std::optional<SeenSeed> find_stranger(const std::vector<std::string> &seeds,
 						    const OwnCluster &own, const SeedLook &look);
 
-// On a thread of its own, since a silent seed takes a second. Safe from every thread.
+// Probes on its own thread, because an unreachable seed takes a second. Safe from every thread.
 class SeedWatch {
 public:
 	static constexpr std::chrono::seconds period{10};
-	// A listener writes a line about everyone who only looks: one that is a member of this cluster is not
-	// looked at again so soon.
+	// A listener logs every probe, so seeds that belong to this cluster are probed less often.
 	static constexpr std::chrono::minutes calm_period{10};
 
 	// Called on that thread; may block.
 	struct Parts {
-		std::function<std::vector<std::string>()> seeds; // as of now, without this node itself
+		std::function<std::vector<std::string>()> seeds; // the current seeds, without this node
 		std::function<OwnCluster()> own;                 // without `made`
-		std::function<std::string()> made;               // asked for only where it matters
+		std::function<std::string()> made;               // called only when needed
 		SeedLook look = cluster::look_at_listener;
 	};
 	explicit SeedWatch(Parts parts);
@@ -72,7 +70,7 @@ public:
 	SeedWatch(const SeedWatch &) = delete;
 	SeedWatch &operator=(const SeedWatch &) = delete;
 
-	[[nodiscard]] Rift rift() const; // as of the last look
+	[[nodiscard]] Rift rift() const; // as of the last probe
 
 private:
 	void run();

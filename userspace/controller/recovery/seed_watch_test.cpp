@@ -1,4 +1,4 @@
-// One cluster or two: what is said, and whether /ready says no by it.
+// Tests the message for each mismatch with a seed, and whether it fails /ready.
 #include "controller/recovery/seed_watch.h"
 
 #include <doctest/doctest.h>
@@ -25,7 +25,7 @@ Rift judged(const OwnCluster &own, cluster::NodeSubject member)
 
 } // namespace
 
-TEST_CASE("a seed of the same cluster and epoch is what is meant")
+TEST_CASE("a seed of the same cluster and epoch is not a mismatch")
 {
 	CHECK(judged(alone, member_of("mine", 5)).what.empty());
 }
@@ -40,7 +40,7 @@ TEST_CASE("a node that is alone in a cluster of its own is not ready, and says w
 		CHECK_MESSAGE(rift.what.find(words) != std::string::npos, rift.what);
 }
 
-TEST_CASE("where nobody made anything there is nothing to choose")
+TEST_CASE("a node without user records needs no choice")
 {
 	OwnCluster untouched = alone;
 	untouched.made.clear();
@@ -49,7 +49,7 @@ TEST_CASE("where nobody made anything there is nothing to choose")
 	CHECK_FALSE(judged(untouched, member_of("theirs")).may_join);
 }
 
-TEST_CASE("whoever was told to stay apart is ready and goes on warning")
+TEST_CASE("a node that is set to stay in its own cluster is ready, and keeps warning")
 {
 	OwnCluster apart = alone;
 	apart.stays_apart = true;
@@ -58,7 +58,7 @@ TEST_CASE("whoever was told to stay apart is ready and goes on warning")
 	CHECK(rift.what.find("take-over cluster") != std::string::npos);
 }
 
-TEST_CASE("a wrong seed takes no cluster of several out of service")
+TEST_CASE("a wrong seed does not take a cluster of several nodes out of service")
 {
 	OwnCluster several = alone;
 	several.is_alone = false;
@@ -67,7 +67,7 @@ TEST_CASE("a wrong seed takes no cluster of several out of service")
 	CHECK(rift.what.find("belongs to another cluster, theirs: correct it") != std::string::npos);
 }
 
-TEST_CASE("after a restore whoever is in the older epoch is the one to come anew")
+TEST_CASE("after a restore, the node in the older epoch must rejoin")
 {
 	const Rift restored = judged(alone, member_of("mine", 1));
 	CHECK_FALSE(restored.is_fault);
@@ -79,7 +79,7 @@ TEST_CASE("after a restore whoever is in the older epoch is the one to come anew
 	      std::string::npos);
 }
 
-TEST_CASE("the watch asks the port before the seed's, passes over who is silent, and ends while it looks")
+TEST_CASE("the watch probes the port before the seed's, skips unreachable seeds, and can stop mid-round")
 {
 	std::vector<std::string> looked;
 	std::mutex mutex;

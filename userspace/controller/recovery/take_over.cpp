@@ -1,4 +1,4 @@
-// The choice in its file.
+// Reads, writes and deletes the take-over file.
 #include "controller/recovery/take_over.h"
 
 #include "base/text.h"

@@ -1,4 +1,4 @@
-// POST /api/v1/config: strip, validate, apply here; the data planes follow the record.
+// Handles POST /api/v1/config: it strips, validates and stores the policy. Data planes then receive it.
 #include "controller/modes/distribution/config_push.h"
 
 #include "api/policy_exchange.h"
@@ -16,7 +16,8 @@ namespace json = boost::json;
 
 namespace {
 
-// Each node keeps its own of these. The last cannot be left out in silence: it was meant as the policy.
+// These keys are local to each node. "routes" must not be dropped silently, because the sender meant it as
+// the policy.
 constexpr std::string_view unpushed_keys[] = {"cluster", "clusters", "admin", "listeners", "routes"};
 constexpr std::uint32_t day_s = 86'400, week_s = 7 * day_s;
 constexpr std::string_view adoption_warning =
@@ -47,7 +48,7 @@ std::vector<std::string> listed_in(const Call &call, std::string_view key)
 	return items;
 }
 
-// A misspelt "canary" would send to all what was meant for one.
+// A misspelt "canary" would send the policy to all data planes instead of one.
 Result<> check_parameters(std::string_view query)
 {
 	while (!query.empty()) {

@@ -15,7 +15,7 @@ inline constexpr std::uint64_t delivery_wait_s = 5, delivery_wait_max_s = 20;
 inline constexpr std::array<std::string_view, 8> push_parameters = {
 	"message", "confirm", "canary", "waves", "soak", "timeout", "max_failures", "max_denied"};
 
-// 400: it is no valid policy; 422: it is one that cannot be enforced.
+// Answers 400 for an invalid policy, and 422 for one that cannot be enforced.
 [[nodiscard]] Response push_config(Services &services, daemon::ControlPlane &control_plane, const Call &call);
 [[nodiscard]] Response adopt_fleet(Services &services, daemon::ControlPlane &control_plane, const Call &call);
 // Reports the outcome of a write, its changes, and the data planes that lack it. `control_plane` may be null.

@@ -67,7 +67,7 @@ v1::Fleet ControlPlane::own_fleet(std::optional<distribution::ObservedPart> part
 	return publisher_ ? publisher_->distributor().fleet(part) : v1::Fleet();
 }
 
-// The data planes of a member that is away go to the others.
+// The data planes of an unreachable member reconnect to the other members.
 GatheredFleet ControlPlane::gather(std::optional<distribution::ObservedPart> part) const
 {
 	GatheredFleet all;

@@ -74,7 +74,7 @@ public:
 	{
 		return monitor_.get();
 	}
-	// Ends its threads; questions are still answered.
+	// Stops its threads. Queries still work.
 	void stop();
 
 private:

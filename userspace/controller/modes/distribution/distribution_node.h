@@ -29,7 +29,7 @@ public:
 	void add_checks(Checks &checks) const override;
 	void add_metrics(MetricsPage &page) const override;
 
-	// `complete` adds what later components know. It runs in the turn of the control thread.
+	// `complete` adds what later components know. It is serialised with the control thread.
 	void on_vitals(std::function<void(distribution::Vitals &)> complete);
 	[[nodiscard]] bool is_rolling_out() const;
 	// Both are null on a node without that role, and before the start.

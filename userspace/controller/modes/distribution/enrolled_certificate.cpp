@@ -38,7 +38,7 @@ void EnrolledCertificate::renew_if_due()
 	fault_.set(joined);
 	if (joined)
 		next_for_relay_ = clock_.now() + relay_period;
-	next_attempt_ = clock_.now() + pause_; // also where it went well and did not help
+	next_attempt_ = clock_.now() + pause_; // also after a renewal that did not fix the problem
 	pause_ = std::min(2 * pause_, longest_pause);
 }
 
@@ -70,7 +70,7 @@ Result<> EnrolledCertificate::join()
 		return tl::unexpected(seeds.error());
 	const cluster::Joiner joiner{
 		.node_id = node_.node_id(),
-		.incarnation = 1, // it has no votes to forget
+		.incarnation = 1, // a data plane has no Raft state to lose
 		.instance_id = node_.instance_id(),
 		.endpoint = config_.relay ? config_.relay_advertise
 					  : text(node_.node_id(), ".invalid:", distribution::default_port),

@@ -21,7 +21,7 @@ public:
 	EnrolledCertificate(const SubscriptionConfig &config, v1::NodeFacts node, const Clock &clock,
 			    std::function<std::int64_t()> now_ms);
 
-	// Whether TLS with the parent fails: the CA may be another by now.
+	// Reports whether TLS with the parent fails, which can mean that the CA has changed.
 	void set_tls_failing(bool is_tls_failing)
 	{
 		is_tls_failing_ = is_tls_failing;

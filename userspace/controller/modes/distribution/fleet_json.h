@@ -17,7 +17,7 @@ inline constexpr std::size_t missing_limit_count = 100; // nodes that a progress
 [[nodiscard]] std::string status_json(const std::string &node_id,
 				      const distribution::SubscriberStatus &status);
 
-// Why the last bundle or the cache is not as it should be; empty: they are.
+// Returns the error of the last bundle or of the cache, or "" if there is none.
 [[nodiscard]] std::string reload_error_of(const v1::Report &report);
 
 } // namespace neuwerk::daemon

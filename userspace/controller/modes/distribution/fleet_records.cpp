@@ -43,7 +43,7 @@ FleetRecords::FleetRecords(state::Store &store, crypto::SealingKey sealing, std:
 {
 }
 
-// Stage and mark are read before the policy, so that neither is laid on an older policy than it was made for.
+// Reads the stage and the mark before the policy, so that neither is applied to an older policy than its own.
 Result<Published> FleetRecords::published() const
 {
 	const auto stage = store_.get(records::key::rollout_stage),
@@ -165,7 +165,7 @@ Result<> FleetRecords::advance(const Published &from)
 Result<> FleetRecords::overrule(state::Session &session, const v1::Fleet &fleet,
 				std::uint64_t adoption_s) const
 {
-	constexpr std::uint64_t plausible_lead = 1'000; // steps ahead: no report uses the numbers up
+	constexpr std::uint64_t plausible_lead = 1'000; // so that no report can exhaust the numbers
 	const auto now = published();
 	if (!now)
 		return tl::unexpected(now.error());

@@ -12,7 +12,7 @@ namespace neuwerk::daemon {
 
 struct GatheredFleet {
 	v1::Fleet fleet;
-	std::string gap; // a member that is there and did not answer; empty: none
+	std::string gap; // a connected member that did not answer; empty: none
 };
 
 struct StageWait {

@@ -11,13 +11,13 @@
 
 namespace neuwerk::daemon {
 
-// Without files of its own a node shows what the cluster's CA has given it, in `data_directory`.
+// Without configured files, a node uses its certificate from the cluster CA in `data_directory`.
 [[nodiscard]] distribution::TlsPaths tls_paths_of(const StreamTlsConfig &tls,
 						  const std::string &data_directory);
 // Returns, for example, " ends at TIME" for a certificate that is invalid or ends soon, and otherwise
 // nothing.
 [[nodiscard]] std::string validity_warning(const v1::CertificateValidity &validity, std::int64_t now_ms);
-// That the certificate cannot be read, is not valid or ends soon; empty: none of it.
+// Returns a warning if the certificate is unreadable, invalid or about to expire, and otherwise "".
 [[nodiscard]] std::string certificate_warning(const distribution::TlsPaths &tls, std::int64_t now_ms);
 
 class StreamListener {
@@ -27,7 +27,7 @@ public:
 	StreamListener(const StreamListenerConfig &config, distribution::TlsPaths tls, const Clock &clock,
 		       const std::string &version);
 
-	// For one thread. Opens the port as soon as address and certificate are there.
+	// Call it from one thread. It opens the port once the address and the certificate are available.
 	void tick();
 	[[nodiscard]] std::string fault() const
 	{

@@ -62,7 +62,7 @@ void Subscription::stop()
 v1::NodeFacts Subscription::describe_node() const
 {
 	(void)make_private_directory(config_.cache_directory +
-				     "/history"); // or the first bundle says why not
+				     "/history"); // the first bundle reports a failure
 	Result<std::string> node_id = config_.node_id;
 	if (const auto identity = distribution::read_identity(tls_); identity && node_id->empty())
 		node_id = identity->node_id;

@@ -71,7 +71,7 @@ private:
 	std::optional<StreamListener> relay_;
 	std::optional<distribution::Subscriber> subscriber_;
 	std::optional<EnrolledCertificate> certificate_;
-	std::vector<std::string> parents_; // as DNS last had them
+	std::vector<std::string> parents_; // from the last DNS lookup
 	std::map<std::string, distribution::ServiceRank> parent_ranks_;
 	std::optional<std::string> tls_files_; // their content at the last tick, while there is no stream
 	Instant scopes_current_at_ = deps_.clock.now();

@@ -1,4 +1,4 @@
-// The file of a ring is one envelope: the digest, then the keys.
+// Saves a key ring as one sealed envelope, which holds the digest and then the keys.
 #include "controller/modes/fabric/shared_keys.h"
 
 #include "base/log.h"
@@ -81,7 +81,7 @@ Result<SharedKeys> SharedKeys::load(const SecretSources &sources, const FabricCo
 	const std::string digest = crypto::sha256(joined(keys.configured));
 	if (!saved)
 		return keys;
-	if (!saved->starts_with(digest)) // it must not count again when they are changed back
+	if (!saved->starts_with(digest)) // it must not apply again if the configuration is reverted
 		return sources.files.remove(path).map([&] { return keys; });
 	keys.ring.clear();
 	for (std::size_t at = digest.size(); at < saved->size(); at += fabric::shared_key_bytes)
@@ -121,7 +121,7 @@ PreviousKey::PreviousKey(const FabricConfig &config, std::string_view saved,
 
 bool PreviousKey::is_expired(std::int64_t now_ms) const
 {
-	return now_ms >= until_ms_ || now_ms < until_ms_ - 2 * grace_ms; // The clock can be set back.
+	return now_ms >= until_ms_ || now_ms < until_ms_ - 2 * grace_ms; // The clock can go back.
 }
 
 std::string PreviousKey::to_saved(const std::vector<std::string> &ring) const

@@ -1,4 +1,4 @@
-// A member's record carries a warrant: its signer's signature over its node key.
+// Creates and verifies the warrant in a member's record: its signer's signature over its node key.
 #include "controller/modes/fabric/trust.h"
 
 #include "base/text.h"

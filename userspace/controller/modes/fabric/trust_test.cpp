@@ -1,4 +1,4 @@
-// A warrant holds for one node key, and for who accepts its signer.
+// Tests that a warrant is valid only for one node key, and only on nodes that accept its signer.
 #include "controller/modes/fabric/trust.h"
 
 #include <doctest/doctest.h>

@@ -69,7 +69,7 @@ Result<> check_write(const api::Call &call, const Link *link)
 	    wait != "all" && wait != "required")
 		return fail(ErrorKind::invalid_argument,
 			    text("wait: '", printable(wait), "' is not required or all"));
-	// A clone has left the fabric, and resetting its identity sets its store aside.
+	// A clone has left the fabric, and resetting its identity replaces its store.
 	if (const Link::View view = link ? link->view() : Link::View(); view.status.has_stopped)
 		return fail(ErrorKind::conflict, "this write would reach no other member: " + view.fault);
 	return {};

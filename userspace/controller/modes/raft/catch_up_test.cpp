@@ -1,4 +1,4 @@
-// A member's start: it waits while somebody can tell what it lacks, and not for ever.
+// Tests that a starting member waits for missing entries while it knows a leader, up to a timeout.
 #include "controller/modes/raft/catch_up.h"
 
 #include <doctest/doctest.h>
@@ -34,7 +34,7 @@ struct Start {
 
 } // namespace
 
-TEST_CASE("a member that starts asks again until everything is here, as long as it knows a leader")
+TEST_CASE("a starting member repeats the read barrier until it succeeds, while it knows a leader")
 {
 	Start start;
 	start.meanwhile = [&] {
@@ -48,7 +48,7 @@ TEST_CASE("a member that starts asks again until everything is here, as long as 
 	CHECK(start.waited == 12s);
 }
 
-TEST_CASE("what never comes holds a start up for half a minute")
+TEST_CASE("entries that never arrive delay a start by half a minute")
 {
 	Start start;
 	start.run();
@@ -63,7 +63,7 @@ TEST_CASE("slow steps do not extend the timeout of a start")
 	CHECK(start.waited == catch_up_timeout);
 }
 
-TEST_CASE("without a leader nobody can tell, and an election is waited for")
+TEST_CASE("without a leader a start waits only for an election")
 {
 	Start alone;
 	alone.knows_leader = false;
@@ -80,7 +80,7 @@ TEST_CASE("without a leader nobody can tell, and an election is waited for")
 	CHECK(start.waited == 7s);
 }
 
-TEST_CASE("a start that shall stop waits for nothing")
+TEST_CASE("a stop request ends the wait at once")
 {
 	Start start;
 	start.stops_after = 1s;

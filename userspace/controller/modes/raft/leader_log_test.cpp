@@ -1,4 +1,4 @@
-// A night of elections, and what the log has of it in the morning.
+// Tests the log lines for a series of elections.
 #include "controller/modes/raft/leader_log.h"
 
 #include <doctest/doctest.h>

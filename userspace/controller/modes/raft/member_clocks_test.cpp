@@ -1,4 +1,4 @@
-// Clocks of members: who differs from the majority is wrong, and only they.
+// Tests that only a clock that differs from the majority is reported as wrong.
 #include "controller/modes/raft/member_clocks.h"
 
 #include <doctest/doctest.h>
@@ -25,14 +25,14 @@ TEST_CASE("the clock that differs from the majority is the wrong one")
 	CHECK(right.detail == "0.0 s behind the median of 3 clocks");
 }
 
-TEST_CASE("half a minute is still one time, a little more is not")
+TEST_CASE("clocks may differ by at most half a minute")
 {
 	CHECK(compare_clocks({clock_offset_limit_ms, clock_offset_limit_ms}).fault.empty());
 	CHECK_FALSE(compare_clocks({clock_offset_limit_ms + 1, clock_offset_limit_ms + 1}).fault.empty());
 	CHECK_FALSE(compare_clocks({-clock_offset_limit_ms - 1, -clock_offset_limit_ms - 1}).fault.empty());
 }
 
-TEST_CASE("two clocks that differ are both in doubt, and a clock alone is not")
+TEST_CASE("two clocks that differ are both suspect, and a single clock is not")
 {
 	CHECK(compare_clocks({hour_ms}).fault == "this node's clock is 3600.0 s behind another member's, and "
 						 "there is no majority to decide which is correct");

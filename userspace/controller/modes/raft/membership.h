@@ -1,6 +1,6 @@
 // Adapts a cluster::Member to the API, the readiness checks and the metrics.
 //
-//   open ─► joins, founds, or is enrolled already ─► waits for the cluster's records ─► serves
+//   open ─► joins or creates the cluster, unless enrolled ─► waits for the cluster's records ─► serves
 #pragma once
 
 #include "api/http/server.h"
@@ -31,7 +31,7 @@ public:
 		Files &files;
 		const ClusterConfig &config;
 		state::Options store; // directory and limits
-		// This key encrypts the secrets if the node founds a cluster.
+		// This key encrypts the secrets if the node creates a cluster.
 		crypto::SealingKey sealing;
 		std::function<std::int64_t()> now_ms; // Unix time
 		// Sleeps; returns false if neuwerkd is stopping.

@@ -9,7 +9,7 @@ namespace neuwerk::daemon {
 [[nodiscard]] Result<std::unique_ptr<state::Store>> open_standalone_store(Context &context,
 									  const crypto::SealingKey &sealing);
 
-// Joins or founds the cluster if the node is not enrolled. `on_damage` reports a corrupt store that was
+// Joins or creates the cluster if the node is not enrolled. `on_damage` reports a corrupt store that was
 // replaced.
 [[nodiscard]] Result<std::unique_ptr<Membership>>
 open_membership(Context &context, const crypto::SealingKey &sealing,

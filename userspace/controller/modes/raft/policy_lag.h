@@ -8,7 +8,7 @@
 
 namespace neuwerk::daemon {
 
-// Every write makes such a difference for a moment; it counts once it has lasted. Not thread-safe.
+// Every write causes a brief lag, so only a lasting one is reported. Not thread-safe.
 class PolicyLag {
 public:
 	// Call it periodically with this node's revision and the newest of any peer. Returns the revision
@@ -16,7 +16,7 @@ public:
 	[[nodiscard]] std::uint64_t compare(std::uint64_t own, std::uint64_t newest, Instant now,
 					    Duration timeout)
 	{
-		if (own >= std::min(awaited_, newest)) { // it has come, or nobody has it any more
+		if (own >= std::min(awaited_, newest)) { // it has arrived, or no peer has it any more
 			awaited_ = newest;
 			since_ = now;
 		}

@@ -1,4 +1,4 @@
-// A policy that this node lacks: a moment is nothing, an election timeout is a lag.
+// Tests that a missing policy revision counts as lag only after an election timeout.
 #include "controller/modes/raft/policy_lag.h"
 
 #include <doctest/doctest.h>
@@ -22,7 +22,7 @@ struct Member {
 
 } // namespace
 
-TEST_CASE("a policy that others have counts when it has not come for an election timeout, until it comes")
+TEST_CASE("a revision that peers have is overdue after an election timeout, until it arrives")
 {
 	Member member;
 	CHECK(member.after(1h, 41, 41) == 0);
@@ -33,14 +33,14 @@ TEST_CASE("a policy that others have counts when it has not come for an election
 	CHECK(member.after(1ms, 43, 43) == 0);
 }
 
-TEST_CASE("writes without end are no lag as long as each one comes")
+TEST_CASE("continuous writes cause no lag as long as each one arrives")
 {
 	Member member;
 	for (std::uint64_t revision = 1; revision < 20; revision++)
 		CHECK(member.after(300ms, revision, revision + 1) == 0);
 }
 
-TEST_CASE("a revision that nobody has any more is not waited for, and the next one has its own time")
+TEST_CASE("a revision that no peer has any more is not awaited, and the next one gets a new timeout")
 {
 	Member member;
 	CHECK(member.after(1h, 41, 42) == 0);

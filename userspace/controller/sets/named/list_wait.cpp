@@ -1,4 +1,4 @@
-// A list that has timed out once delays no later revision.
+// Tracks how long a list has been missing. A list that has timed out once delays no later revision.
 #include "controller/sets/named/list_wait.h"
 
 #include "base/text.h"

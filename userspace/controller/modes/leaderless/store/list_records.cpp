@@ -1,4 +1,4 @@
-// The unit of an element is named KEY#ID.
+// Splits and joins list records. The unit of an element is named KEY#ID.
 #include "controller/modes/leaderless/store/list_records.h"
 
 #include "base/json_fields.h"

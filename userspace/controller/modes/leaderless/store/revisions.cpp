@@ -1,4 +1,5 @@
-// The content of a revision has the parts `record`, `document`, `yaml`, `node` and `confirmation`.
+// Converts policy revisions to and from versions. The content of a revision has the parts `record`,
+// `document`, `yaml`, `node` and `confirmation`.
 //
 // A conflict renumbers revisions. So that no transaction has to move many documents, a record of the history
 // names its version, and only the current document is copied to its usual key.
