@@ -183,7 +183,7 @@ Result<std::string> document_at(Services &services, std::uint64_t revision)
 	return std::move(record->document);
 }
 
-Result<std::string> standing_document(Services &services)
+Result<std::string> current_document(Services &services)
 {
 	auto record = services.policies.policy();
 	if (!record)
@@ -198,7 +198,7 @@ Result<std::string> side_of(Services &services, const Body &body, std::string_vi
 	if (!written)
 		return tl::unexpected(written.error());
 	if (!*written)
-		return standing_document(services);
+		return current_document(services);
 	if (const auto revision = parse_number(**written, any_revision))
 		return document_at(services, *revision);
 	return ((*written)->starts_with('"') ? body.text(key) : std::move(**written))
@@ -240,7 +240,7 @@ Response diff(Services &services, const Call &call)
 
 Response test(Services &services, const Call &call)
 {
-	const auto document = call.request.body.empty() ? standing_document(services)
+	const auto document = call.request.body.empty() ? current_document(services)
 							: sent_document(services, call.request);
 	return document ? answer(services.queries.test_policy(*document)) : error_response(document.error());
 }

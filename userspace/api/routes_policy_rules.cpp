@@ -14,8 +14,8 @@ constexpr int no_content = 204;
 Response get_rule(Services &services, const Call &call)
 {
 	const auto record = services.policies.policy();
-	auto rule = record.and_then([&](const PolicyRecord &standing) {
-		return policy::stored_rule(standing.document, call.parameters.at(0), call.parameters.at(1));
+	auto rule = record.and_then([&](const PolicyRecord &existing) {
+		return policy::stored_rule(existing.document, call.parameters.at(0), call.parameters.at(1));
 	});
 	if (!rule)
 		return error_response(rule.error());

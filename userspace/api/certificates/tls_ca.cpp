@@ -90,7 +90,7 @@ Result<> HttpCa::store(const crypto::Issued &ca)
 	return {};
 }
 
-Result<crypto::Issued> HttpCa::find_or_create(bool begins_anew)
+Result<crypto::Issued> HttpCa::find_or_create(bool replaces_lost_ca)
 {
 	if (const auto dated = certificate(); !dated)
 		return tl::unexpected(dated.error());
@@ -100,7 +100,7 @@ Result<crypto::Issued> HttpCa::find_or_create(bool begins_anew)
 	if (*ca)
 		return std::move(**ca);
 	ca = read_ca(files_, "http tls", material_.ca_path, material_.ca_key_path);
-	if (!ca && !begins_anew)
+	if (!ca && !replaces_lost_ca)
 		return tl::unexpected(std::move(ca.error()));
 	if (ca && *ca) {
 		log::info(text("http tls: imported the CA of ", material_.ca_key_path,

@@ -20,9 +20,9 @@ public:
 	// Returns the stored certificate as PEM, or nullopt. If a wrong clock gave a generated CA bad dates,
 	// the CA is first reissued with the same name and key.
 	[[nodiscard]] Result<std::optional<std::string>> certificate();
-	// Takes the CA from the store, or else from the files, or else creates one. With `begins_anew`, it
-	// also creates one if ca.crt exists but its key is lost.
-	[[nodiscard]] Result<crypto::Issued> find_or_create(bool begins_anew = false);
+	// Takes the CA from the store, or else from the files, or else creates one. With `replaces_lost_ca`,
+	// it also creates one if ca.crt exists but its key is lost.
+	[[nodiscard]] Result<crypto::Issued> find_or_create(bool replaces_lost_ca = false);
 	// Stores the CA if the files hold both certificate and key.
 	[[nodiscard]] Result<> import();
 	// Writes the stored certificate to ca.crt.

@@ -23,9 +23,9 @@ crypto::Validity leaf_validity(std::int64_t now_s, const std::optional<crypto::V
 
 bool is_leaf_due(const crypto::Validity &leaf, std::int64_t now_s)
 {
-	const std::int64_t life_s = leaf.until_s - leaf.from_s;
+	const std::int64_t lifetime_s = leaf.until_s - leaf.from_s;
 	return now_s >= set_clock_s &&
-	       (now_s < leaf.from_s || now_s >= leaf.until_s - life_s / 3 || life_s > leaf_longest_s);
+	       (now_s < leaf.from_s || now_s >= leaf.until_s - lifetime_s / 3 || lifetime_s > leaf_longest_s);
 }
 
 bool is_ca_due(const crypto::Validity &ca, std::int64_t now_s)

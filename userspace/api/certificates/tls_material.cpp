@@ -29,7 +29,7 @@ constexpr mode_t public_mode = 0644;
 constexpr mode_t secret_mode = 0600;
 constexpr std::int64_t expiry_warning_s = 30 * day_s;
 // Identifies the certificates that neuwerkd generated before it marked them in the serial number.
-constexpr std::int64_t earlier_life_s = 20 * 365 * day_s + day_s;
+constexpr std::int64_t earlier_lifetime_s = 20 * 365 * day_s + day_s;
 
 // Removes blanks and duplicates, and keeps the order.
 std::vector<std::string> distinct(const std::vector<std::string> &names)
@@ -261,7 +261,7 @@ bool is_own_leaf(const std::string &certificate_pem)
 	if (!facts || facts->leaf.common_name != leaf_name)
 		return false;
 	const crypto::Validity &validity = facts->leaf.validity;
-	return crypto::is_made_here(*facts) || validity.until_s - validity.from_s == earlier_life_s;
+	return crypto::is_made_here(*facts) || validity.until_s - validity.from_s == earlier_lifetime_s;
 }
 
 Result<TlsMaterial> prepare_tls(const TlsOptions &options, state::Store &store,

@@ -36,7 +36,7 @@ Result<> CertificateWatch::read()
 	return {};
 }
 
-void CertificateWatch::look()
+void CertificateWatch::poll()
 {
 	auto done = renew_ ? renew_() : Result<>();
 	const auto has_changed = [this] {
@@ -49,9 +49,9 @@ void CertificateWatch::look()
 			done = std::move(taken);
 	const std::string fault = done ? "" : done.error().what;
 	const std::lock_guard reading(reading_);
-	if (fault != said_ && !fault.empty())
+	if (fault != logged_ && !fault.empty())
 		log::warning(text(fault, "; the certificate from before stays in use"));
-	said_ = fault;
+	logged_ = fault;
 }
 
 } // namespace neuwerk::api

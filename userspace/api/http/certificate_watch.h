@@ -25,7 +25,7 @@ public:
 	// Reads the files. After an error the previous certificate stays in use.
 	[[nodiscard]] Result<> read();
 	// Renews the certificate if due, and reloads the files if they changed. Each error is logged once.
-	void look();
+	void poll();
 
 private:
 	[[nodiscard]] std::string content() const; // of both files; empty if one is missing
@@ -33,7 +33,7 @@ private:
 	const std::string certificate_path_, key_path_;
 	const std::function<Result<>()> renew_;
 	std::mutex reading_; // serialises reads, and guards the next two members
-	std::string read_, said_;
+	std::string read_, logged_;
 	mutable std::mutex mutex_; // guards current_
 	TlsContext current_;
 };

@@ -22,7 +22,7 @@ struct PassedRequest {
 };
 
 // This node's Raft state, read from memory.
-struct Standing {
+struct RaftView {
 	bool leads = false;
 	std::string leader;      // node id, UUID; empty: none is known
 	std::uint64_t index = 0; // applied here
@@ -54,7 +54,7 @@ struct ClusterNode {
 struct ClusterState {
 	std::string cluster_id; // UUID
 	std::string self;       // node id, UUID
-	Standing standing;
+	RaftView standing;
 	std::uint64_t term = 0, last_index = 0, commit_index = 0;
 	std::uint64_t epoch = 1;
 	std::size_t voter_count = 0, quorum = 0;
@@ -78,10 +78,10 @@ class Cluster {
 public:
 	virtual ~Cluster() = default;
 
-	[[nodiscard]] virtual Standing standing() const = 0; // microseconds; never waits
+	[[nodiscard]] virtual RaftView standing() const = 0; // microseconds; never waits
 	// Waits until this node leads or knows a leader other than `last` ("": any), and returns standing().
 	// The timeout is 250 ms, which exceeds the time of a leadership transfer.
-	[[nodiscard]] virtual Standing next_standing(const std::string &last) const = 0;
+	[[nodiscard]] virtual RaftView await_leader(const std::string &last) const = 0;
 	[[nodiscard]] virtual std::uint64_t applied_index() const = 0; // of this node, now; nanoseconds
 	// Asks that node for the client address of its API, such as "https://10.0.0.1:8443".
 	[[nodiscard]] virtual Result<std::string> address_of(const std::string &node_id) = 0;

@@ -69,13 +69,13 @@ TEST_CASE("a follower refuses an unauthenticated client without contacting the l
 TEST_CASE("a follower does not answer a route of the leader from its cache")
 {
 	Pair pair;
-	pair.b.is_at_hand = true;
+	pair.b.is_cached = true;
 	TestClient client = pair.b.client();
 	CHECK(client.ask(get("/api/v1/recalled", token)).body == "asked");
 	CHECK(client.ask(get("/api/v1/quick")).body == "{}");
 	CHECK(pair.of_b.passed().size() == 2);
 	Pair own(Placement::here);
-	own.b.is_at_hand = true;
+	own.b.is_cached = true;
 	TestClient near = own.b.client();
 	CHECK(near.ask(get("/api/v1/recalled", token)).body == "at hand");
 	CHECK(own.of_b.passed().empty());

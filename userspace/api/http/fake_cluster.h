@@ -20,14 +20,14 @@ class FakeCluster final : public Cluster {
 public:
 	using Peer = std::function<Result<Response>(const PassedRequest &)>;
 
-	Standing stands;
+	RaftView raft;
 	// Runs while a request waits for a leader. If it is empty, no leader is elected.
-	std::function<Standing(const std::string &last)> elected;
+	std::function<RaftView(const std::string &last)> elected;
 	bool has_majority = true;
 	std::map<std::string, Peer> peers; // without one: unavailable
 	ClusterState view;
 	std::function<bool(std::uint64_t)> reaches = [this](std::uint64_t index) {
-		return index <= stands.index;
+		return index <= raft.index;
 	};
 	Result<std::vector<std::string>> voters = std::vector<std::string>{node_a, node_b};
 	Result<std::string> administered = std::string("{}");
@@ -48,17 +48,17 @@ public:
 		return asked_;
 	}
 
-	[[nodiscard]] Standing standing() const override
+	[[nodiscard]] RaftView standing() const override
 	{
-		return stands;
+		return raft;
 	}
-	[[nodiscard]] Standing next_standing(const std::string &last) const override
+	[[nodiscard]] RaftView await_leader(const std::string &last) const override
 	{
-		return elected ? elected(last) : stands;
+		return elected ? elected(last) : raft;
 	}
 	[[nodiscard]] std::uint64_t applied_index() const override
 	{
-		return stands.index;
+		return raft.index;
 	}
 	Result<std::string> address_of(const std::string &node_id) override
 	{
@@ -119,7 +119,7 @@ public:
 	// Sets up three voters. This node is the leader a, and c is two entries behind.
 	void lead()
 	{
-		stands = {.leads = true, .leader = node_a, .index = 40};
+		raft = {.leads = true, .leader = node_a, .index = 40};
 		const auto node = [&](const std::string &node_id, std::string raft_id,
 				      std::uint64_t matched) {
 			const bool is_self = node_id == node_a;
@@ -138,7 +138,7 @@ public:
 		};
 		view = {.cluster_id = "11111111-1111-4111-8111-111111111111",
 			.self = node_a,
-			.standing = stands,
+			.standing = raft,
 			.term = 7,
 			.last_index = 42,
 			.commit_index = 42,
@@ -154,7 +154,7 @@ public:
 	}
 	void follow(const std::string &leader)
 	{
-		stands = {.leads = false, .leader = leader, .index = 40};
+		raft = {.leads = false, .leader = leader, .index = 40};
 	}
 
 private:

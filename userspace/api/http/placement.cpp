@@ -127,24 +127,24 @@ void Placing::stamp(Response &response) const
 		response.headers.emplace_back(index_header, text(cluster_->applied_index()));
 }
 
-Result<Placing::Wish> Placing::wish_of(const Request &request)
+Result<Placing::Freshness> Placing::freshness_of(const Request &request)
 {
-	Wish wish;
+	Freshness freshness;
 	const Call call{.request = request, .subject = {}, .parameters = {}};
 	if (const auto consistency = call.query_value("consistency")) {
 		if (*consistency != "local" && *consistency != "leader")
 			return fail(ErrorKind::invalid_argument,
 				    text("consistency: '", *consistency, "' is neither leader nor local"));
-		wish.is_local = *consistency == "local" && is_read(request);
+		freshness.is_local = *consistency == "local" && is_read(request);
 	}
 	if (const auto index = request.header(min_index_header)) {
 		const auto number = parse_number(trimmed(*index), INT64_MAX);
 		if (!number)
 			return fail(ErrorKind::invalid_argument,
 				    text("X-Cluster-Min-Index: '", *index, "' is not an index"));
-		wish.index = *number;
+		freshness.index = *number;
 	}
-	return wish;
+	return freshness;
 }
 
 // A read reports the applied index from before the handler ran, and a write the index after it.
@@ -163,24 +163,24 @@ Response Placing::handle(const Router::Decision &decision, const Request &reques
 	return response;
 }
 
-Response Placing::handle_from(const Wish &wish, const Router::Decision &decision,
+Response Placing::handle_from(const Freshness &freshness, const Router::Decision &decision,
 			      const Request &request) const
 {
-	if (wish.index && !cluster_->wait_for(*wish.index))
-		return later(text("index ", *wish.index, " is not applied on this node, which is at ",
+	if (freshness.index && !cluster_->wait_for(*freshness.index))
+		return later(text("index ", *freshness.index, " is not applied on this node, which is at ",
 				  cluster_->applied_index()));
 	// A partitioned leader steps down only after an election timeout. A new leader may have committed
 	// writes by then.
-	if (is_read(request) && !wish.is_local && !cluster_->confirm_leadership())
-		return without_leader(wish, decision, request);
+	if (is_read(request) && !freshness.is_local && !cluster_->confirm_leadership())
+		return without_leader(freshness, decision, request);
 	return handle(decision, request);
 }
 
-Response Placing::without_leader(const Wish &wish, const Router::Decision &decision,
+Response Placing::without_leader(const Freshness &freshness, const Router::Decision &decision,
 				 const Request &request) const
 {
 	const bool may_be_old = decision.route->placement == Placement::leader_or_stale &&
-				wish.index.value_or(0) <= cluster_->applied_index();
+				freshness.index.value_or(0) <= cluster_->applied_index();
 	if (!may_be_old)
 		return later("leader unknown", ErrorCause::no_leader);
 	Response response = handle(decision, request);
@@ -196,40 +196,40 @@ Response Placing::handle_or(const Router::Decision &decision, const Head &head, 
 		return Router::handle(decision, head.request);
 	if (decision.route->placement == Placement::here)
 		return handle(decision, head.request);
-	const auto wish = wish_of(head.request);
-	if (!wish)
-		return error_response(wish.error());
-	Standing standing = cluster_->standing();
-	if (wish->is_local || standing.leads) {
-		Response response = handle_from(*wish, decision, head.request);
-		if (wish->is_local || !goes_on || !is_lost(response) || !is_retryable(head.request))
+	const auto freshness = freshness_of(head.request);
+	if (!freshness)
+		return error_response(freshness.error());
+	RaftView standing = cluster_->standing();
+	if (freshness->is_local || standing.leads) {
+		Response response = handle_from(*freshness, decision, head.request);
+		if (freshness->is_local || !goes_on || !is_lost(response) || !is_retryable(head.request))
 			return response;
 		standing = cluster_->standing();
 		if (standing.leads)
 			return response;
 	}
-	return otherwise(*wish, standing);
+	return otherwise(*freshness, standing);
 }
 
 Response Placing::answer(const Router::Decision &decision, const Head &head) const
 {
-	return handle_or(decision, head, true, [&](const Wish &wish, const Standing &standing) {
+	return handle_or(decision, head, true, [&](const Freshness &freshness, const RaftView &standing) {
 		// A client that names an index needs nothing newer, so this node may be able to answer.
-		if (wish.index && decision.route->placement == Placement::leader_or_stale &&
-		    cluster_->wait_for(*wish.index))
+		if (freshness.index && decision.route->placement == Placement::leader_or_stale &&
+		    cluster_->wait_for(*freshness.index))
 			return handle(decision, head.request);
-		return elsewhere(wish, standing, decision, head);
+		return elsewhere(freshness, standing, decision, head);
 	});
 }
 
 // During a leadership change, the request waits for the next leader instead of being refused.
-Standing Placing::next_standing(const std::string &last) const
+RaftView Placing::await_leader(const std::string &last) const
 {
 	const Place place{passing_count_};
-	return place.before < pass_limit_count_ ? cluster_->next_standing(last) : cluster_->standing();
+	return place.before < pass_limit_count_ ? cluster_->await_leader(last) : cluster_->standing();
 }
 
-Response Placing::crowded() const
+Response Placing::overloaded() const
 {
 	return later(
 		text("too many requests wait for the leader: at most ", pass_limit_count_, " at a time"));
@@ -239,20 +239,20 @@ Result<Response> Placing::pass(const std::string &node_id, const Head &head) con
 {
 	const Place place{passing_count_};
 	if (place.before >= pass_limit_count_)
-		return crowded();
+		return overloaded();
 	return cluster_->pass(node_id, passed_request(head));
 }
 
 // Answers 421 with the leader's address, which the client then contacts. Only the leader knows that address.
-Response Placing::misdirected(const Wish &wish, const std::string &leader, const Router::Decision &decision,
-			      const Request &request) const
+Response Placing::misdirected(const Freshness &freshness, const std::string &leader,
+			      const Router::Decision &decision, const Request &request) const
 {
 	const Place place{passing_count_};
 	if (place.before >= pass_limit_count_)
-		return crowded();
+		return overloaded();
 	const auto address = cluster_->address_of(leader);
 	if (!address && decision.route->placement == Placement::leader_or_stale)
-		return without_leader(wish, decision, request);
+		return without_leader(freshness, decision, request);
 	if (!address)
 		return error_response(502, address.error().what);
 	Response response = error_response(421, text("api.routing is off: ask the leader, ", *address));
@@ -260,7 +260,7 @@ Response Placing::misdirected(const Wish &wish, const std::string &leader, const
 	return response;
 }
 
-Response Placing::elsewhere(const Wish &wish, Standing standing, const Router::Decision &decision,
+Response Placing::elsewhere(const Freshness &freshness, RaftView standing, const Router::Decision &decision,
 			    const Head &head) const
 {
 	const bool may_be_old = decision.route->placement == Placement::leader_or_stale;
@@ -270,13 +270,13 @@ Response Placing::elsewhere(const Wish &wish, Standing standing, const Router::D
 		if (attempt > 0)
 			standing = cluster_->standing();
 		if (!standing.leads && standing.leader == asked && !may_be_old)
-			standing = next_standing(asked);
+			standing = await_leader(asked);
 		if (standing.leads)
-			return handle_from(wish, decision, head.request);
+			return handle_from(freshness, decision, head.request);
 		if (standing.leader.empty() || standing.leader == asked)
 			break;
 		if (!passes_requests_)
-			return misdirected(wish, standing.leader, decision, head.request);
+			return misdirected(freshness, standing.leader, decision, head.request);
 		asked = standing.leader;
 		auto passed = pass(asked, head);
 		const bool did_nothing = passed ? passed->status == passed_twice_status
@@ -293,19 +293,19 @@ Response Placing::elsewhere(const Wish &wish, Standing standing, const Router::D
 	// A dead leader remains the known leader until the next election. Stale reads must work meanwhile.
 	if (lost && (!may_be_old || lost->status == 503))
 		return std::move(*lost);
-	return without_leader(wish, decision, head.request);
+	return without_leader(freshness, decision, head.request);
 }
 
 Response Placing::answer_passed(const Router::Decision &decision, const Head &head) const
 {
-	return handle_or(decision, head, false, [&](const Wish &wish, Standing standing) {
+	return handle_or(decision, head, false, [&](const Freshness &freshness, RaftView standing) {
 		if (standing.leader.empty() && decision.route->placement != Placement::leader_or_stale)
-			standing = next_standing("");
+			standing = await_leader("");
 		if (standing.leads)
-			return handle_from(wish, decision, head.request);
+			return handle_from(freshness, decision, head.request);
 		if (!standing.leader.empty())
 			return error_response(passed_twice_status, "passed on to a node that does not lead");
-		return without_leader(wish, decision, head.request);
+		return without_leader(freshness, decision, head.request);
 	});
 }
 

@@ -53,22 +53,22 @@ public:
 	void stamp(Response &response) const;
 
 private:
-	struct Wish {                               // the freshness that the client requires
+	struct Freshness {                          // the freshness that the client requires
 		bool is_local = false;              // ?consistency=local
 		std::optional<std::uint64_t> index; // X-Cluster-Min-Index
 	};
-	[[nodiscard]] static Result<Wish> wish_of(const Request &request);
+	[[nodiscard]] static Result<Freshness> freshness_of(const Request &request);
 	// Handles the request if this node is responsible, and otherwise calls `otherwise`. With `goes_on`,
 	// it also calls `otherwise` if this node loses the leadership during an idempotent request.
 	template <typename Otherwise>
 	[[nodiscard]] Response handle_or(const Router::Decision &decision, const Head &head, bool goes_on,
 					 const Otherwise &otherwise) const;
 	[[nodiscard]] Response handle(const Router::Decision &decision, const Request &request) const;
-	[[nodiscard]] Response handle_from(const Wish &wish, const Router::Decision &decision,
+	[[nodiscard]] Response handle_from(const Freshness &freshness, const Router::Decision &decision,
 					   const Request &request) const;
-	[[nodiscard]] Response without_leader(const Wish &wish, const Router::Decision &decision,
+	[[nodiscard]] Response without_leader(const Freshness &freshness, const Router::Decision &decision,
 					      const Request &request) const;
-	[[nodiscard]] Response elsewhere(const Wish &wish, Standing standing,
+	[[nodiscard]] Response elsewhere(const Freshness &freshness, RaftView standing,
 					 const Router::Decision &decision, const Head &head) const;
 
 	struct Place { // counts a request while it waits for the leader
@@ -79,10 +79,10 @@ private:
 			count--;
 		}
 	};
-	[[nodiscard]] Standing next_standing(const std::string &last) const;
-	[[nodiscard]] Response misdirected(const Wish &wish, const std::string &leader,
+	[[nodiscard]] RaftView await_leader(const std::string &last) const;
+	[[nodiscard]] Response misdirected(const Freshness &freshness, const std::string &leader,
 					   const Router::Decision &decision, const Request &request) const;
-	[[nodiscard]] Response crowded() const;
+	[[nodiscard]] Response overloaded() const;
 	[[nodiscard]] Result<Response> pass(const std::string &node_id, const Head &head) const;
 
 	Cluster *cluster_;

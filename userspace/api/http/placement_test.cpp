@@ -53,7 +53,7 @@ struct Node {
 		request.request.peer = "192.0.2.1";
 		return head_of(std::move(request));
 	}
-	Answer told(Response response)
+	Answer to_answer(Response response)
 	{
 		return {response.status, std::move(response.body), std::move(response.headers),
 			std::move(response.content_type)};
@@ -61,12 +61,12 @@ struct Node {
 	Answer ask(std::string_view method, std::string_view target, Headers headers = {})
 	{
 		const Head asked = head(method, target, std::move(headers));
-		return told(placing.answer(router.decide(router.match(asked), asked), asked));
+		return to_answer(placing.answer(router.decide(router.match(asked), asked), asked));
 	}
 	Answer ask_as_member(std::string_view method, std::string_view target, Headers headers = {})
 	{
 		const Head asked = head(method, target, std::move(headers));
-		return told(placing.answer_passed(router.decide(router.match(asked), asked), asked));
+		return to_answer(placing.answer_passed(router.decide(router.match(asked), asked), asked));
 	}
 	// The leader answers with this.
 	void answer_as_leader(const Response &response)
@@ -120,7 +120,7 @@ TEST_CASE("a write reports the index after it, and a read the index before it")
 	Routes routes = table();
 	for (Route &route : routes)
 		route.handle = [&](const Call &) {
-			node.cluster.stands.index++;
+			node.cluster.raft.index++;
 			return Response{};
 		};
 	const Router moving(routes, {.authenticate = nullptr, .on_auth = nullptr});
@@ -230,7 +230,7 @@ TEST_CASE("a former leader is tried once, and then the next leader gets the requ
 	Node node;
 	node.cluster.follow(node_b);
 	node.cluster.peers[node_b] = [&](const PassedRequest &) {
-		node.cluster.stands.leader = node_c;
+		node.cluster.raft.leader = node_c;
 		return error_response(passed_twice_status, "");
 	};
 	node.cluster.peers[node_c] = [](const PassedRequest &) { return Response{.body = "c's"}; };
@@ -256,8 +256,8 @@ TEST_CASE("during a leadership change a request waits for the next leader, unles
 	std::vector<std::string> waited_after;
 	node.cluster.elected = [&](const std::string &last) {
 		waited_after.push_back(last);
-		node.cluster.stands.leader = node_c;
-		return node.cluster.stands;
+		node.cluster.raft.leader = node_c;
+		return node.cluster.raft;
 	};
 	node.cluster.peers[node_c] = [](const PassedRequest &) { return Response{.body = "c's"}; };
 	node.answer_as_leader(error_response(passed_twice_status, ""));
@@ -277,7 +277,7 @@ TEST_CASE("during a leadership change a request waits for the next leader, unles
 
 	node.cluster.elected = [&](const std::string &) {
 		node.cluster.lead();
-		return node.cluster.stands;
+		return node.cluster.raft;
 	};
 	CHECK(node.ask("PUT", "/api/v1/fresh").status == 200);
 	node.cluster.follow("");
@@ -290,7 +290,7 @@ TEST_CASE("a write with an unknown outcome is retried at the next leader if it h
 	const auto lose = [&](int status) {
 		node.cluster.follow(node_b);
 		node.cluster.peers[node_b] = [&node, status](const PassedRequest &) -> Result<Response> {
-			node.cluster.stands.leader = node_c;
+			node.cluster.raft.leader = node_c;
 			if (status == 0)
 				return fail(ErrorKind::unavailable, "it was killed");
 			return error_response(status, "");
@@ -330,7 +330,7 @@ TEST_CASE("any request that an unreachable leader had not accepted goes to the n
 	Node node;
 	node.cluster.follow(node_b);
 	node.cluster.peers[node_b] = [&](const PassedRequest &) -> Result<Response> {
-		node.cluster.stands.leader = node_c;
+		node.cluster.raft.leader = node_c;
 		return fail(ErrorKind::conflict, "it did nothing");
 	};
 	node.cluster.peers[node_c] = [](const PassedRequest &) { return Response{.body = "c's"}; };
@@ -361,8 +361,8 @@ TEST_CASE("a node that loses the leadership during an idempotent request forward
 		node.cluster.lead();
 		const Head head = node.head(method, "/api/v1/fresh", std::move(headers));
 		const auto decision = losing.decide(losing.match(head), head);
-		return node.told(is_passed ? node.placing.answer_passed(decision, head)
-					   : node.placing.answer(decision, head));
+		return node.to_answer(is_passed ? node.placing.answer_passed(decision, head)
+						: node.placing.answer(decision, head));
 	};
 	for (const int each : {503, 507}) { // 507: its disk is full, the next one's is not
 		status = each;
@@ -385,7 +385,8 @@ TEST_CASE("with forwarding off, the client receives the leader's address")
 	Node node; // its routes and heads
 	const auto ask = [&](std::string_view method, std::string_view target) {
 		const Head head = node.head(method, target);
-		return node.told(placing.answer(node.router.decide(node.router.match(head), head), head));
+		return node.to_answer(
+			placing.answer(node.router.decide(node.router.match(head), head), head));
 	};
 	cluster.follow(node_b);
 	cluster.peers[node_b] = [](const PassedRequest &) { return Response{.body = "b's"}; };
@@ -412,11 +413,11 @@ TEST_CASE("a forwarding loop ends after two attempts")
 	Node node;
 	node.cluster.follow(node_b);
 	node.cluster.peers[node_b] = [&](const PassedRequest &) {
-		node.cluster.stands.leader = node_c;
+		node.cluster.raft.leader = node_c;
 		return error_response(passed_twice_status, "");
 	};
 	node.cluster.peers[node_c] = [&](const PassedRequest &) {
-		node.cluster.stands.leader = node_b;
+		node.cluster.raft.leader = node_b;
 		return error_response(passed_twice_status, "");
 	};
 	CHECK(node.ask("PUT", "/api/v1/fresh").status == 503);

@@ -14,10 +14,10 @@ namespace neuwerk::api {
 
 namespace {
 
-struct House {
+struct DefaultHeader {
 	std::string_view name, value;
 };
-constexpr std::array<House, 5> house_headers{{
+constexpr std::array<DefaultHeader, 5> default_headers{{
 	{"x-content-type-options", "nosniff"},
 	{"x-frame-options", "DENY"},
 	{"referrer-policy", "no-referrer"},
@@ -111,7 +111,7 @@ std::string write_head(const Response &response, const Framing &framing)
 		add_unless_given(out, response, "cache-control", "no-store");
 	if (response.status == 401)
 		add_unless_given(out, response, "www-authenticate", "Bearer");
-	for (const auto &[name, value] : house_headers)
+	for (const auto &[name, value] : default_headers)
 		add_unless_given(out, response, name, value);
 	add_unless_given(out, response, "content-security-policy",
 			 framing.path.starts_with("/api/") ? api_content_policy : ui_content_policy);

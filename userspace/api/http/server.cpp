@@ -118,7 +118,7 @@ struct Server::State {
 			if (cancelled)
 				return;
 			workers.post([this] {
-				certificate.look();
+				certificate.poll();
 				asio::post(loops.front()->context, [this] { watch_certificate(); });
 			});
 		});

@@ -108,7 +108,7 @@ struct ServerFixture {
 	TemporaryDirectory directory;
 	ServerOptions options;
 	Gate gate;
-	std::atomic<bool> is_at_hand = false;  // for /recalled
+	std::atomic<bool> is_cached = false;   // for /recalled
 	Placement placement = Placement::here; // of every route
 	std::shared_ptr<FedStream::Feed> feed = std::make_shared<FedStream::Feed>();
 	std::mutex mutex;
@@ -170,7 +170,7 @@ struct ServerFixture {
 		Route recalled = add(Method::get, "/api/v1/recalled", Access::user, Reads::no_body,
 				     [](const Call &) { return Response{.body = "asked"}; });
 		recalled.recall = [this]() -> std::optional<Response> {
-			if (!is_at_hand)
+			if (!is_cached)
 				return std::nullopt;
 			return Response{.body = "at hand"};
 		};

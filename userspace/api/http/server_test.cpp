@@ -44,7 +44,7 @@ TEST_CASE("a cached response needs no worker, but still needs authentication")
 	bench.start();
 	TestClient busy = bench.client(), client = bench.client();
 	CHECK(client.ask(get("/api/v1/recalled", "Authorization: x\r\n")).body == "asked");
-	bench.is_at_hand = true;
+	bench.is_cached = true;
 	(void)busy.send(get("/api/v1/slow"));
 	bench.gate.await(1); // the only worker
 	CHECK(client.ask(get("/api/v1/recalled", "Authorization: x\r\n")).body == "at hand");

@@ -211,8 +211,8 @@ void Session::handle()
 		return on_handled();
 	}
 	if (is_here && decision_->route->recall) {
-		if (auto at_hand = decision_->route->recall()) {
-			response_ = std::move(*at_hand);
+		if (auto cached = decision_->route->recall()) {
+			response_ = std::move(*cached);
 			return on_handled();
 		}
 	}

@@ -164,9 +164,9 @@ private:
 	void open(int family, const sockaddr *address, socklen_t size)
 	{
 		fd_ = Fd(socket(family, SOCK_STREAM | SOCK_CLOEXEC, 0));
-		const timeval patience{.tv_sec = 20, .tv_usec = 0};
-		setsockopt(fd_.get(), SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
-		setsockopt(fd_.get(), SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience));
+		const timeval reply_timeout{.tv_sec = 20, .tv_usec = 0};
+		setsockopt(fd_.get(), SOL_SOCKET, SO_RCVTIMEO, &reply_timeout, sizeof(reply_timeout));
+		setsockopt(fd_.get(), SOL_SOCKET, SO_SNDTIMEO, &reply_timeout, sizeof(reply_timeout));
 		is_connected_ = connect(fd_.get(), address, size) == 0;
 	}
 	static void read_header(std::string_view text, Reply &reply)

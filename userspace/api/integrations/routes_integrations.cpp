@@ -54,7 +54,7 @@ void connect(Integration &integration, const Connection &connection, const crypt
 	integration.token_expires_s = expiry_of_token(trimmed(connection.service_account_token));
 }
 
-Result<> check_room(const state::Session &session)
+Result<> check_integration_limit(const state::Session &session)
 {
 	const auto names = session.list(records::key::integration_names);
 	if (!names)
@@ -85,8 +85,8 @@ Result<Integration> create(Services &services, const Call &call, state::Session 
 			    text("name: longer than ", integration_name_limit_bytes, " bytes"));
 	if (const auto checked = check_connection(connection); !checked)
 		return tl::unexpected(checked.error());
-	if (const auto room = check_room(session); !room)
-		return tl::unexpected(room.error());
+	if (const auto allowed = check_integration_limit(session); !allowed)
+		return tl::unexpected(allowed.error());
 
 	const std::int64_t now_ms = services.now_ms();
 	Integration integration{.id = crypto::random_uuid(),

@@ -7,7 +7,7 @@
 namespace neuwerk::api {
 
 inline constexpr std::string_view all_providers = "/api/v1/settings/sso/providers";
-inline constexpr std::string_view nobody = "0f8fad5b-d9cb-469f-a165-70867728950e";
+inline constexpr std::string_view unknown_provider_id = "0f8fad5b-d9cb-469f-a165-70867728950e";
 
 inline std::string provider_body(const json::object &changes = {})
 {

@@ -160,12 +160,14 @@ TEST_CASE("when there are too many providers, a new one is refused and says what
 TEST_CASE("a damaged provider is an error that names its record")
 {
 	Sso bench;
-	const std::string key = text(records::key::sso_providers, nobody);
+	const std::string key = text(records::key::sso_providers, unknown_provider_id);
 	bench.put_record(key, "{}");
 	const std::string words = text("record ", key, ": damaged: ");
 	CHECK(bench.get(all_providers).status == 500);
 	CHECK(bench.get(all_providers).error().starts_with(words));
-	CHECK(bench.send(Method::put, text(all_providers, "/", nobody), "{}").error().starts_with(words));
+	CHECK(bench.send(Method::put, text(all_providers, "/", unknown_provider_id), "{}")
+		      .error()
+		      .starts_with(words));
 }
 
 } // namespace neuwerk::api

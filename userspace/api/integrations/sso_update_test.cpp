@@ -57,7 +57,7 @@ TEST_CASE("an update validates the resulting values, and changes nothing if they
 TEST_CASE("a missing provider is reported before the body is validated")
 {
 	Sso bench;
-	const std::string unknown = text(all_providers, "/", nobody),
+	const std::string unknown = text(all_providers, "/", unknown_provider_id),
 			  wrong = text(all_providers, "/not-a-uuid");
 	CHECK(bench.get(unknown).status == 404);
 	CHECK(bench.get(unknown).error() == "sso provider not found");

@@ -7,7 +7,7 @@
 
 namespace neuwerk::api {
 
-class PictureStream final : public StreamSource {
+class SnapshotStream final : public StreamSource {
 public:
 	std::string take() override
 	{
@@ -41,8 +41,9 @@ private:
 	std::function<void()> wake_;
 };
 
-PictureFeed::PictureFeed(std::function<std::string()> draw, std::chrono::milliseconds interval)
-    : draw_(std::move(draw)), interval_(interval), thread_([this](const std::stop_token &stop) { run(stop); })
+PictureFeed::PictureFeed(std::function<std::string()> render, std::chrono::milliseconds interval)
+    : render_(std::move(render)), interval_(interval),
+      thread_([this](const std::stop_token &stop) { run(stop); })
 {
 }
 
@@ -50,7 +51,7 @@ PictureFeed::~PictureFeed() = default;
 
 std::shared_ptr<StreamSource> PictureFeed::watch()
 {
-	auto stream = std::make_shared<PictureStream>();
+	auto stream = std::make_shared<SnapshotStream>();
 	const std::lock_guard lock(mutex_);
 	streams_.push_back(stream);
 	has_new_ = true;
@@ -69,15 +70,15 @@ void PictureFeed::run(const std::stop_token &stop)
 		if (stop.stop_requested())
 			return;
 		has_new_ = false;
-		std::vector<std::shared_ptr<PictureStream>> streams;
-		std::erase_if(streams_, [&](const std::weak_ptr<PictureStream> &each) {
+		std::vector<std::shared_ptr<SnapshotStream>> streams;
+		std::erase_if(streams_, [&](const std::weak_ptr<SnapshotStream> &each) {
 			if (auto stream = each.lock())
 				streams.push_back(std::move(stream));
 			return each.expired();
 		});
 		lock.unlock();
 		if (!streams.empty()) {
-			const std::string event = text("data: ", draw_(), "\n\n");
+			const std::string event = text("data: ", render_(), "\n\n");
 			for (const auto &stream : streams)
 				stream->show(event);
 		}

@@ -15,17 +15,17 @@
 
 namespace neuwerk::api {
 
-inline constexpr std::chrono::milliseconds picture_interval{1000};
+inline constexpr std::chrono::milliseconds snapshot_interval{1000};
 
-class PictureStream;
+class SnapshotStream;
 
 // Safe from every thread. The server limits the number of streams.
 class PictureFeed {
 public:
-	// `draw` returns a snapshot as one line. It runs on the feed's thread while there are subscribers,
+	// `render` returns a snapshot as one line. It runs on the feed's thread while there are subscribers,
 	// and may block.
-	explicit PictureFeed(std::function<std::string()> draw,
-			     std::chrono::milliseconds interval = picture_interval);
+	explicit PictureFeed(std::function<std::string()> render,
+			     std::chrono::milliseconds interval = snapshot_interval);
 	~PictureFeed(); // waits for the snapshot in progress
 
 	// The first snapshot is sent at once.
@@ -34,11 +34,11 @@ public:
 private:
 	void run(const std::stop_token &stop);
 
-	const std::function<std::string()> draw_;
+	const std::function<std::string()> render_;
 	const std::chrono::milliseconds interval_;
 	std::mutex mutex_;
 	std::condition_variable_any changed_;
-	std::vector<std::weak_ptr<PictureStream>> streams_;
+	std::vector<std::weak_ptr<SnapshotStream>> streams_;
 	bool has_new_ = false;
 	std::jthread thread_; // last: it uses the others
 };

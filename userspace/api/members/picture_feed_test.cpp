@@ -13,11 +13,11 @@ namespace {
 struct Bench {
 	std::mutex mutex;
 	std::condition_variable changed;
-	int drawn_count = 0;
+	int rendered_count = 0;
 	PictureFeed feed{[this] {
 				 const std::lock_guard lock(mutex);
 				 changed.notify_all();
-				 return "picture " + std::to_string(++drawn_count);
+				 return "picture " + std::to_string(++rendered_count);
 			 },
 			 std::chrono::milliseconds(1)};
 
@@ -25,7 +25,7 @@ struct Bench {
 	{
 		std::unique_lock lock(mutex);
 		REQUIRE(changed.wait_for(lock, std::chrono::seconds(20),
-					 [&] { return drawn_count >= count; }));
+					 [&] { return rendered_count >= count; }));
 	}
 	static std::string next(StreamSource &stream)
 	{

@@ -21,7 +21,7 @@ ArpEntry arp_entry_of(const std::optional<netlink::Neighbour> &found)
 
 class KernelArpTable final : public ArpTable {
 public:
-	Result<ArpEntry> look(std::uint32_t interface_index, Address address) override
+	Result<ArpEntry> lookup(std::uint32_t interface_index, Address address) override
 	{
 		return netlink::Socket::open().map([&](netlink::Socket socket) {
 			return arp_entry_of(netlink::NeighbourEntry{socket, interface_index, address}.read());

@@ -21,7 +21,7 @@ struct ArpEntry {
 class ArpTable {
 public:
 	virtual ~ArpTable() = default;
-	[[nodiscard]] virtual Result<ArpEntry> look(std::uint32_t interface_index, Address address) = 0;
+	[[nodiscard]] virtual Result<ArpEntry> lookup(std::uint32_t interface_index, Address address) = 0;
 
 	// Sends a request now, even if one is pending. The kernel keeps the neighbour resolved from then on.
 	// Without `by_broadcast`, the request goes to the known MAC, which stays in use meanwhile. A static

@@ -46,7 +46,7 @@ std::vector<Address> stale_addresses(const DataplaneConfig &config, const HostBe
 Result<> ensure_snat_address(const DataplaneConfig &config, const Facts &facts)
 {
 	for (const Address &address : configured_external_addresses(config)) {
-		const PortFacts &outside = facts_of_outside(config, facts);
+		const PortFacts &outside = outside_port_state(config, facts);
 		if (outside.index == 0 || port_has(outside, address))
 			continue;
 		log::info(text("adding the SNAT address ", format_address(address), "/32 to ",
@@ -63,7 +63,7 @@ void remember_snat_address(const DataplaneConfig &config, const Facts &facts, bo
 	for (const Address &address : configured_external_addresses(config)) {
 		// The first release added its single address without a record.
 		const bool is_unsure = has_served && config.snat_addresses == std::vector{address};
-		if (port_has(facts_of_outside(config, facts), address))
+		if (port_has(outside_port_state(config, facts), address))
 			before.remember(key_of_address(address), is_unsure ? probably_added : owned_by_host);
 		else
 			before.remember(key_of_address(address), added_by_us);
@@ -74,7 +74,7 @@ Result<> remove_stale_snat_addresses(const DataplaneConfig &config, const Facts 
 {
 	if (config.ports.empty())
 		return {};
-	const PortFacts &outside = facts_of_outside(config, facts);
+	const PortFacts &outside = outside_port_state(config, facts);
 	for (const Address &address : stale_addresses(config, before)) {
 		if (port_has(outside, address)) {
 			log::info(text("removing the former SNAT address ", format_address(address), " from ",
@@ -92,7 +92,7 @@ Result<> remove_snat_address(const DataplaneConfig &config, const Facts &facts, 
 {
 	if (config.ports.empty())
 		return {};
-	const PortFacts &outside = facts_of_outside(config, facts);
+	const PortFacts &outside = outside_port_state(config, facts);
 	std::vector<Address> addresses = stale_addresses(config, before);
 	std::ranges::copy(configured_external_addresses(config), std::back_inserter(addresses));
 	for (const Address &address : addresses) {

@@ -19,7 +19,7 @@ GatewayProbe::Gateway &GatewayProbe::find(std::uint32_t interface_index, Address
 
 Result<NeighbourState> GatewayProbe::neighbour(std::uint32_t interface_index, Address address)
 {
-	const auto entry = arp_.look(interface_index, address);
+	const auto entry = arp_.lookup(interface_index, address);
 	if (!entry)
 		return tl::unexpected(entry.error());
 	if (entry->is_fixed)
@@ -30,7 +30,7 @@ Result<NeighbourState> GatewayProbe::neighbour(std::uint32_t interface_index, Ad
 	const bool is_answered = gateway.asked == Instant{} || entry->confirmed_ago <= now - gateway.asked;
 	if (is_answered)
 		gateway.asked = {};
-	const bool is_silent = !is_answered && now - gateway.asked >= patience;
+	const bool is_silent = !is_answered && now - gateway.asked >= reply_timeout;
 	if (now >= gateway.next) {
 		arp_.ask(interface_index, address, is_silent);
 		if (is_answered)

@@ -16,10 +16,10 @@ namespace neuwerk::daemon {
 
 class GatewayProbe final : public Routes {
 public:
-	static constexpr Duration period = std::chrono::milliseconds(300);   // while it answers
-	static constexpr Duration pause = std::chrono::milliseconds(150);    // while it does not
-	static constexpr Duration patience = std::chrono::milliseconds(400); // then it counts as failed
-	static constexpr std::size_t gateway_limit = 16;                     // the oldest is forgotten
+	static constexpr Duration period = std::chrono::milliseconds(300);        // while it answers
+	static constexpr Duration pause = std::chrono::milliseconds(150);         // while it does not
+	static constexpr Duration reply_timeout = std::chrono::milliseconds(400); // then it counts as failed
+	static constexpr std::size_t gateway_limit = 16;                          // the oldest is forgotten
 
 	GatewayProbe(Routes &routes, ArpTable &arp, std::function<Instant()> now)
 	    : routes_(routes), arp_(arp), now_(std::move(now))

@@ -19,7 +19,7 @@ constexpr Address gateway = FakeRoutes::gateway_address;
 // A reachable neighbour answers at once.
 struct FakeArpTable final : ArpTable {
 	explicit FakeArpTable(const ManualClock &clock) : clock_(clock) {}
-	Result<ArpEntry> look(std::uint32_t, Address) override
+	Result<ArpEntry> lookup(std::uint32_t, Address) override
 	{
 		ArpEntry now = entry;
 		if (confirmed != Instant{})

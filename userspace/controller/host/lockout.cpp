@@ -45,7 +45,7 @@ bool admits(const RestrictedService &entry, const std::string &interface, const 
 }
 
 // Matches the bridges and virtual links of containers and VMs, which operators do not connect through.
-bool is_indoors(const std::string &interface)
+bool is_container_link(const std::string &interface)
 {
 	constexpr std::array prefixes = {"docker", "br-", "virbr",   "lxcbr", "lxdbr", "incusbr",
 					 "podman", "cni", "flannel", "veth",  "vnet",  "tap"};
@@ -85,33 +85,33 @@ public:
 		for (const HostAddress &each : host.addresses)
 			if (has(ports.interfaces, each.interface))
 				data_addresses_.push_back(each.address);
-			else if (management.empty() ? !is_indoors(each.interface)
+			else if (management.empty() ? !is_container_link(each.interface)
 						    : each.interface == management)
-				has_other_way_ = true;
+				has_other_access_ = true;
 	}
 
 	std::vector<Loss> run()
 	{
 		for (const HostSocket &socket : host_.sockets)
 			if (socket.peer.empty())
-				look_at_service(socket);
+				inspect_service(socket);
 		for (const HostSocket &socket : host_.sockets)
 			if (!socket.peer.empty())
-				look_at_session(socket);
+				inspect_session(socket);
 		return std::move(losses_);
 	}
 
 private:
-	void look_at_service(const HostSocket &socket)
+	void inspect_service(const HostSocket &socket)
 	{
-		const bool is_lost =
-			is_wildcard(socket.address) ? !has_other_way_ : has(data_addresses_, socket.address);
+		const bool is_lost = is_wildcard(socket.address) ? !has_other_access_
+								 : has(data_addresses_, socket.address);
 		if (is_lost && !is_no_service(host_, socket))
 			add(socket);
 	}
 
 	// XDP admits the replies to connections that this host opened.
-	void look_at_session(const HostSocket &socket)
+	void inspect_session(const HostSocket &socket)
 	{
 		const auto service = std::ranges::find_if(host_.sockets, [&](const HostSocket &other) {
 			return other.peer.empty() && other.protocol == socket.protocol &&
@@ -167,7 +167,7 @@ private:
 	const DataPorts &ports_;
 	bool admits_ipv6_;
 	std::vector<std::string> data_addresses_;
-	bool has_other_way_ = false;
+	bool has_other_access_ = false;
 	std::vector<Loss> losses_;
 };
 

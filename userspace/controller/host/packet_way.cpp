@@ -25,18 +25,18 @@ const PortFacts *port_towards(const Address &address, const Grounds &grounds)
 }
 
 // Checks the route's gateway, or the destination if there is no gateway.
-Result<bool> is_silent(const Route &way, Address destination, const Grounds &grounds)
+Result<bool> is_silent(const Route &path, Address destination, const Grounds &grounds)
 {
-	const auto state =
-		grounds.routes.neighbour(way.index, way.gateway.is_unspecified() ? destination : way.gateway);
+	const auto state = grounds.routes.neighbour(path.index, path.gateway.is_unspecified() ? destination
+											      : path.gateway);
 	if (!state)
 		return tl::unexpected(state.error());
 	return *state == NeighbourState::failed ||
-	       (*state != NeighbourState::usable && grounds.gateways.was_silent(way));
+	       (*state != NeighbourState::usable && grounds.gateways.was_silent(path));
 }
 
 Result<std::optional<Stop>> stop_at_egress(const model::Packet &question, const Grounds &grounds,
-					   PacketWay &way, nw_side wrong_side = NW_SIDE_INSIDE)
+					   PacketWay &path, nw_side wrong_side = NW_SIDE_INSIDE)
 {
 	const std::string destination = format_address(question.destination);
 	const auto route = grounds.routes.to(question.destination);
@@ -49,8 +49,8 @@ Result<std::optional<Stop>> stop_at_egress(const model::Packet &question, const 
 		return Stop{NW_VERDICT_dropped_no_next_hop,
 			    text("the route to ", destination, " leaves by ", (*route)->interface,
 				 ", which is not a data port")};
-	way.egress = port->interface;
-	way.gateway = (*route)->gateway.is_unspecified() ? "" : format_address((*route)->gateway);
+	path.egress = port->interface;
+	path.gateway = (*route)->gateway.is_unspecified() ? "" : format_address((*route)->gateway);
 	if (side_of(grounds, *port) == wrong_side)
 		return wrong_side == NW_SIDE_INSIDE ? Stop{NW_VERDICT_dropped_east_west,
 							   text("the route to ", destination,
@@ -65,10 +65,10 @@ Result<std::optional<Stop>> stop_at_egress(const model::Packet &question, const 
 		return tl::unexpected(silent.error());
 	if (*silent)
 		return Stop{NW_VERDICT_dropped_no_next_hop,
-			    text(way.gateway.empty() ? destination : "gateway " + way.gateway,
+			    text(path.gateway.empty() ? destination : "gateway " + path.gateway,
 				 " does not answer ",
-				 resolution_protocol(way.gateway.empty() ? question.destination
-									 : (*route)->gateway),
+				 resolution_protocol(path.gateway.empty() ? question.destination
+									  : (*route)->gateway),
 				 " on ", port->interface)};
 	return std::nullopt;
 }
@@ -95,48 +95,48 @@ Result<PacketWay> way_in(const model::Packet &question, const Grounds &grounds)
 	const auto back = grounds.routes.to(question.source);
 	if (!back)
 		return tl::unexpected(back.error());
-	PacketWay way;
+	PacketWay path;
 	const PortFacts *port = *back ? port_of(grounds.facts, (*back)->index) : nullptr;
 	if (!port || side_of(grounds, *port) == NW_SIDE_OUTSIDE)
-		return way;
-	way.ingress = port->interface;
+		return path;
+	path.ingress = port->interface;
 	if (!port->has_xdp)
-		way.stop = Stop{NW_VERDICT_passed_to_kernel,
-				text("no XDP program on ", port->interface,
-				     ": its packets go to the kernel, which does not forward them")};
-	return way;
+		path.stop = Stop{NW_VERDICT_passed_to_kernel,
+				 text("no XDP program on ", port->interface,
+				      ": its packets go to the kernel, which does not forward them")};
+	return path;
 }
 
-Result<PacketWay> way_through(const model::Packet &question, const Grounds &grounds, PacketWay way)
+Result<PacketWay> way_through(const model::Packet &question, const Grounds &grounds, PacketWay path)
 {
-	auto stop = stop_at_egress(question, grounds, way);
+	auto stop = stop_at_egress(question, grounds, path);
 	if (!stop)
 		return tl::unexpected(stop.error());
-	way.stop = std::move(*stop);
-	if (way.stop)
-		return way;
-	if (way.ingress.empty()) {
-		way.stop = Stop{NW_VERDICT_dropped_wrong_side,
-				text("no inside port has a route to ", format_address(question.source),
-				     ": replies could not be delivered")};
-		return way;
+	path.stop = std::move(*stop);
+	if (path.stop)
+		return path;
+	if (path.ingress.empty()) {
+		path.stop = Stop{NW_VERDICT_dropped_wrong_side,
+				 text("no inside port has a route to ", format_address(question.source),
+				      ": replies could not be delivered")};
+		return path;
 	}
-	const auto inside = std::ranges::find(grounds.facts, way.ingress, &PortFacts::interface);
+	const auto inside = std::ranges::find(grounds.facts, path.ingress, &PortFacts::interface);
 	if (const std::string fault = link_fault(*inside); !fault.empty()) {
-		way.stop = Stop{NW_VERDICT_dropped_no_next_hop, fault};
-		return way;
+		path.stop = Stop{NW_VERDICT_dropped_no_next_hop, fault};
+		return path;
 	}
 	if (grounds.config.snat_mode == NW_SNAT_NONE || !question.source.is_ipv4())
-		return way;
+		return path;
 	const auto settings = settings_of(grounds.config, grounds.facts);
 	if (!settings)
 		return tl::unexpected(settings.error());
 	if (settings->external.empty())
-		way.stop = Stop{NW_VERDICT_dropped_no_snat_address,
-				text("no SNAT address on ", way.egress, " yet")};
+		path.stop = Stop{NW_VERDICT_dropped_no_snat_address,
+				 text("no SNAT address on ", path.egress, " yet")};
 	else
-		way.external_address = format_address(settings->external.front());
-	return way;
+		path.external_address = format_address(settings->external.front());
+	return path;
 }
 
 std::optional<std::uint32_t> inbound_ingress(const model::Packet &question, const Grounds &grounds)
@@ -155,18 +155,18 @@ std::optional<std::uint32_t> inbound_ingress(const model::Packet &question, cons
 
 Result<PacketWay> way_to_inside(const model::Packet &question, const Grounds &grounds)
 {
-	PacketWay way;
-	auto stop = stop_at_egress(question, grounds, way, NW_SIDE_OUTSIDE);
+	PacketWay path;
+	auto stop = stop_at_egress(question, grounds, path, NW_SIDE_OUTSIDE);
 	if (!stop)
 		return tl::unexpected(stop.error());
-	way.stop = std::move(*stop);
+	path.stop = std::move(*stop);
 	if (const PortFacts *in = port_towards(question.source, grounds))
-		way.ingress = in->interface;
-	else if (!way.stop)
-		way.stop = Stop{NW_VERDICT_dropped_no_next_hop,
-				text("no data port has a route to ", format_address(question.source),
-				     ": replies could not be delivered")};
-	return way;
+		path.ingress = in->interface;
+	else if (!path.stop)
+		path.stop = Stop{NW_VERDICT_dropped_no_next_hop,
+				 text("no data port has a route to ", format_address(question.source),
+				      ": replies could not be delivered")};
+	return path;
 }
 
 } // namespace neuwerk::daemon

@@ -40,7 +40,7 @@ struct Grounds {
 // Adds the egress port and next hop. The checks run in the poller's order (dataplane/flows/tracker.cpp), so
 // the verdict matches the one that is counted.
 [[nodiscard]] Result<PacketWay> way_through(const model::Packet &question, const Grounds &grounds,
-					    PacketWay way);
+					    PacketWay path);
 
 // The same as host_ingress() for a packet to a SNAT address, or from an outside port to an inside host.
 [[nodiscard]] std::optional<std::uint32_t> inbound_ingress(const model::Packet &question,

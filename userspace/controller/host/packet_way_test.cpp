@@ -25,19 +25,19 @@ struct Bench {
 	PacketWay walk()
 	{
 		const Grounds grounds{config.dataplane, facts, routes, watch};
-		auto way = way_in(question, grounds);
-		REQUIRE(way);
-		if (!way->stop)
-			way = way_through(question, grounds, std::move(*way));
-		REQUIRE(way);
-		return *way;
+		auto path = way_in(question, grounds);
+		REQUIRE(path);
+		if (!path->stop)
+			path = way_through(question, grounds, std::move(*path));
+		REQUIRE(path);
+		return *path;
 	}
 	std::string stopped(nw_verdict verdict)
 	{
-		const PacketWay way = walk();
-		REQUIRE(way.stop);
-		CHECK(way.stop->verdict == verdict);
-		return way.stop->why;
+		const PacketWay path = walk();
+		REQUIRE(path.stop);
+		CHECK(path.stop->verdict == verdict);
+		return path.stop->why;
 	}
 };
 
@@ -45,12 +45,12 @@ struct Bench {
 
 TEST_CASE_FIXTURE(Bench, "a forwarded packet is reported with its ports, gateway and new source")
 {
-	const PacketWay way = walk();
-	CHECK_FALSE(way.stop);
-	CHECK(way.ingress == "in0");
-	CHECK(way.egress == "out0");
-	CHECK(way.gateway == "203.0.113.9");
-	CHECK(way.external_address == "203.0.113.1");
+	const PacketWay path = walk();
+	CHECK_FALSE(path.stop);
+	CHECK(path.ingress == "in0");
+	CHECK(path.egress == "out0");
+	CHECK(path.gateway == "203.0.113.9");
+	CHECK(path.external_address == "203.0.113.1");
 	config.dataplane.snat_mode = NW_SNAT_NONE;
 	routes.elsewhere->gateway = {};
 	CHECK(walk().external_address.empty());

@@ -10,7 +10,7 @@
 
 namespace neuwerk::daemon {
 
-const PortFacts &facts_of_outside(const DataplaneConfig &config, const Facts &facts)
+const PortFacts &outside_port_state(const DataplaneConfig &config, const Facts &facts)
 {
 	const std::string &name = outside_port(config).interface;
 	return *std::ranges::find_if(facts, [&](const PortFacts &port) { return port.interface == name; });
@@ -24,7 +24,7 @@ std::vector<Address> default_pool(const DataplaneConfig &config, const Facts &fa
 	if (config.snat_mode == NW_SNAT_STATIC)
 		return config.snat_addresses;
 	const std::vector<Address> reserved = configured_external_addresses(config);
-	const PortFacts &port = facts_of_outside(config, facts);
+	const PortFacts &port = outside_port_state(config, facts);
 	// A one-arm port has an address for its clients, too, and their order changes with each renewal: the
 	// outside one is in the network of the gateway.
 	const bool follows_gateway = outside_port(config).side == NW_SIDE_BOTH && port.gateway.is_ipv4() &&
@@ -212,7 +212,7 @@ std::string missing_of(const DataplaneConfig &config, const Facts &facts)
 	if (config.snat_mode != NW_SNAT_AUTO || !default_pool(config, facts).empty() ||
 	    is_ipv6_only(config, facts, NW_SIDE_INSIDE))
 		return {};
-	const PortFacts &outside = facts_of_outside(config, facts);
+	const PortFacts &outside = outside_port_state(config, facts);
 	return text("interface ", outside.interface, " has no SNAT address yet",
 		    outside.addresses.empty()
 			    ? ": if it gets no IPv4 address, set dataplane.snat to an address or to none"

@@ -62,7 +62,7 @@ void remember_networks(Facts &now, const Facts &before);
 [[nodiscard]] policy::Surroundings surroundings_of(const Config &config, const Facts &facts);
 
 // The port that outside_port(config) names.
-[[nodiscard]] const PortFacts &facts_of_outside(const DataplaneConfig &config, const Facts &facts);
+[[nodiscard]] const PortFacts &outside_port_state(const DataplaneConfig &config, const Facts &facts);
 
 // nullptr: no data port has this ifindex.
 [[nodiscard]] const PortFacts *port_of(const Facts &facts, std::uint32_t index);

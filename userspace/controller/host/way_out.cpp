@@ -12,7 +12,7 @@ namespace neuwerk::daemon {
 namespace {
 
 struct Search {
-	std::optional<Route> way;
+	std::optional<Route> egress;
 	std::string winner; // the interface that packets leave by instead; empty: none
 };
 
@@ -39,7 +39,7 @@ Result<Search> search(const DataplaneConfig &config, const Facts &facts, Routes 
 	return Search{{}, is_unknown ? std::string() : (*route)->interface};
 }
 
-std::string fault_without_way(const std::string &outside, const std::string &winner, IpFamily family)
+std::string missing_route_fault(const std::string &outside, const std::string &winner, IpFamily family)
 {
 	const bool is_ipv6 = family == IpFamily::ipv6;
 	const char *label = is_ipv6 ? "IPv6 " : "";
@@ -56,28 +56,28 @@ Result<WayOut> check_family(const DataplaneConfig &config, const Facts &facts, R
 	const auto found = search(config, facts, routes, family);
 	if (!found)
 		return tl::unexpected(found.error());
-	if (family == IpFamily::ipv6 && found->way)
+	if (family == IpFamily::ipv6 && found->egress)
 		watch.note_ipv6_route();
-	const PortFacts *port = found->way ? port_of(facts, found->way->index) : nullptr;
-	if (const std::string fault = link_fault(port ? *port : facts_of_outside(config, facts));
+	const PortFacts *port = found->egress ? port_of(facts, found->egress->index) : nullptr;
+	if (const std::string fault = link_fault(port ? *port : outside_port_state(config, facts));
 	    !fault.empty())
 		return WayOut{"nothing leaves: " + fault, {}};
-	if (!found->way)
-		return WayOut{fault_without_way(outside_port(config).interface, found->winner, family), {}};
-	const Route &way = *found->way;
-	const std::string by = text(family == IpFamily::ipv6 ? "IPv6 by " : "by ", way.interface);
-	if (way.gateway.is_unspecified())
+	if (!found->egress)
+		return WayOut{missing_route_fault(outside_port(config).interface, found->winner, family), {}};
+	const Route &egress = *found->egress;
+	const std::string by = text(family == IpFamily::ipv6 ? "IPv6 by " : "by ", egress.interface);
+	if (egress.gateway.is_unspecified())
 		return WayOut{{}, by};
 
-	const auto state = routes.neighbour(way.index, way.gateway);
+	const auto state = routes.neighbour(egress.index, egress.gateway);
 	if (!state)
 		return tl::unexpected(state.error());
 	if (*state == NeighbourState::unknown || *state == NeighbourState::failed)
-		routes.keep_resolved(way.index, way.gateway);
-	const std::string gateway = format_address(way.gateway);
-	if (watch.is_silent(way, *state, now, family))
-		return WayOut{text("gateway ", gateway, " does not answer ", resolution_protocol(way.gateway),
-				   " on ", way.interface,
+		routes.keep_resolved(egress.index, egress.gateway);
+	const std::string gateway = format_address(egress.gateway);
+	if (watch.is_silent(egress, *state, now, family))
+		return WayOut{text("gateway ", gateway, " does not answer ",
+				   resolution_protocol(egress.gateway), " on ", egress.interface,
 				   ": check that the gateway is up and on this network"),
 			      {}};
 	return WayOut{{}, text(by, " to gateway ", gateway)};
@@ -85,23 +85,23 @@ Result<WayOut> check_family(const DataplaneConfig &config, const Facts &facts, R
 
 } // namespace
 
-bool GatewayWatch::is_silent(const Route &way, NeighbourState state, Instant now, IpFamily family)
+bool GatewayWatch::is_silent(const Route &egress, NeighbourState state, Instant now, IpFamily family)
 {
 	const std::scoped_lock lock(mutex_);
 	Watched &watched = watched_[static_cast<std::size_t>(family)];
-	if (way != watched.way || state == NeighbourState::usable)
-		watched = {way, false, now};
+	if (egress != watched.egress || state == NeighbourState::usable)
+		watched = {egress, false, now};
 	if (state == NeighbourState::failed ||
-	    (state == NeighbourState::resolving && now - watched.answered >= patience))
+	    (state == NeighbourState::resolving && now - watched.answered >= reply_timeout))
 		watched.is_silent = true;
 	return watched.is_silent;
 }
 
-bool GatewayWatch::was_silent(const Route &way) const
+bool GatewayWatch::was_silent(const Route &egress) const
 {
 	const std::scoped_lock lock(mutex_);
-	return std::ranges::any_of(watched_,
-				   [&](const Watched &each) { return each.way == way && each.is_silent; });
+	return std::ranges::any_of(
+		watched_, [&](const Watched &each) { return each.egress == egress && each.is_silent; });
 }
 
 const char *resolution_protocol(const Address &neighbour)

@@ -18,19 +18,19 @@ namespace neuwerk::daemon {
 //
 //   1. usable      not silent
 //   2. failed      silent
-//   3. resolving   unchanged, until `patience` has passed since it last answered or was first seen
+//   3. resolving   unchanged, until `reply_timeout` has passed since it last answered or was first seen
 //   4. unknown     unchanged
 //
 // It watches one route for each family. Safe from every thread.
 class GatewayWatch {
 public:
-	static constexpr Duration patience = std::chrono::seconds(10);
+	static constexpr Duration reply_timeout = std::chrono::seconds(10);
 
 	// Records the gateway's state and returns the result. A change of the route resets the history.
-	[[nodiscard]] bool is_silent(const Route &way, NeighbourState state, Instant now,
+	[[nodiscard]] bool is_silent(const Route &egress, NeighbourState state, Instant now,
 				     IpFamily family = IpFamily::ipv4);
 	// Returns the last result for this route, or false if there is none.
-	[[nodiscard]] bool was_silent(const Route &way) const;
+	[[nodiscard]] bool was_silent(const Route &egress) const;
 
 	void note_ipv6_route()
 	{
@@ -43,7 +43,7 @@ public:
 
 private:
 	struct Watched {
-		Route way{}; // of the last check
+		Route egress{}; // of the last check
 		bool is_silent = false;
 		Instant answered{}; // or when it was first seen, if it never answered
 	};

@@ -20,16 +20,16 @@ struct Bench {
 	GatewayWatch watch;
 	ManualClock clock;
 
-	WayOut look()
+	WayOut check_egress()
 	{
-		const auto way = way_out(config.dataplane, facts, routes, watch, clock.now());
-		REQUIRE(way);
-		CHECK(way->fault.empty() != way->detail.empty());
-		return *way;
+		const auto egress = way_out(config.dataplane, facts, routes, watch, clock.now());
+		REQUIRE(egress);
+		CHECK(egress->fault.empty() != egress->detail.empty());
+		return *egress;
 	}
 	std::string fault()
 	{
-		return look().fault;
+		return check_egress().fault;
 	}
 };
 
@@ -49,10 +49,10 @@ struct DualStack : Bench {
 
 TEST_CASE_FIXTURE(Bench, "packets leave by the outside port to a gateway or to on-link destinations")
 {
-	CHECK(look().detail == "by out0 to gateway 203.0.113.9");
+	CHECK(check_egress().detail == "by out0 to gateway 203.0.113.9");
 	routes.elsewhere->gateway = {};
 	routes.gateway = NeighbourState::failed; // no effect, because the route has no gateway
-	CHECK(look().detail == "by out0");
+	CHECK(check_egress().detail == "by out0");
 }
 
 TEST_CASE_FIXTURE(Bench, "without an egress route there is no next hop, and a command is suggested")
@@ -71,16 +71,16 @@ TEST_CASE_FIXTURE(Bench, "a default route by another interface wins over ours, a
 			 "on out0 the lowest metric");
 	routes.gateways = {
 		{3, FakeRoutes::gateway_address}}; // a route to a specific network counts as intended
-	CHECK(look().detail == "by out0 to gateway 203.0.113.9");
+	CHECK(check_egress().detail == "by out0 to gateway 203.0.113.9");
 }
 
 TEST_CASE_FIXTURE(Bench, "a black hole or a network of documentation addresses hides no default route")
 {
 	routes.elsewhere.reset();
 	routes.defaults = {{3, FakeRoutes::gateway_address}};
-	CHECK(look().detail == "by out0 to gateway 203.0.113.9");
+	CHECK(check_egress().detail == "by out0 to gateway 203.0.113.9");
 	routes.elsewhere = Route{"mgmt", 9, {}};
-	CHECK(look().detail == "by out0 to gateway 203.0.113.9");
+	CHECK(check_egress().detail == "by out0 to gateway 203.0.113.9");
 	routes.defaults = {{2, ipv4(0x0a000009)}};
 	CHECK(fault().starts_with("no default route on out0")); // an inside route does not count
 }
@@ -112,7 +112,7 @@ TEST_CASE_FIXTURE(Bench, "a gateway that is only ever seen resolving also become
 {
 	CHECK(fault().empty());
 	routes.gateway = NeighbourState::resolving;
-	clock.advance(GatewayWatch::patience - 1s);
+	clock.advance(GatewayWatch::reply_timeout - 1s);
 	CHECK(fault().empty());
 	clock.advance(1s);
 	CHECK_FALSE(fault().empty());
@@ -122,14 +122,14 @@ TEST_CASE_FIXTURE(Bench, "a gateway that is only ever seen resolving also become
 
 TEST_CASE_FIXTURE(Bench, "the kernel is asked to resolve only an unresolved gateway")
 {
-	CHECK(look().fault.empty());
+	CHECK(check_egress().fault.empty());
 	CHECK(routes.kept.empty());
 	routes.gateway = NeighbourState::unknown;
-	CHECK(look().fault.empty()); // a link without any traffic
+	CHECK(check_egress().fault.empty()); // a link without any traffic
 	CHECK(routes.kept == std::set{FakeRoutes::gateway_address});
 	routes.kept.clear();
 	routes.gateway = NeighbourState::failed; // permanent unless it is probed again
-	(void)look();
+	(void)check_egress();
 	CHECK(routes.kept == std::set{FakeRoutes::gateway_address});
 }
 
@@ -148,10 +148,10 @@ TEST_CASE("the real kernel tables have no egress route and no neighbour on loopb
 TEST_CASE_FIXTURE(DualStack, "a missing IPv6 route is a warning until there has been one")
 {
 	routes.elsewhere_ipv6.reset();
-	CHECK(look().is_warning);
+	CHECK(check_egress().is_warning);
 	routes.elsewhere_ipv6 = ipv6_route;
-	CHECK(look().detail == "by out0 to gateway 203.0.113.9; IPv6 by out0 to gateway fe80::9");
-	CHECK_FALSE(look().is_warning);
+	CHECK(check_egress().detail == "by out0 to gateway 203.0.113.9; IPv6 by out0 to gateway fe80::9");
+	CHECK_FALSE(check_egress().is_warning);
 	routes.elsewhere_ipv6.reset();
 	CHECK(fault() == "no IPv6 default route on out0: ip -6 route add default via GATEWAY dev out0");
 	routes.elsewhere_ipv6 = Route{"mgmt", 9, ipv6_route.gateway};
@@ -165,9 +165,9 @@ TEST_CASE_FIXTURE(DualStack, "a silent IPv6 gateway is a fault only with IPv6 cl
 	routes.ipv6_gateway = NeighbourState::resolving; // the IPv4 check has reset nothing
 	CHECK_FALSE(fault().empty());
 	facts[0].ipv6_addresses.clear();
-	CHECK(look().is_warning);
+	CHECK(check_egress().is_warning);
 	config.dataplane.ipv6 = false;
-	CHECK(look().detail == "by out0 to gateway 203.0.113.9");
+	CHECK(check_egress().detail == "by out0 to gateway 203.0.113.9");
 }
 
 TEST_CASE_FIXTURE(DualStack, "with an IPv6-only side, IPv6 needs a route and IPv4 does not")
@@ -177,13 +177,13 @@ TEST_CASE_FIXTURE(DualStack, "with an IPv6-only side, IPv6 needs a route and IPv
 	SUBCASE("inside")
 	{
 		facts[0].addresses.clear();
-		CHECK(look().detail == "IPv6 by out0 to gateway fe80::9");
+		CHECK(check_egress().detail == "IPv6 by out0 to gateway fe80::9");
 	}
 	SUBCASE("outside")
 	{
 		facts[1].addresses.clear();
 		facts[1].has_ipv6_route = true;
-		CHECK(look().detail.ends_with("IPv4 is not forwarded: the outside is IPv6-only"));
+		CHECK(check_egress().detail.ends_with("IPv4 is not forwarded: the outside is IPv6-only"));
 	}
 	routes.elsewhere_ipv6.reset();
 	CHECK(fault().starts_with("no IPv6 default route"));

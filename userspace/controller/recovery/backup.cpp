@@ -16,7 +16,7 @@ namespace neuwerk::daemon {
 
 namespace {
 
-constexpr std::size_t piece_bytes = std::size_t{256} << 10; // of the archive, in memory at a time
+constexpr std::size_t backup_chunk_bytes = std::size_t{256} << 10; // of the archive, in memory at a time
 
 // Reserves the only backup slot until it is destroyed.
 class Turn {
@@ -55,9 +55,10 @@ public:
 			return std::exchange(frame_.head, {});
 		if (offset_ == records_bytes_)
 			return std::exchange(frame_.tail, {});
-		std::string piece(std::min<std::uint64_t>(piece_bytes, records_bytes_ - offset_), '\0');
+		std::string chunk(std::min<std::uint64_t>(backup_chunk_bytes, records_bytes_ - offset_),
+				  '\0');
 		const ssize_t count =
-			pread(records_.get(), piece.data(), piece.size(), static_cast<off_t>(offset_));
+			pread(records_.get(), chunk.data(), chunk.size(), static_cast<off_t>(offset_));
 		if (count <= 0) {
 			log::error(text("backup: reading the copy: ",
 					system_error("read", "records", errno).what));
@@ -65,9 +66,9 @@ public:
 			frame_.tail.clear();
 			return {};
 		}
-		piece.resize(static_cast<std::size_t>(count));
-		offset_ += piece.size();
-		return piece;
+		chunk.resize(static_cast<std::size_t>(count));
+		offset_ += chunk.size();
+		return chunk;
 	}
 	bool ended() const override
 	{
@@ -83,7 +84,7 @@ private:
 	std::uint64_t offset_ = 0; // of the next chunk in the records
 };
 
-Result<> check_room(const std::string &directory, std::uint64_t needed_bytes)
+Result<> check_disk_space(const std::string &directory, std::uint64_t needed_bytes)
 {
 	std::error_code unknown;
 	const auto space = std::filesystem::space(directory, unknown);
@@ -103,8 +104,8 @@ Result<Download> Backups::take(state::Store &store, BackupFacts facts, const clu
 	Turn turn(is_taken_);
 	if (!turn)
 		return fail(ErrorKind::unavailable, "backup: another backup is in progress: try again later");
-	if (auto room = check_room(directory_, store.size().state_bytes + free_bytes_min_); !room)
-		return tl::unexpected(room.error());
+	if (auto space = check_disk_space(directory_, store.size().state_bytes + free_bytes_min_); !space)
+		return tl::unexpected(space.error());
 	const std::string path = directory_ + "/backup.db";
 	SystemFiles files;
 	if (auto removed = files.remove(path); !removed) // left by a killed process

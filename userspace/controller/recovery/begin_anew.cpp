@@ -38,7 +38,7 @@ std::string own_program()
 
 } // namespace
 
-Error begin_anew()
+Error restart_process()
 {
 	SystemFiles files;
 	auto arguments = files.read("/proc/self/cmdline");

@@ -8,6 +8,6 @@ namespace neuwerk::daemon {
 // The parent sees no exit, so no supervisor is needed. Standard input, output and error stay open. All other
 // descriptors are closed, which releases locks, listeners and files. The poller keeps running. Returns only
 // on failure.
-[[nodiscard]] Error begin_anew();
+[[nodiscard]] Error restart_process();
 
 } // namespace neuwerk::daemon

@@ -65,7 +65,7 @@ std::vector<std::string> other_seeds_of(const ClusterConfig &cluster)
 				    cluster::look_up_host);
 }
 
-Joining::Joining(Parts parts) : parts_(std::move(parts)) {}
+Joining::Joining(Dependencies deps) : deps_(std::move(deps)) {}
 
 cluster::MemberOptions member_options_of(const ClusterConfig &config)
 {
@@ -82,30 +82,30 @@ cluster::MemberOptions member_options_of(const ClusterConfig &config)
 
 cluster::MemberOptions Joining::options() const
 {
-	cluster::MemberOptions options = member_options_of(*parts_.config.cluster);
-	options.store = parts_.store;
-	options.now_ms = parts_.now_ms;
-	options.wait = parts_.wait;
-	options.on_waiting = parts_.on_waiting;
+	cluster::MemberOptions options = member_options_of(*deps_.config.cluster);
+	options.store = deps_.store;
+	options.now_ms = deps_.now_ms;
+	options.wait = deps_.wait;
+	options.on_waiting = deps_.on_waiting;
 	return options;
 }
 
 Result<ClusterConfig> Joining::settle()
 {
-	ClusterConfig cluster = *parts_.config.cluster;
-	const auto choice = read_take_over(parts_.files, parts_.config);
+	ClusterConfig cluster = *deps_.config.cluster;
+	const auto choice = read_take_over(deps_.files, deps_.config);
 	if (!choice)
 		return tl::unexpected(choice.error());
 	choice_ = *choice;
 	if (cluster.join_seeds.empty())
 		return cluster;
-	const auto self = cluster::load_or_create_node_id(parts_.files, cluster.node_id_path);
-	const auto members = cluster::remembered_members(options(), parts_.files);
+	const auto self = cluster::load_or_create_node_id(deps_.files, cluster.node_id_path);
+	const auto members = cluster::remembered_members(options(), deps_.files);
 	if (!self || !members)
 		return tl::unexpected(self ? members.error() : self.error());
 	if (std::ranges::any_of(*members, [&](const auto &member) { return member.node_id != *self; }))
 		return cluster;
-	const auto own = look_at_own_records(parts_.store);
+	const auto own = inspect_own_records(deps_.store);
 	if (!own)
 		return cluster; // opening the store reports the error and its fix
 	if (!*own) {
@@ -130,15 +130,15 @@ Result<ClusterConfig> Joining::settle_standalone(ClusterConfig cluster, const st
 		return cluster;
 	}
 	if (!made.empty() && choice_ != TakeOver::cluster)
-		return ask_for_choice(parts_.store.directory, made);
+		return ask_for_choice(deps_.store.directory, made);
 	return join_instead(std::move(cluster));
 }
 
 // Only a reachable seed can reveal another cluster. Until then this node stays in its own.
 Result<ClusterConfig> Joining::settle_alone(ClusterConfig cluster, const OwnCluster &own)
 {
-	const auto stranger = find_stranger(other_seeds_of(cluster), own, parts_.look);
-	const bool is_elsewhere = stranger && stranger->member.cluster_id != own.cluster_id;
+	const auto foreign_seed = find_foreign_seed(other_seeds_of(cluster), own, deps_.probe);
+	const bool is_elsewhere = foreign_seed && foreign_seed->member.cluster_id != own.cluster_id;
 	const bool may_leave = choice_ ? choice_ == TakeOver::cluster : own.made.empty() && !own.stays_apart;
 	if (is_elsewhere && may_leave)
 		return join_instead(std::move(cluster));
@@ -158,26 +158,25 @@ Result<ClusterConfig> Joining::join_instead(ClusterConfig cluster)
 	joining.store.directory = beside + "/none";
 	// An interrupted attempt may have left a certificate, possibly from another cluster. The node enrols
 	// again with the same key.
-	auto done = parts_.files.remove(beside + "/tls/node.crt");
+	auto done = deps_.files.remove(beside + "/tls/node.crt");
 	if (!done)
 		return tl::unexpected(done.error());
-	const auto entry = cluster::enter(joining, parts_.files);
+	const auto entry = cluster::enter(joining, deps_.files);
 	if (!entry)
 		return tl::unexpected(entry.error());
-	const Replacement replacement{.aside = text(aside_infix, format_basic_time(parts_.now_ms() / 1000)),
+	const Replacement replacement{.aside = text(aside_infix, format_basic_time(deps_.now_ms() / 1000)),
 				      .replaced = {cluster.data_directory},
-				      .dropped = {parts_.store.directory}};
-	const std::string marker = marker_path_of(parts_.config);
-	done = keep_marker(parts_.files, marker, beside + marker.substr(cluster.data_directory.size()))
+				      .dropped = {deps_.store.directory}};
+	const std::string marker = marker_path_of(deps_.config);
+	done = keep_marker(deps_.files, marker, beside + marker.substr(cluster.data_directory.size()))
 		       .and_then([&] {
-			       return replace_together(parts_.files, restoring_path_of(parts_.config),
+			       return replace_together(deps_.files, restoring_path_of(deps_.config),
 						       replacement);
 		       });
 	if (!done)
 		return tl::unexpected(done.error());
 	log::info(text("joined cluster ", entry->identity.cluster_id,
-		       "; the previous records are set aside as ", parts_.store.directory,
-		       replacement.aside));
+		       "; the previous records are set aside as ", deps_.store.directory, replacement.aside));
 	return cluster;
 }
 
@@ -185,27 +184,26 @@ void Joining::finish()
 {
 	if (!choice_)
 		return;
-	const bool stays = choice_ == TakeOver::mine && !parts_.config.cluster->join_seeds.empty();
-	const auto done = stays ? stay_apart(parts_.files, parts_.config)
-				: forget_take_over(parts_.files, parts_.config);
+	const bool stays = choice_ == TakeOver::mine && !deps_.config.cluster->join_seeds.empty();
+	const auto done =
+		stays ? stay_apart(deps_.files, deps_.config) : forget_take_over(deps_.files, deps_.config);
 	if (!done)
 		log::warning(text("take-over: completed, but the saved choice could not be removed: ",
 				  done.error().what));
 	choice_.reset();
 }
 
-void Joining::ask_whether_heard(Instant now)
+void Joining::check_reachability(Instant now)
 {
 	if (!question_due_)
 		question_due_ = now + first_question;
 	if (now < *question_due_)
 		return;
-	const std::string why = cluster::ask_why_unheard(options(), parts_.files);
+	const std::string why = cluster::ask_why_unheard(options(), deps_.files);
 	if (!why.empty())
-		parts_.on_waiting(
-			text("join: ", why,
-			     ": correct cluster.advertise, or allow connections to that address "
-			     "(on a data port, in dataplane.host_services); then restart neuwerkd"));
+		deps_.on_waiting(text("join: ", why,
+				      ": correct cluster.advertise, or allow connections to that address "
+				      "(on a data port, in dataplane.host_services); then restart neuwerkd"));
 	question_due_ = now + question_period;
 }
 

@@ -30,16 +30,16 @@ namespace neuwerk::daemon {
 
 class Joining {
 public:
-	struct Parts {
+	struct Dependencies {
 		Files &files;
 		const Config &config; // with a cluster
 		state::Options store;
 		std::function<std::int64_t()> now_ms;                // Unix time
 		std::function<bool(std::chrono::milliseconds)> wait; // as cluster::MemberOptions
 		std::function<void(std::string_view)> on_waiting;    // ditto
-		SeedLook look = cluster::look_at_listener;
+		SeedProbe probe = cluster::look_at_listener;
 	};
-	explicit Joining(Parts parts);
+	explicit Joining(Dependencies deps);
 
 	// Returns the configuration for opening the membership. It blocks during a join that replaces the
 	// store. Fails with invalid_argument if the operator must choose or fix the configuration, and
@@ -48,7 +48,7 @@ public:
 	// Deletes the take-over choice. Call it once the membership is open.
 	void finish();
 	// Call it repeatedly while waiting for the cluster's records. Some calls block for seconds.
-	void ask_whether_heard(Instant now);
+	void check_reachability(Instant now);
 
 private:
 	static constexpr Duration first_question = std::chrono::milliseconds(1500);
@@ -59,7 +59,7 @@ private:
 	[[nodiscard]] Result<ClusterConfig> join_instead(ClusterConfig cluster);
 	[[nodiscard]] cluster::MemberOptions options() const;
 
-	const Parts parts_;
+	const Dependencies deps_;
 	std::optional<TakeOver> choice_;
 	std::optional<Instant> question_due_;
 };

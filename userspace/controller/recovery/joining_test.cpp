@@ -47,7 +47,7 @@ struct Machine {
 	TemporaryDirectory directory;
 	SystemFiles files;
 	Config config;
-	std::vector<std::string> said;
+	std::vector<std::string> waiting_lines;
 
 	explicit Machine(std::vector<std::string> seeds = {})
 	{
@@ -95,19 +95,20 @@ struct Machine {
 		options.min_voters = 1;
 		return options;
 	}
-	Joining joining(SeedLook look = cluster::look_at_listener)
+	Joining joining(SeedProbe probe = cluster::look_at_listener)
 	{
-		return Joining({.files = files,
-				.config = config,
-				.store = store(),
-				.now_ms = now_ms,
-				.wait = [](std::chrono::milliseconds) { return true; },
-				.on_waiting = [this](std::string_view line) { said.emplace_back(line); },
-				.look = std::move(look)});
+		return Joining(
+			{.files = files,
+			 .config = config,
+			 .store = store(),
+			 .now_ms = now_ms,
+			 .wait = [](std::chrono::milliseconds) { return true; },
+			 .on_waiting = [this](std::string_view line) { waiting_lines.emplace_back(line); },
+			 .probe = std::move(probe)});
 	}
-	Result<std::unique_ptr<cluster::Member>> start(SeedLook look = cluster::look_at_listener)
+	Result<std::unique_ptr<cluster::Member>> start(SeedProbe probe = cluster::look_at_listener)
 	{
-		Joining join = joining(std::move(look));
+		Joining join = joining(std::move(probe));
 		const auto settled = join.settle();
 		if (!settled)
 			return tl::unexpected(settled.error());
@@ -145,7 +146,7 @@ struct Seed : Machine {
 		return member->identity().cluster_id;
 	}
 	// Probes this member for any address, because the ports of these tests are not consecutive.
-	[[nodiscard]] SeedLook look() const
+	[[nodiscard]] SeedProbe probe() const
 	{
 		return [this](const std::string &) {
 			return cluster::look_at_listener(format_endpoint(member->endpoint()));
@@ -175,7 +176,7 @@ TEST_CASE("an unused appliance joins, and its store is renamed")
 	await_records(**member);
 	const auto aside = machine.set_aside();
 	REQUIRE(aside.size() == 1);
-	CHECK(look_at_own_records({.directory = machine.directory / aside[0], .synced = false})->has_value());
+	CHECK(inspect_own_records({.directory = machine.directory / aside[0], .synced = false})->has_value());
 }
 
 TEST_CASE("an appliance with user records reports them, and changes nothing")
@@ -190,7 +191,7 @@ TEST_CASE("an appliance with user records reports them, and changes nothing")
 	     {"a policy of revision 12, 1 account", "take-over cluster", "take-over mine"})
 		CHECK_MESSAGE(refused.error().what.find(words) != std::string::npos, refused.error().what);
 	CHECK(machine.set_aside().empty());
-	CHECK((*look_at_own_records(machine.store()))->made == "a policy of revision 12, 1 account");
+	CHECK((*inspect_own_records(machine.store()))->made == "a policy of revision 12, 1 account");
 }
 
 TEST_CASE("a take-over choice is applied once")
@@ -237,7 +238,7 @@ TEST_CASE("a node that the cluster refuses is unchanged")
 	REQUIRE_FALSE(refused);
 	CHECK(refused.error().kind == ErrorKind::unauthenticated);
 	CHECK(machine.set_aside().empty());
-	CHECK((*look_at_own_records(machine.store()))->made == "a policy of revision 12");
+	CHECK((*inspect_own_records(machine.store()))->made == "a policy of revision 12");
 }
 
 TEST_CASE("after a seed is added, an unused single-node cluster joins, and one with records stays")
@@ -255,18 +256,18 @@ TEST_CASE("after a seed is added, an unused single-node cluster joins, and one w
 			std::this_thread::yield();
 		machine->config.cluster->join_seeds = {seed.address()};
 	}
-	const auto joined = untouched.start(seed.look());
+	const auto joined = untouched.start(seed.probe());
 	REQUIRE_MESSAGE(joined, (joined ? "" : joined.error().what));
 	CHECK((*joined)->identity().cluster_id == seed.cluster_id());
 	CHECK(untouched.set_aside().size() == 2);
 
 	{
-		const auto stayed = used.start(seed.look());
+		const auto stayed = used.start(seed.probe());
 		REQUIRE(stayed);
 		CHECK((*stayed)->identity().cluster_id != seed.cluster_id());
 	}
 	REQUIRE(choose_take_over(used.files, used.config, TakeOver::cluster));
-	const auto left = used.start(seed.look());
+	const auto left = used.start(seed.probe());
 	REQUIRE_MESSAGE(left, (left ? "" : left.error().what));
 	CHECK((*left)->identity().cluster_id == seed.cluster_id());
 }

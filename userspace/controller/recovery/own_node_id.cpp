@@ -20,7 +20,7 @@ bool is_cut_off(const std::string &content)
 
 } // namespace
 
-Result<std::string> load_or_draw_node_id(Files &files, const std::string &path)
+Result<std::string> load_or_generate_node_id(Files &files, const std::string &path)
 {
 	auto stored = files.read(path);
 	if (!stored && stored.error().kind != ErrorKind::not_found)
@@ -33,10 +33,10 @@ Result<std::string> load_or_draw_node_id(Files &files, const std::string &path)
 			return fail(ErrorKind::corrupt, text(path, ": not a UUID: remove it for a new one"));
 		log::warning(text(path, ": empty or cut off, as after a crash: this node gets a new id"));
 	}
-	std::string drawn = crypto::random_uuid();
-	if (auto written = write_whole(files, path, drawn + '\n'); !written)
+	std::string generated = crypto::random_uuid();
+	if (auto written = write_whole(files, path, generated + '\n'); !written)
 		return tl::unexpected(std::move(written.error()));
-	return drawn;
+	return generated;
 }
 
 } // namespace neuwerk::daemon

@@ -14,18 +14,18 @@ TEST_CASE("a node generates its id once, and again if the file is empty or trunc
 	const TemporaryDirectory directory;
 	SystemFiles files;
 	const std::string path = directory / "node_id";
-	const auto first = load_or_draw_node_id(files, path);
+	const auto first = load_or_generate_node_id(files, path);
 	REQUIRE(first);
 	CHECK(files.read(path) == *first + "\n");
-	CHECK(load_or_draw_node_id(files, path) == *first);
+	CHECK(load_or_generate_node_id(files, path) == *first);
 	for (const std::string &left :
 	     {std::string(), std::string("\n"), std::string(37, '\0'), first->substr(0, 20)}) {
 		REQUIRE(files.write_synced(path, left));
-		const auto next = load_or_draw_node_id(files, path);
+		const auto next = load_or_generate_node_id(files, path);
 		REQUIRE(next);
 		CHECK(*next != *first);
 		CHECK(crypto::canonical_uuid(*next) == *next);
-		CHECK(load_or_draw_node_id(files, path) == *next);
+		CHECK(load_or_generate_node_id(files, path) == *next);
 	}
 }
 
@@ -36,7 +36,7 @@ TEST_CASE("other invalid content is refused and left unchanged")
 	const std::string path = directory / "node_id";
 	for (const std::string written : {"gate-1", "0f8fad5b-d9cb-469f-a165-7086772895zz"}) {
 		REQUIRE(files.write_synced(path, written));
-		const auto refused = load_or_draw_node_id(files, path);
+		const auto refused = load_or_generate_node_id(files, path);
 		REQUIRE_FALSE(refused);
 		CHECK(refused.error().what == path + ": not a UUID: remove it for a new one");
 		CHECK(files.read(path) == written);

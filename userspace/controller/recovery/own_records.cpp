@@ -89,7 +89,7 @@ Result<OwnRecords> read_own_records(const state::Store &store)
 	return own;
 }
 
-Result<std::optional<OwnRecords>> look_at_own_records(const state::Options &options)
+Result<std::optional<OwnRecords>> inspect_own_records(const state::Options &options)
 {
 	std::error_code unused;
 	if (!std::filesystem::exists(options.directory + "/state.db", unused))

@@ -18,6 +18,6 @@ struct OwnRecords {
 
 [[nodiscard]] Result<OwnRecords> read_own_records(const state::Store &store);
 // Does the same for a store that is not open. Returns nullopt if there is no store.
-[[nodiscard]] Result<std::optional<OwnRecords>> look_at_own_records(const state::Options &options);
+[[nodiscard]] Result<std::optional<OwnRecords>> inspect_own_records(const state::Options &options);
 
 } // namespace neuwerk::daemon

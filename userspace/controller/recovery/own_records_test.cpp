@@ -70,12 +70,12 @@ TEST_CASE("a closed store is inspected without changing it")
 	put(store, "cluster/id", "of-one");
 	put(store, "cluster/epoch", "1800000000");
 	store.close();
-	const auto own = look_at_own_records({.directory = store.directory(), .synced = false});
+	const auto own = inspect_own_records({.directory = store.directory(), .synced = false});
 	REQUIRE(own);
 	REQUIRE(*own);
 	CHECK((*own)->cluster_id == "of-one");
 	CHECK((*own)->epoch == 1'800'000'000);
 	CHECK((*own)->made.empty());
-	CHECK_FALSE(*look_at_own_records({.directory = store.directory() + "/none"}));
+	CHECK_FALSE(*inspect_own_records({.directory = store.directory() + "/none"}));
 	store.reopen();
 }

@@ -283,12 +283,12 @@ TEST_CASE("a node's last entry and a backup can be checked while neuwerkd writes
 		});
 		for (int i = 0; i < 10; i++) {
 			const consensus::Index first = (*live)->applied_index();
-			const auto told = daemon::restore(world.files, world.config(true),
-							  {.only_check = true}, now_ms);
+			const auto report = daemon::restore(world.files, world.config(true),
+							    {.only_check = true}, now_ms);
 			const consensus::Index last = (*live)->applied_index();
-			REQUIRE_MESSAGE(told, (told ? "" : told.error().what));
-			const std::size_t at = told->find("index ") + 6;
-			const std::uint64_t index = std::stoull(told->substr(at));
+			REQUIRE_MESSAGE(report, (report ? "" : report.error().what));
+			const std::size_t at = report->find("index ") + 6;
+			const std::uint64_t index = std::stoull(report->substr(at));
 			CHECK(index >= first);
 			CHECK(index <= last + 1); // logged, and applied a moment later
 			CHECK(world.restore(true, {.only_check = true}));

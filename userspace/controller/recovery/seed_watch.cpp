@@ -29,7 +29,7 @@ bool is_same_cluster(const OwnCluster &own, const cluster::NodeSubject &member)
 	return member.cluster_id == own.cluster_id && member.epoch == own.epoch;
 }
 
-Rift judge_seed(const OwnCluster &own, const SeenSeed &seen)
+SeedMismatch compare_with_seed(const OwnCluster &own, const SeenSeed &seen)
 {
 	const cluster::NodeSubject &member = seen.member;
 	if (is_same_cluster(own, member))
@@ -63,18 +63,18 @@ Rift judge_seed(const OwnCluster &own, const SeenSeed &seen)
 		.has_choice = true};
 }
 
-std::optional<SeenSeed> find_stranger(const std::vector<std::string> &seeds, const OwnCluster &own,
-				      const SeedLook &look)
+std::optional<SeenSeed> find_foreign_seed(const std::vector<std::string> &seeds, const OwnCluster &own,
+					  const SeedProbe &probe)
 {
 	for (const std::string &seed : seeds) {
-		const auto member = look(cluster::cluster_listener_of(seed));
+		const auto member = probe(cluster::cluster_listener_of(seed));
 		if (member && !is_same_cluster(own, *member))
 			return SeenSeed{seed, *member};
 	}
 	return std::nullopt;
 }
 
-SeedWatch::SeedWatch(Parts parts) : parts_(std::move(parts)), thread_([this] { run(); }) {}
+SeedWatch::SeedWatch(Dependencies deps) : deps_(std::move(deps)), thread_([this] { run(); }) {}
 
 SeedWatch::~SeedWatch()
 {
@@ -86,10 +86,10 @@ SeedWatch::~SeedWatch()
 	thread_.join();
 }
 
-Rift SeedWatch::rift() const
+SeedMismatch SeedWatch::mismatch() const
 {
 	const std::lock_guard lock(mutex_);
-	return rift_;
+	return mismatch_;
 }
 
 bool SeedWatch::is_stopping() const
@@ -102,22 +102,21 @@ void SeedWatch::run()
 {
 	while (!is_stopping()) {
 		bool is_known = false;
-		OwnCluster own = parts_.own();
-		const auto stranger =
-			find_stranger(parts_.seeds(), own,
-				      [&](const std::string &listener) -> Result<cluster::NodeSubject> {
-					      if (is_stopping())
-						      return fail(ErrorKind::unavailable, "stopped");
-					      auto member = parts_.look(listener);
-					      is_known = is_known || member;
-					      return member;
-				      });
-		if (stranger && own.is_alone)
-			own.made = parts_.made();
-		const bool is_calm = is_known && !stranger;
+		OwnCluster own = deps_.own();
+		const auto foreign_seed = find_foreign_seed(
+			deps_.seeds(), own, [&](const std::string &listener) -> Result<cluster::NodeSubject> {
+				if (is_stopping())
+					return fail(ErrorKind::unavailable, "stopped");
+				auto member = deps_.probe(listener);
+				is_known = is_known || member;
+				return member;
+			});
+		if (foreign_seed && own.is_alone)
+			own.made = deps_.made();
+		const bool is_calm = is_known && !foreign_seed;
 		std::unique_lock lock(mutex_);
-		rift_ = stranger ? judge_seed(own, *stranger) : Rift{};
-		changed_.wait_for(lock, is_calm ? calm_period : period, [this] { return is_stopping_; });
+		mismatch_ = foreign_seed ? compare_with_seed(own, *foreign_seed) : SeedMismatch{};
+		changed_.wait_for(lock, is_calm ? slow_period : period, [this] { return is_stopping_; });
 	}
 }
 

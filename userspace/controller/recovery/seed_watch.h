@@ -31,7 +31,7 @@ struct OwnCluster {
 	std::string made;         // see own_records.h
 };
 
-struct Rift {
+struct SeedMismatch {
 	std::string what;        // for an operator; empty: no mismatch
 	bool is_fault = false;   // /ready fails, because this node may be in the wrong cluster
 	bool has_choice = false; // `neuwerkctl node take-over` decides
@@ -44,42 +44,42 @@ struct Rift {
 //   2. Same cluster, but one of the two was restored: the node in the older epoch must rejoin.
 //   3. Another cluster, and this node has no peers: a fault. Without user records, the node may join.
 //   4. Another cluster, and this node has peers: a warning, so that one wrong seed cannot stop a cluster.
-[[nodiscard]] Rift judge_seed(const OwnCluster &own, const SeenSeed &seen);
+[[nodiscard]] SeedMismatch compare_with_seed(const OwnCluster &own, const SeenSeed &seen);
 
-using SeedLook = std::function<Result<cluster::NodeSubject>(const std::string &cluster_listener)>;
+using SeedProbe = std::function<Result<cluster::NodeSubject>(const std::string &cluster_listener)>;
 // Returns the first reachable seed that is in another cluster or epoch, or nullopt.
-[[nodiscard]] std::optional<SeenSeed> find_stranger(const std::vector<std::string> &seeds,
-						    const OwnCluster &own, const SeedLook &look);
+[[nodiscard]] std::optional<SeenSeed> find_foreign_seed(const std::vector<std::string> &seeds,
+							const OwnCluster &own, const SeedProbe &probe);
 
 // Probes on its own thread, because an unreachable seed takes a second. Safe from every thread.
 class SeedWatch {
 public:
 	static constexpr std::chrono::seconds period{10};
 	// A listener logs every probe, so seeds that belong to this cluster are probed less often.
-	static constexpr std::chrono::minutes calm_period{10};
+	static constexpr std::chrono::minutes slow_period{10};
 
 	// Called on that thread; may block.
-	struct Parts {
+	struct Dependencies {
 		std::function<std::vector<std::string>()> seeds; // the current seeds, without this node
 		std::function<OwnCluster()> own;                 // without `made`
 		std::function<std::string()> made;               // called only when needed
-		SeedLook look = cluster::look_at_listener;
+		SeedProbe probe = cluster::look_at_listener;
 	};
-	explicit SeedWatch(Parts parts);
+	explicit SeedWatch(Dependencies deps);
 	~SeedWatch(); // within a second
 	SeedWatch(const SeedWatch &) = delete;
 	SeedWatch &operator=(const SeedWatch &) = delete;
 
-	[[nodiscard]] Rift rift() const; // as of the last probe
+	[[nodiscard]] SeedMismatch mismatch() const; // as of the last probe
 
 private:
 	void run();
 	[[nodiscard]] bool is_stopping() const;
 
-	const Parts parts_;
+	const Dependencies deps_;
 	mutable std::mutex mutex_;
 	std::condition_variable changed_;
-	Rift rift_;
+	SeedMismatch mismatch_;
 	bool is_stopping_ = false;
 	std::thread thread_;
 };

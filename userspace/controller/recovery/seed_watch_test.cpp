@@ -18,61 +18,61 @@ cluster::NodeSubject member_of(std::string cluster_id, std::uint64_t epoch = 1)
 
 const OwnCluster alone{.cluster_id = "mine", .epoch = 5, .is_alone = true, .made = "3 accounts"};
 
-Rift judged(const OwnCluster &own, cluster::NodeSubject member)
+SeedMismatch compared(const OwnCluster &own, cluster::NodeSubject member)
 {
-	return judge_seed(own, {.seed = "10.0.0.1:9601", .member = std::move(member)});
+	return compare_with_seed(own, {.seed = "10.0.0.1:9601", .member = std::move(member)});
 }
 
 } // namespace
 
 TEST_CASE("a seed of the same cluster and epoch is not a mismatch")
 {
-	CHECK(judged(alone, member_of("mine", 5)).what.empty());
+	CHECK(compared(alone, member_of("mine", 5)).what.empty());
 }
 
 TEST_CASE("a node that is alone in a cluster of its own is not ready, and says what each choice keeps")
 {
-	const Rift rift = judged(alone, member_of("theirs"));
-	CHECK(rift.is_fault);
-	CHECK_FALSE(rift.may_join);
+	const SeedMismatch mismatch = compared(alone, member_of("theirs"));
+	CHECK(mismatch.is_fault);
+	CHECK_FALSE(mismatch.may_join);
 	for (const char *words : {"10.0.0.1:9601 belongs to cluster theirs", "alone in cluster mine",
 				  "3 accounts", "take-over cluster", "take-over mine"})
-		CHECK_MESSAGE(rift.what.find(words) != std::string::npos, rift.what);
+		CHECK_MESSAGE(mismatch.what.find(words) != std::string::npos, mismatch.what);
 }
 
 TEST_CASE("a node without user records needs no choice")
 {
 	OwnCluster untouched = alone;
 	untouched.made.clear();
-	CHECK(judged(untouched, member_of("theirs")).may_join);
+	CHECK(compared(untouched, member_of("theirs")).may_join);
 	untouched.stays_apart = true;
-	CHECK_FALSE(judged(untouched, member_of("theirs")).may_join);
+	CHECK_FALSE(compared(untouched, member_of("theirs")).may_join);
 }
 
 TEST_CASE("a node that is set to stay in its own cluster is ready, and keeps warning")
 {
 	OwnCluster apart = alone;
 	apart.stays_apart = true;
-	const Rift rift = judged(apart, member_of("theirs"));
-	CHECK_FALSE(rift.is_fault);
-	CHECK(rift.what.find("take-over cluster") != std::string::npos);
+	const SeedMismatch mismatch = compared(apart, member_of("theirs"));
+	CHECK_FALSE(mismatch.is_fault);
+	CHECK(mismatch.what.find("take-over cluster") != std::string::npos);
 }
 
 TEST_CASE("a wrong seed does not take a cluster of several nodes out of service")
 {
 	OwnCluster several = alone;
 	several.is_alone = false;
-	const Rift rift = judged(several, member_of("theirs"));
-	CHECK_FALSE(rift.is_fault);
-	CHECK(rift.what.find("belongs to another cluster, theirs: correct it") != std::string::npos);
+	const SeedMismatch mismatch = compared(several, member_of("theirs"));
+	CHECK_FALSE(mismatch.is_fault);
+	CHECK(mismatch.what.find("belongs to another cluster, theirs: correct it") != std::string::npos);
 }
 
 TEST_CASE("after a restore, the node in the older epoch must rejoin")
 {
-	const Rift restored = judged(alone, member_of("mine", 1));
+	const SeedMismatch restored = compared(alone, member_of("mine", 1));
 	CHECK_FALSE(restored.is_fault);
 	CHECK(restored.what.find("on that node, run `neuwerkctl node reset-identity`") != std::string::npos);
-	const Rift left_behind = judged(alone, member_of("mine", 9));
+	const SeedMismatch left_behind = compared(alone, member_of("mine", 9));
 	CHECK(left_behind.is_fault);
 	CHECK_FALSE(left_behind.may_join);
 	CHECK(left_behind.what.find("on this node, run `neuwerkctl node reset-identity`") !=
@@ -89,16 +89,16 @@ TEST_CASE("the watch probes the port before the seed's, skips unreachable seeds,
 				 },
 			 .own = [] { return alone; },
 			 .made = [] { return std::string("a policy of revision 2"); },
-			 .look = [&](const std::string &listener) -> Result<cluster::NodeSubject> {
+			 .probe = [&](const std::string &listener) -> Result<cluster::NodeSubject> {
 				 const std::lock_guard lock(mutex);
 				 looked.push_back(listener);
 				 if (listener == "b:9600")
 					 return member_of("theirs");
 				 return fail(ErrorKind::unavailable, "silent");
 			 }});
-	while (watch.rift().what.empty())
+	while (watch.mismatch().what.empty())
 		std::this_thread::yield();
-	CHECK(watch.rift().what.find("a policy of revision 2") != std::string::npos);
+	CHECK(watch.mismatch().what.find("a policy of revision 2") != std::string::npos);
 	const std::lock_guard lock(mutex);
 	CHECK(looked == std::vector<std::string>{"a:9600", "b:9600"});
 }

@@ -67,7 +67,7 @@ v1::NodeFacts Subscription::describe_node() const
 	if (const auto identity = distribution::read_identity(tls_); identity && node_id->empty())
 		node_id = identity->node_id;
 	if (node_id->empty())
-		node_id = load_or_draw_node_id(deps_.files, config_.cache_directory + "/node_id");
+		node_id = load_or_generate_node_id(deps_.files, config_.cache_directory + "/node_id");
 	if (!node_id)
 		log::error(node_id.error().what + "; this node has another id at each start");
 	std::array<char, HOST_NAME_MAX + 1> hostname{};

@@ -27,10 +27,10 @@ struct EventLogFixture {
 		Applier applier;
 	};
 
-	fabric::Event event(std::string_view name, const std::string &subject, std::int64_t life_ms)
+	fabric::Event event(std::string_view name, const std::string &subject, std::int64_t lifetime_ms)
 	{
 		const std::int64_t at_ms = ++now_ms;
-		return {std::string(name),  subject, to_payload({.until_ms = at_ms + life_ms}),
+		return {std::string(name),  subject, to_payload({.until_ms = at_ms + lifetime_ms}),
 			"signer",           at_ms,   static_cast<std::uint64_t>(at_ms) << 16,
 			"record " + subject};
 	}

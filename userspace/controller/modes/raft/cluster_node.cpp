@@ -100,9 +100,9 @@ Result<> ClusterNode::open_records()
 		}
 		return opened;
 	}
-	auto node_id =
-		membership_ ? Result<std::string>(membership_->identity().node_id)
-			    : load_or_draw_node_id(context_.files, context_.config.paths.state + "/node_id");
+	auto node_id = membership_ ? Result<std::string>(membership_->identity().node_id)
+				   : load_or_generate_node_id(context_.files,
+							      context_.config.paths.state + "/node_id");
 	if (!node_id)
 		return tl::unexpected(node_id.error());
 	node_id_ = std::move(*node_id);
@@ -185,7 +185,7 @@ void ClusterNode::compare_with_members()
 	if (!membership_)
 		return;
 	context_.clock_correction_ms = membership_->clock().correction_ms;
-	const api::Standing raft = membership_->standing();
+	const api::RaftView raft = membership_->standing();
 	if (const auto entry =
 		    leader_log_.update(raft.leader, raft.leads, store().status().term, context_.clock.now()))
 		log::write(entry->level, entry->line);

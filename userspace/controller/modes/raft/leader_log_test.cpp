@@ -18,9 +18,9 @@ TEST_CASE(
 	std::vector<log::Level> levels;
 	const auto pass = [&](Duration time, const std::string &leader, std::uint64_t term) {
 		for (const Instant end = now + time; now < end; now += 200ms)
-			if (auto news = log.update(leader, leader == "me", term, now)) {
-				lines.push_back(std::move(news->line));
-				levels.push_back(news->level);
+			if (auto entry = log.update(leader, leader == "me", term, now)) {
+				lines.push_back(std::move(entry->line));
+				levels.push_back(entry->level);
 			}
 	};
 	pass(10s, "me", 3);

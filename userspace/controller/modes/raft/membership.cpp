@@ -186,10 +186,10 @@ void Membership::hand_over()
 		log::info(text("leadership stays until the end: ", asked.error().what));
 }
 
-api::Standing Membership::standing() const
+api::RaftView Membership::standing() const
 {
 	const consensus::Status status = member_->store().status();
-	api::Standing standing;
+	api::RaftView standing;
 	standing.leads = status.role == consensus::Role::leader;
 	standing.index = status.applied_index;
 	if (standing.leads)
@@ -199,11 +199,11 @@ api::Standing Membership::standing() const
 	return standing;
 }
 
-api::Standing Membership::next_standing(const std::string &last) const
+api::RaftView Membership::await_leader(const std::string &last) const
 {
 	const auto deadline =
 		std::chrono::steady_clock::now() + consensus::patience_without_leader * election_timeout_;
-	api::Standing now = standing();
+	api::RaftView now = standing();
 	while (!now.leads && (now.leader.empty() || now.leader == last) &&
 	       std::chrono::steady_clock::now() < deadline) {
 		std::this_thread::sleep_for(index_period);

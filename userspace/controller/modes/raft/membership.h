@@ -72,8 +72,8 @@ public:
 	void hand_over();
 	void stop();
 
-	[[nodiscard]] api::Standing standing() const override;
-	[[nodiscard]] api::Standing next_standing(const std::string &last) const override;
+	[[nodiscard]] api::RaftView standing() const override;
+	[[nodiscard]] api::RaftView await_leader(const std::string &last) const override;
 	[[nodiscard]] std::uint64_t applied_index() const override
 	{
 		return member_->store().applied_index();

@@ -150,7 +150,7 @@ Result<std::unique_ptr<Membership>> open_membership(Context &context, const cryp
 		if (!cluster)
 			return tl::unexpected(cluster.error());
 		const auto wait = [&](std::chrono::milliseconds time) {
-			joining.ask_whether_heard(context.clock.now());
+			joining.check_reachability(context.clock.now());
 			return sleep(time);
 		};
 		auto membership = Membership::open(

@@ -58,7 +58,7 @@ void RollbackMonitor::poll()
 		return;
 	log::warning("the records of this node are older than entries it has acknowledged: neuwerkd "
 		     "restarts; forwarding continues under the last policy");
-	log::error(begin_anew().what);
+	log::error(restart_process().what);
 }
 
 } // namespace neuwerk::daemon

@@ -42,7 +42,7 @@ SeedMonitor::SeedMonitor(Context &context, Membership &membership)
 
 void SeedMonitor::poll()
 {
-	const Rift mismatch = watch_.rift();
+	const SeedMismatch mismatch = watch_.mismatch();
 	if (std::exchange(reported_, mismatch.what) != mismatch.what) {
 		if (!mismatch.what.empty())
 			log::warning(mismatch.what);
@@ -62,7 +62,7 @@ void SeedMonitor::apply_choice(bool may_join)
 	is_choice_applied_ = true;
 	// To join, neuwerkd restarts itself.
 	const Result<> done =
-		stays ? stay_apart(context_.files, context_.config) : tl::unexpected(begin_anew());
+		stays ? stay_apart(context_.files, context_.config) : tl::unexpected(restart_process());
 	if (!done)
 		log::error(text("two clusters: neuwerkd has to be restarted: ", done.error().what));
 }
