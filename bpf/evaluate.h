@@ -4,7 +4,7 @@
 
 #include "abi/policy.h"
 #include "gateway.h"
-#include "passage.h"
+#include "packet_context.h"
 #include "path/decide.h"
 #include "tables.h"
 

@@ -4,7 +4,7 @@
 
 #include "host_socket.h"
 #include "own.h"
-#include "passage.h"
+#include "packet_context.h"
 #include "path/link_service.h"
 #include "path/quote.h"
 #include "path/track.h"

@@ -34,7 +34,7 @@ struct Canary {
 			node.traffic.denied_queries += per_second.denied_queries;
 			node.traffic.allowed += per_second.allowed;
 		}
-		return judge_stage(plan, 0, world.release, world.fleet(), world.clock.now() - staged);
+		return evaluate_stage(plan, 0, world.release, world.fleet(), world.clock.now() - staged);
 	}
 };
 

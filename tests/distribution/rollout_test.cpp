@@ -42,7 +42,7 @@ struct Staged {
 			StageVerdict verdict{Kind::wait};
 			for (Duration watched{}; verdict.kind == Kind::wait && watched < 10min;
 			     watched += 1s, pass_second())
-				verdict = judge_stage(plan, stage, world.release, world.fleet(), watched);
+				verdict = evaluate_stage(plan, stage, world.release, world.fleet(), watched);
 			reached.push_back(std::ranges::count_if(world.machines, [](const auto &entry) {
 				return entry.second.enforced.version() == 2;
 			}));

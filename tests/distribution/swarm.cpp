@@ -38,7 +38,7 @@ int main(int count, char **given)
 		node.set_version(words[1]);
 		node.set_heartbeat_ms(10'000);
 		member.uplink = StreamClient::make(tls, loop);
-		member.uplink->deliver_to(member.subscriber.emplace(Subscriber::Parts{
+		member.uplink->deliver_to(member.subscriber.emplace(Subscriber::Dependencies{
 			.node = node,
 			.dial = {.parents = [&] { return std::vector(words.begin() + 5, words.end()); }},
 			.keeper = {{member.disk, "/cache"}, ""},

@@ -18,18 +18,18 @@ void Machine::start()
 	node.set_hostname(name);
 	node.set_has_data_ports(setup.has_data_ports);
 	enforced.Clear();
-	subscriber.emplace(
-		Subscriber::Parts{.node = node,
-				  .dial = {.parents = [this] { return setup.parents; },
-					   .neighbours = setup.neighbours,
-					   .seed = static_cast<std::uint32_t>(world.random())},
-				  .keeper = {{disk, "/cache"}, setup.knows_key ? world.key.public_key : ""},
-				  .uplink = *this,
-				  .clock = world.clock,
-				  .now_ms = [this] { return world.now_ms() + clock_error_ms; },
-				  .enforce = std::bind_front(&Machine::enforce, this),
-				  .vitals = [this] { return Vitals{.traffic = traffic}; },
-				  .relay = distributor ? &*distributor : nullptr});
+	subscriber.emplace(Subscriber::Dependencies{
+		.node = node,
+		.dial = {.parents = [this] { return setup.parents; },
+			 .neighbours = setup.neighbours,
+			 .seed = static_cast<std::uint32_t>(world.random())},
+		.keeper = {{disk, "/cache"}, setup.knows_key ? world.key.public_key : ""},
+		.uplink = *this,
+		.clock = world.clock,
+		.now_ms = [this] { return world.now_ms() + clock_error_ms; },
+		.enforce = std::bind_front(&Machine::enforce, this),
+		.vitals = [this] { return Vitals{.traffic = traffic}; },
+		.relay = distributor ? &*distributor : nullptr});
 }
 
 Result<> Machine::enforce(const v1::Manifest &manifest, const Content &content)

@@ -59,8 +59,8 @@ TEST_CASE("F1: a member that refutes a suspicion in time keeps its identity")
 TEST_CASE("F2: a member without UDP stays alive")
 {
 	check_duty(Duty::second_ping, 8, [](World &world) {
-		world.filter = [](auto from, auto to, Way way, auto &) {
-			return way == Way::datagram && (from == 7 || to == 7);
+		world.filter = [](auto from, auto to, TransportKind way, auto &) {
+			return way == TransportKind::datagram && (from == 7 || to == 7);
 		};
 		world.run(3min);
 		return all_survived(world);

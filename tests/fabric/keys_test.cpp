@@ -57,7 +57,7 @@ TEST_CASE("the key is rotated under events and loss: no member fails, nothing is
 			work();
 		}
 	std::set<KeyId> seen;
-	world.filter = [&](auto, auto, Way, const std::string &frame) {
+	world.filter = [&](auto, auto, TransportKind, const std::string &frame) {
 		return seen.insert(key_id_of(frame)), false;
 	};
 	world.run(1min);

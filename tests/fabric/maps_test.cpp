@@ -63,7 +63,7 @@ TEST_CASE("what was deleted or has expired does not come back with a member that
 {
 	for (const Duration absence : {Duration(10min), Duration(3h)}) {
 		World world(3);
-		world.change_all([](Settings &settings) { settings.maps[0].longest_life = 1h; });
+		world.change_all([](Settings &settings) { settings.maps[0].max_lifetime = 1h; });
 		REQUIRE(world.form());
 		REQUIRE(world[0]->put("cache", "deleted", "old", 1h));
 		REQUIRE(world[0]->put("cache", "shortened", "old", 1h));
@@ -124,7 +124,7 @@ TEST_CASE("a joiner that cannot fetch what others have never says that it is cau
 	World world(3);
 	REQUIRE(world.form());
 	REQUIRE(world[0]->put("cache", "large", world[0].random_bytes(value_limit_bytes), 1h));
-	world.filter = [](auto, auto to, Way, const std::string &frame) {
+	world.filter = [](auto, auto to, TransportKind, const std::string &frame) {
 		return to == 3 && frame.size() > value_limit_bytes;
 	};
 	world.add().start();
@@ -140,7 +140,7 @@ TEST_CASE("a write in a quiet fabric reaches a member that missed its push, once
 		World world(10);
 		REQUIRE(world.form());
 		world.run(10min);
-		world.filter = [](auto, auto to, Way, const std::string &) { return to == 9; };
+		world.filter = [](auto, auto to, TransportKind, const std::string &) { return to == 9; };
 		REQUIRE(world[0]->put("cache", "key", "value", 1h));
 		world.run(deafness);
 		world.filter = {};
@@ -219,8 +219,8 @@ TEST_CASE("writes pass where UDP does not, in one direction or at all, and betwe
 	world[1].settings.compresses = false;
 	SUBCASE("one direction")
 	{
-		world.filter = [](auto from, auto, Way way, auto &) {
-			return way == Way::datagram && from == 0;
+		world.filter = [](auto from, auto, TransportKind way, auto &) {
+			return way == TransportKind::datagram && from == 0;
 		};
 	}
 	SUBCASE("one uses streams alone")
@@ -281,7 +281,7 @@ TEST_CASE("a zonal map reaches the two members of its zone among many, by push a
 	for (int number = 0; number < 6; number++) {
 		const std::string key = text(number);
 		const bool is_lost = number % 2 != 0;
-		world.filter = [&](std::size_t from, std::size_t, Way, const std::string &) {
+		world.filter = [&](std::size_t from, std::size_t, TransportKind, const std::string &) {
 			return is_lost && from == 7;
 		};
 		REQUIRE(world[7]->put("near", key, "value", 1h));

@@ -134,11 +134,11 @@ TEST_CASE("a member that is restored from a memory snapshot is accepted again be
 	restored.clock_error_ms = 10min / 1ms;
 	for (const std::size_t index : {0, 1, 2})
 		past[index].kill();
-	past.filter = [&](auto from, auto to, Way way, auto &frame) {
+	past.filter = [&](auto from, auto to, TransportKind way, auto &frame) {
 		return present.inject(from, to, way, frame), true;
 	};
 	present[3].kill();
-	present.filter = [&](auto from, auto to, Way way, auto &frame) {
+	present.filter = [&](auto from, auto to, TransportKind way, auto &frame) {
 		return to == 3 && (past.inject(from, to, way, frame), true);
 	};
 	for (int step = 0; step < 2000; step++) {

@@ -13,7 +13,7 @@ namespace {
 
 struct Captured {
 	std::size_t from;
-	Way way;
+	TransportKind way;
 	std::string frame;
 };
 
@@ -21,7 +21,7 @@ struct Captured {
 std::vector<Captured> capture(World &world)
 {
 	std::vector<Captured> frames;
-	world.filter = [&](auto from, auto to, Way way, const std::string &frame) {
+	world.filter = [&](auto from, auto to, TransportKind way, const std::string &frame) {
 		if (to == 0)
 			frames.push_back({from, way, frame});
 		return false;
@@ -107,9 +107,9 @@ TEST_CASE("a member cannot impersonate another")
 	}
 	SUBCASE("not in a frame with the other's name")
 	{
-		world.filter = [&](auto from, auto, Way, const std::string &frame) {
+		world.filter = [&](auto from, auto, TransportKind, const std::string &frame) {
 			if (from == 2 && !read_header(frame)->is_hello)
-				world.inject(1, 0, Way::datagram,
+				world.inject(1, 0, TransportKind::datagram,
 					     frame.substr(0, 4) + big_endian(victim.node) + frame.substr(12));
 			return false;
 		};
@@ -127,7 +127,7 @@ TEST_CASE("a member cannot impersonate another")
 		     {insider.machine.settings.node_key.public_key, world[1].settings.node_key.public_key}) {
 			hello.mutable_record()->set_public_key(signer);
 			for (const std::size_t to : {0, 1})
-				world.inject(2, to, Way::datagram,
+				world.inject(2, to, TransportKind::datagram,
 					     seal_hello(key, world[2].random_bytes(salt_bytes),
 							hello.SerializeAsString()));
 		}

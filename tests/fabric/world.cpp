@@ -108,7 +108,7 @@ std::string Machine::random_bytes(std::size_t count)
 
 void Machine::send(const Route &route, std::string frame)
 {
-	dialled_count += route.way == Way::stream && !route.connection;
+	dialled_count += route.way == TransportKind::stream && !route.connection;
 	world.transmit(index, route, std::move(frame));
 }
 
@@ -220,15 +220,15 @@ void World::transmit(std::size_t from, const Route &route, std::string frame)
 	const std::size_t to =
 		route.connection ? route.connection - 1 : route.endpoint.address.to_ipv4() - first_address;
 	sent_bytes += frame.size() + ip_and_udp_bytes;
-	if (frame.size() > (route.way == Way::datagram ? datagram_limit_bytes : frame_limit_bytes))
+	if (frame.size() > (route.way == TransportKind::datagram ? datagram_limit_bytes : frame_limit_bytes))
 		throw std::length_error(text("a frame of ", frame.size(), " bytes"));
 	if (to >= machines.size() || machines[from].side != machines[to].side ||
 	    (filter && filter(from, to, route.way, frame)))
 		return;
 	Duration delay = 300us + random() % 400 * 1us;
-	if (route.way == Way::datagram && (is_lost() || !machines[to].settings.uses_datagrams))
+	if (route.way == TransportKind::datagram && (is_lost() || !machines[to].settings.uses_datagrams))
 		return;
-	if (route.way == Way::stream) {
+	if (route.way == TransportKind::stream) {
 		for (Duration repetition = 200ms; is_lost() && repetition < 5s; repetition *= 2)
 			delay += repetition;
 		Instant &last = last_on_stream_[{from, to}];
@@ -238,7 +238,7 @@ void World::transmit(std::size_t from, const Route &route, std::string frame)
 	inject(from, to, route.way, std::move(frame), delay);
 }
 
-void World::inject(std::size_t from, std::size_t to, Way way, std::string frame, Duration delay)
+void World::inject(std::size_t from, std::size_t to, TransportKind way, std::string frame, Duration delay)
 {
 	steps_.emplace(now + delay, Step{to, from, way, std::move(frame)});
 }
@@ -260,7 +260,8 @@ void World::perform(Instant due, Step step)
 		steps_.emplace(machine.paused_until + (is_tick ? 0us : 1us), std::move(step));
 		return;
 	}
-	const Route from{endpoint_of(step.from), step.way, step.way == Way::stream ? step.from + 1 : 0};
+	const Route from{endpoint_of(step.from), step.way,
+			 step.way == TransportKind::stream ? step.from + 1 : 0};
 	if (is_tick) {
 		machine.tick_due = Instant::max();
 		machine->tick();
@@ -279,7 +280,7 @@ void World::run(Duration time)
 				machine->fabric ? std::max(now, machine->fabric->deadline()) : Instant::max();
 			if (due < machine->tick_due)
 				steps_.emplace(machine->tick_due = due,
-					       Step{machine->index, 0, Way::datagram, {}});
+					       Step{machine->index, 0, TransportKind::datagram, {}});
 		}
 		touched_.clear();
 		if (steps_.empty() || steps_.begin()->first > end) {

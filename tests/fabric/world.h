@@ -79,7 +79,8 @@ public:
 	void heal();
 
 	// Arrives whatever the network does.
-	void inject(std::size_t from, std::size_t to, Way way, std::string frame, Duration delay = 1ms);
+	void inject(std::size_t from, std::size_t to, TransportKind way, std::string frame,
+		    Duration delay = 1ms);
 	void transmit(std::size_t from, const Route &route, std::string frame);
 	void touch(Machine &machine);
 
@@ -88,14 +89,15 @@ public:
 	Instant now;
 	double loss = 0; // of datagrams; a stream repeats, and is late
 	// Sees every frame; true: it is lost.
-	std::function<bool(std::size_t from, std::size_t to, Way way, const std::string &frame)> filter;
+	std::function<bool(std::size_t from, std::size_t to, TransportKind way, const std::string &frame)>
+		filter;
 	std::size_t first_guest = SIZE_MAX; // machines from here on may emit only custom.*
 	std::uint64_t sent_bytes = 0;       // with IP and UDP headers
 
 private:
 	struct Step {
 		std::size_t to, from;
-		Way way;
+		TransportKind way;
 		std::string frame; // none: a tick
 	};
 	void perform(Instant due, Step step);

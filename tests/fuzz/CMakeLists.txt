@@ -55,7 +55,7 @@ set(raft_code ${CMAKE_CURRENT_BINARY_DIR}/neuwerk/v1/raft.pb.cc)
 add_custom_command(OUTPUT ${raft_code}
 	COMMAND protobuf::protoc -I${CMAKE_SOURCE_DIR}/proto --cpp_out=${CMAKE_CURRENT_BINARY_DIR} ${raft_proto}
 	DEPENDS ${raft_proto})
-set(frame_parts cluster/raft/transport/codec cluster/raft/transport/pieces store/consensus/message)
+set(frame_parts cluster/raft/transport/codec cluster/raft/transport/chunks store/consensus/message)
 list(TRANSFORM frame_parts REPLACE "(.+)" "${CMAKE_SOURCE_DIR}/userspace/\\1.cpp")
 nw_fuzz(frame SOURCES ${frame_parts} ${raft_code} LINK nw_base protobuf::libprotobuf)
 target_include_directories(frame_fuzz SYSTEM PRIVATE ${CMAKE_CURRENT_BINARY_DIR})

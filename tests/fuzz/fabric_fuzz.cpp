@@ -35,7 +35,8 @@ void deliver(Scene &scene, std::uint8_t choice, const std::string &bytes)
 {
 	Machine &member = scene.world[0];
 	Insider &insider = *scene.insider;
-	const Route route{member.settings.endpoint, Way::stream}, from{insider.machine.settings.endpoint};
+	const Route route{member.settings.endpoint, TransportKind::stream},
+		from{insider.machine.settings.endpoint};
 	const Status before = member.status();
 	const std::uint64_t refused = member.refused_frames();
 	wire::Hello hello;
@@ -59,7 +60,7 @@ void deliver(Scene &scene, std::uint8_t choice, const std::string &bytes)
 							     Insider::identity(insider.context.node, 1) +
 							     big_endian(0, 2) + big_endian(before.node) +
 							     big_endian(before.generation, 4) + bytes,
-						     Way::stream);
+						     TransportKind::stream);
 	default:
 		return insider.sessions.send(before.node, route, bytes);
 	}

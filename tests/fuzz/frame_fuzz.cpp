@@ -3,7 +3,7 @@
 //
 // Byte 0 chooses; the rest is as each function says.
 #include "cluster/raft/transport/codec.h"
-#include "cluster/raft/transport/pieces.h"
+#include "cluster/raft/transport/chunks.h"
 
 #include <cstdint>
 #include <cstdlib>

@@ -5,7 +5,7 @@ target_include_directories(nw_properties PUBLIC ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(nw_properties PUBLIC nw_policy)
 
 if(NOT NW_FUZZ)
-	nw_test(policy_property_test SOURCES edit_property_test.cpp families_property_test.cpp forest_property_test.cpp policy_property_test.cpp slips_property_test.cpp LINK nw_properties)
+	nw_test(policy_property_test SOURCES edit_property_test.cpp families_property_test.cpp forest_property_test.cpp policy_property_test.cpp typos_property_test.cpp LINK nw_properties)
 	nw_test(gateway_property_test SOURCES gateway_property_test.cpp LINK nw_properties)
 	nw_test(hosts_property_test SOURCES hosts_property_test.cpp LINK nw_properties nw_names nw_flows)
 	nw_test(nat_property_test SOURCES nat_property_test.cpp LINK nw_sim)

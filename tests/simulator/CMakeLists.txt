@@ -61,7 +61,7 @@ add_library(nw_appliance_simulator STATIC
 	${controller}/config/config_reader.cpp
 	${controller}/config/config_toml.cpp
 	${controller}/host/address_conflicts.cpp
-	${controller}/host/surroundings.cpp
+	${controller}/host/data_port_state.cpp
 	appliance.cpp
 	appliances.cpp
 	policy_ledger.cpp

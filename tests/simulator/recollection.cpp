@@ -3,10 +3,10 @@
 
 namespace neuwerk::simulator {
 
-using consensus::Lives;
-using consensus::Memories;
 using consensus::NodeId;
+using consensus::PeerStates;
 using consensus::Standing;
+using consensus::StartHistory;
 using consensus::Voice;
 using Reach = Voice::Reach;
 
@@ -22,30 +22,30 @@ constexpr int quiet_timeouts = 2, present_timeouts = 3;
 
 void Recollection::begin(std::uint64_t mark, Instant now)
 {
-	lives_ = {};
-	memories_ = {};
+	start_history_ = {};
+	peer_states_ = {};
 	if (const auto lives = disk_.read_file(lives_path))
-		lives_ = Lives::decode(*lives).value();
-	if (const auto memories = disk_.read_file(memories_path))
-		memories_ = Memories::decode(*memories).value();
-	lives_.begin(mark);
-	disk_.write_file(lives_path, lives_.encode());
+		start_history_ = StartHistory::decode(*lives).value();
+	if (const auto peer_states = disk_.read_file(memories_path))
+		peer_states_ = PeerStates::decode(*peer_states).value();
+	start_history_.begin(mark);
+	disk_.write_file(lives_path, start_history_.encode());
 	way_back_.emplace(self_, election_timeout_);
 	peers_.clear();
-	judges_.clear();
+	reporters_.clear();
 	heard_ = kept_;
 	begun_ = saved_ = now;
-	has_news_ = joins_anew_ = false;
-	has_forgotten_ = is_returning_ = disk_.read_file(marker_path).has_value();
+	has_changes_ = joins_anew_ = false;
+	is_rolled_back_ = is_returning_ = disk_.read_file(marker_path).has_value();
 	voice_ = {Reach::nobody};
 }
 
 std::string Recollection::hear_memory(NodeId peer, const Standing &own, const consensus::Remembered &of_us)
 {
-	judges_.insert(peer);
-	if (has_forgotten_)
+	reporters_.insert(peer);
+	if (is_rolled_back_)
 		return "";
-	const auto why = consensus::has_forgotten(lives_, own, of_us);
+	const auto why = consensus::has_forgotten(start_history_, own, of_us);
 	if (why)
 		forget();
 	return why.value_or("");
@@ -54,7 +54,7 @@ std::string Recollection::hear_memory(NodeId peer, const Standing &own, const co
 void Recollection::forget()
 {
 	disk_.write_file(marker_path, "");
-	has_forgotten_ = true;
+	is_rolled_back_ = true;
 	voice_ = {Reach::nobody};
 }
 
@@ -64,7 +64,7 @@ void Recollection::hear_standing(NodeId peer, const Standing &told, const Marks 
 	if (told.has_forgotten)
 		return;
 	heard_[peer] = marks;
-	has_news_ |= memories_.follow(peer, told);
+	has_changes_ |= peer_states_.follow(peer, told);
 }
 
 std::vector<consensus::Present> Recollection::present(Instant now) const
@@ -78,23 +78,23 @@ std::vector<consensus::Present> Recollection::present(Instant now) const
 
 void Recollection::save_memories(Instant now)
 {
-	disk_.write_file(memories_path, memories_.encode());
+	disk_.write_file(memories_path, peer_states_.encode());
 	kept_ = heard_;
 	saved_ = now;
-	has_news_ = false;
+	has_changes_ = false;
 }
 
 void Recollection::raise_voice(const consensus::Configuration &members, Instant now)
 {
-	if (has_forgotten_ || voice_ == Voice{})
+	if (is_rolled_back_ || voice_ == Voice{})
 		return;
 	const bool is_late = now - begun_ >= quiet_timeouts * election_timeout_;
-	voice_ = consensus::voice_of_start(self_, members, present(now), judges_, is_late);
+	voice_ = consensus::startup_filter(self_, members, present(now), reporters_, is_late);
 }
 
 void Recollection::look(const Standing &own, const consensus::Configuration &members, Instant now)
 {
-	if (has_news_ || now - saved_ >= save_period)
+	if (has_changes_ || now - saved_ >= save_period)
 		save_memories(now);
 	raise_voice(members, now);
 	if (!is_returning_)
@@ -102,13 +102,13 @@ void Recollection::look(const Standing &own, const consensus::Configuration &mem
 	using Step = consensus::WayBack::Advice::Step;
 	const auto advice = way_back_->look(own, present(now), now);
 	voice_ = {Reach::nobody};
-	if (advice.step == Step::heed)
+	if (advice.step == Step::support)
 		voice_ = {Reach::only, advice.leader, advice.after_term};
 	else if (advice.step == Step::join_anew)
 		joins_anew_ = true;
 	else if (advice.step == Step::go_on) {
 		disk_.remove_file(marker_path);
-		has_forgotten_ = is_returning_ = false;
+		is_rolled_back_ = is_returning_ = false;
 		voice_ = {};
 	}
 }

@@ -1,12 +1,12 @@
 // What a simulated member remembers of the others, and what it makes of what they remember of it.
 //
-// The rules are store/consensus/lives.h and store/consensus/way_back.h; this does what userspace/cluster/raft
-// does with them over real streams (life_keeper.cpp, member_return.cpp): the files, the times, and who is
-// there.
+// The rules are store/consensus/start_history.h and store/consensus/rollback_recovery.h; this does what
+// userspace/cluster/raft does with them over real streams (rollback_detector.cpp, member_recovery.cpp): the
+// files, the times, and who is there.
 #pragma once
 
 #include "base/clock.h"
-#include "store/consensus/way_back.h"
+#include "store/consensus/rollback_recovery.h"
 #include "powerloss/power_disk.h"
 
 #include <map>
@@ -48,7 +48,7 @@ public:
 					      const consensus::Remembered &remembered);
 	[[nodiscard]] consensus::Remembered of(consensus::NodeId peer) const
 	{
-		return memories_.of(peer);
+		return peer_states_.of(peer);
 	}
 	// Now and then, from a peer that has heard what this node remembers.
 	void hear_standing(consensus::NodeId peer, const consensus::Standing &told, const Marks &marks,
@@ -64,18 +64,18 @@ public:
 	{
 		return voice_;
 	}
-	[[nodiscard]] consensus::Life life() const
+	[[nodiscard]] consensus::StartId life() const
 	{
-		return lives_.newest();
+		return start_history_.newest();
 	}
 	[[nodiscard]] bool has_forgotten() const
 	{
-		return has_forgotten_;
+		return is_rolled_back_;
 	}
 	// It has just found out: its process ends, and the next one knows from the start.
 	[[nodiscard]] bool begins_anew() const
 	{
-		return has_forgotten_ && !is_returning_;
+		return is_rolled_back_ && !is_returning_;
 	}
 	// It has to go on as another member.
 	[[nodiscard]] bool joins_anew() const
@@ -109,16 +109,16 @@ private:
 	powerloss::PowerDisk &disk_;
 	const consensus::NodeId self_;
 	const Duration election_timeout_;
-	consensus::Lives lives_;
-	consensus::Memories memories_;
+	consensus::StartHistory start_history_;
+	consensus::PeerStates peer_states_;
 	std::optional<consensus::WayBack> way_back_;
 	consensus::Voice voice_;
 	std::map<consensus::NodeId, Peer> peers_;
-	std::set<consensus::NodeId> judges_; // since the start
+	std::set<consensus::NodeId> reporters_; // since the start
 	std::map<consensus::NodeId, Marks> heard_, kept_;
 	Instant begun_{}, saved_{};
-	bool has_news_ = false; // another life of somebody
-	bool has_forgotten_ = false, is_returning_ = false, joins_anew_ = false;
+	bool has_changes_ = false; // another life of somebody
+	bool is_rolled_back_ = false, is_returning_ = false, joins_anew_ = false;
 };
 
 } // namespace neuwerk::simulator

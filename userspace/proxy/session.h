@@ -6,7 +6,7 @@
 //  4. bridging: a Bridge relays, or forwards HTTP. The explicit port begins here, and CONNECT leads to 1.
 //  5. closing: deliver what is queued, and wait for both peers to close.
 //
-// session.cpp has the I/O and the timeouts, session_opening.cpp phases 1 to 3, and session_judge.cpp the
+// session.cpp has the I/O and the timeouts, session_opening.cpp phases 1 to 3, and session_requests.cpp the
 // requests.
 #pragma once
 

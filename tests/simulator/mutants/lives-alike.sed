@@ -1,3 +1,3 @@
-# userspace/store/consensus/lives.cpp: two starts from one copy are taken for the same
+# userspace/store/consensus/start_history.cpp: two starts from one copy are taken for the same
 # found: directed_test
-s/return lives_\[life.number - lives_.front().number\] == life;/return true;/
+s/return start_history_\[life.number - start_history_.front().number\] == life;/return true;/

@@ -1,3 +1,3 @@
-# userspace/store/consensus/lives.cpp: what was agreed on since the copy is not missed
+# userspace/store/consensus/start_history.cpp: what was agreed on since the copy is not missed
 # found: directed_test
 s/if (remembered.commit > own.last_index)/if (false)/

@@ -15,7 +15,7 @@ crypto::Validity leaf_validity(std::int64_t now_s, const std::optional<crypto::V
 	const std::int64_t from_s = std::max(now_s, set_clock_s) - leaf_backdate_s;
 	if (now_s < set_clock_s)
 		return {from_s, from_s + leaf_longest_s};
-	const std::int64_t until_s = now_s + leaf_life_s;
+	const std::int64_t until_s = now_s + leaf_lifetime_s;
 	if (before && before->from_s > now_s)
 		return {from_s, std::clamp(before->until_s, until_s, from_s + leaf_longest_s)};
 	return {from_s, until_s};

@@ -13,7 +13,7 @@ namespace neuwerk::api {
 
 inline constexpr std::int64_t day_s = 86'400;
 // A leaf is renewed when a third of its lifetime is left.
-inline constexpr std::int64_t leaf_life_s = 90 * day_s;
+inline constexpr std::int64_t leaf_lifetime_s = 90 * day_s;
 // Apple clients refuse a leaf that is valid for more than 825 days.
 inline constexpr std::int64_t leaf_longest_s = 820 * day_s;
 // The clock of a client may be behind.

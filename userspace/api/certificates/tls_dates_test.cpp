@@ -27,7 +27,7 @@ TEST_CASE("a leaf serves clients whose clocks are a day behind, and is renewed w
 	CHECK(is_leaf_due(leaf, today_s + 60 * day_s));
 	CHECK(is_good_at(leaf, today_s + 89 * day_s));
 	const auto next = leaf_validity(today_s + 60 * day_s, leaf);
-	CHECK(next.until_s - next.from_s == leaf_life_s + leaf_backdate_s);
+	CHECK(next.until_s - next.from_s == leaf_lifetime_s + leaf_backdate_s);
 }
 
 TEST_CASE("no leaf lasts longer than any client allows, whatever the clock says")

@@ -54,7 +54,7 @@ struct ClusterNode {
 struct ClusterState {
 	std::string cluster_id; // UUID
 	std::string self;       // node id, UUID
-	RaftView standing;
+	RaftView raft_view;
 	std::uint64_t term = 0, last_index = 0, commit_index = 0;
 	std::uint64_t epoch = 1;
 	std::size_t voter_count = 0, quorum = 0;
@@ -78,8 +78,8 @@ class Cluster {
 public:
 	virtual ~Cluster() = default;
 
-	[[nodiscard]] virtual RaftView standing() const = 0; // microseconds; never waits
-	// Waits until this node leads or knows a leader other than `last` ("": any), and returns standing().
+	[[nodiscard]] virtual RaftView raft_view() const = 0; // microseconds; never waits
+	// Waits until this node leads or knows a leader other than `last` ("": any), and returns raft_view().
 	// The timeout is 250 ms, which exceeds the time of a leadership transfer.
 	[[nodiscard]] virtual RaftView await_leader(const std::string &last) const = 0;
 	[[nodiscard]] virtual std::uint64_t applied_index() const = 0; // of this node, now; nanoseconds

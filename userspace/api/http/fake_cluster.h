@@ -48,7 +48,7 @@ public:
 		return asked_;
 	}
 
-	[[nodiscard]] RaftView standing() const override
+	[[nodiscard]] RaftView raft_view() const override
 	{
 		return raft;
 	}
@@ -138,7 +138,7 @@ public:
 		};
 		view = {.cluster_id = "11111111-1111-4111-8111-111111111111",
 			.self = node_a,
-			.standing = raft,
+			.raft_view = raft,
 			.term = 7,
 			.last_index = 42,
 			.commit_index = 42,

@@ -153,7 +153,7 @@ Response Placing::handle(const Router::Decision &decision, const Request &reques
 	const std::uint64_t before = cluster_->applied_index();
 	Response response = Router::handle(decision, request);
 	const bool is_leaders = decision.route->placement != Placement::here;
-	if (response.status == 507 && is_leaders && !cluster_->standing().leads)
+	if (response.status == 507 && is_leaders && !cluster_->raft_view().leads)
 		response = later("the disk of this node is full, and another one leads now: try again");
 	if (is_read(request))
 		response.headers.emplace_back(index_header, text(before));
@@ -199,26 +199,26 @@ Response Placing::handle_or(const Router::Decision &decision, const Head &head, 
 	const auto freshness = freshness_of(head.request);
 	if (!freshness)
 		return error_response(freshness.error());
-	RaftView standing = cluster_->standing();
-	if (freshness->is_local || standing.leads) {
+	RaftView raft_view = cluster_->raft_view();
+	if (freshness->is_local || raft_view.leads) {
 		Response response = handle_from(*freshness, decision, head.request);
 		if (freshness->is_local || !goes_on || !is_lost(response) || !is_retryable(head.request))
 			return response;
-		standing = cluster_->standing();
-		if (standing.leads)
+		raft_view = cluster_->raft_view();
+		if (raft_view.leads)
 			return response;
 	}
-	return otherwise(*freshness, standing);
+	return otherwise(*freshness, raft_view);
 }
 
 Response Placing::answer(const Router::Decision &decision, const Head &head) const
 {
-	return handle_or(decision, head, true, [&](const Freshness &freshness, const RaftView &standing) {
+	return handle_or(decision, head, true, [&](const Freshness &freshness, const RaftView &raft_view) {
 		// A client that names an index needs nothing newer, so this node may be able to answer.
 		if (freshness.index && decision.route->placement == Placement::leader_or_stale &&
 		    cluster_->wait_for(*freshness.index))
 			return handle(decision, head.request);
-		return elsewhere(freshness, standing, decision, head);
+		return elsewhere(freshness, raft_view, decision, head);
 	});
 }
 
@@ -226,7 +226,7 @@ Response Placing::answer(const Router::Decision &decision, const Head &head) con
 RaftView Placing::await_leader(const std::string &last) const
 {
 	const Place place{passing_count_};
-	return place.before < pass_limit_count_ ? cluster_->await_leader(last) : cluster_->standing();
+	return place.before < pass_limit_count_ ? cluster_->await_leader(last) : cluster_->raft_view();
 }
 
 Response Placing::overloaded() const
@@ -260,7 +260,7 @@ Response Placing::misdirected(const Freshness &freshness, const std::string &lea
 	return response;
 }
 
-Response Placing::elsewhere(const Freshness &freshness, RaftView standing, const Router::Decision &decision,
+Response Placing::elsewhere(const Freshness &freshness, RaftView raft_view, const Router::Decision &decision,
 			    const Head &head) const
 {
 	const bool may_be_old = decision.route->placement == Placement::leader_or_stale;
@@ -268,16 +268,16 @@ Response Placing::elsewhere(const Freshness &freshness, RaftView standing, const
 	std::string asked;            // the last leader tried; "": none
 	for (int attempt = 0; attempt < pass_attempt_count; attempt++) {
 		if (attempt > 0)
-			standing = cluster_->standing();
-		if (!standing.leads && standing.leader == asked && !may_be_old)
-			standing = await_leader(asked);
-		if (standing.leads)
+			raft_view = cluster_->raft_view();
+		if (!raft_view.leads && raft_view.leader == asked && !may_be_old)
+			raft_view = await_leader(asked);
+		if (raft_view.leads)
 			return handle_from(freshness, decision, head.request);
-		if (standing.leader.empty() || standing.leader == asked)
+		if (raft_view.leader.empty() || raft_view.leader == asked)
 			break;
 		if (!passes_requests_)
-			return misdirected(freshness, standing.leader, decision, head.request);
-		asked = standing.leader;
+			return misdirected(freshness, raft_view.leader, decision, head.request);
+		asked = raft_view.leader;
 		auto passed = pass(asked, head);
 		const bool did_nothing = passed ? passed->status == passed_twice_status
 						: passed.error().kind == ErrorKind::conflict;
@@ -298,12 +298,12 @@ Response Placing::elsewhere(const Freshness &freshness, RaftView standing, const
 
 Response Placing::answer_passed(const Router::Decision &decision, const Head &head) const
 {
-	return handle_or(decision, head, false, [&](const Freshness &freshness, RaftView standing) {
-		if (standing.leader.empty() && decision.route->placement != Placement::leader_or_stale)
-			standing = await_leader("");
-		if (standing.leads)
+	return handle_or(decision, head, false, [&](const Freshness &freshness, RaftView raft_view) {
+		if (raft_view.leader.empty() && decision.route->placement != Placement::leader_or_stale)
+			raft_view = await_leader("");
+		if (raft_view.leads)
 			return handle_from(freshness, decision, head.request);
-		if (!standing.leader.empty())
+		if (!raft_view.leader.empty())
 			return error_response(passed_twice_status, "passed on to a node that does not lead");
 		return without_leader(freshness, decision, head.request);
 	});

@@ -68,7 +68,7 @@ private:
 					   const Request &request) const;
 	[[nodiscard]] Response without_leader(const Freshness &freshness, const Router::Decision &decision,
 					      const Request &request) const;
-	[[nodiscard]] Response elsewhere(const Freshness &freshness, RaftView standing,
+	[[nodiscard]] Response elsewhere(const Freshness &freshness, RaftView raft_view,
 					 const Router::Decision &decision, const Head &head) const;
 
 	struct Place { // counts a request while it waits for the leader

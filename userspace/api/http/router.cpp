@@ -139,10 +139,10 @@ Router::Match Router::match(const Head &head) const
 	Match match = match_here(head);
 	if (!match.route || !options_.routing.locate)
 		return match;
-	const Whereabouts state = options_.routing.locate(head.request);
+	const StateLocation state = options_.routing.locate(head.request);
 	match.may_wait =
-		state == Whereabouts::soon_here && match.route->access != Access::open && !head.is_local;
-	if (state == Whereabouts::elsewhere)
+		state == StateLocation::soon_here && match.route->access != Access::open && !head.is_local;
+	if (state == StateLocation::elsewhere)
 		match.route = &elsewhere_;
 	return match;
 }

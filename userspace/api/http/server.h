@@ -40,11 +40,11 @@ struct ServerLimits {
 using Authenticate = std::function<Result<identity::Subject>(const identity::Credentials &)>;
 
 // The location of the state that a request needs.
-enum class Whereabouts { here, soon_here, elsewhere };
+enum class StateLocation { here, soon_here, elsewhere };
 
 struct StateRouting {
-	std::function<Whereabouts(const Request &)> locate; // on the I/O thread; empty: always here
-	std::function<Response(PassedRequest)> route;       // handles `elsewhere`, on a worker
+	std::function<StateLocation(const Request &)> locate; // on the I/O thread; empty: always here
+	std::function<Response(PassedRequest)> route;         // handles `elsewhere`, on a worker
 };
 
 struct ServerOptions {

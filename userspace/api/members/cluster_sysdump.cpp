@@ -117,7 +117,7 @@ std::vector<observe::ArchiveEntry> entries_of(std::vector<NodeDump> dumps, const
 				    {"nodes_failed", failed_count}};
 	const json::object overview{{"generated_at", generated_at},
 				    {"partial", failed_count > 0},
-				    {"leader_node_id", decimal_node_id(state.standing.leader)},
+				    {"leader_node_id", decimal_node_id(state.raft_view.leader)},
 				    {"node_count", nodes.size()},
 				    {"nodes_succeeded", succeeded_count},
 				    {"nodes_failed", failed_count},

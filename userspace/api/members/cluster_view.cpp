@@ -50,8 +50,9 @@ struct Progress {
 
 Progress progress_of(const ClusterNode &node, const ClusterState &state)
 {
-	Progress progress{.matched = is_leader(node) && state.standing.leads ? std::optional(state.last_index)
-									     : node.matched,
+	Progress progress{.matched = is_leader(node) && state.raft_view.leads
+					     ? std::optional(state.last_index)
+					     : node.matched,
 			  .lag = {},
 			  .connected = node.connected};
 	if (progress.matched)
@@ -178,8 +179,8 @@ json::object stats_of(const ClusterState &state)
 		add_progress(row, progress);
 		nodes.push_back(std::move(row));
 	}
-	return {{"is_leader", state.standing.leads},      {"current_term", state.term},
-		{"last_log_index", state.last_index},     {"last_applied", state.standing.index},
+	return {{"is_leader", state.raft_view.leads},     {"current_term", state.term},
+		{"last_log_index", state.last_index},     {"last_applied", state.raft_view.index},
 		{"node_count", state.nodes.size()},       {"follower_count", follower_count},
 		{"followers_caught_up", caught_up_count}, {"nodes", std::move(nodes)}};
 }
@@ -193,12 +194,12 @@ json::object info_of(const ClusterState &state, std::int64_t now_ms)
 		{"cluster_id", state.cluster_id},
 		{"epoch", state.epoch},
 		{"self", name_or_empty(state.self)},
-		{"is_leader", state.standing.leads},
-		{"leader", text_or_null(name_or_empty(state.standing.leader))},
+		{"is_leader", state.raft_view.leads},
+		{"leader", text_or_null(name_or_empty(state.raft_view.leader))},
 		{"term", state.term},
 		{"last_index", state.last_index},
 		{"commit_index", state.commit_index},
-		{"applied_index", state.standing.index},
+		{"applied_index", state.raft_view.index},
 		{"voter_count", state.voter_count},
 		{"quorum", state.quorum},
 		{"voters_connected", state.connected_voter_count()},

@@ -249,7 +249,7 @@ void Distributor::sweep(Instant now)
 			window_bytes_ -= std::exchange(stream.window_bytes, 0);
 		if (stream.node_id.empty() && waited >= limits_.connect_timeout)
 			end(stream, {StatusCode::deadline_exceeded, "no ConnectRequest came"});
-		else if (stream.push == Stream::Push::unanswered && waited >= limits_.answer_patience)
+		else if (stream.push == Stream::Push::unanswered && waited >= limits_.answer_timeout)
 			end(stream, {StatusCode::deadline_exceeded, "the last bundle was never answered"});
 		else if (stream.retry_at && now >= *stream.retry_at)
 			enqueue(stream, new_nodes_);
@@ -284,16 +284,16 @@ DistributorNumbers Distributor::numbers() const
 	return numbers;
 }
 
-v1::Fleet Distributor::take_news()
+v1::Fleet Distributor::take_updates()
 {
 	const std::scoped_lock lock(mutex_);
-	return fleet_.take_news(clock_.now());
+	return fleet_.take_updates(clock_.now());
 }
 
-void Distributor::make_all_news()
+void Distributor::mark_all_updated()
 {
 	const std::scoped_lock lock(mutex_);
-	fleet_.make_all_news();
+	fleet_.mark_all_updated();
 	observations_.mark_all_updated();
 }
 

@@ -31,13 +31,13 @@ struct DistributorLimits {
 	std::size_t lost_trust_count = 16; // different lists between two calls of take_lost_trust()
 	std::size_t intermediate_request_count = 20'000, intermediate_request_bytes = 1024;
 	Duration coalescing = std::chrono::milliseconds(200); // between two offers that are pushed
-	std::uint32_t newcomers_per_second = 200;             // bundles for nodes that connect without one
+	std::uint32_t new_nodes_per_second = 200;             // bundles for nodes that connect without one
 	// TLS copies a frame for each stream, so this limits the bytes in flight. An unanswered bundle
 	// occupies the window for at most window_timeout.
 	std::size_t window_bytes = std::size_t{32} << 20;
 	Duration window_timeout = std::chrono::seconds(2);
 	Duration connect_timeout = std::chrono::seconds(10);
-	Duration answer_patience = std::chrono::minutes(30);
+	Duration answer_timeout = std::chrono::minutes(30);
 	// A refused bundle is sent again, because the cause may be temporary. The delay doubles.
 	Duration first_retry = std::chrono::seconds(30), longest_retry = std::chrono::hours(1);
 };
@@ -74,8 +74,8 @@ public:
 	[[nodiscard]] v1::Fleet fleet(std::optional<ObservedPart> part = {}) const;
 	[[nodiscard]] DistributorNumbers numbers() const;
 	// A relay passes these updates on, and a control plane stores them.
-	[[nodiscard]] v1::Fleet take_news();
-	void make_all_news();
+	[[nodiscard]] v1::Fleet take_updates();
+	void mark_all_updated();
 	[[nodiscard]] std::optional<v1::Observations> take_observations();
 	[[nodiscard]] std::vector<v1::SignedTrustList> take_lost_trust(); // not verified
 

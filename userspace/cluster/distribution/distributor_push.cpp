@@ -59,7 +59,7 @@ void Distributor::pump()
 	new_node_due_ = std::max(new_node_due_, now - second); // a token bucket with a burst of one second
 	while (!new_nodes_.empty() && has_room() && new_node_due_ < now)
 		if (send_next(new_nodes_))
-			new_node_due_ += second / limits_.newcomers_per_second;
+			new_node_due_ += second / limits_.new_nodes_per_second;
 }
 
 bool Distributor::send_next(std::deque<StreamId> &queue)

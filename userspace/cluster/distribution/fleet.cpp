@@ -182,7 +182,7 @@ std::size_t FleetTable::stale_count(Instant now) const
 	});
 }
 
-v1::Fleet FleetTable::take_news(Instant now)
+v1::Fleet FleetTable::take_updates(Instant now)
 {
 	v1::Fleet fleet;
 	for (std::size_t count = 0; count < behind_batch_count && !updated_.empty(); count++) {
@@ -194,7 +194,7 @@ v1::Fleet FleetTable::take_news(Instant now)
 	return fleet;
 }
 
-void FleetTable::make_all_news()
+void FleetTable::mark_all_updated()
 {
 	for (const auto &[id, row] : rows_)
 		updated_.insert(id);

@@ -49,8 +49,8 @@ public:
 	[[nodiscard]] v1::Fleet all(Instant now) const;
 	[[nodiscard]] std::size_t stale_count(Instant now) const;
 	// Returns a relay's pending updates for its parent: at most behind_batch_count nodes.
-	[[nodiscard]] v1::Fleet take_news(Instant now);
-	void make_all_news();
+	[[nodiscard]] v1::Fleet take_updates(Instant now);
+	void mark_all_updated();
 
 private:
 	struct Row {

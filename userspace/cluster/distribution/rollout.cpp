@@ -185,8 +185,8 @@ Audience audience_of(const v1::RolloutPlan &plan, std::uint32_t stage)
 	return {{plan.canaries().begin(), plan.canaries().end()}, wave < 0 ? 0 : plan.waves(wave)};
 }
 
-StageVerdict judge_stage(const v1::RolloutPlan &plan, std::uint32_t stage, const v1::Release &release,
-			 const v1::Fleet &fleet, Duration watched)
+StageVerdict evaluate_stage(const v1::RolloutPlan &plan, std::uint32_t stage, const v1::Release &release,
+			    const v1::Fleet &fleet, Duration watched)
 {
 	using Kind = StageVerdict::Kind;
 	Tally tally = tally_of(plan, audience_of(plan, stage), release, fleet);

@@ -30,8 +30,9 @@ struct StageVerdict {
 	bool is_blocked = false; // The soak is over, and only traffic or an operator ends the wait.
 };
 // `watched`: for how long the caller has seen this stage. No two clocks are compared.
-[[nodiscard]] StageVerdict judge_stage(const v1::RolloutPlan &plan, std::uint32_t stage,
-				       const v1::Release &release, const v1::Fleet &fleet, Duration watched);
+[[nodiscard]] StageVerdict evaluate_stage(const v1::RolloutPlan &plan, std::uint32_t stage,
+					  const v1::Release &release, const v1::Fleet &fleet,
+					  Duration watched);
 
 // The delivery state of the newest release on one node.
 struct Delivery {

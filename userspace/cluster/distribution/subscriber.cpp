@@ -20,7 +20,7 @@ std::string clipped(const std::string &detail, std::size_t limit_bytes = Subscri
 
 } // namespace
 
-Subscriber::Subscriber(Parts deps)
+Subscriber::Subscriber(Dependencies deps)
     : deps_(std::move(deps)), order_(deps_.node.node_id(), deps_.dial), trust_(deps_.keeper.cache()),
       started_(deps_.clock.now())
 {
@@ -130,7 +130,7 @@ void Subscriber::tick()
 		save();
 	if (deferred_ && now >= deferred_due_)
 		take(*deferred_);
-	if (target_ && !welcome_ && now - dialled_ >= dial_patience)
+	if (target_ && !welcome_ && now - dialled_ >= dial_timeout)
 		leave("no answer");
 	else if (welcome_ && !target_->is_neighbour && status_.cut_off_since && order_.has_choice() &&
 		 now - std::max(dialled_, *status_.cut_off_since) >= cut_off_timeout)
@@ -160,7 +160,7 @@ void Subscriber::dial(Instant now)
 	deps_.uplink.dial(target_->address);
 	deps_.uplink.send(std::move(message));
 	if (deps_.relay)
-		deps_.relay->make_all_news();
+		deps_.relay->mark_all_updated();
 }
 
 void Subscriber::speak(Instant now)
@@ -174,7 +174,7 @@ void Subscriber::speak(Instant now)
 		send_lists_report(std::move(*changed));
 	v1::NodeMessage updates;
 	if (deps_.relay)
-		*updates.mutable_behind() = deps_.relay->take_news();
+		*updates.mutable_behind() = deps_.relay->take_updates();
 	const int update_count = updates.behind().nodes_size();
 	if (update_count != 0)
 		deps_.uplink.send(std::move(updates));

@@ -2,7 +2,7 @@
 // it is a relay, and passes on the bundle that it enforces.
 #pragma once
 
-#include "cluster/distribution/bundle_keeper.h"
+#include "cluster/distribution/bundle_manager.h"
 #include "cluster/distribution/denial_meter.h"
 #include "cluster/distribution/dial_order.h"
 #include "cluster/distribution/distributor.h"
@@ -63,7 +63,7 @@ struct SubscriberStatus {
 // For one thread.
 class Subscriber final : public UplinkUser {
 public:
-	static constexpr Duration dial_patience = std::chrono::seconds(10);
+	static constexpr Duration dial_timeout = std::chrono::seconds(10);
 	// How long the node stays with a parent that is itself cut off. An election takes much less time.
 	static constexpr Duration cut_off_timeout = std::chrono::seconds(60);
 	static constexpr Duration distrust_timeout =
@@ -79,7 +79,7 @@ public:
 	static constexpr std::size_t interception_fault_limit_bytes = 240;
 	static constexpr Duration observations_repeat = std::chrono::minutes(5); // if they have not changed
 
-	struct Parts {
+	struct Dependencies {
 		v1::NodeFacts node;
 		DialOptions dial;
 		BundleManager keeper;
@@ -92,7 +92,7 @@ public:
 		ListStore lists = {};
 	};
 	// Enforces the cached bundle. Dialling starts with the first tick.
-	explicit Subscriber(Parts deps);
+	explicit Subscriber(Dependencies deps);
 
 	void received(v1::ControlMessage message) override;
 	void ended(const Status &status) override;
@@ -130,7 +130,7 @@ private:
 	void pass_on_welcome();
 	v1::Report fresh_report();
 
-	Parts deps_;
+	Dependencies deps_;
 	DialOrder order_;
 	DenialMeter denials_;
 	TrustCache trust_;

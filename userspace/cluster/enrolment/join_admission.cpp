@@ -81,8 +81,8 @@ JoinRefusal refusal_of_retired(const Applicant &applicant, const std::vector<Nod
 }
 
 tl::expected<std::vector<std::uint64_t>, JoinRefusal>
-former_selves(const Applicant &applicant, const std::vector<NodeRecord> &nodes,
-	      const std::function<bool(const NodeRecord &)> &is_alive)
+predecessors_of(const Applicant &applicant, const std::vector<NodeRecord> &nodes,
+		const std::function<bool(const NodeRecord &)> &is_alive)
 {
 	std::vector<std::uint64_t> raft_ids;
 	for (const NodeRecord &node : nodes) {
@@ -122,7 +122,7 @@ tl::expected<Admission, JoinRefusal> admit(const Applicant &applicant, const std
 		admission.status = NodeStatus::active;
 		return admission;
 	}
-	const auto formers = former_selves(applicant, nodes, is_alive);
+	const auto formers = predecessors_of(applicant, nodes, is_alive);
 	if (!formers)
 		return tl::unexpected(formers.error());
 	std::vector<std::uint64_t> &replaced = admission.replaces_raft_ids;

@@ -32,8 +32,8 @@ struct Admission {
 // the nodes recorded at that address, and the ids that they replaced. It fails if one of them is alive,
 // because two machines then share an address.
 [[nodiscard]] tl::expected<std::vector<std::uint64_t>, JoinRefusal>
-former_selves(const Applicant &applicant, const std::vector<NodeRecord> &nodes,
-	      const std::function<bool(const NodeRecord &)> &is_alive);
+predecessors_of(const Applicant &applicant, const std::vector<NodeRecord> &nodes,
+		const std::function<bool(const NodeRecord &)> &is_alive);
 
 // For a node that returns after an operator removed it, or after a new node at its address replaced it.
 [[nodiscard]] JoinRefusal refusal_of_removed(const std::string &node_id,

@@ -38,10 +38,10 @@ JoinAnswer call_join(const std::string &address, const JoinRequest &request)
 	arguments.SetMaxReceiveMessageSize(join_message_limit_bytes);
 	const auto channel =
 		grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), arguments);
-	if (!is_connected(*channel, std::chrono::system_clock::now() + join_connect_patience))
+	if (!is_connected(*channel, std::chrono::system_clock::now() + join_connect_timeout))
 		return tl::unexpected(
 			JoinRefusal{JoinStatus::unavailable, text("no connection to ", address, " within ",
-								  join_connect_patience.count(), " ms")});
+								  join_connect_timeout.count(), " ms")});
 	grpc::ClientContext context;
 	context.set_deadline(std::chrono::system_clock::now() + join_call_timeout);
 	v1::JoinReply reply;

@@ -13,7 +13,7 @@ class ChannelInterface;
 
 namespace neuwerk::cluster {
 
-inline constexpr std::chrono::milliseconds join_connect_patience{3000};
+inline constexpr std::chrono::milliseconds join_connect_timeout{3000};
 inline constexpr std::chrono::milliseconds join_call_timeout{5000};
 
 // Calls the join listener at `address`: "192.0.2.7:9601" or a resolvable name. Blocks for at most the sum of

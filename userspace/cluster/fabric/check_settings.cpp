@@ -27,7 +27,7 @@ std::string fault_of_maps(const std::vector<MapSettings> &maps)
 				    " bytes and no slash");
 		if (!names.insert(map.name).second)
 			return text("map ", map.name, ": it is there twice");
-		if (map.longest_life.count() <= 0 || map.longest_life > lifetime_limit)
+		if (map.max_lifetime.count() <= 0 || map.max_lifetime > lifetime_limit)
 			return text("map ", map.name, ": the longest life lies between 1 ms and ",
 				    lifetime_limit.count(), " days");
 		if (map.limit_count == 0 || map.limit_bytes < key_limit_bytes + value_limit_bytes)

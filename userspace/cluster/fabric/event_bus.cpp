@@ -81,7 +81,7 @@ EventBus::EventBus(Context &context, Replication &replication) : context_(contex
 		log->stream = context.random.next();
 		log->replica = &replication.add(
 			{.name = name,
-			 .longest_life = retention,
+			 .max_lifetime = retention,
 			 .limit_count = retained_count,
 			 .is_secret = true},
 			[this, log = log](const wire::Entry &entry) { return admit(*log, entry); });

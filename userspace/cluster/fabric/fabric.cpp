@@ -132,7 +132,7 @@ Result<> Fabric::Impl::write(std::string_view map, std::string key, std::string 
 			      text("map ", map, ": a key has 1 to ", key_limit_bytes,
 				   " bytes and a value at most ", value_limit_bytes, ", not ", key.size(),
 				   " and ", value.size()));
-	const auto longest = (*replica)->map.settings().longest_life;
+	const auto longest = (*replica)->map.settings().max_lifetime;
 	if (life && (life->count() <= 0 || *life > longest))
 		return refuse(ErrorKind::invalid_argument,
 			      text("map ", map, ": an entry lives between 1 and ", longest.count(),

@@ -155,7 +155,7 @@ void Membership::look_for_seeds()
 	has_seed_answered_ = false;
 	for (auto count = std::min(seeds_.size(), up_.empty() ? seeds_asked_alone_count : 1); count > 0;
 	     count--)
-		sessions_.greet_seed({seeds_[next_seed_++ % seeds_.size()], Way::stream});
+		sessions_.greet_seed({seeds_[next_seed_++ % seeds_.size()], TransportKind::stream});
 }
 
 void Membership::tick()
@@ -224,10 +224,10 @@ void Membership::note(const nw_swim_output &output, const Recipient &who)
 	case NW_SWIM_PACKET:
 		return messenger_.send_packet(who, data);
 	case NW_SWIM_PING:
-		return messenger_.send_packet(who, data, Way::datagram);
+		return messenger_.send_packet(who, data, TransportKind::datagram);
 	case NW_SWIM_SECOND_PING:
 		sessions_.doubt(who.node);
-		return messenger_.send_packet(who, data, Way::stream);
+		return messenger_.send_packet(who, data, TransportKind::stream);
 	case NW_SWIM_ACK:
 		return messenger_.note_ack();
 	case NW_SWIM_BROADCAST:

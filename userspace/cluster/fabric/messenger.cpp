@@ -51,17 +51,17 @@ Messenger::Content Messenger::unpack(std::string_view plain)
 
 Route Messenger::route_to(const Recipient &to, std::size_t plain_bytes) const
 {
-	if (question_ && question_->from == to.node && question_->route.way == Way::stream)
+	if (question_ && question_->from == to.node && question_->route.way == TransportKind::stream)
 		return question_->route;
 	const auto late = late_acks_.find(to.node);
 	const bool is_datagram = context_.settings.uses_datagrams &&
 				 plain_bytes + frame_overhead_bytes <= datagram_limit_bytes &&
 				 late_ack_count_ < late_acks_of_all &&
 				 (late == late_acks_.end() || late->second < late_acks_of_one);
-	return {to.endpoint, is_datagram ? Way::datagram : Way::stream};
+	return {to.endpoint, is_datagram ? TransportKind::datagram : TransportKind::stream};
 }
 
-void Messenger::send_packet(const Recipient &to, std::string_view packet, std::optional<Way> way)
+void Messenger::send_packet(const Recipient &to, std::string_view packet, std::optional<TransportKind> way)
 {
 	const std::string plain = text(packet_mark, packet);
 	const bool is_chosen = way && context_.settings.uses_datagrams;
@@ -79,7 +79,7 @@ void Messenger::send_direct(const Recipient &to, std::string bytes)
 {
 	wire::Message message;
 	message.set_direct(std::move(bytes));
-	sessions_.send(to.node, {to.endpoint, Way::stream}, pack(message, false));
+	sessions_.send(to.node, {to.endpoint, TransportKind::stream}, pack(message, false));
 }
 
 void Messenger::answer(wire::Message message, bool is_compressible)
@@ -104,7 +104,7 @@ void Messenger::end_question()
 
 void Messenger::note_ack()
 {
-	if (question_->route.way == Way::stream) {
+	if (question_->route.way == TransportKind::stream) {
 		++late_acks_[question_->from];
 		++late_ack_count_;
 	} else {

@@ -24,7 +24,7 @@ public:
 	using Content = std::variant<std::monostate, std::string_view, wire::Message>;
 	[[nodiscard]] static Content unpack(std::string_view plain);
 
-	void send_packet(const Recipient &to, std::string_view packet, std::optional<Way> way = {});
+	void send_packet(const Recipient &to, std::string_view packet, std::optional<TransportKind> way = {});
 	void send(const Recipient &to, wire::Message message, bool is_compressible = false);
 	void send_direct(const Recipient &to, std::string bytes); // by stream, never compressed
 	void answer(wire::Message message, bool is_compressible = false);

@@ -28,7 +28,7 @@ const ReplicatedMap::Slot *ReplicatedMap::find(const std::string &key) const
 
 Stamp ReplicatedMap::end_of_life(std::int64_t wall_ms) const
 {
-	return stamp_at(wall_ms - settings_.longest_life.count() + 1);
+	return stamp_at(wall_ms - settings_.max_lifetime.count() + 1);
 }
 
 bool ReplicatedMap::is_update(const wire::Entry &entry, std::int64_t wall_ms) const

@@ -153,7 +153,8 @@ void Sessions::doubt(NodeId node)
 
 void Sessions::note_source(NodeId node, const Route &route)
 {
-	if (const auto found = peers_.find(node); found != peers_.end() && route.way == Way::datagram)
+	if (const auto found = peers_.find(node);
+	    found != peers_.end() && route.way == TransportKind::datagram)
 		found->second.source = route.endpoint.address;
 }
 

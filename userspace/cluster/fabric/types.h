@@ -30,11 +30,11 @@ inline constexpr std::size_t direct_limit_bytes = frame_limit_bytes - 1024;
 inline constexpr std::chrono::hours event_retention{24};
 inline constexpr std::int64_t clock_lead_limit_ms = 60'000;
 
-enum class Way { datagram, stream };
+enum class TransportKind { datagram, stream };
 
 struct Route {
 	Endpoint endpoint;
-	Way way = Way::datagram;
+	TransportKind way = TransportKind::datagram;
 	std::uint64_t connection = 0; // the host's name for a stream that is open; 0: any to the endpoint
 };
 
@@ -60,7 +60,7 @@ struct MapSettings {
 	std::string name;
 	// The maximum lifetime of entries and tombstones. A deleted entry never returns, however long a
 	// member was offline. It must be the same on every member.
-	std::chrono::milliseconds longest_life = std::chrono::hours(24);
+	std::chrono::milliseconds max_lifetime = std::chrono::hours(24);
 	// Beyond either limit, every member evicts the oldest writes.
 	std::size_t limit_count = 100'000;
 	std::size_t limit_bytes = 64 << 20;

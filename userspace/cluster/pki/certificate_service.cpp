@@ -122,7 +122,7 @@ Result<RenewedCertificate> call_renewal(const std::shared_ptr<grpc::ChannelInter
 					const std::string &csr)
 {
 	grpc::ClientContext context;
-	context.set_deadline(std::chrono::system_clock::now() + renewal_patience);
+	context.set_deadline(std::chrono::system_clock::now() + renewal_timeout);
 	v1::RenewRequest request;
 	request.set_csr(csr);
 	v1::RenewReply reply;

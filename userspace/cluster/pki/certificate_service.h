@@ -18,7 +18,7 @@ class Service;
 
 namespace neuwerk::cluster {
 
-inline constexpr std::chrono::milliseconds renewal_patience{5000};
+inline constexpr std::chrono::milliseconds renewal_timeout{5000};
 
 struct RenewedCertificate {
 	std::string certificate_pem;
@@ -52,7 +52,7 @@ using RenewalHandler = std::function<Result<RenewedCertificate>(const std::strin
 // refuses a peer without a certificate.
 [[nodiscard]] std::shared_ptr<grpc::Service> make_certificate_service(RenewalHandler handler);
 
-// Calls the leader over a member's mTLS channel, within renewal_patience.
+// Calls the leader over a member's mTLS channel, within renewal_timeout.
 [[nodiscard]] Result<RenewedCertificate> call_renewal(const std::shared_ptr<grpc::ChannelInterface> &leader,
 						      const std::string &csr);
 

@@ -36,7 +36,7 @@ struct NodeRecord {
 	std::string instance_id;  // of the process that joined
 	std::string kid;          // of the token that it joined with; empty: it created the cluster
 	std::int64_t joined_ms;
-	// The raft ids of its earlier incarnations, including those in other records (former_selves() in
+	// The raft ids of its earlier incarnations, including those in other records (predecessors_of() in
 	// join_admission.h). They must be removed from the configuration and retired.
 	std::vector<std::uint64_t> replaces_raft_ids = {};
 	std::string join_endpoint = {}; // of its join listener; reported once it is a member

@@ -6,15 +6,15 @@
 // A plan is a record: a leader that dies leaves it to the next one. One plan at a time.
 #pragma once
 
-#include "cluster/raft/attendance.h"
-#include "cluster/raft/loss_margin.h"
+#include "cluster/raft/reachability.h"
+#include "cluster/raft/failure_tolerance.h"
 #include "cluster/raft/member.h"
 #include "cluster/pki/ca_rotation.h"
 #include "cluster/pki/pki.h"
 #include "cluster/raft/transport/transport.h"
 #include "cluster/raft/voter_plan.h"
 #include "cluster/raft/voter_requests.h"
-#include "store/consensus/way_back.h"
+#include "store/consensus/rollback_recovery.h"
 #include "store/state/state.h"
 
 #include <cstdint>

@@ -26,7 +26,7 @@ struct Situation {
 	consensus::Status status;
 	std::vector<NodeRecord> nodes;
 	std::set<consensus::NodeId> reachable; // members with an open stream, and this node
-	// From attendance.h. heard: members that have sent a message recently, or have not been watched for
+	// From reachability.h. heard: members that have sent a message recently, or have not been watched for
 	// long. lost: voters that have long been unreachable. due: the log index that every member that keeps
 	// up has.
 	std::set<consensus::NodeId> heard = {}, lost = {};

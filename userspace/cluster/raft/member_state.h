@@ -5,7 +5,7 @@
 #include "cluster/raft/directory.h"
 #include "cluster/enrolment/join_listener.h"
 #include "cluster/raft/forwarding/channels.h"
-#include "cluster/raft/life_keeper.h"
+#include "cluster/raft/rollback_detector.h"
 #include "cluster/raft/member.h"
 #include "cluster/raft/member_entry.h"
 #include "cluster/pki/authority.h"

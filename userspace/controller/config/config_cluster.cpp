@@ -6,7 +6,7 @@
 #include "base/error_cause.h"
 #include "base/node_endpoint.h"
 #include "base/text.h"
-#include "store/consensus/patience.h"
+#include "store/consensus/leader_timeout.h"
 #include "controller/config/config_cluster_keys.h"
 #include "controller/config/config_distribution.h"
 #include "controller/config/config_sections.h"

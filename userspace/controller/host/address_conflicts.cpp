@@ -13,7 +13,7 @@ std::string conflict_of(const Address &address, const DataplaneConfig &config, c
 	std::string conflict;
 	int longest_prefix = -1; // An outside network may lie within an inside one.
 	for (std::size_t i = 0; i < facts.size(); i++) {
-		const PortFacts &port = facts[i];
+		const DataPortState &port = facts[i];
 		if (port.gateway == address)
 			return "the gateway of " + port.interface;
 		for (const PortAddress &own : port.addresses) {

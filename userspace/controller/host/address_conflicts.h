@@ -1,7 +1,7 @@
 // Finds configured external addresses that belong to another host or network.
 #pragma once
 
-#include "controller/host/surroundings.h"
+#include "controller/host/data_port_state.h"
 
 namespace neuwerk::daemon {
 

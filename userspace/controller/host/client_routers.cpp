@@ -81,7 +81,7 @@ Result<> ignore_client_routers(HostBefore &before, const dataplane::PortSpec &po
 	return {};
 }
 
-bool has_advertised_default_route(const PortFacts &port)
+bool has_advertised_default_route(const DataPortState &port)
 {
 	std::vector<RouteHop> hops;
 	(void)netlink::ask(netlink::route_lookup(internet_address(IpFamily::ipv6)).put(RTA_OIF, port.index),
@@ -89,7 +89,7 @@ bool has_advertised_default_route(const PortFacts &port)
 	return !hops.empty();
 }
 
-Result<> remove_advertised_routes(const PortFacts &port)
+Result<> remove_advertised_routes(const DataPortState &port)
 {
 	std::vector<RouteHop> hops;
 	const auto add = [&](const netlink::Message &route) { add_candidates(route, port.index, hops); };

@@ -22,7 +22,7 @@ std::string key_of_address(const Address &address)
 	return text(key_prefix, format_address(address));
 }
 
-bool port_has(const PortFacts &port, const Address &address)
+bool port_has(const DataPortState &port, const Address &address)
 {
 	return std::ranges::count(port.addresses, address, &PortAddress::address) != 0;
 }
@@ -46,7 +46,7 @@ std::vector<Address> stale_addresses(const DataplaneConfig &config, const HostBe
 Result<> ensure_snat_address(const DataplaneConfig &config, const Facts &facts)
 {
 	for (const Address &address : configured_external_addresses(config)) {
-		const PortFacts &outside = outside_port_state(config, facts);
+		const DataPortState &outside = outside_port_state(config, facts);
 		if (outside.index == 0 || port_has(outside, address))
 			continue;
 		log::info(text("adding the SNAT address ", format_address(address), "/32 to ",
@@ -74,7 +74,7 @@ Result<> remove_stale_snat_addresses(const DataplaneConfig &config, const Facts 
 {
 	if (config.ports.empty())
 		return {};
-	const PortFacts &outside = outside_port_state(config, facts);
+	const DataPortState &outside = outside_port_state(config, facts);
 	for (const Address &address : stale_addresses(config, before)) {
 		if (port_has(outside, address)) {
 			log::info(text("removing the former SNAT address ", format_address(address), " from ",
@@ -92,7 +92,7 @@ Result<> remove_snat_address(const DataplaneConfig &config, const Facts &facts, 
 {
 	if (config.ports.empty())
 		return {};
-	const PortFacts &outside = outside_port_state(config, facts);
+	const DataPortState &outside = outside_port_state(config, facts);
 	std::vector<Address> addresses = stale_addresses(config, before);
 	std::ranges::copy(configured_external_addresses(config), std::back_inserter(addresses));
 	for (const Address &address : addresses) {

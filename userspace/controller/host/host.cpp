@@ -140,7 +140,7 @@ Result<Facts> facts_of(const DataplaneConfig &config)
 	std::vector<std::string> interfaces;
 	for (const dataplane::PortSpec &port : config.ports)
 		interfaces.push_back(port.interface);
-	return read_facts(interfaces, config.ipv6);
+	return read_port_states(interfaces, config.ipv6);
 }
 
 Result<Listeners> find_listeners(const Config &config)
@@ -148,7 +148,7 @@ Result<Listeners> find_listeners(const Config &config)
 	const std::string &interface = config.management_interface;
 	if (interface.empty())
 		return listeners_of(config, std::nullopt);
-	const auto facts = read_facts({interface});
+	const auto facts = read_port_states({interface});
 	if (!facts)
 		return tl::unexpected(facts.error());
 	if (facts->front().addresses.empty())

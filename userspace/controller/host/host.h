@@ -6,7 +6,7 @@
 #include "controller/config/config.h"
 #include "controller/host/forwarding.h"
 #include "controller/host/host_before.h"
-#include "controller/host/surroundings.h"
+#include "controller/host/data_port_state.h"
 
 #include <string>
 
@@ -36,8 +36,8 @@ void restore_nic_settings(const HostBefore &before);
 [[nodiscard]] Result<> ignore_client_routers(HostBefore &before, const dataplane::PortSpec &port);
 // Removes the routes through a gateway on this port that came from router advertisements, and logs each. It
 // walks the IPv6 routing table. has_advertised_default_route() costs one lookup.
-[[nodiscard]] Result<> remove_advertised_routes(const PortFacts &port);
-[[nodiscard]] bool has_advertised_default_route(const PortFacts &port);
+[[nodiscard]] Result<> remove_advertised_routes(const DataPortState &port);
+[[nodiscard]] bool has_advertised_default_route(const DataPortState &port);
 // Returns the host's original ephemeral port range, such as "32768 60999".
 [[nodiscard]] std::string own_ports_of(const HostBefore &before);
 

@@ -22,7 +22,7 @@ constexpr int drain_limit_datagrams = 4096; // The socket stays readable if more
 
 // Each request names one interface, so other interfaces cost nothing. AddressWatch reports a change between
 // two requests.
-Result<> read_link(PortFacts &port)
+Result<> read_link(DataPortState &port)
 {
 	const auto parse = [&](const netlink::Message &message) {
 		const auto link = message.body<ifinfomsg>();
@@ -45,7 +45,7 @@ Result<> read_link(PortFacts &port)
 	return {};
 }
 
-Result<> read_addresses(PortFacts &port, std::uint8_t family)
+Result<> read_addresses(DataPortState &port, std::uint8_t family)
 {
 	auto &addresses = family == AF_INET ? port.addresses : port.ipv6_addresses;
 	return netlink::list_addresses(port.index, family).map([&](const auto &listed) {
@@ -55,7 +55,7 @@ Result<> read_addresses(PortFacts &port, std::uint8_t family)
 }
 
 // Without a route, the kernel returns an error and the port has no gateway.
-Result<> read_gateway(PortFacts &port, IpFamily family)
+Result<> read_gateway(DataPortState &port, IpFamily family)
 {
 	const auto request = netlink::route_lookup(internet_address(family)).put(RTA_OIF, port.index);
 	const auto error = netlink::ask(request, [&](const netlink::Message &route) {
@@ -67,7 +67,7 @@ Result<> read_gateway(PortFacts &port, IpFamily family)
 
 // Only routes show what a port without an IPv4 address carries. The tables are walked only if the default
 // routes are inconclusive.
-Result<> read_routes(PortFacts &port, bool with_ipv6)
+Result<> read_routes(DataPortState &port, bool with_ipv6)
 {
 	if (auto read = read_gateway(port, IpFamily::ipv4); !read)
 		return read;
@@ -107,16 +107,16 @@ netlink::Request address_request(std::uint16_t type, std::uint16_t flags, std::u
 
 } // namespace
 
-Result<Facts> read_facts(const std::vector<std::string> &interfaces, bool with_ipv6)
+Result<Facts> read_port_states(const std::vector<std::string> &interfaces, bool with_ipv6)
 {
 	Facts facts;
 	for (const std::string &name : interfaces) {
-		PortFacts port{.interface = name,
-			       .index = 0,
-			       .mtu = 0,
-			       .up = false,
-			       .has_xdp = false,
-			       .addresses = {}};
+		DataPortState port{.interface = name,
+				   .index = 0,
+				   .mtu = 0,
+				   .up = false,
+				   .has_xdp = false,
+				   .addresses = {}};
 		if (auto link = read_link(port); !link)
 			return tl::unexpected(link.error());
 		if (port.index != 0) {

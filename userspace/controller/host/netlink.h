@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/result.h"
-#include "controller/host/surroundings.h"
+#include "controller/host/data_port_state.h"
 #include "base/netlink/netlink.h"
 
 #include <cstdint>
@@ -12,7 +12,8 @@
 namespace neuwerk::daemon {
 
 // One entry per name, in that order; an interface that does not exist has index 0.
-[[nodiscard]] Result<Facts> read_facts(const std::vector<std::string> &interfaces, bool with_ipv6 = false);
+[[nodiscard]] Result<Facts> read_port_states(const std::vector<std::string> &interfaces,
+					     bool with_ipv6 = false);
 
 // Returns the Unix time at which the first DHCP lease on these interfaces ends, or 0 if there is none. A DHCP
 // client gives the kernel the lease time as the lifetime of the IPv4 address.
@@ -33,7 +34,7 @@ public:
 	{
 		return socket_.fd();
 	}
-	void drain(); // discards the notifications; the caller then calls read_facts() again
+	void drain(); // discards the notifications; the caller then calls read_port_states() again
 
 private:
 	explicit AddressWatch(netlink::Socket socket) : socket_(std::move(socket)) {}

@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "controller/policy/enforcer.h"
 #include "controller/policy/policy_repository.h"
-#include "controller/host/surroundings.h"
+#include "controller/host/data_port_state.h"
 #include "controller/supervision/poller_client.h"
 #include "policy/policy.h"
 

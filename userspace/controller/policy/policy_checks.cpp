@@ -40,7 +40,7 @@ bool is_host_service(const model::InboundRule &rule, const dataplane::HostServic
 
 std::string target_obstacle(const Address &target, const Facts &facts)
 {
-	for (const PortFacts &port : facts)
+	for (const DataPortState &port : facts)
 		for (const PortAddress &own : port.addresses) {
 			if (own.address == target)
 				return "forward_to is an address of this node: use dataplane.host_services "

@@ -1,7 +1,7 @@
 // Checks a valid policy against this node and its cluster.
 #pragma once
 
-#include "controller/host/surroundings.h"
+#include "controller/host/data_port_state.h"
 #include "policy/policy.h"
 
 namespace neuwerk::daemon {

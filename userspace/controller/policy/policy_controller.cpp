@@ -182,7 +182,7 @@ Result<> PolicyController::surroundings_changed(Facts facts)
 	if (auto configured = parts_.enforcer.configure(*settings); !configured)
 		return configured;
 	const bool same_networks =
-		surroundings_of(config_, facts).internal == surroundings_of(config_, facts_).internal;
+		compile_context_of(config_, facts).internal == compile_context_of(config_, facts_).internal;
 	if (!same_networks)
 		fill_count_++; // a policy that waits for its commit was compiled for the old ones
 	if (!same_networks && enforced_)
@@ -511,7 +511,7 @@ policy::Surroundings PolicyController::surroundings(const PolicyConfig &config, 
 	Config with;
 	with.dataplane = config_.dataplane;
 	with.policy = config;
-	return {surroundings_of(with, facts).internal, resolvers_, config.nat_groups};
+	return {compile_context_of(with, facts).internal, resolvers_, config.nat_groups};
 }
 
 Result<policy::CompiledPolicy> PolicyController::compile(const model::Policy &policy,

@@ -16,7 +16,7 @@
 #include "controller/policy/packable_policy.h"
 #include "controller/policy/policy_file_cache.h"
 #include "controller/policy/policy_repository.h"
-#include "controller/host/surroundings.h"
+#include "controller/host/data_port_state.h"
 #include "policy/edit.h"
 
 #include <cstdint>

@@ -98,7 +98,7 @@ Result<> check_disk_space(const std::string &directory, std::uint64_t needed_byt
 
 } // namespace
 
-Result<Download> Backups::take(state::Store &store, BackupFacts facts, const cluster::RootKey &root,
+Result<Download> Backups::take(state::Store &store, BackupMetadata facts, const cluster::RootKey &root,
 			       const RootKeyCopies &copies, std::int64_t now_ms)
 {
 	Turn turn(is_taken_);

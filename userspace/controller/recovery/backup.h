@@ -27,7 +27,7 @@ public:
 	}
 	// Sets the index and term of `facts` from the copy. Fails with unavailable during another download,
 	// and with resource_exhausted if the disk has no space for a copy.
-	[[nodiscard]] Result<Download> take(state::Store &store, BackupFacts facts,
+	[[nodiscard]] Result<Download> take(state::Store &store, BackupMetadata facts,
 					    const cluster::RootKey &root, const RootKeyCopies &copies,
 					    std::int64_t now_ms);
 

@@ -160,7 +160,7 @@ json::object description_of(std::string_view content)
 	return {{"bytes", content.size()}, {"sha256", crypto::to_hex(crypto::sha256(content))}};
 }
 
-BackupFacts facts_of(const json::object &manifest)
+BackupMetadata facts_of(const json::object &manifest)
 {
 	const auto words = [&manifest](std::string_view key) {
 		return std::string(manifest.at(key).as_string());
@@ -198,8 +198,8 @@ Result<json::object> read_manifest(std::string_view manifest)
 
 } // namespace
 
-BackupFrame frame_backup(const BackupFacts &facts, const cluster::RootKey &root, const RootKeyCopies &copies,
-			 std::string_view records, std::int64_t now_s)
+BackupFrame frame_backup(const BackupMetadata &facts, const cluster::RootKey &root,
+			 const RootKeyCopies &copies, std::string_view records, std::int64_t now_s)
 {
 	const std::string keys = json::serialize(json::value_from(copies));
 	const json::object parts{{keys_name, description_of(keys)}, {records_name, description_of(records)}};

@@ -22,7 +22,7 @@ namespace neuwerk::daemon {
 // Raised when an older neuwerkd would read an archive wrongly.
 inline constexpr std::int64_t backup_format = 1;
 
-struct BackupFacts {
+struct BackupMetadata {
 	std::string created;    // RFC 3339
 	std::string version;    // of the neuwerkd that made it
 	std::string node_id;    // UUID
@@ -39,13 +39,13 @@ using RootKeyCopies = std::map<std::string, std::string>;
 struct BackupFrame {
 	std::string head, tail;
 };
-[[nodiscard]] BackupFrame frame_backup(const BackupFacts &facts, const cluster::RootKey &root,
+[[nodiscard]] BackupFrame frame_backup(const BackupMetadata &facts, const cluster::RootKey &root,
 				       const RootKeyCopies &copies, std::string_view records,
 				       std::int64_t now_s);
 
 // Views into the archive.
 struct Backup {
-	BackupFacts facts;
+	BackupMetadata facts;
 	std::string_view manifest, seal, records;
 	RootKeyCopies copies;
 };

@@ -23,13 +23,13 @@ struct Archive {
 
 	Archive()
 	{
-		const BackupFacts facts{.created = "2027-01-15T08:00:00Z",
-					.version = "1.2.3",
-					.node_id = "n",
-					.cluster_id = "c",
-					.epoch = 3,
-					.index = 1'000,
-					.term = 7};
+		const BackupMetadata facts{.created = "2027-01-15T08:00:00Z",
+					   .version = "1.2.3",
+					   .node_id = "n",
+					   .cluster_id = "c",
+					   .epoch = 3,
+					   .index = 1'000,
+					   .term = 7};
 		const auto frame =
 			frame_backup(facts, root, {{"k1", cluster::root_key_for_token(root, token)}}, records,
 				     1'800'000'000);

@@ -6,7 +6,7 @@
 //   offline.h                serves the neuwerkctl commands that need no neuwerkd
 #pragma once
 
-#include "controller/recovery/begin_anew.h"
+#include "controller/recovery/restart_process.h"
 #include "controller/recovery/own_node_id.h"
 #include "controller/recovery/own_records.h"
 #include "controller/recovery/replacement.h"

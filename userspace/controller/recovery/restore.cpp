@@ -42,7 +42,7 @@ public:
 		auto opened = open_archive(files_, wanted_.archive, token_path_of(config_));
 		if (!opened)
 			return tl::unexpected(opened.error());
-		const BackupFacts &facts = opened->backup.facts;
+		const BackupMetadata &facts = opened->backup.facts;
 		const bool is_cluster = !facts.cluster_id.empty();
 		if (is_cluster && !config_.cluster)
 			return fail(ErrorKind::conflict,

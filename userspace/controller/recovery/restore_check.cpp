@@ -148,7 +148,7 @@ Result<OpenedBackup> open_archive(Files &files, const std::string &archive, cons
 	auto root = open_backup(*backup, *tokens);
 	if (!root)
 		return tl::unexpected(root.error());
-	const BackupFacts &facts = backup->facts;
+	const BackupMetadata &facts = backup->facts;
 	std::string description =
 		text(facts.cluster_id.empty() ? text("the appliance ", facts.node_id)
 					      : text("cluster ", facts.cluster_id, " in epoch ", facts.epoch),

@@ -10,7 +10,7 @@
 #pragma once
 
 #include "base/files.h"
-#include "controller/host/surroundings.h"
+#include "controller/host/data_port_state.h"
 #include "controller/supervision/poller_process.h"
 #include "controller/supervision/supervise.h"
 

@@ -39,7 +39,7 @@ struct Start : ControllerFixture {
 					    .generations = generations,
 					    .poller = poller,
 					    .events = events,
-					    .read_facts = [this]() -> Result<Facts> {
+					    .read_port_states = [this]() -> Result<Facts> {
 						    asked.set_value();
 						    return two_ports();
 					    },

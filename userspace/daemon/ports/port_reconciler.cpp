@@ -30,7 +30,7 @@ void PortReconciler::reconcile()
 
 Result<> PortReconciler::follow_addresses()
 {
-	auto facts = deps_.read_facts();
+	auto facts = deps_.read_port_states();
 	if (!facts)
 		return tl::unexpected(facts.error());
 	if (auto prepared = deps_.prepare_host(*facts); !prepared)
@@ -47,7 +47,7 @@ void PortReconciler::announce_changes(const Facts &now)
 {
 	const Facts &before = deps_.control.facts();
 	for (std::size_t i = 0; i < now.size() && i < before.size(); i++) {
-		const PortFacts &port = now[i];
+		const DataPortState &port = now[i];
 		if (!link_fault(port).empty())
 			continue;
 		if (port.index != before[i].index || port.mac != before[i].mac ||

@@ -22,7 +22,7 @@ struct Fixture : ControllerFixture {
 		ports.emplace(PortReconciler::Dependencies{
 			.enforcer = enforcer,
 			.control = *control,
-			.read_facts = [this]() -> Result<Facts> { return kernel; },
+			.read_port_states = [this]() -> Result<Facts> { return kernel; },
 			.prepare_host = [](const Facts &) { return Result<>(); },
 			.renew_poller = [this] { renewals++; },
 			.announce = [this](std::uint32_t,

@@ -42,7 +42,7 @@ void clean_inside_routes(const DataplaneConfig &config, const Facts &facts,
 			 std::array<std::uint32_t, NW_PORT_LIMIT> &cleaned)
 {
 	for (std::size_t i = 0; i < facts.size(); i++) {
-		const PortFacts &port = facts[i];
+		const DataPortState &port = facts[i];
 		if (config.ports[i].side != NW_SIDE_INSIDE || port.index == 0)
 			continue;
 		const bool is_new = std::exchange(cleaned[i], port.index) != port.index;
@@ -77,7 +77,7 @@ PortReconciler::Dependencies PortSupervisor::reconciler_dependencies()
 	};
 	return {.enforcer = context_.enforcer,
 		.control = controller_,
-		.read_facts = [this] { return facts_of(config_); },
+		.read_port_states = [this] { return facts_of(config_); },
 		.prepare_host = prepare,
 		.renew_poller = renew_poller,
 		.announce = announce};
@@ -110,8 +110,8 @@ void PortSupervisor::start_timers()
 	loop.every(flow_table_period, [this] { context_.enforcer.tend_flow_table(); });
 	loop.every(routing_rule_period, [] { (void)close_forwarding(); }); // The start has logged a failure.
 	loop.every(gateway_period, [this] {
-		(void)way_out(config_, controller_.facts(), probed_routes(), status_.monitor().gateways(),
-			      context_.clock.now());
+		(void)egress_status(config_, controller_.facts(), probed_routes(),
+				    status_.monitor().gateways(), context_.clock.now());
 	});
 	if (!config_.run_poller)
 		return;

@@ -17,7 +17,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-SetupInterface interface_of(const PortFacts &facts)
+SetupInterface interface_of(const DataPortState &facts)
 {
 	DataplaneConfig with_ipv6;
 	with_ipv6.ipv6 = true;
@@ -46,7 +46,7 @@ Result<SetupHost> read_setup_host(Files &files)
 	for (const auto *each = all.get(); each->if_name; each++)
 		if (std::string_view(each->if_name) != "lo")
 			names.emplace_back(each->if_name);
-	const auto facts = read_facts(names, true);
+	const auto facts = read_port_states(names, true);
 	if (!facts)
 		return tl::unexpected(facts.error());
 	auto view = view_host(files, "");

@@ -4,7 +4,7 @@
 #include "dataplane/flows/flow_plan.h"
 #include "dataplane/flows/flow_state.h"
 #include "dataplane/flows/tracker.h"
-#include "dataplane/flows/visit.h"
+#include "dataplane/flows/tracker_context.h"
 
 namespace neuwerk::dataplane {
 

@@ -1,7 +1,7 @@
 // Evaluates and rewrites the packets of a hairpinned connection.
 #include "dataplane/flows/hairpin.h"
 
-#include "dataplane/flows/visit.h"
+#include "dataplane/flows/tracker_context.h"
 
 namespace neuwerk::dataplane {
 

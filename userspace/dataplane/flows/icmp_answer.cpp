@@ -2,7 +2,7 @@
 #include "dataplane/flows/icmp_answer.h"
 
 #include "dataplane/flows/inspection.h"
-#include "dataplane/flows/visit.h"
+#include "dataplane/flows/tracker_context.h"
 
 #include <algorithm>
 #include <cstring>

@@ -4,7 +4,7 @@
 // exists. Without "fragmentation needed", uploads on an allowed connection would hang, and operators rarely
 // write a rule for it. An error can carry no data that the flow's own packets could not.
 #include "dataplane/flows/hairpin.h"
-#include "dataplane/flows/visit.h"
+#include "dataplane/flows/tracker_context.h"
 
 namespace neuwerk::dataplane {
 

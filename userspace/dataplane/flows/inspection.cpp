@@ -2,7 +2,7 @@
 #include "dataplane/flows/inspection.h"
 
 #include "dataplane/flows/flow_event.h"
-#include "dataplane/flows/visit.h"
+#include "dataplane/flows/tracker_context.h"
 #include "policy/model/bank_tail.h"
 
 namespace neuwerk::dataplane {

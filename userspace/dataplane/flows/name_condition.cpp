@@ -1,7 +1,7 @@
 // Looks a server name up in the index of hosts and in the map `grants`.
 #include "dataplane/flows/name_condition.h"
 
-#include "dataplane/flows/visit.h"
+#include "dataplane/flows/tracker_context.h"
 #include "policy/model/bank_tail.h"
 
 #include <algorithm>

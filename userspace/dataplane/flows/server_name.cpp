@@ -1,6 +1,6 @@
 // Evaluates a flow again when its TLS or QUIC server name is known, or known to be absent.
 #include "dataplane/flows/flow_event.h"
-#include "dataplane/flows/visit.h"
+#include "dataplane/flows/tracker_context.h"
 
 namespace neuwerk::dataplane {
 

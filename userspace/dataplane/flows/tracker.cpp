@@ -5,8 +5,8 @@
 #include "dataplane/flows/flow_plan.h"
 #include "dataplane/flows/hairpin.h"
 #include "dataplane/flows/inspection.h"
-#include "dataplane/flows/pieces.h"
-#include "dataplane/flows/visit.h"
+#include "dataplane/flows/fragmenter.h"
+#include "dataplane/flows/tracker_context.h"
 
 #include "path/options.h"
 

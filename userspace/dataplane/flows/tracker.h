@@ -25,7 +25,7 @@
 #include "dataplane/flows/flow_rules.h"
 #include "dataplane/flows/flow_table.h"
 #include "dataplane/flows/fragments.h"
-#include "dataplane/flows/greetings.h"
+#include "dataplane/flows/hello_reassembly.h"
 #include "dataplane/flows/icmp_answer.h"
 #include "dataplane/flows/notes.h"
 #include "dataplane/flows/ports.h"

@@ -1,7 +1,7 @@
 // Bundles what new connections and open connections share.
 #pragma once
 
-#include "dataplane/inspector/fact_store.h"
+#include "dataplane/inspector/metadata_store.h"
 #include "dataplane/inspector/resets.h"
 
 namespace neuwerk::dataplane {

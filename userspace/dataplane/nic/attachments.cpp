@@ -3,7 +3,7 @@
 
 #include "base/fd.h"
 #include "base/text.h"
-#include "dataplane/nic/link_facts.h"
+#include "dataplane/nic/link_properties.h"
 
 #include <bpf/bpf.h>
 #include <bpf/libbpf.h>

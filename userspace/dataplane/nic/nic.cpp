@@ -3,7 +3,7 @@
 
 #include "base/fd.h"
 #include "base/text.h"
-#include "dataplane/nic/link_facts.h"
+#include "dataplane/nic/link_properties.h"
 #include "base/netlink/tables.h"
 
 #include <linux/ethtool.h>

@@ -2,7 +2,7 @@
 #include "dataplane/events/flow_filter.h"
 
 #include "dataplane/flows/test_world.h"
-#include "dataplane/poller/flow_judge.h"
+#include "dataplane/poller/flow_rule_filter.h"
 
 #include <doctest/doctest.h>
 

@@ -1,7 +1,7 @@
 // The steps of a worker's loop.
 #include "dataplane/poller/packet_loop.h"
 
-#include "dataplane/flows/pieces.h"
+#include "dataplane/flows/fragmenter.h"
 #include "dataplane/poller/merged_frame.h"
 
 #include <algorithm>

@@ -9,7 +9,7 @@
 #include "dataplane/poller/admission_status.h"
 #include "dataplane/poller/data_ports.h"
 #include "dataplane/events/flow_filter.h"
-#include "dataplane/poller/flow_judge.h"
+#include "dataplane/poller/flow_rule_filter.h"
 
 #include "path/flow.h"
 #include "path/track.h"

@@ -3,7 +3,7 @@
 
 #include "dataplane/external_addresses.h"
 #include "dataplane/flows/environment.h"
-#include "dataplane/flows/pieces.h"
+#include "dataplane/flows/fragmenter.h"
 #include "dataplane/flows/tracker.h"
 #include "dataplane/inspector/inspector.h"
 #include "dataplane/own_addresses.h"

@@ -120,10 +120,10 @@ Result<Download> BackupComponent::take(bool is_local)
 	if (!copies)
 		return tl::unexpected(copies.error());
 	const std::int64_t now_ms = unix_ms();
-	BackupFacts facts{.created = format_time(now_ms),
-			  .version = context_.version,
-			  .node_id = cluster_.node_id(),
-			  .blocks = save_blocks(blocklist_.active_blocks())};
+	BackupMetadata facts{.created = format_time(now_ms),
+			     .version = context_.version,
+			     .node_id = cluster_.node_id(),
+			     .blocks = save_blocks(blocklist_.active_blocks())};
 	if (cluster_.membership()) {
 		facts.cluster_id = cluster_.membership()->identity().cluster_id;
 		facts.epoch = cluster_.membership()->identity().epoch;

@@ -5,7 +5,7 @@
 #include "cluster/enrolment/enrolment.h"
 #include "controller/host/host.h"
 #include "controller/host/netlink.h"
-#include "controller/host/packet_way.h"
+#include "controller/host/packet_route.h"
 #include "base/netlink/tables.h"
 
 #include <net/if.h>

@@ -21,7 +21,8 @@ std::vector<Endpoint> endpoints_of_interfaces(const Config &config)
 	if (!config.management_interface.empty())
 		interfaces.push_back(config.management_interface);
 	std::vector<Endpoint> found;
-	for (const PortFacts &port : read_facts(interfaces, config.dataplane.ipv6).value_or(Facts())) {
+	for (const DataPortState &port :
+	     read_port_states(interfaces, config.dataplane.ipv6).value_or(Facts())) {
 		for (const PortAddress &address : port.addresses)
 			found.push_back({address.address, DnsConfig::port});
 		for (const PortAddress &address : port.ipv6_addresses)

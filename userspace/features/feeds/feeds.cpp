@@ -123,7 +123,7 @@ void Feeds::tick()
 		else
 			has_changes_ = true;
 	}
-	if (!cluster_.cluster() || cluster_.cluster()->standing().leads)
+	if (!cluster_.cluster() || cluster_.cluster()->raft_view().leads)
 		scheduler_->start_due(*recent(), context_.now_ms(), cluster_.store().is_intercepted());
 }
 

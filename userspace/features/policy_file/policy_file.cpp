@@ -92,7 +92,7 @@ Result<> PolicyFile::load_if_edited(bool may_load)
 				    text("it differs from revision ", current->revision, ", which came from ",
 					 is_from_a_file(*current) ? "another file" : current->source,
 					 "; a reload would replace that revision with the file"));
-		if (cluster_.cluster() && cluster_.cluster()->standing().leader.empty())
+		if (cluster_.cluster() && cluster_.cluster()->raft_view().leader.empty())
 			return fail(ErrorKind::unavailable, "the cluster has no leader yet");
 		const auto written = policy_.controller().write(
 			{.document = *file,

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "controller/supervision/poller_process.h"
-#include "controller/host/surroundings.h"
+#include "controller/host/data_port_state.h"
 #include "neuwerk/v1/proxy.pb.h"
 
 namespace neuwerk::daemon {

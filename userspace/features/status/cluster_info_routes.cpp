@@ -2,7 +2,7 @@
 #include "features/status/cluster_info_routes.h"
 
 #include "api/members/cluster_view.h"
-#include "api/members/picture_feed.h"
+#include "api/members/snapshot_feed.h"
 #include "base/timestamps.h"
 #include "controller/modes/raft/cluster_routes.h"
 
@@ -57,12 +57,12 @@ Response show_info(Services &services, const daemon::FabricNode *fabric,
 	return shown ? Response{.body = std::move(*shown)} : error_response(shown.error());
 }
 
-std::shared_ptr<PictureFeed> info_feed(Services &services, const daemon::FabricNode *fabric,
-				       const daemon::LeaderlessNode *leaderless)
+std::shared_ptr<SnapshotFeed> info_feed(Services &services, const daemon::FabricNode *fabric,
+					const daemon::LeaderlessNode *leaderless)
 {
 	if (!services.cluster && !fabric)
 		return nullptr;
-	return std::make_shared<PictureFeed>([&services, fabric, leaderless] {
+	return std::make_shared<SnapshotFeed>([&services, fabric, leaderless] {
 		auto shown = info(services, fabric, leaderless);
 		return shown ? std::move(*shown)
 			     : json::serialize(json::object{{"error", shown.error().what}});

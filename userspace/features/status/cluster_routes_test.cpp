@@ -210,7 +210,7 @@ TEST_CASE("cluster info has every node with its lag, its connection and the end 
 TEST_CASE("cluster info of a node without a leader says what it knows, and what it does not")
 {
 	Leader leader;
-	leader.cluster.view.standing = {.leads = false, .leader = "", .index = 38};
+	leader.cluster.view.raft_view = {.leads = false, .leader = "", .index = 38};
 	for (ClusterNode &node : leader.cluster.view.nodes) {
 		node.role = "follower";
 		node.matched = std::nullopt;

@@ -20,14 +20,14 @@ constexpr auto throttle_warning_interval = std::chrono::minutes(1);
 std::vector<std::string> without_xdp(const Facts &facts)
 {
 	std::vector<std::string> names;
-	for (const PortFacts &port : facts)
+	for (const DataPortState &port : facts)
 		if (!port.has_xdp)
 			names.push_back(port.interface);
 	return names;
 }
 
 // The route knows only the first external address, and the client's pool may have another.
-void choose_external_address(PacketWay &way, const Address &client, const dataplane::SharedMemory &memory)
+void choose_external_address(PacketRoute &way, const Address &client, const dataplane::SharedMemory &memory)
 {
 	if (way.external_address.empty() || !memory.external_address_of)
 		return;
@@ -81,13 +81,14 @@ Result<NodeStatus> NodeMonitor::status()
 {
 	// The poller and the kernel are asked here, so that a slow answer never holds up the control thread.
 	Result<v1::StatusReply> poller = deps_.poller.status();
-	auto facts = deps_.read_facts();
+	auto facts = deps_.read_port_states();
 	if (!facts)
 		return tl::unexpected(facts.error());
 	const auto ports = dataplane_config();
 	if (!ports)
 		return tl::unexpected(ports.error());
-	auto way = deps_.has_ports ? way_out(*ports, *facts, deps_.routes, gateways_, deps_.now()) : WayOut();
+	auto way = deps_.has_ports ? egress_status(*ports, *facts, deps_.routes, gateways_, deps_.now())
+				   : EgressStatus();
 	if (!way)
 		return tl::unexpected(way.error());
 	auto cluster = deps_.cluster();
@@ -120,7 +121,7 @@ Result<NodeStatus> NodeMonitor::status()
 					 .unread = status.policy.unread},
 			 .storage = storage,
 			 .is_unwritten = is_unwritten(storage.is_open),
-			 .way_out = std::move(*way),
+			 .egress_status = std::move(*way),
 			 .port_fault = status.ports_state.fault});
 		if (!deps_.has_ports)
 			leave_out_ports(status.checks);
@@ -192,32 +193,32 @@ Result<NamedExplanation> NodeMonitor::evaluate(const model::Packet &question,
 
 Result<NamedExplanation> NodeMonitor::explain(const model::Packet &question, const Assumption *assumed)
 {
-	const auto facts = deps_.read_facts();
+	const auto facts = deps_.read_port_states();
 	if (!facts)
 		return tl::unexpected(facts.error());
-	const Grounds grounds{deps_.control.config().dataplane, *facts, deps_.routes, gateways_};
-	auto port = host_ingress(question, grounds);
+	const RoutingContext routing{deps_.control.config().dataplane, *facts, deps_.routes, gateways_};
+	auto port = host_ingress(question, routing);
 	// That number names the first inbound rule. Without one, a question is about a packet from inside.
 	if (const auto active = active_policy().second;
 	    !port && active && !active->rule_name({NW_TARGET_GROUP, 0}).empty())
-		port = inbound_ingress(question, grounds);
+		port = inbound_ingress(question, routing);
 	auto named = evaluate(question, port, assumed);
 	if (!named)
 		return named;
 	if (named->explanation.verdict == NW_VERDICT_dropped_blocked && deps_.block_of)
 		named->block = deps_.block_of(question);
-	auto way = way_in(question, grounds);
+	auto way = find_ingress(question, routing);
 	if (way && !way->stop && model::allows(named->explanation.verdict)) {
 		model::Packet translated = question;
 		translated.destination = named->target ? named->target->address : question.destination;
 		const bool goes_inside =
 			policy::is_inbound_rule(named->explanation.decision) ||
 			std::ranges::any_of(
-				surroundings_of(deps_.control.config(), *facts).internal,
+				compile_context_of(deps_.control.config(), *facts).internal,
 				[&](const Network &each) { return each.contains(question.destination); });
 		if (const auto poller = deps_.poller.status())
-			way = goes_inside ? way_to_inside(translated, grounds)
-					  : way_through(question, grounds, std::move(*way));
+			way = goes_inside ? find_inside_egress(translated, routing)
+					  : find_egress(question, routing, std::move(*way));
 		else
 			way->stop = {NW_VERDICT_dropped_no_poller,
 				     "new flows fail closed: " + poller.error().what};

@@ -7,7 +7,7 @@
 #include "controller/policy/policy_controller.h"
 #include "controller/policy/policy_component.h"
 #include "controller/diagnosis/event_hub.h"
-#include "controller/host/packet_way.h"
+#include "controller/host/packet_route.h"
 #include "controller/modes/fabric/restrictions.h"
 #include "features/status/readiness.h"
 #include "controller/supervision/poller_client.h"
@@ -54,7 +54,7 @@ struct NamedExplanation {
 	std::string audit;          // "group/rule" that an audit pass denies; empty: none
 	std::uint64_t revision = 0; // of the policy that decided; 0: unknown, or from before the first write
 	bool is_unwritten = false;  // no policy was ever written: the built-in deny decided
-	PacketWay way = {};         // beyond its ingress only where the policy lets it pass
+	PacketRoute way = {};       // beyond its ingress only where the policy lets it pass
 	std::optional<Restriction> block = {}; // that drops the packet
 	bool rejects = false;
 	std::optional<Endpoint> target = {}; // of a port forward
@@ -69,9 +69,9 @@ public:
 		Generations &generations;
 		PollerLink &poller;
 		EventHub &events;
-		std::function<Result<Facts>()> read_facts;      // fresh from the kernel
-		std::function<std::uint64_t()> poller_restarts; // called on the loop
-		std::function<void(Numbers &)> add_numbers;     // on any thread
+		std::function<Result<Facts>()> read_port_states; // fresh from the kernel
+		std::function<std::uint64_t()> poller_restarts;  // called on the loop
+		std::function<void(Numbers &)> add_numbers;      // on any thread
 		// nullopt: standalone; on any thread.
 		std::function<std::optional<ClusterHealth>()> cluster = [] { return std::nullopt; };
 		std::function<PolicyCounts()> policy_counts = [] { return PolicyCounts{}; };

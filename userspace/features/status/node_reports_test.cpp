@@ -69,16 +69,17 @@ struct Bench : ControllerFixture {
 				 }});
 		policies.emplace(loop, *control);
 		policies->open(repository);
-		node.emplace(NodeMonitor::Dependencies{.loop = loop,
-						       .control = *control,
-						       .enforcer = enforcer,
-						       .generations = generations,
-						       .poller = poller,
-						       .events = events,
-						       .read_facts = [this] { return Result<Facts>(facts); },
-						       .poller_restarts = [] { return std::uint64_t{2}; },
-						       .policy_counts = [this] { return policies->counts(); },
-						       .routes = routes});
+		node.emplace(
+			NodeMonitor::Dependencies{.loop = loop,
+						  .control = *control,
+						  .enforcer = enforcer,
+						  .generations = generations,
+						  .poller = poller,
+						  .events = events,
+						  .read_port_states = [this] { return Result<Facts>(facts); },
+						  .poller_restarts = [] { return std::uint64_t{2}; },
+						  .policy_counts = [this] { return policies->counts(); },
+						  .routes = routes});
 		wait_for = [this](const auto &answer) { return policies->writer().wait_for(answer); };
 		appliance.emplace(*node, observer, clock);
 		thread = std::thread([this] { loop.run(); });

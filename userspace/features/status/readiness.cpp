@@ -42,7 +42,7 @@ Check xdp_attached(const HealthInputs &inputs)
 	return {"xdp_attached", fault.empty(), fault.empty() ? "on every data port" : fault};
 }
 
-Check next_hop(const WayOut &way)
+Check next_hop(const EgressStatus &way)
 {
 	return {.name = "next_hop",
 		.ok = way.fault.empty(),
@@ -160,7 +160,7 @@ std::vector<Check> checks_of(const HealthInputs &inputs)
 		checks.push_back(clock_check(cluster->clock));
 	}
 	checks.push_back(xdp_attached(inputs));
-	checks.push_back(next_hop(inputs.way_out));
+	checks.push_back(next_hop(inputs.egress_status));
 	checks.push_back(flow_table_headroom(inputs));
 	return checks;
 }

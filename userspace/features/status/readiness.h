@@ -3,7 +3,7 @@
 
 #include "controller/modes/raft/cluster_health.h"
 #include "controller/component/component.h"
-#include "controller/host/packet_way.h"
+#include "controller/host/packet_route.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -33,7 +33,7 @@ struct HealthInputs {
 	Replication replication = {};
 	StorageHealth storage = {};
 	bool is_unwritten = false; // No policy was ever written, so the built-in deny is active.
-	WayOut way_out = {};
+	EgressStatus egress_status = {};
 	std::string port_fault = {}; // why a data port is not as it should be
 };
 

@@ -86,7 +86,7 @@ NodeMonitor::Dependencies Status::monitor_dependencies()
 		.generations = policy_.generations(),
 		.poller = *with_proxy_,
 		.events = events_,
-		.read_facts = [this] { return facts_of(context_.config.dataplane); },
+		.read_port_states = [this] { return facts_of(context_.config.dataplane); },
 		.poller_restarts = [this] { return context_.poller.supervisor.restart_count(); },
 		.add_numbers = [this](Numbers &numbers) { add_numbers(numbers); },
 		.cluster = [this] { return cluster_.cluster_health(); },

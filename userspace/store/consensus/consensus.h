@@ -9,7 +9,7 @@
 #include "base/result.h"
 #include "store/consensus/message.h"
 #include "store/consensus/state_machine.h"
-#include "store/consensus/way_back.h"
+#include "store/consensus/rollback_recovery.h"
 #include "store/consensus/write_times.h"
 
 #include <cstdint>

@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "store/consensus/engine.h"
 
-#include "store/consensus/patience.h"
+#include "store/consensus/leader_timeout.h"
 
 #include <algorithm>
 #include <tuple>

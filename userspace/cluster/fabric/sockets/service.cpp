@@ -1,6 +1,6 @@
 // Implements the production Host: system clocks, a UDP socket, a timer and an event loop thread.
 #include "cluster/fabric/sockets/asio_endpoints.h"
-#include "cluster/fabric/sockets/gates.h"
+#include "cluster/fabric/sockets/transport_directory.h"
 #include "cluster/fabric/sockets/streams.h"
 
 #include "base/address.h"
@@ -52,7 +52,8 @@ public:
 
 	void send(const Route &route, std::string frame) override
 	{
-		if (route.way == Way::stream || !directory_->of(*fabric_, route.endpoint).takes_datagrams) {
+		if (route.way == TransportKind::stream ||
+		    !directory_->of(*fabric_, route.endpoint).takes_datagrams) {
 			const bool is_bulk = frame.size() > datagram_limit_bytes &&
 					     directory_->of(*fabric_, route.endpoint).data_port != 0;
 			return streams_.send(route, {key_id_of(frame), is_bulk}, frame);
@@ -105,10 +106,10 @@ public:
 		});
 	}
 
-	void set_seeds(std::vector<Gate> seeds)
+	void set_seeds(std::vector<StreamTarget> seeds)
 	{
 		std::vector<Endpoint> endpoints;
-		std::ranges::transform(seeds, std::back_inserter(endpoints), &Gate::endpoint);
+		std::ranges::transform(seeds, std::back_inserter(endpoints), &StreamTarget::endpoint);
 		directory_->set_seeds(std::move(seeds));
 		fabric_->set_seeds(std::move(endpoints));
 	}
@@ -249,7 +250,7 @@ void Service::post(std::function<void(Fabric &)> task)
 	loop_->post(std::move(task));
 }
 
-void Service::set_seeds(std::vector<Gate> seeds)
+void Service::set_seeds(std::vector<StreamTarget> seeds)
 {
 	post([loop = loop_.get(), seeds = std::move(seeds)](Fabric &) { loop->set_seeds(seeds); });
 }

@@ -11,18 +11,18 @@
 namespace neuwerk::fabric {
 
 // An address at which a member accepts streams.
-struct Gate {
+struct StreamTarget {
 	Endpoint endpoint;
 	std::string host = {}; // for SNI and Host: it is an HTTPS server that takes WebSockets; empty: TCP
 
-	bool operator==(const Gate &) const = default;
+	bool operator==(const StreamTarget &) const = default;
 };
 
 // The ways in which a member can be reached.
 struct Transports {
 	bool takes_datagrams = true, takes_tcp = true;
 	std::uint16_t data_port = 0;
-	std::optional<Gate> websocket;
+	std::optional<StreamTarget> websocket;
 };
 
 inline constexpr std::string_view websocket_path = "/cluster"; // with ?fabric=NAME
@@ -31,8 +31,9 @@ struct Sockets {
 	// For UDP and TCP; port 0 takes any that is free, for the endpoint of the settings too.
 	std::optional<Endpoint> bind;
 	std::optional<Endpoint> data_bind = {}; // TCP, for bulk data that would delay pings
-	std::optional<Gate> websocket = {};     // the public address of the server that calls open_stream()
-	bool is_strict = false;                 // dials only the transports that it offers itself
+	std::optional<StreamTarget> websocket =
+		{};             // the public address of the server that calls open_stream()
+	bool is_strict = false; // dials only the transports that it offers itself
 };
 
 class Service {
@@ -59,7 +60,7 @@ public:
 
 	// These are safe from every thread and do not block.
 	void post(std::function<void(Fabric &)> task);
-	void set_seeds(std::vector<Gate> seeds);
+	void set_seeds(std::vector<StreamTarget> seeds);
 	// Returns one end of a local stream. The service treats the other end like an accepted TCP
 	// connection.
 	[[nodiscard]] Result<Fd> open_stream();

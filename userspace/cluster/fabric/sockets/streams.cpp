@@ -106,7 +106,7 @@ public:
 		return !queued_.empty() || !writing_.empty();
 	}
 
-	void limit_unacknowledged(const std::vector<Gate> &targets)
+	void limit_unacknowledged(const std::vector<StreamTarget> &targets)
 	{
 		const bool has_websocket = !targets.empty() && !targets.back().host.empty();
 		const int limit_ms =
@@ -136,8 +136,8 @@ public:
 
 	const Route route;
 	const std::optional<Lane> lane; // nullopt: it was accepted
-	Gate target;
-	std::vector<Gate> further_targets;
+	StreamTarget target;
+	std::vector<StreamTarget> further_targets;
 	bool is_open = false;
 	Instant last_use = std::chrono::steady_clock::now();
 
@@ -300,7 +300,7 @@ Streams::Stream &Streams::add(Tcp::socket socket, const Endpoint &endpoint, std:
 	make_room(opening_limit_count, [&](const Stream &stream) {
 		return !stream.is_open && stream.lane.has_value() == lane.has_value();
 	});
-	const Route route{endpoint, Way::stream, ++last_connection_};
+	const Route route{endpoint, TransportKind::stream, ++last_connection_};
 	return *(streams_[route.connection] =
 			 std::make_shared<Stream>(*this, std::move(socket), route, lane));
 }
@@ -314,7 +314,7 @@ std::vector<std::shared_ptr<Streams::Stream>> Streams::dialled(const Endpoint &m
 	return found;
 }
 
-std::optional<Tcp::socket> Streams::socket_for(const Gate &target)
+std::optional<Tcp::socket> Streams::socket_for(const StreamTarget &target)
 {
 	if (!target.host.empty()) {
 		auto inner = tunnel::dial(io_, {to_asio(target.endpoint.address), target.endpoint.port},
@@ -331,7 +331,7 @@ std::optional<Tcp::socket> Streams::socket_for(const Gate &target)
 	return socket;
 }
 
-Streams::Stream *Streams::dial(const Endpoint &member, Lane lane, std::vector<Gate> targets)
+Streams::Stream *Streams::dial(const Endpoint &member, Lane lane, std::vector<StreamTarget> targets)
 {
 	for (auto target = targets.begin(); target != targets.end(); ++target) {
 		auto socket = socket_for(*target);
@@ -376,11 +376,11 @@ void Streams::send(const Route &route, Lane lane, std::string_view frame)
 	}
 	if (const auto found = dialled(route.endpoint, lane); !found.empty())
 		return found.front()->send(frame);
-	std::vector<Gate> targets = callbacks_.find_targets(route.endpoint, lane.is_bulk);
+	std::vector<StreamTarget> targets = callbacks_.find_targets(route.endpoint, lane.is_bulk);
 	if (const auto detour = std::ranges::find(detours_, route.endpoint, &Detour::member);
 	    detour != detours_.end())
-		std::ranges::stable_partition(targets,
-					      [&](const Gate &target) { return target == detour->target; });
+		std::ranges::stable_partition(
+			targets, [&](const StreamTarget &target) { return target == detour->target; });
 	if (Stream *stream = dial(route.endpoint, lane, std::move(targets)))
 		stream->send(frame);
 }

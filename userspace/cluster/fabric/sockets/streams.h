@@ -23,7 +23,7 @@ class Streams {
 public:
 	struct Callbacks {
 		std::function<std::optional<std::string>(KeyId)> find_key;
-		std::function<std::vector<Gate>(const Endpoint &member, bool is_bulk)> find_targets;
+		std::function<std::vector<StreamTarget>(const Endpoint &member, bool is_bulk)> find_targets;
 		std::function<void(const Route &, std::string_view frame)> receive;
 	};
 	// Each lane to a member has its own stream.
@@ -50,7 +50,7 @@ private:
 	};
 	struct Detour { // a target that connected when a preferred one did not
 		Endpoint member;
-		Gate target;
+		StreamTarget target;
 		Instant until;
 	};
 
@@ -58,8 +58,8 @@ private:
 	Stream &add(boost::asio::ip::tcp::socket socket, const Endpoint &endpoint, std::optional<Lane> lane);
 	[[nodiscard]] std::vector<std::shared_ptr<Stream>> dialled(const Endpoint &member, Lane lane) const;
 	// Dials the first usable one of `targets`. Returns null if there is none.
-	Stream *dial(const Endpoint &member, Lane lane, std::vector<Gate> targets);
-	[[nodiscard]] std::optional<boost::asio::ip::tcp::socket> socket_for(const Gate &target);
+	Stream *dial(const Endpoint &member, Lane lane, std::vector<StreamTarget> targets);
+	[[nodiscard]] std::optional<boost::asio::ip::tcp::socket> socket_for(const StreamTarget &target);
 	void prefer(Stream &opened);
 
 	boost::asio::io_context &io_;

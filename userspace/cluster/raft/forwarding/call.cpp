@@ -4,7 +4,7 @@
 #include "base/text.h"
 #include "cluster/raft/forwarding/exchange.h"
 #include "cluster/raft/forwarding/messages.h"
-#include "cluster/raft/forwarding/passed_stream.h"
+#include "cluster/raft/forwarding/forwarded_stream.h"
 
 namespace neuwerk::cluster {
 

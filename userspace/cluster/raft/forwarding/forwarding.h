@@ -44,21 +44,21 @@ inline constexpr std::size_t forwarding_stream_bytes = std::size_t{1} << 20;   /
 // and a stream does so until it ends.
 inline constexpr std::size_t forwarding_call_count = 256;
 inline constexpr std::size_t forwarding_memory_bytes = std::size_t{512} << 20; // requests of all calls
-inline constexpr std::chrono::milliseconds forwarding_connect_patience{3000};
-inline constexpr std::chrono::milliseconds forwarding_patience{30'000}; // until the head of the reply
+inline constexpr std::chrono::milliseconds forwarding_connect_timeout{3000};
+inline constexpr std::chrono::milliseconds forwarding_timeout{30'000}; // until the head of the reply
 // The timeout between two chunks after the head. An idle stream sends an empty chunk every forwarding_pulse.
-inline constexpr std::chrono::milliseconds forwarding_silence_patience{15'000};
+inline constexpr std::chrono::milliseconds forwarding_silence_timeout{15'000};
 inline constexpr std::chrono::milliseconds forwarding_pulse{5000};
 // The timeout for writing one chunk. It expires if the forwarding node is gone or its client is slow.
-inline constexpr std::chrono::milliseconds forwarding_write_patience{60'000};
+inline constexpr std::chrono::milliseconds forwarding_write_timeout{60'000};
 
 // Tests shorten them.
 struct ForwardingTimes {
-	std::chrono::milliseconds connect = forwarding_connect_patience;
-	std::chrono::milliseconds head = forwarding_patience;
-	std::chrono::milliseconds silence = forwarding_silence_patience;
+	std::chrono::milliseconds connect = forwarding_connect_timeout;
+	std::chrono::milliseconds head = forwarding_timeout;
+	std::chrono::milliseconds silence = forwarding_silence_timeout;
 	std::chrono::milliseconds pulse = forwarding_pulse;
-	std::chrono::milliseconds write = forwarding_write_patience;
+	std::chrono::milliseconds write = forwarding_write_timeout;
 };
 
 using ForwardedHeaders = std::vector<std::pair<std::string, std::string>>;

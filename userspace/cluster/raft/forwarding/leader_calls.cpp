@@ -1,7 +1,7 @@
 // Tracks the requests that wait for a former leader, and times them out.
 #include "cluster/raft/forwarding/leader_calls.h"
 
-#include "store/consensus/patience.h"
+#include "store/consensus/leader_timeout.h"
 
 #include <utility>
 

@@ -31,7 +31,7 @@ constexpr std::chrono::milliseconds cancel_timeout{100};
 
 // The keepalive interval and timeout of request connections. A request to an unreachable node must not wait
 // for its full timeout.
-constexpr Duration quiet_limit = std::chrono::seconds(1), sign_of_life_limit = std::chrono::seconds(4);
+constexpr Duration quiet_limit = std::chrono::seconds(1), keepalive_timeout = std::chrono::seconds(4);
 
 // gRPC 1.51 has no setter for the lowest TLS version. This is a suite of TLS 1.2 that an endpoint with
 // certificates can never agree on, so that 1.3 is what is left; names of 1.3 suites are refused in this
@@ -286,7 +286,7 @@ grpc::ChannelArguments request_channel_arguments()
 {
 	grpc::ChannelArguments arguments = channel_arguments();
 	arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, milliseconds(quiet_limit));
-	arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, milliseconds(sign_of_life_limit));
+	arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, milliseconds(keepalive_timeout));
 	arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0); // no limit: a reply may take long
 	return arguments;
 }

@@ -2,7 +2,7 @@
 #include "cluster/raft/transport/hub.h"
 
 #include "base/text.h"
-#include "cluster/raft/transport/standing.h"
+#include "cluster/raft/transport/raft_state.h"
 #include "base/crypto/crypto.h"
 
 namespace neuwerk::cluster {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cluster/raft/transport/hello.h"
-#include "cluster/raft/transport/images.h"
+#include "cluster/raft/transport/snapshot_staging.h"
 #include "cluster/raft/transport/stream.h"
 #include "cluster/raft/transport/transport.h"
 #include "cluster/raft/transport/worker.h"

@@ -3,7 +3,7 @@
 
 #include "cluster/raft/transport/hub.h"
 #include "cluster/raft/transport/open_streams.h"
-#include "cluster/raft/transport/pieces.h"
+#include "cluster/raft/transport/chunks.h"
 #include "cluster/raft/transport/stream.h"
 
 namespace neuwerk::cluster {

@@ -4,7 +4,7 @@
 #include "cluster/raft/transport/backlog.h"
 #include "cluster/raft/transport/connection_timer.h"
 #include "cluster/raft/transport/hub.h"
-#include "cluster/raft/transport/pieces.h"
+#include "cluster/raft/transport/chunks.h"
 #include "cluster/raft/transport/stream.h"
 
 namespace neuwerk::cluster {

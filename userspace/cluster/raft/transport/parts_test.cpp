@@ -7,8 +7,8 @@
 #include "cluster/raft/transport/codec.h"
 #include "cluster/raft/transport/connection_timer.h"
 #include "cluster/raft/transport/hello.h"
-#include "cluster/raft/transport/images.h"
-#include "cluster/raft/transport/pieces.h"
+#include "cluster/raft/transport/snapshot_staging.h"
+#include "cluster/raft/transport/chunks.h"
 #include "base/crypto/crypto.h"
 
 #include <doctest/doctest.h>

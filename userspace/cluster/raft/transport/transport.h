@@ -95,8 +95,8 @@ struct TransportEvents {
 	std::function<Result<consensus::NodeId>(const std::string &certificate_pem,
 						consensus::NodeId claimed)>
 		introduce = {};
-	// The remaining callbacks serve rollback detection (store/consensus/lives.h), and may be empty. The
-	// first returns this node's Raft state.
+	// The remaining callbacks serve rollback detection (store/consensus/start_history.h), and may be
+	// empty. The first returns this node's Raft state.
 	std::function<consensus::Standing()> standing = {};
 	std::function<consensus::Remembered(consensus::NodeId)> remembered = {};
 	// Receives the peer's record of this node from its hello. An error ends the stream before any message

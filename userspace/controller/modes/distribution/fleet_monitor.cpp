@@ -61,12 +61,12 @@ void FleetMonitor::tick()
 		restore_notice_.set(restore_warning());
 		summary_fault_.set(summarise());
 	}
-	if (now < save_due_ || deps_.cluster.standing().leader.empty())
+	if (now < save_due_ || deps_.cluster.raft_view().leader.empty())
 		return;
 	const auto saved = save_reports();
 	save_fault_.set(saved ? "" : "the list of data planes was not stored: " + saved.error().what);
 	if (!saved) {
-		distributor_.make_all_news();
+		distributor_.mark_all_updated();
 		save_due_ = now + retry_period;
 	}
 }
@@ -97,7 +97,7 @@ Result<> FleetMonitor::save_reports()
 					  " is revoked again: the store had lost its revocation, and a data "
 					  "plane returned it"));
 	}
-	return known_.save(distributor_.take_news());
+	return known_.save(distributor_.take_updates());
 }
 
 Result<> FleetMonitor::summarise()

@@ -16,7 +16,7 @@ public:
 	// After a start, the nodes that were connected have this long to reconnect before they count as
 	// stale.
 	static constexpr Duration reconnect_timeout =
-		distribution::DialOrder::longest_pause + distribution::Subscriber::dial_patience;
+		distribution::DialOrder::longest_pause + distribution::Subscriber::dial_timeout;
 
 	KnownNodes(state::Store &store, const Clock &clock, std::function<std::int64_t()> now_ms);
 

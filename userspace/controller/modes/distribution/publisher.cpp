@@ -91,7 +91,7 @@ void Publisher::tick()
 	}
 	if (welcome_.signing_key().empty())
 		return; // No data plane is admitted before the revocations are known.
-	if (!deps_.cluster.standing().leader.empty() && fault_.get().empty())
+	if (!deps_.cluster.raft_view().leader.empty() && fault_.get().empty())
 		cut_off_at_ = now + leader_timeout;
 	welcome_.set_is_cut_off(now >= cut_off_at_);
 	listener_.distributor.welcome_with(welcome_);
@@ -117,7 +117,7 @@ void Publisher::publish_lists()
 Result<crypto::SigningKey> Publisher::signing_key()
 {
 	auto key = records_.signing_key();
-	if (key || key.error().kind != ErrorKind::not_found || deps_.cluster.standing().leader.empty())
+	if (key || key.error().kind != ErrorKind::not_found || deps_.cluster.raft_view().leader.empty())
 		return key;
 	return records_.create_signing_key().and_then([&] { return records_.signing_key(); });
 }

@@ -25,7 +25,7 @@ StageWait RolloutDriver::waiting(const Published &now) const
 Result<StageWait> RolloutDriver::step()
 {
 	using Kind = distribution::StageVerdict::Kind;
-	const auto now = deps_.cluster.standing().leads ? records_.published() : Published();
+	const auto now = deps_.cluster.raft_view().leads ? records_.published() : Published();
 	if (!now)
 		return tl::unexpected(now.error());
 	const std::uint64_t revision = now->record.revision;
@@ -34,8 +34,8 @@ Result<StageWait> RolloutDriver::step()
 	if (!now->is_rolling_out())
 		return StageWait();
 	const GatheredFleet all = gather_();
-	const auto verdict = distribution::judge_stage(now->plan, now->stage, now->release, all.fleet,
-						       deps_.clock.now() - watched_since_);
+	const auto verdict = distribution::evaluate_stage(now->plan, now->stage, now->release, all.fleet,
+							  deps_.clock.now() - watched_since_);
 	if (verdict.kind == Kind::go_back) {
 		const std::string message =
 			text("the roll-out of revision ", revision, " was stopped: ", verdict.why);

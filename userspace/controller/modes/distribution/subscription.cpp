@@ -21,7 +21,7 @@ Subscription::Subscription(Dependencies deps)
 {
 	if (config_.relay)
 		relay_.emplace(*config_.relay, tls_, deps_.clock, deps_.version);
-	subscriber_.emplace(distribution::Subscriber::Parts{
+	subscriber_.emplace(distribution::Subscriber::Dependencies{
 		.node = node_,
 		.dial = {.parents = [this] { return find_parents(); },
 			 .neighbours = config_.neighbours,

@@ -78,9 +78,9 @@ std::vector<Address> Discovery::addresses_of(const std::string &host) const
 	return addresses;
 }
 
-std::vector<fabric::Gate> Discovery::seeds() const
+std::vector<fabric::StreamTarget> Discovery::seeds() const
 {
-	std::vector<fabric::Gate> gates;
+	std::vector<fabric::StreamTarget> gates;
 	for (const FabricAddress &peer : peers())
 		for (const Address &address : addresses_of(peer.host))
 			if (gates.size() < seed_limit_count)
@@ -106,7 +106,7 @@ Result<Endpoint> Discovery::own_endpoint(const Endpoint &bind) const
 		    address && address->is_ipv4() == bind.address.is_ipv4() && !address->is_link_local())
 			own.push_back(*address);
 	std::vector<std::optional<Address>> candidates{own_address_};
-	for (const fabric::Gate &seed : seeds())
+	for (const fabric::StreamTarget &seed : seeds())
 		candidates.push_back(source_towards(seed.endpoint));
 	for (const auto &candidate : candidates)
 		if (candidate && std::ranges::count(own, *candidate) != 0)
@@ -126,14 +126,16 @@ Result<Discovery::Place> Discovery::own_place()
 		const auto endpoint = own_endpoint(*config_.websocket);
 		if (!endpoint)
 			return tl::unexpected(endpoint.error());
-		place = {*endpoint, fabric::Gate{*endpoint, config_.websocket->host}};
+		place = {*endpoint, fabric::StreamTarget{*endpoint, config_.websocket->host}};
 	}
 	const auto endpoint = config_.advertise ? own_endpoint(*config_.advertise)
 			      : config_.bind    ? own_endpoint(*config_.bind)
 						: place.endpoint;
 	if (!endpoint)
 		return tl::unexpected(endpoint.error());
-	const auto is_far = [](const fabric::Gate &seed) { return !seed.endpoint.address.is_loopback(); };
+	const auto is_far = [](const fabric::StreamTarget &seed) {
+		return !seed.endpoint.address.is_loopback();
+	};
 	if (endpoint->address.is_loopback() && std::ranges::any_of(seeds(), is_far))
 		return fail(ErrorKind::invalid_argument,
 			    text("no other host reaches this one at ", format_endpoint(*endpoint),

@@ -16,7 +16,7 @@ public:
 
 	struct Place {
 		Endpoint endpoint;
-		std::optional<fabric::Gate> websocket;
+		std::optional<fabric::StreamTarget> websocket;
 		bool operator==(const Place &) const = default;
 	};
 
@@ -27,7 +27,7 @@ public:
 
 	// Looks up every name, and returns the first error.
 	[[nodiscard]] Result<> poll();
-	[[nodiscard]] std::vector<fabric::Gate> seeds() const;
+	[[nodiscard]] std::vector<fabric::StreamTarget> seeds() const;
 	// Keeps the previous address while it is valid.
 	[[nodiscard]] Result<Place> own_place();
 

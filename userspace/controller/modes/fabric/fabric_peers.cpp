@@ -33,7 +33,7 @@ Result<std::optional<api::Response>> FabricPeers::send_to(const std::string &nam
 	if (const auto added = add_local_token(identity_, call, passed); !added)
 		return api::error_response(added.error());
 	passed.request.headers.emplace_back(node_header, name);
-	if (router_.locate(passed.request) != api::Whereabouts::elsewhere)
+	if (router_.locate(passed.request) != api::StateLocation::elsewhere)
 		return std::nullopt;
 	return router_.route(passed);
 }

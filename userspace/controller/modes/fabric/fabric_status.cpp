@@ -113,7 +113,7 @@ json::array fabrics_json(const FabricStatus &status)
 		for (const fabric::Member &member : view.members)
 			members.push_back(member_json(link, view, *status.clock, member));
 		json::array seeds;
-		for (const fabric::Gate &seed : view.seeds)
+		for (const fabric::StreamTarget &seed : view.seeds)
 			seeds.push_back(
 				listener_json(seed.host.empty() ? "membership" : "websocket", seed.endpoint));
 		json::object refused;

@@ -100,7 +100,7 @@ void Link::set(std::string &field, const std::string &now)
 void Link::run(const std::stop_token &stop)
 {
 	Discovery discovery(config(), stop);
-	std::vector<fabric::Gate> seeds;
+	std::vector<fabric::StreamTarget> seeds;
 	std::set<fabric::NodeId> alive;
 	Instant unanswered_since = std::chrono::steady_clock::now();
 	for (Instant poll_due{}, old_keys_due{}; !stop.stop_requested();) {

@@ -51,7 +51,7 @@ public:
 		bool is_alone = false;               // It has seeds, but no peer is up.
 		std::vector<std::string> warnings;   // the fault first
 		std::map<fabric::NodeId, fabric::Transports> transports;
-		std::vector<fabric::Gate> seeds;
+		std::vector<fabric::StreamTarget> seeds;
 	};
 
 	Link(const FabricConfig &config, std::vector<DeclaredMap> maps, Options options);
@@ -128,7 +128,7 @@ private:
 	bool has_tried_ = false, has_seeds_ = false;
 	std::deque<std::pair<Instant, std::string>> notices_;
 	FlapDetector flaps_;
-	std::vector<fabric::Gate> seeds_;
+	std::vector<fabric::StreamTarget> seeds_;
 	std::shared_ptr<fabric::Service> service_;
 	std::jthread thread_; // last: it uses the others
 };

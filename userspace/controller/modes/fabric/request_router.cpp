@@ -183,13 +183,13 @@ auto RequestRouter::destination_of(const api::Request &request) const -> Result<
 						      : std::optional(Destination{*link, *owner});
 }
 
-api::Whereabouts RequestRouter::locate(const api::Request &request) const
+api::StateLocation RequestRouter::locate(const api::Request &request) const
 {
 	if (const auto destination = destination_of(request); !destination || *destination)
-		return api::Whereabouts::elsewhere;
+		return api::StateLocation::elsewhere;
 	return links_.is_catching_up() || locator_.may_wait() || locator_.owner_of_missing(request)
-		       ? api::Whereabouts::soon_here
-		       : api::Whereabouts::here;
+		       ? api::StateLocation::soon_here
+		       : api::StateLocation::here;
 }
 
 api::Response RequestRouter::route(const api::PassedRequest &passed)

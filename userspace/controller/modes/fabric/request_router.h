@@ -39,7 +39,7 @@ public:
 		server_ = &server;
 	}
 
-	[[nodiscard]] api::Whereabouts locate(const api::Request &request) const;
+	[[nodiscard]] api::StateLocation locate(const api::Request &request) const;
 	[[nodiscard]] api::Response route(const api::PassedRequest &passed);
 	// Returns the header that routes a request to this node, or none if routing is off.
 	[[nodiscard]] api::Headers own_header() const;

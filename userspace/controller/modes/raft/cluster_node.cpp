@@ -116,7 +116,8 @@ Result<> ClusterNode::open_records()
 	watch_records();
 	if (context_.config.subscription)
 		return {}; // The store of a data plane holds tokens and settings, but no policy.
-	return policy_.open_records(store(), [this] { return !membership_ || membership_->standing().leads; })
+	return policy_
+		.open_records(store(), [this] { return !membership_ || membership_->raft_view().leads; })
 		.map([this] { compare_with_members(); });
 }
 
@@ -185,7 +186,7 @@ void ClusterNode::compare_with_members()
 	if (!membership_)
 		return;
 	context_.clock_correction_ms = membership_->clock().correction_ms;
-	const api::RaftView raft = membership_->standing();
+	const api::RaftView raft = membership_->raft_view();
 	if (const auto entry =
 		    leader_log_.update(raft.leader, raft.leads, store().status().term, context_.clock.now()))
 		log::write(entry->level, entry->line);

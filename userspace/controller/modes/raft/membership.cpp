@@ -6,7 +6,7 @@
 #include "base/timestamps.h"
 #include "cluster/raft/administration.h"
 #include "cluster/pki/certificate_renewal.h"
-#include "store/consensus/patience.h"
+#include "store/consensus/leader_timeout.h"
 #include "controller/modes/raft/forwarded_streams.h"
 #include "controller/diagnosis/metrics.h"
 #include "controller/recovery/joining.h"
@@ -71,7 +71,7 @@ std::vector<std::string> warnings_of(const api::ClusterState &state, std::int64_
 		    offset_ms && std::abs(*offset_ms) > clock_offset_limit_ms)
 			warnings.push_back(text("the clock of node ", node.node_id, " is ",
 						describe_offset(*offset_ms), " those of the others"));
-	if (state.standing.leader.empty())
+	if (state.raft_view.leader.empty())
 		warnings.emplace_back("no leader is known: writes are refused");
 	return warnings;
 }
@@ -180,34 +180,34 @@ void Membership::stop()
 
 void Membership::hand_over()
 {
-	if (!standing().leads)
+	if (!raft_view().leads)
 		return;
 	if (const auto asked = member_->store().consensus().transfer_leadership(0); !asked)
 		log::info(text("leadership stays until the end: ", asked.error().what));
 }
 
-api::RaftView Membership::standing() const
+api::RaftView Membership::raft_view() const
 {
 	const consensus::Status status = member_->store().status();
-	api::RaftView standing;
-	standing.leads = status.role == consensus::Role::leader;
-	standing.index = status.applied_index;
-	if (standing.leads)
-		standing.leader = member_->identity().node_id;
+	api::RaftView raft_view;
+	raft_view.leads = status.role == consensus::Role::leader;
+	raft_view.index = status.applied_index;
+	if (raft_view.leads)
+		raft_view.leader = member_->identity().node_id;
 	else if (status.leader != 0)
-		standing.leader = member_->node_id_of(status.leader).value_or("");
-	return standing;
+		raft_view.leader = member_->node_id_of(status.leader).value_or("");
+	return raft_view;
 }
 
 api::RaftView Membership::await_leader(const std::string &last) const
 {
 	const auto deadline =
 		std::chrono::steady_clock::now() + consensus::patience_without_leader * election_timeout_;
-	api::RaftView now = standing();
+	api::RaftView now = raft_view();
 	while (!now.leads && (now.leader.empty() || now.leader == last) &&
 	       std::chrono::steady_clock::now() < deadline) {
 		std::this_thread::sleep_for(index_period);
-		now = standing();
+		now = raft_view();
 	}
 	return now;
 }
@@ -291,7 +291,7 @@ Result<api::ClusterState> Membership::state() const
 	state.cluster_id = member_->identity().cluster_id;
 	state.epoch = member_->identity().epoch;
 	state.self = member_->identity().node_id;
-	state.standing = standing();
+	state.raft_view = raft_view();
 	state.term = status.term;
 	state.last_index = status.last_index;
 	state.commit_index = status.commit_index;

@@ -72,7 +72,7 @@ public:
 	void hand_over();
 	void stop();
 
-	[[nodiscard]] api::RaftView standing() const override;
+	[[nodiscard]] api::RaftView raft_view() const override;
 	[[nodiscard]] api::RaftView await_leader(const std::string &last) const override;
 	[[nodiscard]] std::uint64_t applied_index() const override
 	{

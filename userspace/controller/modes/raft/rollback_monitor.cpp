@@ -22,7 +22,7 @@ RollbackMonitor::RollbackMonitor(Context &context)
 	if (const auto compared = cluster::compare_with_boot(context.files, directory_, boot_record_path_);
 	    !compared)
 		log::warning(compared.error().what);
-	marker_ = cluster::load_set_back(context.files, directory_);
+	marker_ = cluster::load_rollback_marker(context.files, directory_);
 	context.loop.every(marker_poll_period, [this] { poll(); });
 }
 
@@ -30,7 +30,7 @@ void RollbackMonitor::wait_for_former_peers()
 {
 	if (context_.files.read(boot_record_path_))
 		return;
-	const auto history = cluster::load_lives(context_.files, directory_);
+	const auto history = cluster::load_start_history(context_.files, directory_);
 	if (history && history->newest().number > 1)
 		(void)context_.startup.wait(former_peer_timeout);
 }
@@ -43,7 +43,7 @@ void RollbackMonitor::record_start(consensus::NodeId raft_id)
 		log::warning(saved.error().what);
 }
 
-std::optional<cluster::SetBack> RollbackMonitor::marker() const
+std::optional<cluster::RollbackMarker> RollbackMonitor::marker() const
 {
 	const std::lock_guard lock(mutex_);
 	return marker_;
@@ -52,7 +52,7 @@ std::optional<cluster::SetBack> RollbackMonitor::marker() const
 // The recovery already handles a marker that existed at the start.
 void RollbackMonitor::poll()
 {
-	const auto found = cluster::load_set_back(context_.files, directory_);
+	const auto found = cluster::load_rollback_marker(context_.files, directory_);
 	const std::lock_guard lock(mutex_);
 	if (std::exchange(marker_, found) == found || !found || context_.startup.is_stopping)
 		return;

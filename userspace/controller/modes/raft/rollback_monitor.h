@@ -1,11 +1,11 @@
 // Detects that the disk of a member was rolled back, for example to a VM snapshot.
 //
 // The run directory records the newest start since the boot. A disk that lacks this start gets a marker file.
-// A peer can also cause the marker at any time, and neuwerkd then restarts. cluster/raft/member_return.cpp
+// A peer can also cause the marker at any time, and neuwerkd then restarts. cluster/raft/member_recovery.cpp
 // recovers.
 #pragma once
 
-#include "cluster/raft/set_back.h"
+#include "cluster/raft/rollback_marker.h"
 #include "controller/component/context.h"
 #include "controller/config/config.h"
 
@@ -19,7 +19,7 @@ public:
 	// until such peers have had time to object.
 	void wait_for_former_peers();
 	void record_start(consensus::NodeId raft_id);
-	[[nodiscard]] std::optional<cluster::SetBack> marker() const; // safe from every thread
+	[[nodiscard]] std::optional<cluster::RollbackMarker> marker() const; // safe from every thread
 
 private:
 	void poll();
@@ -27,7 +27,7 @@ private:
 	Context &context_;
 	const std::string directory_, boot_record_path_;
 	mutable std::mutex mutex_;
-	std::optional<cluster::SetBack> marker_;
+	std::optional<cluster::RollbackMarker> marker_;
 };
 
 } // namespace neuwerk::daemon

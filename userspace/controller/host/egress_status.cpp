@@ -1,0 +1,138 @@
+// Checks the egress route and its gateway, and keeps the result from flapping.
+#include "controller/host/egress_status.h"
+
+#include "base/address.h"
+#include "base/text.h"
+
+#include <algorithm>
+#include <optional>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+struct Search {
+	std::optional<Route> egress;
+	std::string winner; // the interface that packets leave by instead; empty: none
+};
+
+// An appliance may serve some networks behind a gateway and have no default route, or have it elsewhere.
+Result<Search> search(const DataplaneConfig &config, const Facts &facts, Routes &routes, IpFamily family)
+{
+	auto route = routes.to(internet_address(family));
+	if (!route)
+		return tl::unexpected(route.error());
+	if (*route && may_leave_by(config, facts, (*route)->index))
+		return Search{std::move(*route), {}};
+	// The documentation address may be blackholed, or be in another interface's network. The default
+	// route is then read from the table.
+	const bool is_unknown = !*route || (*route)->gateway.is_unspecified();
+	for (const DataPortState &port : facts) {
+		if (!may_leave_by(config, facts, port.index))
+			continue;
+		const auto gateway = routes.gateway_on(port.index, is_unknown, family);
+		if (!gateway)
+			return tl::unexpected(gateway.error());
+		if (*gateway)
+			return Search{Route{port.interface, port.index, **gateway}, {}};
+	}
+	return Search{{}, is_unknown ? std::string() : (*route)->interface};
+}
+
+std::string missing_route_fault(const std::string &outside, const std::string &winner, IpFamily family)
+{
+	const bool is_ipv6 = family == IpFamily::ipv6;
+	const char *label = is_ipv6 ? "IPv6 " : "";
+	if (!winner.empty())
+		return text("outbound ", label, "traffic is routed through ", winner, ", not through ",
+			    outside, ": give the default route on ", outside, " the lowest metric");
+	return text("no ", label, "default route on ", outside, is_ipv6 ? ": ip -6" : ": ip",
+		    " route add default via GATEWAY dev ", outside);
+}
+
+Result<EgressStatus> check_family(const DataplaneConfig &config, const Facts &facts, Routes &routes,
+				  GatewayWatch &watch, Instant now, IpFamily family)
+{
+	const auto found = search(config, facts, routes, family);
+	if (!found)
+		return tl::unexpected(found.error());
+	if (family == IpFamily::ipv6 && found->egress)
+		watch.note_ipv6_route();
+	const DataPortState *port = found->egress ? port_of(facts, found->egress->index) : nullptr;
+	if (const std::string fault = link_fault(port ? *port : outside_port_state(config, facts));
+	    !fault.empty())
+		return EgressStatus{"nothing leaves: " + fault, {}};
+	if (!found->egress)
+		return EgressStatus{
+			missing_route_fault(outside_port(config).interface, found->winner, family), {}};
+	const Route &egress = *found->egress;
+	const std::string by = text(family == IpFamily::ipv6 ? "IPv6 by " : "by ", egress.interface);
+	if (egress.gateway.is_unspecified())
+		return EgressStatus{{}, by};
+
+	const auto state = routes.neighbour(egress.index, egress.gateway);
+	if (!state)
+		return tl::unexpected(state.error());
+	if (*state == NeighbourState::unknown || *state == NeighbourState::failed)
+		routes.keep_resolved(egress.index, egress.gateway);
+	const std::string gateway = format_address(egress.gateway);
+	if (watch.is_silent(egress, *state, now, family))
+		return EgressStatus{text("gateway ", gateway, " does not answer ",
+					 resolution_protocol(egress.gateway), " on ", egress.interface,
+					 ": check that the gateway is up and on this network"),
+				    {}};
+	return EgressStatus{{}, text(by, " to gateway ", gateway)};
+}
+
+} // namespace
+
+bool GatewayWatch::is_silent(const Route &egress, NeighbourState state, Instant now, IpFamily family)
+{
+	const std::scoped_lock lock(mutex_);
+	Watched &watched = watched_[static_cast<std::size_t>(family)];
+	if (egress != watched.egress || state == NeighbourState::usable)
+		watched = {egress, false, now};
+	if (state == NeighbourState::failed ||
+	    (state == NeighbourState::resolving && now - watched.answered >= reply_timeout))
+		watched.is_silent = true;
+	return watched.is_silent;
+}
+
+bool GatewayWatch::was_silent(const Route &egress) const
+{
+	const std::scoped_lock lock(mutex_);
+	return std::ranges::any_of(
+		watched_, [&](const Watched &each) { return each.egress == egress && each.is_silent; });
+}
+
+const char *resolution_protocol(const Address &neighbour)
+{
+	return neighbour.is_ipv4() ? "ARP" : "neighbour discovery";
+}
+
+Result<EgressStatus> egress_status(const DataplaneConfig &config, const Facts &facts, Routes &routes,
+				   GatewayWatch &watch, Instant now)
+{
+	if (!config.ipv6)
+		return check_family(config, facts, routes, watch, now, IpFamily::ipv4);
+	auto ipv6 = check_family(config, facts, routes, watch, now, IpFamily::ipv6);
+	if (!ipv6 || is_ipv6_only(config, facts, NW_SIDE_INSIDE))
+		return ipv6;
+	const bool has_clients = has_ipv6_clients(config, facts);
+	if (has_clients && is_ipv6_only(config, facts, NW_SIDE_OUTSIDE)) {
+		if (!ipv6->fault.empty())
+			return ipv6;
+		return EgressStatus{
+			{}, ipv6->detail + "; IPv4 is not forwarded: the outside is IPv6-only", true};
+	}
+	auto ipv4 = check_family(config, facts, routes, watch, now, IpFamily::ipv4);
+	if (!ipv4 || !ipv4->fault.empty())
+		return ipv4;
+	if (ipv6->fault.empty())
+		return EgressStatus{{}, text(ipv4->detail, "; ", ipv6->detail)};
+	if (has_clients && watch.had_ipv6_route())
+		return ipv6;
+	return EgressStatus{{}, text(ipv4->detail, "; ", ipv6->fault), true};
+}
+
+} // namespace neuwerk::daemon

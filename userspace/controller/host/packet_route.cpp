@@ -1,0 +1,173 @@
+// Derives the route of an allowed packet from the kernel's tables.
+#include "controller/host/packet_route.h"
+
+#include "base/address.h"
+#include "base/text.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+using Stop = PacketRoute::Stop;
+
+nw_side side_of(const RoutingContext &routing, const DataPortState &port)
+{
+	return routing.config.ports[static_cast<std::size_t>(&port - routing.facts.data())].side;
+}
+
+const DataPortState *port_towards(const Address &address, const RoutingContext &routing)
+{
+	const auto route = routing.routes.to(address);
+	return route && *route ? port_of(routing.facts, (*route)->index) : nullptr;
+}
+
+// Checks the route's gateway, or the destination if there is no gateway.
+Result<bool> is_silent(const Route &path, Address destination, const RoutingContext &routing)
+{
+	const auto state = routing.routes.neighbour(path.index, path.gateway.is_unspecified() ? destination
+											      : path.gateway);
+	if (!state)
+		return tl::unexpected(state.error());
+	return *state == NeighbourState::failed ||
+	       (*state != NeighbourState::usable && routing.gateways.was_silent(path));
+}
+
+Result<std::optional<Stop>> stop_at_egress(const model::Packet &question, const RoutingContext &routing,
+					   PacketRoute &path, nw_side wrong_side = NW_SIDE_INSIDE)
+{
+	const std::string destination = format_address(question.destination);
+	const auto route = routing.routes.to(question.destination);
+	if (!route)
+		return tl::unexpected(route.error());
+	if (!*route)
+		return Stop{NW_VERDICT_dropped_no_next_hop, text("no route to ", destination)};
+	const DataPortState *port = port_of(routing.facts, (*route)->index);
+	if (!port)
+		return Stop{NW_VERDICT_dropped_no_next_hop,
+			    text("the route to ", destination, " leaves by ", (*route)->interface,
+				 ", which is not a data port")};
+	path.egress = port->interface;
+	path.gateway = (*route)->gateway.is_unspecified() ? "" : format_address((*route)->gateway);
+	if (side_of(routing, *port) == wrong_side)
+		return wrong_side == NW_SIDE_INSIDE ? Stop{NW_VERDICT_dropped_east_west,
+							   text("the route to ", destination,
+								" uses the inside port ", port->interface)}
+						    : Stop{NW_VERDICT_dropped_wrong_side,
+							   text("the route to ", destination,
+								" uses the outside port ", port->interface)};
+	if (const std::string fault = link_fault(*port); !fault.empty())
+		return Stop{NW_VERDICT_dropped_no_next_hop, fault};
+	const auto silent = is_silent(**route, question.destination, routing);
+	if (!silent)
+		return tl::unexpected(silent.error());
+	if (*silent)
+		return Stop{NW_VERDICT_dropped_no_next_hop,
+			    text(path.gateway.empty() ? destination : "gateway " + path.gateway,
+				 " does not answer ",
+				 resolution_protocol(path.gateway.empty() ? question.destination
+									  : (*route)->gateway),
+				 " on ", port->interface)};
+	return std::nullopt;
+}
+
+} // namespace
+
+std::optional<std::uint32_t> host_ingress(const model::Packet &question, const RoutingContext &routing)
+{
+	const Address &destination = question.destination;
+	const bool is_group =
+		destination.is_ipv4() ? destination.to_ipv4() >> 24 >= 224 : destination.bytes()[0] == 0xff;
+	const bool is_own = std::ranges::any_of(routing.facts, [&](const DataPortState &port) {
+		return std::ranges::count(destination.is_ipv4() ? port.addresses : port.ipv6_addresses,
+					  destination, &PortAddress::address) != 0;
+	});
+	if (!is_group && !is_own)
+		return std::nullopt;
+	const DataPortState *port = port_towards(question.source, routing);
+	return port ? std::optional(static_cast<std::uint32_t>(port - routing.facts.data())) : std::nullopt;
+}
+
+Result<PacketRoute> find_ingress(const model::Packet &question, const RoutingContext &routing)
+{
+	const auto back = routing.routes.to(question.source);
+	if (!back)
+		return tl::unexpected(back.error());
+	PacketRoute path;
+	const DataPortState *port = *back ? port_of(routing.facts, (*back)->index) : nullptr;
+	if (!port || side_of(routing, *port) == NW_SIDE_OUTSIDE)
+		return path;
+	path.ingress = port->interface;
+	if (!port->has_xdp)
+		path.stop = Stop{NW_VERDICT_passed_to_kernel,
+				 text("no XDP program on ", port->interface,
+				      ": its packets go to the kernel, which does not forward them")};
+	return path;
+}
+
+Result<PacketRoute> find_egress(const model::Packet &question, const RoutingContext &routing,
+				PacketRoute path)
+{
+	auto stop = stop_at_egress(question, routing, path);
+	if (!stop)
+		return tl::unexpected(stop.error());
+	path.stop = std::move(*stop);
+	if (path.stop)
+		return path;
+	if (path.ingress.empty()) {
+		path.stop = Stop{NW_VERDICT_dropped_wrong_side,
+				 text("no inside port has a route to ", format_address(question.source),
+				      ": replies could not be delivered")};
+		return path;
+	}
+	const auto inside = std::ranges::find(routing.facts, path.ingress, &DataPortState::interface);
+	if (const std::string fault = link_fault(*inside); !fault.empty()) {
+		path.stop = Stop{NW_VERDICT_dropped_no_next_hop, fault};
+		return path;
+	}
+	if (routing.config.snat_mode == NW_SNAT_NONE || !question.source.is_ipv4())
+		return path;
+	const auto settings = settings_of(routing.config, routing.facts);
+	if (!settings)
+		return tl::unexpected(settings.error());
+	if (settings->external.empty())
+		path.stop = Stop{NW_VERDICT_dropped_no_snat_address,
+				 text("no SNAT address on ", path.egress, " yet")};
+	else
+		path.external_address = format_address(settings->external.front());
+	return path;
+}
+
+std::optional<std::uint32_t> inbound_ingress(const model::Packet &question, const RoutingContext &routing)
+{
+	const DataPortState *in = port_towards(question.source, routing),
+			    *out = port_towards(question.destination, routing);
+	if (!in)
+		return std::nullopt;
+	const bool goes_inside =
+		out && side_of(routing, *in) == NW_SIDE_OUTSIDE && side_of(routing, *out) != NW_SIDE_OUTSIDE;
+	if (!goes_inside &&
+	    std::ranges::count(configured_external_addresses(routing.config), question.destination) == 0)
+		return std::nullopt;
+	return static_cast<std::uint32_t>(in - routing.facts.data());
+}
+
+Result<PacketRoute> find_inside_egress(const model::Packet &question, const RoutingContext &routing)
+{
+	PacketRoute path;
+	auto stop = stop_at_egress(question, routing, path, NW_SIDE_OUTSIDE);
+	if (!stop)
+		return tl::unexpected(stop.error());
+	path.stop = std::move(*stop);
+	if (const DataPortState *in = port_towards(question.source, routing))
+		path.ingress = in->interface;
+	else if (!path.stop)
+		path.stop = Stop{NW_VERDICT_dropped_no_next_hop,
+				 text("no data port has a route to ", format_address(question.source),
+				      ": replies could not be delivered")};
+	return path;
+}
+
+} // namespace neuwerk::daemon
