@@ -1,6 +1,6 @@
 # The Rust cores behind their C ABIs as the imported library nw_rust, built by cargo without a network.
 #
-# The crates lie in build/crates, where scripts/install-deps puts them. The Rust part is the same in every preset
+# The crates are in build/crates, where scripts/install-deps puts them. The Rust part is the same in every preset
 # (optimised, not instrumented): cargo works once, in build/rust, and each build folder gets a copy.
 find_program(NW_CARGO cargo HINTS $ENV{HOME}/.cargo/bin)
 if(NOT NW_CARGO)

@@ -11,8 +11,8 @@ install(CODE "
 install(TARGETS neuwerkd neuwerk-dataplane neuwerk-proxy RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 install(TARGETS neuwerkctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 
-# nw_install_text(DIRECTORY FILE…): these files name what is installed as if it lay under /usr. Where it lies is known
-# when it is installed: `cmake --install --prefix` may say another place than the configuration did.
+# nw_install_text(DIRECTORY FILE…): these files contain paths under /usr. The real paths are inserted
+# during the installation, because `cmake --install --prefix` can override the configured prefix.
 function(nw_install_text destination)
 	install(CODE "
 		set(NW_FILES [[${ARGN}]])

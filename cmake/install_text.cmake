@@ -1,6 +1,6 @@
 # Runs inside `cmake --install`: installs NW_FILES below NW_DESTINATION with the paths of this installation.
 #
-# The files speak of /usr/sbin/neuwerkd and its like. NW_PLACES says what lies where, relative to the prefix or absolute;
+# The files contain paths such as /usr/sbin/neuwerkd. NW_PLACES gives each directory, relative to the prefix or absolute;
 # DESTDIR is no part of a path that is read later.
 string(REGEX REPLACE "(.)/+$" "\\1" prefix "${CMAKE_INSTALL_PREFIX}")
 string(REGEX REPLACE "/+$" "" NW_DESTINATION "${NW_DESTINATION}")

@@ -1,4 +1,4 @@
-# Tests that span rooms, one folder each; a folder builds when it has a CMakeLists.txt.
+# Adds each folder of tests that span modules.
 file(GLOB folders CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */CMakeLists.txt)
 foreach(folder ${folders})
 	get_filename_component(folder ${folder} DIRECTORY)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Makes a manual page of a page of docs/reference, by go-md2man: man_page.py PAGE NAME SECTION OUT
 
-A terminal follows no links: they become words, and the pages that they led to stand under SEE ALSO. Tables that are
+A terminal follows no links: they become words, and the pages that they led to are listed under SEE ALSO. Tables that are
 wider than a terminal become lists. Paths are those of an installation under /usr; `cmake --install` puts in the others.
 """
 import re
@@ -44,9 +44,9 @@ def cells(row: str) -> list[str]:
 
 def definition(head: list[str], row: list[str], widest: int) -> str:
     """A row as a term and what it means: the widest column; the others carry their names."""
-    told = [cell if column == widest else f"{head[column]}: {cell}"
+    described = [cell if column == widest else f"{head[column]}: {cell}"
             for column, cell in enumerate(row) if column and cell not in ("", "–")]
-    return f"{row[0]}\n: {'. '.join(told)}\n"
+    return f"{row[0]}\n: {'. '.join(described)}\n"
 
 
 def narrow_tables(text: str) -> str:
@@ -61,7 +61,7 @@ def narrow_tables(text: str) -> str:
 
 
 def without_sources(text: str) -> str:
-    """Sentences about files of the source tree help nobody who has only the installation."""
+    """Drops the sentences about source files, which an installation lacks."""
     lines = []
     for line in text.splitlines():
         sentences = re.split(r"(?<=[.:]) (?=[A-Z`])", line)
@@ -70,7 +70,7 @@ def without_sources(text: str) -> str:
 
 
 def purpose_of(text: str) -> str:
-    """The first sentence, without what stands in brackets."""
+    """The first sentence, without its parentheses."""
     sentence = re.split(r"[.:?](?:\s|$)", text, maxsplit=1)[0]
     return re.sub(r"`|\s*\([^)]*\)", "", sentence).replace("\n", " ")
 

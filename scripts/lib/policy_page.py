@@ -1,6 +1,6 @@
 """Renders the tables of keys in docs/reference/policy.md from the table of the language.
 
-A table stands behind `<!-- keys: KIND… -->` and is that of these kinds of objects.
+The table after `<!-- keys: KIND… -->` lists the keys of those kinds of object.
 """
 from __future__ import annotations
 

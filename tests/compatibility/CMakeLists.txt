@@ -1,4 +1,4 @@
-# What a release offered by name is offered by this tree, too.
+# Tests that the public names of each release still exist.
 if(NOT NW_FUZZ)
 	add_test(NAME promises_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_promises.py)
 endif()

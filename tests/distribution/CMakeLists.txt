@@ -1,4 +1,4 @@
-# The Distribution plane: a simulator, and the programs that live tests set against neuwerkd.
+# Builds a simulator of policy distribution, and the clients that its live tests use.
 if(NW_FUZZ)
 	return()
 endif()

@@ -1,4 +1,4 @@
-# Whole appliances between real sockets, told by Python's unittest. Need root and BPF; label `live`.
+# Tests whole appliances with real sockets. The tests need root and BPF.
 if(NW_FUZZ)
 	return()
 endif()

@@ -36,7 +36,7 @@ list(FILTER config_sources EXCLUDE REGEX "_test\\.cpp$")
 set(config_parts features/blocklist/blocklist_config cluster/enrolment/join_seeds features/dns/dns_config)
 list(TRANSFORM config_parts REPLACE "(.+)" "${CMAKE_SOURCE_DIR}/userspace/\\1.cpp")
 nw_fuzz(config SOURCES ${config_sources} ${config_parts} LINK nw_policy nw_crypto nw_fabric nw_lookup nw_yaml)
-# What lies between a socket and a handler; neither TLS nor the Store.
+# The HTTP parser and router, without TLS and the Store.
 set(http_parts api/handling/body api/http/http api/http/request_reader api/http/response_writer api/http/router
 	api/http/placement api/http/ui_page api/http/uri store/identity/credentials)
 list(TRANSFORM http_parts REPLACE "(.+)" "${CMAKE_SOURCE_DIR}/userspace/\\1.cpp")
@@ -45,7 +45,7 @@ nw_fuzz(http SOURCES ${http_parts} LINK nw_base boost_json)
 set(jwt_parts store/identity/token store/identity/keyset store/identity/credentials)
 list(TRANSFORM jwt_parts REPLACE "(.+)" "${CMAKE_SOURCE_DIR}/userspace/\\1.cpp")
 nw_fuzz(jwt SOURCES ${jwt_parts} LINK nw_crypto)
-# What a stranger sends to the join listener, without gRPC and the Store.
+# The messages of an unknown peer to the join listener, without gRPC and the Store.
 set(join_parts pki/bootstrap_tokens pki/framing pki/roles enrolment/join_protocol)
 list(TRANSFORM join_parts REPLACE "(.+)" "${CMAKE_SOURCE_DIR}/userspace/cluster/\\1.cpp")
 nw_fuzz(join SOURCES ${join_parts} LINK nw_crypto)

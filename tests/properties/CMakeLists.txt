@@ -1,4 +1,4 @@
-# Properties: what must hold for every policy and every packet; drawn at random, by seed.
+# Tests properties of policies and packets with seeded random input.
 add_library(nw_properties STATIC edits.cpp embedding.cpp filters.cpp oracle.cpp random_policy.cpp generate.cpp)
 nw_optimised(nw_properties)
 target_include_directories(nw_properties PUBLIC ${CMAKE_SOURCE_DIR}/tests)
