@@ -4,13 +4,10 @@ Called by scripts/demo with the binaries in NW_BIN_DIR and its directory in NW_T
 """
 import sys
 import time
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tests" / "e2e"))
-
-from appliance import ALLOW_ALL, eventually, policy_of, rule  # noqa: E402
-from cluster import Cluster, Pings, Writer  # noqa: E402
-from hosts import FAR, TcpServer, answer_lines, ask  # noqa: E402
+from lab.appliance import ALLOW_ALL, eventually, policy_of, rule
+from lab.cluster import Cluster, Pings, Writer
+from lab.hosts import FAR, TcpServer, answer_lines, ask
 
 WEB, OTHER = 80, 8000
 ONLY_WEB = policy_of(rule("web", "allow", proto="tcp", dst_ports=[WEB]),

@@ -5,15 +5,10 @@ scripts/demo calls it with the binaries in NW_BIN_DIR and its directory in NW_TE
 import contextlib
 import signal
 import socket
-import sys
 import threading
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tests" / "console"))
-
-from office import API, office, traffic
-
-from hosts import Host
+from lab.hosts import Host
+from lab.office import API, office, traffic
 
 TRAFFIC_PAUSE_S = 0.05
 STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)

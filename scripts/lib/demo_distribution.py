@@ -7,11 +7,10 @@ import os
 import sys
 import time
 
-from demo_cluster import Demo  # it puts tests/e2e on the path
-
-from appliance import eventually
-from cluster import Pings
-from fleet import OTHER, WEB, Fleet, opening
+from demo_cluster import Demo
+from lab.appliance import eventually
+from lab.cluster import Pings
+from lab.fleet import OTHER, WEB, Fleet, opening
 
 
 def play(demo: Demo, fleet: Fleet) -> None:

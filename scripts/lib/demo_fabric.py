@@ -4,16 +4,12 @@ Called by scripts/demo with the binaries in NW_BIN_DIR and its directory in NW_T
 """
 import sys
 import time
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tests" / "fabric"))
-
-from daemons import await_whole, browser_at, cluster_in_fabric, mint, passes, status_at
 from demo_cluster import Demo
-
-from appliance import ALLOW_ALL, eventually
-from cluster import Cluster
-from hosts import FAR, SERVER, TcpServer, answer_lines
+from lab.appliance import ALLOW_ALL, eventually
+from lab.cluster import Cluster
+from lab.fabric_daemons import await_whole, browser_at, cluster_in_fabric, mint, passes, status_at
+from lab.hosts import FAR, SERVER, TcpServer, answer_lines
 
 
 def play(demo: Demo, cluster: Cluster) -> None:

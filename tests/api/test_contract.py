@@ -3,8 +3,8 @@ other is left out, replaced or added to, and whether the schema allows the resul
 import copy
 import json
 
-from api_target import ApiTest, main, target
 from json_schema import Document
+from lab.api_target import ApiTest, main, target
 
 V1 = "/api/v1"
 ODD = [None, True, 0, -1, 1.5, 256, 70000, 2**31, 2**32, 2**63, "", " ", "odd", "443", [], {}, ["odd"], [None], {"odd": 1}]

@@ -6,8 +6,8 @@ import re
 import unittest
 from urllib.parse import quote
 
-from api_target import main, target
 from json_schema import Document
+from lab.api_target import main, target
 
 V1 = "/api/v1"
 ROUNDS = 25  # bodies per route

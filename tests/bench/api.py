@@ -12,15 +12,14 @@ import json
 import os
 import statistics
 import subprocess
-import sys
 import time
 from pathlib import Path
 
+import chart
+from lab import api_target
+from wrk import goal, wrk
+
 ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "tests" / "api"), str(ROOT / "tests" / "e2e")]
-import api_target  # noqa: E402
-import chart  # noqa: E402
-from wrk import goal, wrk  # noqa: E402
 
 RULE_COUNT, WRITER_COUNT, READER_COUNT = 100, 64, 16
 STATS_GOAL, WRITERS_GOAL, PUT_GOAL_MS = 0.5, 8.0, 3.0
@@ -181,7 +180,7 @@ def main():
             stack.callback(target.stop)
             bench = Bench(target, [], target.directory)
         else:
-            import live_target
+            from lab import live_target
             target = stack.enter_context(live_target.LiveTarget("bench-api"))
             bench = Bench(target, target.command_prefix(), target.directory)
         charts, numbers = measure(bench, options.rounds, options.seconds)

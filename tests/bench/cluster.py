@@ -14,15 +14,15 @@ import os
 import random
 import statistics
 import subprocess
-import sys
 import threading
 import time
 from pathlib import Path
 
+import chart
+from lab.certificates import certify
+from wrk import goal, wrk
+
 ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "tests" / "e2e")]
-import chart  # noqa: E402
-from wrk import goal, wrk  # noqa: E402
 
 CLIENT_COUNTS = (1, 16, 64)
 ACCOUNT_COUNT = 4 * max(CLIENT_COUNTS)  # no client writes to the account of another
@@ -84,14 +84,7 @@ class Etcd:
             child.wait()
 
     def _certify(self):
-        run = lambda *words, **more: subprocess.run(words, cwd=self._directory, check=True, capture_output=True, **more)
-        run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout",
-            "ca.key", "-out", "ca.crt", "-subj", "/CN=bench", "-days", "2")
-        names = ",".join(f"IP:{node.address}" for node in self._cluster.nodes)
-        run("openssl", "req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", "node.key",
-            "-out", "node.csr", "-subj", "/CN=node")
-        run("openssl", "x509", "-req", "-in", "node.csr", "-CA", "ca.crt", "-CAkey", "ca.key", "-CAcreateserial",
-            "-days", "2", "-out", "node.crt", "-extfile", "/dev/stdin", input=f"subjectAltName={names}".encode())
+        certify(self._directory, "node", certify(self._directory, "ca"), [node.address for node in self._cluster.nodes])
 
     def _start(self, node, members):
         mine = lambda port: f"https://{node.address}:{port}"
@@ -115,7 +108,7 @@ class Etcd:
         return {}
 
     def _await_leader(self):
-        from appliance import eventually
+        from lab.appliance import eventually
         self._leader = eventually(lambda: next((node for node in self._cluster.nodes if (status := self._status(node))
                                                 and status.get("leader") == status["header"]["member_id"]), None),
                                   "etcd has a leader")
@@ -200,7 +193,8 @@ class Probe(threading.Thread):
 
     def __init__(self, node):
         import socket
-        from hosts import FAR
+
+        from lab.hosts import FAR
         super().__init__(daemon=True)
         self._socket = node.client.socket(socket.SOCK_DGRAM)
         self._socket.settimeout(0.001)
@@ -232,8 +226,8 @@ class Probe(threading.Thread):
 
 def enforcement(cluster, count):
     """Milliseconds from the acknowledgement of a policy to the first echo by it, on every node."""
-    from appliance import eventually, policy_of, rule
-    from hosts import UdpServer
+    from lab.appliance import eventually, policy_of, rule
+    from lab.hosts import UdpServer
     servers = [UdpServer(node.internet, PROBE_PORT) for node in cluster.nodes]
     probes = [Probe(node) for node in cluster.nodes]
     allow = policy_of(rule("probe", "allow", proto="udp", dst_ports=[PROBE_PORT]))
@@ -273,7 +267,7 @@ def main():
     parser.add_argument("--build", type=Path, default=ROOT / "build" / "release", help="the build folder")
     options = parser.parse_args()
     os.environ["NW_BIN_DIR"] = str(options.build.resolve() / "bin")
-    from cluster import Cluster
+    from lab.cluster import Cluster
     cluster = Cluster("bench", prepare=lambda node: node.config.update(http={"bind": f"{node.address}:{API_PORT}"}))
     with cluster:
         directory = cluster.nodes[0].directory / "bench"

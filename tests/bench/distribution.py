@@ -24,10 +24,9 @@ chart.add_options(parser)
 options = parser.parse_args()
 os.environ["NW_BIN_DIR"] = str(options.build.resolve() / "bin")
 sys.dont_write_bytecode = True
-sys.path.insert(0, str(ROOT / "tests" / "e2e"))
 
-from appliance import Process, eventually  # noqa: E402
-from fleet import Fleet, memory_kib, policy_of_size  # noqa: E402
+from lab.appliance import Process, eventually  # noqa: E402
+from lab.fleet import Fleet, memory_kib, policy_of_size  # noqa: E402
 
 DOCUMENT_BYTES = 150_000
 GOAL_KIB, GOAL_STREAMS, GOAL_S = 100, 5000, 1.5

@@ -14,7 +14,6 @@ import chart
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.dont_write_bytecode = True
-sys.path.insert(0, str(ROOT / "tests" / "names"))
 parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument("--build", type=Path, default=ROOT / "build" / "release")
 parser.add_argument("--hosts", action="store_true", help="compare 200 with 250,000 entries of match.hosts instead")
@@ -25,9 +24,8 @@ chart.add_options(parser)
 OPTIONS = parser.parse_args()
 os.environ["NW_BIN_DIR"] = str(OPTIONS.build.resolve() / "bin")
 
-from names import PROXY, by_name, document, exchange, group, query, with_proxy  # noqa: E402
-
-from appliance import BINARIES, Appliance, Process, eventually, rule  # noqa: E402
+from lab.appliance import BINARIES, Appliance, Process, eventually, rule  # noqa: E402
+from lab.dns_proxy import PROXY, by_name, document, exchange, group, query, with_proxy  # noqa: E402
 
 LIVE, DEAD, PACE = 5300, 5301, 5000  # two ports; queries a second while times are taken
 NAMES = {"cached": 1000, "uncached": 200_000, "first upstream dead": 200_000}

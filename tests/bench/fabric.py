@@ -13,7 +13,6 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.dont_write_bytecode = True
 import chart  # noqa: E402
 
-sys.path.insert(0, str(ROOT / "tests" / "fabric"))
 parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument("--build", type=Path, default=ROOT / "build" / "release")
 parser.add_argument("--members", default="10,30")
@@ -25,10 +24,9 @@ chart.add_options(parser)
 OPTIONS = parser.parse_args()
 os.environ["NW_BIN_DIR"] = str(OPTIONS.build.resolve() / "bin")
 
-from daemons import Daemon, await_whole, browser_at, mint, seeded  # noqa: E402
-from members import PORT, SEED_COUNT, Agent, Lan, Member, address_of  # noqa: E402
-
-from appliance import BINARIES, eventually  # noqa: E402
+from lab.appliance import BINARIES, eventually  # noqa: E402
+from lab.fabric_daemons import Daemon, await_whole, browser_at, mint, seeded  # noqa: E402
+from lab.fabric_members import PORT, SEED_COUNT, Agent, Lan, Member, address_of  # noqa: E402
 
 EVENT_PAUSE_S, EVENT_PATIENCE_S = 0.2, 5
 SETTLING_S = 110  # all have greeted each other, and their streams have ended

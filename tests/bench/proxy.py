@@ -18,11 +18,9 @@ import sys
 import tempfile
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-ROOT = Path(__file__).resolve().parent.parent.parent
-sys.path.insert(0, str(ROOT / "tests" / "proxy"))
+import chart
 
-import chart  # noqa: E402
+ROOT = Path(__file__).resolve().parent.parent.parent
 
 NAMESPACE, DEBIAN_PYTHON = "nw-bench-proxy", "/usr/bin/python3"
 BEHIND_SQUID = "127.0.0.3"  # Squid learns the destination from NAT, so its clients connect to this address.
@@ -67,8 +65,8 @@ class Bench:
     """Starts the server and the proxies. `ways` has each proxy's process, and the address at which it takes a row."""
 
     def __init__(self, hold: contextlib.ExitStack, folder: Path) -> None:
-        import proxy_lab as lab
-        from proxy_pki import Identity
+        from lab import proxy_lab as lab
+        from lab.certificates import Identity
         self.lab, self.hold, self.folder = lab, hold, folder
         (folder / "openssl.cnf").write_text(OPENSSL_CONF)
         os.environ["OPENSSL_CONF"] = str(folder / "openssl.cnf")

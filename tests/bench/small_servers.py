@@ -6,7 +6,7 @@ import threading
 from collections.abc import Callable
 from typing import Any
 
-from hosts import Host
+from lab.hosts import Host
 
 
 def in_background(task: Callable[..., None], *arguments: Any) -> None:

@@ -17,7 +17,6 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 ROOT = Path(__file__).resolve().parent.parent.parent
-sys.path.insert(0, str(ROOT / "tests" / "e2e"))
 
 Reader = Callable[[str], str]  # what counts of a tool's output
 
@@ -73,8 +72,8 @@ class Way:
     """Who is in the middle, and the hosts on both sides."""
 
     def __init__(self, name: str, prefix: str, folder: Path, hold: contextlib.ExitStack) -> None:
-        from appliance import shell
-        from hosts import Host
+        from lab.appliance import shell
+        from lab.hosts import Host
         from small_servers import DnsServer, FtpServer
         self.name = name
         self.client, router, self.beyond = (Host(f"{prefix}-{host}") for host in ("client", "internet", "beyond"))
@@ -153,7 +152,7 @@ def main() -> int:
     if os.geteuid():
         sys.exit("bench: needs root: network namespaces, BPF")
     os.environ["NW_BIN_DIR"] = str(Path(arguments.build).resolve() / "bin")
-    from appliance import Appliance, shell
+    from lab.appliance import Appliance, shell
     with contextlib.ExitStack() as hold:
         ours = hold.enter_context(Appliance("tools", flow_lines=1 << 18))
         theirs = "nw-e2e-tools-masquerade"

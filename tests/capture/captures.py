@@ -2,13 +2,9 @@
 import json
 import signal
 import subprocess
-import sys
 import uuid
-from pathlib import Path
 
-sys.path.extend(str(Path(__file__).resolve().parents[1] / folder) for folder in ("e2e", "fabric", "leaderless", "names", "service"))
-
-from appliance import eventually
+from lab.appliance import eventually
 
 TIMEOUT_S = 90
 

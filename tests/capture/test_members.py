@@ -4,11 +4,10 @@ import socket
 import unittest
 
 from captures import TIMEOUT_S, Capture
-from knots import PORT, Knots
-
-from appliance import eventually, main
-from cluster import Cluster, ClusterTest
-from hosts import FAR
+from lab.appliance import eventually, main
+from lab.cluster import Cluster, ClusterTest
+from lab.hosts import FAR
+from lab.leaderless import PORT, Knots
 
 
 class Raft(ClusterTest):

@@ -8,14 +8,13 @@ import unittest
 from collections import Counter
 
 from captures import TIMEOUT_S, Capture, program_ids
-
-import test_ipv6
-from appliance import PORTS, Appliance, LiveTest, eventually, main, measured, rule
-from hosts import APPLIANCE, CLIENT, FAR, TcpServer, UdpServer, answer_lines, ask, ask_udp
-from traffic import Background
+from lab import ipv6
+from lab.appliance import PORTS, Appliance, LiveTest, eventually, main, measured, rule
+from lab.hosts import APPLIANCE, CLIENT, FAR, TcpServer, UdpServer, answer_lines, ask, ask_udp
+from lab.traffic import Background
 
 WEB, ECHO, SINK, MAIL, OTHER = 7001, 7002, 7003, 7025, 7099
-POLICY = test_ipv6.dual(rule("web", "allow", dst_ports=[WEB]), rule("udp", "allow", dst_ports=[ECHO, SINK]), rule("mail", "deny", dst_ports=[MAIL]),
+POLICY = ipv6.dual(rule("web", "allow", dst_ports=[WEB]), rule("udp", "allow", dst_ports=[ECHO, SINK]), rule("mail", "deny", dst_ports=[MAIL]),
                         rule("ping", "allow", proto="icmp", icmp_types=[8]), rule("ping6", "allow", proto="icmpv6", icmp_types=[128]))
 MACS = bytes.fromhex("020000000101 020000000102")
 soak = unittest.skipUnless(os.environ.get("NW_SOAK"), "the shard soak-capture runs it")
@@ -63,11 +62,11 @@ class Generic(CaptureTest):
             self.udp.sendto(bytes(size), (FAR, MAIL))
             self.udp.sendto(bytes(size), (FAR, OTHER))
             self.echo("x" * size)
-        self.assertTrue(test_ipv6.pings(self.appliance.client, test_ipv6.FAR, "-W", 20))
+        self.assertTrue(ipv6.pings(self.appliance.client, ipv6.FAR, "-W", 20))
 
     def test_the_totals_of_tshark_equal_the_counters_and_each_packet_has_its_rule(self):
-        test_ipv6.add_ipv6(self.appliance)
-        eventually(lambda: test_ipv6.pings(self.appliance.client, test_ipv6.FAR), "IPv6 works")
+        ipv6.add_ipv6(self.appliance)
+        eventually(lambda: ipv6.pings(self.appliance.client, ipv6.FAR), "IPv6 works")
         external = self.echo()  # This flow is older than the capture.
         programs, before, begin = program_ids(self.appliance), self.totals(), time.time()
         with Capture(self.appliance) as capture:
@@ -184,7 +183,7 @@ class Jumbo(CaptureTest):
         self.appliance.stop()
         self.appliance.uninstall()
         for host, port in ((self.appliance.gate, "inside"), (self.appliance.gate, "outside"), (self.appliance.client, "eth0"), (self.appliance.internet, "eth0")):
-            test_ipv6.ip(host, f"link set {port} mtu 9000")
+            ipv6.ip(host, f"link set {port} mtu 9000")
         self.appliance.start()
         with Capture(self.appliance, "-i", "any", "--port", ECHO) as capture:
             self.echo("0123456789" * 850)
@@ -204,7 +203,7 @@ class OneArm(CaptureTest):
             with self.appliance.client.connect((FAR, WEB)) as connection:
                 ask(connection, "x" * 20_000)
                 self.addCleanup(self.appliance.apply, POLICY)
-                self.appliance.apply(test_ipv6.dual(rule("renamed", "allow", dst_ports=[WEB])))
+                self.appliance.apply(ipv6.dual(rule("renamed", "allow", dst_ports=[WEB])))
                 ask(connection, "again")
         packets = capture.packets("tcp.stream", "tcp.analysis.lost_segment", "ip.dst")
         self.assertEqual({(each["tcp.stream"], each["tcp.analysis.lost_segment"], each["ip.dst"]) for each in packets}, {("0", "", FAR), ("0", "", CLIENT)})

@@ -3,10 +3,9 @@ import os
 import unittest
 
 from captures import Capture
-from lab import HTTPS, NAME, ServiceTest, document, request, tls_rule
-
-from appliance import main, rule
-from hosts import APPLIANCE, CLIENT, FAR, TcpServer, answer_lines, ask
+from lab.appliance import main, rule
+from lab.hosts import APPLIANCE, CLIENT, FAR, TcpServer, answer_lines, ask
+from lab.service import HTTPS, NAME, ServiceTest, document, request, tls_rule
 
 
 @unittest.skipUnless(os.environ.get("NW_SOAK"), "the shard soak-capture runs it")

@@ -5,8 +5,6 @@ With NW_SCREENSHOTS=DIRECTORY, `inspect` saves a screenshot of everything that i
 import contextlib
 import os
 import shutil
-import sys
-from pathlib import Path
 
 from selenium import webdriver
 from selenium.common import exceptions
@@ -14,9 +12,7 @@ from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "e2e"))
-
-from appliance import ROOT, eventually
+from lab.appliance import ROOT, eventually
 
 IS_SOAK = bool(os.environ.get("NW_SOAK"))
 TIMEOUT_S = 180 if IS_SOAK else 60

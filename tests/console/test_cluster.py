@@ -1,16 +1,11 @@
 """Watches Cluster Info while members fail, and while a policy is rolled out to data planes."""
-import sys
 import unittest
-from pathlib import Path
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "leaderless"))
 
 from browser import EDITOR, Browser, Keys
-from knots import KnotTest, allowing, read
-from daemons import cluster_in_fabric
-
-from appliance import ALLOW_ALL, main, rule
-from fleet import OTHER, WEB, Fleet, opening
+from lab.appliance import ALLOW_ALL, main, rule
+from lab.fabric_daemons import cluster_in_fabric
+from lab.fleet import OTHER, WEB, Fleet, opening
+from lab.leaderless import KnotTest, allowing, read
 
 COUNT_MEMBERS_AT_EACH_CHANGE = """(window.counts = new Set()), new MutationObserver(() =>
     counts.add(document.querySelectorAll('[aria-label=Members] tbody tr').length)

@@ -6,12 +6,9 @@ import socket
 import subprocess
 import sys
 import unittest
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "e2e"))
-
-from appliance import ROOT, SCRATCH, main, shell
-from hosts import Host
+from lab.appliance import ROOT, SCRATCH, main, shell
+from lab.hosts import Host
 
 
 class Demo(unittest.TestCase):

@@ -8,10 +8,9 @@ import time
 from collections.abc import Iterator
 
 from browser import EDITOR, Browser, Keys
-from office import Visit, office, passes
-
-from appliance import Appliance, LiveTest, main
-from hosts import CLIENT, FAR
+from lab.appliance import Appliance, LiveTest, main
+from lab.hosts import CLIENT, FAR
+from lab.office import Visit, office, passes
 
 MARKUP = "<u>x</u>"
 KEY = "secret-key"

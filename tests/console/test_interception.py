@@ -1,17 +1,11 @@
 """Manages the interception CA in the console, and reads the denials of real intercepted requests there."""
 import contextlib
 import json
-import sys
-from pathlib import Path
 
 from browser import EDITOR, Browser, Keys
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "service"))
-
-from lab import NAME, OTHER_NAME, RESET, ServiceTest, document, intercept, request, tls_rule
-
-from appliance import eventually, main
-from hosts import CLIENT
+from lab.appliance import eventually, main
+from lab.hosts import CLIENT
+from lab.service import NAME, OTHER_NAME, RESET, ServiceTest, document, intercept, request, tls_rule
 
 
 class Interception(ServiceTest):

@@ -6,10 +6,9 @@ import urllib.error
 import urllib.request
 
 from browser import EDITOR, TIMEOUT_S, Browser, Keys
-from office import POLICY, Visit, office, passes
-
-from appliance import LiveTest, eventually, main, measured
-from hosts import CLIENT, FAR
+from lab.appliance import LiveTest, eventually, main, measured
+from lab.hosts import CLIENT, FAR
+from lab.office import POLICY, Visit, office, passes
 
 PAGES = {"/": "registry.example.com", "/activity": "web-servers/no-mail", "/activity/flows": "ci-runners/source-code",
          "/activity/dns": "git.example.com", "/policy": "old-mirror", "/policy/editor": "1 warning",

@@ -8,10 +8,9 @@ import unittest
 from pathlib import Path
 
 from browser import IS_SOAK, Browser, Keys
-from office import POLICY, office, traffic
-
-from appliance import ALLOW_ALL, LiveTest, eventually, main, measured
-from hosts import CLIENT, FAR
+from lab.appliance import ALLOW_ALL, LiveTest, eventually, main, measured
+from lab.hosts import CLIENT, FAR
+from lab.office import POLICY, office, traffic
 
 COUNT = 100_000
 CPU_SAMPLE_S = 30

@@ -8,7 +8,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from pages import File, steps_of
+from lab.pages import File, steps_of
 from queries import GROUPING, MONITORING, ROOT, SELECTOR, alerts, all_queries, dashboard_queries
 
 PAGE = ROOT / "docs/how-to/monitoring.md"

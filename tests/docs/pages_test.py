@@ -3,7 +3,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from pages import Command, File, Step, steps_of
+from lab.pages import Command, File, Step, steps_of
 
 
 class Pages(unittest.TestCase):

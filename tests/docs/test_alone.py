@@ -3,11 +3,10 @@ import re
 import shutil
 import unittest
 
-from machine import BUILD, ROOT
-from reader import Reader, pages
-from neighbourhood import Neighbourhood
-
-from appliance import eventually, main
+from lab.appliance import eventually, main
+from lab.machine import BUILD, ROOT
+from lab.neighbourhood import Neighbourhood
+from lab.reader import Reader, pages
 
 ELSEWHERE = {"docs/tutorial/first-policy.md", "docs/how-to/backup.md", "docs/how-to/cluster.md",
              "docs/how-to/cluster-certificates.md", "docs/how-to/migrate.md", "docs/how-to/distribution.md",

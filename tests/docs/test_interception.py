@@ -5,15 +5,13 @@ import socket
 import ssl
 import unittest
 
-from neighbourhood import Neighbourhood, serve_page
-from reader import Reader
-
-from appliance import eventually, main
-from hosts import Host, TcpServer
+from lab.appliance import eventually, main
+from lab.certificates import self_signed
+from lab.hosts import Host, TcpServer
+from lab.neighbourhood import Neighbourhood, serve_page
+from lab.reader import Reader
 
 TIMEOUT_S = 120
-CERTIFY = """openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=api.example.com -keyout server.key \
-    -addext subjectAltName=DNS:api.example.com -out server.crt && cat server.crt >>/etc/ssl/certs/ca-certificates.crt"""
 
 
 class Interception(unittest.TestCase):
@@ -38,7 +36,8 @@ class Interception(unittest.TestCase):
     def test_the_guide(self) -> None:
         around = self.enterContext(Neighbourhood("tls"))
         self.machine, self.client = around.machine, around.client
-        self.run_command(CERTIFY)
+        self_signed(self.machine.path("."), "server", "api.example.com")
+        self.run_command("cat server.crt >>/etc/ssl/certs/ca-certificates.crt")
         self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         self.tls.load_cert_chain(self.machine.path("server.crt"), self.machine.path("server.key"))
         self.addCleanup(TcpServer(Host(f"{around.prefix}-internet"), 443, self.serve).close)

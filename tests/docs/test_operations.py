@@ -8,13 +8,12 @@ import subprocess
 import unittest
 from collections import defaultdict
 
-from machine import ROOT
-from neighbourhood import CLIENT, Neighbourhood
+from lab.appliance import eventually, main, shell
+from lab.hosts import FAR, Host
+from lab.machine import ROOT
+from lab.neighbourhood import CLIENT, Neighbourhood
+from lab.reader import Reader, with_sections
 from queries import GROUPING, LABEL, SELECTOR, all_queries
-from reader import Reader, with_sections
-
-from appliance import eventually, main, shell
-from hosts import FAR, Host
 
 TIMEOUT_S = 120
 UPSTREAM = "198.51.100.53"

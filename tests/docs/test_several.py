@@ -4,13 +4,12 @@ import json
 import shutil
 import unittest
 
-from machine import Machine
-from reader import Reader
-from neighbourhood import Neighbourhood, switch
-
-from appliance import eventually, main, policy_of, rule
-from earlier import EarlierNode
-from fleet import Fleet
+from lab.appliance import eventually, main, policy_of, rule
+from lab.earlier import EarlierNode
+from lab.fleet import Fleet
+from lab.machine import Machine
+from lab.neighbourhood import Neighbourhood, switch
+from lab.reader import Reader
 
 POLICY = policy_of(rule("web", "allow", proto="tcp", dst_ports=[80]))
 

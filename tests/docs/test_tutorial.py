@@ -1,10 +1,9 @@
 """The tutorial, followed literally: a fresh machine with two network cards becomes an appliance."""
 import unittest
 
-from reader import Reader
-from neighbourhood import Neighbourhood
-
-from appliance import main
+from lab.appliance import main
+from lab.neighbourhood import Neighbourhood
+from lab.reader import Reader
 
 
 class Tutorial(unittest.TestCase):

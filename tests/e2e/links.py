@@ -5,8 +5,8 @@ import random
 import time
 from collections.abc import Callable
 
-from appliance import Appliance, shell
-from hosts import APPLIANCE, FAR, SERVER
+from lab.appliance import Appliance, shell
+from lab.hosts import APPLIANCE, FAR, SERVER
 
 OTHER_OUTSIDE = "203.0.113.77"
 OTHER_GATEWAY = "203.0.113.20"  # the same server

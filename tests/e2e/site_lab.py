@@ -3,8 +3,8 @@ import contextlib
 import socket
 import subprocess
 
-from appliance import BINARIES, Appliance, eventually
-from hosts import FAR, TcpServer, UdpServer, answer_lines, ask, ask_udp
+from lab.appliance import BINARIES, Appliance, eventually
+from lab.hosts import FAR, TcpServer, UdpServer, answer_lines, ask, ask_udp
 
 PORT = 7400
 FORGED = "10.1.0.1"  # The client is the router of 10.1.0.0/16, in which no host exists.

@@ -4,8 +4,8 @@ import json
 import socket
 import unittest
 
-from appliance import Process, eventually, main
-from hosts import FAR, ask
+from lab.appliance import Process, eventually, main
+from lab.hosts import FAR, ask
 from site_lab import PORT, Site, client_address, policy_with
 
 QUIET, NOISY, ALSO_NOISY, GUEST = map(client_address, (3, 4, 5, 33))

@@ -1,14 +1,10 @@
-"""The conformance tests of the API (tests/api) once more, against a whole appliance with its dataplane."""
-import sys
+"""The conformance tests of the API (tests/lab/api_cases) once more, against a whole appliance with its dataplane."""
 import unittest
-from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests" / "api"))
-
-import api_target  # noqa: E402
-from appliance import main  # noqa: E402
-from live_target import LiveTarget  # noqa: E402
+from lab import api_target
+from lab.api_cases import test_auth, test_http, test_nouns, test_settings, test_terraform
+from lab.appliance import main
+from lab.live_target import LiveTarget
 
 
 def setUpModule():
@@ -17,8 +13,8 @@ def setUpModule():
 
 
 def load_tests(loader, tests, _):
-    for name in ("test_http", "test_auth", "test_nouns", "test_settings", "test_terraform"):
-        for case in vars(__import__(name)).values():
+    for module in (test_http, test_auth, test_nouns, test_settings, test_terraform):
+        for case in vars(module).values():
             if isinstance(case, type) and issubclass(case, unittest.TestCase):
                 case.__module__ = __name__  # so that setUpModule is this file's
                 tests.addTests(loader.loadTestsFromTestCase(case))

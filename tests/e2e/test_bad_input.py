@@ -5,8 +5,8 @@ import json
 import os
 import subprocess
 
-from appliance import BINARIES, Appliance, LiveTest, eventually, main, policy_of, rule, shell
-from hosts import FAR
+from lab.appliance import BINARIES, Appliance, LiveTest, eventually, main, policy_of, rule, shell
+from lab.hosts import FAR
 
 EXIT_FAILED, EXIT_RUNNING, EXIT_PRIVILEGE, EXIT_CONFIG = 1, 75, 77, 78  # userspace/base/error_codes.h
 CTL_INVALID, CTL_UNAVAILABLE = 3, 8

@@ -4,9 +4,9 @@ import socket
 import subprocess
 import tarfile
 
-import hosts
-from appliance import ALLOW_ALL, Appliance, LiveTest, eventually, main
-from test_ipv6 import CLIENT, FAR, INSIDE, ROUTER, add_ipv6, ip, pings
+from lab import hosts
+from lab.appliance import ALLOW_ALL, Appliance, LiveTest, eventually, main
+from lab.ipv6 import CLIENT, FAR, INSIDE, ROUTER, add_ipv6, ip, pings
 
 NEVER, PORT = "2001:db8:f::53", 7000
 

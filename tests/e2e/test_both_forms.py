@@ -2,8 +2,8 @@
 import socket
 import time
 
-from appliance import ALLOW_ALL, Appliance, LiveTest, eventually, main, measured, policy_of, rule
-from hosts import FAR, TcpServer, answer_lines, ask
+from lab.appliance import ALLOW_ALL, Appliance, LiveTest, eventually, main, measured, policy_of, rule
+from lab.hosts import FAR, TcpServer, answer_lines, ask
 
 MANY_RULES, APPLY_SECONDS_GOAL = 5000, 2
 

@@ -1,15 +1,10 @@
-"""Published clients (tests/api/test_clients.py) against a whole appliance."""
-import sys
+"""Published clients (tests/lab/api_cases/test_clients.py) against a whole appliance."""
 import unittest
-from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests" / "api"))
-
-import api_target  # noqa: E402
-from appliance import main  # noqa: E402
-from live_target import LiveTarget  # noqa: E402
-from test_clients import Clients  # noqa: E402, F401
+from lab import api_target
+from lab.api_cases.test_clients import Clients
+from lab.appliance import main
+from lab.live_target import LiveTarget
 
 Clients.__module__ = __name__  # so that setUpModule is this file's
 

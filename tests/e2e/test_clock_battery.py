@@ -3,9 +3,9 @@ import subprocess
 import time
 from pathlib import Path
 
-from appliance import ALLOW_ALL, Appliance, LiveTest, eventually, main, measured
-from cluster import Cluster, ClusterTest, Writer
-from surroundings import Surroundings
+from lab.appliance import ALLOW_ALL, Appliance, LiveTest, eventually, main, measured
+from lab.cluster import Cluster, ClusterTest, Writer
+from lab.surroundings import Surroundings
 
 BEGINNING_S = 946_684_860
 DAY_S = 86_400

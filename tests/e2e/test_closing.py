@@ -3,8 +3,8 @@ import socket
 import struct
 import time
 
-from appliance import Appliance, LiveTest, eventually, main, measured
-from hosts import CLIENT, FAR, TcpServer, ask
+from lab.appliance import Appliance, LiveTest, eventually, main, measured
+from lab.hosts import CLIENT, FAR, TcpServer, ask
 
 OTHER_CLIENT = "10.0.0.3"
 PORT = 7000

@@ -6,9 +6,9 @@ import threading
 import time
 from pathlib import Path
 
-from appliance import ALLOW_ALL, eventually, main, measured, policy_of, rule
-from cluster import PATIENCE_S, Cluster, ClusterTest, Pings, Writer
-from hosts import CLIENT, FAR, TcpServer, answer_lines, ask, send_stray_segment
+from lab.appliance import ALLOW_ALL, eventually, main, measured, policy_of, rule
+from lab.cluster import PATIENCE_S, Cluster, ClusterTest, Pings, Writer
+from lab.hosts import CLIENT, FAR, TcpServer, answer_lines, ask, send_stray_segment
 
 PORT, OTHER_PORT, STRAY_PORT = 7400, 7401, 45000
 CLUSTER_PORT, JOIN_PORT = 9600, 9601

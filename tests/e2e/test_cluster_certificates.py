@@ -9,10 +9,10 @@ import threading
 import time
 from pathlib import Path
 
-from appliance import ALLOW_ALL, BINARIES, Process, eventually, main, measured
-from cluster import Cluster, ClusterTest, Pings, Writer
-from hosts import FAR, TcpServer, answer_lines, ask
-from surroundings import Surroundings
+from lab.appliance import ALLOW_ALL, BINARIES, Process, eventually, main, measured
+from lab.cluster import Cluster, ClusterTest, Pings, Writer
+from lab.hosts import FAR, TcpServer, answer_lines, ask
+from lab.surroundings import Surroundings
 
 PORT = 7400
 LIFE_S = 120  # of certificates, which begin five minutes before they are issued: two thirds are over within 10 s

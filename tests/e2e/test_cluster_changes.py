@@ -8,8 +8,8 @@ import time
 import unittest
 from pathlib import Path
 
-from appliance import ALLOW_ALL, BINARIES, Process, eventually, main, measured, policy_of, rule
-from cluster import NETWORK, Cluster, ClusterTest, Node
+from lab.appliance import ALLOW_ALL, BINARIES, Process, eventually, main, measured, policy_of, rule
+from lab.cluster import NETWORK, Cluster, ClusterTest, Node
 
 CLUSTER_PORT = 9600
 POLICY_BYTES = 250 << 10

@@ -5,9 +5,9 @@ import time
 import unittest
 from datetime import UTC, datetime, timedelta
 
-from appliance import ALLOW_ALL, eventually, main, measured
-from cluster import Cluster, Pings
-from surroundings import Disk, Surroundings
+from lab.appliance import ALLOW_ALL, eventually, main, measured
+from lab.cluster import Cluster, Pings
+from lab.surroundings import Disk, Surroundings
 
 FREE_MIN_MIB = 64
 DISK_MIB = 400

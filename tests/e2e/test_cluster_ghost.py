@@ -3,8 +3,8 @@ import shutil
 import time
 from pathlib import Path
 
-from appliance import ALLOW_ALL, eventually, main, measured
-from cluster import Cluster, ClusterTest, Node
+from lab.appliance import ALLOW_ALL, eventually, main, measured
+from lab.cluster import Cluster, ClusterTest, Node
 
 
 def state_of(node: Node) -> Path:

@@ -1,9 +1,9 @@
 """Appliances that were in use, or are told something wrong, are to join a cluster: with real ones."""
 import os
 
-from appliance import ALLOW_ALL, BINARIES, eventually, main, measured
-from cluster import Cluster, ClusterTest, Node
-from hosts import FAR
+from lab.appliance import ALLOW_ALL, BINARIES, eventually, main, measured
+from lab.cluster import Cluster, ClusterTest, Node
+from lab.hosts import FAR
 
 CONFIGURATION = 78
 

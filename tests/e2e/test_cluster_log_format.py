@@ -1,8 +1,8 @@
 """One command changes how all members write their logs, also of one that is off meanwhile."""
 import json
 
-from appliance import eventually, main
-from cluster import PATIENCE_S, Cluster, ClusterTest
+from lab.appliance import eventually, main
+from lab.cluster import PATIENCE_S, Cluster, ClusterTest
 
 NOTICE = "the format of this log was changed: neuwerkctl settings log-format"
 

@@ -4,9 +4,9 @@ import secrets
 import signal
 from pathlib import Path
 
-from appliance import eventually, main, measured, BINARIES
-from cluster import Cluster, ClusterTest, Pings
-from hosts import FAR
+from lab.appliance import BINARIES, eventually, main, measured
+from lab.cluster import Cluster, ClusterTest, Pings
+from lab.hosts import FAR
 
 ALLOW_PING = {"default_policy": "deny", "source_groups": [
     {"id": "clients", "mode": "enforce", "sources": {"cidrs": ["10.0.0.0/24"]},

@@ -9,8 +9,8 @@ import time
 import unittest
 from pathlib import Path
 
-from appliance import eventually, main, measured
-from cluster import Cluster, ClusterTest, Node, Writer
+from lab.appliance import eventually, main, measured
+from lab.cluster import Cluster, ClusterTest, Node, Writer
 
 ROUNDS = int(os.environ.get("NW_ROUNDS", "200" if os.environ.get("NW_SOAK") else "0"))
 SEED = int(os.environ.get("NW_SEED", "15"))

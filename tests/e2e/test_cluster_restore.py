@@ -5,9 +5,9 @@ import os
 import unittest
 from pathlib import Path
 
-from appliance import ALLOW_ALL, BINARIES, Appliance, eventually, main, measured, policy_of, rule
-from cluster import Cluster, Writer
-from hosts import FAR, TcpServer, answer_lines, ask
+from lab.appliance import ALLOW_ALL, BINARIES, Appliance, eventually, main, measured, policy_of, rule
+from lab.cluster import Cluster, Writer
+from lab.hosts import FAR, TcpServer, answer_lines, ask
 
 PORT, OTHER_PORT = 7500, 7501
 ONE_PORT = policy_of(rule("one", "allow", proto="tcp", dst_ports=[PORT]))

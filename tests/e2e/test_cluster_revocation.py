@@ -1,6 +1,6 @@
 """A revocation on a follower reaches every node of a cluster that has no fabric."""
-from appliance import eventually, main
-from cluster import PATIENCE_S, Cluster, ClusterTest
+from lab.appliance import eventually, main
+from lab.cluster import PATIENCE_S, Cluster, ClusterTest
 
 
 class OnAFollower(ClusterTest):

@@ -2,8 +2,8 @@
 import subprocess
 from pathlib import Path
 
-from appliance import ALLOW_ALL, eventually, main, measured
-from cluster import Cluster, ClusterTest, Node, Writer
+from lab.appliance import ALLOW_ALL, eventually, main, measured
+from lab.cluster import Cluster, ClusterTest, Node, Writer
 
 WRITES = 20
 

@@ -7,9 +7,9 @@ import signal
 import threading
 import time
 
-from appliance import eventually, main, measured
-from cluster import Cluster, ClusterTest
-from surroundings import Disk
+from lab.appliance import eventually, main, measured
+from lab.cluster import Cluster, ClusterTest
+from lab.surroundings import Disk
 
 PATIENCE_S = 1.5  # of a client, from one acknowledged write to the next
 DISK_MIB = 300

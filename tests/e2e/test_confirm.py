@@ -2,8 +2,8 @@
 import contextlib
 import json
 
-from appliance import ALLOW_ALL, Appliance, LiveTest, eventually, main
-from hosts import FAR, TcpServer, answer_lines, ask
+from lab.appliance import ALLOW_ALL, Appliance, LiveTest, eventually, main
+from lab.hosts import FAR, TcpServer, answer_lines, ask
 
 PORT = 7300
 LOCK_OUT = {"default_policy": "deny", "source_groups": []}
@@ -26,7 +26,7 @@ class Confirm(LiveTest):
     def status(self):
         return self.appliance.ctl("policy", "status")
 
-    def tester_is_in(self):
+    def can_connect(self):
         """A new connection through the appliance: what the author of the policy has."""
         with contextlib.suppress(OSError), self.appliance.client.connect((FAR, PORT), timeout_s=1) as mine:
             return bool(ask(mine, "hello"))
@@ -37,7 +37,7 @@ class Confirm(LiveTest):
         self.assertEqual(self.status()["confirm"]["previous_revision"], self.before)
 
     def expect_return(self):
-        eventually(self.tester_is_in, "the tester is let in again", patience_s=CONFIRM_S + 15)
+        eventually(self.can_connect, "the tester is let in again", patience_s=CONFIRM_S + 15)
         status = self.status()
         self.assertIsNone(status["confirm"])
         self.assertEqual(status["revision"], self.before + 2)
@@ -47,20 +47,20 @@ class Confirm(LiveTest):
         self.assertEqual(self.appliance.ctl("policy", "get")["default_policy"], "allow")
 
     def test_without_a_confirmation_the_policy_from_before_returns(self):
-        self.assertTrue(self.tester_is_in())
+        self.assertTrue(self.can_connect())
         with self.appliance.client.connect((FAR, PORT)) as session:
             ask(session, "before")
             self.lock_out()
             session.settimeout(1)
             with self.assertRaises(OSError):
                 ask(session, "the session is dead too")
-        self.assertFalse(self.tester_is_in())
+        self.assertFalse(self.can_connect())
         self.expect_return()
 
     def test_a_killed_neuwerkd_returns_to_it_at_its_start(self):
         self.lock_out()
         self.appliance.daemon.kill()
-        self.assertFalse(self.tester_is_in(), "the pinned policy goes on")
+        self.assertFalse(self.can_connect(), "the pinned policy goes on")
         self.appliance.start()
         self.expect_return()
 
@@ -72,7 +72,7 @@ class Confirm(LiveTest):
         self.assertEqual(status["revision"], self.before + 1)
         refused = self.appliance.ctl_run("policy", "confirm")
         self.assertEqual(refused.returncode, 5, refused.stderr)
-        self.assertFalse(self.tester_is_in())
+        self.assertFalse(self.can_connect())
 
     def test_other_writes_wait_for_the_confirmation(self):
         self.lock_out()
@@ -80,7 +80,7 @@ class Confirm(LiveTest):
         self.assertEqual(refused.returncode, 5, refused.stderr)
         self.assertIn("is awaiting confirmation", refused.stderr)
         self.appliance.ctl("policy", "rollback", self.before)
-        self.assertTrue(self.tester_is_in())
+        self.assertTrue(self.can_connect())
         self.assertIsNone(self.status()["confirm"])
 
 

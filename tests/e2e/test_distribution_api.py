@@ -6,8 +6,8 @@ import subprocess
 import time
 import uuid
 
-from appliance import BINARIES, eventually, main, measured, policy_of, rule
-from fleet import OTHER, WEB, FleetTest, opening
+from lab.appliance import BINARIES, eventually, main, measured, policy_of, rule
+from lab.fleet import OTHER, WEB, FleetTest, opening
 
 CONFIG = "/api/v1/config"
 

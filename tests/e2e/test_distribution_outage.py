@@ -7,9 +7,9 @@ import time
 import unittest
 from datetime import datetime
 
-from appliance import eventually, main, measured
-from cluster import Pings
-from fleet import OTHER, WEB, FleetTest, leader_of, opening, policy_of_size
+from lab.appliance import eventually, main, measured
+from lab.cluster import Pings
+from lab.fleet import OTHER, WEB, FleetTest, leader_of, opening, policy_of_size
 
 
 class Outage(FleetTest):

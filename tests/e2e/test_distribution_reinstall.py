@@ -3,9 +3,9 @@ import json
 import shutil
 from collections.abc import Callable
 
-from appliance import eventually, main
-from cluster import PATIENCE_S, Pings
-from fleet import OTHER, WEB, FleetTest, Machine, opening
+from lab.appliance import eventually, main
+from lab.cluster import PATIENCE_S, Pings
+from lab.fleet import OTHER, WEB, FleetTest, Machine, opening
 
 
 def reinstall(control: Machine, while_stopped: Callable[[], object] = lambda: None) -> None:

@@ -2,10 +2,10 @@
 import json
 import time
 
-from appliance import eventually, main, policy_of, rule
-from cluster import PATIENCE_S
-from fleet import OTHER, WEB, FleetTest, opening
-from released_files import set_clock
+from lab.appliance import eventually, main, policy_of, rule
+from lab.cluster import PATIENCE_S
+from lab.fleet import OTHER, WEB, FleetTest, opening
+from lab.released_files import set_clock
 
 DAY_S = 86_400
 

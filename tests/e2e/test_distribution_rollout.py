@@ -1,10 +1,10 @@
 """Roll-outs in stages with real processes and real denials."""
 import socket
 
-from appliance import eventually, main, policy_of, rule
-from cluster import PATIENCE_S
-from fleet import OTHER, WEB, FleetTest, Machine, leader_of, opening, policy_of_size
-from hosts import FAR
+from lab.appliance import eventually, main, policy_of, rule
+from lab.cluster import PATIENCE_S
+from lab.fleet import OTHER, WEB, FleetTest, Machine, leader_of, opening, policy_of_size
+from lab.hosts import FAR
 
 
 class Rollout(FleetTest):

@@ -2,8 +2,8 @@
 import os
 import time
 
-from appliance import eventually, main, measured
-from fleet import WEB, FleetTest, Machine, leader_of, memory_kib, opening, policy_of_size
+from lab.appliance import eventually, main, measured
+from lab.fleet import WEB, FleetTest, Machine, leader_of, memory_kib, opening, policy_of_size
 
 STREAMS = 2000 if os.environ.get("NW_SOAK") else 300
 

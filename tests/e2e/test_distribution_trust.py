@@ -3,8 +3,8 @@ import socket
 import ssl
 from pathlib import Path
 
-from appliance import ALLOW_ALL, eventually, main
-from fleet import OTHER, WEB, FleetTest, Machine, opening
+from lab.appliance import ALLOW_ALL, eventually, main
+from lab.fleet import OTHER, WEB, FleetTest, Machine, opening
 
 
 class Trust(FleetTest):

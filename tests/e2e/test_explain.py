@@ -13,8 +13,8 @@ import subprocess
 import threading
 import time
 
-from appliance import Appliance, LiveTest, eventually, main, measured
-from hosts import CLIENT, FAR
+from lab.appliance import Appliance, LiveTest, eventually, main, measured
+from lab.hosts import CLIENT, FAR
 
 POLICIES, PACKETS_PER_POLICY, CHUNK = 5, 2_000, 250
 SEED = 20261121

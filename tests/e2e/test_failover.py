@@ -5,9 +5,9 @@
 import re
 import unittest
 
-from appliance import ROOT, Appliance, eventually, main, policy_of, rule, shell
-from hosts import CLIENT, FAR, SERVER, TcpServer, answer_lines, ask
-from network_daemons import Daemon, addresses_of, enable_ipv6, ip
+from lab.appliance import ROOT, Appliance, eventually, main, policy_of, rule, shell
+from lab.hosts import CLIENT, FAR, SERVER, TcpServer, answer_lines, ask
+from lab.network_daemons import Daemon, addresses_of, enable_ipv6, ip
 
 PAGE = (ROOT / "docs/how-to/gateway-failover.md").read_text()
 ENTRY, KEEPALIVED = (PAGE.partition(f"```{kind}\n")[2].partition("```")[0] for kind in ("yaml", "conf"))

@@ -11,10 +11,10 @@ import socket
 import time
 import unittest
 
-from appliance import eventually, main, measured, rule
-from hosts import FAR, TcpServer
+from lab.appliance import eventually, main, measured, rule
+from lab.hosts import FAR, TcpServer
+from lab.traffic import Background
 from site_lab import FORGED, Site, client_address, policy_with
-from traffic import Background
 
 SECONDS = int(os.environ.get("NW_FLOOD_SECONDS", 60))
 RATE = int(os.environ.get("NW_FLOOD_RATE", 200_000))

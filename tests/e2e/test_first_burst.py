@@ -2,8 +2,8 @@
 import contextlib
 import socket
 
-from appliance import Appliance, LiveTest, eventually, main
-from hosts import FAR, PATIENCE_S
+from lab.appliance import Appliance, LiveTest, eventually, main
+from lab.hosts import FAR, PATIENCE_S
 
 PORT = 7600
 SILENT = "203.0.113.99"

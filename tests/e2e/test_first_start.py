@@ -5,8 +5,8 @@ import shlex
 import socket
 import time
 
-from appliance import BINARIES, ROOT, Appliance, LiveTest, eventually, main, measured, shell
-from hosts import APPLIANCE, CLIENT, FAR, SERVER, TcpServer, UdpServer, answer_lines, ask, ask_udp
+from lab.appliance import BINARIES, ROOT, Appliance, LiveTest, eventually, main, measured, shell
+from lab.hosts import APPLIANCE, CLIENT, FAR, SERVER, TcpServer, UdpServer, answer_lines, ask, ask_udp
 
 EXIT_CONFIG = 78  # userspace/base/error_codes.h
 HOST_PORTS = range(28672, 32768)  # bpf/abi/config.h

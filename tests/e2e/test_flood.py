@@ -6,8 +6,8 @@ import socket
 import subprocess
 from pathlib import Path
 
-from appliance import BINARIES, Appliance, LiveTest, eventually, main, measured, policy_of, rule
-from hosts import FAR, TcpServer, answer_lines
+from lab.appliance import BINARIES, Appliance, LiveTest, eventually, main, measured, policy_of, rule
+from lab.hosts import FAR, TcpServer, answer_lines
 
 DENIED, DENIED_PORT = "198.51.100.200", 5000  # the generator's port
 SILENT = "198.51.100.201"  # allowed, but nobody answers there

@@ -8,9 +8,9 @@ import struct
 import subprocess
 import time
 
-from appliance import Appliance, LiveTest, eventually, main, measured
-from hosts import FAR
-from traffic import Download, checksum
+from lab.appliance import Appliance, LiveTest, eventually, main, measured
+from lab.hosts import FAR
+from lab.traffic import Download, checksum
 
 FIRST_LINES, MOST_LINES = 1024, 16384
 BURST_COUNT = 32

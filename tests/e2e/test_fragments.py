@@ -6,8 +6,8 @@ import struct
 import threading
 import time
 
-from appliance import Appliance, LiveTest, eventually, main, measured, policy_of, rule, shell
-from hosts import APPLIANCE, CLIENT, FAR, SERVER, Host, UdpServer, ask_udp
+from lab.appliance import Appliance, LiveTest, eventually, main, measured, policy_of, rule, shell
+from lab.hosts import APPLIANCE, CLIENT, FAR, SERVER, Host, UdpServer, ask_udp
 
 INSIDE = "10.0.0.1"
 OTHER_CLIENT = "10.0.0.3"

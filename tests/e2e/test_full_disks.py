@@ -2,8 +2,8 @@
 import subprocess
 import unittest
 
-from appliance import BINARIES, main, measured
-from surroundings import Disk
+from lab.appliance import BINARIES, main, measured
+from lab.surroundings import Disk
 
 KIB = 1 << 10
 FREE_KIB = [*range(0, 64, 2), *range(64, 512, 16)]

@@ -6,11 +6,9 @@ import subprocess
 import threading
 import time
 
-from appliance import Appliance, LiveTest, eventually, main, rule
-from hosts import APPLIANCE, CLIENT, FAR, SERVER, Host
-from test_ipv6 import CLIENT as CLIENT6
-from test_ipv6 import FAR as FAR6
-from test_ipv6 import add_ipv6, dual, ip, pings
+from lab.appliance import Appliance, LiveTest, eventually, main, rule
+from lab.hosts import APPLIANCE, CLIENT, FAR, SERVER, Host
+from lab.ipv6 import CLIENT as CLIENT6, FAR as FAR6, add_ipv6, dual, ip, pings
 
 TARGET = "10.0.0.80"
 ALLOW = rule("all", "allow")

@@ -2,8 +2,8 @@
 import json
 from typing import Any
 
-from appliance import Appliance, LiveTest, main, policy_of, rule
-from hosts import APPLIANCE, CLIENT, FAR
+from lab.appliance import Appliance, LiveTest, main, policy_of, rule
+from lab.hosts import APPLIANCE, CLIENT, FAR
 
 
 def forwarding(target: str, action: str = "reject") -> dict[str, Any]:

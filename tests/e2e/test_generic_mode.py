@@ -6,8 +6,8 @@ import struct
 import subprocess
 from pathlib import Path
 
-from appliance import ALLOW_ALL, SCRATCH, Appliance, LiveTest, eventually, main, policy_of, rule, shell
-from hosts import APPLIANCE, CLIENT, FAR, Host, TcpServer, UdpServer, answer_lines, ask, ask_udp, echo
+from lab.appliance import ALLOW_ALL, SCRATCH, Appliance, LiveTest, eventually, main, policy_of, rule, shell
+from lab.hosts import APPLIANCE, CLIENT, FAR, Host, TcpServer, UdpServer, answer_lines, ask, ask_udp, echo
 
 PORT = 7600
 UDP_SEGMENT, SO_NO_CHECK = 103, 11

@@ -2,9 +2,9 @@
 import signal
 from typing import Any
 
-from appliance import Appliance, LiveTest, eventually, main
-from hosts import APPLIANCE, CLIENT, FAR, SERVER, Host, TcpServer, answer_lines, ask
-from network_daemons import Daemon, addresses_of, enable_ipv6, ip
+from lab.appliance import Appliance, LiveTest, eventually, main
+from lab.hosts import APPLIANCE, CLIENT, FAR, SERVER, Host, TcpServer, answer_lines, ask
+from lab.network_daemons import Daemon, addresses_of, enable_ipv6, ip
 
 INSIDE, INSIDE6, OUTSIDE6, SERVER6 = "10.0.0.1", "2001:db8:1::1", "2001:db8:2::1", "2001:db8:2::10"
 LEASE, LEASE6 = "10.0.0.77", "2001:db8:1::77"

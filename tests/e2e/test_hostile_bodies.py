@@ -16,8 +16,8 @@ import socket
 import time
 from pathlib import Path
 
-from appliance import BINARIES, Appliance, LiveTest, eventually, main, measured, policy_of, rule
 from hostile_bodies import COSTLY, COSTLY_POLICIES, JSON, NESTED, list_in_field
+from lab.appliance import BINARIES, Appliance, LiveTest, eventually, main, measured, policy_of, rule
 
 # The budget is for the release. The other presets optimise less, and run beside other tests on machines of any speed.
 CPU_LIMIT_S = 2 if BINARIES.parent.name == "release" else 10

@@ -2,7 +2,7 @@
 import time
 from pathlib import Path
 
-from appliance import Appliance, LiveTest, main, measured
+from lab.appliance import Appliance, LiveTest, main, measured
 
 IDLE_PERCENT_LIMIT = 2
 WATCH_S = 10

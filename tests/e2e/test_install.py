@@ -3,8 +3,8 @@ import json
 import os
 import subprocess
 
-from appliance import ALLOW_ALL, Appliance, LiveTest, eventually, main, policy_of, rule
-from hosts import APPLIANCE, FAR, TcpServer, answer_lines, ask
+from lab.appliance import ALLOW_ALL, Appliance, LiveTest, eventually, main, policy_of, rule
+from lab.hosts import APPLIANCE, FAR, TcpServer, answer_lines, ask
 
 STATIC = "203.0.113.77"
 

@@ -9,10 +9,11 @@ import time
 from datetime import datetime
 from pathlib import Path
 
-from appliance import BINARIES, eventually, main
-from cluster import PATIENCE_S
-from fleet import WEB, FleetTest, Machine, leader_of, opening
-from released_files import set_clock, state_of
+from lab.appliance import BINARIES, eventually, main
+from lab.certificates import P256, Certificate, certify, openssl
+from lab.cluster import PATIENCE_S
+from lab.fleet import WEB, FleetTest, Machine, leader_of, opening
+from lab.released_files import set_clock, state_of
 
 ROUTE = "/api/v1/settings/tls-intercept-ca"
 EXPIRY = "tls_intercept_ca_expiry_timestamp_seconds"
@@ -33,8 +34,7 @@ def saved_by(node: Machine) -> dict[str, str]:
 
 class InterceptionTest(FleetTest):
     def openssl(self, *words: object, **more: str) -> str:
-        return subprocess.run(["openssl", *map(str, words)], cwd=self.fleet.directory, capture_output=True, text=True, check=True,
-                              **more).stdout
+        return openssl(*words, cwd=self.fleet.directory, **more)
 
     def file(self, name: str, *parts: str | bytes) -> Path:
         path = self.fleet.directory / name
@@ -42,14 +42,10 @@ class InterceptionTest(FleetTest):
             path.write_bytes(b"".join(part.encode() if isinstance(part, str) else part for part in parts))
         return path
 
-    def certify(self, name: str, extensions: str = CA, issuer: str = "", days: int = 400, key: str = "") -> str:
+    def certify(self, name: str, extensions: str = CA, issuer: str = "", days: int = 400, key: str = P256) -> str:
         """Writes NAME.crt and NAME.key, and returns the certificate."""
-        algorithm = [key] if key else ["ec", "-pkeyopt", "ec_paramgen_curve:P-256"]
-        request = self.openssl("req", "-new", "-newkey", *algorithm, "-noenc", "-keyout", f"{name}.key", "-subj", f"/CN={name}")
-        signer = ["-CA", f"{issuer}.crt", "-CAkey", f"{issuer}.key"] if issuer else ["-key", f"{name}.key"]
-        pem = self.openssl("x509", "-req", *signer, "-days", days, "-extfile", self.file("extensions", extensions), input=request)
-        self.file(f"{name}.crt", pem)
-        return pem
+        signer = Certificate.at(self.fleet.directory, issuer) if issuer else None
+        return certify(self.fleet.directory, name, signer, days=days, extensions=extensions, key=key).path.read_text()
 
     def run_import(self, node: Machine, name: str, certificates: Path | None = None) -> subprocess.CompletedProcess[str]:
         return node.ctl_run("intercept-ca", "import", "--replace", "--key", self.file(f"{name}.key"), certificates or self.file(f"{name}.crt"))

@@ -8,8 +8,8 @@ import socket
 import threading
 import time
 
-from appliance import Appliance, LiveTest, eventually, main, measured
-from hosts import FAR, SERVER, TcpServer, UdpServer, answer_lines, ask, ask_udp
+from lab.appliance import Appliance, LiveTest, eventually, main, measured
+from lab.hosts import FAR, SERVER, TcpServer, UdpServer, answer_lines, ask, ask_udp
 
 CHUNK_BYTES, PAUSE_S = 32 << 10, 0.05  # 640 kB/s: the server paces
 SAME_PORTS = range(20000, 20040)  # taken by several clients towards one remote, so that NAT must choose others

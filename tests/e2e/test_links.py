@@ -3,9 +3,9 @@ tells the truth. Once each; with NW_SOAK set then 200 at random. NW_SEED repeats
 import os
 import time
 
-from appliance import Appliance, LiveTest, main, measured
+from lab.appliance import Appliance, LiveTest, main, measured
+from lab.traffic import Download, Pings, ReadyWatch
 from links import Links
-from traffic import Download, Pings, ReadyWatch
 
 BACK_S = 1.0
 SOAK_COUNT = 200 if os.environ.get("NW_SOAK") else 0

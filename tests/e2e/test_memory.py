@@ -2,7 +2,7 @@
 import json
 from pathlib import Path
 
-from appliance import ALLOW_ALL, Appliance, LiveTest, eventually, main, measured, policy_of, rule
+from lab.appliance import ALLOW_ALL, Appliance, LiveTest, eventually, main, measured, policy_of, rule
 
 RULE_COUNT = 12_000
 KEPT_MIB = 16  # names of its rules for events that are under way, and what the allocator cannot free

@@ -4,10 +4,10 @@ import json
 import unittest
 from pathlib import Path
 
-from appliance import Appliance, eventually, main, policy_of, rule
-from cluster import Cluster
-from earlier import EarlierNode
-from hosts import FAR, TcpServer, answer_lines, ask
+from lab.appliance import Appliance, eventually, main, policy_of, rule
+from lab.cluster import Cluster
+from lab.earlier import EarlierNode
+from lab.hosts import FAR, TcpServer, answer_lines, ask
 
 PORT, OTHER_PORT = 7400, 7401
 ONE_PORT = policy_of(rule("one", "allow", proto="tcp", dst_ports=[PORT]))

@@ -3,8 +3,8 @@ import contextlib
 import re
 import socket
 
-from appliance import ROOT, LiveTest, Process, eventually, main
-from hosts import APPLIANCE, FAR, SERVER, TcpServer, answer_lines, ask
+from lab.appliance import ROOT, LiveTest, Process, eventually, main
+from lab.hosts import APPLIANCE, FAR, SERVER, TcpServer, answer_lines, ask
 from site_lab import PORT, Site, client_address, policy_with
 
 POOL, MAIL, INBOUND, SPARE = ["203.0.113.21", "203.0.113.22", "203.0.113.23"], "203.0.113.5", "203.0.113.6", "203.0.113.24"

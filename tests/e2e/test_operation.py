@@ -8,8 +8,8 @@ import socket
 import subprocess
 import threading
 
-from appliance import Appliance, LiveTest, eventually, main, measured, policy_of, rule
-from hosts import APPLIANCE, CLIENT, FAR, SERVER, TcpServer, UdpServer, answer_lines, ask, ask_udp
+from lab.appliance import Appliance, LiveTest, eventually, main, measured, policy_of, rule
+from lab.hosts import APPLIANCE, CLIENT, FAR, SERVER, TcpServer, UdpServer, answer_lines, ask, ask_udp
 
 WEB = rule("web", "allow", proto="tcp", dst_ips=[FAR], dst_ports=[7200])
 UDP = rule("udp", "allow", proto="udp", dst_ports=[7201])

@@ -6,7 +6,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from appliance import BINARIES
+from lab.appliance import BINARIES
 
 BUILD = BINARIES.parent
 PROGRAMS = ["sbin/neuwerkd", "sbin/neuwerk-dataplane", "sbin/neuwerk-proxy", "bin/neuwerkctl"]

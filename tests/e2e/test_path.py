@@ -9,8 +9,8 @@ import errno
 import socket
 import struct
 
-from appliance import Appliance, LiveTest, eventually, main, policy_of, rule, shell
-from hosts import APPLIANCE, FAR, SERVER, Host, TcpServer
+from lab.appliance import Appliance, LiveTest, eventually, main, policy_of, rule, shell
+from lab.hosts import APPLIANCE, FAR, SERVER, Host, TcpServer
 
 GATEWAY = "10.0.0.1"
 BEYOND, BEYOND_ROUTER = "192.0.2.2", "192.0.2.1"

@@ -4,8 +4,8 @@ import json
 import shlex
 import subprocess
 
-from appliance import Appliance, LiveTest, main, policy_of, rule
-from hosts import FAR, TcpServer, answer_lines, ask
+from lab.appliance import Appliance, LiveTest, main, policy_of, rule
+from lab.hosts import FAR, TcpServer, answer_lines, ask
 
 KEPT, CLOSED = 7400, 7401
 EXIT_INVALID, EXIT_DIFFERENT = 3, 5

@@ -6,8 +6,8 @@ import socket
 import time
 import unittest
 
-from appliance import ALLOW_ALL, BINARIES, Appliance, eventually, main, shell
-from hosts import FAR, TcpServer, echo
+from lab.appliance import ALLOW_ALL, BINARIES, Appliance, eventually, main, shell
+from lab.hosts import FAR, TcpServer, echo
 
 PORT = 7650
 

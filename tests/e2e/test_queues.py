@@ -9,8 +9,8 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from appliance import Appliance, LiveTest, eventually, main
-from hosts import FAR, Host, TcpServer, answer_lines, ask
+from lab.appliance import Appliance, LiveTest, eventually, main
+from lab.hosts import FAR, Host, TcpServer, answer_lines, ask
 
 PORT = 7500
 MTU_MAX_BYTES = 3442

@@ -4,8 +4,8 @@ import json
 import time
 from collections.abc import Callable, Iterator
 
-from appliance import ALLOW_ALL, Appliance, LiveTest, eventually, main, measured
-from hosts import APPLIANCE, FAR, SERVER
+from lab.appliance import ALLOW_ALL, Appliance, LiveTest, eventually, main, measured
+from lab.hosts import APPLIANCE, FAR, SERVER
 
 SAYS_SO_S = 5  # a busy machine; on an idle one it is below 2
 NO_FLAP_S = 2

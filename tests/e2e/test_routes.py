@@ -4,10 +4,9 @@ import json
 import socket
 from collections.abc import Iterator
 
-from appliance import BINARIES, Appliance, LiveTest, Process, eventually, main
-from hosts import APPLIANCE, FAR, Host
-from test_ipv6 import CLIENT, INSIDE, OUTSIDE, ROUTER, ip
-from test_ipv6 import FAR as FAR6
+from lab.appliance import BINARIES, Appliance, LiveTest, Process, eventually, main
+from lab.hosts import APPLIANCE, FAR, Host
+from lab.ipv6 import CLIENT, FAR as FAR6, INSIDE, OUTSIDE, ROUTER, ip
 
 ROUTER_LINK, CLIENT_LINK = "fe80::10", "fe80::2"
 INSIDE_NETWORK = """[Match]

@@ -3,9 +3,9 @@ import json
 import socket
 from typing import Any
 
-from appliance import eventually, main, policy_of, rule
-from cluster import Cluster, ClusterTest, Node
-from hosts import FAR, UdpServer, ask_udp
+from lab.appliance import eventually, main, policy_of, rule
+from lab.cluster import Cluster, ClusterTest, Node
+from lab.hosts import FAR, UdpServer, ask_udp
 
 PORT, RULE_ID = 7400, "echo/ü & co?"
 ALLOWING = f"action: allow\nmatch: {{proto: udp, dst_ips: [{FAR}], dst_ports: [{PORT}]}}\n"

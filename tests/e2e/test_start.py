@@ -12,9 +12,9 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from appliance import BINARIES, Appliance, eventually, main, measured, policy_of, rule, shell
-from hosts import FAR, SERVER, TcpServer, UdpServer, answer_lines, ask
-from surroundings import Disk
+from lab.appliance import BINARIES, Appliance, eventually, main, measured, policy_of, rule, shell
+from lab.hosts import FAR, SERVER, TcpServer, UdpServer, answer_lines, ask
+from lab.surroundings import Disk
 
 OPEN, CLOSED, ECHO = 7600, 7601, 7602
 LAST_POLICY = policy_of(rule("one", "allow", proto="tcp", dst_ports=[OPEN]),

@@ -3,13 +3,13 @@ import hashlib
 import os
 import socket
 import ssl
-import subprocess
 import tempfile
 import threading
 from pathlib import Path
 
-from appliance import Appliance, LiveTest, eventually, main, measured
-from hosts import APPLIANCE, CLIENT, FAR, PATIENCE_S, TcpServer, UdpServer, answer_lines, ask, ask_udp, echo
+from lab.appliance import Appliance, LiveTest, eventually, main, measured
+from lab.certificates import self_signed
+from lab.hosts import APPLIANCE, CLIENT, FAR, PATIENCE_S, TcpServer, UdpServer, answer_lines, ask, ask_udp, echo
 
 STREAM_BYTES = 8 << 20
 PARALLEL_FLOWS = 50
@@ -19,10 +19,8 @@ TLS_FLOWS = 20
 def server_identity():
     """TLS contexts of a server and of a client that trusts nobody else; made by openssl."""
     with tempfile.TemporaryDirectory() as directory:
-        key, certificate = Path(directory, "key"), Path(directory, "certificate")
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                        "-days", "1", "-subj", "/CN=internet.test", "-addext", "subjectAltName=DNS:internet.test",
-                        "-keyout", key, "-out", certificate], check=True, capture_output=True)
+        made = self_signed(Path(directory), "server", "internet.test")
+        key, certificate = made.key, made.path
         server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         server.load_cert_chain(certificate, key)
         return server, ssl.create_default_context(cafile=certificate)

@@ -7,12 +7,25 @@ import subprocess
 import threading
 import time
 
-from daemons import API_PORT, KEY, Browser, await_whole, browser_at, capture, cluster_in_fabric, datagrams_to, mint, passes, states_of, status_at, view_of
-from members import PORT
-
-from appliance import ALLOW_ALL, eventually, main, measured
-from cluster import ClusterTest, Node
-from hosts import CLIENT, FAR, SERVER, Host, TcpServer, answer_lines, ask, send_stray_segment
+from lab.appliance import ALLOW_ALL, eventually, main, measured
+from lab.cluster import ClusterTest, Node
+from lab.fabric_daemons import (
+    API_PORT,
+    KEY,
+    Browser,
+    await_whole,
+    browser_at,
+    capture,
+    cluster_in_fabric,
+    datagrams_to,
+    mint,
+    passes,
+    states_of,
+    status_at,
+    view_of,
+)
+from lab.fabric_members import PORT
+from lab.hosts import CLIENT, FAR, SERVER, Host, TcpServer, answer_lines, ask, send_stray_segment
 
 WEB = 80
 

@@ -3,10 +3,25 @@ import secrets
 import shutil
 import subprocess
 
-from daemons import CACHE, KEY, Daemon, LanTest, await_value, await_warning, await_whole, capture, datagrams_to, fabric, plane_of, put, seeded, states_of, view_of
-from members import PORT, Member, address_of
-
-from appliance import BINARIES, Process, eventually, main
+from lab.appliance import BINARIES, Process, eventually, main
+from lab.fabric_daemons import (
+    CACHE,
+    KEY,
+    Daemon,
+    LanTest,
+    await_value,
+    await_warning,
+    await_whole,
+    capture,
+    datagrams_to,
+    fabric,
+    plane_of,
+    put,
+    seeded,
+    states_of,
+    view_of,
+)
+from lab.fabric_members import PORT, Member, address_of
 
 KNOT = """[server]
 zone = '{zone}'

@@ -3,9 +3,8 @@ import secrets
 import socket
 import unittest
 
-from members import PORT, Lan, Member, address_of, await_whole
-
-from appliance import eventually, main
+from lab.appliance import eventually, main
+from lab.fabric_members import PORT, Lan, Member, address_of, await_whole
 
 COUNT = 30
 ETH_P_ALL = 3

@@ -2,11 +2,10 @@
 import contextlib
 import sqlite3
 
-from daemons import await_whole, fabric, passes
-
-from appliance import ALLOW_ALL, BINARIES, eventually, main
-from cluster import NETWORK, Cluster, ClusterTest, Node
-from hosts import FAR, SERVER, TcpServer, answer_lines
+from lab.appliance import ALLOW_ALL, BINARIES, eventually, main
+from lab.cluster import NETWORK, Cluster, ClusterTest, Node
+from lab.fabric_daemons import await_whole, fabric, passes
+from lab.hosts import FAR, SERVER, TcpServer, answer_lines
 
 
 def blocks_of(node: Node) -> list[tuple[str, ...]]:

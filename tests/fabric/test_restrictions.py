@@ -6,11 +6,10 @@ import contextlib
 import os
 import sqlite3
 
-from daemons import SESSIONS, LanTest, await_warning, await_whole, blocks_of, fabric, mint, seeded, status_at, view_of
-from members import PORT, address_of
-
-from appliance import eventually, main
-from surroundings import Surroundings
+from lab.appliance import eventually, main
+from lab.fabric_daemons import SESSIONS, LanTest, await_warning, await_whole, blocks_of, fabric, mint, seeded, status_at, view_of
+from lab.fabric_members import PORT, address_of
+from lab.surroundings import Surroundings
 
 RENEWAL_COUNT = 10_500 if os.environ.get("NW_SOAK") == "1" else 0
 BY_KEY = {"clusters": [seeded()], **SESSIONS}

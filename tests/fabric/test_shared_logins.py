@@ -6,9 +6,25 @@ import collections
 import os
 import secrets
 
-from daemons import API_PORT, CACHE, SESSIONS, Browser, Daemon, LanTest, await_value, await_warning, await_whole, blocks_of, browser_at, mint, put, seeded, status_at, view_of
-
-from appliance import BINARIES, Process, eventually, main, measured
+from lab.appliance import BINARIES, Process, eventually, main, measured
+from lab.fabric_daemons import (
+    API_PORT,
+    CACHE,
+    SESSIONS,
+    Browser,
+    Daemon,
+    LanTest,
+    await_value,
+    await_warning,
+    await_whole,
+    blocks_of,
+    browser_at,
+    mint,
+    put,
+    seeded,
+    status_at,
+    view_of,
+)
 
 REQUEST_COUNT = 1000 if os.environ.get("NW_SOAK") == "1" else 100
 MAVERICS = {"clusters": [seeded()], **SESSIONS}

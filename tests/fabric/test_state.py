@@ -7,12 +7,32 @@ import secrets
 import time
 import unittest
 
-from daemons import CACHE, KEY, SESSIONS, Browser, LanTest, await_value, await_warning, await_whole, blocks_of, browser_at, capture, datagrams_to, fabric, get, mint, put, seeded, states_of, status_at, view_of
-from members import address_of
-
-from appliance import eventually, main, measured
-from surroundings import Disk, Surroundings
-from traffic import Background
+from lab.appliance import eventually, main, measured
+from lab.fabric_daemons import (
+    CACHE,
+    KEY,
+    SESSIONS,
+    Browser,
+    LanTest,
+    await_value,
+    await_warning,
+    await_whole,
+    blocks_of,
+    browser_at,
+    capture,
+    datagrams_to,
+    fabric,
+    get,
+    mint,
+    put,
+    seeded,
+    states_of,
+    status_at,
+    view_of,
+)
+from lab.fabric_members import address_of
+from lab.surroundings import Disk, Surroundings
+from lab.traffic import Background
 
 SOAK = os.environ.get("NW_SOAK") == "1"
 ABSENCE_S, LOSS_S = (600, 3600) if SOAK else (0, 0)

@@ -4,12 +4,9 @@ import os
 import re
 import shutil
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path[:0] = [str(Path(__file__).resolve().parents[1] / name) for name in ("e2e", "qemu", "docs")]
-
-from appliance import BINARIES, ROOT, measured  # noqa: E402
+from lab.appliance import BINARIES, ROOT, measured
 
 os.environ.setdefault("SOURCE_DATE_EPOCH", "1790000000")  # a commit between two builds is no other input
 KEPT = BINARIES.parent / "images-under-test"

@@ -10,11 +10,10 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from built import run
-from machine import Answer, in_terminal
-from qemu import Qemu, Tap
-
-from appliance import ROOT, eventually
-from hosts import Host
+from lab.appliance import ROOT, eventually
+from lab.hosts import Host
+from lab.machine import Answer, in_terminal
+from lab.qemu import Qemu, Tap
 
 EXAMPLES = ROOT / "vm-images" / "examples"
 UEFI = "/usr/share/OVMF/OVMF_CODE.fd"

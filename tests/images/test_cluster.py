@@ -5,10 +5,9 @@ import unittest
 
 import built
 from image_vm import EXAMPLES, PATIENCE_S, ImageVm, Seed
-from qemu import Tap
-from site_of_guest import ALLOWED, DENIED, Site, namespace, scratch
-
-from appliance import BINARIES, eventually, main, measured, shell
+from lab.appliance import BINARIES, eventually, main, measured, shell
+from lab.guest_site import ALLOWED, DENIED, Site, namespace, scratch
+from lab.qemu import Tap
 
 ROLES = ["seed", "joiner", "data-plane"]
 MAIL_ONLY = {"default_policy": "deny", "source_groups": [

@@ -6,10 +6,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
-import built  # noqa: F401  It makes the helpers of the live tests importable.
 from called_programs import called_programs, is_essential, package_of
-
-from appliance import BINARIES, ROOT, main, measured
+from lab.appliance import BINARIES, ROOT, main, measured
 
 EXPOSURE_LIMIT = 40  # tenths; systemd-analyze calls less than 5.0 OK
 

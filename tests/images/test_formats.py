@@ -11,9 +11,8 @@ from xml.etree import ElementTree
 
 import built
 from image_vm import EXAMPLES, QEMU_FORMATS
-from site_of_guest import scratch
-
-from appliance import BINARIES, main
+from lab.appliance import BINARIES, main
+from lab.guest_site import scratch
 
 OVF = "{http://schemas.dmtf.org/ovf/envelope/1}"
 MIB = 1 << 20

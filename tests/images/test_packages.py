@@ -10,13 +10,12 @@ from pathlib import Path
 
 import built
 from image_vm import TWO_CARDS, ImageVm, Seed
-from machine import Machine
-from neighbourhood import DnsServer, serve_page
-from reader import Reader
-from site_of_guest import Download, Site, scratch
-
-from appliance import eventually, main, measured, policy_of, rule
-from hosts import APPLIANCE, FAR
+from lab.appliance import eventually, main, measured, policy_of, rule
+from lab.guest_site import Download, Site, scratch
+from lab.hosts import APPLIANCE, FAR
+from lab.machine import Machine
+from lab.neighbourhood import DnsServer, serve_page
+from lab.reader import Reader
 
 GAP_LIMIT_S = 2  # for the emulator too, on a host that does nothing else
 OURS = "find / /run /sys/fs/bpf -xdev -iname '*neuwerk*' -not -path '/srv/*' -not -path '/var/lib/apt/*'"

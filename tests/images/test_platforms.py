@@ -12,11 +12,10 @@ from pathlib import Path
 
 import built
 from image_vm import EXAMPLES, READY, Hardware, ImageVm, Seed, in_base64
-from qemu import mac_of
-from site_of_guest import ALLOWED, POLICY, Download, Site, scratch
-
-from appliance import main, measured
-from hosts import APPLIANCE, SERVER
+from lab.appliance import main, measured
+from lab.guest_site import ALLOWED, POLICY, Download, Site, scratch
+from lab.hosts import APPLIANCE, SERVER
+from lab.qemu import mac_of
 
 USER_DATA = (EXAMPLES / "single" / "user-data").read_text()
 NETWORK = """version: 2

@@ -2,9 +2,8 @@
 import unittest
 
 import built
-from site_of_guest import scratch
-
-from appliance import ROOT, main
+from lab.appliance import ROOT, main
+from lab.guest_site import scratch
 
 
 class SameBytes(unittest.TestCase):

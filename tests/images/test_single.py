@@ -9,13 +9,12 @@ from pathlib import Path
 
 import built
 from image_vm import EXAMPLES, PATIENCE_S, TWO_CARDS, VIRTIO_BIOS, VIRTIO_UEFI, Hardware, ImageVm, Seed
-from machine import Answer, in_terminal
-from qemu import mac_of
-from reader import Reader
-from site_of_guest import ALLOWED, DENIED, Site, scratch
-
-from appliance import ROOT, eventually, main, measured, shell
-from hosts import APPLIANCE, CLIENT, SERVER, Host
+from lab.appliance import ROOT, eventually, main, measured, shell
+from lab.guest_site import ALLOWED, DENIED, Site, scratch
+from lab.hosts import APPLIANCE, CLIENT, SERVER, Host
+from lab.machine import Answer, in_terminal
+from lab.qemu import mac_of
+from lab.reader import Reader
 
 USER_DATA = (EXAMPLES / "single" / "user-data").read_text()
 DAEMON = "$(systemctl show --value --property MainPID neuwerkd)"

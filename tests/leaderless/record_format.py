@@ -3,10 +3,9 @@ import os
 import time
 from pathlib import Path
 
-from knots import KnotTest, allowing, await_equal, change, new_token
-
-from appliance import main
-from released_files import pack
+from lab.appliance import main
+from lab.leaderless import KnotTest, allowing, await_equal, change, new_token
+from lab.released_files import pack
 
 
 class Record(KnotTest):

@@ -1,21 +1,20 @@
 """Three appliances with only a knot file share policy and tokens, directly and over WebSockets behind nginx."""
 import json
 import os
-import subprocess
 import time
 
-from knots import PORT, Knots, accounts_of, allowing, await_equal, change, new_token, read, records_of
-
-from appliance import Process, eventually, main, measured
-from cluster import ClusterTest, Node
-from daemons import API_PORT, PATIENCE_S, mint, states_of, status_at
-from hosts import FAR, TcpServer, answer_lines
+from lab.appliance import Process, eventually, main, measured
+from lab.certificates import self_signed
+from lab.cluster import ClusterTest, Node
+from lab.fabric_daemons import API_PORT, PATIENCE_S, mint, states_of, status_at
+from lab.hosts import FAR, TcpServer, answer_lines
+from lab.leaderless import PORT, Knots, accounts_of, allowing, await_equal, change, new_token, read, records_of
 
 PORTS = range(81, 86)
 NGINX = """daemon off; master_process off; pid {folder}/nginx.pid; error_log stderr;
 events {{}}
 http {{ access_log off; server {{
-    listen {address}:443 ssl; ssl_certificate {folder}/nginx.pem; ssl_certificate_key {folder}/nginx.pem;
+    listen {address}:443 ssl; ssl_certificate {folder}/nginx.crt; ssl_certificate_key {folder}/nginx.key;
     location / {{
         proxy_pass https://{address}:{port}; proxy_http_version 1.1;
         proxy_set_header Upgrade $http_upgrade; proxy_set_header Connection upgrade;
@@ -99,9 +98,8 @@ class BehindNginx(Direct):
 
     def setUp(self) -> None:
         for node in self.nodes:
-            pem, config = node.directory / "nginx.pem", node.directory / "nginx.conf"
-            subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=nginx",
-                            "-keyout", pem, "-out", pem], check=True, capture_output=True)
+            self_signed(node.directory, "nginx")
+            config = node.directory / "nginx.conf"
             config.write_text(NGINX.format(folder=node.directory, address=node.address, port=API_PORT))
             self.addCleanup(Process(node.gate, ["nginx", "-e", "stderr", "-c", config], node.directory / "nginx.log").kill)
 

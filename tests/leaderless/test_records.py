@@ -6,11 +6,21 @@ import tarfile
 import time
 from pathlib import Path
 
-from knots import KnotTest, accounts_of, allowing, await_equal, await_records_warning, change, new_token, ports_of, read, records_of
-
-from appliance import eventually, main, policy_of, rule
-from daemons import PATIENCE_S, Daemon, await_warning, await_whole, mint, seeded, status_at
-from surroundings import Surroundings
+from lab.appliance import eventually, main, policy_of, rule
+from lab.fabric_daemons import PATIENCE_S, Daemon, await_warning, await_whole, mint, seeded, status_at
+from lab.leaderless import (
+    KnotTest,
+    accounts_of,
+    allowing,
+    await_equal,
+    await_records_warning,
+    change,
+    new_token,
+    ports_of,
+    read,
+    records_of,
+)
+from lab.surroundings import Surroundings
 
 HERE = Path(__file__).parent
 

@@ -4,10 +4,9 @@ import os
 import sqlite3
 from pathlib import Path
 
+from lab.appliance import Process, eventually
 from mock_provider import Key, openssl
 from user_agent import SITE, Daemon, Json, UserAgent, add_provider
-
-from appliance import Process, eventually
 
 PACKAGE = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / "neuwerk/glewlwyd/usr"
 URL = "http://localhost:4593"

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import parse_qsl, unquote_plus, urlencode, urlsplit
 
+from lab.certificates import self_signed
 from user_agent import Daemon, Json, add_provider, query_of
 
 SECRET = "z/t+9:%41 &="  # Each of these characters needs encoding.
@@ -76,9 +77,8 @@ class MockProvider(http.server.ThreadingHTTPServer):
     def __init__(self, node: Daemon):
         with node.gate.entered():
             super().__init__((node.address, 0), Handler)
-        self.first_key, self.certificate = Key(node.directory / "first"), node.directory / "provider.crt"
-        openssl("req", "-x509", "-key", self.first_key.path, "-subj", "/CN=provider", "-addext", f"subjectAltName=IP:{node.address}",
-                "-out", self.certificate)
+        self.first_key = Key(node.directory / "first")
+        self.certificate = self_signed(node.directory, "provider", node.address, subject="/CN=provider", key=self.first_key.path).path
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(self.certificate, self.first_key.path)
         self.socket = context.wrap_socket(self.socket, server_side=True)

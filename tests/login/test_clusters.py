@@ -1,11 +1,10 @@
 """Tests logins behind a round-robin load balancer, in each kind of cluster."""
+from lab.appliance import eventually, main
+from lab.cluster import Cluster
+from lab.fabric_daemons import API_PORT, KEY, PATIENCE_S, SESSIONS, LanTest, await_whole, seeded
+from lab.fabric_members import PORT, address_of
 from mock_provider import MockProvider
 from user_agent import PROVIDERS, Daemon, UserAgent
-
-from appliance import eventually, main
-from cluster import Cluster
-from daemons import API_PORT, KEY, PATIENCE_S, SESSIONS, LanTest, await_whole, seeded
-from members import PORT, address_of
 
 
 class LoginClusters(LanTest):

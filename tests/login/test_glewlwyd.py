@@ -1,9 +1,8 @@
 """Tests SSO logins against a real OpenID Connect provider."""
 from glewlwyd import Glewlwyd
+from lab.appliance import main
+from lab.fabric_daemons import LanTest
 from user_agent import ALONE, PROVIDERS, UserAgent, query_of
-
-from appliance import main
-from daemons import LanTest
 
 
 class RealProvider(LanTest):

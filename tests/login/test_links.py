@@ -4,10 +4,9 @@ import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from lab.appliance import BINARIES, main
+from lab.fabric_daemons import LanTest, mint
 from user_agent import ALONE, Daemon, UserAgent
-
-from appliance import BINARIES, main
-from daemons import LanTest, mint
 
 BANNER_SCRIPT = Path(__file__).resolve().parents[2] / "vm-images/overlay/usr/local/sbin/neuwerk-banner"
 

@@ -5,12 +5,11 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from urllib.parse import parse_qsl, quote
 
+from lab.appliance import main
+from lab.fabric_daemons import Daemon, Json
+from lab.fabric_members import Lan
 from mock_provider import Key, MockProvider
 from user_agent import ALONE, PROVIDERS, SITE, UserAgent, query_of
-
-from appliance import main
-from daemons import Daemon, Json
-from members import Lan
 
 ADDRESS = {"email": "operator@corp.example"}
 VERIFIED = {**ADDRESS, "email_verified": True}

@@ -3,15 +3,11 @@ import contextlib
 import http.client
 import json
 import ssl
-import sys
 from collections import defaultdict
-from pathlib import Path
 from urllib.parse import parse_qsl, urlsplit
 
-sys.path.extend(str(Path(__file__).resolve().parents[1] / folder) for folder in ("api", "fabric", "e2e"))
-
-from api_target import Reply
-from daemons import Daemon, Json, fabric
+from lab.api_target import Reply
+from lab.fabric_daemons import Daemon, Json, fabric
 
 ALONE = {"clusters": [fabric([])]}  # A node in a fabric needs no data ports.
 SITE = "https://firewall.example:8443"

@@ -2,7 +2,7 @@
 import os
 from pathlib import Path
 
-from real_programs import tool
+from lab.real_programs import tool
 
 LOCAL, RESOLVED_STUB = "127.0.0.1", "127.0.0.53"
 RESOLVED = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / "neuwerk" / "systemd-resolved"

@@ -1,41 +1,16 @@
 """Ways around names: other resolvers, encrypted hellos, and another server name at an address that is open."""
 import contextlib
-import hmac
 import socket
-import ssl
 import struct
 
-import names
-from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
-from cryptography.hazmat.primitives.ciphers.aead import AESGCM
-from names import NamesTest, by_name, group, with_proxy
-
-from appliance import Appliance, eventually, main
-from hosts import SERVER, TcpServer, answer_lines, ask, echo
+from lab import dns_proxy
+from lab.appliance import Appliance, eventually, main
+from lab.client_hellos import hello_of, initial_of
+from lab.dns_proxy import NamesTest, by_name, group, with_proxy
+from lab.hosts import SERVER, TcpServer, answer_lines, ask, echo
 
 TLS = 443
 UDP_SEGMENT = 103
-
-
-def hello_of(name: str) -> bytes:
-    """Of OpenSSL, in its record; too long for one packet."""
-    context, out = ssl.create_default_context(), ssl.MemoryBIO()
-    context.set_alpn_protocols([letter * 250 for letter in "abcdefg"])
-    with contextlib.suppress(ssl.SSLWantReadError):
-        context.wrap_bio(ssl.MemoryBIO(), out, server_hostname=name).do_handshake()
-    return out.read()
-
-
-def initial_of(offset: int, data: bytes, connection_id: bytes) -> bytes:
-    """RFC 9001 §5"""
-    def expand(secret: bytes, label: bytes, size: int) -> bytes:
-        return hmac.digest(secret, struct.pack("!HB", size, 6 + len(label)) + b"tls13 " + label + b"\0\1", "sha256")[:size]
-    secret = expand(hmac.digest(bytes.fromhex("38762cf7f55934b34d179ae6a4c80cadccbb7f0a"), connection_id, "sha256"), b"client in", 32)
-    frame = (struct.pack("!BHH", 6, 0x4000 | offset, 0x4000 | len(data)) + data).ljust(1200, b"\0")
-    header = b"\xc0\0\0\0\1\x08" + connection_id + struct.pack("!HHB", 0, 0x4000 | len(frame) + 17, 0)
-    sealed = AESGCM(expand(secret, b"quic key", 16)).encrypt(expand(secret, b"quic iv", 12), frame, header)
-    mask = Cipher(algorithms.AES(expand(secret, b"quic hp", 16)), modes.ECB()).encryptor().update(sealed[3:19])
-    return bytes([header[0] ^ mask[0] & 15]) + header[1:-1] + mask[1:2] + sealed
 
 
 class Bypass(NamesTest):
@@ -67,8 +42,8 @@ class Bypass(NamesTest):
 
     def test_https_records_lose_ech(self) -> None:
         kept = b"\0\1\0" + struct.pack("!HH", 1, 3) + b"\2h2"
-        self.upstream.zone["ech.allowed"] = [names.record("ech.allowed", names.HTTPS, kept + struct.pack("!HH", 5, 3) + b"key")]
-        self.assertEqual(self.resolve("ech.allowed", names.HTTPS).records[0], (names.HTTPS, kept))
+        self.upstream.zone["ech.allowed"] = [dns_proxy.record("ech.allowed", dns_proxy.HTTPS, kept + struct.pack("!HH", 5, 3) + b"key")]
+        self.assertEqual(self.resolve("ech.allowed", dns_proxy.HTTPS).records[0], (dns_proxy.HTTPS, kept))
 
     def test_another_server_name_is_a_finding(self) -> None:
         self.serve_tls()
@@ -83,8 +58,8 @@ class Bypass(NamesTest):
         address = self.learn("two.net", self.learn("one.net"))
         self.learn("three.net")
         self.assertTrue(self.greet(address, "one.net") and self.greet(address, "two.net", source=("0.0.0.0", 40404)))
-        self.assertFalse(self.greet(address, "three.net", names.SHUT_S))
-        self.assertFalse(self.greet(address, "again.net", names.SHUT_S, ("0.0.0.0", 40404)))  # the flow is an old one
+        self.assertFalse(self.greet(address, "three.net", dns_proxy.SHUT_S))
+        self.assertFalse(self.greet(address, "again.net", dns_proxy.SHUT_S, ("0.0.0.0", 40404)))  # the flow is an old one
         self.assertFalse(self.finding(sni="three.net")["audited"])
         self.assertGreaterEqual(self.appliance.count("denied_by_server_name", "poller"), 2)
 
@@ -110,7 +85,7 @@ class Bypass(NamesTest):
                 self.assertEqual([server.recv(2048) for _ in range(arriving)], packets[:arriving])
             client.sendto(packets[1], (address, TLS))
             eventually(lambda: self.appliance.count("denied_by_server_name", "poller") >= 2, "also when it comes again")
-            server.settimeout(names.SHUT_S)
+            server.settimeout(dns_proxy.SHUT_S)
             self.assertRaises(TimeoutError, server.recv, 2048)
         self.assertEqual(self.finding(sni="other.net")["proto"], socket.IPPROTO_UDP)
         self.assertIsNone(self.finding(sni="other.net")["fqdn"])
@@ -143,7 +118,7 @@ class MergedPackets(NamesTest):
             client.setsockopt(socket.IPPROTO_UDP, UDP_SEGMENT, len(harmless))
             client.sendto(b"".join([harmless, *initials]), (address, TLS))
             self.assertEqual([server.recv(2048) for _ in range(2)], [harmless, initials[0]])
-            server.settimeout(names.SHUT_S)
+            server.settimeout(dns_proxy.SHUT_S)
             self.assertRaises(TimeoutError, server.recv, 2048)
 
 

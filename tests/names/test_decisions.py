@@ -5,11 +5,25 @@ import socket
 import struct
 import unittest
 
-import names
-from names import NEIGHBOUR, NXDOMAIN, OK, PROXY, WEB, NamesTest, Reply, by_name, exchange, framed, group, query, read_framed, with_proxy
-
-from appliance import Appliance, eventually, main
-from hosts import CLIENT, FAR, SERVER, TcpServer, UdpServer, answer_lines, ask, ask_udp
+from lab import dns_proxy
+from lab.appliance import Appliance, eventually, main
+from lab.dns_proxy import (
+    NEIGHBOUR,
+    NXDOMAIN,
+    OK,
+    PROXY,
+    WEB,
+    NamesTest,
+    Reply,
+    by_name,
+    exchange,
+    framed,
+    group,
+    query,
+    read_framed,
+    with_proxy,
+)
+from lab.hosts import CLIENT, FAR, SERVER, TcpServer, UdpServer, answer_lines, ask, ask_udp
 
 MANAGEMENT, SIX = "192.168.7.1", "fd00::53"
 
@@ -26,7 +40,7 @@ class Decisions(NamesTest):
         self.enforce()
         self.setUp()
         with self.appliance.client.socket(socket.SOCK_DGRAM) as sender:
-            sender.settimeout(names.SHUT_S)
+            sender.settimeout(dns_proxy.SHUT_S)
             sender.sendto(b"early", (FAR, 7000))
             self.assertRaises(TimeoutError, sender.recv, 100)
             for port in (WEB, 443):
@@ -92,16 +106,16 @@ class Decisions(NamesTest):
 
     def test_93_a_large_answer_is_completed_over_tcp(self) -> None:
         texts = [bytes([250]) + bytes([65 + number]) * 250 for number in range(12)]
-        self.upstream.zone["large.allowed"] = [names.record("large.allowed", names.TXT, each) for each in texts]
-        self.assertTrue(self.resolve("large.allowed", names.TXT).is_truncated)
+        self.upstream.zone["large.allowed"] = [dns_proxy.record("large.allowed", dns_proxy.TXT, each) for each in texts]
+        self.assertTrue(self.resolve("large.allowed", dns_proxy.TXT).is_truncated)
         with self.appliance.client.connect((PROXY, 53)) as connection:
-            connection.sendall(framed(query("large.allowed", names.TXT)))
-            self.assertEqual([data for kind, data in Reply(read_framed(connection)).records if kind == names.TXT], texts)
+            connection.sendall(framed(query("large.allowed", dns_proxy.TXT)))
+            self.assertEqual([data for kind, data in Reply(read_framed(connection)).records if kind == dns_proxy.TXT], texts)
 
     def test_94_only_the_chain_is_granted(self) -> None:
-        wanted, smuggled = names.fresh_address(), names.fresh_address()
-        self.upstream.zone["alias.allowed"] = [names.record("alias.allowed", names.CNAME, names.wire("cdn.net")),
-                                               names.address_record("cdn.net", wanted), names.address_record("bank.net", smuggled)]
+        wanted, smuggled = dns_proxy.fresh_address(), dns_proxy.fresh_address()
+        self.upstream.zone["alias.allowed"] = [dns_proxy.record("alias.allowed", dns_proxy.CNAME, dns_proxy.wire("cdn.net")),
+                                               dns_proxy.address_record("cdn.net", wanted), dns_proxy.address_record("bank.net", smuggled)]
         self.assertEqual(self.resolve("alias.allowed").addresses, [wanted])
         self.assert_open(wanted)
         self.assert_shut(smuggled)
@@ -129,14 +143,14 @@ class Decisions(NamesTest):
         self.assertEqual(self.appliance.explain(db, port=5432)["rule"], "^db")
 
     def test_a_strict_rule_ends_encrypted_hellos_whose_outer_name_it_would_deny(self) -> None:
-        self.upstream.zone["web.allowed"] = [names.record("web.allowed", names.HTTPS, b"\0\1\0" + struct.pack("!HH", 5, 3) + b"key", 300)]
-        self.assertIn(b"key", self.resolve("web.allowed", names.HTTPS).message)
+        self.upstream.zone["web.allowed"] = [dns_proxy.record("web.allowed", dns_proxy.HTTPS, b"\0\1\0" + struct.pack("!HH", 5, 3) + b"key", 300)]
+        self.assertIn(b"key", self.resolve("web.allowed", dns_proxy.HTTPS).message)
         self.enforce(group(by_name("^web", proto="tcp")))
-        self.assertEqual(self.resolve("web.allowed", names.HTTPS).records[0], (names.HTTPS, b"\0\1\0"))
+        self.assertEqual(self.resolve("web.allowed", dns_proxy.HTTPS).records[0], (dns_proxy.HTTPS, b"\0\1\0"))
 
     def test_a_preview_counts_the_flows_that_a_name_would_lose(self) -> None:
         with self.appliance.client.connect((self.learn("preview.allowed"), WEB)):
-            said = self.appliance.ctl_run("-o", "json", "policy", "diff", "-", input=json.dumps(names.document(group(by_name("^else")))))
+            said = self.appliance.ctl_run("-o", "json", "policy", "diff", "-", input=json.dumps(dns_proxy.document(group(by_name("^else")))))
         difference = json.loads(said.stdout)
         self.assertFalse(difference["equivalent"])
         self.assertGreater(difference["flows"]["ending"], 0)
@@ -152,7 +166,7 @@ class Decisions(NamesTest):
     def test_98_the_longest_name_and_a_loop(self) -> None:
         self.learn(".".join(["a" * 63] * 3 + ["b" * 53, "allowed"]))
         loop = struct.pack("!9H", 7, 0x100, 1, 0, 0, 0, 0xc00c, 1, 1)
-        self.assertEqual(exchange(self.appliance.client, loop).rcode, names.FORMERR)
+        self.assertEqual(exchange(self.appliance.client, loop).rcode, dns_proxy.FORMERR)
 
     def test_100_targets_pass_any_policy_and_other_resolvers_none(self) -> None:
         self.enforce()
@@ -160,7 +174,7 @@ class Decisions(NamesTest):
         self.assertEqual(self.appliance.explain(FAR, "udp", 53)["group"], "dns-intercept")
         self.assertTrue(self.appliance.explain(PROXY, "udp", 53)["allowed"])
         self.assert_shut(SERVER, 53)
-        self.assertFalse(names.reaches(self.appliance.internet, "203.0.113.1", 53, SERVER, names.SHUT_S))
+        self.assertFalse(dns_proxy.reaches(self.appliance.internet, "203.0.113.1", 53, SERVER, dns_proxy.SHUT_S))
 
     def test_a_target_that_becomes_an_address_of_this_host_is_answered_by_the_proxy(self) -> None:
         def denial() -> str:
@@ -178,11 +192,11 @@ class OneArm(NamesTest):
 
     def test_clients_are_served_and_the_internet_is_not(self) -> None:
         self.assert_open(self.learn("one.allowed"))
-        self.assertRaises(OSError, exchange, self.appliance.internet, query("one.allowed"), SERVER, "203.0.113.1", names.SHUT_S)
+        self.assertRaises(OSError, exchange, self.appliance.internet, query("one.allowed"), SERVER, "203.0.113.1", dns_proxy.SHUT_S)
 
     def test_99_ipv6_has_no_group_and_no_address(self) -> None:
-        self.assertEqual([(reply.rcode, [kind for kind, _ in reply.records]) for reply in [self.resolve("six.allowed", names.AAAA)]],
-                         [(OK, [6, names.OPT])])
+        self.assertEqual([(reply.rcode, [kind for kind, _ in reply.records]) for reply in [self.resolve("six.allowed", dns_proxy.AAAA)]],
+                         [(OK, [6, dns_proxy.OPT])])
         gate = self.appliance.gate
         gate.run("sysctl", "-w", "net.ipv6.conf.lo.disable_ipv6=0", check=True)
         gate.run("ip", "address", "add", f"{SIX}/128", "dev", "lo", "nodad", check=True)

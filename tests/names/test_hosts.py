@@ -5,13 +5,10 @@ import json
 import socket
 import subprocess
 
-import names
-import test_bypass
-from names import NXDOMAIN, OK, WEB, NamesTest, group, with_proxy
-
-import test_ipv6
-from appliance import Appliance, eventually, main, rule
-from hosts import CLIENT, FAR, PATIENCE_S
+from lab import client_hellos, dns_proxy, ipv6
+from lab.appliance import Appliance, eventually, main, rule
+from lab.dns_proxy import NXDOMAIN, OK, WEB, NamesTest, group, with_proxy
+from lab.hosts import CLIENT, FAR, PATIENCE_S
 
 TLS, WORLD6 = 443, "2001:db8:e::"
 _numbers = itertools.count(1)
@@ -26,7 +23,7 @@ def family_of(address):
 
 
 def fresh_addresses():
-    return names.fresh_address(), f"{WORLD6}{next(_numbers)}"
+    return dns_proxy.fresh_address(), f"{WORLD6}{next(_numbers)}"
 
 
 class Hosts(NamesTest):
@@ -39,41 +36,41 @@ class Hosts(NamesTest):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        test_ipv6.add_ipv6(cls.appliance)
-        test_ipv6.ip(cls.appliance.internet, f"route add local {WORLD6}/64 dev lo")
+        ipv6.add_ipv6(cls.appliance)
+        ipv6.ip(cls.appliance.internet, f"route add local {WORLD6}/64 dev lo")
         cls.appliance.internet.run("sysctl", "-w", "net.ipv6.ip_nonlocal_bind=1", check=True)
-        eventually(lambda: test_ipv6.INSIDE in cls.appliance.gate.run("nft", "list", "ruleset").stdout, "the proxy serves IPv6")
+        eventually(lambda: ipv6.INSIDE in cls.appliance.gate.run("nft", "list", "ruleset").stdout, "the proxy serves IPv6")
 
     def dig(self, server, *words):
         return self.appliance.client.run("dig", "-r", "+short", f"@{server}", *words).stdout.split()
 
     def publish(self, name, address):
         """Resolves the name to the address, in the address's family."""
-        kind, server = (names.AAAA, test_ipv6.INSIDE) if ":" in address else (names.A, names.PROXY)
-        self.upstream.zone[name] = [names.record(name, kind, socket.inet_pton(family_of(address), address))]
+        kind, server = (dns_proxy.AAAA, ipv6.INSIDE) if ":" in address else (dns_proxy.A, dns_proxy.PROXY)
+        self.upstream.zone[name] = [dns_proxy.record(name, kind, socket.inet_pton(family_of(address), address))]
         self.assertEqual(self.dig(server, name, f"TYPE{kind}"), [address])
 
     def check(self, arrives, address, server_name=None, port=TLS):
         """Sends a ClientHello, or plain text if there is no name."""
-        data = test_bypass.hello_of(server_name) if server_name else b"plain text\n"
+        data = client_hellos.hello_of(server_name) if server_name else b"plain text\n"
         received, denials = b"", self.denials()
         with self.appliance.internet.socket(socket.SOCK_STREAM, family=family_of(address)) as server, \
                 self.appliance.client.socket(socket.SOCK_STREAM, family=family_of(address)) as client, contextlib.suppress(TimeoutError):
             server.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             server.bind((address, port))
             server.listen()
-            client.settimeout(PATIENCE_S if arrives or self.passes_syn(address, port) else names.SHUT_S)
+            client.settimeout(PATIENCE_S if arrives or self.passes_syn(address, port) else dns_proxy.SHUT_S)
             client.connect((address, port))
             client.sendall(data)
             with server.accept()[0] as accepted:
-                accepted.settimeout(PATIENCE_S if arrives else names.SHUT_S)
+                accepted.settimeout(PATIENCE_S if arrives else dns_proxy.SHUT_S)
                 while received != data and (more := accepted.recv(4096)):
                     received += more
         self.assertEqual(received == data, arrives, (address, server_name, port))
         eventually(lambda: arrives or self.denials() > denials, "the denial is counted")
 
     def passes_syn(self, address, port):
-        return self.appliance.explain(address, "tcp", port, test_ipv6.CLIENT if ":" in address else CLIENT)["policy_allows"]
+        return self.appliance.explain(address, "tcp", port, ipv6.CLIENT if ":" in address else CLIENT)["policy_allows"]
 
     def denials(self):
         return sum(count for key, count in self.appliance.counters().items() if "denied_by" in str(key))
@@ -111,9 +108,9 @@ class Hosts(NamesTest):
 
     def test_the_server_name_of_a_denied_alias_is_denied_at_any_address_and_spares_its_target_address(self):
         self.enforce(clients(rule("bad", "deny", hosts=[".bad.test"]), default_action="allow"))
-        address, other = names.fresh_address(), names.fresh_address()
-        self.upstream.zone["cloak.test"] = [names.record("cloak.test", names.CNAME, names.wire("x.bad.test"), 60),
-                                            names.address_record("x.bad.test", address)]
+        address, other = dns_proxy.fresh_address(), dns_proxy.fresh_address()
+        self.upstream.zone["cloak.test"] = [dns_proxy.record("cloak.test", dns_proxy.CNAME, dns_proxy.wire("x.bad.test"), 60),
+                                            dns_proxy.address_record("x.bad.test", address)]
         self.assertEqual(self.resolve("cloak.test").rcode, NXDOMAIN)
         self.check(False, other, "cloak.test")
         self.check(True, other, "good.test")
@@ -124,7 +121,7 @@ class Hosts(NamesTest):
         server = self.enterContext(self.appliance.internet.socket(kind))
         server.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         server.bind((address, TLS))
-        client, hello = self.enterContext(self.appliance.client.socket(kind)), test_bypass.hello_of(name)
+        client, hello = self.enterContext(self.appliance.client.socket(kind)), client_hellos.hello_of(name)
         if kind == socket.SOCK_STREAM:
             with server as listener:
                 listener.listen()
@@ -136,7 +133,7 @@ class Hosts(NamesTest):
         else:
             client.connect((address, TLS))
             for offset in (0, 1100):
-                client.send(test_bypass.initial_of(offset, hello[5:][offset:offset + 1100], b"first id"))
+                client.send(client_hellos.initial_of(offset, hello[5:][offset:offset + 1100], b"first id"))
                 sender = server.recvfrom(2048)[1]
             server.connect(sender)
 
@@ -162,7 +159,7 @@ class Hosts(NamesTest):
                 self.assertEqual(sorted(flow["server_name"] for flow in listed), ["gone.cdn.test", "kept.cdn.test"])
                 self.enforce(clients(*later))
                 self.finding(sni="gone.cdn.test", dst_ip=shared)
-                self.assertFalse(gone(names.SHUT_S))
+                self.assertFalse(gone(dns_proxy.SHUT_S))
                 self.assertTrue(kept())
 
     def test_queries_for_any_resolver_are_answered_by_the_proxy(self):
@@ -173,7 +170,7 @@ class Hosts(NamesTest):
         eventually(lambda: "dnat" in self.appliance.gate.run("nft", "list", "ruleset").stdout, "the table is restored")
         for server, transport in itertools.product(fresh_addresses(), ("+notcp", "+tcp")):
             self.assertEqual(self.dig(server, transport, "wired.test"), [address])
-        self.assertEqual(names.exchange(self.appliance.client, names.query("forbidden.test"), server=FAR).rcode, NXDOMAIN)
+        self.assertEqual(dns_proxy.exchange(self.appliance.client, dns_proxy.query("forbidden.test"), server=FAR).rcode, NXDOMAIN)
         self.assert_open(address)
 
     def test_explain_resolves_a_name_and_opens_nothing(self):

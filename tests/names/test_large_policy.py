@@ -1,8 +1,7 @@
 """Connections and names under a policy that is a forest: XDP and the poller read the same trees."""
-from names import WEB, NamesTest, by_name, group, with_proxy
-
-from appliance import Appliance, main, rule
-from hosts import FAR, ask
+from lab.appliance import Appliance, main, rule
+from lab.dns_proxy import WEB, NamesTest, by_name, group, with_proxy
+from lab.hosts import FAR, ask
 
 # Each is wide in two of three fields: as a diagram they multiply.
 CROSSING = [rule(f"r{number}", "deny", proto="udp", **[{"dst_cidrs": [f"198.18.{number // 250}.{number % 250}/32"]},

@@ -7,11 +7,10 @@ import socket
 import subprocess
 import time
 
-import names
-from names import PROXY, WEB, NamesTest, Reply, by_name, group, query, with_proxy
-
-from appliance import BINARIES, Appliance, Process, eventually, main, measured
-from hosts import FAR, ask
+from lab import dns_proxy
+from lab.appliance import BINARIES, Appliance, Process, eventually, main, measured
+from lab.dns_proxy import PROXY, WEB, NamesTest, Reply, by_name, group, query, with_proxy
+from lab.hosts import FAR, ask
 
 SOAK = bool(os.environ.get("NW_SOAK"))
 BRIEF_FLOWS = {"flow_lines": 1 << 18, "timeouts": {"tcp_established_secs": 2, "tcp_closing_secs": 1}}
@@ -127,9 +126,9 @@ class Restarts(NamesTest):
                 for sender in senders:
                     sender.sendto(query("meanwhile.allowed"), (PROXY, 53))
                 connection = stack.enter_context(self.appliance.client.connect((PROXY, 53)))
-                connection.sendall(names.framed(query("meanwhile.allowed")))
+                connection.sendall(dns_proxy.framed(query("meanwhile.allowed")))
                 pid = self.spawn(notify, sockets)
-                replies = [sender.recv(512) for sender in senders] + [names.read_framed(connection)]
+                replies = [sender.recv(512) for sender in senders] + [dns_proxy.read_framed(connection)]
             self.assertEqual([Reply(each).addresses for each in replies], [[address]] * 51)
         os.kill(pid, signal.SIGTERM)
         os.waitpid(pid, 0)

@@ -6,13 +6,12 @@ import socket
 import time
 import unittest
 
-from collectors import SYSLOG_PORTS, Collectors, json_lines, output_of
-from names import Json, Upstream, by_name, exchange, query
-from test_bypass import hello_of
-
-import test_ipv6
-from appliance import Appliance, eventually, main, measured, rule
-from hosts import CLIENT, FAR, TcpServer, echo
+from lab import ipv6
+from lab.appliance import Appliance, eventually, main, measured, rule
+from lab.client_hellos import hello_of
+from lab.collectors import SYSLOG_PORTS, Collectors, json_lines, output_of
+from lab.dns_proxy import Json, Upstream, by_name, exchange, query
+from lab.hosts import CLIENT, FAR, TcpServer, echo
 
 OPEN, CLOSED, AUDITED, INSPECTED = 7000, 7001, 7002, 443
 RULES = ({**rule("trial", "deny", proto="udp", dst_ports=[AUDITED]), "mode": "audit"},
@@ -40,7 +39,7 @@ class LogExport(unittest.TestCase):
         self.appliance.config["log_export"] = {"hostname": "fw1", "active_timeout_s": 1,
                                                "outputs": [{"type": "file", "path": str(self.file), "records": ALL}, *outputs]}
         self.appliance.start()
-        self.appliance.apply(test_ipv6.dual(*RULES))
+        self.appliance.apply(ipv6.dual(*RULES))
         self.appliance.warm_up()
 
     def logged(self, **wanted: object) -> list[Json]:
@@ -66,7 +65,7 @@ class LogExport(unittest.TestCase):
         self.logged(kind="dns_allowed", hostname="www.allowed", addresses=[address], rule_name="names", source_address=CLIENT)
         self.logged(kind="dns_denied", hostname="www.other", query_type="A")
         self.addCleanup(TcpServer(self.appliance.internet, INSPECTED, echo).close)
-        self.appliance.apply(test_ipv6.dual(*RULES, rule("sni", "allow", proto="tcp", dst_ports=[INSPECTED], tls={"sni": ["good.example"]})))
+        self.appliance.apply(ipv6.dual(*RULES, rule("sni", "allow", proto="tcp", dst_ports=[INSPECTED], tls={"sni": ["good.example"]})))
         with self.appliance.client.connect((FAR, INSPECTED)) as connection:
             connection.sendall(hello_of("bad.example"))
             self.logged(kind="tls_denied", server_name="bad.example", source_port=connection.getsockname()[1])
@@ -184,11 +183,11 @@ class LogExport(unittest.TestCase):
 
     def test_nfdump_and_tshark_count_each_packet_of_long_flows_once_across_a_restart(self) -> None:
         appliance, begin_s = self.appliance, time.time()
-        test_ipv6.add_ipv6(appliance)
+        ipv6.add_ipv6(appliance)
         nfcapd = self.collectors.start_nfcapd()
         self.start({"type": "ipfix", "address": "127.0.0.1"})
         self.logged(kind="flow_ended", protocol="icmp", packets_in=1)
-        pairs = [self.udp_pair(socket.AF_INET6, test_ipv6.FAR), self.udp_pair(socket.AF_INET, FAR)]
+        pairs = [self.udp_pair(socket.AF_INET6, ipv6.FAR), self.udp_pair(socket.AF_INET, FAR)]
 
         def talk() -> tuple[str, int]:
             for client, server in pairs * 50:
@@ -205,7 +204,7 @@ class LogExport(unittest.TestCase):
         talk()
         appliance.start()
         talk()
-        appliance.apply(test_ipv6.dual())
+        appliance.apply(ipv6.dual())
         for client, _ in pairs:
             client.send(b"denied")
         eventually(lambda: len(self.logged(kind="flow_ended", protocol="udp")) == 2, "both flows have ended")
@@ -226,7 +225,7 @@ class LogExport(unittest.TestCase):
         self.assertEqual((total(flows, "in_packets"), total(flows, "in_bytes")), (forwarded, sum(map(int, fields["cflow.octets"]))))
         for size, wanted in ((128, {"src4_addr": CLIENT, "src4_xlt_ip": external[0], "src_xlt_port": str(external[1])}),
                              (1028, {"src4_addr": FAR, "dst4_xlt_ip": CLIENT}),
-                             (148, {"src6_addr": test_ipv6.CLIENT}), (1048, {"src6_addr": test_ipv6.FAR})):
+                             (148, {"src6_addr": ipv6.CLIENT}), (1048, {"src6_addr": ipv6.FAR})):
             self.assertEqual(total(matching(flows, proto=17, **wanted), "in_bytes"), 150 * size, flows)
         for flow in flows:
             self.assertTrue(begin_s - 3 < time.mktime(time.strptime(flow["first"][:19], "%Y-%m-%dT%H:%M:%S")) < time.time(), flow)

@@ -8,17 +8,14 @@ import os
 import shutil
 import unittest
 
-import names
-import real_programs
 import real_resolvers
-from names import PROXY
+from lab import dns_proxy, ipv6, real_programs
+from lab.appliance import LiveTest, Process, eventually, main, rule
+from lab.dns_proxy import PROXY
+from lab.hosts import FAR
 from real_resolvers import LOCAL, RESOLVED_STUB
 
-import test_ipv6
-from appliance import LiveTest, Process, eventually, main, rule
-from hosts import FAR
-
-PROXY6, WORLD6 = test_ipv6.INSIDE, "2001:db8:e::"
+PROXY6, WORLD6 = ipv6.INSIDE, "2001:db8:e::"
 KINDS, PORTS = ("a", "aaaa"), (80, 443)
 TARGET_TTL_S, ALIAS_TTL_S, PATIENCE_S = 3, 1200, 60
 _numbers = itertools.count(1)
@@ -30,16 +27,16 @@ class RealClients(LiveTest):
     def make(cls):
         if not (real_resolvers.RESOLVED.exists() and shutil.which("named")):
             raise AssertionError("needs the programs of scripts/install-deps clients")
-        return names.with_proxy("clients", dataplane={"ipv6": True})
+        return dns_proxy.with_proxy("clients", dataplane={"ipv6": True})
 
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
         internet = cls.appliance.internet
-        names.open_world(cls.appliance)
-        test_ipv6.add_ipv6(cls.appliance)
-        test_ipv6.ip(internet, f"route add local {WORLD6}/64 dev lo")
-        eventually(lambda: test_ipv6.pings(cls.appliance.client, test_ipv6.FAR), "IPv6 passes", PATIENCE_S)
+        dns_proxy.open_world(cls.appliance)
+        ipv6.add_ipv6(cls.appliance)
+        ipv6.ip(internet, f"route add local {WORLD6}/64 dev lo")
+        eventually(lambda: ipv6.pings(cls.appliance.client, ipv6.FAR), "IPv6 passes", PATIENCE_S)
         eventually(lambda: PROXY6 in cls.appliance.gate.run("ss", "-Hlun").stdout, "the proxy serves IPv6", PATIENCE_S)
         cls.folder, cls.visits = cls.appliance.directory / "programs", set()
         cls.folder.mkdir()
@@ -73,7 +70,7 @@ class RealClients(LiveTest):
         for client, kind in itertools.product([*real_programs.COMMANDS, "probe"], KINDS):
             alias, (twin, customer) = self.alias(client, kind), self.denied(client, kind)
             target = alias.replace(".shop.", ".edge.cdn.")
-            self.addresses[alias] = names.fresh_address() if kind == "a" else f"{WORLD6}{next(_numbers)}"
+            self.addresses[alias] = dns_proxy.fresh_address() if kind == "a" else f"{WORLD6}{next(_numbers)}"
             ttl_s = TARGET_TTL_S + (2 if client == "probe" else 0)
             shop += [f"{owner}. {alias_ttl_s} CNAME {target}." for owner in (alias, twin)]
             cdn += [f"{owner}. {ttl_s} {kind.upper()} {self.addresses[alias]}" for owner in (target, customer)]
@@ -101,7 +98,7 @@ class RealClients(LiveTest):
     def check(self, server, command=None, validates=False, keeps_alias=False):
         (self.folder / "resolv.conf").write_text(f"nameserver {server}\n")
         upstream = self.publish(ALIAS_TTL_S)
-        self.appliance.apply(test_ipv6.dual(rule("shop", "allow", hosts=list(self.addresses), proto="tcp", dst_ports=PORTS)))
+        self.appliance.apply(ipv6.dual(rule("shop", "allow", hosts=list(self.addresses), proto="tcp", dst_ports=PORTS)))
         if command:
             self.serve(self.appliance.client, server, command)
         self.lookup(server, "probe", "aaaa")

@@ -1,20 +1,14 @@
 """Grants between the members of a zone: C-34, C-52, C-53 and C-54 of spec/cluster §7."""
 import contextlib
-import sys
 import time
-from pathlib import Path
 
-import names
-from names import Upstream, by_name, document, exchange, group, query, reaches
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "fabric"))
-
-from daemons import Json, LanTest, await_whole, fabric, seeded
-from members import address_of
-
-from appliance import eventually, main, measured
-from cluster import NETWORK, Cluster, ClusterTest, Node
-from hosts import FAR, TcpServer, answer_lines
+from lab import dns_proxy
+from lab.appliance import eventually, main, measured
+from lab.cluster import NETWORK, Cluster, ClusterTest, Node
+from lab.dns_proxy import Upstream, by_name, document, exchange, group, query, reaches
+from lab.fabric_daemons import Json, LanTest, await_whole, fabric, seeded
+from lab.fabric_members import address_of
+from lab.hosts import FAR, TcpServer, answer_lines
 
 
 def grants_of(node: Node) -> set[tuple[str, str]]:
@@ -34,8 +28,8 @@ class Appliances(ClusterTest):
     def test_a_client_that_fails_over_needs_no_new_lookup_and_a_removed_rule_ends_everywhere(self) -> None:
         a, b, far = self.nodes
         for node in self.nodes:
-            names.open_world(node)
-            self.addCleanup(TcpServer(node.internet, names.WEB, answer_lines).close)
+            dns_proxy.open_world(node)
+            self.addCleanup(TcpServer(node.internet, dns_proxy.WEB, answer_lines).close)
         upstream = self.enterContext(contextlib.closing(Upstream(a.internet)))
         a.apply(document(group(by_name("^kept"), by_name("^gone"))))
         await_whole(self.nodes)
@@ -44,7 +38,7 @@ class Appliances(ClusterTest):
         eventually(lambda: len(grants_of(b)) == 2, "the other member of the zone has both")
         a.daemon.kill()
         self.assertTrue(reaches(b.client, kept) and reaches(b.client, gone))
-        self.assertFalse(reaches(b.client, names.fresh_address(), patience_s=names.SHUT_S))
+        self.assertFalse(reaches(b.client, dns_proxy.fresh_address(), patience_s=dns_proxy.SHUT_S))
         self.assertEqual(grants_of(far), set())
         for file in [*(a.directory / "run").glob("grants*"), *(a.directory / "state").glob("grants*")]:
             file.unlink()
@@ -54,7 +48,7 @@ class Appliances(ClusterTest):
         begin = time.monotonic()
         eventually(lambda: grants_of(a) == grants_of(b) == {("kept.net", kept)}, "the rule's grants end", 3)
         measured(f"gone everywhere {time.monotonic() - begin:.2f} s after the write")
-        self.assertFalse(any(reaches(node.client, gone, patience_s=names.SHUT_S) for node in (a, b)))
+        self.assertFalse(any(reaches(node.client, gone, patience_s=dns_proxy.SHUT_S) for node in (a, b)))
         self.assertTrue(reaches(a.client, kept))
 
 

@@ -6,19 +6,18 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
-from names import WEB, A, Upstream, by_name, document, exchange, fresh_address, group, open_world, query, reaches
-
-from appliance import BINARIES, eventually, main, measured, rule
-from cluster import Cluster, ClusterTest, Node, Writer
-from hosts import FAR, TcpServer, UdpServer, answer_lines, ask, ask_udp
-from traffic import Download
+from lab.appliance import BINARIES, eventually, main, measured, rule
+from lab.cluster import Cluster, ClusterTest, Node, Writer
+from lab.dns_proxy import WEB, A, Upstream, by_name, document, exchange, fresh_address, group, open_world, query, reaches
+from lab.hosts import FAR, TcpServer, UdpServer, answer_lines, ask, ask_udp
+from lab.traffic import Download
 
 PREVIOUS = os.environ.get("NW_PREVIOUS_BIN_DIR", "")
 GRANTED, BLOCKED, UDP_PORT, CONNECTION_COUNT = fresh_address(), fresh_address(), 7000, 100
 
 
 def previous_programs():
-    return mock.patch("appliance.BINARIES", Path(PREVIOUS).resolve())
+    return mock.patch("lab.appliance.BINARIES", Path(PREVIOUS).resolve())
 
 
 @unittest.skipUnless(PREVIOUS, "needs an earlier build in NW_PREVIOUS_BIN_DIR")

@@ -3,15 +3,14 @@ import contextlib
 import json
 import socket
 import ssl
-import subprocess
 import tempfile
 from pathlib import Path
 
-import names
-from names import NXDOMAIN, SERVFAIL, NamesTest, Upstream, with_proxy
-
-from appliance import BINARIES, Appliance, eventually, main
-from hosts import FAR
+from lab import dns_proxy
+from lab.appliance import BINARIES, Appliance, eventually, main
+from lab.certificates import self_signed
+from lab.dns_proxy import NXDOMAIN, SERVFAIL, NamesTest, Upstream, with_proxy
+from lab.hosts import FAR
 
 
 def wrong_id(_asked: bytes, answer: bytes) -> list[bytes]:
@@ -19,14 +18,13 @@ def wrong_id(_asked: bytes, answer: bytes) -> list[bytes]:
 
 
 def wrong_question(asked: bytes, _answer: bytes) -> list[bytes]:
-    return [names.response(asked[:2] + names.query("else.allowed")[2:], [])]
+    return [dns_proxy.response(asked[:2] + dns_proxy.query("else.allowed")[2:], [])]
 
 
 def certificate_in(folder: Path) -> ssl.SSLContext:
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=dns.example",
-                    "-addext", "subjectAltName=DNS:dns.example", "-keyout", folder / "key", "-out", folder / "ca"], check=True, capture_output=True)
+    made = self_signed(folder, "ca", "dns.example")
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(folder / "ca", folder / "key")
+    context.load_cert_chain(made.path, made.key)
     return context
 
 
@@ -59,10 +57,10 @@ class Two(NamesTest):
         self.assert_shut(address)
 
     def test_90_an_answer_from_another_source_never_arrives(self) -> None:
-        forged = names.fresh_address()
+        forged = dns_proxy.fresh_address()
         def from_elsewhere(asked: bytes, answer: bytes) -> list[bytes]:
             with self.appliance.internet.socket(socket.SOCK_DGRAM) as stranger:
-                stranger.sendto(names.response(asked, [names.address_record("source.allowed", forged)]), self.first.peer)
+                stranger.sendto(dns_proxy.response(asked, [dns_proxy.address_record("source.allowed", forged)]), self.first.peer)
             return [answer]
         self.first.act = from_elsewhere
         self.assert_open(self.learn("source.allowed"))
@@ -80,7 +78,7 @@ class Two(NamesTest):
         eventually(lambda: f"upstream {FAR}:5301 does not answer" in str(self.readiness()), "its timeout has passed")
         self.first.asked.clear()
         with self.appliance.client.socket(socket.SOCK_DGRAM) as waiting:
-            waiting.sendto(names.query("slow.allowed"), (names.PROXY, 53))
+            waiting.sendto(dns_proxy.query("slow.allowed"), (dns_proxy.PROXY, 53))
             self.learn("quick.allowed")
             waiting.setblocking(False)
             self.assertRaises(BlockingIOError, waiting.recv, 512)
@@ -99,7 +97,7 @@ class Tls(NamesTest):
         cls.folder = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         cls.context = certificate_in(cls.folder)
         return with_proxy("upstreams-tls", upstreams=[f"tls://{FAR}:8853#other.example", f"tls://{FAR}#dns.example"],
-                          upstream_ca=str(cls.folder / "ca"))
+                          upstream_ca=str(cls.folder / "ca.crt"))
 
     def test_only_an_upstream_with_the_right_certificate_is_asked(self) -> None:
         wrong, right = (self.enterContext(contextlib.closing(Upstream(self.appliance.internet, port, self.context))) for port in (8853, 853))

@@ -6,7 +6,8 @@ import socket
 import h2.config
 import h2.connection
 import h2.events
-from proxy_lab import NAME
+
+from lab.proxy_lab import NAME
 
 
 @dataclasses.dataclass

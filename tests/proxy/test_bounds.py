@@ -10,8 +10,8 @@ import threading
 import time
 import unittest
 
+from lab.proxy_lab import IS_SOAK, NAME, TIMEOUT_S, EngineTest, eventually, intercept, read_all, read_until, request, response, rule
 from proxy_http2 import Http2Client
-from proxy_lab import IS_SOAK, NAME, TIMEOUT_S, EngineTest, eventually, intercept, read_all, read_until, request, response, rule
 
 TRANSFER_BYTES = 1 << 30 if IS_SOAK else 48 << 20
 GROWTH_LIMIT_KB = 16 << 10

@@ -3,7 +3,6 @@ import asyncio
 import concurrent.futures
 import os
 import re
-import shutil
 import subprocess
 import threading
 import unittest
@@ -11,10 +10,10 @@ import unittest
 import grpc
 import h2.errors
 import websockets
-from proxy_http2 import Http2Client
-from proxy_lab import IS_SOAK, NAME, SERVER, TIMEOUT_S, EngineTest, eventually, intercept
 
-H2SPEC = "github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible"
+from lab.h2spec import h2spec_program
+from lab.proxy_lab import IS_SOAK, NAME, SERVER, TIMEOUT_S, EngineTest, eventually, intercept
+from proxy_http2 import Http2Client
 
 
 class Http2(EngineTest):
@@ -103,18 +102,9 @@ class Http2(EngineTest):
         self.assertIsNotNone(client.get("/", ("x-mode", " admin\t")).reset)
         self.assertEqual(self.reported("policy")["rule"], "g/stop")
 
-    def h2spec(self) -> str:
-        if found := shutil.which("h2spec"):
-            return found
-        done = subprocess.run(["go", "install", H2SPEC], env={**os.environ, "GOBIN": str(self.folder)}, capture_output=True, text=True,
-                              check=False)
-        if done.returncode:  # Its module pins no dependency, and the newest ones need a recent Go.
-            self.skipTest(f"Go could not build h2spec: {done.stderr[-200:]}")
-        return str(self.folder / "h2spec")
-
     @unittest.skipUnless(IS_SOAK, "builds h2spec with Go; set NW_SOAK")
     def test_h2spec_is_no_worse_than_against_nghttpd(self):
-        program = self.h2spec()
+        program = h2spec_program(self.folder)
 
         def failures(address: str, port: int) -> set[str]:
             done = subprocess.run([program, "--strict", "-tk", "-o", "5", "-h", address, "-p", str(port)],

@@ -3,8 +3,8 @@ import socket
 import ssl
 import unittest
 
-from proxy_lab import NAME, SERVER, EngineTest, echo, eventually, free_port, intercept, read_until, request, response, rule
-from proxy_pki import Identity
+from lab.certificates import Identity
+from lab.proxy_lab import NAME, SERVER, EngineTest, echo, eventually, free_port, intercept, read_until, request, response, rule
 
 VERSIONS = {"--http1.1": "HTTP/1.1", "--http2": "HTTP/2.0"}
 

@@ -5,8 +5,7 @@ import struct
 import subprocess
 import unittest
 
-from proxy_http2 import Http2Client
-from proxy_lab import (
+from lab.proxy_lab import (
     NAME,
     SERVER,
     EngineTest,
@@ -24,6 +23,7 @@ from proxy_lab import (
     rule,
     start,
 )
+from proxy_http2 import Http2Client
 
 SITE = rule("site", hosts=[NAME])
 

@@ -10,9 +10,8 @@ from pathlib import Path
 from typing import Any
 
 from initramfs import initramfs_for, kernel_of
-from qemu import Cable, Qemu, Tap
-
-from appliance import eventually
+from lab.appliance import eventually
+from lab.qemu import Cable, Qemu, Tap
 
 PATIENCE_S = 360  # an emulated processor on a busy machine
 SILENT_BOOT_S, BOOTS_MAX, SENDS_MAX = 40, 3, 3

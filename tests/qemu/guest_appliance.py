@@ -1,6 +1,6 @@
-"""Runs the cases of tests/service/ with the appliance on Debian's kernel and virtio cards.
+"""Runs the cases of tests/lab/service_cases/ with the appliance on Debian's kernel and virtio cards.
 
-    class Cases(InGuest, test_name.Cases):
+    class Cases(InGuest, tls_rules.TwoArms):
         pass
 
 All classes of a program share one guest. Each starts an appliance in it, between hosts of its own that have the names and
@@ -14,20 +14,16 @@ import os
 import shlex
 import shutil
 import subprocess
-import sys
 import unittest
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "service"))
-
 from guest import PATIENCE_S, PINS, Guest
-from lab import document
-from qemu import Tap
-from site_of_guest import namespace, scratch
-
-from appliance import Appliance, eventually, shell
-from hosts import APPLIANCE, FAR, SERVER
-from test_ipv6 import pings
+from lab.appliance import Appliance, eventually, shell
+from lab.guest_site import namespace, scratch
+from lab.hosts import APPLIANCE, FAR, SERVER
+from lab.ipv6 import pings
+from lab.qemu import Tap
+from lab.service import document
 
 CARDS = ("outside", "inside", "data")
 # The namespace that the tap of each card moves to, and its name there.

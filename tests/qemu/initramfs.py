@@ -8,8 +8,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-import qemu  # noqa: F401  finds the helpers of the live tests
-from appliance import BINARIES
+from lab.appliance import BINARIES
 
 KERNELS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "neuwerk" / "kernels"
 MODULES = ["virtio_pci", "virtio_net", "virtio-rng", "8021q", "bonding", "sch_ingress", "cls_bpf"]

@@ -7,11 +7,10 @@ import unittest
 
 from guest import Guest
 from initramfs import kernel_of
-from qemu import VIRTIO
-from site_of_guest import DOWNLOAD, PATIENCE_S, POLICY, Site, scratch
-
-from appliance import main, policy_of, rule
-from hosts import FAR
+from lab.appliance import main, policy_of, rule
+from lab.guest_site import DOWNLOAD, PATIENCE_S, POLICY, Site, scratch
+from lab.hosts import FAR
+from lab.qemu import VIRTIO
 
 BULK = 5201
 ADDRESSES = """ip address add 203.0.113.1/24 dev eth0; ip address add 10.0.0.1/24 dev eth1

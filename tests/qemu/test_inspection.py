@@ -1,18 +1,15 @@
-"""The cases of tests/service/test_tls_rules.py in both forms, with the appliance on Debian's kernel and virtio cards."""
-from guest_appliance import InGuest  # It adds tests/service to the path.
-
-import test_interception
-import test_tls_rules
-
-from appliance import main
+"""Runs the shared TLS rule cases in both forms, with the appliance on Debian's kernel and virtio cards."""
+from guest_appliance import InGuest
+from lab.appliance import main
+from lab.service_cases import interception, tls_rules
 
 
-class OneArm(InGuest, test_interception.Steering, test_tls_rules.OneArm):
+class OneArm(InGuest, interception.SteeringWithFixedSnat, tls_rules.OneArm):
     """Each start of an appliance takes long, so this one also serves the one-arm cases of interception."""
-    source, dataplane, has_ca = test_interception.OneArm.source, test_interception.OneArm.dataplane, True
+    has_ca = True
 
 
-class TwoArms(InGuest, test_tls_rules.TwoArms):
+class TwoArms(InGuest, tls_rules.TwoArms):
     pass
 
 

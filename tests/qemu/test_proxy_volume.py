@@ -1,10 +1,8 @@
 """1 GiB in each direction and 20,000 connections through neuwerk-proxy, with the appliance on Debian's kernel and virtio cards."""
-from guest_appliance import GuestAppliance, InGuest  # It adds tests/service to the path.
-
-import test_protocols
-from lab import ServiceTest
-
-from appliance import main
+from guest_appliance import GuestAppliance, InGuest
+from lab.appliance import main
+from lab.service import ServiceTest
+from lab.service_cases import protocols
 
 
 class CountingAppliance(GuestAppliance):
@@ -12,7 +10,7 @@ class CountingAppliance(GuestAppliance):
     counts_instructions = True
 
 
-class Volume(InGuest, test_protocols.Volume, ServiceTest):
+class Volume(InGuest, protocols.Volume, ServiceTest):
     name, appliance_class = "proxy-volume", CountingAppliance
     connections_at_once, standstill_s = 100, 2
 

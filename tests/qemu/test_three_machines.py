@@ -2,10 +2,9 @@
 import unittest
 
 from guest import Guest
-from qemu import cable
-from site_of_guest import POLICY, scratch
-
-from appliance import main
+from lab.appliance import main
+from lab.guest_site import POLICY, scratch
+from lab.qemu import cable
 
 SERVE = """mkdir -p /tmp/www/cgi-bin; head -c 1000000 /dev/urandom >/tmp/www/file
 printf '#!/usr/bin/dash\\necho; echo $REMOTE_ADDR' >/tmp/www/cgi-bin/who; chmod +x /tmp/www/cgi-bin/who

@@ -5,9 +5,8 @@ import unittest
 
 from guest import Guest
 from initramfs import kernel_of
-from site_of_guest import scratch
-
-from appliance import BINARIES, main, measured
+from lab.appliance import BINARIES, main, measured
+from lab.guest_site import scratch
 
 KERNEL_LIMIT = 1_000_000  # instructions that a verifier walks
 # The first `if rX > rY goto` after `rX += 14` compares the end of the Ethernet header with that of the packet.

@@ -5,20 +5,16 @@ import json
 import os
 import re
 import socket
-import sys
 import unittest
-from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "service"))
-
-import lab
 from guest import PINS, Guest
 from initramfs import kernel_of
-from origins import Origin, certify, server_context
-from site_of_guest import ALLOWED, PATIENCE_S, POLICY, Download, Site, scratch
-
-from appliance import VERDICTS, eventually, main
-from hosts import APPLIANCE, FAR, ask
+from lab import service
+from lab.appliance import VERDICTS, eventually, main
+from lab.certificates import certify
+from lab.guest_site import ALLOWED, PATIENCE_S, POLICY, Download, Site, scratch
+from lab.hosts import APPLIANCE, FAR, ask
+from lab.origins import Origin, server_context
 
 QUEUES, INTERCEPTED = 4, 8443
 ADDRESSES = """ip address add 203.0.113.1/24 dev eth0; ip address add 10.0.0.1/24 dev eth1
@@ -118,7 +114,7 @@ class StockKernel(unittest.TestCase):
         folder = self.enterContext(scratch())
         root, ca = certify(folder, "root"), certify(folder, "interception")
         origin = self.enterContext(contextlib.closing(
-            Origin(self.site.internet, INTERCEPTED, server_context(certify(folder, "origin", root, [lab.NAME])))))
+            Origin(self.site.internet, INTERCEPTED, server_context(certify(folder, "origin", root, [service.NAME])))))
         self.guest.run("mkdir -p /usr/lib/ssl")
         for path, source in (("/usr/lib/ssl/cert.pem", root.path), ("/tmp/ca.crt", ca.path), ("/tmp/ca.key", ca.key)):
             self.guest.write(path, source.read_bytes())
@@ -129,14 +125,14 @@ class StockKernel(unittest.TestCase):
         for host, address in ((self.site.client, "2001:db8:1::2"), (self.site.internet, "2001:db8:2::10")):
             host.run("sh", "-ec", f"sysctl -w net.ipv6.conf.all.disable_ipv6=0; ip address add {address}/64 dev eth0 nodad", check=True)
         self.site.client.run("ip", "route", "add", "default", "via", "2001:db8:1::1", check=True)
-        rules = [*POLICY["source_groups"][0]["rules"], lab.intercept("get", ports=[INTERCEPTED], request={"methods": ["GET"]})]
-        self.guest.write("/tmp/intercept.json", json.dumps(lab.document(*rules)).encode())
+        rules = [*POLICY["source_groups"][0]["rules"], service.intercept("get", ports=[INTERCEPTED], request={"methods": ["GET"]})]
+        self.guest.write("/tmp/intercept.json", json.dumps(service.document(*rules)).encode())
         self.guest.run("neuwerkctl policy apply /tmp/intercept.json")
         self.addCleanup(self.guest.run, "neuwerkctl policy apply /tmp/policy.json")
 
         def fetch(address: str, method: str = "GET") -> str:
             return str(self.site.client.run("env", "-i", "curl", "-sS", "-m", PATIENCE_S, "--cacert", ca.path, "-X", method, "--connect-to",
-                                            f"::{address}:", f"https://{lab.NAME}:{INTERCEPTED}/").stdout)
+                                            f"::{address}:", f"https://{service.NAME}:{INTERCEPTED}/").stdout)
         for address, source in ((FAR, APPLIANCE), ("[2001:db8:2::10]", "2001:db8:2::1")):
             self.assertEqual(eventually(lambda address=address: fetch(address), "a page", PATIENCE_S), f"hello {source}")
             self.assertEqual(fetch(address, "POST"), "")

@@ -2,15 +2,14 @@
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
+import unity
+from suite.report import findings_in
+
 SCRIPTS = Path(__file__).resolve().parent.parent.parent / "scripts"
-sys.path.insert(0, str(SCRIPTS / "lib"))
-import unity  # noqa: E402
-from suite.report import findings_in  # noqa: E402
 
 
 class Pretence(unittest.TestCase):

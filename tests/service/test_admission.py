@@ -4,12 +4,11 @@ import json
 import signal
 import ssl
 
-from lab import CLIENT6, FAR6, HTTP, HTTPS, NAME, RESET, ServiceTest, document, intercept, request, tls_rule
-from origins import CHUNK
-
-from appliance import eventually, main, rule
-from collectors import Collectors, json_lines
-from hosts import APPLIANCE, CLIENT, FAR
+from lab.appliance import eventually, main, rule
+from lab.collectors import Collectors, json_lines
+from lab.hosts import APPLIANCE, CLIENT, FAR
+from lab.origins import CHUNK
+from lab.service import CLIENT6, FAR6, HTTP, HTTPS, NAME, RESET, ServiceTest, document, intercept, request, tls_rule
 
 NEIGHBOUR = "10.0.0.3"
 PROXY_PORTS = range(40224, 40256)

@@ -5,13 +5,13 @@ import ssl
 import subprocess
 import unittest
 
-from lab import HTTPS, NAME, RESET, document, intercept, request
-from origins import Origin, certify, server_context
-
-from appliance import eventually, main
-from cluster import PATIENCE_S
-from fleet import FleetTest
-from hosts import FAR
+from lab.appliance import eventually, main
+from lab.certificates import certify
+from lab.cluster import PATIENCE_S
+from lab.fleet import FleetTest
+from lab.hosts import FAR
+from lab.origins import Origin, server_context
+from lab.service import HTTPS, NAME, RESET, document, intercept, request
 
 GO_CLIENT = """package main
 import ("crypto/tls"; "os")

@@ -1,10 +1,9 @@
 """`explain` and `tests:` say about a URL what the proxy then does with it."""
 import json
 
-from lab import HTTPS, NAME, OTHER_NAME, RESET, ServiceTest, document, request
-
-from appliance import main, rule
-from hosts import FAR
+from lab.appliance import main, rule
+from lab.hosts import FAR
+from lab.service import HTTPS, NAME, OTHER_NAME, RESET, ServiceTest, document, request
 
 READ = rule("read", "allow", hosts=[NAME], dst_ports=[HTTPS], tls={"mode": "intercept", "http": {"request": {
     "methods": ["GET"], "path": {"prefix": ["/docs/"]}, "headers": {"deny_present": ["cookie"]}}}})

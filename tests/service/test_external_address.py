@@ -1,9 +1,8 @@
 """The connections that the proxy makes for a client leave from that client's external address."""
-from lab import FAR6, HTTP, NAME, ServiceTest, document, intercept, request, tls_rule
-
-from appliance import main, rule
-from hosts import APPLIANCE
-from names import PROXY
+from lab.appliance import main, rule
+from lab.dns_proxy import PROXY
+from lab.hosts import APPLIANCE
+from lab.service import FAR6, HTTP, NAME, ServiceTest, document, intercept, request, tls_rule
 
 GROUP_ADDRESS, PORT = "203.0.113.5", 3128
 

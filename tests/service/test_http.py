@@ -4,43 +4,16 @@ import os
 import signal
 import socket
 import ssl
-import unittest
 
-from lab import FAR6, HTTP, HTTPS, INSIDE6, NAME, OTHER_NAME, RESET, ServiceTest, intercept, request
-
-from appliance import eventually, main, rule
-from hosts import APPLIANCE, FAR, send_stray_segment
-from names import PROXY, framed, query, read_framed
+from lab.appliance import eventually, main, rule
+from lab.dns_proxy import PROXY, framed, query, read_framed
+from lab.hosts import APPLIANCE, FAR, send_stray_segment
+from lab.service import FAR6, HTTP, HTTPS, INSIDE6, NAME, OTHER_NAME, RESET, ServiceTest, intercept, request
+from lab.service_cases.grants import ExpiringGrants
 
 BY_NAME = rule("site", "allow", hosts=[NAME], dst_ports=[HTTP, HTTPS])
 PORT = 3128
 BLOCKABLE = "198.51.100.77"  # FAR is the upstream resolver, which is never blocked.
-
-
-class ExpiringGrants:
-    @classmethod
-    def make(cls):
-        made = super().make()
-        made.config["dns"].update(grant_idle_secs=2, grant_sweep_secs=1)
-        return made
-
-    @unittest.skipUnless(os.environ.get("NW_SOAK"), "a grant lasts at least a minute: scripts/test soak-proxy")
-    def test_a_connection_outlives_the_lifetime_of_its_grant(self):
-        """The grant of a later answer, which no connection uses, shows when that time is over."""
-        name, unused = names = ["brief.origin.test", "unused.origin.test"]
-        address, unused_address = map(self.upstream.add, names)
-        brief = rule("brief", "allow", hosts=names, dst_ports=[HTTP])
-        self.enforce(brief)
-        self.resolve(name)
-        connection = self.dial(HTTP, address)
-        self.assertEqual(request(connection, host=name)[0], 200)
-        self.resolve(unused)
-        for each in names:
-            del self.upstream.zone[each]
-        eventually(lambda: request(connection, host=name) and not self.appliance.explain(unused_address, "tcp", HTTP)["allowed"],
-                   "the unused grant expires", 100 + self.patience_s)
-        self.enforce(rule("mail", "deny", dst_ports=[25]), brief)
-        self.assertEqual(request(connection, host=name)[0], 200)
 
 
 class HostCheck(ExpiringGrants, ServiceTest):

@@ -10,12 +10,12 @@ import unittest
 import zipfile
 from http.server import SimpleHTTPRequestHandler
 
-from lab import NAME, ServiceTest, intercept
-from origins import openssl, server_context
-
-import real_programs
-from appliance import eventually, main
-from names import PROXY
+from lab import real_programs
+from lab.appliance import eventually, main
+from lab.certificates import openssl
+from lab.dns_proxy import PROXY
+from lab.origins import server_context
+from lab.service import NAME, ServiceTest, intercept
 
 FILES = 4443
 PYTHON = "/usr/bin/python3"  # Debian's, which has pip

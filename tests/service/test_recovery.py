@@ -7,11 +7,10 @@ import ssl
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from lab import FAR6, HTTP, NAME, OTHER_NAME, RESET, ServiceTest, request, tls_rule
-
-from appliance import Process, eventually, main, rule
-from hosts import FAR
-from names import AAAA, PROXY, A, record
+from lab.appliance import Process, eventually, main, rule
+from lab.dns_proxy import AAAA, PROXY, A, record
+from lab.hosts import FAR
+from lab.service import FAR6, HTTP, NAME, OTHER_NAME, RESET, ServiceTest, request, tls_rule
 
 SNAT, ALONE6, PORT = "203.0.113.9", "2001:db8:f::11", 3128
 ETH_P_ALL, TRAFFIC_CLASS = 3, 0x28

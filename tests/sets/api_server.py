@@ -11,10 +11,9 @@ import threading
 from pathlib import Path
 from typing import Any, Self
 
+from lab.appliance import ROOT, Process, eventually
+from lab.hosts import Host
 from publisher import Json
-
-from appliance import ROOT, Process, eventually
-from hosts import Host
 
 PROGRAMS = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / "neuwerk/kubernetes/bin"
 URL, ETCD = "https://127.0.0.1:6443", "http://127.0.0.1:2379"

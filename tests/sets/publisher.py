@@ -4,17 +4,13 @@ import itertools
 import json
 import os
 import socket
-import sys
 import tempfile
 from pathlib import Path
 from typing import Any, Self
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "e2e"))
-sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "names"))
-
-from appliance import Appliance, Process, eventually
-from hosts import Host, TcpServer
-from names import NamesTest
+from lab.appliance import Appliance, Process, eventually
+from lab.dns_proxy import NamesTest
+from lab.hosts import Host, TcpServer
 
 Json = dict[str, Any]
 PORT, CUTTING_PORT = 8070, 8071

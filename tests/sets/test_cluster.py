@@ -1,22 +1,17 @@
 """Tests that one node downloads a feed, and that members and data planes get its changes."""
 import contextlib
 import socket
-import sys
 import unittest
 from collections.abc import Iterator
-from pathlib import Path
 
+from lab.appliance import eventually, main
+from lab.cluster import PATIENCE_S
+from lab.dns_proxy import reaches
+from lab.fleet import WEB, FleetTest, Machine, leader_of
+from lab.hosts import Host, TcpServer, answer_lines
+from lab.leaderless import PORT, Knots, await_equal
+from lab.traffic import Pings
 from publisher import Publisher, check_of, following, open_public_networks, upload
-
-from appliance import eventually, main
-from cluster import PATIENCE_S
-from fleet import WEB, FleetTest, Machine, leader_of
-from hosts import Host, TcpServer, answer_lines
-from names import reaches
-from traffic import Pings
-
-sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "leaderless"))
-from knots import PORT, Knots, await_equal
 
 SWITCH = "192.168.100.1"
 MANY = "".join(f"{number % 100 + 11}.{number // 100}.0.1\n" for number in range(20_000))

@@ -5,10 +5,9 @@ import json
 import tarfile
 import zipfile
 
+from lab.appliance import Appliance, eventually, main
+from lab.dns_proxy import WEB, reaches, with_proxy
 from publisher import Publisher, SetsTest, check_of, following
-
-from appliance import Appliance, eventually, main
-from names import WEB, reaches, with_proxy
 
 GOOD = "".join(f"192.0.2.{last}\n" for last in range(1, 21))
 BAD_REPLIES = [("", "", "empty"), ("# nothing today\n", "", "no entries"), ("<html>\n192.0.2.200\n</html>\n", "", "HTML"),

@@ -12,15 +12,12 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from api_server import PROGRAMS, URL, ApiServer
+from lab.appliance import ROOT, Appliance, eventually, main, measured, rule
+from lab.dns_proxy import SHUT_S, WEB, reaches, with_proxy
+from lab.hosts import FAR, TcpServer, ask, echo
+from lab.ipv6 import CLIENT as CLIENT6, FAR as FAR6, add_ipv6, pings
+from lab.traffic import Background
 from publisher import Json, SetsTest, check_of
-
-from appliance import ROOT, Appliance, eventually, main, measured, rule
-from hosts import FAR, TcpServer, ask, echo
-from names import SHUT_S, WEB, reaches, with_proxy
-from test_ipv6 import CLIENT as CLIENT6
-from test_ipv6 import FAR as FAR6
-from test_ipv6 import add_ipv6, pings
-from traffic import Background
 
 PODS, GRACE_S, PROBE_PORT = "10.64.0.0/16", 40, 7000
 LATENCY_LIMIT_S, LATENCY_SAMPLE_COUNT = 0.1, 300

@@ -5,16 +5,12 @@ import select
 import socket
 import time
 
+from lab.appliance import Appliance, eventually, main, rule
+from lab.dns_proxy import CNAME, NEIGHBOUR, NXDOMAIN, WEB, address_record, record, wire, with_proxy
+from lab.hosts import CLIENT, TcpServer, answer_lines, ask
+from lab.ipv6 import CLIENT as CLIENT6, FAR as FAR6, INSIDE as INSIDE6, add_ipv6, pings
+from lab.traffic import Background
 from publisher import SetsTest, following, upload, with_sets
-
-from appliance import Appliance, eventually, main, rule
-from hosts import CLIENT, TcpServer, answer_lines, ask
-from names import CNAME, NEIGHBOUR, NXDOMAIN, WEB, address_record, record, wire, with_proxy
-from test_ipv6 import CLIENT as CLIENT6
-from test_ipv6 import FAR as FAR6
-from test_ipv6 import INSIDE as INSIDE6
-from test_ipv6 import add_ipv6, pings
-from traffic import Background
 
 OTHER = 81
 

@@ -7,11 +7,10 @@ import unittest
 from collections.abc import Iterator
 from pathlib import Path
 
+from lab.appliance import Appliance, eventually, main
+from lab.dns_proxy import SHUT_S, WEB, reaches
+from lab.hosts import TcpServer, answer_lines
 from publisher import following, open_public_networks, upload
-
-from appliance import Appliance, eventually, main
-from hosts import TcpServer, answer_lines
-from names import SHUT_S, WEB, reaches
 
 FIXTURE = Path(__file__).with_name("format-1.tar.xz")
 LISTED, OTHER = "192.0.2.1", "192.0.2.2"

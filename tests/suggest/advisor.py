@@ -1,14 +1,8 @@
 """Provides API calls and a policy for the tests of this folder."""
 import contextlib
 import json
-import sys
-from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "e2e"))
-sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "names"))
-sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "leaderless"))
-
-from cluster import UnixConnection
+from lab.cluster import UnixConnection
 
 AUDITED = """# Build machines
 default_policy: deny

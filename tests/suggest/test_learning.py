@@ -8,10 +8,10 @@ import zipfile
 from http.server import SimpleHTTPRequestHandler
 
 from advisor import AUDITED
-from names import NEIGHBOUR, NXDOMAIN, PROXY, NamesTest, fresh_address, with_proxy
-from real_programs import CLIENT_PATIENCE_S, DualStackServer, confined, tool
-
-from appliance import eventually, main
+from lab.appliance import eventually, main
+from lab.certificates import self_signed
+from lab.dns_proxy import NEIGHBOUR, NXDOMAIN, PROXY, NamesTest, fresh_address, with_proxy
+from lab.real_programs import CLIENT_PATIENCE_S, DualStackServer, confined, tool
 
 CURL = "curl -q -fsS --cacert web.crt"
 CDN, FORGE, LITERAL = fresh_address(), fresh_address(), fresh_address()
@@ -41,8 +41,7 @@ def publish(folder):
     }.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_text(content)
-    tool(folder, "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=cdn -keyout web.key -out web.crt "
-                 "-addext subjectAltName=DNS:*.shop.test,DNS:*.forge.test,DNS:*.python.test")
+    self_signed(folder, "web", "*.shop.test", "*.forge.test", "*.python.test", subject="/CN=cdn")
     for command in ("git init -q www/repo", "git -C www/repo -c user.name=test -c user.email=test@forge.test commit -qm first --allow-empty",
                     "git -C www/repo update-server-info", "dpkg-deb --nocheck -b demo www/demo.deb"):
         tool(folder, f"env -i PATH=/usr/bin {command}")

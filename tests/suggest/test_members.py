@@ -1,11 +1,10 @@
 """Tests that hit counts, traffic data and suggestions cover all members of a cluster."""
 from advisor import AUDITED, api, rule_hits
-from knots import PORT, Knots
-from names import SHUT_S, reaches
-
-from appliance import eventually, main
-from cluster import Cluster, ClusterTest
-from hosts import FAR, TcpServer, answer_lines
+from lab.appliance import eventually, main
+from lab.cluster import Cluster, ClusterTest
+from lab.dns_proxy import SHUT_S, reaches
+from lab.hosts import FAR, TcpServer, answer_lines
+from lab.leaderless import PORT, Knots
 
 POLICY = AUDITED + """      - {id: web, action: allow, match: {dst_ports: [80]}}
       - {id: mail, mode: enforce, action: deny, match: {dst_ports: [25]}}

@@ -5,10 +5,9 @@ import time
 import unittest
 
 from advisor import AUDITED, ENFORCED, api, rule_hits
-from names import NEIGHBOUR, WEB, NamesTest, fresh_address, group, with_proxy
-
-from appliance import eventually, main, measured, rule
-from hosts import CLIENT, FAR, ask
+from lab.appliance import eventually, main, measured, rule
+from lab.dns_proxy import NEIGHBOUR, WEB, NamesTest, fresh_address, group, with_proxy
+from lab.hosts import CLIENT, FAR, ask
 
 
 class Routes(NamesTest):

@@ -1,0 +1,1 @@
+"""These cases run in network namespaces (tests/service) and in a guest with Debian's kernel (tests/qemu)."""
