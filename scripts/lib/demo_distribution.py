@@ -1,4 +1,4 @@
-"""The scenes of `scripts/demo distribution`: one control plane, two data planes, and traffic while the first is dead.
+"""Runs `scripts/demo distribution`: two data planes keep forwarding traffic while their control plane is down.
 
 Called by scripts/demo with the binaries in NW_BIN_DIR and its directory in NW_TEST_DIRECTORY.
 """

@@ -1,4 +1,4 @@
-"""The scenes of `scripts/demo fabric`: three appliances share sessions and blocks, also without a leader.
+"""Runs `scripts/demo fabric`: three appliances share sessions and blocks, also without a leader.
 
 Called by scripts/demo with the binaries in NW_BIN_DIR and its directory in NW_TEST_DIRECTORY.
 """

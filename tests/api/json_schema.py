@@ -1,4 +1,4 @@
-"""JSON Schema, as far as our OpenAPI document uses it: whether a value fits, and values that might."""
+"""Validates and generates values for the subset of JSON Schema that our OpenAPI document uses."""
 import re
 from ipaddress import IPv4Address, IPv6Address
 from uuid import UUID
@@ -10,7 +10,7 @@ def hostname(text):
         raise ValueError(text)
 
 
-FORMATS = {"idn-hostname": hostname, "ipv4": IPv4Address, "ipv6": IPv6Address, "uuid": UUID, "regex": re.compile}  # raise ValueError; others are for the reader only
+FORMATS = {"idn-hostname": hostname, "ipv4": IPv4Address, "ipv6": IPv6Address, "uuid": UUID, "regex": re.compile}  # These raise ValueError. Other formats are not checked.
 
 
 def is_of(value, name):
@@ -30,7 +30,7 @@ def has_format(value, name):
 
 
 class Document:
-    """An OpenAPI document and what it says of values."""
+    """An OpenAPI document with its schemas."""
 
     def __init__(self, tree):
         self.tree = tree
@@ -47,12 +47,11 @@ class Document:
 
     @staticmethod
     def body_of(about):
-        """The schema of a request body; None: there is none."""
+        """Returns the schema of the request body, or None if the route takes no body."""
         return about.get("requestBody", {}).get("content", {}).get("application/json", {}).get("schema")
 
     def misfits(self, value, schema, where="value", described_only=False):
-        """Where `value` is not what `schema` says. `described_only`: keys that a described object does not name are
-        misfits too."""
+        """Yields each violation of `schema`. With `described_only`, a key that an object's schema does not list is a violation too."""
         schema = self.resolve(schema)
         if "anyOf" in schema:
             each = [list(self.misfits(value, one, where, described_only)) for one in schema["anyOf"]]
@@ -98,7 +97,7 @@ class Document:
                 yield from self.misfits(item, about, f"{where}.{key}", described_only)
 
     def make(self, schema, chance, oddness, odd_values, texts):
-        """A value as `schema` describes it; with probability `oddness` each part is something else."""
+        """Generates a value for `schema`. Each part deviates from it with probability `oddness`."""
         schema = self.resolve(schema)
         if chance.random() < oddness:
             return chance.choice(odd_values)

@@ -1,5 +1,5 @@
-"""The schemas of the OpenAPI document are as strict as the server: from a good body of each route, one place after the
-other is left out, replaced or added to, and whether the schema allows the result is whether the server takes it."""
+"""Checks that the OpenAPI schemas are as strict as the server. Each field of a valid body is removed, replaced or extended in turn.
+The schema must allow the result exactly when the server accepts it."""
 import copy
 import json
 
@@ -8,7 +8,7 @@ from lab.api_target import ApiTest, main, target
 
 V1 = "/api/v1"
 ODD = [None, True, 0, -1, 1.5, 256, 70000, 2**31, 2**32, 2**63, "", " ", "odd", "443", [], {}, ["odd"], [None], {"odd": 1}]
-# Rules between several keys are in descriptions: no generator of clients knows what to do with them as schemas.
+# Constraints between keys appear only in descriptions, because client generators cannot handle them as schemas.
 BETWEEN_KEYS = ("E_SRC_EMPTY", "E_K8S_SELECTOR", "E_TLS_PROTO", "E_ICMP_PROTO", "E_ICMP_PORTS", "E_INTERCEPT_MIX",
                 "E_INTERCEPT_HTTP", "E_HTTP_MODE", "E_HTTP_EMPTY", "E_NAME_EMPTY", "E_KEY: not a policy", "E_TEST: tests[0]: dport",
                 "ttl and eternal are mutually exclusive", "exact threat silence requires indicator_type",
@@ -64,7 +64,7 @@ BODIES = {
     ("PUT", f"{V1}/settings/sso/providers/{{id}}"): PROVIDER,
     ("POST", f"{V1}/threats/silences"): {"kind": "exact", "indicator_type": "hostname", "value": "a", "reason": "r"},
 }
-# Routes whose bodies are seen elsewhere, or not at all by a host that stands alone and has no dataplane.
+# The bodies of these routes are tested elsewhere, or need a cluster or a dataplane.
 WITHOUT = {
     ("PUT", f"{V1}/policy/groups/{{group}}/rules/{{rule}}"),  # the rules of POLICY
     ("POST", f"{V1}/events"), ("POST", f"{V1}/fabrics/{{name}}/keys/{{verb}}"), ("PUT", f"{V1}/caches/{{name}}/{{key}}"),
@@ -79,14 +79,14 @@ WITHOUT = {
 
 
 def places(value, path=()):
-    """Where something stands, from the outside in."""
+    """Yields the path of each nested value, outermost first."""
     yield path
     for key, item in value.items() if isinstance(value, dict) else enumerate(value) if isinstance(value, list) else ():
         yield from places(item, (*path, key))
 
 
 def changed(body, path, change):
-    """A copy of `body` in which `change(container, key)` was done where `path` leads."""
+    """Returns a copy of `body` with `change(container, key)` applied at `path`."""
     whole = [copy.deepcopy(body)]
     container, key = whole, 0
     for step in path:
@@ -122,7 +122,7 @@ class Contract(ApiTest):
         client = target().client()
         cls.document = Document(client.get(f"{V1}/openapi.json").json())
         client.close()
-        for method, path, about in cls.document.operations():  # the settings that nodes obey have one shape
+        for method, path, about in cls.document.operations():  # all settings with a TTL have the same shape
             schema = Document.body_of(about) or {}
             if path.startswith(f"{V1}/settings/") and "ttl_secs" in schema.get("properties", {}):
                 (field,) = schema["required"]
@@ -143,14 +143,14 @@ class Contract(ApiTest):
             self.assertEqual(reply.status, status)
 
     def made(self, path, body):
-        """The path of something that exists for the length of the test."""
+        """Creates an object for the duration of the test, and returns its path."""
         view = self.admin.post(path, body).json()
         one = f"{path}/{view['name'] if path.endswith('integrations') else view['id']}"
         self.addCleanup(lambda: self.admin.delete(one))
         return one
 
     def filled(self, path):
-        """A path without parameters."""
+        """Returns the path with its parameters filled in."""
         if "/service-accounts/{id}" in path:
             return path.replace(f"{V1}/service-accounts/{{id}}", self.made(f"{V1}/service-accounts", {"name": "c", "role": "admin"}))
         if path.endswith("providers/{id}"):
@@ -168,7 +168,7 @@ class Contract(ApiTest):
         for (method, template), good in BODIES.items():
             schema = Document.body_of(self.document.tree["paths"][template][method.lower()])
             path = self.filled(template)
-            self.admin.put(f"{V1}/policy", {"source_groups": []})  # no name is taken
+            self.admin.put(f"{V1}/policy", {"source_groups": []})  # frees all names
             self.assertEqual(list(self.document.misfits(good, schema)), [])
             reply = self.admin.request(method, path, good)
             self.assertEqual(reply.status, 200, f"{method} {path}: {reply}")

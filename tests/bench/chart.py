@@ -1,4 +1,4 @@
-"""What a benchmark hands on: every sample as JSON, and medians with their spread as bars in SVG."""
+"""Writes benchmark results: every sample as JSON, and the medians with their spread as an SVG bar chart."""
 import argparse
 import dataclasses
 import itertools
@@ -80,7 +80,7 @@ def svg(charts: Sequence[Chart], caption: Sequence[str]) -> str:
 
 
 def command_of(words: Sequence[str]) -> str:
-    """Without the paths of this machine."""
+    """Returns the command line without local paths."""
     kept = [word for before, word in itertools.pairwise(words) if before not in PATH_OPTIONS and not word.startswith(PATH_OPTIONS)]
     return " ".join(["scripts/bench", Path(words[0]).stem,
                      *(word for word in kept if "/" not in word), *["FILE…"] * any("/" in word for word in kept)])

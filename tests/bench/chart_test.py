@@ -1,4 +1,4 @@
-"""A chart shows what was measured, and nothing of the machine's folders."""
+"""Checks that a chart shows the measurements and contains no local paths."""
 import unittest
 import xml.etree.ElementTree as Xml
 

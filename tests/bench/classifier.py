@@ -1,4 +1,4 @@
-"""Large policies: time to compile, bytes, lookups in XDP beside a decision diagram's: scripts/bench classifier."""
+"""Measures compile time, size and XDP lookup time of large policies, beside a decision diagram: scripts/bench classifier."""
 import argparse
 import json
 import lzma

@@ -1,4 +1,4 @@
-"""Commands of the benchmarks: each ends the run with its own words when it fails."""
+"""Runs commands for the benchmarks. A failing command ends the run with its error output."""
 import subprocess
 import sys
 from pathlib import Path

@@ -1,7 +1,7 @@
-"""Short TCP connections of several clients to one server: through the appliance and through nftables masquerade.
+"""Measures short TCP connections of several clients to one server: through the appliance and through nftables masquerade.
 
 More connections than a server has ports for one address, each closed by the server first, so that it holds them in
-TIME-WAIT. Both ways are tried in turn, each time at another port of the server: what earlier rounds left does not count.
+TIME-WAIT. The two gateways alternate. Each round uses a new server port, so that earlier rounds do not affect it.
 """
 import argparse
 import json
@@ -41,7 +41,7 @@ class Way:
         else:
             run(*inside(router, "sysctl", "-qw", "net.ipv4.ip_forward=1"))
             run(*inside(router, "nft", "-f", "-"), input=MASQUERADE)
-        for source in self.sources:  # its neighbours are known
+        for source in self.sources:  # resolves the neighbours
             run(*inside(f"{self.prefix}-client", "ping", "-c", "3", "-i", "0.2", "-W", "1", "-I", source, SERVER))
 
     def measure(self, port, count, at_once):
@@ -91,7 +91,7 @@ def main():
     arguments = parser.parse_args()
     if os.geteuid():
         sys.exit("bench: needs root: network namespaces, BPF")
-    clean()  # of a run that was interrupted
+    clean()  # removes the leftovers of an interrupted run
     FOLDER.mkdir()
     try:
         return 1 if measure_all(arguments) else 0

@@ -1,4 +1,4 @@
-"""scripts/bench distribution: 150 kB from a real control plane to many streams, beside etcd with as many watchers.
+"""Measures a push of 150 kB from a control plane to many streams, beside etcd with as many watchers: scripts/bench distribution.
 
 Both get the same document, mutual TLS and the same clients (watchers.cpp), which share the cores with the server.
 """
@@ -40,7 +40,7 @@ class Neuwerk:
         self.machine, self.documents = fleet.control_plane(), documents
 
     def start(self) -> str:
-        """The version that clients have to say."""
+        """Returns the version that clients must announce."""
         return self.machine.up().ctl("status")["version"]
 
     def push(self, number: int) -> None:
@@ -99,7 +99,7 @@ def measure(fleet: Fleet, server: Neuwerk, count: int) -> dict[str, float]:
         line = await_line("pushed", number)
         times.append(time.monotonic() - begin)
         server.note_document()
-        time.sleep(0.5)  # changes that follow each other closely are taken together
+        time.sleep(0.5)  # changes in quick succession are batched
     row = [statistics.median(times), (cpu_s(pid) - cpu_before) / options.rounds, int(line.split()[1]),
            (memory_kib(pid) - idle_kib) / count]
     peak_kib, connected = memory_kib(pid, "VmHWM"), log.read_text().count("connected\n")

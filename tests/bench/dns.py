@@ -1,4 +1,4 @@
-"""The DNS proxy beside dnsmasq and unbound, all forwarding to one upstream over loopback: scripts/bench dns."""
+"""Compares the DNS proxy with dnsmasq and unbound, all forwarding to one upstream over loopback: scripts/bench dns."""
 import argparse
 import contextlib
 import os
@@ -27,7 +27,7 @@ os.environ["NW_BIN_DIR"] = str(OPTIONS.build.resolve() / "bin")
 from lab.appliance import BINARIES, Appliance, Process, eventually, rule  # noqa: E402
 from lab.dns_proxy import PROXY, by_name, document, exchange, group, query, with_proxy  # noqa: E402
 
-LIVE, DEAD, PACE = 5300, 5301, 5000  # two ports; queries a second while times are taken
+LIVE, DEAD, PACE = 5300, 5301, 5000  # two ports; queries a second during the latency measurement
 NAMES = {"cached": 1000, "uncached": 200_000, "first upstream dead": 200_000}
 PEERS = ("dnsmasq", "unbound")
 SERVERS = ("200", "250000") if OPTIONS.hosts else ("neuwerkd",) if OPTIONS.no_peers else ("neuwerkd", *PEERS)
@@ -59,7 +59,7 @@ forward-zone:\n name: .\n''' + "".join(f" forward-addr: 127.0.0.1@{port}\n" for 
 
 @contextlib.contextmanager
 def serving(appliance: Appliance, server: str, mode: str) -> Iterator[int]:
-    """Its process id. Ours begins without grants."""
+    """Runs a server and provides its process id. neuwerkd starts without grants."""
     ports, caches = [DEAD, LIVE] if "dead" in mode else [LIVE], mode == "cached"
     if server not in PEERS:
         appliance.config["dns"] |= {"upstreams": [f"127.0.0.1:{port}" for port in ports], "cache_mib": 32 * caches}
@@ -90,7 +90,7 @@ def dnsperf(appliance: Appliance, mode: str, *more: object) -> str:
 
 
 def measure(appliance: Appliance, server: str, mode: str) -> dict[str, float]:
-    """As fast as it goes, then at a pace that all keep. A query without an answer counts as a second."""
+    """Measures at full speed, then at a rate that all servers sustain. An unanswered query counts as one second."""
     with serving(appliance, server, mode) as pid:
         before = cpu_s(pid)
         codes = re.search(r"NOERROR (\d+)", dnsperf(appliance, mode, "-q", 200))

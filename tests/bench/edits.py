@@ -1,4 +1,4 @@
-"""How soon one changed rule of 100,000 is in force, beside nftables: scripts/bench edits."""
+"""Measures how soon one changed rule of 100,000 is enforced, beside nftables: scripts/bench edits."""
 import argparse
 import http.client
 import json
@@ -19,7 +19,7 @@ from labs import KernelLab, NeuwerkLab, progress, scratch  # noqa: E402
 from rules import LINEAR, SEED, SET, Rule, invent, policy_of, rulesets_of  # noqa: E402
 
 GOAL_MS = 50
-PEER_ROUNDS = 3  # its chain takes long
+PEER_ROUNDS = 3  # the nftables chain is slow
 
 
 class Editing:
@@ -41,7 +41,7 @@ class Editing:
         return content
 
     def timed(self, method: str, path: str, body: Any) -> float:
-        """ms until the answer, which comes when the write is durable and in force."""
+        """Returns the ms until the response, which is sent when the write is durable and enforced."""
         text = body if body is None or isinstance(body, str) else json.dumps(body)
         begin = time.monotonic()
         self.ask(method, f"{path}{'&' if '?' in path else '?'}wait=required", text)
@@ -53,7 +53,7 @@ class Editing:
             sys.exit(f"bench: XDP says {found!r}, not {decider!r}, about {packet}")
 
     def round(self, rules: list[Rule], number: int, spares: list[Rule]) -> dict[str, float]:
-        """Rule `number` gets another place in the space of packets, a new one comes before it, and it goes."""
+        """Changes the match of rule `number`, inserts a rule before it, and deletes it."""
         def written(rule: Rule) -> dict[str, Any]:
             return {"action": "deny", "match": {"dst_cidrs": [str(rule.network)], "proto": "udp", "dst_ports": [rule.service]}}
         path, changed, added = "/groups/clients/rules", spares.pop(), spares.pop()

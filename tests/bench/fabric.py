@@ -1,4 +1,4 @@
-"""Our fabric beside Debian's serf in the same namespaces; then revocations, and the traffic of many: scripts/bench fabric."""
+"""Compares the fabric with Debian's serf in the same namespaces, and measures revocations and idle traffic: scripts/bench fabric."""
 import argparse
 import base64
 import os
@@ -28,8 +28,8 @@ from lab.appliance import BINARIES, eventually  # noqa: E402
 from lab.fabric_daemons import Daemon, await_whole, browser_at, mint, seeded  # noqa: E402
 from lab.fabric_members import PORT, SEED_COUNT, Agent, Lan, Member, address_of  # noqa: E402
 
-EVENT_PAUSE_S, EVENT_PATIENCE_S = 0.2, 5
-SETTLING_S = 110  # all have greeted each other, and their streams have ended
+EVENT_PAUSE_S, EVENT_TIMEOUT_S = 0.2, 5
+SETTLING_S = 110  # until all handshakes are done and their streams have closed
 IDLE_S = SPLIT_S = 60
 DRAWN = ("idle traffic, B/s per member", "event latency, p99 ms", "killed: detected by all, p50 s", "recovery from a partition, s")
 
@@ -62,7 +62,7 @@ class Serf(Agent):
 
 
 def last_time(agents: list[Agent], words: str, count: int) -> float:
-    """When the last of them had printed the words that often."""
+    """Returns the time at which the last member had printed the words that many times."""
     eventually(lambda: all(len(each.times_of(words)) >= count for each in agents), f"{count} times {words}", 120)
     return max(each.times_of(words)[count - 1] for each in agents)
 
@@ -78,21 +78,21 @@ def cpu_ms(agents: list[Agent]) -> float:
 
 
 def spread_ms(agents: list[Agent], kind: type) -> list[float]:
-    """From the first member that has an event to each of the others; one that never has it counts as five seconds."""
+    """Measures the delay from the first member with an event to each other member. A missed event counts as five seconds."""
     names = [f"e{number}." for number in range(OPTIONS.events)]
     for number, name in enumerate(names):
         agents[number % len(agents)].emit(name)
         time.sleep(EVENT_PAUSE_S)
-    time.sleep(EVENT_PATIENCE_S)
+    time.sleep(EVENT_TIMEOUT_S)
     delays = []
     for name in names:
         first, *others = sorted(moment for each in agents for moment in each.times_of(kind.EVENT + name)[:1])
-        delays += [moment - first for moment in others] + [EVENT_PATIENCE_S] * (len(agents) - 1 - len(others))
+        delays += [moment - first for moment in others] + [EVENT_TIMEOUT_S] * (len(agents) - 1 - len(others))
     return [1000 * delay for delay in delays]
 
 
 def join_s(lan: Lan, agents: list[Agent], kind: type) -> float:
-    """From the start of a process until the last of the others knows it."""
+    """Measures the time from the start of a process until all other members know it."""
     forget(agents)
     started = time.monotonic()
     agents.append(kind(lan, len(agents)))
@@ -100,7 +100,7 @@ def join_s(lan: Lan, agents: list[Agent], kind: type) -> float:
 
 
 def kill_s(agents: list[Agent], kind: type) -> tuple[float, float]:
-    """Until the first suspects it, and until the last has declared it down."""
+    """Measures the time until the first member suspects the killed one, and until all have declared it down."""
     forget(agents)
     agents.pop().kill()
     killed = time.monotonic()
@@ -110,7 +110,7 @@ def kill_s(agents: list[Agent], kind: type) -> tuple[float, float]:
 
 
 def heal_s(lan: Lan, agents: list[Agent], kind: type) -> float:
-    """From the end of a split into halves until each has the other half back."""
+    """Measures the time from the end of a partition until each member sees the other half again."""
     half = len(agents) // 2
     for index in range(len(agents)):
         first, last = (half, len(agents) - 1) if index < half else (0, half - 1)
@@ -142,9 +142,9 @@ def measure(kind: type, count: int) -> dict[str, float]:
         figures["event latency, p50 ms"], figures["event latency, p99 ms"] = percentiles[49], percentiles[98]
         figures["falsely declared down"] = sum(len(each.times_of(kind.DOWN)) for each in agents)
         figures["recovery from a partition, s"] = heal_s(lan, agents, kind)
-        time.sleep(EVENT_PATIENCE_S)
+        time.sleep(EVENT_TIMEOUT_S)
         figures["a joiner known to all, max s"] = max(join_s(lan, agents, kind) for _ in range(OPTIONS.kills))
-        time.sleep(EVENT_PATIENCE_S)
+        time.sleep(EVENT_TIMEOUT_S)
         suspicions, deaths = zip(*(kill_s(agents, kind) for _ in range(OPTIONS.kills)), strict=True)
         for name, times in (("suspected", suspicions), ("detected by all", deaths)):
             figures[f"killed: {name}, p50 s"], figures[f"killed: {name}, max s"] = statistics.median(times), max(times)
@@ -152,7 +152,7 @@ def measure(kind: type, count: int) -> dict[str, float]:
 
 
 def revocation_ms(count: int) -> tuple[list[float], list[float]]:
-    """From before the request on one node to the first 401: of each node, and of the last one of each round."""
+    """Measures the time from before the revocation to the first 401, for each node and for the slowest node of each round."""
     with Lan("bench-fabric", count) as lan:
         nodes = [Daemon(lan, index, clusters=[seeded()]) for index in range(count)]
         first = nodes[0].up()
@@ -170,7 +170,7 @@ def revocation_ms(count: int) -> tuple[list[float], list[float]]:
             begin, waiting = time.monotonic(), list(browsers)
             emitter.start()
             while waiting:
-                assert time.monotonic() - begin < EVENT_PATIENCE_S, "a node still takes the token"
+                assert time.monotonic() - begin < EVENT_TIMEOUT_S, "a node still takes the token"
                 if (browser := waiting.pop(0)).status(token) == 401:
                     each_ms.append(1000 * (time.monotonic() - begin))
                 else:
@@ -181,7 +181,7 @@ def revocation_ms(count: int) -> tuple[list[float], list[float]]:
 
 
 def idle_bytes(count: int) -> float:
-    """A second and member. They share one namespace and its loopback, and start ten at a time."""
+    """Returns bytes per second and member. The members share the loopback of one namespace, and start ten at a time."""
     def received() -> int:
         return next(int(line.split()[1]) for line in lan.hosts[0].run("cat", "/proc/net/dev").stdout.splitlines() if "lo:" in line)
     with Lan("bench-fabric", 1) as lan:

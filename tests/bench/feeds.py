@@ -18,7 +18,7 @@ from typing import Any
 sys.dont_write_bytecode = True
 import chart  # noqa: E402
 from commands import ROOT, inside, run  # noqa: E402
-from flows import BRIEF_S, RECLAIMED_S, WARMING_FLOWS, lines_for  # noqa: E402
+from flows import BRIEF_S, RECLAIMED_S, WARMING_FLOWS, entries_for  # noqa: E402
 from labs import KernelLab, Lab, NeuwerkLab, scratch  # noqa: E402
 from modes import ALLOWED, MASQUERADE, Mode  # noqa: E402
 from sets import invent  # noqa: E402
@@ -179,7 +179,7 @@ def main() -> None:
     names = [f"host-{number}.site-{number % 50_000}.example" for number in range(options.entries)]
     with scratch() as folder:
         binaries = options.build.resolve() / "bin"
-        ours = FeedLab(NeuwerkLab(binaries, folder, lines_for(BATCH_FLOWS), BRIEF_S))
+        ours = FeedLab(NeuwerkLab(binaries, folder, entries_for(BATCH_FLOWS), BRIEF_S))
         with ours.serving():
             load(ours, prefixes, names, options.rounds)
         samples = {} if options.no_flows else compare_flows(ours, KernelLab(binaries, folder), prefixes, options.rounds)

@@ -1,4 +1,4 @@
-"""New flows for each second of CPU beside nftables masquerade, then millions of them held at once: scripts/bench flows."""
+"""Measures new flows per CPU-second beside nftables masquerade, then holds millions of flows: scripts/bench flows."""
 import argparse
 import random
 import re
@@ -16,21 +16,21 @@ from modes import ALLOWED, MASQUERADE  # noqa: E402
 OURS = "neuwerk"
 BATCH_FLOWS = 200_000  # conntrack holds 262,144 by default
 WARMING_FLOWS = 4096
-BRIEF_S, RECLAIMED_S = 2, 7  # of idleness that ends a flow; from then on until its lines are free
+BRIEF_S, RECLAIMED_S = 2, 7  # the idle timeout; the time from then until the flow entries are free
 MANY_FLOWS = 1_000_000
-FIRST_LINES = 1 << 20  # the default
+INITIAL_ENTRIES = 1 << 20  # the default
 GROWING_FLOWS_PER_S = 100_000  # what `dataplane.miss_rate` lets one core begin by default
 FULLEST_FLOWS = 2_800_000  # just before a table of 8,388,608 entries doubles
 RATE_GOAL, AMONG_MANY_GOAL = 2.0, 0.18
 
 
-def lines_for(flow_count: int) -> int:
-    """At most half are in use."""
+def entries_for(flow_count: int) -> int:
+    """Returns a table size at which at most half of the entries are in use."""
     return 1 << (4 * flow_count - 1).bit_length()
 
 
 def new_flows(kernel: KernelLab, ours: NeuwerkLab, rounds: int) -> dict[str, list[float]]:
-    """Both begin each round empty, and the end of their flows is not counted."""
+    """Both flow tables are empty at the start of each round. Flow expiry is not measured."""
     samples: dict[str, list[float]] = {OURS: [], MASQUERADE.name: []}
     for number in range(rounds):
         for name, lab in random.sample([(OURS, ours), (MASQUERADE.name, kernel)], 2):
@@ -53,8 +53,8 @@ def hold(ours: NeuwerkLab, count: int) -> None:
         time.sleep(max(0.0, begin + first / GROWING_FLOWS_PER_S - time.monotonic()))
         ours.begin_flows(first, min(step, count - first))
     seconds = time.monotonic() - begin
-    lines = sum(1 for _ in (ours.folder / "bpffs/neuwerk").glob("flow_table*")) * FIRST_LINES
-    print(f"{count:,} flows began in {seconds:.0f} s, none lost; the table grew from {FIRST_LINES:,} to {lines:,} lines")
+    lines = sum(1 for _ in (ours.folder / "bpffs/neuwerk").glob("flow_table*")) * INITIAL_ENTRIES
+    print(f"{count:,} flows began in {seconds:.0f} s, none lost; the table grew from {INITIAL_ENTRIES:,} to {lines:,} lines")
     before = ours.counters()["handed_to_poller"]
     again_ns = ours.begin_flows(0, count)
     lost = ours.counters()["handed_to_poller"] - before
@@ -95,17 +95,17 @@ def main() -> None:
     options = parser.parse_args()
     count, binaries = options.flows, options.build.resolve() / "bin"
     with scratch() as folder:
-        kernel, ours = KernelLab(binaries, folder), NeuwerkLab(binaries, folder, lines_for(BATCH_FLOWS), BRIEF_S)
+        kernel, ours = KernelLab(binaries, folder), NeuwerkLab(binaries, folder, entries_for(BATCH_FLOWS), BRIEF_S)
         kernel.prepare(MASQUERADE, WARMING_FLOWS)
         for lab in (kernel, ours):
-            lab.generate(WARMING_FLOWS, 0.3, ALLOWED, 0).communicate()  # neighbours are asked for
+            lab.generate(WARMING_FLOWS, 0.3, ALLOWED, 0).communicate()  # resolves the neighbours
         rates = new_flows(kernel, ours, options.rounds)
     with scratch() as folder:
-        ours = NeuwerkLab(binaries, folder, FIRST_LINES)
+        ours = NeuwerkLab(binaries, folder, INITIAL_ENTRIES)
         ours.prepare(MASQUERADE, WARMING_FLOWS)
         hold(ours, count)
     with scratch() as folder:
-        ours = NeuwerkLab(binaries, folder, lines_for(MANY_FLOWS))
+        ours = NeuwerkLab(binaries, folder, entries_for(MANY_FLOWS))
         ours.prepare(MASQUERADE, WARMING_FLOWS)
         ours.begin_flows(0, MANY_FLOWS)
         times = over_bare(ours, MANY_FLOWS, options.rounds)

@@ -1,4 +1,4 @@
-"""Copies of the three-host topology in which CPU time per packet is measured: one with the appliance, one with the plain kernel."""
+"""Builds two three-host topologies that measure CPU time per packet: one with the appliance, one with the plain kernel."""
 import contextlib
 import ctypes
 import json
@@ -46,7 +46,7 @@ class Lab:
         self.appliance = f"{self.prefix}-appliance"
         self.binaries = binaries
         self.pins = folder / "bpffs" / name
-        self.threads: dict[str, str] = {}  # of this copy: both have interfaces of the same names
+        self.threads: dict[str, str] = {}  # per lab, because both labs use the same interface names
         shell(f"nw_topology_up {self.prefix} two-arm")
         self.pins.mkdir()
         run("bpftool", "prog", "loadall", binaries.parent / "bpf/bench_sink.bpf.o", self.pins, "type", "xdp",
@@ -61,7 +61,7 @@ class Lab:
         before = napi_threads()
         change()
         for host, interface in (("appliance", "inside"), ("appliance", "outside"), ("internet", "eth0")):
-            # ip netns exec, because it is the /sys of that namespace that counts.
+            # ip netns exec mounts the /sys of that namespace.
             run("ip", "netns", "exec", f"{self.prefix}-{host}", "sh", "-c",
                 f"echo 1 > /sys/class/net/{interface}/threaded")
         now = napi_threads()
@@ -69,7 +69,7 @@ class Lab:
         for thread, name in self.threads.items():
             at_sink = name.startswith("napi/eth0")
             run("taskset", "-pc", GENERATOR_CORE if at_sink else DEVICE_CORE, thread)
-            # Nothing else that runs on the machine may get between; the sink must not wait for the generator.
+            # No other process may preempt these threads, and the sink must not wait for the generator.
             run("chrt", "-f", "-p", SINK_PRIORITY if at_sink else DEVICE_PRIORITY, thread)
 
     def device_tasks(self) -> list[str]:
@@ -81,7 +81,7 @@ class Lab:
         return next(thread for thread, name in self.threads.items() if name.startswith("napi/inside"))
 
     def begin_flows(self, first: int, count: int, destination: str = ALLOWED) -> float:
-        """One packet of each, none before the sink has all but a few of the earlier ones. Returns ns of CPU for each."""
+        """Sends one packet per flow, with only a few in flight at a time. Returns the CPU time per flow in ns."""
         def meters() -> tuple[int, int]:
             cpu_ns = sum(int(Path(f"/proc/{task}/schedstat").read_text().split()[0]) for task in self.device_tasks())
             cores = json.loads(run("bpftool", "-j", "map", "dump", "pinned", self.pins / "arrived"))[0]["formatted"]["values"]
@@ -239,7 +239,7 @@ def scratch() -> Iterator[Path]:
     if os.geteuid() or (os.cpu_count() or 1) < 2:
         sys.exit("bench: needs root (network namespaces, BPF) and two cores")
     folder = Path("/run/neuwerk-bench")
-    clean(folder)  # of a run that was interrupted
+    clean(folder)  # removes the leftovers of an interrupted run
     folder.mkdir()
     try:
         shell(f"nw_bpffs_up {folder}/bpffs")

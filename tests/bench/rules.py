@@ -1,4 +1,4 @@
-"""CPU time of a denied packet among 10,000 and 100,000 rules, ours beside three forms of nftables: scripts/bench rules."""
+"""Measures the CPU time of a denied packet among 10,000 and 100,000 rules, ours beside three forms of nftables: scripts/bench rules."""
 import argparse
 import dataclasses
 import ipaddress

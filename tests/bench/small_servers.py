@@ -1,4 +1,4 @@
-"""An FTP and a DNS server, as much of them as curl and dig need to show that a way through works."""
+"""Implements minimal FTP and DNS servers, with which curl and dig can test a gateway."""
 import contextlib
 import socket
 import struct
@@ -14,7 +14,7 @@ def in_background(task: Callable[..., None], *arguments: Any) -> None:
 
 
 class FtpServer:
-    """Gives every file as the same bytes (RFC 959): over a connection that it opens (active) or waits for (passive)."""
+    """Serves the same bytes for every file, in active or passive mode (RFC 959)."""
 
     def __init__(self, host: Host, address: str, content: bytes) -> None:
         self._host, self._address, self._content = host, address, content
@@ -73,7 +73,7 @@ class FtpServer:
 
 
 class DnsServer:
-    """Answers every question with one TXT record of `size` bytes, over UDP and whatever the path makes of it."""
+    """Answers every query over UDP with one TXT record of `size` bytes, even if the path must fragment it."""
 
     def __init__(self, host: Host, address: str, size: int) -> None:
         self._text = b"".join(b"\xff" + bytes([97 + i % 26]) * 255 for i in range(size // 256))

@@ -52,7 +52,7 @@ def main() -> None:
     if os.geteuid() or (os.cpu_count() or 1) < 2:
         sys.exit("bench: needs root (network namespaces, BPF) and two cores")
     samples: dict[tuple[str, str], dict[str, list[float]]] = defaultdict(lambda: {"neuwerk": [], "masquerade": []})
-    clean()  # of a run that was interrupted
+    clean()  # removes the leftovers of an interrupted run
     FOLDER.mkdir()
     try:
         ways = [Way(name, options.build.resolve() / "bin", 1) for name in ("neuwerk", "masquerade")]

@@ -18,7 +18,7 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 ROOT = Path(__file__).resolve().parent.parent.parent
 
-Reader = Callable[[str], str]  # what counts of a tool's output
+Reader = Callable[[str], str]  # extracts the relevant part of a tool's output
 
 BEYOND, BEYOND_ROUTER = "192.0.2.2", "192.0.2.1"
 CLIENTS = [f"10.0.0.{number}" for number in range(2, 7)]
@@ -30,7 +30,7 @@ ADDRESS = r"\b(?:\d{1,3}\.){3}\d{1,3}\b"
 
 
 def hops(text: str) -> str:
-    """The address or the silence of every numbered line."""
+    """Returns the address of each numbered hop, or that it did not answer."""
     lines = re.findall(r"^\s*\d+[:.?]\S*\s+(?:\|--\s+)?(\S+).*$|^\s*\d+\s+(\S+).*$", text, re.MULTILINE)
     seen = [first or second for first, second in lines]
     return " ".join(dict.fromkeys(hop if re.fullmatch(ADDRESS, hop) else "*" for hop in seen)) or "nothing"
@@ -69,7 +69,7 @@ TOOLS: list[tuple[str, str, str, list[str], Reader]] = [
 
 
 class Way:
-    """Who is in the middle, and the hosts on both sides."""
+    """A gateway with the hosts on both sides."""
 
     def __init__(self, name: str, prefix: str, folder: Path, hold: contextlib.ExitStack) -> None:
         from lab.appliance import shell
@@ -107,7 +107,7 @@ class Way:
         return what(done.stdout + done.stderr)
 
     def ask_for_much(self) -> str:
-        """What dig does, by a plain socket."""
+        """Requests a large DNS answer as dig does, with a plain socket."""
         question = b"\0\7\1\0\0\1\0\0\0\0\0\0\5large\7example\0\0\x10\0\1"
         with self.client.socket(socket.SOCK_DGRAM) as asking, contextlib.suppress(TimeoutError):
             asking.settimeout(2)
@@ -116,7 +116,7 @@ class Way:
         return "nothing"
 
     def short_connections(self, count: int) -> str:
-        """ab from every client at once: how many requests were answered."""
+        """Runs ab on all clients at once, and reports how many requests were answered."""
         started = [subprocess.Popen(self.client.command("ab", "-q", "-n", count // len(CLIENTS), "-c", 10, "-B", client,
                                                         f"http://{BEYOND}/"),
                                     stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) for client in CLIENTS]
@@ -126,7 +126,7 @@ class Way:
 
 
 def compare(ways: list[Way], count: int) -> list[str]:
-    """Prints the table; the tools that saw something else through the appliance than through masquerade."""
+    """Prints the table. Returns the tools whose result differs between the appliance and masquerade."""
     print(f"{'':20}{'neuwerk':44}masquerade")
     different = []
     rows = [(title, program, package, lambda way, p=program, w=words, f=what: way.see(p, w, f))

@@ -1,4 +1,4 @@
-"""How a page is read: files, commands and the answers that it promises."""
+"""Tests how a page is parsed into files, commands and expected output."""
 import tempfile
 import unittest
 from pathlib import Path

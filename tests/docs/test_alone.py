@@ -1,4 +1,4 @@
-"""README and the how-to pages that need one running appliance: whatever no other test here follows."""
+"""Follows the README and the how-to pages that need one running appliance and have no test of their own."""
 import re
 import shutil
 import unittest
@@ -47,7 +47,7 @@ class Alone(unittest.TestCase):
         eventually(lambda: "old-service" in self.machine.type("neuwerkctl audit list").text, "a finding", 20)
 
     def test_readme_and_pages_about_one_appliance(self) -> None:
-        told = {
+        reader_options = {
             "README.md": {"elsewhere": {
                 "./scripts/demo": "it builds a release, and shows namespaces of its own",
                 "./scripts/test": "it runs this test",
@@ -72,11 +72,11 @@ class Alone(unittest.TestCase):
             if page in ELSEWHERE:
                 continue
             with self.subTest(page):
-                Reader(page, self.hosts, **told.get(page, {})).follow()
+                Reader(page, self.hosts, **reader_options.get(page, {})).follow()
             self.run_all("rm -rf ~/.config/neuwerk; neuwerkctl policy confirm >/dev/null 2>&1; neuwerkctl policy get >/dev/null")
 
     def test_commands_inside_sentences_are_ones_that_neuwerkctl_knows(self) -> None:
-        """Asked of nobody: 2 is the exit code of a wrong command line. A name alone may lack its arguments."""
+        """The commands run without a daemon, and exit code 2 means a usage error. A bare command name may lack its arguments."""
         said = {(str(page.relative_to(ROOT)), re.sub(r"<[^>]*>", "X", words).replace("REVISION", "1"))
                 for page in [*pages(), *(ROOT / "docs" / "explanation").glob("*.md")]
                 for words in re.findall(r"`(neuwerkctl [a-z][^`…|>]*)`", page.read_text())}

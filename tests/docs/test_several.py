@@ -1,4 +1,4 @@
-"""The how-to pages about several machines: a cluster, its certificates, data planes, a backup, a migration."""
+"""Follows the how-to pages about several machines: a cluster, its certificates, data planes, a backup, a migration."""
 import contextlib
 import json
 import shutil
@@ -16,7 +16,7 @@ POLICY = policy_of(rule("web", "allow", proto="tcp", dst_ports=[80]))
 
 class Several(unittest.TestCase):
     def machines(self, count: int) -> list[Machine]:
-        """With 192.0.2.11 and the addresses after it; neuwerkd is configured and does not run."""
+        """The addresses start at 192.0.2.11. neuwerkd is configured but not started."""
         stack = self.enterContext(contextlib.ExitStack())
         stack.enter_context(switch())
         return [stack.enter_context(Neighbourhood(f"n{n}", f"192.0.2.{10 + n}")).machine for n in range(1, count + 1)]
@@ -40,7 +40,7 @@ class Several(unittest.TestCase):
         self.run_on(fourth, "mkdir -p -m 700 /var/lib/neuwerk")
 
         def replace_the_third() -> None:
-            """It is lost, and another one joins, as the page says."""
+            """The third node fails and a new one joins, as the page describes."""
             self.await_voters(first, 3)
             self.assertIn("web", self.run_on(third, "neuwerkctl policy get"))
             self.run_on(third, "systemctl stop neuwerkd")
@@ -86,7 +86,7 @@ class Several(unittest.TestCase):
             self.run_on(old, f"scp -p /var/lib/neuwerk/bootstrap-token {new.address}:/var/lib/neuwerk/")
 
         def lose_everything() -> None:
-            """What a new host is given: its configuration with its section `cluster`, the token file, the backup."""
+            """Leaves only what a new host gets: the configuration with the section `cluster`, the token file and the backup."""
             self.run_on(old, "systemctl stop neuwerkd")
             with new.path("/etc/neuwerk/config.yaml").open("a") as config:
                 config.write(f"cluster: {{bind: '{new.address}:9600'}}\n")

@@ -1,4 +1,4 @@
-"""The tutorial, followed literally: a fresh machine with two network cards becomes an appliance."""
+"""Follows the tutorial literally: a fresh machine with two network cards becomes an appliance."""
 import unittest
 
 from lab.appliance import main

@@ -1,5 +1,5 @@
-"""What happens to the ports and neighbours of an appliance in its life, in both forms. Each mishap is one function: it does
-something, holds it for a while, and takes it back; when it returns, packets have every right to pass again."""
+"""Injects faults into the ports and neighbours of an appliance, in both forms. Each function causes one fault, holds it for a while
+and reverts it. Packets must pass again after it returns."""
 import json
 import random
 import time
@@ -27,10 +27,10 @@ class Links:
         self.ip("route", "add", "default", "via", OTHER_GATEWAY, "table", "100")
         self.all: dict[str, Callable[[], None]] = {
             "carrier": self.carrier, "flush": self.flush, "lease": self.lease, "new address": self.new_address,
-            "port made anew": self.made_anew, "new MAC": self.new_mac, "static neighbour": self.static_neighbour,
+            "port made anew": self.recreate_port, "new MAC": self.new_mac, "static neighbour": self.static_neighbour,
             "rule": self.rule, "silent gateway": self.silent_gateway, "detached program": self.detached_program}
         if not self.is_one_arm:
-            self.all["inside port made anew"] = self.inside_made_anew
+            self.all["inside port made anew"] = self.recreate_inside_port
 
     def ip(self, *words: str) -> str:
         return self.gate.run("ip", *words, check=True).stdout
@@ -42,7 +42,7 @@ class Links:
         return "02:00:00:" + bytes(self.random.randrange(256) for _ in range(3)).hex(":")
 
     def route(self) -> None:
-        """The kernel drops it with the last address or the link; who renews a lease sets it again."""
+        """Restores the route, as a DHCP client would. The kernel removes it with the last address or the link."""
         self.ip("route", "replace", "default", "via", SERVER)
         self.ip("route", "replace", "default", "via", OTHER_GATEWAY, "table", "100")
 
@@ -53,7 +53,7 @@ class Links:
         shell(f"ip -n {namespace} link set {interface} up; nw_enable_redirect {namespace}:{interface}")
 
     def flush(self) -> None:
-        self.gate.run("ip", "neigh", "flush", "all")  # fails when they come back too soon
+        self.gate.run("ip", "neigh", "flush", "all")  # fails if the entries reappear too soon
 
     def lease(self) -> None:
         self.ip("address", "delete", f"{self.address}/24", "dev", self.port)
@@ -67,8 +67,8 @@ class Links:
         self.ip("address", "add", f"{self.address}/24", "dev", self.port)
         self.route()
 
-    def made_anew(self) -> None:
-        """As by a driver that is loaded again."""
+    def recreate_port(self) -> None:
+        """Recreates the port, as a driver reload does."""
         self.ip("link", "delete", self.port)
         self.hold()
         (namespace, interface), name = self.peer, self.gate.namespace
@@ -84,7 +84,7 @@ class Links:
         self.ip("address", "add", f"{self.address}/24", "dev", self.port)
         self.route()
 
-    def inside_made_anew(self) -> None:
+    def recreate_inside_port(self) -> None:
         self.ip("link", "delete", "inside")
         self.hold()
         name, client = self.gate.namespace, self.appliance.client.namespace
@@ -96,7 +96,7 @@ class Links:
         self.ip("link", "set", self.port, "address", self.random_mac())
 
     def static_neighbour(self) -> None:
-        """Set by hand, it stays as it is, and packets go there."""
+        """A static neighbour entry stays unchanged, and packets follow it."""
         mac = json.loads(self.appliance.internet.run("ip", "-j", "link", "show", "eth0", check=True).stdout)[0]["address"]
         words = (SERVER, "lladdr", mac, "dev", self.port)
         self.ip("neigh", "replace", *words, "nud", "permanent")

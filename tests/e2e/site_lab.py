@@ -1,4 +1,4 @@
-"""Helpers for tests with several clients behind one appliance."""
+"""Provides helpers for tests with several clients behind one appliance."""
 import contextlib
 import socket
 import subprocess
@@ -11,7 +11,7 @@ FORGED = "10.1.0.1"  # The client is the router of 10.1.0.0/16, in which no host
 
 
 def client_address(number):
-    """The client's host has those from 2 to 40."""
+    """The client's host has the addresses 2 to 40."""
     return f"10.0.0.{number}"
 
 

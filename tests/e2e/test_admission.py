@@ -1,4 +1,4 @@
-"""Fair shares and limits between real clients, and how the appliance reports them."""
+"""Tests fair shares and limits between real clients, and how the appliance reports them."""
 import itertools
 import json
 import socket

@@ -1,4 +1,4 @@
-"""Published clients (tests/lab/api_cases/test_clients.py) against a whole appliance."""
+"""Runs the cases for published clients (tests/lab/api_cases/test_clients.py) against a whole appliance."""
 import unittest
 
 from lab import api_target

@@ -1,4 +1,4 @@
-"""Machines without a clock battery: they boot for the first time in 2000, and minutes later NTP sets their clocks."""
+"""Tests machines without a clock battery. They first boot in the year 2000, and NTP sets their clocks minutes later."""
 import subprocess
 import time
 from pathlib import Path
@@ -24,7 +24,7 @@ class Alone(LiveTest):
         return appliance
 
     def complaint(self):
-        """What curl, whose clock is right, says to the certificate; "" if it takes it."""
+        """Returns the certificate error of curl, whose clock is right, or "" if curl accepts the certificate."""
         return self.appliance.gate.run("curl", "-sS", "--max-time", "5", "--cacert", self.tls / "ca.crt", "-o", "/dev/null",
                                        "https://127.0.0.1:8443/health").stderr
 
@@ -53,7 +53,7 @@ class Together(ClusterTest):
         for node in self.nodes:
             eventually(lambda node=node: node.http("/ready")[0] == 200, "ready", 30)
 
-    def test_a_cluster_founded_in_2000_lives_through_its_clocks_being_set_one_by_one(self):
+    def test_a_cluster_created_in_2000_survives_its_clocks_being_set_one_by_one(self):
         self.cluster.leader().apply(ALLOW_ALL)
         for node in self.nodes:
             node.gate.turn_clock(0)
@@ -61,7 +61,7 @@ class Together(ClusterTest):
         begin = time.monotonic()
         self.await_ready()
         measured(f"all are ready {time.monotonic() - begin:.1f} s after the last clock is right")
-        # New connections, by new certificates.
+        # New connections use the new certificates.
         for node in self.nodes:
             node.stop()
         for node in self.nodes:

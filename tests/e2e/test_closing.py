@@ -1,4 +1,4 @@
-"""How connections end: a reset that nobody believes changes nothing, and a port serves again at once."""
+"""Tests how connections end: an out-of-window reset changes nothing, and a port can be reused at once."""
 import socket
 import struct
 import time
@@ -20,7 +20,7 @@ def checksum(data):
 
 
 def send_stray_reset(host, source, destination):
-    """With a sequence number of long ago: who gets it ignores it (RFC 5961)."""
+    """The sequence number is old, so the receiver ignores the reset (RFC 5961)."""
     def segment(check):
         return struct.pack("!HHIIBBHHH", source[1], destination[1], 77, 0, 5 << 4, 0x04, 0, check, 0)
 
@@ -55,12 +55,12 @@ class Closing(LiveTest):
         cls.addClassCleanup(cls.server.close)
 
     def state_of(self, port):
-        """None: the appliance knows no such flow."""
+        """Returns None if the appliance has no such flow."""
         return next((flow["state"] for flow in self.appliance.flows()
                      if flow["protocol"] == "tcp" and flow["inside_port"] == port), None)
 
     def segments_sent_again(self):
-        """By the clients."""
+        """Counts the clients' retransmissions."""
         names, values = [line.split() for line in self.appliance.client.run("cat", "/proc/net/snmp").stdout.splitlines()
                          if line.startswith("Tcp:")]
         return int(values[names.index("RetransSegs")])
@@ -95,13 +95,13 @@ class Closing(LiveTest):
             self.assertEqual({outside for _, outside in seen}, {port})
             self.assertLess(max(took_s for took_s, _ in seen), SECOND_SYN_S, f"port {port}")
 
-        # What was closed after the resets is gone, and with it every reason for them to live on.
+        # Flows that closed after the stray resets expire, so any flow that those resets had closed would be gone too.
         eventually(lambda: not any(self.state_of(port) for port in REUSED_PORTS), "closed flows end", 30)
         for whose, connection in connections.items():
             self.assertEqual(ask(connection, "are you there?")[0], "203.0.113.1", f"reset by the {whose}")
             self.assertEqual(self.state_of(connection.getsockname()[1]), "established")
 
-        # Another client gets ports for which the server still waits. Where it takes the SYN for an old one, its
+        # Another client gets ports that the server holds in TIME-WAIT. If the server takes the SYN for an old one, its
         # answer and the client's RST clear that up.
         before = self.segments_sent_again()
         seen = [self.connect_and_be_closed((OTHER_CLIENT, port)) for port in REUSED_PORTS]

@@ -1,4 +1,4 @@
-"""Voters that are gone: whose vote counts in their place, and who is told what."""
+"""Tests which node replaces a lost voter, and what each node reports about it."""
 import shutil
 import time
 from pathlib import Path
@@ -24,7 +24,7 @@ class Ghosts(ClusterTest):
         cls.cluster.leader().apply(ALLOW_ALL)
 
     def await_survival(self, losses: int, among: list[Node], words: str = "") -> None:
-        """All of `among` say so, wherever one may look."""
+        """Waits until all nodes of `among` report this failure tolerance consistently."""
         for node in among:
             def says(node: Node = node) -> bool:
                 info, check = node.info(), node.check("cluster")
@@ -51,9 +51,9 @@ class Ghosts(ClusterTest):
             wiped.config["cluster"]["join_seed"] = f"{others[0].address}:9601"
             wiped.start()
             begin = time.monotonic()
-            newcomer = wiped.identity("uuid")
-            self.assertNotEqual(newcomer, former)
-            eventually(lambda: self.voters(others[0]) == {newcomer, *(node.identity("uuid") for node in others)}, "it votes")
+            joiner = wiped.identity("uuid")
+            self.assertNotEqual(joiner, former)
+            eventually(lambda: self.voters(others[0]) == {joiner, *(node.identity("uuid") for node in others)}, "it votes")
             measured(f"votes {time.monotonic() - begin:.1f} s after it was ready")
             eventually(lambda: former in others[0].info()["removed"], "its former self is removed")
             self.await_survival(1, self.nodes[:3])
@@ -62,28 +62,28 @@ class Ghosts(ClusterTest):
                 "name": "after", "role": "readonly"}))[0] == 200 and reply, "writes go on without another one")
             self.assertEqual(status, 200, body)
 
-            ghost.launch()  # with the disk of before, under another address
+            ghost.launch()  # with the old disk and a new address
             detail = eventually(lambda: (check := ghost.check("cluster")) and "refuse" in (check[1] or "") and check[1],
                                 "it is told", 40)
             self.assertIn("the other members refuse this node", detail)
             self.assertIn("`neuwerkctl node reset-identity`", detail)
             self.assertEqual(len(self.voters(wiped)), 3)
 
-    def test_2_a_wiped_machine_with_another_address_stands_by_and_all_say_whose_vote_is_missing(self) -> None:
+    def test_2_a_wiped_machine_with_another_address_is_a_standby_and_all_report_the_missing_voter(self) -> None:
         lost = next((node for node in self.nodes if not node.is_running()), self.nodes[2])
         others = [node for node in self.nodes if node is not lost]
         former = next(each["uuid"] for each in others[0].info()["nodes"] if each["endpoint"].startswith(lost.address))
         lost.daemon.kill()
         with self.cluster.stranger(5, seed=others[0]) as standby:
             standby.start()
-            newcomer = standby.identity("uuid")
-            eventually(lambda: any(each["uuid"] == newcomer and each["status"] == "active" for each in others[0].info()["nodes"]),
+            joiner = standby.identity("uuid")
+            eventually(lambda: any(each["uuid"] == joiner and each["status"] == "active" for each in others[0].info()["nodes"]),
                        "it stands by")
-            self.assertNotIn(newcomer, self.voters(others[0]))
+            self.assertNotIn(joiner, self.voters(others[0]))
             self.await_survival(0, [*others, standby], f"node {former} ({lost.address}:9600) votes and is gone")
             others[0].ctl("cluster", "members", "remove", former)
             self.await_survival(1, [*others, standby])
-            self.assertIn(newcomer, self.voters(standby))
+            self.assertIn(joiner, self.voters(standby))
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Appliances that were in use, or are told something wrong, are to join a cluster: with real ones."""
+"""Tests how previously used or misconfigured appliances join a cluster."""
 import os
 
 from lab.appliance import ALLOW_ALL, BINARIES, eventually, main, measured
@@ -17,7 +17,7 @@ class Joining(ClusterTest):
         self.seed = self.nodes[0]
 
     def ends_with(self, node: Node, code: int) -> str:
-        """What it says last, when it ends by itself."""
+        """Starts the node, waits for it to exit, and returns its last log line."""
         seen = len(node.log())
         node.launch()
         eventually(lambda: not node.is_running(), "it ends by itself", 40)
@@ -39,7 +39,7 @@ class Joining(ClusterTest):
         self.cluster.await_voters(1, among=[self.seed])
         node.stop()
 
-    def set_aside(self, node: Node) -> list[str]:
+    def renamed_files(self, node: Node) -> list[str]:
         return [name for name in os.listdir(node.config["paths"]["state"]) if ".before-join-" in name]
 
     def test_one_that_was_in_use_is_asked_first_and_goes_on_until_it_is_let_in(self) -> None:
@@ -58,7 +58,7 @@ class Joining(ClusterTest):
             self.choose(node, "cluster")
             member["join_seed"] = f"{self.seed.address}:9600"
             self.assertIn(f"the join listener is {self.seed.address}:9601", self.ends_with(node, CONFIGURATION))
-            self.assertEqual(self.set_aside(node), [])
+            self.assertEqual(self.renamed_files(node), [])
 
             member["join_seed"] = f"{self.seed.address}:9601"
             member["advertise"] = f"{self.seed.address[:-2]}99:9600"
@@ -70,7 +70,7 @@ class Joining(ClusterTest):
             took = node.start()
             measured(f"a member {took:.2f} s after its address was corrected")
             self.assertTrue(self.in_seeds_cluster(node))
-            self.assertTrue(any(name.startswith("store.") for name in self.set_aside(node)))
+            self.assertTrue(any(name.startswith("store.") for name in self.renamed_files(node)))
             self.assertRegex(node.log(), "info: http tls: .*ca.crt: replaced")
             self.assertNotIn("warning: http tls", node.log())
             self.leave(node)

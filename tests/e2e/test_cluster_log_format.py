@@ -1,4 +1,4 @@
-"""One command changes how all members write their logs, also of one that is off meanwhile."""
+"""Tests that one command changes the log format of all members, including one that is down at the time."""
 import json
 
 from lab.appliance import eventually, main

@@ -1,6 +1,6 @@
-"""Nights of a cluster: something happens to a machine, then another one is lost, while writes go on. No acknowledged write is
-lost, and whenever `cluster info` says that one more loss is survived, it is. 200 rounds at random, with NW_SOAK set only;
-NW_SEED repeats a run, NW_ROUNDS sets its length."""
+"""Injects a fault into one machine of a cluster and then fails another, while writes continue. No acknowledged write may be lost, and
+the failure tolerance in `cluster info` must be true. The 200 random rounds need NW_SOAK. NW_SEED repeats a run, and NW_ROUNDS sets
+its length."""
 import os
 import random
 import shutil
@@ -14,8 +14,8 @@ from lab.cluster import Cluster, ClusterTest, Node, Writer
 
 ROUNDS = int(os.environ.get("NW_ROUNDS", "200" if os.environ.get("NW_SOAK") else "0"))
 SEED = int(os.environ.get("NW_SEED", "15"))
-WRITE_PATIENCE_S = 5.0
-HEAL_PATIENCE_S = 60
+WRITE_TIMEOUT_S = 5.0
+RECOVERY_TIMEOUT_S = 60
 SILENCE_S = 3.0
 
 
@@ -45,7 +45,7 @@ class Nights(ClusterTest):
 
     @classmethod
     def take_snapshot(cls, node: Node) -> None:
-        """Of the disk of a machine that is off for a moment."""
+        """Stops the machine briefly and copies its disk."""
         node.stop()
         copy = node.directory / "snapshot"
         shutil.rmtree(copy, ignore_errors=True)
@@ -54,22 +54,22 @@ class Nights(ClusterTest):
         node.launch()
 
     def replace_disk(self, node: Node, content: Path | None, has_rebooted: bool) -> None:
-        """`content` None: an empty one, but for the token that every newcomer gets."""
+        """If `content` is None, the new disk holds only the token that a joining node gets."""
         state = self.state_of(node)
         if content:
             shutil.rmtree(state)
             shutil.copytree(content, state)
         else:
             node.wipe_disk()
-        if has_rebooted:  # what this boot remembers of its newest start went with it
+        if has_rebooted:  # a reboot loses the id of the latest start
             (Path(node.config["paths"]["run"]) / "life").unlink(missing_ok=True)
 
-    # What happens to a machine; each returns how it comes to itself, at once or later.
+    # Faults. The machine recovers from each, at once or later.
 
-    def set_back(self, node: Node) -> None:
+    def roll_back(self, node: Node) -> None:
         if node not in self.snapshots:
             self.take_snapshot(node)
-            eventually(self.is_whole, f"node {node.number} is back with its snapshot taken", HEAL_PATIENCE_S)
+            eventually(self.is_whole, f"node {node.number} is back with its snapshot taken", RECOVERY_TIMEOUT_S)
             time.sleep(self.random.random())
         node.daemon.kill()
         self.replace_disk(node, self.snapshots[node], self.random.random() < 0.5)
@@ -77,7 +77,7 @@ class Nights(ClusterTest):
 
     def wipe(self, node: Node) -> None:
         node.daemon.kill()
-        self.snapshots.pop(node, None)  # of a node that is evicted now: only a person brings that one back
+        self.snapshots.pop(node, None)  # the old identity is evicted, and only an operator can bring it back
         self.replace_disk(node, None, True)
         node.config["cluster"]["join_seed"] = [f"{other.address}:9601" for other in self.nodes if other is not node]
         node.launch()
@@ -98,17 +98,17 @@ class Nights(ClusterTest):
 
     # A round
 
-    def margin(self, nodes: list[Node]) -> int:
-        """How many more losses are survived, as whoever knows best says; 0 while nobody knows."""
+    def tolerance(self, nodes: list[Node]) -> int:
+        """Returns the failure tolerance that the leader reports, or 0 without a leader."""
         infos = [info for node in nodes if node.is_running() and (info := node.info())]
         return next((int(info["losses_survived"]) for info in infos if info["is_leader"]), 0)
 
     def is_whole(self) -> bool:
-        return self.margin(self.nodes) >= 1 and all(
+        return self.tolerance(self.nodes) >= 1 and all(
             (info := node.info()) and info["voter_count"] == 3 and info["voters_connected"] == 3 for node in self.nodes)
 
     def play(self, number: int, name: str) -> None:
-        eventually(self.is_whole, f"round {number}: three voters, and one may be lost", HEAL_PATIENCE_S)
+        eventually(self.is_whole, f"round {number}: three voters, and one may be lost", RECOVERY_TIMEOUT_S)
         writer = Writer(self.nodes, 0.1)
         victim = self.random.choice(self.nodes)
         self.random.choice([lambda: None, lambda: self.take_snapshot(self.random.choice(self.nodes))])()
@@ -117,35 +117,35 @@ class Nights(ClusterTest):
         if self.random.random() < 0.5:
             time.sleep(self.random.random() * 2)
         else:
-            eventually(self.is_whole, f"round {number}: whole again after {name} of node {victim.number}", HEAL_PATIENCE_S)
+            eventually(self.is_whole, f"round {number}: whole again after {name} of node {victim.number}", RECOVERY_TIMEOUT_S)
         lost = self.random.choice([node for node in self.nodes if node is not victim])
         rest = [node for node in self.nodes if node is not lost]
-        margin = self.margin(self.nodes)
+        tolerance = self.tolerance(self.nodes)
         lost.daemon.kill()
-        self.judge(number, name, writer, rest, margin)
+        self.check_tolerance(number, name, writer, rest, tolerance)
         lost.launch()
         writer.end()
-        eventually(self.is_whole, f"round {number}: whole again after {name} and a loss", HEAL_PATIENCE_S)
+        eventually(self.is_whole, f"round {number}: whole again after {name} and a loss", RECOVERY_TIMEOUT_S)
         self.await_writes_of(writer)
         self.acknowledged += len(writer.acknowledged)
         for account in self.cluster.leader().api("GET", "/api/v1/service-accounts")[1]:
             self.nodes[0].api("DELETE", f"/api/v1/service-accounts/{account['id']}")
 
-    def judge(self, number: int, name: str, writer: Writer, rest: list[Node], margin: int) -> None:
-        """Where one more loss was to be survived, somebody acknowledges a write soon."""
-        if margin < 1:
+    def check_tolerance(self, number: int, name: str, writer: Writer, rest: list[Node], tolerance: int) -> None:
+        """If the cluster claimed to tolerate one more failure, a node must acknowledge a write soon."""
+        if tolerance < 1:
             return
         self.promised += 1
         since, before = time.monotonic(), len(writer.acknowledged)
-        while len(writer.acknowledged) < before + 3 and time.monotonic() < since + WRITE_PATIENCE_S:
+        while len(writer.acknowledged) < before + 3 and time.monotonic() < since + WRITE_TIMEOUT_S:
             time.sleep(0.01)
         if len(writer.acknowledged) < before + 3:
             self.faults.append(f"round {number}, {name}: one more loss was to be survived, but nothing is written: "
                                f"{[node.info() and node.info()['warnings'] for node in rest]} {writer.refusals[-3:]}")
 
-    def test_no_acknowledged_write_is_lost_and_info_tells_the_truth(self) -> None:
+    def test_no_acknowledged_write_is_lost_and_info_is_accurate(self) -> None:
         self.acknowledged, self.promised, self.faults = 0, 0, []
-        names = ["set_back", "wipe", "kill", "silence", "freeze"]
+        names = ["roll_back", "wipe", "kill", "silence", "freeze"]
         begin = time.monotonic()
         rounds = [self.random.choice(names) for _ in range(ROUNDS)]
         for number, name in enumerate(rounds):

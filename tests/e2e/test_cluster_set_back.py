@@ -1,4 +1,4 @@
-"""Disks that are set back to an older snapshot, as hypervisors offer it: one, the only one that knew, and all at once."""
+"""Tests disk rollbacks to a hypervisor snapshot: of one node, of the only node that has a write, and of all nodes at once."""
 import subprocess
 from pathlib import Path
 
@@ -9,24 +9,24 @@ WRITES = 20
 
 
 def snapshot(node: Node, name: str = "snapshot") -> None:
-    """Of a node that does not run."""
+    """The node must be stopped."""
     copy = node.directory / name
     subprocess.run(["rm", "-rf", copy], check=True)
     subprocess.run(["cp", "-a", node.config["paths"]["state"], copy], check=True)
 
 
 class Recorded(Cluster):
-    """Its founder has a snapshot of the time when it was alone."""
+    """The first node has a disk snapshot from before the others joined."""
 
     def _form(self) -> None:
-        founder = self.nodes[0]
-        founder.start()
-        founder.stop()
-        snapshot(founder, "alone")
+        first_node = self.nodes[0]
+        first_node.start()
+        first_node.stop()
+        snapshot(first_node, "alone")
         super()._form()
 
 
-class SetBack(ClusterTest):
+class DiskRollback(ClusterTest):
     @classmethod
     def make(cls):
         return Recorded("sb")
@@ -42,8 +42,8 @@ class SetBack(ClusterTest):
     def state(self, node):
         return Path(node.config["paths"]["state"])
 
-    def set_back(self, node, reboots, to="snapshot"):
-        """reboots: the machine does, so that nothing of the running system knows better."""
+    def roll_back(self, node, reboots, to="snapshot"):
+        """With `reboots`, the start id in the run directory is lost too, so it cannot reveal the rollback."""
         subprocess.run(["rm", "-rf", self.state(node)], check=True)
         subprocess.run(["cp", "-a", node.directory / to, self.state(node)], check=True)
         if reboots:
@@ -60,11 +60,11 @@ class SetBack(ClusterTest):
             eventually(lambda node=node: node.http("/ready")[0] == 200, f"node {node.number} is ready", 40)
 
     def fault_of(self, node):
-        """What /ready says of its place in the cluster, if that is that it was set back."""
+        """Returns the detail of the readiness check `cluster` if it reports a disk rollback."""
         check = node.check("cluster")
         return check and not check[0] and "set back" in check[1] and check[1]
 
-    def test_1_a_follower_that_was_set_back_is_another_member_in_a_moment(self):
+    def test_1_a_rolled_back_follower_soon_rejoins_as_a_new_member(self):
         follower, *others = [*self.cluster.followers(), self.cluster.leader()]
         old = follower.identity("raft_id")
         follower.stop()
@@ -72,7 +72,7 @@ class SetBack(ClusterTest):
         follower.start()
         writer = self.write_through(others)
         follower.stop()
-        self.set_back(follower, reboots=True)
+        self.roll_back(follower, reboots=True)
         took = follower.start()
         pid = follower.daemon.pid
         eventually(lambda: (info := follower.info()) and info["voter_count"] == 3 and
@@ -84,7 +84,7 @@ class SetBack(ClusterTest):
         self.await_writes_of(writer)
         self.assertIn("was set back to an older state of its disk", follower.log())
 
-    def test_2_without_whoever_knows_more_nobody_leads(self):
+    def test_2_no_node_leads_without_the_one_that_has_the_newer_log(self):
         leader = self.cluster.leader()
         follower, other = self.cluster.followers()
         account = leader.api("POST", "/api/v1/service-accounts", {"name": "leaver", "role": "admin"})[1]
@@ -99,7 +99,7 @@ class SetBack(ClusterTest):
         self.assertEqual(leader.api("DELETE", f"{tokens}/{minted['token_meta']['id']}")[0] // 100, 2)
         follower.stop()
         leader.daemon.kill()
-        self.set_back(follower, reboots=False)
+        self.roll_back(follower, reboots=False)
         for node in (follower, other):
             node.launch()
         fault = eventually(lambda: self.fault_of(follower), "it says why it waits")
@@ -114,7 +114,7 @@ class SetBack(ClusterTest):
         self.await_writes_of(writer)
         self.assertEqual({node.answer_to(minted["token"]) for node in self.nodes}, {"401"})
 
-    def test_3_a_whole_site_that_was_set_back_comes_back_by_itself(self):
+    def test_3_a_rolled_back_site_recovers_automatically(self):
         first, *others = self.nodes
         first.stop()
         snapshot(first)
@@ -128,7 +128,7 @@ class SetBack(ClusterTest):
         for node in self.nodes:
             node.stop()
         for node in self.nodes:
-            self.set_back(node, reboots=True)
+            self.roll_back(node, reboots=True)
         for node in self.nodes:
             node.launch()
         self.await_ready(*self.nodes)
@@ -136,28 +136,28 @@ class SetBack(ClusterTest):
             eventually(lambda node=node: not set(acknowledged) - self.accounts(node), "what the newest snapshot had")
         self.await_writes_of(self.write_through(self.nodes))
 
-    def test_4_a_founder_that_was_set_back_to_when_it_was_alone_joins_those_who_joined_it(self):
-        self.set_founder_back_to_when_it_was_alone()
+    def test_4_a_first_node_rolled_back_to_when_it_was_alone_rejoins_its_cluster(self):
+        self.roll_back_first_node()
         self.cluster.await_voters(3)
-        self.set_founder_back_to_when_it_was_alone()  # by now the others call it by another raft id
+        self.roll_back_first_node()  # the node now has another Raft id
 
-    def set_founder_back_to_when_it_was_alone(self) -> None:
-        founder, *others = self.nodes
-        old = founder.identity("raft_id")
+    def roll_back_first_node(self) -> None:
+        first_node, *others = self.nodes
+        old = first_node.identity("raft_id")
         writer = self.write_through(others)
-        founder.stop()
-        self.set_back(founder, reboots=True, to="alone")
-        founder.launch()
-        late = Writer([founder])
-        eventually(lambda: (info := founder.info()) and info["voter_count"] == 3 and
-                   founder.identity("raft_id") != old, "it votes under another raft id", 40)
-        self.await_ready(founder)
+        first_node.stop()
+        self.roll_back(first_node, reboots=True, to="alone")
+        first_node.launch()
+        late = Writer([first_node])
+        eventually(lambda: (info := first_node.info()) and info["voter_count"] == 3 and
+                   first_node.identity("raft_id") != old, "it votes under another raft id", 40)
+        self.await_ready(first_node)
         late.end()
         self.await_writes_of(writer)
         self.await_writes_of(late)
 
-    def test_5_twice_set_back_to_when_another_machine_was_not_there_yet(self):
-        """It knows one of the two others by no certificate: only that one's word would be too little."""
+    def test_5_two_rollbacks_to_before_another_machine_joined(self):
+        """The node has no certificate of one of its two peers, so a report from that peer alone would not suffice."""
         leader = self.cluster.leader()
         follower, replaced = self.cluster.followers()
         follower.stop()
@@ -173,21 +173,21 @@ class SetBack(ClusterTest):
             old = follower.identity("raft_id")
             writer = self.write_through([node for node in self.nodes if node is not follower])
             follower.stop()
-            self.set_back(follower, reboots=True)
+            self.roll_back(follower, reboots=True)
             follower.launch()
             eventually(lambda old=old: (info := follower.info()) and info["voter_count"] == 3 and
                        follower.identity("raft_id") != old, "it votes under another raft id", 60)
             self.await_ready(follower)
             self.await_writes_of(writer)
 
-    def test_6_one_that_has_forgotten_counts_for_no_loss_although_its_log_is_whole(self) -> None:
+    def test_6_a_node_with_stale_state_adds_no_failure_tolerance_although_its_log_is_complete(self) -> None:
         leader, follower = self.cluster.leader(), self.cluster.followers()[0]
         old = follower.identity("raft_id")
         follower.stop()
         snapshot(follower)
         follower.start()
         follower.daemon.kill()
-        self.set_back(follower, reboots=False)
+        self.roll_back(follower, reboots=False)
         begin = len(follower.log())
         follower.launch()
         seen = eventually(lambda: [each for each in leader.info()["warnings"] if "votes and was set back" in each] or

@@ -1,5 +1,5 @@
-"""A leader that falls silent, with its network, frozen, or with a full disk: no client waits for it for long, and what was given up
-does not happen later."""
+"""Tests a leader that is disconnected, frozen or out of disk space. No client waits long for it, and an abandoned write is not applied
+later."""
 import os
 import secrets
 import shutil
@@ -11,7 +11,7 @@ from lab.appliance import eventually, main, measured
 from lab.cluster import Cluster, ClusterTest
 from lab.surroundings import Disk
 
-PATIENCE_S = 1.5  # of a client, from one acknowledged write to the next
+PATIENCE_S = 1.5  # the longest time between two acknowledged writes of a client
 DISK_MIB = 300
 PAUSE_S = 0.05  # between writes: there are at most 4096 accounts
 
@@ -115,7 +115,7 @@ class Silence(ClusterTest):
         names = self.accounts(self.leader)
         self.assertEqual([name for name, status in late if status == 200 and name not in names], [])
 
-    def test_a_leader_whose_disk_is_full_gives_its_office_away_before_it_answers(self):
+    def test_a_leader_whose_disk_is_full_transfers_leadership_before_it_answers(self):
         disk = self.disks[self.leader]
         self.assertGreater(shutil.disk_usage(disk.path).free >> 20, DISK_MIB // 4)
         self.live_through("full disk", disk.fill, disk.make_room, self.nodes)

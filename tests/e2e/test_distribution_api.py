@@ -1,4 +1,4 @@
-"""The routes of each role, as Runway's clients call them, and what starts or is refused."""
+"""Tests the routes of each role as Runway's clients call them, and which configurations start or are refused."""
 import json
 import os
 import signal
@@ -13,7 +13,7 @@ CONFIG = "/api/v1/config"
 
 
 class Roles(FleetTest):
-    def test_both_ends_tell_the_same_and_the_hash_is_that_of_the_cached_file(self) -> None:
+    def test_both_ends_report_the_same_and_the_hash_is_that_of_the_cached_file(self) -> None:
         control = self.fleet.control_plane().up()
         node = self.fleet.data_plane(control, ports=True).up()
         self.assertFalse(node.await_status(connected=True)["has_config"])

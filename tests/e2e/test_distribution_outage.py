@@ -1,4 +1,4 @@
-"""Data planes while control planes, relays and disks fail."""
+"""Tests data planes while control planes, relays and disks fail."""
 import json
 import os
 import shutil
@@ -104,7 +104,7 @@ class Outage(FleetTest):
         node.await_version(seed.push(opening(WEB)))
         self.assertEqual(self.push_by_command(seed, opening(OTHER), "--soak", "1s").returncode, 0)
 
-    def test_relays_stand_in_for_each_other_and_for_a_control_plane_that_is_down(self) -> None:
+    def test_relays_substitute_for_each_other_and_for_a_control_plane_that_is_down(self) -> None:
         control = self.fleet.control_plane().up()
         key = control.signing_key()
         relays = [self.fleet.data_plane(control, name=name, relay={"enabled": True}).up() for name in ("left", "right")]

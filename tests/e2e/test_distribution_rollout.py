@@ -1,4 +1,4 @@
-"""Roll-outs in stages with real processes and real denials."""
+"""Tests roll-outs in stages with real processes and real denials."""
 import socket
 
 from lab.appliance import eventually, main, policy_of, rule
@@ -9,13 +9,13 @@ from lab.hosts import FAR
 
 class Rollout(FleetTest):
     def begin(self, control: Machine, canary: Machine) -> Machine:
-        """Revision 1 is in force on the canary and on one more node."""
+        """Revision 1 is enforced on the canary and on one more node."""
         other = self.fleet.data_plane(control, name="other").up()
         for node in (canary.up(), other):
             node.await_version(control.push(opening(WEB)))
         return other
 
-    def test_it_goes_back_by_itself_and_nobody_but_the_canary_has_seen_the_revision(self) -> None:
+    def test_it_goes_back_automatically_and_only_the_canary_has_seen_the_revision(self) -> None:
         control = self.fleet.control_plane().up()
         canary = self.fleet.data_plane(control, name="canary", ports=True)
         canary.config["dataplane"]["policy_nodes"] = 1024

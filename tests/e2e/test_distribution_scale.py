@@ -1,4 +1,4 @@
-"""Many changes, and many streams."""
+"""Tests policy distribution with many changes and many streams."""
 import os
 import time
 
@@ -9,7 +9,7 @@ STREAMS = 2000 if os.environ.get("NW_SOAK") else 300
 
 
 def await_applied(control: Machine, version: int, count: int) -> float:
-    """Seconds until so many data planes have said that they enforce it."""
+    """Returns the seconds until that many data planes report that they enforce the revision."""
     def holds() -> bool:
         time.sleep(0.1)  # each answer gathers the whole fleet
         progress = control.progress()
@@ -33,7 +33,7 @@ class Scale(FleetTest):
         measured(f"50 changes in {seconds:.2f} s: at most {most} bundles for a node")
         self.assertLessEqual(most, seconds / 0.2 + 2)
 
-    def test_a_large_policy_means_the_same_from_shipped_tables_from_the_cache_and_compiled_anew(self) -> None:
+    def test_a_large_policy_means_the_same_from_shipped_tables_from_the_cache_and_compiled_again(self) -> None:
         control = self.fleet.control_plane().up()
         node = self.fleet.data_plane(control, ports=True).up()
         policy = policy_of_size(1_500_000)

@@ -1,4 +1,4 @@
-"""Whom a control plane serves and what a data plane believes."""
+"""Tests which clients a control plane accepts, and what a data plane trusts."""
 import socket
 import ssl
 from pathlib import Path
@@ -9,7 +9,7 @@ from lab.fleet import OTHER, WEB, FleetTest, Machine, opening
 
 class Trust(FleetTest):
     def handshake(self, control: Machine, version: ssl.TLSVersion, is_certified: bool = True) -> str:
-        """The serial that the control plane shows to a client that it speaks with."""
+        """Returns the serial number of the control plane's certificate if it accepts the client."""
         context = ssl.create_default_context(cafile=self.fleet.ca)
         context.maximum_version = version
         context.set_alpn_protocols(["h2"])
@@ -34,7 +34,7 @@ class Trust(FleetTest):
         node.await_version(control.push(opening()))
         self.assertEqual(node.log().count("connected to"), 1)
 
-    def test_a_taken_port_and_wrong_files_are_named_and_mended_without_a_restart(self) -> None:
+    def test_a_taken_port_and_wrong_files_are_named_and_fixed_without_a_restart(self) -> None:
         control = self.fleet.control_plane()
         node = self.fleet.data_plane(control)
         Path(node.keys["tls"]["key_file"]).write_text(Path(control.keys["tls"]["key_file"]).read_text())
@@ -46,7 +46,7 @@ class Trust(FleetTest):
             eventually(lambda: "the port is taken" in str(control.check("distribution")), "the cause")
         node.await_status(connected=True)
 
-    def test_mended_files_end_the_pause_between_attempts(self) -> None:
+    def test_fixed_files_end_the_pause_between_attempts(self) -> None:
         control = self.fleet.control_plane().up()
         node = self.fleet.data_plane(control, retry_interval="60s")
         for _ in range(2):  # by chance one pause in twelve is over so soon

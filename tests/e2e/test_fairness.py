@@ -1,4 +1,4 @@
-"""A quiet client beside a flood of 200,000 packets a second. The shard soak-fairness runs this on an idle machine.
+"""Tests a quiet client beside a flood of 200,000 packets a second. The shard soak-fairness runs this on an idle machine.
 
 NW_FLOOD_SECONDS (60) is the length of each flood, and NW_FLOOD_RATE its rate. NW_FLOOD_FLOW_LINES (1048576) is the size to
 which the flow table may grow. With the default, the flood exhausts the table, the slow path and the ports towards the quiet

@@ -1,4 +1,5 @@
-"""The first hour: nobody loses the host, the host reaches the internet, and a former router forwards nothing past us."""
+"""Tests the first start: the administrator is not locked out, the host reaches the internet, and a former router forwards nothing past
+the policy."""
 import contextlib
 import re
 import shlex
@@ -14,14 +15,14 @@ SSH = 22
 
 
 class FirstStart(LiveTest):
-    """Somebody is logged in through the outside port when neuwerkd starts for the first time."""
+    """An administrator is logged in through the outside port when neuwerkd starts for the first time."""
 
     @classmethod
     def make(cls):
         return Appliance("lockout", start=False)
 
     def start_once(self, **dataplane):
-        """What neuwerkd says when it refuses."""
+        """Runs neuwerkd for a start that it should refuse, and returns the result."""
         config = {**self.appliance.config, "dataplane": {**self.appliance.config["dataplane"], **dataplane}}
         path = self.appliance.write_config(config)
         return self.appliance.gate.run(BINARIES / "neuwerkd", "--config", path, timeout=30)
@@ -33,7 +34,7 @@ class FirstStart(LiveTest):
         self.addCleanup(person.close)
         ask(person, "hello")
 
-        # A management port is no excuse for a session that does not come through it.
+        # A management port does not lift the lockout check for a session on another port.
         gate = self.appliance.gate.namespace
         shell(f"nw_cable {gate} mgmt - {self.appliance.client.namespace} mgmt -; "
               f"ip -n {gate} address add 192.0.2.2/24 dev mgmt")
@@ -50,13 +51,13 @@ class FirstStart(LiveTest):
         with self.appliance.internet.connect((APPLIANCE, SSH)) as another:
             ask(another, "hello")
 
-        # Without the service this is a new question, and the old answer stands again with it.
+        # Without the host service the lockout check runs again. With it, the earlier result still applies.
         self.assertEqual(self.appliance.stop(), 0)
         self.assertEqual(self.start_once(host_services=[]).returncode, EXIT_CONFIG)
         self.appliance.start()
         ask(person, "still there")
 
-        # Who gives the service up keeps the session that exists: it is a connection like the host's own.
+        # Removing the service keeps the existing session, like any other connection of the host.
         self.assertEqual(self.appliance.stop(), 0)
         self.appliance.config["dataplane"].update(host_services=[], allow_lockout=True)
         self.appliance.start()
@@ -81,7 +82,7 @@ class OwnTraffic(LiveTest):
             connections = []
             for number in range(100):
                 for who, host in (("host", self.appliance.gate), ("clients", self.appliance.client)):
-                    # The first clients come from the very ports that the host speaks from.
+                    # The first clients use the same source ports as the host.
                     source = (CLIENT, HOST_PORTS[number]) if who == "clients" and number < 50 else None
                     connection = everything.enter_context(host.connect((FAR, 80), source))
                     connections.append((who, f"{who} {number}", connection))
@@ -122,7 +123,7 @@ class OwnTraffic(LiveTest):
             self.assertRaises(TimeoutError, clock.recv, 100)
         self.assertEqual(self.appliance.gate.run("ping", "-c", "1", "-W", "5", FAR).returncode, 0)
 
-    def test_nothing_of_the_host_is_reachable_that_waits_for_strangers(self):
+    def test_nothing_that_listens_on_the_host_is_reachable(self):
         service = TcpServer(self.appliance.gate, HOST_PORTS[7], answer_lines)
         self.addCleanup(service.close)
         dropped = self.appliance.count("dropped_own_address")
@@ -175,7 +176,7 @@ class FormerRouter(LiveTest):
         self.assertEqual(self.passes(), APPLIANCE, "it is a router")
         rules = self.rules()
 
-        # Checking a configuration changes nothing; a start with a wrong one closes the way.
+        # Checking a configuration changes nothing; a start with a wrong one stops kernel forwarding.
         wrong = self.appliance.directory / "wrong.yaml"
         wrong.write_text("version: 1\ndataplane: {port: []}\n")
         self.assertEqual(self.gate.run(BINARIES / "neuwerkd", "--config", wrong, "config", "check").returncode, EXIT_CONFIG)

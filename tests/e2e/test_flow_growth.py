@@ -12,7 +12,7 @@ from lab.appliance import Appliance, LiveTest, eventually, main, measured
 from lab.hosts import FAR
 from lab.traffic import Download, checksum
 
-FIRST_LINES, MOST_LINES = 1024, 16384
+INITIAL_ENTRIES, MAX_ENTRIES = 1024, 16384
 BURST_COUNT = 32
 
 
@@ -21,7 +21,7 @@ class Growth(LiveTest):
 
     @classmethod
     def make(cls) -> Appliance:
-        return Appliance("growth", flow_lines=FIRST_LINES, flow_lines_max=MOST_LINES, timeouts={"icmp_secs": 600})
+        return Appliance("growth", flow_lines=INITIAL_ENTRIES, flow_lines_max=MAX_ENTRIES, timeouts={"icmp_secs": 600})
 
     def setUp(self) -> None:
         with self.appliance.client.entered():
@@ -44,7 +44,7 @@ class Growth(LiveTest):
         self.packet_count += len(flows)
 
     def fill_until(self, lines: int) -> None:
-        """Adds flows up to 51 % of each size, and keeps all of them busy until the lines have moved."""
+        """Adds flows up to 51 % of each size, and keeps all of them busy until the entries have moved."""
         while (size := self.metric("dp_flow_table_capacity")) < lines:
             self.flow_count = size * 51 // 200
             give_up = time.monotonic() + 20
@@ -53,7 +53,7 @@ class Growth(LiveTest):
                 for _ in range(1 + 4000 // self.flow_count):
                     self.ping(range(self.flow_count))
 
-    def check_no_flow_began_anew(self) -> None:
+    def check_no_flow_restarted(self) -> None:
         before = self.appliance.count("forwarded_in_xdp")
         self.ping(range(self.flow_count))
         self.assertGreaterEqual(self.appliance.count("forwarded_in_xdp") - before, 2 * self.flow_count)
@@ -63,24 +63,24 @@ class Growth(LiveTest):
         appliance = self.appliance
         download = Download(appliance.client, appliance.internet)
         self.addCleanup(download.end)
-        self.fill_until(4 * FIRST_LINES)
-        self.check_no_flow_began_anew()
+        self.fill_until(4 * INITIAL_ENTRIES)
+        self.check_no_flow_restarted()
         self.assertTrue(any(line["value"]["sequence"] for line in appliance.dump("flow_table_3")))
 
         appliance.stop()
         appliance.start()
-        self.fill_until(8 * FIRST_LINES)
+        self.fill_until(8 * INITIAL_ENTRIES)
         poller = appliance.poller_pid()
         os.kill(poller, signal.SIGKILL)
         eventually(lambda: appliance.poller_pid() not in (0, poller), "another poller")
-        self.check_no_flow_began_anew()
-        self.fill_until(MOST_LINES)
-        self.flow_count = MOST_LINES * 51 // 200
+        self.check_no_flow_restarted()
+        self.fill_until(MAX_ENTRIES)
+        self.flow_count = MAX_ENTRIES * 51 // 200
         self.ping(range(self.flow_count))
-        self.check_no_flow_began_anew()
+        self.check_no_flow_restarted()
         download.expect_progress()
-        self.assertEqual(appliance.dump("config")[0]["value"]["flow_bits_wanted"], MOST_LINES.bit_length())
-        self.assertEqual(self.metric("dp_flow_table_capacity"), MOST_LINES)
+        self.assertEqual(appliance.dump("config")[0]["value"]["flow_bits_wanted"], MAX_ENTRIES.bit_length())
+        self.assertEqual(self.metric("dp_flow_table_capacity"), MAX_ENTRIES)
         measured(f"{self.packet_count} requests of up to {self.flow_count} flows were answered over four doublings")
 
         appliance.stop()

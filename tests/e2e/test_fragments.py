@@ -1,4 +1,4 @@
-"""Datagrams in pieces between real stacks, under policy and in any order; and ARP that tells nobody outside of an inside address."""
+"""Tests IP fragments between real stacks, under policy and in any order, and that ARP reveals no inside address to the outside."""
 import contextlib
 import itertools
 import socket
@@ -12,8 +12,8 @@ from lab.hosts import APPLIANCE, CLIENT, FAR, SERVER, Host, UdpServer, ask_udp
 INSIDE = "10.0.0.1"
 OTHER_CLIENT = "10.0.0.3"
 LONG = 4000
-# Where a flood goes. A host that owned it would keep the halves that get through for 30 s, and at 4 MiB of them
-# put nothing else together.
+# The flood's destination. A host with this address would keep incomplete datagrams for 30 s, and at 4 MiB of them
+# would stop reassembling others.
 NOBODY = "198.51.100.99"
 POLICY = policy_of(rule("ping", "allow", proto="icmp", icmp_types=[8], icmp_codes=[0]),
                    rule("dns", "allow", proto="udp", dst_ports=[53]))
@@ -21,7 +21,7 @@ REMEMBERED_DATAGRAMS = 1024  # by the poller: docs/reference/limits.md
 ETHERTYPE_ARP, ETHERTYPE_IP = 0x0806, 0x0800
 
 
-def pieces_of(source: str, identification: int, payload: bytes, destination: str = FAR) -> list[bytes]:
+def fragments_of(source: str, identification: int, payload: bytes, destination: str = FAR) -> list[bytes]:
     """A UDP datagram to port 53 in two fragments, as raw IPv4 packets; the kernel adds length and checksum."""
     datagram = struct.pack("!HHHH", 5353, 53, 8 + len(payload), 0) + payload
     header = (0x45, 0, 0, identification)
@@ -39,14 +39,14 @@ def wire(host: Host, ethertype: int) -> socket.socket:
 
 
 def answers_arp(host: Host, address: str) -> bool:
-    """Whether anybody says where `address` is, when this host asks everybody; a second without an answer is a no."""
+    """Returns whether a broadcast ARP request for `address` is answered within a second."""
     with wire(host, ETHERTYPE_ARP) as line:
         mac = line.getsockname()[4]
         question = struct.pack("!HHBBH6s4s6s4s", 1, ETHERTYPE_IP, 6, 4, 1, mac, socket.inet_aton(SERVER), bytes(6),
                                socket.inet_aton(address))
         line.send(b"\xff" * 6 + mac + struct.pack("!H", ETHERTYPE_ARP) + question)
         give_up = time.monotonic() + 1
-        while time.monotonic() < give_up:  # other questions go on meanwhile
+        while time.monotonic() < give_up:  # other ARP traffic arrives meanwhile
             with contextlib.suppress(TimeoutError):
                 frame = line.recv(100)
                 if frame[20:22] == b"\x00\x02" and frame[28:32] == socket.inet_aton(address):
@@ -87,7 +87,7 @@ class Fragments(LiveTest):
                 client.sendto(asked, (FAR, 53))
                 self.assertEqual(client.recv(65536), answer[:LONG] + asked[-6:])
 
-    def test_of_a_denied_datagram_no_piece_leaves(self) -> None:
+    def test_of_a_denied_datagram_no_fragment_leaves(self) -> None:
         with wire(self.appliance.internet, ETHERTYPE_IP) as line, \
                 self.appliance.client.socket(socket.SOCK_DGRAM) as client:
             client.sendto(b"forbidden" * 444, (FAR, 69))
@@ -97,18 +97,18 @@ class Fragments(LiveTest):
                 seen = line.recv(2000)
                 self.assertNotIn(b"forbidden", seen)
 
-    def test_pieces_out_of_order_and_of_two_clients_with_one_identification_find_together(self) -> None:
+    def test_reordered_fragments_of_two_clients_with_one_identification_are_reassembled(self) -> None:
         shell(f"ip -n {self.appliance.client.namespace} address add {OTHER_CLIENT}/24 dev eth0")
         server = self.server()
         sent = {b"a" * 2000, b"b" * 2000}
         (first, second), (other_first, other_second) = (
-            pieces_of(source, 4711, payload) for source, payload in zip((CLIENT, OTHER_CLIENT), sorted(sent), strict=True))
+            fragments_of(source, 4711, payload) for source, payload in zip((CLIENT, OTHER_CLIENT), sorted(sent), strict=True))
         with self.raw() as raw:
-            for piece in (second, other_second, other_first, first):
-                raw.sendto(piece, (FAR, 0))
+            for fragment in (second, other_second, other_first, first):
+                raw.sendto(fragment, (FAR, 0))
         self.assertEqual({server.recv(65536) for _ in sent}, sent)
 
-    def test_a_flood_of_pieces_keeps_no_new_flow_out(self) -> None:
+    def test_a_flood_of_fragments_keeps_no_new_flow_out(self) -> None:
         server, over = UdpServer(self.appliance.internet, 53), threading.Event()
         self.addCleanup(server.close)
 
@@ -121,8 +121,8 @@ class Fragments(LiveTest):
                 for number in itertools.cycle(range(1, 65536)):
                     if over.is_set():
                         return
-                    for piece in pieces_of(CLIENT, number, bytes(1500), NOBODY)[number % 2:]:  # half lack the first
-                        raw.sendto(piece, (NOBODY, 0))
+                    for fragment in fragments_of(CLIENT, number, bytes(1500), NOBODY)[number % 2:]:  # half lack the first
+                        raw.sendto(fragment, (NOBODY, 0))
 
         full = orphans() + REMEMBERED_DATAGRAMS
         sender = threading.Thread(target=flood)

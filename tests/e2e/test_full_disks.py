@@ -1,4 +1,4 @@
-"""A disk that is full but for a few blocks, smaller ones than the pages of memory: the records open, or an error says why."""
+"""Tests a disk with only a few free blocks, each smaller than a memory page. The store opens, or an error gives the reason."""
 import subprocess
 import unittest
 

@@ -1,4 +1,4 @@
-"""Rejects, port forwards, hairpinning, inbound IPv6, internal rules and tunnel protocols, between real sockets."""
+"""Tests rejects, port forwards, hairpinning, inbound IPv6, internal rules and tunnel protocols, between real sockets."""
 import errno
 import os
 import socket

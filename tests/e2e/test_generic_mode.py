@@ -29,7 +29,7 @@ class WithoutMembarrier(Host):
 
 
 def checksum_errors(appliance):
-    """Of both hosts, TCP and UDP."""
+    """Counts the TCP and UDP checksum errors of both hosts."""
     names = ("TcpInCsumErrors", "UdpInCsumErrors", "Udp6InCsumErrors")
     return sum(int(line.split()[1]) for host in (appliance.client, appliance.internet)
                for line in host.run("nstat", "-asz", *names, check=True).stdout.split("\n") if "CsumErrors" in line)
@@ -77,7 +77,7 @@ class Modes(LiveTest):
         self.restart("generic")  # one port: a redirect between the modes would send nothing
         self.assertEqual(self.appliance.modes(), {"inside": "generic", "outside": "generic"})
         self.exchange()
-        for host in (self.appliance.client, self.appliance.internet):  # as containers come: checksums are left undone
+        for host in (self.appliance.client, self.appliance.internet):  # as in containers, checksums are left to offload
             host.run("ethtool", "-K", "eth0", "tx", "on", "tso", "off", "gso", "off", check=True)
         self.exchange()
 

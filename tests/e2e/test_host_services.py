@@ -55,7 +55,7 @@ class Native(LiveTest):
         return self.start(host, "busybox", "udhcpc", "-f", "-i", "eth0", "-T", "1", "-t", "20", "-s", "/bin/true")
 
     def expect_leases(self) -> Daemon:
-        """Of both families. Returns the IPv4 client."""
+        """Expects leases of both families, and returns the IPv4 client."""
         client = self.udhcpc(self.appliance.client)
         leases = self.appliance.directory / "dhclient.leases"
         leases.write_text("")
@@ -64,7 +64,7 @@ class Native(LiveTest):
         eventually(lambda: f"iaaddr {LEASE6}" in leases.read_text(), "an IPv6 lease")
         return client
 
-    def test_dnsmasq_serves_the_inside_and_does_not_hear_the_outside(self) -> None:
+    def test_dnsmasq_serves_the_inside_and_ignores_the_outside(self) -> None:
         appliance = self.appliance
         server = self.dnsmasq(appliance.gate, *RANGES, "--dhcp-range=203.0.113.77,203.0.113.77")
         dropped = appliance.count("dropped_not_for_us")

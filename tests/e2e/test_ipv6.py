@@ -1,4 +1,4 @@
-"""IPv6 through a real appliance, between real sockets, while IPv4 is translated."""
+"""Tests IPv6 through a real appliance, between real sockets, while IPv4 is translated."""
 import json
 import os
 import signal
@@ -74,13 +74,13 @@ class TwoArms(LiveTest):
         self.assertIn(f"[{FAR}]:{ALLOWED}", self.appliance.ctl_run("flow", "list", "--address", "2001:db8:f::/48").stdout)
         self.assertTrue(pings(self.appliance.client, "198.51.100.10"))
 
-    def test_what_policy_denies_and_what_nobody_asked_for_is_dropped(self) -> None:
+    def test_what_policy_denies_and_unsolicited_traffic_is_dropped(self) -> None:
         self.expect_drop("denied_by_rule", self.appliance.client, (FAR, DENIED))
         self.expect_drop("denied_by_default", self.appliance.client, (ROUTER, ALLOWED))
         self.expect_drop("dropped_no_flow" if self.form == "two-arm" else "dropped_external_source", self.appliance.internet, (CLIENT, ALLOWED))
         eventually(lambda: f"[{FAR}]:{DENIED}" in self.appliance.ctl_run("audit", "list").stdout, "a finding")
 
-    def test_explain_knows_rule_and_way(self) -> None:
+    def test_explain_knows_rule_and_route(self) -> None:
         answer = self.appliance.explain(FAR, "icmpv6", source=CLIENT)
         self.assertEqual([answer[key] for key in ("allowed", "rule", "gateway", "external_address")], [True, "ping", "fe80::10", ""])
         self.assertIn("both be IPv4 or both be IPv6", self.appliance.ctl_run("explain", "--from", "10.0.0.2", "--to", FAR, "--proto", "icmp").stderr)
@@ -150,7 +150,7 @@ class OneArm(TwoArms):
 
 
 class Restarts(unittest.TestCase):
-    def test_it_is_off_until_the_configuration_says_so_and_a_narrow_link_is_told(self) -> None:
+    def test_it_is_off_until_the_configuration_says_so_and_a_narrow_link_is_reported(self) -> None:
         with Appliance("ipv6", policy=dual(*RULES)) as appliance:
             add_ipv6(appliance)
             eventually(lambda: not pings(appliance.client, FAR, "-W", "0.2") and appliance.count("dropped_ipv6"), "it is dropped")

@@ -1,5 +1,5 @@
-"""Ports and neighbours come and go under a download and 100 pings a second: packets pass again within a second, and /ready
-tells the truth. Once each; with NW_SOAK set then 200 at random. NW_SEED repeats a run."""
+"""Tests port and neighbour faults under a download and 100 pings a second. Packets must pass again within a second, and /ready must be
+accurate. Each fault occurs once, and NW_SOAK adds 200 random ones. NW_SEED repeats a run."""
 import os
 import time
 
@@ -22,7 +22,7 @@ class EveryLink:
         return Appliance(f"links-{cls.form}", cls.form, flow_lines=1 << 16, timeouts={"icmp_secs": 2})
 
     def settle(self, what: str) -> float:
-        """How long packets, old flows and new ones, took to pass again, and /ready to say so."""
+        """Measures how long old and new flows take to pass again, and how long /ready takes to report it."""
         since = time.monotonic()
         back = ready = None
         while (back is None or ready is None) and time.monotonic() < since + 10 * BACK_S:

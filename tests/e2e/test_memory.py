@@ -1,4 +1,4 @@
-"""What a large policy needed is given back when a small one follows."""
+"""Tests that the memory of a large policy is released when a small policy replaces it."""
 import json
 from pathlib import Path
 

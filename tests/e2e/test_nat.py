@@ -1,4 +1,4 @@
-"""NAT pools, group addresses, the port range and both mapping modes, as real servers and a STUN client see them."""
+"""Tests NAT pools, group addresses, the port range and both mapping modes, as real servers and a STUN client see them."""
 import contextlib
 import re
 import socket

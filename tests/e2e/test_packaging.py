@@ -1,4 +1,4 @@
-"""`cmake --install` into a scratch directory: whatever an installed file names is where it says."""
+"""Runs `cmake --install` into a scratch directory, and checks that each path in an installed file exists."""
 import os
 import re
 import subprocess
@@ -11,7 +11,7 @@ from lab.appliance import BINARIES
 BUILD = BINARIES.parent
 PROGRAMS = ["sbin/neuwerkd", "sbin/neuwerk-dataplane", "sbin/neuwerk-proxy", "bin/neuwerkctl"]
 UNIT_DIRECTORY = "lib/systemd/system"
-# What exists only where an appliance runs, or where its administrator has written it.
+# These paths exist only on a running appliance, or after its administrator has created them.
 OF_A_RUNNING_HOST = re.compile(r"/(dev|proc|sys|run|etc/neuwerk|var/lib/neuwerk|tmp|api|ready)(/|$)")
 A_PATH = re.compile(r"(?<![\w./:~$}@-])/(?:[\w.@+-]+/)+[\w.@+-]+")
 
@@ -21,7 +21,7 @@ def files_below(directory: Path) -> set[str]:
 
 
 def text_of_manual(page: Path) -> str:
-    """As a reader sees it, in lines that are never broken."""
+    """Renders the manual page without line wrapping."""
     done = subprocess.run(["groff", "-t", "-man", "-Tutf8", "-P-cbou", "-ww", "-rLL=5000n", "-rHY=0", page],
                           capture_output=True, text=True, check=True)
     return done.stdout
@@ -40,7 +40,7 @@ class Installation(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
     def check_paths(self, root: Path, prefix: str) -> None:
-        """Every path that units and manual pages name leads to something: below `root`, if it is ours."""
+        """Every path in units and manual pages must exist. Neuwerk's own paths are looked up below `root`."""
         tree = root / prefix.strip("/")
         units = sorted(path for path in (tree / UNIT_DIRECTORY).rglob("*") if path.is_file())
         manuals = sorted((tree / "share/man").rglob("*.[158]"))
@@ -60,7 +60,7 @@ class Installation(unittest.TestCase):
         self.assertIn(f"{prefix}/share/doc/neuwerk/examples/config.yaml", named)
 
     def check_links(self, documentation: Path) -> None:
-        """README leads to pages that are there, and so does each of them."""
+        """The links of the README must resolve, and so must those of the linked pages."""
         seen, ahead = set(), [documentation / "README.md"]
         while ahead:
             page = ahead.pop()

@@ -1,4 +1,4 @@
-"""What a path tells about itself: narrow links, hops and closed ports, through real XDP and DPDK, by plain sockets.
+"""Tests path MTU discovery, traceroute and closed ports through real XDP and DPDK, with plain sockets.
 
     client ── 1500 ── [appliance] ── 1492, as with PPPoE ── internet, a router here ── 1400 ── beyond
 
@@ -42,7 +42,7 @@ class Path(LiveTest):
         super().setUpClass()
         here, there = cls.appliance.internet.namespace, f"{cls.appliance.prefix}-beyond"
         remove = f"nw_end_processes {there}; ip netns delete {there} 2>/dev/null || true"
-        shell(remove)  # of a run that was killed
+        shell(remove)  # the leftovers of a killed run
         cls.addClassCleanup(shell, remove)
         shell(f"""
             nw_namespace {there}
@@ -66,7 +66,7 @@ class Path(LiveTest):
         self.appliance.client.run("ip", "route", "flush", "cache", check=True)
 
     def upload(self, address: str) -> int:
-        """The segment size that it came to."""
+        """Returns the resulting segment size."""
         with self.appliance.client.connect((address, 7300)) as connection:
             connection.sendall(UPLOAD)
             connection.shutdown(socket.SHUT_WR)
@@ -83,7 +83,7 @@ class Path(LiveTest):
         return made
 
     def error_of(self, made: socket.socket) -> tuple[str, int, int, int]:
-        """(who, ICMP type, code, MTU) that the kernel holds for a socket."""
+        """(sender, ICMP type, code, MTU) that the kernel holds for a socket."""
         def read() -> tuple | None:
             with contextlib.suppress(BlockingIOError):
                 return made.recvmsg(2048, 512, socket.MSG_ERRQUEUE | socket.MSG_DONTWAIT)
@@ -117,7 +117,7 @@ class Path(LiveTest):
         set_mtu(1300)
         eventually(has_clamped, "both ends are told the new size")
 
-    def test_who_sends_too_much_all_the_same_is_told(self) -> None:
+    def test_the_sender_of_an_oversized_packet_gets_an_icmp_error(self) -> None:
         for address, size, who, mtu in ((FAR, 1500, GATEWAY, 1492), (BEYOND, 1450, SERVER, 1400)):
             with self.subTest(address):
                 made = self.talk(address)

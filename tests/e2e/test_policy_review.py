@@ -1,4 +1,4 @@
-"""Before a policy acts: what neuwerkctl shows, asks and refuses is what then happens to real connections."""
+"""Tests that the preview, prompts and refusals of neuwerkctl match what a policy then does to real connections."""
 import contextlib
 import json
 import shlex
@@ -36,7 +36,7 @@ class PolicyReview(LiveTest):
         return connection
 
     def type_in(self, *words: object, answer: str) -> subprocess.CompletedProcess[str]:
-        """What a person sees who types this at a terminal, and answers."""
+        """Runs the command in a terminal, answers its prompt, and returns what the user sees."""
         line = shlex.join(map(str, self.appliance.ctl_words(*words)))
         return subprocess.run(["script", "-qec", line, "/dev/null"], input=answer + "\n", capture_output=True,
                               text=True, timeout=60)
@@ -74,7 +74,7 @@ class PolicyReview(LiveTest):
         self.assertEqual(agreed.returncode, 0, agreed.stdout)
         self.assertEqual(self.appliance.ctl("policy", "status")["revision"], before + 1)
 
-    def test_a_script_is_told_and_not_asked(self) -> None:
+    def test_a_script_is_informed_without_a_prompt(self) -> None:
         self.write(policy_of())
         done = self.appliance.ctl_run("policy", "apply", self.file, stdin=subprocess.DEVNULL)
         self.assertEqual(done.returncode, 0, done.stderr)

@@ -1,4 +1,4 @@
-"""Cards with several receive queues, in both forms: every queue is served, also one that comes later or is busy."""
+"""Tests cards with several receive queues, in both forms: every queue is served, also one that comes later or is busy."""
 import contextlib
 import ctypes
 import mmap
@@ -21,7 +21,7 @@ XDP_COPY = 2
 
 @contextlib.contextmanager
 def held_queue(host, interface, queue):
-    """Somebody else's AF_XDP socket on it."""
+    """Occupies the queue with a foreign AF_XDP socket."""
     libc = ctypes.CDLL(None, use_errno=True)
     memory = mmap.mmap(-1, 1 << 20)
     with host.entered():

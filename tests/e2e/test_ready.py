@@ -1,4 +1,4 @@
-"""Ready means that packets pass: what a person, a cable or a provider takes away shows in /ready, and why; so does its return."""
+"""Tests that /ready succeeds only while packets pass. It must report each fault with its reason, and each recovery."""
 import contextlib
 import json
 import time
@@ -41,7 +41,7 @@ class Ready(LiveTest):
         return self.appliance.client.run("ping", "-c", "1", "-W", "1", FAR).returncode == 0
 
     def expect_no(self, name: str, why: str) -> None:
-        """Every door says so, and explain does not promise what cannot be."""
+        """All readiness routes and commands report the fault, and `explain` does not predict that packets pass."""
         for path in ("/ready", "/ready/dataplane"):
             self.assertIn(why, self.faults(path)[name])
         status = self.appliance.ctl("status")
@@ -55,7 +55,7 @@ class Ready(LiveTest):
 
     @contextlib.contextmanager
     def without(self, name: str, why: str, take: Callable[[], None], give: Callable[[], None]) -> Iterator[None]:
-        """Meanwhile /ready says no; before and afterwards packets pass and it says yes."""
+        """/ready fails during the fault. Before and after it, packets pass and /ready succeeds."""
         eventually(self.pings, f"a ping before {name} fails")
         self.assertEqual(self.faults(), {})
         begin = time.monotonic()
@@ -122,13 +122,13 @@ class Ready(LiveTest):
             while time.monotonic() < end:  # the kernel goes on asking
                 self.assertIn("next_hop", self.faults())
 
-    def test_7_neighbours_that_are_looked_up_anew_are_no_fault(self) -> None:
+    def test_7_neighbours_that_are_looked_up_again_are_no_fault(self) -> None:
         eventually(self.pings, "a ping")
         for _ in range(50):
-            self.appliance.gate.run("ip", "neigh", "flush", "dev", "outside")  # fails when they come back too soon
+            self.appliance.gate.run("ip", "neigh", "flush", "dev", "outside")  # fails if the entries reappear too soon
             self.assertEqual(self.faults(), {})
 
-    def test_8_a_program_that_somebody_detached_comes_back(self) -> None:
+    def test_8_a_detached_program_is_attached_again(self) -> None:
         for link in (pin for pin in self.appliance.pins() if "link" in pin):
             self.gate("bpftool", "link", "detach", "pinned", str(self.appliance.bpffs / link))
         eventually(lambda: not self.faults(), "every port has its program again", SAYS_SO_S)

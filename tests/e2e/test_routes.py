@@ -1,4 +1,4 @@
-"""Where the appliance sends packets: clients cannot change it, IPv4 may use an IPv6 gateway, and /ready follows IPv6."""
+"""Tests where the appliance sends packets: clients cannot change it, IPv4 may use an IPv6 gateway, and /ready follows IPv6."""
 import contextlib
 import json
 import socket

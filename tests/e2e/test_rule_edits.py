@@ -25,7 +25,7 @@ class RuleEdits(ClusterTest):
         self.nodes[0].apply(LARGE)
 
     def edit(self, verb: str, *words: str, text: str | None = None) -> Any:
-        """By a follower; it returns when every member enforces it."""
+        """Writes through a follower, and returns when every member enforces the change."""
         outcome = self.nodes[0].ctl("policy", "rule", verb, "clients", RULE_ID, *words, input=text)
         self.assertEqual(outcome["not_enforced_by"], [])
         return outcome

@@ -1,4 +1,4 @@
-"""An appliance comes back: whatever fails late in a start, the last policy is enforced, and a restart is not noticed."""
+"""Tests that the last policy is enforced even if a late step of the start fails, and that a restart does not disturb traffic."""
 import contextlib
 import os
 import random
@@ -34,7 +34,7 @@ class NewFlows(threading.Thread):
         super().__init__(daemon=True)
         self._client, self._enough = appliance.client, threading.Event()
         self._sent: dict[bytes, float] = {}
-        self.answered: list[float] = []  # when what was answered was sent
+        self.answered: list[float] = []  # send times of the answered packets
         self.start()
 
     def run(self) -> None:
@@ -70,28 +70,28 @@ class NewFlows(threading.Thread):
         self.join()
 
     def longest_gap_s(self) -> float:
-        """Between two new flows that passed."""
+        """Returns the longest time between two new flows that passed."""
         self.end()
         passed = sorted(self.answered)
         return max(after - before for before, after in zip(passed, passed[1:], strict=False))
 
 
 class Systemd:
-    """Hears what a service tells systemd."""
+    """Receives the sd_notify messages of a service."""
 
     def __init__(self, path: Path) -> None:
         path.unlink(missing_ok=True)
         self._socket = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         self._socket.bind(str(path))
         self._socket.setblocking(False)
-        self._heard: list[str] = []
+        self._notifications: list[str] = []
         os.environ.update(NOTIFY_SOCKET=str(path), WATCHDOG_USEC="3000000")
 
-    def heard(self) -> list[str]:
+    def notifications(self) -> list[str]:
         with contextlib.suppress(BlockingIOError):
             while True:
-                self._heard.append(self._socket.recv(4096).decode())
-        return self._heard
+                self._notifications.append(self._socket.recv(4096).decode())
+        return self._notifications
 
     def close(self) -> None:
         for name in ("NOTIFY_SOCKET", "WATCHDOG_USEC"):
@@ -175,7 +175,7 @@ class Start(unittest.TestCase):
             print(f"--- log\n{self.appliance.log()[since:][-6000:]}---\n{self.appliance.daemon.exit_code()}", flush=True)
             raise
 
-    # What a night brings. Each is mended when its block ends.
+    # Faults. Each is repaired when its block ends.
 
     @contextlib.contextmanager
     def no_lease(self) -> Iterator[None]:
@@ -214,7 +214,7 @@ class Start(unittest.TestCase):
 
     @contextlib.contextmanager
     def full_disk_without_logs(self) -> Iterator[None]:
-        """As after an orderly stop: no WAL is left, so none has room of its own."""
+        """No WAL file is left, as after a clean stop, so none has disk space allocated."""
         for file in self.state.glob("**/*.db"):
             with contextlib.closing(sqlite3.connect(file)) as database:
                 database.execute("PRAGMA wal_checkpoint(TRUNCATE)")
@@ -241,20 +241,20 @@ class Start(unittest.TestCase):
 
     def says(self, words: str, since: int) -> bool:
         return (words in self.appliance.log()[since:] or words in self.appliance.http("/ready")[1]
-                or any(words in each for each in self.systemd.heard()))
+                or any(words in each for each in self.systemd.notifications()))
 
     def reboot(self, fault: Fault, number: int) -> float:
-        """How long packets waited for the last policy."""
+        """Returns how long packets waited for the last policy."""
         self.power_off()
         seen = len(self.appliance.log())
-        self.systemd.heard().clear()
+        self.systemd.notifications().clear()
         with self.subTest(f"reboot {number}: {fault.name}"), self.log_on_failure(seen), fault.make():
             self.appliance.launch()
             took = self.expect_last_policy(f"with {fault.name}")
             eventually(lambda: self.says(fault.says, seen), f"it says {fault.says!r}")
             if fault.closes_https:
                 eventually(lambda: self.appliance.ctl_run("policy", "get").returncode == 0, "the local socket answers")
-            eventually(lambda: "READY=1" in self.systemd.heard(), "the boot goes on")
+            eventually(lambda: "READY=1" in self.systemd.notifications(), "the boot goes on")
             return took
         return 0.0
 
@@ -263,18 +263,18 @@ class Start(unittest.TestCase):
     def test_1_a_restart_is_not_noticed(self) -> None:
         flows = self.new_flows()
         poller = self.appliance.poller_pid()
-        self.systemd.heard().clear()
+        self.systemd.notifications().clear()
         self.assertEqual(self.appliance.stop(), 0)
         wrong = self.appliance.directory / "wrong.yaml"
         wrong.write_text("version: 1\nspeed: 1\n")
         self.assertEqual(self.appliance.gate.run(BINARIES / "neuwerkd", "--config", wrong).returncode, EXIT_CONFIG)
-        flows.goes_on()  # nobody but the poller runs
+        flows.goes_on()  # only the poller runs
         took = self.appliance.start()
         self.assertEqual(self.appliance.poller_pid(), poller)
         flows.goes_on()
-        eventually(lambda: "STATUS=serving" in self.systemd.heard(), "systemd hears it")
-        self.assertEqual([each for each in self.systemd.heard() if each in ("STOPPING=1", "READY=1")], ["STOPPING=1", "READY=1"])
-        eventually(lambda: "WATCHDOG=1" in self.systemd.heard(), "it feeds the watchdog")
+        eventually(lambda: "STATUS=serving" in self.systemd.notifications(), "systemd hears it")
+        self.assertEqual([each for each in self.systemd.notifications() if each in ("STOPPING=1", "READY=1")], ["STOPPING=1", "READY=1"])
+        eventually(lambda: "WATCHDOG=1" in self.systemd.notifications(), "it feeds the watchdog")
         gap = flows.longest_gap_s()
         measured(f"longest time without a new flow over a restart: {gap * 1000:.0f} ms; ready {took:.2f} s after its start")
         self.assertLess(gap, GAP_LIMIT_S)
@@ -305,7 +305,7 @@ class Start(unittest.TestCase):
         self.assertLess(gap, 5 * GAP_LIMIT_S)
         eventually(lambda: self.appliance.http("/ready")[0] == 200, "ready")
 
-    def test_4_after_a_reboot_the_last_policy_is_in_force_whatever_else_fails(self) -> None:
+    def test_4_after_a_reboot_the_last_policy_is_enforced_whatever_else_fails(self) -> None:
         chance = random.Random(SEED)
         faults = self.faults()
         plan = chance.sample(faults, len(faults)) + chance.choices(faults, k=REBOOTS)
@@ -319,13 +319,13 @@ class Start(unittest.TestCase):
     def test_5_a_port_that_comes_late_is_waited_for(self) -> None:
         gate = self.appliance.gate
         self.power_off()
-        self.systemd.heard().clear()
+        self.systemd.notifications().clear()
         for words in (["outside", "down"], ["outside", "name", "later"]):
             gate.run("ip", "link", "set", *words, check=True)
         self.appliance.launch()
         eventually(lambda: "interface outside does not exist" in self.appliance.http("/ready")[1], "it says for what it waits")
-        eventually(lambda: "READY=1" in self.systemd.heard(), "the boot goes on")
-        eventually(lambda: any("waiting: interface outside does not exist" in each for each in self.systemd.heard()), "status")
+        eventually(lambda: "READY=1" in self.systemd.notifications(), "the boot goes on")
+        eventually(lambda: any("waiting: interface outside does not exist" in each for each in self.systemd.notifications()), "status")
         for words in (["later", "name", "outside"], ["outside", "up"]):
             gate.run("ip", "link", "set", *words, check=True)
         gate.run("ip", "route", "replace", "default", "via", SERVER, check=True)

@@ -1,4 +1,4 @@
-"""Three appliances with one Store and one fabric: sessions, revocations and blocks. C-47…C-50, C-62, C-66, C-86, C-87."""
+"""Tests sessions, revocations and blocks on three appliances that share a store and a fabric."""
 import contextlib
 import itertools
 import json
@@ -96,7 +96,7 @@ class Appliances(ClusterTest):
         self.assertEqual(status_at(self.nodes[0], cookie=other), 200)
 
     def test_a_session_that_no_push_has_brought_is_asked_for(self) -> None:
-        """Pushes are datagrams, and questions go by stream."""
+        """Pushes use datagrams, and queries use streams."""
         self.cluster._nft(self.nodes[1], "table inet fault { chain incoming { type filter hook input priority 0; udp length > 300 drop; }; }")
         with browser_at(self.nodes[0]) as a, browser_at(self.nodes[1]) as b:
             self.assertEqual({b.status(cookie=a.log_in(self.token)) for _ in range(10)}, {200})
@@ -178,7 +178,7 @@ class Appliances(ClusterTest):
         node = self.nodes[2]
         self.nodes[0].ctl("block", "198.51.100.0/24", "--for", "1h", "--reason", "a test")
         eventually(lambda: node.ctl("blocks"), "it has come")
-        node.ctl("block", "192.0.2.1", "--for", "10s")  # what came before is on the disk too
+        node.ctl("block", "192.0.2.1", "--for", "10s")  # ensures that the earlier blocks are on disk
         node.daemon.kill()
         self.assertEqual(node.uninstall().returncode, 0)
         self.cluster.cut(node)

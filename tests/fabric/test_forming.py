@@ -1,4 +1,4 @@
-"""Daemons find each other, in both dialects and by every way; what is wrong is said. C-43…C-46, C-59…C-61, C-65, C-96."""
+"""Tests that daemons form a fabric with both configuration dialects and every transport, and that they report faults."""
 import secrets
 import shutil
 import subprocess
@@ -46,7 +46,7 @@ bpffs = '{folder}/bpffs'
 
 class Forming(LanTest):
     def name_server(self, *records: str) -> Process:
-        """On the first host; it knows every host as knotN.internal."""
+        """Runs on the first host, and resolves knotN.internal for every host."""
         hosts = [f"--host-record=knot{index + 1}.internal,{address_of(index)}" for index in range(len(self.lan.hosts))]
         server = Process(self.lan.hosts[0], ["dnsmasq", "-d", "-C", "/dev/null", "--no-resolv", "--no-hosts", "--local=/internal/", *hosts, *records],
                          self.lan.folder / "dnsmasq")
@@ -138,7 +138,7 @@ class Forming(LanTest):
                                                      for key in (Member.KEY, Member.KEY, KEY, Member.KEY)), spare=1)
         await_whole([first.up(), second.up()], "test")
         await_warning(wrong.up(), "no peer answers")
-        Member(self.lan, 4)  # of no release
+        Member(self.lan, 4)  # has no release version
         await_warning(first, "does not go with")
         self.assertIn("does not go with", first.ctl_run("cluster", "info").stdout)
         shutil.copytree(second.directory / "state" / "fabric", clone.directory / "state" / "fabric")

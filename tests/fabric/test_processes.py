@@ -1,4 +1,4 @@
-"""30 members as processes in namespaces: what the simulator shows also holds over UDP, TCP and TLS."""
+"""Runs 30 members as processes in namespaces, to confirm the simulator's results over UDP, TCP and TLS."""
 import secrets
 import socket
 import unittest
@@ -48,19 +48,19 @@ class Processes(unittest.TestCase):
         for secret in (b"marked", Member.KEY.encode(), bytes.fromhex(Member.KEY)):
             self.assertNotIn(secret, b"".join(packets))
         before = self.members[5].status()["replayed"]
-        with self.lan.hosts[COUNT].socket(socket.SOCK_DGRAM) as stranger:
+        with self.lan.hosts[COUNT].socket(socket.SOCK_DGRAM) as outsider:
             for datagram in datagrams:
-                stranger.sendto(datagram, (address_of(5), PORT))
+                outsider.sendto(datagram, (address_of(5), PORT))
         eventually(lambda: self.members[5].status()["replayed"] > before, "the replay is refused")
 
     def test_another_key_opens_no_stream(self) -> None:
         def was_sent_away() -> bool:
             return "TIME-WAIT" in self.lan.hosts[0].run("ss", "-Htan", "dst", address_of(COUNT)).stdout + \
                 self.lan.hosts[COUNT].run("ss", "-Htan").stdout
-        stranger = Member(self.lan, COUNT, key=secrets.token_hex(32))
-        self.addCleanup(stranger.kill)
+        outsider = Member(self.lan, COUNT, key=secrets.token_hex(32))
+        self.addCleanup(outsider.kill)
         eventually(was_sent_away, "its stream has ended")
-        self.assertEqual(stranger.status()["up"], 0)
+        self.assertEqual(outsider.status()["up"], 0)
         self.assertEqual([each.status()["foreign"] for each in self.members[:3]], [0] * 3)
 
     def test_one_that_is_killed_is_missed_and_catches_up_before_it_says_so(self) -> None:

@@ -1,6 +1,6 @@
-"""Caches, keys and trust between daemons, through splits, restarts and wrong clocks. C-55…C-58, C-63, C-64.
+"""Tests caches, keys and trust between daemons, through partitions, restarts and wrong clocks.
 
-With NW_SOAK=1 the times are those of the checks: over an hour.
+With NW_SOAK=1 the cases run at full length, which takes over an hour.
 """
 import os
 import secrets
@@ -100,11 +100,11 @@ class Caches(LanTest):
 
 class Trust(LanTest):
     def test_only_signers_restrict(self) -> None:
-        sensor, node, stranger = self.prepare(*({"clusters": [seeded()]} for _ in range(3)))
+        sensor, node, outsider = self.prepare(*({"clusters": [seeded()]} for _ in range(3)))
         node.config["clusters"][0]["event_acl"] = [sensor.up().ctl("fabric", "list")["signer"]]
-        await_whole([sensor, node.up(), stranger.up()])
-        self.assertIn("2 of its members ignore it", stranger.ctl_run("block", "203.0.113.7", "--for", "1h").stderr)
-        self.assertIn("nothing changed", stranger.ctl_run("fabric", "key", "add", "-", input=secrets.token_hex(32)).stderr)
+        await_whole([sensor, node.up(), outsider.up()])
+        self.assertIn("2 of its members ignore it", outsider.ctl_run("block", "203.0.113.7", "--for", "1h").stderr)
+        self.assertIn("nothing changed", outsider.ctl_run("fabric", "key", "add", "-", input=secrets.token_hex(32)).stderr)
         sensor.ctl("block", "203.0.113.9", "--for", "1h")
         eventually(lambda: view_of(node)["refused"]["entry"] and blocks_of(node) == ["203.0.113.9/32"], "one block counts")
 
@@ -124,7 +124,7 @@ class Trust(LanTest):
         node.kill()
         self.assertEqual(blocks_of(node.up()), ["203.0.113.9/32"])
 
-    def test_a_rotation_under_load_loses_nobody_and_nothing(self) -> None:
+    def test_a_rotation_under_load_loses_no_member_and_no_data(self) -> None:
         *nodes, late = self.start(*[OPEN] * 6)
         await_whole([*nodes, late])
         late.stop()
@@ -175,11 +175,11 @@ class Routing(LanTest):
         def of_region(index: int) -> dict[str, object]:
             return {"clusters": [fabric([address_of(index)], psk=secrets.token_hex(32)), seeded(name="global", port=9460)], **SESSIONS, **CACHE,
                     "http": {"routing": {"enabled": True, "type": "cluster", "cluster": {"name": "global"}}}}
-        home, abroad, stranger = self.prepare(*map(of_region, range(3)))
+        home, abroad, outsider = self.prepare(*map(of_region, range(3)))
         token = mint(home.up())
         home.stop()
         abroad.take_records_of(home)
-        await_whole([home.up(), abroad.up(), stranger.up()], "global")
+        await_whole([home.up(), abroad.up(), outsider.up()], "global")
         with browser_at(home) as here, browser_at(abroad) as there:
             cookie, bearer = here.log_in(token), f"Bearer {token}"
             owner = here.ask("PUT", "/caches/data/k", "of home", cookie=cookie)[2]["x-neuwerk-node"]
@@ -191,7 +191,7 @@ class Routing(LanTest):
             self.assertEqual(there.ask("GET", "/events/stream", cookie=cookie)[0], 502)
             self.assertEqual(there.ask("POST", "/service-accounts", {"name": "routed", "role": "readonly"}, cookie=cookie)[0], 200)
             self.assertEqual([len(node.api("GET", "/api/v1/service-accounts")[1]) for node in (home, abroad)], [1, 0])
-            self.assertEqual(status_at(stranger, cookie=cookie), 200)
+            self.assertEqual(status_at(outsider, cookie=cookie), 200)
             self.assertEqual(there.ask("POST", "/auth/logout", cookie=cookie)[0], 204)
             self.assertEqual([here.status(cookie=cookie), there.status(cookie=cookie)], [401, 401])
         with Browser(abroad.gate, abroad.address) as there:
@@ -200,7 +200,7 @@ class Routing(LanTest):
 
 class Loss(LanTest):
     @unittest.skipUnless(SOAK, "takes an hour: scripts/test soak-fabric")
-    def test_thirty_lose_a_fifth_of_their_datagrams_and_nobody(self) -> None:
+    def test_thirty_lose_a_fifth_of_their_datagrams_and_no_member(self) -> None:
         nodes = self.start(*[OPEN] * 30)
         await_whole(nodes)
         for index in range(30):

@@ -1,4 +1,4 @@
-"""Packages and images of the programs under test, each built when a test first asks for it and kept beside them."""
+"""Builds packages and images of the programs under test on first use, and caches them beside the programs."""
 import json
 import os
 import re
@@ -8,7 +8,7 @@ from pathlib import Path
 
 from lab.appliance import BINARIES, ROOT, measured
 
-os.environ.setdefault("SOURCE_DATE_EPOCH", "1790000000")  # a commit between two builds is no other input
+os.environ.setdefault("SOURCE_DATE_EPOCH", "1790000000")  # a commit between two builds must not change the result
 KEPT = BINARIES.parent / "images-under-test"
 INPUTS = ["vm-images", "userspace/packaging", "scripts/package"]
 
@@ -20,7 +20,7 @@ def run(*words: object) -> str:
 
 
 def made(name: str, *command: object, programs: str = "neuwerk*") -> Path:
-    """The folder that `command` fills; made anew when a program or what packs it is newer."""
+    """Returns the folder that `command` fills. It is rebuilt when a program or a packaging file is newer."""
     folder = KEPT / name
     inputs = [*BINARIES.glob(programs), *(path for each in INPUTS for path in [ROOT / each, *(ROOT / each).rglob("*")])]
     done = folder / "done"

@@ -1,4 +1,4 @@
-"""A machine that boots a disk image with a seed of cloud-init, and is reached by SSH as its administrator would."""
+"""Boots a disk image with a cloud-init seed, and controls the machine over SSH as its administrator would."""
 import base64
 import json
 import re
@@ -78,7 +78,7 @@ class Seed:
 
 
 class ImageVm:
-    """The administrator sits on `host` and reaches it at `address`. To a Reader of pages it is a Machine."""
+    """The administrator connects from `host` to `address`. A Reader can use it in place of a Machine."""
 
     def __init__(self, image: Path, seed: Seed, number: int, cards: Sequence[Tap], host: Host, address: str,
                  hardware: Hardware = VIRTIO_BIOS):
@@ -109,7 +109,7 @@ class ImageVm:
         self.qemu.cut_power()
 
     def await_console(self, pattern: str) -> float:
-        """Seconds since it was switched on."""
+        """Returns the seconds since power-on."""
         def is_shown() -> bool:
             self.qemu.check_running()
             time.sleep(0.5)
@@ -127,7 +127,7 @@ class ImageVm:
         return self._host.command("ssh", "-F", "none", *(f"-o{each}" for each in options), f"debian@{self.address}", *words)
 
     def hang_up(self) -> None:
-        """The next command logs in anew."""
+        """The next command logs in again."""
         subprocess.run(self._ssh("-O", "exit"), capture_output=True)
 
     @staticmethod
@@ -155,7 +155,7 @@ class ImageVm:
     # For a Reader
 
     def path(self, name: str) -> Path:
-        """What is saved there is on the machine when the next line is typed."""
+        """A file saved at this path is copied to the machine before the next command."""
         return self.folder / "saved" / str(Path("/srv") / name).lstrip("/")
 
     def type(self, words: str, enough: re.Pattern[str] | None = None) -> Answer:

@@ -1,4 +1,4 @@
-"""The life of the packages on a Debian 12 without compiler and internet, as their page and the tutorial tell it."""
+"""Tests the lifecycle of the packages on a Debian 12 without compiler and internet, following their page and the tutorial."""
 import contextlib
 import json
 import shlex
@@ -23,7 +23,7 @@ HOST = "ip rule; ip -6 rule; sysctl net.ipv4.ip_local_port_range net.ipv4.conf.e
 
 
 class Traffic:
-    """A download, and a new connection every 50 ms. `longest_gap_s` lay between two that came about."""
+    """A download, and a new connection every 50 ms. `longest_gap_s` is the longest time between two successful ones."""
 
     def __init__(self, site: Site):
         self._site, self._is_over = site, threading.Event()
@@ -71,7 +71,7 @@ class Packages(unittest.TestCase):
         self.plain_host = self.vm.run(HOST)
 
     def bring_repository(self) -> None:
-        """Our packages and what this machine lacks for them, as its only source."""
+        """Makes a repository with our packages and their missing dependencies the machine's only package source."""
         status, repository = self.folder / "status", self.folder / "repository"
         status.write_text(self.vm.run("cat /var/lib/dpkg/status"))
         (repository / "partial").mkdir(parents=True)
@@ -115,7 +115,7 @@ class Packages(unittest.TestCase):
         self.vm.run(f"echo {shlex.quote(before)} | neuwerkctl policy apply --yes -")
 
     def state(self) -> tuple[str, str]:
-        """What has to stay, and what each installation has to replace."""
+        """Returns the state that must survive, and the state that each installation must replace."""
         self.vm.await_success("neuwerkctl ready")
         return (self.vm.run("cat /etc/neuwerk/config.yaml; neuwerkctl -o json policy history"),
                 self.vm.run("neuwerkctl status | grep -o '^poller *pid [0-9]*'"))

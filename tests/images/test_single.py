@@ -1,4 +1,4 @@
-"""One appliance from the image: by BIOS and NoCloud as its page says, by UEFI and ConfigDrive, and from wrong user-data."""
+"""Boots one appliance from the image: with BIOS and NoCloud as its page says, with UEFI and ConfigDrive, and with wrong user-data."""
 import contextlib
 import os
 import re
@@ -28,7 +28,7 @@ NETWORK_DATA = {
 
 
 class Hypervisor:
-    """Where the page is typed: `folder` is the checkout and the home. It has no KVM, as the machines of CI."""
+    """Runs the page's commands, with `folder` as checkout and home. Like the CI machines, it has no KVM."""
     address = ""
 
     def __init__(self, host: Host, folder: Path):
@@ -98,14 +98,14 @@ class Single(unittest.TestCase):
         self.assertEqual({name.removeprefix("cap_") for name in names.split(",")}, CAPABILITIES)
         mounts = dict(line.split()[:2] for line in vm.run(f"findmnt -rnN {DAEMON} -o TARGET,VFS-OPTIONS").splitlines())
         self.assertEqual([mounts[path][:2] for path in ("/", "/var/lib/neuwerk", "/sys/fs/bpf")], ["ro", "rw", "rw"])
-        # What is used rarely works in it, too.
+        # Rarely used features also work in the image.
         vm.run("""cd /srv; systemctl reload neuwerkd; neuwerkctl cluster token create --kid backup
                   neuwerkctl cluster backup --output backup; neuwerkctl sysdump --output dump.tar.gz
                   tar -xOf dump.tar.gz --wildcards '*ip-addr.txt' | grep 10.0.0.1
                   tar -xOf dump.tar.gz --wildcards '*neuwerk-service.log' | grep 'is active as generation'""")
         self.assertNotRegex(vm.run("journalctl -u neuwerkd"), "not permitted|Read-only|Permission denied")
 
-    def test_a_slip_in_the_user_data_passes_nothing_is_on_the_console_and_can_be_mended(self) -> None:
+    def test_a_mistake_in_the_user_data_blocks_traffic_shows_on_the_console_and_can_be_fixed(self) -> None:
         vm = self.launch(Seed(self.folder / "gate").no_cloud(USER_DATA.replace("side: inside", "side: insdie"), TWO_CARDS))
         vm.await_console(r"NOT READY: .*dataplane.ports\[0\].side: 'insdie'")
         self.assertIsNone(self.site.seen_as(ALLOWED))

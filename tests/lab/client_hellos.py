@@ -9,7 +9,7 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 
 def hello_of(name: str) -> bytes:
-    """Of OpenSSL, in its record; too long for one packet."""
+    """Returns OpenSSL's ClientHello in its TLS record. It is too long for one packet."""
     context, out = ssl.create_default_context(), ssl.MemoryBIO()
     context.set_alpn_protocols([letter * 250 for letter in "abcdefg"])
     with contextlib.suppress(ssl.SSLWantReadError):
@@ -18,7 +18,7 @@ def hello_of(name: str) -> bytes:
 
 
 def initial_of(offset: int, data: bytes, connection_id: bytes) -> bytes:
-    """RFC 9001 §5"""
+    """Returns a QUIC Initial packet, protected as in RFC 9001 §5."""
     def expand(secret: bytes, label: bytes, size: int) -> bytes:
         return hmac.digest(secret, struct.pack("!HB", size, 6 + len(label)) + b"tls13 " + label + b"\0\1", "sha256")[:size]
     secret = expand(hmac.digest(bytes.fromhex("38762cf7f55934b34d179ae6a4c80cadccbb7f0a"), connection_id, "sha256"), b"client in", 32)

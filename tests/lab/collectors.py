@@ -1,4 +1,4 @@
-"""Real rsyslog, journald, nfcapd and tshark on the loopback interface of an appliance's namespace."""
+"""Runs real rsyslog, journald, nfcapd and tshark on the loopback interface of an appliance's namespace."""
 import json
 import subprocess
 import unittest

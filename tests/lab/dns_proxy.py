@@ -1,4 +1,4 @@
-"""An appliance with a DNS proxy, upstreams that a test plays, and a client that reads replies by itself."""
+"""Provides an appliance with a DNS proxy, scripted upstreams, and a client with its own DNS parser."""
 import contextlib
 import itertools
 import json
@@ -127,7 +127,7 @@ class Upstream:
 
 
 def by_name(pattern: str, action: str = "allow", name: str = "", **more: Any) -> Json:
-    """With selectors it is strict."""
+    """A rule with `proto` or `dst_ports` gets a strict DNS binding."""
     selectors = {key: more.pop(key) for key in ("proto", "dst_ports") if key in more}
     return {"id": name or pattern, "action": action, "match": {"dns_hostname": pattern, **selectors},
             **({"match_dns_binding": "strict"} if selectors else {}), **more}
@@ -167,7 +167,7 @@ def with_proxy(name: str, form: str = "two-arm", dataplane: Json | None = None, 
 
 
 class NamesTest(LiveTest):
-    """A web server and an upstream on the internet; names that end in .allowed are."""
+    """Runs a web server and an upstream on the internet host. The policy allows names that end in .allowed."""
     appliance: Appliance
     upstream: Upstream
 

@@ -1,4 +1,4 @@
-"""neuwerkd as a member of fabrics: without data ports on a Lan, or as a whole appliance of a cluster."""
+"""Runs neuwerkd as a member of fabrics: without data ports on a Lan, or as a whole appliance of a cluster."""
 import contextlib
 import http.client
 import json
@@ -40,7 +40,7 @@ class Daemon(Node):
     """A standalone node without data ports."""
     daemon: Process
 
-    def __init__(self, lan: Lan, index: int, **config: Any):  # of an appliance it has only what asks it
+    def __init__(self, lan: Lan, index: int, **config: Any):  # sets only the fields that Appliance's queries need
         self.gate, self.address, self.prefix = lan.hosts[index], address_of(index), f"node {index}"
         self.directory = lan.folder / str(index)
         self.log_file, self.socket = self.directory / "log", self.directory / "run" / "neuwerkd.sock"
@@ -56,7 +56,7 @@ class Daemon(Node):
             self.daemon.kill()
 
     def up(self, *words: object) -> Self:
-        """`words` stand before the program; a file config.toml is taken if there is one."""
+        """`words` precede the program on the command line. config.toml is used if it exists."""
         toml = self.directory / "config.toml"
         self.daemon = Process(self.gate, [*words, BINARIES / "neuwerkd", "--config", toml if toml.exists() else self.write_config()],
                               self.log_file)
@@ -66,7 +66,7 @@ class Daemon(Node):
         return self
 
     def take_records_of(self, other: "Daemon") -> Self:
-        """As a member of the same cluster has them; `other` does not run."""
+        """Copies the store of the stopped node `other`, as if both were members of one cluster."""
         shutil.copytree(other.directory / "state", self.directory / "state",
                         ignore=shutil.ignore_patterns("fabric", "node_id", "http-tls"))
         return self
@@ -81,7 +81,7 @@ def cluster_in_fabric(name: str) -> Cluster:
 
 
 def passes(node: Node, address: str, patience_s: float = 15) -> bool:
-    """Whether its client reaches port 80 there."""
+    """Returns whether the node's client reaches port 80 of the address."""
     with contextlib.suppress(OSError), node.client.connect((address, 80), timeout_s=patience_s):
         return True
     return False
@@ -100,7 +100,7 @@ def states_of(node: Node, name: str = "f") -> list[str]:
 
 
 def await_whole(nodes: list[Any], name: str = "f", patience_s: float = PATIENCE_S) -> None:
-    """Each sees exactly these alive, and has their records."""
+    """Waits until each node sees exactly these members alive, and has their records."""
     for node in nodes:
         with node._log_on_failure():
             eventually(lambda node=node: len(nodes) == sum(each["state"] == "alive" and each["name"] != ""
@@ -173,7 +173,7 @@ def status_at(node: Node, token: str = "", cookie: str = "") -> int:
 
 @contextlib.contextmanager
 def capture(host: Host, interface: str) -> Iterator[list[bytes]]:
-    """The frames that have passed, when it ends."""
+    """Captures frames. The result is complete when the block ends."""
     frames: list[bytes] = []
     with host.entered():
         tap = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(ETH_P_ALL))

@@ -1,4 +1,4 @@
-"""Members of a fabric as processes, each in a namespace of its own, on one bridge."""
+"""Runs members of a fabric as processes, each in a namespace of its own, on one bridge."""
 import contextlib
 import queue
 import secrets
@@ -34,7 +34,7 @@ class Lan(contextlib.ExitStack):
             shell(f"""{switch} link add p{index} type veth peer name eth0 address {self._mac_of(index)} netns {host.namespace}
                       {switch} link set p{index} master br0 up
                       {own} address add {address_of(index)}/24 dev eth0; {own} link set eth0 up""")
-            # All namespaces share one table of 1,024 neighbours that were asked for.
+            # The entries are static, because all namespaces share a limit of 1,024 dynamic neighbour entries.
             host.run("ip", "-batch", "-", check=True, input="".join(
                 f"neighbour add {address_of(other)} lladdr {self._mac_of(other)} dev eth0\n"
                 for other in range(count) if other != index))
@@ -49,7 +49,7 @@ class Lan(contextlib.ExitStack):
         return Host(name)
 
     def drop(self, index: int, *matches: str) -> None:
-        """What arrives at a host and fits one of these matches of nftables; none: nothing."""
+        """Drops incoming packets that fit one of these nftables matches. Without matches, nothing is dropped."""
         rules = "".join(f"{match} drop;" for match in matches)
         self.hosts[index].run("nft", "-f", "-", check=True, input=(
             f"flush ruleset\ntable ip fault {{ chain in {{ type filter hook input priority 0; {rules} }}; }}\n"))
@@ -68,9 +68,9 @@ class Agent:
 
     def _read(self) -> None:
         for line in self.process.stdout:
-            self.hear(line.strip())
+            self.on_line(line.strip())
 
-    def hear(self, line: str) -> None:
+    def on_line(self, line: str) -> None:
         self.lines.append((time.monotonic(), line))
 
     def times_of(self, words: str) -> list[float]:
@@ -92,11 +92,11 @@ class Member(Agent):
         super().__init__(lan, index, [BINARIES / "nw_fabric_member", lan.folder / f"{index}.key", key, ways,
                                       *(f"{address_of(each)}:{PORT}" for each in (index, *range(SEED_COUNT)))])
 
-    def hear(self, line: str) -> None:
+    def on_line(self, line: str) -> None:
         if line.startswith("answer "):
             self._answers.put(line.removeprefix("answer "))
         else:
-            super().hear(line)
+            super().on_line(line)
 
     def ask(self, command: str) -> str:
         print(command, file=self.process.stdin)

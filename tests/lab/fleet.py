@@ -1,4 +1,4 @@
-"""Real control planes and data planes on one management network, with a CA of the operator's.
+"""Runs real control planes and data planes on one management network, with a CA of the operator's.
 
     with Fleet("name") as fleet:
         control = fleet.control_plane().up()
@@ -38,7 +38,7 @@ class Machine(Node):
 
     @property
     def keys(self) -> Json:
-        """The section of its role."""
+        """Returns the configuration section of the machine's role."""
         return self.config["cluster"][self.config["cluster"]["role"]]
 
     @property
@@ -50,7 +50,7 @@ class Machine(Node):
         return f"{self.address}:9443"
 
     def up(self) -> Self:
-        """Starts it and waits until its API answers, and of a control plane the port for data planes."""
+        """Starts the machine and waits for its API. For a control plane, it also waits for the port for data planes."""
         is_control_plane = self.config["cluster"]["role"] == "control_plane"
         begin = len(self.log())
         self.launch()
@@ -60,12 +60,12 @@ class Machine(Node):
         return self
 
     def reboot(self) -> None:
-        """Kills it and takes away what is pinned; it stays off."""
+        """Kills the daemon and removes its BPF pins, without starting it again."""
         self.daemon.kill()
         assert self.uninstall().returncode == 0
 
     def admin(self, method: str, path: str, body: str | None = None, token: str = "") -> tuple[int, str]:
-        """By plain HTTP on the admin listener."""
+        """Sends a plain HTTP request to the admin listener."""
         with contextlib.closing(http.client.HTTPConnection("127.0.0.1", 8081, timeout=30)) as connection:
             with self.gate.entered():
                 connection.connect()
@@ -82,7 +82,7 @@ class Machine(Node):
     def metric(self, name: str) -> float:
         return next(float(line.split()[-1]) for line in self.http("/metrics")[1].splitlines() if line.startswith(name + " "))
 
-    # Of a control plane
+    # Control planes only
 
     def push(self, policy: Json, query: str = "") -> int:
         status, body, _ = self.api("POST", f"/api/v1/config?{query}", policy, {"Prefer": "wait=0"})
@@ -98,13 +98,13 @@ class Machine(Node):
     def signing_key(self) -> str:
         return self.get("/api/v1/config/hash")["signing_key"]
 
-    # Of a data plane
+    # Data planes only
 
     def status(self) -> Json:
         return self.get("/cluster/status")
 
     def await_status(self, **wanted: Any) -> Json:
-        """A text stands for everything that holds it."""
+        """A wanted string matches as a substring."""
         def holds() -> Json | None:
             status = self.status()
             return status if all(value in (status[key] or "") if isinstance(value, str) else value == status[key]
@@ -127,7 +127,7 @@ class Machine(Node):
                 client.sendto(b"denied", (FAR, port))
 
     def lets_only(self, port: int) -> bool:
-        """Of WEB and OTHER, for real connections."""
+        """Checks with real connections that only this port of WEB and OTHER is open."""
         return self.passes(port, PATIENCE_S) and not self.passes(WEB + OTHER - port, 0.3)
 
 
@@ -150,7 +150,7 @@ class Fleet(contextlib.ExitStack):
         return self
 
     def certify(self, address: str, node_id: str = "") -> tuple[str, str]:
-        """Certificate and key; they replace those that the address had."""
+        """Returns the paths of a new certificate and key, which replace those of the address."""
         names = [address, f"urn:neuwerk:node:{node_id}"] if node_id else [address]
         made = certify(self.directory, address, self._issuer, names, 365, extensions="basicConstraints=CA:FALSE")
         return str(made.path), str(made.key)
@@ -172,7 +172,7 @@ class Fleet(contextlib.ExitStack):
         return machine
 
     def control_plane(self, ports: bool = False) -> Machine:
-        """As a Runway file has it: alone, and without a bootstrap token."""
+        """Configures a control plane as a Runway file does: standalone and without a bootstrap token."""
         machine = self._machine("control_plane", "client_ca_file", ports)
         machine.keys["address"] = ":9443"
         (machine.directory / "state" / "bootstrap-token").unlink()
@@ -197,7 +197,7 @@ class Fleet(contextlib.ExitStack):
         return machine
 
     def program(self, *words: Any) -> Path:
-        """Runs one of ours at 192.168.100.1 until the end; its log."""
+        """Runs a test program at 192.168.100.1 for the lifetime of the fleet, and returns its log."""
         log = self.directory / secrets.token_hex(4)
         self.callback(Process(self.switch, [BINARIES / words[0], *words[1:]], log).kill)
         return log

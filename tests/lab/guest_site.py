@@ -1,4 +1,4 @@
-"""What a virtual appliance stands between: a client and an internet, namespaces of this machine at the ends of two taps."""
+"""Provides a client and an internet host for a virtual appliance. Each is a network namespace at the end of a tap."""
 import contextlib
 import hashlib
 import random
@@ -26,7 +26,7 @@ MASQUERADE = """echo 1 >/proc/sys/net/ipv4/ip_forward
 
 @contextlib.contextmanager
 def scratch() -> Iterator[Path]:
-    """With a short name: it holds Unix sockets."""
+    """The directory has a short path, because it holds Unix sockets."""
     folder = Path(tempfile.mkdtemp(prefix="nw-vm-"))
     try:
         yield folder
@@ -48,7 +48,7 @@ def block_number(number: int) -> bytes:
 
 
 def serve_blocks(connection: socket.socket, _peer: object) -> None:
-    """As many as the client has asked for so far, a byte for each."""
+    """Sends one block for each byte that the client has sent."""
     number = 0
     while connection.recv(1):
         connection.sendall(block_number(number))
@@ -92,12 +92,12 @@ class Site(contextlib.ExitStack):
             self.callback(server.close)
 
     def spare_card(self) -> Tap:
-        """To the host `spare`, 192.0.2.1."""
+        """The card connects to the host `spare`, 192.0.2.1."""
         self.spare = self.enter_context(namespace(f"{self.client.namespace}-spare"))
         return Tap(self.spare, "eth0")
 
     def plug_in(self, inside: str = "10.0.0") -> None:
-        """Once the guest's QEMU runs; `inside` is the network of the client."""
+        """Call this once QEMU runs. `inside` is the client's network."""
         if self.spare:
             shell(f"ip -n {self.spare.namespace} address add 192.0.2.1/24 dev eth0")
         shell(f"""ip -n {self.client.namespace} address add {inside}.2/24 dev eth0
@@ -105,7 +105,7 @@ class Site(contextlib.ExitStack):
                   ip -n {self.internet.namespace} address add {SERVER}/24 dev eth0""")
 
     def seen_as(self, port: int, patience_s: float = 3) -> str | None:
-        """The address that the server sees of a new connection; None: it does not come about."""
+        """Returns the source address that the server sees for a new connection, or None if it fails."""
         try:
             with self.client.connect((FAR, port), timeout_s=patience_s) as connection:
                 return ask(connection, "who am I")[0]

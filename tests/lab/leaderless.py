@@ -1,4 +1,4 @@
-"""Builds leaderless clusters from knot files, and asks their members what they have."""
+"""Builds leaderless clusters from knot files, and queries the state of their members."""
 import json
 import secrets
 from pathlib import Path

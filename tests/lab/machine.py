@@ -1,7 +1,7 @@
-"""A machine as a reader has it: a network namespace with a whole file system of its own, and a terminal.
+"""Simulates the machine of a documentation reader: a network namespace with its own file system and a terminal.
 
-What is done on it stays on it: its root is an overlay in memory, over that of this host. The few programs that a
-namespace cannot run are played by stand_ins/.
+Its root is an in-memory overlay over the host's, so changes do not reach the host. The few programs that a
+namespace cannot run are replaced by the stubs in stand_ins/.
 """
 import errno
 import fcntl
@@ -92,12 +92,11 @@ class Machine:
         shutil.rmtree(self.directory, ignore_errors=True)
 
     def path(self, name: str) -> Path:
-        """Where a file of the machine lies for us."""
+        """Returns the host's path to a file of the machine."""
         return self.root / os.path.join(self._where, name.replace("~", "/root", 1)).lstrip("/")
 
     def type(self, words: str, enough: re.Pattern[str] | None = None, patience_s: float = 60) -> Answer:
-        """Types a line in a terminal, and `y` where it is asked whether to go on. What has no end gets Ctrl-C once its
-        output has `enough`."""
+        """Runs a command in a terminal, and answers confirmation prompts with `y`. Sends Ctrl-C once the output matches `enough`."""
         keep = f'cd {self._where!r}; {words}\ncode=$?; pwd >/run/where; exit $code'
         command = ["nsenter", f"--target={self._holder.pid}", "--mount", "--net", "--root", "--wd",
                    "env", "-i", "HOME=/root", "USER=root", "TERM=xterm", "NO_COLOR=1", "LANG=C.UTF-8",
@@ -130,7 +129,7 @@ def in_terminal(command: list[str], enough: re.Pattern[str] | None, patience_s: 
 
 
 def read_terminal(terminal: int, enough: re.Pattern[str] | None, patience_s: float) -> tuple[bytes, bool]:
-    """What came, and whether it has ended."""
+    """Returns the output, and whether the command has ended."""
     text, give_up = b"", time.monotonic() + patience_s
     while time.monotonic() < give_up:
         if enough and enough.search(as_shown(text)):

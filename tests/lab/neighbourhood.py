@@ -1,4 +1,4 @@
-"""What surrounds a page's machine: a client before it, an internet with names and web pages behind it."""
+"""Builds the network around the machine of a documentation page: a client, and an internet host with DNS and web servers."""
 import atexit
 import contextlib
 import functools
@@ -27,7 +27,7 @@ def serve_page(connection: socket.socket, _peer: tuple[str, int]) -> None:
 
 
 class DnsServer(threading.Thread):
-    """Every name is FAR, without IPv6."""
+    """Resolves every name to FAR, without IPv6."""
 
     def __init__(self, host: Host):
         super().__init__(daemon=True)
@@ -58,7 +58,7 @@ class DnsServer(threading.Thread):
 
 
 class Neighbourhood:
-    """`machine` has its card eth0 to the internet and eth1 to the client, as the tutorial says; `client` is one, too.
+    """`machine` has eth0 towards the internet and eth1 towards the client, as in the tutorial. `client` is a Machine too.
 
     With an `address` it is also on the network of the `switch()`, where others are.
     """
@@ -115,7 +115,7 @@ class Neighbourhood:
                 ip -n {machine} address add {self._address}/29 dev eth2""")
 
     def _configure(self) -> None:
-        """As far as the tutorial leads until neuwerkd is started."""
+        """Follows the tutorial up to the start of neuwerkd."""
         for step in steps_of(TUTORIAL):
             if isinstance(step, File):
                 path = self.machine.path(step.name)
@@ -139,7 +139,7 @@ def switch() -> Iterator[None]:
 
 @functools.cache
 def installation() -> Path:
-    """What `cmake --install` makes, once for all tests of a run."""
+    """Runs `cmake --install` once for all tests of a run."""
     directory = SCRATCH / "installation"
     shutil.rmtree(directory, ignore_errors=True)
     atexit.register(shutil.rmtree, directory, ignore_errors=True)

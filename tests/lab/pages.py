@@ -1,4 +1,4 @@
-"""What a page tells its reader to do, in order: files to save, and commands with the answers that it promises.
+"""Parses a documentation page into ordered steps: files to save, and commands with their expected output.
 
 - A block ```text is to be read; ```yaml and ```json are files, named in the text before (the last `name.yaml`
   since the heading); every other block is for a shell.
@@ -27,7 +27,7 @@ class Command(Step):
     promised: list[str] = field(default_factory=list)
 
     def is_kept_by(self, answer: str) -> bool:
-        """Whether an answer is what the page promises; columns may be wider or narrower."""
+        """Returns whether the output matches the page. Column widths may differ."""
         if not self.promised:
             return True
         pattern = ""

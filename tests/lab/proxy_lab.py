@@ -50,7 +50,7 @@ def accepts(address: str, port: int) -> bool:
 
 
 def cpu_s(pid: int) -> float:
-    """Of all threads, with their time in the kernel."""
+    """Returns the user and system time of all threads."""
     return sum(int(path.read_text().split()[0]) for path in Path(f"/proc/{pid}/task").glob("*/schedstat")) / 1e9
 
 

@@ -1,4 +1,4 @@
-"""A QEMU process and its network cards. Its only ways out are taps in the test's namespaces, and cables to other guests."""
+"""Runs a QEMU process. Its network cards connect only to taps in the test's namespaces and to other guests."""
 import contextlib
 import fcntl
 import os

@@ -23,9 +23,9 @@ def with_sections(file: str, more: str) -> str:
 
 
 class Reader:
-    """`hosts` by the names that stand before `$`; "" is where a page names none.
+    """`hosts` maps the name before `$` to a machine. "" is for commands without a name.
 
-    `instead` gives for what the page leaves to its reader (`TOKEN_ID`, `<id>`) a command that finds it.
+    `instead` maps a placeholder (`TOKEN_ID`, `<id>`) to a command that finds its value.
     `before` is done before the first command under a heading, or before a command that is named.
     `elsewhere` are commands that need no machine of ours, with the reason.
     """
@@ -38,7 +38,7 @@ class Reader:
         self.typed = 0
 
     def follow(self) -> None:
-        """Goes on after a command that is broken, and names all of them at the end."""
+        """Continues after a failing command, and lists all failures at the end."""
         heading, broken = None, []
         for step in steps_of(self.path):
             if step.heading != heading:
@@ -66,7 +66,7 @@ class Reader:
         return self._elsewhere.pop(re.sub(r"\s+#.*", "", words), None) is not None
 
     def _save(self, file: File) -> None:
-        """On the machine that the file names or whose address it binds, else on the one that pages mean without a name."""
+        """Saves the file on the machine that it names or whose address it binds, or else on the default machine."""
         named = [host for host in self._hosts.values() if host.address and f"bind: {host.address}:" in file.text]
         named += [host for name, host in self._hosts.items() if name and file.text.startswith(f"# on {name}")]
         path = (named[0] if named else self._hosts[""]).path(file.name)
@@ -98,5 +98,5 @@ class Reader:
 
 
 def pages() -> list[Path]:
-    """What must run: README and whatever tells a reader what to do."""
+    """Returns the pages that must run: the README, the tutorial and the how-to guides."""
     return [ROOT / "README.md", *sorted((ROOT / "docs/tutorial").glob("*.md")), *sorted((ROOT / "docs/how-to").glob("*.md"))]

@@ -12,7 +12,7 @@ from pathlib import Path
 from lab.certificates import self_signed
 
 SOURCES = Path(__file__).resolve().parent / "clients"
-CLIENT_PATIENCE_S = 180
+CLIENT_TIMEOUT_S = 180
 COMMANDS = {
     "glibc": "curl -q -sS --cacert web.crt --proto-default https",
     "musl": "./fetch-musl",
@@ -60,7 +60,7 @@ def build(folder):
 def fetch(host, folder, client, names):
     """Returns the names whose page the client received, and all its output."""
     arguments = [f"file://{folder}/sources/fetch.html#{','.join(names)}"] if client == "chromium" else names
-    done = host.run(*confined(folder, *COMMANDS[client].split(), *arguments), timeout=CLIENT_PATIENCE_S, stdin=subprocess.DEVNULL)
+    done = host.run(*confined(folder, *COMMANDS[client].split(), *arguments), timeout=CLIENT_TIMEOUT_S, stdin=subprocess.DEVNULL)
     return set(re.findall(r"welcome to (\S+)", done.stdout)), done.stdout + done.stderr
 
 

@@ -1,4 +1,4 @@
-"""An appliance with a service plane, between a client and web servers of both families.
+"""Provides an appliance with a service plane, between a client and web servers of both families.
 
     class Cases(ServiceTest):
         name = "mine"
@@ -30,7 +30,7 @@ NAME, OTHER_NAME = "www.origin.test", "other.origin.test"  # The servers' certif
 HTTP, HTTPS, HTTPS12 = 80, 443, 1443  # The last one speaks TLS 1.2 at most.
 ADDRESSES = (FAR, FAR6)
 CA_ROUTE = "/api/v1/settings/tls-intercept-ca"
-RESET = (ConnectionError, ssl.SSLError, http.client.HTTPException)  # how Python reports one, by the moment at which it comes
+RESET = (ConnectionError, ssl.SSLError, http.client.HTTPException)  # Python's exception depends on when the reset arrives.
 
 
 def document(*rules, mode="enforce", default="deny"):

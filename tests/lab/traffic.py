@@ -1,4 +1,4 @@
-"""Traffic that goes on while a test breaks things, and what /ready says about it: pings, a download, a watcher.
+"""Runs pings, a download and a /ready poller in the background while a test injects faults.
 
 All of them note when something happened (time.monotonic), so that a test can say afterwards how long a gap was.
 """
@@ -54,9 +54,9 @@ class Pings(Background):
             self._socket = socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_ICMP)
         self._socket.settimeout(0.2)
         self._address = address
-        self._own = os.getpid() & 0x7fff  # identifier of the flow that lives on; new ones are above
+        self._own = os.getpid() & 0x7fff  # identifier of the long-lived flow; new flows use higher ones
         self.sent: dict[tuple[int, int], float] = {}
-        self.answers: dict[bool, list[float]] = {False: [], True: []}  # is it a new flow's -> when its request was sent
+        self.answers: dict[bool, list[float]] = {False: [], True: []}  # is a new flow -> send times of answered requests
         self.run(self._send)
         self.run(self._receive)
 
@@ -69,7 +69,7 @@ class Pings(Background):
             name = (identifier, number & 0xffff)
             packet = struct.pack("!BBHHH", 8, 0, 0, *name)
             self.sent[name] = time.monotonic()
-            with contextlib.suppress(OSError):  # its own cable may be out
+            with contextlib.suppress(OSError):  # the client's own link may be down
                 self._socket.sendto(packet[:2] + struct.pack("!H", checksum(packet)) + packet[4:], (self._address, 0))
 
     def _receive(self) -> None:
@@ -81,7 +81,7 @@ class Pings(Background):
                     self.answers[name[0] != self._own].append(sent)
 
     def passes_since(self, moment: float) -> float | None:
-        """When, after `moment`, both the old flow and a new one had an answer."""
+        """Returns the time after `moment` at which both the old flow and a new one had an answer."""
         found = []
         for times in self.answers.values():
             place = bisect.bisect_left(times, moment)
@@ -91,13 +91,13 @@ class Pings(Background):
         return max(found)
 
     def silences(self, longer_than_s: float) -> Iterator[tuple[float, float]]:
-        """When nothing at all was answered."""
+        """Returns the periods in which no request was answered."""
         times = sorted(self.answers[False] + self.answers[True])
         yield from ((begin, end) for begin, end in pairwise(times) if end - begin > longer_than_s)
 
 
 class Download(Background):
-    """Numbers in order, at a steady pace. A connection that is silent is begun anew where it ended, as downloaders do."""
+    """Downloads consecutive numbers at a steady rate. A stalled download resumes on a new connection."""
 
     RATE_PAUSE_S, CHUNK = 0.02, 2048  # numbers of 8 bytes: 800 kB/s
     SILENCE_S = 3.0
@@ -143,12 +143,12 @@ class Download(Background):
 
 
 class ReadyWatch(Background):
-    """What /ready says, some 20 times a second."""
+    """Polls /ready about 20 times a second."""
 
     def __init__(self, appliance: Appliance) -> None:
         super().__init__()
         self._appliance = appliance
-        self.answers: list[tuple[float, bool, str]] = []  # when it was asked, what it said
+        self.answers: list[tuple[float, bool, str]] = []  # the time and result of each poll
         self.run(self._ask)
 
     def _ask(self) -> None:
@@ -161,7 +161,7 @@ class ReadyWatch(Background):
         return next((when for when, is_ready, _ in self.answers[-200:] if when >= moment and is_ready), None)
 
     def deceived_s(self, silences: Iterator[tuple[float, float]]) -> float:
-        """The longest time that it said yes while nothing was answered."""
+        """Returns the longest time for which /ready succeeded while no ping was answered."""
         longest = 0.0
         for begin, end in silences:
             since = None

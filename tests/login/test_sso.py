@@ -175,7 +175,7 @@ class Sso(unittest.TestCase):
         self.assertLess(len(str(reply.headers)), 4096)
         self.assertIn('"/group-0"', self.node.log())
 
-    def test_google_admits_no_stranger_and_no_private_account(self) -> None:
+    def test_google_admits_no_outsider_and_no_private_account(self) -> None:
         self.check_claims({"kind": "google"}, (VERIFIED, "403 no matching role"))
         self.check_claims({"kind": "google", "allowed_email_domains": ["corp.example"]},
                           ({**VERIFIED, "hd": "corp.example"}, "readonly"), (VERIFIED, "403 .*Workspace"))

@@ -1,4 +1,4 @@
-"""Ways around names: other resolvers, encrypted hellos, and another server name at an address that is open."""
+"""Tests attempts to bypass hostname rules: other resolvers, Encrypted ClientHello, and another SNI at a granted address."""
 import contextlib
 import socket
 import struct
@@ -18,8 +18,8 @@ class Bypass(NamesTest):
     def make(cls) -> Appliance:
         return with_proxy("bypass", close={"dns": True, "dot": True, "doh": True, "doh_networks": [SERVER], "ech": True})
 
-    def greet(self, address: str, name: str, patience_s: float = 15, source: tuple[str, int] | None = None) -> bool:
-        """Whether all of the hello came back."""
+    def echoes_hello(self, address: str, name: str, patience_s: float = 15, source: tuple[str, int] | None = None) -> bool:
+        """Sends a ClientHello, and returns whether the server echoed all of it."""
         hello, back = hello_of(name), b""
         with self.appliance.client.connect((address, TLS), source) as connection, contextlib.suppress(TimeoutError):
             connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
@@ -48,7 +48,7 @@ class Bypass(NamesTest):
     def test_another_server_name_is_a_finding(self) -> None:
         self.serve_tls()
         address = self.learn("shop.allowed")
-        self.assertTrue(self.greet(address, "shop.allowed") and self.greet(address, "fronted.net"))
+        self.assertTrue(self.echoes_hello(address, "shop.allowed") and self.echoes_hello(address, "fronted.net"))
         found = self.finding(finding_type="tls_deny", dst_ip=address)
         self.assertEqual((found["sni"], found["fqdn"], found["audited"], found["count"]), ("fronted.net", "shop.allowed", True, 1))
 
@@ -57,9 +57,9 @@ class Bypass(NamesTest):
         self.enforce(group(*(by_name(pattern, proto="tcp", dst_ports=[TLS]) for pattern in ("^one", "^two", "^three"))))
         address = self.learn("two.net", self.learn("one.net"))
         self.learn("three.net")
-        self.assertTrue(self.greet(address, "one.net") and self.greet(address, "two.net", source=("0.0.0.0", 40404)))
-        self.assertFalse(self.greet(address, "three.net", dns_proxy.SHUT_S))
-        self.assertFalse(self.greet(address, "again.net", dns_proxy.SHUT_S, ("0.0.0.0", 40404)))  # the flow is an old one
+        self.assertTrue(self.echoes_hello(address, "one.net") and self.echoes_hello(address, "two.net", source=("0.0.0.0", 40404)))
+        self.assertFalse(self.echoes_hello(address, "three.net", dns_proxy.SHUT_S))
+        self.assertFalse(self.echoes_hello(address, "again.net", dns_proxy.SHUT_S, ("0.0.0.0", 40404)))  # reuses an existing flow
         self.assertFalse(self.finding(sni="three.net")["audited"])
         self.assertGreaterEqual(self.appliance.count("denied_by_server_name", "poller"), 2)
 
@@ -93,7 +93,7 @@ class Bypass(NamesTest):
 
 class MergedPackets(NamesTest):
     """In generic mode, a client's hello arrives as one merged packet."""
-    greet, serve_tls = Bypass.greet, Bypass.serve_tls
+    echoes_hello, serve_tls = Bypass.echoes_hello, Bypass.serve_tls
     test_the_server_name_in_a_merged_hello_counts = Bypass.test_and_a_deny_where_the_rule_is_strict
 
     @classmethod

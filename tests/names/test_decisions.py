@@ -1,4 +1,4 @@
-"""Names through real sockets and real XDP: cases 81 to 88, 92 to 95 and 97 to 100 of spec/dataplane §8."""
+"""Tests the decisions of the DNS proxy and of hostname rules, with real sockets and real XDP."""
 import contextlib
 import json
 import socket
@@ -33,7 +33,7 @@ class Decisions(NamesTest):
     def make(cls) -> Appliance:
         return with_proxy("names", target_ips=[FAR, MANAGEMENT])
 
-    def test_81_an_address_is_shut_until_its_name_is_resolved(self) -> None:
+    def test_81_an_address_is_blocked_until_its_name_is_resolved(self) -> None:
         for port in (443, 8443):
             self.addCleanup(TcpServer(self.appliance.internet, port, answer_lines).close)
         self.addCleanup(UdpServer(self.appliance.internet, 7000).close)
@@ -93,7 +93,7 @@ class Decisions(NamesTest):
         self.assert_open(self.learn("watched.net"))
         self.assertEqual(self.finding(hostname="watched.net")["rule"], "watched")
 
-    def test_92_tcp_is_judged_alike_with_many_queries_on_one_connection(self) -> None:
+    def test_92_tcp_is_evaluated_alike_with_many_queries_on_one_connection(self) -> None:
         address = self.upstream.add("stream.allowed")
         with self.appliance.client.connect((PROXY, 53)) as connection:
             asked = framed(query("stream.allowed")) + framed(query("stream.net")) + framed(query("stream.allowed"))

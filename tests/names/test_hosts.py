@@ -1,4 +1,4 @@
-"""Rules with hosts on a real appliance: both families, denies, redirected queries, and the tools that explain them."""
+"""Tests rules with hosts on a real appliance: both families, denies, redirected queries, and the tools that explain them."""
 import contextlib
 import itertools
 import json

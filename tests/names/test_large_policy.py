@@ -1,9 +1,9 @@
-"""Connections and names under a policy that is a forest: XDP and the poller read the same trees."""
+"""Tests connections and hostname rules under a policy that compiles to several decision trees, which XDP and the poller share."""
 from lab.appliance import Appliance, main, rule
 from lab.dns_proxy import WEB, NamesTest, by_name, group, with_proxy
 from lab.hosts import FAR, ask
 
-# Each is wide in two of three fields: as a diagram they multiply.
+# Each rule is wide in two of three fields, so the rules would multiply in a single decision diagram.
 CROSSING = [rule(f"r{number}", "deny", proto="udp", **[{"dst_cidrs": [f"198.18.{number // 250}.{number % 250}/32"]},
                                                        {"dst_ports": [10_000 + number]}, {"src_ports": [10_000 + number]}][number % 3])
             for number in range(6000)]

@@ -1,4 +1,4 @@
-"""Grants from before the reply until long after it: cases 89 and 96 of spec/dataplane §8, and restarts of either process."""
+"""Tests that a DNS grant exists before the reply, lasts while a flow uses it, and survives restarts of either process."""
 import array
 import contextlib
 import os
@@ -22,7 +22,8 @@ class FirstPackets(NamesTest):
         return with_proxy("rounds", dataplane=BRIEF_FLOWS, upstreams=[f"{FAR}:5300"], client_queries_per_second=0)
 
     def test_89_no_first_packet_is_lost(self) -> None:
-        """Every round has an address that was shut. A tenth ends the grants before; in every second one, policies keep coming."""
+        """Each round uses a previously blocked address. Each of the ten parts ends the earlier grants, and every second part runs
+        during policy writes."""
         self.addCleanup(Process(self.appliance.internet, [BINARIES / "nw_resolver", "serve", FAR, 5300], self.appliance.log_file).kill)
         eventually(lambda: self.resolve("0.allowed").addresses, "the upstream answers")
         count, swaps, begin = 100_000 if SOAK else 1000, 0, time.monotonic()
@@ -48,7 +49,7 @@ class Restarts(NamesTest):
         return {each["address"] for each in self.appliance.ctl("dns", "grants")}
 
     def test_96_a_flow_holds_its_grant_and_nothing_else_does(self) -> None:
-        """The floor of 60 s has to pass."""
+        """The test must outwait the minimum grant lifetime of 60 s."""
         if not SOAK:
             self.skipTest("takes more than a minute: scripts/test soak-dns")
         idle, used = self.learn("idle.allowed"), self.learn("used.allowed")
@@ -98,7 +99,7 @@ class Restarts(NamesTest):
         self.learn("free.allowed")
 
     def spawn(self, notify: socket.socket, sockets: list[int]) -> int:
-        """As systemd does."""
+        """Starts the daemon as systemd does."""
         words = self.appliance.gate.command("sh", "-c", 'LISTEN_PID=$$ exec "$@"', "-", BINARIES / "neuwerkd", "--config", self.appliance.write_config())
         actions = [(os.POSIX_SPAWN_DUP2, each, 3 + place) for place, each in enumerate(sockets)]
         return os.posix_spawnp(words[0], words, {**os.environ, "NOTIFY_SOCKET": notify.getsockname(), "LISTEN_FDS": str(len(sockets))},

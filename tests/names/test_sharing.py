@@ -1,4 +1,4 @@
-"""Grants between the members of a zone: C-34, C-52, C-53 and C-54 of spec/cluster §7."""
+"""Tests how the members of a zone share DNS grants."""
 import contextlib
 import time
 
@@ -16,7 +16,7 @@ def grants_of(node: Node) -> set[tuple[str, str]]:
 
 
 class Appliances(ClusterTest):
-    """The third is of another zone."""
+    """The third appliance is in another zone."""
 
     @classmethod
     def make(cls) -> Cluster:
@@ -77,12 +77,12 @@ class Forgers(LanTest):
         """The victim, a node with its signer and another policy, and one with the shared key alone."""
         def config(index: int) -> Json:
             return {"clusters": [seeded()], "dns": {"upstreams": [f"{FAR}:5300"], "bind": [address_of(index)], "allow_private_answers": index > 0}}
-        victim, signer, stranger = self.prepare(*map(config, range(3)))
+        victim, signer, outsider = self.prepare(*map(config, range(3)))
         victim.up().daemon.stop()
-        for node, pattern in ((signer.take_records_of(victim), "."), (stranger, "."), (victim, "allowed$")):
+        for node, pattern in ((signer.take_records_of(victim), "."), (outsider, "."), (victim, "allowed$")):
             node.up().apply(document(group(by_name(pattern), network="0.0.0.0/0")))
         await_whole(self.nodes)
-        said = [(stranger, "a.allowed", "100.64.0.1"), (signer, "evil.net", "100.64.0.2"), (signer, "b.allowed", "169.254.169.254"),
+        said = [(outsider, "a.allowed", "100.64.0.1"), (signer, "evil.net", "100.64.0.2"), (signer, "b.allowed", "169.254.169.254"),
                 (signer, "c.allowed", "100.64.0.3")]
         for node, name, address in said:
             node.gate.run("ip", "address", "replace", FAR, "dev", "lo", check=True)

@@ -1,4 +1,4 @@
-"""Upstreams that lie, are silent, or speak TLS: cases 90, 91 and 101 of spec/dataplane §8."""
+"""Tests DNS upstreams that send forged answers, do not answer, or use TLS."""
 import contextlib
 import json
 import socket
@@ -59,8 +59,8 @@ class Two(NamesTest):
     def test_90_an_answer_from_another_source_never_arrives(self) -> None:
         forged = dns_proxy.fresh_address()
         def from_elsewhere(asked: bytes, answer: bytes) -> list[bytes]:
-            with self.appliance.internet.socket(socket.SOCK_DGRAM) as stranger:
-                stranger.sendto(dns_proxy.response(asked, [dns_proxy.address_record("source.allowed", forged)]), self.first.peer)
+            with self.appliance.internet.socket(socket.SOCK_DGRAM) as outsider:
+                outsider.sendto(dns_proxy.response(asked, [dns_proxy.address_record("source.allowed", forged)]), self.first.peer)
             return [answer]
         self.first.act = from_elsewhere
         self.assert_open(self.learn("source.allowed"))
@@ -71,7 +71,7 @@ class Two(NamesTest):
         self.first.act = lambda asked, answer: [*wrong_id(asked, answer) * 200, b"", b"junk", answer[:-3], answer]
         self.assert_open(self.learn("spoofed.allowed"))
 
-    def test_101_nobody_waits_for_a_dead_upstream_or_a_slow_name(self) -> None:
+    def test_101_no_query_waits_for_a_dead_upstream_or_a_slow_name(self) -> None:
         self.first.act = lambda *_: []
         self.upstream.act = lambda asked, answer: [] if b"slow" in asked.lower() else [answer]
         self.learn("first.allowed")

@@ -1,4 +1,4 @@
-"""An HTTP/2 client that shows each stream's fate, and can send what a well-behaved client would not."""
+"""Provides an HTTP/2 client that records the outcome of each stream, and can violate the protocol."""
 import collections
 import dataclasses
 import socket

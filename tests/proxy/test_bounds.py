@@ -1,4 +1,4 @@
-"""The bounds on time, memory and connections: slow peers, endless heads, floods and large transfers."""
+"""Tests the bounds on time, memory and connections: slow peers, endless heads, floods and large transfers."""
 import contextlib
 import os
 import re

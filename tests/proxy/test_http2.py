@@ -1,4 +1,4 @@
-"""HTTP/2, gRPC and WebSocket through interception."""
+"""Tests HTTP/2, gRPC and WebSocket through interception."""
 import asyncio
 import concurrent.futures
 import os

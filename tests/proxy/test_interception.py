@@ -1,4 +1,4 @@
-"""Intercepted TLS: HTTP rules, the verification of servers, and the clients that interception breaks."""
+"""Tests intercepted TLS: HTTP rules, the verification of servers, and the clients that interception breaks."""
 import socket
 import ssl
 import unittest

@@ -1,4 +1,4 @@
-"""Plain HTTP under a rule with hosts, other protocols on the same port, and the explicit proxy port."""
+"""Tests plain HTTP under a rule with hosts, other protocols on the same port, and the explicit proxy port."""
 import socket
 import ssl
 import struct

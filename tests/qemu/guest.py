@@ -1,4 +1,4 @@
-"""A guest that boots in seconds, from a kernel and an initramfs, and the appliance in it."""
+"""Boots a guest from a kernel and an initramfs in seconds, and runs the appliance in it."""
 import base64
 import contextlib
 import json
@@ -58,7 +58,7 @@ class Guest:
         return False
 
     def _await_shell(self) -> None:
-        """A boot that stands still is repeated: it is rare, and none of our programs has run by then."""
+        """A stalled boot is repeated: it is rare, and none of our programs has run by then."""
         for _ in range(BOOTS_MAX):
             with self._listener.accept()[0] as connection:
                 if self._has_booted(connection):
@@ -98,7 +98,7 @@ class Guest:
     # The appliance
 
     def start_appliance(self, inside: str, outside: str, policy: object, ipv6: bool = False, mode: str = "auto") -> None:
-        """As an administrator would, with a flow table that fits the guest."""
+        """Sets up the appliance as an administrator would, with a flow table that fits the guest."""
         self.run(f"""neuwerkctl setup --inside {inside} --outside {outside} --yes --replace
                      sed -i 's/mode: auto/mode: {mode}/' /etc/neuwerk/config.yaml
                      printf '  flow_lines: 4096\\n  flow_lines_max: 8192\\n  ipv6: {json.dumps(ipv6)}\\n' >>/etc/neuwerk/config.yaml

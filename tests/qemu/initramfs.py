@@ -1,4 +1,4 @@
-"""The whole file system of a test guest: busybox, a few tools, our programs, their libraries, and modules of its kernel."""
+"""Builds the whole file system of a test guest: busybox, a few tools, our programs, their libraries, and modules of its kernel."""
 import atexit
 import functools
 import os
@@ -34,7 +34,7 @@ def put(root: Path, source: Path | str, target: Path | str) -> Path:
 
 
 def put_modules(root: Path, kernel: Path, names: list[str]) -> None:
-    """Numbered in the order in which they load."""
+    """The files are numbered in load order."""
     listing = output_of("modprobe", "--dirname", kernel.parents[1], "--set-version", kernel.name.removeprefix("vmlinuz-"),
                         "--show-depends", "--all", *names)
     for number, module in enumerate(dict.fromkeys(re.findall(r"^insmod (\S+)", listing, re.MULTILINE))):

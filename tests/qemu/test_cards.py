@@ -1,4 +1,4 @@
-"""The appliance on the cards of common hypervisors, as `setup` leaves them, compared with nftables masquerade."""
+"""Tests the appliance on the cards of common hypervisors, as `setup` leaves them, compared with nftables masquerade."""
 import contextlib
 import json
 import os

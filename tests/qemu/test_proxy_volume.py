@@ -1,4 +1,4 @@
-"""1 GiB in each direction and 20,000 connections through neuwerk-proxy, with the appliance on Debian's kernel and virtio cards."""
+"""Sends 1 GiB in each direction and 20,000 connections through neuwerk-proxy, with the appliance on Debian's kernel and virtio cards."""
 from guest_appliance import GuestAppliance, InGuest
 from lab.appliance import main
 from lab.service import ServiceTest

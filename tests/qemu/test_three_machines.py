@@ -1,4 +1,4 @@
-"""Client, appliance and server as three guests: on plain cards, on VLANs, on a bond. This machine's kernel has neither."""
+"""Runs client, appliance and server as three guests, on plain cards, VLANs and a bond. The host's kernel may lack the last two."""
 import unittest
 
 from guest import Guest

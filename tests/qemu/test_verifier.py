@@ -23,11 +23,11 @@ class StockKernel(unittest.TestCase):
         cls.addClassCleanup(cls.guest.close)
 
     def verified_instructions(self, path: str) -> int:
-        """With metadata and sockets, as neuwerkd loads it, it is run by test_virtio.py."""
+        """test_virtio.py covers the program as neuwerkd loads it, with metadata and sockets."""
         code, said = self.guest.attempt(f"bpftool prog load {path} /sys/fs/bpf/loaded >/tmp/said 2>&1 || "
                                         "{ tail -n 12 /tmp/said; exit 1; }")
         self.assertEqual(code, 0, said)
-        # The kernel tells it of a descriptor; bpftool holds one while it waits for its input.
+        # The count is in the fdinfo of a program descriptor. bpftool holds one while it waits for its input.
         info = self.guest.run("""mkfifo /tmp/never
             bpftool prog run pinned /sys/fs/bpf/loaded data_in /tmp/never &
             until grep -hs verified_insns /proc/$!/fdinfo/*; do sleep 0.1; done

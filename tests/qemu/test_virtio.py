@@ -1,4 +1,4 @@
-"""The appliance on virtio cards with four queues and offloads, between a client and an internet on taps."""
+"""Tests the appliance on virtio cards with four queues and offloads, between a client and an internet on taps."""
 import contextlib
 import itertools
 import json
@@ -31,7 +31,7 @@ class StockKernel(unittest.TestCase):
         cls.guest = Guest(cls.enterClassContext(scratch()) / "guest", 1, cards, cls.kernel, cpus=2)
         cls.addClassCleanup(cls.guest.close)
         cls.site.plug_in()
-        # Before ours, so that the libxdp inside DPDK meets a dispatcher.
+        # This program attaches before ours, so that the libxdp inside DPDK finds a dispatcher.
         cls.guest.run(f"""{ADDRESSES}; ip address add 192.0.2.11/24 dev eth2; ip link set eth2 up
                           xdp-filter load --mode native --features ipv4 eth2""")
         cls.guest.start_appliance("eth1", "eth0", POLICY, ipv6=True, mode="native")  # the larger program

@@ -36,7 +36,7 @@ class Urls(ServiceTest):
         self.assertFalse(self.explain(f"https://{NAME}/docs/a", "--header", "Cookie: a=b")["allowed"])
         self.assertIn("dot segments", self.explain(f"https://{NAME}/docs/../a")["inspection"]["reason"])
 
-    def test_explain_tells_how_a_connection_is_read(self):
+    def test_explain_shows_how_a_connection_is_read(self):
         self.enforce(READ)
         self.resolve()
         answer = self.explain(FAR, "--proto", "tcp", "--dport", HTTPS)

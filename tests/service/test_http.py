@@ -1,4 +1,4 @@
-"""Plain HTTP under a rule with hosts, and the explicit proxy port."""
+"""Tests plain HTTP under a rule with hosts, and the explicit proxy port."""
 import contextlib
 import os
 import signal

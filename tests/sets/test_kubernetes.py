@@ -97,7 +97,7 @@ class Kubernetes(SetsTest):
         self.assertIn("expires at", check_of(self.appliance, "kubernetes")["detail"])
         self.assertIn("the policy still uses this integration", self.appliance.ctl_run("integration", "delete", "West").stderr)
 
-    def test_membership_follows_the_life_of_a_pod(self) -> None:
+    def test_membership_follows_the_lifecycle_of_a_pod(self) -> None:
         """See https://github.com/antrea-io/antrea/issues/6507, where a finished pod hid a new one with its address."""
         first = self.begin("life")
         connection = self.enterContext(self.appliance.client.connect((FAR, WEB), (first, 0)))

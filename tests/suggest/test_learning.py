@@ -11,7 +11,7 @@ from advisor import AUDITED
 from lab.appliance import eventually, main
 from lab.certificates import self_signed
 from lab.dns_proxy import NEIGHBOUR, NXDOMAIN, PROXY, NamesTest, fresh_address, with_proxy
-from lab.real_programs import CLIENT_PATIENCE_S, DualStackServer, confined, tool
+from lab.real_programs import CLIENT_TIMEOUT_S, DualStackServer, confined, tool
 
 CURL = "curl -q -fsS --cacert web.crt"
 CDN, FORGE, LITERAL = fresh_address(), fresh_address(), fresh_address()
@@ -76,7 +76,7 @@ class Learning(NamesTest):
 
     def run_clients(self):
         for command in CLIENTS:
-            done = self.appliance.client.run(*confined(self.folder, "sh", "-c", f"rm -rf out; {command}"), timeout=CLIENT_PATIENCE_S)
+            done = self.appliance.client.run(*confined(self.folder, "sh", "-c", f"rm -rf out; {command}"), timeout=CLIENT_TIMEOUT_S)
             self.assertEqual(done.returncode, 0, f"{command}: {done.stdout}{done.stderr}")
 
     def test_the_clients_work_under_the_suggested_rules_and_nothing_else_is_open(self):

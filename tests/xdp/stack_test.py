@@ -1,4 +1,4 @@
-"""A program fits into the stack that Linux 6.1 allows; newer kernels count more kindly and would not tell.
+"""Checks that a program fits the stack limit of Linux 6.1. Newer kernels count less strictly and would accept more.
 
 stack_test.py OBJECT PROGRAM
 """

@@ -1,4 +1,4 @@
-"""Published clients that know less of a policy than we do: what they leave out stays, and names can change."""
+"""Tests published clients that know only part of the policy format. Fields that they omit are kept, and names can change."""
 import copy
 import unittest
 

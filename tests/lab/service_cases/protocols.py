@@ -1,4 +1,4 @@
-"""HTTP/2, gRPC, WebSocket, large transfers and many short connections through interception and real XDP."""
+"""Tests HTTP/2, gRPC, WebSocket, large transfers and many short connections through interception and real XDP."""
 import asyncio
 import contextlib
 import os

@@ -1,4 +1,4 @@
-"""TLS rules without decryption, between real clients and servers of both families.
+"""Tests TLS rules without decryption, between real clients and servers of both families.
 
 A raw socket on the server's host counts the payload that arrives, whatever the server's TCP makes of it.
 """
