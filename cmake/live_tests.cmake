@@ -25,6 +25,21 @@ function(nw_timing)
 	set_tests_properties(${ARGN} PROPERTIES RUN_SERIAL ON)
 endfunction()
 
+# nw_variants(TEST…): these tests repeat a feature of the first tier in a slower form, so the shards `variants` run them.
+function(nw_variants)
+	set_property(TEST ${ARGN} APPEND PROPERTY LABELS variant)
+endfunction()
+
+# nw_variant_cases(PREFIX_NAME pattern…): moves the cases of test_NAME.py that match a pattern to the variant PREFIX_NAME_variants.
+function(nw_variant_cases test)
+	list(JOIN ARGN " " patterns)
+	string(REGEX REPLACE "^[^_]+(.*)$" "${CMAKE_CURRENT_SOURCE_DIR}/test\\1.py" program ${test})
+	get_test_property(${test} LABELS labels)
+	nw_live_test(${test}_variants COMMAND ${Python3_EXECUTABLE} -B ${program} LABELS ${labels} variant)
+	set_property(TEST ${test}_variants APPEND PROPERTY ENVIRONMENT "NW_CASES=${patterns}")
+	set_property(TEST ${test} APPEND PROPERTY ENVIRONMENT "NW_OMITTED_CASES=${patterns}")
+endfunction()
+
 # nw_start_first(TEST…): these tests take long, so ctest starts them before the others.
 function(nw_start_first)
 	set_tests_properties(${ARGN} PROPERTIES COST 1000)

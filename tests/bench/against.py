@@ -17,7 +17,6 @@ from collections.abc import Sequence
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-PRODUCT = ("neuwerkd", "neuwerk-dataplane", "neuwerkctl")
 TOPIC_OPTIONS = {"dataplane": ["--only", "neuwerk"], "dns": ["--no-peers"], "api": [], "flows": [], "rules": [], "edits": [], "connections": [],
                  "tcp": [], "cluster": ["--kills", "0", "--policies", "0"]}
 CONFIDENCE = 0.9
@@ -50,12 +49,8 @@ def build_commit(commit: str) -> Path:
     found = subprocess.run(["git", "-C", ROOT, "rev-parse", "-q", "--verify", f"{commit}^{{commit}}"], capture_output=True, text=True, check=False)
     if found.returncode:
         sys.exit(f"bench: --against: {commit!r} is neither a commit nor a build folder")
-    tree = ROOT / "build" / "against" / found.stdout.strip()
-    if not (tree / ".git").exists():
-        subprocess.run(["git", "clone", "-q", "--no-checkout", ROOT, tree], check=True)
-    subprocess.run(["git", "-C", tree, "checkout", "-q", "--detach", tree.name], check=True)
-    subprocess.run(["bash", "-ec", 'scripts/install-deps demo; . scripts/lib/build.sh; nw_build release "$@"', "-", *PRODUCT], cwd=tree, check=True)
-    return tree / "build" / "release"
+    subprocess.run([ROOT / "scripts/build", found.stdout.strip()], check=True)
+    return ROOT / "build" / "against" / found.stdout.strip() / "build" / "release"
 
 
 def combine(product: Path, tools: Path, folder: Path) -> Path:

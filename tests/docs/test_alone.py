@@ -49,7 +49,7 @@ class Alone(unittest.TestCase):
     def test_readme_and_pages_about_one_appliance(self) -> None:
         reader_options = {
             "README.md": {"elsewhere": {
-                "./scripts/demo": "it builds a release, and shows namespaces of its own",
+                "./scripts/demo": "it builds the programs and makes its own namespaces",
                 "./scripts/test": "it runs this test",
             }, "before": {"neuwerkctl dns explain --from 10.0.0.2 api.example.com": self.check_readme_policy}},
             "docs/how-to/audit-mode-rollout.md": {

@@ -11,7 +11,7 @@ class Tutorial(unittest.TestCase):
         with Neighbourhood("first", is_installed=False) as around:
             hosts = {"": around.machine, "client": around.client}
             reader = Reader("docs/tutorial/first-policy.md", hosts, elsewhere={
-                "./scripts/demo": "builds a release and shows namespaces of its own; what it builds is there already",
+                "./scripts/build": "the programs are already built",
             })
             reader.follow()
             self.assertGreater(reader.typed, 20)

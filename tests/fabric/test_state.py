@@ -35,7 +35,7 @@ from lab.surroundings import Disk, Surroundings
 from lab.traffic import Background
 
 SOAK = os.environ.get("NW_SOAK") == "1"
-ABSENCE_S, LOSS_S = (600, 3600) if SOAK else (0, 0)
+ABSENCE_S, LOSS_S = (600, int(os.environ.get("NW_LOSS_SECONDS", "3600"))) if SOAK else (0, 0)
 OPEN = {"clusters": [seeded(event_acl="members")], **CACHE}
 KEY_ID_AT = slice(1, 4)
 
@@ -199,7 +199,7 @@ class Routing(LanTest):
 
 
 class Loss(LanTest):
-    @unittest.skipUnless(SOAK, "takes an hour: scripts/test soak-fabric")
+    @unittest.skipUnless(SOAK, "takes up to an hour: scripts/test soak-fabric-loss")
     def test_thirty_lose_a_fifth_of_their_datagrams_and_no_member(self) -> None:
         nodes = self.start(*[OPEN] * 30)
         await_whole(nodes)

@@ -92,7 +92,7 @@ class Packages(unittest.TestCase):
         resolver.unlink(missing_ok=True)
         resolver.write_text(f"nameserver {FAR}\n")
         Reader("docs/tutorial/first-policy.md", {"": self.vm, "client": client}, elsewhere={
-            "./scripts/demo": "from the source", "cmake --install build/release": "from the source",
+            "./scripts/build": "from the source", "cmake --install build/release": "from the source",
             "ifup eth1": "cloud-init has done it", "systemctl disable --now neuwerk.target": "apt does it",
             "neuwerkd uninstall": "apt does it", "xargs rm <build/release/install_manifest.txt": "apt does it",
         }, before={"neuwerkctl status": lambda: self.vm.await_success("{ neuwerkctl status || true; } | grep '^poller *pid'"),

@@ -23,6 +23,7 @@ import unittest
 from pathlib import Path
 
 from lab.hosts import Host
+from lab.selection import SelectingLoader
 
 ROOT = Path(__file__).resolve().parents[2]
 BINARIES = Path(os.environ.get("NW_BIN_DIR", ROOT / "build" / "dev" / "bin"))
@@ -340,4 +341,4 @@ def main():
         print("needs root: network namespaces, BPF")
         sys.exit(77)
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # unwinds; unittest swallows SystemExit
-    unittest.main(module="__main__", verbosity=2)
+    unittest.main(module="__main__", verbosity=2, testLoader=SelectingLoader())

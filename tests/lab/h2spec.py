@@ -14,5 +14,5 @@ def h2spec_program(folder: Path) -> str:
     done = subprocess.run(["go", "install", H2SPEC], env={**os.environ, "GOBIN": str(folder)}, capture_output=True, text=True,
                           check=False)
     if done.returncode:  # Its module pins no dependency, and the newest ones need a recent Go.
-        raise unittest.SkipTest(f"Go could not build h2spec: {done.stderr[-200:]}")
+        raise unittest.SkipTest(f"needs h2spec, which Go could not build: {done.stderr[-200:]}")
     return str(folder / "h2spec")

@@ -20,7 +20,7 @@ def previous_programs():
     return mock.patch("lab.appliance.BINARIES", Path(PREVIOUS).resolve())
 
 
-@unittest.skipUnless(PREVIOUS, "needs an earlier build in NW_PREVIOUS_BIN_DIR")
+@unittest.skipUnless(PREVIOUS, "builds the last release: scripts/test upgrade")
 class Upgrade(ClusterTest):
     @classmethod
     def make(cls) -> Cluster:

@@ -53,7 +53,7 @@ class StockKernel(unittest.TestCase):
             self.verified_instructions("/tmp/broken.o")
 
 
-@unittest.skipUnless(kernel_of("newer"), "no newer kernel was fetched")
+@unittest.skipUnless(kernel_of("newer"), "needs the newer kernel, which scripts/install-deps could not fetch")
 class NewerKernel(StockKernel):
     kernel = "newer"
 

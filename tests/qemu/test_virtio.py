@@ -142,8 +142,8 @@ class StockKernel(unittest.TestCase):
             connection.recv(1)
 
 
-@unittest.skipUnless(kernel_of("newer"), "no newer kernel was fetched")
 @unittest.skipUnless(os.environ.get("NW_SOAK"), "repeats the cases on a newer kernel: scripts/test soak-kernel")
+@unittest.skipUnless(kernel_of("newer"), "needs the newer kernel, which scripts/install-deps could not fetch")
 class NewerKernel(StockKernel):
     kernel = "newer"
 

@@ -1,9 +1,10 @@
-"""Runs every functional test once, from the preset dev."""
+"""Runs the functional tests from the preset dev: a test of every feature in the first tier, and their slower variants in shards."""
 import os
 
 from .commands import CORES
 from .runner import Batch, Program, Runner
 
+SECOND_TIER = {"images", "variant"}  # labels
 # Tests also wait, so more of them run than there are cores.
 OFFLINE_JOBS, LIVE_JOBS = CORES + 1, min(2 * CORES + 1, 12)
 # Tests that depend on wall-clock time get the CPU before the offline tests beside them. Only root can arrange that.
@@ -25,14 +26,14 @@ def batches(programs: list[Program]) -> tuple[Batch, Batch, Batch]:
 def unit(runner: Runner) -> None:
     runner.install("offline")
     runner.build("dev")
-    timing, offline, _ = batches([each for each in runner.programs("dev") if not each.labels & {"live", "images"}])
+    timing, offline, _ = batches([each for each in runner.programs("dev") if not each.labels & {"live", *SECOND_TIER}])
     with runner.testing(timing):
         runner.test(offline)
 
 
 def live(runner: Runner) -> None:
     install(runner)
-    for batch in batches(runner.runnable([each for each in runner.programs("dev") if "live" in each.labels])):
+    for batch in batches(runner.runnable([each for each in runner.programs("dev") if "live" in each.labels and not each.labels & SECOND_TIER])):
         if batch.programs:
             runner.build("dev", "live_programs")
             runner.test(batch)
@@ -41,7 +42,15 @@ def live(runner: Runner) -> None:
 def functional(runner: Runner) -> None:
     install(runner)
     runner.build("dev")
-    timing, offline, others = batches(runner.runnable([each for each in runner.programs("dev") if "images" not in each.labels]))
+    timing, offline, others = batches(runner.runnable([each for each in runner.programs("dev") if not each.labels & SECOND_TIER]))
     with runner.testing(timing), runner.testing(offline):
         runner.check("scripts/tidy", "--changed")
     runner.test(others)
+
+
+def variants(runner: Runner, in_qemu: bool) -> None:
+    install(runner)
+    programs = [each for each in runner.programs("dev") if "variant" in each.labels and ("qemu" in each.labels) == in_qemu]
+    runner.build("dev")
+    for batch in batches(runner.runnable(programs)):
+        runner.test(batch._replace(name=f"variants-{'qemu' if in_qemu else batch.name}"))

@@ -89,10 +89,11 @@ class Runner:
                 for test in json.loads(listing.stdout)["tests"]]
 
     def named(self, preset: str, names: Sequence[str]) -> list[Program]:
+        """Includes the cases that nw_variant_cases has split off."""
         known = {program.name: program for program in self.programs(preset)}
         if unknown := [name for name in names if name not in known]:
             raise StageFailed(f"preset {preset} has no test {', '.join(unknown)}")
-        return self.runnable([known[name] for name in names])
+        return self.runnable([known[each] for name in names for each in (name, f"{name}_variants") if each in known])
 
     def runnable(self, programs: Sequence[Program]) -> list[Program]:
         """Reports the other programs as skipped."""

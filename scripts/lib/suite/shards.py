@@ -1,5 +1,6 @@
 """Lists the shards of the second tier. Each takes about ten minutes at most, so that CI can give it a turn."""
 from collections.abc import Sequence
+from functools import partial
 from typing import NamedTuple
 
 from . import first_tier, fuzzing, sanitizers
@@ -26,13 +27,16 @@ PARSERS = ("tests/fuzz/", "bpf/path/", *(f"userspace/{module}/" for module in (
 
 TIDY = Stage("tidy", command("scripts/tidy"), 1)
 SHARDS = [
+    Stage("variants-local", partial(first_tier.variants, in_qemu=False), 6, (*CODE, "tests/")),
+    Stage("variants-qemu", partial(first_tier.variants, in_qemu=True), 6, (*CODE, "tests/qemu/", "tests/lab/")),
     Stage("asan-unit", sanitizers.asan_unit, 9, CODE),
     Stage("asan-live", sanitizers.asan_live, 3, CODE),
     Stage("tsan-unit", sanitizers.tsan_unit, 3, ("userspace/",)),
     Stage("tsan-proxy", sanitizers.tsan_proxy, 3, ("userspace/proxy/", "userspace/policy/inspection/")),
     Stage("tsan-poller", sanitizers.tsan_poller, 3, ("userspace/dataplane/",)),
-    Stage("variants", first_tier.variants, 8, (*CODE, "tests/")),
     Stage("upgrade", rolling_upgrade, 4, CODE),
+    Stage("soak-releases", Soak([f"e2e_released_{name}" for name in ("data", "fabric", "fleet", "configs")]), 3,
+          ("tests/compatibility/", "userspace/store/", "userspace/cluster/", "userspace/controller/")),
     Stage("fuzz", fuzzing.fuzz, 4, PARSERS),
     Stage("soak-kernel", Soak(["qemu_virtio", "qemu_inspection"]), 8, ("bpf/", "userspace/dataplane/", "tests/qemu/")),
     Stage("soak-kernel-proxy", Soak(["qemu_proxy"], packages="clients"), 12,
@@ -48,10 +52,11 @@ SHARDS = [
     Stage("mutants-policy", command("tests/properties/run-mutants"), 6, ("userspace/policy/", "tests/properties/")),
     Stage("mutants-nat", command("tests/properties/run-mutants", "--nat"), 6, ("userspace/dataplane/flows/",)),
     *(Stage(f"mutants-raft-{part}", raft_mutants(part, 2), 10, (*RAFT, "tests/simulator/")) for part in (1, 2)),
+    Stage("mutants-leaderless", command("tests/simulator/run-mutants", "leaderless"), 3, ("userspace/cluster/leaderless/", "tests/leaderless/")),
     *(Stage(f"soak-raft-{part}", Soak(SIMULATORS, "release", " ".join(SIMULATORS), environment={"NW_PART": f"{part}/2"}), 10,
             (*RAFT, "tests/simulator/")) for part in (1, 2)),
     Stage("soak-raft-powerloss", Soak(["powerloss_test"], "release", "powerloss_test"), 5, (*RAFT, "tests/powerloss/")),
-    Stage("soak-cluster", Soak(["e2e_cluster_nights", "e2e_cluster_changes"], environment={"NW_ROUNDS": "50"}), 10, RAFT),
+    Stage("soak-cluster", Soak(["e2e_cluster_random_faults", "e2e_cluster_changes"], environment={"NW_ROUNDS": "50"}), 10, RAFT),
     Stage("soak-appliance", Soak(["e2e_links", "e2e_start"]), 10, ("userspace/controller/host/", "userspace/controller/supervision/")),
     # Its limit on CPU time is a promise about the release.
     Stage("soak-bodies", Soak(["e2e_hostile_bodies"], "release", "product"), 5,
@@ -87,6 +92,6 @@ SHARDS = [
 ]
 # The tests of soak-cluster and soak-fabric-loss at their full length, which no CI run has the time for.
 ENDURANCE = [
-    Stage("endurance-cluster", Soak(["e2e_cluster_nights"]), 35, is_idle=True),
+    Stage("endurance-cluster", Soak(["e2e_cluster_random_faults"]), 35, is_idle=True),
     Stage("endurance-fabric", Soak(["fabric_state"], environment={"NW_CASES": "Loss.*"}), 62, is_idle=True),
 ]
