@@ -4,6 +4,7 @@
 #include "base/error_cause.h"
 #include "base/saved_text.h"
 #include "base/text.h"
+#include "saved_revision.h"
 
 namespace neuwerk::cli {
 
@@ -51,6 +52,11 @@ Result<Document> read_document(const Session &session)
 	if (document.text.empty())
 		return fail(ErrorKind::invalid_argument, text(document.name, ": empty"));
 	document.content_type = content_type_of(file, document.text);
+	auto saved = policy_in_saved_revision(document.text);
+	if (!saved)
+		return tl::unexpected(named(document, saved.error()));
+	if (*saved)
+		document.text = std::move(**saved);
 	return document;
 }
 

@@ -20,6 +20,7 @@ struct Document {
 	std::string content_type;
 };
 // What FILE holds, as it stands, JSON or YAML; without FILE, nothing.
+// For a saved revision, it returns the policy in it.
 [[nodiscard]] Result<Document> read_document(const Session &session);
 
 // An error about the document starts with its name.

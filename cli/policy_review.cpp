@@ -2,6 +2,7 @@
 #include "nouns.h"
 #include "client/policy_difference.h"
 #include "policy_document.h"
+#include "saved_revision.h"
 
 #include "base/text.h"
 
@@ -13,16 +14,18 @@ Result<> get(const Session &session)
 {
 	const std::string revision = session.words.get("--revision");
 	Query query(revision.empty() ? policy_path : text(policy_path, "/history/", revision));
-	query.add("format", session.is_table() || session.style.format == Format::yaml ? "source" : "");
+	const bool wants_source = session.is_table() || session.style.format == Format::yaml;
+	const Format format = session.is_table() ? Format::json : session.style.format;
+	query.add("format", wants_source ? "source" : "");
 	return session.client().get(query.path()).map([&](const Answer &answer) {
+		const Json &document = answer.json["document"];
 		if (answer.json.is_null())
 			session.print(answer.response.body);
-		else if (!session.is_table())
-			session.print(structured(answer.json, session.style.format));
+		else if (document.is_null())
+			session.print(structured(answer.json, format));
 		else
-			session.print(structured(answer.json["document"].is_null() ? answer.json
-										   : answer.json["document"],
-						 Format::json));
+			session.print(
+				structured(wants_source ? document : saved_revision_of(answer.json), format));
 	});
 }
 
