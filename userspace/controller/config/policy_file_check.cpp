@@ -29,10 +29,13 @@ Result<std::vector<std::string>> check_policy_file(Files &files, const Config &c
 		const Error &error = document.error();
 		if (error.kind == ErrorKind::forbidden)
 			warnings.push_back(text("policy.file was not checked: ", error.what));
-		else if (next_start_reads_policy_file(files, config))
-			return fail(error.kind, text("policy.file: ", error.what));
-		else
+		else if (!next_start_reads_policy_file(files, config))
 			warnings.push_back(text("policy.file: ", error.what, "; a reload will be refused"));
+		else if (error.kind == ErrorKind::not_found)
+			warnings.push_back(text("policy.file: ", error.what,
+						"; neuwerkd will wait for it and forward nothing"));
+		else
+			return fail(error.kind, text("policy.file: ", error.what));
 		return warnings;
 	}
 	const auto accepted = policy::accept(*document, policy::syntax_of(*document),

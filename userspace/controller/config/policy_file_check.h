@@ -14,8 +14,9 @@ namespace neuwerk::daemon {
 //
 // 1. A data plane never reads the file, so it is not checked there.
 // 2. An invalid document is an error, because the first start and every reload reject it.
-// 3. A file that cannot be opened is an error if the next start needs it. That is the case on a node that has
-//    no stored policy and joins no cluster. Elsewhere, and for a user without permission, it is a warning.
+// 3. A missing file is a warning, because neuwerkd starts without it. So is a lack of permission.
+// 4. Any other read error fails the check if the next start needs the file. That is the case on a node that
+//    has no stored policy and joins no cluster. Elsewhere it is a warning.
 //
 // The policy is not compiled and its tests are not run, because both depend on the addresses of the ports.
 [[nodiscard]] Result<std::vector<std::string>> check_policy_file(Files &files, const Config &config);
