@@ -1,4 +1,4 @@
-// What stands behind an error when somebody could do something about it.
+// Tests the advice that follows an error which the user can fix.
 #include "base/error_cause.h"
 #include "client/token_claims.h"
 #include "test_world.h"
@@ -24,7 +24,7 @@ std::string advice(ErrorKind kind, const std::string &what, const Target &target
 
 } // namespace
 
-TEST_CASE("a token says who it is for, until when and with which power")
+TEST_CASE("the claims of a token give its subject, expiry and role")
 {
 	const auto claims = read_claims(old_token);
 	REQUIRE(claims);
@@ -36,7 +36,7 @@ TEST_CASE("a token says who it is for, until when and with which power")
 		CHECK_FALSE(read_claims(none));
 }
 
-TEST_CASE("a refusal over HTTPS says what is the matter with the token")
+TEST_CASE("a refusal over HTTPS explains what is wrong with the token")
 {
 	const std::string server = "https://10.0.0.1:8443";
 	const auto refused = [&](const std::string &token) {
@@ -61,7 +61,7 @@ TEST_CASE("a refusal over HTTPS says what is the matter with the token")
 		      .empty());
 }
 
-TEST_CASE("who is not reached gets the next thing to try, and nobody else does")
+TEST_CASE("only an unreachable appliance gets advice on what to try next")
 {
 	const std::string silent = "cannot connect to https://fw: Connection refused";
 	CHECK(advice(ErrorKind::unavailable, silent, {.server = "https://fw"}, ErrorCause::connect_failed) ==

@@ -1,4 +1,5 @@
-// neuwerkctl block, unblock, blocks: addresses that no packet comes from or goes to, for a time.
+// Implements `neuwerkctl block`, `unblock` and `blocks`. A block drops all packets from and to an address for
+// a limited time.
 #include "nouns.h"
 
 namespace neuwerk::cli {

@@ -1,4 +1,4 @@
-// neuwerkctl cache: entries of a named cache, byte for byte.
+// Implements `neuwerkctl cache`, which reads and writes the raw bytes of entries in a named cache.
 #include "nouns.h"
 
 #include "base/text.h"

@@ -1,4 +1,4 @@
-// What the shells offer at the Tab key: bash for real, zsh and fish too where they are installed.
+// Tests tab completion in bash, and in zsh and fish if they are installed.
 #include "nouns.h"
 #include "test_world.h"
 
@@ -8,7 +8,7 @@ using namespace neuwerk::cli;
 
 namespace {
 
-// A program `neuwerkctl` that knows two contexts, and a directory to stand in.
+// Provides a stub `neuwerkctl` with two contexts, and a working directory.
 struct Desk {
 	const neuwerk::TemporaryDirectory directory;
 
@@ -22,7 +22,7 @@ struct Desk {
 		write_file(directory / "my policy.yaml", "");
 		std::filesystem::create_directory(directory / "policy");
 	}
-	// What a command prints, run where the files are.
+	// Runs a command in the working directory and returns its output.
 	[[nodiscard]] std::string run(const std::string &command) const
 	{
 		std::string out;
@@ -41,7 +41,7 @@ struct Desk {
 
 } // namespace
 
-TEST_CASE("bash offers the next words, options after a dash, and what belongs behind an option")
+TEST_CASE("bash completes subcommands, options after a dash, and option values")
 {
 	const Desk desk;
 	write_file(desk.directory / "offer.bash",

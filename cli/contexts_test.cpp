@@ -1,4 +1,4 @@
-// What a context keeps works from every directory, and however its file was saved.
+// Tests that a context works from every directory and in every encoding of its file.
 #include "test_world.h"
 
 #include <doctest/doctest.h>
@@ -37,7 +37,7 @@ std::string utf16(const std::string &words)
 
 } // namespace
 
-TEST_CASE("files of a context are kept with their whole path")
+TEST_CASE("a context stores the absolute paths of its files")
 {
 	Home home;
 	const std::string here = std::filesystem::current_path().string();
@@ -73,7 +73,7 @@ TEST_CASE("a context file is the same however an editor saved it")
 	}
 }
 
-TEST_CASE("a token that is none is refused before it is sent, with the place where it stands")
+TEST_CASE("an invalid token is refused before it is sent, and the error names its source")
 {
 	Home home;
 	home.ctl.variables["NEUWERK_SERVER"] = "fw:8443";
@@ -132,7 +132,7 @@ TEST_CASE("the Kubernetes token of an integration is never used as the API token
 	CHECK(home.ctl.requests.back().body.find(R"("service_account_token":"secret")") != std::string::npos);
 }
 
-TEST_CASE("a misspelt context names its neighbour, and another one in use is said")
+TEST_CASE("a misspelt context gets a suggestion, and the use of another context is reported")
 {
 	Home home;
 	CHECK(home.ctl({"context", "set", "prod", "--server", "a:1"}) == 0);

@@ -1,4 +1,4 @@
-// neuwerkctl nodes, config push: the data planes of a control plane, and the policy on its way to them.
+// Implements `neuwerkctl nodes` and `config push`, which manage data planes and distribute policies to them.
 #include "base/text.h"
 #include "nouns.h"
 #include "policy_apply.h"
@@ -10,7 +10,7 @@ namespace neuwerk::cli {
 
 namespace {
 
-constexpr int push_patience_s = 30;    // without any news, and outside a roll-out
+constexpr int push_timeout_s = 30;     // without progress, outside a roll-out
 constexpr int restart_timeout_s = 900; // for a control plane that stops answering during a roll-out
 const std::string config_route = "/api/v1/config";
 const Headers answer_at_once = {{"Prefer", "wait=0"}}; // The command itself follows the delivery.
@@ -117,16 +117,16 @@ std::string render_missing(const Json &progress, const Style &style)
 	return out;
 }
 
-// Until nothing is on its way any more. A control plane that is away for a moment does not end it.
+// Waits until no delivery is pending. A short outage of the control plane does not end the wait.
 Result<Json> await_push(const Session &session, std::uint64_t version)
 {
 	std::string shown;
 	bool is_staged = session.words.has("--canary") || session.words.has("--waves");
 	const auto show = [&](const std::string &line) {
-		const bool is_news = std::exchange(shown, line) != line;
-		if (is_news && session.is_table())
+		const bool has_changed = std::exchange(shown, line) != line;
+		if (has_changed && session.is_table())
 			session.print(line);
-		return is_news;
+		return has_changed;
 	};
 	for (int quiet_s = 0;; quiet_s++) {
 		auto progress = session.client().get(config_route + "/progress").map([](Answer &&answer) {
@@ -138,12 +138,12 @@ Result<Json> await_push(const Session &session, std::uint64_t version)
 					 (*progress)["source"].text(),
 					 ") has replaced it: ", (*progress)["message"].text()));
 		if (progress && (*progress)["version"].number() == version) {
-			const bool is_news = show(progress_line(*progress));
+			const bool has_changed = show(progress_line(*progress));
 			is_staged = !(*progress)["rollout"].is_null();
 			if (!is_staged && (*progress)["nodes"]["pending"].number() == 0 &&
 			    (*progress)["incomplete"].is_null())
 				return progress;
-			quiet_s = is_news || (is_staged && !(*progress)["rollout"]["blocked"].truth())
+			quiet_s = has_changed || (is_staged && !(*progress)["rollout"]["blocked"].truth())
 					  ? 0
 					  : quiet_s;
 		} else if (progress) {
@@ -153,9 +153,9 @@ Result<Json> await_push(const Session &session, std::uint64_t version)
 		const bool awaits_restart = !progress && is_staged &&
 					    progress.error().kind != ErrorKind::unauthenticated &&
 					    progress.error().kind != ErrorKind::forbidden;
-		if (awaits_restart && quiet_s == push_patience_s)
+		if (awaits_restart && quiet_s == push_timeout_s)
 			show("the control plane does not answer; the roll-out continues when it is back\n");
-		if (quiet_s >= (awaits_restart ? restart_timeout_s : push_patience_s) ||
+		if (quiet_s >= (awaits_restart ? restart_timeout_s : push_timeout_s) ||
 		    !session.world.pause(std::chrono::seconds(1)))
 			return progress;
 	}

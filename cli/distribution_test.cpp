@@ -1,4 +1,4 @@
-// neuwerkctl nodes and config push against scripted answers.
+// Tests `neuwerkctl nodes` and `config push` against scripted responses.
 #include "test_world.h"
 
 #include "base/text.h"
@@ -19,7 +19,7 @@ std::string progress_of(int version, int applied, int pending)
 
 } // namespace
 
-TEST_CASE("config push follows the revision through an election, and names who lacks it")
+TEST_CASE("config push follows the revision through an election, and lists the nodes that lack it")
 {
 	TestWorld test;
 	test.standard_input = "source_groups: []";
@@ -72,7 +72,7 @@ TEST_CASE("config push ends with advice when the canary stays idle")
 	CHECK(test.error.find("north is idle; run `neuwerkctl config promote`") != std::string::npos);
 }
 
-TEST_CASE("an empty canary is no push to all, and a soak has a unit")
+TEST_CASE("an empty --canary is refused, and --soak needs a unit")
 {
 	TestWorld test;
 	test.standard_input = "source_groups: []";
@@ -81,7 +81,7 @@ TEST_CASE("an empty canary is no push to all, and a soak has a unit")
 	CHECK(test.requests.empty());
 }
 
-TEST_CASE("nodes watch asks again, and no host name steers the terminal")
+TEST_CASE("nodes watch repeats its request, and a host name cannot inject terminal escapes")
 {
 	TestWorld test;
 	test.pauses = 1;

@@ -1,4 +1,5 @@
-// neuwerkctl dns: names that were answered, what they opened, and what a client would be told.
+// Implements `neuwerkctl dns`, which shows resolved names, their grants, and the response that a client would
+// get.
 #include "nouns.h"
 
 #include "base/text.h"

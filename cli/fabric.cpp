@@ -1,4 +1,4 @@
-// neuwerkctl fabric, genkey: the fabrics of a node, their members, keys and events.
+// Implements `neuwerkctl fabric` and `genkey`, which manage the members, keys and events of fabrics.
 #include "nouns.h"
 
 #include "base/text.h"

@@ -1,5 +1,4 @@
-// Command lines as people type them at first, and what neuwerkctl makes of them: the thing itself, or its
-// name.
+// Tests that neuwerkctl accepts common alternative command lines, or suggests the correct one.
 #include "base/error_codes.h"
 #include "test_world.h"
 
@@ -23,7 +22,7 @@ std::vector<std::string> split(const std::string &line)
 
 } // namespace
 
-TEST_CASE("a line in another order, with other words or typing errors names the command that was meant")
+TEST_CASE("a command line with another order, synonyms or typos gets a suggestion")
 {
 	const struct {
 		const char *typed;
@@ -74,7 +73,7 @@ TEST_CASE("a line in another order, with other words or typing errors names the 
 	}
 }
 
-TEST_CASE("what resembles several commands, or none, gets the list and no guess")
+TEST_CASE("an ambiguous or unknown command gets the list of commands and no suggestion")
 {
 	for (const char *typed : {"bogus", "list", "burn policy", "policy bogus", "policy", "status now"}) {
 		CAPTURE(typed);
@@ -90,7 +89,7 @@ TEST_CASE("what resembles several commands, or none, gets the list and no guess"
 	      std::string::npos);
 }
 
-TEST_CASE("an option that does not exist names the nearest, or what it is called here")
+TEST_CASE("an unknown option gets the closest option or its synonym as a suggestion")
 {
 	const struct {
 		const char *typed;
@@ -115,7 +114,7 @@ TEST_CASE("an option that does not exist names the nearest, or what it is called
 	}
 }
 
-TEST_CASE("help and version are words too, and help of what does not exist is no help")
+TEST_CASE("help and version also work as commands, and help for an unknown command fails")
 {
 	TestWorld ctl;
 	const auto answer = [&](const char *typed) {
@@ -133,7 +132,7 @@ TEST_CASE("help and version are words too, and help of what does not exist is no
 		"neuwerkctl: unknown command: polcy: did you mean `neuwerkctl policy`?\n"));
 }
 
-TEST_CASE("-f FILE is FILE, once")
+TEST_CASE("-f FILE is an alias of the argument FILE, and only one of them is allowed")
 {
 	const TemporaryDirectory directory;
 	write_file(directory / "provider.json", R"({"name": "corp"})");

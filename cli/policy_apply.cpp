@@ -1,13 +1,10 @@
-// neuwerkctl policy apply: look, ask, act.
+// Implements `neuwerkctl policy apply`.
 //
-//  1. The appliance compares the document with what stands. What is wrong with the document is left to step
-//  4,
-//     which says so, too.
-//  2. A person at a terminal sees what opens and what closes.
-//  3. What nobody does by the way has to be said: --yes, or an answer at the terminal. A script without --yes
-//  goes
-//     on, as it always did, with a warning.
-//  4. The write. After a question only on top of the revision that the answer was about.
+// 1. The appliance compares the document with the current policy. Step 4 reports errors in the document.
+// 2. A user at a terminal sees which traffic the change allows and denies.
+// 3. A drastic change needs --yes or a confirmation at the terminal. A script without --yes continues with a
+//    warning.
+// 4. The policy is written. After a confirmation, the write requires the revision that was compared.
 #include "policy_apply.h"
 
 #include "base/error_cause.h"
@@ -27,7 +24,7 @@ namespace neuwerk::cli {
 namespace {
 
 constexpr std::uint64_t confirm_limit_s = 86400;
-constexpr std::uint64_t hasty_confirm_s = 10; // nobody tries the new policy and confirms it in less
+constexpr std::uint64_t hasty_confirm_s = 10; // too short to test and confirm a policy
 
 struct Confirm {
 	std::uint64_t duration_s;
@@ -54,7 +51,7 @@ Result<Confirm> parse_confirm(const std::string &words)
 }
 
 struct Look {
-	std::string revision; // that stood; empty: unknown
+	std::string revision; // the current one; empty: unknown
 	std::string drastic;  // see drastic_part_of()
 };
 

@@ -1,4 +1,4 @@
-// neuwerkctl policy apply: look, ask, act.
+// Previews, confirms and writes a policy for `neuwerkctl policy apply`.
 #pragma once
 
 #include "policy_document.h"
@@ -10,19 +10,20 @@
 
 namespace neuwerk::cli {
 
-// The line that a person answers; nullopt: nobody is there.
+// Returns the user's answer, or nullopt without a terminal.
 using Ask = std::function<std::optional<std::string>(std::string_view question)>;
-// Of the terminal of this process, also where standard input is a document.
+// Uses the controlling terminal, so it also works if standard input is the document.
 [[nodiscard]] std::optional<std::string> ask_terminal(std::string_view question);
 
-// Shows what changes, and asks where that is drastic. The revision that the write has to find; empty: any.
+// Shows the changes, and asks for confirmation if they are drastic. Returns the revision that the write must
+// replace, or "" for any.
 [[nodiscard]] Result<std::string> settle(const Session &session, const Document &document, const Ask &ask);
 [[nodiscard]] Result<> apply_policy(const Session &session, const Ask &ask);
 
 // Whether --confirm is a duration that leaves time to confirm.
 [[nodiscard]] Result<> check_confirm(const Words &words);
 
-// With the options of write_options(). `revision`: only on top of that one, unless it is empty.
+// Applies the options of write_options(). If `revision` is not empty, it must be the current one.
 [[nodiscard]] Result<> write_policy(const Session &session, const Document &document, const char *method,
 				    Query query, std::string revision = {});
 

@@ -1,4 +1,4 @@
-// neuwerkctl secret: secrets in the Store, for all its members.
+// Implements `neuwerkctl secret`, which manages the secrets that all members share through the store.
 #include "nouns.h"
 
 #include "base/spelling.h"

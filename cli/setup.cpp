@@ -1,4 +1,4 @@
-// neuwerkctl setup: the first configuration of this host, which its neuwerkd writes.
+// Implements `neuwerkctl setup`, which runs neuwerkd to write the first configuration of this host.
 #include "neuwerkd.h"
 
 #include "nouns.h"

@@ -1,5 +1,5 @@
-// neuwerkctl node take-over: whose records count where this host has some of its own and is to join a
-// cluster.
+// Implements `neuwerkctl node take-over`, which chooses the records to keep when a host that has its own
+// joins a cluster.
 #include "neuwerkd.h"
 
 #include "nouns.h"

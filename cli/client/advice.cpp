@@ -1,4 +1,4 @@
-// What to do next when an appliance did not answer, or would not.
+// Chooses advice from the kind of error, the target and the token.
 #include "client/advice.h"
 
 #include "base/error_cause.h"

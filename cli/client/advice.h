@@ -1,4 +1,4 @@
-// What to do next when an appliance did not answer, or would not.
+// Suggests the next step when an appliance is unreachable or refuses a request.
 #pragma once
 
 #include "client/transport.h"
@@ -8,7 +8,7 @@
 
 namespace neuwerk::cli {
 
-// For the end of the error's line; empty: the error says it all. `has_neuwerkd`: see World.
+// Returns text to append to the error message, or "". World describes `has_neuwerkd`.
 [[nodiscard]] std::string advice_on(const Error &error, const Target &asked, std::int64_t now_s,
 				    bool has_neuwerkd = true);
 

@@ -1,4 +1,4 @@
-// What an archive is called that somebody did not name.
+// Generates the default file name of an archive.
 #pragma once
 
 #include "base/text.h"

@@ -1,4 +1,4 @@
-// The output of `audit list`.
+// Renders the output of `audit list`.
 #include "client/audit_table.h"
 
 #include "base/address.h"

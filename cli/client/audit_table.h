@@ -1,4 +1,4 @@
-// The output of `audit list`.
+// Renders the output of `audit list`.
 #pragma once
 
 #include "client/output.h"

@@ -22,22 +22,22 @@ Result<> BackupSink::open()
 	return file_ ? Result<>() : tl::unexpected(system_error("create", path_, errno));
 }
 
-bool BackupSink::write(std::string_view piece)
+bool BackupSink::write(std::string_view chunk)
 {
-	bytes_ += piece.size();
+	bytes_ += chunk.size();
 	if (is_output()) {
-		out_(piece);
+		out_(chunk);
 		return true;
 	}
-	while (!piece.empty()) {
-		const ssize_t count = ::write(file_.get(), piece.data(), piece.size());
+	while (!chunk.empty()) {
+		const ssize_t count = ::write(file_.get(), chunk.data(), chunk.size());
 		if (count < 0 && errno == EINTR)
 			continue;
 		if (count < 0) {
 			fault_ = system_error("write", part_, errno);
 			return false;
 		}
-		piece.remove_prefix(static_cast<std::size_t>(count));
+		chunk.remove_prefix(static_cast<std::size_t>(count));
 	}
 	return true;
 }

@@ -1,4 +1,4 @@
-// The destination of a downloaded backup: standard output, or a file that gets its name when it is complete.
+// Writes a downloaded backup to standard output, or to a file that is renamed when it is complete.
 #pragma once
 
 #include "base/fd.h"
@@ -21,7 +21,7 @@ public:
 	}
 
 	[[nodiscard]] Result<> open();
-	bool write(std::string_view piece);
+	bool write(std::string_view chunk);
 	// `expected_bytes`: the size that the appliance announced.
 	[[nodiscard]] Result<> close(const std::string &expected_bytes);
 	void give_up() const;

@@ -1,4 +1,4 @@
-// Front door of client/: how neuwerkctl speaks with an appliance, and the texts on both sides.
+// Includes the API client of neuwerkctl, with its input parsers and output formats.
 //
 //   questions ─► transport: curl (HTTPS, local socket) or the cluster listener ─► json ─► output
 #pragma once

@@ -1,4 +1,4 @@
-// HTTP by libcurl; the only file of neuwerkctl that knows it.
+// Implements the HTTP transport with libcurl.
 #include "base/error_cause.h"
 #include "base/files.h"
 #include "base/spelling.h"
@@ -17,7 +17,7 @@ namespace neuwerk::cli {
 
 namespace {
 
-// Whoever reads over a shoulder, or pastes a debug log into a ticket, must not get in.
+// Debug output must not reveal credentials, because users paste it into tickets.
 std::string redacted(std::string_view line)
 {
 	for (const std::string_view name : {"authorization:", "cookie:", "set-cookie:"})
@@ -26,7 +26,7 @@ std::string redacted(std::string_view line)
 	return std::string(line);
 }
 
-// One exchange in progress: what curl's callbacks write to.
+// Holds the state of one request, which the callbacks of curl update.
 struct Call {
 	const TransportOptions &options;
 	Response response;
@@ -259,7 +259,7 @@ Result<Response> CurlTransport::run(const Request &request, Call &call)
 	if (!request.body.empty())
 		add("Content-Type: " + request.content_type);
 	else if (request.method == "POST" || request.method == "PUT")
-		add("Content-Type:"); // curl would call it a form
+		add("Content-Type:"); // curl would default to a form type.
 	if (call.take)
 		add("Accept: text/event-stream");
 	for (const auto &[name, value] : request.headers)
@@ -275,7 +275,7 @@ Result<Response> CurlTransport::run(const Request &request, Call &call)
 	if (code != CURLE_OK && !is_stopped)
 		return error_of(code, call);
 	if (call.take && call.response.status == 200 && !is_stopped && !request.has_end)
-		return error_of(CURLE_PARTIAL_FILE, call); // a stream has no end of its own
+		return error_of(CURLE_PARTIAL_FILE, call); // An event stream never ends normally.
 	return std::move(call.response);
 }
 

@@ -1,4 +1,4 @@
-// Why a packet or a name is allowed or denied, for people.
+// Formats the reason why a packet or a name is allowed or denied.
 #include "client/explanation.h"
 
 #include "base/address.h"

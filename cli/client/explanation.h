@@ -1,4 +1,4 @@
-// Answers of `explain` and `dns explain`, in a style.
+// Renders the output of `explain` and `dns explain`.
 #pragma once
 
 #include "client/output.h"

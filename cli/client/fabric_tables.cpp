@@ -1,4 +1,4 @@
-// The output of `fabric list` and `fabric members`.
+// Renders the output of `fabric list` and `fabric members`.
 #include "client/fabric_tables.h"
 
 #include "base/text.h"

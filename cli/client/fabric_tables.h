@@ -1,4 +1,4 @@
-// The output of `fabric list` and `fabric members`.
+// Renders the output of `fabric list` and `fabric members`.
 #pragma once
 
 #include "client/output.h"

@@ -1,4 +1,4 @@
-// The hop service of a member as a transport; the only file of neuwerkctl that knows gRPC.
+// Sends requests through a member's forwarding service (`Hop`). No other file of neuwerkctl uses gRPC.
 #include "client/hop_transport.h"
 
 #include "base/error_codes.h"
@@ -16,7 +16,7 @@ namespace neuwerk::cli {
 
 namespace {
 
-constexpr std::size_t piece_bytes = std::size_t{256} << 10; // proto/neuwerk/v1/hop.proto
+constexpr std::size_t chunk_bytes = std::size_t{256} << 10; // proto/neuwerk/v1/hop.proto
 constexpr int not_the_leader_status = 508;                  // docs/reference/api.md
 
 v1::HopRequestHead head_of(const Request &request)
@@ -27,7 +27,7 @@ v1::HopRequestHead head_of(const Request &request)
 	head.set_path(request.path.substr(0, query));
 	if (query != std::string::npos)
 		head.set_query(request.path.substr(query + 1));
-	head.set_is_local(true); // this host's own node vouches: whoever reads its key is its root
+	head.set_is_local(true); // Only root on this host can read the node's key.
 	head.set_body_bytes(request.body.size());
 	const auto add = [&](const std::string &name, const std::string &value) {
 		auto *header = head.add_headers();
@@ -43,16 +43,16 @@ v1::HopRequestHead head_of(const Request &request)
 
 using Exchange = grpc::ClientReaderWriter<v1::HopRequestPiece, v1::HopReplyPiece>;
 
-// False: the peer ended the exchange already, and says why at its end.
+// Returns false if the peer has already ended the call. The final status gives the reason.
 bool send(Exchange &exchange, const Request &request)
 {
 	v1::HopRequestPiece first;
 	*first.mutable_head() = head_of(request);
 	bool is_sent = exchange.Write(first);
-	for (std::size_t at = 0; is_sent && at < request.body.size(); at += piece_bytes) {
-		v1::HopRequestPiece piece;
-		piece.set_data(request.body.substr(at, piece_bytes));
-		is_sent = exchange.Write(piece);
+	for (std::size_t at = 0; is_sent && at < request.body.size(); at += chunk_bytes) {
+		v1::HopRequestPiece chunk;
+		chunk.set_data(request.body.substr(at, chunk_bytes));
+		is_sent = exchange.Write(chunk);
 	}
 	return is_sent && exchange.WritesDone();
 }
@@ -93,12 +93,12 @@ private:
 		context.set_deadline(std::chrono::system_clock::now() + request.patience);
 		const auto exchange = v1::Hop::NewStub(*channel)->Pass(&context);
 		(void)send(*exchange, request);
-		v1::HopReplyPiece piece;
+		v1::HopReplyPiece chunk;
 		Response response;
-		const bool is_answered = exchange->Read(&piece) && piece.has_head();
-		const v1::HopReplyHead head = piece.head();
-		while (is_answered && !head.is_stream() && exchange->Read(&piece)) {
-			response.body += piece.data();
+		const bool is_answered = exchange->Read(&chunk) && chunk.has_head();
+		const v1::HopReplyHead head = chunk.head();
+		while (is_answered && !head.is_stream() && exchange->Read(&chunk)) {
+			response.body += chunk.data();
 			if (response.body.size() > answer_limit_bytes)
 				break;
 		}
@@ -134,7 +134,7 @@ private:
 		return fail(kind, text("cluster listener ", endpoint, ": ", status.error_message(), cause));
 	}
 
-	// As the node that was asked knows it.
+	// Returns the leader according to the contacted node.
 	Result<std::string> leader_endpoint()
 	{
 		const auto response = pass(options_.target.cluster, {.path = "/api/v1/cluster/info"});
@@ -184,7 +184,7 @@ Dial dial_by_tls(Files &files, std::string directory)
 
 std::unique_ptr<Transport> hop_transport(TransportOptions options, Dial dial)
 {
-	gpr_set_log_function([](gpr_log_func_args *) {}); // errors are said once, in our words
+	gpr_set_log_function([](gpr_log_func_args *) {}); // neuwerkctl reports the errors.
 	return std::make_unique<HopTransport>(std::move(options), std::move(dial));
 }
 

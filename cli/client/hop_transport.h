@@ -1,4 +1,4 @@
-// Requests by the cluster listener of a member, with the certificate of this host's own node (N-58).
+// Sends API requests to a member's cluster listener, authenticated by the local node's certificate.
 #pragma once
 
 #include "base/files.h"
@@ -16,13 +16,14 @@ namespace neuwerk::cli {
 
 inline constexpr const char *default_cluster_tls = "/var/lib/neuwerk/cluster/tls";
 
-// "10.0.0.2:9600", "[2001:db8::7]:9600" or "fw1.example.net:9600" → where it answers, if its certificate is
-// for that address or name. Fails where the certificate of this host cannot be read.
+// Opens a channel to "10.0.0.2:9600", "[2001:db8::7]:9600" or "fw1.example.net:9600". The peer's certificate
+// must cover that address or name. Fails if the local certificate is unreadable.
 using Dial = std::function<Result<std::shared_ptr<grpc::ChannelInterface>>(const std::string &endpoint)>;
 // TLS with node.key, node.crt and ca.crt of `directory`.
 [[nodiscard]] Dial dial_by_tls(Files &files, std::string directory);
 
-// Asks options.target.cluster; what only the leader answers is asked of the leader then. Has no streams.
+// Contacts options.target.cluster, and repeats a leader-only request at the leader. Streams are not
+// supported.
 [[nodiscard]] std::unique_ptr<Transport> hop_transport(TransportOptions options, Dial dial);
 
 } // namespace neuwerk::cli

@@ -1,4 +1,4 @@
-// Requests by a cluster listener, against one that answers from a list.
+// Tests the cluster listener transport against a server with scripted responses.
 #include "client/hop_transport.h"
 
 #include "base/temporary_directory.h"
@@ -21,10 +21,10 @@ namespace {
 struct Answer {
 	grpc::Status status;
 	v1::HopReplyHead head;
-	std::vector<std::string> pieces;
+	std::vector<std::string> chunks;
 };
 
-Answer answer(int status, const std::vector<std::string> &pieces, std::uint64_t body_bytes)
+Answer answer(int status, const std::vector<std::string> &chunks, std::uint64_t body_bytes)
 {
 	Answer answer;
 	answer.head.set_status(static_cast<std::uint32_t>(status));
@@ -32,7 +32,7 @@ Answer answer(int status, const std::vector<std::string> &pieces, std::uint64_t 
 	auto *header = answer.head.add_headers();
 	header->set_name("x-cluster-index");
 	header->set_value("7");
-	answer.pieces = pieces;
+	answer.chunks = chunks;
 	return answer;
 }
 
@@ -43,10 +43,10 @@ Answer answer(int status, const std::string &body)
 
 Answer refusal(grpc::StatusCode code, const std::string &why)
 {
-	return {.status = {code, why}, .head = {}, .pieces = {}};
+	return {.status = {code, why}, .head = {}, .chunks = {}};
 }
 
-// Keeps what it was asked; each request has a thread of its own, one after the other.
+// Records the requests. They arrive one at a time, each on its own thread.
 class Member final : public v1::Hop::Service {
 public:
 	std::deque<Answer> answers;
@@ -83,12 +83,12 @@ private:
 	grpc::Status Pass(grpc::ServerContext *,
 			  grpc::ServerReaderWriter<v1::HopReplyPiece, v1::HopRequestPiece> *stream) override
 	{
-		v1::HopRequestPiece piece;
+		v1::HopRequestPiece chunk;
 		body.clear();
-		while (stream->Read(&piece)) {
-			if (piece.has_head())
-				heads.push_back(piece.head());
-			body += piece.data();
+		while (stream->Read(&chunk)) {
+			if (chunk.has_head())
+				heads.push_back(chunk.head());
+			body += chunk.data();
 		}
 		const Answer answer = answers.front();
 		answers.pop_front();
@@ -97,7 +97,7 @@ private:
 		v1::HopReplyPiece reply;
 		*reply.mutable_head() = answer.head;
 		stream->Write(reply);
-		for (const std::string &data : answer.pieces) {
+		for (const std::string &data : answer.chunks) {
 			reply.Clear();
 			reply.set_data(data);
 			stream->Write(reply);
@@ -131,7 +131,7 @@ std::shared_ptr<grpc::ServerCredentials> credentials_in(Files &files, const std:
 
 } // namespace
 
-TEST_CASE("the certificate of this host is shown, and a node of another cluster is not spoken to")
+TEST_CASE("the client presents the local certificate, and refuses a node of another cluster")
 {
 	const TemporaryDirectory directory;
 	SystemFiles files;
@@ -181,7 +181,7 @@ TEST_CASE("a member is reached by the name or the address that its certificate h
 	CHECK(member.heads.size() == 2);
 }
 
-TEST_CASE("a request goes whole and as a local one, and the answer comes back")
+TEST_CASE("a request arrives complete and marked as local, and its response is returned")
 {
 	Member member;
 	member.answers = {answer(200, {"ab", "cd"}, 4)};
@@ -204,7 +204,7 @@ TEST_CASE("a request goes whole and as a local one, and the answer comes back")
 	CHECK(member.body == body);
 }
 
-TEST_CASE("what only the leader answers is asked of the leader, once")
+TEST_CASE("a leader-only request is repeated once at the leader")
 {
 	Member follower, leader;
 	follower.answers = {answer(508, "{}"),
@@ -225,7 +225,7 @@ TEST_CASE("what only the leader answers is asked of the leader, once")
 	CHECK(without.error().what == "cluster listener " + follower.endpoint() + ": no leader is known");
 }
 
-TEST_CASE("a refusal, an answer that is cut and a stream are errors that name the listener")
+TEST_CASE("a refusal, a truncated response and a stream are errors that name the listener")
 {
 	Member member;
 	const auto error_after = [&](const Answer &given) {
@@ -246,7 +246,7 @@ TEST_CASE("a refusal, an answer that is cut and a stream are errors that name th
 		{.path = "/x"}, [] {}, [](std::string_view) { return true; }));
 }
 
-TEST_CASE("without the certificate of a node nobody is asked")
+TEST_CASE("no request is sent without a node certificate")
 {
 	const TemporaryDirectory directory;
 	SystemFiles files;

@@ -1,4 +1,4 @@
-// JSON text to trees and back; the only file of neuwerkctl that knows Boost.JSON.
+// Parses and serialises JSON. No other file of neuwerkctl uses Boost.JSON.
 #include "client/json.h"
 
 #include "base/printable.h"
@@ -53,7 +53,7 @@ std::string digits(double value)
 	return std::string(buffer, end.ptr);
 }
 
-// "line 3: not JSON: …"; people forget to take the last comma away.
+// Returns "line 3: not JSON: …". A trailing comma is common, so it gets its own message.
 std::string fault_at(std::string_view text, std::size_t place, const boost::system::error_code &error)
 {
 	const auto line = std::ranges::count(text.substr(0, place), '\n') + 1;

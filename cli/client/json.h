@@ -1,4 +1,4 @@
-// An answer of the API as a tree: keys keep their order, 64-bit numbers keep their digits.
+// Represents an API response as a tree that preserves key order and 64-bit numbers.
 #pragma once
 
 #include "base/result.h"
@@ -58,8 +58,8 @@ public:
 	[[nodiscard]] const Array &items() const;    // empty when this is no array
 	[[nodiscard]] const Object &members() const; // empty when this is no object
 
-	// For a line of text: null and "" are empty, lists joined by commas, control characters blanks: a
-	// name that comes from elsewhere must not steer the terminal.
+	// Formats the value for one line of text. Null is empty, and lists are joined by commas. Control
+	// characters become spaces, so that untrusted names cannot inject terminal escapes.
 	[[nodiscard]] std::string text() const;
 	[[nodiscard]] bool truth() const;
 	[[nodiscard]] std::uint64_t number() const; // 0 when this is no number from 0 up

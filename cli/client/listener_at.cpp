@@ -1,4 +1,4 @@
-// The first bytes of a listener, by libcurl's bare connection.
+// Reads the first bytes from a listener through a raw libcurl connection.
 #include "client/listener_at.h"
 
 #include "client/transport.h"
@@ -17,7 +17,7 @@ namespace {
 using namespace std::string_view_literals;
 
 // RFC 9113 §3.4: the preface of a client and its empty SETTINGS.
-constexpr std::string_view greeting = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0"sv;
+constexpr std::string_view client_preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0"sv;
 constexpr std::size_t frame_type_at = 3;
 constexpr std::size_t frame_head_bytes = 9;
 constexpr char settings_frame = 4;
@@ -45,7 +45,7 @@ std::string listener_at(const std::string &endpoint)
 	curl_easy_setopt(curl.get(), CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(reach_patience.count()));
 	std::size_t sent = 0;
 	if (curl_easy_perform(curl.get()) != CURLE_OK ||
-	    curl_easy_send(curl.get(), greeting.data(), greeting.size(), &sent) != CURLE_OK ||
+	    curl_easy_send(curl.get(), client_preface.data(), client_preface.size(), &sent) != CURLE_OK ||
 	    !waits_for_bytes(curl.get()))
 		return {};
 	std::array<char, frame_head_bytes> head{};

@@ -1,4 +1,4 @@
-// Which of a node's two listeners answers at an address: newcomers come to one, members to the other.
+// Detects whether an address is a node's join listener or its cluster listener.
 #pragma once
 
 #include <chrono>
@@ -8,8 +8,8 @@ namespace neuwerk::cli {
 
 inline constexpr std::chrono::milliseconds listener_patience{1000};
 
-// "join": HTTP/2 in clear, which greets first; "cluster": something else that takes connections, as a
-// listener by TLS does; "": nobody is there, or it does not say.
+// Returns "join" for cleartext HTTP/2, whose server sends first. Returns "cluster" for another server that
+// accepts connections, such as a TLS listener. Returns "" if nothing listens or the result is unclear.
 [[nodiscard]] std::string listener_at(const std::string &endpoint);
 
 } // namespace neuwerk::cli

@@ -1,4 +1,4 @@
-// Marking answers that may be old, and asking for them where there is no other.
+// Warns of stale responses, and retries reads with local consistency.
 #include "client/old_answers.h"
 
 #include "base/error_cause.h"

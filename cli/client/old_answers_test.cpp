@@ -1,4 +1,4 @@
-// What an operator reads while nobody leads.
+// Tests the output of reads while the cluster has no leader.
 #include "client/old_answers.h"
 
 #include "base/text.h"
@@ -16,7 +16,7 @@ const std::string no_leader = R"({"error":"leader unknown"})";
 
 } // namespace
 
-TEST_CASE("an answer that may be old is printed as it is, with one line beside it")
+TEST_CASE("a possibly stale response is printed unchanged, with one warning")
 {
 	TestWorld ctl;
 	ctl.answer(200, R"({"default_policy":"deny"})", {{"x-cluster-stale", "true"}});
@@ -27,7 +27,7 @@ TEST_CASE("an answer that may be old is printed as it is, with one line beside i
 	CHECK(ctl.error.empty());
 }
 
-TEST_CASE("what only a leader answers is asked of the node itself where there is none")
+TEST_CASE("without a leader, a leader-only read is repeated with local consistency")
 {
 	TestWorld ctl;
 	ctl.answer(503, no_leader).answer(200, R"({"members":[]})");
@@ -35,7 +35,7 @@ TEST_CASE("what only a leader answers is asked of the node itself where there is
 	CHECK(ctl.requests.back().path == "/api/v1/cluster/members?consistency=local");
 	CHECK(ctl.error == notice);
 
-	// Not where it helps nobody, and never for what changes or grants something.
+	// A request is not repeated if that cannot help, or if it changes or grants something.
 	ctl.requests.clear();
 	CHECK(ctl.answer(503, no_leader).answer(503, no_leader)({"policy", "history"}) == 8);
 	CHECK(ctl.error.starts_with("neuwerkctl: leader unknown; "));

@@ -1,4 +1,4 @@
-// How answers are printed.
+// Formats responses as tables, JSON and YAML.
 #include "client/output.h"
 
 #include <algorithm>
@@ -45,8 +45,8 @@ std::string yaml_key(const std::string &key)
 	return is_word && !is_constant ? key : Json(key).compact();
 }
 
-// Scalars are JSON, which is YAML too; only the structure is written the YAML way. `out` stands at the place
-// where the first line may begin.
+// Scalars are written as JSON, which is valid YAML. Only the structure uses block style. The first line
+// continues at the end of `out`.
 void write_yaml(std::string &out, const Json &value, std::size_t depth)
 {
 	const std::string indent(2 * depth, ' ');
@@ -83,7 +83,7 @@ std::string_view shown(std::string_view cell)
 	return cell.substr(0, cell.find('\x1b'));
 }
 
-// Characters, not bytes: a continuation byte of UTF-8 takes no place.
+// Counts characters. A UTF-8 continuation byte has no width.
 std::size_t width_of(std::string_view cell)
 {
 	return static_cast<std::size_t>(std::ranges::count_if(

@@ -1,4 +1,4 @@
-// How answers are printed: a table for people, JSON or YAML for programs, as the API sent it.
+// Prints a response as a table, or with the API's structure as JSON or YAML.
 #pragma once
 
 #include "client/json.h"

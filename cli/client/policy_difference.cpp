@@ -1,4 +1,4 @@
-// A comparison of two policies in words.
+// Formats the comparison of two policies as text.
 #include "client/policy_difference.h"
 
 #include "client/explanation.h"
@@ -36,7 +36,7 @@ std::string value_words(const Json &value)
 	return value.is_object() ? value.compact() : value.text();
 }
 
-// A long list that changed a little is told by what came and went.
+// A small change of a long list is shown as the added and removed items.
 std::string change_words(const Json &from, const Json &to)
 {
 	const bool are_lists = from.is_array() && to.is_array();
@@ -144,7 +144,7 @@ std::string match_words(const Json &match)
 	return out.empty() ? "everything" : out;
 }
 
-// The rule that lets the packet pass, before or after, is what a person knows it by.
+// Users recognise a change by the rule that allows the packet, before or after it.
 std::string preview_line(const Json &example)
 {
 	const bool opens = example["to"]["allowed"].truth();
@@ -159,13 +159,13 @@ std::string preview_line(const Json &example)
 
 std::string flow_words(const Json &flows)
 {
-	const std::uint64_t judged = flows["judged"].number(), active = flows["active"].number();
+	const std::uint64_t evaluated = flows["judged"].number(), active = flows["active"].number();
 	std::uint64_t ending = flows["ending"].number();
-	const bool is_estimate = judged < active && judged > 0;
+	const bool is_estimate = evaluated < active && evaluated > 0;
 	if (is_estimate)
-		ending =
-			static_cast<std::uint64_t>(static_cast<double>(ending) / static_cast<double>(judged) *
-						   static_cast<double>(active));
+		ending = static_cast<std::uint64_t>(static_cast<double>(ending) /
+						    static_cast<double>(evaluated) *
+						    static_cast<double>(active));
 	return text(is_estimate ? "about " : "", ending, " of ", active,
 		    active == 1 ? " flow ends" : " flows end");
 }
@@ -214,7 +214,7 @@ std::string preview_of(const Json &diff)
 	const std::uint64_t opens = diff["opens"].number(), closes = diff["closes"].number();
 	if (opens + closes > shown || examples.size() > shown || !diff["complete"].truth())
 		out += "and more: run `neuwerkctl policy diff` for details\n";
-	if (diff["opens"].is_null()) // an appliance that does not count
+	if (diff["opens"].is_null()) // This appliance sends no counts.
 		return out;
 	return out + text("opens ", opens, ", closes ", closes,
 			  diff["flows"].is_null() ? "" : "; " + flow_words(diff["flows"]), '\n');

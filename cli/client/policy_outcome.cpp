@@ -1,4 +1,4 @@
-// What a write of the policy answers, for people and for programs.
+// Reads the result of a policy write from the response headers.
 #include "client/policy_outcome.h"
 
 #include "base/address.h"
@@ -41,7 +41,7 @@ Json outcome_of(const Response &response)
 std::string warnings_text(const Json &warnings)
 {
 	std::string out;
-	constexpr std::string_view route = "POST /api/v1/policy/validate"; // as a client of the API knows it
+	constexpr std::string_view route = "POST /api/v1/policy/validate"; // as the API's warnings spell it
 	std::set<std::string> known;
 	for (const Json &warning : warnings.items()) {
 		std::string words = warning.text();

@@ -1,4 +1,4 @@
-// What a write of the policy answers, for people and for programs.
+// Renders the result of a policy write as text or JSON.
 #pragma once
 
 #include "client/json.h"
@@ -6,11 +6,11 @@
 
 namespace neuwerk::cli {
 
-// The API answers the document, for Terraform; the rest stands in headers.
+// The response body is the document, which Terraform needs. The result is in the headers.
 [[nodiscard]] Json outcome_of(const Response &response);
 [[nodiscard]] std::string outcome_text(const Json &outcome);
 
-// One line each; one that was said is not said again.
+// Returns one line per warning, without duplicates.
 [[nodiscard]] std::string warnings_text(const Json &warnings);
 
 } // namespace neuwerk::cli

@@ -1,4 +1,4 @@
-// Schemas of an OpenAPI document lie elsewhere than those of a schema that stands alone.
+// Rewrites the references of OpenAPI schemas for a standalone JSON Schema.
 #include "client/policy_schema.h"
 
 #include "base/text.h"
@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::string_view before = "#/components/schemas/", now = "#/$defs/";
 
-// With the references of a schema that stands alone; `found` gets the names of those in it.
+// Returns the schema with rewritten references, and adds the referenced names to `found`.
 Json moved(const Json &schema, std::vector<std::string> &found)
 {
 	if (schema.is_array()) {

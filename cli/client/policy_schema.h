@@ -1,11 +1,11 @@
-// The policy language as one JSON Schema, for editors.
+// Exports the policy format as one JSON Schema for editors.
 #pragma once
 
 #include "client/json.h"
 
 namespace neuwerk::cli {
 
-// From the appliance's description of its API: its schema "Policy" and all to which that refers.
+// Extracts the schema "Policy" from the OpenAPI document, with all schemas that it refers to.
 [[nodiscard]] Json policy_schema(const Json &openapi);
 
 } // namespace neuwerk::cli

@@ -1,4 +1,4 @@
-// The schema of the policy language, taken out of the description of the API.
+// Tests the extraction of the policy schema from the OpenAPI document.
 #include "client/policy_schema.h"
 
 #include <doctest/doctest.h>
@@ -6,7 +6,7 @@
 using namespace neuwerk;
 using namespace neuwerk::cli;
 
-TEST_CASE("the schema of the policy stands alone, with what it refers to and nothing else")
+TEST_CASE("the policy schema is self-contained and has only the schemas that it refers to")
 {
 	const auto openapi = Json::parse(R"({"components": {"schemas": {
 		"Policy": {"properties": {"a": {"items": [{"$ref": "#/components/schemas/Group"}]}}},

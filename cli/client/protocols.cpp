@@ -1,4 +1,4 @@
-// IP protocols by name.
+// Maps IP protocol numbers to names.
 #include "client/protocols.h"
 
 #include "base/address.h"
@@ -12,7 +12,7 @@ namespace neuwerk::cli {
 
 namespace {
 
-// Besides those that base/address.h knows; numbers of IANA.
+// These IANA numbers supplement the protocols of base/address.h.
 constexpr struct {
 	const char *name;
 	std::uint8_t number;

@@ -1,4 +1,4 @@
-// IP protocols by name, in what is printed and in what is typed.
+// Converts between IP protocol names and numbers for input and output.
 #pragma once
 
 #include "client/json.h"
@@ -9,7 +9,8 @@ namespace neuwerk::cli {
 
 // "tcp" for 6, "6" and "tcp"; numbers without a common name stay numbers.
 [[nodiscard]] std::string protocol_name(const Json &protocol);
-// The way back for the API, which knows tcp, udp, icmp and numbers: "gre" is "47". Unknown words stay.
+// Converts a name for the API, which accepts tcp, udp, icmp and numbers: "gre" becomes "47". An unknown name
+// is returned unchanged.
 [[nodiscard]] std::string protocol_for_api(const std::string &words);
 
 } // namespace neuwerk::cli

@@ -1,4 +1,4 @@
-// Questions to an appliance.
+// Sends API requests, and parses their responses and event streams.
 #include "client/questions.h"
 
 #include "base/error_cause.h"

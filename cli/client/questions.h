@@ -1,4 +1,4 @@
-// Questions to an appliance: a path and a body in, an answer as a tree out. Errors are ready to be printed.
+// Sends API requests and returns the responses as JSON trees. Errors are ready to be printed.
 #pragma once
 
 #include "client/json.h"
@@ -58,18 +58,17 @@ class Client {
 public:
 	explicit Client(Transport &transport) : transport_(transport) {}
 
-	// An answer with any status.
+	// Returns a response with any status.
 	[[nodiscard]] Result<Response> exchange(const Request &request)
 	{
 		return transport_.exchange(request);
 	}
-	// Any status from 200 to 299 is an answer; anything else an error with the server's own words and the
-	// kind of its status.
+	// A status outside 200 to 299 becomes an error with the server's message and the matching ErrorKind.
 	[[nodiscard]] Result<Answer> send(const Request &request);
 	[[nodiscard]] Result<Answer> get(const std::string &path);
 	[[nodiscard]] Result<Answer> send_json(const char *method, const std::string &path, const Json &body);
 
-	// A file, piece by piece; the answer without its body.
+	// Downloads a file in chunks, and returns the response without its body.
 	[[nodiscard]] Result<Response> download(Request request,
 						const std::function<bool(std::string_view)> &take);
 	[[nodiscard]] Result<> stream(const std::string &path, const std::function<void()> &opened,
@@ -82,7 +81,7 @@ private:
 // Returns the cause of an error response, also of a server that sends no error code.
 [[nodiscard]] ErrorCause cause_of(const Response &response);
 
-// The error that an answer outside 200 to 299 stands for.
+// Converts a response with a status outside 200 to 299 to an error.
 [[nodiscard]] Error error_of(const Response &response, const std::string &method, const std::string &path);
 
 } // namespace neuwerk::cli

@@ -1,4 +1,4 @@
-// Sending a change until its outcome is known.
+// Retries a write until its outcome is known.
 #include "client/repeating_transport.h"
 
 #include "base/text.h"
@@ -41,7 +41,7 @@ public:
 			return way_->exchange(request);
 		Request keyed = request;
 		keyed.headers.emplace_back("Idempotency-Key", new_key());
-		bool is_open = false; // whether it was done
+		bool is_open = false; // whether the outcome is unknown
 		for (int sent = 1;; sent++) {
 			auto response = way_->exchange(keyed);
 			is_open |= response ? is_unsettled(*response) : way_->was_cut_off();

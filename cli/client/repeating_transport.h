@@ -1,5 +1,5 @@
-// Changes go out under an Idempotency-Key; one whose outcome is unknown, or has to wait, is sent again: it
-// happens once.
+// Retries a write whose outcome is unknown or that has to wait. An Idempotency-Key ensures that it takes
+// effect once.
 #pragma once
 
 #include "client/transport.h"
@@ -14,7 +14,7 @@ namespace neuwerk::cli {
 inline constexpr int send_limit_count = 6;
 inline constexpr std::chrono::seconds repeat_pause{1};
 
-// `pause`: false ends the repeating.
+// The retries end when `pause` returns false.
 [[nodiscard]] std::unique_ptr<Transport> repeating_transport(std::unique_ptr<Transport> way,
 							     std::function<bool(std::chrono::seconds)> pause);
 

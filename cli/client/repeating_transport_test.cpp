@@ -1,4 +1,5 @@
-// A change is sent until its outcome is known, always under one key; a question is asked once.
+// Tests that a write is retried with one idempotency key until its outcome is known, and that a read is sent
+// once.
 #include "client/repeating_transport.h"
 #include "test_world.h"
 
@@ -17,7 +18,7 @@ std::string key_of(const Request &request)
 	return "";
 }
 
-// Breaks the connection, or finds none, before the answers of the world begin.
+// Simulates broken or refused connections before the scripted responses begin.
 class Breaking final : public Transport {
 public:
 	Breaking(TestWorld &world, int cut_count, int closed_count)
@@ -49,7 +50,7 @@ private:
 
 } // namespace
 
-TEST_CASE("a change is sent again under its key while a leader is missing")
+TEST_CASE("a write is retried with the same key while there is no leader")
 {
 	TestWorld ctl;
 	ctl.pauses = 9;
@@ -66,7 +67,7 @@ TEST_CASE("a change is sent again under its key while a leader is missing")
 	CHECK(key_of(ctl.requests.back()) != key);
 }
 
-TEST_CASE("what is refused for good, and what is only asked, is sent once")
+TEST_CASE("a permanently refused write and a read are sent once")
 {
 	TestWorld ctl;
 	ctl.pauses = 9;
@@ -77,7 +78,7 @@ TEST_CASE("what is refused for good, and what is only asked, is sent once")
 	CHECK(key_of(ctl.requests.back()).empty());
 }
 
-TEST_CASE("it is given up after so many times")
+TEST_CASE("the number of retries is limited")
 {
 	TestWorld ctl;
 	ctl.pauses = 99;
@@ -87,14 +88,14 @@ TEST_CASE("it is given up after so many times")
 	CHECK(ctl.requests.size() == send_limit_count);
 }
 
-TEST_CASE("a broken connection is no outcome, an appliance that does not run is one")
+TEST_CASE("a write is retried after a broken connection, but not if the appliance is not running")
 {
 	TestWorld ctl;
 	const auto pause = [](std::chrono::seconds) { return true; };
 	const auto stopped = repeating_transport(std::make_unique<Breaking>(ctl, 0, 1), pause);
 	CHECK(stopped->exchange({.method = "DELETE"}).error().what == "not running");
 
-	// It died with the request, and takes a moment to come back.
+	// The appliance crashes during the request, and takes a moment to restart.
 	ctl.answer(204, "");
 	const auto restarted = repeating_transport(std::make_unique<Breaking>(ctl, 1, 2), pause);
 	CHECK(restarted->exchange({.method = "DELETE"})->status == 204);

@@ -1,4 +1,4 @@
-// Files as editors, spreadsheets and Windows save them.
+// Decodes text files and extracts tokens from them.
 #include "client/saved_text.h"
 
 #include "base/saved_text.h"
@@ -60,7 +60,7 @@ bool is_token(std::string_view words)
 	       !words.starts_with('.') && !words.ends_with('.') && words.find("..") == words.npos;
 }
 
-// The words of a line that may hold a token: without a comment, what introduces it and ornaments.
+// Returns the words of a line that may be a token, without comments, prefixes and quotes.
 std::vector<std::string> words_of(std::string_view line)
 {
 	strip_ornaments(line);

@@ -1,4 +1,4 @@
-// Files as editors, spreadsheets and Windows save them, read as the text that was meant.
+// Reads text and tokens from files as editors, spreadsheets and Windows save them.
 #pragma once
 
 #include "base/result.h"
@@ -12,9 +12,9 @@ namespace neuwerk::cli {
 // file, for errors.
 [[nodiscard]] Result<std::string> decoded(std::string_view bytes, const std::string &origin);
 
-// The token that stands there: without quotes, "Bearer", NAME=, comments, and cut into lines or not; also as
-// `-o json` prints it. Fails with the cause: empty, several, a certificate, a whole document. What merely
-// does not look like a token passes: the appliance judges it.
+// Extracts a token, ignoring quotes, "Bearer", NAME=, comments and line breaks. It also accepts the output of
+// `-o json`. Fails with the cause for an empty file, several tokens, a certificate or a whole document. Other
+// malformed tokens are left for the appliance to reject.
 [[nodiscard]] Result<std::string> token_in(std::string_view bytes, const std::string &origin);
 
 } // namespace neuwerk::cli

@@ -1,4 +1,4 @@
-// The same token or text in every form in which people save it.
+// Tests that tokens and text are read the same in every common file form.
 #include "client/saved_text.h"
 
 #include <doctest/doctest.h>
@@ -58,7 +58,7 @@ TEST_CASE("a token is the same token however its file was saved")
 	CHECK(read("opaque\n") == "opaque");
 }
 
-TEST_CASE("what holds no token says why")
+TEST_CASE("a file without a token is refused with the cause")
 {
 	CHECK(read("") == "token.txt: empty: there is no token in it");
 	CHECK(read("\xef\xbb\xbf\r\n") == "token.txt: empty: there is no token in it");
@@ -73,7 +73,7 @@ TEST_CASE("what holds no token says why")
 	      "token.txt: line 1, column 1: byte 0x1f is not text: is this the right file?");
 }
 
-TEST_CASE("text keeps its letters and loses what its editor added")
+TEST_CASE("decoding keeps the characters, and removes what an editor has added")
 {
 	CHECK(decoded("a: \xc3\xa4\r\nb\rc\n", "x") == "a: \xc3\xa4\nb\nc\n");
 	CHECK(decoded(std::string("\xff\xfe\xe4\x00\x3d\xd8\x00\xde", 8), "x") == "\xc3\xa4\xf0\x9f\x98\x80");

@@ -1,4 +1,4 @@
-// Reading the lock file of neuwerkd, without taking the lock.
+// Reads the lock file of neuwerkd without taking the lock.
 #include "client/silent_socket.h"
 
 #include "base/error_cause.h"
@@ -12,14 +12,14 @@ namespace {
 
 constexpr std::string_view digits = "0123456789";
 
-// Empty: there is no lock file, or it names nobody.
+// Returns "" if the lock file is missing or has no pid.
 std::string holder_of(Files &files, const std::string &lock)
 {
 	const std::string pid = files.read(lock).value_or("");
 	return pid.substr(0, pid.find_first_not_of(digits));
 }
 
-// A pid of before a reboot, or of a process that was killed, may be anybody's by now.
+// After a reboot or a kill, another process may have the same pid.
 bool is_neuwerkd(Files &files, const std::string &processes, const std::string &pid)
 {
 	return files.read(text(processes, '/', pid, "/comm")).value_or("") == "neuwerkd\n";

@@ -1,4 +1,4 @@
-// Why nobody answers on the socket of this host: what its files and processes show of neuwerkd.
+// Explains why the local socket does not respond, from the files and the process of neuwerkd.
 #pragma once
 
 #include "base/files.h"
@@ -7,8 +7,8 @@
 
 namespace neuwerk::cli {
 
-// `is_there`: a socket lies there, and refuses. neuwerkd writes its pid into neuwerkd.lock, which lies beside
-// the socket unless the configuration says otherwise. `processes`: /proc.
+// `is_there` means that the socket exists and refuses connections. neuwerkd writes its pid to neuwerkd.lock,
+// by default next to the socket. `processes` is /proc.
 [[nodiscard]] Error why_silent(Files &files, const std::string &socket, bool is_there,
 			       const std::string &processes = "/proc");
 

@@ -1,4 +1,4 @@
-// A socket on which nobody answers: whether neuwerkd runs, starts, was killed or was never there.
+// Tests the diagnosis of an unresponsive socket: neuwerkd is running, starting, killed or was never started.
 #include "client/silent_socket.h"
 
 #include "base/temporary_directory.h"
@@ -33,7 +33,7 @@ struct Host {
 
 } // namespace
 
-TEST_CASE("whoever finds no socket learns whether neuwerkd runs, and never by a pid that is another's")
+TEST_CASE("the error for a missing socket says whether neuwerkd runs, and ignores a reused pid")
 {
 	Host host;
 	CHECK(host.why(false) == "neuwerkd is not running: there is no socket " + host.socket);
@@ -53,7 +53,7 @@ TEST_CASE("whoever finds no socket learns whether neuwerkd runs, and never by a 
 						    ": it is starting or shutting down");
 }
 
-TEST_CASE("a lock file without a pid leads nowhere")
+TEST_CASE("a lock file without a pid is ignored")
 {
 	Host host;
 	std::filesystem::create_directories(host.directory / "comm");

@@ -1,4 +1,4 @@
-// How near two words are: case, plural, typing errors, a beginning.
+// Measures the similarity of two words, allowing for case, plurals, typos and prefixes.
 #include "client/similar_words.h"
 
 #include "base/typing_errors.h"
@@ -38,7 +38,7 @@ std::string nearest(std::string_view typed, const std::vector<std::string> &know
 	for (const std::string &each : known) {
 		const std::size_t cost = cost_of(typed, each);
 		if (cost == best)
-			found.clear(); // two are as near
+			found.clear(); // Two words are equally close.
 		if (cost < best) {
 			best = cost;
 			found = each;

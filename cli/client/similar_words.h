@@ -1,4 +1,4 @@
-// Which known word was meant by one that is not known.
+// Finds the known word that is closest to an unknown one.
 #pragma once
 
 #include <string>
@@ -9,11 +9,12 @@ namespace neuwerk::cli {
 
 inline constexpr std::size_t unlike = 100;
 
-[[nodiscard]] std::string
-plain(std::string_view word); // ServiceAccount, service_account
-			      // How far a typed word is from a known one: 0 the same, below `unlike` alike.
+// Normalises spellings such as ServiceAccount and service_account.
+[[nodiscard]] std::string plain(std::string_view word);
+// Returns the distance between two words: 0 if they are equal, and below `unlike` if they are similar.
 [[nodiscard]] std::size_t cost_of(std::string_view typed_word, std::string_view known_word);
-// The one of `known` that differs by a typing error or continues `typed`; empty: none, or none alone.
+// Returns the word of `known` that differs by a typo or starts with `typed`, or "" unless exactly one is
+// closest.
 [[nodiscard]] std::string nearest(std::string_view typed, const std::vector<std::string> &known);
 
 } // namespace neuwerk::cli

@@ -1,4 +1,4 @@
-// Times and durations as people write them.
+// Parses times and durations in their common notations.
 #include "client/times.h"
 
 #include "base/address.h"
@@ -18,7 +18,7 @@ namespace {
 constexpr std::uint64_t minute_s = 60, hour_s = 3600, day_s = 86400;
 constexpr std::uint64_t duration_limit_s = 10'000 * 365 * day_s;
 constexpr std::int64_t year_9999_s = 253'402'300'799;
-// Unix times below it are of 1973 and before: whoever writes --since 60 means 60 of something else.
+// Smaller Unix times are in 1973 or earlier. `--since 60` is more likely a duration without its unit.
 constexpr std::uint64_t first_plausible_s = 100'000'000;
 
 struct Unit {
@@ -101,7 +101,7 @@ std::tm today(std::int64_t now_s)
 	return parts;
 }
 
-// "14:30", "14:30:05", "14:30:05.25"; false: it is none. `rest` is what stands behind it: a zone.
+// Parses "14:30", "14:30:05" or "14:30:05.25", or returns false. `rest` receives the zone that follows.
 bool read_clock(std::string_view words, std::tm &parts, std::string_view &rest)
 {
 	int count = 0;
@@ -169,7 +169,7 @@ std::optional<std::int64_t> named_time(std::string_view words, std::int64_t now_
 		return local_time(day);
 	if (words != "yesterday")
 		return std::nullopt;
-	day.tm_mday--; // mktime knows the month before
+	day.tm_mday--; // mktime normalises day 0.
 	day.tm_isdst = -1;
 	return std::mktime(&day);
 }

@@ -1,4 +1,4 @@
-// Times and durations as people write them: every option of neuwerkctl that takes one reads it here.
+// Parses the times and durations of all neuwerkctl options.
 #pragma once
 
 #include "base/result.h"
@@ -9,8 +9,8 @@
 
 namespace neuwerk::cli {
 
-// "90s", "5m", "1h30m", "2 days", "1w" in seconds; units in any case, m is minutes. A number without a unit
-// counts `bare_unit_s`; 0: it is refused, since nobody can tell what was meant.
+// Converts "90s", "5m", "1h30m", "2 days" or "1w" to seconds. Units are case-insensitive, and m is minutes. A
+// bare number is multiplied by `bare_unit_s`, or refused as ambiguous if that is 0.
 [[nodiscard]] Result<std::uint64_t> parse_duration_s(std::string_view words, std::uint64_t bare_unit_s = 0);
 
 // A moment as Unix time in seconds: "1h" and "1h ago" lie before `now_s`; "2026-12-20", "2026-12-20 14:30",

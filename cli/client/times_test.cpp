@@ -1,4 +1,4 @@
-// What people may write for a time or a duration, and what is said of the rest.
+// Tests the accepted notations of times and durations, and the errors for others.
 #include "client/times.h"
 
 #include <doctest/doctest.h>
@@ -56,7 +56,7 @@ TEST_CASE("a duration has units, one or several, short or as words")
 	CHECK(parse_duration_s("7", 86400) == 604'800);
 }
 
-TEST_CASE("what is no duration is refused with the cause")
+TEST_CASE("an invalid duration is refused with the cause")
 {
 	const struct {
 		const char *words;
@@ -82,7 +82,7 @@ TEST_CASE("what is no duration is refused with the cause")
 	}
 }
 
-TEST_CASE("a moment is a distance from now, a date, a time of day or both")
+TEST_CASE("a time is relative to now, a date, a time of day, or both of the latter")
 {
 	const Berlin berlin;
 	const struct {
@@ -115,7 +115,7 @@ TEST_CASE("a moment is a distance from now, a date, a time of day or both")
 	}
 }
 
-TEST_CASE("what is no moment is refused, also a day that the calendar does not have")
+TEST_CASE("an invalid time is refused, including a date that does not exist")
 {
 	CHECK(moment("60") == "'60' would be Unix time, in 1970: 60m or 60h?");
 	for (const char *words :

@@ -1,4 +1,4 @@
-// What a token says of itself.
+// Decodes the payload of a JSON Web Token.
 #include "client/token_claims.h"
 
 #include "client/json.h"

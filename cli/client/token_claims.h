@@ -1,4 +1,4 @@
-// What a token says of itself; nothing here verifies it, the appliance does.
+// Reads the claims of a token without verifying it. The appliance verifies it.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@
 namespace neuwerk::cli {
 
 struct TokenClaims {
-	std::string sub;          // who it is for; an id for service accounts
+	std::string sub;          // the subject; an id for service accounts
 	std::int64_t end_s = 0;   // Unix time; 0: never
 	bool is_of_admin = false; // else it may only read
 	bool is_of_service_account = false;

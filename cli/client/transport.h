@@ -1,4 +1,4 @@
-// One HTTP exchange with an appliance, whatever carries it: the local Unix socket or HTTPS.
+// Declares the transport of HTTP requests to an appliance, over the local Unix socket or HTTPS.
 #pragma once
 
 #include "base/result.h"
@@ -21,9 +21,9 @@ struct Request {
 	std::string body = {};
 	std::string content_type = {}; // with a body
 	Headers headers = {};
-	std::chrono::seconds patience{10}; // until the whole answer is there; not for streams
-	int accept_status = 0;             // an answer too, besides 200 to 299
-	bool has_end = false;              // of stream(): a file; other streams only break off
+	std::chrono::seconds patience{10}; // timeout for the whole response; not for streams
+	int accept_status = 0;             // counts as success, besides 200 to 299
+	bool has_end = false;              // for stream(): a download, which ends normally
 };
 
 struct Response {
@@ -44,18 +44,18 @@ public:
 
 	virtual ~Transport() = default;
 
-	// An answer with any status is an answer; errors are about the way to it: no socket, no connection,
-	// an untrusted certificate, no answer in time. They name the peer.
+	// Returns a response with any status. Errors name the peer and are transport failures: no socket, no
+	// connection, an untrusted certificate or a timeout.
 	[[nodiscard]] virtual Result<Response> exchange(const Request &request) = 0;
 
-	// An answer with status 200 is handed over piece by piece until `take` returns false; any other
-	// status comes back with its body. `opened` is called once, before the first piece. The end is an
-	// error, unless the request says that there is one.
+	// Passes the body of a 200 response to `take` in chunks, until `take` returns false. Any other
+	// response is returned with its body. `opened` is called once, before the first chunk. The end of the
+	// stream is an error unless the request has `has_end`.
 	[[nodiscard]] virtual Result<Response> stream(const Request &request,
 						      const std::function<void()> &opened,
 						      const std::function<bool(std::string_view)> &take) = 0;
 
-	// After an error of exchange(): the request was on its way, and what became of it is not known.
+	// After exchange() has failed, returns whether the request was sent and its outcome is unknown.
 	[[nodiscard]] virtual bool was_cut_off() const
 	{
 		return false;
@@ -69,12 +69,12 @@ struct Target {
 	std::string token;
 	std::string ca;               // PEM file, trusted besides the system's
 	std::string cluster = {};     // "10.0.0.1:9600"
-	std::string cluster_tls = {}; // directory of the certificate to show there
+	std::string cluster_tls = {}; // directory of the client certificate
 };
 
 struct TransportOptions {
 	Target target;
-	std::function<void(std::string_view line)> debug; // headers, secrets redacted; empty: nobody asks
+	std::function<void(std::string_view line)> debug; // optional; gets headers with secrets redacted
 	// Called about once a second while an exchange waits, and with 0 at its end when it was called
 	// before.
 	std::function<void(std::chrono::seconds waited)> progress;

@@ -1,5 +1,4 @@
-// The way to an appliance over a real Unix socket: what is sent, what is said when it fails, what is kept
-// secret.
+// Tests the transport over a real Unix socket: requests, error messages and the redaction of secrets.
 #include "base/error_cause.h"
 #include "base/fd.h"
 #include "base/text.h"
@@ -70,7 +69,7 @@ const auto nothing = [] {};
 
 } // namespace
 
-TEST_CASE("a request over the socket arrives as it was meant, and the answer comes back whole")
+TEST_CASE("a request and its response pass through the socket unchanged")
 {
 	const TemporaryDirectory directory;
 	OneAnswer server(directory / "s",
@@ -95,7 +94,7 @@ TEST_CASE("a request over the socket arrives as it was meant, and the answer com
 		CHECK(server.request.find(line) != std::string::npos);
 }
 
-TEST_CASE("a POST without a body says so and is no form")
+TEST_CASE("a POST without a body declares that, and has no form content type")
 {
 	const TemporaryDirectory directory;
 	OneAnswer server(directory / "s", "HTTP/1.1 204 No Content\r\n\r\n");
@@ -121,7 +120,7 @@ TEST_CASE("debug output shows headers and no secret")
 	CHECK(debug.find("abc") == std::string::npos);
 }
 
-TEST_CASE("each way to find nobody has its own words")
+TEST_CASE("each kind of connection failure has its own message")
 {
 	const TemporaryDirectory directory;
 	const std::string path = directory / "s";
@@ -152,7 +151,7 @@ TEST_CASE("each way to find nobody has its own words")
 	CHECK(refused.error().cause == ErrorCause::connect_failed);
 }
 
-TEST_CASE("a stream is handed over as it comes; its end is an error, the reader's own is not")
+TEST_CASE("a stream is delivered as it arrives, and its end is an error unless the reader stops it")
 {
 	const TemporaryDirectory directory;
 	const std::string answer = "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n"

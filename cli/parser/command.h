@@ -1,4 +1,4 @@
-// What neuwerkctl can do, as data: commands, their options, and what the command line said about them.
+// Declares the table of commands and options, and the values that a command line gives them.
 //
 // The parser, the help, the completions and the test that compares the manual with the program all read the
 // same table.
@@ -20,7 +20,7 @@ class Session;
 // An option "--limit" or "-n,--limit", or a positional argument, which is spelled in capitals: "FILE".
 struct Option {
 	std::string name;
-	std::string value = {}; // what stands for its value in the help; empty: a flag
+	std::string value = {}; // placeholder in the help; empty: a flag
 	std::string help;
 	bool required = false;
 	std::vector<std::string> choices = {};
@@ -29,8 +29,8 @@ struct Option {
 	bool repeated = false;
 	bool is_file = false;     // for completion
 	bool is_context = false;  // its value is the name of a context; for completion
-	std::string missing = {}; // what to say without it; by default "missing <name>"
-	std::string key = {};     // under which its words are found; by default the long name
+	std::string missing = {}; // error if absent; by default "missing <name>"
+	std::string key = {};     // its key in Words; by default the long name
 
 	[[nodiscard]] bool is_positional() const
 	{
@@ -47,7 +47,7 @@ struct Option {
 	}
 };
 
-// The words that a command line gave, by the key of the option.
+// Holds the values of a command line, by the key of their option.
 class Words {
 public:
 	void add(const std::string &name, std::string value)
@@ -79,10 +79,10 @@ struct Command {
 	std::string help;  // one line
 	std::vector<Option> options = {};
 	std::function<Result<>(Session &)> run;
-	// A fault that only several words together show is a usage error too.
+	// Validates combinations of options. A failure is a usage error.
 	std::function<Result<>(const Words &)> check = {};
-	bool offline = false; // asks no appliance
-	bool local = false;   // asks the host that it runs on, whatever context is in use
+	bool offline = false; // contacts no appliance
+	bool local = false;   // contacts the local host and ignores the context
 };
 
 struct Noun {

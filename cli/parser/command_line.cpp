@@ -1,5 +1,5 @@
-// The command line by CLI11; the only file that knows it. CLI11 cuts it into words, the table judges them: so
-// every message is ours, and the reference's where scripts know it (spec/http-api.md §10.1).
+// Wraps CLI11, which only splits the command line. This file validates the values against the command table
+// and writes every message. Messages that scripts rely on match the earlier Rust implementation.
 #include "command_line.h"
 
 #include "base/address.h"
@@ -18,7 +18,7 @@ namespace neuwerk::cli {
 
 namespace {
 
-// Where CLI11 puts what it finds; a deque, since it keeps addresses.
+// Receives the values that CLI11 parses. A deque keeps their addresses stable.
 struct Slot {
 	const Option *option;
 	CLI::Option *parsed;
@@ -26,7 +26,7 @@ struct Slot {
 };
 
 const std::string file_argument = "FILE";
-// Whoever comes from kubectl writes `apply -f FILE`.
+// Users of kubectl write `apply -f FILE`.
 const Option file_option{.name = "-f,--file,--filename", .value = "FILE", .help = ""};
 
 struct Tree {
@@ -115,7 +115,8 @@ const Command *command_of(const std::string &words)
 	return nullptr;
 }
 
-// In the words of the reference: "unknown auth key action: x", "missing cluster action".
+// Uses the messages of the earlier Rust implementation: "unknown auth key action: x", "missing cluster
+// action".
 std::string fault_of_noun(const std::string &words, const std::string &extra)
 {
 	const std::string first = words.substr(0, words.find(' '));
@@ -130,7 +131,7 @@ std::string fault_of_noun(const std::string &words, const std::string &extra)
 		    words.find(' ') == std::string::npos ? " command: " : " action: ", extra);
 }
 
-// A choice in another case is that choice.
+// Choices are case-insensitive.
 void settle_case(const Option &option, std::vector<std::string> &values)
 {
 	for (std::string &value : values)
@@ -165,7 +166,7 @@ std::string fault_of_option(const Option &option, const std::vector<std::string>
 	return {};
 }
 
-// `-f FILE` is FILE.
+// `-f FILE` is an alias of the argument FILE.
 std::string settle_file(std::deque<Slot> &slots)
 {
 	Slot *argument = nullptr;
@@ -183,8 +184,8 @@ std::string settle_file(std::deque<Slot> &slots)
 	return {};
 }
 
-// Fills `words`; what is wrong with them otherwise.
-std::string judge(Tree &tree, const std::string &command, Words &words)
+// Fills `words`, or returns the usage error.
+std::string read_values(Tree &tree, const std::string &command, Words &words)
 {
 	if (std::string fault = settle_file(tree.slots[command]); !fault.empty())
 		return fault;
@@ -202,7 +203,7 @@ std::string judge(Tree &tree, const std::string &command, Words &words)
 	return {};
 }
 
-// "neuwerkctl auth key list|rotate|retire"; of the whole program a line per noun.
+// Returns a usage line such as "neuwerkctl auth key list|rotate|retire". The top level has one line per noun.
 std::string usage_of_noun(const Tree &tree, const std::string &words)
 {
 	const auto apps = tree.apps.at(words)->get_subcommands([](const CLI::App *) { return true; });
@@ -265,7 +266,7 @@ Parsed wrong_word(const Tree &tree, const std::vector<std::string> &arguments, c
 	return wrong(tree, what, words);
 }
 
-// `help policy apply` and `policy help` ask with --help, `version` with --version.
+// Rewrites `help policy apply` and `policy help` to --help, and `version` to --version.
 std::vector<std::string> rewritten(std::vector<std::string> arguments)
 {
 	if (arguments.empty())
@@ -324,7 +325,7 @@ Parsed parse_command_line(const std::vector<std::string> &arguments)
 	const auto word =
 		std::ranges::find_if(extras, [](const std::string &each) { return !each.starts_with('-'); });
 	if (command && answer.empty() && option != extras.end() && option == extras.begin())
-		return wrong_option(tree, *option, words); // what stands behind it may be its value
+		return wrong_option(tree, *option, words); // The next word may be its value.
 	if (word != extras.end() && (!command || answer.empty()))
 		return wrong_word(tree, line, words, *word);
 	if (!answer.empty())
@@ -334,7 +335,7 @@ Parsed parse_command_line(const std::vector<std::string> &arguments)
 	if (!command)
 		return wrong(tree, fault_of_noun(words, ""), words);
 	Order order{command, {}};
-	if (const std::string fault = judge(tree, words, order.words); !fault.empty())
+	if (const std::string fault = read_values(tree, words, order.words); !fault.empty())
 		return wrong(tree, fault, words);
 	if (command->check)
 		if (const auto checked = command->check(order.words); !checked)

@@ -1,4 +1,4 @@
-// A command line becomes a command and its words, or an answer at once: help, version, what is wrong with it.
+// Parses a command line into a command with its values, or into help, the version or a usage error.
 #pragma once
 
 #include "command.h"
@@ -16,12 +16,11 @@ struct Order {
 
 struct Parsed {
 	std::optional<Order> order;
-	std::string answer;      // without an order: what was asked for (--help, --version) …
-	std::string usage_error; // … or what is wrong, with the usage below it
+	std::string answer;      // without a command: the output of --help or --version
+	std::string usage_error; // without a command: the error, followed by the usage
 };
 
-// `arguments` without the name of the program. `help WORDS`, `version` and `-f FILE` mean what they say
-// elsewhere.
+// `arguments` excludes the program name. The forms `help WORDS`, `version` and `-f FILE` are accepted too.
 [[nodiscard]] Parsed parse_command_line(const std::vector<std::string> &arguments);
 
 // "neuwerkctl policy apply [--wait] FILE"

@@ -1,4 +1,4 @@
-// What was meant by a command line that neuwerkctl does not know.
+// Finds the command or option that is closest to an unknown one.
 #include "meant.h"
 
 #include "base/text.h"
@@ -43,7 +43,7 @@ constexpr Synonym nouns[] = {
 	{"undo revert", "policy rollback"},
 };
 
-// Those that are meant stand in the order of their likelihood.
+// The candidates are ordered by likelihood.
 constexpr Synonym verbs[] = {
 	{"get show list ls describe view cat print display read export dump", "get list show info status"},
 	{"apply set put load install replace import push commit", "apply set update"},
@@ -57,7 +57,7 @@ constexpr Synonym verbs[] = {
 	{"compare changes", "diff"},
 	{"log versions revisions", "history"},
 };
-// Words that say nothing more once the command is found: `show status`, `config use-context`.
+// These words are redundant once the command is found: `show status`, `config use-context`.
 constexpr std::string_view idle = "get show list ls describe view cat print display read config do run";
 
 constexpr Synonym options[] = {
@@ -141,7 +141,7 @@ bool takes_value(std::string_view name)
 	});
 }
 
-// The line, cut into what may name a command and the rest in its order.
+// Holds a command line, split into possible command words and the rest in its original order.
 struct Line {
 	std::vector<std::string> words; // neither options nor their values
 	std::vector<std::string> options;
@@ -188,8 +188,8 @@ struct Match {
 	std::vector<std::string> rest; // words that the command takes as arguments
 };
 
-// What a command would make of these words, wherever they stand. `apply FILE` can only be `policy apply`, but
-// what a verb changes is never guessed.
+// Matches the words against a command in any order. `apply FILE` can only be `policy apply`, but the object
+// that a verb changes is never guessed.
 Match match(const Command &command, std::vector<std::string> words)
 {
 	const std::vector<std::string> known = split(command.words);
@@ -225,7 +225,7 @@ Match match(const Command &command, std::vector<std::string> words)
 	return {cost, std::move(words)};
 }
 
-// The words with one of them replaced by what it is called here.
+// Returns the words with one synonym replaced by the term of neuwerkctl.
 std::vector<std::vector<std::string>> readings(const std::vector<std::string> &words)
 {
 	std::vector<std::vector<std::string>> all = {words};
@@ -291,7 +291,7 @@ std::string meant_option(std::string_view typed, const std::string &words)
 		if (has_word(option.typed, name) && std::ranges::find(known, meant) != known.end())
 			return std::string(option.meant);
 	}
-	if (name.size() <= 2) // "-x" is like every other letter
+	if (name.size() <= 2) // All one-letter options are equally similar.
 		return {};
 	return nearest(name, known);
 }

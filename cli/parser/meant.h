@@ -1,5 +1,4 @@
-// What was meant by a command line that neuwerkctl does not know: the words of its neighbours, another order,
-// a typing error.
+// Suggests a correction for a command line that has another tool's terms, another word order or a typo.
 #pragma once
 
 #include "command.h"

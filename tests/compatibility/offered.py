@@ -1,7 +1,7 @@
-"""Every name that a tree offers to people and programs, one line each, from its reference pages and its source.
+"""Lists the public names of a tree, one per line, from its reference pages and its source.
 
-Other tests hold most pages equal to the program. Where none does, a name counts only while the source spells it, too.
-`offered.py FOLDER` lists what this tree offers: for a release, into the folder of its commit.
+Other tests compare most pages with the program. On the remaining pages, a name counts only if the source contains it too.
+`offered.py FOLDER` writes the lists of this tree. For a release, FOLDER is named after its commit.
 """
 import json
 import re
@@ -106,7 +106,7 @@ def exit_codes(texts: Texts) -> Iterator[str]:
 
 
 def daemon_commands(source: str) -> Iterator[str]:
-    """The same of neuwerkd, whose command line CLI11 reads: `neuwerkd restore --from-state`."""
+    """Lists the commands and options that neuwerkd registers with CLI11: `neuwerkd restore --from-state`."""
     names = {"app": "neuwerkd"}
     for variable, above, verb in re.findall(r'CLI::App \*(\w+)\s*=\s*(\w+)(?:\.|->)add_subcommand\(\s*"([^"]+)"', source):
         names[variable] = f"{names[above]} {verb}"
@@ -137,7 +137,7 @@ def metrics(texts: Texts) -> Iterator[str]:
 
 
 def checks(texts: Texts) -> Iterator[str]:
-    """Of /ready."""
+    """Lists the checks of /ready."""
     table = texts[f"{REFERENCE}/metrics.md"].partition("## Checks\n")[2].partition("\n## ")[0]
     yield from (name for cells in rows(table) for name in codes(cells[0]))
 
@@ -149,7 +149,7 @@ def verdicts(texts: Texts) -> Iterator[str]:
 
 
 def variables(texts: Texts) -> Iterator[str]:
-    """Of the environment."""
+    """Lists the environment variables."""
     for page in ("cli.md", "config.md"):
         for cells in rows(texts[f"{REFERENCE}/{page}"]):
             yield from (name for name in codes(cells[0]) if re.fullmatch("[A-Z_]{6,}", name))
@@ -157,7 +157,7 @@ def variables(texts: Texts) -> Iterator[str]:
 
 
 def topics(texts: Texts) -> Iterator[str]:
-    """Of the events of a fabric."""
+    """Lists the topics of fabric events."""
     yield from (name for cells in table(texts[f"{REFERENCE}/fabric.md"], "Topic") for name in codes(cells[0]))
 
 
@@ -168,7 +168,7 @@ OFFERED: dict[str, Callable[[Texts], Iterator[str]]] = {
 
 
 def needed(texts: Texts) -> Iterator[str]:
-    """What a command, the body of a request or the configuration is refused without."""
+    """Lists the required arguments, request fields, configuration keys and policy keys."""
     for command, body in sections(texts):
         words = words_of(command, body)
         yield from (f"{command} {word.split()[0]}" for word in words if word.startswith("-"))

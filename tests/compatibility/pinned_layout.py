@@ -1,4 +1,4 @@
-"""The layout of the pinned BPF maps, as the C headers say it: a later program reads what an earlier one wrote."""
+"""Derives the layout of the pinned BPF maps from the C headers. A later release must read the same layout."""
 import re
 from collections.abc import Iterator
 
@@ -41,7 +41,7 @@ class Layouts:
         return at + size + -(at + size) % alignment, alignment
 
     def lines(self, kind: str) -> Iterator[str]:
-        """`nw_flow_line.inside at 8, 16 bytes`. What is zero may get a meaning whose zero is the old behaviour."""
+        """`nw_flow_line.inside at 8, 16 bytes`. Zeroed padding may become a field if 0 keeps the old behaviour."""
         for member, inner, at, size in self.members(kind) if kind in self.structs else ():
             if not member.startswith("zero"):
                 yield f"{kind}.{member} at {at}, {size} bytes"

@@ -1,6 +1,6 @@
-"""A released name may not go: each folder beside this file is a commit, and lists what it offered (`offered.py`).
+"""Tests that no released name is removed. Each release folder lists the public names of its commit (`offered.py`).
 
-Where a name is still there but stands elsewhere now, teach `offered.py` to find it; the lists stay as they are.
+If a name has only moved, change `offered.py` to find it. Never edit the lists.
 """
 import re
 import unittest
@@ -35,7 +35,7 @@ def broken(release: Path, texts: Texts) -> list[str]:
                      for name in sorted(set(needed(texts)) - lines(release / "needed.txt")) if owner(name) in owners]
 
 
-# Where a name is taken away or changed, by which words, and the promise that this breaks.
+# Each entry removes or changes a name: the file, the old text, the new text and the expected failure.
 DOCTORED = [
     ("docs/reference/metrics.md", "| `next_hop`", "| `hop`", None),  # younger than the release
     ("docs/reference/metrics.md", "| `storage`", "| `disk`", "'storage' (checks.txt)"),
@@ -83,7 +83,7 @@ DOCTORED_LATER = [
     ("bpf/abi/block.h", "__be32 address_be;", "__be32 address_be[4];", "'nw_block_key.address_be at 4, 4 bytes'"),
 ]
 
-# Of docs/reference/compatibility.md: where the program says which format it writes.
+# For each row of docs/reference/compatibility.md: the source that defines its format number, and the text before that number.
 FORMATS = {
     "ipfix-flows": ("userspace/features/logs/records/flow_meter.cpp", "neuwerk ipfix flows "),
     "sock.position-1": ("userspace/controller/supervision/event_position.h", "position-"),

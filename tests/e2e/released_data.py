@@ -52,7 +52,7 @@ def ask_api(node: Node, method: str, path: str, body: Json = None) -> Json:
 
 
 def answers_of(node: Node) -> dict[str, Json]:
-    """What its API says of all that is stored."""
+    """Returns the API responses for all stored records."""
     answers = {path: ask_api(node, "GET", path) for path in READ}
     for entry in answers["/policy/history"]:
         path = f"/policy/history/{entry['revision']}"
@@ -68,7 +68,7 @@ def findings_of(node: Node) -> list[Json]:
 
 
 def _fill(node: Node) -> dict[str, str]:
-    """Writes one of each; the texts of two tokens, a good one and a revoked one."""
+    """Writes one record of each kind. Returns a valid token and a revoked one."""
     node.apply(HOSTS_POLICY)
     ask_api(node, "PUT", "/policy", POLICY)
     ask_api(node, "PUT", f"/policy/groups/clients/rules/{EDITED_RULE}",

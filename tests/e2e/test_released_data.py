@@ -1,4 +1,4 @@
-"""What an earlier release has stored opens whole: its state directory, and its backup on new hardware."""
+"""This tree loads the state directory of an earlier release, and restores its backup on new hardware, without loss."""
 import datetime
 import shutil
 import tempfile

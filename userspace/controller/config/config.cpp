@@ -1,4 +1,4 @@
-// /etc/neuwerk/config.yaml, key by key; the larger sections are in config_*.cpp.
+// Parses /etc/neuwerk/config.yaml. The larger sections are in config_*.cpp.
 #include "controller/config/config.h"
 
 #include "base/error_cause.h"
@@ -99,7 +99,7 @@ void check_version(ConfigReader &top)
 		top.refuse("", "version is missing: start the file with version: 1");
 }
 
-// What no single key shows.
+// Checks the constraints that involve several keys.
 void check_together(ConfigReader &top, Config &config)
 {
 	const auto has_side = [&](nw_side side) {
@@ -165,7 +165,7 @@ Result<ReadConfig> read_all(std::string_view yaml, const ClusterFlags &flags, Co
 			return {};
 		});
 	});
-	// Faults of the file itself come before what is wrong with all of it together.
+	// Errors in single keys are reported before conflicts between keys.
 	if (const auto read = top->finish(); !read)
 		return tl::unexpected(read.error());
 	std::ranges::move(idle_warnings(top->written()), std::back_inserter(config.warnings));
@@ -190,7 +190,7 @@ Result<Config> parse_config(std::string_view yaml, const ClusterFlags &flags, Co
 
 namespace {
 
-// The file as `parse` reads it.
+// Reads the file and passes its text to `parse`.
 template <typename Out>
 Result<Out> read_file(Files &files, const std::string &path, const ClusterFlags &flags,
 		      ConfigSections sections,

@@ -1,4 +1,4 @@
-// /etc/neuwerk/config.yaml as plain values; every default stands here, once.
+// Declares the settings of /etc/neuwerk/config.yaml, and defines each default once.
 //
 // docs/reference/config.md explains each key; userspace/packaging/config.yaml is a sample.
 #pragma once
@@ -76,8 +76,8 @@ struct DataplaneConfig {
 		.zero = 0,
 	};
 	std::vector<dataplane::HostService> host_services;
-	bool ipv6 = false;          // judged and routed; otherwise dropped
-	bool allow_lockout = false; // who uses the host through the data ports may lose it
+	bool ipv6 = false;          // filtered and routed; otherwise dropped
+	bool allow_lockout = false; // permits cutting off access to the host through the data ports
 	dataplane::Sizes sizes;
 	std::uint32_t misses_per_second = 100'000; // per CPU
 	std::uint32_t miss_burst = 1'024;
@@ -111,18 +111,18 @@ struct PathsConfig {
 	std::string bpffs = "/sys/fs/bpf/neuwerk";
 };
 
-// How fast a dead leader is missed; lan: disks that keep 100 ms, reference: the reference's, wan: three times
-// that (spec/cluster.md §3.4.2, F37).
+// Sets how fast a dead leader is detected. `lan` needs disks that respond within 100 ms. `reference` has the
+// timing of the earlier Rust implementation, and `wan` three times that.
 enum class ClusterProfile { lan, reference, wan };
 
-// This node as a member of a cluster (spec/cluster.md N-47…N-63).
+// Holds the settings of a cluster member.
 struct ClusterConfig {
 	Endpoint bind = {ipv4_loopback, default_port}; // the cluster listener
 	std::optional<Endpoint> join_bind;             // nullopt: see join_bind_of
 	std::string advertise;                         // "host:port" as the others reach `bind`; filled
 	bool allow_loopback = false;                   // several nodes on one host
-	// Join listeners of others, as written: see cluster/enrolment/join_seeds.h. Empty: this node founds
-	// the cluster, unless it is enrolled.
+	// The join listeners of other nodes, as written (see cluster/enrolment/join_seeds.h). Without any,
+	// this node creates the cluster unless it is already enrolled.
 	std::vector<std::string> join_seeds;
 	std::string data_directory; // filled: <state>/cluster when the key is absent
 	std::string node_id_path;   // filled: <state>/node_id
@@ -162,8 +162,8 @@ struct SubscriptionConfig {
 	StreamTlsConfig tls;
 	std::string cache_directory; // filled: <state>/cluster
 	std::string token_path;      // filled: <state>/bootstrap-token
-	std::string node_id;         // empty: the certificate's, else one that is drawn
-	std::string signing_key;     // 32 bytes; empty: the one that a control plane shows first
+	std::string node_id;         // empty: the certificate's, else a random one
+	std::string signing_key;     // 32 bytes; empty: the first one that a control plane sends
 	std::string boot_policy;     // a file; empty: everything is denied
 	Duration retry_interval = std::chrono::seconds(5);
 	Duration heartbeat_interval = std::chrono::seconds(10);
@@ -178,7 +178,7 @@ struct AdminConfig {
 	bool has_tls = false;
 };
 
-// The command line's part of the configuration (N-48…N-54), as written; each wins over its key.
+// Holds the cluster flags of the command line, as written. Each overrides its key.
 struct ClusterFlags {
 	std::optional<std::string> bind, join_bind, advertise, data_directory, node_id_path, token_path;
 	std::vector<std::string> join_seeds; // not empty: instead of those of the file
@@ -200,16 +200,16 @@ struct Config {
 	std::uint32_t free_space_min_mib = 256; // below: client writes are refused
 	std::uint32_t kubernetes_grace_s = 300; // for which members outlast their source
 	PathsConfig paths;
-	std::optional<ClusterConfig> cluster;           // nullopt: this appliance stands alone
+	std::optional<ClusterConfig> cluster;           // nullopt: standalone
 	std::optional<PublicationConfig> publication;   // only with `cluster`
 	std::optional<SubscriptionConfig> subscription; // only without
 	std::optional<AdminConfig> admin;
 	GossipConfig gossip;
 	std::vector<Address> dns_upstreams; // set by the DNS component; empty: this node has no DNS proxy
-	ClusterFlags flags;                 // what was laid over the file, for the next reading of it
+	ClusterFlags flags;                 // the overrides, kept for a reload
 	log::Level log_level = log::Level::info;
 	std::vector<std::string> warnings; // about keys that have no effect, a line each
-	ConfigSections sections;           // for the next reading of the file
+	ConfigSections sections;           // kept for a reload
 	std::list<std::any> section_values;
 
 	// Returns a component's settings. They have their defaults until its ConfigSection has read them.
@@ -238,12 +238,12 @@ struct Config {
 [[nodiscard]] Result<Config> parse_config(std::string_view yaml, const ClusterFlags &flags = {},
 					  ConfigSections sections = {});
 
-// The file as a configuration; an error that is not about a flag names the file.
+// Reads and parses the file. An error names the file unless it is about a flag.
 [[nodiscard]] Result<Config> read_config(Files &files, const std::string &path, const ClusterFlags &flags,
 					 ConfigSections sections = {});
 
-// Every key in its canonical spelling, with its value and where that comes from: a configuration itself, that
-// means the same without any flag. For people; fails as parse_config and read_config do.
+// Returns every key in its canonical spelling, with its value and origin. The text is an equivalent
+// configuration that needs no flags. Fails like parse_config and read_config.
 [[nodiscard]] Result<std::string> explain_config(std::string_view yaml, const ClusterFlags &flags = {},
 						 ConfigSections sections = {});
 [[nodiscard]] Result<std::string> read_explanation(Files &files, const std::string &path,
@@ -257,8 +257,8 @@ struct Listeners {
 	std::string external_url;
 	std::vector<std::string> tls_names; // SANs in their order: management, advertise, http.tls_san
 };
-// `management`: the address of the management interface; nullopt: none is configured. Fails
-// with invalid_argument when metrics would be public without leave.
+// `management` is the address of the management interface, if one is configured. Fails with invalid_argument
+// if the metrics would be public and the configuration does not allow that.
 [[nodiscard]] Result<Listeners> listeners_of(const Config &config, std::optional<Address> management);
 
 [[nodiscard]] inline std::string poller_socket_of(const Config &config)

@@ -1,8 +1,7 @@
-// Whether this node is a member of a cluster, of what, and what no single key shows.
+// Decides whether this node is a cluster member, and checks the constraints between cluster keys.
 //
-//   cluster.store.bind, or cluster.bind ─┐
-//                         --cluster-bind ┴─► ClusterKeys ─► whether there is a cluster ─► checks ─►
-//                         ClusterConfig
+// Keys (cluster.store.bind or cluster.bind) and flags (--cluster-bind) are merged into ClusterKeys. If they
+// enable a cluster, they are validated and become a ClusterConfig.
 #include "base/error_cause.h"
 #include "base/node_endpoint.h"
 #include "base/text.h"
@@ -37,7 +36,7 @@ std::string switch_of(const ClusterKeys &keys)
 	return name;
 }
 
-// What is said about a cluster that is not there is an error: whoever wrote it meant something else.
+// Cluster settings on a standalone node are an error, because they indicate a mistake.
 Result<> check_standalone(const ClusterKeys &keys)
 {
 	std::string name;
@@ -71,7 +70,7 @@ bool is_loopback(std::string_view host)
 	return host.starts_with("127.") || host == "::1" || host == "localhost";
 }
 
-// Whether a seed lies on another machine. A name may be anything: it counts as one.
+// Returns whether a seed is on another machine. A hostname is assumed to be remote.
 bool is_elsewhere(const std::string &seed)
 {
 	const auto endpoint = parse_node_endpoint(seed);
@@ -93,7 +92,7 @@ Result<> check_listeners(const ClusterConfig &cluster, const ClusterKeys &keys)
 	return {};
 }
 
-// NX-2: a node that tells the others an address of its own loopback is a member that nobody reaches.
+// Other members cannot reach a node that advertises a loopback address.
 Result<> check_advertised(const ClusterConfig &cluster, const ClusterKeys &keys)
 {
 	if (!keys.advertise && cluster.bind.address.is_unspecified())
@@ -118,7 +117,7 @@ Result<> check_advertised(const ClusterConfig &cluster, const ClusterKeys &keys)
 	return {};
 }
 
-// spec/cluster.md §2.14.
+// Only the node that creates the cluster can migrate its records. The other migration keys need that one.
 Result<> check_migration(const ClusterConfig &cluster, const ClusterKeys &keys)
 {
 	if (cluster.migrate_from_local && !cluster.join_seeds.empty())
@@ -131,7 +130,7 @@ Result<> check_migration(const ClusterConfig &cluster, const ClusterKeys &keys)
 	return {};
 }
 
-// With fewer voters than have to stay, none could ever be removed.
+// With fewer voters than the minimum, no voter could ever be removed.
 Result<> check_voters(const ClusterKeys &keys)
 {
 	if (keys.desired_voters == 0 || keys.desired_voters >= keys.min_voters)

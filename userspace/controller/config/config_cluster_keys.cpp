@@ -1,4 +1,4 @@
-// The sections cluster and integration of config.yaml, and the flags that win over them.
+// Reads the sections `cluster` and `integration`, and the flags that override them.
 #include "controller/config/config_cluster_keys.h"
 
 #include "base/error_cause.h"
@@ -33,7 +33,7 @@ Result<std::string> parse_advertised(const std::string &written)
 	return parse_node_endpoint(written).map(format_node_endpoint);
 }
 
-// DNS is asked when the node joins; here only the spelling counts.
+// Only the syntax is checked here. The name is resolved when the node joins.
 Result<std::string> parse_seed(const std::string &written)
 {
 	const auto no_dns = [](const std::string &) -> Result<std::vector<cluster::ServiceTarget>> {
@@ -76,7 +76,7 @@ Result<ClusterRole> parse_role(const std::string &written)
 template <typename Value>
 using Parse = Result<Value> (*)(const std::string &);
 
-// One section that may spell the keys of the Store: `cluster.store`, the canonical one, or `cluster`.
+// Reads the keys of the store from `cluster.store`, the canonical section, or from `cluster`.
 class StoreSection {
 public:
 	StoreSection(ConfigReader &section, std::string path) : section_(section), path_(std::move(path)) {}

@@ -1,5 +1,5 @@
-// What config.yaml and the flags say about a cluster, key by key, each with the name it was given under.
-// Inside this room only.
+// Collects the cluster settings of config.yaml and the flags, each with the name of its key or flag. This
+// header is private to the module.
 #pragma once
 
 #include "base/address.h"
@@ -26,11 +26,11 @@ enum class ClusterRole { standalone, control_plane, data_plane };
 
 struct ClusterKeys {
 	MaybeGiven<ClusterRole> role;
-	// Any of these makes this node a member (N-47).
+	// Any of these makes this node a member.
 	MaybeGiven<Endpoint> bind, join_bind;
 	MaybeGiven<std::string> advertise, data_directory, node_id_path, token_path;
 	MaybeGiven<std::vector<std::string>> join_seeds;
-	// These say how, where there is a cluster.
+	// These only apply to a member.
 	MaybeGiven<bool> allow_loopback, migrate_from_local, migrate_force, migrate_verify;
 	MaybeGiven<ClusterProfile> profile;
 	std::uint32_t min_voters = ClusterConfig{}.min_voters;
@@ -44,7 +44,7 @@ struct ClusterKeys {
 // The sections cluster and integration.
 void read_cluster_keys(ConfigReader &top, ClusterKeys &out);
 
-// Flags instead of keys. Fails with invalid_argument, "--cluster-bind: …".
+// Overrides keys with flags. Fails with invalid_argument, "--cluster-bind: …".
 [[nodiscard]] Result<> lay_over(const ClusterFlags &flags, ClusterKeys &keys);
 
 } // namespace neuwerk::daemon

@@ -1,4 +1,4 @@
-// Whether a node is a member of a cluster, of what, and how the command line wins over the file.
+// Tests the cluster settings, and how flags override the file.
 #include "controller/config/config.h"
 
 #include "base/files.h"
@@ -128,7 +128,7 @@ const Wrong wrong[] = {
 
 } // namespace
 
-TEST_CASE("without a key or a flag about a cluster the appliance stands alone")
+TEST_CASE("without a cluster key or flag the appliance is standalone")
 {
 	CHECK_FALSE(parsed("").cluster);
 	CHECK_FALSE(parsed("cluster: null").cluster);
@@ -194,7 +194,7 @@ TEST_CASE("every cluster key reaches its value in both spellings")
 	CHECK(migrating.migrate_verify);
 }
 
-TEST_CASE("three voters are desired, more where more have to stay, or what the file says")
+TEST_CASE("desired_voters defaults to three, or to min_voters if that is larger")
 {
 	const auto desired = [](const std::string &membership) {
 		return member("cluster: {role: control_plane}\nintegration: {membership: {" + membership +
@@ -223,7 +223,7 @@ TEST_CASE("a profile is a heartbeat and an election timeout")
 	CHECK(timing_of(ClusterProfile::wan).answer == milliseconds(23'000));
 }
 
-TEST_CASE("a flag wins over its key, in either spelling")
+TEST_CASE("a flag overrides its key in either spelling")
 {
 	const ClusterFlags flags{.bind = "10.0.0.9:9600", .data_directory = "/f", .join_seeds = {"b", "c"}};
 	for (const char *keys : {"cluster: {bind: '10.0.0.1:1', data_dir: /d, join_seed: a}",
@@ -234,7 +234,7 @@ TEST_CASE("a flag wins over its key, in either spelling")
 		CHECK(cluster.data_directory == "/f");
 		CHECK(cluster.join_seeds == std::vector<std::string>{"b", "c"});
 	}
-	CHECK(parsed("", flags).flags == flags); // for the next reading, at SIGHUP
+	CHECK(parsed("", flags).flags == flags); // kept for a reload
 }
 
 TEST_CASE("a loopback address is fine where all nodes run on one host")
@@ -316,7 +316,7 @@ TEST_CASE("an explanation names the origin of each value")
 	has("  level: info ", "default");
 }
 
-TEST_CASE("the canonical form means what it explains")
+TEST_CASE("the output of config explain is an equivalent configuration")
 {
 	const auto values_of = [](const std::string &page) {
 		std::string values;

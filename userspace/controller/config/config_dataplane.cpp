@@ -1,4 +1,4 @@
-// The dataplane section of config.yaml: ports, timeouts, sizes and rates.
+// Reads the `dataplane` section of config.yaml: ports, timeouts, sizes and rates.
 #include "controller/config/config_sections.h"
 
 #include "base/spelling.h"
@@ -46,7 +46,7 @@ void read_port(ConfigReader &port, std::vector<dataplane::PortSpec> &out)
 	out.push_back(std::move(spec));
 }
 
-// Who names a size and no limit means that size.
+// A size without a maximum is a fixed size.
 void read_flow_lines(ConfigReader &dataplane, dataplane::Sizes &sizes)
 {
 	const auto read = [&](const char *key, std::uint32_t &lines, std::uint32_t least,
@@ -99,7 +99,8 @@ void read_dataplane(ConfigReader &dataplane, DataplaneConfig &out)
 	dataplane.sections("ports", NW_PORT_LIMIT, [&](ConfigReader &port) { read_port(port, out.ports); });
 	read_nat_and_admission(dataplane, out);
 
-	// The reference's keys, the first of them for everything but TCP; then ours, which win.
+	// The keys of the earlier Rust implementation are read first, so that the current keys override them.
+	// Its first key applies to every protocol except TCP.
 	std::uint32_t idle_s = 0;
 	if (dataplane.number("idle_timeout_secs", idle_s, 1, timeout_max_s))
 		out.timeouts.udp_s = out.timeouts.icmp_s = idle_s;

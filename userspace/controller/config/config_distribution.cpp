@@ -1,4 +1,4 @@
-// cluster.control_plane, cluster.data_plane and admin of config.yaml.
+// Reads the sections cluster.control_plane, cluster.data_plane and admin of config.yaml.
 #include "controller/config/config_distribution.h"
 
 #include "base/node_endpoint.h"
@@ -91,7 +91,7 @@ void read_stream_tls(ConfigReader &section, std::string_view ca_key, bool is_enr
 			read_path(tls, key, *path);
 	});
 	if (!section.finish())
-		return; // a misspelt key says more than the one that is missing for it
+		return; // Report a misspelt key instead of the missing one.
 	if (!is_enabled)
 		section.refuse("tls.enabled", "must be true: the stream needs mutual TLS");
 	if (is_enrolled && out.certificate.empty() && out.key.empty() && out.ca.empty())

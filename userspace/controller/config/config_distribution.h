@@ -1,11 +1,12 @@
-// The keys of the Distribution plane and of the admin listener. Inside this room only.
+// Reads the keys of policy distribution and of the admin listener. This header is private to the module.
 #pragma once
 
 #include "controller/config/config_cluster_keys.h"
 
 namespace neuwerk::daemon {
 
-// cluster.distribution, or the section that has the name of the role. After the role and the Store's keys.
+// Reads cluster.distribution, or the section named after the role. Call it after reading the role and the
+// keys of the store.
 void read_distribution(ConfigReader &cluster, ClusterKeys &out);
 // Fills what depends on other sections.
 void settle_distribution(const ClusterKeys &keys, Config &config);

@@ -1,4 +1,4 @@
-// Files of control planes and data planes, in the Runway dialect and in ours.
+// Tests the configurations of control planes and data planes, in the Runway dialect and the canonical one.
 #include "controller/config/config.h"
 
 #include <doctest/doctest.h>
@@ -55,7 +55,7 @@ std::string without_origins(const std::string &page)
 
 } // namespace
 
-TEST_CASE("files of Runway are accepted as they are, with a word about what has no effect")
+TEST_CASE("Runway files are accepted unchanged, with warnings for keys that have no effect")
 {
 	const Config control_plane = parse_config(runway_control_plane).value();
 	CHECK(format_endpoint(control_plane.publication.value().listener.bind) == "0.0.0.0:9443");
@@ -69,7 +69,7 @@ TEST_CASE("files of Runway are accepted as they are, with a word about what has 
 	CHECK(data_plane.warnings.at(1).starts_with("this data plane does not filter traffic"));
 }
 
-TEST_CASE("their explanation is a canonical file that means the same")
+TEST_CASE("config explain turns a Runway file into an equivalent canonical one")
 {
 	const std::string relay = data_plane_with(
 		"node_id: \"\"", "relay: {enabled: true, skew_policy: n_minus_1}\n    max_offline: 36h");
@@ -92,7 +92,7 @@ TEST_CASE("a data plane takes lists, names for SRV and durations of several unit
 	CHECK(read("cache_dir", "#").cache_directory == "/var/lib/neuwerk/cluster");
 }
 
-TEST_CASE("what is wrong with the file of a data plane is named by its key")
+TEST_CASE("an error in the file of a data plane names its key")
 {
 	const struct {
 		const char *from, *to, *refusal;

@@ -1,4 +1,4 @@
-// config.yaml in its canonical form, with the origin of each value: file, flag or default.
+// Prints config.yaml in its canonical form, with the origin of each value: file, flag or default.
 #include "controller/config/config_distribution.h"
 #include "controller/config/config_sections.h"
 
@@ -37,7 +37,7 @@ std::string port_words(const dataplane::PortSpec &port)
 void add_timeouts(ConfigPage &page, const nw_timeouts &timeouts)
 {
 	const std::string at = "dataplane.timeouts.";
-	// Our key wins over the reference's, as in the parser.
+	// As in the parser, the current key overrides that of the earlier Rust implementation.
 	const auto either = [&](const char *key, std::uint32_t value, const char *of_reference) {
 		page.line(at + key, text(value), {at + key, text("dataplane.", of_reference)});
 	};
@@ -219,7 +219,7 @@ std::string discovery_words(const FabricConfig &fabric)
 	return text("{method: static, static: {nodes: ", yaml_list(nodes), "}}");
 }
 
-// Without the keys that stand in the file.
+// Hides the encryption keys that are written in the file.
 std::string fabric_words(const FabricConfig &fabric, bool carries_records)
 {
 	std::vector<std::string> keys, signers(fabric.accepts_all_signers ? 1 : 0, "members");

@@ -1,4 +1,4 @@
-// One fabric: an entry of `fabrics` or `clusters` (Maverics), or `server.cluster` (knot).
+// Reads one fabric: an entry of `fabrics` or `clusters` (Maverics), or `server.cluster` (knot).
 #include "controller/config/config_distribution.h"
 #include "controller/config/config_gossip.h"
 
@@ -17,7 +17,7 @@ constexpr std::size_t peer_limit_count = 256, service_name_limit_count = 16, pub
 
 void need(ConfigReader &section, std::string_view key, bool is_there)
 {
-	if (!is_there && section.finish()) // a misspelt key says more
+	if (!is_there && section.finish()) // A misspelt key is reported first.
 		section.refuse("", text(key, " is missing"));
 }
 

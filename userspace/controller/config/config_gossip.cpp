@@ -1,4 +1,4 @@
-// The fabrics of a node together, and what lies on them: caches, sessions, routing.
+// Reads all fabrics of a node, and the features that use them: caches, sessions and routing.
 #include "controller/config/config_gossip.h"
 
 #include "base/spelling.h"
@@ -31,7 +31,7 @@ bool read_feature_flag(ConfigReader &top)
 	return is_on;
 }
 
-// What lies on a fabric that is off is this node's own.
+// A feature whose fabric is disabled is local to this node.
 void settle_place(ConfigReader &section, std::string_view key, const FabricList &list, std::string &fabric)
 {
 	if (fabric.empty() || std::ranges::count(list.fabrics, fabric, &FabricConfig::name) != 0)

@@ -1,4 +1,4 @@
-// The keys of the Fabric plane. Inside this room only.
+// Reads the keys of fabrics. This header is private to the module.
 #pragma once
 
 #include "controller/config/config_sections.h"
@@ -23,7 +23,7 @@ void read_knot_cluster(ConfigReader &cluster, FabricList &out);
 [[nodiscard]] bool is_of_fabric(const ConfigReader &top);
 // After paths and http. Call the result when the role of the node is known.
 [[nodiscard]] std::function<Result<>(Config &)> read_gossip(ConfigReader &top, Config &out);
-// `type` and `cluster.name` of a section that may lie on a fabric; empty: it does not.
+// Reads `type` and `cluster.name` of a section that can use a fabric. The name is empty if it uses none.
 [[nodiscard]] std::string read_place(ConfigReader &section);
 
 } // namespace neuwerk::daemon

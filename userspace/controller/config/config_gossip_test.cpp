@@ -1,4 +1,4 @@
-// Both dialects as their documents show them, and the mistakes that people make in them.
+// Tests the documented examples of the Maverics and knot dialects, and common mistakes in them.
 #include "controller/config/config.h"
 
 #include <doctest/doctest.h>
@@ -96,7 +96,7 @@ TEST_CASE("the Maverics dialect means the same as its explanation")
 	}
 }
 
-TEST_CASE("what lies on a fabric that is off is the node's own")
+TEST_CASE("a feature whose fabric is disabled is local to the node")
 {
 	const auto off =
 		parse_config(edited(maverics_file, "clusters: true", "clusters: false")).value().gossip;

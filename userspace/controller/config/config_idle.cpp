@@ -1,5 +1,5 @@
-// Keys of the reference product that have nothing to do in this build (spec/http-api §10.3): its files are
-// valid here, and each such key is checked and warned about.
+// Accepts the keys of the earlier Rust implementation that have no effect here, so that its files stay valid.
+// Each such key is validated and gets a warning.
 #include "controller/config/config_sections.h"
 
 #include "base/text.h"
@@ -37,7 +37,7 @@ constexpr IdleKey idle_keys[] = {
 	{"backends", no_proxy},
 };
 
-// `ours` is the one value that this build can do; of `others` it knows what they mean.
+// `ours` is the only supported value. `others` are recognised but not supported.
 void read_only_choice(ConfigReader &section, std::string_view key, std::string_view ours,
 		      std::initializer_list<std::string_view> others, std::string_view why)
 {

@@ -1,4 +1,4 @@
-// The sections http, metrics, api and storage of config.yaml, and where the listeners are in the end.
+// Reads the sections http, metrics, api and storage, and determines the addresses of the listeners.
 #include "controller/config/config_gossip.h"
 
 #include "base/text.h"
@@ -77,7 +77,7 @@ void read_http(ConfigReader &http, HttpConfig &out)
 	});
 }
 
-// Everybody who reaches /metrics may read it: it is not for the world, unless somebody says so.
+// /metrics has no authentication, so a public address must be allowed explicitly.
 Result<> guard(const Endpoint &metrics, bool may_be_public)
 {
 	const Address &address = metrics.address; // 0.0.0.0 is public: it is every address
@@ -126,7 +126,7 @@ Result<Listeners> listeners_of(const Config &config, std::optional<Address> mana
 					 : config.http.external_url;
 	if (const auto guarded = guard(listeners.metrics, config.metrics.allow_public_bind); !guarded)
 		return tl::unexpected(guarded.error());
-	// Every address that the server answers on by name, then what the operator adds.
+	// The server's own addresses come first, then the names that the operator adds.
 	listeners.tls_names = {format_address(address), format_address(listeners.advertise.address)};
 	if (!listeners.http.address.is_unspecified())
 		listeners.tls_names.push_back(format_address(listeners.http.address));

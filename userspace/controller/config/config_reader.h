@@ -1,7 +1,6 @@
-// One mapping of a YAML file, read key by key; what was not asked for is an unknown key.
+// Reads one mapping of a YAML file by key. A key that the caller never reads is reported as unknown.
 //
-// A reader remembers the first thing that is wrong and ignores the rest, so that the caller reads like a
-// table and checks once at the end.
+// A reader keeps only the first error, so the caller can read all keys and check once at the end.
 #pragma once
 
 #include "base/result.h"
@@ -38,7 +37,7 @@ public:
 	// A list of at most `limit` mappings.
 	bool sections(std::string_view key, std::size_t limit, const ReadSection &read);
 
-	// Accepts whatever stands under `key`, without offering it as a known key.
+	// Accepts any value under `key`, without suggesting it as a known key.
 	void pass_over(std::string_view key);
 
 	// Returns the keys of a mapping whose keys the user chooses, in the order of the file.
@@ -51,7 +50,7 @@ public:
 	// Reports a fault of `key` that involves more than its own text. An empty key: this section itself.
 	void refuse(std::string_view key, std::string_view what);
 
-	// Path → line of every key that was asked for and is there, in this section and below.
+	// Maps the path of every key that was read and found to its line, in this section and below.
 	using Written = std::map<std::string, int>;
 	[[nodiscard]] const Written &written() const;
 

@@ -1,4 +1,4 @@
-// config.yaml as editors and Windows save it: the same configuration, or a message that names the cause.
+// Tests that config.yaml is read the same in every encoding, or refused with the cause.
 #include "controller/config/config.h"
 
 #include <doctest/doctest.h>
@@ -42,7 +42,7 @@ TEST_CASE("the encoding and the line ends of the file do not matter")
 	}
 }
 
-TEST_CASE("what cannot be read as it looks is named with its line")
+TEST_CASE("a misleading or invalid character is reported with its line")
 {
 	CHECK(refusal("version: 1\nbootstrap:\n\tdata_interface: eth7\n") ==
 	      "not YAML: line 3, column 1: a tab indents 'data_interface: eth7': YAML allows only spaces");

@@ -1,4 +1,4 @@
-// The parts of config.yaml that more than one source file reads. Inside this room only.
+// Declares the section readers that several source files share. This header is private to the module.
 #pragma once
 
 #include "controller/config/section.h"
@@ -25,21 +25,20 @@ void read_host_services(ConfigReader &dataplane, DataplaneConfig &out); // after
 void add_host_service_warnings(Config &config);
 [[nodiscard]] Result<> read_side(const std::string &written, nw_side &out);
 
-// http, metrics, api, storage: everything about who may talk to us and how much.
+// Reads http, metrics, api and storage, which set the listeners and their limits.
 void read_listeners(ConfigReader &top, Config &out);
 
-// cluster and integration. Whether this node is a member, and of what, is settled when everything else is
-// read: it takes the flags and the paths of `out`. Fails with the name of the key or flag at fault.
+// Handles `cluster` and `integration`. Membership is decided after all other sections, because it depends on
+// the flags and the paths of `out`. An error names its key or flag.
 using SettleCluster = std::function<Result<>(Config &out)>;
 [[nodiscard]] SettleCluster read_cluster(ConfigReader &top, std::string &zone);
 
-// Keys that this build reads and has nothing to do with, of sections that also have others, and whole
-// sections.
+// These read the keys and whole sections that are accepted but have no effect.
 void read_idle_bootstrap(ConfigReader &bootstrap);
 void read_idle_integration(ConfigReader &integration);
 void read_idle_membership(ConfigReader &membership);
 void read_idle_sections(ConfigReader &top, Config &config); // and the one key of `runtime` that has an effect
-// A line for each of them that the file gives.
+// Produces one warning for each such key in the file.
 [[nodiscard]] std::vector<std::string> idle_warnings(const ConfigReader::Written &written);
 
 // An absolute path without a trailing slash.

@@ -1,4 +1,4 @@
-// The adapter of toml++.
+// Wraps toml++.
 #include "controller/config/config_toml.h"
 
 #include "base/spelling.h"
@@ -6,8 +6,8 @@
 
 #define TOML_ENABLE_FORMATTERS 0
 #include <toml++/impl/preprocessor.h>
-// Version 3.3 tells the compiler that certain input never comes: a letter beyond ASCII in a key is undefined
-// behaviour then. Without these hints it is an error of syntax.
+// Version 3.3 marks some input as unreachable, which makes a non-ASCII letter in a key undefined behaviour.
+// Without these compiler hints it is a syntax error.
 #undef TOML_ASSERT_ASSUME
 #define TOML_ASSERT_ASSUME(condition) static_assert(true)
 #pragma push_macro("TOML_UNREACHABLE")
@@ -47,7 +47,7 @@ yaml::ValuePointer converted(const toml::node &node)
 		value.scalar = flag->get() ? "true" : "false";
 	} else if (const auto *number = node.as_integer()) {
 		value.scalar = std::to_string(number->get());
-	} else { // No key takes a fraction or a date: each says itself what it wants.
+	} else { // No key accepts a fraction or a date. Its reader reports the expected type.
 		value.scalar = node.value_or(std::string("(a fraction, date or time)"));
 	}
 	return std::make_shared<yaml::Value>(std::move(value));

@@ -1,4 +1,4 @@
-// Addresses of members in the spellings of both dialects.
+// Parses the addresses of fabric members in the Maverics and knot dialects.
 #include "controller/config/config_gossip.h"
 
 #include "base/node_endpoint.h"

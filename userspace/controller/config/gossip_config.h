@@ -1,4 +1,4 @@
-// The part of the configuration that is about the Fabric plane, whichever dialect it was written in.
+// Declares the fabric settings, independent of the dialect of the file.
 #pragma once
 
 #include "base/clock.h"
@@ -18,7 +18,7 @@ struct FabricAddress {
 
 struct FabricConfig {
 	std::string name;
-	std::optional<Endpoint> bind, data_bind; // no `bind`: `websocket` is its only way
+	std::optional<Endpoint> bind, data_bind; // no `bind`: only `websocket` is used
 	std::optional<FabricAddress> advertise;  // nullopt: `bind`, or the address towards the peers
 	std::optional<FabricAddress> websocket;  // the API's listener as others reach it
 	std::vector<FabricAddress> peers;
@@ -27,7 +27,7 @@ struct FabricConfig {
 	Duration poll_interval = std::chrono::seconds(30);
 	std::vector<std::string> keys; // as written, the primary first: see secret_name_of()
 	std::string node_key_path;     // filled: <state>/fabric/node.key
-	// Whose guarded events count beside those of this node's own records.
+	// Guarded events are trusted from these signers, in addition to those in this node's records.
 	std::vector<std::string> signers; // Ed25519
 	bool accepts_all_signers = false, has_event_acl = false;
 	bool compresses = true, is_tcp_only = false, is_strict = false, requires_same_release = true;
@@ -38,7 +38,7 @@ struct FabricConfig {
 
 struct CacheConfig {
 	std::string name;
-	std::string fabric; // empty: this node's own
+	std::string fabric; // empty: local to this node
 };
 
 struct GossipConfig {
