@@ -18,15 +18,15 @@ using namespace neuwerk::cli;
 
 namespace {
 
-struct Answer {
+struct ScriptedReply {
 	grpc::Status status;
 	v1::HopReplyHead head;
 	std::vector<std::string> chunks;
 };
 
-Answer answer(int status, const std::vector<std::string> &chunks, std::uint64_t body_bytes)
+ScriptedReply answer(int status, const std::vector<std::string> &chunks, std::uint64_t body_bytes)
 {
-	Answer answer;
+	ScriptedReply answer;
 	answer.head.set_status(static_cast<std::uint32_t>(status));
 	answer.head.set_body_bytes(body_bytes);
 	auto *header = answer.head.add_headers();
@@ -36,12 +36,12 @@ Answer answer(int status, const std::vector<std::string> &chunks, std::uint64_t 
 	return answer;
 }
 
-Answer answer(int status, const std::string &body)
+ScriptedReply answer(int status, const std::string &body)
 {
 	return answer(status, {body}, body.size());
 }
 
-Answer refusal(grpc::StatusCode code, const std::string &why)
+ScriptedReply refusal(grpc::StatusCode code, const std::string &why)
 {
 	return {.status = {code, why}, .head = {}, .chunks = {}};
 }
@@ -49,7 +49,7 @@ Answer refusal(grpc::StatusCode code, const std::string &why)
 // Records the requests. They arrive one at a time, each on its own thread.
 class Member final : public v1::Hop::Service {
 public:
-	std::deque<Answer> answers;
+	std::deque<ScriptedReply> answers;
 	std::vector<v1::HopRequestHead> heads;
 	std::string body;
 	int port = 0;
@@ -90,7 +90,7 @@ private:
 				heads.push_back(chunk.head());
 			body += chunk.data();
 		}
-		const Answer answer = answers.front();
+		const ScriptedReply answer = answers.front();
 		answers.pop_front();
 		if (!answer.status.ok())
 			return answer.status;
@@ -228,7 +228,7 @@ TEST_CASE("a leader-only request is repeated once at the leader")
 TEST_CASE("a refusal, a truncated response and a stream are errors that name the listener")
 {
 	Member member;
-	const auto error_after = [&](const Answer &given) {
+	const auto error_after = [&](const ScriptedReply &given) {
 		member.answers = {given};
 		const auto response = member.transport()->exchange({.path = "/x"});
 		REQUIRE_FALSE(response);
@@ -239,7 +239,7 @@ TEST_CASE("a refusal, a truncated response and a stream are errors that name the
 	CHECK(error_after(refusal(grpc::StatusCode::UNIMPLEMENTED, "")) == ErrorKind::unavailable);
 	CHECK(error_after(answer(200, {"ab"}, 3)) == ErrorKind::internal);
 	CHECK(error_after(answer(200, {"abcd"}, 3)) == ErrorKind::internal);
-	Answer stream = answer(200, "");
+	ScriptedReply stream = answer(200, "");
 	stream.head.set_is_stream(true);
 	CHECK(error_after(stream) == ErrorKind::internal);
 	CHECK_FALSE(member.transport()->stream(

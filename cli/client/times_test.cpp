@@ -35,7 +35,7 @@ struct Berlin {
 std::string moment(std::string_view words)
 {
 	const auto time = parse_time_s(words, now_s);
-	return time ? format_time(*time) : time.error().what;
+	return time ? cli::format_time(*time) : time.error().what;
 }
 
 } // namespace
