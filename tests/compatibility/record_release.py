@@ -16,12 +16,18 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "e2e"))
 
 import offered
+import released_commands
 import released_configs
 import released_data
 import released_fabric
 import released_fleet
+import released_gateway
+import released_leaderless
+import released_runtime
 
 CLONE_NEWUTS = 0x04000000
+RECORDERS = (offered, released_commands, released_configs, released_data, released_fabric, released_fleet, released_gateway,
+             released_leaderless, released_runtime)
 
 
 def hide_host_name() -> None:
@@ -44,7 +50,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as scratch:  # a failure leaves no partial folder
         unfinished = Path(scratch) / folder.name
         unfinished.mkdir()
-        for part in (offered, released_configs, released_data, released_fabric, released_fleet):
+        for part in RECORDERS:
             part.write(unfinished)
         shutil.move(unfinished, folder)
 

@@ -1,19 +1,21 @@
 """A data plane of this tree enforces the cache of an earlier release, and follows that release's upgraded control plane."""
+import shutil
 import unittest
 from collections.abc import Callable
 from pathlib import Path
 
 from appliance import eventually, main
 from fleet import OTHER, WEB, Fleet, opening
-from released_files import LATER_RELEASES, lost, read_json, set_clock, state_of, unpack
-from released_fleet import fields_of
+from released_files import COMPLETE_RELEASES, LATER_RELEASES, lost, read_json, set_clock, state_of, unpack
+from released_fleet import CA_EXPIRY, fields_of
+from released_gateway import LISTED
 
 
 class ReleasedFleet(unittest.TestCase):
-    def for_each_release(self, check: Callable[[Path], None]) -> None:
+    def for_each_release(self, check: Callable[[Path], None], releases: list[Path] = LATER_RELEASES) -> None:
         """Prepares a control plane and a data plane with the release's cache. Neither is started."""
-        self.assertTrue(LATER_RELEASES)
-        for release in LATER_RELEASES:
+        self.assertTrue(releases)
+        for release in releases:
             with self.subTest(release.name), Fleet("released-fleet") as self.fleet:
                 self.recorded = read_json(release / "fleet.json")
                 self.control = self.fleet.control_plane()
@@ -54,6 +56,20 @@ class ReleasedFleet(unittest.TestCase):
             eventually(lambda: not self.node.check("draining")[0], "the data plane still drains")
             self.assertEqual(set(self.recorded["fields"]) - fields_of(self.control, self.node), set())
         self.for_each_release(check)
+
+    def test_lists_and_interception_cas_are_loaded(self) -> None:
+        def check(release: Path) -> None:
+            shutil.rmtree(self.node.cache)
+            unpack(release / "lists.tar.xz", state_of(self.node))
+            unpack(release / "control-plane.tar.xz", state_of(self.control))
+            unpack(release / "certificates.tar.xz", self.fleet.directory)
+            for machine in (self.control, self.node):
+                set_clock(machine, self.recorded["time_s"] + 60)
+            self.assertEqual(self.node.up().explain(LISTED, port=OTHER)["rule"], "listed")
+            self.assertEqual(self.node.metric(CA_EXPIRY), self.recorded["ca_expiry_s"])
+            self.assertEqual(lost(self.recorded["cas"], self.control.up().ctl("intercept-ca", "show")), [])
+            self.control.ctl("intercept-ca", "rollback")
+        self.for_each_release(check, COMPLETE_RELEASES)
 
 
 if __name__ == "__main__":
