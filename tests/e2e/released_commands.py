@@ -240,6 +240,7 @@ def leaderless() -> set[str]:
             run(command)
         second.stop()
         run("fabric list", until=lambda output: output["fabrics"][0]["members_up"] == 1)
+        eventually(lambda: sum(each["up"] for each in first.info()["records"]["members"]) == 1, "the second member is down")
         run("cluster forget", "n1")
         return run.shape
 

@@ -46,9 +46,8 @@ def running_gateway(set_seed: bytes = bytes(8)) -> Iterator[Appliance]:
         yield node
 
 
-def allow_only(node: Appliance, name: str, root_pem: str) -> None:
-    node.apply(policy_of(rule("named", "allow", proto="tcp", dst_ports=[HTTPS],
-                              tls={"sni": [name], "server_san": [name], "trust_anchors_pem": [root_pem]})))
+def server_rule(action: str, name: str, root_pem: str) -> Json:
+    return rule("named", action, proto="tcp", dst_ports=[HTTPS], tls={"sni": [name], "server_san": [name], "trust_anchors_pem": [root_pem]})
 
 
 def is_served(connection: ssl.SSLSocket) -> bool:
@@ -59,17 +58,17 @@ def is_served(connection: ssl.SSLSocket) -> bool:
 
 
 @contextlib.contextmanager
-def inspected_connection(node: Appliance, name: str) -> Iterator[tuple[ssl.SSLSocket, str]]:
-    """Yields a connection whose server name and certificate the appliance has checked, and the root certificate."""
+def inspected_connection(node: Appliance, name: str) -> Iterator[str]:
+    """Opens a connection whose server name and certificate the appliance has checked. Yields the root certificate."""
     root = certify(node.directory, "root")
     leaf = certify(node.directory, "origin", root, [name])
-    allow_only(node, name, root.path.read_text())
+    node.apply(policy_of(server_rule("allow", name, root.path.read_text())))
     eventually(lambda: "\nproxy_up 1" in node.http("/metrics")[1], "the proxy runs")
     with (contextlib.closing(Origin(node.internet, HTTPS, server_context(leaf, ssl.TLSVersion.TLSv1_2))),
           node.client.connect((FAR, HTTPS), (CLIENT, TLS_SOURCE_PORT), timeout_s=20) as plain,
           ssl.create_default_context(cafile=root.path).wrap_socket(plain, server_hostname=name) as connection):
         assert is_served(connection)
-        yield connection, root.path.read_text()
+        yield root.path.read_text()
 
 
 def _reported_flow(file: Path) -> str | None:
@@ -104,6 +103,6 @@ def write(folder: Path) -> None:
     with running_gateway() as node:
         files = files_after_a_udp_flow(node)
         assert all(files["sets-1"].values()), f"a table is empty: {files}"
-        with inspected_connection(node, RECORDED_NAME) as (_, root_pem):
+        with inspected_connection(node, RECORDED_NAME) as root_pem:
             pack(folder / "tls-flows.tar.xz", node.directory / "run/tls-flows")
         write_json(folder / "runtime.json", {"files": files, "root_pem": root_pem})

@@ -3,7 +3,6 @@ import json
 import os
 import shutil
 import signal
-import ssl
 import unittest
 
 from released_leaderless import shared_records, two_members
@@ -11,10 +10,10 @@ from released_leaderless import shared_records, two_members
 from daemons import status_at
 from knots import await_equal
 
-from appliance import ALLOW_ALL, eventually, main
+from appliance import ALLOW_ALL, eventually, main, policy_of
 from released_files import COMPLETE_RELEASES, lost, read_json, set_clock, state_of, unpack
 from released_gateway import LISTED, UNLISTED, answers_of, gateway, send_datagram
-from released_runtime import RECORDED_NAME, allow_only, files_after_a_udp_flow, inspected_connection, is_served, running_gateway
+from released_runtime import RECORDED_NAME, files_after_a_udp_flow, inspected_connection, running_gateway, server_rule
 
 
 class ReleasedState(unittest.TestCase):
@@ -35,7 +34,7 @@ class ReleasedState(unittest.TestCase):
                 self.assertNotIn("was not loaded", node.log(), "policy-file.digest shows that the file is unchanged")
                 login = node.gate.run("curl", "-sk", "--noproxy", "*", "--json", json.dumps({"secret": recorded["link"]}),
                                       "https://127.0.0.1:8443/api/v1/auth/link-login")
-                self.assertEqual(lost({"sub": "link:auditor", "roles": ["readonly"]}, json.loads(login.stdout)), [])
+                self.assertEqual(lost({"sub": "link:auditor", "roles": ["readonly", "session"]}, json.loads(login.stdout)), [])
                 node.ctl("intercept-ca", "activate")
 
     def test_the_cache_of_feeds_is_enforced_without_the_records(self) -> None:
@@ -53,18 +52,17 @@ class ReleasedState(unittest.TestCase):
             recorded = read_json(release / "runtime.json")
             with self.subTest(release.name), running_gateway(bytes.fromhex(recorded["files"]["sets-1"]["seed"])) as node:
                 self.assertEqual(lost(recorded["files"], files_after_a_udp_flow(node)), [])
-                # Only the recorded files can give this connection the name and the certificate that the last policy allows.
-                with inspected_connection(node, "other.origin.test") as (connection, root_pem):
+                # Only the recorded files can give this connection the name and the certificate that the last policy denies.
+                with inspected_connection(node, "other.origin.test"):
                     node.apply(ALLOW_ALL)
                     shutil.rmtree(node.directory / "run/tls-flows")
                     unpack(release / "tls-flows.tar.xz", node.directory / "run")
                     pid = eventually(node.poller_pid, "the poller answers")
                     os.kill(pid, signal.SIGKILL)
                     eventually(lambda old=pid: node.poller_pid() not in (0, old), "another poller")
-                    allow_only(node, RECORDED_NAME, recorded["root_pem"])
-                    self.assertTrue(is_served(connection))
-                    allow_only(node, RECORDED_NAME, root_pem)
-                    self.assertRaises((ConnectionError, ssl.SSLError), is_served, connection)
+                    node.apply(policy_of(server_rule("deny", RECORDED_NAME, recorded["root_pem"]), default="allow"))
+                    findings = eventually(lambda: [each for each in node.ctl("audit", "list")["items"] if each["sni"]], "a TLS denial")
+                    self.assertEqual(lost([{"sni": RECORDED_NAME, "rule": "named", "reason": "policy"}], findings), [])
 
     def test_a_leaderless_member_passes_its_records_to_a_new_one(self) -> None:
         for release in COMPLETE_RELEASES:
