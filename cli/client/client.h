@@ -18,7 +18,7 @@
 #include "client/policy_outcome.h"
 #include "client/policy_schema.h"
 #include "client/protocols.h"
-#include "client/questions.h"
+#include "client/requests.h"
 #include "client/replica_count.h"
 #include "client/saved_text.h"
 #include "client/similar_words.h"

@@ -172,7 +172,7 @@ void CurlTransport::prepare(const Request &request, Call &call)
 	} else if (!target.ca.empty()) {
 		curl_easy_setopt(curl_, CURLOPT_CAINFO, target.ca.c_str());
 	}
-	curl_easy_setopt(curl_, CURLOPT_CONNECTTIMEOUT, static_cast<long>(connect_patience_s));
+	curl_easy_setopt(curl_, CURLOPT_CONNECTTIMEOUT, static_cast<long>(connect_timeout_s));
 	if (call.take) {
 		curl_easy_setopt(curl_, CURLOPT_LOW_SPEED_LIMIT, 1L);
 		curl_easy_setopt(curl_, CURLOPT_LOW_SPEED_TIME, static_cast<long>(silence_limit_s));
@@ -298,7 +298,7 @@ Result<std::chrono::microseconds> reach_by_tcp(const std::string &endpoint)
 	curl_easy_setopt(curl.get(), CURLOPT_CONNECT_ONLY, 1L);
 	curl_easy_setopt(curl.get(), CURLOPT_PROXY, "");
 	curl_easy_setopt(curl.get(), CURLOPT_NOSIGNAL, 1L);
-	curl_easy_setopt(curl.get(), CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(reach_patience.count()));
+	curl_easy_setopt(curl.get(), CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(reach_timeout.count()));
 	curl_easy_setopt(curl.get(), CURLOPT_ERRORBUFFER, fault);
 	if (const CURLcode code = curl_easy_perform(curl.get()); code != CURLE_OK)
 		return fail(ErrorKind::unavailable, fault[0] ? fault : curl_easy_strerror(code));

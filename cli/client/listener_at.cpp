@@ -28,7 +28,7 @@ bool waits_for_bytes(CURL *curl)
 	curl_easy_getinfo(curl, CURLINFO_ACTIVESOCKET, &descriptor);
 	pollfd readable{.fd = descriptor, .events = POLLIN, .revents = 0};
 	return descriptor != CURL_SOCKET_BAD &&
-	       poll(&readable, 1, static_cast<int>(listener_patience.count())) == 1;
+	       poll(&readable, 1, static_cast<int>(listener_timeout.count())) == 1;
 }
 
 } // namespace
@@ -42,7 +42,7 @@ std::string listener_at(const std::string &endpoint)
 	curl_easy_setopt(curl.get(), CURLOPT_CONNECT_ONLY, 1L);
 	curl_easy_setopt(curl.get(), CURLOPT_PROXY, "");
 	curl_easy_setopt(curl.get(), CURLOPT_NOSIGNAL, 1L);
-	curl_easy_setopt(curl.get(), CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(reach_patience.count()));
+	curl_easy_setopt(curl.get(), CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(reach_timeout.count()));
 	std::size_t sent = 0;
 	if (curl_easy_perform(curl.get()) != CURLE_OK ||
 	    curl_easy_send(curl.get(), client_preface.data(), client_preface.size(), &sent) != CURLE_OK ||

@@ -6,7 +6,7 @@
 
 namespace neuwerk::cli {
 
-inline constexpr std::chrono::milliseconds listener_patience{1000};
+inline constexpr std::chrono::milliseconds listener_timeout{1000};
 
 // Returns "join" for cleartext HTTP/2, whose server sends first. Returns "cluster" for another server that
 // accepts connections, such as a TLS listener. Returns "" if nothing listens or the result is unclear.

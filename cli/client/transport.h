@@ -40,7 +40,7 @@ public:
 	static constexpr std::size_t answer_limit_bytes = 256 << 20;
 	// Event streams carry a comment every 15 s: one that is silent for so long is dead.
 	static constexpr int silence_limit_s = 60;
-	static constexpr int connect_patience_s = 10;
+	static constexpr int connect_timeout_s = 10;
 
 	virtual ~Transport() = default;
 
@@ -84,7 +84,7 @@ struct TransportOptions {
 
 // Opens a TCP connection to "host:port", without a proxy, and closes it: how long that took. Fails with
 // unavailable.
-inline constexpr std::chrono::milliseconds reach_patience{3000};
+inline constexpr std::chrono::milliseconds reach_timeout{3000};
 [[nodiscard]] Result<std::chrono::microseconds> reach_by_tcp(const std::string &endpoint);
 
 } // namespace neuwerk::cli

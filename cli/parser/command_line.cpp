@@ -6,7 +6,7 @@
 #include "base/spelling.h"
 #include "base/text.h"
 #include "client/client.h"
-#include "meant.h"
+#include "corrections.h"
 
 #include <CLI/CLI.hpp>
 

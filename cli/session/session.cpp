@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "client/client.h"
 #include "client/hop_transport.h"
-#include "client/old_answers.h"
+#include "client/stale_reads.h"
 #include "client/repeating_transport.h"
 
 #include <algorithm>

@@ -11,9 +11,13 @@ target_link_libraries(nw_api_host PRIVATE nw_daemon Boost::json)
 nw_paths(route_manual_test.cpp NW_REFERENCE=docs/reference)
 nw_test(route_table_test SOURCES openapi_test.cpp route_manual_test.cpp route_placement_test.cpp LINK nw_daemon)
 
-foreach(name http auth nouns schemas settings terraform clients contract)
-	add_test(NAME api_${name} COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
-	set_tests_properties(api_${name} PROPERTIES
-		TIMEOUT 300 SKIP_RETURN_CODE 77
-		ENVIRONMENT NW_API_HOST_BINARY=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/nw_api_host)
-endforeach()
+function(nw_api_tests folder)
+	foreach(name ${ARGN})
+		nw_python_test(api_${name} ${folder}/test_${name}.py)
+		set_tests_properties(api_${name} PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77)
+		set_property(TEST api_${name} APPEND PROPERTY ENVIRONMENT NW_API_HOST_BINARY=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/nw_api_host)
+	endforeach()
+endfunction()
+
+nw_api_tests(. schemas contract)
+nw_api_tests(../lab/api_cases http auth nouns settings terraform clients)

@@ -37,5 +37,5 @@ target_include_directories(nw_sets PRIVATE ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(nw_sets PRIVATE nw_address_sets nw_private_corridor)
 add_dependencies(nw_sets bench_set_lookup_bpf)
 
-add_test(NAME chart_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/chart_test.py)
-add_test(NAME against_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/against_test.py)
+nw_python_test(chart_test chart_test.py)
+nw_python_test(against_test against_test.py)

@@ -1,6 +1,6 @@
 """Writes all fixtures of a release: the names that this tree offers, and the data that its programs store.
 
-    NW_BIN_DIR=<programs built from this tree> python3 -B tests/compatibility/record_release.py tests/compatibility/<commit>
+    NW_BIN_DIR=<programs built from this tree> PYTHONPATH=tests python3 -B tests/compatibility/record_release.py tests/compatibility/<commit>
 
 It needs root for network namespaces and BPF. The folder must not exist: released fixtures are never written again.
 """
@@ -13,17 +13,17 @@ import sys
 import tempfile
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "e2e"))
-
 import offered
-import released_commands
-import released_configs
-import released_data
-import released_fabric
-import released_fleet
-import released_gateway
-import released_leaderless
-import released_runtime
+from lab import (
+    released_commands,
+    released_configs,
+    released_data,
+    released_fabric,
+    released_fleet,
+    released_gateway,
+    released_leaderless,
+    released_runtime,
+)
 
 CLONE_NEWUTS = 0x04000000
 RECORDERS = (offered, released_commands, released_configs, released_data, released_fabric, released_fleet, released_gateway,

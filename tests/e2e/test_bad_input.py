@@ -171,9 +171,11 @@ class Refusals(LiveTest):
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertNotIn(str(file), done.stdout)
 
-    def test_config_check_fails_for_an_unreadable_policy_file_only_if_the_start_needs_it(self):
+    def test_config_check_warns_of_a_missing_or_forbidden_policy_file(self):
         file = self.appliance.directory / "absent.yaml"
-        self.expect_refusal(self.check_config(file), f"policy.file: open: {file}: No such file", EXIT_CONFIG)
+        done = self.check_config(file)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn(f"warning: policy.file: open: {file}: No such file", done.stdout)
         done = self.check_config(file, cluster=JOINER)
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertIn("a reload will be refused", done.stdout)

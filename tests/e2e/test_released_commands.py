@@ -2,10 +2,10 @@
 import re
 import unittest
 
-from appliance import ROOT, main
-from released_commands import NOT_COVERED, SCENARIOS
-from released_files import COMPLETE_RELEASES, Json
-from released_output import changes, shape_of
+from lab.appliance import ROOT, main
+from lab.released_commands import NOT_COVERED, SCENARIOS
+from lab.released_files import COMPLETE_RELEASES, Json
+from lab.released_output import changes, shape_of
 
 
 class ReleasedCommands(unittest.TestCase):

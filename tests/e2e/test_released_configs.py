@@ -1,9 +1,9 @@
 """A configuration file that an earlier release accepted means the same to this tree, in every dialect."""
 import unittest
 
-from appliance import main
-from released_configs import settings_of
-from released_files import LATER_RELEASES, lost, read_json
+from lab.appliance import main
+from lab.released_configs import settings_of
+from lab.released_files import LATER_RELEASES, lost, read_json
 
 
 class ReleasedConfigs(unittest.TestCase):

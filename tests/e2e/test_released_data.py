@@ -4,11 +4,11 @@ import shutil
 import tempfile
 from pathlib import Path
 
-from appliance import BINARIES, main
-from cluster import Cluster, ClusterTest
-from hosts import APPLIANCE, CLIENT, FAR
-from released_data import EDITED_PORT, EDITED_REVISION, EDITED_RULE, answers_of, ask_api, findings_of
-from released_files import LATER_RELEASES, RELEASES, lost, read_json, set_clock, state_of, unpack
+from lab.appliance import BINARIES, main
+from lab.cluster import Cluster, ClusterTest
+from lab.hosts import APPLIANCE, CLIENT, FAR
+from lab.released_data import EDITED_PORT, EDITED_REVISION, EDITED_RULE, answers_of, ask_api, findings_of
+from lab.released_files import LATER_RELEASES, RELEASES, lost, read_json, set_clock, state_of, unpack
 
 
 def stored_by(release: Path) -> dict:

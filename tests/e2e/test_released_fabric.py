@@ -5,14 +5,25 @@ import unittest
 from collections.abc import Callable
 from pathlib import Path
 
-from released_fabric import APPLIANCE, BLOCKED, CACHED, GRANTED, NOT_GRANTED, PEER, PORT, UNBLOCKED, appliance, blocks_of, members_of, peer_of
-
-from daemons import PATIENCE_S, await_value, await_whole, plane_of, view_of
-from names import SHUT_S, WEB, open_world, reaches
-
-from appliance import eventually, main
-from hosts import TcpServer, answer_lines
-from released_files import LATER_RELEASES, field_names, lost, read_json, set_clock, state_of, unpack
+from lab.appliance import eventually, main
+from lab.dns_proxy import SHUT_S, WEB, open_world, reaches
+from lab.fabric_daemons import PATIENCE_S, await_value, await_whole, plane_of, view_of
+from lab.hosts import TcpServer, answer_lines
+from lab.released_fabric import (
+    APPLIANCE,
+    BLOCKED,
+    CACHED,
+    GRANTED,
+    NOT_GRANTED,
+    PEER,
+    PORT,
+    UNBLOCKED,
+    appliance,
+    blocks_of,
+    members_of,
+    peer_of,
+)
+from lab.released_files import LATER_RELEASES, field_names, lost, read_json, set_clock, state_of, unpack
 
 LATER_S = 600  # after the recording; its grants and cache entries last an hour
 

@@ -4,11 +4,11 @@ import unittest
 from collections.abc import Callable
 from pathlib import Path
 
-from appliance import eventually, main
-from fleet import OTHER, WEB, Fleet, opening
-from released_files import COMPLETE_RELEASES, LATER_RELEASES, lost, read_json, set_clock, state_of, unpack
-from released_fleet import CA_EXPIRY, fields_of
-from released_gateway import LISTED
+from lab.appliance import eventually, main
+from lab.fleet import OTHER, WEB, Fleet, opening
+from lab.released_files import COMPLETE_RELEASES, LATER_RELEASES, lost, read_json, set_clock, state_of, unpack
+from lab.released_fleet import CA_EXPIRY, fields_of
+from lab.released_gateway import LISTED
 
 
 class ReleasedFleet(unittest.TestCase):

@@ -5,15 +5,13 @@ import shutil
 import signal
 import unittest
 
-from released_leaderless import shared_records, two_members
-
-from daemons import status_at
-from knots import await_equal
-
-from appliance import ALLOW_ALL, eventually, main, policy_of
-from released_files import COMPLETE_RELEASES, lost, read_json, set_clock, state_of, unpack
-from released_gateway import LISTED, UNLISTED, answers_of, gateway, send_datagram
-from released_runtime import RECORDED_NAME, files_after_a_udp_flow, inspected_connection, running_gateway, server_rule
+from lab.appliance import ALLOW_ALL, eventually, main, policy_of
+from lab.fabric_daemons import status_at
+from lab.leaderless import await_equal
+from lab.released_files import COMPLETE_RELEASES, lost, read_json, set_clock, state_of, unpack
+from lab.released_gateway import LISTED, UNLISTED, answers_of, gateway, send_datagram
+from lab.released_leaderless import shared_records, two_members
+from lab.released_runtime import RECORDED_NAME, files_after_a_udp_flow, inspected_connection, running_gateway, server_rule
 
 
 class ReleasedState(unittest.TestCase):

@@ -13,7 +13,6 @@ from pathlib import Path
 from unittest import mock
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "scripts" / "lib"))
 import changes  # noqa: E402
 from suite import rotation, runner, sanitizers, shards, stages  # noqa: E402
 from suite.commands import Commands, DeadlineReached  # noqa: E402

@@ -2,13 +2,11 @@
 import contextlib
 import io
 import os
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "scripts" / "lib"))
 import lint  # noqa: E402
 
 HALF = "inline double half(int count) { return 1.0 * (count / 2); }\n"

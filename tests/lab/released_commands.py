@@ -6,22 +6,18 @@ import contextlib
 import json
 import secrets
 import socket
-import sys
 from pathlib import Path
 
-sys.path += [str(Path(__file__).resolve().parents[1] / suite) for suite in ("fabric", "names", "service")]
-
-from daemons import CACHE
-from names import Upstream, exchange, query
-from origins import certify
-
-from appliance import BINARIES, Appliance, eventually, policy_of, rule
-from fleet import OTHER, WEB, Fleet, Machine, opening
-from hosts import CLIENT, FAR
-from released_fabric import APPLIANCE, GRANTED, fabric_entry
-from released_gateway import LISTED, send_datagram
-from released_leaderless import start_with_a_conflict, two_members
-from released_output import Session
+from lab.appliance import BINARIES, Appliance, eventually, policy_of, rule
+from lab.certificates import certify
+from lab.dns_proxy import Upstream, exchange, query
+from lab.fabric_daemons import CACHE
+from lab.fleet import OTHER, WEB, Fleet, Machine, opening
+from lab.hosts import CLIENT, FAR
+from lab.released_fabric import APPLIANCE, GRANTED, fabric_entry
+from lab.released_gateway import LISTED, send_datagram
+from lab.released_leaderless import start_with_a_conflict, two_members
+from lab.released_output import Session
 
 NOT_COVERED = {
     **dict.fromkeys(("cluster restore", "cluster token create", "cluster token remove", "config check", "config explain",

@@ -1,5 +1,5 @@
 // Sends API requests, and parses their responses and event streams.
-#include "client/questions.h"
+#include "client/requests.h"
 
 #include "base/error_cause.h"
 #include "base/error_codes.h"

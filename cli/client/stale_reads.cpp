@@ -1,9 +1,9 @@
 // Warns of stale responses, and retries reads with local consistency.
-#include "client/old_answers.h"
+#include "client/stale_reads.h"
 
 #include "base/error_cause.h"
 #include "base/text.h"
-#include "client/questions.h"
+#include "client/requests.h"
 
 #include <utility>
 

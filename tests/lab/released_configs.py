@@ -8,8 +8,8 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from appliance import BINARIES
-from released_files import COMPATIBILITY, Json, write_json
+from lab.appliance import BINARIES
+from lab.released_files import COMPATIBILITY, Json, write_json
 
 
 def _parse_flow_value(value: str) -> Json:

@@ -9,8 +9,8 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from appliance import Appliance, eventually, policy_of, rule
-from released_files import Json, pack, state_of, write_json
+from lab.appliance import Appliance, eventually, policy_of, rule
+from lab.released_files import Json, pack, state_of, write_json
 
 LISTED, UNLISTED = "192.0.2.1", "192.0.2.2"
 POLICY = {**policy_of(rule("listed", "allow", dst_sets=["listed"])), "sets": [{"id": "listed", "feeds": ["partners"]}]}

@@ -1,5 +1,5 @@
 // Finds the command or option that is closest to an unknown one.
-#include "meant.h"
+#include "corrections.h"
 
 #include "base/text.h"
 #include "client/client.h"

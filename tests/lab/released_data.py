@@ -7,10 +7,10 @@ import sqlite3
 import subprocess
 from pathlib import Path
 
-from appliance import eventually
-from cluster import Cluster, Node
-from hosts import FAR, TcpServer, answer_lines, ask
-from released_files import Json, pack, state_of, write_json
+from lab.appliance import eventually
+from lab.cluster import Cluster, Node
+from lab.hosts import FAR, TcpServer, answer_lines, ask
+from lab.released_files import Json, pack, state_of, write_json
 
 API = "/api/v1"
 AUDITED_PORT, EDITED_PORT = 7700, 7701

@@ -16,22 +16,18 @@ import json
 import re
 import secrets
 import subprocess
-import sys
 import time
 import uuid
 from collections.abc import Iterator
 from pathlib import Path
 
-sys.path += [str(Path(__file__).resolve().parents[1] / suite) for suite in ("fabric", "names")]
-
-from daemons import CACHE, await_value, await_whole, capture, datagrams_to, mint, plane_of, put, view_of
-from names import Upstream, by_name, document, exchange, group, query
-
-from appliance import eventually, rule
-from cluster import Node
-from hosts import FAR
-from released_files import Json, field_names, pack, state_of, write_json
-from surroundings import Surroundings
+from lab.appliance import eventually, rule
+from lab.cluster import Node
+from lab.dns_proxy import Upstream, by_name, document, exchange, group, query
+from lab.fabric_daemons import CACHE, await_value, await_whole, capture, datagrams_to, mint, plane_of, put, view_of
+from lab.hosts import FAR
+from lab.released_files import Json, field_names, pack, state_of, write_json
+from lab.surroundings import Surroundings
 
 APPLIANCE, PEER, PORT = "127.0.0.1", "127.0.0.2", 9450
 BLOCKED, UNBLOCKED, GRANTED, NOT_GRANTED = "100.64.0.1", "100.64.0.2", "100.64.1.1", "100.64.1.2"

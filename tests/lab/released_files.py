@@ -8,8 +8,8 @@ import time
 from pathlib import Path
 from typing import Any
 
-from appliance import ROOT, Appliance
-from surroundings import Surroundings
+from lab.appliance import ROOT, Appliance
+from lab.surroundings import Surroundings
 
 Json = Any
 COMPATIBILITY = ROOT / "tests" / "compatibility"

@@ -8,17 +8,14 @@ import http.client
 import socket
 import ssl
 import struct
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / "service"))
-
-from origins import Origin, certify, server_context
-
-from appliance import Appliance, eventually, policy_of, rule
-from hosts import APPLIANCE, CLIENT, FAR
-from released_files import Json, pack, write_json
+from lab.appliance import Appliance, eventually, policy_of, rule
+from lab.certificates import certify
+from lab.hosts import APPLIANCE, CLIENT, FAR
+from lab.origins import Origin, server_context
+from lab.released_files import Json, pack, write_json
 
 RECORDED_NAME, HTTPS = "recorded.origin.test", 443
 TLS_SOURCE_PORT, UDP_SOURCE_PORT, UDP_PORT, DATAGRAM_COUNT = 20001, 20002, 20003, 3

@@ -7,8 +7,8 @@ import os
 import subprocess
 from collections.abc import Callable, Iterator
 
-from appliance import Appliance, eventually
-from released_files import Json
+from lab.appliance import Appliance, eventually
+from lab.released_files import Json
 
 TYPES = {dict: "object", list: "array", str: "string", int: "number", float: "number", bool: "boolean", type(None): "null"}
 

@@ -1,5 +1,5 @@
 // Tests the output of reads while the cluster has no leader.
-#include "client/old_answers.h"
+#include "client/stale_reads.h"
 
 #include "base/text.h"
 #include "test_world.h"

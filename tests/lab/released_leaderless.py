@@ -3,18 +3,14 @@
 `write` leaves leaderless.tar.xz (the state directory) and leaderless.json (the tokens, and what its API answered).
 """
 import contextlib
-import sys
 import time
 from collections.abc import Iterator
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / "leaderless"))
-
-from knots import PORT, allowing, await_equal, change, knot_section, new_token, read, records_of
-
-from daemons import Daemon
-from members import Lan, address_of
-from released_files import Json, pack, state_of, write_json
+from lab.fabric_daemons import Daemon
+from lab.fabric_members import Lan, address_of
+from lab.leaderless import PORT, allowing, await_equal, change, knot_section, new_token, read, records_of
+from lab.released_files import Json, pack, state_of, write_json
 
 
 @contextlib.contextmanager

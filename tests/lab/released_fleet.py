@@ -6,10 +6,10 @@ certificates.tar.xz (the operator's TLS files for both) and fleet.json (what the
 import time
 from pathlib import Path
 
-from appliance import eventually
-from fleet import OTHER, WEB, Fleet, Machine, opening
-from released_files import field_names, pack, state_of, write_json
-from released_gateway import LISTED, POLICY
+from lab.appliance import eventually
+from lab.fleet import OTHER, WEB, Fleet, Machine, opening
+from lab.released_files import field_names, pack, state_of, write_json
+from lab.released_gateway import LISTED, POLICY
 
 CA_EXPIRY = "tls_intercept_ca_expiry_timestamp_seconds"
 
