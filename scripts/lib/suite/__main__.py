@@ -12,7 +12,7 @@ from .commands import BUILD, Commands
 from .report import Report
 from .runner import Runner
 
-DESCRIPTION = """Builds and tests Neuwerk. Without a stage it runs `functional`: every functional test, once.
+DESCRIPTION = """Builds and tests Neuwerk. Without a stage it runs `functional`: one test of every feature.
 `full` runs the second tier: tidy and the stages below it. `rotation` runs the shards among them in the order of CI.
 The first words of a name, such as `asan` or `soak-raft`, select all stages that start with them."""
 
