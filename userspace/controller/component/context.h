@@ -5,6 +5,7 @@
 #include "base/unix_time.h"
 #include "controller/component/component.h"
 #include "controller/component/startup.h"
+#include "telemetry/events/event_feed.h"
 
 namespace neuwerk::dataplane {
 class Enforcer;
@@ -30,6 +31,7 @@ struct Context {
 	Notify &notify;
 	const Registry &registry;
 
+	telemetry::EventFeed events{};
 	Startup startup{loop, clock};
 	std::atomic<std::int64_t> clock_correction_ms = 0; // written by ClusterNode
 	// Returns the Unix time of most cluster members, so that one wrong clock changes no token's lifetime.

@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+#include <netinet/in.h>
+
 #include <fstream>
 #include <iterator>
 #include <sstream>
@@ -97,13 +99,13 @@ TEST_CASE("requests are counted by route template, method and status, with their
 TEST_CASE("flows count as they end, and those that a newer policy ended also as judged again")
 {
 	Tally tally;
-	v1::Event event;
-	event.set_kind("flow_ended");
+	dataplane::TrafficEvent event;
+	event.kind = NW_EVENT_flow_ended;
 	for (const char *reason : {"policy_deny", "tcp_fin", "policy_deny"}) {
-		event.set_reason(reason);
+		event.reason = reason;
 		tally.on_event(event);
 	}
-	event.set_reason("idle_timeout");
+	event.reason = "idle_timeout";
 	tally.on_event(event, 40);
 	CHECK(tally.snapshot().flow_closes.at("idle_timeout") == 40);
 	Numbers numbers{};
@@ -117,12 +119,12 @@ TEST_CASE("flows count as they end, and those that a newer policy ended also as 
 TEST_CASE("series stay bounded, whoever invents paths, statuses or groups")
 {
 	Tally tally;
-	v1::Event event;
-	event.set_kind("flow_started");
-	event.set_protocol("tcp");
+	dataplane::TrafficEvent event;
+	event.kind = NW_EVENT_flow_started;
+	event.packet.protocol = IPPROTO_TCP;
 	for (std::size_t i = 0; i < 5'000; i++) {
 		tally.on_exchange({"GET", "/x/" + std::to_string(i), 200, 0});
-		event.set_group_name("group-" + std::to_string(i));
+		event.group_name = "group-" + std::to_string(i);
 		tally.on_event(event);
 	}
 	const auto snapshot = tally.snapshot();

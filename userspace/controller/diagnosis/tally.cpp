@@ -1,6 +1,8 @@
 // Counting under one lock: requests and flows begin far less often than packets come.
 #include "controller/diagnosis/tally.h"
 
+#include "base/address.h"
+
 #include <algorithm>
 #include <string_view>
 
@@ -43,17 +45,18 @@ void Tally::on_auth(const api::AuthOutcome &outcome)
 	now_.auths[{std::string(outcome.outcome), std::string(outcome.reason)}]++;
 }
 
-void Tally::on_event(const v1::Event &event, std::uint64_t count)
+void Tally::on_event(const dataplane::TrafficEvent &event, std::uint64_t count)
 {
-	if (event.kind() == "flow_started") {
-		Pair labels{known_or_other(known_protocols, event.protocol()), event.group_name()};
+	if (event.kind == NW_EVENT_flow_started) {
+		Pair labels{known_or_other(known_protocols, format_protocol(event.packet.protocol)),
+			    event.group_name};
 		const std::scoped_lock lock(mutex_);
 		if (now_.flow_opens.size() >= flow_series_limit_count && !now_.flow_opens.contains(labels))
 			labels.second = other;
 		now_.flow_opens[labels] += count;
-	} else if (event.kind() == "flow_ended") {
+	} else if (event.kind == NW_EVENT_flow_ended) {
 		const std::scoped_lock lock(mutex_);
-		now_.flow_closes[event.reason()] += count;
+		now_.flow_closes[event.reason] += count;
 	}
 }
 

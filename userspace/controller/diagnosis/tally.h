@@ -2,8 +2,7 @@
 #pragma once
 
 #include "api/api.h"
-
-#include "neuwerk/v1/dataplane.pb.h"
+#include "dataplane/events/traffic_event.h"
 
 #include <array>
 #include <cstdint>
@@ -26,7 +25,8 @@ public:
 
 	void on_exchange(const api::Exchange &exchange);
 	void on_auth(const api::AuthOutcome &outcome);
-	void on_event(const v1::Event &event, std::uint64_t count = 1); // flow_started, flow_ended
+	void on_event(const dataplane::TrafficEvent &event,
+		      std::uint64_t count = 1); // flow_started, flow_ended
 
 	struct Durations {
 		std::array<std::uint64_t, duration_bounds_s.size()> at_most{}; // cumulative

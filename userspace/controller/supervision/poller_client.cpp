@@ -141,12 +141,13 @@ void PollerClient::watch(std::function<dataplane::FlowEvents()> wanted, dataplan
 		do {
 			const grpc::Status status = state->watch_once<v1::EventBatch>(
 				&Stub::WatchBatches, [&](const v1::EventBatch &batch) {
-					dataplane::unpack(batch, wanted(), take, is_watched);
+					dataplane::for_each_event(batch, wanted(), take, is_watched);
 				});
 			if (status.error_code() ==
 			    grpc::StatusCode::UNIMPLEMENTED) // a poller of an earlier release
-				(void)state->watch_once<v1::Event>(
-					&Stub::Watch, [&](v1::Event &event) { take(std::move(event), 1); });
+				(void)state->watch_once<v1::Event>(&Stub::Watch, [&](const v1::Event &event) {
+					take(dataplane::from_message(event), 1);
+				});
 		} while (state->pause());
 	});
 }

@@ -41,8 +41,10 @@ TEST_CASE("a poller of an earlier release is watched event by event")
 	std::once_flag once;
 	neuwerk::daemon::PollerClient client(socket);
 	client.watch([] { return dataplane::FlowEvents::counted; },
-		     [&](const v1::Event &event, std::uint64_t count) {
-			     std::call_once(once, [&] { first.set_value(text(count, ' ', event.kind())); });
+		     [&](const dataplane::TrafficEvent &event, std::uint64_t count) {
+			     std::call_once(once, [&] {
+				     first.set_value(text(count, ' ', to_message(event).kind()));
+			     });
 		     });
 	auto heard = first.get_future();
 	REQUIRE(heard.wait_for(std::chrono::seconds(30)) == std::future_status::ready);

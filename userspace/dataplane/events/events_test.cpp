@@ -78,7 +78,7 @@ TEST_CASE("a counted denial becomes an event with a port or an ICMP type, and wi
 				 .verdict = NW_VERDICT_denied_by_rule,
 				 .protocol = IPPROTO_TCP}};
 	const auto line = [&] {
-		const v1::Event event = event_of(denial);
+		const v1::Event event = to_message(event_of(denial));
 		return text(event.kind(), ' ', event.verdict(), ' ', event.rule(), ' ',
 			    event.destination_port(), ' ', event.icmp_type(), '/', event.icmp_code(),
 			    event.time());
@@ -87,4 +87,31 @@ TEST_CASE("a counted denial becomes an event with a port or an ICMP type, and wi
 	denial.key.protocol = IPPROTO_ICMP;
 	denial.key.verdict = 255;
 	CHECK(line() == "denied unknown 7 0 8/3");
+}
+
+TEST_CASE("every field of a message survives the conversion to a typed event")
+{
+	v1::Event message;
+	const auto &reflection = *v1::Event::GetReflection();
+	for (int index = 0; index < v1::Event::descriptor()->field_count(); index++) {
+		const auto *field = v1::Event::descriptor()->field(index);
+		if (field->type() == google::protobuf::FieldDescriptor::TYPE_STRING)
+			reflection.SetString(&message, field, text("2001:db8::", field->number()));
+		else if (field->type() == google::protobuf::FieldDescriptor::TYPE_UINT32)
+			reflection.SetUInt32(&message, field, field->number());
+		else
+			reflection.SetUInt64(&message, field, field->number());
+	}
+	message.set_kind("tls_denied");
+	message.set_verdict("dropped_no_proxy");
+	message.set_protocol("esp");
+	for (const char *time :
+	     {"", "2027-01-15T08:00:00Z", "2027-01-15T08:00:00.12Z", "2027-01-15T08:00:00.120Z"}) {
+		message.set_time(time);
+		CHECK(to_message(from_message(message)).DebugString() == message.DebugString());
+	}
+	message.set_kind("of_a_later_release");
+	message.set_verdict("of_a_later_release");
+	CHECK(to_message(from_message(message)).kind() == "unknown");
+	CHECK(to_message(from_message(message)).verdict() == "unknown");
 }

@@ -4,6 +4,7 @@
 #include "controller/component/component.h"
 #include "features/dns/grant_maintenance.h"
 #include "features/dns/name_lookup.h"
+#include "telemetry/events/event_feed.h"
 
 namespace neuwerk::daemon {
 
@@ -28,18 +29,12 @@ public:
 	[[nodiscard]] Result<> swap_policy(const PolicySwap &swap,
 					   const std::function<Result<>()> &activate) override;
 
-	// Call this before the start. `handler` runs on the proxy's thread.
+	// Subscribes `handler` to DeniedQuery. Call this before the start.
 	void on_denial(std::function<void(const names::Denial &)> handler);
-	// Resolves the expired names of this address again. Safe from every thread.
-	void on_denied_packet(const Address &destination);
 	// Resolves a name for a client, as if that client had asked. Safe from every thread.
 	void resolve(const names::Question &question, const Address &client, const DnsServer::Resolved &done);
 	// Returns the endpoints on which the proxy should listen now. Safe from every thread.
 	[[nodiscard]] std::vector<Endpoint> listeners() const;
-	[[nodiscard]] names::QueryTap &query_tap()
-	{
-		return tap_;
-	}
 
 	[[nodiscard]] bool is_on() const override;
 	[[nodiscard]] std::shared_ptr<const names::GrantPolicy> active_rules() const override;
@@ -60,12 +55,12 @@ private:
 	AddressSets &sets_;
 	const FabricNode &fabric_;
 	const DnsConfig &config_;
-	std::function<void(const names::Denial &)> on_denial_ = [](const names::Denial &) {};
 	names::QueryTap tap_;
 	std::optional<names::Grants> grants_; // from the phase `restore` on
 	GrantSharing sharing_;
 	DnsServer server_;
 	std::optional<GrantMaintenance> maintenance_; // only with a proxy
+	telemetry::Subscriptions subscriptions_;
 };
 
 } // namespace neuwerk::daemon

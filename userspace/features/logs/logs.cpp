@@ -4,13 +4,14 @@
 #include "base/host_name.h"
 #include "base/log.h"
 #include "controller/config/proxy_socket.h"
-#include "controller/supervision/event_position.h"
 #include "features/dns/dns.h"
 #include "features/logs/admin_log.h"
 #include "features/logs/logs_config.h"
 #include "features/logs/records/json_line.h"
 #include "features/logs/records/traffic_log.h"
 #include "features/status/status.h"
+#include "telemetry/events/dns_events.h"
+#include "telemetry/events/traffic_events.h"
 
 #include <sys/utsname.h>
 
@@ -29,7 +30,7 @@ std::string logged_hostname(const LogsConfig &config)
 	return uname(&system) == 0 ? parse_host_name(system.nodename).value_or("-") : "-";
 }
 
-void log_query(logs::Router &router, const names::AnsweredQuery &query)
+void log_query(logs::Router &router, const telemetry::AnsweredQuery &query)
 {
 	const bool is_plain = query.is_allowed && !query.is_audited;
 	const logs::Topics topics = is_plain ? topic::dns : topic::dns | topic::denials;
@@ -62,28 +63,18 @@ void log_node_change(logs::Router &router, logs::JsonLine line)
 
 const ConfigSection Logs::config_section{read_logs, explain_logs, check_logs};
 
-Logs::Logs(Context &context, PolicyComponent &policy, Dns &dns, Status &status)
+Logs::Logs(Context &context, PolicyComponent &policy, Dns &dns)
     : context_(context), policy_(policy),
       router_(std::make_shared<logs::Router>(logged_hostname(context.config.of<LogsConfig>())))
 {
 	for (const logs::OutputSettings &output : context.config.of<LogsConfig>().outputs)
 		router_->add(output, context.clock);
-	traffic_ = std::make_unique<logs::TrafficLog>(*router_, [&policy, &dns](v1::Event &event) {
-		name_event(event, policy.generations());
-		event.set_hostname(
-			dns.name_of(parse_address(event.destination_address()).value_or(Address())));
-	});
-	if (router_->wants(topic::dns | topic::denials))
-		dns.query_tap().on_every_query = [router = router_](const names::AnsweredQuery &query) {
-			log_query(*router, query);
-		};
-	if (router_->wants(topic::denials))
-		status.denial_tap() = {
-			.on_counted = std::bind_front(&logs::DenialMerger::add_count, &traffic_->denials),
-			.on_round = std::bind_front(&logs::TrafficLog::end_denial_round, traffic_.get()),
-			.on_tls = [router = router_](const v1::Event &event) {
-				logs::log_tls_denial(*router, event);
-			}};
+	traffic_ =
+		std::make_unique<logs::TrafficLog>(*router_, [&policy, &dns](dataplane::TrafficEvent &event) {
+			name_event(event, policy.generations());
+			event.hostname = dns.name_of(event.packet.destination);
+		});
+	subscribe();
 	if (router_->wants(topic::admin))
 		policy.on_reload([router = router_] {
 			log_node_change(*router, {"reloaded", Severity::notice, unix_ms(), router->node});
@@ -92,8 +83,7 @@ Logs::Logs(Context &context, PolicyComponent &policy, Dns &dns, Status &status)
 
 Logs::~Logs()
 {
-	poller_.reset();
-	proxy_.reset();
+	subscriptions_.clear();
 	traffic_->end_denial_round(0);
 	if (scanner_)
 		save_meter();
@@ -104,16 +94,19 @@ Logs::~Logs()
 
 Result<> Logs::start(Phase phase)
 {
+	const bool has_meter = needs_backlog() && router_->wants(topic::ipfix_flows);
+	if (phase == Phase::restore) { // The backlogs are published from the next phase on.
+		traffic_->samples_since_ns =
+			std::chrono::nanoseconds(SystemClock().now().time_since_epoch()).count();
+		if (has_meter)
+			traffic_->meter.restore(context_.files.read(meter_path()).value_or(""));
+	}
 	if (phase != Phase::enforce)
 		return {};
 	for (logs::Output &output : router_->outputs)
 		output.start();
-	if (!context_.config.dataplane.ports.empty() && router_->wants(~(topic::dns | topic::admin)))
-		watch_flows();
-	else // The events from now on must not count as lost when an output is added again.
-		for (const auto &socket :
-		     {poller_socket_of(context_.config), proxy_socket_of(context_.config)})
-			(void)context_.files.remove(EventPosition::path_of(socket));
+	if (has_meter)
+		start_scanner();
 	return {};
 }
 
@@ -123,26 +116,46 @@ void Logs::stop()
 		scanner_->stop();
 }
 
-// The subscription is separate from that of Status, so formatting records does not delay the counters.
-void Logs::watch_flows()
+bool Logs::needs_backlog() const
+{
+	return !context_.config.dataplane.ports.empty() && router_->wants(~(topic::dns | topic::admin));
+}
+
+void Logs::subscribe()
+{
+	telemetry::EventFeed &events = context_.events;
+	if (router_->wants(topic::dns | topic::denials))
+		subscriptions_.push_back(events.subscribe<telemetry::AnsweredQuery>(
+			"logs", [this](const auto &query) { log_query(*router_, query); }));
+	if (needs_backlog())
+		subscriptions_.push_back(
+			events.subscribe<telemetry::BacklogBatch>("logs", [this](const auto &next) {
+				lost_event_count_ += next.batch.lost();
+				if (next.batch.lost() > 0)
+					loss_warning_until_ =
+						context_.clock.now() + logs::Output::loss_warning_time;
+				traffic_->on_batch(next.batch);
+			}));
+	if (!router_->wants(topic::denials))
+		return;
+	subscriptions_.push_back(
+		events.subscribe<telemetry::DeniedPackets>("logs", [this](const auto &denied) {
+			traffic_->denials.add_count(denied.entry, denied.count);
+		}));
+	subscriptions_.push_back(events.subscribe<telemetry::DenialRoundEnded>(
+		"logs", [this](const auto &round) { traffic_->end_denial_round(round.overflow_packets); }));
+	subscriptions_.push_back(events.subscribe<telemetry::LiveTraffic>("logs", [this](const auto &live) {
+		if (live.event.is_tls_denial()) // A backlog has no server names.
+			logs::log_tls_denial(*router_, live.event);
+	}));
+}
+
+void Logs::start_scanner()
 {
 	poller_ = std::make_unique<PollerClient>(poller_socket_of(context_.config));
 	proxy_ = std::make_unique<PollerClient>(proxy_socket_of(context_.config));
-	traffic_->samples_since_ns = std::chrono::nanoseconds(SystemClock().now().time_since_epoch()).count();
-	if (router_->wants(topic::ipfix_flows)) {
-		traffic_->meter.restore(context_.files.read(meter_path()).value_or(""));
-		scanner_.emplace().start(
-			std::chrono::seconds(context_.config.of<LogsConfig>().active_timeout_s),
-			[this] { scan_flows(); });
-	}
-	const auto take = [this](const v1::EventBatch &batch) {
-		lost_event_count_ += batch.lost();
-		if (batch.lost() > 0)
-			loss_warning_until_ = context_.clock.now() + logs::Output::loss_warning_time;
-		traffic_->on_batch(batch);
-	};
-	poller_->watch_batches(take);
-	proxy_->watch_batches(take);
+	scanner_.emplace().start(std::chrono::seconds(context_.config.of<LogsConfig>().active_timeout_s),
+				 [this] { scan_flows(); });
 }
 
 void Logs::scan_flows()

@@ -18,15 +18,14 @@ struct ConfigSection;
 class Dns;
 class PolicyComponent;
 class PollerClient;
-class Status;
 
 class Logs final : public Component {
 public:
-	using Dependencies = Needs<PolicyComponent, Dns, Status>;
+	using Dependencies = Needs<PolicyComponent, Dns>;
 	static const ConfigSection config_section;
 	static constexpr Duration flush_timeout = std::chrono::seconds(2); // for all outputs together
 
-	Logs(Context &context, PolicyComponent &policy, Dns &dns, Status &status);
+	Logs(Context &context, PolicyComponent &policy, Dns &dns);
 	// It flushes the queues, because earlier components produce records until they have stopped.
 	~Logs() override;
 
@@ -42,7 +41,9 @@ public:
 			    const api::Authenticate &authenticate);
 
 private:
-	void watch_flows();
+	[[nodiscard]] bool needs_backlog() const;
+	void subscribe();
+	void start_scanner();
 	void scan_flows();
 	void save_meter();
 	[[nodiscard]] std::string meter_path() const;
@@ -54,9 +55,9 @@ private:
 	std::atomic<std::uint64_t> lost_event_count_ = 0;
 	std::atomic<Instant> loss_warning_until_{};
 	bool is_meter_saved_ = true;
-	std::unique_ptr<PollerClient> poller_,
-		proxy_; // The proxy serves the same interface for its connections.
+	std::unique_ptr<PollerClient> poller_, proxy_; // Both list their open flows for the scanner.
 	std::optional<LoopThread> scanner_;
+	telemetry::Subscriptions subscriptions_;
 };
 
 } // namespace neuwerk::daemon

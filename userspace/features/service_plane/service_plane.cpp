@@ -4,7 +4,6 @@
 #include "base/log.h"
 #include "base/printable.h"
 #include "base/text.h"
-#include "base/timestamps.h"
 #include "features/blocklist/blocklist.h"
 #include "controller/config/proxy_ports.h"
 #include "controller/host/host.h"
@@ -15,8 +14,11 @@
 #include "features/service_plane/proxy_metrics.h"
 #include "features/service_plane/proxy_runner.h"
 #include "features/status/status.h"
+#include "telemetry/events/traffic_events.h"
 
 #include <csignal>
+
+#include <netinet/in.h>
 
 namespace neuwerk::daemon {
 
@@ -80,7 +82,7 @@ const ConfigSection ServicePlane::config_section{read_proxy, explain_proxy, chec
 
 ServicePlane::ServicePlane(Context &context, PolicyComponent &policy, InterceptionCa &ca, Dns &dns,
 			   Status &status, Blocklist &blocklist)
-    : context_(context), ca_(ca), dns_(dns), status_(status), blocklist_(blocklist)
+    : context_(context), policy_(policy), ca_(ca), dns_(dns), status_(status), blocklist_(blocklist)
 {
 	ca.on_change([this](const SigningMaterial &material) {
 		v1::ProxySigner signer;
@@ -160,22 +162,32 @@ Result<> ServicePlane::swap_policy(const PolicySwap &swap, const std::function<R
 	return activated;
 }
 
+template <typename Event>
+void ServicePlane::publish(dataplane::TrafficEvent event)
+{
+	context_.events.publish([&] {
+		name_event(event, policy_.generations());
+		return Event{event};
+	});
+}
+
 void ServicePlane::on_batch(v1::ProxyBatch &batch)
 {
 	for (const v1::ProxyQuery &query : batch.queries())
 		resolve(query);
 	if (!context_.startup.is_serving)
 		return;
-	for (v1::Event &event : *batch.mutable_events())
-		status_.on_event(std::move(event), 1);
-	for (v1::Event &event : *batch.mutable_watched())
-		status_.on_contact(std::move(event), 1);
+	for (const v1::Event &message : batch.events())
+		publish<telemetry::LiveTraffic>(dataplane::from_message(message));
+	for (const v1::Event &message : batch.watched())
+		publish<telemetry::WatchedConnection>(dataplane::from_message(message));
 	for (const v1::ProxyHits &hits : batch.hits()) {
-		v1::Event event;
-		event.set_generation(hits.generation());
-		event.set_group(hits.group());
-		event.set_rule(hits.rule());
-		status_.on_proxied(std::move(event), hits.count());
+		dataplane::TrafficEvent rule{
+			.generation = hits.generation(), .group = hits.group(), .rule = hits.rule()};
+		context_.events.publish([&] {
+			name_event(rule, policy_.generations());
+			return telemetry::ProxiedConnections{rule.group_name, rule.rule_name, hits.count()};
+		});
 	}
 }
 
@@ -185,21 +197,21 @@ void ServicePlane::on_reset(const Endpoint &client, const Endpoint &destination)
 	if (!context_.startup.is_serving)
 		return;
 	const inspection::ReasonRow &reason = inspection::row_of(inspection::Reason::no_proxy);
-	v1::Event event;
-	event.set_kind("tls_denied");
-	event.set_verdict("dropped_no_proxy");
-	event.set_time(format_time(unix_ms()));
-	event.set_generation(context_.enforcer.generation());
-	event.set_group(NW_NO_GROUP);
-	event.set_rule(NW_NO_RULE);
-	event.set_protocol("tcp");
-	event.set_source_address(format_address(client.address));
-	event.set_source_port(client.port);
-	event.set_destination_address(format_address(destination.address));
-	event.set_destination_port(destination.port);
-	event.set_reason(std::string(reason.name));
-	event.set_detail(std::string(reason.why));
-	status_.on_event(std::move(event), 1);
+	publish<telemetry::LiveTraffic>({.kind = NW_EVENT_tls_denied,
+					 .verdict = NW_VERDICT_dropped_no_proxy,
+					 .generation = context_.enforcer.generation(),
+					 .group = NW_NO_GROUP,
+					 .rule = NW_NO_RULE,
+					 .packet = {.source = client.address,
+						    .destination = destination.address,
+						    .protocol = IPPROTO_TCP,
+						    .source_port = client.port,
+						    .destination_port = destination.port,
+						    .icmp_type = 0},
+					 .time_ms = unix_ms(),
+					 .reason = std::string(reason.name),
+					 .detail = std::string(reason.why),
+					 .has_short_time = true});
 }
 
 // The policy evaluates a connection within one address family, so only the client's is resolved.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "controller/component/context.h"
+#include "dataplane/events/traffic_event.h"
 
 #include <atomic>
 #include <memory>
@@ -44,12 +45,15 @@ public:
 private:
 	void require(bool is_needed_by_policy);
 	void on_batch(v1::ProxyBatch &batch);
+	template <typename Event>
+	void publish(dataplane::TrafficEvent event);
 	void on_reset(const Endpoint &client, const Endpoint &destination);
 	void resolve(const v1::ProxyQuery &query);
 	[[nodiscard]] std::string fault() const;      // why a needed proxy does not serve
 	[[nodiscard]] std::string ca_problem() const; // why a rule that intercepts cannot
 
 	Context &context_;
+	PolicyComponent &policy_;
 	InterceptionCa &ca_;
 	Dns &dns_;
 	Status &status_;

@@ -5,13 +5,26 @@
 #include "dataplane/events/events.h"
 #include "features/status/node_monitor.h"
 #include "features/status/traffic_recorder.h"
-#include "policy/model/abi_address.h"
+#include "telemetry/events/traffic_events.h"
 
 #include <utility>
 
 namespace neuwerk::daemon {
 
-FindingCollector::FindingCollector(Dependencies deps) : deps_(std::move(deps)) {}
+FindingCollector::FindingCollector(Dependencies deps) : deps_(std::move(deps))
+{
+	telemetry::EventFeed &events = deps_.events;
+	subscriptions_.push_back(events.subscribe<telemetry::LiveTraffic>(
+		"findings", [this](const auto &live) { deps_.observer.on_event(live.event, live.count); }));
+	subscriptions_.push_back(
+		events.subscribe<telemetry::DeniedPackets>("findings", [this](const auto &denied) {
+			deps_.observer.on_denied(denied.last, denied.count);
+		}));
+	subscriptions_.push_back(
+		events.subscribe<telemetry::ProxiedConnections>("findings", [this](const auto &proxied) {
+			deps_.observer.on_proxied(proxied.group, proxied.count);
+		}));
+}
 
 FindingCollector::~FindingCollector()
 {
@@ -53,21 +66,15 @@ void FindingCollector::round()
 {
 	const std::uint64_t overflow_packets =
 		deps_.enforcer.drain_denials([this](const nw_denial &denial, std::uint32_t packet_count) {
-			if (deps_.tap.on_counted)
-				deps_.tap.on_counted(denial, packet_count);
-			v1::Event event = dataplane::event_of(denial);
-			name_event(event, deps_.generations);
-			deps_.observer.on_denied(event, packet_count);
-			if (deps_.on_contact && event.kind() != "audited") // That flow has a start.
-				deps_.on_contact(event, packet_count);
-			if (deps_.traffic)
-				deps_.traffic->on_denied_packets(event, packet_count);
-			if (deps_.on_denied && denial.key.verdict != NW_VERDICT_dropped_blocked)
-				deps_.on_denied(model::from_abi(denial.key.destination));
+			dataplane::TrafficEvent last;
+			deps_.events.publish([&] {
+				last = dataplane::event_of(denial);
+				name_event(last, deps_.generations);
+				return telemetry::DeniedPackets{denial, last, packet_count};
+			});
 		});
 	uncounted_packets_ += overflow_packets;
-	if (deps_.tap.on_round)
-		deps_.tap.on_round(overflow_packets);
+	deps_.events.publish([&] { return telemetry::DenialRoundEnded{overflow_packets}; });
 	v1::ListFlowsRequest question;
 	question.set_limit(observe::Observer::tapped_limit_count);
 	if (deps_.observer.is_tapped())

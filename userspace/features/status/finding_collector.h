@@ -1,9 +1,10 @@
-// Passes XDP's denial counts, and the flows for a wiretap, to the observer once a second.
+// Publishes XDP's denial counts once a second, and passes traffic events and open flows to the findings.
 #pragma once
 
 #include "controller/policy/policy_controller.h"
 #include "controller/supervision/poller_client.h"
 #include "telemetry/findings/observe.h"
+#include "telemetry/events/event_feed.h"
 
 #include <atomic>
 #include <condition_variable>
@@ -15,15 +16,6 @@ namespace neuwerk::daemon {
 
 class TrafficRecorder;
 
-// Shows all denials to a later component. Each callback may be empty.
-struct DenialTap {
-	Enforcer::TakeDenial on_counted;
-	// Runs after each pass over the counts, with the packets that did not fit in XDP's table.
-	std::function<void(std::uint64_t overflow_packets)> on_round;
-	// Gets the events tls_denied and name_mismatch, on any thread, until Status is destroyed.
-	std::function<void(const v1::Event &)> on_tls;
-};
-
 // It has its own thread, because its writes wait for the disk.
 class FindingCollector {
 public:
@@ -34,10 +26,8 @@ public:
 		Enforcer &enforcer;
 		Generations &generations;
 		PollerLink &poller;
-		std::function<void(const Address &destination)> on_denied = {};
+		telemetry::EventFeed &events;
 		TrafficRecorder *traffic = nullptr;
-		std::function<void(const v1::Event &, std::uint64_t packet_count)> on_contact = {};
-		DenialTap tap = {};
 	};
 	explicit FindingCollector(Dependencies deps);
 	~FindingCollector();
@@ -63,6 +53,7 @@ private:
 	std::string last_error_;
 	std::atomic<std::uint64_t> uncounted_packets_ = 0;
 	std::thread thread_;
+	telemetry::Subscriptions subscriptions_;
 };
 
 } // namespace neuwerk::daemon

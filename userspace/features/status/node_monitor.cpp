@@ -250,15 +250,15 @@ std::optional<policy::CompiledPolicy> NodeMonitor::active_tables(std::uint32_t g
 	return deps_.loop.call(read).value_or(std::nullopt);
 }
 
-void NodeMonitor::on_event(const v1::Event &event, std::uint64_t count)
+void NodeMonitor::on_event(const dataplane::TrafficEvent &event, std::uint64_t count)
 {
-	if (event.kind() == "flow_started")
+	if (event.kind == NW_EVENT_flow_started)
 		flows_opened_ += count;
-	else if (event.kind() == "flow_ended")
+	else if (event.kind == NW_EVENT_flow_ended)
 		flows_closed_ += count;
-	else if (event.kind() == "throttled" && deps_.now() >= next_throttle_warning_.load()) {
+	else if (event.kind == NW_EVENT_throttled && deps_.now() >= next_throttle_warning_.load()) {
 		next_throttle_warning_ = deps_.now() + throttle_warning_interval;
-		log::warning(throttle_warning(event));
+		log::warning(throttle_warning(to_message(event)));
 	}
 }
 
@@ -330,21 +330,22 @@ SnatUse snat_use(const v1::StatusReply &poller)
 	return use;
 }
 
-void name_event(v1::Event &event, const Generations &generations)
+void name_event(dataplane::TrafficEvent &event, const Generations &generations)
 {
-	if (event.verdict() == "dropped_blocked") // The policy was not evaluated.
+	if (event.verdict == NW_VERDICT_dropped_blocked) // The policy was not evaluated.
 		return;
-	if (event.kind() == "throttled" && event.group() == NW_TARGET_GROUP)
-		return event.set_group_name(shared_group_name);
-	const auto decider =
-		model::Decider::of_words(static_cast<std::uint16_t>(event.group()), event.rule());
-	const auto policy = generations.find(event.generation());
-	if (!policy) {
-		event.set_group_name(event.generation() == 0 ? std::string() : std::string(forgotten));
+	if (event.kind == NW_EVENT_throttled && event.group == NW_TARGET_GROUP) {
+		event.group_name = shared_group_name;
 		return;
 	}
-	event.set_group_name(std::string(policy->group_name(decider)));
-	event.set_rule_name(std::string(policy->rule_name(decider)));
+	const auto decider = model::Decider::of_words(static_cast<std::uint16_t>(event.group), event.rule);
+	const auto policy = generations.find(event.generation);
+	if (!policy) {
+		event.group_name = event.generation == 0 ? std::string() : std::string(forgotten);
+		return;
+	}
+	event.group_name = std::string(policy->group_name(decider));
+	event.rule_name = std::string(policy->rule_name(decider));
 }
 
 } // namespace neuwerk::daemon

@@ -135,7 +135,7 @@ public:
 	[[nodiscard]] api::Response answer_http(const std::string &path);
 
 	// Counts flows as they come and go; from any thread.
-	void on_event(const v1::Event &event, std::uint64_t count = 1);
+	void on_event(const dataplane::TrafficEvent &event, std::uint64_t count = 1);
 	[[nodiscard]] std::uint64_t flows_opened() const
 	{
 		return flows_opened_;
@@ -176,6 +176,6 @@ struct SnatUse {
 [[nodiscard]] SnatUse snat_use(const v1::StatusReply &poller);
 
 // Fills group_name and rule_name from the policy of the event's generation, where it is still known.
-void name_event(v1::Event &event, const Generations &generations);
+void name_event(dataplane::TrafficEvent &event, const Generations &generations);
 
 } // namespace neuwerk::daemon

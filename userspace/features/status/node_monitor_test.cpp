@@ -59,19 +59,24 @@ TEST_CASE("events carry the names of their own generation's rules")
 	REQUIRE(policy);
 	generations.add(4, *policy::compile(*policy, {}, {}), {});
 	v1::Event event;
+	const auto add_names = [&] {
+		dataplane::TrafficEvent typed = dataplane::from_message(event);
+		name_event(typed, generations);
+		event = to_message(typed);
+	};
 	event.set_generation(4);
 	event.set_group(0);
 	event.set_rule(0);
-	name_event(event, generations);
+	add_names();
 	CHECK(event.group_name() == "clients");
 	CHECK(event.rule_name() == "no-mail");
 	event.set_group(NW_NO_GROUP);
 	event.set_rule(NW_NO_RULE);
-	name_event(event, generations);
+	add_names();
 	CHECK(event.group_name() == "default");
 	CHECK(event.rule_name().empty());
 	event.set_generation(3);
-	name_event(event, generations);
+	add_names();
 	CHECK(event.group_name() == "(an earlier policy)");
 }
 

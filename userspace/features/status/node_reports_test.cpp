@@ -381,8 +381,12 @@ TEST_CASE_FIXTURE(Bench, "counted denials become findings that name group, rule 
 	line.key.destination = model::to_abi(outside);
 	line.source = model::to_abi(inside);
 	enforcer.denials = {{line, 40}};
-	FindingCollector collector(
-		{.observer = *observer, .enforcer = enforcer, .generations = generations, .poller = poller});
+	telemetry::EventFeed feed;
+	FindingCollector collector({.observer = *observer,
+				    .enforcer = enforcer,
+				    .generations = generations,
+				    .poller = poller,
+				    .events = feed});
 	collector.round();
 	const json::value findings = tree(appliance->audit_findings({}));
 	REQUIRE(findings.as_array().size() == 1);

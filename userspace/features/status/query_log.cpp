@@ -15,7 +15,7 @@ std::string query_type_name(std::uint16_t type)
 	return known.contains(type) ? known.at(type) : text("TYPE", type);
 }
 
-void QueryLog::add(const names::AnsweredQuery &query, std::int64_t now_ms)
+void QueryLog::add(const telemetry::AnsweredQuery &query, std::int64_t now_ms)
 {
 	const std::scoped_lock lock(mutex_);
 	if (clock_.now() >= read_until_)
@@ -31,20 +31,20 @@ void QueryLog::on_audited_traffic()
 {
 	const std::scoped_lock lock(mutex_);
 	audited_until_ = clock_.now() + audit_timeout;
-	tap_.is_watched = true;
+	is_watched = true;
 }
 
 void QueryLog::tick()
 {
 	const std::scoped_lock lock(mutex_);
-	tap_.is_watched = clock_.now() < std::max(read_until_, audited_until_);
+	is_watched = clock_.now() < std::max(read_until_, audited_until_);
 }
 
 boost::json::array QueryLog::read(const Filter &filter)
 {
 	std::unique_lock lock(mutex_);
 	read_until_ = clock_.now() + reader_timeout;
-	tap_.is_watched = true;
+	is_watched = true;
 	std::vector<Entry> wanted;
 	for (const Entry &entry : entries_)
 		if (wanted.size() < filter.limit && entry.name.find(filter.name_part) != std::string::npos &&

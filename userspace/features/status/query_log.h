@@ -1,11 +1,13 @@
-// Keeps the latest DNS queries while a client reads them, and switches the proxy's tap on and off.
+// Keeps the latest DNS queries while a client reads them.
 #pragma once
 
 #include "base/clock.h"
 #include "features/dns/proxy/proxy.h"
+#include "telemetry/events/dns_events.h"
 
 #include <boost/json.hpp>
 
+#include <atomic>
 #include <deque>
 
 namespace neuwerk::daemon {
@@ -19,10 +21,10 @@ public:
 	static constexpr Duration reader_timeout = std::chrono::minutes(1);
 	static constexpr Duration audit_timeout = std::chrono::hours(1);
 
-	QueryLog(names::QueryTap &tap, const Clock &clock) : tap_(tap), clock_(clock) {}
+	explicit QueryLog(const Clock &clock) : clock_(clock) {}
 
-	void add(const names::AnsweredQuery &query, std::int64_t now_ms);
-	// Keeps the tap on, because the findings of audited traffic need the answers that clients receive.
+	void add(const telemetry::AnsweredQuery &query, std::int64_t now_ms);
+	// Sets is_watched, because the findings of audited traffic need the answers that clients receive.
 	void on_audited_traffic();
 	void tick();
 
@@ -34,15 +36,16 @@ public:
 	// Returns the newest first. Queries are recorded for reader_timeout after each call.
 	[[nodiscard]] boost::json::array read(const Filter &filter);
 
+	std::atomic<bool> is_watched = false; // whether a reader or the findings need answered queries
+
 private:
 	struct Entry {
 		std::int64_t time_ms;
-		names::AnsweredQuery query; // The members below replace its views, except `reason`.
+		telemetry::AnsweredQuery query; // The members below replace its views, except `reason`.
 		std::string name, group, rule;
 		std::vector<Address> addresses;
 	};
 
-	names::QueryTap &tap_;
 	const Clock &clock_;
 	std::mutex mutex_;
 	Instant read_until_{}, audited_until_{};

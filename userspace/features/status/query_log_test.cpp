@@ -8,8 +8,8 @@ namespace neuwerk::daemon {
 TEST_CASE("the query log is bounded, and the tap is off without a reader")
 {
 	ManualClock clock;
-	names::QueryTap tap;
-	QueryLog queries(tap, clock);
+	QueryLog queries(clock);
+	const QueryLog &tap = queries;
 	const QueryLog::Filter all{.limit = SIZE_MAX};
 	queries.add({.name = "early.test"}, 0);
 	CHECK(queries.read(all).empty());

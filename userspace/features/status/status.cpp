@@ -1,4 +1,4 @@
-// Passes events from the poller and the DNS proxy to the counters, the findings and the event streams.
+// Publishes the poller's events, and subscribes the counters, the findings and the API's event stream.
 #include "features/status/status.h"
 
 #include "features/status/poller_with_proxy.h"
@@ -18,6 +18,8 @@
 #include "store/records/records.h"
 #include "features/status/cluster_info_routes.h"
 #include "features/status/support_archive.h"
+#include "telemetry/events/traffic_events.h"
+#include "controller/supervision/backlog_reader.h"
 
 namespace neuwerk::daemon {
 
@@ -33,7 +35,7 @@ std::int64_t data_port_lease_expiry_s(const Config &config)
 	return read_lease_expiry_s(interfaces, unix_ms() / 1000);
 }
 
-v1::Event event_of_query(const names::Denial &denial, std::int64_t now_ms)
+v1::Event event_of_query(const telemetry::DeniedQuery &denial, std::int64_t now_ms)
 {
 	v1::Event event;
 	event.set_kind(denial.is_audited ? "dns_audited" : "dns_denied");
@@ -62,15 +64,14 @@ Status::Status(Context &context, PolicyComponent &policy, ClusterNode &cluster, 
 	       [this] { return support_archive(context_, cluster_, observer_->finding_count().value_or(0)); },
 	       &dns, [&context] { return data_port_lease_expiry_s(context.config); },
 	       [&sets](const Address &client) { return sets.selectors().workload_of(client); }}),
-      queries_(monitor_, context.clock, &dns, &sets), traffic_(context, monitor_, dns, dns.query_tap())
+      queries_(monitor_, context.clock, &dns, &sets), traffic_(context, monitor_, dns)
 {
-	dns.on_denial(std::bind_front(&Status::on_denied_query, this));
-	dns.query_tap().on_query = std::bind_front(&Status::on_answered_query, this);
+	subscribe();
 }
 
 Status::~Status()
 {
-	poller_.reset(); // Its thread calls on_event(), which uses later members.
+	poller_.reset(); // Its thread uses later members.
 }
 
 NodeMonitor::Dependencies Status::monitor_dependencies()
@@ -102,19 +103,16 @@ NodeMonitor::Dependencies Status::monitor_dependencies()
 
 Result<> Status::start(Phase phase)
 {
+	if (phase == Phase::enforce)
+		for (const auto &socket :
+		     {poller_socket_of(context_.config), proxy_socket_of(context_.config)})
+			backlog_readers_.push_back(read_backlog(socket, context_.events, context_.files));
 	if (phase == Phase::records)
 		open_findings();
 	if (phase != Phase::serve)
 		return {};
-	const auto wanted_events = [this] {
-		return events_.is_read() || observer_->is_tapped() ? dataplane::FlowEvents::each
-								   : dataplane::FlowEvents::counted;
-	};
 	if (!context_.config.dataplane.ports.empty())
-		poller_->watch(wanted_events, std::bind_front(&Status::on_event, this),
-			       [tables = sets_.tables()](const Address &destination) {
-				       return tables.is_watched(destination);
-			       });
+		read_live_events();
 	traffic_.start();
 	collector_->start();
 	return {};
@@ -136,10 +134,8 @@ void Status::open_findings()
 		 .workload_of = std::bind_front(&sets::SelectorSets::workload_of, &sets_.selectors())});
 	cluster_.follow_setting(records::key::performance_mode,
 				[this](const auto &value) { observer_->record_findings(value != "0"); });
-	collector_.emplace(
-		FindingCollector::Dependencies{*observer_, context_.enforcer, policy_.generations(), *poller_,
-					       std::bind_front(&Dns::on_denied_packet, &dns_), &traffic_,
-					       std::bind_front(&Status::on_contact, this), denial_tap_});
+	collector_.emplace(FindingCollector::Dependencies{
+		*observer_, context_.enforcer, policy_.generations(), *poller_, context_.events, &traffic_});
 }
 
 void Status::drain()
@@ -151,6 +147,7 @@ void Status::stop()
 {
 	if (collector_)
 		collector_->stop();
+	backlog_readers_.clear(); // Later events stay in the backlogs for the next neuwerkd.
 }
 
 void Status::add_routes(api::Routes &routes, api::Services &services)
@@ -174,33 +171,53 @@ void Status::add_support_files(std::vector<SupportFile> &files)
 	add("flows.json", [this] { return reports_.flows({.limit = dumped_flow_limit_count}); });
 }
 
-void Status::on_event(v1::Event event, std::uint64_t count)
+void Status::read_live_events()
 {
-	name_event(event, policy_.generations());
-	monitor_.on_event(event, count);
-	tally_.on_event(event, count);
-	traffic_.on_event(event, count);
-	observer_->on_event(event, count);
-	// Other denials are only samples here. The collector has their counts.
-	if (event.kind() == "flow_started" || event.kind() == "tls_denied" || event.kind() == "name_mismatch")
-		on_contact(event, count);
-	if (denial_tap_.on_tls && (event.kind() == "tls_denied" || event.kind() == "name_mismatch"))
-		denial_tap_.on_tls(event);
-	if (events_.is_read())
-		event.set_hostname(
-			dns_.name_of(parse_address(event.destination_address()).value_or(Address())));
-	events_.publish(event);
+	const auto wanted_events = [this] {
+		return events_.is_read() || observer_->is_tapped() ? dataplane::FlowEvents::each
+								   : dataplane::FlowEvents::counted;
+	};
+	const auto publish = [this](dataplane::TrafficEvent event, std::uint64_t count) {
+		context_.events.publish([&] {
+			name_event(event, policy_.generations());
+			return telemetry::LiveTraffic{event, count};
+		});
+	};
+	poller_->watch(wanted_events, publish, [tables = sets_.tables()](const Address &destination) {
+		return tables.is_watched(destination);
+	});
 }
 
-void Status::on_contact(v1::Event event, std::uint64_t count)
+void Status::subscribe()
 {
-	const sets::SetTables tables = sets_.tables();
-	if (!on_watched_ ||
-	    !(tables.is_watched(event.server_name()) ||
-	      tables.is_watched(parse_address(event.destination_address()).value_or(Address()))))
-		return;
-	name_event(event, policy_.generations());
-	on_watched_(event, count);
+	telemetry::EventFeed &events = context_.events;
+	const auto is_serving = [this] { return context_.startup.is_serving.load(); };
+	const auto needs_answers = [this] {
+		return context_.startup.is_serving && traffic_.queries.is_watched;
+	};
+	const auto has_reader = [this] { return events_.is_read(); };
+	subscriptions_.push_back(
+		events.subscribe<telemetry::LiveTraffic>("flow counters", [this](const auto &live) {
+			monitor_.on_event(live.event, live.count);
+			tally_.on_event(live.event, live.count);
+		}));
+	subscriptions_.push_back(events.subscribe<telemetry::DeniedQuery>(
+		"findings", [this](const auto &denial) { add_finding(denial); }, is_serving));
+	subscriptions_.push_back(events.subscribe<telemetry::AnsweredQuery>(
+		"findings", [this](const auto &query) { add_answer(query); }, needs_answers));
+	subscriptions_.push_back(events.subscribe<telemetry::LiveTraffic>(
+		"event stream", [this](const auto &live) { stream(live.event); }, has_reader));
+	subscriptions_.push_back(events.subscribe<telemetry::DeniedQuery>(
+		"event stream",
+		[this](const auto &denial) { events_.publish(event_of_query(denial, context_.now_ms())); },
+		has_reader));
+}
+
+void Status::stream(const dataplane::TrafficEvent &event)
+{
+	v1::Event message = to_message(event);
+	message.set_hostname(dns_.name_of(event.packet.destination));
+	events_.publish(message);
 }
 
 void Status::set_proxy_admission(v1::AdmissionStatus status)
@@ -208,32 +225,17 @@ void Status::set_proxy_admission(v1::AdmissionStatus status)
 	with_proxy_->set_proxy(std::move(status));
 }
 
-void Status::on_proxied(v1::Event rule, std::uint64_t count)
+void Status::add_finding(const telemetry::DeniedQuery &denial)
 {
-	rule.set_kind("proxied");
-	name_event(rule, policy_.generations());
-	traffic_.on_event(rule, count);
-	observer_->on_event(rule, count);
+	observer_->on_name_denied({denial.name, denial.group, denial.rule, denial.client, denial.type,
+				   denial.generation, denial.is_audited});
 }
 
-void Status::on_denied_query(const names::Denial &denial)
+void Status::add_answer(const telemetry::AnsweredQuery &query)
 {
-	traffic_.on_denied_query(denial);
-	if (context_.startup.is_serving)
-		observer_->on_name_denied({denial.name, denial.group, denial.rule, denial.client, denial.type,
-					   denial.generation, denial.is_audited});
-	if (events_.is_read())
-		events_.publish(event_of_query(denial, context_.now_ms()));
-}
-
-void Status::on_answered_query(const names::AnsweredQuery &query)
-{
-	traffic_.queries.add(query, context_.now_ms());
-	if (context_.startup.is_serving)
-		observer_->on_answer({query.origin.empty() ? query.name : query.origin, query.group,
-				      query.rule, query.client, query.type, query.generation,
-				      query.is_audited},
-				     query.addresses);
+	observer_->on_answer({query.origin.empty() ? query.name : query.origin, query.group, query.rule,
+			      query.client, query.type, query.generation, query.is_audited},
+			     query.addresses);
 }
 
 std::optional<Restriction> Status::block_of(const model::Packet &packet) const

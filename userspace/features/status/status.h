@@ -58,29 +58,17 @@ public:
 	}
 	// Returns the narrowest temporary block that covers an address of the packet.
 	[[nodiscard]] std::optional<Restriction> block_of(const model::Packet &packet) const;
-	// These two are safe from every thread once the node serves.
-	void on_event(v1::Event event, std::uint64_t count);
-	// Counts connections that the proxy has allowed. `rule` has only the generation, group and rule.
-	void on_proxied(v1::Event rule, std::uint64_t count);
 	// Replaces what the proxy adds to the reports on admission. Safe from every thread.
 	void set_proxy_admission(v1::AdmissionStatus status);
-	// Takes a connection or a denial that may be to an entry of a threat feed.
-	void on_contact(v1::Event event, std::uint64_t count);
-	// `handler` gets those that are. Call this before the start.
-	void on_watched(std::function<void(const v1::Event &, std::uint64_t count)> handler)
-	{
-		on_watched_ = std::move(handler);
-	}
-	[[nodiscard]] DenialTap &denial_tap() // Set its callbacks before the start.
-	{
-		return denial_tap_;
-	}
 
 private:
 	[[nodiscard]] NodeMonitor::Dependencies monitor_dependencies();
 	void open_findings();
-	void on_denied_query(const names::Denial &denial);
-	void on_answered_query(const names::AnsweredQuery &query);
+	void subscribe();
+	void read_live_events();
+	void add_finding(const telemetry::DeniedQuery &denial);
+	void add_answer(const telemetry::AnsweredQuery &query);
+	void stream(const dataplane::TrafficEvent &event);
 	void add_numbers(Numbers &numbers) const;
 	[[nodiscard]] StorageHealth storage_health() const;
 
@@ -92,8 +80,6 @@ private:
 	Blocklist &blocklist_;
 	Dns &dns_;
 	const NamedSets &sets_;
-	std::function<void(const v1::Event &, std::uint64_t)> on_watched_;
-	DenialTap denial_tap_;
 	EventHub events_;
 	Tally tally_;
 	std::unique_ptr<observe::Observer> observer_;
@@ -104,6 +90,8 @@ private:
 	NodePolicyQueries queries_;
 	TrafficRecorder traffic_;
 	std::optional<FindingCollector> collector_;
+	std::vector<std::unique_ptr<PollerClient>> backlog_readers_;
+	telemetry::Subscriptions subscriptions_;
 };
 
 } // namespace neuwerk::daemon

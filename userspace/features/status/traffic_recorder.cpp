@@ -7,18 +7,31 @@
 #include "controller/component/metrics_page.h"
 #include "policy/model/verdicts.h"
 #include "features/status/flow_names.h"
+#include "telemetry/events/traffic_events.h"
 
 namespace neuwerk::daemon {
 
-TrafficRecorder::TrafficRecorder(Context &context, NodeMonitor &node, const NameLookup &dns,
-				 names::QueryTap &tap)
-    : queries(tap, context.clock), context_(context), node_(node), dns_(dns), tap_(tap)
+TrafficRecorder::TrafficRecorder(Context &context, NodeMonitor &node, const NameLookup &dns)
+    : queries(context.clock), context_(context), node_(node), dns_(dns)
 {
+	telemetry::EventFeed &events = context.events;
+	subscriptions_.push_back(events.subscribe<telemetry::LiveTraffic>(
+		"rule hits", [this](const auto &live) { on_event(live.event, live.count); }));
+	subscriptions_.push_back(events.subscribe<telemetry::DeniedPackets>(
+		"rule hits", [this](const auto &denied) { on_denied_packets(denied.last, denied.count); }));
+	subscriptions_.push_back(
+		events.subscribe<telemetry::ProxiedConnections>("rule hits", [this](const auto &proxied) {
+			rules_.count(proxied.group, proxied.rule, proxied.count, now_s());
+		}));
+	subscriptions_.push_back(events.subscribe<telemetry::DeniedQuery>(
+		"rule hits", [this](const auto &denial) { on_denied_query(denial); }));
 	// A flow counts for the first rule that has its address. Another rule may be the one that allows its
 	// name.
-	tap.on_rule_used = [this](std::string_view group, std::string_view rule) {
-		rules_.count(group, rule, 0, now_s());
-	};
+	subscriptions_.push_back(events.subscribe<telemetry::HostnameRuleUsed>(
+		"rule hits", [this](const auto &used) { rules_.count(used.group, used.rule, 0, now_s()); }));
+	subscriptions_.push_back(events.subscribe<telemetry::AnsweredQuery>(
+		"query log", [this](const auto &query) { queries.add(query, context_.now_ms()); },
+		[this] { return queries.is_watched.load(); }));
 }
 
 std::int64_t TrafficRecorder::now_s() const
@@ -55,7 +68,6 @@ void TrafficRecorder::sample()
 		}
 	history.sample(totals, time_s);
 	queries.tick();
-	tap_.period++;
 }
 
 void TrafficRecorder::update_rules()
@@ -85,39 +97,41 @@ void TrafficRecorder::tick(bool is_last)
 	has_save_failed_ = !saved;
 }
 
-void TrafficRecorder::on_event(const v1::Event &event, std::uint64_t count)
+void TrafficRecorder::on_event(const dataplane::TrafficEvent &event, std::uint64_t count)
 {
-	if (event.reason() == "hairpin_target") // The client's flow has been counted.
+	if (event.reason == "hairpin_target") // The client's flow has been counted.
 		return;
-	const bool is_tls_denial = event.kind() == "tls_denied";
-	if (event.kind() == "flow_started" || event.kind() == "proxied" ||
-	    (is_tls_denial && event.verdict() != "forwarded_by_poller")) // That one also starts a flow.
-		rules_.count(event.group_name(), event.rule_name(), count, now_s());
-	if (event.kind() != "name_mismatch" && !is_tls_denial)
+	if (event.kind == NW_EVENT_flow_started ||
+	    (event.kind == NW_EVENT_tls_denied &&
+	     event.verdict != NW_VERDICT_forwarded_by_poller)) // That one also starts a flow.
+		rules_.count(event.group_name, event.rule_name, count, now_s());
+	if (!event.is_tls_denial())
 		return;
-	rules_.count(event.group_name(), event.rule_name(), 0, now_s()); // Its flow has been counted.
-	if (event.verdict() == "forwarded_by_poller" || event.verdict() == "passed_to_proxy") // audited
+	rules_.count(event.group_name, event.rule_name, 0, now_s()); // Its flow has been counted.
+	if (event.is_audited())
 		return;
-	denied_destinations.add(
-		event.server_name().empty() ? event.destination_address() : event.server_name(), 1, now_s());
-	denied_clients.add(event.source_address(), 1, now_s());
+	denied_destinations.add(event.server_name.empty() ? format_address(event.packet.destination)
+							  : event.server_name,
+				1, now_s());
+	denied_clients.add(format_address(event.packet.source), 1, now_s());
 }
 
-void TrafficRecorder::on_denied_packets(const v1::Event &last, std::uint64_t count)
+void TrafficRecorder::on_denied_packets(const dataplane::TrafficEvent &last, std::uint64_t count)
 {
-	if (last.kind() == "audited") { // Its flow counts for the rule that lets it pass.
-		rules_.count(last.group_name(), last.rule_name(), 0, now_s());
+	if (last.kind == NW_EVENT_audited) { // Its flow counts for the rule that lets it pass.
+		rules_.count(last.group_name, last.rule_name, 0, now_s());
 		queries.on_audited_traffic();
 	}
-	if (last.kind() != "denied" && last.kind() != "flow_denied")
+	if (last.kind != NW_EVENT_denied && last.kind != NW_EVENT_flow_denied)
 		return;
-	rules_.count(last.group_name(), last.rule_name(), count, now_s());
-	const std::string name = dns_.name_of(parse_address(last.destination_address()).value_or(Address()));
-	denied_destinations.add(name.empty() ? last.destination_address() : name, count, now_s());
-	denied_clients.add(last.source_address(), count, now_s());
+	rules_.count(last.group_name, last.rule_name, count, now_s());
+	const std::string name = dns_.name_of(last.packet.destination);
+	denied_destinations.add(name.empty() ? format_address(last.packet.destination) : name, count,
+				now_s());
+	denied_clients.add(format_address(last.packet.source), count, now_s());
 }
 
-void TrafficRecorder::on_denied_query(const names::Denial &denial)
+void TrafficRecorder::on_denied_query(const telemetry::DeniedQuery &denial)
 {
 	const std::int64_t time_s = now_s();
 	rules_.count(denial.group, denial.rule, denial.is_audited ? 0 : 1, time_s);

@@ -17,16 +17,12 @@ public:
 	// The file is written as a whole, so the pause grows by a second for each thousand rules.
 	static constexpr Duration save_pause = std::chrono::seconds(30);
 
-	TrafficRecorder(Context &context, NodeMonitor &node, const NameLookup &dns, names::QueryTap &tap);
+	TrafficRecorder(Context &context, NodeMonitor &node, const NameLookup &dns);
 
 	void start(); // on the control thread
 	// Call it once a second, from one thread that may wait for the disk.
 	void tick(bool is_last);
 
-	// The events have their group and rule names.
-	void on_event(const v1::Event &event, std::uint64_t count);
-	void on_denied_packets(const v1::Event &last, std::uint64_t count);
-	void on_denied_query(const names::Denial &denial);
 	// Marks the rules of the open flows as used. Do not call it on the control thread.
 	void note_open_flows();
 
@@ -38,6 +34,9 @@ public:
 	QueryLog queries;
 
 private:
+	void on_event(const dataplane::TrafficEvent &event, std::uint64_t count);
+	void on_denied_packets(const dataplane::TrafficEvent &last, std::uint64_t count);
+	void on_denied_query(const telemetry::DeniedQuery &denial);
 	void sample();
 	void update_rules();
 	[[nodiscard]] std::int64_t now_s() const;
@@ -46,11 +45,11 @@ private:
 	Context &context_;
 	NodeMonitor &node_;
 	const NameLookup &dns_;
-	names::QueryTap &tap_;
 	usage::RuleUsage rules_;
 	std::uint64_t saved_version_ = 0;
 	Instant save_due_{};
 	bool has_save_failed_ = false;
+	telemetry::Subscriptions subscriptions_;
 };
 
 } // namespace neuwerk::daemon

@@ -4,9 +4,10 @@
 #include "base/json_fields.h"
 #include "base/log.h"
 #include "controller/component/metrics_page.h"
-#include "features/dns/dns.h"
 #include "store/records/records.h"
 #include "features/status/status.h"
+#include "telemetry/events/dns_events.h"
+#include "telemetry/events/traffic_events.h"
 
 namespace neuwerk::daemon {
 
@@ -53,23 +54,41 @@ void add_times(json::object &view, const feeds::Status &status)
 
 } // namespace
 
-Threats::Threats(Context &context, ClusterNode &cluster, NamedSets &sets, Feeds &feeds, Dns &dns,
-		 Status &status)
+Threats::Threats(Context &context, ClusterNode &cluster, NamedSets &sets, Feeds &feeds, Status &status)
     : context_(context), cluster_(cluster), sets_(sets), feeds_(feeds), status_(status)
 {
-	dns.query_tap().on_name = [this](const Address &client, std::string_view name,
-					 std::string_view group) {
-		if (sets_.tables().is_watched(name))
-			enqueue({.name = std::string(name), .group = std::string(group), .client = client},
-				1);
-	};
-	status.on_watched([this](const v1::Event &event, std::uint64_t count) {
-		enqueue({event.server_name(), parse_address(event.destination_address()).value_or(Address()),
-			 parse_protocol(event.protocol()).value_or(0),
-			 static_cast<std::uint16_t>(event.destination_port()), event.group_name(),
-			 parse_address(event.source_address()).value_or(Address())},
+	telemetry::EventFeed &events = context.events;
+	subscriptions_.push_back(
+		events.subscribe<telemetry::QueriedName>("threats", [this](const auto &query) {
+			if (sets_.tables().is_watched(query.name))
+				enqueue({.name = std::string(query.name),
+					 .group = std::string(query.group),
+					 .client = query.client},
+					1);
+		}));
+	subscriptions_.push_back(
+		events.subscribe<telemetry::LiveTraffic>("threats", [this](const auto &live) {
+			// Other denials are only samples here. DeniedPackets has their counts.
+			if (live.event.kind == NW_EVENT_flow_started || live.event.is_tls_denial())
+				check(live.event, live.count);
+		}));
+	subscriptions_.push_back(
+		events.subscribe<telemetry::DeniedPackets>("threats", [this](const auto &denied) {
+			if (denied.last.kind != NW_EVENT_audited) // An audited flow counts when it starts.
+				check(denied.last, denied.count);
+		}));
+	subscriptions_.push_back(events.subscribe<telemetry::WatchedConnection>(
+		"threats", [this](const auto &watched) { check(watched.event, 1); }));
+}
+
+void Threats::check(const dataplane::TrafficEvent &event, std::uint64_t count)
+{
+	const sets::SetTables tables = sets_.tables();
+	const model::Packet &packet = event.packet;
+	if (tables.is_watched(event.server_name) || tables.is_watched(packet.destination))
+		enqueue({event.server_name, packet.destination, packet.protocol, packet.destination_port,
+			 event.group_name, packet.source},
 			count);
-	});
 }
 
 std::string Threats::path() const

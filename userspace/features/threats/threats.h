@@ -7,23 +7,23 @@
 #include "base/loop_thread.h"
 #include "features/feeds/feeds.h"
 #include "features/threats/finding_table.h"
+#include "telemetry/events/event_feed.h"
+#include "dataplane/events/traffic_event.h"
 
 namespace neuwerk::daemon {
 
-class Dns;
 class Status;
 
 class Threats final : public Component {
 public:
-	using Dependencies = Needs<ClusterNode, NamedSets, Feeds, Dns, Status>;
+	using Dependencies = Needs<ClusterNode, NamedSets, Feeds, Status>;
 	static constexpr Duration tick_period = std::chrono::milliseconds(250),
 				  save_period = std::chrono::seconds(10);
 	static constexpr std::size_t queue_limit_count = 4096; // different contacts in one period
 	static constexpr std::uint32_t backfill_limit_count = 10'000;
 	static constexpr int findings_format = 1;
 
-	Threats(Context &context, ClusterNode &cluster, NamedSets &sets, Feeds &feeds, Dns &dns,
-		Status &status);
+	Threats(Context &context, ClusterNode &cluster, NamedSets &sets, Feeds &feeds, Status &status);
 
 	Result<> start(Phase phase) override;
 	void stop() override;
@@ -44,6 +44,7 @@ private:
 
 		auto operator<=>(const Contact &) const = default;
 	};
+	void check(const dataplane::TrafficEvent &event, std::uint64_t count);
 	void enqueue(Contact contact, std::uint64_t count);
 	[[nodiscard]] std::vector<threats::Sighting> sightings_of(const Contact &contact) const;
 	void record(const threats::Sighting &sighting, const api::ThreatQuery &settings);
@@ -77,6 +78,7 @@ private:
 	std::uint64_t backfill_count_ = 0;
 	Duration backfill_time_{};
 	std::optional<LoopThread> thread_;
+	telemetry::Subscriptions subscriptions_;
 };
 
 } // namespace neuwerk::daemon

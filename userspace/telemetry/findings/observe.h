@@ -9,6 +9,7 @@
 
 #include "base/broadcast.h"
 #include "base/result.h"
+#include "dataplane/events/traffic_event.h"
 #include "neuwerk/v1/dataplane.pb.h"
 #include "policy/model/packet.h"
 
@@ -105,11 +106,12 @@ public:
 	// From the poller's stream; group_name and rule_name are filled. Denials on the stream are samples:
 	// they name more sources, on_denied counts. Never waits for a disk: what does not fit is lost and
 	// counted. `count`: so many flows like this one started or ended.
-	void on_event(const v1::Event &event, std::uint64_t count = 1);
+	void on_event(const dataplane::TrafficEvent &event, std::uint64_t count = 1);
+	void on_proxied(std::string_view group, std::uint64_t count);
 
 	// `packet_count` packets like `last` since the call before; last.kind says which (denied, audited,
 	// flow_denied, no_port, table_full).
-	void on_denied(const v1::Event &last, std::uint64_t packet_count);
+	void on_denied(const dataplane::TrafficEvent &last, std::uint64_t packet_count);
 
 	struct NameDenial {
 		std::string_view name, group, rule;

@@ -26,23 +26,23 @@ constexpr std::int64_t hour_ms = 3'600'000;
 using Pending = std::unordered_map<std::string, Finding>; // by dedup key
 using Hits = std::map<std::pair<std::string, std::int64_t>, std::uint64_t>;
 
-bool is_denial(const std::string &kind)
+bool is_denial(std::uint8_t kind)
 {
-	return kind == "denied" || kind == "audited" || kind == "flow_denied" || kind == "no_port" ||
-	       kind == "table_full";
+	return kind == NW_EVENT_denied || kind == NW_EVENT_audited || kind == NW_EVENT_flow_denied ||
+	       kind == NW_EVENT_no_port || kind == NW_EVENT_table_full;
 }
 
-std::string type_of(const v1::Event &event)
+std::string type_of(const dataplane::TrafficEvent &event)
 {
-	if (event.verdict() == "dropped_blocked")
+	if (event.verdict == NW_VERDICT_dropped_blocked)
 		return "blocked";
-	if (event.kind() == "no_port")
+	if (event.kind == NW_EVENT_no_port)
 		return "nat_exhausted";
-	if (event.kind() == "name_mismatch" || event.kind() == "tls_denied")
+	if (event.is_tls_denial())
 		return "tls_deny";
-	if (event.kind() == "table_full")
+	if (event.kind == NW_EVENT_table_full)
 		return "admission_deny";
-	return event.protocol().starts_with("icmp") ? "icmp_deny" : "l4_deny";
+	return event.is_icmp() ? "icmp_deny" : "l4_deny";
 }
 
 } // namespace
@@ -68,11 +68,11 @@ struct Observer::State {
 	std::atomic<std::uint64_t> lost = 0;
 	std::atomic<std::uint64_t> transactions = 0;
 
-	[[nodiscard]] Finding finding_of(const v1::Event &event, std::uint64_t count,
+	[[nodiscard]] Finding finding_of(const dataplane::TrafficEvent &event, std::uint64_t count,
 					 std::int64_t now_s) const;
 	void add(const Finding &finding);
 	[[nodiscard]] Finding finding_of(const NameDenial &denial) const;
-	void add_packets(const v1::Event &event, std::uint64_t count, std::int64_t now_s);
+	void add_packets(const dataplane::TrafficEvent &event, std::uint64_t count, std::int64_t now_s);
 	void hit(const std::string &group, std::uint64_t count, std::int64_t now_ms);
 
 	// With store_mutex held.
@@ -134,46 +134,43 @@ static std::vector<std::string> workloads_of(const Options &options, const Addre
 	return workload.empty() ? std::vector<std::string>() : std::vector{std::move(workload)};
 }
 
-Finding Observer::State::finding_of(const v1::Event &event, std::uint64_t count, std::int64_t now_s) const
+Finding Observer::State::finding_of(const dataplane::TrafficEvent &event, std::uint64_t count,
+				    std::int64_t now_s) const
 {
 	Finding finding{};
 	finding.type = type_of(event);
 	if (options.policy_of)
 		std::tie(finding.revision, finding.policy_id, finding.enforced_since) =
-			options.policy_of(event.generation());
-	finding.source_group = event.group_name();
-	finding.dst_ip = event.destination_address();
-	if (finding.type == "icmp_deny" ||
-	    (finding.type == "blocked" && event.protocol().starts_with("icmp"))) {
-		finding.icmp_type = event.icmp_type();
-		finding.icmp_code = event.icmp_code();
+			options.policy_of(event.generation);
+	finding.source_group = event.group_name;
+	finding.dst_ip = format_address(event.packet.destination);
+	if (finding.type == "icmp_deny" || (finding.type == "blocked" && event.is_icmp())) {
+		finding.icmp_type = event.packet.icmp_type;
+		finding.icmp_code = event.packet.icmp_code;
 	} else {
-		finding.dst_port = event.destination_port();
+		finding.dst_port = event.packet.destination_port;
 	}
-	finding.proto = parse_protocol(event.protocol()).value_or(0);
+	finding.proto = event.packet.protocol;
 	finding.first_seen_s = finding.last_seen_s = now_s;
 	finding.count = count;
 	finding.node_ids = {options.node_id};
-	finding.rule = event.rule_name();
-	finding.sample_src_ips = {event.source_address()};
-	finding.sample_workloads =
-		workloads_of(options, parse_address(event.source_address()).value_or(Address()));
-	finding.audited = event.kind() == "audited" || event.verdict() == "forwarded_by_poller" ||
-			  event.verdict() == "passed_to_proxy";
-	if (event.kind() == "tls_denied") {
-		finding.reason = event.reason();
-		const std::string request =
-			text(event.method(), event.path().empty() ? "" : " ", event.path());
+	finding.rule = event.rule_name;
+	finding.sample_src_ips = {format_address(event.packet.source)};
+	finding.sample_workloads = workloads_of(options, event.packet.source);
+	finding.audited = event.is_audited();
+	if (event.kind == NW_EVENT_tls_denied) {
+		finding.reason = event.reason;
+		const std::string request = text(event.method, event.path.empty() ? "" : " ", event.path);
 		finding.detail =
-			text(request, request.empty() || event.detail().empty() ? "" : ": ", event.detail());
+			text(request, request.empty() || event.detail.empty() ? "" : ": ", event.detail);
 	}
-	if (!event.server_name().empty())
-		finding.sni = event.server_name();
+	if (!event.server_name.empty())
+		finding.sni = event.server_name;
 	// A denied or unreadable server name must not appear under the allowed name of its address.
 	if (finding.type == "tls_deny" && (!finding.sni || !finding.audited))
 		return finding;
-	if (const auto address = parse_address(event.destination_address()); address && options.name_of)
-		if (std::string name = options.name_of(*address); !name.empty())
+	if (options.name_of)
+		if (std::string name = options.name_of(event.packet.destination); !name.empty())
 			finding.fqdn = std::move(name);
 	return finding;
 }
@@ -192,21 +189,20 @@ void Observer::State::add(const Finding &finding)
 }
 
 // An audited connection gets a finding for each name for which its client may have opened it.
-void Observer::State::add_packets(const v1::Event &event, std::uint64_t count, std::int64_t now_s)
+void Observer::State::add_packets(const dataplane::TrafficEvent &event, std::uint64_t count,
+				  std::int64_t now_s)
 {
 	Finding finding = finding_of(event, count, now_s);
-	if (event.kind() != "audited")
+	if (event.kind != NW_EVENT_audited)
 		return add(finding);
-	const ClientLookups::Connection connection{
-		parse_address(event.source_address()).value_or(Address()),
-		parse_address(event.destination_address()).value_or(Address()),
-		*finding.proto << 16 | event.destination_port()};
+	const ClientLookups::Connection connection{event.packet.source, event.packet.destination,
+						   *finding.proto << 16 | event.packet.destination_port};
 	lookups.watch(connection.client);
 	// A sample has the time of its packet. A count follows up to a second later, and takes the sample's
 	// name.
 	std::vector<std::string> names;
-	if (event.time_ns() != 0)
-		names = lookups.names_for(connection, Instant(std::chrono::nanoseconds(event.time_ns())));
+	if (event.time_ns != 0)
+		names = lookups.names_for(connection, Instant(std::chrono::nanoseconds(event.time_ns)));
 	else if (std::string name = lookups.likely_name_for(connection, std::chrono::steady_clock::now());
 		 !name.empty())
 		names.push_back(std::move(name));
@@ -244,36 +240,39 @@ Observer::~Observer()
 	(void)flush(); // nobody is left to hear that it failed
 }
 
-void Observer::on_event(const v1::Event &event, std::uint64_t count)
+void Observer::on_event(const dataplane::TrafficEvent &event, std::uint64_t count)
 {
 	const std::int64_t now_ms = state_->options.now_ms();
-	if (event.kind() == "flow_started") {
-		state_->hit(event.group_name(), count, now_ms);
+	if (event.kind == NW_EVENT_flow_started) {
+		state_->hit(event.group_name, count, now_ms);
 		state_->wiretap.flow_started(event, now_ms);
-	} else if (event.kind() == "flow_ended") {
+	} else if (event.kind == NW_EVENT_flow_ended) {
 		state_->wiretap.flow_ended(event, now_ms);
-	} else if (event.kind() == "proxied") {
-		state_->hit(event.group_name(), count, now_ms);
 	} else if (!state_->records_findings) {
 		return;
-	} else if (event.kind() == "name_mismatch" || event.kind() == "tls_denied") {
+	} else if (event.is_tls_denial()) {
 		state_->add(state_->finding_of(event, 1, now_ms / 1000));
-	} else if (is_denial(event.kind())) {
+	} else if (is_denial(event.kind)) {
 		// Only adds a source to a finding that on_denied counts, within the same second or so.
 		state_->add_packets(event, 0, now_ms / 1000);
 	}
 }
 
-void Observer::on_denied(const v1::Event &last, std::uint64_t packet_count)
+void Observer::on_proxied(std::string_view group, std::uint64_t count)
+{
+	state_->hit(std::string(group), count, state_->options.now_ms());
+}
+
+void Observer::on_denied(const dataplane::TrafficEvent &last, std::uint64_t packet_count)
 {
 	const std::int64_t now_ms = state_->options.now_ms();
 	if (state_->records_findings)
 		state_->add_packets(last, packet_count, now_ms / 1000);
-	if (last.verdict() == "dropped_blocked") // No source group has decided on it.
+	if (last.verdict == NW_VERDICT_dropped_blocked) // No source group has decided on it.
 		return;
-	if (last.kind() == "denied" ||
-	    last.kind() == "flow_denied") // an audited packet began a flow: its hit
-		state_->hit(last.group_name(), packet_count, now_ms);
+	if (last.kind == NW_EVENT_denied ||
+	    last.kind == NW_EVENT_flow_denied) // an audited packet began a flow: its hit
+		state_->hit(last.group_name, packet_count, now_ms);
 }
 
 Finding Observer::State::finding_of(const NameDenial &denial) const

@@ -1,9 +1,12 @@
 // Findings, telemetry and wiretap as their readers see them, over real files and a clock that stands still.
 #include "telemetry/findings/observe.h"
 
+#include "base/address.h"
 #include "base/storage/storage.h"
 
 #include <doctest/doctest.h>
+
+#include <netinet/in.h>
 
 #include <cstdlib>
 #include <filesystem>
@@ -58,18 +61,18 @@ struct Place {
 	}
 };
 
-v1::Event denial(const std::string &destination, const std::string &group = "clients")
+dataplane::TrafficEvent denial(const std::string &destination, const std::string &group = "clients")
 {
-	v1::Event event;
-	event.set_kind("denied");
-	event.set_generation(7);
-	event.set_protocol("tcp");
-	event.set_source_address("10.0.0.5");
-	event.set_source_port(40000);
-	event.set_destination_address(destination);
-	event.set_destination_port(443);
-	event.set_group_name(group);
-	event.set_rule_name("no-web");
+	dataplane::TrafficEvent event;
+	event.kind = NW_EVENT_denied;
+	event.generation = 7;
+	event.packet.protocol = IPPROTO_TCP;
+	event.packet.source = parse_address("10.0.0.5").value();
+	event.packet.source_port = 40000;
+	event.packet.destination = parse_address(destination).value();
+	event.packet.destination_port = 443;
+	event.group_name = group;
+	event.rule_name = "no-web";
 	return event;
 }
 
@@ -98,14 +101,14 @@ v1::Flow flow(std::uint64_t packets_out)
 	return flow;
 }
 
-v1::Event flow_event(const std::string &kind)
+dataplane::TrafficEvent flow_event(const std::string &kind)
 {
-	v1::Event event = denial("198.51.100.7");
-	event.set_kind(kind);
+	dataplane::TrafficEvent event = denial("198.51.100.7");
+	event.kind = kind == "flow_ended" ? NW_EVENT_flow_ended : NW_EVENT_flow_started;
 	if (kind == "flow_ended") {
-		event.set_reason("tcp_fin");
-		event.set_packets_out(9);
-		event.set_packets_in(8);
+		event.reason = "tcp_fin";
+		event.packets_out = 9;
+		event.packets_in = 8;
 	}
 	return event;
 }
@@ -123,11 +126,11 @@ TEST_CASE("denials of one key are one finding, which a restart finds again and g
 		observer->on_denied(denial("198.51.100.7"), 2);
 	}
 	const auto observer = place.open();
-	v1::Event later = denial("198.51.100.7");
-	later.set_generation(8);
-	later.set_kind("audited");
-	later.set_rule_name("another");
-	later.set_source_address("10.0.0.6");
+	dataplane::TrafficEvent later = denial("198.51.100.7");
+	later.generation = 8;
+	later.kind = NW_EVENT_audited;
+	later.rule_name = "another";
+	later.packet.source = parse_address("10.0.0.6").value();
 	place.now_ms += 5'000;
 	observer->on_denied(later, 1);
 
@@ -193,8 +196,8 @@ TEST_CASE("samples name sources, at most eight, and count nothing beside what XD
 	Place place;
 	const auto observer = place.open();
 	for (int i = 0; i < 20; i++) {
-		v1::Event sample = denial("198.51.100.7");
-		sample.set_source_address("10.0.0." + std::to_string(i));
+		dataplane::TrafficEvent sample = denial("198.51.100.7");
+		sample.packet.source = parse_address("10.0.0." + std::to_string(i)).value();
 		observer->on_event(sample);
 	}
 	CHECK(all(*observer)[0].count == 1); // no count of XDP yet: at least the sample
@@ -243,19 +246,19 @@ TEST_CASE("an ICMP denial is told apart by type and code, what found no port or 
 	Place place;
 	const auto observer = place.open();
 	for (std::uint32_t type : {8u, 13u}) {
-		v1::Event ping = denial("198.51.100.7");
-		ping.set_protocol("icmp");
-		ping.set_destination_port(0);
-		ping.set_icmp_type(type);
+		dataplane::TrafficEvent ping = denial("198.51.100.7");
+		ping.packet.protocol = IPPROTO_ICMP;
+		ping.packet.destination_port = 0;
+		ping.packet.icmp_type = type;
 		observer->on_denied(ping, 1);
 	}
-	v1::Event no_port = denial("198.51.100.7");
-	no_port.set_kind("no_port");
+	dataplane::TrafficEvent no_port = denial("198.51.100.7");
+	no_port.kind = NW_EVENT_no_port;
 	observer->on_denied(no_port, 1);
-	v1::Event table_full = denial("198.51.100.7");
-	table_full.set_kind("table_full");
+	dataplane::TrafficEvent table_full = denial("198.51.100.7");
+	table_full.kind = NW_EVENT_table_full;
 	observer->on_denied(table_full, 1);
-	table_full.set_source_address("10.0.0.6");
+	table_full.packet.source = parse_address("10.0.0.6").value();
 	observer->on_event(table_full);
 
 	CHECK(all(*observer, {.types = {"icmp_deny"}}).size() == 2);
@@ -468,8 +471,8 @@ TEST_CASE("a subscriber that does not keep up loses the oldest reports, and only
 	const auto observer = place.open();
 	const auto slow = observer->tap();
 	for (std::size_t i = 0; i < Observer::feed_limit_count + 10; i++) {
-		v1::Event started = flow_event("flow_started");
-		started.set_source_port(static_cast<std::uint32_t>(i));
+		dataplane::TrafficEvent started = flow_event("flow_started");
+		started.packet.source_port = static_cast<std::uint16_t>(i);
 		observer->on_event(started);
 	}
 	CHECK(slow->next()->packet.source_port == 10);

@@ -11,7 +11,8 @@ namespace neuwerk::observe {
 namespace {
 
 struct Facts {
-	std::string source, destination, protocol;
+	Address source, destination;
+	std::uint8_t protocol;
 	std::uint32_t source_port, destination_port;
 	std::uint64_t packets_out, packets_in;
 	std::int64_t last_seen_s;
@@ -20,28 +21,28 @@ struct Facts {
 
 std::string flow_id(const Facts &facts, std::uint8_t protocol)
 {
-	return text(facts.source, ':', facts.source_port, '-', facts.destination, ':', facts.destination_port,
-		    '-', protocol);
+	return text(format_address(facts.source), ':', facts.source_port, '-',
+		    format_address(facts.destination), ':', facts.destination_port, '-', protocol);
 }
 
-Facts facts_of(const v1::Event &event, std::int64_t now_ms)
+Facts facts_of(const dataplane::TrafficEvent &event, std::int64_t now_ms)
 {
-	return {.source = event.source_address(),
-		.destination = event.destination_address(),
-		.protocol = event.protocol(),
-		.source_port = event.source_port(),
-		.destination_port = event.destination_port(),
-		.packets_out = event.packets_out(),
-		.packets_in = event.packets_in(),
+	return {.source = event.packet.source,
+		.destination = event.packet.destination,
+		.protocol = event.packet.protocol,
+		.source_port = event.packet.source_port,
+		.destination_port = event.packet.destination_port,
+		.packets_out = event.packets_out,
+		.packets_in = event.packets_in,
 		.last_seen_s = now_ms / 1000,
-		.reason = event.reason()};
+		.reason = event.reason};
 }
 
 Facts facts_of(const v1::Flow &flow, std::int64_t now_ms)
 {
-	return {.source = flow.inside_address(),
-		.destination = flow.remote_address(),
-		.protocol = flow.protocol(),
+	return {.source = parse_address(flow.inside_address()).value_or(Address()),
+		.destination = parse_address(flow.remote_address()).value_or(Address()),
+		.protocol = parse_protocol(flow.protocol()).value_or(0),
 		.source_port = flow.inside_port(),
 		.destination_port = flow.protocol().starts_with("icmp") ? 0 : flow.remote_port(),
 		.packets_out = flow.packets_out(),
@@ -50,20 +51,15 @@ Facts facts_of(const v1::Flow &flow, std::int64_t now_ms)
 		.reason = ""};
 }
 
-std::uint8_t protocol_of(const Facts &facts)
-{
-	return parse_protocol(facts.protocol).value_or(0);
-}
-
 FlowReport report_of(const Facts &facts, const std::string &node_id, const Wiretap::NameOf &name_of)
 {
-	const Address destination = parse_address(facts.destination).value_or(Address());
+	const Address destination = facts.destination;
 	const std::string name = name_of ? name_of(destination) : "";
-	const std::uint8_t protocol = protocol_of(facts);
+	const std::uint8_t protocol = facts.protocol;
 	boost::json::object payload{
 		{"flow_id", flow_id(facts, protocol)},
-		{"src_ip", facts.source},
-		{"dst_ip", facts.destination},
+		{"src_ip", format_address(facts.source)},
+		{"dst_ip", format_address(facts.destination)},
 		{"src_port", facts.source_port},
 		{"dst_port", facts.destination_port},
 		{"proto", protocol},
@@ -76,7 +72,7 @@ FlowReport report_of(const Facts &facts, const std::string &node_id, const Wiret
 		payload["reason"] = facts.reason;
 	return {.ended = !facts.reason.empty(),
 		.json = boost::json::serialize(payload),
-		.packet = {.source = parse_address(facts.source).value_or(Address()),
+		.packet = {.source = facts.source,
 			   .destination = destination,
 			   .protocol = protocol,
 			   .source_port = static_cast<std::uint16_t>(facts.source_port),
@@ -99,20 +95,20 @@ bool Wiretap::is_tapped() const
 	return feeds_.is_read();
 }
 
-void Wiretap::flow_started(const v1::Event &event, std::int64_t now_ms)
+void Wiretap::flow_started(const dataplane::TrafficEvent &event, std::int64_t now_ms)
 {
 	if (!is_tapped())
 		return;
 	Facts facts = facts_of(event, now_ms);
 	facts.packets_out = 1; // the one that began it
 	const std::scoped_lock lock(mutex_);
-	const std::string id = flow_id(facts, protocol_of(facts));
+	const std::string id = flow_id(facts, facts.protocol);
 	if (known_.size() < Observer::tapped_limit_count)
 		known_.insert_or_assign(id, Known{.packets = 1, .reported_ms = now_ms});
 	feeds_.publish(report_of(facts, node_id_, name_of_));
 }
 
-void Wiretap::flow_ended(const v1::Event &event, std::int64_t now_ms)
+void Wiretap::flow_ended(const dataplane::TrafficEvent &event, std::int64_t now_ms)
 {
 	if (!is_tapped())
 		return;
@@ -120,7 +116,7 @@ void Wiretap::flow_ended(const v1::Event &event, std::int64_t now_ms)
 	if (facts.reason.empty())
 		facts.reason = "none";
 	const std::scoped_lock lock(mutex_);
-	known_.erase(flow_id(facts, protocol_of(facts)));
+	known_.erase(flow_id(facts, facts.protocol));
 	feeds_.publish(report_of(facts, node_id_, name_of_));
 }
 
@@ -129,7 +125,7 @@ void Wiretap::flow_stands(const v1::Flow &flow, std::int64_t now_ms)
 	const Facts facts = facts_of(flow, now_ms);
 	const std::uint64_t packets = facts.packets_out + facts.packets_in;
 	const std::scoped_lock lock(mutex_);
-	const std::string id = flow_id(facts, protocol_of(facts));
+	const std::string id = flow_id(facts, facts.protocol);
 	const auto known = known_.find(id);
 	if (known == known_.end()) {
 		if (known_.size() == Observer::tapped_limit_count)

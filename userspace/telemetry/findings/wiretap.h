@@ -23,8 +23,8 @@ public:
 	[[nodiscard]] std::shared_ptr<Observer::WiretapFeed> tap();
 	[[nodiscard]] bool is_tapped() const;
 
-	void flow_started(const v1::Event &event, std::int64_t now_ms);
-	void flow_ended(const v1::Event &event, std::int64_t now_ms);
+	void flow_started(const dataplane::TrafficEvent &event, std::int64_t now_ms);
+	void flow_ended(const dataplane::TrafficEvent &event, std::int64_t now_ms);
 	void flow_stands(const v1::Flow &flow, std::int64_t now_ms);
 
 private:

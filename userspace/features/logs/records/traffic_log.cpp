@@ -2,7 +2,6 @@
 #include "features/logs/records/traffic_log.h"
 
 #include "base/address.h"
-#include "base/timestamps.h"
 #include "base/unix_time.h"
 #include "features/logs/records/json_line.h"
 #include "policy/model/abi_address.h"
@@ -12,19 +11,6 @@
 namespace neuwerk::logs {
 
 namespace {
-
-// Converts CLOCK_MONOTONIC to Unix time.
-class EventClock {
-public:
-	[[nodiscard]] std::int64_t unix_ms_of(const nw_event &event) const
-	{
-		return (offset_.count() + static_cast<std::int64_t>(event.time_ns)) / 1'000'000;
-	}
-
-private:
-	const std::chrono::nanoseconds offset_ =
-		std::chrono::system_clock::now().time_since_epoch() - SystemClock().now().time_since_epoch();
-};
 
 void add_connection(JsonLine &line, const v1::Event &event)
 {
@@ -76,25 +62,32 @@ EndReason ipfix_reason(std::uint8_t reason)
 
 } // namespace
 
-void log_tls_denial(Router &router, const v1::Event &event)
+void log_tls_denial(Router &router, const dataplane::TrafficEvent &event)
 {
-	JsonLine line = denial_line(router, event, parse_time_ms(event.time()).value_or(unix_ms()));
-	line.add("server_name", event.server_name());
-	line.add("method", event.method());
-	line.add("path", event.path());
-	line.add("detail", event.detail());
+	JsonLine line =
+		denial_line(router, to_message(event), event.time_ms != 0 ? event.time_ms : unix_ms());
+	line.add("server_name", event.server_name);
+	line.add("method", event.method);
+	line.add("path", event.path);
+	line.add("detail", event.detail);
 	router.publish(topic::denials, line.finish());
 }
 
-TrafficLog::TrafficLog(Router &router, std::function<void(v1::Event &)> add_names)
+TrafficLog::TrafficLog(Router &router, std::function<void(dataplane::TrafficEvent &)> add_names)
     : meter([&router](const FlowDelta &delta) { router.publish(topic::ipfix_flows, ipfix_flow(delta)); }),
       router_(router), add_names_(std::move(add_names))
 {
 }
 
+v1::Event TrafficLog::named_message(dataplane::TrafficEvent event) const
+{
+	add_names_(event);
+	return to_message(event);
+}
+
 void TrafficLog::on_batch(const v1::EventBatch &batch)
 {
-	const EventClock clock;
+	const dataplane::EventClock clock;
 	dataplane::for_each_record(batch, [&](const dataplane::EventRecord &record,
 					      const model::FlowDetails &details) {
 		switch (record.event.kind) {
@@ -121,15 +114,14 @@ void TrafficLog::on_batch(const v1::EventBatch &batch)
 
 void TrafficLog::end_denial_round(std::uint64_t overflow_packets)
 {
-	const EventClock clock;
+	const dataplane::EventClock clock;
 	const DenialMerger::Merged merged = denials.end_round(overflow_packets);
 	const auto publish = [this](JsonLine line, std::uint64_t packets) {
 		line.add("packets", packets);
 		router_.publish(topic::denials, line.finish());
 	};
 	for (const auto &[denial, packets] : merged.aggregates) {
-		v1::Event event = dataplane::event_of(denial);
-		add_names_(event);
+		v1::Event event = named_message(dataplane::event_of(denial));
 		const std::string last_source = std::exchange(*event.mutable_source_address(), {});
 		JsonLine line = denial_line(router_, event, unix_ms());
 		line.add_flag("aggregated");
@@ -140,17 +132,16 @@ void TrafficLog::end_denial_round(std::uint64_t overflow_packets)
 		publish(JsonLine("unattributed", Severity::warning, unix_ms(), router_.node),
 			merged.overflow_packets);
 	for (const nw_event &sample : merged.samples) {
-		v1::Event event = dataplane::event_of({sample}, {});
-		add_names_(event);
+		const v1::Event event = named_message(dataplane::event_of({sample}, {}));
 		publish(denial_line(router_, event, clock.unix_ms_of(sample)), 1);
 	}
 }
 
 // The map of denials does not count these packets. A source that exceeds a rate has no destination.
-void TrafficLog::log_throttled(v1::Event event, std::int64_t time_ms)
+void TrafficLog::log_throttled(const dataplane::TrafficEvent &throttled, std::int64_t time_ms)
 {
-	add_names_(event);
-	if (parse_address(event.destination_address()).value_or(Address()).is_unspecified()) {
+	v1::Event event = named_message(throttled);
+	if (throttled.packet.destination.is_unspecified()) {
 		event.clear_destination_address();
 		event.clear_protocol();
 	}
@@ -160,9 +151,9 @@ void TrafficLog::log_throttled(v1::Event event, std::int64_t time_ms)
 	router_.publish(topic::denials, line.finish());
 }
 
-void TrafficLog::log_flow_end(v1::Event event, std::int64_t time_ms)
+void TrafficLog::log_flow_end(dataplane::TrafficEvent ended, std::int64_t time_ms)
 {
-	add_names_(event);
+	const v1::Event event = named_message(std::move(ended));
 	JsonLine line(event.kind(), Severity::info, time_ms, router_.node);
 	line.add("direction", event.direction());
 	add_connection(line, event);

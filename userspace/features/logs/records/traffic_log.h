@@ -9,13 +9,13 @@
 namespace neuwerk::logs {
 
 // Logs a denied connection or request. The event already has the names of its group and rule.
-void log_tls_denial(Router &router, const v1::Event &event);
+void log_tls_denial(Router &router, const dataplane::TrafficEvent &event);
 
 // Each of the three functions may have its own thread, and on_batch() several.
 class TrafficLog {
 public:
 	// `add_names` sets the group name, the rule name and the hostname.
-	TrafficLog(Router &router, std::function<void(v1::Event &)> add_names);
+	TrafficLog(Router &router, std::function<void(dataplane::TrafficEvent &)> add_names);
 
 	void on_batch(const v1::EventBatch &batch);
 	void end_denial_round(std::uint64_t overflow_packets);
@@ -27,13 +27,14 @@ public:
 	std::uint64_t samples_since_ns = 0;
 
 private:
+	[[nodiscard]] v1::Event named_message(dataplane::TrafficEvent event) const;
 	void export_flow(const dataplane::EventRecord &record, const model::FlowDetails &details,
 			 std::int64_t time_ms);
-	void log_throttled(v1::Event event, std::int64_t time_ms);
-	void log_flow_end(v1::Event event, std::int64_t time_ms);
+	void log_throttled(const dataplane::TrafficEvent &throttled, std::int64_t time_ms);
+	void log_flow_end(dataplane::TrafficEvent ended, std::int64_t time_ms);
 
 	Router &router_;
-	const std::function<void(v1::Event &)> add_names_;
+	const std::function<void(dataplane::TrafficEvent &)> add_names_;
 };
 
 } // namespace neuwerk::logs

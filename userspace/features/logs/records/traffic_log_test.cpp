@@ -27,7 +27,7 @@ struct Logging {
 	}
 	SystemClock clock;
 	Router router{"fw1"};
-	TrafficLog traffic{router, [](v1::Event &event) { event.set_rule_name("web"); }};
+	TrafficLog traffic{router, [](dataplane::TrafficEvent &event) { event.rule_name = "web"; }};
 };
 
 v1::EventBatch batch_of(std::uint8_t kind, std::uint8_t protocol, int count = 1)
