@@ -1,4 +1,4 @@
-// What config.yaml may say: every key, every way to get it wrong, and the words of each refusal.
+// Tests every key of config.yaml, its invalid values and their error messages.
 #include "controller/config/config.h"
 
 #include "base/files.h"
@@ -304,7 +304,7 @@ storage: {free_space_min_mib: 64}
 	CHECK(config.free_space_min_mib == 64);
 }
 
-TEST_CASE("requests are passed on to the leader, unless either spelling says no")
+TEST_CASE("requests are forwarded to the leader, unless either spelling of the key disables it")
 {
 	CHECK(parse_config(one_arm)->passes_requests);
 	CHECK_FALSE(parse_config(one_arm + "api: {routing: {enabled: false}}")->passes_requests);
@@ -312,7 +312,7 @@ TEST_CASE("requests are passed on to the leader, unless either spelling says no"
 	CHECK(parse_config(one_arm + "http: {routing: {enabled: true}}")->passes_requests);
 }
 
-TEST_CASE("without other words the listeners are on the management address, or on loopback")
+TEST_CASE("by default the listeners are on the management address, or on loopback")
 {
 	const auto loopback = listeners_of(parsed(one_arm), std::nullopt);
 	REQUIRE(loopback);
@@ -327,7 +327,7 @@ TEST_CASE("without other words the listeners are on the management address, or o
 	CHECK(managed->tls_names.front() == "10.9.0.1");
 	CHECK(managed->tls_names.back() == "gate");
 
-	// The management address may be public; metrics must not follow it there in silence.
+	// The management address may be public, so the metrics must not move there implicitly.
 	const auto open = listeners_of(parsed(one_arm), ipv4(0xc0000201));
 	REQUIRE_FALSE(open);
 	CHECK(open.error().what == "metrics bind 192.0.2.1:8080 appears public; set "
@@ -349,7 +349,7 @@ TEST_CASE("the listeners may be on IPv6 addresses")
 	CHECK(listeners->tls_names.back() == "2001:db8::1");
 }
 
-TEST_CASE("the reference's spellings are understood")
+TEST_CASE("the key spellings of the earlier Rust implementation are accepted")
 {
 	CHECK(with_dataplane("snat: NONE").dataplane.snat_mode == NW_SNAT_NONE);
 	CHECK(with_dataplane("snat: 198.51.100.4").dataplane.snat_addresses == std::vector{ipv4(0xc6336404)});
@@ -367,9 +367,8 @@ TEST_CASE("the reference's spellings are understood")
 	CHECK(incomplete.dataplane.timeouts.tcp_transitory_s == 90);
 }
 
-// Its documentation's smallest file and the cluster of its seeds 000 and 001, on our machine (spec/cluster.md
-// C-96).
-TEST_CASE("a file of the reference product is valid, and what it asks in vain is said")
+// These are its smallest documented file and its example cluster, adapted to this host.
+TEST_CASE("a file of the earlier Rust implementation is valid, and keys without effect are reported")
 {
 	const Config config = parsed(R"(version: 1
 bootstrap: {management_interface: eth0, data_interface: eth1, cloud_provider: none, data_plane_mode: dpdk}
@@ -426,7 +425,7 @@ TEST_CASE("a list beyond its limit and a path beyond the socket's are refused")
 	CHECK(deep.error().what.starts_with("paths.socket: /rrr"));
 }
 
-TEST_CASE("systemd starts again after what may pass, and only after that")
+TEST_CASE("systemd restarts the daemon only after a transient failure")
 {
 	const std::string config = NW_PACKAGED_CONFIG;
 	SystemFiles files;
@@ -443,7 +442,7 @@ TEST_CASE("systemd starts again after what may pass, and only after that")
 	CHECK(final_codes == expected);
 }
 
-TEST_CASE("a refused token and a contradiction end a start, a disk and a missing file do not")
+TEST_CASE("a refused token or conflicting settings end a start, but a disk error or a missing file does not")
 {
 	CHECK(exit_code_of(StartStep::records, ErrorKind::unauthenticated) == exit_not_let_in);
 	CHECK(exit_code_of(StartStep::records, ErrorKind::invalid_argument) == exit_config);

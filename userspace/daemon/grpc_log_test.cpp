@@ -1,4 +1,4 @@
-// What the gRPC library says about itself, in a program that has our log.
+// Tests that the messages of the gRPC library reach our log.
 #include "base/fd.h"
 #include "base/files.h"
 #include "base/log.h"
@@ -31,7 +31,7 @@ std::string logged(log::Level level)
 
 } // namespace
 
-TEST_CASE("the gRPC library writes into our log, and what ends the process is an error there")
+TEST_CASE("the gRPC library writes to our log, and its fatal messages are errors")
 {
 	const std::string ended = "neuwerkd: error: gRPC: assertion failed: count > 0\n";
 	CHECK(logged(log::Level::info) == ended);

@@ -1,4 +1,4 @@
-// The enforcer of a node without data ports: policies are compiled and counted, and meet no packet.
+// Implements the enforcer of a node without data ports. It counts policy generations and handles no packets.
 #pragma once
 
 #include "controller/policy/policy_controller.h"

@@ -1,9 +1,9 @@
-// Every way in which a start of neuwerkd can fail, with the exit code that tells systemd who can mend it.
+// Maps each failure of a start of neuwerkd to an exit code, by which systemd decides whether to restart it.
 //
-// What time mends is tried again: by the process itself, which goes on enforcing meanwhile, or, before it
-// can, by systemd after a second. What only a person mends ends once: those codes stand in
-// RestartPreventExitStatus of packaging/neuwerkd.service, and docs/reference/config.md has the same table.
-// Either way the last policy stays in force.
+// The process retries a transient failure while it keeps enforcing. If it is too early for that, systemd
+// restarts it after a second. A failure that needs an operator causes no restart: RestartPreventExitStatus in
+// packaging/neuwerkd.service lists those codes, and docs/reference/config.md has the same table. The last
+// policy stays active in both cases.
 #pragma once
 
 #include "base/error_codes.h"
@@ -14,22 +14,22 @@
 namespace neuwerk::daemon {
 
 enum class StartStep {
-	configuration, // reading it, and whatever contradicts it before packets are touched
+	configuration, // reading and validating it, before packets are affected
 	lock,
 	host,     // directories, settings of the kernel, interfaces
-	lockout,  // who would lose this host
+	lockout,  // the check that administrators keep their access
 	corridor, // programs and pinned maps
-	records,  // joining, and opening what is written down; anything else here is tried again by the
-		  // process
+	records,  // joining and opening the store; the process retries errors that are not
+		  // listed below
 };
 
 struct StartFailure {
 	StartStep step;
-	std::optional<ErrorKind> kind; // nullopt: every other
+	std::optional<ErrorKind> kind; // nullopt: any other kind
 	ExitCode exit_code;
 };
 
-// The first line that fits counts.
+// The first matching row applies.
 // clang-format off
 inline constexpr std::array start_failures = {
 	StartFailure{StartStep::configuration, ErrorKind::forbidden,        exit_privilege},
@@ -41,18 +41,18 @@ inline constexpr std::array start_failures = {
 	StartFailure{StartStep::host,          std::nullopt,                exit_failed},
 	StartFailure{StartStep::lockout,       std::nullopt,                exit_config},
 	StartFailure{StartStep::corridor,      ErrorKind::forbidden,        exit_privilege},
-	// Pinned with other sizes: `neuwerkd uninstall`.
+	// The pinned maps have other sizes, which needs `neuwerkd uninstall`.
 	StartFailure{StartStep::corridor,      ErrorKind::conflict,         exit_config},
-	// A port that something else of this boot may still set up.
+	// Another service may still set up the port during this boot.
 	StartFailure{StartStep::corridor,      std::nullopt,                exit_failed},
-	// The configuration contradicts the records, or nobody chose between two sets of them.
+	// The configuration contradicts the store, or the operator must choose between two sets of records.
 	StartFailure{StartStep::records,       ErrorKind::invalid_argument, exit_config},
 	StartFailure{StartStep::records,       ErrorKind::unauthenticated,  exit_not_let_in},
 	StartFailure{StartStep::records,       std::nullopt,                exit_failed},
 };
 // clang-format on
 
-// Whether another start may end differently although nobody did anything.
+// Returns whether a restart may succeed without an operator's action.
 [[nodiscard]] constexpr bool may_pass(ExitCode code)
 {
 	return code == exit_failed;

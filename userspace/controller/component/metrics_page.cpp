@@ -1,4 +1,4 @@
-// The page over prometheus-cpp, which only writes the text.
+// Implements the metrics page with the text serialiser of prometheus-cpp.
 #include "controller/component/metrics_page.h"
 
 #include <prometheus/metric_family.h>

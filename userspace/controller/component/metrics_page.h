@@ -1,4 +1,4 @@
-// A page of metrics that grows family by family.
+// Builds a page of Prometheus metrics, one family at a time.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +19,7 @@ public:
 	MetricsPage();
 	~MetricsPage();
 
-	// What follows belongs to this family.
+	// Starts a family. The samples that follow belong to it.
 	void family(std::string_view name, MetricType type, std::string_view help);
 	void add(double value, const Labels &labels = {});
 	struct Bucket {
@@ -29,7 +29,7 @@ public:
 	void add_histogram(const std::vector<Bucket> &buckets, std::uint64_t count, double sum,
 			   const Labels &labels);
 
-	// A family of one.
+	// These add a family with a single sample.
 	void counter(std::string_view name, std::uint64_t value, std::string_view help);
 	void gauge(std::string_view name, double value, std::string_view help, const Labels &labels = {});
 

@@ -22,7 +22,8 @@ public:
 	void done(const std::string &task);
 	void report(const std::string &task, const Result<> &outcome); // calls failed() or done()
 
-	// "API: http bind 10.0.0.1:8443: Address already in use; audit: …"; empty: nothing is missing.
+	// Returns "API: http bind 10.0.0.1:8443: Address already in use; audit: …", or "" if no task is
+	// pending.
 	[[nodiscard]] std::string summary() const;
 
 private:

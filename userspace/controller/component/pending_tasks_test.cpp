@@ -1,4 +1,4 @@
-// What is missing after a start, in words, and the pauses between its attempts.
+// Tests the description and the backoff of pending startup tasks.
 #include "controller/component/pending_tasks.h"
 
 #include <doctest/doctest.h>
@@ -6,7 +6,7 @@
 using namespace neuwerk;
 using namespace neuwerk::daemon;
 
-TEST_CASE("each missing task is tried again after a pause of its own, which doubles up to a bound")
+TEST_CASE("each pending task has its own backoff, which doubles up to a limit")
 {
 	PendingTasks unfinished;
 	Duration last = unfinished.failed("API", "its port is taken");
@@ -20,7 +20,7 @@ TEST_CASE("each missing task is tried again after a pause of its own, which doub
 	CHECK(unfinished.failed("metrics", "no address") == PendingTasks::first_pause);
 }
 
-TEST_CASE("what is missing is said in words until it works, and begins anew when it fails again")
+TEST_CASE("a task is listed until it succeeds, and its backoff restarts when it fails again")
 {
 	PendingTasks unfinished;
 	CHECK(unfinished.summary().empty());

@@ -1,4 +1,4 @@
-// Server-sent events from the queues of the hub and of the wiretap.
+// Formats the queues of the event hub and the wiretap as server-sent events.
 #include "controller/diagnosis/event_streams.h"
 
 #include "base/text.h"
@@ -10,7 +10,7 @@ namespace neuwerk::daemon {
 
 namespace {
 
-// What one call hands over at most, so that a full queue does not become one large buffer.
+// Limits the output of one call, so that a full queue does not become one large buffer.
 constexpr std::size_t take_limit_bytes = std::size_t{256} << 10;
 
 class EventStream final : public api::StreamSource {
@@ -19,7 +19,7 @@ public:
 
 	std::string take() override
 	{
-		std::string out = std::exchange(greeting_, {});
+		std::string out = std::exchange(preamble_, {});
 		while (out.size() < take_limit_bytes) {
 			const auto event = subscription_.next();
 			if (!event)
@@ -30,7 +30,7 @@ public:
 	}
 	bool ended() const override
 	{
-		return greeting_.empty() && subscription_.ended();
+		return preamble_.empty() && subscription_.ended();
 	}
 	void on_ready(std::function<void()> wake) override
 	{
@@ -39,7 +39,7 @@ public:
 
 private:
 	EventHub::Subscription subscription_;
-	std::string greeting_ = ": subscribed\n\n";
+	std::string preamble_ = ": subscribed\n\n";
 };
 
 class WiretapStream final : public api::StreamSource {
@@ -52,7 +52,7 @@ public:
 
 	std::string take() override
 	{
-		std::string out = std::exchange(greeting_, {});
+		std::string out = std::exchange(preamble_, {});
 		while (out.size() < take_limit_bytes) {
 			const auto report = feed_->next();
 			if (!report)
@@ -77,7 +77,7 @@ private:
 	EventHub &hub_;
 	std::shared_ptr<observe::Observer::WiretapFeed> feed_;
 	api::WiretapFilter wanted_;
-	std::string greeting_ = ": subscribed\n\n";
+	std::string preamble_ = ": subscribed\n\n";
 };
 
 } // namespace

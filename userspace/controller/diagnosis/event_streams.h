@@ -1,4 +1,4 @@
-// Events and wiretap reports as server-sent event streams for the API.
+// Provides events and wiretap reports to the API as streams of server-sent events.
 #pragma once
 
 #include "api/handling/diagnostics_query.h"
@@ -9,12 +9,12 @@
 
 namespace neuwerk::daemon {
 
-// Every event as `data: {…}`, a v1::Event. Begins with a comment, so that a client knows that it is
-// subscribed. `hub` outlives the stream.
+// Sends each v1::Event as `data: {…}`. The stream begins with a comment that confirms the subscription. `hub`
+// must outlive it.
 [[nodiscard]] std::shared_ptr<api::StreamSource> event_stream(EventHub &hub);
 
-// `event: flow` or `event: flow_end` with the report of spec/http-api §7, where `wanted` says so. Ends when
-// `hub` closes.
+// Sends the JSON of each flow report that passes `wanted`, as `event: flow` or `event: flow_end`. The stream
+// ends when `hub` closes.
 [[nodiscard]] std::shared_ptr<api::StreamSource>
 wiretap_stream(EventHub &hub, std::shared_ptr<observe::Observer::WiretapFeed> feed,
 	       api::WiretapFilter wanted);

@@ -1,4 +1,4 @@
-// The metrics page in its order.
+// Puts the sections of the metrics page in order.
 #include "controller/diagnosis/metrics.h"
 
 #include "controller/diagnosis/metrics_parts.h"

@@ -1,4 +1,4 @@
-// What /metrics shows, in Prometheus text format; docs/reference/metrics.md explains each name.
+// Renders /metrics in the Prometheus text format. docs/reference/metrics.md explains each name.
 #pragma once
 
 #include "cluster/raft/transport/transport.h"
@@ -24,7 +24,7 @@ struct PollerNumbers {
 	std::uint64_t allowed_names = 0, denied_names = 0;
 };
 
-// Of the records: consensus::Status and state::Store::Size.
+// Describes the store, with values from consensus::Status and state::Store::Size.
 struct StoreNumbers {
 	bool is_leader;
 	bool accepts_writes;

@@ -1,4 +1,4 @@
-// Metrics of consensus and of the members' links; series are bounded by the number of members.
+// Writes the metrics of Raft and of the links between members. The member count bounds the series.
 #include "controller/diagnosis/metrics_parts.h"
 
 namespace neuwerk::daemon {
@@ -15,7 +15,7 @@ void add_times(MetricsPage &page, const consensus::WriteTimes &times, const Labe
 
 } // namespace
 
-// The names are the reference's where it had one.
+// Metrics that the earlier Rust implementation also has keep their names.
 void add_consensus_metrics(MetricsPage &page, const StoreNumbers &store)
 {
 	page.gauge("raft_is_leader", store.is_leader ? 1 : 0, "1 while this node leads; standalone: always.");
@@ -32,7 +32,7 @@ void add_consensus_metrics(MetricsPage &page, const StoreNumbers &store)
 		     "Consensus loop iterations longer than 200 ms, which delay heartbeats.");
 }
 
-// Label rpc: one stream carries all that members say to each other.
+// The label rpc has one value, because one stream carries all messages between members.
 void add_cluster_metrics(MetricsPage &page, const ClusterNumbers &cluster)
 {
 	constexpr const char *kinds[cluster::peer_error_kinds] = {"timeout", "transport", "remote", "other"};

@@ -1,4 +1,4 @@
-// Metrics of the control plane: requests, records, audit, and what this build lacks.
+// Writes the metrics of requests, the store and the findings, and placeholders for absent features.
 #include "controller/diagnosis/metrics_parts.h"
 
 namespace neuwerk::daemon {
@@ -26,7 +26,7 @@ void add_request_metrics(MetricsPage &page, const Tally::Snapshot &tally)
 		page.add(static_cast<double>(count), {{"outcome", key.first}, {"reason", key.second}});
 }
 
-// The names are the reference's, whose store was another one.
+// The names come from the earlier Rust implementation, which used a different store.
 void add_store_metrics(MetricsPage &page, const StoreNumbers &store)
 {
 	page.gauge("rocksdb_estimated_num_keys", static_cast<double>(store.record_count), "Records.");

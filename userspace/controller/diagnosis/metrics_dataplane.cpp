@@ -1,4 +1,4 @@
-// Metrics of the dataplane: what the pinned maps and the poller say.
+// Writes the dataplane metrics from the pinned maps and the poller's status.
 #include "controller/diagnosis/metrics_parts.h"
 
 #include "policy/model/verdicts.h"
@@ -35,8 +35,8 @@ std::uint64_t both(const Numbers &numbers, nw_verdict verdict)
 	return numbers.xdp[verdict].packets + numbers.poller[verdict].packets;
 }
 
-// A packet that XDP handed to the poller is counted there. Direction, protocol and group are not told apart:
-// docs/internals/decisions/0020-packets-by-verdict.md.
+// A packet that XDP passed to the poller is counted there. The counts are not split by direction, protocol or
+// group: docs/internals/decisions/0020-packets-by-verdict.md.
 void add_decisions(MetricsPage &page, const char *name, const char *help, const Numbers &numbers,
 		   __u64 nw_verdict_count::*what)
 {

@@ -1,4 +1,4 @@
-// The parts of the metrics page, one function per source of numbers; metrics.cpp puts them in order.
+// Declares one function for each section of the metrics page. metrics.cpp puts them in order.
 #pragma once
 
 #include "controller/diagnosis/metrics.h"
@@ -13,6 +13,6 @@ void add_consensus_metrics(MetricsPage &page, const StoreNumbers &store);
 void add_cluster_metrics(MetricsPage &page, const ClusterNumbers &cluster);
 void add_audit_metrics(MetricsPage &page, const AuditNumbers &audit);
 
-// Families of engines that this build lacks, at zero: dashboards and /api/v1/stats name them.
+// Adds zeros for features that this build lacks, because dashboards and /api/v1/stats use their names.
 
 } // namespace neuwerk::daemon

@@ -1,4 +1,4 @@
-// The metrics page: names, labels and their bounds.
+// Tests the names, labels and series limits of the metrics page.
 #include "controller/diagnosis/metrics.h"
 
 #include <doctest/doctest.h>
@@ -61,7 +61,7 @@ TEST_CASE("metrics hold every verdict, every drop and the table")
 	numbers.poller_numbers.reset();
 	const std::string without = metrics_text(numbers);
 	CHECK(has(without, "dataplane_up 0\n"));
-	CHECK(has(without, "dp_active_flows 128\n")); // half of the lines
+	CHECK(has(without, "dp_active_flows 128\n")); // half of the entries
 }
 
 TEST_CASE("packets and bytes add up by decision, and a packet handed to the poller counts once")
@@ -96,7 +96,7 @@ TEST_CASE("requests are counted by route template, method and status, with their
 	CHECK(has(text, "http_auth_total{outcome=\"deny\",reason=\"missing_token\"} 1\n"));
 }
 
-TEST_CASE("flows count as they end, and those that a newer policy ended also as judged again")
+TEST_CASE("ended flows are counted, and those that a newer policy ended also count as re-evaluated")
 {
 	Tally tally;
 	dataplane::TrafficEvent event;
@@ -116,7 +116,7 @@ TEST_CASE("flows count as they end, and those that a newer policy ended also as 
 	CHECK(has(text, "dp_policy_reeval_total{result=\"deny\"} 2\n"));
 }
 
-TEST_CASE("series stay bounded, whoever invents paths, statuses or groups")
+TEST_CASE("the number of series is bounded for any paths, statuses and groups")
 {
 	Tally tally;
 	dataplane::TrafficEvent event;
@@ -135,7 +135,7 @@ TEST_CASE("series stay bounded, whoever invents paths, statuses or groups")
 	CHECK(snapshot.flow_opens.at({"tcp", "other"}) == 5'000 - Tally::flow_series_limit_count);
 }
 
-TEST_CASE("records and audit have their families, each announced once")
+TEST_CASE("the store and the findings have metric families, and each is declared once")
 {
 	Numbers numbers{};
 	numbers.store = {.is_leader = true,
@@ -173,7 +173,7 @@ TEST_CASE("records and audit have their families, each announced once")
 		CHECK(count_of(text, std::string("# TYPE ") + family + " ") == 1);
 }
 
-TEST_CASE("every family stands in the reference")
+TEST_CASE("the metrics reference lists every family")
 {
 	std::ifstream file(NW_METRICS_PAGE);
 	const std::string page{std::istreambuf_iterator<char>(file), {}};
@@ -191,7 +191,7 @@ TEST_CASE("every family stands in the reference")
 		}
 }
 
-TEST_CASE("leases count, and a constant metric says that it is one")
+TEST_CASE("leases have metrics, and a constant metric is described as constant")
 {
 	CHECK(has(metrics_text({}), "\ndhcp_lease_active 0\n"));
 	const std::string page =

@@ -1,4 +1,4 @@
-// Secrets by name, by shape and by place.
+// Recognises secrets by their key, their format and their location.
 #include "controller/diagnosis/redaction.h"
 
 #include "base/spelling.h"
@@ -15,7 +15,7 @@ namespace json = boost::json;
 
 namespace {
 
-// Part of a member's name.
+// These are matched as substrings of a member's name.
 constexpr std::string_view secret_words[] = {
 	"secret", "token",      "password",   "passphrase", "private",       "envelope", "nonce",
 	"salt",   "ciphertext", "credential", "cookie",     "authorization", "sealed",   "psk"};
@@ -33,7 +33,7 @@ bool speaks_of_secrets(std::string_view name)
 				   [&](std::string_view each) { return word.find(each) != word.npos; });
 }
 
-// Flags and numbers say nothing about a secret; everything else under its name does.
+// Booleans and numbers reveal no secret. Any other value under a secret's name may.
 void redact(json::value &value)
 {
 	if (auto *object = value.if_object()) {
@@ -78,7 +78,7 @@ std::size_t end_of_token(std::string_view text, std::size_t from)
 	return from;
 }
 
-// "-----BEGIN EC PRIVATE KEY-----" to the end of its footer; an unfinished one takes the rest along.
+// Spans "-----BEGIN EC PRIVATE KEY-----" to the end of its footer, or to the end of the text without one.
 std::string without_private_keys(std::string_view text)
 {
 	constexpr std::string_view begin = "-----BEGIN ", mark = "PRIVATE KEY-----", end = "-----END ";
@@ -102,7 +102,7 @@ std::string without_private_keys(std::string_view text)
 	}
 }
 
-// "name: value" and "name=value" where the name speaks of a secret, line by line.
+// Redacts the lines "name: value" and "name=value" if the name indicates a secret.
 std::string without_assignments(std::string_view text)
 {
 	std::string out;

@@ -1,7 +1,7 @@
-// What may leave the node in an archive for support, and what stands there instead of the rest.
+// Removes secrets from the content of a support archive.
 //
-// The default is no: a record's value is shown only where store/records/records.h says so, and even there
-// members whose name speaks of a secret are replaced.
+// A record's value is hidden unless store/records/records.h allows showing it. Even then, members whose name
+// indicates a secret are replaced.
 #pragma once
 
 #include "store/state/state.h"
@@ -14,8 +14,7 @@ namespace neuwerk::daemon {
 
 inline constexpr std::string_view redacted = "<redacted>";
 
-// Whether a file of this name holds secrets, or records that may hold some, as a whole: keys, tokens,
-// databases.
+// Returns whether a file of this name must be left out entirely, such as a key, a token or a database.
 [[nodiscard]] bool is_secret_file(std::string_view name);
 
 // Text without PEM private keys, JSON Web Tokens, bearer tokens and values of keys such as "password:".

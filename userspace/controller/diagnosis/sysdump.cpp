@@ -1,4 +1,4 @@
-// What belongs into the archive.
+// Lists the files and commands of the support archive.
 #include "controller/diagnosis/sysdump.h"
 
 #include "base/text.h"
@@ -61,12 +61,12 @@ std::vector<Command> commands()
 	};
 }
 
-void collect_interfaces(const SysdumpParts &parts, SysdumpCollector &collector)
+void collect_interfaces(const SysdumpSources &sources, SysdumpCollector &collector)
 {
 	namespace fs = std::filesystem;
 	std::error_code error;
 	std::vector<std::string> names;
-	for (fs::directory_iterator walk(parts.root + "/sys/class/net", error), end; !error && walk != end;
+	for (fs::directory_iterator walk(sources.root + "/sys/class/net", error), end; !error && walk != end;
 	     walk.increment(error))
 		names.push_back(walk->path().filename());
 	std::ranges::sort(names);
@@ -78,26 +78,26 @@ void collect_interfaces(const SysdumpParts &parts, SysdumpCollector &collector)
 
 } // namespace
 
-Result<std::string> sysdump(const SysdumpParts &parts)
+Result<std::string> sysdump(const SysdumpSources &sources)
 {
-	const auto records = parts.store.list("");
+	const auto records = sources.store.list("");
 	if (!records)
 		return tl::unexpected(records.error());
-	SysdumpCollector collector(parts);
-	for (const std::string &directory : parts.directories)
+	SysdumpCollector collector(sources);
+	for (const std::string &directory : sources.directories)
 		collector.tree(directory);
-	if (!parts.config_path.empty())
-		collector.file(parts.config_path);
+	if (!sources.config_path.empty())
+		collector.file(sources.config_path);
 	for (const char *path : host_files)
 		collector.file(path);
-	collect_interfaces(parts, collector);
+	collect_interfaces(sources, collector);
 	for (const Command &command : commands())
 		collector.command(command.archive_path, command.words);
-	for (const SupportFile &answer : parts.answers)
+	for (const SupportFile &answer : sources.answers)
 		collector.answer(answer);
-	if (parts.cluster)
-		collector.answer({"summary/cluster.json", parts.cluster});
-	add_summaries(parts, *records, collector);
+	if (sources.cluster)
+		collector.answer({"summary/cluster.json", sources.cluster});
+	add_summaries(sources, *records, collector);
 	return collector.finish();
 }
 

@@ -1,7 +1,6 @@
-// The archive for support (spec/http-api §8): files, commands, answers and records of this node, secrets
-// redacted.
+// Builds the support archive from this node's files, command output, API responses and records.
 //
-// Databases are never copied: the records stand in summary/records.json, redacted.
+// Secrets are redacted. Databases are never copied: summary/records.json has the redacted records.
 #pragma once
 
 #include "controller/component/component.h"
@@ -21,21 +20,21 @@ inline constexpr std::size_t dump_file_limit_count = 2000;    // of one director
 inline constexpr std::size_t dump_limit_bytes = 128 << 20; // before compression; then only the manifest grows
 inline constexpr std::size_t dump_interface_limit_count = 64;
 
-struct SysdumpParts {
-	std::string root = "";                // in front of every path that is read; tests have their own
-	std::vector<std::string> directories; // whole trees: state, http-tls where it lies elsewhere
-	std::string config_path;              // empty: it stays out
+struct SysdumpSources {
+	std::string root = "";                // prefix of every path that is read, for tests
+	std::vector<std::string> directories; // whole trees: state, and http-tls if it is elsewhere
+	std::string config_path;              // empty: omitted
 	const state::Store &store;
 	std::int64_t now_ms; // Unix time
 	std::string node_id;
 	std::uint64_t finding_count;
 	std::vector<SupportFile> answers; // from the components
-	// What a member says of its cluster, summary/cluster.json; empty: this node stands alone.
+	// The content of summary/cluster.json. It is empty on a standalone node.
 	std::function<Result<std::string>()> cluster;
 	std::function<CommandOutput(const std::vector<std::string> &words)> run;
 };
 
-// Bytes of a tar.gz. What cannot be read is named in summary/manifest.json and does not fail the dump.
-[[nodiscard]] Result<std::string> sysdump(const SysdumpParts &parts);
+// Returns a tar.gz file. An unreadable item is listed in summary/manifest.json and is no error.
+[[nodiscard]] Result<std::string> sysdump(const SysdumpSources &sources);
 
 } // namespace neuwerk::daemon

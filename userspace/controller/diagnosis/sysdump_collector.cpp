@@ -1,4 +1,4 @@
-// Reading files, running commands, asking: every failure becomes a line of the manifest.
+// Collects files, command output and API responses, and records each failure in the manifest.
 #include "controller/diagnosis/sysdump_collector.h"
 
 #include "base/text.h"
@@ -25,7 +25,7 @@ struct Content {
 	std::string bytes;
 };
 
-// /proc says 0 for every size, so read until there is no more.
+// Files in /proc report the size 0, so this reads until the end.
 Content read_at_most(const std::string &path, std::size_t limit_bytes)
 {
 	std::ifstream stream(path, std::ios::binary);
@@ -68,7 +68,7 @@ void SysdumpCollector::file(const std::string &path)
 		return add(std::move(line),
 			   text("redacted secret file: ", fs::path(path).filename().string(), '\n'));
 	}
-	const Content content = read_at_most(parts_.root + path, dump_file_limit_bytes);
+	const Content content = read_at_most(sources_.root + path, dump_file_limit_bytes);
 	if (!content.is_there || content.bytes.find('\0') != content.bytes.npos) {
 		line.status = content.is_there ? "manifest-only" : "missing";
 		line.note = content.is_there ? "binary" : "";
@@ -83,7 +83,7 @@ void SysdumpCollector::file(const std::string &path)
 void SysdumpCollector::tree(const std::string &directory)
 {
 	std::error_code error;
-	fs::recursive_directory_iterator walk(parts_.root + directory,
+	fs::recursive_directory_iterator walk(sources_.root + directory,
 					      fs::directory_options::skip_permission_denied, error);
 	if (error) {
 		manifest_.push_back(
@@ -96,7 +96,7 @@ void SysdumpCollector::tree(const std::string &directory)
 		if (error)
 			break;
 		if (!walk->is_directory(error) || walk->is_symlink(error))
-			paths.push_back(walk->path().string().substr(parts_.root.size()));
+			paths.push_back(walk->path().string().substr(sources_.root.size()));
 	}
 	if (error || paths.size() == dump_file_limit_count)
 		manifest_.push_back(
@@ -110,15 +110,15 @@ void SysdumpCollector::tree(const std::string &directory)
 void SysdumpCollector::tree_entry(const std::string &path)
 {
 	std::error_code error;
-	const fs::file_status status = fs::symlink_status(parts_.root + path, error);
+	const fs::file_status status = fs::symlink_status(sources_.root + path, error);
 	if (fs::is_symlink(status)) {
-		const fs::path target = fs::read_symlink(parts_.root + path, error);
+		const fs::path target = fs::read_symlink(sources_.root + path, error);
 		return add({"path", path, archive_path_of(path) + ".symlink.txt", "symlink", ""},
 			   target.string() + "\n");
 	}
 	if (fs::is_regular_file(status))
 		return file(path);
-	// A socket or a pipe: to open it would do something.
+	// Opening a socket or a pipe would have side effects.
 	manifest_.push_back({"path", path, archive_path_of(path), "manifest-only", "no regular file"});
 }
 
@@ -127,7 +127,7 @@ void SysdumpCollector::command(const std::string &archive_path, const std::vecto
 	std::string line_of_words;
 	for (const std::string &word : words)
 		line_of_words += (line_of_words.empty() ? "" : " ") + word;
-	const CommandOutput output = parts_.run(words);
+	const CommandOutput output = sources_.run(words);
 	std::string content = text("$ ", line_of_words, "\n");
 	Line line{"command", line_of_words, archive_path, "ok", ""};
 	if (!output.started) {
@@ -185,9 +185,9 @@ Result<std::string> SysdumpCollector::finish()
 		lines.push_back(std::move(entry));
 	}
 	entries_.push_back({"summary/manifest.json",
-			    json::serialize(json::object{{"generated_at", format_time(parts_.now_ms)},
+			    json::serialize(json::object{{"generated_at", format_time(sources_.now_ms)},
 							 {"entries", std::move(lines)}})});
-	return observe::tar_gz(entries_, parts_.now_ms / 1000);
+	return observe::tar_gz(entries_, sources_.now_ms / 1000);
 }
 
 } // namespace neuwerk::daemon

@@ -1,4 +1,4 @@
-// Gathers entries of the archive and the manifest that says what became of each.
+// Collects the entries of the support archive, and a manifest with the outcome of each.
 #pragma once
 
 #include "controller/diagnosis/sysdump.h"
@@ -12,18 +12,18 @@ namespace neuwerk::daemon {
 
 class SysdumpCollector {
 public:
-	explicit SysdumpCollector(const SysdumpParts &parts) : parts_(parts) {}
+	explicit SysdumpCollector(const SysdumpSources &sources) : sources_(sources) {}
 
-	// At its own path, without the leading slash. Absent: only the manifest says so.
+	// Adds a file under its path without the leading slash. A missing file appears only in the manifest.
 	void file(const std::string &path);
 	void tree(const std::string &directory);
 	void command(const std::string &archive_path, const std::vector<std::string> &words);
 	void answer(const SupportFile &answer);
-	// Why this answer, which was asked for, is not in the archive; "": it is.
+	// Returns why a requested response is not in the archive, or "" if it is.
 	[[nodiscard]] std::string fault_of(const SupportFile &answer) const;
 	void summary(std::string_view name, std::string json);
 
-	// With summary/manifest.json as the last entry.
+	// Appends summary/manifest.json as the last entry.
 	[[nodiscard]] Result<std::string> finish();
 
 private:
@@ -36,7 +36,7 @@ private:
 	void add(Line line, std::string content);
 	void tree_entry(const std::string &path);
 
-	const SysdumpParts &parts_;
+	const SysdumpSources &sources_;
 	std::vector<observe::ArchiveEntry> entries_;
 	std::vector<Line> manifest_;
 	std::size_t bytes_ = 0;

@@ -1,4 +1,4 @@
-// Counts, names and states of the records, of the metrics and of the log, without their secrets.
+// Summarises the records, the metrics and the log as counts, names and states, without secrets.
 #include "controller/diagnosis/sysdump_summaries.h"
 
 #include "base/timestamps.h"
@@ -19,7 +19,7 @@ namespace json = boost::json;
 
 namespace {
 
-// The records under one prefix, each as the object that it is; what is no object is left out.
+// Returns the records under one prefix that are JSON objects.
 std::vector<json::object> objects_of(const std::vector<state::Record> &records, std::string_view prefix)
 {
 	std::vector<json::object> objects;
@@ -101,7 +101,7 @@ json::value api_auth_summary(const std::vector<state::Record> &records)
 
 json::object policy_summary(const std::vector<state::Record> &records)
 {
-	std::string_view newest; // keys ascend, and those of documents count revisions
+	std::string_view newest; // Keys ascend, and the key of a document contains its revision.
 	for (const state::Record &record : records)
 		if (record.key.starts_with(records::key::policy_documents))
 			newest = record.value;
@@ -116,10 +116,10 @@ json::object policy_summary(const std::vector<state::Record> &records)
 		{"source_group_count", groups.is_array() ? groups.as_array().size() : 0}};
 }
 
-json::array metrics_attempts(const SysdumpParts &parts, const SysdumpCollector &collector)
+json::array metrics_attempts(const SysdumpSources &sources, const SysdumpCollector &collector)
 {
 	json::array attempts;
-	for (const SupportFile &answer : parts.answers) {
+	for (const SupportFile &answer : sources.answers) {
 		if (!answer.path.ends_with(".prom"))
 			continue;
 		const std::string fault = collector.fault_of(answer);
@@ -134,21 +134,21 @@ json::array metrics_attempts(const SysdumpParts &parts, const SysdumpCollector &
 	return attempts;
 }
 
-// `owner`: "local", or "cluster" where the records are those of all members.
-json::object state_summary(const SysdumpParts &parts, const std::vector<state::Record> &records,
+// `owner` is "local", or "cluster" if the records are replicated.
+json::object state_summary(const SysdumpSources &sources, const std::vector<state::Record> &records,
 			   const std::string &owner, const json::array &attempts)
 {
 	const auto success_count = std::ranges::count_if(
 		attempts, [](const json::value &attempt) { return attempt.at("success").as_bool(); });
-	json::object summary{{"generated_at", format_time(parts.now_ms)},
+	json::object summary{{"generated_at", format_time(sources.now_ms)},
 			     {"mode_guess", owner},
-			     {"node_id", parts.node_id},
+			     {"node_id", sources.node_id},
 			     {"local_policy_count", 0},
 			     {"local_service_account_count", 0},
 			     {"local_token_count", 0},
 			     {"local_integration_count", 0},
-			     {"audit_finding_count", parts.finding_count},
-			     {"cluster_present", static_cast<bool>(parts.cluster)},
+			     {"audit_finding_count", sources.finding_count},
+			     {"cluster_present", static_cast<bool>(sources.cluster)},
 			     {"metrics_success_count", success_count}};
 	summary[owner + "_policy_count"] = count_of(records, records::key::policy_state);
 	summary[owner + "_service_account_count"] = count_of(records, records::key::accounts);
@@ -183,22 +183,22 @@ json::object storage_summary(const state::Store &store)
 
 } // namespace
 
-void add_summaries(const SysdumpParts &parts, const std::vector<state::Record> &records,
+void add_summaries(const SysdumpSources &sources, const std::vector<state::Record> &records,
 		   SysdumpCollector &collector)
 {
-	const std::string owner = parts.cluster ? "cluster" : "local";
-	const json::array attempts = metrics_attempts(parts, collector);
+	const std::string owner = sources.cluster ? "cluster" : "local";
+	const json::array attempts = metrics_attempts(sources, collector);
 	const auto add = [&](std::string_view name, const json::object &object) {
 		collector.summary(name, json::serialize(object));
 	};
-	add("state.json", state_summary(parts, records, owner, attempts));
+	add("state.json", state_summary(sources, records, owner, attempts));
 	add("policies.json", {{owner, policy_summary(records)}});
 	add("service-accounts.json", {{owner, accounts_summary(records)}});
 	add("integrations.json", {{owner, integrations_summary(records)}});
-	add("audit.json", {{"finding_count", parts.finding_count}});
+	add("audit.json", {{"finding_count", sources.finding_count}});
 	add("metrics.json", {{"attempts", attempts}});
 	add("configuration.json", configuration_summary(records, owner));
-	add("storage.json", storage_summary(parts.store));
+	add("storage.json", storage_summary(sources.store));
 	collector.summary("records.json", redacted_listing(records));
 }
 

@@ -1,4 +1,4 @@
-// The summaries of an archive for support: what spec/http-api §8 has under summary/.
+// Writes the folder summary/ of the support archive.
 #pragma once
 
 #include "controller/diagnosis/sysdump_collector.h"
@@ -7,8 +7,8 @@
 
 namespace neuwerk::daemon {
 
-// After all answers: one summary says which of them came.
-void add_summaries(const SysdumpParts &parts, const std::vector<state::Record> &records,
+// Call it after all responses are collected, because one summary reports which succeeded.
+void add_summaries(const SysdumpSources &sources, const std::vector<state::Record> &records,
 		   SysdumpCollector &collector);
 
 } // namespace neuwerk::daemon

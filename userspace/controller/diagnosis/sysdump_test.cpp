@@ -1,4 +1,4 @@
-// The archive for support: what is in it, and above all what is not.
+// Tests that the support archive has its content and no secrets.
 #include "controller/diagnosis/sysdump.h"
 
 #include "controller/diagnosis/redaction.h"
@@ -163,7 +163,7 @@ TEST_CASE("no secret of files, records, commands or answers is in the archive")
 	CHECK_FALSE(files.contains(state + "unknown.bin"));
 }
 
-TEST_CASE("what is harmless is there to be read")
+TEST_CASE("the archive keeps content that is not secret")
 {
 	const Node node;
 	plant(node);
@@ -188,7 +188,7 @@ TEST_CASE("what is harmless is there to be read")
 	}
 }
 
-TEST_CASE("the summaries count and name what support asks for first")
+TEST_CASE("the summaries have the counts and names that support needs first")
 {
 	const Node node;
 	plant(node);
@@ -211,7 +211,7 @@ TEST_CASE("the summaries count and name what support asks for first")
 	CHECK(object_at(files, "summary/storage.json").at("record_count") == 9);
 }
 
-TEST_CASE("the summary of policies is that of the newest document, the one of metrics says whether they came")
+TEST_CASE("the policy summary uses the newest document, and the metrics summary reports a failed read")
 {
 	const Node node;
 	CHECK(object_at(node.dump(), "summary/policies.json").at("local") ==
@@ -229,7 +229,7 @@ TEST_CASE("the summary of policies is that of the newest document, the one of me
 				 {"success", true}});
 }
 
-TEST_CASE("a member's archive says what its cluster is, and that the records are the cluster's")
+TEST_CASE("a member's archive describes its cluster, and marks the records as the cluster's")
 {
 	const Node node;
 	plant(node);
@@ -251,7 +251,7 @@ TEST_CASE("a member's archive says what its cluster is, and that the records are
 	CHECK_FALSE(lost.contains("summary/cluster.json"));
 }
 
-TEST_CASE("the manifest says what became of everything, and comes last")
+TEST_CASE("the manifest has the outcome of every item, and comes last")
 {
 	const Node node;
 	plant(node);
@@ -270,14 +270,14 @@ TEST_CASE("the manifest says what became of everything, and comes last")
 	CHECK_FALSE(files.contains("system/http/broken.json"));
 }
 
-TEST_CASE("a command is bounded in time and output, and one that does not exist says so")
+TEST_CASE("a command has a timeout and an output limit, and a missing program is reported")
 {
 	const auto said = run_command({"sh", "-c", "echo out; echo err >&2; exit 3"});
 	CHECK(said.started);
 	CHECK(said.exit_status == 3);
 	CHECK(said.output == "out\nerr\n");
 	const auto long_one = run_command({"sh", "-c", "echo begun; exec sleep 1000"},
-					  {.patience = std::chrono::milliseconds(200)});
+					  {.timeout = std::chrono::milliseconds(200)});
 	CHECK(long_one.timed_out);
 	CHECK(long_one.exit_status == -1);
 	const auto loud = run_command({"head", "-c", "100000", "/dev/zero"}, {.output_bytes = 1000});
@@ -288,7 +288,7 @@ TEST_CASE("a command is bounded in time and output, and one that does not exist 
 	CHECK(absent.error == "No such file or directory");
 }
 
-TEST_CASE("names, shapes and places of secrets are recognised")
+TEST_CASE("secrets are recognised by name, format and location")
 {
 	for (const char *path : {"secret.key", "/a/CA.KEY", "x/raft.db", "x/raft.db-wal", "bootstrap-token",
 				 "api-auth.json", "a.token"})

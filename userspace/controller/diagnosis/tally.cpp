@@ -1,4 +1,4 @@
-// Counting under one lock: requests and flows begin far less often than packets come.
+// Updates the counters under one lock, because requests and new flows are far rarer than packets.
 #include "controller/diagnosis/tally.h"
 
 #include "base/address.h"

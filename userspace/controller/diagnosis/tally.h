@@ -1,4 +1,4 @@
-// What neuwerkd itself counts for /metrics: requests, logins, flows as they come and go. Series are bounded.
+// Counts requests, logins, and started and ended flows for /metrics, in a bounded number of series.
 #pragma once
 
 #include "api/api.h"
@@ -14,12 +14,12 @@
 
 namespace neuwerk::daemon {
 
-// Safe from every thread. What would be one series too many is counted under "other".
+// Safe from every thread. Series beyond a limit are counted under "other".
 class Tally {
 public:
 	static constexpr std::size_t request_series_limit_count = 1024;
 	static constexpr std::size_t flow_series_limit_count = 1024;
-	// Upper bounds in seconds; the reference's.
+	// These upper bounds are the same as in the earlier Rust implementation.
 	static constexpr std::array<double, 11> duration_bounds_s = {.005, .01, .025, .05, .1, .25,
 								     .5,   1,   2.5,  5,   10};
 

@@ -80,7 +80,7 @@ void Notify::status(std::string_view text)
 {
 	const std::lock_guard lock(mutex_);
 	std::string line(text);
-	std::ranges::replace(line, '\n', ' '); // a line each is an assignment
+	std::ranges::replace(line, '\n', ' '); // systemd reads each line as an assignment.
 	if (line == status_)
 		return;
 	status_ = std::move(line);

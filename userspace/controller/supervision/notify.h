@@ -14,26 +14,26 @@
 
 namespace neuwerk::daemon {
 
-// Safe from every thread. A process that systemd did not start, or whose socket is gone, tells nobody.
+// Safe from every thread. It sends nothing if systemd did not start the process or the socket is gone.
 class Notify {
 public:
-	// Takes the variables of sd_notify(3) and sd_watchdog_enabled(3) out of the environment: they are not
-	// for the poller. While there is one thread.
+	// Removes the variables of sd_notify(3) and sd_watchdog_enabled(3) from the environment, so that the
+	// poller does not inherit them. Call it before starting any thread.
 	[[nodiscard]] static Notify from_environment();
 
 	// `send` gets each datagram.
 	explicit Notify(std::function<void(std::string_view)> send, std::optional<Duration> watchdog = {});
 
-	// What `systemctl status` shows. The same text again is not sent.
+	// Sets the text that `systemctl status` shows. An unchanged text is not sent.
 	void status(std::string_view text);
-	// `systemctl start` returns, and the watchdog begins to count.
+	// Lets `systemctl start` return, and starts the watchdog.
 	void ready();
 	void stopping();
-	// Call it often: at most every third of the watchdog's time goes out.
+	// Call it often. It sends at most one message in each third of the watchdog timeout.
 	void alive(Instant now);
 
-	// systemd's file descriptor store: what the process before had it keep, once, and what it keeps from
-	// now on.
+	// These use systemd's file descriptor store. The first returns the previous process's sockets, once.
+	// The second replaces the stored sockets.
 	[[nodiscard]] std::vector<Fd> take_sockets();
 	void keep_sockets(const std::vector<int> &sockets);
 
@@ -44,7 +44,7 @@ private:
 	std::function<void(std::string_view)> send_;
 	SendWith send_with_;
 	std::vector<Fd> sockets_;
-	std::optional<Duration> watchdog_; // after so long a silence systemd ends this process
+	std::optional<Duration> watchdog_; // the timeout after which systemd ends this process
 	std::mutex mutex_;
 	std::string status_;
 	bool is_ready_ = false;

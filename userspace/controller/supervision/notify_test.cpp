@@ -1,4 +1,4 @@
-// What systemd is told, when, and that nobody else is.
+// Tests the content, timing and destination of the notifications to systemd.
 #include "controller/supervision/notify.h"
 
 #include "base/temporary_directory.h"
@@ -22,17 +22,17 @@ namespace {
 
 using Sent = std::vector<std::string>;
 
-struct Told {
+struct RecordedNotify {
 	Sent sent;
 	Notify notify;
 
-	explicit Told(std::optional<Duration> watchdog = {})
+	explicit RecordedNotify(std::optional<Duration> watchdog = {})
 	    : notify([this](std::string_view datagram) { sent.emplace_back(datagram); }, watchdog)
 	{
 	}
 };
 
-// A datagram socket in the place of systemd's.
+// Replaces systemd's datagram socket.
 class Receiver {
 public:
 	explicit Receiver(const std::string &path) : socket_(socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0))
@@ -63,9 +63,9 @@ private:
 } // namespace
 
 // NOLINTBEGIN(concurrency-mt-unsafe): no other thread reads the environment
-TEST_CASE("systemd hears once that we are ready, and of each new status")
+TEST_CASE("systemd is notified once of readiness, and of each new status")
 {
-	Told told;
+	RecordedNotify told;
 	told.notify.status("waiting for interface outside");
 	told.notify.status("waiting for interface outside");
 	told.notify.ready();
@@ -77,7 +77,7 @@ TEST_CASE("systemd hears once that we are ready, and of each new status")
 
 TEST_CASE("the watchdog is fed three times within its period, and not without one")
 {
-	Told fed(30s), unfed;
+	RecordedNotify fed(30s), unfed;
 	ManualClock clock;
 	for (int i = 0; i < 300; i++, clock.advance(100ms)) {
 		fed.notify.alive(clock.now());
@@ -87,14 +87,14 @@ TEST_CASE("the watchdog is fed three times within its period, and not without on
 	CHECK(unfed.sent.empty());
 }
 
-TEST_CASE("the socket of the environment gets it, and no child inherits the variables")
+TEST_CASE("notifications go to the socket in the environment, and no child inherits the variables")
 {
 	const TemporaryDirectory place;
 	const std::string path = place / "notify";
 	Receiver systemd(path);
 	setenv("NOTIFY_SOCKET", path.c_str(), 1);
 	setenv("WATCHDOG_USEC", "3000000", 1);
-	setenv("WATCHDOG_PID", "1", 1); // somebody else's
+	setenv("WATCHDOG_PID", "1", 1); // another process
 
 	Notify notify = Notify::from_environment();
 	notify.alive(Instant(1h));
@@ -105,7 +105,7 @@ TEST_CASE("the socket of the environment gets it, and no child inherits the vari
 		CHECK(std::getenv(name) == nullptr);
 }
 
-TEST_CASE("without systemd nobody is told, and a socket that is gone harms nobody")
+TEST_CASE("nothing is sent without systemd, and a missing socket is harmless")
 {
 	const TemporaryDirectory place;
 	const std::string path = place / "notify";

@@ -1,4 +1,4 @@
-// The poller as neuwerkd sees it, over gRPC.
+// Implements the poller's client with gRPC.
 #include "controller/supervision/poller_client.h"
 
 #include "base/error_codes.h"
@@ -20,13 +20,13 @@ namespace neuwerk::daemon {
 
 namespace {
 
-// The poller answers from memory; who takes longer is stuck.
-constexpr auto status_patience = std::chrono::milliseconds(500);
+// The poller answers from memory, so a slower answer means that it is stuck.
+constexpr auto status_timeout = std::chrono::milliseconds(500);
 constexpr auto reconnect_pause = std::chrono::milliseconds(250);
 
 tl::unexpected<Error> error_of(const grpc::Status &status, const std::string &socket)
 {
-	// gRPC's own words for "nobody is there" are about channels and resolvers.
+	// gRPC's message for a missing server mentions only channels and resolvers.
 	if (status.error_code() == grpc::StatusCode::UNAVAILABLE)
 		return fail(ErrorKind::unavailable, text("no poller answers on ", socket));
 	if (status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED)
@@ -53,8 +53,8 @@ struct PollerClient::State {
 		grpc::ClientContext context;
 		if (position)
 			context.AddMetadata(dataplane::position_key, text(position->get()));
-		// Queued until the poller is there, so that it watches no later than status() gets an answer:
-		// who waits for /ready sees every event from then on.
+		// The call is queued until the poller listens, so it starts no later than status() succeeds.
+		// A client that waits for /ready therefore sees every later event.
 		context.set_wait_for_ready(true);
 		{
 			const std::scoped_lock lock(mutex);
@@ -71,7 +71,7 @@ struct PollerClient::State {
 		}
 		for (Message message; stream->Read(&message);)
 			take(message);
-		grpc::Status status = stream->Finish(); // ended: the poller did, or we do
+		grpc::Status status = stream->Finish(); // The poller or this client is stopping.
 		const std::scoped_lock lock(mutex);
 		watching = nullptr;
 		return status;
@@ -113,7 +113,7 @@ PollerClient::~PollerClient()
 Result<v1::StatusReply> PollerClient::status()
 {
 	grpc::ClientContext context;
-	context.set_deadline(std::chrono::system_clock::now() + status_patience);
+	context.set_deadline(std::chrono::system_clock::now() + status_timeout);
 	v1::StatusReply reply;
 	const grpc::Status status = state_->stub->Status(&context, v1::StatusRequest{}, &reply);
 	if (!status.ok())

@@ -1,4 +1,4 @@
-// The poller as neuwerkd sees it: status, flows and events over <run>/dataplane.sock.
+// Reads the poller's status, flows and events over <run>/dataplane.sock.
 #pragma once
 
 #include "base/result.h"
@@ -31,8 +31,8 @@ public:
 	[[nodiscard]] Result<> list_flows(const v1::ListFlowsRequest &question,
 					  const std::function<bool(const v1::Flow &)> &take) override;
 
-	// Starts a thread that hands over every event, reconnecting when the poller restarts, until
-	// destruction. `wanted` is asked for each batch.
+	// Starts a thread that passes every event to `take` until destruction, and reconnects when the poller
+	// restarts. It calls `wanted` for each batch.
 	void watch(std::function<dataplane::FlowEvents()> wanted, dataplane::TakeEvent take,
 		   dataplane::IsWatched is_watched = {});
 	// The same for undecoded batches. Call only one of the two.

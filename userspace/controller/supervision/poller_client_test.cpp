@@ -1,4 +1,4 @@
-// Events over the real socket, from a poller that knows no batches.
+// Tests the event stream over a Unix socket, with a poller that does not support batches.
 #include "controller/supervision/poller_client.h"
 
 #include "base/text.h"

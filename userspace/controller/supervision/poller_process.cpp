@@ -1,4 +1,4 @@
-// The poller as a real process.
+// Spawns, signals and reaps the poller process.
 #include "controller/supervision/poller_process.h"
 
 #include "base/fd.h"
@@ -142,7 +142,8 @@ bool PollerProcess::lock_is_held()
 
 std::optional<pid_t> PollerProcess::holder()
 {
-	// Whoever listens on its socket while its lock is held is the poller: the kernel knows the pid.
+	// While the lock is held, the process that listens on the socket is the poller. The kernel reports
+	// its pid.
 	const Fd connection(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
 	sockaddr_un address{};
 	address.sun_family = AF_UNIX;

@@ -1,4 +1,4 @@
-// The poller as a real process: spawned without our descriptors, in its own process group, found by its lock.
+// Runs the poller in its own process group without inherited descriptors, and detects it by its lock.
 #pragma once
 
 #include "controller/config/config.h"
@@ -21,8 +21,8 @@ public:
 	[[nodiscard]] bool lock_is_held() override;
 	[[nodiscard]] std::optional<pid_t> holder() override;
 
-	// A standby gets ready while another poller serves, and then stops itself. The next launch()
-	// continues it if it has come so far; otherwise it is killed, and a poller is started as ever.
+	// A standby initialises while another poller serves, and then suspends itself. The next launch()
+	// resumes it if it is ready. Otherwise launch() kills it and starts a new poller.
 	void launch_standby();
 	[[nodiscard]] bool is_standby_starting() const;
 

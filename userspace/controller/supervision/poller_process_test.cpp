@@ -1,4 +1,4 @@
-// The poller as a real process: what it inherits, how its end reads, who holds its lock.
+// Tests what the poller process inherits, how its exit is described, and how its lock is detected.
 #include "controller/supervision/poller_process.h"
 
 #include "base/fd.h"
@@ -31,7 +31,7 @@ struct TemporaryFile {
 	}
 };
 
-// How `command` ended, once it did.
+// Waits for `command` to exit, and returns the description of its exit.
 std::string end_of(PollerProcess &process, pid_t pid)
 {
 	siginfo_t ignored;
@@ -51,7 +51,7 @@ std::string end_of_shell(const char *script)
 
 } // namespace
 
-TEST_CASE("the end of the process is told in words")
+TEST_CASE("the exit of the process is described as text")
 {
 	CHECK(end_of_shell("exit 77") == "exit code 77");
 	CHECK(end_of_shell("kill -9 $$") == "signal 9");
@@ -105,14 +105,14 @@ TEST_CASE("a program that does not exist is named")
 	CHECK(pid.error().what == "start: /nowhere/neuwerk-dataplane: No such file or directory");
 }
 
-TEST_CASE("a lock shows that somebody lives, and its absence that nobody does")
+TEST_CASE("the lock shows whether a process is running")
 {
 	const TemporaryFile lock;
 	PollerProcess process({"/bin/true"}, lock.path.data(), "/nowhere/sock");
 	CHECK_FALSE(process.lock_is_held());
 	REQUIRE(flock(lock.file.get(), LOCK_EX) == 0);
 	CHECK(process.lock_is_held());
-	CHECK_FALSE(process.holder()); // nobody listens
+	CHECK_FALSE(process.holder()); // no listener
 
 	PollerProcess absent({"/bin/true"}, "/nowhere/lock", "/nowhere/sock");
 	CHECK_FALSE(absent.lock_is_held());

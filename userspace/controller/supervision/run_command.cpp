@@ -1,4 +1,4 @@
-// posix_spawn and a pipe that is read until it ends or patience does.
+// Starts a command with posix_spawn, and reads its pipe until the end or the timeout.
 #include "controller/supervision/run_command.h"
 
 #include "base/fd.h"
@@ -94,7 +94,7 @@ CommandOutput run_command(const std::vector<std::string> &words, const CommandLi
 	}
 	writing.reset();
 	result.started = true;
-	const Instant deadline = std::chrono::steady_clock::now() + limits.patience;
+	const Instant deadline = std::chrono::steady_clock::now() + limits.timeout;
 	result.timed_out = !read_until(reading.get(), deadline, limits.output_bytes, result.output);
 	if (result.timed_out)
 		kill(pid, SIGKILL);

@@ -1,4 +1,4 @@
-// Runs a diagnostic command and takes what it says, within bounds.
+// Runs a diagnostic command and captures its output, with a timeout and a size limit.
 #pragma once
 
 #include "base/clock.h"
@@ -18,8 +18,8 @@ struct CommandOutput {
 };
 
 struct CommandLimits {
-	Duration patience = std::chrono::seconds(5); // then it is killed
-	std::size_t output_bytes = 1 << 20;          // more is thrown away
+	Duration timeout = std::chrono::seconds(5); // then it is killed
+	std::size_t output_bytes = 1 << 20;         // more is thrown away
 };
 
 // `words` is the program, looked up in PATH, and its arguments; its input is empty.

@@ -1,4 +1,4 @@
-// Whether the poller of an earlier neuwerkd may stay.
+// Decides whether to adopt or replace the poller of an earlier neuwerkd.
 #include "controller/supervision/standing_poller.h"
 
 #include "base/log.h"
@@ -15,7 +15,7 @@ namespace neuwerk::daemon {
 namespace {
 
 constexpr Duration end_period = std::chrono::milliseconds(5);
-constexpr Duration care_period = std::chrono::milliseconds(20);
+constexpr Duration tick_period = std::chrono::milliseconds(20);
 constexpr mode_t note_mode = 0644;
 
 // Changes with every installation.
@@ -58,42 +58,42 @@ StandingPoller::StandingPoller(Files &files, const Clock &clock, const Config &c
 void StandingPoller::begin()
 {
 	if (!fits_) {
-		(void)files_.remove(note_path_); // what is pinned changes from here on
+		(void)files_.remove(note_path_); // The pinned objects are about to change.
 		return;
 	}
 	supervisor.tick();
-	care_ = std::jthread([this](const std::stop_token &enough) {
-		for (; !enough.stop_requested(); std::this_thread::sleep_for(care_period))
+	ticker_ = std::jthread([this](const std::stop_token &enough) {
+		for (; !enough.stop_requested(); std::this_thread::sleep_for(tick_period))
 			supervisor.tick();
 	});
 }
 
 void StandingPoller::take_over(const std::function<bool(Duration)> &wait)
 {
-	care_ = {}; // joined
+	ticker_ = {}; // joined
 	if (fits_)
 		return;
 	const bool has_standby = process.holder().has_value();
 	if (has_standby)
 		process.launch_standby();
-	for (const Instant end = clock_.now() + Supervisor::patience;
+	for (const Instant end = clock_.now() + Supervisor::stop_timeout;
 	     process.is_standby_starting() && clock_.now() < end;)
 		if (!wait(end_period))
 			return;
-	const Instant patience_end = clock_.now() + Supervisor::patience;
-	for (bool is_told = false; process.lock_is_held();) {
+	const Instant kill_at = clock_.now() + Supervisor::stop_timeout;
+	for (bool is_signalled = false; process.lock_is_held();) {
 		const auto pid = process.holder(); // none while it starts
-		const bool is_late = clock_.now() >= patience_end;
-		if (pid && (!is_told || is_late))
+		const bool is_late = clock_.now() >= kill_at;
+		if (pid && (!is_signalled || is_late))
 			process.signal(*pid, is_late ? SIGKILL : SIGTERM);
-		if (pid && !std::exchange(is_told, true))
+		if (pid && !std::exchange(is_signalled, true))
 			log::info(text("the poller (pid ", *pid,
 				       ") is of another version or for other ports: it is replaced"));
 		if ((is_late && !pid) || !wait(end_period))
 			return;
 	}
 	if (has_standby)
-		supervisor.tick(); // from here on it is renewed if its ports change
+		supervisor.tick(); // From here on, a port change replaces the poller.
 	if (const auto written = write_whole(files_, note_path_, note_, note_mode); !written)
 		log::warning(text("the next start will replace the poller: ", written.error().what));
 	fits_ = true;

@@ -1,12 +1,11 @@
-// The poller over the restarts of neuwerkd: it serves on while none runs, and the next one keeps it when it
-// fits.
+// Keeps the poller running across restarts of neuwerkd.
 //
-//   1. what is pinned is what this start would pin   begin(): it is adopted, or started at once, before
-//                                                    anything is loaded or verified
-//   2. other ports, another version, nothing pinned  it serves until the new programs are attached and
-//                                                    a standby is ready; then it ends
+// 1. If the pinned objects match this start, begin() adopts or starts the poller before any program is
+//    loaded.
+// 2. If the ports or the version differ, or nothing is pinned, the old poller serves until the new programs
+//    are attached and a standby is ready.
 //
-// <run>/poller-for says what the poller was started for. It goes with a reboot, as the pins do.
+// <run>/poller-for records the poller's binaries and settings. A reboot removes it together with the pins.
 #pragma once
 
 #include "base/files.h"
@@ -24,10 +23,10 @@ class StandingPoller {
 public:
 	StandingPoller(Files &files, const Clock &clock, const Config &config, const Facts &facts);
 
-	// Looks after it on a thread of its own until take_over(): attaching the programs takes seconds.
+	// Supervises the poller on a thread until take_over(), because attaching the programs takes seconds.
 	void begin();
-	// Once they are attached. From here on the caller looks after the supervisor. `wait` returns later,
-	// or false when somebody wants an end.
+	// Call it when the programs are attached. The caller then ticks the supervisor. `wait` pauses, and
+	// returns false if neuwerkd was asked to stop.
 	void take_over(const std::function<bool(Duration)> &wait);
 
 	PollerProcess process;
@@ -38,7 +37,7 @@ private:
 	const Clock &clock_;
 	std::string note_path_, note_;
 	bool fits_;
-	std::jthread care_;
+	std::jthread ticker_;
 };
 
 } // namespace neuwerk::daemon

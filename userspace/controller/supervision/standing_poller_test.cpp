@@ -1,4 +1,4 @@
-// When the poller of an earlier neuwerkd may stay, and when one may start before anything is loaded.
+// Tests when the poller of an earlier neuwerkd is adopted, and when one starts before the programs load.
 #include "controller/supervision/standing_poller.h"
 
 #include "base/fd.h"
@@ -55,7 +55,7 @@ struct Place {
 
 } // namespace
 
-TEST_CASE("a poller is kept from the first moment on where the last start has pinned the same")
+TEST_CASE("a poller is adopted at once if the last start has pinned the same objects")
 {
 	Place place;
 	CHECK_FALSE(place.keeps()); // nothing is pinned
@@ -63,21 +63,21 @@ TEST_CASE("a poller is kept from the first moment on where the last start has pi
 	CHECK(place.keeps());
 	CHECK(place.keeps());
 	std::filesystem::remove_all(place.config.paths.bpffs);
-	CHECK_FALSE(place.keeps()); // somebody has unmounted it
+	CHECK_FALSE(place.keeps()); // as after an unmount
 }
 
-TEST_CASE("other ports, programs or words need another poller, once")
+TEST_CASE("changed ports, programs or arguments replace the poller once")
 {
 	Place place;
 	place.pin();
-	CHECK_FALSE(place.keeps()); // pinned by who left no word
+	CHECK_FALSE(place.keeps()); // pinned without the file poller-for
 	const auto needs_another = [&](const char *why) {
 		CAPTURE(why);
 		CHECK_FALSE(place.keeps());
 		CHECK(place.keeps());
 	};
 	place.facts[1].index++;
-	needs_another("the interface was made anew");
+	needs_another("the interface was recreated");
 	place.config.dataplane.ports[0].mode = dataplane::PortMode::generic;
 	needs_another("its mode");
 	place.config.log_level = log::Level::debug;
@@ -86,7 +86,7 @@ TEST_CASE("other ports, programs or words need another poller, once")
 	needs_another("another program");
 }
 
-TEST_CASE("a start that ends before its programs are attached leaves no word that they are")
+TEST_CASE("a start that ends before its programs are attached does not record them as attached")
 {
 	Place place;
 	place.pin();

@@ -32,7 +32,7 @@ void Supervisor::tick()
 		}
 		return;
 	case State::stopping:
-		if (is_gone() || pid_ == 0) // one that never answered: nobody knows whom to stop
+		if (is_gone() || pid_ == 0) // It has never answered, so its pid is unknown.
 			state_ = State::stopped;
 		else if (clock_.now() >= until_)
 			launcher_.signal(pid_, SIGKILL);
@@ -94,7 +94,7 @@ void Supervisor::stop()
 		return;
 	if (pid_ == 0)
 		log::warning(text(subject_.name, " that was adopted does not answer and is left running"));
-	terminate(State::stopping, patience);
+	terminate(State::stopping, stop_timeout);
 }
 
 void Supervisor::renew()
@@ -106,16 +106,16 @@ void Supervisor::renew()
 	if (state_ == State::adopted)
 		pid_ = launcher_.holder().value_or(0);
 	if ((state_ != State::running && state_ != State::adopted) || pid_ == 0)
-		return; // one that does not answer notices by itself that it has lost a port, and ends
+		return; // A poller that does not answer exits when it detects the lost port.
 	restart_count_++;
-	terminate(State::renewing, renewal_patience);
+	terminate(State::renewing, renewal_timeout);
 }
 
-void Supervisor::terminate(State next, Duration patience)
+void Supervisor::terminate(State next, Duration timeout)
 {
 	if (pid_ != 0)
 		launcher_.signal(pid_, SIGTERM);
-	until_ = clock_.now() + patience;
+	until_ = clock_.now() + timeout;
 	state_ = next;
 }
 

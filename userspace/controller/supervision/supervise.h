@@ -1,14 +1,14 @@
-// Keeps one poller or proxy running: starts it, restarts it when it ends, adopts one that an earlier neuwerkd
-// left.
+// Keeps one poller or proxy running. It starts and restarts the process, or adopts that of an earlier
+// neuwerkd.
 //
-// States (the poller holds a lock file while it lives, so a second one never starts):
-//   1. waiting   until a moment; then: lock held by somebody → adopted, else launch → running
-//   2. running   our child; its end is logged and → waiting (0.1 s, doubling up to 10 s; 0.1 s again after 30
-//   s)
-//   3. adopted   not our child; when the lock is free → waiting
-//   4. stopping  terminated; killed after 5 s; then → stopped
+// The process holds a lock file while it runs, so a second one never starts. The states are:
+//   1. waiting   After a delay: → adopted if the lock is held, otherwise launch and → running.
+//   2. running   It is our child. Its exit is logged, and → waiting. The delay doubles from 0.1 s up to
+//                10 s, and is reset after a run of 30 s.
+//   3. adopted   It is not our child. When the lock is free, → waiting.
+//   4. stopping  It got SIGTERM, and is killed after 5 s. Then → stopped.
 //   5. stopped
-//   6. renewing  terminated as in 4, killed after 0.3 s; then a new one is launched at once
+//   6. renewing  As in 4, but it is killed after 0.3 s. Then a new process is launched at once.
 #pragma once
 
 #include "base/clock.h"
@@ -26,7 +26,7 @@ class Launcher {
 public:
 	virtual ~Launcher() = default;
 	[[nodiscard]] virtual Result<pid_t> launch() = 0;
-	// How our child ended, in words ("exit code 77", "signal 9"); nullopt: it still runs.
+	// Describes the child's exit ("exit code 77", "signal 9"), or returns nullopt while it runs.
 	[[nodiscard]] virtual std::optional<std::string> reap(pid_t pid) = 0;
 	virtual void signal(pid_t pid, int number) = 0;
 	[[nodiscard]] virtual bool lock_is_held() = 0;
@@ -48,14 +48,13 @@ public:
 	// Call it often, and on SIGCHLD. Never blocks.
 	void tick();
 	void stop();
-	// Puts a new poller in the place of the one that runs: that has lost its ports. What it leaves is
-	// taken over as after a crash.
+	// Replaces a running poller that has lost its ports. The new one adopts its state as after a crash.
 	void renew();
 	[[nodiscard]] bool stopped() const
 	{
 		return state_ == State::stopped;
 	}
-	// One that an earlier neuwerkd started.
+	// Returns whether an earlier neuwerkd started the process.
 	[[nodiscard]] bool has_adopted() const
 	{
 		return state_ == State::adopted;
@@ -68,13 +67,13 @@ public:
 	static constexpr Duration first_pause = std::chrono::milliseconds(100);
 	static constexpr Duration longest_pause = std::chrono::seconds(10);
 	static constexpr Duration healthy_after = std::chrono::seconds(30);
-	static constexpr Duration patience = std::chrono::seconds(5);
-	static constexpr Duration renewal_patience = std::chrono::milliseconds(300);
+	static constexpr Duration stop_timeout = std::chrono::seconds(5);
+	static constexpr Duration renewal_timeout = std::chrono::milliseconds(300);
 
 private:
 	enum class State { waiting, running, adopted, stopping, stopped, renewing };
 	void begin();
-	void terminate(State next, Duration patience);
+	void terminate(State next, Duration timeout);
 	void wait_and_retry();
 	[[nodiscard]] bool is_gone();
 

@@ -1,4 +1,4 @@
-// How the poller is started, restarted, adopted and stopped, without processes and without waiting.
+// Tests how the poller is started, restarted, adopted and stopped, with a fake process and clock.
 #include "controller/supervision/supervise.h"
 
 #include <doctest/doctest.h>
@@ -75,7 +75,7 @@ TEST_CASE_FIXTURE(Fixture, "the poller is started at once and left alone while i
 }
 
 TEST_CASE_FIXTURE(Fixture,
-		  "a poller that crashes is restarted after 0.1 s, and ever later if it keeps crashing")
+		  "a poller that crashes is restarted after 0.1 s, with backoff if it keeps crashing")
 {
 	supervisor.tick();
 	Duration pause = 100ms;
@@ -127,7 +127,7 @@ TEST_CASE_FIXTURE(Fixture, "a poller that outlived an earlier neuwerkd is adopte
 	CHECK(launcher.launches == 1);
 }
 
-TEST_CASE_FIXTURE(Fixture, "stop terminates the poller, and kills one that does not listen")
+TEST_CASE_FIXTURE(Fixture, "stop terminates the poller, and kills one that ignores SIGTERM")
 {
 	supervisor.tick();
 	supervisor.stop();
@@ -182,7 +182,7 @@ TEST_CASE_FIXTURE(Fixture,
 		CAPTURE(times);
 		launcher.signals.clear();
 		supervisor.renew();
-		supervisor.renew(); // the ports are looked at again before it has ended
+		supervisor.renew(); // The ports are checked again before it has exited.
 		CHECK(launcher.signals == std::vector{SIGTERM});
 		supervisor.tick();
 		CHECK(launcher.launches == times);
@@ -193,13 +193,13 @@ TEST_CASE_FIXTURE(Fixture,
 	CHECK(supervisor.restart_count() == 20);
 }
 
-TEST_CASE_FIXTURE(Fixture, "a poller that lost its ports and does not listen is killed soon")
+TEST_CASE_FIXTURE(Fixture, "a poller that lost its ports and ignores SIGTERM is killed soon")
 {
 	supervisor.tick();
 	supervisor.renew();
-	pass(Supervisor::renewal_patience);
+	pass(Supervisor::renewal_timeout);
 	CHECK(launcher.signals == std::vector{SIGTERM, SIGKILL});
-	supervisor.stop(); // somebody wants an end meanwhile
+	supervisor.stop(); // a stop during the replacement
 	launcher.end = "signal 9";
 	supervisor.tick();
 	CHECK(supervisor.stopped());

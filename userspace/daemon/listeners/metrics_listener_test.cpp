@@ -1,4 +1,4 @@
-// What the HTTP server answers, byte by byte, over loopback.
+// Tests the exact responses of the metrics listener over loopback.
 #include "daemon/listeners/metrics_listener.h"
 
 #include "base/fd.h"
@@ -43,7 +43,7 @@ Fd connected(std::uint16_t port)
 	return client;
 }
 
-// Everything that comes until the server closes.
+// Reads until the server closes the connection.
 std::string read_all(const Fd &client)
 {
 	std::string all;

@@ -1,4 +1,4 @@
-// The local socket of a start: what it says, and that it closes while somebody asks.
+// Tests the responses of the local socket during the start, and closing it with an open request.
 #include "daemon/listeners/start_listener.h"
 
 #include "base/fd.h"
@@ -74,7 +74,7 @@ struct Start : ControllerFixture {
 
 } // namespace
 
-TEST_CASE("whoever asks a node that starts is told what it waits for, as of now")
+TEST_CASE("a starting node answers with the tasks that are currently pending")
 {
 	Start start;
 	const auto listener = open_start_listener(start.socket, start.node);
@@ -111,7 +111,7 @@ TEST_CASE("the listener of a start closes while a probe waits for the loop, whic
 	close_listener(start.loop, nullptr);
 }
 
-TEST_CASE("a start that has no data ports yet says so instead of checks")
+TEST_CASE("a start that waits for the data ports reports that instead of checks")
 {
 	Start start;
 	start.waits_for = "data ports: in0 does not exist";

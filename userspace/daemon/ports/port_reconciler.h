@@ -21,8 +21,8 @@ public:
 	struct Dependencies {
 		Enforcer &enforcer;
 		PolicyController &control;
-		std::function<Result<Facts>()> read_port_states; // fresh from the kernel
-		// The static SNAT address, and whatever else the host has for a port.
+		std::function<Result<Facts>()> read_facts; // fresh from the kernel
+		// Applies the static SNAT address and the other host settings of a port.
 		std::function<Result<>(const Facts &)> prepare_host;
 		std::function<void()> renew_poller;
 		// ArpTable::announce
@@ -30,7 +30,7 @@ public:
 	};
 	explicit PortReconciler(Dependencies deps) : deps_(std::move(deps)) {}
 
-	// On the loop.
+	// Call it on the event loop.
 	void reconcile();
 
 private:

@@ -1,4 +1,4 @@
-// What becomes of ports that change, with a corridor, a policy and a kernel in memory.
+// Tests the reaction to changed ports, with a fake datapath, policy and kernel.
 #include "daemon/ports/port_reconciler.h"
 
 #include "controller/policy/policy_controller_fixture.h"
@@ -43,7 +43,7 @@ TEST_CASE_FIXTURE(Fixture, "while nothing changes nothing is written")
 	CHECK(renewals == 0);
 }
 
-TEST_CASE_FIXTURE(Fixture, "a port that was made anew gets another poller, once")
+TEST_CASE_FIXTURE(Fixture, "a recreated port gets a new poller once")
 {
 	start_ports();
 	kernel[1].index = 0;
@@ -60,8 +60,7 @@ TEST_CASE_FIXTURE(Fixture, "a port that was made anew gets another poller, once"
 	CHECK(control->facts()[1].index == 9);
 }
 
-TEST_CASE_FIXTURE(Fixture,
-		  "a new outside address is in force at once, and one that is away leaves nothing out")
+TEST_CASE_FIXTURE(Fixture, "a new outside address is active at once, and a missing one lets no traffic out")
 {
 	start_ports();
 	kernel[1].addresses.clear();
@@ -72,14 +71,14 @@ TEST_CASE_FIXTURE(Fixture,
 	CHECK(enforcer.configured.back().external == std::vector<Address>{ipv4(0xcb00714d)});
 }
 
-TEST_CASE_FIXTURE(Fixture, "an inside address that is away for a moment makes nothing internal the internet")
+TEST_CASE_FIXTURE(Fixture, "a briefly missing inside address does not make internal networks external")
 {
 	start_ports();
 	REQUIRE(write(allow_all));
 	const std::uint32_t generation = enforcer.current;
 	constexpr Address neighbour = ipv4(0x0a000007);
 	CHECK(verdict_of(inside, neighbour) == NW_VERDICT_dropped_east_west);
-	for (int i = 0; i < 3; i++) { // also when it is looked at more than once
+	for (int i = 0; i < 3; i++) { // also after several checks
 		kernel[0].addresses.clear();
 		kernel[0].mtu -= 1;
 		ports->reconcile();
@@ -88,14 +87,14 @@ TEST_CASE_FIXTURE(Fixture, "an inside address that is away for a moment makes no
 	}
 	kernel = two_ports();
 	ports->reconcile();
-	CHECK(enforcer.current == generation); // no flow was judged anew
+	CHECK(enforcer.current == generation); // No flow was re-evaluated.
 	kernel[0].addresses = {{ipv4(0x0a090001), 24, true}};
 	ports->reconcile();
 	CHECK(verdict_of(ipv4(0x0a090005), outside) == NW_VERDICT_handed_to_poller);
 	CHECK(verdict_of(inside, outside) == NW_VERDICT_dropped_external_source);
 }
 
-TEST_CASE_FIXTURE(Fixture, "what could not be put in force is tried again")
+TEST_CASE_FIXTURE(Fixture, "a change that could not be applied is retried")
 {
 	start_ports();
 	kernel[1].addresses = {{ipv4(0xcb00714d), 24, true}};
@@ -106,7 +105,7 @@ TEST_CASE_FIXTURE(Fixture, "what could not be put in force is tried again")
 	CHECK(enforcer.configured.back().external == std::vector<Address>{ipv4(0xcb00714d)});
 }
 
-TEST_CASE_FIXTURE(Fixture, "neighbours hear of a changed MAC or address a few times, and of nothing else")
+TEST_CASE_FIXTURE(Fixture, "only a changed MAC or address is announced to the neighbours, a few times")
 {
 	start_ports();
 	const auto reconcile = [this] {

@@ -1,4 +1,4 @@
-// The dialogue of a setup: questions, the plan, a yes, the file.
+// Runs the setup dialogue: it asks questions, shows the plan, and writes the file after confirmation.
 #include "daemon/setup/setup.h"
 
 #include "base/spelling.h"
@@ -23,7 +23,7 @@ tl::unexpected<Error> unchanged(ErrorKind kind, std::string_view why)
 	return fail(kind, text("nothing was changed: ", why));
 }
 
-// nullopt: the terminal has ended.
+// Returns nullopt at the end of the input.
 std::optional<std::string> ask(std::istream &answers, std::ostream &out, const std::string &question)
 {
 	out << question << std::flush;
@@ -44,19 +44,21 @@ void list_interfaces(const SetupHost &host, std::ostream &out)
 }
 
 // Empty unless exactly one fits.
-std::string suggestion(const SetupHost &host, const SetupWish &wish, bool has_default_route)
+std::string suggestion(const SetupHost &host, const SetupWish &request, bool has_default_route)
 {
 	std::vector<std::string> fitting;
 	for (const SetupInterface &each : host.interfaces)
 		if (each.has_default_route == has_default_route && each.master.empty() &&
-		    each.name != wish.inside && each.name != wish.outside && each.name != wish.management)
+		    each.name != request.inside && each.name != request.outside &&
+		    each.name != request.management)
 			fitting.push_back(each.name);
 	return fitting.size() == 1 ? fitting.front() : "";
 }
 
-Result<> ask_for_interfaces(SetupWish &wish, const SetupHost &host, std::istream *answers, std::ostream &out)
+Result<> ask_for_interfaces(SetupWish &request, const SetupHost &host, std::istream *answers,
+			    std::ostream &out)
 {
-	if (!wish.inside.empty() && !wish.outside.empty())
+	if (!request.inside.empty() && !request.outside.empty())
 		return {};
 	list_interfaces(host, out);
 	if (!answers)
@@ -64,8 +66,8 @@ Result<> ask_for_interfaces(SetupWish &wish, const SetupHost &host, std::istream
 				 "without a terminal, specify --inside and --outside");
 	for (const bool is_outside : {true, false}) {
 		const char *role = is_outside ? "outside" : "inside";
-		const std::string suggested = suggestion(host, wish, is_outside);
-		for (std::string &name = is_outside ? wish.outside : wish.inside; name.empty();) {
+		const std::string suggested = suggestion(host, request, is_outside);
+		for (std::string &name = is_outside ? request.outside : request.inside; name.empty();) {
 			const auto answer = ask(*answers, out,
 						text("Which interface leads to the ",
 						     is_outside ? "internet" : "clients", " (", role, ")? ",
@@ -82,11 +84,11 @@ Result<> ask_for_interfaces(SetupWish &wish, const SetupHost &host, std::istream
 	return {};
 }
 
-void show(const SetupPlan &plan, const SetupWish &wish, const std::string &path, std::ostream &out)
+void show(const SetupPlan &plan, const SetupWish &request, const std::string &path, std::ostream &out)
 {
 	out << path << " will be:\n\n"
-	    << plan.config << "\nOnce neuwerkd runs, traffic is blocked from " << wish.inside << " to "
-	    << wish.outside
+	    << plan.config << "\nOnce neuwerkd runs, traffic is blocked from " << request.inside << " to "
+	    << request.outside
 	    << " until a policy allows it.\nKernel IP forwarding is disabled on all interfaces of this "
 	       "host.\n";
 	for (const std::string &warning : plan.warnings)
@@ -103,27 +105,28 @@ Result<> confirm(std::istream *answers, std::ostream &out)
 
 } // namespace
 
-Result<> set_up(Files &files, const std::string &config_path, SetupWish wish, const SetupHost &host,
+Result<> set_up(Files &files, const std::string &config_path, SetupWish request, const SetupHost &host,
 		std::istream *answers, std::ostream &out)
 {
 	const auto before = files.read(config_path);
 	if (!before && before.error().kind != ErrorKind::not_found)
 		return tl::unexpected(before.error());
-	const auto plan =
-		ask_for_interfaces(wish, host, answers, out).and_then([&] { return plan_setup(wish, host); });
+	const auto plan = ask_for_interfaces(request, host, answers, out).and_then([&] {
+		return plan_setup(request, host);
+	});
 	if (!plan)
 		return tl::unexpected(plan.error());
 	if (before == plan->config) {
 		out << config_path << " is already up to date\n";
 		return {};
 	}
-	show(*plan, wish, config_path, out);
+	show(*plan, request, config_path, out);
 	const std::string aside = config_path + ".before-setup";
-	if (before && !wish.may_replace)
+	if (before && !request.may_replace)
 		return unchanged(
 			ErrorKind::conflict,
 			text(config_path, " exists: use --replace, which saves the old file as ", aside));
-	Result<> done = wish.is_confirmed ? Result<>() : confirm(answers, out);
+	Result<> done = request.is_confirmed ? Result<>() : confirm(answers, out);
 	if (done)
 		done = before ? write_whole(files, aside, *before)
 			      : make_directories(directory_of(config_path));

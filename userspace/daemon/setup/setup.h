@@ -1,4 +1,5 @@
-// `neuwerkctl setup`: asks which interface is which, shows what follows from it, and writes config.yaml.
+// Implements `neuwerkctl setup`, which asks for the role of each interface, shows the effects and writes
+// config.yaml.
 #pragma once
 
 #include "base/files.h"
@@ -13,7 +14,7 @@
 
 namespace neuwerk::daemon {
 
-// What the command line said; an interface that is empty is asked for.
+// Holds the command-line options. The setup prompts for an interface that is empty.
 struct SetupWish {
 	std::string inside = {}, outside = {};
 	std::string management = {}; // never asked for
@@ -41,9 +42,9 @@ struct SetupHost {
 
 [[nodiscard]] Result<SetupHost> read_setup_host(Files &files);
 
-// `answers`: a terminal; nullptr: nobody can be asked. Nothing is written unless it is confirmed. Fails with
-// invalid_argument for what the command line has to say otherwise.
-[[nodiscard]] Result<> set_up(Files &files, const std::string &config_path, SetupWish wish,
+// `answers` is the terminal, or nullptr if there is none. Nothing is written without confirmation. Without a
+// terminal, a missing option fails with invalid_argument.
+[[nodiscard]] Result<> set_up(Files &files, const std::string &config_path, SetupWish request,
 			      const SetupHost &host, std::istream *answers, std::ostream &out);
 
 } // namespace neuwerk::daemon

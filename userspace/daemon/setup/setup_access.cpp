@@ -36,7 +36,7 @@ void add_entry(Entries &entries, const HostService &service, const std::string &
 }
 
 // With a management interface, only the ports that would be cut off count.
-std::set<std::uint16_t> ssh_ports(const SetupWish &wish, const SetupHost &host,
+std::set<std::uint16_t> ssh_ports(const SetupWish &request, const SetupHost &host,
 				  const std::vector<Loss> &losses)
 {
 	const auto is_lost = [&](std::uint16_t port) {
@@ -50,7 +50,7 @@ std::set<std::uint16_t> ssh_ports(const SetupWish &wish, const SetupHost &host,
 		    (socket.address == "0.0.0.0" || socket.address == "::" || is_lost(socket.port)) &&
 		    host.program_of(socket.inode) == "sshd")
 			ports.insert(socket.port);
-	if (!wish.management.empty())
+	if (!request.management.empty())
 		std::erase_if(ports, [&](std::uint16_t port) { return !is_lost(port); });
 	return ports;
 }
@@ -77,19 +77,19 @@ std::string yaml_address(const std::string &written)
 }
 
 // The certificate must name each address that an administrator uses.
-Result<std::string> http_section_for(const SetupWish &wish, const SetupHost &host, nw_side side)
+Result<std::string> http_section_for(const SetupWish &request, const SetupHost &host, nw_side side)
 {
-	if (!wish.management.empty())
+	if (!request.management.empty())
 		return fail(ErrorKind::invalid_argument,
-			    text("the API listens on the management interface ", wish.management,
+			    text("the API listens on the management interface ", request.management,
 				 ": omit --api or --management"));
-	const std::string inside = first_address(host, wish.inside),
-			  outside = first_address(host, wish.outside);
+	const std::string inside = first_address(host, request.inside),
+			  outside = first_address(host, request.outside);
 	const std::string &address = side == NW_SIDE_INSIDE ? inside : outside;
 	if (address.empty())
 		return fail(ErrorKind::invalid_argument,
 			    text("--api needs an address on ",
-				 side == NW_SIDE_INSIDE ? wish.inside : wish.outside));
+				 side == NW_SIDE_INSIDE ? request.inside : request.outside));
 	const std::string endpoint = yaml_address(with_port(address, HttpConfig::default_port));
 	if (side == NW_SIDE_INSIDE)
 		return text("http:\n  bind: ", endpoint, '\n');
@@ -111,13 +111,14 @@ std::string format_entries(const Entries &entries)
 
 } // namespace
 
-Result<HostAccess> plan_access(const SetupWish &wish, const SetupHost &host, const std::vector<Loss> &losses)
+Result<HostAccess> plan_access(const SetupWish &request, const SetupHost &host,
+			       const std::vector<Loss> &losses)
 {
 	HostAccess access;
 	Entries entries;
 	bool is_admin_outside = false;
-	for (const std::uint16_t port : ssh_ports(wish, host, losses)) {
-		const bool is_outside = has_session_on(wish.outside, port, losses);
+	for (const std::uint16_t port : ssh_ports(request, host, losses)) {
+		const bool is_outside = has_session_on(request.outside, port, losses);
 		is_admin_outside |= is_outside;
 		add_entry(entries,
 			  {.protocol = IPPROTO_TCP,
@@ -125,11 +126,11 @@ Result<HostAccess> plan_access(const SetupWish &wish, const SetupHost &host, con
 			   .side = is_outside ? NW_SIDE_BOTH : NW_SIDE_INSIDE},
 			  "SSH");
 	}
-	if (wish.opens_api) {
+	if (request.opens_api) {
 		const bool is_outside =
-			is_admin_outside || has_session_on(wish.outside, HttpConfig::default_port, losses);
+			is_admin_outside || has_session_on(request.outside, HttpConfig::default_port, losses);
 		const nw_side side = is_outside ? NW_SIDE_BOTH : NW_SIDE_INSIDE;
-		const auto section = http_section_for(wish, host, side);
+		const auto section = http_section_for(request, host, side);
 		if (!section)
 			return tl::unexpected(section.error());
 		access.http_section = *section;
@@ -148,8 +149,8 @@ Result<HostAccess> plan_access(const SetupWish &wish, const SetupHost &host, con
 	}
 	if (is_admin_outside)
 		access.warnings.push_back(
-			text(wish.opens_api ? "SSH and the API are" : "SSH is", " open to every address on ",
-			     wish.outside,
+			text(request.opens_api ? "SSH and the API are" : "SSH is",
+			     " open to every address on ", request.outside,
 			     ", because an SSH session arrives there: add `sources` to restrict access"));
 	access.host_services = format_entries(entries);
 	return access;

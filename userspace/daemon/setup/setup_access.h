@@ -11,9 +11,9 @@ struct HostAccess {
 	std::vector<std::string> warnings;
 };
 
-// `losses` are the services that the data ports would cut off without an entry. The interfaces of `wish` must
-// exist.
-[[nodiscard]] Result<HostAccess> plan_access(const SetupWish &wish, const SetupHost &host,
+// `losses` are the services that the data ports would cut off without an entry. The interfaces of `request`
+// must exist.
+[[nodiscard]] Result<HostAccess> plan_access(const SetupWish &request, const SetupHost &host,
 					     const std::vector<Loss> &losses);
 
 } // namespace neuwerk::daemon

@@ -1,4 +1,4 @@
-// The interfaces and sockets of this host, as a setup needs them.
+// Reads the interfaces and sockets of this host for the setup.
 #include "base/address.h"
 #include "base/text.h"
 #include "controller/host/netlink.h"

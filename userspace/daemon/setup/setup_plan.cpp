@@ -1,4 +1,4 @@
-// From interfaces and sockets to the text of a configuration.
+// Derives the text of a configuration from the interfaces and sockets.
 #include "daemon/setup/setup_plan.h"
 
 #include "base/address.h"
@@ -26,13 +26,13 @@ std::string yaml_word(const std::string &name)
 		       : boost::json::serialize(boost::json::string(name));
 }
 
-std::string config_of(const SetupWish &wish, const HostAccess &access)
+std::string config_of(const SetupWish &request, const HostAccess &access)
 {
 	std::string config = "# All keys are described in: man neuwerk-config\nversion: 1\n";
-	if (!wish.management.empty())
-		config += text("bootstrap: {management_interface: ", yaml_word(wish.management), "}\n");
+	if (!request.management.empty())
+		config += text("bootstrap: {management_interface: ", yaml_word(request.management), "}\n");
 	config += access.http_section + "policy:\n  dns_binding: strict\ndataplane:\n  ports:\n";
-	for (const auto &[name, side] : {std::pair(wish.inside, "inside"), {wish.outside, "outside"}})
+	for (const auto &[name, side] : {std::pair(request.inside, "inside"), {request.outside, "outside"}})
 		config += text("    - {interface: ", yaml_word(name), ", side: ", side, ", mode: auto}\n");
 	return config + access.host_services;
 }
@@ -91,26 +91,26 @@ Result<SetupInterface> find_interface(const SetupHost &host, std::string_view ro
 	return *found;
 }
 
-Result<SetupPlan> plan_setup(const SetupWish &wish, const SetupHost &host)
+Result<SetupPlan> plan_setup(const SetupWish &request, const SetupHost &host)
 {
-	const auto inside = find_interface(host, "inside", wish.inside),
-		   outside = find_interface(host, "outside", wish.outside);
+	const auto inside = find_interface(host, "inside", request.inside),
+		   outside = find_interface(host, "outside", request.outside);
 	if (!inside && !outside)
 		return fail(inside.error().kind, text(inside.error().what, '\n', outside.error().what));
 	if (!inside || !outside)
 		return tl::unexpected(inside ? outside.error() : inside.error());
-	if (wish.inside == wish.outside)
+	if (request.inside == request.outside)
 		return fail(ErrorKind::invalid_argument,
-			    text(wish.inside, " cannot be both inside and outside: for a single port, set "
-					      "bootstrap.data_interface in the file: man neuwerk-config"));
-	if (wish.management == wish.inside || wish.management == wish.outside)
+			    text(request.inside, " cannot be both inside and outside: for a single port, set "
+						 "bootstrap.data_interface in the file: man neuwerk-config"));
+	if (request.management == request.inside || request.management == request.outside)
 		return fail(ErrorKind::invalid_argument,
-			    text("management: ", wish.management,
+			    text("management: ", request.management,
 				 " is a data port: choose a third interface, or omit --management"));
-	if (!wish.management.empty())
-		if (const auto found = find_interface(host, "management", wish.management); !found)
+	if (!request.management.empty())
+		if (const auto found = find_interface(host, "management", request.management); !found)
 			return tl::unexpected(found.error());
-	auto losses = losses_of(host.view, {{wish.inside, wish.outside}, {}}, wish.management);
+	auto losses = losses_of(host.view, {{request.inside, request.outside}, {}}, request.management);
 	std::erase_if(losses, [&](const Loss &loss) { // A running DNS proxy needs no entry.
 		return loss.port == NS_DEFAULTPORT && host.program_of(loss.inode) == "neuwerkd";
 	});
@@ -118,10 +118,10 @@ Result<SetupPlan> plan_setup(const SetupWish &wish, const SetupHost &host)
 	if (needs_ipv6) // a host service then keeps IPv6 sessions too
 		for (Loss &loss : losses)
 			loss.is_ipv6 = false;
-	const auto access = plan_access(wish, host, losses);
+	const auto access = plan_access(request, host, losses);
 	if (!access)
 		return tl::unexpected(access.error());
-	SetupPlan plan{config_of(wish, *access), warnings_about(*inside, *outside, losses)};
+	SetupPlan plan{config_of(request, *access), warnings_about(*inside, *outside, losses)};
 	plan.warnings.insert(plan.warnings.end(), access->warnings.begin(), access->warnings.end());
 	if (needs_ipv6) // `dataplane` is the last section
 		plan.config += "  ipv6: true  # a data port has only IPv6\n";

@@ -1,4 +1,4 @@
-// What a setup would write, and what the operator should know before. Pure.
+// Computes the file that the setup would write, and its warnings. It does no I/O.
 #pragma once
 
 #include "daemon/setup/setup.h"
@@ -14,7 +14,7 @@ struct SetupPlan {
 [[nodiscard]] Result<SetupInterface> find_interface(const SetupHost &host, std::string_view role,
 						    const std::string &name);
 
-// Whoever reaches the host through these ports now still does: SSH, ping, and what else would be cut off.
-[[nodiscard]] Result<SetupPlan> plan_setup(const SetupWish &wish, const SetupHost &host);
+// The plan keeps SSH, ping and the host's other services reachable through the data ports.
+[[nodiscard]] Result<SetupPlan> plan_setup(const SetupWish &request, const SetupHost &host);
 
 } // namespace neuwerk::daemon

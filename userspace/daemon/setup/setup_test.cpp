@@ -1,4 +1,4 @@
-// A setup on hosts that the test makes up, with real files.
+// Tests the setup with fake hosts and real files.
 #include "daemon/setup/setup.h"
 
 #include "base/text.h"
@@ -94,7 +94,7 @@ TEST_CASE_FIXTURE(Setting, "on a host with two cards, Enter twice and a yes make
 	CHECK(shown.find("warning") == std::string::npos);
 }
 
-TEST_CASE_FIXTURE(Setting, "a slip is asked again, and nothing is guessed among several cards")
+TEST_CASE_FIXTURE(Setting, "an invalid answer repeats the question, and several cards have no default")
 {
 	wish = {};
 	add_third_card();
@@ -115,7 +115,7 @@ TEST_CASE_FIXTURE(Setting, "nothing is written without a yes")
 	CHECK(refusal() == "nothing was changed: without a terminal, specify --inside and --outside");
 }
 
-TEST_CASE_FIXTURE(Setting, "nobody is cut off, so the first start does not refuse")
+TEST_CASE_FIXTURE(Setting, "no service is cut off, so the first start passes the lockout check")
 {
 	add_socket("sshd", "0.0.0.0", 2222);
 	add_socket("web\nversion: 2", "10.0.0.1", 80);
@@ -130,7 +130,7 @@ TEST_CASE_FIXTURE(Setting, "nobody is cut off, so the first start does not refus
 	CHECK(LockoutGuard(files, folder, false).ask(written(), host.view, host.program_of));
 }
 
-TEST_CASE_FIXTURE(Setting, "with a management interface SSH stays on a data port only for who is there now")
+TEST_CASE_FIXTURE(Setting, "with a management interface, SSH stays on a data port only for a current session")
 {
 	add_third_card();
 	add_socket("sshd", "0.0.0.0", 22);
@@ -190,7 +190,7 @@ TEST_CASE_FIXTURE(Setting, "a running DHCP server keeps its clients on the insid
 	CHECK(LockoutGuard(files, folder, false).ask(written(), host.view, host.program_of));
 }
 
-TEST_CASE_FIXTURE(Setting, "what will not work is said before the question")
+TEST_CASE_FIXTURE(Setting, "warnings appear before the confirmation")
 {
 	std::swap(wish.inside, wish.outside);
 	host.interfaces[1].addresses.clear();
@@ -252,7 +252,7 @@ TEST_CASE_FIXTURE(Setting, "one card has one role, and more services than fit ar
 	CHECK(refusal().starts_with("eth0 cannot be both inside and outside"));
 }
 
-TEST_CASE_FIXTURE(Setting, "a configuration that is there is replaced on request only, and kept")
+TEST_CASE_FIXTURE(Setting, "an existing configuration is replaced only on request, and a copy is kept")
 {
 	REQUIRE(run());
 	CHECK(run()); // the same again

@@ -1,4 +1,4 @@
-// What comes out of a batch.
+// Tests the decoding of event batches and messages.
 #include "dataplane/events/events.h"
 
 #include "abi/verdict.h"
@@ -26,7 +26,7 @@ std::vector<std::string> lines_of(const v1::EventBatch &batch, FlowEvents flow_e
 
 } // namespace
 
-TEST_CASE("flows are told one by one or counted; other events always stand alone")
+TEST_CASE("flows are reported singly or counted, and other events are always reported singly")
 {
 	v1::EventBatch batch;
 	batch.set_lost(7);

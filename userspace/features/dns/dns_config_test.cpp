@@ -19,7 +19,7 @@ std::string with_dns(const std::string &keys)
 
 } // namespace
 
-TEST_CASE("upstreams have their ports by default, and the explanation of every dns key is read back alike")
+TEST_CASE("upstreams have default ports, and the explanation of every dns key can be read back")
 {
 	const std::string file =
 		with_dns("upstreams: [192.0.2.1, '[2001:db8::1]:5353', 'tls://192.0.2.2#DNS.example.', "
@@ -45,7 +45,7 @@ TEST_CASE("upstreams have their ports by default, and the explanation of every d
 				 &names::Upstream::tls_name));
 }
 
-TEST_CASE("a slip in the section dns names its key and its cause")
+TEST_CASE("an error in the section dns names its key and its cause")
 {
 	for (const auto &[keys, words] :
 	     {std::pair("upstreams: ['https://dns.example/q']", "is not ADDRESS:PORT or tls://"),

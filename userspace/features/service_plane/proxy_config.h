@@ -1,4 +1,4 @@
-// Reads the sections `proxy` and `tls_intercept` of config.yaml, and tells which policies need the proxy.
+// Reads the sections `proxy` and `tls_intercept` of config.yaml, and decides which policies need the proxy.
 #pragma once
 
 #include "controller/config/section.h"

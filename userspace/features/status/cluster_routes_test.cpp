@@ -1,4 +1,4 @@
-// Routes of the cluster: members, info, administration, stats.cluster and the archive of all nodes.
+// Tests the cluster routes: members, info, administration, stats.cluster and the archive of all nodes.
 #include "api/members/cluster_view.h"
 
 #include "api/http/fake_cluster.h"
@@ -45,7 +45,7 @@ void add_both(Routes &routes, Services &services)
 	add_diagnostics_routes(routes, services);
 }
 
-// Node a of three, which leads.
+// Node a is the leader of three nodes.
 struct Leader {
 	std::shared_ptr<Own> own = std::make_shared<Own>();
 	FakeCluster cluster;
@@ -57,7 +57,7 @@ struct Leader {
 		cluster.view.lag_limit_entries = 2;
 		bench = std::make_unique<RouteFixture>(add_both, own, &cluster);
 	}
-	// The stream that the wiretap answers; b's is fed by `of_b`, once it is subscribed.
+	// Returns the wiretap's stream. `of_b` feeds the stream of node b once it is subscribed.
 	std::shared_ptr<StreamSource> tap(std::string_view target)
 	{
 		cluster.view.nodes.pop_back(); // c
@@ -108,7 +108,7 @@ TEST_CASE("a node id is the decimal number of its UUID")
 	CHECK(decimal_node_id("no uuid") == "no uuid");
 }
 
-TEST_CASE("members are listed as spec/http-api §5.13 has them, and their raft id besides")
+TEST_CASE("members are listed in the released format, with their raft id")
 {
 	Leader leader;
 	leader.cluster.view.nodes[2].role = "learner";
@@ -128,7 +128,7 @@ TEST_CASE("members are listed as spec/http-api §5.13 has them, and their raft i
 	CHECK(members.at(2).at("is_voter") == false);
 }
 
-TEST_CASE("removing and replacing ask the cluster in the name of the caller and answer decimal ids")
+TEST_CASE("removing and replacing a member use the caller's identity and return decimal ids")
 {
 	Leader leader;
 	CHECK(leader.post(remove_c, "{}").tree() == json::value{{"voters", {"10", "11"}}});
@@ -139,7 +139,7 @@ TEST_CASE("removing and replacing ask the cluster in the name of the caller and 
 								 "voters 10 11 force tester"});
 }
 
-TEST_CASE("a body that is none changes no member")
+TEST_CASE("an invalid body changes no member")
 {
 	Leader leader;
 	for (const char *body : {"", "[]", "{", R"({"force":"yes"})", R"({"force":1})"})
@@ -153,7 +153,7 @@ TEST_CASE("a body that is none changes no member")
 	CHECK(leader.cluster.asked().empty());
 }
 
-TEST_CASE("what the cluster refuses is told in its words")
+TEST_CASE("a refusal by the cluster keeps its error message")
 {
 	Leader leader;
 	leader.cluster.voters = fail(ErrorKind::invalid_argument, "self removal requires force=true");
@@ -163,7 +163,7 @@ TEST_CASE("what the cluster refuses is told in its words")
 	CHECK(leader.bench->send(Method::put, voters, R"({"ids":["10"]})").status == 409);
 }
 
-TEST_CASE("cluster info has every node with its lag, its connection and the end of its certificate")
+TEST_CASE("cluster info has every node with its lag, its connection and its certificate's expiry")
 {
 	Leader leader;
 	leader.cluster.view.warnings = {"two of three"};
@@ -207,7 +207,7 @@ TEST_CASE("cluster info has every node with its lag, its connection and the end 
 						    {"caught_up", false}});
 }
 
-TEST_CASE("cluster info of a node without a leader says what it knows, and what it does not")
+TEST_CASE("cluster info of a node without a leader marks the unknown values")
 {
 	Leader leader;
 	leader.cluster.view.raft_view = {.leads = false, .leader = "", .index = 38};
@@ -230,7 +230,7 @@ TEST_CASE("cluster info of a node without a leader says what it knows, and what 
 	CHECK(other.at("last_error") == "no route to host");
 }
 
-TEST_CASE("a cluster is highly available while one more loss is survived")
+TEST_CASE("a cluster is highly available while it tolerates one more failure")
 {
 	Leader leader;
 	CHECK(leader.get("/api/v1/cluster/info").at("ha") == true);
@@ -244,7 +244,7 @@ TEST_CASE("a cluster is highly available while one more loss is survived")
 	CHECK(leader.get("/api/v1/cluster/info").at("ha") == false);
 }
 
-TEST_CASE("a voter that lacks much of what was acknowledged keeps no record safe")
+TEST_CASE("a voter that lags far behind does not count for the failure tolerance")
 {
 	Leader leader;
 	ClusterState &view = leader.cluster.view;
@@ -259,7 +259,7 @@ TEST_CASE("a voter that lacks much of what was acknowledged keeps no record safe
 	CHECK(leader.get("/api/v1/cluster/info").at("ha") == false);
 }
 
-TEST_CASE("a follower that is gone has not caught up, whatever it had")
+TEST_CASE("an unreachable follower never counts as caught up")
 {
 	Leader leader;
 	CHECK(leader.get("/api/v1/stats").at("cluster").at("followers_caught_up") == 1);
@@ -270,7 +270,7 @@ TEST_CASE("a follower that is gone has not caught up, whatever it had")
 	CHECK(stats.at("nodes").at(1).at("caught_up") == false);
 }
 
-TEST_CASE("administration reaches the cluster verb by verb, and no other verb has a route")
+TEST_CASE("each administrative operation reaches the cluster, and unknown ones have no route")
 {
 	Leader leader;
 	leader.cluster.administered = R"({"tokens":[]})";
@@ -305,7 +305,7 @@ TEST_CASE("standalone, the cluster's routes are refused before the body is read"
 	CHECK(alone.get("/api/v1/cluster/info").status == 503);
 }
 
-TEST_CASE("stats.cluster is what the cluster says; everything else is the node's")
+TEST_CASE("stats.cluster comes from the cluster, and the rest from the node")
 {
 	Leader leader;
 	std::swap(leader.cluster.view.nodes[1], leader.cluster.view.nodes[2]);
@@ -340,7 +340,7 @@ TEST_CASE("stats.cluster is what the cluster says; everything else is the node's
 						  {"caught_up", false}}});
 }
 
-TEST_CASE("the archive of the cluster holds one of each node, and says who failed")
+TEST_CASE("the cluster's archive holds one archive for each node, and lists the nodes that failed")
 {
 	Leader leader;
 	leader.cluster.peers[node_b] = [](const PassedRequest &) { return Response{.body = "b's archive"}; };
@@ -426,7 +426,7 @@ TEST_CASE("the wiretap of any node shows the flows of all members")
 	CHECK(passed[0].request.request.query == "proto=tcp&consistency=local");
 }
 
-TEST_CASE("a member that another one asks shows its own flows alone")
+TEST_CASE("a member returns only its own flows to another member")
 {
 	Leader leader;
 	leader.own->feed->say("data: a\n\n");

@@ -1,4 +1,4 @@
-// Questions to all members: what is asked, how the answers become one, and who is named when some fail.
+// Tests queries to all members: the requests, the merging of responses, and the reports of failures.
 #include "api/members/fan_out.h"
 
 #include "api/handling/settings_records.h"
@@ -54,7 +54,7 @@ public:
 	}
 };
 
-// Node a of three, which leads.
+// Node a is the leader of three nodes.
 struct Leader {
 	std::shared_ptr<Own> own = std::make_shared<Own>();
 	FakeCluster cluster;
@@ -100,7 +100,7 @@ TEST_CASE("findings of all members are one list: the same finding once, with all
 	CHECK(merged.at("node_ids") == json::value{"a", "b", "c"});
 }
 
-TEST_CASE("a member is asked for its own, in the name of the caller and with nothing else of the request")
+TEST_CASE("a member is queried for its local items, with the caller's credentials and no other request data")
 {
 	Leader leader;
 	(void)leader.bench->send(Method::get, "/api/v1/audit/findings?limit=5&source_group=x", "",
@@ -119,7 +119,7 @@ TEST_CASE("a member is asked for its own, in the name of the caller and with not
 	CHECK(question_of({request, {}, {}, true}, "GET", "/x").is_local);
 }
 
-TEST_CASE("the merged list is as long as was asked for")
+TEST_CASE("the merged list respects the requested limit")
 {
 	Leader leader;
 	leader.own->findings = "[" + finding("198.51.100.1", 1, 30, 1, "a") + "]";
@@ -128,10 +128,10 @@ TEST_CASE("the merged list is as long as was asked for")
 	leader.answer(node_c, items(""));
 	const json::value two = leader.get("/api/v1/audit/findings?limit=2");
 	REQUIRE(two.at("items").as_array().size() == 2);
-	CHECK(two.at("items").at(1).at("dst_ip") == "198.51.100.3"); // as new, but more
+	CHECK(two.at("items").at(1).at("dst_ip") == "198.51.100.3"); // equally recent, with a higher count
 }
 
-TEST_CASE("whoever fails is named by its decimal id with the reason, and the rest is answered")
+TEST_CASE("a failed member is listed with its decimal id and the reason, beside the other results")
 {
 	Leader leader;
 	leader.own->findings = "[" + finding("198.51.100.1", 1, 2, 3, "a") + "]";
@@ -144,7 +144,7 @@ TEST_CASE("whoever fails is named by its decimal id with the reason, and the res
 	CHECK(all.at("node_errors") ==
 	      json::value{{{"node_id", "11"}, {"error", R"(status 500: {"error":"disk gone"})"}},
 			  {{"node_id", "12"}, {"error", "node " + node_c + ": no connection"}}});
-	// An answer that is none counts for nothing: not even the items before the bad one.
+	// A malformed response is discarded entirely, including the items before the bad one.
 	leader.answer(node_c, items(""));
 	for (const std::string &body :
 	     {std::string("no json"), std::string("[]"), std::string(R"({"items":7})"),
@@ -198,7 +198,7 @@ TEST_CASE("members that are not active yet are not asked")
 	CHECK(leader.get("/api/v1/audit/findings").at("nodes_queried") == 2);
 }
 
-TEST_CASE("each member is asked for its threat findings; while they are off, nobody is asked")
+TEST_CASE("members are queried for threat findings only while the feature is on")
 {
 	Leader leader(add_threats_routes);
 	leader.bench->put_record(records::key::threat_intel, R"({"enabled":true,"alert_threshold":"high"})");
@@ -259,7 +259,7 @@ TEST_CASE("members are asked at the same time, a bounded number of them")
 			come++;
 			threads.insert(std::this_thread::get_id());
 			changed.notify_all();
-			// The first ones wait for each other; who asked one by one would wait in vain.
+			// The first requests wait for each other, so sequential requests would time out.
 			changed.wait_for(lock, std::chrono::seconds(20),
 					 [&] { return come >= fan_out_thread_count; });
 			return Response{};

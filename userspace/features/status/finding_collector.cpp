@@ -81,7 +81,7 @@ void FindingCollector::round()
 		(void)deps_.poller.list_flows(question, [this](const v1::Flow &flow) {
 			deps_.observer.on_flow(flow);
 			return true;
-		}); // no poller: no flow moves
+		}); // Without a poller there are no flows to report.
 	const auto flushed = deps_.observer.flush();
 	// The same fault is logged once, not once a second.
 	std::string error = flushed ? "" : flushed.error().what;

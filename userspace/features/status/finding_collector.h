@@ -32,7 +32,7 @@ public:
 	explicit FindingCollector(Dependencies deps);
 	~FindingCollector();
 
-	// One round; the thread calls it, tests do. Not from two threads.
+	// Runs one round. Only one thread may call it.
 	void round();
 	void start();
 	void stop(); // with a last round

@@ -134,7 +134,7 @@ public:
 	// /health, /ready, /metrics; 404 for the rest.
 	[[nodiscard]] api::Response answer_http(const std::string &path);
 
-	// Counts flows as they come and go; from any thread.
+	// Counts started and ended flows, and warns of throttling. Safe from every thread.
 	void on_event(const dataplane::TrafficEvent &event, std::uint64_t count = 1);
 	[[nodiscard]] std::uint64_t flows_opened() const
 	{

@@ -1,4 +1,4 @@
-// Events and the loop: what reaches the listeners, and in whose words.
+// Tests the event hub, the rule names of events, and calls into the event loop.
 #include "controller/diagnosis/event_hub.h"
 
 #include "controller/policy/fake_test_parts.h"
@@ -12,7 +12,7 @@ using namespace neuwerk;
 using namespace neuwerk::daemon;
 using namespace std::chrono_literals;
 
-TEST_CASE("every subscriber gets every event, and one that sleeps is told what it lost")
+TEST_CASE("every subscriber gets every event, and a slow one gets the count of its losses")
 {
 	EventHub hub;
 	EventHub::Subscription quick(hub);
@@ -80,7 +80,7 @@ TEST_CASE("events carry the names of their own generation's rules")
 	CHECK(event.group_name() == "(an earlier policy)");
 }
 
-TEST_CASE("the loop answers questions from other threads until it is closed")
+TEST_CASE("the loop runs calls from other threads until it is closed")
 {
 	EventLoop loop;
 	Result<int> answer = 0;
@@ -92,7 +92,7 @@ TEST_CASE("the loop answers questions from other threads until it is closed")
 	asker.join();
 	CHECK(answer == 42);
 
-	// A question that waits while the loop closes gets its answer; a later one is refused.
+	// A call that waits while the loop closes gets a result. A later one is refused.
 	CHECK(loop.post([&] { answer = 43; }));
 	loop.close();
 	CHECK(answer == 43);

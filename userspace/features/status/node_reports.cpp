@@ -72,7 +72,7 @@ v1::NodeStatusReply reply_of(NodeStatus &status)
 	return reply;
 }
 
-// Packets and bytes by what became of them. A packet that XDP handed to the poller is counted there.
+// Sums packets and bytes by outcome. A packet that XDP passed to the poller is counted there.
 struct Fates {
 	std::uint64_t allowed = 0, denied = 0;
 	std::uint64_t allowed_bytes = 0, denied_bytes = 0;
@@ -97,7 +97,7 @@ std::uint64_t both(const Counts &counts, nw_verdict verdict)
 	return counts.xdp[verdict].packets + counts.poller[verdict].packets;
 }
 
-// "group/rule", "group" or "default" in the numbers of a policy.
+// Converts "group/rule", "group" or "default" to the numbers of a policy.
 Result<> add_decider(const std::string &words, const policy::CompiledPolicy &policy,
 		     v1::ListFlowsRequest &question)
 {

@@ -142,7 +142,7 @@ TEST_CASE_FIXTURE(Bench, "a policy is written, explained with its names and its 
 	CHECK(policies->policy_at(1)->author == "alice");
 }
 
-TEST_CASE_FIXTURE(Bench, "a question that is no packet is refused by name")
+TEST_CASE_FIXTURE(Bench, "a query for an invalid packet is refused with the name of the field")
 {
 	const auto refusal = [&](const char *question) { return appliance->explain(question).error().what; };
 	CHECK(refusal(R"({"source":"10.0.0.5","destination":"1.2.3.4","protocol":"tcp","destination_port":70000})") ==
@@ -298,15 +298,14 @@ TEST_CASE_FIXTURE(Bench, "status shows the node, its ports and its poller; readi
 	CHECK_FALSE(is_ready);
 }
 
-TEST_CASE_FIXTURE(Bench,
-		  "a write that waits for the records holds up neither readiness nor the control thread")
+TEST_CASE_FIXTURE(Bench, "a write that waits for the store blocks neither readiness nor the control thread")
 {
-	const auto in_time = [](const auto &answer) { // only one that never comes takes so long
+	const auto in_time = [](const auto &answer) { // It expires only if the call hangs.
 		return answer.wait_for(std::chrono::seconds(30)) == std::future_status::ready;
 	};
 	REQUIRE(put(with_rules));
 	std::future<int> readiness;
-	std::future<Result<>> poller_event; // as the end of a poller that has to be started again
+	std::future<Result<>> poller_event; // like the restart of a poller
 	bool are_answered = false;
 	repository.meanwhile = [&] {
 		readiness = std::async(std::launch::async,
@@ -431,8 +430,7 @@ TEST_CASE_FIXTURE(Bench,
 	CHECK(ask("tcp", 80).at("why") == "no group decided and default_policy is deny");
 }
 
-TEST_CASE_FIXTURE(Bench,
-		  "readiness and explanation follow the links, the addresses and the routes of this moment")
+TEST_CASE_FIXTURE(Bench, "readiness and explanations follow the current links, addresses and routes")
 {
 	REQUIRE(put(allow_all));
 	const auto is_ready = [&] { return node->answer_http("/ready").status == 200; };
@@ -458,7 +456,7 @@ TEST_CASE_FIXTURE(Bench,
 	CHECK(is_ready());
 }
 
-TEST_CASE_FIXTURE(Bench, "an explanation tells the way of the packet beside what the policy says")
+TEST_CASE_FIXTURE(Bench, "an explanation has the route of the packet beside the policy's verdict")
 {
 	REQUIRE(put(allow_all));
 	const json::value answer = ask("tcp", 80);
@@ -471,7 +469,7 @@ TEST_CASE_FIXTURE(Bench, "an explanation tells the way of the packet beside what
 	const json::value closed = ask("tcp", 80);
 	CHECK(closed.at("verdict") == "dropped_no_poller");
 	CHECK(closed.at("why") == "new flows fail closed: the poller does not answer: no such socket");
-	CHECK(closed.at("group") == answer.at("group")); // who let it pass is still told
+	CHECK(closed.at("group") == answer.at("group")); // The allowing rule is still reported.
 }
 
 TEST_CASE_FIXTURE(Bench, "the flow table is not read for a load balancer")
@@ -485,5 +483,5 @@ TEST_CASE_FIXTURE(Bench, "the flow table is not read for a load balancer")
 	poller.flows.resize(3);
 	CHECK(lines().starts_with("6 of "));
 	poller.answers = false;
-	CHECK(lines().starts_with("6 of ")); // nobody adds any
+	CHECK(lines().starts_with("6 of ")); // No flows are added.
 }

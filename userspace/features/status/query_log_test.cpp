@@ -5,7 +5,7 @@
 
 namespace neuwerk::daemon {
 
-TEST_CASE("the query log is bounded, and the tap is off without a reader")
+TEST_CASE("the query log is bounded, and wants no queries without a reader")
 {
 	ManualClock clock;
 	QueryLog queries(clock);

@@ -1,4 +1,4 @@
-// Readiness: the checks, their order and their words.
+// Tests the readiness checks, their order and their messages.
 #include "features/status/readiness.h"
 
 #include <doctest/doctest.h>
@@ -43,7 +43,7 @@ TEST_CASE("a node is ready when every gating check is ok, in the fixed order")
 		       "cluster policy_replication storage start xdp_attached next_hop flow_table_headroom ");
 }
 
-TEST_CASE("each gating check alone makes a node not ready, the others only show")
+TEST_CASE("each gating check alone makes a node not ready, and the others are informational")
 {
 	const struct {
 		const char *name;
@@ -75,7 +75,7 @@ TEST_CASE("each gating check alone makes a node not ready, the others only show"
 	}
 }
 
-TEST_CASE("readiness is JSON whatever the details hold, and says nothing about what is as it should be")
+TEST_CASE("readiness is valid JSON for any detail, and omits the details of passing checks")
 {
 	CHECK(to_json({{"a", true, "x"}, {"b", false, "a \"quote\""}, {"c", true, "10 of 20", false}}) ==
 	      R"({"ready":false,"checks":[{"name":"a","ok":true,"detail":null},)"
@@ -83,7 +83,7 @@ TEST_CASE("readiness is JSON whatever the details hold, and says nothing about w
 	      R"({"name":"c","ok":true,"detail":"10 of 20"}]})");
 }
 
-TEST_CASE("a failing check opens with the words of the specification and names the cause")
+TEST_CASE("a failing check starts with its fixed message and names the cause")
 {
 	HealthInputs now = all_well();
 	now.poller_error = "no poller answers on run/dataplane.sock";
@@ -93,7 +93,7 @@ TEST_CASE("a failing check opens with the words of the specification and names t
 	CHECK(checks[5].detail == "instance is draining");
 }
 
-TEST_CASE("without a policy of somebody's the check says what is in force, and what to do")
+TEST_CASE("without a written policy, the check names the active default and the remedy")
 {
 	HealthInputs now = all_well();
 	const auto detail = [&] { return checks_of(now)[2].detail; };
@@ -111,7 +111,7 @@ TEST_CASE("without a policy of somebody's the check says what is in force, and w
 	CHECK(detail() == "policy store not initialized: everything is dropped");
 }
 
-TEST_CASE("a port without our program is named, with what helps")
+TEST_CASE("a port without the XDP program is named, with the remedy")
 {
 	HealthInputs now = all_well();
 	now.detached = {"in0", "out0"};
@@ -134,8 +134,7 @@ TEST_CASE("packets do not depend on the cluster, so its checks are not among the
 		       "xdp_attached next_hop ");
 }
 
-TEST_CASE(
-	"a member's checks say whom it follows, which policy it lacks and until when its certificate counts")
+TEST_CASE("a member's checks name its leader, its missing policy and its certificate's expiry")
 {
 	HealthInputs now = all_well();
 	now.cluster = ClusterHealth{.cluster = "follows n1 in term 3", .certificates = "valid"};
@@ -161,7 +160,7 @@ TEST_CASE(
 	CHECK_FALSE(is_ready(checks_of(now)));
 }
 
-TEST_CASE("a disk without room and a wrong clock make a member not ready, and touch no packet")
+TEST_CASE("a full disk or a wrong clock makes a member not ready, without affecting packets")
 {
 	HealthInputs now = all_well();
 	now.storage = {.free_bytes = 100 << 20, .total_bytes = 2000 << 20, .free_bytes_min = 256 << 20};
@@ -181,7 +180,7 @@ TEST_CASE("a disk without room and a wrong clock make a member not ready, and to
 	CHECK(checks_of(now)[8].detail == "store corrupt: raft.db: entry 7 is missing");
 }
 
-TEST_CASE("a slow or a nearly full disk is ok, and says so all the same")
+TEST_CASE("a slow or nearly full disk passes the check with a warning")
 {
 	HealthInputs now = all_well();
 	now.storage = {.free_bytes = 5000, .total_bytes = 10'000, .free_bytes_min = 100};
@@ -196,7 +195,7 @@ TEST_CASE("a slow or a nearly full disk is ok, and says so all the same")
 	CHECK(is_ready(checks_of(now)));
 }
 
-TEST_CASE("a member that works and could not bear another loss is ready, warns and can be counted")
+TEST_CASE("a member without failure tolerance is ready, warns and exports a metric")
 {
 	HealthInputs now = all_well();
 	CHECK(to_metrics(checks_of(now)).find("cluster_losses_survived") == std::string::npos); // alone

@@ -83,7 +83,7 @@ Response flows(Reports &reports, const Call &call)
 	if (!filter)
 		return error_response(filter.error());
 	Response response = as_json(reports.flows(*filter));
-	// An older neuwerkd does not know filters and lists everything: clients tell it by this.
+	// Clients use this to detect an older neuwerkd, which ignores filters and lists everything.
 	response.headers.emplace_back("x-neuwerk-filtered", "true");
 	return response;
 }

@@ -1,5 +1,4 @@
-// The diagnostics routes: what they ask the appliance, what they refuse, and when performance mode closes
-// them.
+// Tests the queries and errors of the diagnostics routes, and their dependence on performance mode.
 #include "api/handling/diagnostics_query.h"
 
 #include "api/handling/settings_records.h"
@@ -24,7 +23,7 @@ public:
 	void on_ready(std::function<void()>) override {}
 };
 
-// Answers with what it was asked.
+// Echoes each query in its response.
 class Echo final : public FakeReports {
 public:
 	bool ready = true;
@@ -93,7 +92,7 @@ WiretapFlow web_flow()
 
 } // namespace
 
-TEST_CASE("health always answers; readiness is the appliance's, 503 when it says no")
+TEST_CASE("health always answers, and readiness returns 503 if the appliance is not ready")
 {
 	Diagnostics bench;
 	CHECK(bench.get("/health").body == R"({"status":"ok"})");
@@ -106,7 +105,7 @@ TEST_CASE("health always answers; readiness is the appliance's, 503 when it says
 	CHECK(bench.get("/health").status == 200);
 }
 
-TEST_CASE("what the appliance cannot say is an error with its words")
+TEST_CASE("a failed report becomes an error with the same message")
 {
 	Diagnostics bench;
 	CHECK(bench.get("/api/v1/stats").body == R"({"dataplane":{}})");
@@ -128,7 +127,7 @@ TEST_CASE("findings come in the envelope of one node, here and under /local")
 		CHECK(bench.get(path).tree().at("nodes_responded") == 1);
 }
 
-TEST_CASE("keys of a findings query repeat, ignore case and blanks, and the limit is brought inside")
+TEST_CASE("keys of a findings query repeat and ignore case and blanks, and the limit is clamped")
 {
 	Diagnostics bench;
 	CHECK(bench.get("/api/v1/audit/findings?finding_type=l4_deny&finding_type=ICMP_DENY&source_group=A"
@@ -151,7 +150,7 @@ TEST_CASE("keys of a findings query repeat, ignore case and blanks, and the limi
 	CHECK(bench.echo.asked.limit == 1);
 }
 
-TEST_CASE("a findings query takes every type that the schema of a finding names, ours too")
+TEST_CASE("a findings query accepts every type in the schema of a finding")
 {
 	Diagnostics bench;
 	for (const Schema &schema : all_schemas()) {
@@ -166,7 +165,7 @@ TEST_CASE("a findings query takes every type that the schema of a finding names,
 	CHECK(bench.echo.asked.types == std::vector<std::string>{"admission_deny"});
 }
 
-TEST_CASE("a findings query that makes no sense is refused with the key and the value")
+TEST_CASE("an invalid findings query is refused with the key and the value")
 {
 	Diagnostics bench;
 	const std::pair<std::string, std::string> refusals[] = {
@@ -200,7 +199,7 @@ TEST_CASE("without performance mode audit and wiretap are closed, and nothing el
 	CHECK(bench.get(stream).status == 200);
 }
 
-TEST_CASE("streams are event streams that nobody may cache")
+TEST_CASE("streams are server-sent events that must not be cached")
 {
 	Diagnostics bench;
 	for (const std::string path : {"/api/v1/wiretap/stream", "/api/v1/events"}) {
@@ -253,7 +252,7 @@ TEST_CASE("wiretap filters are OR within a key and AND across keys")
 	CHECK_FALSE(bench.echo.wanted(nameless));
 }
 
-TEST_CASE("a wiretap filter that makes no sense is refused with the key and the value")
+TEST_CASE("an invalid wiretap filter is refused with the key and the value")
 {
 	Diagnostics bench;
 	const std::pair<std::string, std::string> refusals[] = {
@@ -273,7 +272,7 @@ TEST_CASE("a wiretap filter that makes no sense is refused with the key and the 
 	}
 }
 
-TEST_CASE("a list of flows is bounded, whatever is asked")
+TEST_CASE("a list of flows is bounded for any requested limit")
 {
 	Diagnostics bench;
 	const std::pair<std::string, std::uint32_t> rows[] = {{"", flow_limit_default},
@@ -288,7 +287,7 @@ TEST_CASE("a list of flows is bounded, whatever is asked")
 	      "invalid limit: 'all' is not a positive integer");
 }
 
-TEST_CASE("flows are asked for by what they are; keys repeat")
+TEST_CASE("flows are filtered by their fields, and keys may repeat")
 {
 	Diagnostics bench;
 	const std::string flows = "/api/v1/flows";

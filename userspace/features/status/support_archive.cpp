@@ -11,13 +11,14 @@ Result<std::string> support_archive(const Context &context, const ClusterNode &c
 				    std::uint64_t finding_count)
 {
 	const Config &config = context.config;
-	SysdumpParts content{.directories = {config.paths.state},
-			     .config_path = context.config_path,
-			     .store = cluster.store(),
-			     .now_ms = unix_ms(),
-			     .node_id = cluster.node_id(),
-			     .finding_count = finding_count,
-			     .run = [](const std::vector<std::string> &words) { return run_command(words); }};
+	SysdumpSources content{
+		.directories = {config.paths.state},
+		.config_path = context.config_path,
+		.store = cluster.store(),
+		.now_ms = unix_ms(),
+		.node_id = cluster.node_id(),
+		.finding_count = finding_count,
+		.run = [](const std::vector<std::string> &words) { return run_command(words); }};
 	if (!config.http.tls_directory.starts_with(config.paths.state + "/"))
 		content.directories.push_back(config.http.tls_directory);
 	context.registry.each(&Component::add_support_files, content.answers);

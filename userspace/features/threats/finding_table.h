@@ -35,12 +35,12 @@ public:
 	static constexpr std::size_t limit_count = 2000;
 	static constexpr std::size_t sample_limit_count = 8; // of each list in a finding
 
-	// At the limit, the oldest finding of the lowest severity gives way.
+	// At the limit, the oldest finding of the lowest severity is evicted.
 	void add(const Sighting &sighting, const std::string &node_id);
 	// Returns whether this traffic was already reported when it happened.
 	[[nodiscard]] bool has_seen(const Sighting &sighting) const;
 	[[nodiscard]] boost::json::array items() const;
-	// Skips what is no finding.
+	// Skips malformed items.
 	void restore(const boost::json::array &items);
 	[[nodiscard]] std::size_t size() const
 	{

@@ -1,7 +1,7 @@
 // Turns the DNS queries and new flows that go to an entry of a threat feed into findings.
 //
-// The DNS proxy, the poller's event stream and the proxy each test one bit of the set tables. Only a hit
-// reaches the queue, from which a thread looks up the entries.
+// The event handlers test one bit of the set tables. Only a hit reaches the queue, from which a thread looks
+// up the entries.
 #pragma once
 
 #include "base/loop_thread.h"
