@@ -48,12 +48,16 @@ add_library(nw_appliance_simulator STATIC
 	${control}/failing_tests.cpp
 	${control}/generations.cpp
 	${control}/packable_policy.cpp
+	${control}/policy_activator.cpp
+	${control}/policy_cache_sync.cpp
 	${control}/policy_checks.cpp
+	${control}/policy_compiler.cpp
 	${control}/policy_controller.cpp
-	${control}/policy_controller_edit.cpp
-	${control}/policy_controller_write.cpp
 	${control}/policy_file_cache.cpp
 	${control}/policy_records.cpp
+	${control}/prepared_policy.cpp
+	${control}/revision_writer.cpp
+	${control}/rule_editor.cpp
 	${controller}/config/config_dataplane.cpp
 	${controller}/config/config_nat.cpp
 	${controller}/config/config_host_services.cpp

@@ -1,3 +1,3 @@
-# userspace/controller/policy/policy_controller_write.cpp: a policy is in force before it is committed
+# userspace/controller/policy/revision_writer.cpp: a policy is enforced before it is committed
 # found: 1 seeds
-s/^\tif (auto recorded = record_asked(next, confirmation); !recorded)/\tif (auto early = parts_.enforcer.flip(generation); !early)\n\t\treturn tl::unexpected(early.error());\n&/
+s/^\tif (auto recorded = store_for_client(next, confirmation); !recorded)/\tif (auto early = deps_.enforcer.flip(bank->generation); !early)\n\t\treturn tl::unexpected(early.error());\n&/

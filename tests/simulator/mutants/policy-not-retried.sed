@@ -1,3 +1,3 @@
-# userspace/controller/policy/policy_controller.cpp: a corridor that once refused a policy is never asked again
+# userspace/controller/policy/policy_activator.cpp: a failed activation is never retried
 # found: 8 seeds
-s/if (pending_ \&\& now >= activation_retry_.due) {/if (false) {/
+s/if (pending_ \&\& deps_.clock.now() >= activation_retry_.due) {/if (false) {/

@@ -41,18 +41,17 @@ struct ControllerFixture {
 		std::destroy_at(&generations);
 		std::construct_at(&generations);
 		copy.emplace(files, "/s");
-		control.emplace(PolicyController::Parts{.enforcer = enforcer,
-							.copy = *copy,
-							.files = files,
-							.generations = generations,
-							.clock = clock,
-							.now_ms = [this] { return now_ms; },
-							.leads = [this] { return leads; },
-							.wait_for =
-								[this](const auto &answer) {
-									return wait_for ? wait_for(answer)
-											: answer();
-								}});
+		control.emplace(PolicyDeps{.enforcer = enforcer,
+					   .copy = *copy,
+					   .files = files,
+					   .generations = generations,
+					   .clock = clock,
+					   .now_ms = [this] { return now_ms; },
+					   .leads = [this] { return leads; },
+					   .wait_for =
+						   [this](const auto &answer) {
+							   return wait_for ? wait_for(answer) : answer();
+						   }});
 	}
 	void start(const Config &config = two_arm())
 	{

@@ -35,7 +35,7 @@ Result<> PolicyWriter::wait_for(const std::function<Result<>()> &answer)
 	return answered;
 }
 
-void PolicyWriter::aside(std::function<std::function<void()>()> work)
+void PolicyWriter::run_in_background(std::function<std::function<void()>()> work)
 {
 	constexpr int niceness = 10;
 	std::erase_if(asides_, [](const std::future<void> &each) {

@@ -45,7 +45,7 @@ public:
 
 	// For an order: `work` gets a thread of its own, which yields to all others; what it returns is
 	// posted.
-	void aside(std::function<std::function<void()>()> work);
+	void run_in_background(std::function<std::function<void()>()> work);
 
 	// Runs what was ordered, refuses everything later.
 	void finish();

@@ -1,0 +1,178 @@
+// Checks a document against the language, the cluster, this node and its own tests.
+#include "controller/policy/prepared_policy.h"
+
+#include "base/heap.h"
+#include "controller/policy/completed_document.h"
+#include "controller/policy/effective_policy.h"
+#include "controller/policy/failing_tests.h"
+#include "controller/policy/policy_checks.h"
+#include "policy/dns/connection.h"
+#include "policy/grant_sets.h"
+
+#include <algorithm>
+#include <iterator>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+// The document comes from an earlier revision or installation, not from the client.
+bool is_record(const PolicyWrite &write)
+{
+	return write.source == "rollback" || write.source == "import";
+}
+
+bool inherits_tests(const PolicyWrite &write, const std::optional<CompletedDocument> &completed)
+{
+	return write.target || is_record(write) ||
+	       (completed && std::ranges::find(completed->kept, "tests") != completed->kept.end());
+}
+
+// Returns no tests if the record cannot be read or compiled.
+PolicyTests failing_tests_of(const PolicyRecord &record, const PolicyRepository *repository,
+			     const policy::Compile &compile)
+{
+	const PolicyRecord loaded = record.document.empty() && repository
+					    ? repository->at(record.revision).value_or(record)
+					    : PolicyRecord();
+	return policy::parse((record.document.empty() ? loaded : record).document, policy::Syntax::json)
+		.and_then([&](const model::Policy &written) {
+			return compile(written).map([&](const policy::CompiledPolicy &compiled) {
+				return failing_tests(written, compiled);
+			});
+		})
+		.value_or(PolicyTests());
+}
+
+policy::Terms parse_options(const PolicyWrite &write, const PolicyConfig &config)
+{
+	return {.default_if_absent = config.default_allow ? model::Action::allow : model::Action::deny,
+		.group_mode = write.default_group_mode.value_or(""),
+		.writer = is_record(write)         ? policy::Writer::record
+			  : is_from_program(write) ? policy::Writer::client
+						   : policy::Writer::person,
+		.binds_strictly = config.binds_strictly && !is_record(write) && !write.target};
+}
+
+Result<> check_member_support(const PolicyRepository &repository, const model::Policy &written)
+{
+	if (policy::uses_sets(written) && !repository.takes_sets())
+		return fail(ErrorKind::conflict,
+			    "upgrade the remaining members first: they do not know sets, "
+			    "expires, threat_action or Kubernetes sources");
+	if (needs_hosts_level(written) && !repository.takes_hosts())
+		return fail(ErrorKind::conflict,
+			    "upgrade the remaining members first: they do not know hosts, lists in proto, "
+			    "hostnames in tests, or dns_order (which policy.dns_binding sets)");
+	if (needs_gateway_level(written) && !repository.takes_gateway())
+		return fail(ErrorKind::conflict, "upgrade the remaining members first: they do not know "
+						 "reject, inbound, match.internal, ESP or GRE");
+	return {};
+}
+
+void warn_of_disabled_features(PreparedPolicy &prepared, const Config &config)
+{
+	if (config.dns_upstreams.empty() && !config.dataplane.ports.empty() &&
+	    std::ranges::any_of(prepared.compiled.effective(prepared.effective).source_groups,
+				policy::has_name_rules))
+		prepared.warnings.emplace_back(text(
+			std::ranges::any_of(prepared.effective.source_groups, policy::has_name_rules)
+				? "hosts or dns_hostname allows"
+				: "the hostnames in sets and feeds match",
+			" no traffic on this node: the DNS proxy is off because dns.upstreams is not set"));
+	if (!config.dataplane.ipv6 && !config.dataplane.ports.empty() &&
+	    !std::ranges::all_of(prepared.effective.source_groups, [](const model::SourceGroup &group) {
+		    return are_ipv4(group.sources.prefixes);
+	    }))
+		prepared.warnings.emplace_back(
+			"traffic from IPv6 sources is not forwarded by this node: dataplane.ipv6 is off");
+}
+
+} // namespace
+
+bool is_from_program(const PolicyWrite &write)
+{
+	return write.source == "admin-api" && !write.is_yaml && !write.is_by_hand;
+}
+
+Result<PreparedPolicy> prepare_policy(const PolicyCompiler &compiler, const CurrentRevision &current,
+				      const PolicyWrite &write, const PolicyConfig &config)
+{
+	if (const auto mode = read_record_mode(write.mode); !mode)
+		return tl::unexpected(mode.error());
+	const auto completed = is_from_program(write) && !write.target
+				       ? completed_document(write.document, current.state.record.document)
+				       : std::nullopt;
+	auto accepted = policy::accept(completed ? completed->json : write.document,
+				       write.is_yaml ? policy::Syntax::yaml : policy::Syntax::json,
+				       parse_options(write, config));
+	if (!accepted)
+		return tl::unexpected(accepted.error());
+	give_back_if_large(write.document.size()); // the memory of the parse tree
+	if (current.repository)
+		if (const auto supported = check_member_support(*current.repository, accepted->policy);
+		    !supported)
+			return tl::unexpected(supported.error());
+	std::vector<std::string> set_warnings = compiler.sets.prepare(accepted->policy);
+	auto compiled = compiler.compile(accepted->policy, config, compiler.facts);
+	if (!compiled)
+		return tl::unexpected(compiled.error());
+	const policy::Compile compile_other = [&](const model::Policy &other) {
+		return compiler.compile(other, config, compiler.facts);
+	};
+	const auto tolerated = [&] {
+		return is_from_program(write)
+			       ? failing_tests_of(current.state.record, current.repository, compile_other)
+			       : PolicyTests();
+	};
+	// Failing tests come first, because a response carries only the first warnings.
+	auto warnings = inherits_tests(write, completed)
+				? inherited_test_warnings(accepted->policy, *compiled)
+				: check_sent_tests(accepted->policy, *compiled, tolerated);
+	if (!warnings)
+		return tl::unexpected(warnings.error());
+	std::ranges::move(set_warnings, std::back_inserter(*warnings));
+	std::ranges::move(texts_of(accepted->warnings), std::back_inserter(*warnings));
+	PreparedPolicy prepared{std::move(accepted->policy), *compiled, std::move(accepted->stored),
+				std::move(*warnings)};
+	add_findings(prepared.warnings, prepared.effective, *compiled, compile_other, compiler.config,
+		     compiler.facts);
+	warn_of_disabled_features(prepared, compiler.config);
+	if (write.mode == "enforce")
+		return prepared;
+	prepared.effective = effective_policy(std::move(prepared.effective), write.mode, config);
+	auto softened = compiler.compile(prepared.effective, config, compiler.facts);
+	if (!softened)
+		return tl::unexpected(softened.error());
+	prepared.compiled = std::move(*softened);
+	return prepared;
+}
+
+Result<PolicyReview> review_policy(const PolicyCompiler &compiler, std::string_view document,
+				   policy::Syntax syntax, bool is_by_hand)
+{
+	const LargeWork work(document.size());
+	PolicyWrite write{.document = {}, .author = {}, .message = {}};
+	write.is_yaml = syntax == policy::Syntax::yaml;
+	write.is_by_hand = is_by_hand;
+	const auto accepted = policy::accept(document, syntax, parse_options(write, compiler.config.policy));
+	if (!accepted)
+		return tl::unexpected(accepted.error());
+	PolicyReview review{.warnings = texts_of(accepted->warnings), .not_enforceable = {}};
+	const auto compiled = compiler.compile(accepted->policy);
+	if (!compiled) {
+		review.not_enforceable.push_back(compiled.error().what);
+		return review;
+	}
+	add_findings(
+		review.warnings, accepted->policy, *compiled,
+		[&](const model::Policy &other) { return compiler.compile(other); }, compiler.config,
+		compiler.facts);
+	for (const policy::TestResult &result : names::run_all_tests(accepted->policy, *compiled))
+		if (!result.passed)
+			review.not_enforceable.push_back(
+				text("policy test '", result.name, "' fails: ", result.what));
+	return review;
+}
+
+} // namespace neuwerk::daemon
