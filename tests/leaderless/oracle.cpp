@@ -91,14 +91,14 @@ std::string Oracle::check_policy(const Versions &history, const Disk &disk) cons
 	return "";
 }
 
-std::string Oracle::check(const Replica &replica, const Disk &disk, Bug bug) const
+std::string Oracle::check(const Replica &replica, const Disk &disk) const
 {
 	std::set<std::string> names;
 	for (std::size_t i = 0; i < writes.size(); i++)
 		if (surviving[i])
 			names.insert(writes[i].name);
 	for (const std::string &name : names) {
-		const Version *winner = winner_of(replica.versions_of(name), bug);
+		const Version *winner = winner_of(replica.versions_of(name));
 		std::string broken =
 			name == policy_name
 				? check_policy(replica.versions_of(name), disk)

@@ -32,7 +32,7 @@ struct Oracle {
 	bool had_slow_clock = false;
 
 	// Returns the broken promise, or nothing.
-	[[nodiscard]] std::string check(const Replica &replica, const Disk &disk, Bug bug) const;
+	[[nodiscard]] std::string check(const Replica &replica, const Disk &disk) const;
 
 private:
 	[[nodiscard]] std::vector<std::size_t> select(const std::string &name, bool only_unreplaced) const;

@@ -1,4 +1,5 @@
 // Runs random writes and faults. NW_SOAK runs 2,000 seeds, and NW_SEED repeats one.
+// The default seeds must also find each bug in tests/simulator/mutants/leaderless-*.sed.
 #include "world.h"
 
 #include "base/text.h"
@@ -62,9 +63,9 @@ void inject_fault(World &world, Node &node, bool has_slow_clocks)
 	}
 }
 
-std::string simulate(std::uint64_t seed, Bug bug)
+std::string simulate(std::uint64_t seed)
 {
-	World world(seed, 2 + seed % 4, bug);
+	World world(seed, 2 + seed % 4);
 	const bool overflows_history = seed % 37 == 0;
 	for (int step = 0; step < (overflows_history ? 160 : 70); step++) {
 		Node &node = world.nodes[world.below(world.nodes.size())];
@@ -86,19 +87,7 @@ TEST_CASE("members converge and lose no write under loss, partitions, wrong cloc
 	const std::uint64_t count = secure_getenv("NW_SOAK") ? 2000 : 60;
 	for (std::uint64_t seed = first; seed < first + (only ? 1 : count); seed++) {
 		CAPTURE(seed);
-		CHECK(simulate(seed, Bug::none) == "");
-	}
-}
-
-TEST_CASE("the simulator finds every seeded bug")
-{
-	for (int bug = 1; bug < static_cast<int>(Bug::count); bug++) {
-		std::string finding;
-		std::uint64_t seed = 0;
-		while (finding.empty() && seed < 60) // the seeds that pass without a bug
-			finding = simulate(++seed, static_cast<Bug>(bug));
-		MESSAGE("bug ", bug, ", seed ", seed, ": ", finding);
-		CHECK(finding != "");
+		CHECK(simulate(seed) == "");
 	}
 }
 

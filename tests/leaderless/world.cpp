@@ -18,9 +18,9 @@ void Node::restart()
 	Versions stored;
 	for (const auto &[version_id, item] : disk.items)
 		stored.push_back(item.version);
-	replica = std::make_unique<Replica>(*this, *this, world.bug);
+	replica = std::make_unique<Replica>(*this, *this);
 	replica->load(std::move(stored));
-	replicator = std::make_unique<Replicator>(*this, *this, *replica, world.bug);
+	replicator = std::make_unique<Replicator>(*this, *this, *replica);
 	writes_by_sequence.clear();
 }
 
@@ -119,7 +119,7 @@ Result<> Node::commit(const Commit &commit, const Replica &)
 	return {};
 }
 
-World::World(std::uint64_t seed, std::size_t node_count, Bug seeded) : bug(seeded), random(seed)
+World::World(std::uint64_t seed, std::size_t node_count) : random(seed)
 {
 	for (Id id = 0; id < node_count; id++)
 		nodes.emplace_back(*this, id);
@@ -174,7 +174,7 @@ std::string World::heal_and_check()
 	}
 	for (const Node &node : nodes)
 		if (broken.empty())
-			report(oracle.check(*node.replica, node.disk, bug));
+			report(oracle.check(*node.replica, node.disk));
 	return broken;
 }
 

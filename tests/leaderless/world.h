@@ -43,7 +43,7 @@ struct Node final : Host, Storage {
 };
 
 struct World {
-	World(std::uint64_t seed, std::size_t node_count, Bug seeded = Bug::none);
+	World(std::uint64_t seed, std::size_t node_count);
 
 	[[nodiscard]] std::size_t below(std::size_t count);
 	void run(std::int64_t duration_ms);
@@ -55,7 +55,6 @@ struct World {
 		Id from, to;
 		std::string bytes;
 	};
-	const Bug bug;
 	std::mt19937_64 random;
 	std::int64_t true_ms = 1'800'000'000'000;
 	std::size_t loss_percent = 0;

@@ -1,5 +1,5 @@
-# One program for each known bug: mutants/NAME.sed edits one source file, whose object stands before the libraries that
-# hold the right one. run-mutants says what becomes of them; nothing else builds them.
+# Builds one program for each known bug. mutants/NAME.sed edits one source file, whose object is linked before the library
+# that contains the correct one. Only run-mutants builds and runs these programs.
 add_library(nw_mutant_consensus OBJECT EXCLUDE_FROM_ALL mutant_main.cpp duties_test.cpp forgetting_test.cpp
 	stories_test.cpp)
 target_link_libraries(nw_mutant_consensus PUBLIC nw_simulator doctest::doctest)
@@ -22,6 +22,8 @@ foreach(script ${scripts})
 	set(subject nw_mutant_consensus)
 	if(file MATCHES "^userspace/(store/state|controller)/")
 		set(subject nw_mutant_cluster)
+	elseif(file MATCHES "^userspace/cluster/leaderless/")
+		set(subject nw_mutant_leaderless)
 	endif()
 	add_executable(mutant-${name} EXCLUDE_FROM_ALL ${mutated})
 	target_compile_options(mutant-${name} PRIVATE -O1 -g0 -w)

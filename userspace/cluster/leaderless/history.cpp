@@ -31,15 +31,13 @@ void sort_causally(Versions &revisions)
 
 } // namespace
 
-void sort_and_trim_history(Versions &revisions, Bug bug)
+void sort_and_trim_history(Versions &revisions)
 {
 	sort_causally(revisions);
 	std::set<Id> kept;
 	for (std::size_t i = 0; i < revisions.size(); i++) {
 		const Revision &revision = revisions[i].revision;
 		if (is_tip(revisions, revisions[i])) {
-			if (bug == Bug::conflict_dropped && i + 1 != revisions.size())
-				continue;
 			kept.insert({revision.id, revision.fallback});
 			kept.insert(revision.conflicts.begin(), revision.conflicts.end());
 		} else if (i + history_limit_count >= revisions.size()) {

@@ -12,7 +12,7 @@ inline constexpr std::size_t conflict_limit_count = 32; // that one revision pas
 
 // Sorts the revisions, oldest first, and keeps the newest ones. Unacknowledged conflicts and the fallback of
 // an unconfirmed revision stay at any age. The functions below take the result.
-void sort_and_trim_history(Versions &revisions, Bug bug);
+void sort_and_trim_history(Versions &revisions);
 
 // Returns the revision numbers, which increase strictly.
 [[nodiscard]] std::vector<std::uint64_t> numbers_of(const Versions &history);

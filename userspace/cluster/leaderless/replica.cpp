@@ -20,10 +20,7 @@ bool has_id(const Versions &versions, Id id)
 
 } // namespace
 
-Replica::Replica(Host &host, Storage &storage, Bug bug)
-    : host_(host), storage_(storage), bug_(bug), writer_(bug == Bug::writer_id_reused ? 1 : host.random_id())
-{
-}
+Replica::Replica(Host &host, Storage &storage) : host_(host), storage_(storage), writer_(host.random_id()) {}
 
 void Replica::load(Versions stored)
 {
@@ -34,7 +31,7 @@ void Replica::load(Versions stored)
 		Versions &versions = loaded[version.name];
 		versions.push_back(std::move(version));
 	}
-	sort_and_trim_history(loaded[std::string(policy_name)], bug_);
+	sort_and_trim_history(loaded[std::string(policy_name)]);
 	for (auto &[name, versions] : loaded)
 		replace(name, std::move(versions));
 	for (auto &[id, known] : known_)
@@ -71,7 +68,7 @@ Result<> Replica::apply(Table changed, std::vector<Item> items)
 {
 	Commit commit;
 	for (auto &[name, versions] : changed) {
-		remove_obsolete(versions, host_.now_ms(), bug_);
+		remove_obsolete(versions, host_.now_ms());
 		for (const Version &old : commit.before[name] = versions_of(name))
 			if (!has_id(versions, old.id))
 				commit.removed.push_back(old.id);
@@ -82,7 +79,7 @@ Result<> Replica::apply(Table changed, std::vector<Item> items)
 	auto stored = storage_.commit(commit, *this);
 	if (stored)
 		sequence_++;
-	else if (bug_ != Bug::failed_commit_kept)
+	else
 		for (auto &[name, versions] : commit.before)
 			replace(name, std::move(versions));
 	return stored;
@@ -124,7 +121,7 @@ std::vector<Id> Replica::wanted(const Versions &offered) const
 {
 	Versions all = versions_of(offered.at(0).name);
 	all.insert(all.end(), offered.begin(), offered.end());
-	remove_obsolete(all, host_.now_ms(), bug_);
+	remove_obsolete(all, host_.now_ms());
 	// A deletion or revocation must arrive no later than the values that it overrides.
 	std::ranges::stable_sort(all, {}, &Version::kind);
 	std::vector<Id> ids;
@@ -157,8 +154,7 @@ Result<> Replica::promote_defaults()
 Result<> Replica::correct_timestamps(const std::string &name)
 {
 	for (Version &version : Versions(versions_of(name))) {
-		if (!version.is_in_future(host_.now_ms()) || !known_.contains(version.id) ||
-		    bug_ == Bug::future_never_corrected)
+		if (!version.is_in_future(host_.now_ms()) || !known_.contains(version.id))
 			continue;
 		version.stamp_ms = earliest_write_ms;
 		if (const auto since = known_.at(version.id).since)
@@ -178,7 +174,7 @@ Result<> Replica::remove_expired()
 		if (std::ranges::count(versions, Kind::expired, &Version::kind) == 0)
 			continue;
 		Versions rest = versions;
-		remove_obsolete(rest, host_.now_ms(), bug_);
+		remove_obsolete(rest, host_.now_ms());
 		if (rest.size() != versions.size() && changed.size() < expired_at_once_count)
 			changed[name] = std::move(rest);
 	}

@@ -48,7 +48,7 @@ public:
 	};
 	using Table = std::map<std::string, Versions, std::less<>>;
 
-	Replica(Host &host, Storage &storage, Bug bug = Bug::none);
+	Replica(Host &host, Storage &storage);
 
 	void load(Versions stored); // replaces what is in memory
 	// Each item needs a name, a kind and its content. A stamp and a revision are optional.
@@ -95,7 +95,6 @@ private:
 
 	Host &host_;
 	Storage &storage_;
-	const Bug bug_;
 	const Id writer_;
 	std::uint64_t counter_ = 0, sequence_ = 1, digest_ = 0;
 	Table table_;

@@ -133,11 +133,9 @@ void Replicator::Peer::compare()
 			finish(attempted_ = position, {});
 	} else if (!download_ && (attempted_ != position || host_.now() >= download_due_)) {
 		attempted_ = position;
-		download_.emplace(host_, replica_, owner_.storage_, owner_.bug_);
+		download_.emplace(host_, replica_, owner_.storage_);
 		request_due_ = {};
 		retry_ = first_retry;
-		if (owner_.bug_ == Bug::acknowledges_before_storing)
-			finish(position, {});
 	}
 }
 
@@ -181,8 +179,8 @@ PeerStatus Replicator::Peer::status() const
 		.fetch_error = error_};
 }
 
-Replicator::Replicator(Host &host, Storage &storage, Replica &replica, Bug bug)
-    : host_(host), storage_(storage), replica_(replica), bug_(bug)
+Replicator::Replicator(Host &host, Storage &storage, Replica &replica)
+    : host_(host), storage_(storage), replica_(replica)
 {
 }
 

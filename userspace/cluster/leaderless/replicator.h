@@ -19,7 +19,7 @@ struct PeerStatus {
 // For one thread. Call tick() after every other call, after each write, and several times a second.
 class Replicator {
 public:
-	Replicator(Host &host, Storage &storage, Replica &replica, Bug bug = Bug::none);
+	Replicator(Host &host, Storage &storage, Replica &replica);
 	~Replicator();
 
 	void set_peers(const std::set<Id> &members); // Messages of all others are ignored.
@@ -35,7 +35,6 @@ private:
 	Host &host_;
 	Storage &storage_;
 	Replica &replica_;
-	const Bug bug_;
 	std::string fault_;
 	std::map<Id, std::unique_ptr<Peer>> peers_;
 };

@@ -77,9 +77,8 @@ wire::Chunk Upload::fetch(const wire::FetchRequest &request)
 	return chunk;
 }
 
-Download::Download(Host &host, Replica &replica, const Storage &storage, Bug bug)
-    : host_(host), replica_(replica), storage_(storage), bug_(bug), request_id_(host.random_id()),
-      batch_id_(request_id_)
+Download::Download(Host &host, Replica &replica, const Storage &storage)
+    : host_(host), replica_(replica), storage_(storage), request_id_(host.random_id()), batch_id_(request_id_)
 {
 }
 
@@ -130,7 +129,7 @@ Result<> Download::take_listing(const wire::Listing &listing)
 			return tl::unexpected(version.error());
 		if (replica_.find(version->id))
 			continue;
-		if (!version->is_in_future(host_.now_ms()) || bug_ == Bug::future_accepted)
+		if (!version->is_in_future(host_.now_ms()))
 			offered[version->name].push_back(*version);
 		else if (held_names.size() < held_limit_count && !replica_.wanted({*version}).empty())
 			held_names.insert(version->name);

@@ -31,7 +31,7 @@ private:
 // One pass over all buckets of a peer.
 class Download {
 public:
-	Download(Host &host, Replica &replica, const Storage &storage, Bug bug);
+	Download(Host &host, Replica &replica, const Storage &storage);
 
 	[[nodiscard]] bool is_done() const;
 	[[nodiscard]] wire::Message request() const; // Send it until receive() gets its reply.
@@ -49,7 +49,6 @@ private:
 	Host &host_;
 	Replica &replica_;
 	const Storage &storage_;
-	const Bug bug_;
 	Id request_id_, batch_id_;
 	std::uint32_t next_bucket_ = 0;
 	std::deque<Id> wanted_; // of one listing

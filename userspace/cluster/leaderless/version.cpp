@@ -20,20 +20,20 @@ namespace {
 constexpr std::size_t seen_limit_count = 64;
 constexpr std::int64_t expired_retention_ms = 86'400'000;
 
-bool replaces(const Version &a, const Version &b, Bug bug)
+bool replaces(const Version &a, const Version &b)
 {
 	// A promoted default or a corrected timestamp is the same write under a new id.
 	if (a.writer == b.writer && a.counter == b.counter)
 		return std::tie(a.kind, b.stamp_ms, a.id) > std::tie(b.kind, a.stamp_ms, b.id);
 	if (a.is_default() || b.is_default())
-		return bug == Bug::default_replaces_write ? a.stamp_ms > b.stamp_ms : outranks(a, b);
+		return outranks(a, b);
 	if (a.revision.id != 0 || b.revision.id != 0)
 		return a.revision.id == b.revision.id &&
 		       std::tie(a.revision.is_confirmed, a.counter, a.writer) >
 			       std::tie(b.revision.is_confirmed, b.counter, b.writer);
 	if (a.kind == Kind::value && b.kind == Kind::revoked)
 		return false;
-	return bug != Bug::causality_ignored && a.follows(b);
+	return a.follows(b);
 }
 
 void inherit_seen(Version &next, const Versions &current)
@@ -68,38 +68,32 @@ bool outranks(const Version &a, const Version &b)
 	return a.id > b.id;
 }
 
-const Version *winner_of(const Versions &versions, Bug bug)
+const Version *winner_of(const Versions &versions)
 {
 	std::int64_t deleted_ms = 0;
 	for (const Version &version : versions)
 		deleted_ms = std::max(deleted_ms, version.deleted_ms);
-	const auto wins = [bug](const Version &a, const Version &b) {
-		if (bug == Bug::edit_undoes_revocation)
-			return a.stamp_ms > b.stamp_ms;
-		return outranks(a, b) != (bug == Bug::earlier_write_wins && a.kind == b.kind);
-	};
 	const Version *winner = nullptr;
 	for (const Version &version : versions) {
 		const bool exists = version.kind != Kind::deleted && version.kind != Kind::expired &&
-				    (version.created_ms > deleted_ms || bug == Bug::edit_undoes_deletion);
-		if (exists && (!winner || wins(version, *winner)))
+				    version.created_ms > deleted_ms;
+		if (exists && (!winner || outranks(version, *winner)))
 			winner = &version;
 	}
 	return winner;
 }
 
-void remove_obsolete(Versions &versions, std::int64_t now_ms, Bug bug)
+void remove_obsolete(Versions &versions, std::int64_t now_ms)
 {
-	const Kind temporary = bug == Bug::tombstones_expire ? Kind::deleted : Kind::expired;
 	std::set<Id> obsolete;
 	for (const Version &version : versions)
-		if ((version.kind == temporary && version.stamp_ms + expired_retention_ms < now_ms) ||
+		if ((version.kind == Kind::expired && version.stamp_ms + expired_retention_ms < now_ms) ||
 		    std::ranges::any_of(versions,
-					[&](const Version &other) { return replaces(other, version, bug); }))
+					[&](const Version &other) { return replaces(other, version); }))
 			obsolete.insert(version.id);
 	std::erase_if(versions, [&](const Version &version) { return obsolete.contains(version.id); });
 	if (!versions.empty() && versions.front().name == policy_name)
-		sort_and_trim_history(versions, bug);
+		sort_and_trim_history(versions);
 }
 
 void make_successor(Version &next, const Versions &current, std::int64_t now_ms)

@@ -27,24 +27,6 @@ enum class Kind : std::uint8_t {
 	deleted = 5,
 };
 
-// The simulator turns on one of these defects at a time, to prove that its checks find them.
-enum class Bug : std::uint8_t {
-	none,
-	earlier_write_wins,
-	edit_undoes_deletion,
-	edit_undoes_revocation,
-	tombstones_expire,
-	default_replaces_write,
-	causality_ignored,
-	future_accepted,
-	future_never_corrected,
-	acknowledges_before_storing,
-	failed_commit_kept,
-	writer_id_reused,
-	conflict_dropped,
-	count
-};
-
 struct Revision {
 	Id id = 0;                // A confirmation is a new version of the same revision.
 	std::uint64_t number = 0; // at the node that wrote it
@@ -91,9 +73,9 @@ struct Item {
 // Orders concurrent versions. Among defaults the oldest wins, otherwise the latest.
 [[nodiscard]] bool outranks(const Version &a, const Version &b);
 // Returns the version that counts among those of one name, or nullptr if the record does not exist.
-[[nodiscard]] const Version *winner_of(const Versions &versions, Bug bug = Bug::none);
+[[nodiscard]] const Version *winner_of(const Versions &versions);
 // Removes the versions of one name that can never count again.
-void remove_obsolete(Versions &versions, std::int64_t now_ms, Bug bug);
+void remove_obsolete(Versions &versions, std::int64_t now_ms);
 // Makes `next` follow all `current` versions. A `stamp_ms` of 0 becomes the time of the hybrid clock.
 void make_successor(Version &next, const Versions &current, std::int64_t now_ms);
 
