@@ -193,9 +193,9 @@ Result<std::string> explain_by_name(NodeMonitor &node, const NameLookup *dns, mo
 	if (!named)
 		return tl::unexpected(named.error());
 	const names::NameVerdict &verdict = probe->verdict;
-	if (!verdict.is_allowed && (verdict.is_by_name || model::allows(named->explanation.verdict))) {
-		named->explanation.verdict =
-			verdict.rule == NW_NO_RULE ? NW_VERDICT_denied_by_group : NW_VERDICT_denied_by_rule;
+	// The proxy's own verdict also covers aliases, and XDP's verdict also covers blocked addresses.
+	if (const auto denial = names::query_denial(verdict, model::allows(named->explanation.verdict))) {
+		named->explanation.verdict = static_cast<nw_verdict>(denial->verdict);
 		named->rejects = false; // The DNS proxy refuses the name, so no packet is sent.
 		named->group = rules.group_name(verdict.group);
 		named->rule = rules.rule_name(verdict.group, verdict.rule);

@@ -21,9 +21,10 @@ FlowNames::Names FlowNames::of(const v1::Flow &flow) const
 		return found;
 	const auto inbound = inbound_decision(*tables_, flow, *packet);
 	const nw_decision decision =
-		inbound        ? *inbound
-		: !name_rules_ ? policy::walk(*tables_, *packet)
-			       : names::walk(*tables_, name_rules_->rules, *packet, found.hostname);
+		inbound ? *inbound
+		: !name_rules_
+			? policy::walk(*tables_, *packet)
+			: names::predict(*tables_, name_rules_->rules, {*packet, found.hostname}).decision;
 	if (decision.verdict == NW_VERDICT_forwarded_in_xdp) {
 		found.decider = model::Decider::of(decision);
 		found.group = tables_->group_name(*found.decider);

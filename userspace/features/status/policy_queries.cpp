@@ -31,10 +31,9 @@ Result<std::string> NodePolicyQueries::diff_policies(const std::string &from, co
 			      const std::string &server_name) {
 		const std::string name =
 			server_name.empty() && dns_ ? dns_->name_of(packet.destination) : server_name;
-		return name.empty()
-			       ? policy::walk(compiled, packet)
-			       : names::walk(compiled, &compiled == &now->compiled ? new_names : old_names,
-					     packet, name);
+		const names::Attempt attempt{.packet = packet, .name = name, .may_have_name = true};
+		return names::predict(compiled, &compiled == &now->compiled ? new_names : old_names, attempt)
+			.decision;
 	};
 	auto flows = count_ending_flows(node_.poller(), clock_, then->compiled, now->compiled, walk);
 	if (flows && dns_)

@@ -9,6 +9,15 @@
 
 namespace neuwerk::suggest {
 
+namespace {
+
+names::Attempt attempt_of(const Connection &connection)
+{
+	return {.packet = connection.packet, .name = connection.hostname, .may_have_name = true};
+}
+
+} // namespace
+
 bool Connection::has_address() const
 {
 	return packet.destination != model::placeholder_for(packet.source);
@@ -32,17 +41,12 @@ std::string Connection::description() const
 
 nw_decision Evaluator::decide(const Connection &connection) const
 {
-	return connection.hostname.empty()
-		       ? policy::walk(compiled, connection.packet)
-		       : names::walk(compiled, name_rules, connection.packet, connection.hostname);
+	return names::predict(compiled, name_rules, attempt_of(connection)).decision;
 }
 
 bool Evaluator::allows(const Connection &connection) const
 {
-	const nw_decision decision = decide(connection);
-	return decision.verdict == NW_VERDICT_forwarded_in_xdp && !(decision.flags & NW_DECISION_RAW_DENY) &&
-	       (connection.hostname.empty() ||
-		!name_rules.evaluate(connection.packet.source, connection.hostname).denies);
+	return names::predict(compiled, name_rules, attempt_of(connection)).is_allowed_without_audit();
 }
 
 bool Evaluator::resolves_every_name(const Address &client) const

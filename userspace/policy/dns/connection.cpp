@@ -1,20 +1,47 @@
-// Combines the rules of the DNS proxy with the compiled policy.
+// Applies the DNS, packet, TLS and HTTP rules to a connection that has not been made.
 #include "policy/dns/connection.h"
 
 #include "abi/verdict.h"
+#include "base/address.h"
+#include "policy/dns/tables.h"
+#include "policy/inspection/inspection.h"
 
 #include <algorithm>
 
 namespace neuwerk::names {
 
-policy::IsGranted grants_for(const NameRules &rules, const Address &client, std::string_view name,
-			     std::span<const std::string_view> targets)
+namespace {
+
+using inspection::Verdict;
+
+constexpr std::uint16_t plain_http_port = 80;
+
+inspection::Protocol protocol_of(const Attempt &attempt)
 {
-	NameVerdict verdict = rules.evaluate(client, name);
+	const bool is_tls =
+		attempt.call ? attempt.call->is_https : attempt.packet.destination_port != plain_http_port;
+	return is_tls ? inspection::Protocol::tls : inspection::Protocol::http;
+}
+
+Verdict verdict_on_call(const inspection::Selection &selection, const inspection::Server &server,
+			const Attempt &attempt)
+{
+	const std::string host =
+		attempt.name.empty() ? format_address(attempt.packet.destination) : std::string(attempt.name);
+	std::vector<inspection::Header> headers{{"host", host}};
+	for (const auto &[name, value] : attempt.call->headers)
+		headers.push_back({name, value});
+	return selection.evaluate(server, {attempt.call->method, host, attempt.call->target, headers});
+}
+
+// Returns the grant sets that contain an address which the client has received for the name.
+policy::IsGranted grants_for(const NameRules &rules, NameVerdict verdict, const Attempt &attempt)
+{
 	verdict.other_groups.push_back(verdict.group);
 	std::vector<std::uint32_t> granted;
 	for (const model::GroupNumber group : verdict.other_groups) {
-		const Membership membership = rules.membership(group, name, targets).value_or(Membership());
+		const Membership membership =
+			rules.membership(group, attempt.name, attempt.alias_targets).value_or(Membership());
 		for (const std::uint16_t set : membership.sets)
 			granted.push_back(group << 16 | set);
 		std::ranges::copy(membership.denials, std::back_inserter(granted));
@@ -24,26 +51,73 @@ policy::IsGranted grants_for(const NameRules &rules, const Address &client, std:
 	};
 }
 
-nw_decision walk(const policy::CompiledPolicy &policy, const NameRules &rules, const model::Packet &packet,
-		 std::string_view name)
+Prediction apply_tls_rules(const policy::CompiledPolicy &policy, const NameRules &rules,
+			   const Attempt &attempt, const policy::IsGranted &is_granted)
 {
-	return predict(policy, rules, {packet, name}).decision;
+	const inspection::Selection selection(
+		rules.tables().tls_rules, {attempt.packet, protocol_of(attempt), std::string(attempt.name)},
+		policy::reachable_decisions(
+			{policy.nodes(), policy.decisions(), policy.root(), policy.classifier().sets},
+			attempt.packet),
+		[&](const nw_decision &each) {
+			return is_granted && is_granted(each.group, each.grant_set);
+		});
+	const inspection::Server server{inspection::Server::Handshake::assumed};
+	Verdict verdict = selection.evaluate(server);
+	const bool is_intercepted = verdict.step == Verdict::Step::intercept;
+	if (is_intercepted)
+		verdict = attempt.call ? verdict_on_call(selection, server, attempt)
+				       : selection.best_case(server);
+	verdict.decision.flags &= ~(NW_DECISION_HAS_GRANTS | NW_DECISION_ASKS_AUDIT);
+	const bool has_cause =
+		verdict.reason != inspection::Reason::none && verdict.reason != inspection::Reason::policy;
+	return {.decision = verdict.decision,
+		.is_inspected = true,
+		.is_intercepted = is_intercepted,
+		.needs_certificate = selection.evaluate().step == Verdict::Step::needs_certificate,
+		.needs_response = verdict.needs_response,
+		.reason = has_cause ? std::string(inspection::row_of(verdict.reason).why) : verdict.detail};
 }
 
-nw_decision connect(const policy::CompiledPolicy &policy, const NameRules &rules, const model::Packet &packet,
-		    std::string_view name, const model::HttpCall *call)
+} // namespace
+
+Prediction predict(const policy::CompiledPolicy &policy, const NameRules &rules, const Attempt &attempt)
 {
-	const nw_decision decision = predict(policy, rules, {packet, name, call}).decision;
-	if (name.empty())
-		return decision;
-	const NameVerdict verdict = rules.evaluate(packet.source, name);
-	if (verdict.is_allowed || (!verdict.is_by_name && decision.verdict != NW_VERDICT_forwarded_in_xdp))
-		return decision;
-	const model::Decider decider{verdict.group, verdict.rule};
-	const auto denial = static_cast<std::uint8_t>(verdict.rule == NW_NO_RULE ? NW_VERDICT_denied_by_group
-										 : NW_VERDICT_denied_by_rule);
-	return {denial,    NW_DECISION_RAW_DENY, decider.group_word(), decider.rule_word(), NW_NO_GROUP, 0,
+	std::optional<NameVerdict> query;
+	if (!attempt.name.empty())
+		query = rules.evaluate(attempt.packet.source, attempt.name);
+	const policy::IsGranted is_granted = query ? grants_for(rules, *query, attempt) : policy::IsGranted();
+	Prediction prediction{policy::walk(policy, attempt.packet, is_granted)};
+	const bool is_name_unknown = attempt.name.empty() && attempt.may_have_name;
+	if ((prediction.decision.flags & NW_DECISION_HAS_TLS) && !is_name_unknown)
+		prediction = apply_tls_rules(policy, rules, attempt, is_granted);
+	prediction.query = std::move(query);
+	return prediction;
+}
+
+std::optional<nw_decision> query_denial(const NameVerdict &query, bool is_packet_allowed)
+{
+	if (query.is_allowed || (!query.is_by_name && !is_packet_allowed))
+		return std::nullopt;
+	const model::Decider decider{query.group, query.rule};
+	const auto denial = static_cast<std::uint8_t>(query.rule == NW_NO_RULE ? NW_VERDICT_denied_by_group
+									       : NW_VERDICT_denied_by_rule);
+	return nw_decision{
+		denial,    NW_DECISION_RAW_DENY, decider.group_word(), decider.rule_word(), NW_NO_GROUP, 0,
 		NW_NO_RULE};
+}
+
+nw_decision Prediction::with_query() const
+{
+	if (!query)
+		return decision;
+	return query_denial(*query, decision.verdict == NW_VERDICT_forwarded_in_xdp).value_or(decision);
+}
+
+bool Prediction::is_allowed_without_audit() const
+{
+	return decision.verdict == NW_VERDICT_forwarded_in_xdp && !(decision.flags & NW_DECISION_RAW_DENY) &&
+	       !(query && query->denies);
 }
 
 std::vector<policy::TestResult> run_all_tests(const model::Policy &policy,
@@ -51,8 +125,9 @@ std::vector<policy::TestResult> run_all_tests(const model::Policy &policy,
 {
 	std::optional<NameRules> rules;
 	return policy::run_tests(policy, compiled, [&](const model::PolicyTest &test) {
-		return connect(compiled, rules ? *rules : rules.emplace(policy, compiled), test.packet,
-			       test.hostname, test.call ? &*test.call : nullptr);
+		const Attempt attempt{test.packet, test.hostname, test.call ? &*test.call : nullptr};
+		return predict(compiled, rules ? *rules : rules.emplace(policy, compiled), attempt)
+			.with_query();
 	});
 }
 

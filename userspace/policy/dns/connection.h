@@ -1,37 +1,47 @@
-// Predicts what happens when a client resolves a name and connects to it: for tests, explain and previews.
+// Predicts the verdict on a connection, for policy tests, explain, flow listings, previews and suggestions.
 #pragma once
 
 #include "policy/dns/rules.h"
 
 namespace neuwerk::names {
 
-// The grant sets that hold an address which the client got for this name.
-[[nodiscard]] policy::IsGranted grants_for(const NameRules &rules, const Address &client,
-					   std::string_view name,
-					   std::span<const std::string_view> targets = {});
-// A TCP connection that may meet TLS rules. The server's certificate and response are assumed to match.
 struct Attempt {
 	model::Packet packet;
-	std::string_view name = {};
+	std::string_view name = {};            // The client resolves it, and sends it as the server name.
 	const model::HttpCall *call = nullptr; // Without one, the result is that of the best request.
 	std::span<const std::string_view> alias_targets = {};
+	// If set, an empty name is unknown rather than absent. A packet that reaches a TLS rule is then
+	// allowed.
+	bool may_have_name = false;
 };
+
 struct Prediction {
-	nw_decision decision;
+	nw_decision decision;                  // for a client that already has the address
+	std::optional<NameVerdict> query = {}; // the verdict on the DNS query, if the attempt has a name
 	bool is_inspected = false, is_intercepted = false;
 	bool needs_certificate = false, needs_response = false; // The result holds only if these match.
 	std::string reason = {};                                // of a denial by a TLS or HTTP rule
+
+	// Returns the decision for a client that must resolve the name first.
+	[[nodiscard]] nw_decision with_query() const;
+	// Whether both the query and the connection are allowed, and not merely by audit mode.
+	[[nodiscard]] bool is_allowed_without_audit() const;
 };
+
+// Evaluates the DNS query, the packet, and the TLS and HTTP rules. The server's certificate and response are
+// assumed to match.
 [[nodiscard]] Prediction predict(const policy::CompiledPolicy &policy, const NameRules &rules,
 				 const Attempt &attempt);
 
-// Evaluates the packet only. The client has the address already.
-[[nodiscard]] nw_decision walk(const policy::CompiledPolicy &policy, const NameRules &rules,
-			       const model::Packet &packet, std::string_view name);
-// Evaluates the query, and then the packet.
-[[nodiscard]] nw_decision connect(const policy::CompiledPolicy &policy, const NameRules &rules,
-				  const model::Packet &packet, std::string_view name,
-				  const model::HttpCall *call = nullptr);
+// Returns the denial of a query if it takes precedence over the verdict on the packet. It does so if its rule
+// mentions the name, or if the packet is allowed.
+[[nodiscard]] std::optional<nw_decision> query_denial(const NameVerdict &query, bool is_packet_allowed);
+
+[[nodiscard]] inline nw_decision walk(const policy::CompiledPolicy &policy, const NameRules &rules,
+				      const model::Packet &packet, std::string_view name)
+{
+	return predict(policy, rules, {packet, name}).decision;
+}
 
 [[nodiscard]] std::vector<policy::TestResult> run_all_tests(const model::Policy &policy,
 							    const policy::CompiledPolicy &compiled);

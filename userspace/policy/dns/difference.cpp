@@ -116,8 +116,10 @@ struct Sampler {
 				for (auto name = names.begin(); name != names.end() && !is_done();
 				     ++name, sample_count++) {
 					const nw_decision then =
-						connect(from.compiled, from.rules, packet, *name);
-					const nw_decision now = connect(to.compiled, to.rules, packet, *name);
+						predict(from.compiled, from.rules, {packet, *name})
+							.with_query();
+					const nw_decision now =
+						predict(to.compiled, to.rules, {packet, *name}).with_query();
 					if ((then.verdict == NW_VERDICT_forwarded_in_xdp) !=
 						    (now.verdict == NW_VERDICT_forwarded_in_xdp) &&
 					    seen.emplace(model::Decider::of(then), model::Decider::of(now))
