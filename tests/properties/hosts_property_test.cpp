@@ -190,8 +190,10 @@ TEST_CASE("the DNS answer, the packets, explain and tests agree with a plain mod
 				continue;
 			REQUIRE(appliance.connects(server, port, name.c_str()) ==
 				plain.passes(bit, bit, port));
-			const nw_decision explained = names::walk(
-				compiled, rules, {client, ipv4(server), NW_PROTOCOL_TCP, 1, port}, name);
+			const nw_decision explained =
+				names::predict(compiled, rules,
+					       {{client, ipv4(server), NW_PROTOCOL_TCP, 1, port}, name})
+					.decision;
 			REQUIRE((explained.verdict == NW_VERDICT_forwarded_in_xdp) ==
 				plain.passes(bit, bit, port));
 			const std::uint32_t other = random.below(names_in_use.size());

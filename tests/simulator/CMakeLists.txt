@@ -1,4 +1,4 @@
-# The simulators: whole clusters in one thread under a seed, and the checker of what their clients saw.
+# Simulates whole clusters in one thread from a seed, and checks the histories of their clients.
 if(NW_FUZZ)
 	return()
 endif()
@@ -8,36 +8,36 @@ target_include_directories(nw_linearizability PUBLIC ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(nw_linearizability PUBLIC nw_base)
 nw_test(linearizability_test SOURCES linearizability_test.cpp LINK nw_linearizability)
 
-# Clusters of registers: consensus alone.
+# This simulator runs consensus alone, with a register state machine.
 add_library(nw_simulator STATIC
 	clients.cpp
 	cluster.cpp
 	copies.cpp
 	directed.cpp
 	flags.cpp
-	forgetting.cpp
+	tolerable_loss.cpp
 	machine.cpp
 	members.cpp
 	network.cpp
 	node.cpp
-	node_memory.cpp
+	node_rollback.cpp
 	program.cpp
-	recollection.cpp
+	rollback_detection.cpp
 	register_machine.cpp
 	registers.cpp
 	seeds.cpp
 	witness.cpp
 	world.cpp)
 nw_precompiled(nw_simulator nw_headers)
-# Where a failed run asks git for the commit.
+# A failed run reads the git commit from this path.
 nw_paths(seeds.cpp NW_SOURCE=.)
 target_link_libraries(nw_simulator PUBLIC nw_linearizability nw_power_disk nw_consensus nw_crypto)
 add_executable(consensus_simulator consensus_simulator_main.cpp)
 target_link_libraries(consensus_simulator PRIVATE nw_simulator)
 nw_test(simulator_test SOURCES simulator_test.cpp LINK nw_simulator)
-nw_test(directed_test SOURCES duties_test.cpp forgetting_test.cpp stories_test.cpp LINK nw_simulator)
+nw_test(directed_test SOURCES duties_test.cpp disk_rollback_test.cpp stories_test.cpp LINK nw_simulator)
 
-# Clusters of appliances: records, policy and what enforces it, too. Of the daemon only what decides about policies:
+# This simulator adds the store and policy enforcement. It compiles only the daemon's policy code, because
 # the rest would bring gRPC into every fork of a seed and every link of a mutant.
 set(controller ${CMAKE_SOURCE_DIR}/userspace/controller)
 set(control ${controller}/policy)

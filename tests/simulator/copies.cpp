@@ -1,7 +1,7 @@
-// When a copy is made, and when it is put back.
+// Decides when a disk is copied, restored, cloned or wiped.
 #include "simulator/copies.h"
 
-#include "simulator/forgetting.h"
+#include "simulator/tolerable_loss.h"
 
 #include <algorithm>
 #include <limits>
@@ -12,7 +12,7 @@ namespace neuwerk::simulator {
 namespace {
 
 constexpr std::size_t copies_max = 3; // of one machine
-constexpr std::uint64_t patience_ms = 1500;
+constexpr std::uint64_t rollback_timeout_ms = 1500;
 constexpr Index never = std::numeric_limits<Index>::max();
 
 } // namespace
@@ -20,7 +20,8 @@ constexpr Index never = std::numeric_limits<Index>::max();
 void Copies::strike()
 {
 	if (cluster_.slots.back().is_double)
-		return; // one thing at a time: its original may be the only one who knows something
+		return; // No other fault runs beside a clone, whose original may have the only copy of some
+			// state.
 	if (cluster_.flags.set_back || cluster_.flags.cloned)
 		if (Slot &slot = cluster_.any_slot(); cluster_.once_in(25) && !slot.is_double)
 			take(slot);
@@ -41,7 +42,7 @@ void Copies::strike()
 		kill_another(slot);
 }
 
-// Now and then the machine is shut down for it. The oldest copies stay: what is long ago is missed most.
+// Sometimes shuts the machine down first. The oldest copy is kept, because restoring it loses the most.
 void Copies::take(Slot &slot)
 {
 	if (!cluster_.is_ready(slot) || slot.node->recollection()->has_forgotten())
@@ -62,10 +63,10 @@ void Copies::pick_victim()
 	const auto copy = slot.copies[cluster_.random.below(slot.copies.size())];
 	if (slot.node->status().last_index <= copy->marks.last &&
 	    slot.node->status().term <= copy->marks.term)
-		return; // there is nothing to forget
+		return; // A rollback would lose nothing.
 	victim_ = static_cast<std::size_t>(&slot - cluster_.slots.data());
 	copy_ = copy;
-	patience_until_ms_ = cluster_.now_ms + patience_ms;
+	rollback_deadline_ms_ = cluster_.now_ms + rollback_timeout_ms;
 	if (slot.node->is_up())
 		slot.node->crash(Node::Loss::power);
 }
@@ -75,18 +76,18 @@ void Copies::step()
 	if (Slot *slot = victim()) {
 		const Loss loss = loss_by(cluster_, *slot, *copy_);
 		if (loss != Loss::too_much)
-			set_back(*slot, loss == Loss::entries ? slot->node->status().last_index : never);
-		else if (cluster_.now_ms > patience_until_ms_)
+			roll_back(*slot, loss == Loss::entries ? slot->node->status().last_index : never);
+		else if (cluster_.now_ms > rollback_deadline_ms_)
 			copy_.reset();
 	}
 	for (Slot &slot : cluster_.slots)
 		if (slot.node->is_up())
 			follow(slot);
-	if (cluster_.slots.back().is_double && cluster_.now_ms > double_until_ms_)
-		end_double();
+	if (cluster_.slots.back().is_double && cluster_.now_ms > clone_until_ms_)
+		end_clone();
 }
 
-// What a machine makes of having forgotten something.
+// Tracks a machine's recovery from a disk rollback.
 void Copies::follow(Slot &slot)
 {
 	const Recollection &recollection = *slot.node->recollection();
@@ -95,14 +96,14 @@ void Copies::follow(Slot &slot)
 	if (slot.is_double) {
 		if (went_on)
 			take_over(slot);
-	} else if (recollection.joins_anew())
+	} else if (recollection.must_rejoin())
 		cluster_.join_anew(slot, false);
 	else if (!is_silent && (went_on || slot.node->status().commit_index >= slot.lacks_until))
-		slot.set_back_to.reset(); // it holds everything again
+		slot.set_back_to.reset(); // It has caught up.
 }
 
-// Its original was gone, nobody led, and all who were there let it go on: now it is the member, and its
-// original comes too late.
+// The clone becomes the member. This happens if its original was down, there was no leader, and all reachable
+// peers let it continue.
 void Copies::take_over(Slot &its)
 {
 	if (Slot *original = cluster_.slot_of(its.node->id())) {
@@ -113,7 +114,7 @@ void Copies::take_over(Slot &its)
 	cloned_from_.reset();
 }
 
-void Copies::set_back(Slot &slot, Index lacks_until)
+void Copies::roll_back(Slot &slot, Index lacks_until)
 {
 	cluster_.totals.set_back++;
 	cluster_.trace.say("the disk of node ", slot.node->id(), " is set back from index ",
@@ -139,7 +140,7 @@ void Copies::kill_another(const Slot &spared)
 									  : Node::Loss::process);
 }
 
-// A second machine wakes up on a copy. Its original goes on, or is the one that comes too late.
+// Starts a second machine from a copy. Either the original or the clone remains the member.
 void Copies::clone()
 {
 	Slot &slot = cluster_.any_slot();
@@ -151,15 +152,15 @@ void Copies::clone()
 		return;
 	cluster_.totals.cloned++;
 	cluster_.trace.say("a second machine runs from a copy of the disk of node ", slot.node->id());
-	double_until_ms_ = cluster_.now_ms + 200 + cluster_.random.below(3000);
+	clone_until_ms_ = cluster_.now_ms + 200 + cluster_.random.below(3000);
 	cloned_from_ = copy;
 	cluster_.clone(static_cast<std::size_t>(&slot - cluster_.slots.data()), *copy);
 }
 
-// An operator reads the log of whoever is refused, and takes that machine away. A clone that the others
-// have allowed to vote is not refused: it is the member now, and its original is taken away. The original
-// lacks that vote, and together with a voter that has no record of it, it would elect a second leader.
-void Copies::end_double()
+// Removes the refused machine, as an operator would. A clone that the others have allowed to vote is the
+// member now, so its original is removed. The original lacks that vote, and together with a voter that has no
+// record of it, it would elect a second leader.
+void Copies::end_clone()
 {
 	Slot &clone = cluster_.slots.back();
 	Slot *member = cluster_.slot_of(clone.node->id());

@@ -1,6 +1,6 @@
-// What becomes of whole disks: copied while machines run or rest, put back, run twice, and lost.
+// Injects whole-disk faults: rollbacks to a copy of a running or stopped machine, clones and lost disks.
 //
-// Only what forgetting.h allows; a machine that is to be set back waits for that, switched off.
+// A machine that is chosen for a rollback stays switched off until loss_by() permits it.
 #pragma once
 
 #include "simulator/cluster.h"
@@ -11,11 +11,11 @@ class Copies {
 public:
 	explicit Copies(Cluster &cluster) : cluster_(cluster) {}
 
-	// Mishaps.
+	// Injects random faults.
 	void strike();
-	// What follows from them, also when there are no more.
+	// Advances the faults in progress, also after the injection has ended.
 	void step();
-	// It must not start yet.
+	// Whether the machine must stay down for a pending rollback.
 	[[nodiscard]] bool keeps_down(const Slot &slot) const
 	{
 		return &slot == victim();
@@ -29,19 +29,19 @@ private:
 	}
 	void take(Slot &slot);
 	void pick_victim();
-	void set_back(Slot &slot, Index lacks_until);
+	void roll_back(Slot &slot, Index lacks_until);
 	void follow(Slot &slot);
 	void take_over(Slot &its);
 	void clone();
-	void end_double();
+	void end_clone();
 	void kill_another(const Slot &spared);
 
 	Cluster &cluster_;
-	// Whose disk is to become what, and until when that is worth waiting for.
+	// The machine, the copy and the deadline of the pending rollback.
 	std::size_t victim_ = 0;
 	std::shared_ptr<const DiskCopy> copy_;
-	std::uint64_t patience_until_ms_ = 0;
-	std::uint64_t double_until_ms_ = 0;
+	std::uint64_t rollback_deadline_ms_ = 0;
+	std::uint64_t clone_until_ms_ = 0;
 	std::shared_ptr<const DiskCopy> cloned_from_; // until the clone has replaced its original
 };
 

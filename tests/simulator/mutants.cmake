@@ -1,6 +1,6 @@
 # Builds one program for each known bug. mutants/NAME.sed edits one source file, whose object is linked before the library
 # that contains the correct one. Only run-mutants builds and runs these programs.
-add_library(nw_mutant_consensus OBJECT EXCLUDE_FROM_ALL mutant_main.cpp duties_test.cpp forgetting_test.cpp
+add_library(nw_mutant_consensus OBJECT EXCLUDE_FROM_ALL mutant_main.cpp duties_test.cpp disk_rollback_test.cpp
 	stories_test.cpp)
 target_link_libraries(nw_mutant_consensus PUBLIC nw_simulator doctest::doctest)
 add_library(nw_mutant_cluster OBJECT EXCLUDE_FROM_ALL cluster_simulator_main.cpp)

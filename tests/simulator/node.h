@@ -3,7 +3,7 @@
 
 #include "store/consensus/driver.h"
 #include "powerloss/power_disk.h"
-#include "simulator/recollection.h"
+#include "simulator/rollback_detection.h"
 #include "simulator/software.h"
 #include "simulator/trace.h"
 #include "simulator/witness.h"

@@ -1,3 +1,3 @@
-# tests/simulator/register_machine.cpp: an installed image is lost with the power, its log is not
+# tests/simulator/register_machine.cpp: a power loss discards an installed snapshot but keeps its log
 # found: 14 seeds
 /RegisterMachine::install(/,/^}/s/Durability::every_commit/Durability::checkpoints/

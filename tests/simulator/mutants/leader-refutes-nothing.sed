@@ -1,3 +1,3 @@
-# userspace/store/consensus/driver.cpp: a leader that counts on what is missing here proves nothing
+# userspace/store/consensus/driver.cpp: a leader's message that relies on lost entries does not reveal the rollback
 # found: directed_test
 s/^\t\trefutation.refuted(message, fits.error().what);/\t\t;/

@@ -1,3 +1,3 @@
-# userspace/store/consensus/log_file.cpp: the first entry that is needed goes with those that are not
+# userspace/store/consensus/log_file.cpp: compaction also deletes the first entry that is still needed
 # found: directed_test, 1 seeds
 s/while (keep < first_ \&\&/while (keep <= first_ \&\& keep <= last_index() \&\&/

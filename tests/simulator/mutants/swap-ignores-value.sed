@@ -1,3 +1,3 @@
-# tests/simulator/register_machine.cpp: a swap does not look at what is there
+# tests/simulator/register_machine.cpp: a compare-and-swap ignores the current value
 # found: 1 seeds
 s/if (\*value != request.expected)/if (false)/

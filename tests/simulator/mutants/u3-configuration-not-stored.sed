@@ -1,3 +1,3 @@
-# userspace/store/consensus/driver.cpp: U3 off: the machine is not told of the new configuration
+# userspace/store/consensus/driver.cpp: U3 off: the state machine does not receive the new configuration
 # found: directed_test, 3 seeds
 s|configuration ? &\*configuration : nullptr|nullptr|

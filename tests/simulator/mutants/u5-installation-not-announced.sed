@@ -1,3 +1,3 @@
-# userspace/store/consensus/log_file.cpp: the log does not say that an image is being installed
+# userspace/store/consensus/log_file.cpp: the log does not record that a snapshot is being installed
 # found: directed_test, 26 seeds
 s/next.installing = applied;//

@@ -1,3 +1,3 @@
-# userspace/store/consensus/driver.cpp: U7 late: the core is told that the turn is done in which it was removed
+# userspace/store/consensus/driver.cpp: U7 late: the core advances past the round that removed the leader
 # found: directed_test, 171 seeds
 s/if (must_leave_office())/if (false)/

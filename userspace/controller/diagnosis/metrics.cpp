@@ -1,7 +1,7 @@
 // Puts the sections of the metrics page in order.
 #include "controller/diagnosis/metrics.h"
 
-#include "controller/diagnosis/metrics_parts.h"
+#include "controller/diagnosis/metrics_sections.h"
 
 namespace neuwerk::daemon {
 

@@ -1,5 +1,5 @@
 // Writes the metrics of Raft and of the links between members. The member count bounds the series.
-#include "controller/diagnosis/metrics_parts.h"
+#include "controller/diagnosis/metrics_sections.h"
 
 namespace neuwerk::daemon {
 

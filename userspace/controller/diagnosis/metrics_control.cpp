@@ -1,5 +1,5 @@
 // Writes the metrics of requests, the store and the findings, and placeholders for absent features.
-#include "controller/diagnosis/metrics_parts.h"
+#include "controller/diagnosis/metrics_sections.h"
 
 namespace neuwerk::daemon {
 

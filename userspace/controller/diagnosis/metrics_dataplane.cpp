@@ -1,5 +1,5 @@
 // Writes the dataplane metrics from the pinned maps and the poller's status.
-#include "controller/diagnosis/metrics_parts.h"
+#include "controller/diagnosis/metrics_sections.h"
 
 #include "policy/model/verdicts.h"
 

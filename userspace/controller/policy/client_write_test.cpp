@@ -1,4 +1,4 @@
-// Writes of clients that know less of a policy than we do: keys that they leave out, names that they change.
+// Tests writes of clients that omit unsupported keys or rename the policy.
 #include "controller/policy/policy_controller.h"
 
 #include "controller/policy/policy_controller_fixture.h"
@@ -24,7 +24,7 @@ PolicyWrite named(std::string_view document, std::string name)
 } // namespace
 
 TEST_CASE_FIXTURE(ControllerFixture,
-		  "a client that does not know the tests keeps them; one that says so ends them")
+		  "a client that omits the tests keeps them, and one that clears them deletes them")
 {
 	start();
 	REQUIRE(write(with_tests));
@@ -46,7 +46,7 @@ TEST_CASE_FIXTURE(ControllerFixture,
 }
 
 TEST_CASE_FIXTURE(ControllerFixture,
-		  "a failing test that the client sent itself is not blamed on the policy that stands")
+		  "a failing test that the client sent is not blamed on the current policy")
 {
 	start();
 	REQUIRE(write(with_tests));
@@ -57,7 +57,7 @@ TEST_CASE_FIXTURE(ControllerFixture,
 	CHECK(refused.error().what.find("revision") == std::string::npos);
 }
 
-TEST_CASE_FIXTURE(ControllerFixture, "YAML says all of a policy, and so does a reset")
+TEST_CASE_FIXTURE(ControllerFixture, "a YAML document and a reset inherit no keys")
 {
 	start();
 	REQUIRE(write(with_tests));
@@ -80,7 +80,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "the policy is renamed without a moment in 
 	REQUIRE(renamed);
 	CHECK(renamed->record.name == "border");
 	CHECK(renamed->record.id != old->record.id);
-	// Who creates the new one first deletes the old one then.
+	// A client that creates the new policy first deletes the old one afterwards.
 	CHECK(control->reset(old->record.id, "terraform").error().kind == ErrorKind::not_found);
 	CHECK(is_open());
 	for (const policy::CompiledPolicy &each : enforcer.published)
@@ -89,8 +89,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "the policy is renamed without a moment in 
 			       NW_VERDICT_forwarded_in_xdp));
 }
 
-TEST_CASE_FIXTURE(ControllerFixture,
-		  "another policy under another name does not overwrite the one that stands")
+TEST_CASE_FIXTURE(ControllerFixture, "another policy under another name does not overwrite the current one")
 {
 	start();
 	REQUIRE(control->write(named(allow_all, "edge")));

@@ -1,4 +1,4 @@
-// Finds the members at the top of both documents and splices; no tree is made.
+// Splices the top-level members of two JSON documents without building a tree.
 #include "controller/policy/completed_document.h"
 
 #include "base/json_scan.h"
@@ -21,7 +21,7 @@ struct Member {
 struct Top {
 	std::vector<Member> members;
 	bool is_empty = true; // also of members that were not wanted
-	std::size_t end = 0;  // where the closing brace stands
+	std::size_t end = 0;  // the offset of the closing brace
 };
 
 // Keeps only the wanted members: a document may have millions. Fails if a wanted key occurs twice.
@@ -69,9 +69,9 @@ bool is_ours(const Member &member)
 
 } // namespace
 
-std::optional<CompletedDocument> completed_document(std::string_view sent, std::string_view standing)
+std::optional<CompletedDocument> completed_document(std::string_view sent, std::string_view current)
 {
-	const auto ours = top_of(standing, is_ours);
+	const auto ours = top_of(current, is_ours);
 	if (!ours || ours->members.empty())
 		return std::nullopt;
 	std::set<std::string_view> our_keys;
@@ -79,7 +79,7 @@ std::optional<CompletedDocument> completed_document(std::string_view sent, std::
 		our_keys.insert(member.key);
 	const auto top = top_of(sent, [&](const Member &member) { return our_keys.contains(member.key); });
 	if (!top)
-		return std::nullopt; // what is wrong with it, its reader says
+		return std::nullopt; // The parser reports the error.
 	CompletedDocument completed{std::string(sent), {}};
 	std::string added;
 	const auto keep = [&](const Member &member) {
@@ -92,7 +92,7 @@ std::optional<CompletedDocument> completed_document(std::string_view sent, std::
 		added.append(member.key).append(":").append(member.value);
 		keep(member);
 	}
-	// From the end on, so that the places before it stay where they are.
+	// Editing from the end keeps the earlier offsets valid.
 	completed.json.insert(top->end, added);
 	for (const Member &member : std::views::reverse(top->members)) {
 		const Member *mine = member.value == "null" ? find(ours->members, member.key) : nullptr;

@@ -1,4 +1,4 @@
-// Published clients read a policy, change a rule and send back the keys that they know. The others stay.
+// Preserves the keys that a published client drops when it reads a policy, changes it and sends it back.
 #pragma once
 
 #include <optional>
@@ -13,9 +13,9 @@ struct CompletedDocument {
 	std::vector<std::string> kept; // names of the keys
 };
 
-// What `standing` has at its top and published clients do not know (tests, match_dns_binding, notes), where
-// `sent` has no such key, or null. nullopt: nothing is missing, or `sent` is no JSON object.
+// Copies the top-level keys that such clients do not support (such as tests and notes) from `current`, if
+// they are absent or null in `sent`. Returns nullopt if nothing is missing or `sent` is not a JSON object.
 [[nodiscard]] std::optional<CompletedDocument> completed_document(std::string_view sent,
-								  std::string_view standing);
+								  std::string_view current);
 
 } // namespace neuwerk::daemon

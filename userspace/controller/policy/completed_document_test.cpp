@@ -1,4 +1,4 @@
-// What a client leaves out of a policy because it does not know the key.
+// Tests the completion of documents from clients that omit unsupported keys.
 #include "controller/policy/completed_document.h"
 
 #include <doctest/doctest.h>
@@ -29,7 +29,7 @@ TEST_CASE("keys that published clients do not know stay when they are absent")
 	      R"( {"match_dns_binding":"strict","tests":[{"name":"a \"}\", b"}],"x-owner":"net"} )");
 }
 
-TEST_CASE("a key that is sent is the client's word, unless it is null")
+TEST_CASE("a key that the client sends takes precedence, unless it is null")
 {
 	CHECK(completed(R"({"tests":[],"x-owner":"","match_dns_binding":"loose"})") == "as it is");
 	const auto document = completed_document(
@@ -41,14 +41,14 @@ TEST_CASE("a key that is sent is the client's word, unless it is null")
 	CHECK(document->kept == std::vector<std::string>{"tests", "match_dns_binding"});
 }
 
-TEST_CASE("where nothing is to be kept, the document stays as it was sent")
+TEST_CASE("a document with nothing to inherit stays as it was sent")
 {
 	CHECK_FALSE(completed_document("{}", R"({"default_policy":"deny","source_groups":[]})"));
 	CHECK_FALSE(completed_document("{}", "{}"));
 	CHECK_FALSE(completed_document("{}", ""));
 }
 
-TEST_CASE("what is no JSON object is left to its reader, wherever it ends")
+TEST_CASE("a truncated or invalid JSON object is left to the parser")
 {
 	const std::string whole = R"({"a" : "\"", "b":[{"c":"]"}], "d":1 ,"e":{}})";
 	REQUIRE(completed(whole) != "as it is");

@@ -1,4 +1,4 @@
-// What a record with a legacy mode means for packets.
+// Applies the legacy modes audit and disabled to a policy.
 #include "controller/policy/effective_policy.h"
 
 #include "base/text.h"
@@ -36,7 +36,7 @@ Result<std::string> document_of_effect(const PolicyRecord &record, const PolicyC
 		return tl::unexpected(policy.error());
 	if (policy->default_mode == model::Mode::audit)
 		policy->default_policy = model::Action::allow;
-	policy->tests.clear(); // they judge the document as written
+	policy->tests.clear(); // The tests apply to the document as written.
 	return policy::to_json(*policy);
 }
 

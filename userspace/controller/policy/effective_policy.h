@@ -1,4 +1,4 @@
-// From a record to what is enforced: the legacy modes of a record (spec/http-api §5.4) end here.
+// Derives the enforced policy from a record and its legacy mode.
 #pragma once
 
 #include "controller/config/config.h"
@@ -9,18 +9,18 @@
 
 namespace neuwerk::daemon {
 
-// enforce: the policy as written; audit: every deny softened; disabled: no groups and policy.default.
+// `enforce` keeps the policy. `audit` only reports denials. `disabled` leaves no groups and policy.default.
 [[nodiscard]] model::Policy effective_policy(model::Policy written, const std::string &mode,
 					     const PolicyConfig &config);
 
 // The same from the stored document. Fails as policy::parse does.
 [[nodiscard]] Result<model::Policy> effective_policy(const PolicyRecord &record, const PolicyConfig &config);
 
-// A document that allows and denies what the record does: the copy on disk, which a start enforces before
-// the records can be read. In audit mode it does not report what default_policy would deny.
+// Returns a document with the same verdicts as the record, for the cache that is enforced at startup. In
+// audit mode, it does not report what default_policy would deny.
 [[nodiscard]] Result<std::string> document_of_effect(const PolicyRecord &record, const PolicyConfig &config);
 
-// The mode of a record, in any case. Fails with invalid_argument.
+// Parses the mode of a record, ignoring case. Fails with invalid_argument.
 [[nodiscard]] Result<std::string> read_record_mode(const std::string &written);
 
 } // namespace neuwerk::daemon

@@ -1,5 +1,4 @@
-// Which of today's flows would not survive another policy? Each is asked of both, as its next packet would
-// be.
+// Evaluates each active flow under the old and the new policy.
 #include "controller/policy/ending_flows.h"
 
 #include "abi/verdict.h"
@@ -26,7 +25,7 @@ std::optional<model::Packet> first_packet_of(const v1::Flow &flow)
 			     .source_port = static_cast<std::uint16_t>(is_forwarded ? flow.external_port()
 										    : flow.inside_port()),
 			     .destination_port = static_cast<std::uint16_t>(flow.remote_port()),
-			     .icmp_type = nw_echo_request(*protocol), // what begins a flow of ICMP
+			     .icmp_type = nw_echo_request(*protocol), // An echo request starts an ICMP flow.
 			     .icmp_code = 0};
 	if (is_inbound) {
 		std::swap(packet.source, packet.destination);
@@ -65,13 +64,13 @@ Result<EndingFlows> count_ending_flows(PollerLink &poller, const Clock &clock,
 							  from.target_of(*then, query.destination_port) !=
 								  to.target_of(*now, query.destination_port));
 	};
-	const auto status = poller.status(); // it has a deadline: who answers here is not stuck
+	const auto status = poller.status(); // This call has a deadline, so it detects a stuck poller.
 	if (!status)
 		return tl::unexpected(status.error());
 	EndingFlows count;
-	const Instant end = clock.now() + judging_patience;
+	const Instant end = clock.now() + flow_evaluation_timeout;
 	v1::ListFlowsRequest question;
-	question.set_limit(judged_flow_limit_count);
+	question.set_limit(evaluated_flow_limit_count);
 	const auto listed = poller.list_flows(question, [&](const v1::Flow &flow) {
 		if (const auto query = first_packet_of(flow)) {
 			count.judged++;

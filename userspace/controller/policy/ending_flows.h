@@ -1,4 +1,4 @@
-// How many of today's flows another policy would end.
+// Counts the active flows that another policy would end.
 #pragma once
 
 #include "base/clock.h"
@@ -9,13 +9,11 @@
 
 namespace neuwerk::daemon {
 
-inline constexpr std::uint32_t judged_flow_limit_count = 100'000;
+inline constexpr std::uint32_t evaluated_flow_limit_count = 100'000;
 inline constexpr std::size_t ending_example_limit_count = 20;
-inline constexpr Duration judging_patience = std::chrono::seconds(1);
+inline constexpr Duration flow_evaluation_timeout = std::chrono::seconds(1);
 
-// `judged` are fewer than `active` when there are too many for the limits above; the table is in the order of
-// a hash, so they stand for all.
-// Empty: nothing is granted.
+// Evaluates one flow. An empty function assumes that there are no DNS grants.
 using WalkFlow = std::function<nw_decision(const policy::CompiledPolicy &, const model::Packet &,
 					   const std::string &server_name)>;
 
@@ -26,7 +24,7 @@ using WalkFlow = std::function<nw_decision(const policy::CompiledPolicy &, const
 
 struct EndingFlows {
 	std::uint64_t active = 0;
-	std::uint64_t judged = 0;
+	std::uint64_t judged = 0; // A sample in hash order, if the limits above prevent evaluating all flows.
 	std::uint64_t ending = 0; // `from` lets them pass, `to` does not
 	std::vector<std::pair<model::Packet, std::string>> examples = {}; // ending flows, with hostnames
 };

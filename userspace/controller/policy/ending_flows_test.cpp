@@ -1,4 +1,4 @@
-// How many of today's flows another policy would end, and that the question itself ends.
+// Tests the count of flows that another policy would end, and its time limit.
 #include "controller/policy/ending_flows.h"
 
 #include "controller/policy/fake_test_parts.h"
@@ -33,7 +33,7 @@ v1::Flow flow_to(const char *protocol, std::uint32_t port)
 	return flow;
 }
 
-// Each flow takes its time.
+// Each listed flow advances the clock.
 class SlowPoller final : public PollerLink {
 public:
 	explicit SlowPoller(ManualClock &clock) : clock_(clock) {}
@@ -47,7 +47,7 @@ public:
 			    const std::function<bool(const v1::Flow &)> &take) override
 	{
 		do
-			clock_.advance(judging_patience / 10);
+			clock_.advance(flow_evaluation_timeout / 10);
 		while (take(flow_to("tcp", 443)));
 		return {};
 	}
@@ -66,7 +66,7 @@ TEST_CASE("a flow ends when the new policy denies what the old one allows")
 {
 	const ManualClock clock;
 	FakePoller poller;
-	// The last one is denied today, too: its next packet ends it whatever comes.
+	// The old policy denies the last flow too, so it ends in either case.
 	poller.flows = {flow_to("tcp", 443), flow_to("tcp", 22), flow_to("icmp", 0), flow_to("udp", 53)};
 	const auto count = count_ending_flows(poller, clock, compiled(web_ssh_ping), compiled(web));
 	REQUIRE(count);
@@ -76,7 +76,7 @@ TEST_CASE("a flow ends when the new policy denies what the old one allows")
 	CHECK(count_ending_flows(poller, clock, compiled(web), compiled(web_ssh_ping))->ending == 0);
 }
 
-TEST_CASE("a million flows are judged by as many as there is time for")
+TEST_CASE("a million flows are sampled within the time limit")
 {
 	ManualClock clock;
 	SlowPoller poller(clock);
@@ -87,7 +87,7 @@ TEST_CASE("a million flows are judged by as many as there is time for")
 	CHECK(count->ending == 10);
 }
 
-TEST_CASE("without a poller nobody knows")
+TEST_CASE("the count is unavailable without a poller")
 {
 	const ManualClock clock;
 	FakePoller poller;

@@ -1,4 +1,4 @@
-// For tests of this room: a corridor, a poller, records and a file system that exist in memory only.
+// Provides an in-memory datapath, poller, repository and file system for tests.
 #pragma once
 
 #include "base/files.h"
@@ -68,7 +68,7 @@ public:
 	{
 		return current;
 	}
-	// With a policy in force, by walking it as XDP would; `answer` otherwise.
+	// Evaluates the active policy as XDP would. Returns `answer` if there is none.
 	Result<> set_blocks(std::span<const dataplane::Block>) override
 	{
 		return {};
@@ -114,19 +114,19 @@ public:
 	std::vector<std::pair<nw_denial, std::uint32_t>> denials;
 };
 
-// Records in memory, with the conflicts of the real ones.
+// Keeps records in memory, and reports the same conflicts as the store.
 class FakeRepository final : public PolicyRepository {
 public:
 	PolicyState state;
 	std::map<std::uint64_t, PolicyRecord> records;
 	bool commit_fails = false;   // nothing is written
-	bool is_silent = false;      // nothing is written, but who waits is not told that
-	bool answer_is_lost = false; // written, but the caller is told that it failed
+	bool is_silent = false;      // nothing is written, and the outcome is reported as unknown
+	bool answer_is_lost = false; // the write succeeds, but returns an error
 	bool disk_fails = false;     // make_durable
 	bool read_fails = false;
 	bool has_older_member = false;
-	std::function<void()> meanwhile;  // once, while somebody waits for a change
-	std::function<void()> afterwards; // once, when a commit is written and its writer does not know yet
+	std::function<void()> meanwhile;  // runs once, while a write is waiting
+	std::function<void()> afterwards; // runs once, between a commit and its acknowledgement
 
 	FakeRepository()
 	{
@@ -265,7 +265,7 @@ public:
 
 class FakePoller final : public PollerLink {
 public:
-	std::atomic<bool> answers = true; // a test flips it while the service asks
+	std::atomic<bool> answers = true; // A test changes it while the service is running.
 	std::vector<v1::Flow> flows;
 
 	Result<v1::StatusReply> status() override
@@ -296,7 +296,7 @@ public:
 // Tests read results, not log lines.
 inline const bool is_quiet = (log::open("test", log::Level::error), true);
 
-// Two ports, up, with addresses: what most tests stand on.
+// Most tests use these two ports, which are up and have addresses.
 inline Facts two_ports()
 {
 	return {{.interface = "in0",

@@ -1,4 +1,4 @@
-// The settings that a node obeys, and how.
+// Applies the replicated log settings to this node.
 #include "controller/policy/settings_follower.h"
 
 #include "api/handling/settings_records.h"
@@ -14,10 +14,10 @@ namespace neuwerk::daemon {
 
 namespace {
 
-// Called when another word counts than before; an empty one: that of this node's configuration.
+// Runs when the effective value changes. An empty value selects this node's configuration.
 using Effect = void (*)(const api::Choice &choice);
 
-// A record that cannot be read is none.
+// An unreadable record counts as absent.
 void on_change(SettingsFollower &follower, const std::function<std::int64_t()> &now_ms, std::string_view name,
 	       Effect effect)
 {
@@ -34,7 +34,7 @@ void on_change(SettingsFollower &follower, const std::function<std::int64_t()> &
 void use_log_level(const api::Choice &choice)
 {
 	const auto level = log::parse_level(choice.word);
-	// As an error, so that whoever reads this log sees why it has changed.
+	// The level `error` makes the change visible at every log level.
 	log::error(level ? text("from now on this log has lines of level ", choice.word,
 				choice.until_ms ? text(", until ", format_time(*choice.until_ms)) : "",
 				": neuwerkctl settings log-level")

@@ -1,4 +1,4 @@
-// What large policies are remembered by: names, without the tables.
+// Reduces a large policy to its group and rule names before it is kept.
 #include "controller/policy/generations.h"
 
 #include "base/heap.h"

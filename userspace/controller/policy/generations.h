@@ -1,5 +1,4 @@
-// The compiled policies of the last generations: events name a generation, people want the names of its
-// rules and the revision that it came from.
+// Keeps the recent compiled policies, to map the generation of an event to rule names and a revision.
 #pragma once
 
 #include "policy/policy.h"
@@ -14,19 +13,19 @@
 
 namespace neuwerk::daemon {
 
-// Which record a generation enforces.
+// Identifies the record that a generation enforces.
 struct PolicyOrigin {
 	std::uint64_t revision = 0; // 0: no record (the first start), or not known
 	std::string policy_id;
-	std::int64_t since_ms = 0; // Unix time of its flip; 0: not known
+	std::int64_t since_ms = 0; // Unix time of its swap; 0: not known
 };
 
-// Safe from every thread.
+// Thread-safe.
 class Generations {
 public:
 	static constexpr std::size_t kept_count = 64;
 
-	// A number that is there already was never published (that failed): the new policy takes its place.
+	// Replaces an entry with the same number, which a failed swap has left.
 	void add(std::uint32_t generation, policy::CompiledPolicy policy, PolicyOrigin origin)
 	{
 		note_size(policy);
@@ -37,7 +36,7 @@ public:
 			kept_.pop_front();
 	}
 
-	// The generation turned out to enforce this record: it was published before the records were read.
+	// Sets the record of a generation that was activated before the store was read.
 	void attribute(std::uint32_t generation, std::uint64_t revision, const std::string &policy_id)
 	{
 		const std::scoped_lock lock(mutex_);
@@ -46,8 +45,8 @@ public:
 				entry.origin = {revision, policy_id, entry.origin.since_ms};
 	}
 
-	// For names; a large policy has no tables here. nullopt: published by an earlier neuwerkd that left
-	// no certain word of it, or longer ago than kept_count generations.
+	// A large policy has only its names here. Returns nullopt for a generation that is older than the
+	// last kept_count, or that an earlier neuwerkd activated without marking it in the cache.
 	[[nodiscard]] std::optional<policy::CompiledPolicy> find(std::uint32_t generation) const
 	{
 		const std::scoped_lock lock(mutex_);
@@ -73,7 +72,7 @@ private:
 		PolicyOrigin origin;
 	};
 
-	// Of a large policy only the names stay. It frees memory when it comes and when it goes.
+	// Drops the tables of a large policy. Memory is released when such a policy is added or replaced.
 	void note_size(policy::CompiledPolicy &policy);
 
 	std::atomic<bool> is_large_ = false; // the newest

@@ -1,4 +1,4 @@
-// What is left of a generation when the next one is in force.
+// Tests what is kept of past generations.
 #include "controller/policy/generations.h"
 
 #include "base/text.h"

@@ -1,4 +1,4 @@
-// Reads from the records, writes by the controller, each in its thread.
+// Reads from the repository on the caller's thread, and runs writes on the writer thread.
 #include "controller/policy/policies.h"
 
 #include "api/handling/services.h"
@@ -32,7 +32,7 @@ Result<const PolicyRepository *> Policies::repository() const
 Result<PolicyRecord> Policies::policy()
 {
 	if (is_of_data_plane_)
-		return loop_.call([&]() -> Result<PolicyRecord> { return controller_.standing(); });
+		return loop_.call([&]() -> Result<PolicyRecord> { return controller_.current_record(); });
 	const auto records = repository();
 	if (!records)
 		return tl::unexpected(records.error());
@@ -75,12 +75,12 @@ Result<std::string> Policies::with_defaults(std::string document)
 		.map([](policy::Accepted &&accepted) { return std::move(accepted.stored); });
 }
 
-template <typename Order>
-auto Policies::change(const Order &order) -> decltype(order())
+template <typename Task>
+auto Policies::change(const Task &task) -> decltype(task())
 {
 	if (is_of_data_plane_)
 		return fail(ErrorKind::forbidden, api::ask_the_control_plane);
-	return writer_.call(order);
+	return writer_.call(task);
 }
 
 Result<PolicyWritten> Policies::counted(Result<PolicyWritten> written)
@@ -130,14 +130,14 @@ std::string Policies::policy_status()
 		      : boost::json::serialize(boost::json::object{{"error", status.error().what}});
 }
 
-// What has to be enforced is not kept waiting by what has to be written.
+// Retries run on the control thread, so that a blocked write does not delay an activation.
 void Policies::tick()
 {
 	controller_.retry();
-	if (std::exchange(is_tick_ordered_, true))
+	if (std::exchange(is_tick_queued_, true))
 		return;
 	writer_.post([this] {
-		is_tick_ordered_ = false;
+		is_tick_queued_ = false;
 		controller_.tick();
 	});
 }

@@ -1,5 +1,4 @@
-// What the API asks about the policy, from any thread: between a route and the controller stands nothing
-// else.
+// Connects the API's policy routes, which run on any thread, to the controller.
 #pragma once
 
 #include "api/handling/policy_control.h"
@@ -22,11 +21,11 @@ struct PolicyCounts {
 
 class Policies final : public api::PolicyControl {
 public:
-	// `controller` is that of the control thread `loop`.
+	// `controller` belongs to the control thread `loop`.
 	Policies(EventLoop &loop, PolicyController &controller);
 
-	// Never call these from the control thread: they would wait for themselves. Reads go past it, to the
-	// repository: unavailable before open().
+	// These deadlock on the control thread. Reads go directly to the repository, and fail with
+	// unavailable before open().
 	Result<PolicyRecord> policy() override;
 	Result<std::vector<PolicyRecord>> policy_history() override;
 	Result<PolicyRecord> policy_at(std::uint64_t revision) override;
@@ -43,7 +42,7 @@ public:
 	Result<std::string> with_defaults(std::string document) override;
 
 	void open(const PolicyRepository &repository);
-	// Instead: reads show what the controller has adopted, writes are forbidden.
+	// Replaces open(). Reads return the policy that the controller has adopted, and writes are forbidden.
 	void open_for_data_plane()
 	{
 		is_of_data_plane_ = true;
@@ -60,13 +59,13 @@ public:
 	{
 		warn_ = std::move(warn);
 	}
-	// Runs `order`, which returns a Result, as a write is run.
-	template <typename Order>
-	[[nodiscard]] auto with_controller(const Order &order)
+	// Runs `task`, which returns a Result, on the writer thread.
+	template <typename Task>
+	[[nodiscard]] auto with_controller(const Task &task)
 	{
-		return writer_.call([&] { return order(controller_); });
+		return writer_.call([&] { return task(controller_); });
 	}
-	// What becomes due in the controller; on the control thread, several times a second.
+	// Runs the controller's periodic work. Call it on the control thread, several times a second.
 	void tick();
 	[[nodiscard]] PolicyWriter &writer()
 	{
@@ -81,8 +80,8 @@ public:
 private:
 	[[nodiscard]] Result<PolicyWritten> counted(Result<PolicyWritten> written);
 	[[nodiscard]] Result<const PolicyRepository *> repository() const;
-	template <typename Order>
-	[[nodiscard]] auto change(const Order &order) -> decltype(order());
+	template <typename Task>
+	[[nodiscard]] auto change(const Task &task) -> decltype(task());
 
 	EventLoop &loop_;
 	PolicyController &controller_;
@@ -91,8 +90,8 @@ private:
 	std::atomic<const PolicyRepository *> repository_ = nullptr;
 	std::atomic<std::uint64_t> accepted_count_ = 0, refused_count_ = 0;
 	std::atomic<bool> is_of_data_plane_ = false;
-	bool is_tick_ordered_ = false; // in the turn of the control thread
-	PolicyWriter writer_;          // last: its orders use the rest
+	bool is_tick_queued_ = false; // guarded by the control thread's lock
+	PolicyWriter writer_;         // last, because its tasks use the other members
 };
 
 } // namespace neuwerk::daemon

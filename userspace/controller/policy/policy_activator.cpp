@@ -30,8 +30,8 @@ Result<> PolicyActivator::surroundings_changed(Facts facts)
 		return tl::unexpected(settings.error());
 	if (auto configured = deps_.enforcer.configure(*settings); !configured)
 		return configured;
-	const bool same_networks = surroundings_of(compiler_.config, facts).internal ==
-				   surroundings_of(compiler_.config, compiler_.facts).internal;
+	const bool same_networks = compile_context_of(compiler_.config, facts).internal ==
+				   compile_context_of(compiler_.config, compiler_.facts).internal;
 	if (!same_networks)
 		if (auto published = republish(facts); !published)
 			return published;

@@ -31,7 +31,7 @@ policy::Surroundings PolicyCompiler::context(const PolicyConfig &section, const 
 	Config with;
 	with.dataplane = config.dataplane;
 	with.policy = section;
-	return {surroundings_of(with, host).internal, resolvers, section.nat_groups};
+	return {compile_context_of(with, host).internal, resolvers, section.nat_groups};
 }
 
 Result<policy::CompiledPolicy> PolicyCompiler::compile(const model::Policy &policy,

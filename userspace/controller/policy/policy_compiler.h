@@ -2,7 +2,7 @@
 #pragma once
 
 #include "controller/config/config.h"
-#include "controller/host/surroundings.h"
+#include "controller/host/data_port_state.h"
 #include "policy/policy.h"
 
 #include <functional>

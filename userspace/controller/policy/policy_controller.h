@@ -134,7 +134,7 @@ public:
 	// Returns "admin-api by alice", the path of policy.file, or the origin of the initial policy.
 	[[nodiscard]] std::string policy_source() const;
 	// Returns the record of the current revision.
-	[[nodiscard]] const PolicyRecord &standing() const
+	[[nodiscard]] const PolicyRecord &current_record() const
 	{
 		return current_.state.record;
 	}

@@ -1,10 +1,11 @@
-// The controller of a data plane, and what that of a control plane gives it.
+// Tests how a data plane adopts the policies and tables of a control plane.
 #include "controller/policy/policy_controller_fixture.h"
 
 using namespace neuwerk;
 using namespace neuwerk::daemon;
 
-TEST_CASE_FIXTURE(ControllerFixture, "compiled tables are taken only for the same networks, and whole")
+TEST_CASE_FIXTURE(ControllerFixture,
+		  "compiled tables are imported only if they are complete and for the same networks")
 {
 	Config serving = two_arm();
 	serving.publication.emplace();
@@ -12,7 +13,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "compiled tables are taken only for the sam
 	REQUIRE(write(allow_all));
 	const PolicyController::Tables open = control->tables_of(1);
 	CHECK(control->tables_of(2).bytes.empty());
-	// With another document than theirs, to see which of the two is enforced.
+	// The document differs from the tables, to show which of them is enforced.
 	const auto is_taken = [&](const Config &config, const PolicyController::Tables &tables) {
 		make_control();
 		REQUIRE(control->start(config, two_ports()));
@@ -42,16 +43,15 @@ TEST_CASE_FIXTURE(ControllerFixture,
 		{.revision = 8, .document = "default_policy: allow\nsource_groups: []\nonly_at: night\n"},
 		{}));
 	CHECK_FALSE(is_open());
-	CHECK(control->standing().revision == 7);
+	CHECK(control->current_record().revision == 7);
 }
 
-TEST_CASE_FIXTURE(ControllerFixture,
-		  "a roll-out takes back its own revision and no later one, for all at once")
+TEST_CASE_FIXTURE(ControllerFixture, "a rollout reverts only its own revision, on all nodes at once")
 {
 	start();
 	REQUIRE(write(deny_all));
 	REQUIRE(control->write({.document = allow_all, .rollout = "stages"}));
-	CHECK(control->standing().rollout == "stages");
+	CHECK(control->current_record().rollout == "stages");
 	CHECK(control->take_back(2, "neuwerkd", "", "").value().record.rollout == "");
 	CHECK_FALSE(control->take_back(2, "neuwerkd", "", ""));
 	CHECK_FALSE(is_open());

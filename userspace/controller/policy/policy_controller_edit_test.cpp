@@ -1,4 +1,4 @@
-// Edits of one rule, over real records: a leader, and a follower that reads the same ones.
+// Tests single-rule edits with a leader and a follower that share a real store.
 #include "base/text.h"
 #include "controller/policy/policy_controller_fixture.h"
 #include "controller/policy/policy_records.h"
@@ -75,7 +75,7 @@ TEST_CASE_FIXTURE(Edits, "a document that is unloaded during a write is still co
 	REQUIRE(write('{' + padded));
 	CHECK(write('{' + padded).value().unchanged);
 	CHECK_FALSE(write("{"));
-	CHECK(control->standing().document.empty());
+	CHECK(control->current_record().document.empty());
 	REQUIRE(write(R"({"x-owner":"alice",)" + padded));
 	CHECK(write(allow_all).value().record.document.find("alice") != std::string::npos);
 }
@@ -104,7 +104,7 @@ TEST_CASE_FIXTURE(Edits, "confirming a large policy does not compile it again")
 }
 
 TEST_CASE_FIXTURE(Edits,
-		  "an edit is in force without a document or a compilation, and every revision can be read")
+		  "an edit is enforced without a document or a compilation, and every revision can be read")
 {
 	REQUIRE(set("x", allowing));
 	CHECK(is_open());
@@ -130,8 +130,8 @@ TEST_CASE_FIXTURE(Edits, "the same rule or the same document once more is no new
 		      .record.revision == 3);
 }
 
-TEST_CASE_FIXTURE(Edits,
-		  "a follower takes edits one by one, and the document when it has missed its beginning")
+TEST_CASE_FIXTURE(
+	Edits, "a follower replays edits one by one, and compiles the document if it has missed their base")
 {
 	Member follower;
 	follower.leads = false;
@@ -147,8 +147,7 @@ TEST_CASE_FIXTURE(Edits,
 	CHECK((!follower.is_open() && follower.has_whole_tables()));
 }
 
-TEST_CASE_FIXTURE(Edits,
-		  "the copy follows an edit, a restart enforces it, and after a rest the tables are whole")
+TEST_CASE_FIXTURE(Edits, "an edit is cached, enforced after a restart, and recompiled after a delay")
 {
 	REQUIRE(set("x", allowing));
 	pass(1);
@@ -208,7 +207,7 @@ TEST_CASE_FIXTURE(Edits,
 	CHECK_FALSE(is_open());
 }
 
-TEST_CASE_FIXTURE(Edits, "an edit whose flip fails stands, and is enforced once when it can be")
+TEST_CASE_FIXTURE(Edits, "an edit whose swap fails stays committed, and is enforced once by a retry")
 {
 	enforcer.flip_fails = true;
 	CHECK(set("x", allowing).value().activation_pending);
@@ -218,7 +217,7 @@ TEST_CASE_FIXTURE(Edits, "an edit whose flip fails stands, and is enforced once 
 	CHECK(control->rule_count() == 701);
 }
 
-TEST_CASE_FIXTURE(Edits, "an edit is in force although the networks changed while it was committed")
+TEST_CASE_FIXTURE(Edits, "an edit is enforced although the networks changed during its commit")
 {
 	wait_for = [&](const auto &answer) {
 		REQUIRE(control->resolvers_changed({.closes_dot = true}));
@@ -230,7 +229,7 @@ TEST_CASE_FIXTURE(Edits, "an edit is in force although the networks changed whil
 	CHECK(enforcer.explain(over_tls).value().verdict == NW_VERDICT_dropped_other_resolver);
 }
 
-TEST_CASE_FIXTURE(Edits, "an edit that nobody confirms is taken back, and a repeated request is done once")
+TEST_CASE_FIXTURE(Edits, "an unconfirmed edit is rolled back, and a repeated request runs once")
 {
 	REQUIRE(set("x", denying, {.request = "r"}));
 	CHECK(set("x", allowing, {.request = "r"}).value().record.revision == 2);

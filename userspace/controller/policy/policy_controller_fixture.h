@@ -1,4 +1,4 @@
-// For tests of the control loop: everything around it in memory, clocks that stand still.
+// Provides a policy controller with in-memory dependencies and manual clocks, for tests.
 #pragma once
 
 #include "base/timestamps.h"
@@ -34,7 +34,7 @@ struct ControllerFixture {
 	std::optional<PolicyFileCache> copy;
 	std::optional<PolicyController> control;
 
-	// As a new process: what is pinned, on disk and in the repository is all that is left.
+	// Simulates a new process. Only the pinned maps, the files and the repository survive.
 	void make_control()
 	{
 		control.reset();
@@ -70,7 +70,7 @@ struct ControllerFixture {
 		write.confirm_s = confirm_s;
 		return control->write(write);
 	}
-	// As another node would: past this node's control loop.
+	// Commits as another node would, without this node's controller.
 	void write_elsewhere(const std::string &document,
 			     const std::optional<Confirmation> &confirmation = std::nullopt,
 			     const std::string &request = {})

@@ -1,4 +1,4 @@
-// What becomes a published policy and when: starts, writes, reloads, address changes.
+// Tests which policy is enforced after starts, writes, reloads and address changes.
 #include "controller/policy/policy_controller.h"
 
 #include "controller/policy/policy_controller_fixture.h"
@@ -22,7 +22,8 @@ TEST_CASE_FIXTURE(ControllerFixture,
 	CHECK(control->status().revision == 0);
 }
 
-TEST_CASE_FIXTURE(ControllerFixture, "a first start writes policy.file, a later one enforces what stands")
+TEST_CASE_FIXTURE(ControllerFixture,
+		  "a first start writes policy.file, and a later one enforces the stored policy")
 {
 	files.content["/p.yaml"] = "default_policy: allow\nsource_groups: []\n";
 	Config config = two_arm();
@@ -36,15 +37,14 @@ TEST_CASE_FIXTURE(ControllerFixture, "a first start writes policy.file, a later 
 	CHECK(files.content.at(copy_path) == deny_all);
 
 	restart(config);
-	CHECK(enforcer.current == 3); // once, although the copy and the records say so
+	CHECK(enforcer.current == 3); // one swap, although both the cache and the store have the policy
 	CHECK(verdict_of(inside, outside) == NW_VERDICT_denied_by_default);
 	CHECK(control->policy_source() == "admin-api by alice");
 	CHECK(control->status().enforced_revision == 2);
 	CHECK(generations.origin(3).revision == 2);
 }
 
-TEST_CASE_FIXTURE(ControllerFixture,
-		  "the copy on disk is enforced before the records are read, then they win")
+TEST_CASE_FIXTURE(ControllerFixture, "the cached policy is enforced until the store is read")
 {
 	start();
 	REQUIRE(write(allow_all));
@@ -61,7 +61,7 @@ TEST_CASE_FIXTURE(ControllerFixture,
 }
 
 TEST_CASE_FIXTURE(ControllerFixture,
-		  "unread denials keep their names over a restart, where it is certain what was pinned")
+		  "unread denials keep their names over a restart if the pinned policy is known")
 {
 	start();
 	REQUIRE(write(
@@ -79,7 +79,7 @@ TEST_CASE_FIXTURE(ControllerFixture,
 		CHECK(pinned->rule_name({0, 0}) == "no-mail");
 		CHECK(generations.origin(2).revision == 1);
 		CHECK(generations.origin(2).since_ms == since_ms);
-		CHECK(generations.origin(3).revision == 1); // before the records say so
+		CHECK(generations.origin(3).revision == 1); // before the store is read
 	}
 	SUBCASE("the copy is older")
 	{
@@ -122,7 +122,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "the policy of a version without records be
 	CHECK(repository.state.record.revision == 1);
 }
 
-TEST_CASE_FIXTURE(ControllerFixture, "a damaged copy stops a start only while it is all there is")
+TEST_CASE_FIXTURE(ControllerFixture, "a damaged cache stops a start only if the store has no policy")
 {
 	files.content[copy_path] = "{";
 	make_control();
@@ -170,7 +170,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "a write is enforced, recorded and warned a
 	CHECK_FALSE(generations.find(3));
 }
 
-TEST_CASE_FIXTURE(ControllerFixture, "a write of what stands makes no revision and no generation")
+TEST_CASE_FIXTURE(ControllerFixture, "an unchanged document creates no revision and no generation")
 {
 	start();
 	REQUIRE(write(allow_all));
@@ -206,7 +206,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "a write that fails before the commit chang
 		CHECK(refused.error().what == "policy test 'web is open' fails: expected allow, but it is "
 					      "denied_by_default by default");
 	}
-	SUBCASE("it is too much for the tables")
+	SUBCASE("it exceeds the table sizes")
 	{
 		Config small = two_arm();
 		small.dataplane.sizes.policy_nodes = 2; // what allow_all takes
@@ -221,7 +221,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "a write that fails before the commit chang
 		REQUIRE_FALSE(refused);
 		CHECK(refused.error().kind == ErrorKind::invalid_argument);
 	}
-	SUBCASE("the half cannot be filled")
+	SUBCASE("the inactive bank cannot be filled")
 	{
 		enforcer.prepare_fails = true;
 		CHECK_FALSE(write(deny_all));
@@ -237,7 +237,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "a write that fails before the commit chang
 		      "the policy was not stored and is not enforced: write: the disk "
 		      "is nearly full");
 	}
-	SUBCASE("somebody else wrote meanwhile")
+	SUBCASE("another client has written meanwhile")
 	{
 		PolicyWrite late{.document = deny_all, .author = "bob", .message = {}};
 		late.expected_revision = 7;
@@ -269,7 +269,7 @@ TEST_CASE_FIXTURE(ControllerFixture,
 	clock.advance(PolicyController::first_retry); // the second pause is twice as long
 	control->tick();
 	CHECK(control->status().pending->attempt_count == 2);
-	CHECK_FALSE(files.content.contains(copy_path)); // the copy is of what is enforced
+	CHECK_FALSE(files.content.contains(copy_path)); // Only an enforced policy is cached.
 
 	enforcer.flip_fails = false;
 	clock.advance(PolicyController::longest_retry);
@@ -280,7 +280,7 @@ TEST_CASE_FIXTURE(ControllerFixture,
 	CHECK(files.content.at(copy_path) == allow_all);
 }
 
-TEST_CASE_FIXTURE(ControllerFixture, "who insists on enforcement gets an error, though the write stands")
+TEST_CASE_FIXTURE(ControllerFixture, "a write that requires activation returns an error, but stays committed")
 {
 	start();
 	enforcer.flip_fails = true;
@@ -293,7 +293,8 @@ TEST_CASE_FIXTURE(ControllerFixture, "who insists on enforcement gets an error, 
 	CHECK(repository.state.record.revision == 1);
 }
 
-TEST_CASE_FIXTURE(ControllerFixture, "a commit whose answer was lost is found in the records: it has worked")
+TEST_CASE_FIXTURE(ControllerFixture,
+		  "a commit whose acknowledgement was lost is found in the store and succeeds")
 {
 	start();
 	repository.answer_is_lost = true;
@@ -318,8 +319,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "a copy that cannot be written is tried aga
 	CHECK(files.content.at(copy_path) == allow_all);
 }
 
-TEST_CASE_FIXTURE(ControllerFixture,
-		  "what is probably not meant is taken with a warning, what nobody knows is refused")
+TEST_CASE_FIXTURE(ControllerFixture, "a likely mistake causes a warning, and an unknown key is refused")
 {
 	start();
 	const auto written = write(
@@ -330,7 +330,7 @@ TEST_CASE_FIXTURE(ControllerFixture,
 	CHECK_FALSE(write(R"({"default_policy":"allow","source_groups":[],"colour":1})"));
 }
 
-TEST_CASE_FIXTURE(ControllerFixture, "a policy that is too large names the key that gives more room")
+TEST_CASE_FIXTURE(ControllerFixture, "a policy that is too large names the key that raises the limit")
 {
 	Config small = two_arm();
 	small.dataplane.sizes.policy_nodes = 2; // what deny_all takes
@@ -368,8 +368,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "validate accepts what is valid and says wh
 	CHECK(enforcer.current == 1);
 }
 
-TEST_CASE_FIXTURE(ControllerFixture,
-		  "before the records are open it can be asked what would be kept of a document")
+TEST_CASE_FIXTURE(ControllerFixture, "a document can be normalised before the store is open")
 {
 	make_control();
 	REQUIRE(control->start(two_arm(), two_ports()));
@@ -384,8 +383,7 @@ TEST_CASE_FIXTURE(ControllerFixture,
 	CHECK(enforcer.current == 0);
 }
 
-TEST_CASE_FIXTURE(ControllerFixture,
-		  "reload writes policy.file and takes the policy section over, or neither")
+TEST_CASE_FIXTURE(ControllerFixture, "a reload applies both policy.file and the policy section, or neither")
 {
 	start();
 	Config fresh = two_arm();
@@ -411,7 +409,7 @@ TEST_CASE_FIXTURE(ControllerFixture,
 }
 
 TEST_CASE_FIXTURE(ControllerFixture,
-		  "policy.default decides for a document that does not, and is kept with it")
+		  "policy.default fills in a missing default_policy, and is stored with the document")
 {
 	Config config = two_arm();
 	config.policy.default_allow = true;
@@ -476,7 +474,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "what another node wrote is enforced here, 
 {
 	leads = false;
 	start();
-	CHECK(repository.records.empty()); // only a leader takes over what it finds
+	CHECK(repository.records.empty()); // Only a leader imports its local policy.
 	write_elsewhere(allow_all);
 	CHECK_FALSE(is_open());
 	control->repository_changed();
@@ -490,7 +488,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "what another node wrote is enforced here, 
 	CHECK(files.content.at(copy_path) == allow_all);
 }
 
-TEST_CASE_FIXTURE(ControllerFixture, "a node's own write is not enforced a second time when it hears of it")
+TEST_CASE_FIXTURE(ControllerFixture, "the notification of a node's own write causes no second swap")
 {
 	start();
 	REQUIRE(write(allow_all, 60));
@@ -514,8 +512,7 @@ TEST_CASE_FIXTURE(ControllerFixture,
 	CHECK_FALSE(is_open());
 }
 
-TEST_CASE_FIXTURE(ControllerFixture,
-		  "records that cannot be read are read again, and nobody takes them for old ones meanwhile")
+TEST_CASE_FIXTURE(ControllerFixture, "a failed read of the store is reported and retried")
 {
 	leads = false;
 	start();
@@ -530,8 +527,7 @@ TEST_CASE_FIXTURE(ControllerFixture,
 	CHECK(is_open());
 }
 
-TEST_CASE_FIXTURE(ControllerFixture,
-		  "what another node wrote and this one cannot load is shown, and tried again")
+TEST_CASE_FIXTURE(ControllerFixture, "another node's revision that fails to load is reported and retried")
 {
 	leads = false;
 	start();
@@ -549,7 +545,7 @@ TEST_CASE_FIXTURE(ControllerFixture,
 }
 
 TEST_CASE_FIXTURE(ControllerFixture,
-		  "only the leader ends what nobody confirmed; a node that follows replays it")
+		  "only the leader rolls back an unconfirmed revision, and a follower replays that")
 {
 	leads = false;
 	start();

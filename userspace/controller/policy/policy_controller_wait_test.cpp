@@ -1,15 +1,14 @@
-// What happens while a policy write waits for the records, and what its author is told.
+// Tests changes that happen while a write waits for its commit, and the result of that write.
 #include "controller/policy/policy_controller_fixture.h"
 
 using namespace neuwerk;
 using namespace neuwerk::daemon;
 
-TEST_CASE_FIXTURE(ControllerFixture,
-		  "a policy is in force for the addresses that changed while it was committed")
+TEST_CASE_FIXTURE(ControllerFixture, "a policy is enforced for the addresses that changed during its commit")
 {
 	start();
 	SUBCASE("under an earlier policy") {}
-	SUBCASE("while none is in force yet")
+	SUBCASE("while none is active yet")
 	{
 		REQUIRE(write(deny_all));
 		enforcer.flip_fails = true;
@@ -25,7 +24,8 @@ TEST_CASE_FIXTURE(ControllerFixture,
 	CHECK(verdict_of(ipv4(0xac100009), outside) == NW_VERDICT_handed_to_poller);
 }
 
-TEST_CASE_FIXTURE(ControllerFixture, "a write that hears of its commit before the answer is enforced once")
+TEST_CASE_FIXTURE(ControllerFixture,
+		  "a write that is notified of its commit before the acknowledgement is enforced once")
 {
 	start();
 	repository.afterwards = [this] { control->repository_changed(); };
@@ -37,7 +37,8 @@ TEST_CASE_FIXTURE(ControllerFixture, "a write that hears of its commit before th
 	CHECK(control->confirm("alice"));
 }
 
-TEST_CASE_FIXTURE(ControllerFixture, "what another node writes before a commit is answered stays in force")
+TEST_CASE_FIXTURE(ControllerFixture,
+		  "another node's later revision stays active when a commit is acknowledged")
 {
 	start();
 	repository.afterwards = [this] {
@@ -68,7 +69,8 @@ TEST_CASE_FIXTURE(ControllerFixture,
 	CHECK(control->status().enforced_revision == 2);
 }
 
-TEST_CASE_FIXTURE(ControllerFixture, "a repetition that loses against its own first try has its success")
+TEST_CASE_FIXTURE(ControllerFixture,
+		  "a retry that conflicts with its first attempt returns that attempt's result")
 {
 	start();
 	const PolicyWrite write{.document = allow_all, .author = "alice", .message = {}, .request = "first"};
@@ -90,7 +92,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "a repetition that loses against its own fi
 	CHECK(control->confirm("alice", "second"));
 }
 
-TEST_CASE_FIXTURE(ControllerFixture, "nobody is told that a write has failed which may still be stored")
+TEST_CASE_FIXTURE(ControllerFixture, "a write that may still be stored is not reported as failed")
 {
 	start();
 	repository.is_silent = true;
@@ -102,7 +104,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "nobody is told that a write has failed whi
 	      "status shows it: write: no majority answered in time");
 	CHECK_FALSE(is_open());
 	repository.is_silent = false;
-	write_elsewhere(allow_all); // it was
+	write_elsewhere(allow_all); // The write was stored after all.
 	control->repository_changed();
 	CHECK(is_open());
 }

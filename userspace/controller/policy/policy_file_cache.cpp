@@ -1,4 +1,4 @@
-// The applied policy document on disk, replaced as a whole or not at all.
+// Reads and atomically replaces the cached policy and its generation mark.
 #include "controller/policy/policy_file_cache.h"
 
 #include "base/text.h"

@@ -1,13 +1,12 @@
-// A copy of the enforced policy on disk: <state>/policy.json, replaced as a whole or not at all.
+// Caches the enforced policy in <state>/policy.json, which a start enforces before it can read the store.
 //
-// A start enforces it before the records can be read. The order of a replacement:
-//   1. stage    write policy.json.new, fsync          may fail (full disk): nothing changed
-//   2. commit   rename over policy.json, fsync dir    the moment of truth; a crash before it keeps the old
-//   one
-// When 2 fails, the previous document is put back.
+// A replacement is atomic:
+//   1. Write and fsync policy.json.new. A failure, such as a full disk, changes nothing.
+//   2. Rename it to policy.json and fsync the directory. A crash before this keeps the old document.
+// If step 2 fails, the previous document is restored.
 //
-// <state>/policy.generation says which generation enforces the copy: XDP goes on counting denials under that
-// number while no neuwerkd runs.
+// <state>/policy.generation marks the generation that enforces the cached policy. XDP keeps counting denials
+// under that number while neuwerkd is stopped.
 #pragma once
 
 #include "base/files.h"
@@ -27,21 +26,21 @@ public:
 	// nullopt: no policy was ever applied here.
 	[[nodiscard]] Result<std::optional<std::string>> load();
 
-	// Steps 1 and 2. On an error the document that `load` gives is the one from before, or the message
-	// says that it could not be put back.
+	// After an error, load() returns the previous document, unless the message says that restoring it
+	// failed.
 	[[nodiscard]] Result<> replace(std::string_view document);
 
 	// For a process without open records: every generation that it publishes enforces the copy.
 	static constexpr std::uint32_t any_generation = 0;
 
-	// `generation` enforces the copy.
+	// Records that `generation` enforces the cached policy.
 	[[nodiscard]] Result<> mark(std::uint32_t generation, const PolicyOrigin &origin);
 
 	// Returns whether the pinned generation may enforce a later policy. Only a mark rules that out.
 	[[nodiscard]] bool may_be_older_than(std::uint32_t generation) const;
 
-	// Where the copy comes from; nullopt: it may be another policy that `generation` enforces. Says it
-	// once: new maps count their generations from 1 again.
+	// Returns the origin of the cached policy, or nullopt if `generation` may enforce another one.
+	// Removes the mark, because new maps count their generations from 1 again.
 	[[nodiscard]] std::optional<PolicyOrigin> take_mark(std::uint32_t generation);
 
 	[[nodiscard]] const std::string &path() const

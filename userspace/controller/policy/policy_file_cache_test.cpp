@@ -1,4 +1,4 @@
-// A policy that was acknowledged survives every crash; one that failed leaves no trace.
+// Tests that an acknowledged replacement survives every crash, and that a failed one changes nothing.
 #include "controller/policy/policy_file_cache.h"
 
 #include <doctest/doctest.h>
@@ -123,7 +123,7 @@ TEST_CASE("whichever file operation fails, the old document stays and the error 
 		}
 }
 
-TEST_CASE("a disk that fails for good is reported as such, never hidden")
+TEST_CASE("a permanent disk failure is reported")
 {
 	BreakableFiles files;
 	PolicyFileCache store(files, "/s");
@@ -149,7 +149,7 @@ TEST_CASE("a power cut leaves the old or the new document whole, and the new one
 
 		const bool acknowledged = store.replace("new").has_value();
 
-		// Names that were not synced may have reached the disk or not: both worlds must be whole.
+		// Unsynced names may or may not have reached the disk. Both cases are checked.
 		for (const Directory *world : {&files.durable, &files.seen}) {
 			const auto document = stored(*world);
 			REQUIRE(document);
@@ -160,7 +160,7 @@ TEST_CASE("a power cut leaves the old or the new document whole, and the new one
 	}
 }
 
-TEST_CASE("the mark of the copy answers once, whole, and for its own generation")
+TEST_CASE("a mark is valid once, only if complete, and only for its own generation")
 {
 	BreakableFiles files;
 	PolicyFileCache store(files, "/s");

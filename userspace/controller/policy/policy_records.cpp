@@ -1,4 +1,4 @@
-// The policy, its history and the pending confirmation in the Store, JSON by JSON.
+// Stores the policy, its history and the pending confirmation as JSON records.
 #include "controller/policy/policy_records.h"
 
 #include "base/address.h"
@@ -92,13 +92,13 @@ std::string text_at(const json::object &object, std::string_view key)
 	return std::string(object.at(key).as_string());
 }
 
-// Of keys that older records have not.
+// Reads a key that older records lack.
 std::string text_or_none(const json::object &object, std::string_view key)
 {
 	return object.contains(key) ? text_at(object, key) : std::string();
 }
 
-// Boost.JSON throws on a missing key or another type: both mean that this is not what we wrote.
+// Boost.JSON throws on a missing key or a wrong type. Both mean that the record is damaged.
 Result<PolicyRecord> record_of(const std::string &key, std::string_view value)
 {
 	try {
@@ -321,8 +321,8 @@ Result<PolicyRecord> PolicyRecords::at(std::uint64_t revision) const
 	return record;
 }
 
-// `needed` stays, however old: a missing confirmation brings it back. A document and the edits on top of it
-// go with the last revision that is made of them.
+// Revision `needed` is kept at any age, because a confirmation timeout restores it. A document and its edits
+// are deleted with the last revision that uses them.
 Result<> PolicyRecords::forget_old(const PolicyRecord &next, std::uint64_t needed,
 				   std::vector<state::Operation> &operations) const
 {
@@ -334,7 +334,7 @@ Result<> PolicyRecords::forget_old(const PolicyRecord &next, std::uint64_t neede
 		const auto revision = parse_number(entry.key.substr(history_prefix.size()), INT64_MAX);
 		if (!revision)
 			continue;
-		// A damaged one must not keep a new policy out.
+		// A damaged record must not block a new policy.
 		const std::uint64_t base = record_of(entry.key, entry.value).map(base_of).value_or(*revision);
 		const bool stays = *revision == needed || *revision + history_limit_count > next.revision;
 		(stays ? bases : unneeded).insert(base);
@@ -395,7 +395,7 @@ Result<> PolicyRecords::make_durable()
 	return store_.consensus().make_durable();
 }
 
-// The revision of confirm_key alone would not do: it begins anew with every confirmation that is waited for.
+// Requiring the revision of confirm_key is not enough, because it restarts with every pending confirmation.
 Result<> PolicyRecords::confirm(const PolicyState &before, const PolicyRecord &confirmed,
 				const std::string &actor)
 {

@@ -1,12 +1,12 @@
-// The policy as records of the Store.
+// Implements the policy repository with these records of the store.
 //
-//   policy/version               the revision that stands, as decimal text: every change moves it
-//   policy/state                 its record without the document
-//   policy/history/<20 digits>   the record of each of the last revisions, without the document
-//   policy/document/<20 digits>  the document of each, or
-//   policy/edit/<base>/<the same> what it changes in the one before; `base` is the last with a document
-//   policy/yaml/<20 digits>      the text of a document that was written in YAML
-//   policy/confirm               the Confirmation that is waited for
+//   policy/version                  the current revision, in decimal; every change writes it
+//   policy/state                    its record, without the document
+//   policy/history/<20 digits>      the record of each recent revision, without the document
+//   policy/document/<20 digits>     the document of a revision, or
+//   policy/edit/<base>/<20 digits>  its edit; `base` is the last revision with a document
+//   policy/yaml/<20 digits>         the text of a document that was written in YAML
+//   policy/confirm                  the pending Confirmation
 #pragma once
 
 #include "controller/policy/effective_policy.h"
@@ -21,7 +21,7 @@ inline constexpr std::string_view leaderless_version_field = "leaderless_version
 // Appends the revision with leading zeros, so that the order of keys is the order of revisions.
 [[nodiscard]] std::string numbered(std::string_view prefix, std::uint64_t revision);
 
-// Safe from every thread.
+// Thread-safe.
 class PolicyRecords final : public PolicyRepository {
 public:
 	explicit PolicyRecords(state::Store &store) : store_(store) {}
@@ -41,7 +41,7 @@ public:
 	[[nodiscard]] Result<> make_durable() override;
 	[[nodiscard]] Result<> confirm(const PolicyState &before, const PolicyRecord &confirmed,
 				       const std::string &actor) override;
-	// What commit() writes, for a transaction that holds more.
+	// Returns the operations of commit(), for use in a larger transaction.
 	[[nodiscard]] Result<std::vector<state::Operation>>
 	changes(const PolicyState &before, const PolicyRecord &next,
 		const std::optional<Confirmation> &confirmation) const;

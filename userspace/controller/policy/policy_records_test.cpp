@@ -1,4 +1,4 @@
-// The policy in a real store: what is committed comes back, and only the last revisions are kept.
+// Tests the persistence and the history limit of policies in a real store.
 #include "controller/policy/policy_records.h"
 
 #include "store/state/temporary_store.h"
@@ -98,7 +98,7 @@ TEST_CASE("a confirmation counts for the revision that its author saw, not for o
 	CHECK(records.read()->confirmation);
 }
 
-TEST_CASE("the last 50 revisions are kept, newest first, and the one that may return")
+TEST_CASE("the last 50 revisions are kept, newest first, and so is the target of a pending rollback")
 {
 	state::TemporaryStore store;
 	PolicyRecords records(*store);
@@ -120,7 +120,7 @@ TEST_CASE("the last 50 revisions are kept, newest first, and the one that may re
 	REQUIRE_FALSE(gone);
 	CHECK(gone.error().kind == ErrorKind::not_found);
 	commit(records, 61);
-	CHECK_FALSE(records.at(3)); // nobody needs it any more
+	CHECK_FALSE(records.at(3)); // No pending confirmation needs it any more.
 	CHECK(records.history()->size() == PolicyRepository::history_limit_count);
 }
 

@@ -1,4 +1,4 @@
-// Where revisions of the policy are kept, as the control loop sees it; the Store is behind policy_records.h.
+// Declares the controller's interface to the stored policy revisions. policy_records.h implements it.
 #pragma once
 
 #include "api/handling/policy_control.h"
@@ -14,20 +14,20 @@ namespace neuwerk::daemon {
 
 using api::PolicyRecord;
 
-// A revision that goes away again unless somebody confirms it.
+// Describes a revision that is rolled back unless it is confirmed in time.
 struct Confirmation {
 	std::uint64_t revision;
-	std::uint64_t previous_revision; // that returns; 0: the policy from before the first write
+	std::uint64_t previous_revision; // the rollback target; 0: the policy from before the first write
 	std::int64_t deadline_ms;        // Unix time
 
 	bool operator==(const Confirmation &) const = default;
 };
 
-// What the records say at one moment. A change is committed against it, or refused with conflict.
+// A snapshot of the repository. A commit that is based on an outdated one fails with conflict.
 struct PolicyState {
 	PolicyRecord record; // revision 0: nothing was ever written
 	std::optional<Confirmation> confirmation;
-	std::uint64_t version_key = 0; // revisions of the keys behind them, 0: absent
+	std::uint64_t version_key = 0; // the store revisions of the two keys; 0: absent
 	std::uint64_t confirmation_key = 0;
 };
 
@@ -39,9 +39,9 @@ public:
 	virtual ~PolicyRepository() = default;
 
 	[[nodiscard]] virtual Result<PolicyState> read() const = 0;
-	// The same, but without a document that would have to be read: all but the first one.
+	// Like read(), but omits the document unless it is first_document.
 	[[nodiscard]] virtual Result<PolicyState> head() const = 0;
-	// Those that lead from revision `after` to this one, all of its base.
+	// Returns the edits from revision `after` to `record`. They must all have the base of `record`.
 	[[nodiscard]] virtual Result<std::vector<policy::RuleEdit>> edits(const PolicyRecord &record,
 									  std::uint64_t after) const = 0;
 	[[nodiscard]] virtual bool takes_edits() const = 0; // commit() may be given a delta
@@ -54,18 +54,18 @@ public:
 	// not_found: never written, or longer ago than history_limit_count revisions.
 	[[nodiscard]] virtual Result<PolicyRecord> at(std::uint64_t revision) const = 0;
 
-	// One transaction: `next` becomes the policy and enters the history, `confirmation` replaces what was
-	// asked for before. When it returns, both survive power loss.
+	// In one transaction, `next` becomes the policy and enters the history, and `confirmation` replaces
+	// the pending one. Both are durable when the call returns.
 	[[nodiscard]] virtual Result<> commit(const PolicyState &before, const PolicyRecord &next,
 					      const std::optional<Confirmation> &confirmation) = 0;
-	// What read() says now survives power loss from here on.
+	// Makes the state that read() returns survive a power loss.
 	[[nodiscard]] virtual Result<> make_durable() = 0;
-	// The confirmation of `before` is not needed any more; `confirmed` is its record from here on.
+	// Removes the pending confirmation of `before`, and replaces its record with `confirmed`.
 	[[nodiscard]] virtual Result<> confirm(const PolicyState &before, const PolicyRecord &confirmed,
 					       const std::string &actor) = 0;
 };
 
-// {"default_policy":"deny","source_groups":[]}: the policy before the first write (spec/http-api §5.3).
+// The policy before the first write denies all traffic.
 inline constexpr const char *first_document = R"({"default_policy":"deny","source_groups":[]})";
 inline constexpr const char *nil_uuid = "00000000-0000-0000-0000-000000000000";
 

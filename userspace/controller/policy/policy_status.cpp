@@ -1,4 +1,4 @@
-// The state of the policy as the API shows it.
+// Renders the policy status as JSON for the API.
 #include "base/timestamps.h"
 #include "controller/policy/policy_controller.h"
 

@@ -1,4 +1,4 @@
-// One order after the other, each in the turn of the control thread.
+// Runs one task at a time while holding the control thread's lock.
 #include "controller/policy/policy_writer.h"
 
 #include "base/heap.h"
@@ -9,19 +9,19 @@
 namespace neuwerk::daemon {
 
 PolicyWriter::PolicyWriter(EventLoop &control)
-    : turn_(control.turn(), std::defer_lock), thread_([this] { orders_.run(); })
+    : control_lock_(control.turn(), std::defer_lock), thread_([this] { tasks_.run(); })
 {
 	prepare_heap();
 }
 
-void PolicyWriter::post(std::function<void()> order)
+void PolicyWriter::post(std::function<void()> task)
 {
-	(void)orders_.post([this, order = std::move(order)] {
+	(void)tasks_.post([this, task = std::move(task)] {
 		{
-			const std::scoped_lock turn(turn_);
-			order();
+			const std::scoped_lock lock(control_lock_);
+			task();
 		}
-		give_back_free_memory(); // nobody waits for this thread now
+		give_back_free_memory(); // No caller is waiting for this task.
 	});
 }
 
@@ -29,19 +29,19 @@ Result<> PolicyWriter::wait_for(const std::function<Result<>()> &answer)
 {
 	if (std::this_thread::get_id() != thread_.get_id())
 		return answer();
-	turn_.unlock();
+	control_lock_.unlock();
 	auto answered = answer();
-	turn_.lock();
+	control_lock_.lock();
 	return answered;
 }
 
 void PolicyWriter::run_in_background(std::function<std::function<void()>()> work)
 {
 	constexpr int niceness = 10;
-	std::erase_if(asides_, [](const std::future<void> &each) {
+	std::erase_if(background_, [](const std::future<void> &each) {
 		return each.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
 	});
-	asides_.push_back(std::async(std::launch::async, [this, work = std::move(work)] {
+	background_.push_back(std::async(std::launch::async, [this, work = std::move(work)] {
 		(void)setpriority(PRIO_PROCESS, static_cast<id_t>(gettid()), niceness);
 		post(work());
 	}));
@@ -51,11 +51,11 @@ void PolicyWriter::finish()
 {
 	if (!thread_.joinable())
 		return;
-	(void)orders_.post([this] { orders_.stop(); });
+	(void)tasks_.post([this] { tasks_.stop(); });
 	thread_.join();
-	asides_.clear(); // waits for them
-	orders_.close(); // what came after the last order
-	asides_.clear(); // Those orders may have started more.
+	background_.clear(); // waits for them
+	tasks_.close();      // handles the tasks that were posted after the stop
+	background_.clear(); // Those tasks may have started more.
 }
 
 } // namespace neuwerk::daemon

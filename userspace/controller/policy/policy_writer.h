@@ -1,7 +1,7 @@
-// The thread of the policy writes. They wait for the records, and for seconds where the majority is lost. The
-// control thread must not: readiness, the poller and changes of addresses are its work.
+// Runs policy writes on their own thread, because a commit blocks for seconds if the quorum is lost. The
+// control thread must keep handling readiness, the poller and address changes.
 //
-//   order ──► in place of the control thread ──► wait_for(commit): that one works ──► in its place again
+//   task ──► take the control thread's lock ──► wait_for(commit) releases it ──► take it again
 #pragma once
 
 #include "base/result.h"
@@ -25,35 +25,35 @@ public:
 		finish();
 	}
 
-	// Runs `order`, a callable that returns a Result, after those before it, and waits for its answer.
-	// Fails with unavailable after finish(). Never call it from the control thread: it would wait for
-	// itself.
-	template <typename Order>
-	[[nodiscard]] auto call(Order order) -> std::invoke_result_t<Order>
+	// Queues `task`, which returns a Result, and waits for that result. Fails with unavailable after
+	// finish(). It deadlocks on the control thread.
+	template <typename Task>
+	[[nodiscard]] auto call(Task task) -> std::invoke_result_t<Task>
 	{
-		return orders_.call([this, order = std::move(order)] {
-			const std::scoped_lock turn(turn_);
-			return order();
+		return tasks_.call([this, task = std::move(task)] {
+			const std::scoped_lock lock(control_lock_);
+			return task();
 		});
 	}
-	// The same without an answer, from any thread.
-	void post(std::function<void()> order);
+	// Queues a task without waiting, from any thread.
+	void post(std::function<void()> task);
 
-	// For an order: the control thread works until `answer` returns, and may have changed anything by
-	// then. On other threads it only asks: a start has no control thread yet.
+	// Within a task, releases the lock until `answer` returns. The control thread may change any state
+	// meanwhile. Other threads only call `answer`, because the control thread does not run during
+	// startup.
 	[[nodiscard]] Result<> wait_for(const std::function<Result<>()> &answer);
 
-	// For an order: `work` gets a thread of its own, which yields to all others; what it returns is
-	// posted.
+	// Runs `work` on a new low-priority thread, and posts the function that it returns. Call it from a
+	// task.
 	void run_in_background(std::function<std::function<void()>()> work);
 
-	// Runs what was ordered, refuses everything later.
+	// Runs the queued tasks, and refuses later ones.
 	void finish();
 
 private:
-	std::unique_lock<std::mutex> turn_; // of the control thread; locked while an order runs
-	EventLoop orders_;
-	std::vector<std::future<void>> asides_;
+	std::unique_lock<std::mutex> control_lock_; // the control thread's lock; held while a task runs
+	EventLoop tasks_;
+	std::vector<std::future<void>> background_;
 	std::thread thread_;
 };
 

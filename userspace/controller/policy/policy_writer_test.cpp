@@ -1,4 +1,4 @@
-// The thread of the policy writes and the control thread: who works when.
+// Tests the locking between the writer thread and the control thread.
 #include "controller/policy/policy_writer.h"
 
 #include <doctest/doctest.h>
@@ -24,11 +24,11 @@ struct ControlThread {
 
 } // namespace
 
-TEST_CASE("while an order waits, the control thread works, and the order sees what it did")
+TEST_CASE("the control thread runs while a task waits, and the task sees its changes")
 {
 	ControlThread control;
 	PolicyWriter writer(control.loop);
-	int state = 0; // TSan sees whoever touches it out of turn
+	int state = 0; // TSan reports an access without the lock.
 	const auto answer = writer.call([&]() -> Result<int> {
 		state = 1;
 		const auto waited = writer.wait_for([&] {
@@ -42,7 +42,7 @@ TEST_CASE("while an order waits, the control thread works, and the order sees wh
 	CHECK(answer == 2);
 }
 
-TEST_CASE("what was ordered before the end is done, one after the other, and nothing later")
+TEST_CASE("tasks that were queued before finish() run in sequence, and later ones do not run")
 {
 	ControlThread control;
 	PolicyWriter writer(control.loop);

@@ -1,10 +1,9 @@
-// Settings of the whole cluster, on their way from a committed record to the part of this node that obeys
-// them.
+// Delivers cluster-wide settings from the store to their handlers on this node.
 //
-//   a commit, on whichever member ─► watcher ─► control thread ─► look() ─► Obey, for each key
+//   a commit on any member ─► watcher ─► control thread ─► look() ─► the handler of each key
 //
-// What is obeyed is what the record says now, not what has changed: a look too many does no harm, and one
-// that fails is made up for by the next.
+// A handler receives the current value, not a change. An extra call is therefore harmless, and the next call
+// makes up for a failed read.
 #pragma once
 
 #include "store/state/state.h"
@@ -18,30 +17,29 @@
 
 namespace neuwerk::daemon {
 
-// On the control thread: one thread's.
+// Use it only on the control thread.
 class SettingsFollower {
 public:
-	// `value` of the record; nullopt: there is none. Called at every look, and quick where nothing is
-	// new.
-	using Obey = std::function<void(const std::optional<std::string> &value)>;
+	// `value` is nullopt if the record is absent. Every look() calls the handler, so it must be fast for
+	// an unchanged value.
+	using Handler = std::function<void(const std::optional<std::string> &value)>;
 
 	explicit SettingsFollower(const state::Store &store) : store_(store) {}
 
-	void follow(std::string_view key, Obey obey);
-	// After each commit that concerns settings, and several times a second: some of them end by
-	// themselves.
+	void follow(std::string_view key, Handler handler);
+	// Call it after each commit of a setting, and several times a second because some settings expire.
 	void look() const;
 
 private:
 	struct Followed {
 		std::string_view key;
-		Obey obey;
+		Handler handler;
 	};
 	const state::Store &store_;
 	std::vector<Followed> followed_;
 };
 
-// Every setting that this node obeys; who adds one adds it here.
+// Registers the settings that this node applies. Add new ones here.
 void follow_settings(SettingsFollower &follower, const std::function<std::int64_t()> &now_ms);
 
 } // namespace neuwerk::daemon

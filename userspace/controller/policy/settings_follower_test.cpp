@@ -1,4 +1,4 @@
-// A setting, from its record to the part of a node that obeys it.
+// Tests that a stored setting takes effect on a node.
 #include "controller/policy/settings_follower.h"
 
 #include "base/log_level.h"
@@ -35,7 +35,7 @@ struct Member {
 
 } // namespace
 
-TEST_CASE("a log level counts from the look after its commit until its end, or until it is gone")
+TEST_CASE("a log level applies from the first poll after its commit until it expires or is deleted")
 {
 	Member member;
 	member.follower.look();
@@ -47,13 +47,13 @@ TEST_CASE("a log level counts from the look after its commit until its end, or u
 	CHECK_FALSE(log::is_written(log::Level::debug));
 
 	member.put(records::key::log_level, R"({"level":"warning","until_ms":null})");
-	CHECK(log::is_written(log::Level::warning)); // that of tests is error
+	CHECK(log::is_written(log::Level::warning)); // Tests default to the level `error`.
 	REQUIRE(member.store->write({{state::erase(std::string(records::key::log_level))}, "test"}));
 	member.follower.look();
 	CHECK_FALSE(log::is_written(log::Level::warning));
 }
 
-TEST_CASE("a log level that only a newer release knows is none")
+TEST_CASE("a log level of a newer release is ignored")
 {
 	Member member;
 	member.put(records::key::log_level, R"({"level":"debug"})");

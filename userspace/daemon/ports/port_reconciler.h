@@ -21,7 +21,7 @@ public:
 	struct Dependencies {
 		Enforcer &enforcer;
 		PolicyController &control;
-		std::function<Result<Facts>()> read_facts; // fresh from the kernel
+		std::function<Result<Facts>()> read_port_states; // fresh from the kernel
 		// Applies the static SNAT address and the other host settings of a port.
 		std::function<Result<>(const Facts &)> prepare_host;
 		std::function<void()> renew_poller;

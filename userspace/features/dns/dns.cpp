@@ -9,7 +9,6 @@
 #include "controller/supervision/notify.h"
 #include "features/dns/views.h"
 #include "controller/modes/fabric/fabric_node.h"
-#include "telemetry/events/dns_events.h"
 #include "telemetry/events/traffic_events.h"
 
 #include <algorithm>
@@ -19,30 +18,6 @@ namespace neuwerk::daemon {
 namespace {
 
 constexpr Duration address_period = std::chrono::milliseconds(500);
-
-void forward_queries(names::QueryTap &tap, telemetry::EventFeed &events)
-{
-	tap.on_every_query = [&events](const names::AnsweredQuery &query) {
-		events.publish([&] {
-			return telemetry::AnsweredQuery{query.client,    query.name,       query.origin,
-							query.group,     query.rule,       query.reason,
-							query.addresses, query.generation, query.type,
-							query.rcode,     query.is_allowed, query.is_audited};
-		});
-	};
-	tap.on_rule_used = [&events](std::string_view group, std::string_view rule) {
-		events.publish([&] { return telemetry::HostnameRuleUsed{group, rule}; });
-	};
-	tap.on_name = [&events](const Address &client, std::string_view name, std::string_view group) {
-		events.publish([&] { return telemetry::QueriedName{client, name, group}; });
-	};
-}
-
-template <typename To>
-To denial_as(const auto &from)
-{
-	return {from.client, from.name, from.group, from.rule, from.type, from.generation, from.is_audited};
-}
 
 } // namespace
 
@@ -55,7 +30,6 @@ Dns::Dns(Context &context, PolicyComponent &policy, AddressSets &sets, FabricNod
       config_(context.config.of<DnsConfig>()),
       sharing_(fabric.links(), config_.fabric, context.config.gossip.zone), server_(context.config)
 {
-	forward_queries(tap_, context.events);
 	if (!is_on())
 		return;
 	// The expired names of a denied destination are resolved again.
@@ -73,7 +47,6 @@ Result<> Dns::start(Phase phase)
 	if (phase == Phase::enforce && is_on()) {
 		follow_addresses();
 		context_.loop.every(address_period, [this] { follow_addresses(); });
-		context_.loop.every(telemetry::HostnameRuleUsed::period, [this] { tap_.period++; });
 	}
 	return {};
 }
@@ -98,14 +71,10 @@ void Dns::follow_addresses()
 		return names::Service::Dependencies{
 			config_.proxy,
 			*grants_,
-			[this](const names::Denial &denial) {
-				context_.events.publish(
-					[&] { return denial_as<telemetry::DeniedQuery>(denial); });
-			},
+			context_.events,
 			[this] { maintenance_->flush_updates(); },
 			context_.notify.take_sockets(),
-			[this](const std::vector<int> &sockets) { context_.notify.keep_sockets(sockets); },
-			&tap_};
+			[this](const std::vector<int> &sockets) { context_.notify.keep_sockets(sockets); }};
 	});
 	maintenance_->start();
 	context_.startup.pending.report(
@@ -144,14 +113,6 @@ Result<> Dns::swap_policy(const PolicySwap &swap, const std::function<Result<>()
 			 policy::has_rule(*swap.policy, policy::has_tls),
 		 context_.config.dataplane.ipv6, config_.proxy.domains, closed},
 		activate);
-}
-
-void Dns::on_denial(std::function<void(const names::Denial &)> handler)
-{
-	subscriptions_.push_back(context_.events.subscribe<telemetry::DeniedQuery>(
-		"fleet reports", [handler = std::move(handler)](const auto &denial) {
-			handler(denial_as<names::Denial>(denial));
-		}));
 }
 
 void Dns::resolve(const names::Question &question, const Address &client, const DnsServer::Resolved &done)

@@ -29,8 +29,6 @@ public:
 	[[nodiscard]] Result<> swap_policy(const PolicySwap &swap,
 					   const std::function<Result<>()> &activate) override;
 
-	// Subscribes `handler` to DeniedQuery. Call this before the start.
-	void on_denial(std::function<void(const names::Denial &)> handler);
 	// Resolves a name for a client, as if that client had asked. Safe from every thread.
 	void resolve(const names::Question &question, const Address &client, const DnsServer::Resolved &done);
 	// Returns the endpoints on which the proxy should listen now. Safe from every thread.
@@ -55,7 +53,6 @@ private:
 	AddressSets &sets_;
 	const FabricNode &fabric_;
 	const DnsConfig &config_;
-	names::QueryTap tap_;
 	std::optional<names::Grants> grants_; // from the phase `restore` on
 	GrantSharing sharing_;
 	DnsServer server_;

@@ -38,12 +38,13 @@ FleetReports::FleetReports(Context &context, DistributionNode &distribution, Dns
 	if (!context.config.subscription || context.config.dataplane.ports.empty())
 		return;
 	distribution.on_vitals(std::bind_front(&FleetReports::add_dns_vitals, this));
-	dns.on_denial([this](const names::Denial &denial) {
-		if (denial.is_audited)
-			return;
-		denied_queries_++;
-		lost_names_.add_denied(denial.client, denial.name);
-	});
+	denials_ =
+		context.events.subscribe<telemetry::DeniedQuery>("fleet reports", [this](const auto &denial) {
+			if (denial.is_audited)
+				return;
+			denied_queries_++;
+			lost_names_.add_denied(denial.client, denial.name);
+		});
 }
 
 Result<> FleetReports::start(Phase phase)

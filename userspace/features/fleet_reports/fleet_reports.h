@@ -37,6 +37,7 @@ private:
 	const Threats &threats_;
 	LostNames lost_names_;
 	std::atomic<std::uint64_t> denied_queries_ = 0;
+	telemetry::Subscription denials_;
 	Instant report_due_{};
 	std::optional<LoopThread> thread_; // last: it uses the rest
 };

@@ -46,7 +46,8 @@ Result<> PolicyFile::start(Phase phase)
 		return {};
 	context_.loop.every(retry_period, [this] {
 		const bool may_be_resolved =
-			!warning_.empty() && compared_revision_ != policy_.controller().standing().revision;
+			!warning_.empty() &&
+			compared_revision_ != policy_.controller().current_record().revision;
 		if ((awaits_leader_ || may_be_resolved) && !std::exchange(is_comparing_, true))
 			policy_.policies().writer().post([this] { compare(awaits_leader_); });
 	});
@@ -62,7 +63,7 @@ void PolicyFile::compare(bool may_load)
 	const auto loaded = path.empty() ? Result<>() : load_if_edited(may_load);
 	is_comparing_ = false;
 	awaits_leader_ = may_load && !loaded && loaded.error().kind == ErrorKind::unavailable;
-	compared_revision_ = policy_.controller().standing().revision;
+	compared_revision_ = policy_.controller().current_record().revision;
 	const std::string warning =
 		loaded ? "" : text("policy.file ", path, " was not loaded: ", loaded.error().what);
 	if (std::exchange(warning_, warning) != warning && !loaded)

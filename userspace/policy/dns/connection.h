@@ -37,12 +37,6 @@ struct Prediction {
 // mentions the name, or if the packet is allowed.
 [[nodiscard]] std::optional<nw_decision> query_denial(const NameVerdict &query, bool is_packet_allowed);
 
-[[nodiscard]] inline nw_decision walk(const policy::CompiledPolicy &policy, const NameRules &rules,
-				      const model::Packet &packet, std::string_view name)
-{
-	return predict(policy, rules, {packet, name}).decision;
-}
-
 [[nodiscard]] std::vector<policy::TestResult> run_all_tests(const model::Policy &policy,
 							    const policy::CompiledPolicy &compiled);
 

@@ -139,7 +139,7 @@ void ClusterNode::watch_records()
 	settings_->look();
 }
 
-void ClusterNode::follow_setting(std::string_view key, SettingsFollower::Obey apply)
+void ClusterNode::follow_setting(std::string_view key, SettingsFollower::Handler apply)
 {
 	settings_->follow(key, std::move(apply));
 	settings_->look();

@@ -58,7 +58,7 @@ public:
 	}
 	// Calls `apply` on the control thread with the value of a setting: now, after commits and
 	// periodically.
-	void follow_setting(std::string_view key, SettingsFollower::Obey apply);
+	void follow_setting(std::string_view key, SettingsFollower::Handler apply);
 
 	// During the start, a member repeats `write` while it has no leader or loses a race with another
 	// node.

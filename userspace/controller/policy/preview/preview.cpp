@@ -18,7 +18,7 @@ namespace json = boost::json;
 
 namespace {
 
-// Pairs of decisions that are told apart; diff_example_limit_count of them are shown.
+// Bounds the distinct pairs of decisions. diff_example_limit_count of them are shown.
 constexpr std::size_t disagreement_limit_count = 1000;
 
 json::array array_of(const std::vector<std::string> &names)
@@ -84,7 +84,7 @@ json::object object_of(const model::Packet &query)
 		{"icmp_code", query.icmp_code}};
 }
 
-// What the rule that decides asks of a packet, in the words of a document; null: a default decides.
+// Returns the `match` of the deciding rule, or null if a default decides.
 json::value match_of(const model::Policy &policy, const nw_decision &decision)
 {
 	const auto [number, rule] = model::Decider::of(decision);
@@ -134,7 +134,7 @@ json::array examples_of(const names::PolicyView &from, const names::PolicyView &
 	return out;
 }
 
-// What closes comes first, and what opens gets as much room where it needs it: neither hides the other.
+// Newly denied examples come first. Newly allowed ones get at least half of the limit if they need it.
 std::vector<names::NamedExample> shown_of(std::vector<names::NamedExample> examples, std::size_t limit)
 {
 	const auto opening =
@@ -211,8 +211,8 @@ json::value value_of(const Result<EndingFlows> &flows)
 std::string difference_report(const names::PolicyView &from, const names::PolicyView &to,
 			      const policy::CompiledPolicy &nothing, const Result<EndingFlows> &flows)
 {
-	const auto lets_nothing_pass = [&](const names::PolicyView &judged) {
-		const auto passing = policy::disagree(nothing, judged.compiled, 1);
+	const auto lets_nothing_pass = [&](const names::PolicyView &view) {
+		const auto passing = policy::disagree(nothing, view.compiled, 1);
 		return passing.complete && passing.examples.empty();
 	};
 	const auto difference = policy::compare(from.policy, to.policy);

@@ -9,6 +9,7 @@
 #include "features/dns/proxy/cache.h"
 #include "features/dns/proxy/forwarder.h"
 #include "features/dns/proxy/rate_limit.h"
+#include "features/dns/proxy/recent_rules.h"
 
 #include <algorithm>
 
@@ -86,7 +87,7 @@ private:
 	void deny(const Case &asked, Reason reason, std::string why);
 	void refuse(const Case &asked, Reason reason, Rcode rcode, const std::optional<ExtendedError> &error);
 	void send(const Case &asked, Reason reason, std::span<const Address> addresses = {});
-	void show(QueryTap &tap, const Case &asked, Reason reason, std::span<const Address> addresses) const;
+	void publish_answer(const Case &asked, Reason reason, std::span<const Address> addresses);
 	[[nodiscard]] Counts::Group &counts_of(model::GroupNumber group);
 	[[nodiscard]] Counts::Group &counts_of(const Forwarder::Waiter *waiter);
 
@@ -95,6 +96,7 @@ private:
 	AliasChaser chaser_{deps.settings, forwarder};
 	std::map<std::uint64_t, std::function<void(Probe)>> probes_; // by Client::source_id
 	Cache cache_;
+	RecentRules recent_rules_;
 	RateLimit rate_;
 	Counts counts_;
 	Query query_; // these two are members to reuse their buffers
@@ -311,9 +313,15 @@ void Proxy::Core::report(const Case &asked, const NameVerdict &by)
 {
 	if (asked.client.role != Client::Role::client && asked.client.role != Client::Role::lookup)
 		return;
-	deps.on_denial({asked.client.endpoint.address, asked.query.name, policy_->rules.group_name(by.group),
-			policy_->rules.rule_name(by.group, by.rule), asked.query.type, policy_->generation,
-			by.is_allowed});
+	deps.events.publish([&] {
+		return telemetry::DeniedQuery{asked.client.endpoint.address,
+					      asked.query.name,
+					      policy_->rules.group_name(by.group),
+					      policy_->rules.rule_name(by.group, by.rule),
+					      asked.query.type,
+					      policy_->generation,
+					      by.is_allowed};
+	});
 }
 
 void Proxy::Core::conclude(Forwarder::Outcome outcome)
@@ -369,10 +377,12 @@ void Proxy::Core::conclude(Forwarder::Outcome outcome)
 void Proxy::Core::deliver(Case &asked, const Cache::Found &found)
 {
 	const Answer &answer = *found.answer;
-	if (deps.tap && deps.tap->on_name && asked.client.role != Client::Role::probe)
+	if (asked.client.role != Client::Role::probe)
 		for (const Alias &alias : answer.aliases)
-			deps.tap->on_name(asked.client.endpoint.address, alias.target,
-					  policy_->rules.group_name(asked.verdict.group));
+			deps.events.publish([&] {
+				return telemetry::QueriedName{asked.client.endpoint.address, alias.target,
+							      policy_->rules.group_name(asked.verdict.group)};
+			});
 	if (!check_aliases(asked, answer))
 		return;
 	if (answer.protected_address && answer.addresses.empty()) {
@@ -445,40 +455,41 @@ void Proxy::Core::refuse(const Case &asked, Reason reason, Rcode rcode,
 	send(asked, reason);
 }
 
-void Proxy::Core::show(QueryTap &tap, const Case &asked, Reason reason,
-		       std::span<const Address> addresses) const
+void Proxy::Core::publish_answer(const Case &asked, Reason reason, std::span<const Address> addresses)
 {
 	const NameRules &rules = policy_->rules;
 	const NameVerdict &by = asked.verdict;
-	if (by.is_by_name && tap.is_first_use(policy_->generation, by.group, by.rule))
-		tap.on_rule_used(rules.group_name(by.group), rules.rule_name(by.group, by.rule));
-	if (tap.on_name)
-		tap.on_name(asked.client.endpoint.address, asked.query.name, rules.group_name(by.group));
-	const bool is_watched = tap.is_watched.load(std::memory_order_relaxed);
-	if (!is_watched && !tap.on_every_query)
-		return;
-	const AnsweredQuery query{asked.client.endpoint.address,
-				  asked.query.name,
-				  asked.origin,
-				  rules.group_name(by.group),
-				  rules.rule_name(by.group, by.rule),
-				  reason_names[static_cast<std::size_t>(reason)],
-				  addresses,
-				  policy_->generation,
-				  asked.query.type,
-				  static_cast<std::uint8_t>(number_at(reply_, 2) & flag::rcode),
-				  Probe{.verdict = {by.is_allowed}, .reason = reason}.is_allowed(),
-				  by.is_allowed && by.denies};
-	if (is_watched)
-		tap.on_query(query);
-	if (tap.on_every_query)
-		tap.on_every_query(query);
+	if (by.is_by_name &&
+	    recent_rules_.is_first_use(deps.wire.now(), policy_->generation, by.group, by.rule))
+		deps.events.publish([&] {
+			return telemetry::HostnameRuleUsed{rules.group_name(by.group),
+							   rules.rule_name(by.group, by.rule)};
+		});
+	deps.events.publish([&] {
+		return telemetry::QueriedName{asked.client.endpoint.address, asked.query.name,
+					      rules.group_name(by.group)};
+	});
+	deps.events.publish([&] {
+		return telemetry::AnsweredQuery{
+			asked.client.endpoint.address,
+			asked.query.name,
+			asked.origin,
+			rules.group_name(by.group),
+			rules.rule_name(by.group, by.rule),
+			reason_names[static_cast<std::size_t>(reason)],
+			addresses,
+			policy_->generation,
+			asked.query.type,
+			static_cast<std::uint8_t>(number_at(reply_, 2) & flag::rcode),
+			Probe{.verdict = {by.is_allowed}, .reason = reason}.is_allowed(),
+			by.is_allowed && by.denies};
+	});
 }
 
 void Proxy::Core::send(const Case &asked, Reason reason, std::span<const Address> addresses)
 {
-	if (deps.tap && policy_)
-		show(*deps.tap, asked, reason, addresses);
+	if (policy_)
+		publish_answer(asked, reason, addresses);
 	counts_of(asked.verdict.group).queries.at(static_cast<std::size_t>(reason))++;
 	deps.wire.reply(asked.client, reply_);
 }

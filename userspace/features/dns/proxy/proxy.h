@@ -7,9 +7,10 @@
 #pragma once
 
 #include "features/dns/proxy/grants.h"
-#include "features/dns/proxy/query_tap.h"
 #include "features/dns/proxy/settings.h"
 #include "features/dns/proxy/wire.h"
+#include "telemetry/events/dns_events.h"
+#include "telemetry/events/event_feed.h"
 
 #include <map>
 
@@ -49,15 +50,6 @@ struct Counts {
 	std::vector<bool> silent, failing; // of each upstream
 };
 
-// A name that was denied, or would have been.
-struct Denial {
-	Address client;
-	std::string_view name, group, rule;
-	std::uint16_t type;
-	std::uint32_t generation;
-	bool is_audited;
-};
-
 // Why a name is denied or allowed, for people.
 [[nodiscard]] std::string describe_verdict(const NameRules &rules, const NameVerdict &verdict);
 inline constexpr const char *closed_reason = "denied: dns.close forbids other resolvers";
@@ -84,8 +76,7 @@ public:
 		const Settings &settings;
 		Grants &grants;
 		Wire &wire;
-		std::function<void(const Denial &)> on_denial;
-		QueryTap *tap = nullptr;
+		telemetry::EventFeed &events;
 	};
 	explicit Proxy(Dependencies deps);
 	~Proxy();

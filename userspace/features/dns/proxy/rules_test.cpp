@@ -71,7 +71,8 @@ TEST_CASE("strict rules open their own ports only, and one host may have several
 	const auto compiled = policy::compile(policy, {}, {}).value();
 	const auto decider = [&](const char *name, std::uint16_t port) {
 		const nw_decision decision =
-			walk(compiled, NameRules(policy), {app, web, NW_PROTOCOL_TCP, 4000, port}, name);
+			predict(compiled, NameRules(policy), {{app, web, NW_PROTOCOL_TCP, 4000, port}, name})
+				.decision;
 		return text(decision.verdict == NW_VERDICT_forwarded_in_xdp ? "" : "denied ",
 			    compiled.rule_name(model::Decider::of(decision)));
 	};

@@ -110,11 +110,11 @@ struct World : Wire {
 	    : settings(std::move(given)), table(has_table ? 2 * NW_GRANT_SLOTS : 0)
 	{
 		settings.upstreams.resize(upstream_count);
-		proxy.emplace(Proxy::Dependencies{
-			settings, grants, *this, [this](const Denial &denial) {
-				denials.push_back(text(denial.is_audited ? "audited " : "denied ",
-						       denial.name, ' ', denial.group, '/', denial.rule));
-			}});
+		subscription = events.subscribe<telemetry::DeniedQuery>("test", [this](const auto &denial) {
+			denials.push_back(text(denial.is_audited ? "audited " : "denied ", denial.name, ' ',
+					       denial.group, '/', denial.rule));
+		});
+		proxy.emplace(Proxy::Dependencies{settings, grants, *this, events});
 		enforce(group(allow("example$")));
 	}
 
@@ -217,6 +217,8 @@ struct World : Wire {
 	std::vector<Sent> sent;
 	std::vector<std::string> replies, denials;
 	std::function<void()> on_reply;
+	telemetry::EventFeed events;
+	telemetry::Subscription subscription;
 	std::optional<Proxy> proxy;
 };
 

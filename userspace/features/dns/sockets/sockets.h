@@ -18,14 +18,13 @@ public:
 	struct Dependencies {
 		Settings settings;
 		Grants &grants;
-		// The callbacks run on the service's thread.
-		std::function<void(const Denial &)> on_denial;
+		telemetry::EventFeed &events;
+		// Runs on the service's thread.
 		std::function<void()> before_replies;
 		// Listeners of an earlier process, with the queries that wait in them.
 		std::vector<Fd> inherited = {};
 		// Receives the current listeners after a change.
 		std::function<void(const std::vector<int> &)> on_listeners = {};
-		QueryTap *tap = nullptr;
 	};
 	// Fails with invalid_argument when settings.upstream_ca cannot be read.
 	[[nodiscard]] static Result<std::unique_ptr<Service>> start(Dependencies deps);

@@ -1,5 +1,5 @@
-// Who would notice, and who could lead without what is missing.
-#include "simulator/forgetting.h"
+// Counts the voters that would detect a rollback, and those that could elect a leader without the lost state.
+#include "simulator/tolerable_loss.h"
 
 #include <algorithm>
 
@@ -9,7 +9,7 @@ namespace {
 
 struct Voters {
 	std::vector<NodeId> ids;
-	// Of whatever configuration may follow at once: a change that was asked for may still happen.
+	// The size of the smallest configuration that a pending membership change can produce.
 	std::size_t fewest = 0;
 
 	[[nodiscard]] std::size_t majority() const
@@ -18,7 +18,7 @@ struct Voters {
 	}
 };
 
-// Empty where not everybody acts by the same configuration.
+// Returns no voters unless all members use the same configuration.
 Voters voters_of(Cluster &cluster)
 {
 	const Configuration &newest = cluster.witness.configuration_at(cluster.witness.last_applied());
@@ -39,19 +39,18 @@ bool has_forgotten(Cluster &cluster, NodeId voter)
 	return !slot || slot->set_back_to;
 }
 
-// Voters who would hear `member` as if nothing was missing, `lost` among them, and itself.
+// Counts the voters that would not detect the rollback of `member`, including `member` and `lost`.
 std::size_t unaware_of(Cluster &cluster, const Voters &voters, NodeId member, const Marks &copy, NodeId lost)
 {
 	return static_cast<std::size_t>(std::ranges::count_if(voters.ids, [&](NodeId voter) {
 		if (voter == member || voter == lost || has_forgotten(cluster, voter))
 			return true;
 		const Recollection *recollection = cluster.slot_of(voter)->node->recollection();
-		return !recollection->heard_for_good(member).exposes(copy);
+		return !recollection->saved_marks_of(member).exposes(copy);
 	}));
 }
 
-// Whether the others are a majority that holds together without `lost`, and would find out whoever was set
-// back.
+// Whether an intact majority remains without `lost`, and would detect every rollback.
 bool can_do_without(Cluster &cluster, const Voters &voters, NodeId lost)
 {
 	const auto is_gone = [&](NodeId voter) { return voter == lost || has_forgotten(cluster, voter); };
@@ -64,7 +63,8 @@ bool can_do_without(Cluster &cluster, const Voters &voters, NodeId lost)
 	});
 }
 
-// Everything that it ever confirmed is with a majority of the others, and it gave no vote since the copy.
+// Whether the other voters form a majority with all of the node's entries, and it has not voted since the
+// copy.
 bool misses_nothing(Cluster &cluster, const Voters &voters, const Slot &slot, const DiskCopy &copy)
 {
 	const Node &node = *slot.node;

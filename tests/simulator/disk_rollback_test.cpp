@@ -1,5 +1,4 @@
-// The stories of disks that are set back, each as a script: who has forgotten something must not decide
-// anything.
+// Tests with scripted scenarios that a node with a rolled-back disk takes no part in decisions.
 #include "simulator/directed.h"
 
 #include <doctest/doctest.h>
@@ -10,8 +9,7 @@ using namespace neuwerk::simulator;
 
 namespace {
 
-// 2 acknowledges x = 1, which 3 never hears of, and is set back to before; 1, who has it, too, is switched
-// off.
+// Nodes 1 and 2 commit x = 1 without node 3. Node 2 is then rolled back, and node 1 is switched off.
 const std::string forgets_what_only_a_dead_one_knows = R"(
 	remember
 	cluster 1 2 3
@@ -35,7 +33,7 @@ const std::string forgets_what_only_a_dead_one_knows = R"(
 
 } // namespace
 
-TEST_CASE("who was set back lends its vote to nobody: what it forgot comes back with the third")
+TEST_CASE("a rolled-back node does not vote, and the lost write returns with the third node")
 {
 	CHECK(play(forgets_what_only_a_dead_one_knows + R"(
 		run 200
@@ -49,7 +47,7 @@ TEST_CASE("who was set back lends its vote to nobody: what it forgot comes back 
 	)") == "");
 }
 
-TEST_CASE("a restart does not give the voice back")
+TEST_CASE("a restart does not let a rolled-back node vote again")
 {
 	CHECK(play(forgets_what_only_a_dead_one_knows + R"(
 		run 20
@@ -62,7 +60,7 @@ TEST_CASE("a restart does not give the voice back")
 	)") == "");
 }
 
-TEST_CASE("a copy from a running machine shows by what was agreed on since")
+TEST_CASE("a copy of a running machine is detected by the entries committed since")
 {
 	CHECK(play(R"(
 		remember
@@ -89,7 +87,7 @@ TEST_CASE("a copy from a running machine shows by what was agreed on since")
 	)") == "");
 }
 
-TEST_CASE("a leader that counts on what was forgotten proves it")
+TEST_CASE("a leader that relies on a lost entry reveals the rollback")
 {
 	CHECK(play(R"(
 		remember
@@ -109,7 +107,7 @@ TEST_CASE("a leader that counts on what was forgotten proves it")
 	)") == "");
 }
 
-TEST_CASE("two of three were set back: together with the third they find what is left, by its term")
+TEST_CASE("after two of three nodes are rolled back, the surviving log with the highest term wins")
 {
 	CHECK(play(R"(
 		remember
@@ -154,7 +152,7 @@ TEST_CASE("two of three were set back: together with the third they find what is
 	)") == "");
 }
 
-TEST_CASE("who forgot nothing keeps its voice, however often it dies")
+TEST_CASE("a node with an intact disk keeps its vote after crashes")
 {
 	CHECK(play_each(R"(
 		disks $
@@ -181,9 +179,9 @@ TEST_CASE("who forgot nothing keeps its voice, however often it dies")
 			20) == "");
 }
 
-TEST_CASE("a vote that is forgotten is not given again to whoever has the newest records that are left")
+TEST_CASE("a vote that a rollback has erased is not cast a second time")
 {
-	// 1 has led term 3 by the vote of 2; 3, which asks next, knows of no such term.
+	// Node 1 has led term 3 with the vote of node 2. The next candidate, node 3, has not seen that term.
 	CHECK(play(R"(
 		remember
 		cluster 1 2 3

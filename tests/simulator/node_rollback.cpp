@@ -1,4 +1,4 @@
-// Copies of a node's disk, and how it finds out that it runs from an old one.
+// Copies and restores a node's disk, and connects the node to its rollback detection.
 #include "base/text.h"
 #include "simulator/node.h"
 

@@ -1,10 +1,10 @@
-// Policies that come back: confirmations that nobody gave, rollbacks, and the names of the legacy routes.
+// Tests confirmation timeouts, rollbacks, repeated requests and the policy names of the legacy routes.
 #include "controller/policy/policy_controller_fixture.h"
 
 using namespace neuwerk;
 using namespace neuwerk::daemon;
 
-TEST_CASE_FIXTURE(ControllerFixture, "a policy that nobody confirms in time goes, and the one before returns")
+TEST_CASE_FIXTURE(ControllerFixture, "a policy that is not confirmed in time is rolled back")
 {
 	start();
 	REQUIRE(write(allow_all));
@@ -27,7 +27,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "a policy that nobody confirms in time goes
 	CHECK(repository.state.record.revision == 3);
 }
 
-TEST_CASE_FIXTURE(ControllerFixture, "a confirmation keeps the policy, and there is only one to give")
+TEST_CASE_FIXTURE(ControllerFixture, "a confirmation keeps the policy, and a second one is refused")
 {
 	start();
 	REQUIRE(write(allow_all));
@@ -42,7 +42,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "a confirmation keeps the policy, and there
 	CHECK(again.error().kind == ErrorKind::conflict);
 }
 
-TEST_CASE_FIXTURE(ControllerFixture, "a deadline that passed while nobody ran is kept at the start")
+TEST_CASE_FIXTURE(ControllerFixture, "a deadline that passed while neuwerkd was stopped applies at the start")
 {
 	start();
 	REQUIRE(write(allow_all));
@@ -67,7 +67,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "without an earlier policy the one before t
 	CHECK(repository.state.record.document == deny_all);
 }
 
-TEST_CASE_FIXTURE(ControllerFixture, "while a confirmation is waited for, other writes are refused")
+TEST_CASE_FIXTURE(ControllerFixture, "while a confirmation is pending, other writes are refused")
 {
 	start();
 	REQUIRE(write(allow_all));
@@ -104,7 +104,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "while a confirmation is waited for, other 
 	}
 }
 
-TEST_CASE_FIXTURE(ControllerFixture, "a policy that cannot return is tried again until it can")
+TEST_CASE_FIXTURE(ControllerFixture, "a failed automatic rollback is retried until it succeeds")
 {
 	start();
 	REQUIRE(write(allow_all));
@@ -147,8 +147,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "a rollback is a new revision with the old 
 	CHECK(unknown.error().kind == ErrorKind::not_found);
 }
 
-TEST_CASE_FIXTURE(ControllerFixture,
-		  "the legacy routes name the policy, soften it, switch it off and reset it")
+TEST_CASE_FIXTURE(ControllerFixture, "the legacy routes name, audit, disable and reset the policy")
 {
 	start();
 	PolicyWrite named{.document = deny_all, .author = "terraform", .message = {}};
@@ -204,14 +203,14 @@ TEST_CASE_FIXTURE(ControllerFixture, "a write without a name takes the name and 
 	CHECK_FALSE(control->write(named));
 }
 
-TEST_CASE_FIXTURE(ControllerFixture, "a policy write that is asked for again is answered, not done again")
+TEST_CASE_FIXTURE(ControllerFixture, "a repeated write returns the first result")
 {
 	start();
 	PolicyWrite asked{.document = allow_all, .author = "alice", .message = {}, .request = "r1"};
 	asked.expected_revision = 0;
 	const auto first = control->write(asked);
 	REQUIRE(first);
-	REQUIRE(write(deny_all)); // somebody else, in between
+	REQUIRE(write(deny_all)); // another client's write
 	restart();                // the answer was lost with the process
 	const auto again = control->write(asked);
 	REQUIRE(again);
@@ -228,7 +227,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "a policy write that is asked for again is 
 	CHECK(control->write(asked)->record.revision == 3);
 }
 
-TEST_CASE_FIXTURE(ControllerFixture, "a rollback that is asked for again is answered, not done again")
+TEST_CASE_FIXTURE(ControllerFixture, "a repeated rollback returns the first result")
 {
 	start();
 	REQUIRE(write(allow_all));
@@ -240,8 +239,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "a rollback that is asked for again is answ
 	CHECK(control->roll_back(1, "alice", "", "r2")->record.revision == 5);
 }
 
-TEST_CASE_FIXTURE(ControllerFixture,
-		  "a confirmation that is asked for again is answered, and confirms nothing that came later")
+TEST_CASE_FIXTURE(ControllerFixture, "a repeated confirmation succeeds and confirms no later revision")
 {
 	start();
 	REQUIRE(write(allow_all, 60));
@@ -258,7 +256,7 @@ TEST_CASE_FIXTURE(ControllerFixture,
 }
 
 TEST_CASE_FIXTURE(ControllerFixture,
-		  "a confirmation whose answer was lost is found in the records: it has worked")
+		  "a confirmation whose acknowledgement was lost is found in the store and succeeds")
 {
 	start();
 	REQUIRE(write(allow_all, 60));
@@ -268,7 +266,7 @@ TEST_CASE_FIXTURE(ControllerFixture,
 	CHECK(is_open());
 }
 
-TEST_CASE_FIXTURE(ControllerFixture, "a reset that is asked for again is answered, not done again")
+TEST_CASE_FIXTURE(ControllerFixture, "a repeated reset returns the first result")
 {
 	start();
 	PolicyWrite named{.document = allow_all, .author = "terraform", .message = {}};
@@ -281,7 +279,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "a reset that is asked for again is answere
 	CHECK(control->reset(id, "terraform", "r2").error().kind == ErrorKind::not_found);
 }
 
-TEST_CASE_FIXTURE(ControllerFixture, "what returns because nobody confirmed it is nobody's request")
+TEST_CASE_FIXTURE(ControllerFixture, "an automatic rollback has no idempotency key")
 {
 	start();
 	REQUIRE(write(allow_all));

@@ -1,8 +1,7 @@
-// What a simulated member remembers of the others, and what it makes of what they remember of it.
+// Detects and recovers from a disk rollback of a simulated member.
 //
-// The rules are store/consensus/start_history.h and store/consensus/rollback_recovery.h; this does what
-// userspace/cluster/raft does with them over real streams (rollback_detector.cpp, member_recovery.cpp): the
-// files, the times, and who is there.
+// The rules come from store/consensus. This class supplies the files, timers and peer reachability that
+// userspace/cluster/raft supplies in the product.
 #pragma once
 
 #include "base/clock.h"
@@ -17,15 +16,14 @@
 
 namespace neuwerk::simulator {
 
-// How far a member has come, whatever the product makes of it: the simulator judges by this what may be
-// forgotten.
+// A member's progress, tracked independently of the product. It decides which rollbacks are permitted.
 struct Marks {
 	std::uint64_t starts = 0;
 	consensus::Term term = 0;
 	consensus::Index commit = 0; // at least; on its disk
 	consensus::Index last = 0;   // at most
 
-	// Who has heard this of a member notices when it comes back from the copy.
+	// Whether a peer that has seen this progress detects a restart from the copy.
 	[[nodiscard]] bool exposes(const Marks &copy) const
 	{
 		return starts > copy.starts || term > copy.term || commit > copy.last;
@@ -39,25 +37,25 @@ public:
 	{
 	}
 
-	// A start: a new life, on the disk before anything is said.
+	// Stores a new start id before any message is sent.
 	void begin(std::uint64_t mark, Instant now);
 
-	// The first words between two processes: how this node stands, and what the peer remembers of it. Why
-	// it must have forgotten something; "": nothing speaks for it, or it was known before.
+	// Compares this node's Raft state with the peer's record of it, during the handshake. Returns the
+	// evidence of a rollback, or "" if there is none or the rollback is already known.
 	[[nodiscard]] std::string hear_memory(consensus::NodeId peer, const consensus::Standing &own,
 					      const consensus::Remembered &remembered);
 	[[nodiscard]] consensus::Remembered of(consensus::NodeId peer) const
 	{
 		return peer_states_.of(peer);
 	}
-	// Now and then, from a peer that has heard what this node remembers.
+	// Records the state that a peer reports periodically after the handshake.
 	void hear_standing(consensus::NodeId peer, const consensus::Standing &told, const Marks &marks,
 			   Instant now);
-	// For whom it speaks by now, after a start.
+	// Widens the message filter after a start.
 	void raise_voice(const consensus::Configuration &members, Instant now);
-	// It found out otherwise.
+	// Records a rollback that was detected in another way.
 	void forget();
-	// Time goes by.
+	// Does the periodic work.
 	void look(const consensus::Standing &own, const consensus::Configuration &members, Instant now);
 
 	[[nodiscard]] const consensus::Voice &voice() const
@@ -72,18 +70,18 @@ public:
 	{
 		return is_rolled_back_;
 	}
-	// It has just found out: its process ends, and the next one knows from the start.
+	// Whether the rollback has just been detected. The process then ends, and the next one recovers.
 	[[nodiscard]] bool begins_anew() const
 	{
 		return is_rolled_back_ && !is_returning_;
 	}
-	// It has to go on as another member.
-	[[nodiscard]] bool joins_anew() const
+	// Whether the node must rejoin under a new id.
+	[[nodiscard]] bool must_rejoin() const
 	{
-		return joins_anew_;
+		return must_rejoin_;
 	}
-	// What it has heard of a member, as far as a death of its process leaves it.
-	[[nodiscard]] Marks heard_for_good(consensus::NodeId peer) const
+	// Returns the progress of a peer that this node has saved to disk.
+	[[nodiscard]] Marks saved_marks_of(consensus::NodeId peer) const
 	{
 		const auto found = kept_.find(peer);
 		return found == kept_.end() ? Marks{} : found->second;
@@ -92,7 +90,7 @@ public:
 	{
 		return kept_;
 	}
-	// What goes with a copy of the disk.
+	// Restores the saved progress that belongs to a disk copy.
 	void keep(std::map<consensus::NodeId, Marks> kept)
 	{
 		kept_ = std::move(kept);
@@ -111,14 +109,14 @@ private:
 	const Duration election_timeout_;
 	consensus::StartHistory start_history_;
 	consensus::PeerStates peer_states_;
-	std::optional<consensus::WayBack> way_back_;
+	std::optional<consensus::WayBack> recovery_;
 	consensus::Voice voice_;
 	std::map<consensus::NodeId, Peer> peers_;
-	std::set<consensus::NodeId> reporters_; // since the start
+	std::set<consensus::NodeId> checked_by_; // the peers that have checked this node since its start
 	std::map<consensus::NodeId, Marks> heard_, kept_;
 	Instant begun_{}, saved_{};
-	bool has_changes_ = false; // another life of somebody
-	bool is_rolled_back_ = false, is_returning_ = false, joins_anew_ = false;
+	bool has_new_start_ = false; // A peer has a new start id.
+	bool is_rolled_back_ = false, is_returning_ = false, must_rejoin_ = false;
 };
 
 } // namespace neuwerk::simulator
