@@ -12,9 +12,9 @@ namespace json = boost::json;
 
 namespace {
 
-using NodeReports = std::vector<api::NodeReport>;
+using ItemsByNode = std::vector<api::NodeReport>;
 
-NodeReports matching_findings(NodeReports nodes, const api::FindingFilter &filter)
+ItemsByNode matching_findings(ItemsByNode nodes, const api::FindingFilter &filter)
 {
 	const observe::FindingQuery query{filter.policy_ids, filter.types,   filter.source_groups,
 					  filter.since_s,    filter.until_s, filter.limit,
@@ -32,7 +32,7 @@ NodeReports matching_findings(NodeReports nodes, const api::FindingFilter &filte
 }
 
 // A data plane knows neither the threshold nor the silences, so they apply here.
-NodeReports matching_threats(NodeReports nodes, const api::ThreatQuery &query)
+ItemsByNode matching_threats(ItemsByNode nodes, const api::ThreatQuery &query)
 {
 	for (api::NodeReport &node : nodes) {
 		node.items = threats::select(std::exchange(node.items, json::array()), query);
@@ -44,7 +44,7 @@ NodeReports matching_threats(NodeReports nodes, const api::ThreatQuery &query)
 
 } // namespace
 
-Result<NodeReports> DataPlanePeers::collect(const api::Call &call, const api::Report &report)
+Result<ItemsByNode> DataPlanePeers::collect(const api::Call &call, const api::Report &report)
 {
 	using Kind = api::Report::Kind;
 	using Part = distribution::ObservedPart;
@@ -65,7 +65,7 @@ Result<NodeReports> DataPlanePeers::collect(const api::Call &call, const api::Re
 	case Kind::rule_hits:
 		return lists(Part::rule_hits);
 	case Kind::traffic:
-		return NodeReports{{"(data planes)", api::NodeReport::State::no_node,
+		return ItemsByNode{{"(data planes)", api::NodeReport::State::no_node,
 				    "each data plane keeps its own traffic history and DNS queries"}};
 	case Kind::raft_labels:
 		break;

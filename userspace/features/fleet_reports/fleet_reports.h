@@ -1,6 +1,7 @@
 // Sends a data plane's counters and findings to its parent, and shows their sums on a control plane.
 #pragma once
 
+#include "base/loop_thread.h"
 #include "controller/modes/distribution/distribution_node.h"
 #include "features/fleet_reports/lost_names.h"
 

@@ -3,6 +3,7 @@
 
 #include "api/handling/settings_records.h"
 #include "api/http/fake_cluster.h"
+#include "api/members/merges.h"
 #include "api/route_fixture.h"
 #include "features/status/fake_reports.h"
 #include "base/text.h"
@@ -116,7 +117,7 @@ TEST_CASE("a member is queried for its local items, with the caller's credential
 		CHECK(question.request.headers == Headers{{"authorization", "Bearer t"}, {"cookie", "c"}});
 	}
 	const Request request{.method = Method::get, .path = "/", .peer = "local"};
-	CHECK(question_of({request, {}, {}, true}, "GET", "/x").is_local);
+	CHECK(request_as_caller({request, {}, {}, true}, "GET", "/x").is_local);
 }
 
 TEST_CASE("the merged list respects the requested limit")
