@@ -88,6 +88,8 @@ class Reports(FleetTest):
         def rule_hits(node) -> int:
             return sum(each["hits"] for each in node.get("/api/v1/policy/rules")["items"])
 
+        for node in (relay, leaf):  # A node counts hits only after it has connected to its poller.
+            eventually(lambda node=node: node.passes(WEB, PATIENCE_S) and rule_hits(node), "a hit is counted", PATIENCE_S)
         eventually(lambda: rule_hits(control) == rule_hits(relay) + rule_hits(leaf) >= 2, "the rule hits add up", PATIENCE_S)
         self.assertTrue(control.get("/api/v1/traffic/history")["partial"])
         leaf.stop()
