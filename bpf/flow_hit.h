@@ -67,7 +67,13 @@ NW_STEP enum nw_read nw_find_entry(struct nw_passage *passage, struct nw_flow_li
 		if (read == NW_READ_busy)
 			outcome = NW_READ_busy;
 	}
-	*index = nw_search(passage->config, &passage->packet.tuple, passage->flow_hash);
+	// Like the inline loop and the short path, prefer an entry that has already moved to the grown table.
+	*index = NW_INLINE_PROBES == 0 && nw_load(&passage->config->flows_move)
+			 ? nw_probe(&passage->packet.tuple, passage->flow_hash,
+				    passage->config->flow_line_mask)
+			 : NW_SLOT_UNUSED;
+	if (*index >= NW_SLOT_BUSY)
+		*index = nw_search(passage->config, &passage->packet.tuple, passage->flow_hash);
 	if (*index >= NW_SLOT_BUSY)
 		return *index == NW_SLOT_BUSY ? NW_READ_busy : outcome;
 	enum nw_read read = nw_read_entry(passage, *index, line, found);
