@@ -12,3 +12,8 @@ add_executable(nw_flood flood.cpp)
 nw_optimised(nw_flood)
 add_dependencies(live_programs nw_flood)
 nw_timing(e2e_fairness e2e_first_burst)
+
+nw_variant_cases(e2e_cluster_certificates LongAway.*)
+nw_variant_cases(e2e_cluster_changes Growth.* Replacement.*)
+nw_variant_cases(e2e_cluster_disk_rollback *.test_[2-6]_*)
+nw_variant_cases(e2e_cluster_disks *.test_a_follower_* *.test_a_node_* *_slow_disk_* *_a_day_behind_*)

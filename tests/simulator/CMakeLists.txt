@@ -76,4 +76,5 @@ target_link_libraries(nw_appliance_simulator PUBLIC nw_simulator nw_name_rules n
 add_executable(cluster_simulator cluster_simulator_main.cpp)
 target_link_libraries(cluster_simulator PRIVATE nw_appliance_simulator)
 nw_test(cluster_simulator_test SOURCES cluster_simulator_test.cpp LINK nw_appliance_simulator)
+nw_variants(cluster_simulator_test)
 include(mutants.cmake)
