@@ -11,7 +11,7 @@
 
 namespace neuwerk::daemon {
 
-FindingCollector::FindingCollector(Dependencies deps) : deps_(std::move(deps))
+FindingCollector::FindingCollector(Dependencies deps) : deps_(deps)
 {
 	telemetry::EventFeed &events = deps_.events;
 	subscriptions_.push_back(events.subscribe<telemetry::LiveTraffic>(
