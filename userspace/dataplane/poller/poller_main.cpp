@@ -193,7 +193,8 @@ Result<> run(const Options &options)
 	if (!lock)
 		return tl::unexpected(lock.error());
 	raise_memory_lock_limit();
-	auto maps = Maps::open(options.bpffs, options.run);
+	// The thread of watch_ports() reads them until _exit(), so they are never unmapped.
+	static auto maps = Maps::open(options.bpffs, options.run);
 	if (!maps)
 		return tl::unexpected(maps.error());
 	const auto interfaces = find_interfaces(*maps->memory().config);
