@@ -17,11 +17,11 @@ add_link_options(-Wl,-z,relro,-z,now)
 if(NW_SANITIZE)
 	add_compile_options(-fsanitize=${NW_SANITIZE} -fno-sanitize-recover=undefined -fno-omit-frame-pointer)
 	add_link_options(-fsanitize=${NW_SANITIZE})
-	# GCC defines these automatically, but takes ten times as long for each file.
+	# GCC defines this macro automatically, but takes ten times as long for each file.
 	if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND NW_SANITIZE MATCHES address)
 		add_compile_definitions(__SANITIZE_ADDRESS__)
-	elseif(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
-		add_compile_definitions(__SANITIZE_THREAD__)
+	elseif(NW_SANITIZE MATCHES thread)
+		add_compile_definitions(NW_TSAN) # With __SANITIZE_THREAD__, protobuf's maps would not match those of its library.
 	endif()
 endif()
 if(NW_COVERAGE)

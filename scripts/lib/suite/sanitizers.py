@@ -45,7 +45,7 @@ def live(runner: Runner, name: str, tests: Sequence[str], helpers: Sequence[str]
     reports.chmod(0o1777)  # The poller writes its report after it has dropped its privileges.
     options = f"log_path={reports}/report:log_exe_name=1"
     environment = {"ASAN_OPTIONS": options, "UBSAN_OPTIONS": f"{options}:print_stacktrace=1",
-                   "TSAN_OPTIONS": f"{options}:ignore_noninstrumented_modules=1"}
+                   "TSAN_OPTIONS": f"{options}:ignore_noninstrumented_modules=1:report_thread_leaks=0"}  # The programs end with _exit().
     try:
         runner.test(Batch(name, preset, programs, environment=environment))
     finally:

@@ -4,7 +4,7 @@
 namespace neuwerk::cluster::testing {
 
 // gRPC is not built with TSan, which therefore does not see the order that gRPC keeps between its threads.
-#ifdef __SANITIZE_THREAD__
+#ifdef NW_TSAN
 inline constexpr bool is_under_tsan = true;
 #else
 inline constexpr bool is_under_tsan = false;

@@ -18,6 +18,12 @@ namespace neuwerk::dataplane {
 
 namespace {
 
+#ifdef NW_TSAN
+constexpr int sanitizer_thread_count = 1; // libpsx cannot reach the background thread of ThreadSanitizer.
+#else
+constexpr int sanitizer_thread_count = 0;
+#endif
+
 struct FreeCapabilities {
 	void operator()(cap_t capabilities) const
 	{
@@ -71,8 +77,10 @@ Result<> drop_privileges()
 	if (!none || cap_set_proc(none.get()) != 0 ||
 	    psx_syscall6(SYS_prctl, PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0, 0) != 0)
 		return fail(ErrorKind::internal, "cannot drop capabilities: the kernel refuses");
+	int privileged_count = 0;
 	for (const auto &thread : std::filesystem::directory_iterator("/proc/self/task"))
-		if (effective_set_of(thread.path()).find_first_not_of('0') != std::string::npos)
+		if (effective_set_of(thread.path()).find_first_not_of('0') != std::string::npos &&
+		    ++privileged_count > sanitizer_thread_count)
 			return fail(ErrorKind::internal, "cannot drop capabilities: thread " +
 								 thread.path().filename().string() +
 								 " kept some");

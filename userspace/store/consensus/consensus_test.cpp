@@ -107,7 +107,7 @@ public:
 		options.synced = false; // these tests lose no power
 		options.fail_stop = [this](const Error &error) { stopped_by = error.what; };
 		options.free_bytes = [this](const std::string &) {
-			return is_full ? std::optional<std::uint64_t>(0) : free_bytes;
+			return is_full ? std::optional<std::uint32_t>(0) : free_bytes.load();
 		};
 	}
 	~Bench()
@@ -209,7 +209,7 @@ public:
 	const TemporaryDirectory temporary; // goes last
 	const std::string &directory = temporary.path();
 	Options options;
-	std::optional<std::uint64_t> free_bytes;
+	std::atomic<std::optional<std::uint32_t>> free_bytes;
 	std::atomic<bool> is_full = false; // while the engine runs
 	std::string stopped_by;
 	Memory memory;
@@ -529,7 +529,7 @@ TEST_CASE("a nearly full disk is said and nothing is proposed; a new log still k
 	REQUIRE(bench.start());
 	CHECK(bench.propose("command").error().kind == ErrorKind::resource_exhausted);
 	CHECK(bench.engine->status().last_index == 1);
-	bench.free_bytes.reset();
+	bench.free_bytes = std::nullopt;
 	CHECK(*bench.propose("command") == 3);
 	CHECK(bench.engine->status().term == 2);
 }
