@@ -23,7 +23,7 @@ def modest(node: Node) -> None:
     node.config["integration"] = {"membership": {"desired_voters": 3}}
 
 
-@unittest.skipUnless(ROUNDS, "takes half an hour: scripts/test soak-cluster")
+@unittest.skipUnless(ROUNDS, "takes ten minutes or more: scripts/test soak-cluster")
 class Nights(ClusterTest):
     @classmethod
     def make(cls) -> Cluster:

@@ -29,9 +29,9 @@ TIDY = Stage("tidy", command("scripts/tidy"), 1)
 SHARDS = [
     Stage("variants-local", partial(first_tier.variants, in_qemu=False), 6, (*CODE, "tests/")),
     Stage("variants-qemu", partial(first_tier.variants, in_qemu=True), 6, (*CODE, "tests/qemu/", "tests/lab/")),
-    Stage("asan-unit", sanitizers.asan_unit, 9, CODE),
+    Stage("asan-unit", sanitizers.asan_unit, 12, CODE),
     Stage("asan-live", sanitizers.asan_live, 3, CODE),
-    Stage("tsan-unit", sanitizers.tsan_unit, 3, ("userspace/",)),
+    Stage("tsan-unit", sanitizers.tsan_unit, 4, ("userspace/",)),
     Stage("tsan-proxy", sanitizers.tsan_proxy, 3, ("userspace/proxy/", "userspace/policy/inspection/")),
     Stage("tsan-poller", sanitizers.tsan_poller, 3, ("userspace/dataplane/",)),
     Stage("upgrade", rolling_upgrade, 4, CODE),
