@@ -44,8 +44,9 @@ def live(runner: Runner, name: str, tests: Sequence[str], helpers: Sequence[str]
     reports.mkdir()
     reports.chmod(0o1777)  # The poller writes its report after it has dropped its privileges.
     options = f"log_path={reports}/report:log_exe_name=1"
+    # The programs end with _exit(), and a sleep there would delay their successors.
     environment = {"ASAN_OPTIONS": options, "UBSAN_OPTIONS": f"{options}:print_stacktrace=1",
-                   "TSAN_OPTIONS": f"{options}:ignore_noninstrumented_modules=1:report_thread_leaks=0"}  # The programs end with _exit().
+                   "TSAN_OPTIONS": f"{options}:ignore_noninstrumented_modules=1:report_thread_leaks=0:atexit_sleep_ms=0"}
     try:
         runner.test(Batch(name, preset, programs, environment=environment))
     finally:
