@@ -13,12 +13,6 @@
 #include "search.h"
 
 enum { NW_NEAR_ENTRIES = 4 }; // Nearly every flow is this close to its hash, and is found without a call.
-// In XDP the short path finds those flows. A second inline loop would cost stack and verifier time.
-#if defined(__bpf__) && !NW_IS_TC
-enum { NW_INLINE_PROBES = 0 };
-#else
-enum { NW_INLINE_PROBES = NW_NEAR_ENTRIES };
-#endif
 
 // An ICMP flow carries echo requests from its initiator, and echo replies back. Its tuple has no type.
 NW_STEP bool nw_echo_fits(const struct nw_packet *packet, const struct nw_flow_line *line)
@@ -54,7 +48,7 @@ NW_STEP enum nw_read nw_find_entry(struct nw_passage *passage, struct nw_flow_li
 				   struct nw_flow_line **found, __u32 *index)
 {
 	enum nw_read outcome = NW_READ_unused;
-	for (int i = 0; i < NW_INLINE_PROBES; i++) {
+	for (__u32 i = 0; i < NW_NEAR_ENTRIES; i++) {
 		*index = (passage->flow_hash + i) & passage->config->flow_line_mask;
 		enum nw_read read = nw_read_entry(passage, *index, line, found);
 		if (read == NW_READ_stable)
@@ -67,13 +61,7 @@ NW_STEP enum nw_read nw_find_entry(struct nw_passage *passage, struct nw_flow_li
 		if (read == NW_READ_busy)
 			outcome = NW_READ_busy;
 	}
-	// Like the inline loop and the short path, prefer an entry that has already moved to the grown table.
-	*index = NW_INLINE_PROBES == 0 && nw_load(&passage->config->flows_move)
-			 ? nw_probe(&passage->packet.tuple, passage->flow_hash,
-				    passage->config->flow_line_mask)
-			 : NW_SLOT_UNUSED;
-	if (*index >= NW_SLOT_BUSY)
-		*index = nw_search(passage->config, &passage->packet.tuple, passage->flow_hash);
+	*index = nw_search(passage->config, &passage->packet.tuple, passage->flow_hash);
 	if (*index >= NW_SLOT_BUSY)
 		return *index == NW_SLOT_BUSY ? NW_READ_busy : outcome;
 	enum nw_read read = nw_read_entry(passage, *index, line, found);
