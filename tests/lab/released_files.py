@@ -40,7 +40,8 @@ def pack(file: Path, *entries: Path) -> None:
 
 def unpack(file: Path, directory: Path) -> None:
     with tarfile.open(file) as archive:
-        archive.extractall(directory, filter="fully_trusted")
+        archive.extraction_filter = lambda member, _: member  # Debian 12's Python lacks the argument `filter`.
+        archive.extractall(directory)
 
 
 def state_of(node: Appliance) -> Path:
