@@ -25,8 +25,7 @@ NW_STEP __u16 nw_group_of(const struct nw_config *config, __u32 generation, __u3
 }
 
 // Returns whether a packet may enter a slow path that is under pressure. Records a refusal for the poller.
-NW_ENV_GLOBAL int nw_admit_contended(const struct nw_address *source, __u32 use, __u64 decided,
-				     __u32 headroom)
+NW_STEP bool nw_admit_contended(const struct nw_address *source, __u32 use, __u64 decided, __u32 headroom)
 {
 	const struct nw_config *config = nw_env_config();
 	struct nw_slow_path *path = nw_env_slow_path();
