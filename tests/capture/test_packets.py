@@ -177,7 +177,7 @@ class Native(Generic):
 class Jumbo(CaptureTest):
     @classmethod
     def make(cls):
-        return Appliance("jumbo", policy=POLICY, ipv6=True, ports=[port | {"mode": "auto"} for port in PORTS["two-arm"]])
+        return Appliance("jumbo", policy=POLICY, ipv6=True)
 
     def test_a_frame_of_several_buffers_is_complete(self):
         self.appliance.stop()

@@ -86,15 +86,16 @@ class PortSettings(unittest.TestCase):
         appliance = self.prepare("container", "auto", """
             for host in $client $internet; do nw_in $host ethtool -K eth0 gro off tx on tso on txvlan on >/dev/null; done""")
         self.serve()
-        self.assertEqual(appliance.ctl("status")["mode_reason"], "inside is a veth whose peer may not accept frames from XDP")
+        self.assertRegex(appliance.ctl("status")["mode_reason"], "^inside is a veth")
         self.assertIn(" 3 received", appliance.client.run("ping", "-c", "3", "-i", "0.05", FAR).stdout)
 
-    def test_auto_mode_follows_a_veth_peer_that_loses_gro(self):
-        appliance = self.prepare("peer", "auto", "true")
+    def test_native_mode_warns_of_a_shaper_that_is_added_later(self):
+        appliance = self.prepare("shaper", "native")
         self.serve()
-        appliance.client.run("ethtool", "-K", "eth0", "gro", "off", check=True)
-        eventually(lambda: "inside is a veth" in appliance.ctl("status")["mode_reason"], "generic mode")
-        eventually(lambda: appliance.client.run("ping", "-c", "1", "-W", "1", FAR).returncode == 0, "traffic passes")
+        self.assertIn("interface inside is a veth", appliance.log())
+        self.shell("nw_in $gate tc qdisc add dev outside root tbf rate 4mbit burst 16k latency 200ms")
+        eventually(lambda: "interface outside has a traffic shaper (qdisc tbf)" in appliance.log(), "a warning")
+        self.assertNotIn("inside has a traffic shaper", appliance.log())
 
     def test_the_parent_of_a_macvlan_port_does_not_take_its_traffic(self):
         appliance = self.prepare("macvlan", "auto", """
@@ -137,7 +138,7 @@ class PortSettings(unittest.TestCase):
             for end in "$client eth0" "$gate inside" "$internet eth0"; do ip -n ${end% *} link set ${end#* } mtu 9001; done
             ip -n $gate link set outside mtu 20000""")
         self.addCleanup(TcpServer(appliance.internet, PORT, echo).close)
-        for mode, expected in (("auto", "native"), ("generic", "generic")):
+        for mode, expected in (("native", "native"), ("auto", "generic")):
             with self.subTest(mode=mode):
                 appliance.config["dataplane"]["ports"] = ports_in(mode)
                 self.serve()

@@ -73,6 +73,20 @@ std::optional<XdpFeatures> xdp_features(std::uint32_t index)
 			   .transmits_multi_buffer = (*bits & feature_transmit_buffers) != 0};
 }
 
+std::string shaper_of(std::uint32_t index)
+{
+	static constexpr std::string_view shapers[] = {"cake", "cbq", "hfsc", "htb", "netem", "tbf"};
+	std::string found;
+	const tcmsg device{.tcm_ifindex = static_cast<int>(index)};
+	(void)netlink::ask({RTM_GETQDISC, NLM_F_DUMP, device}, [&](const netlink::Message &message) {
+		const std::string_view kind = message.attributes<tcmsg>().text(TCA_KIND);
+		if (message.body<tcmsg>().tcm_ifindex == device.tcm_ifindex &&
+		    std::ranges::count(shapers, kind) != 0)
+			found = kind;
+	});
+	return found;
+}
+
 std::vector<TcFilter> tc_filters(std::uint32_t index)
 {
 	std::vector<TcFilter> filters;

@@ -17,6 +17,9 @@ namespace neuwerk::dataplane {
 // below a VLAN or macvlan. Not for a veth, which names its peer as its lower interface.
 [[nodiscard]] std::vector<std::string> lower_interfaces(std::uint32_t index);
 
+// Returns the kind of a qdisc that limits the egress rate, or an empty string.
+[[nodiscard]] std::string shaper_of(std::uint32_t index);
+
 struct TcFilter {
 	bool is_ingress;
 	std::uint16_t priority;

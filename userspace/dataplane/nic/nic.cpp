@@ -209,6 +209,7 @@ std::optional<Nic> inspect_nic(const std::string &name, const std::optional<Nic>
 	const ethtool_channels channels = read_channels(device);
 	nic.channels = {channels.rx_count, channels.tx_count, channels.combined_count};
 	nic.channels_max = {channels.max_rx, channels.max_tx, channels.max_combined};
+	nic.shaper = shaper_of(index);
 	if (is_known && nic.driver == "veth" &&
 	    nic.is_running) // Its features follow the settings of its peer.
 		if (const auto xdp = xdp_features(index))

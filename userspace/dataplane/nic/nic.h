@@ -53,9 +53,10 @@ struct Nic {
 	std::vector<std::string> lower_with_lro =
 		{};                      // those of them on which LRO is on and can be turned off
 	std::string native_failure = {}; // why an earlier attempt at native mode failed
+	std::string shaper = {};         // the kind of a qdisc that limits the rate, such as "tbf"
 };
 
-// Returns nothing if the interface does not exist. The driver, `xdp` and the fields after it are expensive to
+// Returns nothing if the interface does not exist. The driver, `xdp` and the stacking are expensive to
 // read, so they are copied from `known` if that is the same device with the same MTU.
 [[nodiscard]] std::optional<Nic> inspect_nic(const std::string &name, const std::optional<Nic> &known = {});
 

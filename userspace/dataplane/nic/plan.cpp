@@ -24,6 +24,17 @@ bool has_multi_buffer(const Nic &nic)
 	return nic.xdp && nic.xdp->receives_multi_buffer;
 }
 
+// Returns what is lost in native mode, as the rest of a sentence about the port, or an empty string.
+std::string native_drawback(const Nic &nic)
+{
+	if (!nic.shaper.empty())
+		return text("has a traffic shaper (qdisc ", nic.shaper, "), which native mode bypasses");
+	// The peer is in another network namespace, so its offloads are unknown.
+	if (nic.driver == "veth")
+		return "is a veth, on which native mode is slow unless the peer has checksum offload off";
+	return {};
+}
+
 // Returns why the port needs generic mode, as the rest of a sentence about it, or an empty string.
 std::string native_obstacle(const Nic &nic, PortMode mode)
 {
@@ -42,9 +53,8 @@ std::string native_obstacle(const Nic &nic, PortMode mode)
 	if (mode == PortMode::automatic && nic.driver == "virtio_net" && nic.hardware_gro == Offload::on)
 		return "receives merged packets from its hypervisor, which is faster than native mode for "
 		       "downloads";
-	// Before Linux 6.3, the kernel does not say whether the peer is prepared.
-	if (mode == PortMode::automatic && nic.driver == "veth" && !(nic.xdp && nic.xdp->transmits))
-		return "is a veth whose peer may not accept frames from XDP";
+	if (std::string drawback = native_drawback(nic); mode == PortMode::automatic && !drawback.empty())
+		return drawback;
 	// With a lower MTU, the card would drop the larger packets of UDP clients without a trace.
 	if (mode == PortMode::automatic && is_jumbo(nic) && !has_multi_buffer(nic))
 		return text("has MTU ", nic.mtu_bytes, ", and its driver has no multi-buffer XDP");
@@ -122,6 +132,9 @@ PortPlan plan_port(const Nic &nic, bool is_generic, std::uint32_t separate_limit
 		lower_mtu(plan, nic, NW_MTU_MAX_BYTES, "that is the largest supported MTU");
 	if (is_generic)
 		return plan;
+	if (const std::string drawback = native_drawback(nic); !drawback.empty())
+		plan.native_warning =
+			text("interface ", nic.name, ' ', drawback, ": set `mode: auto` on its port");
 	plan.is_multi_buffer = is_jumbo(nic) && has_multi_buffer(nic);
 	if (nic.vlan == Offload::on)
 		plan.changes.push_back({nic.name, setting_vlan, "off"});
@@ -192,8 +205,9 @@ PortReport survey_ports(std::span<const PortSpec> ports)
 					other.interface, ", which drops its packets: use only one of them"));
 		if (std::string tcx = plan.is_generic ? tcx_warning(nic->name, nic->index) : ""; !tcx.empty())
 			report.warnings.push_back(std::move(tcx));
-		if (!plan.ports[i].mtu_warning.empty())
-			report.warnings.push_back(plan.ports[i].mtu_warning);
+		for (const std::string &warning : {plan.ports[i].mtu_warning, plan.ports[i].native_warning})
+			if (!warning.empty())
+				report.warnings.push_back(warning);
 	}
 	return report;
 }

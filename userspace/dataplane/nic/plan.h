@@ -14,8 +14,9 @@ namespace neuwerk::dataplane {
 
 struct PortPlan {
 	std::vector<NicSetting> changes = {};
-	std::string problem = {};     // set if the port cannot be served
-	std::string mtu_warning = {}; // set if the changes lower the MTU
+	std::string problem = {};        // set if the port cannot be served
+	std::string mtu_warning = {};    // set if the changes lower the MTU
+	std::string native_warning = {}; // set if native mode is configured where it does harm
 	bool is_multi_buffer = false;
 };
 

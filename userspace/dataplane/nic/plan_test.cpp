@@ -129,15 +129,25 @@ TEST_CASE_FIXTURE(TwoPorts, "a jumbo MTU uses multi-buffer XDP, or generic mode,
 	CHECK((!plan().is_generic && plan().ports[0].changes.empty()));
 }
 
-TEST_CASE_FIXTURE(TwoPorts, "auto mode uses XDP on a veth only if its peer is known to accept the frames")
+TEST_CASE_FIXTURE(TwoPorts, "on a veth or below a shaper, auto mode is generic and native mode warns")
 {
-	card.driver = "veth";
+	CHECK(plan(PortMode::native).ports[0].native_warning.empty());
+	std::string cause;
+	SUBCASE("veth")
+	{
+		card.driver = cause = "veth";
+		card.xdp = multi_buffer;
+		card.xdp->transmits = true;
+	}
+	SUBCASE("shaper")
+	{
+		card.shaper = cause = "cake";
+	}
 	CHECK(plan().is_generic);
-	card.xdp = multi_buffer;
-	CHECK(plan().reason == "in is a veth whose peer may not accept frames from XDP");
+	CHECK(plan().reason.find(cause) != std::string::npos);
+	CHECK(plan().ports[0].native_warning.empty());
 	CHECK_FALSE(plan(PortMode::native).is_generic);
-	card.xdp->transmits = true;
-	CHECK_FALSE(plan().is_generic);
+	CHECK(plan(PortMode::native).ports[0].native_warning.find(cause) != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(TwoPorts, "auto mode keeps the merged packets of a virtio hypervisor")

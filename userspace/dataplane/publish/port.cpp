@@ -222,8 +222,9 @@ Result<bool> Port::apply(const PortPlan &plan, bool is_generic, const PinnedMaps
 		log::warning(text("interface ", nic_->name,
 				  ": the program had been removed and is attached again",
 				  is_generic ? ", or another filter had displaced it" : ""));
-	if (const std::string warning = is_generic ? tcx_warning(nic_->name, nic_->index) : "";
-	    std::exchange(tcx_warning_, warning) != warning && !warning.empty())
+	if (const std::string warning =
+		    is_generic ? tcx_warning(nic_->name, nic_->index) : plan.native_warning;
+	    std::exchange(mode_warning_, warning) != warning && !warning.empty())
 		log::warning(warning);
 	// This comes last, because the next poller binds its sockets by these two fields.
 	const std::uint8_t flags = flags_of(port(), is_generic);

@@ -67,7 +67,7 @@ private:
 	std::uint8_t index_;
 	std::optional<Nic> nic_;
 	std::vector<NicSetting> old_settings_; // at most one entry for each setting of the port
-	std::string tcx_warning_;              // that was logged last
+	std::string mode_warning_;             // that was logged last
 	bool is_lro_stuck_ = false; // the driver refused to turn it off, which generic mode tolerates
 	Fd program_;                // every device of this port gets the same
 	Fd capture_program_;
