@@ -35,6 +35,21 @@ NW_STEP bool nw_is_rejected(const struct nw_passage *passage, enum nw_verdict ve
 	       nw_rejects(passage->generation, passage->decision);
 }
 
+// Returns whether a client continues a TCP connection that has no flow. Without a reset, it would wait until
+// its own timeout. The policy may deny the segment, because a grant ends with its flows.
+NW_STEP bool nw_is_forgotten(const struct nw_passage *passage, enum nw_verdict verdict)
+{
+	return (passage->packet.tcp_flags & (NW_SEEN_SYN | NW_SEEN_ACK | NW_SEEN_RST)) == NW_SEEN_ACK &&
+	       passage->port->side != NW_SIDE_OUTSIDE &&
+	       (verdict == NW_VERDICT_dropped_no_flow || nw_is_policy_denial(verdict));
+}
+
+// Returns whether the sender of a packet without a flow gets a reset or an ICMP error.
+NW_STEP bool nw_is_refused(const struct nw_passage *passage, enum nw_verdict verdict)
+{
+	return nw_is_forgotten(passage, verdict) || nw_is_rejected(passage, verdict);
+}
+
 NW_STEP bool nw_is_tuple_blocked(const struct nw_config *config, const struct nw_tuple *tuple)
 {
 	const __u32 source = config->has_blocks;
@@ -103,7 +118,7 @@ NW_STEP enum nw_verdict nw_handle_miss(struct nw_passage *passage)
 	const struct nw_packet *packet = &passage->packet;
 	enum nw_verdict verdict = nw_decide_inbound(passage, nw_decide_egress(passage));
 	if (verdict != NW_VERDICT_forwarded_in_xdp) {
-		if (NW_ENV_POLICY_MAY_MOVE && passage->was_evaluated && nw_is_rejected(passage, verdict))
+		if (NW_ENV_POLICY_MAY_MOVE && passage->was_evaluated && nw_is_refused(passage, verdict))
 			return verdict;
 		if (NW_DENIALS >> (__u32)verdict % NW_VERDICT_ROOM & 1)
 			nw_report(passage, &packet->tuple, NW_EVENT_denied, verdict, 0);

@@ -8,20 +8,23 @@
 #include "evaluate.h"
 #include "host.h"
 
-// Returns whether the proxy must read the connection. `inspection` is the policy's enum nw_inspection.
+NW_STEP bool nw_is_http_port(__be16 port_be)
+{
+	const struct nw_proxy_config *proxy = nw_env_proxy();
+	for (int i = 0; proxy && i < NW_HTTP_PORT_LIMIT && proxy->http_port_be[i]; i++)
+		if (proxy->http_port_be[i] == port_be)
+			return true;
+	return false;
+}
+
+// Returns whether the proxy must read the connection. `inspection` is the policy's enum nw_inspection. The
+// poller checks the Host or applies TLS rules, but cannot do both on one connection.
 NW_ENV_GLOBAL int nw_needs_proxy(const struct nw_tuple *tuple, __u32 inspection)
 {
 	if (!tuple || tuple->protocol != NW_PROTOCOL_TCP)
 		return false;
-	if (inspection & NW_INSPECT_PROXY)
-		return true;
-	const struct nw_proxy_config *proxy = nw_env_proxy();
-	if (!proxy || !(inspection & NW_INSPECT_HOST))
-		return false;
-	for (int i = 0; i < NW_HTTP_PORT_LIMIT && proxy->http_port_be[i]; i++)
-		if (proxy->http_port_be[i] == tuple->destination_port_be)
-			return true;
-	return false;
+	return inspection & NW_INSPECT_PROXY || (inspection == (NW_INSPECT_HOST | NW_INSPECT_TLS) &&
+						 nw_is_http_port(tuple->destination_port_be));
 }
 
 NW_STEP bool nw_is_steering(void)

@@ -2,7 +2,7 @@
 option(NW_QUICK_BUILD "optimise only the code that handles packets, policies and proxied connections; needs clang" OFF)
 
 # These expressions match the folder of a module. A quick build also optimises the group `packets` of headers.cmake.
-set(nw_quick_build_O1 "^userspace/base(/tls|/yaml)?$")
+set(nw_quick_build_O1 "^userspace/base(/http|/tls|/yaml)?$")
 set(nw_release_O3 "^userspace/(base/yaml|(policy|dataplane)(/.*)?|features/dns/.*)$")
 
 # -g1 is enough for file names and line numbers in a stack trace.

@@ -10,7 +10,8 @@
 #include <linux/types.h>
 
 enum {
-	NW_HANDOFF_MAGIC = 0x6e77686f,  // "nwho": for the poller
+	// It changes when XDP relies on a new check in the poller. An old poller then decides again.
+	NW_HANDOFF_MAGIC = 0x6e776832,  // "nwh2": for the poller
 	NW_HANDOFF_REPORT = 0x6e777270, // "nwrp": written by a dry run
 };
 #define NW_NO_DECISION ((__u32)0xffffffff) // the packet ended before policy was asked

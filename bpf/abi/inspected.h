@@ -12,6 +12,9 @@ enum {
 	NW_LINE_GRANTED = 1 << 5,    // Its verdict used a DNS grant, so only the poller re-evaluates it.
 	NW_LINE_NOT_TLS = 1 << 6,    // The check of the server name has seen another protocol.
 	NW_LINE_UNREPORTED = 1 << 7, // No rule has allowed it yet, so flow_started was not emitted.
+	// TCP without NW_LINE_INSPECTED: the poller checks the Host of each request. Both entries have this
+	// bit and NW_LINE_BY_NAME. Each has NW_LINE_AWAITS_HELLO while the poller must see its direction.
+	NW_LINE_CHECKS_HOST = NW_LINE_NAME_DENIED,
 
 	NW_LINE_ALLOWED = NW_LINE_INSPECTED | NW_LINE_BY_NAME,
 	NW_LINE_HELD = NW_LINE_ALLOWED | NW_LINE_AWAITS_HELLO,

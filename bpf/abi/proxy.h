@@ -19,8 +19,8 @@ struct nw_dns_listener {
 
 // The only element of the map `proxy_config`. neuwerkd writes it.
 struct nw_proxy_config {
-	__u32 is_steering; // 1: the sk_lookup program and the routing rules are installed
-	__u32 zero;
+	__u32 is_steering;       // 1: the sk_lookup program and the routing rules are installed
+	__u32 answers_forbidden; // 1: the poller answers a denied Host with 403
 	__be16 http_port_be[NW_HTTP_PORT_LIMIT]; // on which each Host is checked; the first 0 ends the list
 	// The policy passes queries to these also where they are not on a data port.
 	struct nw_dns_listener dns_listener[NW_DNS_LISTENER_LIMIT];

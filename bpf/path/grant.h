@@ -57,15 +57,25 @@ NW_STEP __u64 nw_ipv6_word(const struct nw_address *address, __u64 seed)
 			     nw_grant_mix(seed, (__u64)part[0] << 32 | part[1]));
 }
 
+// Returns whether a TCP segment affects the bytes that its receiver reads.
+NW_STEP bool nw_changes_stream(const struct nw_packet *packet)
+{
+	const __u8 urgent_flag = 0x20;
+	return packet->tcp_flags & (NW_SEEN_FIN | urgent_flag) ||
+	       packet->ip_bytes > (packet->is_ipv6 ? (int)NW_IPV6_BYTES : (int)NW_IPV4_MIN_BYTES) +
+					  (packet->tcp->words_and_reserved >> 4) * 4;
+}
+
 // For an entry with NW_LINE_BY_NAME, returns whether the packet begins a connection, may carry its
-// ClientHello, or follows one that was denied. While TLS rules hold a flow, this is true of every packet.
+// ClientHello or Host, or follows one that was denied. While TLS rules hold a flow, or the Host check waits
+// for the server, this is true of every packet.
 NW_STEP bool nw_may_carry_hello(const struct nw_packet *packet, const struct nw_flow_line *line)
 {
 	if (packet->tcp)
-		return packet->tcp_flags & NW_SEEN_SYN || (line->kind & NW_LINE_HELD) == NW_LINE_HELD ||
+		return packet->tcp_flags & NW_SEEN_SYN ||
 		       (line->kind & NW_LINE_AWAITS_HELLO &&
-			packet->ip_bytes > (packet->is_ipv6 ? (int)NW_IPV6_BYTES : (int)NW_IPV4_MIN_BYTES) +
-						   (packet->tcp->words_and_reserved >> 4) * 4);
+			(line->kind & ((int)NW_LINE_INSPECTED | NW_LINE_INBOUND) ||
+			 nw_changes_stream(packet)));
 	if (!packet->udp)
 		return false;
 	if (line->kind & NW_LINE_NAME_DENIED)

@@ -46,6 +46,10 @@ def intercept(name, action="allow", ports=(HTTPS,), **http):
     return tls_rule(name, action, ports, mode="intercept", http=http or {"request": {}})
 
 
+# Before a rule with hosts, this sends plain HTTP through the proxy.
+TLS_RULE_ON_HTTP_PORT = tls_rule("ads", "deny", [HTTP], sni=["ads.test"])
+
+
 def request(connection, target="/", host=NAME, method="GET", body=b""):
     """Returns the status and the body. The connection stays open."""
     length = f"Content-Length: {len(body)}\r\n" if body else ""

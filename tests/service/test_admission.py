@@ -8,7 +8,7 @@ from lab.appliance import eventually, main, rule
 from lab.collectors import Collectors, json_lines
 from lab.hosts import APPLIANCE, CLIENT, FAR
 from lab.origins import CHUNK
-from lab.service import CLIENT6, FAR6, HTTP, HTTPS, NAME, RESET, ServiceTest, document, intercept, request, tls_rule
+from lab.service import CLIENT6, FAR6, HTTP, HTTPS, NAME, RESET, TLS_RULE_ON_HTTP_PORT, ServiceTest, document, intercept, request, tls_rule
 
 NEIGHBOUR = "10.0.0.3"
 PROXY_PORTS = range(40224, 40256)
@@ -27,7 +27,7 @@ class ProxyAdmission(ServiceTest):
         return made
 
     def setUp(self):
-        self.enforce(intercept("all"), rule("site", "allow", hosts=[NAME], dst_ports=[HTTP]))
+        self.enforce(intercept("all"), TLS_RULE_ON_HTTP_PORT, rule("site", "allow", hosts=[NAME], dst_ports=[HTTP]))
         eventually(lambda: self.metric("proxy_up") and not self.metric("proxy_open_connections"), "the proxy is idle", self.patience_s)
         self.resolve()
 
@@ -95,7 +95,7 @@ class ProxyAdmission(ServiceTest):
     def test_policy_diff_counts_the_proxied_connections_that_would_end(self):
         request(self.dial(HTTP))
         for name, ending in ((NAME, 0), ("other.example", 1)):
-            policy = document(intercept("all"), rule("renamed", "allow", hosts=[name], dst_ports=[HTTP]))
+            policy = document(intercept("all"), TLS_RULE_ON_HTTP_PORT, rule("renamed", "allow", hosts=[name], dst_ports=[HTTP]))
             self.assertEqual(self.appliance.ctl("policy", "diff", "-", input=json.dumps(policy))["flows"]["ending"], ending)
 
     def test_stopping_the_proxy_ends_its_flows(self):

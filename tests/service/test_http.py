@@ -1,5 +1,6 @@
 """Tests plain HTTP under a rule with hosts, and the explicit proxy port."""
 import contextlib
+import http.client
 import os
 import signal
 import socket
@@ -8,7 +9,8 @@ import ssl
 from lab.appliance import eventually, main, rule
 from lab.dns_proxy import PROXY, framed, query, read_framed
 from lab.hosts import APPLIANCE, FAR, send_stray_segment
-from lab.service import FAR6, HTTP, HTTPS, INSIDE6, NAME, OTHER_NAME, RESET, ServiceTest, intercept, request
+from lab.origins import CHUNK
+from lab.service import FAR6, HTTP, HTTPS, INSIDE6, NAME, OTHER_NAME, RESET, TLS_RULE_ON_HTTP_PORT, ServiceTest, intercept, request
 from lab.service_cases.grants import ExpiringGrants
 
 BY_NAME = rule("site", "allow", hosts=[NAME], dst_ports=[HTTP, HTTPS])
@@ -19,6 +21,7 @@ BLOCKABLE = "198.51.100.77"  # FAR is the upstream resolver, which is never bloc
 class HostCheck(ExpiringGrants, ServiceTest):
     name = "proxy-host"
     has_ca = False
+    first_rules = ()
 
     def setUp(self):
         super().setUp()
@@ -36,6 +39,38 @@ class HostCheck(ExpiringGrants, ServiceTest):
     def test_tls_on_another_port_stays_in_xdp(self):
         self.assertEqual(request(self.connect(trust=self.root))[0], 200)
         self.assertIn(f"{FAR}:{HTTPS}", self.listed_table_flows())
+
+    def test_ip_options_do_not_get_around_the_check(self):
+        connection = self.dial(HTTP)
+        connection.setsockopt(socket.IPPROTO_IP, socket.IP_OPTIONS, b"\1\1\1\0")
+        self.assertEqual(request(connection)[0], 200)
+        with self.assertRaises(RESET):
+            request(connection, host=OTHER_NAME)
+
+    def test_a_download_continues_while_no_process_runs(self):
+        connection = self.dial(HTTP)
+        connection.sendall(f"GET /bytes/512 HTTP/1.1\r\nHost: {NAME}\r\n\r\n".encode())
+        response = self.enterContext(http.client.HTTPResponse(connection))
+        response.begin()
+        eventually(lambda: self.proxy_pid() == 0, "no proxy runs")
+        poller = self.appliance.poller_pid()
+        self.addCleanup(self.appliance.start)
+        self.appliance.daemon.kill()
+        os.kill(poller, signal.SIGKILL)
+        self.assertTrue(response.read() == CHUNK * 512)
+
+
+class HostCheckBesideTlsRule(ExpiringGrants, ServiceTest):
+    """The proxy checks the Host if the connection also reaches a TLS rule."""
+    name = "proxy-host-tls"
+    has_ca = False
+
+    def setUp(self):
+        super().setUp()
+        self.enforce(TLS_RULE_ON_HTTP_PORT, BY_NAME)
+        self.resolve()
+
+    test_each_request_must_name_an_allowed_host = HostCheck.test_each_request_must_name_an_allowed_host
 
     def test_a_syn_with_ip_options_does_not_get_around_the_proxy(self):
         before = self.appliance.count("dropped_uninspectable", "poller")
@@ -86,6 +121,13 @@ class ExplicitPort(ServiceTest):
         self.assertIn("403", self.through(f"https://{NAME}:1443/", trust=self.root).stderr)
         self.assertNotIn(OTHER_NAME, [name for _, name in self.upstream.asked])
         self.finding(finding_type="dns_deny", hostname=OTHER_NAME)
+
+    def test_the_poller_answers_a_denied_host_with_403(self):
+        self.enforce(BY_NAME)
+        self.resolve()
+        status, page = request(self.dial(HTTP), host=OTHER_NAME)
+        self.assertEqual((status, self.plain.senders), (403, []))
+        self.assertIn(b"reason: policy", page)
 
     def test_an_ipv6_client_gets_an_ipv6_server(self):
         self.enforce(rule("six", "allow", hosts=["six.origin.test"]))

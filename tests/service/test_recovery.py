@@ -10,7 +10,7 @@ from pathlib import Path
 from lab.appliance import Process, eventually, main, rule
 from lab.dns_proxy import AAAA, PROXY, A, record
 from lab.hosts import FAR
-from lab.service import FAR6, HTTP, NAME, OTHER_NAME, RESET, ServiceTest, request, tls_rule
+from lab.service import FAR6, HTTP, NAME, OTHER_NAME, RESET, TLS_RULE_ON_HTTP_PORT, ServiceTest, request, tls_rule
 
 SNAT, ALONE6, PORT = "203.0.113.9", "2001:db8:f::11", 3128
 ETH_P_ALL, TRAFFIC_CLASS = 3, 0x28
@@ -74,7 +74,7 @@ class Recovery(ServiceTest):
         self.assertIn("denies", self.finding(finding_type="tls_deny", sni=OTHER_NAME).get("detail") or "")
 
     def test_a_proxied_connection_uses_its_grant(self):
-        self.enforce(rule("site", "allow", hosts=["*.origin.test"], dst_ports=[HTTP]))
+        self.enforce(TLS_RULE_ON_HTTP_PORT, rule("site", "allow", hosts=["*.origin.test"], dst_ports=[HTTP]))
         four, six = "four.origin.test", "alone.origin.test"  # No other flow has their addresses.
         self.appliance.internet.run("ip", "address", "add", f"{ALONE6}/128", "dev", "lo", "nodad", check=True)
         self.upstream.zone[six] = [record(six, AAAA, socket.inet_pton(socket.AF_INET6, ALONE6), 300)]

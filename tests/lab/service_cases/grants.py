@@ -1,12 +1,14 @@
-"""Checks plain HTTP through the proxy while DNS grants expire."""
+"""Checks plain HTTP while DNS grants expire."""
 import os
 import unittest
 
 from lab.appliance import eventually, rule
-from lab.service import HTTP, request
+from lab.service import HTTP, TLS_RULE_ON_HTTP_PORT, request
 
 
 class ExpiringGrants:
+    first_rules = (TLS_RULE_ON_HTTP_PORT,)
+
     @classmethod
     def make(cls):
         made = super().make()
@@ -19,7 +21,7 @@ class ExpiringGrants:
         name, unused = names = ["brief.origin.test", "unused.origin.test"]
         address, unused_address = map(self.upstream.add, names)
         brief = rule("brief", "allow", hosts=names, dst_ports=[HTTP])
-        self.enforce(brief)
+        self.enforce(*self.first_rules, brief)
         self.resolve(name)
         connection = self.dial(HTTP, address)
         self.assertEqual(request(connection, host=name)[0], 200)
@@ -28,5 +30,5 @@ class ExpiringGrants:
             del self.upstream.zone[each]
         eventually(lambda: request(connection, host=name) and not self.appliance.explain(unused_address, "tcp", HTTP)["allowed"],
                    "the unused grant expires", 100 + self.patience_s)
-        self.enforce(rule("mail", "deny", dst_ports=[25]), brief)
+        self.enforce(*self.first_rules, rule("mail", "deny", dst_ports=[25]), brief)
         self.assertEqual(request(connection, host=name)[0], 200)

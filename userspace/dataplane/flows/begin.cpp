@@ -184,6 +184,8 @@ std::optional<Tracker::Pair> Tracker::publish(const nw_flow_line &flow, const Ro
 {
 	nw_flow_line line = flow;
 	line.kind = NW_LINE_INBOUND | (flow.kind & NW_LINE_INSPECTED ? flow.kind : 0);
+	if (flow.kind & NW_LINE_CHECKS_HOST)
+		line.kind |= flow.kind & ~NW_LINE_AWAITS_HELLO;
 	line.next_hop = route.inbound;
 	const auto inbound = table_.publish(line, now_ns);
 	if (!inbound)

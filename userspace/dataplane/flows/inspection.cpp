@@ -37,19 +37,20 @@ std::optional<Outcome> Tracker::inspect(Visit &visit, const nw_flow_line &line, 
 	nw_passage &passage = visit.passage;
 	const bool is_inbound = nw_is_inbound(&line);
 	const FlowAccess flows(*this);
-	if (!(line.kind & NW_LINE_INSPECTED) && !flows.has_tls_rules())
+	if (!(line.kind & (NW_LINE_INSPECTED | NW_LINE_CHECKS_HOST)) && !flows.has_tls_rules())
 		return {};
 	auto flow = flows.at(is_inbound ? notes_.partner(index) : index);
 	if (!flow || !nw_side_fits(passage.port, &line))
 		return Outcome{flow ? NW_VERDICT_dropped_wrong_side : NW_VERDICT_dropped_no_flow};
 	const bool is_syn = is_inbound == ((line.zone & NW_FLOW_INBOUND) != 0) &&
 			    nw_may_begin(&passage.packet) == NW_VERDICT_handed_to_poller;
-	if (is_syn || !flow->is(NW_LINE_INSPECTED)) {
+	const bool is_inspected = flow->is(NW_LINE_INSPECTED) || flow->checks_host();
+	if (is_syn || !is_inspected) {
 		const unsigned needed = flows.inspection_of(flow->tuple());
-		if (!flow->is(NW_LINE_INSPECTED) && !needed)
+		if (!is_inspected && !needed)
 			return {};
 		// A client reuses its port, and the entry does not suit the new connection.
-		if (is_syn && (needed != NW_INSPECT_TLS || !flow->is(NW_LINE_INSPECTED) ||
+		if (is_syn && (needed != (flow->checks_host() ? 0 : NW_INSPECT_TLS) || !is_inspected ||
 			       flow->is(NW_LINE_RESETTING))) {
 			end({flow->index, notes_.partner(flow->index)}, flow->out,
 			    (flow->out.seen | flow->in.seen) & NW_SEEN_DENIED ? NW_END_policy_deny
@@ -61,7 +62,7 @@ std::optional<Outcome> Tracker::inspect(Visit &visit, const nw_flow_line &line, 
 	}
 	if (!inspector_)
 		return Outcome{NW_VERDICT_dropped_no_proxy};
-	if (!flow->is(NW_LINE_INSPECTED)) {
+	if (!is_inspected) {
 		if (!flow->is(NW_LINE_AWAITS_HELLO))
 			return {};
 		inspector_->take_over(*flow, visit.now_ns);
@@ -144,6 +145,20 @@ void FlowAccess::set_kind(const TcpFlow &flow, unsigned kind)
 	kind = (kind & ~NW_LINE_UNREPORTED) | (tracker_.memory_.lines[flow.index].kind & NW_LINE_UNREPORTED);
 	tracker_.table_.set_kind(flow.index, kind);
 	tracker_.table_.set_kind(tracker_.notes_.partner(flow.index), kind | NW_LINE_INBOUND);
+}
+
+void FlowAccess::set_punts(const TcpFlow &flow, bool of_client, bool of_server)
+{
+	for (const auto &[index, punts] :
+	     {std::pair(flow.index, of_client), std::pair(tracker_.notes_.partner(flow.index), of_server)})
+		if (const unsigned kind = tracker_.memory_.lines[index].kind;
+		    punts != ((kind & NW_LINE_AWAITS_HELLO) != 0))
+			tracker_.table_.set_kind(index, kind ^ NW_LINE_AWAITS_HELLO);
+}
+
+bool FlowAccess::answers_forbidden() const
+{
+	return tracker_.memory_.proxy && nw_load(&tracker_.memory_.proxy->answers_forbidden);
 }
 
 void FlowAccess::end(const TcpFlow &flow, std::uint64_t now_ns)

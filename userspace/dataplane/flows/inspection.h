@@ -18,11 +18,15 @@ struct TcpFlow {
 	{
 		return (out.kind & kind) == kind;
 	}
+	[[nodiscard]] bool checks_host() const
+	{
+		return is(NW_LINE_CHECKS_HOST) && !is(NW_LINE_INSPECTED);
+	}
 	[[nodiscard]] nw_tuple tuple() const; // outbound
 	[[nodiscard]] bool is_closed() const;
 };
 
-// What the tracker calls for flows with NW_LINE_INSPECTED, and to reset connections.
+// What the tracker calls for flows with NW_LINE_INSPECTED or NW_LINE_CHECKS_HOST, and to reset connections.
 class FlowInspector {
 public:
 	virtual ~FlowInspector() = default;
@@ -64,6 +68,8 @@ public:
 
 	// Sets the bits of both entries. NW_LINE_UNREPORTED stays until report_started().
 	void set_kind(const TcpFlow &flow, unsigned kind);
+	// For a flow with NW_LINE_CHECKS_HOST, chooses whether XDP punts client payload and server packets.
+	void set_punts(const TcpFlow &flow, bool of_client, bool of_server);
 	void end(const TcpFlow &flow, std::uint64_t now_ns);
 
 	[[nodiscard]] std::string name_of(const TcpFlow &flow) const;
@@ -79,6 +85,10 @@ public:
 	[[nodiscard]] unsigned inspection_of(const nw_tuple &tuple) const;
 	// Evaluates a flow that reaches no TLS rule. `name` may be empty.
 	[[nodiscard]] std::optional<TlsDecision> denial_of(const TcpFlow &flow, std::string_view name) const;
+	// Evaluates a request. Returns nothing if the flow reaches a TLS rule. `name` may be empty.
+	[[nodiscard]] std::optional<TlsDecision> decide_host(const TcpFlow &flow, std::string_view name,
+							     bool is_readable) const;
+	[[nodiscard]] bool answers_forbidden() const; // proxy.deny_response
 
 	// Notes which rule has decided on the flow last, for flow lists and for its flow_ended event.
 	void set_rule(const TcpFlow &flow, const std::optional<TlsDecision> &decided);

@@ -258,7 +258,7 @@ void Tracker::end(Pair pair, const nw_flow_line &out, nw_end_reason reason, std:
 	bury(pair.inbound, now_ns);
 	active_flows_.fetch_sub(1, std::memory_order_relaxed);
 	std::optional<FlowRule> tls_rule;
-	if (out.kind & NW_LINE_INSPECTED && inspector_) {
+	if (out.kind & (NW_LINE_INSPECTED | NW_LINE_CHECKS_HOST) && inspector_) {
 		inspector_->on_end(nw_outbound_tuple(&out));
 		tls_rule = tls_rules_.of(pair.outbound);
 		tls_rules_.forget(pair.outbound);

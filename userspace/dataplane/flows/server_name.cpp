@@ -1,5 +1,6 @@
 // Evaluates a flow again when its TLS or QUIC server name is known, or known to be absent.
 #include "dataplane/flows/flow_event.h"
+#include "dataplane/flows/inspection.h"
 #include "dataplane/flows/tracker_context.h"
 
 namespace neuwerk::dataplane {
@@ -46,7 +47,29 @@ bool allows(const nw_decision *decision)
 	return decision && decision->verdict == NW_VERDICT_forwarded_in_xdp;
 }
 
+// A handoff does not say what must be inspected, so the policy is evaluated again.
+bool needs_host_check(nw_passage passage)
+{
+	const nw_tuple &tuple = passage.packet.tuple;
+	if (!nw_is_http_port(tuple.destination_port_be))
+		return false;
+	return nw_evaluate_policy(&passage, &tuple, 0, 0) != NW_VERDICT_forwarded_in_xdp ||
+	       passage.inspection & NW_INSPECT_HOST;
+}
+
 } // namespace
+
+std::optional<TlsDecision> FlowAccess::decide_host(const TcpFlow &flow, std::string_view name,
+						   bool is_readable) const
+{
+	const PolicyScope scope(tracker_.memory_);
+	nw_passage passage{.config = &config()};
+	const NameKind kind = !is_readable   ? NameKind::unreadable
+			      : name.empty() ? NameKind::nameless
+					     : NameKind::named;
+	const nw_decision *decision = decision_for(flow.out, {kind, name}, passage);
+	return decision ? std::optional(TlsDecision{*decision, passage.generation}) : std::nullopt;
+}
 
 // Marks a new flow whose server name matters. Returns NW_UNDECIDED if the flow may begin.
 nw_verdict Tracker::plan_name_check(Visit &visit, const nw_decision *decision, nw_flow_line &line)
@@ -59,7 +82,8 @@ nw_verdict Tracker::plan_name_check(Visit &visit, const nw_decision *decision, n
 			return NW_VERDICT_dropped_poller_busy;
 	}
 	if (has_flag(decision, NW_DECISION_CHECKS_NAME) && line.protocol == NW_PROTOCOL_TCP)
-		line.kind = NW_LINE_BY_NAME | NW_LINE_AWAITS_HELLO;
+		line.kind = NW_LINE_BY_NAME | NW_LINE_AWAITS_HELLO |
+			    (needs_host_check(visit.passage) ? NW_LINE_CHECKS_HOST : 0);
 	else if (has_flag(decision, NW_DECISION_CHECKS_NAME) && line.protocol == NW_PROTOCOL_UDP &&
 		 line.remote_port_be == NW_BE16(NW_PORT_HTTPS))
 		line.kind = NW_LINE_BY_NAME;

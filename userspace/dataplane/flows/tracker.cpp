@@ -95,7 +95,8 @@ Outcome Tracker::follow(Visit &visit, const nw_flow_line &line, std::uint32_t in
 		return {verdict};
 	}
 	// inspect() may just have taken the flow over.
-	if ((memory_.lines[index].kind & NW_LINE_ALLOWED) == NW_LINE_BY_NAME)
+	const bool checks_host = line.protocol == NW_PROTOCOL_TCP && line.kind & NW_LINE_CHECKS_HOST;
+	if ((memory_.lines[index].kind & NW_LINE_ALLOWED) == NW_LINE_BY_NAME && !checks_host)
 		if (const nw_verdict refusal = check_server_name(visit, line, index); refusal != NW_UNDECIDED)
 			return {refusal};
 	return finish(visit);
@@ -192,10 +193,10 @@ Outcome Tracker::meet(Visit &visit, const nw_handoff *handoff)
 	if (verdict == NW_VERDICT_passed_to_proxy) // It is fragmented or has IP options.
 		return {NW_VERDICT_dropped_uninspectable};
 	if (verdict == NW_VERDICT_dropped_no_proxy && inspector_ && passage.packet.tcp &&
-	    nw_may_begin(&passage.packet) == NW_VERDICT_handed_to_poller)
+	    nw_may_begin(&passage.packet) != NW_VERDICT_dropped_ttl)
 		inspector_->refuse(passage.packet,
 				   static_cast<std::uint8_t>(passage.port - memory_.config->port));
-	visit.is_rejected = nw_is_rejected(&passage, verdict);
+	visit.is_rejected = nw_is_refused(&passage, verdict);
 	if (verdict == NW_VERDICT_dropped_own_address && starts_hairpin(visit))
 		verdict = nw_may_begin(&passage.packet);
 	return verdict == NW_VERDICT_handed_to_poller ? begin(visit) : Outcome{verdict};

@@ -15,7 +15,7 @@ struct Tracker::Visit {
 	std::uint64_t now_ns;
 	std::uint16_t next_hop = 0;     // of the flow that it belongs to; 0: none yet
 	std::uint32_t sets_version = 0; // read before the policy is evaluated
-	bool is_rejected = false;       // A rule with `reject` has denied the packet.
+	bool is_rejected = false;       // as nw_is_refused() says
 };
 
 // Returns NW_INSPECT_TLS and NW_INSPECT_PROXY as they apply after a walk. If a grant appears during the walk,

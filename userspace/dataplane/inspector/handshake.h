@@ -48,6 +48,8 @@ public:
 
 	struct Sequences { // that each side is expected to send next
 		std::uint32_t client, server;
+
+		bool operator==(const Sequences &) const = default;
 	};
 	[[nodiscard]] std::optional<Sequences> sequences() const;
 

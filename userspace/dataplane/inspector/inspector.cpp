@@ -40,7 +40,8 @@ public:
 	Resets resets{flows, frames};
 	InspectorContext context;
 	Handshakes handshakes{context};
-	Rechecks rechecks{context, *this};
+	HostChecks host_checks{context};
+	Rechecks rechecks{context, *this, host_checks};
 
 private:
 	[[nodiscard]] nw_verdict on_syn(const TcpFlow &flow, const nw_packet &packet, std::uint8_t port);
@@ -67,7 +68,7 @@ void Inspector::Impl::adopt(std::uint64_t now_ns)
 nw_verdict Inspector::Impl::inspect(const TcpFlow &flow, bool is_inbound, const nw_packet &packet,
 				    std::uint8_t port, std::uint64_t now_ns)
 {
-	rechecks.has_inspected_flows = true;
+	rechecks.has_inspected_flows |= !flow.checks_host();
 	if (flow.is(NW_LINE_RESETTING)) {
 		if (packet.tcp)
 			resets.answer(flow, is_inbound, Segment::of(packet, port));
@@ -75,6 +76,8 @@ nw_verdict Inspector::Impl::inspect(const TcpFlow &flow, bool is_inbound, const 
 	}
 	if (packet.tcp_flags & NW_SEEN_SYN && !is_inbound)
 		return on_syn(flow, packet, port);
+	if (flow.checks_host())
+		return host_checks.inspect(flow, is_inbound, packet, port, now_ns);
 	if (packet.tcp_flags & NW_SEEN_SYN) {
 		// The server's numbers count, because the client may have sent SYNs with several.
 		const Segment syn_ack = Segment::of(packet, port);
@@ -149,6 +152,7 @@ void Inspector::Impl::on_denied(const TcpFlow &flow, std::uint64_t now_ns)
 void Inspector::Impl::on_end(const nw_tuple &tuple)
 {
 	handshakes.forget(tuple);
+	host_checks.forget(tuple);
 	rechecks.forget(tuple);
 	store.erase(tuple);
 }

@@ -10,8 +10,9 @@ constexpr std::uint64_t wait_limit_ns = 500'000'000; // A stuck proxy must not d
 
 } // namespace
 
-Rechecks::Rechecks(InspectorContext &context, FlowInspector &inspector)
-    : context_(context), inspector_(inspector), questions_(0, TupleHash{context.flows.config().hash_seed})
+Rechecks::Rechecks(InspectorContext &context, FlowInspector &inspector, const HostChecks &host_checks)
+    : context_(context), inspector_(inspector), host_checks_(host_checks),
+      questions_(0, TupleHash{context.flows.config().hash_seed})
 {
 }
 
@@ -89,6 +90,8 @@ bool Rechecks::visit(const TcpFlow &flow, std::uint64_t now_ns)
 		return recheck(flow, reaches_tls_rule, version, now_ns);
 	if (!reaches_tls_rule)
 		return true;
+	if (flow.checks_host())
+		return recheck(flow, true, version, now_ns);
 	has_inspected_flows = true;
 	if (flow.is(NW_LINE_AWAITS_HELLO) || !(flow.in.seen & NW_SEEN_PACKET)) {
 		inspector_.take_over(flow, now_ns);
@@ -114,7 +117,9 @@ bool Rechecks::recheck(const TcpFlow &flow, bool reaches_tls_rule, std::uint32_t
 {
 	using Sent = VerdictLink::Sent;
 	const nw_tuple tuple = flow.tuple();
-	const TlsQuestion question{++context_.last_question_id, tuple, true, context_.store.facts_of(tuple)};
+	const TlsQuestion question{++context_.last_question_id, tuple, true,
+				   flow.checks_host() ? host_checks_.metadata_of(flow)
+						      : context_.store.facts_of(tuple)};
 	// Only the proxy's evaluator can do without a grant that has expired.
 	if (reaches_tls_rule || question.metadata.is_granted) {
 		const std::uint64_t since_ns = waiting_since_ns_ ? waiting_since_ns_ : now_ns;

@@ -3,7 +3,7 @@
 // XDP keeps forwarding meanwhile. A sweep that could not ask about some flow is repeated.
 #pragma once
 
-#include "dataplane/inspector/context.h"
+#include "dataplane/inspector/host_checks.h"
 
 namespace neuwerk::dataplane {
 
@@ -15,7 +15,7 @@ public:
 	// If the proxy answers nothing for this long after a change, the flows that need it are reset.
 	static constexpr std::uint64_t outage_limit_ns = 30'000'000'000;
 
-	Rechecks(InspectorContext &context, FlowInspector &inspector);
+	Rechecks(InspectorContext &context, FlowInspector &inspector, const HostChecks &host_checks);
 
 	void on_answer(const TlsAnswer &answer, std::uint64_t now_ns);
 	void on_disconnect();
@@ -46,6 +46,7 @@ private:
 
 	InspectorContext &context_;
 	FlowInspector &inspector_;
+	const HostChecks &host_checks_;
 	TupleMap<Question> questions_;
 	std::optional<std::uint32_t> policy_version_; // of the latest sweep
 	std::optional<std::uint32_t> cursor_;         // the next entry of a running sweep

@@ -44,13 +44,30 @@ TlsDecision refusal_for(inspection::Reason reason)
 
 void Resets::begin(const TcpFlow &flow, std::optional<Handshake::Sequences> sequences, std::uint64_t now_ns)
 {
-	flows_.set_kind(flow, NW_LINE_RESETTING);
+	start_timers(flow, now_ns);
 	if (sequences) {
 		send(flow, false, tcp_header(NW_SEEN_RST, sequences->server, sequences->client));
 		send(flow, true, tcp_header(NW_SEEN_RST, sequences->client, sequences->server));
 	} else {
 		provoke(flow);
 	}
+}
+
+void Resets::begin_with_reply(const TcpFlow &flow, Handshake::Sequences sequences,
+			      std::uint32_t acknowledgement, std::string reply, std::uint64_t now_ns)
+{
+	if (retries_.size() < flow_limit_count)
+		replied_.insert(flow.tuple());
+	start_timers(flow, now_ns);
+	nw_wire_tcp fin = tcp_header(NW_SEEN_FIN, sequences.server, acknowledgement);
+	fin.window_be = UINT16_MAX;
+	send(flow, false, fin, std::move(reply));
+	send(flow, true, tcp_header(NW_SEEN_RST, sequences.client, sequences.server));
+}
+
+void Resets::start_timers(const TcpFlow &flow, std::uint64_t now_ns)
+{
+	flows_.set_kind(flow, NW_LINE_RESETTING);
 	if (retries_.size() < flow_limit_count)
 		retries_.push_back({flow.tuple(), now_ns + retry_ns});
 	ends_.push_back({flow.tuple(), now_ns + linger_ns});
@@ -58,7 +75,8 @@ void Resets::begin(const TcpFlow &flow, std::optional<Handshake::Sequences> sequ
 
 void Resets::answer(const TcpFlow &flow, bool is_inbound, const Segment &segment)
 {
-	if (segment.has(NW_SEEN_RST) || !segment.has(NW_SEEN_ACK))
+	if (segment.has(NW_SEEN_RST) || !segment.has(NW_SEEN_ACK) ||
+	    (!is_inbound && replied_.contains(flow.tuple())))
 		return;
 	send(flow, is_inbound, tcp_header(NW_SEEN_RST, segment.acknowledgement(), segment.sequence()));
 }
@@ -87,14 +105,15 @@ void Resets::provoke(const TcpFlow &flow)
 			send(flow, to_server, tcp_header(0, sequence, 0));
 }
 
-void Resets::send(const TcpFlow &flow, bool to_server, const nw_wire_tcp &tcp)
+void Resets::send(const TcpFlow &flow, bool to_server, const nw_wire_tcp &tcp, std::string payload)
 {
 	const auto hop = flows_.next_hop(to_server ? flow.out : flow.in);
 	if (!hop)
 		return;
 	Segment segment{
 		.tuple = reversed(to_server ? nw_inbound_tuple(&flow.out, &flows_.config()) : flow.tuple()),
-		.tcp = tcp};
+		.tcp = tcp,
+		.payload = std::move(payload)};
 	std::ranges::copy(hop->destination_mac, segment.ethernet.destination);
 	std::ranges::copy(hop->source_mac, segment.ethernet.source);
 	frames_.push_back({InspectorFrame::Fate::sent, hop->port, segment.frame()});
@@ -104,6 +123,7 @@ void Resets::send(const TcpFlow &flow, bool to_server, const nw_wire_tcp &tcp)
 std::optional<TcpFlow> Resets::take(std::deque<Timer> &timers)
 {
 	const auto flow = flows_.find(timers.front().tuple);
+	replied_.erase(timers.front().tuple);
 	timers.pop_front();
 	return flow && flow->is(NW_LINE_RESETTING) ? flow : std::nullopt;
 }

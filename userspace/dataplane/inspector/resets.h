@@ -8,8 +8,10 @@
 #include "dataplane/flows/inspection.h"
 #include "dataplane/inspector/handshake.h"
 #include "dataplane/inspector/inspector.h"
+#include "dataplane/inspector/tuple_map.h"
 
 #include <deque>
+#include <unordered_set>
 
 namespace neuwerk::dataplane {
 
@@ -24,9 +26,15 @@ public:
 	static constexpr std::uint64_t retry_ns = 600'000'000; // Linux sends one such reply in 500 ms.
 	static constexpr std::uint64_t linger_ns = 3'000'000'000;
 
-	Resets(FlowAccess &flows, std::vector<InspectorFrame> &frames) : flows_(flows), frames_(frames) {}
+	Resets(FlowAccess &flows, std::vector<InspectorFrame> &frames)
+	    : flows_(flows), frames_(frames), replied_(0, TupleHash{flows.config().hash_seed})
+	{
+	}
 
 	void begin(const TcpFlow &flow, std::optional<Handshake::Sequences> sequences, std::uint64_t now_ns);
+	// Resets only the server at once. The client gets `reply` and a FIN, and has retry_ns to read them.
+	void begin_with_reply(const TcpFlow &flow, Handshake::Sequences sequences,
+			      std::uint32_t acknowledgement, std::string reply, std::uint64_t now_ns);
 	void answer(const TcpFlow &flow, bool is_inbound, const Segment &segment);
 	void refuse(const Segment &segment); // as a closed port does (RFC 9293 §3.10.7.1)
 	void advance(std::uint64_t now_ns);
@@ -38,12 +46,14 @@ private:
 		std::uint64_t due_ns;
 	};
 	[[nodiscard]] std::optional<TcpFlow> take(std::deque<Timer> &timers);
+	void start_timers(const TcpFlow &flow, std::uint64_t now_ns);
 	void provoke(const TcpFlow &flow);
-	void send(const TcpFlow &flow, bool to_server, const nw_wire_tcp &tcp);
+	void send(const TcpFlow &flow, bool to_server, const nw_wire_tcp &tcp, std::string payload = {});
 
 	FlowAccess &flows_;
 	std::vector<InspectorFrame> &frames_;
-	std::deque<Timer> retries_, ends_; // oldest first
+	std::deque<Timer> retries_, ends_;                            // oldest first
+	std::unordered_set<nw_tuple, TupleHash, TupleEqual> replied_; // a subset of retries_
 };
 
 } // namespace neuwerk::dataplane

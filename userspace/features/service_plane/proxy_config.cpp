@@ -83,12 +83,6 @@ void read_earlier_keys(ConfigReader &section, Config &config)
 	}
 }
 
-bool reaches_http_port(const model::Match &match, const ProxyConfig &config)
-{
-	return std::ranges::any_of(config.http_ports,
-				   [&](std::uint16_t port) { return covers_port(match, port); });
-}
-
 } // namespace
 
 void read_proxy(ConfigReader &top, Config &config)
@@ -143,15 +137,12 @@ Result<> check_proxy(const Config &config)
 	return {};
 }
 
-ProxyUse proxy_use_of(const model::Policy &policy, const ProxyConfig &config, bool checks_names)
+ProxyUse proxy_use_of(const model::Policy &policy)
 {
 	ProxyUse use;
 	for (const model::SourceGroup &group : policy.source_groups)
 		for (const model::Rule &rule : group.rules) {
-			const model::Match &match = rule.match;
-			use.needs_proxy |=
-				static_cast<bool>(match.tls) ||
-				(checks_names && !match.hosts.empty() && reaches_http_port(match, config));
+			use.needs_proxy |= static_cast<bool>(rule.match.tls);
 			use.intercepts |= intercepts(rule);
 		}
 	return use;

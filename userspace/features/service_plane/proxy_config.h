@@ -25,8 +25,6 @@ struct ProxyUse {
 	bool needs_proxy = false;
 	bool intercepts = false;
 };
-// `checks_names` is dns.check_server_names. Without it, a rule with hosts does not check the Host.
-[[nodiscard]] ProxyUse proxy_use_of(const model::Policy &policy, const ProxyConfig &config,
-				    bool checks_names);
+[[nodiscard]] ProxyUse proxy_use_of(const model::Policy &policy);
 
 } // namespace neuwerk::daemon

@@ -18,11 +18,11 @@ Result<Config> config_with(const std::string &keys, const char *ports = two_arms
 	return parse_config(ports + keys, {}, proxy_sections);
 }
 
-bool needs_proxy(const model::Match &match, const ProxyConfig &config = {}, bool checks_names = true)
+bool needs_proxy(const model::Match &match)
 {
 	model::Policy policy{};
 	policy.source_groups.emplace_back().rules.emplace_back().match = match;
-	return proxy_use_of(policy, config, checks_names).needs_proxy;
+	return proxy_use_of(policy).needs_proxy;
 }
 
 } // namespace
@@ -71,15 +71,11 @@ TEST_CASE("the keys of the earlier implementation are accepted with warnings")
 	CHECK(config.warnings.size() == 3);
 }
 
-TEST_CASE("a policy needs the proxy for TLS rules, and for hosts on an HTTP port")
+TEST_CASE("a policy needs the proxy for TLS rules, and not for hosts")
 {
 	CHECK(!needs_proxy({.destination_ports = {{80, 80}}}));
 	CHECK(needs_proxy({.tls = Indirect(model::Tls())}));
-	CHECK(needs_proxy({.hosts = {"a.test"}}));
-	CHECK(needs_proxy({.destination_ports = {{79, 80}}, .hosts = {"a.test"}}));
-	CHECK(!needs_proxy({.destination_ports = {{443, 443}}, .hosts = {"a.test"}}));
-	CHECK(!needs_proxy({.hosts = {"a.test"}}, {.http_ports = {}}));
-	CHECK(!needs_proxy({.hosts = {"a.test"}}, {}, false));
+	CHECK(!needs_proxy({.hosts = {"a.test"}}));
 }
 
 } // namespace neuwerk::daemon

@@ -107,7 +107,9 @@ Result<> ServicePlane::start(Phase phase)
 		runner_->begin_watching();
 	if (phase != Phase::restore || config.dataplane.ports.empty())
 		return {};
-	auto steering = steering::Steering::open(config.paths.bpffs, config.of<ProxyConfig>().http_ports);
+	const auto &proxy = config.of<ProxyConfig>();
+	auto steering =
+		steering::Steering::open(config.paths.bpffs, proxy.http_ports, proxy.answers_forbidden);
 	if (!steering) {
 		start_fault_ = steering.error().what;
 		return {};
@@ -147,8 +149,7 @@ Result<> ServicePlane::swap_policy(const PolicySwap &swap, const std::function<R
 {
 	if (!swap.policy)
 		return activate();
-	const ProxyUse use = proxy_use_of(*swap.policy, context_.config.of<ProxyConfig>(),
-					  swap.compile_context.resolvers.checks_server_names);
+	const ProxyUse use = proxy_use_of(*swap.policy);
 	const bool was_needed = is_needed_;
 	if (use.needs_proxy && !was_needed) {
 		require(true);

@@ -2,7 +2,6 @@
 #include "proxy/protocols/first_bytes.h"
 
 #include "proxy/protocols/limits.h"
-#include "proxy/protocols/message.h"
 
 #include <algorithm>
 
@@ -13,25 +12,10 @@ namespace {
 using inspection::Protocol;
 
 constexpr std::string_view http2_line = "PRI * HTTP/";
-constexpr std::string_view usual_methods[] = {"GET",     "HEAD",  "POST",  "PUT",     "DELETE",
-					      "OPTIONS", "PATCH", "TRACE", "CONNECT", "PRI"};
-constexpr std::size_t kept_method_bytes = 8;
 
 constexpr unsigned first_record_type = 20, handshake_record = 22, last_record_type = 24;
 constexpr unsigned alpn_extension = 16, versions_extension = 43, tls13_version = 0x0304;
 constexpr std::size_t handshake_header_bytes = 4, version_and_random_bytes = 34, sslv2_prefix_bytes = 4;
-
-// With the bytes that Python's str.split() also takes for white space.
-bool is_space(unsigned char letter)
-{
-	return letter == ' ' || (letter >= '\t' && letter <= '\r') || (letter >= 0x1c && letter <= 0x1f) ||
-	       letter == 0x85 || letter == 0xa0;
-}
-
-char upper_letter(char letter)
-{
-	return letter >= 'a' && letter <= 'z' ? static_cast<char>(letter - 'a' + 'A') : letter;
-}
 
 // Servers still accept a ClientHello for TLS in the format of SSL 2 (RFC 5246 §E.2). Telnet begins with 0xff,
 // which is too long a record.
@@ -108,47 +92,6 @@ Protocol read_client_hello(std::string_view bytes, ClientHello &hello)
 }
 
 } // namespace
-
-FirstLine::Kind FirstLine::add(std::string_view bytes)
-{
-	for (std::size_t at = 0; at < bytes.size() && kind_ == Kind::undecided; at++)
-		kind_ = add_letter(bytes[at]);
-	return kind_;
-}
-
-FirstLine::Kind FirstLine::add_letter(char letter)
-{
-	constexpr std::string_view version = "HTTP/";
-	const bool is_blank = is_space(static_cast<unsigned char>(letter));
-	if (part_ == Part::before && is_blank)
-		return Kind::undecided;
-	if (letter == '\n')
-		return Kind::other;
-	if (part_ == Part::before || part_ == Part::method) {
-		part_ = is_blank ? Part::gap : Part::method;
-		if (!is_blank && method_.size() < kept_method_bytes)
-			method_ += upper_letter(letter);
-		return is_blank || is_token_character(letter) ? Kind::undecided : Kind::other;
-	}
-	if (part_ == Part::gap && !is_blank) {
-		part_ = Part::rest;
-		has_path_ = letter == '/';
-	}
-	const char upper = upper_letter(letter);
-	matched_ = upper == version[matched_] ? matched_ + 1 : static_cast<std::size_t>(upper == version[0]);
-	// HTTP/0.9 has no version: "GET /path", or "GET http://host/path".
-	const bool is_versionless = method_ == "GET" && (has_path_ || matched_ == version.size() - 1);
-	return matched_ == version.size() || is_versionless ? Kind::http : Kind::undecided;
-}
-
-bool FirstLine::resembles_http() const
-{
-	if (part_ == Part::before)
-		return false;
-	return has_path_ || std::ranges::any_of(usual_methods, [&](std::string_view usual) {
-		       return part_ == Part::method ? usual.starts_with(method_) : usual == method_;
-	       });
-}
 
 void FirstBytes::add(std::string_view bytes)
 {

@@ -2,30 +2,10 @@
 #pragma once
 
 #include "policy/inspection/inspection.h"
+#include "base/http/first_line.h"
 #include "base/tls/tls.h"
 
 namespace neuwerk::proxy {
-
-// Recognises everything that a lenient server may take for an HTTP request line. It keeps no line, so it can
-// also watch bytes that are being relayed.
-class FirstLine {
-public:
-	enum class Kind { undecided, http, other };
-
-	Kind add(std::string_view bytes);
-	// Whether the undecided bytes begin like a usual request, so that it pays to wait for the rest.
-	[[nodiscard]] bool resembles_http() const;
-
-private:
-	enum class Part { before, method, gap, rest };
-	Kind add_letter(char letter);
-
-	Kind kind_ = Kind::undecided;
-	Part part_ = Part::before;
-	std::string method_;      // its first letters, in upper case
-	std::size_t matched_ = 0; // letters of "HTTP/"
-	bool has_path_ = false;
-};
 
 // What the proxy needs from a ClientHello.
 struct ClientHello {

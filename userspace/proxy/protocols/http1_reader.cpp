@@ -1,6 +1,7 @@
 // Adapts Beast's parser, and adds the framing checks of RFC 9112 §6.3 that it lacks.
 #include "proxy/protocols/http1_reader.h"
 
+#include "base/http/first_line.h"
 #include "base/text.h"
 #include "proxy/protocols/limits.h"
 
@@ -181,7 +182,7 @@ Http1Reader::Step Http1Reader::fail_with(std::string problem)
 
 Http1Reader::Step Http1Reader::find_head(std::string_view input)
 {
-	if (!input.empty() && !is_token_character(input.front()))
+	if (!input.empty() && !is_http_token_character(input.front()))
 		return fail_with("the message is not HTTP/1");
 	const std::string_view allowed = input.substr(0, head_limit_bytes);
 	for (std::size_t end = 0; (end = allowed.find('\n', searched_bytes_)) != std::string_view::npos;) {

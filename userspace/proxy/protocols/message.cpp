@@ -70,14 +70,6 @@ bool equal_ignoring_case(std::string_view left, std::string_view right)
 	return left.size() == right.size() && std::ranges::equal(left, right, {}, lower_letter, lower_letter);
 }
 
-bool is_token_character(char letter)
-{
-	constexpr std::string_view signs = "!#$%&'*+-.^_`|~";
-	const char small = lower_letter(letter);
-	return (small >= 'a' && small <= 'z') || (small >= '0' && small <= '9') ||
-	       signs.find(small) != std::string_view::npos;
-}
-
 void Fields::add(std::string_view name, std::string_view value)
 {
 	const std::size_t begin = bytes_.size(), needed = begin + name.size() + value.size();

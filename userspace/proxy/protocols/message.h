@@ -10,7 +10,6 @@
 namespace neuwerk::proxy {
 
 [[nodiscard]] bool equal_ignoring_case(std::string_view left, std::string_view right);
-[[nodiscard]] bool is_token_character(char letter); // RFC 9110 §5.6.2
 
 // Header fields in their order. They own their bytes.
 class Fields {

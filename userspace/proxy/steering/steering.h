@@ -18,8 +18,8 @@ namespace neuwerk::steering {
 class Steering {
 public:
 	// Opens the map `proxy_config`, and writes the ports on which the proxy checks the Host.
-	[[nodiscard]] static Result<Steering> open(const std::string &bpffs,
-						   std::span<const std::uint16_t> http_ports);
+	[[nodiscard]] static Result<Steering>
+	open(const std::string &bpffs, std::span<const std::uint16_t> http_ports, bool answers_forbidden);
 
 	// Repairs what is missing, so call it periodically. The first call replaces an earlier program.
 	[[nodiscard]] Result<> install(std::span<const std::string> inside_ports,

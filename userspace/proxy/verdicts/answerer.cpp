@@ -16,13 +16,15 @@ using Step = Verdict::Step;
 Connection connection_of(const dataplane::TlsQuestion &question)
 {
 	const nw_tuple &tuple = question.tuple;
+	const bool has_name =
+		question.metadata.protocol == Protocol::tls || question.metadata.protocol == Protocol::http;
 	return {{.source = model::from_abi(tuple.source),
 		 .destination = model::from_abi(tuple.destination),
 		 .protocol = tuple.protocol,
 		 .source_port = NW_HOST16(tuple.source_port_be),
 		 .destination_port = NW_HOST16(tuple.destination_port_be)},
 		question.metadata.protocol,
-		question.metadata.protocol == Protocol::tls ? question.metadata.name : ""};
+		has_name ? question.metadata.name : ""};
 }
 
 // The rule needs something that the poller has not seen and cannot get any more.

@@ -307,7 +307,7 @@ TEST_CASE("a grant that appears between the SYN and the hello leads to its TLS r
 	CHECK(gate.reports == Texts{"denied pinned certificate_hidden good.test"});
 }
 
-TEST_CASE("without steering, the poller resets a SYN that only the proxy may read, and drops the rest")
+TEST_CASE("without steering, the poller resets each segment that only the proxy may read")
 {
 	for (const bool is_ipv6 : {false, true}) {
 		Gate gate({tls_rule("api", "allow", "mode: intercept, http: {request: {methods: [GET]}}")});
@@ -317,8 +317,9 @@ TEST_CASE("without steering, the poller resets a SYN that only the proxy may rea
 			gate.handle(frame, inside_port, nullptr);
 		}
 		gate.run_poller();
-		REQUIRE(gate.delivered.size() == 1);
-		REQUIRE(peers.arrived(inside_port).size() == 1);
+		REQUIRE(gate.delivered.size() == 2);
+		REQUIRE(peers.arrived(inside_port).size() == 2);
+		CHECK(gate.delivered[1].has(NW_SEEN_RST));
 		CHECK(gate.delivered[0].has(NW_SEEN_RST | NW_SEEN_ACK));
 		CHECK(gate.delivered[0].acknowledgement() == peers.client_first);
 		CHECK(gate.world.live_lines() == 0);

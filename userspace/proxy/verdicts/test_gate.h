@@ -73,6 +73,7 @@ struct Gate : EventSink {
 			  world.decisions,    world.lines,   world.hops};
 		memory.grants = grants;
 		memory.ipv6 = &ipv6;
+		memory.proxy = &proxy;
 		live.emplace(memory, inspection::TrustAnchors());
 		apply(rules);
 		start_proxy();
@@ -211,6 +212,7 @@ struct Gate : EventSink {
 	World world;
 	std::vector<__u64> grants = std::vector<__u64>(2 * NW_GRANT_SLOTS);
 	nw_ipv6_config ipv6{.is_enabled = 1};
+	nw_proxy_config proxy{.http_port_be = {NW_BE16(80)}};
 	DataplaneMemory memory{};
 	std::optional<policy::CompiledPolicy> compiled;
 	std::optional<inspection::LivePolicy> live;

@@ -1,0 +1,57 @@
+// Evaluates the Host of every plain HTTP request. docs/internals/host-check.md describes the design.
+#pragma once
+
+#include "dataplane/inspector/context.h"
+#include "dataplane/requests/request_stream.h"
+
+namespace neuwerk::dataplane {
+
+class HostChecks {
+public:
+	// One client address may use as much of it as remains free, so at most half.
+	static constexpr std::size_t memory_limit_bytes = 256 << 20;
+
+	explicit HostChecks(InspectorContext &context);
+
+	// The flow has NW_LINE_CHECKS_HOST. The result is that of FlowInspector::inspect().
+	[[nodiscard]] nw_verdict inspect(const TcpFlow &flow, bool is_inbound, const nw_packet &packet,
+					 std::uint8_t port, std::uint64_t now_ns);
+	// Describes the last request, for a TLS rule that is newer than the connection.
+	[[nodiscard]] TlsMetadata metadata_of(const TcpFlow &flow) const;
+	void forget(const nw_tuple &tuple);
+
+private:
+	struct Entry {
+		Handshake::Sequences first;
+		std::unique_ptr<RequestStream> stream;  // null when the check has ended
+		std::optional<RequestedHost> host = {}; // that was last allowed
+		bool is_tls = false;
+		SegmentFragments fragments = {};
+		std::size_t charged_bytes = 0;
+	};
+	// One segment of the client.
+	struct Arrival {
+		const TcpFlow &flow;
+		Entry &entry;
+		Segment segment;
+		std::uint32_t server_expects; // sequence number
+		std::uint64_t now_ns;
+	};
+
+	[[nodiscard]] nw_verdict from_server(const TcpFlow &flow, const nw_packet &packet);
+	[[nodiscard]] nw_verdict from_client(Arrival arrival);
+	// These two may end the check or the connection, and return the verdict for the segment.
+	[[nodiscard]] nw_verdict evaluate(Arrival &arrival, RequestedHost host, inspection::Reason reason);
+	[[nodiscard]] nw_verdict deny(const Arrival &arrival, const TlsDecision &denial,
+				      const std::string &name);
+	void settle(const TcpFlow &flow, Entry &entry);
+	void charge(const nw_tuple &tuple, Entry &entry, std::size_t bytes);
+	[[nodiscard]] bool is_full(const nw_tuple &tuple) const;
+
+	InspectorContext &context_;
+	TupleMap<Entry> entries_;
+	TupleMap<std::size_t> client_bytes_; // by a tuple with only the source address
+	std::size_t bytes_ = 0;
+};
+
+} // namespace neuwerk::dataplane
