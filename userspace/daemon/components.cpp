@@ -14,6 +14,7 @@
 #include "features/fleet_reports/fleet_reports.h"
 #include "features/dns/dns.h"
 #include "features/feeds/feeds.h"
+#include "features/host_conflicts/host_conflicts.h"
 #include "features/interception_ca/interception_ca.h"
 #include "features/kubernetes/kubernetes.h"
 #include "features/login/login.h"
@@ -50,6 +51,7 @@ using AllComponents = Needs<
 	Status,
 	Logs,
 	ServicePlane,
+	HostConflicts,
 	Threats,
 	FleetReports,
 	PolicyAdvisor,

@@ -11,6 +11,7 @@
 #include "controller/recovery/joining.h"
 #include "controller/recovery/offline.h"
 #include "dataplane/nic/plan.h"
+#include "features/host_conflicts/survey.h"
 #include "features/login/link_login.h"
 
 #include <unistd.h>
@@ -103,12 +104,11 @@ int check_configuration(const std::string &config_path, const ClusterFlags &flag
 		: config->gossip.records_fabric.empty() ? "is standalone"
 							: "is configured for a leaderless cluster";
 	std::string out = text(config_path, ": valid; this node ", where, '\n');
-	for (const std::string &warning : config->warnings)
-		out += text("warning: ", warning, '\n');
-	for (const std::string &warning : ports.warnings)
-		out += text("warning: ", warning, '\n');
-	for (const std::string &warning : *policy_warnings)
-		out += text("warning: ", warning, '\n');
+	// The stored policy is not read here, and any later one may intercept.
+	const auto conflicts = survey_host_conflicts(*config, {!config->dns_upstreams.empty(), true});
+	for (const auto &warnings : {config->warnings, ports.warnings, conflicts, *policy_warnings})
+		for (const std::string &warning : warnings)
+			out += text("warning: ", warning, '\n');
 	return print(out);
 }
 
@@ -122,7 +122,10 @@ int explain_configuration(const std::string &config_path, const ClusterFlags &fl
 int set_up_host(const std::string &config_path, const SetupWish &wish)
 {
 	SystemFiles files;
-	const auto done = read_setup_host(files).and_then([&](const SetupHost &host) {
+	const auto done = read_setup_host(files).and_then([&](SetupHost host) {
+		host.survey_conflicts = [](const Config &config) {
+			return survey_host_conflicts(config, {true, true});
+		};
 		return set_up(files, config_path, wish, host, isatty(STDIN_FILENO) ? &std::cin : nullptr,
 			      std::cout);
 	});

@@ -44,15 +44,6 @@ bool admits(const RestrictedService &entry, const std::string &interface, const 
 	       (entry.sources.empty() || std::ranges::any_of(entry.sources, contains_peer));
 }
 
-// Matches the bridges and virtual links of containers and VMs, which operators do not connect through.
-bool is_container_link(const std::string &interface)
-{
-	constexpr std::array prefixes = {"docker", "br-", "virbr",   "lxcbr", "lxdbr", "incusbr",
-					 "podman", "cni", "flannel", "veth",  "vnet",  "tap"};
-	return std::ranges::any_of(prefixes,
-				   [&](const char *prefix) { return interface.starts_with(prefix); });
-}
-
 bool is_loopback(const std::string &address)
 {
 	return address.starts_with("127.") || address == "::1";
@@ -278,6 +269,14 @@ DataPorts read_note(const std::string &note)
 
 } // namespace
 
+bool is_container_link(const std::string &interface)
+{
+	constexpr std::array prefixes = {"docker", "br-", "virbr",   "lxcbr", "lxdbr", "incusbr",
+					 "podman", "cni", "flannel", "veth",  "vnet",  "tap"};
+	return std::ranges::any_of(prefixes,
+				   [&](const char *prefix) { return interface.starts_with(prefix); });
+}
+
 DataPorts data_ports_of(const DataplaneConfig &config)
 {
 	DataPorts ports;
@@ -323,6 +322,8 @@ Result<> LockoutGuard::ask(const Config &config, const HostView &host,
 	if (!settled.interfaces.empty()) // a client without earlier access loses nothing
 		for (const Loss &old : losses_of(host, settled, config.management_interface))
 			remove_earlier_losses(losses, old, settled, now);
+	// The running proxy still listens on the previous proxy.port.
+	std::erase_if(losses, [&](const Loss &loss) { return program_of(loss.inode) == "neuwerk-proxy"; });
 	if (losses.empty())
 		return {};
 	std::string lost;

@@ -34,6 +34,9 @@ struct DataPorts {
 };
 [[nodiscard]] DataPorts data_ports_of(const DataplaneConfig &config);
 
+// Matches the bridges and virtual links of containers and VMs by their usual names.
+[[nodiscard]] bool is_container_link(const std::string &interface);
+
 struct Loss {
 	std::uint8_t protocol;
 	std::uint16_t port;

@@ -23,6 +23,8 @@ struct SetupWish {
 	bool opens_api = false; // on the data ports on which SSH is open
 };
 
+struct Config;
+
 struct SetupInterface {
 	std::string name;
 	std::vector<std::string> addresses = {}; // "10.0.0.1/24"
@@ -38,6 +40,7 @@ struct SetupHost {
 	std::function<std::string(std::uint64_t inode)> program_of;
 	std::function<dataplane::PortReport(std::span<const dataplane::PortSpec>)> survey_ports =
 		dataplane::survey_ports;
+	std::function<std::vector<std::string>(const Config &)> survey_conflicts = {}; // returns warnings
 };
 
 [[nodiscard]] Result<SetupHost> read_setup_host(Files &files);

@@ -131,6 +131,8 @@ Result<SetupPlan> plan_setup(const SetupWish &request, const SetupHost &host)
 			    text("this host must be configured manually: ", valid.error().what));
 	if (auto servable = add_port_report(host.survey_ports(valid->dataplane.ports), plan); !servable)
 		return tl::unexpected(servable.error());
+	if (host.survey_conflicts)
+		std::ranges::move(host.survey_conflicts(*valid), std::back_inserter(plan.warnings));
 	return plan;
 }
 

@@ -1,0 +1,19 @@
+// Finds the other software on this host that conflicts with the appliance.
+#pragma once
+
+#include <string>
+#include <vector>
+
+namespace neuwerk::daemon {
+
+struct Config;
+
+// The services that clients reach through the host's input path, besides proxy.port.
+struct ClientServices {
+	bool has_dns, has_interception;
+};
+
+// Returns one warning with its remedy for each conflict. It runs `nft`, and finds no firewall without it.
+[[nodiscard]] std::vector<std::string> survey_host_conflicts(const Config &config, ClientServices services);
+
+} // namespace neuwerk::daemon
