@@ -22,7 +22,7 @@ FABRIC = ("userspace/cluster/fabric/", "userspace/controller/modes/fabric/", "us
 SIMULATORS = ["simulator_test", "cluster_simulator_test"]
 PACKAGING = ("userspace/packaging/", "vm-images/", "scripts/package", "cmake/install", "tests/images/")
 PARSERS = ("tests/fuzz/", "bpf/path/", *(f"userspace/{module}/" for module in (
-    "base", "policy", "features/dns", "proxy/protocols", "store/identity", "cluster",
+    "base", "policy", "dataplane/requests", "features/dns", "proxy/protocols", "store/identity", "cluster",
     "api/http", "api/handling", "controller/config")))
 
 TIDY = Stage("tidy", command("scripts/tidy"), 1)
@@ -43,6 +43,7 @@ SHARDS = [
           ("bpf/steer", "bpf/to_proxy", "userspace/proxy/steering/", "userspace/proxy/process/",
            "userspace/features/service_plane/", "tests/qemu/", "tests/service/", "tests/lab/service")),
     Stage("soak-xdp", Soak(["short_path_test", "flows_test"]), 3, ("bpf/", "tests/xdp/", "userspace/dataplane/flows/")),
+    Stage("soak-transparency", Soak(["transparency_masquerade"]), 3, ("bpf/", "userspace/dataplane/", "userspace/proxy/", "tests/transparency/")),
     Stage("soak-fairness", Soak(["e2e_fairness"]), 7, ("bpf/", "userspace/dataplane/")),
     Stage("soak-capture", Soak(["capture_packets", "capture_members", "capture_rules"]), 2,
           ("bpf/capture", "userspace/features/capture/", "cli/capture/", "tests/capture/")),

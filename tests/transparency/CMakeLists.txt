@@ -1,0 +1,5 @@
+# Compares allowed traffic through Neuwerk with the same traffic through nftables masquerade.
+if(NW_FUZZ)
+	return()
+endif()
+nw_live_programs(transparency)

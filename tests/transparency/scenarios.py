@@ -1,0 +1,75 @@
+"""Lists what clients do. Each scenario returns what its client has seen."""
+import socket
+import subprocess
+from collections.abc import Callable
+from typing import NamedTuple
+
+from lab.origins import CHUNK
+from lab.service import HTTP, HTTPS, NAME
+from servers import RESPONSES, address_of, digest
+
+TIMEOUT_S = 20
+HOST = f"Host: {NAME}\r\n".encode()
+GET = b"GET / HTTP/1.1\r\n" + HOST + b"\r\n"
+UPGRADE = b"GET / HTTP/1.1\r\n" + HOST + b"Connection: Upgrade\r\nUpgrade: echo\r\n\r\n"
+
+
+class Scenario(NamedTuple):
+    run: Callable  # takes the test, the family and the port
+    ports: tuple = (HTTP, HTTPS)
+    reaches_server: bool = True
+
+
+def curl(path, *options, roles=("web",), upload=b""):
+    def run(test, family, port):
+        addresses = ",".join(address_of(role, 4) if family == 4 else f"[{address_of(role, 6)}]" for role in roles)
+        words = test.client.command("env", "-i", "curl", "-q", "-s", "-m", TIMEOUT_S, "--cacert", test.root.path, "--resolve",
+                                    f"{NAME}:{port}:{addresses}", "-w", "%{stderr}%{http_code} %{num_connects} ", *options,
+                                    f"{'http' if port == HTTP else 'https'}://{NAME}/{path}")
+        done = subprocess.run(words, input=upload, capture_output=True)
+        return done.returncode, done.stderr, digest(done.stdout)
+    return Scenario(run, reaches_server="web" in roles)
+
+
+def dialogue(role, *steps):
+    """A step is bytes to send, or a number of bytes to wait for. The client then closes its side and reads to the end."""
+    def run(test, family, port):
+        received = b""
+        try:
+            with test.dial(port, address_of(role, family), TIMEOUT_S) as connection, connection.makefile("rb") as stream:
+                connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                for step in steps:
+                    if isinstance(step, int):
+                        received += stream.read(step)
+                    else:
+                        connection.sendall(step)
+                connection.shutdown(socket.SHUT_WR)
+                return "closed", digest(received + stream.read())
+        except OSError as error:
+            return type(error).__name__, digest(received)
+    return Scenario(run, (HTTP,) if role == "web" else (HTTP, HTTPS), role != "refused")
+
+
+SCENARIOS = {
+    **{f"response {name}": curl(name) for name in RESPONSES},
+    "keep-alive": curl("[1-100]"),
+    "upload": curl("", "--data-binary", "@-", upload=32 * CHUNK),
+    "chunked upload": curl("file", "-T", "-", upload=32 * CHUNK),
+    "GET with a body": curl("[1-2]", "-X", "GET", "-d", '{"url": "http://ads.test/"}'),
+    "unusual method": curl("", "-X", "BITS_POST"),
+    "no Host": curl("", "--http1.0", "--no-alpn", "-H", "Host:"),
+    "declined upgrade": curl("[1-2]", "--http2"),
+    "large cookie": curl("", "-H", "Cookie: " + "a" * 70_000),
+    "second address": curl("", roles=("refused", "web")),
+    "silent server": curl("", "--connect-timeout", 0.3, "-m", 2, roles=("silent",)),
+    "port check": dialogue("refused"),
+    "no bytes": dialogue("echo"),
+    "other protocol": dialogue("echo", CHUNK),
+    "server first": dialogue("banner", 11, b"HELO client\r\n"),
+    "pipelining": dialogue("web", 200 * GET),
+    "byte by byte": dialogue("web", *(bytes([each]) for each in GET)),
+    "untidy request": dialogue("web", "GET /?q=bücher HTTP/1.1\nX-Device : 1\n".encode() + HOST + b"\n", GET),
+    "upgrade": dialogue("web", UPGRADE, 12, CHUNK),
+    "upgrade with early data": dialogue("web", UPGRADE + CHUNK),
+    "later upgrade": dialogue("web", GET, len(RESPONSES["tidy"]), UPGRADE, 12, CHUNK),
+}
