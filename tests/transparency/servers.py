@@ -32,7 +32,7 @@ def digest(data):
 
 
 def read_body(stream, head):
-    if b"chunked" not in head:
+    if b"transfer-encoding" not in head:
         return stream.read(int((head.partition(b"content-length:")[2].split() or [0])[0]))
     body = b""
     while size := int(stream.readline(), 16):

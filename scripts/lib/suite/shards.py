@@ -27,7 +27,7 @@ PARSERS = ("tests/fuzz/", "bpf/path/", *(f"userspace/{module}/" for module in (
 
 TIDY = Stage("tidy", command("scripts/tidy"), 1)
 SHARDS = [
-    Stage("variants-local", partial(first_tier.variants, in_qemu=False), 6, (*CODE, "tests/")),
+    Stage("variants-local", partial(first_tier.variants, in_qemu=False), 8, (*CODE, "tests/")),
     Stage("variants-qemu", partial(first_tier.variants, in_qemu=True), 6, (*CODE, "tests/qemu/", "tests/lab/")),
     Stage("asan-unit", sanitizers.asan_unit, 12, CODE),
     Stage("asan-live", sanitizers.asan_live, 3, CODE),
