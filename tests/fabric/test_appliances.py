@@ -239,9 +239,9 @@ class Appliances(ClusterTest):
                     break
             watch.kill()
         self.assertEqual([state for state, _ in itertools.groupby(seen)], ["alive", "suspect", "dead"])
-        before = watcher.count("dropped_no_flow")
+        before = watcher.count("dropped_no_flow", "poller")
         send_stray_segment(watcher.client, connection.getsockname(), (FAR, WEB))
-        eventually(lambda: watcher.count("dropped_no_flow") > before, "the segment is dropped")
+        eventually(lambda: watcher.count("dropped_no_flow", "poller") > before, "the segment is dropped")
 
 
 if __name__ == "__main__":

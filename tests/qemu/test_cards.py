@@ -47,6 +47,8 @@ class Cards(unittest.TestCase):
             self.check_large_first_packet()
         self.guest.stop_appliance()
         self.assertEqual(self.guest.run(SETTINGS), before)
+        if configured == "native":  # virtio merges no packets for any XDP program, which is why `auto` avoids this mode.
+            self.guest.run("ethtool -K eth0 rx-gro-hw off; ethtool -K eth1 rx-gro-hw off")
         self.site.compare_with_masquerade(self.guest.run, ours, f"{model}, MTU {mtu}, Linux {self.guest.run('uname -r').strip()}, {mode}")
 
     def check_vlan_tag(self) -> None:
