@@ -47,9 +47,8 @@ std::optional<RequestedHost> host_of_target(std::string_view target)
 std::optional<std::int64_t> parse_length(std::string_view digits, int base)
 {
 	std::uint64_t bytes = 0;
-	const char *last = digits.data() + digits.size();
-	const auto [end, error] = std::from_chars(digits.data(), last, bytes, base);
-	if (error != std::errc() || end != last || bytes > body_limit_bytes)
+	const auto [end, error] = std::from_chars(digits.begin(), digits.end(), bytes, base);
+	if (error != std::errc() || end != digits.end() || bytes > body_limit_bytes)
 		return std::nullopt;
 	return static_cast<std::int64_t>(bytes);
 }

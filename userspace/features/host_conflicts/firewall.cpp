@@ -33,8 +33,8 @@ bool has(const Words &words, std::string_view word)
 // Returns nothing if the rule has no such selector. A named set or a negation may match anything.
 std::optional<bool> selects(const Words &rule, std::string_view selector, const auto &matches)
 {
-	auto first = std::ranges::find(rule, selector);
-	if (first == rule.end() || ++first == rule.end())
+	const auto first = std::ranges::next(std::ranges::find(rule, selector), 1, rule.end());
+	if (first == rule.end())
 		return std::nullopt;
 	if (first->starts_with('@') || *first == "!=" || *first == "vmap")
 		return true;
