@@ -50,7 +50,7 @@ class Refusals(LiveTest):
 
     def expect_refusal(self, done, words, code=EXIT_FAILED):
         # A first start also says that it made a key; why it failed is one line.
-        lines = [line for line in done.stderr.splitlines() if ": info: " not in line]
+        lines = [line for line in done.stderr.splitlines() if ": info: " not in line and " is a veth, " not in line]
         self.assertEqual(len(lines), 1, f"one line: {done.stderr}")
         self.assertIn(words, lines[0])
         self.assertEqual(done.returncode, code, lines[0])

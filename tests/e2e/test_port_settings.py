@@ -175,7 +175,7 @@ class PortSettings(unittest.TestCase):
             tc -n $gate filter add dev inside parent ffff: protocol ip prio 1 u32 match u32 0 0""")
 
         def run(ports, *words):
-            appliance.config["dataplane"]["ports"] = [*ports_in("auto"), *ports]
+            appliance.config["dataplane"]["ports"] = [*ports_in("native"), *ports]
             return appliance.gate.run(BINARIES / "neuwerkd", "--config", appliance.write_config(), *words, timeout=60)
         bridge, tunnel, taken, absent = ({"interface": name, "side": "inside"} for name in ("br0", "tun0", "taken", "eth9"))
         for words in (["config", "check"], []):

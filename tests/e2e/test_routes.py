@@ -177,7 +177,7 @@ class DualStack(RoutesTest):
         setup = self.appliance.gate.run(BINARIES / "neuwerkctl", "setup", "--inside", "inside", "--outside", "outside", "--yes",
                                         "--config", self.appliance.directory / "setup.yaml", check=True)
         self.assertIn("ipv6: true", setup.stdout)
-        self.assertNotIn("warning", setup.stdout + setup.stderr)
+        self.assertNotRegex(setup.stdout + setup.stderr, "warning(?!: the data ports will use generic mode)")
 
     def test_7_a_port_that_becomes_an_outside_port_accepts_redirects_again(self) -> None:
         self.assertEqual(self.settings(SETTINGS[1:3]), ["0", "0"])

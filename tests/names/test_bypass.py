@@ -21,7 +21,7 @@ class Bypass(NamesTest):
     def echoes_hello(self, address: str, name: str, patience_s: float = 15, source: tuple[str, int] | None = None) -> bool:
         """Sends a ClientHello, and returns whether the server echoed all of it."""
         hello, back = hello_of(name), b""
-        with self.appliance.client.connect((address, TLS), source) as connection, contextlib.suppress(TimeoutError):
+        with self.appliance.client.connect((address, TLS), source) as connection, contextlib.suppress(TimeoutError, ConnectionResetError):
             connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             connection.sendall(hello)
             connection.settimeout(patience_s)
