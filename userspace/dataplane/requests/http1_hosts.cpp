@@ -2,6 +2,7 @@
 #include "dataplane/requests/http1_hosts.h"
 
 #include "base/http/first_line.h"
+#include "base/spelling.h"
 
 #include <algorithm>
 #include <utility>
@@ -25,7 +26,7 @@ ReadProgress Http1Hosts::read(std::string_view bytes, RequestedHosts &hosts)
 	bytes = bytes.substr(0, line_limit_bytes - line_.size());
 	const auto *end = std::ranges::find_if(bytes, [](char each) { return each == '\r' || each == '\n'; });
 	const auto text_bytes = static_cast<std::size_t>(end - bytes.begin());
-	append_in_lower_case(line_, bytes.substr(0, text_bytes));
+	line_ += lower(bytes.substr(0, text_bytes));
 	if (end == bytes.end())
 		return {text_bytes};
 	if (*end == '\n')

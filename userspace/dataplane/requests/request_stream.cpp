@@ -1,6 +1,8 @@
 // Keeps the bytes that a verdict depends on, and reads the server's answer to an upgrade or CONNECT.
 #include "dataplane/requests/request_stream.h"
 
+#include "base/spelling.h"
+
 #include <algorithm>
 
 namespace neuwerk::dataplane {
@@ -18,8 +20,7 @@ std::optional<bool> accepts(Switch wanted, std::string_view response)
 		const std::size_t end = std::min(response.find("\n\r\n"), response.find("\n\n"));
 		if (end == npos)
 			return std::nullopt;
-		std::string head;
-		append_in_lower_case(head, response.substr(0, end));
+		const std::string head = lower(response.substr(0, end));
 		if (!head.starts_with("http/1.") || head.size() < status_offset)
 			return false;
 		const std::string_view status = std::string_view(head).substr(status_offset);

@@ -1,6 +1,8 @@
 // Accepts only the spellings of a host that all servers read alike.
 #include "dataplane/requests/requested_host.h"
 
+#include "base/spelling.h"
+
 #include <algorithm>
 
 namespace neuwerk::dataplane {
@@ -26,8 +28,7 @@ RequestedHost RequestedHost::of(std::string_view authority)
 	const bool is_ipv6 = authority.starts_with('[') && authority.ends_with(']');
 	if (is_ipv6)
 		authority = authority.substr(1, authority.size() - 2);
-	RequestedHost host;
-	append_in_lower_case(host.name, authority.substr(0, authority.find_last_not_of('.') + 1));
+	const RequestedHost host{lower(authority.substr(0, authority.find_last_not_of('.') + 1))};
 	const bool is_valid = is_ipv6 ? consists_of(host.name, "0123456789abcdef:.")
 				      : consists_of(host.name, "abcdefghijklmnopqrstuvwxyz.0123456789-_");
 	const bool has_empty_label = host.name.starts_with('.') || host.name.find("..") != std::string::npos;
@@ -40,14 +41,6 @@ void add_host(RequestedHosts &hosts, RequestedHost host)
 		hosts.back() = RequestedHost::unreadable();
 	else if (std::ranges::find(hosts, host) == hosts.end())
 		hosts.push_back(std::move(host));
-}
-
-void append_in_lower_case(std::string &out, std::string_view bytes)
-{
-	out.resize(out.size() + bytes.size());
-	std::ranges::transform(bytes, out.end() - std::ssize(bytes), [](char letter) {
-		return letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter - 'A' + 'a') : letter;
-	});
 }
 
 } // namespace neuwerk::dataplane

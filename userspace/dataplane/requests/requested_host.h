@@ -28,6 +28,4 @@ inline constexpr std::size_t host_limit_count = 64; // different hosts that one 
 // Appends a new host. Beyond the limit, the last one becomes unreadable.
 void add_host(RequestedHosts &hosts, RequestedHost host);
 
-void append_in_lower_case(std::string &out, std::string_view bytes);
-
 } // namespace neuwerk::dataplane
