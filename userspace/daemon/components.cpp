@@ -13,6 +13,7 @@
 #include "controller/modes/distribution/distribution_node.h"
 #include "features/fleet_reports/fleet_reports.h"
 #include "features/dns/dns.h"
+#include "features/expiry/expiry.h"
 #include "features/feeds/feeds.h"
 #include "features/host_conflicts/host_conflicts.h"
 #include "features/interception_ca/interception_ca.h"
@@ -33,6 +34,7 @@ namespace {
 // clang-format off
 using AllComponents = Needs<
 	PolicyComponent,
+	Expiry,
 	AddressSets,
 	NamedSets,
 	ClusterNode,

@@ -3,6 +3,7 @@
 #include "cluster/raft/transport/transport.h"
 #include "controller/config/config.h"
 #include "daemon/neuwerkd.h"
+#include "features/expiry/expiry_process.h"
 
 #include <CLI/CLI.hpp>
 
@@ -92,9 +93,7 @@ CLI::Option *add_choice(CLI::App &app, const char *name, std::string &choice)
 		->check(CLI::IsMember({"cluster", "mine"}));
 }
 
-} // namespace
-
-int main(int argc, char **argv)
+int run_command_line(int argc, char **argv)
 {
 	using namespace neuwerk;
 
@@ -163,4 +162,13 @@ int main(int argc, char **argv)
 		if (const int code = daemon::take_over(config_path, flags, take_over_flag); code != exit_ok)
 			return code;
 	return daemon::run(config_path, flags);
+}
+
+} // namespace
+
+int main(int argc, char **argv)
+{
+	using namespace neuwerk::daemon;
+	return argc == 1 && argv[0] == expiry_process_name ? run_expiry_process()
+							   : run_command_line(argc, argv);
 }

@@ -81,6 +81,11 @@ public:
 
 	// Repeats a failed read or activation. Call it and tick() several times a second.
 	void retry();
+	// Recompiles the active policy if a rule has expired. retry() does this too.
+	void follow_expiry()
+	{
+		activator_.follow_expiry();
+	}
 	// Call it at shutdown, when nothing else runs.
 	void finish_copy()
 	{
@@ -149,6 +154,10 @@ public:
 	[[nodiscard]] bool policy_ready() const
 	{
 		return activator_.enforced().has_value();
+	}
+	[[nodiscard]] const PolicyCompiler &compiler() const
+	{
+		return compiler_;
 	}
 	[[nodiscard]] const Facts &facts() const
 	{

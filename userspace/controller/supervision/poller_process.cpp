@@ -4,9 +4,9 @@
 #include "base/fd.h"
 #include "base/files.h"
 #include "base/text.h"
+#include "controller/supervision/spawn.h"
 
 #include <fcntl.h>
-#include <spawn.h>
 #include <sys/file.h>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -47,44 +47,6 @@ PollerProcess::PollerProcess(std::vector<std::string> command, std::string lock,
     : command_(std::move(command)), lock_(std::move(lock)), socket_(std::move(socket))
 {
 }
-
-namespace {
-
-Result<pid_t> spawn(std::vector<std::string> command)
-{
-	std::vector<char *> arguments;
-	for (std::string &argument : command)
-		arguments.push_back(argument.data());
-	arguments.push_back(nullptr);
-
-	posix_spawn_file_actions_t actions;
-	posix_spawnattr_t attributes;
-	posix_spawn_file_actions_init(&actions);
-	posix_spawnattr_init(&attributes);
-	// A library's descriptor without CLOEXEC would keep our lock and our listening port alive after a
-	// crash.
-	posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
-	// Its own process group: Ctrl-C in a terminal is for neuwerkd, which then stops the poller.
-	posix_spawnattr_setflags(&attributes,
-				 POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
-	posix_spawnattr_setpgroup(&attributes, 0);
-	sigset_t none;
-	sigset_t all;
-	sigemptyset(&none);
-	sigfillset(&all);
-	posix_spawnattr_setsigmask(&attributes, &none);
-	posix_spawnattr_setsigdefault(&attributes, &all);
-
-	pid_t pid = 0;
-	const int error = posix_spawn(&pid, arguments[0], &actions, &attributes, arguments.data(), environ);
-	posix_spawn_file_actions_destroy(&actions);
-	posix_spawnattr_destroy(&attributes);
-	if (error != 0)
-		return tl::unexpected(system_error("start", command[0], error));
-	return pid;
-}
-
-} // namespace
 
 void PollerProcess::launch_standby()
 {

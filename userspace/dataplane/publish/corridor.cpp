@@ -18,6 +18,7 @@
 #include "dataplane/publish/frame.h"
 #include "dataplane/publish/grace_period.h"
 #include "dataplane/publish/kernel_tap.h"
+#include "dataplane/publish/policy_bank.h"
 #include "dataplane/publish/port_set.h"
 #include "dataplane/publish/program.h"
 #include "dataplane/publish/set_map.h"
@@ -226,21 +227,8 @@ Result<> Corridor::prepare(const policy::CompiledPolicy &policy, std::uint32_t g
 		return fail(ErrorKind::conflict, "generation " + std::to_string(generation) +
 							 " does not follow " +
 							 std::to_string(this->generation()));
-	if (auto quiet = wait_for_readers(); !quiet)
-		return quiet;
-	const std::uint32_t half = generation & 1;
-	auto *active = state_->maps.policy_active.as<nw_policy_active>();
-	nw_gateway_policy &gateway = state_->maps.gateway_policy.as<nw_gateway_policy>()[half];
-	nw_publish(&gateway.generation, 0u);
-	policy.write_gateway(gateway);
-	nw_publish(&gateway.generation, generation);
-	policy.write_nodes(
-		{state_->maps.policy_nodes.as<nw_policy_node>() + std::size_t{half} * sizes.policy_nodes,
-		 sizes.policy_nodes});
-	std::copy(decisions.begin(), decisions.end(),
-		  state_->maps.policy_decisions.as<nw_decision>() +
-			  std::size_t{half} * sizes.policy_decisions);
-	std::atomic_ref(active->root[half]).store(policy.root(), std::memory_order_release);
+	if (auto filled = fill_policy_bank(state_->maps, policy, generation); !filled)
+		return filled;
 	state_->prepared = generation;
 	return {};
 }

@@ -23,12 +23,6 @@ constexpr Duration exchange_period = 100ms, refresh_period = 500ms, eviction_war
 constexpr std::size_t refreshes_per_period = 50;
 constexpr Duration restored_timeout = 60s; // The store may hold a newer policy that allows a restored grant.
 
-std::string boot_id_of(Files &files)
-{
-	const std::string id = files.read("/proc/sys/kernel/random/boot_id").value_or("unknown");
-	return id.substr(0, id.find('\n'));
-}
-
 // A connection through neuwerk-proxy has no flow entry. It is a socket of this host whose local address is
 // the server's.
 std::vector<names::Contact> open_contacts(const dataplane::SharedMemory &memory)
@@ -63,8 +57,9 @@ std::int64_t wall_lead_s(const Context &context)
 GrantMaintenance::GrantMaintenance(const Context &context, names::Grants &grants, GrantSharing &sharing,
 				   DnsServer &server)
     : context_(context), memory_(context.enforcer.shared_memory()), grants_(grants), sharing_(sharing),
-      server_(server), journal_({context.files, context.config.paths.run, context.config.paths.state,
-				 boot_id_of(context.files), [&context] { return wall_lead_s(context); }})
+      server_(server),
+      journal_({context.files, context.config.paths.run, context.config.paths.state,
+		names::boot_id_of(context.files), [&context] { return wall_lead_s(context); }})
 {
 }
 

@@ -40,6 +40,12 @@ void add_wide_number(std::string &out, std::uint64_t number, std::size_t size)
 
 } // namespace
 
+std::string boot_id_of(Files &files)
+{
+	const std::string id = files.read("/proc/sys/kernel/random/boot_id").value_or("unknown");
+	return id.substr(0, id.find('\n'));
+}
+
 void encode(const Grant &grant, std::string &out)
 {
 	if (grant.group.size() > UINT16_MAX)

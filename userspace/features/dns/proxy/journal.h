@@ -16,6 +16,8 @@ void encode(const Grant &grant, std::string &out);
 // Consumes one record. Returns nullopt at the end or for a damaged record.
 [[nodiscard]] std::optional<Grant> decode(std::string_view &bytes);
 
+[[nodiscard]] std::string boot_id_of(Files &files);
+
 // append() may run concurrently with the other functions, which must share one thread.
 class Journal {
 public:

@@ -1,0 +1,167 @@
+// Compiles the policy of a job for the current time, and swaps it in together with the saved DNS grants.
+#include "features/expiry/expiry_process.h"
+
+#include "abi/config.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "base/timestamps.h"
+#include "controller/policy/policy_file_cache.h"
+#include "dataplane/publish/policy_bank.h"
+#include "features/dns/proxy/journal.h"
+#include "features/expiry/expiry_job.h"
+#include "path/line.h"
+#include "policy/sets/tables/set_file.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+
+#include <csignal>
+#include <thread>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Duration expiry_poll_period = 500ms, expiry_retry_delay = 10s;
+
+std::int64_t job_time_s(const ExpiryJob &job)
+{
+	return (unix_ms() + job.clock_correction_ms) / 1000;
+}
+
+ino_t inode_of(const std::string &path)
+{
+	struct stat status {};
+	return stat(path.c_str(), &status) == 0 ? status.st_ino : 0;
+}
+
+Result<policy::CompiledPolicy> compile_job(ExpiryJob &job, const nw_config &config, sets::SetTables tables)
+{
+	auto written = policy::parse(job.document, policy::Syntax::json);
+	if (!written)
+		return tl::unexpected(written.error());
+	written->default_mode = job.is_audited ? model::Mode::audit : model::Mode::enforce;
+	policy::SetBindings bindings{
+		job_time_s(job), tables, {job.feeds.begin(), job.feeds.end()}, job.members};
+	for (auto &[name, feed] : bindings.feeds)
+		feed.networks = [&](sets::SetId part, std::size_t) {
+			return job.source_networks[text(part)];
+		};
+	return policy::compile(*written, job.surroundings,
+			       {config.policy_node_limit, config.policy_decision_limit}, bindings);
+}
+
+// Returns the grants that were valid when neuwerkd stopped. None expires without it.
+std::vector<names::Grant> saved_grants(const ExpiryJob &job, Instant stopped_at)
+{
+	if (!job.has_grants)
+		return {};
+	SystemFiles files;
+	const auto wall_lead_s = [&] {
+		return job_time_s(job) - SystemClock().now().time_since_epoch() / 1s;
+	};
+	std::vector<names::Grant> saved = names::Journal({files, job.run_directory, job.state_directory,
+							  names::boot_id_of(files), wall_lead_s})
+						  .load();
+	const std::int64_t oldest_s = stopped_at.time_since_epoch() / 1s - job.grant_lag_s;
+	std::erase_if(saved, [&](const names::Grant &grant) {
+		return grant.until_s < oldest_s && grant.target.empty();
+	});
+	return saved;
+}
+
+// An expired rule changes the numbers of the grant sets, so the grants are evaluated again.
+Result<> activate_with_grants(const ExpiryJob &job, const dataplane::PinnedMaps &maps,
+			      const policy::CompiledPolicy &compiled, const std::vector<names::Grant> &saved)
+{
+	const SystemClock clock;
+	names::Grants grants({clock, maps.grants.elements<__u64>(), maps.config.as<nw_config>()->hash_seed});
+	grants.adopt(saved, {});
+	const names::NameRules rules(compiled.resolved()->policy, {.internal = job.surroundings.internal,
+								   .sets = compiled.classifier().sets});
+	return grants.swap_policy({.rules = rules, .generation = job.generation + 1, .forwards_ipv6 = true},
+				  [&] {
+					  nw_publish(&maps.policy_active.as<nw_policy_active>()->generation,
+						     job.generation + 1);
+					  return Result<>();
+				  });
+}
+
+Result<> activate_job(ExpiryJob &job, Instant stopped_at)
+{
+	const auto maps = dataplane::PinnedMaps::open(job.bpffs, dataplane::MapUser::neuwerkd);
+	if (!maps)
+		return tl::unexpected(maps.error());
+	const sets::SetFile set_file = sets::SetFile::open_for_reading(job.run_directory);
+	const auto compiled = compile_job(job, *maps->config.as<nw_config>(), set_file.tables());
+	if (!compiled)
+		return tl::unexpected(compiled.error());
+	if (auto activated = dataplane::fill_policy_bank(*maps, *compiled, job.generation + 1).and_then([&] {
+		    return activate_with_grants(job, *maps, *compiled, saved_grants(job, stopped_at));
+	    });
+	    !activated)
+		return activated;
+	SystemFiles files;
+	PolicyFileCache cache(files, job.state_directory);
+	if (!cache.may_be_older_than(job.generation)) // The next start may still enforce the cached policy.
+		(void)cache.mark(job.generation + 1,
+				 cache.take_mark(job.generation).value_or(PolicyOrigin()));
+	job.generation++;
+	job.from_s = compiled->resolved()->from_s;
+	job.until_s = compiled->resolved()->until_s;
+	log::info(text("a rule or set entry has expired; generation ", job.generation, " is active"));
+	return {};
+}
+
+Result<> follow_job(ExpiryJob job)
+{
+	const std::string path = job.bpffs + "/policy_active";
+	const ino_t inode = inode_of(path);
+	const auto active = dataplane::Map::open(path, sizeof(nw_policy_active), dataplane::Access::read);
+	if (!active)
+		return tl::unexpected(active.error());
+	const auto is_current = [&] {
+		return inode_of(path) == inode &&
+		       nw_load(&active->as<nw_policy_active>()->generation) == job.generation;
+	};
+	Instant stopped_at = SystemClock().now(), retry_at{};
+	for (; job.until_s != model::never_s && is_current();
+	     std::this_thread::sleep_for(expiry_poll_period)) {
+		const Fd lock(
+			open(text(job.run_directory, '/', swap_lock_name).c_str(), O_RDONLY | O_CLOEXEC));
+		if (flock(lock.get(), LOCK_EX | LOCK_NB) != 0) {
+			stopped_at = SystemClock().now();
+			continue;
+		}
+		const std::int64_t now_s = job_time_s(job);
+		if ((job.from_s <= now_s && now_s < job.until_s) || SystemClock().now() < retry_at ||
+		    !is_current())
+			continue;
+		if (const auto activated = activate_job(job, stopped_at); !activated) {
+			log::error("an expired rule or set entry is still enforced: " +
+				   activated.error().what);
+			retry_at = SystemClock().now() + expiry_retry_delay;
+		}
+	}
+	return {};
+}
+
+} // namespace
+
+int run_expiry_process()
+{
+	prctl(PR_SET_NAME, expiry_process_name.data());
+	(void)std::signal(SIGPIPE, SIG_IGN); // The reader of the log may end with neuwerkd.
+	log::open(expiry_process_name.data(), log::Level::info);
+	auto job = SystemFiles().read("/proc/self/fd/0").and_then(decode_job);
+	const auto followed = std::move(job).and_then(follow_job);
+	if (!followed)
+		log::error(followed.error().what);
+	return followed ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
+} // namespace neuwerk::daemon
