@@ -61,13 +61,14 @@ NW_ENV_GLOBAL int nw_admit_source(const struct nw_address *source, __u32 use, __
 	if (*bucket + burst_ns - burst_ns / 8 > now_ns)
 		now_ns = nw_env_now_ns();
 	const struct nw_nat_config *nat = nw_env_nat();
-	struct nw_slow_path *path = nat && nat->limits.has_fair_shares ? nw_env_slow_path() : 0;
+	struct nw_slow_path *path = nw_env_slow_path();
 	if (path) {
 		const bool is_queued = use != NW_BUCKET_PROXY && nw_is_polled(path, now_ns);
 		const __u32 of_rate = nw_rate_headroom(*bucket, now_ns, burst_ns);
 		const __u32 of_queue = is_queued ? nw_queue_headroom(path, queue_frames) : of_rate;
 		const __u32 headroom = of_rate < of_queue ? of_rate : of_queue;
-		if (headroom < NW_HEADROOM_PRESSURE && !nw_admit_contended(source, use, decided, headroom))
+		if (headroom < NW_HEADROOM_PRESSURE && nat && nat->limits.has_fair_shares &&
+		    !nw_admit_contended(source, use, decided, headroom))
 			return false;
 		if (is_queued)
 			__sync_fetch_and_add(&path->enqueued_packets, 1);
@@ -85,6 +86,14 @@ NW_STEP bool nw_admit(const struct nw_passage *passage, const struct nw_tuple *t
 			       use == NW_BUCKET_ASIDE ? 0
 						      : (__u64)passage->generation << 32 | passage->decision,
 			       is_large ? NW_QUEUE_LARGE_FRAMES : NW_QUEUE_FRAMES);
+}
+
+// Counts a packet that goes to the poller without nw_admit().
+NW_STEP void nw_count_enqueued(void)
+{
+	struct nw_slow_path *path = nw_env_slow_path();
+	if (path)
+		__sync_fetch_and_add(&path->enqueued_packets, 1);
 }
 
 // Punts a packet that XDP cannot finish to the poller. Returns `verdict` if the packet is not admitted.

@@ -51,8 +51,10 @@ NW_STEP enum nw_verdict nw_walk_policy(struct nw_passage *passage, const struct 
 	if (!decision)
 		return NW_VERDICT_dropped_no_policy;
 	passage->inspection = (__u8)(question.inspection | nw_host_inspection(decision));
-	if (!(question.inspection & NW_INSPECT_TLS))
+	if (!(question.inspection & NW_INSPECT_TLS) || nw_env_skips_tls(question.inspection))
 		return (enum nw_verdict)decision->verdict;
+	if (question.inspection & NW_INSPECT_ANY_RESOLVER && decision->verdict != NW_VERDICT_forwarded_in_xdp)
+		passage->inspection |= NW_INSPECT_PROXY;
 	passage->decision = NW_NO_DECISION;
 	return NW_VERDICT_forwarded_in_xdp;
 }

@@ -113,6 +113,10 @@ NW_STEP enum nw_verdict nw_reevaluate_flow(struct nw_passage *passage, const str
 	if (verdict == NW_VERDICT_forwarded_in_xdp) {
 		nw_report_audit(passage, &tuple, verdict);
 		nw_store(&shared->judged_generation, passage->generation + sets_version);
+	} else if (nw_is_name_denial(
+			   nw_decision_of(passage->config, passage->generation, passage->decision))) {
+		return NW_VERDICT_denied_by_server_name; // The poller knows whether the flow has another
+							 // name.
 	} else if (verdict != NW_VERDICT_dropped_no_policy) {
 		nw_store(&shared->seen, (__u8)(nw_load(&shared->seen) | NW_SEEN_DENIED));
 		nw_report(passage, &tuple, NW_EVENT_flow_denied, verdict, index);

@@ -24,11 +24,6 @@ NW_STEP enum nw_verdict nw_may_begin(const struct nw_packet *packet)
 	return nw_is_spent(packet) ? NW_VERDICT_dropped_ttl : NW_VERDICT_handed_to_poller;
 }
 
-NW_STEP bool nw_is_policy_denial(enum nw_verdict verdict)
-{
-	return verdict >= NW_VERDICT_denied_by_rule && verdict <= NW_VERDICT_denied_by_default;
-}
-
 NW_STEP bool nw_is_rejected(const struct nw_passage *passage, enum nw_verdict verdict)
 {
 	return nw_is_policy_denial(verdict) && nw_gateway_of(passage->generation, NW_GATEWAY_REJECTS) &&
@@ -112,11 +107,28 @@ NW_STEP enum nw_verdict nw_decide_inbound(struct nw_passage *passage, enum nw_ve
 	 1ull << NW_VERDICT_denied_by_default | 1ull << NW_VERDICT_dropped_external_source |                 \
 	 1ull << NW_VERDICT_dropped_east_west | 1ull << NW_VERDICT_dropped_other_resolver)
 
-// Handles a packet without a flow.
+// Returns whether the policy denies a first packet for a name that its connection may not show. The poller
+// then decides.
+NW_STEP bool nw_may_show_other_name(const struct nw_passage *passage)
+{
+	return nw_is_name_denial(nw_decision_of(passage->config, passage->generation, passage->decision)) &&
+	       nw_is_web_port(&passage->packet.tuple) &&
+	       nw_may_begin(&passage->packet) == NW_VERDICT_handed_to_poller;
+}
+
+// Handles a packet without a flow. A dry run has the verdict for a connection without a server name.
 NW_STEP enum nw_verdict nw_handle_miss(struct nw_passage *passage)
 {
 	const struct nw_packet *packet = &passage->packet;
 	enum nw_verdict verdict = nw_decide_inbound(passage, nw_decide_egress(passage));
+	if (passage->inspection && nw_is_policy_denial(verdict) && !passage->is_dry_run) {
+		if (nw_awaits_name(passage, &packet->tuple))
+			return nw_pass_to_proxy(passage);
+		if (nw_may_show_other_name(passage))
+			return nw_admit(passage, &packet->tuple, NW_BUCKET_MISSES)
+				       ? NW_VERDICT_handed_to_poller
+				       : NW_VERDICT_dropped_poller_busy;
+	}
 	if (verdict != NW_VERDICT_forwarded_in_xdp) {
 		if (NW_ENV_POLICY_MAY_MOVE && passage->was_evaluated && nw_is_refused(passage, verdict))
 			return verdict;

@@ -100,7 +100,7 @@ NW_ENV_GLOBAL __u32 nw_granted(__u32 head, __u32 bank, __u32 address)
 			(nw_seek_set(first, base + link->audit_rule, (__u32)key) + 1) / 2; // of this group
 		__u32 found = nw_seek_grant(
 			first, end, key, nw_grant_home(key, config->hash_seed) | (bank ? NW_GRANT_SLOTS : 0));
-		found = nw_env_first_denial(first, found, key, bank ? NW_GRANT_SLOTS : 0);
+		found = nw_env_first_match(first, found, end, key, bank ? NW_GRANT_SLOTS : 0);
 		if (found < end)
 			return found - base;
 		first = end;

@@ -45,8 +45,13 @@ NW_ENV_GLOBAL __u32 nw_inspection_before(__u32 head, __u32 bank, __u32 address, 
 	__u32 first = base + link->rule, inspection = 0;
 	if (link->flags & NW_LINK_DENIES_HOST && nw_precedes(nw_env_decision(first), order))
 		inspection = NW_INSPECT_HOST;
+	if (link->flags & NW_LINK_ANY_RESOLVER &&
+	    nw_precedes(nw_env_decision(first + link->group - 1), order))
+		inspection |= NW_INSPECT_ANY_RESOLVER;
 	if (!(link->flags & NW_LINK_HAS_TLS))
 		return inspection;
+	if (link->flags & NW_LINK_ONLY_TLS)
+		inspection |= NW_INSPECT_ONLY_TLS;
 	if (link->audit_group && nw_precedes(nw_env_decision(first + link->audit_group - 1), order))
 		inspection |= NW_INSPECT_TLS;
 	if (link->grant_set && nw_precedes(nw_env_decision(first + link->grant_set - 1), order))

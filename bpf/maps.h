@@ -166,9 +166,16 @@ NW_ENV bool nw_env_takes_grant(__u64 word, __u32 first_slot)
 	return true;
 }
 
-NW_ENV __u32 nw_env_first_denial(__u32 first, __u32 end, __u64 key, __u32 first_slot)
+NW_ENV __u32 nw_env_first_match(__u32 first, __u32 granted, __u32 end, __u64 key, __u32 first_slot)
 {
-	return end;
+	(void)first, (void)end, (void)key, (void)first_slot;
+	return granted;
+}
+
+NW_ENV bool nw_env_skips_tls(__u32 inspection)
+{
+	(void)inspection;
+	return false;
 }
 
 const volatile __u32 nw_segment_bits; // a segment of the flow table has 2^n lines

@@ -9,6 +9,7 @@
 #pragma once
 
 #include "abi/handoff.h"
+#include "datagram_order.h"
 #include "flow_hit.h"
 #include "flow_miss.h"
 #include "path/ipv6.h"
@@ -24,11 +25,11 @@ NW_ENV_GLOBAL int nw_may_hairpin(const struct nw_tuple *tuple)
 }
 
 // Returns whether the poller sends an ICMP error or a TCP reset for a packet with this verdict, or may
-// hairpin it.
-NW_STEP bool nw_needs_reply(const struct nw_passage *passage, enum nw_verdict verdict)
+// still forward it.
+NW_STEP bool nw_needs_poller(const struct nw_passage *passage, enum nw_verdict verdict)
 {
 	return verdict == NW_VERDICT_dropped_ttl || verdict == NW_VERDICT_dropped_too_big ||
-	       verdict == NW_VERDICT_dropped_no_proxy ||
+	       verdict == NW_VERDICT_dropped_no_proxy || verdict == NW_VERDICT_denied_by_server_name ||
 	       (verdict == NW_VERDICT_dropped_own_address && passage->port->side != NW_SIDE_OUTSIDE &&
 		(passage->packet.tuple.protocol == NW_PROTOCOL_UDP ||
 		 nw_may_hairpin(&passage->packet.tuple)));
@@ -44,6 +45,15 @@ NW_STEP bool nw_check_blocks(const struct nw_passage *passage)
 	if (!passage->is_dry_run && passage->port->side != NW_SIDE_OUTSIDE)
 		nw_report_blocked(&packet->tuple, packet->icmp_type << 8 | packet->icmp_code);
 	return true;
+}
+
+// Returns whether the poller should forward a packet of a flow. XDP forwards it if the poller is busy. XDP
+// cannot tell a partial checksum from the one in 65,536 that looks like it.
+NW_STEP bool nw_prefers_poller(const struct nw_passage *passage, const struct nw_flow_line *line, __u32 index)
+{
+	if (line->seen & NW_SEEN_QUEUED && nw_may_overtake(index))
+		return true;
+	return !NW_IS_TC && passage->port->meets_partial && nw_may_be_partial(&passage->packet);
 }
 
 // Handles one frame from the port `ingress`. `passage` returns the egress port and the decision.
@@ -93,8 +103,7 @@ NW_STEP enum nw_verdict nw_run_pipeline(struct nw_cursor frame, __u32 ingress, b
 			return NW_VERDICT_dropped_blocked; // The packet has only the SNAT address.
 		if (line.zone & NW_FLOW_HAIRPIN)
 			return nw_punt(passage, NW_VERDICT_dropped_poller_busy);
-		// XDP cannot tell a partial checksum from the one in 65,536 that looks like it.
-		if (!NW_IS_TC && passage->port->meets_partial && nw_may_be_partial(&passage->packet) &&
+		if (nw_prefers_poller(passage, &line, index) &&
 		    nw_punt(passage, NW_UNDECIDED) == NW_VERDICT_handed_to_poller)
 			return NW_VERDICT_handed_to_poller;
 		// Any datagram of a merged UDP packet may be a QUIC Initial.
@@ -107,6 +116,7 @@ NW_STEP enum nw_verdict nw_run_pipeline(struct nw_cursor frame, __u32 ingress, b
 			return verdict;
 		break;
 	case NW_READ_busy: // It may be this flow's entry. The poller decides, without a rate limit.
+		nw_count_enqueued();
 		return NW_VERDICT_handed_to_poller;
 	default:
 		if (nw_is_icmp_error(&passage->packet) && nw_quotes_flow(passage))
@@ -118,5 +128,5 @@ NW_STEP enum nw_verdict nw_run_pipeline(struct nw_cursor frame, __u32 ingress, b
 		if (verdict == NW_VERDICT_dropped_no_proxy) // The poller would open a flow for the decision.
 			passage->decision = NW_NO_DECISION;
 	}
-	return nw_needs_reply(passage, verdict) ? nw_punt(passage, verdict) : verdict;
+	return nw_needs_poller(passage, verdict) ? nw_punt(passage, verdict) : verdict;
 }

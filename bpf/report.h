@@ -118,6 +118,12 @@ NW_ENV_GLOBAL int nw_report_blocked(const struct nw_tuple *tuple, __u32 icmp)
 	return 0;
 }
 
+// Returns whether a rule may allow the server name of this connection, although its address has no grant.
+NW_STEP bool nw_awaits_name(const struct nw_passage *passage, const struct nw_tuple *tuple)
+{
+	return passage->inspection & NW_INSPECT_ANY_RESOLVER && tuple->protocol == NW_PROTOCOL_TCP;
+}
+
 // Reports an allowed packet that a rule in audit mode would have denied.
 NW_STEP void nw_report_audit(struct nw_passage *passage, const struct nw_tuple *tuple,
 			     enum nw_verdict verdict)
@@ -126,6 +132,8 @@ NW_STEP void nw_report_audit(struct nw_passage *passage, const struct nw_tuple *
 		nw_decision_of(passage->config, passage->generation, passage->decision);
 	if (decision && !(decision->flags & NW_DECISION_RAW_DENY))
 		decision = nw_audit_decision(passage, decision);
+	else if (nw_awaits_name(passage, tuple)) // The poller reports it when it has read the name.
+		return;
 	if (decision && decision->flags & (NW_DECISION_RAW_DENY | NW_DECISION_AUDIT_DENY))
 		nw_report(passage, tuple, NW_EVENT_audited, verdict, 0);
 }

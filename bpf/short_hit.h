@@ -23,13 +23,13 @@ NW_STEP bool nw_is_flow_blocked(const struct nw_flow_line *line, const struct nw
 	       nw_env_is_blocked(&config->external[external % NW_EXTERNAL_LIMIT], config->has_blocks);
 }
 
-// Returns whether the active policy has allowed the flow, and the flow is not closing.
+// Returns whether the active policy has allowed the flow, and the flow is neither new nor closing.
 NW_STEP bool nw_is_established(const struct nw_flow_line *line)
 {
 	const struct nw_policy_active *active = nw_env_policy_active();
-	return !nw_rarely(!active || line->seen & (NW_SEEN_DENIED | NW_SEEN_FIN | NW_SEEN_RST) ||
-			  line->judged_generation !=
-				  nw_load(&active->generation) + nw_load(&active->sets_version));
+	return !nw_rarely(
+		!active || line->seen & (NW_SEEN_DENIED | NW_SEEN_QUEUED | NW_SEEN_FIN | NW_SEEN_RST) ||
+		line->judged_generation != nw_load(&active->generation) + nw_load(&active->sets_version));
 }
 
 // Rewrites the packet, unless the entry or the next hop has changed since `to` was read.

@@ -35,6 +35,9 @@ NW_STEP enum nw_verdict nw_handle_short_miss(const struct nw_plain *plain, struc
 		return NW_UNDECIDED;
 	const enum nw_verdict verdict = nw_evaluate_policy(passage, &tuple, 0, 0);
 	if (nw_is_policy_denial(verdict)) {
+		if (nw_rarely(passage->inspection) &&
+		    (verdict == NW_VERDICT_denied_by_rule || nw_awaits_name(passage, &tuple)))
+			return NW_UNDECIDED; // The server name may decide.
 		nw_report(passage, &tuple, NW_EVENT_denied, verdict, 0);
 		return nw_is_rejected(passage, verdict) && nw_admit(passage, &tuple, NW_BUCKET_REJECTS)
 			       ? NW_VERDICT_handed_to_poller

@@ -18,13 +18,24 @@ NW_STEP bool nw_is_http_port(__be16 port_be)
 }
 
 // Returns whether the proxy must read the connection. `inspection` is the policy's enum nw_inspection. The
-// poller checks the Host or applies TLS rules, but cannot do both on one connection.
+// poller's Host check cannot apply `tls: {}`, which matches plain HTTP too.
 NW_ENV_GLOBAL int nw_needs_proxy(const struct nw_tuple *tuple, __u32 inspection)
 {
 	if (!tuple || tuple->protocol != NW_PROTOCOL_TCP)
 		return false;
-	return inspection & NW_INSPECT_PROXY || (inspection == (NW_INSPECT_HOST | NW_INSPECT_TLS) &&
+	const __u32 both = NW_INSPECT_HOST | NW_INSPECT_TLS;
+	return inspection & NW_INSPECT_PROXY || ((inspection & (both | NW_INSPECT_ONLY_TLS)) == both &&
 						 nw_is_http_port(tuple->destination_port_be));
+}
+
+// Returns whether clients on this port normally show a server name before the server sends anything.
+NW_ENV_GLOBAL int nw_is_web_port(const struct nw_tuple *tuple)
+{
+	if (!tuple)
+		return false;
+	if (tuple->destination_port_be == NW_BE16(NW_PORT_HTTPS))
+		return tuple->protocol == NW_PROTOCOL_TCP || tuple->protocol == NW_PROTOCOL_UDP;
+	return tuple->protocol == NW_PROTOCOL_TCP && nw_is_http_port(tuple->destination_port_be);
 }
 
 NW_STEP bool nw_is_steering(void)

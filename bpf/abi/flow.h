@@ -44,7 +44,7 @@ enum {
 };
 #define NW_NOT_TRANSLATED ((__u8)255) // `external` of a flow that keeps its addresses and ports
 
-// Bits of `seen`: the TCP flags that passed in this direction, as in the TCP header, and one of ours.
+// Bits of `seen`: the TCP flags that passed in this direction, as in the TCP header, and two of ours.
 enum {
 	NW_SEEN_FIN = 0x01,
 	NW_SEEN_SYN = 0x02,
@@ -52,6 +52,7 @@ enum {
 	NW_SEEN_PACKET =
 		0x08, // anything at all passed in this direction (the bit of PSH, which nobody needs)
 	NW_SEEN_ACK = 0x10,
+	NW_SEEN_QUEUED = 0x40, // Earlier datagrams of this UDP flow may still wait for the poller.
 	NW_SEEN_DENIED = 0x80, // a newer policy denied this flow: nothing passes until the poller removed it
 };
 

@@ -50,10 +50,11 @@ static_assert(sizeof(struct nw_policy_node) == 128, "two cache lines");
 
 enum {
 	NW_DECISION_RAW_DENY = 1 << 0, // the matching rule or default says deny (an audit mode may soften it)
-	NW_DECISION_AUDIT_DENY = 1 << 1, // the audit-only pass over audit-mode rules denies
-	NW_DECISION_HAS_GRANTS = 1 << 2,
-	NW_DECISION_CHECKS_NAME = 1 << 3, // of a grant: the poller reads the server name of its flows
-	NW_DECISION_ASKS_AUDIT = 1 << 4,  // in a forest: the audit-only pass is a search of its own
+	NW_DECISION_AUDIT_DENY = 1 << 1,   // the audit-only pass over audit-mode rules denies
+	NW_DECISION_HAS_GRANTS = 1 << 2,   // only without a grant set
+	NW_DECISION_ANY_RESOLVER = 1 << 2, // only with one: an allow by hosts in a group with any_resolver
+	NW_DECISION_CHECKS_NAME = 1 << 3,  // of a grant: the poller reads the server name of its flows
+	NW_DECISION_ASKS_AUDIT = 1 << 4,   // in a forest: the audit-only pass is a search of its own
 	NW_DECISION_DENIES_NAME =
 		1 << 5, // of a deny rule with hosts: the server name suffices, without a grant
 	// The rule has match.tls. It has a grant set, but needs a grant only with NW_DECISION_CHECKS_NAME.
@@ -64,14 +65,19 @@ enum {
 
 // What must be read of a TCP connection before the policy can decide on it.
 enum nw_inspection {
-	NW_INSPECT_TLS = 1 << 0,   // A rule with match.tls can be reached.
-	NW_INSPECT_PROXY = 1 << 1, // One of those rules intercepts, so only the proxy can decide.
-	NW_INSPECT_HOST = 1 << 2,  // A rule with hosts applies. On an HTTP port, the proxy checks each Host.
+	NW_INSPECT_TLS = 1 << 0,          // A rule with match.tls can be reached.
+	NW_INSPECT_PROXY = 1 << 1,        // One of those rules intercepts, so only the proxy can decide.
+	NW_INSPECT_HOST = 1 << 2,         // A rule with hosts applies. On an HTTP port, each Host is checked.
+	NW_INSPECT_ANY_RESOLVER = 1 << 3, // A rule may allow the server name without a grant.
+	NW_INSPECT_ONLY_TLS = 1 << 4,     // The TLS rules match no other protocol.
 };
 
-// The `flags` of a link. Two of its other fields give the position, from 1, of the first decision that
-// needs no grant: `audit_group` for NW_INSPECT_TLS and `grant_set` for NW_INSPECT_PROXY. 0 means none.
+// The `flags` of a link. Its other fields give the position, from 1, of the first decision that needs no
+// grant: `audit_group` for NW_INSPECT_TLS, `grant_set` for NW_INSPECT_PROXY, and `group` for
+// NW_INSPECT_ANY_RESOLVER. 0 means none.
 enum {
+	NW_LINK_ANY_RESOLVER = NW_DECISION_CHECKS_NAME,
+	NW_LINK_ONLY_TLS = NW_DECISION_DENIES_NAME,
 	NW_LINK_HAS_TLS = NW_DECISION_HAS_TLS,
 	NW_LINK_DENIES_HOST = NW_DECISION_NEEDS_PROXY, // A deny by name needs the Host of every request.
 };
@@ -101,6 +107,7 @@ enum {
 	NW_TRAILER_HAS_DENIALS = 1 << 0, // Some decision has NW_DECISION_DENIES_NAME.
 	// Before the index lie the TLS rules (policy/tls_image.h), and then their size as a __u32.
 	NW_TRAILER_HAS_TLS = 1 << 1,
+	NW_TRAILER_HAS_ANY_RESOLVER = 1 << 2,
 };
 
 // The only element of map `policy_active`. Written by neuwerkd alone; the program reads it once per packet.

@@ -32,10 +32,11 @@ struct nw_source_usage {
 
 struct nw_slow_path {
 	__u32 flow_lines_max; // neuwerkd writes this.
-	// The poller writes these two.
+	// The poller writes these three.
 	__u32 polled_ticks; // 0: never
 	__u32 dequeued_packets;
-	__u32 zero[13];
+	__u32 sending_workers; // that have dequeued packets and not yet sent them
+	__u32 zero[12];
 	// XDP writes the rest. The counters wrap.
 	__u32 enqueued_packets;
 	__u32 contended_packets; // admitted under pressure

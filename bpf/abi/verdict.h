@@ -50,9 +50,9 @@
 	X(dropped_other_resolver,  drop,     "the packet bypasses the DNS proxy, which dns.close forbids")                      \
 	X(denied_by_server_name,   drop,     "the rule is strict, and the TLS server name did not resolve to this address")   \
 	X(passed_to_proxy,         slow,     "the proxy reads this connection and applies the TLS and HTTP rules")              \
-	X(held_for_tls,            slow,     "the poller holds the packet until a TLS rule has decided on its connection")      \
+	X(held_for_tls,            slow,     "the poller holds the packet until a TLS rule or the Host check has decided")      \
 	X(dropped_no_proxy,        drop,     "a TLS or HTTP rule applies, and the proxy or its CA is not available")            \
-	X(dropped_uninspectable,   drop,     "a TLS or HTTP rule applies, and the connection could not be read or verified")    \
+	X(dropped_uninspectable,   drop,     "a rule needs the content of the connection, which could not be read or verified") \
 	X(dropped_over_limit,      drop,     "the new flow exceeds a limit in dataplane.admission")
 // clang-format on
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "abi/policy.h"
+#include "abi/verdict.h"
 #include "path/packet.h"
 
 // Returns whether a decision behind a link comes before the trees of a forest. `order` is 0 in a diagram.
@@ -15,6 +16,24 @@ NW_STEP bool nw_precedes(const struct nw_decision *decision, __u32 order)
 NW_STEP bool nw_needs_no_grant(const struct nw_decision *decision)
 {
 	return (decision->flags & (NW_DECISION_HAS_TLS | NW_DECISION_CHECKS_NAME)) == NW_DECISION_HAS_TLS;
+}
+
+NW_STEP bool nw_takes_any_resolver(const struct nw_decision *decision)
+{
+	return decision->grant_set && decision->flags & NW_DECISION_ANY_RESOLVER;
+}
+
+// Returns whether a decision denies only because of a name. Another server name at the address may pass.
+NW_STEP bool nw_is_name_denial(const struct nw_decision *decision)
+{
+	const __u8 flags = NW_DECISION_DENIES_NAME | NW_DECISION_CHECKS_NAME;
+	return decision && (decision->flags & flags) == flags &&
+	       decision->verdict == NW_VERDICT_denied_by_rule;
+}
+
+NW_STEP bool nw_is_policy_denial(enum nw_verdict verdict)
+{
+	return verdict >= NW_VERDICT_denied_by_rule && verdict <= NW_VERDICT_denied_by_default;
 }
 
 // Returns the enum nw_inspection of a rule that the connection can reach.

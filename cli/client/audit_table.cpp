@@ -2,6 +2,7 @@
 #include "client/audit_table.h"
 
 #include "base/address.h"
+#include "base/printable.h"
 #include "base/text.h"
 #include "client/protocols.h"
 #include "client/times.h"
@@ -38,6 +39,16 @@ std::string nodes_of(const Json &finding)
 	for (const Json &node_id : finding["node_ids"].items())
 		nodes += text(nodes.empty() ? "" : ",", node_id.text().substr(0, short_id_bytes));
 	return nodes;
+}
+
+// Many findings have the same hint, so only the first is shown.
+std::string hint_of(const Json &findings)
+{
+	for (const Json &finding : findings.items())
+		if (finding["reason"].text().empty() && !finding["detail"].text().empty())
+			return text("hint: ", destination_of(finding), ": ",
+				    printable(finding["detail"].text()), '\n');
+	return {};
 }
 
 } // namespace
@@ -91,10 +102,12 @@ std::string render_findings(const Json &answer, const Style &style)
 		if (has_workloads)
 			row.push_back(samples_of(finding["sample_workloads"]));
 		if (const std::string detail = finding["detail"].text(); has_reasons)
-			row.push_back(finding["reason"].text() + (detail.empty() ? "" : ": " + detail));
+			row.push_back(
+				finding["reason"].text() +
+				(detail.empty() || finding["reason"].text().empty() ? "" : ": " + detail));
 		table.add(std::move(row));
 	}
-	return table.text();
+	return table.text() + hint_of(answer["items"]);
 }
 
 } // namespace neuwerk::cli

@@ -141,6 +141,8 @@ std::string render_explanation(const Json &question, const Json &answer, const S
 	for (const Json &grant : answer["expired_grants"].items())
 		out += text("  expired     ", grant["hostname"].text(), ", resolved ",
 			    grant["answered_at"].text(), ": the client must resolve it again\n");
+	if (const std::string hint = answer["hint"].text(); !hint.empty())
+		out += text("  hint        ", hint, '\n');
 	return out + way_of(answer);
 }
 

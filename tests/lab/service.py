@@ -47,7 +47,7 @@ def intercept(name, action="allow", ports=(HTTPS,), **http):
 
 
 # Before a rule with hosts, this sends plain HTTP through the proxy.
-TLS_RULE_ON_HTTP_PORT = tls_rule("ads", "deny", [HTTP], sni=["ads.test"])
+TLS_RULE_ON_HTTP_PORT = rule("ads", "deny", hosts=["ads.test"], dst_ports=[HTTP], tls={"mode": "metadata"})
 
 
 def request(connection, target="/", host=NAME, method="GET", body=b""):

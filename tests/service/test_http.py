@@ -61,7 +61,7 @@ class HostCheck(ExpiringGrants, ServiceTest):
 
 
 class HostCheckBesideTlsRule(ExpiringGrants, ServiceTest):
-    """The proxy checks the Host if the connection also reaches a TLS rule."""
+    """The proxy checks the Host if the connection also reaches a TLS rule without selectors."""
     name = "proxy-host-tls"
     has_ca = False
 

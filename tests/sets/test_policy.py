@@ -68,6 +68,41 @@ class Policy(SetsTest):
             connection.settimeout(0.3)
             self.assertRaises(OSError, ask, connection, "ended")
 
+    def test_items_expire_one_after_the_other_while_neuwerkd_is_dead(self) -> None:
+        upload(self.appliance, "clients", CLIENT + "\n", "--keep-reserved")
+        upload(self.appliance, "servers", "192.0.2.34\n")
+        for name, address in (("trial.example", "192.0.2.31"), ("kept.example", "192.0.2.33")):
+            self.upstream.add(name, address, 300)
+        sets = [{"id": "clients", "feeds": ["clients"]},
+                {"id": "vendor", "feeds": ["servers"], "entries": [{"value": "192.0.2.32", "expires": in_seconds(8)}]}]
+        self.appliance.apply(with_sets(sets, rule("trial", "allow", hosts=["trial.example"]) | {"expires": in_seconds(6)},
+                                       rule("kept", "allow", hosts=["kept.example"]), rule("vendor", "allow", dst_sets=["vendor"]),
+                                       sources={"sets": ["clients"]}))
+        self.resolve("trial.example")
+        self.resolve("kept.example")
+        ending, kept = (self.enterContext(self.appliance.client.connect((f"192.0.2.{last}", WEB))) for last in (31, 33))
+        before = self.appliance.log().count("has expired")
+        self.addCleanup(self.appliance.start)
+        self.appliance.daemon.kill()
+        eventually(lambda: self.appliance.log().count("has expired") == before + 2, "both expire")
+        self.assertRaises(ConnectionError, ask, ending, "ended")
+        ask(kept, "still open")
+        for last in (33, 34):
+            self.assert_open(f"192.0.2.{last}")
+        for last in (31, 32):
+            self.assertRaises(TimeoutError, self.appliance.client.connect, (f"192.0.2.{last}", WEB), timeout_s=0.3)
+
+    def test_neither_a_feed_nor_an_expiry_changes_whether_other_names_resolve(self) -> None:
+        self.upstream.add("unlisted.example", "192.0.2.35")
+        upload(self.appliance, "named", "files.example\n")
+        web = rule("web", "allow", proto="tcp", dst_ports=[443])
+        self.appliance.apply(with_sets([{"id": "named", "feeds": ["named"]}], rule("named", "allow", dst_sets=["named"]), web))
+        self.assertNotEqual(self.resolve("unlisted.example").rcode, NXDOMAIN)
+        expired = [{"id": "old", "entries": [{"value": "old.example", "expires": "2020-01-01"}]}]
+        for old in (rule("old", "allow", dst_sets=["old"]), rule("old", "allow", hosts=["old.example"]) | {"expires": "2020-01-01"}):
+            self.appliance.apply(with_sets(expired, old, web))
+            self.assertEqual(self.resolve("unlisted.example").rcode, NXDOMAIN)
+
     def test_a_set_whose_entries_have_all_expired_matches_nothing(self) -> None:
         def gone(value: str) -> list[dict]:
             return [{"id": "gone", "entries": [{"value": value, "expires": "2020-01-01"}]}]

@@ -23,7 +23,7 @@ class Scenario(NamedTuple):
 def curl(path, *options, roles=("web",), upload=b""):
     def run(test, family, port):
         addresses = ",".join(address_of(role, 4) if family == 4 else f"[{address_of(role, 6)}]" for role in roles)
-        words = test.client.command("env", "-i", "curl", "-q", "-s", "-m", TIMEOUT_S, "--cacert", test.root.path, "--resolve",
+        words = test.client.command("env", "-i", "curl", "-q", "-s", "-m", TIMEOUT_S, "--cacert", test.trusted, "--resolve",
                                     f"{NAME}:{port}:{addresses}", "-w", "%{stderr}%{http_code} %{num_connects} ", *options,
                                     f"{'http' if port == HTTP else 'https'}://{NAME}/{path}")
         done = subprocess.run(words, input=upload, capture_output=True)
@@ -50,7 +50,23 @@ def dialogue(role, *steps):
     return Scenario(run, (HTTP,) if role == "web" else (HTTP, HTTPS), role != "refused")
 
 
+def datagram_bursts(test, family, port):
+    """Returns the source address and the order in which the first datagrams of each flow arrive."""
+    target, kind = (address_of("web", family), port), socket.AF_INET if family == 4 else socket.AF_INET6
+    seen = set()
+    with test.appliance.internet.socket(socket.SOCK_DGRAM, target, kind) as server:
+        server.settimeout(TIMEOUT_S)
+        for _ in range(20):
+            with test.client.socket(socket.SOCK_DGRAM, family=kind) as client:
+                for number in range(100):
+                    client.sendto(bytes([number]), target)
+                arrived = [server.recvfrom(9) for _ in range(100)]
+                seen.add((arrived[0][1][0], b"".join(data for data, _ in arrived)))
+    return seen
+
+
 SCENARIOS = {
+    "datagram bursts": Scenario(datagram_bursts, reaches_server=False),
     **{f"response {name}": curl(name) for name in RESPONSES},
     "keep-alive": curl("[1-100]"),
     "upload": curl("", "--data-binary", "@-", upload=32 * CHUNK),

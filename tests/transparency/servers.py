@@ -65,7 +65,7 @@ def serve_echo(connection, stream, received):
 
 
 class Servers(contextlib.ExitStack):
-    """`observations` gets the source address and the received bytes of each connection that has ended."""
+    """`observations` gets the source address, the received bytes and the error of each connection that has ended."""
 
     def __init__(self, host, tls_by_port):
         super().__init__()
@@ -92,11 +92,13 @@ class Servers(contextlib.ExitStack):
     @staticmethod
     def _serve(connection, peer, role, tls, observations):
         received = bytearray()
+        errors = []
         with contextlib.suppress(OSError, ValueError), contextlib.ExitStack() as stack:
+            stack.push(lambda kind, *_: errors.append(kind and kind.__name__))
             stack.enter_context(connection)
             if role == "web" and tls:
                 connection = stack.enter_context(tls.wrap_socket(connection, server_side=True))
             if role == "banner":
                 connection.sendall(b"220 ready\r\n")
             (serve_http if role == "web" else serve_echo)(connection, stack.enter_context(connection.makefile("rb")), received)
-        observations.put((peer[0], digest(bytes(received))))
+        observations.put((peer[0], digest(bytes(received)), *errors))

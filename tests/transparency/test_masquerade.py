@@ -15,29 +15,44 @@ from servers import ROLES, Servers, address_of
 SAMPLE_COUNT = 10  # of the cases, in the first tier
 MASQUERADE = """sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1
                 nft 'add table nat; add chain nat out { type nat hook postrouting priority 100; }; add rule nat out oif outside masquerade'"""
+DEAD_SERVER = ("port check", "silent server", "second address")
+PARSED = ()
 NETWORKS = ["198.51.100.0/24", "2001:db8:f::/64"]
 
 
 def denials(networks, name):
     return {"address": rule("r", "deny", dst_cidrs=networks), "hosts": rule("r", "deny", hosts=[name]),
-            "sni": tls_rule("r", "deny", (HTTP, HTTPS), sni=[name])}
+            "sni": tls_rule("r", "deny", (HTTP, HTTPS), sni=[name]),
+            "request": rule("r", "deny", hosts=[name], tls={"mode": "intercept", "http": {"request": {"methods": ["PATCH"]}}})}
 
 
 POLICIES = {
     "allow by address": document(rule("r", "allow", dst_cidrs=NETWORKS)),
     "allow by name": document(rule("r", "allow", hosts=[NAME])),
+    "unrelated denies by hosts and sni": document(rule("h", "deny", hosts=["ads.test"]), rule("s", "deny", tls={"sni": ["ads.test"]}), default="allow"),
     "audited default": document(rule("r", "allow", hosts=["other.test"]), rule("rest", "deny"), mode="audit"),
     **{f"unrelated deny by {kind}": document(each, default="allow") for kind, each in denials(["192.0.2.0/24"], "ads.test").items()},
     **{f"audited deny by {kind}": document(each, mode="audit", default="allow") for kind, each in denials(NETWORKS, NAME).items()},
 }
 
 
+def is_listed(title, case, seen, control):
+    """Whether docs/reference/transparency.md lists this difference of a connection that the proxy terminates."""
+    name, family, port = case
+    if not title.endswith("by request"):
+        return False
+    if name in DEAD_SERVER or (name in PARSED and (port == HTTP or title.startswith("audited"))):
+        return True
+    return family == 6 and bool(seen[1]) and (seen[0], seen[1][1:]) == (control[0], control[1][1:])  # Only the source differs.
+
+
 class Generic(ServiceTest):
     name = "like-generic"
-    has_ca = False
     dataplane = {"ports": [port | {"mode": "generic"} for port in PORTS["two-arm"]]}
 
     def setUp(self):
+        self.trusted = self.folder / "trusted.crt"
+        self.trusted.write_text(self.root.path.read_text() + self.ca.path.read_text())
         self.plain.close()
         self.origin.close()
         self.servers = self.enterContext(Servers(self.appliance.internet, {HTTP: None, HTTPS: server_context(self.leaf)}))
@@ -57,7 +72,7 @@ class Generic(ServiceTest):
     def test_both_ends_see_what_they_see_through_masquerade(self):
         cases = [(name, family, port) for name, scenario in SCENARIOS.items() for family in (4, 6) for port in scenario.ports]
         if not os.environ.get("NW_SOAK"):
-            cases = random.Random(self.name).sample(cases, SAMPLE_COUNT)
+            cases = random.Random(self.name).sample(cases, SAMPLE_COUNT) + [("datagram bursts", 4, HTTP)]
         ours = {}
         for title, policy in POLICIES.items():
             self.appliance.apply(policy)
@@ -70,8 +85,9 @@ class Generic(ServiceTest):
         eventually(lambda: pings(self.client, FAR6), "the kernel forwards")
         control = {case: self.observe(*case) for case in cases}
         self.assertEqual([case for case in cases if bool(control[case][1]) != SCENARIOS[case[0]].reaches_server], [])
-        differences = [f"{title}, {case}: {seen}; masquerade: {control[case]}" for (title, case), seen in ours.items() if seen != control[case]]
-        measured(f"{len(differences)} differences in {len(ours)} comparisons")
+        differences = [f"{title}, {case}: {seen}; masquerade: {control[case]}" for (title, case), seen in ours.items()
+                       if seen != control[case] and not is_listed(title, case, seen, control[case])]
+        measured(f"{len(differences)} unlisted differences in {len(ours)} comparisons")
         if differences:
             self.fail("\n".join(differences))
 

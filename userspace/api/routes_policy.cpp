@@ -44,6 +44,7 @@ constexpr std::string_view explanation_schema = R"({"type": "object", "propertie
 "inspection": {"type": "object", "description": "if a TLS or HTTP rule applies: intercepted, needs_certificate, needs_response, reason"},
 "block": {"type": "object", "description": "the temporary block that drops the packet: network, since, until, by, reason"},
 "sets": {"type": "array", "description": "the entries by which the packet is in a set of that group or rule: set, side, entry, origin, expires", "items": {"type": "object"}},
+"hint": {"type": "string"},
 "expired_grants": {"type": "array", "items": {"$ref": "#/components/schemas/DnsGrant"}},
 "ingress": {"type": "string"}, "egress": {"type": "string"}, "gateway": {"type": "string"},
 "external_address": {"type": "string", "description": "what the outside sees"}}})";

@@ -344,7 +344,7 @@ std::vector<Schema> all_schemas()
 "hostname": {"type": ["string", "null"]}, "dst_ip": {"type": ["string", "null"]},
 "dst_port": {"type": ["integer", "null"]}, "proto": {"type": ["integer", "null"]},
 "reason": {"type": "string", "description": "why the service plane last refused a connection or request"},
-"detail": {"type": "string", "description": "the cause, after the method and path of a request"},
+"detail": {"type": "string", "description": "the cause, after the method and path of a request; without a reason, a hint"},
 "resolved_ip": {"type": "string", "description": "one address that an audited query received"},
 "fqdn": {"type": ["string", "null"]}, "sni": {"type": ["string", "null"]},
 "icmp_type": {"type": ["integer", "null"]}, "icmp_code": {"type": ["integer", "null"]},

@@ -123,7 +123,8 @@ void add_changed_fields(const model::SourceGroup &from, const model::SourceGroup
 						  .rules = {},
 						  .default_action = group.default_action,
 						  .denies_threats = group.denies_threats,
-						  .default_rejects = group.default_rejects});
+						  .default_rejects = group.default_rejects,
+						  .takes_any_resolver = group.takes_any_resolver});
 	};
 	Comparison(path, out).run(without_rules(from), without_rules(to), "");
 }

@@ -16,6 +16,7 @@
 #include "base/networks.h"
 #include "path/grant.h"
 #include "policy/grant_sets.h"
+#include "policy/model/rule_traits.h"
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
@@ -324,8 +325,13 @@ private:
 		std::uint16_t set = 0; // counts as strict_rules_of() orders
 		const auto add_numbered = [&](std::size_t rule) {
 			const model::Rule &each = group.rules[rule];
+			const std::size_t count = out_.entries.size();
 			add_rule(each, source, index, static_cast<std::uint32_t>(rule),
 				 has_grant_set(each) ? ++set : 0);
+			if (group.takes_any_resolver && out_.entries.size() > count &&
+			    each.action == model::Action::allow && !each.match.hosts.empty())
+				out_.entries.back().decision.flags |=
+					NW_DECISION_ANY_RESOLVER | NW_DECISION_CHECKS_NAME;
 		};
 		for (const std::size_t rule : by_priority(group.rules)) {
 			if (work_.is_spent())
@@ -363,6 +369,7 @@ private:
 	{
 		entry.decision.grant_set = set;
 		entry.decision.flags |= NW_DECISION_HAS_TLS;
+		entry.has_empty_tls = matches_any_protocol(*rule.match.tls);
 		if (rule.match.tls->mode == model::TlsMode::intercept)
 			entry.decision.flags |= NW_DECISION_NEEDS_PROXY;
 		if (rule.strict_dns_binding && !denies_hosts(rule))

@@ -40,6 +40,11 @@ bool has_rule(const model::Policy &policy, bool (*wanted)(const model::Rule &))
 	});
 }
 
+bool uses_any_resolver(const model::Policy &policy)
+{
+	return std::ranges::any_of(policy.source_groups, &model::SourceGroup::takes_any_resolver);
+}
+
 bool denies_hosts(const model::Rule &rule)
 {
 	return rule.action == model::Action::deny && !rule.match.hosts.empty();

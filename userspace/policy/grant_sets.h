@@ -14,6 +14,7 @@ namespace neuwerk::policy {
 [[nodiscard]] bool has_name_rules(const model::SourceGroup &group);
 
 [[nodiscard]] bool has_rule(const model::Policy &policy, bool (*wanted)(const model::Rule &));
+[[nodiscard]] bool uses_any_resolver(const model::Policy &policy);
 [[nodiscard]] bool denies_hosts(const model::Rule &rule);
 [[nodiscard]] bool has_any_destination(const model::Match &match); // of one family at least
 // Whether DNS queries are evaluated in the order of packets, and not by the client's first group alone.

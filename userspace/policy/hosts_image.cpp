@@ -32,6 +32,8 @@ HostsImage hosts_image_of(const model::Policy &policy)
 	nw_hosts_trailer trailer{static_cast<std::uint32_t>(index.size()), 0};
 	if (has_rule(policy, denies_hosts))
 		trailer.flags |= NW_TRAILER_HAS_DENIALS;
+	if (uses_any_resolver(policy))
+		trailer.flags |= NW_TRAILER_HAS_ANY_RESOLVER;
 	if (!image.empty()) {
 		trailer.flags |= NW_TRAILER_HAS_TLS;
 		const auto size = static_cast<std::uint32_t>(image.size());

@@ -83,6 +83,7 @@ model::SourceGroup read_group(Reading &reading, const Node &node, const Path &pa
 	if (threat_action && !group.denies_threats && threat_action != "alert")
 		reading.fail("E_ACTION", object.path("threat_action"),
 			     text(quoted(*threat_action), " is not alert or deny"));
+	group.takes_any_resolver = read_flag(reading, object, "any_resolver");
 	constexpr std::string_view others[] = {"description", "priority",
 					       "rules"}; // empty, they mean what they say
 	object.check_empty(others);

@@ -59,7 +59,7 @@ struct Dependencies {
 	std::function<std::uint32_t()> generation;
 	// Gets every denial and audited denial, and the first allow of each connection.
 	std::function<void(const Report &)> report;
-	// For the explicit proxy port. `done` gets no address if the client may not resolve the name.
+	// `done` gets no address if the client may not resolve the name.
 	using Resolved = std::function<void(Result<std::vector<Address>>)>;
 	std::function<void(const Address &client, const std::string &name, Resolved done)> resolve;
 	std::function<Instant()> now = std::chrono::steady_clock::now; // for timeouts

@@ -129,6 +129,18 @@ inspection::Verdict Gate::evaluate()
 	return decide([&] { return selected_->selection.evaluate(known_); });
 }
 
+inspection::Verdict Gate::evaluate_relayed()
+{
+	refresh(*selected_);
+	return decide([&] { return selected_->selection.evaluate_open(known_); });
+}
+
+inspection::Selection::AnyResolver Gate::any_resolver()
+{
+	refresh(*selected_);
+	return selected_->selection.any_resolver;
+}
+
 inspection::Verdict Gate::evaluate(Exchange &exchange)
 {
 	if (!exchange.selected) {

@@ -30,10 +30,12 @@ public:
 
 	// The step is needs_probe whenever set_probe_result() must be called first.
 	[[nodiscard]] Verdict evaluate();
+	[[nodiscard]] Verdict evaluate_relayed(); // an open connection, which can no longer be intercepted
 	[[nodiscard]] Verdict evaluate(Exchange &exchange);
 	// For a CONNECT: the verdict of the first protocol that is not denied, or else that of TLS.
 	[[nodiscard]] Verdict evaluate_tunnel();
 	[[nodiscard]] bool has_http_rules(Exchange &exchange);
+	[[nodiscard]] inspection::Selection::AnyResolver any_resolver();
 
 	// Reports a verdict that is final. Returns the refusal if it denies.
 	std::optional<Refusal> conclude(const Verdict &verdict, Exchange *exchange = nullptr);

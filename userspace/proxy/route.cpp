@@ -17,9 +17,9 @@ Admission pending()
 	return {.is_pending = true};
 }
 
-bool is_tunnel(const Exchange &exchange)
+bool is_tunnel(const Exchange *exchange)
 {
-	return exchange.request.method == "CONNECT";
+	return exchange && exchange->request.method == "CONNECT";
 }
 
 } // namespace
@@ -31,17 +31,32 @@ Route::Route(Worker &worker, Task &owner, Gate &gate, Peer &server, const Config
 
 Admission Route::admit(Exchange &exchange)
 {
-	if (stage_ == Stage::idle)
-		return start(exchange);
+	if (stage_ != Stage::idle)
+		return advance(&exchange);
+	Authority target = exchange.resource.authority;
+	target.port = target.port == 0 ? default_http_port : target.port;
+	if (server_.is_open() && target == target_ && !is_tunnel(&exchange))
+		return conclude(&exchange);
+	protocol_ = is_tunnel(&exchange) ? inspection::Protocol::tls : inspection::Protocol::http;
+	return start(std::move(target), &exchange);
+}
+
+Admission Route::redirect()
+{
+	if (stage_ != Stage::idle)
+		return advance(nullptr);
+	protocol_ = gate_.connection().protocol;
+	preferred_ = gate_.destination().address;
+	return start({.host = gate_.connection().name, .port = gate_.destination().port}, nullptr);
+}
+
+Admission Route::advance(Exchange *exchange)
+{
 	return stage_ == Stage::resolving ? take_addresses(exchange) : poll_connect(exchange);
 }
 
-Admission Route::start(Exchange &exchange)
+Admission Route::start(Authority target, Exchange *exchange)
 {
-	Authority target = exchange.resource.authority;
-	target.port = target.port == 0 ? default_http_port : target.port;
-	if (server_.is_open() && target == target_ && !is_tunnel(exchange))
-		return conclude(exchange);
 	server_.close(true);
 	target_ = std::move(target);
 	denied_ = forbidden_ = failed_ = std::nullopt;
@@ -50,7 +65,8 @@ Admission Route::start(Exchange &exchange)
 		addresses_ = {*target_.address};
 		return try_next_address(exchange);
 	}
-	aim_at(gate_.client().is_ipv4() ? Address() : Address(Address::Bytes{}), exchange);
+	if (exchange)
+		aim_at(gate_.client().is_ipv4() ? Address() : Address(Address::Bytes{}), exchange);
 	stage_ = Stage::resolving;
 	deadline_ = worker_.now() + resolve_timeout;
 	resolved_.reset();
@@ -62,7 +78,7 @@ Admission Route::start(Exchange &exchange)
 	return pending();
 }
 
-Admission Route::take_addresses(Exchange &exchange)
+Admission Route::take_addresses(Exchange *exchange)
 {
 	using inspection::Reason;
 	if (!resolved_ && worker_.now() <= deadline_)
@@ -76,23 +92,26 @@ Admission Route::take_addresses(Exchange &exchange)
 	if (found.empty())
 		return refuse(Reason::policy, text("this client may not resolve ", target_.host), exchange);
 	addresses_.assign(found.rbegin(), found.rend());
+	std::ranges::stable_partition(addresses_, [&](const Address &each) { return each != preferred_; });
 	return try_next_address(exchange);
 }
 
-void Route::aim_at(const Address &address, Exchange &exchange)
+void Route::aim_at(const Address &address, Exchange *exchange)
 {
 	gate_.set_destination({address, target_.port}, target_.address ? "" : target_.host);
-	gate_.select(is_tunnel(exchange) ? inspection::Protocol::tls : inspection::Protocol::http,
-		     target_.host);
-	exchange.selected.reset();
+	gate_.select(protocol_, target_.host);
+	if (exchange)
+		exchange->selected.reset();
 }
 
-inspection::Verdict Route::evaluate(Exchange &exchange)
+inspection::Verdict Route::evaluate(Exchange *exchange)
 {
-	return is_tunnel(exchange) ? gate_.evaluate_tunnel() : gate_.evaluate(exchange);
+	if (!exchange)
+		return gate_.evaluate();
+	return is_tunnel(exchange) ? gate_.evaluate_tunnel() : gate_.evaluate(*exchange);
 }
 
-Admission Route::try_next_address(Exchange &exchange)
+Admission Route::try_next_address(Exchange *exchange)
 {
 	while (!addresses_.empty() && attempt_count_ < address_limit_count) {
 		const Address address = addresses_.back();
@@ -121,7 +140,7 @@ Admission Route::try_next_address(Exchange &exchange)
 	return give_up(exchange);
 }
 
-Admission Route::poll_connect(Exchange &exchange)
+Admission Route::poll_connect(Exchange *exchange)
 {
 	const Result<bool> is_connected = server_.poll_connect();
 	if (is_connected && *is_connected)
@@ -135,20 +154,22 @@ Admission Route::poll_connect(Exchange &exchange)
 }
 
 // The policy may have changed while the connection was made. A tunnel is reported when its protocol is known.
-Admission Route::conclude(Exchange &exchange)
+Admission Route::conclude(Exchange *exchange)
 {
 	using Step = inspection::Verdict::Step;
 	stage_ = Stage::idle;
+	if (!exchange) // The session evaluates it next.
+		return {};
 	const inspection::Verdict verdict = evaluate(exchange);
 	if (!is_tunnel(exchange) || verdict.step == Step::deny)
-		return {.refusal = gate_.conclude(verdict, &exchange)};
+		return {.refusal = gate_.conclude(verdict, exchange)};
 	if (verdict.step == Step::intercept && target_.port == default_https_port &&
 	    !configuration_.has_valid_ca())
 		return refuse(inspection::Reason::no_ca, "", exchange);
 	return {};
 }
 
-Admission Route::give_up(Exchange &exchange)
+Admission Route::give_up(Exchange *exchange)
 {
 	using inspection::Reason;
 	const std::optional<Address> &address = failed_ ? failed_ : denied_ ? denied_ : forbidden_;
@@ -166,13 +187,13 @@ Admission Route::give_up(Exchange &exchange)
 	if (verdict.step != inspection::Verdict::Step::deny)
 		return refuse(Reason::upstream_failed, "the policy has just changed; try again", exchange);
 	stage_ = Stage::idle;
-	return {.refusal = gate_.conclude(verdict, &exchange)};
+	return {.refusal = gate_.conclude(verdict, exchange)};
 }
 
-Admission Route::refuse(inspection::Reason reason, std::string detail, Exchange &exchange)
+Admission Route::refuse(inspection::Reason reason, std::string detail, Exchange *exchange)
 {
 	stage_ = Stage::idle;
-	return {.refusal = gate_.refuse(reason, std::move(detail), &exchange)};
+	return {.refusal = gate_.refuse(reason, std::move(detail), exchange)};
 }
 
 } // namespace neuwerk::proxy

@@ -1,4 +1,4 @@
-// Finds and connects to the server of a request on the explicit proxy port.
+// Finds and connects to the server of a name, for the explicit proxy port and for any_resolver.
 #pragma once
 
 #include "proxy/gate.h"
@@ -14,19 +14,24 @@ public:
 
 	// When the request is admitted, `server` is connected. Call it again while it is pending.
 	[[nodiscard]] Admission admit(Exchange &exchange);
+	// The same for the connection that the gate has selected. It replaces the client's destination,
+	// unless the name has that address too.
+	[[nodiscard]] Admission redirect();
 
 private:
 	enum class Stage { idle, resolving, connecting };
 
-	[[nodiscard]] Admission start(Exchange &exchange);
-	[[nodiscard]] Admission take_addresses(Exchange &exchange);
-	[[nodiscard]] Admission poll_connect(Exchange &exchange);
-	[[nodiscard]] Admission try_next_address(Exchange &exchange);
-	[[nodiscard]] Admission give_up(Exchange &exchange);
-	[[nodiscard]] Admission conclude(Exchange &exchange);
-	[[nodiscard]] Admission refuse(inspection::Reason reason, std::string detail, Exchange &exchange);
-	[[nodiscard]] inspection::Verdict evaluate(Exchange &exchange);
-	void aim_at(const Address &address, Exchange &exchange);
+	// `exchange` is null for redirect().
+	[[nodiscard]] Admission advance(Exchange *exchange);
+	[[nodiscard]] Admission start(Authority target, Exchange *exchange);
+	[[nodiscard]] Admission take_addresses(Exchange *exchange);
+	[[nodiscard]] Admission poll_connect(Exchange *exchange);
+	[[nodiscard]] Admission try_next_address(Exchange *exchange);
+	[[nodiscard]] Admission give_up(Exchange *exchange);
+	[[nodiscard]] Admission conclude(Exchange *exchange);
+	[[nodiscard]] Admission refuse(inspection::Reason reason, std::string detail, Exchange *exchange);
+	[[nodiscard]] inspection::Verdict evaluate(Exchange *exchange);
+	void aim_at(const Address &address, Exchange *exchange);
 
 	Worker &worker_;
 	Task &owner_;
@@ -35,6 +40,8 @@ private:
 	const Configuration &configuration_;
 	Stage stage_ = Stage::idle;
 	Authority target_;
+	inspection::Protocol protocol_ = inspection::Protocol::http;
+	std::optional<Address> preferred_;
 	std::optional<Result<std::vector<Address>>> resolved_;
 	std::vector<Address> addresses_; // The last one is tried next.
 	std::size_t attempt_count_ = 0;

@@ -88,6 +88,9 @@ bool Session::step()
 	case Phase::first_bytes:
 		has_moved |= read_first_bytes();
 		break;
+	case Phase::redirecting:
+		has_moved |= redirect();
+		break;
 	case Phase::server_handshake:
 		has_moved |= shake_hands_with_server();
 		break;

@@ -1,6 +1,7 @@
 // Serves one client connection, from its first bytes to its end.
 //
 //  1. first_bytes: classify them. If the client is silent, the server may speak first.
+//     redirecting: only with any_resolver, to connect to an address that the name really has.
 //  2. probing: only if a rule needs the server's certificate.
 //  3. server_handshake, client_handshake: only to intercept.
 //  4. bridging: a Bridge relays, or forwards HTTP. The explicit port begins here, and CONNECT leads to 1.
@@ -26,6 +27,7 @@ public:
 private:
 	enum class Phase {
 		first_bytes,
+		redirecting,
 		probing,
 		server_handshake,
 		client_handshake,
@@ -71,6 +73,9 @@ private:
 	bool relay_server_banner();
 	void watch_silence();
 	[[nodiscard]] bool allows_other();
+	[[nodiscard]] bool awaits_host();
+	bool redirect();
+	void start_http();
 	void classify(inspection::Protocol protocol);
 	void decide();
 	void start_probe();
@@ -88,7 +93,7 @@ private:
 	Peer client_, server_;
 	Gate gate_;
 	std::unique_ptr<FirstBytes> first_; // until the bridge starts
-	std::unique_ptr<Route> route_;      // on the explicit port, until a CONNECT
+	std::unique_ptr<Route> route_;      // on the explicit port, until a CONNECT; or to redirect
 	std::unique_ptr<Bridge> bridge_;
 	std::string required_host_; // of every request: the server name, or the name in CONNECT
 

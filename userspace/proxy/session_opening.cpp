@@ -7,6 +7,8 @@
 
 namespace neuwerk::proxy {
 
+using AnyResolver = inspection::Selection::AnyResolver;
+
 // A transparent connection begins in the same way as a tunnel.
 void Session::enter_tunnel(std::string_view first_bytes)
 {
@@ -22,10 +24,16 @@ bool Session::read_first_bytes()
 	using inspection::Protocol;
 	bridge_.reset(); // of the CONNECT
 	route_.reset();
-	const auto [bytes, end] = first_->protocol() ? Peer::Received() : client_.read(worker_.read_space());
+	const auto [bytes, end] =
+		first_->protocol() && !awaits_host() ? Peer::Received() : client_.read(worker_.read_space());
 	if (!bytes.empty() && !deadline_)
 		deadline_ = now() + head_timeout;
 	first_->add(bytes);
+	if (awaits_host()) {
+		if (!bytes.empty() && first_->is_http2())
+			watch_silence();
+		return !bytes.empty();
+	}
 	if (const auto protocol = first_->protocol()) {
 		classify(*protocol);
 	} else if (end == End::reset) {
@@ -57,6 +65,11 @@ bool Session::allows_other()
 void Session::on_silence()
 {
 	is_watching_silence_ = false;
+	if (phase_ == Phase::first_bytes && first_->is_http2() &&
+	    awaits_host()) { // It waits for the server's SETTINGS.
+		start_http();
+		return run();
+	}
 	if (phase_ != Phase::first_bytes || !first_->may_be_other() || !allows_other())
 		return;
 	if (first_->bytes().empty()) {
@@ -89,12 +102,16 @@ bool Session::relay_server_banner()
 void Session::classify(inspection::Protocol protocol)
 {
 	using inspection::Protocol;
+	const auto needs_lookup = [&] {
+		return !is_explicit_ && !has_spoken_[server_side] &&
+		       gate_.any_resolver() == AnyResolver::needs_lookup;
+	};
 	required_host_ = gate_.resolved_name();
 	if (protocol == Protocol::http) {
 		gate_.select(protocol, required_host_);
-		worker_.counts.plain_http.add();
-		return start_bridge(first_->is_http2() ? make_http2_bridge(*this, *this)
-						       : make_http1_bridge(*this, *this, false));
+		if (!is_explicit_ && gate_.any_resolver() != AnyResolver::unreachable)
+			gate_.select(protocol, first_->first_host().value_or(""));
+		return needs_lookup() ? enter(Phase::redirecting) : start_http();
 	}
 	const ClientHello &hello = first_->hello();
 	offers_tls13_ = hello.offers_tls13;
@@ -106,7 +123,42 @@ void Session::classify(inspection::Protocol protocol)
 			    text("CONNECT named ", required_host_, ", and the server name is ",
 				 hello.name.empty() ? "missing" : hello.name));
 	required_host_ = gate_.connection().name;
-	decide();
+	needs_lookup() ? enter(Phase::redirecting) : decide();
+}
+
+// With any_resolver, the first Host may choose the server.
+bool Session::awaits_host()
+{
+	if (is_explicit_ || first_->protocol() != inspection::Protocol::http || client_.has_ended())
+		return false;
+	gate_.select(inspection::Protocol::http, "");
+	return gate_.any_resolver() != AnyResolver::unreachable && !first_->first_host();
+}
+
+bool Session::redirect()
+{
+	if (!route_) {
+		connect_deadline_.reset(); // The route closes a connection that was made for a silent client.
+		route_ = std::make_unique<Route>(worker_, static_cast<Task &>(*this), gate_, server_,
+						 *configuration_);
+	}
+	const Admission admission = route_->redirect();
+	if (admission.is_pending)
+		return false;
+	if (admission.refusal) {
+		reset(); // The route stays, because its lookup may still be answered.
+		return true;
+	}
+	route_.reset();
+	gate_.connection().protocol == inspection::Protocol::http ? start_http() : decide();
+	return true;
+}
+
+void Session::start_http()
+{
+	worker_.counts.plain_http.add();
+	start_bridge(first_->is_http2() ? make_http2_bridge(*this, *this)
+					: make_http1_bridge(*this, *this, false));
 }
 
 void Session::decide()

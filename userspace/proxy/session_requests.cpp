@@ -99,7 +99,7 @@ void Session::recheck_connection()
 	if (phase_ != Phase::bridging)
 		return;
 	if (is_relayed_ || client_.tls()) {
-		const inspection::Verdict verdict = gate_.evaluate();
+		const inspection::Verdict verdict = is_relayed_ ? gate_.evaluate_relayed() : gate_.evaluate();
 		if (verdict.step == Step::needs_probe)
 			return start_probe();
 		if ((is_relayed_ || verdict.step == Step::deny) && gate_.conclude(verdict))

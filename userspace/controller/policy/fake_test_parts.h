@@ -147,6 +147,11 @@ public:
 	{
 		return fail(ErrorKind::not_found, "no edits");
 	}
+	bool knows_any_resolver = true;
+	bool takes_any_resolver() const override
+	{
+		return knows_any_resolver;
+	}
 	bool knows_gateway = true;
 	bool takes_gateway() const override
 	{

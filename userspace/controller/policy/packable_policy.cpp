@@ -21,11 +21,13 @@ constexpr std::uint8_t long_count = 255; // The count itself follows this byte.
 // The structured bindings do not compile if a field of the model is missing here.
 void visit_fields(auto &rule, auto &visit)
 {
-	auto &[id, priority, action, mode, match, is_strict, priority_is_place, expires_s, rejects] = rule;
+	auto &[id, priority, action, mode, match, is_strict, priority_is_place, expires_s, rejects,
+	       has_written_names] = rule;
 	auto &[destinations, dns_hostname, protocol, source_ports, destination_ports, icmp_types, icmp_codes,
 	       tls, hosts, more_protocols, sets, address_set, is_internal] = match;
 	const auto visit_all = [&](auto &...fields) { (visit(fields), ...); };
-	visit_all(id, priority, action, mode, is_strict, priority_is_place, expires_s, rejects);
+	visit_all(id, priority, action, mode, is_strict, priority_is_place, expires_s, rejects,
+		  has_written_names);
 	visit_all(destinations, dns_hostname, protocol, source_ports, destination_ports, icmp_types,
 		  icmp_codes, tls, hosts, more_protocols, sets, address_set, is_internal);
 }

@@ -31,6 +31,20 @@ TEST_CASE_FIXTURE(ControllerFixture, "gateway features are refused until every m
 }
 
 TEST_CASE_FIXTURE(ControllerFixture,
+		  "any_resolver is refused until every member knows it, and survives a client that omits it")
+{
+	start();
+	const std::string group =
+		R"({"source_groups":[{"id":"g","mode":"enforce","sources":{"ips":["10.0.0.5"]})";
+	const std::string with_key = group + R"(,"any_resolver":true}]})";
+	repository.knows_any_resolver = false;
+	CHECK_FALSE(write(with_key));
+	repository.knows_any_resolver = true;
+	REQUIRE(write(with_key));
+	CHECK(write(group + "}]}").value().record.document.find("any_resolver") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(ControllerFixture,
 		  "a client that omits inbound keeps the rules, and an empty list removes them")
 {
 	start();

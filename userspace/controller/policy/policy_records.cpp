@@ -272,6 +272,11 @@ bool PolicyRecords::takes_gateway() const
 	return all_members_know(store_, state::policy_gateway_version);
 }
 
+bool PolicyRecords::takes_any_resolver() const
+{
+	return all_members_know(store_, state::policy_any_resolver_version);
+}
+
 bool PolicyRecords::takes_sets() const
 {
 	return all_members_know(store_, state::policy_sets_version);

@@ -49,6 +49,7 @@ public:
 	[[nodiscard]] virtual bool takes_hosts() const = 0;
 	[[nodiscard]] virtual bool takes_sets() const = 0;
 	[[nodiscard]] virtual bool takes_gateway() const = 0;
+	[[nodiscard]] virtual bool takes_any_resolver() const = 0;
 	// Newest first, without documents.
 	[[nodiscard]] virtual Result<std::vector<PolicyRecord>> history() const = 0;
 	// not_found: never written, or longer ago than history_limit_count revisions.

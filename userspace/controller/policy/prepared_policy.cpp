@@ -67,6 +67,9 @@ Result<> check_member_support(const PolicyRepository &repository, const model::P
 	if (needs_gateway_level(written) && !repository.takes_gateway())
 		return fail(ErrorKind::conflict, "upgrade the remaining members first: they do not know "
 						 "reject, inbound, match.internal, ESP or GRE");
+	if (policy::uses_any_resolver(written) && !repository.takes_any_resolver())
+		return fail(ErrorKind::conflict,
+			    "upgrade the remaining members first: they do not know any_resolver");
 	return {};
 }
 

@@ -3,8 +3,7 @@
 #include "dataplane/flows/flow_event.h"
 #include "dataplane/flows/flow_plan.h"
 #include "dataplane/flows/flow_state.h"
-#include "dataplane/flows/tracker.h"
-#include "dataplane/flows/tracker_context.h"
+#include "dataplane/flows/name_decision.h"
 
 namespace neuwerk::dataplane {
 
@@ -27,15 +26,15 @@ void Tracker::expect(std::span<std::uint8_t> frame, std::uint8_t ingress_port) c
 Outcome Tracker::begin(Visit &visit)
 {
 	const nw_passage &passage = visit.passage;
+	FlowTable::Found flow{0, egress_flow(passage.packet.tuple, *memory_.config)};
+	if (const nw_verdict failure = plan(visit, flow.line); failure != NW_UNDECIDED)
+		return {failure};
 	FlowRule rule{passage.generation, NW_NO_RULE, NW_NO_GROUP};
 	if (const nw_decision *decision =
 		    nw_decision_of(memory_.config, passage.generation, passage.decision))
 		rule = {passage.generation, decision->rule, decision->group};
 	else if (NW_IS_INBOUND_DECISION(passage.decision))
 		rule = {passage.generation, passage.decision - NW_INBOUND_DECISION, NW_INBOUND_GROUP};
-	FlowTable::Found flow{0, egress_flow(passage.packet.tuple, *memory_.config)};
-	if (const nw_verdict failure = plan(visit, flow.line); failure != NW_UNDECIDED)
-		return {failure};
 	if (const Outcome failure = open(visit, flow, rule); failure.verdict != NW_UNDECIDED)
 		return failure;
 	return follow(visit, flow.line, flow.index);
@@ -68,7 +67,10 @@ nw_verdict Tracker::plan(Visit &visit, nw_flow_line &line)
 	if (!inspection)
 		return plan_name_check(
 			visit, nw_decision_of(memory_.config, passage.generation, passage.decision), line);
-	line.kind = NW_LINE_HELD | NW_LINE_UNREPORTED;
+	if (begins_with_host_check(line, visit.passage))
+		line.kind = NW_LINE_BY_NAME | NW_LINE_AWAITS_HELLO | int{NW_LINE_CHECKS_HOST};
+	else
+		line.kind = NW_LINE_HELD | NW_LINE_UNREPORTED;
 	return NW_UNDECIDED;
 }
 
@@ -187,10 +189,13 @@ std::optional<Tracker::Pair> Tracker::publish(const nw_flow_line &flow, const Ro
 	if (flow.kind & NW_LINE_CHECKS_HOST)
 		line.kind |= flow.kind & ~NW_LINE_AWAITS_HELLO;
 	line.next_hop = route.inbound;
+	const __u8 initiator_bits = flow.protocol == NW_PROTOCOL_UDP ? NW_SEEN_QUEUED : 0;
+	line.seen = flow.zone & NW_FLOW_INBOUND ? initiator_bits : 0;
 	const auto inbound = table_.publish(line, now_ns);
 	if (!inbound)
 		return {};
 	line.kind = flow.kind;
+	line.seen ^= initiator_bits;
 	line.next_hop = route.outbound;
 	const auto outbound = table_.publish(line, now_ns);
 	if (!outbound) {

@@ -132,10 +132,17 @@ NW_ENV bool nw_env_takes_grant(__u64 word, __u32 first_slot)
 	return !name || name->takes_grant(word, first_slot);
 }
 
-NW_ENV __u32 nw_env_first_denial(__u32 first, __u32 end, __u64 key, __u32 first_slot)
+NW_ENV __u32 nw_env_first_match(__u32 first, __u32 granted, __u32 end, __u64 key, __u32 first_slot)
 {
 	const neuwerk::dataplane::NameCondition *name = neuwerk::dataplane::environment->name;
-	return name ? name->first_denial(first, end, key, first_slot) : end;
+	return name ? name->first_match({first, granted, end}, key, first_slot) : granted;
+}
+
+NW_ENV bool nw_env_skips_tls(__u32 inspection)
+{
+	const neuwerk::dataplane::NameCondition *name = neuwerk::dataplane::environment->name;
+	return name && name->is_not_tls &&
+	       (inspection & (NW_INSPECT_ONLY_TLS | NW_INSPECT_PROXY)) == NW_INSPECT_ONLY_TLS;
 }
 
 NW_ENV struct nw_flow_line *nw_env_flow_line(__u32 index)

@@ -1,10 +1,7 @@
 // Fills flow entries for egress, inbound and internal traffic.
 #include "dataplane/flows/flow_plan.h"
 
-#include "dataplane/flows/environment.h"
-
-#include "evaluate.h"
-#include "path/flow.h"
+#include "dataplane/flows/name_decision.h"
 
 #include <algorithm>
 
@@ -102,6 +99,10 @@ std::optional<FlowRule> rule_of(const DataplaneMemory &memory, const nw_flow_lin
 	nw_passage passage{.config = memory.config, .decision = NW_NO_DECISION};
 	(void)nw_evaluate_policy(&passage, &tuple, nw_echo_request(tuple.protocol), 0);
 	const nw_decision *decision = nw_decision_of(memory.config, passage.generation, passage.decision);
+	if (nw_is_name_denial(decision) && flow.kind & NW_LINE_BY_NAME && !(flow.seen & NW_SEEN_DENIED))
+		decision = decision_for(flow, {NameKind::unlisted}, passage);
+	else if (!decision && flow.kind & NW_LINE_CHECKS_HOST && !(flow.kind & NW_LINE_INSPECTED))
+		decision = decision_for(flow, {.kind = NameKind::unlisted, .is_not_tls = true}, passage);
 	return decision ? std::optional(FlowRule{passage.generation, decision->rule, decision->group})
 			: std::nullopt;
 }

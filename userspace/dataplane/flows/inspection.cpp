@@ -2,7 +2,7 @@
 #include "dataplane/flows/inspection.h"
 
 #include "dataplane/flows/flow_event.h"
-#include "dataplane/flows/tracker_context.h"
+#include "dataplane/flows/name_decision.h"
 #include "policy/model/bank_tail.h"
 
 namespace neuwerk::dataplane {
@@ -18,6 +18,15 @@ nw_passage walk(const DataplaneMemory &memory, const nw_tuple &tuple)
 	(void)nw_evaluate_policy(&passage, &tuple, 0, 0);
 	passage.inspection = inspection_needed(passage, tuple);
 	return passage;
+}
+
+// Returns whether the entry of an inspected flow can serve a new connection that needs this inspection.
+bool suits(const TcpFlow &flow, unsigned inspection)
+{
+	if (flow.is(NW_LINE_RESETTING) || inspection & NW_INSPECT_PROXY)
+		return false;
+	nw_passage passage{.config = nw_env_config()};
+	return flow.checks_host() == (!inspection || begins_with_host_check(flow.out, passage));
 }
 
 nw_event event_of(nw_event_kind kind, const TcpFlow &flow, const TlsDecision &decided, std::uint64_t now_ns)
@@ -50,8 +59,7 @@ std::optional<Outcome> Tracker::inspect(Visit &visit, const nw_flow_line &line, 
 		if (!is_inspected && !needed)
 			return {};
 		// A client reuses its port, and the entry does not suit the new connection.
-		if (is_syn && (needed != (flow->checks_host() ? 0 : NW_INSPECT_TLS) || !is_inspected ||
-			       flow->is(NW_LINE_RESETTING))) {
+		if (is_syn && (!is_inspected || !suits(*flow, needed))) {
 			end({flow->index, notes_.partner(flow->index)}, flow->out,
 			    (flow->out.seen | flow->in.seen) & NW_SEEN_DENIED ? NW_END_policy_deny
 									      : NW_END_tcp_rst,
@@ -215,7 +223,8 @@ std::optional<TlsDecision> FlowAccess::denial_of(const TcpFlow &flow, std::strin
 		verdict == NW_VERDICT_forwarded_in_xdp
 			? tracker_.denial_by_name(flow.out, name, passage)
 			: nw_decision_of(&config(), passage.generation, passage.decision);
-	if (!decision && verdict == NW_VERDICT_forwarded_in_xdp)
+	if ((!decision && verdict == NW_VERDICT_forwarded_in_xdp) ||
+	    (nw_is_name_denial(decision) && has_allowed_name(flow.out, name)))
 		return {};
 	TlsDecision denial{.generation = passage.generation, .reason = policy_reason};
 	denial.decision.verdict = verdict;

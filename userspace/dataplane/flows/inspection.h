@@ -85,9 +85,9 @@ public:
 	[[nodiscard]] unsigned inspection_of(const nw_tuple &tuple) const;
 	// Evaluates a flow that reaches no TLS rule. `name` may be empty.
 	[[nodiscard]] std::optional<TlsDecision> denial_of(const TcpFlow &flow, std::string_view name) const;
-	// Evaluates a request. Returns nothing if the flow reaches a TLS rule. `name` may be empty.
+	// Evaluates a request. Returns nothing if a TLS rule can match. `name` may be empty.
 	[[nodiscard]] std::optional<TlsDecision> decide_host(const TcpFlow &flow, std::string_view name,
-							     bool is_readable) const;
+							     bool is_readable, bool is_not_tls) const;
 	[[nodiscard]] bool answers_forbidden() const; // proxy.deny_response
 
 	// Notes which rule has decided on the flow last, for flow lists and for its flow_ended event.

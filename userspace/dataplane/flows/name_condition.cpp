@@ -29,11 +29,19 @@ bool denies_by_name(const DataplaneMemory &memory, std::uint32_t generation)
 	return hosts_in(memory, generation).has_denials;
 }
 
+bool has_any_resolver(const DataplaneMemory &memory, std::uint32_t generation)
+{
+	return hosts_in(memory, generation).has_any_resolver;
+}
+
 NameCondition::NameCondition(const DataplaneMemory &memory, std::uint32_t generation, Kind kind,
 			     std::string_view name)
-    : memory_(memory), kind_(kind), has_denials_(denies_by_name(memory, generation))
+    : memory_(memory), kind_(kind), has_denials_(denies_by_name(memory, generation)),
+      has_any_resolver_(has_any_resolver(memory, generation))
 {
-	if (kind != Kind::named)
+	if (kind == Kind::unlisted)
+		name = "unlisted.invalid";
+	else if (kind != Kind::named)
 		return;
 	hash_ = nw_name_hash(name.data(), name.size(), memory.config->hash_seed);
 	covering_ = memory.sets.find_hosts(hosts_in(memory, generation).hosts_index, name);
@@ -51,20 +59,32 @@ bool NameCondition::has_word(std::uint64_t word, std::uint32_t first_slot) const
 
 bool NameCondition::takes_grant(std::uint64_t word, std::uint32_t first_slot) const
 {
-	if (kind_ == Kind::pending || kind_ == Kind::nameless ||
+	if (kind_ == Kind::pending || kind_ == Kind::nameless || kind_ == Kind::unlisted ||
 	    (!binds_loose_set && static_cast<std::uint16_t>(word) == NW_GRANT_SET_LOOSE))
 		return true;
 	return kind_ == Kind::named && (covers(word) || has_word(nw_named_word(word, hash_), first_slot));
 }
 
-std::uint32_t NameCondition::first_denial(std::uint32_t first, std::uint32_t end, std::uint64_t key,
-					  std::uint32_t first_slot) const
+// The poller sees only flows to addresses that are open, so a rule with any_resolver needs no grant here.
+std::uint32_t NameCondition::first_match(GroupDecisions group, std::uint64_t key,
+					 std::uint32_t first_slot) const
 {
-	for (; has_denials_ && first < end && first < memory_.decisions.size(); first++)
-		if (const nw_decision &decision = memory_.decisions[first];
-		    denies(decision, key >> 16 << 16 | decision.grant_set, first_slot))
-			return first;
-	return end;
+	for (std::uint32_t index = has_denials_ || has_any_resolver_ ? group.first : group.granted;
+	     index < group.end && index < memory_.decisions.size(); index++) {
+		const nw_decision &decision = memory_.decisions[index];
+		const std::uint64_t word = key >> 16 << 16 | decision.grant_set;
+		if (is_not_tls && decision.flags & NW_DECISION_HAS_TLS)
+			continue;
+		if (denies(decision, word, first_slot) ||
+		    (nw_takes_any_resolver(&decision) &&
+		     (kind_ == Kind::pending || (kind_ == Kind::named && covers(word)))))
+			return index;
+		if (index < group.granted || (kind_ == Kind::unlisted && nw_is_name_denial(&decision)))
+			continue;
+		if (index == group.granted || (has_word(word, first_slot) && takes_grant(word, first_slot)))
+			return index;
+	}
+	return group.end;
 }
 
 bool NameCondition::denies(const nw_decision &decision, std::uint64_t word, std::uint32_t first_slot) const
@@ -88,6 +108,11 @@ NamedDestination::NamedDestination(const DataplaneMemory &memory, std::uint32_t 
 	const EnvironmentScope scope(current);
 	const nw_tuple tuple{.destination = address};
 	address_ = nw_grant_address(&tuple, generation & 1);
+}
+
+bool NamedDestination::covers(const nw_decision &decision) const
+{
+	return condition_.covers(nw_grant_word(address_, decision.group, decision.grant_set));
 }
 
 bool NamedDestination::fits(const nw_decision &decision) const

@@ -10,13 +10,15 @@ namespace neuwerk::dataplane {
 
 [[nodiscard]] bool has_hosts(const DataplaneMemory &memory, std::uint32_t generation);
 [[nodiscard]] bool denies_by_name(const DataplaneMemory &memory, std::uint32_t generation);
+[[nodiscard]] bool has_any_resolver(const DataplaneMemory &memory, std::uint32_t generation);
 
 class NameCondition {
 public:
 	enum class Kind {
-		pending,    // Grants count as in XDP, and every deny by name may match.
+		pending,    // Grants count as in XDP, and every rule that needs only a name may match.
 		nameless,   // Grants count as in XDP, and a deny by name matches all addresses of its names.
 		named,      // An allow needs a grant and must cover the name. A deny needs only the name.
+		unlisted,   // Grants count as in XDP, and only a deny of every name matches.
 		unreadable, // No allow by name matches, and every deny by name does.
 	};
 	// The condition is valid for one generation of the policy.
@@ -24,12 +26,16 @@ public:
 		      std::string_view name = {});
 
 	bool binds_loose_set = false; // Loose grants, too, must have been answered for the name.
+	bool is_not_tls = false;      // Rules on the TLS handshake do not match.
 
 	// bpf/grants.h calls these two.
 	[[nodiscard]] bool takes_grant(std::uint64_t word, std::uint32_t first_slot) const;
-	// The first deny by name that matches among the decisions of one group; `end` if there is none.
-	[[nodiscard]] std::uint32_t first_denial(std::uint32_t first, std::uint32_t end, std::uint64_t key,
-						 std::uint32_t first_slot) const;
+	struct GroupDecisions {
+		std::uint32_t first, granted, end; // `granted` is the first whose grant counts, or `end`.
+	};
+	// Returns the first decision that matches, or `end`.
+	[[nodiscard]] std::uint32_t first_match(GroupDecisions group, std::uint64_t key,
+						std::uint32_t first_slot) const;
 
 private:
 	friend class NamedDestination;
@@ -41,7 +47,7 @@ private:
 
 	const DataplaneMemory &memory_;
 	Kind kind_;
-	bool has_denials_;
+	bool has_denials_, has_any_resolver_;
 	std::uint64_t hash_ = 0;
 	std::vector<std::uint32_t> covering_; // group << 16 | grant set
 };
@@ -55,6 +61,7 @@ public:
 
 	// Returns whether the hostnames of a decision with a grant set match.
 	[[nodiscard]] bool fits(const nw_decision &decision) const;
+	[[nodiscard]] bool covers(const nw_decision &decision) const; // the name, at any address
 
 private:
 	NameCondition condition_;

@@ -1,50 +1,24 @@
 // Evaluates a flow again when its TLS or QUIC server name is known, or known to be absent.
 #include "dataplane/flows/flow_event.h"
 #include "dataplane/flows/inspection.h"
-#include "dataplane/flows/tracker_context.h"
+#include "dataplane/flows/name_decision.h"
 
 namespace neuwerk::dataplane {
 
 namespace {
-
-using NameKind = NameCondition::Kind;
-
-struct ServerName {
-	NameKind kind;
-	std::string_view text = {};
-	bool binds_loose_set = false;
-};
-
-// The index of hosts and the decision must come from the same generation of the policy. Returns null if a TLS
-// rule can be reached, because a name alone does not satisfy such a rule.
-const nw_decision *decision_for(const nw_flow_line &line, const ServerName &name, nw_passage &passage)
-{
-	const nw_tuple tuple = nw_outbound_tuple(&line);
-	for (int i = 0; i < NW_WALK_TRIES; i++) {
-		Environment asking = *environment;
-		const std::uint32_t generation = nw_load(&asking.memory->active->generation);
-		NameCondition condition(*asking.memory, generation, name.kind, name.text);
-		condition.binds_loose_set = name.binds_loose_set;
-		asking.name = &condition;
-		const EnvironmentScope scope(asking);
-		passage.decision = NW_NO_DECISION;
-		(void)nw_walk_policy(&passage, &tuple, nw_echo_request(tuple.protocol), 0);
-		if (generation == nw_load(&asking.memory->active->generation))
-			return inspection_needed(passage, tuple)
-				       ? nullptr
-				       : nw_decision_of(passage.config, generation, passage.decision);
-	}
-	return nullptr;
-}
 
 bool has_flag(const nw_decision *decision, unsigned flag)
 {
 	return decision && decision->flags & flag;
 }
 
-bool allows(const nw_decision *decision)
+// XDP leaves the report of such a connection to the poller.
+bool is_audited_by_address(const nw_passage &passage, const nw_flow_line &line)
 {
-	return decision && decision->verdict == NW_VERDICT_forwarded_in_xdp;
+	const nw_tuple tuple = nw_outbound_tuple(&line);
+	const nw_decision *decision = nw_decision_of(passage.config, passage.generation, passage.decision);
+	return nw_awaits_name(&passage, &tuple) && allows(decision) &&
+	       has_flag(decision, NW_DECISION_RAW_DENY);
 }
 
 // A handoff does not say what must be inspected, so the policy is evaluated again.
@@ -54,28 +28,37 @@ bool needs_host_check(nw_passage passage)
 	if (!nw_is_http_port(tuple.destination_port_be))
 		return false;
 	return nw_evaluate_policy(&passage, &tuple, 0, 0) != NW_VERDICT_forwarded_in_xdp ||
-	       passage.inspection & NW_INSPECT_HOST;
+	       passage.inspection & (NW_INSPECT_HOST | NW_INSPECT_ANY_RESOLVER);
 }
 
 } // namespace
 
 std::optional<TlsDecision> FlowAccess::decide_host(const TcpFlow &flow, std::string_view name,
-						   bool is_readable) const
+						   bool is_readable, bool is_not_tls) const
 {
 	const PolicyScope scope(tracker_.memory_);
 	nw_passage passage{.config = &config()};
 	const NameKind kind = !is_readable   ? NameKind::unreadable
 			      : name.empty() ? NameKind::nameless
 					     : NameKind::named;
-	const nw_decision *decision = decision_for(flow.out, {kind, name}, passage);
+	const nw_decision *decision =
+		decision_for(flow.out, {.kind = kind, .text = name, .is_not_tls = is_not_tls}, passage);
 	return decision ? std::optional(TlsDecision{*decision, passage.generation}) : std::nullopt;
 }
 
 // Marks a new flow whose server name matters. Returns NW_UNDECIDED if the flow may begin.
 nw_verdict Tracker::plan_name_check(Visit &visit, const nw_decision *decision, nw_flow_line &line)
 {
-	if (denies_by_name(memory_, visit.passage.generation) &&
-	    !has_flag(decision, NW_DECISION_CHECKS_NAME)) {
+	if (nw_is_name_denial(decision)) {
+		nw_passage passage = visit.passage;
+		if (!allows(decision_for(line, {NameKind::unlisted}, passage)))
+			return allows_nameless(visit, line) ? NW_VERDICT_dropped_poller_busy
+							    : NW_VERDICT_denied_by_rule;
+		visit.passage = passage;
+	} else if (!has_flag(decision, NW_DECISION_CHECKS_NAME) &&
+		   (denies_by_name(memory_, visit.passage.generation) ||
+		    (has_flag(decision, NW_DECISION_RAW_DENY) &&
+		     has_any_resolver(memory_, visit.passage.generation)))) {
 		nw_passage passage = visit.passage;
 		decision = decision_for(line, {NameKind::pending}, passage);
 		if (!decision) // The policy or the grants have just changed, and the client will retry.
@@ -95,13 +78,16 @@ nw_verdict Tracker::plan_name_check(Visit &visit, const nw_decision *decision, n
 // XDP passes an address that a denied name shares with other names. Without a server name, the deny holds.
 bool Tracker::allows_nameless(Visit &visit, const nw_flow_line &line)
 {
-	if (!denies_by_name(memory_, visit.passage.generation))
+	if (!denies_by_name(memory_, visit.passage.generation) &&
+	    !has_any_resolver(memory_, visit.passage.generation))
 		return true;
 	nw_passage passage = visit.passage;
 	const nw_decision *decision = decision_for(line, {NameKind::nameless}, passage);
+	const nw_tuple tuple = nw_outbound_tuple(&line);
+	if (is_audited_by_address(passage, line))
+		nw_report(&passage, &tuple, NW_EVENT_audited, NW_VERDICT_forwarded_by_poller, 0);
 	if (allows(decision) || !has_flag(decision, NW_DECISION_DENIES_NAME))
 		return decision != nullptr;
-	const nw_tuple tuple = nw_outbound_tuple(&line);
 	nw_report(&passage, &tuple, NW_EVENT_denied, NW_VERDICT_denied_by_rule, 0);
 	visit.is_rejected = nw_rejects(passage.generation, passage.decision);
 	visit.passage.was_evaluated = false; // XDP has not applied the rate limit of rejects.
@@ -153,6 +139,28 @@ void Tracker::deny_by_name(std::uint32_t index, const nw_flow_line &line, bool r
 	table_.set_kind(index, line.kind | NW_LINE_NAME_DENIED);
 	greetings_.forget(index);
 	names_.forget(index);
+}
+
+// XDP punts the packet of a flow whose address a deny by name has come to cover. Returns false if the flow
+// ends.
+bool Tracker::recheck_shared_address(Visit &visit, nw_flow_line &line, std::uint32_t index)
+{
+	const std::uint32_t version = FlowAccess(*this).policy_version();
+	if (line.judged_generation == version || line.kind & NW_LINE_GRANTED || line.seen & NW_SEEN_DENIED ||
+	    line.zone & (NW_FLOW_INBOUND | NW_FLOW_HAIRPIN))
+		return true;
+	nw_passage passage{.config = memory_.config, .decision = NW_NO_DECISION};
+	const nw_tuple tuple = nw_outbound_tuple(&line);
+	const nw_verdict verdict = nw_evaluate_policy(&passage, &tuple, nw_echo_request(tuple.protocol), 0);
+	if (!nw_is_name_denial(nw_decision_of(passage.config, passage.generation, passage.decision)))
+		return true;
+	if (has_allowed_name(line, names_.name_of(nw_is_inbound(&line) ? notes_.partner(index) : index))) {
+		nw_store(&memory_.lines[index].judged_generation, line.judged_generation = version);
+		return true;
+	}
+	nw_report(&passage, &tuple, NW_EVENT_flow_denied, verdict, index);
+	deny(index, visit.now_ns);
+	return false;
 }
 
 // Returns the decision that denies an open flow by its name, or null.
@@ -214,7 +222,7 @@ void Tracker::report_name(Visit visit, const nw_flow_line &line, std::uint32_t i
 {
 	if (!has_flag(decision, NW_DECISION_DENIES_NAME))
 		decision = decision_for(line, {NameKind::nameless}, visit.passage);
-	if (!decision || !decision->grant_set ||
+	if (!decision || !(decision->grant_set || is_audited_by_address(visit.passage, line)) ||
 	    !nw_take_token(&event_bucket_, visit.now_ns, memory_.config->event_interval_ns,
 			   memory_.config->event_burst_ns))
 		return;

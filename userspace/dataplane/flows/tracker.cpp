@@ -79,11 +79,13 @@ Outcome Tracker::pass(Visit &visit, const nw_handoff *handoff)
 }
 
 // A flow of XDP's, whose packet was on its way here when the line appeared.
-Outcome Tracker::follow(Visit &visit, const nw_flow_line &line, std::uint32_t index)
+Outcome Tracker::follow(Visit &visit, nw_flow_line &line, std::uint32_t index)
 {
 	visit.next_hop = line.next_hop;
 	if (nw_is_inbound(&line) && nw_env_is_blocked(&line.inside, memory_.config->has_blocks))
 		return {NW_VERDICT_dropped_blocked};
+	if (!recheck_shared_address(visit, line, index))
+		return {NW_VERDICT_denied_by_rule};
 	if (line.kind & NW_LINE_BY_NAME && line.protocol == NW_PROTOCOL_TCP)
 		if (const auto outcome = inspect(visit, line, index))
 			return *outcome;

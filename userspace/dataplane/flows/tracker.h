@@ -203,7 +203,7 @@ private:
 	[[nodiscard]] bool starts_hairpin(Visit &visit);
 	[[nodiscard]] Outcome follow_hairpin(Visit &visit, const FlowTable::Found &flow);
 	[[nodiscard]] Outcome finish(Visit &visit);
-	[[nodiscard]] Outcome follow(Visit &visit, const nw_flow_line &line, std::uint32_t index);
+	[[nodiscard]] Outcome follow(Visit &visit, nw_flow_line &line, std::uint32_t index);
 	[[nodiscard]] std::optional<Outcome> carry_error(Visit &visit);
 	[[nodiscard]] std::optional<Outcome> inspect(Visit &visit, const nw_flow_line &line,
 						     std::uint32_t index);
@@ -213,6 +213,7 @@ private:
 						   std::uint32_t index);
 	[[nodiscard]] nw_verdict plan_name_check(Visit &visit, const nw_decision *decision,
 						 nw_flow_line &line);
+	[[nodiscard]] bool recheck_shared_address(Visit &visit, nw_flow_line &line, std::uint32_t index);
 	[[nodiscard]] bool allows_nameless(Visit &visit, const nw_flow_line &line);
 	[[nodiscard]] bool may_name(Visit &visit, const nw_flow_line &line, std::uint32_t index,
 				    const std::string &name);

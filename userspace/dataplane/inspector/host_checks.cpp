@@ -61,6 +61,25 @@ nw_verdict HostChecks::inspect(const TcpFlow &flow, bool is_inbound, const nw_pa
 	return from_client({flow, entry, std::move(segment), server_expects, now_ns});
 }
 
+std::optional<Handshake::Sequences> HostChecks::hand_over(const TcpFlow &flow, const nw_packet &packet)
+{
+	if (!context_.flows.has_tls_rules() || is_fragmented(packet))
+		return {};
+	const auto found = entries_.find(flow.tuple());
+	if (found == entries_.end() || !found->second.stream || found->second.stream->has_forwarded())
+		return {};
+	const Handshake::Sequences first = found->second.first;
+	const Segment segment = Segment::of(packet, 0);
+	const bool is_tls = HostReader::begins_like_tls(segment.payload) ||
+			    tls::read_first_hello(segment.payload).parsed.kind ==
+				    tls::ParsedHello::Kind::unreadable; // SSL 2
+	if (segment.sequence() != first.client || !is_tls || !segment.has_valid_checksum() ||
+	    context_.flows.inspection_of(flow.tuple()) != NW_INSPECT_TLS)
+		return {};
+	forget(flow.tuple());
+	return first;
+}
+
 nw_verdict HostChecks::from_server(const TcpFlow &flow, const nw_packet &packet)
 {
 	if (!(packet.tcp_flags & NW_SEEN_ACK) || !packet.tcp)
@@ -125,7 +144,8 @@ nw_verdict HostChecks::evaluate(Arrival &arrival, RequestedHost host, Reason rea
 	Entry &entry = arrival.entry;
 	if (parse_address(host.name) == model::from_abi(flow.out.remote))
 		host.name.clear();
-	std::optional<TlsDecision> decided = context_.flows.decide_host(flow, host.name, host.is_readable);
+	std::optional<TlsDecision> decided = context_.flows.decide_host(
+		flow, host.name, host.is_readable, entry.stream && entry.stream->reader().is_not_tls());
 	if (!decided) // A new TLS rule applies, and Rechecks has asked the proxy about the last host.
 		return entry.host == host ? NW_UNDECIDED
 					  : deny(arrival, refusal_for(Reason::not_inspected), host.name);

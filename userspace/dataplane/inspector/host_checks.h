@@ -16,6 +16,10 @@ public:
 	// The flow has NW_LINE_CHECKS_HOST. The result is that of FlowInspector::inspect().
 	[[nodiscard]] nw_verdict inspect(const TcpFlow &flow, bool is_inbound, const nw_packet &packet,
 					 std::uint8_t port, std::uint64_t now_ns);
+	// If the client's first payload begins a TLS handshake that TLS rules apply to, ends the check and
+	// returns the first sequence numbers.
+	[[nodiscard]] std::optional<Handshake::Sequences> hand_over(const TcpFlow &flow,
+								    const nw_packet &packet);
 	// Describes the last request, for a TLS rule that is newer than the connection.
 	[[nodiscard]] TlsMetadata metadata_of(const TcpFlow &flow) const;
 	void forget(const nw_tuple &tuple);

@@ -76,8 +76,15 @@ nw_verdict Inspector::Impl::inspect(const TcpFlow &flow, bool is_inbound, const 
 	}
 	if (packet.tcp_flags & NW_SEEN_SYN && !is_inbound)
 		return on_syn(flow, packet, port);
-	if (flow.checks_host())
-		return host_checks.inspect(flow, is_inbound, packet, port, now_ns);
+	if (flow.checks_host()) {
+		const auto first = is_inbound ? std::nullopt : host_checks.hand_over(flow, packet);
+		if (!first)
+			return host_checks.inspect(flow, is_inbound, packet, port, now_ns);
+		rechecks.has_inspected_flows = true;
+		rechecks.forget(flow.tuple());
+		if (!handshakes.begin(flow, {first->client, first->server}, now_ns))
+			return NW_VERDICT_dropped_uninspectable;
+	}
 	if (packet.tcp_flags & NW_SEEN_SYN) {
 		// The server's numbers count, because the client may have sent SYNs with several.
 		const Segment syn_ack = Segment::of(packet, port);

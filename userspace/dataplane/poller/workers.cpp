@@ -27,6 +27,7 @@ Workers::Workers(const LoopParts &parts, std::span<DataPorts> ports, std::span<S
 
 void Workers::run(const std::atomic<bool> &stop)
 {
+	nw_store(&slow_path_.sending_workers, 0u); // The last poller may have been killed.
 	std::vector<std::jthread> others;
 	for (std::size_t worker = 1; worker < ports_.size(); worker++) {
 		others.emplace_back([this, worker, &stop] { work(worker, stop); });
@@ -61,24 +62,31 @@ std::size_t Workers::run_round(std::size_t worker)
 		received += count;
 		{
 			const std::lock_guard turn(lock_);
-			publish_progress(count);
 			loop_.serve(ports, port, std::span(packets).first(count));
+			publish_progress(count);
 			if (worker != 0)
 				advance_for_first(ports);
 		}
-		loop_.flush(ports);
+		send(ports, count);
 	}
 	if (worker != 0)
 		return received;
+	std::size_t copied = 0;
 	{
 		const std::lock_guard turn(lock_);
 		first_due_ns_ = 0;
-		const std::size_t copied = loop_.serve_background(ports);
+		copied = loop_.serve_background(ports);
 		publish_progress(copied);
-		received += copied;
 	}
+	send(ports, copied);
+	return received + copied;
+}
+
+void Workers::send(DataPorts &ports, std::size_t received)
+{
 	loop_.flush(ports);
-	return received;
+	if (received > 0)
+		std::atomic_ref(slow_path_.sending_workers)--;
 }
 
 // The first worker may be asleep, and a burst may have set an earlier timer.
@@ -113,9 +121,11 @@ void Workers::sleep(std::size_t worker)
 void Workers::publish_progress(std::size_t received)
 {
 	const std::uint32_t length = nw_load(&slow_path_.enqueued_packets) - slow_path_.dequeued_packets;
-	if (received > 0)
+	if (received > 0) {
+		std::atomic_ref(slow_path_.sending_workers)++;
 		nw_store(&slow_path_.dequeued_packets,
 			 slow_path_.dequeued_packets + std::min<std::uint32_t>(received, length));
+	}
 	if (const auto ticks = static_cast<std::uint32_t>(now_monotonic_ns() >> NW_TICK_SHIFT);
 	    ticks != slow_path_.polled_ticks)
 		nw_store(&slow_path_.polled_ticks, ticks);

@@ -25,7 +25,8 @@ private:
 	[[nodiscard]] std::size_t run_round(std::size_t worker);
 	void advance_for_first(DataPorts &ports);
 	void sleep(std::size_t worker);
-	void publish_progress(std::size_t received);
+	void publish_progress(std::size_t received); // send() must follow.
+	void send(DataPorts &ports, std::size_t received);
 	void write_off_lost_frames();
 
 	std::span<DataPorts> ports_;

@@ -11,9 +11,15 @@ constexpr char first_record_type = 20, last_record_type = 24; // of TLS
 
 } // namespace
 
+bool HostReader::begins_like_tls(std::string_view first_bytes)
+{
+	return !first_bytes.empty() && first_bytes[0] >= first_record_type &&
+	       first_bytes[0] <= last_record_type;
+}
+
 ReadProgress HostReader::read(std::string_view bytes, RequestedHosts &hosts)
 {
-	if (!std::exchange(has_begun_, true) && bytes[0] >= first_record_type && bytes[0] <= last_record_type)
+	if (!std::exchange(has_begun_, true) && begins_like_tls(bytes))
 		hello_ = std::make_unique<tls::Hello>();
 	if (hello_) {
 		read_hello(bytes, hosts);

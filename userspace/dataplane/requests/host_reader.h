@@ -13,6 +13,11 @@ public:
 	[[nodiscard]] ReadProgress read(std::string_view bytes, RequestedHosts &hosts);
 	void finish(RequestedHosts &hosts); // at the end of the stream
 
+	[[nodiscard]] static bool begins_like_tls(std::string_view first_bytes);
+	[[nodiscard]] bool is_not_tls() const // false before the first byte
+	{
+		return has_begun_ && !hello_;
+	}
 	// The protocol is TLS or unknown, so no later byte names a host.
 	[[nodiscard]] bool is_done() const
 	{

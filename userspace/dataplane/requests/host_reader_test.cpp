@@ -76,6 +76,15 @@ TEST_CASE("a host that servers read differently is unreadable")
 		expect(text("GET ", target, " HTTP/1.1\r\n\r\n"), "?");
 }
 
+TEST_CASE("an overlong request line does not hide the end of its authority")
+{
+	const std::string blanks(Http1Hosts::line_limit_bytes - 100, ' ');
+	CHECK(hosts_in(text("GET", blanks, "http://a.test:", std::string(200, '0'), "@b/ HTTP/1.1\r\n\r\n"))
+		      .find('?') != std::string::npos);
+	CHECK(hosts_in(text("CONNECT", blanks, blanks, "b:443 HTTP/1.1\r\n\r\n")).find('b') !=
+	      std::string::npos);
+}
+
 TEST_CASE("a body with certain framing is skipped")
 {
 	expect(post + "Content-Length: 27\r\n\r\n" + second + get + "Host: c\r\n\r\n", "a c");

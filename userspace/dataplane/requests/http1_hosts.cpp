@@ -17,6 +17,14 @@ constexpr std::size_t idle_capacity_bytes = 256;
 constexpr std::string_view http2_line = "pri * http/2.0";
 constexpr std::string_view methods_without_body[] = {"get", "head", "delete", "options", "trace", "connect"};
 
+// Returns whether the line ends within the authority of a target, whose host is not known yet.
+bool ends_in_authority(std::string_view line)
+{
+	const std::string_view word = line.substr(line.find_last_of(http_white_space) + 1);
+	const std::size_t scheme_end = word.find("://");
+	return scheme_end != npos && word.find('/') == scheme_end + 1 && word.rfind('/') == scheme_end + 2;
+}
+
 } // namespace
 
 ReadProgress Http1Hosts::read(std::string_view bytes, RequestedHosts &hosts)
@@ -74,11 +82,13 @@ void Http1Hosts::search(std::string_view line, RequestedHosts &hosts)
 void Http1Hosts::shorten_line(RequestedHosts &hosts)
 {
 	const std::string_view rest = std::string_view(line_).substr(after_cr_);
-	if (HeaderLine::of(rest).name == "host")
+	if (HeaderLine::of(rest).name == "host" || ends_in_authority(line_))
 		add_host(hosts, RequestedHost::unreadable());
 	find_host_header(hosts);
 	search(line_ + " http/", hosts);
-	line_.replace(0, line_.size() - overlap_bytes, "get "); // The next word may be a target.
+	// The next word may be a target. CONNECT keeps its meaning for it.
+	const bool has_connect = line_.starts_with("connect") && line_.find('/') == npos;
+	line_.replace(0, line_.size() - overlap_bytes, has_connect ? "connect " : "get ");
 	after_cr_ = line_.rfind('\r') + 1;
 }
 

@@ -37,7 +37,11 @@ public:
 	// The connection has left HTTP or never spoke it, and no retransmission can change that.
 	[[nodiscard]] bool is_over() const;
 	[[nodiscard]] std::uint32_t
-	next_sequence() const; // that the server expects, unless a segment was lost
+	next_sequence() const;                   // that the server expects, unless a segment was lost
+	[[nodiscard]] bool has_forwarded() const // any payload of the client
+	{
+		return forwarded_end_ != 0;
+	}
 	[[nodiscard]] const HostReader &reader() const
 	{
 		return reader_;

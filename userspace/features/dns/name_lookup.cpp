@@ -2,9 +2,18 @@
 // grants.
 #include "features/dns/dns.h"
 
+#include "policy/dns/connection.h"
+
 #include <algorithm>
 
 namespace neuwerk::daemon {
+
+std::string NameLookup::hint_for(const model::Packet &packet) const
+{
+	const auto active = active_rules();
+	const std::string hint = active ? names::any_resolver_hint(active->rules, packet) : "";
+	return !hint.empty() && name_of(packet.destination).empty() ? hint : "";
+}
 
 bool Dns::is_on() const
 {

@@ -39,6 +39,8 @@ public:
 	[[nodiscard]] virtual Result<names::Probe> probe(const names::Question &question,
 							 const Address &client) const = 0;
 	[[nodiscard]] virtual GrantList grants(const GrantFilter &filter) const = 0;
+	// Returns advice for a packet that the policy denies, or an empty text.
+	[[nodiscard]] std::string hint_for(const model::Packet &packet) const;
 	[[nodiscard]] virtual std::vector<names::Grant> expired_grants(const Address &address,
 								       const Address &client) const = 0;
 };

@@ -29,8 +29,8 @@ Result<> HostConflicts::swap_policy(const PolicySwap &swap, const std::function<
 	Result<> activated = activate();
 	if (!activated || !swap.policy || config_.dataplane.ports.empty())
 		return activated;
-	if (const bool intercepts = proxy_use_of(*swap.policy).intercepts;
-	    intercepts_.exchange(intercepts) != intercepts)
+	if (const bool terminates = proxy_use_of(*swap.policy).terminates;
+	    terminates_.exchange(terminates) != terminates)
 		(void)thread_.loop.post([this] { survey(); });
 	return activated;
 }
@@ -38,7 +38,7 @@ Result<> HostConflicts::swap_policy(const PolicySwap &swap, const std::function<
 void HostConflicts::survey()
 {
 	std::vector<std::string> found =
-		survey_host_conflicts(config_, {!config_.dns_upstreams.empty(), intercepts_});
+		survey_host_conflicts(config_, {!config_.dns_upstreams.empty(), terminates_});
 	const std::scoped_lock lock(mutex_);
 	for (const std::string &warning : found)
 		if (std::ranges::count(warnings_, warning) == 0)

@@ -22,7 +22,7 @@ private:
 	void survey();
 
 	const Config &config_;
-	std::atomic<bool> intercepts_ = false;
+	std::atomic<bool> terminates_ = false;
 	mutable std::mutex mutex_; // for warnings_
 	std::vector<std::string> warnings_;
 	LoopThread thread_;

@@ -142,7 +142,8 @@ ProxyUse proxy_use_of(const model::Policy &policy)
 	ProxyUse use;
 	for (const model::SourceGroup &group : policy.source_groups)
 		for (const model::Rule &rule : group.rules) {
-			use.needs_proxy |= static_cast<bool>(rule.match.tls);
+			use.needs_proxy |= rule.match.tls || group.takes_any_resolver;
+			use.terminates |= intercepts(rule) || group.takes_any_resolver;
 			use.intercepts |= intercepts(rule);
 		}
 	return use;

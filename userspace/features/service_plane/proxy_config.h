@@ -24,6 +24,7 @@ void explain_proxy(ConfigPage &page, const Config &config);
 struct ProxyUse {
 	bool needs_proxy = false;
 	bool intercepts = false;
+	bool terminates = false; // It accepts connections that are addressed to servers.
 };
 [[nodiscard]] ProxyUse proxy_use_of(const model::Policy &policy);
 

@@ -245,6 +245,10 @@ Result<std::string> explain_by_address(NodeMonitor &node, const NameLookup *dns,
 				.grants);
 		answer["expired_grants"] =
 			grants_to_json(dns->expired_grants(packet.destination, packet.source));
+		if (const std::string hint = dns->hint_for(packet);
+		    !hint.empty() && named->explanation.decided &&
+		    named->explanation.decision.flags & NW_DECISION_RAW_DENY)
+			answer["hint"] = hint;
 	}
 	return boost::json::serialize(answer);
 }

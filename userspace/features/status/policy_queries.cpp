@@ -31,9 +31,23 @@ Result<std::string> NodePolicyQueries::diff_policies(const std::string &from, co
 			      const std::string &server_name) {
 		const std::string name =
 			server_name.empty() && dns_ ? dns_->name_of(packet.destination) : server_name;
-		const names::Attempt attempt{.packet = packet, .name = name, .may_have_name = true};
-		return names::predict(compiled, &compiled == &now->compiled ? new_names : old_names, attempt)
-			.decision;
+		names::Attempt attempt{.packet = packet, .name = name, .may_have_name = true};
+		const names::Prediction before = names::predict(then->compiled, old_names, attempt);
+		if (&compiled == &then->compiled)
+			return before.decision;
+		attempt.may_have_name = false;
+		attempt.visibility = names::Visibility::nothing;
+		// If the old policy would have ended an unread connection, this one was read.
+		const bool is_read = !server_name.empty() ||
+				     names::predict(then->compiled, old_names, attempt).decision.verdict !=
+					     NW_VERDICT_forwarded_in_xdp;
+		if (is_read) {
+			attempt.may_have_name = true;
+			attempt.visibility = before.is_intercepted      ? names::Visibility::everything
+					     : before.needs_certificate ? names::Visibility::handshake
+									: names::Visibility::server_name;
+		}
+		return names::predict(compiled, new_names, attempt).decision;
 	};
 	auto flows = count_ending_flows(node_.poller(), clock_, then->compiled, now->compiled, walk);
 	if (flows && dns_)

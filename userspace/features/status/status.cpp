@@ -131,7 +131,8 @@ void Status::open_findings()
 		 .now_ms = unix_ms,
 		 .policy_of = policy_of,
 		 .name_of = std::bind_front(&Dns::name_of, &dns_),
-		 .workload_of = std::bind_front(&sets::SelectorSets::workload_of, &sets_.selectors())});
+		 .workload_of = std::bind_front(&sets::SelectorSets::workload_of, &sets_.selectors()),
+		 .hint_for = std::bind_front(&Dns::hint_for, &dns_)});
 	cluster_.follow_setting(records::key::performance_mode,
 				[this](const auto &value) { observer_->record_findings(value != "0"); });
 	collector_.emplace(FindingCollector::Dependencies{

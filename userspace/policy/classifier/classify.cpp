@@ -63,7 +63,7 @@ __u32 nw_table_inspection(const nw_question *question, __u32 head, const nw_tupl
 	__u32 inspection = 0;
 	for (const nw_decision &each : linked_to(asked.tables.decisions, head))
 		if (nw_tls_inspection(&each) && nw_precedes(&each, asked.order) &&
-		    (nw_needs_no_grant(&each) ||
+		    (nw_needs_no_grant(&each) || nw_takes_any_resolver(&each) ||
 		     (asked.is_granted && asked.is_granted(each.group, each.grant_set))))
 			inspection |= nw_tls_inspection(&each);
 	return inspection;

@@ -38,7 +38,8 @@ public:
 	[[nodiscard]] std::uint32_t add_set_tests(std::span<const Slice> tests, std::uint32_t otherwise);
 	[[nodiscard]] std::uint32_t add_decision(const nw_decision &decision);
 	// Adds a decision that applies unless one of `granted` does.
-	[[nodiscard]] std::uint32_t add_decision(nw_decision head, const std::vector<nw_decision> &granted);
+	[[nodiscard]] std::uint32_t add_decision(nw_decision head, const std::vector<nw_decision> &granted,
+						 bool has_empty_tls);
 
 	// Why the diagram cannot be used, if so. References made after that mean nothing.
 	[[nodiscard]] const std::optional<Error> &problem() const

@@ -63,23 +63,35 @@ std::pair<std::uint32_t, bool> store(const T &value, std::vector<T> &elements,
 }
 
 // A position beyond 16 bits becomes an earlier one. Then more connections are inspected, never fewer.
-std::uint16_t first_without_grant(std::span<const nw_decision> run, nw_inspection wanted)
+std::uint16_t position_of(std::span<const nw_decision> run, const auto &is_wanted)
 {
-	const auto found = std::ranges::find_if(run, [&](const nw_decision &each) {
-		return nw_needs_no_grant(&each) && nw_tls_inspection(&each) & wanted;
-	});
+	const auto found =
+		std::ranges::find_if(run, [&](const nw_decision &each) { return is_wanted(&each); });
 	const std::ptrdiff_t position = found == run.end() ? 0 : found - run.begin() + 1;
 	return static_cast<std::uint16_t>(std::min<std::ptrdiff_t>(position, UINT16_MAX));
 }
 
-void note_inspection(nw_decision &link, std::span<const nw_decision> run)
+std::uint16_t first_without_grant(std::span<const nw_decision> run, nw_inspection wanted)
+{
+	return position_of(run, [&](const nw_decision *each) {
+		return (nw_needs_no_grant(each) || nw_takes_any_resolver(each)) &&
+		       nw_tls_inspection(each) & wanted;
+	});
+}
+
+void note_inspection(nw_decision &link, std::span<const nw_decision> run, bool has_empty_tls)
 {
 	for (const nw_decision &each : run)
 		if (each.flags & NW_DECISION_HAS_TLS)
 			link.flags |= NW_LINK_HAS_TLS;
 		else if (each.flags & NW_DECISION_DENIES_NAME && each.flags & NW_DECISION_NEEDS_PROXY)
 			link.flags |= NW_LINK_DENIES_HOST;
+	if (const std::uint16_t position = position_of(run, nw_takes_any_resolver)) {
+		link.flags |= NW_LINK_ANY_RESOLVER;
+		link.group = position;
+	}
 	if (link.flags & NW_LINK_HAS_TLS) {
+		link.flags |= has_empty_tls ? 0 : NW_LINK_ONLY_TLS;
 		link.audit_group = first_without_grant(run, NW_INSPECT_TLS);
 		link.grant_set = first_without_grant(run, NW_INSPECT_PROXY);
 	}
@@ -176,7 +188,8 @@ std::uint32_t Diagram::add_run(std::span<const nw_decision> run)
 	return at->second;
 }
 
-std::uint32_t Diagram::add_decision(nw_decision head, const std::vector<nw_decision> &granted)
+std::uint32_t Diagram::add_decision(nw_decision head, const std::vector<nw_decision> &granted,
+				    bool has_empty_tls)
 {
 	std::size_t group_count = 1;
 	for (std::size_t i = 1; i < granted.size(); i++)
@@ -192,7 +205,7 @@ std::uint32_t Diagram::add_decision(nw_decision head, const std::vector<nw_decis
 			 .rule = first,
 			 .audit_group = NW_NO_GROUP,
 			 .audit_rule = static_cast<std::uint32_t>(first + granted.size())};
-	note_inspection(link, granted);
+	note_inspection(link, granted, has_empty_tls);
 	return NW_REF(NW_FIELD_DECISION, add_run(std::array{head, link}));
 }
 

@@ -251,7 +251,9 @@ std::uint32_t Builder::conclude(const List &list)
 	std::vector<nw_decision> granted;
 	for (const std::uint32_t index : std::span(list.begin(), certain))
 		granted.push_back(decide({index, entry_of(index).is_audited ? index : list.back()}));
-	return diagram_.add_decision(decide(List(certain, list.end())), granted);
+	const bool has_empty_tls = std::any_of(
+		list.begin(), certain, [&](std::uint32_t index) { return entry_of(index).has_empty_tls; });
+	return diagram_.add_decision(decide(List(certain, list.end())), granted, has_empty_tls);
 }
 
 std::uint32_t Builder::outcome_of(std::uint32_t index)

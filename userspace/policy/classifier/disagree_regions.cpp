@@ -32,8 +32,8 @@ std::vector<Fate> fates_of(const Entries &all, const Outcome &outcome,
 		for (const Intervals &set : all.sets[field])
 			common[field].push_back(numbers.try_emplace(set, numbers.size()).first->second);
 	std::vector<Fate> fates;
-	for (const auto &[set, decision, in_audit_pass, audit_denies, group, is_audited, address_set] :
-	     all.entries)
+	for (const auto &[set, decision, in_audit_pass, audit_denies, group, is_audited, address_set,
+			  has_empty_tls] : all.entries)
 		fates.push_back({common[0][set[0]], common[1][set[1]], common[2][set[2]], common[3][set[3]],
 				 outcome_of(outcome, decision), decision.grant_set, address_set});
 	return fates;

@@ -167,7 +167,7 @@ private:
 				decision.audit_rule = orders_[decision.audit_rule];
 				decision.rule = out_.decisions[decision.audit_rule].rule;
 			}
-			is_link = decision.flags & NW_DECISION_HAS_GRANTS;
+			is_link = decision.flags & NW_DECISION_HAS_GRANTS && decision.grant_set == 0;
 			out_.decisions.push_back(decision);
 		}
 	}

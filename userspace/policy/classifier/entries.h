@@ -26,6 +26,7 @@ struct Entry {
 	model::GroupNumber group; // NW_NO_GROUP for the entries before and after the groups
 	bool is_audited = false;
 	std::uint16_t address_set = 0; // must contain the address; 0: none has to
+	bool has_empty_tls = false;    // `tls: {}`
 
 	// Whether nothing from this field on can keep a packet from matching, apart from the address set.
 	[[nodiscard]] bool is_free_from(std::size_t field) const

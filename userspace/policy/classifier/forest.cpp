@@ -193,6 +193,7 @@ private:
 			rest.entries.push_back({entry.set, entry.decision, false, false, entry.group, false,
 						entry.address_set});
 			rest.entries.back().decision.audit_rule = order;
+			rest.entries.back().has_empty_tls = entry.has_empty_tls;
 		};
 		for (const std::uint32_t order : rest_[pass])
 			add(all_.entries[order - 1], order);

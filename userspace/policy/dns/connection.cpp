@@ -3,6 +3,7 @@
 
 #include "abi/verdict.h"
 #include "base/address.h"
+#include "path/grant.h"
 #include "policy/dns/tables.h"
 #include "policy/inspection/inspection.h"
 
@@ -51,19 +52,35 @@ policy::IsGranted grants_for(const NameRules &rules, NameVerdict verdict, const 
 	};
 }
 
+Verdict verdict_on_connection(const inspection::Selection &selection, Visibility visibility)
+{
+	using enum inspection::Server::Handshake;
+	if (visibility == Visibility::everything)
+		return selection.evaluate({assumed});
+	if (visibility == Visibility::nothing)
+		return selection.evaluate_unread();
+	const Verdict verdict =
+		selection.evaluate_open({visibility == Visibility::handshake ? assumed : unseen});
+	const bool is_final = verdict.step == Verdict::Step::allow || verdict.step == Verdict::Step::deny;
+	return is_final ? verdict : inspection::not_inspected(verdict.decision);
+}
+
+std::vector<nw_decision> reachable_in(const policy::CompiledPolicy &policy, const model::Packet &packet)
+{
+	return policy::reachable_decisions(
+		{policy.nodes(), policy.decisions(), policy.root(), policy.classifier().sets}, packet);
+}
+
 Prediction apply_tls_rules(const policy::CompiledPolicy &policy, const NameRules &rules,
 			   const Attempt &attempt, const policy::IsGranted &is_granted)
 {
 	const inspection::Selection selection(
 		rules.tables().tls_rules, {attempt.packet, protocol_of(attempt), std::string(attempt.name)},
-		policy::reachable_decisions(
-			{policy.nodes(), policy.decisions(), policy.root(), policy.classifier().sets},
-			attempt.packet),
-		[&](const nw_decision &each) {
+		reachable_in(policy, attempt.packet), [&](const nw_decision &each) {
 			return is_granted && is_granted(each.group, each.grant_set);
 		});
 	const inspection::Server server{inspection::Server::Handshake::assumed};
-	Verdict verdict = selection.evaluate(server);
+	Verdict verdict = verdict_on_connection(selection, attempt.visibility);
 	const bool is_intercepted = verdict.step == Verdict::Step::intercept;
 	if (is_intercepted)
 		verdict = attempt.call ? verdict_on_call(selection, server, attempt)
@@ -93,6 +110,27 @@ Prediction predict(const policy::CompiledPolicy &policy, const NameRules &rules,
 		prediction = apply_tls_rules(policy, rules, attempt, is_granted);
 	prediction.query = std::move(query);
 	return prediction;
+}
+
+std::string any_resolver_hint(const NameRules &rules, const model::Packet &packet)
+{
+	if (packet.protocol != NW_PROTOCOL_TCP ||
+	    (packet.destination_port != plain_http_port && packet.destination_port != NW_PORT_HTTPS))
+		return {};
+	const auto allows_hosts = [](const NameRule &rule) {
+		return rule.kind == NameRule::Kind::hosts && !rule.denies;
+	};
+	const NameRules::Tables &tables = rules.tables();
+	for (const std::uint32_t rank : tables.deciding.ranks(tables.source_of(packet.source))) {
+		const NameGroup &group = tables.ranked(rank);
+		if (!group.takes_any_resolver && std::ranges::any_of(group.rules, allows_hosts))
+			return "no DNS answer of this node has the address; if the client uses another "
+			       "resolver, set any_resolver: true on group " +
+			       group.id;
+		if (group.last)
+			break;
+	}
+	return {};
 }
 
 std::optional<nw_decision> query_denial(const NameVerdict &query, bool is_packet_allowed)

@@ -5,6 +5,14 @@
 
 namespace neuwerk::names {
 
+// What the TLS rules can know of a connection.
+enum class Visibility {
+	everything, // It is new or intercepted.
+	handshake,
+	server_name,
+	nothing,
+};
+
 struct Attempt {
 	model::Packet packet;
 	std::string_view name = {};            // The client resolves it, and sends it as the server name.
@@ -13,6 +21,7 @@ struct Attempt {
 	// If set, an empty name is unknown rather than absent. A packet that reaches a TLS rule is then
 	// allowed.
 	bool may_have_name = false;
+	Visibility visibility = Visibility::everything;
 };
 
 struct Prediction {
@@ -32,6 +41,9 @@ struct Prediction {
 // assumed to match.
 [[nodiscard]] Prediction predict(const policy::CompiledPolicy &policy, const NameRules &rules,
 				 const Attempt &attempt);
+
+// For a denied packet to an address that no known name has: suggests any_resolver, or returns an empty text.
+[[nodiscard]] std::string any_resolver_hint(const NameRules &rules, const model::Packet &packet);
 
 // Returns the denial of a query if it takes precedence over the verdict on the packet. It does so if its rule
 // mentions the name, or if the packet is allowed.

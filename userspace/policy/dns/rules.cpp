@@ -126,6 +126,7 @@ bool NameRules::is_like(const NameRules &other) const
 	       std::ranges::equal(tables_->groups, other.tables_->groups,
 				  [&](const NameGroup &a, const NameGroup &b) {
 					  return a.mode == b.mode && a.sources == b.sources &&
+						 a.takes_any_resolver == b.takes_any_resolver &&
 						 std::ranges::equal(a.rules, b.rules, {}, meaning, meaning);
 				  });
 }

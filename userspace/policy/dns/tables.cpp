@@ -54,6 +54,8 @@ NameGroup name_group_of(const model::SourceGroup &group, model::GroupNumber numb
 	std::vector<std::string> patterns;
 	for (const std::size_t index : policy::by_priority(group.rules)) {
 		const model::Rule &written = group.rules[index];
+		out.allows_by_name |= !out.last && written.action == model::Action::allow &&
+				      written.has_written_names.value_or(has_names(written.match));
 		if (!has_names(written.match) && (out.last || !policy::has_any_destination(written.match)))
 			continue;
 		NameRule rule = name_rule_of(written, static_cast<std::uint32_t>(index), out.sources);
@@ -75,9 +77,9 @@ NameGroup name_group_of(const model::SourceGroup &group, model::GroupNumber numb
 			patterns.push_back(rule.pattern);
 			out.by_pattern.push_back(position);
 		}
-		out.allows_by_name |= !rule.denies;
 		out.rules.push_back(std::move(rule));
 	}
+	out.takes_any_resolver = group.takes_any_resolver;
 	out.patterns = policy::NamePatterns(patterns);
 	if (!out.last && group.default_action)
 		out.last = Indirect(NameRule{.id = {},
@@ -137,7 +139,7 @@ void NameRules::Tables::index_sources()
 	all = SourceIndex(sources);
 	std::erase_if(sources, [&](const SourceIndex::Source &source) {
 		const NameGroup &group = ranked(source.rank);
-		return group.rules.empty() && !group.open && !group.last;
+		return group.rules.empty() && !group.allows_by_name && !group.open && !group.last;
 	});
 	deciding = SourceIndex(sources);
 	if (!has_packet_order || site_resolvers.networks().empty())

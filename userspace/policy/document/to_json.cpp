@@ -254,16 +254,18 @@ Node node_of(const model::SourceGroup &group)
 	std::optional<std::string> default_action;
 	if (group.default_action)
 		default_action = action_name(*group.default_action, group.default_rejects);
-	return Fields()
-		.set("id", node_of(group.id))
+	Fields fields;
+	fields.set("id", node_of(group.id))
 		.set("priority", node_of(group.priority))
 		.set("mode", node_of(group.mode))
 		.set("sources", node_of(group.sources))
 		.list("rules", group.rules)
 		.set("default_action", default_action)
 		.set("threat_action",
-		     group.denies_threats ? std::optional<std::string>("deny") : std::nullopt)
-		.node();
+		     group.denies_threats ? std::optional<std::string>("deny") : std::nullopt);
+	if (group.takes_any_resolver)
+		fields.set("any_resolver", Node::of_boolean(true));
+	return fields.node();
 }
 
 Node node_of(const model::InboundRule &rule)

@@ -66,6 +66,9 @@ struct Verdict {
 	}
 };
 
+// Denies an open connection, because the rule needs something that can no longer be read.
+[[nodiscard]] Verdict not_inspected(nw_decision decision);
+
 // The TLS rules of one policy with their patterns compiled. Safe from every thread.
 class Rules {
 public:
@@ -104,6 +107,15 @@ public:
 	[[nodiscard]] Verdict evaluate(const Server &server, const Request &request,
 				       const Headers *response = nullptr) const;
 
+	// Decides on an open connection that is not intercepted. It skips the audited rules that would need
+	// more than `server`.
+	[[nodiscard]] Verdict evaluate_open(const Server &server) const;
+	// The same if the handshake was never read. The connection has no name. The step is allow or deny.
+	[[nodiscard]] Verdict evaluate_unread() const;
+	// For a connection without a name: whether the client may reach this address without a check of its
+	// certificate or requests.
+	[[nodiscard]] bool is_address_open() const;
+
 	// Returns the first allow that some request can get, or else the deny that all get.
 	[[nodiscard]] Verdict best_case(const Server &server) const;
 
@@ -118,6 +130,15 @@ public:
 	}
 	// Whether a DNS answer has given this client the destination address for a selected rule.
 	[[nodiscard]] bool is_granted() const;
+
+	// How the rules of groups with any_resolver take part.
+	enum class AnyResolver {
+		unreachable,
+		unused,
+		assumed,      // One is selected without a grant, because the address is open anyway.
+		needs_lookup, // One covers the name, and would be selected at an address of that name.
+	};
+	AnyResolver any_resolver = AnyResolver::unreachable;
 
 private:
 	struct Candidate {

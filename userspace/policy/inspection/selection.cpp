@@ -10,6 +10,7 @@
 #include "abi/grant.h"
 #include "abi/verdict.h"
 #include "policy/model/decider.h"
+#include "policy/model/rule_traits.h"
 #include "path/inspect.h"
 
 #include <algorithm>
@@ -79,7 +80,7 @@ std::optional<Verdict> by_metadata(const nw_decision &decision, const Rules::Rul
 				   const Connection &connection, const Server &server)
 {
 	const model::Tls &tls = rule.matchers->tls();
-	if (!tls.sni && !model::needs_certificate(tls)) // `tls: {}` matches every TCP connection.
+	if (matches_any_protocol(tls))
 		return verdict_of(decision);
 	// A rule in audit mode would allow the connection, so an unreadable name must not get its benefit.
 	if (connection.protocol == Protocol::unreadable && rule.denies && !rule.is_audited)
@@ -154,7 +155,20 @@ std::optional<Verdict> by_exchange(const nw_decision &decision, const Rules::Rul
 	return verdict_of(decision);
 }
 
+// A loose grant holds for any server name, so it proves nothing about this one.
+bool needs_grant_of_name(const nw_decision &decision)
+{
+	return decision.grant_set != 0 && decision.grant_set != NW_GRANT_SET_LOOSE &&
+	       !nw_needs_no_grant(&decision) && !(decision.flags & NW_DECISION_DENIES_NAME);
+}
+
 } // namespace
+
+Verdict not_inspected(nw_decision decision)
+{
+	decision.verdict = NW_VERDICT_dropped_uninspectable;
+	return {Step::deny, Reason::not_inspected, decision};
+}
 
 Selection::Selection(std::shared_ptr<const Rules> rules, Connection connection,
 		     std::vector<nw_decision> reachable, const Applies &applies, std::uint32_t generation)
@@ -237,6 +251,42 @@ Verdict Selection::evaluate(const Server &server, const Request &request, const 
 	return without_policy();
 }
 
+Verdict Selection::evaluate_open(const Server &server) const
+{
+	Selection rest = *this;
+	std::erase_if(rest.candidates_, [&](const Candidate &each) {
+		return each.rule && each.rule->is_audited &&
+		       (intercepts(*each.rule) || (server.handshake == Handshake::unseen &&
+						   needs_certificate(each.rule->matchers->tls())));
+	});
+	return rest.evaluate(server);
+}
+
+// A rule that could only allow the connection is skipped, because it may not match.
+Verdict Selection::evaluate_unread() const
+{
+	for (const auto &[decision, rule] : candidates_) {
+		if (!rule || matches_any_protocol(rule->matchers->tls()))
+			return decision.verdict == NW_VERDICT_forwarded_in_xdp ? verdict_of(decision)
+									       : not_inspected(decision);
+		if (!rule->is_audited && (rule->denies || intercepts(*rule) || !rule->matchers->tls().sni))
+			return not_inspected(decision);
+	}
+	return without_policy();
+}
+
+bool Selection::is_address_open() const
+{
+	for (const auto &[decision, rule] : candidates_) {
+		if (rule && (intercepts(*rule) || needs_certificate(rule->matchers->tls())) &&
+		    !rule->is_audited)
+			return false;
+		if (!rule || matches_any_protocol(rule->matchers->tls()) || needs_grant_of_name(decision))
+			return decision.verdict == NW_VERDICT_forwarded_in_xdp;
+	}
+	return false;
+}
+
 Verdict Selection::best_case(const Server &server) const
 {
 	for (const auto &[decision, rule] : candidates_) {
@@ -260,11 +310,8 @@ std::string Selection::name_of(const Verdict &verdict) const
 
 bool Selection::is_granted() const
 {
-	return std::ranges::any_of(candidates_, [](const Candidate &each) {
-		// A loose grant holds for any server name, so it proves nothing about this one.
-		return each.decision.grant_set != 0 && each.decision.grant_set != NW_GRANT_SET_LOOSE &&
-		       !nw_needs_no_grant(&each.decision) && !(each.decision.flags & NW_DECISION_DENIES_NAME);
-	});
+	return any_resolver != AnyResolver::assumed &&
+	       std::ranges::any_of(candidates_, needs_grant_of_name, &Candidate::decision);
 }
 
 } // namespace neuwerk::inspection

@@ -12,7 +12,7 @@ namespace neuwerk::model {
 struct BankTail {
 	std::string_view hosts_index = {};
 	std::string_view tls_rules = {}; // empty if the policy has none
-	bool has_denials = false;
+	bool has_denials = false, has_any_resolver = false;
 };
 
 // Never reads outside `bank`, even if another process is writing it.
@@ -26,7 +26,8 @@ struct BankTail {
 	nw_hosts_trailer trailer{};
 	take(sizeof trailer).copy(reinterpret_cast<char *>(&trailer), sizeof trailer);
 	BankTail tail{.hosts_index = take(trailer.index_bytes),
-		      .has_denials = (trailer.flags & NW_TRAILER_HAS_DENIALS) != 0};
+		      .has_denials = (trailer.flags & NW_TRAILER_HAS_DENIALS) != 0,
+		      .has_any_resolver = (trailer.flags & NW_TRAILER_HAS_ANY_RESOLVER) != 0};
 	if (trailer.flags & NW_TRAILER_HAS_TLS) {
 		std::uint32_t size = 0;
 		take(sizeof size).copy(reinterpret_cast<char *>(&size), sizeof size);

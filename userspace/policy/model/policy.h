@@ -180,6 +180,8 @@ struct Rule {
 	Wording priority_is_place = {};
 	std::int64_t expires_s = never_s;
 	bool rejects = false; // The action is deny, and the client gets a TCP reset or an ICMP error.
+	// Only a resolved policy has this: whether the document gives the rule hostnames, even expired ones.
+	std::optional<bool> has_written_names = {};
 
 	bool operator==(const Rule &) const = default;
 };
@@ -213,6 +215,7 @@ struct SourceGroup {
 	std::optional<Action> default_action; // absent: the next group that holds the source goes on
 	bool denies_threats = false;
 	bool default_rejects = false;
+	bool takes_any_resolver = false; // Its allow rules with hosts need no DNS query from the client.
 
 	bool operator==(const SourceGroup &) const = default;
 };

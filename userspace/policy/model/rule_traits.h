@@ -12,6 +12,12 @@ namespace neuwerk::model {
 	return rule.match.tls && rule.match.tls->mode == TlsMode::intercept;
 }
 
+// `tls: {}` matches every TCP connection.
+[[nodiscard]] inline bool matches_any_protocol(const Tls &tls)
+{
+	return tls.mode == TlsMode::metadata && !tls.sni && !needs_certificate(tls);
+}
+
 // A rule without destination ports covers every port.
 [[nodiscard]] inline bool covers_port(const Match &match, std::uint16_t port)
 {

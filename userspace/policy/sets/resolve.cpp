@@ -43,8 +43,11 @@ class Resolver {
 public:
 	Resolver(const SetBindings &bindings, Resolved &out) : bindings_(bindings), out_(out)
 	{
-		for (const model::NamedSet &set : out.written.sets)
+		for (const model::NamedSet &set : out.written.sets) {
 			sets_[set.id] = &set;
+			if (std::ranges::any_of(set.entries, &model::SetEntry::is_hostname))
+				with_names_.insert(set.id);
+		}
 	}
 
 	Result<> resolve(model::SourceGroup &group)
@@ -200,12 +203,21 @@ private:
 		return parts;
 	}
 
+	// Neither the content of a feed nor the time may change which other names resolve.
+	[[nodiscard]] bool has_written_names(const model::Match &match) const
+	{
+		return has_names(match) ||
+		       (match.sets && !match.is_internal &&
+			std::ranges::any_of(match.sets->destinations,
+					    [&](const std::string &id) { return with_names_.contains(id); }));
+	}
+
 	static model::Rule part_of(const model::Rule &rule, model::Match match, std::uint32_t priority)
 	{
 		const bool is_strict =
 			!match.hosts.empty() || (match.dns_hostname && rule.strict_dns_binding);
-		return {rule.id,   priority, rule.action,    rule.mode,   std::move(match),
-			is_strict, {},       model::never_s, rule.rejects};
+		return {rule.id,   priority, rule.action,    rule.mode,    std::move(match),
+			is_strict, {},       model::never_s, rule.rejects, false};
 	}
 
 	void resolve_rules(model::SourceGroup &group)
@@ -226,7 +238,9 @@ private:
 				parts.push_back({.destinations = {no_destination}});
 			for (model::Match &match : std::span(parts).subspan(1))
 				further.push_back(part_of(rule, std::move(match), priority));
+			const bool has_names = has_written_names(rule.match);
 			rule = part_of(rule, std::move(parts.front()), priority++);
+			rule.has_written_names = has_names;
 		}
 		std::ranges::move(further, std::back_inserter(group.rules));
 		group.denies_threats = false;
@@ -235,6 +249,7 @@ private:
 	const SetBindings &bindings_;
 	Resolved &out_;
 	std::map<std::string_view, const model::NamedSet *> sets_;
+	std::set<std::string_view> with_names_; // ids of sets
 	std::size_t expanded_count_ = 0;
 };
 

@@ -5,6 +5,7 @@
 #include "dataplane/flows/name_condition.h"
 #include "policy/model/abi_address.h"
 #include "policy/model/bank_tail.h"
+#include "path/inspect.h"
 #include "path/line.h"
 #include "policy/policy.h"
 
@@ -22,6 +23,41 @@ NameKind kind_of(const Connection &connection)
 		return NameKind::unreadable;
 	return connection.name.empty() ? NameKind::nameless : NameKind::named;
 }
+
+// Selects among the decisions that one packet can reach.
+struct Selector {
+	const dataplane::DataplaneMemory &memory;
+	std::uint32_t generation;
+	std::shared_ptr<const Rules> rules;
+	std::vector<nw_decision> reachable;
+
+	[[nodiscard]] Selection select(const Connection &connection, bool is_granted) const
+	{
+		using enum Selection::AnyResolver;
+		const dataplane::NamedDestination named(memory, generation,
+							model::to_abi(connection.packet.destination),
+							kind_of(connection), connection.name, is_granted);
+		Selection::AnyResolver use = std::ranges::any_of(reachable,
+								 [](const nw_decision &each) {
+									 return nw_takes_any_resolver(&each);
+								 })
+						     ? unused
+						     : unreachable;
+		const auto applies = [&](const nw_decision &decision) {
+			if (named.fits(decision))
+				return true;
+			if (!nw_takes_any_resolver(&decision) || !named.covers(decision))
+				return false;
+			if (use == unused)
+				use = select({connection.packet}, false).is_address_open() ? assumed
+											   : needs_lookup;
+			return use == assumed;
+		};
+		Selection selection(rules, connection, reachable, applies, generation);
+		selection.any_resolver = use;
+		return selection;
+	}
+};
 
 } // namespace
 
@@ -58,7 +94,6 @@ std::shared_ptr<const Rules> LivePolicy::rules_of(std::uint32_t generation) cons
 
 Selection LivePolicy::select(const Connection &connection, bool is_granted) const
 {
-	const nw_address destination = model::to_abi(connection.packet.destination);
 	for (int i = 0; i < read_limit_count && generation() != 0; i++) {
 		const std::uint32_t current = generation();
 		std::shared_ptr<const Rules> rules = rules_of(current);
@@ -67,11 +102,9 @@ Selection LivePolicy::select(const Connection &connection, bool is_granted) cons
 		const policy::TableView tables{model::bank_of(memory_.nodes, current),
 					       model::bank_of(memory_.decisions, current),
 					       nw_load(&memory_.active->root[current & 1]), memory_.sets};
-		const dataplane::NamedDestination named(memory_, current, destination, kind_of(connection),
-							connection.name, is_granted);
-		Selection selection(
-			std::move(rules), connection, policy::reachable_decisions(tables, connection.packet),
-			[&](const nw_decision &decision) { return named.fits(decision); }, current);
+		const Selector selector{memory_, current, std::move(rules),
+					policy::reachable_decisions(tables, connection.packet)};
+		Selection selection = selector.select(connection, is_granted);
 		if (current == generation())
 			return selection;
 	}

@@ -138,6 +138,18 @@ bool FirstBytes::begins_like_tls() const
 	return (type >= first_record_type && type <= last_record_type) || begins_like_sslv2(bytes_);
 }
 
+std::optional<std::string> FirstBytes::first_host()
+{
+	while (hosts_.empty() && host_read_bytes_ < bytes_.size()) {
+		const auto [read_bytes, body_bytes] =
+			host_reader_.read(std::string_view(bytes_).substr(host_read_bytes_), hosts_);
+		host_read_bytes_ += read_bytes + static_cast<std::size_t>(body_bytes);
+	}
+	if (!hosts_.empty())
+		return hosts_.front().name;
+	return bytes_.size() > head_limit_bytes ? std::optional<std::string>("") : std::nullopt;
+}
+
 bool FirstBytes::is_http2() const
 {
 	return bytes_.starts_with(http2_line);

@@ -4,6 +4,7 @@
 #include "policy/inspection/inspection.h"
 #include "base/http/first_line.h"
 #include "base/tls/tls.h"
+#include "dataplane/requests/host_reader.h"
 
 namespace neuwerk::proxy {
 
@@ -28,6 +29,9 @@ public:
 	[[nodiscard]] bool may_be_other() const;
 	[[nodiscard]] bool begins_like_tls() const;
 	[[nodiscard]] bool is_http2() const;
+	// For Protocol::http. Returns nullopt while more bytes are needed, and an empty name if there is
+	// none.
+	[[nodiscard]] std::optional<std::string> first_host();
 	[[nodiscard]] const std::string &bytes() const
 	{
 		return bytes_;
@@ -45,6 +49,9 @@ private:
 	tls::Hello records_;
 	ClientHello hello_;
 	FirstLine line_;
+	dataplane::HostReader host_reader_;
+	dataplane::RequestedHosts hosts_;
+	std::size_t host_read_bytes_ = 0;
 };
 
 } // namespace neuwerk::proxy

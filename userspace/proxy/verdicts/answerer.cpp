@@ -1,7 +1,6 @@
 // Reduces the steps of the evaluator to those that the poller can follow.
 #include "proxy/verdicts/answerer.h"
 
-#include "abi/verdict.h"
 #include "policy/model/abi_address.h"
 #include "path/packet.h"
 #include "base/tls/handshake.h"
@@ -27,13 +26,6 @@ Connection connection_of(const dataplane::TlsQuestion &question)
 		has_name ? question.metadata.name : ""};
 }
 
-// The rule needs something that the poller has not seen and cannot get any more.
-Verdict not_inspected(nw_decision decision)
-{
-	decision.verdict = NW_VERDICT_dropped_uninspectable;
-	return {Step::deny, Reason::not_inspected, decision};
-}
-
 } // namespace
 
 Answerer::Certificate Answerer::certificate_of(const std::string &chain)
@@ -54,21 +46,11 @@ Answerer::Certificate Answerer::certificate_of(const std::string &chain)
 	return certificate;
 }
 
-// An unreadable hello matches every deny by name and no allow by name, so if it passes, every name does. A
-// hello without a name shows whether a certificate would matter.
-TlsAnswer Answerer::answer_unknown(Connection connection, TlsAnswer answer) const
+TlsAnswer Answerer::answer_unknown(const Connection &connection, TlsAnswer answer) const
 {
-	connection.name.clear();
-	for (const Protocol protocol : {Protocol::tls, Protocol::other, Protocol::unreadable}) {
-		connection.protocol = protocol;
-		const Selection selection = sources_.select(connection, false);
-		answer.generation = selection.generation();
-		answer.verdict = selection.evaluate();
-		if (answer.verdict.step != Step::allow) {
-			answer.verdict = not_inspected(answer.verdict.decision);
-			break;
-		}
-	}
+	const Selection selection = sources_.select({connection.packet, Protocol::other}, false);
+	answer.generation = selection.generation();
+	answer.verdict = selection.evaluate_unread();
 	return answer;
 }
 
@@ -94,17 +76,21 @@ void Answerer::answer(const dataplane::TlsQuestion &question, std::int64_t now_s
 			verdict = selection.evaluate(server);
 		}
 	}
+	if (verdict.step == Step::intercept ||
+	    (verdict.step == Step::needs_certificate && question.is_recheck))
+		verdict = selection.evaluate_open({metadata.handshake, certificate_of(metadata.chain),
+						   metadata.allowed_s != 0 ? metadata.allowed_s : now_s});
 	if (verdict.step == Step::needs_probe)
-		return sources_.probe(
-			connection, [answer, selection, done](const Certificate &probed) mutable {
-				answer.verdict =
-					selection.evaluate({Server::Handshake::probed, probed, answer.now_s});
-				if (answer.verdict.step == Step::intercept)
-					answer.verdict = not_inspected(answer.verdict.decision);
-				if (probed)
-					answer.probed_chain = tls::join_chain(probed->chain_der);
-				done(answer);
-			});
+		return sources_.probe(connection, [answer, selection,
+						   done](const Certificate &probed) mutable {
+			answer.verdict =
+				selection.evaluate_open({Server::Handshake::probed, probed, answer.now_s});
+			if (answer.verdict.step == Step::intercept)
+				answer.verdict = not_inspected(answer.verdict.decision);
+			if (probed)
+				answer.probed_chain = tls::join_chain(probed->chain_der);
+			done(answer);
+		});
 	if (verdict.step == Step::intercept ||
 	    (verdict.step == Step::needs_certificate && question.is_recheck))
 		verdict = not_inspected(verdict.decision);

@@ -26,7 +26,7 @@ private:
 	using Chains = std::list<std::pair<std::string, Certificate>>; // most recently used first
 
 	[[nodiscard]] Certificate certificate_of(const std::string &chain);
-	[[nodiscard]] dataplane::TlsAnswer answer_unknown(Connection connection,
+	[[nodiscard]] dataplane::TlsAnswer answer_unknown(const Connection &connection,
 							  dataplane::TlsAnswer answer) const;
 
 	VerdictSources sources_;

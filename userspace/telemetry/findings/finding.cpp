@@ -51,10 +51,10 @@ json::object object_of(const Finding &finding)
 		object["resolved_ip"] = finding.resolved_ip;
 	if (!finding.sample_workloads.empty())
 		object["sample_workloads"] = json::value_from(finding.sample_workloads);
-	if (!finding.reason.empty()) {
+	if (!finding.reason.empty())
 		object["reason"] = finding.reason;
+	if (!finding.reason.empty() || !finding.detail.empty())
 		object["detail"] = finding.detail;
-	}
 	return object;
 }
 

@@ -78,7 +78,8 @@ struct Options {
 		policy_of;
 	std::function<std::string(const Address &)> name_of =
 		{}; // that was answered with it last; empty: none
-	std::function<std::string(const Address &)> workload_of = {}; // empty: none
+	std::function<std::string(const Address &)> workload_of = {};    // empty: none
+	std::function<std::string(const model::Packet &)> hint_for = {}; // the detail of an l4_deny
 };
 
 // One record of the wiretap (spec §7).

@@ -5,6 +5,7 @@
 #include "base/address.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "path/inspect.h"
 #include "telemetry/findings/audit_store.h"
 #include "telemetry/findings/client_lookups.h"
 #include "telemetry/findings/finding.h"
@@ -164,6 +165,9 @@ Finding Observer::State::finding_of(const dataplane::TrafficEvent &event, std::u
 		finding.detail =
 			text(request, request.empty() || event.detail.empty() ? "" : ": ", event.detail);
 	}
+	if (options.hint_for && finding.type == "l4_deny" &&
+	    (finding.audited || nw_is_policy_denial(static_cast<nw_verdict>(event.verdict))))
+		finding.detail = options.hint_for(event.packet);
 	if (!event.server_name.empty())
 		finding.sni = event.server_name;
 	// A denied or unreadable server name must not appear under the allowed name of its address.

@@ -40,6 +40,7 @@ interface Answer {
 	forward_to?: string;
 	sets?: SetMatch[];
 	grants?: { hostname: string }[];
+	hint?: string;
 	expired_grants?: { hostname: string }[];
 	dns?: { response: string; why: string; address?: string };
 	inspection?: { intercepted: boolean; needs_certificate: boolean; needs_response: boolean; reason: string };
@@ -117,6 +118,7 @@ function Details({ answer }: { answer: Answer }) {
 				"DNS answer": dns && `${dns.address || dns.response}: ${dns.why}`,
 				"Resolved names": answer.grants?.map((grant) => grant.hostname).join(", "),
 				"Expired names": answer.expired_grants?.map((grant) => grant.hostname).join(", "),
+				Hint: answer.hint,
 				Route: answer.egress && [answer.ingress, answer.egress, answer.gateway].filter(Boolean).join(" → "),
 				"Forwarded to": answer.forward_to,
 				"Source after NAT": answer.external_address,
