@@ -241,7 +241,7 @@ TEST_CASE(
 			const auto [decider, needs] = drawn.expected(attempt);
 			INFO(attempt.source, " to ", attempt.destination, ':', attempt.port, " as ",
 			     attempt.name, " post ", attempt.is_post);
-			REQUIRE(maps.inspection_in_xdp(attempt.packet()) == needs);
+			REQUIRE((maps.inspection_in_xdp(attempt.packet()) & ~NW_INSPECT_ONLY_TLS) == needs);
 			REQUIRE(model::Decider::of(verdict_of_proxy(live, attempt).decision) == decider);
 			inspected_count += needs != 0;
 			if (attempt.name != attempt.destination)

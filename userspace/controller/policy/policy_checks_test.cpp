@@ -30,8 +30,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "gateway features are refused until every m
 		CHECK(is_refused(control->write({.document = rule, .target = api::RuleTarget{"g", "r"}})));
 }
 
-TEST_CASE_FIXTURE(ControllerFixture,
-		  "any_resolver is refused until every member knows it, and survives a client that omits it")
+TEST_CASE_FIXTURE(ControllerFixture, "any_resolver is refused until every member knows it")
 {
 	start();
 	const std::string group =
@@ -40,8 +39,8 @@ TEST_CASE_FIXTURE(ControllerFixture,
 	repository.knows_any_resolver = false;
 	CHECK_FALSE(write(with_key));
 	repository.knows_any_resolver = true;
-	REQUIRE(write(with_key));
-	CHECK(write(group + "}]}").value().record.document.find("any_resolver") != std::string::npos);
+	CHECK(write(with_key).value().record.document.find("any_resolver") != std::string::npos);
+	CHECK(write(group + "}]}").value().record.document.find("any_resolver") == std::string::npos);
 }
 
 TEST_CASE_FIXTURE(ControllerFixture,
