@@ -101,7 +101,7 @@ std::string render_info(const Json &info, const Style &style)
 		return structured(info, style.format);
 	Table table({"NODE", "ROLE", "VOTER", "STATUS", "ENDPOINT", "MATCHED", "LAG", "POLICY REV",
 		     "CONNECTED", "CLOCK", "CERTIFICATE ENDS"});
-	std::string faults;
+	std::string faults = pair_lines(info["pair"]);
 	for (const Json &warning : info["warnings"].items())
 		faults += text("warning    ", warning.text(), '\n');
 	const std::string fabrics = info["fabrics"].is_null() ? "" : render_fabric_members(info["fabrics"]);
@@ -291,6 +291,15 @@ Result<> check_preflight(const Words &words)
 	return {};
 }
 
+Result<> show_member_config(const Session &session)
+{
+	return session.show("/api/v1/cluster/member-config?address=" + escaped(session.words.get("ADDRESS")),
+			    [&](const Json &answer) {
+				    return session.is_table() ? answer["config"].text()
+							      : structured(answer, session.style.format);
+			    });
+}
+
 Option port_option(const char *name, const char *help)
 {
 	return {.name = name, .value = "PORT", .help = help, .max = 65535, .min = 1};
@@ -310,6 +319,10 @@ std::vector<Command> cluster_info_commands()
 					 return render_info(info, session.style);
 				 });
 			 }},
+		{.words = "cluster member-config",
+		 .help = "Print the settings for a new member of this cluster",
+		 .options = {{.name = "ADDRESS", .help = "IP address of the new member", .required = true}},
+		 .run = show_member_config},
 		{.words = "cluster preflight",
 		 .help = "Check that this host can reach the cluster, join and fabric listeners",
 		 .options = {{.name = "--seed",

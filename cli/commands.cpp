@@ -13,7 +13,7 @@ namespace neuwerk::cli {
 	X(events) X(audit) X(auth) X(service_account) X(settings) X(intercept_ca) X(integration) X(sso) X(cluster) \
 	X(cluster_info) X(leaderless) X(cluster_token) X(backup) X(cluster_ca) X(nodes) X(config_push) X(setup) \
 	X(neuwerkd) X(take_over) X(sysdump) X(fabric) X(block) X(cache) X(secret) X(context) \
-	X(logs) X(console) X(completion)
+	X(pair) X(logs) X(console) X(completion)
 // clang-format on
 #define NW_DECLARE_COMMANDS(name) std::vector<Command> name##_commands();
 NW_COMMAND_GROUPS(NW_DECLARE_COMMANDS)
@@ -58,6 +58,7 @@ const std::vector<Noun> &all_nouns()
 		{"cluster cert", "Manage node certificates"},
 		{"cluster ca", "Show and rotate the cluster CA"},
 		{"cluster plan", "Repair a membership change"},
+		{"pair", "Set up and operate a failover pair"},
 		{"nodes", "Manage the data plane nodes of a control plane"},
 		{"fabric", "Manage gossip fabrics and send events"},
 		{"fabric key", "Manage the shared keys of a fabric"},

@@ -13,5 +13,8 @@ namespace neuwerk::cli {
 
 // Becomes `neuwerkd <words> --option value …` with the options above that the command line gave.
 [[nodiscard]] Result<> become_neuwerkd(const Session &session, std::vector<std::string> words);
+// Returns an offline command that passes `options` and --config to `neuwerkd <words>`.
+[[nodiscard]] Command setup_command(const std::vector<std::string> &words, std::string help,
+				    const std::vector<Option> &options);
 
 } // namespace neuwerk::cli

@@ -27,6 +27,7 @@ namespace neuwerk::cli {
 
 // What the tests look at: answers in, text out. The shapes are those of proto/neuwerk/v1/.
 [[nodiscard]] std::string render_status(const Json &status, const Style &style);
+[[nodiscard]] std::string pair_lines(const Json &pair); // without the warnings; empty for null
 [[nodiscard]] std::string render_flows(const Json &flows, const Style &style);
 // Without `all`, only what counted something.
 [[nodiscard]] std::string render_counters(const Json &counters, bool all, const Style &style);

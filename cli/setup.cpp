@@ -20,28 +20,29 @@ std::vector<Option> own_options()
 		{.name = "--yes", .help = "Skip the confirmation prompt"}};
 }
 
-Result<> set_up(const Session &session)
-{
-	std::vector<std::string> words{"setup"};
-	for (const Option &option : own_options())
-		if (session.words.has(option.name))
-			words.push_back(option.is_flag()
-						? option.name
-						: option.name + '=' + session.words.get(option.name));
-	return become_neuwerkd(session, std::move(words));
-}
-
 } // namespace
+
+Command setup_command(const std::vector<std::string> &words, std::string help,
+		      const std::vector<Option> &options)
+{
+	Command command{.help = std::move(help), .options = options, .offline = true};
+	for (const std::string &word : words)
+		command.words += command.words.empty() ? word : ' ' + word;
+	command.options.push_back(neuwerkd_options({"--config"}).front());
+	command.run = [words, options](const Session &session) {
+		std::vector<std::string> line = words;
+		for (const Option &option : options)
+			for (const std::string &value : session.words.all(option.name))
+				line.push_back(option.is_flag() ? option.name : option.name + '=' + value);
+		return become_neuwerkd(session, std::move(line));
+	};
+	return command;
+}
 
 std::vector<Command> setup_commands()
 {
-	std::vector<Option> options = own_options();
-	options.push_back(neuwerkd_options({"--config"}).front());
-	return {{.words = "setup",
-		 .help = "Choose the interfaces and write this host's configuration",
-		 .options = std::move(options),
-		 .run = set_up,
-		 .offline = true}};
+	return {setup_command({"setup"}, "Choose the interfaces and write this host's configuration",
+			      own_options())};
 }
 
 } // namespace neuwerk::cli

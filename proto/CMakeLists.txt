@@ -5,7 +5,7 @@ find_program(GRPC_CPP_PLUGIN grpc_cpp_plugin REQUIRED)
 set(generated_dir ${CMAKE_CURRENT_BINARY_DIR}/generated)
 file(MAKE_DIRECTORY ${generated_dir})
 set(generated)
-foreach(name dataplane control state raft join hop distribution gossip leaderless proxy)
+foreach(name dataplane control state raft join hop distribution gossip leaderless proxy pair)
 	set(base ${generated_dir}/neuwerk/v1/${name})
 	add_custom_command(
 		OUTPUT ${base}.pb.cc ${base}.pb.h ${base}.grpc.pb.cc ${base}.grpc.pb.h

@@ -6,7 +6,11 @@
 
 #include <linux/types.h>
 
-enum { NW_NAT_POOL_LIMIT = 64 };
+enum {
+	NW_NAT_POOL_LIMIT = 64,
+	// A value of `is_endpoint_independent`: mappings also cover the ports of the other node of a pair.
+	NW_MAPPING_SHARED = 2,
+};
 
 // The limits are per node. 0 means no limit.
 struct nw_admission_limits {

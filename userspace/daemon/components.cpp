@@ -21,6 +21,7 @@
 #include "features/login/login.h"
 #include "controller/modes/leaderless/leaderless_node.h"
 #include "features/logs/logs.h"
+#include "features/pair/pair.h"
 #include "features/service_plane/service_plane.h"
 #include "features/sessions/sessions.h"
 #include "features/status/status.h"
@@ -59,7 +60,8 @@ using AllComponents = Needs<
 	PolicyAdvisor,
 	Capture,
 	PortSupervisor,
-	ApiListeners>;
+	ApiListeners,
+	Pair>;
 // clang-format on
 
 template <typename Type>

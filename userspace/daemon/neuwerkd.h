@@ -4,6 +4,7 @@
 #include "controller/config/config.h"
 #include "controller/recovery/restore.h"
 #include "daemon/setup/setup.h"
+#include "features/pair/pair_setup.h"
 
 #include <string>
 
@@ -23,6 +24,7 @@ namespace neuwerk::daemon {
 
 // See setup.h. Asks when standard input is a terminal.
 [[nodiscard]] int set_up_host(const std::string &config_path, const SetupWish &wish);
+[[nodiscard]] int set_up_pair_node(const std::string &config_path, const PairSetup &options);
 
 // Adds a bootstrap token to the file of this node, see offline.h. Needs no neuwerkd; one that runs sees it.
 [[nodiscard]] int create_token(const std::string &config_path, const ClusterFlags &flags,

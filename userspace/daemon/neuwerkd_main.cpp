@@ -73,6 +73,32 @@ CLI::App *add_setup(CLI::App &app, neuwerk::daemon::SetupWish &wish)
 	return setup->fallthrough();
 }
 
+CLI::App *add_pair_setup(CLI::App &app, neuwerk::daemon::PairSetup &options)
+{
+	CLI::App *pair =
+		app.add_subcommand("pair", "manage a failover pair")->fallthrough()->require_subcommand(1);
+	CLI::App *setup = pair->add_subcommand("setup", "see neuwerkctl pair setup --help");
+	setup->add_option("--node", options.node);
+	setup->add_option("--peer", options.peer);
+	setup->add_option("--sync-peer", options.sync_peer);
+	setup->add_option("--inside-address", options.inside_addresses);
+	setup->add_option("--outside-address", options.outside_addresses);
+	setup->add_option("--router-id", options.router_id);
+	setup->add_option("--key-file", options.key_file);
+	setup->add_option("--keepalived-config", options.keepalived_path);
+	setup->add_flag("--replace", options.may_replace);
+	return setup->fallthrough();
+}
+
+// Returns the verbs `check` and `explain`.
+std::pair<CLI::App *, CLI::App *> add_config_verbs(CLI::App &app)
+{
+	CLI::App *config = app.add_subcommand("config", "inspect the configuration");
+	config->fallthrough()->require_subcommand(1);
+	return {config->add_subcommand("check", "validate the configuration file"),
+		config->add_subcommand("explain", "show the effective settings and the origin of each")};
+}
+
 // Returns the verbs `create` and `remove`.
 std::pair<CLI::App *, CLI::App *> add_token_verbs(CLI::App &app, std::string &kid)
 {
@@ -110,11 +136,7 @@ int run_command_line(int argc, char **argv)
 	app.set_version_flag("--version", "neuwerkd " NW_VERSION);
 	CLI::App *uninstall =
 		app.add_subcommand("uninstall", "detach the XDP programs and remove all pinned maps");
-	CLI::App *configuration = app.add_subcommand("config", "inspect the configuration");
-	CLI::App *check = configuration->add_subcommand("check", "validate the configuration file");
-	CLI::App *explain = configuration->add_subcommand(
-		"explain", "show the effective settings and the origin of each");
-	configuration->require_subcommand(1);
+	const auto [check, explain] = add_config_verbs(app);
 	std::string kid;
 	const auto [create, remove] = add_token_verbs(app, kid);
 	CLI::App *node = app.add_subcommand("node", "manage this node's identity");
@@ -127,9 +149,11 @@ int run_command_line(int argc, char **argv)
 	node->require_subcommand(1);
 	daemon::SetupWish wish;
 	const CLI::App *setup = add_setup(app, wish);
+	daemon::PairSetup pair;
+	const CLI::App *pair_setup = add_pair_setup(app, pair);
 	RestoreWords restoration;
 	CLI::App *restore = add_restore(app, restoration);
-	for (CLI::App *verb : {uninstall, configuration, check, explain, node, reset, take_over, restore})
+	for (CLI::App *verb : {uninstall, check, explain, node, reset, take_over, restore})
 		verb->fallthrough();
 	try {
 		app.parse(argc, argv);
@@ -144,6 +168,8 @@ int run_command_line(int argc, char **argv)
 		return daemon::explain_configuration(config_path, flags);
 	if (*setup)
 		return daemon::set_up_host(config_path, wish);
+	if (*pair_setup)
+		return daemon::set_up_pair_node(config_path, pair);
 	if (*create)
 		return daemon::create_token(config_path, flags, kid);
 	if (*remove)

@@ -136,6 +136,16 @@ int set_up_host(const std::string &config_path, const SetupWish &wish)
 			   done.error().kind == ErrorKind::invalid_argument ? exit_usage : exit_failed);
 }
 
+int set_up_pair_node(const std::string &config_path, const PairSetup &options)
+{
+	SystemFiles files;
+	const auto report = set_up_pair(files, config_path, options, config_sections());
+	if (report)
+		return print(*report);
+	return refuse_with(report.error(),
+			   report.error().kind == ErrorKind::invalid_argument ? exit_usage : exit_failed);
+}
+
 int create_token(const std::string &config_path, const ClusterFlags &flags, const std::string &kid)
 {
 	SystemFiles files;

@@ -37,6 +37,11 @@ struct Services {
 	std::function<std::string()> threat_feeds = [] { return R"({"snapshot_version":0,"feeds":[]})"; };
 	// Each active cluster mode adds its nodes in Component::add_routes().
 	std::vector<std::shared_ptr<Peers>> peers = {};
+	// Names the data planes that lack the current revision or its confirmation.
+	std::function<std::vector<std::string>()> unconfirmed_data_planes = [] {
+		return std::vector<std::string>();
+	};
+	std::function<std::string()> pair_status = {}; // JSON; empty: this node is in no pair
 };
 
 } // namespace neuwerk::api

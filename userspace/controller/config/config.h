@@ -48,6 +48,8 @@ struct NatConfig {
 	bool is_endpoint_independent = false;
 	std::vector<NatGroup> groups;
 	std::vector<Address> inbound_addresses; // external addresses for port forwards
+	bool is_floating = false;               // Another program puts the external addresses on the port.
+	std::uint32_t pair_node = 0;            // 1 or 2: this node allocates from that half of the ports
 };
 
 struct DataplaneConfig {

@@ -235,8 +235,8 @@ std::string fabric_words(const FabricConfig &fabric, bool carries_records)
 		    ", tcp_only: ", yaml_boolean(fabric.is_tcp_only),
 		    ", strict_transport: ", yaml_boolean(fabric.is_strict), next,
 		    "same_release: ", yaml_boolean(fabric.requires_same_release),
-		    ", required: ", yaml_boolean(fabric.is_required), ", event_acl: ", yaml_scalars(signers),
-		    '}');
+		    ", required: ", yaml_boolean(fabric.is_required),
+		    fabric.has_event_acl ? ", event_acl: " + yaml_scalars(signers) : "", '}');
 }
 
 void add_gossip(ConfigPage &page, const GossipConfig &config)

@@ -157,6 +157,7 @@ void read_nat_section(ConfigReader &nat, DataplaneConfig &out)
 	});
 	nat.section("groups", [&](ConfigReader &groups) { read_groups(groups, out.nat.groups); });
 	read_external_addresses(nat, "inbound_addresses", out.nat.inbound_addresses);
+	nat.boolean("floating", out.nat.is_floating);
 
 	const std::size_t count =
 		configured_external_addresses(out).size() + (out.snat_mode == NW_SNAT_AUTO ? 1 : 0);
@@ -215,6 +216,7 @@ void explain_nat_and_admission(ConfigPage &page, const DataplaneConfig &config)
 			       yaml_addresses(group.addresses));
 	page.line("dataplane.nat.groups", text('{', groups, '}'));
 	page.line("dataplane.nat.inbound_addresses", yaml_addresses(nat.inbound_addresses));
+	page.line("dataplane.nat.floating", yaml_boolean(nat.is_floating));
 	page.line("dataplane.admission.fair_shares", yaml_boolean(config.admission.has_fair_shares != 0));
 	for (const auto &limit : limit_keys) {
 		const std::uint32_t value = config.admission.*limit.value;

@@ -44,10 +44,11 @@ struct CacheConfig {
 struct GossipConfig {
 	std::vector<FabricConfig> fabrics; // without those that are disabled
 	std::vector<CacheConfig> caches;
-	std::string records_fabric; // empty: the node is in no leaderless cluster
-	std::string session_fabric; // empty: the cookie is the token
-	std::string routing_fabric; // empty: no request goes over one
-	std::string node_name;      // empty: the host's
+	std::string records_fabric;  // empty: the node is in no leaderless cluster
+	bool merges_records = false; // A node with its own records joins without `cluster merge`.
+	std::string session_fabric;  // empty: the cookie is the token
+	std::string routing_fabric;  // empty: no request goes over one
+	std::string node_name;       // empty: the host's
 	std::string zone;
 	std::string secrets_directory = "/etc/neuwerk/secrets";
 };

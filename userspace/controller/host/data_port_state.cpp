@@ -79,11 +79,12 @@ Result<dataplane::Settings> settings_of(const DataplaneConfig &config, const Fac
 	settings.misses_per_second = config.misses_per_second;
 	settings.miss_burst = config.miss_burst;
 	settings.events_per_second = config.events_per_second;
-	settings.nat.first_port = config.nat.first_port;
+	const NatPorts ports = own_nat_ports(config.nat);
+	settings.nat.first_port = ports.first;
 	const ProxyPorts proxy = proxy_ports_of(config);
-	settings.nat.last_port =
-		proxy.count == 0 ? config.nat.last_port : static_cast<__u16>(proxy.first - 1);
-	settings.nat.is_endpoint_independent = config.nat.is_endpoint_independent ? 1 : 0;
+	settings.nat.last_port = proxy.count == 0 ? ports.last : static_cast<__u16>(proxy.first - 1);
+	if (config.nat.is_endpoint_independent)
+		settings.nat.is_endpoint_independent = config.nat.pair_node != 0 ? NW_MAPPING_SHARED : 1;
 	settings.nat.limits = config.admission;
 
 	const auto own = [&](Address address) {

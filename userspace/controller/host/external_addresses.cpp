@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/text.h"
+#include "controller/host/floating_addresses.h"
 #include "controller/host/netlink.h"
 
 #include <algorithm>
@@ -29,7 +30,7 @@ bool port_has(const DataPortState &port, const Address &address)
 
 std::vector<Address> stale_addresses(const DataplaneConfig &config, const HostBefore &before)
 {
-	const std::vector<Address> wanted = configured_external_addresses(config);
+	const std::vector<Address> wanted = permanent_external_addresses(config);
 	std::vector<Address> stale;
 	for (const auto &[key, value] : before.all()) {
 		if (!key.starts_with(key_prefix) || value != added_by_us)
@@ -45,7 +46,7 @@ std::vector<Address> stale_addresses(const DataplaneConfig &config, const HostBe
 
 Result<> ensure_snat_address(const DataplaneConfig &config, const Facts &facts)
 {
-	for (const Address &address : configured_external_addresses(config)) {
+	for (const Address &address : permanent_external_addresses(config)) {
 		const DataPortState &outside = outside_port_state(config, facts);
 		if (outside.index == 0 || port_has(outside, address))
 			continue;
@@ -60,7 +61,7 @@ Result<> ensure_snat_address(const DataplaneConfig &config, const Facts &facts)
 void remember_snat_address(const DataplaneConfig &config, const Facts &facts, bool has_served,
 			   HostBefore &before)
 {
-	for (const Address &address : configured_external_addresses(config)) {
+	for (const Address &address : permanent_external_addresses(config)) {
 		// The first release added its single address without a record.
 		const bool is_unsure = has_served && config.snat_addresses == std::vector{address};
 		if (port_has(outside_port_state(config, facts), address))
@@ -94,7 +95,7 @@ Result<> remove_snat_address(const DataplaneConfig &config, const Facts &facts, 
 		return {};
 	const DataPortState &outside = outside_port_state(config, facts);
 	std::vector<Address> addresses = stale_addresses(config, before);
-	std::ranges::copy(configured_external_addresses(config), std::back_inserter(addresses));
+	std::ranges::copy(permanent_external_addresses(config), std::back_inserter(addresses));
 	for (const Address &address : addresses) {
 		if (outside.index == 0 || before.recall(key_of_address(address)) == owned_by_host)
 			continue;

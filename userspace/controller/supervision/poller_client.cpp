@@ -83,17 +83,21 @@ struct PollerClient::State {
 	}
 };
 
-PollerClient::PollerClient(const std::string &socket) : state_(std::make_unique<State>())
+std::shared_ptr<grpc::Channel> open_poller_channel(const std::string &socket)
 {
-	state_->socket = socket;
 	grpc::ChannelArguments arguments;
 	// A restarted poller is back within a second; gRPC's own back-off would grow to two minutes.
 	arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 100);
 	arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 500);
 	arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, 100);
 	arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
-	state_->channel =
-		grpc::CreateCustomChannel("unix:" + socket, grpc::InsecureChannelCredentials(), arguments);
+	return grpc::CreateCustomChannel("unix:" + socket, grpc::InsecureChannelCredentials(), arguments);
+}
+
+PollerClient::PollerClient(const std::string &socket) : state_(std::make_unique<State>())
+{
+	state_->socket = socket;
+	state_->channel = open_poller_channel(socket);
 	state_->stub = v1::Dataplane::NewStub(state_->channel);
 }
 

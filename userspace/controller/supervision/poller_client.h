@@ -9,7 +9,13 @@
 #include <memory>
 #include <string>
 
+namespace grpc {
+class Channel;
+}
+
 namespace neuwerk::daemon {
+
+[[nodiscard]] std::shared_ptr<grpc::Channel> open_poller_channel(const std::string &socket);
 
 class PollerLink {
 public:

@@ -40,6 +40,12 @@ public:
 	[[nodiscard]] nw_verdict admit(const Request &request);
 	[[nodiscard]] nw_verdict assign_port(const Request &request);
 
+	// The other node of a pair has applied the limits to its flows.
+	[[nodiscard]] bool has_space_for_copy() const
+	{
+		return flows_.total() < table_capacity();
+	}
+
 	// These take the flow's inbound entry, whose note must exist. An adopted flow has a time of 0.
 	void add(std::uint32_t inbound, const nw_flow_line &flow, std::uint16_t group, std::uint64_t now_ns);
 	void remove(std::uint32_t inbound, const nw_flow_line &flow, std::uint64_t now_ns);

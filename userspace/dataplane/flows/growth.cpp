@@ -112,6 +112,8 @@ bool Tracker::move(std::uint32_t index, std::uint64_t now_ns)
 		return false;
 	notes_.move(index, *place);
 	wheel_.move(index, *place);
+	if (FlowObserver *observer = observer_; observer && !nw_is_inbound(&*line))
+		observer->on_move(index, *place);
 	bury(index, now_ns);
 	table_.mark_moved(index);
 	if (line->kind & NW_LINE_BY_NAME) {

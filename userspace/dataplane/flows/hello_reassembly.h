@@ -22,6 +22,10 @@ public:
 	[[nodiscard]] std::optional<tls::ParsedHello> read(std::uint32_t line, const nw_packet &packet);
 	// Returns the first sequence number of a TCP flow that has shown its SYN and no payload.
 	[[nodiscard]] std::optional<std::uint32_t> unused_sequence(std::uint32_t line) const;
+	void expect(std::uint32_t line, std::uint32_t first_sequence) // Another node has seen the SYN.
+	{
+		flows_[line].first_sequence = first_sequence;
+	}
 	void refuse(std::uint32_t line); // marks the flow as unreadable
 	void forget(std::uint32_t line);
 	void move(std::uint32_t from, std::uint32_t to);

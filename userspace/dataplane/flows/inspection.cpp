@@ -116,6 +116,17 @@ bool FlowAccess::has_flows() const
 	return tracker_.active_flows_.load(std::memory_order_relaxed) > 0;
 }
 
+bool FlowAccess::is_in_pair() const
+{
+	return tracker_.observer_ != nullptr;
+}
+
+bool FlowAccess::is_elsewhere(const TcpFlow &flow, std::uint64_t now_ns) const
+{
+	return is_in_pair() &&
+	       (is_unused(flow.out, flow.in) || tracker_.observer_.load()->is_standby(now_ns));
+}
+
 std::uint32_t FlowAccess::entry_count() const
 {
 	return tracker_.table_.size();
@@ -153,6 +164,7 @@ void FlowAccess::set_kind(const TcpFlow &flow, unsigned kind)
 	kind = (kind & ~NW_LINE_UNREPORTED) | (tracker_.memory_.lines[flow.index].kind & NW_LINE_UNREPORTED);
 	tracker_.table_.set_kind(flow.index, kind);
 	tracker_.table_.set_kind(tracker_.notes_.partner(flow.index), kind | NW_LINE_INBOUND);
+	tracker_.note_change(flow.index);
 }
 
 void FlowAccess::set_punts(const TcpFlow &flow, bool of_client, bool of_server)

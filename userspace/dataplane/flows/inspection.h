@@ -60,6 +60,10 @@ public:
 
 	[[nodiscard]] const nw_config &config() const;
 	[[nodiscard]] bool has_flows() const;
+	[[nodiscard]] bool is_in_pair() const;
+	// Whether the connection may run through the other node of a pair, so that this one must not reset
+	// it.
+	[[nodiscard]] bool is_elsewhere(const TcpFlow &flow, std::uint64_t now_ns) const;
 	[[nodiscard]] std::uint32_t entry_count() const;
 	// Returns nothing unless `index` is the outbound entry of a TCP flow.
 	[[nodiscard]] std::optional<TcpFlow> at(std::uint32_t index) const;

@@ -179,6 +179,8 @@ void Tracker::look_at_flow(Pair pair, const nw_flow_line &out, std::uint64_t now
 			follow_route(pair.outbound, out, out.remote, wrong_side_of_remote(out));
 		follow_route(pair.inbound, in, out.inside, NW_SIDE_OUTSIDE);
 	}
+	if (observer_ && follow_lease(pair, out, in, now_ns))
+		return;
 
 	const std::uint16_t now_ticks = nw_tick_of(now_ns);
 	const std::uint32_t idle_ticks = std::min(ticks_between(out.last_seen_ticks, now_ticks),
@@ -194,6 +196,30 @@ void Tracker::look_at_flow(Pair pair, const nw_flow_line &out, std::uint64_t now
 					  << NW_TICK_SHIFT;
 	wheel_.schedule(pair.outbound,
 			std::min(deadline_ns, now_ns + (should_end_early ? tick_ns : longest_look_ns)));
+}
+
+// Returns true if the peer decides when this flow ends.
+bool Tracker::follow_lease(Pair pair, const nw_flow_line &out, const nw_flow_line &in, std::uint64_t now_ns)
+{
+	const FlowObserver::Lease lease = observer_.load()->on_visit(pair.outbound, out, in, now_ns);
+	if (lease == FlowObserver::Lease::ended)
+		end(pair, out, NW_END_idle_timeout, now_ns);
+	if (lease == FlowObserver::Lease::valid) {
+		for (const std::uint32_t index : {pair.outbound, pair.inbound})
+			nw_store(&memory_.lines[index].last_seen_ticks, nw_tick_of(now_ns));
+		wheel_.schedule(pair.outbound, now_ns + longest_look_ns);
+	}
+	return lease != FlowObserver::Lease::none;
+}
+
+bool Tracker::is_copy(std::uint32_t outbound) const
+{
+	if (!observer_)
+		return false;
+	const std::uint32_t inbound = notes_.partner(outbound);
+	const auto out = table_.read(outbound),
+		   in = inbound < table_.size() ? table_.read(inbound) : std::nullopt;
+	return out && in && is_unused(*out, *in);
 }
 
 // Returns true for as long after a policy change as it takes to look at every flow.
@@ -233,6 +259,9 @@ void Tracker::follow_route(std::uint32_t index, const nw_flow_line &line, const 
 // Outbound first: from then on nothing of the flow leaves.
 void Tracker::end(Pair pair, const nw_flow_line &out, nw_end_reason reason, std::uint64_t now_ns)
 {
+	const bool is_reported = !(out.kind & NW_LINE_UNREPORTED) && !is_copy(pair.outbound);
+	if (FlowObserver *observer = observer_)
+		observer->on_end(pair.outbound, now_ns);
 	const auto in = table_.read(pair.inbound);
 	FlowTraffic traffic{.out = notes_.totals(pair.outbound, out.traffic),
 			    .in = in ? notes_.totals(pair.inbound, in->traffic) : FlowTotals{},
@@ -263,7 +292,7 @@ void Tracker::end(Pair pair, const nw_flow_line &out, nw_end_reason reason, std:
 		tls_rule = tls_rules_.of(pair.outbound);
 		tls_rules_.forget(pair.outbound);
 	}
-	if (out.kind & NW_LINE_UNREPORTED)
+	if (!is_reported)
 		return;
 	nw_event event = flow_event(NW_EVENT_flow_ended, out, pair.outbound, now_ns);
 	event.reason = static_cast<__u8>(reason);

@@ -48,12 +48,12 @@ nw_flow_line Mappings::with_last_remote(nw_flow_line flow, std::uint32_t port) c
 
 // Port forwards, and flows from before a change of the mode, can share a port. The first outbound flow owns
 // it.
-void Mappings::add(const nw_flow_line &flow, std::uint32_t port)
+void Mappings::add(const nw_flow_line &flow, std::uint32_t port, bool is_in_range)
 {
 	Pool &pool = pool_of(flow);
 	Port &entry = pool.ports[port];
 	if (entry.flows++ == 0) {
-		pool.count++;
+		pool.count += is_in_range;
 		pool.taken.set(port, true);
 	}
 	entry.remote_be = flow.remote.word_be[3];
@@ -64,13 +64,13 @@ void Mappings::add(const nw_flow_line &flow, std::uint32_t port)
 	}
 }
 
-void Mappings::remove(const nw_flow_line &flow, std::uint32_t port)
+void Mappings::remove(const nw_flow_line &flow, std::uint32_t port, bool is_in_range)
 {
 	Pool &pool = pool_of(flow);
 	Port &entry = pool.ports[port];
 	if (--entry.flows != 0)
 		return;
-	pool.count--;
+	pool.count -= is_in_range;
 	pool.taken.set(port, false);
 	if (entry.owner != 0)
 		endpoints_.remove_flow(std::exchange(entry.owner, 0));

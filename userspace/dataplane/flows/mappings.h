@@ -23,8 +23,8 @@ public:
 	// Returns `flow` with the remote endpoint of the newest flow on the port.
 	[[nodiscard]] nw_flow_line with_last_remote(nw_flow_line flow, std::uint32_t port) const;
 
-	void add(const nw_flow_line &flow, std::uint32_t port);
-	void remove(const nw_flow_line &flow, std::uint32_t port);
+	void add(const nw_flow_line &flow, std::uint32_t port, bool is_in_range);
+	void remove(const nw_flow_line &flow, std::uint32_t port, bool is_in_range);
 
 private:
 	struct Port {

@@ -52,6 +52,7 @@ void ExternalPorts::configure(const nw_nat_config &nat)
 {
 	span_ = PortSpan::of(nat);
 	is_endpoint_independent_ = nat.is_endpoint_independent;
+	shares_mappings_ = nat.is_endpoint_independent == NW_MAPPING_SHARED;
 }
 
 std::optional<std::uint16_t> ExternalPorts::choose(const nw_flow_line &flow, std::uint32_t random)
@@ -268,10 +269,11 @@ bool ExternalPorts::taken(const nw_flow_line &flow)
 	flows_[flow.external % NW_EXTERNAL_LIMIT].store(flows_of(flow.external) + 1,
 							std::memory_order_relaxed);
 	const auto index = index_of(NW_HOST16(flow.external_port_be));
-	if (index ? !span_.contains(index) : uses_mappings(flow))
+	if (index ? !span_.contains(index) && !(shares_mappings_ && uses_mappings(flow))
+		  : uses_mappings(flow))
 		return false;
 	if (uses_mappings(flow)) {
-		mappings_.add(flow, *index);
+		mappings_.add(flow, *index, span_.contains(index));
 		return mappings_.count(flow) > span_.count / busy_part;
 	}
 	Remote &remote = remotes_.add_flow(remote_of(flow));
@@ -287,10 +289,11 @@ void ExternalPorts::freed(const nw_flow_line &flow)
 	flows_[flow.external % NW_EXTERNAL_LIMIT].store(flows_of(flow.external) - 1,
 							std::memory_order_relaxed);
 	const auto index = index_of(NW_HOST16(flow.external_port_be));
-	if (index ? !span_.contains(index) : uses_mappings(flow))
+	if (index ? !span_.contains(index) && !(shares_mappings_ && uses_mappings(flow))
+		  : uses_mappings(flow))
 		return;
 	if (uses_mappings(flow))
-		return mappings_.remove(flow, *index);
+		return mappings_.remove(flow, *index, span_.contains(index));
 	Remote *remote = remotes_.remove_flow(remote_of(flow));
 	if (!remote || remote->map == 0)
 		return;

@@ -100,7 +100,7 @@ private:
 	const nw_config &config_;
 	const nw_host_rules *host_rules_;
 	PortSpan span_;
-	bool is_endpoint_independent_ = false;
+	bool is_endpoint_independent_ = false, shares_mappings_ = false;
 	FingerprintTable<Remote> remotes_;
 	Mappings mappings_{config_.hash_seed};
 	PortMaps maps_;

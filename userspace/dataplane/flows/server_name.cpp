@@ -191,7 +191,8 @@ void Tracker::recheck_names(std::uint64_t now_ns, int budget)
 		const nw_decision *decision = denial_by_name(*line, flow->name, visit.passage);
 		if (!decision)
 			continue;
-		report_name(visit, *line, flow->index, decision, flow->name, false);
+		if (!is_copy(flow->index))
+			report_name(visit, *line, flow->index, decision, flow->name, false);
 		deny_by_name(flow->index, *line, true, now_ns);
 	}
 }

@@ -82,6 +82,7 @@ Outcome Tracker::pass(Visit &visit, const nw_handoff *handoff)
 Outcome Tracker::follow(Visit &visit, nw_flow_line &line, std::uint32_t index)
 {
 	visit.next_hop = line.next_hop;
+	note_change(index);
 	if (nw_is_inbound(&line) && nw_env_is_blocked(&line.inside, memory_.config->has_blocks))
 		return {NW_VERDICT_dropped_blocked};
 	if (!recheck_shared_address(visit, line, index))
@@ -125,6 +126,7 @@ Outcome Tracker::follow_hairpin(Visit &visit, const FlowTable::Found &flow)
 		opened.line.zone |= NW_FLOW_HAIRPIN | NW_FLOW_INTERNAL;
 		if (const Outcome failure = open(visit, opened, *rule); failure.verdict != NW_UNDECIDED)
 			return failure;
+		note_change(opened.index);
 		peer = find_hairpin_peer(table_, flow.line, *memory_.config);
 		if (!peer || !notes_.has_begun(flow.index)) // It was evicted for the server's flow.
 			return {NW_VERDICT_dropped_table_full};
@@ -138,6 +140,12 @@ Outcome Tracker::follow_hairpin(Visit &visit, const FlowTable::Found &flow)
 	if (verdict == NW_UNDECIDED)
 		verdict = rewrite_hairpin(passage, flow, *peer);
 	return verdict == NW_VERDICT_forwarded_in_xdp ? finish(visit) : Outcome{verdict};
+}
+
+void Tracker::note_change(std::uint32_t index)
+{
+	if (FlowObserver *observer = observer_)
+		observer->on_change(nw_is_inbound(&memory_.lines[index]) ? notes_.partner(index) : index);
 }
 
 // Says how a rewritten packet leaves.

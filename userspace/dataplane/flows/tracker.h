@@ -22,6 +22,7 @@
 #include "abi/verdict.h"
 #include "dataplane/flows/admission.h"
 #include "dataplane/flows/flow_names.h"
+#include "dataplane/flows/flow_observer.h"
 #include "dataplane/flows/flow_rules.h"
 #include "dataplane/flows/flow_table.h"
 #include "dataplane/flows/fragments.h"
@@ -167,6 +168,7 @@ public:
 	{
 		return admission_.report();
 	}
+	[[nodiscard]] bool is_copy(std::uint32_t outbound) const;
 	[[nodiscard]] const FlowTable &table() const;
 	[[nodiscard]] const FlowNotes &notes() const;
 	[[nodiscard]] std::string server_name(std::uint32_t index) const
@@ -180,6 +182,7 @@ public:
 
 private:
 	friend class FlowAccess;
+	friend class FlowCopies;
 
 	struct Pair { // both lines of a flow
 		std::uint32_t outbound;
@@ -250,6 +253,9 @@ private:
 	void evict(std::uint32_t outbound, std::uint64_t now_ns);
 	void track(Pair pair, std::uint64_t now_ns);
 	[[nodiscard]] bool policy_is_new(std::uint64_t now_ns);
+	void note_change(std::uint32_t index);
+	[[nodiscard]] bool follow_lease(Pair pair, const nw_flow_line &out, const nw_flow_line &in,
+					std::uint64_t now_ns);
 	void bury(std::uint32_t index, std::uint64_t now_ns);
 
 	DataplaneMemory memory_;
@@ -265,7 +271,8 @@ private:
 	Greetings greetings_;
 	FlowNames names_;
 	FlowRules tls_rules_;
-	FlowInspector *inspector_ = nullptr; // Without one, no flow passes a TLS rule.
+	FlowInspector *inspector_ = nullptr;             // Without one, no flow passes a TLS rule.
+	std::atomic<FlowObserver *> observer_ = nullptr; // only in a pair
 	Sweep sweep_{*memory_.config, table_.size()};
 	struct {
 		std::uint64_t due_ns = 0;

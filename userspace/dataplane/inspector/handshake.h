@@ -41,6 +41,11 @@ public:
 
 	[[nodiscard]] std::vector<Segment> take_released();
 	[[nodiscard]] std::vector<Segment> take_held();
+	[[nodiscard]] std::optional<std::uint32_t>
+	unused_sequence() const // while the client has sent nothing
+	{
+		return client_.is_empty() ? std::optional(client_first_) : std::nullopt;
+	}
 	[[nodiscard]] bool is_done() const;
 	[[nodiscard]] bool has_timed_out() const;
 	[[nodiscard]] const TlsMetadata &metadata() const;

@@ -11,6 +11,14 @@ namespace {
 
 using inspection::Reason;
 
+constexpr std::uint64_t shortest_failover_ns = 100'000'000;
+constexpr std::size_t position_held_limit_count = 16;
+
+bool is_after(std::uint32_t sequence, std::uint32_t other)
+{
+	return static_cast<std::int32_t>(sequence - other) > 0;
+}
+
 std::string refusal_page(Reason reason)
 {
 	const inspection::ReasonRow &row = inspection::row_of(reason);
@@ -33,7 +41,7 @@ nw_verdict HostChecks::inspect(const TcpFlow &flow, bool is_inbound, const nw_pa
 			       std::uint8_t port, std::uint64_t now_ns)
 {
 	if (is_inbound)
-		return from_server(flow, packet);
+		return from_server(flow, packet, now_ns);
 	if (!flow.is(NW_LINE_AWAITS_HELLO))
 		return NW_UNDECIDED;
 	const auto found = entries_.find(flow.tuple());
@@ -80,7 +88,7 @@ std::optional<Handshake::Sequences> HostChecks::hand_over(const TcpFlow &flow, c
 	return first;
 }
 
-nw_verdict HostChecks::from_server(const TcpFlow &flow, const nw_packet &packet)
+nw_verdict HostChecks::from_server(const TcpFlow &flow, const nw_packet &packet, std::uint64_t now_ns)
 {
 	if (!(packet.tcp_flags & NW_SEEN_ACK) || !packet.tcp)
 		return packet.tcp_flags & NW_SEEN_SYN ? NW_VERDICT_dropped_uninspectable : NW_UNDECIDED;
@@ -98,6 +106,10 @@ nw_verdict HostChecks::from_server(const TcpFlow &flow, const nw_packet &packet)
 		context_.flows.set_punts(flow, flow.is(NW_LINE_AWAITS_HELLO), false);
 		return NW_UNDECIDED;
 	} else if (entry->second.stream && !segment.has(NW_SEEN_SYN)) {
+		if (!take_position(entry->second, segment, now_ns)) {
+			forget(tuple);
+			return NW_UNDECIDED;
+		}
 		entry->second.stream->from_server(segment.sequence(), segment.acknowledgement(),
 						  segment.payload);
 	}
@@ -113,6 +125,8 @@ nw_verdict HostChecks::from_client(Arrival arrival)
 	if (const bool has_no_memory = is_full(arrival.flow.tuple()); has_no_memory || !arrival.entry.stream)
 		return evaluate(arrival, RequestedHost::unreadable(),
 				has_no_memory ? Reason::overload : Reason::not_inspected);
+	if (awaits_position(arrival))
+		return NW_VERDICT_held_for_tls;
 	RequestStream &stream = *arrival.entry.stream;
 	if (segment.has(Segment::urgent_flag)) // Some servers remove the urgent byte from the stream.
 		return stream.reader().is_done()
@@ -136,6 +150,73 @@ nw_verdict HostChecks::from_client(Arrival arrival)
 		return NW_UNDECIDED;
 	context_.release(segment);
 	return NW_VERDICT_held_for_tls;
+}
+
+// A gap after a pause may be data that went through the other node. A keep-alive probe makes the server tell.
+bool HostChecks::awaits_position(const Arrival &arrival)
+{
+	Entry &entry = arrival.entry;
+	const bool has_paused =
+		arrival.now_ns - std::exchange(entry.last_payload_ns, arrival.now_ns) > shortest_failover_ns;
+	if (!entry.needs_position && entry.held.empty() &&
+	    !(has_paused && context_.flows.is_in_pair() &&
+	      is_after(arrival.segment.sequence(), arrival.server_expects)))
+		return false;
+	Segment probe = arrival.segment.slice(0, 0);
+	probe.tcp.flags = NW_SEEN_ACK;
+	probe.tcp.sequence_be =
+		NW_BE32((entry.needs_position ? probe.sequence() : arrival.server_expects) - 1);
+	if (entry.held.empty() || has_paused)
+		context_.release(probe);
+	if (entry.held.size() < position_held_limit_count)
+		entry.held.push_back(arrival.segment);
+	settle(arrival.flow, entry);
+	return true;
+}
+
+// Returns false if the check cannot continue.
+bool HostChecks::take_position(Entry &entry, const Segment &from_server, std::uint64_t now_ns)
+{
+	if (entry.held.empty())
+		return true;
+	if (std::exchange(entry.needs_position, false) ||
+	    is_after(from_server.acknowledgement(), entry.stream->next_sequence())) {
+		if (!entry.stream->is_resumable() && entry.stream->has_forwarded())
+			return false;
+		entry.stream = std::make_unique<RequestStream>(from_server.acknowledgement(),
+							       from_server.sequence());
+		entry.stream->resume();
+	}
+	entry.last_payload_ns = now_ns;
+	for (const Segment &segment : std::exchange(entry.held, {}))
+		context_.release(segment);
+	return true;
+}
+
+void HostChecks::describe(const TcpFlow &flow, SharedInspection &shared) const
+{
+	const auto found = entries_.find(flow.tuple());
+	if (found == entries_.end() || !found->second.stream)
+		return;
+	const RequestStream &stream = *found->second.stream;
+	shared.is_resumable = stream.is_resumable();
+	if (!shared.is_resumable && !stream.has_forwarded())
+		shared.client_first = stream.next_sequence();
+}
+
+void HostChecks::adopt(const TcpFlow &flow, const SharedInspection &shared)
+{
+	if (is_full(flow.tuple()) || (!shared.is_resumable && !shared.client_first))
+		return;
+	Entry &entry = entries_[flow.tuple()];
+	entry.first.client = shared.client_first.value_or(0);
+	entry.stream = std::make_unique<RequestStream>(entry.first.client, 0);
+	entry.needs_position = shared.is_resumable;
+	if (shared.is_resumable) {
+		entry.stream->resume();
+		entry.host = RequestedHost{context_.flows.name_of(flow)};
+	}
+	settle(flow, entry);
 }
 
 nw_verdict HostChecks::evaluate(Arrival &arrival, RequestedHost host, Reason reason)
@@ -189,9 +270,13 @@ void HostChecks::settle(const TcpFlow &flow, Entry &entry)
 {
 	if (entry.stream && entry.stream->is_over())
 		entry.stream.reset();
-	context_.flows.set_punts(flow, entry.stream != nullptr, entry.stream && entry.stream->needs_server());
+	context_.flows.set_punts(flow, entry.stream != nullptr,
+				 entry.stream && (entry.stream->needs_server() || !entry.held.empty()));
+	std::size_t held_bytes = 0;
+	for (const Segment &segment : entry.held)
+		held_bytes += sizeof segment + segment.payload.size();
 	charge(flow.tuple(), entry,
-	       sizeof entry + entry.fragments.memory_bytes() +
+	       sizeof entry + held_bytes + entry.fragments.memory_bytes() +
 		       (entry.stream ? entry.stream->memory_bytes() : 0));
 }
 

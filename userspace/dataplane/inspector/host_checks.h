@@ -2,6 +2,7 @@
 #pragma once
 
 #include "dataplane/inspector/context.h"
+#include "dataplane/inspector/shared_inspection.h"
 #include "dataplane/requests/request_stream.h"
 
 namespace neuwerk::dataplane {
@@ -22,6 +23,9 @@ public:
 								    const nw_packet &packet);
 	// Describes the last request, for a TLS rule that is newer than the connection.
 	[[nodiscard]] TlsMetadata metadata_of(const TcpFlow &flow) const;
+	// These two pass a check to the other node of a pair.
+	void describe(const TcpFlow &flow, SharedInspection &shared) const;
+	void adopt(const TcpFlow &flow, const SharedInspection &shared);
 	void forget(const nw_tuple &tuple);
 
 private:
@@ -32,6 +36,11 @@ private:
 		bool is_tls = false;
 		SegmentFragments fragments = {};
 		std::size_t charged_bytes = 0;
+		// The other node of a pair may have forwarded some requests, so the server must tell the
+		// position.
+		bool needs_position = false;
+		std::vector<Segment> held = {}; // until then
+		std::uint64_t last_payload_ns = 0;
 	};
 	// One segment of the client.
 	struct Arrival {
@@ -42,12 +51,15 @@ private:
 		std::uint64_t now_ns;
 	};
 
-	[[nodiscard]] nw_verdict from_server(const TcpFlow &flow, const nw_packet &packet);
+	[[nodiscard]] nw_verdict from_server(const TcpFlow &flow, const nw_packet &packet,
+					     std::uint64_t now_ns);
 	[[nodiscard]] nw_verdict from_client(Arrival arrival);
 	// These two may end the check or the connection, and return the verdict for the segment.
 	[[nodiscard]] nw_verdict evaluate(Arrival &arrival, RequestedHost host, inspection::Reason reason);
 	[[nodiscard]] nw_verdict deny(const Arrival &arrival, const TlsDecision &denial,
 				      const std::string &name);
+	[[nodiscard]] bool awaits_position(const Arrival &arrival);
+	[[nodiscard]] bool take_position(Entry &entry, const Segment &from_server, std::uint64_t now_ns);
 	void settle(const TcpFlow &flow, Entry &entry);
 	void charge(const nw_tuple &tuple, Entry &entry, std::size_t bytes);
 	[[nodiscard]] bool is_full(const nw_tuple &tuple) const;

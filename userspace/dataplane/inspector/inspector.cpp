@@ -42,6 +42,7 @@ public:
 	Handshakes handshakes{context};
 	HostChecks host_checks{context};
 	Rechecks rechecks{context, *this, host_checks};
+	std::function<void(const TlsAnswer &, std::uint64_t now_ns)> take_other_answer;
 
 private:
 	[[nodiscard]] nw_verdict on_syn(const TcpFlow &flow, const nw_packet &packet, std::uint8_t port);
@@ -172,8 +173,12 @@ void Inspector::Impl::receive(std::uint64_t now_ns)
 			const auto answer = context.link.receive();
 			if (!answer)
 				break;
-			if (!handshakes.on_answer(*answer, now_ns))
-				rechecks.on_answer(*answer, now_ns);
+			next_receive_ns_ = now_ns;
+			if (handshakes.on_answer(*answer, now_ns))
+				continue;
+			rechecks.on_answer(*answer, now_ns);
+			if (take_other_answer)
+				take_other_answer(*answer, now_ns);
 		}
 	}
 	if (const std::uint64_t count = context.link.disconnect_count(); count != disconnect_count_) {
@@ -214,6 +219,47 @@ std::uint64_t Inspector::next_due_ns() const
 std::vector<InspectorFrame> Inspector::take_frames()
 {
 	return std::exchange(impl_->frames, {});
+}
+
+SharedInspection Inspector::describe(std::uint32_t index) const
+{
+	SharedInspection shared;
+	const auto flow = impl_->flows.at(index);
+	if (!flow)
+		return shared;
+	if (flow->checks_host())
+		impl_->host_checks.describe(*flow, shared);
+	else if (const Handshake *handshake = impl_->handshakes.find(flow->tuple()))
+		shared.client_first = handshake->unused_sequence();
+	else
+		shared.metadata = impl_->store.facts_of(flow->tuple());
+	return shared;
+}
+
+std::uint64_t Inspector::ask(const nw_tuple &tuple, const TlsMetadata &metadata, std::uint64_t now_ns)
+{
+	const TlsQuestion question{++impl_->context.last_question_id, tuple, true, metadata};
+	return impl_->context.link.send(question, now_ns) == VerdictLink::Sent::yes ? question.id : 0;
+}
+
+void Inspector::on_other_answers(std::function<void(const TlsAnswer &, std::uint64_t)> take)
+{
+	impl_->take_other_answer = std::move(take);
+}
+
+void Inspector::adopt_copy(std::uint32_t index, const SharedInspection &shared,
+			   std::optional<std::uint32_t> policy_version, std::uint64_t now_ns)
+{
+	const auto flow = impl_->flows.at(index);
+	if (flow && flow->checks_host())
+		return impl_->host_checks.adopt(*flow, shared);
+	if (!flow || !policy_version)
+		return;
+	impl_->rechecks.has_inspected_flows = true;
+	if (shared.client_first)
+		return impl_->take_over(*flow, now_ns);
+	impl_->store.put(flow->tuple(), shared.metadata, true, {policy_version});
+	impl_->flows.set_kind(*flow, InspectorContext::allowed_kind(shared.metadata));
 }
 
 } // namespace neuwerk::dataplane

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "dataplane/flows/tracker.h"
+#include "dataplane/inspector/shared_inspection.h"
 #include "dataplane/inspector/verdict_link.h"
 
 #include <memory>
@@ -35,6 +36,16 @@ public:
 	void advance(std::uint64_t now_ns);
 	[[nodiscard]] std::uint64_t next_due_ns() const;
 	[[nodiscard]] std::vector<InspectorFrame> take_frames();
+
+	// The rest serves flow sharing. `index` is the outbound entry of a TCP flow.
+	[[nodiscard]] SharedInspection describe(std::uint32_t index) const;
+	// Asks the proxy about a connection that has no entry yet. Returns the id of the question, or 0.
+	[[nodiscard]] std::uint64_t ask(const nw_tuple &tuple, const TlsMetadata &metadata,
+					std::uint64_t now_ns);
+	void on_other_answers(std::function<void(const TlsAnswer &, std::uint64_t now_ns)> take);
+	// `policy_version` is set if TLS rules apply. They have allowed whatever the client has sent.
+	void adopt_copy(std::uint32_t index, const SharedInspection &shared,
+			std::optional<std::uint32_t> policy_version, std::uint64_t now_ns);
 
 private:
 	class Impl;

@@ -181,7 +181,7 @@ void Rechecks::on_answer(const TlsAnswer &answer, std::uint64_t now_ns)
 
 void Rechecks::deny(const TcpFlow &flow, const TlsDecision &denial, std::uint64_t now_ns)
 {
-	if (!flow.is_closed())
+	if (!flow.is_closed() && !context_.flows.is_elsewhere(flow, now_ns))
 		context_.flows.report_denied(flow, denial, context_.flows.name_of(flow), now_ns);
 	context_.resets.begin(flow, std::nullopt, now_ns);
 }

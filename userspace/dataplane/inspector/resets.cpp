@@ -44,6 +44,11 @@ TlsDecision refusal_for(inspection::Reason reason)
 
 void Resets::begin(const TcpFlow &flow, std::optional<Handshake::Sequences> sequences, std::uint64_t now_ns)
 {
+	if (!sequences && flows_.is_elsewhere(flow, now_ns)) {
+		flows_.set_kind(flow, NW_LINE_RESETTING); // Only a packet that arrives here is answered.
+		ends_.push_back({flow.tuple(), now_ns + linger_ns});
+		return;
+	}
 	start_timers(flow, now_ns);
 	if (sequences) {
 		send(flow, false, tcp_header(NW_SEEN_RST, sequences->server, sequences->client));

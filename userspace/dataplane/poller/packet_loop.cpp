@@ -3,6 +3,7 @@
 
 #include "dataplane/flows/fragmenter.h"
 #include "dataplane/poller/merged_frame.h"
+#include "dataplane/poller/random_source.h"
 
 #include <algorithm>
 #include <array>
@@ -36,6 +37,8 @@ void PacketLoop::advance(DataPorts &ports, std::uint64_t now_ns)
 {
 	ports_ = &ports;
 	parts_.tracker.advance(now_ns, looks_per_round);
+	if (sharing_)
+		sharing_->advance(now_ns);
 	serve_inspector(now_ns);
 	parts_.subscribers.flush();
 }
@@ -255,7 +258,17 @@ void PacketLoop::serve_rarely(std::uint64_t now_ns)
 std::uint64_t PacketLoop::next_due_ns() const
 {
 	return std::min({now_monotonic_ns() + tidy_ns, parts_.tracker.next_due_ns().value_or(UINT64_MAX),
-			 parts_.inspector.next_due_ns(), parts_.tracker.usage().due_ns()});
+			 parts_.inspector.next_due_ns(), parts_.tracker.usage().due_ns(),
+			 sharing_ ? sharing_->next_due_ns() : UINT64_MAX});
+}
+
+FlowSharing &PacketLoop::sharing()
+{
+	if (sharing_)
+		return *sharing_;
+	RandomSource random;
+	const std::uint64_t high = random();
+	return sharing_.emplace(parts_.tracker, parts_.inspector, high << 32 | random(), now_monotonic_ns());
 }
 
 void PacketLoop::after_sleep(const Sleep &sleep)

@@ -14,6 +14,7 @@
 #include "dataplane/poller/packet_tap.h"
 #include "dataplane/poller/sleep.h"
 #include "dataplane/poller/subscribers.h"
+#include "dataplane/sharing/sharing.h"
 
 #include <cstdint>
 #include <span>
@@ -39,6 +40,7 @@ public:
 	void advance(DataPorts &ports, std::uint64_t now_ns); // runs the timers of flows and inspections
 	void flush(DataPorts &ports) const;
 	[[nodiscard]] std::uint64_t next_due_ns() const;
+	[[nodiscard]] FlowSharing &sharing(); // The first call starts it.
 
 	// Only the first worker calls these two. The result is the number of frames from the ring buffer.
 	[[nodiscard]] std::size_t serve_background(DataPorts &ports);
@@ -64,6 +66,7 @@ private:
 
 	LoopParts parts_;
 	DataPorts *ports_ = nullptr; // of the calling worker
+	std::optional<FlowSharing> sharing_;
 	HeldFrames held_;
 	EarlyFragments early_;
 	std::uint64_t resolved_before_ = 0;

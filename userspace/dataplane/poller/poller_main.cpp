@@ -14,6 +14,7 @@
 #include "dataplane/poller/privileges.h"
 #include "dataplane/poller/random_source.h"
 #include "dataplane/poller/service.h"
+#include "dataplane/poller/sharing_service.h"
 #include "dataplane/poller/sleep.h"
 #include "dataplane/poller/subscribers.h"
 #include "dataplane/poller/workers.h"
@@ -144,15 +145,18 @@ Result<> poll_until_stopped(const Options &options, Maps &maps, std::span<DataPo
 	std::vector<int> fds;
 	for (const DataPorts &each : ports)
 		fds.insert(fds.end(), each.sockets().begin(), each.sockets().end());
-	auto service =
-		Service::start(options.run + "/dataplane.sock", {&config, &tracker, &next_hops, &subscribers,
-								 fds, interfaces.names, maps.memory()});
-	if (!service)
-		return tl::unexpected(service.error());
 	auto sleeps = sleeps_of(ports, {maps.events_fd(), maps.frames_fd(), verdicts.wake_fd(),
 					netlink.fds()[0], netlink.fds()[1]});
 	if (!sleeps)
 		return tl::unexpected(sleeps.error());
+	Workers workers({maps, tracker, inspector, next_hops, netlink, subscribers, tap, config.port_count},
+			ports, *sleeps);
+	SharingService sharing(workers);
+	auto service = Service::start(options.run + "/dataplane.sock",
+				      {&config, &tracker, &next_hops, &subscribers, fds, interfaces.names,
+				       maps.memory(), &sharing});
+	if (!service)
+		return tl::unexpected(service.error());
 	sleep_to_wake = &sleeps->front();
 	log::info(text("serving ", interfaces.names.size(), " ports; took over ",
 		       tracker.status().adopted_flows, " flows"));
@@ -163,8 +167,6 @@ Result<> poll_until_stopped(const Options &options, Maps &maps, std::span<DataPo
 		if (!stop_requested.exchange(true))
 			log::info("a data port was recreated: another poller has to take over");
 	});
-	Workers workers({maps, tracker, inspector, next_hops, netlink, subscribers, tap, config.port_count},
-			ports, *sleeps);
 	workers.run(stop_requested);
 	clear_flow_tags(maps.memory().tags);
 

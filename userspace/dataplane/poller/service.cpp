@@ -119,7 +119,8 @@ public:
 		std::uint32_t sent = 0;
 		for (std::uint32_t index = 0; index < table.size(); index++) {
 			const auto out = table.read(index);
-			if (!out || nw_is_inbound(&*out) || !sources_.tracker->notes().has_begun(index))
+			if (!out || nw_is_inbound(&*out) || !sources_.tracker->notes().has_begun(index) ||
+			    sources_.tracker->is_copy(index))
 				continue;
 			if (index % cancel_check_lines == 0 && (stopping_ || context->IsCancelled()))
 				break;
@@ -245,6 +246,7 @@ Service::~Service() = default;
 
 Result<Service> Service::start(const std::string &socket, ServiceSources sources)
 {
+	grpc::Service *sharing = sources.sharing;
 	auto state = std::make_unique<State>(std::move(sources));
 	unlink(socket.c_str());
 	const mode_t mask = umask(0177);
@@ -253,6 +255,8 @@ Result<Service> Service::start(const std::string &socket, ServiceSources sources
 	builder.SetSyncServerOption(grpc::ServerBuilder::MAX_POLLERS, 2);
 	builder.AddListeningPort("unix:" + socket, grpc::InsecureServerCredentials());
 	builder.RegisterService(&state->door);
+	if (sharing)
+		builder.RegisterService(sharing);
 	state->server = builder.BuildAndStart();
 	umask(mask);
 	if (!state->server)

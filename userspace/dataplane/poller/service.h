@@ -10,6 +10,10 @@
 #include <string>
 #include <vector>
 
+namespace grpc {
+class Service;
+}
+
 namespace neuwerk::dataplane {
 
 // What the door reads; all of it is readable from any thread and outlives the service.
@@ -21,6 +25,7 @@ struct ServiceSources {
 	std::vector<int> sockets;            // for ring_drops
 	std::vector<std::string> interfaces; // whose queues are served
 	DataplaneMemory memory = {};         // for flows by what decides them; without it none is found so
+	grpc::Service *sharing = nullptr;
 };
 
 class Service {

@@ -38,6 +38,13 @@ void Workers::run(const std::atomic<bool> &stop)
 		each.wake();
 }
 
+void Workers::share(const std::function<void(FlowSharing &)> &task)
+{
+	const std::lock_guard turn(lock_);
+	task(loop_.sharing());
+	wake_first_if_due();
+}
+
 void Workers::work(std::size_t worker, const std::atomic<bool> &stop)
 {
 	for (int empty_rounds = 0; !stop;) {
@@ -93,6 +100,11 @@ void Workers::send(DataPorts &ports, std::size_t received)
 void Workers::advance_for_first(DataPorts &ports)
 {
 	loop_.advance(ports, now_monotonic_ns());
+	wake_first_if_due();
+}
+
+void Workers::wake_first_if_due()
+{
 	if (first_due_ns_ != 0 && loop_.next_due_ns() < first_due_ns_) {
 		first_due_ns_ = 0;
 		sleeps_[0].wake();

@@ -19,11 +19,14 @@ public:
 
 	// The calling thread is the first worker. Returns when `stop` is set and that worker is woken.
 	void run(const std::atomic<bool> &stop);
+	// Runs a task between the workers' turns. Safe from every thread.
+	void share(const std::function<void(FlowSharing &)> &task);
 
 private:
 	void work(std::size_t worker, const std::atomic<bool> &stop);
 	[[nodiscard]] std::size_t run_round(std::size_t worker);
 	void advance_for_first(DataPorts &ports);
+	void wake_first_if_due();
 	void sleep(std::size_t worker);
 	void publish_progress(std::size_t received); // send() must follow.
 	void send(DataPorts &ports, std::size_t received);

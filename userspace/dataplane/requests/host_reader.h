@@ -12,6 +12,12 @@ public:
 	// Reads at least one of the bytes, which must follow those of the last call.
 	[[nodiscard]] ReadProgress read(std::string_view bytes, RequestedHosts &hosts);
 	void finish(RequestedHosts &hosts); // at the end of the stream
+	void resume()                       // as in Http1Hosts
+	{
+		has_begun_ = true;
+		first_kind_ = first_line_.add("GET / HTTP/1.1\r\n");
+		http1_.resume();
+	}
 
 	[[nodiscard]] static bool begins_like_tls(std::string_view first_bytes);
 	[[nodiscard]] bool is_not_tls() const // false before the first byte

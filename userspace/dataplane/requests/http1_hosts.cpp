@@ -25,6 +25,17 @@ bool ends_in_authority(std::string_view line)
 	return scheme_end != npos && word.find('/') == scheme_end + 1 && word.rfind('/') == scheme_end + 2;
 }
 
+// Returns whether this could be the end of a Host header, or of a request line with an absolute target.
+bool may_complete_host(std::string_view end)
+{
+	if (RequestLine::of(end).is_regular)
+		return false;
+	const auto is_of_host = [](char each) {
+		return is_http_token_character(each) || std::string_view(":[]/ \t").find(each) != npos;
+	};
+	return end.find("http/") != npos || std::ranges::all_of(end, is_of_host);
+}
+
 } // namespace
 
 ReadProgress Http1Hosts::read(std::string_view bytes, RequestedHosts &hosts)
@@ -54,6 +65,8 @@ void Http1Hosts::finish(RequestedHosts &hosts)
 void Http1Hosts::find_host_header(RequestedHosts &hosts)
 {
 	const std::string_view line = std::string_view(line_).substr(after_cr_);
+	if (std::exchange(is_line_cut_, false) && may_complete_host(line))
+		add_host(hosts, RequestedHost::unreadable());
 	const bool may_continue_value = after_cr_ != 0 || line.starts_with(' ') || line.starts_with('\t');
 	if (follows_host_ && may_continue_value)
 		add_host(hosts, RequestedHost::unreadable());

@@ -20,6 +20,12 @@ class Http1Hosts {
 public:
 	static constexpr std::size_t line_limit_bytes = 64 << 10;
 
+	// Continues a stream of which another node has read an unknown part.
+	void resume()
+	{
+		state_ = State::searching;
+		is_line_cut_ = true;
+	}
 	// Reads up to the next line break.
 	[[nodiscard]] ReadProgress read(std::string_view bytes, RequestedHosts &hosts);
 	// Some servers take the end of the stream for the end of a request.
@@ -62,6 +68,7 @@ private:
 	std::string line_;          // since the last LF, in lower case
 	std::size_t after_cr_ = 0;  // Some servers also end a line at a bare CR.
 	bool follows_host_ = false; // The previous line was a Host header.
+	bool is_line_cut_ = false;  // The current line may have begun earlier.
 	Head head_;
 	bool is_first_ = true;
 	Switch first_switch_ = Switch::none;

@@ -24,6 +24,16 @@ public:
 	// The sequence numbers are those of the first payload bytes.
 	RequestStream(std::uint32_t client_first, std::uint32_t server_first);
 
+	void resume() // as in Http1Hosts; `client_first` is what the server expects next
+	{
+		reader_.resume();
+	}
+	// Another node could continue the check: no unread byte has passed, and the framing needs no history.
+	[[nodiscard]] bool is_resumable() const
+	{
+		return reader_.is_http1() && forwarded_end_ <= read_end_;
+	}
+
 	struct Reading {
 		bool is_accepted = false;  // Otherwise the segment must be dropped.
 		bool is_corrected = false; // The payload was changed.

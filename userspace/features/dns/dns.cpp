@@ -125,6 +125,26 @@ std::vector<Endpoint> Dns::listeners() const
 	return read_dns_addresses(context_.config).listeners;
 }
 
+void Dns::export_grants(const Address &address, std::string &out) const
+{
+	if (grants_ && is_on())
+		grants_->for_each(
+			[&](const names::Grant &grant) {
+				names::encode(grant.shifted(-grants_->now_s()), out);
+			},
+			address);
+}
+
+void Dns::import_grants(std::string_view encoded)
+{
+	if (!grants_ || !is_on() || encoded.empty())
+		return;
+	std::vector<names::Grant> received;
+	while (const auto grant = names::decode(encoded))
+		received.push_back(grant->shifted(grants_->now_s()));
+	grants_->adopt(std::move(received), GrantSharing::policy_timeout);
+}
+
 void Dns::add_routes(std::vector<api::Route> &routes, api::Services &)
 {
 	add_dns_routes(routes, *this, sets_, context_.now_ms);

@@ -33,6 +33,10 @@ public:
 	void resolve(const names::Question &question, const Address &client, const DnsServer::Resolved &done);
 	// Returns the endpoints on which the proxy should listen now. Safe from every thread.
 	[[nodiscard]] std::vector<Endpoint> listeners() const;
+	// These carry grants to the other node of a pair. Their times count from now, so the clocks may
+	// differ.
+	void export_grants(const Address &address, std::string &out) const;
+	void import_grants(std::string_view encoded);
 
 	[[nodiscard]] bool is_on() const override;
 	[[nodiscard]] std::shared_ptr<const names::GrantPolicy> active_rules() const override;

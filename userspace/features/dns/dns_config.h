@@ -17,6 +17,7 @@ struct DnsConfig {
 
 	names::Settings proxy;      // no upstreams: there is none
 	std::vector<Endpoint> bind; // empty: the addresses of the inside ports and the management interface
+	std::vector<Address> virtual_addresses; // of a pair; the standby listens on them too
 	std::vector<Address> targets;
 	policy::Resolvers resolvers{.checks_server_names = true}; // without the addresses of this host
 	std::uint32_t idle_s = 420, sweep_period_s = 30, refresh_s = 86'400;

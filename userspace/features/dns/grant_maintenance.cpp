@@ -104,7 +104,7 @@ std::vector<std::string> GrantMaintenance::warnings() const
 {
 	const std::string problems = server_.upstream_problems().value_or("");
 	const std::lock_guard lock(mutex_);
-	std::vector all{problems, file_fault_, eviction_warning_};
+	std::vector all{problems, file_fault_, eviction_warning_, sharing_.warning()};
 	std::erase(all, "");
 	return all;
 }

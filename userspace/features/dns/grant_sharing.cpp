@@ -17,8 +17,6 @@ constexpr std::string_view grants_label = "neuwerk fabric 1 grants";
 constexpr std::size_t signer_bytes = 32, signature_bytes = 64, batch_key_bytes = 16;
 constexpr std::size_t batch_limit_bytes = 15 << 10, batches_per_exchange = 16;
 constexpr std::size_t unread_limit_bytes = 64 << 20, read_at_once_count = 512;
-// A grant may belong to a policy that reaches this node a moment later.
-constexpr Duration policy_timeout = std::chrono::seconds(5);
 
 } // namespace
 
@@ -79,12 +77,24 @@ std::vector<std::string> GrantSharing::take_verified()
 				       grants = batch.substr(signer_bytes + signature_bytes);
 		if (links_.find(fabric_).value()->trust().accepts(signer) &&
 		    crypto::verify(signer, text(grants_label, map_, grants),
-				   batch.substr(signer_bytes, signature_bytes)))
+				   batch.substr(signer_bytes, signature_bytes))) {
 			verified.emplace_back(grants);
-		else
-			refused_count_++;
+			continue;
+		}
+		refused_count_++;
+		const std::lock_guard lock(mutex_);
+		refused_signer_ = signer;
 	}
 	return verified;
+}
+
+std::string GrantSharing::warning()
+{
+	const std::lock_guard lock(mutex_);
+	if (refused_signer_.empty() || links_.find(fabric_).value()->trust().accepts(refused_signer_))
+		return {};
+	return text("this node ignores the DNS grants of signer ", crypto::to_base64(refused_signer_),
+		    ": if that is a gateway of this site, add it to event_acl of fabric ", fabric_);
 }
 
 // Grants that the fabric does not accept now stay queued. A grant that fits in no batch is dropped.

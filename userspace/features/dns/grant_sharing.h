@@ -13,6 +13,8 @@ class Links;
 class GrantSharing {
 public:
 	static constexpr std::size_t unsent_limit_count = 1 << 16;
+	// A grant may belong to a policy that reaches this node a moment later.
+	static constexpr Duration policy_timeout = std::chrono::seconds(5);
 
 	// With an empty fabric name it shares nothing.
 	GrantSharing(Links &links, std::string fabric, const std::string &zone);
@@ -25,6 +27,8 @@ public:
 	{
 		return refused_count_;
 	}
+	// Names the last signer that was not accepted. Empty: there is none.
+	[[nodiscard]] std::string warning();
 
 private:
 	void on_batch(const std::string &batch);
@@ -39,6 +43,7 @@ private:
 	std::deque<names::Grant> unsent_;
 	std::vector<std::string> unread_;
 	std::size_t unread_bytes_ = 0;
+	std::string refused_signer_;
 };
 
 } // namespace neuwerk::daemon

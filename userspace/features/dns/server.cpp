@@ -29,6 +29,9 @@ std::vector<Endpoint> endpoints_of_interfaces(const Config &config)
 			if (!address.address.is_link_local())
 				found.push_back({address.address, DnsConfig::port});
 	}
+	for (const Address &address : config.of<DnsConfig>().virtual_addresses)
+		if (!address.is_link_local())
+			found.push_back({address, DnsConfig::port});
 	return found;
 }
 

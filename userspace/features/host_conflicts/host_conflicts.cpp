@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/text.h"
+#include "features/host_conflicts/duplicate_addresses.h"
 #include "features/host_conflicts/survey.h"
 #include "features/service_plane/proxy_config.h"
 
@@ -39,6 +40,7 @@ void HostConflicts::survey()
 {
 	std::vector<std::string> found =
 		survey_host_conflicts(config_, {!config_.dns_upstreams.empty(), terminates_});
+	std::ranges::move(survey_duplicate_addresses(config_.dataplane), std::back_inserter(found));
 	const std::scoped_lock lock(mutex_);
 	for (const std::string &warning : found)
 		if (std::ranges::count(warnings_, warning) == 0)

@@ -12,7 +12,7 @@ namespace neuwerk::daemon {
 class PortReservation {
 public:
 	explicit PortReservation(const Config &config)
-	    : ports_(proxy_ports_of(config.dataplane)), last_port_(config.dataplane.nat.last_port)
+	    : ports_(proxy_ports_of(config.dataplane)), last_port_(own_nat_ports(config.dataplane.nat).last)
 	{
 		if (ports_.count == 0)
 			return;

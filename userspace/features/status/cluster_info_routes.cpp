@@ -20,6 +20,7 @@ constexpr std::string_view info_schema =
 }, "required": ["losses_survived"]}]},
 {"type": "object", "description": "with fabrics, as GET /api/v1/fabrics has them; without a Store in common `nodes` is empty",
 "properties": {"records": {"type": "object", "description": "as GET /api/v1/cluster/records has it"},
+"pair": {"type": "object", "description": "as GET /api/v1/pair has it"},
 "fabrics": {"type": "array", "items": {"type": "object"}}}, "required": ["fabrics"]}]})";
 
 Result<std::string> info(Services &services, const daemon::FabricNode *fabric,
@@ -47,6 +48,12 @@ Result<std::string> info(Services &services, const daemon::FabricNode *fabric,
 			for (const std::string &warning : shared->warnings())
 				info["warnings"].as_array().emplace_back(warning);
 		}
+	if (services.pair_status) {
+		const json::value pair = json::parse(services.pair_status());
+		for (const json::value &warning : pair.at("warnings").as_array())
+			info["warnings"].as_array().push_back(warning);
+		info["pair"] = pair;
+	}
 	return json::serialize(info);
 }
 

@@ -268,13 +268,15 @@ api::Response NodeMonitor::answer_http(const std::string &path)
 		return {.body = R"({"status":"ok"})"};
 	if (path == "/metrics")
 		return metrics();
-	const bool is_whole = path == "/ready";
-	if (!is_whole && path != "/ready/dataplane")
+	const bool is_whole = path == "/ready", is_failover = path == "/ready/failover";
+	if (!is_whole && !is_failover && path != "/ready/dataplane")
 		return api::error_response(404, "not found");
 	const auto now = status();
 	if (!now)
 		return api::error_response(now.error());
-	const auto checks = is_whole ? now->checks : dataplane_checks(now->checks);
+	const auto checks = is_whole      ? now->checks
+			    : is_failover ? failover_checks(now->checks)
+					  : dataplane_checks(now->checks);
 	return {is_ready(checks) ? 200 : 503, to_json(checks)};
 }
 

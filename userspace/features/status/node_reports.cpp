@@ -3,6 +3,7 @@
 
 #include "base/address.h"
 #include "base/text.h"
+#include "controller/config/proxy_ports.h"
 #include "controller/diagnosis/event_streams.h"
 #include "dataplane/events/flow_filter.h"
 #include "policy/model/verdicts.h"
@@ -301,10 +302,11 @@ Result<std::string> NodeReports::nat()
 	for (const v1::SnatPool &pool : status->poller->snat_pools())
 		pools.push_back(pool_of(pool, *config));
 	const NatConfig &nat = config->nat;
+	const NatPorts ports = own_nat_ports(nat);
 	return json::serialize(json::object{
 		{"mode", status->snat},
 		{"mapping", nat.is_endpoint_independent ? "endpoint_independent" : "endpoint_dependent"},
-		{"ports", nat.last_port == 0 ? "1024-65535" : text(nat.first_port, '-', nat.last_port)},
+		{"ports", ports.last == 0 ? "1024-65535" : text(ports.first, '-', ports.last)},
 		{"pools", std::move(pools)},
 		{"admission", admission_of(*status->poller, deps_.node)}});
 }

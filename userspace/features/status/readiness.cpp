@@ -14,9 +14,9 @@ namespace neuwerk::daemon {
 
 namespace {
 
-constexpr std::string_view dataplane_check_names[] = {"dataplane_running", "dataplane_config", "policy_ready",
-						      "dns_allowlist",     "service_plane",    "draining",
-						      "xdp_attached",      "next_hop"};
+constexpr std::string_view dataplane_check_names[] = {
+	"dataplane_running", "dataplane_config", "policy_ready", "dns_allowlist", "service_plane",
+	"draining",          "xdp_attached",     "next_hop",     "takeover",      "pair"};
 
 Check flow_table_headroom(const HealthInputs &inputs)
 {
@@ -188,6 +188,16 @@ std::vector<Check> dataplane_checks(const std::vector<Check> &checks)
 	for (const Check &check : checks)
 		if (std::ranges::find(dataplane_check_names, check.name) != std::end(dataplane_check_names))
 			chosen.emplace_back(check).gating = true;
+	return chosen;
+}
+
+std::vector<Check> failover_checks(const std::vector<Check> &checks)
+{
+	std::vector<Check> chosen = dataplane_checks(checks);
+	std::erase_if(chosen, [](const Check &check) {
+		return check.name != "dataplane_running" && check.name != "policy_ready" &&
+		       check.name != "xdp_attached" && check.name != "takeover";
+	});
 	return chosen;
 }
 

@@ -44,6 +44,8 @@ void leave_out_ports(std::vector<Check> &checks);
 
 // Selects the checks that packets depend on, for /ready/dataplane.
 [[nodiscard]] std::vector<Check> dataplane_checks(const std::vector<Check> &checks);
+// Selects the checks without which a node must not hold the gateway address, for /ready/failover.
+[[nodiscard]] std::vector<Check> failover_checks(const std::vector<Check> &checks);
 
 // {"ready":true,"checks":[{"name":"…","ok":true,"detail":null}]}: the detail of a gating check that is ok is
 // null, unless it warns.

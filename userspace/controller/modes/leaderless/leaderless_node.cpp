@@ -23,19 +23,6 @@ constexpr const char *example_key_warning =
 	"this node is separate: the example key from knot's manual carries no records; configure a random "
 	"key on every node and restart";
 
-bool has_peer(const RecordsStatus &status)
-{
-	return std::ranges::any_of(status.members,
-				   [](const RecordsMember &member) { return member.peer.has_value(); });
-}
-
-bool has_fetched_all(const RecordsStatus &status)
-{
-	return has_peer(status) && std::ranges::all_of(status.members, [](const RecordsMember &member) {
-		       return !member.peer || member.peer->is_fetched;
-	       });
-}
-
 // The link checks its key ring too, but only after the node has to decide whether it joins.
 bool has_example_key(Context &context, const ClusterNode &cluster)
 {
@@ -84,14 +71,15 @@ Result<> LeaderlessNode::open()
 	const auto has_own = leaderless::has_own_records(cluster_.store());
 	if (!marker || !has_own)
 		return tl::unexpected(marker ? has_own.error() : marker.error());
-	Mode mode = !*marker && *has_own ? Mode::separate : Mode::joined;
+	const bool needs_merge = !*marker && *has_own;
+	Mode mode = needs_merge && !context_.config.gossip.merges_records ? Mode::separate : Mode::joined;
 	if (has_example_key(context_, cluster_))
 		mode = Mode::example_key;
 	if (!replication_)
 		replication_ = std::make_unique<ReplicationThread>(context_, policy_, cluster_, fabric_);
 	Result<> opened;
 	if (mode == Mode::joined)
-		run_blocking(context_.loop, [&] { opened = replication_->join(false); });
+		run_blocking(context_.loop, [&] { opened = replication_->join(needs_merge); });
 	else
 		log::warning(
 			text("records: ", mode == Mode::separate ? separate_warning : example_key_warning));
@@ -109,8 +97,8 @@ Result<> LeaderlessNode::catch_up()
 		// early.
 		const bool needs_clock =
 			policy_.controller().status().confirmation && fabric_.links().is_catching_up();
-		if ((has_fetched_all(now) && !needs_clock) ||
-		    context_.clock.now() - start >= (has_peer(now) ? catch_up_timeout : first_peer_timeout))
+		if ((now.has_fetched_all() && !needs_clock) ||
+		    context_.clock.now() - start >= (now.has_peer() ? catch_up_timeout : first_peer_timeout))
 			break;
 		if (!context_.startup.wait(catch_up_pause))
 			return context_.startup.check_running();
@@ -130,8 +118,8 @@ Result<> LeaderlessNode::merge()
 		return fabric_.set_separate(false);
 	return replication_->join(true).and_then([this] { return fabric_.set_separate(false); }).map([this] {
 		mode_ = Mode::joined;
-		if (has_peer(replication_->await(first_peer_timeout, has_peer)))
-			replication_->await(first_peer_timeout, has_fetched_all);
+		if (replication_->await(first_peer_timeout, &RecordsStatus::has_peer).has_peer())
+			replication_->await(first_peer_timeout, &RecordsStatus::has_fetched_all);
 	});
 }
 

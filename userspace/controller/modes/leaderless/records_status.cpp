@@ -37,6 +37,19 @@ std::string RecordsMember::obstacle(std::uint64_t sequence) const
 	return !peer->fault.empty() || has_stored(sequence) ? peer->fault : "it has not answered yet";
 }
 
+bool RecordsStatus::has_peer() const
+{
+	return std::ranges::any_of(members,
+				   [](const RecordsMember &member) { return member.peer.has_value(); });
+}
+
+bool RecordsStatus::has_fetched_all() const
+{
+	return has_peer() && std::ranges::all_of(members, [](const RecordsMember &member) {
+		       return !member.peer || member.peer->is_fetched;
+	       });
+}
+
 std::size_t RecordsStatus::copy_count(std::uint64_t of_sequence) const
 {
 	return static_cast<std::size_t>(std::ranges::count_if(

@@ -25,6 +25,8 @@ struct RecordsStatus {
 	std::vector<RecordsMember> members = {};
 	std::vector<leaderless::Conflict> conflicts = {};
 
+	[[nodiscard]] bool has_peer() const;
+	[[nodiscard]] bool has_fetched_all() const; // from at least one peer
 	[[nodiscard]] std::size_t copy_count(std::uint64_t of_sequence) const;
 	[[nodiscard]] std::size_t held_count() const;
 	[[nodiscard]] std::vector<std::string> warnings() const;

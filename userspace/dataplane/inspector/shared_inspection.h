@@ -1,0 +1,14 @@
+// Describes what the other node of a pair needs to continue the inspection of a connection.
+#pragma once
+
+#include "dataplane/inspector/question.h"
+
+namespace neuwerk::dataplane {
+
+struct SharedInspection {
+	TlsMetadata metadata = {};
+	std::optional<std::uint32_t> client_first = {}; // if the client has sent no payload
+	bool is_resumable = false;                      // of the Host check
+};
+
+} // namespace neuwerk::dataplane

@@ -1,0 +1,219 @@
+// Reads the section `pair`, and derives the fabric, the host services and the NAT settings from it.
+#include "features/pair/pair_config.h"
+
+#include "base/text.h"
+#include "controller/config/proxy_ports.h"
+#include "features/dns/dns_config.h"
+
+#include <netinet/in.h>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+using dataplane::HostService;
+
+constexpr std::size_t virtual_address_limit_count = NW_EXTERNAL_LIMIT;
+
+Result<Address> parse_unicast(const std::string &written)
+{
+	auto address = parse_address(written);
+	if (address && (address->is_unspecified() || address->is_loopback() || address->is_multicast()))
+		return refuse(text('\'', written, "' is not a valid unicast address"));
+	return address;
+}
+
+std::string address_list(const std::vector<Address> &addresses)
+{
+	return yaml_scalars(addresses, format_address);
+}
+
+void read_pair_keys(ConfigReader &section, PairConfig &out)
+{
+	section.number("node", out.node, 1, 2);
+	section.number("router_id", out.router_id, 1, UINT8_MAX);
+	section.string("fabric", out.fabric);
+	section.scalar("peer", [&](const std::string &written) {
+		return parse_unicast(written).map(
+			[&](const Address &address) { out.peer = out.sync_peer = address; });
+	});
+	section.scalar("sync_peer", [&](const std::string &written) {
+		return parse_unicast(written).map([&](const Address &address) { out.sync_peer = address; });
+	});
+	std::vector<Address> used{out.peer, out.sync_peer};
+	const auto add = [&](std::vector<Address> *list, const std::string &written) {
+		return parse_unicast(written).and_then([&](const Address &address) -> Result<> {
+			if (std::ranges::count(used, address) != 0)
+				return refuse(text('\'', written, "' is used twice in this section"));
+			used.push_back(address);
+			list->push_back(address);
+			return {};
+		});
+	};
+	section.scalars("inside_addresses", virtual_address_limit_count,
+			std::bind_front(add, &out.inside_addresses));
+	section.scalars("outside_addresses", virtual_address_limit_count,
+			std::bind_front(add, &out.outside_addresses));
+}
+
+void imply_nat(const PairConfig &pair, DataplaneConfig &dataplane)
+{
+	dataplane.nat.is_floating = true;
+	dataplane.nat.pair_node = pair.node;
+	if (dataplane.snat_mode != NW_SNAT_AUTO)
+		return;
+	const auto first = std::ranges::find_if(pair.outside_addresses, &Address::is_ipv4);
+	if (first == pair.outside_addresses.end())
+		return;
+	dataplane.snat_mode = NW_SNAT_STATIC;
+	dataplane.snat_addresses = {*first};
+}
+
+void imply_fabric(PairConfig &pair, Config &config, bool has_cluster)
+{
+	GossipConfig &gossip = config.gossip;
+	if (pair.fabric.empty())
+		pair.fabric =
+			gossip.records_fabric.empty() ? PairConfig::default_fabric : gossip.records_fabric;
+	if (pair.fabric != PairConfig::default_fabric)
+		return;
+	gossip.merges_records = true;
+	if (std::ranges::count(gossip.fabrics, pair.fabric, &FabricConfig::name) != 0)
+		return;
+	gossip.fabrics.push_back(
+		{.name = pair.fabric,
+		 .bind = Endpoint{pair.sync_peer.is_ipv4() ? Address() : Address(Address::Bytes{}),
+				  PairConfig::fabric_port},
+		 .peers = {{format_address(pair.sync_peer), PairConfig::fabric_port}},
+		 .keys = {text("<secrets.", pair.fabric, '>')},
+		 .node_key_path = config.paths.state + "/fabric/node.key",
+		 .accepts_all_signers = has_cluster, // Only the two nodes have this key.
+		 .has_event_acl = has_cluster,
+		 .requires_same_release = false});
+	if (gossip.records_fabric.empty() && !has_cluster)
+		gossip.records_fabric = pair.fabric;
+}
+
+void imply_host_services(const PairConfig &pair, DataplaneConfig &dataplane)
+{
+	const auto admit = [&](const HostService &service) {
+		if (std::ranges::count(dataplane.host_services, service) == 0)
+			dataplane.host_services.push_back(service);
+	};
+	const auto only = [](const Address &address) {
+		return std::vector{Network::around(address, address.bit_count())};
+	};
+	admit({.protocol = HostService::vrrp, .sources = only(pair.peer)});
+	// The peer's outside address is unknown. keepalived refuses an advertisement that a router has
+	// forwarded.
+	if (outside_port(dataplane).side == NW_SIDE_OUTSIDE)
+		admit({.protocol = HostService::vrrp, .side = NW_SIDE_OUTSIDE});
+	if (pair.fabric == PairConfig::default_fabric && (pair.sync_peer.is_ipv4() || dataplane.ipv6))
+		for (const std::uint8_t protocol : {IPPROTO_TCP, IPPROTO_UDP})
+			admit({.protocol = protocol,
+			       .port = PairConfig::fabric_port,
+			       .sources = only(pair.sync_peer)});
+}
+
+// Empty: there is none.
+std::string fault_of_pair(const PairConfig &pair, const Config &config)
+{
+	const DataplaneConfig &dataplane = config.dataplane;
+	if (pair.node == 0)
+		return "node is missing: 1 or 2";
+	if (pair.peer.is_unspecified() || !pair.peer.is_ipv4())
+		return "peer must be the IPv4 address of the other node on the inside network";
+	if (std::ranges::none_of(pair.inside_addresses, &Address::is_ipv4))
+		return "inside_addresses needs the IPv4 address that the clients use as their gateway";
+	if (dataplane.snat_mode == NW_SNAT_AUTO)
+		return "outside_addresses needs an IPv4 address, because both nodes must translate to the "
+		       "same one";
+	if (!dataplane.ipv6 && !(std::ranges::all_of(pair.inside_addresses, &Address::is_ipv4) &&
+				 std::ranges::all_of(pair.outside_addresses, &Address::is_ipv4)))
+		return "an IPv6 address needs dataplane.ipv6: true";
+	if (dataplane.nat.last_port != 0 && dataplane.nat.first_port == dataplane.nat.last_port)
+		return "dataplane.nat.ports needs a port for each node";
+	if (std::ranges::count(config.gossip.fabrics, pair.fabric, &FabricConfig::name) == 0)
+		return text("this node is in no fabric named '", pair.fabric, '\'');
+	if (dataplane.host_services.size() > NW_HOST_SERVICE_LIMIT)
+		return text("with VRRP and the fabric, dataplane.host_services has ",
+			    dataplane.host_services.size(), " entries; the limit is ",
+			    int{NW_HOST_SERVICE_LIMIT});
+	return {};
+}
+
+} // namespace
+
+void read_pair(ConfigReader &top, Config &config)
+{
+	top.section("pair", [&](ConfigReader &section) {
+		auto &pair = config.of<PairConfig>();
+		read_pair_keys(section, pair);
+		if (!section.finish())
+			return;
+		if (std::ranges::all_of(config.dataplane.ports,
+					[](const auto &port) { return port.side == NW_SIDE_INSIDE; }))
+			return section.refuse("", "a pair needs an outside port in dataplane.ports");
+		imply_nat(pair, config.dataplane);
+		imply_fabric(pair, config, top.is_section("cluster"));
+		imply_host_services(pair, config.dataplane);
+		auto &dns = config.of<DnsConfig>();
+		dns.virtual_addresses = pair.inside_addresses;
+		if (dns.fabric.empty() && !config.dns_upstreams.empty() &&
+		    !top.written().contains("dns.fabric"))
+			dns.fabric = pair.fabric;
+		if (const std::string fault = fault_of_pair(pair, config); !fault.empty())
+			section.refuse("", fault);
+	});
+}
+
+void explain_pair(ConfigPage &page, const Config &config)
+{
+	const auto &pair = config.of<PairConfig>();
+	if (pair.node == 0)
+		return page.line("pair", "null");
+	page.line("pair.node", text(pair.node));
+	page.line("pair.peer", format_address(pair.peer));
+	page.line("pair.sync_peer", yaml_scalar(format_address(pair.sync_peer)));
+	page.line("pair.inside_addresses", address_list(pair.inside_addresses));
+	page.line("pair.outside_addresses", address_list(pair.outside_addresses));
+	page.line("pair.router_id", text(pair.router_id));
+	page.line("pair.fabric", yaml_scalar(pair.fabric));
+}
+
+std::vector<Address> floating_outside_addresses(const Config &config)
+{
+	std::vector<Address> all = configured_external_addresses(config.dataplane);
+	std::ranges::copy(config.of<PairConfig>().outside_addresses, std::back_inserter(all));
+	std::ranges::sort(all);
+	all.erase(std::ranges::unique(all).begin(), all.end());
+	return all;
+}
+
+std::map<std::string, std::string> common_settings(const Config &config)
+{
+	const auto &pair = config.of<PairConfig>();
+	const NatConfig &nat = config.dataplane.nat;
+	const nw_timeouts &timeouts = config.dataplane.timeouts;
+	const auto group = [](const NatGroup &each) {
+		return text(each.name, ' ', address_list(each.addresses));
+	};
+	return {{"pair.inside_addresses", address_list(pair.inside_addresses)},
+		{"pair.outside_addresses", address_list(pair.outside_addresses)},
+		{"pair.router_id", text(pair.router_id)},
+		{"dataplane.snat", address_list(config.dataplane.snat_addresses)},
+		{"dataplane.ipv6", yaml_boolean(config.dataplane.ipv6)},
+		{"dataplane.nat.ports",
+		 nat.last_port == 0 ? "all" : text(nat.first_port, '-', nat.last_port)},
+		{"dataplane.nat.mapping",
+		 nat.is_endpoint_independent ? "endpoint_independent" : "endpoint_dependent"},
+		{"dataplane.nat.groups", yaml_scalars(nat.groups, group)},
+		{"dataplane.nat.inbound_addresses", address_list(nat.inbound_addresses)},
+		{"dataplane.timeouts",
+		 text(timeouts.tcp_established_s, " s for TCP, ", timeouts.udp_s, " s for UDP")},
+		{"policy.internal_cidr", yaml_scalars(config.policy.internal, format_network)},
+		{"dns.upstreams", address_list(config.dns_upstreams)},
+		{"server.zone", yaml_or_null(config.gossip.zone)}};
+}
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,28 @@
+// Declares the section `pair` of config.yaml.
+#pragma once
+
+#include "controller/config/section.h"
+
+namespace neuwerk::daemon {
+
+struct PairConfig {
+	static constexpr std::uint16_t fabric_port = 9460;
+	static constexpr const char *default_fabric = "pair"; // also the name of its secret
+
+	std::uint32_t node = 0; // 0: this node is in no pair
+	Address peer, sync_peer;
+	std::vector<Address> inside_addresses, outside_addresses;
+	std::uint32_t router_id = 77;
+	std::string fabric;
+};
+
+// Also adds the settings that a pair implies.
+void read_pair(ConfigReader &top, Config &config);
+void explain_pair(ConfigPage &page, const Config &config);
+
+// Returns pair.outside_addresses and all external addresses.
+[[nodiscard]] std::vector<Address> floating_outside_addresses(const Config &config);
+// Returns the settings that both nodes must have alike, by their key.
+[[nodiscard]] std::map<std::string, std::string> common_settings(const Config &config);
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,55 @@
+// Serves the state of a pair, the handover, and the readiness check for keepalived.
+#include "features/pair/pair.h"
+
+namespace neuwerk::daemon {
+
+namespace {
+
+constexpr api::Schema pair_node_schema{"PairNode",
+				       R"({"type": "object", "properties": {"node": {"type": "integer"},
+"role": {"type": "string", "enum": ["active", "standby"]}, "ready": {"type": "boolean"}, "maintenance": {"type": "boolean"}}})"};
+constexpr std::string_view pair_schema =
+	R"({"type": "object", "properties": {"self": {"$ref": "#/components/schemas/PairNode"},
+"peer": {"anyOf": [{"$ref": "#/components/schemas/PairNode"}, {"type": "null"}]}, "in_sync": {"type": "boolean"},
+"lag_ms": {"type": "integer"}, "sent_flows": {"type": "integer"}, "received_flows": {"type": "integer"},
+"refused_flows": {"type": "integer"}, "differences": {"type": "array", "items": {"type": "string"}},
+"warnings": {"type": "array", "items": {"type": "string"}}}})";
+
+} // namespace
+
+void add_pair_routes(api::Routes &routes, Pair &pair, NodeMonitor &monitor)
+{
+	const auto add = [&](std::string_view path, std::string_view summary, Result<> (Pair::*change)()) {
+		const auto handle = [&pair, change](const api::Call &) {
+			const auto now = (change ? (pair.*change)() : Result<>()).and_then([&] {
+				return pair.status();
+			});
+			return now ? api::Response{.body = now->json()} : api::error_response(now.error());
+		};
+		routes.push_back(
+			{.method = change ? api::Method::post : api::Method::get,
+			 .path = path,
+			 .access = change ? api::Access::admin : api::Access::view,
+			 .reads = api::Reads::no_body,
+			 .documentation = {.tag = "Fabric", .summary = summary, .response = pair_schema},
+			 .handle = handle});
+	};
+	add("/api/v1/pair", "Get the roles, the lag and the differing settings of a failover pair", nullptr);
+	routes.back().documentation.schemas = {pair_node_schema};
+	add("/api/v1/pair/handover", "Make the peer the active node, and put this node in maintenance",
+	    &Pair::hand_over);
+	add("/api/v1/pair/resume", "End the maintenance of this node", &Pair::resume);
+	routes.push_back(
+		{.method = api::Method::get,
+		 .path = "/ready/failover",
+		 .access = api::Access::open,
+		 .reads = api::Reads::no_body,
+		 .documentation = {.tag = "Diagnostics",
+				   .summary = "Check that the node may hold the gateway address; 503 if not",
+				   .response = "#Readiness"},
+		 .handle = [&monitor](const api::Call &call) {
+			 return monitor.answer_http(call.request.path);
+		 }});
+}
+
+} // namespace neuwerk::daemon

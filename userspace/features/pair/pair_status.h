@@ -1,0 +1,30 @@
+// Describes both nodes of a pair for operators.
+#pragma once
+
+#include "controller/component/metrics_page.h"
+
+#include "neuwerk/v1/pair.pb.h"
+
+#include <optional>
+
+namespace neuwerk::daemon {
+
+struct PairStatus {
+	static constexpr std::uint64_t lag_warning_ms = 2000;
+
+	v1::PairState own;
+	std::optional<v1::PairState> peer; // while it is heard
+	v1::SharingStatus sharing;
+	std::string fault; // why the last batch was not delivered
+	bool has_recent_refusals = false;
+	std::string missing_address; // a floating address that the active node lacks
+
+	[[nodiscard]] bool is_in_sync() const;
+	[[nodiscard]] std::vector<std::string> differences() const;
+	[[nodiscard]] std::vector<std::string> warnings() const;
+	[[nodiscard]] std::string summary() const; // with the warnings
+	[[nodiscard]] std::string json() const;
+	void add_metrics(MetricsPage &page) const;
+};
+
+} // namespace neuwerk::daemon
