@@ -30,7 +30,13 @@ std::string node_remarks(const Json &nodes)
 
 std::string render_nodes(const Json &nodes, const Style &style)
 {
-	return listed(nodes,
+	Json::Array rows = nodes.items();
+	for (Json &row : rows)
+		if (style.format == Format::table && row["status"].text() == "stale")
+			row.set("config_version", text("unknown (last ", row["config_version"].text(), ')'));
+		else if (style.format == Format::table && row["delivery"].text() == "pending")
+			row.set("config_version", text("changing (last ", row["config_version"].text(), ')'));
+	return listed(rows,
 		      {{"NODE", "node_id"},
 		       {"HOST", "hostname"},
 		       {"STATUS", "status"},

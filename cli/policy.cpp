@@ -61,7 +61,14 @@ Result<> confirm(const Session &session)
 	const auto answer = session.client().send_json("POST", policy_path + "/confirm", {});
 	if (!answer)
 		return tl::unexpected(answer.error());
-	session.done("confirmed: the policy stays active", Json::object({{"confirmed", true}}));
+	const Json::Array &unreached = answer->json["unreached"].items();
+	session.done("confirmed: the policy stays active",
+		     Json::object({{"confirmed", true}, {"unreached", unreached}}));
+	for (const Json &node : unreached)
+		session.warn("not reached: " + node.text());
+	if (!unreached.empty())
+		session.warn("these nodes roll back at the deadline, and take this policy permanently when "
+			     "they reconnect: if it has cut them off, roll it back now");
 	return {};
 }
 

@@ -4,6 +4,7 @@
 #include "api/policy_exchange.h"
 #include "api/remembered_answers.h"
 #include "base/address.h"
+#include "api/unreached_nodes.h"
 #include "base/text.h"
 #include "policy/policy.h"
 
@@ -72,6 +73,7 @@ constexpr std::string_view rollback_schema = R"({"type": "object", "properties":
 constexpr std::string_view status_schema = R"({"type": "object", "properties": {"revision": {"type": "integer"},
 "generation": {"type": "integer"}, "enforced_revision": {"type": "integer"},
 "enforced_since": {"type": ["string", "null"], "format": "date-time"}, "pending": {"type": ["object", "null"]},
+"unreached": {"type": "array", "items": {"type": "string"}, "description": "nodes that lack this confirmation"},
 "confirm": {"type": ["object", "null"]}, "last_error": {"type": ["string", "null"]}}})";
 constexpr std::string_view record_schema = R"({"type": "object", "properties": {"revision": {"type": "integer"},
 "time": {"type": "string", "format": "date-time"}, "author": {"type": "string"}, "message": {"type": "string"},
@@ -293,7 +295,10 @@ Response confirm(Services &services, const Call &call)
 	const auto confirmed = services.policies.confirm_policy(call.subject.sub, request_name(call));
 	if (!confirmed)
 		return error_response(confirmed.error());
-	return {.body = services.policies.policy_status()};
+	boost::json::value status = boost::json::parse(services.policies.policy_status());
+	if (const auto unreached = await_confirmed_nodes(services); !unreached.empty())
+		status.as_object()["unreached"] = boost::json::value_from(unreached);
+	return {.body = boost::json::serialize(status)};
 }
 
 } // namespace

@@ -6,6 +6,7 @@
 //   signing_key, directives        as received from the node's parents
 //   signing_key.previous           the key of the bundles from before a key change
 //   trust, control_planes          see trust_list.h
+//   fallback                       see confirm_timer.h
 //   baseline                       see denial_meter.h
 //
 // The active bundle enters the history before its files are replaced, so a crash at any point leaves it or

@@ -6,19 +6,38 @@
 
 namespace neuwerk::distribution {
 
-void BundleManager::restore(const Enforce &enforce)
+namespace {
+
+tl::unexpected<v1::BundleRefusal> not_confirmed(const v1::Release &release)
+{
+	auto refused = refusal(code::not_loadable,
+			       text("revision ", release.version(), " was not confirmed in time"));
+	*refused.value().mutable_release() = release;
+	return refused;
+}
+
+} // namespace
+
+void BundleManager::restore(const Enforce &enforce, std::int64_t now_ms)
 {
 	const auto note = [&](const std::string &error) {
 		if (read_error_.empty())
 			read_error_ = error;
 	};
 	directives_ = cache_.directives();
+	timer_.load(cache_);
 	if (key_.empty())
 		key_ = cache_.signing_key()
 			       .or_else([&](const Error &error) { note(error.what); })
 			       .value_or("");
 	for (int age = 0; age <= BundleCache::history_count && !active_; age++) {
-		const auto wire = cache_.load(age);
+		auto wire = cache_.load(age);
+		if (const auto cached = verify_bundle(wire.value_or(v1::SignedBundle()), key_);
+		    cached && timer_.expire_if_due(&*cached, now_ms)) {
+			if (!timer_.fallback().has_bundle())
+				break;
+			wire = timer_.fallback().bundle();
+		}
 		if (!wire) {
 			if (wire.error().kind != ErrorKind::not_found)
 				note(text(cache_.path_of(age), " was not loaded: ", wire.error().what));
@@ -32,6 +51,22 @@ void BundleManager::restore(const Enforce &enforce)
 		note("the cached policy is signed by a former key; it stays active until a parent sends "
 		     "another");
 	saved_ = active_;
+}
+
+std::optional<v1::BundleRefusal> BundleManager::roll_back_unconfirmed(const Enforce &enforce,
+								      std::int64_t now_ms)
+{
+	if (!timer_.expire_if_due(active_.get(), now_ms))
+		return {};
+	v1::BundleRefusal refused = not_confirmed(active_->manifest.release()).value();
+	if (!timer_.fallback().has_bundle()) {
+		if (enforce({}, {}))
+			active_ = stable_ = nullptr;
+	} else if (const auto restored = restore_one(timer_.fallback().bundle(), enforce); !restored) {
+		*refused.mutable_detail() +=
+			", and the previous policy is not back yet: " + describe(restored.error());
+	}
+	return refused;
 }
 
 std::shared_ptr<const Bundle> BundleManager::find_bundle(std::uint64_t hash) const
@@ -72,6 +107,8 @@ Checked<> BundleManager::check_age(const v1::Manifest &manifest, std::int64_t no
 			       text("version ", release.version(), " of epoch ", release.epoch(),
 				    " is older than version ", floor_.version(), " of epoch ", floor_.epoch(),
 				    ": a replay, or the control plane was set back"));
+	if (timer_.has_expired(manifest))
+		return not_confirmed(release);
 	if (now_ms > manifest.valid_until_ms())
 		return refusal(code::expired,
 			       text("it was valid until ", format_time(manifest.valid_until_ms()),
@@ -108,6 +145,12 @@ Checked<> BundleManager::adopt(v1::SignedBundle wire, const std::string &new_key
 			bundle->wire.set_compiled(active_->wire.compiled());
 	}
 	const v1::Release release = bundle->manifest.release();
+	const auto previous = active_;
+	const bool is_unconfirmed = bundle->manifest.confirm_by_ms() != 0;
+	const bool is_known =
+		previous && !has_former_signature_ && order(release, previous->manifest.release()) == 0;
+	if (is_unconfirmed && is_known && !awaits_confirmation())
+		return {}; // A replay must not undo a confirmation.
 	auto adopted = check_age(bundle->manifest, now_ms);
 	if (adopted)
 		adopted = activate(std::move(*bundle), enforce);
@@ -115,6 +158,8 @@ Checked<> BundleManager::adopt(v1::SignedBundle wire, const std::string &new_key
 		*adopted.error().mutable_release() = release;
 		return adopted;
 	}
+	if (is_unconfirmed && !is_known)
+		timer_.start(active_->manifest, previous.get(), now_ms);
 	key_ = key;
 	has_former_signature_ = false;
 	floor_ = release;
@@ -129,8 +174,8 @@ void BundleManager::direct(const v1::Directives &directives)
 
 void BundleManager::save(std::int64_t now_ms)
 {
-	Result<> written;
-	if (saved_ != active_) {
+	Result<> written = timer_.save(cache_);
+	if (written && active_ && saved_ != active_) {
 		written = cache_.pin_signing_key(key_).and_then(
 			[&] { return cache_.save(*active_, saved_.get(), now_ms); });
 		if (written) {

@@ -3,15 +3,17 @@
 //   signature ─► not older ─► not expired ─► digests ─► enforce ─► cache
 #pragma once
 
-#include "cluster/distribution/bundle_cache.h"
+#include "cluster/distribution/confirm_timer.h"
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 namespace neuwerk::distribution {
 
 // Must be atomic: after an error, the previous policy is still active.
+// A manifest without a release selects the boot policy.
 using Enforce = std::function<Result<>(const v1::Manifest &, const Content &)>;
 
 class BundleManager {
@@ -23,7 +25,15 @@ public:
 	}
 
 	// Enforces the newest valid bundle in the cache, however old it is.
-	void restore(const Enforce &enforce);
+	void restore(const Enforce &enforce, std::int64_t now_ms);
+	// Returns to the previous policy if the active bundle was not confirmed in time, and reports that
+	// bundle.
+	[[nodiscard]] std::optional<v1::BundleRefusal> roll_back_unconfirmed(const Enforce &enforce,
+									     std::int64_t now_ms);
+	[[nodiscard]] bool awaits_confirmation() const
+	{
+		return timer_.awaits(active_.get());
+	}
 	// `new_key`, unless it is empty, verifies the bundle and then replaces the pinned key. It never
 	// replaces a configured key.
 	[[nodiscard]] Checked<> adopt(v1::SignedBundle wire, const std::string &new_key, std::int64_t now_ms,
@@ -75,6 +85,7 @@ private:
 	[[nodiscard]] Checked<> activate(Bundle bundle, const Enforce &enforce);
 
 	BundleCache cache_;
+	ConfirmTimer timer_;
 	std::string key_;
 	bool is_key_configured_, has_former_signature_ = false;
 	v1::Release floor_; // the newest release that was ever active, according to the cache

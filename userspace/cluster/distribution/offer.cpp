@@ -26,7 +26,8 @@ Frame Payload::frame_for(const v1::FleetNode &node) const
 									      : with_document_;
 	// A relay's bundle must not expire while the policy is current.
 	const bool renews = node.node().is_relay() && manifest_.valid_until_ms() > report.valid_until_ms();
-	return age > 0 || renews ? manifest_only_ : nullptr;
+	const bool confirms = report.awaits_confirmation() && manifest_.confirm_by_ms() == 0;
+	return age > 0 || renews || confirms ? manifest_only_ : nullptr;
 }
 
 } // namespace neuwerk::distribution

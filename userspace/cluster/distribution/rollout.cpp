@@ -229,6 +229,9 @@ Delivery delivery_of(const v1::FleetNode &node, const v1::Release &release, cons
 	const auto age = order(report.release(), release);
 	if (!node.key_mismatch().empty())
 		return {Kind::refused, node.key_mismatch()};
+	if (age == 0 && report.awaits_confirmation() && is_stale(node))
+		return {Kind::stale,
+			"silent since it took the revision; it rolls back without a confirmation"};
 	if (age == 0 || (release.version() == 0 && !report.has_release()))
 		return {Kind::applied, {}};
 	if (age > 0)

@@ -26,7 +26,7 @@ Subscriber::Subscriber(Dependencies deps)
 {
 	deps_.node.set_is_relay(deps_.relay != nullptr);
 	status_.cut_off_since = deps_.clock.now();
-	deps_.keeper.restore(metered());
+	deps_.keeper.restore(metered(), deps_.now_ms());
 	if (v1::TrafficBaseline saved; saved.ParseFromString(deps_.keeper.cache().read_file(baseline_file)))
 		denials_.restore(saved);
 	is_baseline_saved_ = true;
@@ -57,6 +57,8 @@ v1::Report Subscriber::fresh_report()
 	const Vitals vitals = deps_.vitals();
 	status_.active = deps_.keeper.active_bundle();
 	status_.stable = deps_.keeper.stable();
+	report.set_awaits_confirmation(deps_.keeper.awaits_confirmation());
+	report.clear_release();
 	if (const auto &bundle = status_.active) {
 		*report.mutable_release() = bundle->manifest.release();
 		report.set_valid_until_ms(bundle->manifest.valid_until_ms());
@@ -126,6 +128,8 @@ void Subscriber::tick()
 	const Instant now = deps_.clock.now();
 	if (denials_.wants_sample(now))
 		denials_.sample(now, deps_.vitals().traffic);
+	if (now >= rollback_due_)
+		roll_back_unconfirmed(now);
 	if (now >= save_due_)
 		save();
 	if (deferred_ && now >= deferred_due_)
@@ -141,6 +145,24 @@ void Subscriber::tick()
 		dial(now);
 	else if (welcome_ && !deps_.uplink.is_congested())
 		speak(now);
+}
+
+void Subscriber::roll_back_unconfirmed(Instant now)
+{
+	auto refused = deps_.keeper.roll_back_unconfirmed(metered(), deps_.now_ms());
+	if (!refused)
+		return;
+	rollback_due_ = now + save_retry;
+	refused->set_detail(clipped(refused->detail()));
+	*status_.report.mutable_refusal() = std::move(*refused);
+	fresh_report();
+	save();
+	if (deps_.keeper.awaits_confirmation())
+		return;
+	pass_on_bundle();
+	if (target_) // The unconfirmed policy may have broken the stream.
+		leave("it has not confirmed the policy");
+	order_.reset_backoff();
 }
 
 void Subscriber::dial(Instant now)
@@ -422,8 +444,8 @@ void Subscriber::ended(const Status &status)
 
 void Subscriber::pass_on_bundle()
 {
-	if (const auto &bundle = deps_.keeper.active_bundle(); bundle && deps_.relay)
-		deps_.relay->offer({std::make_shared<const Payload>(*bundle)});
+	if (const auto &bundle = deps_.keeper.active_bundle(); deps_.relay)
+		deps_.relay->offer({bundle ? std::make_shared<const Payload>(*bundle) : nullptr});
 }
 
 void Subscriber::pass_on_welcome()

@@ -112,6 +112,7 @@ public:
 	}
 
 private:
+	void roll_back_unconfirmed(Instant now);
 	void dial(Instant now);
 	void welcomed(v1::Welcome welcome);
 	void take(v1::SignedBundle wire);
@@ -147,7 +148,8 @@ private:
 	std::optional<v1::Welcome> welcome_;      // once that is accepted
 	std::optional<Instant> distrusted_since_;
 	std::uint32_t depth_ = 1;
-	Instant started_, observations_due_, dialled_, active_since_, heartbeat_due_, save_due_;
+	Instant started_, observations_due_, dialled_, active_since_, heartbeat_due_, save_due_,
+		rollback_due_;
 };
 
 } // namespace neuwerk::distribution

@@ -3,6 +3,7 @@
 
 #include "base/heap.h"
 #include "base/log.h"
+#include "base/timestamps.h"
 #include "controller/policy/effective_policy.h"
 
 #include <utility>
@@ -90,9 +91,60 @@ void PolicyActivator::follow_expiry()
 		       " is active"));
 }
 
+bool PolicyActivator::is_overdue()
+{
+	constexpr std::int64_t grace_ms = 3000; // for the leader's rollback
+	const auto &awaited = current_.state.confirmation;
+	if (!awaited || !compiler_.config.cluster)
+		return false;
+	const std::int64_t deadline_ms = awaited->deadline_ms + grace_ms;
+	if (std::exchange(timed_confirmation_, awaited) != awaited)
+		confirmation_due_ =
+			deps_.clock.now() +
+			std::chrono::milliseconds(
+				deadline_ms -
+				parse_time_ms(current_.state.record.time).value_or(deps_.now_ms()));
+	return deps_.now_ms() >= deadline_ms || deps_.clock.now() >= confirmation_due_;
+}
+
+// It also ends a fallback that a wrong clock has caused.
+void PolicyActivator::follow_confirmation()
+{
+	if (is_overdue() != has_fallen_back() && !pending_)
+		activate_or_retry();
+}
+
+Result<> PolicyActivator::fall_back(const Confirmation &overdue)
+{
+	const auto record = overdue.previous_revision == 0
+				    ? PolicyRecord{.id = nil_uuid, .document = first_document}
+				    : current_.repository->at(overdue.previous_revision);
+	return record
+		.and_then([&](const PolicyRecord &previous) {
+			return effective_policy(previous, compiler_.config.policy);
+		})
+		.and_then([&](model::Policy effective) {
+			(void)compiler_.sets.prepare(effective);
+			return publish(std::move(effective), compiler_.config.policy, compiler_.facts,
+				       {record->revision, record->id});
+		})
+		.map([&] {
+			pending_.reset();
+			has_fallen_back_ = true;
+			last_error_ = text("revision ", overdue.revision,
+					   " was not confirmed in time: this node enforces revision ",
+					   enforced_revision_, " until it reaches the cluster");
+			log::warning(last_error_);
+		});
+}
+
 // Starts from the stored record, because the inactive bank may have been reused.
 Result<> PolicyActivator::activate()
 {
+	if (const auto &awaited = current_.state.confirmation; awaited && is_overdue())
+		return fall_back(*awaited);
+	if (std::exchange(has_fallen_back_, false))
+		last_error_.clear();
 	if (replay_edits_())
 		return {};
 	auto effective = current_.document.load().and_then([&] {

@@ -45,6 +45,13 @@ public:
 	void activate_or_retry();
 	void retry(); // if an activation is pending and due
 	void follow_expiry();
+	// Enforces the last confirmed revision if the current one is overdue and the cluster has not rolled
+	// it back.
+	void follow_confirmation();
+	[[nodiscard]] bool has_fallen_back() const
+	{
+		return has_fallen_back_ && !is_current();
+	}
 
 	// Fills the inactive bank and swaps.
 	[[nodiscard]] Result<> install(model::Policy effective, const policy::CompiledPolicy &compiled,
@@ -117,6 +124,8 @@ public:
 	}
 
 private:
+	[[nodiscard]] bool is_overdue();
+	[[nodiscard]] Result<> fall_back(const Confirmation &overdue);
 	[[nodiscard]] Result<> publish(model::Policy effective, const PolicyConfig &config,
 				       const Facts &facts, PolicyOrigin origin);
 	[[nodiscard]] Result<> republish(const Facts &facts);
@@ -138,6 +147,9 @@ private:
 	std::uint64_t enforced_revision_ = 0;
 	std::optional<std::int64_t> enforced_since_ms_;
 	std::optional<Activation> pending_;
+	std::optional<Confirmation> timed_confirmation_;
+	Instant confirmation_due_; // of that one; a clock that is set back does not delay it
+	bool has_fallen_back_ = false;
 	PolicyRetry activation_retry_, expiry_retry_;
 	std::string last_error_; // see PolicyStatus
 };

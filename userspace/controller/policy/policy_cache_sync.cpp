@@ -66,7 +66,11 @@ bool PolicyCacheSync::is_outdated() const
 std::function<Result<>()> PolicyCacheSync::write_task() const
 {
 	const std::uint32_t generation = deps_.enforcer.generation();
-	return [&deps = deps_, repository = current_.repository, record = current_.state.record,
+	PolicyRecord enforced = current_.state.record;
+	if (activator_.has_fallen_back())
+		enforced = {.revision = activator_.enforced_revision(),
+			    .document = activator_.enforced_revision() == 0 ? first_document : ""};
+	return [&deps = deps_, repository = current_.repository, record = std::move(enforced),
 		config = compiler_.config.policy, generation]() -> Result<> {
 		const auto loaded =
 			record.document.empty() ? repository->at(record.revision) : PolicyRecord();

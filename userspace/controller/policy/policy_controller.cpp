@@ -32,6 +32,7 @@ Result<> PolicyController::open_repository(PolicyRepository &repository)
 		return deps_.is_leader() ? write_first_revision() : activator_.activate();
 	if (!cache_.has_restored_current() || !activator_.attribute_to_current())
 		activator_.activate_or_retry();
+	activator_.follow_confirmation();
 	return {};
 }
 
@@ -106,6 +107,7 @@ void PolicyController::retry()
 		return;
 	writer_.retry_read();
 	activator_.retry();
+	activator_.follow_confirmation();
 }
 
 void PolicyController::tick()

@@ -117,7 +117,8 @@ Result<NodeStatus> NodeMonitor::status()
 			 .replication = {.have = status.policy.enforced_revision,
 					 .want = status.policy.revision,
 					 .reason = status.policy.pending ? status.policy.pending->last_error
-									 : std::string(),
+						   : status.policy.confirmation ? status.policy.last_error
+										: std::string(),
 					 .unread = status.policy.unread},
 			 .storage = storage,
 			 .is_unwritten = is_unwritten(storage.is_open),

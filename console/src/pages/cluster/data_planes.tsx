@@ -14,6 +14,7 @@ interface DataPlane {
 	version: string;
 	config_version: number;
 	last_heartbeat: string;
+	status: string;
 	delivery: string;
 	why: string | null;
 	draining: boolean;
@@ -102,7 +103,7 @@ const tableOf = (nodes: DataPlane[]) => (
 					{node.draining && <Badge tone="warn">drained</Badge>} {node.revoked && <Badge tone="bad">revoked</Badge>}
 				</>
 			),
-			Revision: (node) => node.config_version,
+			Revision: (node) => (node.status === "stale" ? `unknown (last ${node.config_version})` : node.config_version),
 			Version: (node) => node.version,
 			Heartbeat: (node) => <Time at={node.last_heartbeat} />,
 			Notes: ({ why, warnings = [] }) =>

@@ -50,8 +50,9 @@ function Countdown({ revision, previous_revision, deadline }: Unconfirmed) {
 	const leftS = Math.max(0, Math.floor((Date.parse(deadline) - nowMs()) / 1000));
 	const confirm = async () => {
 		await requireRevision(revision);
-		await write("POST", "policy/confirm");
-		toast(`Revision ${revision} is confirmed.`);
+		const { unreached }: { unreached?: string[] } = await (await write("POST", "policy/confirm")).json();
+		if (unreached) toast(`Revision ${revision} is confirmed, but not on: ${unreached.join(", ")}.`, "warn");
+		else toast(`Revision ${revision} is confirmed.`);
 	};
 	const actions = (
 		<>

@@ -259,7 +259,7 @@ Result<> ControlPlane::promote(const std::string &author)
 		return tl::unexpected(now.error());
 	if (!now->is_rolling_out())
 		return fail(ErrorKind::conflict, "promote: no roll-out is in progress");
-	if (now->awaits_confirmation)
+	if (now->confirmation)
 		return fail(ErrorKind::conflict, "promote: run `neuwerkctl policy confirm` first");
 	return records_.advance(*now).map([&] {
 		log::info(text("distribution: ", author, " promoted revision ", now->record.revision,

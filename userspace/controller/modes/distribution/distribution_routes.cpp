@@ -205,6 +205,13 @@ void add_distribution_routes(Routes &routes, Services &services, daemon::PolicyC
 {
 	add_fleet_reads(routes, services, control_plane);
 	add_fleet_changes(routes, services, control_plane);
+	if (control_plane)
+		services.unconfirmed_data_planes = [control_plane] {
+			return control_plane->status()
+				.map(daemon::unconfirmed_nodes)
+				.value_or(
+					std::vector<std::string>{"the data planes, whose state is unknown"});
+		};
 	const auto status = [subscription](const Call &) {
 		return subscription ? Response{.body = daemon::status_json(subscription->node_id(),
 									   subscription->status())}

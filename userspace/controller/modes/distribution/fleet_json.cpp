@@ -145,6 +145,21 @@ json::object progress_object(const FleetStatus &status, std::int64_t now_ms)
 		{"incomplete", unless_empty(all.gap)}};
 }
 
+std::vector<std::string> unconfirmed_nodes(const FleetStatus &status)
+{
+	const distribution::Audience audience = status.published.audience();
+	std::vector<std::string> names;
+	for (const v1::FleetNode &node : status.all.fleet.nodes()) {
+		const Delivery::Kind kind =
+			distribution::delivery_of(node, status.published.release, audience).kind;
+		if (!node.is_revoked() && kind != Delivery::Kind::held &&
+		    (kind != Delivery::Kind::applied || node.report().awaits_confirmation()))
+			names.push_back(text("data plane ", node.node().node_id(), " (",
+					     node.node().hostname(), ')'));
+	}
+	return names;
+}
+
 std::string hash_json(const Published &now, const std::string &signing_key)
 {
 	return json::serialize(json::object{{"version", now.record.revision},

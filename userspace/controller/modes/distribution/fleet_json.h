@@ -13,6 +13,8 @@ inline constexpr std::size_t missing_limit_count = 100; // nodes that a progress
 
 [[nodiscard]] std::string nodes_json(const v1::Fleet &fleet, const Published &now, std::int64_t now_ms);
 [[nodiscard]] boost::json::object progress_object(const FleetStatus &status, std::int64_t now_ms);
+// Names the nodes that lack the current revision or its confirmation.
+[[nodiscard]] std::vector<std::string> unconfirmed_nodes(const FleetStatus &status);
 [[nodiscard]] std::string hash_json(const Published &now, const std::string &signing_key);
 [[nodiscard]] std::string status_json(const std::string &node_id,
 				      const distribution::SubscriberStatus &status);

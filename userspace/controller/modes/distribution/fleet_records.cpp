@@ -49,10 +49,10 @@ Result<Published> FleetRecords::published() const
 	const auto stage = store_.get(records::key::rollout_stage),
 		   mark = store_.get(records::key::rollback_mark);
 	auto history = policies_.history();
-	const auto confirmation = store_.get(records::key::policy_confirmation);
-	if (!history)
-		return tl::unexpected(history.error());
-	for (const auto *read : {&stage, &mark, &confirmation})
+	const auto head = policies_.head();
+	if (!history || !head)
+		return tl::unexpected(history ? head.error() : history.error());
+	for (const auto *read : {&stage, &mark})
 		if (!*read)
 			return tl::unexpected(read->error());
 	history->resize(2);
@@ -67,7 +67,7 @@ Result<Published> FleetRecords::published() const
 	if (number_in(*stage, "version") == now.record.revision)
 		now.stage = static_cast<std::uint32_t>(number_in(*stage, "stage"));
 	now.stage_revision = *stage ? (*stage)->revision : 0;
-	now.awaits_confirmation = confirmation->has_value();
+	now.confirmation = head->confirmation;
 	return now;
 }
 

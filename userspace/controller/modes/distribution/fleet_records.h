@@ -20,7 +20,7 @@ struct Published {
 	v1::RolloutPlan plan;          // without stages: to all at once
 	std::uint32_t stage = 0;
 	std::uint64_t stage_revision = 0; // of the record that holds the stage
-	bool awaits_confirmation = false;
+	std::optional<Confirmation> confirmation;
 	bool adopts = false; // Data planes of an earlier installation are asked to take this signing key.
 
 	[[nodiscard]] bool is_rolling_out() const

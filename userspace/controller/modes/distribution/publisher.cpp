@@ -33,8 +33,8 @@ Publisher::Publisher(const ControlPlaneDependencies &deps, FleetRecords &records
       listener_(deps.config.publication->listener, tls_, deps.clock, deps.version)
 {
 	for (const std::string_view prefix :
-	     {records::key::policy_version, records::key::distribution, records::key::revoked,
-	      records::key::signing_keys, records::key::accounts, records::key::tokens,
+	     {records::key::policy_version, records::key::policy_confirmation, records::key::distribution,
+	      records::key::revoked, records::key::signing_keys, records::key::accounts, records::key::tokens,
 	      records::key::revocations})
 		watches_.push_back(
 			deps.store.watch(std::string(prefix), [this](const auto &) { has_changes_ = true; }));
@@ -159,6 +159,9 @@ Result<> Publisher::publish()
 	const auto now = records_.published();
 	if (!now)
 		return tl::unexpected(now.error());
+	// A rollback between the reads would make the revision that it ends look confirmed.
+	if (const auto again = records_.published(); again && again->record.revision != now->record.revision)
+		return {}; // The watch causes another call.
 	welcome_.set_adopts(now->adopts);
 	listener_.distributor.welcome_with(welcome_);
 	const auto stable = now->is_rolling_out() ? payload_of(*now, now->previous, *key) : SharedPayload();
@@ -187,9 +190,16 @@ Result<Publisher::SharedPayload> Publisher::payload_of(const Published &now, con
 		return nullptr;
 	v1::Manifest manifest;
 	*manifest.mutable_release() = now.release_of(record);
+	manifest.set_valid_until_ms(valid_until_ms_);
+	if (now.confirmation && record.revision > now.confirmation->previous_revision) {
+		manifest.set_confirm_by_ms(now.confirmation->deadline_ms);
+		manifest.set_confirmed_version(now.confirmation->previous_revision);
+		// A relay of an older release then takes the confirmation as a renewal.
+		manifest.set_valid_until_ms(valid_until_ms_ - 1);
+	}
 	for (const SharedPayload &made : {offer_.newest, offer_.stable})
 		if (made && distribution::order(made->manifest().release(), manifest.release()) == 0 &&
-		    made->manifest().valid_until_ms() == valid_until_ms_)
+		    made->manifest().valid_until_ms() == manifest.valid_until_ms())
 			return made;
 	auto document = records_.document_of(record.revision);
 	if (!document)
@@ -202,7 +212,6 @@ Result<Publisher::SharedPayload> Publisher::payload_of(const Published &now, con
 	if (!tables)
 		return tl::unexpected(tables.error());
 	manifest.set_cluster_id(deps_.cluster_id);
-	manifest.set_valid_until_ms(valid_until_ms_);
 	manifest.set_compiled_for(tables->format);
 	manifest.set_source(record.source);
 	manifest.set_stable_hash(stable_hash);

@@ -52,7 +52,7 @@ Result<StageWait> RolloutDriver::step()
 		return StageWait{verdict.why, verdict.is_blocked};
 	if (!all.gap.empty())
 		return StageWait{"waiting for " + all.gap};
-	if (now->awaits_confirmation)
+	if (now->confirmation)
 		return StageWait{"waiting for `neuwerkctl policy confirm`"};
 	return records_.advance(*now).map([&] {
 		log::info(text("distribution: revision ", revision, " has passed stage ", now->stage + 1,

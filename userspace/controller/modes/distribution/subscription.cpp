@@ -106,6 +106,10 @@ std::vector<std::string> Subscription::find_parents()
 
 Result<> Subscription::enforce(const v1::Manifest &manifest, const distribution::Content &content) const
 {
+	if (!manifest.has_release()) {
+		enforce_boot_policy();
+		return {};
+	}
 	const std::string time = format_time(manifest.release().created_ms());
 	return deps_.policies.with_controller([&](PolicyController &controller) {
 		return controller.adopt({.revision = manifest.release().version(),
