@@ -248,6 +248,16 @@ void Fabric::restore(std::string_view record)
 	impl_->events.restore(record);
 }
 
+void Fabric::restore(const Tombstone &tombstone)
+{
+	wire::Entry entry;
+	entry.set_key(tombstone.key);
+	entry.set_stamp(tombstone.stamp);
+	entry.set_origin(tombstone.origin);
+	if (const auto replica = impl_->replica_of(tombstone.map))
+		impl_->replication.take(**replica, entry);
+}
+
 Result<> Fabric::send_direct(NodeId to, std::string message)
 {
 	const auto &up = impl_->membership.up();

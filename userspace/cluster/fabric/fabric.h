@@ -36,6 +36,7 @@ public:
 	[[nodiscard]] Result<> emit(const Event &event);
 	// Loads an event that this member saved before a restart, as if a peer had sent it.
 	void restore(std::string_view record);
+	void restore(const Tombstone &tombstone);
 	// Sends by stream, so the message is lost if the stream breaks. Fails with unavailable unless the
 	// member is up.
 	[[nodiscard]] Result<> send_direct(NodeId to, std::string message);

@@ -14,19 +14,6 @@
 
 namespace neuwerk::fabric {
 
-// A hybrid logical clock value: wall clock milliseconds, then a 16-bit counter.
-using Stamp = std::uint64_t;
-
-[[nodiscard]] constexpr Stamp stamp_at(std::int64_t wall_ms)
-{
-	return wall_ms < 0 ? 0 : static_cast<Stamp>(wall_ms) << 16;
-}
-
-[[nodiscard]] constexpr std::int64_t wall_ms_of(Stamp stamp)
-{
-	return static_cast<std::int64_t>(stamp >> 16);
-}
-
 class ReplicatedMap {
 public:
 	static constexpr std::size_t bucket_count = 256;

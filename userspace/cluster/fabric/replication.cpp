@@ -94,9 +94,17 @@ Result<Stamp> Replication::next_stamp(Stamp at_least)
 	return last_stamp_;
 }
 
-void Replication::write(Replica &replica, const wire::Entry &entry)
+void Replication::store(Replica &replica, const wire::Entry &entry)
 {
 	replica.map.store(entry);
+	if (entry.expires_ms() == 0 && replica.map.settings().reports_deletions)
+		context_.listener.on_deletion(
+			{replica.map.settings().name, entry.key(), entry.stamp(), entry.origin()});
+}
+
+void Replication::write(Replica &replica, const wire::Entry &entry)
+{
+	store(replica, entry);
 	spread(replica, entry);
 }
 
@@ -114,7 +122,7 @@ bool Replication::take(Replica &replica, const wire::Entry &entry)
 		return false;
 	}
 	last_stamp_ = std::max(last_stamp_, entry.stamp());
-	replica.map.store(entry);
+	store(replica, entry);
 	if (!replica.gate)
 		context_.listener.on_entry(replica.map.settings().name, entry.value());
 	return true;

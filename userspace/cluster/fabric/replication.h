@@ -51,6 +51,7 @@ private:
 	// replication.cpp
 	[[nodiscard]] Stamp latest_plausible() const;
 	void notice_clock_set_back();
+	void store(Replica &replica, const wire::Entry &entry);
 	void spread(Replica &replica, const wire::Entry &entry);
 	void receive_broadcast(std::string_view data);
 	void receive(Replica &replica, const wire::Entries &entries);

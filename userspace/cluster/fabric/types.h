@@ -67,6 +67,26 @@ struct MapSettings {
 	bool is_secret = false; // never compressed, because the frame size would leak content
 	// The map is replicated only within this member's zone, and startup does not wait for it.
 	bool is_zonal = false;
+	bool reports_deletions = false; // to Listener::on_deletion()
+};
+
+// A hybrid logical clock value: wall clock milliseconds, then a 16-bit counter.
+using Stamp = std::uint64_t;
+
+[[nodiscard]] constexpr Stamp stamp_at(std::int64_t wall_ms)
+{
+	return wall_ms < 0 ? 0 : static_cast<Stamp>(wall_ms) << 16;
+}
+
+[[nodiscard]] constexpr std::int64_t wall_ms_of(Stamp stamp)
+{
+	return static_cast<std::int64_t>(stamp >> 16);
+}
+
+struct Tombstone {
+	std::string map, key;
+	Stamp stamp = 0;
+	NodeId origin = 0;
 };
 
 struct NodeKey {
@@ -173,6 +193,7 @@ public:
 	virtual void on_direct(NodeId /*from*/, std::string_view /*message*/) {}
 	// Reports another member's write. An empty value is a deletion.
 	virtual void on_entry(std::string_view /*map*/, const std::string & /*value*/) {}
+	virtual void on_deletion(const Tombstone &) {} // includes local ones
 	// Called for guarded topics.
 	[[nodiscard]] virtual bool may_emit(std::string_view topic, std::string_view public_key) const = 0;
 };

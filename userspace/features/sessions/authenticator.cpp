@@ -19,17 +19,31 @@ using namespace std::chrono_literals;
 // A cookie consists of this prefix, the id of the node that created it, a dot and a secret. A node has the
 // same id in all fabrics, unless its configuration names several node keys.
 constexpr std::string_view session_mark = "s1.";
+constexpr std::string_view routed_mark = "r1."; // The secret is the token itself.
 constexpr std::size_t secret_bytes = 32, nonce_bytes = 12;
 constexpr Duration fetch_timeout = 1s;
 constexpr std::size_t fetching_limit_count = 16, asked_peer_count = 2;
 
-std::optional<fabric::NodeId> owner_of(std::string_view cookie)
+std::optional<fabric::NodeId> owner_of(std::string_view cookie, std::string_view mark = session_mark)
 {
 	fabric::NodeId owner = 0;
-	if (!cookie.starts_with(session_mark) ||
-	    std::from_chars(cookie.begin() + session_mark.size(), cookie.end(), owner, 16).ec != std::errc())
+	if (!cookie.starts_with(mark) ||
+	    std::from_chars(cookie.begin() + mark.size(), cookie.end(), owner, 16).ec != std::errc())
 		return std::nullopt;
 	return owner;
+}
+
+std::string_view without_issuer(std::string_view cookie)
+{
+	return owner_of(cookie, routed_mark) ? cookie.substr(cookie.find('.', routed_mark.size()) + 1)
+					     : cookie;
+}
+
+// A login carries new credentials, which must not follow an old cookie to another member.
+bool needs_session(std::string_view path)
+{
+	return (path.starts_with("/api/") || path.starts_with("/cluster/")) && !path.ends_with("-login") &&
+	       !path.starts_with("/api/v1/auth/sso/");
 }
 
 std::string key_in_map(std::string_view cookie)
@@ -77,13 +91,15 @@ Authenticator::Authenticator(const GossipConfig &config, Links &links, DirectMes
 Result<identity::Subject> Authenticator::authenticate(identity::Identity &identity,
 						      const identity::Credentials &credentials)
 {
-	const std::string_view presented =
-		config_.session_fabric.empty() ? "" : identity::presented_token(credentials).value_or("");
+	const std::string_view written = identity::presented_token(credentials).value_or("");
+	const std::string_view presented = config_.session_fabric.empty() ? "" : written;
 	const auto by_token = [&](const std::string &token) {
 		return or_of_peer(identity.authenticate({"Bearer " + token, std::nullopt}), token);
 	};
 	auto subject = owner_of(presented) ? token_of(presented).and_then(by_token)
-					   : or_of_peer(identity.authenticate(credentials), presented);
+		       : owner_of(written, routed_mark)
+			       ? by_token(std::string(without_issuer(written)))
+			       : or_of_peer(identity.authenticate(credentials), presented);
 	if (const auto admitted = subject ? admit(*subject) : Result<>(); !admitted)
 		return tl::unexpected(admitted.error());
 	return subject;
@@ -130,10 +146,33 @@ Result<> Authenticator::admit(const identity::Subject &subject) const
 	});
 }
 
+// Returns the members of the routing fabric that share no records with this node.
+std::vector<fabric::NodeId> Authenticator::members_with_own_keys() const
+{
+	const auto link = links_.find(config_.routing_fabric);
+	std::vector<fabric::NodeId> found;
+	for (const fabric::Member &member : link.map(&Link::members).value_or(std::vector<fabric::Member>()))
+		if (about_of(member).signer() != (*link)->trust().own().public_key &&
+		    !(*link)->trust().shares_key_trust(member))
+			found.push_back(member.node);
+	return found;
+}
+
+// Members with common records need no routing, and those of an older release read only a plain token.
+std::string Authenticator::routed_cookie(const std::string &token) const
+{
+	const auto members = links_.find(config_.routing_fabric).map(&Link::members);
+	if (!members || members->empty() || (members->size() > 1 && members_with_own_keys().empty()))
+		return token;
+	return text(routed_mark, fabric::name_of_node(members->front().node), '.', token);
+}
+
 std::string Authenticator::begin_session(const std::string &token, const identity::Subject &subject)
 {
 	for (const auto &handler : login_handlers_)
 		handler();
+	if (config_.session_fabric.empty())
+		return routed_cookie(token);
 	const auto service = links_.find(config_.session_fabric).and_then(&Link::service);
 	if (!service) // A token is valid on every node, so a fabric that is down locks no user out.
 		return token;
@@ -157,7 +196,7 @@ Result<> Authenticator::end_session(identity::Identity &identity, const api::Req
 	const std::string_view cookie =
 		identity::presented_token({std::nullopt, request.header("cookie")}).value_or("");
 	if (config_.session_fabric.empty() || !owner_of(cookie)) {
-		const auto subject = check_token(identity, cookie);
+		const auto subject = check_token(identity, without_issuer(cookie));
 		if (!subject || !subject->has_role(session_role) || !subject->expires_s || !admit(*subject))
 			return {};
 		return revoke({std::string(topic::token), subject->token_id, 0, log_.now_ms(),
@@ -244,6 +283,11 @@ Result<std::string> Authenticator::fetch(const std::string &key, fabric::NodeId 
 std::optional<fabric::NodeId> Authenticator::owner_of_missing_session(const api::Request &request) const
 {
 	const std::string_view cookie = presented_by(request);
+	if (const auto issuer = owner_of(cookie, routed_mark))
+		return needs_session(request.path) &&
+				       std::ranges::count(members_with_own_keys(), *issuer) != 0
+			       ? issuer
+			       : std::nullopt;
 	const auto owner = owner_of(cookie);
 	const auto get = [&](fabric::Fabric &own) { return own.get(session_map, key_in_map(cookie)); };
 	return owner && !links_.call(config_.session_fabric, get) ? owner : std::nullopt;

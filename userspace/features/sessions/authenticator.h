@@ -3,6 +3,9 @@
 // A session is a token in a replicated map. The cookie encrypts the token, and its hash is the key, so
 // members can neither read nor create a session. Each request validates the token with this node's keys,
 // or with those that PeerTokens provides.
+//
+// With `http.routing` and no session store, the cookie is the token behind the id of the member that issued
+// it.
 #pragma once
 
 #include "api/http/routes.h"
@@ -48,6 +51,8 @@ public:
 private:
 	[[nodiscard]] Result<identity::Subject> or_of_peer(Result<identity::Subject> local,
 							   std::string_view token);
+	[[nodiscard]] std::vector<fabric::NodeId> members_with_own_keys() const;
+	[[nodiscard]] std::string routed_cookie(const std::string &token) const;
 	[[nodiscard]] std::int64_t start_of(const Restriction &user, std::int64_t now_ms) const;
 	[[nodiscard]] Result<> revoke(const Restriction &revocation, const std::string &only_fabric);
 	[[nodiscard]] Result<std::string> look_up(const std::string &key, fabric::NodeId owner);

@@ -17,6 +17,7 @@
 #include "controller/sets/named/named_sets.h"
 #include "store/records/records.h"
 #include "features/status/cluster_info_routes.h"
+#include "features/status/member_config.h"
 #include "features/status/support_archive.h"
 #include "telemetry/events/traffic_events.h"
 #include "controller/supervision/backlog_reader.h"
@@ -156,6 +157,7 @@ void Status::add_routes(api::Routes &routes, api::Services &services)
 	api::add_status_routes(routes, services, reports_);
 	add_traffic_routes(routes, services, traffic_);
 	api::add_cluster_info_routes(routes, services, fabric_.has_any() ? &fabric_ : nullptr, &leaderless_);
+	add_member_config_route(routes, services, context_.config, fabric_.links());
 }
 
 void Status::add_support_files(std::vector<SupportFile> &files)

@@ -3,18 +3,22 @@ import { useGet } from "../../lib/resource";
 import { mayViewCluster, nodeRole } from "../../lib/session";
 import { Page } from "../../ui/layout";
 import { Empty, Loaded, Warnings } from "../../ui/states";
+import { AddMember } from "./add_member";
 import { ControlPlaneLink, DataPlanes } from "./data_planes";
 import { FabricCard, FabricHealth } from "./fabric";
 import { Leaderless, type Records } from "./leaderless";
+import { type Pair, PairCard } from "./pair";
 import { Raft, RaftHealth, type RaftInfo } from "./raft";
 
 interface Info extends RaftInfo {
 	warnings?: string[];
 	records?: Records;
+	pair?: Pair;
 }
 
 const sections = (info: Info) => (
 	<>
+		{info.pair && <PairCard {...info.pair} />}
 		{info.nodes?.length > 0 && <Raft info={info} />}
 		{info.records && <Leaderless {...info.records} />}
 		<Warnings texts={info.warnings} />
@@ -60,8 +64,10 @@ export const ClusterSummary = () => (
 	</div>
 );
 
+const takesMembers = () => mayViewCluster() && nodeRole.value !== "standalone" && nodeRole.value !== "data-plane";
+
 export const ClusterInfo = () => (
-	<Page title="Cluster Info">
+	<Page title="Cluster Info" actions={takesMembers() && <AddMember />}>
 		<Content />
 	</Page>
 );

@@ -8,10 +8,11 @@
 
 namespace neuwerk::daemon {
 
-Caches::Caches(const std::vector<CacheConfig> &config, Links &links) : config_(config), links_(links)
+Caches::Caches(const std::vector<CacheConfig> &config, Links &links, EventLog &log)
+    : config_(config), links_(links), log_(log)
 {
 	for (const CacheConfig &cache : config)
-		links.add_map(cache.fabric, {.name = "cache." + cache.name});
+		links.add_map(cache.fabric, {.name = "cache." + cache.name, .reports_deletions = true});
 }
 
 void Caches::start(fabric::Settings settings)
@@ -58,7 +59,10 @@ Result<> Caches::put(const std::string &cache, const std::string &key, std::opti
 		return value ? own.put("cache." + cache, key, std::move(*value), std::chrono::seconds(ttl_s))
 			     : own.erase("cache." + cache, key);
 	};
-	return service_of(cache).and_then([&](const auto &service) { return service->call(write); });
+	return service_of(cache).and_then([&](const auto &service) { return service->call(write); }).map([&] {
+		if (!value)
+			(void)log_.flush();
+	});
 }
 
 } // namespace neuwerk::daemon

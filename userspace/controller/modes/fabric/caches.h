@@ -1,6 +1,7 @@
 // Implements the named caches. Each is a replicated map of its fabric, or a map of this node alone.
 #pragma once
 
+#include "controller/modes/fabric/event_log.h"
 #include "controller/modes/fabric/links.h"
 
 namespace neuwerk::daemon {
@@ -8,7 +9,7 @@ namespace neuwerk::daemon {
 // Safe from every thread after start().
 class Caches final : fabric::Listener {
 public:
-	Caches(const std::vector<CacheConfig> &config, Links &links);
+	Caches(const std::vector<CacheConfig> &config, Links &links, EventLog &log);
 	void start(fabric::Settings settings);
 
 	[[nodiscard]] Result<std::string> get(const std::string &cache, const std::string &key) const;
@@ -25,6 +26,7 @@ private:
 
 	const std::vector<CacheConfig> &config_;
 	const Links &links_;
+	EventLog &log_;                          // It saves the deletions.
 	std::shared_ptr<fabric::Service> local_; // a fabric of one member, without a socket
 };
 

@@ -20,17 +20,19 @@ CREATE TABLE restrictions (topic TEXT, subject TEXT, stamp INTEGER, since_ms INT
 CREATE INDEX restrictions_by_end ON restrictions (kept_until_ms);
 )";
 
-// Older releases ignore this table, so it does not change the format.
-constexpr const char *signed_schema = R"(
+// Older releases ignore these tables, so they do not change the format.
+constexpr const char *added_schema = R"(
 CREATE TABLE IF NOT EXISTS signed_restrictions (fabric TEXT, key TEXT, record BLOB, kept_until_ms INTEGER,
 	PRIMARY KEY (fabric, key));
 CREATE INDEX IF NOT EXISTS signed_restrictions_by_end ON signed_restrictions (kept_until_ms);
+CREATE TABLE IF NOT EXISTS tombstones (map TEXT, key BLOB, stamp INTEGER, origin INTEGER, UNIQUE (map, key));
+CREATE INDEX IF NOT EXISTS tombstones_by_age ON tombstones (stamp);
 )";
 
 Result<> write_signed_events(storage::Database &database, const EventDatabase::Batch &batch)
 {
 	storage::Statement put;
-	Result<> done = database.execute(signed_schema).and_then([&] {
+	Result<> done = database.execute(added_schema).and_then([&] {
 		return database.prepare_all(
 			{{put, "INSERT OR REPLACE INTO signed_restrictions VALUES (?1, ?2, ?3, ?4)"}});
 	});
@@ -42,6 +44,27 @@ Result<> write_signed_events(storage::Database &database, const EventDatabase::B
 				       .bind(4, each.kept_until_ms)
 				       .run();
 	return done;
+}
+
+Result<> write_tombstones(storage::Database &database, const EventDatabase::Batch &batch, std::int64_t now_ms)
+{
+	storage::Statement put, trim;
+	Result<> done =
+		database.prepare_all({{put, "INSERT OR REPLACE INTO tombstones VALUES (?1, ?2, ?3, ?4)"},
+				      {trim, "DELETE FROM tombstones WHERE stamp < ?1 OR rowid <= (SELECT "
+					     "max(rowid) FROM tombstones) - ?2"}});
+	for (const auto &[key, each] : batch.tombstones)
+		if (done)
+			done = put.bind_text(1, each.map)
+				       .bind(2, each.key)
+				       .bind(3, static_cast<std::int64_t>(each.stamp))
+				       .bind(4, static_cast<std::int64_t>(each.origin))
+				       .run();
+	return done.and_then([&] {
+		return trim.bind(1, static_cast<std::int64_t>(fabric::stamp_at(now_ms - retention_ms)))
+			.bind(2, EventDatabase::tombstone_limit_count)
+			.run();
+	});
 }
 
 Result<> write_events(storage::Database &database, const EventDatabase::Batch &batch)
@@ -154,6 +177,7 @@ Result<> EventDatabase::write(const Batch &batch, std::int64_t now_ms)
 			.and_then([&] { return write_events(database, batch); })
 			.and_then([&] { return write_restrictions(database, batch); })
 			.and_then([&] { return write_signed_events(database, batch); })
+			.and_then([&] { return write_tombstones(database, batch, now_ms); })
 			.and_then([&] { return database.execute(drop_old); })
 			.and_then([&] { return database.commit(); });
 	});
@@ -193,7 +217,7 @@ Result<std::vector<std::pair<std::string, std::string>>> EventDatabase::signed_e
 {
 	std::vector<std::pair<std::string, std::string>> found;
 	const auto ask = [&](storage::Database &database) {
-		return database.execute(signed_schema)
+		return database.execute(added_schema)
 			.and_then([&] {
 				return database.prepare("SELECT fabric, record FROM signed_restrictions");
 			})
@@ -201,6 +225,26 @@ Result<std::vector<std::pair<std::string, std::string>>> EventDatabase::signed_e
 				return for_each_row(row,
 						    [&] { found.emplace_back(row.bytes(0), row.bytes(1)); });
 			});
+	};
+	return (exists() ? with_database(now_ms, ask) : Result<>()).map([&] { return std::move(found); });
+}
+
+Result<std::vector<fabric::Tombstone>> EventDatabase::tombstones(std::int64_t now_ms)
+{
+	std::vector<fabric::Tombstone> found;
+	const auto read = [&](storage::Statement &&row) {
+		return for_each_row(row, [&] {
+			found.push_back({std::string(row.bytes(0)), std::string(row.bytes(1)),
+					 static_cast<std::uint64_t>(row.integer(2)),
+					 static_cast<fabric::NodeId>(row.integer(3))});
+		});
+	};
+	const auto ask = [&](storage::Database &database) {
+		return database.execute(added_schema)
+			.and_then([&] {
+				return database.prepare("SELECT map, key, stamp, origin FROM tombstones");
+			})
+			.and_then(read);
 	};
 	return (exists() ? with_database(now_ms, ask) : Result<>()).map([&] { return std::move(found); });
 }

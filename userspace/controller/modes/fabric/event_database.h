@@ -1,4 +1,5 @@
-// Stores the signed events of the last day and all current restrictions in events.db.
+// Stores the signed events of the last day, all current restrictions and the deletions of cache entries in
+// events.db.
 #pragma once
 
 #include "controller/modes/fabric/restrictions.h"
@@ -17,14 +18,17 @@ public:
 		std::vector<std::pair<std::string, fabric::Event>> events; // with the name of their fabric
 		std::map<std::pair<std::string, std::string>, Restriction> restrictions;
 		std::map<std::pair<std::string, std::string>, SignedEvent> signed_events; // by fabric and key
+		std::map<std::pair<std::string, std::string>, fabric::Tombstone> tombstones; // by map and key
 
 		[[nodiscard]] bool is_empty() const
 		{
-			return events.empty() && restrictions.empty() && signed_events.empty();
+			return events.empty() && restrictions.empty() && signed_events.empty() &&
+			       tombstones.empty();
 		}
 	};
 	static constexpr int format = 1;
-	static constexpr std::int64_t event_limit_count = 10'000; // of a fabric, guarded and others each
+	static constexpr std::int64_t event_limit_count = 10'000;      // of a fabric, guarded and others each
+	static constexpr std::int64_t tombstone_limit_count = 100'000; // the newest, of all caches
 
 	explicit EventDatabase(const std::string &directory) : options_{.path = directory + "/events.db"} {}
 
@@ -37,6 +41,7 @@ public:
 	// Returns the fabric and the signed event of each current restriction.
 	[[nodiscard]] Result<std::vector<std::pair<std::string, std::string>>>
 	signed_events(std::int64_t now_ms);
+	[[nodiscard]] Result<std::vector<fabric::Tombstone>> tombstones(std::int64_t now_ms);
 
 private:
 	[[nodiscard]] Result<> open();

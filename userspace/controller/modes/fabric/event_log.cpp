@@ -195,6 +195,23 @@ std::vector<std::string> EventLog::records(const std::string &fabric)
 	return std::move(found).value_or(std::vector<std::string>());
 }
 
+void EventLog::append_tombstone(const fabric::Tombstone &tombstone)
+{
+	const std::lock_guard lock(mutex_);
+	if (std::ssize(unsaved_.tombstones) < EventDatabase::tombstone_limit_count)
+		unsaved_.tombstones[{tombstone.map, tombstone.key}] = tombstone;
+	appended_count_++;
+	changed_.notify_all();
+}
+
+std::vector<fabric::Tombstone> EventLog::tombstones()
+{
+	const std::lock_guard lock(database_mutex_);
+	return database_.tombstones(now_ms())
+		.or_else([](const Error &error) { log::warning(error.what); })
+		.value_or(std::vector<fabric::Tombstone>());
+}
+
 void EventLog::set_fault(std::string &fault, const Result<> &outcome, std::string_view prefix)
 {
 	const std::string now = outcome ? "" : text(prefix, outcome.error().what);
@@ -248,6 +265,7 @@ void EventLog::save()
 	lock.lock();
 	unsaved_.restrictions.merge(batch.restrictions); // keeps the newer entries
 	unsaved_.signed_events.merge(batch.signed_events);
+	unsaved_.tombstones.merge(batch.tombstones);
 	batch.events.resize(std::min(batch.events.size(), unsaved_limit_count - unsaved_.events.size()));
 	std::ranges::move(batch.events, std::back_inserter(unsaved_.events));
 }

@@ -56,6 +56,9 @@ public:
 	[[nodiscard]] std::vector<std::string> flush();
 	[[nodiscard]] std::vector<std::string> faults() const;
 	[[nodiscard]] std::vector<std::string> records(const std::string &fabric); // for Fabric::restore()
+	// These keep the deletions of cache entries, which a member that was away could otherwise undo.
+	void append_tombstone(const fabric::Tombstone &tombstone);
+	[[nodiscard]] std::vector<fabric::Tombstone> tombstones();
 
 	// These query the signed events that determine the restrictions of a fabric.
 	[[nodiscard]] SignedRestrictions::Novelty novelty_of(const std::string &fabric,

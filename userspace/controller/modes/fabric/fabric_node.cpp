@@ -25,7 +25,7 @@ FabricNode::FabricNode(Context &context, ClusterNode &cluster)
     : context_(context), cluster_(cluster), directory_(context.config.paths.state + "/fabric"),
       clock_([&context] { return context.config.cluster ? context.now_ms() : unix_ms(); }),
       event_log_(directory_, [this] { return clock_.time().now_ms; }), events_(links_, event_log_),
-      caches_(context.config.gossip.caches, links_), key_rotation_(links_, messages_),
+      caches_(context.config.gossip.caches, links_, event_log_), key_rotation_(links_, messages_),
       router_(context.config.gossip.routing_fabric, links_, messages_, context.config.passes_requests),
       sync_(links_, messages_, event_log_, events_, clock_)
 {
@@ -103,6 +103,8 @@ void FabricNode::connect()
 		      .node_id = cluster_.node_id(),
 		      .saved_events = std::bind_front(&EventLog::records, &event_log_),
 		      .on_saved_event = std::bind_front(&EventLog::append_saved, &event_log_),
+		      .saved_tombstones = std::bind_front(&EventLog::tombstones, &event_log_),
+		      .on_deletion = std::bind_front(&EventLog::append_tombstone, &event_log_),
 		      .on_event = std::bind_front(&FabricEvents::receive, &events_),
 		      .on_direct = std::bind_front(&DirectMessages::receive, &messages_),
 		      .on_behind = std::bind_front(&KeyRotation::send_primary, &key_rotation_),

@@ -181,10 +181,13 @@ Result<> Link::join(const Discovery::Place &place)
 		*this);
 	if (!started)
 		return tl::unexpected(started.error());
-	(*started)->call([this, saved = options_.saved_events(config().name)](Fabric &member) {
+	(*started)->call([this, saved = options_.saved_events(config().name),
+			  deleted = options_.saved_tombstones()](Fabric &member) {
 		is_restoring_ = true;
 		for (const std::string &record : saved)
 			member.restore(record);
+		for (const fabric::Tombstone &tombstone : deleted)
+			member.restore(tombstone);
 		is_restoring_ = false;
 	});
 	place_ = place;
@@ -323,6 +326,12 @@ void Link::on_entry(std::string_view map, const std::string &value)
 	for (const DeclaredMap &declared : maps_)
 		if (declared.on_entry && declared.settings.name == map)
 			declared.on_entry(value);
+}
+
+void Link::on_deletion(const fabric::Tombstone &tombstone)
+{
+	if (!is_restoring_)
+		options_.on_deletion(tombstone);
 }
 
 bool Link::may_emit(std::string_view, std::string_view public_key) const

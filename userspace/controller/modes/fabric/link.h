@@ -38,6 +38,8 @@ public:
 		std::function<std::vector<std::string>(const std::string &fabric)> saved_events;
 		// Receives each saved event again, because an older release may not have understood it.
 		std::function<void(const std::string &fabric, const fabric::Event &)> on_saved_event;
+		std::function<std::vector<fabric::Tombstone>()> saved_tombstones;
+		std::function<void(const fabric::Tombstone &)> on_deletion;
 		std::function<void(const std::string &fabric, const fabric::Event &)> on_event;
 		std::function<void(Link &, fabric::NodeId from, std::string_view message)> on_direct;
 		// Runs on the link's thread for a member that lacks the primary key after a rotation.
@@ -95,6 +97,7 @@ private:
 	void on_event(const fabric::Event &event) override;
 	void on_direct(fabric::NodeId from, std::string_view message) override;
 	void on_entry(std::string_view map, const std::string &value) override;
+	void on_deletion(const fabric::Tombstone &tombstone) override;
 	[[nodiscard]] bool may_emit(std::string_view, std::string_view public_key) const override;
 
 	void run(const std::stop_token &stop);

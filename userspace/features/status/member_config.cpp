@@ -1,0 +1,129 @@
+// Derives a new member's settings from this node's. They name each secret, and contain none.
+#include "features/status/member_config.h"
+
+#include "base/printable.h"
+#include "base/text.h"
+#include "controller/config/section.h"
+
+#include <boost/json.hpp>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+constexpr std::size_t seed_limit_count = 5;
+
+std::string raft_member_lines(const ClusterConfig &own, const api::ClusterState &state,
+			      const Address &address)
+{
+	std::vector<std::string> seeds;
+	for (const api::ClusterNode &node : state.nodes)
+		if (!node.join_endpoint.empty() && seeds.size() < seed_limit_count)
+			seeds.push_back(node.join_endpoint);
+	return text("# Copy ", printable(own.token_path),
+		    " from a member first, with mode 0600.\ncluster:\n  bind: ",
+		    yaml_or_null(Endpoint{address, own.bind.port}), "\n  join_seed: ", yaml_scalars(seeds),
+		    "\n  profile: ", profile_name(own.profile), '\n');
+}
+
+std::string fabric_member_lines(const Link &link, bool carries_records, const Address &address)
+{
+	const FabricConfig &own = link.config();
+	const auto at = [&](const Endpoint &endpoint) {
+		return yaml_scalar(
+			format_fabric_address({format_address(endpoint.address), endpoint.port, !own.bind}));
+	};
+	const std::uint16_t port = own.bind ? own.bind->port : own.websocket.value_or(FabricAddress()).port;
+	const std::string secret = secret_name_of(own.keys.front()).value_or(own.name);
+	std::string lines = text("  - name: ", yaml_scalar(own.name),
+				 "\n    addresses: {membership: ", at({address, port}),
+				 own.data_bind ? ", data: " + at({address, own.data_bind->port}) : "",
+				 "}\n    # Save the key of this fabric in ", GossipConfig().secrets_directory,
+				 '/', secret, " first.\n    encryption: {psk: <secrets.", secret, ">}\n");
+	for (const auto &[is_set, line] : {std::pair{carries_records, "records: true"},
+					   {own.is_tcp_only, "tcp_only: true"},
+					   {own.is_strict, "strict_transport: true"},
+					   {!own.requires_same_release, "same_release: false"},
+					   {own.is_required, "required: true"}})
+		lines += is_set ? text("    ", line, '\n') : "";
+	if (own.has_event_acl)
+		lines += text("    event_acl: ",
+			      own.accepts_all_signers ? "[members]"
+						      : yaml_scalars(own.signers, crypto::to_base64),
+			      '\n');
+	lines += "    discovery:\n      method: static\n      static:\n        nodes:\n";
+	std::size_t count = 0;
+	for (const fabric::Member &member : link.members())
+		if (is_up(member) && count++ < seed_limit_count)
+			lines += text("          - endpoints: {membership: ", at(member.endpoint), "}\n");
+	return lines;
+}
+
+std::string fabric_use_lines(const GossipConfig &own)
+{
+	const auto on = [](const std::string &fabric) {
+		return text("type: cluster, cluster: {name: ", yaml_scalar(fabric), "}}\n");
+	};
+	std::string lines;
+	for (const CacheConfig &cache : own.caches)
+		if (!cache.fabric.empty())
+			lines += text(lines.empty() ? "caches:\n" : "",
+				      "  - {name: ", yaml_scalar(cache.name), ", ", on(cache.fabric));
+	if (!own.session_fabric.empty())
+		lines += "session:\n  store: {" + on(own.session_fabric);
+	if (!own.routing_fabric.empty())
+		lines += "api:\n  routing: {enabled: true, " + on(own.routing_fabric);
+	return own.zone.empty() ? lines : text(lines, "server: {zone: ", yaml_scalar(own.zone), "}\n");
+}
+
+Result<std::string> member_config(const api::Services &services, const Config &config, const Links &links,
+				  const Address &address)
+{
+	std::string lines;
+	if (config.cluster && services.cluster) {
+		const auto state = services.cluster->state();
+		if (!state)
+			return tl::unexpected(state.error());
+		lines = raft_member_lines(*config.cluster, *state, address);
+	} else if (links.all().empty()) {
+		return fail(ErrorKind::conflict, "this node is in no Raft cluster and in no fabric");
+	}
+	lines += links.all().empty() ? "" : "fabrics:\n";
+	for (const auto &link : links.all()) {
+		if (const auto running = link->service(); !running)
+			return tl::unexpected(running.error());
+		lines += fabric_member_lines(*link, link->config().name == config.gossip.records_fabric,
+					     address);
+	}
+	return text("# Add these lines to config.yaml on ", format_address(address), ".\n", lines,
+		    fabric_use_lines(config.gossip));
+}
+
+} // namespace
+
+void add_member_config_route(api::Routes &routes, const api::Services &services, const Config &config,
+			     const Links &links)
+{
+	const auto handle = [&services, &config, &links](const api::Call &call) {
+		const auto lines = parse_address(call.query_value("address").value_or(""))
+					   .and_then([&](const Address &address) {
+						   return member_config(services, config, links, address);
+					   });
+		return lines ? api::Response{.body = boost::json::serialize(
+						     boost::json::object{{"config", *lines}})}
+			     : api::error_response(lines.error());
+	};
+	routes.push_back(
+		{.method = api::Method::get,
+		 .path = "/api/v1/cluster/member-config",
+		 .access = api::Access::view,
+		 .reads = api::Reads::no_body,
+		 .documentation =
+			 {.tag = "Diagnostics",
+			  .summary = "Generate the settings for a new member with this address",
+			  .response = R"({"type": "object", "properties": {"config": {"type": "string"}}})",
+			  .query = {"address"}},
+		 .handle = handle});
+}
+
+} // namespace neuwerk::daemon
