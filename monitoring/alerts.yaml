@@ -143,3 +143,35 @@ groups:
         annotations:
           summary: A data plane rejected a policy bundle as {{ $labels.code }}.
           description: Run neuwerkctl nodes list on the control plane.
+
+      - alert: NeuwerkPairRoles
+        expr: pair_active_nodes{job="neuwerk"} != 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The node sees no active node of its pair, or two.
+          description: Run neuwerkctl pair status on both nodes.
+
+      - alert: NeuwerkPairNotInSync
+        expr: pair_in_sync{job="neuwerk"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: A failover would lose connections.
+          description: Run neuwerkctl pair status on both nodes.
+
+      - alert: NeuwerkPairPeerNotReady
+        expr: pair_peer_ready{job="neuwerk"} == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The other node of the pair cannot serve.
+          description: Run neuwerkctl pair status on both nodes.
+
+      - alert: NeuwerkPairSettingsDiffer
+        expr: pair_differing_settings{job="neuwerk"} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The nodes of the pair have different settings.
+          description: Run neuwerkctl pair status on both nodes.

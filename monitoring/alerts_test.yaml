@@ -308,3 +308,59 @@ tests:
               summary: A data plane rejected a policy bundle as bad_signature.
               description: Run neuwerkctl nodes list on the control plane.
       - {alertname: NeuwerkBundleRejected, eval_time: 20m, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
+      - series: pair_active_nodes{job="neuwerk", instance="failing"}
+        values: 1x19 2x19
+    alert_rule_test:
+      - {alertname: NeuwerkPairRoles, eval_time: 20m, exp_alerts: []}
+      - alertname: NeuwerkPairRoles
+        eval_time: 21m
+        exp_alerts:
+          - exp_labels: {job: neuwerk, instance: failing, severity: critical}
+            exp_annotations:
+              summary: The node sees no active node of its pair, or two.
+              description: Run neuwerkctl pair status on both nodes.
+
+  - interval: 1m
+    input_series:
+      - series: pair_in_sync{job="neuwerk", instance="failing"}
+        values: 1x19 0x19
+    alert_rule_test:
+      - {alertname: NeuwerkPairNotInSync, eval_time: 21m, exp_alerts: []}
+      - alertname: NeuwerkPairNotInSync
+        eval_time: 22m
+        exp_alerts:
+          - exp_labels: {job: neuwerk, instance: failing, severity: warning}
+            exp_annotations:
+              summary: A failover would lose connections.
+              description: Run neuwerkctl pair status on both nodes.
+
+  - interval: 1m
+    input_series:
+      - series: pair_peer_ready{job="neuwerk", instance="failing"}
+        values: 1x19 0x19
+    alert_rule_test:
+      - {alertname: NeuwerkPairPeerNotReady, eval_time: 34m, exp_alerts: []}
+      - alertname: NeuwerkPairPeerNotReady
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: {job: neuwerk, instance: failing, severity: warning}
+            exp_annotations:
+              summary: The other node of the pair cannot serve.
+              description: Run neuwerkctl pair status on both nodes.
+
+  - interval: 1m
+    input_series:
+      - series: pair_differing_settings{job="neuwerk", instance="failing"}
+        values: 0x19 1x19
+    alert_rule_test:
+      - {alertname: NeuwerkPairSettingsDiffer, eval_time: 34m, exp_alerts: []}
+      - alertname: NeuwerkPairSettingsDiffer
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: {job: neuwerk, instance: failing, severity: warning}
+            exp_annotations:
+              summary: The nodes of the pair have different settings.
+              description: Run neuwerkctl pair status on both nodes.

@@ -6,6 +6,7 @@ from lab.appliance import ALLOW_ALL, main, rule
 from lab.fabric_daemons import cluster_in_fabric
 from lab.fleet import OTHER, WEB, Fleet, opening
 from lab.leaderless import KnotTest, allowing, read
+from lab.pair import Pair
 
 COUNT_MEMBERS_AT_EACH_CHANGE = """(window.counts = new Set()), new MutationObserver(() =>
     counts.add(document.querySelectorAll('[aria-label=Members] tbody tr').length)
@@ -62,6 +63,25 @@ class ClusterInfo(unittest.TestCase):
             browser.see("Connected")
             browser.go("/policy/editor", "Change the policy on its control plane", f"tcp-{WEB}")
             self.assertEqual(browser.buttons(), set())
+
+
+class FailoverPair(unittest.TestCase):
+    def test_the_page_hands_over_and_shows_the_settings_of_a_new_member(self):
+        pair = self.enterContext(Pair("console-pair"))
+        pair.start(ALLOW_ALL)
+        browser = self.enterContext(Browser(pair.first))
+        browser.log_in()
+        browser.go("/cluster-info", "Failover pair", "in sync", "standby")
+        browser.inspect("pair")
+        browser.click("Start maintenance")
+        browser.click("Hand over", "[type=submit]")
+        pair.await_active(pair.second)
+        browser.click("End maintenance")
+        pair.await_active(pair.first)
+        browser.click("Add a member")
+        browser.find("input[name=address]").send_keys("10.0.0.253", Keys.ENTER)
+        browser.see("10.0.0.253:9460", "<secrets.pair>")
+        self.assertEqual(browser.errors(), [])
 
 
 class Leaderless(KnotTest):

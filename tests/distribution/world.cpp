@@ -34,12 +34,13 @@ void Machine::start()
 
 Result<> Machine::enforce(const v1::Manifest &manifest, const Content &content)
 {
-	if (manifest.release().version() == unloadable_version)
+	if (manifest.has_release() && manifest.release().version() == unloadable_version)
 		return fail(ErrorKind::invalid_argument, "the policy does not fit");
 	if (world.documents[manifest.release().hash()] != content.document ||
 	    (!content.compiled.empty() && content.compiled != "tables of " + content.document))
 		FAIL_CHECK(name, " enforces what nobody published");
-	if (order(manifest.release(), enforced) <= 0)
+	if (!std::exchange(is_unconfirmed, manifest.confirm_by_ms() != 0) &&
+	    order(manifest.release(), enforced) <= 0)
 		FAIL_CHECK(name, " goes from version ", enforced.version(), " to ",
 			   manifest.release().version());
 	enforced = manifest.release();
@@ -75,12 +76,26 @@ Bundle World::publish(const Audience &audience, std::string document)
 	manifest.set_compiled_for("usual networks");
 	if (audience.percent < 100)
 		manifest.set_stable_hash(release.hash());
+	if (confirm_within != Duration::zero()) {
+		manifest.set_confirm_by_ms(now_ms() + in_ms(confirm_within));
+		manifest.set_confirmed_version(confirmed_version);
+	}
 	Bundle bundle = sign_bundle(manifest, {document, "tables of " + document}, key.private_pkcs8).value();
 	release = bundle.manifest.release();
 	documents[release.hash()] = document;
 	offer = {std::make_shared<const Payload>(bundle), audience, offer.newest};
 	update_control_planes();
 	return bundle;
+}
+
+void World::confirm()
+{
+	v1::Manifest manifest = offer.newest->manifest();
+	manifest.clear_confirm_by_ms();
+	confirmed_version = release.version();
+	offer.newest = std::make_shared<const Payload>(
+		sign_bundle(manifest, {documents[release.hash()], ""}, key.private_pkcs8).value());
+	update_control_planes();
 }
 
 void World::update_control_planes()

@@ -1,8 +1,9 @@
 // Simulates control planes, relays and data planes on one thread with a virtual clock. The protocol code,
 // signatures and caches are real. The network, disks and enforcement are simulated.
 //
-// Every test fails if a node enforces an unpublished policy or returns to an older release. It also fails if
-// a parent sends a second bundle before the acknowledgement, or a document that the node already has.
+// Every test fails if a node enforces an unpublished policy or leaves a confirmed release for an older one.
+// It also fails if a parent sends a second bundle before the acknowledgement, or a document that the node
+// already has.
 #pragma once
 
 #include "base/text.h"
@@ -79,7 +80,7 @@ public:
 	// Recorded behaviour.
 	v1::Release enforced;
 	int enforce_count = 0;
-	bool got_tables = false;
+	bool got_tables = false, is_unconfirmed = false;
 	std::vector<Instant> dials;
 
 private:
@@ -111,6 +112,7 @@ public:
 
 	// Publishes the next version from every control plane. An empty `document` generates a new one.
 	Bundle publish(const Audience &audience = {}, std::string document = {});
+	void confirm();
 	void update_control_planes(); // of `offer` and `welcome`
 
 	void after(Duration delay, std::function<void()> event);
@@ -128,6 +130,8 @@ public:
 	crypto::SigningKey key = crypto::generate_signing_key();
 	DistributorLimits limits;
 	v1::Release release;
+	Duration confirm_within{}; // for publish(); 0: it needs no confirmation
+	std::uint64_t confirmed_version = 0;
 	Offer offer;
 	v1::Welcome welcome;
 	std::map<std::uint64_t, std::string> documents; // by hash

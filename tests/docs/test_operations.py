@@ -176,7 +176,7 @@ class Operations(unittest.TestCase):
         # A failure reason has no series until it occurs.
         documented = re.search(r"^\| `dns_queries_total`.*", (ROOT / "docs/reference/metrics.md").read_text(), re.MULTILINE)
         exported["dns_queries_total"].update(("reason", word) for word in re.findall(r"`(\w+)`", documented[0]))
-        for query in all_queries():
+        for query in (each for each in all_queries() if "pair_" not in each):  # tests/pair/test_setup.py has a pair.
             grouped = set(re.findall(r"\w+", " ".join(GROUPING.findall(query)))) - {"job", "instance"}
             for metric, labels in SELECTOR.findall(query):
                 with self.subTest(query):

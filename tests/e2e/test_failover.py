@@ -72,7 +72,7 @@ class Failover(unittest.TestCase):
         for number, (address, options) in enumerate(VARIANTS.items(), 11):
             config += (f"vrrp_instance v{number} {{\ninterface inside\nvirtual_router_id {number}\npriority {priority}\n"
                        f"{options.replace('OWN', own).replace('PEER', peer)}\n"
-                       f"virtual_ipaddress {{\n{address}\n}}\ntrack_script {{\nneuwerk_ready\n}}\n}}\n")
+                       f"virtual_ipaddress {{\n{address}\n}}\ntrack_script {{\nneuwerk_ready\nneuwerk_preferred\n}}\n}}\n")
         folder = appliance.directory
         (folder / "keepalived.conf").write_text(config)
         self.keepalived[appliance] = Daemon(

@@ -15,8 +15,8 @@ class ReleasedCommands(unittest.TestCase):
 
     def test_no_key_has_vanished_or_changed_its_type(self) -> None:
         self.assertTrue(COMPLETE_RELEASES)
-        faults = [f"{release.name}, {name}, {change}" for release in COMPLETE_RELEASES for name, shape in self.shapes.items()
-                  for change in changes(set((release / f"output-{name}.txt").read_text().splitlines()), shape)]
+        faults = [f"{release.name}, {file.stem}, {change}" for release in COMPLETE_RELEASES for file in release.glob("output-*.txt")
+                  for change in changes(set(file.read_text().splitlines()), self.shapes[file.stem.removeprefix("output-")])]
         self.assertFalse(faults)
 
     def test_a_revision_also_has_the_keys_of_a_policy_as_in_069d3c9(self) -> None:

@@ -52,6 +52,9 @@ class Caches(LanTest):
         await_whole(nodes[:2])
         await_whole(nodes[2:])
         nodes[0].ctl("cache", "delete", "data", "old")
+        for node in nodes[:2]:
+            node.kill()
+        await_whole([node.up() for node in nodes[:2]])
         for run in range(10):
             for writer in (0, 2) if run % 2 else (2, 0):
                 time.sleep(0.002)  # another millisecond

@@ -1,4 +1,4 @@
-"""Runs every command of neuwerkctl with `-o json`, on a gateway, in a Raft cluster with a data plane, and without a leader.
+"""Runs every command of neuwerkctl with `-o json`, on a gateway, in a Raft cluster with a data plane, without a leader, and in a pair.
 
 `write` leaves output-SCENARIO.txt for each scenario. Add a new command to a scenario, or to NOT_COVERED.
 """
@@ -14,6 +14,7 @@ from lab.dns_proxy import Upstream, exchange, query
 from lab.fabric_daemons import CACHE
 from lab.fleet import OTHER, WEB, Fleet, Machine, opening
 from lab.hosts import CLIENT, FAR
+from lab.pair import Pair
 from lab.released_fabric import APPLIANCE, GRANTED, fabric_entry
 from lab.released_gateway import LISTED, send_datagram
 from lab.released_leaderless import start_with_a_conflict, two_members
@@ -21,7 +22,7 @@ from lab.released_output import Session
 
 NOT_COVERED = {
     **dict.fromkeys(("cluster restore", "cluster token create", "cluster token remove", "config check", "config explain",
-                     "node reset-identity", "node take-over", "setup"), "runs neuwerkd, which prints text"),
+                     "node reset-identity", "node take-over", "pair setup", "setup"), "runs neuwerkd, which prints text"),
     "cache get": "prints the stored bytes",
     "cluster plan clear": "succeeds only with an unreadable plan, which no program writes",
     "completion": "prints a shell script",
@@ -241,7 +242,17 @@ def leaderless() -> set[str]:
         return run.shape
 
 
-SCENARIOS = (gateway, raft, leaderless)
+def pair() -> set[str]:
+    with Pair("commands-pair") as both:
+        both.start(opening(WEB))
+        run = Session(both.first)
+        for verb in ("status", "handover", "resume"):
+            run(f"pair {verb}")
+        run("cluster member-config", "10.0.0.253")
+        return run.shape
+
+
+SCENARIOS = (gateway, raft, leaderless, pair)
 
 
 def write(folder: Path) -> None:

@@ -48,7 +48,7 @@ def is_listed(title, case, seen, control):
 
 class Generic(ServiceTest):
     name = "like-generic"
-    dataplane = {"ports": [port | {"mode": "generic"} for port in PORTS["two-arm"]]}
+    dataplane = {"flow_lines": 1 << 16, "ports": [port | {"mode": "generic"} for port in PORTS["two-arm"]]}
 
     def setUp(self):
         self.trusted = self.folder / "trusted.crt"
@@ -94,7 +94,7 @@ class Generic(ServiceTest):
 
 class Native(Generic):
     name = "like-native"
-    dataplane = {"ports": [port | {"mode": "native"} for port in PORTS["two-arm"]]}
+    dataplane = {"flow_lines": 1 << 16, "ports": [port | {"mode": "native"} for port in PORTS["two-arm"]]}
 
 
 if __name__ == "__main__":

@@ -72,7 +72,7 @@ def doctest_cases(program: str, selection: str) -> Action:
 
 
 def raft_mutants(part: int, part_count: int) -> Action:
-    names = sorted(script.stem for script in ROOT.glob("tests/simulator/mutants/*.sed") if not script.stem.startswith("leaderless"))
+    names = sorted(script.stem for script in ROOT.glob("tests/simulator/mutants/*.sed") if not script.stem.startswith(("leaderless", "pair")))
     return command("tests/simulator/run-mutants", *names[part - 1::part_count])
 
 

@@ -27,6 +27,36 @@ TEST_CASE_FIXTURE(ControllerFixture, "a policy that is not confirmed in time is 
 	CHECK(repository.state.record.revision == 3);
 }
 
+TEST_CASE_FIXTURE(ControllerFixture,
+		  "a member that is cut off keeps the deadline itself, and converges later")
+{
+	Config member = two_arm();
+	member.cluster.emplace();
+	start(member);
+	REQUIRE(write(allow_all));
+	REQUIRE(write(deny_all, 60));
+	leads = false;
+	pass(59);
+	CHECK_FALSE(is_open());
+	SUBCASE("over a restart")
+	{
+		pass(5);
+		CHECK(copy->load().value() == allow_all);
+		restart(member);
+	}
+	SUBCASE("with its clock set back")
+	{
+		now_ms -= 86'400'000;
+		pass(64);
+	}
+	CHECK(is_open());
+	CHECK(control->status().enforced_revision == 1);
+	REQUIRE(repository.confirm(repository.state, repository.state.record, "bob"));
+	control->repository_changed();
+	CHECK_FALSE(is_open());
+	CHECK(control->status().last_error.empty());
+}
+
 TEST_CASE_FIXTURE(ControllerFixture, "a confirmation keeps the policy, and a second one is refused")
 {
 	start();

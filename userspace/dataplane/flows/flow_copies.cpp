@@ -101,6 +101,13 @@ void FlowCopies::set_seen(std::uint32_t index, const FlowSnapshot &flow)
 	nw_store(&tracker_.memory_.lines[tracker_.notes_.partner(index)].seen, flow.seen_in);
 }
 
+void FlowCopies::set_last_use(std::uint32_t index, std::uint32_t idle_ticks, std::uint64_t now_ns)
+{
+	for (const std::uint32_t each : {index, tracker_.notes_.partner(index)})
+		nw_store(&tracker_.memory_.lines[each].last_seen_ticks,
+			 static_cast<__u16>(nw_tick_of(now_ns) - idle_ticks));
+}
+
 void FlowCopies::remove(std::uint32_t index, std::uint64_t now_ns)
 {
 	if (const auto out = tracker_.table_.read(index))

@@ -35,6 +35,11 @@ public:
 	[[nodiscard]] tl::expected<std::uint32_t, nw_verdict>
 	insert(const FlowSnapshot &flow, const Evaluation &allowed, std::uint64_t now_ns);
 	void set_seen(std::uint32_t index, const FlowSnapshot &flow);
+	void set_last_use(std::uint32_t index, std::uint32_t idle_ticks, std::uint64_t now_ns);
+	[[nodiscard]] ExternalPorts &ports()
+	{
+		return tracker_.ports_;
+	}
 	void remove(std::uint32_t index, std::uint64_t now_ns);
 
 private:

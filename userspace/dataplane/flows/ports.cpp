@@ -18,6 +18,8 @@ namespace {
 // most as many maps as this fits into the table's lines (two per flow).
 constexpr std::uint32_t mapped_flow_count = 8192;
 
+constexpr std::size_t avoided_bit_count = 1 << 23;
+
 // A pool is busy when more than this part of it is taken.
 constexpr std::uint32_t busy_part = 16;
 
@@ -55,7 +57,30 @@ void ExternalPorts::configure(const nw_nat_config &nat)
 	shares_mappings_ = nat.is_endpoint_independent == NW_MAPPING_SHARED;
 }
 
+void ExternalPorts::avoid(const nw_flow_line &flow)
+{
+	avoided_.resize(avoided_bit_count);
+	avoided_[(remote_of(flow) + flow.external_port_be) % avoided_bit_count] = true;
+}
+
 std::optional<std::uint16_t> ExternalPorts::choose(const nw_flow_line &flow, std::uint32_t random)
+{
+	const auto port_be = choose_free(flow, random);
+	const auto is_avoided = [&](std::uint16_t each_be) -> bool {
+		return avoided_[(remote_of(flow) + each_be) % avoided_bit_count];
+	};
+	if (avoided_.empty() || !port_be || !is_avoided(*port_be) || has_mapping(flow))
+		return port_be;
+	for (std::uint32_t step = 0; step < best_walk_ports; step++) {
+		const std::uint32_t index = span_.first + (span_.pick(random) + step) % span_.count;
+		if (!is_avoided(NW_BE16(port_at(index))) && is_free(flow, port_at(index)) &&
+		    !(uses_mappings(flow) && mappings_.is_taken(flow, index)))
+			return NW_BE16(port_at(index));
+	}
+	return port_be;
+}
+
+std::optional<std::uint16_t> ExternalPorts::choose_free(const nw_flow_line &flow, std::uint32_t random)
 {
 	if (uses_mappings(flow))
 		return choose_mapping(flow, random);

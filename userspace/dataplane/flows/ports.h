@@ -37,6 +37,14 @@ public:
 	// uniform.
 	[[nodiscard]] std::optional<std::uint16_t> choose(const nw_flow_line &flow, std::uint32_t random);
 
+	// choose() prefers other ports towards this flow's remote, because the other node of a pair may still
+	// use it.
+	void avoid(const nw_flow_line &flow);
+	void avoid_none()
+	{
+		avoided_ = {};
+	}
+
 	// A pool is the set of ports for which a flow competes: those towards its remote endpoint or, with
 	// endpoint-independent mapping, all of its external address. Both functions return a fingerprint.
 	[[nodiscard]] std::uint64_t pool_of(const nw_flow_line &flow) const;
@@ -77,6 +85,8 @@ public:
 	[[nodiscard]] std::uint32_t count_towards(const nw_flow_line &flow) const;
 
 private:
+	[[nodiscard]] std::optional<std::uint16_t> choose_free(const nw_flow_line &flow,
+							       std::uint32_t random);
 	// Calls `visit(port)` for each host service of the protocol, whatever its side and sources are.
 	template <typename Visit>
 	void for_each_service_port(std::uint8_t protocol, Visit visit) const;
@@ -104,6 +114,7 @@ private:
 	FingerprintTable<Remote> remotes_;
 	Mappings mappings_{config_.hash_seed};
 	PortMaps maps_;
+	std::vector<bool> avoided_; // by a hash of remote and port; empty: none
 	std::array<std::atomic<std::uint64_t>, NW_EXTERNAL_LIMIT> flows_{};
 };
 

@@ -34,7 +34,7 @@ void FlowImporter::put(const v1::SharedFlow &message, std::uint64_t now_ns)
 	attempt({std::move(*record), message.is_copy() ? 0 : table_.lease, now_ns}, now_ns);
 }
 
-void FlowImporter::end(const v1::SharedFlow &message, std::uint64_t now_ns)
+void FlowImporter::end(const v1::SharedFlow &message, bool is_active, std::uint64_t now_ns)
 {
 	const auto record = decode_flow(message, table_.access.config());
 	if (!record)
@@ -42,14 +42,19 @@ void FlowImporter::end(const v1::SharedFlow &message, std::uint64_t now_ns)
 	const nw_tuple tuple = nw_outbound_tuple(&record->flow.out);
 	take_waiting(tuple);
 	const auto index = table_.flows.find(tuple);
-	const auto local = index ? table_.flows.read(*index, now_ns) : std::nullopt;
+	const auto local = index ? table_.snapshot(*index, now_ns) : std::nullopt;
 	if (!index || !local)
 		return;
-	if (is_same_translation(local->out, record->flow.out) &&
-	    (local->is_copy || was_used_later(record->flow, *local)))
-		remove(*index, now_ns);
-	else
-		sender_.resend(*index);
+	if (!is_same_translation(local->out, record->flow.out) ||
+	    !(local->is_copy || was_used_later(record->flow, *local)))
+		return sender_.resend(*index);
+	// The policy of the standby may have ended it. The timeout and the policy of the active node decide.
+	if (is_active) {
+		table_.mark(*index).lease = 0;
+		table_.mark(*index).sent_state = 0;
+		return table_.flows.set_last_use(*index, record->flow.idle_ticks, now_ns);
+	}
+	remove(*index, now_ns);
 }
 
 void FlowImporter::attempt(Import import, std::uint64_t now_ns)
@@ -90,6 +95,8 @@ std::string_view FlowImporter::install(Import &import, std::uint64_t now_ns)
 			       ? "the flow table is full"
 			       : "this node has no route or neighbour for it";
 	table_.mark(*index).lease = import.lease;
+	if (!flow.is_copy)
+		table_.flows.set_last_use(*index, 0, now_ns);
 	if (has_tls_rules || flow.out.kind & NW_LINE_CHECKS_HOST)
 		table_.inspector.adopt_copy(
 			*index, inspection,
@@ -109,6 +116,7 @@ bool FlowImporter::keeps_local(std::uint32_t index, const Import &import, std::u
 		if (!is_same || digest_of(*local) != digest_of(remote))
 			return false;
 		table_.flows.set_seen(index, remote.flow);
+		table_.flows.set_last_use(index, 0, now_ns);
 		table_.mark(index).lease = import.lease;
 		return true;
 	}
@@ -117,8 +125,9 @@ bool FlowImporter::keeps_local(std::uint32_t index, const Import &import, std::u
 	     !was_used_later(local->flow, remote.flow)))
 		return false;
 	// Its next visit sends it, so the nodes compare again until one has later traffic.
-	if (!is_same || digest_of(*local) != digest_of(remote))
-		table_.mark(index).sent_state = 0;
+	table_.mark(index).sent_state = 0;
+	if (was_used_later(local->flow, remote.flow))
+		sender_.enqueue(index);
 	return true;
 }
 

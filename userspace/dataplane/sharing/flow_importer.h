@@ -21,7 +21,7 @@ public:
 	FlowImporter(SharedTable &table, FlowSender &sender);
 
 	void put(const v1::SharedFlow &message, std::uint64_t now_ns);
-	void end(const v1::SharedFlow &message, std::uint64_t now_ns);
+	void end(const v1::SharedFlow &message, bool is_active, std::uint64_t now_ns);
 	void on_answer(const TlsAnswer &answer, std::uint64_t now_ns);
 	void retry(std::uint64_t now_ns);
 

@@ -10,7 +10,7 @@ namespace neuwerk::dataplane {
 namespace {
 
 constexpr std::uint32_t handshake_limit_ms = 1500;
-constexpr std::uint32_t digest_mask = (1u << 27) - 1;
+constexpr std::uint32_t digest_mask = (1u << 26) - 1;
 
 // XDP completes a handshake without the poller. So a young flow is sent as established, and its next visit
 // corrects that if the server has not answered.
@@ -155,7 +155,7 @@ void FlowSender::fill(std::uint64_t now_ns)
 void FlowSender::add(std::uint32_t index, bool is_forced, std::uint64_t now_ns)
 {
 	auto record = table_.read(index, now_ns);
-	if (!record || (record->flow.is_copy && (table_.is_leased(index) || !cursor_)))
+	if (!record || (record->flow.is_copy && table_.is_leased(index)))
 		return;
 	if (!record->flow.is_copy)
 		assume_answer(record->flow);

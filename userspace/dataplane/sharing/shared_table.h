@@ -9,9 +9,10 @@ namespace neuwerk::dataplane {
 
 struct FlowMark {
 	std::uint32_t lease = 0; // of a copy: the last of the peer's streams that named it as the peer's own
-	std::uint32_t sent_digest : 27 = 0;
+	std::uint32_t sent_digest : 26 = 0;
 	std::uint32_t sent_state : 4 = 0; // the nw_flow_state plus 1; 0: it must be sent
 	std::uint32_t is_queued : 1 = 0;
+	std::uint32_t is_adopted : 1 = 0; // The active node owns this copy, because the peer no longer does.
 };
 
 class SharedTable {
@@ -21,9 +22,16 @@ public:
 	{
 	}
 
-	[[nodiscard]] std::optional<FlowRecord> read(std::uint32_t index, std::uint64_t now_ns) const
+	[[nodiscard]] std::optional<FlowSnapshot> snapshot(std::uint32_t index, std::uint64_t now_ns)
 	{
 		auto flow = flows.read(index, now_ns);
+		if (flow && mark(index).is_adopted)
+			flow->is_copy = false;
+		return flow;
+	}
+	[[nodiscard]] std::optional<FlowRecord> read(std::uint32_t index, std::uint64_t now_ns)
+	{
+		auto flow = snapshot(index, now_ns);
 		if (!flow || !is_worth_sharing(flow->out))
 			return {};
 		const bool is_inspected = flow->out.kind & (NW_LINE_INSPECTED | NW_LINE_CHECKS_HOST);

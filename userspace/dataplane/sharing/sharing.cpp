@@ -20,6 +20,8 @@ FlowSharing::~FlowSharing()
 
 v1::NextBatchReply FlowSharing::next_batch(const v1::NextBatchRequest &request, std::uint64_t now_ns)
 {
+	if (standby_until_ns_ != 0 && !request.is_standby())
+		takeover_until_ns_ = now_ns + visit_period_ns;
 	standby_until_ns_ = request.is_standby() ? now_ns + peer_timeout_ns : 0;
 	if (request.has_receipt())
 		sender_.on_receipt(request.receipt(), now_ns);
@@ -29,6 +31,10 @@ v1::NextBatchReply FlowSharing::next_batch(const v1::NextBatchRequest &request, 
 				  now_ns >= incoming_.completed_ns + FlowImporter::wait_limit_ns);
 	is_repairing_ &= is_connected(now_ns);
 	table_.status.set_has_peer_flows(is_connected(now_ns) && (is_imported || is_repairing_));
+	if (table_.status.has_peer_flows()) {
+		in_sync_ns_ = now_ns;
+		table_.flows.ports().avoid_none();
+	}
 	table_.status.set_lag_ms(sender_.lag_ns(now_ns) / 1'000'000);
 	*reply.mutable_status() = table_.status;
 	return reply;
@@ -63,7 +69,7 @@ v1::BatchReceipt::Outcome FlowSharing::receive(const v1::FlowBatch &batch, std::
 	if (importer_.is_full())
 		return v1::BatchReceipt::BUSY;
 	for (const v1::SharedFlow &flow : batch.ended())
-		importer_.end(flow, now_ns);
+		importer_.end(flow, !is_standby(now_ns), now_ns);
 	for (const v1::SharedFlow &flow : batch.flows())
 		importer_.put(flow, now_ns);
 	incoming_.next_sequence++;
@@ -96,10 +102,15 @@ void FlowSharing::on_change(std::uint32_t flow)
 FlowObserver::Lease FlowSharing::on_visit(std::uint32_t flow, const nw_flow_line &out, const nw_flow_line &in,
 					  std::uint64_t now_ns)
 {
-	if (!is_unused(out, in)) {
+	if (is_unused(out, in) && !table_.is_leased(flow) && table_.status.has_peer_flows()) {
+		table_.mark(flow).is_adopted |= !is_standby(now_ns);
+		sender_.enqueue(flow);
+	}
+	if (!is_unused(out, in) || table_.mark(flow).is_adopted) {
 		if (table_.mark(flow).sent_state != flow_state(out, in.seen) + 1u && is_worth_sharing(out))
 			sender_.enqueue(flow);
-		return Lease::none;
+		// The peer may have used it just before the takeover, so its idle timer restarts.
+		return now_ns < takeover_until_ns_ && is_worth_sharing(out) ? Lease::valid : Lease::none;
 	}
 	if (!table_.is_leased(flow) || !is_connected(now_ns))
 		return Lease::none;
@@ -116,11 +127,16 @@ void FlowSharing::on_move(std::uint32_t from, std::uint32_t to)
 
 void FlowSharing::on_end(std::uint32_t flow, std::uint64_t now_ns)
 {
+	const auto ended = importer_.is_removing() ? std::nullopt : table_.snapshot(flow, now_ns);
 	const FlowMark mark = std::exchange(table_.mark(flow), {});
-	const auto ended = importer_.is_removing() ? std::nullopt : table_.flows.read(flow, now_ns);
-	if (ended && !ended->is_copy && is_worth_sharing(ended->out))
+	if (!ended || !is_worth_sharing(ended->out))
+		return;
+	if (!ended->is_copy)
 		sender_.on_end(*ended, now_ns);
-	incoming_.has_lost_copy |= ended && ended->is_copy && mark.lease == table_.lease;
+	incoming_.has_lost_copy |= ended->is_copy && mark.lease == table_.lease;
+	const bool was_shared = ended->age_ms >= (now_ns - in_sync_ns_) / 1'000'000;
+	if (!table_.status.has_peer_flows() && was_shared && ended->out.external != NW_NOT_TRANSLATED)
+		table_.flows.ports().avoid(ended->out);
 }
 
 bool FlowSharing::is_standby(std::uint64_t now_ns) const

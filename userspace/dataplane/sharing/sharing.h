@@ -9,6 +9,8 @@ namespace neuwerk::dataplane {
 class FlowSharing final : FlowObserver {
 public:
 	static constexpr std::uint64_t peer_timeout_ns = 3'000'000'000;
+	static constexpr std::uint64_t visit_period_ns =
+		11'000'000'000; // The tracker visits every flow within it.
 	// After flows were refused, the node asks for another bulk copy. It does so sooner under a new
 	// policy.
 	static constexpr std::uint64_t repair_delay_ns = 60'000'000'000, repair_pause_ns = 10'000'000'000;
@@ -55,7 +57,7 @@ private:
 	FlowSender sender_;
 	FlowImporter importer_{table_, sender_};
 	Incoming incoming_;
-	std::uint64_t heard_ns_ = 0, standby_until_ns_ = 0;
+	std::uint64_t heard_ns_ = 0, in_sync_ns_ = 0, standby_until_ns_ = 0, takeover_until_ns_ = 0;
 	bool is_repairing_ = false; // The node has had the peer's flows before this bulk copy.
 };
 

@@ -314,4 +314,19 @@ const VerdictCounts &Sim::poller_verdicts() const
 	return state_->poller;
 }
 
+Tracker &Sim::tracker()
+{
+	return *state_->tracker;
+}
+
+Inspector &Sim::inspector()
+{
+	return *state_->inspector;
+}
+
+std::uint64_t Sim::now_ns() const
+{
+	return state_->now_ns;
+}
+
 } // namespace neuwerk::dataplane

@@ -24,6 +24,9 @@ class CompiledPolicy;
 
 namespace neuwerk::dataplane {
 
+class Inspector;
+class Tracker;
+
 struct SimSpec {
 	std::vector<nw_port> ports; // mac, mtu_bytes and side are used
 	Settings settings;
@@ -67,6 +70,10 @@ public:
 	[[nodiscard]] std::span<const nw_flow_line> lines() const;
 	[[nodiscard]] const VerdictCounts &xdp_verdicts() const;
 	[[nodiscard]] const VerdictCounts &poller_verdicts() const;
+	// Both are valid until the poller restarts.
+	[[nodiscard]] Tracker &tracker();
+	[[nodiscard]] Inspector &inspector();
+	[[nodiscard]] std::uint64_t now_ns() const;
 
 private:
 	struct State;

@@ -53,6 +53,7 @@ FlowRelay::FlowRelay(const Context &context, FabricNode &fabric, Dns &dns)
 void FlowRelay::start()
 {
 	poller_ = open_poller_channel(poller_socket_of(context_.config));
+	request_.set_is_standby(!status().own.is_active());
 	is_started_ = true;
 	thread_ = std::jthread([this](const std::stop_token &stop) { run(stop); });
 }
@@ -126,8 +127,7 @@ Result<v1::BatchReceipt> FlowRelay::deliver(const v1::NextBatchReply &batch)
 		dns_.export_grants(Address(bytes), *message.mutable_grants());
 		if (message.grants().size() < grants_limit_bytes)
 			continue;
-		if (const auto sent = send(std::exchange(message, {}));
-		    !sent && sent.error().kind == ErrorKind::unavailable)
+		if (const auto sent = send(std::exchange(message, {})); !sent)
 			return tl::unexpected(sent.error());
 	}
 	message.set_batch(batch.batch());

@@ -18,7 +18,8 @@ constexpr std::size_t virtual_address_limit_count = NW_EXTERNAL_LIMIT;
 Result<Address> parse_unicast(const std::string &written)
 {
 	auto address = parse_address(written);
-	if (address && (address->is_unspecified() || address->is_loopback() || address->is_multicast()))
+	if (address && (address->is_unspecified() || address->is_loopback() ||
+			(address->is_ipv4() ? address->to_ipv4() >> 28 >= 0xe : address->bytes()[0] == 0xff)))
 		return refuse(text('\'', written, "' is not a valid unicast address"));
 	return address;
 }

@@ -1,0 +1,93 @@
+"""Tests that more than 1,000 connections survive each way in which the active node can change."""
+import os
+import time
+import unittest
+
+from lab.appliance import eventually, main, measured, shell
+from lab.hosts import FAR, ask
+from lab.network_daemons import ip
+from lab.pair import PUBLIC, Pair
+from lab.pair_traffic import LINES, POLICY, Repeater, Traffic
+
+YOUNG_S = 0.1 if os.environ.get("NW_SOAK") else 2  # The first tier shares its cores with other tests.
+
+
+class PairTest(unittest.TestCase):
+    def setUp(self):
+        self.pair = self.enterContext(Pair(type(self).__name__.lower()))
+        self.first, self.second = self.pair.nodes
+        self.addCleanup(lambda: print(*(f"--- log of {node.prefix}\n{node.log()[-5000:]}" for node in self.pair.nodes)))
+        self.pair.start(POLICY)
+        self.traffic = self.enterContext(Traffic(self.pair))
+        self.traffic.open_all(idle_count=140, busy_count=5)
+
+    def expect_survival(self, active, event):
+        if active is self.first:
+            self.pair.await_healthy()
+        self.pair.await_active(active)
+        self.assertEqual(self.traffic.failures(), {}, event)
+        measured(f"{event}: longest pause {max(each.pause_s for _, each in self.traffic.busy):.2f} s")
+        for _, each in self.traffic.busy:
+            each.pause_s = 0
+        self.traffic.idle += [(kind, self.traffic.open(kind)) for kind in Traffic.KINDS]
+        time.sleep(YOUNG_S)
+
+
+class PowerLoss(PairTest):
+    def test_connections_survive_it_and_the_failback(self):
+        young = []
+        opener = Repeater(lambda: young.append((self.traffic.open("tcp"), time.monotonic())), 0.005)
+        time.sleep(YOUNG_S + 0.5)
+        cut = time.monotonic()
+        self.pair.connect(self.first, False)
+        self.first.power_off()
+        opener.close()
+        self.assertNotIn("Timeout", opener.error)
+        self.expect_survival(self.second, "power loss")
+        for check, opened in young:
+            try:
+                check()
+            except ConnectionResetError:
+                self.assertLess(cut - opened, YOUNG_S)
+        self.second.apply(POLICY | {"default_policy": "reject"})
+        self.pair.boot(self.first)
+        self.expect_survival(self.first, "failback")
+        self.assertEqual(self.first.ctl("policy", "status")["enforced_revision"], 2)
+
+        with self.pair.client.connect((FAR, LINES)) as connection:
+            self.assertEqual(ask(connection, "hello")[0], PUBLIC)
+            self.assertEqual(self.first.ctl("pair", "handover")["peer"]["role"], "active")
+            self.expect_survival(self.second, "handover")
+            self.assertIn("the peer is in maintenance", self.second.ctl_run("pair", "handover").stderr)
+            self.first.ctl("pair", "resume")
+            self.expect_survival(self.first, "resume")
+
+
+class Faults(PairTest):
+    def test_connections_survive_cut_cables_and_restarts(self):
+        for side, switch in (("outside", self.pair.internet), ("inside", self.pair.client)):
+            ip(switch, "link set eth0 down")
+            self.expect_survival(self.second, f"the {side} cable is cut")
+            ip(switch, "link set eth0 up")
+            shell(f"nw_enable_redirect {switch.namespace}:eth0")
+            self.expect_survival(self.first, "it is repaired")
+        self.pair.connect(self.first, False)
+        self.expect_survival(self.second, "split brain")
+        eventually(lambda: "not a running member" in str(self.first.pair_status()["warnings"]), "the fabric notices", 60)
+        self.pair.connect(self.first, True)
+        self.expect_survival(self.first, "it heals")
+        self.first.stop()
+        self.assertEqual(self.first.virtual_addresses(), set())
+        self.first.launch()
+        self.expect_survival(self.first, "neuwerkd restarts")
+        for node in (self.second, self.first):
+            node.keepalived.stop()
+            node.stop()
+            node.power_off()
+            self.pair.boot(node)
+            self.pair.await_healthy()
+        self.expect_survival(self.first, "both reboot in turn")
+
+
+if __name__ == "__main__":
+    main()
