@@ -295,7 +295,10 @@ Result<> show_member_config(const Session &session)
 {
 	return session.show("/api/v1/cluster/member-config?address=" + escaped(session.words.get("ADDRESS")),
 			    [&](const Json &answer) {
-				    return session.is_table() ? answer["config"].text()
+				    std::string lines;
+				    for (const Json &line : answer["lines"].items())
+					    lines += line.text() + '\n';
+				    return session.is_table() ? lines
 							      : structured(answer, session.style.format);
 			    });
 }

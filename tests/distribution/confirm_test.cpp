@@ -29,7 +29,7 @@ struct Branch {
 	World world;
 	Machine &centre = world.add("cp");
 	Machine &relay = world.add("relay", {.parents = {"cp"}, .is_relay = true});
-	Machine &node = world.add("dp", {.parents = {"relay"}});
+	Machine &node = world.add("dp", {.parents = {"relay"}, .knows_key = true});
 };
 
 } // namespace

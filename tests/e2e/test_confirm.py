@@ -15,7 +15,7 @@ class Unreached(FleetTest):
         leader = leader_of(members)
         near, far = (self.fleet.data_plane(leader, name=name).up() for name in ("near", "far"))
         lost = [far, next(each for each in members if each is not leader)]
-        for policy, query, revision in ((opening(WEB), "", 1), (opening(OTHER), "confirm=10", 2)):
+        for policy, query, revision in ((opening(WEB), "", 1), (opening(OTHER), "confirm=15", 2)):
             leader.push(policy, query)
             eventually(lambda revision=revision: enforced([near, *lost]) == [revision] * 3, "all enforce it")
         for node in lost:

@@ -60,6 +60,16 @@ TEST_CASE("a ClientHello that follows the failover is checked")
 		}
 }
 
+TEST_CASE("a flow that returns to its first node keeps running while the proxy is asked")
+{
+	Gate first({allow_good}), second({allow_good});
+	Peers moved = fail_over(Peers(first).shake_hands("good.test"), second);
+	first.wait_ms(10'000);
+	REQUIRE(moved.runs_in_xdp());
+	first.link.is_stuck = true;
+	CHECK(fail_over(moved, first).runs_in_xdp());
+}
+
 TEST_CASE("a flow without a grant at the receiver does not pass")
 {
 	for (const bool has_grant : {false, true}) {

@@ -16,7 +16,6 @@ class PairTest(unittest.TestCase):
     def setUp(self):
         self.pair = self.enterContext(Pair(type(self).__name__.lower()))
         self.first, self.second = self.pair.nodes
-        self.addCleanup(lambda: print(*(f"--- log of {node.prefix}\n{node.log()[-5000:]}" for node in self.pair.nodes)))
         self.pair.start(POLICY)
         self.traffic = self.enterContext(Traffic(self.pair))
         self.traffic.open_all(idle_count=140, busy_count=5)
@@ -25,7 +24,8 @@ class PairTest(unittest.TestCase):
         if active is self.first:
             self.pair.await_healthy()
         self.pair.await_active(active)
-        self.assertEqual(self.traffic.failures(), {}, event)
+        with active._log_on_failure():
+            self.assertEqual(self.traffic.failures(), {}, event)
         measured(f"{event}: longest pause {max(each.pause_s for _, each in self.traffic.busy):.2f} s")
         for _, each in self.traffic.busy:
             each.pause_s = 0

@@ -63,7 +63,8 @@ class Setup(unittest.TestCase):
         self.second.stop()
         self.second.config["fabrics"][0]["event_acl"] = ["members"]
         self.second.launch()
-        self.await_words(self.second, f"{FAR}:{LINES}", "flow", "list")
+        eventually(lambda: self.second.pair_status().get("in_sync"), "the control is in sync", 60)
+        self.assertEqual(self.second.ctl("status")["dataplane"]["active_flows"], 1)
 
 
 if __name__ == "__main__":

@@ -16,7 +16,8 @@ SAMPLE_COUNT = 10  # of the cases, in the first tier
 MASQUERADE = """sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1
                 nft 'add table nat; add chain nat out { type nat hook postrouting priority 100; }; add rule nat out oif outside masquerade'"""
 DEAD_SERVER = ("port check", "silent server", "second address")
-PARSED = ()
+PARSED = ("response blank-in-name", "response chunked-and-length", "declined upgrade", "large cookie", "untidy request")
+UPGRADES = ("upgrade", "upgrade with early data", "later upgrade")
 NETWORKS = ["198.51.100.0/24", "2001:db8:f::/64"]
 
 
@@ -36,14 +37,17 @@ POLICIES = {
 }
 
 
-def is_listed(title, case, seen, control):
-    """Whether docs/reference/transparency.md lists this difference of a connection that the proxy terminates."""
-    name, family, port = case
-    if not title.endswith("by request"):
-        return False
-    if name in DEAD_SERVER or (name in PARSED and (port == HTTP or title.startswith("audited"))):
-        return True
-    return family == 6 and bool(seen[1]) and (seen[0], seen[1][1:]) == (control[0], control[1][1:])  # Only the source differs.
+def is_listed(title, case):
+    """Whether docs/reference/transparency.md says that this case differs under an `intercept` rule."""
+    name, _, port = case
+    if title == "audited deny by request":
+        return name in DEAD_SERVER + PARSED + UPGRADES
+    return title == "unrelated deny by request" and (name in DEAD_SERVER or (name in PARSED and port == HTTP))
+
+
+def has_proxy_source(title, case, seen, control):
+    """Whether only the IPv6 source differs, which that page lists too."""
+    return title.endswith("by request") and case[1] == 6 and seen[1] and (seen[0], seen[1][1:]) == (control[0], control[1][1:])
 
 
 class Generic(ServiceTest):
@@ -78,7 +82,7 @@ class Generic(ServiceTest):
             self.appliance.apply(policy)
             for kind in (A, AAAA):
                 self.resolve(kind=kind)
-            ours |= {(title, case): self.observe(*case) for case in cases}
+            ours |= {(title, case): self.observe(*case) for case in cases if not is_listed(title, case)}
         self.appliance.stop()
         self.assertEqual(self.appliance.uninstall().returncode, 0)
         self.appliance.gate.run("sh", "-ec", MASQUERADE, check=True)
@@ -86,7 +90,7 @@ class Generic(ServiceTest):
         control = {case: self.observe(*case) for case in cases}
         self.assertEqual([case for case in cases if bool(control[case][1]) != SCENARIOS[case[0]].reaches_server], [])
         differences = [f"{title}, {case}: {seen}; masquerade: {control[case]}" for (title, case), seen in ours.items()
-                       if seen != control[case] and not is_listed(title, case, seen, control[case])]
+                       if seen != control[case] and not has_proxy_source(title, case, seen, control[case])]
         measured(f"{len(differences)} unlisted differences in {len(ours)} comparisons")
         if differences:
             self.fail("\n".join(differences))

@@ -12,6 +12,11 @@ bool was_used_later(const FlowSnapshot &flow, const FlowSnapshot &other)
 	return flow.idle_ticks + FlowImporter::idle_margin_ticks < other.idle_ticks;
 }
 
+bool is_same_flow(const FlowRecord &a, const FlowRecord &b)
+{
+	return is_same_translation(a.flow.out, b.flow.out) && digest_of(a) == digest_of(b);
+}
+
 bool awaits_payload(const FlowRecord &record)
 {
 	return record.flow.client_first || record.inspection.client_first;
@@ -82,13 +87,18 @@ std::string_view FlowImporter::install(Import &import, std::uint64_t now_ns)
 		if (const auto index = table_.flows.find(tuple)) {
 			if (keeps_local(*index, import, now_ns))
 				return {};
-			remove(*index, now_ns);
+			// A flow that only changes its owner keeps forwarding while the proxy is asked.
+			if (const auto local = table_.read(*index, now_ns);
+			    !local || !is_same_flow(*local, import.record))
+				remove(*index, now_ns);
 		}
 	const FlowCopies::Evaluation evaluation = table_.flows.evaluate(flow);
 	const bool has_tls_rules = evaluation.result == needs_tls_rules;
 	if (evaluation.result == denied || (has_tls_rules && !flow.client_first &&
 					    !is_allowed_by_proxy(import, evaluation.policy_version, now_ns)))
 		return "the policy of this node does not allow it";
+	if (const auto former = table_.flows.find(tuples[0]))
+		remove(*former, now_ns);
 	const auto index = table_.flows.insert(flow, evaluation, now_ns);
 	if (!index)
 		return index.error() == NW_VERDICT_dropped_table_full
@@ -113,7 +123,7 @@ bool FlowImporter::keeps_local(std::uint32_t index, const Import &import, std::u
 		return true;
 	const bool is_same = is_same_translation(local->flow.out, remote.flow.out);
 	if (local->flow.is_copy) {
-		if (!is_same || digest_of(*local) != digest_of(remote))
+		if (!is_same_flow(*local, remote))
 			return false;
 		table_.flows.set_seen(index, remote.flow);
 		table_.flows.set_last_use(index, 0, now_ns);

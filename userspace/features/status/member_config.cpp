@@ -7,6 +7,8 @@
 
 #include <boost/json.hpp>
 
+#include <sstream>
+
 namespace neuwerk::daemon {
 
 namespace {
@@ -16,9 +18,11 @@ constexpr std::size_t seed_limit_count = 5;
 std::string raft_member_lines(const ClusterConfig &own, const api::ClusterState &state,
 			      const Address &address)
 {
-	std::vector<std::string> seeds;
+	// Without a seed, the new node would create its own cluster.
+	std::vector seeds{
+		text(own.advertise.substr(0, own.advertise.rfind(':')), ':', join_bind_of(own).port)};
 	for (const api::ClusterNode &node : state.nodes)
-		if (!node.join_endpoint.empty() && seeds.size() < seed_limit_count)
+		if (!node.is_self && !node.join_endpoint.empty() && seeds.size() < seed_limit_count)
 			seeds.push_back(node.join_endpoint);
 	return text("# Copy ", printable(own.token_path),
 		    " from a member first, with mode 0600.\ncluster:\n  bind: ",
@@ -109,9 +113,13 @@ void add_member_config_route(api::Routes &routes, const api::Services &services,
 					   .and_then([&](const Address &address) {
 						   return member_config(services, config, links, address);
 					   });
-		return lines ? api::Response{.body = boost::json::serialize(
-						     boost::json::object{{"config", *lines}})}
-			     : api::error_response(lines.error());
+		if (!lines)
+			return api::error_response(lines.error());
+		boost::json::array list;
+		std::istringstream rest(*lines);
+		for (std::string line; std::getline(rest, line);)
+			list.emplace_back(line);
+		return api::Response{.body = boost::json::serialize(boost::json::object{{"lines", list}})};
 	};
 	routes.push_back(
 		{.method = api::Method::get,
@@ -121,7 +129,8 @@ void add_member_config_route(api::Routes &routes, const api::Services &services,
 		 .documentation =
 			 {.tag = "Diagnostics",
 			  .summary = "Generate the settings for a new member with this address",
-			  .response = R"({"type": "object", "properties": {"config": {"type": "string"}}})",
+			  .response =
+				  R"({"type": "object", "properties": {"lines": {"type": "array", "items": {"type": "string"}}}})",
 			  .query = {"address"}},
 		 .handle = handle});
 }

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "api/handling/services.h"
-#include "controller/modes/fabric/links.h"
+#include "controller/modes/fabric/fabric_node.h"
 
 namespace neuwerk::daemon {
 

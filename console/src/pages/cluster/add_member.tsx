@@ -7,7 +7,7 @@ import { Field, type Values } from "../../ui/form";
 export function AddMember() {
 	const [config, setConfig] = useState("");
 	const generate = async (values: Values) =>
-		setConfig((await get<{ config: string }>(withQuery("cluster/member-config", values))).config);
+		setConfig((await get<{ lines: string[] }>(withQuery("cluster/member-config", values))).lines.join("\n"));
 	return (
 		<>
 			<FormButton title="Add a member" submit="Show settings" onSubmit={generate}>
