@@ -85,6 +85,7 @@ DOCTORED_LATER = [
 
 # For each row of docs/reference/compatibility.md: the source that defines its format number, and the text before that number.
 FORMATS = {
+    "flow batches": ("userspace/dataplane/sharing/", "flow_batch_format = "), "`fallback`": ("userspace/cluster/distribution/confirm_timer.h", " format = "),
     "ipfix-flows": ("userspace/features/logs/records/flow_meter.cpp", "neuwerk ipfix flows "),
     "sock.position-1": ("userspace/controller/supervision/event_position.h", "position-"),
     "trust lists": ("userspace/cluster/distribution/trust_list", "neuwerk trust list "),

@@ -59,11 +59,12 @@ class Streams:
     def moved(self, verdict, stage="xdp"):
         return self.appliance.count(verdict, stage) - self.before[stage, verdict]
 
-    def expect_only_first_packets_in_poller(self, flows):
+    def expect_only_first_packets_in_poller(self, flows, ordered=0):
+        """`ordered` counts the later datagrams of young UDP flows, which follow the first one while the poller has a backlog."""
         poller, xdp = self.moved("forwarded_by_poller", "poller"), self.moved("forwarded_in_xdp")
         measured(f"{self.form}: {flows} flows, {xdp} packets by XDP, {poller} by the poller")
         self.assertGreaterEqual(poller, flows)
-        self.assertLessEqual(poller, flows + 5)  # a retransmission on a busy machine
+        self.assertLessEqual(poller, flows + ordered + 5)  # a retransmission on a busy machine
         self.assertGreater(xdp, poller)
 
     def test_a_stream_of_8_mb_comes_back_as_it_was_sent(self):
@@ -122,7 +123,7 @@ class Streams:
                       answers[2 * PARALLEL_FLOWS:])
         for flows in by_service:
             self.assertEqual(len({seen[0] for seen in flows}), len(flows), "no two flows share a port")
-        self.expect_only_first_packets_in_poller(len(tasks))
+        self.expect_only_first_packets_in_poller(len(tasks), ordered=2 * PARALLEL_FLOWS)
 
     def test_a_ping_is_translated_and_answered(self):
         self.appliance.internet.run("nft", "add table ip seen", check=True)

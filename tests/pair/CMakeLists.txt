@@ -6,7 +6,7 @@ nw_paths(records_test.cpp NW_FLOW_BATCH=tests/compatibility/flow-batch-1.hex)
 nw_test(pair_simulator_test SOURCES inspection_test.cpp records_test.cpp seeds_test.cpp
 	LINK nw_sharing nw_sim nw_verdicts nw_live_policy nw_crypto)
 nw_live_programs(pair)
-nw_variant_cases(pair_connections "Faults.*")
+nw_variant_cases(pair_connections "Faults*")
 
 # tests/simulator/mutants.cmake links these. A mutant replaces one object, so the module is compiled without unity batches.
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/userspace/dataplane/sharing/*.cpp)

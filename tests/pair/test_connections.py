@@ -8,6 +8,7 @@ from lab.hosts import FAR, ask
 from lab.network_daemons import ip
 from lab.pair import PUBLIC, Pair
 from lab.pair_traffic import LINES, POLICY, Repeater, Traffic
+from lab.service import TLS_RULE_ON_HTTP_PORT, document
 
 YOUNG_S = 0.1 if os.environ.get("NW_SOAK") else 2  # The first tier shares its cores with other tests.
 
@@ -76,6 +77,8 @@ class Faults(PairTest):
         eventually(lambda: "not a running member" in str(self.first.pair_status()["warnings"]), "the fabric notices", 60)
         self.pair.connect(self.first, True)
         self.expect_survival(self.first, "it heals")
+        ip(self.first.gate, f"address delete {PUBLIC}/32 dev outside")
+        self.expect_survival(self.first, "a network manager removes an address")
         self.first.stop()
         self.assertEqual(self.first.virtual_addresses(), set())
         self.first.launch()
@@ -87,6 +90,25 @@ class Faults(PairTest):
             self.pair.boot(node)
             self.pair.await_healthy()
         self.expect_survival(self.first, "both reboot in turn")
+
+
+class FaultsOfRaftMembers(unittest.TestCase):
+    def test_they_share_flows_and_a_proxied_connection_is_reset_at_once(self):
+        pair = self.enterContext(Pair("pair-raft", host_services=[{"proto": "tcp", "port": port} for port in (9600, 9601)]))
+        for node in pair.nodes:
+            node.config["cluster"] = {"bind": f"10.0.0.25{node.number}:9600", "token_path": str(pair.first.directory / "token")}
+        pair.second.config["cluster"]["join_seed"] = "10.0.0.251:9601"
+        pair.first.ctl_run("cluster", "token", "create", "--kid", "k", "--config", pair.first.write_config(), check=True)
+        pair.start(document(TLS_RULE_ON_HTTP_PORT, *POLICY["source_groups"][0]["rules"]))
+        traffic = self.enterContext(Traffic(pair))
+        traffic.open_all(0, 0)
+        direct, proxied = traffic.open("tls by name"), traffic.open("http")
+        time.sleep(YOUNG_S)
+        pair.connect(pair.first, False)
+        pair.first.power_off()
+        direct()
+        self.assertRaises(ConnectionResetError, proxied)
+        traffic.open("http")()
 
 
 if __name__ == "__main__":

@@ -77,17 +77,17 @@ CLI::App *add_pair_setup(CLI::App &app, neuwerk::daemon::PairSetup &options)
 {
 	CLI::App *pair =
 		app.add_subcommand("pair", "manage a failover pair")->fallthrough()->require_subcommand(1);
-	CLI::App *setup = pair->add_subcommand("setup", "see neuwerkctl pair setup --help");
-	setup->add_option("--node", options.node);
-	setup->add_option("--peer", options.peer);
-	setup->add_option("--sync-peer", options.sync_peer);
-	setup->add_option("--inside-address", options.inside_addresses);
-	setup->add_option("--outside-address", options.outside_addresses);
-	setup->add_option("--router-id", options.router_id);
-	setup->add_option("--key-file", options.key_file);
-	setup->add_option("--keepalived-config", options.keepalived_path);
-	setup->add_flag("--replace", options.may_replace);
-	return setup->fallthrough();
+	CLI::App *verb = pair->add_subcommand("setup", "see neuwerkctl pair setup --help");
+	verb->add_option("--node", options.node);
+	verb->add_option("--peer", options.peer);
+	verb->add_option("--sync-peer", options.sync_peer);
+	verb->add_option("--inside-address", options.inside_addresses);
+	verb->add_option("--outside-address", options.outside_addresses);
+	verb->add_option("--router-id", options.router_id);
+	verb->add_option("--key-file", options.key_file);
+	verb->add_option("--keepalived-config", options.keepalived_path);
+	verb->add_flag("--replace", options.may_replace);
+	return verb->fallthrough();
 }
 
 // Returns the verbs `check` and `explain`.
@@ -95,8 +95,10 @@ std::pair<CLI::App *, CLI::App *> add_config_verbs(CLI::App &app)
 {
 	CLI::App *config = app.add_subcommand("config", "inspect the configuration");
 	config->fallthrough()->require_subcommand(1);
-	return {config->add_subcommand("check", "validate the configuration file"),
-		config->add_subcommand("explain", "show the effective settings and the origin of each")};
+	CLI::App *check = config->add_subcommand("check", "validate the configuration file");
+	CLI::App *explain =
+		config->add_subcommand("explain", "show the effective settings and the origin of each");
+	return {check, explain};
 }
 
 // Returns the verbs `create` and `remove`.

@@ -12,7 +12,7 @@ namespace {
 api::Routes probe_routes(NodeMonitor &node)
 {
 	api::Routes routes;
-	for (const std::string_view path : {"/health", "/ready", "/ready/dataplane", "/ready/failover"}) {
+	for (const std::string_view path : {"/health", "/ready", "/ready/dataplane"}) {
 		routes.push_back({api::Method::get, path, api::Access::open, api::Reads::no_body});
 		routes.back().handle = [&node](const api::Call &call) {
 			return node.answer_http(call.request.path);

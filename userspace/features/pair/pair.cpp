@@ -29,9 +29,9 @@ bool peer_can_serve(const PairStatus &status)
 const ConfigSection Pair::config_section{read_pair, explain_pair};
 
 Pair::Pair(Context &context, PolicyComponent &policy, FabricNode &fabric, LeaderlessNode &leaderless,
-	   Dns &dns, Status &status)
+	   Dns &dns)
     : context_(context), config_(context.config.of<PairConfig>()), policy_(policy.controller()),
-      fabric_(fabric), leaderless_(leaderless), monitor_(status.monitor()),
+      fabric_(fabric), leaderless_(leaderless),
       has_takeover_check_(fabric.has_any() && admits_vrrp(context.config.dataplane)),
       relay_(context, fabric, dns)
 {
@@ -184,7 +184,7 @@ Result<> Pair::resume()
 
 void Pair::add_routes(api::Routes &routes, api::Services &services)
 {
-	add_pair_routes(routes, *this, monitor_);
+	add_pair_routes(routes, *this);
 	if (config_.node != 0)
 		services.pair_status = [this] { return status().value_or(PairStatus()).json(); };
 }

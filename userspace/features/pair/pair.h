@@ -12,11 +12,11 @@ namespace neuwerk::daemon {
 
 class Pair final : public Component {
 public:
-	using Dependencies = Needs<PolicyComponent, FabricNode, LeaderlessNode, Dns, Status>;
+	using Dependencies = Needs<PolicyComponent, FabricNode, LeaderlessNode, Dns>;
 	static const ConfigSection config_section;
 
 	Pair(Context &context, PolicyComponent &policy, FabricNode &fabric, LeaderlessNode &leaderless,
-	     Dns &dns, Status &status);
+	     Dns &dns);
 
 	[[nodiscard]] Result<> start(Phase phase) override;
 	void stop() override;
@@ -41,7 +41,6 @@ private:
 	const PolicyController &policy_;
 	FabricNode &fabric_;
 	const LeaderlessNode &leaderless_;
-	NodeMonitor &monitor_;
 	const bool has_takeover_check_;
 	FlowRelay relay_;
 	std::mutex maintenance_mutex_; // for its file
@@ -55,6 +54,6 @@ private:
 	mutable bool is_ready_ = false, is_replicated_ = false; // at the last evaluation of the checks
 };
 
-void add_pair_routes(api::Routes &routes, Pair &pair, NodeMonitor &monitor);
+void add_pair_routes(api::Routes &routes, Pair &pair);
 
 } // namespace neuwerk::daemon

@@ -2,7 +2,6 @@
 #include "features/pair/pair_config.h"
 
 #include "base/text.h"
-#include "controller/config/proxy_ports.h"
 #include "features/dns/dns_config.h"
 
 #include <netinet/in.h>
@@ -189,32 +188,6 @@ std::vector<Address> floating_outside_addresses(const Config &config)
 	std::ranges::sort(all);
 	all.erase(std::ranges::unique(all).begin(), all.end());
 	return all;
-}
-
-std::map<std::string, std::string> common_settings(const Config &config)
-{
-	const auto &pair = config.of<PairConfig>();
-	const NatConfig &nat = config.dataplane.nat;
-	const nw_timeouts &timeouts = config.dataplane.timeouts;
-	const auto group = [](const NatGroup &each) {
-		return text(each.name, ' ', address_list(each.addresses));
-	};
-	return {{"pair.inside_addresses", address_list(pair.inside_addresses)},
-		{"pair.outside_addresses", address_list(pair.outside_addresses)},
-		{"pair.router_id", text(pair.router_id)},
-		{"dataplane.snat", address_list(config.dataplane.snat_addresses)},
-		{"dataplane.ipv6", yaml_boolean(config.dataplane.ipv6)},
-		{"dataplane.nat.ports",
-		 nat.last_port == 0 ? "all" : text(nat.first_port, '-', nat.last_port)},
-		{"dataplane.nat.mapping",
-		 nat.is_endpoint_independent ? "endpoint_independent" : "endpoint_dependent"},
-		{"dataplane.nat.groups", yaml_scalars(nat.groups, group)},
-		{"dataplane.nat.inbound_addresses", address_list(nat.inbound_addresses)},
-		{"dataplane.timeouts",
-		 text(timeouts.tcp_established_s, " s for TCP, ", timeouts.udp_s, " s for UDP")},
-		{"policy.internal_cidr", yaml_scalars(config.policy.internal, format_network)},
-		{"dns.upstreams", address_list(config.dns_upstreams)},
-		{"server.zone", yaml_or_null(config.gossip.zone)}};
 }
 
 } // namespace neuwerk::daemon

@@ -1,4 +1,4 @@
-// Serves the state of a pair, the handover, and the readiness check for keepalived.
+// Serves the state of a pair, and the handover.
 #include "features/pair/pair.h"
 
 namespace neuwerk::daemon {
@@ -17,7 +17,7 @@ constexpr std::string_view pair_schema =
 
 } // namespace
 
-void add_pair_routes(api::Routes &routes, Pair &pair, NodeMonitor &monitor)
+void add_pair_routes(api::Routes &routes, Pair &pair)
 {
 	const auto add = [&](std::string_view path, std::string_view summary, Result<> (Pair::*change)()) {
 		const auto handle = [&pair, change](const api::Call &) {
@@ -39,17 +39,6 @@ void add_pair_routes(api::Routes &routes, Pair &pair, NodeMonitor &monitor)
 	add("/api/v1/pair/handover", "Make the peer the active node, and put this node in maintenance",
 	    &Pair::hand_over);
 	add("/api/v1/pair/resume", "End the maintenance of this node", &Pair::resume);
-	routes.push_back(
-		{.method = api::Method::get,
-		 .path = "/ready/failover",
-		 .access = api::Access::open,
-		 .reads = api::Reads::no_body,
-		 .documentation = {.tag = "Diagnostics",
-				   .summary = "Check that the node may hold the gateway address; 503 if not",
-				   .response = "#Readiness"},
-		 .handle = [&monitor](const api::Call &call) {
-			 return monitor.answer_http(call.request.path);
-		 }});
 }
 
 } // namespace neuwerk::daemon

@@ -70,7 +70,8 @@ Result<std::vector<PlannedFile>> plan_pair_files(Files &files, const Config &con
 {
 	const auto &pair = config.of<PairConfig>();
 	if (pair.node == 0)
-		return refuse("specify --node, --peer, --inside-address and --outside-address");
+		return refuse("the section `pair` is missing: specify --node, --peer, --inside-address and "
+			      "--outside-address");
 	const auto keepalived = find_listeners(config).and_then([&](const Listeners &listeners) {
 		return facts_of(config.dataplane).and_then([&](const Facts &ports) {
 			return keepalived_config(config, ports, listeners.metrics);

@@ -1,0 +1,34 @@
+// Lists the settings that the two nodes of a pair compare.
+#include "features/pair/pair_config.h"
+
+#include "base/text.h"
+
+namespace neuwerk::daemon {
+
+std::map<std::string, std::string> common_settings(const Config &config)
+{
+	const auto &pair = config.of<PairConfig>();
+	const NatConfig &nat = config.dataplane.nat;
+	const nw_timeouts &timeouts = config.dataplane.timeouts;
+	const auto group = [](const NatGroup &each) {
+		return text(each.name, ' ', yaml_scalars(each.addresses, format_address));
+	};
+	return {{"pair.inside_addresses", yaml_scalars(pair.inside_addresses, format_address)},
+		{"pair.outside_addresses", yaml_scalars(pair.outside_addresses, format_address)},
+		{"pair.router_id", text(pair.router_id)},
+		{"dataplane.snat", yaml_scalars(config.dataplane.snat_addresses, format_address)},
+		{"dataplane.ipv6", yaml_boolean(config.dataplane.ipv6)},
+		{"dataplane.nat.ports",
+		 nat.last_port == 0 ? "all" : text(nat.first_port, '-', nat.last_port)},
+		{"dataplane.nat.mapping",
+		 nat.is_endpoint_independent ? "endpoint_independent" : "endpoint_dependent"},
+		{"dataplane.nat.groups", yaml_scalars(nat.groups, group)},
+		{"dataplane.nat.inbound_addresses", yaml_scalars(nat.inbound_addresses, format_address)},
+		{"dataplane.timeouts",
+		 text(timeouts.tcp_established_s, " s for TCP, ", timeouts.udp_s, " s for UDP")},
+		{"policy.internal_cidr", yaml_scalars(config.policy.internal, format_network)},
+		{"dns.upstreams", yaml_scalars(config.dns_upstreams, format_address)},
+		{"server.zone", yaml_or_null(config.gossip.zone)}};
+}
+
+} // namespace neuwerk::daemon
