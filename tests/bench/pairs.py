@@ -1,7 +1,6 @@
 """Runs the measurements of scripts/bench failover, each on a new pair."""
 import contextlib
 import functools
-import itertools
 import re
 import socket
 import statistics
@@ -105,13 +104,14 @@ def flow_count(node: Gateway) -> int:
 
 def copy_s(count: int) -> float:
     """Returns the time from the opening of a rebooted node's API until it has all flows."""
-    with Pair("bench", flow_lines=1 << 20, timeouts={"udp_secs": 3600}) as pair, pair.client.socket(socket.SOCK_DGRAM) as sender:
+    with Pair("bench", flow_lines=1 << 20, flow_lines_max=1 << 26, timeouts={"udp_secs": 3600}) as pair, pair.client.socket(socket.SOCK_DGRAM) as sender:
         ip(pair.internet, f"route add blackhole {WORLD}")
         pair.start(ALLOW_ALL)
         pair.second.power_off()
-        numbers = itertools.count()
-        while flow_count(pair.first) < count:
-            for number in itertools.islice(numbers, FLOW_STEP):
+        for first in range(0, 2 * count, FLOW_STEP):
+            if flow_count(pair.first) >= count:
+                break
+            for number in range(first, first + FLOW_STEP):
                 sender.sendto(b"x", (socket.inet_ntoa(struct.pack("!I", 0x64400000 + number % 5000)), 2000 + number // 5000))
                 if number % 100 == 0:
                     time.sleep(0.001)
