@@ -1,6 +1,7 @@
 // Reads flows for the other node of a pair, and installs that node's flows. Only for the packet thread.
 #pragma once
 
+#include "base/result.h"
 #include "dataplane/flows/tracker.h"
 
 namespace neuwerk::dataplane {

@@ -3,6 +3,7 @@
 
 #include "path/flow.h"
 
+#include <cstdint>
 #include <cstring>
 #include <unordered_map>
 

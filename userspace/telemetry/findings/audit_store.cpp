@@ -214,19 +214,23 @@ Result<> AuditStore::evict()
 	if (used_bytes_ <= limit_bytes_)
 		return {};
 	auto oldest = database_.prepare("SELECT key, length(CAST(item AS BLOB)) FROM findings "
-					"ORDER BY last_seen, count, key LIMIT 1");
+					"ORDER BY last_seen, count, key");
 	auto erase = database_.prepare("DELETE FROM findings WHERE key = ?1");
 	if (!oldest || !erase)
 		return tl::unexpected(!oldest ? oldest.error() : erase.error());
+	std::vector<std::string>
+		keys; // One query finds all, because each query sorts the findings of a second.
 	while (used_bytes_ > limit_bytes_) {
 		const auto found = oldest->step();
 		if (!found)
 			return tl::unexpected(found.error());
 		if (!*found)
-			return {};
-		const std::string key(oldest->bytes(0));
+			break;
+		keys.emplace_back(oldest->bytes(0));
 		used_bytes_ -= static_cast<std::uint64_t>(oldest->integer(1));
-		oldest->reset();
+	}
+	oldest->reset();
+	for (const std::string &key : keys) {
 		erase->bind_text(1, key);
 		if (auto done = erase->run(); !done)
 			return done;

@@ -63,8 +63,9 @@ struct Observer::State {
 	Hits hits;
 	std::mutex store_mutex; // taken before pending_mutex where both are
 	std::optional<AuditStore> store;
-	std::string missing;     // why there is none
-	bool is_damaged = false; // a question met a bad page
+	std::mutex missing_mutex; // The readiness check takes only this one, so it never waits for the disk.
+	std::string missing;      // why there is none; written under both mutexes
+	bool is_damaged = false;  // a question met a bad page
 	std::atomic<bool> records_findings = true;
 	std::atomic<std::uint64_t> lost = 0;
 	std::atomic<std::uint64_t> transactions = 0;
@@ -121,7 +122,9 @@ Result<> Observer::State::ensure_store()
 		opened = aside ? AuditStore::open(path, options.audit_limit_bytes)
 			       : tl::unexpected(aside.error());
 	}
+	std::unique_lock lock(missing_mutex);
 	missing = opened ? "" : opened.error().what;
+	lock.unlock();
 	if (!opened)
 		return tl::unexpected(opened.error());
 	store.emplace(std::move(*opened));
@@ -383,7 +386,7 @@ Result<> Observer::flush()
 
 std::string Observer::missing() const
 {
-	const std::scoped_lock lock(state_->store_mutex);
+	const std::scoped_lock lock(state_->missing_mutex);
 	return state_->missing;
 }
 

@@ -11,6 +11,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
+#include <future>
 #include <string>
 #include <thread>
 
@@ -377,6 +378,27 @@ TEST_CASE("while no file can be opened findings wait in memory, and whoever asks
 	std::filesystem::remove(place.path + "/audit.db");
 	CHECK(all(*observer).at(0).count == 3);
 	CHECK(observer->missing() == "");
+}
+
+TEST_CASE("the readiness check does not wait for a write")
+{
+	Place place;
+	std::unique_ptr<Observer> observer;
+	std::vector<std::future<std::string>> checks;
+	const auto check_meanwhile = [&] {
+		if (observer) {
+			checks.push_back(std::async(std::launch::async, &Observer::missing, observer.get()));
+			CHECK(checks.back().wait_for(std::chrono::seconds(10)) == std::future_status::ready);
+		}
+		return place.now_ms;
+	};
+	auto opened = Observer::open({.directory = place.path, .now_ms = check_meanwhile});
+	opened->on_denied(denial("198.51.100.7"), 1);
+	observer = std::move(opened);
+	CHECK(observer->flush());
+	CHECK_FALSE(checks.empty());
+	checks.clear();
+	observer.reset();
 }
 
 TEST_CASE("hits are counted per group and hour: this hour and 23 before, the 24 before that, 49 kept")
