@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/timestamps.h"
+#include "base/unix_time.h"
 #include "controller/policy/policy_file_cache.h"
 #include "dataplane/publish/policy_bank.h"
 #include "features/dns/proxy/journal.h"
@@ -154,9 +155,10 @@ Result<> follow_job(ExpiryJob job)
 
 int run_expiry_process()
 {
-	prctl(PR_SET_NAME, expiry_process_name.data());
+	static const std::string name(expiry_process_name);
+	prctl(PR_SET_NAME, name.c_str());
 	(void)std::signal(SIGPIPE, SIG_IGN); // The reader of the log may end with neuwerkd.
-	log::open(expiry_process_name.data(), log::Level::info);
+	log::open(name.c_str(), log::Level::info);
 	auto job = SystemFiles().read("/proc/self/fd/0").and_then(decode_job);
 	const auto followed = std::move(job).and_then(follow_job);
 	if (!followed)
