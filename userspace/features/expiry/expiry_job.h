@@ -7,7 +7,7 @@
 
 namespace neuwerk::daemon {
 
-// In the runtime directory. Whoever swaps the policy holds it.
+// In the runtime directory. The process that swaps the policy holds it.
 inline constexpr std::string_view swap_lock_name = "policy-swap.lock";
 
 struct ExpiryJob {
