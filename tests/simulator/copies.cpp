@@ -96,10 +96,20 @@ void Copies::follow(Slot &slot)
 	if (slot.is_double) {
 		if (went_on)
 			take_over(slot);
+		else if (Slot *original = cluster_.slot_of(slot.node->id()); original && has_voted(slot))
+			cluster_.witness.on_double(
+				original->node->body()); // It lacks what the clone accepts.
 	} else if (recollection.must_rejoin())
 		cluster_.join_anew(slot, false);
 	else if (!is_silent && (went_on || slot.node->status().commit_index >= slot.lacks_until))
 		slot.set_back_to.reset(); // It has caught up.
+}
+
+// Whether the others have allowed a detected clone to vote.
+bool Copies::has_voted(const Slot &clone) const
+{
+	return cloned_from_ && clone.was_found_out &&
+	       cluster_.witness.member(clone.node->body()).votes != cloned_from_->witnessed.votes;
 }
 
 // The clone becomes the member. This happens if its original was down, there was no leader, and all reachable
@@ -164,9 +174,7 @@ void Copies::end_clone()
 {
 	Slot &clone = cluster_.slots.back();
 	Slot *member = cluster_.slot_of(clone.node->id());
-	if (const auto copy = cloned_from_;
-	    copy && member && clone.was_found_out &&
-	    cluster_.witness.member(clone.node->body()).votes != copy->witnessed.votes) {
+	if (const auto copy = cloned_from_; member && has_voted(clone)) {
 		take_over(clone);
 		member->was_found_out = true;
 		member->set_back_to = copy->marks;

@@ -31,6 +31,7 @@ private:
 	void pick_victim();
 	void roll_back(Slot &slot, Index lacks_until);
 	void follow(Slot &slot);
+	[[nodiscard]] bool has_voted(const Slot &clone) const;
 	void take_over(Slot &its);
 	void clone();
 	void end_clone();
