@@ -1,6 +1,7 @@
 // Fuzzes the target of a request. A path that rules may match must be unchanged by normalisation.
 #include "policy/inspection/http.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <cstdlib>
 #include <filesystem>
@@ -28,6 +29,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t *data, std::size_t coun
 {
 	const std::string_view target(reinterpret_cast<const char *>(data), count);
 	const std::optional<std::string> path = neuwerk::inspection::decoded_path(target);
+	const auto readings = neuwerk::inspection::path_readings(target);
+	const auto is_normal = [](const std::string &each) {
+		return std::filesystem::path(each).lexically_normal().string() == each;
+	};
+	if (!readings.empty() && std::ranges::none_of(readings, is_normal))
+		std::abort();
 	if (!path || *path == "*")
 		return 0;
 	const std::string twice = decoded_once(*path) + '/';

@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "policy/dns/connection.h"
+#include "policy/model/rule_traits.h"
 #include "proxy/live_policy/live_policy.h"
 #include "policy/model/abi_address.h"
 
@@ -62,14 +63,23 @@ struct RandomRule {
 		return text("{id: r", index, ", action: ", denies ? "deny" : "allow", ", match: {", match,
 			    "}}");
 	}
-	[[nodiscard]] bool matches_packet(const Attempt &attempt) const
+	[[nodiscard]] bool matches_tuple(const Attempt &attempt) const
 	{
 		return destination.value_or(attempt.destination) == attempt.destination &&
-		       port.value_or(attempt.port) == attempt.port &&
-		       (!host || denies || host == attempt.destination);
+		       port.value_or(attempt.port) == attempt.port;
+	}
+	[[nodiscard]] bool matches_packet(const Attempt &attempt) const
+	{
+		return matches_tuple(attempt) && (!host || denies || host == attempt.destination);
+	}
+	[[nodiscard]] bool lacks_grant(const Attempt &attempt) const
+	{
+		return kind == Kind::intercept && host && host != attempt.destination;
 	}
 	[[nodiscard]] bool matches(const Attempt &attempt) const
 	{
+		if (lacks_grant(attempt) && !denies) // Its guard denies the name.
+			return matches_tuple(attempt) && host == attempt.name;
 		return matches_packet(attempt) && host.value_or(attempt.name) == attempt.name &&
 		       (kind != Kind::sni || sni == attempt.name) &&
 		       (kind != Kind::intercept || is_post == attempt.is_post);
@@ -117,7 +127,7 @@ struct RandomPolicy {
 				const RandomRule &rule = groups[group][i];
 				if (!decider && rule.matches(attempt))
 					decider = {group, i};
-				if (!rule.matches_packet(attempt))
+				if (!rule.matches_packet(attempt) || rule.lacks_grant(attempt))
 					continue;
 				if (rule.kind != Kind::plain)
 					needs |= rule.kind == Kind::sni ? NW_INSPECT_TLS
@@ -129,7 +139,8 @@ struct RandomPolicy {
 	}
 };
 
-// Holds the maps, with the policy in the bank of `generation` and a grant for every allowed name.
+// Holds the maps, with the policy in the bank of `generation` and a grant for every allowed or intercepted
+// name.
 class Maps {
 public:
 	void publish(const model::Policy &policy, const policy::CompiledPolicy &compiled)
@@ -142,11 +153,14 @@ public:
 			grants_[slot] = NW_GRANT_UNUSED;
 		for (std::uint16_t group = 0; group < 2; group++) {
 			std::uint16_t set = 0;
+			std::uint32_t last = NW_NO_RULE;
 			for (const std::uint32_t index :
 			     policy::strict_rules_of(policy.source_groups[group])) {
 				const model::Rule &rule = policy.source_groups[group].rules[index];
 				set++;
-				if (rule.action == model::Action::allow && !rule.match.hosts.empty())
+				if (std::exchange(last, index) != index &&
+				    (rule.action == model::Action::allow || intercepts(rule)) &&
+				    !rule.match.hosts.empty())
 					grant(nw_grant_word(0xc6336401 + rule.match.hosts[0][1] - '0', group,
 							    set),
 					      bank);
@@ -241,7 +255,8 @@ TEST_CASE(
 			const auto [decider, needs] = drawn.expected(attempt);
 			INFO(attempt.source, " to ", attempt.destination, ':', attempt.port, " as ",
 			     attempt.name, " post ", attempt.is_post);
-			REQUIRE((maps.inspection_in_xdp(attempt.packet()) & ~NW_INSPECT_ONLY_TLS) == needs);
+			REQUIRE((maps.inspection_in_xdp(attempt.packet()) &
+				 (NW_INSPECT_TLS | NW_INSPECT_PROXY)) == needs);
 			REQUIRE(model::Decider::of(verdict_of_proxy(live, attempt).decision) == decider);
 			inspected_count += needs != 0;
 			if (attempt.name != attempt.destination)

@@ -34,7 +34,7 @@ class Urls(ServiceTest):
                 self.assertEqual(self.explain(f"https://{NAME}{target}", "--method", method)["allowed"], passes)
                 self.assertEqual(self.passes(method, target), passes)
         self.assertFalse(self.explain(f"https://{NAME}/docs/a", "--header", "Cookie: a=b")["allowed"])
-        self.assertIn("dot segments", self.explain(f"https://{NAME}/docs/../a")["inspection"]["reason"])
+        self.assertIn("read the path as /a", self.explain(f"https://{NAME}/docs/../a")["inspection"]["reason"])
 
     def test_explain_shows_how_a_connection_is_read(self):
         self.enforce(READ)

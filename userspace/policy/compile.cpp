@@ -35,7 +35,7 @@ std::string examples_of(std::span<const model::Decider> left_over, std::size_t g
 Result<> check_compilable(const model::Policy &policy)
 {
 	for (const model::SourceGroup &group : policy.source_groups) {
-		if (std::ranges::count_if(group.rules, has_grant_set) >= NW_GRANT_SET_LOOSE)
+		if (strict_rules_of(group).size() >= NW_GRANT_SET_LOOSE)
 			return fail(ErrorKind::invalid_argument,
 				    text("group ", quoted(group.id), ": it has more than ",
 					 NW_GRANT_SET_LOOSE - 1,

@@ -16,6 +16,8 @@
 #include "base/networks.h"
 #include "path/grant.h"
 #include "policy/grant_sets.h"
+#include "path/grant.h"
+#include "policy/hosts/hosts.h"
 #include "policy/model/rule_traits.h"
 
 #include <boost/unordered/unordered_flat_map.hpp>
@@ -176,6 +178,15 @@ nw_decision decide(model::Action action, model::Mode mode, nw_verdict deny, mode
 	return decision;
 }
 
+bool enforces_denial(const model::SourceGroup &group)
+{
+	return (group.default_action == model::Action::deny && group.mode == model::Mode::enforce) ||
+	       std::ranges::any_of(group.rules, [](const model::Rule &rule) {
+		       return rule.mode == model::Mode::enforce &&
+			      (rule.action == model::Action::deny || rule.match.tls);
+	       });
+}
+
 class Flattener {
 public:
 	Flattener(const Surroundings &surroundings, const Families &families, Work &work)
@@ -186,6 +197,9 @@ public:
 	Entries run(const model::Policy &policy)
 	{
 		has_tunnels_ = has_rule(policy, model::names_tunnel);
+		passes_everything_ = (policy.default_policy == model::Action::allow ||
+				      policy.default_mode == model::Mode::audit) &&
+				     std::ranges::none_of(policy.source_groups, enforces_denial);
 		if (!families_.source.empty())
 			add_impossible();
 		add_direction(policy);
@@ -322,6 +336,8 @@ private:
 		if (members.empty()) // Its sets are empty.
 			return;
 		const std::uint32_t source = number(sources_, members, index);
+		const bool passes_everything =
+			!enforces_denial(group) && (group.default_action || passes_everything_);
 		std::uint16_t set = 0; // counts as strict_rules_of() orders
 		const auto add_numbered = [&](std::size_t rule) {
 			const model::Rule &each = group.rules[rule];
@@ -332,6 +348,9 @@ private:
 			    each.action == model::Action::allow && !each.match.hosts.empty())
 				out_.entries.back().decision.flags |=
 					NW_DECISION_ANY_RESOLVER | NW_DECISION_CHECKS_NAME;
+			set += has_guards(each) ? 1 : 0;
+			if (has_guards(each) && out_.entries.size() > count)
+				add_guards(each, group, passes_everything);
 		};
 		for (const std::size_t rule : by_priority(group.rules)) {
 			if (work_.is_spent())
@@ -355,6 +374,34 @@ private:
 			add(source, full_set, drops ? full_set : ordinary_services(), full_set,
 			    decide(*group.default_action, group.mode, NW_VERDICT_denied_by_group,
 				   {index, NW_NO_RULE}));
+	}
+
+	// Follows the entry of the rule. A deny in audit mode allows what it matches, so an audited rule gets
+	// guards only in a group that passes everything.
+	void add_guards(const model::Rule &rule, const model::SourceGroup &group, bool passes_everything)
+	{
+		const bool needs_grant =
+			surroundings_.resolvers.checks_server_names && !group.takes_any_resolver &&
+			!(denies_hosts(rule) && std::ranges::count(rule.match.hosts, hosts::every_name));
+		Entry guard = out_.entries.back();
+		if (needs_grant) // Connections to other addresses stay out of the proxy.
+			out_.entries.back().decision.flags |= NW_DECISION_CHECKS_NAME;
+		if (rule.mode == model::Mode::audit && !passes_everything)
+			return;
+		const std::uint16_t set = guard.decision.grant_set;
+		guard.decision = decide(model::Action::deny, rule.mode, NW_VERDICT_denied_by_rule,
+					model::Decider::of(guard.decision));
+		guard.decision.flags |= NW_DECISION_DENIES_NAME;
+		if (surroundings_.resolvers.checks_server_names)
+			guard.decision.flags |= NW_DECISION_NEEDS_PROXY;
+		need_grant(guard, set);
+		if (constexpr std::uint32_t quic = NW_PROTOCOL_UDP << 16 | NW_PORT_HTTPS;
+		    covers_port(rule.match, NW_PORT_HTTPS))
+			out_.entries.emplace_back(guard).set[NW_FIELD_SERVICE] =
+				services_.number_of({{quic, quic}});
+		guard.decision.grant_set++;
+		if (needs_grant)
+			out_.entries.push_back(guard);
 	}
 
 	void need_grant(Entry &entry, std::uint16_t set) const
@@ -419,7 +466,7 @@ private:
 	Work &work_;
 	const Intervals internal_ = families_.destination.intervals_of(surroundings_.internal);
 	const Intervals not_tunnels_ = complement(tunnel_services, field_max[NW_FIELD_SERVICE]);
-	bool has_tunnels_ = false;
+	bool has_tunnels_ = false, passes_everything_ = false;
 	Entries out_;
 	Numbering sources_{out_.sets[NW_FIELD_SOURCE], field_max[NW_FIELD_SOURCE]};
 	Numbering destinations_{out_.sets[NW_FIELD_DESTINATION], field_max[NW_FIELD_DESTINATION]};

@@ -1,6 +1,8 @@
 // Numbers the grant sets, for both the compiler and the DNS proxy.
 #include "policy/grant_sets.h"
 
+#include "policy/model/rule_traits.h"
+
 namespace neuwerk::policy {
 
 bool has_tls(const model::Rule &rule)
@@ -21,7 +23,8 @@ std::vector<std::uint32_t> strict_rules_of(const model::SourceGroup &group)
 		return found;
 	for (const std::size_t index : by_priority(group.rules))
 		if (has_grant_set(group.rules[index]))
-			found.push_back(static_cast<std::uint32_t>(index));
+			found.insert(found.end(), has_guards(group.rules[index]) ? 2 : 1,
+				     static_cast<std::uint32_t>(index));
 	std::ranges::stable_partition(
 		found, [&](std::uint32_t rule) { return selects_packets(group.rules[rule].match); });
 	return found;

@@ -10,6 +10,7 @@ namespace neuwerk::policy {
 [[nodiscard]] bool has_grant_set(const model::Rule &rule);
 [[nodiscard]] bool has_tls(const model::Rule &rule);
 // The rules of a group that have a grant set of their own, as indices in document order. Set 1 is the first.
+// A rule with guards occurs twice. Its second set has its hosts, but never an address.
 [[nodiscard]] std::vector<std::uint32_t> strict_rules_of(const model::SourceGroup &group);
 [[nodiscard]] bool has_name_rules(const model::SourceGroup &group);
 

@@ -2,6 +2,7 @@
 #include "policy/hosts/hosts.h"
 #include "policy/compile.h"
 #include "policy/model/bank_tail.h"
+#include "policy/model/rule_traits.h"
 #include "policy/grant_sets.h"
 #include "policy/tls_image.h"
 
@@ -30,7 +31,7 @@ HostsImage hosts_image_of(const model::Policy &policy)
 	if (index.empty() && image.empty())
 		return nullptr;
 	nw_hosts_trailer trailer{static_cast<std::uint32_t>(index.size()), 0};
-	if (has_rule(policy, denies_hosts))
+	if (has_rule(policy, denies_hosts) || has_rule(policy, model::has_guards))
 		trailer.flags |= NW_TRAILER_HAS_DENIALS;
 	if (uses_any_resolver(policy))
 		trailer.flags |= NW_TRAILER_HAS_ANY_RESOLVER;

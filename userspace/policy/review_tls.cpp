@@ -2,6 +2,7 @@
 #include "policy/review.h"
 
 #include "base/text.h"
+#include "policy/hosts/hosts.h"
 #include "policy/hosts/syntax/url.h"
 #include "policy/model/rule_traits.h"
 #include "path/packet.h"
@@ -10,6 +11,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 
 namespace neuwerk::policy {
 
@@ -43,15 +45,46 @@ std::string_view problem_of_path(std::string_view path)
 		return "matches no path: a path begins with / and ends before the query";
 	if (path.ends_with('*'))
 		return "has no wildcard: use prefix, without the *";
+	if (path.find('*') != std::string::npos)
+		return "has no wildcard, so the * matches only itself: use a regex such as "
+		       "'^/repos/[^/]+/hooks/'";
 	if (path.find('%') != std::string::npos)
 		return "is compared with the decoded path: write the character itself in place of %XX";
 	return "";
 }
 
-void review_headers(Reading &reading, const Path &message, const std::optional<model::HttpHeaders> &headers)
+std::string_view problem_of_path_regex(std::string_view regex)
+{
+	regex.remove_prefix(regex.starts_with("(?i)") ? 4 : 0);
+	const auto has = [&](std::string_view part) { return regex.find(part) != std::string_view::npos; };
+	const std::size_t first = regex.find_first_not_of("^(");
+	const bool lacks_slash = regex.starts_with('^') && first != std::string_view::npos &&
+				 std::isalnum(static_cast<unsigned char>(regex[first])) != 0;
+	if (has("://") || has(R"(:\/\/)") || lacks_slash)
+		return "sees only the path, such as /admin in https://example.com/admin: put the host in "
+		       "match.hosts";
+	if ((has(R"(\?)") || has("[?]") || has("[?&]")) && !has(")?$") && !has("|$)") && !has("($|"))
+		return "sees no query, such as ?v=1 in /watch?v=1: use request.query";
+	return "";
+}
+
+void review_headers(Reading &reading, const Path &message, const std::optional<model::HttpHeaders> &headers,
+		    model::Action action)
 {
 	if (!headers)
 		return;
+	if (action == model::Action::deny && !headers->deny_present.empty())
+		reading.warn({message, "headers"},
+			     text("this rule denies a message without ",
+				  quoted(headers->deny_present.front()),
+				  ", and not one with it: to deny the header, use require_present"));
+	for (const auto &[name, values] : headers->exact)
+		if (name == "content-type" && std::ranges::none_of(values, [](const std::string &value) {
+			    return value.find(';') != std::string::npos;
+		    }))
+			reading.warn({message, "headers"}, text(quoted(values.front()), " does not match ",
+								quoted(values.front() + "; charset=utf-8"),
+								": use a regex such as '^text/html(;|$)'"));
 	const auto check = [&](const std::string &name) {
 		if (!hosts::is_http_token(name))
 			reading.warn(
@@ -64,7 +97,8 @@ void review_headers(Reading &reading, const Path &message, const std::optional<m
 	std::ranges::for_each(headers->regex, check, &model::NamedRegex::name);
 }
 
-void review_request(Reading &reading, const Path &path, const model::HttpRequest &request)
+void review_request(Reading &reading, const Path &path, const model::HttpRequest &request,
+		    model::Action action)
 {
 	if (request.host)
 		review_exact_names(reading, {path, "host"}, request.host->exact);
@@ -73,9 +107,12 @@ void review_request(Reading &reading, const Path &path, const model::HttpRequest
 			reading.warn({path, "methods"},
 				     text(quoted(method), " is not a standard HTTP method: list each one by "
 							  "itself, as in [GET, POST]"));
-	review_headers(reading, path, request.headers);
+	review_headers(reading, path, request.headers, action);
 	if (!request.path)
 		return;
+	const std::string regex = request.path->regex.value_or("");
+	if (const std::string_view problem = problem_of_path_regex(regex); !problem.empty())
+		reading.warn({path, "path"}, text(quoted(regex), ' ', problem));
 	for (const std::vector<std::string> *list : {&request.path->exact, &request.path->prefix})
 		for (const std::string &each : *list)
 			if (const std::string_view problem = problem_of_path(each); !problem.empty())
@@ -103,8 +140,27 @@ bool matches_quic(const model::Match &match)
 
 bool restricts_https(const model::Rule &rule)
 {
-	return has_tls(rule) && covers_port(rule.match, quic_port) &&
+	return has_tls(rule) && !has_guards(rule) && covers_port(rule.match, quic_port) &&
 	       (rule.action == model::Action::deny || intercepts(rule));
+}
+
+// A rule without `hosts` may restrict any name. Only the first entries of a long list are compared.
+bool shares_hosts(const model::Rule &rule, const model::Rule &restricting)
+{
+	constexpr std::size_t compared_limit_count = 32;
+	const std::span<const std::string> names =
+		restricting.match.hosts.empty() && restricting.match.tls->sni
+			? restricting.match.tls->sni->exact
+			: restricting.match.hosts;
+	const bool allows = rule.action == model::Action::allow;
+	if (names.empty())
+		return allows && !rule.match.hosts.empty() && has_any_destination(restricting.match);
+	const auto overlap = [&](const std::string &entry, const std::string &name) {
+		return entry == name || hosts::covers(entry, name) || (allows && hosts::covers(name, entry));
+	};
+	return std::ranges::find_first_of(rule.match.hosts,
+					  names.first(std::min(names.size(), compared_limit_count)),
+					  overlap) != rule.match.hosts.end();
 }
 
 // Returns what lets QUIC reach the servers of a TLS rule, or the empty string.
@@ -113,11 +169,8 @@ std::string quic_opening(const model::SourceGroup &group, const model::Rule &res
 {
 	for (const std::size_t index : by_priority(group.rules)) {
 		const model::Rule &rule = group.rules[index];
-		const bool shares_hosts =
-			std::ranges::find_first_of(rule.match.hosts, restricting.match.hosts) !=
-			rule.match.hosts.end();
-		if (matches_quic(rule.match) &&
-		    (shares_hosts || (!has_names(rule.match) && has_any_destination(rule.match))))
+		if (matches_quic(rule.match) && (shares_hosts(rule, restricting) ||
+						 (!has_names(rule.match) && has_any_destination(rule.match))))
 			return rule.action == model::Action::allow ? text("rule ", quoted(rule.id)) : "";
 	}
 	return group.default_action.value_or(default_policy) == model::Action::allow ? "the default" : "";
@@ -133,9 +186,9 @@ void review_tls_rule(Reading &reading, const Path &match, const model::Rule &rul
 		review_exact_names(reading, {path, "sni"}, tls.sni->exact);
 	const Path http(path, "http");
 	if (tls.http && tls.http->request)
-		review_request(reading, {http, "request"}, *tls.http->request);
+		review_request(reading, {http, "request"}, *tls.http->request, rule.action);
 	if (tls.http && tls.http->response)
-		review_headers(reading, {http, "response"}, tls.http->response->headers);
+		review_headers(reading, {http, "response"}, tls.http->response->headers, rule.action);
 	if (model::needs_certificate(tls))
 		review_certificate_rule(reading, path, rule);
 	else if (tls.sni && rule.action == model::Action::allow && !rule.strict_dns_binding &&

@@ -86,6 +86,13 @@ TEST_CASE("a TLS rule that does not do what it seems to gets a warning")
 	      {allow(get + "/]}, headers: {deny_present: ['Cookie:']}}}}"), "matches no header"},
 	      {allow(get + "'/my%20docs/']}}}}"), "compared with the decoded path"},
 	      {allow(get + "/docs/]}, methods: [get, GTE]}}}"), "'GTE' is not a standard HTTP method"},
+	      {allow(get + "'/repos/*/hooks/']}}}}"), "matches only itself"},
+	      {allow(get + "/], regex: '^https?://a/'}}}}"), "sees only the path"},
+	      {allow(get + R"(/], regex: '^/watch\?v='}}}})"), "sees no query"},
+	      {allow(get + "/]}, headers: {exact: {Content-Type: [text/html]}}}}}"), "charset"},
+	      {"{id: d, action: deny, match: {" + get + "/]}, headers: {deny_present: [cookie]}}}}}}",
+	       "use require_present"},
+	      {deny + ", " + allow("hosts: [.a.test]"), "rule 'r' allows UDP port 443"},
 	      {deny + ", " + allow("dst_ports: [443]"), "rule 'r' allows UDP port 443"}})
 		CHECK_MESSAGE(tls_warnings(rules).find(cause) != std::string::npos, rules);
 	CHECK(tls_warnings(deny, "allow").starts_with("the default allows UDP port 443"));

@@ -49,7 +49,7 @@ std::string tables_format(const Surroundings &surroundings)
 	for (const Network &network : surroundings.internal)
 		networks.insert(format_network(network));
 	std::string format = text(NW_ABI_VERSION, std::endian::native == std::endian::little ? "le" : "be",
-				  " families hosts tls");
+				  " families hosts tls guards");
 	for (const std::string &network : networks)
 		format += ' ' + network;
 	const Resolvers &resolvers = surroundings.resolvers;

@@ -75,7 +75,8 @@ std::uint32_t NameCondition::first_match(GroupDecisions group, std::uint64_t key
 		const std::uint64_t word = key >> 16 << 16 | decision.grant_set;
 		if (is_not_tls && decision.flags & NW_DECISION_HAS_TLS)
 			continue;
-		if (denies(decision, word, first_slot) ||
+		// Without a grant, the guard that follows an intercepting rule decides.
+		if ((!(decision.flags & NW_DECISION_HAS_TLS) && denies(decision, word, first_slot)) ||
 		    (nw_takes_any_resolver(&decision) &&
 		     (kind_ == Kind::pending || (kind_ == Kind::named && covers(word)))))
 			return index;

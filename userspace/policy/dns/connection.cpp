@@ -86,8 +86,8 @@ Prediction apply_tls_rules(const policy::CompiledPolicy &policy, const NameRules
 		verdict = attempt.call ? verdict_on_call(selection, server, attempt)
 				       : selection.best_case(server);
 	verdict.decision.flags &= ~(NW_DECISION_HAS_GRANTS | NW_DECISION_ASKS_AUDIT);
-	const bool has_cause =
-		verdict.reason != inspection::Reason::none && verdict.reason != inspection::Reason::policy;
+	const bool has_cause = verdict.detail.empty() && verdict.reason != inspection::Reason::none &&
+			       verdict.reason != inspection::Reason::policy;
 	return {.decision = verdict.decision,
 		.is_inspected = true,
 		.is_intercepted = is_intercepted,

@@ -149,7 +149,8 @@ bool has_exception(const Tables &tables, std::uint32_t denial, const Lookup &loo
 	const NameGroup &denying = tables.groups[denial >> 16];
 	return std::ranges::any_of(lookup.found, [&](std::uint32_t value) {
 		const NameGroup &group = tables.groups[value >> 16];
-		return !tables.rule_of(value)->denies &&
+		const NameRule *rule = tables.rule_of(value);
+		return rule && !rule->denies &&
 		       std::pair(group.rank, value) < std::pair(denying.rank, denial) &&
 		       group.sources.overlaps(denying.sources);
 	});
@@ -244,6 +245,8 @@ std::optional<Membership> NameRules::membership(model::GroupNumber number, std::
 	sort_unique(out.sets);
 	sort_unique(out.pattern_sets);
 	sort_unique(out.denials);
+	std::ranges::copy_if(out.denials, std::back_inserter(out.intercepted),
+			     [&](std::uint32_t value) { return tables_->rule_of(value)->intercepts; });
 	return out;
 }
 

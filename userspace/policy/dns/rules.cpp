@@ -117,7 +117,7 @@ bool NameRules::is_like(const NameRules &other) const
 {
 	const auto meaning = [](const NameRule &rule) {
 		return std::tie(rule.set, rule.kind, rule.denies, rule.is_audited, rule.has_selectors,
-				rule.pattern);
+				rule.intercepts, rule.pattern);
 	};
 	if (!has_hostname_rules() && !other.has_hostname_rules())
 		return true;

@@ -26,6 +26,8 @@ struct Membership {
 	GrantSets pattern_sets = {}; // the part of `sets` whose server names the index of hosts does not have
 	// group << 16 | set of the deny rules that cover the name or an alias target, also in other groups
 	std::vector<std::uint32_t> denials = {};
+	// the part of `denials` that intercepts: one name sends the whole address to the proxy
+	std::vector<std::uint32_t> intercepted = {};
 	bool opens = false; // Some set allows traffic.
 
 	auto operator<=>(const Membership &) const = default;

@@ -5,6 +5,7 @@
 #include "base/networks.h"
 #include "policy/hosts/hosts.h"
 #include "policy/inspection/inspection.h"
+#include "policy/model/rule_traits.h"
 #include "policy/tls_image.h"
 
 #include <algorithm>
@@ -41,6 +42,7 @@ NameRule name_rule_of(const model::Rule &rule, std::uint32_t index, const Networ
 		.is_audited = rule.mode == model::Mode::audit,
 		.has_selectors = match.dns_hostname ? selects_packets(match) : limits_packets(match, sources),
 		.covers_every_name = std::ranges::count(match.hosts, neuwerk::hosts::every_name) != 0,
+		.intercepts = intercepts(rule),
 		.pattern = match.dns_hostname.value_or("")};
 }
 
@@ -48,9 +50,10 @@ NameGroup name_group_of(const model::SourceGroup &group, model::GroupNumber numb
 {
 	NameGroup out{group.id, number, group.mode, NetworkSet(group.sources.prefixes)};
 	std::map<std::uint32_t, std::uint16_t> sets;
-	for (const std::uint32_t rule : policy::strict_rules_of(group))
-		sets.emplace(rule, sets.size() + 1);
-	out.by_set.assign(sets.size(), NW_NO_RULE);
+	for (const std::uint32_t rule : policy::strict_rules_of(group)) {
+		out.by_set.push_back(NW_NO_RULE);
+		sets.emplace(rule, out.by_set.size());
+	}
 	std::vector<std::string> patterns;
 	for (const std::size_t index : policy::by_priority(group.rules)) {
 		const model::Rule &written = group.rules[index];

@@ -22,7 +22,7 @@ struct NameRule {
 	Kind kind = Kind::unnamed;
 	bool denies = false, is_audited = false;
 	bool has_selectors = false; // It matches only some packets to its names.
-	bool covers_every_name = false;
+	bool covers_every_name = false, intercepts = false;
 	std::string pattern = {};
 };
 

@@ -83,13 +83,60 @@ std::string shared_domain(const model::SourceGroup &written)
 	return {};
 }
 
+std::string other_resolvers(const NameRules::Tables &tables, const NameGroup &group,
+			    const model::SourceGroup &written)
+{
+	const auto guarded = std::ranges::find_if(written.rules, model::has_guards);
+	if (guarded == written.rules.end() || written.takes_any_resolver ||
+	    !(group.last ? !group.last->denies : tables.allows_by_default))
+		return {};
+	return text("resets connections to the hosts of rule ", quoted(guarded->id),
+		    " at addresses that the DNS proxy has not returned: if clients use another resolver, set "
+		    "any_resolver: true");
+}
+
+// An intercepting allow rule denies nothing that a later rule allows.
+std::string later_allow(const model::SourceGroup &written)
+{
+	std::vector<hosts::Entry> entries;
+	const std::vector<std::size_t> order = policy::by_priority(written.rules);
+	for (std::uint32_t rank = 0; rank < order.size(); rank++)
+		if (const model::Rule &rule = written.rules[order[rank]];
+		    covers_port(rule.match, NW_PORT_HTTPS) &&
+		    rule.match.protocol.value_or(NW_PROTOCOL_TCP) == NW_PROTOCOL_TCP &&
+		    (!has_guards(rule) || rule.action == model::Action::deny)) {
+			for (const std::string &entry : rule.match.hosts)
+				entries.push_back({entry, rank});
+			if (!has_names(rule.match) && !rule.match.tls &&
+			    policy::has_any_destination(rule.match))
+				entries.push_back({hosts::every_name, rank});
+		}
+	const std::string index = hosts::build_index(entries);
+	for (std::uint32_t rank = 0; rank < order.size(); rank++) {
+		const model::Rule &rule = written.rules[order[rank]];
+		if (!has_guards(rule) || rule.action != model::Action::allow ||
+		    !covers_port(rule.match, NW_PORT_HTTPS))
+			continue;
+		const auto covering = hosts::find(index, hosts::domain_of(rule.match.hosts.front()));
+		const auto next = std::ranges::upper_bound(covering, rank);
+		if (next != covering.end() && written.rules[order[*next]].action == model::Action::allow)
+			return text(
+				"allows by rule ", quoted(written.rules[order[*next]].id),
+				" the requests that rule ", quoted(rule.id),
+				" does not match: put an intercepting deny rule for its hosts between them");
+	}
+	return {};
+}
+
 } // namespace
 
 std::vector<std::string> tls_problems(const NameRules::Tables &tables, const NameGroup &group,
 				      const model::SourceGroup &written, bool has_proxy)
 {
-	std::vector<std::string> problems{has_proxy ? unresolved_server_name(tables, group, written) : "",
-					  shared_domain(written)};
+	std::vector<std::string> problems{
+		has_proxy ? unresolved_server_name(tables, group, written) : "", shared_domain(written),
+		has_proxy ? other_resolvers(tables, group, written) : "",
+		std::ranges::any_of(written.rules, model::has_guards) ? later_allow(written) : ""};
 	std::erase(problems, "");
 	return problems;
 }

@@ -5,6 +5,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace neuwerk::inspection {
 
@@ -25,5 +26,12 @@ struct Request {
 // control character, a fragment, invalid percent-encoding, or an encoded percent sign that hides one of
 // these.
 [[nodiscard]] std::optional<std::string> decoded_path(std::string_view target);
+
+// Returns the decoded paths that servers may take a target for. Returns none if they cannot be listed: for a
+// control character, a fragment, %uXXXX, or too many readings.
+[[nodiscard]] std::vector<std::string> path_readings(std::string_view target);
+
+// Removes `;parameters` from each segment.
+[[nodiscard]] std::string without_parameters(std::string_view path);
 
 } // namespace neuwerk::inspection

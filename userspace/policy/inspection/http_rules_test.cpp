@@ -37,7 +37,7 @@ TEST_CASE("the first rule whose selectors all match decides a request")
 	CHECK(ask(rules, "POST", "/form?a") == "allow g/post");
 	CHECK(ask(rules, "POST", "/v2") == "allow g/post");
 	CHECK(ask(rules, "POST", "/form/") == "deny g policy");
-	CHECK(ask(rules, "GET", "/docs/../admin") == "deny g/secret bad_path");
+	CHECK(ask(rules, "GET", "/docs/../admin") == "deny g bad_path");
 }
 
 TEST_CASE("a request that misses an allow rule reaches later rules, but no default that allows")
@@ -145,6 +145,28 @@ TEST_CASE("audit mode reports a denied request, and an ambiguous path gains noth
 		http_rule("r", "deny", "request: {path: {prefix: [/admin]}}", ", mode: audit")};
 	CHECK(ask(rules, "GET", "/admin") == "allow g/r policy");
 	CHECK(ask(rules, "GET", "/a/../b") == "deny g policy");
+}
+
+TEST_CASE("an ambiguous path is refused only if one of its readings is denied")
+{
+	const std::string_view admin = "request: {path: {prefix: [/admin/], regex: '[.]exe$'}}";
+	const std::vector enforced{http_rule("r", "deny", admin), allow_all},
+		audited{http_rule("r", "deny", admin, ", mode: audit"), allow_all};
+	for (const char *path :
+	     {"/web/https://a.test/", "/queues/%2F/jobs", "//app.js", "/CORP%5Cname", "/50%", "/a/../b"})
+		CHECK_MESSAGE(ask(enforced, "GET", path) == "allow g", std::string(path));
+	for (const char *path :
+	     {"//admin/a", "/%2Fadmin/a", "/admin%5Ca", "/a//../admin/b", "/a/..;x/admin/b",
+	      "/a%2Fb/%2e%2e/admin/c", "/a/%252e%252e/admin/b", "//host/admin/a", "/admin/../a", "/a.exe//",
+	      "/a.exe/b/..", "/a.exe%00.txt", "/%u0061dmin/a"}) {
+		CHECK_MESSAGE(ask(enforced, "GET", path) == "deny g/r bad_path", std::string(path));
+		CHECK_MESSAGE(ask(audited, "GET", path) == "allow g/r bad_path", std::string(path));
+	}
+	CHECK(ask(enforced, "GET", "/admin//a") == "deny g/r policy");
+	std::string layered = "//a%";
+	for (int i = 0; i < 200; i++)
+		layered += "25";
+	CHECK(path_readings(layered).empty());
 }
 
 TEST_CASE("a byte that is not UTF-8 does not hide a path from a pattern")

@@ -99,13 +99,18 @@ public:
 	Selection() = default; // denies everything with Reason::no_policy
 	// `reachable` is from policy::reachable_decisions().
 	Selection(std::shared_ptr<const Rules> rules, Connection connection,
-		  std::vector<nw_decision> reachable, const Applies &applies, std::uint32_t generation = 0);
+		  const std::vector<nw_decision> &reachable, const Applies &applies,
+		  std::uint32_t generation = 0);
 
 	// Decides on the connection as a whole. Plain HTTP needs only the other overload.
 	[[nodiscard]] Verdict evaluate(const Server &server = {}) const;
 	// Decides on one request, and with `response` on its response. The step is never `intercept`.
 	[[nodiscard]] Verdict evaluate(const Server &server, const Request &request,
 				       const Headers *response = nullptr) const;
+
+	// Decides whether a request with the verdict `allowed` may switch to a protocol that no rule can
+	// read.
+	[[nodiscard]] Verdict evaluate_upgrade(const Verdict &allowed) const;
 
 	// Decides on an open connection that is not intercepted. It skips the audited rules that would need
 	// more than `server`.
@@ -115,6 +120,9 @@ public:
 	// For a connection without a name: whether the client may reach this address without a check of its
 	// certificate or requests.
 	[[nodiscard]] bool is_address_open() const;
+
+	// For a connection without a name: whether some server name, request or protocol can be allowed.
+	[[nodiscard]] bool may_allow_anything() const;
 
 	// Returns the first allow that some request can get, or else the deny that all get.
 	[[nodiscard]] Verdict best_case(const Server &server) const;
@@ -145,6 +153,10 @@ private:
 		nw_decision decision;
 		const Rules::Rule *rule; // null without match.tls
 	};
+
+	struct Exchange;
+	[[nodiscard]] Verdict evaluate_reading(const Server &server, Exchange &exchange) const;
+	[[nodiscard]] Verdict evaluate_readings(const Server &server, Exchange &exchange) const;
 
 	std::shared_ptr<const Rules> rules_;
 	Connection connection_;

@@ -22,13 +22,16 @@
 	X(client_certificate,   "the server requires a client certificate, which cannot pass through interception")  \
 	X(host_mismatch,        "the Host of the request differs from the server name")                              \
 	X(bad_request,          "the request is malformed, too large, or has an ambiguous length")                   \
-	X(bad_path,             "the path has dot segments, empty segments or invalid percent-encoding")             \
+	X(bad_path,             "servers read this path in different ways, and one of them may be denied")           \
 	X(bad_response,         "the response is malformed, too large, or has an ambiguous length")                  \
 	X(forbidden_address,    "the destination is loopback, link-local or an address of the appliance")            \
 	X(upstream_failed,      "the server could not be resolved or reached, or its handshake failed")              \
 	X(timeout,              "a peer was too slow")                                                               \
 	X(overload,             "a limit on connections, streams or buffered bytes was reached")               \
-	X(blocked,              "a temporary block covers the client or the server")
+	X(blocked,              "a temporary block covers the client or the server")                                 \
+	X(no_request,           "the client left without a request; it may reject the certificate")                  \
+	X(renegotiation,        "a peer asked for TLS renegotiation, which cannot pass through interception")        \
+	X(upgrade_removed,      "the protocol upgrade was removed, because no HTTP rule could read what follows")
 // clang-format on
 
 namespace neuwerk::inspection {

@@ -99,60 +99,21 @@ bool may_intercept(const Rules::Rule &rule, const Connection &connection)
 	return connection.name.empty() || rule.matchers->matches_host(connection.name);
 }
 
-// Decodes the path once, and only for a rule that has one.
-class LazyPath {
-public:
-	explicit LazyPath(std::string_view target) : target_(target) {}
-
-	const std::optional<std::string> &get()
-	{
-		if (!std::exchange(is_decoded_, true))
-			path_ = decoded_path(target_);
-		return path_;
-	}
-
-private:
-	std::string_view target_;
-	bool is_decoded_ = false;
-	std::optional<std::string> path_;
-};
-
-struct Exchange {
-	const Request &request;
-	const Headers *response;
-	LazyPath path;
-	bool needs_response = false;
-};
-
-std::optional<Verdict> by_exchange(const nw_decision &decision, const Rules::Rule &rule, Exchange &exchange)
+// An audited rule cannot decide on what it cannot read, because its refusal would be an allow. That refusal
+// is reported if the later rules allow.
+Verdict with_audited(Verdict verdict, const std::optional<Verdict> &skipped)
 {
-	const Matchers &matchers = *rule.matchers;
-	// Some servers end the query at a fragment, and some do not.
-	if (matchers.has_query() && exchange.request.target.find('#') != std::string_view::npos) {
-		if (rule.is_audited)
-			return std::nullopt;
-		return refusal(decision, rule, Reason::bad_path, "the target has a fragment");
-	}
-	if (!matchers.matches_request(exchange.request, !rule.denies))
-		return std::nullopt;
-	if (matchers.has_path()) {
-		const std::optional<std::string> &path = exchange.path.get();
-		if (!path && rule.is_audited) // Its refusal would be an allow.
-			return std::nullopt;
-		if (!path)
-			return refusal(decision, rule, Reason::bad_path);
-		if (!matchers.matches_path(*path))
-			return std::nullopt;
-	}
-	if (matchers.has_response() && exchange.response &&
-	    !matchers.matches_response(*exchange.response, !rule.denies))
-		return std::nullopt;
-	if (matchers.has_response() && !exchange.response) {
-		exchange.needs_response = true;
-		if (rule.denies) // Only a later rule can allow the request.
-			return std::nullopt;
-	}
-	return verdict_of(decision);
+	return skipped && verdict.step == Step::allow && !verdict.is_audited() ? *skipped
+									       : std::move(verdict);
+}
+
+bool names_upgrade(const model::Tls &tls)
+{
+	if (!tls.http || !tls.http->request || !tls.http->request->headers)
+		return false;
+	const model::HttpHeaders &headers = *tls.http->request->headers;
+	return std::ranges::count(headers.exact, "upgrade", &model::NamedValues::name) != 0 ||
+	       std::ranges::count(headers.regex, "upgrade", &model::NamedRegex::name) != 0;
 }
 
 // A loose grant holds for any server name, so it proves nothing about this one.
@@ -164,6 +125,41 @@ bool needs_grant_of_name(const nw_decision &decision)
 
 } // namespace
 
+struct Selection::Exchange {
+	// Returns nullopt if the rule does not match.
+	std::optional<Verdict> evaluate(const nw_decision &decision, const Rules::Rule &rule)
+	{
+		const Matchers &matchers = *rule.matchers;
+		// Some servers end the query at a fragment, and some do not.
+		if (matchers.has_query() && request.target.find('#') != std::string_view::npos)
+			return refusal(decision, rule, Reason::bad_path, "the target has a fragment");
+		if (!matchers.matches_request(request, !rule.denies))
+			return std::nullopt;
+		if (matchers.has_path()) {
+			if (!std::exchange(is_decoded, true))
+				path = decoded_path(request.target);
+			if (!path)
+				return refusal(decision, rule, Reason::bad_path);
+			if (!matchers.matches_path(*path))
+				return std::nullopt;
+		}
+		if (matchers.has_response() && response &&
+		    !matchers.matches_response(*response, !rule.denies))
+			return std::nullopt;
+		if (matchers.has_response() && !response) {
+			needs_response = true;
+			if (rule.denies) // Only a later rule can allow the request.
+				return std::nullopt;
+		}
+		return verdict_of(decision);
+	}
+
+	const Request &request;
+	const Headers *response;
+	std::optional<std::string> path = {}; // decoded only for a rule that has one; none if it is ambiguous
+	bool is_decoded = false, needs_response = false;
+};
+
 Verdict not_inspected(nw_decision decision)
 {
 	decision.verdict = NW_VERDICT_dropped_uninspectable;
@@ -171,36 +167,36 @@ Verdict not_inspected(nw_decision decision)
 }
 
 Selection::Selection(std::shared_ptr<const Rules> rules, Connection connection,
-		     std::vector<nw_decision> reachable, const Applies &applies, std::uint32_t generation)
+		     const std::vector<nw_decision> &reachable, const Applies &applies,
+		     std::uint32_t generation)
     : rules_(std::move(rules)), connection_(std::move(connection)), generation_(generation)
 {
 	const auto is_selected = [&](const nw_decision &each) {
 		const bool has_names = !nw_needs_no_grant(&each) || each.flags & NW_DECISION_DENIES_NAME;
 		return each.grant_set == 0 || !has_names || applies(each);
 	};
-	const auto has_tls = [](const nw_decision &each) { return (each.flags & NW_DECISION_HAS_TLS) != 0; };
-	const auto end = std::ranges::find_if(
-		reachable, [&](const nw_decision &each) { return !has_tls(each) && is_selected(each); });
-	if (end == reachable.end()) // The tables are damaged.
-		return;
-	const nw_decision last = *end;
-	reachable.erase(end, reachable.end());
 	for (const nw_decision &decision : reachable) {
-		if (!has_tls(decision) || !is_selected(decision))
+		const bool guards_selected_rule =
+			!candidates_.empty() &&
+			model::Decider::of(candidates_.back().decision) == model::Decider::of(decision);
+		if (guards_selected_rule || !is_selected(decision))
 			continue;
-		const Rules::Rule *rule = rules_ ? rules_->find(decision) : nullptr;
-		if (!rule || !rule->matchers) {
-			candidates_.clear();
+		if (!(decision.flags & NW_DECISION_HAS_TLS)) {
+			candidates_.push_back({decision, nullptr});
 			return;
 		}
+		const Rules::Rule *rule = rules_ ? rules_->find(decision) : nullptr;
+		if (!rule || !rule->matchers)
+			break;
 		candidates_.push_back({decision, rule});
 	}
-	candidates_.push_back({last, nullptr});
+	candidates_.clear(); // The tables are damaged.
 }
 
 Verdict Selection::evaluate(const Server &server) const
 {
 	const Candidate *missed = nullptr;
+	std::optional<Verdict> skipped;
 	for (const Candidate &each : candidates_) {
 		const auto &[decision, rule] = each;
 		if (!rule && missed && model::Decider::of(decision).rule == NW_NO_RULE &&
@@ -208,12 +204,14 @@ Verdict Selection::evaluate(const Server &server) const
 			return refusal(missed->decision, *missed->rule, Reason::policy,
 				       "the connection is not HTTP");
 		if (!rule)
-			return verdict_of(decision);
+			return with_audited(verdict_of(decision), skipped);
 		if (!intercepts(*rule)) {
 			if (auto verdict = by_metadata(decision, *rule, connection_, server))
 				return std::move(*verdict);
-		} else if (connection_.protocol == Protocol::unreadable && !rule->is_audited) {
-			return refusal(decision, *rule, Reason::unreadable_handshake);
+		} else if (connection_.protocol == Protocol::unreadable) {
+			skipped = refusal(decision, *rule, Reason::unreadable_handshake);
+			if (!rule->is_audited)
+				return *skipped;
 		} else if (connection_.protocol == Protocol::tls || connection_.protocol == Protocol::http) {
 			if (may_intercept(*rule, connection_))
 				return {Step::intercept, Reason::none, decision};
@@ -226,8 +224,43 @@ Verdict Selection::evaluate(const Server &server) const
 
 Verdict Selection::evaluate(const Server &server, const Request &request, const Headers *response) const
 {
-	Exchange exchange{request, response, LazyPath(request.target)};
+	Exchange exchange{request, response};
+	Verdict verdict = evaluate_readings(server, exchange);
+	verdict.needs_response = exchange.needs_response && verdict.step == Step::allow;
+	return verdict;
+}
+
+// An ambiguous path gets the strictest verdict of its readings.
+Verdict Selection::evaluate_readings(const Server &server, Exchange &exchange) const
+{
+	Verdict verdict = evaluate_reading(server, exchange);
+	if (!exchange.is_decoded || exchange.path)
+		return verdict;
+	const auto strictness = [](const Verdict &each) {
+		return std::tuple(each.step == Step::deny, each.step != Step::allow, each.is_audited());
+	};
+	std::string strictest;
+	bool has_allowed_reading = false;
+	for (const std::string &reading : path_readings(exchange.request.target)) {
+		exchange.path = reading;
+		Verdict next = evaluate_reading(server, exchange);
+		has_allowed_reading |= next.reason == Reason::none;
+		if (strictest.empty() || strictness(next) > strictness(verdict)) {
+			verdict = std::move(next);
+			strictest = reading;
+		}
+	}
+	if (has_allowed_reading && verdict.reason == Reason::policy) {
+		verdict.reason = Reason::bad_path;
+		verdict.detail = "a server may read the path as " + without_parameters(strictest);
+	}
+	return verdict;
+}
+
+Verdict Selection::evaluate_reading(const Server &server, Exchange &exchange) const
+{
 	const Candidate *missed = nullptr;
+	std::optional<Verdict> skipped;
 	for (const Candidate &each : candidates_) {
 		const auto &[decision, rule] = each;
 		std::optional<Verdict> verdict;
@@ -240,15 +273,42 @@ Verdict Selection::evaluate(const Server &server, const Request &request, const 
 		} else if (!intercepts(*rule)) {
 			verdict = by_metadata(decision, *rule, connection_, server);
 		} else if (may_intercept(*rule, connection_)) {
-			verdict = by_exchange(decision, *rule, exchange);
+			verdict = exchange.evaluate(decision, *rule);
+			if (verdict && verdict->reason == Reason::bad_path && rule->is_audited)
+				skipped = std::exchange(verdict, std::nullopt);
 			missed = missed || rule->denies ? missed : &each;
 		}
-		if (verdict) {
-			verdict->needs_response = exchange.needs_response && verdict->step == Step::allow;
-			return std::move(*verdict);
-		}
+		if (verdict)
+			return with_audited(std::move(*verdict), skipped);
 	}
 	return without_policy();
+}
+
+// The rule that allowed the request may name the upgrade. Otherwise no rule up to that one may restrict
+// requests.
+Verdict Selection::evaluate_upgrade(const Verdict &allowed) const
+{
+	Verdict verdict = allowed;
+	for (const auto &[decision, rule] : candidates_) {
+		const bool decides = model::Decider::of(decision) == model::Decider::of(allowed.decision) &&
+				     !allowed.is_audited();
+		if (rule && decides && names_upgrade(rule->matchers->tls()))
+			return allowed;
+		if (rule && verdict.step == Step::allow && may_intercept(*rule, connection_) &&
+		    restricts_requests(rule->matchers->tls(),
+				       rule->denies ? model::Action::deny : model::Action::allow))
+			verdict = refusal(decision, *rule, Reason::upgrade_removed);
+		if (decides)
+			break;
+	}
+	return verdict;
+}
+
+bool Selection::may_allow_anything() const
+{
+	return std::ranges::any_of(candidates_, [](const Candidate &each) {
+		return each.decision.verdict == NW_VERDICT_forwarded_in_xdp;
+	});
 }
 
 Verdict Selection::evaluate_open(const Server &server) const

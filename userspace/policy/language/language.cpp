@@ -140,7 +140,7 @@ constexpr Key keys[] = {
 	{http_query, "key_values_regex", Absent::object, may, regexes, none, "`{}`", "Each parameter must match its pattern."},
 
 	{http_headers, "require_present", Absent::list, may, names, none, "`[]`", "Headers that must all be present."},
-	{http_headers, "deny_present", Absent::list, may, names, none, "`[]`", "Headers that must all be absent."},
+	{http_headers, "deny_present", Absent::list, may, names, none, "`[]`", "Headers that must all be absent, also in a deny rule."},
 	{http_headers, "exact", Absent::object, may, values, none, "`{}`", "Each header must have one of the listed values."},
 	{http_headers, "regex", Absent::object, may, regexes, none, "`{}`", "Each header must match its pattern."},
 

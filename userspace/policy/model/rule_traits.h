@@ -12,6 +12,24 @@ namespace neuwerk::model {
 	return rule.match.tls && rule.match.tls->mode == TlsMode::intercept;
 }
 
+// Whether some request to the rule's hosts is not allowed by it.
+[[nodiscard]] inline bool restricts_requests(const Tls &tls, Action action)
+{
+	if (tls.mode != TlsMode::intercept || action == Action::deny || !tls.http)
+		return tls.mode == TlsMode::intercept && action == Action::deny;
+	const auto &[request, response] = *tls.http;
+	return (response && response->headers) || (request && (!request->methods.empty() || request->path ||
+							       request->query || request->headers));
+}
+
+// The compiler adds guards to such a rule. They deny its hosts where the proxy would not see the requests:
+// over QUIC, and at an address without a DNS grant.
+[[nodiscard]] inline bool has_guards(const Rule &rule)
+{
+	return rule.match.tls && !rule.match.hosts.empty() &&
+	       restricts_requests(*rule.match.tls, rule.action);
+}
+
 // `tls: {}` matches every TCP connection.
 [[nodiscard]] inline bool matches_any_protocol(const Tls &tls)
 {

@@ -4,6 +4,7 @@
 #include "policy/model/abi_address.h"
 #include "path/grant.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace neuwerk::names {
@@ -17,6 +18,8 @@ std::vector<std::uint64_t> set_words(const GrantWriter::Name &name, std::uint32_
 	for (const std::uint64_t denial : name.membership.denials)
 		for (const std::uint64_t hash : {std::uint64_t{0}, name.hash})
 			words.push_back(nw_denial_word(std::uint64_t{number} << 32 | denial, hash));
+	for (const std::uint32_t denial : name.membership.intercepted)
+		words.push_back(std::uint64_t{number} << 32 | denial);
 	for (const std::uint16_t set : name.membership.pattern_sets)
 		words.push_back(nw_named_word(nw_grant_word(number, group, set), name.hash));
 	for (const std::uint16_t set : name.membership.sets)
@@ -71,7 +74,8 @@ bool GrantWriter::add(const Name &name, const Address &address, std::uint32_t na
 		return false;
 	}
 	for (const std::uint32_t denial : name.membership.denials)
-		denied_counts_[std::uint64_t{number} << 32 | denial]++;
+		if (!std::ranges::binary_search(name.membership.intercepted, denial))
+			denied_counts_[std::uint64_t{number} << 32 | denial]++;
 	update_denials(number, name_count);
 	return true;
 }
@@ -83,7 +87,8 @@ void GrantWriter::remove(const Name &name, const Address &address, std::uint32_t
 	const std::uint32_t number = number_of(address);
 	remove_all(set_words(name, number));
 	for (const std::uint32_t denial : name.membership.denials)
-		denied_counts_[std::uint64_t{number} << 32 | denial]--;
+		if (!std::ranges::binary_search(name.membership.intercepted, denial))
+			denied_counts_[std::uint64_t{number} << 32 | denial]--;
 	update_denials(number, name_count);
 	remove_all(address_words(name, address));
 }
