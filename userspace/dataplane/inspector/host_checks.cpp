@@ -227,6 +227,11 @@ nw_verdict HostChecks::evaluate(Arrival &arrival, RequestedHost host, Reason rea
 		host.name.clear();
 	std::optional<TlsDecision> decided = context_.flows.decide_host(
 		flow, host.name, host.is_readable, entry.stream && entry.stream->reader().is_not_tls());
+	// A rule that allows a proxy allows its tunnels, except those to a denied name.
+	if (host.is_tunnel && host.is_readable && decided &&
+	    (decided->decision.flags & (NW_DECISION_RAW_DENY | NW_DECISION_DENIES_NAME)) ==
+		    NW_DECISION_RAW_DENY)
+		return evaluate(arrival, {}, reason);
 	if (!decided) // A new TLS rule applies, and Rechecks has asked the proxy about the last host.
 		return entry.host == host ? NW_UNDECIDED
 					  : deny(arrival, refusal_for(Reason::not_inspected), host.name);

@@ -74,7 +74,9 @@ void Http1Hosts::find_host_header(RequestedHosts &hosts)
 	follows_host_ = header.name == "host" && line.find(':') != npos;
 	if (!follows_host_)
 		return;
-	add_host(hosts, RequestedHost::of(header.value));
+	RequestedHost host = RequestedHost::of(header.value);
+	host.is_tunnel = state_ == State::headers && head_.wanted_switch == Switch::connect && after_cr_ == 0;
+	add_host(hosts, std::move(host));
 	head_.lacks_host &= !header.is_regular || after_cr_ != 0; // A server may ignore an irregular header.
 }
 
@@ -162,8 +164,10 @@ void Http1Hosts::begin_head(std::string_view line, RequestedHosts &hosts)
 		 .lacks_host = request.hosts.empty(),
 		 .is_body_certain = is_http_token_character(line[0]) &&
 				    std::ranges::count(methods_without_body, method) == 0};
-	for (RequestedHost &host : request.hosts)
+	for (RequestedHost &host : request.hosts) {
+		host.is_tunnel = method == "connect";
 		add_host(hosts, std::move(host));
+	}
 }
 
 bool Http1Hosts::read_header(const HeaderLine &header)

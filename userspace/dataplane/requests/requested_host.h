@@ -11,6 +11,7 @@ struct RequestedHost {
 	// In lower case, without port, brackets or final dot. It is empty if the request names no host.
 	std::string name = {};
 	bool is_readable = true; // false: a server may read any name in the request
+	bool is_tunnel = false;  // The request is a CONNECT, so the name is not that of the server.
 
 	// Parses the value of a Host header.
 	[[nodiscard]] static RequestedHost of(std::string_view authority);
