@@ -51,6 +51,22 @@ std::string hint_of(const Json &findings)
 	return {};
 }
 
+// A row shows only the last request of its finding.
+std::string requests_of(const Json &findings)
+{
+	std::string lines;
+	for (const Json &finding : findings.items()) {
+		const Json::Array &requests = finding["sample_requests"].items();
+		if (requests.size() < 2)
+			continue;
+		lines += text("\nRequests of ", printable(finding["source_group"].text()), " to ",
+			      printable(hostname_of(finding)), " (", destination_of(finding), "):\n");
+		for (const Json &request : requests)
+			lines += text("  ", printable(request.text()), '\n');
+	}
+	return lines;
+}
+
 } // namespace
 
 std::string samples_of(const Json &list)
@@ -107,7 +123,7 @@ std::string render_findings(const Json &answer, const Style &style)
 				(detail.empty() || finding["reason"].text().empty() ? "" : ": " + detail));
 		table.add(std::move(row));
 	}
-	return table.text() + hint_of(answer["items"]);
+	return table.text() + requests_of(answer["items"]) + hint_of(answer["items"]);
 }
 
 } // namespace neuwerk::cli

@@ -69,11 +69,14 @@ class Interception(ServiceTest):
             return any(each.get("reason") == reason for each in self.appliance.ctl("audit", "list")["items"])
         eventually(lambda: has_reason("policy", lambda: request(self.connect(), "/docs/a", method="POST")), "a denied POST", 60)
         eventually(lambda: has_reason("client_rejects_ca", lambda: self.connect(OTHER_NAME, trust=self.root)), "a pinning client", 60)
+        for path in ("/<b>bold", "/docs/a"):
+            self.assertRaises(RESET, request, self.connect(), path, method="POST")
+            self.finding(detail=f"POST {path}: a rule or a default denies it")
         browser.go("/interception")
         browser.click("Refused connections")
         browser.row(OTHER_NAME, "client_rejects_ca")
         browser.open_row(NAME, "POST /docs/a")
-        browser.see("Reason", "The proxy decides on each request")
+        browser.see("Reason", "POST /<b>bold", "The proxy decides on each request")
         self.assertNotIn("Propose a rule", browser.buttons())
         browser.inspect("interception-denial")
 

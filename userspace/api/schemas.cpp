@@ -357,6 +357,7 @@ std::vector<Schema> all_schemas()
 "description": "when the node that denied last began to enforce that revision"},
 "sample_src_ips": {"type": "array", "items": {"type": "string"}, "maxItems": 8},
 "sample_workloads": {"type": "array", "items": {"type": "string"}, "maxItems": 8, "description": "namespace/pod or node/name; absent without a Kubernetes source"},
+"sample_requests": {"type": "array", "items": {"type": "string"}, "maxItems": 32, "description": "the method and path of denied HTTP requests; absent without any"},
 "audited": {"type": "boolean", "description": "allowed, although a rule in audit mode denies it"}
 }, "required": ["finding_type", "policy_id", "source_group", "hostname", "dst_ip", "dst_port", "proto", "fqdn",
 "sni", "icmp_type", "icmp_code", "query_type", "first_seen", "last_seen", "count", "node_ids"]})"},

@@ -13,7 +13,10 @@ namespace {
 
 names::Attempt attempt_of(const Connection &connection)
 {
-	return {.packet = connection.packet, .name = connection.hostname, .may_have_name = true};
+	return {.packet = connection.packet,
+		.name = connection.hostname,
+		.call = connection.call ? &*connection.call : nullptr,
+		.may_have_name = true};
 }
 
 } // namespace
@@ -33,8 +36,18 @@ std::string Connection::destination() const
 	return hostname.empty() ? format_address(packet.destination) : hostname;
 }
 
+std::string Connection::url() const
+{
+	const bool is_https = !call || call->is_https;
+	const bool has_usual_port = packet.destination_port == web_ports[is_https ? 0 : 1];
+	return text(is_https ? "https://" : "http://", hostname,
+		    has_usual_port ? "" : text(':', packet.destination_port), call ? call->target : "");
+}
+
 std::string Connection::description() const
 {
+	if (call)
+		return text(call->method, ' ', url());
 	return text(destination(), ' ', format_protocol(packet.protocol),
 		    has_ports() ? text('/', packet.destination_port) : "");
 }
@@ -47,6 +60,11 @@ nw_decision Evaluator::decide(const Connection &connection) const
 bool Evaluator::allows(const Connection &connection) const
 {
 	return names::predict(compiled, name_rules, attempt_of(connection)).is_allowed_without_audit();
+}
+
+bool Evaluator::intercepts(const Connection &connection) const
+{
+	return names::predict(compiled, name_rules, attempt_of(connection)).is_intercepted;
 }
 
 bool Evaluator::resolves_every_name(const Address &client) const

@@ -4,6 +4,7 @@
 #include "base/address.h"
 #include "base/text.h"
 #include "policy/hosts/syntax/entry.h"
+#include "policy/inspection/http.h"
 #include "telemetry/findings/finding.h"
 #include "path/packet.h"
 
@@ -17,6 +18,14 @@ using observe::Finding;
 bool is_hostname(const std::string &name)
 {
 	return !name.empty() && hosts::looks_like_name(name) && hosts::parse_name(name) == name;
+}
+
+// The proxy cuts a long path in its events.
+bool is_plain_path(const std::string &path)
+{
+	constexpr std::size_t cut_bytes = 256;
+	return path.size() < cut_bytes && inspection::decoded_path(path) &&
+	       std::ranges::all_of(path, [](unsigned char letter) { return letter > ' ' && letter < 0x7f; });
 }
 
 // Returns one for each sampled client. The first has the whole count.
@@ -117,7 +126,35 @@ private:
 		if (!has_name || !was_resolved)
 			connection.hostname.clear();
 		connected_.emplace(verdict.group, connection.hostname);
-		connections_.push_back(connection);
+		if (finding.sample_requests.empty() || !current_.intercepts(connection))
+			connections_.push_back(connection);
+		else
+			add_requests(finding, connection);
+	}
+
+	// The first request has the whole count.
+	void add_requests(const Finding &finding, Connection connection)
+	{
+		const std::vector<std::string> &requests = finding.sample_requests;
+		if (requests.size() == observe::request_sample_count)
+			plan_.notes.insert(text("Only some requests to ", connection.hostname,
+						" were kept. Apply the rules, and audit again."));
+		for (const std::string &request : requests) {
+			const std::size_t path_at = request.find(' ') + 1;
+			const std::string_view family = observe::family_of(request);
+			const bool is_busy =
+				std::cmp_equal(std::ranges::count(requests, family, observe::family_of),
+					       observe::family_sample_count);
+			connection.call =
+				model::HttpCall{connection.packet.destination_port != web_ports[1],
+						request.substr(0, path_at - 1), request.substr(path_at)};
+			connection.path_prefix = is_busy ? family.substr(path_at) : "";
+			if (is_plain_path(request.substr(path_at)))
+				connections_.push_back(connection);
+			else
+				skip(finding, connection, "a path is ambiguous, very long or not ASCII");
+			connection.count = 0;
+		}
 	}
 
 	// Handles a name that has no finding of a packet.

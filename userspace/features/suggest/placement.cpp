@@ -9,6 +9,7 @@
 #include "features/suggest/placement.h"
 
 #include "base/text.h"
+#include "policy/model/rule_traits.h"
 #include "policy/model/verdicts.h"
 #include "path/packet.h"
 
@@ -105,6 +106,18 @@ Placement place_rule(const Evaluator &current, const Connection &connection, con
 	}
 	if (const model::Rule *rule = current.rule_at(deciders.front()); rule && rule->match.is_internal)
 		placement.obstacle = "it is internal traffic: write a rule with match.internal";
+	if (const model::Rule *rule = current.rule_at(deciders.front()); rule && intercepts(*rule)) {
+		if (connection.packet.protocol == NW_PROTOCOL_UDP)
+			placement.obstacle = text("QUIC would bypass the HTTP rule ", rule->id,
+						  "; clients fall back to TCP");
+		else if (connection.call &&
+			 rule->action == model::Action::allow) // No later rule has matched either.
+			placement.place = place_before(current, {first.group, NW_NO_RULE}, client,
+						       options.is_for_client);
+		else if (connection.call) // After an HTTP allow rule, no default would allow the other
+					  // requests.
+			placement.obstacle = text("the HTTP rule ", rule->id, " denies it");
+	}
 	if (placement.place.new_group_for && placement.place.group < current.policy.source_groups.size() &&
 	    !current.name_rules.has_packet_order() && current.name_rules.has_hostname_rules())
 		placement.obstacle = "a group for this client would hide its dns_hostname rules: set "

@@ -4,6 +4,7 @@
 
 #include "abi/verdict.h"
 #include "base/address.h"
+#include "base/spelling.h"
 #include "base/text.h"
 #include "policy/hosts/hosts.h"
 #include "policy/hosts/syntax/entry.h"
@@ -15,6 +16,14 @@ namespace neuwerk::suggest {
 namespace {
 
 using ByDestination = std::map<std::tuple<Place, std::string, std::uint8_t>, NewRule>;
+
+// Each method and port of a host gets an HTTP rule of its own.
+std::string subject_of(const Connection &connection)
+{
+	return connection.call ? text(connection.hostname, ' ', connection.call->method, ' ',
+				      connection.packet.destination_port)
+			       : connection.destination();
+}
 
 std::string unique_id(const std::string &wanted, const auto &is_taken)
 {
@@ -38,7 +47,7 @@ std::string group_id_at(const Evaluator &current, const Place &place)
 bool must_use_address(const Evaluator &current, const Connection &connection)
 {
 	const Address &client = connection.packet.source;
-	if (connection.hostname.empty() || !connection.has_address() ||
+	if (connection.hostname.empty() || !connection.has_address() || connection.call ||
 	    !current.resolves_every_name(client) ||
 	    current.name_rules.evaluate(client, connection.hostname).is_by_name)
 		return false;
@@ -77,8 +86,7 @@ ByDestination by_destination(const Evaluator &current, const std::vector<Connect
 			plan.notes.insert(text("The rule for ", connection.description(),
 					       " makes an exception to the deny rule ", placement.overridden,
 					       '.'));
-		NewRule &rule =
-			found[{placement.place, connection.destination(), connection.packet.protocol}];
+		NewRule &rule = found[{placement.place, subject_of(connection), connection.packet.protocol}];
 		rule.place = placement.place;
 		rule.group = group;
 		rule.destinations.insert(connection.destination());
@@ -93,8 +101,8 @@ ByDestination by_destination(const Evaluator &current, const std::vector<Connect
 // Returns the registrable domain, or else the address.
 std::string owner_of(const Connection &connection)
 {
-	if (connection.hostname.empty() || !connection.network.empty())
-		return connection.destination();
+	if (connection.hostname.empty() || !connection.network.empty() || connection.call)
+		return subject_of(connection);
 	std::string_view name = connection.hostname;
 	while (std::ranges::count(name, '.') > 1 &&
 	       hosts::check_scope(text("*.", hosts::parent_of(name))) == std::string())
@@ -128,7 +136,7 @@ std::vector<NewRule> merged_rules(ByDestination singles, Plan &plan)
 	return rules;
 }
 
-// Examples: "example.com-tcp-80-443", "192.0.2.7-ping".
+// Examples: "example.com-tcp-80-443", "192.0.2.7-ping", "api.example.com-post".
 std::string descriptive_id(const NewRule &rule)
 {
 	const Connection &first = rule.connections.front();
@@ -136,6 +144,8 @@ std::string descriptive_id(const NewRule &rule)
 	for (const std::string &name : rule.destinations)
 		while (!hosts::is_within(name, id))
 			id = std::string(hosts::parent_of(id));
+	if (first.call)
+		return text(id, '-', lower(first.call->method));
 	id += text('-', first.has_ports() ? format_protocol(first.packet.protocol) : "ping");
 	for (const std::uint16_t port : rule.ports)
 		id += text('-', port);

@@ -21,10 +21,13 @@ struct Connection {
 	std::uint64_t count = 0;
 	std::int64_t last_seen_s = 0;
 	std::string network = {}; // If set, the rule for the hostname opens no address outside it.
+	std::optional<model::HttpCall> call = {}; // If set, it gets an HTTP rule.
+	std::string path_prefix = {};             // If set, that rule allows the whole directory.
 
 	[[nodiscard]] bool has_address() const;
 	[[nodiscard]] bool has_ports() const;
 	[[nodiscard]] std::string destination() const; // the hostname, or else the address
+	[[nodiscard]] std::string url() const;
 	[[nodiscard]] std::string description() const; // "example.com tcp/443"
 };
 
@@ -37,6 +40,7 @@ struct Evaluator {
 	[[nodiscard]] nw_decision decide(const Connection &connection) const; // the packet alone
 	// Returns whether the query and the packet would pass without audit mode.
 	[[nodiscard]] bool allows(const Connection &connection) const;
+	[[nodiscard]] bool intercepts(const Connection &connection) const;
 	// Returns whether the client resolves every name only because none of its groups allows by name.
 	[[nodiscard]] bool resolves_every_name(const Address &client) const;
 	[[nodiscard]] const model::Rule *rule_at(model::Decider decider) const; // null for a default
@@ -56,7 +60,8 @@ struct NewRule {
 	std::string before; // the id of the next rule, or empty
 	std::set<std::string> destinations;
 	std::set<std::uint16_t> ports;
-	std::vector<Connection> connections; // of one protocol and network; all have a hostname, or none has
+	std::vector<Connection>
+		connections; // of one protocol, method and network; all have a hostname, or none has
 	std::uint64_t count = 0;
 };
 

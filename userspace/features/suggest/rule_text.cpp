@@ -3,6 +3,7 @@
 
 #include "base/address.h"
 #include "base/text.h"
+#include "policy/inspection/http.h"
 #include "path/packet.h"
 #include "base/yaml/quoting.h"
 
@@ -24,6 +25,34 @@ std::string flow_list(const auto &items, const auto &render)
 	for (const auto &item : items)
 		list += text(list.empty() ? "" : ", ", render(item));
 	return text('[', list, ']');
+}
+
+// Rules see the decoded path. A byte that is not ASCII stays encoded, which matches too.
+std::string rule_path(const std::string &path)
+{
+	const std::string decoded = inspection::decoded_path(path).value_or(path);
+	const bool is_plain = std::ranges::all_of(
+		decoded, [](unsigned char letter) { return letter < 0x7f && letter != '%'; });
+	return yaml::double_quoted(is_plain ? decoded : path);
+}
+
+std::string http_selectors(const std::vector<Connection> &connections)
+{
+	std::set<std::string> exact, prefixes;
+	std::string method;
+	for (const Connection &each : connections) {
+		if (!each.call)
+			return "";
+		method = each.call->method;
+		if (each.path_prefix.empty())
+			exact.insert(each.call->target);
+		else
+			prefixes.insert(each.path_prefix);
+	}
+	return text(", tls: {mode: intercept, http: {request: {methods: [", yaml_word(method), "], path: {",
+		    exact.empty() ? "" : "exact: " + flow_list(exact, rule_path),
+		    exact.empty() || prefixes.empty() ? "" : ", ",
+		    prefixes.empty() ? "" : "prefix: " + flow_list(prefixes, rule_path), "}}}}");
 }
 
 // The default priority is the position, and equal priorities follow the document.
@@ -58,14 +87,17 @@ std::string rule_yaml(const model::Policy &policy, const NewRule &rule)
 	return text("{id: ", yaml_word(rule.id), priority, ", action: allow, match: {",
 		    first.hostname.empty() ? "dst_ips: " : "hosts: ", flow_list(rule.destinations, yaml_word),
 		    first.network.empty() ? "" : text(", dst_cidrs: [", yaml_word(first.network), ']'),
-		    ", proto: ", format_protocol(first.packet.protocol), ", ", service, "}}");
+		    ", proto: ", format_protocol(first.packet.protocol), ", ", service,
+		    http_selectors(rule.connections), "}}");
 }
 
 std::string test_yaml(const Connection &connection, const std::string &decider)
 {
 	const model::Packet &packet = connection.packet;
-	return text("{from: ", yaml_word(format_address(packet.source)),
-		    ", to: ", yaml_word(connection.destination()),
+	return text("{from: ", yaml_word(format_address(packet.source)), ", to: ",
+		    connection.call ? text(yaml::double_quoted(connection.url()),
+					   ", method: ", yaml_word(connection.call->method))
+				    : yaml_word(connection.destination()),
 		    !connection.hostname.empty() && connection.has_address()
 			    ? ", address: " + yaml_word(format_address(packet.destination))
 			    : "",

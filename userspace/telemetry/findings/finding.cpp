@@ -51,6 +51,8 @@ json::object object_of(const Finding &finding)
 		object["resolved_ip"] = finding.resolved_ip;
 	if (!finding.sample_workloads.empty())
 		object["sample_workloads"] = json::value_from(finding.sample_workloads);
+	if (!finding.sample_requests.empty())
+		object["sample_requests"] = json::value_from(finding.sample_requests);
 	if (!finding.reason.empty())
 		object["reason"] = finding.reason;
 	if (!finding.reason.empty() || !finding.detail.empty())
@@ -69,6 +71,12 @@ std::optional<std::string> text_of(const json::object &object, const char *key)
 std::string text_if_present(const json::object &object, const char *key)
 {
 	return object.contains(key) ? text_of(object, key).value_or("") : "";
+}
+
+std::vector<std::string> texts_if_present(const json::object &object, const char *key)
+{
+	return object.contains(key) ? json::value_to<std::vector<std::string>>(object.at(key))
+				    : std::vector<std::string>();
 }
 
 std::optional<std::uint32_t> number_of(const json::object &object, const char *key)
@@ -104,10 +112,8 @@ Finding finding_of(const json::object &object)
 		.resolved_ip = text_if_present(object, "resolved_ip"),
 		.reason = text_if_present(object, "reason"),
 		.detail = text_if_present(object, "detail"),
-		.sample_workloads =
-			object.contains("sample_workloads")
-				? json::value_to<std::vector<std::string>>(object.at("sample_workloads"))
-				: std::vector<std::string>()};
+		.sample_workloads = texts_if_present(object, "sample_workloads"),
+		.sample_requests = texts_if_present(object, "sample_requests")};
 }
 
 std::string folded_or(const std::optional<std::string> &field, std::string_view otherwise)
@@ -151,9 +157,21 @@ std::string dedup_key(const Finding &finding)
 	return text(finding.type, ':', owner, address, ':', port, ':', finding.proto.value_or(0));
 }
 
+std::string_view family_of(std::string_view request)
+{
+	const std::size_t first = request.find('/', request.find('/') + 1);
+	if (first == std::string_view::npos)
+		return request;
+	const std::size_t second = request.find('/', first + 1);
+	return request.substr(0, (second == std::string_view::npos ? first : second) + 1);
+}
+
 void merge(Finding &into, const Finding &from)
 {
 	into.count += from.count;
+	// The new policy may allow the sampled requests, and they must not keep the others out.
+	if (from.revision > into.revision && into.sample_requests.size() == request_sample_count)
+		into.sample_requests.clear();
 	if (!from.resolved_ip.empty())
 		into.resolved_ip = from.resolved_ip;
 	into.first_seen_s = std::min(into.first_seen_s, from.first_seen_s);
@@ -170,6 +188,12 @@ void merge(Finding &into, const Finding &from)
 		if (const auto place = std::ranges::lower_bound(into.node_ids, node);
 		    place == into.node_ids.end() || *place != node)
 			into.node_ids.insert(place, node);
+	for (const std::string &request : from.sample_requests)
+		if (auto &kept = into.sample_requests;
+		    kept.size() < request_sample_count && std::ranges::count(kept, request) == 0 &&
+		    std::cmp_less(std::ranges::count(kept, family_of(request), family_of),
+				  family_sample_count))
+			kept.push_back(request);
 	for (const std::string &workload : from.sample_workloads)
 		if (into.sample_workloads.size() < source_sample_count &&
 		    std::ranges::count(into.sample_workloads, workload) == 0)

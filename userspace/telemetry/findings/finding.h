@@ -9,6 +9,12 @@
 namespace neuwerk::observe {
 
 inline constexpr std::size_t source_sample_count = 8;
+// A finding keeps few requests of one family, so that a busy directory hides no other request.
+inline constexpr std::size_t request_sample_count = 32, family_sample_count = 4;
+
+// Returns the method and up to two directories, such as "GET /v1/orders/". A path without a directory is a
+// family of its own.
+[[nodiscard]] std::string_view family_of(std::string_view request);
 
 // Lower case, without trailing dots: how §5.8 compares texts.
 [[nodiscard]] std::string folded(std::string_view text);

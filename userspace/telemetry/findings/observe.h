@@ -44,6 +44,7 @@ struct Finding {
 	std::string resolved_ip = {};            // one address that an audited query received
 	std::string reason = {}, detail = {};    // of the last tls_deny: inspection/reason.h, and its cause
 	std::vector<std::string> sample_workloads = {}; // at most 8: "namespace/pod" or "node/name"
+	std::vector<std::string> sample_requests = {};  // such as "GET /a"; see finding.h
 };
 
 // What makes two denials one finding: bytes of spec/http-api §5.8, which the web UI computes too.

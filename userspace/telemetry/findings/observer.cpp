@@ -165,6 +165,8 @@ Finding Observer::State::finding_of(const dataplane::TrafficEvent &event, std::u
 	if (event.kind == NW_EVENT_tls_denied) {
 		finding.reason = event.reason;
 		const std::string request = text(event.method, event.path.empty() ? "" : " ", event.path);
+		if (event.path.starts_with('/'))
+			finding.sample_requests = {request};
 		finding.detail =
 			text(request, request.empty() || event.detail.empty() ? "" : ": ", event.detail);
 	}

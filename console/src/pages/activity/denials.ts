@@ -26,6 +26,7 @@ interface Finding {
 	count: number;
 	sample_src_ips: string[];
 	sample_workloads?: string[];
+	sample_requests?: string[];
 	reason?: string;
 	/** For an HTTP request, it starts with the method and the path. */
 	detail?: string;
@@ -72,6 +73,7 @@ function rowOf(finding: Finding): Row {
 		amount: finding.count,
 		detail: finding.detail ?? OTHER_TYPES[type]?.detail ?? "",
 		reason: finding.reason,
+		requests: finding.sample_requests,
 		request: method && path ? { method, path } : undefined,
 	};
 }

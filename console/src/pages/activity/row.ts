@@ -27,6 +27,8 @@ export interface Row {
 	detail: string;
 	/** Why the service plane refused the traffic. */
 	reason?: string;
+	/** Samples such as "GET /a". */
+	requests?: string[];
 	request?: { method: string; path: string };
 }
 

@@ -25,6 +25,9 @@ export function RowPanel({ row, onClose }: { row: Row; onClose(): void }) {
 			</p>
 			{workloads && <Properties entries={{ Workloads: workloads }} />}
 			{row.reason && <Properties entries={{ Reason: <code>{row.reason}</code>, Detail: row.detail }} />}
+			{row.requests && row.requests.length > 1 && (
+				<Properties entries={{ Requests: row.requests.map((each) => <div key={each}>{each}</div>) }} />
+			)}
 			{row.clients.length > 1 && (
 				<Select
 					label="Client"
